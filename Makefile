@@ -123,7 +123,7 @@ check-long: setup-all
 	@tests/run --long $(if $(filter-out file,$(origin KERNEL)),--kernel $(KERNEL))
 
 check-install:
-	@tests/deb/run
+	@tests/platforms/deb/run
 
 check-debug: setup-check-all
 	@tests/run kunit selftest-uml

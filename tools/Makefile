@@ -49,11 +49,11 @@ CODEC_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/lib/%.o,$(wildcard $(TOP)/kmod/codec
 ARCHIVES := $(BUILD)/codec.a $(BUILD)/libkbroker.a
 # The netlink client, for the command and the daemon
 NETLINK_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/netlink/*.c))
-TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c)
+TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c $(TOP)/tools/kbroker/*/*/*.c)
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
-MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/election tools/kbrokerd/secret tools/tlsd/text \
-	   tools/kbrokerd/hosts tools/kbrokerd/listeners kmod/base/base64 kmod/base/error)
+MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/state/encode tools/kbrokerd/state/election tools/kbrokerd/state/listeners \
+	   tools/common/hosts tools/common/replace tools/common/secret tools/common/text kmod/base/base64 kmod/base/error)
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
@@ -68,19 +68,19 @@ endif
 LIBRAFT	:= $(shell RAFT='$(RAFT)' PKG_CONFIG='$(PKG_CONFIG)' $(TOP)/tools/build/libraft)
 # Naming /usr/include would put it before the compiler's own headers.
 RAFT_CFLAGS := $(addprefix -isystem ,$(filter-out /usr/include,$(firstword $(LIBRAFT))))
-DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c \
-	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c sandbox.c text.c)
+DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c $(TOP)/tools/kbrokerd/*/*.c $(TOP)/tools/common/*.c) $(TOP)/kmod/base/base64.c
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
 DAEMON_LIBS := $(word 2,$(LIBRAFT)) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread -Wl,--wrap=UvWriterSubmit,--wrap=uvSegmentTruncate
 DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
-TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c))
+TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c)) \
+	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
 # kbroker-mirror is the command with librdkafka
-MIRROR_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/mirror/*.c))
+MIRROR_OBJ := $(patsubst $(TOP)/tools/kbroker-mirror/%.c,$(BUILD)/mirror-obj/%.o,$(wildcard $(TOP)/tools/kbroker-mirror/*.c))
 MIRROR	:= $(if $(shell $(PKG_CONFIG) --atleast-version=2.0 rdkafka && echo yes),$(BUILD)/kbroker-mirror)
 
 all: $(DAEMON) $(TLSD) $(MIRROR) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
@@ -125,7 +125,7 @@ $(BUILD)/kbroker-mirror: $(MIRROR_OBJ) $(filter-out %/mirror/exec.o,$(TOOL_OBJ))
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) $(shell $(PKG_CONFIG) --libs rdkafka)
 
-$(BUILD)/mirror/%.o: $(TOP)/tools/mirror/%.c | packages
+$(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
 	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) -MT $@ -c -o $@ $<
@@ -138,7 +138,7 @@ $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 $(BUILD)/daemon/%.o: $(TOP)/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools $(RAFT_CFLAGS) -MT $@ -c -o $@ $<
+	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools $(RAFT_CFLAGS) -MT $@ -c -o $@ $<
 
 $(BUILD)/libkbroker.a: $(LIB_OBJ)
 $(BUILD)/codec.a: $(CODEC_OBJ)
@@ -191,7 +191,7 @@ $(BUILD)/gen/web_config.h: FORCE
 	@if $(PKG_CONFIG) --exists libmicrohttpd; then echo '#define KB_HAVE_MICROHTTPD'; fi > $@.tmp
 	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
 
-$(addprefix $(BUILD)/obj/web/,cmd_web.o library.o server.o): $(BUILD)/gen/web_config.h
+$(addprefix $(BUILD)/obj/web/,cmd_web.o server.o): $(BUILD)/gen/web_config.h
 $(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 
 # Whether libcurl is there, for backups in S3. Earlier versions lack options that they need.
@@ -200,7 +200,7 @@ $(BUILD)/gen/have_curl.h: FORCE
 	@if $(PKG_CONFIG) --atleast-version=7.88 libcurl; then echo '#define KB_HAVE_CURL'; fi > $@.tmp
 	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
 
-$(addprefix $(BUILD)/obj/backup/,store_s3.o store_s3_http.o): $(BUILD)/gen/have_curl.h
+$(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o): $(BUILD)/gen/have_curl.h
 
 # The script as a C string, so that the command can print it
 $(BUILD)/gen/completion_script.h: $(TOP)/tools/completion/kbroker.bash

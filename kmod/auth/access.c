@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What a client of the network or a process may do; see access.h. */
+/* Access checks for Kafka clients and local processes; see access.h. */
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -7,7 +7,6 @@
 #include "auth/access.h"
 #include "auth/mapping.h"
 #include "auth/user.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 
 struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
@@ -22,9 +21,8 @@ struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 	snprintf(identity->principal, size, "User:%s", principal);
 	return identity;
 }
-KBR_EXPORT_IF_KUNIT(kbr_identity_alloc);
 
-/* The client was refused: tell the audit trail. Return: false. */
+/* Record the client's refusal in the audit trail. Return: always false. */
 static noinline bool kbr_client_fails(const struct kbr_client *client, enum kbr_acl_operation operation,
 				      enum kbr_acl_resource resource, const char *name, s32 len)
 {
@@ -41,7 +39,7 @@ static bool kbr_client_fails_topic(const struct kbr_client *client, enum kbr_acl
 	return kbr_client_fails(client, operation, KBR_ACL_TOPIC, name, strlen(name));
 }
 
-/* @granted: the owner, group and mode of a topic allow it, and they count */
+/* Ask the ACLs. @granted: the principal is mapped to a Unix user to whom the topic's mode allows this. */
 static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_operation operation,
 			      enum kbr_acl_resource resource, const char *name, s32 len, bool granted)
 {
@@ -84,7 +82,7 @@ void kbr_client_refuse(const struct kbr_client *client, const char *without,
 			   client->identity->principal, client->identity->host);
 }
 
-/* Without ACLs */
+/* Is the client root or the broker's owner? These are the administrators when ACLs are off. */
 static bool kbr_client_is_owner(const struct kbr_client *client)
 {
 	kuid_t uid = client->cred->fsuid;
@@ -117,7 +115,7 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 
 /* ---- topics ---- */
 
-/* @what is one bit. */
+/* @what is a single KBR_MAY_* bit. */
 static bool kbr_client_asks_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 				  unsigned int what)
 {
@@ -125,7 +123,7 @@ static bool kbr_client_asks_topic(const struct kbr_client *client, const struct 
 				 strlen(topic->name), client->mapped && !kbr_access_check(topic, client->cred, what));
 }
 
-/* Without ACLs; as kbr_access_check() */
+/* Check the topic's owner, group and mode when ACLs are off, and audit a refusal. Return: as kbr_access_check(). */
 static int kbr_client_check_mode(const struct kbr_client *client, const struct kbr_topic *topic,
 				 unsigned int what)
 {
@@ -139,7 +137,7 @@ static int kbr_client_check_mode(const struct kbr_client *client, const struct k
 int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 			 unsigned int what)
 {
-	/* A broker of the cluster forwards for users of its devices, whom it has checked. */
+	/* Another broker of the cluster forwards requests for its device users, and has checked their rights. */
 	if (client->trusted && (!topic->internal || !(what & KBR_MAY_PRODUCE)))
 		return 0;
 	if (!kbr_access_uses_acls(client->broker))
@@ -148,7 +146,6 @@ int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic
 		return -EROFS;
 	return kbr_client_asks_topic(client, topic, what) ? 0 : -EACCES;
 }
-KBR_EXPORT_IF_KUNIT(kbr_client_use_topic);
 
 bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *name,
 			 enum kbr_acl_operation operation)
@@ -168,7 +165,7 @@ static bool kbr_client_mode_shows(const struct kbr_client *client, const struct 
 	       !kbr_access_check(topic, client->cred, KBR_MAY_PRODUCE) || kbr_client_owns(client, topic);
 }
 
-/* What the Unix user of a mapped principal may do with a topic, apart from its records */
+/* Does the topic's owner or mode allow a mapped principal an @operation other than reading or writing records? */
 static bool kbr_client_mode_grants(const struct kbr_client *client, const struct kbr_topic *topic,
 				   enum kbr_acl_operation operation)
 {
@@ -189,7 +186,6 @@ bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_top
 	return kbr_client_decide(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name),
 				 kbr_client_mode_grants(client, topic, operation));
 }
-KBR_EXPORT_IF_KUNIT(kbr_client_may_change);
 
 bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic *topic,
 			enum kbr_acl_operation operation)
@@ -198,7 +194,6 @@ bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic 
 		return kbr_client_may_change(client, topic, operation);
 	return kbr_client_mode_shows(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
 }
-KBR_EXPORT_IF_KUNIT(kbr_client_may_see);
 
 /* ---- groups and producers ---- */
 
@@ -221,7 +216,7 @@ bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *n
 	       kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));
 }
 
-/* As in Kafka, who may write to any topic needs no other ACL for this. A Unix user may be such a one. */
+/* As in Kafka, the right to write to any topic is enough. A mapped user may have that right through a mode. */
 bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 {
 	struct kbr_acl_query query = { .operation = KBR_ACL_WRITE, .resource = KBR_ACL_TOPIC };
@@ -236,15 +231,15 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 	quiet.quiet = true;
 	return kbr_client_asks_cluster(&quiet, KBR_ACL_IDEMPOTENT_WRITE) ||
 	       kbr_acl_allows_some(client->broker, &query) ||
-	       /* once more, to report the refusal */
+	       /* Repeat the first check, this time to audit the refusal. */
 	       kbr_client_asks_cluster(client, KBR_ACL_IDEMPOTENT_WRITE);
 }
 
 /* ---- processes ---- */
 
 /*
- * Does an ACL deny it to a principal that is mapped to the user of @cred, or to all principals? The
- * process has no address, so only ACLs for all hosts count.
+ * Does an ACL deny @operation to a principal that is mapped to the user of @cred, or to all principals? A process has
+ * no address, so only ACLs for all hosts count.
  */
 static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *broker,
 				  enum kbr_acl_operation operation, enum kbr_acl_resource resource,
@@ -283,7 +278,7 @@ static bool kbr_access_lacks_acls(struct kbr_broker *broker)
 	       (kbr_cluster_is_waiting(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES);
 }
 
-/* This happens only in the moments after a start, and no single event ends it, so it looks again and again. */
+/* Wait until the ACLs have arrived. Poll, because the wait only occurs just after a start and no one event ends it. */
 static int kbr_process_wait_acls(const struct kbr_topic *topic)
 {
 	while (kbr_access_lacks_acls(topic->broker)) {

@@ -2,10 +2,9 @@
 /*
  * The access control lists of a broker; see acl.h.
  *
- * Each change makes a new table and a new file of it. When the file has replaced the old one on
- * disk, the table replaces the old one in memory.
+ * Each change builds a new table and writes it to a new file. The table is replaced in memory only after the file has
+ * been replaced on disk.
  */
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
@@ -13,7 +12,6 @@
 
 #include "auth/acl.h"
 #include "base/host.h"
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "control/config_set.h"
@@ -44,10 +42,10 @@ void kbr_acls_free(struct kbr_broker *broker)
 	kbr_acl_table_free(broker->acls->table);
 }
 
-/* Decisions that connections remember are outdated. With the lock. */
+/* Invalidate the decisions that connections have cached. The caller holds @acls->lock for writing. */
 static void kbr_acls_outdate(struct kbr_acls *acls)
 {
-	/* Pairs with the acquire in server/permit.c. */
+	/* Pairs with the acquire in server/request.c. */
 	smp_store_release(&acls->generation, acls->generation + 1 ?: 1);
 }
 
@@ -57,14 +55,13 @@ void kbr_acls_ask_again(struct kbr_broker *broker)
 	kbr_acls_outdate(broker->acls);
 	up_write(&broker->acls->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_acls_ask_again);
 
 static const char *kbr_acls_config(struct kbr_broker *broker, const char *name)
 {
 	return kbr_config_set_get(&broker->config_set, name) ?: kbr_config_set_get(&broker->default_set, name);
 }
 
-/* With both locks. At a broker's start, all that are set are new. */
+/* Audit changed access configs; at a start, all set ones. The caller holds topics_sem and the ACL lock. */
 static void kbr_acls_audit_configs(struct kbr_broker *broker)
 {
 	static const char *const names[] = {
@@ -101,7 +98,7 @@ void kbr_acls_configure(struct kbr_broker *broker)
 	up_read(&broker->topics_sem);
 }
 
-/* Note the ACLs that only one of the tables has. Both have the same order. */
+/* Write an audit record for each ACL that is in only one of the two tables. Both are sorted alike. */
 static void kbr_acls_audit(struct kbr_broker *broker, const struct kbr_acl_table *old,
 			   const struct kbr_acl_table *table)
 {
@@ -136,7 +133,7 @@ void kbr_acls_set(struct kbr_broker *broker, struct kbr_acl_table *table)
 	kbr_acl_table_free(kbr_acls_replace(broker, table));
 }
 
-/* ---- questions ---- */
+/* ---- queries ---- */
 
 static bool kbr_acl_decide(struct kbr_broker *broker, const struct kbr_acl_query *query,
 			   bool (*decide)(const struct kbr_acl_table *table,
@@ -160,13 +157,11 @@ bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_query *query
 {
 	return kbr_acl_decide(broker, query, kbr_acl_table_allows);
 }
-KBR_EXPORT_IF_KUNIT(kbr_acl_allows);
 
 bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_query *query)
 {
 	return kbr_acl_decide(broker, query, kbr_acl_table_allows_some);
 }
-KBR_EXPORT_IF_KUNIT(kbr_acl_allows_some);
 
 u32 kbr_acl_each(struct kbr_broker *broker, const struct kbr_acl *filter, u32 skip,
 		 bool (*each)(const struct kbr_acl *acl, void *arg), void *arg)
@@ -185,11 +180,10 @@ u32 kbr_acl_each(struct kbr_broker *broker, const struct kbr_acl *filter, u32 sk
 	up_read(&acls->lock);
 	return i;
 }
-KBR_EXPORT_IF_KUNIT(kbr_acl_each);
 
 /* ---- changes ---- */
 
-/* Kafka's tools write IPv6 addresses in full. */
+/* Normalize the host, because Kafka's tools write IPv6 addresses uncompressed. */
 static bool kbr_acl_tidy_host(struct kbr_str *text, char host[KBR_ACL_HOST_MAX + 1])
 {
 	static_assert(KBR_ACL_HOST_MAX == KBR_HOST_TEXT_MAX);
@@ -211,7 +205,7 @@ int kbr_acl_take(struct kbr_acl *acl, bool filter, char host[KBR_ACL_HOST_MAX + 
 	return wrong ? kbr_refuse(why, -EINVAL, 0, "%s", wrong) : 0;
 }
 
-/* Has @table what @change makes, so that the file can stay? 0; 1: no; or why it cannot be made */
+/* Return: 1 if @table differs from @old and must be written; 0 if nothing changes; -errno to refuse @change. */
 static int kbr_acl_check_change(const struct kbr_acl_table *old, const struct kbr_acl_table *table,
 				const struct kbr_acl_change *change, struct kbr_refusal *why)
 {
@@ -254,7 +248,7 @@ int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why)
 	int err;
 
 	kbr_acls_configure(broker);
-	/* A member may still have the file, if it was standalone once. */
+	/* A cluster member ignores a file left over from standalone use. */
 	if (kbr_cluster_is_member(broker))
 		return 0;
 	err = kbr_checkpoint_read(broker->dir, KBR_ACLS_FILE, KBR_ACLS_BYTES_MAX, &text, &len);

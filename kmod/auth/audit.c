@@ -7,10 +7,10 @@
 #include <linux/minmax.h>
 #include <linux/slab.h>
 #include <linux/string.h>
+#include <linux/string_helpers.h>
 
 #include "auth/acl.h"
 #include "auth/audit.h"
-#include "auth/audit_log.h"
 #include "base/clock.h"
 #include "base/host.h"
 #include "broker/broker.h"
@@ -19,10 +19,10 @@
 #include "control/op.h"
 #include "kbr_workqueue.h"
 
-/* Most records of a kind in one report */
+/* Maximum number of records of one kind in a report */
 #define KBR_AUDIT_REFUSALS_MAX	16
 #define KBR_AUDIT_CHANGES_MAX	256
-/* Longer texts are cut, bytes: that of an ACL's value fits */
+/* Longer texts are truncated to this many bytes, which is enough to describe any ACL. */
 #define KBR_AUDIT_TEXT_MAX	(KBR_ACL_NAME_MAX + 128)
 
 static const char *const kbr_audit_operations[KBR_ACL_OPERATION_MAX + 1] = {
@@ -35,12 +35,12 @@ static const char *const kbr_audit_resources[KBR_ACL_RESOURCE_MAX + 1] = {
 };
 
 /**
- * struct kbr_audit_note - what a record is made of
- * @kind: its kind
- * @process: the calling process has done it
+ * struct kbr_audit_note - the input for one audit record
+ * @kind: the kind
+ * @process: the calling process is the actor
  * @op_id: see struct kbr_audit_record
- * @hash: of @text
- * @text: each may have any bytes; without an address the record lacks it
+ * @hash: hash of the texts
+ * @text: the texts, which may contain any bytes; one with a NULL pointer is left out of the record
  */
 struct kbr_audit_note {
 	enum kbroker_audit_kind kind;
@@ -53,6 +53,70 @@ struct kbr_audit_note {
 static struct kbr_audit *kbr_audit_of(const struct kbr_broker *broker)
 {
 	return &broker->acls->audit;
+}
+
+/* ---- the kernel's audit log ---- */
+
+/* An escaped text is truncated to this many bytes, so that the audit daemon accepts the whole record. */
+#define KBR_AUDIT_FIELD_MAX	2048
+
+static const char *const kbr_audit_kinds[KBR_AUDIT_KINDS] = {
+	[KBROKER_AUDIT_KIND_REFUSAL] = "refusal",
+	[KBROKER_AUDIT_KIND_OPEN_REFUSAL] = "open-refusal",
+	[KBROKER_AUDIT_KIND_LOGIN_FAILURE] = "login-failure",
+	[KBROKER_AUDIT_KIND_REQUEST] = "rights-request",
+	[KBROKER_AUDIT_KIND_CHANGE] = "rights-change",
+};
+
+static const char *const kbr_audit_fields[KBR_AUDIT_TEXTS] = {
+	[KBR_AUDIT_PRINCIPAL] = "principal",
+	[KBR_AUDIT_HOST] = "host",
+	[KBR_AUDIT_COMM] = "comm",
+	[KBR_AUDIT_OPERATION] = "operation",
+	[KBR_AUDIT_RESOURCE] = "resource",
+	[KBR_AUDIT_NAME] = "name",
+	[KBR_AUDIT_VALUE] = "value",
+};
+
+/* Escape spaces and quotes, at which log parsers split, so that user-supplied text cannot forge fields. */
+static void kbr_audit_log_text(struct audit_buffer *log, const char *field, const char *text, char *room)
+{
+	int len = string_escape_str(text, room, KBR_AUDIT_FIELD_MAX, ESCAPE_HEX | ESCAPE_NAP | ESCAPE_APPEND,
+				    " \"'\\");
+
+	audit_log_format(log, " %s=\"%.*s\"", field, min(len, KBR_AUDIT_FIELD_MAX), room);
+}
+
+/*
+ * Write @record of the broker @name to the kernel's audit log, if auditing is on (never without CONFIG_AUDIT).
+ * Documentation/security-reference.rst describes the format.
+ */
+static void kbr_audit_log(const char *name, const struct kbr_audit_record *record)
+{
+	struct audit_buffer *log;
+	unsigned int i;
+	char *room;
+
+	if (!audit_enabled)
+		return;
+	room = kmalloc(KBR_AUDIT_FIELD_MAX, GFP_KERNEL);
+	/* A report can have more records than the audit backlog holds, so use GFP_KERNEL to wait for space. */
+	log = audit_log_start(NULL, GFP_KERNEL, AUDIT_KERNEL_OTHER);
+	if (!log)
+		goto out;
+	audit_log_format(log, "module=kbroker event=%s broker=\"%s\"", kbr_audit_kinds[record->kind], name);
+	if (record->pid)
+		audit_log_format(log, " pid=%d uid=%u auid=%u", record->pid, record->uid, record->login_uid);
+	for (i = 0; room && i < KBR_AUDIT_TEXTS; i++)
+		if (record->text[i])
+			kbr_audit_log_text(log, kbr_audit_fields[i], record->text[i], room);
+	if (record->op_id)
+		audit_log_format(log, " op_id=%u", record->op_id);
+	audit_log_format(log, " times=%u missed=%u res=%d", record->times, record->missed,
+			 record->kind >= KBROKER_AUDIT_KIND_REQUEST);
+	audit_log_end(log);
+out:
+	kfree(room);
 }
 
 /* ---- reports ---- */
@@ -95,7 +159,7 @@ static void kbr_audit_work(struct work_struct *work)
 
 	spin_lock(&audit->lock);
 	audit->reported = get_jiffies_64();
-	/* What was noted since this run began is part of it. */
+	/* This run also reports the records added since it was started, so they need no run of their own. */
 	cancel_delayed_work(&audit->work);
 	spin_unlock(&audit->lock);
 	kbr_audit_report_all(audit);
@@ -118,7 +182,7 @@ void kbr_audit_free(struct kbr_broker *broker)
 {
 	struct kbr_audit *audit = kbr_audit_of(broker);
 
-	/* A flush could return while a run that has cancelled the next one still goes on. */
+	/* Cancel, not flush: a flush could return while a run that has cancelled its successor is still active. */
 	cancel_delayed_work_sync(&audit->work);
 	kbr_audit_report_all(audit);
 }
@@ -145,7 +209,7 @@ static size_t kbr_audit_len(const struct kbr_str *text)
 	return clamp(text->len, 0, KBR_AUDIT_TEXT_MAX);
 }
 
-/* A client's names may have zeros, which would hide the rest. */
+/* Replace NUL bytes in a client's names, because they would hide the rest of the text. */
 static char kbr_audit_char(const struct kbr_str *text, size_t index)
 {
 	return text->at[index] ?: '?';
@@ -180,7 +244,7 @@ static struct kbr_audit_record *kbr_audit_record_alloc(const struct kbr_audit_no
 	return record;
 }
 
-/* Is @note the same again? A process that a shell starts again and again counts as one. */
+/* Does @note repeat @record? The pid is ignored, so that a command run in a loop yields one record. */
 static bool kbr_audit_record_is(const struct kbr_audit_record *record, const struct kbr_audit_note *note)
 {
 	size_t i, j;
@@ -233,7 +297,7 @@ static void kbr_audit_add(struct kbr_broker *broker, struct kbr_audit_note *note
 		get_task_comm(comm, current);
 		note->text[KBR_AUDIT_COMM] = kbr_audit_str(comm);
 	}
-	/* One request can be refused thousands of names, which must not be compared with every record. */
+	/* One request can be refused for thousands of names. The hash avoids comparing each with every record. */
 	for (i = 0; i < KBR_AUDIT_TEXTS; i++)
 		note->hash = jhash(note->text[i].at, kbr_audit_len(&note->text[i]), note->hash);
 	spin_lock(&audit->lock);
@@ -243,7 +307,7 @@ static void kbr_audit_add(struct kbr_broker *broker, struct kbr_audit_note *note
 	spin_unlock(&audit->lock);
 }
 
-/* ---- what can happen ---- */
+/* ---- the audited events ---- */
 
 static void kbr_audit_describe(struct kbr_audit_note *note, const char *operation, const char *resource,
 			       const char *name)
@@ -253,7 +317,7 @@ static void kbr_audit_describe(struct kbr_audit_note *note, const char *operatio
 	note->text[KBR_AUDIT_NAME] = kbr_audit_str(name);
 }
 
-/* It was the Kafka client @user at @peer, as far as these are not NULL. */
+/* Add @note with the Kafka client @user at @peer as the actor. Either may be NULL. */
 static void kbr_audit_add_client(struct kbr_broker *broker, struct kbr_audit_note *note, const char *user,
 				 const struct sockaddr_storage *peer)
 {

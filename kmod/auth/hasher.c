@@ -12,7 +12,6 @@
 #include <net/ipv6.h>
 
 #include "auth/hasher.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "broker/waiter.h"
 #include "kbr_unaligned.h"
@@ -21,17 +20,17 @@
 #define KBR_HASHER_CLOSE_MS	2000
 
 /**
- * struct kbr_hasher - the passwords of one broker
- * @ref: the server holds one, and the open file
+ * struct kbr_hasher - a broker's queue of passwords to hash
+ * @ref: the server and the open file hold one reference each
  * @lock: guards all that follows
- * @waiting: those that the daemon has not read yet, by rank and then oldest first
- * @taken: those that it has read
- * @count: entries of both
- * @last_id: of the newest job
- * @round: rank of the one that was read last
+ * @waiting: jobs that the daemon has not read yet, by rank and then oldest first
+ * @taken: jobs that the daemon has read
+ * @count: number of jobs in both lists
+ * @last_id: id of the newest job
+ * @round: rank of the job that was read last
  * @open: the file is open
- * @stopped: the broker stops
- * @wait: readers, and the stop
+ * @stopped: the broker is stopping
+ * @wait: wait queue for readers and for kbr_hasher_stop()
  */
 struct kbr_hasher {
 	struct kref ref;
@@ -59,7 +58,6 @@ struct kbr_hasher *kbr_hasher_alloc(void)
 	init_waitqueue_head(&hasher->wait);
 	return hasher;
 }
-KBR_EXPORT_IF_KUNIT(kbr_hasher_alloc);
 
 static void kbr_hasher_free(struct kref *ref)
 {
@@ -70,7 +68,6 @@ void kbr_hasher_put(struct kbr_hasher *hasher)
 {
 	kref_put(&hasher->ref, kbr_hasher_free);
 }
-KBR_EXPORT_IF_KUNIT(kbr_hasher_put);
 
 void kbr_hasher_stop(struct kbr_hasher *hasher)
 {
@@ -83,7 +80,7 @@ void kbr_hasher_stop(struct kbr_hasher *hasher)
 
 /* ---- the clients' side ---- */
 
-/* A host with one address of an IPv6 network can usually use all of them. */
+/* Identify an IPv6 client by its /64 prefix, because one host can usually use every address in it. */
 static u64 kbr_hash_origin(const struct sockaddr_storage *peer)
 {
 	const struct in6_addr *in6 = &((const struct sockaddr_in6 *)peer)->sin6_addr;
@@ -101,7 +98,7 @@ static void kbr_hash_remove_locked(struct kbr_hasher *hasher, struct kbr_hash *h
 	hash->err = err;
 }
 
-/* Origins take turns, so that a few of them can neither hold up the others nor take all places. */
+/* Queue round robin by client address, so that a few hosts can neither delay the others nor fill the queue. */
 static bool kbr_hasher_queue_locked(struct kbr_hasher *hasher, struct kbr_hash *hash)
 {
 	struct kbr_hash *other;
@@ -151,7 +148,6 @@ int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbro
 	wake_up(&hasher->wait);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_hash_start);
 
 int kbr_hash_result(struct kbr_hasher *hasher, const struct kbr_hash *hash)
 {
@@ -172,7 +168,6 @@ void kbr_hash_end(struct kbr_hasher *hasher, struct kbr_hash *hash)
 	kfree_sensitive(hash->job);
 	hash->job = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_hash_end);
 
 /* ---- the daemon's side ---- */
 
@@ -191,7 +186,6 @@ struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher)
 	spin_unlock(&hasher->lock);
 	return job;
 }
-KBR_EXPORT_IF_KUNIT(kbr_hasher_take);
 
 static ssize_t kbr_hasher_read(struct file *file, char __user *buf, size_t size, loff_t *pos)
 {
@@ -241,7 +235,7 @@ static ssize_t kbr_hasher_write(struct file *file, const char __user *buf, size_
 	return err ?: (ssize_t)size;
 }
 
-/* Those that were not read yet wait for the next daemon. */
+/* Fail the jobs that the daemon has read. Unread jobs stay queued for the next daemon. */
 static void kbr_hasher_close(struct kbr_hasher *hasher)
 {
 	struct kbr_hash *hash, *next;

@@ -8,7 +8,7 @@
 #include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/user.h"
-#include "base/kunit.h"
+#include "base/tree.h"
 #include "broker/broker.h"
 
 static_assert(KBR_MAPPING_VALUE_SIZE <= KBROKER_ENTRY_MAX);
@@ -17,8 +17,8 @@ static_assert(KBROKER_PRINCIPAL_MAX == sizeof(KBR_USER_PREFIX) - 1 + KBROKER_SUB
 /**
  * struct kbr_mapping - one mapping
  * @node: in kbr_mappings.names
- * @cred: whom its clients act as, a reference
- * @name: of the principal, without "User:"
+ * @cred: a reference to the credentials that the principal's clients act with
+ * @name: the principal, without "User:"
  */
 struct kbr_mapping {
 	struct rb_node node;
@@ -122,24 +122,15 @@ const struct cred *kbr_mapping_lookup(struct kbr_broker *broker, const char *nam
 	spin_unlock(&mappings->lock);
 	return cred;
 }
-KBR_EXPORT_IF_KUNIT(kbr_mapping_lookup);
 
 const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER_SUBJECT_MAX + 1])
 {
 	struct kbr_mappings *mappings = broker->mappings;
 	const struct cred *cred = NULL;
-	struct kbr_mapping *next = NULL;
-	struct rb_node *node;
+	struct kbr_mapping *next;
 
 	spin_lock(&mappings->lock);
-	for (node = mappings->names.rb_node; node;) {
-		if (kbr_mapping_order(name, node) < 0) {
-			next = rb_entry(node, struct kbr_mapping, node);
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
+	next = rb_entry_safe(kbr_rb_after(name, &mappings->names, kbr_mapping_order), struct kbr_mapping, node);
 	if (next) {
 		strscpy(name, next->name, KBROKER_SUBJECT_MAX + 1);
 		cred = get_cred(next->cred);
@@ -157,7 +148,7 @@ static bool kbr_unix_cred_same(const struct cred *a, const struct cred *b)
 	       !memcmp(groups->gid, b->group_info->gid, groups->ngroups * sizeof(*groups->gid));
 }
 
-/* @fresh, or none, in the place of the mapping of @name. Return: whether that is a change */
+/* Replace the mapping of @name with @fresh, or delete it if @fresh is NULL. Return: whether anything changed. */
 static bool kbr_mappings_replace(struct kbr_mappings *mappings, const char *name, struct kbr_mapping *fresh)
 {
 	struct kbr_mapping *old;
@@ -203,7 +194,7 @@ void kbr_mapping_print(const struct kbr_unix_user *user, char value[KBR_MAPPING_
 		value += sprintf(value, " %u", from_kgid(&init_user_ns, user->groups[i]));
 }
 
-/* The next number of *@value, or an id that is not valid */
+/* Parse the next number in *@value. Return: U32_MAX, an invalid id, on error. */
 static u32 kbr_mapping_parse_id(char **value)
 {
 	const char *word = strsep(value, " ");
@@ -224,7 +215,7 @@ static bool kbr_mapping_parse(char *value, struct kbr_unix_user *user)
 	return !value && uid_valid(user->uid) && gid_valid(user->gid);
 }
 
-/* @user: NULL: the mapping was deleted. Without memory the record lacks the ids. */
+/* Audit a changed mapping, or a deleted one if @user is NULL. If memory is short, the record lacks the ids. */
 static void kbr_mapping_audit(struct kbr_broker *broker, const char *principal, const struct kbr_unix_user *user)
 {
 	char *value = user ? kmalloc(KBR_MAPPING_VALUE_SIZE, GFP_KERNEL) : NULL;
@@ -261,4 +252,3 @@ int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *valu
 		kbr_mapping_audit(broker, principal, value ? &user : NULL);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_mapping_set_entry);

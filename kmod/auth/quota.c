@@ -6,14 +6,9 @@
 
 #include "auth/audit.h"
 #include "auth/quota.h"
-#include "base/kunit.h"
+#include "base/tree.h"
 
-/**
- * struct kbr_quota_rule - quotas of an entity
- * @node: in kbr_quotas.rules
- * @limits: limits
- * @text: the entity
- */
+/* The quotas of the entity @text, in kbr_quotas.rules */
 struct kbr_quota_rule {
 	struct rb_node node;
 	struct kbr_quota_limits limits;
@@ -21,13 +16,13 @@ struct kbr_quota_rule {
 };
 
 /**
- * struct kbr_quota_account - what an entity has used
+ * struct kbr_quota_account - the usage of an entity
  * @node: in kbr_quotas.accounts
  * @idle: in kbr_quotas.idle, if @users is 0
- * @users: connections that use it, once for each kind (kbr_quotas.lock)
- * @limit: by kind: with which limit @paid was made (kbr_quotas.lock)
- * @paid: by kind: when all that was used is paid for (ktime_get_ns())
- * @text: the entity, with the names of a client
+ * @users: references from connections, one for each kind (kbr_quotas.lock)
+ * @limit: by kind: the limit with which @paid was computed (kbr_quotas.lock)
+ * @paid: by kind: the time at which the usage is paid off (auth/rate.h)
+ * @text: the entity as text, with the client's actual names in place of defaults
  */
 struct kbr_quota_account {
 	struct rb_node node;
@@ -82,7 +77,7 @@ static struct kbr_quota_rule *kbr_quotas_find(struct kbr_quotas *quotas, const c
 	return rb_entry_safe(node, struct kbr_quota_rule, node);
 }
 
-/* There are @more rules for Kafka clients, or one has changed. */
+/* A rule for Kafka clients has changed: adjust the count by @more, and make connections look up their quotas again. */
 static void kbr_quotas_changed(struct kbr_quotas *quotas, int more)
 {
 	u32 next = quotas->generation + 1;
@@ -91,7 +86,7 @@ static void kbr_quotas_changed(struct kbr_quotas *quotas, int more)
 	WRITE_ONCE(quotas->generation, next ?: 1);
 }
 
-/* @cgroup: the path, if @text is a cgroup; else "" */
+/* Create or update the rule for the entity @text. @cgroup is its path if the entity is a cgroup, else "". */
 static int kbr_quotas_put(struct kbr_quotas *quotas, const char *text, const char *cgroup,
 			  const struct kbr_quota_limits *limits)
 {
@@ -129,7 +124,7 @@ static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text, const ch
 		kbr_quotas_changed(quotas, -1);
 }
 
-/* Has the entity @text other limits than @limits (NULL: none)? A cluster also sends those that are known. */
+/* Do @limits (NULL: none) differ from those of the entity @text? A cluster also resends unchanged entries. */
 static bool kbr_quotas_differ(struct kbr_quotas *quotas, const char *text, const struct kbr_quota_limits *limits)
 {
 	const struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text);
@@ -167,44 +162,27 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value)
 	kfree(entity);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_set_entry);
 
-bool kbr_quota_find(struct kbr_broker *broker, const struct kbr_quota_entity *entity,
-		    struct kbr_quota_limits *limits)
+bool kbr_quota_find(struct kbr_broker *broker, const char *text, struct kbr_quota_limits *limits)
 {
-	char *text = kmalloc(KBR_QUOTA_TEXT_MAX + 1, GFP_KERNEL);
-	const struct kbr_quota_rule *rule = NULL;
+	const struct kbr_quota_rule *rule;
 
-	if (text && kbr_quota_print_entity(entity, text) > 0) {
-		mutex_lock(&broker->quotas->lock);
-		rule = kbr_quotas_find(broker->quotas, text);
-		if (rule)
-			*limits = rule->limits;
-		mutex_unlock(&broker->quotas->lock);
-	}
-	kfree(text);
+	mutex_lock(&broker->quotas->lock);
+	rule = kbr_quotas_find(broker->quotas, text);
+	if (rule)
+		*limits = rule->limits;
+	mutex_unlock(&broker->quotas->lock);
 	return rule;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_find);
 
 bool kbr_quota_next(struct kbr_broker *broker, char text[KBR_QUOTA_TEXT_MAX + 1],
 		    struct kbr_quota_limits *limits)
 {
 	struct kbr_quotas *quotas = broker->quotas;
-	const struct kbr_quota_rule *next = NULL;
-	struct rb_node *node;
+	const struct kbr_quota_rule *next;
 
 	mutex_lock(&quotas->lock);
-	for (node = quotas->rules.rb_node; node;) {
-		const struct kbr_quota_rule *rule = rb_entry(node, struct kbr_quota_rule, node);
-
-		if (strcmp(text, rule->text) < 0) {
-			next = rule;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
+	next = rb_entry_safe(kbr_rb_after(text, &quotas->rules, kbr_quota_rule_order), struct kbr_quota_rule, node);
 	if (next) {
 		strscpy(text, next->text, KBR_QUOTA_TEXT_MAX + 1);
 		*limits = next->limits;
@@ -212,7 +190,6 @@ bool kbr_quota_next(struct kbr_broker *broker, char text[KBR_QUOTA_TEXT_MAX + 1]
 	mutex_unlock(&quotas->lock);
 	return next;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_next);
 
 /* ---- accounts ---- */
 
@@ -234,7 +211,7 @@ static void kbr_quotas_forget(struct kbr_quotas *quotas, struct kbr_quota_accoun
 	kfree(account);
 }
 
-/* Called for each new account: forget up to two that owe nothing, and one that does if there are too many. */
+/* For each new account, check two idle ones. Free them if they are paid off, or if too many are idle. */
 static void kbr_quotas_trim(struct kbr_quotas *quotas)
 {
 	s64 long_ago = ktime_get_ns() - KBR_QUOTA_BURST_NS;
@@ -261,7 +238,7 @@ static bool kbr_quota_account_less(struct rb_node *node, const struct rb_node *o
 	return kbr_quota_account_order(rb_entry(node, struct kbr_quota_account, node)->text, other) < 0;
 }
 
-/* The account of the entity @text, and one more user of it; NULL without memory */
+/* Find or create the account of the entity @text, and take a reference. Return: NULL if out of memory. */
 static struct kbr_quota_account *kbr_quotas_open(struct kbr_quotas *quotas, const char *text)
 {
 	struct rb_node *node = rb_find(text, &quotas->accounts, kbr_quota_account_order);
@@ -293,9 +270,9 @@ static struct kbr_quota_account *kbr_quotas_open(struct kbr_quotas *quotas, cons
 /* ---- the quotas of a client ---- */
 
 /**
- * struct kbr_quota_step - quotas that may apply to a client
- * @parts: the entity has these
- * @named: with the client's own names; the others are for everybody else
+ * struct kbr_quota_step - one level in the precedence order of quotas
+ * @parts: the parts that the rule's entity has
+ * @named: the parts that carry the client's own name; the other parts are defaults
  */
 struct kbr_quota_step {
 	u8 parts;
@@ -306,7 +283,7 @@ struct kbr_quota_step {
 #define KBR_QUOTA_C	BIT(KBR_QUOTA_CLIENT)
 #define KBR_QUOTA_I	BIT(KBR_QUOTA_IP)
 
-/* Kafka's order: the first one with a limit of a kind counts */
+/* Kafka's precedence order: for each kind, the first rule with a limit applies. */
 static const struct kbr_quota_step kbr_quota_steps[] = {
 	{ KBR_QUOTA_U | KBR_QUOTA_C, KBR_QUOTA_U | KBR_QUOTA_C },
 	{ KBR_QUOTA_U | KBR_QUOTA_C, KBR_QUOTA_U },
@@ -320,7 +297,7 @@ static const struct kbr_quota_step kbr_quota_steps[] = {
 	{ KBR_QUOTA_I, 0 },
 };
 
-/* The text of @who with the parts in @parts alone, of which those in @named have names */
+/* Format the entity that has only the @parts of @who. Parts outside @named become defaults. */
 static int kbr_quota_print_some(const struct kbr_quota_entity *who, u8 parts, u8 named,
 				struct kbr_quota_entity *some, char text[KBR_QUOTA_TEXT_MAX + 1])
 {
@@ -333,17 +310,13 @@ static int kbr_quota_print_some(const struct kbr_quota_entity *who, u8 parts, u8
 	return kbr_quota_print_entity(some, text);
 }
 
-/**
- * struct kbr_quota_search - room for a search
- * @some: part of the client's entity
- * @text: its text
- */
+/* Scratch space for a quota lookup; @some is a part of the client's entity. */
 struct kbr_quota_search {
 	struct kbr_quota_entity some;
 	char text[KBR_QUOTA_TEXT_MAX + 1];
 };
 
-/* false: without memory */
+/* Attach an account for each of @limits whose kind @shares has none for yet. Return: false if out of memory. */
 static bool kbr_quota_take_rule(struct kbr_quotas *quotas, const struct kbr_quota_entity *who, u8 parts,
 				const struct kbr_quota_limits *limits, struct kbr_quota_search *search,
 				struct kbr_quota_shares *shares)
@@ -351,7 +324,7 @@ static bool kbr_quota_take_rule(struct kbr_quotas *quotas, const struct kbr_quot
 	struct kbr_quota_account *account;
 	unsigned int kind;
 
-	/* Each client that a quota for everybody else applies to has an account of its own. */
+	/* A default quota gives each client its own account, so the account is keyed by the client's names. */
 	if (kbr_quota_print_some(who, parts, parts, &search->some, search->text) < 0)
 		return true;
 	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++) {
@@ -364,7 +337,7 @@ static bool kbr_quota_take_rule(struct kbr_quotas *quotas, const struct kbr_quot
 		shares->limit[kind] = limits->limit[kind];
 		if (account->limit[kind] == limits->limit[kind])
 			continue;
-		/* What was used at another rate is forgiven. */
+		/* The limit has changed, so reset the usage. */
 		account->limit[kind] = limits->limit[kind];
 		kbr_rate_forgive(&account->paid[kind]);
 	}
@@ -421,7 +394,6 @@ void kbr_quota_look_up(struct kbr_broker *broker, const struct kbr_quota_entity 
 	mutex_unlock(&quotas->lock);
 	kfree(search);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_look_up);
 
 void kbr_quota_release(struct kbr_broker *broker, struct kbr_quota_shares *shares)
 {
@@ -431,9 +403,8 @@ void kbr_quota_release(struct kbr_broker *broker, struct kbr_quota_shares *share
 	kbr_quotas_give_back(broker->quotas, shares);
 	mutex_unlock(&broker->quotas->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_release);
 
-/* @always: also what has to be waited for */
+/* @always: charge @amount even if the client has to wait for it. */
 static u32 kbr_quota_use(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount, bool always)
 {
 	struct kbr_quota_account *account = shares->account[kind];
@@ -447,10 +418,8 @@ u32 kbr_quota_charge(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, 
 {
 	return kbr_quota_use(shares, kind, amount, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_charge);
 
 u32 kbr_quota_try(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount)
 {
 	return kbr_quota_use(shares, kind, amount, false);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_try);

@@ -2,10 +2,10 @@
 /*
  * The quotas of a broker (codec/auth/quota.h), and how much of them clients have used.
  *
- * A quota is a rate. What somebody uses is paid for by time that passes: a client that has used more
- * than ten seconds' worth waits until it is paid. All connections of the same user, or of the same
- * client id, pay together; each broker counts for itself. Quotas are entries of the broker's
- * metadata (ops/entry_ops.h). What cgroups use is counted in auth/cgroup_quota.h.
+ * A quota is a rate: usage is a debt that passing time pays off. A client that has used more than ten seconds' worth is
+ * throttled until the debt is paid. All connections of the same user, or of the same client id, share an account; each
+ * broker counts separately. ops/entry_ops.h stores and distributes the quotas. auth/cgroup_quota.h counts the usage of
+ * cgroups.
  */
 #ifndef _KBR_AUTH_QUOTA_H
 #define _KBR_AUTH_QUOTA_H
@@ -20,20 +20,20 @@
 #include "broker/broker.h"
 #include "codec/auth/quota.h"
 
-/* The kind of the entries that are quotas */
+/* A quota is stored as a name-value pair (broker/entry.h) whose name begins with this word. */
 #define KBR_QUOTA_ENTRY	"quota"
 
 struct kbr_quota_account;
 
 /**
  * struct kbr_quotas - the quotas of a broker
- * @cgroups: those of @rules that are for cgroups; they have a lock of their own
+ * @cgroups: the rules for cgroups, with their usage; they have their own lock
  * @lock: guards all that follows
- * @rules: struct kbr_quota_rule by the text of its entity
+ * @rules: the configured limits, struct kbr_quota_rule, sorted by the name of their entity (user, client id or address)
  * @count: number of @rules for Kafka clients (READ_ONCE)
- * @generation: changes with these; never 0 (READ_ONCE)
- * @accounts: struct kbr_quota_account by the text of its entity
- * @idle: those that no connection uses, longest first
+ * @generation: changes whenever a rule for Kafka clients is set or deleted; never 0 (READ_ONCE)
+ * @accounts: the usage counters, struct kbr_quota_account, sorted by the name of their entity
+ * @idle: accounts that no connection uses, longest idle first
  * @idle_count: entries of @idle
  */
 struct kbr_quotas {
@@ -49,10 +49,10 @@ struct kbr_quotas {
 
 /**
  * struct kbr_quota_shares - the quotas that apply to a connection
- * @generation: kbr_quotas.generation when they were looked up; 0: never
- * @account: who pays, by kind; a reference, or NULL: there is no limit
- * @limit: by kind
- * @fetched: the connection has sent a Fetch since they were looked up
+ * @generation: kbr_quotas.generation when the quotas were looked up; 0: never
+ * @account: per enum kbr_quota_kind, a reference to the usage counter to charge; NULL: there is no limit
+ * @limit: per enum kbr_quota_kind, the allowed rate
+ * @fetched: the connection has sent a Fetch since the quotas were looked up
  */
 struct kbr_quota_shares {
 	u32 generation;
@@ -78,33 +78,31 @@ static inline bool kbr_quotas_used(const struct kbr_broker *broker)
  * Return: 0; -EBADMSG; -ENOMEM.
  */
 int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value);
-/** kbr_quota_find() - the limits of an entity itself; false: it has none */
-bool kbr_quota_find(struct kbr_broker *broker, const struct kbr_quota_entity *entity,
-		    struct kbr_quota_limits *limits);
-/** kbr_quota_next() - the first entity whose text is after @text, and its limits; false: there is none */
+/** kbr_quota_find() - get the limits set for the entity named @text, ignoring defaults; false: it has none */
+bool kbr_quota_find(struct kbr_broker *broker, const char *text, struct kbr_quota_limits *limits);
+/** kbr_quota_next() - advance @text to the name of the next entity with a quota, and fill @limits; false at the end */
 bool kbr_quota_next(struct kbr_broker *broker, char text[KBR_QUOTA_TEXT_MAX + 1],
 		    struct kbr_quota_limits *limits);
 
 /**
  * kbr_quota_look_up() - find the quotas of a client, if @shares are outdated
- * @who: user and client id, or address: all parts have names
+ * @who: the client's user and client id, or its address; every part has a name
  *
- * For each kind, the most specific quota counts: those for both user and client id first, then those
- * for the user, then those for the client id; a name before everybody else. Without memory there is
- * no limit until the next request.
+ * For each kind, the most specific quota applies: user and client id first, then user, then client id, and a named
+ * entity before a default. If memory is short, there is no limit until the next request.
  */
 void kbr_quota_look_up(struct kbr_broker *broker, const struct kbr_quota_entity *who,
 		       struct kbr_quota_shares *shares);
-/** kbr_quota_release() - give @shares back; they can be looked up again */
+/** kbr_quota_release() - drop a connection's quota account references; kbr_quota_look_up() can refill @shares */
 void kbr_quota_release(struct kbr_broker *broker, struct kbr_quota_shares *shares);
 /**
- * kbr_quota_charge() - note that a client has used @amount
+ * kbr_quota_charge() - charge @amount to a client
  * @amount: bytes, connections, partitions, or nanoseconds (KBR_QUOTA_REQUEST)
  *
- * Return: milliseconds for which it has to wait; 0: none.
+ * Return: milliseconds for which the client is throttled; 0: not throttled.
  */
 u32 kbr_quota_charge(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount);
-/** kbr_quota_try() - the same, but what would have to wait is refused, and not charged */
+/** kbr_quota_try() - as kbr_quota_charge(), but charge nothing if the client would be throttled */
 u32 kbr_quota_try(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount);
 
 #endif /* _KBR_AUTH_QUOTA_H */

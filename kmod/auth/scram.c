@@ -6,7 +6,6 @@
 
 #include "auth/scram.h"
 #include "base/digest.h"
-#include "base/kunit.h"
 
 static int kbr_scram_mac(enum kbr_scram_kind kind, const u8 *key, const struct kvec *parts,
 			 unsigned int count, u8 *mac)
@@ -35,7 +34,6 @@ int kbr_scram_derive(struct kbr_credential *credential, enum kbr_scram_kind kind
 	memzero_explicit(key, sizeof(key));
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_derive);
 
 int kbr_scram_begin(struct kbr_broker *broker, struct kbr_scram *scram, enum kbr_scram_kind kind,
 		    const struct kbr_str *text, const char *nonce)
@@ -62,11 +60,10 @@ int kbr_scram_begin(struct kbr_broker *broker, struct kbr_scram *scram, enum kbr
 		 first.nonce.at, nonce, salt, scram->credential.iterations);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_begin);
 
 /*
- * Has the client repeated what both have said before? librdkafka before 2.6.1 puts its own nonce in
- * front once more. The proof covers what the broker has said in any case.
+ * Does the client's final message repeat the GS2 header and the combined nonce? librdkafka before 2.6.1 prepends its
+ * own nonce a second time. Accepting that is safe, because the proof covers the broker's message.
  */
 static bool kbr_scram_continues(const struct kbr_scram *scram, const struct kbr_scram_final *final)
 {
@@ -103,12 +100,12 @@ int kbr_scram_finish(const struct kbr_scram *scram, const struct kbr_str *text,
 	said[2] = (struct kvec){ (void *)scram->answer, strlen(scram->answer) };
 	said[3] = said[1];
 	said[4] = (struct kvec){ (void *)final.bare.at, final.bare.len };
-	/* Both in any case: the time must not tell what is wrong. */
+	/* Always compute both signatures, so that timing does not reveal what is wrong. */
 	err = kbr_scram_mac(scram->kind, credential->stored_key, said, ARRAY_SIZE(said), client) ?:
 	      kbr_scram_mac(scram->kind, credential->server_key, said, ARRAY_SIZE(said), server);
 	if (err)
 		return err;
-	/* The proof hides the client's key, of which the broker knows the hash. */
+	/* The proof is ClientKey XOR ClientSignature. Recover the key, and compare its hash with the stored key. */
 	for (i = 0; i < size; i++)
 		client[i] ^= final.proof[i];
 	err = kbr_scram_hash(scram->kind, client, client);
@@ -119,4 +116,3 @@ int kbr_scram_finish(const struct kbr_scram *scram, const struct kbr_str *text,
 	memzero_explicit(client, sizeof(client));
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_finish);

@@ -2,9 +2,9 @@
 /*
  * The users of a broker, in memory and in its directory; see user.h.
  *
- * The file has a line with its version, one with the key for decoys, and one for each
- * password. Each change writes a new file and renames it to this one. In a cluster, a
- * password is an entry of its metadata: "user SCRAM-SHA-256 alice" has the rest of the line.
+ * The file has a version line, a line with the key for fake salts ("decoy"), and one line for each password. Each
+ * change replaces the file by a rename. In a cluster, each password is a metadata entry with a name like "user
+ * SCRAM-SHA-256 alice" and the rest of the line as its value.
  */
 #include <linux/mm.h>
 #include <linux/random.h>
@@ -15,8 +15,8 @@
 #include "auth/user.h"
 #include "base/base64.h"
 #include "base/digest.h"
-#include "base/kunit.h"
 #include "base/limits.h"
+#include "base/tree.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/entry.h"
@@ -24,7 +24,7 @@
 
 #define KBR_USERS_FILE		".users"
 #define KBR_USERS_VERSION	"1"
-/* Longest line without the name and its end: mechanism, iterations, salt, two keys, spaces */
+/* Longest line without the name and the newline: mechanism, iterations, salt, two keys, spaces */
 #define KBR_USERS_LINE \
 	(13 + 10 + KBR_BASE64_LEN(KBROKER_SALT_MAX) + 2 * KBR_BASE64_LEN(KBR_SCRAM_DIGEST_MAX) + 5)
 #define KBR_USERS_BYTES_MAX \
@@ -37,12 +37,7 @@ static_assert(KBR_USER_NAME_MAX == KBR_SCRAM_USER_MAX);
 static_assert(BIT(KBR_SCRAM_SHA_256) == KBROKER_SASL_MECHANISM_SCRAM_SHA_256);
 static_assert(BIT(KBR_SCRAM_SHA_512) == KBROKER_SASL_MECHANISM_SCRAM_SHA_512);
 
-/**
- * struct kbr_user - one user
- * @node: in kbr_users.names
- * @credentials: by mechanism
- * @name: its name
- */
+/* A user in kbr_users.names; @credentials is indexed by mechanism. */
 struct kbr_user {
 	struct rb_node node;
 	struct kbr_credential credentials[KBR_SCRAM_KINDS];
@@ -53,13 +48,11 @@ const char *kbr_scram_kind_name(enum kbr_scram_kind kind)
 {
 	return kind == KBR_SCRAM_SHA_256 ? "SCRAM-SHA-256" : "SCRAM-SHA-512";
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_kind_name);
 
 size_t kbr_scram_size(enum kbr_scram_kind kind)
 {
 	return kind == KBR_SCRAM_SHA_256 ? 32 : 64;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_size);
 
 /* ---- in memory ---- */
 
@@ -73,33 +66,25 @@ static struct kbr_user *kbr_user_alloc(const char *name)
 	return user;
 }
 
-static struct kbr_user *kbr_users_find(const struct kbr_users *users, const char *name)
+static int kbr_user_order(const void *name, const struct rb_node *node)
 {
-	struct rb_node *node = users->names.rb_node;
-
-	while (node) {
-		struct kbr_user *user = rb_entry(node, struct kbr_user, node);
-		int order = strcmp(name, user->name);
-
-		if (!order)
-			return user;
-		node = order < 0 ? node->rb_left : node->rb_right;
-	}
-	return NULL;
+	return strcmp(name, rb_entry(node, struct kbr_user, node)->name);
 }
 
-/* Its name is free. */
+static bool kbr_user_less(struct rb_node *a, const struct rb_node *b)
+{
+	return kbr_user_order(rb_entry(a, struct kbr_user, node)->name, b) < 0;
+}
+
+static struct kbr_user *kbr_users_find(const struct kbr_users *users, const char *name)
+{
+	return rb_entry_safe(rb_find(name, &users->names, kbr_user_order), struct kbr_user, node);
+}
+
+/* The caller has checked that no user has this name. */
 static void kbr_users_insert(struct kbr_users *users, struct kbr_user *user)
 {
-	struct rb_node **link = &users->names.rb_node, *parent = NULL;
-
-	while (*link) {
-		parent = *link;
-		link = strcmp(user->name, rb_entry(parent, struct kbr_user, node)->name) < 0 ?
-			&parent->rb_left : &parent->rb_right;
-	}
-	rb_link_node(&user->node, parent, link);
-	rb_insert_color(&user->node, &users->names);
+	rb_add(&user->node, &users->names, kbr_user_less);
 	WRITE_ONCE(users->count, users->count + 1);
 }
 
@@ -112,7 +97,7 @@ static void kbr_users_note_iterations(struct kbr_users *users, const struct kbr_
 						  user->credentials[kind].iterations);
 }
 
-/* A password with @gone iterations was replaced or deleted: it may have been the slowest one. */
+/* A password with @gone iterations was replaced or deleted. Recompute the maximum if that password defined it. */
 static void kbr_users_lower_iterations(struct kbr_users *users, enum kbr_scram_kind kind, u32 gone)
 {
 	struct rb_node *node;
@@ -153,26 +138,15 @@ static void kbr_user_describe(const struct kbr_user *user, struct kbr_user_info 
 bool kbr_user_next(struct kbr_broker *broker, const char *name, struct kbr_user_info *info)
 {
 	struct kbr_users *users = broker->users;
-	struct kbr_user *next = NULL;
-	struct rb_node *node;
+	struct kbr_user *next;
 
 	down_read(&users->lock);
-	for (node = users->names.rb_node; node;) {
-		struct kbr_user *user = rb_entry(node, struct kbr_user, node);
-
-		if (strcmp(name, user->name) < 0) {
-			next = user;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
+	next = rb_entry_safe(kbr_rb_after(name, &users->names, kbr_user_order), struct kbr_user, node);
 	if (next)
 		kbr_user_describe(next, info);
 	up_read(&users->lock);
 	return next;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_next);
 
 bool kbr_user_find(struct kbr_broker *broker, const char *name, struct kbr_user_info *info)
 {
@@ -186,9 +160,8 @@ bool kbr_user_find(struct kbr_broker *broker, const char *name, struct kbr_user_
 	up_read(&users->lock);
 	return user;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_find);
 
-/* Random bytes that are always the same for @name, with every broker of a cluster */
+/* Derive the bytes of a fake salt. For a given @name they are stable, and equal on all brokers of a cluster. */
 static int kbr_users_decoy(struct kbr_broker *broker, const char *name, enum kbr_scram_kind kind,
 			   u8 random[32])
 {
@@ -216,7 +189,7 @@ int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_sc
 	int err;
 
 	memset(credential, 0, sizeof(*credential));
-	/* Made for all, or the time would tell who exists. */
+	/* Compute the fake credential for real users too, so that timing does not reveal which users exist. */
 	err = kbr_users_decoy(broker, name, kind, random);
 	if (err)
 		return err;
@@ -232,7 +205,6 @@ int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_sc
 	up_read(&users->lock);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_credential);
 
 u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind)
 {
@@ -246,7 +218,7 @@ u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind
 
 /* ---- as text ---- */
 
-/* Write "ITERATIONS SALT KEY KEY" at @text; what follows it */
+/* Write "ITERATIONS SALT KEY KEY" at @text. Return: the end of the text. */
 static char *kbr_credential_print(const struct kbr_credential *credential, enum kbr_scram_kind kind,
 				  char *text)
 {
@@ -261,7 +233,7 @@ static char *kbr_credential_print(const struct kbr_credential *credential, enum 
 	return text + strlen(text);
 }
 
-/* Write the passwords of @user at @text; what follows them */
+/* Write one line for each password of @user at @text. Return: the end of the text. */
 static char *kbr_user_print(const struct kbr_user *user, char *text)
 {
 	unsigned int kind;
@@ -278,7 +250,7 @@ static char *kbr_user_print(const struct kbr_user *user, char *text)
 	return text;
 }
 
-/* Write all users, with @fresh (may be NULL) in the place of the one that is called @name. */
+/* Rewrite the file, with the user @name replaced by @fresh, or left out if @fresh is NULL. */
 static int kbr_users_save(struct kbr_broker *broker, const char *name, const struct kbr_user *fresh)
 {
 	struct kbr_users *users = broker->users;
@@ -311,7 +283,7 @@ static int kbr_users_save(struct kbr_broker *broker, const char *name, const str
 	return err;
 }
 
-/* Bytes in base64, whose number the text tells; -EBADMSG: none, or more than @max */
+/* Decode the next word of @line as base64. Return: the number of bytes; -EBADMSG if invalid, empty or over @max. */
 static int kbr_users_get_bytes(char **line, u8 *data, size_t max)
 {
 	const char *text = strsep(line, " ");
@@ -343,7 +315,7 @@ static int kbr_users_parse_credential(char **line, enum kbr_scram_kind kind,
 	return 0;
 }
 
-/* The mechanism that is called @word, or KBR_SCRAM_KINDS */
+/* Return the mechanism named @word, or KBR_SCRAM_KINDS. */
 static unsigned int kbr_scram_kind_parse(const char *word)
 {
 	unsigned int kind;
@@ -353,7 +325,7 @@ static unsigned int kbr_scram_kind_parse(const char *word)
 	return kind;
 }
 
-/* A password; @line is not NULL */
+/* Parse one password line and add it to its user. @line is not NULL. */
 static int kbr_users_parse_line(struct kbr_users *users, char *line)
 {
 	unsigned int kind = kbr_scram_kind_parse(strsep(&line, " "));
@@ -366,7 +338,7 @@ static int kbr_users_parse_line(struct kbr_users *users, char *line)
 	err = kbr_users_parse_credential(&line, kind, &credential);
 	if (err)
 		return err;
-	/* what is left is the name, which may have spaces */
+	/* The rest of the line is the name, which may contain spaces. */
 	if (!line || !kbr_scram_is_name(line, strlen(line)))
 		return -EBADMSG;
 	user = kbr_users_find(users, line);
@@ -403,7 +375,7 @@ static int kbr_users_parse(struct kbr_users *users, char *text, struct kbr_refus
 		number++;
 		if (*line)
 			err = kbr_users_parse_line(users, line);
-		/* Without its end, a line was cut, and the name would be another one. */
+		/* A line without a final newline was truncated, and might name a different user. */
 		if (!err && *line && !text)
 			err = -EBADMSG;
 		cond_resched();
@@ -420,7 +392,7 @@ int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why)
 	char *text;
 	int err;
 
-	/* A member may still have the file, if it was standalone once. */
+	/* A cluster member ignores a file left over from standalone use. */
 	if (kbr_cluster_is_member(broker))
 		return 0;
 	err = kbr_checkpoint_read(broker->dir, KBR_USERS_FILE, KBR_USERS_BYTES_MAX, &text, &len);
@@ -428,7 +400,7 @@ int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why)
 		return 0;
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot read " KBR_USERS_FILE);
-	/* A zero would hide the users behind it. */
+	/* A NUL byte would hide the users after it from the parser. */
 	if (memchr(text, 0, len)) {
 		err = kbr_refuse(why, -EBADMSG, 0, KBR_USERS_FILE " is damaged: it has a zero byte");
 	} else {
@@ -442,7 +414,7 @@ int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why)
 
 /* ---- changes ---- */
 
-/* What @old (may be NULL) is once @change is made; NULL: no password is left, or -ENOMEM in *@err */
+/* Return a copy of @old (may be NULL) with @change applied. NULL: no password is left, or *@err is -ENOMEM. */
 static struct kbr_user *kbr_user_merge(const struct kbr_user *old,
 				       const struct kbr_user_change *change, int *err)
 {
@@ -507,9 +479,8 @@ int kbr_user_check(struct kbr_broker *broker, const struct kbr_user_change *chan
 		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d users", KBR_USERS_MAX);
 	return kbr_user_check_credentials(change, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_check);
 
-/* Note the passwords in which @old and @fresh differ; either may be NULL. */
+/* Write an audit record for each password that differs between @old and @fresh; either may be NULL. */
 static void kbr_users_audit(struct kbr_broker *broker, const struct kbr_user *old, const struct kbr_user *fresh)
 {
 	unsigned int kind;
@@ -525,7 +496,7 @@ static void kbr_users_audit(struct kbr_broker *broker, const struct kbr_user *ol
 	}
 }
 
-/* @fresh, or none, in the place of @old, or of none */
+/* Replace @old with @fresh in the tree, and free @old. Either may be NULL. */
 static void kbr_users_replace(struct kbr_broker *broker, struct kbr_user *old, struct kbr_user *fresh)
 {
 	struct kbr_users *users = broker->users;
@@ -565,7 +536,6 @@ int kbr_user_apply(struct kbr_broker *broker, const struct kbr_user_change *chan
 	kbr_users_replace(broker, old, fresh);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_apply);
 
 /* ---- in a cluster ---- */
 
@@ -592,13 +562,12 @@ int kbr_user_add_entries(const struct kbr_user_change *change, struct kbr_entry_
 	unsigned int kind;
 	int err = 0;
 
-	/* Also a password that this broker does not know: others may. */
+	/* Also delete a password that this broker does not know, because other brokers may have it. */
 	for (kind = 0; !err && kind < KBR_SCRAM_KINDS; kind++)
 		if ((change->put | change->del) & BIT(kind))
 			err = kbr_user_add_entry(list, change, kind);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_add_entries);
 
 int kbr_user_parse_entry(char *name, char *value, struct kbr_user_change *change)
 {
@@ -616,7 +585,6 @@ int kbr_user_parse_entry(char *name, char *value, struct kbr_user_change *change
 	return kbr_users_parse_credential(&value, kind, &change->credentials[kind]) ?:
 	       value ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_parse_entry);
 
 int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *change)
 {
@@ -629,4 +597,3 @@ int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *chang
 		kbr_users_replace(broker, old, fresh);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_user_take);

@@ -2,13 +2,11 @@
 /* Spare buffers for large frames; see buffer_cache.h. */
 #include <linux/atomic.h>
 #include <linux/log2.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/buffer_cache.h"
-#include "base/kunit.h"
 
-/* This processor's slots for buffers of @size bytes; NULL: these are not kept. The caller may move on to another. */
+/* Return this processor's slots for @size, or NULL if that size is not cached. The caller may migrate afterwards. */
 static void **kbr_buffer_cache_slots(struct kbr_buffer_cache __percpu *cache, size_t size)
 {
 	if (size <= BIT(KBR_BUFFER_CACHE_SHIFT_MIN - 1) || size > BIT(KBR_BUFFER_CACHE_SHIFT_MAX))
@@ -28,10 +26,9 @@ void *kbr_buffer_cache_alloc(struct kbr_buffer_cache __percpu *cache, size_t siz
 		if (buf)
 			return buf;
 	}
-	/* kmalloc() would round it up, too. */
+	/* Round up, so that the buffer fits any request of its size class. kmalloc() would do so anyway. */
 	return kvmalloc(roundup_pow_of_two(size), GFP_KERNEL);
 }
-KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_alloc);
 
 void kbr_buffer_cache_free(struct kbr_buffer_cache __percpu *cache, void *buf, size_t size)
 {
@@ -43,7 +40,6 @@ void kbr_buffer_cache_free(struct kbr_buffer_cache __percpu *cache, void *buf, s
 			return;
 	kvfree(buf);
 }
-KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_free);
 
 void kbr_buffer_cache_drain(struct kbr_buffer_cache __percpu *cache)
 {
@@ -58,4 +54,3 @@ void kbr_buffer_cache_drain(struct kbr_buffer_cache __percpu *cache)
 				kvfree(xchg(&local->buf[size][i], NULL));
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_drain);

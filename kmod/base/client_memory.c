@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Who holds how much of a limited memory; see client_memory.h. */
+/* Per-client accounting of a memory limit; see client_memory.h. */
 #include <linux/cred.h>
 #include <linux/random.h>
 #include <linux/siphash.h>
@@ -7,31 +7,48 @@
 #include <net/ipv6.h>
 
 #include "base/client_memory.h"
-#include "base/kunit.h"
 #include "base/user_limit.h"
 
-/* A holder may have this many times what is free */
+/* A holder may hold this many times the memory that is still free. */
 #define KBR_HOLDER_TIMES_FREE	7
-/* Who holds less than this part of the limit is never refused */
+/* A holder with less than 1/64 of the limit is never refused. */
 #define KBR_HOLDER_SMALL_PART	64
 
-enum kbr_holder_kind { KBR_HOLDER_USER, KBR_HOLDER_HOST, KBR_HOLDER_BROKER, KBR_HOLDER_UID, KBR_HOLDER_KINDS };
+enum kbr_holder_kind { KBR_HOLDER_USER, KBR_HOLDER_HOST, KBR_HOLDER_BROKER, KBR_HOLDER_UID };
 
-/* Secret, so that nobody can choose a name or an address that counts as somebody else */
-static siphash_key_t kbr_holder_keys[KBR_HOLDER_KINDS] __ro_after_init;
+/* The hash key is secret, so that a client cannot choose a name or address that collides with another client. */
+static siphash_key_t kbr_holder_key __ro_after_init;
+/* The id of the client that each holder was last computed for */
+static u64 kbr_holder_ids[KBR_HOLDERS];
 
 void __init kbr_holder_init(void)
 {
-	get_random_bytes(kbr_holder_keys, sizeof(kbr_holder_keys));
+	get_random_bytes(&kbr_holder_key, sizeof(kbr_holder_key));
 }
 
 /* The last byte is added, not hashed: neighbouring addresses and numbers never have the same holder. */
+u16 kbr_holder_of_id(u64 id)
+{
+	u32 hash = siphash_1u64(id >> 8, &kbr_holder_key);
+	u16 holder = 1 + (hash % (KBR_HOLDERS - 1) + (u8)id) % (KBR_HOLDERS - 1);
+
+	if (READ_ONCE(kbr_holder_ids[holder]) != id)
+		WRITE_ONCE(kbr_holder_ids[holder], id);
+	return holder;
+}
+
+u64 kbr_holder_id(u16 holder)
+{
+	return READ_ONCE(kbr_holder_ids[holder]);
+}
+
+/* Ids are stored (Documentation/disk-format.rst), so this hash and the numbers of the kinds must not change. */
 static u16 kbr_holder_of(enum kbr_holder_kind kind, const void *name, size_t len)
 {
+	const siphash_key_t key = { { kind } };
 	u8 last = len ? ((const u8 *)name)[--len] : 0;
-	u32 hash = siphash(name, len, &kbr_holder_keys[kind]);
 
-	return 1 + (hash % (KBR_HOLDERS - 1) + last) % (KBR_HOLDERS - 1);
+	return kbr_holder_of_id(siphash(name, len, &key) << 8 | last);
 }
 
 static u16 kbr_holder_of_number(enum kbr_holder_kind kind, __be32 number)
@@ -55,7 +72,6 @@ u16 kbr_holder_of_host(const struct sockaddr_storage *address)
 	/* A host with one address of a /64 can usually use all of them. */
 	return kbr_holder_of(KBR_HOLDER_HOST, host, sizeof(*host) / 2);
 }
-KBR_EXPORT_IF_KUNIT(kbr_holder_of_host);
 
 u16 kbr_holder_of_broker(s32 id)
 {

@@ -4,7 +4,6 @@
 #include <linux/slab.h>
 
 #include "base/digest.h"
-#include "base/kunit.h"
 
 int kbr_digest(const char *algorithm, const void *key, size_t key_len, const struct kvec *parts,
 	       unsigned int count, u8 *digest)
@@ -35,4 +34,3 @@ free:
 	crypto_free_shash(hash);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_digest);

@@ -11,7 +11,6 @@
 #include <linux/module.h>
 
 #include "base/error.h"
-#include "base/kunit.h"
 
 #define KBR_KAFKA_UNKNOWN_SERVER_ERROR	(-1)
 
@@ -19,7 +18,7 @@
  * struct kbr_error_map - one row
  * @err: positive errno
  * @code: Kafka's code
- * @alias: only from errno to code; another row answers for the code
+ * @alias: the row only maps the errno to the code; another row maps the code back
  * @name: Kafka's name
  */
 struct kbr_error_map {
@@ -97,7 +96,6 @@ s16 kbr_error_to_kafka(int err)
 	map = kbr_error_find(err);
 	return map ? map->code : KBR_KAFKA_UNKNOWN_SERVER_ERROR;
 }
-KBR_EXPORT_IF_KUNIT(kbr_error_to_kafka);
 
 /**
  * kbr_error_from_kafka() - errno for a Kafka error code
@@ -118,10 +116,9 @@ int kbr_error_from_kafka(s16 code)
 			return -kbr_errors[i].err;
 	return -EREMOTEIO;
 }
-KBR_EXPORT_IF_KUNIT(kbr_error_from_kafka);
 
 /**
- * kbr_error_name() - Kafka's name of what an errno means, for messages
+ * kbr_error_name() - return Kafka's name for an errno, for messages
  * @err: 0 or a negative errno
  *
  * Context: any.
@@ -136,4 +133,3 @@ const char *kbr_error_name(int err)
 	map = kbr_error_find(err);
 	return map ? map->name : "UNKNOWN_SERVER_ERROR";
 }
-KBR_EXPORT_IF_KUNIT(kbr_error_name);

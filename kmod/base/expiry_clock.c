@@ -4,7 +4,6 @@
 #include <linux/minmax.h>
 
 #include "base/expiry_clock.h"
-#include "base/kunit.h"
 
 void kbr_expiry_clock_init(struct kbr_expiry_clock *clock, s64 last_ms, s64 boot_ms,
 			   s64 ahead_ms, s64 left_ms)
@@ -15,7 +14,6 @@ void kbr_expiry_clock_init(struct kbr_expiry_clock *clock, s64 last_ms, s64 boot
 		.until_ms = ahead_ms ? boot_ms + clamp(left_ms, 1LL, KBR_CLOCK_DOUBT_MS) : 0,
 	};
 }
-KBR_EXPORT_IF_KUNIT(kbr_expiry_clock_init);
 
 s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_ms)
 {
@@ -24,7 +22,7 @@ s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_m
 
 	clock->seen_ms += jump;
 	if (abs(jump) < KBR_CLOCK_JUMP_MS)
-		clock->believed_ms += jump;	/* adjusted, as NTP does */
+		clock->believed_ms += jump;	/* a small adjustment, as by NTP */
 	else
 		clock->unsaved = true;
 	if (abs(clock->seen_ms - clock->believed_ms) < KBR_CLOCK_JUMP_MS ||
@@ -34,18 +32,17 @@ s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_m
 		clock->until_ms = 0;
 	} else if (abs(jump) >= KBR_CLOCK_JUMP_MS &&
 		   (abs(jump) > doubted || abs(jump) >= KBR_CLOCK_DOUBT_MS)) {
-		/* Short pauses of a machine that is off every night do not add up. */
+		/* Only a large jump restarts the period, so a machine that is off each night still gets trusted. */
 		clock->until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
 	}
 	return boot_ms + min(clock->seen_ms, clock->believed_ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_expiry_clock_read);
 
 s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 boot_ms)
 {
 	s64 ahead_ms = min(clock->seen_ms, clock->believed_ms) - other_ms;
 
-	/* After a jump back, the believed time is the later one, by which tombstones are kept. */
+	/* After a backward jump, keep the trusted time: it is the later one, which protects tombstones. */
 	if (ahead_ms < KBR_CLOCK_JUMP_MS || clock->believed_ms > clock->seen_ms)
 		return 0;
 	clock->believed_ms = other_ms;
@@ -53,4 +50,3 @@ s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 b
 	clock->unsaved = true;
 	return ahead_ms;
 }
-KBR_EXPORT_IF_KUNIT(kbr_expiry_clock_compare);

@@ -6,7 +6,6 @@
 #include <net/ipv6.h>
 
 #include "base/host.h"
-#include "base/kunit.h"
 
 void kbr_host_print(const struct sockaddr_storage *address, char *text, size_t size)
 {
@@ -20,7 +19,7 @@ void kbr_host_print(const struct sockaddr_storage *address, char *text, size_t s
 		snprintf(text, size, "%pI4", &((const struct sockaddr_in *)address)->sin_addr);
 }
 
-/* The kernel's parsers stop at the first character that is no part of an address. */
+/* in4_pton() and in6_pton() ignore trailing text. Accept only white space, or the full-length prefix @whole. */
 static bool kbr_host_ends(const char *rest, const char *end, const char *whole)
 {
 	while (end > rest && isspace(end[-1]))
@@ -54,4 +53,3 @@ bool kbr_host_tidy(const char *text, size_t len, char tidy[KBR_HOST_TEXT_MAX + 1
 	kbr_host_print(&address, tidy, KBR_HOST_TEXT_MAX + 1);
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_host_tidy);

@@ -6,16 +6,15 @@
 #include <linux/slab.h>
 #include <linux/time64.h>
 
-#include "base/kunit.h"
 #include "base/latency.h"
 #include "base/limits.h"
 
 #define KBR_LATENCY_BYTES	((KBR_LATENCY_SUM + 1) * sizeof(u64))
 
-/* Histograms that have entries for each processor */
+/* Number of histograms that have per-CPU entries */
 static atomic_t kbr_latency_locals;
 
-/* in us */
+/* Upper limit of each bucket, in microseconds */
 static const u32 kbr_latency_limits[] = {
 	10, 15, 20, 25, 30, 40, 50, 60, 80,
 	100, 150, 200, 250, 300, 400, 500, 600, 800,
@@ -34,7 +33,7 @@ static unsigned int kbr_latency_index(u64 ns)
 	unsigned int low = 1, high = KBR_LATENCY_COUNTS - 1;
 	u64 us;
 
-	/* The common case: it did not wait. */
+	/* Fast path for the common case, a request that did not wait. */
 	if (likely(ns <= 10 * NSEC_PER_USEC))
 		return 0;
 	us = div_u64(ns + NSEC_PER_USEC - 1, NSEC_PER_USEC);
@@ -95,7 +94,6 @@ void kbr_latency_add(struct kbr_latency *latency, s64 ns)
 	if (unlikely(!(atomic64_inc_return_relaxed(&shared[index]) % KBR_LATENCY_BUSY)))
 		kbr_latency_mark(latency);
 }
-KBR_EXPORT_IF_KUNIT(kbr_latency_add);
 
 u64 kbr_latency_read(const struct kbr_latency *latency, unsigned int index)
 {
@@ -106,10 +104,9 @@ u64 kbr_latency_read(const struct kbr_latency *latency, unsigned int index)
 
 	if (local)
 		for_each_possible_cpu(cpu)
-			sum += data_race(per_cpu_ptr(local, cpu)[index]);
+			sum += data_race(per_cpu_ptr(local, cpu)[index]); /* A statistic may miss the last count. */
 	return sum;
 }
-KBR_EXPORT_IF_KUNIT(kbr_latency_read);
 
 void kbr_latency_free(struct kbr_latency *latency)
 {
@@ -118,10 +115,8 @@ void kbr_latency_free(struct kbr_latency *latency)
 	free_percpu(latency->local);
 	kfree(latency->shared);
 }
-KBR_EXPORT_IF_KUNIT(kbr_latency_free);
 
 u32 kbr_latency_limit_us(unsigned int index)
 {
 	return kbr_latency_limits[index];
 }
-KBR_EXPORT_IF_KUNIT(kbr_latency_limit_us);

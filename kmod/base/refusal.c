@@ -2,7 +2,6 @@
 /* The reason for which a request is refused; see refusal.h. */
 #include <linux/kernel.h>
 
-#include "base/kunit.h"
 #include "base/refusal.h"
 
 int kbr_refuse(struct kbr_refusal *why, int err, int attr, const char *fmt, ...)
@@ -17,4 +16,3 @@ int kbr_refuse(struct kbr_refusal *why, int err, int attr, const char *fmt, ...)
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_refuse);

@@ -5,13 +5,12 @@
 #include <linux/percpu.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "base/spare.h"
 
 static DEFINE_PER_CPU(struct kbr_spare, kbr_spares[KBR_SPARE_USES]);
 
-/* No cgroup is charged for the buffer, since all use it. */
+/* No cgroup is charged for the buffer, since all processes share it. */
 static void kbr_spare_resize(struct kbr_spare *spare, size_t size)
 {
 	kvfree(spare->data);
@@ -60,4 +59,3 @@ void kbr_spares_drain(void)
 		}
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_spares_drain);

@@ -3,7 +3,6 @@
 #include <linux/cpumask.h>
 #include <linux/sched.h>
 
-#include "base/kunit.h"
 #include "base/turnstile.h"
 
 void kbr_turnstile_init(struct kbr_turnstile *turnstile)
@@ -31,7 +30,6 @@ bool kbr_turnstile_enter(struct kbr_turnstile *turnstile)
 {
 	return kbr_turnstile_ask(turnstile, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_turnstile_enter);
 
 bool kbr_turnstile_has_room(struct kbr_turnstile *turnstile)
 {
@@ -47,8 +45,7 @@ void kbr_turnstile_leave(struct kbr_turnstile *turnstile)
 	refused = turnstile->refused;
 	turnstile->refused = false;
 	spin_unlock_irq(&turnstile->wait.lock);
-	/* They stay in the queue until their works have run: once is enough. */
+	/* Refused callers stay in the wait queue until their work items run, so one wake-up is enough. */
 	if (refused)
 		wake_up_all(&turnstile->wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_turnstile_leave);

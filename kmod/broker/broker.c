@@ -13,7 +13,6 @@
 #include <linux/uuid.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/spare.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
@@ -25,26 +24,26 @@
 #include "control/hooks.h"
 #include "control/op.h"
 
-/* Guards the list of names; inner to every admin mutex, held briefly. */
+/* Protects the list of brokers. It nests inside every admin mutex and is held briefly. */
 static DEFINE_MUTEX(kbr_brokers_lock);
 static LIST_HEAD(kbr_brokers);
-/* The machine hibernates or restores an image, so the list must stay empty. */
+/* True while the machine hibernates or restores an image. No broker may be added to kbr_brokers meanwhile. */
 static bool kbr_brokers_hibernating;
 
-/* Brokers that exist, published or not: the module stays until there are none. */
+/* Number of allocated brokers, published or not. Module exit waits until it is 0. */
 static atomic_t kbr_brokers_count = ATOMIC_INIT(0);
 static DECLARE_WAIT_QUEUE_HEAD(kbr_brokers_wait);
-/* Frees brokers, whose own queues can't destroy themselves. */
+/* Brokers are freed on this workqueue, because a work item cannot destroy the workqueue that runs it. */
 static struct workqueue_struct *kbr_release_wq;
 
-/* ---- life ---- */
+/* ---- allocation and release ---- */
 
 static void kbr_broker_release_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, release);
 	unsigned int i;
 
-	/* A writer that was throttled while all ended may have asked for it. */
+	/* A writer that was throttled during the broker's stop may have queued the periodic work again. */
 	cancel_delayed_work_sync(&broker->upkeep);
 	kbr_trash_stop(broker);
 	kbr_trash_free(broker);
@@ -58,7 +57,7 @@ static void kbr_broker_release_work(struct work_struct *work)
 	kbr_config_set_free(&broker->config_set);
 	kbr_config_set_free(&broker->default_set);
 	mem_cgroup_put(broker->memcg);
-	/* It reports the rest of the audit trail in the namespace. */
+	/* The hook sends the remaining audit records over netlink, so call it before dropping the namespace. */
 	kbr_hooks.broker_free(broker);
 	kbr_net_put(broker->knet);
 	kbr_cluster_free(broker);
@@ -86,21 +85,20 @@ void kbr_broker_get(struct kbr_broker *broker)
 	kref_get(&broker->ref);
 }
 
-/* Any context: the freeing is a worker's. */
+/* Callable in any context, because a worker frees the broker. */
 void kbr_broker_put(struct kbr_broker *broker)
 {
 	if (broker)
 		kref_put(&broker->ref, kbr_broker_last_put);
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_put);
 
-/* What can fail of an allocation; all of it, or nothing. */
+/* Allocate @broker's directory path, workqueues, buffer cache and SRCU state. An error frees them all again. */
 static int kbr_broker_alloc_queues(struct kbr_broker *broker, const struct kbr_broker_params *params)
 {
 	broker->dir_path = kstrdup(params->dir, GFP_KERNEL);
 	/*
-	 * No workqueue of the module has WQ_MEM_RECLAIM. Reclaim never waits for one, and a full
-	 * file system flushes workqueues of its own, which such a worker must not wait for.
+	 * No workqueue of the module has WQ_MEM_RECLAIM. Memory reclaim never waits for them. Also, a write to a full
+	 * file system flushes that file system's workqueues, which a WQ_MEM_RECLAIM worker must not do.
 	 */
 	broker->ops_wq = alloc_ordered_workqueue("kbr-ops/%s", 0, params->name);
 	broker->work_wq = alloc_workqueue("kbr-work/%s", WQ_UNBOUND, 0, params->name);
@@ -199,7 +197,6 @@ struct kbr_broker *kbr_broker_get_in(struct kbr_net *knet)
 	mutex_unlock(&knet->admin);
 	return broker;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_get_in);
 
 struct kbr_broker *kbr_broker_lookup(const char *name)
 {
@@ -218,7 +215,6 @@ struct kbr_broker *kbr_broker_lookup(const char *name)
 	mutex_unlock(&kbr_brokers_lock);
 	return found;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_lookup);
 
 struct kbr_broker *kbr_broker_next(const char *after)
 {
@@ -234,7 +230,6 @@ struct kbr_broker *kbr_broker_next(const char *after)
 	mutex_unlock(&kbr_brokers_lock);
 	return best;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_next);
 
 int kbr_broker_publish(struct kbr_broker *broker, struct kbr_refusal *why)
 {
@@ -275,8 +270,8 @@ void kbr_broker_unlist(struct kbr_broker *broker)
 }
 
 /*
- * Linux wakes the network and the disks to save its image, so a broker would acknowledge
- * records that the resumed one writes over. Restoring an image ends a broker without a stop.
+ * Refuse hibernation while a broker runs. Linux wakes the network and the disks to save its image, so the broker would
+ * acknowledge records that it overwrites after the resume. Restoring an image would end the broker without a stop.
  */
 static int kbr_brokers_pm_notify(struct notifier_block *nb, unsigned long action, void *data)
 {
@@ -392,8 +387,8 @@ int kbr_broker_queue_locked(struct kbr_broker *broker, struct kbr_task *task, in
 	task->broker = broker;
 	*op_id = task->op->id;
 	/*
-	 * Those of the ordered queue wait for works of the other one: to lockdep, which
-	 * tells works apart by where they are initialized, they are two kinds.
+	 * The branches differ for lockdep, which gives each INIT_WORK() site its own class. Tasks on the ordered queue
+	 * wait for tasks on the other queue, which would look like a deadlock within one class.
 	 */
 	if (task->wq)
 		INIT_WORK(&task->work, kbr_task_work);
@@ -442,13 +437,15 @@ int kbr_broker_init(void)
 	err = kbr_partition_init();
 	if (err)
 		return err;
-	/* Not for reclaim: nobody waits for memory here, and it waits for SRCU's work. */
+	/* No WQ_MEM_RECLAIM: reclaim never waits for this queue, and its work waits for SRCU's workqueue. */
 	kbr_release_wq = alloc_workqueue("kbr-release", WQ_UNBOUND, 0);
 	if (!kbr_release_wq) {
 		kbr_partition_exit();
 		return -ENOMEM;
 	}
-	/* The lock waits for a hibernation that is past its notifiers. Only a second registration can fail. */
+	/*
+	 * lock_system_sleep() waits for a hibernation that is past its notifiers. Only a duplicate registration fails.
+	 */
 	sleep_flags = lock_system_sleep();
 	register_pm_notifier(&kbr_brokers_pm_notifier);
 	unlock_system_sleep(sleep_flags);
@@ -459,7 +456,7 @@ void kbr_broker_exit(void)
 {
 	unregister_pm_notifier(&kbr_brokers_pm_notifier);
 	wait_event(kbr_brokers_wait, !atomic_read(&kbr_brokers_count));
-	/* Waits for the last release to return, too. */
+	/* This also waits until the last release work has returned. */
 	destroy_workqueue(kbr_release_wq);
 	kbr_partition_exit();
 }

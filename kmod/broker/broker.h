@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A broker: a directory, its topics and its workers. Starting and stopping it
- * are operations. A running broker holds references on its file system and on
- * the module.
+ * A broker: a directory, its topics and its workers. Starting and stopping it are operations (control/op.h). A running
+ * broker holds references on its file system and on the module.
  *
- * Lifetime: created under the admin mutex of its namespace and counted with a
- * kref. The tables (kbr_net.broker and the list of names) hold one reference,
- * and so do each topic and the running state. A stop removes the broker from
- * the tables and marks it dead, so that readers get end of file and writers
- * -ENODEV. It waits for I/O sections (@io) and workers, closes the logs,
- * writes the marker of a clean stop and drops the last reference. When a
- * network namespace ends, the first two steps run at once and the broker's own
- * worker does the rest.
+ * Lifetime: a broker is created under the admin mutex of its namespace and counted with a kref. The tables
+ * (kbr_net.broker and the list of names), each topic and the running state hold references. A stop removes the broker
+ * from the tables and marks it dead, so that readers get end of file and writers -ENODEV. The stop then waits for
+ * workers and I/O sections (SRCU read sections of kbr_broker.io), closes the logs, writes the clean-shutdown marker and
+ * drops the last reference. When a network namespace ends, its broker is unlisted and marked dead at once, and the
+ * broker's own worker does the rest of the stop.
  */
 #ifndef _KBR_BROKER_BROKER_H
 #define _KBR_BROKER_BROKER_H
@@ -39,7 +36,7 @@
 #include "storage/clean_pace.h"
 #include "storage/log.h"
 
-/* Bits for the names of topics of which logs were deleted, see kbr_broker.checkpoints_stale */
+/* Size of the bitmap kbr_broker.checkpoints_stale, which is indexed by a hash of the topic name */
 #define KBR_STALE_BITS	1024
 
 struct kbr_acls;
@@ -66,7 +63,7 @@ struct kbr_mappings;
 struct kbr_entries;
 struct kbr_quotas;
 
-/* Longest pause between two runs of upkeep, which syncs what nobody waits for, ms */
+/* Longest interval between two runs of the periodic upkeep, which syncs appends that no writer waits for, ms */
 #define KBR_UPKEEP_MS_MAX	5000
 
 enum kbr_broker_state {
@@ -79,124 +76,123 @@ enum kbr_broker_state {
 
 /**
  * struct kbr_broker - one broker
- * @ref: kref: the namespace's table, the running state, each topic, each work
- *	item under way hold one
- * @node: on the module's list of names (its mutex is in broker.c)
+ * @ref: the namespace's table, the running state, each topic and each pending work item hold a reference
+ * @node: in the module's list of brokers (kbr_brokers_lock)
  * @knet: its namespace; a reference
- * @net_gone: the namespace ended
+ * @net_gone: the network namespace has been destroyed
  * @name: "kbroker", also the directory below /dev and the mount's source
- * @dir_path: directory as given by whoever started it
- * @dir: that directory; NULL once it stopped (operations only)
- * @minors_dir: for kbr_minors_next(); released with @dir
- * @device: of its file system
+ * @dir_path: path of the data directory, as the user gave it
+ * @dir: the open data directory; NULL after the stop (operations only)
+ * @minors_dir: directory of the file that records used minor numbers; released with @dir
+ * @device: device number of @dir's file system
  * @fstype: type of its file system
- * @inherit_uid: the start did not name an owner: what was kept applies
- * @inherit_gid: likewise for the group
- * @inherit_mode: likewise for the mode
- * @start: what its start works with; NULL otherwise
+ * @inherit_uid: the start request named no owner, so the stored one applies
+ * @inherit_gid: the start request named no group, so the stored one applies
+ * @inherit_mode: the start request named no mode, so the stored one applies
+ * @start: temporary state while the broker starts; otherwise NULL
  * @lock_file: its ".lock", locked while it runs
  * @id: node.id
  * @directory_id: directory.id of meta.properties; the start sets it under @topics_sem
  * @uid: owner of /dev/<name> and default owner of topics (READ_ONCE)
- * @gid: group, likewise
- * @mode: default mode of topics' nodes (e.g. 0660), likewise
+ * @gid: group of /dev/<name> and default group of topics (READ_ONCE)
+ * @mode: default mode of the topics' device nodes, such as 0660 (READ_ONCE)
  * @state: enum kbr_broker_state (kbr_broker_state(); changed under the admin mutex)
  * @dead: no new I/O (READ_ONCE; set before synchronize_srcu(&io))
- * @give_up: the start under way is to be given up (READ_ONCE)
- * @clean: it stopped cleanly last time (set by its start)
- * @io: read side held by every partition I/O section; never while waiting
+ * @give_up: the start that is in progress must be cancelled (READ_ONCE)
+ * @clean: the previous shutdown was clean (set by the start)
+ * @io: SRCU that keeps logs open; a read section is called an I/O section, and never spans a wait for records or acks
  * @config: effective configs; altered field by field while in use
- * @static_set: those that a start or netlink has set (@topics_sem)
- * @dynamic_set: those that Kafka clients have set, which override @static_set (@topics_sem)
- * @config_set: both together (@topics_sem)
- * @default_set: those set for all brokers of the cluster, which @config_set overrides
- *	(@topics_sem)
- * @env: what the logs share
+ * @static_set: configs set at a start or over netlink (@topics_sem)
+ * @dynamic_set: configs set by Kafka clients, which override @static_set (@topics_sem)
+ * @config_set: @static_set and @dynamic_set merged (@topics_sem)
+ * @default_set: configs set for all brokers of the cluster, which @config_set overrides (@topics_sem)
+ * @env: state that all logs share
  * @env_ready: @env and its syncer exist
  * @topics: by name, sorted (@topics_sem)
  * @topics_by_id: the same by UUID (@topics_sem)
- * @topics_sem: see locking.rst; never held over a disk
- * @topics_count: topics
+ * @topics_sem: see locking.rst; never held across disk I/O
+ * @topics_count: number of topics
  * @partitions_count: partitions of all topics
  * @trash: files of deleted topics and replicas
- * @metadata: the log of topics and configs, with what belongs to it
+ * @metadata: the log of topics and configs, with its buffers
  * @metadata_log: the log itself, NULL while it is not open
- * @ops_wq: ordered: start, topic operations, stop run one after the other
- * @work_wq: upkeep, recovery, scrub, repair
- * @stop: the work that ends it
- * @stop_op: the operation of @stop, or NULL; with @state RUNNING it waits for
- *	its request to leave (admin mutex)
- * @crash: it stops as if it had died (admin mutex, then @stop)
- * @release: frees it, on the module's own workqueue
- * @upkeep: periodic: retention, checkpoints, file cache, scrub
- * @checkpoint: writes the checkpoints, apart from @upkeep, since that takes long with many
- *	partitions
- * @checkpoint_lock: held over writing the checkpoint files; inner to nothing
- *	but the operations' order
- * @checkpoints_due: an offset that checkpoints hold has moved
- * @checkpoints_unknown: what the files say is not known: they could not be written, or the last
- *	stop was not a clean one (READ_ONCE, WRITE_ONCE)
- * @checkpoints_stale: topics of which they may list a log that was deleted: a bit for the hash of
- *	each name; see kbr_broker_refresh_checkpoints()
+ * @ops_wq: ordered workqueue for the admin operations, such as start, topic changes and stop
+ * @work_wq: workqueue for @upkeep, log recovery, the scrub (a background check for damage) and log repair
+ * @stop: work item that stops the broker
+ * @drain: work item that waits for held jobs before a planned stop
+ * @draining: a planned stop has begun, so queues hand out no job that it would take back (READ_ONCE)
+ * @stop_op: the operation of @stop, or NULL; while @state is RUNNING, the stop waits for @drain, or for the controller
+ *	to answer its request to leave (admin mutex)
+ * @crash: the stop simulates a crash (admin mutex, then @stop)
+ * @release: work item that frees the broker, on the module's own workqueue
+ * @upkeep: periodic work: retention, checkpoints, file cache, scrub; only it writes the members marked "(upkeep)"
+ * @held: deletes what the groups of retention.hold.groups have finished; apart from @upkeep, as it waits for brokers
+ * @checkpoint: writes the checkpoint files; separate from @upkeep, because that takes long with many partitions
+ * @checkpoint_lock: held while the checkpoint files are written; nests only inside operations
+ * @checkpoints_due: a checkpointed offset has changed
+ * @checkpoints_unknown: the contents of the checkpoint files are unknown: a write failed, or the last shutdown was
+ *	unclean (READ_ONCE, WRITE_ONCE)
+ * @checkpoints_stale: hashes of the topics for which the files may still list a deleted log; see
+ *	kbr_broker_refresh_checkpoints()
  * @checkpointed_ms: when @checkpoint was last queued (upkeep)
  * @epoch_highest: highest leader epoch of a partition, standalone; see broker_checkpoint.c
- * @epoch_saved: the same as the disk has it (@checkpoint_lock)
+ * @epoch_saved: the value of @epoch_highest that is on disk (@checkpoint_lock)
  * @retained_ms: when retention last ran (upkeep)
- * @expiry: the time by which records expire (upkeep)
+ * @expiry: the clock for retention, which distrusts jumps of the wall clock (upkeep)
  * @jumps_unsaved: the copy of @env.jumps on the disk is out of date (upkeep)
- * @peer_clock_ms: the earliest wall clock that other brokers have told since the last upkeep,
- *	less the time since boot; S64_MAX: none
- * @compare_until_ms: time since boot from which their clocks no longer count
+ * @peer_clock_ms: the earliest wall clock that other brokers have reported since the last upkeep, minus the time since
+ *	boot; S64_MAX: none
+ * @compare_until_ms: time since boot after which the other brokers' clocks are ignored
  * @scrub_ms: when the scrub last ran (upkeep)
- * @scrub_topic: topic that the scrub is in
- * @scrub_index: partition that the scrub is in
+ * @scrub_topic: topic that is being scrubbed
+ * @scrub_index: partition that is being scrubbed
  * @expiry_ms: the time by which records expire, as of the last upkeep (READ_ONCE; upkeep)
- * @latest_ms: the same, but the later of the two times while the clock is in doubt (likewise)
+ * @latest_ms: as @expiry_ms, but the later of the two possible times after a clock jump (READ_ONCE; upkeep)
  * @cleaner: compaction
  * @cleaner_topic: topic that is being compacted, "" none (@cleaner)
- * @cleaner_index: partition of it (@cleaner)
- * @move_throttle: kbr_replica_state.move_rate, for what it fetches and for what it sends
+ * @cleaner_index: partition that is being compacted (@cleaner)
+ * @move_throttle: enforces kbr_replica_state.move_rate: [0] for fetching, [1] for sending
  * @cleaner_throttle: log.cleaner.io.max.bytes.per.second
- * @cleaner_pace: leaves the disk to writers (@cleaner)
+ * @cleaner_pace: slows compaction down in favour of writers (@cleaner)
  * @memcg: memory cgroup of the process that started the broker; compaction is charged to it
- * @compacts: a log was compacted: the checkpoint of that is written (READ_ONCE, WRITE_ONCE)
- * @reserve: the reserve file is there
- * @repairing: partitions that wait for their disk to answer again (upkeep)
+ * @compacts: a log was compacted, so the cleaner checkpoint is written, too (READ_ONCE, WRITE_ONCE)
+ * @reserve: size of the file that holds back space for a full disk (disk_reserve.h); 0 if there is none
+ * @repairing: some partitions wait for the repair of their log after a failed sync (upkeep)
  * @found_full: this round of upkeep has found the disk full (upkeep)
  * @disk_full: the last round found the disk full: the controller should prefer other leaders
  *	(READ_ONCE)
  * @unsynced_wait: writers that wait for @env.unsynced_bytes or @forwards->bytes to
  *	fall, or for a leader
- * @throttled: there may be some (READ_ONCE; see kbr_broker_has_room())
- * @producer_ids: ids for idempotent producers of the network; allocated with the
- *	broker, as all up to @acls are (ops/broker_parts.c)
+ * @throttled: writers may be sleeping on @unsynced_wait (READ_ONCE; see kbr_broker_has_room())
+ * @producer_ids: ids for idempotent Kafka producers; this and the members up to @acls are allocated with the broker
+ *	(ops/broker_parts.c)
  * @forwards: device writes that wait for leaders on other brokers
- * @remotes: what device readers want from leaders on other brokers
- * @devgroup_outbox: messages about device groups to other brokers
- * @calls: requests to other brokers that somebody here waits for
+ * @remotes: reads that device readers request from leaders on other brokers
+ * @devgroup_outbox: messages to other brokers about consumer groups whose members are open /dev files
+ * @calls: requests to other brokers whose responses a local caller waits for
  * @shares: the queues of share groups that are in use here (share/queue.h)
- * @share_configs: the configs of share groups (groups/share_config.h)
- * @users: whom clients can authenticate as
+ * @share_configs: the configs of share groups (groups/share/config.h)
+ * @users: users that clients can authenticate as
  * @mappings: principals that act as Unix users (auth/mapping.h)
- * @entries: entries of the metadata (ops/entry_ops.h)
+ * @entries: users, ACLs, quotas and the like as stored name-value pairs (ops/entry_ops.h)
  * @quotas: how much clients may use (auth/quota.h)
- * @acls: what clients may do
- * @lost_records: records that failed syncs took after they were acknowledged
+ * @acls: access control lists
+ * @lost_records: acknowledged records that were lost to failed syncs
  * @handles: open devices
  * @handles_changes: counts opens and closes, for dumps of open devices
  * @started_ms: wall clock of the start
- * @listeners: given to its start, until they are added
- * @listeners_count: how many
+ * @listeners: listener settings from the start request, kept until the listeners are created
+ * @listeners_count: entries of @listeners
  * @server: its listeners and connections; NULL: it never had one (server/server.c)
- * @buffer_cache: memory for the frames of connections and links; upkeep frees what is kept
- * @latency: how long requests of clients took that concern no single topic, by Kafka's API keys
+ * @buffer_cache: memory for the frames of connections and links; @upkeep frees the cached buffers
+ * @latency: latency of client requests that concern no single topic, by Kafka API key
  * @fetcher: its links to other brokers; NULL: it has needed none yet (links/fetcher.c)
- * @groups: its consumer groups; NULL until its start is that far
- * @txns: its transactional ids; likewise
+ * @groups: its consumer groups; NULL until the start has created them
+ * @txns: its transactional ids; NULL until the start has created them
  * @incarnation: UUID of this start
  * @previous_epoch: broker epoch when it last stopped cleanly, -1 none or not known
  * @stored_epoch: last broker epoch that is on the disk, -1 none; operations write it (READ_ONCE)
- * @cluster: its part in a cluster; NULL: it is standalone (see cluster.h)
+ * @cluster: its cluster membership; NULL if it is standalone (see cluster.h)
  */
 struct kbr_broker {
 	struct kref ref;
@@ -242,10 +238,13 @@ struct kbr_broker {
 	struct workqueue_struct *ops_wq;
 	struct workqueue_struct *work_wq;
 	struct work_struct stop;
+	struct work_struct drain;
+	bool draining;
 	struct kbr_op *stop_op;
 	bool crash;
 	struct work_struct release;
 	struct delayed_work upkeep;
+	struct work_struct held;
 	struct work_struct checkpoint;
 	struct mutex checkpoint_lock;
 	atomic_t checkpoints_due;
@@ -271,7 +270,7 @@ struct kbr_broker {
 	struct kbr_clean_pace cleaner_pace;
 	struct mem_cgroup *memcg;
 	bool compacts;
-	bool reserve;
+	u32 reserve;
 	bool repairing;
 	bool found_full;
 	bool disk_full;
@@ -311,21 +310,20 @@ struct kbr_broker {
 };
 
 /**
- * struct kbr_broker_params - what "broker start" gives
- * @name: "kbroker" or another
- * @dir: absolute path
- * @minors_dir: set by kbr_broker_start(); taken over on success
- * @id: node.id, -1: what meta.properties says, or 1
+ * struct kbr_broker_params - parameters of "broker start"
+ * @name: name of the broker and of its directory below /dev, usually "kbroker"
+ * @dir: absolute path of the data directory
+ * @minors_dir: directory of the file of used minor numbers; set by kbr_broker_start(); the broker owns it on success
+ * @id: node.id; -1: take it from meta.properties, or use 1
  * @uid: owner
  * @gid: group
  * @mode: default mode of topics
- * @default_uid: nobody named an owner: what the broker kept from before goes
- *	before @uid
- * @default_gid: likewise for @gid
- * @default_mode: likewise for @mode
- * @configs: taken over (zeroed) on success
+ * @default_uid: the request named no owner, so a stored owner takes precedence over @uid
+ * @default_gid: the same for @gid
+ * @default_mode: the same for @mode
+ * @configs: broker configs; on success the broker takes ownership, and this member is zeroed
  * @listeners: where it listens; copied
- * @listeners_count: how many
+ * @listeners_count: entries of @listeners
  */
 struct kbr_broker_params {
 	const char *name;
@@ -345,17 +343,17 @@ struct kbr_broker_params {
 
 /** kbr_broker_get_in() - the broker of @knet with a reference, or NULL */
 struct kbr_broker *kbr_broker_get_in(struct kbr_net *knet);
-/** kbr_broker_lookup() - a running broker by name, any namespace (the file system's view); a reference or NULL */
+/** kbr_broker_lookup() - find a running broker by name, in any namespace; returns a reference or NULL */
 struct kbr_broker *kbr_broker_lookup(const char *name);
-/** kbr_broker_next() - the first by name after @after ("": of all), any namespace and state; a reference or NULL */
+/** kbr_broker_next() - get the next broker by name after @after ("": the first), in any namespace or state; or NULL */
 struct kbr_broker *kbr_broker_next(const char *after);
 void kbr_broker_get(struct kbr_broker *broker);
 void kbr_broker_put(struct kbr_broker *broker);
 /**
- * kbr_broker_has_room() - may more be appended, or is too much unsynced?
+ * kbr_broker_has_room() - are the unsynced bytes below their limit, so that writers may append?
  *
- * If it may not, kbr_broker_room_made() wakes @broker->unsynced_wait when it
- * may: ask again once you are on it.
+ * If this returns false, kbr_broker_room_made() wakes @broker->unsynced_wait when there is room. The caller must check
+ * again after it has joined that wait queue.
  */
 static inline bool kbr_broker_has_room(struct kbr_broker *broker)
 {
@@ -366,53 +364,53 @@ static inline bool kbr_broker_has_room(struct kbr_broker *broker)
 	return !kbr_log_env_exceeds(&broker->env, READ_ONCE(broker->config.unsynced_bytes_max));
 }
 
-/** kbr_broker_room_made() - unsynced bytes fell, or their limit rose: wake who waits for it */
+/** kbr_broker_room_made() - wake throttled writers after the unsynced bytes fell or their limit rose */
 void kbr_broker_room_made(struct kbr_broker *broker);
 
 const char *kbr_broker_state_name(enum kbr_broker_state state);
-/** kbr_broker_state() - a caller that finds it RUNNING sees what the start has set up */
+/** kbr_broker_state() - read the state; a caller that sees RUNNING also sees all that the start has set up */
 static inline enum kbr_broker_state kbr_broker_state(const struct kbr_broker *broker)
 {
 	return smp_load_acquire(&broker->state);	/* pairs with kbr_broker_start_run() */
 }
 
-/** kbr_broker_check_running() - 0, or -ENODEV with the reason */
+/** kbr_broker_check_running() - return 0 if @broker is running; otherwise -ENODEV, with the reason in @why */
 int kbr_broker_check_running(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_broker_init()/exit() - the list of brokers; exit waits until no broker exists */
+/** kbr_broker_init()/exit() - set up and tear down the module's list of brokers; exit waits until all are freed */
 int kbr_broker_init(void);
 void kbr_broker_exit(void);
 
 /* For ops/, which starts and stops brokers */
 
-/** kbr_broker_alloc() - a broker that nobody finds yet, with one reference; NULL on -ENOMEM */
+/** kbr_broker_alloc() - allocate an unpublished broker with one reference; NULL without memory */
 struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broker_params *params);
 /**
- * kbr_broker_publish() - put it on the list of names, which takes a reference
+ * kbr_broker_publish() - add @broker to the module's list of brokers, which takes a reference
  *
  * Return: 0; -EEXIST, -EBUSY: another broker of this kernel has its name or its directory;
  * -EAGAIN: the machine is hibernating.
  */
 int kbr_broker_publish(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_broker_unlist() - take it off the list of names, whose reference is then the caller's */
+/** kbr_broker_unlist() - remove @broker from the module's list; the caller inherits the list's reference */
 void kbr_broker_unlist(struct kbr_broker *broker);
-/** kbr_broker_unpublish() - take it off its namespace and the list of names, and drop their references */
+/** kbr_broker_unpublish() - remove @broker from its namespace and the module's list, and drop both references */
 void kbr_broker_unpublish(struct kbr_broker *broker);
-/** kbr_broker_put_dirs() - release its directories, when it has stopped or failed to start */
+/** kbr_broker_put_dirs() - release @broker's directories after a stop or a failed start */
 void kbr_broker_put_dirs(struct kbr_broker *broker);
-/** kbr_broker_wait_queue() - woken when a broker starts or ends */
+/** kbr_broker_wait_queue() - return the wait queue that is woken when any broker starts or stops */
 wait_queue_head_t *kbr_broker_wait_queue(void);
-/** kbr_broker_wake_waiters() - wake them; any context */
+/** kbr_broker_wake_waiters() - wake kbr_broker_wait_queue(); any context */
 void kbr_broker_wake_waiters(void);
-/** kbr_brokers_wait_stopped() - wait until no broker is on the list of names; false: not within @timeout jiffies */
+/** kbr_brokers_wait_stopped() - wait until no broker is listed; returns false after @timeout jiffies */
 bool kbr_brokers_wait_stopped(unsigned long timeout);
 
 /**
- * struct kbr_task - a piece of work on a queue of the broker
+ * struct kbr_task - the work item that carries out an operation
  * @work: its work item
- * @wq: where it is queued; NULL: the ordered queue
+ * @wq: workqueue to use; NULL: the broker's ordered queue
  * @broker: a reference
- * @op: its operation; @run must not end it
- * @run: does it; its return is the operation's end; frees what it holds
+ * @op: the asynchronous admin operation (control/op.h); it is completed after @run returns, not by @run
+ * @run: does the work; its return value becomes the result of @op
  */
 struct kbr_task {
 	struct work_struct work;
@@ -426,18 +424,18 @@ struct kbr_task {
 /**
  * kbr_broker_queue() - queue @task, whose @run and @free are set, as an operation
  *
- * Context: takes the admin mutex. Return: 0; -ENODEV not running, -ENOMEM: then
- * @task is still the caller's.
+ * Context: takes the admin mutex.
+ * Return: 0; -ENODEV if the broker is not running; -EBUSY; -ENOMEM. After an error the caller still owns @task.
  */
 int kbr_broker_queue(struct kbr_broker *broker, struct kbr_task *task, int kind,
 		     const char *object, u32 *op_id, struct kbr_refusal *why);
-/** kbr_broker_queue_locked() - the same, with the admin mutex held and whatever the broker's state */
+/** kbr_broker_queue_locked() - kbr_broker_queue() with the admin mutex held, in any state of the broker */
 int kbr_broker_queue_locked(struct kbr_broker *broker, struct kbr_task *task, int kind,
 			    const char *object, u32 *op_id);
-/** kbr_broker_raise() - raise an event that says how it is */
+/** kbr_broker_raise() - send a netlink event with the current state of @broker */
 void kbr_broker_raise(struct kbr_broker *broker);
 void kbr_broker_set_state(struct kbr_broker *broker, enum kbr_broker_state state);
-/** kbr_broker_wake() - wake everybody who sleeps on anything of it */
+/** kbr_broker_wake() - wake all readers and writers that sleep on any topic of @broker */
 void kbr_broker_wake(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_BROKER_H */

@@ -8,9 +8,9 @@
  * kbr_broker_save_offsets() skips that step: it is enough, and cheaper, if one offset has
  * to be on the disk.
  *
- * Clients remember the leader epoch of a partition and refuse an older one. In a cluster the
- * controller remembers them, too. A standalone broker keeps the highest that any of its partitions
- * ever had: the logs know only epochs in which something was appended, and synced.
+ * Clients remember the leader epoch of a partition and refuse an older one. In a cluster the controller stores the
+ * epochs. A standalone broker saves the highest epoch that any of its partitions ever had, because the logs only record
+ * epochs in which records were appended and synced.
  */
 #include <linux/bsearch.h>
 #include <linux/mm.h>
@@ -19,7 +19,6 @@
 #include <linux/srcu.h>
 #include <linux/stringhash.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/partition.h"
@@ -27,7 +26,7 @@
 #include "broker/topic.h"
 #include "storage/checkpoint.h"
 
-/* One offset read; entries of one topic share no memory: this lives for a start only */
+/* One entry of a checkpoint file. Each has its own copy of the topic name, as the table only lives during the start. */
 struct kbr_offset_row {
 	char *topic;
 	u32 partition;
@@ -92,7 +91,6 @@ void kbr_offset_table_free(struct kbr_offset_table *table)
 	kvfree(table->rows);
 	kfree(table);
 }
-KBR_EXPORT_IF_KUNIT(kbr_offset_table_free);
 
 /**
  * kbr_offset_table_read() - read a checkpoint
@@ -100,9 +98,8 @@ KBR_EXPORT_IF_KUNIT(kbr_offset_table_free);
  * @path: checkpoint
  * @out: result; kbr_offset_table_free() it
  *
- * A file that is missing or damaged gives an empty table: less is known then,
- * and recovery reads more. Return: 0; -ENOMEM; -EPROTONOSUPPORT a newer
- * version.
+ * A file that is missing or damaged gives an empty table: recovery then has to scan more of each log. Return: 0;
+ * -ENOMEM; -EPROTONOSUPPORT a newer version.
  */
 int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offset_table **out)
 {
@@ -127,7 +124,6 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 	*out = table;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_offset_table_read);
 
 static const struct kbr_offset_row *kbr_offset_table_row(const struct kbr_offset_table *table,
 							 const char *topic, u32 partition)
@@ -139,7 +135,7 @@ static const struct kbr_offset_row *kbr_offset_table_row(const struct kbr_offset
 	return bsearch(&key, table->rows, table->count, sizeof(key), kbr_offset_row_order);
 }
 
-/* A file that can be read lists at least the metadata log. */
+/* A readable file lists at least the metadata log, so an empty table means that the file could not be read. */
 bool kbr_offset_table_lacks(const struct kbr_offset_table *table, const char *topic, u32 partition)
 {
 	return !kbr_offset_table_is_empty(table) && !kbr_offset_table_row(table, topic, partition);
@@ -151,7 +147,6 @@ s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topi
 
 	return row ? max(row->offset, 0LL) : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_offset_table_find);
 
 /* ---- write ---- */
 
@@ -246,10 +241,7 @@ static void kbr_offsets_sync(struct kbr_broker *broker)
 	srcu_read_unlock(&broker->io, idx);
 }
 
-/*
- * Has @part no log that anything could be said of? What the one before has
- * promised does not hold for one that is copied anew.
- */
+/* Has @part no log to checkpoint? The offsets of an earlier replica must not be applied to a newly copied log. */
 static bool kbr_offset_is_void(const struct kbr_partition *part)
 {
 	switch (kbr_partition_state(part)) {
@@ -262,9 +254,10 @@ static bool kbr_offset_is_void(const struct kbr_partition *part)
 }
 
 /*
- * The log start, as Kafka does only where delete-records or retention moved it. With @point, the
- * recovery point is noted before that: a log that begins later by the time the recovery
- * points are written would be said to have what was never synced.
+ * Return the log start to checkpoint, or -1 to omit it: as in Kafka, only starts that delete-records or retention moved
+ * are listed. If @point is set, this function also samples the recovery point, before the log start. Otherwise the log
+ * start could advance between the writes of the two files, and the recovery point would vouch for records that were
+ * never synced.
  */
 static s64 kbr_offset_note_start(struct kbr_partition *part, bool point)
 {
@@ -272,7 +265,7 @@ static s64 kbr_offset_note_start(struct kbr_partition *part, bool point)
 	s64 start = -1;
 	int idx;
 
-	/* An I/O section: no new log takes the place of this one before its point is noted. */
+	/* The SRCU section keeps a new log from replacing this one while its offsets are sampled. */
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_offset_is_void(part)) {
 		if (point)
@@ -295,8 +288,8 @@ static s64 kbr_offset_start_alone(struct kbr_partition *part)
 }
 
 /*
- * A log that is closed, or could not be opened, remembers its recovery point. If that were
- * forgotten, the next start would take damage for a torn tail.
+ * A log that is closed or failed to open keeps its recovery point, or the next start would mistake damage for a torn
+ * tail.
  */
 static s64 kbr_offset_recovery(struct kbr_partition *part)
 {
@@ -305,10 +298,10 @@ static s64 kbr_offset_recovery(struct kbr_partition *part)
 
 static s64 kbr_offset_hw(struct kbr_partition *part)
 {
-	/* The limit first: once it is lifted, the truncation has lowered what is read next. */
+	/* Read checkpoint_max before the high watermark: a truncation lowers the watermark, then resets the cap. */
 	s64 most = smp_load_acquire(&part->log.checkpoint_max);	/* pairs with kbr_log_limit_checkpoint() */
 
-	/* A log that is missed stays in the file. */
+	/* A missing log stays listed, so that the next start also notices that it is missing. */
 	if (kbr_offset_is_void(part))
 		return part->replicas && READ_ONCE(part->replicas->absent) ? 0 : -1;
 	/* Records that are appended after a truncation are not committed yet. */
@@ -349,7 +342,7 @@ static s64 kbr_offset_log_cleaned(struct kbr_log *log)
 	return kbr_log_cleaned(log);
 }
 
-/* The recovery points that were noted are on the disk. */
+/* Tell each log that its sampled recovery point is now on disk. */
 static void kbr_offsets_note_saved(struct kbr_broker *broker)
 {
 	struct kbr_partition *part;
@@ -362,7 +355,7 @@ static void kbr_offsets_note_saved(struct kbr_broker *broker)
 			kbr_log_note_saved(&part->log);
 }
 
-/* Most brokers never compact anything. */
+/* The cleaner checkpoint is only written once a log was compacted, which most brokers never do. */
 static int kbr_offsets_write_cleaned(struct kbr_broker *broker)
 {
 	if (!READ_ONCE(broker->compacts))
@@ -415,9 +408,9 @@ int kbr_broker_save_offsets(struct kbr_broker *broker)
 	int err;
 
 	mutex_lock(&broker->checkpoint_lock);
-	/* a topic deleted from here on may be among what is written: it notes its name again */
+	/* Clear the stale bits before writing, so that the bit of a topic deleted during the write survives. */
 	bitmap_zero(broker->checkpoints_stale, KBR_STALE_BITS);
-	/* First: what is below a log's start need not be durable, so it must not be vouched for. */
+	/* Write the log starts first, so that no recovery point vouches for unsynced records below a start. */
 	err = kbr_offsets_write(broker, KBR_START_CHECKPOINT, kbr_offset_start,
 				kbr_offset_log_start);
 	if (!err)
@@ -436,13 +429,12 @@ int kbr_broker_save_offsets(struct kbr_broker *broker)
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_save_offsets);
 
 int kbr_broker_save_cut(struct kbr_broker *broker, struct kbr_log *log)
 {
 	bool saved;
 
-	/* Also waits for a file that is being written with an older limit. */
+	/* Taking the lock waits for a checkpoint write that began before log->checkpoint_max was lowered. */
 	mutex_lock(&broker->checkpoint_lock);
 	saved = !READ_ONCE(broker->checkpoints_unknown) &&
 		log->checkpoint_noted <= log->checkpoint_max && log->start_noted >= log->start_min &&
@@ -456,16 +448,15 @@ int kbr_broker_write_checkpoints(struct kbr_broker *broker)
 {
 	bool markers;
 
-	/* First: the offsets of logs that change during the sync are due again. */
+	/* Clear checkpoints_due first, so that a log that changes during the sync causes another checkpoint. */
 	atomic_set(&broker->checkpoints_due, 0);
 	markers = kbr_journal_checkpoint(&broker->env.journal);
 	kbr_offsets_sync(broker);
-	/* The next one sees whether these logs are still busy. */
+	/* The next checkpoint must find out whether logs that use the journal or preallocation have become idle. */
 	if (markers || atomic64_read(&broker->env.preallocated))
 		atomic_set(&broker->checkpoints_due, 1);
 	return kbr_broker_save_offsets(broker);
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_write_checkpoints);
 
 static unsigned int kbr_offsets_stale_bit(const char *topic)
 {
@@ -487,7 +478,7 @@ int kbr_broker_refresh_checkpoints(struct kbr_broker *broker, const char *topic)
 
 /* ---- the highest leader epoch ---- */
 
-/* Kafka's format of offset checkpoints, with one entry, the metadata log's. */
+/* The epoch file has Kafka's offset checkpoint format, with a single entry under the metadata log's name. */
 static int kbr_highest_epoch_read(void *arg, const struct kbr_offset_entry *ent)
 {
 	s32 *epoch = arg;

@@ -11,23 +11,22 @@
 #include <linux/string.h>
 
 #include "base/digest.h"
-#include "base/kunit.h"
 #include "broker/cluster_internal.h"
 #include "control/event.h"
 #include "control/fetcher_ops.h"
 #include "control/hooks.h"
 
-/* A daemon that dies is started again sooner */
+/* A crashed kbrokerd is restarted within this many ms. After a longer absence it is not expected back soon. */
 #define KBR_CLUSTER_DESERTED_MS	10000
 
-/* A peer as it is kept */
+/* An entry of kbr_cluster.peers */
 struct kbr_peer_entry {
 	struct kbr_peer peer;
 	struct kbr_peer_stats stats[KBR_FETCH_LINKS_MAX];
 	struct kbr_route *routes;
 };
 
-/* ---- life ---- */
+/* ---- allocation and release ---- */
 
 int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16])
 {
@@ -47,7 +46,6 @@ int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16])
 	smp_store_release(&broker->cluster, cluster);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_create);
 
 void kbr_cluster_stop(struct kbr_broker *broker)
 {
@@ -73,9 +71,8 @@ void kbr_cluster_free(struct kbr_broker *broker)
 	WARN_ON_ONCE(!xa_empty(&cluster->requests.open));
 	kfree_sensitive(cluster);
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_free);
 
-/* ---- what it was told ---- */
+/* ---- state received from the controller ---- */
 
 s64 kbr_cluster_epoch(const struct kbr_broker *broker)
 {
@@ -83,7 +80,6 @@ s64 kbr_cluster_epoch(const struct kbr_broker *broker)
 
 	return cluster ? atomic64_read(&cluster->epoch) : -1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_epoch);
 
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker)
 {
@@ -110,7 +106,7 @@ static enum kbr_cluster_state kbr_cluster_state_locked(const struct kbr_cluster 
 	return cluster->fenced ? KBR_CLUSTER_FENCED : KBR_CLUSTER_ACTIVE;
 }
 
-/* What it was told of itself, or else of the peer that it is. */
+/* Copy the rack that the "cluster set" command gave to @rack, or else the rack in this broker's own peer entry. */
 static void kbr_cluster_rack_locked(struct kbr_cluster *cluster, char rack[KBROKER_RACK_MAX + 1])
 {
 	const struct kbr_peer_entry *self = xa_load(&cluster->peers, READ_ONCE(cluster->broker->id));
@@ -126,7 +122,6 @@ u32 kbr_cluster_level(const struct kbr_broker *broker)
 
 	return cluster ? READ_ONCE(cluster->level) : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_level);
 
 u8 kbr_cluster_tls(const struct kbr_broker *broker)
 {
@@ -139,7 +134,7 @@ bool kbr_cluster_lacks_topics(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 
-	/* pairs with the release in kbr_cluster_apply(): after false, the topics are found */
+	/* Pairs with the release in kbr_cluster_apply(): a caller that reads false finds all topics. */
 	return cluster && smp_load_acquire(&cluster->lacks_topics);
 }
 
@@ -179,21 +174,8 @@ void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *in
 	spin_unlock(&cluster->lock);
 	info->requests = kbr_requests_count(&cluster->requests);
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_describe);
 
-const char *kbr_cluster_state_name(enum kbr_cluster_state state)
-{
-	static const char * const names[] = {
-		[KBR_CLUSTER_STANDALONE] = "standalone",
-		[KBR_CLUSTER_WAITING] = "waiting",
-		[KBR_CLUSTER_ACTIVE] = "active",
-		[KBR_CLUSTER_FENCED] = "fenced",
-	};
-
-	return state < ARRAY_SIZE(names) ? names[state] : "unknown";
-}
-
-/* ---- is somebody there? ---- */
+/* ---- presence of the daemon ---- */
 
 void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 {
@@ -206,7 +188,6 @@ void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 	else if (!cluster->unheard_ms)
 		WRITE_ONCE(cluster->unheard_ms, max(now_ms, 1LL));
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_listen);
 
 s64 kbr_cluster_alone_ms(const struct kbr_broker *broker, s64 now_ms)
 {
@@ -220,9 +201,8 @@ bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms)
 {
 	return kbr_cluster_alone_ms(broker, now_ms) > KBR_CLUSTER_DESERTED_MS;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_is_deserted);
 
-/* ---- telling it ---- */
+/* ---- changes from the daemon ---- */
 
 int kbr_cluster_check_epoch(struct kbr_broker *broker, s64 epoch, struct kbr_refusal *why)
 {
@@ -240,7 +220,7 @@ int kbr_cluster_check_epoch(struct kbr_broker *broker, s64 epoch, struct kbr_ref
 	return 0;
 }
 
-/* Is this broker another one for its peers? */
+/* Does @change alter how peers see this broker: its epoch, fencing or rack? */
 static bool kbr_cluster_is_other(const struct kbr_cluster *cluster,
 				 const struct kbr_cluster_change *change)
 {
@@ -262,7 +242,7 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	if (err)
 		goto unlock;
 	other = kbr_cluster_is_other(cluster, change);
-	/* How far the metadata goes is no news. */
+	/* A new metadata offset alone raises no event. */
 	news = other || (change->has_controller && change->controller != cluster->controller);
 	if (change->has_tls)
 		WRITE_ONCE(cluster->tls, change->tls);
@@ -278,7 +258,7 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		cluster->controller_lost = change->controller < 0;
 		cluster->voters = change->voters;
 	} else if (change->epoch >= 0) {
-		/* Only a controller gives epochs; the first release of the daemon does not name it. */
+		/* An epoch implies a controller, even if an old daemon does not send the controller's id. */
 		cluster->controller_lost = false;
 	}
 	if (change->has_metadata_offset)
@@ -290,12 +270,12 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	if (change->has_lacks_topics)
 		/* pairs with the acquire in kbr_cluster_lacks_topics() */
 		smp_store_release(&cluster->lacks_topics, change->lacks_topics);
-	/* Last: with it the broker may lead. */
+	/* Set the epoch last, because it allows the broker to lead. */
 	if (change->epoch >= 0)
 		atomic64_set_release(&cluster->epoch, change->epoch);
 unlock:
 	spin_unlock(&cluster->lock);
-	/* With another secret, epoch or encryption it connects again. */
+	/* The fetcher must reconnect after the secret, the epoch or the TLS mode has changed. */
 	if ((other || change->secret_len || change->has_tls) && kbr_fetcher())
 		kbr_fetcher()->peer_changed(broker, READ_ONCE(broker->id));
 	if (!err && change->has_tls && change->tls == KBROKER_CLUSTER_TLS_REQUIRED)
@@ -307,7 +287,7 @@ unlock:
 
 int kbr_cluster_check_config(const struct kbr_broker_config *config, struct kbr_refusal *why)
 {
-	/* Replicas of one topic must not differ in this. */
+	/* A per-broker default would let the replicas of one topic differ in their cleanup policy. */
 	if (config->topic.log.compact)
 		return kbr_refuse(why, -EINVAL, 0,
 				  "log.cleanup.policy must be delete in a cluster; set cleanup.policy=compact for single topics instead");
@@ -345,7 +325,6 @@ int kbr_cluster_peer(struct kbr_broker *broker, s32 id, struct kbr_peer *copy)
 	spin_unlock(&cluster->lock);
 	return entry ? 0 : -ENOENT;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_peer);
 
 int kbr_cluster_next_peer(struct kbr_broker *broker, s32 after, struct kbr_peer *copy)
 {
@@ -362,7 +341,6 @@ int kbr_cluster_next_peer(struct kbr_broker *broker, s32 after, struct kbr_peer 
 	spin_unlock(&cluster->lock);
 	return entry ? 0 : -ENOENT;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_next_peer);
 
 u16 kbr_cluster_route(struct kbr_broker *broker, s32 id, u32 listener, char host[KBR_HOST_MAX + 1])
 {
@@ -403,7 +381,7 @@ static int kbr_cluster_peer_check(struct kbr_broker *broker, const struct kbr_pe
 	return 0;
 }
 
-/* Under @peers_lock: a new entry, or the news into the one there is. */
+/* Add an entry for @peer, or update the existing one. The caller holds @peers_lock. */
 static int kbr_cluster_peer_put(struct kbr_cluster *cluster, const struct kbr_peer *peer,
 				struct kbr_route *routes, struct kbr_refusal *why)
 {
@@ -471,7 +449,6 @@ int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
 	kbr_cluster_raise_peer(broker, known ? KBR_EVENT_PEER_SET : KBR_EVENT_PEER_NEW, peer);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_peer_set);
 
 int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *why)
 {
@@ -498,7 +475,6 @@ int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *
 	kfree(entry);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_peer_del);
 
 void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int link, const struct kbr_peer_stats *stats)
 {
@@ -514,7 +490,7 @@ void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int lin
 	spin_unlock(&cluster->lock);
 }
 
-/* A peer is connected if all links that have partitions are. */
+/* Sum up the array @link into @sum. The peer counts as connected if every link that fetches partitions is. */
 static void kbr_peer_stats_sum(struct kbr_peer_stats *sum, const struct kbr_peer_stats *link)
 {
 	unsigned int i;
@@ -545,7 +521,7 @@ void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_s
 	spin_unlock(&cluster->lock);
 }
 
-/* ---- proof ---- */
+/* ---- authentication between brokers ---- */
 
 int kbr_cluster_prove(struct kbr_broker *broker, const struct kvec *parts, unsigned int count,
 		      u8 mac[KBR_CLUSTER_MAC_SIZE])
@@ -565,4 +541,3 @@ int kbr_cluster_prove(struct kbr_broker *broker, const struct kvec *parts, unsig
 	memzero_explicit(secret, sizeof(secret));
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_prove);

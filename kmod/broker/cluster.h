@@ -27,40 +27,42 @@
 #include "broker/broker.h"
 #include "broker/server_ops.h"
 
-/* Highest level of a cluster (tools/kbrokerd/state.h) whose netlink attributes and configs this module knows */
+/* Highest cluster level (a feature version that all nodes agree on, tools/kbrokerd/state/state.h) this module knows */
 #define KBR_CLUSTER_LEVEL	7
-/* From this level on all brokers of a cluster compact their replicas */
+/* From this cluster level on, all brokers compact their replicas. */
 #define KBR_CLUSTER_COMPACTS	2
-/* From this level on all of them support transactions */
+/* From this cluster level on, all brokers support transactions. */
 #define KBR_CLUSTER_TXNS	2
-/* From this level on all of them know the records of the consumer group protocol */
+/* From this cluster level on, all brokers can read the records of the consumer group protocol. */
 #define KBR_CLUSTER_CONSUMERS	2
-/* From this level on the cluster has entries in its metadata: users, ACLs, quotas */
+/* From this cluster level on, the cluster's metadata stores users, ACLs and quotas. */
 #define KBR_CLUSTER_ENTRIES	3
-/* From this level on all of them know principals that are mapped to Unix users */
+/* From this cluster level on, all brokers support mapping principals to Unix users. */
 #define KBR_CLUSTER_MAPPINGS	4
-/* From this level on all of them know quotas for cgroups, and controller_mutation_rate */
+/* From this cluster level on, all brokers support cgroup quotas and controller_mutation_rate. */
 #define KBR_CLUSTER_CGROUPS	4
 /* From this level on all brokers serve transaction.version 2 */
 #define KBR_CLUSTER_TXNS_V2	4
 /* From this level on all brokers serve share groups, and know their records and configs */
 #define KBR_CLUSTER_SHARE_GROUPS	6
-/* From this level on all coordinators keep the markers of deleted topics */
+/* From this level on all brokers know the pages of a share group's state, jobs that wait, and the calls for them */
+#define KBR_CLUSTER_SHARE_EXTENDED	7
+/* From this cluster level on, transaction coordinators keep a deleted topic's markers, in case it is undeleted. */
 #define KBR_CLUSTER_OWED	5
-/* Bytes of what kbr_cluster_prove() makes */
+/* Size of the MAC that kbr_cluster_prove() computes */
 #define KBR_CLUSTER_MAC_SIZE	32
 
 enum kbr_cluster_state {
 	KBR_CLUSTER_STANDALONE,
 	KBR_CLUSTER_WAITING,		/* a member without a broker epoch */
 	KBR_CLUSTER_ACTIVE,
-	KBR_CLUSTER_FENCED,		/* its session is gone; goes on at the epochs it knows */
+	KBR_CLUSTER_FENCED,		/* has lost its controller session; keeps its last known roles */
 };
 
 /**
- * struct kbr_id_set - node.ids, each once
+ * struct kbr_id_set - an ordered set of node ids
  * @count: entries of @id
- * @id: the ids, in an order that means something
+ * @id: the ids; their order is significant
  */
 struct kbr_id_set {
 	u8 count;
@@ -68,19 +70,19 @@ struct kbr_id_set {
 };
 
 /**
- * struct kbr_cluster_info - a copy of what a broker knows of its cluster
- * @state: how it stands to it
+ * struct kbr_cluster_info - a snapshot of a broker's view of its cluster
+ * @state: the broker's membership state
  * @id: UUID of the cluster, unless standalone
  * @epoch: broker epoch, -1 none
- * @fenced: its session is gone
- * @previous_epoch: the one it had when it last stopped cleanly, -1 not known
+ * @fenced: the broker has lost its session with the controller
+ * @previous_epoch: broker epoch at the last clean stop, -1 if unknown
  * @incarnation: a UUID made by this start
  * @controller: node.id, -1 not known
- * @controller_lost: the daemon says that there is none
- * @voters: the daemons that elect it; none: not known
- * @metadata_offset: how far it has been told of the cluster's metadata
- * @rack: where it stands, "" not known
- * @requests: open requests
+ * @controller_lost: the daemon reports that there is no controller
+ * @voters: the daemons that elect the controller; empty if unknown
+ * @metadata_offset: how much of the cluster's metadata log the broker has received
+ * @rack: the broker's rack, "" if unknown
+ * @requests: number of requests that wait for the controller's response
  */
 struct kbr_cluster_info {
 	enum kbr_cluster_state state;
@@ -98,26 +100,26 @@ struct kbr_cluster_info {
 };
 
 /**
- * struct kbr_cluster_change - what "cluster set" gives
- * @has_id: @id is the cluster to join, or the one it is in
+ * struct kbr_cluster_change - parameters of "cluster set"
+ * @has_id: @id is valid; it names the cluster to join, or the one that the broker is in
  * @id: UUID of the cluster
  * @secret_len: bytes of @secret, 0: not changed
- * @secret: what brokers of the cluster prove to each other
+ * @secret: shared secret with which the brokers authenticate each other
  * @epoch: broker epoch, -1: not changed
- * @has_fenced: @fenced counts
- * @fenced: the controller has taken the session
- * @has_incarnation: @incarnation counts
- * @incarnation: which start of the broker all this was decided for
- * @has_controller: @controller and @voters count
+ * @has_fenced: @fenced is valid
+ * @fenced: the controller has ended the broker's session
+ * @has_incarnation: @incarnation is valid
+ * @incarnation: UUID of the broker run (kbr_broker.incarnation) that this change is meant for
+ * @has_controller: @controller and @voters are valid
  * @controller: node.id, -1 there is none
- * @voters: the daemons that elect it
- * @has_metadata_offset: @metadata_offset counts
- * @metadata_offset: how far the broker has been told of the metadata
+ * @voters: the daemons that elect the controller
+ * @has_metadata_offset: @metadata_offset is valid
+ * @metadata_offset: how much of the cluster's metadata log the broker has received
  * @rack: NULL: not changed
- * @level: that all nodes have agreed on, 0: not changed
- * @has_tls: @tls counts
+ * @level: cluster level that all nodes have agreed on, 0: not changed
+ * @has_tls: @tls is valid
  * @tls: KBROKER_CLUSTER_TLS_*
- * @has_lacks_topics: @lacks_topics counts
+ * @has_lacks_topics: @lacks_topics is valid
  * @lacks_topics: see kbr_cluster_lacks_topics()
  */
 struct kbr_cluster_change {
@@ -147,11 +149,11 @@ struct kbr_cluster_change {
  * struct kbr_peer - a broker of the cluster, this one included
  * @id: node.id
  * @epoch: broker epoch
- * @fenced: it has no session
+ * @fenced: the peer has no session with the controller
  * @address: where brokers reach it: AF_INET or AF_INET6, with the port
- * @advertised_host: what clients are told; "" the address
- * @advertised_port: what clients are told; 0 the port of @address
- * @rack: where it stands, "" not known
+ * @advertised_host: host name for clients; "": use @address
+ * @advertised_port: port for clients; 0: use the port of @address
+ * @rack: the peer's rack, "" if unknown
  */
 struct kbr_peer {
 	s32 id;
@@ -176,12 +178,12 @@ struct kbr_route {
 };
 
 /**
- * struct kbr_peer_stats - what the connection to a peer counts
- * @connected: there is a proved connection
- * @fetches: sent to it
- * @bytes: of records that came from it
+ * struct kbr_peer_stats - statistics of the connection to a peer
+ * @connected: an authenticated connection exists
+ * @fetches: Fetch requests sent to the peer
+ * @bytes: record bytes received from the peer
  * @error: errno that the connection last ended with, positive, 0 none
- * @followed: partitions that are followed there
+ * @followed: partitions that this broker fetches from the peer
  */
 struct kbr_peer_stats {
 	bool connected;
@@ -193,7 +195,7 @@ struct kbr_peer_stats {
 
 struct kbr_cluster;
 
-/** kbr_cluster_check_config() - may a member have @config? -EINVAL, -EOPNOTSUPP */
+/** kbr_cluster_check_config() - check that @config is allowed in a cluster; 0, -EINVAL or -EOPNOTSUPP */
 int kbr_cluster_check_config(const struct kbr_broker_config *config, struct kbr_refusal *why);
 /** kbr_cluster_is_member() - does @broker belong to a cluster? Once true it stays so */
 static inline bool kbr_cluster_is_member(const struct kbr_broker *broker)
@@ -202,59 +204,65 @@ static inline bool kbr_cluster_is_member(const struct kbr_broker *broker)
 	return unlikely(smp_load_acquire(&broker->cluster));
 }
 
-/** kbr_cluster_listen() - note whether a daemon hears what a member asks for; @now_ms: monotonic; upkeep */
+/** kbr_cluster_listen() - record whether kbrokerd is listening for requests; called by upkeep, @now_ms is monotonic */
 void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms);
-/** kbr_cluster_alone_ms() - for how long no daemon has been there, 0: one is. Any context */
+/** kbr_cluster_alone_ms() - return how long kbrokerd has been absent, 0 if it is present. Any context */
 s64 kbr_cluster_alone_ms(const struct kbr_broker *broker, s64 now_ms);
-/** kbr_cluster_is_deserted() - has no daemon been there for longer than a restart takes? Any context */
+/** kbr_cluster_is_deserted() - has kbrokerd been absent for longer than its restart takes? Any context */
 bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms);
-/** kbr_cluster_epoch() - its broker epoch, -1 none: then it leads and acknowledges nothing */
+/** kbr_cluster_epoch() - return the broker epoch; -1 if there is none, and a member then leads nothing */
 s64 kbr_cluster_epoch(const struct kbr_broker *broker);
-/** kbr_cluster_is_waiting() - is it a member without a broker epoch? Any context */
+/** kbr_cluster_is_waiting() - is @broker a cluster member that has no broker epoch yet? Any context */
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
-/** kbr_cluster_level() - that all nodes have agreed on; 0 it was not told since it started, or is standalone */
+/** kbr_cluster_level() - return the agreed cluster level; 0 if standalone or not yet received since the start */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);
-/** kbr_cluster_lacks_topics() - may the cluster have partitions that it does not know? Ask before looking one up */
+/**
+ * kbr_cluster_lacks_topics() - may the cluster have topics or partitions that @broker does not know yet?
+ *
+ * The caller must call this before it looks up a topic: a failed lookup proves absence only if this returned false.
+ */
 bool kbr_cluster_lacks_topics(const struct kbr_broker *broker);
-/** kbr_cluster_id() - UUID of its cluster; false: standalone */
+/** kbr_cluster_id() - copy the cluster's UUID to @id; returns false if @broker is standalone */
 bool kbr_cluster_id(const struct kbr_broker *broker, u8 id[16]);
-/** kbr_cluster_describe() - all of it; a standalone broker's too */
+/** kbr_cluster_describe() - fill in @info; also works for a standalone broker */
 void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *info);
 
-/** kbr_cluster_rack() - where the broker stands, "" not known */
+/** kbr_cluster_rack() - copy the broker's rack to @rack, "" if unknown */
 void kbr_cluster_rack(struct kbr_broker *broker, char rack[KBROKER_RACK_MAX + 1]);
 
-/** kbr_cluster_check_epoch() - may the controller give a member broker epoch @epoch? -EINVAL, -ESTALE */
+/** kbr_cluster_check_epoch() - check that @epoch is acceptable as the new broker epoch; 0, -EINVAL or -ESTALE */
 int kbr_cluster_check_epoch(struct kbr_broker *broker, s64 epoch, struct kbr_refusal *why);
 /**
- * kbr_cluster_apply() - a member takes over @change, which is valid but for the epoch
+ * kbr_cluster_apply() - apply @change to a cluster member; the caller has validated all but the epoch
  *
  * Context: process, may sleep. Return: 0; as kbr_cluster_check_epoch().
  */
 int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change *change,
 		      struct kbr_refusal *why);
 
-/** kbr_cluster_peer() - what is known of broker @id; 0, -ENOENT */
+/** kbr_cluster_peer() - copy the state of broker @id to @copy; 0 or -ENOENT */
 int kbr_cluster_peer(struct kbr_broker *broker, s32 id, struct kbr_peer *copy);
-/** kbr_cluster_next_peer() - the one with the smallest id above @after (-1: of all); 0, -ENOENT */
+/** kbr_cluster_next_peer() - copy the peer with the smallest id above @after (-1: the first); 0 or -ENOENT */
 int kbr_cluster_next_peer(struct kbr_broker *broker, s32 after, struct kbr_peer *copy);
-/** kbr_cluster_peers() - how many there are, this broker included if it was told of itself */
+/** kbr_cluster_peers() - return the number of known brokers, including this one once the daemon has added it */
 unsigned int kbr_cluster_peers(struct kbr_broker *broker);
-/** kbr_cluster_route() - the port of broker @id for the clients of @listener, and its @host; 0: it has no route */
+/** kbr_cluster_route() - return broker @id's port for clients of @listener and fill in @host; 0 if it has no route */
 u16 kbr_cluster_route(struct kbr_broker *broker, s32 id, u32 listener, char host[KBR_HOST_MAX + 1]);
 /**
- * kbr_cluster_peer_set() - add or change one; -EINVAL not a member; -E2BIG; -ENOMEM; -ESTALE older epoch; may sleep
- * @routes: an array for kfree(), or NULL; taken over unless it fails
+ * kbr_cluster_peer_set() - add or update a peer
+ * @routes: an array for kfree(), or NULL; taken over on success
+ *
+ * Context: may sleep. Return: 0; -EINVAL not a cluster member; -E2BIG; -ENOMEM; -ESTALE older broker epoch.
  */
 int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer, struct kbr_route *routes,
 			 struct kbr_refusal *why);
-/** kbr_cluster_peer_del() - forget one; -ENOENT; may sleep */
+/** kbr_cluster_peer_del() - remove peer @id; 0 or -ENOENT; may sleep */
 int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *why);
-/** kbr_cluster_peer_report() - the fetcher tells how its link number @link to @id does */
+/** kbr_cluster_peer_report() - store the statistics of the fetcher's link number @link to peer @id */
 void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int link, const struct kbr_peer_stats *stats);
-/** kbr_cluster_peer_stats() - what was last reported, of all links together; zeroes if nothing was */
+/** kbr_cluster_peer_stats() - sum up the last reported statistics of all links to peer @id; zeros if none */
 void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_stats *stats);
 
 /**
@@ -267,15 +275,13 @@ void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_s
 int kbr_cluster_prove(struct kbr_broker *broker, const struct kvec *parts, unsigned int count,
 		      u8 mac[KBR_CLUSTER_MAC_SIZE]);
 
-const char *kbr_cluster_state_name(enum kbr_cluster_state state);
-
 /* The beginning and end of a membership, for metadata/broker_dir.c, ops/ and broker.c */
 
-/** kbr_cluster_create() - @broker's directory belongs to cluster @id; it is not running yet */
+/** kbr_cluster_create() - make @broker, which is not running yet, a member of cluster @id */
 int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16]);
-/** kbr_cluster_stop() - the broker ends: no request stays open and none is opened any more */
+/** kbr_cluster_stop() - fail all open controller requests and refuse new ones, because the broker stops */
 void kbr_cluster_stop(struct kbr_broker *broker);
-/** kbr_cluster_free() - with the broker */
+/** kbr_cluster_free() - free the membership state when the broker is freed */
 void kbr_cluster_free(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_CLUSTER_H */

@@ -3,7 +3,6 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/cluster_internal.h"
 #include "broker/partition.h"
 #include "control/config_set.h"
@@ -16,7 +15,7 @@ static bool kbr_request_is_isr(const struct kbr_cluster_request *request)
 	return request->kind == KBR_REQUEST_ISR;
 }
 
-/* ---- life ---- */
+/* ---- allocation and release ---- */
 
 static void kbr_cluster_request_release(struct kref *ref)
 {
@@ -40,7 +39,6 @@ void kbr_cluster_request_put(struct kbr_cluster_request *request)
 	if (request)
 		kref_put(&request->ref, kbr_cluster_request_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_request_put);
 
 struct kbr_cluster_request *kbr_cluster_request_alloc(struct kbr_broker *broker,
 						      enum kbr_cluster_request_kind kind)
@@ -90,7 +88,7 @@ static int kbr_requests_add(struct kbr_requests *requests, struct kbr_cluster_re
 	lockdep_assert_held(&requests->lock);
 	if (requests->closed)
 		return kbr_refuse(why, -ENODEV, 0, "broker %s is stopping", request->broker->name);
-	/* There is one stop, and it must be able to hand over. */
+	/* A LEAVE request ignores KBR_CLUSTER_REQUESTS_MAX, so that a stopping broker can hand over its partitions. */
 	if (bounded && requests->bounded >= KBR_CLUSTER_REQUESTS_MAX && request->kind != KBR_REQUEST_LEAVE)
 		return kbr_refuse(why, -EAGAIN, 0,
 				  "%u requests are already waiting for the cluster's controller; try again",
@@ -100,13 +98,13 @@ static int kbr_requests_add(struct kbr_requests *requests, struct kbr_cluster_re
 		return err;
 	request->id = ++requests->last_id;
 	request->opened_ms = kbr_clock_mono_ms();
-	kref_get(&request->ref);	/* the table's */
+	kref_get(&request->ref);	/* the table's reference */
 	WRITE_ONCE(requests->count, requests->count + 1);
 	requests->bounded += bounded;
 	return 0;
 }
 
-/* Whoever gets @request back ends it, and holds the table's reference. */
+/* Remove request @id from the table. The caller inherits the table's reference and must complete the request. */
 static struct kbr_cluster_request *kbr_requests_take(struct kbr_requests *requests,
 						     unsigned long id)
 {
@@ -129,9 +127,9 @@ unsigned int kbr_requests_count(struct kbr_requests *requests)
 	return READ_ONCE(requests->count);
 }
 
-/* ---- their end ---- */
+/* ---- completion ---- */
 
-/* @request was taken out of the table, with its reference. */
+/* Complete @request, which kbr_requests_take() returned, and drop the table's reference. */
 static void kbr_cluster_request_end(struct kbr_cluster_request *request, int err,
 				    const char *message)
 {
@@ -168,9 +166,8 @@ int kbr_cluster_request_answer(struct kbr_broker *broker, u64 id, int error, con
 	kbr_cluster_request_end(request, error, message);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_request_answer);
 
-/* The first of @requests->timed whose time is over, taken; else when the next one's is. */
+/* Remove and return the first expired request. If there is none, @next_ms gets the time until the next deadline. */
 static struct kbr_cluster_request *kbr_requests_take_late(struct kbr_requests *requests,
 							  s64 *next_ms)
 {
@@ -219,30 +216,13 @@ int kbr_cluster_request_open(struct kbr_cluster_request *request, s64 timeout_ms
 	if (!err) {
 		request->deadline_ms = request->opened_ms + timeout_ms;
 		list_add_tail(&request->node, &requests->timed);
-		/* looks at all of them, and waits for the next */
+		/* The work scans all deadlines and rearms itself for the earliest. */
 		mod_delayed_work(system_percpu_wq, &requests->deadline, 0);
 	}
 	mutex_unlock(&requests->lock);
 	if (!err)
 		kbr_cluster_request_raise(request, KBR_EVENT_REQUEST_NEW);
 	return err;
-}
-
-void kbr_cluster_leave_now(struct kbr_broker *broker)
-{
-	struct kbr_requests *requests = &kbr_cluster_of(broker)->requests;
-	struct kbr_cluster_request *request, *found = NULL;
-
-	mutex_lock(&requests->lock);
-	list_for_each_entry(request, &requests->timed, node) {
-		if (request->kind == KBR_REQUEST_LEAVE) {
-			found = kbr_requests_take(requests, request->id);
-			break;
-		}
-	}
-	mutex_unlock(&requests->lock);
-	if (found)
-		kbr_cluster_request_end(found, 0, NULL);
 }
 
 /* ---- in-sync sets ---- */
@@ -266,7 +246,7 @@ static bool kbr_isr_wish_same(const struct kbr_isr_wish *a, const struct kbr_isr
 	       !memcmp(a->epoch, b->epoch, a->count * sizeof(a->epoch[0]));
 }
 
-/* @request in the place of the one there is for its partition; that one, with the table's reference. */
+/* Add @request in place of its partition's open request, which is returned in @old with the table's reference. */
 static int kbr_requests_put_isr(struct kbr_requests *requests, struct kbr_cluster_request *request,
 				struct kbr_cluster_request **old)
 {
@@ -278,8 +258,9 @@ static int kbr_requests_put_isr(struct kbr_requests *requests, struct kbr_cluste
 		return -EALREADY;
 	}
 	/*
-	 * Made before the last change, it comes late: the controller would refuse it. Or
-	 * before its log turned out to be lost: then it has nothing to say about others.
+	 * Drop a request that is based on an older partition epoch, which the controller would refuse. Also drop one
+	 * that was built before this replica reported its log as damaged or missing (isr.lost), because such a replica
+	 * must not propose an in-sync set.
 	 */
 	if (*old && (request->isr.partition_epoch < (*old)->isr.partition_epoch ||
 		     (request->isr.partition_epoch == (*old)->isr.partition_epoch &&
@@ -314,20 +295,19 @@ int kbr_cluster_isr_request(struct kbr_partition *part, const struct kbr_isr_wis
 	request->part = part;
 	request->isr = *wish;
 	mutex_lock(&cluster->requests.lock);
-	/* A deletion says that it is gone, and then drops what is open. */
+	/* Check under the lock: a deletion first marks the topic as gone, then withdraws its requests. */
 	old = NULL;
 	err = -ENODEV;
 	if (!kbr_topic_gone(part->topic))
 		err = kbr_requests_put_isr(&cluster->requests, request, &old);
 	mutex_unlock(&cluster->requests.lock);
-	/* A newer one in its place says enough of the old one. */
+	/* The replaced request gets no event of its own; the event for the new one implies its end. */
 	kbr_cluster_request_put(old);
 	if (!err)
 		kbr_cluster_request_raise(request, KBR_EVENT_REQUEST_NEW);
 	kbr_cluster_request_put(request);
 	return err == -EALREADY ? 0 : err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_isr_request);
 
 void kbr_cluster_isr_drop(struct kbr_partition *part)
 {
@@ -344,7 +324,6 @@ void kbr_cluster_isr_drop(struct kbr_partition *part)
 	if (request)
 		kbr_cluster_request_end(request, 0, NULL);
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_isr_drop);
 
 void kbr_cluster_topic_drop(struct kbr_topic *topic)
 {
@@ -357,7 +336,7 @@ void kbr_cluster_topic_drop(struct kbr_topic *topic)
 		kbr_cluster_isr_drop(part);
 }
 
-/* ---- looking at them ---- */
+/* ---- lookup ---- */
 
 struct kbr_cluster_request *kbr_cluster_request_lookup(struct kbr_broker *broker, u64 id)
 {
@@ -369,7 +348,6 @@ struct kbr_cluster_request *kbr_cluster_request_lookup(struct kbr_broker *broker
 	kbr_cluster_request_put(request);
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_request_lookup);
 
 struct kbr_cluster_request *kbr_cluster_request_next(struct kbr_broker *broker, u64 after)
 {
@@ -386,9 +364,8 @@ struct kbr_cluster_request *kbr_cluster_request_next(struct kbr_broker *broker, 
 	mutex_unlock(&cluster->requests.lock);
 	return request;
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_request_next);
 
-/* ---- with the cluster ---- */
+/* ---- setup and shutdown ---- */
 
 void kbr_requests_init(struct kbr_requests *requests)
 {

@@ -3,14 +3,13 @@
  * The open requests of a broker to the controller of its cluster.
  *
  * A request is a state, not an event. It is open until it is answered, until
- * it times out, or until its object no longer exists. Its event is only a
- * hint: a controller that starts, or has missed an event, reads all open
- * requests.
+ * it times out, or until its topic or partition no longer exists. Its netlink event is only a hint: a controller that
+ * starts, or has missed an event, reads all open requests.
  *
  * (struct kbr_request of the server is a request of a Kafka client.)
  *
- * Lifetime: kref; the table of open requests holds one reference. Whoever
- * removes a request from the table ends it, once.
+ * Lifetime: kref; the table of open requests holds one reference. The caller that removes a request from the table
+ * completes it, so that happens once.
  */
 #ifndef _KBR_BROKER_CONTROLLER_REQUEST_H
 #define _KBR_BROKER_CONTROLLER_REQUEST_H
@@ -43,20 +42,19 @@ enum kbr_cluster_request_kind {
 };
 
 /*
- * Open requests of one broker beside those for in-sync sets, of which each
- * partition has one. Fewer than operations that may wait: what the controller
- * decides upon them must be carried out.
+ * Limit of a broker's open requests, not counting in-sync set requests (at most one per partition). It is below the
+ * limit of pending operations, because each decision of the controller needs an operation to carry it out.
  */
 #define KBR_CLUSTER_REQUESTS_MAX	2048
 
 /**
- * struct kbr_isr_wish - another in-sync set for a partition
- * @leader_epoch: of the leadership that asks
- * @partition_epoch: what it is to be changed from
- * @lost: of any replica: it lacks what it had, and is to be in no set; no set is wanted
+ * struct kbr_isr_wish - a request to change the in-sync set of a partition
+ * @leader_epoch: leader epoch in which the request is made
+ * @partition_epoch: the partition epoch that the change is based on
+ * @lost: the requesting replica, leader or not, has lost its log and must leave the ISR and ELR; @id is unused
  * @count: entries of @id and @epoch; 0: the last member resigns
- * @id: the set, as node.ids; without the broker itself: it resigns
- * @epoch: broker epochs of its members, as they have proved them, -1 not known
+ * @id: the proposed set, as node ids; a leader that omits itself resigns
+ * @epoch: broker epochs with which the members authenticated, -1 if unknown
  */
 struct kbr_isr_wish {
 	s32 leader_epoch;
@@ -68,21 +66,21 @@ struct kbr_isr_wish {
 };
 
 /**
- * struct kbr_topic_wish - a topic, or a change of one
- * @name: its name; "" of an election: all topics
+ * struct kbr_topic_wish - a request to create or change a topic
+ * @name: topic name; "" in an election means all topics
  * @has_id: @id is known
  * @id: UUID
- * @partition: which one is to get another leader, or other replicas
- * @partitions: wanted, 0: as configured, or unchanged
- * @replication_factor: wanted, 0: as configured
- * @assignment: replicas of the partitions that are new, one after the other: a
- *	count and so many node.ids, big-endian; NULL: as the controller chooses
- * @assignment_len: bytes
+ * @partition: the partition that is to get another leader or other replicas
+ * @partitions: requested partition count; 0: the default for a new topic, unchanged for an existing one
+ * @replication_factor: requested number of replicas; 0: the default
+ * @assignment: replicas of each new partition in turn: a count and this many node ids, big-endian; NULL: the controller
+ *	chooses
+ * @assignment_len: size of @assignment in bytes
  * @owner: wanted owner, group and mode
  * @set: configs to set
  * @del: configs to reset
- * @as: undelete: its new name, "" the old one
- * @now: delete: its records are not to be kept
+ * @as: for an undelete, the topic's new name; "" keeps the old name
+ * @now: delete: remove the records at once instead of keeping them for undelete
  */
 struct kbr_topic_wish {
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -105,18 +103,17 @@ struct kbr_topic_wish {
  * @ref: kref
  * @broker: its broker; a reference
  * @id: unique while the broker runs, rising, never 0
- * @kind: what is asked
- * @opened_ms: monotonic time
- * @deadline_ms: likewise; S64_MAX none
- * @node: in the table's list of those with a deadline
- * @op: operation that its end ends, a reference; NULL none
- * @done: called once, when it has ended with @err and @op with it; process context,
- *	may sleep; NULL: nobody asks
- * @by_part: ISR: in the table's hash
- * @part: ISR: the partition, with a reference on its topic
- * @isr: ISR
- * @topic: all about topics; BROKER_SET: configs of all brokers, no other field
- * @entries: ENTRIES
+ * @kind: type of the request
+ * @opened_ms: monotonic time at which it was opened
+ * @deadline_ms: monotonic time at which it expires; S64_MAX: never
+ * @node: in kbr_requests.timed
+ * @op: operation that completes with the request, a reference; or NULL
+ * @done: called once after the request and @op have completed with @err; process context, may sleep; may be NULL
+ * @by_part: for an in-sync set request, the node in kbr_requests.isr
+ * @part: for an in-sync set request, the partition, with a reference on its topic
+ * @isr: for an in-sync set request, the proposed set
+ * @topic: payload of topic requests; BROKER_SET uses only its configs, which are for all brokers
+ * @entries: for an ENTRIES request, the stored users, ACLs, quotas and the like to change (entry.h)
  */
 struct kbr_cluster_request {
 	struct kref ref;
@@ -140,53 +137,51 @@ struct kbr_cluster_request {
 };
 
 /**
- * kbr_cluster_isr_request() - ask for another in-sync set of @part
+ * kbr_cluster_isr_request() - ask the controller to change the in-sync set of @part
  *
- * Takes the place of an open request for it. Context: process, may sleep, no
- * spinlock of the partition held.
- * Return: 0; -EINVAL standalone, or too many; -ENODEV it stops; -ESTALE the open one is of a
- * later partition epoch; -ENOMEM.
+ * The request replaces an open one for @part.
+ * Context: process, may sleep, no spinlock of the partition held.
+ * Return: 0; -EINVAL standalone, or too many replicas; -ENODEV the broker is stopping or the topic is gone; -ESTALE the
+ * open request has a later partition epoch; -ENOMEM.
  */
 int kbr_cluster_isr_request(struct kbr_partition *part, const struct kbr_isr_wish *wish);
-/** kbr_cluster_isr_drop() - @part was told a newer state, or leads no more: nothing is asked. Context as above */
+/** kbr_cluster_isr_drop() - withdraw @part's in-sync set request, which a newer state made obsolete. May sleep */
 void kbr_cluster_isr_drop(struct kbr_partition *part);
 
 /**
- * kbr_cluster_request_answer() - the controller's answer
+ * kbr_cluster_request_answer() - complete request @id with the controller's response
  * @error: 0 done, or a negative errno
  * @message: why it was refused, or NULL
  * Return: 0; -ENOENT it is not open any more; -EINVAL standalone.
  */
 int kbr_cluster_request_answer(struct kbr_broker *broker, u64 id, int error, const char *message,
 			       struct kbr_refusal *why);
-/** kbr_cluster_request_lookup() - open request @id, a reference, or NULL */
+/** kbr_cluster_request_lookup() - return a reference to the open controller request with @id, or NULL */
 struct kbr_cluster_request *kbr_cluster_request_lookup(struct kbr_broker *broker, u64 id);
-/** kbr_cluster_request_next() - the open one with the smallest id above @after, a reference, or NULL */
+/** kbr_cluster_request_next() - return a reference to the open request with the smallest id above @after, or NULL */
 struct kbr_cluster_request *kbr_cluster_request_next(struct kbr_broker *broker, u64 after);
 void kbr_cluster_request_put(struct kbr_cluster_request *request);
-/** kbr_cluster_request_alloc() - one that is about a topic, or about leaving, to be filled; NULL without memory */
+/** kbr_cluster_request_alloc() - allocate a request that the caller fills in; NULL without memory */
 struct kbr_cluster_request *kbr_cluster_request_alloc(struct kbr_broker *broker,
 						      enum kbr_cluster_request_kind kind);
-/** kbr_cluster_topic_drop() - @topic is being deleted: nothing is asked for its partitions any more */
+/** kbr_cluster_topic_drop() - withdraw the in-sync set requests of @topic, which is being deleted */
 void kbr_cluster_topic_drop(struct kbr_topic *topic);
 /**
- * kbr_cluster_request_open() - ask, for at most @timeout_ms
+ * kbr_cluster_request_open() - submit @request to the controller; it expires after @timeout_ms
  *
  * Return: 0; -ENODEV the broker stops; -EAGAIN too many are open; -ENOMEM.
  */
 int kbr_cluster_request_open(struct kbr_cluster_request *request, s64 timeout_ms,
 			     struct kbr_refusal *why);
-/** kbr_cluster_leave_now() - no longer wait for the controller to move leaderships away */
-void kbr_cluster_leave_now(struct kbr_broker *broker);
-/** kbr_cluster_request_topic() - name of the topic that it is about, NULL: of none */
+/** kbr_cluster_request_topic() - return the name of the topic that @request concerns, or NULL */
 const char *kbr_cluster_request_topic(const struct kbr_cluster_request *request);
 
-/* For cluster.c, whose member the table is */
+/* For cluster.c, which embeds the table in struct kbr_cluster */
 
 void kbr_requests_init(struct kbr_requests *requests);
-/** kbr_requests_close() - end all that are open, with -ENODEV, and take no more */
+/** kbr_requests_close() - fail all open requests with -ENODEV and refuse new ones */
 void kbr_requests_close(struct kbr_requests *requests);
-/** kbr_requests_count() - how many are open */
+/** kbr_requests_count() - return the number of open requests */
 unsigned int kbr_requests_count(struct kbr_requests *requests);
 
 #endif /* _KBR_BROKER_CONTROLLER_REQUEST_H */

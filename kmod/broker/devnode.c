@@ -1,35 +1,142 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Device numbers: which minor stands for which partition, "all" or "@group".
+ * Device numbers: maps each minor to a partition, a topic's "all" device or a consumer group's "@group" device.
  * The character device layer opens the devices; the file system names them.
+ *
+ * Partitions and "all" get their minors in cyclic order, which continues across module loads (N9a of the ABI).
+ * A minor is an ever-growing count modulo KBR_MINORS_END. A file that all brokers of the machine share holds the
+ * "mark": a count that has not been reached yet. The mark is advanced before the numbers below it are used.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/cred.h>
 #include <linux/err.h>
 #include <linux/kdev_t.h>
+#include <linux/kstrtox.h>
+#include <linux/math64.h>
+#include <linux/moduleparam.h>
+#include <linux/mutex.h>
 #include <linux/overflow.h>
+#include <linux/printk.h>
+#include <linux/random.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/types.h>
 #include <linux/xarray.h>
 
-#include "base/kunit.h"
 #include "base/user_limit.h"
 #include "broker/broker.h"
 #include "broker/devnode.h"
-#include "broker/minors.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
+#include "storage/checkpoint.h"
+#include "storage/file.h"
 
-/* What a minor points at: a group's node, a topic ("all") or a partition */
+/* Pointer tags in kbr_devnodes: an entry points to a group's node, a topic ("all") or a partition. */
 #define KBR_DEVNODE_GROUP		0
 #define KBR_DEVNODE_ALL		1
 #define KBR_DEVNODE_PARTITION	3
 
+/* Minors from this one up are for consumer groups' devices, so that readers cannot use up the partitions' minors. */
+#define KBR_MINORS_END		(MINORMASK + 1 - KBR_GROUP_NODES_MAX)
+#define KBR_MINORS_FILE		"kbroker-minors"
+#define KBR_MINORS_FILE_BYTES	24
+/* Each write of KBR_MINORS_FILE reserves this many minors. Those still unused at module unload are skipped. */
+#define KBR_MINORS_BLOCK	1024
+
+static char *kbr_minors_dir = "/var/lib";
+module_param_named(minors_dir, kbr_minors_dir, charp, 0444);
+MODULE_PARM_DESC(minors_dir, "directory of the file " KBR_MINORS_FILE ", which says where minor numbers continue");
+
+static DEFINE_MUTEX(kbr_minors_lock);
+static u64 kbr_minors_count;
+static u64 kbr_minors_mark;
+
+static void kbr_minors_warn(int err)
+{
+	pr_warn_once("cannot keep the mark of device numbers in %s/%s (%d); an old copy of a device node may reach another topic\n",
+		     kbr_minors_dir, KBR_MINORS_FILE, err);
+}
+
+struct kbr_dir *kbr_minors_open_dir(void)
+{
+	struct kbr_dir *dir;
+	int err = kbr_dir_open_vfs(kbr_minors_dir, &dir);
+
+	if (!err)
+		return dir;
+	kbr_minors_warn(err);
+	return NULL;
+}
+
+/* Return the count at which minor allocation continues (the "mark") from KBR_MINORS_FILE; 0 if it is unreadable. */
+static u64 kbr_minors_read_mark(struct kbr_dir *dir)
+{
+	u64 mark = 0;
+	size_t len;
+	char *text;
+	int err;
+
+	err = kbr_checkpoint_read(dir, KBR_MINORS_FILE, KBR_MINORS_FILE_BYTES, &text, &len);
+	if (!err) {
+		err = kstrtou64(text, 10, &mark) ? -EBADMSG : 0;
+		kvfree(text);
+	}
+	if (err && err != -ENOENT)
+		kbr_minors_warn(err);
+	return mark;
+}
+
+static int kbr_minors_write_mark(struct kbr_dir *dir, u64 mark)
+{
+	char text[KBR_MINORS_FILE_BYTES];
+	size_t len = scnprintf(text, sizeof(text), "%llu\n", mark);
+	int err = kbr_checkpoint_replace(dir, KBR_MINORS_FILE, text, len);
+
+	if (err)
+		kbr_minors_warn(err);
+	return err;
+}
+
+/* Return a random number of minors to skip without KBR_MINORS_FILE, to avoid those of earlier module loads. */
+static u32 kbr_minors_leap(void)
+{
+	return KBR_MINORS_END / 4 + get_random_u32() % (KBR_MINORS_END / 2);
+}
+
+static void kbr_minors_move_mark(struct kbr_dir *dir)
+{
+	bool first = !kbr_minors_mark;
+
+	lockdep_assert_held(&kbr_minors_lock);
+	if (dir)
+		kbr_minors_count = max(kbr_minors_count, kbr_minors_read_mark(dir));
+	if (!kbr_minors_count)
+		kbr_minors_count = kbr_minors_leap();
+	/* If the file cannot be written, as on a full disk, each module load would reuse minors. Skip ahead. */
+	if (dir && kbr_minors_write_mark(dir, kbr_minors_count + KBR_MINORS_BLOCK) && first)
+		kbr_minors_count += kbr_minors_leap();
+	kbr_minors_mark = kbr_minors_count + KBR_MINORS_BLOCK;
+}
+
+/* Return the next minor below KBR_MINORS_END, which may still be in use. @dir may be NULL. May wait for the disk. */
+static u32 kbr_minors_next(struct kbr_dir *dir)
+{
+	u32 minor;
+
+	mutex_lock(&kbr_minors_lock);
+	if (kbr_minors_count == kbr_minors_mark)
+		kbr_minors_move_mark(dir);
+	div_u64_rem(kbr_minors_count++, KBR_MINORS_END, &minor);
+	mutex_unlock(&kbr_minors_lock);
+	return minor;
+}
+
 dev_t kbr_devnode_devt;
 
 /*
- * Entries are removed before the topic's table reference is dropped, so under
- * the xarray's lock the struct that an entry points at still exists.
+ * All device nodes by minor. An entry is removed before the broker drops its reference on the topic, so under the
+ * xarray's lock the struct that an entry points at still exists.
  */
 static DEFINE_XARRAY_ALLOC(kbr_devnodes);
 static struct kbr_user_limit kbr_devnodes_groups = KBR_USER_LIMIT_INIT(kbr_devnodes_groups);
@@ -84,7 +191,7 @@ struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, cons
 	group->queue = queue;
 	group->len = len;
 	memcpy(group->name, name, len);
-	/* The limit above leaves a number for each. */
+	/* The range has KBR_GROUP_NODES_MAX minors, so kbr_user_limit_take() above guarantees a free one. */
 	err = xa_alloc(&kbr_devnodes, &group->minor, xa_tag_pointer(group, KBR_DEVNODE_GROUP),
 		       XA_LIMIT(KBR_MINORS_END, MINORMASK), GFP_KERNEL);
 	if (!err)
@@ -95,19 +202,17 @@ out_count:
 	kbr_user_limit_put(&kbr_devnodes_groups, uid);
 	return ERR_PTR(err);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devnode_create_group);
 
 void kbr_devnode_put_group(struct kbr_devnode_group *group)
 {
 	if (!refcount_dec_and_test(&group->ref))
 		return;
-	/* Whoever finds it until here sees that it has no reference left. */
+	/* A concurrent lookup that still finds the node sees its zero reference count and fails. */
 	kbr_devnode_free(group->minor);
 	kbr_topic_put(group->topic);
 	kbr_user_limit_put(&kbr_devnodes_groups, group->uid);
 	kfree(group);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devnode_put_group);
 
 void kbr_devnode_put_minor(u32 minor)
 {
@@ -138,14 +243,13 @@ int kbr_devnode_lookup(u32 minor, struct kbr_devnode *node)
 		node->group = xa_untag_pointer(entry);
 		node->topic = node->group->topic;
 	}
-	/* A broker that starts has its minors before its ACLs and its coordinators. */
+	/* A starting broker has minors before its ACLs and coordinators are ready, so it must not be opened yet. */
 	if (kbr_broker_state(node->topic->broker) != KBR_BROKER_RUNNING ||
 	    (node->group && !refcount_inc_not_zero(&node->group->ref)))
 		goto out;
-	if (kbr_topic_get_unless_zero(node->topic))
+	if (kref_get_unless_zero(&node->topic->ref))
 		err = 0;
 out:
 	xa_unlock(&kbr_devnodes);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devnode_lookup);

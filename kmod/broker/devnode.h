@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Device numbers: one major number, and a minor number for each partition, for
- * each "all", and for each "@group" that is open or has been looked up.
+ * Device numbers: one major number, and a minor number for each partition, for each topic's "all" device, and for each
+ * consumer group's "@group" device that is open or has been looked up.
  */
 #ifndef _KBR_BROKER_DEVNODE_H
 #define _KBR_BROKER_DEVNODE_H
@@ -12,25 +12,31 @@
 
 #include "base/limits.h"
 
-/* A ".now" node has the device number of its partition or "all", and this bit in its inode number. */
+/*
+ * A ".now" device node reads only up to the log end at the time of open(). It has the same device number as the
+ * ordinary node, and is recognized by this bit in its inode number.
+ */
 #define KBR_DEVNODE_NOW_INO	(1ul << 30)
 
+struct kbr_dir;
 struct kbr_topic;
 struct kbr_partition;
 
-/** kbr_devnode_alloc_all() - a minor for @topic's "all" (sets topic->all_minor); 0 or -ENOSPC, -ENOMEM */
+/** kbr_minors_open_dir() - open the directory that the parameter minors_dir names; on failure, warn and return NULL */
+struct kbr_dir *kbr_minors_open_dir(void);
+/** kbr_devnode_alloc_all() - allocate topic->all_minor for @topic's "all" device; 0, -ENOSPC or -ENOMEM */
 int kbr_devnode_alloc_all(struct kbr_topic *topic);
-/** kbr_devnode_alloc_partition() - a minor for @part (sets part->minor) */
+/** kbr_devnode_alloc_partition() - allocate part->minor */
 int kbr_devnode_alloc_partition(struct kbr_partition *part);
 void kbr_devnode_free(u32 minor);
 
 /**
  * struct kbr_devnode_group - the node of a consumer group
- * @ref: whoever looks at it, each open
- * @minor: its number
+ * @ref: each lookup and each open holds a reference
+ * @minor: minor device number
  * @topic: a reference
- * @uid: who is charged for it
- * @queue: it is "+group", of a share group
+ * @uid: the user whose limit the node counts against
+ * @queue: the node is "+group", which belongs to a share group
  * @len: bytes of @name
  * @name: of the group, without "@" or "+"
  */
@@ -45,22 +51,21 @@ struct kbr_devnode_group {
 };
 
 /**
- * kbr_devnode_create_group() - a node, and a minor for it, that lives until its last put
+ * kbr_devnode_create_group() - create a group's device node with a minor; both live until the last put
  * @name: 1 to KBR_GROUP_NAME_MAX bytes
  *
- * Return: it, or ERR_PTR: -ENOSPC there are KBR_GROUP_NODES_MAX, or as many of this
- * user as one may have; -ENOMEM.
+ * Return: the node, or an ERR_PTR: -ENOSPC if KBR_GROUP_NODES_MAX or this user's share of it is reached; -ENOMEM.
  */
 struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len, bool queue);
 void kbr_devnode_put_group(struct kbr_devnode_group *group);
-/** kbr_devnode_put_minor() - the same for who holds a reference and knows its minor */
+/** kbr_devnode_put_minor() - kbr_devnode_put_group() for a reference holder that only knows the minor */
 void kbr_devnode_put_minor(u32 minor);
 
 /**
- * struct kbr_devnode - what a minor is
+ * struct kbr_devnode - the object behind a minor number
  * @topic: with a reference
  * @partition: index, or -1 for "all" and groups
- * @group: with a reference; NULL: no group's
+ * @group: with a reference; NULL unless the minor belongs to a group
  */
 struct kbr_devnode {
 	struct kbr_topic *topic;
@@ -68,7 +73,7 @@ struct kbr_devnode {
 	struct kbr_devnode_group *group;
 };
 
-/** kbr_devnode_lookup() - what minor @minor is; 0, or -ENXIO: no such device, or its broker does not run */
+/** kbr_devnode_lookup() - resolve @minor; 0, or -ENXIO if there is no such device or its broker is not running */
 int kbr_devnode_lookup(u32 minor, struct kbr_devnode *node);
 
 /** The char device range: registered by chardev/chardev.c, shown by the file system */

@@ -5,10 +5,8 @@
 #include <linux/string.h>
 #include <linux/kbroker_netlink.h>
 
-#include "base/kunit.h"
 #include "broker/entry.h"
 
-/* Entries that there is room for at first */
 #define KBR_ENTRIES_FIRST	4u
 
 static int kbr_entry_list_grow(struct kbr_entry_list *list)
@@ -45,7 +43,6 @@ int kbr_entry_list_add(struct kbr_entry_list *list, const char *name, const char
 	list->entry[list->count++] = entry;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_entry_list_add);
 
 void kbr_entry_list_free(struct kbr_entry_list *list)
 {
@@ -58,4 +55,3 @@ void kbr_entry_list_free(struct kbr_entry_list *list)
 	kvfree(list->entry);
 	memset(list, 0, sizeof(*list));
 }
-KBR_EXPORT_IF_KUNIT(kbr_entry_list_free);

@@ -9,21 +9,20 @@
 
 #include "base/clock.h"
 #include "base/expiry_clock.h"
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/expiry.h"
 #include "storage/checkpoint.h"
 #include "storage/file.h"
 
-/* There while a jump is doubted: how far the clock is ahead, and when it will be believed */
+/* While retention distrusts a wall-clock jump, this file stores how far the clock is ahead, and until when. */
 #define KBR_CLOCK_FILE		".clock"
 #define KBR_CLOCK_FORMAT	"version=1\nahead.ms=%lld\nbelieved.at.ms=%lld\n"
 #define KBR_CLOCK_BYTES_MAX	4096
-/* There from the first jump on: struct kbr_clock_jumps */
+/* This file stores struct kbr_clock_jumps, and exists from the first jump on. */
 #define KBR_JUMPS_FILE		".clock-jumps"
 
-/* When @path was last written, by the clock of that time; 0: not known */
+/* Return the mtime of @path, or 0 if it is unknown. */
 static s64 kbr_expiry_written_ms(struct kbr_broker *broker, const char *path)
 {
 	struct kbr_file *file;
@@ -81,7 +80,7 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	size_t len;
 	char *text;
 
-	/* The other file may be from before the jump, and its time means nothing then. */
+	/* If the checkpoint's mtime is not from the day after the last clock jump, use the clock file's mtime. */
 	if (jumped_ms && (last_ms < jumped_ms || last_ms - jumped_ms > KBR_CLOCK_DOUBT_MS))
 		last_ms = jumped_ms;
 	if (!kbr_checkpoint_read(broker->dir, KBR_CLOCK_FILE, KBR_CLOCK_BYTES_MAX, &text, &len)) {
@@ -93,17 +92,20 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	kbr_expiry_clock_init(&broker->expiry, last_ms, boot_ms, ahead_ms, believed_ms - last_ms);
 	kbr_expiry_clock_read(&broker->expiry, now_ms, boot_ms);
 	kbr_expiry_load_jumps(broker);
-	/* A later time is the time that the broker was off, except for what the clock was behind. */
+	/*
+	 * The time since the last run counts as downtime. But if the clock was behind then (ahead_ms < 0), up to that
+	 * much of it counts as a forward jump.
+	 */
 	kbr_expiry_note_jump(broker, now_ms, min(now_ms - last_ms, ahead_ms < 0 ? -ahead_ms : 0));
 	atomic64_set(&broker->peer_clock_ms, S64_MAX);
-	/* Not for ever, or one clock that stays behind would keep all records. */
+	/* Compare with other brokers for a limited time, or one slow clock would block retention forever. */
 	broker->compare_until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
 	if (now_ms - last_ms >= KBR_CLOCK_JUMP_MS)
 		pr_info("%s: was off for %lld seconds according to the clock; old records are deleted up to a day late, in case it is wrong\n",
 			broker->name, div_s64(now_ms - last_ms, MSEC_PER_SEC));
 }
 
-/* Without the copy the next start would believe the clock, so a failure is tried again. */
+/* Write the clock file while a jump is distrusted, else remove it. A failure leaves @unsaved set for a retry. */
 static void kbr_expiry_save(struct kbr_broker *broker)
 {
 	struct kbr_expiry_clock *clock = &broker->expiry;
@@ -117,7 +119,7 @@ static void kbr_expiry_save(struct kbr_broker *broker)
 				(long long)(clock->seen_ms + clock->until_ms));
 		err = kbr_checkpoint_replace(broker->dir, KBR_CLOCK_FILE, text, len);
 	} else {
-		/* From here on the next start goes by the time of these. */
+		/* Without the clock file, the next start uses the checkpoints' mtime, so refresh them first. */
 		err = kbr_broker_save_offsets(broker) ?:
 		      kbr_dir_unlink(broker->dir, KBR_CLOCK_FILE);
 	}
@@ -135,9 +137,8 @@ void kbr_expiry_hear(struct kbr_broker *broker, s64 now_ms)
 	       !atomic64_try_cmpxchg(&broker->peer_clock_ms, &earliest, now_ms - boot_ms))
 		;
 }
-KBR_EXPORT_IF_KUNIT(kbr_expiry_hear);
 
-/* Returns by how much the time goes back. */
+/* Compare the clock with the other brokers' clocks. Return by how many ms the expiry time moves back. */
 static s64 kbr_expiry_compare(struct kbr_broker *broker)
 {
 	s64 ahead_ms, other_ms = atomic64_xchg(&broker->peer_clock_ms, S64_MAX);
@@ -164,7 +165,7 @@ s64 kbr_expiry_now_ms(struct kbr_broker *broker)
 			broker->name, div_s64(clock->seen_ms - seen_ms, MSEC_PER_SEC));
 	now_ms -= kbr_expiry_compare(broker);
 	WRITE_ONCE(broker->latest_ms, now_ms + abs(clock->seen_ms - clock->believed_ms));
-	/* The jumps first: after the other file, a start would not see the last one. */
+	/* Save the jumps first: once the clock file is updated, a start could no longer detect the last jump. */
 	if (!kbr_expiry_save_jumps(broker) && unlikely(clock->unsaved))
 		kbr_expiry_save(broker);
 	return now_ms;

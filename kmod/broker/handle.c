@@ -10,11 +10,10 @@
 #include <linux/sched.h>
 #include <linux/spinlock.h>
 
-#include "base/kunit.h"
 #include "broker/handle.h"
 #include "broker/partition.h"
 
-/* @by more, or fewer, of what @handle is. */
+/* Add @by to the reader and writer counts that @handle belongs to. */
 static void kbr_handle_count_locked(const struct kbr_handle *handle, int by)
 {
 	struct kbr_handle_counts *counts = &handle->topic->all;
@@ -28,13 +27,6 @@ static void kbr_handle_count_locked(const struct kbr_handle *handle, int by)
 		counts->writers += by;
 }
 
-/**
- * kbr_handle_add() - register an open device
- * @handle: positions and format are set by the caller, the rest here
- * @topic: a reference is taken
- * @partition: index, -1 for "all"
- * @mode: FMODE_READ, FMODE_WRITE
- */
 int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition, fmode_t mode)
 {
 	int err;
@@ -46,7 +38,7 @@ int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 parti
 	handle->topic = topic;
 	handle->partition = partition;
 	handle->mode = mode;
-	/* A kernel thread has none of its own namespaces: take the global number. */
+	/* Store the pid in the initial namespace, which is also valid if the opener is a kernel thread. */
 	handle->pid = task_tgid_nr(current);
 	get_task_comm(handle->comm, current);
 	err = xa_alloc_cyclic(&topic->handles, &handle->id, handle, XA_LIMIT(0, S32_MAX),
@@ -60,14 +52,13 @@ int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 parti
 	atomic_inc(&topic->broker->handles);
 	spin_lock(&topic->handles_lock);
 	kbr_handle_count_locked(handle, 1);
-	/* a dump that has seen the change sees that there was one */
+	/* Increment under the lock, so that a dump that sees the new counts also sees that they changed. */
 	atomic_inc(&topic->broker->handles_changes);
 	spin_unlock(&topic->handles_lock);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_handle_add);
 
-/** kbr_handle_del() - forget it; drops the topic, perhaps the last reference. May sleep. */
+/** kbr_handle_del() - unregister @handle and drop its topic reference, which may be the last. May sleep. */
 void kbr_handle_del(struct kbr_handle *handle)
 {
 	struct kbr_topic *topic = handle->topic;
@@ -82,7 +73,6 @@ void kbr_handle_del(struct kbr_handle *handle)
 	handle->topic = NULL;
 	kbr_topic_put(topic);
 }
-KBR_EXPORT_IF_KUNIT(kbr_handle_del);
 
 void kbr_handles_count(struct kbr_partition *part, struct kbr_handle_counts *counts)
 {
@@ -93,7 +83,6 @@ void kbr_handles_count(struct kbr_partition *part, struct kbr_handle_counts *cou
 	counts->writers = topic->all.writers + part->handles.writers;
 	spin_unlock(&topic->handles_lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_handles_count);
 
 void kbr_handle_set_member(struct kbr_handle *handle, struct kbr_devgroup_member *member,
 			   wait_queue_head_t *wait)

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The access rule; see mode.h. Each front end checks it when something is
- * opened; produce and fetch do not check again.
+ * The access rule; see mode.h. The devices check it once, at the open. The server checks it for each request,
+ * through a cache of the connection's permissions.
  */
 #include <linux/capability.h>
 #include <linux/cred.h>
 #include <linux/user_namespace.h>
 
-#include "base/kunit.h"
 #include "broker/mode.h"
 
 bool kbr_access_is_root(const struct cred *cred)
@@ -70,4 +69,3 @@ int kbr_access_check(const struct kbr_topic *topic, const struct cred *cred, uns
 		need |= 0002;
 	return (mode & need) == need ? 0 : -EACCES;
 }
-KBR_EXPORT_IF_KUNIT(kbr_access_check);

@@ -12,18 +12,18 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/offload.h"
+#include "broker/disk_reserve.h"
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
 
-/* With so much free on the disk nobody looks closer whether a line fits, bytes */
+/* With this many bytes free on the disk, kbr_partition_check_room() skips its exact test. */
 #define KBR_PARTITION_PLENTY	(8u << 20)
-/* So much of a reader's memory is made present at first, bytes */
+/* Bytes of a reader's buffer that are faulted in on the first retry */
 #define KBR_PARTITION_WINDOW	(1u << 20)
 
-/* Why a partition that is not its leader's takes no records. */
+/* Return the errno for a partition that is not LEADER: -EREMOTE if this broker follows or has no replica, else -EIO. */
 static int kbr_partition_stopped(const struct kbr_partition *part)
 {
 	u8 state = kbr_partition_state(part);
@@ -31,7 +31,7 @@ static int kbr_partition_stopped(const struct kbr_partition *part)
 	return state == KBR_PARTITION_FOLLOWER || state == KBR_PARTITION_REMOTE ? -EREMOTE : -EIO;
 }
 
-/* May it be written to? Inside an I/O section. */
+/* Return 0 if @part accepts appends. The caller is in an I/O section (kbr_broker.io). */
 static int kbr_partition_writable(const struct kbr_partition *part)
 {
 	if (unlikely(kbr_topic_gone(part->topic)))
@@ -44,12 +44,11 @@ static int kbr_partition_writable(const struct kbr_partition *part)
 static void kbr_partition_wake_readers(struct kbr_partition *part)
 {
 	/*
-	 * All of them, since each has a position of its own, and without a
-	 * key, which io_uring would take for the truth: a sync may have ended
-	 * and no record come, or one that was read by now.
+	 * Wake all readers, since each has its own position. Pass no poll key, because io_uring would trust it, and the
+	 * wake-up may bring no unread record.
 	 *
-	 * wq_has_sleeper()'s barrier orders the high watermark before both
-	 * looks; it pairs with the one in prepare_to_wait() and kbr_poll_wait().
+	 * wq_has_sleeper()'s barrier orders the high watermark before the checks of both wait queues; it pairs with the
+	 * one in prepare_to_wait() and kbr_poll_wait().
 	 */
 	if (wq_has_sleeper(&part->wait))
 		wake_up_all(&part->wait);
@@ -60,7 +59,6 @@ static void kbr_partition_wake_readers(struct kbr_partition *part)
 
 void kbr_partition_wake(struct kbr_partition *part)
 {
-	/* Readers see the end, writers an error. */
 	wake_up_all(&part->wait);
 }
 
@@ -78,8 +76,8 @@ void kbr_partition_raise_hw(struct kbr_partition *part, s64 to)
 }
 
 /*
- * Raise it to the log's end, for an async topic. A repair that came between the
- * append and this has cut the log and lowered the high watermark: not above it again.
+ * Raise an async topic's high watermark to the log end. If a repair has truncated the log since the append, lower the
+ * high watermark again, so that it does not stay above the new end.
  */
 static void kbr_partition_raise_async(struct kbr_partition *part, u32 failures)
 {
@@ -95,7 +93,7 @@ static void kbr_partition_raise_async(struct kbr_partition *part, u32 failures)
 	kbr_partition_raise_hw(part, kbr_log_end(&part->log));
 }
 
-/* Raise the high watermark of a leader as far as it may go. */
+/* Raise a leader's high watermark to the last committed offset. */
 static void kbr_partition_raise_leaders_hw(struct kbr_partition *part)
 {
 	if (unlikely(part->replicas))
@@ -128,7 +126,10 @@ void kbr_partition_cutting(struct kbr_partition *part, s64 offset)
 {
 	s64 hw = READ_ONCE(part->hw), returned = READ_ONCE(part->returned);
 
-	/* What takes its place was written after the topic came back, and must not be aborted. */
+	/*
+	 * part->returned is the log end at an undelete; transactions that began below it get aborted. Lower it to
+	 * @offset, so that the records that replace the truncated ones are not aborted.
+	 */
 	while (abs(returned) > offset &&
 	       !try_cmpxchg64(&part->returned, &returned, returned < 0 ? -offset : offset))
 		;
@@ -140,7 +141,7 @@ void kbr_partition_cutting(struct kbr_partition *part, s64 offset)
 	kbr_partition_wake(part);
 }
 
-/* A sync failed: whoever waits learns it, and the repair begins. */
+/* Handle a failed sync: fail the waiting writers and start the repair. */
 static void kbr_partition_sync_failed(struct kbr_partition *part, int err)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -172,7 +173,7 @@ void kbr_partition_advance(struct kbr_partition *part, int err)
 		kbr_partition_sync_failed(part, err);
 		return;
 	}
-	/* Not during a repair, which sets both itself. */
+	/* Only a leader raises the high watermark here. A repair sets the state and the high watermark itself. */
 	if (kbr_partition_state(part) == KBR_PARTITION_LEADER)
 		kbr_partition_raise_leaders_hw(part);
 	else
@@ -204,7 +205,7 @@ static void kbr_partition_rules(struct kbr_partition *part, const struct kbr_pro
 	};
 }
 
-/* How many batches lie back to back in @p, by their headers; an error of the first bad one. */
+/* Count the batches in @p by their headers. A malformed batch counts as the last one. */
 static int kbr_partition_count_batches(struct kbr_produce *p)
 {
 	struct kbr_batch batch;
@@ -225,8 +226,8 @@ static int kbr_partition_count_batches(struct kbr_produce *p)
 }
 
 /*
- * Check each batch of @p; @verdicts has room for @count. Nothing is held:
- * walking records takes long, and compressed ones need memory.
+ * Validate each batch of @p into @verdicts, which has @count entries. No lock is held, because walking the records
+ * takes long and compressed ones need memory.
  */
 static int kbr_partition_check_batches(struct kbr_partition *part, struct kbr_produce *p,
 				       s64 now_ms, struct kbr_batch_verdict *verdicts, int count)
@@ -262,7 +263,7 @@ static int kbr_partition_check_batches(struct kbr_partition *part, struct kbr_pr
 	return 0;
 }
 
-/* Check what @p brings; @append gets the verdicts, which are to be freed if they are many. */
+/* Validate the batches of @p. With several batches, @append->verdicts is allocated and the caller frees it. */
 static int kbr_partition_validate(struct kbr_partition *part, struct kbr_produce *p,
 				  struct kbr_append *append)
 {
@@ -283,7 +284,7 @@ static int kbr_partition_validate(struct kbr_partition *part, struct kbr_produce
 	return kbr_partition_check_batches(part, p, append->now_ms, verdicts, count);
 }
 
-/* Too much waits for the disk: wait with it, before anything is appended. */
+/* Wait, before anything is appended, until the broker's unsynced bytes are below their limit. */
 static int kbr_partition_throttle(struct kbr_partition *part, const struct kbr_produce *p)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -292,7 +293,7 @@ static int kbr_partition_throttle(struct kbr_partition *part, const struct kbr_p
 	while (!kbr_broker_has_room(broker)) {
 		if (kbr_topic_gone(part->topic))
 			return -ENODEV;
-		/* Others' bytes count too; the background has theirs synced. */
+		/* Request no sync here: the bytes may be other writers', and the background syncs them. */
 		if (p->nowait)
 			return -EAGAIN;
 		left = wait_event_interruptible_timeout(broker->unsynced_wait,
@@ -306,7 +307,10 @@ static int kbr_partition_throttle(struct kbr_partition *part, const struct kbr_p
 	return 0;
 }
 
-/* The last close() must not wait: its line may go beyond the limit, but not without end. */
+/*
+ * A device's last close() appends any unfinished line and cannot wait for a sync. So that append may exceed
+ * log.unsynced.bytes.max, by up to KBR_CLOSED_BYTES_MAX.
+ */
 static int kbr_partition_check_final(const struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -316,8 +320,8 @@ static int kbr_partition_check_final(const struct kbr_partition *part)
 }
 
 /*
- * May an async append leave the syncing to upkeep? Not if flush.messages or a
- * short flush.ms want it sooner, or much of the broker's memory waits for it.
+ * May an async append leave the sync to the periodic upkeep? Not if flush.messages or a short flush.ms demand it
+ * sooner, or if the unsynced bytes exceed a quarter of their limit.
  */
 static bool kbr_partition_sync_can_wait(const struct kbr_partition *part)
 {
@@ -338,7 +342,7 @@ void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async)
 		kbr_log_request_flush(&part->log);
 }
 
-/* Append what was validated, inside an I/O section. */
+/* Append the validated batches of @p. The SRCU read section of broker->io keeps the log open meanwhile. */
 static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *p,
 				struct kbr_append *append)
 {
@@ -355,6 +359,8 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	/* Starting the write-back can wait for the disk, so only a writer that will wait for it anyway does that. */
 	append->syncs = !async && p->acks == KBR_ACKS_ALL && (!p->nowait || p->defer_sync);
 	err = kbr_log_append(&part->log, append, !p->final);
+	if (unlikely(err == -ENOSPC))
+		err = kbr_reserve_append(part, append);
 	p->txn_guard = append->txn_guard;
 	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
@@ -364,11 +370,11 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	p->last_offset = append->last_offset;
 	p->log_append_time = append->log_append_time;
 	p->records = append->last_offset - append->base_offset + 1;
-	/* Forget transactions that have ended, if nobody reads. */
+	/* Called for its side effect: it frees finished transactions, which would pile up without readers. */
 	if (unlikely(append->marker))
 		kbr_partition_stable(part);
 	if (unlikely(part->replicas)) {
-		/* followers fetch what is not committed yet */
+		/* Wake the followers' fetches, too: they read uncommitted records. */
 		kbr_partition_raise_leaders_hw(part);
 		kbr_partition_wake_readers(part);
 	} else if (async) {
@@ -409,8 +415,8 @@ static int kbr_partition_append_fn(void *arg)
 }
 
 /*
- * A limited process (base/offload.h) holds the log's lock only while nothing can preempt it, which is
- * enough for a small batch that replaces zeros in the page cache. A worker does all other appends.
+ * A resource-limited process (base/offload.h) may only hold the log's lock with preemption disabled. That suffices for
+ * a small batch that overwrites preallocated zeros in the page cache. A worker does all other appends for the process.
  */
 static int kbr_partition_append_limited(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
@@ -425,7 +431,7 @@ static int kbr_partition_append_limited(struct kbr_partition *part, struct kbr_p
 		append->atomic = false;
 	}
 	while (err == -EAGAIN) {
-		/* No signal can end the wait for a worker, so a hung disk must not collect one for each writer. */
+		/* Wait for a free slot first, or a hung disk would tie up one uninterruptible worker per writer. */
 		if (p->final)
 			wait_event(turnstile->wait, kbr_turnstile_has_room(turnstile));
 		else if (p->turn && wait_event_interruptible(turnstile->wait, kbr_turnstile_has_room(turnstile)))
@@ -438,7 +444,7 @@ static int kbr_partition_append_limited(struct kbr_partition *part, struct kbr_p
 	return err;
 }
 
-/* The same for any caller: one of many workers, a limited process, or another. */
+/* Append @p: a work item first enters part->turnstile, and a process that its cgroup may stall uses a worker. */
 static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
 	if (p->takes_turn)
@@ -469,7 +475,6 @@ void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_pro
 		kbr_partition_want_sync(part, p->acks, READ_ONCE(part->topic->config.flush_async));
 	srcu_read_unlock(&broker->io, idx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_request_sync);
 
 void kbr_partition_sync_markers(struct kbr_partition *part)
 {
@@ -481,7 +486,7 @@ void kbr_partition_sync_markers(struct kbr_partition *part)
 	srcu_read_unlock(&broker->io, idx);
 }
 
-/* Only the broker writes to its own topics, and only a mirror's writer to a mirror. */
+/* Must @p be refused? Only the broker writes to internal topics, and mirror topics take only mirroring writes. */
 static bool kbr_partition_is_read_only(const struct kbr_topic *topic, const struct kbr_produce *p)
 {
 	return !p->internal && (topic->internal || READ_ONCE(topic->config.mirror) != p->mirror);
@@ -547,7 +552,10 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 			goto out;
 	}
 	err = kbr_partition_append_any(part, p, &append);
-	/* A group does that itself, without its lock. */
+	/*
+	 * The producer has left a transaction of an older epoch open: abort it and retry. For internal topics the group
+	 * coordinator does this itself, after it has dropped its lock.
+	 */
 	if (unlikely(err == -EOWNERDEAD) && !topic->internal) {
 		kbr_partition_abort_older(part, append.verdicts->batch.producer_id,
 					  append.verdicts->batch.producer_epoch);
@@ -562,7 +570,6 @@ out:
 		kvfree(append.verdicts);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_produce);
 
 static int kbr_partition_check_room_fn(void *arg)
 {
@@ -586,7 +593,7 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 	u64 total, avail;
-	/* Usually there is plenty, and that takes no lock to see. */
+	/* Usually the disk has plenty of space, which statfs shows without the log's lock. */
 	bool plenty = !kbr_partition_is_read_only(part->topic, &p) && !kbr_partition_writable(part) &&
 		      !kbr_dir_stat_space(broker->dir, &total, &avail) && avail >= len + KBR_PARTITION_PLENTY;
 
@@ -595,7 +602,6 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 		return 0;
 	return kbr_call_unlimited(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_check_room);
 
 bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failures)
 {
@@ -604,15 +610,14 @@ bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failur
 
 	if (likely(now == failures))
 		return false;
-	/* It was durable already if the only sync that failed began above it. */
+	/* The record survived if only one sync has failed since, and the record was durable before that sync. */
 	return now != failures + 1 || offset >= READ_ONCE(part->failed_from);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_lost);
 
 /*
- * The same as below once the topic is gone. A stop syncs the logs, and without other replicas
- * nothing else decides about a record: its writer waits for that, or it would write the record
- * again. The broker's own writers do not, since the stop waits for some of them.
+ * kbr_partition_fate() for a topic that is deleted or whose broker is stopping. The stop syncs the logs, and without
+ * other replicas that sync commits the record at @offset. The writer waits for that sync, because after an error it
+ * would write a duplicate. Writers of internal topics do not wait, because the stop waits for some of them.
  */
 static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset, u32 failures)
 {
@@ -621,25 +626,25 @@ static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset,
 	if (READ_ONCE(part->topic->state) >= KBR_TOPIC_DELETING || part->topic->internal ||
 	    kbr_partition_has_followers(part))
 		return -ENODEV;
-	/* Pairs with the release in kbr_stop_end_waits(): the last sync comes before. */
+	/* Pairs with the release in kbr_stop_end_waits(), which follows the last sync. */
 	leads = kbr_partition_state(part) == KBR_PARTITION_LEADER;
 	synced = kbr_log_synced(&part->log) > offset;
 	if (kbr_partition_lost(part, offset, failures))
 		return -EIO;
 	if (synced)
 		return 1;
-	/* The next start may still find it. */
+	/* Wait for the last sync. After it, an unsynced record is an error, though the next start may still find it. */
 	return leads ? 0 : -EIO;
 }
 
 /*
- * What became of a record at @offset: 1 committed, 0 not yet, or an error.
- * @committed: up to where its kind of waiter is satisfied.
+ * Return 1 if the record at @offset is committed, 0 if it is still pending, or an error.
+ * @committed: the offset below which this waiter considers records committed
  */
 static int kbr_partition_fate(const struct kbr_partition *part, s64 offset, u32 failures,
 			      s64 committed)
 {
-	/* A waiter that wakes late may find its records cut already, after the end of the leadership. */
+	/* A waiter that wakes late may find that the leadership has ended and its records are truncated. */
 	if (unlikely(kbr_partition_lost(part, offset, failures)))
 		return kbr_partition_stopped(part);
 	if (committed > offset)
@@ -655,7 +660,6 @@ int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failur
 {
 	return kbr_partition_fate(part, offset, failures, kbr_partition_hw(part));
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_acked);
 
 static int kbr_partition_wait_result(long left, int fate)
 {
@@ -674,7 +678,6 @@ int kbr_partition_wait_acks(struct kbr_partition *part, s64 offset, u32 failures
 					   msecs_to_jiffies(min_t(s64, timeout_ms, INT_MAX)));
 	return kbr_partition_wait_result(left, fate);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_wait_acks);
 
 int kbr_partition_sync(struct kbr_partition *part, s64 end, u32 failures)
 {
@@ -696,7 +699,6 @@ int kbr_partition_sync(struct kbr_partition *part, s64 end, u32 failures)
 								  READ_ONCE(part->topic->config.delivery_timeout_ms))));
 	return kbr_partition_wait_result(left, fate);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_sync);
 
 s64 kbr_partition_stable_slow(struct kbr_partition *part, s64 hw)
 {
@@ -708,9 +710,8 @@ s64 kbr_partition_stable_slow(struct kbr_partition *part, s64 hw)
 	srcu_read_unlock(&broker->io, idx);
 	return hw;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_stable_slow);
 
-/* One try, inside an I/O section. */
+/* Make one attempt to read. The caller is in an I/O section (kbr_broker.io). */
 static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_log_pos *pos,
 				       struct iov_iter *to, size_t *room,
 				       struct kbr_log_committed *committed)
@@ -731,8 +732,8 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 	}
 	if (unlikely(pos->offset > limit)) {
 		/*
-		 * A failed sync took back what an async topic had shown: go on at its
-		 * end. What a follower lacks its leader has.
+		 * A position beyond a leader's log end means that a failed sync discarded records of an async topic:
+		 * continue at the end. On a follower the position stays, because the leader has those records.
 		 */
 		s64 end = kbr_log_end(&part->log);
 
@@ -746,15 +747,14 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 }
 
 /*
- * Have the user's memory there, outside the I/O section, for one more try: at
- * most @window bytes of it, since a program may offer far more than it is
- * given. Returns 0, or an error if trying again is no use.
+ * Fault in the user's buffer for another attempt, outside the I/O section. At most @window bytes are faulted in, since
+ * a program may offer far more than the read needs. Return 0, or an error if a retry is useless.
  */
 static int kbr_partition_fault_in(struct iov_iter *to, size_t *window, bool *hole)
 {
 	size_t want = min(*window, iov_iter_count(to)), left;
 
-	/* What lies before a hole was there and was not enough. */
+	/* The last attempt already had all memory up to an unmapped page, and that was not enough. */
 	if (*hole)
 		return -EFAULT;
 	if (fatal_signal_pending(current))
@@ -801,16 +801,14 @@ ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_
 			return err;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_read_committed);
 
 ssize_t kbr_partition_read(struct kbr_partition *part, struct kbr_log_pos *pos,
 			   struct iov_iter *to, size_t *room)
 {
 	return kbr_partition_read_committed(part, pos, to, room, NULL);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_read);
 
-/* May its log be looked at? Inside an I/O section. */
+/* Return 0 if the log of @part may be accessed. The caller is in an I/O section (kbr_broker.io). */
 static int kbr_partition_readable(const struct kbr_partition *part)
 {
 	if (kbr_topic_gone(part->topic))
@@ -818,7 +816,7 @@ static int kbr_partition_readable(const struct kbr_partition *part)
 	return kbr_partition_opened(part) ? 0 : kbr_partition_stopped(part);
 }
 
-/* As kbr_partition_get_bounds(), inside an I/O section. */
+/* Read the log start, high watermark and last stable offset into @bounds. The caller holds the SRCU lock broker->io. */
 static int kbr_partition_bound(struct kbr_partition *part, struct kbr_partition_bounds *bounds)
 {
 	int err = kbr_partition_readable(part);
@@ -840,9 +838,8 @@ int kbr_partition_get_bounds(struct kbr_partition *part, struct kbr_partition_bo
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_get_bounds);
 
-/* Up to where somebody may read */
+/* The offset up to which a fetch may read: high watermark, last stable offset or log end */
 enum kbr_partition_limit { KBR_LIMIT_HW, KBR_LIMIT_STABLE, KBR_LIMIT_END };
 
 static int kbr_partition_map_below(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
@@ -878,28 +875,24 @@ int kbr_partition_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_
 {
 	return kbr_partition_map_below(part, pos, max, slice, bounds, KBR_LIMIT_HW);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_map);
 
 int kbr_partition_map_committed(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 				struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds)
 {
 	return kbr_partition_map_below(part, pos, max, slice, bounds, KBR_LIMIT_STABLE);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_map_committed);
 
 int kbr_partition_map_replica(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 			      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds)
 {
 	return kbr_partition_map_below(part, pos, max, slice, bounds, KBR_LIMIT_END);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_map_replica);
 
 s32 kbr_partition_leader_epoch(const struct kbr_partition *part)
 {
 	return unlikely(part->replicas) ? READ_ONCE(part->replicas->state.leader_epoch) :
 					  READ_ONCE(part->log.epoch);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_leader_epoch);
 
 int kbr_partition_check_epoch(struct kbr_partition *part, s32 epoch)
 {
@@ -914,12 +907,11 @@ int kbr_partition_check_epoch(struct kbr_partition *part, s32 epoch)
 	now = kbr_partition_leader_epoch(part);
 	srcu_read_unlock(&broker->io, idx);
 	if (err)
-		return err == -ENODATA ? err : 0;	/* whatever follows says what is wrong */
+		return err == -ENODATA ? err : 0;	/* the caller's next step reports it */
 	if (epoch == now)
 		return 0;
 	return epoch < now ? -ESTALE : -ESRCH;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_check_epoch);
 
 int kbr_partition_epoch_end(struct kbr_partition *part, s32 epoch, s32 *found, s64 *end)
 {
@@ -932,7 +924,6 @@ int kbr_partition_epoch_end(struct kbr_partition *part, s32 epoch, s32 *found, s
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_epoch_end);
 
 s32 kbr_partition_epoch_at(struct kbr_partition *part, s64 offset)
 {
@@ -945,7 +936,6 @@ s32 kbr_partition_epoch_at(struct kbr_partition *part, s64 offset)
 	srcu_read_unlock(&broker->io, idx);
 	return epoch;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_epoch_at);
 
 int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found)
 {
@@ -958,7 +948,7 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 	};
 	int idx, ret;
 
-	/* a section for each step: it may wait for the disk */
+	/* Leave the SRCU section after each step, because a step may wait for the disk. */
 	do {
 		idx = srcu_read_lock(&broker->io);
 		ret = kbr_partition_readable(part) ?: kbr_log_search_time(&part->log, &search);
@@ -968,7 +958,6 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 	*found = search.found;
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_find_time);
 
 int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 *found)
 {
@@ -990,7 +979,6 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
 		ret = -EINPROGRESS;
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_find_latest_time);
 
 int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len)
 {
@@ -1041,4 +1029,3 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 	info->oldest_ms = lag.timestamp;
 	srcu_read_unlock(&broker->io, idx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_describe);

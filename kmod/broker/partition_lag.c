@@ -6,7 +6,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/partition.h"
 #include "broker/partition_lag.h"
 
@@ -19,14 +18,14 @@ int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committ
 	int idx, err = -ENODATA;
 	s64 end;
 
-	/* A log is closed after the last I/O section that may have seen it open. */
+	/* The SRCU section keeps the log open. */
 	idx = srcu_read_lock(&broker->io);
 	if (kbr_topic_gone(part->topic) || !kbr_partition_opened(part))
 		goto out;
 	err = 0;
 	lag->hw = kbr_partition_hw(part);
 	lag->start = kbr_log_start(log);
-	/* What has not read yet begins at the log start, and so does what was overtaken. */
+	/* A reader that has not read yet, or that retention has overtaken, continues at the log start. */
 	lag->position = max(position, lag->start);
 	kbr_log_get_lag(log, lag->position, &found);
 	end = max(committed ? kbr_log_stable(log, lag->hw) : lag->hw, lag->position);
@@ -46,9 +45,11 @@ out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_get_lag);
 
-/* Is it worth reading the log? Most readers have a record before them, and old segments are not cached. */
+/*
+ * Is it worth reading the log to skip markers and aborted records? Most readers are at an ordinary record, and old
+ * segments are not cached.
+ */
 static bool kbr_partition_may_skip(struct kbr_partition *part, const struct kbr_partition_lag *lag)
 {
 	struct kbr_topic *txns;

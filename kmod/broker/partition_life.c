@@ -11,7 +11,6 @@
 #include <linux/slab.h>
 #include <linux/srcu.h>
 
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -26,7 +25,7 @@ static void kbr_partition_repair_work(struct work_struct *work);
 
 int kbr_partition_init(void)
 {
-	/* A cache of its own: tens of thousands, and kmalloc rounds up far. */
+	/* A dedicated cache saves memory: there may be tens of thousands of partitions, and kmalloc() rounds up far. */
 	kbr_partition_cache = KMEM_CACHE(kbr_partition, SLAB_ACCOUNT);
 	return kbr_partition_cache ? 0 : -ENOMEM;
 }
@@ -71,21 +70,6 @@ void kbr_partition_name(const struct kbr_partition *part, char *name)
 	snprintf(name, KBR_PARTITION_NAME_SIZE, "%s-%u", part->topic->name, part->index);
 }
 
-const char *kbr_partition_state_name(enum kbr_partition_state state)
-{
-	static const char * const names[] = {
-		[KBR_PARTITION_OFFLINE] = "offline",
-		[KBR_PARTITION_LEADER] = "leader",
-		[KBR_PARTITION_REPAIRING] = "repairing",
-		[KBR_PARTITION_FAILED] = "failed",
-		[KBR_PARTITION_DELETED] = "deleted",
-		[KBR_PARTITION_FOLLOWER] = "follower",
-		[KBR_PARTITION_REMOTE] = "remote",
-	};
-
-	return state < ARRAY_SIZE(names) ? names[state] : "unknown";
-}
-
 void kbr_partition_raise(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -119,7 +103,7 @@ int kbr_partition_create(struct kbr_partition *part)
 	return 0;
 }
 
-/* What recovery did, in one line; nothing after a clean stop. */
+/* Log the result of recovery in one line. Nothing is logged after a clean stop. */
 static void kbr_partition_report(const char *name, const struct kbr_partition *part,
 				 const struct kbr_log_report *report)
 {
@@ -137,7 +121,7 @@ static void kbr_partition_report(const char *name, const struct kbr_partition *p
 			broker, name, report->scanned_bytes, kbr_log_end(&part->log));
 }
 
-/* What recovery found may be in the page cache only: readers, and leaders, see it once it is durable (M8). */
+/* Recovered records may be only in the page cache. Sync them before readers or a leader learn of them (H8). */
 static int kbr_partition_settle(struct kbr_partition *part, s64 hw)
 {
 	struct kbr_log *log = &part->log;
@@ -148,15 +132,15 @@ static int kbr_partition_settle(struct kbr_partition *part, s64 hw)
 		if (kbr_log_synced(log) < kbr_log_end(log))
 			return -EIO;
 	}
-	/* A member's may be cut yet, above what was committed. */
+	/* In a cluster, records above the checkpointed high watermark may still be truncated. */
 	hw = part->replicas ? clamp(hw, kbr_log_start(log), kbr_log_end(log)) : kbr_log_end(log);
 	smp_store_release(&part->hw, hw);	/* pairs with kbr_partition_hw() */
 	return 0;
 }
 
 /*
- * The leader epoch of a standalone broker's partition. After a clean stop it goes on. What was
- * appended and lost must not share an epoch with what comes, and that one may be lost, too.
+ * Choose the leader epoch on a standalone broker. After a clean stop the epoch continues. After a crash it rises above
+ * every saved epoch, so that new records never share an epoch with lost ones, even after repeated crashes.
  */
 static int kbr_partition_begin_epoch(struct kbr_partition *part, bool clean)
 {
@@ -192,11 +176,11 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 			   recovery_point, start, report);
 	if (err == -ENOENT && part->replicas) {
 		if (recovery_point <= 0 && hw <= 0) {
-			/* no replica is here, until one is asked for */
+			/* The broker has no replica until the controller assigns one. */
 			part->replicas->absent = true;
 			return 0;
 		}
-		err = -ENODATA;		/* it was here: others may count on what it had */
+		err = -ENODATA;		/* the log existed: other brokers may rely on its records */
 	}
 	if (err == -ENOENT && recovery_point <= 0) {
 		pr_info("%s: %s: created the missing log\n", topic->broker->name, name);
@@ -240,12 +224,10 @@ void kbr_partition_fail(struct kbr_partition *part, int err, s64 damaged)
 	kbr_partition_wake(part);
 	wake_up_all(&part->topic->wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_fail);
 
 /*
- * The log was cut at its synced end: what is there is durable. What an
- * async topic had shown beyond it is gone, and that is said; a follower
- * fetches it again.
+ * Resume after the log was truncated to its synced end. An async topic's leader may have lost acknowledged records,
+ * which is logged. A follower fetches them again.
  */
 static void kbr_partition_repaired(struct kbr_partition *part)
 {
@@ -265,10 +247,10 @@ static void kbr_partition_repaired(struct kbr_partition *part)
 		smp_store_release(&part->hw, end);	/* pairs with kbr_partition_hw() */
 	WRITE_ONCE(part->error, 0);
 	kbr_partition_set_state(part, part->replicas ? KBR_PARTITION_FOLLOWER : KBR_PARTITION_LEADER);
-	/* Followers may have what the disk has not: it leads again in another epoch, or not at all. */
+	/* Followers may have records that this log has lost, so it must not lead again in the same epoch. */
 	if (part->replicas)
 		kbr_replica_resign(part);
-	/* While it was repaired it was not fetched. */
+	/* The fetcher skipped the partition during the repair; let it resume. */
 	kbr_replica_tell_leader(part);
 }
 
@@ -284,9 +266,9 @@ static void kbr_partition_repair_work(struct work_struct *work)
 		goto out;
 	pr_err_ratelimited("%s: %s-%u: sync failed (%d); stopped while the unsynced records are cut off\n",
 			   broker->name, part->topic->name, part->index, READ_ONCE(part->error));
-	/* First: followers are to keep what is cut here, and one of them leads however long it takes. */
+	/* Give up the leadership first: followers must keep the records truncated here, and can lead meanwhile. */
 	kbr_replica_hand_over(part);
-	/* Who waits for the log would append other records where it is cut, in the same epoch. */
+	/* Stop appends, or a writer waiting for the log's lock would reuse truncated offsets in the same epoch. */
 	if (part->replicas)
 		kbr_log_stop_leading(&part->log);
 	err = kbr_log_repair(&part->log, &lost);
@@ -295,7 +277,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 	else if (!err)
 		err = kbr_log_set_epoch(&part->log, part->log.epoch + 1);
 	if (!err) {
-		/* Clients learn of the epoch from here on. After an error the next start tries again. */
+		/* Save the epoch before clients learn of it. If that fails, the next start tries again. */
 		if (!part->replicas) {
 			kbr_broker_note_epoch(broker, part->log.epoch);
 			kbr_broker_save_epoch(broker);
@@ -308,7 +290,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 		kbr_partition_fail(part, err, lost);
 		kbr_replica_give_up(part);
 	} else {
-		/* The disk does not answer yet: upkeep tries again. */
+		/* The disk still fails. The periodic upkeep retries the repair. */
 		pr_err_ratelimited("%s: %s-%u: failed to repair the log (%d); trying again\n",
 				   broker->name, part->topic->name, part->index, err);
 		goto out;
@@ -324,12 +306,11 @@ out:
 void kbr_partition_quiesce(struct kbr_partition *part, enum kbr_partition_state state)
 {
 	kbr_partition_set_role(part, state);
-	/* After it nobody is in an append that the old role allowed. */
+	/* When this returns, no append that the old role allowed is still running. */
 	if (kbr_partition_opened(part))
 		kbr_log_stop_leading(&part->log);
 	kbr_partition_wake(part);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_quiesce);
 
 void kbr_partition_set_role(struct kbr_partition *part, enum kbr_partition_state state)
 {
@@ -338,7 +319,7 @@ void kbr_partition_set_role(struct kbr_partition *part, enum kbr_partition_state
 	do {
 		if (now == KBR_PARTITION_FAILED || now == KBR_PARTITION_REPAIRING)
 			return;
-		/* It may fail at this moment, and would not be repaired if that was forgotten. */
+		/* A sync may fail concurrently. Overwriting REPAIRING would skip the repair, hence the cmpxchg. */
 	} while (!try_cmpxchg(&part->state, &now, state));
 }
 
@@ -348,7 +329,7 @@ int kbr_partition_join(struct kbr_partition *part)
 	char name[KBR_PARTITION_NAME_SIZE];
 	int err;
 
-	/* A replica that was here before may have left a recovery point that the new log lacks. */
+	/* The checkpoint files may still have an earlier replica's recovery point, which is wrong for the new log. */
 	err = kbr_broker_refresh_checkpoints(topic->broker, topic->name);
 	if (err)
 		return err;
@@ -366,7 +347,7 @@ int kbr_partition_join(struct kbr_partition *part)
 	kbr_log_stop_leading(&part->log);
 	WRITE_ONCE(part->error, 0);
 	WRITE_ONCE(part->damaged, -1);
-	/* Who still waits for a record of the log that was here before is not to wait for this one's. */
+	/* Fail the writers that still wait on the previous log. */
 	kbr_partition_cutting(part, 0);
 	kbr_partition_set_state(part, KBR_PARTITION_FOLLOWER);
 	kbr_partition_set_opened(part, true);
@@ -383,7 +364,7 @@ void kbr_partition_remove(struct kbr_partition *part)
 	kbr_partition_set_opened(part, false);
 	kbr_partition_set_state(part, KBR_PARTITION_REMOTE);
 	kbr_partition_wake(part);
-	/* Readers, syncs and repairs that saw it open are over then. */
+	/* Wait for the readers, syncs and repairs that saw the log open. */
 	synchronize_srcu(&broker->io);
 	kbr_partition_retire(part);
 	err = kbr_trash_drop(part, true);
@@ -437,7 +418,6 @@ bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tai
 		tail->epoch = kbr_log_epoch_at(log, tail->end - 1);
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_get_tail);
 
 bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_tail *tail)
 {
@@ -447,7 +427,6 @@ bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_ta
 	tail->epoch = tail->end > kbr_log_start(&part->log) ? kbr_log_epoch_at(&part->log, tail->end - 1) : -1;
 	return tail->epoch >= 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_step_back);
 
 int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 {
@@ -480,14 +459,13 @@ int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 					KBR_PARTITION_FOLLOWER);
 		kbr_replica_found(part);
 	}
-	/* Followers drop them, too. */
+	/* Wake the followers' fetches, so that they learn the new log start. */
 	kbr_partition_wake(part);
 	atomic_set(&broker->checkpoints_due, 1);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_delete_records);
 
 void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
 {
@@ -497,4 +475,24 @@ void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
 	kbr_partition_fail(part, -EBADMSG, offset);
 	kbr_partition_raise(part);
 	kbr_replica_give_up(part);
+}
+
+bool kbr_partition_beyond_repair(struct kbr_partition *part, s64 offset, s64 end)
+{
+	bool found = end > offset && kbr_partition_state(part) == KBR_PARTITION_LEADER, in_sync = false, copy = false;
+	struct kbr_replicas *reps = part->replicas;
+	unsigned int i;
+
+	if (!found || !reps)
+		return found;
+	spin_lock(&reps->lock);
+	for (i = 0; i < reps->followers; i++) {
+		in_sync |= kbr_id_set_has(&reps->state.isr, reps->progress[i].id);
+		copy |= reps->progress[i].end < 0 || reps->progress[i].end > offset;
+	}
+	copy |= reps->role != KBROKER_REPLICA_ROLE_LEADER;
+	spin_unlock(&reps->lock);
+	if (in_sync)
+		kbr_partition_damaged(part, offset, end);
+	return !in_sync && !copy;
 }

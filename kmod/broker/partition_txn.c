@@ -4,7 +4,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/offload.h"
 #include "broker/partition_txn.h"
 #include "control/hooks.h"
@@ -26,7 +25,7 @@ static int kbr_partition_append_marker(struct kbr_partition *part,
 		.now_ms = kbr_clock_now_ms(),
 		.verdict.record = -1,
 	};
-	/* The leader has the partition's groups, so the marker is sent there. */
+	/* Check the leadership before may_end_txn(): only the leader has loaded the partition's consumer groups. */
 	err = kbr_partition_check_leader(part);
 	if (err)
 		return err;
@@ -45,7 +44,7 @@ static int kbr_partition_append_marker(struct kbr_partition *part,
 int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
 			  struct kbr_produce *p)
 {
-	/* A mirror has refused the transaction's records. A marker would take an offset of the source. */
+	/* A mirror topic refused the transaction's records, and a marker would shift its offsets from the source's. */
 	if (READ_ONCE(part->topic->config.mirror) && !part->topic->internal &&
 	    kbr_partition_state(part) == KBR_PARTITION_LEADER && !kbr_txn_open_any(&part->log.txns)) {
 		p->last_offset = -1;
@@ -54,13 +53,12 @@ int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marke
 	}
 	return kbr_partition_abort_left(part) ?: kbr_partition_append_marker(part, marker, p);
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_end_txn);
 
 int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failures)
 {
 	int fate = kbr_partition_acked(part, offset, failures);
 
-	/* Its followers have deleted it. */
+	/* The followers have deleted the topic, so the marker can never be committed. */
 	if (!fate && READ_ONCE(part->topic->condemned))
 		return -ENODEV;
 	if (fate <= 0 || kbr_partition_state(part) != KBR_PARTITION_LEADER ||
@@ -68,13 +66,12 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 		return fate;
 	return kbr_topic_gone(part->topic) ? -ENODEV : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_marked);
 
 /**
- * struct kbr_aborting - which open transactions are aborted
- * @part: those of this partition
- * @end: that began below this offset
- * @newer: only the one that this producer and epoch follow; or NULL
+ * struct kbr_aborting - selects the open transactions to abort
+ * @part: the partition
+ * @end: only transactions that began below this offset
+ * @newer: if set, only this producer's transaction from an earlier epoch
  */
 struct kbr_aborting {
 	struct kbr_partition *part;
@@ -82,7 +79,7 @@ struct kbr_aborting {
 	const struct kbr_txn_marker *newer;
 };
 
-/* Takes the log's lock, and may be called for a writer. Return: 1 if some are left, else 0. */
+/* Runs through kbr_call_unlimited(), because it takes the log's lock. Return: 1 if transactions remain open, else 0. */
 static int kbr_partition_abort_fn(void *arg)
 {
 	const struct kbr_aborting *which = arg;
@@ -133,11 +130,11 @@ int kbr_partition_abort_left(struct kbr_partition *part)
 	err = kbr_partition_check_leader(part);
 	if (err)
 		return err;
-	/* One at a time: a second marker could end the producer's next transaction. */
+	/* Only one caller may abort at a time: a duplicate marker could end the producer's next transaction. */
 	if (end < 0 || cmpxchg64(&part->returned, end, -end) != end)
 		return -ENOLINK;
 	left = kbr_call_unlimited(kbr_partition_abort_fn, &(struct kbr_aborting) { part, end });
-	/* kbr_partition_cutting() may have lowered it. */
+	/* Loop, because kbr_partition_cutting() may lower @returned concurrently. */
 	end = -end;
 	while (!try_cmpxchg64(&part->returned, &end, left ? -end : 0))
 		;
@@ -159,4 +156,3 @@ int kbr_partition_aborted(struct kbr_partition *part, s64 from, const struct kbr
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_partition_aborted);

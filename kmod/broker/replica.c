@@ -13,7 +13,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
@@ -23,7 +22,7 @@
 #include "control/fetcher_ops.h"
 #include "control/hooks.h"
 
-/* A replica that is lost asks again after so long: the others may have come back. */
+/* A replica with a damaged or missing log asks again to leave the in-sync set after this many ms. */
 #define KBR_REPLICA_LOST_MS	10000
 
 /* ---- sets ---- */
@@ -64,7 +63,7 @@ static bool kbr_id_set_within(const struct kbr_id_set *set, const struct kbr_id_
 	return true;
 }
 
-/* ---- life ---- */
+/* ---- allocation and release ---- */
 
 int kbr_replica_alloc(struct kbr_partition *part)
 {
@@ -83,11 +82,10 @@ int kbr_replica_alloc(struct kbr_partition *part)
 	part->replicas = reps;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_alloc);
 
 void kbr_replica_free(struct kbr_partition *part)
 {
-	/* The fetcher has stopped before the topics go. */
+	/* The fetcher has stopped before topics are freed, so it no longer uses this state. */
 	if (part->replicas) {
 		kbr_hooks.replicas_free(part->replicas);
 		kfree(part->replicas->progress);
@@ -96,7 +94,7 @@ void kbr_replica_free(struct kbr_partition *part)
 	part->replicas = NULL;
 }
 
-/* ---- what is known ---- */
+/* ---- queries ---- */
 
 bool kbr_replica_get(struct kbr_partition *part, struct kbr_replica_state *state,
 		     enum kbroker_replica_role *role)
@@ -111,7 +109,6 @@ bool kbr_replica_get(struct kbr_partition *part, struct kbr_replica_state *state
 	spin_unlock(&reps->lock);
 	return state->partition_epoch >= 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_get);
 
 bool kbr_replica_knows_bounds(struct kbr_partition *part)
 {
@@ -131,7 +128,6 @@ bool kbr_replica_knows_bounds(struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 	return knows;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_knows_bounds);
 
 unsigned int kbr_replica_get_progress(struct kbr_partition *part, struct kbr_replica_progress *out)
 {
@@ -147,7 +143,6 @@ unsigned int kbr_replica_get_progress(struct kbr_partition *part, struct kbr_rep
 	spin_unlock(&reps->lock);
 	return count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_get_progress);
 
 struct kbr_replica_progress *kbr_replica_find(struct kbr_replicas *reps, s32 id)
 {
@@ -161,7 +156,7 @@ struct kbr_replica_progress *kbr_replica_find(struct kbr_replicas *reps, s32 id)
 
 /* ---- the high watermark ---- */
 
-/* min.insync.replicas, which nobody can want above the number of replicas; @reps->lock held. */
+/* Return min.insync.replicas, capped at the number of replicas; @reps->lock held. */
 static unsigned int kbr_replica_min_isr(const struct kbr_partition *part)
 {
 	const struct kbr_replicas *reps = part->replicas;
@@ -170,7 +165,7 @@ static unsigned int kbr_replica_min_isr(const struct kbr_partition *part)
 	return min_t(u32, min, reps->state.replicas.count);
 }
 
-/* What counts of follower @id; @reps->lock held. */
+/* Return follower @id's synced end offset (its log end if @async) for the high watermark, or -1; @reps->lock held. */
 static s64 kbr_replica_counted(const struct kbr_partition *part, s32 id, bool async)
 {
 	const struct kbr_replica_progress *progress = kbr_replica_find(part->replicas, id);
@@ -201,9 +196,9 @@ void kbr_replica_raise_hw(struct kbr_partition *part)
 	    reps->state.isr.count >= kbr_replica_min_isr(part)) {
 		hw = async ? kbr_log_end(&part->log) : kbr_log_synced(&part->log);
 		hw = kbr_replica_min_end(part, &reps->state.isr, async, hw);
-		/* The replicas that were asked for may be in the in-sync set already (M3). */
+		/* Replicas that this leader has proposed to the controller may already be in the in-sync set (H3). */
 		hw = kbr_replica_min_end(part, &reps->wanted, async, hw);
-		/* With the lock: else one that lacks some of it could be asked for meanwhile. */
+		/* Hold the lock, or a follower that lacks these records could be proposed for the set meanwhile. */
 		kbr_partition_raise_hw(part, hw);
 	}
 	spin_unlock(&reps->lock);
@@ -222,7 +217,6 @@ bool kbr_replica_hw_known(struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 	return known;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_hw_known);
 
 s64 kbr_replica_readers_end(struct kbr_partition *part)
 {
@@ -237,7 +231,6 @@ s64 kbr_replica_readers_end(struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 	return end;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_readers_end);
 
 s64 kbr_replica_readers_stable(struct kbr_partition *part)
 {
@@ -254,7 +247,6 @@ s64 kbr_replica_readers_stable(struct kbr_partition *part)
 	srcu_read_unlock(&broker->io, idx);
 	return stable;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_readers_stable);
 
 int kbr_replica_check_isr(struct kbr_partition *part)
 {
@@ -282,7 +274,6 @@ bool kbr_replica_can_commit(struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 	return can;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_can_commit);
 
 s64 kbr_replica_epoch_start(struct kbr_partition *part)
 {
@@ -300,14 +291,12 @@ s64 kbr_replica_epoch_start(struct kbr_partition *part)
 /*
  * DOC: a replica that is lost
  *
- * A replica whose log is damaged, or is not there any more, may still be counted
- * as one that has all that was committed. It must not begin anew before nobody
- * counts it, so it asks the controller to be in no set. The controller refuses
- * that to the last one that has anything; else it takes it out and begins a new
- * leader epoch. What leaders know of their followers ends with the epoch they
- * learnt it in, so that a Fetch from before, or a change of the in-sync set asked
- * for before, can't bring it back. Told so, the replica drops its log and copies
- * the leader's.
+ * The controller may still assume that a replica with a damaged or missing log has all committed records. The replica
+ * must not start a new log until that assumption is gone, so it asks the controller to remove it from the ISR and ELR.
+ * The controller refuses that for the last replica that has any records; otherwise it removes the replica and begins a
+ * new leader epoch. Leaders forget their followers' progress with each epoch, so an earlier Fetch or an earlier request
+ * to change the in-sync set cannot add the replica again. When the replica receives the new state, it deletes its log
+ * and copies the leader's.
  */
 
 void kbr_replica_give_up(struct kbr_partition *part)
@@ -339,11 +328,10 @@ void kbr_replica_give_up(struct kbr_partition *part)
 		pr_warn_ratelimited("%s: %s-%u: log lost, but failed to report it to the controller; trying again\n",
 				    part->topic->broker->name, part->topic->name, part->index);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_give_up);
 
-/* Is @state one in which nobody counts what the lost log had? There is somebody to copy from. */
-static bool kbr_replica_may_begin_anew(const struct kbr_partition *part,
-				       const struct kbr_replica_state *state)
+/* May a damaged or missing log be replaced? Only if another broker leads and this one is in neither ISR nor ELR. */
+static bool kbr_replica_may_replace_log(const struct kbr_partition *part,
+					const struct kbr_replica_state *state)
 {
 	s32 me = READ_ONCE(part->topic->broker->id);
 	const struct kbr_replicas *reps = part->replicas;
@@ -377,7 +365,7 @@ void kbr_replica_found(struct kbr_partition *part)
 	kbr_replica_tell_leader(part);
 }
 
-/* The lost log goes; kbr_partition_join() makes the new one. */
+/* Delete the lost log. kbr_partition_join() creates the new one. */
 static int kbr_replica_drop_lost(struct kbr_partition *part)
 {
 	struct kbr_replicas *reps = part->replicas;
@@ -388,7 +376,7 @@ static int kbr_replica_drop_lost(struct kbr_partition *part)
 	if (err)
 		return err;
 	kbr_replica_forget_lost(reps);
-	/* What comes is a new replica, also in a leader epoch that was told before: its leader is to be followed. */
+	/* Reset the role, so that the new replica starts to follow even if the leader epoch is unchanged. */
 	spin_lock(&reps->lock);
 	WRITE_ONCE(reps->role, KBROKER_REPLICA_ROLE_NONE);
 	spin_unlock(&reps->lock);
@@ -425,11 +413,11 @@ static enum kbroker_replica_role kbr_replica_role(const struct kbr_partition *pa
 }
 
 /*
- * Nothing is known of the followers of a new leadership (M2); they have time to show up.
- * @progress: zeros, one for each of them; @reps->lock held
+ * Fill @progress, which has a zeroed entry per follower. A new leadership knows nothing of its followers (H2), and
+ * counts them as caught up now to give them time to fetch. @reps->lock held.
  */
 static void kbr_replica_begin_progress(struct kbr_partition *part,
-				       struct kbr_replica_progress *progress, s64 now_ms, bool anew)
+				       struct kbr_replica_progress *progress, s64 now_ms, bool new_role)
 {
 	struct kbr_replicas *reps = part->replicas;
 	s32 me = READ_ONCE(part->topic->broker->id);
@@ -439,7 +427,7 @@ static void kbr_replica_begin_progress(struct kbr_partition *part,
 	for (i = 0; i < reps->state.replicas.count; i++) {
 		if (reps->state.replicas.id[i] == me)
 			continue;
-		old = anew ? NULL : kbr_replica_find(reps, reps->state.replicas.id[i]);
+		old = new_role ? NULL : kbr_replica_find(reps, reps->state.replicas.id[i]);
 		*progress++ = old ? *old : (struct kbr_replica_progress) {
 			.id = reps->state.replicas.id[i],
 			.broker_epoch = -1,
@@ -457,33 +445,33 @@ static void kbr_replica_begin_progress(struct kbr_partition *part,
 void kbr_replica_set_state_locked(struct kbr_replicas *reps, const struct kbr_replica_state *state)
 {
 	lockdep_assert_held(&reps->lock);
-	/* These are read without the lock. */
+	/* These members are read without the lock. */
 	WRITE_ONCE(reps->state.leader_epoch, state->leader_epoch);
 	WRITE_ONCE(reps->state.partition_epoch, state->partition_epoch);
 	WRITE_ONCE(reps->state.unclean_epoch, state->unclean_epoch);
 	WRITE_ONCE(reps->state.replicas.count, state->replicas.count);
 	WRITE_ONCE(reps->state.min_isr, state->min_isr);
 	WRITE_ONCE(reps->state.adding, state->adding);
-	/* The copy may tear, but no longer changes them. */
+	/* The copy may tear, but it rewrites the lockless members with the values that they already have. */
 	data_race(memcpy(&reps->state, state, sizeof(*state)));
 }
 
-/* Take over @state; says whether the leadership or the role is another one. */
+/* Store @state and @role. Return whether the leader epoch or the role has changed. */
 static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replica_state *state,
 			     enum kbroker_replica_role role)
 {
 	unsigned int followers = role == KBROKER_REPLICA_ROLE_LEADER ? state->replicas.count - 1 : 0;
 	struct kbr_replica_progress *progress = NULL;
 	struct kbr_replicas *reps = part->replicas;
-	bool anew;
+	bool new_role;
 
 	if (followers)
 		progress = kcalloc(followers, sizeof(*progress), GFP_KERNEL_ACCOUNT | __GFP_NOFAIL);
 	spin_lock(&reps->lock);
-	anew = reps->role != role || reps->state.leader_epoch != state->leader_epoch;
+	new_role = reps->role != role || reps->state.leader_epoch != state->leader_epoch;
 	kbr_replica_set_state_locked(reps, state);
 	reps->wanted.count = 0;
-	if (anew) {
+	if (new_role) {
 		reps->epoch_start = role == KBROKER_REPLICA_ROLE_LEADER ? kbr_log_end(&part->log) : 0;
 		reps->unsynced_end = 0;
 		reps->cleaned = 0;
@@ -491,13 +479,13 @@ static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replic
 		reps->set_aside = S64_MAX;
 	}
 	if (followers)
-		kbr_replica_begin_progress(part, progress, kbr_clock_mono_ms(), anew);
+		kbr_replica_begin_progress(part, progress, kbr_clock_mono_ms(), new_role);
 	swap(reps->progress, progress);
 	reps->followers = followers;
 	WRITE_ONCE(reps->role, role);
 	spin_unlock(&reps->lock);
 	kfree(progress);
-	return anew;
+	return new_role;
 }
 
 void kbr_replica_unfollow(struct kbr_partition *part)
@@ -509,7 +497,7 @@ void kbr_replica_unfollow(struct kbr_partition *part)
 	part->replicas->followed = false;
 }
 
-/* Nothing of it is here any more. */
+/* Delete the local replica, which the controller has removed from this broker. */
 static void kbr_replica_leave(struct kbr_partition *part)
 {
 	kbr_partition_quiesce(part, KBR_PARTITION_REMOTE);
@@ -535,17 +523,17 @@ static int kbr_replica_lead(struct kbr_partition *part, const struct kbr_replica
 	if (err)
 		return err;
 	spin_lock(&reps->lock);
-	/* It may have resigned already. */
+	/* The broker may have stepped down since the role was stored. */
 	if (reps->role == KBROKER_REPLICA_ROLE_LEADER)
 		kbr_partition_set_role(part, KBR_PARTITION_LEADER);
 	spin_unlock(&reps->lock);
-	/* what it has must be on its disk to count */
+	/* The leader's own records only count for the high watermark once they are synced. */
 	kbr_log_request_sync(&part->log, 1);
 	kbr_partition_advance(part, 0);
 	return 0;
 }
 
-/* 1: @state is to be applied; 0: it was told before; or an error */
+/* Return 1 if @state must be applied, 0 if it was applied before, or an error. */
 static int kbr_replica_judge(struct kbr_partition *part, const struct kbr_replica_state *state,
 			     struct kbr_refusal *why)
 {
@@ -565,19 +553,19 @@ static int kbr_replica_judge(struct kbr_partition *part, const struct kbr_replic
 				  part->topic->name, part->index, reps->state.partition_epoch);
 	/*
 	 * The controller has repeated a known state. Applying it again would forget the in-sync
-	 * set that was asked for, which may be in force already (M3), and would let a broker that
+	 * set that was asked for, which may be in force already (H3), and would let a broker that
 	 * has resigned lead again in the same epoch.
 	 */
 	if (state->partition_epoch == reps->state.partition_epoch)
 		return 0;
-	/* A restarted broker must not lead before it has a new broker epoch (M5). */
+	/* A restarted broker must not lead before it has a new broker epoch (H5). */
 	if (kbr_replica_role(part, state) == KBROKER_REPLICA_ROLE_LEADER &&
 	    kbr_cluster_is_waiting(part->topic->broker))
 		return kbr_refuse(why, -EAGAIN, 0, "the broker cannot lead partitions before it has a broker epoch");
 	return 1;
 }
 
-/* The directory of a log that the broker had is gone: it is lost if others count on it. */
+/* A log that was missing at the start counts as lost if the replica is in sync or eligible to lead. */
 static void kbr_replica_check_absent(struct kbr_partition *part,
 				     const struct kbr_replica_state *state)
 {
@@ -590,7 +578,9 @@ static void kbr_replica_check_absent(struct kbr_partition *part,
 		       part->topic->broker->name, part->topic->name, part->index);
 		kbr_partition_fail(part, -ENODATA, -1);
 	}
-	/* A checkpoint that came in between would not list the log. */
+	/*
+	 * Take the lock, or a concurrent checkpoint could see neither @absent nor the FAILED state, and omit the log.
+	 */
 	mutex_lock(&part->topic->broker->checkpoint_lock);
 	WRITE_ONCE(part->replicas->absent, false);
 	mutex_unlock(&part->topic->broker->checkpoint_lock);
@@ -614,7 +604,7 @@ int kbr_replica_prepare(struct kbr_partition *part, const struct kbr_replica_sta
 	return 1;
 }
 
-/* There is no log, and none is made: it might be taken for the one that was there. */
+/* Store @state for a replica whose log is damaged or missing. Create no log: it could be mistaken for the old one. */
 static int kbr_replica_note_lost(struct kbr_partition *part, const struct kbr_replica_state *state)
 {
 	struct kbr_replica_state told = *state;
@@ -629,9 +619,9 @@ static int kbr_replica_note_lost(struct kbr_partition *part, const struct kbr_re
 }
 
 /*
- * Added while the compacted log of an earlier replica is here? Tombstones that it lacks may have
- * expired since, as nobody waited for it. If that replica was being added, too, another epoch shows
- * that it was removed in between.
+ * Is this replica being added while the compacted log of an earlier replica still exists? That log may lack tombstones
+ * that have expired since, because no leader waited for it. If the earlier replica was also being added, a different
+ * added_epoch shows that it was removed in between.
  */
 static bool kbr_replica_is_added_again(const struct kbr_partition *part,
 				       const struct kbr_replica_state *state)
@@ -646,7 +636,7 @@ static bool kbr_replica_is_added_again(const struct kbr_partition *part,
 	for (i = 0; i < old->replicas.count; i++)
 		if (old->replicas.id[i] == me && old->adding & 1u << i &&
 		    old->added_epoch == state->added_epoch)
-			return false;	/* the same addition goes on */
+			return false;	/* the same reassignment continues */
 	for (i = 0; i < state->replicas.count; i++)
 		if (state->replicas.id[i] == me)
 			return state->adding & 1u << i;
@@ -658,7 +648,7 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 {
 	enum kbroker_replica_role role = kbr_replica_role(part, state);
 	struct kbr_replicas *reps = part->replicas;
-	bool anew, resigned;
+	bool new_role, resigned;
 	int err;
 
 	err = kbr_replica_judge(part, state, why);
@@ -667,7 +657,7 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 	err = 0;
 	kbr_replica_check_absent(part, state);
 	kbr_cluster_isr_drop(part);
-	if (unlikely(kbr_replica_may_begin_anew(part, state))) {
+	if (unlikely(kbr_replica_may_replace_log(part, state))) {
 		pr_warn("%s: %s-%u: deleted the damaged log; copying it again from broker %d\n",
 			part->topic->broker->name, part->topic->name, part->index, state->leader);
 		err = kbr_replica_drop_lost(part);
@@ -696,29 +686,32 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 			return kbr_refuse(why, err, 0, "%s-%u: cannot create the log",
 					  part->topic->name, part->index);
 	}
-	/* Both at once: a resignation in between would look like a new leadership. */
+	/* Read reps->resigned and reps->role together: a step-down in between would look like a new leadership. */
 	spin_lock(&reps->lock);
 	resigned = role == KBROKER_REPLICA_ROLE_LEADER && state->leader_epoch == reps->resigned;
-	anew = reps->role != role || reps->state.leader_epoch != state->leader_epoch;
+	new_role = reps->role != role || reps->state.leader_epoch != state->leader_epoch;
 	spin_unlock(&reps->lock);
 	if (resigned) {
 		kbr_replica_resign_again(part, state);
 		return 0;
 	}
-	if (anew) {
-		/* First nobody appends, then the followers' ends mean nothing, then it begins. */
+	if (new_role) {
+		/* Stop all appends first, then reset the followers' progress, and only then start the new role. */
 		kbr_replica_unfollow(part);
 		if (kbr_partition_opened(part))
 			kbr_partition_quiesce(part, KBR_PARTITION_FOLLOWER);
 	}
-	/* If another role is found than a moment ago, it has resigned in between. */
-	if (kbr_replica_note(part, state, role) && !anew)
+	/* If the role differs from the one read above, the broker has stepped down in between. */
+	if (kbr_replica_note(part, state, role) && !new_role)
 		kbr_replica_resign_again(part, state);
-	if (!anew) {
-		/* Also tells the leader, who lets it into the in-sync set once it has reported this state. */
+	if (!new_role) {
+		/*
+		 * On a follower, this call makes the fetcher report the new partition epoch. The leader needs that
+		 * before it adds the follower to the ISR.
+		 */
 		kbr_partition_advance(part, 0);
 		kbr_replica_give_up(part);
-		/* Writers that poll may have waited for enough replicas. */
+		/* Wake device writers that wait in poll() for the in-sync set to become large enough. */
 		wake_up_all(&part->topic->broker->unsynced_wait);
 		return 0;
 	}
@@ -742,4 +735,3 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 	kbr_replica_give_up(part);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_apply);

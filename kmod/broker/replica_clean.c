@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Up to where the replicas of a partition are compacted; see replica_clean.h. */
+/* Tracks how far the replicas of a partition are compacted; see replica_clean.h. */
 #include <linux/minmax.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
@@ -14,7 +13,7 @@ s64 kbr_replica_cleaned(const struct kbr_partition *part)
 	return READ_ONCE(part->topic->config.log.compact) ? kbr_log_cleaned(&part->log) : -1;
 }
 
-/* The smallest offset that a replica has reported; @reps->lock held. */
+/* Return the minimum of @cleaned and the offsets up to which the followers are compacted. @reps->lock is held. */
 static s64 kbr_replica_min_cleaned(const struct kbr_partition *part, s64 cleaned)
 {
 	s32 me = READ_ONCE(part->topic->broker->id);
@@ -38,7 +37,7 @@ s64 kbr_replica_tombstones_below(struct kbr_partition *part)
 
 	if (!reps)
 		return S64_MAX;
-	/* also limits what a leader said before this log was cut */
+	/* The local offset also caps a value that the leader reported before this log was truncated. */
 	cleaned = kbr_log_cleaned(&part->log);
 	spin_lock(&reps->lock);
 	if (reps->role == KBROKER_REPLICA_ROLE_LEADER)
@@ -48,7 +47,6 @@ s64 kbr_replica_tombstones_below(struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 	return cleaned;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_tombstones_below);
 
 void kbr_replica_note_cleaned(struct kbr_partition *part, s32 leader_epoch, s64 offset)
 {
@@ -59,4 +57,3 @@ void kbr_replica_note_cleaned(struct kbr_partition *part, s32 leader_epoch, s64 
 		reps->cleaned = max(offset, 0LL);
 	spin_unlock(&reps->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_note_cleaned);

@@ -15,7 +15,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/disk_reserve.h"
 #include "broker/replica.h"
@@ -23,7 +22,7 @@
 #include "broker/replica_follow.h"
 #include "broker/trash.h"
 
-/* Is the follower still what it was when it fetched? Inside an I/O section. */
+/* Check that @part still follows in @leader_epoch. The caller is in an I/O section (kbr_broker.io). */
 static int kbr_replica_check_follower(const struct kbr_partition *part, s32 leader_epoch)
 {
 	const struct kbr_replicas *reps = part->replicas;
@@ -53,7 +52,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 	if (!err)
 		err = kbr_replica_check_follower(part, position->leader_epoch);
 	if (!err) {
-		/* synced first: it is never above the end */
+		/* Read the synced end first, so that it is never above the log end. */
 		position->synced = kbr_log_synced(&part->log);
 		position->start = kbr_log_start(&part->log);
 		position->end = kbr_log_end(&part->log);
@@ -64,15 +63,14 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 	srcu_read_unlock(&broker->io, idx);
 	return err == -ESTALE ? -EREMOTE : err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_get_position);
 
-/* The high watermark of the leader, as far as this log goes. */
+/* Adopt the leader's high watermark, capped at the local log end. */
 static void kbr_replica_follow_hw(struct kbr_partition *part, s64 hw)
 {
 	kbr_partition_follow_hw(part, min(hw, kbr_log_end(&part->log)));
 }
 
-/* Check the batch at @buf, which @end bytes follow; its size, 0 if it is cut off, or an error. */
+/* Check the batch at @buf, which must start at offset @next or later. Return its size, 0 if incomplete, or an error. */
 static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_epoch,
 				   struct kbr_batch_verdict *verdict)
 {
@@ -103,25 +101,25 @@ static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_e
 
 /**
  * struct kbr_replica_cut - how to truncate a log that differs from the leader's
- * @anew: delete the whole log and restart it at @to; otherwise truncate it to @to
+ * @restart: delete the whole log and restart it at @to; otherwise truncate it to @to
  * @to: offset
  */
 struct kbr_replica_cut {
-	bool anew;
+	bool restart;
 	s64 to;
 };
 
 /*
- * Before a log is truncated or restarted, the checkpoint files must not promise more than will be
- * left. Otherwise a start after a crash would take the missing records for damage. In a gap that
- * compaction has left, less is left than @cut says, which is then corrected.
+ * Before a log is truncated or restarted, the checkpoint files must not list offsets beyond its new end. Otherwise a
+ * start after a crash would take the missing records for damage. If @cut->to lies in a gap that compaction has left,
+ * the log will end earlier, and this function lowers @cut->to to that offset.
  */
 static void kbr_replica_limit_cut(struct kbr_partition *part, struct kbr_replica_cut *cut)
 {
-	WRITE_ONCE(part->log.start_min, cut->anew ? cut->to : 0);
-	/* Until it is known where a batch ends: a recovery point in a gap looks like damage. */
+	WRITE_ONCE(part->log.start_min, cut->restart ? cut->to : 0);
+	/* Checkpoint 0 until the exact offset is known: a recovery point in a compaction gap looks like damage. */
 	kbr_log_limit_checkpoint(&part->log, 0);
-	if (!cut->anew && !kbr_log_find_cut(&part->log, &cut->to))
+	if (!cut->restart && !kbr_log_find_cut(&part->log, &cut->to))
 		kbr_log_limit_checkpoint(&part->log, cut->to);
 }
 
@@ -141,36 +139,37 @@ static int kbr_replica_cut(struct kbr_partition *part, struct kbr_replica_cut *c
 	if (err == -ENOSPC && kbr_reserve_spend(part->topic->broker))
 		err = kbr_broker_save_cut(part->topic->broker, log);
 	if (!err) {
-		kbr_partition_cutting(part, cut->anew ? min(cut->to, kbr_log_start(log)) : cut->to);
-		err = cut->anew ? kbr_log_restart(log, cut->to) : kbr_log_truncate(log, cut->to);
+		kbr_partition_cutting(part, cut->restart ? min(cut->to, kbr_log_start(log)) : cut->to);
+		err = cut->restart ? kbr_log_restart(log, cut->to) : kbr_log_truncate(log, cut->to);
 	}
 	kbr_replica_unlimit(part);
-	/* A cut that failed has stopped the log: the sync, which fails, begins the repair. */
+	/* A failed truncation has stopped the log. Request a sync, whose failure starts the repair. */
 	if (unlikely(READ_ONCE(log->stopped)))
 		kbr_log_request_sync(log, 0);
 	return err;
 }
 
 /* Delete the whole log and restart it at @start. The checkpoint files are written first. */
-static int kbr_replica_begin_anew(struct kbr_partition *part, s64 start)
+static int kbr_replica_reset_log(struct kbr_partition *part, s64 start)
 {
-	struct kbr_replica_cut cut = { .anew = true, .to = start };
+	struct kbr_replica_cut cut = { .restart = true, .to = start };
 	int err = kbr_replica_cut(part, &cut);
 
-	/* Upkeep removes the files then, and the next try has room. */
+	/* Raise the log start, so that upkeep removes the old segments and the next attempt has room. */
 	if (err == -ENOSPC)
 		kbr_log_set_start(&part->log, min(start, kbr_partition_hw(part)));
-	/* What the leader has deleted was committed. If the disk refused, the old log is still there. */
+	/* Records below the leader's log start were committed. After an error the old log and its start remain. */
 	kbr_replica_follow_hw(part, err ? kbr_log_start(&part->log) : start);
 	return err;
 }
 
-/* Cuts after which a log that still ends within a transaction is copied as a whole */
+/* If the log still ends inside a transaction after this many truncations, all of it is copied again. */
 #define KBR_REPLICA_REWINDS	8
 
 /*
- * May the leader's compaction have removed, at @batch or before it, the marker of a transaction that
- * this log has from another leader? See replica_clean.h. @end: where the batch before ends.
+ * Could the leader's compaction have removed the marker of an open transaction whose records came from an earlier
+ * leader? That is possible if @batch is an emptied control batch, or leaves a gap after @end, the end of the previous
+ * batch. See replica_clean.h.
  */
 static bool kbr_replica_may_miss_marker(struct kbr_partition *part, const struct kbr_batch *batch, s64 end)
 {
@@ -179,17 +178,17 @@ static bool kbr_replica_may_miss_marker(struct kbr_partition *part, const struct
 	return kbr_txn_open_first(&part->log.txns) < part->replicas->inherited;
 }
 
-/* Cut the log where no transaction is open. Each cut may open those whose markers it removes. */
+/* Truncate the log until no transaction is open. Each truncation may reopen transactions by removing their markers. */
 static int kbr_replica_rewind(struct kbr_partition *part)
 {
 	s64 start = kbr_log_start(&part->log);
-	struct kbr_replica_cut cut = { .anew = false };
+	struct kbr_replica_cut cut = { .restart = false };
 	unsigned int cuts = 0;
 	int err = 0;
 
 	while (!err && (cut.to = kbr_txn_open_first(&part->log.txns)) != S64_MAX) {
 		if (cut.to <= start || cuts++ == KBR_REPLICA_REWINDS) {
-			err = kbr_replica_begin_anew(part, start);
+			err = kbr_replica_reset_log(part, start);
 			break;
 		}
 		err = kbr_replica_cut(part, &cut);
@@ -201,12 +200,12 @@ static int kbr_replica_rewind(struct kbr_partition *part)
 	return err;
 }
 
-/* One append for all of them keeps the lock for too long, one for each costs too much. */
+/* Batches per append: a single append would hold the log's lock too long, and one per batch costs too much. */
 #define KBR_REPLICA_APPEND_BATCHES	64
 
 /*
- * The leader's log may begin in the middle of a batch, where records before it
- * were deleted: the first one of an empty log begins before that, too.
+ * After delete-records, the leader's log start may lie inside a batch. If the first batch for an empty log begins
+ * before the log's start, restart the log at that batch.
  */
 static int kbr_replica_begin_before(struct kbr_partition *part, void *buf, size_t len,
 				    s32 leader_epoch, struct kbr_batch_verdict *verdict)
@@ -218,10 +217,13 @@ static int kbr_replica_begin_before(struct kbr_partition *part, void *buf, size_
 	    kbr_replica_check_batch(buf, len, 0, leader_epoch, verdict) <= 0 ||
 	    batch->base_offset >= end || kbr_batch_last_offset(batch) < end)
 		return 0;
-	return kbr_replica_begin_anew(part, batch->base_offset);
+	return kbr_replica_reset_log(part, batch->base_offset);
 }
 
-/* @end: of the log, as far as this goes: what a repair cuts off meanwhile is to be fetched again. */
+/*
+ * Append some batches at @end, the log end that the caller expects. If a repair truncates the log meanwhile, the
+ * mismatch makes the append fail, and the records are fetched again.
+ */
 static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t len,
 				   s32 leader_epoch, struct kbr_batch_verdict *verdicts,
 				   s64 *end, size_t *used)
@@ -249,11 +251,11 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 			break;
 		if (append.len && append.len + size > KBR_BATCH_BYTES_MAX)
 			break;
-		/* They go into one segment, and a compacted log has large gaps. */
+		/* One append fills one segment, which spans at most S32_MAX offsets. Compacted logs have large gaps. */
 		if (append.len && kbr_batch_last_offset(&verdict->batch) - append.follows > S32_MAX)
 			break;
 		if (kbr_replica_may_miss_marker(part, &verdict->batch, *end)) {
-			/* The batches before it may end the transaction. */
+			/* Append the earlier batches first, because they may end the transaction. */
 			if (append.len)
 				break;
 			return kbr_replica_rewind(part) ?: -EAGAIN;
@@ -267,7 +269,9 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 	if (!append.batches)
 		return 0;
 	err = kbr_log_append(&part->log, &append, false);
-	/* Its coordinator forgets a transaction that has ended, so nobody would write a lost marker again. */
+	if (unlikely(err == -ENOSPC))
+		err = kbr_reserve_append(part, &append);
+	/* Sync markers even for async topics: the coordinator forgets a finished transaction and never resends them. */
 	if (unlikely(markers) && !err)
 		kbr_log_request_sync(&part->log, 0);
 	if (unlikely(err == -ENOSPC))
@@ -290,11 +294,11 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 			return -ENOMEM;
 	}
 	idx = srcu_read_lock(&broker->io);
-	/* what was deleted was committed, also if the log has to begin before that */
+	/* Remember the log start: records below it were committed, even if the log restarts at an earlier offset. */
 	deleted = kbr_log_start(&part->log);
 	before = kbr_log_end(&part->log);
 	do {
-		/* looked at for each part: a change of the role stops the rest (M1) */
+		/* Check before each append, so that a change of the role stops the remaining ones (H1). */
 		err = kbr_replica_check_follower(part, leader_epoch);
 		if (!err && len && !at)
 			err = kbr_replica_begin_before(part, buf, len, leader_epoch, verdicts);
@@ -307,15 +311,15 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	} while (!err && used && at < len);
 	if (at)
 		kbr_partition_want_sync(part, KBR_ACKS_ALL, READ_ONCE(part->topic->config.flush_async));
-	/* A follower that catches up may replace a replica that has had these records on disk for long. */
+	/* Sync committed records at once: this follower may replace a replica that has long had them on disk. */
 	if (at && before < hw)
 		kbr_log_request_sync(&part->log, 0);
-	/* What the leader has deleted may be what makes room here. */
+	/* Follow the leader's log start even on a full disk, because that may free space. */
 	if (!err || err == -ENOSPC) {
 		kbr_replica_follow_hw(part, max(hw, deleted));
-		/* Forget transactions that have ended. */
+		/* Called for its side effect: it frees the state of finished transactions. */
 		kbr_partition_stable(part);
-		/* what the leader has dropped is dropped here, too, as far as it is committed */
+		/* Delete the records that the leader has deleted, but not beyond the high watermark. */
 		start = min(max(start, deleted), kbr_partition_hw(part));
 		if (start > kbr_log_start(&part->log)) {
 			err = kbr_log_set_start(&part->log, start) ?: err;
@@ -327,24 +331,23 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	kvfree(verdicts);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_append);
 
-/* Where the own largest epoch up to @epoch ends. */
+/* Return the end offset of the local log's largest epoch that is not above @epoch. */
 static s64 kbr_replica_own_end(struct kbr_partition *part, s32 epoch)
 {
 	s32 found;
 	s64 end;
 
-	/* of a later epoch nothing is here: then there is nothing to cut */
+	/* The log has no records of a later epoch, so nothing has to be truncated. */
 	if (epoch >= kbr_log_last_epoch(&part->log))
 		return kbr_log_end(&part->log);
 	kbr_log_epoch_end(&part->log, epoch, &found, &end);
 	if (found > epoch || end < 0)
-		return kbr_log_start(&part->log);	/* it has nothing that old */
+		return kbr_log_start(&part->log);	/* all local records are of later epochs */
 	return end;
 }
 
-/* Find where to truncate by leader epochs alone, never by the high watermark (M4). */
+/* Find where to truncate by leader epochs alone, never by the high watermark (H4). */
 static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 						   const struct kbr_replica_diverging *diverging)
 {
@@ -352,20 +355,20 @@ static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 	s64 start = kbr_log_start(&part->log);
 
 	/*
-	 * What it knows of epochs ends at its log start: below that nobody can tell
-	 * what differs, and nobody has to, since it was deleted.
+	 * The leader knows no epochs below its log start, so the logs cannot be compared there. Those records were
+	 * deleted anyway, so restart at the leader's start.
 	 */
 	if (to <= diverging->start && start < diverging->start)
-		return (struct kbr_replica_cut) { .anew = true, .to = diverging->start };
-	/* It ends before this one begins, which has nothing of it then: all is copied. */
+		return (struct kbr_replica_cut) { .restart = true, .to = diverging->start };
+	/* The logs diverge before the local log start, so no local record is valid: copy the whole log. */
 	if (to < start)
-		return (struct kbr_replica_cut) { .anew = true, .to = max(diverging->start, 0LL) };
+		return (struct kbr_replica_cut) { .restart = true, .to = max(diverging->start, 0LL) };
 	return (struct kbr_replica_cut) { .to = to };
 }
 
 /*
- * The leader lacks the records from @from on. Keep a copy if they may have been committed. After a
- * crash the high watermark is an old one, so that also holds for all from before an unclean election.
+ * The leader lacks the records from @from on. Keep a copy if they may have been committed. The high watermark is stale
+ * after a crash, so all records from before an unclean election are copied, too.
  */
 static int kbr_replica_set_aside(struct kbr_partition *part, s64 from)
 {
@@ -410,17 +413,16 @@ int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 	err = kbr_replica_set_aside(part, max(cut.to, start));
 	if (err)
 		goto out;
-	err = cut.anew ? kbr_replica_begin_anew(part, cut.to) : kbr_replica_cut(part, &cut);
+	err = cut.restart ? kbr_replica_reset_log(part, cut.to) : kbr_replica_cut(part, &cut);
 	if (kbr_log_end(&part->log) <= part->replicas->set_aside)
 		part->replicas->set_aside = S64_MAX;
-	/* Otherwise a start after a crash would take the copied records for deleted ones. */
-	if (!err && cut.anew && cut.to < start)
+	/* Save the lowered log start, or a start after a crash would treat the newly copied records as deleted. */
+	if (!err && cut.restart && cut.to < start)
 		err = kbr_broker_save_offsets(broker);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_truncate);
 
 int kbr_replica_restart(struct kbr_partition *part, s32 leader_epoch, s64 start)
 {
@@ -431,17 +433,16 @@ int kbr_replica_restart(struct kbr_partition *part, s32 leader_epoch, s64 start)
 	if (!err) {
 		pr_info_ratelimited("%s: %s-%u: the leader's log begins at offset %lld; copying it again from there\n",
 				    broker->name, part->topic->name, part->index, start);
-		err = kbr_replica_begin_anew(part, start);
+		err = kbr_replica_reset_log(part, start);
 	}
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_restart);
 
 void kbr_replica_plan_cut(struct kbr_partition *part, s32 leader_epoch,
 			  const struct kbr_replica_diverging *diverging, s64 start)
 {
-	struct kbr_replica_cut cut = { .anew = true, .to = start };
+	struct kbr_replica_cut cut = { .restart = true, .to = start };
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 
@@ -452,7 +453,6 @@ void kbr_replica_plan_cut(struct kbr_partition *part, s32 leader_epoch,
 	}
 	srcu_read_unlock(&broker->io, idx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_plan_cut);
 
 void kbr_replica_end_plan(struct kbr_partition *part)
 {
@@ -463,4 +463,3 @@ void kbr_replica_end_plan(struct kbr_partition *part)
 		kbr_replica_unlimit(part);
 	srcu_read_unlock(&broker->io, idx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_end_plan);

@@ -3,21 +3,24 @@
  * Which followers are in sync: a leader notes with each Fetch how far a follower has
  * come, and asks the controller for another in-sync set when a follower lags behind or
  * has caught up.
+ *
+ * With replica.selector.class=...RackAwareReplicaSelector, the leader also directs a consumer to an
+ * in-sync follower in the consumer's rack (KIP-392), which serves the records that it knows to be committed.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/srcu.h>
+#include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"
 #include "broker/replica_isr.h"
 #include "broker/replica_resign.h"
 
-/* Is @fetch one that this leadership may answer? (M1) @reps->lock held. */
+/* Check that @fetch comes from a replica and is for the current leader epoch (H1). @reps->lock held. */
 static int kbr_replica_check_fetch(const struct kbr_replicas *reps,
 				   const struct kbr_replica_fetch *fetch)
 {
@@ -28,14 +31,14 @@ static int kbr_replica_check_fetch(const struct kbr_replicas *reps,
 	return kbr_id_set_has(&reps->state.replicas, fetch->id) ? 0 : -EPERM;
 }
 
-/* Does the follower's log end as this one went on? (M2) */
+/* Does the follower's log diverge from the leader's (H2)? If so, @diverging says where. */
 static bool kbr_replica_diverges(struct kbr_partition *part, const struct kbr_replica_fetch *fetch,
 				 struct kbr_replica_diverging *diverging)
 {
 	s64 start;
 
 	if (fetch->last_epoch < 0) {
-		/* It has nothing that could, but may begin where this one has not come to. */
+		/* An empty log cannot differ, but it may start beyond the leader's log end. */
 		diverging->epoch = fetch->leader_epoch;
 		diverging->end = kbr_log_end(&part->log);
 		return fetch->offset > diverging->end;
@@ -43,16 +46,15 @@ static bool kbr_replica_diverges(struct kbr_partition *part, const struct kbr_re
 	kbr_log_epoch_end(&part->log, fetch->last_epoch, &diverging->epoch, &diverging->end);
 	if (diverging->epoch < fetch->last_epoch || diverging->end < fetch->offset)
 		return true;
-	/* It ends where this one begins, with an epoch that is known no more: nobody can tell. */
+	/* A log that ends at the leader's start, in an epoch that the leader has forgotten, cannot be verified. */
 	start = kbr_log_start(&part->log);
 	return fetch->offset == start && fetch->last_epoch < kbr_log_epoch_at(&part->log, start);
 }
 
 /*
- * When was it last caught up? As Kafka has it (KIP-16), but by what counts, or a disk
- * that hangs would hold up all writers for ever; and since a sync may take longer than
- * many a Fetch, the leader's end of one is kept until the follower has come so far.
- * @reps->lock held.
+ * Update the time at which the follower was last caught up. This follows Kafka (KIP-16), but uses @has, the follower's
+ * synced end (its log end for async topics). Otherwise a follower's hung disk would block all writers forever. A sync
+ * may span many Fetches, so the leader's end at one Fetch is kept until the follower reaches it. @reps->lock held.
  */
 static void kbr_replica_note_time(struct kbr_replica_progress *progress, s64 has, s64 end,
 				  s64 now_ms)
@@ -74,7 +76,7 @@ static void kbr_replica_note_fetch(struct kbr_partition *part,
 {
 	progress->broker_epoch = fetch->broker_epoch;
 	progress->end = fetch->offset;
-	/* What it has on its disk and not in its log is of no use. */
+	/* A synced end above the follower's log end must not count. */
 	progress->synced = min(fetch->synced, fetch->offset);
 	progress->start = fetch->start;
 	progress->hw = min(fetch->hw, fetch->offset);
@@ -85,22 +87,21 @@ static void kbr_replica_note_fetch(struct kbr_partition *part,
 			      end, now_ms);
 }
 
-/* Its disk is full: writers need not wait replica.lag.time.max.ms to find that out. */
+/* A follower reports a full disk, so that writers need not wait replica.lag.time.max.ms for its removal. */
 static bool kbr_replica_is_full(const struct kbr_replica_progress *progress)
 {
 	return progress->partition_epoch == KBR_REPLICA_NO_ROOM;
 }
 
 /*
- * Should @progress be in the in-sync set, from what is known? Not before its broker has
- * applied the state that makes it a replica: if it was removed and added again, it still
- * has to delete the log that it fetches for. @reps->lock held.
+ * May the follower join the in-sync set? Its broker must first have applied the state that makes it a replica: if it
+ * was removed and added again, it has yet to delete the log that it is fetching into. @reps->lock held.
  */
 static bool kbr_replica_may_join(struct kbr_partition *part,
 				 const struct kbr_replica_progress *progress)
 {
 	const struct kbr_replicas *reps = part->replicas;
-	/* What its epoch begins with may be committed: after a restart its high watermark is old. */
+	/* Records from before this epoch may be committed, even if a restarted leader's high watermark is lower. */
 	s64 need = max(kbr_partition_hw(part), reps->epoch_start);
 
 	return progress->broker_epoch >= 0 &&
@@ -118,7 +119,7 @@ struct kbr_alive {
 	s64 epoch[KBROKER_REPLICAS_MAX];
 };
 
-/* Those that may have to join the in-sync set. No lock held: the cluster's is an outer one. */
+/* Find the unfenced replicas, which could join the in-sync set. Call without @reps->lock, which is an inner lock. */
 static void kbr_replica_find_alive(struct kbr_partition *part, struct kbr_alive *alive)
 {
 	struct kbr_replicas *reps = part->replicas;
@@ -140,7 +141,7 @@ static void kbr_replica_find_alive(struct kbr_partition *part, struct kbr_alive 
 	}
 }
 
-/* Has it the session that it proved? The controller refuses any other (KIP-903). */
+/* Did the follower fetch with its current broker epoch? The controller refuses any other epoch (KIP-903). */
 static bool kbr_replica_is_alive(const struct kbr_alive *alive,
 				 const struct kbr_replica_progress *progress)
 {
@@ -152,7 +153,7 @@ static bool kbr_replica_is_alive(const struct kbr_alive *alive,
 	return false;
 }
 
-/* What the set should be; true if it should be another one. @reps->lock held. */
+/* Compute the desired in-sync set in @wish. Return true if it differs from the current one. @reps->lock held. */
 static bool kbr_replica_wish(struct kbr_partition *part, const struct kbr_alive *alive,
 			     s64 now_ms, struct kbr_isr_wish *wish)
 {
@@ -196,8 +197,8 @@ static bool kbr_replica_wish(struct kbr_partition *part, const struct kbr_alive 
 }
 
 /*
- * Have all followers been away for too long? Also where they had all that there is: that
- * keeps them in the in-sync set, but not here. @reps->lock held.
+ * Have all followers been silent for replica.lag.time.max.ms? This includes followers that have all records, although
+ * those stay in the in-sync set. @reps->lock held.
  */
 static bool kbr_replica_is_left(const struct kbr_partition *part, s64 now_ms)
 {
@@ -208,7 +209,7 @@ static bool kbr_replica_is_left(const struct kbr_partition *part, s64 now_ms)
 	for (i = 0; i < reps->followers; i++)
 		if (now_ms - reps->progress[i].caught_up_ms <= lag_max)
 			return false;
-	/* Who is in sync alone leads, or nobody does. */
+	/* The only in-sync replica keeps leading, because no other broker can be elected. */
 	return reps->state.isr.count > 1;
 }
 
@@ -223,7 +224,7 @@ void kbr_replica_check_followers(struct kbr_partition *part, s64 now_ms)
 
 	kbr_replica_find_alive(part, &alive);
 	spin_lock(&reps->lock);
-	/* who can't send its log doesn't judge those that can't fetch it */
+	/* A leader whose log has failed must not remove followers for not fetching. */
 	if (reps->role == KBROKER_REPLICA_ROLE_LEADER &&
 	    kbr_partition_state(part) != KBR_PARTITION_FAILED) {
 		alone = deserted && kbr_replica_is_left(part, now_ms);
@@ -238,18 +239,17 @@ void kbr_replica_check_followers(struct kbr_partition *part, s64 now_ms)
 	if (unlikely(alone))
 		return kbr_replica_abdicate(part);
 	if (ask && kbr_cluster_isr_request(part, &wish)) {
-		/* not asked: the next round tries again; what a later epoch wants stays */
+		/* The request failed: clear @wanted so that the next check retries, unless a later epoch has set it. */
 		spin_lock(&reps->lock);
 		if (reps->state.partition_epoch == wish.partition_epoch)
 			reps->wanted.count = 0;
 		spin_unlock(&reps->lock);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_check_followers);
 
 /*
- * Does the leader's own disk hang, while that of the in-sync follower who fetches does
- * not? Upkeep would not tell: it waits for that disk, too. @reps->lock held.
+ * Does the leader's disk hang, while the fetching in-sync follower has synced the same records? Upkeep cannot detect
+ * that, because it waits for the same disk. @reps->lock held.
  */
 static bool kbr_replica_hangs(struct kbr_partition *part,
 			      const struct kbr_replica_progress *progress, s64 now_ms)
@@ -294,7 +294,7 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 	spin_lock(&reps->lock);
 	err = kbr_replica_check_fetch(reps, fetch);
 	if (!err && kbr_replica_diverges(part, fetch, diverging))
-		/* While it is repaired it lacks what its followers are to keep. */
+		/* During a repair the leader lacks records that its followers must keep, so report no divergence. */
 		err = kbr_partition_state(part) == KBR_PARTITION_LEADER ? 1 : -EIO;
 	if (!err && fetch->offset > kbr_log_end(&part->log))
 		err = -ERANGE;
@@ -321,4 +321,54 @@ out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_fetched);
+
+/* Copy follower number @at to @progress. Return true if it is in sync, has @offset and knows that it is committed. */
+static bool kbr_nearest_serves(struct kbr_partition *part, unsigned int at, s64 offset,
+			       struct kbr_replica_progress *progress)
+{
+	struct kbr_replicas *reps = part->replicas;
+	bool serves;
+
+	spin_lock(&reps->lock);
+	if (at < reps->followers)
+		*progress = reps->progress[at];
+	serves = at < reps->followers && reps->role == KBROKER_REPLICA_ROLE_LEADER &&
+		 kbr_id_set_has(&reps->state.isr, progress->id) && progress->start <= offset &&
+		 offset <= progress->hw;
+	spin_unlock(&reps->lock);
+	return serves;
+}
+
+/* Is the follower's broker in @rack, unfenced, and still in the broker epoch with which it fetched? */
+static bool kbr_nearest_is_there(struct kbr_broker *broker,
+				 const struct kbr_replica_progress *progress, const char *rack)
+{
+	struct kbr_peer peer;
+
+	return !kbr_cluster_peer(broker, progress->id, &peer) && !peer.fenced &&
+	       peer.epoch == progress->broker_epoch && !strcmp(peer.rack, rack);
+}
+
+s32 kbr_replica_nearest(struct kbr_partition *part, const char *rack, s64 offset)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	struct kbr_replica_progress progress;
+	char own[KBROKER_RACK_MAX + 1];
+	unsigned int i;
+	s64 end = -1;
+	s32 id = -1;
+
+	if (!part->replicas)
+		return -1;
+	kbr_cluster_rack(broker, own);
+	if (!strcmp(own, rack))
+		return -1;
+	for (i = 0; i < KBROKER_REPLICAS_MAX; i++) {
+		if (!kbr_nearest_serves(part, i, offset, &progress) || progress.end <= end ||
+		    !kbr_nearest_is_there(broker, &progress, rack))
+			continue;
+		end = progress.end;
+		id = progress.id;
+	}
+	return id;
+}

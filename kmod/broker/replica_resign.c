@@ -2,12 +2,10 @@
 /* A leader steps down: its disk hangs, fails or is full, it may lack records, or it is cut off. */
 #define pr_fmt(fmt) "kbroker: " fmt
 
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/ratelimit.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/partition_life.h"
@@ -24,7 +22,7 @@ static void kbr_replica_step_down(struct kbr_partition *part, struct kbr_isr_wis
 	unsigned int i;
 
 	WRITE_ONCE(reps->role, KBROKER_REPLICA_ROLE_FOLLOWER);
-	/* With the role, or a leadership that begins meanwhile would go on taking records. */
+	/* Set the state under the same lock as the role, or a concurrent kbr_replica_lead() would accept records. */
 	kbr_partition_set_role(part, KBR_PARTITION_FOLLOWER);
 	reps->state.leader = -1;
 	reps->wanted.count = 0;
@@ -49,7 +47,10 @@ static void kbr_replica_ask_resign(struct kbr_partition *part, const struct kbr_
 				    part->topic->broker->name, part->topic->name, part->index);
 }
 
-/* @alone: it lacks nothing, and is to be the only one in sync, if nobody else was elected. */
+/*
+ * Step down. @alone means that contact with all other nodes is lost but the log is intact. The broker then asks to be
+ * the only in-sync replica unless another leader was elected.
+ */
 static void kbr_replica_end_leadership(struct kbr_partition *part, bool alone)
 {
 	struct kbr_replicas *reps = part->replicas;
@@ -63,7 +64,7 @@ static void kbr_replica_end_leadership(struct kbr_partition *part, bool alone)
 	spin_unlock(&reps->lock);
 	if (!led)
 		return;
-	/* If it is the only one already, the controller elects it again. */
+	/* If this broker already is the only in-sync replica, the controller elects it again anyway. */
 	if (alone && wish.count) {
 		wish.count = 1;
 		wish.id[0] = READ_ONCE(part->topic->broker->id);
@@ -77,7 +78,6 @@ void kbr_replica_resign(struct kbr_partition *part)
 {
 	kbr_replica_end_leadership(part, false);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_resign);
 
 void kbr_replica_resign_again(struct kbr_partition *part, const struct kbr_replica_state *state)
 {
@@ -124,9 +124,7 @@ void kbr_replica_check_room(struct kbr_partition *part)
 
 	if (likely(!len))
 		return;
-	/*
-	 * A follower only finds out when the disk has room again. Checking one of them is enough.
-	 */
+	/* A follower has no leadership to give up, so it skips the trial write if the disk is known to be full. */
 	if (!leads && broker->found_full)
 		return;
 	buf = kvzalloc(len, GFP_KERNEL);
@@ -156,4 +154,3 @@ void kbr_replica_check_room(struct kbr_partition *part)
 	kbr_replica_resign(part);
 	kbr_partition_wake(part);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_check_room);

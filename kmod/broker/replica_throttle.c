@@ -6,12 +6,11 @@
  * the rate.
  */
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/replica.h"
 #include "broker/replica_throttle.h"
 #include "control/throttle.h"
 
-/* The throttle for replica @id of @part and its rate, or NULL: there is none. */
+/* Return the replication throttle for replica @id of @part, with its limit in @rate; NULL if it is not throttled. */
 static struct kbr_throttle *kbr_replica_throttle(struct kbr_partition *part, s32 id, bool leading,
 						 s64 *rate)
 {
@@ -34,7 +33,7 @@ static struct kbr_throttle *kbr_replica_throttle(struct kbr_partition *part, s32
 	return leading ? &broker->leader_throttle : &broker->follower_throttle;
 }
 
-/* The controller's limit, which applies besides the configs if its move adds replica @id */
+/* Return the rate limit of a reassignment that adds replica @id. It applies in addition to the configs. */
 static s64 kbr_replica_move_rate(struct kbr_replicas *reps, s32 id)
 {
 	s64 rate = 0;
@@ -61,7 +60,6 @@ s64 kbr_replica_throttle_ms(struct kbr_partition *part, s32 id, bool leading)
 	throttle = kbr_replica_throttle(part, id, leading, &rate);
 	return throttle && !ms ? kbr_throttle_wait_ms(throttle, rate, kbr_clock_mono_ms()) : ms;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_throttle_ms);
 
 void kbr_replica_throttle_take(struct kbr_partition *part, s32 id, bool leading, s64 bytes)
 {
@@ -73,4 +71,3 @@ void kbr_replica_throttle_take(struct kbr_partition *part, s32 id, bool leading,
 	if (throttle)
 		kbr_throttle_take(throttle, rate, bytes);
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_throttle_take);

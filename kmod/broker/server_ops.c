@@ -7,7 +7,6 @@
 #include <linux/slab.h>
 #include <net/ipv6.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"
 
@@ -22,7 +21,6 @@ const struct kbr_server_ops *kbr_server(void)
 {
 	return kbr_server_ops;
 }
-KBR_EXPORT_IF_KUNIT(kbr_server);
 
 struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const char *key,
 						 const char *client_ca, u8 client_auth,

@@ -6,7 +6,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
+#include "base/tree.h"
 #include "broker/devnode.h"
 #include "broker/handle.h"
 #include "broker/partition.h"
@@ -40,7 +40,6 @@ int kbr_topic_name_check(const char *name, struct kbr_refusal *why)
 		return kbr_refuse(why, -EINVAL, 0, "topic %s is reserved for the broker", name);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_name_check);
 
 bool kbr_topic_name_internal(const char *name)
 {
@@ -50,7 +49,6 @@ bool kbr_topic_name_internal(const char *name)
 
 	return match_string(names, ARRAY_SIZE(names), name) >= 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_name_internal);
 
 int kbr_topic_check_name_free(const char *name, struct kbr_refusal *why)
 {
@@ -81,12 +79,6 @@ void kbr_topic_get(struct kbr_topic *topic)
 {
 	kref_get(&topic->ref);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_get);
-
-bool kbr_topic_get_unless_zero(struct kbr_topic *topic)
-{
-	return kref_get_unless_zero(&topic->ref);
-}
 
 /* May sleep: the last reference frees the partitions and drops the broker. */
 void kbr_topic_put(struct kbr_topic *topic)
@@ -94,7 +86,6 @@ void kbr_topic_put(struct kbr_topic *topic)
 	if (topic)
 		kref_put(&topic->ref, kbr_topic_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_put);
 
 struct kbr_topic *kbr_topic_alloc(struct kbr_broker *broker, struct kbr_topic_record *found,
 				  struct kbr_refusal *why)
@@ -120,7 +111,6 @@ struct kbr_topic *kbr_topic_alloc(struct kbr_broker *broker, struct kbr_topic_re
 	xa_init_flags(&topic->handles, XA_FLAGS_ALLOC);
 	kbr_user_limit_init(&topic->opens);
 	spin_lock_init(&topic->handles_lock);
-	atomic_set(&topic->next_partition, 0);
 
 	topic->name = kstrdup(found->name, GFP_KERNEL);
 	array = kvzalloc(struct_size(array, part, found->partitions), GFP_KERNEL);
@@ -146,29 +136,39 @@ no_memory:
 	return ERR_PTR(-ENOMEM);
 }
 
+static int kbr_topic_name_order(const void *name, const struct rb_node *node)
+{
+	return strcmp(name, rb_entry(node, struct kbr_topic, node)->name);
+}
+
+static int kbr_topic_cmp(struct rb_node *a, const struct rb_node *b)
+{
+	return kbr_topic_name_order(rb_entry(a, struct kbr_topic, node)->name, b);
+}
+
+/* Matches the topics whose names agree with @name up to its first dot or underscore. */
+static int kbr_topic_stem_order(const void *name, const struct rb_node *node)
+{
+	return strncmp(name, rb_entry(node, struct kbr_topic, node)->name, strcspn(name, "._"));
+}
+
+static int kbr_topic_id_order(const void *id, const struct rb_node *node)
+{
+	return memcmp(id, rb_entry(node, struct kbr_topic, by_id)->id, 16);
+}
+
 static bool kbr_topic_id_less(struct rb_node *a, const struct rb_node *b)
 {
-	return memcmp(rb_entry(a, struct kbr_topic, by_id)->id,
-		      rb_entry(b, struct kbr_topic, by_id)->id, 16) < 0;
+	return kbr_topic_id_order(rb_entry(a, struct kbr_topic, by_id)->id, b) < 0;
 }
 
 int kbr_topic_insert_locked(struct kbr_topic *topic)
 {
 	struct kbr_broker *broker = topic->broker;
-	struct rb_node **link = &broker->topics.rb_node, *parent = NULL;
 
 	lockdep_assert_held_write(&broker->topics_sem);
-	while (*link) {
-		struct kbr_topic *other = rb_entry(*link, struct kbr_topic, node);
-		int order = strcmp(topic->name, other->name);
-
-		if (!order)
-			return -EEXIST;
-		parent = *link;
-		link = order < 0 ? &parent->rb_left : &parent->rb_right;
-	}
-	rb_link_node(&topic->node, parent, link);
-	rb_insert_color(&topic->node, &broker->topics);
+	if (rb_find_add(&topic->node, &broker->topics, kbr_topic_cmp))
+		return -EEXIST;
 	rb_add(&topic->by_id, &broker->topics_by_id, kbr_topic_id_less);
 	WRITE_ONCE(broker->topics_count, broker->topics_count + 1);
 	WRITE_ONCE(broker->partitions_count,
@@ -190,32 +190,21 @@ void kbr_topic_erase_locked(struct kbr_topic *topic)
 
 struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name)
 {
-	struct rb_node *node;
+	struct kbr_topic *topic;
 
 	down_read(&broker->topics_sem);
-	node = broker->topics.rb_node;
-	while (node) {
-		struct kbr_topic *topic = rb_entry(node, struct kbr_topic, node);
-		int order = strcmp(name, topic->name);
-
-		if (!order) {
-			kbr_topic_get(topic);
-			up_read(&broker->topics_sem);
-			return topic;
-		}
-		node = order < 0 ? node->rb_left : node->rb_right;
-	}
+	topic = rb_entry_safe(rb_find(name, &broker->topics, kbr_topic_name_order), struct kbr_topic, node);
+	if (topic)
+		kbr_topic_get(topic);
 	up_read(&broker->topics_sem);
-	return NULL;
+	return topic;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_lookup);
 
 void kbr_topic_condemn(struct kbr_topic *topic)
 {
 	WRITE_ONCE(topic->condemned, true);
 	kbr_topic_wake(topic);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_condemn);
 
 struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic)
 {
@@ -236,31 +225,20 @@ static bool kbr_topic_names_similar(const char *a, const char *b)
 
 bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *similar)
 {
-	size_t len = strcspn(name, "._");
-	struct rb_node *node, *first = NULL;
 	struct kbr_topic *topic;
+	struct rb_node *node;
 	bool found = false;
 
-	if (!name[len])
+	if (!strpbrk(name, "._"))
 		return false;
 	down_read(&broker->topics_sem);
-	/* only those that are the same up to there, which follow one another */
-	for (node = broker->topics.rb_node; node;) {
+	rb_for_each(node, name, &broker->topics, kbr_topic_stem_order) {
 		topic = rb_entry(node, struct kbr_topic, node);
-		if (strncmp(topic->name, name, len) >= 0) {
-			first = node;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
-	for (node = first; node && !found; node = rb_next(node)) {
-		topic = rb_entry(node, struct kbr_topic, node);
-		if (strncmp(topic->name, name, len))
-			break;
 		found = strcmp(topic->name, name) && kbr_topic_names_similar(topic->name, name);
-		if (found)
+		if (found) {
 			strscpy(similar, topic->name, KBR_TOPIC_NAME_MAX + 1);
+			break;
+		}
 	}
 	up_read(&broker->topics_sem);
 	return found;
@@ -268,48 +246,27 @@ bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *s
 
 struct kbr_topic *kbr_topic_lookup_id(struct kbr_broker *broker, const u8 id[16])
 {
-	struct kbr_topic *topic, *found = NULL;
-	struct rb_node *node;
-	int order;
+	struct kbr_topic *topic;
 
 	down_read(&broker->topics_sem);
-	node = broker->topics_by_id.rb_node;
-	while (node && !found) {
-		topic = rb_entry(node, struct kbr_topic, by_id);
-		order = memcmp(id, topic->id, sizeof(topic->id));
-		if (!order)
-			found = topic;
-		node = order < 0 ? node->rb_left : node->rb_right;
-	}
-	if (found)
-		kbr_topic_get(found);
+	topic = rb_entry_safe(rb_find(id, &broker->topics_by_id, kbr_topic_id_order), struct kbr_topic, by_id);
+	if (topic)
+		kbr_topic_get(topic);
 	up_read(&broker->topics_sem);
-	return found;
+	return topic;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_lookup_id);
 
 struct kbr_topic *kbr_topic_next(struct kbr_broker *broker, const char *after)
 {
-	struct kbr_topic *topic, *best = NULL;
-	struct rb_node *node;
+	struct kbr_topic *topic;
 
 	down_read(&broker->topics_sem);
-	node = broker->topics.rb_node;
-	while (node) {
-		topic = rb_entry(node, struct kbr_topic, node);
-		if (!after || strcmp(after, topic->name) < 0) {
-			best = topic;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
-	if (best)
-		kbr_topic_get(best);
+	topic = rb_entry_safe(kbr_rb_after(after ?: "", &broker->topics, kbr_topic_name_order), struct kbr_topic, node);
+	if (topic)
+		kbr_topic_get(topic);
 	up_read(&broker->topics_sem);
-	return best;
+	return topic;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_next);
 
 struct kbr_topic *kbr_topic_walk_next(struct kbr_broker *broker, struct kbr_topic *topic)
 {
@@ -319,7 +276,7 @@ struct kbr_topic *kbr_topic_walk_next(struct kbr_broker *broker, struct kbr_topi
 	return next;
 }
 
-/* Operations only, or before the topic is published: nobody replaces it meanwhile. */
+/* Return the partition array without RCU. The caller must run on the broker's ops_wq, or @topic be unpublished. */
 struct kbr_partition_array *kbr_topic_array(struct kbr_topic *topic)
 {
 	return rcu_dereference_protected(topic->partitions, true);
@@ -334,7 +291,6 @@ unsigned int kbr_topic_partitions(struct kbr_topic *topic)
 	rcu_read_unlock();
 	return count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_partitions);
 
 struct kbr_partition *kbr_topic_partition(struct kbr_topic *topic, unsigned int index)
 {
@@ -348,7 +304,6 @@ struct kbr_partition *kbr_topic_partition(struct kbr_topic *topic, unsigned int 
 	rcu_read_unlock();
 	return part;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_partition);
 
 struct kbr_partition *kbr_topic_pick(struct kbr_topic *topic)
 {
@@ -367,13 +322,11 @@ int kbr_topic_check_id(const struct kbr_topic *topic, const u8 id[16])
 {
 	return memcmp(id, topic->id, sizeof(topic->id)) ? -ENOENT : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_check_id);
 
 bool kbr_topic_gone(const struct kbr_topic *topic)
 {
 	return READ_ONCE(topic->state) >= KBR_TOPIC_DELETING || READ_ONCE(topic->broker->dead);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_gone);
 
 int kbr_topic_alloc_minors(struct kbr_topic *topic, struct kbr_partition_array *array,
 			   unsigned int from)

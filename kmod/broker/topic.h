@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/*
- * Topics: their names, partitions, configs, owner and mode.
- */
+/* Topics: their names, partitions, configs, owner and mode. */
 #ifndef _KBR_BROKER_TOPIC_H
 #define _KBR_BROKER_TOPIC_H
 
@@ -26,7 +24,7 @@ struct kbr_partition;
 #define KBR_OFFSETS_TOPIC	"__consumer_offsets"
 #define KBR_TXN_TOPIC		"__transaction_state"
 
-/* Histograms of a topic: for KBR_API_PRODUCE and KBR_API_FETCH */
+/* Number of latency histograms per topic: one for Produce and one for Fetch */
 #define KBR_TOPIC_LATENCIES	2
 
 enum kbr_topic_state { KBR_TOPIC_CREATING, KBR_TOPIC_ACTIVE, KBR_TOPIC_DELETING, KBR_TOPIC_DELETED };
@@ -56,27 +54,28 @@ struct kbr_handle_counts {
  * @uid: owner (broker's topics_sem for changes; READ_ONCE)
  * @gid: group
  * @mode: 0..0777: read = consume, write = produce
- * @internal: one of the broker's own, see kbr_topic_name_internal()
- * @condemned: its cluster has deleted it, but this broker could not: its name may be another topic's (READ_ONCE)
+ * @internal: an internal topic such as __consumer_offsets, see kbr_topic_name_internal()
+ * @condemned: the cluster has deleted the topic, but the local deletion failed; another topic may have its name
+ *	(READ_ONCE)
  * @state: enum kbr_topic_state (READ_ONCE; changed under the broker's topics_sem)
  * @replication_factor: as created, or as the controller has changed it
- * @latency: how long this broker took, by Kafka's API keys: KBR_API_PRODUCE from the arrival of a
- *	batch to its acknowledgement, KBR_API_FETCH to hand out records that were there
+ * @latency: histograms by Kafka API key: for KBR_API_PRODUCE from a batch's arrival to its acknowledgement, for
+ *	KBR_API_FETCH the time to return records that were already available
  * @config: effective configs; altered field by field while in use, see
  *	kbr_topic_config_publish()
- * @config_set: those set explicitly
+ * @config_set: the configs that were set explicitly
  * @partitions: RCU array
  * @wait: readers of "all"; woken when any partition's high watermark moves
  * @moves: counts changes of its partitions' leaders; @wait is woken after each
  * @all_minor: minor of the "all" node
  * @handles: struct kbr_handle: open devices of the topic, by id (removed under @handles_lock)
  * @handle_last: last id given
- * @handles_lock: each of @handles is there as long as it is held
- * @opens: how many of them each user has
- * @all: how many of them read and write all partitions (@handles_lock)
+ * @handles_lock: keeps the entries of @handles alive
+ * @opens: number of open devices per user
+ * @all: open devices that read or write all partitions (@handles_lock)
  * @next_partition: round-robin counter for writers of "all"
- * @ref: kref; the table, each partition's user and each open device hold one. Requests change it,
- *	so it lies far from the fields that each append reads
+ * @ref: kref; the table, each partition's user and each open device hold one. Every request changes it, so it is kept
+ *	off the cache lines that each append reads
  * @has_all_minor: @all_minor was allocated
  */
 struct kbr_topic {
@@ -110,8 +109,8 @@ struct kbr_topic {
 };
 
 /**
- * struct kbr_topic_record - what is kept about a topic
- * @name: its name; owned by whoever made the struct
+ * struct kbr_topic_record - the stored description of a topic
+ * @name: topic name; owned by the creator of this structure
  * @id: UUID
  * @partitions: number of partitions
  * @replication_factor: as created, or as the controller has changed it
@@ -131,26 +130,25 @@ struct kbr_topic_record {
 	struct kbr_config_set configs;
 };
 
-/** struct kbr_topic_params - what "topic create" gives; unset: -1 / invalid ids */
+/** struct kbr_topic_params - parameters of "topic create"; -1 or an invalid id means unset */
 struct kbr_topic_params {
 	const char *name;
 	s32 partitions;			/* -1: num.partitions */
 	s32 replication_factor;		/* -1: default; must be 1 while standalone */
-	bool internal;			/* the broker's own code asks, for a topic of its own */
-	const u8 *id;			/* a member: what the controller has decided; NULL: it is asked */
-	u32 undeleted;			/* with @id: it comes back, with so many partitions that were there; 0 new */
-	const __be32 *assignment;	/* see struct kbr_topic_wish; NULL none; a member only */
+	bool internal;			/* the broker itself creates an internal topic */
+	const u8 *id;			/* in a cluster: the controller's topic id; NULL: ask the controller */
+	u32 undeleted;			/* with @id: the old partition count of an undeleted topic; 0: new topic */
+	const __be32 *assignment;	/* in a cluster: see struct kbr_topic_wish; may be NULL */
 	size_t assignment_len;		/* bytes */
 	struct kbr_owner owner;
 	struct kbr_config_set configs;	/* taken over on success */
 };
 
-/** struct kbr_topic_change - what "topic alter" gives */
 struct kbr_topic_change {
 	struct kbr_owner owner;
 	s32 partitions;			/* new total, -1: unchanged */
 	u16 replication_factor;		/* as the controller has decided, 0: unchanged */
-	const u8 *id;			/* it must be this topic; a member: the controller has decided so */
+	const u8 *id;			/* expected topic id; in a cluster, set once the controller has decided */
 	const __be32 *assignment;	/* of the new partitions, as in kbr_topic_params */
 	size_t assignment_len;
 	struct kbr_config_set set;
@@ -159,15 +157,15 @@ struct kbr_topic_change {
 
 /** kbr_topic_name_check() - 0, or -EINVAL with the rule that @name breaks */
 int kbr_topic_name_check(const char *name, struct kbr_refusal *why);
-/** kbr_topic_name_internal() - is it the name of one of the broker's own topics? As in Kafka */
+/** kbr_topic_name_internal() - is @name that of an internal topic of Kafka, such as __consumer_offsets? */
 bool kbr_topic_name_internal(const char *name);
-/** kbr_topic_check_name_free() - may users give a topic this name? -EINVAL if it is the broker's */
+/** kbr_topic_check_name_free() - return -EINVAL if @name is reserved for an internal topic, else 0 */
 int kbr_topic_check_name_free(const char *name, struct kbr_refusal *why);
 /**
  * kbr_topic_find_similar() - a topic whose name differs from @name only in "." and "_"
  * @similar: its name, KBR_TOPIC_NAME_MAX + 1 bytes
  *
- * Kafka allows only one of them, as both look the same in its metrics. Return: there is one.
+ * Kafka allows only one of them, as both look the same in its metrics. Return: true if such a topic exists.
  */
 bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *similar);
 
@@ -175,13 +173,12 @@ bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *s
 struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name);
 /** kbr_topic_lookup_id() - active topic by UUID; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup_id(struct kbr_broker *broker, const u8 id[16]);
-/** kbr_topic_unless_condemned() - what was looked up for a client; a condemned one is put, and gives NULL */
+/** kbr_topic_unless_condemned() - return @topic, unless the cluster has deleted it; then put it and return NULL */
 struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic);
 /** kbr_topic_next() - first active topic with a name after @after ("" or NULL: the first); a reference or NULL */
 struct kbr_topic *kbr_topic_next(struct kbr_broker *broker, const char *after);
-/** kbr_topic_walk_next() - @topic's successor; drops @topic, whose references the walk holds one at a time */
+/** kbr_topic_walk_next() - return a reference to @topic's successor, or NULL, and drop the one on @topic */
 struct kbr_topic *kbr_topic_walk_next(struct kbr_broker *broker, struct kbr_topic *topic);
-bool kbr_topic_get_unless_zero(struct kbr_topic *topic);
 void kbr_topic_get(struct kbr_topic *topic);
 void kbr_topic_put(struct kbr_topic *topic);
 
@@ -189,11 +186,11 @@ void kbr_topic_put(struct kbr_topic *topic);
 unsigned int kbr_topic_partitions(struct kbr_topic *topic);
 /** kbr_topic_partition() - partition @index, or NULL; valid while a reference on @topic is held */
 struct kbr_partition *kbr_topic_partition(struct kbr_topic *topic, unsigned int index);
-/** kbr_topic_pick() - next partition in turn, for writers of "all" */
+/** kbr_topic_pick() - choose a partition round-robin, for a write to the topic's "all" device */
 struct kbr_partition *kbr_topic_pick(struct kbr_topic *topic);
-/** kbr_topic_check_id() - does a request with @id mean @topic? -ENOENT: it means another one of that name */
+/** kbr_topic_check_id() - return 0 if @id is @topic's UUID; -ENOENT if a request means another topic of that name */
 int kbr_topic_check_id(const struct kbr_topic *topic, const u8 id[16]);
-/** kbr_topic_gone() - deleted, or its broker is dead: readers get end of file, writers -ENODEV */
+/** kbr_topic_gone() - is @topic deleted, or its broker dead? Then readers get end of file and writers -ENODEV */
 bool kbr_topic_gone(const struct kbr_topic *topic);
 
 /* For ops/, which creates, loads, alters and deletes topics */
@@ -201,18 +198,18 @@ bool kbr_topic_gone(const struct kbr_topic *topic);
 /** kbr_topic_alloc() - an unpublished topic with OFFLINE partitions; takes over @found->configs on success */
 struct kbr_topic *kbr_topic_alloc(struct kbr_broker *broker, struct kbr_topic_record *found,
 				  struct kbr_refusal *why);
-/** kbr_topic_insert_locked() - put it in the table, which takes the reference; topics_sem held for writing; -EEXIST */
+/** kbr_topic_insert_locked() - add @topic to the table, which takes the reference, or -EEXIST; topics_sem write-held */
 int kbr_topic_insert_locked(struct kbr_topic *topic);
-/** kbr_topic_condemn() - its cluster has deleted it, and this broker cannot; wakes those who wait for it */
+/** kbr_topic_condemn() - mark a topic that the cluster deleted but this broker could not, and wake its waiters */
 void kbr_topic_condemn(struct kbr_topic *topic);
-/** kbr_topic_erase_locked() - take it out again; topics_sem held for writing */
+/** kbr_topic_erase_locked() - remove @topic from the table; topics_sem held for writing */
 void kbr_topic_erase_locked(struct kbr_topic *topic);
-/** kbr_topic_alloc_minors() - device numbers for "all" and the partitions from @from on */
+/** kbr_topic_alloc_minors() - allocate minors for the topic's "all" device and for @array's partitions from @from on */
 int kbr_topic_alloc_minors(struct kbr_topic *topic, struct kbr_partition_array *array,
 			   unsigned int from);
-/** kbr_topic_free_minors() - give them back; the nodes can't be opened any more */
+/** kbr_topic_free_minors() - free @topic's device numbers; its nodes can no longer be opened */
 void kbr_topic_free_minors(struct kbr_topic *topic);
-/** kbr_topic_wake() - wake everybody who sleeps on it or one of its partitions */
+/** kbr_topic_wake() - wake all readers and writers of @topic and its partitions */
 void kbr_topic_wake(struct kbr_topic *topic);
 struct kbr_partition_array *kbr_topic_array(struct kbr_topic *topic);
 

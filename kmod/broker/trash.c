@@ -13,7 +13,6 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -30,15 +29,18 @@
 #define KBR_KEPT_MARK		"." KBR_KEPT_PREFIX
 #define KBR_KEPT_SUFFIX		"-stray"
 #define KBR_KEPT_DIGITS		16
-/* An empty file in a directory of kbr_trash_copy() that is complete */
+/* This empty file marks a directory as a complete copy made by kbr_trash_copy(). */
 #define KBR_KEPT_DIVERGED	"diverged"
-/* Behind "<topic>-<n>" */
+/* Length of the part of a directory name that follows "<topic>-<n>" */
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
-/* Other programs get this part of the file system before it is full */
+/* The trash keeps 1/100 of the file system free for other programs. */
 #define KBR_TRASH_FREE_PART	100
-/* Without space for a copy, a start takes at most so many bytes behind damage for an unsynced tail */
+/*
+ * Recovery copies the records that follow damage in a log to the trash. If the disk has no space for the copy, up to
+ * this many bytes are discarded instead, as a tail that was never synced.
+ */
 #define KBR_TRASH_TORN_MAX	(64U << 20)
-/* One for each partition that a broker may have */
+/* Limit of trash entries: one for each partition that a broker may have */
 #define KBR_TRASH_COUNT_MAX	KBR_BROKER_PARTITIONS_MAX
 
 /* ---- names ---- */
@@ -49,13 +51,12 @@ void kbr_kept_dir(const struct kbr_kept *kept, u32 index, char name[KBR_KEPT_NAM
 	int len = scnprintf(tail, sizeof(tail), "-%u" KBR_KEPT_MARK "%016llx" KBR_KEPT_SUFFIX,
 			    index, kept->key);
 
-	/* Long names are cut, since the key tells them apart. */
+	/* A long topic name is truncated. The key keeps the directory name unique. */
 	snprintf(name, KBR_KEPT_NAME_SIZE, "%.*s%s", KBR_KEPT_NAME_SIZE - 1 - len, kept->name,
 		 tail);
 }
-KBR_EXPORT_IF_KUNIT(kbr_kept_dir);
 
-/* 16 digits, as they are printed */
+/* Parse a key of 16 lowercase hex digits, as kbr_kept_dir() prints it. */
 static bool kbr_kept_get_key(const char *text, u64 *key)
 {
 	unsigned int i;
@@ -69,7 +70,7 @@ static bool kbr_kept_get_key(const char *text, u64 *key)
 	return true;
 }
 
-/* The parts of a directory's name; @kept is otherwise zero. */
+/* Parse a directory name into the key, partition and name of @kept, which must be zeroed. */
 static bool kbr_kept_get_dir(const char *name, struct kbr_kept *kept)
 {
 	size_t len = strlen(name);
@@ -145,7 +146,7 @@ static void kbr_trash_take_out_locked(struct kbr_trash *trash, struct kbr_kept *
 	WRITE_ONCE(trash->count, trash->count - 1);
 }
 
-/* The first one after @key and @partition, or NULL */
+/* Return the first entry after @key and @partition, or NULL. */
 static struct kbr_kept *kbr_trash_after_locked(struct kbr_trash *trash, u64 key, s32 partition)
 {
 	struct rb_node *node = trash->kept.rb_node;
@@ -164,7 +165,7 @@ static struct kbr_kept *kbr_trash_after_locked(struct kbr_trash *trash, u64 key,
 	return found;
 }
 
-/* The deleted topic @key, or NULL */
+/* Return the entry of the whole deleted topic with @key, or NULL. */
 static struct kbr_kept *kbr_trash_topic_locked(struct kbr_trash *trash, u64 key)
 {
 	struct kbr_kept *kept = kbr_trash_after_locked(trash, key, S32_MIN);
@@ -184,9 +185,8 @@ bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept)
 	mutex_unlock(&trash->lock);
 	return next;
 }
-KBR_EXPORT_IF_KUNIT(kbr_trash_next);
 
-/* See kbr_trash_pull() */
+/* Return the newest trash entry that matches @name and @id (NULL: any). Single replicas match only if @replicas. */
 static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const char *name, const u8 *id,
 					      bool replicas)
 {
@@ -241,10 +241,10 @@ void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 		err = err ?: e;
 		cond_resched();
 	}
-	/* Last: without it the directories would be taken for those of replicas. */
+	/* Remove the topic's file last: without it, a start would take leftover directories for single replicas. */
 	if (!err && kept->partition < 0)
 		err = kbr_kept_unlink(broker, kept->key);
-	/* Their space is only free then on some file systems. */
+	/* Some file systems only free the space after the directory is synced. */
 	e = kbr_dir_sync(broker->dir, "");
 	if (err || e)
 		pr_warn_ratelimited("%s: %s: failed to remove the files of the deleted topic or replica (%d); the next start tries again\n",
@@ -252,7 +252,7 @@ void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 	kfree(kept);
 }
 
-/* Remove the oldest, since the disk is full, and add its size to @bytes; false: there is none. */
+/* Free disk space: remove the oldest trash entry that has files and add its size to @bytes. False if there is none. */
 static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes)
 {
 	struct kbr_trash *trash = &broker->trash;
@@ -289,9 +289,8 @@ bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room)
 	mutex_unlock(&broker->trash.emptying);
 	return made;
 }
-KBR_EXPORT_IF_KUNIT(kbr_trash_make_room);
 
-/* Bytes that must become free for other programs to have their part */
+/* Return how many bytes must be freed to leave other programs their share of the disk. */
 static u64 kbr_trash_lacks(struct kbr_broker *broker)
 {
 	u64 total, avail;
@@ -303,10 +302,8 @@ static u64 kbr_trash_lacks(struct kbr_broker *broker)
 }
 
 /*
- * Leave other programs their part of the disk. Some file systems free the space of removed
- * files later, and all of them do while a file is still open. So the size of what was removed
- * counts at once.
- * Return: false: there is nothing left to remove.
+ * Remove the oldest trash entries until 1/KBR_TRASH_FREE_PART of the disk is free. Their sizes count as free at once,
+ * because a file system may release the space later. Return false if the trash ran out of entries first.
  */
 static bool kbr_trash_leave_room(struct kbr_broker *broker)
 {
@@ -330,7 +327,7 @@ s64 kbr_kept_until_ms(const struct kbr_broker *broker, const struct kbr_kept *ke
 	return check_add_overflow(kbr_kept_since_ms(kept), keep_ms, &until) ? S64_MAX : until;
 }
 
-/* One whose time is over, or the oldest if there are too many; NULL none */
+/* Take out an expired entry, or the oldest if there are too many. Return NULL if none is due. */
 static struct kbr_kept *kbr_trash_pull_due(struct kbr_broker *broker, s64 now_ms)
 {
 	struct kbr_trash *trash = &broker->trash;
@@ -349,7 +346,7 @@ static struct kbr_kept *kbr_trash_pull_due(struct kbr_broker *broker, s64 now_ms
 	return due;
 }
 
-/* Copy the next one after @kept into it whose size is not known; false: there is none. */
+/* Overwrite @kept with a copy of the next entry whose size is unknown. Return false if there is none. */
 static bool kbr_trash_next_unmeasured(struct kbr_trash *trash, struct kbr_kept *kept)
 {
 	struct kbr_kept *next;
@@ -364,7 +361,7 @@ static bool kbr_trash_next_unmeasured(struct kbr_trash *trash, struct kbr_kept *
 	return next;
 }
 
-/* Find out how large one is that a start has found; false: all are known. */
+/* Measure the next entry after @kept whose size is unknown, as after a start. Return false if there is none. */
 static bool kbr_trash_measure(struct kbr_broker *broker, struct kbr_kept *kept)
 {
 	struct kbr_trash *trash = &broker->trash;
@@ -395,13 +392,13 @@ static bool kbr_trash_measure(struct kbr_broker *broker, struct kbr_kept *kept)
 static void kbr_trash_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, trash.work);
-	/* The clock may have been set back since the last look at it. */
+	/* The clock may have been set back since upkeep last read it. */
 	s64 now_ms = min(READ_ONCE(broker->trash.now_ms), kbr_clock_now_ms());
 	struct kbr_kept *kept;
 
 	while (!READ_ONCE(broker->dead) && (kept = kbr_trash_pull_due(broker, now_ms)))
 		kbr_trash_remove(broker, kept);
-	/* First: only what was measured counts when it is removed. */
+	/* Measure first, because kbr_trash_leave_room() adds up the sizes of the entries that it removes. */
 	kept = kzalloc(sizeof(*kept), GFP_KERNEL);
 	if (kept)
 		kept->partition = S32_MIN;
@@ -423,7 +420,6 @@ void kbr_trash_tidy(struct kbr_broker *broker, s64 now_ms)
 	WRITE_ONCE(broker->trash.now_ms, now_ms);
 	kbr_trash_look(broker);
 }
-KBR_EXPORT_IF_KUNIT(kbr_trash_tidy);
 
 void kbr_trash_init(struct kbr_broker *broker)
 {
@@ -452,7 +448,7 @@ void kbr_trash_free(struct kbr_broker *broker)
 
 /* ---- keep ---- */
 
-/* How long what is left of @topic may be kept, whatever the broker's config is */
+/* Return the topic's own limit for the time that its files may stay in the trash. */
 static s64 kbr_trash_max_ms(struct kbr_topic *topic)
 {
 	const struct kbr_log_config *config = &topic->config.log;
@@ -465,11 +461,11 @@ static s64 kbr_trash_max_ms(struct kbr_topic *topic)
 	return retention_ms < 0 || !READ_ONCE(config->retain) ? max_ms : min(max_ms, retention_ms);
 }
 
-/* @partition: -1: the whole topic. NULL: it is not to be kept, or there is no room. */
+/* Allocate an entry for @partition (-1: the whole topic). Return NULL if it is not to be kept or there is no room. */
 static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
 {
 	struct kbr_broker *broker = topic->broker;
-	/* A clock that is behind, and is put right, must not shorten its time. */
+	/* After a clock jump use the later of the old and new time, so that the entry cannot expire early. */
 	s64 now_ms = max(kbr_clock_now_ms(), READ_ONCE(broker->latest_ms));
 	struct kbr_kept *kept;
 
@@ -494,8 +490,8 @@ static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
 }
 
 /*
- * Is there anything to keep? A log that never had a record is as good as a new one. But if a topic
- * of a cluster comes back, a replica without its log is taken for a lost one.
+ * Is the log worth keeping? A log that never had a record is not, except in a deleted topic of a cluster: after an
+ * undelete, a replica without its log would count as lost.
  */
 static bool kbr_trash_wants(const struct kbr_partition *part, bool open, bool topic)
 {
@@ -515,7 +511,7 @@ struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
 		if (kbr_trash_wants(part, kbr_partition_opened(part), true))
 			break;
-	/* Each broker of a cluster can name its deleted topics. */
+	/* A cluster member keeps an entry even without logs, so that every broker can list the deleted topics. */
 	if (!part && !kbr_cluster_is_member(broker))
 		return NULL;
 	kept = kbr_trash_create(topic, -1);
@@ -537,7 +533,7 @@ struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
 
 void kbr_trash_cancel(struct kbr_broker *broker, struct kbr_kept *kept)
 {
-	/* If it stays, the next start removes it. */
+	/* If the unlink fails, the next start removes the file. */
 	if (kept)
 		kbr_kept_unlink(broker, kept->key);
 	kfree(kept);
@@ -577,7 +573,7 @@ void kbr_trash_end(struct kbr_broker *broker, struct kbr_kept *kept)
 {
 	if (!kept)
 		return;
-	/* If it could not take anything, the next start needs the file to do so. */
+	/* Free an entry without logs, but keep its file: the next start needs it to move leftover directories. */
 	if (kept->logs || (kept->partition < 0 && kbr_cluster_is_member(broker)))
 		kbr_trash_put(&broker->trash, kept);
 	else
@@ -610,7 +606,7 @@ static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned in
 	return err;
 }
 
-/* Copy about @bytes: @rest, or else the records from @from on. Returns as kbr_trash_copy() does. */
+/* Copy about @bytes to the trash: @rest, or else the log from offset @from on. 1 copied, 0 not kept, or -errno. */
 static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, struct kbr_log_rest *rest)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -628,7 +624,7 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 	if (!kept)
 		return -ENOMEM;
 	kbr_kept_dir(kept, part->index, name);
-	/* A start removes a directory of this name, as Kafka does, so a crash leaves no incomplete copy. */
+	/* A start removes "-delete" directories, as Kafka does, so a crash leaves no incomplete copy. */
 	snprintf(tmp, sizeof(tmp), "%.200s-%u.%032llx-delete", kept->name, part->index, kept->key);
 	err = rest ? kbr_log_copy_rest(&part->log, rest, tmp, part->topic->id) :
 		     kbr_log_copy_tail(&part->log, from, tmp, part->topic->id, &broker->dead);
@@ -678,7 +674,9 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	if (ret > 0)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
 			broker, log, at, first, last);
-	/* A full disk would remove the copy at once, and a partition that is offline could not free any space. */
+	/*
+	 * Drop the records if no copy is wanted or fits. Failing would leave the partition offline and the disk full.
+	 */
 	else if (!ret || full)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
 			broker, log, at, first, last,
@@ -687,7 +685,6 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 		return ret;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_trash_copy_rest);
 
 int kbr_trash_clear_way(struct kbr_partition *part)
 {
@@ -699,7 +696,7 @@ int kbr_trash_clear_way(struct kbr_partition *part)
 	kbr_partition_name(part, name);
 	if (!kept)
 		return kbr_log_discard_unopened(broker->dir, name);
-	/* It may be that of an earlier topic. */
+	/* The directory may belong to an earlier topic of the same name, so read its id. */
 	kbr_log_read_topic_id(broker->dir, name, kept->id);
 	kbr_kept_dir(kept, part->index, to);
 	err = kbr_dir_rename(broker->dir, name, to);
@@ -718,7 +715,7 @@ void kbr_trash_found_record(struct kbr_broker *broker, const char *name)
 	int err = record && kept ? 0 : -ENOMEM;
 
 	if (!err && name[strlen(KBR_KEPT_PREFIX) + KBR_KEPT_DIGITS]) {
-		/* A crash has left it before it got its name. */
+		/* This is a temporary file that a crash left before its rename. */
 		kbr_dir_unlink(broker->dir, name);
 		goto free;
 	}
@@ -757,7 +754,7 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	topic = kbr_trash_topic_locked(&broker->trash, kept->key);
 	if (topic)
 		topic->logs++;
-	/* This start may have made it. */
+	/* The entry may exist already, if recovery created it during this start. */
 	known = kbr_trash_after_locked(&broker->trash, kept->key, kept->partition - 1);
 	if (known && kbr_kept_order(kept->key, kept->partition, known))
 		known = NULL;
@@ -793,7 +790,7 @@ bool kbr_trash_adopt(struct kbr_broker *broker, const char *name, u32 partition,
 			found = kept;
 	}
 	mutex_unlock(&trash->lock);
-	/* Nobody else takes it out while the broker starts. */
+	/* The entry stays valid without the lock, because nothing is removed from the trash while the broker starts. */
 	if (!found)
 		return false;
 	kbr_kept_dir(found, partition, to);

@@ -1,27 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The file of a deleted topic: lines NAME=VALUE, read by people who have to
- * bring it back by hand, too. The partitions have lines "log.N=START RECOVERY"
- * unless both are 0, in a cluster with the high watermark behind them. A member
- * adds a line "end.N=EPOCH END" for each log that it has.
+ * The file of a deleted topic has lines NAME=VALUE, so that an administrator can also restore the topic by hand. Each
+ * partition has a line "log.N=START RECOVERY" unless both are 0; in a cluster the high watermark follows. A cluster
+ * member adds a line "end.N=EPOCH END" for each log that it has.
  */
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 #include <linux/user_namespace.h>
 
 #include "base/base64.h"
-#include "base/kunit.h"
 #include "broker/partition.h"
 #include "broker/trash_record.h"
 #include "control/config_set.h"
 #include "storage/checkpoint.h"
 
-/* Version 1 says that the topic is &kbr_kept.marked; nothing else differs from version 0 */
+/* File version 1 means that coordinators keep the deleted topic's transaction markers; all else is as in version 0. */
 #define KBR_KEPT_MARKED		1
 #define KBR_KEPT_PATH_SIZE	32
-/* All lines but those of configs and partitions; a partition's lines; both with room to spare */
+/* Generous buffer sizes: for the fixed lines together, for the lines of one partition, and for one config */
 #define KBR_KEPT_HEAD		1024
 #define KBR_KEPT_LOG_LINE	144
 #define KBR_KEPT_CONFIG_LINE	(KBR_CONFIG_NAME_MAX + KBR_CONFIG_VALUE_MAX + 16)
@@ -31,7 +28,6 @@
 #define KBR_KEPT_LOG		"log."
 #define KBR_KEPT_END		"end."
 
-/* Its numbers */
 enum kbr_kept_field {
 	KBR_KEPT_F_VERSION,
 	KBR_KEPT_F_PARTITIONS,
@@ -57,7 +53,6 @@ static const struct {
 	[KBR_KEPT_F_MAX_MS] = { "keep.ms", 0, S64_MAX },
 };
 
-/* What is read so far */
 struct kbr_kept_reading {
 	struct kbr_kept_record *record;
 	s64 number[KBR_KEPT_FIELDS];
@@ -77,7 +72,7 @@ static size_t kbr_kept_print_logs(struct kbr_topic *topic, char *text, size_t si
 	size_t len = 0;
 
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
-		/* The replica has left: its offsets say nothing about this topic. */
+		/* The replica was removed from this broker, so its old offsets are meaningless. */
 		if (kbr_partition_state(part) == KBR_PARTITION_REMOTE)
 			continue;
 		start = kbr_log_start_checkpoint(&part->log);
@@ -145,7 +140,7 @@ static int kbr_kept_get_log(struct kbr_kept_record *record, const char *index, c
 	struct kbr_kept_log *log;
 	u32 i;
 
-	/* The number of partitions comes first. */
+	/* The line "partitions", which allocates record->logs, must precede this one. */
 	if (!recovery || !record->logs || kstrtou32(index, 10, &i) || i >= record->topic.partitions)
 		return -EBADMSG;
 	log = &record->logs[i];
@@ -264,7 +259,6 @@ int kbr_kept_read(struct kbr_broker *broker, u64 key, struct kbr_kept_record *re
 	kvfree(text);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_kept_read);
 
 void kbr_kept_record_free(struct kbr_kept_record *record)
 {
@@ -272,7 +266,6 @@ void kbr_kept_record_free(struct kbr_kept_record *record)
 	kvfree(record->logs);
 	record->logs = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_kept_record_free);
 
 int kbr_kept_unlink(struct kbr_broker *broker, u64 key)
 {

@@ -3,11 +3,10 @@
  * The wait queue entries of parked requests; see waiter.h. The owner decides
  * what to wait for and what to do when it is woken.
  */
-#include "base/kunit.h"
 #include "broker/waiter.h"
 #include "broker/watch.h"
 
-/* Is it over with @entry's partition, or did a sync fail since it was waited for? */
+/* Has the partition been deleted, changed its state or had a failed sync since the wait began? */
 static bool kbr_waiter_ended(const struct kbr_waiter_entry *entry)
 {
 	const struct kbr_partition *part = entry->part;
@@ -19,8 +18,8 @@ static bool kbr_waiter_ended(const struct kbr_waiter_entry *entry)
 }
 
 /*
- * Could progress of @entry's partition be what is waited for? With the wait
- * queue's lock. Counts what came since, for all entries of the waiter.
+ * Has the partition advanced enough to wake the waiter? Newly appended bytes are subtracted from the count that all
+ * entries of the waiter share. The wait queue's lock is held.
  */
 static bool kbr_waiter_enough(struct kbr_waiter_entry *entry)
 {
@@ -42,14 +41,14 @@ static bool kbr_waiter_enough(struct kbr_waiter_entry *entry)
 
 void kbr_waiter_kick(struct kbr_waiter *waiter)
 {
-	/* (A) what changed before @news; pairs with (B) in kbr_waiter_take_news() */
+	/* (A) Order the waker's changes before @news; pairs with (B) in kbr_waiter_take_news(). */
 	smp_mb();
 	WRITE_ONCE(waiter->news, true);
 	/* Queueing is a full barrier too: the work that runs next sees @news. */
 	queue_work(waiter->wq, waiter->work);
 }
 
-/* Called with the wait queue's lock, from whatever made the news. */
+/* The wake function. It runs in the waker's context, with the wait queue's lock held. */
 static int kbr_waiter_wake(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
 	struct kbr_waiter_entry *entry = container_of(wait, struct kbr_waiter_entry, wait);
@@ -64,7 +63,6 @@ void kbr_waiter_init(struct kbr_waiter *waiter, struct workqueue_struct *wq,
 {
 	*waiter = (struct kbr_waiter) { .wq = wq, .work = work, .entries = entries };
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_init);
 
 static void kbr_waiter_join(struct kbr_waiter *waiter, struct kbr_waiter_entry *entry,
 			    wait_queue_head_t *head)
@@ -73,9 +71,12 @@ static void kbr_waiter_join(struct kbr_waiter *waiter, struct kbr_waiter_entry *
 	entry->waiter = waiter;
 	entry->head = head;
 	waiter->count++;
-	/* This adds it at the tail, so the oldest is woken first. All are woken, since kbr_waiter_wake() returns 0. */
+	/*
+	 * Exclusive entries queue at the tail, so the oldest wakes first. kbr_waiter_wake() returns 0, so all entries
+	 * are still woken.
+	 */
 	add_wait_queue_exclusive(head, &entry->wait);
-	/* Pairs with wq_has_sleeper() where the high watermark moves: the caller looks after it. */
+	/* Order the queueing before the caller's next check; pairs with wq_has_sleeper() in the waker. */
 	smp_mb();
 }
 
@@ -85,7 +86,6 @@ void kbr_waiter_add_partition(struct kbr_waiter *waiter, struct kbr_partition *p
 
 	kbr_waiter_add_bytes(waiter, part, offset, &nothing);
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_add_partition);
 
 void kbr_waiter_mark(struct kbr_waiter_mark *mark, const struct kbr_partition *part)
 {
@@ -93,15 +93,14 @@ void kbr_waiter_mark(struct kbr_waiter_mark *mark, const struct kbr_partition *p
 
 	mark->start = kbr_log_start(&part->log);
 	/*
-	 * The size before the end, the end before the watermark: if these two
-	 * are equal all of @size is committed, and whoever looks next finds it.
+	 * Read the size, then the log end, then the high watermark. If the last two are equal, all of @size is
+	 * committed, and the caller's next read finds it.
 	 */
 	mark->size = kbr_log_end(&part->log) == kbr_partition_hw(part) ? size : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_mark);
 
-void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
-			  const struct kbr_waiter_mark *mark)
+static void kbr_waiter_add_log(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
+			       const struct kbr_waiter_mark *mark, s64 end)
 {
 	struct kbr_waiter_entry *entry = &waiter->entries[waiter->count];
 
@@ -112,26 +111,20 @@ void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part,
 	entry->condemned = READ_ONCE(part->topic->condemned);
 	entry->size = mark->size;
 	entry->start = mark->start;
-	entry->end = -1;
-	kbr_waiter_join(waiter, entry, &part->wait);
-}
-KBR_EXPORT_IF_KUNIT(kbr_waiter_add_bytes);
-
-void kbr_waiter_add_replica(struct kbr_waiter *waiter, struct kbr_partition *part, s64 end, s64 hw)
-{
-	struct kbr_waiter_entry *entry = &waiter->entries[waiter->count];
-
-	entry->part = part;
-	entry->offset = hw;
-	entry->failures = READ_ONCE(part->sync_failures);
-	entry->state = kbr_partition_state(part);
-	entry->condemned = READ_ONCE(part->topic->condemned);
-	entry->size = 0;
-	entry->start = 0;
 	entry->end = end;
 	kbr_waiter_join(waiter, entry, &part->wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_add_replica);
+
+void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
+			  const struct kbr_waiter_mark *mark)
+{
+	kbr_waiter_add_log(waiter, part, offset, mark, -1);
+}
+
+void kbr_waiter_add_replica(struct kbr_waiter *waiter, struct kbr_partition *part, s64 end, s64 hw)
+{
+	kbr_waiter_add_log(waiter, part, hw, &(struct kbr_waiter_mark) {}, end);
+}
 
 void kbr_waiter_add_head(struct kbr_waiter *waiter, wait_queue_head_t *head)
 {
@@ -140,7 +133,6 @@ void kbr_waiter_add_head(struct kbr_waiter *waiter, wait_queue_head_t *head)
 	entry->part = NULL;
 	kbr_waiter_join(waiter, entry, head);
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_add_head);
 
 bool kbr_waiter_take_news(struct kbr_waiter *waiter)
 {
@@ -148,13 +140,12 @@ bool kbr_waiter_take_news(struct kbr_waiter *waiter)
 		return false;
 	WRITE_ONCE(waiter->news, false);
 	/*
-	 * (B) pairs with (A) in kbr_waiter_wake(): news that come in between are
-	 * wiped away, but what they told of is then seen by the look that follows.
+	 * (B) Pairs with (A) in kbr_waiter_kick(). A wake-up between the test and the clearing is lost, but the
+	 * caller's next check sees the change that caused it.
 	 */
 	smp_mb();
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_take_news);
 
 void kbr_waiter_drop(struct kbr_waiter *waiter)
 {
@@ -164,11 +155,10 @@ void kbr_waiter_drop(struct kbr_waiter *waiter)
 		kbr_watch_leave(waiter->watch);
 		waiter->watch = NULL;
 	}
-	/* A wake-up runs under the queue's lock, which this takes: it is over then, or never begins. */
+	/* Wake functions run under the queue's lock, which the removal takes, so none runs afterwards. */
 	while (waiter->count) {
 		entry = &waiter->entries[--waiter->count];
 		remove_wait_queue(entry->head, &entry->wait);
 		entry->head = NULL;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_waiter_drop);

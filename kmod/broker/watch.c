@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Partitions that are watched over many requests; see watch.h. */
-#include "base/kunit.h"
 #include "broker/partition.h"
 #include "broker/waiter.h"
 #include "broker/watch.h"
 
-/* The worth of news that end any wait */
+/* A change that counts as this many bytes wakes a waiting Fetch, whatever its minimum size is. */
 #define KBR_WATCH_URGENT	S32_MAX
 
 void kbr_watch_init(struct kbr_watch *watch, bool consumer)
@@ -14,9 +13,8 @@ void kbr_watch_init(struct kbr_watch *watch, bool consumer)
 	spin_lock_init(&watch->lock);
 	INIT_LIST_HEAD(&watch->news);
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_init);
 
-/* How many bytes more may a consumer find than at its last look? */
+/* Estimate how many more bytes a consumer would find than at its last read. */
 static s32 kbr_watch_worth(const struct kbr_watch_entry *entry)
 {
 	const struct kbr_partition *part = entry->part;
@@ -33,7 +31,7 @@ static s32 kbr_watch_worth(const struct kbr_watch_entry *entry)
 	return before && size > before ? min_t(u64, size - before, KBR_WATCH_URGENT) : KBR_WATCH_URGENT;
 }
 
-/* Called with the wait queue's lock, interrupts off. */
+/* Wake function: mark the partition as changed and maybe wake the Fetch. The queue's lock is held, interrupts off. */
 static int kbr_watch_notice(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
 	struct kbr_watch_entry *entry = container_of(wait, struct kbr_watch_entry, wait);
@@ -52,7 +50,10 @@ static int kbr_watch_notice(wait_queue_entry_t *wait, unsigned int mode, int syn
 	if (list_empty(&entry->news)) {
 		list_add_tail(&entry->news, &watch->news);
 	} else if (!watch->waiter) {
-		/* The client may be gone, and its session must not slow down the writers. The next look joins again. */
+		/*
+		 * No request is waiting: leave the queue, so that an abandoned session does not slow down writers.
+		 * kbr_watch_look() joins it again.
+		 */
 		list_del_init(&wait->entry);
 		WRITE_ONCE(entry->queued, false);
 		bytes = KBR_WATCH_URGENT;
@@ -84,12 +85,11 @@ void kbr_watch_look(struct kbr_watch *watch, struct kbr_watch_entry *entry,
 		add_wait_queue(&part->wait, &entry->wait);
 	}
 	/*
-	 * Pairs with wq_has_sleeper() where the log's end or the high watermark moves: the
-	 * caller sees that, or it is compared with the values above.
+	 * Pairs with wq_has_sleeper() after the log end or the high watermark moves: either the caller sees the change,
+	 * or the waker compares it with the values stored above.
 	 */
 	smp_mb();
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_look);
 
 void kbr_watch_expect(struct kbr_watch_entry *entry, s64 end, s64 hw, s64 start)
 {
@@ -97,7 +97,6 @@ void kbr_watch_expect(struct kbr_watch_entry *entry, s64 end, s64 hw, s64 start)
 	WRITE_ONCE(entry->hw, hw);
 	WRITE_ONCE(entry->start, start);
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_expect);
 
 void kbr_watch_expect_bytes(struct kbr_watch_entry *entry, s64 hw, const struct kbr_waiter_mark *mark)
 {
@@ -124,7 +123,6 @@ void kbr_watch_del(struct kbr_watch_entry *entry)
 	entry->queued = false;
 	entry->part = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_del);
 
 struct kbr_watch_entry *kbr_watch_take(struct kbr_watch *watch)
 {
@@ -137,7 +135,6 @@ struct kbr_watch_entry *kbr_watch_take(struct kbr_watch *watch)
 	spin_unlock_irq(&watch->lock);
 	return entry;
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_take);
 
 void kbr_watch_wake(struct kbr_watch *watch, struct kbr_waiter *waiter, s32 bytes)
 {
@@ -149,7 +146,6 @@ void kbr_watch_wake(struct kbr_watch *watch, struct kbr_waiter *waiter, s32 byte
 		kbr_waiter_kick(waiter);
 	spin_unlock_irq(&watch->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_watch_wake);
 
 void kbr_watch_leave(struct kbr_watch *watch)
 {

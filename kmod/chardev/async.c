@@ -1,19 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Writes of io_uring and aio that wait for their acks without a thread. Each
- * has a wait queue entry that completes it, and a timer for
- * delivery.timeout.ms.
+ * Writes of io_uring and aio that wait for their acks without a thread. Each has a wait queue entry that completes it,
+ * and a timer for delivery.timeout.ms.
  *
- * The wake-up and the deadline may come at the same moment. Whoever sets
- * KBR_ASYNC_DONE first completes the request; the last of them to let go frees
- * the struct. Until the request is completed it holds the file, so the open,
- * the topic and the partition are there.
+ * The wake-up and the timeout may race. The first to set KBR_ASYNC_DONE completes the request, and the last to drop its
+ * reference frees the struct. Until then the request holds the file, which keeps the open, the topic and the partition
+ * alive.
  */
 #include <linux/slab.h>
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
-#include "base/kunit.h"
 #include "chardev/async.h"
 #include "chardev/open.h"
 
@@ -27,7 +24,7 @@ void kbr_async_put(struct kbr_async *async)
 	kfree(async);
 }
 
-/* Have the work run in @delay jiffies. Each time that it is queued has a reference. */
+/* Run the work in @delay jiffies. Each pending run holds a reference. */
 static void kbr_async_queue(struct kbr_async *async, unsigned long delay)
 {
 	refcount_inc(&async->ref);
@@ -35,7 +32,7 @@ static void kbr_async_queue(struct kbr_async *async, unsigned long delay)
 		kbr_async_put(async);
 }
 
-/* 1 committed, 0 not yet, or what became of the records. Any context. */
+/* Return 1 if the records are committed, 0 if not yet, or the write's error. Any context. */
 static int kbr_async_fate(const struct kbr_async *async)
 {
 	const struct kbr_write *write = &async->write;
@@ -45,13 +42,8 @@ static int kbr_async_fate(const struct kbr_async *async)
 	return kbr_partition_acked(write->part, write->last, write->failures);
 }
 
-/**
- * kbr_async_acked() - the acks are met: complete the request
- * @async: claimed by the caller, and in the wait queue
- *
- * Context: the wait queue's lock.
- */
-KBR_VISIBLE_IF_KUNIT void kbr_async_acked(struct kbr_async *async)
+/** kbr_async_acked() - complete an acknowledged request that the caller has claimed; wait queue lock held */
+void kbr_async_acked(struct kbr_async *async)
 {
 	struct kiocb *iocb = async->iocb;
 	ssize_t ret = async->ret;
@@ -63,15 +55,14 @@ KBR_VISIBLE_IF_KUNIT void kbr_async_acked(struct kbr_async *async)
 	kbr_async_put(async);
 	iocb->ki_complete(iocb, ret);
 }
-KBR_EXPORT_IF_KUNIT(kbr_async_acked);
 
-/* Called with the wait queue's lock, from whatever moved the high watermark. */
+/* The wait queue callback; runs with the queue's lock when the high watermark moves. */
 static int kbr_async_wake(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
 	struct kbr_async *async = container_of(wait, struct kbr_async, wait);
 	int fate = kbr_async_fate(async);
 
-	/* An unfinished line has to go before an error is returned, which may sleep. */
+	/* Leave errors to the work: the unfinished line must be dropped first, which may sleep. */
 	if (fate < 0)
 		kbr_async_queue(async, 0);
 	else if (fate && kbr_async_claim(async))
@@ -79,7 +70,7 @@ static int kbr_async_wake(wait_queue_entry_t *wait, unsigned int mode, int sync,
 	return 0;
 }
 
-/* The deadline, or an error. */
+/* Complete the request after a timeout or an error. */
 static void kbr_async_work(struct work_struct *work)
 {
 	struct kbr_async *async = container_of(to_delayed_work(work), struct kbr_async, work);
@@ -102,13 +93,7 @@ static void kbr_async_work(struct work_struct *work)
 	kbr_async_put(async);
 }
 
-/**
- * kbr_async_alloc() - what a write needs to wait without a thread; before its append
- * @open: the open
- * @iocb: the request
- *
- * Return: it with a reference, or NULL.
- */
+/** kbr_async_alloc() - allocate, before the append, the state for waiting without a thread; a reference or NULL */
 struct kbr_async *kbr_async_alloc(struct kbr_open *open, struct kiocb *iocb)
 {
 	struct kbr_async *async = kzalloc(sizeof(*async), GFP_KERNEL_ACCOUNT);
@@ -122,20 +107,18 @@ struct kbr_async *kbr_async_alloc(struct kbr_open *open, struct kiocb *iocb)
 	INIT_DELAYED_WORK(&async->work, kbr_async_work);
 	return async;
 }
-KBR_EXPORT_IF_KUNIT(kbr_async_alloc);
 
 /**
  * kbr_async_start() - complete the request when the acks are met
- * @async: taken over: the reference is the wait queue's from then on
- * @write: the write, appended or forwarded; taken over
- * @ret: what the request returns then
+ * @async: its reference passes to the wait queue
+ * @write: the appended or forwarded write; its reference passes to @async
+ * @ret: the request's result on success
  *
- * Context: process, no lock held. Return: -EIOCBQUEUED; or, if its fate is
- * known already, what the request returns.
+ * Context: process, no lock held. Return: -EIOCBQUEUED, or the request's result if that is already known.
  */
 ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, ssize_t ret)
 {
-	/* What was forwarded ends by itself. */
+	/* A forwarded write has its own timeout. */
 	s64 timeout_ms = write->forwarded ? INT_MAX :
 			 READ_ONCE(kbr_open_topic(async->open)->config.delivery_timeout_ms);
 	struct wait_queue_head *queue = &write->part->wait;
@@ -144,7 +127,7 @@ ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, 
 
 	async->write = *write;
 	async->ret = ret;
-	/* With the lock no wake-up ends it before all is set up. */
+	/* Hold the queue's lock, so that no wake-up completes the request before it is set up. */
 	spin_lock_irq(&queue->lock);
 	__add_wait_queue(queue, &async->wait);
 	smp_mb();	/* pairs with wq_has_sleeper() where the high watermark moves */
@@ -155,7 +138,7 @@ ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, 
 		kbr_async_queue(async, msecs_to_jiffies(min_t(s64, timeout_ms, INT_MAX)));
 	spin_unlock_irq(&queue->lock);
 	if (!fate)
-		return -EIOCBQUEUED;	/* by now it may be completed, and the file closed */
+		return -EIOCBQUEUED;	/* the request may already be completed, and the file closed */
 	if (fate < 0)
 		kbr_writer_drop_pending(open, write);
 	else
@@ -163,16 +146,15 @@ ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, 
 	kbr_async_put(async);
 	return fate < 0 ? fate : ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_async_start);
 
-/** kbr_async_init() - before the first open; 0 or -ENOMEM */
+/** kbr_async_init() - create the workqueue, before the first open; 0 or -ENOMEM */
 int kbr_async_init(void)
 {
 	kbr_async_wq = alloc_workqueue("kbroker-dev", WQ_UNBOUND, 0);
 	return kbr_async_wq ? 0 : -ENOMEM;
 }
 
-/** kbr_async_exit() - after the last release; waits for work that has just ended its write */
+/** kbr_async_exit() - destroy the workqueue after the last release; waits for work that is still finishing */
 void kbr_async_exit(void)
 {
 	destroy_workqueue(kbr_async_wq);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* A write of io_uring or aio that waits for its acks; see async.c. */
+/* An io_uring or aio write that waits for its acks; see async.c. */
 #ifndef _KBR_CHARDEV_ASYNC_H
 #define _KBR_CHARDEV_ASYNC_H
 
@@ -8,20 +8,19 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
-#include "base/kunit.h"
 #include "chardev/open.h"
 
 #define KBR_ASYNC_DONE	0
 
 /**
  * struct kbr_async - one write that was appended and not yet acknowledged
- * @ref: the wait queue has one, and @work one for each time that it is queued
+ * @ref: one reference for the wait queue, and one for each time that @work is queued
  * @wait: in the partition's wait queue
- * @work: deadline, and where errors are dealt with
- * @open: the open
+ * @work: handles the timeout and errors
+ * @open: the open device that was written to
  * @iocb: the request
- * @write: where the records went
- * @ret: what the request returns when all is well
+ * @write: where the records were appended
+ * @ret: the request's result on success
  * @flags: KBR_ASYNC_DONE
  */
 struct kbr_async {
@@ -35,14 +34,12 @@ struct kbr_async {
 	unsigned long flags;
 };
 
-/** kbr_async_claim() - may the caller complete the request? True once */
+/** kbr_async_claim() - claim the right to complete the request; true only for the first caller */
 static inline bool kbr_async_claim(struct kbr_async *async)
 {
 	return !test_and_set_bit(KBR_ASYNC_DONE, &async->flags);
 }
 
-#ifdef KBR_WITH_KUNIT
 void kbr_async_acked(struct kbr_async *async);
-#endif
 
 #endif /* _KBR_CHARDEV_ASYNC_H */

@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The format "batch": record batches of Kafka's v2 format, one or many in a
- * call. A read copies them from the page cache straight to the user's memory.
- * A write copies them once, and the partition validates them.
+ * The format "batch": record batches of Kafka's v2 format, one or many in a call. A read copies them from the page
+ * cache straight to the user's memory. A write copies them once, and the partition validates them.
  */
 #include <linux/mm.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "chardev/open.h"
 #include "devgroups/devgroup_progress.h"
 
-/* Bytes that one read takes from the log where aborted data has to be removed */
+/* The most bytes that one read loads from the log when aborted batches must be filtered out */
 #define KBR_BATCH_KEPT_BYTES	(256u << 10)
 
-/*
- * What one partition has for the reader. 1 with the partition standing at its
- * position, 0 nothing, -EPIPE overtaken.
- */
+/* Return 1 if partition @index has records at the position, 0 if not, or -EPIPE if retention overtook the reader. */
 static int kbr_batch_look(struct kbr_open *open, unsigned int index)
 {
 	int err = kbr_reader_check_start(open, index);
@@ -31,9 +26,9 @@ static int kbr_batch_look(struct kbr_open *open, unsigned int index)
 
 /**
  * struct kbr_batches - whole batches in memory
- * @data: the first one
- * @len: bytes of all
- * @end: offset behind them
+ * @data: the first batch
+ * @len: total bytes
+ * @end: offset after the last batch
  */
 struct kbr_batches {
 	const u8 *data;
@@ -42,9 +37,8 @@ struct kbr_batches {
 };
 
 /*
- * Those of @from from *@offset on, as many as fit, to @to. *@offset is behind them then, or,
- * if not even one fits, at its beginning. Return: bytes; 0 there is none; -EMSGSIZE with @room;
- * -EBADMSG the next one is damaged; -EFAULT.
+ * Copy as many whole batches as fit, from *@offset on. *@offset moves past them, or to the first batch if none fits.
+ * Returns the bytes copied; 0 if there is no batch; -EMSGSIZE with the needed size in @room; -EBADMSG; -EFAULT.
  */
 static ssize_t kbr_batch_copy(const struct kbr_batches *from, s64 *offset, struct iov_iter *to,
 			      size_t *room)
@@ -83,7 +77,7 @@ static ssize_t kbr_batch_copy(const struct kbr_batches *from, s64 *offset, struc
 	return at - start;
 }
 
-/* The user got the batches from the position up to @next. */
+/* Record that the user has received the batches from the position up to @next. */
 static void kbr_batch_given(struct kbr_open *open, unsigned int index, s64 next)
 {
 	struct kbr_open_group *group = kbr_open_group(open);
@@ -94,7 +88,7 @@ static void kbr_batch_given(struct kbr_open *open, unsigned int index, s64 next)
 	kbr_reader_given(open, index, next);
 }
 
-/* Note what kbr_batch_copy() did: the user got the batches below @next, or there are none (@ret <= 0). */
+/* Advance the position to @next after kbr_batch_copy(), which returned @ret. */
 static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t ret, s64 next)
 {
 	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
@@ -107,7 +101,7 @@ static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t 
 		*pos = (struct kbr_log_pos) { .offset = next };
 }
 
-/* As kbr_batch_read_from(), of a partition that is read at its leader. */
+/* kbr_batch_read_from() for a partition that is read at its leader. */
 static ssize_t kbr_batch_read_remote(struct kbr_open *open, unsigned int index,
 				     struct iov_iter *to, size_t *room)
 {
@@ -144,10 +138,7 @@ static ssize_t kbr_batch_read_remote(struct kbr_open *open, unsigned int index,
 	return ret;
 }
 
-/*
- * As kbr_batch_read_from(), where some of what comes next was aborted: through the reader's
- * buffer, from which that is removed.
- */
+/* kbr_batch_read_from() for a range with aborted batches, which are filtered out in the reader's buffer. */
 static ssize_t kbr_batch_read_kept(struct kbr_open *open, unsigned int index,
 				   struct iov_iter *to, size_t *room)
 {
@@ -168,10 +159,7 @@ static ssize_t kbr_batch_read_kept(struct kbr_open *open, unsigned int index,
 	return ret;
 }
 
-/*
- * Batches of one partition to @to. Return: bytes; 0 nothing; -EMSGSIZE with
- * @room; else -errno.
- */
+/* Copy batches of one partition to @to. Returns bytes, 0 if there are none, -EMSGSIZE with @room set, or -errno. */
 static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 				   struct iov_iter *to, size_t *room)
 {
@@ -191,7 +179,7 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 		if (ret != -ERANGE)
 			break;
 		if (pos->offset >= kbr_log_start(&part->log)) {
-			/* The log was cut below the position. */
+			/* The log was truncated below the position. */
 			kbr_reader_seek(open, index, kbr_partition_hw(part));
 			ret = 0;
 			break;
@@ -205,14 +193,14 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 		kvfree(committed.aborted.txn);
 	if (ret > 0)
 		open->handle.read_any = true;
-	/* It also moves, backwards, where a failed sync cut the log. */
+	/* Without records the position can still move: backwards, if a failed sync truncated the log. */
 	if (!ret)
 		WRITE_ONCE(*kbr_cursor_position(open, index), pos->offset);
-	/* The log has just gone from here: its leader is asked the next time. */
+	/* The replica has just left this broker; the next read asks the leader. */
 	return ret == -EREMOTE ? 0 : ret;
 }
 
-/* The partitions in turn until one has something to say. */
+/* Try the partitions round-robin, until one returns batches or an error. */
 static ssize_t kbr_batch_serve(struct kbr_open *open, struct iov_iter *to, size_t *room,
 			       unsigned int *index)
 {
@@ -227,7 +215,7 @@ static ssize_t kbr_batch_serve(struct kbr_open *open, struct iov_iter *to, size_
 	for (tried = 0; tried < count; tried++) {
 		*index = reader->turn < count ? reader->turn : 0;
 		ret = kbr_batch_read_from(open, *index, to, room);
-		/* A buffer too small changes nothing, not even whose turn it is. */
+		/* If the buffer is too small, keep the turn, so that a retry gets the same batch. */
 		if (ret == -EMSGSIZE)
 			return ret;
 		reader->turn = *index + 1;
@@ -237,10 +225,8 @@ static ssize_t kbr_batch_serve(struct kbr_open *open, struct iov_iter *to, size_
 	return 0;
 }
 
-/**
- * kbr_batch_read() - whole batches from the position on, as many as fit
- * @open: the open
- * @to: where the user reads to
+/*
+ * Read whole batches from the position on, as many as fit.
  *
  * Context: reader lock held. Return: bytes; 0 nothing to read now; -EMSGSIZE
  * the next batch does not fit; -EPIPE overtaken; else kbr_partition_read()'s.
@@ -254,12 +240,11 @@ ssize_t kbr_batch_read(struct kbr_open *open, struct iov_iter *to)
 }
 
 /**
- * kbr_batch_next() - what the next read would return, for KBROKER_IOC_NEXT
+ * kbr_batch_next() - describe the batch that the next read would return, for KBROKER_IOC_NEXT
  * @open: the open
  * @next: out: the answer
  *
- * Context: reader lock held. Return: 0 with @next (partition -1: nothing);
- * -errno as kbr_batch_read().
+ * Context: reader lock held. Return: 0 with @next (partition -1: nothing); -errno as kbr_batch_read().
  */
 int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next)
 {
@@ -277,12 +262,10 @@ int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next)
 	next->size = room;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_next);
 
 /*
- * Bytes of whole batches, as many as one write takes, among the first @len
- * bytes of it; of the first batch alone if that is longer. 0: the first header
- * is not one. @most: there are as many as one write takes.
+ * Return the size of the leading whole batches in @buf, or of the first batch if that exceeds @len; 0 if the first
+ * header is invalid. @most is set if the count has reached KBR_WRITE_BATCHES_MAX.
  */
 static size_t kbr_batch_whole(const u8 *buf, size_t len, bool *most)
 {
@@ -303,12 +286,11 @@ static size_t kbr_batch_whole(const u8 *buf, size_t len, bool *most)
 /**
  * kbr_batch_write() - append whole batches
  * @open: the open
- * @from: what the user writes
- * @write: how; where it went
+ * @from: the user's bytes
+ * @write: the write's options; receives where the records went
  *
- * Context: writer lock held. Return: bytes taken (whole batches); -EBADMSG one
- * fails validation; -EMSGSIZE one is over max.message.bytes; -ETIME; -EFAULT;
- * -ENOMEM; kbr_writer_append()'s errors.
+ * Context: writer lock held. Return: bytes taken (whole batches); -EBADMSG one fails validation; -EMSGSIZE one is over
+ * max.message.bytes; -ETIME; -EFAULT; -ENOMEM; kbr_writer_append()'s errors.
  */
 ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write)
 {
@@ -326,13 +308,13 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 		return err;
 	if (!copy_from_iter_full(writer->buf, len, from))
 		return -EFAULT;
-	/* Not all of it may be taken: what follows the last batch that is goes back. */
+	/* A large write may be accepted only in part; the caller must write the remaining batches again. */
 	if (len < count || len > KBR_WRITE_BATCHES_MAX * KBR_BATCH_HEADER_LEN)
 		whole = kbr_batch_whole(writer->buf, len, &most);
 	if (len < count && !whole)
 		return -EBADMSG;
 	if (len < count && whole > len) {
-		/* One batch longer than a piece. */
+		/* A single batch exceeds KBR_WRITE_BYTES_MAX, so copy the rest of it. */
 		if (!writer->mirror && whole > kbr_writer_batch_max(open))
 			return -EMSGSIZE;
 		if (whole > count)
@@ -353,10 +335,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 	produce.buf = writer->buf;
 	produce.len = len;
 	err = kbr_writer_append(open, part, &produce, write);
-	/*
-	 * B2: every malformed batch fails with EBADMSG. EMSGSIZE, ETIME and ENOKEY report the
-	 * topic's own limits.
-	 */
+	/* B2: every malformed batch fails with EBADMSG. EMSGSIZE, ETIME and ENOKEY report the topic's own limits. */
 	if (err == -EINVAL || err == -EFBIG || err == -EOPNOTSUPP)
 		err = -EBADMSG;
 	return err ?: len;

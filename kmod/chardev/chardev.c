@@ -18,7 +18,6 @@
 #include <linux/splice.h>
 
 #include "auth/access.h"
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/devnode.h"
 #include "broker/replica.h"
@@ -34,7 +33,7 @@ static unsigned int kbr_chardev_major;
 module_param_named(major, kbr_chardev_major, uint, 0444);
 MODULE_PARM_DESC(major, "major number of the devices; 0, the default, takes any free one");
 
-/* Where a file has its open; see reopen.c. */
+/* Return the address of the file's open, which reopen.c may replace. */
 static struct kbr_open **kbr_chardev_slot(struct file *file)
 {
 	return (struct kbr_open **)&file->private_data;
@@ -47,14 +46,14 @@ void kbr_open_free(struct kbr_open *open)
 	kfree(open);
 }
 
-/* N7, N8: the node's own mode was the VFS's business, the topic's is ours. */
-static int kbr_open_check_access(const struct kbr_topic *topic, const struct file *file)
+/* N7, N8: the VFS has checked the node's mode; check the topic's permissions here. */
+static int kbr_open_check_access(const struct kbr_topic *topic, const struct file *file, fmode_t mode)
 {
 	unsigned int what = 0;
 
-	if (file->f_mode & FMODE_READ)
+	if (mode & FMODE_READ)
 		what |= KBR_MAY_CONSUME;
-	if (file->f_mode & FMODE_WRITE)
+	if (mode & FMODE_WRITE)
 		what |= KBR_MAY_PRODUCE;
 	return kbr_process_use_topic(file->f_cred, topic, what);
 }
@@ -68,19 +67,20 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct
 		return -EACCES;
 	err = node->group->queue ? kbr_jobs_open(open, node->group, file) : kbr_member_join(open, node->group, &name);
 	if (!err)
-		node->group = NULL;	/* taken over */
+		node->group = NULL;	/* the open owns the reference now */
 	return err;
 }
 
 static int kbr_chardev_open(struct inode *inode, struct file *file)
 {
+	fmode_t mode = file->f_mode & (FMODE_READ | FMODE_WRITE);
 	bool ours = inode->i_sb->s_type->owner == THIS_MODULE;
 	struct kbr_open *open;
 	struct kbr_devnode node;
 	int err;
 
 	/* N7c: access mode 3 would need none of the topic's permissions. */
-	if (!(file->f_mode & (FMODE_READ | FMODE_WRITE)))
+	if (!mode)
 		return -EINVAL;
 	err = kbr_devnode_lookup(iminor(inode), &node);
 	if (err)
@@ -90,10 +90,13 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		goto out_put;
 	if (node.group && !ours)
 		goto out_put;	/* N9b */
+	/* J18: a worker's writes are answers, so for the topic it is only a reader. */
+	if (node.group && node.group->queue && (mode & FMODE_READ))
+		mode = FMODE_READ;
 	err = -EROFS;
-	if (node.group && (file->f_mode & FMODE_WRITE))
+	if (node.group && (mode & FMODE_WRITE))
 		goto out_put;	/* G1 */
-	err = kbr_open_check_access(node.topic, file);
+	err = kbr_open_check_access(node.topic, file, mode);
 	if (err)
 		goto out_put;
 
@@ -109,8 +112,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		kbr_open_free(open);
 		goto out_put;
 	}
-	err = kbr_handle_add(&open->handle, node.topic, node.partition,
-			     file->f_mode & (FMODE_READ | FMODE_WRITE));
+	err = kbr_handle_add(&open->handle, node.topic, node.partition, mode);
 	if (err) {
 		kbr_open_free(open);
 		goto out_put;
@@ -125,7 +127,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		goto out_put;
 	}
 	file->private_data = open;
-	/* P5: the position is ours; lseek() moves it, the VFS's is not used. */
+	/* P5: the open keeps its own position, which lseek() moves; f_pos is not used. */
 	file->f_mode &= ~(FMODE_PREAD | FMODE_PWRITE);
 	file->f_mode |= FMODE_STREAM;
 	if (!open->queue)
@@ -134,15 +136,14 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 out_put:
 	if (node.group)
 		kbr_devnode_put_group(node.group);
-	kbr_topic_put(node.topic);	/* the handle has its own */
+	kbr_topic_put(node.topic);	/* the handle has its own reference */
 	return err;
 }
 
 /*
- * Each close() ends here. L6: by a process that a signal killed, also when others
- * still have the open: takes no lock, since another process may sleep with it; the
- * next one to use the writer looks. L5: the last one makes the unfinished line a
- * record. If somebody still uses the open, by a call or a message, release() does.
+ * Runs at each close(). L6: a process that a signal killed only records its pid, without the lock, which another
+ * process may hold while it sleeps; the writer's next user drops the unfinished line. L5: the last close makes the
+ * unfinished line a record, unless a running call or a passed descriptor still holds the file; release() then does.
  */
 static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 {
@@ -158,14 +159,14 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 		return 0;
 	if (!kbr_topic_gone(kbr_open_topic(open))) {
 		err = kbr_writer_close(open);
-		/* It is still there if the broker has begun to stop. */
+		/* The line remains only if the broker has begun to stop; retry after its restart. */
 		if (!READ_ONCE(open->writer.pending))
 			return err;
 	}
 	kbr_open_reopen(kbr_chardev_slot(file), true);
 	open = kbr_open_current(file);
 	err = kbr_writer_close(open);
-	/* After a failure, release() must not store it. */
+	/* After a failure, release() must not store the line. */
 	WRITE_ONCE(open->writer.pending, 0);
 	return err;
 }
@@ -177,7 +178,7 @@ static int kbr_chardev_release(struct inode *inode, struct file *file)
 	int err;
 
 	if (file->f_mode & FMODE_WRITE) {
-		/* What flush() has left: nobody is there to hear of a failure. */
+		/* Store a line that flush() has left. A failure can only be logged, since no caller is waiting. */
 		mutex_lock(&open->writer.lock);
 		err = kbr_lines_finish(open, &write);
 		mutex_unlock(&open->writer.lock);
@@ -201,7 +202,7 @@ static int kbr_chardev_release(struct inode *inode, struct file *file)
 	return 0;
 }
 
-/* Lock one side of an open as the caller can wait for it. */
+/* Lock the reader or the writer, interruptibly; with @nowait, fail instead of sleeping. */
 static int kbr_open_lock(struct mutex *lock, bool nowait)
 {
 	if (mutex_trylock(lock))
@@ -227,7 +228,7 @@ static ssize_t kbr_open_read_format(struct kbr_open *open, struct iov_iter *to)
 	}
 }
 
-/* Q6: a caller that must wait for a quota finds nothing, after a member has counted what it had. */
+/* Q6: a caller over its quota reads nothing. The check comes after a group member has counted its last records. */
 static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
 {
 	bool limited = kbr_open_has_quotas(open);
@@ -244,12 +245,12 @@ static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
 /**
  * kbr_open_try_read() - read without waiting for records
  * @open: the open
- * @to: where to
- * @nowait: nor for other readers of the open
- * @again: the same read() has tried before
+ * @to: the destination
+ * @nowait: do not wait for other readers of the open either
+ * @again: this is a retry within the same read()
  *
- * Return: bytes; 0 end of file; -EAGAIN nothing to read now; -ERESTARTSYS;
- * -ESTALE a member of a group lost what it had; the formats' errors.
+ * Return: bytes; 0 end of file; -EAGAIN nothing to read now; -ERESTARTSYS; -ESTALE a group member has lost its
+ * partitions; the formats' errors.
  */
 ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again)
 {
@@ -280,7 +281,6 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 		return -ERESTARTSYS;
 	return ret ?: -EAGAIN;
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_try_read);
 
 static ssize_t kbr_chardev_read_iter(struct kiocb *iocb, struct iov_iter *to)
 {
@@ -298,7 +298,7 @@ static ssize_t kbr_chardev_read_iter(struct kiocb *iocb, struct iov_iter *to)
 			return ret;
 		if (kbr_open_has_quotas(open) && kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false))
 			return -ERESTARTSYS;
-		/* What was ready may be no record (F4): then it comes round again. */
+		/* F4: a ready batch may hold no record for this reader, so the loop can repeat without sleeping. */
 		if (signal_pending(current))
 			return -ERESTARTSYS;
 		cond_resched();
@@ -337,10 +337,7 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 	return ret;
 }
 
-/*
- * W14: io_uring and aio go on, and hear when the acks are met. Writes that are
- * to be on stable storage whatever the topic says wait in a thread of theirs.
- */
+/* W14: an io_uring or aio write returns at once and completes when its acks arrive. O_DSYNC writes use a thread. */
 static ssize_t kbr_open_write_async(struct kbr_open *open, struct kiocb *iocb,
 				    struct iov_iter *from, bool nowait, bool nonblock)
 {
@@ -402,7 +399,7 @@ again:
 		if (kbr_topic_gone(kbr_open_topic(open)))
 			goto again;
 	}
-	/* Who polls it has been polling the old broker, and would not learn when to try again. */
+	/* After a broker restart, block: a poller still watches the old broker, and would not be woken to retry. */
 	if (unlikely(open->former))
 		nonblock = false;
 	if (!is_sync_kiocb(iocb) && (!nonblock || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL)) {
@@ -411,10 +408,7 @@ again:
 		if (nowait)
 			return -EAGAIN;
 	}
-	/*
-	 * W5: like a file on a disk, one with O_NONBLOCK waits for the disk: programs
-	 * whose runtime sets the flag count on what write() returns.
-	 */
+	/* W5: like a regular file, O_NONBLOCK waits for the disk, since some runtimes set the flag unasked. */
 	write.nowait = nonblock || nowait;
 	write.at_once = nowait;
 	write.settled = nonblock && !nowait && READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
@@ -425,7 +419,7 @@ again:
 	ret = kbr_open_write(open, from, &write);
 	mutex_unlock(&open->writer.lock);
 	if (unlikely(ret == -ENODEV) && (patient || !write.nowait) && kbr_open_is_left(open)) {
-		/* It stopped before the append. */
+		/* The broker stopped before the append, so repeat the write after its restart. */
 		iov_iter_revert(from, count - iov_iter_count(from));
 		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), true);
 		if (err)
@@ -468,15 +462,15 @@ reopen:
 	err = kbr_lines_finish(open, &write);	/* L4 */
 	mutex_unlock(&writer->lock);
 	if (unlikely(err == -ENODEV) && !lost && kbr_open_is_left(open))
-		goto reopen;	/* It stopped before the append. */
+		goto reopen;	/* The broker stopped before the append. */
 	kbr_write_end(&write);
 	if (!err)
 		err = kbr_writer_sync(open);
-	/* What is told once must not be lost in a call that is restarted. */
+	/* A loss is reported only once, so it takes precedence over errors that restart the call. */
 	return lost ?: err;
 }
 
-/* Q5: what is left of @mask for this caller */
+/* Q5: remove from @mask the events that the caller's quotas forbid now. */
 static __poll_t kbr_open_limit_poll(struct kbr_open *open, __poll_t mask)
 {
 	if ((mask & EPOLLIN) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
@@ -485,7 +479,7 @@ static __poll_t kbr_open_limit_poll(struct kbr_open *open, __poll_t mask)
 		return mask;
 	if (kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE))
 		return mask & ~(EPOLLOUT | EPOLLWRNORM);
-	/* It may have been told EAGAIN, and epoll does not hear of room at a restarted broker. */
+	/* The caller may have got EAGAIN, and epoll gets no wake-up from a restarted broker; so use a timer. */
 	if (open->former && !(mask & EPOLLOUT))
 		kbr_open_remind(open, 0);
 	return mask;
@@ -497,7 +491,7 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 	struct kbr_open *open;
 	__poll_t mask = 0;
 
-	/* If its broker is back, that one is asked. */
+	/* If the broker has restarted, poll the new instance. */
 	kbr_open_reopen(kbr_chardev_slot(file), false);
 	open = kbr_open_current(file);
 	broker = kbr_open_topic(open)->broker;
@@ -516,7 +510,7 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 	}
 	if (kbr_open_has_quotas(open))
 		mask = kbr_open_limit_poll(open, mask);
-	/* G24: the member may have records of its last read left, whatever its quota is */
+	/* G24: the member may still have unprocessed records from its last read, whatever its quota is. */
 	if (kbr_open_group(open) && READ_ONCE(kbr_open_group(open)->member.lent))
 		mask |= EPOLLIN | EPOLLRDNORM;
 	if (kbr_topic_gone(kbr_open_topic(open))) {
@@ -527,13 +521,13 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 	return mask;
 }
 
-/* P4: where the records end for this open */
+/* P4: return the end offset for this open's isolation level. */
 static s64 kbr_open_bounds_end(const struct kbr_open *open, const struct kbr_remote_bounds *bounds)
 {
 	return READ_ONCE(open->handle.uncommitted) ? bounds->hw : bounds->stable;
 }
 
-/* P3, P4: where a seek on a partition leads, or -EINVAL. */
+/* P3, P4: return the target offset of a seek on a partition, or an error. */
 static loff_t kbr_open_seek_target(const struct kbr_open *open, loff_t offset, int whence)
 {
 	struct kbr_remote_bounds bounds;
@@ -549,7 +543,7 @@ static loff_t kbr_open_seek_target(const struct kbr_open *open, loff_t offset, i
 	return clamp_t(loff_t, offset, bounds.start, bounds.hw);
 }
 
-/* A4 */
+/* A4: seek all partitions to their start or end. */
 static loff_t kbr_open_seek_all(struct kbr_open *open, int whence)
 {
 	struct kbr_remote_bounds bounds;
@@ -600,7 +594,7 @@ static loff_t kbr_chardev_llseek(struct file *file, loff_t offset, int whence)
 		kbr_reader_seek(open, 0, ret);
 		ret = kbr_reader_skip_gap(open);
 	} else if (kbr_open_group(open)) {
-		ret = -ESPIPE;	/* it joined meanwhile */
+		ret = -ESPIPE;	/* the open joined a group meanwhile */
 	} else {
 		ret = kbr_open_seek_all(open, whence);
 	}
@@ -629,7 +623,7 @@ struct kbr_open *kbr_open_of(struct file *file)
 	return file->f_op == &kbr_chardev_fops ? READ_ONCE(*kbr_chardev_slot(file)) : NULL;
 }
 
-/* N9 */
+/* N9: register the configured major number, or any free number if that fails. */
 static int kbr_chardev_take_major(dev_t *devt)
 {
 	int refused = -EINVAL, err;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The ioctls of the devices: format, acks, positions, times, the next record's
- * size, groups, and transactions. All structs have the same layout for 32-bit programs,
- * since their 64-bit members lie at multiples of eight bytes.
+ * The ioctls of the devices: format, acks, positions, times, the next record's size, groups, and transactions. All
+ * structs have the same layout for 32-bit programs, since their 64-bit members lie at multiples of eight bytes.
  */
 #include <linux/capability.h>
 #include <linux/fs.h>
@@ -11,20 +10,19 @@
 #include <linux/uaccess.h>
 
 #include "auth/access.h"
-#include "base/kunit.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 
-/* What a caller must have room for: everything before batch_bytes_max */
+/* The smallest struct kbroker_info that a caller may pass: the members before batch_bytes_max */
 #define KBR_INFO_SIZE_MIN	24u
 
 static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_LINES | KBROKER_FEATURE_RECORD | KBROKER_FEATURE_BATCH |
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
 	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
-	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY;
+	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY | KBROKER_FEATURE_ANSWER;
 
-/* Index of partition @partition in what this open has, or -EINVAL. */
+/* Return the open's cursor index for @partition, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
 {
 	if (open->part)
@@ -57,7 +55,7 @@ static long kbr_ioctl_set_format(struct kbr_open *open, u32 format)
 	}
 	if (kbr_reader_cursors(open))
 		kbr_reader_drop(open);
-	/* A line that was begun does not keep its partition any more. */
+	/* The partly read line was dropped, so it no longer keeps its partition from being reassigned. */
 	if (kbr_open_group(open) && !kbr_member_enter(open, KBR_DEVGROUP_LOOK))
 		kbr_member_exit(open);
 	WRITE_ONCE(open->handle.format, format);
@@ -68,7 +66,7 @@ out_reader:
 	return ret;
 }
 
-/* T3 */
+/* T3: choose whether reads return uncommitted records. */
 static long kbr_ioctl_set_isolation(struct kbr_open *open, u32 isolation)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -77,7 +75,7 @@ static long kbr_ioctl_set_isolation(struct kbr_open *open, u32 isolation)
 		return -EINVAL;
 	if (mutex_lock_interruptible(&reader->lock))
 		return -ERESTARTSYS;
-	/* What was loaded lacks aborted records, or has them. */
+	/* Drop the loaded batches, which were filtered for the old isolation level. */
 	if (kbr_reader_cursors(open))
 		kbr_reader_drop(open);
 	WRITE_ONCE(open->handle.uncommitted, isolation == KBROKER_READ_UNCOMMITTED);
@@ -96,7 +94,7 @@ static long kbr_ioctl_set_acks(struct kbr_open *open, s32 acks)
 	return 0;
 }
 
-/* M2 */
+/* M2: make the open the writer of a mirror. */
 static long kbr_ioctl_set_mirror(struct kbr_open *open)
 {
 	struct kbr_writer *writer = &open->writer;
@@ -157,7 +155,7 @@ static long kbr_ioctl_get_info(struct kbr_open *open, void __user *arg)
 	return copy_to_user(arg, &info, info.size) ? -EFAULT : 0;
 }
 
-/* Of a partition that is read at its leader: one that has not begun stands at the log start. */
+/* Return the position in a partition that is read at its leader; before the first read, that is the log start. */
 static s64 kbr_ioctl_remote_position(struct kbr_open *open, unsigned int index,
 				     const struct kbr_remote_bounds *bounds)
 {
@@ -210,14 +208,14 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	pos.written_end = kbr_writer_end(open, index);
 	mutex_unlock(&open->writer.lock);
 	if (remote) {
-		/* What lies above is the leader's secret. */
+		/* A leader does not report its offsets above the high watermark to readers. */
 		pos.log_start = bounds.start;
 		pos.high_watermark = bounds.stable;
 		pos.synced_end = bounds.hw;
 		pos.log_end = bounds.hw;
 		return copy_to_user(arg, &pos, sizeof(pos)) ? -EFAULT : 0;
 	}
-	/* In this order, so that none is beyond the next one. */
+	/* Read in ascending order, so that no value exceeds the next while the log grows. */
 	pos.log_start = kbr_log_start(&part->log);
 	pos.high_watermark = kbr_reader_end(open, part);
 	pos.synced_end = kbr_log_synced(&part->log);
@@ -225,7 +223,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	return copy_to_user(arg, &pos, sizeof(pos)) ? -EFAULT : 0;
 }
 
-/* P6 for one partition: where it leads. */
+/* P6: find the offset for @timestamp in one partition; the end of the log if no record is that recent. */
 static int kbr_ioctl_find_time(struct kbr_open *open, unsigned int index, s64 timestamp,
 			       s64 *offset, s64 *found)
 {
@@ -247,7 +245,7 @@ static int kbr_ioctl_find_time(struct kbr_open *open, unsigned int index, s64 ti
 	return err == -EINTR ? -ERESTARTSYS : err;
 }
 
-/* A5: all partitions. */
+/* A5: seek all partitions to @timestamp. */
 static int kbr_ioctl_seek_time_all(struct kbr_open *open, s64 timestamp)
 {
 	unsigned int i, count = kbr_reader_cursors(open)->count;
@@ -287,11 +285,11 @@ static long kbr_ioctl_seek_time(struct kbr_open *open, void __user *arg)
 	seek.found = -1;
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
-	/* it may have joined meanwhile */
+	/* The open may have joined a group meanwhile. */
 	err = kbr_open_group(open) ? -ESPIPE : kbr_reader_grow(open);
 	if (!err && !all)
 		err = kbr_ioctl_find_time(open, index, seek.timestamp, &seek.offset, &seek.found);
-	/* F5: before it moves */
+	/* F5: copy the result first, so that a fault leaves the position unchanged. */
 	if (!err && copy_to_user(arg, &seek, sizeof(seek)))
 		err = -EFAULT;
 	if (!err && all)
@@ -337,7 +335,7 @@ static int kbr_ioctl_find_next(struct kbr_open *open, struct kbroker_next *next)
 			err = kbr_ioctl_next_record(open, next);
 		if (err != -EPIPE)
 			break;
-		overtaken = true;	/* P9: it is read() that says so */
+		overtaken = true;	/* P9: only read() reports the loss */
 		err = 0;
 	}
 	open->reader.overtaken = overtaken;
@@ -382,7 +380,7 @@ static long kbr_ioctl_last_write(struct kbr_open *open, void __user *arg)
 	return copy_to_user(arg, &result, sizeof(result)) ? -EFAULT : 0;
 }
 
-/* G2: by a name that no path can hold, too */
+/* G2: join a group by name, which also allows names that a path cannot hold. */
 static long kbr_ioctl_join_group(struct file *file, void __user *arg)
 {
 	struct kbr_open *open = kbr_open_current(file);
@@ -451,7 +449,7 @@ static long kbr_ioctl_get_share(struct kbr_open_group *group, void __user *arg)
 	return ret;
 }
 
-/* I4: what only a member of a group understands */
+/* I4: the ioctls that only a group member supports */
 static long kbr_ioctl_group(struct kbr_open *open, unsigned int cmd, void __user *arg)
 {
 	struct kbr_open_group *group = kbr_open_group(open);
@@ -476,7 +474,7 @@ static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 	s32 fd;
 	int err;
 
-	/* P12: its broker may be back. */
+	/* P12: switch to the restarted broker, if there is one. */
 	err = kbr_open_reopen((struct kbr_open **)&file->private_data, kbr_file_is_patient(file));
 	if (err)
 		return err;
@@ -488,7 +486,7 @@ static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 	return kbr_open_join_txn(open, fd);
 }
 
-/* I3: what an ioctl needs the open to be for. */
+/* I3: return the access mode that ioctl @cmd requires, or 0. */
 static fmode_t kbr_ioctl_mode(unsigned int cmd)
 {
 	switch (cmd) {
@@ -509,14 +507,7 @@ static fmode_t kbr_ioctl_mode(unsigned int cmd)
 	}
 }
 
-/**
- * kbr_open_ioctl() - ioctl(2) on a device
- * @file: the open file
- * @cmd: KBROKER_IOC_*
- * @arg: pointer to what the command takes
- *
- * Return: 0 or -errno as the ABI says; -ENOTTY unknown.
- */
+/** kbr_open_ioctl() - ioctl(2) on a device; returns as the ABI says, or -ENOTTY for an unknown @cmd */
 long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 {
 	struct kbr_open *open = kbr_open_current(file);
@@ -567,4 +558,3 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 		return -ENOTTY;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_ioctl);

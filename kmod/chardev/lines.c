@@ -1,33 +1,27 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The format "lines": the values of records, each followed by a newline, as a
- * stream of bytes.
+ * The format "lines": the values of records, each followed by a newline, as a stream of bytes.
  *
- * A write of one short line, the most common one, is copied once, from the
- * user's memory to its place in the batch. Everything else goes through the
- * stage, which keeps the unfinished line of the last write.
+ * A write of one short line, the most common one, is copied once, from the user's memory to its place in the batch.
+ * Everything else goes through the stage, which keeps the unfinished line of the last write.
  */
 #include <linux/pid.h>
 #include <linux/sched.h>
-#include <linux/slab.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "chardev/open.h"
 #include "codec/varint.h"
 
-/* A write up to this may go straight into the batch, bytes */
+/* A write up to this size may be copied straight into the batch, bytes */
 #define KBR_LINES_DIRECT_MAX	2048u
-/* Longer writes come in pieces of this, so that the cache still has them */
+/* Longer writes are copied and parsed in pieces of this size, which stay in the CPU cache */
 #define KBR_LINES_PIECE		(64u << 10)
-/* length, attributes, time delta, offset delta, key length, value length, headers */
+/* A record's overhead: length, attributes, time delta, offset delta, key length, value length, header count */
 #define KBR_LINES_RECORD_MAX	(KBR_VARINT_MAX + 3 + KBR_VARINT_MAX + KBR_VARINT_MAX + 1)
 
-/**
- * kbr_lines_read() - values from the position on, as much as there is and fits
- * @open: the open
- * @to: where the user reads to
+/*
+ * Copy as many values as are available and fit, from the position on.
  *
  * Context: reader lock held. Return: bytes; 0 nothing to read now; -EFAULT and
  * kbr_reader_next()'s errors if no byte came before.
@@ -47,7 +41,7 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to)
 		total = (size_t)reader->rec.value_len + 1;
 		line = (u8 *)reader->rec.value;
 		if (line)
-			/* There the headers' count was: the buffer is ours. */
+			/* Overwrite the header count after the value; the buffer is private. */
 			line[total - 1] = '\n';
 		else
 			line = (u8 *)"\n";
@@ -62,7 +56,7 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to)
 		if (reader->done < total)
 			break;
 		kbr_reader_consume(open);
-		/* The commonest end, without looking for another batch. */
+		/* Fast path for a reader that has caught up: do not look for another batch. */
 		if (open->part && kbr_reader_end(open, open->part) <= reader->rec.offset + 1 &&
 		    !kbr_reader_is_remote(open->part, reader->rec.offset + 1))
 			break;
@@ -72,7 +66,7 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to)
 
 #define KBR_LINES_ONES	0x0101010101010101ull
 
-/* Has its highest bit set in a byte that is a newline; in others, if they are not ASCII. */
+/* Fast newline test of 8 bytes: sets the top bit of each newline byte, with false positives such as non-ASCII. */
 static __always_inline u64 kbr_lines_guess(const u8 *p)
 {
 	u64 word;
@@ -91,12 +85,12 @@ static __always_inline u64 kbr_lines_word(const u8 *p)
 	return (word - KBR_LINES_ONES) & ~word & (KBR_LINES_ONES << 7);
 }
 
-/* The first newline of @len bytes, a word at a time; NULL if there is none. */
+/* Find the first newline in @len bytes, a word at a time; NULL if there is none. */
 static const u8 *kbr_lines_find(const u8 *p, size_t len)
 {
 	const u8 *end = p + len;
 
-	/* Most of most lines is ASCII: four words a turn. Then word by word, and the bytes last. */
+	/* Lines are mostly ASCII, so skip four words per iteration. Then search by word, and finally by byte. */
 	for (; end - p >= 32; p += 32)
 		if ((kbr_lines_guess(p) | kbr_lines_guess(p + 8) | kbr_lines_guess(p + 16) |
 		     kbr_lines_guess(p + 24)) & (KBR_LINES_ONES << 7))
@@ -104,10 +98,7 @@ static const u8 *kbr_lines_find(const u8 *p, size_t len)
 	for (; end - p >= 8; p += 8)
 		if (kbr_lines_word(p))
 			break;
-	/*
-	 * Check the last bytes as one word, together with some before them that are known to have
-	 * no newline.
-	 */
+	/* Check the remaining bytes as one word, which overlaps earlier bytes that are known to have no newline. */
 	if (end - p < 8 && len >= 8 && !kbr_lines_word(end - 8))
 		return NULL;
 	for (; p < end; p++)
@@ -116,12 +107,7 @@ static const u8 *kbr_lines_find(const u8 *p, size_t len)
 	return NULL;
 }
 
-/**
- * kbr_lines_forget_killed() - drop the unfinished line of a writer that a signal killed
- * @writer: the writing side
- *
- * Context: writer lock held.
- */
+/** kbr_lines_forget_killed() - drop the unfinished line of a process that a signal killed; writer lock held */
 void kbr_lines_forget_killed(struct kbr_writer *writer)
 {
 	pid_t killed = READ_ONCE(writer->killed_tgid);
@@ -163,7 +149,7 @@ static int kbr_lines_add(struct kbr_writer *writer, struct kbr_batch_builder *bl
 		err = kbr_batch_builder_add(bld, &rec);
 		if (err != -ENOSPC || bld->size == batch_max)
 			return err;
-		/* It grows to what is needed, at least by half, never beyond the topic's limit. */
+		/* Grow the buffer to the needed size and by at least half, but not beyond the batch limit. */
 		err = kbr_writer_reserve(writer, min(max(need, bld->size + bld->size / 2),
 						     batch_max), bld->len);
 		if (err)
@@ -172,10 +158,7 @@ static int kbr_lines_add(struct kbr_writer *writer, struct kbr_batch_builder *bl
 	}
 }
 
-/*
- * One line that is the whole write. Return: as kbr_lines_write(); 0 it is not
- * one line: its bytes are in the stage then, and the iterator has moved on.
- */
+/* Fast path for a write of one line. Returns as kbr_lines_write(), or 0 after moving other input to the stage. */
 static ssize_t kbr_lines_write_direct(struct kbr_open *open, struct iov_iter *from,
 				      struct kbr_write *write, size_t batch_max)
 {
@@ -211,22 +194,22 @@ static ssize_t kbr_lines_write_direct(struct kbr_open *open, struct iov_iter *fr
 	*p++ = 0;		/* offset delta */
 	*p++ = 1;		/* key length -1 */
 	p = kbr_varint_encode(p, len);
-	p[len] = 0;		/* no headers, where the newline was */
+	p[len] = 0;		/* a header count of 0 replaces the newline */
 
 	err = kbr_writer_append_one(open, buf, start + count, write);
 	return err ?: count;
 }
 
 /**
- * struct kbr_lines_parse - lines of one write on their way into a batch
+ * struct kbr_lines_parse - the state of parsing one write's lines into a batch
  * @bld: the batch
- * @now: their time
- * @batch_max: bytes of a batch
+ * @now: timestamp for the records
+ * @batch_max: size limit for the batch
  * @first: where the first value is in the batch
  * @had: bytes of the unfinished line that the write began with
  * @have: bytes in the stage
  * @pos: first byte in the stage that is in no line yet
- * @scan: from here on the stage was not searched
+ * @scan: first byte in the stage that was not searched for a newline yet
  * @full: the next line does not fit
  */
 struct kbr_lines_parse {
@@ -268,7 +251,7 @@ static int kbr_lines_parse_stage(struct kbr_writer *writer, struct kbr_lines_par
 	return 0;
 }
 
-/* Copy and parse piece by piece until the write or the batch is at its end. */
+/* Copy and parse the write piece by piece, until it ends or the batch is full. */
 static int kbr_lines_parse_iter(struct kbr_writer *writer, struct kbr_lines_parse *parse,
 				struct iov_iter *from)
 {
@@ -300,10 +283,10 @@ static int kbr_lines_parse_iter(struct kbr_writer *writer, struct kbr_lines_pars
 	}
 }
 
-/* The write failed: the stage holds the unfinished line as before it. */
+/* After a failed write, restore the unfinished line that the stage held before. */
 static void kbr_lines_restore(struct kbr_writer *writer, const struct kbr_lines_parse *parse)
 {
-	/* Its bytes are the beginning of the first value, if one was made. */
+	/* If a record was built, its value begins with the old unfinished line. */
 	if (parse->had && parse->bld.count)
 		memcpy(writer->stage, writer->buf + parse->first, parse->had);
 }
@@ -315,10 +298,7 @@ static void kbr_lines_set_pending(struct kbr_writer *writer, size_t len)
 	writer->pending_tgid = task_tgid_nr(current);
 }
 
-/*
- * The write, or what of it is in the stage already (@have bytes), through the
- * stage. Return: as kbr_lines_write().
- */
+/* Write through the stage, which already holds @have bytes of this write. Returns as kbr_lines_write(). */
 static ssize_t kbr_lines_write_staged(struct kbr_open *open, struct iov_iter *from,
 				      size_t have, struct kbr_write *write, size_t batch_max)
 {
@@ -334,7 +314,7 @@ static ssize_t kbr_lines_write_staged(struct kbr_open *open, struct iov_iter *fr
 	size_t rest;
 	int err;
 
-	/* A guess: a few bytes for each line of a hundred. It grows. */
+	/* Estimate an eighth of the bytes for record overhead; the buffer grows if that is too little. */
 	rest = min_t(size_t, writer->pending + total, KBR_LINES_PIECE);
 	err = kbr_writer_reserve(writer, min(KBR_BATCH_HEADER_LEN + rest + rest / 8 +
 					     KBR_LINES_RECORD_MAX, batch_max), 0);
@@ -366,7 +346,7 @@ static ssize_t kbr_lines_write_staged(struct kbr_open *open, struct iov_iter *fr
 	if (err)
 		goto out_restore;
 	if (parse.full) {
-		/* The caller comes again with what did not fit. */
+		/* Report a short write, so that the caller retries with the bytes that did not fit. */
 		total -= rest + iov_iter_count(from);
 		iov_iter_revert(from, rest);
 		rest = 0;
@@ -386,11 +366,10 @@ out_restore:
 /**
  * kbr_lines_write() - make the complete lines of @from a batch and append it
  * @open: the open
- * @from: what the user writes
- * @write: how; where it went
+ * @from: the user's bytes
+ * @write: the write's options; receives where the records went
  *
- * All or nothing, except that an overlong line is dropped with what was kept
- * of it. Context: writer lock held.
+ * All or nothing, except that an overlong line is dropped with what was kept of it. Context: writer lock held.
  *
  * Return: bytes taken; -EMSGSIZE the first line does not fit; -ENOKEY the
  * topic needs keys; -ENOSPC; -EFAULT; -ENOMEM; kbr_writer_append()'s errors.
@@ -412,15 +391,13 @@ ssize_t kbr_lines_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 		ret = kbr_lines_write_staged(open, from, count, write, batch_max);
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_lines_write);
 
 /**
  * kbr_lines_finish() - make the unfinished line a record (fsync, last close)
  * @open: the open
- * @write: how; where it went
+ * @write: the write's options; receives where the record went
  *
- * Context: writer lock held. Return: 0; kbr_writer_append()'s errors (the
- * line then stays).
+ * Context: writer lock held. Return: 0; kbr_writer_append()'s errors (the line then stays).
  */
 int kbr_lines_finish(struct kbr_open *open, struct kbr_write *write)
 {
@@ -432,7 +409,7 @@ int kbr_lines_finish(struct kbr_open *open, struct kbr_write *write)
 	kbr_lines_forget_killed(writer);
 	if (!writer->pending)
 		return 0;
-	/* It fitted when it was taken; it goes even if the limit is lower by now. */
+	/* The line fitted when it was accepted, so store it even if the size limit was lowered since. */
 	size = KBR_BATCH_HEADER_LEN + writer->pending + KBR_LINES_RECORD_MAX;
 	err = kbr_writer_reserve(writer, size, 0);
 	if (err)
@@ -448,4 +425,3 @@ int kbr_lines_finish(struct kbr_open *open, struct kbr_write *write)
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_lines_finish);

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Open devices that are members of a consumer group: G1 to G18 of the ABI.
- * Such an open reads like an open of "all", but only the partitions that its
- * group has assigned to it; this file applies the assignment to the reader.
- * The group's code decides who gets which partition (devgroups/devgroup.h).
+ * Open devices that are members of a consumer group: G1 to G18 of the ABI. Such an open reads like an open of "all",
+ * but only the partitions that its group has assigned to it; this file applies the assignment to the reader. The
+ * group's code decides who gets which partition (devgroups/devgroup.h).
  */
+#include <linux/anon_inodes.h>
 #include <linux/mm.h>
+#include <linux/module.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "chardev/open.h"
 #include "devgroups/devgroup_offsets.h"
 
 /**
  * kbr_member_join() - make an open a member of a group
- * @open: of "all", or fresh; nothing was read through it
+ * @open: a new open, or an open of "all" that was not read yet
  * @node: the group's node, whose reference is taken over on success; NULL none
- * @name: the group's
+ * @name: the group's name
  *
  * Waits until the groups' offsets are loaded. Return: 0; -EBUSY Kafka's clients
  * are in the group, or the open was read or moved; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
@@ -40,11 +40,11 @@ int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const
 		mutex_unlock(&open->reader.lock);
 		kbr_devgroup_leave(&group->member);
 		kfree(group);
-		return -EBUSY;	/* G2: it was read, moved, or joined meanwhile */
+		return -EBUSY;	/* G2: the open has read, seeked or joined meanwhile */
 	}
 	smp_store_release(&open->joined, group);	/* pairs with the acquire in kbr_open_group() */
 	kbr_devgroup_enter(&group->member, KBR_DEVGROUP_LOOK);
-	/* Without memory for it the first read tries again, and says so. */
+	/* If memory runs out here, the first read tries again and reports the error. */
 	if (kbr_reader_adopt(open))
 		kbr_devgroup_changed_again(&group->member);
 	kbr_devgroup_exit(&group->member, NULL);
@@ -52,9 +52,8 @@ int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const
 	kbr_handle_set_member(&open->handle, &group->member, &group->member.wait);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_member_join);
 
-/** kbr_member_leave() - the last close: its partitions go to the others; the handle is gone already */
+/** kbr_member_leave() - leave the group at the last close, after the handle was removed */
 void kbr_member_leave(struct kbr_open *open)
 {
 	struct kbr_open_group *group = kbr_open_group(open);
@@ -66,16 +65,14 @@ void kbr_member_leave(struct kbr_open *open)
 		kbr_devnode_put_group(group->node);
 	kfree(group);
 }
-KBR_EXPORT_IF_KUNIT(kbr_member_leave);
 
 /**
  * kbr_member_enter() - begin to read as a member of a group
  * @open: the open
- * @how: what begins
+ * @how: the kind of access
  *
- * Context: reader lock held. Return: 0: kbr_member_exit() ends it; else it did
- * not begin: -ENODATA the broker stops; -ESTALE it sat on records for too long,
- * and lost what it had; -ENOMEM.
+ * Context: reader lock held. Return: 0, and kbr_member_exit() must follow; -ENODATA the broker is stopping; -ESTALE the
+ * member exceeded its poll interval and lost its partitions; -ENOMEM.
  */
 int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 {
@@ -92,7 +89,7 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 		if (err)
 			kbr_devgroup_changed_again(member);
 	}
-	/* G13: a stream of lines goes on with what it has now */
+	/* G13: a reader of lines gets no ESTALE, and continues with its current partitions. */
 	if (!err && (news & KBR_DEVGROUP_STALE) && open->handle.format != KBROKER_FORMAT_LINES)
 		err = -ESTALE;
 	if (err)
@@ -111,7 +108,7 @@ void kbr_member_exit(struct kbr_open *open)
 	kbr_devgroup_exit(&kbr_open_group(open)->member, begun);
 }
 
-/** kbr_member_look() - for poll(): have cursors for what it has now, unless somebody reads */
+/** kbr_member_look() - for poll(): update the cursors to the current assignment, unless a read is running */
 void kbr_member_look(struct kbr_open *open)
 {
 	struct kbr_open_group *group = kbr_open_group(open);
@@ -123,12 +120,11 @@ void kbr_member_look(struct kbr_open *open)
 	mutex_unlock(&open->reader.lock);
 }
 
-/**
- * kbr_member_commit() - count what was read, and wait until that is on disk
- * @open: the open
+/*
+ * Commit the offsets of the records that were read, and wait until they are on disk.
  *
- * Context: process; sleeps. Return: 0; -ESTALE it had lost what it was given;
- * -ENODEV; -ENOSPC, -EIO; -ETIMEDOUT; -EINTR; -ERESTARTSYS.
+ * Context: process; sleeps. Return: 0; -ESTALE the member had lost its partitions; -ENODEV; -ENOSPC, -EIO; -ETIMEDOUT;
+ * -EINTR; -ERESTARTSYS.
  */
 int kbr_member_commit(struct kbr_open *open)
 {
@@ -147,4 +143,64 @@ int kbr_member_commit(struct kbr_open *open)
 	if (news & KBR_DEVGROUP_ENDED)
 		return -ENODEV;
 	return news & KBR_DEVGROUP_STALE ? -ESTALE : kbr_devgroup_commit(member->dg);
+}
+
+/*
+ * The page in which a member of a group counts its records: G22 of the ABI. A member's device is
+ * open for reading only, so it cannot be mapped for writing; the page has a file of its own. That
+ * file and its mappings hold only the page, and do not keep the member in its group.
+ */
+
+static int kbr_progress_mmap(struct file *file, struct vm_area_struct *vma)
+{
+	struct page *page = file->private_data;
+
+	if (!(vma->vm_flags & VM_SHARED))
+		return -EINVAL;
+	return vm_map_pages(vma, &page, 1);
+}
+
+static int kbr_progress_release(struct inode *inode, struct file *file)
+{
+	put_page(file->private_data);
+	return 0;
+}
+
+static const struct file_operations kbr_progress_fops = {
+	.owner		= THIS_MODULE,
+	.mmap		= kbr_progress_mmap,
+	.release	= kbr_progress_release,
+};
+
+/* Create a descriptor for the progress page, and the page if necessary. Reader lock held. */
+static int kbr_progress_open(struct kbr_open_group *group)
+{
+	struct page *page = group->progress ?: alloc_page(GFP_KERNEL_ACCOUNT | __GFP_ZERO);
+	int fd;
+
+	if (!page)
+		return -ENOMEM;
+	/* Take the file's reference first, because another thread can close the descriptor at once. */
+	get_page(page);
+	fd = anon_inode_getfd("[kbroker-progress]", &kbr_progress_fops, page, O_RDWR | O_CLOEXEC);
+	if (fd >= 0) {
+		group->progress = page;
+		return fd;
+	}
+	put_page(page);
+	if (!group->progress)
+		put_page(page);
+	return fd;
+}
+
+/** kbr_member_open_progress() - KBROKER_IOC_OPEN_PROGRESS; a descriptor, -ENOMEM, -EMFILE, -ENFILE, -ERESTARTSYS */
+int kbr_member_open_progress(struct kbr_open *open)
+{
+	int ret;
+
+	if (mutex_lock_interruptible(&open->reader.lock))
+		return -ERESTARTSYS;
+	ret = kbr_progress_open(kbr_open_group(open));
+	mutex_unlock(&open->reader.lock);
+	return ret;
 }

@@ -2,12 +2,10 @@
 /*
  * An open device, for the files of kmod/chardev.
  *
- * An open has a reader, protected by reader.lock, and a writer, protected by
- * writer.lock; neither uses the other. Nobody sleeps for records or acks with
- * a lock held; only a request to a leader for a time or an end offset waits
- * with one. User memory is copied under a lock, so both locks are taken
- * interruptibly. Take reader.lock before writer.lock, and both before the
- * locks of the broker layer.
+ * An open device (an "open") has a reader, protected by reader.lock, and a writer, protected by writer.lock; neither
+ * uses the other. No lock is held while waiting for records or acks, but one may be held while asking a leader for a
+ * timestamp or an end offset. User memory is copied under a lock, so both locks are taken interruptibly. Take
+ * reader.lock before writer.lock, and both before the locks of the broker layer.
  */
 #ifndef _KBR_CHARDEV_OPEN_H
 #define _KBR_CHARDEV_OPEN_H
@@ -32,29 +30,26 @@
 #include "codec/record.h"
 #include "devgroups/devgroup.h"
 #include "devtxns/devtxn.h"
-#include "forward/forward.h"
-#include "forward/remote_read.h"
+#include "remote/forward.h"
+#include "remote/read.h"
 
 struct kbr_async;
 struct kbr_open_queue;
 
-/* Buffers beyond this are given back after each call, bytes */
+/* Buffers larger than this are freed after each call, bytes */
 #define KBR_OPEN_KEEP_BYTES	(2u << 20)
 
 /**
- * struct kbr_cursors - where a reader stands, one entry a partition
- * @rcu: to free it
- * @count: entries; one more follows, see kbr_cursors_index()
- * @positions: offset of the next record for the user, -1: not begun (the log
- *	start); the handle shows them
- * @parts: member of a group: the partitions that it has, in order; else NULL:
- *	those of the topic
- * @moves: member of a group: their kbr_devgroup_part.moves
- * @pos: storage's place: offset and hints of the next batch to load
+ * struct kbr_cursors - a reader's positions, one entry per partition
+ * @rcu: for kvfree_rcu()
+ * @count: number of entries; a spare entry follows, see kbr_cursors_index()
+ * @positions: offset of the next record for the user; -1 if not begun (the log start). The handle points to them
+ * @parts: for a group member, its assigned partitions in order; otherwise NULL, and all partitions are read
+ * @moves: for a group member, the kbr_devgroup_part.moves of each entry in @parts
+ * @pos: position in the log: offset and hints for the next batch to load
  *
- * Entries change under reader.lock and are read with READ_ONCE() elsewhere;
- * the whole is replaced under RCU when a topic grows or a member's partitions
- * change.
+ * Entries change under reader.lock and are read with READ_ONCE() elsewhere; the whole struct is replaced under RCU when
+ * a topic grows or a member's partitions change.
  */
 struct kbr_cursors {
 	struct rcu_head rcu;
@@ -66,32 +61,30 @@ struct kbr_cursors {
 };
 
 /**
- * struct kbr_reader - the reading side of an open
+ * struct kbr_reader - the reading side of an open device
  * @lock: guards the rest, and the entries of @cursors
  * @cursors: RCU; NULL for "all" before its first use
  * @turn: index of the partition to look at next
  * @current_index: index of the partition that @buf came from
  * @part: that partition
- * @orphan: member of a group: it has lost @part, and finishes a line of it
- * @buf: whole batches
- * @page: that @buf is, or NULL
+ * @orphan: the group member has lost @part, but still finishes a partly read line from it
+ * @buf: the loaded batches
+ * @page: the page that backs @buf, or NULL
  * @size: bytes of @buf
  * @len: bytes loaded
- * @pos: next batch in @buf
+ * @pos: position of the next batch in @buf
  * @batch_last: last offset of the batch that @it walks
- * @unpacked: its records
- * @it: the walk
+ * @unpacked: the uncompressed records of that batch
+ * @it: iterator over @unpacked
  * @rec: the record that comes next, if @have
  * @walking: @it and @unpacked are set
  * @have: @rec is set
- * @done: bytes of @rec's line that were read
- * @overtaken: KBROKER_IOC_NEXT found that retention overtook it; the next
- *	read() says so
- * @wants: &struct kbr_remote_want of partitions that were read at their leaders,
- *	by their numbers; they stay until the last close
- * @ends: of a ".now" node: where each partition ended at the open; otherwise NULL
+ * @done: bytes of @rec's line that the user has read
+ * @overtaken: retention has deleted unread records, which was noticed outside read(); the next read() reports it
+ * @wants: &struct kbr_remote_want for partitions read at their leaders, by partition; kept until the last close
+ * @ends: for a ".now" node, each partition's end offset at the open; otherwise NULL
  * @ends_count: entries of @ends
- * @damaged: one of these logs ends at damage, so the read must not end like a whole one
+ * @damaged: a log in @ends ends at damage, so the read must end with an error instead of end of file
  */
 struct kbr_reader {
 	struct mutex lock;	/* outer to the writer's; never held while waiting for records */
@@ -120,14 +113,13 @@ struct kbr_reader {
 };
 
 /**
- * struct kbr_written - what an open wrote to one partition
- * @end: one past the last record, 0 nothing
- * @failures: kbr_produce.failures of the first of the writes that are unsettled,
- *	else of the last one
+ * struct kbr_written - the writes of an open to one partition
+ * @end: one past the last record written, or 0
+ * @failures: kbr_produce.failures of the first unsettled write, or else of the last write
  * @unsettled: a write returned before its records were committed
- * @forwarded: all that was forwarded to its leader; NULL: nothing was
+ * @forwarded: the outcome of all writes that were forwarded to the leader; NULL if there were none
  *
- * The others concern what was appended here.
+ * The members other than @forwarded concern only local appends.
  */
 struct kbr_written {
 	s64 end;
@@ -137,28 +129,27 @@ struct kbr_written {
 };
 
 /**
- * struct kbr_writer - the writing side of an open
+ * struct kbr_writer - the writing side of an open device
  * @lock: guards the rest
  * @buf: the batch under construction
  * @size: bytes of @buf
- * @page: the batch of one short line
- * @stage: lines as they came; between calls the unfinished one
+ * @page: buffer for the batch of a single short line
+ * @stage: staging buffer for the user's bytes; holds the unfinished line between calls
  * @stage_size: bytes of @stage
  * @pending: bytes of the unfinished line
- * @pending_seq: changes with it
- * @pending_tgid: who wrote its last part
- * @killed_tgid: a process that a signal killed, 0 none (READ_ONCE: set by
- *	flush() without the lock)
+ * @pending_seq: incremented whenever the unfinished line changes
+ * @pending_tgid: the process that wrote the last part of the unfinished line
+ * @killed_tgid: a writing process that a signal killed, or 0 (READ_ONCE: flush() sets it without the lock)
  * @acks: KBR_ACKS_*
- * @target: partition that "all" writes to, -1 in turn
- * @written: one entry a partition of "all" (one only for a partition node)
- * @written_count: entries
- * @unsettled: some entry may be unsettled, or @lost is set
- * @lost: what did not wait for its acks may have been lost with a broker that died
- * @mirror: it writes to a mirror (M2)
- * @last: answer of KBROKER_IOC_LAST_WRITE
- * @last_forwarded: the last write was forwarded: it knows the offset; else NULL
- * @txn_member: the transaction that it has joined; see txn.c
+ * @target: partition that "all" writes to; -1 for round-robin
+ * @written: one entry per partition for "all"; a single entry for a partition node
+ * @written_count: number of entries in @written
+ * @unsettled: an entry of @written may have uncommitted records, or @lost is set
+ * @lost: writes that did not wait for their acks may have been lost when the broker died
+ * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
+ * @last: the result for KBROKER_IOC_LAST_WRITE
+ * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
+ * @txn_member: membership in a transaction; see txn.c
  */
 struct kbr_writer {
 	struct mutex lock;	/* never held while waiting for acks */
@@ -184,10 +175,10 @@ struct kbr_writer {
 };
 
 /**
- * struct kbr_open_group - what an open that is a member of a group has
- * @member: it, as the device group knows it
- * @node: the node that it was opened through, a reference; NULL: it was "all"
- * @progress: the page with its &struct kbroker_progress, a reference, or NULL (reader lock)
+ * struct kbr_open_group - the state of an open device that is a member of a consumer group
+ * @member: the membership in the group, whose members are open /dev files
+ * @node: the group's node, a reference; NULL if the open joined through "all"
+ * @progress: the page with the member's &struct kbroker_progress, a reference, or NULL (reader lock)
  */
 struct kbr_open_group {
 	struct kbr_devgroup_member member;
@@ -197,16 +188,16 @@ struct kbr_open_group {
 
 /**
  * struct kbr_open - one open device
- * @handle: what the broker layer shows of it; holds the topic
- * @part: its partition, NULL for "all" and for a group
+ * @handle: the open as the broker layer lists it; holds a reference on the topic
+ * @part: the partition; NULL for "all" and for a group
  * @joined: NULL unless it is a member of a group; see kbr_open_group()
- * @queue: NULL unless it is a worker of a queue; see queue.c
+ * @queue: NULL unless the device reads as a member of a share group; see queue.c
  * @reader: reading side
  * @writer: writing side
- * @former: what the file had before its broker was restarted, or NULL; see reopen.c
- * @cgroup: the quotas of its last caller; see quota.c
+ * @former: the file's struct kbr_open from before the broker's restart, or NULL; see reopen.c
+ * @cgroup: cached quotas of the last caller's cgroup; see quota.c
  * @remind: wakes poll() for a caller that waits for a quota
- * @remind_tick: when that is due, in ticks of quota.c (READ_ONCE)
+ * @remind_tick: when @remind is due, in the time unit of quota.c (READ_ONCE)
  *
  * @handle.format changes with both locks held.
  */
@@ -224,21 +215,19 @@ struct kbr_open {
 };
 
 /**
- * struct kbr_write - one write() under way
+ * struct kbr_write - one write() in progress
  * @nowait: fail rather than wait before the append
- * @at_once: nor wait for the disk, which must know which partitions a transaction has
- * @settled: it waits for its acks, but not for a leader or for replicas: fail
- *	(-EAGAIN) where these are missing
- * @detached: return before its acks are met; a loss is told later
- * @final: by the last close: no signal may end it, and it waits for no room
- * @began: local_clock() before its append
- * @part: where it was written to; NULL: nothing was
- * @last: offset of its last record
- * @failures: kbr_produce.failures of its append
- * @forwarded: it went to the leader instead, and this tells what became of it: a
- *	reference, see kbr_write_end(); else NULL
- * @pending_seq: the writer's, if its end became the unfinished line
- * @left_pending: it did
+ * @at_once: also do not wait for the disk when a partition must be added to the transaction
+ * @settled: wait for the acks, but fail with -EAGAIN if the leader or replicas are missing
+ * @detached: return before the acks arrive; a later call reports a loss
+ * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
+ * @began: local_clock() before the append
+ * @part: the partition that was written to; NULL if nothing was written
+ * @last: offset of the last record
+ * @failures: kbr_produce.failures of the append
+ * @forwarded: the outcome if the write was forwarded to the leader, or NULL; a reference, see kbr_write_end()
+ * @pending_seq: kbr_writer.pending_seq after this write, if @left_pending is set
+ * @left_pending: the write ended with an unfinished line
  */
 struct kbr_write {
 	bool nowait;
@@ -255,7 +244,7 @@ struct kbr_write {
 	bool left_pending;
 };
 
-/* Count an acknowledged write. If it was forwarded, the leader counts it. Any context. */
+/* Record an acknowledged write's latency. The partition leader records that of a forwarded write. Any context. */
 static inline void kbr_write_count(const struct kbr_write *write)
 {
 	if (write->part && !write->forwarded)
@@ -263,7 +252,7 @@ static inline void kbr_write_count(const struct kbr_write *write)
 				local_clock() - write->began);
 }
 
-/* It is over, or somebody else has taken it over. */
+/* Drop @write's reference to the result of a write forwarded to the leader, once the caller is done with @write. */
 static inline void kbr_write_end(struct kbr_write *write)
 {
 	kbr_forwarded_put(write->forwarded);
@@ -281,46 +270,39 @@ static inline struct kbr_cursors *kbr_reader_cursors(struct kbr_open *open)
 					 lockdep_is_held(&open->reader.lock));
 }
 
-/* The open of a device's file. Another thread may replace it at any time; see reopen.c. */
+/* Return @file's per-open state. After a broker restart, another thread may replace that state; see reopen.c. */
 static inline struct kbr_open *kbr_open_current(const struct file *file)
 {
 	return smp_load_acquire(&file->private_data);	/* pairs with kbr_reopen_move() */
 }
 
-/* poll_wait() with a barrier between joining and looking, which not every kernel's own has. */
+/* poll_wait() with a barrier before the caller checks its condition, which not every kernel's version has. */
 static inline void kbr_poll_wait(struct file *file, wait_queue_head_t *queue, poll_table *wait)
 {
 	poll_wait(file, queue, wait);
 	if (wait && wait->_qproc)
-		smp_mb();	/* pairs with wq_has_sleeper() of whoever wakes @queue */
+		smp_mb();	/* pairs with wq_has_sleeper() in the waker of @queue */
 }
 
-/*
- * NULL: no member of a group. An open becomes one at most once, and stays it. So NULL
- * holds only as long as the reader's lock does.
- */
+/* Return the group state, or NULL for a non-member. An open can join once, so NULL is stable only under reader.lock. */
 static inline struct kbr_open_group *kbr_open_group(const struct kbr_open *open)
 {
 	return smp_load_acquire(&open->joined);	/* pairs with the release in kbr_member_join() */
 }
 
-/* Index of a written entry to its partition. Partitions live as long as their topic. */
+/* Map an index of kbr_writer.written to its partition. Partitions live as long as their topic. */
 static inline struct kbr_partition *kbr_open_partition(const struct kbr_open *open,
 						       unsigned int index)
 {
 	return open->part ?: kbr_topic_partition(kbr_open_topic(open), index);
 }
 
-/*
- * A member's cursors are not indexed by the numbers of the partitions. An index that
- * confuses the two leads to a spare entry instead of other memory.
- */
+/* Check a cursor index. A partition number passed by mistake yields the spare entry instead of an overrun. */
 static inline unsigned int kbr_cursors_index(const struct kbr_cursors *cursors, unsigned int index)
 {
 	return WARN_ON_ONCE(index >= cursors->count) ? cursors->count : index;
 }
 
-/* The entry of kbr_cursors.positions */
 static inline s64 *kbr_cursor_position(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
@@ -328,7 +310,6 @@ static inline s64 *kbr_cursor_position(struct kbr_open *open, unsigned int index
 	return &cursors->positions[kbr_cursors_index(cursors, index)];
 }
 
-/* The entry of kbr_cursors.pos */
 static inline struct kbr_log_pos *kbr_cursor_pos(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
@@ -336,7 +317,7 @@ static inline struct kbr_log_pos *kbr_cursor_pos(struct kbr_open *open, unsigned
 	return &cursors->pos[kbr_cursors_index(cursors, index)];
 }
 
-/* The entry of kbr_cursors.parts; NULL: no member of a group */
+/* Return the group's state for the partition of cursor @index, or NULL if the open is not a group member. */
 static inline struct kbr_devgroup_part *kbr_cursor_share(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
@@ -344,7 +325,6 @@ static inline struct kbr_devgroup_part *kbr_cursor_share(struct kbr_open *open, 
 	return cursors->parts ? cursors->parts[kbr_cursors_index(cursors, index)] : NULL;
 }
 
-/* Index of a cursor to its partition. */
 static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
@@ -356,7 +336,7 @@ static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, 
 int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file);
 wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open);
 
-/* Where to wait for records. */
+/* Return the wait queue that is woken when the open may have records to read. */
 static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 {
 	struct kbr_open_group *group = kbr_open_group(open);
@@ -368,7 +348,7 @@ static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 
 /* chardev.c */
 void kbr_open_free(struct kbr_open *open);
-/** kbr_open_of() - the open of a device, NULL if @file is something else; valid as long as @file */
+/** kbr_open_of() - the per-open state of a kbroker device @file, or NULL for other files; lives as long as @file */
 struct kbr_open *kbr_open_of(struct file *file);
 ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again);
 
@@ -386,7 +366,7 @@ bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind);
 void kbr_open_remind(struct kbr_open *open, u32 ms);
 int kbr_open_wait_quota(struct kbr_open *open, enum kbr_quota_kind kind, bool nonblock);
 
-/** kbr_open_has_quotas() - has any cgroup a quota at its broker? Otherwise calls skip quota.c */
+/** kbr_open_has_quotas() - true if any cgroup has a quota at this broker; otherwise callers skip quota.c */
 static inline bool kbr_open_has_quotas(const struct kbr_open *open)
 {
 	return unlikely(kbr_cgroup_quotas_used(&kbr_open_topic(open)->broker->quotas->cgroups));
@@ -428,7 +408,7 @@ int kbr_snapshot_open(struct kbr_open *open);
 bool kbr_snapshot_is_read(struct kbr_open *open);
 int kbr_snapshot_eof(struct kbr_open *open);
 
-/* Is @offset beyond what a ".now" node returns of partition @index? */
+/* A ".now" device stops at the end offsets from the time of its open(). Is @offset of partition @index past them? */
 static inline bool kbr_snapshot_excludes(const struct kbr_reader *reader, unsigned int index, s64 offset)
 {
 	return unlikely(reader->ends) && (index >= reader->ends_count || offset >= reader->ends[index]);
@@ -460,9 +440,9 @@ s64 kbr_writer_end(struct kbr_open *open, unsigned int index);
 /* txn.c */
 long kbr_open_begin_txn(struct kbr_open *open, void __user *arg);
 long kbr_open_join_txn(struct kbr_open *open, s32 fd);
-/** kbr_open_fail_txn() - a write has failed: its transaction, if there is one, must not be committed; any lock */
+/** kbr_open_fail_txn() - forbid the commit of the open's transaction, if any, after a failed write; any lock */
 void kbr_open_fail_txn(struct kbr_open *open, int err);
-/** kbr_writer_check_txn() - -ECANCELED: the open's transaction takes no more writes; else 0; writer lock held */
+/** kbr_writer_check_txn() - -ECANCELED if the writer's transaction accepts no writes, else 0; needs writer.lock */
 int kbr_writer_check_txn(const struct kbr_writer *writer);
 int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 			  struct kbr_produce *produce, struct kbr_write *write);
@@ -470,7 +450,7 @@ int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 /**
  * kbr_writer_append() - append what @produce holds to @part, in the open's transaction if it has one
  *
- * As kbr_writer_append_now().
+ * The arguments, context and return values are those of kbr_writer_append_now().
  */
 static inline int kbr_writer_append(struct kbr_open *open, struct kbr_partition *part,
 				    struct kbr_produce *produce, struct kbr_write *write)
@@ -500,8 +480,6 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
 void kbr_member_exit(struct kbr_open *open);
 void kbr_member_look(struct kbr_open *open);
 int kbr_member_commit(struct kbr_open *open);
-
-/* progress.c */
 int kbr_member_open_progress(struct kbr_open *open);
 
 /* reopen.c */
@@ -514,7 +492,7 @@ int kbr_async_init(void);
 void kbr_async_exit(void);
 struct kbr_async *kbr_async_alloc(struct kbr_open *open, struct kiocb *iocb);
 ssize_t kbr_async_start(struct kbr_async *async, const struct kbr_write *write, ssize_t ret);
-/** kbr_async_put() - drop a reference: of one that was not started, the last */
+/** kbr_async_put() - drop a reference; this frees an @async that was never started */
 void kbr_async_put(struct kbr_async *async);
 
 /* ioctl.c */

@@ -1,31 +1,156 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The file operations of a queue's node: J1 to J17 of the ABI. Such an open is a worker
+ * The file operations of a queue's node: J1 to J20 of the ABI. Such an open is a worker
  * (share/worker.h). Of its reader it uses only the lock, and the count of bytes of a line.
  */
 #include <linux/module.h>
+#include <linux/seq_file.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
 #include "broker/mode.h"
 #include "chardev/open.h"
+#include "chardev/words.h"
 #include "share/worker.h"
+
+/* Bytes of an answer that are kept: the longest reason, and ample room for the words before it */
+#define KBR_JOBS_ANSWER_MAX	(KBROKER_REASON_MAX + 128)
 
 /**
  * struct kbr_open_queue - the part of an open that is a worker
- * @worker: it, as the queue knows it (reader lock)
- * @node: a reference
+ * @worker: the worker's state in the queue (reader lock)
+ * @node: the queue's node, a reference
  * @explicit: KBROKER_WORKER_EXPLICIT (reader lock; READ_ONCE)
+ * @pending: bytes of an unfinished answer in @answer (reader lock; READ_ONCE)
+ * @answer: the text of an answer and a NUL; only an open for writing has room for it (reader lock)
  */
 struct kbr_open_queue {
 	struct kbr_worker worker;
 	struct kbr_devnode_group *node;
 	bool explicit;
+	u32 pending;
+	char answer[];
 };
 
 static bool kbr_open_is_admin(const struct kbr_open *open, const struct cred *cred)
 {
 	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(kbr_open_topic(open)->broker->uid));
+}
+
+/* Check and apply an answer, which came as an ioctl or in words. */
+static int kbr_jobs_answer(struct kbr_open *open, s32 partition, struct kbr_share_ack *ack, bool begun)
+{
+	bool delays = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_LATER;
+	bool fails = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_REJECT;
+	struct kbr_worker *worker = &open->queue->worker;
+	bool full = open->queue->explicit && worker->count == worker->room;
+	u32 unread = worker->count - worker->read;
+	int err;
+
+	if (ack->delay_ms > (delays ? KBROKER_ACK_DELAY_MS_MAX : 0) || (ack->reason.len && !fails))
+		return -EINVAL;
+	if (kbr_share_ack_is_admin(ack->type) && !kbr_open_is_admin(open, current_cred()))
+		return -EACCES;
+	/* Cut a long reason between two characters of UTF-8. */
+	if (ack->reason.len > KBROKER_REASON_MAX) {
+		ack->reason.len = KBROKER_REASON_MAX;
+		while (ack->reason.len > KBROKER_REASON_MAX - 3 && (ack->reason.at[ack->reason.len] & 0xc0) == 0x80)
+			ack->reason.len--;
+	}
+	err = kbr_worker_ack(worker, partition, ack, begun);
+	if (unread != worker->count - worker->read)
+		open->reader.done = 0;
+	/* The acknowledgement has made room for a job, so poll() may report the open as readable again. */
+	if (full && wq_has_sleeper(&worker->queue->jobs))
+		kbr_worker_pass(worker);
+	return err;
+}
+
+/* J19: apply the answer that was written so far, if there is one. */
+static int kbr_jobs_finish_answer(struct kbr_open *open)
+{
+	struct kbr_open_queue *queue = open->queue;
+	u32 len = queue->pending;
+	struct kbr_share_ack ack;
+	s32 partition;
+
+	if (!len)
+		return 0;
+	WRITE_ONCE(queue->pending, 0);
+	queue->answer[len] = '\0';
+	if (kbr_words_parse(queue->answer, len, &partition, &ack))
+		return -EINVAL;
+	/* With several jobs, a further line is probably another answer, which must not pass for part of a reason. */
+	if (queue->worker.count > 1 && ack.reason.len &&
+	    memchr(queue->answer, '\n', ack.reason.at + ack.reason.len - queue->answer))
+		return -EINVAL;
+	return kbr_jobs_answer(open, partition, &ack, open->reader.done);
+}
+
+static ssize_t kbr_jobs_write_iter(struct kiocb *iocb, struct iov_iter *from)
+{
+	struct kbr_open *open = iocb->ki_filp->private_data;
+	struct kbr_open_queue *queue = open->queue;
+	size_t count = iov_iter_count(from), kept;
+	int err = -EFAULT;
+	char last;
+
+	if (!count)
+		return 0;
+	if (mutex_lock_interruptible(&open->reader.lock))
+		return -ERESTARTSYS;
+	kept = min_t(size_t, count, KBR_JOBS_ANSWER_MAX - queue->pending);
+	if (!copy_from_iter_full(queue->answer + queue->pending, kept, from))
+		goto out;
+	last = queue->answer[queue->pending + kept - 1];
+	if (kept < count) {
+		iov_iter_advance(from, count - kept - 1);
+		if (!copy_from_iter_full(&last, 1, from))
+			goto out;
+	}
+	WRITE_ONCE(queue->pending, queue->pending + kept);
+	err = last == '\n' ? kbr_jobs_finish_answer(open) : 0;
+	/* A read ends an unfinished answer, so a worker that polls first must get to its read. */
+	if (queue->pending)
+		wake_up(&queue->worker.queue->jobs);
+out:
+	mutex_unlock(&open->reader.lock);
+	return err ?: count;
+}
+
+/* J18: Python opens only seekable files for update, and shells seek back over the lines that they have read ahead. */
+static loff_t kbr_jobs_llseek(struct file *file, loff_t offset, int whence)
+{
+	struct kbr_open *open = file->private_data;
+	struct kbr_worker *worker = &open->queue->worker;
+	loff_t at = 0;
+
+	if (!worker->rewinds || whence != SEEK_CUR || offset > 0)
+		return -ESPIPE;
+	if (mutex_lock_interruptible(&open->reader.lock))
+		return -ERESTARTSYS;
+	if (worker->count && worker->room == 1 && open->handle.format == KBROKER_FORMAT_LINES)
+		at = worker->read ? worker->next.rec.value_len + 1 : open->reader.done;
+	at += offset;
+	if (offset && at >= 0) {
+		WRITE_ONCE(worker->read, 0);
+		open->reader.done = at;
+	}
+	mutex_unlock(&open->reader.lock);
+	return at < 0 ? -ESPIPE : at;
+}
+
+static void kbr_jobs_show_fdinfo(struct seq_file *m, struct file *file)
+{
+	struct kbr_open *open = file->private_data;
+	const struct kbr_worker *worker = &open->queue->worker;
+	const struct kbr_worker_job *job;
+
+	if (mutex_lock_killable(&open->reader.lock))
+		return;
+	for (job = worker->held; job < worker->held + worker->count; job++)
+		seq_printf(m, "job:\t%d:%lld\nattempt:\t%u\n", job->partition, job->offset, job->attempt);
+	mutex_unlock(&open->reader.lock);
 }
 
 static ssize_t kbr_jobs_copy_line(struct kbr_open *open, struct iov_iter *to)
@@ -67,15 +192,16 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 {
 	struct kbr_worker *worker = &open->queue->worker;
 	bool limited = kbr_open_has_quotas(open), lines;
-	ssize_t ret = 0;
+	ssize_t ret;
 
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	lines = open->handle.format == KBROKER_FORMAT_LINES;
-	/* A line that was begun is finished, or a script would take half a job for a whole one. */
+	ret = kbr_jobs_finish_answer(open);
+	/* Finish a partly read line even if the queue is gone, or a script would take half a job for a whole one. */
 	if (kbr_queue_gone(worker->queue) && !open->reader.done)
 		ret = -ENODEV;
-	else if (limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
+	else if (!ret && limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		ret = -EDQUOT;
 	if (!ret && worker->read == worker->count)
 		ret = kbr_worker_take(worker, lines ? 0 : iov_iter_count(to), !open->queue->explicit);
@@ -122,18 +248,23 @@ static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
 
 static __poll_t kbr_jobs_poll(struct file *file, poll_table *wait)
 {
+	__poll_t writable = file->f_mode & FMODE_WRITE ? EPOLLOUT | EPOLLWRNORM : 0;
 	struct kbr_open *open = file->private_data;
 	struct kbr_worker *worker = &open->queue->worker;
 	u32 count;
 
 	kbr_poll_wait(file, &worker->queue->jobs, wait);
 	if (kbr_queue_gone(worker->queue))
-		return EPOLLIN | EPOLLRDNORM | EPOLLHUP;
+		return EPOLLIN | EPOLLRDNORM | EPOLLHUP | writable;
+	if (READ_ONCE(open->queue->pending))
+		return EPOLLIN | EPOLLRDNORM | writable;
 	count = READ_ONCE(worker->count);
 	if (READ_ONCE(worker->read) == count &&
 	    ((READ_ONCE(open->queue->explicit) && count == READ_ONCE(worker->room)) || !kbr_worker_ready(worker)))
-		return 0;
-	return kbr_open_has_quotas(open) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH) ? 0 : EPOLLIN | EPOLLRDNORM;
+		return writable;
+	if (kbr_open_has_quotas(open) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
+		return writable;
+	return EPOLLIN | EPOLLRDNORM | writable;
 }
 
 static long kbr_jobs_set_format(struct kbr_open *open, u32 __user *arg)
@@ -161,7 +292,7 @@ static long kbr_jobs_set_mode(struct kbr_open *open, void __user *arg)
 		return -EINVAL;
 	err = kbr_worker_resize(&open->queue->worker, mode.jobs);
 	if (!err)
-		WRITE_ONCE(open->queue->explicit, !!mode.flags);
+		WRITE_ONCE(open->queue->explicit, mode.flags || open->queue->worker.rewinds);
 	return err;
 }
 
@@ -195,26 +326,28 @@ static long kbr_jobs_next(struct kbr_open *open, void __user *arg)
 	return copy_to_user(arg, &next, sizeof(next)) ? -EFAULT : 0;
 }
 
-static long kbr_jobs_ack(struct file *file, void __user *arg)
+/* @size tells KBROKER_IOC_ACK, which has only the first member of the struct, from KBROKER_IOC_ANSWER. */
+static long kbr_jobs_ack(struct kbr_open *open, void __user *arg, size_t size)
 {
-	struct kbr_open *open = file->private_data;
-	struct kbr_worker *worker = &open->queue->worker;
-	bool full = open->queue->explicit && worker->count == worker->room;
-	struct kbroker_ack ack;
-	int err;
+	char reason[KBROKER_REASON_MAX + 1];
+	struct kbroker_answer user = {};
+	struct kbr_share_ack ack = {};
+	bool range;
 
-	if (copy_from_user(&ack, arg, sizeof(ack)))
+	if (copy_from_user(&user, arg, size))
 		return -EFAULT;
-	if (ack.flags || ack.type < KBROKER_ACK_ACCEPT || ack.type > KBROKER_ACK_REDRIVE ||
-	    ack.delay_ms > (ack.type == KBROKER_ACK_RELEASE ? KBROKER_ACK_DELAY_MS_MAX : 0))
+	range = size == sizeof(user) && user.ack.type >= KBROKER_ACK_CANCEL;
+	if (user.flags || user.ack.flags || user.ack.type < KBROKER_ACK_ACCEPT || user.ack.type > KBROKER_ACK_REVOKE ||
+	    (user.last && !range))
 		return -EINVAL;
-	if (ack.type == KBROKER_ACK_REDRIVE && !kbr_open_is_admin(open, current_cred()))
-		return -EACCES;
-	err = kbr_worker_ack(worker, &ack);
-	/* poll() may report it as readable again. */
-	if (full && wq_has_sleeper(&worker->queue->jobs))
-		kbr_worker_pass(worker);
-	return err;
+	ack.first = user.ack.offset;
+	ack.last = range ? user.last : ack.first;
+	ack.type = user.ack.type;
+	ack.delay_ms = user.ack.delay_ms;
+	ack.reason = (struct kbr_str) { reason, min_t(u32, user.reason_len, sizeof(reason)) };
+	if (copy_from_user(reason, u64_to_user_ptr(user.reason), ack.reason.len))
+		return -EFAULT;
+	return kbr_jobs_answer(open, user.ack.partition, &ack, false);
 }
 
 static long kbr_jobs_ioctl_locked(struct file *file, unsigned int cmd, void __user *arg)
@@ -232,11 +365,13 @@ static long kbr_jobs_ioctl_locked(struct file *file, unsigned int cmd, void __us
 	case KBROKER_IOC_NEXT:
 		return kbr_jobs_next(open, arg);
 	case KBROKER_IOC_ACK:
-		return kbr_jobs_ack(file, arg);
+		return kbr_jobs_ack(open, arg, sizeof(struct kbroker_ack));
+	case KBROKER_IOC_ANSWER:
+		return kbr_jobs_ack(open, arg, sizeof(struct kbroker_answer));
 	case KBROKER_IOC_COMMIT:
 		if (!open->queue->explicit)
 			kbr_worker_accept(worker);
-		return kbr_worker_sync(worker);
+		return kbr_jobs_finish_answer(open) ?: kbr_worker_sync(worker);
 	default:
 		return -ENOTTY;
 	}
@@ -265,6 +400,8 @@ static int kbr_jobs_release(struct inode *inode, struct file *file)
 {
 	struct kbr_open *open = file->private_data;
 
+	/* If the answer fails, the close releases the job. */
+	kbr_jobs_finish_answer(open);
 	kbr_open_end_quota(open);
 	kbr_worker_close(&open->queue->worker);
 	kbr_devnode_put_group(open->queue->node);
@@ -278,6 +415,9 @@ static const struct file_operations kbr_jobs_fops = {
 	.owner		= THIS_MODULE,
 	.release	= kbr_jobs_release,
 	.read_iter	= kbr_jobs_read_iter,
+	.write_iter	= kbr_jobs_write_iter,
+	.llseek		= kbr_jobs_llseek,
+	.show_fdinfo	= kbr_jobs_show_fdinfo,
 	.fsync		= kbr_jobs_fsync,
 	.poll		= kbr_jobs_poll,
 	.unlocked_ioctl	= kbr_jobs_ioctl,
@@ -300,10 +440,11 @@ wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open)
 int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file)
 {
 	const struct kbr_str name = { .at = node->name, .len = node->len };
+	bool words = file->f_mode & FMODE_WRITE;
 	struct kbr_open_queue *queue;
 	int err;
 
-	queue = kzalloc(sizeof(*queue), GFP_KERNEL_ACCOUNT);
+	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
 	if (!queue)
 		return -ENOMEM;
 	err = kbr_worker_open(&queue->worker, node->topic, &name, kbr_open_is_admin(open, file->f_cred));
@@ -312,9 +453,11 @@ int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct 
 		return err == -ENODEV ? -ENXIO : err;
 	}
 	queue->node = node;
+	queue->explicit = words;
+	queue->worker.rewinds = words;
 	open->queue = queue;
 	WRITE_ONCE(open->handle.worker, true);
-	/* Both tables hold the same module. */
+	/* No module reference changes hands, because both file_operations belong to this module. */
 	file->f_op = &kbr_jobs_fops;
 	return 0;
 }

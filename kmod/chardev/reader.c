@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The reader of an open device: its positions, what happens when retention
- * deletes records that it has not read, and, for lines and records, the batch
- * that is being read. That batch is loaded as a whole, its checksum is
- * verified, and it is decompressed if necessary.
+ * The reader of an open device: its positions, what happens when retention deletes records that it has not read, and,
+ * for lines and records, the batch that is being read. That batch is loaded as a whole, its checksum is verified, and
+ * it is decompressed if necessary.
  *
  * This file neither waits nor knows the formats: chardev.c and splice.c wait;
  * lines.c, record.c and batch.c copy records to the user.
@@ -12,12 +11,11 @@
 #include <linux/slab.h>
 #include <linux/uio.h>
 
-#include "base/kunit.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 #include "storage/txn_skip.h"
 
-/* A reader at the end gets a record or two at a time; one behind gets more. */
+/* Buffer sizes: a reader at the end of the log loads a record or two at a time, a lagging reader loads in bulk. */
 #define KBR_READER_BUF_MIN	PAGE_SIZE
 #define KBR_READER_BUF_BULK	(64u << 10)
 
@@ -29,7 +27,7 @@ static struct kbr_cursors *kbr_cursors_alloc(unsigned int count, bool shared)
 
 	if (shared)
 		beside += sizeof(cursors->parts[0]) + sizeof(cursors->moves[0]);
-	/* All arrays in one piece; count is at most KBR_TOPIC_PARTITIONS_MAX. */
+	/* One allocation holds all arrays. The size cannot overflow: count is at most KBR_TOPIC_PARTITIONS_MAX. */
 	cursors = kvzalloc(struct_size(cursors, pos, room) + room * beside, GFP_KERNEL_ACCOUNT);
 	if (!cursors)
 		return NULL;
@@ -44,7 +42,7 @@ static struct kbr_cursors *kbr_cursors_alloc(unsigned int count, bool shared)
 	return cursors;
 }
 
-/* Go on with other cursors. Reader lock held. */
+/* Replace the reader's cursors with @cursors. Reader lock held. */
 static void kbr_reader_publish(struct kbr_open *open, struct kbr_cursors *cursors)
 {
 	struct kbr_cursors *old = kbr_reader_cursors(open);
@@ -57,7 +55,7 @@ static void kbr_reader_publish(struct kbr_open *open, struct kbr_cursors *cursor
 	spin_unlock(&topic->handles_lock);
 	rcu_assign_pointer(open->reader.cursors, cursors);
 	if (old)
-		kvfree_rcu(old, rcu);	/* kbr_reader_ready() may look at them */
+		kvfree_rcu(old, rcu);	/* kbr_reader_ready() may still be reading them */
 }
 
 static void kbr_reader_free_buf(struct kbr_reader *reader)
@@ -73,9 +71,9 @@ static void kbr_reader_free_buf(struct kbr_reader *reader)
 
 /**
  * kbr_open_init_reader() - prepare the reading side of a new open
- * @open: not shown to anybody yet; its handle's topic is not set
+ * @open: not published yet; its handle's topic is not set
  *
- * For "all" the cursors come with the first use.
+ * For "all" the cursors are allocated at the first use.
  * Return: 0 or -ENOMEM.
  */
 int kbr_open_init_reader(struct kbr_open *open)
@@ -94,9 +92,8 @@ int kbr_open_init_reader(struct kbr_open *open)
 	open->handle.positions_count = 1;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_init_reader);
 
-/** kbr_open_destroy_reader() - free what the reading side has; nobody uses the open any more */
+/** kbr_open_destroy_reader() - free the reading side of an open that has no users left */
 void kbr_open_destroy_reader(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -109,14 +106,8 @@ void kbr_open_destroy_reader(struct kbr_open *open)
 	xa_destroy(&reader->wants);
 	mutex_destroy(&reader->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_destroy_reader);
 
-/**
- * kbr_reader_grow() - have a cursor for each partition there is now
- * @open: the open
- *
- * Context: reader lock held. Return: 0 or -ENOMEM (the old cursors stay).
- */
+/** kbr_reader_grow() - add cursors for new partitions; reader lock held. 0, or -ENOMEM with the old cursors kept */
 int kbr_reader_grow(struct kbr_open *open)
 {
 	struct kbr_cursors *old = kbr_reader_cursors(open);
@@ -124,7 +115,7 @@ int kbr_reader_grow(struct kbr_open *open)
 	struct kbr_cursors *cursors;
 	unsigned int count;
 
-	/* A member of a group reads what kbr_reader_adopt() found. */
+	/* A partition node has a fixed cursor, and kbr_reader_adopt() manages a group member's cursors. */
 	if (open->part || kbr_open_group(open))
 		return 0;
 	count = kbr_topic_partitions(topic);
@@ -142,7 +133,7 @@ int kbr_reader_grow(struct kbr_open *open)
 	return 0;
 }
 
-/* The entry of @cursors that has been @old's entry @index all the time, or -1. */
+/* Find @old's entry @index in @cursors. Returns -1 if the partition is gone, or was reassigned in between. */
 static int kbr_cursors_find(const struct kbr_cursors *cursors, const struct kbr_cursors *old,
 			    unsigned int index)
 {
@@ -162,7 +153,7 @@ static int kbr_cursors_find(const struct kbr_cursors *cursors, const struct kbr_
 	return -1;
 }
 
-/* Take along where it stands in what it keeps, and what is loaded of that. */
+/* Carry the positions and loaded batches of the partitions that the member keeps over to the new @cursors. */
 static void kbr_reader_keep(struct kbr_open *open, struct kbr_cursors *cursors)
 {
 	struct kbr_cursors *old = kbr_reader_cursors(open);
@@ -181,7 +172,7 @@ static void kbr_reader_keep(struct kbr_open *open, struct kbr_cursors *cursors)
 			current_index = to;
 	}
 	if (loaded && !reader->orphan && current_index < 0) {
-		/* A line that was begun is finished all the same: else two would be one. */
+		/* Finish a partly read line anyway, or it would merge with the next line. */
 		if (reader->done)
 			reader->orphan = true;
 		else
@@ -190,12 +181,11 @@ static void kbr_reader_keep(struct kbr_open *open, struct kbr_cursors *cursors)
 	reader->current_index = max(current_index, 0);
 }
 
-/**
- * kbr_reader_adopt() - have a cursor for each partition that this member of a group has
- * @open: the open
+/*
+ * Rebuild the cursors for the partitions that are assigned to this group member.
  *
- * Those that are new begin where the group stands. Context: reader lock held,
- * inside a read of the member. Return: 0 or -ENOMEM (the old cursors stay).
+ * New partitions begin at the group's offset. Context: reader lock held, inside a read of the member. Return: 0 or
+ * -ENOMEM (the old cursors stay).
  */
 int kbr_reader_adopt(struct kbr_open *open)
 {
@@ -213,7 +203,7 @@ int kbr_reader_adopt(struct kbr_open *open)
 		if (found == count)
 			break;
 		kvfree(cursors);
-		count = found;	/* more came, none goes */
+		count = found;	/* the member gained partitions meanwhile; retry */
 	}
 	for (i = 0; i < count; i++) {
 		struct kbr_devgroup_part *sp = cursors->parts[i];
@@ -225,7 +215,7 @@ int kbr_reader_adopt(struct kbr_open *open)
 	if (kbr_reader_cursors(open))
 		kbr_reader_keep(open, cursors);
 	kbr_reader_publish(open, cursors);
-	/* Some may be others' now; what it still has it asks for again. */
+	/* Cancel all remote reads, since some partitions may be reassigned. The others are requested again. */
 	xa_for_each(&open->reader.wants, number, want)
 		kbr_remote_cancel(want);
 	return 0;
@@ -246,7 +236,7 @@ s64 kbr_reader_position(struct kbr_open *open, unsigned int index)
 	return position;
 }
 
-/** kbr_reader_given() - everything of partition @index up to @offset was handed out; reader lock held */
+/** kbr_reader_given() - record that the user has received partition @index up to @offset; reader lock held */
 void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset)
 {
 	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
@@ -256,7 +246,7 @@ void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset)
 		kbr_devgroup_give(&kbr_open_group(open)->member, sp, offset);
 }
 
-/** kbr_reader_skip() - up to @offset partition @index has nothing more for the user; reader lock held */
+/** kbr_reader_skip() - advance partition @index to @offset over a range without records; reader lock held */
 void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset)
 {
 	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
@@ -266,13 +256,7 @@ void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset)
 		kbr_devgroup_skip(&kbr_open_group(open)->member, sp, offset);
 }
 
-/**
- * kbr_reader_end() - the first offset that an open can't read yet
- * @open: the open
- * @part: a partition with a log here
- *
- * Context: any but interrupts.
- */
+/** kbr_reader_end() - the first offset of the local log that @open cannot read yet; not from interrupt context */
 s64 kbr_reader_end(const struct kbr_open *open, struct kbr_partition *part)
 {
 	return unlikely(READ_ONCE(open->handle.uncommitted)) ? kbr_partition_hw(part) :
@@ -288,12 +272,7 @@ static void kbr_reader_end_batch(struct kbr_reader *reader)
 	reader->done = 0;
 }
 
-/**
- * kbr_reader_drop() - forget what was loaded; the next load begins at the position
- * @open: the open
- *
- * A record read in part is then read again. Context: reader lock held.
- */
+/** kbr_reader_drop() - discard the loaded batches, so that a partly read record is read again; reader lock held */
 void kbr_reader_drop(struct kbr_open *open)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
@@ -316,8 +295,7 @@ void kbr_reader_drop(struct kbr_open *open)
  * kbr_reader_seek() - go to @offset of partition @index
  * @open: the open
  * @index: entry of the cursors
- * @offset: between the log start and the high watermark; -1: the log start, wherever
- *	that is when it is read
+ * @offset: between the log start and the high watermark; -1: the log start, wherever that is when it is read
  *
  * Context: reader lock held.
  */
@@ -333,16 +311,15 @@ void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset)
 		.offset = max(offset, 0LL),
 	};
 }
-KBR_EXPORT_IF_KUNIT(kbr_reader_seek);
 
 /**
- * kbr_reader_check_start() - begin, or go on, at the log start if need be
+ * kbr_reader_check_start() - move the cursor to the log start if it is unset or below the start
  * @open: the open
  * @index: entry of the cursors
  *
- * What retention took is counted. Context: reader lock held.
- * Return: 0; -EPIPE the reader was overtaken and its format says so (once: it
- * now stands at the log start).
+ * Records that retention deleted unread are counted as lost. Context: reader lock held. Return: 0; -EPIPE, once, if
+ * records were lost and the format reports that.
+ * Return: 0; -EPIPE the reader was overtaken and its format says so (once: it now stands at the log start).
  */
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 {
@@ -369,7 +346,7 @@ static int kbr_reader_reserve(struct kbr_reader *reader, size_t size)
 		return 0;
 	if (size > KBR_BATCH_BYTES_MAX)
 		return -EBADMSG;
-	/* Nothing in the old one is needed: loads come when all was read. */
+	/* The old contents are not needed, because a load happens only after everything was read. */
 	kbr_reader_free_buf(reader);
 	if (size == PAGE_SIZE) {
 		reader->page = alloc_page(GFP_KERNEL_ACCOUNT);
@@ -386,16 +363,7 @@ static int kbr_reader_reserve(struct kbr_reader *reader, size_t size)
 	return 0;
 }
 
-/**
- * kbr_reader_copy() - hand out what was loaded
- * @reader: the reading side
- * @from: part of a record, or other memory of the kernel's
- * @len: bytes
- * @to: where to
- *
- * Copying from a page needs no look at what kind of memory it is.
- * Context: reader lock held. Return: bytes copied.
- */
+/** kbr_reader_copy() - copy kernel bytes to the user, faster from reader->page; returns the count. Reader lock held */
 size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t len,
 		       struct iov_iter *to)
 {
@@ -407,10 +375,10 @@ size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t
 /**
  * kbr_reader_is_remote() - is a partition to be read at its leader?
  * @part: the partition
- * @offset: where from
+ * @offset: the offset to read from
  *
- * Where no replica is, or one that has yet to come to where a reader was before, or
- * is lost, or has no log while that is dropped and begun anew.
+ * That is so if this broker has no replica, or if its follower has not reached @offset yet, is lost, or has no open log
+ * while that is being recreated. Context: any.
  * Context: any.
  */
 bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
@@ -425,7 +393,7 @@ bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
 		 !kbr_partition_opened(part)));
 }
 
-/* What it wants of @part at its leader; NULL on -ENOMEM. */
+/* Find or create the reader's remote read state for @part; NULL on -ENOMEM. */
 static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr_partition *part)
 {
 	struct kbr_remote_want *want = xa_load(&open->reader.wants, part->index);
@@ -443,14 +411,13 @@ static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr
 }
 
 /**
- * kbr_reader_look_remote() - what has come from the leader of a remote partition
+ * kbr_reader_look_remote() - get the next records of a remote partition, if they have arrived
  * @open: the open
  * @index: entry of the cursors
- * @chunk: out: for 1: a reference; has what comes next
+ * @chunk: out, if 1 is returned: the chunk with the next records, a reference
  *
- * Asks for it otherwise. Context: reader lock held.
- * Return: 1; 0 nothing yet; -EPIPE as kbr_reader_check_start(); else
- * kbr_remote_read()'s.
+ * Otherwise the records are requested from the leader. Context: reader lock held.
+ * Return: 1; 0 nothing yet; -EPIPE as kbr_reader_check_start(); else kbr_remote_read()'s.
  */
 int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk **chunk)
 {
@@ -468,7 +435,7 @@ int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr
 		kbr_reader_set_position(open, index, pos->offset);
 	if (ret != -ERANGE)
 		return ret;
-	/* Retention moved on; or the log was cut: it goes on at the end. */
+	/* Continue at the log start if retention overtook the reader, or at the end if the log was truncated. */
 	kbr_reader_seek(open, index, pos->offset < bounds.start ? bounds.start : bounds.hw);
 	ret = 0;
 	if (position >= 0 && position < bounds.start && !kbr_snapshot_excludes(&open->reader, index, position)) {
@@ -479,14 +446,7 @@ int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr
 	return ret ?: kbr_remote_read(want, pos->offset, chunk, &bounds);
 }
 
-/**
- * kbr_reader_took_remote() - all of @chunk was copied; gives the reference back
- * @open: the open
- * @index: entry of the cursors
- * @chunk: the one that kbr_reader_look_remote() told
- *
- * What follows is fetched while that is read. Context: reader lock held.
- */
+/** kbr_reader_took_remote() - move past the copied @chunk, drop its reference and prefetch; reader lock held */
 void kbr_reader_took_remote(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk *chunk)
 {
 	s64 end = chunk->end;
@@ -496,7 +456,7 @@ void kbr_reader_took_remote(struct kbr_open *open, unsigned int index, struct kb
 	kbr_remote_ahead(kbr_reader_want(open, kbr_reader_partition(open, index)), end);
 }
 
-/* Whether the leader has refused to read at @offset. Only read() may take that answer, or it would never see it. */
+/* Has the leader reported damage at @offset? poll() must not consume that error, or read() would never see it. */
 static bool kbr_reader_has_error(struct kbr_open *open, struct kbr_partition *part, s64 offset)
 {
 	const struct kbr_remote_want *want = xa_load(&open->reader.wants, part->index);
@@ -505,7 +465,7 @@ static bool kbr_reader_has_error(struct kbr_open *open, struct kbr_partition *pa
 	       READ_ONCE(want->offset) == offset;
 }
 
-/** kbr_reader_look() - for poll(): ask the leader for remote records, unless somebody reads */
+/** kbr_reader_look() - for poll(): request remote records from their leaders, unless a read is running */
 void kbr_reader_look(struct kbr_open *open)
 {
 	struct kbr_remote_chunk *chunk;
@@ -513,7 +473,7 @@ void kbr_reader_look(struct kbr_open *open)
 	unsigned int i;
 	int ret;
 
-	/* All of a topic's have it, or none. */
+	/* Checking partition 0 is enough: either all partitions of a topic are replicated, or none is. */
 	if (likely(!kbr_open_partition(open, 0)->replicas) ||
 	    !mutex_trylock(&open->reader.lock))
 		return;
@@ -527,12 +487,12 @@ void kbr_reader_look(struct kbr_open *open)
 		if (ret == 1)
 			kbr_remote_put_chunk(chunk);
 		else if (ret == -EPIPE)
-			open->reader.overtaken = true;	/* P9: it is read() that says so */
+			open->reader.overtaken = true;	/* P9: only read() reports the loss */
 	}
 	mutex_unlock(&open->reader.lock);
 }
 
-/** kbr_reader_forget_remote() - the last close, while its handle still holds the topic */
+/** kbr_reader_forget_remote() - free the remote reads at the last close, while the handle still holds the topic */
 void kbr_reader_forget_remote(struct kbr_open *open)
 {
 	struct kbr_remote_want *want;
@@ -543,14 +503,11 @@ void kbr_reader_forget_remote(struct kbr_open *open)
 		kfree(want);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_reader_forget_remote);
 
-/**
- * kbr_reader_get_bounds() - where a partition begins and ends for readers
- * @part: the partition
- * @bounds: out
+/*
+ * Find where a partition begins and ends for readers.
  *
- * Context: process; waits for the leader if only that knows.
+ * Context: process; waits for the leader if this broker does not know the bounds.
  * Return: 0; as kbr_remote_get_bounds(), but -ERESTARTSYS.
  */
 int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds)
@@ -567,15 +524,8 @@ int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *
 	bounds->start = min(kbr_log_start(&part->log), bounds->stable);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_reader_get_bounds);
 
-/**
- * kbr_reader_keep_chunk() - take over what has come from a leader, without aborted data
- * @open: the open
- * @chunk: the batches
- *
- * Context: reader lock held. Return: bytes in the reader's buffer, or -ENOMEM.
- */
+/** kbr_reader_keep_chunk() - copy @chunk, less aborted batches, to reader.buf; bytes or -ENOMEM. Reader lock held */
 ssize_t kbr_reader_keep_chunk(struct kbr_open *open, const struct kbr_remote_chunk *chunk)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -589,7 +539,7 @@ ssize_t kbr_reader_keep_chunk(struct kbr_open *open, const struct kbr_remote_chu
 	return kbr_aborted_list_drop(&chunk->aborted, reader->buf, chunk->len);
 }
 
-/* As kbr_reader_load_from(), from the leader. */
+/* kbr_reader_load_from() for a partition that is read at its leader. */
 static int kbr_reader_load_remote(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -617,16 +567,7 @@ static int kbr_reader_load_remote(struct kbr_open *open, unsigned int index)
 	return 1;
 }
 
-/**
- * kbr_reader_read() - kbr_partition_read_committed(), and count how long it took to get records
- * @part: the partition
- * @pos: as for kbr_partition_read_committed()
- * @to: likewise
- * @room: likewise
- * @committed: likewise
- *
- * Return: likewise.
- */
+/** kbr_reader_read() - call kbr_partition_read_committed() and record its latency; 0 while a repair is pending */
 ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, struct iov_iter *to,
 			size_t *room, struct kbr_log_committed *committed)
 {
@@ -643,7 +584,7 @@ ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, str
 	return ret;
 }
 
-/* One read into the reader's buffer: bytes, of which none may be left; else as kbr_reader_read() */
+/* Read once into the reader's buffer. Returns as kbr_reader_read(), or -EUCLEAN if all batches were aborted. */
 static ssize_t kbr_reader_fill(struct kbr_open *open, struct kbr_partition *part,
 			       struct kbr_log_pos *pos, size_t *room)
 {
@@ -667,7 +608,7 @@ static ssize_t kbr_reader_fill(struct kbr_open *open, struct kbr_partition *part
 }
 
 /**
- * kbr_reader_fetch() - batches of one partition from its position on, without aborted data
+ * kbr_reader_fetch() - load batches of one partition from its position on, without aborted batches
  * @open: the open
  * @index: entry of the cursors
  * @want: bytes that the reader's buffer should have room for
@@ -694,7 +635,7 @@ ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 			return err;
 		ret = kbr_reader_fill(open, part, pos, &want);
 		if (unlikely(ret == -EUCLEAN)) {
-			/* All of it was aborted, and there may be much more. */
+			/* All loaded batches were aborted, and many more may follow, so read in bulk. */
 			kbr_reader_skip(open, index, pos->offset);
 			if (signal_pending(current))
 				return -EINTR;
@@ -704,7 +645,7 @@ ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 		}
 		if (ret == -EMSGSIZE && want > reader->size)
 			continue;
-		/* Retention moved on in between, or the log was cut: look again. */
+		/* Retention has passed the position meanwhile, so check the log start again. */
 		if (ret == -ERANGE && pos->offset < kbr_log_start(&part->log)) {
 			want = reader->size;
 			continue;
@@ -716,12 +657,12 @@ ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 		break;
 	}
 	if (!ret && pos->offset < kbr_reader_position(open, index))
-		kbr_reader_seek(open, index, pos->offset);	/* the log was cut */
-	/* It has just gone from here: its leader is asked the next time. */
+		kbr_reader_seek(open, index, pos->offset);	/* the log was truncated */
+	/* The replica has just left this broker; the next read asks the leader. */
 	return ret == -EREMOTE ? 0 : ret;
 }
 
-/* Batches of one partition from its position on. 1, 0 nothing there, or -errno. */
+/* Load batches of one partition from its position on. Returns 1, 0 if there are none, or -errno. */
 static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_partition *part = kbr_reader_partition(open, index);
@@ -730,7 +671,7 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	struct kbr_reader *reader = &open->reader;
 	ssize_t ret;
 
-	/* What was loaded last was read to its end, behind which there was aborted data. */
+	/* The previous load is consumed; skip the aborted batches that followed its last record. */
 	if (unlikely(position >= 0 && position < pos->offset))
 		kbr_reader_skip(open, index, pos->offset);
 	if (kbr_snapshot_excludes(reader, index, pos->offset))
@@ -738,7 +679,7 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
 		return kbr_reader_load_remote(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
-	/* E3: the log was cut, so the records that are left to read will never come. */
+	/* E3: the log was truncated, so the snapshot's remaining records will never come. */
 	if (!ret && unlikely(reader->ends) && kbr_replica_leads(part) && kbr_log_end(&part->log) < reader->ends[index])
 		return -EIO;
 	if (ret <= 0)
@@ -750,14 +691,14 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	return 1;
 }
 
-/* The partitions in turn, one load each. */
+/* Load from the next partition that has records, round-robin. */
 static int kbr_reader_load(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
 	unsigned int tried, count, index;
 	int ret;
 
-	/* It was read through; did the last load fill it well? */
+	/* If the previous load filled over half of the buffer, the reader lags: switch to the bulk size. */
 	if (reader->len > reader->size / 2 && reader->size < KBR_READER_BUF_BULK)
 		kbr_reader_reserve(reader, KBR_READER_BUF_BULK);
 	reader->len = 0;
@@ -776,7 +717,7 @@ static int kbr_reader_load(struct kbr_open *open)
 	return 0;
 }
 
-/* Start on the next loaded batch. */
+/* Verify and decompress the next loaded batch, and start iterating over its records. */
 static int kbr_reader_open_batch(struct kbr_reader *reader)
 {
 	const u8 *start = reader->buf + reader->pos;
@@ -804,7 +745,7 @@ static int kbr_reader_open_batch(struct kbr_reader *reader)
 	return 0;
 }
 
-/* The walk's next record at or after the position. 1, 0 the batch ended, or -EBADMSG. */
+/* Advance to the batch's next record at or after the position. Returns 1, 0 at the batch's end, or -EBADMSG. */
 static int kbr_reader_step(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -822,14 +763,12 @@ static int kbr_reader_step(struct kbr_open *open)
 	return 0;
 }
 
-/**
- * kbr_reader_next() - have reader.rec be the next record
- * @open: the open
+/*
+ * Load the next record into reader.rec.
  *
  * Context: reader lock held; may read from disk.
- * Return: 1 it is; 0 nothing to read now; -EPIPE overtaken; -EBADMSG, -EFBIG,
- * -EOPNOTSUPP the batch at the position cannot be read; -ENODATA gone; -EIO;
- * -ENOMEM; -EINTR.
+ * Return: 1 reader.rec is set; 0 nothing to read now; -EPIPE overtaken; -EBADMSG, -EFBIG, -EOPNOTSUPP the batch at the
+ * position cannot be read; -ENODATA gone; -EIO; -ENOMEM; -EINTR.
  */
 int kbr_reader_next(struct kbr_open *open)
 {
@@ -837,8 +776,8 @@ int kbr_reader_next(struct kbr_open *open)
 	int ret;
 
 	if (reader->done)
-		return 1;	/* finish that line, come what may */
-	/* What is loaded may have been overtaken since; a load looks by itself. */
+		return 1;	/* a partly read line is always finished */
+	/* Retention may have overtaken the loaded batches since. A new load does this check itself. */
 	if (reader->have || reader->walking || reader->pos < reader->len) {
 		ret = kbr_reader_check_start(open, reader->current_index);
 		if (ret)
@@ -871,19 +810,14 @@ int kbr_reader_next(struct kbr_open *open)
 	return ret;
 }
 
-/* May compaction have left a gap at @position of the log here? A copy has gaps before its first pass. */
+/* May the local log have a compaction gap at @position? A copied log can have gaps before it was ever cleaned. */
 static bool kbr_reader_may_gap(const struct kbr_partition *part, s64 position)
 {
 	return (READ_ONCE(part->topic->config.log.compact) || position < kbr_log_cleaned(&part->log)) &&
 	       !kbr_reader_is_remote(part, position);
 }
 
-/**
- * kbr_reader_skip_gap() - after a seek: go on to the next record where compaction has left none
- * @open: an open of one partition
- *
- * Context: reader lock held; may read from disk. Return: where it stands now.
- */
+/** kbr_reader_skip_gap() - move a partition's open past a compaction gap, and return the position; reader lock held */
 s64 kbr_reader_skip_gap(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -897,11 +831,11 @@ s64 kbr_reader_skip_gap(struct kbr_open *open)
 	if (ret == 1)
 		kbr_reader_set_position(open, 0, reader->rec.offset);
 	else if (ret == -EPIPE)
-		reader->overtaken = true;	/* P9: it is read() that says so */
+		reader->overtaken = true;	/* P9: only read() reports the loss */
 	return kbr_reader_position(open, 0);
 }
 
-/** kbr_reader_consume() - reader.rec was handed out; reader lock held */
+/** kbr_reader_consume() - advance past reader.rec, which the user has received; reader lock held */
 void kbr_reader_consume(struct kbr_open *open)
 {
 	struct kbr_reader *reader = &open->reader;
@@ -929,7 +863,7 @@ static bool kbr_reader_part_ready(struct kbr_open *open, struct kbr_partition *p
 	       max(position, 0LL) < READ_ONCE(want->offset);
 }
 
-/* The same for a member of a group. */
+/* kbr_reader_ready() for a group member */
 static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devgroup_member *member)
 {
 	struct kbr_cursors *cursors;
@@ -950,12 +884,10 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 	return ready;
 }
 
-/**
- * kbr_reader_ready() - would a read return something, be it the end of file?
- * @open: the open
+/*
+ * Would a read return records, an error or end of file without blocking?
  *
- * Context: any; takes no lock. A batch without records for its format makes it
- * say yes once.
+ * Context: any; takes no lock. A batch without records for the open's format causes one false positive.
  */
 bool kbr_reader_ready(struct kbr_open *open)
 {
@@ -986,4 +918,3 @@ bool kbr_reader_ready(struct kbr_open *open)
 	rcu_read_unlock();
 	return ready || (unlikely(open->reader.ends) && kbr_snapshot_is_read(open));
 }
-KBR_EXPORT_IF_KUNIT(kbr_reader_ready);

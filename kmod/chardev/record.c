@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The format "record": one struct kbroker_record, key, value and headers in a
- * call.
+ * The format "record": one struct kbroker_record, key, value and headers in a call.
  *
- * Kafka encodes headers with variable-length numbers, the device with
- * fixed-size ones: this file converts between them.
+ * Kafka encodes headers with variable-length numbers, the device with fixed-size ones: this file converts between them.
  */
 #include <linux/overflow.h>
 #include <linux/string.h>
@@ -12,17 +10,10 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "chardev/open.h"
+#include "codec/murmur2.h"
 #include "codec/varint.h"
-#include "kbr_unaligned.h"
 
-/**
- * kbr_record_user_size() - bytes that @rec takes in record format
- * @rec: a record
- * @size: out: bytes
- * @headers_len: out: bytes of its headers
- *
- * Return: 0; -EBADMSG its headers are damaged.
- */
+/** kbr_record_user_size() - compute the sizes of @rec and its headers in the record format; 0 or -EBADMSG */
 int kbr_record_user_size(const struct kbr_record *rec, size_t *size, u32 *headers_len)
 {
 	const u8 *end = rec->headers + rec->headers_len;
@@ -70,7 +61,7 @@ static bool kbr_record_put_headers(const struct kbr_record *rec, struct iov_iter
 	return true;
 }
 
-/* Copy @rec to the user, with @flags beside its own; its size, -EMSGSIZE, -EFAULT or -EBADMSG. */
+/* Copy @rec to the user, with additional @flags. Returns its size, -EMSGSIZE, -EFAULT or -EBADMSG. */
 ssize_t kbr_record_copy(const struct kbr_record *rec, s32 partition, s32 leader_epoch, u32 flags, struct iov_iter *to)
 {
 	struct kbroker_record user;
@@ -104,14 +95,11 @@ ssize_t kbr_record_copy(const struct kbr_record *rec, s32 partition, s32 leader_
 	return size;
 }
 
-/**
- * kbr_record_read() - the next record
- * @open: the open
- * @to: where the user reads to
+/*
+ * Read the next record.
  *
- * Context: reader lock held. Return: its size; 0 nothing to read now;
- * -EMSGSIZE it does not fit; -EFAULT; kbr_reader_next()'s errors. After an
- * error it is still the next record.
+ * Context: reader lock held. Return: its size; 0 nothing to read now; -EMSGSIZE it does not fit; -EFAULT;
+ * kbr_reader_next()'s errors. After an error it is still the next record.
  */
 ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to)
 {
@@ -127,7 +115,7 @@ ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to)
 	return ret;
 }
 
-/* R1 to R3 of the ABI, as far as the struct alone tells. */
+/* Check R1 to R3 of the ABI, as far as they concern only the struct. */
 static int kbr_record_check(const struct kbroker_record *user, size_t count)
 {
 	u64 sum = (u64)sizeof(*user) + user->key_len + user->value_len + user->headers_len;
@@ -147,11 +135,7 @@ static int kbr_record_check(const struct kbroker_record *user, size_t count)
 	return 0;
 }
 
-/*
- * Turn the device's headers at @buf into Kafka's, in place: below 2^27 bytes a
- * variable-length number takes four bytes at most, as many as a fixed one.
- * Return: bytes they have now, or -EINVAL.
- */
+/* Re-encode the headers for Kafka in place, as no varint here exceeds 4 bytes. Returns the new size or -EINVAL. */
 static ssize_t kbr_record_pack_headers(u8 *buf, size_t len, u32 count)
 {
 	const u8 *from = buf, *end = buf + len;
@@ -182,24 +166,6 @@ static ssize_t kbr_record_pack_headers(u8 *buf, size_t len, u32 count)
 	return from == end ? to - buf : -EINVAL;
 }
 
-/* MurmurHash2 with the seed of Kafka's Java client, which also drops the sign */
-static u32 kbr_record_hash_key(const u8 *key, u32 len)
-{
-	const u32 m = 0x5bd1e995;
-	u32 hash = 0x9747b28c ^ len, word, i;
-
-	for (; len >= 4; len -= 4, key += 4) {
-		word = get_unaligned_le32(key) * m;
-		hash = hash * m ^ (word ^ word >> 24) * m;
-	}
-	for (i = 0; i < len; i++)
-		hash ^= key[i] << 8 * i;
-	if (len)
-		hash *= m;
-	hash = (hash ^ hash >> 13) * m;
-	return (hash ^ hash >> 15) & S32_MAX;
-}
-
 /* R2, R2a: the partition that a record asks for, or NULL. Its key is in the writer's stage. */
 static struct kbr_partition *kbr_record_pick(struct kbr_open *open, const struct kbroker_record *user)
 {
@@ -209,7 +175,7 @@ static struct kbr_partition *kbr_record_pick(struct kbr_open *open, const struct
 		if (open->part || partition >= 0)
 			return NULL;
 		if (!(user->flags & KBROKER_RECORD_NULL_KEY))
-			partition = kbr_record_hash_key(open->writer.stage, user->key_len) %
+			partition = (kbr_murmur2(open->writer.stage, user->key_len) & S32_MAX) %
 				    kbr_topic_partitions(kbr_open_topic(open));
 	}
 	if (partition < 0)
@@ -222,8 +188,8 @@ static struct kbr_partition *kbr_record_pick(struct kbr_open *open, const struct
 /**
  * kbr_record_write() - append one record
  * @open: the open
- * @from: what the user writes
- * @write: how; where it went
+ * @from: the user's bytes
+ * @write: the write's options; receives where the record went
  *
  * Context: writer lock held. Return: its size; -EINVAL, -EMSGSIZE, -ETIME as
  * the ABI says; -EFAULT; -ENOMEM; kbr_writer_append()'s errors.
@@ -249,12 +215,12 @@ ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kb
 	err = kbr_record_check(&user, count);
 	if (err)
 		return err;
-	/* Packed it is smaller, but never by more than its fixed lengths. */
+	/* Refuse an oversized record before copying it: encoding saves at most the headers' fixed length fields. */
 	rest = count - sizeof(user);
 	if (rest - min(rest, (size_t)user.headers_count * sizeof(struct kbroker_header)) >
 	    batch_max)
 		return -EMSGSIZE;
-	/* Never NULL: an empty key is not a null one. */
+	/* Reserve at least one byte, so that an empty key gets a non-NULL pointer and differs from a null key. */
 	err = kbr_writer_reserve_stage(writer, max_t(size_t, rest, 1), 0);
 	if (err)
 		return err;
@@ -289,7 +255,7 @@ ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kb
 	err = kbr_batch_builder_add(&bld, &rec);
 	if (err)
 		return err;
-	/* The topic's rules (keys, timestamps) are validation's business. */
+	/* The partition's validation enforces the topic's rules for keys and timestamps. */
 	produce.buf = writer->buf;
 	produce.len = kbr_batch_builder_finish(&bld);
 	err = kbr_writer_append(open, part, &produce, write);

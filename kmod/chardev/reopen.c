@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Lets a program that has a device open for writing continue after a restart of the
- * broker: P12 of the ABI.
+ * Lets a program that has a device open for writing continue after a restart of the broker: P12 of the ABI.
  *
  * After its restart the broker is a new object with new topics. So the file gets a new
  * struct kbr_open, which takes over the writer's settings and its unfinished line. Calls
@@ -12,7 +11,6 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "chardev/open.h"
 
@@ -35,7 +33,7 @@ module_param_cb(writers_wait, &kbr_reopen_param_ops, &kbr_reopen_wait, 0644);
 MODULE_PARM_DESC(writers_wait,
 		 "open writers wait for a stopped broker to return; N ends such waits, to unload the module");
 
-/* Does the caller's topic live on in @broker? A reference; or ERR_PTR(-ENODEV). */
+/* Find topic @old in the restarted @broker. Returns a reference, or ERR_PTR(-ENODEV). */
 static struct kbr_topic *kbr_reopen_match(struct kbr_broker *broker, const struct kbr_topic *old)
 {
 	struct kbr_topic *topic = NULL;
@@ -49,10 +47,7 @@ static struct kbr_topic *kbr_reopen_match(struct kbr_broker *broker, const struc
 	return ERR_PTR(-ENODEV);
 }
 
-/*
- * The topic that @old is after a restart: a reference; NULL: its broker is not back yet;
- * ERR_PTR(-ENODEV): it was deleted, or another broker has taken the name.
- */
+/* Get topic @old after a restart. NULL: its broker is not back yet; -ENODEV: the topic or broker is gone for good. */
 static struct kbr_topic *kbr_reopen_find(const struct kbr_topic *old)
 {
 	struct kbr_broker *broker;
@@ -68,7 +63,7 @@ static struct kbr_topic *kbr_reopen_find(const struct kbr_topic *old)
 	return topic;
 }
 
-/* The same, but waits as long as a write may take. */
+/* Like kbr_reopen_find(), but wait up to delivery.timeout.ms for the broker to return. */
 static struct kbr_topic *kbr_reopen_await(const struct kbr_topic *old)
 {
 	long left = msecs_to_jiffies(min_t(s64, READ_ONCE(old->config.delivery_timeout_ms), INT_MAX));
@@ -87,7 +82,7 @@ static struct kbr_topic *kbr_reopen_await(const struct kbr_topic *old)
 	return topic;
 }
 
-/* Was everything committed that writes through @old did not wait for? Its broker has stopped. */
+/* Were all writes through @old that did not wait for acks committed before its broker stopped? */
 static bool kbr_reopen_all_committed(struct kbr_open *old)
 {
 	const struct kbr_written *written;
@@ -104,7 +99,7 @@ static bool kbr_reopen_all_committed(struct kbr_open *old)
 	return true;
 }
 
-/* What the writer had, but for what it wrote: that is on the disk, or it was told. */
+/* Move the writer's settings and unfinished line to @open. Of earlier writes, only a possible loss carries over. */
 static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 {
 	struct kbr_writer *writer = &open->writer, *from = &old->writer;
@@ -121,9 +116,9 @@ static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 	writer->pending_tgid = from->pending_tgid;
 	writer->killed_tgid = from->killed_tgid;
 	from->pending = 0;
-	/* It has ended, and must be left before more is written. */
+	/* The transaction has ended, but the program must leave it explicitly before it can write again. */
 	kbr_devtxn_move(&from->txn_member, &writer->txn_member);
-	/* W5: only a clean stop has synced what flush.policy=async had committed. */
+	/* W5: with flush.policy=async, committed records are certain to be on disk only after a clean stop. */
 	writer->lost = from->lost || (from->unsettled && (!kbr_open_topic(open)->broker->clean ||
 							  !kbr_reopen_all_committed(old)));
 	writer->unsettled = writer->lost;
@@ -167,16 +162,15 @@ static int kbr_reopen_move(struct kbr_open **slot, struct kbr_open *old, struct 
 	if (!err) {
 		kbr_reopen_take_over(open, old);
 		open->former = old;
-		smp_store_release(slot, open);	/* whoever follows it finds it complete */
+		smp_store_release(slot, open);	/* pairs with kbr_open_current() */
 	}
 out:
 	mutex_unlock(&old->writer.lock);
 	return err;
 }
 
-/**
- * kbr_file_is_patient() - do its calls wait for a broker that restarts?
- * @file: an open device
+/*
+ * Do calls on @file wait for a broker that restarts?
  *
  * The runtimes of some languages set O_NONBLOCK on every file, so the flag alone does not say that the
  * program can handle the error.
@@ -188,7 +182,7 @@ bool kbr_file_is_patient(const struct file *file)
 	return !(file->f_flags & O_NONBLOCK) || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
 }
 
-/** kbr_open_is_left() - was its topic deleted, or does its broker stop? Then its writes fail, ENODEV */
+/** kbr_open_is_left() - true if the topic was deleted or the broker is stopping, so writes fail with ENODEV */
 bool kbr_open_is_left(const struct kbr_open *open)
 {
 	const struct kbr_topic *topic = kbr_open_topic(open);
@@ -197,14 +191,13 @@ bool kbr_open_is_left(const struct kbr_open *open)
 }
 
 /**
- * kbr_open_reopen() - continue at the broker after its restart
+ * kbr_open_reopen() - switch a file to its broker's new instance after a restart
  * @slot: the file's open, which is replaced
  * @wait: wait until the broker runs, for delivery.timeout.ms at most
  *
  * For opens that only write: readers see the end of the file.
  *
- * Return: 0; -ENODEV the topic or its broker is gone; -ERESTARTSYS; as
- * kbr_handle_add().
+ * Return: 0; -ENODEV the topic or its broker is gone; -ERESTARTSYS; as kbr_handle_add().
  */
 int kbr_open_reopen(struct kbr_open **slot, bool wait)
 {
@@ -223,4 +216,3 @@ int kbr_open_reopen(struct kbr_open **slot, bool wait)
 	kbr_topic_put(topic);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_reopen);

@@ -5,6 +5,26 @@
 #include "broker/replica.h"
 #include "chardev/open.h"
 
+/* E4: a follower learns of a commit later than the writer does, so it asks its leader for the end. */
+static int kbr_snapshot_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds)
+{
+	enum kbroker_replica_role role;
+	struct kbr_remote_bounds leader;
+	struct kbr_replica_state state;
+	int err = -ESTALE;
+
+	if (!kbr_replica_leads(part) && kbr_replica_knows_bounds(part) && kbr_replica_get(part, &state, &role) &&
+	    state.leader >= 0)
+		err = kbr_remote_get_bounds(part, &leader);
+	if (err == -ESTALE)
+		return kbr_reader_get_bounds(part, bounds);
+	if (err)
+		return err == -EINTR ? -ERESTARTSYS : err;
+	err = kbr_reader_get_bounds(part, bounds);
+	bounds->stable = max(bounds->stable, leader.stable);
+	return err;
+}
+
 /* E1, E4. The reader begins at a known offset, so that it counts the records that retention takes from it. */
 int kbr_snapshot_open(struct kbr_open *open)
 {
@@ -23,7 +43,7 @@ int kbr_snapshot_open(struct kbr_open *open)
 	}
 	for (i = 0; !err && i < reader->ends_count; i++) {
 		part = kbr_open_partition(open, i);
-		err = kbr_reader_get_bounds(part, &bounds);
+		err = kbr_snapshot_get_bounds(part, &bounds);
 		if (err)
 			break;
 		if (kbr_partition_is_lost(part) && kbr_replica_knows_bounds(part)) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Transactions: their descriptors, and the writes of opens that have joined one; T4 to
- * T14 of the ABI. devtxns/devtxn.h explains what is behind them.
+ * Transaction descriptors, and the writes of opens that have joined a transaction: T4 to T14 of the ABI.
+ * devtxns/devtxn.h explains device transactions.
  */
 #include <linux/anon_inodes.h>
 #include <linux/file.h>
@@ -10,7 +10,6 @@
 #include <linux/seq_file.h>
 #include <linux/uaccess.h>
 
-#include "base/kunit.h"
 #include "chardev/open.h"
 #include "devtxns/devtxn_write.h"
 
@@ -108,7 +107,7 @@ static int kbr_txn_set_member(struct kbr_open *open, struct kbr_devtxn *txn)
 	return err;
 }
 
-/* A descriptor for @file, a transaction that @open has joined then; or an error */
+/* Make @open join the transaction @file, and install a descriptor for @file. Returns it, or an error. */
 static int kbr_txn_publish(struct kbr_open *open, struct file *file)
 {
 	int fd = get_unused_fd_flags(O_CLOEXEC);
@@ -136,7 +135,7 @@ long kbr_open_begin_txn(struct kbr_open *open, void __user *arg)
 		return -EFAULT;
 	if (params.flags)
 		return -EINVAL;
-	/* Most of what may be wrong is known before the coordinator is asked. */
+	/* Check the open first, so that most errors are found without asking the coordinator. */
 	if (mutex_lock_interruptible(&open->writer.lock))
 		return -ERESTARTSYS;
 	ret = kbr_txn_check_member(&open->writer, true);
@@ -157,7 +156,7 @@ long kbr_open_begin_txn(struct kbr_open *open, void __user *arg)
 	return ret;
 }
 
-/* The transaction that @file is, or that this open has joined: a reference, or NULL */
+/* Get the transaction that @file is, or that the device @file has joined. Returns a reference, or NULL. */
 static struct kbr_devtxn *kbr_txn_of(struct file *file)
 {
 	struct kbr_open *open = kbr_open_of(file);
@@ -208,7 +207,6 @@ void kbr_open_fail_txn(struct kbr_open *open, int err)
 		kbr_devtxn_fail(txn, err);
 	rcu_read_unlock();
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_fail_txn);
 
 /* ---- writes ---- */
 
@@ -244,7 +242,7 @@ int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 	case -EILSEQ:
 	case -EUNATCH:
 	case -ENOTCONN:
-		return -ECANCELED;	/* the time is over, or an administrator has aborted it */
+		return -ECANCELED;	/* the transaction timed out, or an administrator aborted it */
 	default:
 		return err;
 	}

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The writer of an open device: its buffers, the append, fsync, and what a
- * later call still has to report, such as the failure of a write that did not
- * wait for its acks.
+ * The writer of an open device: its buffers, the append, fsync, and what a later call still has to report, such as the
+ * failure of a write that did not wait for its acks.
  *
- * This file does not know the formats: lines.c, record.c and batch.c build the
- * batches.
+ * This file does not know the formats: lines.c, record.c and batch.c build the batches.
  */
 #include <linux/log2.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 
@@ -29,9 +26,8 @@ void kbr_open_init_writer(struct kbr_open *open)
 	writer->last.log_append_time = -1;
 	writer->txn_member.pending = &writer->pending;
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_init_writer);
 
-/** kbr_open_destroy_writer() - free what the writing side has; nobody uses the open any more */
+/** kbr_open_destroy_writer() - free the writing side of an open that has no users left */
 void kbr_open_destroy_writer(struct kbr_open *open)
 {
 	struct kbr_writer *writer = &open->writer;
@@ -48,7 +44,6 @@ void kbr_open_destroy_writer(struct kbr_open *open)
 		__free_page(writer->page);
 	mutex_destroy(&writer->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_open_destroy_writer);
 
 static int kbr_writer_grow(u8 **buf, size_t *size, size_t want, size_t keep)
 {
@@ -56,7 +51,7 @@ static int kbr_writer_grow(u8 **buf, size_t *size, size_t want, size_t keep)
 
 	if (*size >= want)
 		return 0;
-	/* kmalloc would round it up anyway; grown in steps, large ones pay off. */
+	/* Round up as the allocator would, so that small increases need no new allocation. */
 	want = want <= PAGE_SIZE ? roundup_pow_of_two(max_t(size_t, want, 256)) :
 				   PAGE_ALIGN(want);
 	new = kvmalloc(want, GFP_KERNEL_ACCOUNT);
@@ -70,32 +65,19 @@ static int kbr_writer_grow(u8 **buf, size_t *size, size_t want, size_t keep)
 	return 0;
 }
 
-/**
- * kbr_writer_reserve() - have @size bytes in writer.buf
- * @writer: the writing side
- * @size: at most a batch or a batch-format write, which the caller bounds
- * @keep: bytes of it that are needed still
- *
- * Context: writer lock held. Return: 0 or -ENOMEM (the buffer stays).
- */
+/** kbr_writer_reserve() - grow writer.buf to @size bytes, preserving the first @keep; 0 or -ENOMEM. Lock held */
 int kbr_writer_reserve(struct kbr_writer *writer, size_t size, size_t keep)
 {
 	return kbr_writer_grow(&writer->buf, &writer->size, size, keep);
 }
 
-/** kbr_writer_reserve_stage() - the same for writer.stage */
+/** kbr_writer_reserve_stage() - grow writer.stage, like kbr_writer_reserve() */
 int kbr_writer_reserve_stage(struct kbr_writer *writer, size_t size, size_t keep)
 {
 	return kbr_writer_grow(&writer->stage, &writer->stage_size, size, keep);
 }
 
-/**
- * kbr_writer_reserve_page() - have writer.page
- * @writer: the writing side
- *
- * Copying from the user to a page needs no look at what kind of memory it is.
- * Context: writer lock held. Return: its address, or NULL without memory.
- */
+/** kbr_writer_reserve_page() - allocate writer.page, a faster copy target; its address or NULL. Writer lock held */
 void *kbr_writer_reserve_page(struct kbr_writer *writer)
 {
 	if (unlikely(!writer->page)) {
@@ -106,7 +88,7 @@ void *kbr_writer_reserve_page(struct kbr_writer *writer)
 	return page_address(writer->page);
 }
 
-/** kbr_writer_trim() - give back what only a huge write needed; writer lock held */
+/** kbr_writer_trim() - free the buffers if a huge write has enlarged them; writer lock held */
 void kbr_writer_trim(struct kbr_writer *writer)
 {
 	if (writer->size > KBR_OPEN_KEEP_BYTES) {
@@ -121,7 +103,7 @@ void kbr_writer_trim(struct kbr_writer *writer)
 	}
 }
 
-/** kbr_writer_batch_max() - most bytes of one batch; any context */
+/** kbr_writer_batch_max() - the size limit for one batch; any context */
 size_t kbr_writer_batch_max(const struct kbr_open *open)
 {
 	const struct kbr_log_config *config = &kbr_open_topic(open)->config.log;
@@ -142,7 +124,7 @@ struct kbr_partition *kbr_writer_pick(struct kbr_open *open)
 	return kbr_topic_pick(kbr_open_topic(open));
 }
 
-/* Room to note what is written to @part; done before the append, which is final. */
+/* Get the kbr_written entry for @part. It is allocated before the append, because that cannot be undone. */
 static struct kbr_written *kbr_writer_note(struct kbr_open *open, struct kbr_partition *part)
 {
 	struct kbr_writer *writer = &open->writer;
@@ -164,10 +146,7 @@ static struct kbr_written *kbr_writer_note(struct kbr_open *open, struct kbr_par
 	return &written[index];
 }
 
-/*
- * Another broker leads @part, or did when what waits for it was written: hand it
- * over. Arguments and return as for kbr_writer_append().
- */
+/* Forward the write to the leader of @part. Arguments and return values are those of kbr_writer_append(). */
 static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 			      struct kbr_produce *produce, struct kbr_write *write,
 			      struct kbr_written *written)
@@ -198,11 +177,10 @@ static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 	return 0;
 }
 
-/**
- * kbr_writer_can_commit() - are there a leader and enough replicas for the next write?
- * @open: the open
+/*
+ * Are there a leader and enough replicas for the next write?
  *
- * Of "all" one partition will do: writes take them in turn. Any context but interrupts.
+ * For "all" one partition is enough, since writes rotate among them. Any context but interrupts.
  */
 bool kbr_writer_can_commit(struct kbr_open *open)
 {
@@ -227,13 +205,12 @@ bool kbr_writer_can_commit(struct kbr_open *open)
 /**
  * kbr_writer_append_now() - append what @produce holds to @part
  * @open: the open
- * @part: where to
+ * @part: the target partition
  * @produce: buf, len and, for our own batches, trusted and verdict are set
- * @write: how; on success, where it went
+ * @write: the write's options; on success, receives where the records went
  *
  * Context: writer lock held. Waits for no acks.
- * Return: 0; -ERESTARTSYS a signal came first; else kbr_partition_produce()'s
- * errors; nothing was appended then.
+ * Return: 0; -ERESTARTSYS a signal came first; else kbr_partition_produce()'s errors; nothing was appended then.
  */
 int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 			  struct kbr_produce *produce, struct kbr_write *write)
@@ -254,7 +231,7 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 		return kbr_writer_forward(open, part, produce, write, written);
 	write->began = local_clock();
 	err = kbr_partition_produce(part, produce);
-	/* It has just lost the leadership. */
+	/* This broker has just lost the leadership. */
 	if (unlikely(err == -EREMOTE))
 		return kbr_writer_forward(open, part, produce, write, written);
 	if (err)
@@ -283,11 +260,11 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 }
 
 /**
- * kbr_writer_append_one() - append a batch of one record, made by lines.c, where it is its turn
+ * kbr_writer_append_one() - append a single-record batch from lines.c to the open's next partition
  * @open: the open
- * @buf: room for the header, and the record, which has the time of now
+ * @buf: space for the batch header, followed by the record, which gets the current time
  * @size: bytes of both
- * @write: how; where it went
+ * @write: the write's options; receives where the record went
  *
  * Context and return: as kbr_writer_append().
  */
@@ -324,10 +301,10 @@ int kbr_writer_append_one(struct kbr_open *open, void *buf, size_t size, struct 
 }
 
 /**
- * kbr_writer_append_built() - finish the batch in @bld and append it where it is its turn
+ * kbr_writer_append_built() - finish the batch in @bld and append it to the open's next partition
  * @open: the open
- * @write: how; where it went
- * @bld: records with null keys and the time of now, made by lines.c
+ * @write: the write's options; receives where the records went
+ * @bld: records from lines.c, with null keys and the current time
  *
  * Context and return: as kbr_writer_append().
  */
@@ -355,8 +332,8 @@ int kbr_writer_append_built(struct kbr_open *open, struct kbr_batch_builder *bld
  * @buf: the line so far
  * @len: its bytes
  *
- * Many programs, shells among them, do not look at what close() says. Of "all" any
- * partition will do: they share a disk. Nothing is known of another broker's.
+ * The check comes early because many programs, including shells, ignore errors of close(). For "all" any partition will
+ * do, since they share a disk. Another broker's disk is not checked.
  *
  * Context: writer lock held. Return: 0, -ENOSPC, or another error of the log.
  */
@@ -374,8 +351,7 @@ int kbr_writer_check_room(struct kbr_open *open, const void *buf, size_t len)
  * @open: the open
  * @write: the write; its caller believes that nothing was taken
  *
- * Context: may sleep; no lock held. Who is killed while waiting for the lock
- * loses the line in flush().
+ * Context: may sleep; no lock held. If the caller is killed while it waits for the lock, flush() drops the line.
  */
 void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *write)
 {
@@ -390,12 +366,8 @@ void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *writ
 	}
 	mutex_unlock(&writer->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_drop_pending);
 
-/*
- * Did records that a write did not wait for get lost? Told once: the entry
- * then has nothing to wait for any more.
- */
+/* Return an error if records of a write that did not wait were lost. The loss is reported only once. */
 static int kbr_written_check(struct kbr_written *written, struct kbr_partition *part)
 {
 	int err = 0;
@@ -414,19 +386,14 @@ static int kbr_written_check(struct kbr_written *written, struct kbr_partition *
 	return err;
 }
 
-/* May something that a write did not wait for still be lost? */
+/* Is the outcome of a write that did not wait for its acks still unknown? */
 static bool kbr_written_is_open(const struct kbr_written *written)
 {
 	return written->unsettled ||
 	       (written->forwarded && !kbr_forwarded_fate(written->forwarded));
 }
 
-/**
- * kbr_writer_check() - report the loss of earlier writes that did not wait
- * @open: the open
- *
- * Context: writer lock held. Return: 0 or, once, -EIO or as kbr_forwarded_fate().
- */
+/** kbr_writer_check() - report once the loss of writes that did not wait: -EIO or a forwarding error; lock held */
 int kbr_writer_check(struct kbr_open *open)
 {
 	struct kbr_writer *writer = &open->writer;
@@ -446,13 +413,12 @@ int kbr_writer_check(struct kbr_open *open)
 	writer->unsettled = unsettled;
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_check);
 
 /**
- * kbr_writer_settle() - wait for what a write asked for
+ * kbr_writer_settle() - wait for the acks, and the sync, that a write requires
  * @open: the open
- * @write: how; where it went
- * @dsync: it is to be on stable storage
+ * @write: the write's options, and where its records went
+ * @dsync: also wait until the records are on stable storage
  *
  * Context: no lock held; only a fatal signal ends the wait.
  * Return: 0; -ETIMEDOUT, -EIO, -ENODEV, -EINTR (fatal); as kbr_forwarded_fate().
@@ -469,10 +435,10 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 		kbr_write_count(write);
 		return 0;
 	}
-	/* What its leader acknowledged is as durable as the topic wants it. */
+	/* The leader's acknowledgement already gives the durability that the topic is configured for. */
 	if (unlikely(write->forwarded))
 		return kbr_forwarded_wait(write->part, write->forwarded);
-	/* flush.policy=async: it is committed already */
+	/* Fast path: with flush.policy=async the records are usually committed already. */
 	if (all && kbr_partition_hw(write->part) > write->last &&
 	    !kbr_partition_lost(write->part, write->last, write->failures))
 		all = false;
@@ -485,9 +451,8 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 		kbr_write_count(write);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_settle);
 
-/* One partition of fsync. The lock is not held over the wait. */
+/* Do fsync's work for one partition. The lock is not held while waiting. */
 static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_partition *part = kbr_open_partition(open, index);
@@ -506,7 +471,7 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	forwarded = written->forwarded;
 	err = kbr_written_check(written, part);
 	mutex_unlock(&writer->lock);
-	/* It stays as long as the open. */
+	/* @forwarded is safe to use without the lock, because it lives as long as the open. */
 	if (forwarded) {
 		if (kbr_forwarded_wait(part, forwarded) == -EINTR)
 			return -EINTR;
@@ -515,14 +480,14 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	if (err || !end)
 		return err;
 	err = kbr_partition_sync(part, end, failures);
-	/* In a cluster what is on this disk is committed once the others have it, too. */
+	/* In a cluster, synced records are committed only once the other replicas have them too. */
 	if (!err && unlikely(part->replicas))
 		err = kbr_partition_wait_acks(part, end - 1, failures,
 					      READ_ONCE(part->topic->config.delivery_timeout_ms));
 	if (err == -EREMOTE && kbr_partition_lost(part, end - 1, failures))
 		err = -EIO;
 	if (err == -EIO && !mutex_lock_killable(&writer->lock)) {
-		/* Told once: there is nothing left to wait for. */
+		/* Report the loss only once: forget the lost records. */
 		written = &writer->written[index];
 		if (written->end == end) {
 			written->end = 0;
@@ -533,12 +498,11 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	return err;
 }
 
-/**
- * kbr_writer_sync() - wait until everything written through the open is committed, and on stable storage
- * @open: the open
+/*
+ * Wait until everything written through the open is committed, and on stable storage.
  *
- * Context: no lock held. Return: 0, or the first error of any partition. The
- * loss of records is told once, so a signal leaves the later ones alone.
+ * Context: no lock held. Return: 0, or the first error of any partition. The loss of records is reported only once, so
+ * after a signal the remaining partitions are left unchecked.
  */
 int kbr_writer_sync(struct kbr_open *open)
 {
@@ -553,7 +517,6 @@ int kbr_writer_sync(struct kbr_open *open)
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_sync);
 
 /**
  * kbr_writer_close() - make the unfinished line a record, and wait for it as a write does
@@ -585,7 +548,6 @@ int kbr_writer_close(struct kbr_open *open)
 	kbr_write_end(&write);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_close);
 
 /** kbr_writer_end() - one past the last record written to @index, or -1; writer lock held */
 s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
@@ -596,4 +558,3 @@ s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
 		return -1;
 	return writer->written[index].end;
 }
-KBR_EXPORT_IF_KUNIT(kbr_writer_end);

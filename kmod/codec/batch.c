@@ -6,11 +6,8 @@
 #include <linux/errno.h>
 #include <linux/limits.h>
 #include <linux/overflow.h>
-#include <linux/string.h>
-#include <linux/types.h>
 #include <asm/byteorder.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/batch_header.h"
@@ -22,7 +19,7 @@ enum kbr_batch_fault kbr_batch_read_header(struct kbr_batch *batch, const void *
 	u32 length = be32_to_cpu(wire->length);
 	s64 last;
 
-	/* magic first: older formats have other fields after it */
+	/* Check the magic first, because older formats have different fields after it. */
 	if (wire->magic != KBR_BATCH_MAGIC)
 		return KBR_FAULT_MAGIC;
 	if (length < KBR_BATCH_LENGTH_MIN || length > KBR_BATCH_BYTES_MAX - KBR_BATCH_PREFIX_LEN)
@@ -41,12 +38,12 @@ enum kbr_batch_fault kbr_batch_read_header(struct kbr_batch *batch, const void *
 	batch->base_sequence = (s32)be32_to_cpu(wire->base_sequence);
 	batch->records_count = (s32)be32_to_cpu(wire->records_count);
 
-	/* the offset after the last one must exist too: it is the next append's */
+	/* The offset after the last record must be representable, because the next append uses it. */
 	if (batch->base_offset < 0 || batch->last_offset_delta < 0 ||
 	    check_add_overflow(batch->base_offset, (s64)batch->last_offset_delta, &last) ||
 	    last == S64_MAX)
 		return KBR_FAULT_BASE_OFFSET;
-	/* compaction removes records and never adds any */
+	/* Compaction may leave fewer records than offsets, but never more. */
 	if (batch->records_count < 0 ||
 	    (s64)batch->records_count > (s64)batch->last_offset_delta + 1)
 		return KBR_FAULT_COUNT;
@@ -59,7 +56,6 @@ int kbr_batch_decode(struct kbr_batch *batch, const void *buf, size_t len)
 		return -ENODATA;
 	return kbr_batch_read_header(batch, buf) == KBR_FAULT_NONE ? 0 : -EBADMSG;
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_decode);
 
 void kbr_batch_encode_header(const struct kbr_batch *batch, void *buf)
 {
@@ -79,13 +75,11 @@ void kbr_batch_encode_header(const struct kbr_batch *batch, void *buf)
 	wire->base_sequence = cpu_to_be32((u32)batch->base_sequence);
 	wire->records_count = cpu_to_be32((u32)batch->records_count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_encode_header);
 
 u32 kbr_batch_crc(const void *buf, size_t size)
 {
 	return kbr_crc32c(0, buf + KBR_BATCH_CRC_START, size - KBR_BATCH_CRC_START);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_crc);
 
 void kbr_batch_seal(void *buf, size_t size)
 {
@@ -93,7 +87,6 @@ void kbr_batch_seal(void *buf, size_t size)
 
 	wire->crc = cpu_to_be32(kbr_batch_crc(buf, size));
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_seal);
 
 void kbr_batch_seal_header(void *header, const void *records, size_t len)
 {
@@ -103,7 +96,6 @@ void kbr_batch_seal_header(void *header, const void *records, size_t len)
 
 	wire->crc = cpu_to_be32(kbr_crc32c(crc, records, len));
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_seal_header);
 
 int kbr_batch_check_crc(const void *buf, size_t size)
 {
@@ -113,7 +105,6 @@ int kbr_batch_check_crc(const void *buf, size_t size)
 		return -EBADMSG;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_check_crc);
 
 void kbr_batch_stamp(void *buf, s64 base_offset, s32 leader_epoch)
 {
@@ -122,7 +113,6 @@ void kbr_batch_stamp(void *buf, s64 base_offset, s32 leader_epoch)
 	wire->base_offset = cpu_to_be64((u64)base_offset);
 	wire->leader_epoch = cpu_to_be32((u32)leader_epoch);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_stamp);
 
 void kbr_batch_set_append_time(void *buf, size_t size, s64 now_ms)
 {
@@ -131,7 +121,6 @@ void kbr_batch_set_append_time(void *buf, size_t size, s64 now_ms)
 	wire->attributes |= cpu_to_be16(KBR_BATCH_APPEND_TIME);
 	kbr_batch_set_max_timestamp(buf, size, now_ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_set_append_time);
 
 void kbr_batch_set_max_timestamp(void *buf, size_t size, s64 max_timestamp)
 {
@@ -140,4 +129,3 @@ void kbr_batch_set_max_timestamp(void *buf, size_t size, s64 max_timestamp)
 	wire->max_timestamp = cpu_to_be64((u64)max_timestamp);
 	kbr_batch_seal(buf, size);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_set_max_timestamp);

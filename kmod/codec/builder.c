@@ -8,7 +8,6 @@
 #include <linux/string.h>
 #include <linux/types.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/record.h"
@@ -25,14 +24,13 @@ void kbr_batch_builder_init(struct kbr_batch_builder *bld, void *buf, size_t siz
 		.max_timestamp = -1,
 	};
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_builder_init);
 
 static s32 kbr_record_len_field(const void *bytes, u32 len)
 {
 	return bytes ? (s32)len : -1;
 }
 
-/* bytes of the record after its length field */
+/* The size of a record without its length field */
 static size_t kbr_record_body_size(const struct kbr_record *rec, s32 delta, s64 ts_delta)
 {
 	return 1 + kbr_varlong_size(ts_delta) + kbr_varint_size(delta) +
@@ -47,7 +45,6 @@ size_t kbr_record_size(const struct kbr_record *rec, s32 delta, s64 ts_delta)
 
 	return kbr_varint_size((s32)body) + body;
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_size);
 
 static __always_inline u8 *kbr_record_put_bytes(u8 *p, const u8 *bytes, u32 len)
 {
@@ -60,7 +57,7 @@ static __always_inline u8 *kbr_record_put_bytes(u8 *p, const u8 *bytes, u32 len)
 	return p + len;
 }
 
-/* Everything after the length field */
+/* Write a record without its length field. */
 static __always_inline u8 *kbr_record_put_body(u8 *p, const struct kbr_record *rec, s32 delta,
 					       s64 ts_delta)
 {
@@ -147,7 +144,6 @@ int kbr_batch_builder_add(struct kbr_batch_builder *bld, const struct kbr_record
 		return 0;
 	return kbr_batch_builder_add_other(bld, rec);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_builder_add);
 
 size_t kbr_batch_builder_close(struct kbr_batch_builder *bld, struct kbr_batch *batch)
 {
@@ -174,4 +170,3 @@ size_t kbr_batch_builder_finish(struct kbr_batch_builder *bld)
 
 	return kbr_batch_builder_close(bld, &batch);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_builder_finish);

@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /*
- * Removes from a batch the records that compaction drops, in two steps: the first
- * asks for each record whether it stays, the second writes those that do. Most
- * batches need only the first.
+ * Removes superseded records from a batch in two steps: the first decides for each record whether it is kept,
+ * and the second writes the kept records. Most batches need only the first step.
  */
 #include <linux/errno.h>
 #include <linux/limits.h>
 #include <linux/minmax.h>
 #include <linux/overflow.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/clean.h"
 #include "codec/compress/pack.h"
@@ -19,7 +16,7 @@
 #include "codec/record.h"
 #include "codec/varint.h"
 
-/* What a batch keeps of its attributes */
+/* The attributes that a rewritten batch keeps */
 #define KBR_CLEAN_ATTRIBUTES	(KBR_BATCH_APPEND_TIME | KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL)
 /* A record may grow by this much: nine bytes of its timestamp delta, and one of its length */
 #define KBR_CLEAN_GROWTH	10
@@ -29,11 +26,11 @@
 /**
  * struct kbr_clean_plan - which records of a batch stay
  * @kept: a bit for each record, in the order of the batch
- * @count: number of those that stay
- * @bytes: their size as they are
- * @tombstones: there is one among them
- * @first_timestamp: timestamp of the first one
- * @max_timestamp: the largest, or -1
+ * @count: number of kept records
+ * @bytes: their size before rewriting
+ * @tombstones: a kept record is a tombstone
+ * @first_timestamp: timestamp of the first kept record
+ * @max_timestamp: largest timestamp of the kept records, or -1
  */
 struct kbr_clean_plan {
 	u8 *kept;
@@ -63,15 +60,6 @@ void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer)
 	kbr_scratch_release(&buffer->work);
 	kbr_scratch_release(&buffer->kept);
 	buffer->data = NULL;
-}
-KBR_EXPORT_IF_KUNIT(kbr_clean_buffer_release);
-
-static void kbr_clean_buffer_trim(struct kbr_clean_buffer *buffer)
-{
-	kbr_scratch_trim(&buffer->out);
-	kbr_scratch_trim(&buffer->plain);
-	kbr_scratch_trim(&buffer->work);
-	kbr_scratch_trim(&buffer->kept);
 }
 
 static int kbr_clean_unpack(const struct kbr_batch *batch, const void *buf,
@@ -110,9 +98,8 @@ int kbr_clean_keys(const struct kbr_batch *batch, const void *buf,
 	kbr_unpacked_release(&unpacked);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_keys);
 
-/* Whether the delete horizon of @batch has passed for what is at @offset */
+/* May the tombstone or marker at @offset be removed, because the delete horizon of @batch has passed? */
 static bool kbr_clean_expired(const struct kbr_clean_rules *rules, const struct kbr_batch *batch,
 			      s64 offset)
 {
@@ -125,7 +112,7 @@ static bool kbr_clean_keeps(const struct kbr_clean_rules *rules, const struct kb
 {
 	if (batch->attributes & KBR_BATCH_CONTROL || rec->offset >= rules->mapped_end)
 		return true;
-	/* Written before the topic was compacted. Kafka drops them, although nothing supersedes them. */
+	/* A record without a key predates compaction of the topic. Kafka drops it, but nothing supersedes it. */
 	if (!rec->key)
 		return true;
 	if (!rec->value && kbr_clean_expired(rules, batch, rec->offset))
@@ -143,7 +130,7 @@ static int kbr_clean_plan(const struct kbr_clean_rules *rules, const struct kbr_
 	u32 i;
 	int ret;
 
-	/* the header's count may be anything */
+	/* The header's record count is not trusted, and it determines the allocation below. */
 	if (batch->records_count > unpacked->len / KBR_CLEAN_RECORD_MIN)
 		return -EBADMSG;
 	ret = kbr_scratch_reserve(kept, batch->records_count / 8 + 1);
@@ -166,7 +153,7 @@ static int kbr_clean_plan(const struct kbr_clean_rules *rules, const struct kbr_
 	return ret;
 }
 
-/* Write the records that stay as they are, in as few pieces as possible */
+/* Copy the kept records unchanged, with one memcpy() for each run of them. */
 static ssize_t kbr_clean_copy(const struct kbr_batch *batch, const struct kbr_unpacked *unpacked,
 			      const struct kbr_clean_plan *plan, u8 *dst)
 {
@@ -191,8 +178,8 @@ static ssize_t kbr_clean_copy(const struct kbr_batch *batch, const struct kbr_un
 }
 
 /*
- * Write the records that stay with timestamp deltas for another base, into @size
- * bytes: -EFBIG if there is not enough room, or none for a delta.
+ * Write the kept records with timestamp deltas relative to @base. Returns the length, or -EFBIG if the records
+ * exceed @size or a delta overflows.
  */
 static ssize_t kbr_clean_rebase(const struct kbr_batch *batch, const struct kbr_unpacked *unpacked,
 				const struct kbr_clean_plan *plan, s64 base, u8 *dst, size_t size)
@@ -211,7 +198,7 @@ static ssize_t kbr_clean_rebase(const struct kbr_batch *batch, const struct kbr_
 		if (!kbr_varint_read(&p, end, &len))
 			return -EBADMSG;
 		next = p + (len >> 1);
-		rest = p + 1;	/* the attributes */
+		rest = p + 1;	/* skip the attributes */
 		p = next;
 		if (!(plan->kept[i / 8] & 1 << i % 8))
 			continue;
@@ -242,7 +229,7 @@ static int kbr_clean_seal(const struct kbr_batch *batch, struct kbr_clean_buffer
 	return kbr_batch_decode(&buffer->batch, buffer->data, batch->size);
 }
 
-/* Compress the records in @buffer->plain, whose size is that of @batch */
+/* Compress @buffer->plain into @buffer->out, and change @batch->size to the compressed size. */
 static int kbr_clean_pack(struct kbr_batch *batch, struct kbr_clean_buffer *buffer)
 {
 	const enum kbr_codec codec = kbr_batch_codec(batch);
@@ -257,7 +244,7 @@ static int kbr_clean_pack(struct kbr_batch *batch, struct kbr_clean_buffer *buff
 	dst = buffer->out.data + KBR_BATCH_HEADER_LEN;
 	size = kbr_pack(codec, buffer->plain.data, len, dst, &buffer->work);
 	if (size == -EOPNOTSUPP) {
-		/* Larger, but a superseded record must not stay to save space. */
+		/* Without a compressor, store the records uncompressed rather than keep superseded ones. */
 		batch->attributes &= ~KBR_BATCH_CODEC_MASK;
 		memcpy(dst, buffer->plain.data, len);
 		size = len;
@@ -268,7 +255,7 @@ static int kbr_clean_pack(struct kbr_batch *batch, struct kbr_clean_buffer *buff
 	return 0;
 }
 
-/* Nothing but the header stays */
+/* Reduce the batch to its header. */
 static int kbr_clean_empty(const struct kbr_batch *batch, const void *buf,
 			   struct kbr_clean_buffer *buffer, enum kbr_clean_result *result)
 {
@@ -285,15 +272,15 @@ static int kbr_clean_empty(const struct kbr_batch *batch, const void *buf,
 	err = kbr_clean_seal(&emptied, buffer);
 	if (err)
 		return err;
-	/* it may have been emptied before */
+	/* An earlier pass may have emptied the batch already. */
 	*result = batch->size == emptied.size && !memcmp(buf, buffer->data, emptied.size) ?
 		  KBR_CLEAN_SAME : KBR_CLEAN_EMPTIED;
 	return 0;
 }
 
 /*
- * Write the records that stay, and set the header that goes with them in @cleaned:
- * to where kbr_clean_pack() finds them, or to their place if there is no codec
+ * Write the kept records and fill in their header, @cleaned. The records go to @buffer->plain if they will be
+ * compressed, and otherwise directly to @buffer->out.
  */
 static int kbr_clean_write(const struct kbr_batch *batch, const struct kbr_unpacked *unpacked,
 			   const struct kbr_clean_plan *plan, const struct kbr_clean_times *times,
@@ -306,7 +293,7 @@ static int kbr_clean_write(const struct kbr_batch *batch, const struct kbr_unpac
 	ssize_t len;
 	int err;
 
-	/* no more than what the next reader takes */
+	/* New deltas may enlarge the records, but not beyond the size that readers accept. */
 	if (!times->same)
 		size = min_t(u64, size + (u64)KBR_CLEAN_GROWTH * plan->count,
 			     packed ? KBR_UNPACKED_BYTES_MAX : KBR_BATCH_BYTES_MAX - start);
@@ -332,7 +319,7 @@ static int kbr_clean_write(const struct kbr_batch *batch, const struct kbr_unpac
 	return 0;
 }
 
-/* Whether the batch gets a delete horizon now */
+/* Does the batch get a delete horizon in this pass? */
 static bool kbr_clean_starts_clock(const struct kbr_clean_rules *rules,
 				   const struct kbr_batch *batch, unsigned int flags,
 				   const struct kbr_clean_plan *plan)
@@ -341,11 +328,11 @@ static bool kbr_clean_starts_clock(const struct kbr_clean_rules *rules,
 		return false;
 	if (batch->attributes & KBR_BATCH_CONTROL)
 		return flags & KBR_CLEAN_UNNEEDED || plan->tombstones;
-	/* what a tombstone above the mapped end deletes may still be in the log after this pass */
+	/* A tombstone above the mapped end must wait, because the records that it deletes may survive this pass. */
 	return plan->tombstones && kbr_batch_last_offset(batch) < rules->mapped_end;
 }
 
-/* Write what stays of the records, unless all of them do as they are: then @cleaned has size 0 */
+/* Rewrite the kept records. If the batch needs no change, @cleaned->size is 0. */
 static int kbr_clean_rewrite(const struct kbr_clean_rules *rules, const struct kbr_batch *batch,
 			     unsigned int flags, const struct kbr_unpacked *unpacked,
 			     const struct kbr_clean_plan *plan, struct kbr_clean_buffer *buffer,
@@ -374,13 +361,13 @@ static int kbr_clean_rewrite(const struct kbr_clean_rules *rules, const struct k
 	}
 
 	err = kbr_clean_write(batch, unpacked, plan, &times, buffer, cleaned);
-	/* What stays always fits as it is. Its tombstones then stay, too. */
+	/* With their old deltas the kept records always fit. The batch then gets no new delete horizon. */
 	if (err == -EFBIG)
 		err = complete ? 0 : kbr_clean_write(batch, unpacked, plan, &old, buffer, cleaned);
 	return err;
 }
 
-/* kbr_clean_batch() for a batch whose records are looked at; @left is how many stay */
+/* The part of kbr_clean_batch() that examines the records. *@left is the number of kept records. */
 static int kbr_clean_records(const struct kbr_clean_rules *rules, const struct kbr_batch *batch,
 			     const void *buf, unsigned int flags, struct kbr_clean_buffer *buffer,
 			     enum kbr_clean_result *result, s32 *left)
@@ -417,7 +404,10 @@ int kbr_clean_batch(const struct kbr_clean_rules *rules, const struct kbr_batch 
 	s32 left = 0;
 	int err;
 
-	kbr_clean_buffer_trim(buffer);
+	kbr_scratch_trim(&buffer->out);
+	kbr_scratch_trim(&buffer->plain);
+	kbr_scratch_trim(&buffer->work);
+	kbr_scratch_trim(&buffer->kept);
 	err = kbr_batch_check_crc(buf, batch->size);
 	if (err)
 		return err;
@@ -435,4 +425,3 @@ int kbr_clean_batch(const struct kbr_clean_rules *rules, const struct kbr_batch 
 	*result = KBR_CLEAN_GONE;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_batch);

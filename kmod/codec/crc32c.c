@@ -5,9 +5,7 @@
  */
 #include <linux/limits.h>
 #include <linux/minmax.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/crc32c.h"
 #include "kbr_crc32c.h"
 
@@ -27,7 +25,6 @@ u32 kbr_crc32c(u32 crc, const void *data, size_t len)
 {
 	if (unlikely(len > INT_MAX))
 		return kbr_crc32c_huge(crc, data, len);
-	/* the kernel's does not invert */
+	/* The kernel's crc32c() does not invert its input and output. */
 	return ~kbr_crc32c_update(~crc, data, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_crc32c);

@@ -8,8 +8,8 @@
 #include "codec/dead_letter.h"
 #include "codec/varint.h"
 
-/* Characters of each name that stay before a checksum */
-#define KBR_DEAD_LETTER_NAME_PART	110
+/* A letter's batch exceeds the job's record by less than this. */
+#define KBR_DEAD_LETTER_OWN_BYTES	2048
 
 static bool kbr_dead_letter_plain(char c)
 {
@@ -48,26 +48,52 @@ static void kbr_dead_letter_put_number(struct kbr_wire_writer *w, const char *na
 	kbr_dead_letter_put(w, name, text, sprintf(text, "%lld", number));
 }
 
+/* Copy the headers of @rec so that there are at most @most, and return their number. The last one holds the surplus. */
+static u32 kbr_dead_letter_put_copies(struct kbr_wire_writer *w, const struct kbr_record *rec, u32 most)
+{
+	const u8 *rest = rec->headers, *end = rest + rec->headers_len;
+	struct kbr_header header;
+	u32 i;
+
+	if (rec->headers_count <= most) {
+		kbr_put_raw(w, rec->headers, rec->headers_len);
+		return rec->headers_count;
+	}
+	for (i = 1; i < most; i++)
+		kbr_header_next(&rest, end, &header);
+	kbr_put_raw(w, rec->headers, rest - rec->headers);
+	kbr_dead_letter_put(w, "headers", (const char *)rest, end - rest);
+	return most;
+}
+
 void *kbr_dead_letter_build(const struct kbr_dead_letter *letter, size_t *len)
 {
-	const char *message = letter->rejected ? "rejected by the worker" : "delivery count limit exceeded";
+	const char *message = letter->damaged ? KBR_DEAD_LETTER_DAMAGED :
+			      letter->rejected ? "rejected by the worker" : "delivery count limit exceeded";
+	u32 own = letter->failed_ms ? 8 : 6, copies = KBR_RECORD_HEADERS_MAX - (letter->failed_ms ? own : 0);
 	struct kbr_record rec = letter->rec;
 	struct kbr_batch_builder bld;
 	struct kbr_wire_writer w;
 	void *buf;
 
+	if (letter->failed_ms && kbr_record_size(&rec, 0, 0) > KBR_BATCH_BYTES_MAX - KBR_DEAD_LETTER_OWN_BYTES)
+		rec = (struct kbr_record) { .offset = rec.offset, .timestamp = rec.timestamp };
 	kbr_wire_writer_init(&w, 2 * KBR_BATCH_BYTES_MAX, false);
 	if (rec.headers_len)
-		kbr_put_raw(&w, rec.headers, rec.headers_len);
+		rec.headers_count = kbr_dead_letter_put_copies(&w, &rec, copies);
 	kbr_dead_letter_put(&w, "topic", letter->topic, strlen(letter->topic));
 	kbr_dead_letter_put_number(&w, "partition", letter->partition);
 	kbr_dead_letter_put_number(&w, "offset", rec.offset);
 	kbr_dead_letter_put(&w, "group", letter->group.at, letter->group.len);
 	kbr_dead_letter_put_number(&w, "delivery.count", letter->deliveries);
 	kbr_dead_letter_put(&w, "message", message, strlen(message));
+	if (letter->failed_ms) {
+		kbr_dead_letter_put(&w, "reason", letter->reason.at, letter->reason.len);
+		kbr_dead_letter_put_number(&w, "time", letter->failed_ms);
+	}
 	rec.headers = w.buf;
 	rec.headers_len = w.len;
-	rec.headers_count += 6;
+	rec.headers_count += own;
 	*len = KBR_BATCH_HEADER_LEN + kbr_record_size(&rec, 0, 0);
 	buf = w.err ? NULL : kvmalloc(*len, GFP_KERNEL_ACCOUNT);
 	if (buf) {

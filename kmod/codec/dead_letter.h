@@ -7,19 +7,26 @@
 #include "codec/record.h"
 #include "codec/wire.h"
 
-/* The names of a dead letter's own headers begin with this */
+/* The prefix of the headers that the broker adds to a dead letter */
 #define KBR_DEAD_LETTER_HEADER	"__dlq.errors."
-/* Those of the consumer groups in which "kbroker group redrive" keeps its place begin with this */
+/* The header "message" of a job whose record no replica can read */
+#define KBR_DEAD_LETTER_DAMAGED	"the record is damaged"
+/* A shortened name keeps this many characters of the topic and of the group. */
+#define KBR_DEAD_LETTER_NAME_PART	110
+/* The prefix of the consumer groups in which "kbroker group redrive" stores its position */
 #define KBR_REDRIVE_GROUP	"__redrive:"
 
 /**
- * struct kbr_dead_letter - a job that was given up
- * @rec: its record, as far as it is copied
+ * struct kbr_dead_letter - a record (job) that a share group has failed to process and will not retry
+ * @rec: the parts of the job's record that are copied
  * @topic: its topic
  * @partition: its partition
  * @group: the share group
  * @deliveries: how often it was delivered
- * @rejected: by a worker; else it has reached the limit of deliveries
+ * @rejected: true if a worker rejected the job, false if the job reached the delivery limit
+ * @damaged: no replica can read the job's record
+ * @failed_ms: when the job failed for good; 0 leaves out the headers that 0.3.0 did not write
+ * @reason: the worker's own words, which may be empty
  */
 struct kbr_dead_letter {
 	struct kbr_record rec;
@@ -28,18 +35,24 @@ struct kbr_dead_letter {
 	struct kbr_str group;
 	u16 deliveries;
 	bool rejected;
+	bool damaged;
+	s64 failed_ms;
+	struct kbr_str reason;
 };
 
 /**
  * kbr_dead_letter_topic() - the default topic for dead letters: dlq.TOPIC.GROUP
  *
- * If that is too long, or the group has other characters than letters, digits, "_" and "-", the name is
- * shortened, has "-" for those, and ends with a checksum of both names.
+ * If that name is too long, or the group's name has characters other than letters, digits, "_" and "-", the
+ * name is shortened, such characters become "-", and a checksum of both names is appended.
  */
 void kbr_dead_letter_topic(char name[KBR_TOPIC_NAME_MAX + 1], const char *topic, const struct kbr_str *group);
 /**
- * kbr_dead_letter_build() - a batch with the letter, from kvmalloc(); NULL without memory
- * @len: out: its bytes; 0 if the letter exceeds the limits of a record
+ * kbr_dead_letter_build() - build a batch with the dead letter; kvfree() it. Returns NULL if out of memory.
+ * @len: out: size of the batch; 0 if the dead letter exceeds the limits of a record
+ *
+ * With @letter->failed_ms every job gets a letter. Surplus headers of the job become the value of one header, and the
+ * letter has no copy of a job that is too large for any batch.
  */
 void *kbr_dead_letter_build(const struct kbr_dead_letter *letter, size_t *len);
 

@@ -3,9 +3,7 @@
 #include <asm/byteorder.h>
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/crc32c.h"
 #include "codec/journal.h"
 
@@ -35,9 +33,9 @@ struct kbr_journal_disk_entry {
 } __packed;
 
 /**
- * struct kbr_journal_extent - how far a lap goes
- * @end: position behind its last valid round
- * @previous: position at which its rounds say that the lap before ended; 0: it has no round
+ * struct kbr_journal_extent - the result of scanning a lap
+ * @end: position after the lap's last valid round
+ * @previous: end of the previous lap, as this lap's rounds record it; 0 if this lap has no round
  * @hole: position of the first invalid round before @end, or 0
  */
 struct kbr_journal_extent {
@@ -63,7 +61,6 @@ u64 kbr_journal_marker_parse(const char *name)
 	}
 	return token;
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_marker_parse);
 
 /* Headers and rounds begin with the checksum of their other bytes. */
 static __be32 kbr_journal_crc(const void *buf, u32 len)
@@ -128,8 +125,8 @@ int kbr_journal_read_headers(struct kbr_journal_reader *reader)
 }
 
 /*
- * Read the round at @pos. Return: its length; 0 no valid round begins there; -ENODATA the file ends there;
- * -ERANGE it ends within the round; an error.
+ * Read the round at @pos. Returns its length; 0 if no valid round begins there; -ENODATA if the file ends at
+ * @pos; -ERANGE if the file ends within the round; or another error.
  */
 static ssize_t kbr_journal_read_round(struct kbr_journal_reader *reader, const struct kbr_journal_header *header,
 				      u32 pos)
@@ -149,7 +146,7 @@ static ssize_t kbr_journal_read_round(struct kbr_journal_reader *reader, const s
 	return round->crc == kbr_journal_crc(round, len) ? got : 0;
 }
 
-/* Pass on the entries of the round in the buffer. One that no broker writes makes a hole. */
+/* Pass the entries of the buffered round to the callback. A malformed entry counts as a hole. */
 static int kbr_journal_read_entries(struct kbr_journal_reader *reader, u32 len, struct kbr_journal_extent *extent)
 {
 	const struct kbr_journal_disk_entry *disk;
@@ -243,4 +240,3 @@ int kbr_journal_read(struct kbr_journal_reader *reader)
 			  reader->hole[0] || reader->hole[1];
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_read);

@@ -7,9 +7,7 @@
 #include <linux/limits.h>
 #include <linux/minmax.h>
 #include <linux/overflow.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/record.h"
 #include "codec/record_parse.h"
 #include "codec/varint.h"
@@ -25,9 +23,8 @@ void kbr_record_iter_init(struct kbr_record_iter *it, const struct kbr_batch *ba
 	it->left = batch->records_count;
 	it->head = (struct kbr_record_head){ };
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_iter_init);
 
-/* A length, or -1 (1 in zig-zag form) for null: the bytes that are then at *@p */
+/* Parse a length and that many bytes. A length of -1 (1 in zig-zag form) means null. */
 static __always_inline bool kbr_record_parse_bytes(const u8 **p, const u8 *end,
 						   const u8 **bytes, u32 *bytes_len)
 {
@@ -67,7 +64,6 @@ int kbr_header_next(const u8 **pos, const u8 *end, struct kbr_header *header)
 	*pos = p;
 	return 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_header_next);
 
 void kbr_record_head_learn(struct kbr_record_head *head, u64 ts, s32 delta, s32 left)
 {
@@ -87,10 +83,9 @@ void kbr_record_head_learn(struct kbr_record_head *head, u64 ts, s32 delta, s32 
 	head->step = 2ull << 8 * (at - bytes);
 	head->more = head->bytes & KBR_VARINT_MORE & -head->step;
 	head->fixed = KBR_VARINT_MORE | 0xff | -(head->step >> 1);
-	/* until the offset delta takes another byte */
+	/* The prediction holds until the offset delta needs another byte. */
 	head->left = min_t(s64, left, (1ll << (7 * (end - at) - 1)) - 1 - delta);
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_head_learn);
 
 /* true if @count well-formed headers fill the bytes from @p to @end exactly */
 static bool kbr_record_headers_ok(const u8 *p, const u8 *end, u32 count)
@@ -103,7 +98,7 @@ static bool kbr_record_headers_ok(const u8 *p, const u8 *end, u32 count)
 	return p == end;
 }
 
-/* Lengths are compared in zig-zag form, where what is negative is odd. */
+/* Lengths are checked in zig-zag form, in which negative values are odd. */
 bool kbr_record_parse_rest(const u8 *p, const u8 *end, struct kbr_record *rec)
 {
 	u32 count;
@@ -119,7 +114,6 @@ bool kbr_record_parse_rest(const u8 *p, const u8 *end, struct kbr_record *rec)
 	rec->headers_count = count >> 1;
 	return kbr_record_headers_ok(p, end, count >> 1);
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_parse_rest);
 
 const u8 *kbr_record_parse(const u8 *p, const u8 *end, struct kbr_record *rec, u64 *ts)
 {
@@ -138,7 +132,6 @@ const u8 *kbr_record_parse(const u8 *p, const u8 *end, struct kbr_record *rec, u
 	rec->offset_delta = kbr_varint_unzigzag(delta);
 	return kbr_record_parse_rest(p, end, rec) ? end : NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_parse);
 
 static noinline int kbr_record_next_other(struct kbr_record_iter *it, struct kbr_record *rec)
 {
@@ -174,7 +167,7 @@ static noinline int kbr_record_next_other(struct kbr_record_iter *it, struct kbr
 	return 1;
 }
 
-/* kbr_record_parse_rest(), quickest for a record that has a value and no headers */
+/* kbr_record_parse_rest() with a fast path for a record that has a value and no headers */
 static __always_inline bool kbr_record_read_rest(const u8 *p, const u8 *next,
 						 struct kbr_record *rec)
 {
@@ -206,4 +199,3 @@ int kbr_record_next(struct kbr_record_iter *it, struct kbr_record *rec)
 	kbr_record_iter_step(it, next);
 	return 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_record_next);

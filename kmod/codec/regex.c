@@ -9,29 +9,27 @@
 #include <linux/kernel.h>
 #include <linux/slab.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/regex.h"
 
-/* Instructions of an expression, groups inside each other, and the highest count of a repetition */
+/* Limits on the number of instructions, the nesting of groups, and the count of a repetition */
 #define KBR_REGEX_CODE_MAX	1024
 #define KBR_REGEX_DEPTH_MAX	100
 #define KBR_REGEX_REPEAT_MAX	1000
-/* Stands for all characters that no name has */
+/* This value represents any non-ASCII character. */
 #define KBR_REGEX_FOREIGN	0x80
 #define KBR_REGEX_SET_WORDS	4
 
 enum kbr_regex_op {
-	KBR_REGEX_CHAR,		/* the character @x */
+	KBR_REGEX_CHAR,		/* match the character @x */
 	KBR_REGEX_ANY,
-	KBR_REGEX_SET,		/* a character of set @x */
-	KBR_REGEX_SPLIT,	/* go on at @x, and at @y */
-	KBR_REGEX_JUMP,		/* go on at @x */
-	KBR_REGEX_START,	/* only at the start of the name */
-	KBR_REGEX_END,		/* only at its end */
-	KBR_REGEX_WORD,		/* only between a word character and another one */
-	KBR_REGEX_NO_WORD,	/* only elsewhere */
+	KBR_REGEX_SET,		/* match a character of set @x */
+	KBR_REGEX_SPLIT,	/* continue at both @x and @y */
+	KBR_REGEX_JUMP,		/* continue at @x */
+	KBR_REGEX_START,	/* assert the start of the name */
+	KBR_REGEX_END,		/* assert the end of the name */
+	KBR_REGEX_WORD,		/* assert a word boundary */
+	KBR_REGEX_NO_WORD,	/* assert that there is no word boundary */
 	KBR_REGEX_MATCH,
 };
 
@@ -46,13 +44,13 @@ struct kbr_regex_step {
  * struct kbr_regex - a compiled expression
  * @count: instructions
  * @sets_count: entries of @sets
- * @round: number of the last list
+ * @round: generation number of the current list
  * @code: instructions
- * @seen: the last list that each of them was put on
- * @now: instructions that take the next character
- * @next: the list after that
- * @stack: instructions to be looked at
- * @sets: a bit for each ASCII character
+ * @seen: for each instruction, the @round in which it was last added
+ * @now: the instructions that can consume the next character
+ * @next: the list for the character after that
+ * @stack: work stack of kbr_regex_follow()
+ * @sets: the character sets, each with a bit for every ASCII character
  */
 struct kbr_regex {
 	unsigned int count;
@@ -70,8 +68,8 @@ struct kbr_regex {
  * struct kbr_regex_group - a group that was not closed yet
  * @start: its first instruction
  * @branch: first instruction of the present alternative
- * @jumps: the last jump to its end, plus 1; each has the distance to the one before; 0: none
- * @fold: ignore case behind it
+ * @jumps: index + 1 of the last jump to the group's end, or 0; each jump holds the distance to the previous one
+ * @fold: the case-insensitivity to restore when the group closes
  */
 struct kbr_regex_group {
 	u16 start;
@@ -85,12 +83,12 @@ struct kbr_regex_group {
  * @regex: result
  * @at: next character
  * @end: end of the expression
- * @atom: first instruction of what can be repeated, -1: nothing can
+ * @atom: first instruction of the last atom, which a repetition applies to; -1 none
  * @fold: ignore case
  * @quoted: between \Q and \E
  * @depth: open groups
- * @groups: they; the first one is the whole expression
- * @why: what is wrong
+ * @groups: the open groups; the first is the whole expression
+ * @why: the first error message
  */
 struct kbr_regex_parser {
 	struct kbr_regex *regex;
@@ -123,7 +121,7 @@ static u32 kbr_regex_lower(u32 c)
 
 /* ---- instructions ---- */
 
-/* Room for @count more */
+/* Check that @count more instructions fit, leaving one for the final MATCH. */
 static bool kbr_regex_room(struct kbr_regex_parser *p, unsigned int count)
 {
 	if (p->regex->count + count > KBR_REGEX_CODE_MAX - 1)
@@ -139,7 +137,7 @@ static bool kbr_regex_emit(struct kbr_regex_parser *p, enum kbr_regex_op op, int
 	return true;
 }
 
-/* Move what begins at @at to make room for a split there. */
+/* Insert a SPLIT instruction at index @at. */
 static bool kbr_regex_insert(struct kbr_regex_parser *p, unsigned int at, int x, int y)
 {
 	struct kbr_regex *re = p->regex;
@@ -152,7 +150,7 @@ static bool kbr_regex_insert(struct kbr_regex_parser *p, unsigned int at, int x,
 	return true;
 }
 
-/* An atom: one character, of any kind */
+/* Emit a literal character. A negative operand means that case is ignored. */
 static bool kbr_regex_emit_char(struct kbr_regex_parser *p, u32 c)
 {
 	p->atom = p->regex->count;
@@ -172,7 +170,7 @@ static bool kbr_regex_set_has(const u32 *set, u32 c)
 	return c < KBR_REGEX_FOREIGN && set[c / 32] & (1u << (c % 32));
 }
 
-/* Each letter in both cases */
+/* Add the other case of each letter in @set. */
 static void kbr_regex_set_fold(u32 *set)
 {
 	u32 c, capital;
@@ -194,7 +192,7 @@ static void kbr_regex_set_invert(u32 *set)
 		set[i] = ~set[i];
 }
 
-/* A set takes two characters of the expression at least, so there is room for it. */
+/* A set takes at least two characters of the pattern, so the allocation always has room for it. */
 static bool kbr_regex_emit_set(struct kbr_regex_parser *p, const u32 *set)
 {
 	struct kbr_regex *re = p->regex;
@@ -213,7 +211,7 @@ static bool kbr_regex_next_is(const struct kbr_regex_parser *p, const char *text
 	return (size_t)(p->end - p->at) >= len && !memcmp(p->at, text, len);
 }
 
-/* The next character; there is one. */
+/* Consume the next character, which must exist. Any non-ASCII character gives KBR_REGEX_FOREIGN. */
 static u32 kbr_regex_take(struct kbr_regex_parser *p)
 {
 	u32 c = *p->at++;
@@ -225,7 +223,7 @@ static u32 kbr_regex_take(struct kbr_regex_parser *p)
 	return KBR_REGEX_FOREIGN;
 }
 
-/* \d, \w, \s, and what each does not have: add it to @set */
+/* Add the class \d, \w or \s, or its complement \D, \W or \S, to @set. Returns false for another @c. */
 static bool kbr_regex_class(u32 c, u32 *set)
 {
 	u32 has[KBR_REGEX_SET_WORDS] = { 0 };
@@ -263,7 +261,7 @@ static int kbr_regex_digit(u32 c)
 	return c >= 'a' && c <= 'f' ? (int)c - 'a' + 10 : 16;
 }
 
-/* Up to @max digits in @base */
+/* Parse up to @max digits in @base. */
 static u32 kbr_regex_number(struct kbr_regex_parser *p, int base, int max)
 {
 	u32 value = 0;
@@ -273,7 +271,7 @@ static u32 kbr_regex_number(struct kbr_regex_parser *p, int base, int max)
 	return value < KBR_REGEX_FOREIGN ? value : KBR_REGEX_FOREIGN;
 }
 
-/* \x7e and \x{7e} */
+/* Parse a hexadecimal escape such as \x7e or \x{7e}. */
 static bool kbr_regex_hex(struct kbr_regex_parser *p, u32 *c)
 {
 	const u8 *start = p->at;
@@ -290,7 +288,7 @@ static bool kbr_regex_hex(struct kbr_regex_parser *p, u32 *c)
 	return true;
 }
 
-/* The character that an escape sequence means, behind its backslash */
+/* Parse an escape sequence after its backslash, and store its character in *@c. */
 static bool kbr_regex_escape(struct kbr_regex_parser *p, u32 *c)
 {
 	static const char names[] = "afnrtv", values[] = "\a\f\n\r\t\v";
@@ -321,7 +319,7 @@ static bool kbr_regex_escape(struct kbr_regex_parser *p, u32 *c)
 
 /* ---- sets ---- */
 
-/* [:alpha:] within a set */
+/* Parse a POSIX class such as [:alpha:] within a set. */
 static bool kbr_regex_posix(struct kbr_regex_parser *p, u32 *set)
 {
 	static const struct {
@@ -357,7 +355,7 @@ static bool kbr_regex_posix(struct kbr_regex_parser *p, u32 *set)
 	return kbr_regex_fail(p, "invalid character class");
 }
 
-/* One end of a range; @class: it was a class, which is in @set already */
+/* Parse one character of a set into *@c. A class such as \d is added to @set instead, and sets *@class. */
 static bool kbr_regex_set_item(struct kbr_regex_parser *p, u32 *set, u32 *c, bool *class)
 {
 	*class = false;
@@ -374,7 +372,7 @@ static bool kbr_regex_set_item(struct kbr_regex_parser *p, u32 *set, u32 *c, boo
 	return kbr_regex_escape(p, c);
 }
 
-/* Behind the opening bracket */
+/* Parse a character set after its opening bracket. */
 static bool kbr_regex_set(struct kbr_regex_parser *p)
 {
 	u32 set[KBR_REGEX_SET_WORDS] = { 0 };
@@ -414,7 +412,7 @@ static bool kbr_regex_set(struct kbr_regex_parser *p)
 
 /* ---- groups ---- */
 
-/* (?i) and (?i: */
+/* Parse the flags of "(?i)" or "(?i:". The second form opens a group and sets *@group. */
 static bool kbr_regex_flags(struct kbr_regex_parser *p, bool *group)
 {
 	bool on = true;
@@ -427,7 +425,7 @@ static bool kbr_regex_flags(struct kbr_regex_parser *p, bool *group)
 		case 'm':
 		case 's':
 		case 'U':
-			/* Names have no lines, and what is greedy does not matter. */
+			/* These flags have no effect: names have no lines, and greediness is irrelevant. */
 			break;
 		case '-':
 			on = false;
@@ -443,7 +441,7 @@ static bool kbr_regex_flags(struct kbr_regex_parser *p, bool *group)
 	return kbr_regex_fail(p, "missing closing )");
 }
 
-/* Behind the opening parenthesis */
+/* Parse the start of a group after its opening parenthesis. */
 static bool kbr_regex_open(struct kbr_regex_parser *p)
 {
 	bool fold = p->fold, group = true;
@@ -461,7 +459,7 @@ static bool kbr_regex_open(struct kbr_regex_parser *p)
 			return false;
 	}
 	p->atom = -1;
-	/* Flags alone are valid until the group around them ends. */
+	/* Flags without a group, as in (?i), apply until the enclosing group ends. */
 	if (!group)
 		return true;
 	if (p->depth == KBR_REGEX_DEPTH_MAX)
@@ -472,7 +470,7 @@ static bool kbr_regex_open(struct kbr_regex_parser *p)
 	return true;
 }
 
-/* The alternative before a | is complete: it is one of two ways, and jumps to the group's end. */
+/* Finish the alternative before a "|": put a SPLIT in front of it, and a JUMP to the group's end after it. */
 static bool kbr_regex_alternate(struct kbr_regex_parser *p)
 {
 	struct kbr_regex_group *group = &p->groups[p->depth - 1];
@@ -508,7 +506,7 @@ static void kbr_regex_close(struct kbr_regex_parser *p)
 
 /* ---- repetitions ---- */
 
-/* The last atom @min to @max times; @max -1: without an end */
+/* Repeat the last atom @min to @max times. A @max of -1 means no limit. */
 static bool kbr_regex_repeat(struct kbr_regex_parser *p, int min, int max)
 {
 	struct kbr_regex *re = p->regex;
@@ -539,13 +537,13 @@ static bool kbr_regex_repeat(struct kbr_regex_parser *p, int min, int max)
 	}
 	if (max > 0)
 		return true;
-	if (min)	/* the last copy again, or on */
+	if (min)	/* repeat the last copy, or continue */
 		return kbr_regex_emit(p, KBR_REGEX_SPLIT, -len, 1);
 	re->code[start].y = len + 2;
 	return kbr_regex_emit(p, KBR_REGEX_JUMP, -(len + 1), 0);
 }
 
-/* {2}, {2,} and {2,5}; anything else is no repetition, and the brace is a character */
+/* Parse {2}, {2,} or {2,5}. Returns false for anything else, in which case the brace is a literal. */
 static bool kbr_regex_counts(struct kbr_regex_parser *p, int *min, int *max)
 {
 	const u8 *at = p->at + 1;
@@ -575,7 +573,7 @@ static bool kbr_regex_counts(struct kbr_regex_parser *p, int *min, int *max)
 	return true;
 }
 
-/* A repetition, if one comes */
+/* Parse a repetition operator if one follows, and report that in *@repeated. */
 static bool kbr_regex_maybe_repeat(struct kbr_regex_parser *p, bool *repeated)
 {
 	int min = 0, max = -1;
@@ -591,15 +589,15 @@ static bool kbr_regex_maybe_repeat(struct kbr_regex_parser *p, bool *repeated)
 	}
 	if (min > KBR_REGEX_REPEAT_MAX || max > KBR_REGEX_REPEAT_MAX || (max >= 0 && max < min))
 		return kbr_regex_fail(p, "invalid repetition count");
-	/* How much it prefers to take does not matter. */
+	/* A non-greedy operator matches the same names. */
 	if (kbr_regex_next_is(p, "?"))
 		p->at++;
 	return kbr_regex_repeat(p, min, max);
 }
 
-/* ---- the whole ---- */
+/* ---- the parser ---- */
 
-/* Behind a backslash outside sets */
+/* Parse an escape sequence outside a set, after its backslash. */
 static bool kbr_regex_backslash(struct kbr_regex_parser *p)
 {
 	u32 set[KBR_REGEX_SET_WORDS] = { 0 }, c = p->at < p->end ? *p->at : 0;
@@ -695,7 +693,7 @@ static bool kbr_regex_parse(struct kbr_regex_parser *p)
 	if (!ok)
 		return false;
 	kbr_regex_close(p);
-	/* kbr_regex_room() has left one for this. */
+	/* kbr_regex_room() has reserved this instruction. */
 	p->regex->code[p->regex->count++] = (struct kbr_regex_step) { .op = KBR_REGEX_MATCH };
 	return true;
 }
@@ -736,13 +734,11 @@ struct kbr_regex *kbr_regex_compile(const struct kbr_str *pattern, const char **
 	kvfree(regex);
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_regex_compile);
 
 void kbr_regex_free(struct kbr_regex *regex)
 {
 	kvfree(regex);
 }
-KBR_EXPORT_IF_KUNIT(kbr_regex_free);
 
 /* ---- matching ---- */
 
@@ -758,7 +754,7 @@ static bool kbr_regex_takes(const struct kbr_regex *re, const struct kbr_regex_s
 	}
 }
 
-/* May a match go on at @pos, as @op demands? */
+/* Does the assertion @op hold at position @pos? */
 static bool kbr_regex_holds(u16 op, const u8 *name, size_t len, size_t pos)
 {
 	bool before = pos && kbr_regex_is_word(name[pos - 1]);
@@ -785,7 +781,7 @@ static unsigned int kbr_regex_push(struct kbr_regex *re, unsigned int depth, int
 	return depth + 1;
 }
 
-/* Add what can take a character from @at on to @list, behind @count. True: the expression is over */
+/* Add the consuming instructions that are reachable from @at to @list. Returns true if MATCH is reachable. */
 static bool kbr_regex_follow(struct kbr_regex *re, int at, u16 *list, unsigned int *count,
 			     const u8 *name, size_t len, size_t pos)
 {
@@ -845,4 +841,3 @@ bool kbr_regex_match(struct kbr_regex *regex, const char *text, size_t len)
 	}
 	return over && pos == len;
 }
-KBR_EXPORT_IF_KUNIT(kbr_regex_match);

@@ -2,9 +2,7 @@
 /* Transaction markers; see txn_marker.h. */
 #include <asm/byteorder.h>
 #include <linux/errno.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/txn_marker.h"
 
 /* Types of control records */
@@ -42,7 +40,7 @@ size_t kbr_txn_marker_build(void *buf, const struct kbr_txn_marker *marker, s64 
 	struct kbr_batch_builder bld;
 
 	kbr_batch_builder_init(&bld, buf, KBR_TXN_MARKER_BYTES);
-	/* There is room for it. */
+	/* This cannot fail, because KBR_TXN_MARKER_BYTES has room for the record. */
 	kbr_batch_builder_add(&bld, &rec);
 	kbr_batch_builder_close(&bld, batch);
 	batch->attributes |= KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL;
@@ -52,7 +50,6 @@ size_t kbr_txn_marker_build(void *buf, const struct kbr_txn_marker *marker, s64 
 	kbr_batch_seal(buf, batch->size);
 	return batch->size;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_marker_build);
 
 int kbr_txn_marker_of(const struct kbr_batch *batch, const struct kbr_record *rec,
 		      struct kbr_txn_marker *marker)
@@ -75,7 +72,6 @@ int kbr_txn_marker_of(const struct kbr_batch *batch, const struct kbr_record *re
 	};
 	return 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_marker_of);
 
 int kbr_txn_marker_parse(const struct kbr_batch *batch, const void *buf,
 			 struct kbr_txn_marker *marker)
@@ -94,4 +90,3 @@ int kbr_txn_marker_parse(const struct kbr_batch *batch, const void *buf,
 	ret = kbr_record_next(&it, &rec);
 	return ret > 0 ? kbr_txn_marker_of(batch, &rec, marker) : ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_marker_parse);

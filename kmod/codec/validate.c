@@ -10,7 +10,6 @@
 #include <linux/overflow.h>
 #include <linux/types.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/batch_header.h"
@@ -18,7 +17,7 @@
 #include "codec/record.h"
 #include "codec/record_parse.h"
 
-/* A call of kbr_batch_walk_twins() costs what it saves on so many records */
+/* A call of kbr_batch_walk_twins() pays off once it handles this many records. */
 #define KBR_TWINS_COST	3
 
 static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
@@ -41,7 +40,7 @@ static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
 	[KBR_FAULT_NULL_KEY] = "a compacted topic needs a key in every record",
 	[KBR_FAULT_TIMESTAMP] = "a record's timestamp is outside the range that the topic allows",
 	[KBR_FAULT_PRODUCER] = "the batch's producer id, epoch and sequence do not match",
-	[KBR_FAULT_TRANSACTION] = "transactions are not supported",
+	[KBR_FAULT_TRANSACTION] = "a transactional batch needs a transactional id and a producer id",
 };
 
 /** kbr_batch_fault_text() - the sentence for @fault */
@@ -51,7 +50,6 @@ const char *kbr_batch_fault_text(enum kbr_batch_fault fault)
 		return "unknown error";
 	return kbr_batch_fault_texts[fault];
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_fault_text);
 
 static int kbr_batch_fault_errno(enum kbr_batch_fault fault)
 {
@@ -93,7 +91,7 @@ static enum kbr_batch_fault kbr_batch_check_rules(const struct kbr_batch *b,
 		forbidden |= KBR_BATCH_CONTROL | KBR_BATCH_DELETE_HORIZON;
 	if (b->attributes & forbidden)
 		return KBR_FAULT_ATTRIBUTES;
-	/* without an end marker a reader of committed records would wait for ever */
+	/* A transactional batch outside a transaction gets no marker, so read_committed readers would wait for ever. */
 	if (b->attributes & KBR_BATCH_TRANSACTIONAL && !rules->internal &&
 	    (!rules->transactional || b->producer_id < 0))
 		return KBR_FAULT_TRANSACTION;
@@ -137,7 +135,7 @@ static enum kbr_batch_fault kbr_batch_check_header(const void *buf, size_t len,
 		return KBR_FAULT_SEGMENT;
 	if (batch->size > len)
 		return KBR_FAULT_CUT;
-	/* what the checksum covers can only be called wrong if it arrived whole */
+	/* Check the CRC before reporting a bad field, so that corruption is reported as corruption. */
 	if (kbr_batch_check_crc(buf, batch->size))
 		return KBR_FAULT_CRC;
 	if (fault)
@@ -151,12 +149,12 @@ static enum kbr_batch_fault kbr_batch_check_header(const void *buf, size_t len,
  * @end: end of the records
  * @limit: kbr_record_limit()
  * @key_required: null keys are refused
- * @lo: the rules allow no earlier timestamp
- * @hi: nor a later one
+ * @lo: earliest allowed timestamp
+ * @hi: latest allowed timestamp
  * @max_timestamp: the largest so far
  * @max_timestamp_delta: offset delta of the first record that has it
- * @head: how the next records probably begin
- * @credit: records that kbr_batch_walk_twins() has taken, less its cost; it is tried while that pays
+ * @head: the predicted head of the next record
+ * @credit: records that kbr_batch_walk_twins() has handled, minus its cost; it is used while this is positive
  */
 struct kbr_batch_walk {
 	const struct kbr_batch *batch;
@@ -200,7 +198,7 @@ static enum kbr_batch_fault kbr_batch_walk_time(struct kbr_batch_walk *walk, s64
 	return KBR_FAULT_NONE;
 }
 
-/* Record number @i at *@p, if it is not like the one before it */
+/* The slow path: validate record number @i at *@p field by field, and predict the next head. */
 static noinline enum kbr_batch_fault kbr_batch_walk_other(struct kbr_batch_walk *walk, const u8 **p,
 							  s32 i)
 {
@@ -221,7 +219,7 @@ static noinline enum kbr_batch_fault kbr_batch_walk_other(struct kbr_batch_walk 
 	return fault;
 }
 
-/* What comes after the offset delta of a record that has headers, or no value */
+/* Validate the fields after the offset delta, for a record that has headers or no value. */
 static noinline bool kbr_batch_walk_rest(const struct kbr_batch_walk *walk, const u8 *p,
 					 const u8 *next)
 {
@@ -232,10 +230,10 @@ static noinline bool kbr_batch_walk_rest(const struct kbr_batch_walk *walk, cons
 }
 
 /*
- * Records of a fixed size. The one from @model to @next is valid, has a value and no headers,
- * and the head of the walk has been stepped past it. A record that begins as the head says, and has
- * the model's lengths in the same places, is valid too: nothing of it has to be decoded.
- * Returns how many of these follow, at most @most; the head is stepped past them.
+ * The fast path for records of a fixed size. The record from @model to @next is valid, has a value and no
+ * headers, and @walk->head was advanced past it. A following record with the predicted head and the same length
+ * fields is valid too, without any decoding. Returns the number of such records, at most @most, and advances
+ * the head past them.
  */
 static noinline s32 kbr_batch_walk_twins(struct kbr_batch_walk *walk, const u8 *model,
 					 const u8 *next, s32 most)
@@ -249,10 +247,10 @@ static noinline s32 kbr_batch_walk_twins(struct kbr_batch_walk *walk, const u8 *
 	s32 count, left;
 	u8 key_length;
 
-	/* The record's length must take at most two bytes, and the key's one. */
+	/* The record length must take at most two bytes, and the key length one byte. */
 	if (model[head_at - 1] >= 0x80 || model[key_at] >= 0x80)
 		return 0;
-	/* The attributes follow a length of one byte, and they are the head's. */
+	/* If the length takes one byte, the load includes the attributes, which must match anyway. */
 	length = kbr_varint_load16(model);
 	key_length = model[key_at];
 	value_at = key_at + 1 + (key_length >> 1);
@@ -273,8 +271,8 @@ static noinline s32 kbr_batch_walk_twins(struct kbr_batch_walk *walk, const u8 *
 }
 
 /*
- * The records from number @i at *@pos on that are like the one before them: nearly all.
- * Returns the number of the first that is not, or is wrong; it is at *@pos then.
+ * Validate the records from number @i on whose heads match the prediction, as nearly all do. Returns the number
+ * of the first record that does not match or is invalid, and leaves *@pos at that record.
  */
 static s32 kbr_batch_walk_alike(struct kbr_batch_walk *walk, const u8 **pos, s32 i)
 {
@@ -347,7 +345,7 @@ static enum kbr_batch_fault kbr_batch_walk(const u8 *p, size_t len,
 	return p == walk.end ? KBR_FAULT_NONE : KBR_FAULT_TRAILING;
 }
 
-/* The records of a mirror's batch, which may leave offsets out, or be none at all */
+/* Validate a mirrored batch, which may have gaps in its offsets or no records at all. */
 static noinline enum kbr_batch_fault kbr_batch_walk_sparse(const u8 *p, size_t len, struct kbr_batch_verdict *verdict)
 {
 	struct kbr_record_iter it;
@@ -394,4 +392,3 @@ int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules
 	kbr_unpacked_release(&unpacked);
 	return kbr_batch_fault_errno(verdict->fault);
 }
-KBR_EXPORT_IF_KUNIT(kbr_batch_validate);

@@ -5,15 +5,13 @@
  */
 #include <linux/bitops.h>
 #include <linux/limits.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/varint.h"
 
 /*
- * All bytes at once: the first one without a continuation bit is the last one, and
- * groups of 7 bits are joined to groups of 14, 28 and 56. @last: KBR_VARINT_MORE of
- * the bytes that have none; not 0.
+ * Decode a varint of up to eight bytes without a loop, by joining its 7-bit groups into groups of 14, 28 and 56
+ * bits. @last has bit 7 set in each byte without a continuation bit, and is not 0; the first such byte ends the
+ * varint.
  */
 static struct kbr_varint_raw kbr_varint_join(const u8 *p, u64 word, u64 last)
 {
@@ -55,7 +53,6 @@ struct kbr_varint_raw kbr_varint_read_long(const u8 *p, const u8 *end, unsigned 
 	}
 	return v;
 }
-KBR_EXPORT_IF_KUNIT(kbr_varint_read_long);
 
 /** kbr_varint_write_long() - kbr_varint_write() for any number of bytes */
 u8 *kbr_varint_write_long(u8 *p, u64 raw)
@@ -67,10 +64,8 @@ u8 *kbr_varint_write_long(u8 *p, u64 raw)
 	*p++ = (u8)raw;
 	return p;
 }
-KBR_EXPORT_IF_KUNIT(kbr_varint_write_long);
 
 unsigned int kbr_varlong_size(s64 val)
 {
 	return (fls64(kbr_varlong_zigzag(val) | 1) + 6) / 7;
 }
-KBR_EXPORT_IF_KUNIT(kbr_varlong_size);

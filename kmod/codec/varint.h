@@ -19,17 +19,17 @@
 /* The continuation bits of eight bytes */
 #define KBR_VARINT_MORE	0x8080808080808080ull
 
-/* What the out-of-line ways return: in registers, so that callers' stay there, too */
+/* The slow path returns this struct in registers, so that its callers need not keep variables on the stack. */
 struct kbr_varint_raw {
 	const u8 *next;		/* NULL if there is no varint */
 	u64 raw;
 };
 
-/* The ways through 3 and more bytes, and those near the end of the buffer */
+/* The slow paths, for varints of three or more bytes and for those near the end of the buffer */
 struct kbr_varint_raw kbr_varint_read_long(const u8 *p, const u8 *end, unsigned int bits);
 u8 *kbr_varint_write_long(u8 *p, u64 raw);
 
-/* Words at any address. The user-mode kernel is built without builtins: there memcpy() is a call. */
+/* Unaligned loads and stores. The user-mode kernel is built with -fno-builtin, where memcpy() is a real call. */
 static __always_inline u16 kbr_varint_load16(const u8 *p)
 {
 	__le16 word;
@@ -80,9 +80,9 @@ static inline u64 kbr_varlong_zigzag(s64 val)
  * @bits: most bits of the value: 32 for a varint, 64
  * @raw: result: even for 0, 1, 2, ..., odd for -1, -2, ...
  *
- * One and two bytes are read in line: nearly all of a record's lengths are.
+ * Values of one or two bytes, which include nearly all lengths in a record, are read inline.
  *
- * Return: false if it is cut, too long or overflows.
+ * Return: false if the varlong is truncated, too long or overflows.
  */
 static __always_inline bool kbr_varlong_read(const u8 **pos, const u8 *end, unsigned int bits,
 					     u64 *raw)
@@ -90,7 +90,7 @@ static __always_inline bool kbr_varlong_read(const u8 **pos, const u8 *end, unsi
 	const u8 *p = *pos;
 	struct kbr_varint_raw v;
 
-	/* two bytes may be looked at */
+	/* At least two bytes are readable. */
 	if (likely(p < end - 1)) {
 		if (p[0] < 0x80) {
 			*raw = p[0];
@@ -111,7 +111,7 @@ static __always_inline bool kbr_varlong_read(const u8 **pos, const u8 *end, unsi
 	return true;
 }
 
-/** kbr_varint_read() - the same for a varint */
+/** kbr_varint_read() - kbr_varlong_read() for a 32-bit varint */
 static __always_inline bool kbr_varint_read(const u8 **pos, const u8 *end, u32 *raw)
 {
 	u64 val;
@@ -123,7 +123,7 @@ static __always_inline bool kbr_varint_read(const u8 **pos, const u8 *end, u32 *
 }
 
 /**
- * kbr_varint_peek() - read a varint of at most 3 bytes, all of which are there to be read
+ * kbr_varint_peek() - read a varint of at most 3 bytes; the caller ensures that 3 bytes are readable
  * @pos: first byte; the byte after the varint if it was read
  * @raw: result, in zig-zag form
  *
@@ -148,7 +148,7 @@ static __always_inline bool kbr_varint_peek(const u8 **pos, u32 *raw)
 	return likely(p[2] < 0x80);
 }
 
-/** kbr_varint_peek_len() - the same for a length; a negative one becomes longer than any buffer */
+/** kbr_varint_peek_len() - kbr_varint_peek() for a length; a negative length becomes larger than any buffer */
 static __always_inline bool kbr_varint_peek_len(const u8 **pos, u32 *len)
 {
 	u32 raw;
@@ -159,13 +159,13 @@ static __always_inline bool kbr_varint_peek_len(const u8 **pos, u32 *len)
 	return true;
 }
 
-/* Both bytes of a varint that takes two: the second group moves up, the first says that it follows */
+/* Encode a two-byte varint: shift the upper seven bits into the second byte, and set the continuation bit. */
 static __always_inline u16 kbr_varint_pair(u32 raw)
 {
 	return (u16)(raw + (raw & 0x3f80) + 0x80);
 }
 
-/** kbr_varint_is() - are the two bytes at @p the varint @raw, which takes two? */
+/** kbr_varint_is() - do the two bytes at @p encode @raw, which must be a two-byte varint? */
 static __always_inline bool kbr_varint_is(const u8 *p, u32 raw)
 {
 	return kbr_varint_load16(p) == kbr_varint_pair(raw);
@@ -179,36 +179,7 @@ static __always_inline void kbr_varint_store(u8 *p, u32 raw)
 	__builtin_memcpy(p, &word, sizeof(word));
 }
 
-/**
- * kbr_varint_decode() - read one zig-zag varint
- * @p: first byte
- * @end: first byte that may not be read
- * @val: result, written on success only
- *
- * Return: the byte after the varint; NULL if it is cut, too long or overflows.
- */
-static inline const u8 *kbr_varint_decode(const u8 *p, const u8 *end, s32 *val)
-{
-	u32 raw;
-
-	if (unlikely(!kbr_varint_read(&p, end, &raw)))
-		return NULL;
-	*val = kbr_varint_unzigzag(raw);
-	return p;
-}
-
-/** kbr_varlong_decode() - the same for a 64-bit zig-zag varlong */
-static inline const u8 *kbr_varlong_decode(const u8 *p, const u8 *end, s64 *val)
-{
-	u64 raw;
-
-	if (unlikely(!kbr_varlong_read(&p, end, 64, &raw)))
-		return NULL;
-	*val = kbr_varlong_unzigzag(raw);
-	return p;
-}
-
-/* Write what is in zig-zag form already; one and two bytes in line */
+/* Write a value that is already in zig-zag form. One and two bytes are written inline. */
 static __always_inline u8 *kbr_varint_write(u8 *p, u64 raw)
 {
 	if (raw < 0x80) {
@@ -221,13 +192,13 @@ static __always_inline u8 *kbr_varint_write(u8 *p, u64 raw)
 	return p + 2;
 }
 
-/** kbr_varint_encode() - write @val at @p (room for KBR_VARINT_MAX bytes); the byte after it */
+/** kbr_varint_encode() - write @val at @p, which has room for KBR_VARINT_MAX bytes; returns the end */
 static inline u8 *kbr_varint_encode(u8 *p, s32 val)
 {
 	return kbr_varint_write(p, kbr_varint_zigzag(val));
 }
 
-/** kbr_varlong_encode() - write @val at @p (room for KBR_VARLONG_MAX bytes); the byte after it */
+/** kbr_varlong_encode() - write @val at @p, which has room for KBR_VARLONG_MAX bytes; returns the end */
 static inline u8 *kbr_varlong_encode(u8 *p, s64 val)
 {
 	return kbr_varint_write(p, kbr_varlong_zigzag(val));

@@ -9,14 +9,12 @@
 #include <linux/minmax.h>
 #include <linux/slab.h>
 #include <linux/string.h>
-#include <linux/types.h>
 #include <asm/byteorder.h>
 
-#include "base/kunit.h"
 #include "codec/varint.h"
 #include "codec/wire.h"
 
-/* First allocation of a writer: most replies fit */
+/* A writer's first allocation, which fits most responses */
 #define KBR_WRITER_FIRST	512
 
 /* Longest string, as in Kafka: its length is an int16 in versions that are not flexible */
@@ -29,15 +27,13 @@ void kbr_wire_reader_init(struct kbr_wire_reader *r, const void *buf, size_t len
 	r->flexible = flexible;
 	r->bad = false;
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_reader_init);
 
 size_t kbr_wire_reader_left(const struct kbr_wire_reader *r)
 {
 	return r->bad ? 0 : r->end - r->at;
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_reader_left);
 
-/* The next @len bytes, or NULL and the fault */
+/* Consume @len bytes. If fewer are left, set @r->bad and return NULL. */
 static const u8 *kbr_take(struct kbr_wire_reader *r, size_t len)
 {
 	const u8 *at = r->at;
@@ -56,7 +52,6 @@ bool kbr_get_bool(struct kbr_wire_reader *r)
 {
 	return kbr_get_s8(r) != 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_bool);
 
 s8 kbr_get_s8(struct kbr_wire_reader *r)
 {
@@ -64,7 +59,6 @@ s8 kbr_get_s8(struct kbr_wire_reader *r)
 
 	return at ? (s8)*at : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_s8);
 
 s16 kbr_get_s16(struct kbr_wire_reader *r)
 {
@@ -75,7 +69,6 @@ s16 kbr_get_s16(struct kbr_wire_reader *r)
 		memcpy(&val, at, sizeof(val));
 	return (s16)be16_to_cpu(val);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_s16);
 
 s32 kbr_get_s32(struct kbr_wire_reader *r)
 {
@@ -86,7 +79,6 @@ s32 kbr_get_s32(struct kbr_wire_reader *r)
 		memcpy(&val, at, sizeof(val));
 	return (s32)be32_to_cpu(val);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_s32);
 
 s64 kbr_get_s64(struct kbr_wire_reader *r)
 {
@@ -97,7 +89,6 @@ s64 kbr_get_s64(struct kbr_wire_reader *r)
 		memcpy(&val, at, sizeof(val));
 	return (s64)be64_to_cpu(val);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_s64);
 
 void kbr_get_uuid(struct kbr_wire_reader *r, u8 id[16])
 {
@@ -108,7 +99,6 @@ void kbr_get_uuid(struct kbr_wire_reader *r, u8 id[16])
 	else
 		memset(id, 0, 16);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_uuid);
 
 u32 kbr_get_uvarint(struct kbr_wire_reader *r)
 {
@@ -122,9 +112,8 @@ u32 kbr_get_uvarint(struct kbr_wire_reader *r)
 	}
 	return val;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_uvarint);
 
-/* A compact length; -1 for null. What exceeds an s32 can't fit any frame */
+/* Read a compact length, which is -1 for null. A length above S32_MAX cannot fit in any frame. */
 static s32 kbr_get_compact_length(struct kbr_wire_reader *r)
 {
 	u32 val = kbr_get_uvarint(r);
@@ -136,7 +125,7 @@ static s32 kbr_get_compact_length(struct kbr_wire_reader *r)
 	return (s32)val - 1;
 }
 
-/* @len bytes of a string or bytes; -1 is null, which may be a fault */
+/* Read the @len bytes of a string or bytes field. A @len of -1 is null, an error unless @nullable. */
 static struct kbr_str kbr_get_text(struct kbr_wire_reader *r, s32 len, bool nullable)
 {
 	static const struct kbr_str null = { .at = NULL, .len = -1 };
@@ -168,25 +157,21 @@ struct kbr_str kbr_get_nullable_string(struct kbr_wire_reader *r)
 {
 	return kbr_get_text(r, kbr_get_string_length(r), true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_nullable_string);
 
 struct kbr_str kbr_get_string(struct kbr_wire_reader *r)
 {
 	return kbr_get_text(r, kbr_get_string_length(r), false);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_string);
 
 struct kbr_str kbr_get_nullable_bytes(struct kbr_wire_reader *r)
 {
 	return kbr_get_text(r, r->flexible ? kbr_get_compact_length(r) : kbr_get_s32(r), true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_nullable_bytes);
 
 struct kbr_str kbr_get_bytes(struct kbr_wire_reader *r)
 {
 	return kbr_get_text(r, r->flexible ? kbr_get_compact_length(r) : kbr_get_s32(r), false);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_bytes);
 
 s32 kbr_get_nullable_count(struct kbr_wire_reader *r)
 {
@@ -196,7 +181,6 @@ s32 kbr_get_nullable_count(struct kbr_wire_reader *r)
 		r->bad = true;
 	return r->bad ? 0 : count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_nullable_count);
 
 s32 kbr_get_count(struct kbr_wire_reader *r)
 {
@@ -207,20 +191,17 @@ s32 kbr_get_count(struct kbr_wire_reader *r)
 	r->bad = true;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_count);
 
 bool kbr_get_struct(struct kbr_wire_reader *r)
 {
-	/* as Kafka reads it */
+	/* As in Kafka, any negative byte means null. */
 	return kbr_get_s8(r) >= 0 && !r->bad;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_struct);
 
 u32 kbr_get_tag_count(struct kbr_wire_reader *r)
 {
 	return r->flexible ? kbr_get_uvarint(r) : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_tag_count);
 
 u32 kbr_get_tag(struct kbr_wire_reader *r, struct kbr_wire_reader *field)
 {
@@ -231,18 +212,16 @@ u32 kbr_get_tag(struct kbr_wire_reader *r, struct kbr_wire_reader *field)
 	kbr_wire_reader_init(field, at ?: r->end, at ? len : 0, true);
 	return tag;
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_tag);
 
 void kbr_get_tags(struct kbr_wire_reader *r)
 {
 	struct kbr_wire_reader field;
 	u32 count;
 
-	/* each takes bytes, so that the loop ends with the buffer */
+	/* Each field consumes bytes, so the buffer's size bounds this loop. */
 	for (count = kbr_get_tag_count(r); count > 0 && !r->bad; count--)
 		kbr_get_tag(r, &field);
 }
-KBR_EXPORT_IF_KUNIT(kbr_get_tags);
 
 bool kbr_str_equal(const struct kbr_str *s, const char *text)
 {
@@ -250,13 +229,11 @@ bool kbr_str_equal(const struct kbr_str *s, const char *text)
 
 	return s->len >= 0 && (size_t)s->len == len && !memcmp(s->at, text, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_str_equal);
 
 bool kbr_str_same(const struct kbr_str *a, const struct kbr_str *b)
 {
 	return a->len == b->len && !memcmp(a->at, b->at, a->len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_str_same);
 
 int kbr_str_cmp(const struct kbr_str *a, const struct kbr_str *b)
 {
@@ -266,7 +243,6 @@ int kbr_str_cmp(const struct kbr_str *a, const struct kbr_str *b)
 		diff = memcmp(a->at, b->at, min_t(s32, a->len, b->len));
 	return diff ?: a->len - b->len;
 }
-KBR_EXPORT_IF_KUNIT(kbr_str_cmp);
 
 int kbr_str_copy(const struct kbr_str *s, char *to, size_t size)
 {
@@ -280,7 +256,6 @@ int kbr_str_copy(const struct kbr_str *s, char *to, size_t size)
 	to[s->len] = '\0';
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_str_copy);
 
 void kbr_wire_writer_init(struct kbr_wire_writer *w, size_t max, bool flexible)
 {
@@ -288,7 +263,6 @@ void kbr_wire_writer_init(struct kbr_wire_writer *w, size_t max, bool flexible)
 	w->max = max;
 	w->flexible = flexible;
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_init);
 
 void kbr_wire_writer_free(struct kbr_wire_writer *w)
 {
@@ -297,9 +271,8 @@ void kbr_wire_writer_free(struct kbr_wire_writer *w)
 	w->len = 0;
 	w->size = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_free);
 
-/* The buffer has no room for @len more bytes: make it larger; false and the fault */
+/* Grow the buffer to fit @len more bytes. On failure, set @w->err and return false. */
 static noinline bool kbr_wire_writer_grow(struct kbr_wire_writer *w, size_t len)
 {
 	size_t size = max_t(size_t, w->len + len, KBR_WRITER_FIRST);
@@ -319,7 +292,7 @@ static noinline bool kbr_wire_writer_grow(struct kbr_wire_writer *w, size_t len)
 	return true;
 }
 
-/* Room for @len more bytes, which count as written; NULL and the fault */
+/* Append @len uninitialised bytes and return their address. On failure, set @w->err and return NULL. */
 static __always_inline u8 *kbr_room(struct kbr_wire_writer *w, size_t len)
 {
 	u8 *at;
@@ -337,7 +310,7 @@ static __always_inline u8 *kbr_room(struct kbr_wire_writer *w, size_t len)
 	return at;
 }
 
-/* In line, a number is stored at once. */
+/* This is inline so that the memcpy() of an integer becomes a single store. */
 static __always_inline void kbr_put(struct kbr_wire_writer *w, const void *bytes, size_t len)
 {
 	u8 *to = kbr_room(w, len);
@@ -350,19 +323,16 @@ void kbr_put_raw(struct kbr_wire_writer *w, const void *bytes, size_t len)
 {
 	kbr_put(w, bytes, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_raw);
 
 void kbr_put_bool(struct kbr_wire_writer *w, bool v)
 {
 	kbr_put_s8(w, v);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_bool);
 
 void kbr_put_s8(struct kbr_wire_writer *w, s8 v)
 {
 	kbr_put(w, &v, sizeof(v));
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_s8);
 
 void kbr_put_s16(struct kbr_wire_writer *w, s16 v)
 {
@@ -370,7 +340,6 @@ void kbr_put_s16(struct kbr_wire_writer *w, s16 v)
 
 	kbr_put(w, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_s16);
 
 void kbr_put_s32(struct kbr_wire_writer *w, s32 v)
 {
@@ -378,7 +347,6 @@ void kbr_put_s32(struct kbr_wire_writer *w, s32 v)
 
 	kbr_put(w, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_s32);
 
 void kbr_put_s64(struct kbr_wire_writer *w, s64 v)
 {
@@ -386,13 +354,11 @@ void kbr_put_s64(struct kbr_wire_writer *w, s64 v)
 
 	kbr_put(w, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_s64);
 
 void kbr_put_uuid(struct kbr_wire_writer *w, const u8 id[16])
 {
 	kbr_put_raw(w, id, 16);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_uuid);
 
 void kbr_put_uvarint(struct kbr_wire_writer *w, u32 v)
 {
@@ -400,9 +366,8 @@ void kbr_put_uvarint(struct kbr_wire_writer *w, u32 v)
 
 	kbr_put_raw(w, bytes, kbr_varint_write(bytes, v) - bytes);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_uvarint);
 
-/* The length of a string; -1 null */
+/* Write the length of a string, or -1 for null. */
 static void kbr_put_string_length(struct kbr_wire_writer *w, s32 len)
 {
 	if (w->flexible)
@@ -428,7 +393,6 @@ void kbr_put_string(struct kbr_wire_writer *w, const char *text)
 	}
 	kbr_put_str(w, &str);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_string);
 
 void kbr_put_str(struct kbr_wire_writer *w, const struct kbr_str *s)
 {
@@ -436,7 +400,6 @@ void kbr_put_str(struct kbr_wire_writer *w, const struct kbr_str *s)
 	if (s->len > 0)
 		kbr_put_raw(w, s->at, s->len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_str);
 
 void kbr_put_bytes(struct kbr_wire_writer *w, const void *buf, size_t len)
 {
@@ -448,7 +411,6 @@ void kbr_put_bytes(struct kbr_wire_writer *w, const void *buf, size_t len)
 	if (buf)
 		kbr_put_raw(w, buf, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_bytes);
 
 void kbr_put_bytes_length(struct kbr_wire_writer *w, s32 len)
 {
@@ -457,49 +419,43 @@ void kbr_put_bytes_length(struct kbr_wire_writer *w, s32 len)
 	else
 		kbr_put_s32(w, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_bytes_length);
 
 void kbr_put_count(struct kbr_wire_writer *w, s32 count)
 {
 	kbr_put_bytes_length(w, count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_count);
 
 void kbr_put_struct(struct kbr_wire_writer *w, bool there)
 {
 	kbr_put_s8(w, there ? 1 : -1);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_struct);
 
 void kbr_put_tags(struct kbr_wire_writer *w)
 {
 	if (w->flexible)
 		kbr_put_uvarint(w, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_tags);
 
 void kbr_put_tag(struct kbr_wire_writer *w, u32 tag, u32 len)
 {
 	kbr_put_uvarint(w, tag);
 	kbr_put_uvarint(w, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_tag);
 
 size_t kbr_put_open_count(struct kbr_wire_writer *w)
 {
 	static const u8 zero[KBR_VARINT_MAX] = { 0x81, 0x80, 0x80, 0x80, 0 };
 	size_t pos = w->len;
 
-	/* in all the bytes that a varint may take: any number fits later */
+	/* Reserve a varint of the maximum length, so that any count fits later. */
 	if (w->flexible)
 		kbr_put_raw(w, zero, sizeof(zero));
 	else
 		kbr_put_s32(w, 0);
 	return pos;
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_open_count);
 
-/* A patch that reaches beyond what was written is a fault of ours, not of a peer */
+/* A patch beyond the written bytes is a bug in this module; a peer cannot cause it. */
 static void kbr_wire_writer_patch(struct kbr_wire_writer *w, size_t pos, const void *bytes,
 				  size_t len)
 {
@@ -523,13 +479,11 @@ void kbr_wire_writer_insert(struct kbr_wire_writer *w, size_t pos, const void *b
 	memmove(w->buf + pos + len, w->buf + pos, behind);
 	memcpy(w->buf + pos, bytes, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_insert);
 
 void kbr_wire_writer_patch_s8(struct kbr_wire_writer *w, size_t pos, s8 v)
 {
 	kbr_wire_writer_patch(w, pos, &v, sizeof(v));
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_patch_s8);
 
 void kbr_wire_writer_patch_s16(struct kbr_wire_writer *w, size_t pos, s16 v)
 {
@@ -537,7 +491,6 @@ void kbr_wire_writer_patch_s16(struct kbr_wire_writer *w, size_t pos, s16 v)
 
 	kbr_wire_writer_patch(w, pos, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_patch_s16);
 
 void kbr_wire_writer_patch_s32(struct kbr_wire_writer *w, size_t pos, s32 v)
 {
@@ -545,7 +498,6 @@ void kbr_wire_writer_patch_s32(struct kbr_wire_writer *w, size_t pos, s32 v)
 
 	kbr_wire_writer_patch(w, pos, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_patch_s32);
 
 void kbr_wire_writer_patch_s64(struct kbr_wire_writer *w, size_t pos, s64 v)
 {
@@ -553,7 +505,6 @@ void kbr_wire_writer_patch_s64(struct kbr_wire_writer *w, size_t pos, s64 v)
 
 	kbr_wire_writer_patch(w, pos, &val, sizeof(val));
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_patch_s64);
 
 void kbr_wire_writer_patch_count(struct kbr_wire_writer *w, size_t pos, s32 count)
 {
@@ -569,4 +520,3 @@ void kbr_wire_writer_patch_count(struct kbr_wire_writer *w, size_t pos, s32 coun
 		bytes[i] = (left & 0x7f) | (i + 1 < sizeof(bytes) ? 0x80 : 0);
 	kbr_wire_writer_patch(w, pos, bytes, sizeof(bytes));
 }
-KBR_EXPORT_IF_KUNIT(kbr_wire_writer_patch_count);

@@ -10,17 +10,17 @@
 
 #ifdef CONFIG_CGROUPS
 
-/* kbr_cgroup_current() - the cgroup of version 2, which stays until the caller's RCU section ends */
+/* kbr_cgroup_current() - the caller's v2 cgroup; valid until the end of the RCU read-side section */
 static inline struct cgroup *kbr_cgroup_current(void)
 {
 	return task_dfl_cgroup(current);
 }
 
 /*
- * kbr_cgroup_path_at() - the path of its ancestor at @level, from the root (0) to @cgroup itself
+ * kbr_cgroup_path_at() - get the path of @cgroup's ancestor at @level, from the root (0) to @cgroup itself
  *
- * Return: false if there is no such level, or the path does not leave a byte of @size free: some
- * kernels cut a longer one without saying so.
+ * Return: false if there is no such level, or if the path fills all of @size, because some kernels silently
+ * truncate a longer path.
  */
 static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *path, size_t size)
 {
@@ -43,7 +43,7 @@ static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *pa
 
 #endif
 
-/* kbr_cgroup_limits_memory() - has the task's cgroup, or one above it, a limit? Under RCU */
+/* kbr_cgroup_limits_memory() - does the task's cgroup or an ancestor have a memory limit? Call under RCU. */
 static inline bool kbr_cgroup_limits_memory(void)
 {
 #ifdef CONFIG_MEMCG
@@ -52,6 +52,7 @@ static inline bool kbr_cgroup_limits_memory(void)
 	for (css = task_css(current, memory_cgrp_id); css->parent; css = css->parent) {
 		const struct page_counter *memory = &mem_cgroup_from_css(css)->memory;
 
+		/* A limit that changes meanwhile applies from the next call on. */
 		if (data_race(memory->max < PAGE_COUNTER_MAX || memory->high < PAGE_COUNTER_MAX))
 			return true;
 	}
@@ -59,7 +60,7 @@ static inline bool kbr_cgroup_limits_memory(void)
 	return false;
 }
 
-/* kbr_cgroup_limits_io() - the same, but a module cannot read these limits: any cgroup may have some */
+/* kbr_cgroup_limits_io() - true in any non-root io cgroup, because a module cannot read the actual I/O limits */
 static inline bool kbr_cgroup_limits_io(void)
 {
 #ifdef CONFIG_BLK_CGROUP
@@ -70,7 +71,7 @@ static inline bool kbr_cgroup_limits_io(void)
 }
 
 /**
- * struct kbr_cpu_files - files of the cpu controller, through which alone a module can read its limits
+ * struct kbr_cpu_files - the cpu controller's files, which are a module's only way to read CPU limits
  * @weight: cpu.weight, which also shows cpu.shares and cpu.idle; NULL: not found
  * @quota: cpu.cfs_quota_us, which also shows cpu.max; NULL: not found
  */
@@ -81,8 +82,9 @@ struct kbr_cpu_files {
 
 #ifdef CONFIG_FAIR_GROUP_SCHED
 
-/* Since 6.18, cpu.max stops a task only when it returns to user space, where it holds no lock of ours. */
-#define KBR_CPU_MAX_STOPS_KERNEL	(IS_ENABLED(CONFIG_CFS_BANDWIDTH) && LINUX_VERSION_CODE < KERNEL_VERSION(6, 18, 0))
+/* Since 6.18, cpu.max throttles a task only on its return to user space, where it holds none of our locks. */
+#define KBR_CPU_MAX_STOPS_KERNEL \
+	(IS_ENABLED(CONFIG_CFS_BANDWIDTH) && LINUX_VERSION_CODE < KERNEL_VERSION(6, 18, 0))
 
 static inline void kbr_cgroup_find_cpu_files(struct kbr_cpu_files *files)
 {
@@ -100,7 +102,7 @@ static inline void kbr_cgroup_find_cpu_files(struct kbr_cpu_files *files)
 			files->quota = file;
 }
 
-/* kbr_cgroup_limits_cpu() - the same for a quota, or a weight below the default; what cannot be read counts as one */
+/* kbr_cgroup_limits_cpu() - has the task a CPU quota or a weight below the default? Unreadable counts as yes. */
 static inline bool kbr_cgroup_limits_cpu(const struct kbr_cpu_files *files)
 {
 	struct cgroup_subsys_state *css;

@@ -8,25 +8,24 @@
 #include <linux/stddef.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "control/config.h"
 #include "control/config_set.h"
 #include "control/config_value.h"
 #include "control/throttle.h"
 
 #define KBR_HOUR_MS	(60LL * 60 * 1000)
-/* A Kafka client can raise each limit of memory to this part of the machine's */
+/* A Kafka client can raise each memory limit to at most 1/16 of the machine's RAM. */
 #define KBR_CONFIG_RAM_PART	16
-/* By default one segment stays open for so many bytes of the machine's memory */
+/* By default, one segment may stay open for each this many bytes of RAM. */
 #define KBR_CONFIG_RAM_FOR_FILES	(512 << 10)
-/* The level of a cluster from which cleanup.policy can be empty */
+/* From this cluster level on, cleanup.policy can be empty. */
 #define KBR_NO_POLICY_LEVEL	5
 #define TOPIC(field)	offsetof(struct kbr_topic_config, field)
 #define UNUSED(field)	TOPIC(unused.field)
 #define BROKER(field)	offsetof(struct kbr_broker_config, field)
 
 /*
- * Sorted by name, but for the last row, which ends most listings. The comment above a row is what users
+ * Sorted by name, but the rows without a broker-wide default come last. The comment above a row is what users
  * read about the config: run tools/configs/generate after a change. "Unused:" says why it has no effect.
  */
 static const struct kbr_config_def kbr_topic_configs[] = {
@@ -111,7 +110,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "follower.replication.throttled.replicas", "follower.replication.throttled.replicas",
 	  KBR_CONFIG_THROTTLED, TOPIC(follower_throttled) },
 	/*
-	 * A segment's offset index gets at most one entry for so many bytes of records. Smaller
+	 * A segment's offset index gets at most one entry for this many bytes of records. Smaller
 	 * values find an offset faster and make the index larger.
 	 */
 	{ "index.interval.bytes", "log.index.interval.bytes", KBR_CONFIG_U32,
@@ -211,7 +210,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	  -1, S64_MAX, -1 },
 	/*
 	 * A segment is deleted once its newest record is older than this, or later if
-	 * the clock has jumped. -1: no limit.
+	 * the clock has jumped or ``retention.hold.groups`` keeps it. -1: no limit.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),
 	  -1, S64_MAX, 168 * KBR_HOUR_MS },
@@ -258,6 +257,24 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
+	/*
+	 * The consumer groups and queues for which ``retention.ms`` waits: it deletes a segment only when
+	 * each of them has committed or finished all its records, or after ``retention.hold.max.ms``. A
+	 * group without a position keeps all records, and the offsets that a group has committed for the
+	 * topic do not expire. ``__mirror:NAME`` names a mirror that forwards the topic.
+	 * ``retention.bytes`` and the deletion of records still apply. A compacted topic refuses it, and a
+	 * cluster needs level 7. A topic lists it only while it is set.
+	 * Kafka: has no such config.
+	 */
+	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold), .level = 7 },
+	/*
+	 * A segment is deleted once its newest record is older than this and than ``retention.ms``, even
+	 * if a group of ``retention.hold.groups`` has not finished it. -1: no limit. A topic lists it only
+	 * while it is set.
+	 * Kafka: has no such config.
+	 */
+	{ "retention.hold.max.ms", NULL, KBR_CONFIG_S64, TOPIC(log.hold_ms), -1, S64_MAX, KBR_HOLD_MS_DEFAULT,
+	  .level = 7 },
 };
 
 /* Sorted by name; the broker-wide defaults of topics come from the table above. */
@@ -390,6 +407,14 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/* The ``share.delivery.count.limit`` of share groups that do not set it. */
 	{ "group.share.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.value),
 	  1, 1000, 5, .level = 6 },
+	/*
+	 * How long ``kbroker broker stop`` waits until workers and share consumers have finished the
+	 * jobs that the stop would take from them. Meanwhile no such job is delivered. 0: it does not
+	 * wait. Above a minute, raise ``TimeoutStopSec=`` of ``kbroker.service`` as well.
+	 * Kafka: has no such config.
+	 */
+	{ "group.share.drain.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_drain_ms),
+	  0, KBR_HOUR_MS, 10000, .level = 7 },
 	/* The ``share.heartbeat.interval.ms`` of share groups that do not set it. */
 	{ "group.share.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.value),
 	  1, INT_MAX, 5000, .level = 6 },
@@ -566,7 +591,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * How long the committed offsets of a consumer group are kept after its last member has
 	 * left. While the group has members, an offset expires this long after its last commit,
 	 * but only if no member subscribes to its topic. Offsets of a group with open devices do
-	 * not expire, nor do those in which "kbroker group redrive" keeps its place.
+	 * not expire, nor do those in which "kbroker group redrive" keeps its place. A share group
+	 * expires after this time without members only if it has no start offset in any partition.
 	 */
 	{ "offsets.retention.minutes", NULL, KBR_CONFIG_U32, BROKER(offsets_retention_minutes),
 	  1, INT_MAX, 10080 },
@@ -683,7 +709,7 @@ static const struct kbr_config_unit {
 	{ "log.roll.jitter.hours", "log.roll.jitter.ms", KBR_HOUR_MS },
 };
 
-/* Kafka's names that would promise what this module does not do */
+/* Kafka configs that are refused with an explanation, because this module would not honour them */
 static const struct kbr_config_refused {
 	const char *name;
 	const char *why;
@@ -722,9 +748,8 @@ bool kbr_throttled_has(const struct kbr_throttled *list, u32 partition, s32 brok
 	}
 	return false;
 }
-KBR_EXPORT_IF_KUNIT(kbr_throttled_has);
 
-/* The broker's own names and those of the topics' defaults; NULL if unknown. */
+/* Find a broker config, or a broker-wide default of a topic config, by name. Return NULL if it is unknown. */
 static const struct kbr_config_def *kbr_broker_config_find(const char *name, bool *of_topics)
 {
 	unsigned int i;
@@ -766,7 +791,6 @@ void kbr_broker_config_default(struct kbr_broker_config *config)
 	config->files_max = clamp_t(u64, kbr_config_ram() / KBR_CONFIG_RAM_FOR_FILES, KBR_BROKER_FILES_MAX,
 				    KBR_BROKER_PARTITIONS_MAX);
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_config_default);
 
 /* Coarse names first, so that a finer one that is set too overrides it. */
 static int kbr_broker_config_apply_units(struct kbr_broker_config *config,
@@ -834,7 +858,6 @@ int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_c
 				  "config unclean.leader.election.enable can be true for single topics only, not for a broker");
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_config_apply);
 
 int kbr_broker_config_check_together(const struct kbr_broker_config *config, struct kbr_refusal *why)
 {
@@ -880,9 +903,7 @@ int kbr_topic_config_apply(struct kbr_topic_config *config, const struct kbr_bro
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_config_apply);
 
-/* Field by field, see kbr_config_store(). */
 void kbr_topic_config_publish(struct kbr_topic_config *to, const struct kbr_topic_config *from)
 {
 	struct kbr_config_value value;
@@ -893,7 +914,6 @@ void kbr_topic_config_publish(struct kbr_topic_config *to, const struct kbr_topi
 		kbr_config_store(&kbr_topic_configs[i], to, &value);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_config_publish);
 
 void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_broker_config *from)
 {
@@ -936,7 +956,7 @@ int kbr_broker_config_check_memory(const char *name, const char *text, struct kb
 	bool of_topics;
 	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics);
 
-	/* kbr_broker_config_apply() refuses what is no number. */
+	/* A value that is not a number is left for kbr_broker_config_apply() to refuse. */
 	if (!def || !def->memory || kstrtoll(text, 10, &value))
 		return 0;
 	most = max(div_s64(most, def->memory), def->initial);
@@ -979,13 +999,12 @@ const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 	def = &kbr_topic_configs[index];
 	kbr_config_print(def, config, value);
 	*is_default = !kbr_config_set_get(set, def->name);
-	if (def->type == KBR_CONFIG_LABEL && !*is_default)
+	if ((def->type == KBR_CONFIG_LABEL || def->type == KBR_CONFIG_GROUPS) && !*is_default)
 		strscpy(value, kbr_config_set_get(set, def->name), KBR_CONFIG_VALUE_MAX + 1);
-	return def->broker || !*is_default ? def->name : NULL;
+	return def->broker || !*is_default ? def->name : "";
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_config_describe);
 
-/* Set by itself, or by one of its coarser names */
+/* Is config @name set, either directly or through an alias in coarser units? */
 static bool kbr_broker_config_is_set(const struct kbr_config_set *set, const char *name)
 {
 	unsigned int i;
@@ -1047,7 +1066,6 @@ int kbr_broker_config_overlay(struct kbr_config_set *to, const struct kbr_config
 		kbr_config_set_free(to);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_config_overlay);
 
 const char *kbr_topic_config_default(const struct kbr_broker_config *config,
 				     const struct kbr_config_set *set, unsigned int index,
@@ -1082,7 +1100,6 @@ const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 	*is_default = !name || !kbr_broker_config_is_set(set, name);
 	return name;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_config_describe);
 
 const char *kbr_broker_config_unit(const struct kbr_broker_config *config,
 				   const struct kbr_config_set *set, unsigned int index,
@@ -1099,7 +1116,7 @@ const char *kbr_broker_config_unit(const struct kbr_broker_config *config,
 	text = kbr_config_set_get(set, unit->name);
 	*is_default = !text;
 	strscpy(value, text ?: "", KBR_CONFIG_VALUE_MAX + 1);
-	/* Kafka has its defaults in hours. */
+	/* Only the aliases in hours show a default, as in Kafka. */
 	if (!text && unit->factor == KBR_HOUR_MS)
 		snprintf(value, KBR_CONFIG_VALUE_MAX + 1, "%lld",
 			 div_s64(kbr_broker_config_find(unit->target, &of_topics)->initial, KBR_HOUR_MS));

@@ -15,17 +15,19 @@
 #define KBR_CONSUMER_HEARTBEAT_MS	5000
 #define KBR_CONSUMER_SESSION_MS		45000
 
-/* Pairs of one list of throttled replicas */
+/* The config that names the groups for which a topic's retention waits */
+#define KBR_HOLD_GROUPS		"retention.hold.groups"
+
+/* Maximum number of partition:broker pairs in a list of throttled replicas */
 #define KBR_THROTTLED_MAX	16
-/* The first entry of a list that has none: no replica is throttled */
+/* First entry of the list "none", which throttles no replica */
 #define KBR_THROTTLED_NOBODY	U64_MAX
 
 /**
  * struct kbr_throttled - a list of throttled replicas
- * @pair: partition and broker, as kbr_throttled_pair() has them; 0 ends it. With none all are
- *	throttled
+ * @pair: partition and broker, encoded by kbr_throttled_pair(); 0 ends the list. An empty list throttles all replicas
  *
- * Read without a lock while it is altered: any mixture of two lists is one.
+ * The list is read without a lock while it is altered; any mixture of two lists is a valid list.
  */
 struct kbr_throttled {
 	u64 pair[KBR_THROTTLED_MAX];
@@ -46,7 +48,7 @@ bool kbr_throttled_has(const struct kbr_throttled *list, u32 partition, s32 brok
  * configs or copy those of another cluster. Each field is named after its config.
  */
 struct kbr_unused_config {
-	u32 compression_type;		/* index of the word */
+	u32 compression_type;		/* index into the config's list of accepted values */
 	s64 compression_gzip_level;
 	s64 compression_lz4_level;
 	s64 compression_zstd_level;
@@ -64,8 +66,8 @@ struct kbr_unused_config {
 
 /**
  * struct kbr_topic_config - every config of a topic, effective values
- * @log: what storage obeys
- * @flush_async: flush.policy=async: acknowledge before the disk has it
+ * @log: the configs that storage/ uses
+ * @flush_async: flush.policy=async: acknowledge a write before it is on disk
  * @min_insync_replicas: min.insync.replicas
  * @delivery_timeout_ms: delivery.timeout.ms: how long write() waits for its acks
  * @flush_messages: flush.messages
@@ -74,7 +76,7 @@ struct kbr_unused_config {
  * @follower_throttled: follower.replication.throttled.replicas
  * @unclean_election: unclean.leader.election.enable: for the cluster's controller
  * @mirror: mirror.source is not empty
- * @unused: those without effect
+ * @unused: the configs that have no effect
  */
 struct kbr_topic_config {
 	struct kbr_log_config log;
@@ -92,9 +94,9 @@ struct kbr_topic_config {
 
 /**
  * struct kbr_group_default - a config that each share group can set for itself
- * @value: for groups that do not
- * @min: the least that a group can set
- * @max: the most
+ * @value: default for groups that do not set it
+ * @min: lowest value that a group can set
+ * @max: highest value that a group can set
  */
 struct kbr_group_default {
 	u32 value;
@@ -120,12 +122,12 @@ struct kbr_group_default {
  * @replica_lag_time_max_ms: replica.lag.time.max.ms
  * @leader_throttle_rate: leader.replication.throttled.rate: bytes a second to all followers
  *	that are not in sync
- * @follower_throttle_rate: follower.replication.throttled.rate: likewise from all leaders
+ * @follower_throttle_rate: follower.replication.throttled.rate: bytes a second from all leaders
  * @replica_nearest: replica.selector.class: consumers are sent to a replica of their rack
  * @recovery_threads: num.recovery.threads.per.data.dir
  * @scrub_bytes_per_s: log.scrub.bytes.per.second; 0 off
  * @auto_create_topics: auto.create.topics.enable (for the listener)
- * @acl_enabled: authorizer.class.name is set: ACLs count for clients of the network
+ * @acl_enabled: authorizer.class.name is set: ACLs apply to network clients
  * @acl_allow_unnamed: allow.everyone.if.no.acl.found
  * @require_authentication: listeners.require.authentication
  * @connections_max: max.connections
@@ -134,15 +136,15 @@ struct kbr_group_default {
  * @connections_reauth_ms: connections.max.reauth.ms; 0: clients authenticate once
  * @request_bytes_max: socket.request.max.bytes
  * @request_bytes_queued_max: queued.max.request.bytes: memory of all frames and replies
- * @fetch_bytes_max: fetch.max.bytes: of one answer to a Fetch
+ * @fetch_bytes_max: fetch.max.bytes: size limit of one Fetch response
  * @fetch_sessions_max: max.incremental.fetch.session.cache.slots
- * @replica_fetchers: num.replica.fetchers: links to each leader; 0: the fetcher chooses
+ * @replica_fetchers: num.replica.fetchers: connections to each leader; 0: the fetcher chooses
  * @replica_fetch_wait_ms: replica.fetch.wait.max.ms: how long a leader may wait for records
  * @replica_fetch_bytes_min: replica.fetch.min.bytes
- * @replica_fetch_bytes_max: replica.fetch.max.bytes: of one partition in one answer
- * @replica_fetch_response_max: replica.fetch.response.max.bytes: of one answer
- * @replica_fetch_backoff_ms: replica.fetch.backoff.ms: before a leader that refused is asked again
- * @group_memory_max: group.memory.max.bytes: what all groups may hold
+ * @replica_fetch_bytes_max: replica.fetch.max.bytes: size limit per partition in one response
+ * @replica_fetch_response_max: replica.fetch.response.max.bytes: size limit of one response
+ * @replica_fetch_backoff_ms: replica.fetch.backoff.ms: delay before a refused fetch is retried
+ * @group_memory_max: group.memory.max.bytes: memory limit for all groups
  * @group_size_max: group.max.size: members of one group
  * @group_session_ms_min: group.min.session.timeout.ms
  * @group_session_ms_max: group.max.session.timeout.ms
@@ -165,11 +167,12 @@ struct kbr_group_default {
  * @txn_partitions: transaction.state.log.num.partitions
  * @txn_timeout_ms_max: transaction.max.timeout.ms
  * @txn_id_expiration_ms: transactional.id.expiration.ms
- * @txn_memory_max: transaction.memory.max.bytes: what all transactional ids may hold
+ * @txn_memory_max: transaction.memory.max.bytes: memory limit for all transactional ids
  * @auto_commit_ms: auto.commit.interval.ms: how often devices of a group commit
  * @request_timeout_ms: request.timeout.ms: how long a cluster's controller may take
- * @controlled_shutdown_ms: controlled.shutdown.timeout.ms: likewise, to move
- *	leaderships away before a stop; 0: it is not asked
+ * @controlled_shutdown_ms: controlled.shutdown.timeout.ms: how long a stop waits for the controller to move leaderships
+ *	away; 0: it does not ask
+ * @share_drain_ms: group.share.drain.timeout.ms: how long a planned stop waits for the jobs that workers hold
  * @version: counts the calls of kbr_broker_config_publish()
  */
 struct kbr_broker_config {
@@ -237,13 +240,14 @@ struct kbr_broker_config {
 	u32 auto_commit_ms;
 	u32 request_timeout_ms;
 	u32 controlled_shutdown_ms;
+	u32 share_drain_ms;
 	u32 version;
 };
 
 /**
- * struct kbr_config_set - the configs that somebody set explicitly, as text
+ * struct kbr_config_set - explicitly set configs, as text
  *
- * Sorted by name, unique; an owned, bounded list. Values are as kbr_config_set_put() tidies them.
+ * Sorted by name, unique; an owned, bounded list. kbr_config_set_put() normalizes the values.
  * An empty set is all zero.
  */
 struct kbr_config_set {
@@ -257,41 +261,44 @@ struct kbr_config_entry {
 };
 
 void kbr_broker_config_default(struct kbr_broker_config *config);
-/** kbr_broker_config_apply() - defaults, then @set; -EINVAL for unknown names and bad values, which @why names */
+/** kbr_broker_config_apply() - fill @config with the defaults, overridden by @set; -EINVAL for a bad name or value */
 int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_config_set *set,
 			    struct kbr_refusal *why);
-/** kbr_broker_config_check_together() - do they fit each other? Not for what was stored or decided, which must apply */
+/** kbr_broker_config_check_together() - check that configs are consistent; skipped for stored or cluster-wide ones */
 int kbr_broker_config_check_together(const struct kbr_broker_config *config, struct kbr_refusal *why);
 /**
- * kbr_topic_config_apply() - the broker's defaults, then @set
+ * kbr_topic_config_apply() - fill @config with the topic defaults of @broker, overridden by @set
  *
- * Whether @set is valid depends on nothing else: what one broker of a cluster accepts,
- * each of them accepts.
+ * The validity of @set does not depend on @broker, so if one broker of a cluster accepts @set,
+ * all brokers accept it.
  */
 int kbr_topic_config_apply(struct kbr_topic_config *config, const struct kbr_broker_config *broker,
 			   const struct kbr_config_set *set, struct kbr_refusal *why);
 
-/** kbr_topic_config_publish() - put @from into effect at @to, which others read; field by field */
+/** kbr_topic_config_publish() - copy @from to the live config @to, field by field for lockless readers */
 void kbr_topic_config_publish(struct kbr_topic_config *to, const struct kbr_topic_config *from);
 void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_broker_config *from);
 /**
- * kbr_broker_config_overlay() - @to (overwritten): all of @below and of @above
+ * kbr_broker_config_overlay() - overwrite @to with the union of @below and @above
  *
- * Where both set a config, that of @above counts, also if one has it in other units.
+ * Where both set a config, @above wins, even if the two use different units.
  */
 int kbr_broker_config_overlay(struct kbr_config_set *to, const struct kbr_config_set *below,
 			      const struct kbr_config_set *above);
-/** kbr_broker_config_yield() - remove from @below what @above sets, in whatever units */
+/** kbr_broker_config_yield() - remove from @below the configs that @above sets, even in another unit (hours or ms) */
 void kbr_broker_config_yield(struct kbr_config_set *below, const struct kbr_config_set *above);
-/** kbr_broker_config_displace() - add to @del the names in finer units, which would void those of @set */
+/**
+ * kbr_broker_config_displace() - add to @del, the configs to reset, those that would override a config of @set in a
+ * finer unit, as log.retention.ms overrides log.retention.hours
+ */
 int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_config_set *set);
 /** kbr_broker_config_is_local() - is @name a config, of a broker or a topic, that Kafka clients cannot change? */
 bool kbr_broker_config_is_local(const char *name);
-/** kbr_broker_config_check_memory() - may a Kafka client set @name to @text on this machine? 0 or -EINVAL */
+/** kbr_broker_config_check_memory() - refuse (-EINVAL) a client's value @text for @name if it allows too much memory */
 int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why);
-/** kbr_config_check_level() - do all brokers of a cluster of @level know all of @set? 0 or -EOPNOTSUPP */
+/** kbr_config_check_level() - does cluster feature level @level support all configs in @set? 0 or -EOPNOTSUPP */
 int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why);
-/** kbr_topic_config_known() - 0 if there is such a config, else -EINVAL and why */
+/** kbr_topic_config_known() - return 0 if topics have a config @name; otherwise -EINVAL, with the reason in @why */
 int kbr_topic_config_known(const char *name, struct kbr_refusal *why);
 int kbr_broker_config_known(const char *name, struct kbr_refusal *why);
 
@@ -299,7 +306,7 @@ int kbr_broker_config_known(const char *name, struct kbr_refusal *why);
  * kbr_topic_config_describe() - the @index-th config of a topic (@topic set) or of a broker
  * @value: buffer for the effective value as text (KBR_CONFIG_VALUE_MAX + 1)
  * @is_default: not set explicitly
- * Return: its name, or NULL past the end.
+ * Return: its name; "" for a config that a topic lists only while it is set; or NULL past the end.
  */
 const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 				      const struct kbr_config_set *set, unsigned int index,
@@ -307,7 +314,7 @@ const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 /**
  * kbr_topic_config_default() - the broker-wide default of the @index-th config of a topic
  *
- * As kbr_broker_config_describe().
+ * The parameters and the result are as for kbr_topic_config_describe().
  */
 const char *kbr_topic_config_default(const struct kbr_broker_config *config,
 				     const struct kbr_config_set *set, unsigned int index,
@@ -315,7 +322,10 @@ const char *kbr_topic_config_default(const struct kbr_broker_config *config,
 const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 				       const struct kbr_config_set *set, unsigned int index,
 				       char *value, bool *is_default);
-/** kbr_broker_config_unit() - likewise the @index-th name in coarser units, as @set has it; "": no value */
+/**
+ * kbr_broker_config_unit() - describe the @index-th config that is an alias in a larger unit, such as
+ * log.retention.hours. Returns its name, or NULL past the end; @value is "" if the alias has no value.
+ */
 const char *kbr_broker_config_unit(const struct kbr_broker_config *config,
 				   const struct kbr_config_set *set, unsigned int index,
 				   char *value, bool *is_default);

@@ -7,14 +7,12 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
-#include "control/config.h"
 #include "control/config_set.h"
 
-/* More than there are configs, so that a bad name is told from a full set */
+/* This exceeds the number of configs, so that an unknown name is reported as such and not as a full set. */
 #define KBR_CONFIGS_MAX		128
 
-/* Index of @name, or of where it would go. */
+/* Return the index of @name, or the index at which to insert it. */
 static unsigned int kbr_config_set_find(const struct kbr_config_set *set, const char *name,
 					bool *found)
 {
@@ -97,7 +95,6 @@ int kbr_config_set_put(struct kbr_config_set *set, const char *name, const char 
 	set->count++;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_put);
 
 /* kbr_config_set_del() - take @name out; 0, or -ENOENT if it was not set */
 int kbr_config_set_del(struct kbr_config_set *set, const char *name)
@@ -119,7 +116,6 @@ int kbr_config_set_del(struct kbr_config_set *set, const char *name)
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_del);
 
 /* kbr_config_set_get() - the value of @name, owned by @set, or NULL */
 const char *kbr_config_set_get(const struct kbr_config_set *set, const char *name)
@@ -130,7 +126,6 @@ const char *kbr_config_set_get(const struct kbr_config_set *set, const char *nam
 	at = kbr_config_set_find(set, name, &found);
 	return found ? set->entries[at].value : NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_get);
 
 /* kbr_config_set_copy() - make @to (overwritten, not freed) a copy of @from; 0 or -ENOMEM and @to is empty */
 int kbr_config_set_copy(struct kbr_config_set *to, const struct kbr_config_set *from)
@@ -148,7 +143,6 @@ int kbr_config_set_copy(struct kbr_config_set *to, const struct kbr_config_set *
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_copy);
 
 int kbr_config_set_merge(struct kbr_config_set *to, const struct kbr_config_set *from,
 			 const struct kbr_config_set *set, const struct kbr_config_set *del,
@@ -169,7 +163,19 @@ int kbr_config_set_merge(struct kbr_config_set *to, const struct kbr_config_set 
 		kbr_config_set_free(to);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_merge);
+
+/* kbr_config_list_find() - the position of @word, which has @len bytes, in the comma-separated @list; or NULL */
+char *kbr_config_list_find(const char *list, const char *word, size_t len)
+{
+	while (*list) {
+		size_t n = strcspn(list, ",");
+
+		if (n == len && !memcmp(list, word, len))
+			return (char *)list;
+		list += n + (list[n] == ',');
+	}
+	return NULL;
+}
 
 /* kbr_config_set_free() - free what is in @set and leave it empty */
 void kbr_config_set_free(struct kbr_config_set *set)
@@ -183,4 +189,3 @@ void kbr_config_set_free(struct kbr_config_set *set)
 	kfree(set->entries);
 	memset(set, 0, sizeof(*set));
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_set_free);

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Finding the description of a config. */
+/* Looks up the description of a config. */
 #include <linux/bsearch.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "control/config_text.h"
 
 static int kbr_config_text_order(const void *name, const void *text)
@@ -16,4 +15,3 @@ const struct kbr_config_text *kbr_config_text_find(const char *name)
 	return bsearch(name, kbr_config_texts, kbr_config_texts_count, sizeof(kbr_config_texts[0]),
 		       kbr_config_text_order);
 }
-KBR_EXPORT_IF_KUNIT(kbr_config_text_find);

@@ -42,7 +42,7 @@ static int kbr_config_parse_policy(const char *name, const char *text, s64 *valu
 			  name, text);
 }
 
-/* A class may be given without its package, which nobody knows by heart. */
+/* A Java class name also matches without its package prefix. */
 static bool kbr_config_is_word(const char *word, const char *text)
 {
 	const char *class = strrchr(word, '.');
@@ -91,7 +91,7 @@ static int kbr_config_parse_bool(const struct kbr_config_def *def, const char *n
 			  name, text);
 }
 
-/* Decimal digits with or without a point; those beyond the ninth behind it do not count. */
+/* Parse a decimal number from 0 to 1. Digits after the ninth decimal place are ignored. */
 static int kbr_config_parse_ratio(const char *name, const char *text, s64 *value,
 				  struct kbr_refusal *why)
 {
@@ -114,7 +114,7 @@ static int kbr_config_parse_ratio(const char *name, const char *text, s64 *value
 			  name, text);
 }
 
-/* As Kafka does: "0.5", "1.0" */
+/* Print a ratio as Kafka does: "0.5", "1.0". */
 static void kbr_config_print_ratio(u32 ratio, char *value, size_t size)
 {
 	size_t len = scnprintf(value, size, "%u.%09u", ratio / KBR_RATIO_UNIT,
@@ -124,7 +124,7 @@ static void kbr_config_print_ratio(u32 ratio, char *value, size_t size)
 		value[--len] = '\0';
 }
 
-/* A number of a list, up to @max, and what ends it, which is @end or the end of the text. */
+/* Parse a number up to @max that is followed by @end or the end of the text. Return the rest, or NULL on error. */
 static const char *kbr_config_get_number(const char *text, char end, s64 max, s64 *number)
 {
 	size_t digits = strspn(text, "0123456789");
@@ -150,7 +150,7 @@ static int kbr_config_parse_throttled(const char *name, const char *text,
 	memset(list, 0, sizeof(*list));
 	if (!strcmp(text, "*"))
 		return 0;
-	/* nothing: what Kafka's programs set */
+	/* Kafka's tools set an empty value to mean "none". */
 	if (!*text || !strcmp(text, "none")) {
 		list->pair[0] = KBR_THROTTLED_NOBODY;
 		return 0;
@@ -173,7 +173,7 @@ static int kbr_config_parse_throttled(const char *name, const char *text,
 			  KBR_THROTTLED_MAX);
 }
 
-/* As it was written. */
+/* Print the list in the syntax that kbr_config_parse_throttled() accepts. */
 static void kbr_config_print_throttled(const struct kbr_throttled *list, char *value, size_t size)
 {
 	unsigned int i;
@@ -198,7 +198,7 @@ static int kbr_config_parse_principals(const char *name, const char *text, struc
 
 	while (*at) {
 		end = at + strcspn(at, ";");
-		/* Commas are part of names, so that a second principal behind one would be lost. */
+		/* Refuse "User:a,User:b": names may contain commas, so this would silently be one principal. */
 		next = strstr(at + 1, "User:");
 		if (strncmp(at, "User:", 5) || end - at == 5 || (next && next < end))
 			return kbr_refuse(why, -EINVAL, 0,
@@ -207,6 +207,24 @@ static int kbr_config_parse_principals(const char *name, const char *text, struc
 		at = end + strspn(end, " ;");
 	}
 	return 0;
+}
+
+static int kbr_config_parse_groups(const char *name, const char *text, struct kbr_refusal *why)
+{
+	unsigned int count;
+	size_t len;
+
+	for (count = 0; count < KBR_HOLD_GROUPS_MAX; count++) {
+		len = strcspn(text, ",");
+		if (!len || len > KBR_GROUP_NAME_MAX)
+			return kbr_refuse(why, -EINVAL, 0,
+					  "config %s must have names of 1 to %d bytes, with one comma between them",
+					  name, KBR_GROUP_NAME_MAX);
+		if (!text[len])
+			return 0;
+		text += len + 1;
+	}
+	return kbr_refuse(why, -EINVAL, 0, "config %s must not name more than %d groups", name, KBR_HOLD_GROUPS_MAX);
 }
 
 int kbr_config_parse(const struct kbr_config_def *def, const char *name, s64 factor,
@@ -221,6 +239,9 @@ int kbr_config_parse(const struct kbr_config_def *def, const char *name, s64 fac
 	case KBR_CONFIG_LABEL:
 		*value = !!*text;
 		return 0;
+	case KBR_CONFIG_GROUPS:
+		*value = !!*text;
+		return *text ? kbr_config_parse_groups(name, text, why) : 0;
 	case KBR_CONFIG_THROTTLED:
 		return kbr_config_parse_throttled(name, text, &to->throttled, why);
 	case KBR_CONFIG_RATIO:
@@ -272,6 +293,7 @@ void kbr_config_store(const struct kbr_config_def *def, void *config,
 		break;
 	case KBR_CONFIG_BOOL:
 	case KBR_CONFIG_LABEL:
+	case KBR_CONFIG_GROUPS:
 	case KBR_CONFIG_WORD:
 		WRITE_ONCE(*(bool *)field, value);
 		break;
@@ -309,6 +331,7 @@ void kbr_config_load(const struct kbr_config_def *def, const void *config,
 		break;
 	case KBR_CONFIG_BOOL:
 	case KBR_CONFIG_LABEL:
+	case KBR_CONFIG_GROUPS:
 	case KBR_CONFIG_WORD:
 		to->number = READ_ONCE(*(const bool *)field);
 		break;
@@ -332,7 +355,7 @@ void kbr_config_print(const struct kbr_config_def *def, const void *config, char
 
 	kbr_config_load(def, config, &loaded);
 	number = loaded.number;
-	if (def->type == KBR_CONFIG_PRINCIPALS || def->type == KBR_CONFIG_LABEL)
+	if (def->type == KBR_CONFIG_PRINCIPALS || def->type == KBR_CONFIG_LABEL || def->type == KBR_CONFIG_GROUPS)
 		value[0] = '\0';
 	else if (def->type == KBR_CONFIG_THROTTLED)
 		kbr_config_print_throttled(&loaded.throttled, value, KBR_CONFIG_VALUE_MAX + 1);

@@ -5,10 +5,9 @@
  */
 #include <linux/rwsem.h>
 
-#include "base/kunit.h"
 #include "control/event.h"
 
-/* Read side: a call of the listener. Write side: taking it away. */
+/* Held for reading during a callback, and for writing while a callback is replaced. */
 static DECLARE_RWSEM(kbr_event_sem);
 static kbr_event_listener kbr_event_listener_fn;
 static kbr_event_presence kbr_event_presence_fn;
@@ -19,7 +18,6 @@ void kbr_event_set_listener(kbr_event_listener listener)
 	kbr_event_listener_fn = listener;
 	up_write(&kbr_event_sem);
 }
-KBR_EXPORT_IF_KUNIT(kbr_event_set_listener);
 
 void kbr_event_set_presence(kbr_event_presence presence)
 {
@@ -27,7 +25,6 @@ void kbr_event_set_presence(kbr_event_presence presence)
 	kbr_event_presence_fn = presence;
 	up_write(&kbr_event_sem);
 }
-KBR_EXPORT_IF_KUNIT(kbr_event_set_presence);
 
 bool kbr_event_has_daemon(struct kbr_net *knet, enum kbr_daemon daemon)
 {
@@ -43,16 +40,16 @@ bool kbr_event_has_daemon(struct kbr_net *knet, enum kbr_daemon daemon)
 }
 
 /**
- * kbr_event_raise() - tell the listener about a change
- * @knet: namespace it happened in; may be gone, then nobody is told
- * @event: what changed; @event->seq and @event->knet are filled in
+ * kbr_event_raise() - pass an event to the listener
+ * @knet: namespace of the event; if it has been destroyed, the event is dropped
+ * @event: the change; @event->seq and @event->knet are filled in
  *
  * Context: process, may sleep; the caller holds no lock of this layer but
  * perhaps the admin mutex.
  */
 void kbr_event_raise(struct kbr_net *knet, struct kbr_event *event)
 {
-	/* These change no object, and only root receives them. */
+	/* Audit and link events change no object and only root receives them, so they get no sequence number. */
 	bool change = event->kind != KBR_EVENT_AUDIT && event->kind != KBR_EVENT_LINK;
 
 	if (change)

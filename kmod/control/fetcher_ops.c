@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The fetcher's operations: registered at module load, called by the folders below it. */
-#include "base/kunit.h"
 #include "control/fetcher_ops.h"
 
 static const struct kbr_fetcher_ops *kbr_fetcher_ops;
@@ -9,10 +8,8 @@ void kbr_fetcher_register(const struct kbr_fetcher_ops *ops)
 {
 	kbr_fetcher_ops = ops;
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetcher_register);
 
 const struct kbr_fetcher_ops *kbr_fetcher(void)
 {
 	return kbr_fetcher_ops;
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetcher);

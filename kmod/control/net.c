@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The module's state in each network namespace: made with it, marked dead with
- * it. Brokers are in broker/broker.c, operations in op.c.
+ * The module's state in each network namespace is created with the namespace, and marked dead when the namespace ends.
+ * Brokers are in broker/broker.c, operations in op.c.
  */
 #include <linux/slab.h>
-#include <net/net_namespace.h>
 #include <net/netns/generic.h>
 
-#include "base/kunit.h"
 #include "control/hooks.h"
 #include "control/net.h"
 #include "control/op.h"
 
 static unsigned int kbr_net_id;
 
-/* What the namespace itself holds: one reference, found by kbr_net_of(). */
+/* The pernet data. It holds the namespace's reference to struct kbr_net. */
 struct kbr_net_slot {
 	struct kbr_net *knet;
 };
@@ -39,7 +37,6 @@ struct kbr_net *kbr_net_create(struct net *net)
 	kbr_op_net_init(knet);
 	return knet;
 }
-KBR_EXPORT_IF_KUNIT(kbr_net_create);
 
 static void kbr_net_release(struct kref *ref)
 {
@@ -61,10 +58,9 @@ void kbr_net_put(struct kbr_net *knet)
 }
 
 /*
- * Unpublish: no broker starts here again. Mark dead: the broker's readers and
- * writers end. The rest (closing logs) is the broker's own worker's, which
- * holds a reference on @knet; nothing is waited for here but the event under
- * way.
+ * The hook prevents new starts and marks the broker dead, which ends its readers and writers. The broker's own worker,
+ * which holds a reference on @knet, closes the logs later. This function only waits for an event that is being
+ * delivered.
  */
 void kbr_net_destroy(struct kbr_net *knet)
 {
@@ -75,7 +71,6 @@ void kbr_net_destroy(struct kbr_net *knet)
 	kbr_op_net_exit(knet);
 	kbr_net_put(knet);
 }
-KBR_EXPORT_IF_KUNIT(kbr_net_destroy);
 
 static int __net_init kbr_net_init(struct net *net)
 {

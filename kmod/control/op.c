@@ -4,13 +4,11 @@
  * does is in ops/.
  */
 #include <linux/slab.h>
-#include <linux/wait.h>
 
-#include "base/kunit.h"
 #include "control/event.h"
 #include "control/op.h"
 
-/* Operations that have not ended, in one namespace */
+/* Limit of unfinished operations in one namespace */
 #define KBR_OPS_PENDING_MAX	4096
 
 static void kbr_op_release(struct kref *ref)
@@ -25,7 +23,6 @@ void kbr_op_put(struct kbr_op *op)
 {
 	kref_put(&op->ref, kbr_op_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_put);
 
 bool kbr_op_ended(const struct kbr_op *op)
 {
@@ -34,13 +31,11 @@ bool kbr_op_ended(const struct kbr_op *op)
 
 	return state == KBR_OP_DONE || state == KBR_OP_FAILED;
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_ended);
 
 bool kbr_op_full(const struct kbr_net *knet)
 {
 	return READ_ONCE(knet->ops_count) >= KBR_OPS_PENDING_MAX + KBR_OPS_MAX;
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_full);
 
 struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const char *object)
 {
@@ -51,7 +46,7 @@ struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const 
 	if (!op)
 		return NULL;
 	kref_init(&op->ref);
-	kref_get(&op->ref);		/* the table's */
+	kref_get(&op->ref);		/* the table's reference */
 	kbr_net_get(knet);
 	init_waitqueue_head(&op->wait);
 	op->knet = knet;
@@ -61,8 +56,8 @@ struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const 
 
 	xa_lock(&knet->ops);
 	/*
-	 * Taken before the insertion, which may drop the lock to allocate. After
-	 * 2^32 operations a clash is an error like having no memory.
+	 * Take the id before the insertion, which may drop the lock to allocate. If the counter has wrapped and the id
+	 * is still in use, the call fails as it does without memory.
 	 */
 	id = ++knet->op_last;
 	if (!id)
@@ -117,13 +112,13 @@ void kbr_op_start(struct kbr_op *op)
 }
 
 /**
- * kbr_op_progress() - say how far it is
+ * kbr_op_progress() - record the progress of an operation
  * @op: running operation
- * @done: so many
- * @total: of so many
+ * @done: completed steps
+ * @total: all steps
  *
- * Seen by whoever asks; an event tells of each new hundredth at most, so that
- * ten thousand partitions don't make ten thousand messages.
+ * Queries always see the new values. An event is sent at most once per percent, so that ten thousand partitions do not
+ * cause ten thousand messages.
  */
 void kbr_op_progress(struct kbr_op *op, u32 done, u32 total)
 {
@@ -137,8 +132,8 @@ void kbr_op_progress(struct kbr_op *op, u32 done, u32 total)
 }
 
 /*
- * One more has ended: forget the oldest of those beyond KBR_OPS_MAX. Not one
- * that has just ended, however many wait: whoever started it wants to know how.
+ * Count an ended operation, and drop the oldest ended ones beyond KBR_OPS_MAX. Pending operations do not count against
+ * that limit, so that the caller of an operation that has just ended can still read its result.
  */
 static void kbr_op_prune(struct kbr_net *knet)
 {
@@ -189,7 +184,6 @@ int kbr_op_wait(struct kbr_op *op, unsigned int timeout_ms)
 		return -EINTR;
 	return left ? op->error : -ETIMEDOUT;
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_wait);
 
 struct kbr_op *kbr_op_lookup(struct kbr_net *knet, u32 id)
 {
@@ -202,7 +196,6 @@ struct kbr_op *kbr_op_lookup(struct kbr_net *knet, u32 id)
 	xa_unlock(&knet->ops);
 	return op;
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_lookup);
 
 struct kbr_op *kbr_op_next(struct kbr_net *knet, u32 after)
 {
@@ -216,14 +209,13 @@ struct kbr_op *kbr_op_next(struct kbr_net *knet, u32 after)
 	xa_unlock(&knet->ops);
 	return op;
 }
-KBR_EXPORT_IF_KUNIT(kbr_op_next);
 
 void kbr_op_net_init(struct kbr_net *knet)
 {
 	xa_init(&knet->ops);
 }
 
-/* Those that still run keep their own reference; nobody can ask for them. */
+/* Empty the table. Running operations keep their own references, but can no longer be looked up. */
 void kbr_op_net_exit(struct kbr_net *knet)
 {
 	struct kbr_op *op;

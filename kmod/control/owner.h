@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/*
- * Owner, group and mode of a topic or a broker, as a request gives them.
- */
+/* Owner, group and mode of a topic or a broker, as a request gives them. */
 #ifndef _KBR_CONTROL_OWNER_H
 #define _KBR_CONTROL_OWNER_H
 
 #include <linux/types.h>
 #include <linux/uidgid.h>
 
-#include "base/refusal.h"
-
 /**
- * struct kbr_owner - what a request says of them
+ * struct kbr_owner - the owner, group and mode in a request
  * @set_uid: @uid was given
  * @set_gid: @gid was given
  * @set_mode: @mode was given
@@ -28,7 +24,7 @@ struct kbr_owner {
 	umode_t mode;
 };
 
-/** kbr_owner_given() - does the request say anything of them? */
+/** kbr_owner_given() - does the request set the owner, the group or the mode? */
 static inline bool kbr_owner_given(const struct kbr_owner *owner)
 {
 	return owner->set_uid || owner->set_gid || owner->set_mode;

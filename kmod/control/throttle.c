@@ -4,16 +4,15 @@
 #include <linux/minmax.h>
 #include <linux/time64.h>
 
-#include "base/kunit.h"
 #include "control/throttle.h"
 
-/* So long a rest is saved */
+/* The balance saves up at most this much idle time. */
 #define KBR_THROTTLE_SAVED_MS	MSEC_PER_SEC
-/* So long a one pays a debt; a product of it and a rate does not overflow */
+/* Idle time is capped at this many ms, so that multiplying it by a rate cannot overflow. */
 #define KBR_THROTTLE_REST_MAX	(1LL << 22)
-/* A debt is never larger, whatever is taken: it is paid some time, and nothing overflows */
+/* The debt is capped at this many bytes, so that it is paid off eventually and cannot overflow. */
 #define KBR_THROTTLE_DEBT_MAX	(1LL << 40)
-/* A higher rate bounds nothing on any machine */
+/* Rates above this are treated as unlimited, since no machine reaches them. */
 #define KBR_THROTTLE_RATE_MAX	(1LL << 40)
 
 void kbr_throttle_init(struct kbr_throttle *throttle)
@@ -22,7 +21,6 @@ void kbr_throttle_init(struct kbr_throttle *throttle)
 	throttle->left = 0;
 	throttle->filled_ms = -1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_throttle_init);
 
 static void kbr_throttle_fill(struct kbr_throttle *throttle, s64 rate, s64 now_ms)
 {
@@ -48,7 +46,6 @@ s64 kbr_throttle_wait_ms(struct kbr_throttle *throttle, s64 rate, s64 now_ms)
 	spin_unlock(&throttle->lock);
 	return left > 0 ? 0 : div64_s64(rate - left, rate);
 }
-KBR_EXPORT_IF_KUNIT(kbr_throttle_wait_ms);
 
 void kbr_throttle_take(struct kbr_throttle *throttle, s64 rate, s64 bytes)
 {
@@ -59,4 +56,3 @@ void kbr_throttle_take(struct kbr_throttle *throttle, s64 rate, s64 bytes)
 	throttle->left = max(throttle->left, -KBR_THROTTLE_DEBT_MAX * MSEC_PER_SEC);
 	spin_unlock(&throttle->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_throttle_take);

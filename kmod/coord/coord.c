@@ -3,7 +3,6 @@
 #include <linux/mm.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/topic.h"
@@ -20,7 +19,7 @@ void kbr_coord_set_state(struct kbr_coord *coord, enum kbr_coord_state state, in
 {
 	down_write(&coord->lock);
 	if (!kbr_coord_stopped(coord)) {
-		/* release: what was loaded is there for who sees READY */
+		/* The release publishes the loaded objects to callers that see READY. */
 		smp_store_release(&coord->state, state);
 		WRITE_ONCE(coord->err, err);
 	}
@@ -77,7 +76,7 @@ static int kbr_coord_make(struct kbr_coord *coord)
 	if (!kbr_cluster_is_member(broker))
 		queue_work(broker->ops_wq, &coord->load);
 	else if (err)
-		kbr_coord_topic_told(coord, coord->ops->topic, 0);	/* once, and could not load it */
+		kbr_coord_topic_told(coord, coord->ops->topic, 0);	/* the topic exists: retry its load */
 	return -EAGAIN;
 }
 
@@ -85,11 +84,11 @@ void kbr_coord_topic_told(struct kbr_coord *coord, const char *name, int err)
 {
 	bool load;
 
-	/* Where another node was faster this one is still to hear of it, as of any topic. */
+	/* After -EEXIST another node has created the topic, and the controller will announce it here, too. */
 	if (strcmp(name, coord->ops->topic) || err == -EEXIST)
 		return;
 	down_write(&coord->lock);
-	/* A standalone broker's load follows on the same queue, and reports it. */
+	/* On a standalone broker the load work runs next on the same queue, and reports the error. */
 	if (!kbr_cluster_is_member(coord->broker)) {
 		if (coord->state == KBR_COORD_MAKING)
 			WRITE_ONCE(coord->err, err);

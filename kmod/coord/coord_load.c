@@ -11,7 +11,6 @@
 #include <linux/srcu.h>
 #include <linux/uio.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -25,18 +24,18 @@
 #include "coord/coord_lead.h"
 #include "coord/coord_load.h"
 
-/* Bytes of a read */
+/* Initial size of the read buffer */
 #define KBR_COORD_READ_BYTES	(1u << 20)
 
 /**
- * struct kbr_coord_load - a load under way
- * @coord: whose topic
+ * struct kbr_coord_load - the state of a running load
+ * @coord: the coordinator whose topic is read
  * @part: partition that is read
- * @pos: where
+ * @pos: read position in @part
  * @buf: whole batches
  * @size: of @buf
  * @skipped: records that could not be understood, or were in a wrong partition
- * @err: why something could not be kept in memory
+ * @err: the error that kept records from being read or stored in memory
  */
 struct kbr_coord_load {
 	struct kbr_coord *coord;
@@ -48,7 +47,7 @@ struct kbr_coord_load {
 	int err;
 };
 
-/* A member gets a damaged log again from the others; a standalone broker has to go on. */
+/* In a cluster, fail a damaged log so that it is copied from another replica. A standalone broker must keep its log. */
 static void kbr_coord_load_damaged(struct kbr_coord_load *load, s64 offset)
 {
 	if (!load->coord->ops->whole || !load->part->replicas || load->err == -EBADMSG)
@@ -91,7 +90,7 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	kbr_unpacked_release(&records);
 }
 
-/* The next whole batches into the buffer, which grows for a large one; bytes, 0 at the end. */
+/* Read the next whole batches, growing the buffer for a large one. Return the bytes, 0 at the end, or an error. */
 static ssize_t kbr_coord_load_read(struct kbr_coord_load *load)
 {
 	struct iov_iter to;
@@ -115,7 +114,7 @@ static ssize_t kbr_coord_load_read(struct kbr_coord_load *load)
 	}
 }
 
-/* False: the broker stops, so only a part may have been read. */
+/* Load one partition. Return false if the broker is stopping, in which case the load may be incomplete. */
 static bool kbr_coord_load_partition(struct kbr_coord_load *load)
 {
 	struct kbr_batch batch;
@@ -134,7 +133,7 @@ static bool kbr_coord_load_partition(struct kbr_coord_load *load)
 		for (at = 0; at < len; at += batch.size) {
 			if (kbr_batch_decode(&batch, load->buf + at, len - at) ||
 			    batch.size > len - at) {
-				/* where the next one begins is not known */
+				/* Skip the rest of the buffer, since the start of the next batch is unknown. */
 				load->skipped++;
 				kbr_coord_load_damaged(load, offset);
 				break;
@@ -148,7 +147,7 @@ static bool kbr_coord_load_partition(struct kbr_coord_load *load)
 	return len != -ENODATA && !kbr_coord_stopped(load->coord);
 }
 
-/* Partitions @first to @end. -ENODEV: the broker stops, and nothing that was read may be acted on. */
+/* Load partitions @first to @end (exclusive). After -ENODEV the broker is stopping, and the result must not be used. */
 static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 {
 	struct kbr_coord_load load = { .coord = coord };
@@ -170,7 +169,7 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 		}
 		/* Records that wait for a repair are not lost: the partition is loaded again later. */
 		WRITE_ONCE(coord->parts[i].err, coord->ops->whole || load.err == -ETXTBSY ? load.err : 0);
-		/* What was passed over may mean something to a newer version. */
+		/* Skipped records may be valid for a newer release, so the log must keep them. */
 		coord->parts[i].partial = load.err || load.skipped > before;
 		if (load.err != -ETXTBSY)
 			err = err ?: load.err;
@@ -194,7 +193,6 @@ int kbr_coord_load_one(struct kbr_coord *coord, u32 index)
 {
 	return kbr_coord_load_some(coord, index, index + 1) ?: coord->parts[index].err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_coord_load_one);
 
 /*
  * Without memory for the config, the topic grows until the next start. __consumer_offsets is not
@@ -212,7 +210,7 @@ void kbr_coord_compact(struct kbr_topic *topic)
 	up_write(&broker->topics_sem);
 }
 
-/* A member loads what it leads, as it comes to lead it. */
+/* A standalone broker loads all partitions now. A cluster member loads each one when it becomes its leader. */
 static int kbr_coord_load_all(struct kbr_coord *coord)
 {
 	u32 i;
@@ -222,7 +220,7 @@ static int kbr_coord_load_all(struct kbr_coord *coord)
 			coord->parts[i].epoch = -1;
 		return 0;
 	}
-	/* The topic was just made, and this runs on the operations' queue. */
+	/* Compaction is only still off if the topic was just created, and then this runs on the operations' queue. */
 	if (!READ_ONCE(coord->topic->config.log.compact))
 		kbr_coord_compact(coord->topic);
 	for (i = 0; i < coord->partitions; i++)
@@ -253,7 +251,7 @@ void kbr_coord_load_work(struct work_struct *work)
 	}
 	coord->topic = topic;
 	err = kbr_coord_load_all(coord);
-	/* The stop drops what was loaded. */
+	/* The broker is stopping, and the stop frees the loaded objects. */
 	if (err == -ENODEV)
 		return;
 	if (err) {
@@ -276,7 +274,7 @@ void kbr_coord_close_segment(struct kbr_coord *coord, struct kbr_partition *part
 	u64 live = atomic64_read(&coord->parts[part->index].live);
 	int idx = srcu_read_lock(&broker->io);
 
-	/* A failure is tried again the next time. */
+	/* Errors are ignored, because the next call tries again. */
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
 		kbr_log_roll(&part->log, max_t(u64, live, KBR_COORD_DEAD_BYTES_MIN));
 	srcu_read_unlock(&broker->io, idx);

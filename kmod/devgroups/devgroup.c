@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Dividing a topic's partitions among the members of a device group; see devgroup.h.
- * Committing their positions is in devgroup_offsets.c.
+ * Dividing a topic's partitions among the members of a device group (open /dev files that form a consumer group); see
+ * devgroup.h. Committing their positions is in devgroup_offsets.c.
  */
 #include <linux/jiffies.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_progress.h"
@@ -14,14 +13,14 @@
 #include "kbr_workqueue.h"
 
 /*
- * In the wait queue of a partition, whose lock is held: there are news for its
- * owner. So only those are woken whose records they are.
+ * Wait queue callback of a partition, called with the queue's lock held. It wakes only the partition's owner, so
+ * that other members do not wake up for records that they cannot read.
  */
 static int kbr_devgroup_part_wake(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
 	struct kbr_devgroup_part *sp = container_of(wait, struct kbr_devgroup_part, wait);
 
-	/* The barrier orders what made the news before the look for sleepers, as the queue's own does. */
+	/* The barrier in wq_has_sleeper() orders the partition's update before the check for sleepers. */
 	if (sp->owner && wq_has_sleeper(&sp->owner->wait))
 		wake_up_all(&sp->owner->wait);
 	return 0;
@@ -50,7 +49,6 @@ void kbr_devgroup_part_release(struct kbr_devgroup_part *sp)
 	owner->generation++;
 	owner->notify = true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_part_release);
 
 void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_member *member,
 			     u64 grant)
@@ -65,7 +63,7 @@ void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_m
 	member->generation++;
 }
 
-/* What the group has committed, -1 nothing. With the group's lock. */
+/* Return the group's committed offset for @sp, or -1. The caller holds the group's lock. */
 static s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
 {
 	const struct kbr_str topic = { .at = sp->dg->topic->name, .len = strlen(sp->dg->topic->name) };
@@ -80,7 +78,7 @@ void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp)
 	WRITE_ONCE(sp->counted, sp->stored);
 }
 
-/* May clients have the partitions that it does not know yet? */
+/* Does the group have Kafka clients? If so, they may own new partitions that are not in @dg->parts yet. */
 static bool kbr_devgroup_has_clients(struct kbr_devgroup *dg)
 {
 	if (dg->group) {
@@ -109,13 +107,7 @@ static struct kbr_devgroup_part *kbr_devgroup_part_alloc(struct kbr_devgroup *dg
 	return sp;
 }
 
-static void kbr_devgroup_part_free(struct kbr_devgroup_part *sp)
-{
-	remove_wait_queue(&sp->part->wait, &sp->wait);
-	kfree(sp);
-}
-
-/* Have a part for each partition there is now. 0 or -ENOMEM (then it is tried again). */
+/* If an allocation fails, the next call adds the partitions that are still missing from @dg->parts. */
 int kbr_devgroup_grow(struct kbr_devgroup *dg)
 {
 	unsigned int count = kbr_topic_partitions(dg->topic), i;
@@ -164,25 +156,25 @@ struct kbr_devgroup *kbr_devgroup_alloc(struct kbr_topic *topic)
 	}
 	return dg;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_alloc);
 
 void kbr_devgroup_free(struct kbr_devgroup *dg)
 {
 	unsigned int i;
 
 	WARN_ON_ONCE(dg->members_count);
-	for (i = 0; i < dg->count; i++)
-		kbr_devgroup_part_free(dg->parts[i]);
+	for (i = 0; i < dg->count; i++) {
+		remove_wait_queue(&dg->parts[i]->part->wait, &dg->parts[i]->wait);
+		kfree(dg->parts[i]);
+	}
 	kvfree(dg->parts);
 	mutex_destroy(&dg->lock);
 	kbr_topic_put(dg->topic);
 	kfree(dg);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_free);
 
-/* Who is to have what */
+/* Planning which member gets which partition */
 
-/* Is there @sp to be shared out? */
+/* May @dg assign @sp to its members? It may not if @sp belongs to a client or to another node. */
 static bool kbr_devgroup_offers(const struct kbr_devgroup *dg, const struct kbr_devgroup_part *sp)
 {
 	if (likely(!dg->local))
@@ -190,13 +182,16 @@ static bool kbr_devgroup_offers(const struct kbr_devgroup *dg, const struct kbr_
 	return sp->grant && !sp->wanted && !sp->let_go;
 }
 
-/* Is it of any use to its owner? */
+/* Does @sp have an owner that is still active? */
 static bool kbr_devgroup_keeps(const struct kbr_devgroup_part *sp)
 {
 	return sp->owner && !sp->owner->away;
 }
 
-/* Equal quotas, give or take one; those that have more than others keep the odd ones. */
+/*
+ * Set each member's quota: its share of @count partitions, in proportion to its weight. @present is the sum of the
+ * weights. Leftover partitions go first to members that already have more than their share.
+ */
 static void kbr_devgroup_set_quotas(struct kbr_devgroup *dg, unsigned int present,
 				    unsigned int count)
 {
@@ -222,8 +217,8 @@ static void kbr_devgroup_set_quotas(struct kbr_devgroup *dg, unsigned int presen
 }
 
 /*
- * Who each partition is meant for, as far as nothing needs to move; how many take
- * part, and how many partitions there are (@count).
+ * Keep each partition's current target or owner where possible, and count the partitions per member. Returns the
+ * total weight of the active members, and sets @count to the number of assignable partitions.
  */
 static unsigned int kbr_devgroup_count_members(struct kbr_devgroup *dg, unsigned int *count)
 {
@@ -253,20 +248,20 @@ static unsigned int kbr_devgroup_count_members(struct kbr_devgroup *dg, unsigned
 	return present;
 }
 
-/* What it costs to take a partition from whom it is meant for: the cheapest go first. */
+/* Cost of taking a partition away from its target member; the cheapest partitions move first. */
 enum { KBR_DEVGROUP_ON_ITS_WAY, KBR_DEVGROUP_IDLE, KBR_DEVGROUP_IN_USE, KBR_DEVGROUP_COSTS };
 
 static unsigned int kbr_devgroup_cost(const struct kbr_devgroup_part *sp)
 {
 	if (sp->target != sp->owner)
 		return KBR_DEVGROUP_ON_ITS_WAY;
-	/* The owner's reads change this at any time. It only orders the choice: kbr_devgroup_move() checks again. */
+	/* A read may change @sp->given concurrently. The cost is only a hint: kbr_devgroup_move() checks again. */
 	return data_race(list_empty(&sp->given)) ? KBR_DEVGROUP_IDLE : KBR_DEVGROUP_IN_USE;
 }
 
 /*
- * Who is to have @sp, that nobody has, of those that have too little: a node with
- * a replica of it if there is one, since others read it from its leader.
+ * Choose a node below its quota for the unassigned @sp. Prefer a node with a replica, because other nodes must read
+ * the partition from its leader.
  */
 static struct kbr_devgroup_member *kbr_devgroup_find_node(struct kbr_devgroup *dg,
 							  const struct kbr_devgroup_part *sp)
@@ -283,7 +278,7 @@ static struct kbr_devgroup_member *kbr_devgroup_find_node(struct kbr_devgroup *d
 	return best;
 }
 
-/* Give all that nobody is to have to those that have less than their quota. */
+/* Assign all partitions without a target to members that are below their quota. */
 static void kbr_devgroup_fill(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_member *member = list_first_entry(&dg->members,
@@ -298,7 +293,7 @@ static void kbr_devgroup_fill(struct kbr_devgroup *dg)
 		if (unlikely(dg->lead)) {
 			member = kbr_devgroup_find_node(dg, sp);
 			if (WARN_ON_ONCE(!member))
-				continue;	/* the quotas have room for all */
+				continue;	/* the quotas add up to all partitions */
 		}
 		while (likely(!dg->lead) && member->has >= member->quota)
 			member = list_next_entry(member, node);
@@ -308,9 +303,8 @@ static void kbr_devgroup_fill(struct kbr_devgroup *dg)
 }
 
 /*
- * Say who each partition is meant for. Only what somebody has too much of is
- * taken away, so no other way to be even moves fewer. Allocates nothing, since it
- * must not fail when a member leaves.
+ * Choose the target member of each partition. Only members above their quota lose partitions, which minimizes the
+ * moves. This function allocates nothing, because it must not fail when a member leaves.
  */
 static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 {
@@ -327,12 +321,12 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 			struct kbr_devgroup_part *sp = dg->parts[i];
 
 			member = sp->target;
-			/* A cost can fall between two passes, so each pass also takes the cheaper ones. */
+			/* A partition's cost can fall between passes, so each pass also takes cheaper partitions. */
 			if (!member || member->has <= member->quota || kbr_devgroup_cost(sp) > cost)
 				continue;
 			member->has--;
 			sp->target = NULL;
-			/* It may stay where it still is. */
+			/* Leave the partition with its current owner if that member is below its quota. */
 			member = sp->owner;
 			if (kbr_devgroup_keeps(sp) && member->has < member->quota) {
 				member->has++;
@@ -343,7 +337,7 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 	kbr_devgroup_fill(dg);
 }
 
-/* Can the owner of @sp spare it? With its lock. */
+/* Can @sp be taken from its owner right now? The caller holds the owner's lock. */
 static bool kbr_devgroup_is_spare(const struct kbr_devgroup_part *sp)
 {
 	const struct kbr_devgroup_member *owner = sp->owner;
@@ -351,7 +345,10 @@ static bool kbr_devgroup_is_spare(const struct kbr_devgroup_part *sp)
 	return !owner->proxy && !owner->busy && owner->begun != sp && list_empty(&sp->given);
 }
 
-/* Nodes remember grants for longer than a device group lives, so all groups count together. Never 0 */
+/*
+ * Return a new, nonzero number that identifies one assignment (grant) of a partition to a node. The counter is global,
+ * because nodes may still report old numbers after @dg was freed.
+ */
 static u64 kbr_devgroup_next_grant(const struct kbr_devgroup *dg)
 {
 	static atomic_t last;
@@ -363,7 +360,7 @@ static u64 kbr_devgroup_next_grant(const struct kbr_devgroup *dg)
 	return dg->grants | number;
 }
 
-/* Give @sp to whom it is meant for, if its owner can spare it: else that one does it when it can. */
+/* Move @sp to its target. If the owner is still using it, flag the owner, which then completes the move. */
 static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 {
 	struct kbr_devgroup_member *owner = sp->owner, *target = sp->target;
@@ -389,7 +386,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 		sp->grant = kbr_devgroup_next_grant(sp->dg);
 		sp->reader = -1;
 	}
-	/* Before the owner is set it cannot look for the partition in vain. */
+	/* Set the owner before the changed flag, so that the target finds the partition when it sees the flag. */
 	sp->next = sp->counted;
 	sp->moves++;
 	kbr_devgroup_part_set_owner(sp, target);
@@ -401,7 +398,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 	target->notify = true;
 }
 
-/* Move what is to move and can; wake whom it concerns. */
+/* Move all partitions that can move to their targets, and wake the affected members. */
 static void kbr_devgroup_settle(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_member *member;
@@ -422,7 +419,7 @@ static void kbr_devgroup_settle(struct kbr_devgroup *dg)
 
 void kbr_devgroup_balance(struct kbr_devgroup *dg)
 {
-	/* Without memory for new partitions the old ones are still shared out. */
+	/* If new partitions cannot be allocated, still balance the existing ones. */
 	kbr_devgroup_grow(dg);
 	kbr_devgroup_plan(dg);
 	kbr_devgroup_settle(dg);
@@ -435,7 +432,7 @@ void kbr_devgroup_end_locked(struct kbr_devgroup *dg)
 	WRITE_ONCE(dg->ended, true);
 	list_for_each_entry(member, &dg->members, node) {
 		spin_lock(&member->lock);
-		/* The last look at its page */
+		/* Count the records that the member has reported as consumed in its shared page. */
 		kbr_devgroup_recall_locked(member);
 		WRITE_ONCE(member->lent, NULL);
 		spin_unlock(&member->lock);
@@ -445,7 +442,7 @@ void kbr_devgroup_end_locked(struct kbr_devgroup *dg)
 
 /* Members */
 
-/* Forget what was given and not counted. With the member's lock. */
+/* Forget the records that the member has read but not confirmed as consumed. The caller holds the member's lock. */
 static void kbr_devgroup_forget(struct kbr_devgroup_member *member)
 {
 	struct kbr_devgroup_part *sp, *next;
@@ -456,7 +453,7 @@ static void kbr_devgroup_forget(struct kbr_devgroup_member *member)
 	member->begun = NULL;
 }
 
-/* It sat on what it was given for too long, perhaps. */
+/* Count the progress in the member's shared page, and revoke its partitions if it exceeded its poll interval. */
 static void kbr_devgroup_poll_work(struct work_struct *work)
 {
 	struct kbr_devgroup_member *member = container_of(to_delayed_work(work),
@@ -470,7 +467,7 @@ static void kbr_devgroup_poll_work(struct work_struct *work)
 	limit = msecs_to_jiffies(READ_ONCE(member->poll_ms));
 	end = member->read_at + limit;
 	if (!limit || member->stale || (!member->busy && list_empty(&member->given) && !member->begun)) {
-		/* Its next read begins anew. */
+		/* No deadline applies. The member's next read queues this work again. */
 		spin_unlock(&member->lock);
 	} else if (member->busy || time_before(jiffies, end)) {
 		queue_delayed_work(system_percpu_wq, &member->poll_work,
@@ -497,7 +494,6 @@ void kbr_devgroup_member_init(struct kbr_devgroup_member *member)
 	INIT_DELAYED_WORK(&member->poll_work, kbr_devgroup_poll_work);
 	member->weight = 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_member_init);
 
 void kbr_devgroup_add(struct kbr_devgroup *dg, struct kbr_devgroup_member *member)
 {
@@ -508,7 +504,6 @@ void kbr_devgroup_add(struct kbr_devgroup *dg, struct kbr_devgroup_member *membe
 	kbr_devgroup_balance(dg);
 	mutex_unlock(&dg->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_add);
 
 void kbr_devgroup_remove(struct kbr_devgroup_member *member)
 {
@@ -526,13 +521,12 @@ void kbr_devgroup_remove(struct kbr_devgroup_member *member)
 	mutex_unlock(&dg->lock);
 	cancel_delayed_work_sync(&member->poll_work);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_remove);
 
 /* Reads */
 
 bool kbr_devgroup_part_mark(struct kbr_devgroup_part *sp)
 {
-	/* Ordered after @counted: who clears the bit looks at it then. */
+	/* The atomic operation orders the earlier store to @counted, so the thread that clears the bit sees it. */
 	return !test_and_set_bit(KBR_DEVGROUP_PART_DIRTY, &sp->flags) && llist_add(&sp->dirty, &sp->dg->dirty);
 }
 
@@ -547,8 +541,8 @@ void kbr_devgroup_part_dirty(struct kbr_devgroup_part *sp)
 void kbr_devgroup_part_clean(struct kbr_devgroup_part *sp)
 {
 	/*
-	 * Fully ordered; pairs with kbr_devgroup_part_dirty(). The caller has read the link to the next
-	 * one before, which llist_add() overwrites, and reads @counted afterwards.
+	 * The operation is fully ordered, and pairs with kbr_devgroup_part_mark(). The caller must already have
+	 * read the list link, which llist_add() may now overwrite, and reads @counted afterwards.
 	 */
 	test_and_clear_bit(KBR_DEVGROUP_PART_DIRTY, &sp->flags);
 }
@@ -615,7 +609,6 @@ unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_dev
 	mutex_unlock(&dg->lock);
 	return news;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_enter);
 
 void kbr_devgroup_exit(struct kbr_devgroup_member *member, struct kbr_devgroup_part *begun)
 {
@@ -641,7 +634,6 @@ void kbr_devgroup_exit(struct kbr_devgroup_member *member, struct kbr_devgroup_p
 	kbr_devgroup_settle(dg);
 	mutex_unlock(&dg->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_exit);
 
 void kbr_devgroup_give(struct kbr_devgroup_member *member, struct kbr_devgroup_part *sp, s64 offset)
 {
@@ -649,12 +641,11 @@ void kbr_devgroup_give(struct kbr_devgroup_member *member, struct kbr_devgroup_p
 	if (list_empty(&sp->given))
 		list_add_tail(&sp->given, &member->given);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_give);
 
 void kbr_devgroup_skip(struct kbr_devgroup_member *member, struct kbr_devgroup_part *sp, s64 offset)
 {
 	sp->next = offset;
-	/* Otherwise it counts with what was given before it. */
+	/* If earlier records are not confirmed as consumed yet, the skipped range is confirmed later, with them. */
 	if (!list_empty(&sp->given))
 		return;
 	spin_lock(&member->lock);
@@ -687,7 +678,6 @@ unsigned int kbr_devgroup_list(struct kbr_devgroup_member *member, struct kbr_de
 	mutex_unlock(&dg->lock);
 	return found;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_list);
 
 void kbr_devgroup_describe(struct kbr_devgroup_member *member, u32 *list, unsigned int room,
 			   struct kbr_devgroup_info *info)
@@ -715,7 +705,6 @@ bool kbr_devgroup_ready(const struct kbr_devgroup_member *member)
 	return READ_ONCE(member->changed) || READ_ONCE(member->stale) ||
 	       READ_ONCE(member->dg->ended) || kbr_devgroup_grown(member->dg);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_ready);
 
 s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 {
@@ -736,15 +725,13 @@ s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 		counted = kbr_log_start(&kbr_topic_partition(dg->topic, index)->log);
 	return counted;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_counted);
 
 void kbr_devgroup_set_poll(struct kbr_devgroup_member *member, u32 ms)
 {
 	spin_lock(&member->lock);
 	WRITE_ONCE(member->poll_ms, ms);
-	/* What it sits on already counts from its last read on. */
+	/* Run the poll work now, so that it checks the time since the last read against the new interval. */
 	if (ms && !member->busy && (member->begun || !list_empty(&member->given)))
 		mod_delayed_work(system_percpu_wq, &member->poll_work, 0);
 	spin_unlock(&member->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_set_poll);

@@ -2,7 +2,6 @@
 /* The coordinator's side of a device group in a cluster: which node has which partitions; see devgroup_cluster.h. */
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "devgroups/devgroup_cluster.h"
@@ -35,7 +34,7 @@ bool kbr_devgroup_node_has_replica(const struct kbr_devgroup_member *member,
 	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 
-	/* Of a partition that is new here nothing may be known yet. */
+	/* The replicas of a new partition may not be known yet; any node will do then. */
 	return !kbr_replica_get(part, &state, &role) || kbr_id_set_has(&state.replicas, node->id);
 }
 
@@ -82,7 +81,7 @@ static struct kbr_devgroup_node *kbr_devgroup_node_find(struct kbr_devgroup *dg,
 	return NULL;
 }
 
-/* So many devices more are in the group, or less. */
+/* Add @more, which may be negative, to the consumer group's number of devices. */
 static void kbr_devgroup_lead_count(struct kbr_devgroup *dg, int more)
 {
 	struct kbr_group *group = dg->group;
@@ -103,8 +102,8 @@ static void kbr_devgroup_node_weigh(struct kbr_devgroup_node *node, unsigned int
 }
 
 /*
- * It has left: what it had goes to the others. The reference of the device group's list
- * is the caller's, to be put without the device group's lock.
+ * Remove a node from its device group, and rebalance its partitions. The caller inherits the member list's
+ * reference to the node, and must put it after releasing the device group's lock.
  */
 static void kbr_devgroup_node_drop(struct kbr_devgroup_node *node)
 {
@@ -126,7 +125,7 @@ static void kbr_devgroup_node_drop(struct kbr_devgroup_node *node)
 	spin_unlock(&outbox->lock);
 }
 
-/* Have all nodes said what they have, or had their time to? */
+/* End the gathering phase and rebalance, once all nodes have reported or the deadline has passed. */
 static void kbr_devgroup_lead_gathered(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_lead *lead = dg->lead;
@@ -146,7 +145,7 @@ static void kbr_devgroup_node_tell(struct kbr_devgroup_node *node)
 	kbr_devgroup_send(kbr_devgroup_broker(node->dg), &node->update, node->id);
 }
 
-/* Is it in the cluster, in the life that is known here? */
+/* Is the node still a broker of the cluster, and has it not restarted with a newer epoch? */
 static bool kbr_devgroup_node_is_peer(const struct kbr_devgroup_node *node)
 {
 	struct kbr_broker *broker = kbr_devgroup_broker(node->dg);
@@ -156,7 +155,7 @@ static bool kbr_devgroup_node_is_peer(const struct kbr_devgroup_node *node)
 	       (!kbr_cluster_peer(broker, node->id, &peer) && peer.epoch <= node->epoch);
 }
 
-/* Nodes that may have gone: @gone gets them. When to look again, in jiffies; 0 never */
+/* Move dead or silent nodes to @gone. Returns the jiffies until the next check, or 0 if none is needed. */
 static unsigned long kbr_devgroup_lead_check(struct kbr_devgroup *dg, struct list_head *gone)
 {
 	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(dg)->devgroup_outbox;
@@ -176,7 +175,7 @@ static unsigned long kbr_devgroup_lead_check(struct kbr_devgroup *dg, struct lis
 		if (silent || !peer) {
 			kbr_devgroup_node_drop(node);
 			list_add(&member->node, gone);
-			/* Should it live it says what it has, and takes part again. */
+			/* Keep asking the node: if it is alive, it reports its state and rejoins. */
 			node->asked = peer;
 			if (peer)
 				kbr_devgroup_node_tell(node);
@@ -207,11 +206,11 @@ static void kbr_devgroup_lead_watch(struct work_struct *work)
 	list_for_each_entry_safe(member, next, &gone, node)
 		kbr_devgroup_node_put(kbr_devgroup_node_of(member));
 	if (again && queue_delayed_work(kbr_devgroup_broker(dg)->work_wq, &lead->watch, again))
-		return;		/* with this run's reference */
+		return;		/* the queued work inherits this run's reference */
 	kbr_devgroup_put(dg);
 }
 
-/* ---- what nodes are told ---- */
+/* ---- messages to nodes ---- */
 
 static struct kbr_devgroup_node *kbr_devgroup_node_by(struct kbr_devgroup_update *update)
 {
@@ -276,7 +275,7 @@ static void kbr_devgroup_node_answered(struct kbr_devgroup_update *update, s16 c
 	node->lost = false;
 	spin_unlock(&outbox->lock);
 	mutex_lock(&dg->lock);
-	/* It has no members: unless it has said something else since. */
+	/* UNKNOWN_MEMBER_ID means that the node has no members, unless it has sent a newer STATE meanwhile. */
 	left = code == KBR_KAFKA_UNKNOWN_MEMBER_ID && !list_empty(&node->all) &&
 	       node->heard == node->told_heard;
 	if (left) {
@@ -285,7 +284,7 @@ static void kbr_devgroup_node_answered(struct kbr_devgroup_update *update, s16 c
 	}
 	mutex_unlock(&dg->lock);
 	if (left)
-		kbr_devgroup_node_put(node);	/* the update has another reference */
+		kbr_devgroup_node_put(node);	/* not the last reference: the update holds one */
 }
 
 static void kbr_devgroup_node_update_get(struct kbr_devgroup_update *update)
@@ -298,7 +297,7 @@ static void kbr_devgroup_node_update_put(struct kbr_devgroup_update *update)
 	kbr_devgroup_node_put(kbr_devgroup_node_by(update));
 }
 
-/* Under kbr_devgroup_outbox.lock: is it in the group again? */
+/* Has a dropped node rejoined its device group under a new entry? The caller holds kbr_devgroup_outbox.lock. */
 static bool kbr_devgroup_node_is_back(const struct kbr_devgroup_node *node)
 {
 	const struct kbr_devgroup_node *other;
@@ -309,7 +308,7 @@ static bool kbr_devgroup_node_is_back(const struct kbr_devgroup_node *node)
 	return false;
 }
 
-/* One that was given up is asked for as long as it may come back, and there is something to be had. */
+/* Stop asking a dropped node once it has rejoined or left the cluster, or the group or topic has ended. */
 static bool kbr_devgroup_node_is_void(struct kbr_devgroup_update *update)
 {
 	struct kbr_devgroup_node *node = kbr_devgroup_node_by(update);
@@ -327,7 +326,7 @@ static const struct kbr_devgroup_update_ops kbr_devgroup_node_update_ops = {
 	.put = kbr_devgroup_node_update_put,
 };
 
-/* Partitions may have moved: tell those whom it concerns. */
+/* After a rebalance, flag the partitions that must move, and send a GRANT to each affected node. */
 static void kbr_devgroup_lead_settled(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_member *member;
@@ -349,7 +348,7 @@ static void kbr_devgroup_lead_settled(struct kbr_devgroup *dg)
 	kbr_devgroup_mixed_settled(dg);
 }
 
-/* NULL on -ENOMEM. Its first reference is that of the device group's list. */
+/* Add a node to @dg, or return NULL on -ENOMEM. The member list owns the initial reference. */
 static struct kbr_devgroup_node *kbr_devgroup_node_add(struct kbr_devgroup *dg, s32 id, s64 epoch)
 {
 	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(dg)->devgroup_outbox;
@@ -378,9 +377,9 @@ static struct kbr_devgroup_node *kbr_devgroup_node_add(struct kbr_devgroup *dg, 
 	return node;
 }
 
-/* ---- what nodes tell ---- */
+/* ---- messages from nodes ---- */
 
-/* The names of its members; without memory they are not known. */
+/* Store the node's list of devices. Without memory, skip the list, which is only informational. */
 static void kbr_devgroup_node_take_readers(struct kbr_devgroup_node *node,
 					   struct kbr_wire_reader *r)
 {
@@ -397,7 +396,7 @@ static void kbr_devgroup_node_take_readers(struct kbr_devgroup_node *node,
 	}
 }
 
-/* It has @sp by the word of an earlier coordinator, and neither a node nor a client has it by mine. */
+/* Let @node keep @sp, which an earlier coordinator assigned to it, unless @sp was assigned to another owner since. */
 static bool kbr_devgroup_node_claim(struct kbr_devgroup_node *node, struct kbr_devgroup_part *sp,
 				    const struct kbr_devgroup_item *item)
 {
@@ -408,7 +407,7 @@ static bool kbr_devgroup_node_claim(struct kbr_devgroup_node *node, struct kbr_d
 	return true;
 }
 
-/* What it says of one partition. False: it does not know what it has. */
+/* Apply a node's report about one partition. Returns false if the node does not validly own the partition. */
 static bool kbr_devgroup_node_take_item(struct kbr_devgroup_node *node,
 					const struct kbr_devgroup_item *item)
 {
@@ -432,10 +431,10 @@ static bool kbr_devgroup_node_take_item(struct kbr_devgroup_node *node,
 	return true;
 }
 
-/* It wants to be told when @sequence is on disk. */
+/* Note that the node wants a confirmation once the positions of its STATE @sequence are on disk. */
 static void kbr_devgroup_node_want(struct kbr_devgroup_node *node, u64 sequence)
 {
-	/* What was counted by now is in the next commit at the latest. */
+	/* The next commit, number @appended + 1, is certain to cover all positions reported so far. */
 	u64 commit = READ_ONCE(node->dg->lead->appended) + 1;
 
 	if (!node->sync) {
@@ -448,7 +447,7 @@ static void kbr_devgroup_node_want(struct kbr_devgroup_node *node, u64 sequence)
 	kbr_devgroup_linger(node->dg, 0);
 }
 
-/* True: it has left. */
+/* Apply a node's STATE message. Returns true if the node has left and was dropped. */
 static bool kbr_devgroup_node_take(struct kbr_devgroup_node *node,
 				   const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
@@ -489,7 +488,7 @@ static size_t kbr_devgroup_lead_bytes(const struct kbr_devgroup *dg)
 	return sizeof(*dg) + dg->count * (sizeof(struct kbr_devgroup_part *) + sizeof(struct kbr_devgroup_part));
 }
 
-/* Have a part for each partition, and account for those that came since the last message. */
+/* Add the topic's new partitions to @dg, and charge the group for the memory of those added since the last message. */
 static void kbr_devgroup_lead_grow(struct kbr_devgroup *dg)
 {
 	size_t bytes;
@@ -519,7 +518,7 @@ static s16 kbr_devgroup_lead_take(struct kbr_devgroup *dg, s32 from, s64 epoch,
 	if (code || (node && message->sequence <= node->heard && epoch == node->epoch))
 		goto out;
 	if (node && node->epoch < epoch) {
-		/* What another life of it had is not this one's. */
+		/* The broker has restarted, so drop the partitions and members of its previous epoch. */
 		kbr_devgroup_node_drop(node);
 		former = node;
 		node = NULL;
@@ -540,14 +539,14 @@ out:
 	return code;
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
-/* Something that was committed may be on disk. */
+/* A commit may have reached the disk, so run the commit work to complete it. */
 static void kbr_devgroup_lead_acked(struct work_struct *work)
 {
 	struct kbr_devgroup_lead *lead = container_of(work, struct kbr_devgroup_lead, acked);
 
-	/* Its end waits for this work. */
+	/* The device group may be dying; its teardown waits for this work. */
 	if (!kref_get_unless_zero(&lead->dg->ref))
 		return;
 	kbr_devgroup_linger(lead->dg, 0);
@@ -559,7 +558,7 @@ static void kbr_devgroup_lead_commit_soon(struct kbr_devgroup *dg)
 	kbr_devgroup_linger(dg, 0);
 }
 
-/* @running: another coordinator has had room for it, so it goes on over the limit, too. */
+/* Allocate @dg->lead. With @running, an earlier coordinator admitted the group, so ignore group.memory.max.bytes. */
 static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch, bool running)
 {
 	struct kbr_devgroup_lead *lead = kzalloc(sizeof(*lead), GFP_KERNEL);
@@ -567,7 +566,7 @@ static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch, bool runn
 
 	if (!lead)
 		return -ENOMEM;
-	/* No process here pays for it. */
+	/* No local process is charged for this device group, so charge it to the consumer group. */
 	lead->bytes = kbr_devgroup_lead_bytes(dg);
 	kbr_group_lock(dg->group);
 	if (running)
@@ -612,7 +611,7 @@ void kbr_devgroup_lead_ask(struct kbr_devgroup *dg)
 	s32 id = -1;
 
 	mutex_lock(&dg->lock);
-	/* The leadership was over at once: nobody would let go of these nodes again. */
+	/* The leadership has already ended, so nothing would ever drop nodes that are added now. */
 	if (dg->ended) {
 		mutex_unlock(&dg->lock);
 		return;
@@ -623,7 +622,7 @@ void kbr_devgroup_lead_ask(struct kbr_devgroup *dg)
 			continue;
 		node = kbr_devgroup_node_add(dg, id, peer.epoch);
 		if (!node)
-			continue;	/* It is as one that does not answer. */
+			continue;	/* treat it like a node that does not respond */
 		node->asked = true;
 		kbr_devgroup_node_tell(node);
 	}
@@ -633,9 +632,8 @@ void kbr_devgroup_lead_ask(struct kbr_devgroup *dg)
 		kbr_devgroup_put(dg);
 	mutex_unlock(&dg->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_lead_ask);
 
-/* The device group of the group that leads for this topic, with a reference, or NULL. Group locked. */
+/* Get a reference to the live device group for topic @id, or NULL. The caller holds the group's lock. */
 static struct kbr_devgroup *kbr_devgroup_lead_find_locked(struct kbr_group *group, const u8 id[16])
 {
 	struct kbr_devgroup *dg;
@@ -662,7 +660,7 @@ static struct kbr_topic *kbr_devgroup_find_topic(struct kbr_broker *broker,
 	return NULL;
 }
 
-/* The one for the topic of @message, made with @create; a reference, or NULL and *@code. */
+/* Get a reference to the device group for @message's topic; @create adds a missing one. Errors go to @code. */
 static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 						  const struct kbr_devgroup_message *message,
 						  bool create, bool running, s16 *code)
@@ -704,7 +702,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 	return dg;
 }
 
-/* May a node with @members take part? Kafka's error. commit_lock held. */
+/* Check whether a node with @members devices may join. Returns Kafka's error. The caller holds commit_lock. */
 static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 {
 	switch (members || !dg->lead->asked ? kbr_devgroup_mixed_join(dg, 0) : 0) {
@@ -721,14 +719,17 @@ static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 	if (dg->lead->asked)
 		return 0;
 	dg->lead->asked = true;
-	/* Its last word does not keep clients out. */
+	/*
+	 * Adding 0 devices releases a group that has none. Otherwise a node's final report would leave the group
+	 * reserved for devices, and Kafka clients could not join.
+	 */
 	if (!members)
 		kbr_devgroup_lead_count(dg, 0);
 	kbr_devgroup_lead_ask(dg);
 	return 0;
 }
 
-/* Has the node partitions, or at least positions that its members have left? @r is behind the head. */
+/* Does the STATE list any partition, even a released one? @r points just past the message head. */
 static bool kbr_devgroup_has_grants(struct kbr_wire_reader r)
 {
 	struct kbr_devgroup_reader reader;
@@ -747,7 +748,7 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 	struct kbr_devgroup *dg;
 	s16 code;
 
-	/* One that comes from another coordinator counts for nobody, as if it were loaded. */
+	/* A group taken over from another coordinator is charged to no client, like a loaded group. */
 	group = kbr_group_find_for(broker, &message->group, news,
 				   granted ? KBR_HOLDER_NONE : kbr_holder_of_broker(from), &code);
 	if (!group)
@@ -761,7 +762,7 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 		kbr_devgroup_put(dg);
 	}
 	kbr_group_put(group);
-	/* One that has left is not to try again for what cannot be taken. */
+	/* Report success to a node without members, so that it stops resending a STATE that always fails. */
 	if (!message->members && (code == KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL || code == KBR_KAFKA_UNKNOWN_TOPIC))
 		return 0;
 	return code;
@@ -779,7 +780,7 @@ void kbr_devgroup_lead_stored(struct kbr_devgroup *dg, u64 first)
 		u64 before = node->stored;
 
 		if (lead->failed) {
-			/* What could not be written is in the next one. */
+			/* The positions of the failed commit are written again by the next commit. */
 			node->sync_commit = lead->appended + 1;
 			node->sync_next_commit = lead->appended + 1;
 		}

@@ -8,7 +8,6 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "base/user_limit.h"
 #include "codec/kafka_error.h"
 #include "devgroups/devgroup_cluster.h"
@@ -23,7 +22,10 @@
 /* How long a broker that stops waits for the coordinators to take its last positions, ms */
 #define KBR_DEVGROUP_FAREWELL_MS	1000
 
-/* A local group outlives its devices until the coordinator has answered, so their limit is not enough. */
+/*
+ * This limits struct kbr_devgroup_local per user. A limit on open devices is not enough, because the struct remains
+ * after the last close, until the coordinator responds.
+ */
 static struct kbr_user_limit kbr_locals_limit = KBR_USER_LIMIT_INIT(kbr_locals_limit);
 
 static struct kbr_broker *kbr_local_broker(const struct kbr_devgroup_local *local)
@@ -48,7 +50,7 @@ static void kbr_local_look(struct kbr_devgroup_local *local, unsigned int ms)
 	kref_get(&local->dg->ref);
 	if (mod_delayed_work(kbr_local_broker(local)->work_wq, &local->work,
 			     msecs_to_jiffies(ms)))
-		kbr_devgroup_put(local->dg);	/* it was queued, with a reference of its own */
+		kbr_devgroup_put(local->dg);	/* the work was already queued and holds a reference */
 }
 
 static void kbr_local_work(struct work_struct *work)
@@ -121,7 +123,7 @@ static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer 
 			.offset = READ_ONCE(sp->counted),
 			.reader = -1,
 		};
-		/* A broker that stops names no readers. */
+		/* A stopping broker sends no list of readers, so there is no index to refer to. */
 		if (!dg->ended && sp->owner && !sp->owner->away && sp->owner->index < KBR_DEVGROUP_READERS_MAX)
 			item.reader = sp->owner->index;
 		kbr_devgroup_put_item(w, &item);
@@ -130,7 +132,7 @@ static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer 
 	kbr_wire_writer_patch_count(w, at, count);
 }
 
-/* Members that take part */
+/* Count the active members, which the coordinator uses as the node's weight. */
 static unsigned int kbr_local_weight(const struct kbr_devgroup *dg)
 {
 	const struct kbr_devgroup_member *member;
@@ -176,7 +178,7 @@ static bool kbr_local_write(struct kbr_devgroup_update *update, struct kbr_wire_
 	return true;
 }
 
-/* The coordinator has taken a state without members: forget the group, unless members or grants came since. */
+/* Drop the group after the coordinator learned that this node has no members, unless it is in use again. */
 static void kbr_local_forget(struct kbr_devgroup_local *local)
 {
 	struct kbr_devgroup_outbox *outbox = kbr_local_broker(local)->devgroup_outbox;
@@ -187,7 +189,10 @@ static void kbr_local_forget(struct kbr_devgroup_local *local)
 	mutex_lock(&outbox->locals_lock);
 	mutex_lock(&dg->lock);
 	gone = local->gone && !dg->members_count && !list_empty(&local->node);
-	/* No GRANT answers such a state. Its positions must not be sent again: somebody may reset them. */
+	/*
+	 * The coordinator sends no assignment (GRANT) to a node without members, so acknowledge the releases here.
+	 * The released partitions' positions must never be resent, because an administrator may now reset the offsets.
+	 */
 	for (i = 0; local->gone && i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
@@ -198,7 +203,7 @@ static void kbr_local_forget(struct kbr_devgroup_local *local)
 	if (gone) {
 		list_del_init(&local->node);
 		local->forgotten = true;
-		/* A broker that stops cannot find the group any more, so its lookups must end here. */
+		/* Shutdown ends only listed groups, so set @ended here to stop the coordinator lookups. */
 		WRITE_ONCE(dg->ended, true);
 	}
 	mutex_unlock(&dg->lock);
@@ -263,7 +268,7 @@ static void kbr_local_settled(struct kbr_devgroup *dg)
 	bool tell = weight != local->weight;
 	struct kbr_devgroup_member *member;
 
-	/* The state also says which member reads which partition. */
+	/* The STATE message lists each partition's reader, so send one if a member's partitions have changed. */
 	list_for_each_entry(member, &dg->members, node)
 		tell |= member->notify;
 	for (i = 0; i < dg->count; i++) {
@@ -303,7 +308,7 @@ static void kbr_local_commit_work(struct work_struct *work)
 
 /* ---- messages from the coordinator ---- */
 
-/* The coordinator no longer grants @sp to this node. It is given back when its owner can spare it. */
+/* Revoke @sp, which the coordinator no longer grants to this node. It is released once its reader is done. */
 static void kbr_local_revoke(struct kbr_devgroup_part *sp)
 {
 	sp->wanted = true;
@@ -318,7 +323,7 @@ static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgr
 		return;
 	}
 	if (sp->grant && !sp->let_go) {
-		/* The older grant must end first. The coordinator then sends the new one again. */
+		/* The node must first release its older assignment of @sp; the coordinator then resends this one. */
 		sp->wanted = true;
 		return;
 	}
@@ -330,7 +335,7 @@ static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgr
 	WRITE_ONCE(sp->counted, item->offset);
 }
 
-/* @r lists all grants of this node; a partition that it leaves out is revoked. */
+/* Apply the partition grants in @r. The list is complete, so a partition that is missing from it is revoked. */
 static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r)
 {
 	struct kbr_devgroup_item item = { };
@@ -358,7 +363,7 @@ static bool kbr_local_is_news(const struct kbr_devgroup_local *local,
 	return message->sequence > local->heard;
 }
 
-/* Apply a GRANT or answer an ASK. Returns Kafka's error code. */
+/* Handle the coordinator's partition assignment (GRANT) or query (ASK). Returns Kafka's error code. */
 static s16 kbr_local_hear(struct kbr_devgroup_local *local, s32 from,
 			  const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
@@ -377,7 +382,7 @@ static s16 kbr_local_hear(struct kbr_devgroup_local *local, s32 from,
 		WRITE_ONCE(local->leader, from);
 	}
 	if (!tell) {
-		kbr_get_count(r);	/* readers: none */
+		kbr_get_count(r);	/* skip the empty list of readers */
 		kbr_devgroup_grow(dg);
 		kbr_local_take(dg, r);
 		WRITE_ONCE(local->stored, max(local->stored, message->synced));
@@ -520,18 +525,16 @@ int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic
 		kbr_devgroup_local_leave(member);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_local_join);
 
 void kbr_devgroup_local_leave(struct kbr_devgroup_member *member)
 {
 	struct kbr_devgroup *dg = member->dg;
 
-	/* The member's partitions pass on first, here or to other nodes: see kbr_local_settled(). */
+	/* Removing the member reassigns or releases its partitions; see kbr_local_settled(). */
 	kbr_devgroup_remove(member);
 	kbr_local_tell(dg->local);
 	kbr_devgroup_put(dg);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_local_leave);
 
 int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
 {
@@ -542,7 +545,7 @@ int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
 	u64 sync;
 
 	mutex_lock(&dg->lock);
-	/* Each state that is sent from now on has the positions to be committed. */
+	/* Every STATE sent from now on contains the positions to commit, so wait for the next one. */
 	sync = local->said + 1;
 	nothing = READ_ONCE(dg->ended);
 	local->sync = max(local->sync, sync);
@@ -579,7 +582,7 @@ void kbr_devgroup_locals_moved(struct kbr_broker *broker)
 	mutex_unlock(&outbox->locals_lock);
 }
 
-/* The broker stops: give back all partitions at once. Later reads are not committed. */
+/* Release all partitions at once when the broker stops. Later reads are not committed. */
 static void kbr_local_end(struct kbr_devgroup *dg)
 {
 	unsigned int i;
@@ -619,7 +622,6 @@ void kbr_devgroup_locals_stop(struct kbr_broker *broker)
 			schedule_timeout_uninterruptible(1);
 	} while (!idle && time_before(jiffies, end));
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_locals_stop);
 
 void kbr_devgroup_locals_free(struct kbr_broker *broker)
 {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The committed positions of a device group. The first member that joins loads them;
- * they are committed every auto.commit.interval.ms while records are consumed, when a
- * member leaves, and when a member asks for it.
+ * The committed positions of a device group. The first member that joins loads them; they are committed every
+ * auto.commit.interval.ms while records are consumed, when a member leaves, and when a member requests a commit.
  *
  * Commits are appended to the group's log under kbr_devgroup.commit_lock, in the order
  * of the positions, and stay on kbr_devgroup.commits until they are on disk or have
@@ -16,7 +15,6 @@
 #include <linux/wait.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/offload.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -28,22 +26,22 @@
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 
-/* How soon a device group that everybody has left looks whether its last commit is on disk, ms */
+/* Interval at which a device group without members checks whether its last commit is on disk, in ms */
 #define KBR_DEVGROUP_LINGER_MS	20
-/* How soon a coordinator tries again what it could not write; and looks though nobody woke it, ms */
+/* A coordinator's delay before it retries a failed commit, and its polling interval for a pending one, in ms */
 #define KBR_DEVGROUP_LEAD_RETRY_MS	100
 #define KBR_DEVGROUP_LEAD_LOOK_MS	1000
 
 /**
- * struct kbr_devgroup_commit - positions on their way to the disk
+ * struct kbr_devgroup_commit - a commit of positions that is not known to be on disk yet
  * @node: in kbr_devgroup.commits, oldest first
- * @ref: the list's, and of who waits for it
- * @wait: what the group makes it wait for
- * @answered: the group has said what became of it
- * @number: of kbr_devgroup_lead.appended
- * @err: errno of the first that could not be written
- * @count: entries
- * @parts: which parts
+ * @ref: held by the list and by each waiter
+ * @wait: wait state for the append
+ * @answered: the result of the commit is known
+ * @number: value of kbr_devgroup_lead.appended for this commit
+ * @err: errno of the first position that could not be written
+ * @count: number of @parts and @offsets
+ * @parts: the committed partitions
  * @offsets: their positions
  */
 struct kbr_devgroup_commit {
@@ -58,7 +56,7 @@ struct kbr_devgroup_commit {
 	struct kbr_group_offset offsets[];
 };
 
-/* Kafka's codes, as far as groups answer with them to devices. */
+/* Translate the Kafka errors that a group can return to a device into an errno. */
 int kbr_devgroup_errno(s16 code)
 {
 	switch (code) {
@@ -69,7 +67,7 @@ int kbr_devgroup_errno(s16 code)
 		return -EREMOTE;
 	case KBR_KAFKA_INVALID_GROUP_ID:
 		return -EINVAL;
-	/* group.memory.max.bytes, or there is none at all */
+	/* group.memory.max.bytes is used up, or an allocation failed. */
 	case KBR_KAFKA_GROUP_MAX_SIZE_REACHED:
 	case KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE:
 		return -ENOMEM;
@@ -93,7 +91,10 @@ static void kbr_devgroup_end_now(struct kbr_devgroup *dg)
 	WARN_ON_ONCE(!list_empty(&dg->commits));
 	kbr_group_lock(group);
 	list_del(&dg->devset.node);
-	/* If only this coordinator has ended, the devices of other brokers go on. */
+	/*
+	 * With @dg->ended, only this broker's role as coordinator is over. The call then keeps the group member that
+	 * represents the devices, because devices on other brokers continue to read.
+	 */
 	kbr_devset_leave_locked(group, &dg->devset, dg->ended, kbr_clock_mono_ms());
 	if (!group->devices && group->kind == KBR_GROUP_DEVICE)
 		kbr_group_set_kind_locked(group, KBR_GROUP_NONE);
@@ -129,11 +130,10 @@ void kbr_devgroup_put(struct kbr_devgroup *dg)
 {
 	kref_put(&dg->ref, kbr_devgroup_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_put);
 
 /* Commits */
 
-/* The group has answered: why something can't be written, if so. */
+/* Mark @commit as completed, and record the errno of its first failed offset. */
 static void kbr_devgroup_commit_answered(struct kbr_devgroup_commit *commit)
 {
 	unsigned int i;
@@ -155,14 +155,17 @@ static void kbr_devgroup_commit_end(struct kbr_devgroup *dg, struct kbr_devgroup
 		}
 		if (dg->lead)
 			dg->lead->failed = true;
-		/* Without members the group's own position counts, which others may move. */
+		/* Do not retry once the devices have left: a client or an admin may now change the offset. */
 		if (!READ_ONCE(dg->members_count) || READ_ONCE(dg->ended))
 			continue;
-		/* A coordinator would write it at once, and fail again: its work comes back by itself. */
+		/*
+		 * Schedule a retry, except at a coordinator (@dg->lead), where it would run at once and fail again.
+		 * There, the commit work requeues itself with a delay.
+		 */
 		if (kbr_devgroup_part_mark(commit->parts[i]) && !dg->lead)
 			kbr_devgroup_commit_soon(dg);
 	}
-	/* What it waits on is the commit's to hold. */
+	/* Leave the wait queues first: kbr_group_wait_drop() puts the references that keep those queues alive. */
 	if (dg->lead)
 		kbr_waiter_drop(&dg->lead->waiter);
 	kbr_group_wait_drop(&commit->wait);
@@ -170,7 +173,7 @@ static void kbr_devgroup_commit_end(struct kbr_devgroup *dg, struct kbr_devgroup
 	kbr_devgroup_commit_put(commit);
 }
 
-/* Take off what has been answered. commit_lock held. */
+/* Remove the completed commits from the head of the list. The caller holds commit_lock. */
 static void kbr_devgroup_reap(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_commit *commit, *next;
@@ -186,8 +189,8 @@ static void kbr_devgroup_reap(struct kbr_devgroup *dg)
 }
 
 /*
- * Take what was counted and not handed to the group; NULL nothing. -ENOMEM: it is
- * still to be written. commit_lock held.
+ * Collect the dirty positions into a new commit. Returns NULL if there are none, or ERR_PTR(-ENOMEM), in which case
+ * they stay dirty. The caller holds commit_lock.
  */
 static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 {
@@ -213,7 +216,7 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 	llist_for_each_safe(node, next, first) {
 		struct kbr_devgroup_part *sp = llist_entry(node, struct kbr_devgroup_part, dirty);
 
-		/* What is counted from now on puts it there again. */
+		/* Clear the flag before reading the position, so that later progress marks the part dirty again. */
 		kbr_devgroup_part_clean(sp);
 		if (unlikely(sp->share == KBR_DEVSET_THEIRS))
 			continue;
@@ -232,15 +235,15 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 	return commit;
 }
 
-/* Hand what was counted to the group. 0, or -ENOMEM. commit_lock held. */
+/* Append the dirty positions to the group's log. Returns 0, -ENOMEM or -ENODEV. The caller holds commit_lock. */
 static int kbr_devgroup_append(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_commit *commit;
 
-	/* A new topic of that name would have other records. */
+	/* Do not commit for a deleted topic: the offsets would be wrong for a new topic of the same name. */
 	if (kbr_topic_gone(dg->topic))
 		return -ENODEV;
-	/* Before it is collected: pairs with kbr_devgroup_node_want(), where llist_add() orders it. */
+	/* Number the commit before collecting positions. Pairs with kbr_devgroup_node_want(), via llist_add(). */
 	if (dg->lead)
 		WRITE_ONCE(dg->lead->appended, dg->lead->appended + 1);
 	commit = kbr_devgroup_collect(dg);
@@ -266,14 +269,14 @@ void kbr_devgroup_commit_soon(struct kbr_devgroup *dg)
 	struct kbr_broker *broker = dg->topic->broker;
 	s64 ms = READ_ONCE(broker->config.auto_commit_ms);
 
-	/* The caller's member holds the device group; the work does so until it ends. */
+	/* The caller's member keeps @dg alive here; the queued work needs its own reference. */
 	kref_get(&dg->ref);
 	if (!queue_delayed_work(broker->work_wq, &dg->commit,
 				msecs_to_jiffies(min_t(s64, ms, INT_MAX))))
 		kbr_devgroup_put(dg);
 }
 
-/* What a coordinator's commits have come to; when to look again if nothing wakes it, ms. commit_lock held. */
+/* Confirm completed commits to the nodes. Returns the ms until the next poll. The caller holds commit_lock. */
 static s64 kbr_devgroup_lead_look(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_lead *lead = dg->lead;
@@ -287,7 +290,7 @@ static s64 kbr_devgroup_lead_look(struct kbr_devgroup *dg)
 		if (!first)
 			break;
 		kbr_group_wait_add(&first->wait, &lead->waiter);
-		/* once more: it may have come before it was waited for */
+		/* Check again, because the commit may have completed before the waiter was added. */
 		kbr_devgroup_reap(dg);
 		first = list_first_entry_or_null(&dg->commits, struct kbr_devgroup_commit, node);
 	} while (first != before);
@@ -317,20 +320,19 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	more = kbr_devgroup_unwritten(dg);
 	if (!READ_ONCE(dg->members_count))
 		ms = KBR_DEVGROUP_LINGER_MS;
-	/* A member may have queued it meanwhile, for much later; a wake for now stays. */
+	/* Run the commit work earlier if a member queued it for later, but do not delay a run that is due now. */
 	if (again && (timer_pending(&dg->commit.timer) || !delayed_work_pending(&dg->commit)))
 		kbr_devgroup_linger(dg, min_t(s64, ms, again));
 	mutex_unlock(&dg->commit_lock);
 	if (more && queue_delayed_work(broker->work_wq, &dg->commit,
 				       msecs_to_jiffies(min_t(s64, ms, INT_MAX))))
-		return;		/* with this run's reference */
+		return;		/* the queued work inherits this run's reference */
 	kbr_devgroup_put(dg);
 }
 
 /*
- * What is on its way last, with a reference; NULL: nothing is. @wait is a copy of
- * what it waits for, with a reference on the topic of its partition. commit_lock
- * held.
+ * Get a reference to the newest pending commit, or NULL. @wait gets a copy of the commit's wait state, with a
+ * reference to the topic of @wait->part. The caller holds commit_lock.
  */
 static struct kbr_devgroup_commit *kbr_devgroup_last(struct kbr_devgroup *dg,
 						     struct kbr_group_wait *wait)
@@ -352,9 +354,9 @@ static struct kbr_devgroup_commit *kbr_devgroup_last(struct kbr_devgroup *dg,
 }
 
 /**
- * struct kbr_devgroup_committing - a member's commit, whose two locked steps a worker may take for it
+ * struct kbr_devgroup_committing - state of a member's commit, whose two locked steps may run in a worker
  * @dg: the device group
- * @commit: what it waits for, with a reference; or NULL
+ * @commit: a reference to the awaited commit, or NULL
  * @wait: see kbr_devgroup_last()
  * @err: the result of that wait
  */
@@ -385,7 +387,7 @@ static int kbr_devgroup_end_commit(void *arg)
 
 	mutex_lock(&c->dg->commit_lock);
 	kbr_devgroup_reap(c->dg);
-	/* One that was answered may stand behind one that was not. */
+	/* Check the commit itself: a completed commit stays on the list behind an incomplete one. */
 	if (c->commit->answered)
 		err = c->commit->err ? c->err ?: c->commit->err : 0;
 	mutex_unlock(&c->dg->commit_lock);
@@ -410,11 +412,10 @@ int kbr_devgroup_commit(struct kbr_devgroup *dg)
 	}
 	return kbr_call_unlimited(kbr_devgroup_end_commit, &c);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_commit);
 
 /* Members */
 
-/* Wait until groups can be used. 0; -ERESTARTSYS; why they cannot. */
+/* Wait until the groups are loaded. Returns 0, -ERESTARTSYS or an error of kbr_groups_ready(). */
 static int kbr_devgroup_wait_groups(struct kbr_broker *broker)
 {
 	DEFINE_WAIT_FUNC(wait, woken_wake_function);
@@ -472,7 +473,7 @@ void kbr_devgroup_load(struct kbr_devgroup *dg)
 	lockdep_assert_held(&dg->commit_lock);
 	kbr_devgroup_reap(dg);
 	mutex_lock(&dg->lock);
-	/* While something is on its way it knows better. */
+	/* Do not overwrite positions that are in use or still being written: they are newer than the log. */
 	if (!dg->members_count && !kbr_devgroup_unwritten(dg)) {
 		kbr_group_lock(dg->group);
 		for (i = 0; i < dg->count; i++)
@@ -482,7 +483,7 @@ void kbr_devgroup_load(struct kbr_devgroup *dg)
 	mutex_unlock(&dg->lock);
 }
 
-/* The group's device group of @topic, made if need be: a reference, or NULL */
+/* Find or create the group's device group for @topic. Returns a reference, or NULL on -ENOMEM. */
 static struct kbr_devgroup *kbr_devgroup_get(struct kbr_group *group, struct kbr_topic *topic)
 {
 	struct kbr_devgroup *fresh = kbr_devgroup_create(group, topic), *dg;
@@ -525,7 +526,7 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	mutex_lock(&dg->commit_lock);
 	err = kbr_devgroup_mixed_join(dg, 1);
 	if (!err) {
-		/* From here on nobody else moves the offsets of its partitions. */
+		/* From here on, only this device group changes the offsets of its partitions. */
 		kbr_devgroup_load(dg);
 		kbr_devgroup_add(dg, member);
 	}
@@ -534,13 +535,12 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 		kbr_devgroup_put(dg);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_join);
 
 void kbr_devgroup_linger(struct kbr_devgroup *dg, unsigned int ms)
 {
 	kref_get(&dg->ref);
 	if (mod_delayed_work(dg->topic->broker->work_wq, &dg->commit, msecs_to_jiffies(ms)))
-		kbr_devgroup_put(dg);	/* it was queued, with a reference of its own */
+		kbr_devgroup_put(dg);	/* the work was already queued and holds a reference */
 }
 
 void kbr_devgroup_leave(struct kbr_devgroup_member *member)
@@ -552,14 +552,14 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 		kbr_devgroup_local_leave(member);
 		return;
 	}
-	/* First of all the successors go on. */
+	/* Reassign the partitions before the commit, so that the other members continue without delay. */
 	kbr_devgroup_remove(member);
 	mutex_lock(&dg->commit_lock);
 	kbr_devgroup_reap(dg);
 	kbr_devgroup_append(dg);
 	kbr_devgroup_reap(dg);
 	last = !READ_ONCE(dg->members_count);
-	/* What there was no memory to write is tried again, as what is not on disk is looked at. */
+	/* After the last member, the work completes pending commits and retries those that lacked memory. */
 	if (last && kbr_devgroup_unwritten(dg))
 		kbr_devgroup_linger(dg, KBR_DEVGROUP_LINGER_MS);
 	else if (last && cancel_delayed_work(&dg->commit))
@@ -571,9 +571,8 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 	kbr_group_unlock(dg->group);
 	kbr_devgroup_put(dg);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_leave);
 
-/* For who shows groups */
+/* Listing members and positions */
 
 /* The @nth device group of @group, with a reference, or NULL. */
 static struct kbr_devgroup *kbr_devgroup_nth(struct kbr_group *group, unsigned int nth)
@@ -582,7 +581,7 @@ static struct kbr_devgroup *kbr_devgroup_nth(struct kbr_group *group, unsigned i
 
 	kbr_group_lock(group);
 	list_for_each_entry(dg, &group->devsets, devset.node) {
-		/* those that are about to be freed do not count */
+		/* Do not count device groups that are being freed. */
 		if (nth) {
 			nth -= !!kref_read(&dg->ref);
 		} else if (kref_get_unless_zero(&dg->ref)) {
@@ -594,7 +593,7 @@ static struct kbr_devgroup *kbr_devgroup_nth(struct kbr_group *group, unsigned i
 	return found;
 }
 
-/* The @nth member of the device group, NULL past the end: then @nth is less by all it has. */
+/* Find the @nth device of @dg. If there is none, subtract the number of its devices from @nth and return NULL. */
 static struct kbr_devgroup_member *kbr_devgroup_seek_member(struct kbr_devgroup *dg,
 							    unsigned int *nth,
 							    struct kbr_devgroup_member_info *info)
@@ -643,7 +642,7 @@ bool kbr_devgroup_nth_member(struct kbr_group *group, unsigned int nth,
 	return member;
 }
 
-/* What the device group has next behind (@topic, @partition); false: nothing. */
+/* Fill @place with the first partition of @dg after (@topic, @partition). Returns false if there is none. */
 static bool kbr_devgroup_place_behind(struct kbr_devgroup *dg, const char *topic, s32 partition,
 				      struct kbr_devgroup_place *place)
 {
@@ -718,7 +717,6 @@ void kbr_devgroups_end(struct kbr_group *group)
 		kbr_devgroup_put(dg);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroups_end);
 
 void kbr_devgroups_stop(struct kbr_broker *broker)
 {

@@ -6,9 +6,6 @@
  * written and sent again. Messages to this broker itself go through the same queue, but
  * need no connection.
  */
-#include <linux/slab.h>
-
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
@@ -18,7 +15,7 @@
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 
-/* Most that one message can have: all partitions of a topic, and names */
+/* Size limit for one message, enough for all partitions of a topic and the names of the devices */
 #define KBR_DEVGROUP_MESSAGE_MAX	(1u << 20)
 
 static void kbr_devgroup_queue_locked(struct kbr_devgroup_outbox *outbox,
@@ -84,9 +81,8 @@ bool kbr_devgroup_waits(struct kbr_broker *broker, s32 to)
 	spin_unlock(&outbox->lock);
 	return waits;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_waits);
 
-/* The oldest update to @to, under way from now on, with its reference; or NULL. */
+/* Dequeue the oldest update for @to and mark it in flight. Returns it with the queue's reference, or NULL. */
 static struct kbr_devgroup_update *kbr_devgroup_take(struct kbr_devgroup_outbox *outbox, s32 to)
 {
 	struct kbr_devgroup_update *update, *found = NULL;
@@ -105,7 +101,7 @@ static struct kbr_devgroup_update *kbr_devgroup_take(struct kbr_devgroup_outbox 
 	return found;
 }
 
-/* It is under way no more; @again: it is to be written anew in any case. */
+/* Finish an update that was in flight. Requeue it if @again is set or its owner's state has changed. */
 static void kbr_devgroup_end_update(struct kbr_broker *broker, struct kbr_devgroup_update *update,
 				    bool again)
 {
@@ -135,16 +131,14 @@ struct kbr_devgroup_update *kbr_devgroup_next(struct kbr_broker *broker, s32 to,
 	}
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_next);
 
 void kbr_devgroup_answered(struct kbr_broker *broker, struct kbr_devgroup_update *update, s16 code)
 {
 	update->ops->answered(update, code);
 	kbr_devgroup_end_update(broker, update, false);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_answered);
 
-/* Have the device group look after its nodes in @ms. */
+/* Check in @ms whether the nodes of @node's device group are still alive. */
 static void kbr_devgroup_watch_locked(struct kbr_broker *broker, struct kbr_devgroup_node *node,
 				      unsigned int ms)
 {
@@ -152,10 +146,10 @@ static void kbr_devgroup_watch_locked(struct kbr_broker *broker, struct kbr_devg
 
 	kref_get(&dg->ref);
 	if (mod_delayed_work(broker->work_wq, &dg->lead->watch, msecs_to_jiffies(ms)))
-		kbr_devgroup_put(dg);	/* never the last: the node has one */
+		kbr_devgroup_put(dg);	/* not the last reference: the node holds one */
 }
 
-/* It may have died: the next answer tells that it lives. */
+/* Mark @node as possibly dead, and probe it with an update; a response within the grace period clears the mark. */
 static void kbr_devgroup_miss_locked(struct kbr_broker *broker, struct kbr_devgroup_node *node)
 {
 	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
@@ -174,7 +168,7 @@ static void kbr_devgroup_miss_locked(struct kbr_broker *broker, struct kbr_devgr
 	queue_work(broker->work_wq, &outbox->work);
 }
 
-/* Take the oldest void update to @peer out of the outbox, with its reference; NULL: there is none. */
+/* Dequeue the oldest obsolete update for @peer. Returns it with the queue's reference, or NULL. */
 static struct kbr_devgroup_update *kbr_devgroup_take_void(struct kbr_devgroup_outbox *outbox,
 							  s32 peer)
 {
@@ -208,7 +202,6 @@ void kbr_devgroup_lost(struct kbr_broker *broker, s32 peer, struct kbr_devgroup_
 	}
 	spin_unlock(&outbox->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_lost);
 
 void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id)
 {
@@ -241,9 +234,8 @@ s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct 
 		return kbr_devgroup_lead_receive(broker, from, epoch, &message, r);
 	return kbr_devgroup_local_receive(broker, from, &message, r);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_receive);
 
-/* What this broker has to say to itself. */
+/* Deliver the updates that this broker has addressed to itself. */
 static void kbr_devgroup_deliver(struct kbr_broker *broker)
 {
 	s32 me = READ_ONCE(broker->id);
@@ -267,7 +259,7 @@ static void kbr_devgroup_deliver(struct kbr_broker *broker)
 	kbr_wire_writer_free(&w);
 }
 
-/* The next broker above @after that something is to be said to; -1 none */
+/* Return the lowest node id above @after for which an update is queued, or -1. */
 static s32 kbr_devgroup_next_peer(struct kbr_devgroup_outbox *outbox, s32 after)
 {
 	struct kbr_devgroup_update *update;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The beginning and the end of transactions of devices; see devtxn.h. */
+/* Begins and ends device transactions; see devtxn.h. */
 #include <linux/cred.h>
 #include <linux/delay.h>
 #include <linux/slab.h>
@@ -7,7 +7,6 @@
 #include <linux/string.h>
 
 #include "base/client_memory.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "base/offload.h"
 #include "base/user_limit.h"
@@ -20,14 +19,14 @@
 
 /* How long the coordinator may take to begin a transaction, ms */
 #define KBR_DEVTXN_BEGIN_MS	30000
-/* How long until it is certain how it ends, ms */
+/* How long the coordinator may take to store the decision to commit or abort, ms */
 #define KBR_DEVTXN_END_MS	60000
-/* How long the end may take to reach all partitions, whose leaders may be missing, ms */
+/* How long to wait for the markers to reach all partitions, whose leaders may be down, ms */
 #define KBR_DEVTXN_MARKERS_MS	10000
-/* How soon the coordinator is asked again if it could not write, or had no partition, ms */
+/* Delay before a retry if the coordinator could not write, or this broker coordinated no partition, ms */
 #define KBR_DEVTXN_AGAIN_MS	100
 
-/* Ends that are under way at a time. Each may sleep for long, so one user gets a quarter of them. */
+/* The most transactions that are being ended at once. Each may sleep for long, so one user gets only a quarter. */
 #define KBR_DEVTXN_ENDS_MAX	256
 
 static struct workqueue_struct *kbr_devtxns_wq;
@@ -63,12 +62,12 @@ void kbr_devtxn_put(struct kbr_devtxn *txn)
 /* ---- begin ---- */
 
 /**
- * struct kbr_devtxn_init - the request for a producer
+ * struct kbr_devtxn_init - an InitProducerId request to the local coordinator
  * @call: see txn_wait.h
- * @txn: for it
- * @timeout_ms: how long it may be open
- * @holder: the client for which its memory counts
- * @producer: out
+ * @txn: the transaction that needs a producer
+ * @timeout_ms: the transaction's timeout
+ * @holder: the client that is charged for the id's memory
+ * @producer: out: the producer id and epoch
  */
 struct kbr_devtxn_init {
 	struct kbr_txn_call call;
@@ -87,7 +86,7 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 
 	if (!txn->who.id.len) {
 		err = kbr_txn_own_take(broker, txn->id);
-		/* A new leader has to load its partitions first. */
+		/* Wait until this broker leads a partition of __transaction_state and has loaded it. */
 		if (err == -EAGAIN || err == -EHOSTDOWN) {
 			call->progress.head = kbr_txns_wait_head(broker);
 			return KBR_TXN_WAIT;
@@ -126,7 +125,7 @@ int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_progr
 	default:
 		if (progress->err)
 			return progress->err;
-		/* The coordinator is moving, or has stopped; it does so before the broker counts as dead. */
+		/* The coordinator is moving or has stopped. Test the state: it stops before broker->dead is set. */
 		return READ_ONCE(broker->state) == KBR_BROKER_RUNNING ? -ECANCELED : -ENODEV;
 	}
 }
@@ -148,7 +147,7 @@ static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsig
 		.producer_id = -1,
 		.producer_epoch = -1,
 	};
-	/* Nothing wakes the caller when this broker has caught up with a partition, and can ask to lead it. */
+	/* Poll, because nothing signals when this broker has caught up with a partition and can ask to lead it. */
 	do {
 		err = kbr_txn_call_wait(txn->broker, &init.call, TASK_INTERRUPTIBLE,
 					KBR_DEVTXN_AGAIN_MS, &code);
@@ -158,7 +157,7 @@ static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsig
 	kbr_txn_progress_drop(&init.call.progress);
 	if (!txn->who.id.len)
 		return err == -ETIMEDOUT ? -EHOSTDOWN : err;
-	/* One that is refused, or still waits for the end of its last transaction, would hold up the next try. */
+	/* Do not reuse an id that was refused or is still ending a transaction; it would delay the next try. */
 	if (err && err != -ETIMEDOUT && err != -ECANCELED)
 		kbr_txn_own_return(txn->broker, txn->id);
 	if (err)
@@ -225,7 +224,6 @@ int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtx
 	*begun = txn;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_begin);
 
 /* ---- opens ---- */
 
@@ -249,7 +247,6 @@ int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_member *member)
 	mutex_unlock(&txn->lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_join);
 
 void kbr_devtxn_leave(struct kbr_devtxn_member *member)
 {
@@ -263,7 +260,6 @@ void kbr_devtxn_leave(struct kbr_devtxn_member *member)
 	mutex_unlock(&txn->lock);
 	kbr_devtxn_put(txn);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_leave);
 
 void kbr_devtxn_move(struct kbr_devtxn_member *from, struct kbr_devtxn_member *to)
 {
@@ -277,20 +273,19 @@ void kbr_devtxn_move(struct kbr_devtxn_member *from, struct kbr_devtxn_member *t
 	kbr_devtxn_leave(from);
 }
 
-/* ---- the end ---- */
+/* ---- commit and abort ---- */
 
 void kbr_devtxn_fail(struct kbr_devtxn *txn, int err)
 {
 	if (!cmpxchg(&txn->err, 0, err))
 		wake_up_all(&txn->wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_fail);
 
 /**
  * struct kbr_devtxn_ending - the request to end a transaction
  * @call: see txn_wait.h
- * @txn: it
- * @commit: how
+ * @txn: the transaction
+ * @commit: commit, or else abort
  */
 struct kbr_devtxn_ending {
 	struct kbr_txn_call call;
@@ -305,7 +300,7 @@ static s16 kbr_devtxn_try_end(struct kbr_broker *broker, struct kbr_txn_call *ca
 	return kbr_txn_end(broker, &call->progress, &ending->txn->who, ending->commit);
 }
 
-/* Ask the coordinator for the end; what it says, and whether it has decided anything. */
+/* Send EndTxn to the coordinator. @code is its response, and @decided is set if it has appended a decision. */
 static int kbr_devtxn_ask_end(const struct kbr_devtxn *txn, bool commit, unsigned int ms,
 			      s16 *code, bool *decided)
 {
@@ -321,10 +316,7 @@ static int kbr_devtxn_ask_end(const struct kbr_devtxn *txn, bool commit, unsigne
 	return err;
 }
 
-/*
- * End it at the coordinator, which has partitions of it. @over: nothing is left to do, so that the id
- * can be used again at once. Return: the step that follows.
- */
+/* End the transaction at the coordinator and return its final step. @over is set if the id is reusable at once. */
 static enum kbr_devtxn_step kbr_devtxn_finish(struct kbr_devtxn *txn, bool commit, bool *over)
 {
 	unsigned long deadline = jiffies + msecs_to_jiffies(KBR_DEVTXN_END_MS);
@@ -334,25 +326,25 @@ static enum kbr_devtxn_step kbr_devtxn_finish(struct kbr_devtxn *txn, bool commi
 
 	for (;;) {
 		err = kbr_devtxn_ask_end(txn, commit, KBR_DEVTXN_END_MS, &code, &decided);
-		/* Its disk may be full, for example. */
+		/* Retry only while the coordinator cannot write, for example because its disk is full. */
 		if (err || decided || code != KBR_KAFKA_COORDINATOR_NOT_AVAILABLE ||
 		    READ_ONCE(txn->broker->dead) || time_after(jiffies, deadline))
 			break;
 		msleep(KBR_DEVTXN_AGAIN_MS);
 	}
 	if (!err && !code) {
-		/* Who asked for it expects that readers know. */
+		/* The caller expects readers to see the outcome. A repeated EndTxn waits for the markers. */
 		*over = !kbr_devtxn_ask_end(txn, commit, KBR_DEVTXN_MARKERS_MS, &code, &decided);
 		return commit ? KBR_DEVTXN_COMMITTED : KBR_DEVTXN_ABORTED;
 	}
 	*over = !err;
 	if (!commit || (!err && !decided))
-		return KBR_DEVTXN_ABORTED;	/* at the latest by its time-out */
+		return KBR_DEVTXN_ABORTED;	/* the coordinator aborts it at its timeout, at the latest */
 	WRITE_ONCE(txn->err, err ?: -ENODEV);
 	return KBR_DEVTXN_UNKNOWN;
 }
 
-/* Begin the ends whose turn it is. Others wait for one that is under way, which calls this. */
+/* Queue the work of each waiting transaction that the per-user limit allows. Each finished work calls this again. */
 static void kbr_devtxns_begin_ends(void)
 {
 	struct kbr_devtxn *txn, *next;
@@ -413,7 +405,6 @@ void kbr_devtxn_close(struct kbr_devtxn *txn)
 	mutex_unlock(&txn->lock);
 	kbr_devtxn_put(txn);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_close);
 
 static bool kbr_devtxn_has_pending_locked(const struct kbr_devtxn *txn)
 {
@@ -448,9 +439,8 @@ int kbr_devtxn_end(struct kbr_devtxn *txn, bool commit)
 		return READ_ONCE(txn->err);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_end);
 
-/* Has the coordinator aborted it: after its time-out, or because an administrator wanted that? */
+/* Has the coordinator aborted the transaction, after a timeout or at an administrator's request? */
 static int kbr_devtxn_is_fenced(void *arg)
 {
 	const struct kbr_devtxn *txn = arg;
@@ -477,9 +467,8 @@ int kbr_devtxn_look(struct kbr_devtxn *txn)
 		return -ECANCELED;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_look);
 
-/* ---- all of them ---- */
+/* ---- the list of all transactions ---- */
 
 pid_t kbr_devtxn_find_owner(struct kbr_broker *broker, const struct kbr_str *id,
 			    char comm[TASK_COMM_LEN])
@@ -489,7 +478,7 @@ pid_t kbr_devtxn_find_owner(struct kbr_broker *broker, const struct kbr_str *id,
 
 	spin_lock(&kbr_devtxns_lock);
 	list_for_each_entry(txn, &kbr_devtxns, node) {
-		/* The newest comes first: an id is used again. */
+		/* Ids are reused, so take the first match, which is the newest. */
 		if (txn->broker != broker || READ_ONCE(txn->step) > KBR_DEVTXN_ENDING ||
 		    id->len != (s32)strlen(txn->id) || memcmp(id->at, txn->id, id->len))
 			continue;
@@ -500,7 +489,6 @@ pid_t kbr_devtxn_find_owner(struct kbr_broker *broker, const struct kbr_str *id,
 	spin_unlock(&kbr_devtxns_lock);
 	return pid;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_find_owner);
 
 int kbr_devtxns_init(void)
 {
@@ -511,6 +499,6 @@ int kbr_devtxns_init(void)
 void kbr_devtxns_exit(void)
 {
 	destroy_workqueue(kbr_devtxns_wq);
-	/* objects that were freed under RCU */
+	/* Wait for the pending kfree_rcu() calls. */
 	rcu_barrier();
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Writes in a transaction of devices; see devtxn_write.h. */
+/* Writes in a device transaction; see devtxn_write.h. */
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "codec/kafka_error.h"
 #include "devtxns/devtxn_write.h"
-#include "forward/forward.h"
+#include "remote/forward.h"
 #include "txn/txn_set.h"
 
 /* How long the coordinator may take, ms */
@@ -29,7 +28,7 @@ static struct kbr_devtxn_part *kbr_devtxn_find_part(struct kbr_devtxn *txn,
 	return NULL;
 }
 
-/* What @txn has of @part, made if there was nothing; or an error */
+/* Find or create the state of @txn for @part. Returns an ERR_PTR on failure. */
 static struct kbr_devtxn_part *kbr_devtxn_get_part(struct kbr_devtxn *txn,
 						   struct kbr_partition *part)
 {
@@ -60,7 +59,7 @@ static s16 kbr_devtxn_try_add(struct kbr_broker *broker, struct kbr_txn_call *ca
 	struct kbr_devtxn *txn = at->txn;
 
 	mutex_lock(&txn->lock);
-	/* After an abort it would begin another transaction, which nobody ends. A commit waits for it. */
+	/* During an abort, an add would begin a new transaction that never ends. A commit waits for the add. */
 	if (txn->step == KBR_DEVTXN_OPEN || txn->commit) {
 		code = kbr_txn_add(broker, &call->progress, &txn->who, &item, 1);
 		txn->begun |= !code || call->progress.change;
@@ -121,7 +120,7 @@ static int kbr_devtxn_lock_part(struct kbr_devtxn_part *at, const struct kbr_pro
 	return 0;
 }
 
-/* Ask the coordinator; what comes later is an answer to the next write. */
+/* Run @call at the coordinator. After -EAGAIN or -EINTR the call stays pending, and the next write resumes it. */
 static int kbr_devtxn_ask(struct kbr_devtxn_part *at, struct kbr_txn_call *call,
 			  const struct kbr_produce *p, bool nowait)
 {
@@ -142,8 +141,8 @@ static int kbr_devtxn_ask(struct kbr_devtxn_part *at, struct kbr_txn_call *call,
 }
 
 /*
- * Give the batches of @p the producer and its sequences. Of what a program has built, the checksum
- * is verified first, since it is computed anew. @again: they were looked at before.
+ * Stamp the batches of @p with the producer and its sequence numbers. This recomputes the checksum, so batches from
+ * user space are verified first, unless @again says that they were stamped before.
  */
 static int kbr_devtxn_stamp(struct kbr_devtxn_part *at, struct kbr_produce *p, bool again)
 {
@@ -206,7 +205,6 @@ int kbr_devtxn_write_begin(struct kbr_devtxn *txn, struct kbr_partition *part,
 	*begun = at;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_write_begin);
 
 /**
  * struct kbr_devtxn_question - does a partition belong to the transaction?
@@ -232,13 +230,12 @@ int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
 
 	int err = kbr_devtxn_ask(at, &question.call, p, false);
 
-	/* After a signal it still has its message. */
+	/* After a signal the query still holds its message, so drop it here. */
 	kbr_txn_progress_drop(&question.call.progress);
 	return err ?: kbr_devtxn_stamp(at, p, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_write_again);
 
-/* Was what @at had appended before @p lost by a failed sync? */
+/* Record a local append, and fail the transaction if a failed sync has lost the previous append. */
 static void kbr_devtxn_note_append(struct kbr_devtxn_part *at, const struct kbr_produce *p)
 {
 	if (at->end && at->failures != p->failures &&
@@ -257,7 +254,6 @@ void kbr_devtxn_write_end(struct kbr_devtxn_part *at, const struct kbr_produce *
 		kbr_devtxn_note_append(at, p);
 	mutex_unlock(&at->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devtxn_write_end);
 
 /* ---- for others ---- */
 
@@ -281,7 +277,7 @@ static int kbr_devtxn_settle_part(struct kbr_devtxn_part *at)
 	s64 end;
 	int err;
 
-	/* A write that is under way comes first. */
+	/* Taking the lock waits for a write in progress. */
 	mutex_lock(&at->lock);
 	end = at->end;
 	failures = at->failures;
@@ -292,7 +288,7 @@ static int kbr_devtxn_settle_part(struct kbr_devtxn_part *at)
 	/* The decision must not be on disk before the records are. */
 	if (!err && end && READ_ONCE(at->part->topic->config.flush_async))
 		err = kbr_partition_sync(at->part, end, failures);
-	/* The marker leaves out a deleted partition: what was written to it would be missing. */
+	/* A deleted topic has lost the records, so the commit must fail. */
 	return err ?: kbr_topic_gone(at->part->topic) ? -ENODEV : 0;
 }
 
@@ -302,7 +298,7 @@ int kbr_devtxn_settle(struct kbr_devtxn *txn)
 	int err = 0, ret;
 	unsigned int i;
 
-	/* No more are added. */
+	/* No lock is needed: an ending transaction gains no partitions. */
 	hash_for_each(txn->parts, i, at, node) {
 		ret = kbr_devtxn_settle_part(at);
 		err = err ?: ret;

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The file system that shows a broker's devices: <topic>/<partition>,
- * <topic>/all, these two with ".now", <topic>/@<group> and <topic>/+<group>. An inode is created by a
- * lookup and freed after its last use. The files are ordinary device nodes, which the character
- * device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
+ * The file system that shows a broker's devices: <topic>/<partition>, <topic>/all, these two with ".now",
+ * <topic>/@<group> and <topic>/+<group>. An inode is created by a lookup and freed after its last use. The files are
+ * ordinary device nodes, which the character device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
  *
- * A mount only knows the broker's name, so the broker and the mount can come
- * and go independently. An inode below the root holds a reference on its
- * topic. After the topic was deleted, a lookup finds a new topic of that name,
- * and permission() refuses to open old paths and bind mounts, whose device
- * numbers may belong to another topic by then.
+ * A mount only knows the broker's name, so the broker and the mount can come and go independently. An inode below the
+ * root holds a reference on its topic. After the topic was deleted, a lookup finds a new topic of that name, and
+ * permission() refuses to open old paths and bind mounts, whose device numbers may belong to another topic by then.
  */
 #include <linux/fs.h>
 #include <linux/fs_context.h>
@@ -30,9 +27,9 @@
 
 #define KBR_FS_MAGIC		0x6b62726bul	/* "kbrk" */
 #define KBR_FS_ROOT_INO		1
-/* N11: stdio makes its buffers of this size, and each of its writes may be a disk sync. */
+/* N11: stdio sizes its buffers by st_blksize. Make it large, because each write may cost a disk sync. */
 #define KBR_FS_BLKSIZE		(64u << 10)
-/* Directories of topics and nodes have inode numbers in halves of their own. */
+/* Topic directories use the upper half of the inode numbers, and device nodes the lower half. */
 #define KBR_FS_DIR_INO		BIT(31)
 
 /* The broker that @inode's mount shows, with a reference; NULL: none runs. */
@@ -41,18 +38,18 @@ static struct kbr_broker *kbr_fs_broker(const struct inode *inode)
 	return kbr_broker_lookup(inode->i_sb->s_fs_info);
 }
 
-/* NULL for the root. The inode holds a reference. */
+/* Return the topic of @inode, which holds a reference on it; NULL for the root. */
 static struct kbr_topic *kbr_fs_topic(const struct inode *inode)
 {
 	return inode->i_private;
 }
 
-static const struct inode_operations kbr_fs_group_iops;
+static const struct inode_operations kbr_fs_group_iops, kbr_fs_queue_iops;
 
-/* G1: a group's node holds what its number leads to. */
+/* G1: is @inode a group's node? Such an inode holds a reference on the group behind its minor number. */
 static bool kbr_fs_is_group(const struct inode *inode)
 {
-	return inode->i_op == &kbr_fs_group_iops;
+	return inode->i_op == &kbr_fs_group_iops || inode->i_op == &kbr_fs_queue_iops;
 }
 
 static bool kbr_fs_is_read_only(const struct inode *inode)
@@ -73,7 +70,7 @@ static unsigned long kbr_fs_node_ino(u32 minor)
 	return KBR_FS_ROOT_INO + 1 + minor;
 }
 
-/* N6: what stat() shows and the VFS judges by, as it is now. */
+/* N6: copy the topic's current owner and mode into @inode, for stat() and the VFS's permission checks. */
 static void kbr_fs_refresh(struct inode *inode)
 {
 	struct kbr_topic *topic = kbr_fs_topic(inode);
@@ -90,7 +87,7 @@ static void kbr_fs_refresh(struct inode *inode)
 		WRITE_ONCE(inode->i_mode, S_IFCHR | mode);
 }
 
-/* The root's owner is the broker's, root's while none runs. */
+/* The root directory belongs to the broker's owner, or to root while the broker is not running. */
 static void kbr_fs_refresh_root(struct inode *inode)
 {
 	struct kbr_broker *broker = kbr_fs_broker(inode);
@@ -109,21 +106,24 @@ static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int m
 	/* A path walk under RCU holds the inode, but not its topic. */
 	if (topic && (mask & MAY_NOT_BLOCK))
 		return -ECHILD;
-	/* N10: its numbers may be another topic's by now. */
+	/* N10: the node's device number may belong to another topic by now. */
 	if (!S_ISDIR(READ_ONCE(inode->i_mode)) && kbr_topic_gone(topic))
 		return -ENXIO;
+	/* J18: a worker writes only answers, for which it needs no permission beyond reading. */
+	if (inode->i_op == &kbr_fs_queue_iops && (mask & MAY_READ))
+		mask &= ~MAY_WRITE;
 	if (kbr_fs_is_read_only(inode) && (mask & MAY_WRITE))
 		return -EROFS;
 	kbr_fs_refresh(inode);
 	err = generic_permission(idmap, inode, mask);
-	/* N7a: the device never hears of this open. */
+	/* N7a: audit the refusal here, because the device's open() is never called. */
 	if (err && (mask & MAY_OPEN) && S_ISCHR(READ_ONCE(inode->i_mode)))
 		kbr_audit_note_open(topic, (mask & MAY_READ ? KBR_MAY_CONSUME : 0) |
 					   (mask & MAY_WRITE ? KBR_MAY_PRODUCE : 0));
 	return err;
 }
 
-/* The partition that a name means in canonical decimal, with or without ".now"; -1 for "all"; or -ENOENT. */
+/* Parse a node name, with or without ".now". Returns the partition (canonical decimal), -1 for "all", or -ENOENT. */
 static s64 kbr_fs_parse_node(const struct dentry *dentry)
 {
 	const char *suffix = strchrnul(dentry->d_name.name, '.');
@@ -170,7 +170,7 @@ static int kbr_fs_getattr(struct mnt_idmap *idmap, const struct path *path, stru
 	return 0;
 }
 
-/* N5 */
+/* N5: attributes cannot be changed through the file system. */
 static int kbr_fs_setattr(struct mnt_idmap *idmap, struct dentry *dentry, struct iattr *attr)
 {
 	return -EPERM;
@@ -189,7 +189,7 @@ static struct inode *kbr_fs_inode(struct super_block *sb, umode_t mode, unsigned
 	return inode;
 }
 
-/* A directory or node of @topic; takes over the caller's reference, also on failure. */
+/* Create a directory or node inode for @topic. Takes over the caller's reference, also on failure. */
 static struct inode *kbr_fs_topic_inode(struct super_block *sb, struct kbr_topic *topic,
 					umode_t mode, unsigned long ino)
 {
@@ -216,7 +216,13 @@ static const struct inode_operations kbr_fs_group_iops = {
 	.setattr	= kbr_fs_setattr,
 };
 
-/* "@group" and "+group" are there for whoever may consume; a minor comes and goes with the inode. */
+static const struct inode_operations kbr_fs_queue_iops = {
+	.permission	= kbr_fs_permission,
+	.getattr	= kbr_fs_getattr,
+	.setattr	= kbr_fs_setattr,
+};
+
+/* Look up "@group" or "+group", which exist for any user who may consume. The minor lives as long as the inode. */
 static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dentry)
 {
 	struct kbr_topic *topic = kbr_fs_topic(dir);
@@ -244,7 +250,7 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 		return ERR_CAST(inode);
 	}
 	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), group->minor));
-	inode->i_op = &kbr_fs_group_iops;
+	inode->i_op = group->queue ? &kbr_fs_queue_iops : &kbr_fs_group_iops;
 	kbr_fs_refresh(inode);
 	return d_splice_alias(inode, dentry);
 }
@@ -281,7 +287,7 @@ static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *
 	return d_splice_alias(inode, dentry);
 }
 
-/* "all" is 2, partition n is n + 3. */
+/* List a topic's nodes. Directory position 2 is "all", and position n + 3 is partition n. */
 static int kbr_fs_topic_iterate(struct file *file, struct dir_context *ctx)
 {
 	struct kbr_topic *topic = kbr_fs_topic(file_inode(file));
@@ -337,7 +343,7 @@ static struct dentry *kbr_fs_root_lookup(struct inode *dir, struct dentry *dentr
 		return ERR_PTR(-ENOENT);
 	topic = kbr_topic_lookup(broker, dentry->d_name.name);
 	kbr_broker_put(broker);
-	/* N4: an error, not a negative dentry: it ends open(O_CREAT), too. */
+	/* N4: return an error instead of a negative dentry, so that open(O_CREAT) fails too. */
 	if (!topic)
 		return ERR_PTR(-ENOENT);
 	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFDIR | 0555, kbr_fs_topic_ino(topic));
@@ -350,9 +356,8 @@ static struct dentry *kbr_fs_root_lookup(struct inode *dir, struct dentry *dentr
 }
 
 /*
- * struct kbr_fs_list - one listing of the root
- * @pos: directory position after @after
- * @after: the topic given last, "" at the start
+ * struct kbr_fs_list - one listing of the root @pos: directory position after @after @after: the topic given last, ""
+ * at the start
  */
 struct kbr_fs_list {
 	loff_t pos;
@@ -373,7 +378,7 @@ static int kbr_fs_root_release(struct inode *inode, struct file *file)
 	return 0;
 }
 
-/* Topics by name from where the last call ended; "." and ".." are 0 and 1. */
+/* List the topics by name, continuing after the last call; positions 0 and 1 are "." and "..". */
 static int kbr_fs_root_iterate(struct file *file, struct dir_context *ctx)
 {
 	struct kbr_fs_list *list = file->private_data;
@@ -429,7 +434,7 @@ static const struct file_operations kbr_fs_root_fops = {
 	.fsync		= noop_fsync,
 };
 
-/* A name means the same as long as its topic is there. */
+/* A dentry stays valid as long as its topic exists. */
 static int kbr_fs_d_revalidate(KBR_D_REVALIDATE_ARGS)
 {
 	struct inode *inode;
@@ -466,7 +471,7 @@ static int kbr_fs_statfs(struct dentry *dentry, struct kstatfs *buf)
 	buf->f_namelen = KBR_TOPIC_NAME_MAX;
 	if (!broker)
 		return 0;
-	/* A directory and an "all" for each topic */
+	/* Count a directory and an "all" node per topic, a node per partition, and the root. */
 	buf->f_files = 2 * (u64)READ_ONCE(broker->topics_count) +
 		       READ_ONCE(broker->partitions_count) + 1;
 	kbr_broker_put(broker);
@@ -488,7 +493,7 @@ static int kbr_fs_fill_super(struct super_block *sb)
 	set_default_d_op(sb, &kbr_fs_dops);
 	sb->s_iflags |= SB_I_NOEXEC;
 	sb->s_flags |= SB_NOSUID;
-	/* sendfile() looks at it, and must not find a limit. */
+	/* sendfile() checks s_maxbytes, which must not limit it. */
 	sb->s_maxbytes = MAX_LFS_FILESIZE;
 	sb->s_blocksize = PAGE_SIZE;
 	sb->s_blocksize_bits = PAGE_SHIFT;
@@ -508,7 +513,7 @@ static int kbr_fs_test_super(struct super_block *sb, struct fs_context *fc)
 	return !strcmp(sb->s_fs_info, fc->s_fs_info);
 }
 
-/* N1: one super block for each name of a broker */
+/* N1: all mounts of the same broker name share one super block. */
 static int kbr_fs_get_tree(struct fs_context *fc)
 {
 	struct super_block *sb;
@@ -560,10 +565,7 @@ static void kbr_fs_kill_sb(struct super_block *sb)
 	kfree(name);
 }
 
-/*
- * N2: no FS_USERNS_MOUNT. In a user namespace device nodes would not open, and
- * the names of topics would be told to whoever makes one.
- */
+/* N2: no FS_USERNS_MOUNT. In a user namespace the nodes would not open, and any user could list the topics. */
 static struct file_system_type kbr_fs_type = {
 	.owner			= THIS_MODULE,
 	.name			= "kbroker",

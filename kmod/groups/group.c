@@ -7,7 +7,7 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
+#include "base/tree.h"
 #include "broker/cluster.h"
 #include "control/hooks.h"
 #include "coord/coord_lead.h"
@@ -22,9 +22,9 @@
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
-#include "groups/share_log.h"
+#include "groups/share/log.h"
 
-/* ---- texts ---- */
+/* ---- state names ---- */
 
 const char *kbr_group_state_name(enum kbr_group_state state)
 {
@@ -75,32 +75,27 @@ void kbr_group_get(struct kbr_group *group)
 {
 	kref_get(&group->ref);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_get);
 
 void kbr_group_put(struct kbr_group *group)
 {
 	if (group)
 		kref_put(&group->ref, kbr_group_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_put);
 
 struct kbr_str kbr_group_name(const struct kbr_group *group)
 {
 	return group->name;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_name);
 
 void kbr_group_lock(struct kbr_group *group)
 {
 	mutex_lock(&group->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_lock);
 
 void kbr_group_unlock(struct kbr_group *group)
 {
 	mutex_unlock(&group->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_unlock);
 
 void kbr_group_wake_locked(struct kbr_group *group)
 {
@@ -124,7 +119,7 @@ void kbr_group_arm_locked(struct kbr_group *group, s64 now)
 	struct kbr_groups *groups = group->groups;
 	s64 next = kbr_group_tick_locked(group, now);
 
-	/* One that is due earlier finds out by itself. */
+	/* If the timer is already set to fire before @next, leave it: its work then sets the next deadline. */
 	if (next == KBR_GROUP_NEVER || group->timer_at <= next || kbr_groups_stopped(groups))
 		return;
 	group->timer_at = next;
@@ -173,7 +168,7 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	INIT_LIST_HEAD(&group->txns);
 	INIT_LIST_HEAD(&group->devsets);
 	INIT_LIST_HEAD(&group->news);
-	/* What was loaded is no news. */
+	/* Mark a group that is loaded from the log as already announced, so that it raises no "new group" event. */
 	group->told = kbr_coord_state(&groups->coord) != KBR_COORD_READY;
 	INIT_DELAYED_WORK(&group->timer, kbr_group_timer_work);
 	group->timer_at = KBR_GROUP_NEVER;
@@ -191,37 +186,28 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	return group;
 }
 
-static struct kbr_group *kbr_groups_search(struct kbr_groups *groups, const struct kbr_str *name)
+static int kbr_group_order(const void *name, const struct rb_node *node)
 {
-	struct rb_node *node = groups->tree.rb_node;
-
-	while (node) {
-		struct kbr_group *group = rb_entry(node, struct kbr_group, node);
-		int diff = kbr_str_cmp(name, &group->name);
-
-		if (!diff)
-			return group;
-		node = diff < 0 ? node->rb_left : node->rb_right;
-	}
-	return NULL;
+	return kbr_str_cmp(name, &rb_entry(node, struct kbr_group, node)->name);
 }
 
-/* Insert @new, or find that somebody else has. Returns the one in the table. */
+static int kbr_group_cmp(struct rb_node *a, const struct rb_node *b)
+{
+	return kbr_group_order(&rb_entry(a, struct kbr_group, node)->name, b);
+}
+
+static struct kbr_group *kbr_groups_search(struct kbr_groups *groups, const struct kbr_str *name)
+{
+	return rb_entry_safe(rb_find(name, &groups->tree, kbr_group_order), struct kbr_group, node);
+}
+
+/* Inserts @new unless the table has a group of that name. Returns the group that is in the table. */
 static struct kbr_group *kbr_groups_insert(struct kbr_groups *groups, struct kbr_group *new)
 {
-	struct rb_node **link = &groups->tree.rb_node, *parent = NULL;
+	struct rb_node *old = rb_find_add(&new->node, &groups->tree, kbr_group_cmp);
 
-	while (*link) {
-		struct kbr_group *group = rb_entry(*link, struct kbr_group, node);
-		int diff = kbr_str_cmp(&new->name, &group->name);
-
-		if (!diff)
-			return group;
-		parent = *link;
-		link = diff < 0 ? &parent->rb_left : &parent->rb_right;
-	}
-	rb_link_node(&new->node, parent, link);
-	rb_insert_color(&new->node, &groups->tree);
+	if (old)
+		return rb_entry(old, struct kbr_group, node);
 	groups->count++;
 	return new;
 }
@@ -253,7 +239,7 @@ void kbr_group_show_locked(struct kbr_group *group)
 	kbr_group_changed_locked(group);
 }
 
-/* A group that has no holder gets the first client that uses it. */
+/* If no client is charged for the group's memory yet, charge the client @holder. */
 static void kbr_group_adopt(struct kbr_group *group, u16 holder)
 {
 	if (holder == KBR_HOLDER_NONE || READ_ONCE(group->holder) != KBR_HOLDER_NONE)
@@ -300,7 +286,7 @@ struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_s
 		return NULL;
 	}
 	down_write(&groups->coord.lock);
-	/* A group of a partition that is led no more would not be forgotten with the others. */
+	/* Check again: if this broker is no longer the coordinator, an inserted group would never be removed. */
 	*code = kbr_coord_check_here(&groups->coord, new->partition);
 	if (how == KBR_GROUP_LOAD && *code == KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
 		*code = 0;
@@ -314,7 +300,7 @@ struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_s
 		kbr_group_changed_locked(new);
 		mutex_unlock(&new->lock);
 	}
-	/* the table's reference, or the one that is not needed */
+	/* If @new was inserted, its first reference now belongs to the table. */
 	if (group != new)
 		kbr_group_put(new);
 	return group;
@@ -347,36 +333,24 @@ struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr
 		return NULL;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_find_for);
 
 static struct kbr_group *kbr_groups_next(struct kbr_groups *groups, const struct kbr_str *after,
 					 bool hidden)
 {
-	struct kbr_group *found = NULL, *group;
+	struct kbr_group *found = NULL;
 	struct kbr_str from = *after;
-	struct rb_node *node;
 
 	if (kbr_coord_state(&groups->coord) != KBR_COORD_READY)
 		return NULL;
 	for (;;) {
 		struct kbr_group *last = found;
 
-		found = NULL;
 		down_read(&groups->coord.lock);
-		node = groups->tree.rb_node;
-		while (node) {
-			group = rb_entry(node, struct kbr_group, node);
-			if (kbr_str_cmp(&from, &group->name) < 0) {
-				found = group;
-				node = node->rb_left;
-			} else {
-				node = node->rb_right;
-			}
-		}
+		found = rb_entry_safe(kbr_rb_after(&from, &groups->tree, kbr_group_order), struct kbr_group, node);
 		if (found)
 			kbr_group_get(found);
 		up_read(&groups->coord.lock);
-		/* @from was its name */
+		/* @from pointed to the name of @last, so @last could not be put earlier. */
 		kbr_group_put(last);
 		if (!found || !kbr_group_vacant(found, hidden))
 			return found;
@@ -388,7 +362,6 @@ struct kbr_group *kbr_group_next(struct kbr_broker *broker, const struct kbr_str
 {
 	return kbr_groups_of(broker) ? kbr_groups_next(broker->groups, after, false) : NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_next);
 
 struct kbr_group *kbr_group_next_any(struct kbr_groups *groups, const struct kbr_str *after)
 {
@@ -406,7 +379,7 @@ static void kbr_group_hide(struct kbr_group *group)
 	mutex_unlock(&group->lock);
 }
 
-/* Take vacant groups that nobody holds out of the table, or hide them. */
+/* Remove unreferenced groups without members and offsets; hide groups that have only offsets of deleted topics. */
 static void kbr_groups_reap(struct kbr_groups *groups)
 {
 	struct rb_node *node, *next;
@@ -417,7 +390,7 @@ static void kbr_groups_reap(struct kbr_groups *groups)
 	for (node = rb_first(&groups->tree); node; node = next) {
 		next = rb_next(node);
 		group = rb_entry(node, struct kbr_group, node);
-		/* The lock keeps everybody from finding it. */
+		/* The table's write lock prevents new references. */
 		if (kref_read(&group->ref) != 1)
 			continue;
 		if (!kbr_group_vacant(group, true)) {
@@ -430,7 +403,7 @@ static void kbr_groups_reap(struct kbr_groups *groups)
 		WRITE_ONCE(group->state, KBR_GROUP_DEAD);
 		kbr_group_changed_locked(group);
 		mutex_unlock(&group->lock);
-		/* nothing else is on this list of a group without any */
+		/* A vacant group has no pending appends, so reuse that list head as a link. */
 		list_add(&group->pending, &gone);
 	}
 	up_write(&groups->coord.lock);
@@ -487,7 +460,6 @@ void kbr_group_info_locked(struct kbr_group *group, struct kbr_group_info *info)
 		info->protocol = (struct kbr_str) { .at = "simple", .len = 6 };
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_info_locked);
 
 void kbr_group_member_tell_locked(const struct kbr_group *group,
 				  const struct kbr_group_member *member,
@@ -510,7 +482,7 @@ void kbr_group_member_tell_locked(const struct kbr_group *group,
 			info->metadata = member->protocols[i].metadata;
 }
 
-/* The @n-th client after @member */
+/* Describe the @n-th client after @member in @info. Returns false if there is none. */
 static bool kbr_group_member_after(struct kbr_group *group, struct kbr_group_member *member,
 				   unsigned int n, struct kbr_group_member_info *info)
 {
@@ -526,7 +498,7 @@ static bool kbr_group_member_after(struct kbr_group *group, struct kbr_group_mem
 	return false;
 }
 
-/* The @n-th share consumer after the node @at */
+/* Describe the @n-th share consumer after list node @at in @info. Returns false if there is none. */
 static bool kbr_group_share_member_after(struct kbr_group *group, struct list_head *at, unsigned int n,
 					 struct kbr_group_member_info *info)
 {
@@ -555,7 +527,6 @@ bool kbr_group_member_next_locked(struct kbr_group *group, struct kbr_group_memb
 		return kbr_group_share_member_after(group, &info->share->node, 0, info);
 	return kbr_group_member_after(group, info->at, 0, info);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_member_next_locked);
 
 bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 			     struct kbr_group_member_info *info)
@@ -565,11 +536,10 @@ bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 	return kbr_group_member_after(group, list_entry(&group->members, struct kbr_group_member, node),
 				      n, info);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_member_locked);
 
 int kbr_group_set_kind_locked(struct kbr_group *group, enum kbr_group_kind kind)
 {
-	/* The broker stops, or stopped: it gets no members any more. */
+	/* A dead group accepts no new members. */
 	if (group->state == KBR_GROUP_DEAD)
 		return kind == KBR_GROUP_NONE ? 0 : -ENODEV;
 	if (kind == group->kind)
@@ -579,7 +549,7 @@ int kbr_group_set_kind_locked(struct kbr_group *group, enum kbr_group_kind kind)
 	if (kind == KBR_GROUP_DEVICE && (group->members_count || group->promised_count))
 		return -EBUSY;
 	if (group->kind == KBR_GROUP_CONSUMER) {
-		/* It was not claimed for devices. */
+		/* KBR_GROUP_NONE only ends the devices' use of a group, and this group belongs to Kafka clients. */
 		if (kind == KBR_GROUP_NONE)
 			return 0;
 		kbr_consumer_end_locked(group);
@@ -590,7 +560,6 @@ int kbr_group_set_kind_locked(struct kbr_group *group, enum kbr_group_kind kind)
 								     KBR_GROUP_EMPTY);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_set_kind_locked);
 
 /* ---- waiting ---- */
 
@@ -606,7 +575,7 @@ void kbr_group_wait_add(struct kbr_group_wait *wait, struct kbr_waiter *waiter)
 		kbr_waiter_add_partition(waiter, wait->part, wait->last);
 		return;
 	}
-	/* It is answered when the group's record is on disk. */
+	/* A JoinGroup or SyncGroup completes once the group's record is on disk, so wait for that too. */
 	mutex_lock(&group->lock);
 	pending = kbr_group_pending_locked(group, (wait->member && wait->member->storing) ?
 					   wait->member->storing : group->storing);
@@ -623,7 +592,6 @@ void kbr_group_wait_add(struct kbr_group_wait *wait, struct kbr_waiter *waiter)
 	if (part)
 		kbr_waiter_add_partition(waiter, part, last);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_wait_add);
 
 void kbr_group_wait_drop(struct kbr_group_wait *wait)
 {
@@ -642,7 +610,6 @@ void kbr_group_wait_drop(struct kbr_group_wait *wait)
 	kbr_group_put(group);
 	memset(wait, 0, sizeof(*wait));
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_wait_drop);
 
 /* ---- the broker's groups ---- */
 
@@ -650,7 +617,6 @@ wait_queue_head_t *kbr_groups_wait_head(struct kbr_broker *broker)
 {
 	return &broker->groups->coord.wait;
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_wait_head);
 
 void kbr_groups_topic_told(struct kbr_broker *broker, const char *name, int err)
 {
@@ -662,7 +628,6 @@ int kbr_groups_ready(struct kbr_broker *broker, bool create)
 {
 	return kbr_groups_of(broker) ? kbr_coord_ready(&broker->groups->coord, create) : -ENODEV;
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_ready);
 
 int kbr_groups_start(struct kbr_broker *broker)
 {
@@ -696,7 +661,7 @@ void kbr_group_end(struct kbr_group *group, s16 code)
 	kbr_group_wake_locked(group);
 	mutex_unlock(&group->lock);
 	cancel_delayed_work_sync(&group->timer);
-	/* End its device groups last: a dead group accepts no new ones. */
+	/* End the group's /dev readers last: the group is dead by now, so no new readers can join. */
 	kbr_hooks.group_ended(group);
 	kbr_group_put(group);
 }
@@ -724,10 +689,9 @@ void kbr_groups_stop(struct kbr_broker *broker)
 			break;
 		kbr_group_end(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	}
-	/* The topic holds the broker; no group that is not dead needs it. */
+	/* The topic holds a reference to the broker, and only live groups need the topic. */
 	kbr_coord_put_topic(&groups->coord);
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_stop);
 
 void kbr_groups_free(struct kbr_broker *broker)
 {
@@ -740,7 +704,7 @@ void kbr_groups_free(struct kbr_broker *broker)
 	kref_put(&groups->ref, kbr_groups_release);
 }
 
-/* Every group in turn, with its lock. */
+/* Expire the offsets of all groups that this broker coordinates. */
 static void kbr_groups_expire(struct kbr_groups *groups, s64 now_ms)
 {
 	struct kbr_broker *broker = groups->broker;
@@ -748,7 +712,7 @@ static void kbr_groups_expire(struct kbr_groups *groups, s64 now_ms)
 	struct kbr_str none = { .len = -1 };
 
 	for (group = kbr_group_next_any(groups, &none); group; group = next) {
-		/* Of one that is being loaded a newer commit may come. */
+		/* Skip a group that is still being loaded: the log may hold a newer commit. */
 		if (kbr_coord_is_here(&groups->coord, group->partition)) {
 			mutex_lock(&group->lock);
 			kbr_group_settle_locked(group);
@@ -775,4 +739,3 @@ void kbr_groups_upkeep(struct kbr_broker *broker, s64 now_ms)
 	kbr_groups_reap(groups);
 	kbr_groups_rewrite(groups);
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_upkeep);

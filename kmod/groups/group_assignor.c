@@ -6,21 +6,20 @@
 #include <linux/sched.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "groups/group_assignor.h"
 
 /*
- * How often all topics are balanced, at most. Once is enough where all members have the same
- * subscription; others settle within a few rounds.
+ * Most balancing rounds over all topics. One round is enough if all members have the same subscription; otherwise
+ * the assignment converges within a few rounds.
  */
 #define KBR_ASSIGN_ROUNDS_MAX	16
 
 /**
- * struct kbr_assign_share - what a member has while partitions are assigned
- * @subscribes: to the present topic
- * @load: partitions of all topics
- * @has: of the present topic
- * @wanted: how many of the present topic it is to have
+ * struct kbr_assign_share - a member's counters during an assignment
+ * @subscribes: the member subscribes to the current topic
+ * @load: its number of partitions over all topics
+ * @has: its number of partitions of the current topic
+ * @wanted: the number of partitions of the current topic that it should get
  */
 struct kbr_assign_share {
 	bool subscribes;
@@ -29,7 +28,7 @@ struct kbr_assign_share {
 	u32 wanted;
 };
 
-/* Does @list have @topic? */
+/* Binary search for @topic in @list. */
 static bool kbr_assign_lists(const struct kbr_assign_list *list, u32 topic)
 {
 	u32 low = 0, high = list->count, middle;
@@ -46,7 +45,7 @@ static bool kbr_assign_lists(const struct kbr_assign_list *list, u32 topic)
 	return false;
 }
 
-/* Who subscribes to @topic? Returns how many; @listed is scratch for the lists. */
+/* Mark the subscribers of @topic in @shares and return their number. @listed is scratch space. */
 static u32 kbr_assign_subscribers(const struct kbr_assign *assign, u32 topic,
 				  struct kbr_assign_share *shares, bool *listed)
 {
@@ -63,7 +62,7 @@ static u32 kbr_assign_subscribers(const struct kbr_assign *assign, u32 topic,
 
 /* ---- uniform ---- */
 
-/* How many partitions bring all subscribers with less to @level, leaving out those of @topic? */
+/* Count the partitions needed to raise each subscriber's load, not counting the current topic, to @level. */
 static u64 kbr_assign_fill(const struct kbr_assign *assign, const struct kbr_assign_share *shares,
 			   u32 level)
 {
@@ -78,7 +77,7 @@ static u64 kbr_assign_fill(const struct kbr_assign *assign, const struct kbr_ass
 	return sum;
 }
 
-/* Share @count partitions of a topic so that those with the least load get the most. */
+/* Decide how many of a topic's @count partitions each member gets; the least loaded members get the most. */
 static void kbr_assign_level(const struct kbr_assign *assign, struct kbr_assign_share *shares,
 			     u32 count)
 {
@@ -86,7 +85,7 @@ static void kbr_assign_level(const struct kbr_assign *assign, struct kbr_assign_
 	u32 low = 0, high = assign->owners_count + 1, middle, left, others;
 	bool keep;
 
-	/* the highest level that @count partitions are enough for */
+	/* Find the highest load level that @count partitions can fill. */
 	while (high - low > 1) {
 		middle = low + (high - low) / 2;
 		if (kbr_assign_fill(assign, shares, middle) <= count)
@@ -99,7 +98,7 @@ static void kbr_assign_level(const struct kbr_assign *assign, struct kbr_assign_
 		others = share->load - share->has;
 		share->wanted = share->subscribes && others < low ? low - others : 0;
 	}
-	/* One more each for the rest: first for those that then keep what they have. */
+	/* Hand out the remainder one per member, first to members that would otherwise lose a partition. */
 	for (keep = true; left; keep = false) {
 		for (share = shares; share < end && left; share++) {
 			others = share->load - share->has;
@@ -114,7 +113,7 @@ static void kbr_assign_level(const struct kbr_assign *assign, struct kbr_assign_
 	}
 }
 
-/* Give the partitions of @topic to their subscribers; true: something changed */
+/* Distribute the partitions of @topic among its subscribers. Returns true if an owner changed. */
 static bool kbr_assign_balance(struct kbr_assign *assign, const struct kbr_assign_topic *topic,
 			       struct kbr_assign_share *shares)
 {
@@ -152,7 +151,7 @@ static bool kbr_assign_balance(struct kbr_assign *assign, const struct kbr_assig
 	return changed;
 }
 
-/* Forget owners that no longer subscribe, and count what the others have. */
+/* Unassign partitions whose owner no longer subscribes, and compute each member's load. */
 static void kbr_assign_count(struct kbr_assign *assign, struct kbr_assign_share *shares,
 			     bool *listed)
 {
@@ -240,4 +239,3 @@ const struct kbr_assignor kbr_assignors[] = {
 	{ "range", kbr_assign_range },
 	{}
 };
-KBR_EXPORT_IF_KUNIT(kbr_assignors);

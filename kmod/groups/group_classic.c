@@ -19,7 +19,6 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
@@ -29,17 +28,17 @@
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_topics.h"
-#include "groups/share_group.h"
+#include "groups/share/group.h"
 
-/* A new member whose join phase does not end is given up after, ms */
+/* A new member is removed if its join phase has not ended after this many ms. */
 #define KBR_GROUP_FRESH_MS	(5 * 60 * 1000)
-/* An id that was given to a new member is kept for its next JoinGroup, ms; so many of all groups */
+/* How long a pending member's id is reserved for its next JoinGroup (ms), and the most reserved ids per broker */
 #define KBR_GROUP_PROMISE_MS	60000
 #define KBR_GROUP_PROMISES_MAX	4096
 
 /* ---- members ---- */
 
-/* Has it named the same protocols, with the same metadata, as @join? */
+/* Does @join list the same protocols and metadata as @member has? */
 static bool kbr_group_member_same(const struct kbr_group_member *member,
 				  const struct kbr_group_join *join)
 {
@@ -86,7 +85,7 @@ static bool kbr_group_member_supports(const struct kbr_group_member *member,
 	return false;
 }
 
-/* Do all members of the classic protocol, other than @except, speak @protocol? */
+/* Do all classic members other than @except support @protocol? */
 static bool kbr_group_all_support(const struct kbr_group *group, const struct kbr_str *protocol,
 				  const struct kbr_group_member *except)
 {
@@ -100,7 +99,7 @@ static bool kbr_group_all_support(const struct kbr_group *group, const struct kb
 	return true;
 }
 
-/* Has @join a type and a protocol in common with the members other than @except? */
+/* Does @join share its protocol type and a protocol with all members other than @except? */
 static bool kbr_group_agrees(const struct kbr_group *group, const struct kbr_group_join *join,
 			     const struct kbr_group_member *except)
 {
@@ -120,8 +119,8 @@ static bool kbr_group_agrees(const struct kbr_group *group, const struct kbr_gro
 }
 
 /*
- * The vote of @member, its first protocol that all speak: what number it has
- * with @first, whose @votes are negative where not all speak it.
+ * A member votes for its first protocol that all members support. Returns that protocol's index in the list of
+ * member @first, or -1. @votes is negative for the protocols that some member does not support.
  */
 static int kbr_group_vote(const struct kbr_group_member *first, const s32 *votes,
 			  const struct kbr_group_member *member)
@@ -147,7 +146,7 @@ static bool kbr_group_set_protocol(struct kbr_group *group, const struct kbr_str
 	return true;
 }
 
-/* Most votes win; of two with as many, the one that was voted for first. */
+/* Choose the protocol with the most votes. In a tie, the protocol that was voted for first wins. */
 static bool kbr_group_choose_protocol(struct kbr_group *group)
 {
 	const struct kbr_group_member *first, *member;
@@ -156,7 +155,7 @@ static bool kbr_group_choose_protocol(struct kbr_group *group)
 	bool chosen;
 	s32 *votes;
 
-	/* What all speak, the first one does, too. */
+	/* A protocol that all members support is in the first member's list, so count the votes on that list. */
 	first = list_first_entry(&group->members, struct kbr_group_member, node);
 	votes = kvcalloc(first->protocols_count, sizeof(*votes), GFP_KERNEL);
 	if (!votes)
@@ -191,7 +190,7 @@ static s64 kbr_group_rebalance_timeout(const struct kbr_group *group)
 	return longest;
 }
 
-/* Who waits for an assignment of a generation that is over must rejoin. */
+/* Fail the waiting SyncGroup requests of an outdated generation, so that their members rejoin. */
 static void kbr_group_stop_syncing(struct kbr_group *group, s64 now)
 {
 	struct kbr_group_member *member;
@@ -203,7 +202,7 @@ static void kbr_group_stop_syncing(struct kbr_group *group, s64 now)
 			continue;
 		member->code = KBR_KAFKA_REBALANCE_IN_PROGRESS;
 		member->syncing = false;
-		/* While it waited it could not say that it was alive. */
+		/* Restart the session timeout, because the member could not send heartbeats while it waited. */
 		kbr_group_member_alive(member, now);
 	}
 }
@@ -220,13 +219,13 @@ static void kbr_group_prepare(struct kbr_group *group, s64 now)
 	group->delay_end = 0;
 	group->rebalance_end = now + timeout;
 	if (first && delay > 0) {
-		/* More may be about to come. */
+		/* Delay the first rebalance, because more members may be about to join. */
 		group->delay_end = now + timeout;
 		group->rebalance_end = now + min(delay, timeout);
 	}
 }
 
-/* Stable or about to be: everybody must rejoin. Preparing already: nothing. */
+/* Start a rebalance, which makes all members rejoin, unless the group is already in its join phase. */
 static void kbr_group_rebalance(struct kbr_group *group, s64 now)
 {
 	if (group->state == KBR_GROUP_STABLE || group->state == KBR_GROUP_COMPLETING_REBALANCE ||
@@ -248,13 +247,13 @@ static void kbr_group_become_empty(struct kbr_group *group)
 	kbr_group_clear_protocol(group);
 	group->kind = KBR_GROUP_NONE;
 	kbr_group_set_state_locked(group, KBR_GROUP_EMPTY);
-	/* If it can't be written down, a restart finds members that then time out. */
+	/* If the append fails, a restart loads the old members, which then time out. */
 	if (group->record >= 0 || group->offsets_count || group->storing)
 		kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL);
 	group->storing = 0;
 }
 
-/* The join phase ends: who did not rejoin is out, the others are a new generation. */
+/* End the join phase: remove the dynamic members that did not rejoin, and start a new generation. */
 static void kbr_group_complete_join(struct kbr_group *group, s64 now)
 {
 	struct kbr_group_member *member, *next, *lead = NULL;
@@ -271,7 +270,7 @@ static void kbr_group_complete_join(struct kbr_group *group, s64 now)
 		if (member->joining && !lead)
 			lead = member;
 	if (!lead) {
-		/* Static members that did not come back: they have until their sessions end. */
+		/* Only absent static members are left. Wait until they rejoin or their sessions expire. */
 		group->generation--;
 		group->rebalance_end = now + max_t(s64, kbr_group_rebalance_timeout(group), 1);
 		return;
@@ -279,7 +278,7 @@ static void kbr_group_complete_join(struct kbr_group *group, s64 now)
 	if (!group->leader || !group->leader->joining)
 		group->leader = lead;
 	if (!kbr_group_choose_protocol(group)) {
-		/* No memory: they are told to try again. */
+		/* Out of memory: fail all members with a retriable error. */
 		group->generation--;
 		kbr_group_drop_members_locked(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 		kbr_group_become_empty(group);
@@ -295,7 +294,6 @@ static void kbr_group_complete_join(struct kbr_group *group, s64 now)
 	kbr_group_set_state_locked(group, KBR_GROUP_COMPLETING_REBALANCE);
 }
 
-/* Have all members rejoined? */
 static bool kbr_group_all_joined(const struct kbr_group *group)
 {
 	const struct kbr_group_member *member;
@@ -316,7 +314,7 @@ static void kbr_group_maybe_complete_join(struct kbr_group *group, s64 now)
 		kbr_group_complete_join(group, now);
 }
 
-/* A member has gone: the others share its partitions. */
+/* Remove @member, and rebalance so that the other members take over its partitions. */
 static void kbr_group_member_gone(struct kbr_group *group, struct kbr_group_member *member,
 				  s16 code, s64 now)
 {
@@ -355,7 +353,7 @@ static s64 kbr_group_tick_members(struct kbr_group *group, s64 now)
 again:
 	soonest = KBR_GROUP_NEVER;
 	list_for_each_entry(member, &group->members, node) {
-		/* Who waits for the join phase is alive, and can't say so. */
+		/* A member that waits for the join phase to end cannot send heartbeats, so it does not expire. */
 		if (member->joining && !member->fresh)
 			continue;
 		if (member->syncing && group->state == KBR_GROUP_COMPLETING_REBALANCE)
@@ -371,9 +369,7 @@ again:
 	return min(soonest, kbr_group_tick_promises(group, now));
 }
 
-/*
- * Remove members that have not asked for their assignment in time, even if they send heartbeats.
- */
+/* Remove members that have not sent SyncGroup in time, even if they send heartbeats. */
 static void kbr_group_sync_over(struct kbr_group *group, s64 now)
 {
 	struct kbr_group_member *member, *next;
@@ -389,7 +385,7 @@ static void kbr_group_sync_over(struct kbr_group *group, s64 now)
 	kbr_group_maybe_complete_join(group, now);
 }
 
-/* Are there members that may still be thrown out for that? */
+/* Does the SyncGroup deadline (kbr_group.sync_end) apply in the group's current state? */
 static bool kbr_group_awaits_sync(const struct kbr_group *group)
 {
 	return group->state == KBR_GROUP_STABLE ||
@@ -404,7 +400,7 @@ s64 kbr_group_tick_locked(struct kbr_group *group, s64 now)
 		return kbr_share_group_tick_locked(group, now);
 	if (group->kind == KBR_GROUP_CONSUMER) {
 		next = kbr_consumer_tick_locked(group, now);
-		/* It may have changed its protocol. */
+		/* The call above may have converted the group to another protocol, so check its kind again. */
 		if (group->kind == KBR_GROUP_CONSUMER)
 			return min(next, kbr_group_tick_promises(group, now));
 	}
@@ -425,14 +421,13 @@ s64 kbr_group_tick_locked(struct kbr_group *group, s64 now)
 		if (group->state == KBR_GROUP_PREPARING_REBALANCE)
 			next = min(next, group->rebalance_end);
 	}
-	/* The end of a join phase began new deadlines. */
+	/* If the join phase ended above, it has set new deadlines. */
 	if (kbr_group_awaits_sync(group))
 		next = min(next, group->sync_end);
 	if (group->state == KBR_GROUP_COMPLETING_REBALANCE || group->state == KBR_GROUP_STABLE)
 		next = min(next, kbr_group_tick_members(group, now));
 	return next;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_tick_locked);
 
 /* ---- JoinGroup ---- */
 
@@ -461,7 +456,7 @@ static void kbr_group_tell_join(struct kbr_group *group, struct kbr_group_member
 		answer.generation = member->consumer->epoch;
 		answer.protocol = member->protocols[0].name;
 	}
-	/* A leader that is back is told its old id, so that it does not assign anew. */
+	/* Report a returning static leader's old id as the leader, so that it does not compute a new assignment. */
 	answer.skip = back && group->leader == member;
 	if (answer.skip)
 		answer.leader = member->former;
@@ -490,8 +485,8 @@ static void kbr_group_tell_error(struct kbr_group *group, s16 code, const struct
 }
 
 /*
- * Answer a request that waits if it is over with it: its member is out, or has
- * asked anew, or somebody else is that static member now.
+ * Fail a waiting request if its member was removed, sent a newer request, or was replaced by another instance of
+ * the static member. Returns true if the request was failed.
  */
 static bool kbr_group_tell_over(const struct kbr_group_wait *wait, kbr_group_tell tell, void *ctx)
 {
@@ -502,7 +497,7 @@ static bool kbr_group_tell_over(const struct kbr_group_wait *wait, kbr_group_tel
 
 	if ((s32)(member->fenced - wait->seq) >= 0) {
 		code = KBR_KAFKA_FENCED_INSTANCE_ID;
-		id = &nobody;	/* its own is forgotten, the other's not for it */
+		id = &nobody;	/* do not reveal the new instance's id */
 	} else if (!code && member->seq != wait->seq) {
 		code = KBR_KAFKA_REBALANCE_IN_PROGRESS;
 	}
@@ -511,7 +506,7 @@ static bool kbr_group_tell_over(const struct kbr_group_wait *wait, kbr_group_tel
 	return code;
 }
 
-/* It waits: @wait finds it again. */
+/* Record in @wait that a request of @member waits for the group. */
 static void kbr_group_wait_for(struct kbr_group *group, struct kbr_group_member *member,
 			       struct kbr_group_wait *wait)
 {
@@ -524,11 +519,11 @@ static void kbr_group_wait_for(struct kbr_group *group, struct kbr_group_member 
 		.member = member,
 		.seq = ++member->seq,
 	};
-	/* An older request of it is answered now. */
+	/* Wake an older request of this member, which now fails. */
 	kbr_group_wake_locked(group);
 }
 
-/* @member waits for the end of the join phase. */
+/* Let @member wait for the end of the join phase, and start a rebalance if necessary. */
 static void kbr_group_await_join(struct kbr_group *group, struct kbr_group_member *member, s64 now,
 				 struct kbr_group_wait *wait)
 {
@@ -540,7 +535,7 @@ static void kbr_group_await_join(struct kbr_group *group, struct kbr_group_membe
 	kbr_group_maybe_complete_join(group, now);
 }
 
-/* A member that was not there. Returns Kafka's error. */
+/* Add a new member to the group. Returns Kafka's error. */
 static s16 kbr_group_join_new(struct kbr_group *group, const struct kbr_group_join *join, s64 now,
 			      struct kbr_group_wait *wait)
 {
@@ -550,7 +545,7 @@ static s16 kbr_group_join_new(struct kbr_group *group, const struct kbr_group_jo
 
 	if (!member)
 		return code;
-	/* The update finds out whether there is room for all of it. */
+	/* kbr_group_member_update() checks the memory limit for all allocations so far. */
 	if (group->members_count || kbr_group_str_dup(group, &type, &join->protocol_type))
 		code = kbr_group_member_update(group, member, join);
 	if (!code && !group->members_count)
@@ -566,7 +561,7 @@ static s16 kbr_group_join_new(struct kbr_group *group, const struct kbr_group_jo
 	list_add_tail(&member->node, &group->members);
 	group->members_count++;
 	if (group->state == KBR_GROUP_PREPARING_REBALANCE && group->delay_end) {
-		/* One more has come: wait as long again for the next. */
+		/* Each new member restarts the initial rebalance delay, up to delay_end. */
 		s64 delay = READ_ONCE(group->groups->broker->config.group_delay_ms);
 
 		group->rebalance_end = min(now + delay, group->delay_end);
@@ -576,8 +571,8 @@ static s16 kbr_group_join_new(struct kbr_group *group, const struct kbr_group_jo
 }
 
 /*
- * KIP-394: an id first, so that a retry is not another member. 0: too many have
- * one and have not come back; join it without.
+ * KIP-394: give a new member its id first, so that a retried JoinGroup does not add a second member. Returns 0 if
+ * too many ids are pending; the caller then lets the member join at once.
  */
 static s16 kbr_group_promise(struct kbr_group *group, const struct kbr_group_join *join, s64 now,
 			     struct kbr_str *id)
@@ -586,7 +581,7 @@ static s16 kbr_group_promise(struct kbr_group *group, const struct kbr_group_joi
 
 	if (atomic_read(&group->groups->promises) >= KBR_GROUP_PROMISES_MAX)
 		return 0;
-	/* Its id is all that counts: the rest comes with it again. */
+	/* Store only the member id: the client's next JoinGroup repeats all other fields. */
 	member = kbr_group_member_alloc(group);
 	if (!member || !kbr_group_member_make_id(group, &member->id, &join->client_id)) {
 		if (member)
@@ -605,7 +600,7 @@ static s16 kbr_group_promise(struct kbr_group *group, const struct kbr_group_joi
 	return KBR_KAFKA_MEMBER_ID_REQUIRED;
 }
 
-/* Does everybody's vote stay what it is with @join in the place of @member's protocols? */
+/* Would @member still vote for the group's current protocol if it had the protocols of @join? */
 static bool kbr_group_choice_stays(struct kbr_group *group, struct kbr_group_member *member,
 				   const struct kbr_group_join *join)
 {
@@ -617,7 +612,7 @@ static bool kbr_group_choice_stays(struct kbr_group *group, struct kbr_group_mem
 	return false;
 }
 
-/* Its new id has to be on disk before it hears of it: after a crash it would be fenced. */
+/* Delay the response until a static member's new id is on disk; otherwise a crash would fence the member. */
 static void kbr_group_store_id(struct kbr_group *group, struct kbr_group_member *member,
 			       struct kbr_str *old, struct kbr_group_wait *wait)
 {
@@ -627,14 +622,14 @@ static void kbr_group_store_id(struct kbr_group *group, struct kbr_group_member 
 	kbr_group_mem_free(member->former.at);
 	member->former = *old;
 	old->at = NULL;
-	/* If it can't be written down, it is fenced by a crash and begins anew. */
+	/* If the append fails, respond anyway. After a crash the member is then fenced and must start over. */
 	member->storing = kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL) ?
 			  0 : group->seq;
 }
 
 /*
- * KIP-345: a static member comes back under a new id. In a stable group whose
- * choice stays the same, nobody else notices.
+ * KIP-345: a static member rejoins and gets a new member id. A stable group does not rebalance as long as the
+ * chosen protocol stays the same.
  */
 static s16 kbr_group_join_static(struct kbr_group *group, struct kbr_group_member *member,
 				 const struct kbr_group_join *join, s64 now,
@@ -653,7 +648,7 @@ static s16 kbr_group_join_static(struct kbr_group *group, struct kbr_group_membe
 	}
 	old = member->id;
 	member->id = id;
-	/* What its former self waits for: somebody else is it now. */
+	/* Fence the requests that the previous instance still has waiting. */
 	member->fenced = member->seq++;
 	member->joining = false;
 	member->syncing = false;
@@ -668,7 +663,7 @@ static s16 kbr_group_join_static(struct kbr_group *group, struct kbr_group_membe
 	return 0;
 }
 
-/* A member that is known joins again. */
+/* Handle a JoinGroup from an existing member. */
 static s16 kbr_group_join_known(struct kbr_group *group, struct kbr_group_member *member,
 				const struct kbr_group_join *join, s64 now,
 				struct kbr_group_wait *wait, kbr_group_tell tell, void *ctx,
@@ -678,7 +673,7 @@ static s16 kbr_group_join_known(struct kbr_group *group, struct kbr_group_member
 	s16 code;
 
 	kbr_group_member_alive(member, now);
-	/* The answer to its JoinGroup may have been lost. */
+	/* The previous JoinGroup response may have been lost, so repeat it without a rebalance. */
 	if (same && (group->state == KBR_GROUP_COMPLETING_REBALANCE ||
 		     (group->state == KBR_GROUP_STABLE && member != group->leader))) {
 		kbr_group_tell_join(group, member, tell, ctx);
@@ -691,7 +686,7 @@ static s16 kbr_group_join_known(struct kbr_group *group, struct kbr_group_member
 	return code;
 }
 
-/* It joins a group for which the broker assigns the partitions. */
+/* Handle a JoinGroup for a group that uses the consumer group protocol. */
 static s16 kbr_group_join_consumer(struct kbr_group *group, struct kbr_group_member *member,
 				   const struct kbr_group_join *join, s64 now,
 				   struct kbr_group_wait *wait)
@@ -702,7 +697,7 @@ static s16 kbr_group_join_consumer(struct kbr_group *group, struct kbr_group_mem
 	if (code)
 		return code;
 	kbr_group_wait_for(group, joined, wait);
-	/* What it has must be on disk before it hears of it. */
+	/* Delay the response until the member's state is on disk. */
 	joined->storing = group->consumer->seq;
 	return 0;
 }
@@ -782,7 +777,6 @@ bool kbr_group_join(struct kbr_group *group, const struct kbr_group_join *join, 
 	mutex_unlock(&group->lock);
 	return told || kbr_group_join_again(wait, now_ms, tell, ctx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_join);
 
 bool kbr_group_join_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tell tell, void *ctx)
 {
@@ -795,7 +789,7 @@ bool kbr_group_join_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tel
 	kbr_group_arm_locked(group, now_ms);
 	if (!kbr_group_tell_over(wait, tell, ctx)) {
 		told = !member->joining && !kbr_group_pending_locked(group, member->storing);
-		/* If the disk has failed, it joins again. */
+		/* If the member's records could not be written, make the client retry its JoinGroup. */
 		if (told && group->kind == KBR_GROUP_CONSUMER &&
 		    (group->consumer->dirty || member->consumer->current_slot.seq))
 			kbr_group_tell_error(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, &member->id,
@@ -806,11 +800,10 @@ bool kbr_group_join_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tel
 	mutex_unlock(&group->lock);
 	return told;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_join_again);
 
 /* ---- SyncGroup ---- */
 
-/* Who asks, if it is a member: Kafka's error. @generation -1 is not compared. */
+/* Find the member that sent a request. The generation is not checked. Returns Kafka's error. */
 static s16 kbr_group_identify(struct kbr_group *group, const struct kbr_group_id *id,
 			      struct kbr_group_member **found)
 {
@@ -839,7 +832,7 @@ static int kbr_group_assignment_cmp(const void *a, const void *b)
 	return kbr_str_cmp(&x->member_id, &y->member_id);
 }
 
-/* The leader's word: everybody gets an assignment, those it left out an empty one. */
+/* Store the leader's assignments. A member that the leader left out gets an empty assignment. */
 static s16 kbr_group_assign(struct kbr_group *group, const struct kbr_group_assignment *assignments,
 			    unsigned int count)
 {
@@ -894,7 +887,7 @@ void kbr_group_stored_locked(struct kbr_group *group, bool ok, s64 now)
 			group->sync_end = KBR_GROUP_NEVER;
 		kbr_group_set_state_locked(group, KBR_GROUP_STABLE);
 	} else {
-		/* They come again. */
+		/* The assignment could not be stored, so the members must rejoin. */
 		kbr_group_rebalance(group, now);
 	}
 }
@@ -947,7 +940,7 @@ static s16 kbr_group_do_sync(struct kbr_group *group, const struct kbr_group_id 
 		code = kbr_group_assign(group, assignments, count);
 		if (!code)
 			return 0;
-		/* All of them are told, and begin anew. */
+		/* The assignment failed. The rebalance fails all waiting SyncGroups, so that members rejoin. */
 		kbr_group_rebalance(group, now);
 		return 0;
 	case KBR_GROUP_STABLE:
@@ -974,7 +967,6 @@ bool kbr_group_sync(struct kbr_group *group, const struct kbr_group_id *id,
 	mutex_unlock(&group->lock);
 	return code || kbr_group_sync_again(wait, now_ms, tell, ctx);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_sync);
 
 bool kbr_group_sync_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tell tell, void *ctx)
 {
@@ -998,7 +990,6 @@ bool kbr_group_sync_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tel
 	mutex_unlock(&group->lock);
 	return told;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_sync_again);
 
 void kbr_group_abandon_locked(struct kbr_group *group, struct kbr_group_member *member, u32 seq,
 			      s64 now)
@@ -1008,7 +999,7 @@ void kbr_group_abandon_locked(struct kbr_group *group, struct kbr_group_member *
 	if (member->joining) {
 		member->joining = false;
 		kbr_group_member_alive(member, now);
-		/* Nobody knows its id: it can't come back. */
+		/* The client never learned its member id, so it cannot rejoin as this member. */
 		if (member->fresh && member->instance_id.len < 0)
 			kbr_group_member_gone(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
 	} else if (member->syncing) {
@@ -1044,7 +1035,6 @@ s16 kbr_group_heartbeat(struct kbr_group *group, const struct kbr_group_id *id, 
 	mutex_unlock(&group->lock);
 	return code;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_heartbeat);
 
 s16 kbr_group_leave(struct kbr_group *group, const struct kbr_group_id *id, s64 now_ms)
 {
@@ -1074,7 +1064,6 @@ s16 kbr_group_leave(struct kbr_group *group, const struct kbr_group_id *id, s64 
 	mutex_unlock(&group->lock);
 	return code;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_leave);
 
 s16 kbr_group_check_commit_locked(struct kbr_group *group, const struct kbr_group_id *id, s64 now)
 {
@@ -1087,8 +1076,8 @@ s16 kbr_group_check_commit_locked(struct kbr_group *group, const struct kbr_grou
 	if (group->kind == KBR_GROUP_SHARE)
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	/*
-	 * A client that assigns its partitions itself. Some send an instance id, which belongs to
-	 * no member.
+	 * Accept a commit from a client that assigns its partitions itself. Some such clients send an instance id
+	 * that belongs to no member.
 	 */
 	if (id->generation < 0 && group->kind != KBR_GROUP_DEVICE && group->state == KBR_GROUP_EMPTY)
 		return 0;
@@ -1118,7 +1107,7 @@ void kbr_group_yield_locked(struct kbr_group *group, s64 now)
 	list_for_each_entry_safe(member, next, &group->members, node) {
 		if (!member->joining && !member->syncing)
 			continue;
-		/* Its client does not know its id, and comes as somebody else. */
+		/* The client never learned this member id, and will rejoin as a new member. */
 		if (member->joining && member->fresh && member->instance_id.len < 0) {
 			kbr_group_member_remove(group, member, KBR_KAFKA_REBALANCE_IN_PROGRESS);
 			continue;
@@ -1147,15 +1136,15 @@ void kbr_group_adopt_locked(struct kbr_group *group, s32 generation, s64 now)
 	list_for_each_entry(member, &group->members, node)
 		kbr_group_member_alive(member, now);
 	if (!kbr_group_choose_protocol(group)) {
-		/* No memory: they are told to try again. */
+		/* Out of memory: fail all members with a retriable error. */
 		kbr_group_drop_members_locked(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 		kbr_group_become_empty(group);
 		return;
 	}
 	kbr_group_set_state_locked(group, KBR_GROUP_STABLE);
 	/*
-	 * After a load they rejoin: nobody has what the last member of the other protocol had. If it
-	 * can't be written down, a restart finds what it was before.
+	 * Store the group without members, so that they rejoin after a load: the partitions of the last
+	 * consumer-protocol member are unassigned. If the append fails, a restart loads the group's previous state.
 	 */
 	kbr_group_append_locked(group, &none, KBR_GROUP_PUT_BARE, NULL);
 	kbr_group_rebalance(group, now);
@@ -1163,7 +1152,7 @@ void kbr_group_adopt_locked(struct kbr_group *group, s32 generation, s64 now)
 
 /* ---- subscriptions, loading ---- */
 
-/* A subscription by the consumer protocol: version, topics, whatever follows. False: it is none. */
+/* Call @fn for each topic in a consumer's subscription @metadata. Returns false if @metadata is malformed. */
 static bool kbr_group_subscription_each(const struct kbr_str *metadata, kbr_group_topic_fn fn, void *ctx)
 {
 	struct kbr_wire_reader r;

@@ -3,21 +3,20 @@
  * Members, epochs and time-outs of consumer groups for which the broker assigns the partitions;
  * see group_consumer.h.
  *
- * A partition is given to a member when no other one has it, or has to give it up. So nobody has to
- * stop while partitions move, but for those that move:
+ * A member gets a partition only when no other member owns it or is still revoking it. So a rebalance pauses only
+ * the partitions that move. A member's state changes as follows:
  *
- *	STABLE -> REVOKING	its target has lost partitions that it has
- *	REVOKING -> the others	its client says that it has given them up
- *	STABLE -> WAITING	its target has partitions that others still have
- *	WAITING -> STABLE	they have given them up
+ *	STABLE -> REVOKING	it owns partitions that are no longer in its target
+ *	REVOKING -> the others	its client reports that it has revoked them
+ *	STABLE -> WAITING	its target has partitions that other members still own
+ *	WAITING -> STABLE	the other members have revoked them
  *
- * Time is an argument, as in group_classic.c.
+ * The caller passes the current time as an argument, as in group_classic.c.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -31,7 +30,7 @@
 #include "groups/group_offsets.h"
 #include "groups/group_topics.h"
 
-/* After a failed append it is tried again, ms */
+/* Delay before a failed append is retried, in ms */
 #define KBR_CONSUMER_RETRY_MS	1000
 
 bool kbr_consumer_supported(const struct kbr_broker *broker)
@@ -105,7 +104,7 @@ void kbr_consumer_end_locked(struct kbr_group *group)
 	struct kbr_consumer_regex *regex;
 
 	group->kind = KBR_GROUP_NONE;
-	/* The first record of a group is that of its epoch. */
+	/* The epoch record is always written first. Without it, the log has no records to delete. */
 	if (!consumer->epoch_slot.stored) {
 		kbr_consumer_free(group);
 		return;
@@ -194,7 +193,7 @@ struct kbr_consumer_member *kbr_consumer_member_alloc(struct kbr_group *group, c
 	return ext;
 }
 
-/* What it says of its client and its partitions; its id and its slots stay. */
+/* Free a member's client data and partition sets, but keep its id and the state of its log records (slots). */
 static void kbr_consumer_member_clear(struct kbr_consumer_member *ext)
 {
 	kbr_group_mem_free(ext->rack.at);
@@ -220,7 +219,7 @@ void kbr_consumer_member_free(struct kbr_consumer_member *ext)
 	kbr_group_mem_free(ext);
 }
 
-/* Nobody has the id of @ext any more: keep it until tombstones for its records are on disk. */
+/* Retire a member id that is no longer in use: keep @ext until the tombstones for its records are on disk. */
 static void kbr_consumer_bury(struct kbr_group *group, struct kbr_consumer_member *ext)
 {
 	struct kbr_consumer_slot *slots[] = {
@@ -232,7 +231,7 @@ static void kbr_consumer_bury(struct kbr_group *group, struct kbr_consumer_membe
 	kbr_consumer_member_clear(ext);
 	for (i = 0; i < ARRAY_SIZE(slots); i++)
 		stored |= slots[i]->stored;
-	/* Of a group that is forgotten, or being loaded, nothing is to be written. */
+	/* Write no tombstones if nothing was stored, or if the group is dead or being loaded. */
 	if (!stored || !group->consumer || group->loading || group->state == KBR_GROUP_DEAD) {
 		for (i = 0; i < ARRAY_SIZE(slots); i++)
 			kbr_consumer_live(group, slots[i], 0);
@@ -297,7 +296,7 @@ bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group
 
 	if (!old)
 		return false;
-	/* @old gets the id and the records that it had. */
+	/* Move the previous id and its records to @old, so that they get tombstones. */
 	swap(old->id, ext->id);
 	swap(old->client_slot, ext->client_slot);
 	swap(old->target_slot, ext->target_slot);
@@ -306,13 +305,13 @@ bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group
 	kbr_group_mem_free(member->id.at);
 	member->id = *id;
 	*id = (struct kbr_str) { .len = -1 };
-	/* What its former self waits for: somebody else is it now. */
+	/* Fence the requests that the previous instance still has waiting. */
 	member->fenced = member->seq++;
 	kbr_group_wake_locked(group);
 	ext->epoch = 0;
 	ext->previous_epoch = 0;
 	ext->told = false;
-	/* Its new self may commit what the old one was assigned. */
+	/* Epoch 0 on each assigned partition lets the new instance, which starts at epoch 0, commit offsets. */
 	for (i = 0; i < ext->assigned.count; i++)
 		ext->assigned.at[i].epoch = 0;
 	kbr_consumer_mark_locked(group, &ext->client_slot);
@@ -321,7 +320,7 @@ bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group
 	return true;
 }
 
-/* A member has gone: the others share its partitions, at the next heartbeat. */
+/* Raise the group epoch after a member left, so that the next heartbeat reassigns its partitions. */
 static void kbr_consumer_left(struct kbr_group *group, s64 now)
 {
 	struct kbr_consumer *consumer = group->consumer;
@@ -345,7 +344,7 @@ void kbr_consumer_gone_locked(struct kbr_group *group, struct kbr_group_member *
 	kbr_group_member_remove(group, member, code);
 	kbr_consumer_left(group, now);
 	kbr_consumer_set_state_locked(group);
-	/* What fails is written later, see kbr_consumer_tick_locked(). */
+	/* kbr_consumer_tick_locked() retries a failed append. */
 	kbr_consumer_flush_locked(group);
 }
 
@@ -366,7 +365,7 @@ s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now)
 	s64 soonest = KBR_GROUP_NEVER;
 	bool gone = false;
 
-	/* Its timer does not run any more. */
+	/* A dead group's timer must not be armed again. */
 	if (group->state == KBR_GROUP_DEAD)
 		return KBR_GROUP_NEVER;
 	list_for_each_entry_safe(member, next, &group->members, node) {
@@ -445,7 +444,7 @@ void kbr_consumer_move_locked(struct kbr_group *group, struct kbr_group_member *
 	kbr_devsets_wake_locked(group);
 }
 
-/* Its subscription has changed while it gives up partitions: there may be more of them. */
+/* The subscription changed during a revocation, so extend the revocation to partitions that left the target. */
 static bool kbr_consumer_revoke_more(struct kbr_group *group, struct kbr_group_member *member,
 				     s64 now)
 {
@@ -463,7 +462,7 @@ static bool kbr_consumer_revoke_more(struct kbr_group *group, struct kbr_group_m
 	return ok;
 }
 
-/* Go as far to the target as others let it. False on -ENOMEM */
+/* Move @member toward its target as far as the other members' partitions allow. Returns false on -ENOMEM. */
 static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member *member,
 			       const struct kbr_group_parts *owned, s64 now)
 {
@@ -484,7 +483,7 @@ static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member 
 		goto out;
 	state = kbr_consumer_leave_taken(group, member, &more) ? KBR_CONSUMER_WAITING :
 								 KBR_CONSUMER_STABLE;
-	/* Nothing has changed since its last heartbeat. */
+	/* Avoid writing a record if nothing has changed since the member's last heartbeat. */
 	if (state == KBR_CONSUMER_WAITING && ext->state == state && !more.count && !revoke.count &&
 	    ext->epoch == group->consumer->target_epoch)
 		goto out;
@@ -536,7 +535,7 @@ s16 kbr_consumer_advance_locked(struct kbr_group *group, struct kbr_group_member
 {
 	int err = kbr_consumer_retarget_locked(group, changed);
 
-	/* Members that are there go on with what they have: the error would end them. */
+	/* At the memory limit, refuse only new members. The error would be fatal for existing ones. */
 	if (err == -EDQUOT && member->consumer->epoch <= 0)
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if ((err && err != -EDQUOT) || !kbr_consumer_reconcile(group, member, changed, owned, now))
@@ -546,7 +545,7 @@ s16 kbr_consumer_advance_locked(struct kbr_group *group, struct kbr_group_member
 
 /* ---- heartbeats ---- */
 
-/* Is the group one that the request can be for? A new member makes it one. */
+/* Check that the group can handle this heartbeat. A joining member converts the group if necessary. */
 static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
 			      const char **why)
 {
@@ -557,12 +556,12 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 	*why = "the group is a share group";
 	if (group->kind == KBR_GROUP_SHARE)
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
-	/* It did when the member was in it: it joins again. */
+	/* The group has changed its protocol since the member joined, so the member must rejoin. */
 	*why = "the group has no such member";
 	if (beat->epoch != KBR_CONSUMER_JOIN)
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	if (group->kind == KBR_GROUP_CLASSIC) {
-		/* A conversion for a member that is then refused would make all others rebalance. */
+		/* Check the size first: a conversion for a refused member would cause a needless rebalance. */
 		*why = "the group has group.max.size members";
 		if (group->members_count >= kbr_consumer_size_max(group) &&
 		    !kbr_group_member_find_instance(group, &beat->instance_id))
@@ -575,7 +574,7 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 	return kbr_devsets_open_locked(group, now);
 }
 
-/* Is the epoch of a member that is there right? The answer that told it a newer one may be lost. */
+/* Check a member's epoch. The previous epoch is accepted too, because the last response may have been lost. */
 static s16 kbr_consumer_check_epoch(const struct kbr_group_member *member,
 				    const struct kbr_consumer_beat *beat, const char **why)
 {
@@ -604,7 +603,7 @@ static s16 kbr_consumer_join_new(struct kbr_group *group, const struct kbr_consu
 	return code;
 }
 
-/* A static member comes, or comes back. */
+/* Add a static member, or let a new instance take over the member with the same instance id. */
 static s16 kbr_consumer_join_static(struct kbr_group *group, const struct kbr_consumer_beat *beat,
 				    struct kbr_group_member **member, const char **why)
 {
@@ -632,7 +631,7 @@ static s16 kbr_consumer_join_static(struct kbr_group *group, const struct kbr_co
 	return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
-/* Who sends the heartbeat? */
+/* Find the member that sent the heartbeat, or add it if it is joining. Returns Kafka's error. */
 static s16 kbr_consumer_identify(struct kbr_group *group, const struct kbr_consumer_beat *beat,
 				 struct kbr_group_member **member, const char **why)
 {
@@ -667,7 +666,7 @@ int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_str *to, co
 
 	if (from->len < 0 || kbr_group_str_same(to, from))
 		return 0;
-	/* Over the limit, too: see kbr_consumer_texts_fit(). */
+	/* This copy may exceed the memory limit; kbr_consumer_texts_fit() checks the limit beforehand. */
 	if (!kbr_group_str_dup(group, &text, from))
 		return -ENOMEM;
 	kbr_group_mem_free(to->at);
@@ -698,7 +697,7 @@ static ssize_t kbr_consumer_text_growth(const struct kbr_str *to, const struct k
 	return from->len < 0 ? 0 : from->len - max(to->len, 0);
 }
 
-/* Is there room for the texts of a heartbeat? Asked first, so that it changes all or nothing. */
+/* Check the memory limit for all strings of a heartbeat up front, so that no update is applied partially. */
 static bool kbr_consumer_texts_fit(struct kbr_group *group, const struct kbr_group_member *member,
 				   const struct kbr_consumer_beat *beat)
 {
@@ -710,7 +709,7 @@ static bool kbr_consumer_texts_fit(struct kbr_group *group, const struct kbr_gro
 	return kbr_group_members_may_grow(group, bytes);
 }
 
-/* What a heartbeat says of its client */
+/* Apply the client metadata and the subscription of a heartbeat to @member. */
 static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member *member,
 			       const struct kbr_consumer_beat *beat, bool *changed)
 {
@@ -756,7 +755,7 @@ static void kbr_consumer_alive(const struct kbr_group *group, struct kbr_group_m
 	kbr_group_member_alive(member, now);
 }
 
-/* A member leaves, or a static one for a time. */
+/* Remove a leaving member, or mark a static member as temporarily away. */
 static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *member,
 			      const struct kbr_consumer_beat *beat, s64 now)
 {
@@ -767,7 +766,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
 		return 0;
 	}
-	/* What it has is kept for it until its session ends. */
+	/* The static member keeps its assigned partitions until its session expires; only their epochs are reset. */
 	for (i = 0; i < ext->assigned.count; i++)
 		ext->assigned.at[i].epoch = 0;
 	kbr_group_parts_free(&ext->revoking);
@@ -781,7 +780,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	return kbr_consumer_flush_locked(group) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
-/* It has said all that a member can say: its client does not know what the last answer was. */
+/* A client sends all fields when it joins or has missed a response, so it needs its full assignment. */
 static bool kbr_consumer_is_full(const struct kbr_consumer_beat *beat)
 {
 	return beat->epoch == KBR_CONSUMER_JOIN ||
@@ -814,11 +813,11 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 		return code;
 	ext = member->consumer;
 	answer->member_id = member->id;
-	/* The answer that told it of this epoch may have told more. */
+	/* The client missed the response with its current epoch, so send the assignment again. */
 	if (beat->epoch != ext->epoch)
 		ext->told = false;
 	kbr_consumer_alive(group, member, now);
-	/* The first epoch is 1: 0 means that a member joins. */
+	/* Force a new group to epoch 1, because epoch 0 in a heartbeat means "join". */
 	changed = !group->consumer->epoch;
 	code = kbr_consumer_update(group, member, beat, &changed);
 	if (code)
@@ -826,12 +825,12 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	changed |= kbr_consumer_regexes_update_locked(group, found, now);
 	regex = kbr_consumer_regex_find(group->consumer, &beat->regex);
 	if (join && regex && regex->no_room && !regex->names) {
-		/* Other expressions may match other topics by now. */
+		/* Refuse the heartbeat, but update the targets: other members' regexes may match new topics. */
 		kbr_consumer_retarget_locked(group, changed);
 		answer->why = "the topics that the expression matches do not fit in group.memory.max.bytes";
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
-	/* One that has not learned of its epoch must not get further: only the one before is accepted. */
+	/* If the member missed its last epoch bump, do not bump again: only the previous epoch is accepted. */
 	if (!join && beat->epoch != ext->epoch)
 		kbr_consumer_retarget_locked(group, changed);
 	else
@@ -848,7 +847,7 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	return 0;
 }
 
-/* A client that is not told its new id comes again as another member: forget this one. */
+/* Remove a new member if the client will not learn its generated id: the client's retry adds a second member. */
 static void kbr_consumer_drop_untold(struct kbr_group *group, const struct kbr_consumer_beat *beat,
 				     struct kbr_consumer_answer *answer, s64 now)
 {
@@ -862,8 +861,9 @@ static void kbr_consumer_drop_untold(struct kbr_group *group, const struct kbr_c
 }
 
 /*
- * Another broker may have become the coordinator without this one knowing it. Clients give up their
- * partitions at these errors, so they count only once something is committed. True: wait for that.
+ * This broker may have lost the coordinator role without knowing it. Clients revoke their partitions when they
+ * are reported as unknown or fenced, so confirm the role with an append before sending such an error. Returns true
+ * if the caller must wait for that append.
  */
 static bool kbr_consumer_confirm(struct kbr_group *group, struct kbr_consumer_answer *answer)
 {
@@ -890,7 +890,7 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	LIST_HEAD(found);
 	bool waits;
 
-	/* Topics are matched without the lock: it takes time. */
+	/* Match regular expressions before taking the group's lock, because matching is slow. */
 	if (beat->epoch >= 0)
 		answer.code = kbr_consumer_resolve(group, beat, now, &found, &answer.why);
 	mutex_lock(&group->lock);
@@ -911,10 +911,8 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	kbr_consumer_found_free(&found);
 	return !waits;
 }
-KBR_EXPORT_IF_KUNIT(kbr_consumer_beat);
 
 int kbr_consumer_beat_again(struct kbr_group_wait *wait)
 {
 	return kbr_group_wait_fate(wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_consumer_beat_again);

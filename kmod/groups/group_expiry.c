@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The end of committed offsets: they expire, or their topic is deleted.
+ * Committed offsets are removed when they expire or their topic is deleted.
  *
- * A deleted topic may be brought back, and its offsets with it. Until then they are
- * kept under a name that no topic can have, a colon and the topic's id, and no client
- * sees them. They get the topic's name again when a topic with that id is there, and
- * end when its records would (deleted.topic.retention.ms).
+ * A deleted topic may be undeleted, and its offsets with it. Until then they are kept under a name that no topic
+ * can have, a colon and the topic's id, and no client sees them. They get the topic's name again when a topic with
+ * that id exists, and otherwise expire together with the topic's records (deleted.topic.retention.ms).
  */
 #include <linux/err.h>
 #include <linux/overflow.h>
@@ -13,9 +12,9 @@
 
 #include "base/base64.h"
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/dead_letter.h"
+#include "control/config_set.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -24,19 +23,19 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
-#include "groups/share_group.h"
+#include "groups/share/group.h"
 
 #define KBR_GROUP_KEPT_LEN	(1 + KBR_UUID_TEXT_LEN)
 
 /**
- * struct kbr_group_ending - offsets of a group that end, or get another name
+ * struct kbr_group_ending - state of a pass that removes or renames a group's offsets
  * @group: the group; locked
  * @now_ms: wall clock
- * @expiry: look at their age, too
- * @keep: those of deleted topics may be kept
- * @deleted: the topic that was deleted last, NULL: not known
+ * @expiry: also remove offsets that have expired
+ * @keep: keep the offsets of deleted topics under a hidden name, for a later undelete
+ * @deleted: the topic that has just been deleted, or NULL
  * @entries: tombstones, and the offsets under their new names
- * @ended: offsets that end, without kept ones
+ * @ended: number of removed offsets, not counting those of deleted topics that were kept for an undelete
  */
 struct kbr_group_ending {
 	struct kbr_group *group;
@@ -74,7 +73,7 @@ struct kbr_group_entry *kbr_group_kept_locked(struct kbr_group *group, const str
 	return kbr_group_entry_find(group, &key, partition);
 }
 
-/* The topic of a kept offset, if it has come back: a reference, or NULL */
+/* @entry is an offset of a deleted topic. Return a reference to that topic if it was undeleted, otherwise NULL. */
 static struct kbr_topic *kbr_group_entry_back(struct kbr_group *group,
 					      const struct kbr_group_entry *entry)
 {
@@ -97,7 +96,7 @@ bool kbr_group_any_back_locked(struct kbr_group *group)
 	return false;
 }
 
-/* Add a copy of @entry with another name. */
+/* Add to @ending->entries a copy of the offset @entry, under the topic name @name and the topic id @id. */
 static int kbr_group_rename(struct kbr_group_ending *ending, const struct kbr_group_entry *entry,
 			    const u8 id[16], const struct kbr_str *name, s64 expire_ms, bool always)
 {
@@ -115,7 +114,7 @@ static int kbr_group_rename(struct kbr_group_ending *ending, const struct kbr_gr
 	return 0;
 }
 
-/* @topic: may be NULL. Offsets that an earlier version has stored have no id. */
+/* Does @entry belong to @topic, which may be NULL? Offsets stored by older versions have no topic id. */
 static bool kbr_group_entry_is_of(const struct kbr_group_entry *entry, const struct kbr_topic *topic)
 {
 	return topic && !strcmp(topic->name, entry->topic->text) &&
@@ -123,7 +122,7 @@ static bool kbr_group_entry_is_of(const struct kbr_group_entry *entry, const str
 		!memcmp(entry->topic_id, topic->id, sizeof(entry->topic_id)));
 }
 
-/* The topic of @entry was deleted. Without memory for a copy, nothing is kept. */
+/* Keep a copy of an offset of a deleted topic under its hidden name. Without memory, the offset is lost. */
 static void kbr_group_keep(struct kbr_group_ending *ending, const struct kbr_group_entry *entry)
 {
 	s64 keep_ms = READ_ONCE(ending->group->groups->broker->config.deleted_retention_ms), until;
@@ -144,7 +143,7 @@ static void kbr_group_keep(struct kbr_group_ending *ending, const struct kbr_gro
 	kbr_group_rename(ending, entry, id, &name, until, false);
 }
 
-/* Is there a newer offset of @topic than the kept @entry, perhaps not on the disk yet? */
+/* Was an offset committed for the undeleted @topic, perhaps still pending, that supersedes the saved @entry? */
 static bool kbr_group_has_newer(struct kbr_group *group, const struct kbr_group_entry *entry,
 				const struct kbr_str *topic)
 {
@@ -165,7 +164,7 @@ static bool kbr_group_has_newer(struct kbr_group *group, const struct kbr_group_
 	return false;
 }
 
-/* ---- what ends ---- */
+/* ---- expiry ---- */
 
 static bool kbr_group_entry_due(struct kbr_group *group, const struct kbr_group_entry *entry,
 				s64 now_ms)
@@ -175,13 +174,29 @@ static bool kbr_group_entry_due(struct kbr_group *group, const struct kbr_group_
 
 	if (entry->expire_ms >= 0)
 		return now_ms >= entry->expire_ms;
-	/* Dead letters do not expire, so all of them would be redriven again. */
+	/* A redrive group resends dead letters, which never expire. Without its offsets it would resend them all. */
 	if (group->name.len > strlen(KBR_REDRIVE_GROUP) && str_has_prefix(group->name.at, KBR_REDRIVE_GROUP))
 		return false;
-	/* Of a group that had members it is counted from when the last one left. */
+	/* If the group had members, the retention time starts when the last member left. */
 	if (group->state == KBR_GROUP_EMPTY && group->protocol_type.len > 0)
 		since = max(group->state_ms, since);
 	return now_ms - since >= READ_ONCE(broker->config.offsets_retention_minutes) * 60000LL;
+}
+
+/* Does the topic's retention wait for @group? Without its offset the group could skip the records kept for it. */
+static bool kbr_group_entry_holds(struct kbr_group *group, const struct kbr_group_entry *entry)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(group->groups->broker, entry->topic->text);
+	bool holds;
+
+	if (!topic)
+		return false;
+	down_read(&topic->broker->topics_sem);
+	holds = kbr_config_list_find(kbr_config_set_get(&topic->config_set, KBR_HOLD_GROUPS) ?: "", group->name.at,
+				     group->name.len);
+	up_read(&topic->broker->topics_sem);
+	kbr_topic_put(topic);
+	return holds;
 }
 
 static bool kbr_group_entry_expired(struct kbr_group *group, const struct kbr_group_entry *entry,
@@ -189,7 +204,8 @@ static bool kbr_group_entry_expired(struct kbr_group *group, const struct kbr_gr
 {
 	if (entry->expire_ms >= 0 && kbr_group_entry_is_kept(entry))
 		return now_ms >= entry->expire_ms;
-	return !entry->topic->read && kbr_group_entry_due(group, entry, now_ms);
+	return !entry->topic->read && kbr_group_entry_due(group, entry, now_ms) &&
+	       !kbr_group_entry_holds(group, entry);
 }
 
 static void kbr_group_set_read(void *ctx, const struct kbr_str *topic)
@@ -198,7 +214,7 @@ static void kbr_group_set_read(void *ctx, const struct kbr_str *topic)
 	struct kbr_group_entry *entry = kbr_group_entry_after(group, topic, -1);
 	struct kbr_str name;
 
-	/* Another member has named the topic: all its entries are marked. */
+	/* Another member's subscription has already marked all entries of this topic. */
 	if (entry && entry->topic->read)
 		return;
 	/* Entries of one commit may each have a copy of the name. */
@@ -211,8 +227,8 @@ static void kbr_group_set_read(void *ctx, const struct kbr_str *topic)
 }
 
 /*
- * Find out which topics the group's members read. As in Kafka, the offsets of the others expire
- * while there are members, too, if these are consumers and not in the middle of a rebalance.
+ * Mark the topics that the group's members subscribe to. As in Kafka, the offsets of other topics expire even while
+ * the group has members, provided that they are consumers and no rebalance is in progress.
  */
 static void kbr_group_find_read(struct kbr_group *group, s64 now_ms)
 {
@@ -241,12 +257,12 @@ static int kbr_group_end_kept(struct kbr_group_ending *ending, const struct kbr_
 	struct kbr_str name;
 	int err = 0;
 
-	/* It stays. */
+	/* Leave the saved offset of a deleted topic alone until the topic is undeleted or the offset expires. */
 	if (!topic && !(ending->expiry && kbr_group_entry_expired(group, entry, ending->now_ms)))
 		return 0;
 	if (topic) {
 		name = (struct kbr_str) { .at = topic->name, .len = strlen(topic->name) };
-		/* With offsets, a share group that has the name now would be loaded as a consumer group. */
+		/* Restore no offsets into a share group, which would then load as a consumer group. */
 		if (!group->share && !kbr_group_has_newer(group, entry, &name))
 			err = kbr_group_rename(ending, entry, topic->id, &name, -1, true);
 		kbr_topic_put(topic);
@@ -262,10 +278,10 @@ static int kbr_group_end_one(struct kbr_group_ending *ending, const struct kbr_g
 	bool lacks_topics = kbr_cluster_lacks_topics(group->groups->broker);
 	int err = kbr_group_entry_check_topic(group, entry);
 
-	/* An earlier coordinator may have known a topic that this broker could not create. */
+	/* If this broker failed to create some topics, an unknown topic may still exist, so keep its offset. */
 	if (err && lacks_topics && !kbr_group_entry_is_of(entry, ending->deleted))
 		return 0;
-	/* What is being committed may be for the topic that has the name now. */
+	/* Wait for pending commits: they may be for a new topic of the same name, and a tombstone would erase them. */
 	if (err == -ESTALE && !list_empty(&group->pending))
 		return 0;
 	if (!err && !(ending->expiry && kbr_group_entry_expired(group, entry, ending->now_ms)))
@@ -283,7 +299,7 @@ static int kbr_group_end_entry(struct kbr_group_ending *ending, const struct kbr
 	return kbr_group_entry_is_kept(entry) ? kbr_group_end_kept(ending, entry) : kbr_group_end_one(ending, entry);
 }
 
-/* Look at all offsets. What there is no memory for is found again later. */
+/* Check all offsets of the group. After an allocation failure, the next pass handles the rest. */
 static void kbr_group_end_offsets(struct kbr_group_ending *ending)
 {
 	struct kbr_group_entry *entry = NULL;
@@ -311,7 +327,7 @@ bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms)
 		return false;
 	kbr_group_find_read(group, now_ms);
 	kbr_group_end_offsets(&ending);
-	/* An empty group whose last offset goes is no more. */
+	/* Delete an empty group together with its last offset. */
 	record = (group->record >= 0 || group->consumer) &&
 		 group->state == KBR_GROUP_EMPTY && group->kind != KBR_GROUP_DEVICE &&
 		 ending.ended == group->offsets_count;
@@ -324,11 +340,10 @@ bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms)
 	kbr_group_free_entries_locked(group, &ending.entries);
 	return done;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_expire_locked);
 
-/* ---- topics that come and go ---- */
+/* ---- creation and deletion of topics ---- */
 
-/* Look at the offsets that are stored under @name. */
+/* Remove or rename, as necessary, the offsets that are stored under the topic name @name. */
 static void kbr_group_end_named(struct kbr_group_ending *ending, struct kbr_str name)
 {
 	struct kbr_group_entry *entry = kbr_group_entry_after(ending->group, &name, -1);
@@ -357,7 +372,7 @@ static void kbr_group_topics_changed(struct kbr_group *group, const struct kbr_t
 	kbr_group_settle_locked(group);
 	if (deleted)
 		kbr_share_group_topic_deleted_locked(group, topic, keep);
-	/* What fails, or is being committed, expiry finds later. */
+	/* The next expiry pass handles offsets that fail here or are still being committed. */
 	kbr_group_end_named(&ending, (struct kbr_str) { .at = topic->name, .len = strlen(topic->name) });
 	if (!deleted)
 		kbr_group_end_named(&ending, kbr_group_kept_name(topic->id, kept));
@@ -376,7 +391,7 @@ static void kbr_groups_topics_changed(struct kbr_groups *groups, const struct kb
 	struct kbr_group *group, *next;
 
 	for (group = kbr_group_next_any(groups, &none); group; group = next) {
-		/* Of one that is being loaded a newer commit may come. */
+		/* Skip a group that is still being loaded: the log may hold a newer commit. */
 		if (kbr_coord_is_here(&groups->coord, group->partition))
 			kbr_group_topics_changed(group, topic, deleted, keep);
 		next = kbr_group_next_any(groups, &group->name);
@@ -394,7 +409,7 @@ void kbr_groups_topic_deleted(struct kbr_broker *broker, const struct kbr_topic 
 
 void kbr_groups_topic_changed(struct kbr_broker *broker)
 {
-	/* Members hear of it in the answers to their next heartbeats. */
+	/* Bump the topic change counter, so that each group's next heartbeat rechecks its assignment. */
 	if (kbr_groups_of(broker))
 		atomic_inc(&broker->groups->topics);
 }

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Who coordinates a group: the leader of the partition of __consumer_offsets
- * that the group's name hashes to (coord/coord_lead.c).
+ * A group's coordinator is the leader of the partition of __consumer_offsets that the group's name hashes to
+ * (coord/coord_lead.c).
  */
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "coord/coord_lead.h"
 #include "groups/group_internal.h"
 #include "groups/group_lead.h"
 
-/* So many groups are taken out of the table at a time */
+/* At most this many groups are removed from the table per acquisition of its lock. */
 #define KBR_GROUPS_FORGET_MAX	32
 
 s16 kbr_groups_check_here(struct kbr_groups *groups, const struct kbr_str *name)
@@ -17,9 +16,8 @@ s16 kbr_groups_check_here(struct kbr_groups *groups, const struct kbr_str *name)
 	return kbr_coord_check_here(&groups->coord,
 				    kbr_group_partition(name, groups->coord.partitions));
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_check_here);
 
-/* Groups of partition @index, out of the table; how many */
+/* Move a batch of partition @index's groups from the table to @gone, and return their number. */
 static unsigned int kbr_groups_take_out(struct kbr_groups *groups, u32 index,
 					struct kbr_group *gone[KBR_GROUPS_FORGET_MAX])
 {

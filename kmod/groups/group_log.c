@@ -4,12 +4,12 @@
  * group are in the partition that its name hashes to; the last record of each
  * key is valid.
  *
- * The topic is compacted. Where much was appended, upkeep begins a new segment, so that
- * compaction can have the old one.
+ * The topic is compacted. After enough appends, upkeep starts a new segment, so that the previous segment can be
+ * compacted.
  *
- * In a cluster whose level is too low for compaction: when a partition has more outdated bytes than valid
- * ones, all valid records are appended again and synced, and the log start moves behind the
- * older copies. A crash in between only makes the next load longer.
+ * A cluster whose level is too low for compaction rewrites the log instead. When a partition has more outdated
+ * bytes than valid ones, all valid records are appended again and synced, and the log start moves past the older
+ * copies. A crash in between only makes the next load longer.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -20,7 +20,6 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "codec/txn_marker.h"
@@ -34,16 +33,16 @@
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
-#include "groups/share_log.h"
+#include "groups/share/log.h"
 
-/* Offsets are appended in batches of about so many bytes */
+/* Approximate size limit for a batch of offsets, in bytes */
 #define KBR_GROUP_BATCH_BYTES	(256u << 10)
-/* Largest record of a group: its members' assignments and subscriptions, bytes */
+/* Size limit for a group record, which holds all members' assignments and subscriptions, in bytes */
 #define KBR_GROUP_RECORD_MAX	(32u << 20)
 
 /*
- * The head of the one header that the record of an offset has: its topic's id follows. A topic
- * that is deleted and created again has other records. Other readers skip headers.
+ * Encoded start of the "topic-id" header of an offset record; the topic's UUID follows. The id keeps a recreated
+ * topic from inheriting the offset. Other readers of the log ignore headers.
  */
 static const u8 kbr_group_topic_header[] = {
 	2 * 8, 't', 'o', 'p', 'i', 'c', '-', 'i', 'd', 2 * 16,
@@ -60,16 +59,16 @@ struct kbr_partition *kbr_group_log_part(const struct kbr_group *group)
 
 /**
  * struct kbr_group_batch - a batch under construction
- * @group: whose records
- * @producer: they are committed in its transaction; NULL in none
- * @txn: that transaction
- * @pending: what is in it; NULL before the first one
- * @buf: its bytes
- * @size: of @buf
- * @bld: builds it
- * @key: of the record that is added
- * @value: likewise
- * @now_ms: their timestamp
+ * @group: the group that the records belong to
+ * @producer: the producer of a transactional commit, or NULL
+ * @txn: the transaction of @producer
+ * @pending: tracks the records in the batch; NULL before the first record
+ * @buf: the encoded batch
+ * @size: size of @buf
+ * @bld: the builder that fills @buf
+ * @key: key of the record that is being added
+ * @value: value of that record
+ * @now_ms: timestamp of the records
  */
 struct kbr_group_batch {
 	struct kbr_group *group;
@@ -94,7 +93,7 @@ static int kbr_group_batch_begin(struct kbr_group_batch *batch, size_t size)
 			return -ENOMEM;
 		batch->size = size;
 	}
-	/* one that was begun with too little room is still empty */
+	/* Reuse the pending entry of a batch that was started too small, and so is still empty. */
 	if (!batch->pending) {
 		batch->pending = kzalloc(sizeof(*batch->pending), GFP_KERNEL_ACCOUNT);
 		if (!batch->pending)
@@ -105,7 +104,7 @@ static int kbr_group_batch_begin(struct kbr_group_batch *batch, size_t size)
 	return 0;
 }
 
-/* What @produce has is a part of a transaction. The broker's own commits have no sequence. */
+/* Make the batch in @produce transactional. The broker's own commits carry no sequence number. */
 static void kbr_group_batch_join(const struct kbr_group_batch *batch, struct kbr_produce *produce)
 {
 	struct kbr_batch *header = &produce->verdict.batch;
@@ -118,7 +117,7 @@ static void kbr_group_batch_join(const struct kbr_group_batch *batch, struct kbr
 	produce->txn_guard = batch->producer->guard;
 }
 
-/* Append what is in it; its records are pending then. On error all stays as it is. */
+/* Append the batch, and move its records to the group's pending list. An error leaves the batch unchanged. */
 static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 {
 	struct kbr_group *group = batch->group;
@@ -129,7 +128,7 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 		.acks = KBR_ACKS_ALL,
 		.trusted = true,
 		.internal = true,
-		/* A signal must not keep a member from telling how far it came. */
+		/* With .final set, a signal cannot abort a member's commit. */
 		.final = true,
 		.now_ms = batch->now_ms,
 		.verdict.record = -1,
@@ -140,7 +139,9 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 
 	if (!pending || !batch->bld.count)
 		return 0;
-	/* A device that leaves must not forget how far it came. */
+	/*
+	 * Refuse the append while too much data is unsynced, unless /dev readers use the group: close() cannot retry.
+	 */
 	if (list_empty(&group->devsets) && !(group->share && group->share->workers) && !kbr_broker_has_room(broker))
 		return -EAGAIN;
 	produce.len = kbr_batch_builder_close(&batch->bld, &produce.verdict.batch);
@@ -169,8 +170,8 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 }
 
 /*
- * Add the record in @batch->key and ->value; its number in the batch, or an error.
- * @topic_id: of an offset, zeros: not known; NULL: it is none
+ * Add the record in @batch->key and @batch->value. Returns its index in the batch, or an error. @topic_id is NULL
+ * unless the record is an offset, and zeros if the id is unknown.
  */
 static int kbr_group_batch_put(struct kbr_group_batch *batch, bool tombstone, const u8 *topic_id,
 			       u32 *bytes)
@@ -344,14 +345,14 @@ int kbr_group_batch_put_slot(struct kbr_group_batch *batch, const struct kbr_gro
 	kbr_consumer_live(group, slot, bytes);
 	slot->stored = true;
 	slot->dirty = false;
-	/* the number that the batch gets when it is appended */
+	/* The batch gets this sequence number when it is appended. */
 	slot->seq = group->seq + 1;
 	group->consumer->seq = slot->seq;
 	batch->pending->has_consumer = true;
 	return 0;
 }
 
-/* About so many bytes will do for a batch of @entries, and for what else has changed. */
+/* Estimate the size of a batch that holds @entries and @more bytes of other records. */
 static size_t kbr_group_batch_estimate(struct kbr_group *group, struct list_head *entries,
 				       size_t more)
 {
@@ -385,7 +386,7 @@ bool kbr_group_wait_for_append_locked(struct kbr_group *group, u32 seq, struct k
 	return true;
 }
 
-/* What did not get into the log goes back to the caller. */
+/* Return the entries that were not appended to the caller's list. */
 static void kbr_group_batch_undo(struct kbr_group_batch *batch, struct list_head *entries)
 {
 	if (!batch->pending)
@@ -405,7 +406,7 @@ static int kbr_group_batch_append(struct kbr_group_batch *batch, struct list_hea
 
 	if (group->state == KBR_GROUP_DEAD)
 		return -ENODEV;
-	/* The members' assignment is no part of a transaction. */
+	/* Records of members and assignments must not become part of a producer's transaction. */
 	more = batch->producer ? 0 : kbr_consumer_estimate_locked(group);
 	if (group->share)
 		more = kbr_share_log_estimate_locked(group, KBR_GROUP_BATCH_BYTES);
@@ -448,7 +449,6 @@ int kbr_group_append_locked(struct kbr_group *group, struct list_head *entries,
 
 	return kbr_group_batch_append(&batch, entries, put, wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_append_locked);
 
 int kbr_group_append_txn_locked(struct kbr_group *group, struct list_head *entries,
 				struct kbr_group_producer *producer, struct kbr_group_wait *wait)
@@ -501,7 +501,7 @@ static int kbr_group_load_offset(struct kbr_group *group, const struct kbr_group
 	if (rec->headers_len == KBR_GROUP_HEADERS_LEN &&
 	    !memcmp(rec->headers, kbr_group_topic_header, sizeof(kbr_group_topic_header)))
 		memcpy(offset.topic_id, rec->headers + sizeof(kbr_group_topic_header), 16);
-	/* Tombstones make room. */
+	/* Allow a tombstone even above the memory limit, because it frees memory. */
 	entry = kbr_group_entry_new(group, &offset, !rec->value);
 	if (IS_ERR(entry))
 		return -ENOMEM;
@@ -565,7 +565,7 @@ static int kbr_groups_load_record(struct kbr_coord *coord, u32 index, const stru
 		err = kbr_group_load_offset(group, &key, batch, rec);
 	else if (key.kind == KBR_GROUP_RECORD_GROUP)
 		err = kbr_group_load_group(group, rec);
-	else if (key.kind == KBR_GROUP_RECORD_SHARE || key.kind == KBR_GROUP_RECORD_SHARE_STATE)
+	else if (key.kind >= KBR_GROUP_RECORD_SHARE && key.kind <= KBR_GROUP_RECORD_SHARE_PAGE)
 		err = kbr_share_log_load_locked(group, &key, rec);
 	else
 		err = kbr_consumer_load_locked(group, &key, rec);
@@ -575,7 +575,7 @@ static int kbr_groups_load_record(struct kbr_coord *coord, u32 index, const stru
 	return err;
 }
 
-/* Sessions of members that were loaded from partitions @first to @end begin anew. */
+/* Finish loading the groups of partitions @first to @end - 1, and restart their members' sessions. */
 static void kbr_groups_loaded(struct kbr_coord *coord, u32 first, u32 end)
 {
 	struct kbr_groups *groups = container_of(coord, struct kbr_groups, coord);
@@ -588,7 +588,7 @@ static void kbr_groups_loaded(struct kbr_coord *coord, u32 first, u32 end)
 
 		if (group->partition < first || group->partition >= end)
 			continue;
-		/* Nobody was told of it. */
+		/* A group with only offsets of deleted topics starts hidden, and raises no "deleted" event. */
 		group->hidden = !RB_EMPTY_ROOT(&group->kept) && kbr_group_vacant(group, false);
 		group->over = group->hidden;
 		mutex_lock(&group->lock);
@@ -621,15 +621,15 @@ const struct kbr_coord_ops kbr_groups_coord_ops = {
 	.forget = kbr_groups_forget,
 };
 
-/* ---- writing anew ---- */
+/* ---- rewriting the log ---- */
 
-/* Is the newest record of something below @to, so that it must be written again? */
+/* Is the record at offset @record below the new log start @to, so that it must be appended again? */
 static bool kbr_group_record_old(s64 record, s64 to)
 {
 	return record >= 0 && record < to;
 }
 
-/* Offsets that a pending commit will replace need no other copy. */
+/* Mark or unmark the offsets that a pending commit will replace; a log rewrite need not append them again. */
 static void kbr_group_mark_pending(struct kbr_group *group, bool marked)
 {
 	struct kbr_group_pending *pending;
@@ -640,7 +640,7 @@ static void kbr_group_mark_pending(struct kbr_group *group, bool marked)
 			kbr_group_mark_locked(group, entry, marked);
 }
 
-/* Append again what of @group lies below @to. */
+/* Append copies of the group's records that lie below offset @to. */
 static int kbr_group_rewrite(struct kbr_group *group, s64 to)
 {
 	enum kbr_group_put put = KBR_GROUP_PUT_NONE;
@@ -654,7 +654,7 @@ static int kbr_group_rewrite(struct kbr_group *group, s64 to)
 		err = -ENOMEM;
 	kbr_group_mark_pending(group, false);
 	if (kbr_group_record_old(group->record, to))
-		/* An assignment that is being stored must not be behind a record without it. */
+		/* Include the members if their assignment is stored or being stored; a bare record would erase it. */
 		put = group->kind == KBR_GROUP_CLASSIC &&
 		      (group->state == KBR_GROUP_STABLE || group->storing) ?
 		      KBR_GROUP_PUT_FULL : KBR_GROUP_PUT_BARE;
@@ -665,7 +665,7 @@ static int kbr_group_rewrite(struct kbr_group *group, s64 to)
 	return err;
 }
 
-/* Are all of @group's records at @to or above, and on disk? */
+/* Return 0 if all of the group's records are on disk at offset @to or above, otherwise -EAGAIN. */
 static int kbr_group_rewritten(struct kbr_group *group, s64 to)
 {
 	struct kbr_group_pending *pending;
@@ -678,14 +678,14 @@ static int kbr_group_rewritten(struct kbr_group *group, s64 to)
 	if ((pending && pending->last < to) || kbr_group_record_old(group->record, to) ||
 	    kbr_group_any_old_locked(group, to))
 		err = -EAGAIN;
-	/* Records of these kinds are only written where the topic is about to be compacted. */
+	/* KIP-848 and share group records are not copied: a cluster that has them will soon compact this log. */
 	if (group->consumer || group->share)
 		err = -EAGAIN;
 	mutex_unlock(&group->lock);
 	return err;
 }
 
-/* Call @what for each group of partition @index; the first error ends it. */
+/* Call @what for each group of partition @index, and stop at the first error. */
 static int kbr_groups_for_partition(struct kbr_groups *groups, u32 index, s64 to,
 				    int (*what)(struct kbr_group *group, s64 to))
 {
@@ -700,7 +700,7 @@ static int kbr_groups_for_partition(struct kbr_groups *groups, u32 index, s64 to
 		kbr_group_put(group);
 		cond_resched();
 	}
-	/* From then on no group is found: the others were not asked. */
+	/* Once the broker stops, the iteration finds no more groups, so it may have missed some. */
 	return err ?: kbr_groups_stopped(groups) ? -ENODEV : 0;
 }
 
@@ -710,7 +710,7 @@ static int kbr_groups_rewrite_partition(struct kbr_groups *groups, struct kbr_pa
 	s32 epoch = READ_ONCE(groups->coord.parts[part->index].epoch);
 	int err;
 
-	/* What is below is decided: on disk, and so in memory. */
+	/* Sync first, so that all records below @to are on disk and get applied in memory. */
 	err = kbr_partition_sync(part, to, READ_ONCE(part->sync_failures));
 	if (!err)
 		err = kbr_groups_for_partition(groups, part->index, to, kbr_group_rewrite);
@@ -719,14 +719,14 @@ static int kbr_groups_rewrite_partition(struct kbr_groups *groups, struct kbr_pa
 					 READ_ONCE(part->sync_failures));
 	if (!err)
 		err = kbr_groups_for_partition(groups, part->index, to, kbr_group_rewritten);
-	/* Groups that were forgotten meanwhile were not asked. */
+	/* If the leadership changed meanwhile, groups were dropped and their records were not copied. */
 	if (!err && (!kbr_coord_is_here(&groups->coord, part->index) ||
 		     READ_ONCE(groups->coord.parts[part->index].epoch) != epoch))
 		err = -EAGAIN;
 	return err ?: kbr_partition_delete_records(part, to);
 }
 
-/* Bytes that a load would read */
+/* Size of the partition's log, which a load would have to read */
 static u64 kbr_groups_log_bytes(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -756,7 +756,7 @@ void kbr_groups_rewrite(struct kbr_groups *groups)
 			kbr_coord_close_segment(&groups->coord, part);
 			continue;
 		}
-		/* What is not in memory is in the log only: a restart may load it. */
+		/* Never rewrite a partially loaded partition: that would delete records which a restart could load. */
 		if (groups->coord.parts[i].partial || kbr_partition_state(part) != KBR_PARTITION_LEADER ||
 		    !kbr_coord_is_here(&groups->coord, i))
 			continue;

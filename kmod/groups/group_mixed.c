@@ -3,18 +3,16 @@
  * Clients of both protocols in one group, so that a group can be moved from one to the other member
  * by member.
  *
- * When the first member of the consumer group protocol joins a classic group, the group changes its
- * protocol, and all members stay. Those that use the classic protocol go on with JoinGroup,
- * SyncGroup and Heartbeat; their generation is their member epoch, and the broker assigns their
- * partitions. When the last member of the new protocol has left, and the others have what they are
- * to have, the group turns back.
+ * When the first member of the consumer group protocol joins a classic group, the group changes its protocol, and
+ * all members stay. Classic members continue to use JoinGroup, SyncGroup and Heartbeat; their generation is their
+ * member epoch, and the broker assigns their partitions. When the last member of the new protocol has left, and the
+ * others have reached their targets, the group becomes classic again.
  */
 #include <linux/mm.h>
 #include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "codec/proto/consumer_record.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -29,11 +27,11 @@
 
 /* ---- assignments of the classic protocol ---- */
 
-/* The partitions of @count topics, which are told by name; @parts is not charged, and must not be kept */
+/* Decode the partitions of @count named topics. @parts is not charged to the group, so it must not be kept. */
 static int kbr_consumer_get_parts(struct kbr_group *group, struct kbr_wire_reader *r, s32 count,
 				  s32 epoch, struct kbr_group_parts *parts)
 {
-	/* Each takes four bytes. Beyond the broker's limit some are there twice. */
+	/* Each partition takes four bytes. A list longer than the broker's partition limit must contain duplicates. */
 	u32 room = min_t(size_t, kbr_wire_reader_left(r) / sizeof(s32), KBR_BROKER_PARTITIONS_MAX);
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_topic *topic;
@@ -94,7 +92,7 @@ void kbr_consumer_put_parts(struct kbr_group *group, struct kbr_wire_writer *w, 
 	kbr_put_s32(w, -1);
 }
 
-/* False: there is no memory, and it has none. */
+/* Encode @parts into @member->assignment. Without memory, leave the assignment empty and return false. */
 static bool kbr_consumer_encode(struct kbr_group *group, struct kbr_group_member *member,
 				const struct kbr_group_parts *parts)
 {
@@ -124,7 +122,7 @@ bool kbr_consumer_encode_locked(struct kbr_group *group, struct kbr_group_member
 
 /* ---- changes of the protocol ---- */
 
-/* What @member has in the classic group, as a member of the other protocol */
+/* Build @member's state for the consumer group protocol from its classic subscription and assignment. */
 static int kbr_consumer_adopt(struct kbr_group *group, struct kbr_group_member *member)
 {
 	struct kbr_consumer_member *ext = kbr_consumer_member_alloc(group, &member->id);
@@ -155,14 +153,14 @@ static int kbr_consumer_adopt(struct kbr_group *group, struct kbr_group_member *
 	    !kbr_group_parts_add(group, &ext->target, &parts))
 		err = -ENOMEM;
 	kbr_group_parts_free(&parts);
-	/* This finds out whether there is room for all of it. */
+	/* This allocation checks group.memory.max.bytes, also for the allocations above that skipped the check. */
 	names = err ? NULL : kbr_consumer_names_get(group, &sub.names, sub.names_count, 0);
 	if (!names || kbr_consumer_subscribe_locked(group, member, names, &ext->regex, &changed))
 		return -ENOMEM;
 	return 0;
 }
 
-/* Take over what @member had when it joined last, and nobody else has: it may not have given it up yet. */
+/* Assign @member the partitions that its last JoinGroup listed as owned, unless another member owns them by now. */
 static bool kbr_consumer_adopt_owned(struct kbr_group *group, struct kbr_group_member *member)
 {
 	struct kbr_consumer_member *ext = member->consumer;
@@ -214,7 +212,7 @@ s16 kbr_consumer_convert_locked(struct kbr_group *group, s64 now, const char **w
 	*why = NULL;
 	kbr_group_yield_locked(group, now);
 	group->consumer->fresh = true;
-	/* A member may have left since the last assignment. */
+	/* Force a new assignment, because a member may have left since the last one. */
 	group->consumer->epoch = group->generation + 1;
 	group->consumer->target_epoch = group->generation;
 	group->consumer->hash = 0;
@@ -233,7 +231,7 @@ bool kbr_consumer_maybe_classic_locked(struct kbr_group *group, s64 now)
 
 	if (!group->members_count)
 		return false;
-	/* A classic group knows one generation, and no partitions that are on their way. */
+	/* A classic group has a single generation and no partial revocation, so all members must be settled. */
 	list_for_each_entry(member, &group->members, node) {
 		const struct kbr_consumer_member *ext = member->consumer;
 
@@ -252,7 +250,7 @@ bool kbr_consumer_maybe_classic_locked(struct kbr_group *group, s64 now)
 
 /* ---- JoinGroup, SyncGroup, Heartbeat ---- */
 
-/* A static member comes back: nobody else notices. */
+/* Give a returning static member a new member id, without a rebalance. */
 static s16 kbr_consumer_rejoin_static(struct kbr_group *group, struct kbr_group_member *member,
 				      const struct kbr_group_join *join)
 {
@@ -294,7 +292,7 @@ s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *m
 	code = kbr_group_member_update(group, member, join);
 	if (code)
 		return code;
-	/* Only now: one that uses the classic protocol has protocols. */
+	/* Set @ext->classic only after the update has succeeded, because a classic member must have protocols. */
 	ext->classic = true;
 	ext->revoke_end = KBR_GROUP_NEVER;
 	kbr_group_member_alive(member, now);
@@ -306,7 +304,7 @@ s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *m
 		return code;
 	kbr_consumer_mark_locked(group, &ext->client_slot);
 	changed |= kbr_consumer_regexes_update_locked(group, &none, now);
-	/* A client that names no partitions has given up all of them before it joins. */
+	/* A client that lists no owned partitions has revoked all of them before joining (eager rebalancing). */
 	if (kbr_consumer_get_parts(group, &sub.owned, sub.owned_count, 0, &owned))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_consumer_advance_locked(group, member, changed, &owned, now);
@@ -318,7 +316,7 @@ s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *m
 	return code;
 }
 
-/* It must join again, and soon. */
+/* Ask a classic member to rejoin, and start the deadline for its JoinGroup. */
 static s16 kbr_consumer_call(struct kbr_group_member *member, s64 now)
 {
 	struct kbr_consumer_member *ext = member->consumer;
@@ -328,7 +326,7 @@ static s16 kbr_consumer_call(struct kbr_group_member *member, s64 now)
 	return KBR_KAFKA_REBALANCE_IN_PROGRESS;
 }
 
-/* A request of the classic protocol: Kafka's error unless @member may send it */
+/* Check the sender and generation of a classic request, and renew the session. Returns Kafka's error. */
 static s16 kbr_consumer_check_classic(struct kbr_group_member *member, s32 generation, s64 now)
 {
 	if (!member->consumer->classic)
@@ -348,7 +346,7 @@ s16 kbr_consumer_sync_locked(struct kbr_group *group, struct kbr_group_member *m
 	if (code)
 		return code;
 	ext->sync_end = KBR_GROUP_NEVER;
-	/* While it gives up partitions it joins again anyway. */
+	/* Ask the member to rejoin for a newer target, unless it is revoking partitions and will rejoin anyway. */
 	if (group->consumer->target_epoch > ext->epoch && ext->state != KBR_CONSUMER_REVOKING)
 		return kbr_consumer_call(member, now);
 	return kbr_consumer_encode_locked(group, member) ? 0 : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -362,7 +360,7 @@ s16 kbr_consumer_classic_beat_locked(struct kbr_group *group, struct kbr_group_m
 
 	if (code)
 		return code;
-	/* Beside devices there may be no other client whose heartbeat notices new partitions. */
+	/* Check for new partitions here, since all other members may be /dev readers, which send no heartbeats. */
 	kbr_consumer_retarget_locked(group, false);
 	if (ext->epoch < group->consumer->target_epoch || ext->state == KBR_CONSUMER_REVOKING ||
 	    (ext->state == KBR_CONSUMER_WAITING && kbr_consumer_may_go_on_locked(group, member)))
@@ -372,7 +370,7 @@ s16 kbr_consumer_classic_beat_locked(struct kbr_group *group, struct kbr_group_m
 
 /* ---- offsets ---- */
 
-/* Kafka's error for an epoch that is not the member's */
+/* Kafka's error for a wrong member epoch, which depends on the member's protocol */
 static s16 kbr_consumer_stale(const struct kbr_group_member *member)
 {
 	return member->consumer->classic ? KBR_KAFKA_ILLEGAL_GENERATION :
@@ -400,8 +398,9 @@ static struct kbr_group_part kbr_consumer_key(const struct kbr_group_offset *off
 }
 
 /*
- * Devices cannot notice that their position was moved. So in a group with devices nobody commits for
- * a partition of another member; @member NULL: a transaction that names none, for one of the devices.
+ * Devices (open /dev files) miss changes of their offset. So in a group with devices, no client may commit for another
+ * member's partition. @member is NULL for a transaction without a member id, which may not commit for the devices'
+ * partitions.
  */
 static void kbr_consumer_check_owners(struct kbr_group *group, const struct kbr_group_member *member,
 				      struct kbr_group_offset *offsets, unsigned int count)
@@ -442,7 +441,7 @@ void kbr_consumer_check_offsets_locked(struct kbr_group *group, const struct kbr
 		kbr_consumer_check_owners(group, member, offsets, count);
 	if (!member || id->generation == member->consumer->epoch)
 		return;
-	/* An older epoch will do for partitions that it has had since then. */
+	/* Accept an older epoch only for partitions that the member has owned since that epoch. */
 	for (i = 0; i < count; i++) {
 		if (offsets[i].code)
 			continue;
@@ -472,4 +471,3 @@ s16 kbr_consumer_check_fetch(struct kbr_group *group, const struct kbr_str *memb
 	mutex_unlock(&group->lock);
 	return code;
 }
-KBR_EXPORT_IF_KUNIT(kbr_consumer_check_fetch);

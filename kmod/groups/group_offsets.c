@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Committed offsets, in memory by topic and partition. A commit is appended to
- * __consumer_offsets and stays pending until it is on disk; only then it
- * becomes visible. Whoever holds the group's lock completes pending commits,
- * in order.
+ * Committed offsets, in memory by topic and partition. A commit is appended to __consumer_offsets and stays pending
+ * until it is on disk; only then does it become visible. Any thread that holds the group's lock completes pending
+ * commits, in order.
  */
 #include <linux/bsearch.h>
 #include <linux/slab.h>
@@ -11,7 +10,7 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
+#include "base/tree.h"
 #include "broker/partition_txn.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -23,7 +22,7 @@
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
-#include "groups/share_log.h"
+#include "groups/share/log.h"
 
 /* ---- entries ---- */
 
@@ -32,15 +31,27 @@ struct kbr_str kbr_group_entry_topic(const struct kbr_group_entry *entry)
 	return (struct kbr_str) { .at = entry->topic->text, .len = entry->topic->len };
 }
 
-static int kbr_group_entry_cmp(const struct kbr_str *topic, s32 partition,
-			       const struct kbr_group_entry *entry)
-{
-	struct kbr_str other = kbr_group_entry_topic(entry);
-	int diff = kbr_str_cmp(topic, &other);
+struct kbr_group_entry_key {
+	struct kbr_str topic;
+	s32 partition;
+};
 
-	if (diff)
-		return diff;
-	return partition < entry->partition ? -1 : partition > entry->partition;
+static int kbr_group_entry_order(const void *data, const struct rb_node *node)
+{
+	const struct kbr_group_entry *entry = rb_entry(node, struct kbr_group_entry, node);
+	struct kbr_str topic = kbr_group_entry_topic(entry);
+	const struct kbr_group_entry_key *key = data;
+
+	return kbr_str_cmp(&key->topic, &topic) ?:
+	       (key->partition > entry->partition) - (key->partition < entry->partition);
+}
+
+static bool kbr_group_entry_less(struct rb_node *a, const struct rb_node *b)
+{
+	const struct kbr_group_entry *entry = rb_entry(a, struct kbr_group_entry, node);
+	const struct kbr_group_entry_key key = { kbr_group_entry_topic(entry), entry->partition };
+
+	return kbr_group_entry_order(&key, b) < 0;
 }
 
 static bool kbr_group_is_kept_name(const struct kbr_str *topic)
@@ -53,7 +64,7 @@ bool kbr_group_entry_is_kept(const struct kbr_group_entry *entry)
 	return entry->topic->text[0] == KBR_GROUP_KEPT_MARK;
 }
 
-/* The tree of @topic's offsets */
+/* Select the tree for @topic. Offsets of deleted topics are saved under hidden names, in a separate tree. */
 static struct rb_root *kbr_group_root(struct kbr_group *group, const struct kbr_str *topic)
 {
 	return kbr_group_is_kept_name(topic) ? &group->kept : &group->offsets;
@@ -72,17 +83,9 @@ struct kbr_group_entry *kbr_group_entry_walk(struct kbr_group *group,
 struct kbr_group_entry *kbr_group_entry_find_in(const struct rb_root *root,
 						const struct kbr_str *topic, s32 partition)
 {
-	struct rb_node *node = root->rb_node;
+	const struct kbr_group_entry_key key = { *topic, partition };
 
-	while (node) {
-		struct kbr_group_entry *entry = rb_entry(node, struct kbr_group_entry, node);
-		int diff = kbr_group_entry_cmp(topic, partition, entry);
-
-		if (!diff)
-			return entry;
-		node = diff < 0 ? node->rb_left : node->rb_right;
-	}
-	return NULL;
+	return rb_entry_safe(rb_find(&key, root, kbr_group_entry_order), struct kbr_group_entry, node);
 }
 
 struct kbr_group_entry *kbr_group_entry_find(struct kbr_group *group, const struct kbr_str *topic,
@@ -94,23 +97,13 @@ struct kbr_group_entry *kbr_group_entry_find(struct kbr_group *group, const stru
 struct kbr_group_entry *kbr_group_entry_after(struct kbr_group *group, const struct kbr_str *topic,
 					      s32 partition)
 {
-	struct rb_node *node = kbr_group_root(group, topic)->rb_node;
-	struct kbr_group_entry *found = NULL;
+	const struct kbr_group_entry_key key = { *topic, partition };
+	struct rb_node *next = kbr_rb_after(&key, kbr_group_root(group, topic), kbr_group_entry_order);
 
-	while (node) {
-		struct kbr_group_entry *entry = rb_entry(node, struct kbr_group_entry, node);
-
-		if (kbr_group_entry_cmp(topic, partition, entry) < 0) {
-			found = entry;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
-	return found;
+	return rb_entry_safe(next, struct kbr_group_entry, node);
 }
 
-/* Account for @bytes; @always: what makes room in the end is not kept from it by a limit. */
+/* Charge @bytes of offset memory. @always ignores the memory limit, for entries such as tombstones that free memory. */
 static bool kbr_group_charge_for(struct kbr_group *group, size_t bytes, bool always)
 {
 	if (!always)
@@ -124,7 +117,7 @@ static size_t kbr_group_text_size(u32 len)
 	return sizeof(struct kbr_group_text) + len + 1;
 }
 
-/* A topic's name, which its offsets share, accounted for. */
+/* Get a reference to the shared copy of a topic's name; allocate and charge the copy if there is none. */
 static struct kbr_group_text *kbr_group_text_get(struct kbr_group *group,
 						 const struct kbr_str *topic, bool always)
 {
@@ -202,7 +195,6 @@ out_free:
 	kfree(entry);
 	return ERR_PTR(err);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_entry_new);
 
 static void kbr_group_entry_free(struct kbr_group *group, struct kbr_group_entry *entry)
 {
@@ -235,7 +227,10 @@ int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_
 		return -ENOENT;
 	other = memchr_inv(entry->topic_id, 0, sizeof(entry->topic_id)) &&
 		memcmp(entry->topic_id, topic->id, sizeof(entry->topic_id));
-	/* Then it is the other way round: another id is that of a topic which this broker lacks. */
+	/*
+	 * A condemned topic was deleted by the cluster but still exists here. A different id in @entry then belongs
+	 * to a newer topic of the same name, which this broker does not have yet.
+	 */
 	if (READ_ONCE(topic->condemned))
 		err = other ? -ENOENT : -ESTALE;
 	else
@@ -244,7 +239,7 @@ int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_
 	return err;
 }
 
-/* ---- what is on disk ---- */
+/* ---- applying completed appends ---- */
 
 void kbr_group_live(struct kbr_group *group, s64 bytes)
 {
@@ -267,18 +262,7 @@ static void kbr_group_entry_remove(struct kbr_group *group, struct kbr_group_ent
 
 void kbr_group_entry_link(struct rb_root *root, struct kbr_group_entry *entry)
 {
-	struct kbr_str topic = kbr_group_entry_topic(entry);
-	struct rb_node **link = &root->rb_node, *parent = NULL;
-
-	while (*link) {
-		struct kbr_group_entry *other = rb_entry(*link, struct kbr_group_entry, node);
-
-		parent = *link;
-		link = kbr_group_entry_cmp(&topic, entry->partition, other) < 0 ?
-		       &parent->rb_left : &parent->rb_right;
-	}
-	rb_link_node(&entry->node, parent, link);
-	rb_insert_color(&entry->node, root);
+	rb_add(&entry->node, root, kbr_group_entry_less);
 }
 
 static void kbr_group_entry_insert(struct kbr_group *group, struct kbr_group_entry *entry)
@@ -407,7 +391,6 @@ bool kbr_group_offset_locked(struct kbr_group *group, const struct kbr_str *topi
 		kbr_group_entry_tell(entry, found);
 	return entry;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_offset_locked);
 
 bool kbr_group_offset_next_locked(struct kbr_group *group, const struct kbr_str *topic,
 				  s32 partition, struct kbr_group_offset *found)
@@ -422,7 +405,6 @@ bool kbr_group_offset_next_locked(struct kbr_group *group, const struct kbr_str 
 		kbr_group_entry_tell(entry, found);
 	return entry;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_offset_next_locked);
 
 /* ---- commits ---- */
 
@@ -443,7 +425,7 @@ bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_to
 	return true;
 }
 
-/* Kafka's error of an offset by itself. Takes no lock of the group. */
+/* Validate one offset without the group's state or lock. Returns Kafka's error. */
 static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_offset *offset)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -465,7 +447,7 @@ static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_of
 	return code;
 }
 
-/* Does @offset take the place of one that holds as much? Such a commit needs no room for long. */
+/* Does @offset replace an entry that is at least as large? Such a commit needs extra memory only briefly. */
 static bool kbr_group_replaces(struct kbr_group *group, const struct kbr_group_offset *offset)
 {
 	struct kbr_group_entry *old = kbr_group_entry_find(group, &offset->topic, offset->partition);
@@ -473,7 +455,7 @@ static bool kbr_group_replaces(struct kbr_group *group, const struct kbr_group_o
 	return old && (s32)old->metadata_len >= offset->metadata.len;
 }
 
-/* An entry for each of @offsets without a code; Kafka's error if that can't be. */
+/* Allocate an entry for each of @offsets that has no error code. Returns Kafka's error. */
 static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offset *offsets,
 				  unsigned int count, bool in_txn, struct list_head *entries)
 {
@@ -505,7 +487,7 @@ void kbr_group_set_codes(struct kbr_group_offset *offsets, unsigned int count, s
 			offsets[i].code = code;
 }
 
-/* Kafka's error of a commit that could not be appended */
+/* Translate the errno of a failed append into Kafka's error. */
 static s16 kbr_group_append_code(int err)
 {
 	switch (err) {
@@ -580,7 +562,7 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 	if (!code)
 		kbr_consumer_check_offsets_locked(group, id, offsets, count);
 	kbr_group_set_codes(offsets, count, code);
-	/* Producers know no member epochs, and give up at an error that they do not know. */
+	/* Producers treat STALE_MEMBER_EPOCH as an unknown, fatal error, so send the classic equivalent. */
 	for (i = 0; producer && i < count; i++)
 		if (offsets[i].code == KBR_KAFKA_STALE_MEMBER_EPOCH)
 			offsets[i].code = KBR_KAFKA_ILLEGAL_GENERATION;
@@ -591,14 +573,13 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 	}
 	kbr_group_arm_locked(group, now);
 	mutex_unlock(&group->lock);
-	/* The client tries again. */
+	/* Abort the transaction that an older epoch of the producer left open, so that the client's retry succeeds. */
 	if (unlikely(left)) {
 		kbr_partition_abort_older(left, producer->id, producer->epoch);
 		kbr_topic_put(left->topic);
 	}
 	return done || kbr_group_commit_again(wait, offsets, count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_commit_txn);
 
 bool kbr_group_commit(struct kbr_group *group, const struct kbr_group_id *id,
 		      struct kbr_group_offset *offsets, unsigned int count, s64 now_ms,
@@ -606,7 +587,6 @@ bool kbr_group_commit(struct kbr_group *group, const struct kbr_group_id *id,
 {
 	return kbr_group_commit_txn(group, id, NULL, offsets, count, now_ms, wait);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_commit);
 
 bool kbr_group_commit_device(struct kbr_group *group, struct kbr_group_offset *offsets,
 			     unsigned int count, s64 now_ms, struct kbr_group_wait *wait)
@@ -620,7 +600,6 @@ bool kbr_group_commit_device(struct kbr_group *group, struct kbr_group_offset *o
 	mutex_unlock(&group->lock);
 	return done || kbr_group_commit_again(wait, offsets, count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_commit_device);
 
 int kbr_group_wait_fate(struct kbr_group_wait *wait)
 {
@@ -646,9 +625,8 @@ bool kbr_group_commit_again(struct kbr_group_wait *wait, struct kbr_group_offset
 		kbr_group_set_codes(offsets, count, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_commit_again);
 
-/** struct kbr_group_doomed - the @count offsets that are to be deleted, @sorted by their topics */
+/** struct kbr_group_doomed - the @count offsets of an OffsetDelete request, @sorted by topic */
 struct kbr_group_doomed {
 	struct kbr_group_offset **sorted;
 	unsigned int count;
@@ -661,7 +639,7 @@ static int kbr_group_doomed_cmp(const void *a, const void *b)
 	return kbr_str_cmp(&(*x)->topic, &(*y)->topic);
 }
 
-/* A member reads @topic, so its offsets stay. */
+/* Refuse to delete the offsets of @topic, because a member subscribes to it. */
 static void kbr_group_doomed_spare(void *ctx, const struct kbr_str *topic)
 {
 	const struct kbr_group_offset wanted = { .topic = *topic }, *key = &wanted;
@@ -709,7 +687,7 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 			 (group->members_count && !kbr_str_equal(&group->protocol_type, "consumer")))
 			offset->code = KBR_KAFKA_NON_EMPTY_GROUP;
 		else if (!kbr_group_offset_locked(group, &offset->topic, offset->partition, &found))
-			/* that nothing was committed is no error */
+			/* A missing offset is no error, but an unknown partition is. */
 			offset->code = kbr_group_check_offset(group->groups->broker, offset);
 		offset->offset = -1;
 		offset->metadata.len = 0;
@@ -720,7 +698,6 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 	mutex_unlock(&group->lock);
 	return done || kbr_group_commit_again(wait, offsets, count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_delete_offsets);
 
 bool kbr_group_entry_bury(struct kbr_group *group, struct list_head *entries,
 			  const struct kbr_group_entry *entry)
@@ -738,7 +715,7 @@ bool kbr_group_entry_bury(struct kbr_group *group, struct list_head *entries,
 	return true;
 }
 
-/* Tombstones of all, also of those that are not known to be on disk. */
+/* Add tombstones for all offsets of the group, including pending ones. Returns false on -ENOMEM. */
 static bool kbr_group_bury_all(struct kbr_group *group, struct list_head *entries)
 {
 	struct kbr_group_pending *pending;
@@ -778,7 +755,6 @@ bool kbr_group_delete(struct kbr_group *group, s64 now_ms, struct kbr_group_wait
 	mutex_unlock(&group->lock);
 	return *code || kbr_group_delete_again(wait, code);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_delete);
 
 bool kbr_group_delete_again(struct kbr_group_wait *wait, s16 *code)
 {
@@ -788,9 +764,8 @@ bool kbr_group_delete_again(struct kbr_group_wait *wait, s16 *code)
 		*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return fate;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_delete_again);
 
-/* ---- writing anew ---- */
+/* ---- rewriting the log ---- */
 
 void kbr_group_mark_locked(struct kbr_group *group, const struct kbr_group_entry *entry,
 			   bool marked)

@@ -4,7 +4,6 @@
 #include <linux/sort.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "groups/group_memory.h"
 #include "groups/group_parts.h"
 
@@ -15,14 +14,12 @@ bool kbr_group_parts_alloc(struct kbr_group *group, struct kbr_group_parts *set,
 		set->at = kbr_group_mem_alloc(group, array_size(room, sizeof(*set->at)), KBR_GROUP_GRANTED);
 	return set->at || !room;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_alloc);
 
 void kbr_group_parts_free(struct kbr_group_parts *set)
 {
 	kbr_group_mem_free(set->at);
 	*set = (struct kbr_group_parts) {};
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_free);
 
 int kbr_group_part_cmp(const struct kbr_group_part *a, const struct kbr_group_part *b)
 {
@@ -40,7 +37,7 @@ void kbr_group_parts_sort(struct kbr_group_parts *set)
 {
 	u32 i, kept = 0;
 
-	/* Most come sorted. */
+	/* Skip the sort if the set is already in order, as most are. */
 	for (i = 1; i < set->count; i++)
 		if (kbr_group_part_cmp(&set->at[i - 1], &set->at[i]) >= 0)
 			break;
@@ -52,7 +49,6 @@ void kbr_group_parts_sort(struct kbr_group_parts *set)
 			set->at[++kept] = set->at[i];
 	set->count = kept + 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_sort);
 
 struct kbr_group_part *kbr_group_parts_find(const struct kbr_group_parts *set,
 					    const struct kbr_group_part *part)
@@ -72,7 +68,6 @@ struct kbr_group_part *kbr_group_parts_find(const struct kbr_group_parts *set,
 	}
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_find);
 
 bool kbr_group_parts_meet(const struct kbr_group_parts *a, const struct kbr_group_parts *b)
 {

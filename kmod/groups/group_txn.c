@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Offsets that are committed in transactions. Their records are parts of a transaction in the
- * group's partition of __consumer_offsets. Once they are on disk they wait for the marker that
- * ends the transaction. If it commits them, they become valid, unless newer ones did meanwhile;
- * otherwise they are forgotten.
+ * Offsets that are committed in transactions. Their records are parts of a transaction in the group's partition of
+ * __consumer_offsets. Once they are on disk they wait for the marker that ends the transaction. A commit marker
+ * makes them valid, unless newer offsets were committed meanwhile; an abort marker discards them.
  *
- * A marker goes through the same list as commits do (kbr_group.pending), so that it counts once it
- * is on disk, and after the commits before it.
+ * A marker goes through the same list as commits do (kbr_group.pending), so that it takes effect once it is on
+ * disk, and after the commits before it.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "codec/txn_marker.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
@@ -101,7 +99,7 @@ void kbr_group_txn_hold_locked(struct kbr_group *group, struct kbr_group_txn *tx
 	struct kbr_group_entry *old;
 	LIST_HEAD(replaced);
 
-	/* It takes the place of an earlier one of the transaction. */
+	/* A later offset for the same partition replaces the transaction's earlier one. */
 	old = kbr_group_entry_find_in(&txn->held, &topic, entry->partition);
 	if (old) {
 		rb_erase(&old->node, &txn->held);
@@ -112,7 +110,7 @@ void kbr_group_txn_hold_locked(struct kbr_group *group, struct kbr_group_txn *tx
 	list_add_tail(&entry->list, &txn->entries);
 }
 
-/* The transaction has ended with what is on disk; another one of the producer may have begun. */
+/* Commit or discard the held offsets. @txn survives if the producer's next transaction has pending appends. */
 static void kbr_group_txn_end(struct kbr_group *group, struct kbr_group_txn *txn, bool commit)
 {
 	struct kbr_group_entry *entry, *next;
@@ -146,7 +144,7 @@ void kbr_group_txn_settle_locked(struct kbr_group *group, struct kbr_group_pendi
 	if (apply && pending->end != KBR_GROUP_TXN_GOES_ON) {
 		kbr_group_txn_end(group, txn, pending->end == KBR_GROUP_TXN_COMMIT);
 	} else {
-		/* A marker that was lost is appended once more. */
+		/* A marker whose write failed is appended again, so keep its entry in @txn->spare for that. */
 		if (pending->end != KBR_GROUP_TXN_GOES_ON && !txn->spare)
 			swap(txn->spare, pending);
 		kbr_group_txn_put_locked(group, txn);
@@ -184,7 +182,6 @@ bool kbr_group_txn_unstable_locked(struct kbr_group *group, const struct kbr_str
 			return true;
 	return false;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_txn_unstable_locked);
 
 void kbr_group_txn_forget_locked(struct kbr_group *group)
 {
@@ -196,7 +193,7 @@ void kbr_group_txn_forget_locked(struct kbr_group *group)
 
 /* ---- markers ---- */
 
-/* Take the next transaction off @ending; its group with a reference, NULL there is none */
+/* Take the next transaction off @ending, and return a reference to its group, or NULL if none is left. */
 static struct kbr_group *kbr_groups_next_ending(struct kbr_groups *groups, struct list_head *ending)
 {
 	struct kbr_group_txn *txn;
@@ -205,7 +202,7 @@ static struct kbr_group *kbr_groups_next_ending(struct kbr_groups *groups, struc
 	spin_lock(&groups->txns_lock);
 	while (!group && (txn = list_first_entry_or_null(ending, struct kbr_group_txn, ending))) {
 		list_del_init(&txn->ending);
-		/* One that is being freed needs nothing. */
+		/* Skip a group that is being freed. */
 		if (kref_get_unless_zero(&txn->group->ref))
 			group = txn->group;
 	}
@@ -213,7 +210,7 @@ static struct kbr_group *kbr_groups_next_ending(struct kbr_groups *groups, struc
 	return group;
 }
 
-/* All transactions of @producer_id in partition @index */
+/* Collect in @ending the transactions of @producer_id in all groups of partition @index. */
 static void kbr_groups_find_ending(struct kbr_groups *groups, u32 index, s64 producer_id,
 				   struct list_head *ending)
 {
@@ -226,7 +223,7 @@ static void kbr_groups_find_ending(struct kbr_groups *groups, u32 index, s64 pro
 	spin_unlock(&groups->txns_lock);
 }
 
-/* The marker is on its way to the disk, behind what was committed before. */
+/* Queue the appended marker behind the group's earlier commits, so that it takes effect once it is on disk. */
 static void kbr_group_txn_ending(struct kbr_group *group, const struct kbr_txn_marker *marker,
 				 const struct kbr_produce *p)
 {
@@ -236,9 +233,9 @@ static void kbr_group_txn_ending(struct kbr_group *group, const struct kbr_txn_m
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
 	txn = kbr_group_txn_find(group, marker->producer_id);
-	/* A marker that was sent again may be told of after the next transaction has begun. */
+	/* Ignore a resent marker that lies before the first record of the producer's current transaction. */
 	pending = txn && txn->first < p->last_offset ? txn->spare : NULL;
-	/* Without one its end is on the way already. */
+	/* If @txn->spare, the entry preallocated for the marker, is gone, a marker is already pending. */
 	if (pending && group->state != KBR_GROUP_DEAD) {
 		txn->spare = NULL;
 		txn->pendings++;
@@ -278,7 +275,6 @@ void kbr_groups_txn_ended(struct kbr_partition *part, const struct kbr_txn_marke
 		kbr_group_put(group);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_groups_txn_ended);
 
 void kbr_groups_txn_loaded(struct kbr_groups *groups, u32 index, const struct kbr_txn_marker *marker)
 {
@@ -311,7 +307,7 @@ s16 kbr_group_txn_check_locked(struct kbr_group *group, const struct kbr_group_i
 	if (id->generation >= 0 || id->member_id.len > 0 || id->instance_id.len >= 0 ||
 	    group->kind == KBR_GROUP_DEVICE || group->kind == KBR_GROUP_SHARE) {
 		code = kbr_group_check_commit_locked(group, id, now);
-		/* A rebalance waits for members that finish their transactions. */
+		/* Allow the commit during a rebalance, which waits for members to finish their transactions. */
 		return code == KBR_KAFKA_REBALANCE_IN_PROGRESS ? 0 : code;
 	}
 	return group->state == KBR_GROUP_DEAD ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;

@@ -1,12 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * Sends calls to another broker, one at a time. The callers decide what to
- * send and handle the answer (forward/call.h).
- */
-#include "base/kunit.h"
+/* Sends calls to another broker, one at a time. The callers build them and handle the responses (remote/call.h). */
 #include "codec/proto/proto.h"
-#include "forward/call.h"
 #include "links/fetcher.h"
+#include "remote/call.h"
 
 static bool kbr_link_put_call(struct kbr_link *link)
 {
@@ -16,8 +12,8 @@ static bool kbr_link_put_call(struct kbr_link *link)
 
 	if (link->call)
 		return false;
-	while ((call = kbr_call_next(broker, link->peer, link->ops == &kbr_slow_call_ops)) && call->key < KBR_API_PRIVATE &&
-	       !kbr_link_speaks(link, call->key, call->version))
+	while ((call = kbr_call_next(broker, link->peer, link->ops == &kbr_slow_call_ops)) &&
+	       call->key < KBR_API_PRIVATE && !kbr_link_speaks(link, call->key, call->version))
 		kbr_call_end(broker, call, -EPROTONOSUPPORT, NULL, 0);
 	if (!call)
 		return false;
@@ -75,7 +71,6 @@ const struct kbr_link_ops kbr_call_ops = {
 	.take = kbr_link_take_call,
 	.closed = kbr_link_call_closed,
 };
-KBR_EXPORT_IF_KUNIT(kbr_call_ops);
 
 const struct kbr_link_ops kbr_slow_call_ops = {
 	.what = "storing the state of queues at",

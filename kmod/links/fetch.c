@@ -1,46 +1,39 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Fetch requests of a link, and the handling of their responses. A leader is
- * trusted no more than a client: the whole response is checked against the
- * schema before any of it takes effect, and each batch is validated again when
- * it is appended.
+ * Fetch requests of a link, and the handling of their responses. A leader is trusted no more than a client: the whole
+ * response is checked against the schema before any of it takes effect, and each batch is validated again when it is
+ * appended.
  *
- * A request lists only what has changed since the previous one. A partition
- * that the leader refuses is taken out of the session for a while: every Fetch
- * would be answered at once because of it.
+ * A request lists only the partitions that have changed since the previous request. A partition that the leader
+ * refuses is removed from the session for a while, because its error would make every Fetch return at once.
  */
-#include <linux/jiffies.h>
 #include <linux/mm.h>
-#include <linux/string.h>
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/kunit.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_throttle.h"
+#include "codec/kafka_error.h"
 #include "codec/proto/fetched.h"
 #include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
-/*
- * Every so many ms, up to KBR_LINK_LOOK_PARTS partitions are checked without news, in turn. A
- * missed notification then cannot leave a replica behind.
- */
+/* Every LOOK_MS, the next LOOK_PARTS partitions are checked, so that a missed notification stalls no replica. */
 #define KBR_LINK_LOOK_MS	1000
 #define KBR_LINK_LOOK_PARTS	100U
-/* What one Fetch says of partitions, bytes: a leader takes no more than KBR_REQUEST_BYTES_MAX */
+/* Limit for the partition list of one Fetch, bytes; it keeps the request below the leader's size limit */
 #define KBR_LINK_PARTS_BYTES	(KBR_REQUEST_BYTES_MAX / 2)
-/* So many logs are cut after the checkpoints were saved once at most for all of them */
+/* Up to this many truncations are batched, so that the checkpoint files are saved at most once for all of them. */
 #define KBR_LINK_CUTS_MAX	256
 
 /**
- * struct kbr_link_cuts - logs that the leader wants cut
+ * struct kbr_link_cuts - a batch of logs that a Fetch response requires to be truncated or restarted
  * @count: entries of @cut
  * @cut: the partitions, each with a reference on its topic
- * @cut.planned: the checkpoints, if they are saved, say what will be left of it
- * @cut.fetched: what the leader says of it
+ * @cut.planned: the truncation is registered in advance, so checkpoint files describe the log as already truncated
+ * @cut.fetched: the leader's response for the partition
  */
 struct kbr_link_cuts {
 	unsigned int count;
@@ -56,7 +49,7 @@ static const struct kbr_broker_config *kbr_link_config(const struct kbr_link *li
 	return &link->fetcher->broker->config;
 }
 
-/* Does it catch up, faster than it may? Then it is left out for a while. */
+/* If the partition catches up faster than the replication throttle allows, pause it and return true. */
 static bool kbr_link_part_throttled(struct kbr_link *link, struct kbr_link_part *lp)
 {
 	s64 ms = kbr_replica_throttle_ms(lp->part, READ_ONCE(link->fetcher->broker->id), false);
@@ -67,11 +60,11 @@ static bool kbr_link_part_throttled(struct kbr_link *link, struct kbr_link_part 
 	return true;
 }
 
-/* Does a Fetch have to list it? It is read into @pos. */
+/* Read the replica's position into @pos, and return true if the next Fetch must list the partition. */
 static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *lp,
 				  struct kbr_replica_position *pos)
 {
-	/* It is news again when its wait is over. */
+	/* kbr_link_wake_parts() queues the partition again when its pause ends. */
 	if (lp->backoff.waits)
 		return false;
 	if (kbr_replica_get_position(lp->part, pos) || pos->leader != link->peer ||
@@ -126,7 +119,7 @@ static void kbr_link_forget_session(struct kbr_link *link)
 	kbr_link_drop_gone(link);
 }
 
-/* Which partitions may have to be listed? All of them in a new session, else those with news. */
+/* Queue partitions for the next Fetch to check: all for a new session, else those unpaused or due a periodic check. */
 static void kbr_link_gather_news(struct kbr_link *link)
 {
 	unsigned int some = link->count;
@@ -149,7 +142,7 @@ static void kbr_link_gather_news(struct kbr_link *link)
 	}
 }
 
-/* All that changed, or what there is room for: the next Fetch has the others. Returns how many. */
+/* Encode the changed partitions that fit, and leave the rest for the next Fetch. Returns the number encoded. */
 static unsigned int kbr_link_put_parts(struct kbr_link *link)
 {
 	const struct kbr_topic *topic = NULL;
@@ -200,7 +193,7 @@ bool kbr_link_put_fetch(struct kbr_link *link, bool always)
 	mutex_lock(&link->lock);
 	if (test_and_clear_bit(KBR_LINK_RESET, &link->flags))
 		link->session_epoch = 0;
-	/* A session begins when all answers of the last one have come. */
+	/* Start a new session only with no response outstanding, and send nothing more until its id is known. */
 	if (link->in_flight && (link->opening || !link->session_epoch)) {
 		mutex_unlock(&link->lock);
 		return false;
@@ -215,7 +208,7 @@ bool kbr_link_put_fetch(struct kbr_link *link, bool always)
 	kbr_put_s32(w, link->session_epoch);
 	count = kbr_link_put_parts(link);
 	if (!count && (!always || !link->session_epoch)) {
-		/* Nothing to say, or nothing to fetch. */
+		/* No partition has changed, or there is none to fetch: take the request back. */
 		mutex_unlock(&link->lock);
 		w->len = at;
 		link->correlation = correlation;
@@ -237,9 +230,8 @@ bool kbr_link_put_fetch(struct kbr_link *link, bool always)
 	link->stats.fetches++;
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_put_fetch);
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static struct kbr_replica_diverging kbr_link_diverging(const struct kbr_fetched_part *fetched)
 {
@@ -250,7 +242,7 @@ static struct kbr_replica_diverging kbr_link_diverging(const struct kbr_fetched_
 	};
 }
 
-/* Who is told to cut and changes nothing would ask again for ever. */
+/* Truncate a diverging log. A truncation that changes nothing is an error, or the follower would loop forever. */
 static int kbr_link_truncate(struct kbr_link_part *lp, const struct kbr_fetched_part *fetched,
 			     s64 end)
 {
@@ -264,7 +256,7 @@ static int kbr_link_truncate(struct kbr_link_part *lp, const struct kbr_fetched_
 	return -EBADMSG;
 }
 
-/* Whole batches that begin where the log, which ends at @end, may go on. */
+/* Append the complete batches of the response that continue the local log, which ends at @end. */
 static int kbr_link_append(struct kbr_link *link, struct kbr_link_part *lp,
 			   const struct kbr_fetched_part *fetched, s64 end)
 {
@@ -280,32 +272,29 @@ static int kbr_link_append(struct kbr_link *link, struct kbr_link_part *lp,
 		return err;
 	link->stats.bytes += len;
 	kbr_replica_throttle_take(lp->part, READ_ONCE(link->fetcher->broker->id), false, len);
-	/* Not even one was whole: it would be no more the next time. */
+	/* Records that do not advance the log are an error, because a retry would get the same bytes. */
 	return len && len == fetched->records.len && kbr_log_end(&lp->part->log) == end ? -EBADMSG : 0;
 }
 
-/* Does the leader want the log cut, or begun anew? */
+/* Does the response require the local log to be truncated, or restarted at the leader's start offset? */
 static bool kbr_link_is_cut(const struct kbr_fetched_part *fetched)
 {
 	return fetched->diverges || kbr_error_from_kafka(fetched->code) == -ERANGE;
 }
 
-/* Is what the leader says about the log as it is at @pos? */
+/* Does the response still apply to the local log, whose current position is @pos? */
 static bool kbr_link_is_timely(const struct kbr_link *link, const struct kbr_link_part *lp,
 			       const struct kbr_fetched_part *fetched,
 			       const struct kbr_replica_position *pos)
 {
-	/* It was asked in an epoch that has passed meanwhile. */
+	/* The leader or its epoch has changed since the request was sent. */
 	if (pos->leader_epoch != lp->epoch || pos->leader != link->peer)
 		return false;
-	/* Or from an end that was cut off meanwhile: two may be under way, and both say so. */
+	/* Ignore the response if the log was truncated meanwhile: two Fetches in flight can report one divergence. */
 	return pos->end == lp->offset || (pos->end > lp->offset && !kbr_link_is_cut(fetched));
 }
 
-/*
- * Append, truncate or restart the log as the leader's response says. A response about an older
- * state of the log is ignored (M1).
- */
+/* Append, truncate or restart the log as the response says, unless it is outdated (H1 in replication.pml). */
 static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 			 const struct kbr_fetched_part *fetched)
 {
@@ -327,25 +316,22 @@ static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 	if (fetched->cleaned >= 0)
 		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
 	err = kbr_link_append(link, lp, fetched, pos.end);
-	/* Told of by whoever changed it. */
+	/* -ESTALE means that the replica's role has changed, and the code that changed it notifies the fetcher. */
 	return err == -ESTALE ? 0 : err;
 }
 
-/*
- * The leader, or our own log, says no: not again for a while. A leader that was
- * just elected may only not know it yet, so at first for a short one.
- */
+/* Pause the partition after an error; briefly at first, since a new leader may not know of its election yet. */
 static void kbr_link_part_refused(struct kbr_link *link, struct kbr_link_part *lp)
 {
 	u32 most = READ_ONCE(kbr_link_config(link)->replica_fetch_backoff_ms);
 
 	kbr_link_part_wait(lp, kbr_backoff_fail(&lp->backoff, KBR_LINK_RETRY_MS, most));
-	/* Without a partition there is nothing to ask for, and the leader ends such a session. */
+	/* The leader closes a session that has no partitions, so the next Fetch must start a new session. */
 	if (!link->listed)
 		link->session_epoch = 0;
 }
 
-/* Is what answers Fetch @correlation about the log of @lp as it is? */
+/* Is Fetch @correlation recent enough, that is, sent since @lp last joined the session or was truncated? */
 static bool kbr_link_part_asked(const struct kbr_link_part *lp, s32 correlation)
 {
 	return lp->in_session && (s32)((u32)correlation - (u32)lp->since) >= 0;
@@ -357,7 +343,7 @@ static void kbr_link_take_part_locked(struct kbr_link *link, struct kbr_partitio
 	struct kbr_link_part *lp = kbr_link_find_locked(link, part);
 	int err;
 
-	/* Else it is not followed any more, or was not asked for. */
+	/* Ignore a partition that this link no longer follows, or that the request did not ask for. */
 	if (lp)
 		kbr_link_part_news(lp);
 	if (lp && kbr_link_part_asked(lp, correlation)) {
@@ -369,7 +355,7 @@ static void kbr_link_take_part_locked(struct kbr_link *link, struct kbr_partitio
 	}
 }
 
-/* The first of @cuts that needs the checkpoints to be saved then has this done for all of them. */
+/* Register all truncations in @cuts before doing any, so that one save of the checkpoint files covers them all. */
 static void kbr_link_plan_cuts(struct kbr_link *link, struct kbr_link_cuts *cuts, s32 correlation)
 {
 	struct kbr_replica_diverging diverging;
@@ -394,15 +380,12 @@ static void kbr_link_plan_cuts(struct kbr_link *link, struct kbr_link_cuts *cuts
 	}
 }
 
-/* Cut the logs in @cuts, and forget them. */
+/* Truncate the logs in @cuts, and empty @cuts. */
 static void kbr_link_take_cuts(struct kbr_link *link, struct kbr_link_cuts *cuts, s32 correlation)
 {
 	unsigned int i;
 
-	/*
-	 * No role may change before the logs are cut: the checkpoint files may describe them as
-	 * cut already.
-	 */
+	/* The lock blocks role changes, since the checkpoints may already describe the logs as truncated. */
 	mutex_lock(&link->lock);
 	if (cuts->count > 1)
 		kbr_link_plan_cuts(link, cuts, correlation);
@@ -418,7 +401,7 @@ static void kbr_link_take_cuts(struct kbr_link *link, struct kbr_link_cuts *cuts
 	cuts->count = 0;
 }
 
-/* Returns false without memory: then it is cut by itself. */
+/* Add @part to the batch of truncations. Returns false without memory; the caller then truncates it separately. */
 static bool kbr_link_keep_cut(struct kbr_link_cuts *cuts, struct kbr_partition *part,
 			      const struct kbr_fetched_part *fetched)
 {
@@ -488,27 +471,29 @@ int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len)
 	link->in_flight--;
 	link->moved = ktime_get();
 	if (head.code) {
-		/* Of the session: begin a new one. All else is no answer to a broker. */
+		/* After a session error, start a new session. Return any other error. */
 		link->session = 0;
 		link->session_epoch = 0;
 		link->opening = false;
-		return head.code == 70 || head.code == 71 ? 0 : kbr_error_from_kafka(head.code);
+		if (head.code == KBR_KAFKA_FETCH_SESSION_ID_NOT_FOUND ||
+		    head.code == KBR_KAFKA_INVALID_FETCH_SESSION_EPOCH)
+			return 0;
+		return kbr_error_from_kafka(head.code);
 	}
 	if (link->opening) {
 		link->opening = false;
 		link->session = max(head.session, 0);
 		link->session_epoch = head.session > 0;
 	} else if (head.session != link->session) {
-		/* The leader has left it, or says what nobody asked: begin a new one. */
+		/* The leader has closed the session, or responded for a different session: start a new one. */
 		link->session = 0;
 		link->session_epoch = 0;
 	}
 	kbr_link_take_topics(link, &r, head.correlation);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_take_fetch);
 
-/* Is there something to be sent, or an answer to be awaited, before another Fetch may go out? */
+/* Must the next Fetch wait, either for unsent bytes or for an outstanding response? */
 static bool kbr_link_fetch_held(const struct kbr_link *link)
 {
 	if (link->out.len)
@@ -517,13 +502,13 @@ static bool kbr_link_fetch_held(const struct kbr_link *link)
 				   link->in_flight >= KBR_LINK_FETCHES_MAX);
 }
 
-/* Jiffies until a partition that waits may be fetched again, -1: none does. */
+/* Return the jiffies until a paused partition may be fetched again, or -1 if no timer is needed. */
 static long kbr_link_fetch_retry(struct kbr_link *link)
 {
 	struct kbr_link_part *lp;
 	long first = -1;
 
-	/* Before it is connected there is no use in it; and an answer has it looked at. */
+	/* No Fetch can be sent now, so no timer is needed: connecting or the next response runs the work. */
 	if (link->state != KBR_LINK_READY || kbr_link_fetch_held(link))
 		return -1;
 	mutex_lock(&link->lock);
@@ -533,23 +518,20 @@ static long kbr_link_fetch_retry(struct kbr_link *link)
 	return first;
 }
 
-/* A Fetch, if one is due. */
+/* Append a Fetch request if one is due. */
 static bool kbr_link_fetch(struct kbr_link *link)
 {
 	kbr_fetcher_spread(link);
 	if (!link->in_flight) {
 		clear_bit(KBR_LINK_NEWS, &link->flags);
-		/*
-		 * Before the look at the news: kbr_fetcher_synced() adds them first and sets the
-		 * bit afterwards.
-		 */
+		/* Clear the bit before reading link->news; kbr_fetcher_synced() writes in the opposite order. */
 		smp_mb__after_atomic();
 		return kbr_link_put_fetch(link, true);
 	}
 	if (kbr_link_fetch_held(link) || (!test_and_clear_bit(KBR_LINK_NEWS, &link->flags) &&
 					  kbr_link_fetch_retry(link)))
 		return false;
-	/* The one under way waits at the leader: this one has it answered. */
+	/* A Fetch is waiting at the leader for records. A second request makes the leader respond to the first. */
 	return kbr_link_put_fetch(link, false);
 }
 
@@ -584,4 +566,3 @@ const struct kbr_link_ops kbr_fetch_ops = {
 	.closed = kbr_link_fetch_closed,
 	.report = kbr_link_fetch_report,
 };
-KBR_EXPORT_IF_KUNIT(kbr_fetch_ops);

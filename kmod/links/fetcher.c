@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * The functions of struct kbr_fetcher_ops (control/fetcher_ops.h), with which the
- * folders below make the fetcher follow partitions and connect to other
- * brokers; see fetcher.h.
- */
+/* Implements struct kbr_fetcher_ops, through which lower layers follow partitions and reach peers; see fetcher.h. */
 #include <linux/init.h>
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "links/fetcher.h"
 #include "links/init.h"
 
-/* Without num.replica.fetchers, a leader gets at most so many links */
+/* The most fetch links per leader if num.replica.fetchers is not set */
 #define KBR_FETCH_LINKS_CHOSEN	4U
 
-/* Over making a fetcher and taking it from its broker; outer to kbr_fetcher.lock */
+/* Serialises creating a fetcher and detaching it from its broker; outer to kbr_fetcher.lock */
 static DEFINE_MUTEX(kbr_fetchers_lock);
 
 /* ---- links ---- */
@@ -44,8 +39,8 @@ static void kbr_link_follow(struct kbr_link *link, struct kbr_partition *part)
 }
 
 /*
- * The link for @part. The partitions of a topic, which are often busy together, take the links in
- * turn. The first of them takes the one that has the fewest, so a lone partition keeps its connection.
+ * Choose the link for @part. The partitions of a topic are often busy together, so they are assigned round-robin. A
+ * topic's first partition gets the least loaded link, so a lone partition keeps its connection.
  */
 static struct kbr_link *kbr_spread_pick(struct kbr_spread *spread, const struct kbr_partition *part)
 {
@@ -63,7 +58,7 @@ static struct kbr_link *kbr_spread_pick(struct kbr_spread *spread, const struct 
 	return spread->link[spread->turn];
 }
 
-/* Make the links that @first lacks of @count. */
+/* Create the missing fetch links to the leader of @first, up to @count. Returns false on failure. */
 static bool kbr_spread_grow(struct kbr_link *first, unsigned int count)
 {
 	struct kbr_fetcher *fetcher = first->fetcher;
@@ -86,7 +81,7 @@ static bool kbr_spread_grow(struct kbr_link *first, unsigned int count)
 	return i == count;
 }
 
-/* Deal all partitions out to @count links, in turn. */
+/* Redistribute all partitions over @count links, round-robin. */
 static void kbr_spread_deal(struct kbr_spread *spread, unsigned int count)
 {
 	unsigned int had[KBR_FETCH_LINKS_MAX] = {}, links = spread->count, turn = 0, i;
@@ -98,7 +93,7 @@ static void kbr_spread_deal(struct kbr_spread *spread, unsigned int count)
 	WRITE_ONCE(spread->count, count);
 	for (i = 0; i < links; i++) {
 		link = spread->link[i];
-		/* Those that it was given meanwhile are at the end of its list. */
+		/* Move only the link's original partitions; newly assigned partitions are at the end of its list. */
 		while (had[i]--) {
 			mutex_lock(&link->lock);
 			part = list_first_entry(&link->parts, struct kbr_link_part, node)->part;
@@ -107,13 +102,13 @@ static void kbr_spread_deal(struct kbr_spread *spread, unsigned int count)
 			kbr_link_follow(spread->link[turn++ % count], part);
 			cond_resched();
 		}
-		/* A new session makes the leader drop those of the links that are no longer used. */
+		/* A new session makes the leader drop the sessions of links that are no longer used. */
 		set_bit(KBR_LINK_RESET, &link->flags);
 		kbr_link_kick(link);
 	}
 }
 
-/* By default all leaders together get a link for each processor. */
+/* Return the number of fetch links for this leader. By default, all leaders together get one link per CPU. */
 static unsigned int kbr_spread_wanted(const struct kbr_link *link)
 {
 	struct kbr_broker *broker = link->fetcher->broker;
@@ -136,7 +131,6 @@ void kbr_fetcher_spread(struct kbr_link *link)
 		kbr_spread_deal(spread, count);
 	mutex_unlock(&link->fetcher->spread_lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetcher_spread);
 
 /* ---- fetchers ---- */
 
@@ -173,7 +167,7 @@ static struct kbr_fetcher *kbr_fetcher_create(struct kbr_broker *broker)
 	return fetcher;
 }
 
-/* The one of @broker with a reference, @make: made if there was none; NULL: none, or it stops. */
+/* Get a reference on the broker's fetcher, creating it if @make. Returns NULL if there is none or it has stopped. */
 static struct kbr_fetcher *kbr_fetcher_get(struct kbr_broker *broker, bool make)
 {
 	struct kbr_fetcher *fetcher;
@@ -203,8 +197,8 @@ static void kbr_fetcher_unfollow(struct kbr_partition *part)
 	if (!fetcher)
 		return;
 	/*
-	 * Links stay until the stop, which is an operation, too. Their locks are held over a
-	 * disk, and the end of a namespace waits for the fetcher's.
+	 * @link stays valid: links are freed only by the broker's stop, which is serialised with this operation.
+	 * Avoid fetcher->lock: a link's lock is held during disk I/O, and namespace exit waits for fetcher->lock.
 	 */
 	mutex_lock(&fetcher->spread_lock);
 	lp = rcu_dereference_protected(part->replicas->fetched, lockdep_is_held(&fetcher->spread_lock));
@@ -255,7 +249,7 @@ static void kbr_fetcher_follow(struct kbr_partition *part, s32 leader)
 	kbr_fetcher_put(fetcher);
 }
 
-/* There is something for @ops to do at @peer. Without memory for it the next time tries again. */
+/* Wake the link of kind @ops to @peer, and create it if necessary. After -ENOMEM, the next wake-up creates it. */
 static void kbr_fetcher_use(struct kbr_broker *broker, const struct kbr_link_ops *ops, s32 peer)
 {
 	struct kbr_fetcher *fetcher = kbr_fetcher_get(broker, true);
@@ -308,7 +302,7 @@ static void kbr_fetcher_peer_changed(struct kbr_broker *broker, s32 id)
 	list_for_each_entry(link, &fetcher->links, node) {
 		if (link->peer != id && broker->id != id)
 			continue;
-		set_bit(KBR_LINK_ANEW, &link->flags);
+		set_bit(KBR_LINK_RECONNECT, &link->flags);
 		kbr_link_kick(link);
 	}
 	mutex_unlock(&fetcher->lock);
@@ -336,14 +330,14 @@ unwanted:
 	return kbr_refuse(why, -ENOENT, 0, "the broker does not wait for connection %llu", id);
 }
 
-/* Any context but interrupts. */
+/* Have the next Fetch tell the leader up to which offset @part is now on disk. Not from interrupt context. */
 static void kbr_fetcher_synced(struct kbr_partition *part)
 {
 	struct kbr_fetcher *fetcher;
 	struct kbr_link_part *lp;
 
 	rcu_read_lock();
-	/* While there is a fetcher, the stop has not come to its links. */
+	/* While the fetcher is published, kbr_fetcher_stop() has not begun to free its links. */
 	fetcher = rcu_dereference(part->topic->broker->fetcher);
 	lp = IS_ERR_OR_NULL(fetcher) ? NULL : rcu_dereference(part->replicas->fetched);
 	if (lp) {
@@ -365,12 +359,12 @@ static void kbr_fetcher_kill(struct kbr_fetcher *fetcher)
 	mutex_unlock(&fetcher->lock);
 }
 
-/* No socket is left after it, and none is made. The one that there is with a reference, or NULL. */
+/* Close all sockets and forbid new ones. Returns the broker's fetcher with a reference, or NULL. */
 static struct kbr_fetcher *kbr_fetcher_retire(struct kbr_broker *broker)
 {
 	struct kbr_fetcher *fetcher;
 
-	/* Who is on the way here makes none any more: its sockets would outlive the namespace. */
+	/* Keep a racing caller from creating a fetcher now, because its sockets would outlive the namespace. */
 	mutex_lock(&kbr_fetchers_lock);
 	if (!rcu_access_pointer(broker->fetcher))
 		rcu_assign_pointer(broker->fetcher, ERR_PTR(-ESHUTDOWN));
@@ -390,11 +384,10 @@ static void kbr_fetcher_abort(struct kbr_broker *broker)
 }
 
 /*
- * Kill: no link is added or connects -> unpublish, not sooner, since the
- * namespace may end meanwhile and waits for the sockets -> wait for who kicks
- * without a lock, and for a link that spreads partitions -> free the links, which
- * waits for their works, the first link of a leader last. What may still run afterwards:
- * a hook with a reference, which finds no link.
+ * The order matters. First kill the fetcher, so that no link is added or connects. Only then unpublish it, because
+ * a namespace that exits meanwhile must still find the sockets. Next wait for lockless callers and for a link that
+ * is redistributing partitions. Finally free the links, which waits for their work, with each leader's first link
+ * last. An operation that holds a reference may still run afterwards, but finds no link.
  */
 static void kbr_fetcher_stop(struct kbr_broker *broker)
 {
@@ -416,7 +409,7 @@ static void kbr_fetcher_stop(struct kbr_broker *broker)
 	list_for_each_entry_safe_reverse(link, next, &links, node)
 		kbr_link_free(link);
 	destroy_workqueue(fetcher->wq);
-	/* Ours, and the broker's. */
+	/* Drop this function's reference and the broker's. */
 	kbr_fetcher_put(fetcher);
 	kbr_fetcher_put(fetcher);
 }

@@ -1,21 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The fetcher of a broker: its connections, called links, to the other brokers
- * of the cluster.
+ * The fetcher of a broker: its connections, called links, to the other brokers of the cluster.
  *
- * The partitions that this broker follows at another one are spread over a few links,
- * each with its own fetch session. Device writes, device reads, messages about device
- * groups, quick and slow calls, transaction markers and questions about transactions each have a
- * link of their own, since responses come in order and the response to a Fetch may
- * take long.
+ * The partitions that this broker follows at one leader are spread over a few links, each with its own fetch
+ * session. Device writes, device reads, device group messages, quick calls, slow calls, transaction markers and
+ * transaction queries each have their own link, since responses arrive in order and a Fetch response may take long.
  *
- * Lifetime: the fetcher is created when its broker first follows a partition
- * or has something to send, a link when there is something for its peer; all
- * end with kbr_fetcher_stop(). A partition belongs to at most one link, from
+ * Lifetime: the fetcher is created when its broker first follows a partition or has a request to send, and a link
+ * when it is first needed; kbr_fetcher_stop() frees them all. A partition belongs to at most one link, from
  * follow() to unfollow(), or until the number of links changes. Code that appends fetched records holds the link's
  * lock while it uses the partition.
  *
- * M1 and M5 are assumptions of tests/model/replication.pml.
+ * H1 and H5 are assumptions of tests/model/replication.pml.
  */
 #ifndef _KBR_LINKS_FETCHER_H
 #define _KBR_LINKS_FETCHER_H
@@ -38,25 +34,25 @@
 #include "codec/auth/peer_auth.h"
 #include "codec/wire.h"
 #include "devgroups/devgroup_cluster.h"
-#include "forward/forward.h"
+#include "remote/forward.h"
 
-/* Requests that are sent before the first is answered: one waits for records, one tells of a sync */
+/* Fetches in flight per link: the first waits for records, and a second can report the follower's fsync meanwhile */
 #define KBR_LINK_FETCHES_MAX	2
-/* API keys whose versions a link knows */
+/* A link records the peer's supported versions for API keys below this number */
 #define KBR_LINK_KEYS		48
-/* A frame before the leader has proved to be one, bytes */
+/* Size limit for a response before the peer has authenticated, bytes */
 #define KBR_LINK_GREETING_MAX	4096
 
 /**
  * struct kbr_fetcher - the links of one broker
- * @ref: the broker holds one until the stop, each call of a hook one
- * @rcu: it is freed by
- * @broker: no reference: kbr_fetcher_stop() comes before it ends
- * @wq: works of the links
- * @spread_lock: which link has which partition, and kbr_link.spread; outer to @lock and the links' locks
- * @lock: @links while one is added, @dead; outer to the links' locks
- * @links: one of each kind a peer, and further ones that fetch; they stay until the stop (RCU)
- * @dead: nothing is followed any more (READ_ONCE; written under @lock)
+ * @ref: held by the broker until it stops, and by each running kbr_fetcher_ops function
+ * @rcu: for kfree_rcu()
+ * @broker: the owner; no reference is held, since kbr_fetcher_stop() runs before the broker is freed
+ * @wq: runs the links' work items
+ * @spread_lock: guards the assignment of partitions to links, and kbr_link.spread; outer to @lock and the links' locks
+ * @lock: guards additions to @links, and @dead; outer to the links' locks
+ * @links: one link of each kind per peer, plus additional fetch links; freed only at the stop (RCU)
+ * @dead: the fetcher is stopping, and no link may be added or used (READ_ONCE; written under @lock)
  */
 struct kbr_fetcher {
 	struct kref ref;
@@ -69,30 +65,30 @@ struct kbr_fetcher {
 	bool dead;
 };
 
-/* How soon it is tried again after the first failure, ms; doubled up to replica.fetch.backoff.ms */
+/* Delay before the first retry, ms; it doubles with each failure, up to replica.fetch.backoff.ms */
 #define KBR_LINK_RETRY_MS	20
 
 /**
- * struct kbr_link_part - one partition that is followed
+ * struct kbr_link_part - a partition that a link fetches
  *
- * kbr_replicas.fetched points to it. All without another word belongs to the link's @lock.
+ * kbr_replicas.fetched points to this struct. kbr_link.lock guards the members, unless stated otherwise.
  *
  * @node: in kbr_link.parts
- * @news: in kbr_link.news, or empty (kbr_link.news_lock)
- * @removed: it is not followed any more (kbr_link.news_lock)
+ * @news: in kbr_link.news while the next Fetch must check the partition for changes, or empty (kbr_link.news_lock)
+ * @removed: the partition is no longer followed (kbr_link.news_lock)
  * @waiting: in kbr_link.waiting while @backoff.waits, or empty
- * @rcu: it is freed by
- * @link: its link
- * @part: no reference: unfollow() comes before it ends
- * @in_session: the leader knows it
- * @offset: fetch offset that was told last
- * @synced: synced end that was told last
- * @cleaned: up to where its log is compacted, as told last
- * @epoch: leader epoch that was told last
- * @partition_epoch: partition epoch that was told last
- * @since: correlation id of the Fetch since which @offset has never gone back: what
- *	answers an older one is of a log that was cut meanwhile
- * @backoff: when it may be fetched again, after the leader refused it or while it is throttled
+ * @rcu: for kfree_rcu()
+ * @link: the link that fetches the partition
+ * @part: the partition; no reference is held, since unfollow() runs before it is freed
+ * @in_session: the partition is in the leader's fetch session
+ * @offset: fetch offset last sent to the leader
+ * @synced: offset up to which the log is on disk, as last sent to the leader
+ * @cleaned: offset up to which the log is compacted, as last sent to the leader
+ * @epoch: leader epoch last sent to the leader
+ * @partition_epoch: partition epoch last sent to the leader
+ * @since: correlation id of the Fetch since which @offset has never decreased; responses to older requests describe
+ *	the log before a truncation, and are ignored
+ * @backoff: when the partition may be fetched again, after an error or while it is throttled
  */
 struct kbr_link_part {
 	struct list_head node;
@@ -116,21 +112,18 @@ struct kbr_call;
 struct kbr_link;
 
 /**
- * struct kbr_link_ops - what a link is for
- * @what: what it does, for the log: "<broker>: <what> broker <id>"
- * @versions: ask which versions of Kafka's requests the peer serves
- * @waits: does something wait to be sent to @peer? An idle connection is kept, a broken one
- *	replaced only then.
- * @wanted: instead of @waits: is a connection needed, or worth keeping?
- * @put: append the next request to link->out, if one is due; true: there is one
- * @take: the frame of an answer; may change it. 0; -EPROTO it is not the answer to
- *	what was asked
- * @next_retry: jiffies until something that waits may be sent, or -1; NULL: the link is woken
- *	when there is something
- * @closed: the connection is gone, nothing is answered any more
- * @report: tell the peer's state (kbr_cluster_peer_report()); NULL: another link does
+ * struct kbr_link_ops - the callbacks that define a kind of link
+ * @what: the link's activity, for the kernel log: "<broker>: <what> broker <id>"
+ * @versions: send ApiVersions after connecting, for kbr_link_speaks()
+ * @waits: are requests pending for @peer? Only then is a broken connection reopened; an idle one stays open.
+ * @wanted: used instead of @waits: should a connection be opened, or kept open?
+ * @put: append the next request to link->out, if one is due; returns true if it appended one
+ * @take: handle a response frame, which it may modify; returns 0, or -EPROTO if the response does not match the request
+ * @next_retry: jiffies until a delayed request may be sent, or -1; NULL if kbr_link_kick() is called for every request
+ * @closed: the connection has closed, so requests in flight will get no response
+ * @report: publish the peer's state with kbr_cluster_peer_report(); NULL if another link does that
  *
- * Context: its work.
+ * Context: the link's work.
  */
 struct kbr_link_ops {
 	const char *what;
@@ -148,19 +141,19 @@ enum kbr_link_state {
 	KBR_LINK_IDLE,		/* no connection */
 	KBR_LINK_CONNECTING,
 	KBR_LINK_HANDSHAKE,	/* SaslHandshake sent */
-	KBR_LINK_HELLO,		/* hello sent */
-	KBR_LINK_PROVING,	/* mac sent */
-	KBR_LINK_ASKING,	/* it has proved all; the answer to ApiVersions is due */
+	KBR_LINK_HELLO,		/* SaslAuthenticate with the client's hello sent */
+	KBR_LINK_PROVING,	/* SaslAuthenticate with the client's MAC sent */
+	KBR_LINK_ASKING,	/* authenticated; waiting for the ApiVersions response */
 	KBR_LINK_READY,
 };
 
 /**
  * struct kbr_spread - the links that fetch from one leader (kbr_fetcher.spread_lock)
- * @count: those of @link that get partitions (READ_ONCE elsewhere)
- * @link: by their numbers; NULL: it was never needed
- * @topic: of the partition that was followed last; only compared
- * @index: of that partition
- * @turn: number of the link that got it
+ * @count: number of entries in @link that are assigned partitions (READ_ONCE elsewhere)
+ * @link: indexed by kbr_link.number; NULL if that link was never needed
+ * @topic: topic of the partition that was assigned last; only compared, never dereferenced
+ * @index: index of that partition
+ * @turn: number of the link that got that partition
  */
 struct kbr_spread {
 	u8 count;
@@ -171,71 +164,70 @@ struct kbr_spread {
 };
 
 /* kbr_link.flags */
-#define KBR_LINK_NEWS	0	/* something may be worth telling the leader */
-#define KBR_LINK_RESET	1	/* the leader's session knows many partitions that are followed no more */
-#define KBR_LINK_ANEW	2	/* the peer, or what is known of it, has changed: connect anew */
+#define KBR_LINK_NEWS	0	/* a partition has changed, so a Fetch may be due */
+#define KBR_LINK_RESET	1	/* start a new fetch session, to drop partitions that are no longer followed */
+#define KBR_LINK_RECONNECT	2	/* the peer's or this broker's registration has changed: reconnect */
 
 /**
- * struct kbr_link - the way to one leader
+ * struct kbr_link - one connection to another broker
  *
- * All without another word belongs to @work, which runs once at a time.
+ * Unless stated otherwise, only @work accesses the members, and it never runs concurrently with itself.
  *
  * @node: in kbr_fetcher.links
- * @fetcher: its fetcher
- * @ops: what it is for
- * @peer: node.id of the leader
- * @first: link number 0 of those that fetch from @peer; itself for all other kinds; never changes
- * @spread: in @first: all of them
- * @number: its place among them; never changes
- * @allowed: how many of them the peer takes, as it said when this one connected
- * @work: does everything
+ * @fetcher: the fetcher that owns the link
+ * @ops: the kind of link
+ * @peer: node.id of the other broker
+ * @first: fetch link number 0 for @peer; the link itself for all other kinds; never changes
+ * @spread: all fetch links for @peer; valid only in @first
+ * @number: index in @first->spread; never changes
+ * @allowed: number of fetch links that the peer accepts, as it announced during authentication
+ * @work: runs the state machine: connects, sends and receives
  * @flags: KBR_LINK_* bits
- * @lock: @parts, @waiting and @gone, and held while a partition of them is touched
+ * @lock: guards @parts, @waiting and @gone; also held while the link uses one of its partitions
  * @parts: followed partitions
- * @count: of them (READ_ONCE elsewhere)
- * @listed: those that the leader's session has
- * @waiting: those that may not be fetched now
- * @gone: partitions that the leader is to take out of its session
- * @gone_count: of them
- * @news_lock: @news; nothing is taken inside
- * @news: partitions of which the next Fetch may have to tell
- * @sock_lock: over each call of the socket, and over @closed; nothing is taken
- *	inside but the socket's locks
+ * @count: number of entries in @parts (READ_ONCE elsewhere)
+ * @listed: number of partitions in the leader's fetch session
+ * @waiting: partitions that are backing off or throttled
+ * @gone: partitions that the next Fetch removes from the leader's session
+ * @gone_count: number of entries in @gone
+ * @news_lock: guards @news; innermost
+ * @news: partitions that may have changed, which the next Fetch checks
+ * @sock_lock: held for each socket call, and guards @closed; only the socket's own locks nest inside
  * @sock: the socket; NULL: none (@sock_lock)
- * @closed: no socket is made any more (@sock_lock)
- * @wish: id under which the daemon is asked for an encrypted socket; 0: it is not, or has
- *	answered (READ_ONCE; written under @sock_lock)
- * @tls: this connection is the daemon's; changes only while there is no socket
- * @plain_next: the daemon could not connect: try once without it, if that is allowed
- * @data_ready: the socket's own callback
- * @state_change: likewise
- * @write_space: likewise
+ * @closed: the link is shut down and must not create another socket (@sock_lock)
+ * @wish: id of the pending request to the user-space daemon for a TLS socket, or 0 (READ_ONCE; written under
+ *	@sock_lock)
+ * @tls: the connection uses a TLS socket from the daemon; changes only while there is no socket
+ * @plain_next: the TLS connection failed, so try plaintext once, if that is allowed
+ * @data_ready: the socket's original sk_data_ready
+ * @state_change: the socket's original sk_state_change
+ * @write_space: the socket's original sk_write_space
  * @state: enum kbr_link_state
- * @proof: what both have said
- * @epoch: broker epoch of ours that was proved
+ * @proof: the ids, epochs and nonces that both sides exchanged for authentication
+ * @epoch: this broker's epoch, with which the connection authenticated
  * @newest: newest version that the peer serves, by API key
  * @out: requests that are being sent
  * @sent: bytes of @out that were sent
- * @correlation: of the last request
+ * @correlation: correlation id of the last request
  * @in_flight: requests that are not answered yet
- * @head: size of the next frame, as far as it came
- * @head_len: bytes of @head
- * @frame: what came of the frame under way, or NULL
- * @frame_len: its length
+ * @head: size prefix of the next frame, possibly incomplete
+ * @head_len: bytes of @head received
+ * @frame: buffer for the frame being received, or NULL
+ * @frame_len: the frame's total length
  * @frame_room: bytes allocated
- * @frame_got: bytes that came
+ * @frame_got: bytes received
  * @session: id of the fetch session, 0 none
- * @session_epoch: that the next Fetch has; 0: it lists all partitions
- * @opening: the Fetch in flight lists all partitions, its answer has the session
- * @looked: when some of @parts were last looked at without news, ms (kbr_clock_mono_ms())
- * @moved: when something was last sent or came (ktime_get())
- * @backoff: when it may be connected again
- * @stats: what netlink is told
- * @route: forwards: what is on its way
- * @update: device groups: what was said last and is not answered, or NULL
- * @asked: reads: &struct kbr_remote_request that are not answered, oldest first
- * @call: calls: the one under way, with a reference, or NULL
- * @msgs: transactions: &struct kbr_txn_msg that are not answered
+ * @session_epoch: session epoch for the next Fetch; 0 makes it a full Fetch, which lists all partitions
+ * @opening: a full Fetch is in flight, whose response will carry the session id
+ * @looked: time of the last periodic check of @parts, ms (kbr_clock_mono_ms())
+ * @moved: time of the last progress on the connection, for timeouts (ktime_get())
+ * @backoff: when the link may reconnect
+ * @stats: statistics for netlink
+ * @route: on a link that forwards device writes: the batches in flight
+ * @update: on a link for consumer groups of /dev readers: the message in flight, or NULL
+ * @asked: on a link for device reads: the &struct kbr_remote_request in flight, oldest first
+ * @call: on a link for calls (remote/call.h): the call in flight, with a reference, or NULL
+ * @msgs: on a link for transaction markers or queries: the &struct kbr_txn_msg in flight
  */
 struct kbr_link {
 	struct list_head node;
@@ -295,59 +287,59 @@ struct kbr_link {
 };
 
 /* fetcher.c */
-/** kbr_fetcher_spread() - give the leader of @link as many links as it should have now; from the link's work */
+/** kbr_fetcher_spread() - adjust the number of fetch links to the leader of @link; called from the link's work */
 void kbr_fetcher_spread(struct kbr_link *link);
 
 /* link.c */
 /** kbr_link_create() - a link to @peer without a connection; NULL on -ENOMEM */
 struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_link_ops *ops,
 				 s32 peer);
-/** kbr_link_kick() - have its work look what there is to do; any context */
+/** kbr_link_kick() - run the link's work as soon as possible; any context */
 void kbr_link_kick(struct kbr_link *link);
-/** kbr_link_take_socket() - the daemon's answer to wish @id, NULL: it cannot connect; false: too late */
+/** kbr_link_take_socket() - take the daemon's socket (NULL if it failed) for request @id; false if @id is stale */
 bool kbr_link_take_socket(struct kbr_link *link, u64 id, struct socket *sock);
-/** kbr_link_abort() - close its socket now and for good; waits for nothing else */
+/** kbr_link_abort() - close the link's socket and forbid new ones, without waiting for the link's work */
 void kbr_link_abort(struct kbr_link *link);
-/** kbr_link_free() - end and free it; may sleep */
+/** kbr_link_free() - close and free @link; may sleep */
 void kbr_link_free(struct kbr_link *link);
 
 /* link_part.c */
-/** kbr_link_add() - fetch @part from now on; no other link does */
+/** kbr_link_add() - start fetching @part, which must not belong to any link */
 struct kbr_link_part *kbr_link_add(struct kbr_link *link, struct kbr_partition *part);
-/** kbr_link_remove() - after it returns the link does not touch @part; nothing if it is not in it */
+/** kbr_link_remove() - stop fetching @part, if @link has it; afterwards the link no longer touches @part */
 void kbr_link_remove(struct kbr_link *link, struct kbr_partition *part);
-/** kbr_link_remove_all() - the link ends */
+/** kbr_link_remove_all() - remove all partitions from a link that is being freed */
 void kbr_link_remove_all(struct kbr_link *link);
 /** kbr_link_find_locked() - the entry of @part, or NULL; with link->lock */
 struct kbr_link_part *kbr_link_find_locked(struct kbr_link *link, const struct kbr_partition *part);
-/** kbr_link_part_news() - the next Fetch looks at @lp; any context but interrupts */
+/** kbr_link_part_news() - have the next Fetch check @lp for changes; not from interrupt context */
 void kbr_link_part_news(struct kbr_link_part *lp);
-/** kbr_link_take_news() - one of those partitions, which is none of them any more; or NULL */
+/** kbr_link_take_news() - dequeue the next partition that may have changed since the last Fetch, or return NULL */
 struct kbr_link_part *kbr_link_take_news(struct kbr_link *link);
-/** kbr_link_part_wait() - fetch @lp no more for @ms, and let the leader forget it */
+/** kbr_link_part_wait() - pause fetching @lp for @ms, and remove it from the leader's session */
 void kbr_link_part_wait(struct kbr_link_part *lp, unsigned int ms);
-/** kbr_link_wake_parts() - partitions whose wait is over are news */
+/** kbr_link_wake_parts() - have the next Fetch check the partitions whose backoff or throttling has ended */
 void kbr_link_wake_parts(struct kbr_link *link);
-/** kbr_link_put_forgotten() - append the partitions that the leader is to take out of its session */
+/** kbr_link_put_forgotten() - encode link->gone as the Fetch request's forgotten topics, and empty the list */
 void kbr_link_put_forgotten(struct kbr_link *link);
-/** kbr_link_keep_gone() - @part is listed again: it is not among them */
+/** kbr_link_keep_gone() - take @part off the partitions to drop from the fetch session, as a Fetch lists it again */
 void kbr_link_keep_gone(struct kbr_link *link, const struct kbr_partition *part);
-/** kbr_link_drop_gone() - the leader's session ends, and with it what it was to forget */
+/** kbr_link_drop_gone() - free the list of partitions to drop from the fetch session, because the session ends */
 void kbr_link_drop_gone(struct kbr_link *link);
 
 /* fetch.c */
 /**
  * kbr_link_put_fetch() - append the next Fetch to link->out
- * @always: though there is nothing to tell
+ * @always: send a Fetch even if no partition has changed
  *
- * Return: true: there is one.
+ * Return: true if a request was appended.
  */
 bool kbr_link_put_fetch(struct kbr_link *link, bool always);
 /**
- * kbr_link_take_fetch() - an answer: append what came, truncate what diverges
- * @buf: the frame behind its size; changed in place
+ * kbr_link_take_fetch() - handle a Fetch response: append its records, and truncate logs that diverge
+ * @buf: the frame after its size prefix; modified in place
  *
- * Return: 0; -EPROTO it is not the answer to what was asked.
+ * Return: 0; -EPROTO if the response does not match the request; or the response's top-level error.
  */
 int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len);
 extern const struct kbr_link_ops kbr_fetch_ops;
@@ -372,12 +364,12 @@ extern const struct kbr_link_ops kbr_txn_question_ops;
 /* greet.c */
 /** kbr_link_greet() - append the first request of a connection to link->out; 0 or -errno */
 int kbr_link_greet(struct kbr_link *link);
-/** kbr_link_take_greeting() - the answer to what was said last: say the next; 0 or -errno */
+/** kbr_link_take_greeting() - handle a response during authentication, and send the next request; 0 or -errno */
 int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len);
-/** kbr_link_begin_request() - head of a request; its end is kbr_link_end_request() with what this returned */
+/** kbr_link_begin_request() - append a request header; pass the returned position to kbr_link_end_request() */
 size_t kbr_link_begin_request(struct kbr_link *link, s16 key, s16 version);
 void kbr_link_end_request(struct kbr_link *link, size_t at);
-/** kbr_link_speaks() - does the peer serve @version of @key? For links that ask (kbr_link_ops.versions) */
+/** kbr_link_speaks() - true if the peer serves @version of API @key; needs kbr_link_ops.versions */
 bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version);
 
 #endif /* _KBR_LINKS_FETCHER_H */

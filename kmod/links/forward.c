@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Forwards device writes to their leader: one Produce request for each batch,
- * several in flight, answered in order. forward/forward.c decides when a batch
- * is sent and handles the result.
+ * Forwards device writes to their leader: one Produce request for each batch, several in flight, answered in order.
+ * remote/forward.c decides when a batch is sent and handles the result.
  */
-#include <linux/string.h>
-
 #include "base/error.h"
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
-/* The first that has room for the topic's id; and what brokers before it serve */
+/* Version 9 is the first with tagged fields, which carry the topic id. Older brokers serve only version 8. */
 #define KBR_PRODUCE_VERSION	9
 #define KBR_PRODUCE_VERSION_OLD	8
-/* What the buffer of requests keeps when all of them are sent, bytes */
+/* A send buffer that has grown beyond this size is freed once it is empty, bytes */
 #define KBR_FORWARD_OUT_KEEP	(2u << 20)
 
 static s16 kbr_link_produce_version(const struct kbr_link *link)
@@ -60,10 +56,10 @@ static bool kbr_link_put_produce(struct kbr_link *link)
 }
 
 /**
- * struct kbr_link_produced - what a leader says of one batch
- * @err: as errno
- * @base_offset: of its first record
- * @log_append_time: that it set, or -1
+ * struct kbr_link_produced - the leader's Produce response for one batch
+ * @err: the result, as a negative errno or 0
+ * @base_offset: offset of the batch's first record
+ * @log_append_time: the timestamp that the leader assigned, or -1
  */
 struct kbr_link_produced {
 	int err;
@@ -71,7 +67,7 @@ struct kbr_link_produced {
 	s64 log_append_time;
 };
 
-/* The one partition of an answer that was checked. False: it has none. */
+/* Decode a validated Produce response. Returns false unless it has exactly one partition. */
 static bool kbr_link_get_produced(struct kbr_wire_reader *r, struct kbr_link_produced *produced)
 {
 	if (kbr_get_count(r) != 1)
@@ -111,7 +107,7 @@ static int kbr_link_take_produce(struct kbr_link *link, void *buf, size_t len)
 
 static long kbr_link_forward_retry(struct kbr_link *link)
 {
-	/* Before it is connected there is no use in trying sooner. */
+	/* No batch can be sent before the link is connected, so no retry timer is needed. */
 	if (link->state != KBR_LINK_READY)
 		return -1;
 	return kbr_forward_next_retry(link->fetcher->broker, link->peer);
@@ -131,4 +127,3 @@ const struct kbr_link_ops kbr_forward_ops = {
 	.next_retry = kbr_link_forward_retry,
 	.closed = kbr_link_forward_closed,
 };
-KBR_EXPORT_IF_KUNIT(kbr_forward_ops);

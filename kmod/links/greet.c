@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The first messages of a link: both brokers prove that they know the
- * cluster's secret (codec/auth/peer_auth.h). Until then nothing that the other side
- * sends is treated as a leader's response.
+ * The first messages of a link: both brokers prove that they know the cluster's secret (codec/auth/peer_auth.h). Until
+ * then nothing that the other side sends is treated as a leader's response.
  */
 #include <linux/random.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/expiry.h"
 #include "codec/proto/proto.h"
 #include "kbr_unaligned.h"
@@ -42,7 +40,7 @@ void kbr_link_end_request(struct kbr_link *link, size_t at)
 
 bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version)
 {
-	/* Callers know from the cluster's level whether the peer has a request at all. */
+	/* Version 0 always passes: callers know from the cluster's feature level whether the peer has the API. */
 	return !version || (key < KBR_LINK_KEYS && link->newest[key] >= version);
 }
 
@@ -82,7 +80,7 @@ int kbr_link_greet(struct kbr_link *link)
 	return link->out.err;
 }
 
-/* The leader has chosen our mechanism. */
+/* Handle the SaslHandshake response: if the peer accepts the mechanism, send the hello. */
 static int kbr_link_say_hello(struct kbr_link *link, struct kbr_wire_reader *r)
 {
 	u8 hello[KBR_PROOF_HELLO_SIZE];
@@ -94,7 +92,7 @@ static int kbr_link_say_hello(struct kbr_link *link, struct kbr_wire_reader *r)
 	return kbr_link_say(link, hello, sizeof(hello));
 }
 
-/* It says who it is, and has proved it: now we do. */
+/* Verify the peer's identity and MAC, and then send this broker's MAC. */
 static int kbr_link_prove(struct kbr_link *link, const struct kbr_str *bytes)
 {
 	u8 mac[KBR_PROOF_MAC_SIZE], claimed[KBR_PROOF_MAC_SIZE];
@@ -113,7 +111,7 @@ static int kbr_link_prove(struct kbr_link *link, const struct kbr_str *bytes)
 	link->state = KBR_LINK_PROVING;
 	err = kbr_link_say(link, mac, sizeof(mac));
 	if (!err && link->ops->versions) {
-		/* Sent along: it takes no time of its own. */
+		/* Pipeline ApiVersions behind the MAC, which saves a round trip. */
 		size_t at = kbr_link_begin_request(link, KBR_API_API_VERSIONS, 0);
 
 		kbr_link_end_request(link, at);
@@ -132,7 +130,7 @@ static int kbr_link_take_versions(struct kbr_link *link, struct kbr_wire_reader 
 	memset(link->newest, 0, sizeof(link->newest));
 	for (count = kbr_get_count(r); count > 0; count--) {
 		key = kbr_get_s16(r);
-		kbr_get_s16(r);		/* oldest */
+		kbr_get_s16(r);		/* oldest version */
 		if (key >= 0 && key < KBR_LINK_KEYS)
 			link->newest[key] = kbr_get_s16(r);
 		else
@@ -166,9 +164,8 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
 		return kbr_link_prove(link, &bytes);
 	if (bytes.len >= (int)sizeof(__be64))
 		kbr_expiry_hear(link->fetcher->broker, get_unaligned_be64(bytes.at));
-	/* An older leader has one fetch session for each follower, which two links would take from each other. */
+	/* The next byte is the number of fetch connections that the peer accepts. An older peer omits it: use 1. */
 	link->allowed = bytes.len > (int)sizeof(__be64) ? bytes.at[sizeof(__be64)] : 1;
 	link->state = link->ops->versions ? KBR_LINK_ASKING : KBR_LINK_READY;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_take_greeting);

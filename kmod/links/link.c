@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * A connection to another broker: a state machine that is driven by one work
- * item, like the server's connections. The callbacks of the socket and the
- * other parts of the broker only queue the work. The work connects,
- * authenticates, sends requests and reads responses; it never sleeps for the
- * other broker. The kbr_link_ops of a link decide what it requests.
+ * A connection to another broker: a state machine that is driven by one work item, like the server's connections. The
+ * callbacks of the socket and the other parts of the broker only queue the work. The work connects, authenticates,
+ * sends requests and reads responses; it never sleeps for the other broker. The kbr_link_ops of a link decide what it
+ * requests.
  *
- * States: IDLE, CONNECTING, HANDSHAKE, HELLO, PROVING, READY. An error closes
- * the socket; the link connects again after a delay that grows with each
- * failure in a row.
+ * States: IDLE, CONNECTING, HANDSHAKE, HELLO, PROVING, READY. An error closes the socket; the link connects again after
+ * a delay that grows with each failure in a row.
  *
- * With TLS the link does not connect itself. While it is CONNECTING, the
- * cluster's daemon connects to the daemon of the other node, and both hand the
- * encrypted socket to their kernels. The rest is the same.
+ * With TLS the link does not connect itself. While it is CONNECTING, the cluster's daemon connects to the daemon of the
+ * other node, and both hand the encrypted socket to their kernels. The rest is the same.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -28,26 +25,25 @@
 
 #include "base/clock.h"
 #include "base/ktls.h"
-#include "base/kunit.h"
 #include "control/event.h"
 #include "control/fetcher_ops.h"
 #include "kbr_socket.h"
 #include "links/fetcher.h"
 
-/* How long a leader may take to accept a connection and to prove what it is, ms */
+/* How long the peer may take to accept a connection and to authenticate, ms */
 #define KBR_LINK_GREET_MS	3000
-/* A connection is given up when no answer came so long after it was due, ms */
+/* A connection is closed when a response is overdue by this long, ms */
 #define KBR_LINK_STALL_MS	10000
-/* Or when for so long nothing that was sent was acknowledged: the path is cut, ms */
+/* TCP user timeout: a connection is closed when sent data stays unacknowledged for this long, ms */
 #define KBR_LINK_SILENCE_MS	3000
-/* Requests: a Fetch of all partitions, a Produce of the largest batch; bytes */
+/* Size limit for the send buffer; it fits a Fetch of all partitions, or a Produce of the largest batch */
 #define KBR_LINK_OUT_MAX	(KBR_BATCH_BYTES_MAX + (1u << 20))
-/* What an answer holds beside records, bytes */
+/* Allowance for the parts of a response that are not records, bytes */
 #define KBR_LINK_ANSWER_MAX	(16u << 20)
-/* First allocation for a frame, and by how much it grows once that is full */
+/* The initial size of a receive buffer, and the factor by which it grows when full */
 #define KBR_LINK_FRAME_FIRST	4096
 #define KBR_LINK_FRAME_GROWTH	16
-/* Steps of one run of the work */
+/* State machine steps per run of the work, before it yields */
 #define KBR_LINK_TURNS		64
 
 /* ---- wake-ups ---- */
@@ -57,7 +53,7 @@ void kbr_link_kick(struct kbr_link *link)
 	mod_delayed_work(link->fetcher->wq, &link->work, 0);
 }
 
-/* Softirq. */
+/* The socket's sk_data_ready callback; runs in softirq context. */
 static void kbr_link_socket_news(struct sock *sk)
 {
 	struct kbr_link *link;
@@ -127,7 +123,7 @@ static void kbr_link_release_socket(struct kbr_link *link, bool closed)
 		sk->sk_state_change = link->state_change;
 		sk->sk_write_space = link->write_space;
 		write_unlock_bh(&sk->sk_callback_lock);
-		/* Nothing that it has to say is worth waiting for. */
+		/* Discard unsent data instead of waiting for it to drain. */
 		sock_no_linger(sk);
 		kbr_socket_put(link->sock);
 		link->sock = NULL;
@@ -157,7 +153,7 @@ static void kbr_link_report(struct kbr_link *link)
 		link->ops->report(link);
 }
 
-/* Close the connection; @err says why, 0: it is not needed any more. */
+/* Close the connection. @err is the reason, or 0 for a deliberate close, which causes no backoff. */
 static void kbr_link_close(struct kbr_link *link, int err)
 {
 	u32 most = READ_ONCE(link->fetcher->broker->config.replica_fetch_backoff_ms);
@@ -178,7 +174,7 @@ static void kbr_link_close(struct kbr_link *link, int err)
 			pr_info_ratelimited("%s: lost the connection to broker %d (%d)\n",
 					    link->fetcher->broker->name, link->peer, err);
 		ms = kbr_backoff_fail(&link->backoff, KBR_LINK_RETRY_MS, most);
-		/* Not all followers of a leader at the same moment. */
+		/* Add jitter, so that the followers of a leader do not all reconnect at the same moment. */
 		kbr_backoff_wait(&link->backoff, ms + get_random_u32() % (ms / 4 + 1));
 	}
 	kbr_link_report(link);
@@ -186,7 +182,7 @@ static void kbr_link_close(struct kbr_link *link, int err)
 
 /* ---- connecting ---- */
 
-/* The namespace is there as long as @closed is not set: its end waits for @sock_lock. */
+/* Create a socket and start connecting. The namespace is alive while @closed is clear: its exit takes @sock_lock. */
 static int kbr_link_make_socket(struct kbr_link *link, const struct kbr_peer *peer)
 {
 	struct net *net = READ_ONCE(link->fetcher->broker->knet->net);
@@ -203,7 +199,7 @@ static int kbr_link_make_socket(struct kbr_link *link, const struct kbr_peer *pe
 	if (err)
 		return err;
 	tcp_sock_set_nodelay(sock->sk);
-	/* Else what was sent into a cut is only sent again after twice its time. */
+	/* Time out early: after a network outage, TCP's exponential backoff would delay the retransmission. */
 	tcp_sock_set_user_timeout(sock->sk, KBR_LINK_SILENCE_MS);
 	sock_set_keepalive(sock->sk);
 	tcp_sock_set_keepidle(sock->sk, 1);
@@ -214,7 +210,7 @@ static int kbr_link_make_socket(struct kbr_link *link, const struct kbr_peer *pe
 	return err == -EINPROGRESS ? 0 : err;
 }
 
-/* The answer comes to kbr_link_take_socket(). */
+/* Ask the user-space cluster daemon for a TLS connection to the peer. The result arrives in kbr_link_take_socket(). */
 static int kbr_link_ask_daemon(struct kbr_link *link)
 {
 	static atomic64_t last = ATOMIC64_INIT(0);
@@ -276,7 +272,7 @@ static int kbr_link_connect(struct kbr_link *link)
 	struct kbr_peer peer;
 	int err;
 
-	/* A broker without a broker epoch must not follow any leader (M5). */
+	/* A broker without a broker epoch must not follow any leader (assumption H5 of replication.pml). */
 	link->epoch = kbr_cluster_epoch(broker);
 	if (link->epoch < 0)
 		return -EAGAIN;
@@ -288,7 +284,7 @@ static int kbr_link_connect(struct kbr_link *link)
 	return 0;
 }
 
-/* 1: it is connected; 0: not yet; -errno. */
+/* Return 1 if the socket is connected, 0 if it is still connecting, or -errno. */
 static int kbr_link_connected(struct kbr_link *link)
 {
 	int ret = -ENOTCONN;
@@ -315,7 +311,7 @@ static int kbr_link_connected(struct kbr_link *link)
 
 /* ---- sending ---- */
 
-/* 1: something went; 0: nothing is left, or the socket is full; -errno. */
+/* Send from link->out. Returns 1 on progress, 0 if nothing is left or the socket is full, or -errno. */
 static int kbr_link_send(struct kbr_link *link)
 {
 	struct msghdr msg = { .msg_flags = MSG_DONTWAIT | MSG_NOSIGNAL };
@@ -356,7 +352,7 @@ static int kbr_link_recv(struct kbr_link *link, void *buf, size_t len)
 	else if (link->sock)
 		ret = kernel_recvmsg(link->sock, &msg, &vec, 1, len, MSG_DONTWAIT);
 	mutex_unlock(&link->sock_lock);
-	/* The leader closes only with an error, or when it stops. */
+	/* Treat end of file as an error: the peer closes only after an error, or when it stops. */
 	return ret ?: -ECONNRESET;
 }
 
@@ -364,7 +360,7 @@ static u64 kbr_link_frame_max(const struct kbr_link *link)
 {
 	if (link->state != KBR_LINK_READY)
 		return KBR_LINK_GREETING_MAX;
-	/* The first batch comes whole, however large it is. */
+	/* A leader sends the first batch whole, even if it exceeds the requested size. */
 	return (u64)READ_ONCE(link->fetcher->broker->config.replica_fetch_response_max) +
 	       KBR_BATCH_BYTES_MAX + KBR_LINK_ANSWER_MAX;
 }
@@ -388,7 +384,7 @@ static int kbr_link_grow_frame(struct kbr_link *link)
 	return 0;
 }
 
-/* 1: the frame is whole; 0: not yet; -errno. */
+/* Receive more of the next frame. Returns 1 if the frame is complete, 0 if not yet, or -errno. */
 static int kbr_link_receive(struct kbr_link *link)
 {
 	s32 len;
@@ -429,7 +425,7 @@ static int kbr_link_take_frame(struct kbr_link *link)
 
 	if (link->state == KBR_LINK_READY) {
 		err = link->ops->take(link, link->frame, link->frame_len);
-		/* Who proves itself and then talks nonsense is no better than who does not answer. */
+		/* Reset the backoff only after a valid response; a peer may authenticate and then send garbage. */
 		if (!err)
 			link->backoff.failures = 0;
 	} else {
@@ -448,19 +444,19 @@ static int kbr_link_take_frame(struct kbr_link *link)
 
 /* ---- the work ---- */
 
-/* The next request, if one is due. */
+/* Have the link's ops append the next request, if one is due. */
 static void kbr_link_ask(struct kbr_link *link)
 {
 	bool first = !link->in_flight;
 
 	if (link->state != KBR_LINK_READY || link->out.len || READ_ONCE(link->fetcher->dead))
 		return;
-	/* The leader's time runs from here if it rested before. */
+	/* If the link was idle, the response timeout starts now. */
 	if (link->ops->put(link) && first)
 		link->moved = ktime_get();
 }
 
-/* One step. 1: try the next; 0: nothing moves; -errno: close. */
+/* Run one step of the state machine. Returns 1 to continue, 0 if idle, or -errno to close the connection. */
 static int kbr_link_step(struct kbr_link *link)
 {
 	int ret;
@@ -486,7 +482,7 @@ static int kbr_link_step(struct kbr_link *link)
 	return kbr_link_send(link);
 }
 
-/* When the connection is given up if nothing has come till then, ms from now. */
+/* Return the ms left until the connection times out for lack of a response. */
 static s64 kbr_link_patience(const struct kbr_link *link)
 {
 	s64 ms = KBR_LINK_GREET_MS;
@@ -508,7 +504,7 @@ static void kbr_link_sleep(struct kbr_link *link)
 		retry = kbr_backoff_sooner(&link->backoff, -1);
 		ms = retry < 0 ? 0 : jiffies_to_msecs(retry);
 	} else if (link->state == KBR_LINK_READY && !link->in_flight) {
-		/* There is nothing to ask now. */
+		/* No request is in flight, so nothing can time out; the delay only schedules the next check. */
 		ms = KBR_LINK_STALL_MS;
 	} else {
 		ms = max_t(s64, kbr_link_patience(link), 0);
@@ -538,7 +534,7 @@ static void kbr_link_work(struct work_struct *work)
 		kbr_link_report(link);
 		return;
 	}
-	if (test_and_clear_bit(KBR_LINK_ANEW, &link->flags)) {
+	if (test_and_clear_bit(KBR_LINK_RECONNECT, &link->flags)) {
 		link->backoff.waits = false;
 		link->plain_next = false;
 		if (link->state != KBR_LINK_IDLE)
@@ -568,7 +564,7 @@ static void kbr_link_work(struct work_struct *work)
 		kbr_link_kick(link);
 }
 
-/* ---- life ---- */
+/* ---- creating and freeing ---- */
 
 struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_link_ops *ops,
 				 s32 peer)
@@ -597,12 +593,8 @@ struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_l
 	kbr_wire_writer_init(&link->out, KBR_LINK_OUT_MAX, false);
 	return link;
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_create);
 
-/*
- * Close the socket: it queues the work no more -> wait for the work, which
- * queues itself no more since the fetcher is dead -> free what it held.
- */
+/* Close the socket first, so that its callbacks cannot queue the work again; then wait for the work. */
 void kbr_link_free(struct kbr_link *link)
 {
 	kbr_link_abort(link);
@@ -615,4 +607,3 @@ void kbr_link_free(struct kbr_link *link)
 	mutex_destroy(&link->lock);
 	kfree(link);
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_free);

@@ -1,30 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The partitions that a link fetches. There may be tens of thousands, and most of them
- * rest, so a Fetch looks only at those in a list of news: they were written or synced, or
- * the controller has decided something about them.
+ * The partitions that a link fetches. There may be tens of thousands, most of them idle, so a Fetch checks only the
+ * partitions in the "news" list: those that were written or synced, or that the controller has changed.
  *
- * A partition that is not followed any more is named to the leader, which takes it out of
- * its fetch session. If there are too many of them, a new session begins.
+ * When a partition is no longer followed, the next Fetch lists it as forgotten, and the leader removes it from the
+ * fetch session. If there are too many such partitions, the link starts a new session instead.
  */
-#include <linux/mm.h>
 #include <linux/rcupdate.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "links/fetcher.h"
 
-/* With more partitions to be named, a new session begins */
+/* With more forgotten partitions than this, the link starts a new session instead of listing them. */
 #define KBR_LINK_GONE_MAX	1024
 
 /* ---- partitions that the leader is to forget ---- */
 
-/**
- * struct kbr_link_gone - a partition that left while the leader's session knows it
- * @node: in kbr_link.gone
- * @index: its number
- * @topic: name of its topic
- */
+/* A partition in kbr_link.gone: it is no longer fetched, but still in the leader's session. */
 struct kbr_link_gone {
 	struct list_head node;
 	s32 index;
@@ -91,7 +83,7 @@ void kbr_link_put_forgotten(struct kbr_link *link)
 	kbr_link_drop_gone(link);
 }
 
-/* The leader is to take @lp out of its session. */
+/* Have the next Fetch remove @lp from the leader's session. */
 static void kbr_link_unlist(struct kbr_link_part *lp)
 {
 	if (!lp->in_session)
@@ -101,7 +93,7 @@ static void kbr_link_unlist(struct kbr_link_part *lp)
 	kbr_link_note_gone(lp->link, lp->part);
 }
 
-/* ---- news ---- */
+/* ---- changed partitions ---- */
 
 void kbr_link_part_news(struct kbr_link_part *lp)
 {
@@ -112,7 +104,6 @@ void kbr_link_part_news(struct kbr_link_part *lp)
 		list_add_tail(&lp->news, &link->news);
 	spin_unlock(&link->news_lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_part_news);
 
 struct kbr_link_part *kbr_link_take_news(struct kbr_link *link)
 {
@@ -135,7 +126,6 @@ void kbr_link_part_wait(struct kbr_link_part *lp, unsigned int ms)
 		list_add_tail(&lp->waiting, &lp->link->waiting);
 	kbr_link_unlist(lp);
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_part_wait);
 
 void kbr_link_wake_parts(struct kbr_link *link)
 {
@@ -160,7 +150,7 @@ struct kbr_link_part *kbr_link_find_locked(struct kbr_link *link, const struct k
 	lockdep_assert_held(&link->lock);
 	if (!part->replicas)
 		return NULL;
-	/* Another link may be dropping it. */
+	/* The entry may belong to another link, which can free it concurrently; hence RCU. */
 	rcu_read_lock();
 	lp = rcu_dereference(part->replicas->fetched);
 	if (lp && lp->link != link)
@@ -185,7 +175,6 @@ struct kbr_link_part *kbr_link_add(struct kbr_link *link, struct kbr_partition *
 	mutex_unlock(&link->lock);
 	return lp;
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_add);
 
 static void kbr_link_part_free(struct kbr_link_part *lp)
 {
@@ -214,7 +203,6 @@ void kbr_link_remove(struct kbr_link *link, struct kbr_partition *part)
 	}
 	mutex_unlock(&link->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_link_remove);
 
 void kbr_link_remove_all(struct kbr_link *link)
 {

@@ -1,18 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Requests for device readers whose partition has no replica on this broker:
- * Fetch as a consumer, and ListOffsets for timestamps. forward/remote_read.c decides
- * when to send one and handles the result.
+ * Requests for device readers whose partition has no replica on this broker: Fetch as a consumer, and ListOffsets for
+ * timestamps. remote/read.c decides when to send one and handles the result.
  */
 #include <linux/mm.h>
-#include <linux/string.h>
 
 #include "base/error.h"
-#include "base/kunit.h"
 #include "codec/proto/fetched.h"
 #include "codec/proto/proto.h"
-#include "forward/remote_read.h"
 #include "links/fetcher.h"
+#include "remote/read.h"
 #include "storage/txn_abort.h"
 
 #define KBR_LIST_OFFSETS_VERSION	6
@@ -24,13 +21,13 @@ static void kbr_link_put_wanted(struct kbr_link *link, const struct kbr_remote_r
 	size_t at;
 
 	at = kbr_link_begin_request(link, KBR_API_FETCH, KBR_FETCHED_VERSION);
-	kbr_put_s32(w, -1);	/* a consumer */
+	kbr_put_s32(w, -1);	/* replica id: a consumer */
 	kbr_put_s32(w, KBR_REMOTE_WAIT_MS);
 	kbr_put_s32(w, 1);
 	kbr_put_s32(w, KBR_REMOTE_ANSWER_BYTES);
 	kbr_put_s8(w, KBR_ISOLATION_COMMITTED);
 	kbr_put_s32(w, 0);
-	kbr_put_s32(w, -1);	/* no session */
+	kbr_put_s32(w, -1);	/* session epoch: no session */
 	kbr_put_count(w, request->count);
 	for (query = request->queries; query < request->queries + request->count; query++) {
 		kbr_put_string(w, query->topic->name);
@@ -92,7 +89,7 @@ static bool kbr_link_put_remote(struct kbr_link *link)
 	return true;
 }
 
-/* What was asked of partition @index of topic @name; NULL: nothing. @at: where it may be. */
+/* Find the query for partition @index of topic @name, or NULL. The search starts at *@at, and advances it. */
 static const struct kbr_remote_query *kbr_link_find_ask(const struct kbr_remote_request *request,
 							const struct kbr_str *name, s32 index,
 							unsigned int *at)
@@ -110,7 +107,7 @@ static const struct kbr_remote_query *kbr_link_find_ask(const struct kbr_remote_
 	return NULL;
 }
 
-/* Which transactions were aborted, as far as the leader says; 0 or an error */
+/* Decode the response's aborted transactions into @aborted. Returns 0 or an error. */
 static int kbr_link_take_aborted(struct kbr_fetched_part *part, struct kbr_aborted_list *aborted)
 {
 	struct kbr_txn_aborted txn = { .last = S64_MAX };
@@ -227,7 +224,7 @@ static int kbr_link_take_remote(struct kbr_link *link, void *buf, size_t len)
 
 static long kbr_link_remote_retry(struct kbr_link *link)
 {
-	/* Before it is connected, or while answers are due, there is no use in trying sooner. */
+	/* No request can be sent now, so no timer is needed: connecting or the next response runs the work. */
 	if (link->state != KBR_LINK_READY || link->in_flight >= KBR_LINK_FETCHES_MAX)
 		return -1;
 	return kbr_remote_next_retry(link->fetcher->broker, link->peer);
@@ -251,4 +248,3 @@ const struct kbr_link_ops kbr_remote_ops = {
 	.next_retry = kbr_link_remote_retry,
 	.closed = kbr_link_remote_closed,
 };
-KBR_EXPORT_IF_KUNIT(kbr_remote_ops);

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Sends transaction markers to another broker, and questions about transactions,
- * over a link for each, since markers are answered when the partition's replicas
- * have them. txn/txn_outbox.h has the contents.
+ * Sends transaction markers and transaction queries to another broker. Each kind has its own link, because the
+ * response to a marker waits until the partition's replicas have it. txn/txn_outbox.h describes the messages.
  */
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "links/fetcher.h"
 #include "txn/txn_outbox.h"
@@ -51,7 +49,7 @@ static int kbr_link_take_txn(struct kbr_link *link, void *buf, size_t len)
 static void kbr_link_txn_closed(struct kbr_link *link)
 {
 	kbr_txn_outbox_lost(&link->msgs);
-	/* Their senders look for another broker. */
+	/* Fail the unsent messages too, so that their senders can look for another broker. */
 	kbr_txn_outbox_unreached(link->fetcher->broker, link->peer, kbr_link_txn_key(link));
 }
 
@@ -73,7 +71,6 @@ const struct kbr_link_ops kbr_txn_marker_ops = {
 	.take = kbr_link_take_txn,
 	.closed = kbr_link_txn_closed,
 };
-KBR_EXPORT_IF_KUNIT(kbr_txn_marker_ops);
 
 const struct kbr_link_ops kbr_txn_question_ops = {
 	.what = "asking about transactions at",

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What is in a broker's directory beside the logs: meta.properties, the lock,
- * the clean-shutdown marker, the broker epoch. The offset checkpoints are in
- * broker/broker_checkpoint.c.
+ * The files in a broker's directory other than logs: meta.properties, the lock, the clean-shutdown marker and the
+ * broker epoch. The offset checkpoints are in broker/broker_checkpoint.c.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/ctype.h>
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -25,7 +23,7 @@
 
 #define KBR_META_PROPERTIES	"meta.properties"
 #define KBR_META_BYTES_MAX	(64u << 10)
-/* Kafka's version of that file, and ours while there is a journal */
+/* Versions of meta.properties: Kafka's, and the one that kbroker writes while a journal exists */
 #define KBR_META_VERSION	1
 #define KBR_META_VERSION_JOURNAL	2
 #define KBR_LOCK_FILE		".lock"
@@ -35,19 +33,19 @@
 
 /* ---- meta.properties ---- */
 
-/* What was found in it; ids are -1 and texts NULL where there is none */
+/* The contents of meta.properties. Missing numbers are -1, and missing strings NULL. */
 struct kbr_meta {
 	s32 version;
 	s32 node_id;
 	const char *cluster_id;
 	const char *directory_id;
 	bool for_kafka;
-	bool comment;	/* Kafka writes the date into one; kbroker writes none */
+	bool comment;	/* the file has a comment line, which Kafka writes and kbroker does not */
 };
 
 /*
- * The cluster id of a broker that is in none, which Kafka's tools want to see: its directory id.
- * They drop the backslash. Only cluster.id without it makes the broker a member of a cluster.
+ * Kafka's tools need a cluster id, so a standalone broker writes its directory id under this key. They drop the
+ * backslash when they parse it. For kbroker, only a plain cluster.id makes the broker a member of a cluster.
  */
 #define KBR_META_FOR_KAFKA	"cluster\\.id"
 
@@ -92,7 +90,7 @@ static int kbr_meta_parse(struct kbr_meta *meta, char *text)
 	return meta->version < 0 ? -EBADMSG : 0;
 }
 
-/* @cluster NULL: it belongs to none. */
+/* Write meta.properties. @cluster is NULL for a standalone broker. */
 static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *cluster)
 {
 	char id[KBR_UUID_TEXT_LEN + 1], text[160];
@@ -108,7 +106,10 @@ static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *clus
 	return kbr_checkpoint_replace(broker->dir, KBR_META_PROPERTIES, text, len);
 }
 
-/* Write the file again. The journal and a join may do so at once: @version 0 and @cluster NULL keep what it says. */
+/*
+ * Rewrite meta.properties. @version 0 and @cluster NULL keep the stored values, since the journal and a cluster join
+ * may update the file concurrently.
+ */
 static int kbr_meta_update(struct kbr_broker *broker, s32 version, const u8 *cluster)
 {
 	struct kbr_meta meta = { };
@@ -140,7 +141,7 @@ int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists)
 	return kbr_meta_update(broker, exists ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION, NULL);
 }
 
-/* Anything but what a new file system, a shell or an unfinished first start leaves? */
+/* Find an entry that neither a new file system nor an interrupted first start leaves, and copy its name to @arg. */
 static int kbr_dir_find_foreign(void *arg, const struct kbr_dirent *ent)
 {
 	static const char * const ours[] = {
@@ -175,7 +176,7 @@ static int kbr_dir_check_empty(struct kbr_broker *broker, s32 wanted_id, struct 
 	return 0;
 }
 
-/* What a directory has beside its meta.properties */
+/* The kinds of logs that kbr_dir_look() has found */
 struct kbr_dir_content {
 	bool partitions;
 	bool metadata;
@@ -194,8 +195,9 @@ static int kbr_dir_look(void *arg, const struct kbr_dirent *ent)
 }
 
 /*
- * Has Apache Kafka used this directory? Its topics are unknown here, so a start would set all of its
- * partitions aside. With KRaft it has a metadata log of the same name, unless that is elsewhere.
+ * Has Apache Kafka used this directory? Its topics are unknown here, so a start would set all of its partitions aside.
+ * With KRaft, Kafka's metadata log has the same name as ours, but contains "quorum-state"; it may also be in another
+ * directory.
  */
 static bool kbr_dir_is_kafkas(struct kbr_broker *broker, const struct kbr_meta *meta)
 {
@@ -250,14 +252,14 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
 }
 
 /**
- * kbr_broker_dir_check() - is this directory this broker's to use?
+ * kbr_broker_dir_check() - check that the broker may use its directory
  * @broker: gets its id, and its directory id if there is one
  * @wanted_id: node.id asked for, -1: any
- * @fresh: out: it is to be claimed with kbr_broker_dir_claim(), or written anew with it
+ * @fresh: out: kbr_broker_dir_claim() must create or rewrite meta.properties
  * @journal: out: the directory may have a journal
- * @why: what is wrong with it
+ * @why: out: the reason for a refusal
  *
- * Changes nothing, since it may turn out to be somebody else's.
+ * Writes nothing, since the directory may belong to another program.
  * Return: 0, or an error with the sentence in @why.
  */
 int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, bool *journal,
@@ -298,7 +300,7 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why)
 		kbr_broker_dir_set_id(broker, id);
 	}
 	err = kbr_meta_update(broker, 0, NULL);
-	/* A directory of an older version lacks only what is for Kafka's tools. */
+	/* If the id was known, ignore the error: the old file only lacks the line for Kafka's tools. */
 	if (err && !known)
 		return kbr_refuse(why, err, 0, "cannot write to %.80s", broker->dir_path);
 	return 0;
@@ -349,7 +351,7 @@ int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why)
 			  broker->dir_path);
 }
 
-/* What Kafka writes into it; anything else is a marker without an epoch. */
+/* Read the broker epoch from the marker, which has Kafka's JSON format. Return -1 for any other content. */
 static s64 kbr_marker_epoch(struct kbr_broker *broker)
 {
 	static const char key[] = "\"brokerEpoch\":";
@@ -380,7 +382,7 @@ int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean)
 		return 0;
 	if (!err)
 		err = kbr_dir_sync(broker->dir, "");
-	/* Only a marker that is surely gone may be believed. */
+	/* Trust the marker only if its removal is durable, or it could reappear after a later crash. */
 	*clean = !err;
 	if (*clean)
 		broker->previous_epoch = epoch;

@@ -9,7 +9,6 @@
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/rbtree.h>
 #include <linux/slab.h>
@@ -21,26 +20,25 @@
 #include "broker/topic.h"
 #include "codec/record.h"
 #include "control/config_set.h"
-#include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "metadata/metadata_record.h"
 #include "metadata/producer_id.h"
 
 #define KBR_METADATA_DIR	KBR_METADATA_TOPIC "-0"
-/* A batch of values: one of the largest, or many small ones */
+/* Size of the batch buffer, which holds the largest value or many small ones */
 #define KBR_METADATA_BATCH	(256u << 10)
-/* History below this is not worth forgetting */
+/* The log is not compacted for fewer obsolete bytes than this. */
 #define KBR_METADATA_DEAD_MIN	(64u << 10)
 
 /**
- * struct kbr_metadata - the log
- * @log: itself
- * @config: how it is kept: for ever
+ * struct kbr_metadata - the metadata log and its buffers
+ * @log: the log
+ * @config: the log's settings, which disable retention
  * @batch: where a batch is built or read, KBR_METADATA_BATCH bytes
  * @value: where a value is built, KBR_METADATA_VALUE_MAX bytes
- * @bytes: of all values since the log start
- * @check_at: look for history once @bytes is beyond
- * @doubt: a record that failed to sync may come back; see kbr_metadata_repair()
+ * @bytes: size of all values since the log start
+ * @check_at: check for obsolete records once @bytes reaches this
+ * @doubt: a record that failed to sync may still be on disk; see kbr_metadata_repair()
  */
 struct kbr_metadata {
 	struct kbr_log log;
@@ -56,7 +54,7 @@ static const u8 kbr_metadata_topic_id[16] = { [15] = 1 };	/* Kafka's id of that 
 
 /* ---- replay ---- */
 
-/* A topic as the records read so far have it */
+/* A topic's state according to the records replayed so far */
 struct kbr_metadata_entry {
 	struct rb_node node;
 	bool deleted;
@@ -64,7 +62,6 @@ struct kbr_metadata_entry {
 	char name[KBR_TOPIC_NAME_MAX + 1];
 };
 
-/* The state of a replay */
 struct kbr_metadata_replay {
 	struct kbr_broker *broker;
 	struct rb_root topics;
@@ -109,7 +106,7 @@ static void kbr_metadata_replay_free(struct kbr_metadata_replay *replay)
 	kbr_metadata_broker_free(&replay->own);
 }
 
-/* A record holds the whole state of its object: the last one counts. */
+/* Each record holds the whole state of its topic or broker, so the last record wins. */
 static int kbr_metadata_replay_value(struct kbr_metadata_replay *replay, const void *buf,
 				     size_t len)
 {
@@ -139,7 +136,7 @@ static int kbr_metadata_replay_value(struct kbr_metadata_replay *replay, const v
 	return 0;
 }
 
-/* All records of the batch at @buf, from offset @start on. */
+/* Replay the records of the batch at @buf, skipping those below offset @start. */
 static int kbr_metadata_replay_batch(struct kbr_metadata_replay *replay, const void *buf,
 				     const struct kbr_batch *batch, s64 start)
 {
@@ -199,7 +196,7 @@ static int kbr_metadata_replay(struct kbr_metadata_replay *replay)
 	}
 }
 
-/* Tell the visitor what is left; the broker first, since topics inherit from it. */
+/* Pass the final state to the visitor: the broker first, since topics inherit its configs. */
 static int kbr_metadata_visit(struct kbr_metadata_replay *replay,
 			      const struct kbr_metadata_visitor *visitor)
 {
@@ -244,7 +241,7 @@ static struct kbr_metadata *kbr_metadata_alloc(void)
 	meta->config.segment_ms = S64_MAX;
 	meta->config.file_delete_delay_ms = 0;
 	meta->config.retain = true;
-	/* A topic can be deleted while the disk is full. */
+	/* Use the space reserved for root, so that a topic can be deleted while the disk is full. */
 	meta->config.privileged = true;
 	meta->check_at = KBR_METADATA_DEAD_MIN;
 	return meta;
@@ -416,7 +413,7 @@ static int kbr_metadata_add(struct kbr_metadata *meta, struct kbr_batch_builder 
 
 static int kbr_metadata_rewrite(struct kbr_broker *broker);
 
-/* Before anything new: is the log usable, and free of what must not be in it? */
+/* Before an append, repair a stopped log, and rewrite one that may still hold the record of a failed operation. */
 static int kbr_metadata_ready(struct kbr_broker *broker)
 {
 	struct kbr_metadata *meta = broker->metadata;
@@ -479,7 +476,7 @@ int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata
 	return kbr_metadata_put(broker, &value, false);
 }
 
-/* ---- forget history ---- */
+/* ---- compaction ---- */
 
 void kbr_metadata_of_topic(struct kbr_topic *topic, struct kbr_topic_record *found)
 {
@@ -508,7 +505,7 @@ void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broke
 	};
 }
 
-/* Append one value, in as many batches as it takes. */
+/* Add @value to the batch in @bld. If the batch is full, append it to the log and start a new one. */
 static int kbr_metadata_rewrite_value(struct kbr_broker *broker, struct kbr_batch_builder *bld,
 				      const struct kbr_metadata_buf *value)
 {
@@ -525,8 +522,8 @@ static int kbr_metadata_rewrite_value(struct kbr_broker *broker, struct kbr_batc
 }
 
 /*
- * Append the whole present state, then let the log start there. A crash in
- * between leaves both copies, which say the same.
+ * Append the whole current state, then move the log start there. A crash in between leaves two copies of the same
+ * state, which is harmless.
  */
 static int kbr_metadata_rewrite(struct kbr_broker *broker)
 {
@@ -593,6 +590,6 @@ void kbr_metadata_compact(struct kbr_broker *broker)
 			pr_warn_ratelimited("%s: %s: failed to delete old records (%d); trying again\n",
 					    broker->name, KBR_METADATA_DIR, err);
 	}
-	/* Counting takes a walk: not again before a good part is new. */
+	/* Counting the live bytes walks all topics, so wait until the log has grown considerably. */
 	meta->check_at = meta->bytes + max_t(u64, KBR_METADATA_DEAD_MIN, live / 2);
 }

@@ -11,7 +11,6 @@
 #include <linux/string.h>
 #include <net/netlink.h>
 
-#include "base/kunit.h"
 #include "base/policy-gen.h"
 #include "broker/topic.h"
 #include "control/config_set.h"
@@ -110,7 +109,6 @@ void kbr_metadata_encode_topic(struct kbr_metadata_buf *out, const struct kbr_to
 	kbr_attr_put_u16(out, KBROKER_A_TOPIC_MODE, topic->mode);
 	kbr_attr_put_configs(out, KBROKER_A_TOPIC_CONFIG, &topic->configs);
 }
-KBR_EXPORT_IF_KUNIT(kbr_metadata_encode_topic);
 
 size_t kbr_metadata_topic_size(const struct kbr_topic_record *topic)
 {
@@ -125,7 +123,6 @@ size_t kbr_metadata_topic_size(const struct kbr_topic_record *topic)
 			NLA_ALIGN(NLA_HDRLEN + strlen(set->entries[i].value) + 1);
 	return size;
 }
-KBR_EXPORT_IF_KUNIT(kbr_metadata_topic_size);
 
 void kbr_metadata_encode_deletion(struct kbr_metadata_buf *out, const char *name, const u8 id[16])
 {
@@ -133,7 +130,6 @@ void kbr_metadata_encode_deletion(struct kbr_metadata_buf *out, const char *name
 	kbr_attr_put_string(out, KBROKER_A_TOPIC_NAME, name);
 	kbr_attr_put(out, KBROKER_A_TOPIC_ID, id, 16);
 }
-KBR_EXPORT_IF_KUNIT(kbr_metadata_encode_deletion);
 
 void kbr_metadata_encode_broker(struct kbr_metadata_buf *out,
 				const struct kbr_metadata_broker *broker)
@@ -144,17 +140,16 @@ void kbr_metadata_encode_broker(struct kbr_metadata_buf *out,
 	kbr_attr_put_u16(out, KBROKER_A_BROKER_MODE, broker->mode);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_CONFIG, &broker->configs);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_DEFAULT, &broker->defaults);
-	/* left out while they are not used: older modules then know all that is there */
+	/* These attributes are omitted while they are unused, so that older modules can still read the record. */
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_DYNAMIC, &broker->dynamic);
 	if (broker->producer_ids)
 		kbr_attr_put_u64(out, KBROKER_A_BROKER_PRODUCER_IDS, broker->producer_ids);
 }
-KBR_EXPORT_IF_KUNIT(kbr_metadata_encode_broker);
 
 /* ---- decode ---- */
 
 /**
- * struct kbr_record_kind - what records of one kind consist of
+ * struct kbr_record_kind - the schema of one record type
  * @name: for messages
  * @policy: of their attributes, as generated from the netlink specification
  * @max: largest attribute of @policy
@@ -194,11 +189,11 @@ static const struct kbr_record_kind kbr_record_kinds[] = {
 	},
 };
 
-/* Room for the attributes of either kind */
+/* Size of an attribute table that fits both topic and broker records */
 #define KBR_RECORD_ATTRS	ARRAY_SIZE(kbroker_broker_record_nl_policy)
 static_assert(ARRAY_SIZE(kbroker_topic_record_nl_policy) <= KBR_RECORD_ATTRS);
 
-/* The attributes' own headers as this machine has them; what is cut is left for the parser to refuse. */
+/* Convert the attribute headers to host byte order. A truncated attribute is left for the parser to refuse. */
 static void kbr_attrs_to_host(void *buf, size_t len, bool nested)
 {
 	while (len >= NLA_HDRLEN) {
@@ -242,7 +237,7 @@ static int kbr_record_check_known(const struct nlattr *attrs, int len,
 	return 0;
 }
 
-/* The generated policies decide, as they do for requests; unknown attributes are told by number. */
+/* Validate the attributes with the generated netlink policies. An unknown attribute is reported by its number. */
 static int kbr_record_parse(struct nlattr **tb, const struct kbr_record_kind *kind,
 			    const struct nlattr *attrs, int len, struct kbr_refusal *why)
 {
@@ -263,7 +258,7 @@ static int kbr_record_parse(struct nlattr **tb, const struct kbr_record_kind *ki
 	return 0;
 }
 
-/* All attributes of @type into @set; they were validated. */
+/* Add all config attributes of @type, which were already validated, to @set. */
 static int kbr_record_get_configs(const struct nlattr *attrs, int len, int type,
 				  struct kbr_config_set *set)
 {
@@ -295,7 +290,7 @@ static u16 kbr_record_get_u16(const struct nlattr *attr)
 	return be16_to_cpu(nla_get_be16(attr));
 }
 
-/* What the policies can't say is checked here. */
+/* Decode a topic, and make the checks that the netlink policies cannot express. */
 static int kbr_record_get_topic(struct kbr_metadata_value *value, struct nlattr **tb,
 				struct kbr_refusal *why)
 {
@@ -339,7 +334,7 @@ static int kbr_record_decode(struct kbr_metadata_value *value, const struct nlat
 	value->broker.mode = kbr_record_get_u16(tb[KBROKER_A_BROKER_MODE]);
 	if (tb[KBROKER_A_BROKER_PRODUCER_IDS])
 		value->broker.producer_ids = be64_to_cpu(nla_get_be64(tb[KBROKER_A_BROKER_PRODUCER_IDS]));
-	if (value->broker.producer_ids > S64_MAX)
+	if (value->broker.producer_ids < 0)
 		return kbr_refuse(why, -EBADMSG, 0, "the metadata log has a negative producer id");
 	return kbr_record_get_configs(attrs, len, KBROKER_A_BROKER_CONFIG, &value->broker.configs) ?:
 	       kbr_record_get_configs(attrs, len, KBROKER_A_BROKER_DYNAMIC, &value->broker.dynamic) ?:
@@ -373,7 +368,7 @@ int kbr_metadata_decode(struct kbr_metadata_value *value, const void *buf, size_
 				  "the metadata log has a record of the unknown type %u",
 				  value->type);
 	len -= 4;
-	/* aligned, and with headers of this machine */
+	/* Work on an aligned copy, whose attribute headers can be converted to host byte order. */
 	attrs = kvmalloc(max_t(size_t, len, 1), GFP_KERNEL);
 	if (!attrs)
 		return -ENOMEM;
@@ -387,4 +382,3 @@ int kbr_metadata_decode(struct kbr_metadata_value *value, const void *buf, size_
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_metadata_decode);

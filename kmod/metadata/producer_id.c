@@ -2,7 +2,6 @@
 /* Assigns ids to producers; see producer_id.h. */
 #include <linux/random.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "metadata/producer_id.h"
@@ -20,4 +19,3 @@ s64 kbr_producer_id_take(struct kbr_broker *broker)
 
 	return (kbr_cluster_is_member(broker) ? 2 : 1) * KBR_PRODUCER_ID_RANGE + place;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_id_take);

@@ -422,7 +422,14 @@ static const struct nla_policy kbroker_group_config_set_nl_policy[KBROKER_A_GROU
 	[KBROKER_A_GROUP_CONFIG_CONFIG] = NLA_POLICY_NESTED(kbroker_config_nl_policy),
 };
 
-const struct genl_ops kbroker_nl_ops[61] = {
+static const struct nla_policy kbroker_backlog_get_nl_policy[KBROKER_A_JOB_PARTITION + 1] = {
+	[KBROKER_A_JOB_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_JOB_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
+	[KBROKER_A_JOB_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
+	[KBROKER_A_JOB_PARTITION] = NLA_POLICY_MAX(NLA_BE32, KBROKER_PARTITION_MAX),
+};
+
+const struct genl_ops kbroker_nl_ops[62] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -895,5 +902,13 @@ const struct genl_ops kbroker_nl_ops[61] = {
 		.policy = kbroker_group_config_set_nl_policy,
 		.maxattr = KBROKER_A_GROUP_CONFIG_CONFIG,
 		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_BACKLOG_GET,
+		.dumpit = kbroker_nl_backlog_get_dumpit,
+		.start = kbroker_nl_backlog_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_backlog_get_nl_policy,
+		.maxattr = KBROKER_A_JOB_PARTITION,
 	},
 };

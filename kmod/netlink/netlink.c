@@ -1,19 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Registers the netlink family, and has what its handlers share: refusing a
- * request with a sentence, checks of attributes that the core does not make,
- * and replies. The commands are in nl_<object>.c; the broker layer does the
+ * Registers the netlink family, and has the helpers that its handlers share: refusals with an extack message, attribute
+ * checks beyond those of the netlink core, and replies. The commands are in nl_<object>.c; the broker layer does the
  * work.
  */
-#include <linux/nsproxy.h>
-#include <linux/slab.h>
 #include <linux/user_namespace.h>
 #include <net/sock.h>
 
 #include "auth/user.h"
-#include "base/kunit.h"
 #include "control/config_set.h"
-#include "kbr_genetlink.h"
 #include "netlink/family.h"
 #include "netlink/nl.h"
 #include "netlink/nl_deferred.h"
@@ -22,12 +17,10 @@
 #define KBR_NL_ANSWER_MAX	(64u << 10)
 
 /*
- * The core copies the sentence of a refusal into the reply after the handler
- * has returned, and nobody could free it then. So formatted sentences are kept
- * in a ring. A sentence is overwritten if KBR_NL_SENTENCES other requests are
- * refused before it is copied. Requests that need no privilege use constant
- * sentences, so only an administrator can cause that, and the only effect is a
- * wrong sentence. The last byte of an entry is always NUL.
+ * The netlink core copies an extack message into the reply after the handler has returned, when nothing could free it.
+ * So formatted messages are kept in a ring. A message is overwritten if KBR_NL_SENTENCES other requests are refused
+ * before it is copied. Unprivileged requests use constant messages, so only an administrator can cause that, and the
+ * only effect is a wrong message. The last byte of an entry is always NUL.
  */
 #define KBR_NL_SENTENCES	64
 
@@ -35,13 +28,13 @@ static char kbr_nl_sentences[KBR_NL_SENTENCES][sizeof_field(struct kbr_refusal, 
 static atomic_t kbr_nl_sentence_last;
 
 /**
- * kbr_nl_refuse() - refuse a request with a sentence
- * @extack: of the request
+ * kbr_nl_refuse() - refuse a request with a formatted extack message
+ * @extack: out: the error message
  * @attr: attribute that broke the rule, or NULL
  * @err: errno
- * @fmt: the sentence
+ * @fmt: format of the message
  *
- * For requests that need CAP_NET_ADMIN; see above. Return: @err.
+ * Only for requests that need CAP_NET_ADMIN; see kbr_nl_sentences. Return: @err.
  */
 int kbr_nl_refuse(struct netlink_ext_ack *extack, const struct nlattr *attr, int err,
 		  const char *fmt, ...)
@@ -59,7 +52,6 @@ int kbr_nl_refuse(struct netlink_ext_ack *extack, const struct nlattr *attr, int
 	NL_SET_BAD_ATTR(extack, attr);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_refuse);
 
 /* The config in the request whose name occurs in @text, or NULL. */
 static const struct nlattr *kbr_nl_find_config(struct genl_info *info, int type, const char *text)
@@ -67,8 +59,7 @@ static const struct nlattr *kbr_nl_find_config(struct genl_info *info, int type,
 	const struct nlattr *attr, *inner;
 	int rem, inner_rem;
 
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) != type)
 			continue;
 		nla_for_each_nested(inner, attr, inner_rem)
@@ -99,7 +90,7 @@ static const char *kbr_nl_errno_text(int err)
  * kbr_nl_refused() - refuse a request that the broker layer has refused
  * @info: request
  * @err: errno of the broker layer
- * @why: sentence of the broker layer, which may be empty
+ * @why: the broker layer's message, which may be empty
  * @attr: attribute to point at if @why has none, or NULL
  * @config_type: attribute type of the configs in this request, or 0
  *
@@ -118,7 +109,6 @@ int kbr_nl_refused(struct genl_info *info, int err, const struct kbr_refusal *wh
 		config = kbr_nl_find_config(info, config_type, why->text);
 	return kbr_nl_refuse(info->extack, config ?: attr, err, "%s", why->text);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_refused);
 
 /* Refuses an attribute that is given twice, unless its type is in @multi. */
 static int kbr_nl_check_once(const struct nlattr *head, int len, u64 multi,
@@ -146,9 +136,9 @@ static int kbr_nl_check_once(const struct nlattr *head, int len, u64 multi,
  * kbr_nl_check_unique() - refuse attributes that are given twice
  * @nlh: request, whose attributes the core has checked
  * @multi: attributes that may be given several times, a bit each
- * @extack: gets the sentence
+ * @extack: out: the error message
  *
- * The core silently uses the last one. Return: 0; -EINVAL.
+ * The netlink core would silently use the last one. Return: 0; -EINVAL.
  */
 int kbr_nl_check_unique(const struct nlmsghdr *nlh, u64 multi, struct netlink_ext_ack *extack)
 {
@@ -156,15 +146,8 @@ int kbr_nl_check_unique(const struct nlmsghdr *nlh, u64 multi, struct netlink_ex
 	return kbr_nl_check_once(nlmsg_attrdata(nlh, GENL_HDRLEN), nlmsg_attrlen(nlh, GENL_HDRLEN),
 				 multi, extack);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_check_unique);
 
-/**
- * kbr_nl_check_text() - refuse a string with bytes behind its NUL
- * @attr: string that the core has checked, or NULL
- * @extack: gets the sentence
- *
- * Return: 0; -EINVAL.
- */
+/** kbr_nl_check_text() - -EINVAL if the string @attr, which may be NULL, has bytes after its NUL */
 int kbr_nl_check_text(const struct nlattr *attr, struct netlink_ext_ack *extack)
 {
 	if (!attr || strlen(nla_data(attr)) + 1 == nla_len(attr))
@@ -172,7 +155,6 @@ int kbr_nl_check_text(const struct nlattr *attr, struct netlink_ext_ack *extack)
 	NL_SET_ERR_MSG_ATTR(extack, attr, "the string has bytes after its terminating NUL byte");
 	return -EINVAL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_check_text);
 
 /** kbr_nl_check_filled() - as kbr_nl_check_text(), and refuse an empty string */
 int kbr_nl_check_filled(const struct nlattr *attr, struct netlink_ext_ack *extack)
@@ -183,7 +165,7 @@ int kbr_nl_check_filled(const struct nlattr *attr, struct netlink_ext_ack *extac
 	return -EINVAL;
 }
 
-/** kbr_nl_check_principal() - as kbr_nl_check_text(), and refuse what is not "User:" and a name */
+/** kbr_nl_check_principal() - as kbr_nl_check_text(), and require the form "User:NAME" */
 int kbr_nl_check_principal(const struct nlattr *attr, struct netlink_ext_ack *extack)
 {
 	if (!attr || (str_has_prefix(nla_data(attr), KBR_USER_PREFIX) &&
@@ -193,14 +175,7 @@ int kbr_nl_check_principal(const struct nlattr *attr, struct netlink_ext_ack *ex
 	return -EINVAL;
 }
 
-/**
- * kbr_nl_require() - refuse a request without an attribute
- * @info: request
- * @type: attribute
- * @what: the sentence; a constant
- *
- * Return: 0; -EINVAL.
- */
+/** kbr_nl_require() - -EINVAL, with the constant message @what, if attribute @type is missing */
 int kbr_nl_require(struct genl_info *info, int type, const char *what)
 {
 	if (!GENL_REQ_ATTR_CHECK(info, type))
@@ -209,14 +184,7 @@ int kbr_nl_require(struct genl_info *info, int type, const char *what)
 	return -EINVAL;
 }
 
-/**
- * kbr_nl_get_uid() - a user out of a request
- * @attr: attribute with an id of the initial user namespace, or NULL
- * @uid: out; unchanged without the attribute
- * @extack: of the request
- *
- * Return: 0; -EINVAL.
- */
+/** kbr_nl_get_uid() - read an id of the initial user namespace; @uid stays if @attr is NULL */
 int kbr_nl_get_uid(const struct nlattr *attr, kuid_t *uid, struct netlink_ext_ack *extack)
 {
 	if (!attr)
@@ -227,7 +195,7 @@ int kbr_nl_get_uid(const struct nlattr *attr, kuid_t *uid, struct netlink_ext_ac
 	return kbr_nl_refuse(extack, attr, -EINVAL, "4294967295 is not a valid user id");
 }
 
-/** kbr_nl_get_gid() - a group out of a request, as kbr_nl_get_uid() */
+/** kbr_nl_get_gid() - read a group id from a request, as kbr_nl_get_uid() */
 int kbr_nl_get_gid(const struct nlattr *attr, kgid_t *gid, struct netlink_ext_ack *extack)
 {
 	if (!attr)
@@ -238,16 +206,7 @@ int kbr_nl_get_gid(const struct nlattr *attr, kgid_t *gid, struct netlink_ext_ac
 	return kbr_nl_refuse(extack, attr, -EINVAL, "4294967295 is not a valid group id");
 }
 
-/**
- * kbr_nl_get_owner() - owner, group and mode out of a request
- * @info: request
- * @uid_type: attribute of the owner
- * @gid_type: attribute of the group
- * @mode_type: attribute of the mode
- * @owner: out
- *
- * Return: 0; -EINVAL.
- */
+/** kbr_nl_get_owner() - read owner, group and mode from these attributes; 0 or -EINVAL */
 int kbr_nl_get_owner(struct genl_info *info, int uid_type, int gid_type, int mode_type,
 		     struct kbr_owner *owner)
 {
@@ -263,16 +222,7 @@ int kbr_nl_get_owner(struct genl_info *info, int uid_type, int gid_type, int mod
 	       kbr_nl_get_gid(info->attrs[gid_type], &owner->gid, info->extack);
 }
 
-/**
- * kbr_nl_parse_entry() - parse a nest in which no attribute may be given twice
- * @tb: out: attributes by type
- * @max: largest type
- * @nest: nest
- * @policy: policy of the attributes
- * @extack: gets the sentence
- *
- * Return: 0 or -errno.
- */
+/** kbr_nl_parse_entry() - as nla_parse_nested(), but no attribute may be given twice */
 int kbr_nl_parse_entry(struct nlattr **tb, int max, const struct nlattr *nest,
 		       const struct nla_policy *policy, struct netlink_ext_ack *extack)
 {
@@ -280,7 +230,7 @@ int kbr_nl_parse_entry(struct nlattr **tb, int max, const struct nlattr *nest,
 	       kbr_nl_check_once(nla_data(nest), nla_len(nest), 0, extack);
 }
 
-/* One config of a request into @set or, without a value, into @del. */
+/* Add one config from a request to @set or, if it has no value, to @del. */
 static int kbr_nl_get_config(struct netlink_ext_ack *extack, const struct nlattr *attr,
 			     struct kbr_config_set *set, struct kbr_config_set *del)
 {
@@ -319,11 +269,11 @@ static int kbr_nl_get_config(struct netlink_ext_ack *extack, const struct nlattr
 }
 
 /**
- * kbr_nl_get_configs() - the configs out of a request
+ * kbr_nl_get_configs() - read the configs from a request
  * @info: request
- * @type: their attribute
- * @set: in: empty; out: those with a value
- * @del: in: empty; out: names of those without one; NULL: all need one
+ * @type: attribute type of the configs
+ * @set: initially empty; out: the configs with a value
+ * @del: initially empty; out: the configs without a value; NULL: every config needs a value
  *
  * The caller frees both, after an error too. Return: 0; -EINVAL, -E2BIG, -ENOMEM.
  */
@@ -333,8 +283,7 @@ int kbr_nl_get_configs(struct genl_info *info, int type, struct kbr_config_set *
 	const struct nlattr *attr;
 	int err, rem;
 
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) != type)
 			continue;
 		err = kbr_nl_get_config(info->extack, attr, set, del);
@@ -343,16 +292,8 @@ int kbr_nl_get_configs(struct genl_info *info, int type, struct kbr_config_set *
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_get_configs);
 
-/**
- * kbr_nl_reply() - reply with an object
- * @info: request
- * @fill: puts its attributes
- * @obj: for @fill
- *
- * Return: 0 or -errno; -EMSGSIZE with a sentence.
- */
+/** kbr_nl_reply() - reply with @obj as @fill puts it; -EMSGSIZE comes with an extack message */
 int kbr_nl_reply(struct genl_info *info, kbr_nl_fill fill, void *obj)
 {
 	size_t size;
@@ -375,7 +316,7 @@ int kbr_nl_reply(struct genl_info *info, kbr_nl_fill fill, void *obj)
 }
 
 /**
- * kbr_nl_answer_begin() - make the answer to a request that starts an operation
+ * kbr_nl_answer_begin() - allocate the reply to a request that starts an operation
  * @answer: out
  * @info: request
  * @name_type: attribute with the name of the object
@@ -399,32 +340,23 @@ int kbr_nl_answer_begin(struct kbr_nl_answer *answer, struct genl_info *info, in
 }
 
 /**
- * kbr_nl_answer_refuse() - refuse the request instead of sending its answer
- * @answer: answer; its @why says why
+ * kbr_nl_answer_end() - send the answer, or refuse the request if @err is set
+ * @answer: the reply, which is sent or freed; its @why has the reason for @err
  * @info: request
- * @err: errno of the broker layer
+ * @err: 0, or the errno of the broker layer
  * @attr: see kbr_nl_refused()
  * @config_type: see kbr_nl_refused()
- *
- * Return: @err.
- */
-int kbr_nl_answer_refuse(struct kbr_nl_answer *answer, struct genl_info *info, int err,
-			 const struct nlattr *attr, int config_type)
-{
-	nlmsg_free(answer->skb);
-	return kbr_nl_refused(info, err, &answer->why, attr, config_type);
-}
-
-/**
- * kbr_nl_answer_send() - send the answer
- * @answer: answer
- * @info: request
  * @op_type: attribute with the id of the operation
  *
- * Return: 0 or -errno.
+ * Return: @err if it is set; else 0 or -errno.
  */
-int kbr_nl_answer_send(struct kbr_nl_answer *answer, struct genl_info *info, int op_type)
+int kbr_nl_answer_end(struct kbr_nl_answer *answer, struct genl_info *info, int err,
+		      const struct nlattr *attr, int config_type, int op_type)
 {
+	if (err) {
+		nlmsg_free(answer->skb);
+		return kbr_nl_refused(info, err, &answer->why, attr, config_type);
+	}
 	kbr_nl_audit_request(info, answer->op_id);
 	if (answer->op_id && kbr_nl_put_u32(answer->skb, op_type, answer->op_id)) {
 		nlmsg_free(answer->skb);
@@ -436,7 +368,7 @@ int kbr_nl_answer_send(struct kbr_nl_answer *answer, struct genl_info *info, int
 
 static const struct genl_multicast_group kbr_nl_groups[] = {
 	[KBROKER_NLGRP_EVENTS] = { .name = KBROKER_MCGRP_EVENTS },
-	/* Nothing is said to these: who is in one works for the brokers of its namespace. */
+	/* Nothing is sent to the daemon group: a process joins it to announce that it is the broker's daemon. */
 	[KBROKER_NLGRP_DAEMON] = {
 		.name = KBROKER_MCGRP_DAEMON,
 		.flags = GENL_MCAST_CAP_NET_ADMIN,
@@ -468,7 +400,6 @@ struct genl_family kbr_nl_family __ro_after_init = {
 	.mcgrps = kbr_nl_groups,
 	.n_mcgrps = ARRAY_SIZE(kbr_nl_groups),
 };
-KBR_EXPORT_IF_KUNIT(kbr_nl_family);
 
 int __init kbr_netlink_init(void)
 {

@@ -40,8 +40,8 @@ struct kbr_txn;
  * @broker: broker, with a reference; NULL if there is nothing to dump
  * @one_topic: dump @topic only
  * @one_partition: number of the only partition to dump, or -1
- * @topic: topic of the next partition; if @partition is -1, the last topic
- *	that is complete; or the last user or group
+ * @topic: cursor: the topic of the next partition or, if @partition is -1, the last topic that was
+ *	dumped completely. Dumps of users or groups keep the last name here
  * @partition: number of the next partition, or -1
  * @nth: index of the next config, open device or histogram
  * @id: id of the last operation or listener in the dump, or of the next peer or API
@@ -51,7 +51,7 @@ struct kbr_txn;
  * @text: the last quota or mapping in the dump, or NULL; for kfree()
  * @done: the dump is complete
  * @error: error with which the dump is refused, returned with its first part
- * @why: sentence for @error: a constant, or a text of @view
+ * @why: extack message for @error: a constant, or a string in @view
  * @bad: attribute that caused @error, or NULL
  */
 struct kbr_nl_dump {
@@ -78,13 +78,13 @@ typedef int (*kbr_nl_fill)(struct sk_buff *skb, void *obj);
 
 /**
  * struct kbr_nl_target - which attributes of a command name its objects
- * @multi: attributes that may be given several times, a bit each
+ * @multi: bit mask of the attribute types that may occur several times
  * @broker: attribute with the name of the broker, 0: the command needs no broker
  * @topic: attribute with the name of a topic, or 0
  * @partition: attribute with the number of a partition of @topic, or 0
  * @group: attribute with the name of a consumer group, or 0
- * @needed: one more attribute that requests for one object need, or 0
- * @missing: the sentence if @needed is missing
+ * @needed: an additional attribute that is required if the request is about a single object, or 0
+ * @missing: the error message if @needed is missing
  */
 struct kbr_nl_target {
 	u64 multi;
@@ -98,10 +98,10 @@ struct kbr_nl_target {
 
 /**
  * struct kbr_nl_answer - answer to a request that starts an operation
- * @skb: message, freed by kbr_nl_answer_send() or kbr_nl_answer_refuse()
- * @hdr: its header
+ * @skb: message, freed by kbr_nl_answer_end()
+ * @hdr: the header
  * @op_id: the operation, set by the broker layer; 0: none was needed
- * @why: why the broker layer refused the request
+ * @why: the error message if the broker layer refused the request
  */
 struct kbr_nl_answer {
 	struct sk_buff *skb;
@@ -132,9 +132,8 @@ int kbr_nl_get_configs(struct genl_info *info, int type, struct kbr_config_set *
 int kbr_nl_reply(struct genl_info *info, kbr_nl_fill fill, void *obj);
 int kbr_nl_answer_begin(struct kbr_nl_answer *answer, struct genl_info *info, int name_type,
 			const char *name);
-int kbr_nl_answer_refuse(struct kbr_nl_answer *answer, struct genl_info *info, int err,
-			 const struct nlattr *attr, int config_type);
-int kbr_nl_answer_send(struct kbr_nl_answer *answer, struct genl_info *info, int op_type);
+int kbr_nl_answer_end(struct kbr_nl_answer *answer, struct genl_info *info, int err,
+		      const struct nlattr *attr, int config_type, int op_type);
 
 /* nl_lookup.c */
 const struct kbr_nl_target *kbr_nl_target_of(u8 cmd);
@@ -202,8 +201,8 @@ int kbr_nl_op_fill(struct sk_buff *skb, void *obj);
 
 /**
  * struct kbr_nl_listener - a listener for kbr_nl_listener_fill()
- * @broker: its broker
- * @info: its state
+ * @broker: the broker
+ * @info: a snapshot of the listener's state
  */
 struct kbr_nl_listener {
 	struct kbr_broker *broker;
@@ -224,7 +223,7 @@ int kbr_nl_get_host(const struct nlattr *attr, char host[KBR_HOST_MAX + 1],
 /**
  * struct kbr_nl_peer - a broker of the cluster for kbr_nl_peer_fill()
  * @broker: broker of this network namespace
- * @peer: what @broker knows about the other one
+ * @peer: the other broker, as @broker knows it
  */
 struct kbr_nl_peer {
 	struct kbr_broker *broker;
@@ -289,7 +288,7 @@ static inline int kbr_nl_put_u64(struct sk_buff *skb, int type, u64 val)
 	return nla_put(skb, type, sizeof(raw), &raw);
 }
 
-/* A text that need not end with a NUL */
+/* Put @text, which need not end with a NUL, as a NUL-terminated string attribute. */
 static inline int kbr_nl_put_str(struct sk_buff *skb, int type, const struct kbr_str *text)
 {
 	struct nlattr *attr = nla_reserve(skb, type, text->len + 1);

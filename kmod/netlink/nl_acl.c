@@ -13,10 +13,10 @@ static_assert((int)KBR_ACL_DENY == (int)KBROKER_ACL_PERMISSION_DENY);
 static_assert((int)KBR_ACL_ALLOW == (int)KBROKER_ACL_PERMISSION_ALLOW);
 
 /**
- * struct kbr_nl_acls - a part of a dump
+ * struct kbr_nl_acls - state while one part of an ACL dump is filled
  * @skb: the part
  * @cb: the dump
- * @acl: the next one
+ * @acl: the ACL to put next
  */
 struct kbr_nl_acls {
 	struct sk_buff *skb;
@@ -73,7 +73,7 @@ static int kbr_nl_acl_get_str(struct genl_info *info, int type, struct kbr_str *
 	return err;
 }
 
-/* What the request has goes to @acl. */
+/* Copy the attributes that the request has to @acl, and leave the other fields unchanged. */
 static int kbr_nl_acl_get(struct genl_info *info, struct kbr_acl *acl)
 {
 	const struct nlattr *attr;
@@ -102,12 +102,9 @@ static int kbr_nl_acl_alter(struct genl_info *info, const struct kbr_acl *acl, b
 	if (err)
 		return err;
 	err = kbr_acl_alter(kbr_nl_broker(info), acl, 1, remove, &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, NULL, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_ACL_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_ACL_OP_ID);
 }
 
-/** kbroker_nl_acl_set_doit() - create an ACL */
 int kbroker_nl_acl_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_acl acl = {

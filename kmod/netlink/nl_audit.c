@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The audit trail (auth/audit.h) as netlink messages, and netlink's requests in it. */
+/* Sends the audit trail (auth/audit.h) as netlink messages, and audits netlink requests. */
 #include "auth/audit.h"
-#include "control/op.h"
 #include "netlink/nl.h"
 
 static const u8 kbr_nl_audit_texts[KBR_AUDIT_TEXTS] = {
@@ -34,7 +33,7 @@ static int kbr_nl_audit_fill(struct sk_buff *skb, const struct kbr_broker *broke
 	return 0;
 }
 
-/** kbr_nl_audit_send() - send @record to the programs that keep the trail; they get ENOBUFS after a loss */
+/** kbr_nl_audit_send() - multicast @record to the audit listeners, which get ENOBUFS after a loss */
 void kbr_nl_audit_send(struct net *net, const struct kbr_broker *broker,
 		       const struct kbr_audit_record *record)
 {
@@ -71,7 +70,7 @@ static struct kbr_broker *kbr_nl_audit_broker(struct genl_info *info)
 	case KBROKER_CMD_BROKER_SET:
 		return kbr_nl_broker(info);
 	case KBROKER_CMD_TOPIC_SET:
-		/* With an id it is the controller's decision. */
+		/* A request with a topic id carries the controller's decision, not an administrator's request. */
 		if (!attrs[KBROKER_A_TOPIC_ID] &&
 		    (attrs[KBROKER_A_TOPIC_UID] || attrs[KBROKER_A_TOPIC_GID] || attrs[KBROKER_A_TOPIC_MODE]))
 			return kbr_nl_topic(info)->broker;
@@ -81,7 +80,7 @@ static struct kbr_broker *kbr_nl_audit_broker(struct genl_info *info)
 	}
 }
 
-/** kbr_nl_audit_request() - the calling process has started the operation @op_id with the request @info */
+/** kbr_nl_audit_request() - audit that the calling process has started the operation @op_id with @info */
 void kbr_nl_audit_request(struct genl_info *info, u32 op_id)
 {
 	struct kbr_broker *broker = kbr_nl_audit_broker(info);

@@ -31,7 +31,7 @@ static_assert(KBR_BROKER_NAME_MAX == KBROKER_BROKER_NAME_MAX);
 static_assert(KBR_CONFIG_NAME_MAX == KBROKER_CONFIG_NAME_MAX);
 static_assert(KBR_CONFIG_VALUE_MAX == KBROKER_CONFIG_VALUE_MAX);
 
-/* The file system that @broker keeps mounted; @fs_type 0: do not say its type. */
+/* Put the device number of @broker's file system, and the file system type unless @fs_type is 0. */
 static int kbr_nl_broker_fill_device(struct sk_buff *skb, struct kbr_broker *broker, int device,
 				     int fs_type)
 {
@@ -40,7 +40,7 @@ static int kbr_nl_broker_fill_device(struct sk_buff *skb, struct kbr_broker *bro
 	int idx, err = 0;
 	dev_t dev;
 
-	/* The directory is given back after the last I/O section. */
+	/* The I/O section keeps broker->dir valid: a stop releases it after the last section. */
 	idx = srcu_read_lock(&broker->io);
 	if (READ_ONCE(broker->dead) || !broker->dir)
 		goto out;
@@ -54,7 +54,7 @@ out:
 	return err;
 }
 
-/* What group commit has done since the start. */
+/* Put the statistics of group commit since the broker's start. */
 static int kbr_nl_broker_fill_syncs(struct sk_buff *skb, struct kbr_broker *broker)
 {
 	struct kbr_syncer_stats stats = { };
@@ -114,7 +114,7 @@ int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 	return err ? -EMSGSIZE : 0;
 }
 
-/* A broker of the list of those that run, if the caller may see it. */
+/* Put the nested attribute that describes one broker that pins the module. */
 static int kbr_nl_pin_fill(struct sk_buff *skb, struct kbr_broker *broker)
 {
 	struct kbr_net *knet = broker->knet;
@@ -165,13 +165,13 @@ static int kbr_nl_module_fill(struct sk_buff *skb, void *obj)
 /** kbroker_nl_module_get_doit() - version, features and the brokers that pin the module */
 int kbroker_nl_module_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	/* Other namespaces are the administrator's business. */
+	/* Only an administrator sees the brokers of other namespaces. */
 	struct kbr_net *knet = netlink_capable(skb, CAP_NET_ADMIN) ? NULL : kbr_nl_net(info);
 
 	return kbr_nl_reply(info, kbr_nl_module_fill, knet);
 }
 
-/* Which attribute of "start a broker" an errno is about, if the broker layer does not say. */
+/* Choose the attribute of a start request to blame for @err, in case the broker layer names none. */
 static const struct nlattr *kbr_nl_broker_blame(struct genl_info *info, int err)
 {
 	switch (err) {
@@ -183,14 +183,14 @@ static const struct nlattr *kbr_nl_broker_blame(struct genl_info *info, int err)
 	case -ENOSPC:
 		return info->attrs[KBROKER_A_BROKER_DIR];
 	case -EEXIST:
-	case -EINVAL:	/* a config says so by itself, the others were checked before */
+	case -EINVAL:	/* a config error names its own attribute; the other attributes were checked before */
 		return info->attrs[KBROKER_A_BROKER_NAME];
 	default:
 		return NULL;
 	}
 }
 
-/* What "start a broker" gives, but for configs and listeners; strings stay in the request. */
+/* Read the parameters of a start request, except configs and listeners. The strings point into the request. */
 static int kbr_nl_broker_get_params(struct genl_info *info, struct kbr_broker_params *params)
 {
 	const struct nlattr *name = info->attrs[KBROKER_A_BROKER_NAME];
@@ -218,14 +218,13 @@ static int kbr_nl_broker_get_params(struct genl_info *info, struct kbr_broker_pa
 		params->gid = owner.gid;
 	if (owner.set_mode)
 		params->mode = owner.mode;
-	/* A directory keeps what the last start or change gave. */
+	/* Values that the request omits are taken from the last start or change in this directory. */
 	params->default_uid = !owner.set_uid;
 	params->default_gid = !owner.set_gid;
 	params->default_mode = !owner.set_mode;
 	return 0;
 }
 
-/** kbroker_nl_broker_new_doit() - start a broker */
 int kbroker_nl_broker_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_broker_params params = {
@@ -247,11 +246,8 @@ int kbroker_nl_broker_new_doit(struct sk_buff *skb, struct genl_info *info)
 		goto free;
 	params.listeners = listeners;
 	err = kbr_broker_start(kbr_nl_net(info), &params, &answer.op_id, &answer.why);
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, kbr_nl_broker_blame(info, err),
-				     KBROKER_A_BROKER_CONFIG);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_BROKER_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, kbr_nl_broker_blame(info, err),
+				KBROKER_A_BROKER_CONFIG, KBROKER_A_BROKER_OP_ID);
 free:
 	kbr_config_set_free(&params.configs);
 	kbr_listener_params_free(listeners, params.listeners_count);
@@ -290,16 +286,13 @@ int kbroker_nl_broker_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		goto free;
 	err = kbr_broker_alter(broker->knet, &change, &answer.op_id, &answer.why);
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, NULL, KBROKER_A_BROKER_CONFIG);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_BROKER_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, NULL, KBROKER_A_BROKER_CONFIG,
+				KBROKER_A_BROKER_OP_ID);
 free:
 	kbr_broker_change_free(&change);
 	return err;
 }
 
-/** kbroker_nl_broker_del_doit() - stop the broker */
 int kbroker_nl_broker_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_broker *broker = kbr_nl_broker(info);
@@ -315,12 +308,9 @@ int kbroker_nl_broker_del_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	err = kbr_broker_stop(broker->knet, how, &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, NULL, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_BROKER_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_BROKER_OP_ID);
 }
 
-/** kbroker_nl_broker_get_doit() - show the broker of this network namespace */
 int kbroker_nl_broker_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_reply(info, kbr_nl_broker_fill, kbr_nl_broker(info));

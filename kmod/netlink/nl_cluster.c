@@ -4,11 +4,11 @@
  * the other brokers of the cluster that it knows. The cluster's secret can be
  * set but is never sent back.
  */
-#include "forward/forward.h"
 #include "netlink/nl.h"
 #include "ops/broker_start.h"
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
+#include "remote/forward.h"
 
 static_assert((int)KBR_CLUSTER_STANDALONE == (int)KBROKER_CLUSTER_STATE_STANDALONE);
 static_assert((int)KBR_CLUSTER_WAITING == (int)KBROKER_CLUSTER_STATE_WAITING);
@@ -17,7 +17,7 @@ static_assert((int)KBR_CLUSTER_FENCED == (int)KBROKER_CLUSTER_STATE_FENCED);
 
 /* ---- cluster ---- */
 
-/* What a member knows beside what it is. */
+/* Put the attributes that only a cluster member has. */
 static int kbr_nl_cluster_fill_member(struct sk_buff *skb, const struct kbr_cluster_info *info)
 {
 	if (nla_put(skb, KBROKER_A_CLUSTER_CLUSTER_ID, sizeof(info->id), info->id) ||
@@ -31,7 +31,7 @@ static int kbr_nl_cluster_fill_member(struct sk_buff *skb, const struct kbr_clus
 	return 0;
 }
 
-/* What it forwarded to leaders on other brokers. */
+/* Put the counters of batches forwarded to leaders on other brokers. */
 static int kbr_nl_cluster_fill_forwards(struct sk_buff *skb, struct kbr_broker *broker)
 {
 	struct kbr_forward_counters counters;
@@ -64,7 +64,7 @@ static int kbr_nl_cluster_fill_info(struct sk_buff *skb, struct kbr_broker *brok
 	return kbr_nl_cluster_fill_member(skb, info) ?: kbr_nl_cluster_fill_forwards(skb, broker);
 }
 
-/** kbr_nl_cluster_fill() - attributes of a struct kbr_broker's part in a cluster */
+/** kbr_nl_cluster_fill() - attributes of the cluster membership of a struct kbr_broker */
 int kbr_nl_cluster_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_cluster_info info;
@@ -73,7 +73,7 @@ int kbr_nl_cluster_fill(struct sk_buff *skb, void *obj)
 	return kbr_nl_cluster_fill_info(skb, obj, &info);
 }
 
-/* What is not in events, which are told under a lock that this needs. */
+/* Put the attributes for a get request. Events lack the additional ones, which need a lock that events hold. */
 static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 {
 	struct kbr_broker *broker = obj;
@@ -96,7 +96,6 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker));
 }
 
-/** kbroker_nl_cluster_get_doit() - show how the broker stands to its cluster */
 int kbroker_nl_cluster_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_reply(info, kbr_nl_cluster_fill_get, kbr_nl_broker(info));
@@ -168,7 +167,7 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 	return 0;
 }
 
-/** kbroker_nl_cluster_set_doit() - tell the broker of its cluster */
+/** kbroker_nl_cluster_set_doit() - join a cluster, or update the broker's membership state */
 int kbroker_nl_cluster_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_broker *broker = kbr_nl_broker(info);
@@ -186,10 +185,7 @@ int kbroker_nl_cluster_set_doit(struct sk_buff *skb, struct genl_info *info)
 		kbr_cluster_describe(broker, &now);
 		err = nla_put_u8(answer.skb, KBROKER_A_CLUSTER_STATE, now.state);
 	}
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, NULL, 0);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_CLUSTER_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_CLUSTER_OP_ID);
 wipe:
 	memzero_explicit(&change, sizeof(change));
 	return err;
@@ -197,7 +193,6 @@ wipe:
 
 /* ---- peers ---- */
 
-/** kbr_nl_peer_fill() - attributes of a struct kbr_nl_peer */
 int kbr_nl_peer_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_nl_peer *known = obj;
@@ -217,7 +212,7 @@ int kbr_nl_peer_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* The same with what the connection to it counts. */
+/* Put a peer's attributes and the statistics of the connection to it. */
 static int kbr_nl_peer_fill_stats(struct sk_buff *skb, void *obj)
 {
 	struct kbr_nl_peer *known = obj;
@@ -294,7 +289,7 @@ static int kbr_nl_get_route(const struct nlattr *nest, struct kbr_route *route, 
 	return kbr_nl_get_host(tb[KBROKER_A_LISTENER_ADVERTISED_HOST], route->host, extack);
 }
 
-/* *@routes is NULL at first, and then for kfree(), also after an error. */
+/* Parse the routes into a zero-terminated array. *@routes starts as NULL; the caller frees it, also on error. */
 static int kbr_nl_get_routes(struct genl_info *info, struct kbr_route **routes)
 {
 	const struct nlattr *attr;
@@ -319,7 +314,7 @@ static int kbr_nl_get_routes(struct genl_info *info, struct kbr_route **routes)
 	return 0;
 }
 
-/** kbroker_nl_peer_new_doit() - tell of a broker of the cluster */
+/** kbroker_nl_peer_new_doit() - add or update another broker of the cluster */
 int kbroker_nl_peer_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_peer known = kbr_nl_peer_of(info);
@@ -338,7 +333,6 @@ int kbroker_nl_peer_new_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/** kbroker_nl_peer_get_doit() - show one broker of the cluster */
 int kbroker_nl_peer_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_peer known = kbr_nl_peer_of(info);
@@ -352,7 +346,6 @@ int kbroker_nl_peer_get_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/** kbroker_nl_peer_del_doit() - let the broker forget one */
 int kbroker_nl_peer_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_peer known = kbr_nl_peer_of(info);

@@ -10,14 +10,14 @@
 #include "ops/topic_ops.h"
 
 /**
- * struct kbr_nl_config - one effective config, and room to find it out
+ * struct kbr_nl_config - one effective config, and scratch space to compute it
  * @broker: name of the broker
  * @topic: name of the topic, NULL: a config of the broker
- * @name: its name
- * @value: its value
- * @otherwise: its value if it were not set on this object
+ * @name: the name
+ * @value: the value
+ * @otherwise: the value that applies if the config is reset on this object
  * @source: where the value comes from
- * @defaults: what the broker inherits from its cluster
+ * @defaults: the effective configs that the broker inherits from its cluster
  */
 struct kbr_nl_config {
 	const char *broker;
@@ -29,14 +29,7 @@ struct kbr_nl_config {
 	struct kbr_broker_config defaults;
 };
 
-/**
- * kbr_nl_config_set_fill() - one nest for each config that was set
- * @skb: message
- * @type: attribute of the nest
- * @set: what was set; the caller keeps it from changing
- *
- * Return: 0; -EMSGSIZE.
- */
+/** kbr_nl_config_set_fill() - put a nest for each config; the caller keeps @set from changing */
 int kbr_nl_config_set_fill(struct sk_buff *skb, int type, const struct kbr_config_set *set)
 {
 	unsigned int i;
@@ -69,7 +62,7 @@ static int kbr_nl_config_fill(struct sk_buff *skb, void *obj)
 
 static const struct kbr_config_set kbr_nl_no_configs;
 
-/* The @index-th config of @broker; false past the last. Under its topics_sem. */
+/* Describe config number @index of @broker. Return: false past the last. The caller holds topics_sem. */
 static bool kbr_nl_config_of_broker(struct kbr_nl_config *config, struct kbr_broker *broker,
 				    unsigned int index)
 {
@@ -87,7 +80,7 @@ static bool kbr_nl_config_of_broker(struct kbr_nl_config *config, struct kbr_bro
 	return config->name;
 }
 
-/* The @index-th config of @topic; false past the last. Under its broker's topics_sem. */
+/* Describe config number @index of @topic. Return: false past the last. The caller holds topics_sem. */
 static bool kbr_nl_config_of_topic(struct kbr_nl_config *config, struct kbr_topic *topic,
 				   unsigned int index)
 {
@@ -140,7 +133,7 @@ int kbroker_nl_config_get_dumpit(struct sk_buff *skb, struct netlink_callback *c
 	config->broker = dump->broker->name;
 
 	down_read(&dump->broker->topics_sem);
-	/* It was valid when it was set. */
+	/* Ignore errors: default_set was validated when it was set. */
 	kbr_broker_config_apply(&config->defaults, &dump->broker->default_set, NULL);
 	while (!err) {
 		if (!(topic ? kbr_nl_config_of_topic(config, topic, dump->nth) :
@@ -148,7 +141,8 @@ int kbroker_nl_config_get_dumpit(struct sk_buff *skb, struct netlink_callback *c
 			dump->done = true;
 			break;
 		}
-		err = kbr_nl_dump_put(skb, cb, kbr_nl_config_fill, config);
+		if (*config->name)
+			err = kbr_nl_dump_put(skb, cb, kbr_nl_config_fill, config);
 		if (!err)
 			dump->nth++;
 	}

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Netlink: requests that wait for another broker or a disk. The core calls handlers with
- * generic netlink's lock held. If one of them waited, so would the registration of any
- * family, and all requests behind that. So a worker handles these requests and replies
- * in place of the core. Requests of one socket are handled in order.
+ * Netlink requests that wait for another broker or a disk. The netlink core calls handlers with generic netlink's lock
+ * held. A waiting handler would block the registration of any family, and all requests queued behind that. So a worker
+ * handles these requests and replies in place of the core. The requests of one socket are handled in order.
  *
  * The worker also sends the parts of a dump itself. The core would hold the socket's mutex while
  * a part is made, and a second dump on that socket would wait for it with generic netlink's lock.
@@ -17,35 +16,34 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 
-#include "base/kunit.h"
 #include "base/user_limit.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl_deferred.h"
 
-/* Requests of all users, and handled at the same time: more than one user may have */
+/* Limits for queued and for concurrently running requests of all users. Both exceed one user's limit. */
 #define KBR_NL_DEFERRED_MAX	1024
 #define KBR_NL_DEFERRED_ACTIVE	(4 * KBR_NL_DEFERRED_USER_MAX)
-/* Netlink tells no module that a reader has made room. The longest time between two looks, jiffies */
+/* Netlink does not notify a module when a reader makes room, so dumps poll. The longest poll interval, jiffies */
 #define KBR_NL_DEFERRED_PAUSE_MAX	(HZ / 4)
 
 /**
- * struct kbr_nl_deferred - a request that was handed over
+ * struct kbr_nl_deferred - a request that was handed to the worker
  * @node: in kbr_nl_deferred_jobs
- * @work: handles it; queued when it is the first of its socket
- * @sk: the socket that it came from, a reference
- * @uid: who is charged for it: that socket's owner
- * @net: its namespace, a reference
+ * @work: handles the request; queued once the request is the first of its socket
+ * @sk: a reference to the sender's socket
+ * @uid: the socket's owner, against whose limit the request counts
+ * @net: the namespace, a reference
  * @skb: the request, a reference
- * @acked: a clone that still begins with the request. The core pulls that off @skb, and
- *	netlink_ack() of Linux 6.1 warns of a refused attribute that is not in its skb
- * @nlh: its header
- * @extack: of the answer
+ * @acked: a clone that still begins with the request, which the core pulls off @skb. netlink_ack() of Linux 6.1 warns
+ *	about a refused attribute that is outside its skb
+ * @nlh: the header
+ * @extack: extended ack for the reply
  * @info: for @doit
- * @attrs: of @info
- * @doit: handles it, or NULL:
- * @dumpit: goes on with the dump
- * @done: ends it
- * @cb: for these two: a copy of the core's, in which the dump has begun
+ * @attrs: storage for @info.attrs
+ * @doit: the request's handler; NULL for a dump
+ * @dumpit: fills the next part of the dump
+ * @done: ends the dump
+ * @cb: for @dumpit and @done: a copy of the core's callback state, taken after the dump's start
  * @pause: how long the dump last waited for its reader, jiffies
  */
 struct kbr_nl_deferred {
@@ -68,7 +66,7 @@ struct kbr_nl_deferred {
 };
 
 static struct workqueue_struct *kbr_nl_deferred_wq;
-/* Guards the list; innermost */
+/* Guards kbr_nl_deferred_jobs; the innermost lock */
 static DEFINE_SPINLOCK(kbr_nl_deferred_lock);
 static LIST_HEAD(kbr_nl_deferred_jobs);
 /* The module is being unloaded (READ_ONCE) */
@@ -76,7 +74,7 @@ static bool kbr_nl_deferred_ending;
 
 /* ---- dumps ---- */
 
-/* NLMSG_DONE with @result. The reason is always added: a module cannot see NETLINK_EXT_ACK. 0 or -errno. */
+/* Send NLMSG_DONE with @result. Always add the extack, because a module cannot test the socket's NETLINK_EXT_ACK. */
 static int kbr_nl_deferred_send_end(struct kbr_nl_deferred *job, int result)
 {
 	const char *why = result ? job->extack._msg : NULL;
@@ -105,7 +103,7 @@ static size_t kbr_nl_deferred_part_size(const struct kbr_nl_deferred *job)
 	return max_t(size_t, job->cb.min_dump_alloc, NLMSG_GOODSIZE);
 }
 
-/* Send the next part. 1: more follows; 0: it was the end; -errno: it cannot be sent. */
+/* Send the next part of a dump. Return: 1 if more follows; 0 at the end; -errno if sending failed. */
 static int kbr_nl_deferred_send_part(struct kbr_nl_deferred *job)
 {
 	size_t size = kbr_nl_deferred_part_size(job);
@@ -114,9 +112,9 @@ static int kbr_nl_deferred_send_part(struct kbr_nl_deferred *job)
 
 	if (!skb)
 		return -ENOMEM;
-	/* No larger than the core's parts, for which readers have buffers. */
+	/* Limit the part to the size of the core's parts, for which readers size their buffers. */
 	skb_reserve(skb, skb_tailroom(skb) - size);
-	/* A socket's filter can read from these headers on, and older kernels leave that to the sender. */
+	/* A socket filter may read relative to these headers, and older kernels leave setting them to the sender. */
 	skb_reset_network_header(skb);
 	skb_reset_mac_header(skb);
 	ret = job->dumpit(skb, &job->cb);
@@ -140,7 +138,7 @@ static int kbr_nl_deferred_run_dump(struct kbr_nl_deferred *job)
 
 	if (READ_ONCE(kbr_nl_deferred_ending))
 		return kbr_nl_deferred_send_end(job, -ESHUTDOWN);
-	/* Only an empty socket takes a part for sure: it may be small, or events may have overrun it. */
+	/* Wait for an empty socket, which is sure to accept a part even if it is small or events have overrun it. */
 	if (sk_rmem_alloc_get(job->sk))
 		return 1;
 	job->pause = 0;
@@ -157,16 +155,16 @@ static void kbr_nl_deferred_free(struct kbr_nl_deferred *job)
 {
 	if (job->done)
 		job->done(&job->cb);
-	/* First: only the original knows how to free a large request. */
+	/* Free the clone first: only the original skb knows how to free a large request. */
 	consume_skb(job->acked);
-	/* It is charged to the namespace's own socket. */
+	/* The request is charged to the namespace's kernel socket, so free it before put_net(). */
 	consume_skb(job->skb);
 	sock_put(job->sk);
 	put_net(job->net);
 	kfree(job);
 }
 
-/* The next of the same socket may go. */
+/* Finish @job, and start the next request of the same socket. */
 static void kbr_nl_deferred_end(struct kbr_nl_deferred *job)
 {
 	struct kbr_nl_deferred *next;
@@ -186,8 +184,8 @@ static void kbr_nl_deferred_end(struct kbr_nl_deferred *job)
 }
 
 /*
- * Keep the socket open, so that no other one gets its port and the
- * answer. False: it is closed. @file: for fput(), NULL: the kernel's own has none.
+ * Keep the socket open, so that no other socket can take its port and receive the reply. Return: false if it is already
+ * closed. *@file is for fput(), and NULL for a kernel socket.
  */
 static bool kbr_nl_deferred_hold(struct sock *sk, struct file **file)
 {
@@ -227,7 +225,7 @@ static void kbr_nl_deferred_work(struct work_struct *work)
 
 /* ---- handing over ---- */
 
-/* 0; -EBUSY too many wait. */
+/* Return: 0; -EBUSY too many requests are queued. */
 static int kbr_nl_deferred_queue(struct kbr_nl_deferred *job)
 {
 	unsigned int all = 0, users = 0;
@@ -241,7 +239,7 @@ static int kbr_nl_deferred_queue(struct kbr_nl_deferred *job)
 		users += uid_eq(other->uid, job->uid);
 		first &= other->sk != job->sk;
 	}
-	/* Dumps that nobody reads stay, and must not lock the administrator out. */
+	/* Root is exempt from the total limit: unread dumps stay queued, and must not lock the administrator out. */
 	if ((all >= KBR_NL_DEFERRED_MAX && !uid_eq(job->uid, GLOBAL_ROOT_UID)) || users >= KBR_NL_DEFERRED_USER_MAX) {
 		err = -EBUSY;
 	} else {
@@ -275,7 +273,7 @@ static struct kbr_nl_deferred *kbr_nl_deferred_new(struct sk_buff *skb, const st
 	return job;
 }
 
-/* Hand it over. Returns what the core takes for "there is nothing to acknowledge". */
+/* Queue @job. On success return -EINTR, which tells the netlink core not to send an acknowledgement. */
 static int kbr_nl_deferred_submit(struct kbr_nl_deferred *job, struct netlink_ext_ack *extack)
 {
 	int err = kbr_nl_deferred_queue(job);
@@ -297,12 +295,11 @@ int kbr_nl_deferred_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit 
 	job->info = *info;
 	job->info.attrs = job->attrs;
 	job->info.extack = &job->extack;
-	/* The core drops those references when this returns. */
+	/* The core drops the references in user_ptr[] when the handler returns. */
 	memset(job->info.user_ptr, 0, sizeof(job->info.user_ptr));
 	memcpy(job->attrs, info->attrs, sizeof(job->attrs));
 	return kbr_nl_deferred_submit(job, info->extack);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_deferred_do);
 
 int kbr_nl_deferred_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit,
 			 kbr_nl_start done)
@@ -320,12 +317,11 @@ int kbr_nl_deferred_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl
 	job->dumpit = dumpit;
 	job->done = done;
 	job->cb = *cb;
-	/* The core frees these two when this returns. */
+	/* The core frees its extack and data when the start callback returns. */
 	job->cb.extack = &job->extack;
 	job->cb.data = NULL;
 	return kbr_nl_deferred_submit(job, cb->extack);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_deferred_dump);
 
 /* ---- the module ---- */
 

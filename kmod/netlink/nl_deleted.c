@@ -8,8 +8,8 @@
 
 /**
  * struct kbr_nl_deleted - a deleted topic or replica for kbr_nl_deleted_fill()
- * @broker: its broker
- * @kept: a copy
+ * @broker: the broker
+ * @kept: a copy of the trash entry
  */
 struct kbr_nl_deleted {
 	struct kbr_broker *broker;
@@ -67,7 +67,7 @@ int kbroker_nl_deleted_get_dumpit(struct sk_buff *skb, struct netlink_callback *
 	return skb->len ?: err;
 }
 
-/* The name, which pre_doit() has found, and the id of a deleted topic */
+/* Read the name and the optional id of a deleted topic. kbr_nl_pre_doit() has checked that the name is present. */
 static int kbr_nl_deleted_get_name(struct genl_info *info, const char **name, const u8 **id)
 {
 	const struct nlattr *uuid = info->attrs[KBROKER_A_DELETED_ID];
@@ -78,15 +78,6 @@ static int kbr_nl_deleted_get_name(struct genl_info *info, const char **name, co
 	return kbr_nl_check_text(attr, info->extack);
 }
 
-static int kbr_nl_deleted_answer(struct kbr_nl_answer *answer, struct genl_info *info, int err,
-				 int type)
-{
-	if (err)
-		return kbr_nl_answer_refuse(answer, info, err, info->attrs[type], 0);
-	return kbr_nl_answer_send(answer, info, KBROKER_A_DELETED_OP_ID);
-}
-
-/** kbroker_nl_topic_undel_doit() - bring a deleted topic back */
 int kbroker_nl_topic_undel_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *as = info->attrs[KBROKER_A_DELETED_AS];
@@ -104,9 +95,9 @@ int kbroker_nl_topic_undel_doit(struct sk_buff *skb, struct genl_info *info)
 		return err;
 	err = kbr_topic_undelete(kbr_nl_broker(info), name, id, as ? nla_data(as) : NULL,
 				 &answer.op_id, &answer.why);
-	return kbr_nl_deleted_answer(&answer, info, err,
-				     as && err != -ENOENT ? KBROKER_A_DELETED_AS :
-							    KBROKER_A_DELETED_NAME);
+	return kbr_nl_answer_end(&answer, info, err,
+				 as && err != -ENOENT ? as : info->attrs[KBROKER_A_DELETED_NAME], 0,
+				 KBROKER_A_DELETED_OP_ID);
 }
 
 /** kbroker_nl_deleted_del_doit() - remove the files of deleted topics and replicas */
@@ -122,5 +113,6 @@ int kbroker_nl_deleted_del_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	err = kbr_topic_purge(kbr_nl_broker(info), name, id, &answer.op_id, &answer.why);
-	return kbr_nl_deleted_answer(&answer, info, err, KBROKER_A_DELETED_NAME);
+	return kbr_nl_answer_end(&answer, info, err, info->attrs[KBROKER_A_DELETED_NAME], 0,
+				 KBROKER_A_DELETED_OP_ID);
 }

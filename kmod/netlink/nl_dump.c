@@ -7,14 +7,13 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
-#include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "txn/txn.h"
 
 /* Room for the largest object of a dump: a broker or a topic with its configs */
 #define KBR_NL_DUMP_ROOM	(16u << 10)
 
-/* Finds what the request of a dump names; each of its attributes may be left out. */
+/* Look up the broker, topic and partition that a dump request names. All three are optional. */
 static int kbr_nl_dump_find(struct netlink_callback *cb, struct kbr_nl_dump *dump,
 			    struct netlink_ext_ack *extack)
 {
@@ -55,13 +54,9 @@ static int kbr_nl_dump_find(struct netlink_callback *cb, struct kbr_nl_dump *dum
 	return err;
 }
 
-/**
- * kbroker_nl_dump_start() - begin a dump
- * @cb: dump
- *
- * Without a broker the dump is empty, unless the request names an object. A
- * refusal is kept for kbr_nl_dump_begin(), since older kernels cannot return a
- * sentence when a dump starts.
+/*
+ * Without a broker the dump is empty, unless the request names an object. A refusal is saved for kbr_nl_dump_begin(),
+ * because older kernels cannot return an extack message from a dump's start.
  *
  * Return: 0; -ENOMEM.
  */
@@ -103,18 +98,14 @@ int kbroker_nl_dump_done(struct netlink_callback *cb)
 	return 0;
 }
 
-/**
- * kbr_nl_dump_begin() - begin a part of a dump
- * @cb: dump
- * @dump: its state
- *
- * Notes in @cb->seq which state the part shows. If a later part shows a newer
+/*
+ * Begin a part, and note in @cb->seq which state it shows. If a later part shows a newer
  * state, the core marks the dump as interrupted and the caller repeats it.
  * Return: 0, or the error with which the dump is refused.
  */
 int kbr_nl_dump_begin(struct netlink_callback *cb, const struct kbr_nl_dump *dump)
 {
-	/* 0 would stand for unknown */
+	/* Set the low bit, because the core treats the sequence number 0 as unknown. */
 	cb->seq = (unsigned int)atomic_read(&dump->knet->generation) << 1 | 1;
 	if (dump->error && cb->extack) {
 		cb->extack->_msg = dump->why;
@@ -123,15 +114,7 @@ int kbr_nl_dump_begin(struct netlink_callback *cb, const struct kbr_nl_dump *dum
 	return dump->error;
 }
 
-/**
- * kbr_nl_dump_put() - add an object to a dump
- * @skb: part under construction
- * @cb: dump
- * @fill: puts the object's attributes
- * @obj: for @fill
- *
- * Return: 0; -EMSGSIZE if this part has no room, so that the object begins the next one.
- */
+/** kbr_nl_dump_put() - add @obj; -EMSGSIZE if this part is full, so that it begins the next one */
 int kbr_nl_dump_put(struct sk_buff *skb, struct netlink_callback *cb, kbr_nl_fill fill, void *obj)
 {
 	void *hdr = genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &kbr_nl_family,
@@ -186,14 +169,7 @@ void kbr_nl_dump_topic_done(struct kbr_nl_dump *dump)
 	dump->done = dump->one_topic;
 }
 
-/**
- * kbr_nl_dump_partitions() - dump partitions, topic by topic
- * @skb: part under construction
- * @cb: dump
- * @fill: puts the attributes of a struct kbr_partition
- *
- * The next part may begin in the middle of a topic. Return: as dumpit handlers do.
- */
+/** kbr_nl_dump_partitions() - a dumpit handler for partitions; a part may begin inside a topic */
 int kbr_nl_dump_partitions(struct sk_buff *skb, struct netlink_callback *cb, kbr_nl_fill fill)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
@@ -219,14 +195,7 @@ int kbr_nl_dump_partitions(struct sk_buff *skb, struct netlink_callback *cb, kbr
 	return skb->len ?: err;
 }
 
-/**
- * kbr_nl_dump_broker() - dump the one broker of a network namespace, if it has one
- * @skb: part under construction
- * @cb: dump
- * @fill: puts the attributes of a struct kbr_broker
- *
- * Return: as dumpit handlers do.
- */
+/** kbr_nl_dump_broker() - a dumpit handler for the broker of the namespace, if it has one */
 int kbr_nl_dump_broker(struct sk_buff *skb, struct netlink_callback *cb, kbr_nl_fill fill)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);

@@ -28,7 +28,7 @@ static int kbr_nl_entry_fill_broker(struct sk_buff *skb, void *obj)
 	return nla_put_string(skb, KBROKER_A_ENTRY_LIST_BROKER, ((struct kbr_broker *)obj)->name);
 }
 
-/** kbroker_nl_entry_set_doit() - tell a broker of entries */
+/** kbroker_nl_entry_set_doit() - apply entries that the cluster's daemon sends */
 int kbroker_nl_entry_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *restart = info->attrs[KBROKER_A_ENTRY_LIST_RESTART];
@@ -46,8 +46,7 @@ int kbroker_nl_entry_set_doit(struct sk_buff *skb, struct genl_info *info)
 		if (!change.index)
 			return kbr_nl_refuse(info->extack, index, -EINVAL, "the index must not be 0");
 	}
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) == KBROKER_A_ENTRY_LIST_ENTRY)
 			err = kbr_nl_entry_get(attr, &change.list, info->extack);
 		if (err)

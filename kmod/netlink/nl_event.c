@@ -5,146 +5,48 @@
  * the listening sockets report ENOBUFS and the next message shows a gap in the
  * numbers.
  */
-#include "base/kunit.h"
 #include "netlink/nl.h"
 
 /**
- * struct kbr_nl_event_form - what an event looks like
+ * struct kbr_nl_event_form - the command and attribute types of one kind of event message
  * @cmd: command
- * @seq: attribute of its number
- * @reason: attribute of its reason
+ * @seq: attribute type of the sequence number
+ * @reason: attribute type of the reason
+ * @why: the reason, KBROKER_REASON_*
  */
 struct kbr_nl_event_form {
 	u8 cmd;
 	int seq;
 	int reason;
+	u8 why;
 };
 
-static const struct kbr_nl_event_form kbr_nl_event_broker = {
-	KBROKER_CMD_BROKER_NTF, KBROKER_A_BROKER_EVENT_SEQ, KBROKER_A_BROKER_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_topic = {
-	KBROKER_CMD_TOPIC_NTF, KBROKER_A_TOPIC_EVENT_SEQ, KBROKER_A_TOPIC_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_partition = {
-	KBROKER_CMD_PARTITION_NTF, KBROKER_A_PARTITION_EVENT_SEQ, KBROKER_A_PARTITION_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_op = {
-	KBROKER_CMD_OP_NTF, KBROKER_A_OP_EVENT_SEQ, KBROKER_A_OP_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_listener = {
-	KBROKER_CMD_LISTENER_NTF, KBROKER_A_LISTENER_EVENT_SEQ, KBROKER_A_LISTENER_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_group = {
-	KBROKER_CMD_GROUP_NTF, KBROKER_A_GROUP_EVENT_SEQ, KBROKER_A_GROUP_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_cluster = {
-	KBROKER_CMD_CLUSTER_NTF, KBROKER_A_CLUSTER_EVENT_SEQ, KBROKER_A_CLUSTER_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_peer = {
-	KBROKER_CMD_PEER_NTF, KBROKER_A_PEER_EVENT_SEQ, KBROKER_A_PEER_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form kbr_nl_event_request = {
-	KBROKER_CMD_REQUEST_NTF, KBROKER_A_REQUEST_EVENT_SEQ, KBROKER_A_REQUEST_EVENT_REASON,
-};
-
-static const struct kbr_nl_event_form *kbr_nl_event_form(const struct kbr_event *event, u8 *reason)
-{
-	switch (event->kind) {
-	case KBR_EVENT_BROKER:
-		*reason = KBROKER_REASON_STATE;
-		return &kbr_nl_event_broker;
-	case KBR_EVENT_BROKER_SET:
-		*reason = KBROKER_REASON_CHANGED;
-		return &kbr_nl_event_broker;
-	case KBR_EVENT_TOPIC_NEW:
-		*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_topic;
-	case KBR_EVENT_TOPIC_SET:
-		*reason = KBROKER_REASON_CHANGED;
-		return &kbr_nl_event_topic;
-	case KBR_EVENT_TOPIC_DEL:
-		*reason = KBROKER_REASON_DELETED;
-		return &kbr_nl_event_topic;
-	case KBR_EVENT_PARTITION:
-		*reason = KBROKER_REASON_STATE;
-		return &kbr_nl_event_partition;
-	case KBR_EVENT_OP:
-		*reason = KBROKER_REASON_STATE;
-		if (READ_ONCE(event->op->state) == KBR_OP_PENDING)
-			*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_op;
-	case KBR_EVENT_LISTENER_NEW:
-		*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_listener;
-	case KBR_EVENT_LISTENER:
-		*reason = KBROKER_REASON_STATE;
-		return &kbr_nl_event_listener;
-	case KBR_EVENT_LISTENER_DEL:
-		*reason = KBROKER_REASON_DELETED;
-		return &kbr_nl_event_listener;
-	case KBR_EVENT_GROUP_NEW:
-		*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_group;
-	case KBR_EVENT_GROUP:
-		*reason = KBROKER_REASON_STATE;
-		return &kbr_nl_event_group;
-	case KBR_EVENT_GROUP_DEL:
-		*reason = KBROKER_REASON_DELETED;
-		return &kbr_nl_event_group;
-	case KBR_EVENT_CLUSTER:
-		*reason = KBROKER_REASON_STATE;
-		return &kbr_nl_event_cluster;
-	case KBR_EVENT_PEER_NEW:
-		*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_peer;
-	case KBR_EVENT_PEER_SET:
-		*reason = KBROKER_REASON_CHANGED;
-		return &kbr_nl_event_peer;
-	case KBR_EVENT_PEER_DEL:
-		*reason = KBROKER_REASON_DELETED;
-		return &kbr_nl_event_peer;
-	case KBR_EVENT_REQUEST_NEW:
-		*reason = KBROKER_REASON_CREATED;
-		return &kbr_nl_event_request;
-	case KBR_EVENT_REQUEST_DEL:
-		*reason = KBROKER_REASON_DELETED;
-		return &kbr_nl_event_request;
-	case KBR_EVENT_LINK:
-	case KBR_EVENT_AUDIT:
-		break;
-	}
-	return NULL;
+#define KBR_NL_FORM(object, why) {						\
+	KBROKER_CMD_##object##_NTF, KBROKER_A_##object##_EVENT_SEQ,		\
+	KBROKER_A_##object##_EVENT_REASON, KBROKER_REASON_##why,		\
 }
 
-static int kbr_nl_event_fill_listener(struct sk_buff *skb, const struct kbr_event *event)
-{
-	struct kbr_nl_listener listener = { .broker = event->broker, .info = *event->listener };
-
-	return kbr_nl_listener_fill(skb, &listener);
-}
-
-static int kbr_nl_event_fill_group(struct sk_buff *skb, const struct kbr_event *event)
-{
-	struct kbr_nl_group group = { .broker = event->broker, .group = event->group };
-
-	return kbr_nl_group_fill(skb, &group);
-}
-
-static int kbr_nl_event_fill_peer(struct sk_buff *skb, const struct kbr_event *event)
-{
-	struct kbr_nl_peer peer = { .broker = event->broker, .peer = *event->peer };
-
-	return kbr_nl_peer_fill(skb, &peer);
-}
+static const struct kbr_nl_event_form kbr_nl_event_forms[] = {
+	[KBR_EVENT_BROKER] = KBR_NL_FORM(BROKER, STATE),
+	[KBR_EVENT_BROKER_SET] = KBR_NL_FORM(BROKER, CHANGED),
+	[KBR_EVENT_TOPIC_NEW] = KBR_NL_FORM(TOPIC, CREATED),
+	[KBR_EVENT_TOPIC_SET] = KBR_NL_FORM(TOPIC, CHANGED),
+	[KBR_EVENT_TOPIC_DEL] = KBR_NL_FORM(TOPIC, DELETED),
+	[KBR_EVENT_PARTITION] = KBR_NL_FORM(PARTITION, STATE),
+	[KBR_EVENT_OP] = KBR_NL_FORM(OP, STATE),
+	[KBR_EVENT_LISTENER_NEW] = KBR_NL_FORM(LISTENER, CREATED),
+	[KBR_EVENT_LISTENER] = KBR_NL_FORM(LISTENER, STATE),
+	[KBR_EVENT_LISTENER_DEL] = KBR_NL_FORM(LISTENER, DELETED),
+	[KBR_EVENT_GROUP_NEW] = KBR_NL_FORM(GROUP, CREATED),
+	[KBR_EVENT_GROUP] = KBR_NL_FORM(GROUP, STATE),
+	[KBR_EVENT_GROUP_DEL] = KBR_NL_FORM(GROUP, DELETED),
+	[KBR_EVENT_CLUSTER] = KBR_NL_FORM(CLUSTER, STATE),
+	[KBR_EVENT_PEER_NEW] = KBR_NL_FORM(PEER, CREATED),
+	[KBR_EVENT_PEER_SET] = KBR_NL_FORM(PEER, CHANGED),
+	[KBR_EVENT_PEER_DEL] = KBR_NL_FORM(PEER, DELETED),
+	[KBR_EVENT_REQUEST_NEW] = KBR_NL_FORM(REQUEST, CREATED),
+	[KBR_EVENT_REQUEST_DEL] = KBR_NL_FORM(REQUEST, DELETED),
+};
 
 static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 {
@@ -163,17 +65,20 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 	case KBR_EVENT_LISTENER_NEW:
 	case KBR_EVENT_LISTENER:
 	case KBR_EVENT_LISTENER_DEL:
-		return kbr_nl_event_fill_listener(skb, event);
+		return kbr_nl_listener_fill(skb, &(struct kbr_nl_listener) {
+			.broker = event->broker, .info = *event->listener });
 	case KBR_EVENT_GROUP_NEW:
 	case KBR_EVENT_GROUP:
 	case KBR_EVENT_GROUP_DEL:
-		return kbr_nl_event_fill_group(skb, event);
+		return kbr_nl_group_fill(skb, &(struct kbr_nl_group) {
+			.broker = event->broker, .group = event->group });
 	case KBR_EVENT_CLUSTER:
 		return kbr_nl_cluster_fill(skb, event->broker);
 	case KBR_EVENT_PEER_NEW:
 	case KBR_EVENT_PEER_SET:
 	case KBR_EVENT_PEER_DEL:
-		return kbr_nl_event_fill_peer(skb, event);
+		return kbr_nl_peer_fill(skb, &(struct kbr_nl_peer) {
+			.broker = event->broker, .peer = *event->peer });
 	case KBR_EVENT_REQUEST_NEW:
 	case KBR_EVENT_REQUEST_DEL:
 		return kbr_nl_request_fill_hint(skb, event->request);
@@ -186,7 +91,7 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 
 /**
  * kbr_nl_event() - the broker layer's event listener
- * @event: what changed
+ * @event: the event to multicast
  *
  * Context: as kbr_event_listener; the network namespace stays during the call.
  */
@@ -205,8 +110,13 @@ void kbr_nl_event(const struct kbr_event *event)
 		kbr_nl_link_send(event);
 		return;
 	}
-	form = kbr_nl_event_form(event, &reason);
-	if (!form || !genl_has_listeners(&kbr_nl_family, net, KBROKER_NLGRP_EVENTS))
+	if (event->kind >= ARRAY_SIZE(kbr_nl_event_forms))
+		return;
+	form = &kbr_nl_event_forms[event->kind];
+	reason = form->why;
+	if (event->kind == KBR_EVENT_OP && READ_ONCE(event->op->state) == KBR_OP_PENDING)
+		reason = KBROKER_REASON_CREATED;
+	if (!genl_has_listeners(&kbr_nl_family, net, KBROKER_NLGRP_EVENTS))
 		return;
 	for (size = NLMSG_GOODSIZE; size <= 16 * NLMSG_GOODSIZE; size *= 4) {
 		struct sk_buff *skb = nlmsg_new(size, GFP_KERNEL);
@@ -226,4 +136,3 @@ void kbr_nl_event(const struct kbr_event *event)
 	}
 	genl_set_err(&kbr_nl_family, net, 0, KBROKER_NLGRP_EVENTS, -ENOBUFS);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_event);

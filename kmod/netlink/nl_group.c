@@ -11,10 +11,9 @@
 #include <linux/string.h>
 #include <net/sock.h>
 
-#include "base/kunit.h"
 #include "codec/dead_letter.h"
-#include "groups/share_config.h"
-#include "groups/share_store.h"
+#include "groups/share/config.h"
+#include "groups/share/store.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "netlink/nl_deferred.h"
@@ -22,7 +21,7 @@
 #include "ops/group_view.h"
 #include "share/look.h"
 
-/* The largest attribute of each request that is handed to a worker */
+/* KBR_NL_DEFERRED_ATTRS must match the highest attribute of each request that is handed to the worker. */
 static_assert(KBROKER_A_GROUP_NAME + 1 == KBR_NL_DEFERRED_ATTRS);
 static_assert(KBROKER_A_GROUP_MEMBER_GROUP + 1 == KBR_NL_DEFERRED_ATTRS);
 static_assert(KBROKER_A_GROUP_OFFSET_GROUP + 1 == KBR_NL_DEFERRED_ATTRS);
@@ -40,16 +39,16 @@ static_assert((int)KBR_GROUP_ASSIGNING == (int)KBROKER_GROUP_STATE_ASSIGNING);
 static_assert((int)KBR_GROUP_RECONCILING == (int)KBROKER_GROUP_STATE_RECONCILING);
 
 /**
- * struct kbr_nl_view - where a dump of groups is
- * @start: where each broker's groups begin
- * @name: text of @start
- * @asked: the request's attribute that has it, NULL none
- * @page: what is being shown
- * @looked: of share groups: the answers of their leaders, which @page reads instead of its own entries
- * @jobs: these are jobs
- * @owner: node.id of the broker whose groups are, -1: this one's
- * @done: nothing is left
- * @why: why it ended with an error
+ * struct kbr_nl_view - the state of a dump of groups
+ * @start: the position at which each broker's pages begin
+ * @name: storage for the group name in @start
+ * @asked: the request's attribute with the group name, or NULL
+ * @page: the page that is being dumped
+ * @looked: for share groups, the partition leaders' responses, which @page reads instead of its own entries
+ * @jobs: the dump lists jobs instead of partitions
+ * @owner: node.id of the broker whose groups are being dumped; -1: this broker
+ * @done: the dump is complete
+ * @why: the reason if the dump ended with an error
  */
 struct kbr_nl_view {
 	struct kbr_group_place start;
@@ -64,28 +63,30 @@ struct kbr_nl_view {
 };
 
 /**
- * struct kbr_nl_told - an entry of a page, to be shown
- * @broker: who shows it
+ * struct kbr_nl_view_entry - an entry of a page, to be shown
+ * @broker: this broker
  * @owner: node.id of the broker that coordinates the group, -1 standalone
- * @group: the entry, or
- * @member: likewise, or
- * @offset: likewise, or
- * @queue: likewise; with @job only its names
+ * @group: the entry in a dump of groups
+ * @member: the entry in a dump of members
+ * @offset: the entry in a dump of offsets
+ * @queue: the entry in a dump of share partitions; with @job only its names are set
+ * @run: the entry in a dump of unfinished jobs
  * @job: jobs of @queue
  */
-struct kbr_nl_told {
+struct kbr_nl_view_entry {
 	struct kbr_broker *broker;
 	s32 owner;
 	union {
-		struct kbr_group_told group;
-		struct kbr_group_member_told member;
-		struct kbr_group_offset_told offset;
-		struct kbr_group_queue_told queue;
+		struct kbr_group_view_entry group;
+		struct kbr_group_member_view_entry member;
+		struct kbr_group_offset_view_entry offset;
+		struct kbr_group_queue_view_entry queue;
+		struct kbr_share_run run;
 	};
-	struct kbr_group_job_told job;
+	struct kbr_group_job_view_entry job;
 };
 
-/* A text of a client, up to its first NUL; nothing where there is none. */
+/* Put a client-supplied string, up to its first NUL. An empty or null string is left out. */
 static int kbr_nl_group_put_text(struct sk_buff *skb, int type, const struct kbr_str *text)
 {
 	struct kbr_str part = *text;
@@ -96,7 +97,7 @@ static int kbr_nl_group_put_text(struct sk_buff *skb, int type, const struct kbr
 	return kbr_nl_put_str(skb, type, &part);
 }
 
-/* Which broker, and which group. */
+/* Put the names of the broker and of the group. */
 static int kbr_nl_group_put_names(struct sk_buff *skb, int broker_type, int name_type,
 				  const struct kbr_broker *broker, const struct kbr_str *name)
 {
@@ -106,24 +107,24 @@ static int kbr_nl_group_put_names(struct sk_buff *skb, int broker_type, int name
 
 /* ---- attributes ---- */
 
-static int kbr_nl_group_fill_told(struct sk_buff *skb, void *obj)
+static int kbr_nl_group_fill_view_entry(struct sk_buff *skb, void *obj)
 {
-	const struct kbr_nl_told *show = obj;
-	const struct kbr_group_told *told = &show->group;
+	const struct kbr_nl_view_entry *show = obj;
+	const struct kbr_group_view_entry *entry = &show->group;
 	int err;
 
 	err = kbr_nl_group_put_names(skb, KBROKER_A_GROUP_BROKER, KBROKER_A_GROUP_NAME,
-				     show->broker, &told->name) ?:
-	      nla_put_u8(skb, KBROKER_A_GROUP_KIND, told->kind) ?:
-	      nla_put_u8(skb, KBROKER_A_GROUP_STATE, told->state) ?:
-	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_GENERATION, told->generation) ?:
-	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBERS, told->members) ?:
-	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_OFFSETS, told->offsets) ?:
-	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_PROTOCOL_TYPE, &told->protocol_type) ?:
-	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_PROTOCOL, &told->protocol) ?:
-	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_LEADER, &told->leader) ?:
-	      kbr_nl_put_u64(skb, KBROKER_A_GROUP_STATE_MS, told->state_ms) ?:
-	      kbr_nl_put_u64(skb, KBROKER_A_GROUP_BYTES, told->bytes);
+				     show->broker, &entry->name) ?:
+	      nla_put_u8(skb, KBROKER_A_GROUP_KIND, entry->kind) ?:
+	      nla_put_u8(skb, KBROKER_A_GROUP_STATE, entry->state) ?:
+	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_GENERATION, entry->generation) ?:
+	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBERS, entry->members) ?:
+	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_OFFSETS, entry->offsets) ?:
+	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_PROTOCOL_TYPE, &entry->protocol_type) ?:
+	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_PROTOCOL, &entry->protocol) ?:
+	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_LEADER, &entry->leader) ?:
+	      kbr_nl_put_u64(skb, KBROKER_A_GROUP_STATE_MS, entry->state_ms) ?:
+	      kbr_nl_put_u64(skb, KBROKER_A_GROUP_BYTES, entry->bytes);
 	if (!err && show->owner >= 0)
 		err = kbr_nl_put_u32(skb, KBROKER_A_GROUP_COORDINATOR, show->owner);
 	return err ? -EMSGSIZE : 0;
@@ -133,7 +134,7 @@ static int kbr_nl_group_fill_told(struct sk_buff *skb, void *obj)
 int kbr_nl_group_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_nl_group *group = obj;
-	struct kbr_nl_told show = {
+	struct kbr_nl_view_entry show = {
 		.broker = group->broker,
 		.owner = kbr_cluster_is_member(group->broker) ? READ_ONCE(group->broker->id) : -1,
 	};
@@ -141,43 +142,42 @@ int kbr_nl_group_fill(struct sk_buff *skb, void *obj)
 
 	kbr_group_lock(group->group);
 	kbr_group_tell_locked(group->group, &show.group);
-	err = kbr_nl_group_fill_told(skb, &show);
+	err = kbr_nl_group_fill_view_entry(skb, &show);
 	kbr_group_unlock(group->group);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_group_fill);
 
-static int kbr_nl_group_fill_client(struct sk_buff *skb, const struct kbr_group_member_told *told)
+static int kbr_nl_group_fill_client(struct sk_buff *skb, const struct kbr_group_member_view_entry *entry)
 {
-	return kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_ID, &told->id) ?:
-	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_INSTANCE_ID, &told->instance_id) ?:
-	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_CLIENT_ID, &told->client_id) ?:
-	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_HOST, &told->client_host) ?:
+	return kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_ID, &entry->id) ?:
+	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_INSTANCE_ID, &entry->instance_id) ?:
+	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_CLIENT_ID, &entry->client_id) ?:
+	       kbr_nl_group_put_text(skb, KBROKER_A_GROUP_MEMBER_HOST, &entry->client_host) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_SESSION_TIMEOUT_MS,
-			      told->session_timeout_ms) ?:
+			      entry->session_timeout_ms) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_REBALANCE_TIMEOUT_MS,
-			      told->rebalance_timeout_ms) ?:
-	       (told->assignment.len ? nla_put(skb, KBROKER_A_GROUP_MEMBER_ASSIGNMENT,
-					       told->assignment.len, told->assignment.at) : 0);
+			      entry->rebalance_timeout_ms) ?:
+	       (entry->assignment.len ? nla_put(skb, KBROKER_A_GROUP_MEMBER_ASSIGNMENT,
+						entry->assignment.len, entry->assignment.at) : 0);
 }
 
-static int kbr_nl_group_fill_device(struct sk_buff *skb, const struct kbr_group_member_told *told)
+static int kbr_nl_group_fill_device(struct sk_buff *skb, const struct kbr_group_member_view_entry *entry)
 {
 	char id[TASK_COMM_LEN + 32], comm[TASK_COMM_LEN], topic[KBR_TOPIC_NAME_MAX + 1];
-	struct kbr_wire_reader list = told->list;
+	struct kbr_wire_reader list = entry->list;
 	u32 i;
 
-	if (kbr_str_copy(&told->comm, comm, sizeof(comm)) ||
-	    kbr_str_copy(&told->topic, topic, sizeof(topic)))
-		return 0;	/* no name that a process, or a topic, can have */
-	snprintf(id, sizeof(id), "%s-%d-%u", comm, told->pid, told->nth);
+	if (kbr_str_copy(&entry->comm, comm, sizeof(comm)) ||
+	    kbr_str_copy(&entry->topic, topic, sizeof(topic)))
+		return 0;	/* skip a malformed entry: no process or topic has such a name */
+	snprintf(id, sizeof(id), "%s-%d-%u", comm, entry->pid, entry->nth);
 	if (nla_put_string(skb, KBROKER_A_GROUP_MEMBER_ID, id) ||
-	    kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_PID, told->pid) ||
+	    kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_PID, entry->pid) ||
 	    nla_put_string(skb, KBROKER_A_GROUP_MEMBER_COMM, comm) ||
-	    (told->node >= 0 && kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_NODE, told->node)) ||
+	    (entry->node >= 0 && kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_NODE, entry->node)) ||
 	    nla_put_string(skb, KBROKER_A_GROUP_MEMBER_TOPIC, topic))
 		return -EMSGSIZE;
-	for (i = 0; i < told->count; i++)
+	for (i = 0; i < entry->count; i++)
 		if (kbr_nl_put_u32(skb, KBROKER_A_GROUP_MEMBER_PARTITION, kbr_get_s32(&list)))
 			return -EMSGSIZE;
 	return 0;
@@ -185,53 +185,53 @@ static int kbr_nl_group_fill_device(struct sk_buff *skb, const struct kbr_group_
 
 static int kbr_nl_group_fill_member(struct sk_buff *skb, void *obj)
 {
-	const struct kbr_nl_told *show = obj;
-	const struct kbr_group_member_told *told = &show->member;
+	const struct kbr_nl_view_entry *show = obj;
+	const struct kbr_group_member_view_entry *entry = &show->member;
 
 	if (kbr_nl_group_put_names(skb, KBROKER_A_GROUP_MEMBER_BROKER, KBROKER_A_GROUP_MEMBER_GROUP,
-				   show->broker, &told->group))
+				   show->broker, &entry->group))
 		return -EMSGSIZE;
-	return (told->device ? kbr_nl_group_fill_device(skb, told) :
-			       kbr_nl_group_fill_client(skb, told)) ? -EMSGSIZE : 0;
+	return (entry->device ? kbr_nl_group_fill_device(skb, entry) :
+			       kbr_nl_group_fill_client(skb, entry)) ? -EMSGSIZE : 0;
 }
 
-/* What the coordinator could not tell, since it has no log of the partition, this broker may. */
-static void kbr_nl_group_place(const struct kbr_nl_told *show, struct kbr_group_offset_told *told)
+/* If the coordinator has no log of the partition, try to fill in the offsets and the lag from the local log. */
+static void kbr_nl_group_place(const struct kbr_nl_view_entry *show, struct kbr_group_offset_view_entry *entry)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
 
-	if (!told->placed && !kbr_str_copy(&told->topic, name, sizeof(name)))
-		kbr_group_tell_place(show->broker, name, told);
+	if (!entry->placed && !kbr_str_copy(&entry->topic, name, sizeof(name)))
+		kbr_group_tell_place(show->broker, name, entry);
 }
 
 static int kbr_nl_group_fill_offset(struct sk_buff *skb, void *obj)
 {
-	struct kbr_nl_told *show = obj;
-	struct kbr_group_offset_told *told = &show->offset;
+	struct kbr_nl_view_entry *show = obj;
+	struct kbr_group_offset_view_entry *entry = &show->offset;
 	int err;
 
-	kbr_nl_group_place(show, told);
+	kbr_nl_group_place(show, entry);
 	err = kbr_nl_group_put_names(skb, KBROKER_A_GROUP_OFFSET_BROKER, KBROKER_A_GROUP_OFFSET_GROUP,
-				     show->broker, &told->group) ?:
-	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_OFFSET_TOPIC, &told->topic) ?:
-	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_OFFSET_PARTITION, told->partition);
-	if (!err && told->offset >= 0)
-		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_OFFSET, told->offset) ?:
-		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_COMMIT_MS, told->commit_ms);
-	if (!err && told->offset >= 0 && told->expire_ms >= 0)
-		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_EXPIRE_MS, told->expire_ms);
-	if (!err && told->placed)
-		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_POSITION, told->from) ?:
-		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LOG_START, told->start) ?:
-		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_HIGH_WATERMARK, told->end) ?:
-		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_RECORDS, told->lag) ?:
-		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_BYTES, told->lag_bytes);
-	/* What is below the high watermark and not in the lag is held back. */
-	if (!err && told->placed && told->end - told->from > told->lag)
+				     show->broker, &entry->group) ?:
+	      kbr_nl_group_put_text(skb, KBROKER_A_GROUP_OFFSET_TOPIC, &entry->topic) ?:
+	      kbr_nl_put_u32(skb, KBROKER_A_GROUP_OFFSET_PARTITION, entry->partition);
+	if (!err && entry->offset >= 0)
+		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_OFFSET, entry->offset) ?:
+		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_COMMIT_MS, entry->commit_ms);
+	if (!err && entry->offset >= 0 && entry->expire_ms >= 0)
+		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_EXPIRE_MS, entry->expire_ms);
+	if (!err && entry->placed)
+		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_POSITION, entry->from) ?:
+		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LOG_START, entry->start) ?:
+		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_HIGH_WATERMARK, entry->end) ?:
+		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_RECORDS, entry->lag) ?:
+		      kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_BYTES, entry->lag_bytes);
+	/* Records below the high watermark that do not count as lag are held back from readers. */
+	if (!err && entry->placed && entry->end - entry->from > entry->lag)
 		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_HELD_RECORDS,
-				     told->end - told->from - told->lag);
-	if (!err && told->placed && told->lag_ms >= 0)
-		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_MS, told->lag_ms);
+				     entry->end - entry->from - entry->lag);
+	if (!err && entry->placed && entry->lag_ms >= 0)
+		err = kbr_nl_put_u64(skb, KBROKER_A_GROUP_OFFSET_LAG_MS, entry->lag_ms);
 	return err ? -EMSGSIZE : 0;
 }
 
@@ -246,7 +246,7 @@ static int kbr_nl_group_get(struct sk_buff *skb, struct genl_info *info)
 		.topic.at = "",
 		.partition = -1,
 	};
-	struct kbr_nl_told show = { .broker = kbr_nl_broker(info) };
+	struct kbr_nl_view_entry show = { .broker = kbr_nl_broker(info) };
 	struct kbr_group_page page = {};
 	struct kbr_refusal why = {};
 	int err;
@@ -255,9 +255,9 @@ static int kbr_nl_group_get(struct sk_buff *skb, struct genl_info *info)
 	if (!err && !page.left)
 		err = kbr_refuse(&why, -ENOENT, 0, "the group does not exist");
 	if (!err) {
-		kbr_group_get_told(&page.r, &show.group);
+		kbr_group_get_view_entry(&page.r, &show.group);
 		show.owner = page.owner;
-		err = kbr_nl_reply(info, kbr_nl_group_fill_told, &show);
+		err = kbr_nl_reply(info, kbr_nl_group_fill_view_entry, &show);
 	} else {
 		err = kbr_nl_refused(info, err, &why, name, 0);
 	}
@@ -265,7 +265,7 @@ static int kbr_nl_group_get(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/* In a worker: the references that the core had for the request are dropped. */
+/* Runs in the worker. The core has dropped the request's references by now, so look the objects up again. */
 static int kbr_nl_group_get_deferred(struct sk_buff *skb, struct genl_info *info)
 {
 	int err = kbr_nl_pre_doit(NULL, skb, info);
@@ -285,7 +285,7 @@ int kbroker_nl_group_get_doit(struct sk_buff *skb, struct genl_info *info)
 
 /* ---- dumps ---- */
 
-/** kbr_nl_view_free() - at the end of a dump; NULL is fine */
+/** kbr_nl_view_free() - free the state of a dump of groups; @view may be NULL */
 void kbr_nl_view_free(struct kbr_nl_view *view)
 {
 	if (!view)
@@ -295,7 +295,7 @@ void kbr_nl_view_free(struct kbr_nl_view *view)
 	kfree(view);
 }
 
-/* What a dump of groups, of their members or of their offsets begins with. */
+/* Set up the state for a dump of groups in the view @kind. */
 static int kbr_nl_view_start(struct netlink_callback *cb, u8 kind)
 {
 	const struct kbr_nl_target *target = kbr_nl_target_of(kbr_nl_dump_cmd(cb));
@@ -345,7 +345,7 @@ static int kbr_nl_view_look(struct kbr_broker *broker, struct kbr_nl_view *view)
 	int count;
 
 	kbr_wire_writer_free(&view->looked);
-	/* KBR_GROUP_QUEUES_MAX and KBR_GROUP_JOBS_MAX bound it. */
+	/* No limit is needed here: KBR_GROUP_QUEUES_MAX and KBR_GROUP_JOBS_MAX bound the size. */
 	kbr_wire_writer_init(&view->looked, INT_MAX, false);
 	count = kbr_share_look(broker, &view->page.r, view->page.left, view->jobs, &view->looked);
 	kbr_wire_reader_init(&view->page.r, view->looked.buf, view->looked.len, false);
@@ -353,7 +353,7 @@ static int kbr_nl_view_look(struct kbr_broker *broker, struct kbr_nl_view *view)
 	return min(count, 0);
 }
 
-/* The next page, of this broker or of the next one; or nothing is left. 0 or -errno. */
+/* Get the next page, from the same coordinator or the next one, or set @view->done. Return: 0 or -errno. */
 static int kbr_nl_view_turn(struct kbr_nl_dump *dump, struct kbr_nl_view *view)
 {
 	struct kbr_group_place *from = &view->start;
@@ -372,7 +372,7 @@ static int kbr_nl_view_turn(struct kbr_nl_dump *dump, struct kbr_nl_view *view)
 	err = kbr_group_page_get(dump->broker, view->owner, from, &view->page, &view->why);
 	if (!err && view->start.kind == KBR_GROUP_VIEW_QUEUES)
 		err = kbr_nl_view_look(dump->broker, view);
-	/* It was deleted while it was shown. */
+	/* The group was deleted during the dump, which is not an error. */
 	if (err == -ENOENT && goes_on) {
 		view->done = true;
 		err = 0;
@@ -380,7 +380,7 @@ static int kbr_nl_view_turn(struct kbr_nl_dump *dump, struct kbr_nl_view *view)
 	return err;
 }
 
-/* Is there an entry to be shown? 1, 0 or -errno, which is noted for the dump's end. */
+/* Return: 1 if an entry is available; 0 at the end; -errno, which is also saved for the dump's last message. */
 static int kbr_nl_view_next(struct kbr_nl_dump *dump)
 {
 	struct kbr_nl_view *view = dump->view;
@@ -398,14 +398,14 @@ static int kbr_nl_view_next(struct kbr_nl_dump *dump)
 	return err;
 }
 
-typedef void (*kbr_nl_view_get)(struct kbr_wire_reader *r, struct kbr_nl_told *show);
+typedef void (*kbr_nl_view_get)(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show);
 
 static int kbr_nl_view_dump(struct sk_buff *skb, struct netlink_callback *cb,
 			    kbr_nl_view_get get, kbr_nl_fill fill)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
 	struct kbr_nl_view *view = dump->view;
-	struct kbr_nl_told show = { .broker = dump->broker };
+	struct kbr_nl_view_entry show = { .broker = dump->broker };
 	struct kbr_wire_reader r;
 	int err;
 
@@ -425,7 +425,7 @@ static int kbr_nl_view_dump(struct sk_buff *skb, struct netlink_callback *cb,
 	return skb->len ?: err;
 }
 
-/* A worker sends the dump: it may wait for other brokers, or for a group whose holder writes to a file. */
+/* Defer the dump: it may wait for other brokers, or for a group lock that is held during a write. */
 static int kbr_nl_view_begin(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit)
 {
 	return kbr_nl_deferred_dump(cb, start, dumpit, kbroker_nl_dump_done);
@@ -442,15 +442,15 @@ int kbroker_nl_group_dump_start(struct netlink_callback *cb)
 	return kbr_nl_view_begin(cb, kbr_nl_group_start, kbroker_nl_group_get_dumpit);
 }
 
-static void kbr_nl_view_get_group(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+static void kbr_nl_view_get_group(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
 {
-	kbr_group_get_told(r, &show->group);
+	kbr_group_get_view_entry(r, &show->group);
 }
 
 /** kbroker_nl_group_get_dumpit() - groups, broker by broker, in the order of their names */
 int kbroker_nl_group_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_group, kbr_nl_group_fill_told);
+	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_group, kbr_nl_group_fill_view_entry);
 }
 
 static int kbr_nl_group_member_start(struct netlink_callback *cb)
@@ -464,7 +464,7 @@ int kbroker_nl_group_member_dump_start(struct netlink_callback *cb)
 	return kbr_nl_view_begin(cb, kbr_nl_group_member_start, kbroker_nl_group_member_get_dumpit);
 }
 
-static void kbr_nl_view_get_member(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+static void kbr_nl_view_get_member(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
 {
 	kbr_group_get_member(r, &show->member);
 }
@@ -486,7 +486,7 @@ int kbroker_nl_group_offset_dump_start(struct netlink_callback *cb)
 	return kbr_nl_view_begin(cb, kbr_nl_group_offset_start, kbroker_nl_group_offset_get_dumpit);
 }
 
-static void kbr_nl_view_get_offset(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+static void kbr_nl_view_get_offset(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
 {
 	kbr_group_get_offset(r, &show->offset);
 }
@@ -507,7 +507,7 @@ static int kbr_nl_queue_start(struct netlink_callback *cb)
 	if (err)
 		return err;
 	dump->view->jobs = kbr_nl_dump_cmd(cb) == KBROKER_CMD_JOB_GET;
-	/* An older broker would close the connection at such a question. */
+	/* Send no request below the cluster level of share groups: an older broker would close the connection. */
 	dump->view->done = !dump->broker || !kbr_share_groups_enabled(dump->broker);
 	return 0;
 }
@@ -519,8 +519,8 @@ int kbroker_nl_queue_dump_start(struct netlink_callback *cb)
 				 kbroker_nl_job_get_dumpit : kbroker_nl_queue_get_dumpit);
 }
 
-/* Queues and jobs have the same numbers for these. */
-static int kbr_nl_queue_put_names(struct sk_buff *skb, const struct kbr_nl_told *show)
+/* Put the broker, group, topic and partition. These attributes have the same numbers for queues and jobs. */
+static int kbr_nl_queue_put_names(struct sk_buff *skb, const struct kbr_nl_view_entry *show)
 {
 	static_assert((int)KBROKER_A_QUEUE_PARTITION == (int)KBROKER_A_JOB_PARTITION);
 
@@ -530,28 +530,31 @@ static int kbr_nl_queue_put_names(struct sk_buff *skb, const struct kbr_nl_told 
 	       kbr_nl_put_u32(skb, KBROKER_A_QUEUE_PARTITION, show->queue.partition);
 }
 
+static_assert(KBROKER_DEFAULTS_QUEUE == KBR_SHARE_QUEUE && KBROKER_DEFAULTS_MAY_CREATE == KBR_SHARE_MAY_CREATE);
+
 static int kbr_nl_queue_fill(struct sk_buff *skb, void *obj)
 {
-	const struct kbr_nl_told *show = obj;
-	const struct kbr_group_queue_told *told = &show->queue;
+	const struct kbr_nl_view_entry *show = obj;
+	const struct kbr_group_queue_view_entry *entry = &show->queue;
 	int i, err = kbr_nl_queue_put_names(skb, show);
 	char topic[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_share_config config;
 
-	kbr_share_config_get(show->broker, &told->group, told->flags, &config);
-	if (!config.dead_topic[0] && !kbr_str_copy(&told->topic, topic, sizeof(topic)))
-		kbr_dead_letter_topic(config.dead_topic, topic, &told->group);
+	kbr_share_config_get(show->broker, &entry->group, entry->flags, &config);
+	if (!config.dead_topic[0] && !kbr_str_copy(&entry->topic, topic, sizeof(topic)))
+		kbr_dead_letter_topic(config.dead_topic, topic, &entry->group);
 	if (!err && config.rules.dead_letters)
 		err = nla_put_string(skb, KBROKER_A_QUEUE_DEAD_TOPIC, config.dead_topic);
-	if (!err && told->stuck.len)
-		err = kbr_nl_put_str(skb, KBROKER_A_QUEUE_DEAD_ERROR, &told->stuck);
+	if (!err && entry->stuck.len)
+		err = kbr_nl_put_str(skb, KBROKER_A_QUEUE_DEAD_ERROR, &entry->stuck);
 	for (i = 0; i < KBR_FIGURES && !err; i++)
-		if (told->figures[i] >= 0)
-			err = kbr_nl_put_u64(skb, KBR_FIGURE_FIRST + i, told->figures[i]);
-	return err;
+		if (entry->figures[i] >= 0)
+			err = kbr_nl_put_u64(skb, KBR_FIGURE_FIRST + i, entry->figures[i]);
+	return err ?: kbr_nl_put_u64(skb, KBROKER_A_QUEUE_DEFAULTS,
+				     (entry->flags & ~KBR_SHARE_OWNER) | (config.dead_owner ? KBR_SHARE_MAY_CREATE : 0));
 }
 
-static void kbr_nl_view_get_queue(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+static void kbr_nl_view_get_queue(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
 {
 	kbr_group_get_queue(r, &show->queue);
 }
@@ -564,8 +567,8 @@ int kbroker_nl_queue_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb
 
 static int kbr_nl_job_fill(struct sk_buff *skb, void *obj)
 {
-	const struct kbr_nl_told *show = obj;
-	const struct kbr_group_job_told *job = &show->job;
+	const struct kbr_nl_view_entry *show = obj;
+	const struct kbr_group_job_view_entry *job = &show->job;
 
 	return kbr_nl_queue_put_names(skb, show) ?:
 	       kbr_nl_put_u64(skb, KBROKER_A_JOB_OFFSET, job->offset) ?:
@@ -576,7 +579,7 @@ static int kbr_nl_job_fill(struct sk_buff *skb, void *obj)
 	       (job->node >= 0 && show->owner >= 0 ? kbr_nl_put_u32(skb, KBROKER_A_JOB_NODE, job->node) : 0);
 }
 
-static void kbr_nl_view_get_job(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+static void kbr_nl_view_get_job(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
 {
 	show->queue.group = kbr_get_string(r);
 	show->queue.topic = kbr_get_string(r);
@@ -588,4 +591,54 @@ static void kbr_nl_view_get_job(struct kbr_wire_reader *r, struct kbr_nl_told *s
 int kbroker_nl_job_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_job, kbr_nl_job_fill);
+}
+
+static int kbr_nl_run_fill(struct sk_buff *skb, void *obj)
+{
+	const struct kbr_share_run *run = &((struct kbr_nl_view_entry *)obj)->run;
+	int err = kbr_nl_put_u64(skb, KBROKER_A_JOB_OFFSET, run->first);
+
+	static_assert((int)KBR_JOB_UNREAD == (int)KBROKER_JOB_STATE_UNREAD);
+	if (err || !run->count)
+		return err;
+	return kbr_nl_put_u32(skb, KBROKER_A_JOB_COUNT, run->count) ?:
+	       kbr_nl_put_u32(skb, KBROKER_A_JOB_DELIVERIES, run->deliveries) ?:
+	       nla_put_u8(skb, KBROKER_A_JOB_STATE, run->state) ?:
+	       (run->state == KBR_JOB_DELAYED ? kbr_nl_put_u64(skb, KBROKER_A_JOB_DUE_MS, run->due) : 0);
+}
+
+static void kbr_nl_view_get_run(struct kbr_wire_reader *r, struct kbr_nl_view_entry *show)
+{
+	kbr_share_run_read(r, &show->run);
+}
+
+/** kbroker_nl_backlog_get_dumpit() - the unfinished jobs of one partition, by offset */
+int kbroker_nl_backlog_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_run, kbr_nl_run_fill);
+}
+
+static int kbr_nl_backlog_start(struct netlink_callback *cb)
+{
+	int err = kbr_nl_view_start(cb, KBR_GROUP_VIEW_RUNS);
+	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
+
+	if (err || dump->error)
+		return err;
+	dump->view->start.topic = (struct kbr_str) { dump->topic, strlen(dump->topic) };
+	dump->view->start.partition = dump->one_partition;
+	if (!dump->view->start.one || dump->one_partition < 0) {
+		dump->error = -EINVAL;
+		dump->why = "the request needs a group, a topic and a partition";
+	} else if (!kbr_share_extended(dump->broker)) {
+		dump->error = -EOPNOTSUPP;
+		dump->why = "the cluster's level is too low for that; see 'kbroker cluster upgrade'";
+	}
+	return 0;
+}
+
+/** kbroker_nl_backlog_dump_start() - begin a dump of unfinished jobs */
+int kbroker_nl_backlog_dump_start(struct netlink_callback *cb)
+{
+	return kbr_nl_view_begin(cb, kbr_nl_backlog_start, kbroker_nl_backlog_get_dumpit);
 }

@@ -11,7 +11,6 @@
 
 static_assert(KBR_GROUP_NAME_MAX == KBROKER_GROUP_NAME_MAX);
 
-/* Is there such a partition? */
 static int kbr_nl_group_check_partition(struct kbr_broker *broker, const char *name,
 					s32 partition, const struct nlattr *nest,
 					struct netlink_ext_ack *extack)
@@ -30,7 +29,7 @@ static int kbr_nl_group_check_partition(struct kbr_broker *broker, const char *n
 	return 0;
 }
 
-/* One nest of a request; @broker NULL: an offset to delete, which may be that of a deleted topic. */
+/* Parse one offset entry. @broker is NULL for an offset to delete, whose topic need not exist any more. */
 static int kbr_nl_group_get_offset(struct kbr_broker *broker, const struct nlattr *nest,
 				   struct kbr_group_offset *to, struct netlink_ext_ack *extack)
 {
@@ -78,7 +77,7 @@ static int kbr_nl_group_get_offset(struct kbr_broker *broker, const struct nlatt
 	return kbr_nl_group_check_partition(broker, nla_data(topic), to->partition, nest, extack);
 }
 
-/* The offsets of a request into an array for kvfree(); after an error, too. */
+/* Parse the offsets of a request into a new array. The caller frees it with kvfree(), also on error. */
 static int kbr_nl_group_get_offsets(struct genl_info *info, struct kbr_broker *broker,
 				    struct kbr_group_offset **offsets, unsigned int *count)
 {
@@ -89,8 +88,7 @@ static int kbr_nl_group_get_offsets(struct genl_info *info, struct kbr_broker *b
 	*offsets = kvmalloc_array(KBROKER_GROUP_OFFSETS_MAX, sizeof(**offsets), GFP_KERNEL);
 	if (!*offsets)
 		return -ENOMEM;
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) != KBROKER_A_GROUP_OFFSET_ENTRY)
 			continue;
 		if (*count == KBROKER_GROUP_OFFSETS_MAX)
@@ -105,7 +103,6 @@ static int kbr_nl_group_get_offsets(struct genl_info *info, struct kbr_broker *b
 	return 0;
 }
 
-/** kbroker_nl_group_del_doit() - delete a group */
 int kbroker_nl_group_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *name = info->attrs[KBROKER_A_GROUP_NAME];
@@ -116,12 +113,9 @@ int kbroker_nl_group_del_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return err;
 	err = kbr_group_remove(kbr_nl_broker(info), nla_data(name), &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, name, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_GROUP_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, name, 0, KBROKER_A_GROUP_OP_ID);
 }
 
-/* Set offsets, or delete them. */
 static int kbr_nl_group_change_offsets(struct genl_info *info, bool set)
 {
 	const struct nlattr *name = info->attrs[KBROKER_A_GROUP_OFFSET_GROUP];
@@ -140,10 +134,7 @@ static int kbr_nl_group_change_offsets(struct genl_info *info, bool set)
 	else
 		err = (set ? kbr_group_reset : kbr_group_forget)(broker, nla_data(name), offsets, count,
 								 &answer.op_id, &answer.why);
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, name, 0);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_GROUP_OFFSET_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, name, 0, KBROKER_A_GROUP_OFFSET_OP_ID);
 free:
 	kvfree(offsets);
 	return err;
@@ -155,7 +146,6 @@ int kbroker_nl_group_offset_set_doit(struct sk_buff *skb, struct genl_info *info
 	return kbr_nl_group_change_offsets(info, true);
 }
 
-/** kbroker_nl_group_offset_del_doit() - delete committed offsets of a group */
 int kbroker_nl_group_offset_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_group_change_offsets(info, false);

@@ -13,7 +13,7 @@
 static_assert(KBR_HOST_MAX == KBROKER_HOST_MAX);
 static_assert(KBR_TLS_MESSAGE_MAX == KBROKER_TLS_MESSAGE_MAX);
 
-/** kbr_nl_put_address() - an address as text and, beside it, its port */
+/** kbr_nl_put_address() - put an address as text, and its port as a separate attribute */
 int kbr_nl_put_address(struct sk_buff *skb, int type, int port_type,
 		       const struct sockaddr_storage *address)
 {
@@ -34,7 +34,7 @@ int kbr_nl_put_address(struct sk_buff *skb, int type, int port_type,
 	return nla_put_string(skb, type, text) ?: kbr_nl_put_u16(skb, port_type, port);
 }
 
-/* The TLS daemon says how its listeners are, as long as it is there. */
+/* Put a listener's state and TLS settings. The state that the TLS daemon reported counts only while it runs. */
 static int kbr_nl_listener_put_tls(struct sk_buff *skb, const struct kbr_nl_listener *listener)
 {
 	const struct kbr_listener_report *report = &listener->info.report;
@@ -62,7 +62,6 @@ static int kbr_nl_listener_put_tls(struct sk_buff *skb, const struct kbr_nl_list
 	return 0;
 }
 
-/** kbr_nl_listener_fill() - attributes of a struct kbr_nl_listener */
 int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_nl_listener *listener = obj;
@@ -94,11 +93,11 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 }
 
 /**
- * kbr_nl_get_address() - an address and its port out of a request
+ * kbr_nl_get_address() - read an address and its port from a request
  * @text: attribute of the address
  * @port: attribute of the port, NULL: 0
  * @address: out
- * @extack: of the request
+ * @extack: out: the error message
  *
  * Return: 0; -EINVAL.
  */
@@ -123,12 +122,12 @@ int kbr_nl_get_address(const struct nlattr *text, const struct nlattr *port,
 }
 
 /**
- * kbr_nl_get_host() - the name of a host that clients are told, out of a request
- * @attr: its attribute, or NULL
+ * kbr_nl_get_host() - read an advertised host name from a request
+ * @attr: the attribute, or NULL
  * @host: out; unchanged without the attribute
- * @extack: of the request
+ * @extack: out: the error message
  *
- * They are told it as it is: nothing in it may surprise them. Return: 0; -EINVAL.
+ * Clients receive the name unchanged, so only printable ASCII without spaces is allowed. Return: 0; -EINVAL.
  */
 int kbr_nl_get_host(const struct nlattr *attr, char host[KBR_HOST_MAX + 1],
 		    struct netlink_ext_ack *extack)
@@ -151,7 +150,7 @@ int kbr_nl_get_host(const struct nlattr *attr, char host[KBR_HOST_MAX + 1],
 	return 0;
 }
 
-/* The files of a listener with TLS, which the TLS daemon reads. The last step: @params then holds them. */
+/* Parse the TLS settings, whose files the TLS daemon reads. Call this last, because it allocates @params->tls. */
 static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *nest,
 				   struct kbr_listener_params *params,
 				   struct netlink_ext_ack *extack)
@@ -198,7 +197,7 @@ static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *n
 	return params->tls ? 0 : -ENOMEM;
 }
 
-/* What a listener is made of, out of the attributes of a request (@nest NULL) or of @nest. */
+/* Parse a listener's parameters from @attrs, which belong to @nest, or to the request if @nest is NULL. */
 static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 			       struct kbr_listener_params *params,
 			       struct netlink_ext_ack *extack)
@@ -241,10 +240,10 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 }
 
 /**
- * kbr_nl_get_listeners() - the listeners of "start a broker"
+ * kbr_nl_get_listeners() - parse the listeners in a request to start a broker
  * @info: request
- * @params: out: an array for kvfree(), NULL if there are none; after an error, too
- * @count: out: its entries
+ * @params: out: an array, or NULL if there are none; the caller frees it, also on error
+ * @count: out: entries of @params
  *
  * Return: 0; -EINVAL, -E2BIG, -ENOMEM.
  */
@@ -262,8 +261,7 @@ int kbr_nl_get_listeners(struct genl_info *info, struct kbr_listener_params **pa
 	*params = kvmalloc_array(KBR_LISTENERS_MAX, sizeof(**params), GFP_KERNEL);
 	if (!*params)
 		return -ENOMEM;
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) != KBROKER_A_BROKER_LISTENER)
 			continue;
 		if (*count == KBR_LISTENERS_MAX)
@@ -293,7 +291,6 @@ static int kbr_nl_listener_reply(struct genl_info *info, struct kbr_nl_listener 
 	return err;
 }
 
-/** kbroker_nl_listener_new_doit() - listen at an address */
 int kbroker_nl_listener_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_listener listener = { .broker = kbr_nl_broker(info) };
@@ -305,7 +302,7 @@ int kbroker_nl_listener_new_doit(struct sk_buff *skb, struct genl_info *info)
 	err = kbr_nl_listener_get(info->attrs, NULL, &params, info->extack);
 	if (err)
 		return err;
-	/* A start that fails takes its listeners back; this one would be lost with them. */
+	/* Refuse during a start: a failed start removes all listeners, and would silently drop this one. */
 	err = kbr_broker_check_running(listener.broker, &why);
 	if (!err)
 		err = kbr_server()->listener_add(listener.broker, &params, &id, &why);
@@ -313,10 +310,9 @@ int kbroker_nl_listener_new_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		return kbr_nl_refused(info, err, &why, info->attrs[KBROKER_A_LISTENER_ADDRESS], 0);
 	err = kbr_nl_listener_reply(info, &listener, id);
-	return err == -ENOENT ? 0 : err;	/* closed again already */
+	return err == -ENOENT ? 0 : err;	/* the listener was already closed again */
 }
 
-/** kbroker_nl_listener_get_doit() - show one listener */
 int kbroker_nl_listener_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_listener listener = { .broker = kbr_nl_broker(info) };
@@ -352,7 +348,7 @@ int kbroker_nl_listener_del_doit(struct sk_buff *skb, struct genl_info *info)
 	return kbr_nl_reply(info, kbr_nl_listener_fill_id, &listener);
 }
 
-/** kbroker_nl_listener_set_doit() - the TLS daemon reports how a listener is */
+/** kbroker_nl_listener_set_doit() - receive the TLS daemon's report of a listener's state */
 int kbroker_nl_listener_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_listener listener = { .broker = kbr_nl_broker(info) };

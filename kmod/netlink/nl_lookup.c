@@ -184,6 +184,12 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 	},
 	[KBROKER_CMD_QUEUE_GET] = { .broker = KBROKER_A_QUEUE_BROKER, .group = KBROKER_A_QUEUE_GROUP },
 	[KBROKER_CMD_JOB_GET] = { .broker = KBROKER_A_JOB_BROKER, .group = KBROKER_A_JOB_GROUP },
+	[KBROKER_CMD_BACKLOG_GET] = {
+		.broker = KBROKER_A_JOB_BROKER,
+		.topic = KBROKER_A_JOB_TOPIC,
+		.partition = KBROKER_A_JOB_PARTITION,
+		.group = KBROKER_A_JOB_GROUP,
+	},
 	[KBROKER_CMD_CLUSTER_GET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_CLUSTER_SET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_LINK_SET] = {
@@ -244,7 +250,7 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 	},
 };
 
-/** kbr_nl_target_of() - what the requests of command @cmd name */
+/** kbr_nl_target_of() - the attributes that name the objects of command @cmd */
 const struct kbr_nl_target *kbr_nl_target_of(u8 cmd)
 {
 	/* The core has refused commands that have no handler. */
@@ -255,7 +261,7 @@ const struct kbr_nl_target *kbr_nl_target_of(u8 cmd)
  * kbr_nl_find_broker() - the broker of the caller's network namespace
  * @knet: that namespace
  * @name: attribute with the name that the caller expects, or NULL
- * @extack: of the request
+ * @extack: out: the error message
  * @broker: out: the broker with a reference; NULL after an error
  *
  * Return: 0; -ENODEV no broker runs there; -ENOENT it has another name.
@@ -281,7 +287,7 @@ int kbr_nl_find_broker(struct kbr_net *knet, const struct nlattr *name,
  * kbr_nl_find_topic() - a topic by the attribute with its name
  * @broker: broker of the topic
  * @name: attribute
- * @extack: of the request
+ * @extack: out: the error message
  * @topic: out: the topic with a reference; NULL after an error
  *
  * Return: 0; -EINVAL the name is malformed; -ENOENT.
@@ -302,7 +308,7 @@ int kbr_nl_find_topic(struct kbr_broker *broker, const struct nlattr *name,
  * kbr_nl_find_partition() - a partition by the attribute with its number
  * @topic: topic of the partition; a reference on it keeps the partition, too
  * @number: attribute
- * @extack: of the request
+ * @extack: out: the error message
  * @part: out: the partition; NULL after an error
  *
  * Return: 0; -ENOENT.
@@ -325,7 +331,7 @@ static int kbr_nl_check_group(struct genl_info *info, int type)
 	err = kbr_nl_require(info, type, "the request needs the name of a group");
 	if (!err)
 		err = kbr_nl_check_text(name, info->extack);
-	/* A Kafka client can commit offsets without a group's name, and a restore brings them back. */
+	/* Allow an empty name for a commit: Kafka clients can use one, so a restore must recreate it. */
 	if (!err && !*(const char *)nla_data(name) &&
 	    (info->genlhdr->cmd != KBROKER_CMD_GROUP_OFFSET_SET || info->attrs[KBROKER_A_GROUP_OFFSET_SHARE])) {
 		NL_SET_ERR_MSG_ATTR(info->extack, name, "the group name must not be empty");
@@ -361,7 +367,7 @@ static int kbr_nl_lookup_topic(struct genl_info *info, const struct kbr_nl_targe
 	return err;
 }
 
-/* Drops what kbr_nl_pre_doit() has found. */
+/* Drop the references that kbr_nl_pre_doit() has taken. */
 static void kbr_nl_drop(struct genl_info *info, const struct kbr_nl_target *target)
 {
 	if (info->user_ptr[1])
@@ -371,14 +377,14 @@ static void kbr_nl_drop(struct genl_info *info, const struct kbr_nl_target *targ
 }
 
 /**
- * kbr_nl_pre_doit() - find what a request names before its handler runs
+ * kbr_nl_pre_doit() - look up the objects that a request names, before its handler runs
  * @ops: command
  * @skb: request
  * @info: the same, parsed; its user_ptr[] are for kbr_nl_broker(),
  *	kbr_nl_topic() and kbr_nl_partition()
  *
- * Return: 0; -EINVAL, -ENODEV or -ENOENT with a sentence: the handler and
- * kbr_nl_post_doit() are not called.
+ * Return: 0; -EINVAL, -ENODEV or -ENOENT with an extack message, in which case the handler and kbr_nl_post_doit() are
+ * not called.
  */
 int kbr_nl_pre_doit(const struct genl_split_ops *ops, struct sk_buff *skb, struct genl_info *info)
 {

@@ -9,9 +9,9 @@
 
 /**
  * struct kbr_nl_mapping - a mapping for kbr_nl_mapping_fill()
- * @broker: its broker
- * @cred: whom its clients act as
- * @principal: its principal
+ * @broker: the broker
+ * @cred: the credentials that the principal's clients act with
+ * @principal: the principal
  */
 struct kbr_nl_mapping {
 	struct kbr_broker *broker;
@@ -69,8 +69,7 @@ static int kbr_nl_mapping_get_user(struct genl_info *info, struct kbr_unix_user 
 	      kbr_nl_require(info, KBROKER_A_MAPPING_GID, "a mapping needs a group (gid)") ?:
 	      kbr_nl_get_uid(info->attrs[KBROKER_A_MAPPING_UID], &user->uid, info->extack) ?:
 	      kbr_nl_get_gid(info->attrs[KBROKER_A_MAPPING_GID], &user->gid, info->extack);
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (err || nla_type(attr) != KBROKER_A_MAPPING_GROUP)
 			continue;
 		if (user->count == ARRAY_SIZE(user->groups))
@@ -93,12 +92,9 @@ static int kbr_nl_mapping_alter(struct genl_info *info, const struct kbr_unix_us
 	if (err)
 		return err;
 	err = kbr_mapping_alter(kbr_nl_broker(info), nla_data(principal), user, &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, principal, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_MAPPING_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, principal, 0, KBROKER_A_MAPPING_OP_ID);
 }
 
-/** kbroker_nl_mapping_set_doit() - map a principal */
 int kbroker_nl_mapping_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_unix_user user = {};
@@ -106,7 +102,6 @@ int kbroker_nl_mapping_set_doit(struct sk_buff *skb, struct genl_info *info)
 	return kbr_nl_mapping_get_user(info, &user) ?: kbr_nl_mapping_alter(info, &user);
 }
 
-/** kbroker_nl_mapping_del_doit() - delete a mapping */
 int kbroker_nl_mapping_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_mapping_alter(info, NULL);

@@ -1,24 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Netlink: the members of the multicast groups that need CAP_NET_ADMIN. The core admits whoever
- * has it in the user namespace that owns the network namespace, such as a container's root, and
- * lets no family refuse. Here only sockets count that were opened with it in the initial one,
- * where the commands need it.
+ * Checks the members of the multicast groups that need CAP_NET_ADMIN. The netlink core admits any process with the
+ * capability in the user namespace that owns the network namespace, such as a container's root, and a family cannot
+ * refuse. This file counts only sockets that were opened with the capability in the initial user namespace, as the
+ * commands require.
  */
 #include <linux/capability.h>
 #include <linux/user_namespace.h>
 
-#include "base/kunit.h"
-#include "kbr_genetlink.h"
 #include "netlink/nl.h"
 
-/* Has the core asked for the capability where it counts? */
+/* Is the core's capability check sufficient? It is if the initial user namespace owns @net. */
 static bool kbr_nl_members_are_checked(const struct net *net)
 {
 	return net->user_ns == &init_user_ns;
 }
 
-/* A socket leaves its groups before its file goes. The kernel's own have none. */
+/* Is the socket unprivileged? Its file is valid here, since a socket leaves its groups first. Kernel sockets pass. */
 static int kbr_nl_member_is_foreign(struct sock *sk, struct sk_buff *skb, void *arg)
 {
 	const struct file *file = sk->sk_socket->file;
@@ -44,16 +42,16 @@ void kbr_nl_members_send(struct net *net, struct sk_buff *skb, unsigned int grou
 }
 
 /**
- * struct kbr_nl_search - a look for a privileged member
- * @net: where
- * @found: there is one
+ * struct kbr_nl_search - the state of a search for a privileged member
+ * @net: the network namespace to search
+ * @found: a privileged member was found
  */
 struct kbr_nl_search {
 	const struct net *net;
 	bool found;
 };
 
-/* Skips every member: the message only leads the core through the group. */
+/* Note a privileged member, but deliver to none: the message only makes the core iterate over the group. */
 static int kbr_nl_member_note(struct sock *sk, struct sk_buff *skb, void *arg)
 {
 	struct kbr_nl_search *search = arg;
@@ -62,7 +60,7 @@ static int kbr_nl_member_note(struct sock *sk, struct sk_buff *skb, void *arg)
 	return 1;
 }
 
-/* Is a member of @group privileged? True also where that cannot be found out. */
+/* Does @group have a privileged member? Also true if that cannot be determined. */
 static bool kbr_nl_members_have_privileged(struct net *net, unsigned int group)
 {
 	struct kbr_nl_search search = { .net = net };
@@ -76,11 +74,11 @@ static bool kbr_nl_members_have_privileged(struct net *net, unsigned int group)
 /**
  * kbr_nl_has_daemon() - has a daemon subscribed to its group of @net?
  * @net: network namespace
- * @daemon: which one
+ * @daemon: the kind of daemon
  *
- * Who only watches, as "kbroker monitor" does, is in the group of events alone.
- * genl_has_listeners() would count those of all namespaces; an error is sent to one,
- * and its return says how many sockets want to hear of no such errors, as daemons do.
+ * Observers such as "kbroker monitor" join only the group of events. genl_has_listeners() would count the members in
+ * all namespaces. So this sends an error to the group in one namespace: genl_set_err() returns how many sockets have
+ * NETLINK_NO_ENOBUFS, as the daemons do.
  * Context: as kbr_event_presence.
  */
 bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon)
@@ -94,4 +92,3 @@ bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon)
 	return genl_set_err(&kbr_nl_family, net, 0, groups[daemon], -ENOBUFS) > 0 &&
 	       (kbr_nl_members_are_checked(net) || kbr_nl_members_have_privileged(net, groups[daemon]));
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_has_daemon);

@@ -3,7 +3,6 @@
  * Netlink commands that show operations: changes that a request has started
  * and that continue after its reply.
  */
-#include "base/kunit.h"
 #include "netlink/nl.h"
 
 static_assert((int)KBR_OP_PENDING == (int)KBROKER_OP_STATE_PENDING);
@@ -47,21 +46,19 @@ static int kbr_nl_op_put(struct sk_buff *skb, struct kbr_op *op, bool named)
 		return -EMSGSIZE;
 	if (state == KBR_OP_FAILED && kbr_nl_put_u32(skb, KBROKER_A_OP_ERROR, abs(op->error)))
 		return -EMSGSIZE;
-	/* Until the end somebody may be writing it. */
+	/* The message may still be written to until the operation has ended. */
 	if (named && (state == KBR_OP_FAILED || state == KBR_OP_DONE) && op->why.text[0] &&
 	    nla_put_string(skb, KBROKER_A_OP_MESSAGE, op->why.text))
 		return -EMSGSIZE;
 	return 0;
 }
 
-/** kbr_nl_op_fill() - attributes of a struct kbr_op */
 int kbr_nl_op_fill(struct sk_buff *skb, void *obj)
 {
 	return kbr_nl_op_put(skb, obj, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_op_fill);
 
-/* The same for everybody: the names of users are for those who may list them. */
+/* Put an operation for an unprivileged reader, hiding names and messages that could reveal users. */
 static int kbr_nl_op_fill_public(struct sk_buff *skb, void *obj)
 {
 	struct kbr_op *op = obj;
@@ -70,13 +67,12 @@ static int kbr_nl_op_fill_public(struct sk_buff *skb, void *obj)
 				      op->kind != KBR_OP_QUOTA_ALTER && op->kind != KBR_OP_MAPPING_ALTER);
 }
 
-/* What the sender of @request may see */
+/* Choose the fill function by the privileges of @request's sender. */
 static kbr_nl_fill kbr_nl_op_fill_for(struct sk_buff *request)
 {
 	return netlink_capable(request, CAP_NET_ADMIN) ? kbr_nl_op_fill : kbr_nl_op_fill_public;
 }
 
-/** kbroker_nl_op_get_doit() - show one operation */
 int kbroker_nl_op_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *id = info->attrs[KBROKER_A_OP_ID];

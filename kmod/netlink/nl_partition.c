@@ -13,7 +13,7 @@ static_assert((int)KBR_PARTITION_REPAIRING == (int)KBROKER_PARTITION_STATE_REPAI
 static_assert((int)KBR_PARTITION_FAILED == (int)KBROKER_PARTITION_STATE_FAILED);
 static_assert((int)KBR_PARTITION_DELETED == (int)KBROKER_PARTITION_STATE_DELETED);
 
-/* Who leads, and who has it: what a cluster has told, else the broker by itself. */
+/* Get the leader and replicas as the controller has set them. By default this broker is the only replica. */
 static void kbr_nl_partition_replicas(struct kbr_partition *part,
 				      const struct kbr_partition_info *info,
 				      struct kbr_replica_state *state)
@@ -34,7 +34,7 @@ static void kbr_nl_partition_replicas(struct kbr_partition *part,
 	}
 }
 
-/* Who it is, how it is, and its offsets. */
+/* Put the partition's identity, state and offsets. */
 static int kbr_nl_partition_fill_head(struct sk_buff *skb, struct kbr_partition *part,
 				      const struct kbr_partition_info *info,
 				      const struct kbr_replica_state *state)
@@ -61,13 +61,7 @@ static int kbr_nl_partition_fill_head(struct sk_buff *skb, struct kbr_partition 
 	return 0;
 }
 
-/**
- * kbr_nl_partition_fill_state() - what an event says of a partition
- * @skb: message
- * @part: partition
- *
- * Return: 0; -EMSGSIZE.
- */
+/** kbr_nl_partition_fill_state() - put the attributes of a partition event; 0 or -EMSGSIZE */
 int kbr_nl_partition_fill_state(struct sk_buff *skb, struct kbr_partition *part)
 {
 	struct kbr_partition_info info;
@@ -88,7 +82,7 @@ static int kbr_nl_partition_put_ids(struct sk_buff *skb, int type, const struct 
 	return 0;
 }
 
-/* Up to where readers of committed records may come, and who holds them up. */
+/* Put the last stable offset, and the open transaction that holds it back. */
 static int kbr_nl_partition_fill_txn(struct sk_buff *skb, const struct kbr_partition_info *info)
 {
 	if (kbr_nl_put_u64(skb, KBROKER_A_PARTITION_LAST_STABLE_OFFSET, info->stable))
@@ -102,7 +96,6 @@ static int kbr_nl_partition_fill_txn(struct sk_buff *skb, const struct kbr_parti
 	return 0;
 }
 
-/** kbr_nl_partition_fill() - attributes of a struct kbr_partition */
 int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_partition *part = obj;
@@ -136,7 +129,6 @@ int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/** kbroker_nl_partition_get_doit() - show one partition */
 int kbroker_nl_partition_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_reply(info, kbr_nl_partition_fill, kbr_nl_partition(info));
@@ -160,9 +152,7 @@ int kbroker_nl_partition_set_doit(struct sk_buff *skb, struct genl_info *info)
 	err = kbr_nl_put_u32(answer.skb, KBROKER_A_PARTITION_INDEX, part->index) ?:
 	      kbr_topic_delete_records(part->topic->broker, part->topic->name, part->index, offset,
 				       &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, attr, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_PARTITION_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, attr, 0, KBROKER_A_PARTITION_OP_ID);
 }
 
 /** kbroker_nl_partition_get_dumpit() - partitions, topic by topic */

@@ -25,9 +25,9 @@ static const u8 kbr_nl_quota_kinds[] = {
 
 /**
  * struct kbr_nl_quota - a quota for kbr_nl_quota_fill()
- * @broker: its broker
- * @entity: for whom it is
- * @limits: its limits
+ * @broker: the broker
+ * @entity: the user, client id, address or cgroup
+ * @limits: the limits
  */
 struct kbr_nl_quota {
 	struct kbr_broker *broker;
@@ -110,7 +110,6 @@ static int kbr_nl_quota_get_change(struct genl_info *info, struct kbr_quota_chan
 	return 0;
 }
 
-/** kbroker_nl_quota_set_doit() - change a quota */
 int kbroker_nl_quota_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_quota_change *change = kzalloc(sizeof(*change), GFP_KERNEL);
@@ -123,8 +122,7 @@ int kbroker_nl_quota_set_doit(struct sk_buff *skb, struct genl_info *info)
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_QUOTA_BROKER, kbr_nl_broker(info)->name);
 	if (!err) {
 		err = kbr_quota_alter(kbr_nl_broker(info), change, false, &answer.op_id, &answer.why);
-		err = err ? kbr_nl_answer_refuse(&answer, info, err, NULL, 0) :
-		      kbr_nl_answer_send(&answer, info, KBROKER_A_QUOTA_OP_ID);
+		err = kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_QUOTA_OP_ID);
 	}
 	kfree(change);
 	return err;

@@ -66,7 +66,7 @@ static int kbr_nl_replica_fill_state(struct sk_buff *skb, struct kbr_partition *
 	return 0;
 }
 
-/* How far the log goes, for an election that compares the logs */
+/* Put the end of the log and its last epochs, for an election that compares the replicas' logs. */
 static int kbr_nl_replica_fill_tail(struct sk_buff *skb, struct kbr_partition *part)
 {
 	struct kbr_partition_tail tail = { .end = -1, .epoch = -1 }, back;
@@ -89,7 +89,6 @@ static int kbr_nl_replica_fill_tail(struct sk_buff *skb, struct kbr_partition *p
 	       nla_put(skb, KBROKER_A_REPLICA_EARLIER_EPOCHS, count * sizeof(earlier[0]), earlier);
 }
 
-/* Attributes of a partition of a member. */
 static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 {
 	enum kbroker_replica_role role = KBROKER_REPLICA_ROLE_NONE;
@@ -108,7 +107,7 @@ static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 	return told ? kbr_nl_replica_fill_state(skb, part, &state) : 0;
 }
 
-/** kbroker_nl_replica_get_doit() - show what the broker is to one partition */
+/** kbroker_nl_replica_get_doit() - show the broker's role and replica state for one partition */
 int kbroker_nl_replica_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_reply(info, kbr_nl_replica_fill, kbr_nl_partition(info));
@@ -196,7 +195,7 @@ static int kbr_nl_replica_get_item(const struct nlattr *nest, struct kbr_replica
 	return 0;
 }
 
-/* The partitions of a request; @items for kvfree(), also after an error. */
+/* Parse the partitions of a request. The caller frees *@items with kvfree(), also on error. */
 static int kbr_nl_replica_get_items(struct genl_info *info, struct kbr_replica_item **items,
 				    unsigned int *count)
 {
@@ -224,7 +223,7 @@ static int kbr_nl_replica_get_items(struct genl_info *info, struct kbr_replica_i
 	return 0;
 }
 
-/** kbroker_nl_replica_set_doit() - the controller says what the broker is to partitions */
+/** kbroker_nl_replica_set_doit() - apply the controller's decisions about leaders and replicas */
 int kbroker_nl_replica_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_broker *broker = kbr_nl_broker(info);
@@ -238,12 +237,9 @@ int kbroker_nl_replica_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		goto free;
 	err = kbr_replica_set(broker, items, count, &answer.op_id, &answer.why);
-	if (err) {
-		kbr_nl_answer_refuse(&answer, info, err, NULL, 0);
-		goto free;
-	}
-	/* The operation frees @items. */
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_REPLICA_LIST_OP_ID);
+	if (!err)
+		items = NULL;	/* The operation frees them. */
+	err = kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_REPLICA_LIST_OP_ID);
 free:
 	kvfree(items);
 	return err;

@@ -11,9 +11,9 @@
  * struct kbr_nl_share_config - a group for kbr_nl_share_config_fill()
  * @broker: the broker
  * @set: the configs that are set
- * @queue: all values as a queue; empty in a dump
- * @kafka: all values as a group of Kafka's clients; likewise
- * @name: the group's
+ * @queue: the effective values if the group is a device queue; empty in a dump
+ * @kafka: the effective values if the group is one of Kafka clients; empty in a dump
+ * @name: the group's name
  */
 struct kbr_nl_share_config {
 	struct kbr_broker *broker;
@@ -55,7 +55,7 @@ static int kbr_nl_share_config_resolve(const struct kbr_nl_share_config *group, 
 	return err;
 }
 
-/* A cluster whose level is too low for entries has none to wait for. */
+/* Refuse while the entries are still arriving, unless the cluster level is too low to have any. */
 static int kbr_nl_share_config_check(struct kbr_broker *broker, struct netlink_ext_ack *extack)
 {
 	if (kbr_entries_known(broker) || kbr_entries_check_level(broker, NULL))
@@ -64,7 +64,6 @@ static int kbr_nl_share_config_check(struct kbr_broker *broker, struct netlink_e
 	return -EAGAIN;
 }
 
-/** kbroker_nl_group_config_get_doit() - all configs of one group */
 int kbroker_nl_group_config_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_share_config group = { .broker = kbr_nl_broker(info) };
@@ -115,8 +114,8 @@ int kbroker_nl_group_config_set_doit(struct sk_buff *skb, struct genl_info *info
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_GROUP_CONFIG_GROUP, name.at);
 	if (!err) {
 		err = kbr_group_config_alter(kbr_nl_broker(info), &name, &change, &answer.op_id, &answer.why);
-		err = err ? kbr_nl_answer_refuse(&answer, info, err, group, KBROKER_A_GROUP_CONFIG_CONFIG) :
-			    kbr_nl_answer_send(&answer, info, KBROKER_A_GROUP_CONFIG_OP_ID);
+		err = kbr_nl_answer_end(&answer, info, err, group, KBROKER_A_GROUP_CONFIG_CONFIG,
+					KBROKER_A_GROUP_CONFIG_OP_ID);
 	}
 	kbr_group_config_change_free(&change);
 	return err;

@@ -2,7 +2,6 @@
 /*
  * Netlink commands that create, alter, show and delete topics.
  */
-#include <linux/string.h>
 #include <linux/user_namespace.h>
 
 #include "control/config_set.h"
@@ -42,7 +41,7 @@ int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
 	return err;
 }
 
-/* Which attribute an errno is about, if the broker layer does not say. */
+/* Choose the attribute to blame for @err, in case the broker layer names none. */
 static const struct nlattr *kbr_nl_topic_blame(struct genl_info *info, int err)
 {
 	switch (err) {
@@ -57,7 +56,7 @@ static const struct nlattr *kbr_nl_topic_blame(struct genl_info *info, int err)
 	}
 }
 
-/* What creating and altering have in common; @partitions stays without its attribute. */
+/* Parse the attributes common to creating and altering. *@partitions is unchanged if its attribute is absent. */
 static int kbr_nl_topic_get(struct genl_info *info, struct kbr_owner *owner, s32 *partitions,
 			    struct kbr_config_set *set, struct kbr_config_set *del)
 {
@@ -106,7 +105,6 @@ static int kbr_nl_topic_new_params(struct genl_info *info, struct kbr_topic_para
 	return kbr_nl_topic_get(info, &params->owner, &params->partitions, &params->configs, NULL);
 }
 
-/** kbroker_nl_topic_new_doit() - create a topic */
 int kbroker_nl_topic_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_topic_params params = { .partitions = -1, .replication_factor = -1 };
@@ -118,11 +116,8 @@ int kbroker_nl_topic_new_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		goto free;
 	err = kbr_topic_create(kbr_nl_broker(info), &params, &answer.op_id, &answer.why);
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, kbr_nl_topic_blame(info, err),
-				     KBROKER_A_TOPIC_CONFIG);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_TOPIC_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, kbr_nl_topic_blame(info, err),
+				KBROKER_A_TOPIC_CONFIG, KBROKER_A_TOPIC_OP_ID);
 free:
 	kbr_config_set_free(&params.configs);
 	return err;
@@ -161,18 +156,14 @@ int kbroker_nl_topic_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (err)
 		goto free;
 	err = kbr_topic_alter(topic->broker, topic->name, &change, &answer.op_id, &answer.why);
-	if (err)
-		kbr_nl_answer_refuse(&answer, info, err, kbr_nl_topic_blame(info, err),
-				     KBROKER_A_TOPIC_CONFIG);
-	else
-		err = kbr_nl_answer_send(&answer, info, KBROKER_A_TOPIC_OP_ID);
+	err = kbr_nl_answer_end(&answer, info, err, kbr_nl_topic_blame(info, err),
+				KBROKER_A_TOPIC_CONFIG, KBROKER_A_TOPIC_OP_ID);
 free:
 	kbr_config_set_free(&change.set);
 	kbr_config_set_free(&change.del);
 	return err;
 }
 
-/** kbroker_nl_topic_del_doit() - delete a topic */
 int kbroker_nl_topic_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	bool now = info->attrs[KBROKER_A_TOPIC_NOW];
@@ -186,12 +177,10 @@ int kbroker_nl_topic_del_doit(struct sk_buff *skb, struct genl_info *info)
 	err = (now ? kbr_topic_delete_now : kbr_topic_delete)(topic->broker, topic->name,
 							      kbr_nl_topic_id(info),
 							      &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, kbr_nl_topic_blame(info, err), 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_TOPIC_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, kbr_nl_topic_blame(info, err), 0,
+				 KBROKER_A_TOPIC_OP_ID);
 }
 
-/** kbroker_nl_topic_get_doit() - show one topic */
 int kbroker_nl_topic_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_reply(info, kbr_nl_topic_fill, kbr_nl_topic(info));

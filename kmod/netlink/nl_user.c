@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Netlink commands that show, create, change and delete the users whom Kafka clients can
- * authenticate as. The keys that are made of their passwords are in requests, and in the
- * replies that root asks for with "secrets".
+ * Netlink commands that show, create, change and delete the users that Kafka clients can authenticate as. The SCRAM
+ * keys derived from passwords appear in requests, and in replies only if root asks for "secrets".
  */
 #include <linux/slab.h>
 
-#include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "ops/user_ops.h"
 
 /**
  * struct kbr_nl_user - a user for kbr_nl_user_fill()
- * @broker: its broker
+ * @broker: the broker
  * @secrets: with salts and keys
  * @info: a copy
  */
@@ -68,7 +66,7 @@ int kbroker_nl_user_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	int err;
 
 	user.secrets = kbr_compat_dump_attrs(cb)[KBROKER_A_USER_SECRETS];
-	/* As for the file that has them */
+	/* Only root may read the secrets, as with the file .users. */
 	if (user.secrets && !uid_eq(NETLINK_CREDS(cb->skb)->uid, GLOBAL_ROOT_UID))
 		return -EPERM;
 	err = kbr_nl_dump_begin(cb, dump);
@@ -81,7 +79,7 @@ int kbroker_nl_user_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 	return skb->len ?: err;
 }
 
-/* A key of a password: as long as the hash of its mechanism */
+/* Read one SCRAM key, which must be as long as the mechanism's hash. */
 static int kbr_nl_user_get_key(struct nlattr **tb, int type, const struct nlattr *nest, size_t size,
 			       u8 *key, struct netlink_ext_ack *extack)
 {
@@ -106,7 +104,7 @@ static int kbr_nl_user_get_credential(const struct nlattr *nest, struct kbr_user
 	if (err)
 		return err;
 	attr = tb[KBROKER_A_CREDENTIAL_MECHANISM];
-	/* The policy lets all mechanisms pass, also PLAIN. */
+	/* The netlink policy accepts every mechanism, including PLAIN, so check for SCRAM here. */
 	if (!attr || hweight8(nla_get_u8(attr)) != 1 || (nla_get_u8(attr) & ~KBR_SCRAM_ALL))
 		return kbr_nl_refuse(extack, attr ?: nest, -EINVAL, "a credential needs one mechanism of SCRAM");
 	kind = ffs(nla_get_u8(attr)) - 1;
@@ -143,9 +141,7 @@ static int kbr_nl_user_alter(struct genl_info *info, struct kbr_user_change *cha
 	if (err)
 		return err;
 	err = kbr_user_alter(kbr_nl_broker(info), change, &answer.op_id, &answer.why);
-	if (err)
-		return kbr_nl_answer_refuse(&answer, info, err, name, 0);
-	return kbr_nl_answer_send(&answer, info, KBROKER_A_USER_OP_ID);
+	return kbr_nl_answer_end(&answer, info, err, name, 0, KBROKER_A_USER_OP_ID);
 }
 
 /** kbroker_nl_user_set_doit() - create a user, or replace its passwords */
@@ -161,8 +157,7 @@ int kbroker_nl_user_set_doit(struct sk_buff *skb, struct genl_info *info)
 	change = kzalloc(sizeof(*change), GFP_KERNEL);
 	if (!change)
 		return -ENOMEM;
-	nla_for_each_attr(attr, nlmsg_attrdata(info->nlhdr, GENL_HDRLEN),
-			  nlmsg_attrlen(info->nlhdr, GENL_HDRLEN), rem) {
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
 		if (nla_type(attr) == KBROKER_A_USER_CREDENTIAL)
 			err = kbr_nl_user_get_credential(attr, change, info->extack);
 		if (err)

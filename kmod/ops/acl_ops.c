@@ -5,16 +5,14 @@
 #include <linux/sort.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "broker/broker.h"
-#include "broker/cluster.h"
 #include "control/op.h"
 #include "ops/acl_ops.h"
-#include "ops/entry_ops.h"
+#include "ops/entry_submit.h"
 
 /*
- * ACLs of a cluster that one request can change: so many bytes, each with the headers of its netlink
- * attributes. The daemon reads the request in one message (KBR_NL_REQUEST_ROOM).
+ * Size limit of the ACL entries in one request to the controller, including the netlink attribute headers of each. The
+ * daemon must read the request in one message (KBR_NL_REQUEST_ROOM).
  */
 #define KBR_ACL_ENTRIES_BYTES	32768
 #define KBR_ACL_ENTRY_HEADERS	20
@@ -24,43 +22,19 @@ static int kbr_acl_compare(const void *a, const void *b)
 	return kbr_acl_order(a, b);
 }
 
-struct kbr_acl_task {
-	struct kbr_task task;
-	struct kbr_acl_change *change;
-};
-
-static void kbr_acl_task_free(struct kbr_task *task)
-{
-	struct kbr_acl_task *todo = container_of(task, struct kbr_acl_task, task);
-
-	kvfree(todo->change);
-	kfree(todo);
-}
-
-static int kbr_acl_alter_run(struct kbr_task *task)
-{
-	const struct kbr_acl_task *todo = container_of(task, struct kbr_acl_task, task);
-
-	if (kbr_cluster_is_member(task->broker))
-		return kbr_refuse(&task->op->why, -EAGAIN, 0,
-				  "broker %s has joined a cluster in the meantime; try again",
-				  task->broker->name);
-	return kbr_acl_apply(task->broker, todo->change, &task->op->why);
-}
-
 /* ---- in a cluster ---- */
 
 /**
- * struct kbr_acl_entries - the entries that a change is about
+ * struct kbr_acl_entries - state while an ACL change is converted to entries
  * @change: the change
  * @list: the entries
- * @bytes: of their names and headers
- * @err: why one could not be added
- * @name: room for the name of an entry
+ * @bytes: total size of the entries' names and netlink headers
+ * @err: error from adding an entry
+ * @name: buffer for an entry's name
  */
 struct kbr_acl_entries {
 	const struct kbr_acl_change *change;
-	struct kbr_entry_list list;
+	struct kbr_entry_list *list;
 	size_t bytes;
 	int err;
 	char name[sizeof(KBR_ACL_ENTRY) + KBR_ACL_LINE_MAX + 1];
@@ -72,7 +46,7 @@ static bool kbr_acl_add_entry(struct kbr_acl_entries *entries, const struct kbr_
 	kbr_acl_print(acl, entries->name + sizeof(KBR_ACL_ENTRY));
 	entries->bytes += strlen(entries->name) + KBR_ACL_ENTRY_HEADERS;
 	entries->err = entries->bytes > KBR_ACL_ENTRIES_BYTES ? -E2BIG :
-		       kbr_entry_list_add(&entries->list, entries->name, entries->change->remove ? NULL : "");
+		       kbr_entry_list_add(entries->list, entries->name, entries->change->remove ? NULL : "");
 	return !entries->err;
 }
 
@@ -100,11 +74,10 @@ static int kbr_acl_find_entries(struct kbr_broker *broker, struct kbr_acl_entrie
 		return kbr_refuse(why, -E2BIG, 0,
 				  "these are too many ACLs for one request: %s them in several steps",
 				  change->remove ? "delete" : "create");
-	return entries->err ?: entries->list.count ? 0 : kbr_refuse(why, -ENOENT, 0, "there is no such ACL");
+	return entries->err ?: entries->list->count ? 0 : kbr_refuse(why, -ENOENT, 0, "there is no such ACL");
 }
 
-static int kbr_acl_query(struct kbr_broker *broker, const struct kbr_acl_change *change, u32 *op_id,
-			 struct kbr_refusal *why)
+static int kbr_acl_build(struct kbr_broker *broker, void *change, struct kbr_entry_list *list, struct kbr_refusal *why)
 {
 	struct kbr_acl_entries *entries = kzalloc(sizeof(*entries), GFP_KERNEL);
 	int err;
@@ -112,14 +85,8 @@ static int kbr_acl_query(struct kbr_broker *broker, const struct kbr_acl_change 
 	if (!entries)
 		return -ENOMEM;
 	entries->change = change;
-	entries->list.base = kbr_entries_index(broker);
+	entries->list = list;
 	err = kbr_acl_find_entries(broker, entries, why);
-	if (err)
-		kbr_entry_list_free(&entries->list);
-	else
-		err = kbr_entries_ask(broker, &entries->list,
-				      change->remove ? KBR_OP_ACL_DELETE : KBR_OP_ACL_SET,
-				      broker->name, op_id, why);
 	kfree(entries);
 	return err;
 }
@@ -155,7 +122,7 @@ int kbr_acl_take_entries(struct kbr_broker *broker)
 
 /* ---- requests ---- */
 
-/* A change with copies of @acls. Hosts are written alike, and what is to be created is there once. */
+/* Validate @acls and copy them into a new change. Normalize the hosts, and drop duplicates among ACLs to create. */
 static int kbr_acl_copy(const struct kbr_acl *acls, u32 count, bool remove, struct kbr_acl_change **to,
 			struct kbr_refusal *why)
 {
@@ -193,26 +160,12 @@ static int kbr_acl_copy(const struct kbr_acl *acls, u32 count, bool remove, stru
 	return 0;
 }
 
-/* At a standalone broker. @change is taken over. */
-static int kbr_acl_queue(struct kbr_broker *broker, struct kbr_acl_change *change, u32 *op_id,
-			 struct kbr_refusal *why)
+static int kbr_acl_store(struct kbr_broker *broker, void *change, struct kbr_refusal *why)
 {
-	struct kbr_acl_task *todo = kzalloc(sizeof(*todo), GFP_KERNEL);
-	int err;
-
-	if (!todo) {
-		kvfree(change);
-		return -ENOMEM;
-	}
-	todo->task.run = kbr_acl_alter_run;
-	todo->task.free = kbr_acl_task_free;
-	todo->change = change;
-	err = kbr_broker_queue(broker, &todo->task, change->remove ? KBR_OP_ACL_DELETE : KBR_OP_ACL_SET,
-			       broker->name, op_id, why);
-	if (err)
-		kbr_acl_task_free(&todo->task);
-	return err;
+	return kbr_acl_apply(broker, change, why);
 }
+
+static const struct kbr_entries_ops kbr_acl_ops = { .build = kbr_acl_build, .apply = kbr_acl_store };
 
 int kbr_acl_alter(struct kbr_broker *broker, const struct kbr_acl *acls, u32 count, bool remove, u32 *op_id,
 		  struct kbr_refusal *why)
@@ -223,10 +176,6 @@ int kbr_acl_alter(struct kbr_broker *broker, const struct kbr_acl *acls, u32 cou
 	err = kbr_entries_check(broker, why) ?: kbr_acl_copy(acls, count, remove, &change, why);
 	if (err)
 		return err;
-	if (!kbr_cluster_is_member(broker))
-		return kbr_acl_queue(broker, change, op_id, why);
-	err = kbr_acl_query(broker, change, op_id, why);
-	kvfree(change);
-	return err;
+	return kbr_entries_submit(broker, &kbr_acl_ops, change, remove ? KBR_OP_ACL_DELETE : KBR_OP_ACL_SET,
+				  broker->name, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_acl_alter);

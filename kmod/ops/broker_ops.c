@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Starting, stopping and altering a broker: what is checked at once, and the
- * operation that does the rest. What a start does is in broker_start.c, what a
- * stop does in broker_stop.c.
+ * Starts, stops and alters a broker: the immediate checks, and the operations that do the rest. The steps of a start
+ * are in broker_start.c, and the steps of a stop in broker_stop.c.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -15,10 +14,9 @@
 #include <linux/kbroker_netlink.h>
 
 #include "auth/acl.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
-#include "broker/minors.h"
+#include "broker/devnode.h"
 #include "broker/mode.h"
 #include "broker/server_ops.h"
 #include "broker/topic.h"
@@ -35,6 +33,7 @@
 #include "ops/entry_ops.h"
 #include "ops/topic_ops.h"
 #include "ops/upkeep.h"
+#include "share/queue.h"
 
 /* How long a reboot waits for all brokers to stop */
 #define KBR_REBOOT_WAIT		(60 * HZ)
@@ -71,14 +70,14 @@ static int kbr_broker_start_run(struct kbr_task *task)
 	/* Netlink shows the directory's device inside an I/O section, however early the start has failed. */
 	synchronize_srcu(&broker->io);
 	kbr_broker_set_state(broker, KBR_BROKER_FAILED);
-	/* Before the operation ends: its end means that one may try again. */
+	/* Unpublish before the operation ends, because the user may retry the start as soon as it has ended. */
 	kbr_broker_unpublish(broker);
 	kbr_broker_put_dirs(broker);
 	module_put(THIS_MODULE);
 	return err;
 }
 
-/* ---- start: what is checked at once ---- */
+/* ---- start: the immediate checks ---- */
 
 static int kbr_broker_check_params(const struct kbr_broker_params *params, struct kbr_refusal *why)
 {
@@ -108,6 +107,8 @@ static int kbr_broker_check_params(const struct kbr_broker_params *params, struc
 	return 0;
 }
 
+static void kbr_broker_drain_work(struct work_struct *work);
+
 static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 					    const struct kbr_broker_params *params)
 {
@@ -116,8 +117,10 @@ static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 	if (!broker)
 		return NULL;
 	INIT_WORK(&broker->stop, kbr_broker_stop_work);
+	INIT_WORK(&broker->drain, kbr_broker_drain_work);
 	INIT_DELAYED_WORK(&broker->upkeep, kbr_upkeep_work);
 	INIT_DELAYED_WORK(&broker->cleaner, kbr_cleaner_work);
+	INIT_WORK(&broker->held, kbr_upkeep_held_work);
 	INIT_WORK(&broker->checkpoint, kbr_upkeep_checkpoint_work);
 	if (!kbr_broker_parts_alloc(broker))
 		return broker;
@@ -125,7 +128,7 @@ static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 	return NULL;
 }
 
-/* Under the admin mutex: publish and queue, or leave no trace. Takes @dir over on success. */
+/* Publish a new broker and queue its start, or undo everything. On success the broker owns @dir. */
 static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_params *params,
 				   struct kbr_dir *dir, u32 *op_id, struct kbr_refusal *why)
 {
@@ -203,7 +206,6 @@ int kbr_broker_start_dir(struct kbr_net *knet, struct kbr_broker_params *params,
 	mutex_unlock(&knet->admin);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_start_dir);
 
 int kbr_broker_start(struct kbr_net *knet, struct kbr_broker_params *params, u32 *op_id,
 		     struct kbr_refusal *why)
@@ -214,7 +216,7 @@ int kbr_broker_start(struct kbr_net *knet, struct kbr_broker_params *params, u32
 	err = kbr_broker_check_params(params, why);
 	if (err)
 		return err;
-	/* In the caller's context: its root, its credentials. */
+	/* Open the directory here, so that the caller's root and credentials apply. */
 	err = kbr_dir_open_vfs(params->dir, &dir);
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot use directory %.100s: %s", params->dir,
@@ -234,34 +236,31 @@ int kbr_broker_start(struct kbr_net *knet, struct kbr_broker_params *params, u32
 
 /* ---- stop ---- */
 
-/* Under the admin mutex: from now on nothing new begins; the queue does the rest. */
-static void kbr_broker_begin_stop(struct kbr_broker *broker, struct kbr_op *op)
+/* Mark the broker as stopping, so that no new work begins, and queue the stop on its ordered queue. */
+static void kbr_broker_begin_stop(struct kbr_broker *broker)
 {
 	lockdep_assert_held(&broker->knet->admin);
 	WRITE_ONCE(broker->state, KBR_BROKER_STOPPING);
 	WRITE_ONCE(broker->give_up, true);
-	/* One that left its cluster has the operation already. */
-	if (op)
-		broker->stop_op = op;
 	kbr_broker_get(broker);
 	queue_work(broker->ops_wq, &broker->stop);
 }
 
-/* The controller has moved its leaderships away, or did not answer in time: stop now. */
+/* The controller has moved the broker's leaderships away, or did not respond in time: stop now. */
 static void kbr_broker_left(struct kbr_cluster_request *request, int err)
 {
 	struct kbr_broker *broker = request->broker;
 	struct kbr_net *knet = broker->knet;
 
 	mutex_lock(&knet->admin);
-	/* The namespace, or the machine, may have ended meanwhile. */
+	/* Another request, a namespace exit or a reboot may have begun the stop meanwhile. */
 	if (READ_ONCE(broker->state) == KBR_BROKER_RUNNING)
-		kbr_broker_begin_stop(broker, NULL);
+		kbr_broker_begin_stop(broker);
 	mutex_unlock(&knet->admin);
 }
 
-/* Ask the controller to move its leaderships away first; false: there is nobody or nothing to ask. */
-static bool kbr_broker_begin_leave(struct kbr_broker *broker, struct kbr_op *op)
+/* Begin a controlled shutdown: ask the controller to move the leaderships away. false: stop at once instead. */
+static bool kbr_broker_begin_leave(struct kbr_broker *broker)
 {
 	s64 timeout_ms = READ_ONCE(broker->config.controlled_shutdown_ms);
 	struct kbr_cluster_request *request;
@@ -270,21 +269,27 @@ static bool kbr_broker_begin_leave(struct kbr_broker *broker, struct kbr_op *op)
 
 	lockdep_assert_held(&broker->knet->admin);
 	kbr_cluster_describe(broker, &info);
-	if (READ_ONCE(broker->state) != KBR_BROKER_RUNNING || !timeout_ms ||
-	    info.state != KBR_CLUSTER_ACTIVE)
+	if (!timeout_ms || info.state != KBR_CLUSTER_ACTIVE)
 		return false;
 	request = kbr_cluster_request_alloc(broker, KBR_REQUEST_LEAVE);
 	if (!request)
 		return false;
 	request->done = kbr_broker_left;
-	/* The answer may come at once, and then waits for the admin mutex. */
 	err = kbr_cluster_request_open(request, timeout_ms, NULL);
 	kbr_cluster_request_put(request);
-	if (err)
-		return false;
-	kbr_op_start(op);
-	broker->stop_op = op;
-	return true;
+	return !err;
+}
+
+static void kbr_broker_drain_work(struct work_struct *work)
+{
+	struct kbr_broker *broker = container_of(work, struct kbr_broker, drain);
+
+	kbr_shares_drain(broker);
+	mutex_lock(&broker->knet->admin);
+	if (READ_ONCE(broker->state) == KBR_BROKER_RUNNING && !kbr_broker_begin_leave(broker))
+		kbr_broker_begin_stop(broker);
+	mutex_unlock(&broker->knet->admin);
+	kbr_broker_put(broker);
 }
 
 static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, u32 *op_id,
@@ -298,18 +303,31 @@ static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, 
 				  kbr_broker_state_name(broker->state));
 	if (broker->stop_op) {
 		*op_id = broker->stop_op->id;
-		if (how != KBR_STOP_LEAVE)
+		if (how != KBR_STOP_LEAVE) {
+			kbr_broker_begin_stop(broker);
 			return 0;
+		}
 		return kbr_refuse(why, -EALREADY, 0,
-				  "broker %s is already stopping; it is waiting until other brokers lead its partitions",
+				  "broker %s is already stopping; it is waiting for held jobs, or until other brokers lead its partitions",
 				  broker->name);
 	}
 	op = kbr_op_create(broker->knet, KBR_OP_BROKER_STOP, broker->name);
 	if (!op)
 		return -ENOMEM;
 	*op_id = op->id;
-	if (how != KBR_STOP_LEAVE || !kbr_broker_begin_leave(broker, op))
-		kbr_broker_begin_stop(broker, op);
+	broker->stop_op = op;
+	if (how != KBR_STOP_LEAVE || READ_ONCE(broker->state) != KBR_BROKER_RUNNING) {
+		kbr_broker_begin_stop(broker);
+		return 0;
+	}
+	kbr_op_start(op);
+	WRITE_ONCE(broker->draining, READ_ONCE(broker->config.share_drain_ms) > 0);
+	if (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues)) {
+		kbr_broker_get(broker);
+		queue_work(broker->work_wq, &broker->drain);
+	} else if (!kbr_broker_begin_leave(broker)) {
+		kbr_broker_begin_stop(broker);
+	}
 	return 0;
 }
 
@@ -330,12 +348,9 @@ int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 *op_id,
 		err = kbr_refuse(why, -ENOENT, 0, "no broker is running in this network namespace");
 	}
 	mutex_unlock(&knet->admin);
-	if (!err && how != KBR_STOP_LEAVE && kbr_cluster_is_member(broker))
-		kbr_cluster_leave_now(broker);
 	kbr_broker_put(broker);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_stop);
 
 void kbr_broker_net_exit(struct kbr_net *knet)
 {
@@ -347,15 +362,15 @@ void kbr_broker_net_exit(struct kbr_net *knet)
 	knet->broker = NULL;
 	if (broker) {
 		broker->net_gone = true;
-		/* Readers end and writers fail at once; closing logs can wait. */
+		/* Make readers and writers fail at once. The logs are closed later, by the stop. */
 		WRITE_ONCE(broker->dead, true);
 		if (READ_ONCE(broker->state) <= KBR_BROKER_RUNNING)
-			kbr_broker_begin_stop(broker, NULL);
+			kbr_broker_begin_stop(broker);
 	}
 	mutex_unlock(&knet->admin);
 	if (!broker)
 		return;
-	/* Sockets don't outlive their namespace. */
+	/* Sockets must not outlive their namespace, so close them now. */
 	kbr_server()->abort(broker);
 	if (kbr_fetcher())
 		kbr_fetcher()->abort(broker);
@@ -388,9 +403,9 @@ static void kbr_alter_task_free(struct kbr_task *task)
 
 /**
  * struct kbr_broker_sets - the configs that were set explicitly
- * @statics: for the broker, by a start or over netlink
- * @dynamic: for the broker, by Kafka clients
- * @own: both together
+ * @statics: set for this broker, at its start or over netlink
+ * @dynamic: set for this broker by Kafka clients
+ * @own: @statics overlaid with @dynamic
  * @defaults: for all brokers of its cluster
  */
 struct kbr_broker_sets {
@@ -408,7 +423,7 @@ static void kbr_broker_sets_free(struct kbr_broker_sets *sets)
 	kbr_config_set_free(&sets->defaults);
 }
 
-/* @sets gets those that the broker had. */
+/* Install @sets in the broker, and return the broker's old sets in @sets. */
 static void kbr_broker_sets_swap_locked(struct kbr_broker *broker, struct kbr_broker_sets *sets)
 {
 	lockdep_assert_held_write(&broker->topics_sem);
@@ -418,7 +433,7 @@ static void kbr_broker_sets_swap_locked(struct kbr_broker *broker, struct kbr_br
 	swap(broker->default_set, sets->defaults);
 }
 
-/* A client changes only what clients have set. Netlink has the last word: it also takes that back. */
+/* A Kafka client changes only the dynamic configs. A netlink change also removes the dynamic values of its configs. */
 static int kbr_broker_merge_own_locked(struct kbr_broker *broker, const struct kbr_broker_change *change,
 				       struct kbr_broker_sets *merged, struct kbr_refusal *why)
 {
@@ -438,7 +453,7 @@ static int kbr_broker_merge_own_locked(struct kbr_broker *broker, const struct k
 	return kbr_broker_config_overlay(&merged->own, &merged->statics, &merged->dynamic);
 }
 
-/* Effective configs: the broker's own come before those of all. */
+/* Compute the effective configs. The broker's own configs override the cluster-wide defaults. */
 static int kbr_broker_apply_sets(struct kbr_broker *broker, const struct kbr_broker_sets *sets,
 				 struct kbr_broker_config *config, struct kbr_refusal *why)
 {
@@ -453,7 +468,7 @@ static int kbr_broker_apply_sets(struct kbr_broker *broker, const struct kbr_bro
 	return err;
 }
 
-/* What the broker's configs are once @change is applied: explicit ones and effective ones. */
+/* Compute the explicit (@merged) and the effective (@config) configs that result from @change. */
 static int kbr_broker_merge_configs(struct kbr_broker *broker,
 				    const struct kbr_broker_change *change,
 				    struct kbr_broker_sets *merged,
@@ -485,7 +500,7 @@ static void kbr_broker_reconfigure_topics(struct kbr_broker *broker,
 
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic))
-		/* Their own configs were valid, and do not depend on the defaults. */
+		/* A topic's own configs were valid, and their validity does not depend on the defaults. */
 		if (!kbr_topic_config_apply(&effective, config, &topic->config_set, NULL))
 			kbr_topic_config_publish(&topic->config, &effective);
 }
@@ -516,8 +531,8 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 	found.defaults = merged.defaults;
 	err = kbr_metadata_put_broker(broker, &found);
 	/*
-	 * What the controller has decided may keep clients out: a member obeys it though it cannot record it.
-	 * After a restart it is sent that again before it gets its epoch.
+	 * A decision of the controller may restrict access, so a member applies it even if it cannot be stored. After a
+	 * restart, the member receives the decision again before it gets its epoch.
 	 */
 	if (err && !(change->decided && kbr_cluster_is_member(broker)))
 		goto out;
@@ -585,12 +600,12 @@ int kbr_broker_check_configs(struct kbr_broker *broker, const struct kbr_broker_
 		err = kbr_config_check_level(&change->default_set, kbr_cluster_level(broker), why);
 	if (err)
 		return err;
-	/* Without ACLs to look at, it would refuse everything. */
+	/* If the cluster level is too low to store ACLs, enabling the authorizer would refuse everything. */
 	return config.acl_enabled && !READ_ONCE(broker->config.acl_enabled) ?
 	       kbr_entries_check_level(broker, why) : 0;
 }
 
-/* The controller tells all brokers of the cluster, this one included. */
+/* Ask the controller to change the cluster-wide defaults. It then sends them to all brokers, including this one. */
 static int kbr_broker_ask_defaults(struct kbr_broker *broker, const struct kbr_broker_change *change,
 				   u32 *op_id, struct kbr_refusal *why)
 {
@@ -660,11 +675,10 @@ out:
 	kbr_broker_put(broker);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_broker_alter);
 
 /* ---- module ---- */
 
-/* Stop all brokers, as if each had been asked to; the machine goes down when they have, or soon after. */
+/* Stop all brokers cleanly before a reboot, but delay the reboot by at most KBR_REBOOT_WAIT. */
 static int kbr_broker_reboot(struct notifier_block *nb, unsigned long action, void *data)
 {
 	struct kbr_broker *broker;
@@ -674,7 +688,7 @@ static int kbr_broker_reboot(struct notifier_block *nb, unsigned long action, vo
 		strscpy(name, broker->name, sizeof(name));
 		mutex_lock(&broker->knet->admin);
 		if (READ_ONCE(broker->state) <= KBR_BROKER_RUNNING)
-			kbr_broker_begin_stop(broker, NULL);
+			kbr_broker_begin_stop(broker);
 		mutex_unlock(&broker->knet->admin);
 		kbr_broker_put(broker);
 	}

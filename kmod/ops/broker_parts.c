@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * What the folders above broker/ keep for each broker, in one allocation that
- * lives as long as the broker.
- */
+/* The per-broker state of the layers above broker/, in one allocation that lives as long as the broker. */
 #include <linux/slab.h>
 
 #include "auth/acl.h"
@@ -11,14 +8,14 @@
 #include "auth/user.h"
 #include "broker/broker.h"
 #include "devgroups/devgroup_outbox.h"
-#include "forward/call.h"
-#include "forward/forward.h"
-#include "forward/remote_read.h"
 #include "groups/group.h"
-#include "groups/share_config.h"
+#include "groups/share/config.h"
 #include "metadata/producer_id.h"
 #include "ops/broker_parts.h"
 #include "ops/entry_ops.h"
+#include "remote/call.h"
+#include "remote/forward.h"
+#include "remote/read.h"
 #include "share/queue.h"
 #include "txn/txn.h"
 

@@ -23,19 +23,19 @@
 #include "control/op.h"
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
-#include "forward/call.h"
-#include "forward/forward.h"
 #include "groups/group.h"
 #include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "ops/broker_stop.h"
+#include "remote/call.h"
+#include "remote/forward.h"
 #include "share/queue.h"
 #include "txn/txn.h"
 
 /**
  * struct kbr_stop_logs - logs of partitions that are closed together
  * @broker: their broker
- * @op: reports the progress; NULL: nobody waits for it
+ * @op: the operation that reports the progress, or NULL
  * @done: logs that were closed
  * @err: the first error
  * @count: entries of @log
@@ -73,7 +73,7 @@ static void kbr_stop_close_logs(struct kbr_stop_logs *logs)
 		kbr_op_progress(logs->op, logs->done, logs->broker->partitions_count);
 }
 
-/* Close @topic's logs, or leave them in @logs; nobody is in them. */
+/* Add @topic's logs to the batch @logs for closing, or abandon them if not @clean. The logs have no users left. */
 static void kbr_stop_close_topic(struct kbr_topic *topic, bool clean, struct kbr_stop_logs *logs)
 {
 	struct kbr_partition *part;
@@ -82,7 +82,7 @@ static void kbr_stop_close_topic(struct kbr_topic *topic, bool clean, struct kbr
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
 		kbr_forward_retire(part);
 		kbr_partition_retire(part);
-		/* A partition that was stopped, or never opened, may hold what is not durable. */
+		/* A partition that was stopped or never opened may hold unsynced data, so the stop is not clean. */
 		if (!kbr_partition_serves(part) && kbr_partition_state(part) != KBR_PARTITION_REMOTE)
 			logs->err = logs->err ?: -EIO;
 		if (!part->opened)
@@ -98,7 +98,7 @@ static void kbr_stop_close_topic(struct kbr_topic *topic, bool clean, struct kbr
 	}
 }
 
-/* Writers have waited for the last sync of @topic's logs: what is not synced now never will be. */
+/* Wake the writers that waited for the final sync of @topic's logs. Records not synced by now never will be. */
 static void kbr_stop_end_waits(struct kbr_topic *topic)
 {
 	struct kbr_partition *part;
@@ -111,7 +111,7 @@ static void kbr_stop_end_waits(struct kbr_topic *topic)
 	}
 }
 
-/* Take all topics out of the table; those that are open live on without a log. */
+/* Remove all topics from the table. A topic that a device has open stays allocated, without its logs. */
 static void kbr_stop_drop_topics(struct kbr_broker *broker)
 {
 	struct kbr_topic *topic;
@@ -135,9 +135,8 @@ static void kbr_stop_drop_topics(struct kbr_broker *broker)
 }
 
 /*
- * Nobody finds anything to begin; @dead is set. Everybody who sleeps is woken
- * and sees it, everybody inside a log is waited for, then the logs are closed.
- * The marker comes last: it says that all else is on the disk.
+ * Set @dead so that no new I/O begins, wake all sleepers, wait for the running I/O sections, and close the logs. The
+ * clean shutdown marker is written last, because it promises that everything else is on disk.
  */
 void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op)
 {
@@ -150,10 +149,11 @@ void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *
 	synchronize_srcu(&broker->io);
 	cancel_delayed_work_sync(&broker->upkeep);
 	cancel_delayed_work_sync(&broker->cleaner);
+	cancel_work_sync(&broker->held);
 	cancel_work_sync(&broker->checkpoint);
 	kbr_trash_stop(broker);
 	if (clean) {
-		/* Else the next start would take the time of this stop for the right one. */
+		/* Save a pending clock jump now, or the next start would trust the time of this stop. */
 		kbr_expiry_now_ms(broker);
 		kbr_reserve_ease_stop(broker);
 	}
@@ -194,11 +194,11 @@ void kbr_broker_stop_work(struct work_struct *work)
 
 	if (op)
 		kbr_op_start(op);
-	/* A start that failed has cleaned up behind itself. */
+	/* A failed start has already cleaned up. */
 	if (READ_ONCE(broker->state) == KBR_BROKER_STOPPING && broker->dir) {
 		kbr_broker_raise(broker);
 		kbr_shares_close(broker);
-		/* Who waits for the controller is answered first: the server waits for them. */
+		/* Fail the requests that wait for the controller first, because the server's stop waits for them. */
 		kbr_cluster_stop(broker);
 		kbr_calls_stop(broker);
 		kbr_share_calls_stop(broker);
@@ -206,7 +206,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 		if (kbr_fetcher())
 			kbr_fetcher()->stop(broker);
 		kbr_forward_stop(broker);
-		/* While logs still work: what was counted is written, what was accepted is answered. */
+		/* Stop these while the logs still work, to write pending offsets and answer accepted requests. */
 		kbr_devgroups_stop(broker);
 		kbr_devgroup_outbox_stop(broker);
 		kbr_devgroup_locals_free(broker);

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Partition directories that belong to no topic. The trash keeps those of
- * deleted topics (broker/trash.c). One that a crash has left behind, in the
- * middle of a deletion or a creation, goes there, too, or is removed; any other
- * is renamed.
+ * Handles partition directories that belong to no topic. The trash keeps the directories of deleted topics
+ * (broker/trash.c). A directory left by a crash during a deletion or creation also moves to the trash, or is removed.
+ * Any other directory is renamed.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/ctype.h>
-#include <linux/mm.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -18,21 +16,21 @@
 #include "ops/broker_start.h"
 #include "ops/broker_stray.h"
 
-/* The longest name of a directory entry, and of one in a directory */
+/* Maximum length of a file name, and the size of a "directory/file" path */
 #define KBR_STRAY_NAME_MAX	255
 #define KBR_STRAY_PATH_SIZE	(2 * KBR_STRAY_NAME_MAX + 2)
 
-/* One directory to deal with */
+/* A directory entry that the scan has found */
 struct kbr_stray {
 	struct list_head node;
 	char name[];
 };
 
 /**
- * struct kbr_stray_scan - what a broker's directory has beside the partitions of its topics
+ * struct kbr_stray_scan - the entries of a broker's directory that are not partitions of its topics
  * @broker: the broker
  * @records: files that describe deleted topics
- * @kept: directories of theirs, and of deleted replicas
+ * @kept: directories of deleted topics and deleted replicas
  * @found: directories of partitions without a topic
  */
 struct kbr_stray_scan {
@@ -55,7 +53,7 @@ static bool kbr_stray_split(const char *name, char *topic, u32 *partition)
 	return true;
 }
 
-/* A partition that no topic has? */
+/* Is @dir named like a partition that no topic has? */
 static bool kbr_stray_is_lost(struct kbr_broker *broker, const char *dir)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -72,7 +70,7 @@ static bool kbr_stray_is_lost(struct kbr_broker *broker, const char *dir)
 	return !known;
 }
 
-/* Collects: the directory can't be changed while it is listed. */
+/* Only collect the names, because the directory cannot be changed while it is being listed. */
 static int kbr_stray_look(void *arg, const struct kbr_dirent *ent)
 {
 	struct kbr_stray_scan *scan = arg;
@@ -99,7 +97,7 @@ static int kbr_stray_look(void *arg, const struct kbr_dirent *ent)
 	return 0;
 }
 
-/* Was a crash faster than the deletion of its topic, or the return of a deleted one? */
+/* Move @stray to the trash if a crash interrupted the deletion or the undeletion of its topic. */
 static bool kbr_stray_adopt(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
 	char topic[KBR_TOPIC_NAME_MAX + 1];
@@ -112,8 +110,8 @@ static bool kbr_stray_adopt(struct kbr_broker *broker, const struct kbr_stray *s
 }
 
 /*
- * Is @stray what a removal left? Its partition.metadata names a topic that was
- * deleted, or went before the rest of a directory of that name.
+ * Is @stray left over from a deleted topic? It is if such a topic has its name, and partition.metadata has that topic's
+ * id or was already removed.
  */
 static bool kbr_stray_is_deleted(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
@@ -152,7 +150,7 @@ static int kbr_stray_look_inside(void *arg, const struct kbr_dirent *ent)
 	return ++content->logs > 1;
 }
 
-/* No segment, or a single one without a byte: nothing was ever written there. */
+/* Was nothing ever written to @stray? It then has no segment, or a single empty one. */
 static bool kbr_stray_is_empty(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
 	struct kbr_stray_content *content;
@@ -178,7 +176,7 @@ static bool kbr_stray_is_empty(struct kbr_broker *broker, const struct kbr_stray
 	return empty;
 }
 
-/* Set aside what is not ours to delete. */
+/* Rename a directory of unknown origin to "NAME-stray", because it may hold data that must not be deleted. */
 static void kbr_stray_set_aside(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
 	char to[KBR_STRAY_PATH_SIZE];
@@ -200,7 +198,7 @@ static void kbr_stray_set_aside(struct kbr_broker *broker, const struct kbr_stra
 			to);
 }
 
-/* As kbr_log_delete() does it: renamed first, so that a crash leaves no half directory. */
+/* Only rename the directory, as kbr_log_delete() does, so that a crash cannot leave it half deleted. */
 static int kbr_stray_remove(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
 	char to[KBR_STRAY_PATH_SIZE];
@@ -213,13 +211,13 @@ void kbr_start_delete_leftovers(struct kbr_broker *broker)
 {
 	int err = kbr_log_delete_leftovers(broker->dir);
 
-	/* In nobody's way: their names are no partition's. */
+	/* The start can continue, because the leftovers' names cannot collide with a partition's. */
 	if (err)
 		pr_warn("%s: failed to finish earlier deletions (%d); the next start tries again\n",
 			broker->name, err);
 }
 
-/* What the trash has kept since an earlier run */
+/* Register the deleted topics and logs from earlier runs with the trash. */
 static void kbr_start_find_kept(struct kbr_stray_scan *scan)
 {
 	struct kbr_stray *stray;

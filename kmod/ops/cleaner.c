@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Compacts topics with cleanup.policy=compact: chooses the partition with the largest part
- * that is new, as Kafka does, and works on it in short steps. storage/clean.c does the work.
+ * Compacts topics with cleanup.policy=compact. As in Kafka, the cleaner chooses the partition with the highest dirty
+ * ratio, and compacts it in short steps with storage/clean.c.
  *
- * Each step is an I/O section of its own, so a stop or the deletion of the topic waits for
- * one step at most. Appends and reads never wait for it.
+ * Each step is a separate I/O section, so a stop or the deletion of the topic waits for one step at most. Appends and
+ * reads never wait for the cleaner.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -25,9 +25,9 @@
 
 /* Bytes read, unpacked and written in one step */
 #define KBR_CLEANER_STEP_BYTES	(1u << 20)
-/* Steps before others on the same queue get their turn */
+/* Steps before the cleaner yields to other work on the same queue */
 #define KBR_CLEANER_STEPS	16
-/* How long a partition is left alone after a failure that does not go away by itself */
+/* How long a partition is skipped after a failure that is not transient */
 #define KBR_CLEANER_GIVE_UP_MS	(3600LL * MSEC_PER_SEC)
 
 static void kbr_cleaner_limits(struct kbr_partition *part, struct kbr_log_clean_limits *limits)
@@ -35,7 +35,7 @@ static void kbr_cleaner_limits(struct kbr_partition *part, struct kbr_log_clean_
 	struct kbr_broker *broker = part->topic->broker;
 
 	*limits = (struct kbr_log_clean_limits) {
-		/* after a crash the log is read from the saved recovery point on */
+		/* Stay below the saved recovery point, because recovery rereads the log from there. */
 		.end = min(kbr_partition_hw(part), kbr_log_saved_point(&part->log)),
 		.now_ms = READ_ONCE(broker->expiry_ms),
 		.latest_ms = max(READ_ONCE(broker->latest_ms), kbr_clock_now_ms()),
@@ -46,21 +46,21 @@ static void kbr_cleaner_limits(struct kbr_partition *part, struct kbr_log_clean_
 	};
 }
 
-/* May @part be compacted? Inside an I/O section. */
+/* May @part be compacted? The caller is in an I/O section. */
 static bool kbr_cleaner_may(const struct kbr_partition *part)
 {
 	u32 state = kbr_partition_state(part);
 
-	return READ_ONCE(part->topic->broker->config.cleaner_enable) &&
+	/* A topic with a hold can become compacted through the broker's default, or two changes at once. */
+	return READ_ONCE(part->topic->broker->config.cleaner_enable) && !READ_ONCE(part->topic->config.log.hold) &&
 	       READ_ONCE(part->topic->config.log.compact) && !kbr_topic_gone(part->topic) &&
 	       kbr_partition_opened(part) &&
 	       (state == KBR_PARTITION_LEADER || state == KBR_PARTITION_FOLLOWER);
 }
 
 /*
- * How much of @part's bytes is new, in KBR_RATIO_UNIT; -1: not enough, and none of it is so
- * old that it must not wait longer. @behind: compaction is late, or was done before and new
- * records have come faster since.
+ * Return @part's dirty ratio in KBR_RATIO_UNIT, or -1 if the ratio is too low and no record has exceeded the maximum
+ * compaction lag. *@behind is set if that lag is exceeded, or if new records have outpaced an earlier compaction.
  */
 static s64 kbr_cleaner_ratio(struct kbr_partition *part, bool *behind)
 {
@@ -72,7 +72,7 @@ static s64 kbr_cleaner_ratio(struct kbr_partition *part, bool *behind)
 
 	if (READ_ONCE(part->cleaner_pause_ms) > kbr_clock_mono_ms())
 		return -1;
-	/* once a checkpoint says so, more is safe to compact */
+	/* Request a checkpoint: it advances the saved recovery point, which limits compaction. */
 	if (kbr_log_saved_point(&part->log) < kbr_partition_hw(part))
 		atomic_set(&broker->checkpoints_due, 1);
 	kbr_cleaner_limits(part, &limits);
@@ -90,7 +90,7 @@ static s64 kbr_cleaner_ratio(struct kbr_partition *part, bool *behind)
 	return ratio;
 }
 
-/* Note which partition comes next; false: none needs it. */
+/* Choose the next partition and note it in @broker. Return: false if none needs compaction. */
 static bool kbr_cleaner_choose(struct kbr_broker *broker)
 {
 	struct kbr_partition *part;
@@ -131,7 +131,7 @@ static void kbr_cleaner_failed(struct kbr_partition *part, int err)
 	struct kbr_broker *broker = part->topic->broker;
 	s64 pause_ms = READ_ONCE(broker->config.cleaner_backoff_ms);
 
-	/* more memory, room on the disk, or a repaired log may help soon */
+	/* Lack of memory or disk space and I/O errors may be transient, so retry these soon. */
 	if (err != -ENOMEM && err != -ENOSPC && err != -EIO)
 		pause_ms = KBR_CLEANER_GIVE_UP_MS;
 	WRITE_ONCE(part->cleaner_pause_ms, kbr_clock_mono_ms() + max_t(s64, pause_ms, MSEC_PER_SEC));
@@ -139,7 +139,7 @@ static void kbr_cleaner_failed(struct kbr_partition *part, int err)
 			    part->topic->name, part->index, err);
 }
 
-/* One step for @part: 1 there is more to do, 0 it is done with. */
+/* Run one compaction step on @part. Return: 1 if work remains, else 0. */
 static int kbr_cleaner_step(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -151,7 +151,7 @@ static int kbr_cleaner_step(struct kbr_partition *part)
 	idx = srcu_read_lock(&broker->io);
 	if (kbr_cleaner_may(part)) {
 		kbr_cleaner_limits(part, &limits);
-		/* The memory is charged to whoever started the broker. */
+		/* Charge the memory to the cgroup that started the broker. */
 		old_memcg = set_active_memcg(broker->memcg);
 		ret = kbr_log_clean(&part->log, &limits, KBR_CLEANER_STEP_BYTES, &bytes);
 		set_active_memcg(old_memcg);
@@ -172,7 +172,7 @@ static int kbr_cleaner_step(struct kbr_partition *part)
 	return ret;
 }
 
-/* Go on with the chosen partition; false: it is done with, or gone. */
+/* Continue with the chosen partition. Return: false if it is finished or was deleted. */
 static bool kbr_cleaner_go_on(struct kbr_broker *broker)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(broker, broker->cleaner_topic);
@@ -183,7 +183,7 @@ static bool kbr_cleaner_go_on(struct kbr_broker *broker)
 	return more;
 }
 
-/* How long to leave the disk alone: because of the rate limit, or for the broker's writers */
+/* How long the cleaner must pause, because of its rate limit or to leave the disk to writers */
 static s64 kbr_cleaner_wait_ms(struct kbr_broker *broker)
 {
 	s64 ns = kbr_clean_pace_wait_ns(&broker->cleaner_pace, kbr_clock_mono_ns());
@@ -199,7 +199,7 @@ void kbr_cleaner_work(struct work_struct *work)
 	s64 pause_ms = READ_ONCE(broker->config.cleaner_backoff_ms), wait_ms = 0;
 	unsigned int steps;
 
-	/* kbr_cleaner_may() says no, so this step ends the pass that is under way. */
+	/* The cleaner is disabled. One more step aborts the pass in progress, because kbr_cleaner_may() is false. */
 	if (!READ_ONCE(broker->config.cleaner_enable) &&
 	    !(broker->cleaner_topic[0] && kbr_cleaner_go_on(broker))) {
 		broker->cleaner_topic[0] = '\0';

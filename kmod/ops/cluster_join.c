@@ -1,15 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * How a broker joins a cluster, and how a member takes over what the
- * controller sends about the broker itself.
- */
+/* Joins a broker to a cluster, and applies the controller's updates of the broker's own membership state. */
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "auth/acl.h"
 #include "auth/user.h"
 #include "base/base64.h"
-#include "base/kunit.h"
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
@@ -17,7 +13,7 @@
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
 
-/* A broker becomes a member: an operation, since it is written to the disk. */
+/* Joining a cluster is an operation, because the membership is written to disk. */
 struct kbr_join_task {
 	struct kbr_task task;
 	struct kbr_cluster_change change;
@@ -74,7 +70,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 	struct kbr_refusal *why = &task->op->why;
 	int err;
 
-	/* Operations run one by one: whether it has topics, or joined before, is settled. */
+	/* Check again: operations are serialized, so no topic or other join can intervene from here on. */
 	err = kbr_cluster_check_id(broker, change, why);
 	if (!err && !kbr_cluster_is_member(broker)) {
 		err = kbr_cluster_check_empty(broker, why) ?:
@@ -143,7 +139,7 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 	err = kbr_broker_check_running(broker, why);
 	if (err)
 		return err;
-	/* A restart is faster than a daemon looks: the epoch of the life before is not this one's. */
+	/* The broker may have restarted unnoticed by the daemon. The previous incarnation's epoch must not apply. */
 	if (change->has_incarnation &&
 	    memcmp(change->incarnation, broker->incarnation, sizeof(change->incarnation)))
 		return kbr_refuse(why, -ESTALE, KBROKER_A_CLUSTER_INCARNATION,
@@ -156,4 +152,3 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 		return kbr_cluster_join(broker, change, op_id, why);
 	return kbr_cluster_apply(broker, change, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_cluster_set);

@@ -11,7 +11,6 @@
 #include <linux/kbroker_netlink.h>
 
 #include "base/error.h"
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
@@ -22,28 +21,27 @@
 #include "codec/kafka_error.h"
 #include "codec/proto/proto.h"
 #include "control/op.h"
-#include "forward/call.h"
 #include "ops/delete_records.h"
 #include "ops/topic_ops.h"
 #include "ops/upkeep.h"
+#include "remote/call.h"
 
-/* How long it may take until a request has left for its broker, ms */
+/* Timeout for connecting and sending a request to the other broker, ms */
 #define KBR_DELETE_CONNECT_MS	1000
-/* How long another broker's disk may take, and a leader be looked for; how soon it is asked again, ms */
+/* Timeout for the leader's disk and for finding a leader, and the pause between retries, ms */
 #define KBR_DELETE_MS		30000
 #define KBR_DELETE_AGAIN_MS	100
-/* The first that has room for the topic's id; and what brokers before it serve */
+/* The first DeleteRecords version that can carry the topic id, and the version for older brokers */
 #define KBR_DELETE_VERSION	2
 #define KBR_DELETE_VERSION_OLD	1
 
 /**
- * struct kbr_delete_task - one operation
- * @task: the operation; on the broker's ordered queue only if this broker leads,
- *	lest two brokers wait for each other's
- * @topic: name
- * @id: UUID of the topic that had it
- * @partition: which
- * @offset: up to where; -1: the high watermark
+ * struct kbr_delete_task - the operation that deletes the records of one partition
+ * @task: runs on the ordered queue only if this broker leads, so that two brokers cannot wait for each other's queue
+ * @topic: the topic's name
+ * @id: the topic's UUID, to detect a recreated topic
+ * @partition: the partition's index
+ * @offset: the new log start offset; -1: the high watermark
  */
 struct kbr_delete_task {
 	struct kbr_task task;
@@ -71,7 +69,7 @@ bool kbr_topic_deletes_elsewhere(struct kbr_partition *part)
 
 	if (!kbr_cluster_is_member(broker))
 		return false;
-	/* A damaged one that nobody leads may be told here up to where it is to be given up. */
+	/* A damaged partition without a leader is handled locally, so that its damaged records can be given up. */
 	return kbr_partition_check_leader(part) ||
 	       (kbr_replica_get(part, &state, &role) && state.leader >= 0 &&
 		state.leader != READ_ONCE(broker->id));
@@ -92,7 +90,7 @@ static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset, s
 			  (long long)offset, part->topic->name, part->index, (long long)hw);
 }
 
-/* A repair may have cut the log below @end. */
+/* Is @part synced and committed up to @end? A repair may have truncated the log below @end. */
 static bool kbr_delete_is_synced(const struct kbr_partition *part, s64 end)
 {
 	s64 hw = min(end, kbr_partition_synced_hw(part));
@@ -101,7 +99,7 @@ static bool kbr_delete_is_synced(const struct kbr_partition *part, s64 end)
 	       kbr_partition_hw(part) >= hw;
 }
 
-/* Segments are removed only when they are synced, and the log up to the producers' newest snapshot. */
+/* Sync the log and wait: segments are removed only once they, and the log up to the producer snapshot, are synced. */
 static void kbr_delete_sync(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -114,28 +112,25 @@ static void kbr_delete_sync(struct kbr_partition *part)
 	if (!kbr_topic_gone(part->topic) && kbr_partition_serves(part))
 		kbr_log_request_sync(&part->log, 1);
 	srcu_read_unlock(&broker->io, idx);
-	/* Not for the last sync of a stop, which waits for this operation. */
+	/* Give up if the broker stops: its final sync comes only after this operation. */
 	wait_event_timeout(part->wait, kbr_delete_is_synced(part, end) ||
 			   kbr_topic_gone(part->topic) || !kbr_partition_serves(part),
 			   msecs_to_jiffies(KBR_DELETE_MS));
 }
 
-/* The room is there when the operation ends: a full disk may be why it was asked for. */
+/* Remove the segment files before the operation ends, because a full disk may be the reason for the request. */
 static void kbr_delete_files(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 
 	/*
-	 * What fails here upkeep does later, and the kernel log says so. At time 0 no record
-	 * is too old: those that were not named stay until retention is due.
+	 * A failure is logged, and upkeep retries. With the time 0 no record counts as expired, so only the requested
+	 * records are removed.
 	 */
 	if (kbr_partition_opened(part) && kbr_partition_serves(part)) {
-		kbr_upkeep_retain(part, 0, true);
-		/*
-		 * A file system has the room once the removal is on the disk. The checkpoint may need
-		 * some of it.
-		 */
+		kbr_upkeep_retain(part, 0, 0, true);
+		/* The file system frees the space once the removal is synced, and the checkpoint may need it. */
 		kbr_dir_sync(broker->dir, part->log.name);
 		kbr_log_checkpoint(&part->log);
 	}
@@ -148,7 +143,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	s64 hw = kbr_partition_hw(part);
 	int err;
 
-	/* Records that were acknowledged with acks=1 may be meant, too. */
+	/* The request may cover records that were acknowledged with acks=1 but are not committed yet. */
 	if ((offset < 0 || offset > hw) && kbr_partition_synced_hw(part) > hw)
 		kbr_delete_sync(part);
 	err = kbr_delete_check_here(part, offset, kbr_partition_hw(part), why);
@@ -159,7 +154,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	kbr_delete_sync(part);
 	kbr_delete_files(part);
 	kbr_partition_raise(part);
-	/* Done means that they stay deleted. */
+	/* Save the log start before reporting success, so that the records stay deleted after a crash. */
 	err = kbr_broker_save_starts(broker);
 	if (err == -ENOSPC && kbr_reserve_spend(broker))
 		err = kbr_broker_save_starts(broker);
@@ -190,7 +185,7 @@ static void kbr_delete_put_request(struct kbr_wire_writer *w, const struct kbr_p
 	kbr_put_tags(w);
 }
 
-/* What is said of the one partition in an answer that was checked */
+/* Return the error code of the only partition in a validated DeleteRecords response. */
 static s16 kbr_delete_get_code(struct kbr_wire_reader *r)
 {
 	kbr_get_s32(r);		/* throttle_time_ms */
@@ -204,7 +199,7 @@ static s16 kbr_delete_get_code(struct kbr_wire_reader *r)
 	return kbr_get_s16(r);
 }
 
-/* Ask @peer once. 0 and *@code, or what kbr_call_wait() returned. */
+/* Send one request to @peer. Return: 0 with its error code in *@code, or an error of kbr_call_wait(). */
 static int kbr_delete_ask_in(s16 version, struct kbr_partition *part, s32 peer, s64 offset, s16 *code)
 {
 	struct kbr_call *call = kbr_call_new(peer, KBR_API_DELETE_RECORDS, version);
@@ -235,7 +230,7 @@ static int kbr_delete_ask(struct kbr_partition *part, s32 peer, s64 offset, s16 
 	return err;
 }
 
-/* This broker has come to lead it: as if it had been asked now. */
+/* This broker has become the leader meanwhile: start the deletion again as a local operation, and wait for it. */
 static int kbr_delete_after_all(struct kbr_partition *part, s64 offset, struct kbr_refusal *why)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -254,12 +249,12 @@ static int kbr_delete_after_all(struct kbr_partition *part, s64 offset, struct k
 	return err;
 }
 
-/* What came of asking @peer: 0; -EAGAIN: it may be asked again, or another one; -errno */
+/* Convert the outcome of the request to @peer. Return: 0; -EAGAIN retry, perhaps with a new leader; -errno. */
 static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offset, int err, s16 code,
 			    struct kbr_refusal *why)
 {
 	const char *topic = part->topic->name;
-	/* "Up to the end" would take what came since, if it was done and is done again. */
+	/* A deletion up to the high watermark is not idempotent: a retry could delete newer records. */
 	bool perhaps = offset < 0 && (err == -ECONNRESET || err == -ETIMEDOUT ||
 				      code == KBR_KAFKA_TIMED_OUT);
 
@@ -268,7 +263,7 @@ static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offs
 				  "broker %d, the leader of %s-%u, did not confirm the deletion; check where the log begins",
 				  peer, topic, part->index);
 	if (code == KBR_KAFKA_NOT_CONTROLLER || code == KBR_KAFKA_TIMED_OUT)
-		err = -EAGAIN;		/* it stops, or has too much to do */
+		err = -EAGAIN;		/* the leader is stopping or overloaded */
 	switch (err ?: kbr_error_from_kafka(code)) {
 	case 0:
 		return 0;
@@ -276,7 +271,7 @@ static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offs
 		return kbr_refuse(why, -ERANGE, 0,
 				  "offset %lld is above the high watermark of %s-%u on its leader, broker %d",
 				  (long long)offset, topic, part->index, peer);
-	case -ENOENT:		/* it, or this broker, has yet to hear of this topic, or of its end */
+	case -ENOENT:		/* one of the two brokers has not learned of the topic's creation or deletion yet */
 		return kbr_refuse(why, -EAGAIN, 0, "broker %d, the leader of %s-%u, does not have the topic",
 				  peer, topic, part->index);
 	case -EREMOTE:
@@ -294,7 +289,7 @@ static int kbr_delete_asked(const struct kbr_partition *part, s32 peer, s64 offs
 	}
 }
 
-/* Have the leader do it, whoever that is now; -EAGAIN: it may be another one soon. */
+/* Make one attempt at the current leader. Return: -EAGAIN if a retry may succeed. */
 static int kbr_delete_try(struct kbr_partition *part, s64 offset, struct kbr_refusal *why)
 {
 	enum kbroker_replica_role role;
@@ -343,7 +338,7 @@ static int kbr_delete_run(struct kbr_task *task)
 	return err;
 }
 
-/* @there: another broker is to do it */
+/* Validate the request. *@there is set if it must be forwarded to another broker. */
 static int kbr_delete_check(struct kbr_topic *topic, u32 partition, s64 offset, bool *there,
 			    struct kbr_refusal *why)
 {
@@ -397,4 +392,3 @@ int kbr_topic_delete_records(struct kbr_broker *broker, const char *name, u32 pa
 		kfree(todo);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_delete_records);

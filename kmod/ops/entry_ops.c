@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The entries of the metadata that a broker has; see entry_ops.h. */
+/* Applies and stores a broker's metadata entries; see entry_ops.h. */
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/quota.h"
-#include "base/kunit.h"
 #include "base/limits.h"
+#include "base/tree.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
-#include "broker/controller_request.h"
+#include "broker/disk_reserve.h"
 #include "codec/crc32c.h"
-#include "groups/share_config.h"
+#include "groups/share/config.h"
 #include "ops/acl_ops.h"
 #include "ops/entry_ops.h"
-#include "ops/topic_ops.h"
 #include "ops/user_ops.h"
 #include "storage/checkpoint.h"
 
@@ -31,10 +31,10 @@
 /**
  * struct kbr_entry_name - an entry that the broker has
  * @node: in kbr_entries.names
- * @round: when it was sent last
+ * @round: kbr_entries.round in which the entry was last received
  * @created: see struct kbr_entry
- * @value: of a standalone broker: its value, for the file
- * @name: its name
+ * @value: the value, kept only by a standalone broker, to rewrite the file
+ * @name: the name
  */
 struct kbr_entry_name {
 	struct rb_node node;
@@ -45,9 +45,9 @@ struct kbr_entry_name {
 };
 
 /*
- * Who knows what entries mean. @set gets the name without its kind, and no value if the entry was
- * deleted. It may cut up both, and returns 0, -EBADMSG or -ENOMEM. @take, if there is one, is called
- * after changes, once the broker has all entries: 0, -ENOMEM.
+ * The handlers for each entry kind. @set gets the name without the kind, and a NULL value for a deleted entry. It may
+ * modify both strings, and returns 0, -EBADMSG or -ENOMEM. The optional @take puts the changes into effect once the
+ * broker has the full set, and returns 0 or -ENOMEM.
  */
 static const struct {
 	const char *kind;
@@ -77,7 +77,7 @@ void kbr_entries_free(struct kbr_broker *broker)
 	}
 }
 
-/* ---- their names ---- */
+/* ---- the tree of names ---- */
 
 static int kbr_entry_order(const void *name, const struct rb_node *node)
 {
@@ -96,7 +96,7 @@ static struct kbr_entry_name *kbr_entries_find(struct kbr_entries *entries, cons
 	return rb_entry_safe(node, struct kbr_entry_name, node);
 }
 
-/* The entry @name, which is created if need be; NULL without memory */
+/* Find or create the entry @name. Return: NULL if out of memory. */
 static struct kbr_entry_name *kbr_entries_need(struct kbr_entries *entries, const char *name)
 {
 	struct kbr_entry_name *entry = kbr_entries_find(entries, name);
@@ -121,9 +121,9 @@ static void kbr_entries_forget(struct kbr_entries *entries, struct kbr_entry_nam
 	kfree(entry);
 }
 
-/* ---- what they mean ---- */
+/* ---- applying entries ---- */
 
-/* @value: NULL: deleted; it is cut up */
+/* Pass an entry to the handler of its kind, which may modify @value. A NULL @value deletes the entry. */
 static int kbr_entry_apply(struct kbr_broker *broker, const char *name, char *value,
 			   struct kbr_refusal *why)
 {
@@ -176,7 +176,7 @@ static int kbr_entry_set(struct kbr_broker *broker, const struct kbr_entry *entr
 	if (!known)
 		return -ENOMEM;
 	is_new = !known->round;
-	/* It was deleted and created again: what depended on the old one ends. */
+	/* The entry was deleted and recreated. Apply the deletion first, to end what depended on the old entry. */
 	if (!is_new && known->created != entry->created)
 		err = kbr_entry_apply(broker, entry->name, NULL, why);
 	err = err ?: kbr_entry_apply(broker, entry->name, entry->value, why);
@@ -191,7 +191,7 @@ static int kbr_entry_set(struct kbr_broker *broker, const struct kbr_entry *entr
 
 /* ---- changes by the controller ---- */
 
-/* All entries were sent: the others are deleted. */
+/* The full set has arrived: delete the entries that were not part of it. */
 static int kbr_entries_sweep(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	struct kbr_entries *entries = broker->entries;
@@ -262,7 +262,7 @@ static int kbr_entries_set_locked(struct kbr_broker *broker, const struct kbr_en
 	if (!err && change->index)
 		err = kbr_entries_take(broker);
 	if (err) {
-		/* Without this one, later ones would not make it complete. */
+		/* This batch is incomplete, so refuse later batches until the full set is sent again. */
 		entries->sending = false;
 		entries->index = 0;
 	} else if (change->index) {
@@ -288,7 +288,6 @@ int kbr_entries_set(struct kbr_broker *broker, const struct kbr_entries_change *
 	mutex_unlock(&broker->entries->lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_entries_set);
 
 u64 kbr_entries_index(struct kbr_broker *broker)
 {
@@ -299,16 +298,14 @@ u64 kbr_entries_index(struct kbr_broker *broker)
 	mutex_unlock(&broker->entries->lock);
 	return index;
 }
-KBR_EXPORT_IF_KUNIT(kbr_entries_index);
 
 bool kbr_entries_known(struct kbr_broker *broker)
 {
 	/* pairs with the release in kbr_entries_set_locked() */
 	return !kbr_cluster_is_member(broker) || smp_load_acquire(&broker->entries->complete);
 }
-KBR_EXPORT_IF_KUNIT(kbr_entries_known);
 
-/* ---- requests to it ---- */
+/* ---- checks before a change ---- */
 
 int kbr_entries_refuse_level(struct kbr_refusal *why)
 {
@@ -318,13 +315,12 @@ int kbr_entries_refuse_level(struct kbr_refusal *why)
 
 int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why)
 {
-	/* The controller says the level together with the broker's epoch. */
+	/* The cluster level is unknown until the controller has sent the broker's epoch. */
 	if (!kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
 	    kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES)
 		return 0;
 	return kbr_entries_refuse_level(why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_entries_check_level);
 
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why)
 {
@@ -336,21 +332,12 @@ int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why)
 			  "broker %s is still getting the cluster's users, ACLs and quotas from the controller; try again",
 			  broker->name);
 }
-KBR_EXPORT_IF_KUNIT(kbr_entries_check);
 
 const char *kbr_entries_next(struct kbr_broker *broker, const char *name)
 {
-	struct rb_node *node = broker->entries->names.rb_node, *next = NULL;
+	struct rb_node *next = kbr_rb_after(name, &broker->entries->names, kbr_entry_order);
 
 	lockdep_assert_held(&broker->entries->lock);
-	while (node) {
-		if (kbr_entry_order(name, node) < 0) {
-			next = node;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
 	return next ? rb_entry(next, struct kbr_entry_name, node)->name : NULL;
 }
 
@@ -382,20 +369,20 @@ static int kbr_entry_keep(struct kbr_broker *broker, const struct kbr_entry *ent
 	return 0;
 }
 
-/* What the file @text of @len bytes, with room for its head, has to begin with */
+/* Format the version and checksum lines for the file @text, whose @len bytes include the space for them. */
 static void kbr_entries_print_head(const char *text, size_t len, char head[KBR_ENTRIES_HEAD_LEN + 1])
 {
 	snprintf(head, KBR_ENTRIES_HEAD_LEN + 1, KBR_ENTRIES_HEAD,
 		 kbr_crc32c(0, text + KBR_ENTRIES_HEAD_LEN, len - KBR_ENTRIES_HEAD_LEN));
 }
 
-/* Check the file @text, and go to its first entry. Return: the lines before that, or -errno. */
+/* Verify the header of the file and advance @text past it. Return: the number of header lines, or -errno. */
 static int kbr_entries_skip_head(char **text, size_t len, struct kbr_refusal *why)
 {
 	size_t digits = strspn(*text, "0123456789");
 	char head[KBR_ENTRIES_HEAD_LEN + 1];
 
-	/* A zero would hide the entries behind it. */
+	/* A NUL byte would hide the entries after it from the parser. */
 	if (!digits || (*text)[digits] != '\n' || memchr(*text, 0, len))
 		goto damaged;
 	if (str_has_prefix(*text, KBR_ENTRIES_UNCHECKED "\n")) {
@@ -432,7 +419,7 @@ static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, 
 		number++;
 		if (!*entry.name && !line)
 			continue;
-		/* Without its end, a line was cut. */
+		/* A line without a final newline was truncated. */
 		err = line && text ? kbr_entry_keep(broker, &entry, why) : -EINVAL;
 		cond_resched();
 	}
@@ -483,7 +470,7 @@ static bool kbr_entry_list_has(const struct kbr_entry_list *list, const char *na
 	return false;
 }
 
-/* Write all entries as they are once @list is set. */
+/* Rewrite the file with the current entries plus the changes in @list. */
 static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_list *list)
 {
 	size_t size = KBR_ENTRIES_HEAD_LEN + 1;
@@ -515,7 +502,12 @@ static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_li
 			at += sprintf(at, "%s\t%s\n", list->entry[i].name, list->entry[i].value);
 	kbr_entries_print_head(text, at - text, head);
 	memcpy(text, head, KBR_ENTRIES_HEAD_LEN);
-	err = kbr_checkpoint_replace_private(broker->dir, KBR_ENTRIES_FILE, text, at - text);
+	/* A queue has to be paused on a full disk, too. */
+	for (size = round_up(size, SZ_4K);; size *= 2) {
+		err = kbr_checkpoint_replace_private(broker->dir, KBR_ENTRIES_FILE, text, at - text);
+		if (err != -ENOSPC || !kbr_reserve_lend(broker, size))
+			break;
+	}
 	kvfree(text);
 	return err;
 }
@@ -526,37 +518,22 @@ int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *li
 	unsigned int i, more = 0;
 	int err;
 
-	if (kbr_cluster_is_member(broker))
-		return kbr_refuse(why, -EAGAIN, 0, "broker %s has joined a cluster in the meantime; try again",
-				  broker->name);
-	/* Only operations change the entries of a standalone broker, one by one. */
+	/* No lock is needed to read: only the ordered queue changes a standalone broker's entries. */
 	for (i = 0; i < list->count; i++)
 		more += list->entry[i].value && !kbr_entries_find(broker->entries, list->entry[i].name);
 	if (more && kbr_entries_count(broker) + more > KBR_ENTRIES_MAX)
-		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d quotas, mappings and groups with configs",
+		return kbr_refuse(why, -E2BIG, 0,
+				  "a broker can have at most %d quotas, mappings and groups with configs",
 				  KBR_ENTRIES_MAX);
 	err = kbr_entries_save(broker, list);
 	if (err)
-		return kbr_refuse(why, err, 0, "cannot write " KBR_ENTRIES_FILE);
+		kbr_refuse(why, err, 0, "cannot write " KBR_ENTRIES_FILE);
 	mutex_lock(&broker->entries->lock);
 	for (i = 0; !err && i < list->count; i++)
 		err = kbr_entry_keep(broker, &list->entry[i], why);
 	mutex_unlock(&broker->entries->lock);
+	/* The file may already have the change that has failed, which would then take effect at the next start. */
+	if (err == -ENOMEM)
+		kbr_entries_save(broker, &(struct kbr_entry_list) {});
 	return err;
-}
-
-/* ---- a member of a cluster ---- */
-
-int kbr_entries_ask(struct kbr_broker *broker, struct kbr_entry_list *list, int kind,
-		    const char *object, u32 *op_id, struct kbr_refusal *why)
-{
-	struct kbr_cluster_request *request = kbr_cluster_request_alloc(broker, KBR_REQUEST_ENTRIES);
-
-	if (!request) {
-		kbr_entry_list_free(list);
-		return -ENOMEM;
-	}
-	request->entries = *list;
-	memset(list, 0, sizeof(*list));
-	return kbr_ask_controller(request, kind, object, op_id, why);
 }

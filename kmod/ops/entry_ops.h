@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What a broker does with the entries of its metadata (broker/entry.h), and how they are changed.
+ * Applies and stores a broker's metadata entries: users, ACLs, quotas, mappings and group configs (broker/entry.h).
  *
- * A member of a cluster has them in memory only: its daemon sends all of them after each start,
- * and then what changes. Until it has all, it cannot tell who its clients are. A standalone broker
- * has its own in the file .entries, each a line with name, tab and value; its users are elsewhere
- * (auth/user.h).
+ * A cluster member keeps the entries in memory only: its daemon sends the full set after each start, and then the
+ * changes. The member cannot authenticate clients until it has the full set. A standalone broker stores its entries in
+ * the file .entries, one line of name, tab and value each; its users have their own file (auth/user.h).
  */
 #ifndef _KBR_OPS_ENTRY_OPS_H
 #define _KBR_OPS_ENTRY_OPS_H
@@ -20,16 +19,16 @@
 struct kbr_broker;
 
 /**
- * struct kbr_entries - the entries that a broker has
- * @lock: guards all that follows but @complete; held over a change of what the entries mean
- * @names: by name
- * @count: entries of @names
- * @round: counts how often all entries were sent, from 1 on
- * @sending: all are being sent
- * @index: position in the controller's log up to which it has them; 0: it may lack some, until
- *	all are sent again
- * @changed: kinds with changes that do not count yet, a bit each
- * @complete: it had all once (kbr_entries_known())
+ * struct kbr_entries - a broker's metadata entries (users, ACLs, quotas, mappings and group configs)
+ * @lock: guards all members but @complete; held while entries are applied
+ * @names: tree of struct kbr_entry_name, sorted by name
+ * @count: number of nodes in @names
+ * @round: number of times that the daemon has sent the full set of entries, from 1 on
+ * @sending: the daemon is sending the full set
+ * @index: position in the controller's log up to which the entries are applied; 0: some may be missing until the full
+ *	set is sent again
+ * @changed: bit mask of the entry kinds whose changes are not in effect yet
+ * @complete: the broker has received the full set at least once (kbr_entries_known())
  */
 struct kbr_entries {
 	struct mutex lock;
@@ -43,11 +42,11 @@ struct kbr_entries {
 };
 
 /**
- * struct kbr_entries_change - what the daemon sends at a time
- * @restart: all entries follow, up to the next change with an index
+ * struct kbr_entries_change - one batch of metadata entries (users, ACLs, quotas and so on) from the cluster daemon
+ * @restart: the daemon starts to resend all entries; the next batch with a nonzero @index completes the set
  * @list: entries that are new, changed, or deleted
  * @index: position in the controller's log; 0: more follows
- * @incarnation: which start of the broker it is for; NULL: any
+ * @incarnation: the broker incarnation that the batch is meant for; NULL: any
  */
 struct kbr_entries_change {
 	bool restart;
@@ -60,50 +59,39 @@ void kbr_entries_init(struct kbr_broker *broker);
 void kbr_entries_free(struct kbr_broker *broker);
 
 /**
- * kbr_entries_set() - the cluster has other entries
- * @change: its values are cut up
+ * kbr_entries_set() - apply a batch of metadata entries (users, ACLs, quotas and so on) from the controller
+ * @change: the batch; parsing modifies its values
  *
- * Return: 0; -EINVAL standalone, or a malformed entry; -EOPNOTSUPP an entry of an unknown kind;
- * -ENOMEM; -ESTALE it was for an earlier start, or follows an error. What was set before the error
- * stays.
+ * Return: 0; -EINVAL the broker is standalone, or an entry is malformed; -EOPNOTSUPP unknown entry kind; -ENOMEM;
+ * -ESTALE the batch is for an earlier incarnation, or follows an error. Entries applied before an error stay.
  */
 int kbr_entries_set(struct kbr_broker *broker, const struct kbr_entries_change *change,
 		    struct kbr_refusal *why);
-/** kbr_entries_index() - see struct kbr_entries */
+/**
+ * kbr_entries_index() - controller log position up to which users, ACLs and other entries are applied; 0: incomplete
+ */
 u64 kbr_entries_index(struct kbr_broker *broker);
-/** kbr_entries_known() - does @broker know all entries? A standalone one has none */
+/** kbr_entries_known() - has @broker received all metadata entries (users, ACLs, quotas)? True outside a cluster */
 bool kbr_entries_known(struct kbr_broker *broker);
-/** kbr_entries_refuse_level() - say that the cluster needs a higher level: -EOPNOTSUPP */
+/** kbr_entries_refuse_level() - put "the cluster's feature level is too low" into @why, and return -EOPNOTSUPP */
 int kbr_entries_refuse_level(struct kbr_refusal *why);
-/** kbr_entries_check_level() - can @broker's cluster have entries, as far as is known? 0, -EOPNOTSUPP */
+/** kbr_entries_check_level() - -EOPNOTSUPP if the cluster's feature level is too low for metadata entries, or 0 */
 int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_entries_check() - can entries be changed now? As kbr_entries_check_level(); -EAGAIN @broker may lack some */
+/** kbr_entries_check() - like kbr_entries_check_level(), but -EAGAIN while the controller is still sending entries */
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why);
 
-/** kbr_entries_load() - read the file of a standalone broker, at its start, after its users and ACLs */
+/** kbr_entries_load() - read the file .entries when a standalone broker starts, after its users and ACLs are loaded */
 int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_entries_next() - name of the first entry after @name, or NULL. Context: from kbr_entries_set() */
+/** kbr_entries_next() - the name of the metadata entry after @name, or NULL. Context: within kbr_entries_set() */
 const char *kbr_entries_next(struct kbr_broker *broker, const char *name);
-/** kbr_entries_count() - how many there are */
 unsigned int kbr_entries_count(struct kbr_broker *broker);
 
 /**
- * kbr_entries_store() - change entries of a standalone broker, durably
+ * kbr_entries_store() - durably change the metadata entries (such as quotas) in a standalone broker's file .entries
  *
- * Context: the broker's ordered queue. Return: 0; -E2BIG; -EAGAIN it is in a cluster now; -ENOMEM;
- * an error of the disk.
+ * Context: the broker's ordered queue. Return: 0; -E2BIG; -ENOMEM; an error of the disk.
  */
 int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *list,
 		      struct kbr_refusal *why);
-/**
- * kbr_entries_ask() - start the operation that has the cluster's controller change entries
- * @list: taken over, also on error; its base was read before what the change depends on
- * @kind: KBR_OP_*
- * @object: what the operation is about
- *
- * Return: as kbr_ask_controller().
- */
-int kbr_entries_ask(struct kbr_broker *broker, struct kbr_entry_list *list, int kind,
-		    const char *object, u32 *op_id, struct kbr_refusal *why);
 
 #endif /* _KBR_OPS_ENTRY_OPS_H */

@@ -7,26 +7,21 @@
 #include "broker/cluster.h"
 #include "control/config_set.h"
 #include "control/op.h"
-#include "ops/broker_ops.h"
-#include "ops/entry_ops.h"
+#include "ops/entry_submit.h"
 #include "ops/group_config_ops.h"
 
-/* Groups with configs; the other entries stay free for users, ACLs and quotas */
+/* Maximum number of groups with configs, which leaves entries free for users, ACLs and quotas */
 #define KBR_CONFIGURED_GROUPS_MAX	(KBR_ENTRIES_MAX / 5)
 
 /**
  * struct kbr_group_config_task - a change of a group's configs
- * @task: operation of a standalone broker
  * @change: the change
- * @list: the entry that results from it
  * @group: the group's name, in @name
  * @name: the name of the entry
- * @value: room for its value
+ * @value: buffer for the entry's value
  */
 struct kbr_group_config_task {
-	struct kbr_task task;
 	struct kbr_group_config_change change;
-	struct kbr_entry_list list;
 	struct kbr_str group;
 	char name[sizeof(KBR_GROUP_ENTRY) + KBR_GROUP_NAME_MAX + 1];
 	char value[KBROKER_ENTRY_MAX + 1];
@@ -38,16 +33,15 @@ void kbr_group_config_change_free(struct kbr_group_config_change *change)
 	kbr_config_set_free(&change->del);
 }
 
-static void kbr_group_config_task_free(struct kbr_task *task)
+static void kbr_group_config_task_free(void *arg)
 {
-	struct kbr_group_config_task *todo = container_of(task, struct kbr_group_config_task, task);
+	struct kbr_group_config_task *todo = arg;
 
 	kbr_group_config_change_free(&todo->change);
-	kbr_entry_list_free(&todo->list);
 	kfree(todo);
 }
 
-/* The first config of dead letters in @set that @other lacks or has with another value, or NULL */
+/* Return the first config in @set that is for administrators, and is missing or different in @other; or NULL. */
 static const char *kbr_group_config_find_guarded(const struct kbr_config_set *set, const struct kbr_config_set *other)
 {
 	unsigned int i;
@@ -56,7 +50,8 @@ static const char *kbr_group_config_find_guarded(const struct kbr_config_set *se
 		const struct kbr_config_entry *entry = &set->entries[i];
 		const char *value = kbr_config_set_get(other, entry->name);
 
-		if (str_has_prefix(entry->name, "errors.deadletterqueue.") && (!value || strcmp(value, entry->value)))
+		if ((str_has_prefix(entry->name, "errors.deadletterqueue.") || !strcmp(entry->name, "share.paused")) &&
+		    (!value || strcmp(value, entry->value)))
 			return entry->name;
 	}
 	return NULL;
@@ -82,17 +77,16 @@ static int kbr_group_config_check_step(struct kbr_broker *broker, const struct k
 	return 0;
 }
 
-/* Make @todo->list of the configs that the group has now. */
-static int kbr_group_config_plan(struct kbr_broker *broker, struct kbr_group_config_task *todo,
-				 struct kbr_refusal *why)
+/* Merge the change with the group's current configs into one entry. */
+static int kbr_group_config_build(struct kbr_broker *broker, void *arg, struct kbr_entry_list *list,
+				  struct kbr_refusal *why)
 {
+	struct kbr_group_config_task *todo = arg;
 	const struct kbr_group_config_change *change = &todo->change;
 	struct kbr_config_set from, to = {};
 	unsigned int i, len = 0;
 	int err;
 
-	kbr_entry_list_free(&todo->list);
-	todo->list.base = kbr_entries_index(broker);
 	err = kbr_share_config_copy(broker, &todo->group, &from) ?:
 	      kbr_config_set_merge(&to, &from, &change->set, change->replace ? &from : &change->del,
 				   kbr_share_config_known, why) ?:
@@ -106,47 +100,41 @@ static int kbr_group_config_plan(struct kbr_broker *broker, struct kbr_group_con
 	}
 	kbr_config_set_free(&from);
 	kbr_config_set_free(&to);
-	return err ?: kbr_entry_list_add(&todo->list, todo->name, len ? todo->value : NULL);
+	return err ?: kbr_entry_list_add(list, todo->name, len ? todo->value : NULL);
 }
 
-static int kbr_group_config_run(struct kbr_task *task)
-{
-	struct kbr_group_config_task *todo = container_of(task, struct kbr_group_config_task, task);
-
-	/* Earlier operations may have changed the group since the request. */
-	return kbr_group_config_plan(task->broker, todo, &task->op->why) ?:
-	       kbr_entries_store(task->broker, &todo->list, &task->op->why);
-}
+static const struct kbr_entries_ops kbr_group_config_ops = {
+	.build = kbr_group_config_build,
+	.free = kbr_group_config_task_free,
+};
 
 int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name,
 			   struct kbr_group_config_change *change, u32 *op_id, struct kbr_refusal *why)
 {
-	bool member = kbr_cluster_is_member(broker);
 	struct kbr_group_config_task *todo;
+	struct kbr_entry_list trial = {};
 	int err;
 
 	err = kbr_share_config_check_group(name, why) ?: kbr_share_config_check(&change->set, &broker->config, why) ?:
 	      kbr_entries_check(broker, why);
 	if (err)
 		return err;
-	/* A broker of an older version would refuse the entry, and with it all users and ACLs. */
-	if (member && kbr_cluster_level(broker) < KBR_CLUSTER_SHARE_GROUPS)
+	/* An older broker would reject the entry, and then receive no users or ACLs either. */
+	if (kbr_cluster_is_member(broker) &&
+	    kbr_cluster_level(broker) < max_t(u32, KBR_CLUSTER_SHARE_GROUPS, kbr_share_config_level(&change->set)))
 		return kbr_entries_refuse_level(why);
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)
 		return -ENOMEM;
-	todo->task.run = kbr_group_config_run;
-	todo->task.free = kbr_group_config_task_free;
 	swap(todo->change, *change);
 	snprintf(todo->name, sizeof(todo->name), KBR_GROUP_ENTRY " %.*s", name->len, name->at);
 	todo->group = (struct kbr_str){ .at = todo->name + sizeof(KBR_GROUP_ENTRY), .len = name->len };
-	err = kbr_group_config_plan(broker, todo, why);
-	if (!err && !todo->change.validate_only) {
-		err = member ? kbr_entries_ask(broker, &todo->list, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why) :
-			       kbr_broker_queue(broker, &todo->task, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why);
-		if (!err && !member)
-			return 0;
+	/* Build the entry once now, so that an invalid change is refused before an operation starts. */
+	err = kbr_group_config_build(broker, todo, &trial, why);
+	kbr_entry_list_free(&trial);
+	if (err || todo->change.validate_only) {
+		kbr_group_config_task_free(todo);
+		return err;
 	}
-	kbr_group_config_task_free(&todo->task);
-	return err;
+	return kbr_entries_submit(broker, &kbr_group_config_ops, todo, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why);
 }

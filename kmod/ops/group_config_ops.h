@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Changes the configs of a share group (groups/share_config.h). */
+/* Changes the configs of a share group (groups/share/config.h). */
 #ifndef _KBR_OPS_GROUP_CONFIG_OPS_H
 #define _KBR_OPS_GROUP_CONFIG_OPS_H
 
-#include "groups/share_config_table.h"
+#include "groups/share/config_table.h"
 
 /**
- * struct kbr_group_config_change - a request to change them
+ * struct kbr_group_config_change - a request to change a group's configs
  * @set: configs to set
  * @del: configs to reset
- * @replace: reset all that @set does not have
- * @admin: an administrator of the broker asks. Dead letters are written with the broker's rights, so
- *	nobody else may change errors.deadletterqueue.*
+ * @replace: reset every config of the group that is not in @set
+ * @admin: the requester is an administrator of the broker. Only administrators may change errors.deadletterqueue.*,
+ *	because dead letters are written with the broker's rights
  * @validate_only: only check the change
  */
 struct kbr_group_config_change {
@@ -24,7 +24,7 @@ struct kbr_group_config_change {
 
 /**
  * kbr_group_config_alter() - start the operation that applies @change to the group @name
- * @change: its sets may be taken over; the caller frees it in any case
+ * @change: its config sets may be moved out; the caller always frees it
  *
  * Return: 0; -EINVAL; -EACCES see @change->admin; -E2BIG too many groups have configs; as
  * kbr_entries_check().

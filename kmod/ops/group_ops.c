@@ -11,15 +11,14 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/proto.h"
 #include "control/op.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
-#include "groups/share_config.h"
-#include "groups/share_group.h"
-#include "groups/share_store.h"
+#include "groups/share/config.h"
+#include "groups/share/group.h"
+#include "groups/share/store.h"
 #include "kbr_workqueue.h"
 #include "ops/group_ops.h"
 #include "ops/group_remote.h"
@@ -28,9 +27,9 @@
  * struct kbr_group_task - one operation on a group
  * @task: the operation
  * @name: the group
- * @offsets: set, forget: which; their topics are in @topics
- * @count: how many
- * @topics: names, one behind the other
+ * @offsets: the offsets to set or delete; their topic names point into @topics
+ * @count: entries of @offsets
+ * @topics: the topic names, concatenated
  */
 struct kbr_group_task {
 	struct kbr_task task;
@@ -54,7 +53,7 @@ static void kbr_group_task_free(struct kbr_task *task)
 	kfree(todo);
 }
 
-/* Which topic is meant is settled now, not when the coordinator hears of it. */
+/* Resolve the topic ids now, so that the coordinator does not apply the change to a recreated topic. */
 static void kbr_group_task_identify(struct kbr_group_task *todo, struct kbr_broker *broker)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -71,7 +70,7 @@ static void kbr_group_task_identify(struct kbr_group_task *todo, struct kbr_brok
 	}
 }
 
-/* Copy @offsets, whose topics belong to the caller. */
+/* Deep-copy @offsets, whose topic names belong to the caller. */
 static int kbr_group_task_copy(struct kbr_group_task *todo, const struct kbr_group_offset *offsets,
 			       unsigned int count)
 {
@@ -113,6 +112,8 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 		return kbr_refuse(why, -EREMOTE, 0, "broker %d coordinates group %.80s", id, name);
 	case KBR_KAFKA_COORDINATOR_NOT_AVAILABLE:
 		return kbr_refuse(why, -ENODEV, 0, "the broker cannot store groups now");
+	case KBR_KAFKA_STORAGE_ERROR:
+		return kbr_refuse(why, -ENOSPC, 0, "cannot store group %.80s: the disk is full", name);
 	case KBR_KAFKA_INVALID_GROUP_ID:
 		return kbr_refuse(why, -EINVAL, 0, "a group name must have 1 to %d bytes",
 				  KBR_GROUP_NAME_MAX);
@@ -137,16 +138,15 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 				  KBR_OFFSETS_TOPIC, code);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_refuse);
 
 /* ---- waiting ---- */
 
 /**
- * struct kbr_group_sleep - a worker that waits as a request does
- * @waiter: what it waits for
- * @entries: room of @waiter
- * @work: queued at news
- * @news: then completed
+ * struct kbr_group_sleep - lets a worker sleep on a waiter, which is designed for asynchronous requests
+ * @waiter: the events to wait for
+ * @entries: storage for @waiter
+ * @work: queued when an event occurs
+ * @news: completed by @work
  */
 struct kbr_group_sleep {
 	struct kbr_waiter waiter;
@@ -164,14 +164,14 @@ static void kbr_group_sleep_begin(struct kbr_group_sleep *sleep)
 {
 	INIT_WORK_ONSTACK(&sleep->work, kbr_group_sleep_work);
 	init_completion(&sleep->news);
-	/* Not on the broker's queue: who waits fills it, where there are many. */
+	/* Do not use the broker's workqueue: many sleeping operations could occupy all its workers. */
 	kbr_waiter_init(&sleep->waiter, system_percpu_wq, &sleep->work, sleep->entries);
 }
 
-/* Until there is news, which loading may take long for; it was looked at again after the waiter was added. */
+/* Sleep until the waiter fires, which may take long during a load. The caller has rechecked its condition. */
 static void kbr_group_sleep_wait(struct kbr_group_sleep *sleep)
 {
-	/* A worker that never wakes up would be taken for one that hangs. */
+	/* Wake up periodically, so that the hung task detector does not complain. */
 	while (!wait_for_completion_timeout(&sleep->news, 30 * HZ))
 		;
 }
@@ -201,7 +201,7 @@ static int kbr_group_await_ready(struct kbr_broker *broker, bool create)
 	return err;
 }
 
-/* Wait until @wait's request is answered: @again says so. */
+/* Wait until @again reports that the request of @wait is complete. */
 static void kbr_group_await(struct kbr_group_wait *wait,
 			    bool (*again)(struct kbr_group_wait *wait, void *ctx), void *ctx)
 {
@@ -233,7 +233,7 @@ static bool kbr_group_remove_again(struct kbr_group_wait *wait, void *ctx)
 
 /* ---- the operations ---- */
 
-/* Has @group members? Then it is refused. */
+/* Refuse if @group has members. */
 static int kbr_group_check_empty(struct kbr_broker *broker, struct kbr_group *group,
 				 const char *name, struct kbr_refusal *why)
 {
@@ -245,7 +245,7 @@ static int kbr_group_check_empty(struct kbr_broker *broker, struct kbr_group *gr
 	return info.members ? kbr_group_refuse(broker, why, KBR_KAFKA_NON_EMPTY_GROUP, name) : 0;
 }
 
-/* The group of @todo, once groups can be used. */
+/* Wait until the groups are loaded, and return a reference to the group of @todo. */
 static struct kbr_group *kbr_group_task_find(struct kbr_group_task *todo, bool create)
 {
 	const struct kbr_str name = { .at = todo->name, .len = strlen(todo->name) };
@@ -266,7 +266,7 @@ static struct kbr_group *kbr_group_task_find(struct kbr_group_task *todo, bool c
 	return group ?: ERR_PTR(kbr_group_refuse(todo->task.broker, why, code, todo->name));
 }
 
-/* What became of all of @todo's offsets: the first that was refused. */
+/* Return the error of the first of @todo's offsets that was refused, or 0. */
 static int kbr_group_task_result(struct kbr_group_task *todo)
 {
 	unsigned int i;
@@ -357,7 +357,7 @@ static int kbr_group_remove_here(struct kbr_task *task)
 	return kbr_group_refuse(task->broker, &task->op->why, code, todo->name);
 }
 
-/* What came of asking another broker, in words; @err: of kbr_group_change_there() */
+/* Add a message to the error @err of kbr_group_change_there(). */
 static int kbr_group_there_refuse(struct kbr_group_task *todo, int err)
 {
 	struct kbr_refusal *why = &todo->task.op->why;
@@ -378,13 +378,13 @@ static int kbr_group_there_refuse(struct kbr_group_task *todo, int err)
 	}
 }
 
-/* Coordinators come and go: at most so often it is tried here, and elsewhere */
+/* Maximum number of attempts while the coordinator moves between this broker and others */
 #define KBR_GROUP_TURNS		5
-/* One that comes loads its groups first: how long that may take, and is looked after, ms */
+/* A new coordinator loads its groups first: how long to wait for that, and the poll interval, ms */
 #define KBR_GROUP_LOADING_MS	30000
 #define KBR_GROUP_LOADING_STEP_MS	50
 
-/* Do it @here, or at the broker that coordinates the group. */
+/* Run @here if this broker coordinates the group. Otherwise send the request @key to the coordinator. */
 static int kbr_group_task_run(struct kbr_task *task, int (*here)(struct kbr_task *task), s16 key)
 {
 	struct kbr_group_task *todo = kbr_group_task_of(task);
@@ -398,7 +398,7 @@ static int kbr_group_task_run(struct kbr_task *task, int (*here)(struct kbr_task
 	do {
 		while ((err = here(task)) == -EAGAIN && time_before(jiffies, end))
 			msleep(KBR_GROUP_LOADING_STEP_MS);
-		/* That it is gone may be the work of one that could not say so. */
+		/* An earlier attempt, whose response was lost, may have deleted the group. */
 		if (sent && err == -ENOENT && key == KBR_API_DELETE_GROUPS)
 			err = 0;
 		if (err != -EREMOTE)
@@ -432,9 +432,9 @@ static int kbr_group_remove_run(struct kbr_task *task)
 	return kbr_group_task_run(task, kbr_group_remove_here, KBR_API_DELETE_GROUPS);
 }
 
-/* ---- what is refused at once ---- */
+/* ---- the immediate checks ---- */
 
-/* @create: it need not be there; @busy: it may have members */
+/* @create: the group need not exist. @busy: the group may have members. */
 static int kbr_group_check(struct kbr_broker *broker, const char *name, bool create, bool busy,
 			   struct kbr_refusal *why)
 {
@@ -456,7 +456,7 @@ static int kbr_group_check(struct kbr_broker *broker, const char *name, bool cre
 	group = kbr_group_find(broker, &text, false, &code);
 	if (!group && create && code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
 		return 0;
-	/* Another broker knows, and is asked. */
+	/* Another broker coordinates the group, and checks the request when it is forwarded. */
 	if (!group && code == KBR_KAFKA_NOT_COORDINATOR)
 		return 0;
 	if (!group)
@@ -479,7 +479,7 @@ static int kbr_group_queue(struct kbr_broker *broker, const char *name,
 	strscpy(todo->name, name, sizeof(todo->name));
 	todo->task.run = run;
 	todo->task.free = kbr_group_task_free;
-	/* Beside topics' operations: the topic of the offsets may have to be made by one. */
+	/* Do not use the ordered queue: this task may wait for the operation that creates __consumer_offsets. */
 	todo->task.wq = broker->work_wq;
 	err = count ? kbr_group_task_copy(todo, offsets, count) : 0;
 	if (!err)
@@ -500,7 +500,6 @@ int kbr_group_reset(struct kbr_broker *broker, const char *name,
 	return err ?: kbr_group_queue(broker, name, kbr_group_reset_run, KBR_OP_GROUP_RESET,
 				      offsets, count, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_reset);
 
 int kbr_group_forget(struct kbr_broker *broker, const char *name,
 		     const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
@@ -511,7 +510,6 @@ int kbr_group_forget(struct kbr_broker *broker, const char *name,
 	return err ?: kbr_group_queue(broker, name, kbr_group_forget_run, KBR_OP_GROUP_FORGET,
 				      offsets, count, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_forget);
 
 int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set,
 			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
@@ -532,4 +530,3 @@ int kbr_group_remove(struct kbr_broker *broker, const char *name, u32 *op_id,
 	return err ?: kbr_group_queue(broker, name, kbr_group_remove_run, KBR_OP_GROUP_DELETE, NULL,
 				      0, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_remove);

@@ -8,22 +8,21 @@
 #include <linux/delay.h>
 #include <linux/mm.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "codec/proto/proto.h"
-#include "forward/call.h"
 #include "groups/group_internal.h"
 #include "groups/group_lead.h"
 #include "ops/group_remote.h"
 #include "ops/group_view.h"
+#include "remote/call.h"
 
-/* How long it may take until a request has left for its broker, ms */
+/* Timeout for connecting and sending a request to the other broker, ms */
 #define KBR_GROUP_CONNECT_MS	1000
-/* How long a coordinator's disk may take, and how soon the next one is asked, ms */
+/* Timeout for a change at the coordinator, and the pause between retries, ms */
 #define KBR_GROUP_CHANGE_MS	30000
 #define KBR_GROUP_AGAIN_MS	100
-/* The first that has room for topics' ids; and what brokers before it serve */
+/* The first OffsetCommit version that can carry topic ids, and the version for older brokers */
 #define KBR_COMMIT_VERSION	8
 #define KBR_COMMIT_VERSION_OLD	7
 #define KBR_DELETE_OFFSETS_VERSION	0
@@ -37,9 +36,8 @@ void kbr_group_page_free(struct kbr_group_page *page)
 	kvfree(page->buf);
 	*page = (struct kbr_group_page){};
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_page_free);
 
-/* @buf has a page that is to be checked, and belongs to @page from now on. */
+/* Validate the page at @at and prepare @page to read it. @page takes ownership of @buf, which holds the bytes. */
 static int kbr_group_page_open(struct kbr_group_page *page, u8 *buf, const u8 *at, size_t len,
 			       u8 kind)
 {
@@ -57,7 +55,7 @@ static int kbr_group_page_open(struct kbr_group_page *page, u8 *buf, const u8 *a
 	return 0;
 }
 
-/* Why there is no page, as the coordinator says it: this broker or another one */
+/* Convert the coordinator's error @code to an errno and a message. @here: this broker is the coordinator. */
 static int kbr_group_page_refuse(struct kbr_broker *broker, bool here, s16 code,
 				 struct kbr_refusal *why)
 {
@@ -96,7 +94,7 @@ static int kbr_group_page_here(struct kbr_broker *broker, const struct kbr_group
 	return kbr_group_page_open(page, w.buf, w.buf, w.len, kind);
 }
 
-/* What came of a call that only asked, for who may ask again. */
+/* Convert the error of a read-only call to @peer. Connection errors become -EAGAIN, because a retry is safe. */
 static int kbr_group_call_refuse(int err, s32 peer, struct kbr_refusal *why)
 {
 	switch (err) {
@@ -165,7 +163,7 @@ int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_gr
 		if (err == -EAGAIN)
 			return kbr_refuse(why, err, 0, "the group has no coordinator now; try again");
 		if (err)
-			owner = self;	/* which finds out why */
+			owner = self;	/* the local lookup then reports the reason */
 	}
 	if (owner < 0 || owner == self)
 		err = kbr_group_page_here(broker, from, page, why);
@@ -175,7 +173,6 @@ int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_gr
 		page->owner = !kbr_cluster_is_member(broker) ? -1 : owner < 0 ? self : owner;
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_page_get);
 
 s32 kbr_group_next_coordinator(struct kbr_broker *broker, s32 after)
 {
@@ -199,11 +196,10 @@ s32 kbr_group_next_coordinator(struct kbr_broker *broker, s32 after)
 	kbr_topic_put(topic);
 	return next;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_next_coordinator);
 
 /* ---- changes ---- */
 
-/* Topics that lie side by side are one; their number is known at the end. */
+/* Adjacent offsets of the same topic share one topic entry. The counts are patched in afterwards. */
 static void kbr_group_put_offsets(struct kbr_wire_writer *w, const struct kbr_group_offset *offsets,
 				  unsigned int count, bool commit)
 {
@@ -244,7 +240,7 @@ static void kbr_group_put_offsets(struct kbr_wire_writer *w, const struct kbr_gr
 	kbr_put_tags(w);
 }
 
-/* AlterShareGroupOffsets, or with only the topics DeleteShareGroupOffsets */
+/* Write the topics of an AlterShareGroupOffsets request (@alter) or of a DeleteShareGroupOffsets request. */
 static void kbr_group_put_starts(struct kbr_wire_writer *w, const struct kbr_group_offset *offsets,
 				 unsigned int count, bool alter)
 {
@@ -263,7 +259,7 @@ static void kbr_group_put_starts(struct kbr_wire_writer *w, const struct kbr_gro
 	kbr_put_tags(w);
 }
 
-/* The first error in a checked answer to these two */
+/* Return the first error in a validated AlterShareGroupOffsets (@alter) or DeleteShareGroupOffsets response. */
 static s16 kbr_group_get_starts(struct kbr_wire_reader *r, bool alter)
 {
 	s32 topics, parts;
@@ -317,7 +313,7 @@ static void kbr_group_put_change(struct kbr_call *call, const struct kbr_str *na
 	}
 }
 
-/* The first error in an answer that was checked: of the group, or of any of its offsets. */
+/* Return the first error in a validated response, whether of the group or of one of its offsets. */
 static s16 kbr_group_get_change(struct kbr_wire_reader *r, s16 key)
 {
 	s16 code = KBR_KAFKA_NONE, one;
@@ -360,7 +356,7 @@ static s16 kbr_group_change_version(s16 key)
 	}
 }
 
-/* Ask @peer once. 0 and *@code, or what kbr_call_wait() returned. */
+/* Send one request to @peer. Return: 0 with its error code in *@code, or an error of kbr_call_wait(). */
 static int kbr_group_change_ask(struct kbr_broker *broker, s32 peer, s16 key, s16 version,
 				const struct kbr_str *name, const struct kbr_group_offset *offsets,
 				unsigned int count, s16 *code)
@@ -384,7 +380,7 @@ static int kbr_group_change_ask(struct kbr_broker *broker, s32 peer, s16 key, s1
 	return err;
 }
 
-/* May it be asked again for what it said, or for what became of the connection? */
+/* Is the connection error @err, or the coordinator's error @code, worth a retry? */
 static bool kbr_group_change_again(int err, s16 code)
 {
 	switch (err) {
@@ -420,7 +416,7 @@ int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_
 		if (err == -EPROTONOSUPPORT && key == KBR_API_OFFSET_COMMIT)
 			err = kbr_group_change_ask(broker, peer, key, KBR_COMMIT_VERSION_OLD, name,
 						   offsets, count, code);
-		/* What was done before the connection went is not there any more. */
+		/* An earlier attempt, whose connection was lost, may have deleted the group. */
 		if (!err && *sent && key == KBR_API_DELETE_GROUPS &&
 		    *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
 			*code = KBR_KAFKA_NONE;
@@ -430,4 +426,3 @@ int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_
 		msleep(KBR_GROUP_AGAIN_MS);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_change_there);

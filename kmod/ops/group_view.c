@@ -10,36 +10,39 @@
 #include <linux/sizes.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/partition_lag.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
 #include "groups/group_internal.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
-#include "groups/share_log.h"
+#include "groups/share/config.h"
+#include "groups/share/log.h"
+#include "groups/share/pages.h"
 #include "kbr_hex.h"
 #include "ops/group_view.h"
 #include "share/look.h"
+#include "share/positions.h"
 
 static_assert(KBR_GROUP_COMM_MAX == TASK_COMM_LEN - 1);
 
-/* Groups that one page looks at, at most: most have nothing to be told in some views */
+/* Maximum number of groups visited for one page. This bounds the work in views where most groups have no entry. */
 #define KBR_GROUP_VIEW_GROUPS_MAX	1000
 
 /**
  * struct kbr_group_viewing - a page under construction
  * @broker: whose groups
- * @w: where it is written
- * @from: where the writer stood before it
- * @at: where it goes on; its texts are in @name and @topic
+ * @w: the writer for the entries
+ * @from: the writer's length when the page began
+ * @at: the current position; its strings point into @name and @topic
  * @name: name of the group
  * @topic: name of the topic
- * @count: entries
+ * @count: number of entries written
  * @groups: groups that were looked at
- * @done: nothing is left
- * @list: partitions of a device
- * @read: scratch: what a group's devices read
+ * @done: the view is complete
+ * @list: buffer for the partitions of a device
+ * @read: scratch: the next partition that the group's devices read
+ * @runs: scratch: runs of jobs
  */
 struct kbr_group_viewing {
 	struct kbr_broker *broker;
@@ -53,6 +56,7 @@ struct kbr_group_viewing {
 	bool done;
 	u32 *list;
 	struct kbr_devgroup_place read;
+	struct kbr_share_run runs[32];
 };
 
 static bool kbr_group_view_full(const struct kbr_group_viewing *v)
@@ -78,7 +82,7 @@ static void kbr_group_view_set_topic(struct kbr_group_viewing *v, const char *to
 	v->at.partition = partition;
 }
 
-/* All of the present group was told. */
+/* The current group is complete: reset the position for the next group. */
 static void kbr_group_view_leave(struct kbr_group_viewing *v)
 {
 	v->at.inside = false;
@@ -89,7 +93,7 @@ static void kbr_group_view_leave(struct kbr_group_viewing *v)
 	v->groups++;
 }
 
-/* The group where the view is, or goes on, with a reference; NULL at its end. */
+/* Return a reference to the current group, or else to the next one; NULL at the end of the view. */
 static struct kbr_group *kbr_group_view_enter(struct kbr_group_viewing *v)
 {
 	struct kbr_group *group = NULL;
@@ -102,7 +106,7 @@ static struct kbr_group *kbr_group_view_enter(struct kbr_group_viewing *v)
 		group = kbr_group_find(v->broker, &v->at.group, false, &code);
 		if (group)
 			return group;
-		/* Deleted, or moved, in the middle of it. */
+		/* The group was deleted or has moved while it was partly listed. */
 		kbr_group_view_leave(v);
 		if (v->done)
 			return NULL;
@@ -111,7 +115,7 @@ static struct kbr_group *kbr_group_view_enter(struct kbr_group_viewing *v)
 		name = kbr_group_name(group);
 		kbr_group_view_set_name(v, &name);
 		kbr_group_put(group);
-		/* In the table it may be, and yet not be there: it was deleted, or not made. */
+		/* The table may hold groups that are deleted or not yet created. kbr_group_find() skips these. */
 		group = kbr_group_find(v->broker, &v->at.group, false, &code);
 		if (group)
 			break;
@@ -123,12 +127,12 @@ static struct kbr_group *kbr_group_view_enter(struct kbr_group_viewing *v)
 
 /* ---- groups ---- */
 
-void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_told *told)
+void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_view_entry *entry)
 {
 	struct kbr_group_info info;
 
 	kbr_group_info_locked(group, &info);
-	*told = (struct kbr_group_told){
+	*entry = (struct kbr_group_view_entry){
 		.name = kbr_group_name(group),
 		.kind = info.kind,
 		.state = info.state,
@@ -145,11 +149,11 @@ void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_told *told)
 
 static bool kbr_group_view_group(struct kbr_group_viewing *v, struct kbr_group *group)
 {
-	struct kbr_group_told told;
+	struct kbr_group_view_entry entry;
 
 	kbr_group_lock(group);
-	kbr_group_tell_locked(group, &told);
-	kbr_group_put_told(v->w, &told);
+	kbr_group_tell_locked(group, &entry);
+	kbr_group_put_view_entry(v->w, &entry);
 	kbr_group_unlock(group);
 	v->count++;
 	return true;
@@ -157,11 +161,11 @@ static bool kbr_group_view_group(struct kbr_group_viewing *v, struct kbr_group *
 
 /* ---- members ---- */
 
-/* The clients of @group; true: all were told. */
+/* Write the members of @group that are Kafka clients. Return: true if all are written. */
 static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group *group)
 {
 	struct kbr_group_member_info info;
-	struct kbr_group_member_told told;
+	struct kbr_group_member_view_entry entry;
 	struct kbr_wire_writer parts;
 	bool more;
 	u32 part;
@@ -174,9 +178,9 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 			kbr_consumer_put_parts(group, &parts, &info.share->assigned);
 			info.assignment = (struct kbr_str){ parts.buf, parts.err ? 0 : parts.len };
 		}
-		/* it may have another, shorter one since the page before */
+		/* The member may have received a shorter assignment since the previous page. */
 		part = min_t(u32, v->at.part, max(info.assignment.len, 0));
-		told = (struct kbr_group_member_told){
+		entry = (struct kbr_group_member_view_entry){
 			.group = v->at.group, .nth = v->at.nth,
 			.id = info.id, .instance_id = info.instance_id,
 			.client_id = info.client_id, .client_host = info.client_host,
@@ -186,10 +190,10 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 			.assignment.len = min_t(s32, info.assignment.len - part,
 						KBR_GROUP_PART_MAX),
 		};
-		kbr_group_put_member(v->w, &told);
+		kbr_group_put_member(v->w, &entry);
 		kbr_wire_writer_free(&parts);
 		v->count++;
-		v->at.part = part + max(told.assignment.len, 0);
+		v->at.part = part + max(entry.assignment.len, 0);
 		if ((s32)v->at.part < info.assignment.len)
 			continue;
 		v->at.part = 0;
@@ -200,10 +204,10 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 	return !more && !kbr_group_view_full(v);
 }
 
-/* The devices of @group, likewise; they come after its @clients. */
+/* Write the members of @group that are devices, numbered after its @clients. Return: true if all are written. */
 static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group *group, u32 clients)
 {
-	struct kbr_group_member_told told;
+	struct kbr_group_member_view_entry entry;
 	struct kbr_devgroup_member_info info;
 	u32 count, part;
 
@@ -219,7 +223,7 @@ static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group
 			return true;
 		count = min_t(u32, info.count, KBR_TOPIC_PARTITIONS_MAX);
 		part = min(v->at.part, count);
-		told = (struct kbr_group_member_told){
+		entry = (struct kbr_group_member_view_entry){
 			.group = v->at.group, .nth = v->at.nth, .device = true,
 			.node = info.node, .pid = info.pid,
 			.comm = { info.comm, strnlen(info.comm, KBR_GROUP_COMM_MAX) },
@@ -227,9 +231,9 @@ static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group
 			.count = min_t(u32, count - part, KBR_GROUP_LIST_MAX),
 			.partitions = v->list + part,
 		};
-		kbr_group_put_member(v->w, &told);
+		kbr_group_put_member(v->w, &entry);
 		v->count++;
-		v->at.part = part + told.count;
+		v->at.part = part + entry.count;
 		if (v->at.part < count)
 			continue;
 		v->at.part = 0;
@@ -248,7 +252,7 @@ static bool kbr_group_view_members(struct kbr_group_viewing *v, struct kbr_group
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
 	kbr_group_unlock(group);
-	/* Of a queue's workers the coordinator knows only the number. */
+	/* The coordinator knows only how many devices work on a share group, so they cannot be listed. */
 	return !info.devices || info.kind == KBR_GROUP_SHARE ||
 	       kbr_group_view_devices(v, group, min_t(u32, info.members - info.devices, v->at.nth));
 }
@@ -256,31 +260,31 @@ static bool kbr_group_view_members(struct kbr_group_viewing *v, struct kbr_group
 /* ---- offsets ---- */
 
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
-			  struct kbr_group_offset_told *told)
+			  struct kbr_group_offset_view_entry *entry)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
-	s64 position = told->position < 0 ? told->offset : told->position;
+	s64 position = entry->position < 0 ? entry->offset : entry->position;
 	struct kbr_partition_lag lag;
 	struct kbr_partition *part;
 
 	if (!topic)
 		return;
-	part = kbr_topic_partition(topic, told->partition);
+	part = kbr_topic_partition(topic, entry->partition);
 	if (part && !kbr_partition_get_readable_lag(part, position, &lag)) {
-		told->placed = true;
-		told->start = lag.start;
-		told->end = lag.hw;
-		told->from = lag.position;
-		told->lag = lag.records;
-		told->lag_bytes = lag.bytes;
-		told->lag_ms = lag.ms;
+		entry->placed = true;
+		entry->start = lag.start;
+		entry->end = lag.hw;
+		entry->from = lag.position;
+		entry->lag = lag.records;
+		entry->lag_bytes = lag.bytes;
+		entry->lag_ms = lag.ms;
 	}
 	kbr_topic_put(topic);
 }
 
-/* The next committed offset of @group behind the view's place, whose topic is copied to @topic. */
+/* Find the next committed offset of @group after the view's position, and copy its topic name to @topic. */
 static bool kbr_group_view_committed(struct kbr_group_viewing *v, struct kbr_group *group,
-				     struct kbr_group_offset_told *told,
+				     struct kbr_group_offset_view_entry *entry,
 				     char topic[KBR_TOPIC_NAME_MAX + 1])
 {
 	struct kbr_str after = { .at = v->topic, .len = v->topic[0] ? v->at.topic.len : -1 };
@@ -291,57 +295,54 @@ static bool kbr_group_view_committed(struct kbr_group_viewing *v, struct kbr_gro
 	any = kbr_group_offset_next_locked(group, &after, v->at.partition, &found) &&
 	      !kbr_str_copy(&found.topic, topic, KBR_TOPIC_NAME_MAX + 1);
 	if (any) {
-		told->partition = found.partition;
-		told->offset = found.offset;
-		told->commit_ms = found.commit_ms;
-		told->expire_ms = max(found.expire_ms, -1LL);
+		entry->partition = found.partition;
+		entry->offset = found.offset;
+		entry->commit_ms = found.commit_ms;
+		entry->expire_ms = max(found.expire_ms, -1LL);
 	}
 	kbr_group_unlock(group);
 	return any;
 }
 
-/*
- * The next partition of @group behind the view's place that something is known
- * of: an offset is committed, or a device reads it.
- */
+/* Advance to the next partition for which @group has a committed offset or a reading device. */
 static bool kbr_group_view_next(struct kbr_group_viewing *v, struct kbr_group *group,
-				struct kbr_group_offset_told *told)
+				struct kbr_group_offset_view_entry *entry)
 {
 	char topic[KBR_TOPIC_NAME_MAX + 1];
 	bool committed;
 	int order;
 
-	*told = (struct kbr_group_offset_told){ .group = v->at.group, .position = -1 };
-	committed = kbr_group_view_committed(v, group, told, topic);
+	*entry = (struct kbr_group_offset_view_entry){ .group = v->at.group, .position = -1 };
+	committed = kbr_group_view_committed(v, group, entry, topic);
 	if (kbr_devgroup_group_next(group, v->topic, v->at.partition, &v->read)) {
 		order = committed ? strcmp(v->read.topic, topic) ?:
-				    (s32)v->read.partition - told->partition : -1;
+				    (s32)v->read.partition - entry->partition : -1;
 		if (order < 0) {
 			strscpy(topic, v->read.topic, sizeof(topic));
-			told->partition = v->read.partition;
-			told->offset = -1;
-			told->commit_ms = 0;
-			told->expire_ms = -1;
+			entry->partition = v->read.partition;
+			entry->offset = -1;
+			entry->commit_ms = 0;
+			entry->expire_ms = -1;
 		}
 		if (order <= 0)
-			told->position = max(v->read.counted, -1LL);
+			entry->position = max(v->read.counted, -1LL);
 	} else if (!committed) {
 		return false;
 	}
-	kbr_group_view_set_topic(v, topic, told->partition);
-	told->topic = v->at.topic;
+	kbr_group_view_set_topic(v, topic, entry->partition);
+	entry->topic = v->at.topic;
 	return true;
 }
 
 static bool kbr_group_view_offsets(struct kbr_group_viewing *v, struct kbr_group *group)
 {
-	struct kbr_group_offset_told told;
+	struct kbr_group_offset_view_entry entry;
 
 	while (!kbr_group_view_full(v)) {
-		if (!kbr_group_view_next(v, group, &told))
+		if (!kbr_group_view_next(v, group, &entry))
 			return true;
-		kbr_group_tell_place(v->broker, v->topic, &told);
-		kbr_group_put_offset(v->w, &told);
+		kbr_group_tell_place(v->broker, v->topic, &entry);
+		kbr_group_put_offset(v->w, &entry);
 		v->count++;
 		cond_resched();
 	}
@@ -350,27 +351,28 @@ static bool kbr_group_view_offsets(struct kbr_group_viewing *v, struct kbr_group
 
 /* ---- partitions of share groups ---- */
 
-/* Tell the partition after the view's place if @topic has one, or else go to the next topic; false: there is none. */
+/* Write the next partition of @topic, or else advance to the next topic. Return: false after the last topic. */
 static bool kbr_group_view_queue_locked(struct kbr_group_viewing *v, struct kbr_group *group, struct kbr_topic *topic,
 					const u8 *id)
 {
-	struct kbr_group_queue_told told = { .group = v->at.group, .partition = v->at.partition + 1 };
-	struct kbr_share_entry *entry = topic ? kbr_share_entry_find(group, id, 0) : NULL;
+	struct kbr_group_queue_view_entry entry = { .group = v->at.group, .partition = v->at.partition + 1 };
+	struct kbr_share_entry *stored = topic ? kbr_share_entry_find(group, id, 0) : NULL;
 	char hex[2 * sizeof(topic->id) + 1] = "";
 
-	if (!entry || told.partition >= (s32)kbr_topic_partitions(topic)) {
-		entry = kbr_share_entry_after(group, id, S32_MAX);
-		if (entry)
-			bin2hex(hex, entry->part.topic, sizeof(entry->part.topic));
+	if (!stored || entry.partition >= (s32)kbr_topic_partitions(topic)) {
+		stored = kbr_share_entry_after(group, id, S32_MAX);
+		if (stored)
+			bin2hex(hex, stored->part.topic, sizeof(stored->part.topic));
 		kbr_group_view_set_topic(v, hex, -1);
-		return entry;
+		return stored;
 	}
-	told.topic = (struct kbr_str){ topic->name, strlen(topic->name) };
-	told.flags = group->share->self.value.flags | entry->value.flags;
-	entry = kbr_share_entry_find(group, id, told.partition);
-	told.token = entry ? entry->value.token : 0;
-	kbr_share_look_stored(&told, entry ? &entry->value.state : NULL);
-	kbr_group_put_queue(v->w, &told);
+	entry.topic = (struct kbr_str){ topic->name, strlen(topic->name) };
+	entry.flags = group->share->self.value.flags | stored->value.flags;
+	stored = kbr_share_entry_find(group, id, entry.partition);
+	entry.token = stored ? stored->value.token : 0;
+	entry.extended = kbr_share_extended(v->broker);
+	kbr_share_look_stored(&entry, stored ? &stored->value.state : NULL);
+	kbr_group_put_queue(v->w, &entry);
 	v->at.partition++;
 	v->count++;
 	return true;
@@ -395,6 +397,43 @@ static bool kbr_group_view_queues(struct kbr_group_viewing *v, struct kbr_group 
 	return !more;
 }
 
+/* Write some of the stored runs of one partition. Return: true after the last one. */
+static bool kbr_group_view_runs(struct kbr_group_viewing *v, struct kbr_group *group)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(v->broker, v->topic);
+	struct kbr_partition *part = topic ? kbr_topic_partition(topic, v->at.partition) : NULL;
+	s64 from = (s64)v->at.nth << 32 | v->at.part;
+	struct kbr_share_summary sum = { .next = -1 };
+	const struct kbr_share_entry *head = NULL;
+	struct kbr_share_run *run;
+	u32 count = 0;
+
+	kbr_group_lock(group);
+	if (part && !kbr_share_group_check_locked(group))
+		head = kbr_share_entry_find(group, topic->id, part->index);
+	if (head)
+		count = kbr_share_pages_runs(group, head, from, v->runs, ARRAY_SIZE(v->runs), &sum);
+	kbr_group_unlock(group);
+	/* If a crash has cut the log, the records that took the lost offsets are new jobs (J15). */
+	if (sum.next >= 0 && kbr_partition_state(part) == KBR_PARTITION_LEADER)
+		sum.next = min(sum.next, kbr_share_common_end(part, &sum.origin));
+	kbr_topic_put(topic);
+	for (run = v->runs; run < v->runs + count && run->first < sum.next; run++, v->count++) {
+		run->count = min_t(s64, run->count, sum.next - run->first);
+		kbr_share_run_put(v->w, run);
+		from = run->first + run->count;
+	}
+	v->at.nth = upper_32_bits(from);
+	v->at.part = lower_32_bits(from);
+	if (run == v->runs + ARRAY_SIZE(v->runs))
+		return false;
+	if (sum.next >= 0) {
+		kbr_share_run_put(v->w, &(struct kbr_share_run) { .first = sum.next });
+		v->count++;
+	}
+	return true;
+}
+
 /* ---- pages ---- */
 
 static void kbr_group_view_entries(struct kbr_group_viewing *v)
@@ -404,6 +443,7 @@ static void kbr_group_view_entries(struct kbr_group_viewing *v)
 		[KBR_GROUP_VIEW_MEMBERS] = kbr_group_view_members,
 		[KBR_GROUP_VIEW_OFFSETS] = kbr_group_view_offsets,
 		[KBR_GROUP_VIEW_QUEUES] = kbr_group_view_queues,
+		[KBR_GROUP_VIEW_RUNS] = kbr_group_view_runs,
 	};
 	struct kbr_group *group;
 
@@ -415,7 +455,7 @@ static void kbr_group_view_entries(struct kbr_group_viewing *v)
 	}
 }
 
-/* Is the group there, and here? Its first page says so; on later ones it may be gone. */
+/* Can the view be served? For a single group, also check that it exists and is coordinated here. */
 static s16 kbr_group_view_check(struct kbr_broker *broker, const struct kbr_group_place *from)
 {
 	struct kbr_group *group;
@@ -462,7 +502,7 @@ s16 kbr_group_view(struct kbr_broker *broker, const struct kbr_group_place *from
 	v->at.topic.at = v->topic;
 	v->done = kbr_groups_ready(broker, false);
 	kbr_group_view_entries(v);
-	/* Where it goes on is known only now, and is told first. */
+	/* The next position precedes the entries on the wire but is known only now, hence the second writer. */
 	kbr_put_bool(w, !v->done);
 	kbr_group_put_place(w, &v->at);
 	kbr_put_count(w, v->count);
@@ -474,4 +514,3 @@ s16 kbr_group_view(struct kbr_broker *broker, const struct kbr_group_place *from
 	kfree(v);
 	return KBR_KAFKA_NONE;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_view);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Views of groups for administrators: groups, their members, how far they are;
- * page by page, as codec/proto/group_wire.h lays them out. In a cluster each broker knows the
- * groups that it coordinates, and is asked for them by the others.
+ * Views of groups for administrators: the groups, their members and their offsets, in pages whose format
+ * codec/proto/group_wire.h defines. In a cluster, each broker builds the pages for the groups that it coordinates, and
+ * the other brokers request them.
  */
 #ifndef _KBR_OPS_GROUP_VIEW_H
 #define _KBR_OPS_GROUP_VIEW_H
@@ -13,25 +13,24 @@
 struct kbr_broker;
 struct kbr_group;
 
-/** kbr_group_tell_locked() - what is told of @group; texts are valid while its lock is held */
-void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_told *told);
+/** kbr_group_tell_locked() - describe @group in @entry, whose strings are valid while the group's lock is held */
+void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_view_entry *entry);
 
 /**
- * kbr_group_tell_place() - where partition @told->partition of a topic is, and how far the group is behind
+ * kbr_group_tell_place() - add the offsets of partition @entry->partition of topic @name, and the group's lag
  *
- * Nothing where this broker has no log of it.
+ * @entry is unchanged if this broker has no log of the partition.
  */
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
-			  struct kbr_group_offset_told *told);
+			  struct kbr_group_offset_view_entry *entry);
 
 /**
  * kbr_group_view() - append the page that begins at @from to @w
  *
- * Of the groups that this broker coordinates. Context: process; waits for nothing.
+ * Covers the groups that this broker coordinates. Context: process; waits for nothing.
  *
- * Return: 0 or one of Kafka's errors, then nothing was appended: with
- * @from->one that the group is not there, is coordinated by another broker, or
- * is being loaded; else that all of them are.
+ * Return: 0, or a Kafka error with nothing appended. With @from->one the group is missing, coordinated by another
+ * broker or being loaded; otherwise the groups as a whole are being loaded or unavailable.
  */
 s16 kbr_group_view(struct kbr_broker *broker, const struct kbr_group_place *from,
 		   struct kbr_wire_writer *w);

@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * What "partition describe" shows of the open devices of a topic: who reads or
- * writes a partition, and where each reader stands.
- */
+/* Describes the open devices of a topic for "partition describe": their processes and read positions. */
 #include <linux/spinlock.h>
 
-#include "base/kunit.h"
 #include "broker/partition.h"
 #include "devgroups/devgroup.h"
 #include "ops/handle_view.h"
 
-/* Where a member of a group has @partition, -1 it has not. */
+/* Return the index of @partition in a group member's @handle, or -1 if the member does not own the partition. */
 static int kbr_handle_find(const struct kbr_handle *handle, s32 partition)
 {
 	unsigned int low = 0, high = handle->positions_count;
@@ -30,7 +26,7 @@ static int kbr_handle_find(const struct kbr_handle *handle, s32 partition)
 	return -1;
 }
 
-/* Does it read or write @partition? */
+/* Does @handle read or write @partition? A negative @partition matches any handle. */
 static bool kbr_handle_concerns(const struct kbr_handle *handle, s32 partition)
 {
 	if (partition < 0)
@@ -82,4 +78,3 @@ bool kbr_handle_next(struct kbr_topic *topic, s32 partition, unsigned int *from,
 	spin_unlock(&topic->handles_lock);
 	return found;
 }
-KBR_EXPORT_IF_KUNIT(kbr_handle_next);

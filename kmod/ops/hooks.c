@@ -1,20 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * What happens in the higher folders when a lower one reports a change; see
- * control/hooks.h.
- */
+/* The callbacks through which lower layers notify higher ones; see control/hooks.h. */
 #include "broker/partition.h"
 #include "control/hooks.h"
 #include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devtxns/devtxn_write.h"
-#include "forward/forward.h"
-#include "forward/remote_read.h"
 #include "groups/group_lead.h"
 #include "groups/group_txn.h"
 #include "ops/broker_ops.h"
 #include "ops/broker_parts.h"
 #include "ops/topic_ops.h"
+#include "remote/forward.h"
+#include "remote/read.h"
 #include "share/queue.h"
 #include "txn/txn.h"
 
@@ -22,7 +19,7 @@ static void kbr_hook_leader_changed(struct kbr_partition *part)
 {
 	kbr_forward_moved(part);
 	kbr_remote_moved(part);
-	/* A member of a device group looks for its coordinator before that one loads the group. */
+	/* Device group members start to look for the new coordinator before it loads the groups. */
 	if (kbr_groups_concerns(part))
 		kbr_devgroup_locals_moved(part->topic->broker);
 	kbr_groups_moved(part);

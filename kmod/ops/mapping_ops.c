@@ -7,33 +7,14 @@
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "control/op.h"
-#include "ops/broker_ops.h"
-#include "ops/entry_ops.h"
+#include "ops/entry_submit.h"
 #include "ops/mapping_ops.h"
 
-/**
- * struct kbr_mapping_task - the operation of a standalone broker
- * @task: its task
- * @list: the entry
- */
-struct kbr_mapping_task {
-	struct kbr_task task;
-	struct kbr_entry_list list;
+/* The entry for one principal; an empty @value deletes the mapping. */
+struct kbr_mapping_change {
+	char name[sizeof(KBR_MAPPING_ENTRY " " KBR_USER_PREFIX) + KBROKER_SUBJECT_MAX];
+	char value[KBR_MAPPING_VALUE_SIZE];
 };
-
-static void kbr_mapping_task_free(struct kbr_task *task)
-{
-	struct kbr_mapping_task *todo = container_of(task, struct kbr_mapping_task, task);
-
-	kbr_entry_list_free(&todo->list);
-	kfree(todo);
-}
-
-static int kbr_mapping_run(struct kbr_task *task)
-{
-	return kbr_entries_store(task->broker, &container_of(task, struct kbr_mapping_task, task)->list,
-				 &task->op->why);
-}
 
 static int kbr_mapping_check(struct kbr_broker *broker, const char *principal, bool deletes,
 			     struct kbr_refusal *why)
@@ -43,7 +24,7 @@ static int kbr_mapping_check(struct kbr_broker *broker, const char *principal, b
 
 	if (wrong)
 		return kbr_refuse(why, -EINVAL, 0, "%s", wrong);
-	/* A broker of an older version would refuse the entry, and with it all users and ACLs. */
+	/* An older broker would reject the entry, and then receive no users or ACLs either. */
 	if (kbr_cluster_is_member(broker) && kbr_cluster_level(broker) < KBR_CLUSTER_MAPPINGS)
 		return kbr_entries_refuse_level(why);
 	if (!deletes)
@@ -53,43 +34,28 @@ static int kbr_mapping_check(struct kbr_broker *broker, const char *principal, b
 	return cred ? 0 : kbr_refuse(why, -ENOENT, 0, "%.100s is not mapped", principal);
 }
 
-static int kbr_mapping_add_entry(struct kbr_entry_list *list, const char *principal,
-				 const struct kbr_unix_user *user)
+static int kbr_mapping_build(struct kbr_broker *broker, void *arg, struct kbr_entry_list *list, struct kbr_refusal *why)
 {
-	char *name = kasprintf(GFP_KERNEL, KBR_MAPPING_ENTRY " %s", principal);
-	char *value = kmalloc(KBR_MAPPING_VALUE_SIZE, GFP_KERNEL);
-	int err = -ENOMEM;
+	const struct kbr_mapping_change *change = arg;
 
-	if (name && value) {
-		if (user)
-			kbr_mapping_print(user, value);
-		err = kbr_entry_list_add(list, name, user ? value : NULL);
-	}
-	kfree(value);
-	kfree(name);
-	return err;
+	return kbr_entry_list_add(list, change->name, change->value[0] ? change->value : NULL);
 }
+
+static const struct kbr_entries_ops kbr_mapping_ops = { .build = kbr_mapping_build };
 
 int kbr_mapping_alter(struct kbr_broker *broker, const char *principal, const struct kbr_unix_user *user,
 		      u32 *op_id, struct kbr_refusal *why)
 {
-	struct kbr_mapping_task *todo = kzalloc(sizeof(*todo), GFP_KERNEL);
-	int err;
+	int err = kbr_entries_check(broker, why) ?: kbr_mapping_check(broker, principal, !user, why);
+	struct kbr_mapping_change *change;
 
-	if (!todo)
+	if (err)
+		return err;
+	change = kzalloc(sizeof(*change), GFP_KERNEL);
+	if (!change)
 		return -ENOMEM;
-	todo->task.run = kbr_mapping_run;
-	todo->task.free = kbr_mapping_task_free;
-	todo->list.base = kbr_entries_index(broker);
-	err = kbr_entries_check(broker, why) ?: kbr_mapping_check(broker, principal, !user, why) ?:
-	      kbr_mapping_add_entry(&todo->list, principal, user);
-	if (!err && kbr_cluster_is_member(broker)) {
-		err = kbr_entries_ask(broker, &todo->list, KBR_OP_MAPPING_ALTER, principal, op_id, why);
-	} else if (!err) {
-		err = kbr_broker_queue(broker, &todo->task, KBR_OP_MAPPING_ALTER, principal, op_id, why);
-		if (!err)
-			return 0;
-	}
-	kbr_mapping_task_free(&todo->task);
-	return err;
+	snprintf(change->name, sizeof(change->name), KBR_MAPPING_ENTRY " %s", principal);
+	if (user)
+		kbr_mapping_print(user, change->value);
+	return kbr_entries_submit(broker, &kbr_mapping_ops, change, KBR_OP_MAPPING_ALTER, principal, op_id, why);
 }

@@ -4,12 +4,10 @@
 #include <linux/string.h>
 
 #include "base/host.h"
-#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "control/op.h"
-#include "ops/broker_ops.h"
-#include "ops/entry_ops.h"
+#include "ops/entry_submit.h"
 #include "ops/quota_ops.h"
 
 static bool kbr_quota_is_for_cgroup(const struct kbr_quota_change *change)
@@ -35,7 +33,7 @@ static int kbr_quota_check(const struct kbr_quota_change *change, struct kbr_ref
 	return 0;
 }
 
-/* A broker of an older version would refuse the entry, and with it all users and ACLs. */
+/* An older broker would reject the entry, and then receive no users or ACLs either. */
 static int kbr_quota_check_level(struct kbr_broker *broker, const struct kbr_quota_change *change,
 				 struct kbr_refusal *why)
 {
@@ -45,35 +43,23 @@ static int kbr_quota_check_level(struct kbr_broker *broker, const struct kbr_quo
 	return kbr_entries_refuse_level(why);
 }
 
-/**
- * struct kbr_quota_task - a change of a quota
- * @task: operation of a standalone broker
- * @change: the change
- * @name: room for the name of the entry
- * @value: room for its value
- */
+/* A change of a quota, with buffers for the name and the value of its entry */
 struct kbr_quota_task {
-	struct kbr_task task;
 	struct kbr_quota_change change;
 	char name[sizeof(KBR_QUOTA_ENTRY) + KBR_QUOTA_TEXT_MAX + 1];
 	char value[KBR_QUOTA_TEXT_MAX + 1];
 };
 
-static void kbr_quota_task_free(struct kbr_task *task)
+/* Merge the change with the entity's current limits into one entry. */
+static int kbr_quota_build(struct kbr_broker *broker, void *arg, struct kbr_entry_list *list, struct kbr_refusal *why)
 {
-	kfree(container_of(task, struct kbr_quota_task, task));
-}
-
-/* The entry that the change makes of the limits that there are */
-static int kbr_quota_add_entry(struct kbr_broker *broker, struct kbr_quota_task *todo,
-			       struct kbr_entry_list *list, struct kbr_refusal *why)
-{
+	struct kbr_quota_task *todo = arg;
 	const struct kbr_quota_change *change = &todo->change;
 	struct kbr_quota_limits limits = {};
 	unsigned int kind;
 	int len;
 
-	if (!kbr_quota_find(broker, &change->entity, &limits) &&
+	if (!kbr_quota_find(broker, todo->name + sizeof(KBR_QUOTA_ENTRY), &limits) &&
 	    !memchr_inv(&change->limits, 0, sizeof(change->limits)))
 		return kbr_refuse(why, -ENOENT, 0, "there is no such quota");
 	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++)
@@ -83,32 +69,7 @@ static int kbr_quota_add_entry(struct kbr_broker *broker, struct kbr_quota_task 
 	return kbr_entry_list_add(list, todo->name, len ? todo->value : NULL);
 }
 
-static int kbr_quota_run(struct kbr_task *task)
-{
-	struct kbr_quota_task *todo = container_of(task, struct kbr_quota_task, task);
-	struct kbr_refusal *why = &task->op->why;
-	struct kbr_entry_list list = {};
-	int err;
-
-	err = kbr_quota_add_entry(task->broker, todo, &list, why) ?:
-	      kbr_entries_store(task->broker, &list, why);
-	kbr_entry_list_free(&list);
-	return err;
-}
-
-static int kbr_quota_ask(struct kbr_broker *broker, struct kbr_quota_task *todo, u32 *op_id,
-			 struct kbr_refusal *why)
-{
-	struct kbr_entry_list list = { .base = kbr_entries_index(broker) };
-	int err = kbr_quota_add_entry(broker, todo, &list, why);
-
-	if (err) {
-		kbr_entry_list_free(&list);
-		return err;
-	}
-	return kbr_entries_ask(broker, &list, KBR_OP_QUOTA_ALTER, todo->name + sizeof(KBR_QUOTA_ENTRY),
-			       op_id, why);
-}
+static const struct kbr_entries_ops kbr_quota_ops = { .build = kbr_quota_build };
 
 /* Check the change, and write the name of its entry. */
 static int kbr_quota_prepare(struct kbr_broker *broker, struct kbr_quota_task *todo, struct kbr_refusal *why)
@@ -142,19 +103,12 @@ int kbr_quota_alter(struct kbr_broker *broker, const struct kbr_quota_change *ch
 
 	if (!todo)
 		return -ENOMEM;
-	todo->task.run = kbr_quota_run;
-	todo->task.free = kbr_quota_task_free;
 	todo->change = *change;
 	err = kbr_quota_prepare(broker, todo, why);
-	if (!err && !validate_only && !kbr_cluster_is_member(broker)) {
-		err = kbr_broker_queue(broker, &todo->task, KBR_OP_QUOTA_ALTER,
-				       todo->name + sizeof(KBR_QUOTA_ENTRY), op_id, why);
-		if (!err)
-			return 0;
-	} else if (!err && !validate_only) {
-		err = kbr_quota_ask(broker, todo, op_id, why);
+	if (err || validate_only) {
+		kfree(todo);
+		return err;
 	}
-	kbr_quota_task_free(&todo->task);
-	return err;
+	return kbr_entries_submit(broker, &kbr_quota_ops, todo, KBR_OP_QUOTA_ALTER,
+				  todo->name + sizeof(KBR_QUOTA_ENTRY), op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_alter);

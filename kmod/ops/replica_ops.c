@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The operation behind "replica set"; see replica_ops.h. */
-#include <linux/mm.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
@@ -19,7 +17,7 @@
  * struct kbr_replica_task - "replica set"
  * @task: the task
  * @count: entries of @items
- * @items: for kvfree()
+ * @items: the partitions; freed with kvfree()
  */
 struct kbr_replica_task {
 	struct kbr_task task;
@@ -50,7 +48,7 @@ static int kbr_replica_set_one(struct kbr_broker *broker, const struct kbr_repli
 		return kbr_refuse(why, -ENOENT, 0, "topic %s with the given id does not exist",
 				  item->topic);
 	}
-	/* The controller names it, so it was brought back. */
+	/* The controller refers to a topic that it had deleted, so the topic was undeleted. */
 	if (unlikely(READ_ONCE(topic->condemned)))
 		kbr_undelete_condemned(topic);
 	part = kbr_topic_partition(topic, item->partition);
@@ -71,7 +69,7 @@ static int kbr_replica_unmake(struct kbr_partition *part, const struct kbr_repli
 	return 0;
 }
 
-/* Make all logs that are new, and sync once for them, not once for each. */
+/* Create all new logs, with one sync for all of them. */
 static int kbr_replica_make_logs(struct kbr_task *task, struct kbr_replica_task *todo)
 {
 	struct kbr_broker *broker = task->broker;
@@ -105,7 +103,7 @@ static int kbr_replica_set_run(struct kbr_task *task)
 
 	/* After a crash, the controller must still see that its own state is older than these logs. */
 	kbr_broker_dir_store_epoch(task->broker);
-	/* Without, those that are not new can still be told. */
+	/* Even if this fails, the partitions whose logs already exist can be updated. */
 	first = kbr_replica_make_logs(task, todo);
 	for (i = 0; i < todo->count; i++) {
 		err = READ_ONCE(task->broker->dead) ? -ENODEV :
@@ -142,4 +140,3 @@ int kbr_replica_set(struct kbr_broker *broker, struct kbr_replica_item *items, u
 		kfree(todo);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_replica_set);

@@ -14,7 +14,6 @@
 
 #include "auth/acl.h"
 #include "auth/audit.h"
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
@@ -29,13 +28,13 @@
 #include "control/config_set.h"
 #include "control/event.h"
 #include "control/op.h"
-#include "forward/forward.h"
 #include "groups/group.h"
 #include "groups/group_expiry.h"
 #include "metadata/metadata.h"
 #include "ops/broker_ops.h"
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"
+#include "remote/forward.h"
 #include "txn/txn.h"
 
 #define KBR_MIN_INSYNC	"min.insync.replicas"
@@ -47,10 +46,10 @@
  * struct kbr_topic_task - one operation on a topic
  * @task: the operation
  * @name: topic
- * @found: create: what to create
- * @change: alter: what to change; its sets are owned
- * @decided: @id is the topic's, and on a member the controller has decided so
- * @now: delete: its files are not kept
+ * @found: for a creation, the topic to create
+ * @change: for an alteration, the change; the task owns its config sets
+ * @decided: @id is valid; on a member this means that the controller has decided the operation
+ * @now: for a deletion: remove the files instead of moving them to the trash
  * @undeleted: create: see struct kbr_topic_params
  * @id: UUID
  */
@@ -80,7 +79,7 @@ static void kbr_topic_task_free(struct kbr_task *task)
 	kfree(todo);
 }
 
-/* @id NULL: nothing is known of it, or it is new. */
+/* @id is NULL if the request names no topic id. */
 static struct kbr_topic_task *kbr_topic_task_alloc(const char *name, const u8 *id,
 						   int (*run)(struct kbr_task *task))
 {
@@ -98,7 +97,7 @@ static struct kbr_topic_task *kbr_topic_task_alloc(const char *name, const u8 *i
 	return todo;
 }
 
-/* In an operation: a broker that has joined a cluster since it was begun changes nothing by itself. */
+/* Refuse a queued operation if the broker has joined a cluster meanwhile: now only the controller decides. */
 static int kbr_topic_check_decided(const struct kbr_topic_task *todo, struct kbr_op *op)
 {
 	if (todo->decided || !kbr_cluster_is_member(todo->task.broker))
@@ -107,7 +106,7 @@ static int kbr_topic_check_decided(const struct kbr_topic_task *todo, struct kbr
 			  "the broker has just joined a cluster; try again");
 }
 
-/* The topic that an operation is about; @why says why it is not. */
+/* Get a reference to the topic @name, which must have @id if that is given. Return: NULL, with @why filled. */
 static struct kbr_topic *kbr_topic_find(struct kbr_broker *broker, const char *name, const u8 *id,
 					struct kbr_refusal *why)
 {
@@ -193,7 +192,7 @@ static void kbr_topic_wish_name(struct kbr_topic_wish *wish, const struct kbr_to
 	memcpy(wish->id, topic->id, sizeof(wish->id));
 }
 
-/* The topic comes as the controller's own decision; that it refused is known only here. */
+/* Report a refused creation to the coordinators. A successful one arrives later as the controller's decision. */
 static void kbr_topic_create_answered(struct kbr_cluster_request *request, int err)
 {
 	if (err) {
@@ -202,7 +201,7 @@ static void kbr_topic_create_answered(struct kbr_cluster_request *request, int e
 	}
 }
 
-/* Is @name set for this broker, or for all? */
+/* Is the config @name set explicitly, for this broker or for the whole cluster? */
 static bool kbr_topic_broker_sets(struct kbr_broker *broker, const char *name)
 {
 	bool set;
@@ -218,7 +217,7 @@ bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name)
 	return !kbr_cluster_level(broker) || strcmp(name, KBR_MIN_INSYNC);
 }
 
-/* A new topic of a cluster gets the broker's value as its own; an internal one only if it is above 1. */
+/* Copy the broker's min.insync.replicas to a new cluster topic; to an internal topic only if it is above 1. */
 static int kbr_topic_wish_min_insync(struct kbr_broker *broker, struct kbr_topic_wish *wish, bool internal)
 {
 	u32 min = READ_ONCE(broker->config.topic.min_insync_replicas);
@@ -231,7 +230,7 @@ static int kbr_topic_wish_min_insync(struct kbr_broker *broker, struct kbr_topic
 	return kbr_config_set_put(&wish->set, KBR_MIN_INSYNC, text);
 }
 
-/* What @found says of a topic that does not exist yet. */
+/* Ask the controller to create the topic that @found describes. */
 static int kbr_topic_ask_create(struct kbr_broker *broker, const struct kbr_topic_params *params,
 				const struct kbr_topic_record *found, u32 *op_id,
 				struct kbr_refusal *why)
@@ -339,7 +338,7 @@ int kbr_topic_reassign(const struct kbr_topic *topic, u32 partition, const __be3
 
 /* ---- partitions ---- */
 
-/* Make the logs of partitions from @from on; on error those made are removed again. */
+/* Create the logs of the partitions from index @from on. On error, remove them again. */
 static int kbr_topic_create_logs(struct kbr_topic *topic, struct kbr_partition_array *array,
 				 unsigned int from, struct kbr_op *op)
 {
@@ -352,7 +351,8 @@ static int kbr_topic_create_logs(struct kbr_topic *topic, struct kbr_partition_a
 		if (err) {
 			kbr_refuse(&op->why, err, 0, "cannot create partition %u of %s%s", i,
 				   topic->name,
-				   err == -EEXIST ? ": its directory already exists" : "");
+				   err == -EEXIST ? ": its directory already exists" :
+				   err == -ENOSPC ? ": the disk is full" : "");
 			break;
 		}
 		if (!((i - from + 1) % KBR_TOPIC_PROGRESS_STEP))
@@ -375,7 +375,7 @@ static int kbr_topic_create_logs(struct kbr_topic *topic, struct kbr_partition_a
 	return err;
 }
 
-/* Each log would do this for itself when it is removed, with two syncs of its own. */
+/* Detach the logs from the journal in batches. Otherwise each log's removal would do so with two syncs. */
 static void kbr_topic_leave_journal(struct kbr_partition_array *array, unsigned int from)
 {
 	struct kbr_log *logs[KBR_CHECKPOINT_LOGS_MAX];
@@ -441,7 +441,7 @@ static int kbr_topic_check_room(struct kbr_broker *broker, unsigned int more, st
 	return 0;
 }
 
-/* One log of a topic that was deleted, and comes back */
+/* Move one log of an undeleted topic back from the trash, and open it. */
 static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_kept *kept,
 				 const struct kbr_kept_log *log)
 {
@@ -452,13 +452,13 @@ static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_ke
 	kbr_kept_dir(kept, part->index, from);
 	kbr_partition_name(part, to);
 	err = kbr_dir_rename(part->topic->broker->dir, from, to);
-	/* A standalone broker has not kept what never had a record, and makes it anew. */
+	/* A standalone broker does not keep logs that never had a record. The open creates such a log again. */
 	if (err && err != -ENOENT)
 		return err;
 	err = kbr_partition_open(part, false, log->recovery, log->start, log->hw, &report);
 	if (!err && !kept->marked) {
 		WRITE_ONCE(part->returned, kbr_log_end(&part->log));
-		/* A member does it when it leads the partition. */
+		/* Abort the transactions left open. A member does this when it becomes the leader. */
 		if (!part->replicas)
 			kbr_partition_abort_left(part);
 	}
@@ -466,7 +466,7 @@ static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_ke
 	return part->replicas && kbr_partition_state(part) == KBR_PARTITION_FAILED ? 0 : err;
 }
 
-/* All its logs; on error @back->kept has them again. */
+/* Restore all logs of an undeleted topic. On error, return them to @back->kept. */
 static int kbr_topic_restore_logs(struct kbr_topic *topic, const struct kbr_topic_return *back,
 				  struct kbr_op *op)
 {
@@ -490,12 +490,12 @@ static int kbr_topic_restore_logs(struct kbr_topic *topic, const struct kbr_topi
 	}
 	if (!err && kept)
 		err = kbr_dir_sync(broker->dir, "");
-	/* Clients are about to learn the epoch. After an error the next start tries again. */
+	/* Save the epoch before clients learn it. After an error the next start tries again. */
 	if (!err)
 		kbr_broker_save_epoch(broker);
 	if (err)
 		kbr_topic_remove_logs(topic, array, 0, kept);
-	/* No log is missed that a broker dropped while it was standalone, because it was empty. */
+	/* Mark unrestored logs as missing, except empty ones that the broker dropped while it was standalone. */
 	for (i = 0; i < min(array->count, back->partitions) && !err; i++)
 		if (!array->part[i]->opened && kbr_partition_state(array->part[i]) != KBR_PARTITION_FAILED)
 			array->part[i]->replicas->absent = i >= count || back->logs[i].there ||
@@ -523,7 +523,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 	err = kbr_broker_refresh_checkpoints(broker, found->name);
 	if (err)
 		return kbr_refuse(&op->why, err, 0, "cannot write the offset checkpoints");
-	/* The record is written from a copy: the topic takes the set over. */
+	/* The topic takes over the config set, so keep a copy for the metadata record. */
 	err = kbr_config_set_copy(&configs, &found->configs);
 	if (err)
 		return err;
@@ -537,7 +537,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 	err = kbr_topic_alloc_minors(topic, array, 0);
 	if (err)
 		goto put;
-	/* A member is told which of the partitions are here. */
+	/* A member creates its logs later, when the controller assigns it replicas. */
 	if (back)
 		err = kbr_topic_restore_logs(topic, back, op);
 	else if (!member)
@@ -551,7 +551,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 		kbr_topic_remove_logs(topic, array, 0, back ? back->kept : NULL);
 		goto put;
 	}
-	/* Committed. Operations run one by one: the name is still free. */
+	/* The topic is committed. The name is still free, because operations are serialized. */
 	err = kbr_topic_publish(topic);
 	WARN_ON_ONCE(err);
 	kbr_topic_raise(topic, KBR_EVENT_TOPIC_NEW);
@@ -602,7 +602,7 @@ static int kbr_topic_check_partitions(s64 partitions, struct kbr_refusal *why)
 	return 0;
 }
 
-/* How many replicas; 0 on a member: as the controller is configured. */
+/* Determine the replication factor. On a member, *@factor 0 selects the controller's default. */
 static int kbr_topic_check_factor(struct kbr_broker *broker, const struct kbr_topic_params *params,
 				  u16 *factor, struct kbr_refusal *why)
 {
@@ -644,7 +644,7 @@ static int kbr_topic_check_new_id(struct kbr_broker *broker, const u8 *id, struc
 	return 0;
 }
 
-/* kbr_topic_config_apply(), and whether a topic of @broker can be so */
+/* Compute @config from @set, and check that the level of @broker's cluster supports the configs. */
 static int kbr_topic_check_configs(struct kbr_broker *broker, const struct kbr_config_set *set,
 				   struct kbr_topic_config *config, struct kbr_refusal *why)
 {
@@ -658,6 +658,16 @@ static int kbr_topic_check_configs(struct kbr_broker *broker, const struct kbr_c
 	if (!err && kbr_cluster_is_member(broker))
 		err = kbr_config_check_level(set, kbr_cluster_level(broker), why);
 	return err;
+}
+
+/* Only requests are checked: a broker must apply the controller's decisions, even if two of them contradict. */
+static int kbr_topic_check_hold(const struct kbr_topic_config *config, bool decided, struct kbr_refusal *why)
+{
+	if (decided || !config->log.hold || !config->log.compact)
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0,
+			  "a topic cannot have both cleanup.policy=compact and %s, because compaction waits for no group",
+			  KBR_HOLD_GROUPS);
 }
 
 static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_params *params,
@@ -701,7 +711,8 @@ static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_pa
 	found->uid = from_kuid(&init_user_ns, owner->set_uid ? owner->uid : broker->uid);
 	found->gid = from_kgid(&init_user_ns, owner->set_gid ? owner->gid : broker->gid);
 	found->mode = owner->set_mode ? owner->mode : broker->mode;
-	return kbr_topic_check_configs(broker, &params->configs, &config, why);
+	return kbr_topic_check_configs(broker, &params->configs, &config, why) ?:
+	       kbr_topic_check_hold(&config, params->id, why);
 }
 
 int kbr_topic_check_create(struct kbr_broker *broker, struct kbr_topic_params *params,
@@ -745,15 +756,13 @@ int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params,
 	kbr_config_set_free(&params->configs);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_create);
 
 /* ---- delete ---- */
 
 /*
- * Commit; unpublish: neither name nor number leads to it any more; mark dead
- * and wake: readers see the end, writers -ENODEV; wait for I/O sections, after
- * which only holders of references remain, who touch no log; then the files,
- * which the trash keeps for a time.
+ * The order of a deletion: commit it; unpublish the topic's name and minors; mark it dead and wake sleepers, so that
+ * readers see the end and writers get -ENODEV; wait for the I/O sections, after which no reference holder touches a
+ * log; and move the files to the trash, which keeps them for a time.
  */
 static int kbr_topic_delete_run(struct kbr_task *task)
 {
@@ -778,7 +787,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	if (err) {
 		if (todo->decided && kbr_cluster_is_member(broker))
 			kbr_topic_condemn(topic);
-		/* After a failed sync it may turn out to be recorded: the next start knows then. */
+		/* After a failed sync the deletion may yet be on disk, so leave the outcome to the next start. */
 		if (err == -ENOSPC)
 			kbr_trash_cancel(broker, kept);
 		else
@@ -787,7 +796,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 			   KBR_METADATA_TOPIC);
 		goto out;
 	}
-	/* The fetcher finds partitions by name: it could not hold back one that its leader refuses. */
+	/* Stop following first: the fetcher looks partitions up by name, and could not back off from this topic's. */
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
 		kbr_replica_unfollow(part);
 	down_write(&broker->topics_sem);
@@ -800,15 +809,15 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	wake_up_all(&broker->unsynced_wait);
 
 	synchronize_srcu(&broker->io);
-	/* The controller may have to compare the brokers' logs. After an error, their ends count as unknown. */
+	/* Record the log ends, which the controller may compare for an undelete. On error they count as unknown. */
 	if (kept && kbr_cluster_is_member(broker))
 		kbr_kept_write(kept, topic, true);
 	kbr_topic_remove_logs(topic, kbr_topic_array(topic), 0, kept);
-	/* Replicas that have moved away have its records, too. */
+	/* The trash may also hold the topic's records from replicas that were moved away. */
 	while (todo->now && (moved = kbr_trash_pull(broker, NULL, topic->id, true)))
 		kbr_trash_remove(broker, moved);
 	kbr_broker_room_made(broker);
-	/* Only then is their space free on every file system; the next start would see to the rest. */
+	/* Some file systems free the space only after a sync. If it fails, the next start cleans up. */
 	kbr_dir_sync(broker->dir, "");
 	kbr_trash_end(broker, kept);
 	WRITE_ONCE(topic->state, KBR_TOPIC_DELETED);
@@ -817,14 +826,14 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	kbr_topic_raise(topic, KBR_EVENT_TOPIC_DEL);
 	/* Other brokers of a cluster may have its records, though this one has none. */
 	kbr_groups_topic_deleted(broker, topic, keeps || (kbr_cluster_is_member(broker) && !todo->now));
-	kbr_topic_put(topic);		/* the table's */
+	kbr_topic_put(topic);		/* the table's reference */
 	kbr_metadata_compact(broker);
 out:
 	kbr_topic_put(topic);
 	return err;
 }
 
-/* Who takes the broker's own topics away, or their records, takes what they keep. */
+/* Internal topics hold the broker's own state, which a deletion or change would destroy. */
 int kbr_topic_check_own(const char *name, struct kbr_refusal *why)
 {
 	if (kbr_topic_name_internal(name))
@@ -875,18 +884,16 @@ int kbr_topic_delete(struct kbr_broker *broker, const char *name, const u8 *id, 
 {
 	return kbr_topic_begin_delete(broker, name, id, false, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_delete);
 
 int kbr_topic_delete_now(struct kbr_broker *broker, const char *name, const u8 *id, u32 *op_id,
 			 struct kbr_refusal *why)
 {
 	return kbr_topic_begin_delete(broker, name, id, true, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_delete_now);
 
 /* ---- alter ---- */
 
-/* What @topic's configs are once @change is applied: explicit ones and effective ones. */
+/* Compute the explicit (@merged) and the effective (@config) configs that result from @change. */
 static int kbr_topic_merge_configs(struct kbr_topic *topic, const struct kbr_topic_change *change,
 				   struct kbr_config_set *merged, struct kbr_topic_config *config,
 				   struct kbr_refusal *why)
@@ -905,7 +912,7 @@ static int kbr_topic_merge_configs(struct kbr_topic *topic, const struct kbr_top
 	return err;
 }
 
-/* A larger array that shares the partitions there are; NULL on -ENOMEM. */
+/* Allocate an array of @count partitions that shares the existing ones. Return: NULL if out of memory. */
 static struct kbr_partition_array *kbr_topic_grow(struct kbr_topic *topic, unsigned int count)
 {
 	struct kbr_partition_array *old = kbr_topic_array(topic);
@@ -943,7 +950,7 @@ static void kbr_topic_drop_grown(struct kbr_partition_array *array, unsigned int
 	kvfree(array);
 }
 
-/* The partitions of @topic and new ones, @count in all, which nobody sees yet; or an error. */
+/* Return an unpublished array with @topic's partitions and new ones, @count in all; or an error pointer. */
 static struct kbr_partition_array *kbr_topic_prepare_growth(struct kbr_topic *topic, unsigned int count,
 							    struct kbr_op *op)
 {
@@ -966,7 +973,7 @@ static struct kbr_partition_array *kbr_topic_prepare_growth(struct kbr_topic *to
 	return ERR_PTR(err);
 }
 
-/* Everything committed: let it be seen, in one go. */
+/* Make the whole change visible at once, under topics_sem. */
 static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_topic_change *change,
 				     struct kbr_config_set *merged,
 				     const struct kbr_topic_config *config,
@@ -999,13 +1006,13 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 		kvfree_rcu(old, rcu);
 		kbr_groups_topic_changed(broker);
 	}
-	/* flush.policy may have become async: what is there may be read at once. */
+	/* flush.policy may have become async, which makes unsynced records readable at once. */
 	for (i = 0; i < kbr_topic_array(topic)->count; i++)
 		kbr_partition_advance(kbr_topic_array(topic)->part[i], 0);
-	/* If it has become sync, writers may now wait for records whose sync was left to upkeep. */
+	/* With the new policy sync, writers may wait for records whose sync was left to upkeep, so run it now. */
 	if (was_async && !config->flush_async)
 		mod_delayed_work(broker->work_wq, &broker->upkeep, 0);
-	/* Readers of "all" look for new partitions. */
+	/* Wake the readers of the device "all", so that they notice new partitions. */
 	kbr_topic_wake(topic);
 }
 
@@ -1052,9 +1059,9 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 	if (err && !kbr_cluster_is_member(broker))
 		goto remove;
 	/*
-	 * The controller elects leaders by the configs that it has decided: a member obeys
-	 * them at once, though it can't record them or make new partitions. After a restart it is
-	 * sent them again before it leads. New partitions wait until they can be recorded.
+	 * The controller elects leaders by the configs that it has decided, so a member applies them even if it cannot
+	 * store them or create new partitions. After a restart, the member receives them again before it leads. New
+	 * partitions wait until they can be stored.
 	 */
 	WRITE_ONCE(topic->replication_factor, found.replication_factor);
 	if (err && grown) {
@@ -1066,7 +1073,7 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 		kbr_audit_note_owner(broker, "topic", topic->name, found.uid, found.gid, found.mode);
 	kbr_topic_publish_change(topic, change, &merged, &config, grown);
 	kbr_topic_raise(topic, KBR_EVENT_TOPIC_SET);
-	kbr_config_set_free(&merged);	/* the old ones */
+	kbr_config_set_free(&merged);	/* now holds the old configs */
 	return err;
 
 remove:
@@ -1117,12 +1124,13 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 	err = kbr_owner_check(&change->owner, why);
 	if (!err)
 		err = kbr_topic_merge_configs(topic, change, &merged, &config, why);
-	if (!err)
-		kbr_config_set_free(&merged);
-	return err;
+	if (err)
+		return err;
+	kbr_config_set_free(&merged);
+	return kbr_topic_check_hold(&config, change->id && kbr_cluster_is_member(topic->broker), why);
 }
 
-/* The broker's own topics may get more replicas, and an administrator may then ask for more in sync. */
+/* Does @change only set min.insync.replicas? Internal topics allow that, because they may gain replicas. */
 static bool kbr_topic_change_suits_own(const struct kbr_topic_change *change)
 {
 	return change->partitions == -1 && !change->del.count && !kbr_owner_given(&change->owner) &&
@@ -1187,4 +1195,3 @@ int kbr_topic_alter(struct kbr_broker *broker, const char *name,
 		kbr_topic_task_free(&todo->task);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_alter);

@@ -2,10 +2,8 @@
 /* Brings deleted topics back, or removes their files; see broker/trash.h. */
 #include <linux/slab.h>
 #include <linux/string.h>
-#include <linux/kbroker_netlink.h>
 
 #include "auth/acl.h"
-#include "base/kunit.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
@@ -20,11 +18,11 @@
 #include "txn/txn.h"
 
 /**
- * struct kbr_undelete_task - either operation
+ * struct kbr_undelete_task - the operation that undeletes or purges a topic
  * @task: the operation
- * @name: of the deleted topic
- * @as: its new name
- * @has_id: it must have @id
+ * @name: name of the deleted topic
+ * @as: the name of the restored topic
+ * @has_id: the deleted topic must have @id
  * @id: UUID
  */
 struct kbr_undelete_task {
@@ -50,14 +48,7 @@ static int kbr_undelete_refuse_none(const char *name, struct kbr_refusal *why)
 	return kbr_refuse(why, -ENOENT, 0, "no records of a deleted topic %.80s are left", name);
 }
 
-static int kbr_undelete_check_member(struct kbr_broker *broker, struct kbr_refusal *why)
-{
-	if (!kbr_cluster_is_member(broker))
-		return 0;
-	return kbr_refuse(why, -EAGAIN, 0, "the broker has just joined a cluster; try again");
-}
-
-/* Its logs have their old place. Until now only the file that is removed here said where they begin. */
+/* Finish an undelete. Checkpoint the log starts first, because only the trash record has stored them so far. */
 static void kbr_undelete_end(struct kbr_broker *broker, struct kbr_kept *kept)
 {
 	if (kbr_broker_save_offsets(broker) == -ENOSPC && kbr_reserve_spend(broker))
@@ -65,7 +56,7 @@ static void kbr_undelete_end(struct kbr_broker *broker, struct kbr_kept *kept)
 	kbr_trash_remove(broker, kept);
 }
 
-/* Make @kept a topic again: as it was, but named @as; on a member @found, of @partitions. */
+/* Restore @kept as the topic @as. A member uses the controller's @found, and the old count @partitions. */
 static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, const char *as,
 			      struct kbr_topic_record *found, u32 partitions, struct kbr_op *op)
 {
@@ -82,7 +73,7 @@ static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, 
 	} else {
 		record->topic.name = as;
 		back.logs = record->logs;
-		/* If some of it has to be kept again */
+		/* Measure the size again if some of the logs return to the trash. */
 		kept->measured = false;
 		err = kbr_topic_add(broker, found ?: &record->topic, &back, op);
 		kbr_acls_ask_again(broker);
@@ -92,7 +83,7 @@ static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, 
 	return err;
 }
 
-/* Some transactions know a topic only by its name, which is the old one if it comes back under another. */
+/* Abort the open transactions that know the topic only by name, whether by its old name or its new one. */
 static void kbr_undelete_abort_txns(struct kbr_broker *broker, const struct kbr_kept *kept,
 				    const char *as)
 {
@@ -122,9 +113,9 @@ static int kbr_undelete_run(struct kbr_task *task)
 	struct kbr_kept *kept;
 	int err;
 
-	err = kbr_undelete_check_member(broker, &task->op->why);
-	if (err)
-		return err;
+	if (kbr_cluster_is_member(broker))
+		return kbr_refuse(&task->op->why, -EAGAIN, 0,
+				  "the broker has just joined a cluster; try again");
 	kept = kbr_trash_pull(broker, todo->name, todo->has_id ? todo->id : NULL, false);
 	if (!kept)
 		return kbr_undelete_refuse_none(todo->name, &task->op->why);
@@ -151,14 +142,11 @@ int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found,
 		kbr_trash_end(broker, kept);
 	else if (kept)
 		kbr_undelete_end(broker, kept);
-	/*
-	 * If the record is damaged, go on as if this broker had no logs: other brokers have the
-	 * records.
-	 */
+	/* If the trash record is missing or damaged, continue without logs: other brokers have the data. */
 	if (err != -EBADMSG)
 		return err;
 	err = kbr_topic_add(broker, found, &none, op);
-	/* The next start must miss its logs, too. After an error the next checkpoint lists them. */
+	/* List the logs, so that the next start also sees them as missing. On error the next checkpoint does it. */
 	if (!err)
 		kbr_broker_save_logs(broker);
 	return err;
@@ -179,7 +167,7 @@ static int kbr_purge_run(struct kbr_task *task)
 	return some ? 0 : kbr_undelete_refuse_none(todo->name, &task->op->why);
 }
 
-/* On a member: ask the controller to bring it back, or to have all brokers remove its files (@as NULL). */
+/* Ask the controller to undelete the topic, or, if @as is NULL, to have all brokers remove its files. */
 static int kbr_undelete_ask(struct kbr_broker *broker, const char *name, const u8 *id,
 			    const char *as, u32 *op_id, struct kbr_refusal *why)
 {
@@ -267,19 +255,17 @@ int kbr_topic_undelete(struct kbr_broker *broker, const char *name, const u8 *id
 		id = last;
 	return kbr_undelete_ask(broker, name, id, as ?: name, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_undelete);
 
 int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u32 *op_id,
 		    struct kbr_refusal *why)
 {
-	/* With the id, it is the controller's decision. */
+	/* A request with a topic id is the controller's decision, and is carried out locally. */
 	bool ask = !id && kbr_cluster_is_member(broker);
 
-	/* Each broker of a cluster can name all deleted topics. */
+	/* Every broker of a cluster knows all deleted topics, even those of which it has no files. */
 	if (!kbr_trash_has(broker, name, id, !ask))
 		return kbr_undelete_refuse_none(name, why);
 	if (ask)
 		return kbr_undelete_ask(broker, name, NULL, NULL, op_id, why);
 	return kbr_undelete_queue(broker, name, id, NULL, op_id, why);
 }
-KBR_EXPORT_IF_KUNIT(kbr_topic_purge);

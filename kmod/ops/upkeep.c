@@ -10,7 +10,6 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/spare.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
@@ -28,30 +27,32 @@
 #include "metadata/broker_dir.h"
 #include "ops/scrub.h"
 #include "ops/upkeep.h"
+#include "share/positions.h"
 #include "txn/txn.h"
 
-/* The pause while something is being repaired */
+/* The interval of upkeep while a partition is being repaired, ms */
 #define KBR_UPKEEP_MS_REPAIR	500
-/* Segment files not used for so long are closed */
+/* Segment files that are unused for this long are closed. */
 #define KBR_UPKEEP_FILE_IDLE_MS	60000
+/* The positions of groups can move back, so they are used for this long only, ms */
+#define KBR_UPKEEP_POSITIONS_MS	500
 
-int kbr_upkeep_retain(struct kbr_partition *part, s64 now_ms, bool at_once)
+int kbr_upkeep_retain(struct kbr_partition *part, s64 finished, s64 now_ms, bool at_once)
 {
-	int (*retain)(struct kbr_log *log, s64 hw, s64 now_ms) = at_once ? kbr_log_purge :
-									   kbr_log_retain;
 	struct kbr_broker *broker = part->topic->broker;
 	/*
-	 * No sync takes a segment that was removed. If a crash brought it back torn, the log would
-	 * end there, before records that were synced since.
+	 * Remove only synced segments, because no later sync covers a removed one. If a crash brought it back torn, the
+	 * log would end there, before records that were synced since.
 	 */
 	s64 hw = min(kbr_partition_hw(part), kbr_log_synced(&part->log));
 	s64 start = kbr_log_start(&part->log);
-	int removed;
+	int removed, tries = 2;
 
-	removed = retain(&part->log, hw, now_ms);
-	if (removed == -ENOSPC && kbr_reserve_spend(broker))
-		removed = retain(&part->log, hw, now_ms);
-	/* Fetch sessions report the new start. */
+	do {
+		removed = at_once ? kbr_log_purge(&part->log, hw, now_ms) :
+				    kbr_log_release(&part->log, hw, finished, now_ms);
+	} while (removed == -ENOSPC && --tries && kbr_reserve_spend(broker));
+	/* Wake the fetch sessions, so that they report the new log start. */
 	if (kbr_log_start(&part->log) != start)
 		kbr_partition_wake(part);
 	if (removed > 0)
@@ -61,9 +62,48 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 now_ms, bool at_once)
 				    broker->name, part->topic->name, part->index, removed);
 	return min(removed, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_upkeep_retain);
 
-/* Everything that one partition needs now. */
+/* Apply retention.ms to the records that the groups of @topic have finished, in the partitions that are led here. */
+static void kbr_upkeep_release_topic(struct kbr_topic *topic)
+{
+	struct kbr_broker *broker = topic->broker;
+	struct kbr_positions positions = {};
+	struct kbr_partition *part;
+	s64 until_ms = 0, finished;
+	unsigned int i;
+	int idx;
+
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
+		if (kbr_partition_state(part) != KBR_PARTITION_LEADER)
+			continue;
+		if (kbr_clock_mono_ms() >= until_ms) {
+			if (kbr_positions_ask(&positions, topic))
+				break;
+			until_ms = kbr_clock_mono_ms() + KBR_UPKEEP_POSITIONS_MS;
+		}
+		finished = kbr_positions_finished(&positions, part);
+		idx = srcu_read_lock(&broker->io);
+		if (!kbr_topic_gone(topic) && kbr_partition_opened(part) && kbr_partition_serves(part))
+			kbr_upkeep_retain(part, finished, READ_ONCE(broker->expiry_ms), false);
+		srcu_read_unlock(&broker->io, idx);
+		cond_resched();
+	}
+	kbr_positions_drop(&positions);
+}
+
+void kbr_upkeep_held_work(struct work_struct *work)
+{
+	struct kbr_broker *broker = container_of(work, struct kbr_broker, held);
+	struct kbr_topic *topic;
+
+	for (topic = kbr_topic_next(broker, NULL); topic; topic = kbr_topic_walk_next(broker, topic)) {
+		if (READ_ONCE(topic->config.log.hold) && !kbr_topic_gone(topic))
+			kbr_upkeep_release_topic(topic);
+		cond_resched();
+	}
+}
+
+/* Do the periodic work for one partition. */
 static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool retain)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -83,7 +123,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		goto out;
 	if (unlikely(READ_ONCE(part->returned)))
 		kbr_partition_abort_left(part);
-	/* What no writer waits for (acks=1, flush.policy=async) is not left for long. */
+	/* Sync the records that no writer waits for (acks=1, flush.policy=async), so that none stays unsynced long. */
 	if (kbr_log_synced(&part->log) < kbr_log_end(&part->log)) {
 		if (READ_ONCE(part->topic->config.flush_async))
 			kbr_log_request_flush(&part->log);
@@ -91,10 +131,10 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 			kbr_log_request_sync(&part->log, 0);
 	}
 	if (retain)
-		kbr_upkeep_retain(part, now_ms, false);
-	/* Records that were deleted at the leader make room now; at time 0 no others are too old. */
+		kbr_upkeep_retain(part, 0, now_ms, false);
+	/* On a full disk, remove the segments below the log start now. With the time 0 nothing else expires. */
 	if (unlikely(READ_ONCE(broker->disk_full)))
-		kbr_upkeep_retain(part, 0, true);
+		kbr_upkeep_retain(part, 0, 0, true);
 	if (part->replicas) {
 		kbr_replica_check_room(part);
 		kbr_replica_check_followers(part, kbr_clock_mono_ms());
@@ -107,6 +147,7 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 {
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
+	bool held = false;
 	unsigned int i;
 
 	broker->repairing = false;
@@ -117,15 +158,18 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 			kbr_upkeep_partition(part, now_ms, retain);
 			cond_resched();
 		}
+		held |= READ_ONCE(topic->config.log.hold);
 		if (READ_ONCE(broker->dead)) {
 			kbr_topic_put(topic);
 			break;
 		}
 	}
 	WRITE_ONCE(broker->disk_full, broker->found_full);
+	if (retain && held)
+		queue_work(broker->work_wq, &broker->held);
 }
 
-/* Is it @pause_ms since @last_ms? A clock that was set back must not make it wait longer. */
+/* Has @pause_ms passed since @last_ms? Also true if the clock was set back, which must not prolong the wait. */
 static bool kbr_upkeep_is_due(s64 now_ms, s64 last_ms, s64 pause_ms)
 {
 	return now_ms < last_ms || now_ms - last_ms >= pause_ms;
@@ -136,7 +180,7 @@ void kbr_upkeep_checkpoint_work(struct work_struct *work)
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, checkpoint);
 	int err = kbr_broker_write_checkpoints(broker);
 
-	/* A repair may have failed to. */
+	/* A repair may have failed to save the epoch, so retry here. */
 	err = kbr_broker_save_epoch(broker) ?: err;
 	if (err)
 		pr_warn_ratelimited("%s: cannot write the offset checkpoints (%d); a start after a crash takes longer\n",
@@ -192,7 +236,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_upkeep_partitions(broker, expiry_ms, retain);
 	if (retain)
 		broker->retained_ms = now_ms;
-	/* Retention took unsynced bytes, or the limit was altered. */
+	/* Wake blocked writers: retention may have removed unsynced bytes, or the limit may have changed. */
 	kbr_broker_room_made(broker);
 	kbr_upkeep_checkpoints(broker, now_ms);
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * How the clients of a listener with SASL prove who they are, and what they may ask for until
- * then. The requests are in api_sasl.c, the exchanges in auth/scram.c and auth/plain.c.
+ * SASL authentication of clients, and the requests that are allowed before it. The handlers are in api/sasl.c, the
+ * mechanisms in auth/scram.c and auth/plain.c.
  *
- * A client that has not authenticated holds one small request and one exchange at most, and is
- * closed after KBR_AUTH_MS_MAX. One whose session has expired has as long to authenticate again.
+ * An unauthenticated connection holds at most one small request and one exchange, and is closed after KBR_AUTH_MS_MAX.
+ * A client whose session has expired has the same time to re-authenticate.
  */
 #include <crypto/algapi.h>
 #include <linux/random.h>
@@ -13,9 +13,7 @@
 
 #include "auth/mapping.h"
 #include "base/base64.h"
-#include "base/client_memory.h"
 #include "base/host.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "kbr_unaligned.h"
@@ -25,10 +23,10 @@
 static_assert(KBR_BASE64_LEN(18) == KBR_SCRAM_NONCE_LEN);
 static_assert(BIT(KBR_SASL_PLAIN) == KBROKER_SASL_MECHANISM_PLAIN);
 
-/* Longer sessions are as good as endless, and a ktime_t could not hold their end, ms */
+/* Cap on the session lifetime, so that its end fits in a ktime_t, ms */
 #define KBR_AUTH_SESSION_MS_MAX	(1LL << 42)
 
-/* Has it come in without a certificate where listeners.require.authentication admits nobody like that? */
+/* Does listeners.require.authentication exclude this client, which has no certificate on an exposed listener? */
 static bool kbr_conn_is_unwelcome(const struct kbr_conn *conn)
 {
 	return READ_ONCE(conn->server->broker->config.require_authentication) &&
@@ -40,18 +38,19 @@ bool kbr_conn_is_stranger(const struct kbr_conn *conn)
 	return (conn->listener->params.sasl ? !READ_ONCE(conn->user) : kbr_conn_is_unwelcome(conn)) &&
 	       READ_ONCE(conn->peer_id) < 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_is_stranger);
 
-/* Also if the request is refused, or never complete. With a salted password one can log in, too. */
+/*
+ * The frame may be incomplete or about to be refused, and still hold a secret. AlterUserScramCredentials counts because
+ * its salted passwords suffice to log in.
+ */
 bool kbr_conn_frame_is_secret(const struct kbr_conn *conn)
 {
 	s16 key = conn->frame_got >= sizeof(key) ? get_unaligned_be16(conn->frame) : -1;
 
-	/* After version 0 of SaslHandshake a message has no header, and may come even if that has failed. */
+	/* After SaslHandshake v0, even a failed one, messages have no header, so the API key cannot identify them. */
 	return key == KBR_API_SASL_AUTHENTICATE || key == KBR_API_ALTER_USERS ||
 	       conn->auth != KBR_CONN_AUTH_NONE || kbr_conn_is_stranger(conn);
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_frame_is_secret);
 
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms)
 {
@@ -59,11 +58,10 @@ bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanis
 
 	return user && (BIT(READ_ONCE(conn->user_kind)) & mechanisms) && !strcmp(user, name);
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
 
 /*
- * Has its client not authenticated again in time? A limit that was set or lowered since counts, too: the
- * client does not know of it, but connects again.
+ * Has the client failed to re-authenticate in time? This also applies a connections.max.reauth.ms that was set or
+ * lowered after the login. The client was not told that deadline, but it reconnects when it is closed.
  */
 static bool kbr_conn_has_expired(const struct kbr_conn *conn, s64 grace_ms)
 {
@@ -84,7 +82,7 @@ bool kbr_conn_is_late(const struct kbr_conn *conn)
 {
 	if (kbr_conn_is_stranger(conn))
 		return time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
-	/* Clients authenticate again before their next request, so not while one is waiting. */
+	/* A client re-authenticates only before its next request, so spare it while it waits for a response. */
 	return kbr_conn_has_expired(conn, KBR_AUTH_MS_MAX) && !kbr_conn_waits_for_us(conn);
 }
 
@@ -116,13 +114,15 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return kbr_entries_check_level(conn->server->broker, NULL) ?
 			"without 'kbroker cluster upgrade' the broker has no ACLs to look at" :
 			"the controller has not sent the cluster's ACLs yet";
-	/* It may be mapped to a user with fewer rights than its listener's. */
+	/*
+	 * Refuse until the mappings from principals to Unix users are known: the certificate's name may map to a user
+	 * with fewer rights than the listener's default user.
+	 */
 	if (conn->tls && conn->tls->name[0] && READ_ONCE(conn->peer_id) < 0 &&
 	    !kbr_entries_known(conn->server->broker) && !kbr_entries_check_level(conn->server->broker, NULL))
 		return "the controller has not sent the cluster's mappings yet";
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_check_allowed);
 
 const char *kbr_auth_mechanism_name(unsigned int mechanism)
 {
@@ -168,7 +168,7 @@ bool kbr_conn_take_cred(struct kbr_conn *conn)
 	return conn->cred;
 }
 
-/* Only the connection's work asks. */
+/* Return the client's identity for ACL checks, allocating it on first use. Context: the connection's work. */
 static struct kbr_identity *kbr_conn_identity(struct kbr_conn *conn)
 {
 	char host[KBR_HOST_TEXT_MAX + 1];
@@ -185,7 +185,6 @@ bool kbr_conn_identify(struct kbr_conn *conn)
 	return !kbr_access_uses_acls(conn->server->broker) || kbr_conn_is_stranger(conn) ||
 	       READ_ONCE(conn->peer_id) >= 0 || kbr_conn_identity(conn);
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_identify);
 
 u16 kbr_request_holder(const struct kbr_request *req)
 {
@@ -213,7 +212,7 @@ struct kbr_client kbr_request_client(const struct kbr_request *req)
 	};
 }
 
-/* The first message. */
+/* Handle the SCRAM client-first message. */
 static s16 kbr_auth_begin(struct kbr_conn *conn, const struct kbr_str *bytes, const char **answer)
 {
 	char nonce[KBR_SCRAM_NONCE_LEN + 1];
@@ -232,7 +231,7 @@ static s16 kbr_auth_begin(struct kbr_conn *conn, const struct kbr_str *bytes, co
 	return KBR_KAFKA_NONE;
 }
 
-/* Is the password that the client has proved still that of the user? */
+/* Does the user still have the credential that the client has proved to know? */
 static bool kbr_auth_is_current(struct kbr_conn *conn, enum kbr_scram_kind kind,
 				const struct kbr_credential *proved)
 {
@@ -245,7 +244,7 @@ static bool kbr_auth_is_current(struct kbr_conn *conn, enum kbr_scram_kind kind,
 	return same;
 }
 
-/* A connection never changes its user, or its mechanism. */
+/* A re-authentication fails unless it uses the same user and SASL mechanism as the first login. */
 s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
 		    const struct kbr_credential *proved)
 {
@@ -267,15 +266,15 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		conn->identity = NULL;
 		conn->mapped_by = 0;
 		conn->user_at = ktime_get();
-		/* Whoever sees the user, sees the mechanism and the time. */
+		/* A reader that acquires @conn->user also sees the mechanism and the time. */
 		smp_store_release(&conn->user, user);
 		kbr_quota_release(conn->server->broker, &conn->quotas);
 	}
-	/* With PLAIN it may be another one than the last time. */
+	/* With PLAIN, a re-authentication may match a different credential than the last one. */
 	WRITE_ONCE(conn->user_kind, kind);
 	/*
-	 * If the user was deleted meanwhile, its connections may have been closed before this was one.
-	 * What the client has sent already is not served, either.
+	 * If the user was deleted meanwhile, the closing of its connections may have missed this one. Expire the
+	 * session, so that requests which the client has already sent are not served either.
 	 */
 	if (!kbr_auth_is_current(conn, kind, proved)) {
 		WRITE_ONCE(conn->user_until, 0);
@@ -287,7 +286,7 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 	return KBR_KAFKA_NONE;
 }
 
-/* The last message. */
+/* Handle the SCRAM client-final message. */
 static s16 kbr_auth_finish(struct kbr_conn *conn, const struct kbr_str *bytes, const char **answer)
 {
 	char text[KBR_SCRAM_BASE64_LEN(KBR_SCRAM_DIGEST_MAX) + 3];
@@ -342,4 +341,3 @@ void kbr_auth_drop(struct kbr_conn *conn)
 	kfree(conn->user);
 	conn->user = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_auth_drop);

@@ -2,9 +2,8 @@
 /*
  * A client's connection: a state machine that is driven by one work item.
  *
- * The callbacks of the socket, of the timer and of parked requests only queue
- * the work. The work receives data, starts requests in order, resumes parked
- * requests and sends responses in order. It never sleeps for the client. Each
+ * The callbacks of the socket, of the timer and of parked requests only queue the work. The work receives data, starts
+ * requests in order, resumes parked requests and sends responses in order. It never sleeps waiting for the client. Each
  * run has a budget, so that busy connections take turns.
  *
  * A connection is OPEN until the client has finished, the broker stops, or a
@@ -14,13 +13,10 @@
  * set KBR_CONN_CLOSE or reset the socket (kbr_conn_reset()), and queue the
  * work.
  *
- * The buffer of a frame grows with the bytes that have arrived: a large length
- * field alone allocates nothing. The memory of frames and responses is counted
- * for the connection and for the broker. Over either limit no large frame
- * begins; small ones have room of their own, so that large ones that arrive
- * slowly do not hold them up. So have clients that hold little. All processors
- * share the broker's count, so a connection reports small changes only at the end
- * of a run.
+ * A frame's buffer grows as bytes arrive, so a large length field alone allocates nothing. The memory of frames and
+ * responses is counted per connection and per broker. Above either limit, no large frame is started. Small frames, and
+ * clients that hold little memory, have a reserve, so that slow large frames do not block them. All CPUs share the
+ * broker's counter, so a connection reports small changes only at the end of a run.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -34,39 +30,37 @@
 #include <net/tcp.h>
 #include <net/tcp_states.h>
 
-#include "base/kunit.h"
 #include "kbr_timer.h"
 #include "server/server.h"
 
 #define CREATE_TRACE_POINTS
 #include "server/trace.h"
 
-/* Turns of receiving and sending in one run of the work, and bytes received in one turn */
+/* Most receive-and-send iterations in one run of a connection's work item, and bytes received per iteration */
 #define KBR_CONN_TURNS		32
 #define KBR_CONN_TURN_BYTES	(1u << 20)
-/* No further turn begins after so many ms */
+/* A run of a connection's work item starts no additional receive-and-send iteration after this many ms. */
 #define KBR_CONN_RUN_MS		20
-/* First allocation for a frame, and by how much it grows once that is full */
+/* Size of a frame's first buffer, and the factor by which a full buffer grows */
 #define KBR_FRAME_FIRST		4096
 #define KBR_FRAME_GROWTH	16
 /* Every request begins with API key, version and correlation id, bytes */
 #define KBR_FRAME_MIN		8
-/* While memory is short, a connection moves at least this part of what it holds in KBR_STALL_MS */
+/* While memory is short, a connection must transfer 1/KBR_STALL_PART of the bytes that it holds per KBR_STALL_MS. */
 #define KBR_STALL_PART		16
-/* A running connection reports a change of its memory at once if it is above this part of the broker's limit */
+/* A connection reports a change in its memory use at once if it exceeds queued.max.request.bytes / this value. */
 #define KBR_CONN_REPORT_PART	4096
-/* How long a client may take to get the last of what was sent, ms */
+/* How long a closing connection waits for the client to receive the remaining data, ms */
 #define KBR_CONN_LINGER_MS	3000
-/* Pause between two tries to end an encrypted connection whose socket is full, ms */
+/* Interval between attempts to send the TLS close_notify alert while the socket is full, ms */
 #define KBR_CONN_GOODBYE_MS	20
 /*
- * An encrypted connection ends after so many bytes or records in one direction, because it cannot
- * get new keys. Some clients want them after 128 GiB and others after 2^24 records, of which some
- * may be on their way; the ciphers are safe for longer.
+ * A TLS connection cannot be rekeyed, so it is closed after this many bytes or records in one direction. Some clients
+ * rekey after 128 GiB, others after 2^24 records; the margin covers data in flight. The ciphers are safe for longer.
  */
 #define KBR_CONN_KEY_BYTES_MAX		(100ull << 30)
 #define KBR_CONN_KEY_RECORDS_MAX	(15ull << 20)
-/* How each record of a TLS handshake begins */
+/* First two bytes of every TLS handshake record */
 #define KBR_TLS_HANDSHAKE	0x1603
 
 /* ---- wake-ups ---- */
@@ -83,7 +77,7 @@ static void kbr_conn_timer(struct timer_list *timer)
 	kbr_conn_kick(conn);
 }
 
-/* Softirq. */
+/* The socket's data_ready callback; runs in softirq context. */
 static void kbr_conn_socket_news(struct sock *sk)
 {
 	struct kbr_conn *conn;
@@ -91,7 +85,7 @@ static void kbr_conn_socket_news(struct sock *sk)
 	read_lock_bh(&sk->sk_callback_lock);
 	conn = sk->sk_user_data;
 	if (conn) {
-		/* It finds the records in what has come. */
+		/* The original callback lets kTLS parse the received records. */
 		if (conn->tls)
 			conn->data_ready(sk);
 		kbr_conn_kick(conn);
@@ -99,7 +93,7 @@ static void kbr_conn_socket_news(struct sock *sk)
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* What its client can still get. With the socket's callback lock. */
+/* Record in the flags whether the client has half-closed or disconnected. The caller holds sk_callback_lock. */
 static void kbr_conn_note_state(struct kbr_conn *conn, const struct sock *sk)
 {
 	if (sk->sk_state == TCP_CLOSE)
@@ -127,10 +121,10 @@ static void kbr_conn_write_space(struct sock *sk)
 
 	read_lock_bh(&sk->sk_callback_lock);
 	conn = sk->sk_user_data;
-	/* It sends the records for which there was no room. */
+	/* The original callback lets kTLS send the records that did not fit before. */
 	if (conn && conn->tls)
 		conn->write_space(sk);
-	/* Worth it once a good part of the buffer is free. */
+	/* Wake the work only when a good part of the send buffer is free. */
 	if (conn && sk_stream_is_writeable(sk)) {
 		clear_bit(SOCK_NOSPACE, &sk->sk_socket->flags);
 		kbr_conn_kick(conn);
@@ -143,7 +137,7 @@ static void kbr_conn_take_callbacks(struct kbr_conn *conn)
 	struct sock *sk = conn->sock->sk;
 
 	write_lock_bh(&sk->sk_callback_lock);
-	/* It inherited this one from the listening socket, unless that was the TLS daemon's. */
+	/* A plaintext socket has inherited the listener's callback, so take the original from the listener. */
 	conn->data_ready = conn->tls ? sk->sk_data_ready : conn->listener->data_ready;
 	conn->state_change = sk->sk_state_change;
 	conn->write_space = sk->sk_write_space;
@@ -155,7 +149,7 @@ static void kbr_conn_take_callbacks(struct kbr_conn *conn)
 	write_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* After it the socket queues nothing any more. */
+/* Restore the socket's original callbacks, so that the socket no longer queues the work. */
 static void kbr_conn_give_callbacks(struct kbr_conn *conn)
 {
 	struct sock *sk = conn->sock->sk;
@@ -170,18 +164,13 @@ static void kbr_conn_give_callbacks(struct kbr_conn *conn)
 
 /* ---- memory ---- */
 
-/* The memory that all connections hold, as far as @conn knows */
+/* Return the memory of all connections, including the change that @conn has not reported yet. */
 static s64 kbr_conn_server_bytes(const struct kbr_conn *conn)
 {
 	return atomic64_read(&conn->server->bytes) + conn->unreported;
 }
 
-static bool kbr_conn_is_short(const struct kbr_conn *conn)
-{
-	return kbr_conn_server_bytes(conn) >= kbr_server_bytes_max(conn->server);
-}
-
-/* Bring the server's accounts up to date. */
+/* Add the connection's change in memory use to the shared counters, and wake connections that wait for memory. */
 static void kbr_conn_report(struct kbr_conn *conn)
 {
 	struct kbr_server *server = conn->server;
@@ -191,7 +180,7 @@ static void kbr_conn_report(struct kbr_conn *conn)
 		return;
 	conn->unreported = 0;
 	kbr_client_memory_add(&server->holdings, conn->holder, bytes);
-	/* A full barrier, which pairs with that in kbr_conn_starves(). */
+	/* This is a full barrier, which pairs with the one in kbr_conn_starves(). */
 	sum = atomic64_add_return(bytes, &server->bytes);
 	if (bytes < 0 && atomic_read(&server->starved) && sum < kbr_server_bytes_max(server))
 		kbr_server_feed(server);
@@ -204,7 +193,6 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
 	if (abs(conn->unreported) > kbr_server_bytes_max(conn->server) / KBR_CONN_REPORT_PART)
 		kbr_conn_report(conn);
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_charge);
 
 static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *req)
 {
@@ -215,17 +203,17 @@ static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *r
 	req->charged = now;
 }
 
-/* May @conn use the memory that is kept for clients that hold little, if it holds @more bytes more, or less? */
+/* May @conn exceed queued.max.request.bytes, because its address holds little memory even with @more bytes? */
 static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
 {
 	const struct kbr_server *server = conn->server;
 	u64 max = kbr_server_bytes_max(server);
 
-	return kbr_client_memory_of(&server->holdings, conn->holder) + conn->unreported + more < max / KBR_MODEST_PART &&
-	       kbr_conn_server_bytes(conn) < KBR_MODEST_SHARE * max;
+	return kbr_client_memory_of(&server->holdings, conn->holder) + conn->unreported + more <
+	       max / KBR_MODEST_PART && kbr_conn_server_bytes(conn) < KBR_MODEST_SHARE * max;
 }
 
-/* A large reply is counted before it is there, and has to give way as a large frame has. */
+/* Charge a large reply before it is allocated. As with a large frame, growth is refused when memory is short. */
 static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 {
 	struct kbr_request *req = container_of(reply, struct kbr_request, reply);
@@ -244,12 +232,12 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	return false;
 }
 
-/* Is there no memory for the frame that @conn has announced? */
+/* Is the broker too short of memory to start receiving the next frame of @conn? */
 static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 {
 	u64 max = kbr_server_bytes_max(conn->server);
 
-	/* The other brokers are few, and replication must go on. */
+	/* Connections from other brokers are exempt from the memory limit: they are few, and replication must go on. */
 	if (conn->peer_id >= 0)
 		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
@@ -257,14 +245,15 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 	return kbr_conn_server_bytes(conn) >= max && !kbr_conn_is_modest(conn, conn->frame_len);
 }
 
-/* Does its next frame have to wait for memory? Then it is woken when there is some. */
+/* Must the next frame wait for memory? If so, register @conn to be woken when memory is freed. */
 static bool kbr_conn_starves(struct kbr_conn *conn)
 {
 	bool is_short = kbr_conn_lacks_room(conn);
 
 	if (is_short && !test_and_set_bit(KBR_CONN_STARVED, &conn->flags)) {
-		kbr_server_starve(conn->server);
-		smp_mb__after_atomic();	/* pairs with that in kbr_conn_report() */
+		if (atomic_inc_return(&conn->server->starved) == 1)
+			kbr_server_sweep_soon(conn->server);
+		smp_mb__after_atomic();	/* pairs with the barrier in kbr_conn_report() */
 		is_short = kbr_conn_lacks_room(conn);
 	}
 	if (!is_short && test_and_clear_bit(KBR_CONN_STARVED, &conn->flags))
@@ -292,7 +281,7 @@ static void kbr_conn_drop_frame(struct kbr_conn *conn)
 	conn->head_len = 0;
 }
 
-/* What its handler holds; its reply stays. */
+/* Free the handler's state and the frame. The reply stays until it is sent. */
 static void kbr_conn_end_request(struct kbr_request *req)
 {
 	kbr_waiter_drop(&req->waiter);
@@ -350,7 +339,7 @@ static __printf(2, 3) void kbr_conn_refuse(struct kbr_conn *conn, const char *fm
 	kbr_conn_stop_receiving(conn);
 }
 
-/* The handler of @req has spoken. */
+/* Act on the @state that the handler of @req has returned. */
 static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *req,
 				    enum kbr_request_state state)
 {
@@ -366,7 +355,7 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 	trace_kbroker_request_handle(req, req->reply.len + req->slices_bytes);
 	if (state != KBR_REQUEST_PARKED)
 		kbr_conn_end_request(req);
-	/* Not while it waits to append: that would cut it short. Nothing behind it is read meanwhile. */
+	/* @req->last closes the connection. Defer that while a Produce waits to append, or its wait would end early. */
 	conn->dismissed |= req->last && (state != KBR_REQUEST_PARKED || req->settled);
 	if (state == KBR_REQUEST_CLOSE || conn->dismissed)
 		kbr_conn_stop_receiving(conn);
@@ -375,7 +364,7 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 	kbr_conn_charge_request(conn, req);
 }
 
-/* Kafka's answer to a version of ApiVersions that is too new, in that of version 0. */
+/* Reject a too new ApiVersions request as Kafka does: with a version 0 response that lists the supported range. */
 static void kbr_conn_answer_versions(struct kbr_conn *conn, struct kbr_request *req)
 {
 	const struct kbr_api *api = kbr_api_find(KBR_API_API_VERSIONS);
@@ -408,7 +397,7 @@ static void kbr_conn_note_request(struct kbr_conn *conn, const struct kbr_reques
 	kbr_quota_release(conn->server->broker, &conn->quotas);
 }
 
-/* It is a message of SASL, and so is the response. */
+/* Handle a bare SASL message. Neither the frame nor the response has a Kafka header. */
 static void kbr_conn_start_token(struct kbr_conn *conn, struct kbr_request *req)
 {
 	req->header.key = KBR_API_SASL_AUTHENTICATE;
@@ -418,7 +407,7 @@ static void kbr_conn_start_token(struct kbr_conn *conn, struct kbr_request *req)
 	kbr_conn_settle_request(conn, req, req->handler->start(req));
 }
 
-/* Let its handler begin, or go on, and note the time if somebody may have to pay for it. */
+/* Start or resume the handler. If there are quotas, measure its run time for the request quota. */
 static enum kbr_request_state kbr_conn_handle(struct kbr_request *req, bool begins, bool expired)
 {
 	ktime_t began = kbr_quotas_used(req->conn->server->broker) ? ktime_get() : 0;
@@ -430,7 +419,7 @@ static enum kbr_request_state kbr_conn_handle(struct kbr_request *req, bool begi
 	return state;
 }
 
-/* Begin what @req asks for. */
+/* Decode the header, check that the request is allowed and well-formed, and start its handler. */
 static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *req)
 {
 	struct kbr_request_header *header = &req->header;
@@ -489,7 +478,7 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 	kbr_conn_settle_request(conn, req, kbr_conn_handle(req, true, false));
 }
 
-/* The frame is whole: it becomes a request. */
+/* Turn the completely received frame into a request, and start the request. */
 static int kbr_conn_take_frame(struct kbr_conn *conn)
 {
 	struct kbr_request *req = kzalloc(sizeof(*req), GFP_KERNEL);
@@ -514,7 +503,7 @@ static int kbr_conn_take_frame(struct kbr_conn *conn)
 	return 0;
 }
 
-/* Has the client closed its half, or gone? Seen also while nothing is read from it. */
+/* Has the client half-closed or disconnected? This also works while the socket is not being read. */
 static bool kbr_conn_peer_finished(struct kbr_conn *conn)
 {
 	bool finished = true;
@@ -527,8 +516,8 @@ static bool kbr_conn_peer_finished(struct kbr_conn *conn)
 }
 
 /*
- * A follower has more to say (of a sync, of another partition): the Fetch that
- * waits for records is answered, so that it is heard.
+ * Has another broker sent its next request, for example to report a sync? Then its waiting Fetch is answered early, so
+ * that the new request gets read.
  */
 static bool kbr_conn_peer_speaks(struct kbr_conn *conn)
 {
@@ -544,8 +533,8 @@ static bool kbr_conn_peer_speaks(struct kbr_conn *conn)
 }
 
 /*
- * Is the wait of @req over before its time? Nobody waits for what may yet come
- * with a connection that ends, nor, for long, with memory that others need.
+ * Should the parked @req be answered before its deadline? It does not wait for new data if the connection is closing,
+ * nor for longer than KBR_STALL_MS while memory is short.
  */
 static bool kbr_conn_cuts_short(struct kbr_conn *conn, const struct kbr_request *req, ktime_t now)
 {
@@ -553,14 +542,15 @@ static bool kbr_conn_cuts_short(struct kbr_conn *conn, const struct kbr_request 
 		return false;
 	if (conn->state != KBR_CONN_OPEN)
 		return true;
-	/* What it was given is kept, if that may be. */
+	/* A handler with .lasting set keeps waiting even if the client disconnects or memory is short. */
 	if (req->handler->lasting)
 		return false;
 	return kbr_conn_peer_finished(conn) || kbr_conn_peer_speaks(conn) ||
-	       (kbr_conn_is_short(conn) && ktime_ms_delta(now, req->received) >= KBR_STALL_MS);
+	       (kbr_conn_server_bytes(conn) >= kbr_server_bytes_max(conn->server) &&
+		ktime_ms_delta(now, req->received) >= KBR_STALL_MS);
 }
 
-/* Parked requests that have news, or whose time is over. True: there were some. */
+/* Resume the parked requests that were woken or have expired. Return: true if there were any. */
 static bool kbr_conn_resume(struct kbr_conn *conn)
 {
 	enum kbr_request_state state;
@@ -604,7 +594,6 @@ static int kbr_conn_recv(struct kbr_conn *conn, void *buf, size_t len)
 	return ret;
 }
 
-/* May another frame begin? */
 static bool kbr_conn_may_receive(struct kbr_conn *conn)
 {
 	struct kbr_request *last;
@@ -621,19 +610,19 @@ static bool kbr_conn_may_receive(struct kbr_conn *conn)
 	return true;
 }
 
-/* Room for more of the frame. */
+/* Allocate or enlarge the buffer of the frame being received. */
 static int kbr_conn_grow_frame(struct kbr_conn *conn)
 {
 	size_t room = conn->frame_room ? conn->frame_room * KBR_FRAME_GROWTH : KBR_FRAME_FIRST;
 	u8 *frame = NULL;
 	int err = -ENOMEM;
 
-	/* A last step would copy more than it adds: take it with this one. */
+	/* If the last enlargement would copy more bytes than it adds, allocate the full length now. */
 	if (room >= conn->frame_len / 2)
 		room = conn->frame_len;
-	/* Counted before it is there: many may want to grow at once. */
+	/* Charge before allocating, because many connections may grow their buffers at the same time. */
 	kbr_conn_charge(conn, room);
-	/* What has begun may go on, up to as much again; then a large one has to give way. */
+	/* A partly received large request fails if twice queued.max.request.bytes is already in use. */
 	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
 	    kbr_conn_server_bytes(conn) - room >= 2 * kbr_server_bytes_max(conn->server) &&
 	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
@@ -652,7 +641,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	return 0;
 }
 
-/* Is it time for new keys? Then the client connects again. */
+/* Have the TLS keys reached their usage limit? Then the connection is closed, and the client reconnects. */
 static bool kbr_conn_wears_keys(struct kbr_conn *conn)
 {
 	bool worn;
@@ -665,15 +654,7 @@ static bool kbr_conn_wears_keys(struct kbr_conn *conn)
 	return worn || max(conn->received_bytes, conn->sent_bytes) >= KBR_CONN_KEY_BYTES_MAX;
 }
 
-static void kbr_conn_refuse_size(struct kbr_conn *conn, u32 len)
-{
-	if (!conn->tls && len >> 16 == KBR_TLS_HANDSHAKE)
-		kbr_conn_refuse(conn, "the client uses TLS, but this listener does not");
-	else
-		kbr_conn_refuse(conn, "invalid request size %d", len);
-}
-
-/* The size of the next frame. 1 it is there; 0 not yet, or the client has finished; -errno. */
+/* Receive the next frame's size field. Return: 1 if it is complete and valid, 0 to stop for now, or -errno. */
 static int kbr_conn_receive_head(struct kbr_conn *conn)
 {
 	s32 len;
@@ -696,7 +677,10 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 	if (len < (conn->auth_raw ? 1 : KBR_FRAME_MIN) ||
 	    len > READ_ONCE(conn->server->broker->config.request_bytes_max) ||
 	    (len > KBR_AUTH_FRAME_MAX && kbr_conn_is_stranger(conn))) {
-		kbr_conn_refuse_size(conn, len);
+		if (!conn->tls && len >> 16 == KBR_TLS_HANDSHAKE)
+			kbr_conn_refuse(conn, "the client uses TLS, but this listener does not");
+		else
+			kbr_conn_refuse(conn, "invalid request size %d", len);
 		return 0;
 	}
 	conn->frame_len = len;
@@ -705,8 +689,8 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 }
 
 /*
- * At most one frame. 1: something came, try again; 0: nothing more for now;
- * -EKEYEXPIRED: it is time for new keys; -errno: the socket is useless.
+ * Receive at most one frame. Return: 1 after progress; 0 if there is nothing to do now; -EKEYEXPIRED if the TLS keys
+ * are used up; another -errno if the connection must be closed.
  */
 static int kbr_conn_receive(struct kbr_conn *conn)
 {
@@ -744,7 +728,7 @@ static int kbr_conn_receive(struct kbr_conn *conn)
 
 /* ---- sending ---- */
 
-/* A Fetch counts for each topic with records, and again if other topics are between its partitions. */
+/* Record the Fetch latency once for each run of consecutive slices of the same topic. */
 static void kbr_conn_count_fetch(const struct kbr_request *req, s64 ns)
 {
 	const struct kbr_topic *last = NULL;
@@ -759,7 +743,7 @@ static void kbr_conn_count_fetch(const struct kbr_request *req, s64 ns)
 	}
 }
 
-/* The socket has taken all of the reply. The batches of a Produce are counted by its handler. */
+/* Record the latency of a request whose reply was sent. The Produce handler records its own, per batch. */
 static void kbr_conn_count_time(struct kbr_conn *conn, const struct kbr_request *req)
 {
 	struct kbr_broker *broker = conn->server->broker;
@@ -776,8 +760,8 @@ static void kbr_conn_count_time(struct kbr_conn *conn, const struct kbr_request 
 }
 
 /*
- * Replies in the order of their requests. 1: some are through, and what they
- * held is free; 0: none was ready; -EAGAIN: the socket is full; -errno: close it.
+ * Send the finished replies in request order. Return: 1 if some were sent and freed; 0 if none was ready; -EAGAIN if
+ * the socket is full; another -errno if the connection must be closed.
  */
 static int kbr_conn_send(struct kbr_conn *conn)
 {
@@ -833,7 +817,7 @@ static void kbr_conn_set_timer(struct kbr_conn *conn)
 	mod_timer(&conn->timer, jiffies + msecs_to_jiffies(left) + 1);
 }
 
-/* Goodbye: the client gets what was sent, then the end. */
+/* Begin a graceful close: drop all requests, but let the client receive the data that was already sent. */
 static void kbr_conn_linger(struct kbr_conn *conn)
 {
 	kbr_conn_stop_receiving(conn);
@@ -843,9 +827,8 @@ static void kbr_conn_linger(struct kbr_conn *conn)
 }
 
 /*
- * Has everything been encrypted and sent, and TLS' own announcement of the end? Without
- * that a client takes the end for an attack; and the socket forgets what it still has
- * to send when it is shut down.
+ * Send the TLS close_notify alert, and return whether all records have been passed to TCP. Without the alert a client
+ * suspects a truncation attack, and kTLS discards unsent records when the socket is shut down.
  */
 static bool kbr_conn_has_said_goodbye(struct kbr_conn *conn)
 {
@@ -859,7 +842,7 @@ static bool kbr_conn_has_said_goodbye(struct kbr_conn *conn)
 	return kbr_tls_has_said_goodbye(conn->sock);
 }
 
-/* Nothing more is sent once the client has been told so. */
+/* Shut down the socket's sending side; with TLS, only after the close_notify alert was sent. */
 static void kbr_conn_end_sending(struct kbr_conn *conn)
 {
 	mutex_lock(&conn->sock_lock);
@@ -873,9 +856,8 @@ static void kbr_conn_end_sending(struct kbr_conn *conn)
 }
 
 /*
- * Released in FIN-WAIT-2, a socket counts its time as a TIME-WAIT one, unless that
- * is longer than TIME-WAIT: then it would need a timer, and those of the kernel's own
- * sockets end with their release. So no longer than that, or else a reset.
+ * A socket that is released in FIN-WAIT-2 becomes a timewait socket, unless its FIN timeout exceeds TCP_TIMEWAIT_LEN.
+ * It would then need a timer, but a kernel socket loses its timers on release. So cap the timeout, or else reset.
  */
 static void kbr_conn_limit_fin_wait(struct sock *sk)
 {
@@ -886,8 +868,8 @@ static void kbr_conn_limit_fin_wait(struct sock *sk)
 }
 
 /*
- * Is nothing left that would have to be sent again? A kernel socket does that
- * no more once it was released, so that it is kept till then.
+ * May the socket be released? A kernel socket does not retransmit after its release, so it is kept until the client has
+ * acknowledged everything or the linger time is over.
  */
 static bool kbr_conn_has_lingered(struct kbr_conn *conn)
 {
@@ -897,7 +879,7 @@ static bool kbr_conn_has_lingered(struct kbr_conn *conn)
 	if (conn->sock)
 		switch (READ_ONCE(conn->sock->sk->sk_state)) {
 		case TCP_FIN_WAIT2:
-			/* What it still sends would get a reset, and it would lose answers that it has not read. */
+			/* More data from the client would cause a reset, which discards its unread responses. */
 			done = !conn->dismissed || time_after_eq(jiffies, conn->linger_until);
 			kbr_conn_limit_fin_wait(conn->sock->sk);
 			break;
@@ -913,7 +895,6 @@ static bool kbr_conn_has_lingered(struct kbr_conn *conn)
 	return done;
 }
 
-/* Close the socket, if it still is open. */
 static void kbr_conn_release_socket(struct kbr_conn *conn, bool reset)
 {
 	mutex_lock(&conn->sock_lock);
@@ -948,11 +929,10 @@ void kbr_conn_put(struct kbr_conn *conn)
 }
 
 /*
- * Close the socket, while the end of the namespace finds us and waits for that
- * -> unpublish: nobody kicks it from the table any more -> drop requests with
- * their waiters, stop the timer: nothing queues the work -> take it off the
- * queue, where one of them may have put it while it ran -> put. What may still
- * run after it: kbr_conn_reset() with a reference, which finds no socket.
+ * The order matters. Close the socket while the connection is still in the table, where namespace teardown finds it and
+ * waits. Remove it from the table, drop the requests with their waiters and stop the timer, so that nothing queues the
+ * work again. Cancel the work, which one of these may have queued meanwhile, and put the reference. Afterwards only
+ * kbr_conn_reset() may still run, with its own reference, and it finds no socket.
  */
 static void kbr_conn_tear_down(struct kbr_conn *conn, bool reset)
 {
@@ -974,14 +954,14 @@ static void kbr_conn_tear_down(struct kbr_conn *conn, bool reset)
 	atomic_dec(&conn->listener->connections);
 	kbr_listener_put(conn->listener);
 	kbr_conn_put(conn);
-	/* The stop destroys the workqueue before it lets go of the server: it waits for us. */
+	/* The server outlives this work, because kbr_server_stop() destroys the workqueue before it puts the server. */
 	if (atomic_dec_and_test(&server->conns_count))
 		wake_up_all(&server->gone);
 }
 
 /*
- * Is it over with a connection from which nothing is read because of a quota? It would not notice
- * otherwise that the client has gone.
+ * Should a throttled connection be closed? Its socket is not read, so this checks whether the client has disconnected.
+ * A connection that exceeded the connection rate quota (KBR_CONN_EARLY) is closed when its throttle time ends.
  */
 static bool kbr_conn_has_left(struct kbr_conn *conn)
 {
@@ -999,7 +979,7 @@ static bool kbr_conn_has_left(struct kbr_conn *conn)
 	return read;
 }
 
-/* Receive, go on, and send until nothing moves. 0, or -errno: close it. */
+/* Resume, receive and send until there is no progress or the budget is spent. Return: 0, or -errno to close. */
 static int kbr_conn_run(struct kbr_conn *conn)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_CONN_RUN_MS);
@@ -1013,7 +993,7 @@ static int kbr_conn_run(struct kbr_conn *conn)
 		moved = kbr_conn_resume(conn);
 		got = kbr_conn_receive(conn);
 		if (got == -EKEYEXPIRED) {
-			/* What it has asked for so far is answered. */
+			/* The requests received so far are still answered. */
 			conn->dismissed = true;
 			kbr_conn_stop_receiving(conn);
 		} else if (got < 0) {
@@ -1022,7 +1002,7 @@ static int kbr_conn_run(struct kbr_conn *conn)
 		sent = kbr_conn_send(conn);
 		if (sent < 0 && sent != -EAGAIN)
 			return sent;
-		/* What was sent makes room to receive what has been waiting in the socket. */
+		/* Sending also counts as progress: it frees memory, which may allow the next frame to be received. */
 		if (!moved && !got && sent <= 0)
 			return 0;
 		if (time_after(jiffies, until))
@@ -1038,7 +1018,7 @@ static void kbr_conn_work(struct work_struct *work)
 	struct kbr_conn *conn = container_of(work, struct kbr_conn, work);
 
 	if (READ_ONCE(conn->server->dead) || test_bit(KBR_CONN_EVICTED, &conn->flags)) {
-		/* Released with something to say it would stay for ever, without timers. */
+		/* Reset, because a kernel socket released with unsent data has no timers and is never freed. */
 		kbr_conn_tear_down(conn, true);
 		return;
 	}
@@ -1058,7 +1038,7 @@ static void kbr_conn_work(struct work_struct *work)
 	kbr_conn_set_timer(conn);
 }
 
-/* ---- life ---- */
+/* ---- creation ---- */
 
 static struct kbr_conn *kbr_conn_alloc(struct kbr_listener *listener, struct socket *sock,
 				       const struct kbr_tls_client *client)
@@ -1104,7 +1084,7 @@ unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock
 		return 0;
 	kbr_conn_charge_start(conn);
 	tcp_sock_set_nodelay(sock->sk);
-	/* A client that vanished without a word is noticed some day. */
+	/* Keepalive eventually detects a client that vanished without closing. */
 	sock_set_keepalive(sock->sk);
 	xa_lock(&server->conns);
 	id = ++server->conn_last;
@@ -1119,19 +1099,19 @@ unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock
 	atomic_inc(&listener->connections);
 	atomic_inc(&server->conns_count);
 	atomic64_inc(&listener->accepted);
-	/* From the first callback on it may run, but not tear itself down before it is in the table. */
+	/* The work may run as soon as the callbacks are set. The lock delays its teardown until the table has @conn. */
 	xa_lock(&server->conns);
 	if (kbr_conn_is_stranger(conn))
 		kbr_strangers_add_locked(conn);
 	kbr_conn_take_callbacks(conn);
 	__xa_store(&server->conns, id, conn, GFP_NOWAIT);
-	/* Bytes may have come before the callbacks were taken. */
+	/* Data may have arrived before the callbacks were set. */
 	kbr_conn_kick(conn);
 	xa_unlock(&server->conns);
 	return id;
 }
 
-/* ---- looks from outside ---- */
+/* ---- queries from outside the work ---- */
 
 bool kbr_conn_is_still(const struct kbr_conn *conn, s64 ms)
 {
@@ -1149,7 +1129,7 @@ bool kbr_conn_hoards(struct kbr_conn *conn)
 
 	if (held && age < KBR_STALL_MS)
 		return kbr_conn_is_still(conn, KBR_STALL_MS);
-	/* An older look is of another time when memory was short. */
+	/* A byte count older than 2 * KBR_STALL_MS is from an earlier memory shortage, and is ignored. */
 	slow = held && age < 2 * KBR_STALL_MS &&
 	       moved - conn->watched_bytes < held / KBR_STALL_PART;
 	conn->watched_at = jiffies;
@@ -1159,7 +1139,7 @@ bool kbr_conn_hoards(struct kbr_conn *conn)
 
 bool kbr_conn_waits_for_us(const struct kbr_conn *conn)
 {
-	/* a request is parked */
+	/* If a request is unanswered and the socket is not full, the delay is the broker's: the request is parked. */
 	return READ_ONCE(conn->in_flight) && !READ_ONCE(conn->blocked);
 }
 

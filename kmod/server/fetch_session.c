@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The cache of fetch sessions; see fetch_session.h. A request finds its session
- * under RCU, and owns it by taking its epoch away. The cache's mutex is needed
- * only to create or close a session, and to change its share of the partitions.
+ * The cache of fetch sessions; see fetch_session.h. A request finds its session under RCU, and takes ownership by
+ * setting the session's epoch to 0. The cache's mutex is needed only to create or close a session, and to change the
+ * number of partitions charged to it.
  *
  * If a consumer wants a session and no slot is free, the least recently used
  * session is evicted, provided that it has been idle for KBR_SESSION_IDLE_MS.
@@ -17,22 +17,21 @@
  */
 #include <linux/hashtable.h>
 #include <linux/jiffies.h>
-#include <linux/mutex.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
+#include "broker/replica_throttle.h"
 #include "server/fetch_session.h"
 #include "server/server.h"
 
 /**
  * struct kbr_fetch_cache - the sessions of one server
- * @lock: guards all of it
- * @sessions: consumers'
+ * @lock: protects all other fields
+ * @sessions: sessions of consumers
  * @followers: sessions of followers, one for each link
- * @ids: both by id (RCU)
- * @count: of @sessions
+ * @ids: all sessions by id (RCU)
+ * @count: length of @sessions
  * @parts: sum of kbr_fetch_session.charged
  */
 struct kbr_fetch_cache {
@@ -119,7 +118,7 @@ void kbr_fetch_parts_add(struct kbr_fetch_parts *parts, struct kbr_fetch_part *f
 	parts->count++;
 }
 
-/* All of @from, which has none then, to @to, which has none yet. */
+/* Move all partitions of @from to the empty @to, and leave @from empty. */
 static void kbr_fetch_parts_move(struct kbr_fetch_parts *to, struct kbr_fetch_parts *from)
 {
 	list_replace(&from->list, &to->list);
@@ -132,6 +131,76 @@ static void kbr_fetch_parts_move(struct kbr_fetch_parts *to, struct kbr_fetch_pa
 	to->tree = from->tree;
 	to->count = from->count;
 	kbr_fetch_parts_init(from);
+}
+
+/* ---- turns ---- */
+
+/*
+ * Partitions on which a follower lacks committed records catch up in "turns": a few partitions get records, and the
+ * others wait until the follower has synced those. So however long the backlog is, the records that producers are
+ * waiting for compete with only one turn for the connection and the follower's disk.
+ *
+ * Turns alone might be slower than a partition's producers. So a partition waits only while its lag is within an
+ * allowance (kbr_fetch_part.slack), and each turn lowers that allowance. The lag thus shrinks with every turn.
+ */
+
+/* Most lagging partitions that catch up together (a "turn"); each costs the follower a file sync */
+#define KBR_TURN_PARTITIONS	32
+/* Longest wait for a follower to sync one round of catch-up records, which it may have dropped, ms */
+#define KBR_TURN_MS		500
+
+static bool kbr_fetch_can_wait(struct kbr_fetch_part *fp)
+{
+	s64 hw, lag;
+
+	if (!fp->part || fp->noted || fp->diverges || fp->synced < 0 ||
+	    fp->offset < kbr_log_start(&fp->part->log))
+		return false;
+	hw = kbr_partition_hw(fp->part);
+	lag = hw - fp->offset;
+	fp->slack = lag <= 0 && fp->synced >= hw ? S64_MAX : min(fp->slack, 2 * lag);
+	return lag > 0 && lag <= fp->slack;
+}
+
+s64 kbr_fetch_turn_plan(struct kbr_fetch_parts *parts, s32 replica)
+{
+	s64 left_ms = parts->turn_ms + KBR_TURN_MS - kbr_clock_mono_ms();
+	struct list_head *last = &parts->due;
+	struct kbr_fetch_part *fp;
+	unsigned int count = 0;
+	/* A throttled follower briefly removes partitions from its session; their catch-up round stays in progress. */
+	bool busy = parts->paused && left_ms > 0;
+
+	list_for_each_entry(fp, &parts->due, due) {
+		if (fp->synced >= fp->turn_end || left_ms <= 0)
+			fp->turn_end = 0;
+		busy |= fp->turn_end > 0;
+		fp->turn = false;
+		if (!kbr_fetch_can_wait(fp))
+			list_del_init(&fp->behind);
+		else if (list_empty(&fp->behind))
+			list_add_tail(&fp->behind, &parts->behind);
+	}
+	if (busy)
+		return left_ms;
+	list_for_each_entry(fp, &parts->behind, behind) {
+		/* Move the partition to the front of the response, where even a batch above the size limits fits. */
+		list_move(&fp->due, last);
+		last = &fp->due;
+		fp->turn = true;
+		if (!kbr_replica_throttle_ms(fp->part, replica, true) && ++count == KBR_TURN_PARTITIONS)
+			break;
+	}
+	return S64_MAX;
+}
+
+void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp, s64 end)
+{
+	list_del_init(&fp->behind);
+	fp->slack -= end - fp->offset;
+	fp->turn_end = end;
+	parts->paused = false;
+	parts->turn_ms = kbr_clock_mono_ms();
 }
 
 /* ---- sessions ---- */
@@ -155,7 +224,7 @@ static struct kbr_fetch_cache *kbr_fetch_cache_make(struct kbr_server *server)
 	return other ?: cache;
 }
 
-/* Under RCU, or with the cache's lock. */
+/* The caller holds the RCU read lock or the cache's lock. */
 static struct kbr_fetch_session *kbr_fetch_session_find(struct kbr_fetch_cache *cache, s32 id)
 {
 	struct kbr_fetch_session *session;
@@ -179,7 +248,7 @@ static void kbr_fetch_session_put(struct kbr_fetch_session *session)
 	kref_put(&session->ref, kbr_fetch_session_free);
 }
 
-/* Let @count partitions count for a consumer's session. False: the cache has no room, or has dropped it. */
+/* Set the session's share of the cache's partition limit to @count. Return: false if over the limit or evicted. */
 static bool kbr_fetch_session_charge_locked(struct kbr_fetch_session *session, unsigned int count)
 {
 	struct kbr_fetch_cache *cache = session->cache;
@@ -204,7 +273,7 @@ static bool kbr_fetch_session_charge(struct kbr_fetch_session *session, unsigned
 	return done;
 }
 
-/* Nobody finds it any more; a request that uses it goes on. It goes to @gone. */
+/* Remove the session from the cache, and move it to the list @gone. A request that is using it continues. */
 static void kbr_fetch_session_unhash_locked(struct kbr_fetch_session *session,
 					    struct list_head *gone)
 {
@@ -214,7 +283,7 @@ static void kbr_fetch_session_unhash_locked(struct kbr_fetch_session *session,
 	session->cache->count -= session->replica < 0;
 }
 
-/* The cache's references. Without the lock: a large session takes long to free. */
+/* Put the cache's references to the sessions in @gone. Do not hold the lock: a large session takes long to free. */
 static void kbr_fetch_sessions_put(struct list_head *gone)
 {
 	struct kbr_fetch_session *session, *next;
@@ -243,18 +312,16 @@ struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_server *server, s32
 	WRITE_ONCE(session->used, jiffies);
 	return session;
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetch_session_begin);
 
 void kbr_fetch_session_end(struct kbr_fetch_session *session)
 {
-	/* Java's consumer drops a partition while it has records of it, and soon adds it again. */
+	/* Give unused partition slots back at most once a second: Java's consumer keeps re-adding partitions. */
 	if (session->parts.count < READ_ONCE(session->charged) && time_after(jiffies, session->charged_at + HZ))
 		kbr_fetch_session_charge(session, session->parts.count);
 	/* Pairs with the acquire in kbr_fetch_session_begin(): the next request sees the contents. */
 	smp_store_release(&session->epoch, session->next_epoch);
 	kbr_fetch_session_put(session);
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetch_session_end);
 
 void kbr_fetch_session_close(struct kbr_server *server, s32 id)
 {
@@ -271,9 +338,8 @@ void kbr_fetch_session_close(struct kbr_server *server, s32 id)
 	mutex_unlock(&cache->lock);
 	kbr_fetch_sessions_put(&gone);
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetch_session_close);
 
-/* Make room for a session of @count partitions, by the rules at the head of this file. */
+/* Evict the longest idle session, or else the smallest old one below @count partitions. Return: false if none. */
 static bool kbr_fetch_cache_evict_locked(struct kbr_fetch_cache *cache, unsigned int count,
 					 struct list_head *gone)
 {
@@ -308,7 +374,7 @@ static bool kbr_fetch_cache_room_locked(struct kbr_fetch_cache *cache, unsigned 
 	return true;
 }
 
-/* A link of a follower begins anew: nobody asks for the session that it had, nor for those of links that are gone. */
+/* A follower's connection ("link") opens a session: drop the link's old session, and those of removed links. */
 static void kbr_fetch_cache_drop_follower_locked(struct kbr_fetch_cache *cache, s32 replica,
 						 const struct kbr_fetch_parts *parts, struct list_head *gone)
 {
@@ -333,7 +399,7 @@ struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_server *server,
 		return NULL;
 	kref_init(&session->ref);
 	kbr_watch_init(&session->watch, replica < 0);
-	/* None is watched yet: the next request looks at all. */
+	/* No partition is watched yet, so make the next request check all of them. */
 	session->looked = kbr_clock_mono_ms() - KBR_SESSION_LOOK_MS;
 	session->replica = replica;
 	session->next_epoch = 1;
@@ -365,7 +431,6 @@ unlock:
 	kbr_fetch_sessions_put(&gone);
 	return session;
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetch_session_create);
 
 int kbr_fetch_session_add(struct kbr_fetch_session *session, struct kbr_fetch_part *fp)
 {
@@ -398,4 +463,3 @@ void kbr_fetch_sessions_forget(struct kbr_server *server)
 	kbr_fetch_sessions_put(&cache->followers);
 	kfree(cache);
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetch_sessions_forget);

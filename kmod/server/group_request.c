@@ -9,10 +9,10 @@
 #include <linux/slab.h>
 
 #include "broker/cluster.h"
-#include "groups/share_store.h"
+#include "groups/share/store.h"
 #include "server/group_request.h"
 
-/* How long groups may take to be ready, until the client is told to ask again, ms */
+/* How long a request waits for the groups to be loaded before the client is told to retry, ms */
 #define KBR_GROUP_READY_MS	5000
 
 static void kbr_group_request_park(struct kbr_request *req, struct kbr_group_request *greq)
@@ -21,7 +21,7 @@ static void kbr_group_request_park(struct kbr_request *req, struct kbr_group_req
 			 max_t(s64, ktime_ms_delta(greq->deadline, ktime_get()), 0) + 1);
 }
 
-/* May it make __consumer_offsets? Not for a client that may not use the group, whose name comes first */
+/* May the request create __consumer_offsets? Only if the client may use the group that the body names first. */
 static bool kbr_group_request_may_create(const struct kbr_request *req, const struct kbr_group_request *greq)
 {
 	struct kbr_wire_reader r = req->body;
@@ -29,14 +29,14 @@ static bool kbr_group_request_may_create(const struct kbr_request *req, const st
 
 	if (!greq->calls->create)
 		return false;
-	/* but for the transactional id */
+	/* In TxnOffsetCommit, the transactional id precedes the group's name. */
 	if (req->header.key == KBR_API_TXN_OFFSET_COMMIT)
 		kbr_get_string(&r);
 	name = kbr_get_string(&r);
 	return kbr_group_request_may(req, &name, KBR_ACL_READ);
 }
 
-/* Are groups made and loaded, or is there something to say about it? */
+/* Create __consumer_offsets if allowed. Return: true if the groups are loaded or there is an error to report. */
 static bool kbr_group_request_looks(const struct kbr_request *req, const struct kbr_group_request *greq)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
@@ -47,7 +47,7 @@ static bool kbr_group_request_looks(const struct kbr_request *req, const struct 
 	return err != -EAGAIN;
 }
 
-/* The same; else it is parked. */
+/* Return true if the groups are loaded or there is an error to report; otherwise park the request. */
 static bool kbr_group_request_ready(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	if (kbr_group_request_looks(req, greq))
@@ -55,17 +55,17 @@ static bool kbr_group_request_ready(struct kbr_request *req, struct kbr_group_re
 	kbr_waiter_drop(&req->waiter);
 	kbr_group_request_park(req, greq);
 	kbr_waiter_add_head(&req->waiter, kbr_groups_wait_head(kbr_request_broker(req)));
-	/* once more: it may have come before it was waited for */
+	/* Check again, in case the groups became ready before the waiter was added. */
 	return kbr_group_request_looks(req, greq);
 }
 
-/* What it waits for if a transaction's coordinator or another broker has a question to answer first; else NULL */
+/* Return the wait queue for a pending call to a transaction coordinator or another broker, or NULL. */
 static wait_queue_head_t *kbr_group_request_head(const struct kbr_group_request *greq)
 {
 	return greq->txn && greq->txn->asking ? greq->txn->progress.head : greq->head;
 }
 
-/* It waits for its group, or for that coordinator. False: answered meanwhile. */
+/* Park the request on its group, or on the pending call. Return: false if it was answered meanwhile. */
 static bool kbr_group_request_wait(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_group_wait before;
@@ -82,7 +82,7 @@ static bool kbr_group_request_wait(struct kbr_request *req, struct kbr_group_req
 			kbr_group_wait_add(&greq->wait, &req->waiter);
 		if (greq->calls->again(req, greq))
 			return false;
-		/* what it waits for may have changed with the look */
+		/* The again() callback may have changed what the request waits for. */
 	} while (before.group != greq->wait.group || before.part != greq->wait.part ||
 		 before.last != greq->wait.last || head != kbr_group_request_head(greq));
 	return true;
@@ -122,7 +122,7 @@ enum kbr_request_state kbr_group_request_start(struct kbr_request *req)
 	return kbr_group_request_run(req, false);
 }
 
-/* A client that is gone while its JoinGroup waits is no member any more. */
+/* If a JoinGroup is still waiting, its client has left: a new member is forgotten, and an old one must rejoin. */
 void kbr_group_request_drop(struct kbr_request *req)
 {
 	struct kbr_group_request *greq = req->priv;
@@ -147,7 +147,7 @@ void kbr_group_request_drop(struct kbr_request *req)
 	req->priv = NULL;
 }
 
-/* Kafka keeps offsets of a group without a name, which nobody can join. */
+/* Does this API reject an empty group id? As in Kafka, such a group can have offsets but no members. */
 static bool kbr_group_request_needs_name(const struct kbr_request *req)
 {
 	switch (req->header.key) {
@@ -163,7 +163,7 @@ static bool kbr_group_request_needs_name(const struct kbr_request *req)
 	}
 }
 
-/* What a request does with the groups that it names */
+/* Return the ACL operation that the request needs on the groups that it names. */
 static enum kbr_acl_operation kbr_group_request_operation(const struct kbr_request *req)
 {
 	switch (req->header.key) {
@@ -177,7 +177,7 @@ static enum kbr_acl_operation kbr_group_request_operation(const struct kbr_reque
 		return KBR_ACL_DELETE;
 	case KBR_API_OFFSET_DELETE:
 	case KBR_API_DELETE_SHARE_GROUP_OFFSETS:
-		/* without ACLs, whoever may read the topic */
+		/* Without ACLs, any client that may read the topic may delete its offsets. */
 		return kbr_access_uses_acls(kbr_request_broker(req)) ? KBR_ACL_DELETE : KBR_ACL_READ;
 	default:
 		return KBR_ACL_READ;
@@ -200,7 +200,9 @@ struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct k
 		return NULL;
 	}
 	if (kbr_api_is_of_share_groups(req->header.key) && !kbr_share_groups_enabled(kbr_request_broker(req))) {
-		/* Clients give up at the first code, and a broker that has just started knows no level yet. */
+		/*
+		 * UNSUPPORTED_VERSION is fatal to clients, so have them retry until the cluster's features are known.
+		 */
 		*code = kbr_cluster_level(kbr_request_broker(req)) ? KBR_KAFKA_UNSUPPORTED_VERSION :
 								     KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		return NULL;

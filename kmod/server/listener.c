@@ -17,16 +17,16 @@
 #include "kbr_socket.h"
 #include "server/server.h"
 
-/* Connections beyond max.connections for each broker of the cluster */
+/* Connections allowed beyond max.connections for each broker of the cluster */
 #define KBR_PEER_CONNECTIONS	16
-/* Connections that wait to be accepted; the kernel's own limit applies too */
+/* Backlog of the listening socket; net.core.somaxconn applies too */
 #define KBR_LISTENER_BACKLOG	1024
-/* Connections accepted before others have their turn */
+/* Connections accepted in one run, before the work requeues itself */
 #define KBR_ACCEPT_BUDGET	64
-/* When no memory was left to accept one, it is tried again so soon, ms */
+/* Delay before accept is retried after it ran out of memory, ms */
 #define KBR_ACCEPT_RETRY_MS	100
 
-/* ---- whom clients act as ---- */
+/* ---- client credentials ---- */
 
 static kuid_t kbr_listener_uid(const struct kbr_listener *listener)
 {
@@ -61,7 +61,7 @@ const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 	spin_unlock(&listener->cred_lock);
 	if (cred)
 		return cred;
-	/* The first connection, or the broker's owner has changed. */
+	/* No credentials are cached yet, or the broker's owner has changed. */
 	cred = kbr_unix_cred_alloc(kbr_listener_uid(listener), kbr_listener_gid(listener), NULL, 0);
 	if (!cred)
 		return NULL;
@@ -71,6 +71,82 @@ const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 	spin_unlock(&listener->cred_lock);
 	put_cred(old);
 	return cred;
+}
+
+/* ---- strangers ---- */
+
+/*
+ * A "stranger" is a connection that has not authenticated yet. Anyone can open such connections, so they must not lock
+ * others out: if there is no room for a new connection, a stranger is evicted. The victim is the oldest stranger of the
+ * address that has the most, so a host that keeps connecting only displaces itself.
+ */
+
+void kbr_strangers_add_locked(struct kbr_conn *conn)
+{
+	struct kbr_strangers *strangers = &conn->server->strangers;
+
+	lockdep_assert_held(&conn->server->conns.xa_lock);
+	set_bit(KBR_CONN_STRANGER, &conn->flags);
+	list_add_tail(&conn->stranger, &strangers->list);
+	strangers->of_holder[conn->holder]++;
+	strangers->count++;
+}
+
+static void kbr_strangers_del_locked(struct kbr_conn *conn)
+{
+	struct kbr_strangers *strangers = &conn->server->strangers;
+
+	lockdep_assert_held(&conn->server->conns.xa_lock);
+	if (!test_and_clear_bit(KBR_CONN_STRANGER, &conn->flags))
+		return;
+	list_del(&conn->stranger);
+	strangers->of_holder[conn->holder]--;
+	strangers->count--;
+}
+
+void kbr_strangers_del(struct kbr_conn *conn)
+{
+	xa_lock(&conn->server->conns);
+	kbr_strangers_del_locked(conn);
+	xa_unlock(&conn->server->conns);
+}
+
+static struct kbr_conn *kbr_strangers_choose(struct kbr_strangers *strangers)
+{
+	struct kbr_conn *conn;
+	unsigned int i, most = 0;
+
+	for (i = 0; i < KBR_HOLDERS; i++)
+		most = max(most, strangers->of_holder[i]);
+	list_for_each_entry(conn, &strangers->list, stranger)
+		if (strangers->of_holder[conn->holder] == most)
+			return conn;
+	return NULL;
+}
+
+/* Evict an unauthenticated connection at @max connections or KBR_STRANGERS_MAX. Return: true if one was evicted. */
+static bool kbr_strangers_make_room(struct kbr_server *server, u32 max)
+{
+	struct kbr_strangers *strangers = &server->strangers;
+	struct kbr_conn *conn = NULL;
+	u32 count;
+
+	xa_lock(&server->conns);
+	count = atomic_read(&server->conns_count);
+	/*
+	 * If authenticated connections alone reach @max, evict nothing: the unauthenticated ones then occupy the extra
+	 * slots that are reserved for other brokers.
+	 */
+	if ((count >= max || strangers->count >= KBR_STRANGERS_MAX) && count - strangers->count < max)
+		conn = kbr_strangers_choose(strangers);
+	if (conn) {
+		kbr_strangers_del_locked(conn);
+		atomic64_inc(&conn->listener->refused);
+		set_bit(KBR_CONN_EVICTED, &conn->flags);
+		kbr_conn_kick(conn);
+	}
+	xa_unlock(&server->conns);
+	return conn;
 }
 
 /* ---- accept ---- */
@@ -92,12 +168,12 @@ bool kbr_listener_is_at(const struct kbr_listener *listener, const struct sockad
 	const struct sockaddr_storage *own = &listener->params.address;
 	struct sockaddr_storage any = { .ss_family = address->ss_family };
 
-	/* The port is in the same place in both kinds of addresses. */
+	/* The port has the same offset in sockaddr_in and sockaddr_in6. */
 	return ((const struct sockaddr_in *)own)->sin_port == ((const struct sockaddr_in *)address)->sin_port &&
 	       (kbr_listener_same_host(own, address) || kbr_listener_same_host(own, &any));
 }
 
-/* Connections of the host at @sock's other end. */
+/* Count the connections that come from the same host as @sock. */
 static unsigned int kbr_listener_count_host(struct kbr_server *server, struct socket *sock)
 {
 	struct sockaddr_storage peer;
@@ -114,7 +190,7 @@ static unsigned int kbr_listener_count_host(struct kbr_server *server, struct so
 	return count;
 }
 
-/* Beyond max.connections: the other brokers must be able to connect, whatever the clients do. */
+/* May @sock exceed max.connections? The hosts of other brokers have a reserve, so clients cannot lock them out. */
 static bool kbr_listener_has_reserve(struct kbr_listener *listener, struct socket *sock, u32 beyond)
 {
 	struct kbr_broker *broker = listener->server->broker;
@@ -137,7 +213,7 @@ bool kbr_listener_make_room(struct kbr_listener *listener, struct socket *sock)
 	u32 per_host = READ_ONCE(config->connections_per_ip_max);
 	u32 count = atomic_read(&server->conns_count), max = READ_ONCE(config->connections_max);
 
-	/* Counting costs a walk: only for those who asked for it. */
+	/* Counting walks all connections, so do it only if max.connections.per.ip is set. */
 	if (per_host < INT_MAX && kbr_listener_count_host(server, sock) >= per_host)
 		return false;
 	return kbr_strangers_make_room(server, max) || count < max ||
@@ -151,7 +227,7 @@ static void kbr_listener_accept(struct work_struct *work)
 	unsigned int budget = KBR_ACCEPT_BUDGET;
 	struct socket *sock;
 
-	/* kbr_server_ops.open comes when it runs. */
+	/* kbr_server_ops.open queues this work again once the broker runs. */
 	if (kbr_broker_state(listener->server->broker) == KBR_BROKER_STARTING)
 		return;
 	for (;;) {
@@ -159,7 +235,7 @@ static void kbr_listener_accept(struct work_struct *work)
 			queue_delayed_work(listener->server->wq, &listener->accept, 0);
 			break;
 		}
-		/* An error of one connection is no reason to forget the others. */
+		/* If one connection fails, go on to accept the others. */
 		switch (kernel_accept(listener->sock, &sock, O_NONBLOCK)) {
 		case 0:
 			break;
@@ -169,7 +245,7 @@ static void kbr_listener_accept(struct work_struct *work)
 		case -ENOMEM:
 		case -ENOBUFS:
 		case -ENFILE:
-			/* It waits there, and nobody tells of it again. */
+			/* The connection stays in the backlog and causes no new callback, so retry by timer. */
 			queue_delayed_work(listener->server->wq, &listener->accept,
 					   msecs_to_jiffies(KBR_ACCEPT_RETRY_MS));
 			return;
@@ -189,7 +265,7 @@ static void kbr_listener_accept(struct work_struct *work)
 	}
 }
 
-/* Softirq. A connection that is not yet accepted has inherited this callback. */
+/* Runs in softirq context, also for sockets that inherited this callback and are not accepted yet. */
 static void kbr_listener_data_ready(struct sock *sk)
 {
 	struct kbr_listener *listener;
@@ -203,7 +279,7 @@ static void kbr_listener_data_ready(struct sock *sk)
 	read_unlock_bh(&sk->sk_callback_lock);
 }
 
-/* ---- life ---- */
+/* ---- lifetime ---- */
 
 static void kbr_listener_release(struct kref *ref)
 {
@@ -217,12 +293,6 @@ static void kbr_listener_release(struct kref *ref)
 void kbr_listener_put(struct kbr_listener *listener)
 {
 	kref_put(&listener->ref, kbr_listener_release);
-}
-
-static size_t kbr_listener_address_len(const struct sockaddr_storage *address)
-{
-	return address->ss_family == AF_INET ? sizeof(struct sockaddr_in) :
-					       sizeof(struct sockaddr_in6);
 }
 
 static int kbr_listener_refuse(const struct kbr_listener_params *params, int err,
@@ -242,7 +312,7 @@ static int kbr_listener_refuse(const struct kbr_listener_params *params, int err
 	}
 }
 
-/* Takes the socket's callback; the port that was got goes to @listener->params. */
+/* Create the socket, bind and listen. The port that was actually bound is stored in @listener->params. */
 static int kbr_listener_listen(struct kbr_listener *listener, struct net *net)
 {
 	struct sockaddr *address = (struct sockaddr *)&listener->params.address;
@@ -253,11 +323,12 @@ static int kbr_listener_listen(struct kbr_listener *listener, struct net *net)
 	if (err)
 		return err;
 	sock_set_reuseaddr(sock->sk);
-	/* An address of each kind is a listener of its own. */
+	/* IPv4 and IPv6 have separate listeners. */
 	if (family == AF_INET6)
 		ip6_sock_set_v6only(sock->sk);
 	err = kernel_bind(sock, (struct sockaddr_unsized *)address,
-			  kbr_listener_address_len(&listener->params.address));
+			  listener->params.address.ss_family == AF_INET ?
+			  sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
 	if (err)
 		goto release;
 	write_lock_bh(&sock->sk->sk_callback_lock);
@@ -289,7 +360,7 @@ struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 	int err;
 
 	lockdep_assert_held(&server->lock);
-	/* Set until kbr_server_ops.abort has taken the lock and said that we are dead. */
+	/* The namespace pointer stays set until kbr_server_ops.abort has marked the server dead under the lock. */
 	if (!net)
 		return ERR_PTR(-ENODEV);
 	listener = kzalloc(sizeof(*listener), GFP_KERNEL);
@@ -304,7 +375,7 @@ struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 	listener->exposed = kbr_listener_is_exposed(params);
 	kbr_listener_params_hold(params);
 	listener->report.state = KBROKER_LISTENER_STATE_WAITING;
-	/* With TLS the daemon listens, as soon as it hears of this. */
+	/* The TLS daemon opens the socket of a TLS listener when it receives the event about the listener. */
 	err = params->tls ? 0 : kbr_listener_listen(listener, net);
 	if (err) {
 		kbr_listener_put(listener);
@@ -330,7 +401,7 @@ void kbr_listener_close(struct kbr_listener *listener)
 	sock->sk->sk_user_data = NULL;
 	sock->sk->sk_data_ready = listener->data_ready;
 	write_unlock_bh(&sock->sk->sk_callback_lock);
-	/* It may have queued itself; after this nothing does. */
+	/* The accept work may have requeued itself. With the callback restored, nothing else queues it. */
 	cancel_delayed_work_sync(&listener->accept);
 	sock_release(sock);
 	listener->sock = NULL;

@@ -1,23 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Quotas of the clients of connections (auth/quota.h).
+ * Enforces client quotas (auth/quota.h) on connections.
  *
- * Who has used too much is answered at once, and told for how long to wait. For so long nothing is
- * read from the connection. Others are not slowed down. Nobody pays before he has authenticated,
- * and brokers of the cluster never do.
+ * A client that exceeds its quota gets its response at once, with a throttle time. The connection is then "muted":
+ * nothing is read from it for that time. Other clients are not slowed down. Unauthenticated clients and the cluster's
+ * brokers are not charged for requests.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "base/host.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "server/server.h"
 
-/* Longest wait for having taken too much time, or come too early, as in Kafka, ms */
+/* Longest throttle time for the request time and connection rate quotas, as in Kafka, ms */
 #define KBR_QUOTA_WAIT_MS	1000u
-/* How often one that waits looks whether the quotas are still the same, ms */
+/* How often a throttled connection checks whether the quotas have changed, ms */
 #define KBR_QUOTA_LOOK_MS	1000
 
 /* ---- waiting ---- */
@@ -34,11 +33,10 @@ static void kbr_conn_mute(struct kbr_conn *conn, u32 ms)
 
 bool kbr_conn_is_muted(const struct kbr_conn *conn)
 {
-	/* With other quotas, what it was told does not count any more. */
+	/* A change of the quotas cancels the throttle. */
 	return conn->muted_until && ktime_before(ktime_get(), conn->muted_until) &&
 	       conn->muted_by == READ_ONCE(conn->server->broker->quotas->generation);
 }
-KBR_EXPORT_IF_KUNIT(kbr_conn_is_muted);
 
 ktime_t kbr_conn_look_muted(struct kbr_conn *conn)
 {
@@ -46,14 +44,14 @@ ktime_t kbr_conn_look_muted(struct kbr_conn *conn)
 
 	if (kbr_conn_is_muted(conn))
 		return min(conn->muted_until, ktime_add_ms(now, KBR_QUOTA_LOOK_MS));
-	/* It may have ended since its work has looked: that looks once more. */
+	/* The throttle may have ended after the work last checked it, so run the work once more. */
 	conn->muted_until = 0;
 	return now;
 }
 
 /* ---- new connections ---- */
 
-/* Brokers reach each other through the same listeners. */
+/* Is @host the address of a broker? Brokers use the same listeners as clients, but have no connection rate quota. */
 static bool kbr_quota_is_broker(struct kbr_conn *conn, const char *host)
 {
 	struct kbr_peer peer = { .id = -1 };
@@ -88,14 +86,14 @@ void kbr_conn_charge_start(struct kbr_conn *conn)
 	kfree(who);
 	if (!ms)
 		return;
-	/* Closed at once, it would come again at once. */
+	/* Delay the close, or the client would reconnect immediately. */
 	set_bit(KBR_CONN_EARLY, &conn->flags);
 	kbr_conn_mute(conn, min(ms, KBR_QUOTA_WAIT_MS));
 }
 
 /* ---- requests ---- */
 
-/* Does its client pay for @req? */
+/* Does @req count against the client's quotas? */
 static bool kbr_request_is_charged(const struct kbr_request *req)
 {
 	const struct kbr_conn *conn = req->conn;
@@ -128,7 +126,6 @@ void kbr_request_find_quotas(struct kbr_request *req)
 	kbr_quota_look_up(broker, who, &conn->quotas);
 	kfree(who);
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_find_quotas);
 
 s64 kbr_request_fetch_max(struct kbr_request *req)
 {
@@ -136,7 +133,11 @@ s64 kbr_request_fetch_max(struct kbr_request *req)
 
 	if (!quotas->account[KBR_QUOTA_FETCH] || !kbr_request_is_charged(req))
 		return S64_MAX;
-	/* Later ones have waited for their turn, and would starve if another connection were always quicker. */
+	/*
+	 * If the client is already over its fetch quota, only a connection's first Fetch gets no records. Later Fetches
+	 * have waited out their throttle time, and would starve if another connection of the client always used up the
+	 * quota first.
+	 */
 	if (!quotas->fetched) {
 		quotas->fetched = true;
 		if (kbr_quota_charge(quotas, KBR_QUOTA_FETCH, 0))
@@ -161,8 +162,8 @@ static bool kbr_request_knows_throttling(const struct kbr_request *req)
 }
 
 /*
- * Return: milliseconds until the client has paid for its partitions. Metadata does not make its connection
- * wait, since the same one carries the records of other topics.
+ * Charge @partitions to the mutation quota, and return the throttle time in ms. Auto-creation by Metadata does not mute
+ * the connection, because the same connection carries the records of other topics.
  */
 static u32 kbr_request_pay_mutation(struct kbr_request *req, u32 partitions)
 {
@@ -177,8 +178,9 @@ static u32 kbr_request_pay_mutation(struct kbr_request *req, u32 partitions)
 }
 
 /*
- * An old client does not try again, so its request is carried out whole or not at all. On one connection it
- * has waited until it owes nothing; only with another one can it come too early.
+ * Old API versions do not retry after THROTTLING_QUOTA_EXCEEDED, so such a request is checked only before its first
+ * change, and runs completely or not at all. Its connection is then not read until the client is within the quota
+ * again, so only a request on another connection can be refused.
  */
 s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
 {
@@ -199,7 +201,7 @@ void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions)
 	kbr_request_pay_mutation(req, partitions);
 }
 
-/* At once: while a Produce waits, the next request may bring another client id, or the connection may end. */
+/* Charge before the handler runs: while a Produce waits, the client id may change or the connection may close. */
 void kbr_request_charge_frame(struct kbr_request *req)
 {
 	struct kbr_conn *conn = req->conn;
@@ -229,4 +231,3 @@ void kbr_request_charge(struct kbr_request *req, bool answered)
 	left = ktime_ms_delta(conn->muted_until, ktime_get()) + 1;
 	kbr_response_set_throttle(&req->reply, &req->header, clamp_t(s64, left, 1, S32_MAX));
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_charge);

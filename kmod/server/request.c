@@ -1,23 +1,81 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * Shared by the handlers of requests: what they ask of the connection, looking up
- * topics, and sending batches from the page cache.
- */
+/* Helpers for request handlers: cached permission checks, topic lookup, reply slices and connection properties. */
 #include <linux/cred.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "base/host.h"
-#include "base/kunit.h"
 #include "broker/topic.h"
 #include "broker/cluster.h"
+#include "kbr_unaligned.h"
 #include "server/server.h"
 
-/* Slices that there is room for at first */
+/* Initial capacity of a request's slice array */
 #define KBR_REQUEST_SLICES	4
 
-/* May the client do @what with @topic? The reference is the caller's, or dropped. */
+/* ---- permits ---- */
+
+/*
+ * A connection caches the topic permissions that its client was granted (auth/access.h), so that most requests need no
+ * access decision. tests/bench/access measures the remaining cost.
+ *
+ * A decision depends on the client's principal, which is fixed before the client may name a topic, on its credentials,
+ * and on everything that kbr_acls.generation covers: the ACLs, the broker's configs, and the owners, groups, modes and
+ * names of topics. Denials are not cached, so each one reaches the audit trail.
+ */
+
+void kbr_conn_drop_permits(struct kbr_conn *conn)
+{
+	put_cred(conn->permits.cred);
+	memset(&conn->permits, 0, sizeof(conn->permits));
+}
+
+static u64 kbr_permit_key(const struct kbr_topic *topic)
+{
+	return get_unaligned((const u64 *)topic->id);
+}
+
+static noinline int kbr_request_decide_topic(const struct kbr_request *req, const struct kbr_topic *topic,
+					     unsigned int what)
+{
+	/* Pairs with the release in kbr_acls_outdate(): the decision below is at least as new as this generation. */
+	u32 generation = smp_load_acquire(&topic->broker->acls->generation);
+	const struct kbr_client client = kbr_request_client(req);
+	int err = kbr_client_use_topic(&client, topic, what);
+	struct kbr_permits *permits = &req->conn->permits;
+	u64 key = kbr_permit_key(topic);
+	unsigned int slot = key % KBR_PERMITS;
+
+	if (err)
+		return err;
+	if (permits->cred != req->conn->cred || permits->generation != generation) {
+		kbr_conn_drop_permits(req->conn);
+		permits->cred = get_cred(req->conn->cred);
+		permits->generation = generation;
+	}
+	if (permits->topic[slot] != key)
+		permits->may[slot] = 0;
+	permits->topic[slot] = key;
+	permits->may[slot] |= what;
+	return 0;
+}
+
+int kbr_request_use_topic(const struct kbr_request *req, const struct kbr_topic *topic, unsigned int what)
+{
+	const struct kbr_permits *permits = &req->conn->permits;
+	u64 key = kbr_permit_key(topic);
+	unsigned int slot = key % KBR_PERMITS;
+
+	if (likely(permits->topic[slot] == key && (permits->may[slot] & what) && permits->cred == req->conn->cred &&
+		   permits->generation == READ_ONCE(topic->broker->acls->generation)))
+		return 0;
+	return kbr_request_decide_topic(req, topic, what);
+}
+
+/* ---- topics and slices ---- */
+
+/* Return @topic if the client has the permission @what. Otherwise put the caller's reference and return NULL. */
 static struct kbr_topic *kbr_request_check_topic(struct kbr_request *req, struct kbr_topic *topic,
 						 unsigned int what, int *err)
 {
@@ -118,7 +176,6 @@ int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,
 	req->slices_bytes += slice->len;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_add_slice);
 
 void kbr_request_drop_slices(struct kbr_request *req)
 {
@@ -135,11 +192,10 @@ void kbr_request_drop_slices(struct kbr_request *req)
 	req->slices_room = 0;
 	req->slices_bytes = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_drop_slices);
 
 /* ---- the connection ---- */
 
-/* Has its client left? One that closed only its half may wait for the response, but not for long. */
+/* Can a read-only request be abandoned? A client that has only half-closed still gets KBR_STALL_MS for the response. */
 static bool kbr_request_is_deserted(const struct kbr_request *req, unsigned long flags)
 {
 	if (!req->handler || !req->handler->looks)
@@ -159,7 +215,6 @@ bool kbr_request_is_futile(const struct kbr_request *req)
 	       (unlikely(flags & (BIT(KBR_CONN_GONE) | BIT(KBR_CONN_FINISHED))) &&
 		kbr_request_is_deserted(req, flags));
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_is_futile);
 
 struct kbr_broker *kbr_request_broker(const struct kbr_request *req)
 {
@@ -177,7 +232,7 @@ s32 kbr_request_peer(const struct kbr_request *req, s64 *epoch)
 	return req->conn->peer_id;
 }
 
-/* Do producers or consumers need it? An API that is not named here counts as one for administrators. */
+/* Do producers or consumers need the API @key? Every API that is not listed here counts as an admin API. */
 static bool kbr_api_is_for_data(s16 key)
 {
 	switch (key) {
@@ -218,19 +273,14 @@ bool kbr_request_may_use_api(const struct kbr_request *req, s16 key)
 	return !conn->listener->params.data_only || conn->peer_id >= 0 || kbr_api_is_for_data(key);
 }
 
-void kbr_request_close_after(struct kbr_request *req, const char *why)
-{
-	req->refused = why;
-}
-
-/* @host and @port; where they are not set, those of @at */
+/* Fill in @address from @host and @port. An empty host or a zero port is taken from @at. */
 static void kbr_address_set(struct kbr_address *address, const char *host, u16 port, const struct sockaddr_storage *at)
 {
 	if (host[0])
 		strscpy(address->host, host, sizeof(address->host));
 	else
 		snprintf(address->host, sizeof(address->host), "%pISc", at);
-	/* The port is in the same place in both kinds of addresses. */
+	/* The port has the same offset in sockaddr_in and sockaddr_in6. */
 	address->port = port ?: ntohs(((const struct sockaddr_in *)at)->sin_port);
 }
 
@@ -241,7 +291,7 @@ void kbr_request_address(const struct kbr_request *req, struct kbr_address *addr
 	kbr_address_set(address, params->advertised_host, params->advertised_port, &req->conn->local);
 }
 
-/* Has the client connected to the listener at which the cluster knows the broker? */
+/* Did the client connect to the listener at this broker's address in the cluster? */
 static noinline bool kbr_request_is_at_member(const struct kbr_request *req)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
@@ -258,7 +308,7 @@ void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer
 	address->port = kbr_cluster_route(kbr_request_broker(req), peer->id, req->conn->listener->id, address->host);
 	if (address->port)
 		return;
-	/* Without a route, a further listener with TLS is taken to have the same port everywhere. */
+	/* Without a matching listener on @peer, assume that an additional TLS listener has the same port there. */
 	if (req->conn->tls && !kbr_request_is_at_member(req)) {
 		kbr_request_address(req, address);
 		port = address->port;

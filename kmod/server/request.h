@@ -26,10 +26,10 @@ struct kbr_request;
 
 /**
  * struct kbr_reply_slice - batches that are sent from the page cache
- * @at: they go before this byte of the reply's buffer
- * @topic: its log stays, because adjacent slices of one topic hold one reference together
- * @slice: mapped until they are sent
- * @ahead: bytes behind them that are read from the disk then, for the next request
+ * @at: the batches are sent before this byte of the reply's buffer
+ * @topic: keeps the log alive; adjacent slices of the same topic share one reference
+ * @slice: the batches, mapped until they are sent
+ * @ahead: bytes after the slice to read ahead for the next request, once the slice is sent
  */
 struct kbr_reply_slice {
 	size_t at;
@@ -42,19 +42,17 @@ enum kbr_request_state {
 	KBR_REQUEST_DONE,	/* the reply is complete */
 	KBR_REQUEST_NO_REPLY,	/* done, and the client expects no answer (acks=0) */
 	KBR_REQUEST_PARKED,	/* wait for @waiter or @deadline, then @resume */
-	KBR_REQUEST_CLOSE,	/* send what is before it, then close the connection */
+	KBR_REQUEST_CLOSE,	/* send the earlier replies, then close the connection */
 };
 
 /**
- * struct kbr_handler - one API's code
- * @start: first call, with @req->body at the first field of a checked body
- * @resume: later calls, after PARKED; @expired: the deadline has passed, it
- *	must not park again
- * @drop: free @req->priv and put references, whatever state it is in; called
- *	once, also after DONE; may be NULL
- * @lasting: what it does lasts: it is done though the client has gone meanwhile
- * @group: of an API that goes through kbr_group_request_start(), or NULL
- * @looks: it changes nothing: who has gone need not be answered
+ * struct kbr_handler - the callbacks of one Kafka API
+ * @start: first call, with @req->body at the first field of a validated body
+ * @resume: continues a parked request; if @expired, the deadline has passed and the request must not park again
+ * @drop: frees @req->priv and puts references, in any state; called once, also after DONE; may be NULL
+ * @lasting: a parked request keeps waiting even if the client disconnects or memory is short
+ * @group: callbacks for kbr_group_request_start(), or NULL
+ * @looks: the API changes nothing, so a request may be abandoned when its client has disconnected
  */
 struct kbr_handler {
 	enum kbr_request_state (*start)(struct kbr_request *req);
@@ -69,42 +67,37 @@ struct kbr_handler {
  * struct kbr_request - one request
  * @node: in kbr_conn.requests, oldest first
  * @conn: its connection
- * @header: decoded
- * @handler: its API's
- * @state: what the handler said last
+ * @header: the decoded request header
+ * @handler: the handler of the request's API
+ * @state: the handler's last return value
  * @frame: the bytes after the size, contiguous kernel memory that the handler
  *	may change (batches are stamped in place); freed with the request, or
  *	earlier by kbr_request_drop_frame()
- * @frame_len: its length
- * @frame_room: its size for kbr_buffer_cache_free()
- * @body: where the handler reads
- * @reply: what is sent: kbr_response_begin() was called on it
- * @settled: while parked: what the request changes has happened, in order, and
- *	only its answer waits: the next request may begin (a Produce that was
- *	appended). A request that is parked without it holds back all later ones
- * @ordered: with @settled: later ones begin only when it is answered, since they
- *	may ask for what it changes (an OffsetCommit)
- * @in_line: while parked and not @settled: it only waits for its turn among other requests, which
- *	a stop of the broker does not cut short
- * @charged: what its connection's account says that it holds (conn.c)
- * @pinned: bytes of memory beside @frame and @reply that it holds (@priv, what
- *	hangs on it), for the accounts of its connection; kept by the handler
- * @slices: batches between the parts of @reply, by rising @at
+ * @frame_len: length of @frame
+ * @frame_room: allocated size of @frame, for kbr_buffer_cache_free()
+ * @body: the handler's reader of @frame
+ * @reply: the response; kbr_response_begin() was already called on it
+ * @settled: a parked request has made its changes and only its response waits (an appended Produce), so the next
+ *	request may start. A parked request that is not settled holds back all later ones
+ * @ordered: with @settled: later requests still wait for the response, since they may read the change (OffsetCommit)
+ * @in_line: a parked Produce only waits behind other writers of a partition; a broker stop does not end this wait
+ * @charged: bytes currently charged to the connection for this request (conn.c)
+ * @pinned: bytes of memory in @priv and its allocations; the handler sets this, and the connection is charged for it
+ * @slices: batches between the parts of @reply, in ascending @at order
  * @slices_count: entries of @slices in use
- * @slices_room: entries of @slices
- * @slices_bytes: their bytes
- * @waiter: what a parked request waits for; its entries are the handler's
+ * @slices_room: entries allocated for @slices
+ * @slices_bytes: total length of @slices
+ * @waiter: wakes a parked request; the handler owns its entries
  * @deadline: when a parked request must end (ktime_get())
- * @received: when its last byte came (ktime_get())
- * @began: from when on its time is counted: @received, or when the records came that a Fetch
- *	waited for; 0: it is not counted
- * @worked: for how long its handler has run since that was charged, if there are quotas, ns
- * @last: nothing more is read from the connection, though the client has done nothing wrong
- * @refused: why the connection ends with this answer, NULL: it does not
- * @quiet: the handler looks what the client may see or do: refusals are not reported
- * @secret: @frame may have a password, and is wiped
- * @mutated: it has begun to create or delete partitions (quota.c)
- * @priv: the handler's
+ * @received: when the last byte of the frame arrived (ktime_get())
+ * @began: start of the latency measurement: @received, or the end of a Fetch's wait for records; 0 if not measured
+ * @worked: handler run time not yet charged to the request quota, ns; only measured if there are quotas
+ * @last: read no more requests from the connection, although the client did nothing wrong
+ * @refused: reason to close the connection after this response, or NULL; logged, and counted as malformed
+ * @quiet: the handler only probes the client's permissions, so denials are not audited
+ * @secret: @frame may contain a password, and is wiped when freed
+ * @mutated: the request has begun to create or delete partitions (quota.c)
+ * @priv: the handler's private state
  */
 struct kbr_request {
 	struct list_head node;
@@ -139,16 +132,16 @@ struct kbr_request {
 	void *priv;
 };
 
-/* What handlers may ask of their connection (conn.c). */
+/* Information about the connection, for handlers */
 /** kbr_request_broker() - the broker; lives as long as the connection */
 struct kbr_broker *kbr_request_broker(const struct kbr_request *req);
-/** kbr_request_cred() - whom the client acts as, for kbr_access_check() */
+/** kbr_request_cred() - the credentials that the client acts with, for kbr_access_check() */
 const struct cred *kbr_request_cred(const struct kbr_request *req);
-/** kbr_request_holder() - for whom memory counts that outlives the request (base/client_memory.h) */
+/** kbr_request_holder() - the client account to charge for memory that outlives the request (base/client_memory.h) */
 u16 kbr_request_holder(const struct kbr_request *req);
-/** kbr_request_client() - who asks, for the functions of auth/access.h */
+/** kbr_request_client() - describe the client for the permission checks of auth/access.h */
 struct kbr_client kbr_request_client(const struct kbr_request *req);
-/** kbr_request_quiet_client() - likewise, to look what it may do without having asked for it */
+/** kbr_request_quiet_client() - like kbr_request_client(), but denials are not audited */
 static inline struct kbr_client kbr_request_quiet_client(const struct kbr_request *req)
 {
 	struct kbr_client client = kbr_request_client(req);
@@ -157,7 +150,7 @@ static inline struct kbr_client kbr_request_quiet_client(const struct kbr_reques
 	return client;
 }
 
-/** kbr_request_may_admin() - kbr_client_may_admin() */
+/** kbr_request_may_admin() - may the client perform @operation on the cluster? See kbr_client_may_admin() */
 static inline bool kbr_request_may_admin(const struct kbr_request *req,
 					 enum kbr_acl_operation operation)
 {
@@ -166,29 +159,27 @@ static inline bool kbr_request_may_admin(const struct kbr_request *req,
 	return kbr_client_may_admin(&client, operation);
 }
 
-/** kbr_request_use_topic() - kbr_client_use_topic() for one bit of @what, from memory if it can be (permit.c) */
+/** kbr_request_use_topic() - kbr_client_use_topic() for a single KBR_MAY_* bit, through the connection's cache */
 int kbr_request_use_topic(const struct kbr_request *req, const struct kbr_topic *topic, unsigned int what);
 
-/** struct kbr_address - where clients reach a broker */
 struct kbr_address {
 	char host[256];
 	u16 port;
 };
 
 /**
- * kbr_request_is_futile() - does nobody want the answer any more?
+ * kbr_request_is_futile() - has the response become useless, because it failed or the connection is closing?
  *
- * For loops over what a client lists: it gives way to others, too. Once it is
- * true no answer is sent, whatever the handler says.
+ * Loops over a client's lists call this, since it also calls cond_resched(). Once it returns true, no response is sent,
+ * whatever the handler returns.
  */
 bool kbr_request_is_futile(const struct kbr_request *req);
 /**
- * kbr_request_for_each() - the loop over an array of a request; it ends early if the request is futile
+ * kbr_request_for_each() - loop over an array of a request, and stop early if kbr_request_is_futile()
  * @left: variable with the number of elements; above 0 afterwards if some were not read
  *
- * Every loop that looks something up or answers for each element is written so. After an early end the
- * reader is within the array: change nothing that depends on the rest. Loops that only decode are
- * bounded by the schema.
+ * Use this for every loop that looks something up or responds for each element. After an early stop the reader is
+ * inside the array, so change nothing that depends on the rest. Loops that only decode are bounded by the schema.
  */
 #define kbr_request_for_each(req, left) \
 	for (typeof(left) *__left = &(left); *__left > 0 && !kbr_request_is_futile(req); (*__left)--)
@@ -196,29 +187,27 @@ bool kbr_request_is_futile(const struct kbr_request *req);
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
 /** kbr_peer_address() - the advertised address of another broker, for the client of @req */
 void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer, struct kbr_address *address);
-/** kbr_request_fetch_max() - most bytes of records that the quota allows; 0: not even one batch (quota.c) */
+/** kbr_request_fetch_max() - the most record bytes that the fetch quota allows; 0: not even one batch (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
-/** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or a code and @why (quota.c) */
+/** kbr_request_check_mutation() - may the client create or delete partitions now? 0, or Kafka's error (quota.c) */
 s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why);
-/** kbr_request_charge_mutation() - it has begun to create or delete @partitions (quota.c) */
+/** kbr_request_charge_mutation() - charge @partitions created or deleted partitions to the client's quota (quota.c) */
 void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions);
-/** kbr_request_client_host() - the client's address as groups tell it: "/192.0.2.1" */
+/** kbr_request_client_host() - format the client's address as group descriptions show it: "/192.0.2.1" */
 void kbr_request_client_host(const struct kbr_request *req, char *text, size_t size);
 /** kbr_request_set_software() - ApiVersions v3+: the client's name and version, for "connection list" */
 void kbr_request_set_software(struct kbr_request *req, const struct kbr_str *name,
 			      const struct kbr_str *version);
 /**
- * kbr_request_peer() - the broker of our cluster that this connection has proved to be
+ * kbr_request_peer() - identify the broker of this cluster that has authenticated on the connection
  * @epoch: out: its broker epoch
  *
- * Return: node.id, -1: it is an ordinary client's.
+ * Return: the broker's node.id, or -1 for an ordinary client.
  */
 s32 kbr_request_peer(const struct kbr_request *req, s64 *epoch);
-/** kbr_request_may_use_api() - does its listener serve the API @key to its client? */
+/** kbr_request_may_use_api() - does the listener serve the API @key to this client? */
 bool kbr_request_may_use_api(const struct kbr_request *req, s16 key);
-/** kbr_request_close_after() - close the connection after the response; count it as malformed and log @why */
-void kbr_request_close_after(struct kbr_request *req, const char *why);
-/** kbr_request_drop_frame() - free the frame early: nothing in it is needed while parked */
+/** kbr_request_drop_frame() - free the frame early, if the handler does not need it while the request is parked */
 void kbr_request_drop_frame(struct kbr_request *req);
 /**
  * kbr_request_park() - initialise @req->waiter with @entries and set the deadline
@@ -228,9 +217,9 @@ void kbr_request_park(struct kbr_request *req, struct kbr_waiter_entry *entries,
 
 /* request.c */
 /**
- * kbr_request_topic() - the topic of that name, if the client may do @what with it
+ * kbr_request_topic() - look up the topic @name, and check that the client has the permission @what
  * @what: KBR_MAY_CONSUME, KBR_MAY_PRODUCE, KBR_MAY_LOOK
- * @err: 0; -ENOENT there is none; -EACCES; -EROFS produce to an internal one
+ * @err: out: 0; -ENOENT for a missing topic; -EACCES; -EROFS for producing to an internal topic
  *
  * Return: a reference, NULL if @err is set.
  */
@@ -238,9 +227,9 @@ struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_st
 				    unsigned int what, int *err);
 
 /**
- * struct kbr_topic_key - how a client names a topic: in newer versions by its id
- * @name: its name, unless @by_id
- * @by_id: by @id alone
+ * struct kbr_topic_key - a topic as a request identifies it: by name, or in newer versions by id
+ * @name: the topic's name, unless @by_id
+ * @by_id: only @id identifies the topic
  * @id: UUID
  */
 struct kbr_topic_key {
@@ -249,36 +238,41 @@ struct kbr_topic_key {
 	u8 id[16];
 };
 
-/** kbr_get_topic_key() - @since: first version with ids instead of names */
+static inline void kbr_put_error(struct kbr_wire_writer *w, s16 code, const char *message)
+{
+	kbr_put_s16(w, code);
+	kbr_put_string(w, message);
+}
+
+/** kbr_get_topic_key() - read a topic's name, or its id if the request's version is at least @since */
 void kbr_get_topic_key(struct kbr_request *req, struct kbr_wire_reader *r, s16 since,
 		       struct kbr_topic_key *key);
-/** kbr_put_topic_key() - as it was read */
+/** kbr_put_topic_key() - write the topic's name or id, as the request had it */
 void kbr_put_topic_key(struct kbr_wire_writer *w, const struct kbr_topic_key *key);
-/** kbr_request_topic_by_key() - as kbr_request_topic(); -EIDRM: there is none with that id */
+/** kbr_request_topic_by_key() - like kbr_request_topic(); -EIDRM if no topic has the id */
 struct kbr_topic *kbr_request_topic_by_key(struct kbr_request *req,
 					   const struct kbr_topic_key *key, unsigned int what,
 					   int *err);
 /**
- * kbr_request_check_identity() - read the tagged fields of a partition
- * @topic: what has the name here, or NULL
+ * kbr_request_check_identity() - read a partition's tagged fields, and check the topic id that a broker sent there
+ * @topic: this broker's topic of the requested name, or NULL
  *
- * Return: 0; -ENOENT: another broker means another topic of that name: it was
- * deleted and created again, and one of the two brokers is late.
+ * Return: 0; -ENOENT if the ids differ: the topic was recreated, and one of the two brokers does not know yet.
  */
 int kbr_request_check_identity(struct kbr_request *req, const struct kbr_topic *topic);
 /**
- * kbr_request_add_slice() - batches that go where @req->reply ends now
- * @topic: theirs; the request keeps it
- * @slice: taken over, also on error
+ * kbr_request_add_slice() - append batches from the page cache at the current end of @req->reply
+ * @topic: the batches' topic; the request takes its own reference
+ * @slice: consumed, also on error
  *
  * Return: 0 or -ENOMEM.
  */
 int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,
 			  struct kbr_log_slice *slice);
-/** kbr_request_drop_slices() - give all of them back: they were sent, or never will be */
+/** kbr_request_drop_slices() - release all slices of the reply, whether or not they were sent */
 void kbr_request_drop_slices(struct kbr_request *req);
 
-/* Handlers: api_<name>.c */
+/* Handlers, defined in api/ */
 extern const struct kbr_handler kbr_handle_produce;
 extern const struct kbr_handler kbr_handle_fetch;
 extern const struct kbr_handler kbr_handle_share_fetch;
@@ -298,7 +292,7 @@ extern const struct kbr_handler kbr_handle_offset_delete;
 extern const struct kbr_handler kbr_handle_txn_offset_commit;
 extern const struct kbr_handler kbr_handle_sasl_handshake;
 extern const struct kbr_handler kbr_handle_sasl_authenticate;
-/* Not of an API: a message of SASL without Kafka's headers */
+/* Handles a bare SASL message without Kafka headers */
 extern const struct kbr_handler kbr_handle_sasl_token;
 extern const struct kbr_handler kbr_handle_describe_quotas;
 extern const struct kbr_handler kbr_handle_alter_quotas;
@@ -311,7 +305,7 @@ extern const struct kbr_handler kbr_handle_delete_records;
 extern const struct kbr_handler kbr_handle_init_producer_id;
 extern const struct kbr_handler kbr_handle_offset_for_leader_epoch;
 extern const struct kbr_handler kbr_handle_add_partitions_to_txn;
-/* It hands those requests over to this one that are not a producer's */
+/* kbr_handle_add_partitions_to_txn passes requests that do not come from a producer to this handler. */
 extern const struct kbr_handler kbr_handle_txn_peer;
 extern const struct kbr_handler kbr_handle_add_offsets_to_txn;
 extern const struct kbr_handler kbr_handle_end_txn;

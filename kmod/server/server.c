@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The server of a broker: tables of its listeners and connections, closing of
- * idle connections, and what netlink shows of them. It is created with the
- * broker's first listener and ends when the broker stops. Sockets are handled
- * in listener.c and conn.c, requests in api_<name>.c.
+ * A broker's server: the tables of its listeners and connections, their netlink operations, and the sweep that closes
+ * idle connections. The server is created with the broker's first listener and destroyed when the broker stops. Sockets
+ * are handled in listener.c and conn.c, requests in api/.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -12,7 +11,6 @@
 #include <net/sock.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "control/event.h"
 #include "kbr_workqueue.h"
@@ -20,16 +18,16 @@
 #include "server/fetch_session.h"
 #include "server/server.h"
 
-/* Pause between two looks for idle connections: a part of what idle is, in these bounds, ms */
+/* The sweep for idle connections runs every connections.max.idle.ms / KBR_SWEEP_PART, within these bounds in ms. */
 #define KBR_SWEEP_PART		8
 #define KBR_SWEEP_MS_MIN	250
 #define KBR_SWEEP_MS_MAX	30000
-/* While memory is short it is no longer than this */
+/* Longest interval between scans for stalled connections while request memory is short, ms */
 #define KBR_STALL_SWEEP_MS	1000
-/* With listeners that have TLS, or whose clients authenticate, likewise */
+/* Longest interval between scans for expired connections if TLS or authentication is in use, ms */
 #define KBR_TLS_SWEEP_MS	10000
 
-/* Guards kbr_broker.server; innermost, held over nothing. */
+/* Protects kbr_broker.server. No other lock is taken inside it. */
 static DEFINE_SPINLOCK(kbr_servers_lock);
 
 /* ---- handlers ---- */
@@ -113,9 +111,8 @@ const struct kbr_handler *kbr_handler_find(s16 key)
 			return kbr_handlers[i].handler;
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_handler_find);
 
-/* ---- life ---- */
+/* ---- lifetime and sweep ---- */
 
 static void kbr_server_release(struct kref *ref)
 {
@@ -134,7 +131,7 @@ static void kbr_server_put(struct kbr_server *server)
 	kref_put(&server->ref, kbr_server_release);
 }
 
-/* The server of @broker with a reference; NULL: it has none, or has no more. */
+/* Get a reference to the server of @broker; NULL if it was never created or has stopped. */
 static struct kbr_server *kbr_server_get(struct kbr_broker *broker)
 {
 	struct kbr_server *server;
@@ -149,7 +146,7 @@ static struct kbr_server *kbr_server_get(struct kbr_broker *broker)
 	return server;
 }
 
-/* No server is made any more. The one that there is with a reference, or NULL. */
+/* Prevent the creation of a server. Return: a reference to the existing server, or NULL. */
 static struct kbr_server *kbr_server_retire(struct kbr_broker *broker)
 {
 	spin_lock(&kbr_servers_lock);
@@ -178,7 +175,7 @@ static void kbr_server_sweep_later(struct kbr_server *server, bool starved)
 	mod_delayed_work(system_percpu_wq, &server->sweep, msecs_to_jiffies(ms));
 }
 
-/* Has its TLS daemon been away for too long? */
+/* Has the TLS daemon been absent for more than KBR_TLS_AWAY_MS? */
 static bool kbr_server_misses_tls(struct kbr_server *server)
 {
 	if (!READ_ONCE(server->tls))
@@ -213,14 +210,14 @@ static void kbr_server_sweep(struct work_struct *work)
 			set_bit(KBR_CONN_CLOSE, &conn->flags);
 		else if (!hoards)
 			continue;
-		/* Else it has waited long enough: its work answers it. */
+		/* Queue the connection's work: it closes the connection, or else answers the overdue request. */
 		kbr_conn_kick(conn);
 	}
 	xa_unlock(&server->conns);
 	if (deserted)
 		pr_warn("%s: closing %u TLS connections, because kbroker-tlsd has not been running for %u seconds\n",
 			server->broker->name, deserted, KBR_TLS_AWAY_MS / 1000);
-	/* The limit may have been raised, or there is room for small requests and modest clients. */
+	/* Wake connections that wait for memory: queued.max.request.bytes may have grown, or a reserve is free. */
 	if (starved && atomic64_read(&server->bytes) < KBR_MODEST_SHARE * kbr_server_bytes_max(server))
 		kbr_server_feed(server);
 	kbr_server_sweep_later(server, starved);
@@ -230,15 +227,9 @@ void kbr_server_sweep_soon(struct kbr_server *server)
 {
 	unsigned long soon = jiffies + msecs_to_jiffies(KBR_STALL_SWEEP_MS);
 
-	/* Sooner, never later: memory may be short and not, many times in a second. */
+	/* Only make the sweep earlier. Rescheduling it at each of many memory shortages would postpone it forever. */
 	if (time_after(READ_ONCE(server->sweep_at), soon))
 		kbr_server_sweep_later(server, true);
-}
-
-void kbr_server_starve(struct kbr_server *server)
-{
-	if (atomic_inc_return(&server->starved) == 1)
-		kbr_server_sweep_soon(server);
 }
 
 void kbr_server_feed(struct kbr_server *server)
@@ -265,9 +256,9 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 		return NULL;
 	}
 	/*
-	 * A work that reads what is not cached sleeps in its worker: as many as
-	 * there may be, or clients of a slow disk keep others waiting. A rescuer
-	 * would have one of them sleep before many others.
+	 * A work sleeps while it reads uncached records, so allow as many workers as possible; otherwise clients of a
+	 * slow disk would block the others. There is no rescuer, because it would sleep in one work while many others
+	 * wait.
 	 */
 	server->wq = alloc_workqueue("kbr-server/%s", WQ_UNBOUND, WQ_MAX_ACTIVE, broker->name);
 	if (!server->wq) {
@@ -288,7 +279,7 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 	return server;
 }
 
-/* It, with a reference, made if there was none; an error pointer. */
+/* Get a reference to the server of @broker, creating the server if necessary. Return: an error pointer on failure. */
 static struct kbr_server *kbr_server_need(struct kbr_broker *broker)
 {
 	struct kbr_server *server = kbr_server_get(broker), *made;
@@ -309,7 +300,7 @@ static struct kbr_server *kbr_server_need(struct kbr_broker *broker)
 	spin_unlock(&kbr_servers_lock);
 	if (server == made)
 		return server;
-	/* Somebody else was first, or the broker stops. */
+	/* Another task created the server first, or the broker is stopping. */
 	destroy_workqueue(made->wq);
 	kbr_server_put(made);
 	return IS_ERR(server) ? ERR_PTR(-ENODEV) : server;
@@ -349,7 +340,7 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 		if (err)
 			goto unlock;
 	}
-	/* The brokers of a cluster need theirs, and prove who they are: kbr_conn_is_stranger(). */
+	/* In a cluster, other brokers need the listener. It then serves only them; see kbr_conn_is_stranger(). */
 	if (READ_ONCE(broker->config.require_authentication) && kbr_listener_is_exposed(params) &&
 	    !kbr_cluster_is_member(broker)) {
 		err = kbr_refuse(why, -EACCES, 0,
@@ -377,7 +368,7 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 	}
 	if (params->sasl)
 		WRITE_ONCE(server->sasl, true);
-	/* Under the lock: a stop that ends it says before that it is dead. */
+	/* Schedule under the lock: a stop sets @server->dead under it before cancelling the sweep. */
 	kbr_server_sweep_later(server, atomic_read(&server->starved));
 	*id = listener->id;
 	kbr_listener_get_info(listener, &info);
@@ -405,7 +396,7 @@ static struct kbr_listener *kbr_server_find_listener(struct kbr_server *server, 
 	return NULL;
 }
 
-/* Close those of @listener, or all. */
+/* Close the connections of @listener, or all connections if it is NULL. */
 static void kbr_server_close_conns(struct kbr_server *server, const struct kbr_listener *listener)
 {
 	struct kbr_conn *conn;
@@ -451,16 +442,6 @@ static int kbr_server_listener_del(struct kbr_broker *broker, u32 id, struct kbr
 	return 0;
 }
 
-static void kbr_listener_set_port(struct kbr_listener *listener, u16 port)
-{
-	struct sockaddr_storage *address = &listener->params.address;
-
-	if (address->ss_family == AF_INET)
-		((struct sockaddr_in *)address)->sin_port = htons(port);
-	else
-		((struct sockaddr_in6 *)address)->sin6_port = htons(port);
-}
-
 static int kbr_server_listener_report(struct kbr_broker *broker, u32 id,
 				      const struct kbr_listener_report *report,
 				      struct kbr_refusal *why)
@@ -480,8 +461,10 @@ static int kbr_server_listener_report(struct kbr_broker *broker, u32 id,
 		err = kbr_refuse(why, -EINVAL, 0, "listener %u does not use TLS", id);
 	} else {
 		listener->report = *report;
+		/* The port has the same offset in sockaddr_in and sockaddr_in6. */
 		if (report->port)
-			kbr_listener_set_port(listener, report->port);
+			((struct sockaddr_in *)&listener->params.address)->sin_port =
+				htons(report->port);
 		kbr_listener_get_info(listener, &info);
 	}
 	mutex_unlock(&server->lock);
@@ -535,7 +518,7 @@ static bool kbr_server_connection_next(struct kbr_broker *broker, u64 after,
 	return conn;
 }
 
-/* The listener at which the cluster knows the broker; behind a translated address, the first one. */
+/* Find the listener at this broker's address in the cluster. If none matches, as behind NAT, use the first one. */
 static struct kbr_listener *kbr_server_find_members_listener(struct kbr_server *server)
 {
 	struct kbr_listener *listener;
@@ -557,7 +540,7 @@ static int kbr_server_lacks_listener(u32 id, const struct kbr_tls_client *client
 	return kbr_refuse(why, -ENOENT, 0, "listener %u does not exist", id);
 }
 
-/* Under the server's lock, which a stop takes before it closes all sockets. */
+/* The caller holds @server->lock, which a stop takes before it closes all sockets. */
 static int kbr_server_connection_add_locked(struct kbr_server *server, u32 id, struct socket *sock,
 					    const struct kbr_tls_client *client, u64 *conn_id,
 					    struct kbr_refusal *why)
@@ -714,7 +697,7 @@ static void kbr_server_close_listeners(struct kbr_server *server)
 		kbr_listener_close(listener);
 }
 
-/* Close all sockets; whatever their works are at, they see it next. Waits for none of them. */
+/* Close all sockets without waiting for the works. Each work tears its connection down on its next run. */
 static void kbr_server_kill(struct kbr_server *server)
 {
 	struct kbr_conn *conn;
@@ -769,21 +752,10 @@ static void kbr_server_drain(struct kbr_server *server)
 			   msecs_to_jiffies(KBR_SERVER_DRAIN_MS));
 }
 
-/* The broker forgets it: no look from netlink finds it any more. */
-static void kbr_server_unpublish(struct kbr_broker *broker, struct kbr_server *server)
-{
-	spin_lock(&kbr_servers_lock);
-	broker->server = ERR_PTR(-ESHUTDOWN);
-	spin_unlock(&kbr_servers_lock);
-	kbr_server_put(server);
-}
-
 /*
- * Drain: no listener can be added, nothing is accepted -> close sockets, each
- * work tears its connection down -> wait for them -> unpublish and put. It can
- * be found until then, since the namespace may end meanwhile. What may still
- * run afterwards: a look from netlink, which holds a reference and finds
- * nothing.
+ * Stop the server: drain it if @answer, close all sockets, wait until each work has torn down its connection, and then
+ * unpublish it. The server stays published until then, because the namespace may be torn down meanwhile. Afterwards
+ * only a netlink operation may still run; it holds a reference and finds no listeners or connections.
  */
 static void kbr_server_stop(struct kbr_broker *broker, bool answer)
 {
@@ -810,7 +782,10 @@ static void kbr_server_stop(struct kbr_broker *broker, bool answer)
 	}
 	server->listeners_count = 0;
 	mutex_unlock(&server->lock);
-	kbr_server_unpublish(broker, server);
+	spin_lock(&kbr_servers_lock);
+	broker->server = ERR_PTR(-ESHUTDOWN);
+	spin_unlock(&kbr_servers_lock);
+	kbr_server_put(server);	/* the broker's reference */
 	kbr_server_put(server);
 }
 

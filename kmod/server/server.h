@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The server of a broker, its listeners and its connections, for the files of
- * kmod/server.
+ * A broker's server, its listeners and its connections. This header is private to kmod/server.
  *
- * Lifetime: the server is created with the broker's first listener and ends
- * with kbr_server_ops.stop, which waits until no connection is left. The
- * server and each connection hold a reference on the listener. Only a
- * connection's own work frees the connection; to end one, set its flag and
- * queue the work.
+ * Lifetime: the server is created with the broker's first listener and destroyed by kbr_server_ops.stop, which waits
+ * until no connection is left. The server and each connection hold a reference to the listener. Only a connection's own
+ * work frees the connection; to close one, set KBR_CONN_CLOSE and queue the work.
  */
 #ifndef _KBR_SERVER_SERVER_H
 #define _KBR_SERVER_SERVER_H
@@ -34,22 +31,23 @@
 #include "server/share_session.h"
 
 /*
- * When memory is short, connections that hold some and have hardly moved for so
- * long are closed, and requests that wait for so long are answered, ms
+ * While memory is short, a connection that holds memory and has made little progress for this long is closed, and a
+ * request that has waited this long is answered, ms
  */
 #define KBR_STALL_MS	10000
 /*
- * A client whose address holds less than this part of queued.max.request.bytes is served until that
- * many times the limit is in use. The others stop at three times, or at twice and one large frame or reply
+ * A client is "modest" if its address holds less than 1/KBR_MODEST_PART of queued.max.request.bytes. Modest clients are
+ * served until the broker's total reaches KBR_MODEST_SHARE times queued.max.request.bytes. Other clients must stop
+ * earlier: at three times that config, or at twice that config plus one large frame or reply.
  */
 #define KBR_MODEST_PART		16
 #define KBR_MODEST_SHARE	4
 
 /**
- * struct kbr_strangers - connections that have still to authenticate; see strangers.c
- * @list: oldest first
- * @count: how many
- * @of_holder: the same, by &kbr_conn.holder
+ * struct kbr_strangers - the connections that have not authenticated yet ("strangers"); see listener.c
+ * @list: the connections, oldest first
+ * @count: length of @list
+ * @of_holder: number of connections per client address, indexed by &kbr_conn.holder
  */
 struct kbr_strangers {
 	struct list_head list;
@@ -59,33 +57,32 @@ struct kbr_strangers {
 
 /**
  * struct kbr_server - the network side of one broker
- * @ref: the broker's table holds one until the stop, each look from netlink one
+ * @ref: the broker holds one reference until it stops, and each netlink operation holds one
  * @broker: a reference
- * @wq: works of listeners and connections
- * @lock: listeners, and what says that the server ends; over making and
- *	closing sockets; outer to the sockets' locks and to @conns' lock
- * @listeners: by rising id (@lock; handlers read it under @conns' lock, which a change takes, too)
- * @listeners_count: how many (@lock)
- * @listener_last: last id given (@lock)
+ * @wq: runs the works of listeners and connections
+ * @lock: protects @listeners, @draining and @dead, and is held while sockets are created or closed; taken before the
+ *	socket locks and @conns' lock
+ * @listeners: in ascending id order (changed under both @lock and @conns' lock; handlers read under the latter)
+ * @listeners_count: length of @listeners (@lock)
+ * @listener_last: last listener id assigned (@lock)
  * @draining: nothing new is accepted or received (READ_ONCE; written under @lock)
- * @dead: all sockets are closed, nothing is answered any more (likewise)
- * @conns: connections by id; with its spinlock held a connection that is in it
- *	stays there and may be kicked
- * @conn_last: last id given (@conns' lock)
+ * @dead: all sockets are closed and no more responses are sent (READ_ONCE; written under @lock)
+ * @conns: connections by id; while its spinlock is held, a connection stays in the table and may be kicked
+ * @conn_last: last connection id assigned (@conns' lock)
  * @conns_count: connections that exist
- * @strangers: those that may have to give way (@conns' lock)
- * @gone: told when @conns_count reaches 0
- * @sweep: closes what is idle
- * @sweep_at: jiffies of its next run (READ_ONCE)
- * @bytes: what frames and replies hold, as far as the connections have reported it
- * @holdings: the same, by the address of the client
- * @starved: connections that @bytes keeps from receiving
- * @tls_at: jiffies when its TLS daemon was last there (@sweep)
- * @tls: it has, or had, a listener or a connection with TLS (READ_ONCE; written under @lock)
- * @sasl: likewise, one whose clients must authenticate
- * @hasher: passwords that wait for the TLS daemon; a reference
- * @share_sessions: of share consumers
- * @fetch_cache: its fetch sessions; NULL before the first (READ_ONCE)
+ * @strangers: unauthenticated connections, which a new connection may evict (@conns' lock)
+ * @gone: woken when @conns_count reaches 0
+ * @sweep: periodically closes idle, stalled and expired connections
+ * @sweep_at: time of the next run of @sweep, in jiffies (READ_ONCE)
+ * @bytes: memory of all frames and replies, as far as the connections have reported it
+ * @holdings: @bytes broken down by client address (indexed by &kbr_conn.holder)
+ * @starved: number of connections that cannot receive because @bytes is over the limit
+ * @tls_at: when the TLS daemon was last seen running, in jiffies (@sweep)
+ * @tls: the server has or had a TLS listener or connection (READ_ONCE; written under @lock)
+ * @sasl: the server has or had a SASL listener (READ_ONCE; written under @lock)
+ * @hasher: queue of PLAIN passwords for the TLS daemon to hash; a reference
+ * @share_sessions: sessions of share consumers
+ * @fetch_cache: fetch sessions; NULL until the first is created (READ_ONCE)
  */
 struct kbr_server {
 	struct kref ref;
@@ -117,22 +114,22 @@ struct kbr_server {
 
 /**
  * struct kbr_listener - one listening socket
- * @ref: the server's list holds one, each connection one
+ * @ref: the server's list holds one reference, and each connection holds one
  * @node: in kbr_server.listeners
  * @server: its server
  * @id: rising, never 0
- * @params: with the port that it got
+ * @params: settings, with the port that was actually bound
  * @exposed: see kbr_listener_is_exposed()
- * @sock: the socket; NULL: closed, or the TLS daemon accepts (@server->lock)
- * @data_ready: the socket's own callback
- * @report: how the TLS daemon, which has the socket then, says that it is (@server->lock)
- * @accept: takes connections
+ * @sock: the socket; NULL if it is closed, or if the TLS daemon listens instead (@server->lock)
+ * @data_ready: the socket's original callback
+ * @report: for a TLS listener, the socket's state as reported by the TLS daemon (@server->lock)
+ * @accept: accepts pending connections
  * @cred_lock: guards @cred
- * @cred: whom clients act as, or NULL: not made yet
+ * @cred: credentials that clients act with; NULL until first needed
  * @connections: open connections
  * @accepted: see struct kbr_listener_info
- * @refused: likewise
- * @malformed: likewise
+ * @refused: see struct kbr_listener_info
+ * @malformed: see struct kbr_listener_info
  */
 struct kbr_listener {
 	struct kref ref;
@@ -154,46 +151,46 @@ struct kbr_listener {
 };
 
 enum kbr_conn_state {
-	KBR_CONN_OPEN,		/* receives and answers */
-	KBR_CONN_ANSWERING,	/* receives nothing any more, answers what it has */
-	KBR_CONN_LINGERING,	/* has said goodbye, waits until the client has it all */
+	KBR_CONN_OPEN,		/* receives requests and sends responses */
+	KBR_CONN_ANSWERING,	/* reads no more, but responds to the requests already received */
+	KBR_CONN_LINGERING,	/* shutting down; waits until the client has received all data */
 };
 
 /* kbr_conn.flags */
-#define KBR_CONN_CLOSE		0	/* somebody wants it closed at once */
+#define KBR_CONN_CLOSE		0	/* close without responding to pending requests */
 #define KBR_CONN_STARVED	1	/* counted in kbr_server.starved */
-#define KBR_CONN_FINISHED	2	/* the client sends nothing more, and may still read */
-#define KBR_CONN_GONE		3	/* nothing reaches the client any more */
-#define KBR_CONN_EARLY		4	/* its address connects too often: it ends once it is not muted any more */
+#define KBR_CONN_FINISHED	2	/* the client has shut down its sending side, but may still read */
+#define KBR_CONN_GONE		3	/* the TCP connection is closed */
+#define KBR_CONN_EARLY		4	/* over the connection rate quota: close when the throttle time is over */
 #define KBR_CONN_STRANGER	5	/* in kbr_server.strangers; changes with kbr_server.conns' lock */
-#define KBR_CONN_EVICTED	6	/* a new connection has its place: it is reset */
+#define KBR_CONN_EVICTED	6	/* evicted by a new connection: reset the socket */
 
-/* How far a connection has come in proving that it is a broker's of our cluster */
+/* Progress of the handshake in which another broker proves that it belongs to this cluster */
 enum kbr_conn_proof {
 	KBR_CONN_PROVES_NOTHING,
-	KBR_CONN_CHOSE_PROOF,	/* SaslHandshake named our mechanism */
-	KBR_CONN_SAID_HELLO,	/* its mac is awaited */
+	KBR_CONN_CHOSE_PROOF,	/* SaslHandshake named the inter-broker mechanism */
+	KBR_CONN_SAID_HELLO,	/* waiting for the other broker's MAC */
 	KBR_CONN_PROVED,
 };
 
-/* Mechanisms of SASL: those of enum kbr_scram_kind, and this one. Bit N of a set is KBROKER_SASL_MECHANISM_* */
+/* The SASL mechanisms are those of enum kbr_scram_kind, then PLAIN. BIT(mechanism) is its KBROKER_SASL_MECHANISM_*. */
 #define KBR_SASL_PLAIN		KBR_SCRAM_KINDS
 #define KBR_SASL_MECHANISMS	(KBR_SASL_PLAIN + 1)
 
-/* How far a client has come in proving who it is; with @user set it does so once more */
+/* Progress of a client's SASL exchange. If &kbr_conn.user is set, the exchange is a re-authentication. */
 enum kbr_conn_auth {
 	KBR_CONN_AUTH_NONE,
 	KBR_CONN_AUTH_CHOSE,	/* SaslHandshake named a mechanism */
-	KBR_CONN_AUTH_BEGAN,	/* its proof is awaited */
-	KBR_CONN_AUTH_CHANGED,	/* it has proved to be another user, or with another mechanism: it ends */
+	KBR_CONN_AUTH_BEGAN,	/* waiting for the final SCRAM message */
+	KBR_CONN_AUTH_CHANGED,	/* re-authenticated with another user or mechanism; will be closed */
 };
 
 /**
- * struct kbr_conn_tls - what an encrypted connection has besides
+ * struct kbr_conn_tls - additional state of a TLS connection
  * @cipher: see struct kbr_connection_info
  * @node: see struct kbr_connection_info
- * @said_goodbye: the client was told that nothing follows
- * @name: see struct kbr_tls_client; behind @subject
+ * @said_goodbye: the close_notify alert was queued
+ * @name: see struct kbr_tls_client; stored after @subject
  * @subject: see struct kbr_connection_info
  */
 struct kbr_conn_tls {
@@ -204,15 +201,15 @@ struct kbr_conn_tls {
 	char subject[];
 };
 
-/* Topics for which a connection remembers what it may do */
+/* Number of topics in a connection's permission cache */
 #define KBR_PERMITS	16
 
 /**
- * struct kbr_permits - what a client was allowed to do with topics; see permit.c
- * @cred: whom it acted as, a reference; NULL: nothing is remembered
- * @generation: kbr_acls.generation of that time
- * @may: KBR_MAY_* bits, for each of @topic
- * @topic: first bytes of the ids of topics, each in the place that they choose
+ * struct kbr_permits - a connection's cache of granted topic permissions; see request.c
+ * @cred: credentials that the decisions were made for, a reference; NULL if the cache is empty
+ * @generation: kbr_acls.generation when the decisions were made
+ * @may: granted KBR_MAY_* bits for each entry of @topic
+ * @topic: first 8 bytes of each topic's id, stored at that value modulo KBR_PERMITS
  */
 struct kbr_permits {
 	const struct cred *cred;
@@ -224,79 +221,79 @@ struct kbr_permits {
 /**
  * struct kbr_conn - one connection
  *
- * All without another word belongs to @work, which runs once at a time.
+ * Unless noted otherwise, only @work accesses a field, and @work never runs concurrently with itself.
  *
- * @ref: the table holds one, until its work tears it down; whoever closes the
- *	socket from elsewhere one
+ * @ref: the server's table holds one reference until @work tears the connection down; a caller of kbr_conn_reset()
+ *	holds another
  * @id: rising, never 0
  * @server: its server
  * @listener: its listener, a reference
  * @stranger: in kbr_server.strangers
- * @work: does everything
+ * @work: receives, handles and answers requests
  * @timer: queues @work at the next deadline
- * @sock_lock: over each call of the socket; nothing is taken inside but the socket's locks
+ * @sock_lock: held across each socket call; only the socket's own locks nest inside
  * @sock: the socket; NULL: closed (@sock_lock)
- * @data_ready: the socket's own callback
- * @state_change: likewise
- * @write_space: likewise
- * @tls: if it is encrypted; else NULL
+ * @data_ready: the socket's original callback
+ * @state_change: the socket's original callback
+ * @write_space: the socket's original callback
+ * @tls: TLS state, or NULL for a plaintext connection
  * @flags: KBR_CONN_* bits
  * @state: enum kbr_conn_state (READ_ONCE elsewhere)
- * @requests: taken and not yet answered, oldest first
- * @in_flight: how many (READ_ONCE elsewhere)
- * @head: size of the next frame, as far as it came
- * @head_len: bytes of @head
- * @frame: what came of the frame under way, or NULL
- * @frame_len: its length
- * @frame_room: bytes allocated
- * @frame_got: bytes that came
- * @bytes: what frames and replies hold (READ_ONCE elsewhere)
- * @unreported: the change of @bytes that the server's accounts lack; 0 between two runs of @work
- * @holder: for whom these count: its address
+ * @requests: requests received and not yet answered, oldest first
+ * @in_flight: length of @requests (READ_ONCE elsewhere)
+ * @head: size field of the next frame
+ * @head_len: bytes of @head received so far
+ * @frame: buffer of the frame being received, or NULL
+ * @frame_len: length of the complete frame
+ * @frame_room: bytes allocated for @frame
+ * @frame_got: bytes of @frame received so far
+ * @bytes: memory of this connection's frames and replies (READ_ONCE elsewhere)
+ * @unreported: change of @bytes not yet added to the server's counters; 0 between two runs of @work
+ * @holder: hash of the client's address, to which the memory is charged
  * @sent: bytes of the oldest request's reply buffer that were sent
- * @slice: its slice that comes next
+ * @slice: index of the next slice of that reply to send
  * @slice_sent: bytes of that slice that were sent
  * @blocked: a reply waits for the client to read (READ_ONCE elsewhere)
- * @cred: whom the client acts as, or NULL
- * @mapped: that is the Unix user of its principal, not the user of its listener
- * @mapped_by: kbr_mappings.generation when that was looked up; 0: its principal has changed since
+ * @cred: credentials that the client acts with, or NULL
+ * @mapped: @cred is the Unix user that the principal is mapped to, not the listener's user
+ * @mapped_by: kbr_mappings.generation when @cred was looked up; 0 if the principal has changed since
  * @proof_state: enum kbr_conn_proof
- * @proof: what both have said, from the hello on until it is proved
+ * @proof: messages of the inter-broker handshake, kept from the hello until the handshake succeeds
  * @auth: enum kbr_conn_auth
- * @mechanism: that was named
- * @auth_raw: what follows are bare messages of SASL, without Kafka's headers
- * @scram: exchange under way, or NULL
- * @user: user that the client has proved to be; NULL: none; never changes (READ_ONCE elsewhere)
- * @identity: who it is for the ACLs; NULL: not needed yet
- * @user_kind: with which of its passwords it has last done so (READ_ONCE elsewhere)
- * @user_mechanism: and with which mechanism
- * @user_at: when it has last proved that (ktime_get(); READ_ONCE elsewhere)
- * @user_until: when it was told that it must have proved that again, KTIME_MAX: never (likewise)
- * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
+ * @mechanism: SASL mechanism named in SaslHandshake
+ * @auth_raw: the next frames are bare SASL messages without Kafka headers
+ * @scram: SCRAM exchange in progress, or NULL
+ * @user: authenticated user, or NULL; never changes once set (READ_ONCE elsewhere)
+ * @identity: principal and host for ACL checks; NULL until needed
+ * @user_kind: SCRAM credential that matched in the last authentication (READ_ONCE elsewhere)
+ * @user_mechanism: SASL mechanism with which @user authenticated
+ * @user_at: time of the last authentication (ktime_get(); READ_ONCE elsewhere)
+ * @user_until: re-authentication deadline announced to the client, or KTIME_MAX (READ_ONCE elsewhere)
+ * @peer_id: node.id if the client is another broker, else -1 (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
- * @permits: what its client was allowed
- * @share_sessions: the sessions that end with it (kbr_share_sessions.lock)
+ * @permits: cached topic permissions
+ * @share_sessions: share sessions that end with this connection (kbr_share_sessions.lock)
  * @quotas: the quotas of its client
- * @muted_until: the client has used too much: nothing is read before (ktime_get()), 0: it has not
- * @muted_by: kbr_quotas.generation of that time
- * @refused: see there
+ * @muted_until: the client is over its quota, and nothing is read before this time (ktime_get()); else 0
+ * @muted_by: kbr_quotas.generation when @muted_until was set
+ * @refused: partitions for which a produced batch was refused
  * @active: jiffies of the last byte in either direction (READ_ONCE elsewhere)
  * @watched_at: jiffies when kbr_conn_hoards() last noted @watched_bytes
- * @watched_bytes: bytes received and sent by then
- * @linger_until: jiffies when it is given up
- * @dismissed: it ends because of &kbr_request.last or of its keys, while its client may still send
- * @ended: lingering, and the socket sends nothing more
- * @created: jiffies of its start
- * @received_bytes: READ_ONCE elsewhere
- * @sent_bytes: likewise
- * @taken: requests; likewise
+ * @watched_bytes: bytes received and sent by @watched_at
+ * @linger_until: end of the LINGERING state at the latest, in jiffies
+ * @dismissed: the broker closes because of &kbr_request.last or exhausted TLS keys, while the client may still send
+ * @ended: the socket's sending side is shut down
+ * @created: creation time, in jiffies
+ * @received_bytes: total received (READ_ONCE elsewhere)
+ * @sent_bytes: total sent (READ_ONCE elsewhere)
+ * @taken: number of requests received (READ_ONCE elsewhere)
  * @peer: the client's address
- * @local: the address it connected to
- * @info_lock: what follows
+ * @local: the address that the client connected to
+ * @info_lock: protects the fields below
  * @versions: see struct kbr_connection_info
- * @client_id: likewise
- * @software_name: likewise
- * @software_version: likewise
+ * @client_id: see struct kbr_connection_info
+ * @software_name: see struct kbr_connection_info
+ * @software_version: see struct kbr_connection_info
  */
 struct kbr_conn {
 	struct kref ref;
@@ -371,18 +368,15 @@ struct kbr_conn {
 	char software_version[KBR_CLIENT_NAME_MAX + 1];
 };
 
-/** kbr_conn_is_of_node() - have the daemons of the cluster made it, for another broker? */
+/** kbr_conn_is_of_node() - is @conn a TLS connection that the cluster's daemons set up for another broker? */
 static inline bool kbr_conn_is_of_node(const struct kbr_conn *conn)
 {
 	return conn->tls && conn->tls->node >= 0;
 }
 
 /* server.c */
-/** kbr_server_starve() - one more connection waits for memory */
-void kbr_server_starve(struct kbr_server *server);
-/** kbr_server_sweep_soon() - memory is short: look for connections that hoard it. From a connection's work */
+/** kbr_server_sweep_soon() - memory is short: look for stalled connections soon. Context: a connection's work */
 void kbr_server_sweep_soon(struct kbr_server *server);
-/** kbr_server_feed() - there is memory again: connections that waited for it go on */
 void kbr_server_feed(struct kbr_server *server);
 /** kbr_server_bytes_max() - queued.max.request.bytes */
 static inline u64 kbr_server_bytes_max(const struct kbr_server *server)
@@ -394,143 +388,138 @@ static inline u64 kbr_server_bytes_max(const struct kbr_server *server)
 /**
  * kbr_listener_create() - listen at an address; nothing is accepted before kbr_listener_open()
  *
- * Context: @server->lock. Return: it, or an error pointer and @why.
+ * Context: @server->lock. Return: the listener, or an error pointer with @why set.
  */
 struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 					 const struct kbr_listener_params *params,
 					 struct kbr_refusal *why);
-/** kbr_listener_make_room() - for the client of @sock, if need be by closing a stranger; false: there is none */
+/** kbr_listener_make_room() - may @sock be accepted? At the limit, this evicts an unauthenticated connection */
 bool kbr_listener_make_room(struct kbr_listener *listener, struct socket *sock);
-/** kbr_listener_is_at() - does it get what is sent to @address? */
+/** kbr_listener_is_at() - does @listener receive the connections to @address? */
 bool kbr_listener_is_at(const struct kbr_listener *listener, const struct sockaddr_storage *address);
-/** kbr_listener_open() - accept what waits, once the broker runs */
+/** kbr_listener_open() - start accepting connections, once the broker runs */
 void kbr_listener_open(struct kbr_listener *listener);
-/** kbr_listener_close() - close its socket; no connection comes any more. Context: @server->lock */
+/** kbr_listener_close() - close the listening socket. Context: @server->lock */
 void kbr_listener_close(struct kbr_listener *listener);
 void kbr_listener_put(struct kbr_listener *listener);
-/** kbr_listener_get_info() - kbr_listener_info_drop() ends it. Context: @server->lock */
+/** kbr_listener_get_info() - fill in @info; release it with kbr_listener_info_drop(). Context: @server->lock */
 void kbr_listener_get_info(const struct kbr_listener *listener, struct kbr_listener_info *info);
-/** kbr_listener_cred() - whom its clients act as now, with a reference; NULL without memory */
+/** kbr_listener_cred() - get a reference to the credentials of the listener's clients; NULL without memory */
 const struct cred *kbr_listener_cred(struct kbr_listener *listener);
-/** kbr_listener_matches() - is @cred (may be NULL) still what its clients act as? */
+/** kbr_listener_matches() - does @cred (may be NULL) still have the listener's user and group? */
 bool kbr_listener_matches(const struct kbr_listener *listener, const struct cred *cred);
+/** kbr_strangers_add_locked() - list the new @conn as unauthenticated. Context: kbr_server.conns' lock */
+void kbr_strangers_add_locked(struct kbr_conn *conn);
+/** kbr_strangers_del() - remove @conn from the unauthenticated connections, if it is among them */
+void kbr_strangers_del(struct kbr_conn *conn);
 
 /* conn.c */
 /**
  * kbr_conn_create() - serve @sock
- * @listener: its listener
- * @sock: taken over, unless it fails
- * @client: what the TLS daemon knows of it; NULL: it is not encrypted
+ * @listener: the listener that accepted @sock
+ * @sock: owned by the connection on success
+ * @client: the TLS daemon's information about the client; NULL for plaintext
  *
- * Return: its id; 0 without memory, or the client has gone already.
+ * Return: the connection's id; 0 without memory, or if the client has already disconnected.
  */
 unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock,
 			      const struct kbr_tls_client *client);
-/** kbr_conn_kick() - let its work look; with kbr_server.conns' lock, or from its socket and waiters */
+/** kbr_conn_kick() - queue the connection's work. Context: kbr_server.conns' lock, or a callback of @conn */
 void kbr_conn_kick(struct kbr_conn *conn);
-/** kbr_conn_reset() - close its socket at once, whatever it does; with a reference */
+/** kbr_conn_reset() - close the socket at once with a TCP reset; the caller holds a reference to @conn */
 void kbr_conn_reset(struct kbr_conn *conn);
 void kbr_conn_put(struct kbr_conn *conn);
-/** kbr_conn_is_still() - has nothing moved for @ms? With kbr_server.conns' lock */
+/** kbr_conn_is_still() - has @conn neither sent nor received for @ms? Context: kbr_server.conns' lock */
 bool kbr_conn_is_still(const struct kbr_conn *conn, s64 ms);
 /**
- * kbr_conn_hoards() - does it hold memory without making use of it?
+ * kbr_conn_hoards() - does @conn hold memory while it transfers too little data?
  *
- * Its speed counts, not its last byte. For the sweep alone, which asks about once a
- * second while memory is short, with kbr_server.conns' lock.
+ * The transfer rate counts, not only the time of the last byte. Only the sweep calls this, with kbr_server.conns' lock,
+ * about once a second while memory is short.
  */
 bool kbr_conn_hoards(struct kbr_conn *conn);
-/** kbr_conn_waits_for_us() - does its client wait for the broker? With kbr_server.conns' lock */
+/** kbr_conn_waits_for_us() - is the client waiting for the broker to respond? Context: kbr_server.conns' lock */
 bool kbr_conn_waits_for_us(const struct kbr_conn *conn);
-/** kbr_conn_get_info() - with kbr_server.conns' lock */
+/** kbr_conn_get_info() - describe @conn for netlink. Context: kbr_server.conns' lock */
 void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info);
-/** kbr_conn_charge() - the memory that frames and replies hold has changed */
+/** kbr_conn_charge() - add @bytes, which may be negative, to the memory counted for frames and replies */
 void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 
-/* strangers.c */
-/** kbr_strangers_add_locked() - the client of the new @conn has to authenticate. With kbr_server.conns' lock */
-void kbr_strangers_add_locked(struct kbr_conn *conn);
-/** kbr_strangers_del() - it has done so, or @conn ends */
-void kbr_strangers_del(struct kbr_conn *conn);
-/** kbr_strangers_make_room() - close one if a new connection needs its place among @max; true: it has that place */
-bool kbr_strangers_make_room(struct kbr_server *server, u32 max);
-
 /* auth.c */
-/** kbr_conn_is_stranger() - must its client still prove who it is? */
+/** kbr_conn_is_stranger() - does the client still have to authenticate? */
 bool kbr_conn_is_stranger(const struct kbr_conn *conn);
-/** kbr_conn_is_late() - has its client taken too long to prove that, or to do so again? With kbr_server.conns' lock */
+/** kbr_conn_is_late() - has the client missed its deadline to (re-)authenticate? Context: kbr_server.conns' lock */
 bool kbr_conn_is_late(const struct kbr_conn *conn);
-/** kbr_conn_frame_is_secret() - may what has come of @conn->frame have a password? */
+/** kbr_conn_frame_is_secret() - might the received part of @conn->frame contain a password? */
 bool kbr_conn_frame_is_secret(const struct kbr_conn *conn);
-/** kbr_conn_check_allowed() - may its client send a request of API @key now? NULL, or why not */
+/** kbr_conn_check_allowed() - may the client send a request of API @key now? Returns NULL if so, else the reason */
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
-/** kbr_conn_user() - its user, the name of its certificate, or ANONYMOUS, as in Kafka. Context: its work */
+/** kbr_conn_user() - the principal: SASL user, certificate name, or ANONYMOUS. Context: the connection's work */
 const char *kbr_conn_user(const struct kbr_conn *conn);
-/** kbr_conn_take_cred() - update whom its client acts as, for each call of a handler; false without memory */
+/** kbr_conn_take_cred() - bring @conn->cred up to date before each call of a handler; false without memory */
 bool kbr_conn_take_cred(struct kbr_conn *conn);
 /**
- * kbr_conn_identify() - make sure that the ACLs can be asked about its client
+ * kbr_conn_identify() - allocate @conn->identity if ACL checks will need it
  *
- * Return: false without memory. Then it must be closed: clients take "not allowed" as the end.
+ * Return: false without memory. The caller must then close @conn, because clients treat a denial as fatal.
  */
 bool kbr_conn_identify(struct kbr_conn *conn);
-/** kbr_conn_is_user() - has its client authenticated as @name with one of @mechanisms? With kbr_server.conns' lock */
+/** kbr_conn_is_user() - did the client log in as @name with one of @mechanisms? Context: kbr_server.conns' lock */
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms);
-/** kbr_auth_mechanism_name() - as clients write it */
+/** kbr_auth_mechanism_name() - the name of a SASL mechanism on the wire */
 const char *kbr_auth_mechanism_name(unsigned int mechanism);
-/** kbr_auth_choose() - its client wants to prove with @mechanism who it is; false: the listener does not offer that */
+/** kbr_auth_choose() - select @mechanism for the SASL exchange; false if the listener does not offer it */
 bool kbr_auth_choose(struct kbr_conn *conn, const struct kbr_str *mechanism);
 /**
- * kbr_auth_step() - go on with what the client of SCRAM has sent
- * @answer: out: what is sent to it, NULL after an error; valid until kbr_auth_rest()
+ * kbr_auth_step() - process the client's next SCRAM message
+ * @answer: out: the message to send back, NULL after an error; valid until kbr_auth_rest()
  *
  * Return: 0, or Kafka's error code, after which the connection ends.
  */
 s16 kbr_auth_step(struct kbr_conn *conn, const struct kbr_str *bytes, const char **answer);
 /**
- * kbr_auth_accept() - the client has proved that it knows @proved, the password of user @name for @kind
+ * kbr_auth_accept() - log the client in as user @name, after it proved that it knows the @kind credential @proved
  *
- * Return: as kbr_auth_step(); @conn->auth is KBR_CONN_AUTH_CHANGED if it had another user or mechanism.
+ * Return: as kbr_auth_step(). @conn->auth is KBR_CONN_AUTH_CHANGED if the user or mechanism differs from before.
  */
 s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
 		    const struct kbr_credential *proved);
-/** kbr_auth_rest() - the answer was taken: free what an exchange that has ended needed */
+/** kbr_auth_rest() - free the state of a finished SASL exchange, after its answer was copied to the response */
 void kbr_auth_rest(struct kbr_conn *conn);
-/** kbr_auth_drop() - the connection ends */
+/** kbr_auth_drop() - free all authentication state of a connection that is torn down */
 void kbr_auth_drop(struct kbr_conn *conn);
 
-/* permit.c */
-/** kbr_conn_drop_permits() - forget what its client was allowed */
+/* request.c */
 void kbr_conn_drop_permits(struct kbr_conn *conn);
 
 /* quota.c */
-/** kbr_conn_is_muted() - has its client to wait because it has used too much? */
+/** kbr_conn_is_muted() - is the client throttled because it exceeded a quota? */
 bool kbr_conn_is_muted(const struct kbr_conn *conn);
-/** kbr_conn_look_muted() - when its work has to look again, once it has found it muted (ktime_get()) */
+/** kbr_conn_look_muted() - when the work of a muted connection must check the throttle again (ktime_get()) */
 ktime_t kbr_conn_look_muted(struct kbr_conn *conn);
-/** kbr_conn_charge_start() - there is a new connection from its address */
+/** kbr_conn_charge_start() - charge a new connection to the connection rate quota of its address */
 void kbr_conn_charge_start(struct kbr_conn *conn);
-/** kbr_request_find_quotas() - its head was read: find out which quotas its client has */
+/** kbr_request_find_quotas() - look up the client's quotas, after the request header was read */
 void kbr_request_find_quotas(struct kbr_request *req);
-/** kbr_request_charge_frame() - its handler is about to begin: count the bytes of a Produce */
+/** kbr_request_charge_frame() - charge the bytes of a Produce to its quota, before the handler starts */
 void kbr_request_charge_frame(struct kbr_request *req);
-/** kbr_request_charge() - its handler has run: count the time, and the reply if that is complete (@answered) */
+/** kbr_request_charge() - charge the handler's run time to the quotas, and the size of a Fetch response if @answered */
 void kbr_request_charge(struct kbr_request *req, bool answered);
 
 /* tls.c */
-/** kbr_tls_say_goodbye() - announce the end; -EAGAIN: there is no room for it yet */
+/** kbr_tls_say_goodbye() - send the close_notify alert; -EAGAIN if the socket has no room for it yet */
 int kbr_tls_say_goodbye(struct socket *sock);
-/** kbr_tls_has_said_goodbye() - has the socket taken all that was encrypted? */
+/** kbr_tls_has_said_goodbye() - have all encrypted records been passed to TCP? */
 bool kbr_tls_has_said_goodbye(struct socket *sock);
-/** kbr_conn_tls_alloc() - free it with kfree(); NULL without memory */
+/** kbr_conn_tls_alloc() - allocate a connection's TLS state, to be freed with kfree(); NULL without memory */
 struct kbr_conn_tls *kbr_conn_tls_alloc(const struct kbr_tls_client *client);
 
 /* send.c */
 /**
- * kbr_conn_send_reply() - go on sending the reply of the oldest request
+ * kbr_conn_send_reply() - continue sending the reply to the oldest request
  * @more: another reply follows at once
  *
- * Return: 0 all of it was sent; -EAGAIN the socket is full; else the socket's error.
+ * Return: 0 if the whole reply was sent; -EAGAIN if the socket is full; else the socket's error.
  */
 int kbr_conn_send_reply(struct kbr_conn *conn, struct kbr_request *req, bool more);
 

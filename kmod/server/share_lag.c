@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The lag of a share group's partition needs the high watermark, which only its leader knows. Other
- * leaders get a ListOffsets each, and their answers are patched into the reply.
+ * The lag of a share group's partition depends on the high watermark, which only the partition's leader knows. Each
+ * other leader is sent a ListOffsets request, and the results are patched into the reply.
  */
 #include <linux/mm.h>
 
 #include "broker/replica.h"
-#include "forward/call.h"
+#include "remote/call.h"
 #include "server/share_lag.h"
 
-/* Partitions in one ListOffsets, and the version of that */
+/* Most partitions in one ListOffsets request, and the API version used */
 #define KBR_SHARE_LAG_PARTS	1024
 #define KBR_SHARE_LAG_VERSION	1
 
-/** struct kbr_share_lag - a lag at the byte @at of the reply: @count jobs, and all offsets from @next on */
+/** struct kbr_share_lag - a lag field at byte @at of the reply: @count records plus all offsets from @next on */
 struct kbr_share_lag {
 	u32 at;
 	u32 count;
 	s64 next;
 };
 
-/** struct kbr_share_lags - @call, which may be @started, asks for @count @lags; @next: in kbr_group_request.lags */
+/** struct kbr_share_lags - a ListOffsets @call to one leader for @count @lags; sent if @started; listed by @next */
 struct kbr_share_lags {
 	struct kbr_share_lags *next;
 	struct kbr_call *call;
@@ -34,7 +34,7 @@ static void kbr_share_lag_set(struct kbr_request *req, const struct kbr_share_la
 	kbr_wire_writer_patch_s64(&req->reply, lag->at, max(end, lag->next) - lag->next + lag->count);
 }
 
-/* A call to @leader that has room, or NULL */
+/* Find or create a call to @leader with room for a partition; NULL without memory or at KBR_CALLS_FOR_CLIENTS. */
 static struct kbr_share_lags *kbr_share_lag_call(struct kbr_group_request *greq, s32 leader)
 {
 	struct kbr_share_lags *lags;
@@ -51,7 +51,7 @@ static struct kbr_share_lags *kbr_share_lag_call(struct kbr_group_request *greq,
 		kvfree(lags);
 		return NULL;
 	}
-	kbr_put_s32(&lags->call->body, -1);	/* as a consumer */
+	kbr_put_s32(&lags->call->body, -1);	/* replica_id of a consumer */
 	kbr_put_count(&lags->call->body, 0);
 	lags->next = greq->lags;
 	greq->lags = lags;
@@ -83,7 +83,7 @@ void kbr_share_lag_put(struct kbr_request *req, struct kbr_partition *part, cons
 	kbr_put_s64(w, -1);	/* the latest offset */
 }
 
-/* The answer has the partitions in the order of the request. */
+/* Patch the lags from a ListOffsets response, which lists the partitions in the order of the request. */
 static void kbr_share_lag_take(struct kbr_request *req, const struct kbr_share_lags *lags)
 {
 	struct kbr_wire_reader r;
@@ -107,7 +107,7 @@ static void kbr_share_lag_take(struct kbr_request *req, const struct kbr_share_l
 	}
 }
 
-/* End the calls that are over, or @all. */
+/* Free the finished calls and apply their results. With @all, abandon every call instead. */
 static void kbr_share_lag_end(struct kbr_request *req, struct kbr_share_lags **link, bool all)
 {
 	struct kbr_share_lags *lags;

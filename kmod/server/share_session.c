@@ -5,7 +5,6 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "codec/kafka_error.h"
 #include "server/server.h"
 #include "share/holder.h"
@@ -136,7 +135,10 @@ void kbr_share_session_resolve(struct kbr_share_session *session, struct kbr_ses
 		st->holder = holder;
 }
 
-/* Return: whether a partition was served. The first such partition takes its next turn last. */
+/*
+ * Reset the per-request flags of @st, and free its unwanted partitions (all with @forget). For fairness, move the first
+ * partition that returned records to the end. Return: whether any partition returned records.
+ */
 static bool kbr_session_topic_tidy(struct kbr_share_session *session, struct kbr_session_topic *st, bool forget)
 {
 	struct kbr_session_part *sp, *next;
@@ -164,7 +166,7 @@ static bool kbr_session_topic_tidy(struct kbr_share_session *session, struct kbr
 	return any;
 }
 
-/* Remove the marks of the last request, and free what is unused; with @forget, all partitions. */
+/* Clear the last request's flags, and free unused topics and partitions. With @forget, free all partitions. */
 static void kbr_share_session_tidy(struct kbr_share_session *session, bool forget)
 {
 	struct kbr_session_topic *st, *next;
@@ -232,7 +234,7 @@ static void kbr_share_session_free(struct kref *ref)
 	kfree(session);
 }
 
-/* A reference, or NULL. With @opens a missing session is created, and it belongs to the connection of @req. */
+/* Get a reference to the session, or NULL. With @opens, create it if missing and tie it to the connection of @req. */
 static struct kbr_share_session *kbr_share_session_lookup(struct kbr_request *req, const struct kbr_session_name *name,
 							  bool opens)
 {
@@ -258,7 +260,7 @@ static struct kbr_share_session *kbr_share_session_lookup(struct kbr_request *re
 	return session;
 }
 
-/* End @session unless it has ended, or else any session of @conn. Return: whether there was one. */
+/* End @session or, if it is NULL, any one session of @conn. Return: false if there was none left to end. */
 static bool kbr_share_session_end(struct kbr_conn *conn, struct kbr_share_session *session)
 {
 	struct kbr_share_sessions *table = &conn->server->share_sessions;
@@ -277,7 +279,7 @@ static bool kbr_share_session_end(struct kbr_conn *conn, struct kbr_share_sessio
 	kbr_session_budget_add(&table->slots, session->payer, -1);
 	spin_unlock(&table->lock);
 
-	/* A request of another connection may keep the holders open for a while. */
+	/* Release the acquired records now: another connection's request may delay the freeing of the session. */
 	mutex_lock(&session->lock);
 	list_for_each_entry(st, &session->topics, turn) {
 		if (st->holder)
@@ -295,7 +297,6 @@ void kbr_share_sessions_end(struct kbr_conn *conn)
 	while (kbr_share_session_end(conn, NULL))
 		cond_resched();
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_sessions_end);
 
 s16 kbr_share_session_enter(struct kbr_request *req, const struct kbr_str *group, const struct kbr_str *member,
 			    s32 epoch, struct kbr_share_session **entered)

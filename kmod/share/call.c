@@ -2,20 +2,23 @@
 /* Sends and serves the calls of share groups; see call.h. */
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
-#include "forward/call.h"
 #include "groups/group_offsets.h"
+#include "remote/call.h"
+#include "share/positions.h"
 #include "share/queue.h"
 
-/* Calls in one request, and the bytes from which no other is added */
+/* A request is full once it has this many calls, or this many bytes. */
 #define KBR_SHARE_CALLS_MAX	256
 #define KBR_SHARE_CALLS_BYTES	(KBR_CALL_BYTES_MAX / 2)
-/* Bytes of answers from which jobs and states have to be requested again */
+/* Once a response has this many bytes, further TAKE, CLAIM and POSITIONS calls get -EAGAIN. */
 #define KBR_SHARE_ANSWERS_BYTES	(4u << 20)
 #define KBR_SHARE_CONNECT_MS	3000
 
-/* The answers from @settled up to @count wait; each has its error at byte @at. */
+/*
+ * The responses of one ShareCalls request that wait for a disk write. Those from index @settled up to @count are still
+ * pending. Each one's @at is the position of its error byte in the reply.
+ */
 struct kbr_share_answers {
 	u32 settled;
 	u32 count;
@@ -25,16 +28,17 @@ struct kbr_share_answers {
 	} answer[];
 };
 
-/* An error is sent as its index here; unknown ones as EIO. */
+/* An error is sent as its index in this table. Errors that are not listed are sent as EIO. */
 static const int kbr_share_errors[] = {
 	0, -EIO, -EAGAIN, -ENOENT, -ESTALE, -EBUSY, -ENOMEM, -EPROTO, -EREMOTE, -ETIMEDOUT, -EINPROGRESS, -ENOLCK,
-	-EALREADY, -ERANGE, -ENOBUFS, -EFBIG, -ENODEV,
+	-EALREADY, -ERANGE, -ENOBUFS, -EFBIG, -ENODEV, -EINVAL, -EOPNOTSUPP, -ENOSPC,
 };
 
 static int (* const kbr_share_ops[KBR_SHARE_OPS])(struct kbr_share_served *call) = {
 	[KBR_SHARE_OP_WORKERS ... KBR_SHARE_OP_WRITE] = kbr_share_serve_store,
 	[KBR_SHARE_OP_OPEN ... KBR_SHARE_OP_WAKE] = kbr_share_serve_guest,
 	[KBR_SHARE_OP_LOOK] = kbr_share_serve_look,
+	[KBR_SHARE_OP_POSITIONS] = kbr_share_serve_positions,
 };
 
 static s8 kbr_share_error_index(int err)
@@ -60,7 +64,7 @@ static int kbr_share_serve_one(struct kbr_share_served *call, const struct kbr_s
 	if (call->answer->err)
 		return -ENOMEM;
 	if (call->answer->len > KBR_SHARE_ANSWERS_BYTES &&
-	    (call->op == KBR_SHARE_OP_TAKE || call->op == KBR_SHARE_OP_CLAIM))
+	    (call->op == KBR_SHARE_OP_TAKE || call->op == KBR_SHARE_OP_CLAIM || call->op == KBR_SHARE_OP_POSITIONS))
 		return -EAGAIN;
 	return kbr_share_ops[call->op](call);
 }
@@ -100,7 +104,6 @@ struct kbr_share_answers *kbr_share_serve(struct kbr_broker *broker, s32 peer, s
 	}
 	return answers;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_serve);
 
 struct kbr_group_wait *kbr_share_answers_settle(struct kbr_share_answers *answers, struct kbr_wire_writer *w)
 {
@@ -119,7 +122,6 @@ struct kbr_group_wait *kbr_share_answers_settle(struct kbr_share_answers *answer
 	}
 	return first;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_answers_settle);
 
 void kbr_share_answers_free(struct kbr_share_answers *answers)
 {
@@ -127,7 +129,6 @@ void kbr_share_answers_free(struct kbr_share_answers *answers)
 		kbr_group_wait_drop(&answers->answer[--answers->count].wait);
 	kvfree(answers);
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_answers_free);
 
 /* ---- calling ---- */
 
@@ -169,7 +170,7 @@ int kbr_share_call_wait(struct kbr_share_call *call)
 	return wait_for_completion_killable(&call->done) ? -EINTR : call->err;
 }
 
-/* End @call with the next answer in @r, if there is one. */
+/* Complete @call with the next response in @r, or with -ECONNRESET if @r has none. */
 static void kbr_share_call_end(struct kbr_share_call *call, struct kbr_wire_reader *r)
 {
 	u8 index = kbr_get_s8(r);
@@ -193,7 +194,7 @@ static void kbr_share_call_end(struct kbr_share_call *call, struct kbr_wire_read
 	kbr_share_call_put(call);
 }
 
-/* The same as kbr_call_wait(), for a request to this broker itself */
+/* Serve a request that is addressed to this broker itself. This is the local counterpart of kbr_call_wait(). */
 static int kbr_share_line_serve(struct kbr_share_line *line, struct kbr_call *request)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(kbr_cluster_is_member(line->broker) ? KBR_SHARE_SERVE_MS :
@@ -244,11 +245,12 @@ void kbr_share_line_take(struct kbr_share_line *line, struct kbr_wire_writer *w)
 			break;
 	}
 	spin_unlock(&shares->lock);
+	/* The last call may be a write with the pages of many jobs. */
+	w->max = KBR_CALL_BYTES_MAX + KBR_SHARE_STATE_BYTES_MAX;
 	kbr_put_count(w, line->count);
 	list_for_each_entry(call, &line->sent, node)
 		kbr_put_bytes(w, call->body.buf, call->body.len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_line_take);
 
 void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t len)
 {
@@ -261,7 +263,7 @@ void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t 
 		if (kbr_get_count(&r) != line->count)
 			r.bad = true;
 	} else {
-		/* Calls must not pile up for a broker that does not answer. */
+		/* Fail the unsent calls as well, so that they do not pile up for a broker that does not answer. */
 		spin_lock(&shares->lock);
 		list_splice_tail_init(&line->calls, &line->sent);
 		spin_unlock(&shares->lock);
@@ -273,14 +275,13 @@ void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t 
 			wake_up_all(&shares->idle);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_line_end);
 
 static void kbr_share_line_work(struct work_struct *work)
 {
 	struct kbr_share_line *line = container_of(work, struct kbr_share_line, work);
 	struct kbr_call *request;
 
-	/* Only this work removes calls, and each new one queues it again. */
+	/* The check needs no lock: only this work removes calls, and each new call queues the work again. */
 	while (!list_empty(&line->calls)) {
 		request = kbr_call_new(line->peer, KBR_API_SHARE_CALLS, 0);
 		if (request)
@@ -312,7 +313,7 @@ static void kbr_share_line_create(struct kbr_broker *broker, unsigned long index
 
 int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_call *call)
 {
-	unsigned long index = 2ul * peer + (call->op <= KBR_SHARE_OP_WRITE);
+	unsigned long index = 2ul * peer + (call->op <= KBR_SHARE_OP_WRITE || call->op == KBR_SHARE_OP_POSITIONS);
 	struct kbr_shares *shares = broker->shares;
 	struct kbr_share_line *line;
 	int err = -ENODEV;

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Calls about share groups to a broker, which may be this one. All that wait for one broker travel
- * together and in order, as the private request ShareCalls, so their writes share a flush. Calls to
- * it as a coordinator travel apart from the others, which so never wait for a flush.
+ * Share group calls to a broker, which may be this broker. The pending calls for one broker are sent together and
+ * in order, as the private request ShareCalls, so that their writes share a flush. Calls to a coordinator are sent
+ * separately, so that the other calls never wait for a flush.
  *
- * A call is an operation (s8), a group (string), a topic id and the operation's arguments. Its answer is
- * an error and bytes. An answer may wait for the coordinator's disk, but never for another call.
+ * A call consists of an operation (s8), a group (string), a topic id and the operation's arguments. The response is
+ * an error and bytes. A response may wait for the coordinator's disk, but never for another call.
  */
 #ifndef _KBR_SHARE_CALL_H
 #define _KBR_SHARE_CALL_H
@@ -17,42 +17,44 @@
 
 struct kbr_queue;
 
-/* How long an answer to another broker waits for the disk, ms */
+/* How long a response to another broker may wait for the disk, ms */
 #define KBR_SHARE_SERVE_MS	5000
 
 enum kbr_share_op {
-	/* to the coordinator (store.c) */
+	/* Calls to the coordinator (store.c) */
 	KBR_SHARE_OP_WORKERS = 0,
 	KBR_SHARE_OP_CLAIM = 1,
 	KBR_SHARE_OP_WRITE = 2,
-	/* from the broker of a worker to a leader (guest.c) */
+	/* Calls from a worker's broker to a partition leader (guest.c) */
 	KBR_SHARE_OP_OPEN = 3,
 	KBR_SHARE_OP_TAKE = 4,
 	KBR_SHARE_OP_ACK = 5,
 	KBR_SHARE_OP_SYNC = 6,
 	KBR_SHARE_OP_CLOSE = 7,
 	KBR_SHARE_OP_RENEW = 8,
-	/* and back */
+	/* A call from a partition leader to a worker's broker: jobs are available */
 	KBR_SHARE_OP_WAKE = 9,
-	/* from any broker to a leader (look.c) */
+	/* A call from any broker to a partition leader (look.c) */
 	KBR_SHARE_OP_LOOK = 10,
+	/* A call from a partition leader to the coordinator of any kind of group (positions.c), from level 7 on */
+	KBR_SHARE_OP_POSITIONS = 11,
 	KBR_SHARE_OPS
 };
 
 /**
- * struct kbr_share_call - one call
- * @ref: its maker, and the list of its broker
- * @node: in that list
+ * struct kbr_share_call - one operation for a broker, and its response
+ * @ref: held by the caller, and by the destination's struct kbr_share_line while the call is pending
+ * @node: in kbr_share_line.calls or kbr_share_line.sent
  * @op: enum kbr_share_op
- * @body: the maker adds the arguments
- * @queue: a reference, or NULL
- * @end: runs with @queue's lock when the call has ended, unless @queue has
- * @partition: for @end
- * @token: for @end
- * @done: it has ended
- * @err: the operation's, or -ECONNRESET: it may or may not have run
- * @buf: the answer
- * @answer: reads it; nothing in it is checked
+ * @body: the encoded call; the caller appends the arguments
+ * @queue: the share group's queue that made the call; a reference, or NULL
+ * @end: completion callback; runs with @queue's lock, and is skipped if @queue has ended
+ * @partition: context for @end
+ * @token: context for @end
+ * @done: completed when the call has ended
+ * @err: the operation's result, or -ECONNRESET if it is unknown whether the operation ran
+ * @buf: the response
+ * @answer: a reader of @buf; the contents are not validated
  */
 struct kbr_share_call {
 	struct kref ref;
@@ -70,14 +72,14 @@ struct kbr_share_call {
 };
 
 /**
- * struct kbr_share_line - the calls to one broker
+ * struct kbr_share_line - the pending calls to one broker
  * @broker: this broker
- * @peer: node.id of that one
- * @slow: they go to it as a coordinator
- * @calls: not sent yet (kbr_shares.lock)
- * @sent: in the request under way (@work)
- * @count: of those
- * @work: sends them, and waits for their answers
+ * @peer: node.id of the destination broker
+ * @slow: these are calls to a coordinator, which may wait for its disk
+ * @calls: calls that are not sent yet (kbr_shares.lock)
+ * @sent: calls of the request in flight (@work)
+ * @count: number of calls in @sent
+ * @work: sends the calls and waits for the responses
  */
 struct kbr_share_line {
 	struct kbr_broker *broker;
@@ -90,15 +92,15 @@ struct kbr_share_line {
 };
 
 /**
- * struct kbr_share_served - a call, as its operation gets it
+ * struct kbr_share_served - a received call, as passed to its handler
  * @broker: this broker
  * @peer: node.id of the caller
  * @op: enum kbr_share_op
  * @group: the group's name
  * @topic_id: the topic's UUID
- * @args: unchecked
- * @answer: where the answer is written
- * @wait: set by an operation whose answer waits for the coordinator's disk
+ * @args: the operation's arguments, not validated
+ * @answer: the handler writes its response here
+ * @wait: set by a handler whose response must wait for the coordinator's disk
  */
 struct kbr_share_served {
 	struct kbr_broker *broker;
@@ -111,34 +113,34 @@ struct kbr_share_served {
 	struct kbr_group_wait *wait;
 };
 
-/** kbr_share_call_new() - a call whose arguments are still to be written; NULL without memory */
+/** kbr_share_call_new() - allocate a call, to which the caller appends the arguments; NULL without memory */
 struct kbr_share_call *kbr_share_call_new(enum kbr_share_op op, const struct kbr_str *group, const u8 topic_id[16]);
-/** kbr_share_call_put() - drop a reference; @call may be NULL, or under way */
+/** kbr_share_call_put() - drop a reference; @call may be NULL, or still in flight */
 void kbr_share_call_put(struct kbr_share_call *call);
-/** kbr_share_call_send() - have broker @peer run @call, without waiting; 0, -ENOMEM, -ENODEV. Any mutex may be held */
+/** kbr_share_call_send() - queue @call for broker @peer, without waiting; 0, -ENOMEM, -ENODEV. Any mutex may be held */
 int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_call *call);
-/** kbr_share_call_wait() - wait for a call that was sent; its error, or -EINTR at a fatal signal */
+/** kbr_share_call_wait() - wait for a sent call; returns the call's error, or -EINTR on a fatal signal */
 int kbr_share_call_wait(struct kbr_share_call *call);
-/** kbr_share_calls_stop() - end all calls; after kbr_calls_stop() */
+/** kbr_share_calls_stop() - end all pending share group calls; the caller must have run kbr_calls_stop() */
 void kbr_share_calls_stop(struct kbr_broker *broker);
-/** kbr_share_line_take() - write the next request of @line to @w; for its work */
+/** kbr_share_line_take() - encode the next request of @line into @w; called by the line's work */
 void kbr_share_line_take(struct kbr_share_line *line, struct kbr_wire_writer *w);
-/** kbr_share_line_end() - end the calls of that request; without an @answer, also those that were not sent */
+/** kbr_share_line_end() - complete the calls in flight; if @answer is NULL, fail the unsent calls as well */
 void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t len);
 
 struct kbr_share_answers;
 
 /**
- * kbr_share_serve() - run the calls in @r, and write their answers to @w
+ * kbr_share_serve() - run the calls in @r, and write their responses to @w
  *
- * Return: the answers that wait for the disk, or ERR_PTR: -ENOMEM, -EPROTO.
+ * Return: the responses that still wait for the disk, or ERR_PTR: -ENOMEM, -EPROTO.
  */
 struct kbr_share_answers *kbr_share_serve(struct kbr_broker *broker, s32 peer, struct kbr_wire_reader *r,
 					  struct kbr_wire_writer *w);
 /**
- * kbr_share_answers_settle() - complete those in @w that are decided; the others report a timeout
+ * kbr_share_answers_settle() - store the results of finished disk writes in @w; unfinished writes report a timeout
  *
- * Return: the next thing to wait for, or NULL.
+ * Return: the first write that is still pending, or NULL.
  */
 struct kbr_group_wait *kbr_share_answers_settle(struct kbr_share_answers *answers, struct kbr_wire_writer *w);
 void kbr_share_answers_free(struct kbr_share_answers *answers);

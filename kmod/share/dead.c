@@ -1,38 +1,49 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Writes the dead letters of a queue, in rounds through each partition's jobs. A job is finished only
- * when its letter is committed. A letter that fails does not hold up the others, and is tried again in
- * the next round.
+ * Writes dead letters: copies of a share group's failed records ("jobs") in a dead letter topic. Each round passes once
+ * over a partition's failed jobs. A job is finished only when its letter is committed. A letter that fails does not
+ * hold up the others, and is tried again in the next round.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
+#include <linux/kbroker.h>
 #include <linux/slab.h>
 
+#include "broker/partition_life.h"
+#include "broker/replica.h"
 #include "codec/dead_letter.h"
 #include "control/config_set.h"
 #include "control/hooks.h"
-#include "forward/forward.h"
+#include "control/op.h"
+#include "remote/forward.h"
 #include "share/queue.h"
 
-/* Letters of a partition that are under way at a time, and the bytes from which no other is read */
+/* Limits for the dead letters in flight per partition: their number, and the bytes read from the log for them */
 #define KBR_DEAD_LETTERS_MAX	64
 #define KBR_DEAD_BYTES_MAX	(4u << 20)
-/* Time between two looks at them, and the longest pause after a round with failures, ms */
+/* The interval for polling dead letters in flight, and the longest pause after a round with failures, ms */
 #define KBR_DEAD_LOOK_MS	10
 #define KBR_DEAD_PAUSE_MS_MAX	5000
-/* How long the creation of their topic may take, ms */
+/* How long the creation of the dead letter topic may take before it is requested again, ms */
 #define KBR_DEAD_CREATE_MS	10000
+/* A topic's owner gets this many dead letter topics. A pause in ms lets each appear before they are counted again. */
+#define KBR_DEAD_OWNER_TOPICS	8
+#define KBR_DEAD_OWNER_MS	500
 
 /**
  * struct kbr_dead_write - one dead letter
- * @job: a copy of its job
- * @err: why it was not written
- * @forwarded: its fate, if another broker leads the target
- * @last: else its offset there
- * @failures: and kbr_produce.failures
+ * @offset: the failed job
+ * @deliveries: its deliveries
+ * @rejected: it was rejected, rather than delivered too often
+ * @err: why the letter could not be written
+ * @forwarded: the forwarded write, if another broker leads the target partition
+ * @last: the letter's offset, if this broker leads the target partition
+ * @failures: the target's count of failed syncs at that local append, to detect a sync that fails later
  */
 struct kbr_dead_write {
-	struct kbr_share_job job;
+	s64 offset;
+	u16 deliveries;
+	bool rejected;
 	int err;
 	struct kbr_forwarded *forwarded;
 	s64 last;
@@ -41,37 +52,42 @@ struct kbr_dead_write {
 
 /**
  * struct kbr_dead_letters - the dead letters of a partition
- * @token: of the table that they come from
- * @from: offset at which the round goes on
+ * @token: kbr_share_part.token of the job table that the letters come from
+ * @from: offset at which the current round continues
+ * @overdue: no job below this offset is retried because its letter has failed
  * @failed: a letter of this round has failed
- * @backoff: before the next round
- * @why: kbr_share_part.stuck
- * @name: of their topic
- * @target: partition of that, with a reference on the topic, or NULL
+ * @backoff: delay before the next round
+ * @why: buffer for kbr_share_part.stuck
+ * @name: name of the dead letter topic
+ * @target: the partition that receives the letters, with a reference on its topic; or NULL
  * @count: entries of @writes
- * @writes: under way
+ * @writes: the letters in flight
  */
 struct kbr_dead_letters {
 	u64 token;
 	s64 from;
+	s64 overdue;
 	bool failed;
 	struct kbr_backoff backoff;
-	char why[400];
+	char why[512];
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_partition *target;
 	u32 count;
 	struct kbr_dead_write writes[KBR_DEAD_LETTERS_MAX];
 };
 
-/* The widest mode for the letters of @source. ACLs that deny a user its jobs do not cover another name. */
+/*
+ * Return the most permissive file mode for @source's dead letter topic. With ACLs enabled the mode is owner-only,
+ * because an ACL that denies access to @source does not cover the dead letter topic.
+ */
 static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
 {
 	return READ_ONCE(source->mode) &
 	       (READ_ONCE(source->broker->config.acl_enabled) || source->internal ? 0700 : 0777);
 }
 
-/* The topic keeps every letter for good, whatever the broker's defaults are. */
-static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
+/* Create the dead letter topic, configured to keep every letter forever, whatever the broker's defaults are. */
+static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part *sp, bool again)
 {
 	static const char * const configs[][2] = {
 		{ "cleanup.policy", "delete" }, { "retention.ms", "-1" }, { "retention.bytes", "-1" },
@@ -80,22 +96,73 @@ static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 		{ "message.timestamp.before.max.ms", "9223372036854775807" },
 		{ "message.timestamp.after.max.ms", "9223372036854775807" },
 	};
+	struct kbr_topic *source = queue->topic;
 	struct kbr_topic_params params = {
-		.name = name,
+		.name = sp->dead->name,
 		.partitions = 1,
 		.replication_factor = READ_ONCE(source->replication_factor),
 		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
 			   kbr_dead_topic_mode(source) },
 	};
-	struct kbr_refusal why;
+	__be32 nodes[1 + KBROKER_REPLICAS_MAX];
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
 	int err = 0, i;
-	u32 op_id;
 
+	/* The controller chooses only brokers that are up. If those may be too few, name the replicas of the jobs. */
+	if (kbr_replica_get(sp->part, &state, &role) && (again || state.isr.count < params.replication_factor)) {
+		nodes[0] = cpu_to_be32(state.replicas.count);
+		for (i = 0; i < state.replicas.count; i++)
+			nodes[1 + i] = cpu_to_be32(state.replicas.id[i]);
+		params.assignment = nodes;
+		params.assignment_len = (1 + i) * sizeof(*nodes);
+	}
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
 		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
-	err = err ?: kbr_hooks.create_topic(source->broker, &params, &op_id, &why);
+	if (!err)
+		kbr_hooks.create_topic(source->broker, &params, &queue->create_op, &queue->refusal);
 	kbr_config_set_free(&params.configs);
-	return err;
+}
+
+/* May the owner of the queue's topic have another dead letter topic now? If the limit forbids it, note that. */
+static bool kbr_dead_topic_allowed(struct kbr_queue *queue, s64 now)
+{
+	char prefix[sizeof("dlq.") + KBR_DEAD_LETTER_NAME_PART];
+	struct kbr_broker *broker = queue->topic->broker;
+	s64 at = atomic64_read(&broker->shares->create_at);
+	struct kbr_topic *topic;
+	u32 count = 0;
+
+	scnprintf(prefix, sizeof(prefix), "dlq.%s.", queue->topic->name);
+	topic = kbr_topic_next(broker, prefix);
+	while (topic && str_has_prefix(topic->name, prefix) && ++count < KBR_DEAD_OWNER_TOPICS)
+		topic = kbr_topic_walk_next(broker, topic);
+	kbr_topic_put(topic);
+	if (count < KBR_DEAD_OWNER_TOPICS)
+		return now >= at && atomic64_try_cmpxchg(&broker->shares->create_at, &at, now + KBR_DEAD_OWNER_MS);
+	kbr_refuse(&queue->refusal, -EDQUOT, 0,
+		   "the topic's owner has %u dead-letter topics; set errors.deadletterqueue.auto.create.topics.enable",
+		   count);
+	return false;
+}
+
+/* Request the missing topic, if that is due. Returns -EAGAIN while it may be on its way, or else -ENOENT. */
+static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_share_part *sp, bool owner)
+{
+	struct kbr_op *op = kbr_op_lookup(queue->topic->broker->knet, queue->create_op);
+	s64 now = kbr_clock_mono_ms();
+	bool again = queue->create_at && now >= queue->create_at;
+
+	/* At first -EEXIST means that another broker was faster, and that the topic is on its way. */
+	if (op && kbr_op_ended(op) && op->error && (op->error != -EEXIST || again))
+		queue->refusal = op->why;
+	if (op)
+		kbr_op_put(op);
+	if (now >= queue->create_at && (!owner || kbr_dead_topic_allowed(queue, now))) {
+		queue->create_at = now + KBR_DEAD_CREATE_MS;
+		kbr_dead_topic_create(queue, sp, again);
+	}
+	return again || queue->refusal.text[0] ? -ENOENT : -EAGAIN;
 }
 
 /* Could a user read @target who cannot read @source? */
@@ -114,7 +181,7 @@ static const char *kbr_dead_reason(int err)
 {
 	switch (err) {
 	case -ENOENT:
-		return "it does not exist";
+		return "it does not exist; create it, or set errors.deadletterqueue.auto.create.topics.enable";
 	case -EACCES:
 		return "its owner, group or mode lets more users read than the jobs' topic does; try mode 0600";
 	case -ELOOP:
@@ -123,7 +190,7 @@ static const char *kbr_dead_reason(int err)
 		return "it needs flush.policy=sync and cleanup.policy=delete";
 	case -EMSGSIZE:
 	case -EFBIG:
-		return "a job exceeds its max.message.bytes or segment.bytes, or has too many headers";
+		return "a job exceeds its max.message.bytes or segment.bytes";
 	case -EBADMSG:
 		return "the record of a job cannot be read";
 	case -EROFS:
@@ -135,27 +202,31 @@ static const char *kbr_dead_reason(int err)
 	}
 }
 
-/* Find the target, and request its topic if it is missing; 0, -EAGAIN, or a kbr_dead_reason(). Without the lock. */
-static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool named, bool create)
+/*
+ * Set @sp->dead->target, the partition that receives the dead letters. @named: the topic's name was configured;
+ * @create: a missing topic may be created, within the limit for the @owner. No lock is held. Returns 0, -EAGAIN or an
+ * error of kbr_dead_reason().
+ */
+static int kbr_dead_letters_aim(struct kbr_queue *queue, struct kbr_share_part *sp, bool named, bool create, bool owner)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(queue->topic->broker, sp->dead->name);
-	s64 now = kbr_clock_mono_ms();
-	bool again = queue->create_at;
 
-	if (!topic && create && now >= queue->create_at) {
-		queue->create_at = now + KBR_DEAD_CREATE_MS;
-		kbr_dead_topic_create(queue->topic, sp->dead->name);
-		return again ? -ENOENT : -EAGAIN;
-	}
-	if (!topic)
-		return create ? -EAGAIN : -ENOENT;
+	if (!topic && create)
+		return kbr_dead_topic_request(queue, sp, owner);
 	queue->create_at = 0;
+	queue->create_op = 0;
+	queue->refusal.text[0] = 0;
+	if (!topic)
+		return -ENOENT;
 	sp->dead->target = kbr_topic_partition(topic, sp->part->index % kbr_topic_partitions(topic));
 	if (topic == queue->topic)
 		return -ELOOP;
 	if (READ_ONCE(topic->config.flush_async) || READ_ONCE(topic->config.log.compact))
 		return -EOPNOTSUPP;
-	/* Only an administrator can name a topic, but others may have taken the default name. */
+	/*
+	 * A configured name is trusted, because only an administrator can set it. Any user may have created a topic
+	 * with the default name, so refuse that topic if it would expose the records to more readers.
+	 */
 	return !named && kbr_dead_topic_leaks(queue->topic, topic) ? -EACCES : 0;
 }
 
@@ -168,7 +239,7 @@ static int kbr_dead_letter_write(struct kbr_partition *target, struct kbr_dead_w
 	p.buf = kbr_dead_letter_build(letter, &p.len);
 	if (!p.buf)
 		return -ENOMEM;
-	if (!p.len || letter->rec.headers_count > KBR_RECORD_HEADERS_MAX - 6)
+	if (!p.len)
 		err = -EMSGSIZE;
 	else if (target->replicas && kbr_forward_due(target))
 		err = kbr_forward_submit(target, &p, false, NULL, &write->forwarded);
@@ -180,7 +251,23 @@ static int kbr_dead_letter_write(struct kbr_partition *target, struct kbr_dead_w
 	return err;
 }
 
-/* Write the letters that were chosen, or the first of them. Drops the lock. */
+/* Give @letter the time and the reason of its job's failure, with the text in @buf. Takes the queue's lock. */
+static void kbr_dead_letter_explain(struct kbr_queue *queue, struct kbr_share_part *sp, struct kbr_dead_letter *letter,
+				    char buf[KBROKER_REASON_MAX])
+{
+	const struct kbr_share_job *job;
+
+	kbr_queue_lock(queue);
+	job = kbr_share_table_job(&sp->table, letter->rec.offset);
+	letter->failed_ms = (job ? min(job->due, queue->now) : queue->now) + kbr_share_wall_ms();
+	letter->reason.at = buf;
+	letter->reason.len = job && job->reason ? min_t(u32, job->reason->len, KBROKER_REASON_MAX) : 0;
+	if (letter->reason.len)
+		memcpy(buf, job->reason->text, letter->reason.len);
+	kbr_queue_unlock(queue);
+}
+
+/* Write the dead letters in @sp->dead->writes, up to KBR_DEAD_BYTES_MAX. Drops the queue's lock meanwhile. */
 static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
 	struct kbr_dead_letter letter = {
@@ -188,8 +275,11 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	};
 	bool named = queue->config.dead_topic[0], create = queue->config.dead_create, copy = queue->config.dead_copy;
 	struct kbr_dead_letters *dead = sp->dead;
+	bool owner = queue->config.dead_owner;
 	struct kbr_share_batch *batch = NULL;
+	char reason[KBROKER_REASON_MAX];
 	struct kbr_log_pos pos = {};
+	s64 damage_end = 0;
 	size_t bytes = 0;
 	int err;
 	u32 i;
@@ -199,33 +289,36 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	else
 		kbr_dead_letter_topic(dead->name, queue->topic->name, &queue->group);
 	kbr_queue_unlock(queue);
-	err = kbr_dead_letters_aim(queue, sp, named, create);
+	err = kbr_dead_letters_aim(queue, sp, named, create, owner);
 	for (i = 0; i < dead->count && bytes < KBR_DEAD_BYTES_MAX; i++) {
 		struct kbr_dead_write *write = &dead->writes[i];
-		s64 offset = write->job.offset;
+		s64 offset = write->offset;
 
-		/* While the topic is being created the round ends, so that later letters do not overtake. */
+		/* End the round while the topic is being created, so that later letters cannot overtake this one. */
 		dead->from = err == -EAGAIN ? KBR_SHARE_NEVER : offset + 1;
 		write->err = err;
 		if (err)
 			continue;
-		if (copy && kbr_share_batch_seek(batch, offset)) {
+		if (copy && offset >= damage_end && kbr_share_batch_seek(batch, offset)) {
 			kbr_share_batch_free(batch);
 			pos.offset = offset;
 			batch = kbr_share_batch_read(sp->part, &pos, false);
-			if (IS_ERR(batch) || kbr_share_batch_seek(batch, offset)) {
-				write->err = -EBADMSG;
-				kbr_share_batch_free(batch);
-				batch = NULL;
+			if (IS_ERR(batch) && kbr_partition_beyond_repair(sp->part, offset, pos.offset))
+				damage_end = pos.offset;
+			batch = IS_ERR(batch) ? NULL : batch;
+			write->err = offset >= damage_end && kbr_share_batch_seek(batch, offset) ? -EBADMSG : 0;
+			if (write->err)
 				continue;
-			}
-			bytes += batch->bytes;
+			bytes += batch ? batch->bytes : 0;
 		}
-		/* Of a record that compaction has removed, only the headers are left to write. */
-		letter.rec = copy && batch->rec.offset == offset ? batch->rec :
+		/* If the record is not to be copied, is damaged, or was compacted away, the letter has only headers. */
+		letter.damaged = offset < damage_end;
+		letter.rec = batch && batch->rec.offset == offset ? batch->rec :
 			     (struct kbr_record) { .offset = offset, .timestamp = kbr_clock_now_ms() };
-		letter.deliveries = write->job.deliveries;
-		letter.rejected = write->job.state == KBR_JOB_REJECTED;
+		letter.deliveries = write->deliveries;
+		letter.rejected = write->rejected;
+		if (kbr_share_extended(queue->topic->broker))
+			kbr_dead_letter_explain(queue, sp, &letter, reason);
 		write->err = kbr_dead_letter_write(dead->target, write, &letter);
 	}
 	dead->count = i;
@@ -265,11 +358,13 @@ static void kbr_dead_letters_stick(struct kbr_queue *queue, struct kbr_share_par
 	int len;
 
 	dead->failed = true;
-	/* A topic that is being created, or changes its leader, is given some seconds. */
+	/* Report a temporary error, such as a leader change, only after 9 failed rounds, which take some seconds. */
 	if (!kbr_dead_reason(err) && (sp->stuck || dead->backoff.failures < 9))
 		return;
 	len = scnprintf(dead->why, sizeof(dead->why), "cannot write dead letters to %s: ", dead->name);
-	if (kbr_dead_reason(err))
+	if (err == -ENOENT && queue->refusal.text[0])
+		scnprintf(dead->why + len, sizeof(dead->why) - len, "it cannot be created: %s", queue->refusal.text);
+	else if (kbr_dead_reason(err))
 		strscpy(dead->why + len, kbr_dead_reason(err), sizeof(dead->why) - len);
 	else
 		scnprintf(dead->why + len, sizeof(dead->why) - len, "it is not available (%d)", err);
@@ -280,7 +375,7 @@ static void kbr_dead_letters_stick(struct kbr_queue *queue, struct kbr_share_par
 	sp->stuck = dead->why;
 }
 
-/* Apply the results of the letters under way; false if one has none yet. */
+/* Apply the results of the dead letter writes to the job table. Returns false if a write is still pending. */
 static bool kbr_dead_letters_settle(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
 	const struct kbr_share_actor by = kbr_queue_actor(queue, 0, 0);
@@ -294,12 +389,13 @@ static bool kbr_dead_letters_settle(struct kbr_queue *queue, struct kbr_share_pa
 	for (i = 0; i < dead->count; i++) {
 		fate = kbr_dead_write_fate(dead, &dead->writes[i]);
 		if (fate > 0) {
-			kbr_share_table_archive(&sp->table, dead->writes[i].job.offset, true);
+			kbr_share_table_archive(&sp->table, dead->writes[i].offset, true);
 			continue;
 		}
 		kbr_dead_letters_stick(queue, sp, fate);
+		dead->overdue = min(dead->overdue, dead->writes[i].offset);
 		if (kbr_dead_reason(fate))
-			kbr_share_table_retry(&sp->table, dead->writes[i].job.offset, &by);
+			kbr_share_table_retry(&sp->table, dead->writes[i].offset, &by);
 	}
 	if (before != kbr_share_table_dying(&sp->table))
 		kbr_share_part_changed(queue, sp, false);
@@ -307,25 +403,30 @@ static bool kbr_dead_letters_settle(struct kbr_queue *queue, struct kbr_share_pa
 	return true;
 }
 
-/* Choose the next letters of the round. */
+/* Fill @dead->writes with the next jobs of @t that need a dead letter, starting at offset @dead->from. */
 static void kbr_dead_letters_choose(struct kbr_dead_letters *dead, const struct kbr_share_table *t)
 {
-	u32 i;
+	const struct kbr_share_job *job = kbr_share_table_find_dying(t, dead->from);
 
-	for (i = kbr_share_table_find(t, dead->from); i < t->count && dead->count < KBR_DEAD_LETTERS_MAX; i++)
-		if (t->jobs[i].state >= KBR_JOB_REJECTED)
-			dead->writes[dead->count++] = (struct kbr_dead_write) { .job = t->jobs[i] };
+	for (; job && dead->count < KBR_DEAD_LETTERS_MAX; job = kbr_share_table_find_dying(t, job->offset + 1))
+		dead->writes[dead->count++] = (struct kbr_dead_write) {
+			.offset = job->offset, .deliveries = job->deliveries, .rejected = job->state == KBR_JOB_REJECTED,
+		};
 }
 
-/* Is a job being retried in place of its dead letter? The reason stays visible so long. */
-static bool kbr_dead_letters_overdue(const struct kbr_queue *queue, const struct kbr_share_table *t)
+/*
+ * Is a job still in the table although it has reached the delivery limit, because its dead letter failed? The write
+ * error is shown to administrators for as long as that lasts.
+ */
+static bool kbr_dead_letters_overdue(const struct kbr_queue *queue, struct kbr_share_part *sp)
 {
-	u32 i;
+	const struct kbr_share_job *job = kbr_share_table_find(&sp->table, sp->dead->overdue);
 
-	for (i = 0; i < t->count; i++)
-		if (t->jobs[i].deliveries >= queue->config.rules.delivery_limit)
-			return true;
-	return false;
+	while (job && job->deliveries < queue->config.rules.delivery_limit)
+		job = kbr_share_job_next(job);
+	if (job)
+		sp->dead->overdue = job->offset;
+	return job;
 }
 
 static bool kbr_dead_letters_alloc(struct kbr_queue *queue, struct kbr_share_part *sp)
@@ -356,7 +457,7 @@ void kbr_dead_letters_run(struct kbr_queue *queue, struct kbr_share_part *sp)
 	if (!kbr_dead_letters_settle(queue, sp))
 		goto look_again;
 	if (!kbr_share_table_dying(t)) {
-		if (!sp->stuck || !kbr_dead_letters_overdue(queue, t))
+		if (!sp->stuck || !kbr_dead_letters_overdue(queue, sp))
 			kbr_dead_letters_free(queue, sp);
 		return;
 	}
@@ -375,7 +476,7 @@ void kbr_dead_letters_run(struct kbr_queue *queue, struct kbr_share_part *sp)
 		kbr_dead_letters_write(queue, sp);
 	} else {
 		while (dead->count)
-			kbr_share_table_archive(t, dead->writes[--dead->count].job.offset, false);
+			kbr_share_table_archive(t, dead->writes[--dead->count].offset, false);
 		kbr_share_part_changed(queue, sp, false);
 	}
 look_again:

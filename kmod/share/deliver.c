@@ -1,35 +1,46 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Hands out jobs: whole stored batches for Kafka's clients, and copies of single records for workers.
+ * Delivers a share group's records ("jobs"): whole stored batches to Kafka clients, and copies of single records to
+ * workers, which are processes that read a queue's /dev file.
  *
- * The log is read without the queue's lock. Afterwards the reader acquires what is still available of
- * what it has read, so no offset is acquired that is not delivered.
+ * The log is read without the queue's lock. The reader then retakes the lock, and acquires those of the records read
+ * that are still available. So no offset is acquired without being delivered.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
+#include <linux/ctype.h>
 #include <linux/kbroker.h>
+#include <linux/oom.h>
+#include <linux/siphash.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
+#include "broker/partition_life.h"
 #include "broker/partition_txn.h"
+#include "codec/dead_letter.h"
 #include "share/queue.h"
 #include "storage/segment.h"
 #include "storage/txn_skip.h"
 
-/* Batches that one call looks at */
+/* The maximum number of log batches that one request for jobs examines */
 #define KBR_SHARE_STEPS_MAX	2048
 
-/* The next offset that can be delivered, or KBR_SHARE_NEVER */
+/* The offset up to which @sp may deliver */
+static s64 kbr_share_part_end(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	if (sp->paused || sp->unpinned || queue->config.paused || !kbr_share_part_live(queue, sp) ||
+	    sp->stalled || READ_ONCE(queue->topic->broker->draining))
+		return 0;
+	return queue->config.committed ? kbr_partition_stable(sp->part) : kbr_partition_hw(sp->part);
+}
+
+/* The next offset that can be delivered or has to be examined, or KBR_SHARE_NEVER */
 static s64 kbr_share_part_peek(struct kbr_queue *queue, struct kbr_share_part *sp, u16 *deliveries)
 {
-	s64 offset;
+	s64 offset = kbr_share_table_peek(&sp->table, 0, deliveries);
 
-	if (sp->paused || sp->unpinned || !kbr_share_part_live(queue, sp))
-		return KBR_SHARE_NEVER;
-	offset = kbr_share_table_peek(&sp->table, 0, deliveries);
-	if (offset < (queue->config.committed ? kbr_partition_stable(sp->part) : kbr_partition_hw(sp->part)))
-		return offset;
-	return KBR_SHARE_NEVER;
+	if (offset == KBR_SHARE_NEVER)
+		offset = kbr_share_table_unexamined(&sp->table);
+	return offset < kbr_share_part_end(queue, sp) ? offset : KBR_SHARE_NEVER;
 }
 
 bool kbr_share_part_ready(struct kbr_queue *queue, struct kbr_share_part *sp)
@@ -66,29 +77,56 @@ static void kbr_share_part_skip(struct kbr_queue *queue, struct kbr_share_part *
 {
 	if (first >= end)
 		return;
-	kbr_share_table_skip(&sp->table, first, end);
+	kbr_share_table_pass(&sp->table, first, end, false);
 	kbr_share_part_changed(queue, sp, true);
 }
 
-/* Take the lock again after a read; false if the table is another one, or must not be used. */
+/* Retake the queue's lock after a read. Returns false if the job table was replaced or became unusable meanwhile. */
 static bool kbr_share_part_relock(struct kbr_queue *queue, struct kbr_share_part *sp, u64 token)
 {
 	kbr_queue_lock(queue);
 	return sp->token == token && kbr_share_part_live(queue, sp) && !kbr_queue_gone(queue);
 }
 
-/* A read has failed. Unless retention or compaction was faster, the other partitions go on alone for a while. */
-static void kbr_share_part_unreadable(struct kbr_queue *queue, struct kbr_share_part *sp, int err)
+static void kbr_share_part_suspect(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset, int err)
+{
+	sp->suspect = offset;
+	sp->suspect_err = err;
+	kbr_queue_arm(queue, 0);
+}
+
+/* Is @err a worker's own lack of memory? A fatal signal makes allocations fail too, so then only an OOM kill counts. */
+static bool kbr_share_reader_starved(int err)
+{
+	return fatal_signal_pending(current) ? tsk_is_oom_victim(current) :
+					       err == -ENOMEM && !(current->flags & PF_KTHREAD);
+}
+
+/*
+ * After a failed read, pause the partition until the queue's next periodic check (KBR_QUEUE_TICK_MS), unless the read
+ * failed because retention or compaction removed the records.
+ */
+static void kbr_share_part_unreadable(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset, int err)
 {
 	if (err == -ERANGE || err == -ESTALE) {
 		kbr_share_part_trim(queue, sp);
 		return;
 	}
+	/* Without compaction, only a wrong batch header can hide a record below the high watermark. */
+	if (err == -ENODATA)
+		err = READ_ONCE(queue->topic->config.log.compact) || kbr_log_cleaned(&sp->part->log) > offset ?
+		      0 : -EBADMSG;
+	if (err && err != sp->read_err)
+		pr_warn_ratelimited("%s: %s-%u: share group %*pE cannot read offset %lld (%d); trying again\n",
+				    queue->topic->broker->name, queue->topic->name, sp->part->index,
+				    queue->group.len, queue->group.at, offset, err);
 	sp->paused = true;
-	sp->read_err = err == -ENODATA ? 0 : err;
+	sp->read_err = err;
+	if (err == -EBADMSG)
+		kbr_share_part_suspect(queue, sp, offset, err);
 }
 
-/* Map batches, and for a reader of committed records list the aborted ones; 0, -ENODATA none, or an error. */
+/* Map batches and, if @committed, list their aborted transactions. Returns 0, -ENODATA at the end, or an error. */
 static int kbr_share_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max, bool committed,
 			 struct kbr_log_slice *slice, struct kbr_aborted_list *aborted)
 {
@@ -116,16 +154,292 @@ static bool kbr_share_has_jobs(const struct kbr_batch *header, const struct kbr_
 	       !(aborted->count && kbr_aborted_list_find(aborted, header));
 }
 
-/* ---- for Kafka's clients ---- */
+/* ---- single batches ---- */
+
+void kbr_share_batch_free(struct kbr_share_batch *batch)
+{
+	if (IS_ERR_OR_NULL(batch))
+		return;
+	kbr_unpacked_release(&batch->records);
+	kvfree(batch);
+}
+
+static int kbr_share_batch_unpack(struct kbr_share_batch *batch, size_t len, const struct kbr_aborted_list *aborted)
+{
+	int err;
+
+	if (kbr_batch_decode(&batch->header, batch->data, len) || batch->header.size != len ||
+	    kbr_batch_last_offset(&batch->header) < batch->from || kbr_batch_check_crc(batch->data, len))
+		return -EBADMSG;
+	batch->jobs = kbr_share_has_jobs(&batch->header, aborted);
+	if (!batch->jobs)
+		return 0;
+	err = kbr_unpack(&batch->header, batch->data, KBR_UNPACKED_BYTES_MAX, &batch->records);
+	if (!err && batch->records.owned) {
+		err = kbr_unpacked_keep(&batch->records);
+		batch->bytes += batch->records.len;
+	}
+	batch->from = min(batch->from, batch->header.base_offset);
+	return err;
+}
+
+struct kbr_share_batch *kbr_share_batch_read(struct kbr_partition *part, struct kbr_log_pos *pos, bool committed)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	struct kbr_share_batch *batch = NULL;
+	struct kbr_aborted_list aborted = {};
+	int idx = srcu_read_lock(&broker->io);
+	struct kbr_log_slice slice;
+	s64 from = pos->offset;
+	int err;
+
+	err = kbr_share_map(part, pos, 1, committed, &slice, &aborted);
+	if (!err) {
+		batch = kvmalloc(struct_size(batch, data, slice.len), GFP_KERNEL_ACCOUNT);
+		if (batch) {
+			memset(batch, 0, sizeof(*batch));
+			batch->from = pos->offset;
+			batch->bytes = struct_size(batch, data, slice.len);
+			batch->wanted = KBR_SHARE_NEVER;
+			*pos = slice.next_pos;
+		}
+		err = !batch ? -ENOMEM :
+		      kbr_file_read(slice.file, batch->data, slice.len, slice.pos) == slice.len ? 0 : -EIO;
+		kbr_log_unmap(&slice);
+	}
+	srcu_read_unlock(&broker->io, idx);
+	err = err ?: kbr_share_batch_unpack(batch, slice.len, &aborted);
+	kvfree(aborted.txn);
+	if (!err)
+		return batch;
+	/* A batch has @jobs only if its checksum is right. Two fields of a damaged header have to agree on its end. */
+	pos->offset = from + (err == -EBADMSG && !(batch && batch->jobs));
+	if (pos->offset > from && batch && batch->header.base_offset <= from &&
+	    batch->header.records_count - 1 == batch->header.last_offset_delta)
+		pos->offset = max(pos->offset, kbr_batch_last_offset(&batch->header) + 1);
+	kbr_share_batch_free(batch);
+	return ERR_PTR(err);
+}
+
+int kbr_share_batch_seek(struct kbr_share_batch *batch, s64 offset)
+{
+	int ret;
+
+	if (!batch || offset < batch->from || offset > kbr_batch_last_offset(&batch->header))
+		return -ERANGE;
+	if (offset < batch->wanted) {
+		if (batch->jobs)
+			kbr_record_iter_init(&batch->it, &batch->header, batch->records.data, batch->records.len);
+		batch->rec.offset = -1;
+	}
+	batch->wanted = KBR_SHARE_NEVER;
+	while (batch->rec.offset < offset) {
+		ret = batch->jobs ? kbr_record_next(&batch->it, &batch->rec) : 0;
+		if (ret < 0)
+			return ret;
+		if (!ret)
+			batch->rec.offset = kbr_batch_last_offset(&batch->header) + 1;
+	}
+	batch->wanted = offset;
+	return 0;
+}
+
+/* Cache @batch, which may be NULL, in @slot for the next worker. Returns false if the memory limit forbids it. */
+static bool kbr_share_batch_keep(struct kbr_queue *queue, struct kbr_share_batch **slot, struct kbr_share_batch *batch)
+{
+	ssize_t more = (batch ? batch->bytes : 0) - (*slot ? (*slot)->bytes : 0);
+	struct kbr_broker *broker = queue->topic->broker;
+
+	/* Cache only up to half of group.memory.max.bytes: unlike job state, a batch can be read again. */
+	if (more > 0 && atomic64_read(&broker->shares->bytes) + more > READ_ONCE(broker->config.group_memory_max) / 2)
+		return false;
+	if (more && !kbr_shares_charge(broker, queue->payer, more))
+		return false;
+	kbr_share_batch_free(*slot);
+	*slot = batch;
+	return true;
+}
+
+void kbr_share_part_drop_batches(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	kbr_share_batch_keep(queue, &sp->batches[0], NULL);
+	kbr_share_batch_keep(queue, &sp->batches[1], NULL);
+}
+
+/*
+ * Read the batch at @offset into the partition's cache, or into @own if the batch has a single record or exceeds
+ * the memory limit. Drops the queue's lock meanwhile. Returns 0, -ENOLCK if the job table has become unusable, or an
+ * error of the log.
+ */
+static int kbr_share_part_read(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
+			       struct kbr_share_batch **own)
+{
+	bool committed = queue->config.committed, retry = offset < sp->table.next;
+	struct kbr_log_pos *hint = retry ? &sp->old_pos : &sp->pos, pos = *hint;
+	struct kbr_share_batch *batch;
+	u64 token = sp->token;
+
+	kbr_queue_unlock(queue);
+	kbr_share_batch_free(*own);
+	pos.offset = offset;
+	batch = kbr_share_batch_read(sp->part, &pos, committed);
+	*own = IS_ERR(batch) ? NULL : batch;
+	if (!kbr_share_part_relock(queue, sp, token))
+		return -ENOLCK;
+	if (IS_ERR(batch))
+		return PTR_ERR(batch);
+	sp->read_err = 0;
+	*hint = pos;
+	if (batch->header.records_count > 1 && kbr_share_batch_keep(queue, &sp->batches[retry], batch))
+		*own = NULL;
+	return 0;
+}
+
+/*
+ * Return the batch at hand that has @offset, moved to that offset. If there is none, read it and return NULL: the
+ * queue's lock was dropped, so the caller has to look at the table again. Errors are those of kbr_share_part_read().
+ */
+static struct kbr_share_batch *kbr_share_part_seek(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
+						   struct kbr_share_batch **own)
+{
+	struct kbr_share_batch *batch = *own ?: sp->batches[offset < sp->table.next];
+	int err = kbr_share_batch_seek(batch, offset);
+	u16 deliveries;
+
+	if (!err)
+		return batch;
+	if (err == -ERANGE)
+		err = kbr_share_part_read(queue, sp, offset, own);
+	/* A fatal signal can make a read fail, and the failure of a read ahead must not hold up the jobs before it. */
+	if (err && err != -ENOLCK && !fatal_signal_pending(current) && !kbr_share_reader_starved(err) &&
+	    offset == kbr_share_part_peek(queue, sp, &deliveries))
+		kbr_share_part_unreadable(queue, sp, offset, err);
+	return ERR_PTR(err);
+}
+
+/* ---- keys and times ---- */
+
+/* Return the time in the last header KBROKER_HEADER_DELIVER_AT of @rec; 0 if there is none, or it is malformed. */
+static s64 kbr_share_record_time(const struct kbr_record *rec)
+{
+	const u8 *at = rec->headers;
+	struct kbr_header header;
+	s64 time = 0;
+	u32 i;
+
+	while (rec->headers_count && kbr_header_next(&at, rec->headers + rec->headers_len, &header) > 0) {
+		if (!kbr_str_equal(&(struct kbr_str) { (const char *)header.key, header.key_len },
+				   KBROKER_HEADER_DELIVER_AT))
+			continue;
+		/* A number that is too large saturates, far beyond any share.delay.max.ms. */
+		for (i = 0, time = 0; i < header.value_len && isdigit(header.value[i]); i++)
+			time = min(time, S64_MAX / 100) * 10 + (header.value[i] - '0');
+		if (i < header.value_len)
+			time = 0;
+	}
+	return time;
+}
+
+/* Tell the table the key and time of @offset, to which @batch was moved. Returns as kbr_share_table_examine(). */
+static bool kbr_share_part_examine(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
+				   const struct kbr_share_batch *batch)
+{
+	const struct kbr_record *rec = batch->rec.offset == offset ? &batch->rec : NULL;
+	s64 time = rec ? kbr_share_record_time(rec) : 0, due = KBR_SHARE_NEVER, delay;
+	struct kbr_share_table *t = &sp->table;
+	const struct kbr_share_job *job;
+	u64 key = KBR_JOB_KEYLESS;
+	bool unread;
+
+	if (rec && rec->key && t->ordered)
+		key = siphash(rec->key, rec->key_len, &(siphash_key_t) { { sp->token } }) | KBR_JOB_KEYED;
+	if (time)
+		kbr_share_part_follow_clock(queue, sp);
+	delay = time ? min(time - kbr_clock_now_ms(), queue->config.delay_max_ms) : 0;
+	/* Both clocks are rounded down to ms, so one more keeps the job from being early. */
+	if (delay > 0)
+		due = kbr_clock_mono_ms() + delay + 1;
+	job = kbr_share_table_job(t, offset);
+	unread = job && job->state == KBR_JOB_UNREAD;
+	if (!job && !key && delay <= 0) {
+		/* Offsets without a record are plain as well, and are skipped at their turn. */
+		t->plain = max(offset + 1, batch->rec.offset);
+		return true;
+	}
+	if (!job)
+		kbr_share_part_reserve(queue, sp, min_t(s64, offset - t->next, t->limit) + 1);
+	if (!kbr_share_table_examine(t, offset, key, due))
+		return false;
+	if (unread || t->urgent || (!job && kbr_share_table_job(t, offset)->state != KBR_JOB_AVAILABLE))
+		kbr_share_part_changed(queue, sp, true);
+	return true;
+}
+
+/* ---- jobs that cannot be delivered ---- */
+
+/* Count a failed delivery of @offset, to which @batch was moved, unless the job has to wait or is held. */
+static void kbr_share_part_give_up(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
+				   const struct kbr_share_batch *batch, u8 type, const char *reason)
+{
+	const struct kbr_share_ack ack = { offset, offset, NULL, type, 0, { reason, strlen(reason) } };
+	const struct kbr_share_actor by = kbr_queue_actor(queue, 0, 0);
+	u16 deliveries;
+
+	if (offset == kbr_share_table_unexamined(&sp->table))
+		kbr_share_part_examine(queue, sp, offset, batch);
+	if (offset != kbr_share_table_peek(&sp->table, offset, &deliveries))
+		return;
+	kbr_share_part_reserve(queue, sp, 1);
+	kbr_share_table_acquire(&sp->table, offset, &by);
+	kbr_share_table_ack(&sp->table, &ack, 1, 0, &by);
+	kbr_share_part_explain(queue, sp, offset, &ack.reason);
+	kbr_share_part_changed(queue, sp, false);
+}
+
+void kbr_share_part_recover(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	static const struct kbr_share_batch unknown = { .rec.offset = -1 };
+	bool starved = sp->suspect_err == -ENOMEM, committed = starved && queue->config.committed, lost;
+	struct kbr_log_pos pos = { .offset = sp->suspect };
+	struct kbr_share_batch *batch;
+	s64 offset = sp->suspect;
+	u64 token = sp->token;
+
+	sp->suspect_err = 0;
+	kbr_queue_unlock(queue);
+	batch = kbr_share_batch_read(sp->part, &pos, committed);
+	lost = !starved && IS_ERR(batch) && kbr_partition_beyond_repair(sp->part, offset, pos.offset);
+	if (!kbr_share_part_relock(queue, sp, token))
+		goto out;
+	if (lost) {
+		pr_err_ratelimited("%s: %s-%u: no replica can read offsets %lld to %lld; share group %*pE gives them up\n",
+				   queue->topic->broker->name, queue->topic->name, sp->part->index, offset,
+				   pos.offset - 1, queue->group.len, queue->group.at);
+		sp->paused = false;
+		sp->read_err = 0;
+		for (pos.offset = min(pos.offset, offset + KBR_SHARE_STEPS_MAX); offset < pos.offset; offset++)
+			kbr_share_part_give_up(queue, sp, offset, &unknown, KBR_SHARE_REJECT, KBR_DEAD_LETTER_DAMAGED);
+		kbr_queue_wake(queue);
+	} else if (starved && !IS_ERR(batch) && !kbr_share_batch_seek(batch, offset)) {
+		if (batch->rec.offset > offset)
+			kbr_share_part_skip(queue, sp, offset, batch->rec.offset);
+		else
+			kbr_share_part_give_up(queue, sp, offset, batch, KBR_SHARE_RELEASE, "worker out of memory");
+	}
+out:
+	kbr_share_batch_free(batch);
+}
+
+/* ---- delivery to Kafka clients ---- */
 
 /**
- * struct kbr_share_fetching - a fetch under way
+ * struct kbr_share_fetching - a fetch in progress
  * @fetch: the request and its result
- * @holder: its holder
- * @sp: its partition
- * @acquired: offsets so far
- * @most: offsets that it may acquire
- * @suspect: its jobs have failed so often that they are delivered apart from others
+ * @holder: the share consumer that fetches, as the owner of the record locks
+ * @sp: the partition
+ * @acquired: number of offsets acquired so far
+ * @most: limit for @acquired
+ * @suspect: the fetched jobs have failed so often that they are delivered separately from other jobs
  */
 struct kbr_share_fetching {
 	struct kbr_share_fetch *fetch;
@@ -136,7 +450,10 @@ struct kbr_share_fetching {
 	bool suspect;
 };
 
-/* As in Kafka, a job that keeps failing comes with fewer and fewer others, and the last time alone. */
+/*
+ * May the fetch include a record that was already delivered @deliveries times? As in Kafka, a record that keeps failing
+ * is delivered in ever smaller sets and finally alone, so that it does not make good records fail.
+ */
 static bool kbr_share_fetch_admits(struct kbr_share_fetching *f, u16 deliveries)
 {
 	u32 limit = f->holder->queue->config.rules.delivery_limit, often = max(2u, DIV_ROUND_UP(limit, 2));
@@ -223,7 +540,39 @@ static int kbr_share_fetch_walk(struct kbr_share_fetching *f, struct kbr_log_pos
 	return f->acquired;
 }
 
-/* One try, with the lock. Return: as kbr_share_holder_fetch(); -EAGAIN the batches had nothing available. */
+/* Examine records until enough jobs for @fetch are known to be available. Returns false if the table was replaced. */
+static bool kbr_share_fetch_prepare(struct kbr_queue *queue, struct kbr_share_part *sp,
+				    const struct kbr_share_fetch *fetch)
+{
+	struct kbr_share_batch *own = NULL, *batch = NULL;
+	struct kbr_share_table *t = &sp->table;
+	s64 offset, ahead, last = -1;
+	size_t bytes = 0;
+	u32 steps;
+
+	for (steps = 0; steps < KBR_SHARE_STEPS_MAX + t->limit; steps++) {
+		offset = kbr_share_table_unexamined(t);
+		if (offset >= kbr_share_part_end(queue, sp))
+			break;
+		ahead = offset - t->next + t->in[KBR_JOB_AVAILABLE];
+		/* The limit of bytes ends a fetch only between batches. With whole batches, so does that of records. */
+		if (offset >= t->next && ahead &&
+		    (ahead >= t->limit || (offset > last && bytes >= fetch->bytes_max) ||
+		     (ahead >= fetch->records_max && (!fetch->whole || offset > last))))
+			break;
+		batch = kbr_share_part_seek(queue, sp, offset, &own);
+		if (!batch)
+			continue;
+		if (IS_ERR(batch) || !kbr_share_part_examine(queue, sp, offset, batch))
+			break;
+		bytes += offset > last ? batch->header.size : 0;
+		last = kbr_batch_last_offset(&batch->header);
+	}
+	kbr_share_batch_free(own);
+	return batch != ERR_PTR(-ENOLCK);
+}
+
+/* Try one fetch, with the queue's lock. Returns as kbr_share_holder_fetch(), or -EAGAIN if the caller should retry. */
 static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_share_part *sp,
 				struct kbr_share_fetch *fetch)
 {
@@ -237,9 +586,11 @@ static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_shar
 	int ret;
 
 	fetch->count = 0;
-	pos.offset = kbr_share_part_peek(queue, sp, &deliveries);
-	if (pos.offset == KBR_SHARE_NEVER)
-		return sp->paused ? sp->read_err : 0;
+	if (!kbr_share_fetch_prepare(queue, sp, fetch))
+		return -EAGAIN;
+	pos.offset = kbr_share_table_peek(&sp->table, 0, &deliveries);
+	if (pos.offset >= kbr_share_part_end(queue, sp))
+		return sp->paused ? sp->read_err : kbr_share_part_ready(queue, sp) ? -EAGAIN : 0;
 	kbr_queue_unlock(queue);
 	ret = kbr_share_map(sp->part, &pos, fetch->bytes_max, committed, &fetch->slice, &aborted);
 	if (!ret) {
@@ -252,7 +603,7 @@ static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_shar
 	}
 	kvfree(aborted.txn);
 	if (kbr_share_part_relock(queue, sp, token) && ret < 0 && ret != -EAGAIN)
-		kbr_share_part_unreadable(queue, sp, ret);
+		kbr_share_part_unreadable(queue, sp, pos.offset, ret);
 	return ret < 0 ? -EAGAIN : ret;
 }
 
@@ -274,116 +625,10 @@ int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struc
 		fetch->count = 0;
 	return ret == -EAGAIN || ret == -EINPROGRESS ? 0 : ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_holder_fetch);
 
-/* ---- single batches ---- */
+/* ---- delivery to workers ---- */
 
-void kbr_share_batch_free(struct kbr_share_batch *batch)
-{
-	if (IS_ERR_OR_NULL(batch))
-		return;
-	kbr_unpacked_release(&batch->records);
-	kvfree(batch);
-}
-
-static int kbr_share_batch_unpack(struct kbr_share_batch *batch, size_t len, const struct kbr_aborted_list *aborted)
-{
-	int err;
-
-	if (kbr_batch_decode(&batch->header, batch->data, len) || batch->header.size != len ||
-	    kbr_batch_last_offset(&batch->header) < batch->from || kbr_batch_check_crc(batch->data, len))
-		return -EBADMSG;
-	batch->jobs = kbr_share_has_jobs(&batch->header, aborted);
-	if (!batch->jobs)
-		return 0;
-	err = kbr_unpack(&batch->header, batch->data, KBR_UNPACKED_BYTES_MAX, &batch->records);
-	if (!err && batch->records.owned) {
-		err = kbr_unpacked_keep(&batch->records);
-		batch->bytes += batch->records.len;
-	}
-	batch->from = min(batch->from, batch->header.base_offset);
-	return err;
-}
-
-struct kbr_share_batch *kbr_share_batch_read(struct kbr_partition *part, struct kbr_log_pos *pos, bool committed)
-{
-	struct kbr_broker *broker = part->topic->broker;
-	struct kbr_share_batch *batch = NULL;
-	struct kbr_aborted_list aborted = {};
-	int idx = srcu_read_lock(&broker->io);
-	struct kbr_log_slice slice;
-	int err;
-
-	err = kbr_share_map(part, pos, 1, committed, &slice, &aborted);
-	if (!err) {
-		batch = kvmalloc(struct_size(batch, data, slice.len), GFP_KERNEL_ACCOUNT);
-		if (batch) {
-			memset(batch, 0, sizeof(*batch));
-			batch->from = pos->offset;
-			batch->bytes = struct_size(batch, data, slice.len);
-			batch->wanted = KBR_SHARE_NEVER;
-			*pos = slice.next_pos;
-		}
-		err = !batch ? -ENOMEM : kbr_file_read(slice.file, batch->data, slice.len, slice.pos) == slice.len ? 0 : -EIO;
-		kbr_log_unmap(&slice);
-	}
-	srcu_read_unlock(&broker->io, idx);
-	err = err ?: kbr_share_batch_unpack(batch, slice.len, &aborted);
-	kvfree(aborted.txn);
-	if (!err)
-		return batch;
-	kbr_share_batch_free(batch);
-	return ERR_PTR(err);
-}
-
-int kbr_share_batch_seek(struct kbr_share_batch *batch, s64 offset)
-{
-	int ret;
-
-	if (!batch || offset < batch->from || offset > kbr_batch_last_offset(&batch->header))
-		return -ERANGE;
-	if (offset < batch->wanted) {
-		if (batch->jobs)
-			kbr_record_iter_init(&batch->it, &batch->header, batch->records.data, batch->records.len);
-		batch->rec.offset = -1;
-	}
-	batch->wanted = KBR_SHARE_NEVER;
-	while (batch->rec.offset < offset) {
-		ret = batch->jobs ? kbr_record_next(&batch->it, &batch->rec) : 0;
-		if (ret < 0)
-			return ret;
-		if (!ret)
-			batch->rec.offset = kbr_batch_last_offset(&batch->header) + 1;
-	}
-	batch->wanted = offset;
-	return 0;
-}
-
-/* Keep @batch, which may be NULL, in @slot for the next worker; false if there is no room for it. */
-static bool kbr_share_batch_keep(struct kbr_queue *queue, struct kbr_share_batch **slot, struct kbr_share_batch *batch)
-{
-	ssize_t more = (batch ? batch->bytes : 0) - (*slot ? (*slot)->bytes : 0);
-	struct kbr_broker *broker = queue->topic->broker;
-
-	/* Half of the memory is left for what cannot be read again. */
-	if (more > 0 && atomic64_read(&broker->shares->bytes) + more > READ_ONCE(broker->config.group_memory_max) / 2)
-		return false;
-	if (more && !kbr_shares_charge(broker, queue->payer, more))
-		return false;
-	kbr_share_batch_free(*slot);
-	*slot = batch;
-	return true;
-}
-
-void kbr_share_part_drop_batches(struct kbr_queue *queue, struct kbr_share_part *sp)
-{
-	kbr_share_batch_keep(queue, &sp->batches[0], NULL);
-	kbr_share_batch_keep(queue, &sp->batches[1], NULL);
-}
-
-/* ---- for workers ---- */
-
-/* A job in a worker's buffer, or on its way to a guest; headers, key and value follow, each with its length. */
+/* The fixed part of an encoded job. The record's headers, key and value follow, each with a length prefix. */
 struct kbr_job_head {
 	__be32 partition;
 	__be32 leader_epoch;
@@ -442,46 +687,12 @@ bool kbr_job_get(struct kbr_wire_reader *r, struct kbr_job *job)
 	rec->value = kbr_job_get_bytes(r, &rec->value_len);
 	return !r->bad;
 }
-KBR_EXPORT_IF_KUNIT(kbr_job_get);
 
-/* At least the bytes of @rec in the record format */
+/* Return an upper bound for the size of @rec in the devices' record format. */
 static size_t kbr_job_bytes(const struct kbr_record *rec)
 {
 	return ALIGN(sizeof(struct kbroker_record) + rec->key_len + rec->value_len + rec->headers_len +
 		     rec->headers_count * sizeof(struct kbroker_header), KBROKER_JOB_ALIGN);
-}
-
-/*
- * Read the batch at @offset into the partition's slot or, if it is of no use to others or has no room
- * there, into @own. Drops the lock. Return: false if the table must not be used any longer.
- */
-static bool kbr_share_part_read(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset,
-				struct kbr_share_batch **own)
-{
-	bool committed = queue->config.committed, retry = offset < sp->table.next;
-	struct kbr_log_pos pos = sp->pos;
-	struct kbr_share_batch *batch;
-	u64 token = sp->token;
-
-	kbr_queue_unlock(queue);
-	kbr_share_batch_free(*own);
-	pos.offset = offset;
-	batch = kbr_share_batch_read(sp->part, &pos, committed);
-	*own = IS_ERR(batch) ? NULL : batch;
-	if (!kbr_share_part_relock(queue, sp, token))
-		return false;
-	if (IS_ERR(batch)) {
-		/* A reader that is being killed fails for a reason of its own. */
-		if (!fatal_signal_pending(current))
-			kbr_share_part_unreadable(queue, sp, PTR_ERR(batch));
-		return true;
-	}
-	sp->read_err = 0;
-	if (!retry)
-		sp->pos = pos;
-	if (batch->header.records_count > 1 && kbr_share_batch_keep(queue, &sp->batches[retry], batch))
-		*own = NULL;
-	return true;
 }
 
 static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *sp, u32 id,
@@ -489,30 +700,32 @@ static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *s
 {
 	struct kbr_share_batch *own = NULL, *batch;
 	size_t bytes = 0, begin = w->len;
+	s64 offset = KBR_SHARE_NEVER;
 	struct kbr_share_actor by;
 	u32 taken = 0, steps = 0;
 	int err = -EAGAIN;
 	u16 deliveries;
-	s64 offset;
 
 	kbr_share_part_trim(queue, sp);
 	while (taken < take->jobs_max && steps++ < KBR_SHARE_STEPS_MAX && !fatal_signal_pending(current)) {
 		offset = kbr_share_part_peek(queue, sp, &deliveries);
 		if (offset == KBR_SHARE_NEVER || (taken && deliveries))
 			break;
-		batch = own ?: sp->batches[offset < sp->table.next];
-		switch (kbr_share_batch_seek(batch, offset)) {
-		case 0:
+		batch = kbr_share_part_seek(queue, sp, offset, &own);
+		err = batch == ERR_PTR(-ENOMEM) && kbr_share_reader_starved(-ENOMEM) ? -ENOMEM : -EAGAIN;
+		if (err == -ENOMEM)
 			break;
-		case -ERANGE:
-			if (kbr_share_part_read(queue, sp, offset, &own) && xa_load(&queue->holders, id))
+		if (IS_ERR_OR_NULL(batch)) {
+			if (batch != ERR_PTR(-ENOLCK) && xa_load(&queue->holders, id))
 				continue;
 			w->len = begin;
 			taken = 0;
 			goto out;
-		default:
-			kbr_share_part_unreadable(queue, sp, -EBADMSG);
-			continue;
+		}
+		if (offset == kbr_share_table_unexamined(&sp->table)) {
+			kbr_share_part_examine(queue, sp, offset, batch);
+			if (kbr_share_table_peek(&sp->table, 0, &deliveries) != offset || (taken && deliveries))
+				continue;
 		}
 		if (batch->rec.offset > offset) {
 			kbr_share_part_skip(queue, sp, offset, batch->rec.offset);
@@ -522,23 +735,21 @@ static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *s
 		if (taken && bytes > take->bytes_max)
 			break;
 		err = kbr_job_put(w, sp->part->index, batch, deliveries + 1);
-		if (err && (err != -EFBIG || taken))
+		if (err == -EFBIG && !taken) {
+			kbr_share_part_give_up(queue, sp, offset, batch, KBR_SHARE_RELEASE, "too large to forward");
+			err = -EAGAIN;
+		}
+		if (err || (!taken && fatal_signal_pending(current)))
 			break;
 		by = kbr_queue_actor(queue, id, take->lock_ms);
 		kbr_share_part_reserve(queue, sp, 1);
 		kbr_share_table_acquire(&sp->table, offset, &by);
-		if (err) {
-			/* It is too large for a guest. That counts as a failure, so that the others go on. */
-			kbr_share_table_ack(&sp->table, &(struct kbr_share_ack) { offset, offset, NULL, KBR_SHARE_RELEASE },
-					    1, 0, &by);
-			kbr_share_part_changed(queue, sp, false);
-			err = -EAGAIN;
-			break;
-		}
 		taken++;
 		if (deliveries)
 			break;
 	}
+	if (!taken && offset != KBR_SHARE_NEVER && kbr_share_reader_starved(err))
+		kbr_share_part_suspect(queue, sp, offset, -ENOMEM);
 	kbr_queue_arm(queue, sp->table.due);
 out:
 	kbr_share_batch_free(own);
@@ -561,4 +772,3 @@ found:
 	queue->turn = i;
 	return kbr_share_part_take(queue, sp, id, take, w);
 }
-KBR_EXPORT_IF_KUNIT(kbr_queue_take);

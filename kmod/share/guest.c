@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * A guest is the holder that stands for a worker of another broker at a leader. Its broker chooses its id
- * and renews its lease; worker.c makes the calls. None of them waits: a broker that has found no job gets
- * a call back when there is one.
+ * A worker is a process that consumes a share group's records ("jobs") through a /dev file. If another broker leads the
+ * partition, a "guest" (a struct kbr_share_holder) at that leader owns the jobs that the worker acquires. The worker's
+ * broker chooses the guest's id and renews its lease; worker.c makes those calls. No call blocks: a broker that has
+ * found no job gets a WAKE call when a job arrives.
  *
- * -ESTALE answers a call for a guest that does not exist, and -ENOLCK one for a job that it has lost.
+ * A call fails with -ESTALE if the guest does not exist, and with -ENOLCK if the guest no longer holds the job.
  */
 #include <linux/kbroker.h>
 
-#include "groups/share_store.h"
+#include "groups/share/store.h"
 #include "share/queue.h"
 #include "share/worker.h"
 
@@ -29,12 +30,12 @@ void kbr_guests_wake(struct kbr_queue *queue)
 
 	if (!queue->hungry)
 		return;
-	smp_mb();	/* between @hungry and the high watermarks; pairs with kbr_queue_wake() */
+	smp_mb();	/* orders @hungry before the high watermark reads; pairs with kbr_queue_wake() */
 	if (!kbr_queue_ready(queue))
 		return;
 	WRITE_ONCE(queue->hungry, false);
 	xa_for_each(&queue->peers, id, peer) {
-		/* If it is lost, the next renewal brings another one. */
+		/* If this WAKE call is lost, the peer's next lease renewal triggers another. */
 		if (peer->hungry)
 			kbr_queue_send(queue, id, kbr_queue_call(queue, KBR_SHARE_OP_WAKE), NULL);
 		peer->hungry = false;
@@ -52,7 +53,7 @@ static void kbr_guests_starve(struct kbr_queue *queue, s32 id)
 	kbr_guests_wake(queue);
 }
 
-/* The guest @id of the calling broker, with a new lease; or NULL */
+/* Look up the guest @id of broker @peer and renew its lease. Returns NULL if there is no such guest. */
 static struct kbr_share_holder *kbr_guest_find(struct kbr_queue *queue, s32 peer, u32 id)
 {
 	struct kbr_share_holder *holder = xa_load(&queue->holders, id);
@@ -106,7 +107,11 @@ static int kbr_guest_ack(struct kbr_share_holder *holder, struct kbr_wire_reader
 	ack.type = kbr_get_s8(r);
 	ack.delay_ms = kbr_get_s32(r);
 	lock_ms = kbr_get_s32(r);
-	return r->bad ? -EPROTO : kbr_share_holder_apply(holder, partition, &ack, lock_ms);
+	if (kbr_wire_reader_left(r))
+		ack.reason = kbr_get_string(r);
+	if (r->bad || ack.reason.len > KBROKER_REASON_MAX)
+		return -EPROTO;
+	return kbr_share_holder_apply(holder, partition, &ack, lock_ms);
 }
 
 static int kbr_guests_renew(struct kbr_queue *queue, struct kbr_share_served *call)
@@ -143,8 +148,8 @@ static int kbr_guest_serve(struct kbr_queue *queue, struct kbr_share_served *cal
 	case KBR_SHARE_OP_ACK:
 		return kbr_guest_ack(holder, &call->args);
 	case KBR_SHARE_OP_SYNC:
-		ret = kbr_share_holder_stored_locked(holder);
-		return ret > 0 ? 0 : ret ? -ENOLCK : -EINPROGRESS;
+		ret = kbr_queue_loading(queue) ? 0 : kbr_share_holder_stored_locked(holder);
+		return ret > 0 ? 0 : ret ? -ENOLCK : queue->full ? -ENOSPC : -EINPROGRESS;
 	default:
 		kbr_share_holder_destroy(holder);
 		return 0;
@@ -159,7 +164,8 @@ int kbr_share_serve_guest(struct kbr_share_served *call)
 
 	if (!topic)
 		return -ESTALE;
-	queue = kbr_queue_enter(topic, &call->group, call->op == KBR_SHARE_OP_OPEN ? kbr_holder_of_broker(call->peer) : -1);
+	queue = kbr_queue_enter(topic, &call->group,
+				call->op == KBR_SHARE_OP_OPEN ? kbr_holder_of_broker(call->peer) : -1);
 	kbr_topic_put(topic);
 	if (IS_ERR(queue))
 		return PTR_ERR(queue) == -ENOMEM ? -ENOMEM : -ESTALE;

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Holders of jobs, and their acknowledgements; see holder.h. */
+/* Holders, which own the records that a share group's consumer has acquired, and their acknowledgements. */
 #include <linux/kbroker.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "share/queue.h"
 
-/* A holder with its part of the queue's table */
+/* Memory charged per holder: the struct, and an allowance for its entry in kbr_queue.holders */
 #define KBR_SHARE_HOLDER_BYTES	(2 * (ssize_t)sizeof(struct kbr_share_holder))
 
-/* The group may have been reset or deleted while the queue had no holders: check the claims. */
+/*
+ * An unused queue gets a consumer again. The group may have been reset or deleted meanwhile, so check with the
+ * coordinator that each partition's state is still valid.
+ */
 static void kbr_queue_revive(struct kbr_queue *queue)
 {
 	struct kbr_share_part *sp;
@@ -48,6 +50,8 @@ struct kbr_share_holder *kbr_share_holder_create(struct kbr_queue *queue, u32 id
 	holder->who = *who;
 	holder->payer = payer;
 	holder->lease = KBR_SHARE_NEVER;
+	INIT_LIST_HEAD(&holder->waiting);
+	init_waitqueue_head(&holder->stored);
 	if (first)
 		kbr_queue_revive(queue);
 	return holder;
@@ -69,7 +73,6 @@ struct kbr_share_holder *kbr_share_holder_open(struct kbr_topic *topic, const st
 	kbr_queue_exit(queue);
 	return holder;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_holder_open);
 
 static void kbr_share_holder_release_locked(struct kbr_share_holder *holder)
 {
@@ -78,7 +81,7 @@ static void kbr_share_holder_release_locked(struct kbr_share_holder *holder)
 	struct kbr_share_part *sp;
 	unsigned long i;
 
-	/* The broker's stop is no failure of a job. */
+	/* Releasing a job counts as a failed delivery, which must not happen just because the broker stops. */
 	if (kbr_queue_gone(queue))
 		return;
 	xa_for_each(&queue->parts, i, sp) {
@@ -101,6 +104,7 @@ void kbr_share_holder_destroy(struct kbr_share_holder *holder)
 	struct kbr_queue *queue = holder->queue;
 
 	kbr_share_holder_release_locked(holder);
+	list_del(&holder->waiting);
 	xa_erase(&queue->holders, holder->id);
 	if (xa_empty(&queue->holders))
 		kbr_queue_arm(queue, 0);
@@ -118,7 +122,6 @@ void kbr_share_holder_close(struct kbr_share_holder *holder)
 	kbr_share_holder_destroy(holder);
 	kbr_queue_exit(queue);
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_holder_close);
 
 static int kbr_share_part_ack(struct kbr_share_holder *holder, struct kbr_share_part *sp,
 			      const struct kbr_share_ack *acks, u32 count, s64 from, u32 lock_ms)
@@ -129,7 +132,7 @@ static int kbr_share_part_ack(struct kbr_share_holder *holder, struct kbr_share_
 	bool ready = kbr_share_part_ready(queue, sp);
 	int err = kbr_share_table_ack(&sp->table, acks, count, from, &by);
 
-	/* A renewal changes nothing that is stored. */
+	/* If no job left the acquired state, only locks were renewed, and nothing needs to be stored. */
 	if (acquired != sp->table.in[KBR_JOB_ACQUIRED])
 		kbr_share_part_changed(queue, sp, ready);
 	else
@@ -156,7 +159,84 @@ int kbr_share_holder_ack(struct kbr_share_holder *holder, s32 partition, const s
 	kbr_queue_unlock(queue);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_holder_ack);
+
+void kbr_share_part_explain(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset, const struct kbr_str *text)
+{
+	struct kbr_share_job *job = kbr_share_table_job(&sp->table, offset);
+	size_t bytes = struct_size(job->reason, text, text->len);
+
+	if (!job || !kbr_share_job_dying(job))
+		return;
+	kbr_share_part_shrink(queue, sp, U32_MAX);
+	job->reason = kmalloc(bytes, GFP_KERNEL_ACCOUNT);
+	if (job->reason && kbr_shares_charge(queue->topic->broker, queue->payer, bytes)) {
+		job->reason->len = text->len;
+		memcpy(job->reason->text, text->at, text->len);
+	} else {
+		kfree(job->reason);
+		job->reason = NULL;
+	}
+}
+
+/* Apply a worker's @ack to those of its jobs that @holder still holds. Returns -ENOLCK if it has lost any. */
+static int kbr_share_part_answer(struct kbr_share_holder *holder, struct kbr_share_part *sp,
+				 const struct kbr_share_ack *ack, u32 lock_ms)
+{
+	int err = kbr_share_part_ack(holder, sp, ack, 1, 0, lock_ms), i;
+	struct kbr_share_ack one = *ack;
+
+	if (!err && ack->reason.len > 0)
+		kbr_share_part_explain(holder->queue, sp, ack->first, &ack->reason);
+	/* An administrator may have taken one job out of a range. The worker forgets all of them. */
+	for (i = 0; err == -ENOLCK && i < KBROKER_WORKER_JOBS_MAX && i <= ack->last - ack->first; i++) {
+		one.first = ack->first + i;
+		one.last = one.first;
+		kbr_share_part_ack(holder, sp, &one, 1, 0, lock_ms);
+	}
+	return err ? -ENOLCK : 0;
+}
+
+static int kbr_share_part_redrive(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset)
+{
+	const struct kbr_share_job *job = kbr_share_table_job(&sp->table, offset);
+
+	if (offset < kbr_log_start(&sp->part->log) || offset >= kbr_log_end(&sp->part->log))
+		return -ERANGE;
+	/*
+	 * A user may read a dead letter and ask to redeliver its record while the failed job is still in the table.
+	 * That request must be retried once the job has left the table.
+	 */
+	if (job && kbr_share_job_dying(job))
+		return -EAGAIN;
+	kbr_share_part_reserve(queue, sp, 1);
+	return kbr_share_table_redrive(&sp->table, offset);
+}
+
+/* Cancel, skip or revoke the jobs in the range of @ack. */
+static int kbr_share_part_withdraw(struct kbr_queue *queue, struct kbr_share_part *sp, const struct kbr_share_ack *ack)
+{
+	s64 end = kbr_partition_hw(sp->part), gap;
+	bool revoke = ack->type == KBR_SHARE_REVOKE;
+
+	if (ack->first < 0 || ack->first > ack->last)
+		return -EINVAL;
+	if (ack->first >= end)
+		return -ERANGE;
+	end = min(end - 1, ack->last) + 1;
+	kbr_share_part_trim(queue, sp);
+	/* A single job may be for later although the group has not come to it, so a revocation has to enter it. */
+	gap = (!revoke ? ack->first : ack->first == ack->last ? end : 0) - sp->table.next;
+	if (gap > 0 && gap <= sp->table.waiting_max + sp->table.limit && !kbr_share_part_reserve(queue, sp, gap)) {
+		kbr_share_part_shrink(queue, sp, 1);
+		return -ENOMEM;
+	}
+	if (!revoke)
+		return kbr_share_table_cancel(&sp->table, ack->first, end, ack->type == KBR_SHARE_CANCEL);
+	/* Cancelling the empty range behind the job enters all offsets before that range. */
+	if (gap > 0 && kbr_share_table_cancel(&sp->table, end, end, false) == -ENOBUFS)
+		return -ENOBUFS;
+	return kbr_share_table_revoke(&sp->table, ack->first, end);
+}
 
 int kbr_share_holder_apply(struct kbr_share_holder *holder, s32 partition, const struct kbr_share_ack *ack,
 			   u32 lock_ms)
@@ -164,20 +244,17 @@ int kbr_share_holder_apply(struct kbr_share_holder *holder, s32 partition, const
 	struct kbr_queue *queue = holder->queue;
 	struct kbr_share_part *sp = kbr_share_part_find(queue, partition);
 	int err;
-	u32 at;
 
-	if (ack->type != KBROKER_ACK_REDRIVE)
-		return IS_ERR(sp) || kbr_share_part_ack(holder, sp, ack, 1, 0, lock_ms) ? -ENOLCK : 0;
+	if (ack->type > KBR_SHARE_REDRIVE && !kbr_share_extended(queue->topic->broker))
+		return -EOPNOTSUPP;
+	if (!kbr_share_ack_is_admin(ack->type))
+		return IS_ERR(sp) ? -ENOLCK : kbr_share_part_answer(holder, sp, ack, lock_ms);
 	if (IS_ERR(sp))
 		return -EAGAIN;
-	if (ack->first < kbr_log_start(&sp->part->log) || ack->first >= kbr_log_end(&sp->part->log))
-		return -ERANGE;
-	/* A dead letter can be read before its job is finished. */
-	at = kbr_share_table_find(&sp->table, ack->first);
-	if (at < sp->table.count && sp->table.jobs[at].offset == ack->first && sp->table.jobs[at].state >= KBR_JOB_REJECTED)
-		return -EAGAIN;
-	kbr_share_part_reserve(queue, sp, 1);
-	err = kbr_share_table_redrive(&sp->table, ack->first);
+	/* The cluster's level may have risen since the last periodic check. */
+	kbr_share_part_configure(queue, sp);
+	err = ack->type == KBR_SHARE_REDRIVE ? kbr_share_part_redrive(queue, sp, ack->first) :
+					       kbr_share_part_withdraw(queue, sp, ack);
 	if (!err)
 		kbr_share_part_changed(queue, sp, false);
 	holder->acked = queue->changes;
@@ -200,6 +277,8 @@ int kbr_share_holder_stored_locked(struct kbr_share_holder *holder)
 		}
 		waits |= (sp->sent ?: sp->dirty ?: U64_MAX) <= holder->acked;
 	}
+	if (waits)
+		list_move_tail(&holder->waiting, &queue->waiting);
 	if (waits || !holder->lost)
 		return !waits;
 	holder->lost = false;
@@ -215,7 +294,6 @@ int kbr_share_holder_stored(struct kbr_share_holder *holder)
 	kbr_queue_unlock(holder->queue);
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_share_holder_stored);
 
 wait_queue_head_t *kbr_share_holder_jobs_head(struct kbr_share_holder *holder)
 {
@@ -224,5 +302,5 @@ wait_queue_head_t *kbr_share_holder_jobs_head(struct kbr_share_holder *holder)
 
 wait_queue_head_t *kbr_share_holder_stored_head(struct kbr_share_holder *holder)
 {
-	return &holder->queue->stored;
+	return &holder->stored;
 }

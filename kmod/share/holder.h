@@ -3,25 +3,24 @@
  * A holder takes and acknowledges jobs of one share group and topic, in the partitions that this broker
  * leads. A share session has one for each topic, and a worker (worker.h) one at each leader.
  *
- * The functions sleep for the queue's mutex and for cold reads, and wait for nothing else. For a
- * partition they return -ENOENT there is none, or the group does not have the topic; -ENODEV the topic
- * or the broker is gone; -EREMOTE another broker leads it.
+ * The functions may sleep on the queue's mutex and on uncached log reads, but wait for nothing else. Functions that
+ * take a partition return -ENOENT if the partition does not exist or the group does not use the topic, -ENODEV if
+ * the topic or the broker is gone, and -EREMOTE if another broker leads the partition.
  */
 #ifndef _KBR_SHARE_HOLDER_H
 #define _KBR_SHARE_HOLDER_H
 
 #include <linux/wait.h>
 
-#include "codec/share_table.h"
-#include "codec/wire.h"
+#include "codec/share_ack.h"
 #include "storage/log.h"
 
 struct kbr_share_holder;
 struct kbr_topic;
 
 /**
- * struct kbr_share_who - a holder, as "kbroker group describe" shows it
- * @node: node.id of a worker's broker; -1: it is a client of Kafka's protocol
+ * struct kbr_share_who - the identity of a holder, as "kbroker group describe" shows it
+ * @node: node.id of a worker's broker; -1 for a Kafka client
  * @pid: a worker's process
  * @name: the name of that process, or a client's member id
  */
@@ -31,7 +30,7 @@ struct kbr_share_who {
 	char name[40];
 };
 
-/** struct kbr_share_range - acquired offsets with the same count of deliveries */
+/** struct kbr_share_range - a range of acquired offsets with the same delivery count */
 struct kbr_share_range {
 	s64 first;
 	s64 last;
@@ -40,12 +39,12 @@ struct kbr_share_range {
 
 /**
  * struct kbr_share_fetch - a fetch of one partition
- * @records_max: offsets to acquire, at least 1
- * @whole: go on to the end of the last batch (batch_optimized)
- * @bytes_max: of the batches
- * @first: the first batch may be larger than that
+ * @records_max: the number of offsets to acquire, at least 1
+ * @whole: exceed @records_max to reach the end of the last batch (batch_optimized)
+ * @bytes_max: size limit for the returned batches
+ * @first: the first batch may exceed @bytes_max
  * @ranges: the caller's array
- * @room: its entries, at least 1
+ * @room: capacity of @ranges, at least 1
  * @count: out: entries in use
  * @slice: out: the batches from the first to the last acquired offset; the caller unmaps it
  */
@@ -61,21 +60,22 @@ struct kbr_share_fetch {
 };
 
 /**
- * kbr_share_holder_open() - a new holder, which holds @topic
- * @payer: for whom memory counts (base/client_memory.h)
+ * kbr_share_holder_open() - create a holder, which keeps a reference on @topic
+ * @payer: the client that is charged for the memory (base/client_memory.h)
  *
- * Return: it, or ERR_PTR: -ENOMEM; -ENODEV.
+ * Return: the holder, or ERR_PTR: -ENOMEM; -ENODEV.
  */
 struct kbr_share_holder *kbr_share_holder_open(struct kbr_topic *topic, const struct kbr_str *group,
 					       const struct kbr_share_who *who, u16 payer);
-/** kbr_share_holder_close() - release its jobs and free it; also after the broker's stop */
+/** kbr_share_holder_close() - release the holder's jobs and free the holder; allowed after the broker has stopped */
 void kbr_share_holder_close(struct kbr_share_holder *holder);
-/** kbr_share_holder_release() - release all of its jobs */
+/** kbr_share_holder_release() - release all jobs of @holder */
 void kbr_share_holder_release(struct kbr_share_holder *holder);
 /**
  * kbr_share_holder_fetch() - acquire jobs for share.record.lock.duration.ms
  *
- * Return: how many; 0 none now, also while the state is being loaded; -EBADMSG, -EIO, -ENOMEM of the log.
+ * Return: the number of acquired jobs; 0 if none is available or the state is still loading; -EBADMSG, -EIO or
+ * -ENOMEM from reading the log.
  */
 int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struct kbr_share_fetch *fetch);
 /**
@@ -86,14 +86,14 @@ int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struc
 int kbr_share_holder_ack(struct kbr_share_holder *holder, s32 partition, const struct kbr_share_ack *acks,
 			 u32 count);
 /**
- * kbr_share_holder_stored() - are its acknowledgements on disk? If not, they are written at once
+ * kbr_share_holder_stored() - check whether the holder's acknowledgements are on disk, and start the write if not
  *
- * Return: 1; 0 not yet; -ESTALE, once: some of them may be lost; -ENODEV.
+ * Return: 1 if they are on disk; 0 not yet; -ESTALE, reported once, if some may be lost; -ENODEV.
  */
 int kbr_share_holder_stored(struct kbr_share_holder *holder);
-/** kbr_share_holder_jobs_head() - woken when a fetch may have another result; lives as long as @holder */
+/** kbr_share_holder_jobs_head() - the wait queue woken when a fetch is worth retrying; lives as long as @holder */
 wait_queue_head_t *kbr_share_holder_jobs_head(struct kbr_share_holder *holder);
-/** kbr_share_holder_stored_head() - the same for kbr_share_holder_stored() */
+/** kbr_share_holder_stored_head() - the wait queue to join before kbr_share_holder_stored(); woken once after a 0 */
 wait_queue_head_t *kbr_share_holder_stored_head(struct kbr_share_holder *holder);
 
 #endif /* _KBR_SHARE_HOLDER_H */

@@ -3,7 +3,6 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "kbr_timer.h"
@@ -11,6 +10,8 @@
 
 /* How long the stop of a broker waits for coordinators on other brokers, ms */
 #define KBR_SHARES_CLOSE_MS	3000
+/* The spare entries that a job table keeps at the periodic check */
+#define KBR_SHARE_SPARES	16
 
 struct kbr_queue_key {
 	const struct kbr_topic *topic;
@@ -71,8 +72,15 @@ void kbr_queue_put(struct kbr_queue *queue)
 
 bool kbr_queue_configure(struct kbr_queue *queue)
 {
+	struct kbr_share_part *sp;
+	unsigned long i;
+	bool known;
+
 	queue->config_version = kbr_share_configs_version(queue->topic->broker);
-	return kbr_share_config_get(queue->topic->broker, &queue->group, queue->flags, &queue->config);
+	known = kbr_share_config_get(queue->topic->broker, &queue->group, queue->flags, &queue->config);
+	xa_for_each(&queue->parts, i, sp)
+		kbr_share_part_configure(queue, sp);
+	return known;
 }
 
 void kbr_queue_lock(struct kbr_queue *queue)
@@ -85,13 +93,11 @@ void kbr_queue_lock(struct kbr_queue *queue)
 		kbr_queue_arm(queue, 0);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_queue_lock);
 
 void kbr_queue_unlock(struct kbr_queue *queue)
 {
 	mutex_unlock(&queue->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_queue_unlock);
 
 static void kbr_queue_kick(struct kbr_queue *queue)
 {
@@ -106,7 +112,7 @@ static void kbr_queue_timer(struct timer_list *timer)
 void kbr_queue_arm(struct kbr_queue *queue, s64 at)
 {
 	lockdep_assert_held(&queue->lock);
-	/* The next tick arms it for anything later. */
+	/* Set no timer for a time after the next periodic run of the work, which calls this function again. */
 	if (queue->ended || at > queue->now + KBR_QUEUE_TICK_MS)
 		return;
 	if (at <= queue->now)
@@ -117,21 +123,27 @@ void kbr_queue_arm(struct kbr_queue *queue, s64 at)
 
 void kbr_queue_wake(struct kbr_queue *queue)
 {
-	/* A full barrier; it pairs with those of the sleepers, and of kbr_guests_wake(). */
+	/* This is a full barrier. It pairs with the barriers of the sleepers and of kbr_guests_wake(). */
 	atomic_inc_return(&queue->news);
-	if (waitqueue_active(&queue->jobs))	/* after that barrier */
+	if (waitqueue_active(&queue->jobs))	/* ordered by the barrier above */
 		wake_up(&queue->jobs);
 	if (READ_ONCE(queue->hungry) && !READ_ONCE(queue->ended))
 		kbr_queue_kick(queue);
 }
 
-void kbr_queue_settle(struct kbr_queue *queue)
+void kbr_queue_settle(struct kbr_queue *queue, u64 unstored)
 {
-	atomic_inc(&queue->settled);
-	wake_up_all(&queue->stored);
+	struct kbr_share_holder *holder, *next;
+
+	list_for_each_entry_safe(holder, next, &queue->waiting, waiting) {
+		if (unstored && holder->acked >= unstored)
+			continue;
+		list_del_init_careful(&holder->waiting);
+		wake_up_all(&holder->stored);
+	}
 }
 
-/* A number that changes with the topic's partitions and their leaders */
+/* Return a version number that changes whenever the topic gains a partition or a leader changes. */
 static u32 kbr_queue_layout(struct kbr_queue *queue)
 {
 	return atomic_read_acquire(&queue->topic->moves) + kbr_topic_partitions(queue->topic);
@@ -201,7 +213,7 @@ static bool kbr_queue_add_part(struct kbr_queue *queue, struct kbr_partition *pa
 	return false;
 }
 
-/* Find out which broker leads each partition; false if memory was missing. */
+/* Find out which broker leads each partition. Returns false if memory ran out. */
 static bool kbr_queue_survey(struct kbr_queue *queue)
 {
 	u32 layout = kbr_queue_layout(queue);
@@ -234,7 +246,7 @@ static bool kbr_queue_survey(struct kbr_queue *queue)
 	return whole;
 }
 
-/* The one teardown, from the queue's work. Holders of this broker keep the memory until they are closed. */
+/* Tear down the queue; only the queue's work does so. Open local consumers keep the struct alive until they close. */
 static void kbr_queue_end(struct kbr_queue *queue)
 {
 	struct kbr_shares *shares = queue->topic->broker->shares;
@@ -256,17 +268,22 @@ static void kbr_queue_end(struct kbr_queue *queue)
 	wake_up_all(&shares->idle);
 }
 
-/* Return: nothing of @sp is left to be written. */
+/* Do the background tasks for @sp. Returns true if @sp has nothing left to write. */
 static bool kbr_queue_tend_part(struct kbr_queue *queue, struct kbr_share_part *sp, bool tick, bool leaving)
 {
 	const struct kbr_share_actor by = kbr_queue_actor(queue, 0, 0);
 	bool gone = kbr_queue_gone(queue), ready;
 
+	if (!gone && sp->suspect_err && kbr_share_part_live(queue, sp))
+		kbr_share_part_recover(queue, sp);
 	if (!gone && kbr_share_part_live(queue, sp)) {
 		if (tick) {
 			sp->paused = false;
 			kbr_share_part_drop_batches(queue, sp);
+			kbr_share_part_shrink(queue, sp, KBR_SHARE_SPARES);
 			kbr_share_part_reserve(queue, sp, 0);
+			sp->table.aged = sp->table.next;
+			kbr_share_part_follow_clock(queue, sp);
 			kbr_share_part_trim(queue, sp);
 		}
 		ready = kbr_share_part_ready(queue, sp);
@@ -274,6 +291,8 @@ static bool kbr_queue_tend_part(struct kbr_queue *queue, struct kbr_share_part *
 			kbr_share_part_changed(queue, sp, ready);
 		if (tick && ready)
 			kbr_queue_wake(queue);
+		else if (tick)
+			sp->read_err = 0;
 		kbr_queue_arm(queue, sp->table.due);
 	}
 	if (!gone)
@@ -282,7 +301,7 @@ static bool kbr_queue_tend_part(struct kbr_queue *queue, struct kbr_share_part *
 		sp->call_at = 0;
 	if (sp->loaded || !leaving)
 		kbr_share_part_sync(queue, sp);
-	/* A claim may still have to fix the start. */
+	/* Wait for a pending coordinator call too: its response may require writing the start offset. */
 	return !sp->dirty && !sp->calling && (gone || !kbr_share_table_dying(&sp->table));
 }
 
@@ -306,7 +325,7 @@ static void kbr_queue_work(struct work_struct *work)
 	}
 	if (gone) {
 		wake_up_all(&queue->jobs);
-		kbr_queue_settle(queue);
+		kbr_queue_settle(queue, 0);
 		if (kbr_topic_gone(queue->topic) || broker->crash)
 			goto end;
 	}
@@ -324,7 +343,7 @@ static void kbr_queue_work(struct work_struct *work)
 		done &= kbr_queue_tend_part(queue, sp, tick, leaving);
 		cond_resched();
 	}
-	/* The lock was dropped for dead letters, and a holder may have come meanwhile. */
+	/* Check for new changes: a holder may have made some while the lock was dropped for dead letters. */
 	done &= changes == queue->changes && (gone || queue->report.answered == queue->report.wanted);
 	if (queue->now >= queue->end_at || (done && queue->end_at != KBR_SHARE_NEVER))
 		goto end;
@@ -360,8 +379,8 @@ static struct kbr_queue *kbr_queue_alloc(struct kbr_topic *topic, const struct k
 	xa_init(&queue->holders);
 	xa_init(&queue->peers);
 	INIT_LIST_HEAD(&queue->workers);
+	INIT_LIST_HEAD(&queue->waiting);
 	init_waitqueue_head(&queue->jobs);
-	init_waitqueue_head(&queue->stored);
 	init_waitqueue_func_entry(&queue->watch, kbr_queue_watch);
 	timer_setup(&queue->timer, kbr_queue_timer, 0);
 	INIT_WORK(&queue->work, kbr_queue_work);
@@ -389,7 +408,7 @@ static int kbr_queue_cmp(struct rb_node *new, const struct rb_node *node)
 	return kbr_queue_cmp_key(&(struct kbr_queue_key) { queue->topic, &queue->group }, node);
 }
 
-/* Lock a new queue and put it into the table, unless another caller was faster or the broker stops. */
+/* Lock a new queue and add it to the table. Returns false if another caller was faster or the broker is stopping. */
 static bool kbr_queue_publish(struct kbr_queue *queue)
 {
 	struct kbr_shares *shares = queue->topic->broker->shares;
@@ -461,7 +480,7 @@ void kbr_shares_close(struct kbr_broker *broker)
 		kbr_queue_kick(rb_entry(node, struct kbr_queue, node));
 	spin_unlock(&shares->lock);
 	wait_event(shares->idle, RB_EMPTY_ROOT(&shares->queues));
-	/* The last calls give the jobs of this broker's workers back to other leaders. */
+	/* Wait briefly for the last calls, which return the jobs of local workers to the other leaders. */
 	if (!broker->crash)
 		wait_event_timeout(shares->idle, !atomic_read(&shares->calls), HZ);
 }

@@ -1,28 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Loads the jobs of a partition from the group's coordinator, and stores them there
- * (groups/share_store.h). A partition has one call under way at most. A write has the whole table, so all
- * changes that come during a write share the next one.
+ * Loads the jobs of a partition from the group's coordinator, and stores them there (groups/share/store.h). A
+ * partition has at most one call in flight. Each write covers all changes since the last one that was confirmed.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
-#include <linux/log2.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
+#include "codec/proto/group_record.h"
 #include "groups/group_lead.h"
-#include "groups/share_store.h"
+#include "groups/share/store.h"
+#include "share/positions.h"
 #include "share/queue.h"
 
-/* How long a change that nobody waits for stays unwritten, ms */
+/* How long the write of a change is delayed if no holder waits for it, ms */
 #define KBR_SHARE_WRITE_MS	90
 /* The first and the longest pause after a call has failed, ms */
 #define KBR_SHARE_RETRY_MS	10
 #define KBR_SHARE_RETRY_MS_MAX	500
-/* The smallest array of jobs */
-#define KBR_SHARE_ROOM_MIN	16u
+/* A partition stops delivering when its calls have had no success for this many ms. */
+#define KBR_SHARE_STALL_MS	5000
+/* How far a record's timestamp may be behind the time at which it was written, ms */
+#define KBR_SHARE_SKEW_MS	5000
+/* The least step of the wall clock that moves the times of jobs, ms */
+#define KBR_SHARE_CLOCK_STEP_MS	100
 
 /* ---- at the coordinator ---- */
 
@@ -39,6 +43,8 @@ static int kbr_share_store_error(s16 code)
 		return -EBUSY;
 	case KBR_KAFKA_GROUP_MAX_SIZE_REACHED:
 		return -ENOMEM;
+	case KBR_KAFKA_STORAGE_ERROR:
+		return -ENOSPC;
 	default:
 		return -EAGAIN;
 	}
@@ -47,13 +53,15 @@ static int kbr_share_store_error(s16 code)
 static int kbr_share_serve_workers(struct kbr_share_served *call)
 {
 	struct kbr_share_workers workers = { .group = call->group, .node = call->peer };
+	u64 payer;
 
 	memcpy(workers.topic_id, call->topic_id, sizeof(workers.topic_id));
 	workers.count = kbr_get_s32(&call->args);
-	workers.flags = kbr_get_s8(&call->args) & KBR_SHARE_MAY_CREATE;
+	workers.flags = kbr_get_s8(&call->args) & KBR_SHARE_OPENERS;
 	workers.holder = kbr_get_s16(&call->args);
+	payer = kbr_wire_reader_left(&call->args) ? kbr_get_s64(&call->args) : 0;
 	if (call->peer != READ_ONCE(call->broker->id))
-		workers.holder = kbr_holder_of_broker(call->peer);
+		workers.holder = payer ? kbr_holder_of_id(payer) : kbr_holder_of_broker(call->peer);
 	if (call->args.bad || workers.count > KBR_TOPIC_OPENS_MAX || workers.holder >= KBR_HOLDERS)
 		return -EPROTO;
 	return kbr_share_store_error(kbr_share_store_workers(call->broker, &workers, call->wait));
@@ -79,7 +87,7 @@ int kbr_share_serve_store(struct kbr_share_served *call)
 	return kbr_share_store_error(kbr_share_store_write(call->broker, &claim, call->answer, call->wait));
 }
 
-/* ---- calls to it ---- */
+/* ---- calls to the coordinator ---- */
 
 static int kbr_queue_send_coordinator(struct kbr_queue *queue, struct kbr_share_call *call,
 				      void (*end)(struct kbr_share_call *call))
@@ -116,6 +124,8 @@ static void kbr_queue_reported(struct kbr_share_call *call)
 	unsigned long i;
 
 	queue->report.calling = false;
+	queue->full = call->err == -ENOSPC;
+	kbr_queue_settle(queue, 0);
 	if (call->err && call->err != -EBUSY && call->err != -ENOMEM) {
 		kbr_queue_back_off(queue, &queue->report.backoff);
 		return;
@@ -123,7 +133,7 @@ static void kbr_queue_reported(struct kbr_share_call *call)
 	kbr_backoff_reset(&queue->report.backoff);
 	queue->report.err = call->err;
 	queue->report.answered = call->token;
-	/* The group exists now. */
+	/* A successful worker report has created the group, so retry the partition claims that found no group. */
 	xa_for_each(&queue->parts, i, sp) {
 		if (!call->err && !sp->loaded && (sp->store_err == -ENOENT || sp->store_err == -EAGAIN)) {
 			kbr_backoff_reset(&sp->backoff);
@@ -131,7 +141,6 @@ static void kbr_queue_reported(struct kbr_share_call *call)
 			sp->call_at = 0;
 		}
 	}
-	kbr_queue_settle(queue);
 	kbr_queue_arm(queue, 0);
 }
 
@@ -147,6 +156,8 @@ void kbr_queue_report(struct kbr_queue *queue)
 		kbr_put_s32(&call->body, report->workers);
 		kbr_put_s8(&call->body, report->flags);
 		kbr_put_s16(&call->body, queue->payer);
+		if (kbr_share_extended(queue->topic->broker))
+			kbr_put_s64(&call->body, kbr_holder_id(queue->payer));
 		call->token = report->wanted;
 	}
 	report->calling = !kbr_queue_send_coordinator(queue, call, kbr_queue_reported);
@@ -207,34 +218,57 @@ bool kbr_queue_loading(struct kbr_queue *queue)
 	return false;
 }
 
-static bool kbr_share_part_resize(struct kbr_queue *queue, struct kbr_share_part *sp, u32 room)
+bool kbr_share_part_reserve(struct kbr_queue *queue, struct kbr_share_part *sp, u32 more)
 {
-	struct kbr_share_job *jobs = room ? kvmalloc_array(room, sizeof(*jobs), GFP_KERNEL_ACCOUNT) : NULL;
+	struct kbr_share_job *job;
 
-	if ((room && !jobs) ||
-	    !kbr_shares_charge(queue->topic->broker, queue->payer, ((ssize_t)room - sp->room) * sizeof(*jobs))) {
-		kvfree(jobs);
-		return false;
+	/* The spare entry makes the table look full only at its limits. */
+	while (sp->table.spares <= more) {
+		job = kmalloc(sizeof(*job), GFP_KERNEL_ACCOUNT);
+		if (!job || !kbr_shares_charge(queue->topic->broker, queue->payer, sizeof(*job))) {
+			kfree(job);
+			return false;
+		}
+		kbr_share_table_give(&sp->table, job);
+		cond_resched();
 	}
-	if (room && sp->table.count)
-		memcpy(jobs, sp->table.jobs, sp->table.count * sizeof(*jobs));
-	kvfree(sp->table.jobs);
-	sp->table.jobs = jobs;
-	sp->room = room;
 	return true;
 }
 
-void kbr_share_part_reserve(struct kbr_queue *queue, struct kbr_share_part *sp, u32 more)
+void kbr_share_part_shrink(struct kbr_queue *queue, struct kbr_share_part *sp, u32 keep)
 {
-	u32 most = queue->config.jobs_max;
-	/* One entry stays free, so that the table looks full only at the group's limit. */
-	u32 need = min(sp->table.count + min(more, most) + 1, most);
+	struct kbr_share_table *t = &sp->table;
+	struct kbr_share_reason *reason;
+	ssize_t bytes = 0;
 
-	if (need > sp->room)
-		kbr_share_part_resize(queue, sp, min_t(u32, roundup_pow_of_two(need), most));
-	else if (!more && !sp->table.count && sp->room > KBR_SHARE_ROOM_MIN)
-		kbr_share_part_resize(queue, sp, KBR_SHARE_ROOM_MIN);
-	sp->table.limit = min(sp->room, most);
+	for (; t->spares > keep; bytes += sizeof(struct kbr_share_job)) {
+		kfree(kbr_share_table_take(t));
+		cond_resched();
+	}
+	while ((reason = t->stale)) {
+		t->stale = reason->next;
+		bytes += struct_size(reason, text, reason->len);
+		kfree(reason);
+	}
+	kbr_shares_charge(queue->topic->broker, queue->payer, -bytes);
+}
+
+void kbr_share_part_configure(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	bool extended = kbr_share_extended(queue->topic->broker);
+	struct kbr_share_table *t = &sp->table;
+
+	if (!sp->loaded)
+		return;
+	t->limit = queue->config.jobs_max;
+	t->waiting_max = extended ? queue->config.waiting_max : 0;
+	if (kbr_share_table_order(t, queue->config.ordered))
+		kbr_share_part_changed(queue, sp, true);
+	/* Without order and delays, no new record has to be examined. */
+	if (!t->ordered && !(extended && queue->config.delay_max_ms))
+		t->plain = KBR_SHARE_NEVER;
+	else if (t->plain == KBR_SHARE_NEVER)
+		t->plain = 0;
 }
 
 void kbr_share_part_changed(struct kbr_queue *queue, struct kbr_share_part *sp, bool was_ready)
@@ -245,11 +279,28 @@ void kbr_share_part_changed(struct kbr_queue *queue, struct kbr_share_part *sp, 
 		sp->call_at = min(sp->call_at, queue->now + KBR_SHARE_WRITE_MS);
 		kbr_queue_arm(queue, sp->call_at);
 	}
+	if (sp->table.urgent && sp->call_at) {
+		sp->call_at = 0;
+		/* The response to a call in flight sends the next write by itself. */
+		if (!sp->calling)
+			kbr_queue_arm(queue, 0);
+	}
 	kbr_queue_arm(queue, sp->table.due);
 	if (!sp->dead && kbr_share_table_dying(&sp->table))
 		kbr_queue_arm(queue, 0);
 	if (!was_ready && kbr_share_part_ready(queue, sp))
 		kbr_queue_wake(queue);
+}
+
+void kbr_share_part_follow_clock(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	s64 step = kbr_share_wall_ms() - sp->wall_ms;
+
+	if (abs(step) < KBR_SHARE_CLOCK_STEP_MS)
+		return;
+	sp->wall_ms += step;
+	kbr_share_table_shift(&sp->table, step);
+	kbr_share_part_changed(queue, sp, true);
 }
 
 void kbr_share_part_unload(struct kbr_queue *queue, struct kbr_share_part *sp)
@@ -262,37 +313,48 @@ void kbr_share_part_unload(struct kbr_queue *queue, struct kbr_share_part *sp)
 		xa_for_each(&queue->holders, id, holder)
 			holder->lost |= holder->acked >= unstored;
 	kbr_share_part_drop_batches(queue, sp);
-	kbr_share_part_resize(queue, sp, 0);
+	if (sp->loaded)
+		kbr_share_table_clear(&sp->table);
+	kbr_share_part_shrink(queue, sp, 0);
 	memset_startat(sp, 0, token);
-	kbr_queue_settle(queue);
+	kbr_queue_settle(queue, 0);
 	kbr_queue_wake(queue);
 }
 
-/* The end of what this log has in common with the one that a stored state refers to */
-static s64 kbr_share_part_common_end(struct kbr_share_part *sp, const struct kbr_share_origin *origin)
+/*
+ * Return the start offset that share.auto.offset.reset selects, or an error. @r has the rest of the claim's response.
+ * The lowest estimate wins, so that no record is skipped that is newer than the group. May drop the queue's lock.
+ */
+static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *part, struct kbr_wire_reader *r)
 {
-	s64 log_end = kbr_log_end(&sp->part->log), end = -1;
-	s32 found = -1;
-
-	if (origin->epoch < 0)
-		return log_end;
-	kbr_partition_epoch_end(sp->part, origin->epoch, &found, &end);
-	return found == origin->epoch ? end : min(end < 0 ? log_end : end, origin->start);
-}
-
-/* The offset of share.auto.offset.reset, or an error. Drops the lock. */
-static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *part)
-{
-	s64 end = queue->config.committed ? kbr_partition_stable(part) : kbr_partition_hw(part);
-	s64 since = max_t(s64, kbr_clock_now_ms() - queue->config.reset_ms, 0), offset, found;
+	s64 first = queue->config.committed ? kbr_partition_stable(part) : kbr_partition_hw(part);
+	s64 since = kbr_clock_now_ms(), age, offset, found;
+	struct kbr_share_joined joined = { .offset = first, .epoch = -1 };
+	s32 epoch;
 	int err;
 
-	if (queue->config.reset != KBR_SHARE_BY_DURATION)
-		return queue->config.reset == KBR_SHARE_LATEST ? end : kbr_log_start(&part->log);
+	if (queue->config.reset == KBR_SHARE_EARLIEST)
+		return kbr_log_start(&part->log);
+	if (kbr_wire_reader_left(r)) {
+		kbr_share_joined_get(r, &joined);
+		age = kbr_get_s64(r);
+		/* Go by the slower of the two brokers' clocks. Only a late choice is worth repeating old records. */
+		since = min(joined.ms, since - age);
+		if (joined.offset < 0 && age > KBR_SHARE_SKEW_MS)
+			since -= KBR_SHARE_SKEW_MS;
+	}
+	if (!kbr_partition_epoch_end(part, joined.epoch, &epoch, &offset) && offset >= 0)
+		first = min(first, offset);
+	if (joined.offset >= 0) {
+		first = min(first, joined.offset);
+		if (queue->config.reset == KBR_SHARE_LATEST)
+			return first;
+	}
+	since = max_t(s64, since - queue->config.reset_ms, 0);
 	kbr_queue_unlock(queue);
 	err = kbr_partition_find_time(part, since, &offset, &found);
 	kbr_queue_lock(queue);
-	return err ? -EIO : offset < 0 ? end : offset;
+	return err ? -EIO : offset < 0 ? first : min(first, offset);
 }
 
 static int kbr_share_part_load(struct kbr_queue *queue, struct kbr_share_part *sp, struct kbr_share_call *call)
@@ -308,32 +370,49 @@ static int kbr_share_part_load(struct kbr_queue *queue, struct kbr_share_part *s
 	if (!kbr_queue_configure(queue))
 		return -EAGAIN;
 	if (!state.len) {
+		/* The report of a new worker may still change the defaults. */
+		if (!(queue->flags & KBR_SHARE_QUEUE) && queue->report.answered != queue->report.wanted)
+			return -EAGAIN;
 		sum.origin.epoch = -1;
-		first = kbr_share_part_first(queue, sp->part);
+		first = kbr_share_part_first(queue, sp->part, &call->answer);
 		if (first < 0 || sp->token != call->token)
 			return -EIO;
 	}
-	end = kbr_share_part_common_end(sp, &sum.origin);
+	end = kbr_share_common_end(sp->part, &sum.origin);
 	if (kbr_partition_epoch_end(sp->part, sp->origin.epoch - 1, &found, &start) || !kbr_share_part_current(sp))
 		return -EAGAIN;
-	if (!kbr_share_part_resize(queue, sp, max(sum.count, KBR_SHARE_ROOM_MIN)))
+	kbr_share_table_init(&sp->table, first, queue->config.ordered);
+	if (!kbr_share_part_reserve(queue, sp, sum.listed)) {
+		kbr_share_part_shrink(queue, sp, 0);
 		return -ENOMEM;
+	}
 	sp->origin.start = max_t(s64, start, 0);
-	sp->table.next = first;
+	sp->wall_ms = kbr_share_wall_ms();
 	if (state.len)
-		kbr_share_state_get(&state, &sp->table, queue->now, kbr_clock_now_ms() - queue->now);
+		kbr_share_table_get(&sp->table, &sum, queue->now, sp->wall_ms);
 	kbr_share_table_cut(&sp->table, end);
-	kbr_share_part_reserve(queue, sp, 0);
 	sp->loaded = true;
+	kbr_share_part_configure(queue, sp);
 	sp->unpinned = !state.len && queue->config.reset != KBR_SHARE_EARLIEST;
 	sp->seq = seq;
-	if (sum.origin.epoch != sp->origin.epoch || sum.next != sp->table.next) {
+	if (sum.origin.epoch != sp->origin.epoch || sum.next != sp->table.next || sum.count != sp->table.count) {
 		kbr_share_part_changed(queue, sp, true);
 		sp->call_at = 0;
 	}
 	kbr_queue_arm(queue, 0);
 	kbr_queue_wake(queue);
 	return 0;
+}
+
+/* Stop the deliveries while the state cannot be stored, since a restart would repeat all of them. */
+static void kbr_share_part_watch(struct kbr_queue *queue, struct kbr_share_part *sp)
+{
+	if (sp->stalled || !sp->stall_at || (queue->now < sp->stall_at && sp->store_err != -ENOSPC))
+		return;
+	sp->stalled = true;
+	pr_warn_ratelimited("%s: %s-%u: cannot store the jobs of share group %*pE (%d); delivering none until that works\n",
+			    queue->topic->broker->name, queue->topic->name, sp->part->index,
+			    queue->group.len, queue->group.at, sp->store_err ?: -ETIMEDOUT);
 }
 
 static void kbr_share_part_fail(struct kbr_queue *queue, struct kbr_share_part *sp, int err)
@@ -345,12 +424,15 @@ static void kbr_share_part_fail(struct kbr_queue *queue, struct kbr_share_part *
 	if (err == -ENOENT && sp->store_err != err)
 		kbr_queue_wake(queue);
 	sp->store_err = err;
+	if (err == -ENOENT)
+		sp->stall_at = 0;
+	kbr_share_part_watch(queue, sp);
 	sp->dirty = sp->sent ?: sp->dirty;
 	sp->sent = 0;
-	/* A group that does not exist is looked for again only when a holder asks. */
+	/* If the group does not exist, ask the coordinator again only when a consumer asks for the partition. */
 	sp->call_at = err == -ENOENT ? KBR_SHARE_NEVER : 0;
 	kbr_queue_back_off(queue, &sp->backoff);
-	kbr_queue_settle(queue);
+	kbr_queue_settle(queue, 0);
 }
 
 static void kbr_share_part_answered(struct kbr_share_call *call)
@@ -362,6 +444,7 @@ static void kbr_share_part_answered(struct kbr_share_call *call)
 
 	if (sp->token != call->token)
 		return;
+	queue->full = err == -ENOSPC;
 	if (!err && flags != queue->flags) {
 		queue->flags = flags;
 		kbr_queue_configure(queue);
@@ -379,15 +462,21 @@ static void kbr_share_part_answered(struct kbr_share_call *call)
 	} else if (err) {
 		kbr_share_part_fail(queue, sp, err);
 	} else {
+		bool ready = kbr_share_part_ready(queue, sp);
+
 		kbr_backoff_reset(&sp->backoff);
-		if (sp->sent && sp->unpinned) {
-			sp->unpinned = false;
+		if (sp->sent)
+			kbr_share_table_stored(&sp->table);
+		sp->unpinned &= !sp->sent;
+		sp->stalled = false;
+		if (!ready && kbr_share_part_ready(queue, sp))
 			kbr_queue_wake(queue);
-		}
+		sp->stall_at = 0;
 		sp->store_err = 0;
 		sp->sent = 0;
-		kbr_queue_settle(queue);
 		kbr_share_part_sync(queue, sp);
+		/* The holders that need the write that is now in flight sleep on. */
+		kbr_queue_settle(queue, sp->sent);
 	}
 }
 
@@ -404,7 +493,7 @@ static int kbr_share_part_send(struct kbr_queue *queue, struct kbr_share_part *s
 	kbr_put_s64(&call->body, sp->token);
 	kbr_put_s64(&call->body, sp->dirty ? ++sp->seq : sp->seq);
 	if (sp->dirty)
-		kbr_share_state_put(&call->body, &sp->table, &sp->origin, kbr_clock_now_ms() - queue->now);
+		kbr_share_table_put(&sp->table, &call->body, &sp->origin, sp->wall_ms);
 	return kbr_queue_send_coordinator(queue, call, kbr_share_part_answered);
 }
 
@@ -413,7 +502,7 @@ void kbr_share_part_sync(struct kbr_queue *queue, struct kbr_share_part *sp)
 	int err;
 
 	if (sp->token && !kbr_share_part_current(sp)) {
-		/* This write counts if it arrives before the next leader's claim. */
+		/* Try a last write. The coordinator accepts it if it arrives before the next leader's claim. */
 		if (sp->dirty)
 			kbr_share_part_send(queue, sp);
 		kbr_share_part_unload(queue, sp);
@@ -424,12 +513,14 @@ void kbr_share_part_sync(struct kbr_queue *queue, struct kbr_share_part *sp)
 		sp->token = get_random_u64() | 1;
 		sp->origin.epoch = kbr_partition_leader_epoch(sp->part);
 	}
+	kbr_share_part_watch(queue, sp);
 	if (sp->calling || kbr_queue_backs_off(queue, &sp->backoff))
 		return;
 	if (sp->call_at > queue->now) {
 		kbr_queue_arm(queue, sp->call_at);
 		return;
 	}
+	sp->stall_at = sp->stall_at ?: queue->now + KBR_SHARE_STALL_MS;
 	err = kbr_share_part_send(queue, sp);
 	if (err) {
 		kbr_share_part_fail(queue, sp, err);

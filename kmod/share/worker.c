@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Workers; see worker.h. If a call to a leader fails, nobody knows what the guest there holds. The worker
- * then closes that guest, whose jobs go to others, and opens a new one.
+ * Workers: processes that consume a share group's records ("jobs") through a /dev file; see worker.h. At a remote
+ * leader, a proxy called a "guest" holds the worker's jobs. If a call to that leader fails, it is unknown which jobs
+ * the guest holds. The worker then closes the guest, which releases its jobs, and opens a new guest.
  */
 #include <linux/delay.h>
 #include <linux/kbroker.h>
@@ -9,12 +10,12 @@
 #include <linux/slab.h>
 
 #include "broker/cluster.h"
-#include "groups/share_store.h"
+#include "groups/share/store.h"
 #include "share/worker.h"
 
-/* The longest pause before a leader is asked again whether it has loaded or stored, ms */
+/* The longest pause when polling a leader that is still loading or storing its state, ms */
 #define KBR_WORKER_ASK_MS	64u
-/* How long a new guest waits for its leader to load, ms */
+/* How long a worker's first request to a remote leader waits for that leader to load the group's state, ms */
 #define KBR_WORKER_LOAD_MS	5000
 
 static s32 kbr_worker_node(const struct kbr_worker *worker)
@@ -22,13 +23,13 @@ static s32 kbr_worker_node(const struct kbr_worker *worker)
 	return worker->holder->who.node;
 }
 
-/* The worker's id at @leader; 0 none */
+/* Return the worker's holder id at broker @leader, or 0 if it has none. */
 static u32 kbr_worker_id(struct kbr_worker *worker, s32 leader)
 {
 	return leader == kbr_worker_node(worker) ? worker->holder->id : xa_to_value(xa_load(&worker->guests, leader));
 }
 
-/* Sleep before try number @tries + 1; false if it is too late for one. */
+/* Sleep before a retry, with exponential backoff. Returns false if the deadline @until has passed. */
 static bool kbr_worker_pause(unsigned int tries, unsigned long until)
 {
 	if (time_after(jiffies, until))
@@ -60,7 +61,7 @@ static struct kbr_share_call *kbr_worker_call(struct kbr_worker *worker, s32 lea
 
 static void kbr_worker_leave_locked(struct kbr_worker *worker, s32 leader)
 {
-	/* If this call is lost, the lease ends the guest. */
+	/* If this call is lost, the leader closes the guest when its lease expires. */
 	kbr_queue_send(worker->queue, leader, kbr_worker_call(worker, leader, KBR_SHARE_OP_CLOSE), NULL);
 	xa_erase(&worker->guests, leader);
 }
@@ -80,12 +81,12 @@ static void kbr_worker_leave_all_locked(struct kbr_worker *worker)
 
 	xa_for_each(&worker->guests, leader, id) {
 		kbr_worker_leave_locked(worker, leader);
-		/* That leader calls back only while this broker has a guest there. */
+		/* The leader may no longer notify this broker of new jobs, so make the other workers ask it again. */
 		kbr_workers_hint(worker->queue, leader);
 	}
 }
 
-/* Make @call, which may be NULL, and return its error. After -ESTALE and -ECONNRESET the guest is closed. */
+/* Send @call, which may be NULL, and wait for its result. On -ESTALE and -ECONNRESET, close the guest at @leader. */
 static int kbr_worker_ask(struct kbr_worker *worker, s32 leader, struct kbr_share_call *call)
 {
 	int err = -ECONNRESET;
@@ -99,7 +100,7 @@ static int kbr_worker_ask(struct kbr_worker *worker, s32 leader, struct kbr_shar
 	return err;
 }
 
-/* Open a guest at @leader; 0, -ENOMEM, -ECONNRESET. */
+/* Create the worker's remote holder (its guest) at broker @leader. Returns 0, -ENOMEM or -ECONNRESET. */
 static int kbr_worker_visit(struct kbr_worker *worker, s32 leader)
 {
 	struct kbr_queue *queue = worker->queue;
@@ -125,7 +126,7 @@ static int kbr_worker_visit(struct kbr_worker *worker, s32 leader)
 
 static void kbr_workers_renewed(struct kbr_share_call *call)
 {
-	/* The leader answers, but has no guest of this broker, so it would not call back. */
+	/* The leader has forgotten this broker's workers and will not announce new jobs, so make a worker ask. */
 	if (call->err == -ESTALE)
 		kbr_workers_hint(call->queue, call->token);
 }
@@ -153,6 +154,28 @@ void kbr_workers_renew(struct kbr_queue *queue)
 	}
 }
 
+/* Ask the remote leaders to store the worker's acknowledgements. Returns 0, or -EINPROGRESS or -ENOSPC to ask again. */
+static int kbr_worker_sync_there(struct kbr_worker *worker)
+{
+	struct kbr_share_call *call;
+	unsigned long leader;
+	int err, pending = 0;
+	void *id;
+
+	xa_for_each_marked(&worker->guests, leader, id, XA_MARK_0) {
+		call = kbr_worker_call(worker, leader, KBR_SHARE_OP_SYNC);
+		err = kbr_worker_ask(worker, leader, call);
+		kbr_share_call_put(call);
+		if (err == -EINPROGRESS || err == -ENOSPC) {
+			pending = err;
+			continue;
+		}
+		worker->lost |= !!err;
+		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
+	}
+	return pending;
+}
+
 /* ---- open and close ---- */
 
 /* Wait until the cluster's level is known and the groups are loaded. */
@@ -177,27 +200,59 @@ static int kbr_worker_await_groups(struct kbr_topic *topic, unsigned long until)
 	return -ETIMEDOUT;
 }
 
-/* Wait for the coordinator's next answer; with the queue's lock, which is dropped meanwhile. */
-static int kbr_worker_await(struct kbr_queue *queue, unsigned long until, bool killable)
+/* Wait for the coordinator's next response. Called with the queue's lock, which is dropped meanwhile. */
+static int kbr_worker_await(struct kbr_share_holder *holder, unsigned long until, bool killable)
 {
 	long left = max_t(long, until - jiffies, 0);
-	int seen = atomic_read(&queue->settled);
+	struct kbr_queue *queue = holder->queue;
 
 	if (kbr_queue_gone(queue))
 		return -ENODEV;
+	list_move_tail(&holder->waiting, &queue->waiting);
 	kbr_queue_unlock(queue);
 	if (left && killable)
-		left = wait_event_killable_timeout(queue->stored, atomic_read(&queue->settled) != seen, left);
+		left = wait_event_killable_timeout(holder->stored, list_empty_careful(&holder->waiting), left);
 	else if (left)
-		left = wait_event_interruptible_timeout(queue->stored, atomic_read(&queue->settled) != seen, left);
+		left = wait_event_interruptible_timeout(holder->stored, list_empty_careful(&holder->waiting), left);
 	kbr_queue_lock(queue);
+	/* In a cluster a coordinator with a full disk steps down, so its successor is worth waiting for. */
+	if (queue->full && (!left || !kbr_cluster_is_member(queue->topic->broker)))
+		return -ENOSPC;
 	return left > 0 ? 0 : left ?: -ETIMEDOUT;
+}
+
+/*
+ * Let the other leaders choose their start offsets before open() returns, if these depend on the time. A leader that
+ * does not answer chooses later, by struct kbr_share_joined. Called with the queue's lock, which is dropped meanwhile.
+ */
+static void kbr_worker_pin(struct kbr_worker *worker)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(KBR_WORKER_LOAD_MS), leader;
+	struct kbr_queue *queue = worker->queue;
+	struct kbr_share_config config;
+	struct kbr_queue_peer *peer;
+	unsigned int tries = 0;
+
+	kbr_share_config_get(queue->topic->broker, &queue->group, KBR_SHARE_QUEUE, &config);
+	xa_for_each(&queue->peers, leader, peer) {
+		if (!peer->leads || config.reset == KBR_SHARE_EARLIEST)
+			continue;
+		kbr_queue_unlock(queue);
+		if (!kbr_worker_visit(worker, leader))
+			xa_set_mark(&worker->guests, leader, XA_MARK_0);
+		while (kbr_worker_sync_there(worker) && kbr_worker_pause(tries++, until))
+			;
+		kbr_queue_lock(queue);
+		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
+	}
+	worker->lost = false;
 }
 
 int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group, bool admin)
 {
 	struct kbr_share_who who = { .node = READ_ONCE(topic->broker->id), .pid = task_tgid_nr(current) };
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
+	u8 flags = admin ? KBR_SHARE_MAY_CREATE : 0;
 	char comm[TASK_COMM_LEN];
 	struct kbr_queue *queue;
 	u64 ticket;
@@ -207,30 +262,40 @@ int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const st
 	if (err)
 		return err;
 	strscpy(who.name, get_task_comm(comm, current), sizeof(who.name));
-	worker->holder = kbr_share_holder_open(topic, group, &who, kbr_holder_of_current());
-	if (IS_ERR(worker->holder))
+	/* Keep the lock until the report is due, so that no partition begins with a share consumer's defaults. */
+	queue = kbr_queue_enter(topic, group, kbr_holder_of_current());
+	if (IS_ERR(queue))
+		return PTR_ERR(queue);
+	worker->holder = kbr_share_holder_create(queue, 0, &who, kbr_holder_of_current());
+	if (IS_ERR(worker->holder)) {
+		kbr_queue_exit(queue);
 		return PTR_ERR(worker->holder);
-	queue = worker->holder->queue;
+	}
 	worker->queue = queue;
 	xa_init(&worker->guests);
 	kbr_wire_writer_init(&worker->buf, 2 * KBR_BATCH_BYTES_MAX, false);
 	err = kbr_worker_resize(worker, 1);
 
-	kbr_queue_lock(queue);
 	list_add_tail(&worker->node, &queue->workers);
 	queue->report.workers++;
-	if (admin && !(queue->report.flags & KBR_SHARE_MAY_CREATE)) {
-		queue->report.flags |= KBR_SHARE_MAY_CREATE;
+	/* The owner of a dead-letter topic gets no right from it, or each new topic would allow more. */
+	if (!admin && uid_eq(current_fsuid(), READ_ONCE(topic->uid)) && !str_has_prefix(topic->name, "dlq.") &&
+	    kbr_share_extended(topic->broker))
+		flags = KBR_SHARE_OWNER;
+	if (flags & ~queue->report.flags) {
+		queue->report.flags |= flags;
 		queue->tick_at = 0;
 	}
 	ticket = ++queue->report.wanted;
 	kbr_queue_report(queue);
 	while (!err && queue->report.answered < ticket)
-		err = kbr_worker_await(queue, until, false);
+		err = kbr_worker_await(worker->holder, until, false);
 	err = err ?: queue->report.err;
 	while (!err && kbr_queue_loading(queue))
-		err = kbr_worker_await(queue, until, false);
-	kbr_queue_unlock(queue);
+		err = kbr_worker_await(worker->holder, until, false);
+	if (!err)
+		kbr_worker_pin(worker);
+	kbr_queue_exit(queue);
 	if (err)
 		kbr_worker_close(worker);
 	return err;
@@ -247,7 +312,11 @@ void kbr_worker_close(struct kbr_worker *worker)
 	kbr_share_holder_destroy(worker->holder);
 	queue->report.workers--;
 	queue->report.wanted++;
-	/* The next worker comes first. A queue that has ended has no work that could report. */
+	/*
+	 * Normally the queue's work reports the lower worker count to the coordinator 1 ms later, so that a worker that
+	 * opens right after this close is counted first. A queue that has ended runs no work, so its last worker
+	 * reports here.
+	 */
 	if (queue->ended && !queue->report.workers) {
 		queue->report.calling = false;
 		kbr_queue_report(queue);
@@ -276,7 +345,7 @@ int kbr_worker_resize(struct kbr_worker *worker, u32 jobs)
 
 /* ---- acknowledging ---- */
 
-/* Drops the queue's lock to call another leader. */
+/* Apply @ack at the leader that delivered @job. Drops the queue's lock if that leader is another broker. */
 static int kbr_worker_apply_locked(struct kbr_worker *worker, const struct kbr_worker_job *job,
 				   const struct kbr_share_ack *ack)
 {
@@ -298,6 +367,8 @@ static int kbr_worker_apply_locked(struct kbr_worker *worker, const struct kbr_w
 		kbr_put_s8(&call->body, ack->type);
 		kbr_put_s32(&call->body, ack->delay_ms);
 		kbr_put_s32(&call->body, worker->lock_ms);
+		if (ack->reason.len)
+			kbr_put_str(&call->body, &ack->reason);
 	}
 	err = kbr_worker_ask(worker, job->leader, call);
 	kbr_share_call_put(call);
@@ -306,17 +377,7 @@ static int kbr_worker_apply_locked(struct kbr_worker *worker, const struct kbr_w
 	return err == -ENOLCK || err == -ECONNRESET ? -ESTALE : err;
 }
 
-static int kbr_worker_apply(struct kbr_worker *worker, const struct kbr_worker_job *job, const struct kbr_share_ack *ack)
-{
-	int err;
-
-	kbr_queue_lock(worker->queue);
-	err = kbr_worker_apply_locked(worker, job, ack);
-	kbr_queue_unlock(worker->queue);
-	return err;
-}
-
-/* Forget @n jobs that were read, from index @at on. */
+/* Remove @n jobs that user space has read from @worker->held, starting at index @at. */
 static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
 {
 	memmove(worker->held + at, worker->held + at + n, (worker->count - at - n) * sizeof(*worker->held));
@@ -330,7 +391,7 @@ static void kbr_worker_accept_locked(struct kbr_worker *worker)
 	const struct kbr_worker_job *job;
 	u32 i, n;
 
-	/* They come from one take, and so from one partition. */
+	/* Accept runs of consecutive offsets. All these jobs come from one kbr_worker_take(), so from one partition. */
 	for (i = 0; i < worker->read; i += n) {
 		job = &worker->held[i];
 		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset; n++)
@@ -353,7 +414,8 @@ void kbr_worker_accept(struct kbr_worker *worker)
 	kbr_queue_unlock(worker->queue);
 }
 
-static int kbr_worker_redrive(struct kbr_worker *worker, s32 partition, const struct kbr_share_ack *ack)
+/* Apply @ack to jobs that the worker need not hold. */
+static int kbr_worker_administer(struct kbr_worker *worker, s32 partition, const struct kbr_share_ack *ack)
 {
 	struct kbr_partition *part = kbr_topic_partition(worker->queue->topic, partition);
 	struct kbr_worker_job job = { .partition = partition };
@@ -365,52 +427,54 @@ static int kbr_worker_redrive(struct kbr_worker *worker, s32 partition, const st
 	if (job.leader < 0 || (!kbr_worker_id(worker, job.leader) && kbr_worker_visit(worker, job.leader)))
 		return -EAGAIN;
 	job.holder = kbr_worker_id(worker, job.leader);
-	err = kbr_worker_apply(worker, &job, ack);
+	kbr_queue_lock(worker->queue);
+	err = kbr_worker_apply_locked(worker, &job, ack);
+	kbr_queue_unlock(worker->queue);
 	return err == -ESTALE ? -EAGAIN : err;
 }
 
-int kbr_worker_ack(struct kbr_worker *worker, const struct kbroker_ack *user)
+/* Free a large buffer if no job needs it any more. */
+static void kbr_worker_trim(struct kbr_worker *worker)
 {
-	struct kbr_share_ack ack = { user->offset, user->offset, NULL, user->type, user->delay_ms };
-	u32 i = worker->read - 1;
+	if (worker->buf.size > KBR_WORKER_BYTES_MAX && worker->count == (worker->rewinds ? 0 : worker->read))
+		kbr_wire_writer_free(&worker->buf);
+}
+
+int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack, bool begun)
+{
+	u32 known = worker->read + begun, i = known - 1;
 	int err;
 
 	if (kbr_queue_gone(worker->queue))
 		return -ENODEV;
-	if (user->type == KBROKER_ACK_REDRIVE)
-		return kbr_worker_redrive(worker, user->partition, &ack);
-	if (user->partition != -1)
-		for (i = 0; i < worker->read; i++)
-			if (worker->held[i].partition == user->partition && worker->held[i].offset == user->offset)
-				break;
-	if (i >= worker->read)
-		return -ENOENT;
-	ack.first = worker->held[i].offset;
-	ack.last = ack.first;
-	err = kbr_worker_apply(worker, &worker->held[i], &ack);
-	if (err || user->type != KBROKER_ACK_RENEW)
-		kbr_worker_forget(worker, i, 1);
-	return err;
-}
-
-/* Have the other leaders write the worker's acknowledgements; true if none is left to wait for. */
-static bool kbr_worker_sync_there(struct kbr_worker *worker)
-{
-	struct kbr_share_call *call;
-	unsigned long leader;
-	void *id;
-	int err;
-
-	xa_for_each_marked(&worker->guests, leader, id, XA_MARK_0) {
-		call = kbr_worker_call(worker, leader, KBR_SHARE_OP_SYNC);
-		err = kbr_worker_ask(worker, leader, call);
-		kbr_share_call_put(call);
-		if (err == -EINPROGRESS)
-			continue;
-		worker->lost |= !!err;
-		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
+	if (!kbr_share_extended(worker->queue->topic->broker)) {
+		if (ack->type > KBR_SHARE_REDRIVE)
+			return -EOPNOTSUPP;
+		ack->reason.len = 0;
 	}
-	return !xa_marked(&worker->guests, XA_MARK_0);
+	if (kbr_share_ack_is_admin(ack->type))
+		return kbr_worker_administer(worker, partition, ack);
+	if (partition != -1)
+		for (i = 0; i < known; i++)
+			if (worker->held[i].partition == partition && worker->held[i].offset == ack->first)
+				break;
+	if (i >= known)
+		return -ENOENT;
+	if (i == worker->read && ack->type == KBR_SHARE_ACCEPT)
+		return -EBUSY;
+	ack->first = worker->held[i].offset;
+	ack->last = ack->first;
+	kbr_queue_lock(worker->queue);
+	err = kbr_worker_apply_locked(worker, &worker->held[i], ack);
+	kbr_queue_unlock(worker->queue);
+	/* A leader that has not learnt of the cluster's new level yet refuses the type, and leaves the job as it is. */
+	if (err == -EOPNOTSUPP || (!err && ack->type == KBR_SHARE_RENEW))
+		return err;
+	if (i == worker->read)
+		kbr_worker_advance(worker);
+	kbr_worker_forget(worker, i, 1);
+	kbr_worker_trim(worker);
+	return err;
 }
 
 int kbr_worker_sync(struct kbr_worker *worker)
@@ -420,12 +484,12 @@ int kbr_worker_sync(struct kbr_worker *worker)
 	unsigned int tries = 0;
 	int ret;
 
-	while (!kbr_worker_sync_there(worker))
+	while ((ret = kbr_worker_sync_there(worker)))
 		if (!kbr_worker_pause(tries++, until))
-			return -ETIMEDOUT;
+			return ret == -ENOSPC ? ret : -ETIMEDOUT;
 	kbr_queue_lock(queue);
 	do {
-		ret = kbr_share_holder_stored_locked(worker->holder) ?: kbr_worker_await(queue, until, true);
+		ret = kbr_share_holder_stored_locked(worker->holder) ?: kbr_worker_await(worker->holder, until, true);
 	} while (!ret);
 	kbr_queue_unlock(queue);
 	if (ret == -ESTALE || (ret > 0 && worker->lost)) {
@@ -437,13 +501,15 @@ int kbr_worker_sync(struct kbr_worker *worker)
 
 /* ---- taking ---- */
 
-/* The leader after broker @after, in a circle, that may have a job; -1 none */
+/* Pick the next leader that may have a job, round-robin after broker @after. Returns -1 if there is none. */
 static s32 kbr_worker_pick_locked(struct kbr_worker *worker, s32 after)
 {
 	s32 best = kbr_queue_ready(worker->queue) ? kbr_worker_node(worker) : -1;
 	struct kbr_queue_peer *peer;
 	unsigned long id;
 
+	if (READ_ONCE(worker->queue->topic->broker->draining))
+		return -1;
 	xa_for_each(&worker->queue->peers, id, peer)
 		if (peer->leads && peer->hints != peer->drained &&
 		    (best < 0 || (u32)id - after - 1 < (u32)best - after - 1))
@@ -469,7 +535,7 @@ void kbr_worker_pass(struct kbr_worker *worker)
 	kbr_queue_unlock(worker->queue);
 }
 
-/* The same as kbr_queue_take() at another leader; one that cannot be reached has no jobs. */
+/* Run kbr_queue_take() at another leader. An unreachable leader counts as having no jobs. */
 static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const struct kbr_share_take *take)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_WORKER_LOAD_MS);
@@ -489,7 +555,7 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 			kbr_put_s32(&call->body, take->lock_ms);
 		}
 		err = kbr_worker_ask(worker, leader, call);
-		/* The copy is charged to the reader. */
+		/* Copy the jobs in the reader's context, so that its cgroup is charged for the memory. */
 		if (!err)
 			kbr_put_raw(&worker->buf, call->buf, kbr_wire_reader_left(&call->answer));
 		kbr_share_call_put(call);
@@ -502,7 +568,7 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 	return err == -EAGAIN || (err == -ESTALE && !new) ? -EAGAIN : !!worker->buf.len;
 }
 
-/* Note the jobs that @leader has put into the buffer; false if they are malformed. */
+/* Add the jobs that @leader has put into the buffer to @worker->held. Returns false if they are malformed. */
 static bool kbr_worker_hold(struct kbr_worker *worker, s32 leader)
 {
 	u32 id = kbr_worker_id(worker, leader), count = worker->count, i;
@@ -517,11 +583,12 @@ static bool kbr_worker_hold(struct kbr_worker *worker, s32 leader)
 			worker->next = job;
 			worker->rest = r;
 		}
-		/* An acknowledgement of an earlier delivery must not count for this one. */
+		/* Mark an earlier delivery of this job as lost, so that its ack cannot apply to the new delivery. */
 		for (i = 0; i < worker->count; i++)
 			if (worker->held[i].offset == job.rec.offset && worker->held[i].partition == job.partition)
 				worker->held[i].holder = 0;
-		worker->held[count++] = (struct kbr_worker_job) { job.rec.offset, job.partition, leader, id };
+		worker->held[count] = (struct kbr_worker_job) { job.rec.offset, job.partition, leader, id };
+		worker->held[count++].attempt = job.attempt;
 	} while (kbr_wire_reader_left(&r));
 	WRITE_ONCE(worker->count, count);
 	return true;
@@ -588,6 +655,6 @@ void kbr_worker_advance(struct kbr_worker *worker)
 	WRITE_ONCE(worker->read, worker->read + 1);
 	if (worker->read < worker->count)
 		kbr_job_get(&worker->rest, &worker->next);
-	else if (worker->buf.size > KBR_WORKER_BYTES_MAX)
-		kbr_wire_writer_free(&worker->buf);
+	else
+		kbr_worker_trim(worker);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A worker takes the jobs of a queue from all of its leaders: from this broker as a holder, and from
- * the others as their guest (guest.c). J1 to J17 of the ABI are its contract.
+ * A worker takes the jobs of a queue from all partition leaders: from this broker as a holder, and from the other
+ * brokers as a guest (guest.c). It implements rules J1 to J20 of the ABI.
  *
- * The caller serialises the calls for one worker, except kbr_worker_ready(). They may wait for another
- * broker's answer, which only a fatal signal interrupts.
+ * The caller serialises the calls for one worker, except kbr_worker_ready(). The functions may wait for another
+ * broker's response, and only a fatal signal interrupts that wait.
  */
 #ifndef _KBR_SHARE_WORKER_H
 #define _KBR_SHARE_WORKER_H
@@ -14,38 +14,39 @@
 /* Bytes of the jobs of one kbr_worker_take(); a single job may have more */
 #define KBR_WORKER_BYTES_MAX	(256u << 10)
 
-struct kbroker_ack;
-
 /**
  * struct kbr_worker_job - a job that a worker holds
- * @offset: its offset
- * @partition: its partition
- * @leader: node.id of the broker that has delivered it
- * @holder: the worker's id there; 0: the job is known to be lost
+ * @offset: the job's offset
+ * @partition: the job's partition
+ * @leader: node.id of the broker that delivered the job
+ * @holder: the worker's holder id at @leader; 0 if the job is known to be lost
+ * @attempt: the number of this delivery
  */
 struct kbr_worker_job {
 	s64 offset;
 	s32 partition;
 	s32 leader;
 	u32 holder;
+	u16 attempt;
 };
 
 /**
  * struct kbr_worker - an open device of a queue
  * @node: in kbr_queue.workers (the queue's lock)
  * @queue: held by @holder
- * @holder: at this broker
- * @guests: its ids at other leaders, by node.id (changed with the queue's lock); XA_MARK_0: an
- *	acknowledgement there may not be on disk yet
+ * @holder: the worker's holder at this broker
+ * @guests: the worker's holder ids at other leaders, by node.id (changed with the queue's lock); XA_MARK_0 means
+ *	that an acknowledgement there may not be on disk yet
  * @turn: node.id of the leader that gave the last job
- * @lock_ms: how long it may hold a job; 0: for ever
+ * @lock_ms: how long the worker may hold a job; 0 for no limit
  * @lost: an acknowledgement may have been lost since the last kbr_worker_sync()
- * @held: its jobs, oldest first
- * @room: entries of @held (READ_ONCE)
- * @count: those in use (READ_ONCE)
- * @read: those that were read, which come first (READ_ONCE)
+ * @rewinds: a job's record stays in @buf until the job is acknowledged, so that it can be read again
+ * @held: the acquired jobs, oldest first
+ * @room: capacity of @held (READ_ONCE)
+ * @count: number of jobs in @held (READ_ONCE)
+ * @read: number of jobs at the start of @held that user space has read (READ_ONCE)
  * @buf: the records of the last kbr_worker_take()
- * @rest: those after @next
+ * @rest: reader of the records in @buf after @next
  * @next: the first job that was not read, if @read is below @count
  */
 struct kbr_worker {
@@ -56,6 +57,7 @@ struct kbr_worker {
 	s32 turn;
 	u32 lock_ms;
 	bool lost;
+	bool rewinds;
 	struct kbr_worker_job *held;
 	u32 room;
 	u32 count;
@@ -67,34 +69,38 @@ struct kbr_worker {
 
 /**
  * kbr_worker_open() - make the calling process a worker; @worker is zeroed
- * @admin: it may create topics
+ * @admin: the process may create topics
  *
  * Return: 0; -ERESTARTSYS; -ENODEV; the errors of J2.
  */
 int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group, bool admin);
-/** kbr_worker_close() - release its jobs; waits for nothing */
+/** kbr_worker_close() - release the worker's jobs, without waiting for other brokers */
 void kbr_worker_close(struct kbr_worker *worker);
-/** kbr_worker_resize() - let it hold @jobs jobs; 0, -EBUSY it holds some, -ENOMEM */
+/** kbr_worker_resize() - let the worker hold up to @jobs jobs; 0, -EBUSY if it holds jobs now, -ENOMEM */
 int kbr_worker_resize(struct kbr_worker *worker, u32 jobs);
-/** kbr_worker_ready() - may any leader have a job? */
+/** kbr_worker_ready() - true if any leader may have a job */
 bool kbr_worker_ready(struct kbr_worker *worker);
-/** kbr_worker_pass() - wake another worker if there may be a job; for one that has slept exclusively */
+/** kbr_worker_pass() - after an exclusive wait, pass the wake-up on to another worker if jobs may remain */
 void kbr_worker_pass(struct kbr_worker *worker);
 /**
- * kbr_worker_take() - take jobs, after all earlier ones were read
- * @bytes: room for them in the record format; 0: take one
- * @accept: first accept the earlier ones, which saves a turn at the queue's lock
+ * kbr_worker_take() - acquire more jobs; all earlier jobs must have been read
+ * @bytes: space for the jobs in the record format; 0 to take a single job
+ * @accept: accept the earlier jobs first, which saves taking the queue's lock twice
  *
- * Return: 0 with @worker->next; -EAGAIN there is none; -ENOBUFS; -ENODEV; -ENOMEM; -ERESTARTSYS.
+ * Return: 0 with @worker->next set; -EAGAIN if no job is available; -ENOBUFS; -ENODEV; -ENOMEM; -ERESTARTSYS.
  */
 int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept);
-/** kbr_worker_advance() - @worker->next was read */
+/** kbr_worker_advance() - mark @worker->next as read, and move on to the following job */
 void kbr_worker_advance(struct kbr_worker *worker);
 /** kbr_worker_accept() - accept the jobs that were read; kbr_worker_sync() reports a failure */
 void kbr_worker_accept(struct kbr_worker *worker);
-/** kbr_worker_ack() - J8 and J16, with a checked @ack */
-int kbr_worker_ack(struct kbr_worker *worker, const struct kbroker_ack *ack);
-/** kbr_worker_sync() - wait until its acknowledgements are on disk; J12 */
+/**
+ * kbr_worker_ack() - apply @ack, which the caller has validated (J8, J16, J20)
+ * @partition: the partition of the jobs; -1 selects the last job that was read, and sets the offsets of @ack
+ * @begun: the first job that was not read to its end counts as read
+ */
+int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack, bool begun);
+/** kbr_worker_sync() - wait until the worker's acknowledgements are on disk (J12) */
 int kbr_worker_sync(struct kbr_worker *worker);
 
 #endif /* _KBR_SHARE_WORKER_H */

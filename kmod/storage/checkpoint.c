@@ -10,16 +10,14 @@
 #include <linux/ctype.h>
 #include <linux/kernel.h>
 #include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "storage/checkpoint.h"
 
 #define KBR_CHECKPOINT_TMP	".tmp"
-/* Two components of a path */
+/* The longest path, which has two components */
 #define KBR_CHECKPOINT_PATH_MAX	512
 /* A topic's name, a partition, an offset with its sign, two spaces, a newline */
 #define KBR_CHECKPOINT_LINE_MAX	(KBR_TOPIC_NAME_MAX + 10 + 20 + 3)
@@ -63,22 +61,10 @@ out_free:
 	return err;
 }
 
-/**
- * kbr_checkpoint_replace() - atomically and durably replace a small file
- * @dir: broker directory
- * @path: file; "@path.tmp" beside it is used and left behind by a crash only
- * @buf: new content
- * @len: bytes at @buf
- *
- * Context: process, waits for the disk.
- * Return: 0: the new content is durable; or an error of the disk: then the old
- * content is still there, or (only if syncing the directory failed) either.
- */
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len)
 {
 	return kbr_checkpoint_replace_with(dir, path, buf, len, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_checkpoint_replace);
 
 /* 0 if the file can be opened with @flags */
 static int kbr_checkpoint_touch(struct kbr_dir *dir, const char *path, unsigned int flags)
@@ -99,7 +85,7 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path)
 	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
 	if (err)
 		return err == -ENOENT && !kbr_checkpoint_touch(dir, mark, KBR_FILE_RDONLY);
-	/* If the disk is full or the power fails, the next start leaves the mark. */
+	/* If the disk is full or the power fails, the next start creates the mark. */
 	kbr_checkpoint_touch(dir, mark, KBR_FILE_CREATE);
 	return false;
 }
@@ -114,20 +100,20 @@ int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const 
 
 /* ---- many files ---- */
 
-/* Has nothing failed so far? */
+/* Does @new have content to write, and no error so far? */
 static bool kbr_replacement_goes_on(const struct kbr_replacement *new)
 {
 	return new->buf && !new->err;
 }
 
-/* The name under which it is written */
+/* Returns the path under which @new is written, to be kfree()d. */
 static char *kbr_replacement_tmp(const struct kbr_replacement *new)
 {
 	return kasprintf(GFP_KERNEL, "%s/%s%s", new->dir, new->name,
 			 new->fresh ? "" : KBR_CHECKPOINT_TMP);
 }
 
-/* Write it, and leave it open. */
+/* Write the content of @new, and leave the file open for the sync. */
 static void kbr_replacement_write(struct kbr_dir *dir, struct kbr_replacement *new)
 {
 	char *tmp = kbr_replacement_tmp(new);
@@ -141,7 +127,7 @@ static void kbr_replacement_write(struct kbr_dir *dir, struct kbr_replacement *n
 	kfree(tmp);
 }
 
-/* Close it, and give it its name unless something has failed. */
+/* Close the file, and rename it to its final name unless a step has failed. */
 static void kbr_replacement_rename(struct kbr_dir *dir, struct kbr_replacement *new)
 {
 	char *path = kasprintf(GFP_KERNEL, "%s/%s", new->dir, new->name);
@@ -205,20 +191,9 @@ void kbr_checkpoint_replace_many(struct kbr_dir *dir, struct kbr_replacement *al
 	kvfree(dirs);
 	kvfree(errs);
 }
-KBR_EXPORT_IF_KUNIT(kbr_checkpoint_replace_many);
 
 /* ---- reading ---- */
 
-/**
- * kbr_checkpoint_read() - read a whole small file
- * @dir: broker directory
- * @path: file
- * @max: most bytes accepted
- * @buf: result; kvfree() it; a NUL follows the content
- * @len: bytes of content
- *
- * Return: 0; -EFBIG larger than @max; -ENOENT and others of the disk; -ENOMEM.
- */
 int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char **buf, size_t *len)
 {
 	struct kbr_file *file;
@@ -253,9 +228,7 @@ out_close:
 	kbr_file_close(file);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_checkpoint_read);
 
-/* A text that grows while it is printed. */
 struct kbr_checkpoint_text {
 	char *buf;
 	size_t len;
@@ -280,17 +253,6 @@ static int kbr_checkpoint_room(struct kbr_checkpoint_text *text, size_t room)
 	return 0;
 }
 
-/**
- * kbr_checkpoint_write_offsets() - replace an offset checkpoint
- * @dir: broker directory
- * @path: file
- * @next: fills the next entry and returns 1, 0 at the end, or a negative errno
- *	which ends the writing; called in one go, no lock is held
- * @arg: for @next
- *
- * Return: as kbr_checkpoint_replace(); -E2BIG for more entries than a broker
- * may have partitions; -EINVAL for a name or number that can't be in one.
- */
 int kbr_checkpoint_write_offsets(struct kbr_dir *dir, const char *path,
 				 int (*next)(void *arg, struct kbr_offset_entry *ent), void *arg)
 {
@@ -301,7 +263,7 @@ int kbr_checkpoint_write_offsets(struct kbr_dir *dir, const char *path,
 	u32 n = 0;
 	int err;
 
-	/* The head says how many entries follow: keep room for it in front. */
+	/* The header has the number of entries, so it is written last. Reserve room for it. */
 	err = kbr_checkpoint_room(&body, PAGE_SIZE - sizeof(head));
 	if (err)
 		return err;
@@ -332,7 +294,6 @@ int kbr_checkpoint_write_offsets(struct kbr_dir *dir, const char *path,
 	kvfree(body.buf);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_checkpoint_write_offsets);
 
 /* The next line, without its newline; NULL if there is no whole one left. */
 static char *kbr_checkpoint_line(char **rest)
@@ -357,7 +318,7 @@ static int kbr_checkpoint_parse_entry(char *line, struct kbr_offset_entry *ent)
 		return -EBADMSG;
 	if (!*ent->topic || strlen(ent->topic) > KBR_TOPIC_NAME_MAX)
 		return -EBADMSG;
-	/* kstrto*() would take a sign or a newline, which nobody writes. */
+	/* kstrto*() would accept a plus sign, which no writer of this format produces. */
 	if (!isdigit(*partition) || (!isdigit(*offset) && *offset != '-'))
 		return -EBADMSG;
 	if (kstrtou32(partition, 10, &ent->partition) || ent->partition > S32_MAX)
@@ -367,17 +328,6 @@ static int kbr_checkpoint_parse_entry(char *line, struct kbr_offset_entry *ent)
 	return 0;
 }
 
-/**
- * kbr_checkpoint_read_offsets() - read an offset checkpoint
- * @dir: broker directory
- * @path: file
- * @entry: called for each entry, whose name is valid during the call only; a
- *	negative errno ends the reading and is returned
- * @arg: for @entry
- *
- * Return: 0; -EBADMSG damaged (entries before the damage were given);
- * -EPROTONOSUPPORT a version above 0; -EFBIG; -ENOENT and others of the disk.
- */
 int kbr_checkpoint_read_offsets(struct kbr_dir *dir, const char *path,
 				int (*entry)(void *arg, const struct kbr_offset_entry *ent),
 				void *arg)
@@ -392,7 +342,7 @@ int kbr_checkpoint_read_offsets(struct kbr_dir *dir, const char *path,
 	if (err)
 		return err;
 	err = -EBADMSG;
-	/* A hole or garbage: the lines below must be the whole file. */
+	/* A NUL byte means a hole or garbage, and would hide the rest of the file from the parser. */
 	if (memchr(text, '\0', len))
 		goto out_free;
 	rest = text;
@@ -419,4 +369,3 @@ out_free:
 	kvfree(text);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_checkpoint_read_offsets);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Log compaction: keeps the newest record of each key. codec/clean.c decides about single
- * batches; this file has the pass over a log, and puts what it wrote in the place of old
- * segments.
+ * Log compaction, which keeps the newest record of each key. codec/clean.c filters single batches; this file
+ * runs the pass over a log, and replaces the old segments by the new ones.
  *
  * A pass first reads the records that were not compacted yet and notes the newest offset of
  * each key, as far as there is memory. Then it rewrites all segments up to that offset,
@@ -10,19 +9,18 @@
  * were. The last batch of each new segment stays, without records if need be, so that a
  * segment always ends where the next one begins: a gap between two is damage.
  *
- * What is written has ".cleaned" behind its name until it is whole and synced. Then it
- * takes the place of the old segments in memory, with its files still open, and on the disk:
+ * A new segment's files have the suffix ".cleaned" until they are complete and synced. The segment then
+ * replaces the old ones in memory, with its files still open, and afterwards on disk:
  *
  *  1. The files are renamed to ".swap", the log last. From then on a start finishes what
  *     follows (dir_scan.c); before, it removes them, and the old segments are all there.
  *  2. The old files are removed, and the new ones get their names, the log first.
  *
- * If that fails, it is tried again before anything else is removed from the log. Otherwise a
- * crash could bring back records that were cut off or deleted. See kbr_clean_begin_cut() and
- * kbr_clean_settle().
+ * If these steps fail, they are retried before anything else is removed from the log. Otherwise a crash could
+ * bring back records that were truncated or deleted. See kbr_clean_begin_cut() and kbr_clean_settle().
  *
- * Readers that hold an old segment read on in its files. Others that find it just before it
- * is replaced can't open them any more, and look again.
+ * Readers that hold an old segment keep reading its files. A reader that finds the segment just before it is
+ * replaced cannot open the files, and repeats its lookup.
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -35,7 +33,6 @@
 #include <linux/wait_bit.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/clean.h"
 #include "storage/clean.h"
@@ -46,9 +43,9 @@
 
 /* Bytes read at once */
 #define KBR_CLEANING_CHUNK	(512U << 10)
-/* Segments that become one */
+/* The most segments that are merged into one */
 #define KBR_CLEANING_SOURCES	256
-/* What a new segment takes of a step's budget for its files and syncs, however small it is */
+/* Each new segment costs this much of a step's budget, however small it is, for its files and syncs. */
 #define KBR_CLEANING_SWAP_BYTES	(64U << 10)
 
 /**
@@ -56,22 +53,22 @@
  * @rules: for the filter; mapped_end is where the pass ends
  * @map: the newest offset of each key from @dirty on
  * @txns: transactions of the log
- * @buffer: what the filter makes of a batch
+ * @buffer: the filter's output for one batch
  * @keep_epochs: as in struct kbr_log_clean_limits
- * @pace: likewise
- * @mapping: keys are still looked for
+ * @pace: as in struct kbr_log_clean_limits
+ * @mapping: the pass is still building @map
  * @dirty: first offset that was never compacted
  * @end: first offset that the pass does not touch; a segment begins there
- * @at: where it goes on; once it writes, a segment begins there
+ * @at: the current offset; in the write phase, a segment begins there
  * @seg: segment that is read, with a reference; NULL none
  * @files: its files
- * @scan: where it is read
+ * @scan: the read position in @seg
  * @next: base of the segment behind @seg, or behind the last of @source
- * @source: segments that become one, each with a reference
- * @sources: how many
- * @reading: number of @seg among them
- * @out: what they become, NULL nothing yet
- * @changed: it differs from them
+ * @source: the segments that are being merged, each with a reference
+ * @sources: entries in @source
+ * @reading: index of @seg in @source
+ * @out: the merged segment, or NULL
+ * @changed: @out differs from its sources
  * @finished: new segments that this step has finished
  */
 struct kbr_cleaning {
@@ -98,22 +95,20 @@ struct kbr_cleaning {
 };
 
 /**
- * struct kbr_cleaner - what compaction keeps of a log
+ * struct kbr_cleaner - the compaction state of a log
  * @lock: a step of compaction, or retention, truncation, a repair. Held over disk syncs;
  *	appends and reads never take it
- * @pass: the one under way, NULL none
- * @swapped: the files of a segment that took the place of others, as long as the disk does
- *	not say so; NULL none
- * @swap_from: its first offset
- * @swap_to: where it ends
- * @swap_txn: it has a .txnindex
+ * @pass: the running pass, or NULL
+ * @swapped: the files of a new segment whose replacement of the old ones is not durable yet; or NULL
+ * @swap_from: first offset of that segment
+ * @swap_to: end offset of that segment
+ * @swap_txn: that segment has a .txnindex
  * @cleaned: where the next pass begins to look for keys: below, only the newest record of
  *	each key is left (READ_ONCE)
- * @noted: what the checkpoint file says of @cleaned (kbr_broker.checkpoint_lock)
- * @saved: recovery point that the checkpoint file on the disk says, or an earlier one; 0 not
- *	known (READ_ONCE)
+ * @noted: the value of @cleaned in the checkpoint file (kbr_broker.checkpoint_lock)
+ * @saved: a lower bound on the recovery point in the checkpoint file on disk; 0 unknown (READ_ONCE)
  * @total: bytes that @pass will read and write, estimated; 0 none (READ_ONCE)
- * @done: those that it has (READ_ONCE)
+ * @done: bytes that @pass has read and written so far (READ_ONCE)
  * @rcu: readers of @cleaned do not have to keep the log open
  */
 struct kbr_cleaner {
@@ -137,7 +132,7 @@ static struct kbr_cleaner *kbr_clean_find(const struct kbr_log *log)
 	return smp_load_acquire(&log->cleaner);
 }
 
-/* Have log->cleaner; 0 or -ENOMEM. */
+/* Allocate log->cleaner if it is missing. Returns 0 or -ENOMEM. */
 static int kbr_clean_prepare(struct kbr_log *log)
 {
 	struct kbr_cleaner *cleaner;
@@ -149,7 +144,7 @@ static int kbr_clean_prepare(struct kbr_log *log)
 		return -ENOMEM;
 	mutex_init(&cleaner->lock);
 	mutex_lock(&log->lock);
-	/* retention has begun, and does not know of it */
+	/* Wait for running retention, which has not taken the new cleaner's lock. */
 	while (log->retaining) {
 		mutex_unlock(&log->lock);
 		wait_var_event(&log->retaining, !READ_ONCE(log->retaining));
@@ -204,11 +199,10 @@ s64 kbr_log_cleaned(const struct kbr_log *log)
 	kbr_log_get_cleaned(log, &cleaned, &percent);
 	return cleaned;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_cleaned);
 
 s64 kbr_log_note_cleaned(struct kbr_log *log)
 {
-	/* The limit first: once it is lifted, the cut has lowered what is read next. */
+	/* Read the limit first: once it is lifted, the truncation has already lowered cleaner->cleaned. */
 	s64 most = smp_load_acquire(&log->checkpoint_max);	/* pairs with kbr_log_limit_checkpoint() */
 	struct kbr_cleaner *cleaner;
 	s64 cleaned = 0;
@@ -222,7 +216,6 @@ s64 kbr_log_note_cleaned(struct kbr_log *log)
 	rcu_read_unlock();
 	return cleaned;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_note_cleaned);
 
 s64 kbr_log_noted_cleaned(const struct kbr_log *log)
 {
@@ -256,7 +249,7 @@ s64 kbr_log_saved_point(struct kbr_log *log)
 
 /* ---- what there is to do ---- */
 
-/* The timestamp of the first batch in @seg, S64_MAX if it has none */
+/* Lower *@since to the timestamp of the first batch in @seg, if that batch has one. */
 static int kbr_clean_since(struct kbr_log *log, struct kbr_segment *seg, s64 *since)
 {
 	struct kbr_files *files = kbr_files_get(log, seg);
@@ -272,7 +265,7 @@ static int kbr_clean_since(struct kbr_log *log, struct kbr_segment *seg, s64 *si
 	return err;
 }
 
-/* One segment: 1 it can be compacted, or was already; 0 not yet; or an error. */
+/* Add @seg to @dirt. Returns 1 if it can be or was compacted, 0 if it is too recent, or an error. */
 static int kbr_clean_look(struct kbr_log *log, const struct kbr_log_clean_limits *limits,
 			  struct kbr_segment *seg, s64 next, struct kbr_log_dirt *dirt)
 {
@@ -320,7 +313,7 @@ int kbr_log_get_dirt(struct kbr_log *log, const struct kbr_log_clean_limits *lim
 		seg = kbr_log_segment_get(log, at, &next);
 		if (!seg)
 			break;
-		/* the last one is still written to */
+		/* The active segment is never compacted. */
 		ret = next == S64_MAX || next > end ? 0 : kbr_clean_look(log, limits, seg, next, dirt);
 		if (ret == -ENOENT && READ_ONCE(seg->removed))
 			ret = 0;
@@ -333,7 +326,6 @@ int kbr_log_get_dirt(struct kbr_log *log, const struct kbr_log_clean_limits *lim
 	}
 	return min(ret, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_get_dirt);
 
 int kbr_log_set_cleaned(struct kbr_log *log, s64 offset)
 {
@@ -341,12 +333,11 @@ int kbr_log_set_cleaned(struct kbr_log *log, s64 offset)
 
 	if (!err) {
 		log->cleaner->noted = offset;
-		/* what is appended where records were lost is not compacted */
+		/* If records were lost, new ones will reuse their offsets, and must not count as compacted. */
 		WRITE_ONCE(log->cleaner->cleaned, offset <= kbr_log_end(log) ? offset : 0);
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_set_cleaned);
 
 /* ---- a pass begins and ends ---- */
 
@@ -356,8 +347,8 @@ static bool kbr_clean_newest(void *context, const u8 *key, u32 len, s64 offset)
 }
 
 /*
- * The reads of a step have used the disk, unless they were cached. Between steps, when others may
- * end the pass, there are none to note.
+ * Charge the time of a step's reads to the throttle. Between steps, when other threads may end the pass, no
+ * read time is pending.
  */
 static void kbr_clean_note_reads(struct kbr_cleaning *c)
 {
@@ -379,8 +370,8 @@ static void kbr_clean_close(struct kbr_cleaning *c)
 }
 
 /*
- * What was written is not used; @unlink: its files go, too. If that fails, the pass must end: with
- * these files there, a start would take its later results for incomplete ones.
+ * Drop the output segment and its sources; with @unlink, also remove the output's files. If that fails, the
+ * pass must end: with these files present, recovery would treat later results as incomplete.
  */
 static int kbr_clean_drop_out(struct kbr_log *log, struct kbr_cleaning *c, bool unlink)
 {
@@ -395,7 +386,7 @@ static int kbr_clean_drop_out(struct kbr_log *log, struct kbr_cleaning *c, bool 
 	c->out = NULL;
 	base = out->seg->base;
 	kbr_cleaned_destroy(out);
-	/* what stays the next pass or start removes */
+	/* The next pass or start removes any files that remain. */
 	return unlink ? kbr_log_unlink_segment(log, base, KBR_SUFFIX_CLEANED) : 0;
 }
 
@@ -414,7 +405,7 @@ static void kbr_clean_free(struct kbr_log *log, bool unlink)
 	kvfree(c);
 }
 
-/* Read which transactions of the log were aborted, and remove what a failed pass has left. */
+/* Load the log's aborted transactions, and remove the leftovers of a failed pass. */
 static int kbr_clean_load_txns(struct kbr_log *log, struct kbr_cleaning *c)
 {
 	struct kbr_found_all all = { .file = NULL };
@@ -423,7 +414,7 @@ static int kbr_clean_load_txns(struct kbr_log *log, struct kbr_cleaning *c)
 
 	err = kbr_found_list(log, &all);
 	for (i = 0; i < all.count && !err; i++) {
-		/* With this file there, a start would take later results for incomplete ones. */
+		/* With this file present, recovery would treat later results as incomplete. */
 		if (all.file[i].state == KBR_FOUND_CLEANED)
 			err = kbr_found_unlink(log, &all.file[i]);
 	}
@@ -431,7 +422,7 @@ static int kbr_clean_load_txns(struct kbr_log *log, struct kbr_cleaning *c)
 	return err ?: kbr_clean_txns_load(&c->txns, log);
 }
 
-/* How long after @limits->now_ms the tombstones that a pass finds may go */
+/* Returns how long after @limits->now_ms the tombstones of this pass may be removed. */
 static s64 kbr_clean_retention(const struct kbr_log *log, const struct kbr_log_clean_limits *limits)
 {
 	s64 doubt = max(limits->latest_ms, limits->now_ms) - limits->now_ms;
@@ -439,7 +430,7 @@ static s64 kbr_clean_retention(const struct kbr_log *log, const struct kbr_log_c
 	return min(READ_ONCE(log->config->delete_retention_ms), S64_MAX - doubt) + doubt;
 }
 
-/* 1 a pass has begun; 0 there is nothing to do; or an error */
+/* Returns 1 if a pass has begun, 0 if there is nothing to do, or an error. */
 static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limits *limits)
 {
 	struct kbr_log_dirt dirt;
@@ -458,7 +449,7 @@ static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limit
 		return -ENOMEM;
 	kbr_clean_txns_init(&c->txns);
 	log->cleaner->pass = c;
-	/* the new records are read once more, to look for keys */
+	/* Each byte is read and written, and dirty bytes are read once more to build the key map. */
 	WRITE_ONCE(log->cleaner->done, 0);
 	WRITE_ONCE(log->cleaner->total, 2 * dirt.clean_bytes + 3 * dirt.dirty_bytes);
 	c->keep_epochs = limits->keep_epochs;
@@ -494,7 +485,7 @@ static int kbr_clean_open(struct kbr_log *log, struct kbr_cleaning *c, struct kb
 	c->files = kbr_files_get(log, seg);
 	if (IS_ERR(c->files)) {
 		err = PTR_ERR(c->files);
-		/* retention was faster */
+		/* Retention has removed the segment meanwhile. */
 		if (err == -ENOENT && READ_ONCE(seg->removed))
 			err = -ESTALE;
 		goto put;
@@ -517,14 +508,14 @@ static int kbr_clean_put_key(void *context, const u8 *key, u32 len, s64 offset)
 {
 	struct kbr_cleaning *c = context;
 
-	/* a pass may have ended within the batch, for want of memory */
+	/* Skip offsets below c->dirty: the previous pass may have ended within this batch, with a full map. */
 	if (offset < c->dirty || !kbr_keymap_put(c->map, key, len, offset))
 		return 0;
 	c->rules.mapped_end = offset;
 	return 1;
 }
 
-/* Go on with the keys of the segment that has offset c->at. */
+/* Open the segment that contains offset c->at, to map its keys. */
 static int kbr_clean_map_next(struct kbr_log *log, struct kbr_cleaning *c)
 {
 	struct kbr_segment *seg = kbr_log_segment_get(log, c->at, &c->next);
@@ -563,7 +554,7 @@ static int kbr_clean_map(struct kbr_log *log, struct kbr_cleaning *c, size_t *by
 	}
 	if (err < 0)
 		return err;
-	/* All keys are known, or there is no room for more: write, from the first segment on. */
+	/* All keys are mapped, or the map is full. Start writing, from the first segment on. */
 	kbr_clean_close(c);
 	c->mapping = false;
 	c->at = 0;
@@ -573,8 +564,8 @@ static int kbr_clean_map(struct kbr_log *log, struct kbr_cleaning *c, size_t *by
 /* ---- writing ---- */
 
 /*
- * Take the next segment to those that become one, if there is room behind the @written bytes
- * that are left of them. false: the new segment ends here; or, without any, the pass.
+ * Add the next segment to the sources if it fits after the @written bytes of output. Returns false if the new
+ * segment ends here or, if there are no sources yet, if the pass is complete.
  */
 static bool kbr_clean_gather(struct kbr_log *log, struct kbr_cleaning *c, u64 written)
 {
@@ -585,7 +576,7 @@ static bool kbr_clean_gather(struct kbr_log *log, struct kbr_cleaning *c, u64 wr
 	if (c->sources == KBR_CLEANING_SOURCES)
 		return false;
 	mutex_lock(&log->lock);
-	/* retention may have been faster */
+	/* Retention may have removed the segment at c->at meanwhile. */
 	if (!c->sources)
 		at = max(c->at, kbr_log_list_locked(log)->seg[0]->base);
 	seg = at < c->rules.mapped_end ? kbr_log_segment_get(log, at, &next) : NULL;
@@ -602,7 +593,7 @@ static bool kbr_clean_gather(struct kbr_log *log, struct kbr_cleaning *c, u64 wr
 	return true;
 }
 
-/* Is @batch what tells most of its producer? Then it stays, without records if need be. */
+/* Is @batch its producer's last batch? Then it is kept, if necessary without records. */
 static bool kbr_clean_ends_producer(struct kbr_log *log, const struct kbr_batch *batch)
 {
 	bool ends;
@@ -634,7 +625,7 @@ static int kbr_clean_filter(struct kbr_log *log, struct kbr_cleaning *c,
 	unsigned int flags = 0;
 	int err;
 
-	/* the last one of the new segment */
+	/* The last batch of the new segment is always kept. */
 	if (c->reading == c->sources - 1 && c->scan.pos + batch->size == c->scan.end &&
 	    !kbr_clean_gather(log, c, (u64)c->out->seg->size + batch->size))
 		flags = KBR_CLEAN_MUST_STAY;
@@ -663,7 +654,7 @@ static int kbr_clean_filter(struct kbr_log *log, struct kbr_cleaning *c,
 
 /* ---- the new segment takes the place of the old ones ---- */
 
-/* Where the segments that were read are in the list; -1: some were removed meanwhile. */
+/* Returns the index of the first source segment in @list, or -1 if a source was removed meanwhile. */
 static int kbr_clean_find_sources(const struct kbr_segment_list *list, const struct kbr_cleaning *c)
 {
 	unsigned int i, j;
@@ -713,7 +704,7 @@ static int kbr_clean_publish_locked(struct kbr_log *log, struct kbr_cleaning *c,
 		kbr_segment_put(c->source[i]);
 	}
 	WRITE_ONCE(log->size, log->size + seg->size);
-	/* those of segments that are no more */
+	/* The snapshots of the replaced segments are obsolete. */
 	WRITE_ONCE(log->snapshots_stale, true);
 	write_seqlock(&log->tail);
 	if (log->synced_base >= seg->base && log->synced_base < c->next)
@@ -722,7 +713,7 @@ static int kbr_clean_publish_locked(struct kbr_log *log, struct kbr_cleaning *c,
 	return 0;
 }
 
-/* The files of the new segment are open, whatever their names are, until log->swapped is put. */
+/* The new segment's files stay open, whatever their names are, until cleaner->swapped is put. */
 static int kbr_clean_publish(struct kbr_log *log, struct kbr_cleaning *c)
 {
 	struct kbr_cleaned *out = c->out;
@@ -780,7 +771,7 @@ int kbr_clean_settle(struct kbr_log *log)
 		err = kbr_found_unlink(log, &old_txn);
 	if (!err)
 		err = kbr_found_unlink(log, &(struct kbr_found) { .base = old_txn.base, .kind = KBR_FOUND_SUM });
-	/* They replace all other files with its names, now or in an earlier attempt. */
+	/* The renames overwrite the old files at swap_from, now or in an earlier attempt. */
 	if (!err)
 		err = kbr_found_replace(log, &all, cleaner->swap_from + 1, cleaner->swap_to);
 	kvfree(all.file);
@@ -792,7 +783,7 @@ int kbr_clean_settle(struct kbr_log *log)
 	return 0;
 }
 
-/* All sources were read. */
+/* Finish the output segment after all its sources were read. */
 static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 {
 	s64 next = c->next, start;
@@ -806,7 +797,7 @@ static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 	err = kbr_cleaned_finish(c->out);
 	if (!err)
 		err = kbr_clean_publish(log, c);
-	/* retention was faster: look what is left */
+	/* Retention has removed a source meanwhile. Start again with the remaining segments. */
 	if (err == -ESTALE)
 		return kbr_clean_drop_out(log, c, true) ?: 1;
 	if (err)
@@ -819,7 +810,7 @@ static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 	return err ?: 1;
 }
 
-/* Write the next batch. 1 there is more to do, 0 not, or an error. */
+/* Write the next batch. Returns 1 if there is more to do, 0 if the pass is complete, or an error. */
 static int kbr_clean_write(struct kbr_log *log, struct kbr_cleaning *c, size_t *bytes)
 {
 	struct kbr_segment *seg;
@@ -869,7 +860,7 @@ static int kbr_clean_write(struct kbr_log *log, struct kbr_cleaning *c, size_t *
 
 /* ---- steps ---- */
 
-/* Small batches may expand to much, and small segments take their syncs: both count beside @bytes. */
+/* Decompressed bytes and finished segments count against @budget too, since small input can cost much. */
 static int kbr_clean_step(struct kbr_log *log, struct kbr_cleaning *c, size_t budget, size_t *bytes)
 {
 	int ret = 1;
@@ -894,7 +885,7 @@ int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits
 		return ret;
 	cleaner = kbr_clean_lock(log);
 	ret = READ_ONCE(log->stopped) ?: kbr_clean_settle(log);
-	/* while the log is being cut, what kbr_log_find_cut() has found must stay */
+	/* Pause during a truncation, so that the batch that kbr_log_find_cut() has found stays. */
 	if (!ret && READ_ONCE(log->checkpoint_max) == S64_MAX)
 		ret = cleaner->pass ? 1 : kbr_clean_begin(log, limits);
 	if (ret > 0)
@@ -911,7 +902,6 @@ int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits
 				    kbr_syncer_served_ns(log->env->journal_syncer));
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_clean);
 
 int kbr_clean_begin_cut(struct kbr_log *log)
 {
@@ -920,7 +910,7 @@ int kbr_clean_begin_cut(struct kbr_log *log)
 
 	mutex_lock(&log->lock);
 	cleaner = log->cleaner;
-	/* without one none begins until the lock is free */
+	/* Without a cleaner, no compaction can begin while log->lock is held. */
 	if (!cleaner)
 		return 0;
 	mutex_unlock(&log->lock);
@@ -956,7 +946,6 @@ void kbr_log_clean_stop(struct kbr_log *log)
 	kbr_clean_settle(log);
 	kbr_clean_unlock(cleaner);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_clean_stop);
 
 void kbr_clean_forget(struct kbr_log *log)
 {

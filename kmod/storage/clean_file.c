@@ -5,7 +5,6 @@
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/clock.h"
@@ -79,7 +78,7 @@ static int kbr_cleaned_write(struct kbr_cleaned *out, const void *buf, size_t le
 	int err = kbr_file_write(out->file, buf, len, pos);
 
 	out->unsynced += len;
-	/* with one more chunk it would be too much */
+	/* Sync now if one more chunk would exceed the throttle's limit. */
 	if (!err && out->unsynced + KBR_CLEANED_CHUNK > kbr_clean_pace_piece(out->pace, start)) {
 		out->unsynced = 0;
 		err = kbr_file_sync(out->file);
@@ -165,7 +164,7 @@ int kbr_cleaned_finish(struct kbr_cleaned *out)
 	int errs[4], err;
 	s64 start;
 
-	/* room for the closing entry */
+	/* Flush the index buffer first, to make room for the closing entry. */
 	err = kbr_cleaned_flush(out) ?: kbr_cleaned_flush_index(out);
 	if (err)
 		return err;

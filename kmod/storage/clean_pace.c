@@ -2,27 +2,25 @@
 /* How compaction and writers share a disk; see clean_pace.h. */
 #include <linux/math64.h>
 #include <linux/minmax.h>
-#include <linux/module.h>
 #include <linux/sizes.h>
 #include <linux/time64.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "storage/clean_pace.h"
 
-/* Bytes synced at once while nobody waits for the disk, so that no sync takes long */
+/* Bytes per sync while no writer waits for the disk; the limit keeps each sync short. */
 #define KBR_CLEAN_PIECE_ALONE	SZ_16M
-/* The same beside writers */
+/* Bytes per sync while writers are active */
 #define KBR_CLEAN_PIECE_BESIDE	SZ_512K
-/* Writers that were seen in this time may come back */
+/* Writers count as active for this long after they last waited. */
 #define KBR_CLEAN_WRITERS_NS	NSEC_PER_SEC
-/* Pauses for each use of the disk */
+/* A pause lasts this many times as long as the step used the disk. */
 #define KBR_CLEAN_PAUSES	11
-/* The same once compaction has fallen behind */
+/* The factor for pauses once compaction has fallen behind */
 #define KBR_CLEAN_PAUSES_BEHIND	1
-/* The longest, should a disk hang */
+/* The longest pause, in case the disk stalled during a step */
 #define KBR_CLEAN_PAUSE_MAX_NS	(10LL * NSEC_PER_SEC)
-/* Timers are late: so much of it shortens the next pause */
+/* Timers fire late. Up to this much of the delay is deducted from the next pause. */
 #define KBR_CLEAN_LATE_NS	(10 * NSEC_PER_MSEC)
 
 void kbr_clean_pace_used(struct kbr_clean_pace *pace, s64 since_ns)
@@ -30,7 +28,6 @@ void kbr_clean_pace_used(struct kbr_clean_pace *pace, s64 since_ns)
 	if (pace)
 		pace->used_ns += max_t(s64, kbr_clock_mono_ns() - since_ns, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_pace_used);
 
 u32 kbr_clean_pace_piece(const struct kbr_clean_pace *pace, s64 now_ns)
 {
@@ -38,7 +35,6 @@ u32 kbr_clean_pace_piece(const struct kbr_clean_pace *pace, s64 now_ns)
 		return KBR_CLEAN_PIECE_BESIDE;
 	return KBR_CLEAN_PIECE_ALONE;
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_pace_piece);
 
 void kbr_clean_pace_note(struct kbr_clean_pace *pace, s64 now_ns, s64 served_ns)
 {
@@ -57,10 +53,8 @@ void kbr_clean_pace_note(struct kbr_clean_pace *pace, s64 now_ns, s64 served_ns)
 	pace->served_ns = served_ns;
 	pace->used_ns = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_pace_note);
 
 s64 kbr_clean_pace_wait_ns(const struct kbr_clean_pace *pace, s64 now_ns)
 {
 	return clamp_t(s64, pace->resume_ns - now_ns, 0, KBR_CLEAN_PAUSE_MAX_NS);
 }
-KBR_EXPORT_IF_KUNIT(kbr_clean_pace_wait_ns);

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Transactions, as far as compaction has to know them. Data of an aborted transaction is
- * removed at once. The marker that ends a transaction stays as long as data of it does: a
- * reader, or a producer's state made from the log, would take the transaction for open.
+ * Compaction's view of transactions. Data of an aborted transaction is removed at once. A marker stays as long
+ * as any data of its transaction does; otherwise readers, and producer state that is rebuilt from the log,
+ * would consider the transaction open.
  */
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "codec/txn_marker.h"
 #include "storage/clean.h"
 #include "storage/txn_skip.h"
 
-/* Aborted transactions of a log that can be compacted */
+/* A log with more aborted transactions than this cannot be compacted. */
 #define KBR_CLEAN_TXNS_MAX	(1u << 22)
 
 void kbr_clean_txns_init(struct kbr_clean_txns *txns)
@@ -57,7 +56,7 @@ int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *ba
 		return xa_err(xa_store(&txns->open, batch->producer_id, xa_mk_value(1),
 				       GFP_KERNEL_ACCOUNT));
 	}
-	/* emptied before */
+	/* An earlier pass has emptied this marker. */
 	if (!batch->records_count)
 		return 1;
 	ret = kbr_txn_marker_parse(batch, buf, &marker);

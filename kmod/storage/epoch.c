@@ -5,12 +5,9 @@
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
-#include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/overflow.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "storage/epoch.h"
 
 static struct kbr_epoch_cache *kbr_epoch_alloc(unsigned int count)
@@ -24,7 +21,7 @@ static struct kbr_epoch_cache *kbr_epoch_alloc(unsigned int count)
 	return cache;
 }
 
-/* entries @from..@to of @old with room for @more behind them */
+/* Copy entries @from up to @to of @old, with room for @more entries after them. */
 static struct kbr_epoch_cache *kbr_epoch_copy(const struct kbr_epoch_cache *old, unsigned int from,
 					      unsigned int to, unsigned int more)
 {
@@ -53,7 +50,6 @@ struct kbr_epoch_cache *kbr_epoch_assign(struct kbr_epoch_cache *old, s32 epoch,
 	cache->entry[cache->count - 1].start = start;
 	return cache;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_assign);
 
 struct kbr_epoch_cache *kbr_epoch_cut_end(struct kbr_epoch_cache *old, s64 end)
 {
@@ -65,7 +61,6 @@ struct kbr_epoch_cache *kbr_epoch_cut_end(struct kbr_epoch_cache *old, s64 end)
 		return old;
 	return keep ? kbr_epoch_copy(old, 0, keep, 0) : NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_cut_end);
 
 struct kbr_epoch_cache *kbr_epoch_cut_start(struct kbr_epoch_cache *old, s64 start)
 {
@@ -81,7 +76,6 @@ struct kbr_epoch_cache *kbr_epoch_cut_start(struct kbr_epoch_cache *old, s64 sta
 		cache->entry[0].start = start;
 	return cache;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_cut_start);
 
 void kbr_epoch_end(const struct kbr_epoch_cache *cache, s32 epoch, s64 log_end,
 		   s32 *found, s64 *end)
@@ -107,19 +101,17 @@ void kbr_epoch_end(const struct kbr_epoch_cache *cache, s32 epoch, s64 log_end,
 	*found = cache->entry[i].epoch;
 	*end = cache->entry[i + 1].start;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_end);
 
 s32 kbr_epoch_at(const struct kbr_epoch_cache *cache, s64 offset)
 {
 	unsigned int i;
 
-	/* from the end: the tail is asked for most */
+	/* Search from the end, because most lookups are for the tail. */
 	for (i = cache ? cache->count : 0; i > 0; i--)
 		if (cache->entry[i - 1].start <= offset)
 			return cache->entry[i - 1].epoch;
 	return -1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_at);
 
 bool kbr_epoch_begins(const struct kbr_epoch_cache *cache, s64 first, s64 last)
 {
@@ -135,7 +127,6 @@ bool kbr_epoch_begins(const struct kbr_epoch_cache *cache, s64 first, s64 last)
 	}
 	return cache && lo < cache->count && cache->entry[lo].start <= last;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_begins);
 
 int kbr_epoch_encode(const struct kbr_epoch_cache *cache, char **buf, size_t *len)
 {
@@ -152,9 +143,8 @@ int kbr_epoch_encode(const struct kbr_epoch_cache *cache, char **buf, size_t *le
 				  cache->entry[i].start);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_encode);
 
-/* a decimal number of at most 19 digits up to @stop; NULL if there is none */
+/* Parse a decimal number of at most 18 digits that is followed by @stop. Returns NULL if there is none. */
 static const char *kbr_epoch_number(const char *p, const char *end, char stop, s64 *val)
 {
 	unsigned int digits = 0;
@@ -184,7 +174,7 @@ int kbr_epoch_decode(const char *buf, size_t len, struct kbr_epoch_cache **out)
 	if (version)
 		return -EPROTONOSUPPORT;
 	p = kbr_epoch_number(p, end, '\n', &count);
-	/* "0 0\n" is the shortest line: a count that lies is found before memory is taken */
+	/* The shortest line is "0 0\n", so a wrong count is detected before memory is allocated. */
 	if (!p || count > (end - p) / 4 || count > KBR_EPOCHS_MAX)
 		return -EBADMSG;
 	if (!count)
@@ -211,4 +201,3 @@ damaged:
 	kvfree(cache);
 	return -EBADMSG;
 }
-KBR_EXPORT_IF_KUNIT(kbr_epoch_decode);

@@ -23,12 +23,12 @@ struct kbr_dir;
 struct kbr_file;
 
 #define KBR_FILE_CREATE		0x1	/* create if missing */
-#define KBR_FILE_EXCL		0x2	/* with CREATE: fail with -EEXIST if there */
+#define KBR_FILE_EXCL		0x2	/* with CREATE: fail with -EEXIST if the file exists */
 #define KBR_FILE_RDONLY		0x4
 #define KBR_FILE_TRUNC		0x8
 #define KBR_FILE_PRIVATE	0x10	/* with CREATE: only its owner may read it */
-#define KBR_FILE_RECORDS	0x20	/* holds users' records, so it gets none of the space that is kept for root */
-#define KBR_FILE_ACTIVE		0x40	/* is going to be written, so no reader may hold it up */
+#define KBR_FILE_RECORDS	0x20	/* holds user records, so it may not use root's reserved blocks */
+#define KBR_FILE_ACTIVE		0x40	/* will be written to, so readers must not block it */
 
 /**
  * struct kbr_dirent - one entry given to a kbr_dir_list() callback
@@ -40,16 +40,15 @@ struct kbr_dirent {
 	bool is_dir;
 };
 
-/** kbr_dir_list() callback: 0 goes on, anything else ends the listing and is returned */
+/** kbr_dir_list() callback: 0 continues, any other value ends the listing and is returned */
 typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
 
 /**
- * struct kbr_file_ops - an implementation of the seam
+ * struct kbr_file_ops - an implementation of the file interface
  *
- * @get_pages, @read_ahead, @write_cached, @start_sync and @has_failed may be missing: there is no page cache.
- * All others may sleep. They return 0 or a byte count, or a negative errno; a short
- * write is retried inside and never returned: a write is whole or an error,
- * after which the bytes from @pos on are undefined.
+ * @get_pages, @read_ahead, @write_cached, @start_sync and @has_failed may be NULL if there is no page cache.
+ * All others may sleep. They return 0, a byte count or a negative errno. A write either completes or fails,
+ * because short writes are retried; after a failure the bytes from @pos on are undefined.
  */
 struct kbr_file_ops {
 	int (*open)(struct kbr_dir *dir, const char *path, unsigned int flags,
@@ -85,23 +84,24 @@ struct kbr_file_ops {
 /**
  * struct kbr_dir - a broker directory; embedded in the implementation's own struct
  * @ops: the implementation
- * @memcg: is charged for writes and appends: the root, which has no limit; NULL in tests
+ * @memcg: the cgroup that is charged for writes: the root cgroup, which has no limit; NULL in tests
  */
 struct kbr_dir {
 	const struct kbr_file_ops *ops;
 	struct mem_cgroup *memcg;
 };
 
-/** struct kbr_file - an open file; embedded in the implementation's own struct */
+/** struct kbr_file - an open file, embedded in the implementation's struct; @privileged suspends KBR_FILE_RECORDS */
 struct kbr_file {
 	const struct kbr_file_ops *ops;
 	struct kbr_dir *dir;
+	bool privileged;
 };
 
 /**
- * kbr_dir_open_vfs() - take a real directory
- * @path: absolute path, resolved with the caller's root and credentials,
- *	which are kept and used for all later access
+ * kbr_dir_open_vfs() - open a directory of a real file system
+ * @path: absolute path, resolved with the caller's root and credentials. Later access uses the resolved directory
+ *	and these credentials, without the right to the file system's reserved blocks.
  * @out: the directory; release with kbr_dir_put()
  *
  * Return: 0; -ENOENT, -ENOTDIR, -EACCES, -EROFS, -ENOMEM.
@@ -109,15 +109,15 @@ struct kbr_file {
 int kbr_dir_open_vfs(const char *path, struct kbr_dir **out);
 void kbr_dir_put(struct kbr_dir *dir);
 
-/** kbr_dir_device() - dev_t of the file system and its type's name, for "what does the broker pin"; RAM: 0 */
+/** kbr_dir_device() - the device number and type name of the directory's file system; 0 for the RAM disk */
 dev_t kbr_dir_device(struct kbr_dir *dir, const char **fstype);
 /**
- * kbr_dir_overwrite_helps() - is a small write cheaper if the file has these bytes already?
+ * kbr_dir_overwrite_helps() - is a small overwrite cheaper than a small append on this file system?
  *
- * On ext4 of kernels before 6.16, if a block is as large as a page.
+ * That is true on ext4 before Linux 6.16, if the block size equals the page size.
  */
 bool kbr_dir_overwrite_helps(struct kbr_dir *dir);
-/** kbr_dir_same() - are these one directory of one file system, whatever paths led there? */
+/** kbr_dir_same() - are @a and @b the same directory, even if they were opened by different paths? */
 bool kbr_dir_same(struct kbr_dir *a, struct kbr_dir *b);
 
 /* Thin calls of the operations; see struct kbr_file_ops. */
@@ -125,7 +125,7 @@ int kbr_file_open(struct kbr_dir *dir, const char *path, unsigned int flags, str
 void kbr_file_close(struct kbr_file *file);
 /** kbr_file_read() - returns bytes read, short only at the end of the file */
 ssize_t kbr_file_read(struct kbr_file *file, void *buf, size_t len, loff_t pos);
-/** kbr_file_read_iter() - page cache straight to @to (user memory or a pipe); may be short */
+/** kbr_file_read_iter() - copy from the page cache straight to @to (user memory or a pipe); the read may be short */
 ssize_t kbr_file_read_iter(struct kbr_file *file, struct iov_iter *to, loff_t pos);
 /**
  * kbr_file_get_pages() - the cached pages of a range, for sending without a copy
@@ -133,7 +133,8 @@ ssize_t kbr_file_read_iter(struct kbr_file *file, struct iov_iter *to, loff_t po
  * @max: entries of @vecs
  *
  * It waits for no read, and does not count as a use of the pages.
- * Return: entries, for the range's first bytes; 0: those are not in the cache, see kbr_file_fill_cache().
+ * Return: the number of entries, which cover a prefix of the range; 0 if the first bytes are not cached, see
+ * kbr_file_fill_cache().
  */
 unsigned int kbr_file_get_pages(struct kbr_file *file, loff_t pos, size_t len,
 				struct bio_vec *vecs, unsigned int max);
@@ -144,7 +145,7 @@ ssize_t kbr_file_fill_cache(struct kbr_file *file, loff_t pos, size_t len);
 void kbr_file_read_ahead(struct kbr_file *file, loff_t pos, size_t len);
 int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 /**
- * kbr_file_write_cached() - write without sleeping, if a copy into the page cache is all that it takes
+ * kbr_file_write_cached() - write without sleeping, if the write is only a copy into the page cache
  *
  * Return: false: nothing was written; call kbr_file_write().
  */
@@ -169,8 +170,8 @@ int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, 
 /**
  * kbr_file_has_failed() - may reads have returned other bytes than were written?
  *
- * True from a failed write-back on, whether a sync has reported it or not, until the file is truncated after
- * that report.
+ * True after a failed write-back, whether or not a sync has reported the error. It stays true until the file is
+ * truncated after that report.
  */
 bool kbr_file_has_failed(struct kbr_file *file);
 /** kbr_file_invalidate() - after a sync: drop the clean pages from @from on, so that reads show the disk */
@@ -180,7 +181,7 @@ int kbr_file_invalidate(struct kbr_file *file, loff_t from);
  *
  * As fcntl(F_OFD_SETLK, F_WRLCK) does: it excludes the locks of fcntl(F_SETLK),
  * which is what Java's FileChannel.tryLock() takes.
- * Return: 0; -EBUSY somebody else has it; -ENOLCK the file system has no locks.
+ * Return: 0; -EBUSY another program holds the lock; -ENOLCK the file system has no locks.
  */
 int kbr_file_lock(struct kbr_file *file);
 int kbr_dir_mkdir(struct kbr_dir *dir, const char *path);
@@ -190,7 +191,7 @@ int kbr_dir_rename(struct kbr_dir *dir, const char *from, const char *to);
 int kbr_dir_list(struct kbr_dir *dir, const char *path, kbr_dir_actor actor, void *arg);
 /** kbr_dir_sync() - make the entries of directory @path durable */
 int kbr_dir_sync(struct kbr_dir *dir, const char *path);
-/** kbr_dir_sync_many() - the same for @n directories, with one device flush where kbr_file_sync_many() needs one */
+/** kbr_dir_sync_many() - kbr_dir_sync() for @n directories, sharing a device flush as kbr_file_sync_many() does */
 int kbr_dir_sync_many(struct kbr_dir *dir, const char *const *paths, unsigned int n);
 int kbr_dir_stat_space(struct kbr_dir *dir, u64 *total, u64 *avail);
 

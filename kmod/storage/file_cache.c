@@ -14,11 +14,11 @@
 #include <linux/slab.h>
 #include <linux/spinlock.h>
 
-#include "base/kunit.h"
+#include "storage/dir_scan.h"
 #include "storage/file_cache.h"
 #include "storage/segment.h"
 
-/* Entries looked at for one victim before the cap is let slip */
+/* Eviction examines this many entries, and then lets the cache exceed its limit. */
 #define KBR_FILE_CACHE_SCAN	32
 
 /**
@@ -69,7 +69,6 @@ unsigned int kbr_file_cache_count(struct kbr_file_cache *cache)
 	spin_unlock(&cache->lock);
 	return count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_file_cache_count);
 
 static void kbr_files_free(struct kbr_files *files)
 {
@@ -86,9 +85,8 @@ void kbr_files_put(struct kbr_files *files)
 	if (refcount_dec_and_test(&files->ref))
 		kbr_files_free(files);
 }
-KBR_EXPORT_IF_KUNIT(kbr_files_put);
 
-/* Take @files out if nobody uses it; the caller frees it after unlocking. */
+/* Move @files to @victims if it is unused. The caller frees the victims after unlocking. */
 static bool kbr_file_cache_take_locked(struct kbr_file_cache *cache, struct kbr_files *files,
 				       struct list_head *victims)
 {
@@ -109,17 +107,17 @@ static void kbr_file_cache_free(struct list_head *victims)
 		kbr_files_free(files);
 }
 
-/* Make room for one more; the cap gives way when everything is in use. */
+/* Make room for one more entry. The cache exceeds its limit if all entries are in use. */
 static void kbr_file_cache_shrink_locked(struct kbr_file_cache *cache, struct list_head *victims)
 {
 	unsigned int scan = KBR_FILE_CACHE_SCAN;
 	struct kbr_files *files;
 
 	lockdep_assert_held(&cache->lock);
-	/* the list may be shorter than the count while a trim sorts it */
+	/* The list may be shorter than the count while kbr_file_cache_trim() holds entries aside. */
 	while (cache->count >= READ_ONCE(cache->max) && !list_empty(&cache->lru) && scan--) {
 		files = list_last_entry(&cache->lru, struct kbr_files, lru);
-		/* used within this tick's neighbourhood: a second chance */
+		/* An entry that was used in the last 100 ms gets a second chance. */
 		if (time_before(jiffies, READ_ONCE(files->used) + HZ / 10) && scan > 8) {
 			list_move(&files->lru, &cache->lru);
 			continue;
@@ -169,7 +167,7 @@ struct kbr_files *kbr_files_lookup(struct kbr_segment *seg)
 	if (files) {
 		unsigned long now = jiffies;
 
-		/* do not dirty the line for nothing */
+		/* Avoid dirtying the cache line if the time stamp is current. */
 		if (READ_ONCE(files->used) != now)
 			WRITE_ONCE(files->used, now);
 	}
@@ -177,9 +175,9 @@ struct kbr_files *kbr_files_lookup(struct kbr_segment *seg)
 }
 
 /*
- * Put new @files into the cache, unless somebody else was faster (then theirs
- * are returned) or the segment was removed (then they stay private; if it was
- * replaced they may be another segment's, and -ENOENT is returned).
+ * Insert the new @files into the cache. If another thread was faster, return its entry instead. If the segment
+ * was removed, @files stays private. If it was replaced, the files may belong to another segment, so return
+ * -ENOENT.
  */
 static struct kbr_files *kbr_files_insert(struct kbr_file_cache *cache, struct kbr_segment *seg,
 					  struct kbr_files *files)
@@ -192,7 +190,7 @@ static struct kbr_files *kbr_files_insert(struct kbr_file_cache *cache, struct k
 	replaced = seg->replaced;
 	other = rcu_dereference_protected(seg->files, lockdep_is_held(&cache->lock));
 	if (other) {
-		/* in the cache, so it holds a reference at least */
+		/* The cache holds a reference, so the count is not zero. */
 		refcount_inc(&other->ref);
 	} else if (!seg->removed) {
 		kbr_file_cache_shrink_locked(cache, &victims);
@@ -225,7 +223,6 @@ static struct kbr_file *kbr_files_open(struct kbr_log *log, struct kbr_segment *
 	return err ? ERR_PTR(err) : file;
 }
 
-/* The flags that the file of @seg's records is opened with */
 static unsigned int kbr_files_flags(struct kbr_log *log, const struct kbr_segment *seg)
 {
 	unsigned int flags = log->config->privileged ? 0 : KBR_FILE_RECORDS;
@@ -270,25 +267,16 @@ struct kbr_files *kbr_files_get(struct kbr_log *log, struct kbr_segment *seg)
 		return files;
 	return kbr_files_insert(log->env->files, seg, files);
 }
-KBR_EXPORT_IF_KUNIT(kbr_files_get);
-
-static int kbr_files_unlink(struct kbr_log *log, const struct kbr_segment *seg, const char *suffix)
-{
-	char *path = kbr_segment_path(log, seg->base, suffix);
-	int err = path ? kbr_dir_unlink(log->env->dir, path) : -ENOMEM;
-
-	kfree(path);
-	return err == -ENOENT ? 0 : err;
-}
 
 int kbr_files_create(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_files *files;
 	int err;
 
-	/* leftovers of a segment that was cut away have no place here */
+	/* Remove leftovers of a truncated segment with the same base. */
 	err = !log->aborted ? 0 :
-	      kbr_files_unlink(log, seg, KBR_SUFFIX_TXN) ?: kbr_files_unlink(log, seg, KBR_SUFFIX_SUM);
+	      kbr_found_unlink(log, &(struct kbr_found) { .base = seg->base, .kind = KBR_FOUND_TXN }) ?:
+	      kbr_found_unlink(log, &(struct kbr_found) { .base = seg->base, .kind = KBR_FOUND_SUM });
 	if (err)
 		return err;
 	files = kbr_files_alloc(log, seg, KBR_FILE_CREATE | KBR_FILE_TRUNC);
@@ -344,7 +332,7 @@ static struct kbr_file *kbr_files_more(struct kbr_log *log, struct kbr_segment *
 		kbr_file_close(file);
 		return ERR_PTR(-ENOENT);
 	}
-	/* orders the file's contents before the pointer; readers follow the pointer */
+	/* cmpxchg() orders the file's initialisation before the pointer, on which readers' loads depend. */
 	old = cmpxchg(slot, NULL, file);
 	if (!old)
 		return file;
@@ -357,14 +345,12 @@ struct kbr_file *kbr_files_index(struct kbr_log *log, struct kbr_segment *seg,
 {
 	return kbr_files_more(log, seg, &files->index, KBR_SUFFIX_INDEX);
 }
-KBR_EXPORT_IF_KUNIT(kbr_files_index);
 
 struct kbr_file *kbr_files_time(struct kbr_log *log, struct kbr_segment *seg,
 				struct kbr_files *files)
 {
 	return kbr_files_more(log, seg, &files->time, KBR_SUFFIX_TIME);
 }
-KBR_EXPORT_IF_KUNIT(kbr_files_time);
 
 static void kbr_files_remove(struct kbr_log *log, struct kbr_segment *seg, bool replaced)
 {

@@ -46,7 +46,6 @@
 #include <linux/uio.h>
 #include <linux/workqueue.h>
 
-#include "base/kunit.h"
 #include "base/offload.h"
 #include "kbr_compat.h"
 #include "kbr_workqueue.h"
@@ -69,14 +68,13 @@ long kbr_vfs_err(long err)
 		return err;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_vfs_err);
 
 /**
  * kbr_vfs_offload() - call a function in a worker and wait for it
- * @fn: what to call; takes the broker's credentials itself
+ * @fn: the function; it must switch to the broker's credentials itself
  * @arg: for @fn
  *
- * A worker has no limits, no umask of its own making and no signals.
+ * A worker has no resource limits, no signals, and not the caller's umask.
  * Context: process; sleeps, can't be interrupted.
  */
 int kbr_vfs_offload(int (*fn)(void *arg), void *arg)
@@ -86,18 +84,17 @@ int kbr_vfs_offload(int (*fn)(void *arg), void *arg)
 
 /**
  * kbr_vfs_call_creating() - call a function that may create a file or directory
- * @fn: what to call
+ * @fn: the function
  * @arg: for @fn
  *
- * In a worker if the caller's umask would show in the file's mode. Workers
- * have that of the machine's first process, which is as good as another's: they
- * call directly, since the broker's must not wait for one that may wait for memory.
+ * The call is offloaded if the caller's umask would change the file's mode. Workers call directly: they all
+ * share init's umask, and the broker's workers must not wait for another worker that may be waiting for memory.
  */
 int kbr_vfs_call_creating(int (*fn)(void *arg), void *arg)
 {
 	if (current->flags & PF_WQ_WORKER)
 		return fn(arg);
-	/* An exiting process may have let go of its umask already. */
+	/* An exiting process may have dropped current->fs, and with it the umask. */
 	if (!current->fs || (current_umask() & (KBR_VFS_FILE_MODE | KBR_VFS_DIR_MODE)))
 		return kbr_vfs_offload(fn, arg);
 	return fn(arg);
@@ -187,17 +184,17 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	if (!S_ISREG(file_inode(args.filp)->i_mode) || !args.filp->f_op->read_iter ||
 	    (!(flags & KBR_FILE_RDONLY) && !args.filp->f_op->write_iter))
 		goto err_close;
-	/* A file system mounted inside is not the broker's: it would be synced apart. */
+	/* Refuse a file on another mount below the directory, because the shared sync would not cover it. */
 	err = -EXDEV;
 	if (args.filp->f_path.mnt != args.dir->path.mnt)
 		goto err_close;
-	/* ext4 without a journal can take a new, empty file for clean. A sync then writes neither inode nor name. */
+	/* ext4 without a journal can treat a new, empty file as clean; a sync would then skip its inode and name. */
 	if ((args.filp->f_mode & FMODE_CREATED) && args.dir->ext4 && !args.dir->journal) {
 		file_start_write(args.filp);
 		mark_inode_dirty(file_inode(args.filp));
 		file_end_write(args.filp);
 	}
-	/* Reading a log is no access that anybody wants to have on disk. */
+	/* Reads of a log must not cause atime writes. */
 	spin_lock(&args.filp->f_lock);
 	args.filp->f_flags |= O_NOATIME;
 	spin_unlock(&args.filp->f_lock);
@@ -244,8 +241,8 @@ static int kbr_vfs_lock(struct kbr_file *f)
 /**
  * kbr_vfs_set_tail() - remember the page that the next small writes and reads will want
  * @file: the file
- * @folio: of one page, with a reference, which is taken over; NULL: let go of it, so that
- *	it can be reclaimed or moved
+ * @folio: a single-page folio, whose reference is taken over; NULL releases the old folio, so that it can
+ *	be reclaimed or migrated
  */
 void kbr_vfs_set_tail(struct kbr_vfs_file *file, struct folio *folio)
 {
@@ -262,13 +259,13 @@ static struct folio *kbr_vfs_get_folio(struct kbr_vfs_file *file, loff_t pos)
 	struct folio *folio;
 	bool held;
 
-	/* As in the page cache: it may be freed before the reference is taken, so look again after. */
+	/* As in the page cache, the folio may be freed before the reference is taken, so check it again. */
 	rcu_read_lock();
 	folio = READ_ONCE(file->tail);
 	held = folio && READ_ONCE(folio->index) == index && folio_try_get(folio);
 	rcu_read_unlock();
 	if (held) {
-		/* A truncation takes it out of the mapping. */
+		/* A truncation removes the folio from the mapping. */
 		if (likely(READ_ONCE(file->tail) == folio && folio->index == index &&
 			   READ_ONCE(folio->mapping) == mapping))
 			return folio;
@@ -281,7 +278,7 @@ static void kbr_vfs_close(struct kbr_file *f)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 
-	/* A worker's fput() acts later: whoever comes next must find it unlocked. */
+	/* Unlock explicitly: a worker's fput() is deferred, and the next opener must find the file unlocked. */
 	if (file->locked)
 		kbr_vfs_set_lock(file->filp, F_UNLCK);
 	kbr_vfs_set_tail(file, NULL);
@@ -303,14 +300,14 @@ struct kbr_vfs_io {
 	loff_t pos;
 };
 
-/* The folio of @len bytes at @pos, which are of one page, if they can be copied from it; with a reference. */
+/* Get a reference to the cached folio with the @len bytes at @pos, which lie in one page; or return NULL. */
 static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, loff_t pos)
 {
 	struct folio *folio = kbr_vfs_get_folio(file, pos);
 
 	if (!folio)
 		return NULL;
-	/* As filemap_read(): the size is looked at when the contents are there. */
+	/* As in filemap_read(), check the file size after the folio is known to be up to date. */
 	if (folio_test_uptodate(folio) && !folio_test_readahead(folio) &&
 	    pos + len <= i_size_read(file_inode(file->filp))) {
 		folio_mark_accessed(folio);
@@ -321,7 +318,8 @@ static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, l
 }
 
 /*
- * Copy what the cache has from @pos on, such as what a reader at the end of a log waits for.
+ * Copy cached pages from @pos on, which is the usual case for a reader at the end of a log. Returns the bytes
+ * copied, -EFAULT, or 0 if the file system must do the read.
  * Return: bytes; -EFAULT; 0: leave it to the file system.
  */
 static ssize_t kbr_vfs_read_cached(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
@@ -350,8 +348,8 @@ static int kbr_vfs_fill_fn(void *arg)
 }
 
 /*
- * XFS keeps writes out of a file while it reads. So a limited process only copies from the cache of a
- * file that is being written, and a worker fills that cache.
+ * XFS blocks writes to a file during a read. A process with cgroup limits therefore only copies from the page
+ * cache of an active file, and a worker fills that cache.
  */
 static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t pos)
 {
@@ -378,8 +376,8 @@ static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t
 }
 
 /*
- * What is in the page cache; one entry for each folio, which may be of many pages. The read that brought a page
- * has marked it as used. A second mark would make a backlog active, and push the ends of the logs out of memory.
+ * Return the cached pages, with one entry for each folio. The folios are not marked as accessed, because the
+ * read that loaded them did so. A second mark would activate a backlog, and evict the tails of the logs.
  */
 static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len,
 				      struct bio_vec *vecs, unsigned int max)
@@ -417,9 +415,9 @@ static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len
 static void kbr_vfs_read_ahead(struct kbr_file *f, loff_t pos, size_t len)
 {
 	struct file *filp = kbr_vfs_file(f)->filp;
-	/* One piece of advice may read no more than the file's window. */
+	/* One call of vfs_fadvise() may read no more than the file's readahead window. */
 	size_t done, step = (size_t)filp->f_ra.ra_pages << PAGE_SHIFT;
-	/* The page in the middle stands for all, since both ends were read in search of batches. */
+	/* Test the page in the middle, since the search for batch borders has already read both ends. */
 	struct folio *folio = kbr_filemap_get_folio(filp->f_mapping, (pos + len / 2) >> PAGE_SHIFT);
 	struct blk_plug plug;
 
@@ -456,7 +454,7 @@ static int kbr_vfs_read_fn(void *arg)
 	return 0;
 }
 
-/* What is not in the cache, or in more than one page of it. */
+/* The slow path, for data that is not cached or spans several pages. */
 static noinline ssize_t kbr_vfs_read_more(struct kbr_vfs_file *file, void *buf, size_t len,
 					  loff_t pos)
 {
@@ -476,7 +474,7 @@ static ssize_t kbr_vfs_read(struct kbr_file *f, void *buf, size_t len, loff_t po
 
 	if (!len)
 		return 0;
-	/* the header of a batch, mostly */
+	/* Most reads are batch headers, which fit in one cached page. */
 	if (offset_in_page(pos) + len <= PAGE_SIZE)
 		folio = kbr_vfs_get_cached(file, len, pos);
 	if (!folio)
@@ -487,8 +485,8 @@ static ssize_t kbr_vfs_read(struct kbr_file *f, void *buf, size_t len, loff_t po
 }
 
 /*
- * Does the file system write all of this folio back later, whatever is in it then? So it
- * is on ext4 with a dirty page of one block, unless the journal has the data, too.
+ * Will the file system write back the whole folio later, whatever it contains by then? ext4 does so for a dirty
+ * page of one block, unless it also journals the data.
  */
 static bool kbr_vfs_is_due(struct folio *folio)
 {
@@ -499,7 +497,7 @@ static bool kbr_vfs_is_due(struct folio *folio)
 	       buffer_dirty(bh) && !buffer_jbd(bh);
 }
 
-/* The page at @pos, locked and with a reference, if the file has @len bytes there and will write them back; or NULL */
+/* Lock and reference the page at @pos, if the file has @len bytes there and writeback is due; else NULL. */
 static struct folio *kbr_vfs_lock_due(struct kbr_vfs_file *file, size_t len, loff_t pos)
 {
 	struct address_space *mapping = file->filp->f_mapping;
@@ -517,9 +515,8 @@ static struct folio *kbr_vfs_lock_due(struct kbr_vfs_file *file, size_t len, lof
 }
 
 /*
- * Bytes of a file that are in pages which wait to be written back, such as the zeros that a
- * small batch replaces: then a write of the file system would find everything done but the
- * copy. As long as a page is locked, neither writeback nor a truncation begins with it.
+ * Overwrite bytes in dirty pages directly, such as preallocated zeros. A write through the file system would
+ * have nothing left to do but the copy. The page lock keeps writeback and truncation away.
  */
 static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
 {
@@ -559,7 +556,7 @@ static int kbr_vfs_write_fn(void *arg)
 	ssize_t ret;
 
 	old_memcg = set_active_memcg(io->file->file.dir->memcg);
-	old = override_creds(io->file->cred);
+	old = override_creds(io->file->file.privileged ? kbr_vfs_dir(io->file->file.dir)->cred : io->file->cred);
 	do {
 		ret = kernel_write(io->file->filp, io->buf, io->len, &io->pos);
 		if (ret <= 0)
@@ -572,7 +569,7 @@ static int kbr_vfs_write_fn(void *arg)
 
 	if (!io->len)
 		return 0;
-	/* Short because of a signal, or a file system that writes nothing and says so. */
+	/* A short write means a fatal signal, an error, or a file system that returned 0. */
 	if (fatal_signal_pending(current))
 		return -EINTR;
 	return ret < 0 ? ret : -EIO;
@@ -670,7 +667,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.put = kbr_vfs_put,
 };
 
-/* In a worker, which belongs to the root cgroup; that one is never freed. */
+/* This runs in a worker, to get the root memory cgroup, which is never freed. */
 static int kbr_vfs_take_memcg(void *arg)
 {
 	struct kbr_vfs_dir *dir = arg;
@@ -745,15 +742,13 @@ err_free:
 	kfree(dir);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_dir_open_vfs);
 
 /**
  * kbr_dir_same() - are these one directory of one file system?
  * @a: one
  * @b: another
  *
- * Whatever paths led there. RAM directories are the same only if they are one
- * object.
+ * The paths by which they were opened do not matter. RAM directories are equal only if they are the same object.
  */
 bool kbr_dir_same(struct kbr_dir *a, struct kbr_dir *b)
 {
@@ -783,4 +778,3 @@ dev_t kbr_dir_device(struct kbr_dir *d, const char **fstype)
 	*fstype = sb->s_type->name;
 	return sb->s_dev;
 }
-KBR_EXPORT_IF_KUNIT(kbr_dir_device);

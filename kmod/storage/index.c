@@ -8,9 +8,7 @@
  * against the log.
  */
 #include <linux/kernel.h>
-#include <linux/module.h>
 
-#include "base/kunit.h"
 #include "storage/index.h"
 
 /* Entries read at once: covers 256 KiB of log and more */
@@ -37,13 +35,13 @@ int kbr_index_floor(struct kbr_file *file, u32 count, u32 offset_max, u32 pos_ma
 		    struct kbr_index_entry *entry)
 {
 	struct kbr_index_disk chunk[KBR_INDEX_CHUNK];
-	u32 lo = 0, hi = count, n;	/* entries below lo are within, from hi on not */
+	u32 lo = 0, hi = count, n;	/* entries below lo match, entries from hi on do not */
 	int err;
 
 	if (!count)
 		return 0;
 	if (count > KBR_INDEX_CHUNK) {
-		/* a sequential reader knows about where it is: one read instead of a search */
+		/* A sequential reader can guess its entry, which takes one read instead of a search. */
 		lo = min(guess - min_t(u32, guess, KBR_INDEX_CHUNK / 2), count - KBR_INDEX_CHUNK);
 		err = kbr_index_read(file, chunk, lo, KBR_INDEX_CHUNK, sizeof(*chunk));
 		if (err)
@@ -84,7 +82,6 @@ scan:
 	entry->pos = be32_to_cpu(chunk[n - 1].pos);
 	return 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_index_floor);
 
 int kbr_time_index_read(struct kbr_file *file, u32 slot, struct kbr_time_entry *entry)
 {
@@ -97,7 +94,6 @@ int kbr_time_index_read(struct kbr_file *file, u32 slot, struct kbr_time_entry *
 	entry->offset = be32_to_cpu(d.offset);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_time_index_read);
 
 int kbr_time_index_floor(struct kbr_file *file, u32 count, s64 timestamp,
 			 struct kbr_time_entry *entry)
@@ -122,14 +118,12 @@ int kbr_time_index_floor(struct kbr_file *file, u32 count, s64 timestamp,
 	}
 	return found;
 }
-KBR_EXPORT_IF_KUNIT(kbr_time_index_floor);
 
 s64 kbr_index_check(struct kbr_file *file, u64 offset_end, u32 pos_end,
 		    struct kbr_index_entry *last)
 {
 	struct kbr_index_disk chunk[KBR_INDEX_CHECK];
 	s64 count = 0;
-	bool any = false;
 
 	last->offset = 0;
 	last->pos = 0;
@@ -146,18 +140,16 @@ s64 kbr_index_check(struct kbr_file *file, u64 offset_end, u32 pos_end,
 
 			/* no entry is ever made for the batch at position 0 */
 			if (pos <= last->pos || pos >= pos_end || offset >= offset_end ||
-			    (any && offset <= last->offset))
+			    (count && offset <= last->offset))
 				return count;
 			last->offset = offset;
 			last->pos = pos;
-			any = true;
 			count++;
 		}
 		if (n < KBR_INDEX_CHECK)
 			return count;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_index_check);
 
 s64 kbr_time_index_check(struct kbr_file *file, u64 offset_end, struct kbr_time_entry *last)
 {
@@ -180,7 +172,7 @@ s64 kbr_time_index_check(struct kbr_file *file, u64 offset_end, struct kbr_time_
 			if (timestamp <= last->timestamp || offset >= offset_end ||
 			    (count && offset <= last->offset))
 				return count;
-			/* most likely never written; if it was, the walk makes it again */
+			/* An all-zero entry was probably never written; if it was, the scan recreates it. */
 			if (!timestamp && !offset)
 				return count;
 			last->timestamp = timestamp;
@@ -191,4 +183,3 @@ s64 kbr_time_index_check(struct kbr_file *file, u64 offset_end, struct kbr_time_
 			return count;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_time_index_check);

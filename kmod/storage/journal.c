@@ -15,7 +15,6 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "kbr_workqueue.h"
 #include "storage/log.h"
 
@@ -52,7 +51,7 @@ void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env)
 
 /* ---- laps ---- */
 
-/* Can the lap before the active one be given up? */
+/* Can the file of the previous lap be reused? */
 static bool kbr_journal_can_free_locked(struct kbr_journal *journal)
 {
 	lockdep_assert_held(&journal->lock);
@@ -92,7 +91,7 @@ static void kbr_journal_end_lap_locked(struct kbr_journal *journal)
 	kbr_journal_turn_locked(journal);
 }
 
-/* How large a file may be that has @size bytes now; 0: the disk is too full for a lap. */
+/* Returns the size limit for a file that now has @size bytes, or 0 if the disk is too full for a lap. */
 static u32 kbr_journal_limit(struct kbr_journal *journal, u32 size)
 {
 	u64 total, avail;
@@ -190,7 +189,7 @@ void kbr_journal_tend(struct kbr_journal *journal)
 		kbr_journal_create(journal);
 		return;
 	}
-	/* Without a spare the laps do not change places. The next checkpoint retries after an error. */
+	/* The next lap cannot begin without a spare. After an error, the next checkpoint retries. */
 	if (kbr_journal_prepare(journal, &journal->lap[!active], journal->lap[active].header.lap + 1))
 		return;
 	spin_lock(&journal->lock);
@@ -198,7 +197,6 @@ void kbr_journal_tend(struct kbr_journal *journal)
 	kbr_journal_turn_locked(journal);
 	spin_unlock(&journal->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_tend);
 
 void kbr_journal_note_small_sync(struct kbr_journal *journal)
 {
@@ -206,7 +204,7 @@ void kbr_journal_note_small_sync(struct kbr_journal *journal)
 		return;
 	journal->small_syncs = 0;
 	spin_lock(&journal->lock);
-	/* A journal that exists is retried by checkpoints: a disk that fails would slow all syncs down. */
+	/* Only checkpoints retry an existing journal; otherwise a failing disk would slow down every sync. */
 	if (!journal->counter)
 		kbr_journal_kick_locked(journal);
 	spin_unlock(&journal->lock);
@@ -225,7 +223,6 @@ bool kbr_journal_checkpoint(struct kbr_journal *journal)
 	spin_unlock(&journal->lock);
 	return markers;
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_checkpoint);
 
 /* ---- members ---- */
 
@@ -313,7 +310,7 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 	return file;
 }
 
-/* Make the file durably longer than the round of @size bytes needs it. The zeros come from behind that round. */
+/* Durably extend the file beyond the round of @size bytes. The rest of the round's buffer supplies the zeros. */
 static int kbr_journal_grow(struct kbr_journal *journal, struct kbr_journal_lap *lap, u32 size)
 {
 	u32 end = lap->end + size, at = lap->size, len;
@@ -341,7 +338,7 @@ static int kbr_journal_write(struct kbr_journal *journal, struct kbr_journal_lap
 
 int kbr_journal_commit(struct kbr_journal *journal)
 {
-	/* The laps do not change places while a round is being built. */
+	/* The active lap does not change while a round is being built. */
 	struct kbr_journal_lap *lap = &journal->lap[journal->active];
 	u32 size = round_up(journal->len, KBR_JOURNAL_BLOCK);
 	int err = kbr_journal_write(journal, lap, size) ?: kbr_file_sync(lap->file);
@@ -391,11 +388,10 @@ int kbr_journal_unlink(struct kbr_journal *journal)
 int kbr_journal_remove(struct kbr_journal *journal)
 {
 	kbr_journal_stop(journal);
-	/* A damaged one is left to the next start. Its logs are offline, which the caller notices, or were replaced. */
+	/* A damaged journal is kept for the next start. Its logs are offline (the caller notices) or were replaced. */
 	if (journal->kept && journal->foreign)
 		return 0;
 	if (journal->markers || journal->kept)
 		return -EBUSY;
 	return journal->announced ? kbr_journal_unlink(journal) : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_remove);

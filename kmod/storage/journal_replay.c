@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Writes the journal's entries back into segments: those of all logs at a start, and those of one
- * log after a failed sync. An entry only has bytes that belong where it puts them, so a replay may
- * be interrupted at any point, and repeated.
+ * Writes the journal's entries back into segments: for all logs at startup, and for one log after a failed
+ * sync. Writing an entry is idempotent, so a replay may be interrupted at any point and repeated.
  */
 #include <linux/ctype.h>
-#include <linux/err.h>
-#include <linux/mm.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/xarray.h>
 
-#include "base/kunit.h"
 #include "storage/log_internal.h"
 
 /* Segments that are synced with one call, and so are their directories */
@@ -38,16 +34,16 @@ struct kbr_restore_log {
 };
 
 /**
- * struct kbr_restore - a replay under way
+ * struct kbr_restore - the state of a replay
  * @reader: calls back with the entries
  * @dir: the broker's directory
  * @file: the journal's files; NULL: missing
  * @logs: the directories
- * @tokens: those with a marker, by the lower half of their tokens
+ * @tokens: the directories with a marker, indexed by the lower half of their tokens
  * @listing: name of the directory that is being searched for markers
- * @old: KBR_JOURNAL_ROUND_MAX bytes for what a segment has; NULL: entries are written without a look at it
+ * @old: KBR_JOURNAL_ROUND_MAX bytes for comparing an entry with the segment; NULL: write without comparing
  * @bytes: written to segments
- * @from: a repair: the place from which its log needs entries
+ * @from: for a repair: the position from which the log needs its entries
  */
 struct kbr_restore {
 	struct kbr_journal_reader reader;
@@ -194,7 +190,7 @@ int kbr_journal_rewrite(struct kbr_journal *journal, struct kbr_journal_member *
 	kbr_restore_init(&restore, journal->env->dir);
 	restore.reader.entry = kbr_restore_repair_entry;
 	restore.from = from;
-	/* A lap stays as it is while the log is its member. */
+	/* A lap is not reused while the log is one of its members. */
 	spin_lock(&journal->lock);
 	first = !journal->active;
 	for (i = 0; i < 2; i++) {
@@ -220,7 +216,7 @@ int kbr_journal_rewrite(struct kbr_journal *journal, struct kbr_journal_member *
 
 /* ---- at a start ---- */
 
-/* The directory of a log has its partition's number behind a dash, also when it was set aside. */
+/* A log's directory name has a dash followed by a digit, even after it was set aside. */
 static int kbr_restore_note_dir(void *arg, const struct kbr_dirent *ent)
 {
 	const char *dash = ent->is_dir ? strchr(ent->name, '-') : NULL;
@@ -238,7 +234,7 @@ static int kbr_restore_note_marker(void *arg, const struct kbr_dirent *ent)
 	return token ? kbr_restore_add(restore, restore->listing, token) : 0;
 }
 
-/* After an error, the markers that were found can still be served. */
+/* Even after an error, the markers that were found can be replayed. */
 static int kbr_restore_find_markers(struct kbr_restore *restore)
 {
 	struct kbr_restore_log *dir, *next;
@@ -256,7 +252,7 @@ static int kbr_restore_find_markers(struct kbr_restore *restore)
 	return err;
 }
 
-/* Sync the segments of some logs. Unless the journal is damaged, their markers go then. */
+/* Sync the segments of @logs, and then remove their markers unless the journal is damaged. */
 static void kbr_restore_finish(struct kbr_restore *restore, struct kbr_restore_log **logs, unsigned int count)
 {
 	struct kbr_file *files[KBR_RESTORE_SYNCS];
@@ -339,15 +335,14 @@ void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_
 		in_use |= isdigit(log->name[strlen(log->name) - 1]);
 	}
 	report->bytes = restore.bytes;
-	/* Somebody may still find what a damaged journal lacks, unless its logs were deleted or replaced. */
+	/* Keep a damaged journal for manual recovery, unless its logs were deleted or replaced. */
 	journal->kept = report->err || (restore.reader.damaged && in_use && (restore.file[0] || restore.file[1]));
 	kbr_file_close(restore.file[0]);
 	kbr_file_close(restore.file[1]);
 	kbr_restore_exit(&restore);
 	journal->announced = true;
 	journal->foreign = report->lost;
-	/* Without markers the files mean nothing. After an error the stop, or a new journal, replaces them. */
+	/* Without markers the files are harmless. If this fails, the stop or a new journal replaces them. */
 	if (!journal->kept)
 		kbr_journal_unlink(journal);
 }
-KBR_EXPORT_IF_KUNIT(kbr_journal_replay);

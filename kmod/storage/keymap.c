@@ -1,24 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Hash table with open addressing; see keymap.h. A key that has no entry yet goes to the
- * next free one. A quarter stays free, so that the way to it is short.
+ * A hash table with linear probing; see keymap.h. A quarter of the slots stays free, so that probe sequences are short.
  */
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/random.h>
 #include <linux/siphash.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "storage/keymap.h"
 
-/* The smallest table: what any batch of records needs */
 #define KBR_KEYMAP_SLOTS_MIN	64
 
 /**
  * struct kbr_keymap_entry - one key
- * @hash: of it
- * @next: offset behind its newest record; 0: the entry is free
+ * @hash: 128-bit hash of the key
+ * @next: offset of the key's newest record, plus 1; 0 if the entry is free
  */
 struct kbr_keymap_entry {
 	u64 hash[2];
@@ -29,9 +25,9 @@ static_assert(sizeof(struct kbr_keymap_entry) == KBR_KEYMAP_ENTRY);
 
 /**
  * struct kbr_keymap - see keymap.h
- * @secret: what the two halves of a hash are made with
+ * @secret: SipHash keys for the two halves of a hash
  * @slots: entries
- * @left: how many may still be taken
+ * @left: number of keys that may still be added
  * @entry: the table
  */
 struct kbr_keymap {
@@ -65,7 +61,6 @@ struct kbr_keymap *kbr_keymap_create(u64 keys, u64 bytes_max)
 	map->left = slots - slots / 4;
 	return map;
 }
-KBR_EXPORT_IF_KUNIT(kbr_keymap_create);
 
 void kbr_keymap_destroy(struct kbr_keymap *map)
 {
@@ -74,7 +69,6 @@ void kbr_keymap_destroy(struct kbr_keymap *map)
 	kvfree(map->entry);
 	kfree(map);
 }
-KBR_EXPORT_IF_KUNIT(kbr_keymap_destroy);
 
 /* The entry of a key, or the free one that it would get */
 static struct kbr_keymap_entry *kbr_keymap_slot(const struct kbr_keymap *map, const u8 *key,
@@ -108,7 +102,6 @@ int kbr_keymap_put(struct kbr_keymap *map, const u8 *key, u32 len, s64 offset)
 	entry->next = offset + 1;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_keymap_put);
 
 s64 kbr_keymap_find(const struct kbr_keymap *map, const u8 *key, u32 len)
 {
@@ -116,4 +109,3 @@ s64 kbr_keymap_find(const struct kbr_keymap *map, const u8 *key, u32 len)
 
 	return kbr_keymap_slot(map, key, len, hash)->next - 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_keymap_find);

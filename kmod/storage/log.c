@@ -21,7 +21,6 @@
 #include <linux/slab.h>
 
 #include "base/base64.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/txn_marker.h"
 #include "storage/checkpoint.h"
@@ -44,7 +43,6 @@ const struct kbr_log_config kbr_log_config_default = {
 	.dirty_ratio_min = KBR_RATIO_UNIT / 2,
 	.retain = true,
 };
-KBR_EXPORT_IF_KUNIT(kbr_log_config_default);
 
 char *kbr_log_path(const struct kbr_log *log, const char *file)
 {
@@ -55,9 +53,9 @@ int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		 const struct kbr_log_config *config)
 {
 	/*
-	 * A replica that joins has readers already. Until it is open they take none of its locks, and
-	 * look only at offsets, size and flags. They get what an earlier log had, or less, and read no
-	 * record on the strength of that.
+	 * A replica that is being opened may already have readers. Until it is open they take none of its
+	 * locks, and read only offsets, size and flags. They see the previous log's values or zeros, and read
+	 * no record because of them.
 	 */
 	data_race(memset(log, 0, sizeof(*log)));
 	mutex_init(&log->lock);
@@ -124,7 +122,7 @@ int kbr_log_note_epoch_locked(struct kbr_log *log, s32 epoch, s64 start)
 	struct kbr_epoch_cache *old = rcu_dereference_protected(log->epochs,
 								lockdep_is_held(&log->lock));
 
-	/* what nearly every append finds */
+	/* Nearly every append has an epoch that is already known. */
 	if (likely(epoch <= kbr_epoch_last(old)))
 		return 0;
 	return kbr_log_set_epochs_locked(log, kbr_epoch_assign(old, epoch, start));
@@ -237,7 +235,7 @@ int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16])
 	kfree(path);
 	if (!err) {
 		kbr_log_metadata_text(topic_id, text);
-		/* a beginning of it, or zeroes, is what a crash after the creation leaves */
+		/* A crash after the file's creation leaves a prefix of the text, or zeros. */
 		len = strlen(buf);
 		if (strncmp(buf, text, len))
 			err = -EBADMSG;
@@ -271,7 +269,7 @@ int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16]
 	return err;
 }
 
-/* An attempt that began when the counter was @room failed with @err: is there room now for another one? */
+/* After an attempt failed with @err, was space freed for a retry? @room is env->room from before the attempt. */
 static bool kbr_log_made_room(struct kbr_log_env *env, int err, unsigned int room)
 {
 	return unlikely(err == -ENOSPC) && env->make_room && env->make_room(env, room);
@@ -319,7 +317,6 @@ int kbr_log_make(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	} while (kbr_log_made_room(env, err, room));
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_make);
 
 int kbr_log_create(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		   const u8 topic_id[16], const struct kbr_log_config *config, s64 start)
@@ -338,7 +335,6 @@ int kbr_log_create(struct kbr_log *log, struct kbr_log_env *env, const char *nam
 		kbr_log_delete(log);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_create);
 
 int kbr_log_set_epoch(struct kbr_log *log, s32 epoch)
 {
@@ -354,7 +350,6 @@ int kbr_log_set_epoch(struct kbr_log *log, s32 epoch)
 	mutex_unlock(&log->lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_set_epoch);
 
 void kbr_log_stop_leading(struct kbr_log *log)
 {
@@ -363,11 +358,10 @@ void kbr_log_stop_leading(struct kbr_log *log)
 	mutex_lock(&log->lock);
 	WRITE_ONCE(log->epoch, -1);
 	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
-	/* without memory they are replaced by what begins at the same offset */
+	/* If this fails, the empty epochs are replaced by the next epoch that begins at the same offset. */
 	kbr_log_set_epochs_locked(log, kbr_epoch_cut_end(epochs, log->end));
 	mutex_unlock(&log->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_stop_leading);
 
 int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len)
 {
@@ -388,7 +382,6 @@ s32 kbr_log_last_epoch(struct kbr_log *log)
 	rcu_read_unlock();
 	return epoch;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_last_epoch);
 
 void kbr_log_epoch_end(struct kbr_log *log, s32 epoch, s32 *found, s64 *end)
 {
@@ -396,7 +389,6 @@ void kbr_log_epoch_end(struct kbr_log *log, s32 epoch, s32 *found, s64 *end)
 	kbr_epoch_end(rcu_dereference(log->epochs), epoch, kbr_log_end(log), found, end);
 	rcu_read_unlock();
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_epoch_end);
 
 s32 kbr_log_epoch_at(struct kbr_log *log, s64 offset)
 {
@@ -407,7 +399,6 @@ s32 kbr_log_epoch_at(struct kbr_log *log, s64 offset)
 	rcu_read_unlock();
 	return epoch;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_epoch_at);
 
 static noinline int kbr_log_load_first_timestamp(struct kbr_log *log, struct kbr_segment *seg)
 {
@@ -423,7 +414,7 @@ static noinline int kbr_log_load_first_timestamp(struct kbr_log *log, struct kbr
 	return 0;
 }
 
-/* How old the active segment is for segment.ms when a record of @timestamp comes; -1: it is empty */
+/* Returns the active segment's age for segment.ms, relative to a record's @timestamp; -1 if it is empty. */
 static s64 kbr_log_age_ms_locked(struct kbr_log *log, s64 timestamp, s64 now_ms)
 {
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -471,7 +462,7 @@ int kbr_log_roll_locked(struct kbr_log *log)
 		memcpy(list->seg, old->seg, count * sizeof(*list->seg));
 		kbr_segment_seal_index(log, old->seg[count - 1]);
 		old->seg[count - 1]->meta_dirty = true;
-		/* without it recovery reads from an older one on */
+		/* If the snapshot cannot be written, recovery starts from an older one. */
 		if (!kbr_log_write_snapshot_locked(log))
 			seg->snapshot_dirty = true;
 		WRITE_ONCE(log->meta_dirty, true);
@@ -498,24 +489,23 @@ int kbr_log_roll(struct kbr_log *log, u64 bytes)
 	mutex_unlock(&log->lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_roll);
 
-/* one append under way: what the steps tell each other */
+/* The state that the steps of one append share */
 struct kbr_log_appending {
 	struct kbr_append *append;
-	unsigned int first;		/* batches before it are repeats */
+	unsigned int first;		/* earlier batches are duplicates */
 	unsigned int markers;		/* control batches of transactions */
 	bool producers;			/* sequences are to be checked */
-	bool txns;			/* there are parts of transactions */
-	u8 *buf;			/* of batch @first */
+	bool txns;			/* some batches belong to transactions */
+	u8 *buf;			/* start of batch @first */
 	size_t len;
 	s64 end;			/* log end afterwards */
 	s64 max_timestamp;
 };
 
 /*
- * What the checksum covers is set before the lock is taken: it costs most. From
- * here on the verdicts' headers are what will be in the log.
+ * Set the fields that the CRC covers before taking the lock, because the CRC is the most expensive step. From
+ * here on, the verdicts' headers match what the log will contain.
  */
 static int kbr_append_seal(struct kbr_log *log, struct kbr_log_appending *a)
 {
@@ -549,7 +539,7 @@ static int kbr_append_seal(struct kbr_log *log, struct kbr_log_appending *a)
 			kbr_batch_set_max_timestamp(buf, batch->size, v->max_timestamp);
 			batch->max_timestamp = v->max_timestamp;
 		}
-		/* a follower's were the leader's to check */
+		/* Only the leader checks sequences. */
 		a->producers |= batch->producer_id >= 0;
 	}
 	append->log_append_time = append_time ? append->now_ms : -1;
@@ -564,8 +554,8 @@ static int kbr_append_need_producers(struct kbr_log *log)
 }
 
 /*
- * What a transaction is must not be forgotten for want of memory: take it before anything is
- * written. A follower's batches were checked by the leader.
+ * Reserve the memory for transaction state before anything is written, because that state must not be lost for
+ * lack of memory. The leader has already checked a follower's batches.
  */
 static noinline int kbr_append_expect_txns(struct kbr_log *log, struct kbr_log_appending *a)
 {
@@ -591,7 +581,7 @@ static noinline int kbr_append_expect_txns(struct kbr_log *log, struct kbr_log_a
 	return err;
 }
 
-/* Sequences of idempotent producers: 0, or 1 if all of it is a repeat. */
+/* Check the sequences of idempotent producers. Returns 0, 1 if all batches are duplicates, or an error. */
 static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_append *append = a->append;
@@ -631,7 +621,7 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 			a->len -= batch->size;
 		} else if (err) {
 			kbr_producer_abort(log->producers);
-			/* a repeat behind a new batch: out of order whatever it repeats */
+			/* A duplicate that follows a new batch is out of order. */
 			return err == 1 ? -EILSEQ : err;
 		}
 	}
@@ -639,7 +629,7 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 	return append->duplicate;
 }
 
-/* Offsets and epoch: from the log (leader), or in the batches and checked (follower). */
+/* Assign offsets and the epoch on a leader; on a follower, check the offsets in the batches. */
 static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_append *append = a->append;
@@ -648,7 +638,7 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 
 	if (unlikely(log->epoch < 0) && !append->as_follower)
 		return -EREMOTE;
-	/* A repair may have cut it since they were looked at: they would leave a hole. */
+	/* A repair may have truncated the log since the follower checked its end, which would leave a hole. */
 	if (append->as_follower && append->follows != log->end)
 		return -ERANGE;
 	a->end = log->end;
@@ -679,8 +669,8 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 }
 
 /*
- * The file of a segment that could not be made may have stayed behind. It must
- * go before another segment holds its offsets: Kafka would look for them in it.
+ * A failed roll may have left a segment file behind. Remove it before another segment holds its offsets,
+ * because Kafka would look for them in that file.
  */
 static int kbr_append_clear_way(struct kbr_log *log)
 {
@@ -688,7 +678,7 @@ static int kbr_append_clear_way(struct kbr_log *log)
 
 	if (likely(log->half_made < 0))
 		return 0;
-	/* or it was made after all */
+	/* Keep the file if a later roll has created that segment. */
 	if (kbr_log_active_locked(log)->base != log->half_made)
 		err = kbr_log_unlink_empty(log, log->half_made);
 	if (!err)
@@ -728,7 +718,7 @@ static int kbr_append_make_room(struct kbr_log *log, struct kbr_log_appending *a
 	return a->end - 1 - seg->base > S32_MAX ? -EFBIG : 0;
 }
 
-/* A control batch lies in @seg; @buf is all of it. @given: kbr_append.marker */
+/* Update the transaction state for the control batch at @buf in @seg. @given is kbr_append.marker. */
 static void kbr_append_note_marker(struct kbr_log *log, struct kbr_segment *seg,
 				   const struct kbr_batch *batch, const void *buf,
 				   const struct kbr_txn_marker *given)
@@ -749,13 +739,13 @@ static void kbr_append_note_marker(struct kbr_log *log, struct kbr_segment *seg,
 	});
 }
 
-/* The batches are in the file: indexes, producers, epochs. Nothing here fails the append. */
+/* Update indexes, producers and epochs for the written batches. Nothing here can fail the append. */
 static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 			    struct kbr_log_appending *a)
 {
 	const struct kbr_append *append = a->append;
 	const u8 *buf = a->buf;
-	/* The log may begin with a gap that compaction has left: the first epoch has that, too. */
+	/* If the log begins with a gap from compaction, the first epoch includes that gap. */
 	s64 begin = log->start == log->end ? log->start : S64_MAX;
 	u32 pos = seg->size;
 	unsigned int i;
@@ -789,7 +779,7 @@ static bool kbr_log_pin(struct kbr_log *log, struct kbr_segment *seg, struct kbr
 	return true;
 }
 
-/* Readers and the syncer see it from here on. Consumes the reference to @files. */
+/* Publish an append to readers and to the syncer. Consumes the reference to @files. */
 static void kbr_log_publish_end(struct kbr_log *log, struct kbr_segment *seg,
 				struct kbr_files *files, s64 end, u32 len)
 {
@@ -828,10 +818,7 @@ void kbr_log_note_cut_back_locked(struct kbr_log *log, struct kbr_segment *seg,
 	kbr_log_request_sync(log, 0);
 }
 
-/*
- * A write failed: no part of it may stay, or the next open would find it. Consumes the reference
- * to @files.
- */
+/* Truncate the remains of a failed write, which recovery would otherwise find. Consumes the reference to @files. */
 static void kbr_append_cut_back(struct kbr_log *log, struct kbr_segment *seg,
 				struct kbr_files *files)
 {
@@ -857,7 +844,9 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 			return err;
 		}
 	}
+	files->log->privileged = a->append->privileged;
 	err = kbr_file_write(files->log, a->buf, a->len, seg->size);
+	files->log->privileged = false;
 	if (err) {
 		kbr_append_cut_back(log, seg, files);
 		return err;
@@ -867,14 +856,14 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 	if (unlikely(kbr_prealloc_is_wanted(&log->prealloc, log->env->prealloc_appends)) &&
 	    seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
-	/* No round vouches for these bytes before an error of this is noted. */
+	/* Start writeback before publishing, so that its error is recorded before a round covers these bytes. */
 	if (unlikely(a->len > KBR_JOURNAL_ENTRY_MAX) && a->append->syncs)
 		kbr_file_start_sync(files->log, seg->size, a->len);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
 }
 
-/* Can one batch without a producer replace preallocated zeros, with no file or memory needed to note it? */
+/* Can the batch overwrite preallocated zeros without opening a file or allocating memory? */
 static bool kbr_append_is_simple(struct kbr_log *log, const struct kbr_log_appending *a)
 {
 	const struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -936,7 +925,7 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 	else if (!err && a.producers)
 		err = kbr_append_check_producers(log, &a);
 	if (err) {
-		/* 1: all of it is a repeat, which is success */
+		/* 1 means that all batches are duplicates, which is a success. */
 		mutex_unlock(&log->lock);
 		return min(err, 0);
 	}
@@ -957,7 +946,7 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 
 int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interruptible)
 {
-	/* What an append allocates is the broker's, and stays when the writer's cgroup is gone. */
+	/* An append's allocations outlive the writer's cgroup, so they are charged to the root cgroup. */
 	struct mem_cgroup *old_memcg = set_active_memcg(log->env->dir->memcg);
 	unsigned int room;
 	int err;
@@ -969,7 +958,6 @@ int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interrup
 	set_active_memcg(old_memcg);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_append);
 
 static int kbr_log_try_room(struct kbr_log *log, const void *buf, size_t len)
 {
@@ -1015,7 +1003,6 @@ void kbr_log_abandon(struct kbr_log *log)
 	kbr_log_close_syncs(log);
 	kbr_log_free(log);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_abandon);
 
 void kbr_log_get_stats(struct kbr_log *log, struct kbr_log_stats *stats)
 {
@@ -1029,7 +1016,7 @@ void kbr_log_get_stats(struct kbr_log *log, struct kbr_log_stats *stats)
 	if (list) {
 		stats->segments = list->count;
 		seg = list->seg[list->count - 1];
-		/* the active segment may be new: what counts is the last record's neighbourhood */
+		/* If the active segment is still empty, the newest record is in the previous one. */
 		if (!kbr_segment_size(seg) && list->count > 1)
 			seg = list->seg[list->count - 2];
 		stats->max_timestamp = max_t(s64, READ_ONCE(seg->max_timestamp), -1);
@@ -1039,4 +1026,3 @@ void kbr_log_get_stats(struct kbr_log *log, struct kbr_log_stats *stats)
 	stats->unsynced_bytes = READ_ONCE(log->unsynced_bytes);
 	kbr_log_get_cleaned(log, &stats->cleaned, &stats->cleaning);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_get_stats);

@@ -49,7 +49,7 @@ struct kbr_index_tail;
 struct kbr_log;
 struct kbr_cleaner;
 
-/* What 1 is in configs that are ratios */
+/* The fixed-point value of 1.0 in configs that are ratios */
 #define KBR_RATIO_UNIT	1000000000
 
 /**
@@ -61,6 +61,7 @@ struct kbr_cleaner;
  * @segment_jitter_ms: segment.jitter.ms
  * @retention_ms: retention.ms, -1 unlimited
  * @retention_bytes: retention.bytes, -1 unlimited
+ * @hold_ms: retention.hold.max.ms, -1 unlimited
  * @file_delete_delay_ms: file.delete.delay.ms
  * @batch_bytes_max: max.message.bytes
  * @timestamp_before_max_ms: message.timestamp.before.max.ms
@@ -72,6 +73,7 @@ struct kbr_cleaner;
  * @append_time: message.timestamp.type=LogAppendTime
  * @compact: cleanup.policy contains compact (null keys are refused)
  * @retain: cleanup.policy contains delete
+ * @hold: retention.hold.groups is not empty, see kbr_log_release()
  * @privileged: the metadata log: it may use the space that the file system keeps for root, and never
  *	uses the journal; never changes
  */
@@ -83,6 +85,7 @@ struct kbr_log_config {
 	s64 segment_jitter_ms;
 	s64 retention_ms;
 	s64 retention_bytes;
+	s64 hold_ms;
 	s64 file_delete_delay_ms;
 	u32 batch_bytes_max;
 	s64 timestamp_before_max_ms;
@@ -94,38 +97,35 @@ struct kbr_log_config {
 	bool append_time;
 	bool compact;
 	bool retain;
+	bool hold;
 	bool privileged;
 };
 
 extern const struct kbr_log_config kbr_log_config_default;
 
 /**
- * struct kbr_log_env - what the logs of one broker share
+ * struct kbr_log_env - the state that the logs of one broker share
  * @dir: the broker directory
- * @syncer: syncs segments for writers. NULL: there are no syncers, and the caller runs the rounds (tests)
- * @journal_syncer: commits rounds of the journal for writers
+ * @syncer: the worker that syncs segments for waiting writers; NULL in tests that run the syncs themselves
+ * @journal_syncer: the worker that writes and syncs the journal for waiting writers
  * @flusher: syncs segments that no writer waits for
  * @journal: the journal
  * @files: LRU of open segment files (opaque; kbr_log_env_init() makes it)
  * @producer_expiration_ms: producer.id.expiration.ms
  * @unsynced_bytes: appended and not known to be durable, all logs; kept by storage
- * @preallocated: zeros behind logs, bytes, including those that appends have replaced since;
- *	kept by storage
- * @prealloc_appends: KBR_PREALLOC_APPENDS, UINT_MAX never (constant; tests change it)
- * @synced: called from the syncers' workers, also at once, without locks, after the synced end
- *	moved (err 0) or a sync failed (err < 0; the log is then stopped until
- *	kbr_log_repair()); may be NULL
- * @room: counts what @make_room has removed; for attempts that fail at the same time
- *	(READ_ONCE)
- * @make_room: called without a lock of a log when the disk is full. @room: the counter before
- *	the attempt that failed. True: something was removed since, and the attempt is
- *	repeated. May be NULL
+ * @preallocated: bytes of zeros preallocated at the ends of logs, including zeros that appends have since overwritten
+ * @prealloc_appends: small appends that turn on preallocation: KBR_PREALLOC_APPENDS; UINT_MAX never (tests change it)
+ * @synced: called by the syncers' workers, concurrently and without locks, after the synced end moved (err
+ *	0) or a sync failed (err < 0; the log is then stopped until kbr_log_repair()); may be NULL
+ * @room: counts the removals by @make_room, so that concurrent failed attempts can detect one (READ_ONCE)
+ * @make_room: called without any log lock to delete data when the disk is full. It gets the value of @room from
+ *	before the failed write, and returns true if data was removed since, so that the write is retried. May be NULL
  * @bad_aborts: called, perhaps under the log's lock, when the .txnindex of the segment at @base is damaged or
  *	missing, and is rebuilt. May be NULL
- * @set_aside: called without a lock while a log is being opened, before whole batches are cut off behind
- *	damage. After an error nothing is cut, and the log is not opened. May be NULL
- * @announce_journal: notes durably, for versions that do not know it, whether there is a journal. May be NULL
- * @jumps: of the clock, which do not make records older; the broker notes them
+ * @set_aside: called without a lock while a log is being opened, before intact batches after damage are
+ *	truncated. After an error nothing is truncated, and the log is not opened. May be NULL
+ * @announce_journal: durably records whether a journal exists, for module versions without journal support. May be NULL
+ * @jumps: wall-clock jumps, which must not age records; the broker records them
  */
 struct kbr_log_env {
 	struct kbr_dir *dir;
@@ -148,26 +148,26 @@ struct kbr_log_env {
 };
 
 int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int files_max);
-/** kbr_log_env_start() - create the syncers; @name is the broker's. 0 or -ENOMEM */
+/** kbr_log_env_start() - create the workers that sync logs, for the broker called @name; returns 0 or -ENOMEM */
 int kbr_log_env_start(struct kbr_log_env *env, const char *name);
-/** kbr_log_env_stop() - no log is open: release the syncers and all files. May be repeated */
+/** kbr_log_env_stop() - release the syncers and all files, once no log is open; may be called repeatedly */
 void kbr_log_env_stop(struct kbr_log_env *env);
 /** kbr_log_env_exit() - stop, and release the counters. A zeroed @env is left alone */
 void kbr_log_env_exit(struct kbr_log_env *env);
 /** kbr_log_env_get_stats() - the counters of all syncers together */
 void kbr_log_env_get_stats(struct kbr_log_env *env, struct kbr_syncer_stats *stats);
 
-/* Bytes by which a processor's part of kbr_log_env.unsynced_bytes may change before others see it */
+/* The per-CPU batch size of kbr_log_env.unsynced_bytes */
 #define KBR_LOG_UNSYNCED_BATCH	(256 << 10)
 
-/** kbr_log_env_exceeds() - are more than @bytes unsynced? Cheap unless it is about so many */
+/** kbr_log_env_exceeds() - are more than @bytes unsynced? Cheap unless the counter is close to @bytes. */
 static inline bool kbr_log_env_exceeds(struct kbr_log_env *env, u64 bytes)
 {
 	return __percpu_counter_compare(&env->unsynced_bytes, min_t(u64, bytes, S64_MAX / 2),
 					KBR_LOG_UNSYNCED_BATCH) > 0;
 }
 
-/** kbr_log_env_set_files_max() - how many segments keep their files open from now on */
+/** kbr_log_env_set_files_max() - change the number of segments that keep their files open */
 void kbr_log_env_set_files_max(struct kbr_log_env *env, unsigned int files_max);
 /**
  * kbr_log_env_trim() - close cached files not used for @idle_ms and with nothing unsynced
@@ -176,7 +176,7 @@ void kbr_log_env_set_files_max(struct kbr_log_env *env, unsigned int files_max);
  */
 void kbr_log_env_trim(struct kbr_log_env *env, unsigned int idle_ms);
 
-/* Ends of the last appends that are remembered, for readers at the tail */
+/* The log remembers the end offset and file position of this many recent appends, for readers near its end. */
 #define KBR_LOG_BORDERS		4
 
 /**
@@ -190,7 +190,7 @@ struct kbr_log_border {
 };
 
 /**
- * struct kbr_log - see the head of this file
+ * struct kbr_log - the log of one partition: its segments, offsets and sync state
  *
  * Fields are storage's own except where an accessor below reads them; the
  * struct is public so that it can be embedded in a partition.
@@ -200,24 +200,25 @@ struct kbr_log_border {
  * @lock: append, roll, truncate, delete segments ("append lock"; held over
  *	page-cache writes, over syncs only for a cut, and never over a fault of
  *	user memory)
- * @tail: short; what appends publish to readers and to the syncer
+ * @tail: briefly held; protects the fields that appends publish to readers and to the syncer
  * @start: log start offset (release/acquire; written under @lock)
  * @end: log end offset (release/acquire; written under @lock and @tail)
  * @synced: first offset not known to be durable (release/acquire; written
  *	under @tail)
  * @flushed: first offset not known to be durable in a segment (READ_ONCE; written under @tail)
- * @token: names the log's marker, which may be on disk; 0 there is none (READ_ONCE; written under @tail)
- * @journalling: enum kbr_journalling (likewise)
+ * @token: id of the log's journal entries, which names its journal marker file (perhaps on disk); 0 if there is none
+ *	(READ_ONCE; written under @tail)
+ * @journalling: enum kbr_journalling (READ_ONCE; written under @tail)
  * @small_syncs: small syncs of its segments since the last checkpoint (READ_ONCE)
- * @flushing: the one who syncs its segments now, an enum kbr_flushing; 0 nobody (@tail)
- * @flush_again: the others who have found that, as a mask (@tail)
+ * @flushing: the thread that is syncing the segments, an enum kbr_flushing; 0 none (@tail)
+ * @flush_again: mask of the syncers that found @flushing set and must run again (@tail)
  * @checkpointing: kbr_log_checkpoint() runs (@lock)
  * @checkpoint: recovery point: data and indexes below are durable (READ_ONCE)
- * @checkpoint_max: it does not rise above this while the log is being cut
+ * @checkpoint_max: upper limit of the recovery point while the log is being truncated
  * @checkpoint_noted: recovery point in the checkpoint file that was last written
  *	(kbr_broker.checkpoint_lock)
- * @start_noted: log start there (likewise)
- * @start_min: where the log is to begin anew, for the checkpoint before it does; 0 it is not
+ * @start_noted: log start in that file (kbr_broker.checkpoint_lock)
+ * @start_min: the offset at which the log is about to restart, which is checkpointed first; else 0
  * @size: bytes of all segments (READ_ONCE; written under @lock, and by appends
  *	with release after @end, see kbr_log_size())
  * @stopped: 0, or the errno that stopped appends (-EIO on a sync, damage;
@@ -225,51 +226,47 @@ struct kbr_log_border {
  * @prealloc_end: size of the active segment's file, if there are zeros behind its last batch;
  *	else 0 (READ_ONCE; written under @lock)
  * @epoch: leader epoch that appends carry (@lock)
- * @generation: counts truncations and segments that compaction has replaced, so that
- *	readers' hints die (written under @lock)
- * @borders_at: where the next border goes (@tail)
+ * @generation: counts truncations and segment replacements by compaction, which invalidate readers' hints
+ *	(written under @lock)
+ * @borders_at: index of the next entry to write in @borders (@tail)
  * @borders: ends of the last appends, all in segment @tail_base (@tail)
  * @tail_base: base offset of the active segment (@tail)
  * @synced_base: segment of @synced_pos, S64_MIN unknown (@tail)
  * @synced_pos: file position of @synced (@tail)
  * @noted_base: segment of @noted_pos (@tail)
- * @noted: end of the running sync round, -1 none (@tail)
+ * @noted: the log end offset that the running sync will make durable; -1 if no sync is running (@tail)
  * @noted_pos: its file position (@tail)
- * @round: files that the running sync of segments was given (@tail)
- * @retaining: kbr_log_retain() is under way (@lock)
+ * @round: number of segment files that the running sync has collected (@tail)
+ * @retaining: kbr_log_retain() is running (@lock)
  * @meta_dirty: indexes, epochs or snapshots may be newer than on disk (@lock)
  * @epochs_dirty: leader-epoch-checkpoint is older than @epochs (@lock)
  * @snapshot: offset of the newest producer snapshot, -1 none (@lock)
- * @snapshot_wanted: the one that must be durable before segments are removed,
- *	-1 not chosen yet (@lock)
- * @snapshot_durable: the newest that was synced, -1 none (@lock)
- * @snapshot_behind: bytes appended since it was taken (@lock)
- * @snapshots_stale: there are others that nobody needs any more (@lock)
- * @may_gap: records may be missing between two segments, or at the recovery point, without
- *	damage: the log was found compacted on a standalone broker. Kafka's compaction leaves such
- *	gaps, that of this module does not (constant)
+ * @snapshot_wanted: the snapshot that must be durable before segments are removed, -1 not chosen yet (@lock)
+ * @snapshot_durable: the newest snapshot that was synced, -1 none (@lock)
+ * @snapshot_behind: bytes appended since the newest snapshot (@lock)
+ * @snapshots_stale: obsolete snapshot files exist (@lock)
+ * @may_gap: a gap between two segments, or at the recovery point, is not damage: the log was found
+ *	compacted on a standalone broker. Kafka's compaction leaves such gaps; this module's does not (constant)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
  * @roll_failed: the last append that needed a new segment could not make one (@lock)
- * @half_made: base of a segment that could not be made and whose file did not
- *	go either, -1 none (@lock)
- * @cleaner: what compaction keeps of the log, NULL it was never looked at for that (written
- *	once, under @lock)
- * @env: the broker's
- * @config: the topic's; may change under our feet, each field is read once
+ * @half_made: base of a segment whose creation failed and whose file could not be removed, -1 none (@lock)
+ * @cleaner: compaction state; NULL until compaction first examines the log (written once, under @lock)
+ * @env: the state that the broker's logs share
+ * @config: the topic's configs; they may change concurrently, so each field is read once
  * @name: "<topic>-<n>", owned
  * @segments: all segments by base offset (RCU; written under @lock)
  * @producers: idempotent producers, NULL until an id is seen (@lock)
  * @epochs: leader epochs, immutable once published (RCU; written under @lock)
  * @txns: transactions that hold up readers of committed records
- * @aborted: some may have been aborted (READ_ONCE; written under @lock)
+ * @aborted: the log may contain aborted transactions (READ_ONCE; written under @lock)
  * @index_tail: index entries not yet written, NULL if none (@lock)
  * @sync: handle for kbr_log_env.syncer
  * @flush: handle for kbr_log_env.flusher
- * @journal: what the log needs to use the journal, NULL until then (release/acquire; written once)
+ * @journal: journal state; NULL until the log first uses the journal (release/acquire; written once)
  * @dirty: segments with bytes that are not flushed, oldest first (@tail)
  * @doomed: removed segments whose files are still there (@lock)
  * @unsynced_bytes: appended and not known to be durable (@tail)
- * @prealloc: what is known of the need for these zeros
+ * @prealloc: preallocation state; see @prealloc_end
  */
 struct kbr_log {
 	struct mutex lock;
@@ -335,14 +332,14 @@ struct kbr_log {
 };
 
 /**
- * struct kbr_log_report - what opening a log found and did
- * @clean: nothing had to be read
- * @marker: the log was refused, because kbr_journal_replay() has not restored it
+ * struct kbr_log_report - the result of opening and recovering a log
+ * @clean: opening the log needed no recovery scan and rebuilt no index
+ * @marker: the log was refused: it still has a journal marker file, so kbr_journal_replay() has not restored it
  * @scanned_bytes: bytes read to check what was not known to be synced
  * @cut_bytes: bytes of a torn tail that were cut; not preallocated zeros
  * @cut_offset: first offset that was cut
  * @removed_segments: segments after the cut that were removed
- * @rebuilt_indexes: indexes written anew
+ * @rebuilt_indexes: indexes that were rebuilt
  * @damaged_offset: offset of damage below the recovery point, -1 if none:
  *	acknowledged data is lost from there on and the log stops at it
  */
@@ -367,21 +364,20 @@ int kbr_log_create(struct kbr_log *log, struct kbr_log_env *env, const char *nam
 		   const u8 topic_id[16], const struct kbr_log_config *config, s64 start);
 
 /**
- * kbr_log_make() - kbr_log_create() for many: nothing is synced
+ * kbr_log_make() - like kbr_log_create(), but without syncs, so that many logs can be created quickly
  *
- * The caller syncs the broker directory once for all of them, before it lets
- * anybody append. After a crash a directory without segments may be left, or
- * none; kbr_log_open() makes an empty log of the one and gives -ENOENT for the
- * other. What is appended and synced makes the log's own files durable.
+ * The caller syncs the broker directory once for all logs, before it allows appends. A crash may leave a
+ * directory without segments, which kbr_log_open() turns into an empty log, or no directory, for which it
+ * returns -ENOENT. The first synced append makes the log's own files durable.
  */
 int kbr_log_make(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		 const u8 topic_id[16], const struct kbr_log_config *config, s64 start);
 
-/* The broker's clean-shutdown marker was there */
+/* The broker's clean-shutdown marker was present. */
 #define KBR_LOG_CLEAN		0x1
 /*
- * Other brokers have the same records, so one that lost some can copy them again. Its segments
- * meet, whatever was compacted: a gap between two of them is damage.
+ * Other brokers have the same records, so lost records can be fetched again. The segments of a replica are
+ * contiguous even after compaction, so a gap between two segments is damage.
  */
 #define KBR_LOG_REPLICA		0x2
 
@@ -390,7 +386,7 @@ int kbr_log_make(struct kbr_log *log, struct kbr_log_env *env, const char *name,
  * @flags: KBR_LOG_CLEAN, KBR_LOG_REPLICA
  * @recovery_point: everything below was synced, as checkpointed (0: unknown)
  * @start_checkpoint: log start offset as checkpointed (0: unknown)
- * @report: what was found and done
+ * @report: out: the result of recovery
  *
  * After an unclean stop the leader epoch must be raised by the caller
  * (kbr_log_set_epoch()) before appends. After an error kbr_log_recovery_point()
@@ -404,9 +400,8 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 /**
  * kbr_log_close() - clean stop: sync, producer snapshot, indexes, close files
  *
- * No user may remain. kbr_log_recovery_point() may be asked afterwards.
- * Returns the first error; memory and files are released whatever it is, and
- * the stop then does not count as clean.
+ * No user may remain, but kbr_log_recovery_point() may be called afterwards. Returns the first error. Memory
+ * and files are released even then, but the stop does not count as clean.
  */
 int kbr_log_close(struct kbr_log *log);
 /**
@@ -414,7 +409,7 @@ int kbr_log_close(struct kbr_log *log);
  * @errs: out: a result for each
  * @count: 1 to KBR_CHECKPOINT_LOGS_MAX
  *
- * Takes a few commits of the file system, and not a few for each log.
+ * The logs share a few file system commits, instead of needing a few each.
  */
 void kbr_log_close_many(struct kbr_log **logs, int *errs, unsigned int count);
 /**
@@ -425,15 +420,15 @@ void kbr_log_abandon(struct kbr_log *log);
 /** kbr_log_delete() - close and remove: renamed to "<name>.<hex>-delete", then unlinked */
 int kbr_log_delete(struct kbr_log *log);
 /**
- * kbr_log_discard() - kbr_log_delete() for many: the broker directory is synced by the caller
+ * kbr_log_discard() - like kbr_log_delete(), but the caller must sync the broker directory, once for many logs
  *
- * A crash may leave any part.
+ * A crash may leave any subset of the log's files.
  */
 int kbr_log_discard(struct kbr_log *log);
-/** kbr_log_discard_unopened() - the same of one that could not be opened; 0 too if there is none */
+/** kbr_log_discard_unopened() - like kbr_log_discard(), for a log that could not be opened; 0 if it is missing */
 int kbr_log_discard_unopened(struct kbr_dir *dir, const char *name);
 /**
- * kbr_log_set_aside() - close it, with what was synced, and rename its directory to @to
+ * kbr_log_set_aside() - close the log with its synced records, and rename its directory to @to
  *
  * A later kbr_log_open() recovers it. Records that retention or delete-records has removed are
  * gone. The broker directory is synced by the caller.
@@ -449,10 +444,10 @@ int kbr_log_set_aside(struct kbr_log *log, const char *to);
 int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 topic_id[16], const bool *stop);
 
 /**
- * struct kbr_log_rest - the part of a log that a start is about to cut off
- * @segment: number of the segment in which it begins
- * @from: where it begins there
- * @bytes: out: size of the whole batches in it
+ * struct kbr_log_rest - the part of a log that recovery is about to truncate
+ * @segment: index of the segment in which that part begins
+ * @from: offset and position in that segment
+ * @bytes: out: size of the intact batches in that part
  * @first: out: their first offset
  * @last: out: their last offset
  */
@@ -466,7 +461,7 @@ struct kbr_log_rest {
 
 /**
  * kbr_log_copy_rest() - as kbr_log_copy_tail(), for the whole batches in @rest
- * @to: NULL: they are only counted
+ * @to: the target directory; NULL only counts the batches
  *
  * Context: the log is being opened. The work is linear in the size of @rest.
  */
@@ -484,8 +479,8 @@ int kbr_log_delete_leftovers(struct kbr_dir *dir);
 /**
  * kbr_log_checkpoint() - flush the log as far as it is synced, and make indexes, epochs and snapshots durable
  *
- * What recovery-point-offset-checkpoint should say for this log. Cheap when
- * nothing changed since the last time. A second caller waits for the first.
+ * Advances the recovery point for recovery-point-offset-checkpoint. Cheap if nothing changed since the last
+ * call. A second caller waits for the first.
  * Context: may sync files; takes @log->lock, but not over a sync.
  * Return: the recovery point (also when syncing failed: then it did not move).
  */
@@ -495,14 +490,13 @@ s64 kbr_log_checkpoint(struct kbr_log *log);
 #define KBR_CHECKPOINT_LOGS_MAX	64
 
 /**
- * kbr_log_checkpoint_many() - the same for many logs of a broker
+ * kbr_log_checkpoint_many() - kbr_log_checkpoint() for many logs of a broker
  *
- * Syncs their indexes together, which takes one commit of the file system and not one for each
- * log. Callers who may meet pass logs in the same order.
+ * Syncs their indexes together, in one file system commit. Concurrent callers must pass logs in the same order.
  */
 void kbr_log_checkpoint_many(struct kbr_log **logs, unsigned int count);
 
-/** kbr_log_needs_checkpoint() - may the recovery point rise, or zeros or a marker go? Cheap: most logs rest */
+/** kbr_log_needs_checkpoint() - is there work for a checkpoint? The test is cheap, because most logs are idle. */
 static inline bool kbr_log_needs_checkpoint(const struct kbr_log *log)
 {
 	return READ_ONCE(log->meta_dirty) || READ_ONCE(log->snapshots_stale) ||
@@ -510,10 +504,7 @@ static inline bool kbr_log_needs_checkpoint(const struct kbr_log *log)
 	       READ_ONCE(log->prealloc_end) || READ_ONCE(log->token);
 }
 
-/**
- * kbr_log_recovery_point() - what kbr_log_checkpoint() or kbr_log_close() last returned or
- * reached
- */
+/** kbr_log_recovery_point() - the recovery point that kbr_log_checkpoint() or kbr_log_close() last reached */
 static inline s64 kbr_log_recovery_point(const struct kbr_log *log)
 {
 	return READ_ONCE(log->checkpoint);
@@ -530,14 +521,13 @@ static inline s64 kbr_log_recovery_point(const struct kbr_log *log)
  */
 int kbr_log_set_epoch(struct kbr_log *log, s32 epoch);
 /**
- * kbr_log_stop_leading() - from now on only followers' appends are taken (-EREMOTE)
+ * kbr_log_stop_leading() - refuse all appends but a follower's, with -EREMOTE
  *
- * Until the next kbr_log_set_epoch(). No other append is under way any more
- * when it returns. Epochs without a record are forgotten: another leader may
- * have records of older ones for these offsets.
+ * This lasts until the next kbr_log_set_epoch(). No leader append is in progress on return. Epochs without a
+ * record are dropped, because another leader may have records of older epochs at those offsets.
  */
 void kbr_log_stop_leading(struct kbr_log *log);
-/** kbr_log_producers() - the idempotent producers that it knows, see kbr_producer_encode() */
+/** kbr_log_producers() - encode the log's idempotent producers; see kbr_producer_encode() */
 int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len);
 /** kbr_log_last_epoch() - the last leader epoch that the log knows, -1 none */
 s32 kbr_log_last_epoch(struct kbr_log *log);
@@ -565,7 +555,7 @@ static inline s64 kbr_log_synced(const struct kbr_log *log)
 	return smp_load_acquire(&log->synced);	/* pairs with (C) in kbr_log_publish_synced() */
 }
 
-/** kbr_log_is_flushed() - do the segments on disk have all that is synced? */
+/** kbr_log_is_flushed() - are all synced records durable in the segments, not only in the journal? */
 static inline bool kbr_log_is_flushed(const struct kbr_log *log)
 {
 	s64 synced = kbr_log_synced(log);
@@ -573,13 +563,13 @@ static inline bool kbr_log_is_flushed(const struct kbr_log *log)
 	return READ_ONCE(log->flushed) >= synced;
 }
 
-/** kbr_log_held_from() - the offset from which readers wait for a repair; S64_MAX: they do not */
+/** kbr_log_held_from() - after a failed sync, the offset from which reads wait for a journal repair; or S64_MAX */
 static inline s64 kbr_log_held_from(const struct kbr_log *log)
 {
 	return unlikely(READ_ONCE(log->stopped) == -EIO) && READ_ONCE(log->token) ? READ_ONCE(log->flushed) : S64_MAX;
 }
 
-/** kbr_log_size() - bytes of all segments; a kbr_log_end() asked for afterwards counts them, too */
+/** kbr_log_size() - bytes of all segments; a subsequent kbr_log_end() covers all of these bytes */
 static inline u64 kbr_log_size(const struct kbr_log *log)
 {
 	return smp_load_acquire(&log->size);	/* pairs with (E) in kbr_log_publish_end() */
@@ -589,28 +579,28 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * struct kbr_append - one append: in and out
  * @buf: one or more whole batches back to back, in kernel memory; they were
  *	validated (kbr_batch_validate()) and are stamped in place: offset,
- *	epoch, append time, and maxTimestamp where the verdict says otherwise
+ *	epoch, append time, and maxTimestamp if validation found another value
  * @len: bytes, all batches together at most KBR_BATCH_BYTES_MAX
- * @verdicts: what validation found, one a batch (a follower: decoded headers);
- *	their headers are stamped as the batches are
+ * @verdicts: the validation result of each batch (for a follower, the decoded headers); their headers are
+ *	stamped like the batches
  * @batches: number of batches
  * @as_follower: keep the offsets and epochs that are in the batches
- * @mirror: keep their times; each must begin where the log ends, else -ERANGE
- * @from_zero: see kbr_producer_check_first(); for batches of transactions
- * @known_only: the same for all batches, which fail with -ESRCH
+ * @mirror: keep the batches' timestamps; each batch must begin at the log end, else -ERANGE
+ * @from_zero: a transactional batch that begins a producer epoch must have sequence 0 (kbr_producer_check_first())
+ * @known_only: every batch that begins a producer epoch must have sequence 0; otherwise the append fails with -ESRCH
  * @atomic: the caller cannot sleep; -EAGAIN unless the lock is free, and the append is a copy into the cache
  * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
- * @follows: a follower: the log's end that they go on from
+ * @privileged: the broker's reserve pays for this append, so it may use the blocks that the file system keeps for root
+ * @follows: for a follower: the log end offset from which the batches continue
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
  * @now_ms: append time
  * @base_offset: out: offset of the first record
  * @last_offset: out: offset of the last record
  * @log_append_time: out: ms or -1
- * @duplicate: out: an idempotent producer's repeat; nothing was appended and
- *	the offsets (and @log_append_time) are those of the first time. When
- *	only the first of several batches are repeats, the others are appended
- *	and this is false.
+ * @duplicate: out: the append was an idempotent producer's retry. Nothing was appended, and the offsets
+ *	and @log_append_time are those of the original. If only the first of several batches are duplicates, the
+ *	others are appended and this is false.
  */
 struct kbr_append {
 	void *buf;
@@ -623,6 +613,7 @@ struct kbr_append {
 	bool known_only;
 	bool atomic;
 	bool syncs;
+	bool privileged;
 	s64 follows;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
@@ -634,23 +625,21 @@ struct kbr_append {
 };
 
 /**
- * kbr_log_append() - the one append entry
+ * kbr_log_append() - append batches; all appends go through this function
  *
- * Stamps offsets, epoch and append time, checks idempotent sequences, rolls
- * if needed, writes to the page cache, indexes, publishes the new end. All or
- * nothing: after an error nothing is visible and the file is cut back. (Until
- * the next sync, which is then asked for at once, a crash may bring back
- * batches of it that had been written whole.)
- * Does not sync: the caller asks the syncer if somebody waits.
+ * Stamps offsets, epoch and append time, checks idempotent sequences, rolls if needed, writes to the page
+ * cache, indexes, and publishes the new end. After an error nothing is visible, the file is truncated again,
+ * and a sync is requested; until that sync, a crash may bring back batches that were written completely. A
+ * successful append does not sync: the caller requests a sync if a writer waits for one.
  *
  * Context: process; takes @log->lock. Callers must not hold user pages.
  * Return: 0; -ENOSPC; -EIO and @log->stopped; -EILSEQ out of order sequence;
- * -EKEYEXPIRED stale producer epoch; -EUNATCH no part of the producer's open transaction;
+ * -EKEYEXPIRED stale producer epoch; -EUNATCH a batch is outside its producer's open transaction;
  * -ENOTCONN it would open a transaction: see kbr_producer_check_txn(); -EKEYREVOKED the marker of a
  * former coordinator; -EFBIG offsets beyond what a segment can
- * hold; -ERANGE a follower's batch below the end; -EREMOTE not a follower's,
+ * hold; -ERANGE a follower's batch below the end; -EREMOTE a leader's append
  * after kbr_log_stop_leading(); -ENOMEM; -EINTR if
- * @interruptible and a signal came before the lock was had.
+ * @interruptible and a signal came before the lock was acquired.
  */
 int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interruptible);
 
@@ -659,7 +648,7 @@ static inline s64 kbr_log_stable(struct kbr_log *log, s64 hw)
 {
 	s64 stable = kbr_txn_open_stable(&log->txns, hw);
 
-	/* Records may have been deleted from within a transaction. */
+	/* The log start may lie inside an open transaction, and the stable offset must not be below the start. */
 	return likely(stable == hw) ? hw : max(stable, min(kbr_log_start(log), hw));
 }
 
@@ -668,16 +657,16 @@ static inline s64 kbr_log_stable(struct kbr_log *log, s64 hw)
  * @from: first offset that the reader wants
  * @slice: all of it is below the last stable offset
  *
- * Return: 0; -ESTALE the log's segments have changed: map it again; or as kbr_aborts_list().
+ * Return: 0; -ESTALE the log's segments have changed, so map the slice again; or as kbr_aborts_list().
  */
 int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_slice *slice,
 			 struct kbr_aborted_list *list);
 
 /**
  * kbr_log_check_room() - would the file system take @len bytes more?
- * @buf: any bytes; they are written behind the log's end and cut off again
+ * @buf: arbitrary bytes, which are written after the log's end and then truncated
  *
- * If an append has failed to begin a new segment, this tries that first.
+ * If an append has failed to create a new segment, this function retries that first.
  *
  * Context: as kbr_log_append(). Return: 0; -ENOSPC; -EIO; -ENOMEM.
  */
@@ -686,30 +675,31 @@ int kbr_log_check_room(struct kbr_log *log, const void *buf, size_t len);
 /**
  * kbr_log_request_sync() - have everything appended so far synced soon
  *
- * @waiters as in kbr_syncer_request().
+ * @waiters is the number of additional writers that will wait for the sync; 0 if it is not urgent.
  */
 void kbr_log_request_sync(struct kbr_log *log, unsigned int waiters);
-/** kbr_log_request_flush() - the same for bytes that neither a writer nor a reader waits for */
+/** kbr_log_request_flush() - like kbr_log_request_sync(), for bytes that no writer or reader waits for */
 void kbr_log_request_flush(struct kbr_log *log);
-/** kbr_log_wait_syncs() - run the rounds that were requested for the log now, and wait for them */
+/** kbr_log_wait_syncs() - run the syncs that were requested for @log without further delay, and wait for them */
 void kbr_log_wait_syncs(struct kbr_log *log);
 
 /**
- * kbr_log_leave_journal_many() - flush logs, and make their entries in the journal void
- * @idle: only those that have added no entry since the last such call
+ * kbr_log_leave_journal_many() - flush logs, and invalidate their journal entries
+ * @idle: only handle logs that have added no entry since the last such call
  *
- * The logs share the syncs. One for which it fails keeps its marker. Context: waits for the disk.
+ * The logs share the syncs. A log that fails keeps its marker. Context: waits for the disk.
  * Return: 0 or the first error.
  */
 int kbr_log_leave_journal_many(struct kbr_log **logs, unsigned int count, bool idle);
 
 /**
- * struct kbr_log_pos - a reader's place; belongs to one reader, zero it to start
+ * struct kbr_log_pos - a reader's position; belongs to one reader, and starts zeroed
  * @offset: next offset wanted; the reader may set it to anything
  * @base: base offset of the segment of @file_pos
- * @batch: offset for which @file_pos is right: in the batch there, or the next after it
+ * @batch: the offset for which @file_pos is valid: it lies in the batch at @file_pos, or that batch is the
+ *	next after it
  * @file_pos: file position of a batch
- * @generation: of the log when this was found
+ * @generation: kbr_log.generation when the hint was set
  * @hint: @base, @batch, @file_pos and @generation are set
  *
  * The hint lets a sequential reader go on without the index. It is checked
@@ -727,7 +717,7 @@ struct kbr_log_pos {
 /**
  * struct kbr_log_slice - whole batches, contiguous in one segment file
  * @file: the file; open until kbr_log_unmap()
- * @files: what holds @file open
+ * @files: the reference that keeps @file open
  * @seg: its segment, with a reference
  * @pos: file position of the first batch
  * @len: bytes, whole batches only
@@ -745,10 +735,10 @@ struct kbr_log_slice {
 };
 
 /**
- * kbr_log_map() - the one read entry: find whole batches to read
+ * kbr_log_map() - find whole batches to read; all reads go through this function
  * @pos: reader's place; its hint may be refreshed
  * @limit: only batches that end below this offset (the high watermark)
- * @max: at most so many bytes, but always at least one batch
+ * @max: byte limit, but at least one batch is always returned
  * @slice: result
  *
  * The first batch may begin before @pos->offset. Takes no lock; may sleep to
@@ -756,7 +746,7 @@ struct kbr_log_slice {
  *
  * Return: 1 with a slice; 0 nothing below @limit; -ERANGE @pos->offset is
  * below the log start or above the end; -EBADMSG damage, at @pos->offset;
- * -ETXTBSY a repair has to write these batches again first;
+ * -ETXTBSY after a failed sync, kbr_log_repair() must first restore these batches from the journal;
  * -EIO, -ENOMEM.
  */
 int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
@@ -764,8 +754,8 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 void kbr_log_unmap(struct kbr_log_slice *slice);
 
 /**
- * struct kbr_log_committed - what a reader of committed records needs beside them; zero it first
- * @direct: where it reads to nothing can be left out: copy nothing if some was aborted
+ * struct kbr_log_committed - additional state for a read_committed reader; starts zeroed
+ * @direct: the destination cannot be filtered afterwards, so copy nothing if any record was aborted
  * @aborted: out: the aborted transactions with records among those read; kvfree() its @txn
  */
 struct kbr_log_committed {
@@ -776,8 +766,8 @@ struct kbr_log_committed {
 /**
  * kbr_log_read() - copy whole batches from @pos on to @to, and advance @pos
  * @room: out if -EMSGSIZE: bytes that the first batch needs
- * @committed: @limit is at most the last stable offset, and the reader leaves out what was
- *	aborted; NULL: it wants all
+ * @committed: for a reader that filters out aborted records, in which case @limit is at most the last
+ *	stable offset; NULL to read everything
  *
  * Return: bytes (whole batches); 0 nothing below @limit; -EMSGSIZE the first
  * batch does not fit (nothing copied); -EUCLEAN see @committed->direct; -EFAULT; else as
@@ -787,12 +777,12 @@ ssize_t kbr_log_read(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 		     struct iov_iter *to, size_t *room, struct kbr_log_committed *committed);
 
 /**
- * struct kbr_log_time_search - a lookup by time under way
+ * struct kbr_log_time_search - the state of an offset lookup by timestamp
  * @timestamp: the first record with this or a later one is looked for
  * @limit: look below this offset only
- * @at: where to go on; 0 at first
+ * @at: resume position; 0 at first
  * @offset: out: exact record offset; the caller sets it to -1
- * @found: out: that record's timestamp; likewise
+ * @found: out: that record's timestamp; the caller sets it to -1
  */
 struct kbr_log_time_search {
 	s64 timestamp;
@@ -805,28 +795,26 @@ struct kbr_log_time_search {
 /**
  * kbr_log_search_time() - one step of a lookup by time
  *
- * It reads a piece of one segment at most, so that who waits for the log to be
- * left does not wait for the whole lookup.
- * Return: 1 there is more to look at; 0 decided: @s->offset, or there is none;
- * or a negative errno.
+ * Each step reads at most a piece of one segment, so that a thread that waits for the log's users to leave need
+ * not wait for the whole lookup.
+ * Return: 1 call again; 0 done, with the result, if any, in @s->offset; or a negative errno.
  */
 int kbr_log_search_time(struct kbr_log *log, struct kbr_log_time_search *s);
 
 /**
  * kbr_log_search_max_timestamp() - one step of looking for the largest timestamp
- * @at: where to go on; 0 at first
+ * @at: resume position; 0 at first
  * @max: in/out: the largest so far; -1 at first
  *
  * Context: may open the time index of a segment.
- * Return: 1 there is more to look at; 0 done; or a negative errno.
+ * Return: 1 call again; 0 done; or a negative errno.
  */
 int kbr_log_search_max_timestamp(struct kbr_log *log, s64 *at, s64 *max);
 
 /**
- * kbr_log_set_start() - delete-records
+ * kbr_log_set_start() - raise the log start to @offset, for DeleteRecords
  *
- * Raise the log start to @offset (<= end); whole segments below go with the next
- * kbr_log_retain(). -ERANGE above the end.
+ * The next kbr_log_retain() removes the segments below it. Returns -ERANGE if @offset is above the log end.
  */
 int kbr_log_set_start(struct kbr_log *log, s64 offset);
 
@@ -840,42 +828,48 @@ int kbr_log_set_start(struct kbr_log *log, s64 offset);
  * Return: segments removed, or a negative errno.
  */
 int kbr_log_retain(struct kbr_log *log, s64 hw, s64 now_ms);
-/** kbr_log_purge() - the same, but waits for one that runs, and unlinks at once what was removed */
+/**
+ * kbr_log_release() - like kbr_log_retain(), but all groups have finished the records below @finished
+ *
+ * With kbr_log_config.hold, retention.ms applies only to these records. The others also wait for retention.hold.max.ms.
+ */
+int kbr_log_release(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms);
+/** kbr_log_purge() - like kbr_log_retain(), but waits for a running call, and unlinks removed files at once */
 int kbr_log_purge(struct kbr_log *log, s64 hw, s64 now_ms);
 
 /**
- * kbr_log_limit_checkpoint() - kbr_log_checkpoint() says at most @offset from now on; S64_MAX no limit
+ * kbr_log_limit_checkpoint() - cap the checkpointed recovery point at @offset; S64_MAX lifts the cap
  *
- * Before a log is cut where it was durable: a recovery point on the disk that
- * is above the log's end tells the next start of damage.
+ * Call it before truncating durable records, because the next start treats a checkpointed recovery point above
+ * the log end as damage.
  */
 void kbr_log_limit_checkpoint(struct kbr_log *log, s64 offset);
 
-/** kbr_log_note_checkpoint() - note the recovery point for a checkpoint file; under the lock of these */
+/** kbr_log_note_checkpoint() - sample the recovery point for a checkpoint file; needs kbr_broker.checkpoint_lock */
 static inline void kbr_log_note_checkpoint(struct kbr_log *log)
 {
-	/* Pairs with the release that lifts the limit, before which the cut lowered the point. */
+	/* Pairs with the release that lifts @checkpoint_max, after a truncation has lowered the recovery point. */
 	s64 max = smp_load_acquire(&log->checkpoint_max);
-	/* The log start that the caller reads next is not older. */
+	/* The acquire ensures that the log start, which the caller reads next, is at least as new. */
 	s64 point = smp_load_acquire(&log->checkpoint);
 
 	log->checkpoint_noted = min(point, max);
 }
 
-/** kbr_log_note_saved() - the checkpoint file with what was noted is on the disk; under the same lock */
+/** kbr_log_note_saved() - note that the sampled recovery point is on disk; needs kbr_broker.checkpoint_lock */
 void kbr_log_note_saved(struct kbr_log *log);
 /**
- * kbr_log_saved_point() - a crash makes the next start read the log from here on, or from later on
+ * kbr_log_saved_point() - a lower bound on the recovery point that is stored on disk, where recovery would start
  *
- * Return: 0 until a checkpoint is written after the first call.
+ * Return: the offset. The first call starts the tracking, so the result is 0 until the next checkpoint is written.
  */
 s64 kbr_log_saved_point(struct kbr_log *log);
 
 /**
- * kbr_log_start_checkpoint() - log start for the next start after a crash
+ * kbr_log_start_checkpoint() - return the log start offset to write to the checkpoint file
  *
- * Where the log is about to begin anew that is where it will: a crash in the middle of
- * that may leave no segment, and a log that began at 0 again would give its offsets away twice.
+ * If the log is about to restart at a new offset, this is that offset. A crash during the restart may leave no
+ * segment, and a log that began at 0 again would reuse its offsets.
  */
 static inline s64 kbr_log_start_checkpoint(const struct kbr_log *log)
 {
@@ -883,10 +877,10 @@ static inline s64 kbr_log_start_checkpoint(const struct kbr_log *log)
 }
 
 /**
- * kbr_log_find_cut() - where kbr_log_truncate(@offset) will cut: behind a batch, also in a gap
+ * kbr_log_find_cut() - find the offset at which kbr_log_truncate(@offset) will cut: the end of a batch, even in a gap
  *
- * For a log whose checkpoint is limited, which also ends its compaction: otherwise that could
- * remove the batch. Return: 0, and in *@offset the same or less; or a negative errno.
+ * The caller must first call kbr_log_limit_checkpoint(), which also stops compaction from removing that batch.
+ * Return: 0, with *@offset unchanged or lowered; or a negative errno.
  */
 int kbr_log_find_cut(struct kbr_log *log, s64 *offset);
 
@@ -905,8 +899,8 @@ int kbr_log_repair(struct kbr_log *log, s64 *lost);
 
 /**
  * struct kbr_log_damage - records that can't be read
- * @offset: the first, -1 if there is no damage
- * @end: the first behind them that can, as far as can be told
+ * @offset: first unreadable offset, -1 if there is no damage
+ * @end: first readable offset after the damage, as far as it can be determined
  */
 struct kbr_log_damage {
 	s64 offset;
@@ -915,28 +909,28 @@ struct kbr_log_damage {
 
 /**
  * kbr_log_scrub() - verify the checksums of a log, a piece at a time
- * @pos: in/out: where to go on (zeroed: the beginning); offset is S64_MAX when through
+ * @pos: in/out: resume position, zeroed at first; its offset is S64_MAX when the scrub is complete
  * @budget: bytes to read at most (one batch at least)
  * @active: also verify the flushed part of the active segment
- * @damage: out: what was found; the next call then goes on with the next segment
+ * @damage: out: the damage found; the next call then continues with the next segment
  *
- * Return: 0, or why nothing could be read.
+ * Return: 0, or a negative errno if nothing could be read.
  */
 int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, bool active,
 		  struct kbr_log_damage *damage);
 
 /**
- * struct kbr_log_clean_limits - what compaction may touch, and with what means
- * @end: nothing at or above: the high watermark, or a recovery point that is on the disk
- * @now_ms: the time by which records and tombstones expire. While the clock is in doubt, it is the
- *	earliest time that may be right, and it may jump ahead later
+ * struct kbr_log_clean_limits - the bounds and resources of a compaction pass
+ * @end: offsets from here on are left alone: the high watermark, or a checkpointed recovery point
+ * @now_ms: the time by which records and tombstones expire. While the wall clock is not trusted, this is the earliest
+ *	time that may be correct, so it may jump ahead later
  * @latest_ms: the latest time that may be right; delete horizons count from it, or from @now_ms if
  *	that is later
  * @tombstones_below: tombstones and transaction markers from here on stay however old they are
  * @map_bytes: memory for keys
  * @keep_epochs: the first batch of each leader epoch stays, without records if need be, so that
  *	copies of the log know where the epochs began
- * @pace: leaves the disk to the broker's writers; outlives the log; NULL: nobody does
+ * @pace: throttles compaction in favour of writers, and outlives the log; NULL: no throttling
  */
 struct kbr_log_clean_limits {
 	s64 end;
@@ -949,12 +943,12 @@ struct kbr_log_clean_limits {
 };
 
 /**
- * struct kbr_log_dirt - what compaction would find in a log
+ * struct kbr_log_dirt - the part of a log that needs compaction
  * @from: first offset that was never compacted
- * @to: where what can be compacted now ends
+ * @to: end of the range that can be compacted now
  * @clean_bytes: size of the segments below @from
- * @dirty_bytes: size of those from there to @to
- * @since_ms: timestamp of the oldest of these, S64_MAX not known
+ * @dirty_bytes: size of the segments from @from to @to
+ * @since_ms: oldest timestamp of those segments, S64_MAX unknown
  */
 struct kbr_log_dirt {
 	s64 from;
@@ -964,21 +958,21 @@ struct kbr_log_dirt {
 	s64 since_ms;
 };
 
-/** kbr_log_get_dirt() - 0, or a negative errno; may read the indexes of some segments */
+/** kbr_log_get_dirt() - fill @dirt; may read the indexes of some segments. Returns 0 or a negative errno. */
 int kbr_log_get_dirt(struct kbr_log *log, const struct kbr_log_clean_limits *limits,
 		     struct kbr_log_dirt *dirt);
 
 /**
  * kbr_log_clean() - a step of compaction
- * @limits: those of the first step hold for the whole pass
- * @budget: read, unpack and write about so many bytes; one batch at least
+ * @limits: the limits of the first step apply to the whole pass
+ * @budget: read, unpack and write about this many bytes, but at least one batch
  * @bytes: out: how many bytes were read and written
  *
  * A pass looks for the newest record of each key among those that were not compacted yet,
  * then rewrites all segments up to there without the records that newer ones supersede. Appends and reads
  * go on meanwhile. kbr_log_retain(), a truncation or a repair wait for one step.
  *
- * Return: 1 there is more to do; 0 the pass is over; a negative errno: it was given up.
+ * Return: 1 there is more to do; 0 the pass is complete; a negative errno: the pass was abandoned.
  */
 int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits, size_t budget,
 		  size_t *bytes);
@@ -986,33 +980,34 @@ int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits
 /** kbr_log_roll() - begin a new segment if the last one has more than @bytes, so that it can be compacted */
 int kbr_log_roll(struct kbr_log *log, u64 bytes);
 
-/** kbr_log_clean_stop() - give the pass up, if one is under way, and remove its files */
+/** kbr_log_clean_stop() - abandon the running pass, if any, and remove its files */
 void kbr_log_clean_stop(struct kbr_log *log);
 
-/** kbr_log_set_cleaned() - what cleaner-offset-checkpoint says of a log that was just opened; 0 or -ENOMEM */
+/** kbr_log_set_cleaned() - set a newly opened log's offset from cleaner-offset-checkpoint; 0 or -ENOMEM */
 int kbr_log_set_cleaned(struct kbr_log *log, s64 offset);
-/** kbr_log_cleaned() - what it is to say; 0 the log was never compacted */
+/** kbr_log_cleaned() - the offset below which the log is compacted; 0 if it never was */
 s64 kbr_log_cleaned(const struct kbr_log *log);
 /**
- * kbr_log_note_cleaned() - the same for the checkpoint file, and remember it; under the lock of these
+ * kbr_log_note_cleaned() - sample kbr_log_cleaned() for cleaner-offset-checkpoint; needs the lock of the
+ * checkpoint files
  *
  * While the log is being truncated, it returns no offset above the log's new end: records that
  * are appended later are not compacted.
  */
 s64 kbr_log_note_cleaned(struct kbr_log *log);
-/** kbr_log_noted_cleaned() - what it returned last; under the same lock */
+/** kbr_log_noted_cleaned() - the last result of kbr_log_note_cleaned(); needs the lock of the checkpoint files */
 s64 kbr_log_noted_cleaned(const struct kbr_log *log);
-/** kbr_log_get_cleaned() - the same, and how much of the pass under way is done in per cent, -1 none is */
+/** kbr_log_get_cleaned() - get kbr_log_cleaned(), and the running pass's progress in per cent, or -1 */
 void kbr_log_get_cleaned(const struct kbr_log *log, s64 *cleaned, int *percent);
 
 /**
- * struct kbr_log_stats - for netlink
+ * struct kbr_log_stats - a log's statistics, which are reported over netlink
  * @segments: how many there are
  * @bytes: their size
  * @unsynced_bytes: appended and not known to be durable
- * @max_timestamp: about the newest, -1 none
+ * @max_timestamp: approximately the largest timestamp, -1 none
  * @cleaned: the log was compacted below this offset
- * @cleaning: how much of a pass of compaction is done, in per cent; -1 none is under way
+ * @cleaning: progress of the running compaction pass in per cent; -1 if none is running
  */
 struct kbr_log_stats {
 	unsigned int segments;
@@ -1023,13 +1018,13 @@ struct kbr_log_stats {
 	int cleaning;
 };
 
-/** kbr_log_get_stats() - takes no lock: appends may be waiting for a disk with theirs held */
+/** kbr_log_get_stats() - fill @stats without the append lock, which an append may hold while it waits for the disk */
 void kbr_log_get_stats(struct kbr_log *log, struct kbr_log_stats *stats);
 
 /**
  * struct kbr_log_lag - how far an offset is from the end, estimated
- * @bytes: bytes of the log between
- * @timestamp: about that of the record at the offset, ms; -1 not known, or at the end
+ * @bytes: bytes from the offset to the log end
+ * @timestamp: approximate timestamp of the record at the offset, ms; -1 if unknown, or at the log end
  */
 struct kbr_log_lag {
 	u64 bytes;

@@ -13,7 +13,6 @@
 #include <linux/slab.h>
 #include <linux/wait_bit.h>
 
-#include "base/kunit.h"
 #include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
 #include "storage/log_internal.h"
@@ -24,11 +23,11 @@
 #define KBR_CHECKPOINT_SEGMENTS	(KBR_CHECKPOINT_LOGS_MAX + 1)
 
 /**
- * struct kbr_checkpoint_log - a log whose checkpoint is under way
+ * struct kbr_checkpoint_log - a log whose checkpoint is in progress
  * @log: the log
- * @cuts: how often it had been cut when that began
- * @target: its flushed end then
- * @err: what failed first, 0 nothing
+ * @cuts: kbr_log.cuts when the checkpoint began
+ * @target: the log's flushed end when the checkpoint began
+ * @err: the first error, or 0
  * @ends: the log stopped at damage: there is nothing to do
  */
 struct kbr_checkpoint_log {
@@ -54,7 +53,7 @@ struct kbr_checkpoint_segment {
 };
 
 /**
- * struct kbr_checkpoint_round - what is synced with one call
+ * struct kbr_checkpoint_round - the index files that are synced with one call
  * @room: segments that fit
  * @count: segments
  * @segment: the segments
@@ -80,7 +79,7 @@ static bool kbr_log_mark_meta(struct kbr_segment *seg, bool *meta, bool *snapsho
 	return *meta || *snapshot;
 }
 
-/* a segment whose indexes or snapshot are newer than on disk, marked clean; NULL when there is none */
+/* Take a segment whose indexes or snapshot need a sync, and mark it clean. Returns NULL if there is none. */
 static struct kbr_segment *kbr_log_take_meta(struct kbr_log *log, bool *meta, bool *snapshot)
 {
 	const struct kbr_segment_list *list;
@@ -88,7 +87,7 @@ static struct kbr_segment *kbr_log_take_meta(struct kbr_log *log, bool *meta, bo
 	unsigned int i;
 
 	mutex_lock(&log->lock);
-	/* a removed one that still has its name would be part of the log after a crash */
+	/* Include removed segments that are not renamed yet, since a crash would make them part of the log again. */
 	list_for_each_entry(seg, &log->doomed, doomed)
 		if (!seg->renamed && kbr_log_mark_meta(seg, meta, snapshot))
 			goto found;
@@ -107,9 +106,8 @@ found:
 }
 
 /*
- * Recovery reads batch headers from the newest snapshot on, so one is taken
- * now and then between the rolls, too. Without it there is more to read, that
- * is all.
+ * Recovery reads batch headers from the newest snapshot on, so snapshots are also taken between rolls. A
+ * failure only makes recovery read more.
  */
 static void kbr_log_renew_snapshot(struct kbr_log *log)
 {
@@ -117,7 +115,7 @@ static void kbr_log_renew_snapshot(struct kbr_log *log)
 	int err;
 
 	mutex_lock(&log->lock);
-	/* After a cut that failed, the producers are those of records that are gone. */
+	/* After a failed truncation, the producer state may describe records that are gone. */
 	err = READ_ONCE(log->stopped) || log->snapshot_behind < KBR_LOG_SNAPSHOT_BYTES ? -EAGAIN :
 	      kbr_log_write_snapshot_locked(log);
 	new = log->snapshot;
@@ -126,7 +124,7 @@ static void kbr_log_renew_snapshot(struct kbr_log *log)
 		kbr_log_sync_snapshot(log, new);
 }
 
-/* Nobody needs a snapshot older than the newest, unless a segment begins there. */
+/* Remove the snapshots below @newest, except those at which a segment begins. */
 static int kbr_log_unlink_snapshots(struct kbr_log *log, s64 newest)
 {
 	struct kbr_found_all all = { .file = NULL };
@@ -164,7 +162,7 @@ static void kbr_log_drop_stale_snapshots(struct kbr_log *log)
 	mutex_unlock(&log->lock);
 	if (!stale)
 		return;
-	/* one ahead of the synced end may be useless after a crash: the older are kept for that */
+	/* A snapshot above the synced end may be useless after a crash, so the older ones are kept until then. */
 	if (newest <= kbr_log_synced(log) && !kbr_log_sync_snapshot(log, newest) &&
 	    cuts == READ_ONCE(log->cuts) && !kbr_log_unlink_snapshots(log, newest))
 		return;
@@ -173,7 +171,7 @@ static void kbr_log_drop_stale_snapshots(struct kbr_log *log)
 	mutex_unlock(&log->lock);
 }
 
-/* How far the recovery point may go: a start after a crash makes the indexes behind it anew. */
+/* Limit the recovery point to the first segment with a failed index sync, so that recovery rebuilds the index. */
 static s64 kbr_log_vouch_locked(struct kbr_log *log, s64 target)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(log);
@@ -192,7 +190,7 @@ static void kbr_checkpoint_fail(struct kbr_checkpoint_segment *item, bool meta, 
 {
 	struct kbr_log *log = item->of->log;
 
-	/* removed meanwhile: nothing of it is needed any more */
+	/* A segment that was removed meanwhile needs no sync. */
 	if (READ_ONCE(item->seg->removed))
 		return;
 	mutex_lock(&log->lock);
@@ -221,7 +219,7 @@ static void kbr_checkpoint_sync(struct kbr_checkpoint_round *round)
 		if (meta) {
 			err = round->errs[at] ?: round->errs[at + 1];
 			at += 2;
-			/* what it failed to write is marked clean, and no later sync writes it */
+			/* Pages that failed to be written are marked clean, so no later sync writes them. */
 			if (err)
 				WRITE_ONCE(item->seg->index_lost, true);
 			kbr_files_put(item->files);
@@ -239,7 +237,7 @@ static void kbr_checkpoint_sync(struct kbr_checkpoint_round *round)
 	round->n = 0;
 }
 
-/* The indexes of @item, to be synced; or an error. */
+/* Add the index files of @item to @round. Returns 0 or an error. */
 static int kbr_checkpoint_add_files(struct kbr_checkpoint_round *round,
 				    struct kbr_checkpoint_segment *item)
 {
@@ -271,7 +269,7 @@ static int kbr_checkpoint_add_files(struct kbr_checkpoint_round *round,
 	return 0;
 }
 
-/* Collect what of the log is newer than on the disk. */
+/* Add the log's segments with unsynced indexes or snapshots to @round. */
 static void kbr_checkpoint_collect(struct kbr_checkpoint_round *round,
 				   struct kbr_checkpoint_log *of)
 {
@@ -280,7 +278,7 @@ static void kbr_checkpoint_collect(struct kbr_checkpoint_round *round,
 	bool meta, snapshot;
 	int err;
 
-	/* What fails is marked as newer again: to go on would find it for ever. */
+	/* Stop at the first error: a failed segment is marked dirty again, and would be found for ever. */
 	while (!of->err && (seg = kbr_log_take_meta(of->log, &meta, &snapshot))) {
 		if (round->count == round->room)
 			kbr_checkpoint_sync(round);
@@ -301,7 +299,7 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 	struct kbr_log *log = of->log;
 	bool dirty;
 
-	/* The second would take for durable what the first has yet to sync. */
+	/* Serialise checkpoints, or the second would treat as durable what the first has yet to sync. */
 	mutex_lock(&log->lock);
 	while (log->checkpointing) {
 		mutex_unlock(&log->lock);
@@ -309,15 +307,15 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 		mutex_lock(&log->lock);
 	}
 	WRITE_ONCE(log->checkpointing, true);
-	/* Together: a cut counts first, and lowers the flushed end later. */
+	/* Read both under the lock: a truncation raises the count first, and lowers the flushed end later. */
 	of->cuts = log->cuts;
 	of->target = READ_ONCE(log->flushed);
 	mutex_unlock(&log->lock);
-	/* a damaged log ends before what it had promised: that promise is kept in mind */
+	/* A damaged log ends below its recovery point, which is kept so that the damage stays known. */
 	of->ends = READ_ONCE(log->stopped) == -EBADMSG;
 	if (of->ends)
 		return;
-	/* in this order: the one before is synced by now, the next need not be */
+	/* Drop stale snapshots first: the current snapshot is synced by now, but the next one may not be. */
 	kbr_log_drop_stale_snapshots(log);
 	kbr_log_renew_snapshot(log);
 	mutex_lock(&log->lock);
@@ -343,7 +341,7 @@ static void kbr_checkpoint_epochs(struct kbr_checkpoint_log *logs, struct kbr_re
 		struct kbr_checkpoint_log *of = &logs[i];
 
 		epochs[i].buf = NULL;
-		/* a log that never had a record has no epoch worth a file */
+		/* A log that never had a record needs no epoch file. */
 		if (of->ends || of->err || !READ_ONCE(of->log->epochs_dirty) || !kbr_log_end(of->log))
 			continue;
 		of->err = kbr_log_encode_epochs(of->log, &epochs[i]);
@@ -370,7 +368,7 @@ static void kbr_checkpoint_end(struct kbr_checkpoint_log *of)
 	if (of->ends)
 		goto out;
 	mutex_lock(&log->lock);
-	/* the log was cut: what is below the target now has other indexes than those synced */
+	/* The log was truncated meanwhile, so the synced indexes no longer describe the offsets below the target. */
 	if (of->cuts != log->cuts)
 		err = -EAGAIN;
 	if (err)
@@ -449,7 +447,6 @@ s64 kbr_log_checkpoint(struct kbr_log *log)
 	kbr_checkpoint_end(&of);
 	return min(READ_ONCE(log->checkpoint), READ_ONCE(log->checkpoint_max));
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_checkpoint);
 
 void kbr_log_limit_checkpoint(struct kbr_log *log, s64 offset)
 {
@@ -458,4 +455,3 @@ void kbr_log_limit_checkpoint(struct kbr_log *log, s64 offset)
 	smp_store_release(&log->checkpoint_max, offset);
 	mutex_unlock(&log->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_limit_checkpoint);

@@ -7,10 +7,8 @@
  * step is done for many of them, so that they share the commits of the file system.
  */
 #include <linux/kernel.h>
-#include <linux/mm.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "storage/checkpoint.h"
 #include "storage/clean.h"
 #include "storage/log_internal.h"
@@ -25,13 +23,13 @@ static int kbr_close_trim(struct kbr_log *log)
 	return err;
 }
 
-/* The flusher writes what is left, of all logs together. */
+/* Have the flusher sync the remaining bytes of all logs together. */
 static void kbr_close_sync(struct kbr_log **logs, unsigned int count)
 {
 	unsigned int i;
 
 	for (i = 0; i < count; i++) {
-		/* A failure is found again below. */
+		/* kbr_close_begin() retries this, and reports a failure. */
 		kbr_close_trim(logs[i]);
 		if (READ_ONCE(logs[i]->flushed) < kbr_log_end(logs[i]))
 			kbr_log_request_flush(logs[i]);
@@ -55,7 +53,7 @@ static int kbr_close_begin(struct kbr_log *log)
 	return 0;
 }
 
-/* Encode the producers at the end of the log. One that was not written since its last snapshot needs none. */
+/* Encode a producer snapshot at the log end, unless the log is unchanged since its last snapshot. */
 static int kbr_close_encode(struct kbr_log *log, struct kbr_replacement *snapshot)
 {
 	int err = 0;
@@ -114,7 +112,7 @@ void kbr_log_close_many(struct kbr_log **logs, int *errs, unsigned int count)
 	kbr_close_snapshots(logs, errs, count);
 	kbr_log_checkpoint_many(logs, count);
 	for (i = 0; i < count; i++) {
-		/* A full disk may not have room for all: one by one, each frees what it replaces. */
+		/* A full disk may lack room for all logs at once. Retry singly: each frees its old files. */
 		if (count > 1 && !logs[i]->stopped &&
 		    (errs[i] == -ENOSPC || (!errs[i] && logs[i]->checkpoint != logs[i]->end))) {
 			errs[i] = 0;
@@ -136,4 +134,3 @@ int kbr_log_close(struct kbr_log *log)
 	kbr_log_close_many(&log, &err, 1);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_close);

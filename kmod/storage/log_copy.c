@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Copies the end of a log into another directory, before it is cut off. */
-#include <linux/mm.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 
@@ -8,7 +7,7 @@
 
 /* Bytes that are read and written at once */
 #define KBR_TAIL_COPY_CHUNK	(256U << 10)
-/* The search for whole batches checks at most so many times a segment's size in vain */
+/* The search for intact batches gives up after failed CRC checks over this many times the searched size. */
 #define KBR_REST_WASTE_MAX	4
 
 /**
@@ -39,7 +38,7 @@ static int kbr_tail_copy_end_segment(struct kbr_tail_copy *copy)
 	return err;
 }
 
-/* Begin a segment with offset @first, for batches of the one at @source. */
+/* Start a new segment at offset @first, for batches from the segment at @source. */
 static int kbr_tail_copy_begin_segment(struct kbr_tail_copy *copy, struct kbr_dir *dir, s64 source, s64 first)
 {
 	int err = kbr_tail_copy_end_segment(copy);
@@ -102,7 +101,7 @@ int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 to
 
 /* ---- whole batches behind damage ---- */
 
-/* Go on to the next position at which the buffer has a batch's magic byte, or to where the buffer ends. */
+/* Advance to the next position where the buffer has a batch's magic byte, or to the buffer's end. */
 static void kbr_rest_skip(struct kbr_scan *scan)
 {
 	size_t at = ++scan->pos - scan->at + offsetof(struct kbr_batch_wire, magic);
@@ -141,7 +140,7 @@ static int kbr_rest_take(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, 
 	return err;
 }
 
-/* Take the whole batches of the segment at @base, whose offsets are below @end. @next: what the first should be */
+/* Collect the intact batches below offset @end in the segment at @base. @next is the expected first offset. */
 static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, struct kbr_scan *scan,
 			   s64 base, s64 next, s64 end)
 {
@@ -156,8 +155,9 @@ static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy
 		if (err < 0 && err != -EBADMSG)
 			return err;
 		/*
-		 * A record may hold a batch, so offsets must rise after a search. At a border they need not:
-		 * no CRC covers them, and the previous batch may be the damaged one.
+		 * A record's value may contain a batch, so offsets must rise after a search. At a known batch
+		 * border they need not: no CRC covers the offsets, and the previous batch may be the damaged
+		 * one.
 		 */
 		if (err < 0 || batch.base_offset < (scan->pos == border ? base : next) ||
 		    kbr_batch_last_offset(&batch) >= end || kbr_batch_last_offset(&batch) - base > S32_MAX) {
@@ -185,7 +185,7 @@ static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy
 
 int kbr_log_copy_rest(struct kbr_log *log, struct kbr_log_rest *rest, const char *to, const u8 topic_id[16])
 {
-	/* Nobody else knows the log yet. */
+	/* No other thread knows the log yet. */
 	const struct kbr_segment_list *list = rcu_dereference_protected(log->segments, true);
 	struct kbr_tail_copy copy = { .to = to };
 	struct kbr_files *files;

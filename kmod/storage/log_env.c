@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What the logs of one broker share: syncers, the journal, and the cache of open files. */
-#include <linux/module.h>
+/* The state that the logs of one broker share: syncers, the journal, and the cache of open files. */
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "storage/file_cache.h"
 #include "storage/log.h"
 
@@ -23,7 +21,6 @@ int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int 
 	kbr_log_env_exit(env);
 	return -ENOMEM;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_env_init);
 
 int kbr_log_env_start(struct kbr_log_env *env, const char *name)
 {
@@ -32,7 +29,6 @@ int kbr_log_env_start(struct kbr_log_env *env, const char *name)
 	env->flusher = kbr_syncer_create(env->dir, name, true);
 	return env->syncer && env->journal_syncer && env->flusher ? 0 : -ENOMEM;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_env_start);
 
 void kbr_log_env_stop(struct kbr_log_env *env)
 {
@@ -56,7 +52,6 @@ void kbr_log_env_exit(struct kbr_log_env *env)
 	percpu_counter_destroy(&env->unsynced_bytes);
 	env->dir = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_env_exit);
 
 void kbr_log_env_get_stats(struct kbr_log_env *env, struct kbr_syncer_stats *stats)
 {
@@ -65,7 +60,6 @@ void kbr_log_env_get_stats(struct kbr_log_env *env, struct kbr_syncer_stats *sta
 	kbr_syncer_add_stats(env->journal_syncer, stats);
 	kbr_syncer_add_stats(env->flusher, stats);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_env_get_stats);
 
 void kbr_log_env_set_files_max(struct kbr_log_env *env, unsigned int files_max)
 {
@@ -76,4 +70,3 @@ void kbr_log_env_trim(struct kbr_log_env *env, unsigned int idle_ms)
 {
 	kbr_file_cache_trim(env->files, idle_ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_env_trim);

@@ -11,7 +11,6 @@
 #include <linux/err.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "storage/log_internal.h"
 
 /* Markers whose removal is synced with one call */
@@ -45,8 +44,9 @@ static bool kbr_log_journal_is_valid(const struct kbr_log *log, u64 token)
 }
 
 /*
- * The segment whose unsynced bytes may become an entry, or NULL. Older segments must be flushed, and so
- * must the beginning of this one and each cut: a start would end the log at what a crash undoes of these.
+ * Returns the segment whose unsynced bytes may become a journal entry, or NULL. Older segments, the start of
+ * this segment and any truncation must be flushed: if a crash undid one of them, recovery would end the log
+ * there.
  */
 static struct kbr_segment *kbr_log_journal_segment(struct kbr_log *log)
 {
@@ -160,7 +160,7 @@ static const struct kbr_sync_ops kbr_log_journal_ops = {
 
 /* ---- joining ---- */
 
-/* The metadata log must open whatever becomes of the journal. */
+/* The metadata log never uses the journal, because it must open even if the journal is damaged. */
 static bool kbr_log_may_journal(const struct kbr_log *log)
 {
 	return !log->config->privileged;
@@ -194,7 +194,7 @@ struct kbr_file *kbr_log_begin_joining(struct kbr_log *log)
 	lj = log->journal ?: kbr_log_journal_alloc(log);
 	/* Pairs with the acquire in kbr_log_journal(). */
 	smp_store_release(&log->journal, lj);
-	/* A cut has made sure that there is no marker, and keeps the lock until it is done. */
+	/* A truncation relies on the log having no marker, and holds the lock until it is done. */
 	if (!lj || !mutex_trylock(&log->lock))
 		return NULL;
 	token = kbr_journal_join(journal);
@@ -211,7 +211,7 @@ struct kbr_file *kbr_log_begin_joining(struct kbr_log *log)
 	return lj->marker;
 }
 
-/* A marker that may be half made stays the log's, until a checkpoint finds that it is not used. */
+/* After an error the marker may exist, so the log keeps its token until a checkpoint finds it unused. */
 void kbr_log_end_joining(struct kbr_log *log, int err)
 {
 	struct kbr_log_journal *lj = log->journal;
@@ -239,7 +239,7 @@ void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes)
 
 /* ---- leaving ---- */
 
-/* No entry is added from now on. Return: the log's token; 0: it has none, or its marker cannot go now. */
+/* Stop adding journal entries. Returns the log's token, or 0 if it has none or its marker cannot go yet. */
 static u64 kbr_log_stop_journalling(struct kbr_log *log)
 {
 	bool joining;
@@ -258,7 +258,7 @@ static u64 kbr_log_stop_journalling(struct kbr_log *log)
 	return joining ? 0 : token;
 }
 
-/* The marker of @token is gone for good. Another caller may have seen to it first. */
+/* Forget @token after its marker was durably removed. Another caller may have done so already. */
 static void kbr_log_forget_token(struct kbr_log *log, u64 token)
 {
 	write_seqlock(&log->tail);
@@ -271,7 +271,7 @@ static void kbr_log_forget_token(struct kbr_log *log, u64 token)
 	write_sequnlock(&log->tail);
 }
 
-/* Was nothing added since the last call? */
+/* Has the log added no journal entry since the last call? */
 static bool kbr_log_journal_is_idle(struct kbr_log *log)
 {
 	bool used;
@@ -329,7 +329,6 @@ int kbr_log_leave_journal_many(struct kbr_log **logs, unsigned int count, bool i
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_leave_journal_many);
 
 bool kbr_log_has_entries_below(struct kbr_log *log, s64 base)
 {

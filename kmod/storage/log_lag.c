@@ -9,18 +9,17 @@
 #include <linux/mm.h>
 #include <linux/rcupdate.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "storage/log_internal.h"
 #include "storage/txn_skip.h"
 
-/* Part @n of @of, applied to @whole; @n <= @of, so that it can't overflow. */
+/* Returns @whole * @n / @of, which cannot overflow because @n <= @of. */
 static u64 kbr_lag_share(u64 whole, u64 n, u64 of)
 {
 	return of ? mul_u64_u64_div_u64(whole, n, of) : 0;
 }
 
-/* About when the record at @offset, @n records into @seg's @count, was made. */
+/* Interpolate the timestamp of record @n of the @count records in @seg. */
 static s64 kbr_lag_time(const struct kbr_segment *before, const struct kbr_segment *seg, u64 n, u64 count)
 {
 	s64 last = READ_ONCE(seg->max_timestamp);
@@ -73,9 +72,8 @@ void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag)
 	}
 	rcu_read_unlock();
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_get_lag);
 
-/* Has @batch, the first one of @slice, nothing for readers of committed records? In doubt it has. */
+/* Does @batch, the first of @slice, have nothing for read_committed readers? Returns false in doubt. */
 static bool kbr_lag_unreadable(struct kbr_log *log, const struct kbr_log_slice *slice,
 			       const struct kbr_batch *batch)
 {
@@ -98,7 +96,7 @@ static bool kbr_lag_unreadable(struct kbr_log *log, const struct kbr_log_slice *
  * @log: an open log
  * @offset: from where
  * @stable: the last stable offset
- * @timestamp: out: the largest one of the batch that can be read, -1 none was found
+ * @timestamp: out: largest timestamp of the first readable batch; -1 if none was found
  *
  * Context: process; reads the headers of batches.
  * Return: an offset from @offset to @stable; nothing between @offset and it can be read.

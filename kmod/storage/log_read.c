@@ -16,18 +16,17 @@
 #include <linux/sched.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
 #include "kbr_compat.h"
 #include "storage/log_internal.h"
 
-/* Headers read for one slice when nothing else tells where batches end */
+/* The most headers to read for one slice when no border or index entry helps */
 #define KBR_LOG_WALK_MAX	128
-/* Lookups tried again when retention removes the segment in between */
+/* The most lookups when retention keeps removing the segment that was found */
 #define KBR_LOG_MAP_TRIES	8
-/* How often records are mapped if the list of aborted transactions does not fit them */
+/* The most attempts to map records together with their aborted transactions */
 #define KBR_LOG_LIST_TRIES	20
 /* Bytes read at once by a search by time and by the scrub */
 #define KBR_LOG_SCAN_CHUNK	(64U << 10)
@@ -67,9 +66,7 @@ unlock:
 	rcu_read_unlock();
 	return seg;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_segment_get);
 
-/* one lookup under way */
 struct kbr_log_reading {
 	struct kbr_log *log;
 	struct kbr_segment *seg;
@@ -81,7 +78,7 @@ struct kbr_log_reading {
 	s64 next;		/* offset at @to */
 };
 
-/* a remembered border exactly at @offset: its position, or -1 */
+/* Returns the position of a remembered border exactly at @offset, or -1. */
 static s64 kbr_read_border_at(struct kbr_log_reading *r, s64 offset)
 {
 	const struct kbr_log *log = r->log;
@@ -101,7 +98,7 @@ static s64 kbr_read_border_at(struct kbr_log_reading *r, s64 offset)
 	return pos;
 }
 
-/* r->from: the batch that holds @pos->offset, or the first after it. 1, 0 not in this segment, error. */
+/* Set r->from to the batch that holds @pos->offset, or the next. Returns 1, 0 if not in this segment, or an error. */
 static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_pos *pos)
 {
 	struct kbr_batch batch __uninitialized;
@@ -117,7 +114,7 @@ static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_p
 		r->from = pos->file_pos;
 		if (pos->batch == pos->offset)
 			return 1;
-		/* inside a batch: this one mostly, or it was a jump */
+		/* The offset is usually inside the hinted batch; otherwise the reader has seeked. */
 		if (!kbr_segment_header(r->files->log, r->from, r->size, &batch) &&
 		    batch.base_offset <= pos->offset &&
 		    kbr_batch_last_offset(&batch) >= pos->offset)
@@ -132,7 +129,7 @@ static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_p
 	return kbr_segment_locate(r->log, r->seg, r->files, pos->offset, r->size, &r->from, &batch);
 }
 
-/* The newest remembered border that fits: nothing between it and what does not fit is skipped. */
+/* End the slice at the newest remembered border within @limit and @target. Returns false if there is none. */
 static bool kbr_read_end_by_border(struct kbr_log_reading *r, s64 limit, u32 target)
 {
 	const struct kbr_log *log = r->log;
@@ -143,7 +140,7 @@ static bool kbr_read_end_by_border(struct kbr_log_reading *r, s64 limit, u32 tar
 		found = false;
 		seq = read_seqbegin(&log->tail);
 		n = log->tail_base == r->seg->base ? min_t(u32, log->borders_at, KBR_LOG_BORDERS) : 0;
-		/* a reader far behind reaches not even the oldest */
+		/* A reader that is far behind does not reach even the oldest border. */
 		if (n && log->borders[(log->borders_at - n) % KBR_LOG_BORDERS].pos > target)
 			n = 0;
 		for (i = 1; i <= n && !found; i++) {
@@ -163,11 +160,11 @@ static bool kbr_read_end_by_border(struct kbr_log_reading *r, s64 limit, u32 tar
 			found = true;
 		}
 	} while (read_seqretry(&log->tail, seq));
-	/* a reader that ended up with an older size than the border's goes the long way */
+	/* If r->size was read before the border was added, fall back to the index or the headers. */
 	return found && r->to <= r->size;
 }
 
-/* The last indexed batch that fits. 1 found, 0 not, or an error. */
+/* End the slice at the last indexed batch that fits. Returns 1 if found, or else 0. */
 static int kbr_read_end_by_index(struct kbr_log_reading *r, s64 limit, u32 target)
 {
 	struct kbr_file *index = kbr_files_index(r->log, r->seg, r->files);
@@ -195,7 +192,7 @@ static int kbr_read_end_by_index(struct kbr_log_reading *r, s64 limit, u32 targe
 	return 1;
 }
 
-/* Header by header, at least one batch. 1 found, 0 nothing below @limit, or an error. */
+/* Find the slice's end by reading headers. Returns 1, 0 if no batch is below @limit, or an error. */
 static int kbr_read_end_by_walk(struct kbr_log_reading *r, s64 limit, u32 target)
 {
 	struct kbr_batch batch __uninitialized;
@@ -204,7 +201,7 @@ static int kbr_read_end_by_walk(struct kbr_log_reading *r, s64 limit, u32 target
 
 	r->to = r->from;
 	for (i = 0; i < KBR_LOG_WALK_MAX && r->to < r->size; i++) {
-		/* not even a header would fit: save the look at it */
+		/* Do not read the next header if its batch cannot fit. */
 		if (r->to > r->from &&
 		    (r->to >= target || target - r->to < KBR_BATCH_HEADER_LEN || r->next >= limit))
 			break;
@@ -288,7 +285,7 @@ static noinline s64 kbr_read_limit_to_safe(struct kbr_log_reading *r, s64 limit)
 	return min(limit, READ_ONCE(r->log->flushed));
 }
 
-/* one try: as kbr_log_map(), and -EAGAIN when a segment was removed in between */
+/* One attempt of kbr_log_map(). Returns -EAGAIN if the segment was removed meanwhile. */
 static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s64 limit, size_t max,
 			   struct kbr_log_slice *slice)
 {
@@ -325,7 +322,7 @@ static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s
 		if (err == 1)
 			err = kbr_read_find_end(&r, limit, max);
 		else if (!err && r.next_base != S64_MAX)
-			err = 2;	/* a gap at its end: go on with the next one */
+			err = 2;	/* the segment ends with a gap: continue with the next one */
 		if (err == 1) {
 			kbr_read_fill_slice(&r, generation, slice);
 			return 1;
@@ -349,7 +346,7 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 	if (err == -EAGAIN)
 		return -EIO;
 	if (err == 1) {
-		/* the reader may come again for the same place, for instance with more room */
+		/* Set the hint, because the reader may retry at the same offset, for instance with a larger buffer. */
 		pos->base = slice->seg->base;
 		pos->batch = pos->offset;
 		pos->file_pos = slice->pos;
@@ -358,14 +355,12 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 	}
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_map);
 
 void kbr_log_unmap(struct kbr_log_slice *slice)
 {
 	kbr_files_put(slice->files);
 	kbr_segment_put(slice->seg);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_unmap);
 
 int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_slice *slice,
 			 struct kbr_aborted_list *list)
@@ -375,15 +370,14 @@ int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_sli
 	if (err || likely(!READ_ONCE(log->aborted)))
 		return err;
 	/*
-	 * What was read by name may be of a segment that took the place of the one that was meant.
-	 * Pairs with the release in kbr_clean_publish_locked(), before which it has that name.
+	 * A .txnindex that was opened by name may belong to a segment that has replaced the intended one. Pairs
+	 * with the release in kbr_clean_publish_locked(), which precedes the renames.
 	 */
 	smp_rmb();
 	return slice->next_pos.generation == READ_ONCE(log->generation) ? 0 : -ESTALE;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_list_aborted);
 
-/* Fewer bytes were taken than were mapped: keep the whole batches, give the rest back. */
+/* After a short copy, keep the whole batches and revert the iterator over the rest. */
 static noinline size_t kbr_log_trim(struct kbr_log_slice *slice, size_t got, struct iov_iter *to)
 {
 	u32 pos = slice->pos, end = slice->pos + got;
@@ -417,11 +411,11 @@ static ssize_t kbr_log_copy(struct kbr_log_slice *slice, struct iov_iter *to)
 		got = kbr_log_trim(slice, got, to);
 	if (got)
 		return got;
-	/* nothing, and no reason: the file is shorter than it was */
+	/* A read of 0 bytes without an error means that the file has shrunk. */
 	return ret < 0 ? ret : ret ? -EFAULT : -EBADMSG;
 }
 
-/* As kbr_log_map(), with the aborted transactions in it. */
+/* Like kbr_log_map(), and also list the aborted transactions in the slice. */
 static int kbr_log_map_committed(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 				 size_t max, struct kbr_log_slice *slice,
 				 struct kbr_aborted_list *aborted)
@@ -473,9 +467,8 @@ ssize_t kbr_log_read(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 	kbr_log_unmap(&slice);
 	return ret;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_read);
 
-/* The first record of one batch that is late enough. 1 found, 0 not, or an error. */
+/* Find the batch's first record at or after s->timestamp. Returns 1 if found, 0 if not, or an error. */
 static int kbr_log_search_batch(struct kbr_log_time_search *s, const struct kbr_batch *batch,
 				const void *body)
 {
@@ -502,8 +495,8 @@ static int kbr_log_search_batch(struct kbr_log_time_search *s, const struct kbr_
 }
 
 /*
- * Search a piece of one segment that ends at @next. 1: decided (found, or the
- * limit reached); 0: @s->at says where to go on; or an error.
+ * Search a piece of the segment that ends at @next. Returns 1 if the record or the limit was reached, 0 to
+ * continue at @s->at, or an error.
  */
 static int kbr_log_search_segment(struct kbr_log *log, struct kbr_segment *seg, s64 next,
 				  struct kbr_log_time_search *s)
@@ -572,7 +565,7 @@ int kbr_log_search_time(struct kbr_log *log, struct kbr_log_time_search *s)
 		err = kbr_log_search_segment(log, seg, next, s);
 	else if (!err)
 		s->at = next;
-	/* retention was faster: what it removed is not searched; what compaction replaced is */
+	/* Skip a segment that retention has removed meanwhile, but search the replacement of a compacted one. */
 	if (err == -ENOENT && READ_ONCE(seg->removed)) {
 		if (!kbr_segment_is_replaced(seg))
 			s->at = next;
@@ -581,7 +574,6 @@ int kbr_log_search_time(struct kbr_log *log, struct kbr_log_time_search *s)
 	kbr_segment_put(seg);
 	return err ? min(err, 0) : 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_search_time);
 
 int kbr_log_search_max_timestamp(struct kbr_log *log, s64 *at, s64 *max)
 {
@@ -604,7 +596,6 @@ int kbr_log_search_max_timestamp(struct kbr_log *log, s64 *at, s64 *max)
 	*at = next;
 	return err ?: 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_search_max_timestamp);
 
 /* Check one piece of a segment from pos->file_pos on; file_pos is moved, to the end at damage or at @until. */
 static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos, u32 size, s64 until,
@@ -638,7 +629,7 @@ static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos,
 	pos->file_pos = pos->offset < until ? scan.pos : size;
 	if (err == -EBADMSG || err == -EIO) {
 		damage->offset = pos->offset;
-		/* the next batch vouches for itself and for where this one ends, or the next segment does */
+		/* The damage ends at the next batch if its header is plausible, and otherwise at the next segment. */
 		if (scan.pos + batch.size < size &&
 		    !kbr_segment_header(files->log, scan.pos + batch.size, size, &after) &&
 		    after.base_offset > pos->offset && after.base_offset < damage->end)
@@ -649,7 +640,7 @@ static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos,
 	return err;
 }
 
-/* A cut changes the files under a reader. It holds the lock, and changes the generation before and afterwards. */
+/* A truncation changes files under a reader. It holds the lock, and raises the generation before and after. */
 static bool kbr_log_was_cut(struct kbr_log *log, u32 generation)
 {
 	bool cut;
@@ -663,7 +654,7 @@ static bool kbr_log_was_cut(struct kbr_log *log, u32 generation)
 int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, bool active,
 		  struct kbr_log_damage *damage)
 {
-	/* first, as in kbr_log_try_map() */
+	/* Read the generation first, as in kbr_log_try_map(). */
 	u32 generation = smp_load_acquire(&log->generation);
 	struct kbr_segment *seg;
 	struct kbr_files *files;
@@ -704,7 +695,7 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, b
 		err = kbr_log_scrub_piece(files, pos, size, until, budget, damage);
 		kbr_files_put(files);
 		if (!err && pos->file_pos >= size) {
-			/* A gap before the next segment: one is missing, or was cut. */
+			/* A gap before the next segment means that a segment is missing or was truncated. */
 			if (damage->offset < 0 && pos->offset < next && next != S64_MAX && !log->may_gap)
 				damage->offset = pos->offset;
 			pos->offset = next;
@@ -719,4 +710,3 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, b
 	kbr_segment_put(seg);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_scrub);

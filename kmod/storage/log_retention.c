@@ -16,11 +16,10 @@
 #include <linux/wait_bit.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "storage/log_internal.h"
 
-/* the snapshot is last: it tells of what came before the segment */
+/* The snapshot is last, because it describes the records before the segment; see kbr_log_unlink_empty(). */
 static const char * const kbr_log_suffixes[] = {
 	KBR_SUFFIX_LOG, KBR_SUFFIX_INDEX, KBR_SUFFIX_TIME, KBR_SUFFIX_TXN, KBR_SUFFIX_SUM, KBR_SUFFIX_SNAPSHOT,
 };
@@ -77,7 +76,7 @@ int kbr_log_unlink_empty(struct kbr_log *log, s64 base)
 	return kbr_log_unlink_files(log, base, "", ARRAY_SIZE(kbr_log_suffixes) - 1);
 }
 
-/* all files of a removed segment get ".deleted" behind their names; durable on return */
+/* Durably add the suffix ".deleted" to all files of a removed segment. */
 static int kbr_log_rename_segment(struct kbr_log *log, s64 base)
 {
 	unsigned int i;
@@ -96,7 +95,7 @@ static int kbr_log_rename_segment(struct kbr_log *log, s64 base)
 	return err ?: kbr_dir_sync(log->env->dir, log->name);
 }
 
-/* the next removed segment: one to rename if there is any, else one whose time is over */
+/* Returns a removed segment that still needs renaming, or else one whose delete delay has passed. */
 static struct kbr_segment *kbr_log_next_doomed(struct kbr_log *log, s64 now_ms)
 {
 	s64 delay = READ_ONCE(log->config->file_delete_delay_ms);
@@ -120,7 +119,7 @@ static int kbr_log_reap(struct kbr_log *log, s64 now_ms)
 	struct kbr_segment *seg;
 	int err = 0;
 
-	/* only we take segments off this list, so that @seg stays */
+	/* No other thread takes segments off the doomed list, so @seg stays valid. */
 	while (!err && (seg = kbr_log_next_doomed(log, now_ms))) {
 		if (!seg->renamed) {
 			err = kbr_log_rename_segment(log, seg->base);
@@ -146,7 +145,7 @@ int kbr_log_unlink_doomed(struct kbr_log *log)
 {
 	if (list_empty(&log->doomed))
 		return 0;
-	/* later than any deletion could be due */
+	/* S64_MAX makes every delete delay count as passed. */
 	return kbr_log_reap(log, S64_MAX);
 }
 
@@ -171,7 +170,7 @@ s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg)
 {
 	if (!kbr_segment_load_times(log, seg) && seg->max_timestamp >= 0)
 		return seg->max_timestamp;
-	/* no record has one: the file's own time, as Kafka does */
+	/* If no record has a timestamp, use the file's mtime, as Kafka does. */
 	return kbr_log_written_ms(log, seg);
 }
 
@@ -190,25 +189,34 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 		if (kbr_log_is_older(kbr_clock_jumps_correct(&log->env->jumps, ms), now_ms, retention_ms))
 			return true;
 		/*
-		 * A machine that always boots in 1970 shows the same times again and again, and each of
-		 * them may be from its last boot. But no segment was written after a later one.
+		 * A machine that always boots in 1970 repeats the same times, so any timestamp may be from the
+		 * last boot. But a segment is at least as old as its successors, so check their mtimes.
 		 */
 		if (++i == list->count)
 			break;
 		ms = (s64)list->seg[i]->written_s * MSEC_PER_SEC ?: kbr_log_written_ms(log, list->seg[i]);
-		/* So that not every check opens all these files, while appends wait */
+		/* Cache the mtime, so that later checks do not open all these files while appends wait. */
 		if (i + 1 < list->count && ms > 0 && ms < (s64)U32_MAX * MSEC_PER_SEC)
 			list->seg[i]->written_s = DIV_ROUND_UP_ULL(ms, MSEC_PER_SEC);
 	}
 	return false;
 }
 
-/* how many segments from the front are due */
-static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 now_ms)
+/* Returns the age at which a segment expires, or -1 for never. @finished: no group needs its records any more. */
+static s64 kbr_log_retention_ms(const struct kbr_log_config *config, bool finished)
+{
+	s64 retention_ms = READ_ONCE(config->retention_ms), hold_ms = READ_ONCE(config->hold_ms);
+
+	if (finished || !READ_ONCE(config->hold))
+		return retention_ms;
+	return retention_ms < 0 || hold_ms < 0 ? -1 : max(retention_ms, hold_ms);
+}
+
+/* Returns the number of segments at the log's start that are due for deletion. */
+static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(log);
 	s64 retention_bytes = READ_ONCE(log->config->retention_bytes);
-	s64 retention_ms = READ_ONCE(log->config->retention_ms);
 	u64 total = log->size;
 	unsigned int i;
 
@@ -216,6 +224,7 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 no
 		struct kbr_segment *seg = list->seg[i];
 		bool active = i == list->count - 1, due;
 		s64 next = active ? log->end : list->seg[i + 1]->base;
+		s64 retention_ms = kbr_log_retention_ms(log->config, next <= finished);
 
 		if (next > hw || (active && !seg->size))
 			break;
@@ -233,8 +242,8 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 no
 	return i;
 }
 
-/* How many segments are due; a new one is begun if all are, or if the active one is old. */
-static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 now_ms, s64 *first)
+/* Count the segments to delete. Rolls the log if all are due, or if the active segment is too old. */
+static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms, s64 *first)
 {
 	s64 segment_ms = kbr_log_segment_ms(log->config);
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -249,13 +258,12 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 now_ms, s64 *fir
 		}
 	}
 	/*
-	 * Close a segment that nothing has closed for so long, so that it is checked and cleaned
-	 * like others. Its records may be of any time: appends compare only them with each other.
-	 * A failure is tried again next time.
+	 * Roll an old segment that no append has rolled, so that it is scrubbed and compacted like the others.
+	 * Its creation time decides, because record timestamps are arbitrary. The next call retries a failure.
 	 */
 	if (now_ms - seg->created_ms > segment_ms - min_t(s64, seg->jitter_ms, segment_ms))
 		kbr_log_roll_locked(log);
-	due = kbr_log_count_due_locked(log, min(hw, log->end), now_ms);
+	due = kbr_log_count_due_locked(log, min(hw, log->end), finished, now_ms);
 	if (due == kbr_log_list_locked(log)->count) {
 		err = kbr_log_roll_locked(log);
 		if (err)
@@ -272,7 +280,7 @@ static void kbr_log_raise_start_locked(struct kbr_log *log, s64 start)
 
 	kbr_log_publish_start(log, start);
 	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
-	/* without memory the history is longer than it need be */
+	/* If this fails, the epoch history is merely longer than necessary. */
 	kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, start));
 }
 
@@ -283,7 +291,7 @@ static int kbr_log_drop_below_locked(struct kbr_log *log, s64 first, s64 now_ms)
 	unsigned int due = 0;
 	int err;
 
-	/* a truncation may have been faster */
+	/* A truncation may have removed segments meanwhile. */
 	while (due + 1 < list->count && list->seg[due + 1]->base <= first)
 		due++;
 	if (!due || kbr_log_has_entries_below(log, first))
@@ -297,13 +305,13 @@ static int kbr_log_drop_below_locked(struct kbr_log *log, s64 first, s64 now_ms)
 	return due;
 }
 
-static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 now_ms)
+static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
 {
 	s64 first;
 	int ret;
 
 	mutex_lock(&log->lock);
-	ret = READ_ONCE(log->stopped) ? 0 : kbr_log_plan_locked(log, hw, now_ms, &first);
+	ret = READ_ONCE(log->stopped) ? 0 : kbr_log_plan_locked(log, hw, finished, now_ms, &first);
 	mutex_unlock(&log->lock);
 	if (ret <= 0)
 		return ret;
@@ -329,13 +337,13 @@ static bool kbr_log_begin_retaining(struct kbr_log *log)
 	return begun;
 }
 
-/* @reap_ms: removed segments whose time is over then are unlinked */
-static int kbr_log_retain_begun(struct kbr_log *log, s64 hw, s64 now_ms, s64 reap_ms)
+/* @reap_ms: Removed segments whose delete delay has passed at @reap_ms are unlinked. */
+static int kbr_log_retain_begun(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms, s64 reap_ms)
 {
 	struct kbr_cleaner *cleaner = kbr_clean_lock(log);
 	int removed, err;
 
-	removed = kbr_clean_settle(log) ?: kbr_log_remove_due(log, hw, now_ms);
+	removed = kbr_clean_settle(log) ?: kbr_log_remove_due(log, hw, finished, now_ms);
 	err = kbr_log_reap(log, reap_ms);
 	kbr_clean_unlock(cleaner);
 
@@ -347,28 +355,31 @@ static int kbr_log_retain_begun(struct kbr_log *log, s64 hw, s64 now_ms, s64 rea
 	return removed < 0 ? removed : err ?: removed;
 }
 
-int kbr_log_retain(struct kbr_log *log, s64 hw, s64 now_ms)
+int kbr_log_release(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
 {
 	if (!kbr_log_begin_retaining(log))
 		return 0;
-	return kbr_log_retain_begun(log, hw, now_ms, now_ms);
+	return kbr_log_retain_begun(log, hw, finished, now_ms, now_ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_retain);
+
+int kbr_log_retain(struct kbr_log *log, s64 hw, s64 now_ms)
+{
+	return kbr_log_release(log, hw, 0, now_ms);
+}
 
 int kbr_log_purge(struct kbr_log *log, s64 hw, s64 now_ms)
 {
 	while (!kbr_log_begin_retaining(log))
 		wait_var_event(&log->retaining, !READ_ONCE(log->retaining));
-	return kbr_log_retain_begun(log, hw, now_ms, S64_MAX);
+	return kbr_log_retain_begun(log, hw, 0, now_ms, S64_MAX);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_purge);
 
 int kbr_log_set_start(struct kbr_log *log, s64 offset)
 {
 	int err = 0;
 
 	mutex_lock(&log->lock);
-	/* the synced end stays: what lies below the start is still part of a file */
+	/* The synced end does not change, because records below the start are still in their file. */
 	if (offset > log->end)
 		err = -ERANGE;
 	else if (offset > log->start)
@@ -376,4 +387,3 @@ int kbr_log_set_start(struct kbr_log *log, s64 offset)
 	mutex_unlock(&log->lock);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_set_start);

@@ -17,7 +17,6 @@
 #include <linux/slab.h>
 #include <linux/wait_bit.h>
 
-#include "base/kunit.h"
 #include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
 #include "storage/log_internal.h"
@@ -26,7 +25,7 @@
 #define KBR_LOG_SYNC_FILES	16
 
 /**
- * enum kbr_flushing - who syncs a log's segments
+ * enum kbr_flushing - the thread that syncs a log's segments
  * @KBR_FLUSHING_SYNCER: kbr_log_env.syncer
  * @KBR_FLUSHING_FLUSHER: kbr_log_env.flusher
  * @KBR_FLUSHING_CALLER: a caller of kbr_log_sync_now() or kbr_log_flush_now()
@@ -51,7 +50,6 @@ void kbr_log_request_sync(struct kbr_log *log, unsigned int waiters)
 	else
 		kbr_syncer_request(env->syncer, &log->sync, waiters);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_request_sync);
 
 void kbr_log_request_flush(struct kbr_log *log)
 {
@@ -59,7 +57,7 @@ void kbr_log_request_flush(struct kbr_log *log)
 		kbr_syncer_request(log->env->flusher, &log->flush, 0);
 }
 
-/* Apply @fn to the log's place at each syncer. The one of segments comes twice, since the others hand over to it. */
+/* Apply @fn to the log's target at each syncer. env->syncer comes twice, since the others hand logs over to it. */
 static void kbr_log_each_syncer(struct kbr_log *log, void (*fn)(struct kbr_syncer *, struct kbr_sync_target *))
 {
 	struct kbr_log_env *env = log->env;
@@ -77,14 +75,13 @@ void kbr_log_wait_syncs(struct kbr_log *log)
 {
 	kbr_log_each_syncer(log, kbr_syncer_flush);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_wait_syncs);
 
 void kbr_log_close_syncs(struct kbr_log *log)
 {
 	kbr_log_each_syncer(log, kbr_syncer_close);
 }
 
-/* Begin a round for @who. False: another one is under way, whose end calls @who. */
+/* Begin a round for @who. Returns false if another round is running; its end then triggers @who again. */
 static bool kbr_log_begin_round(struct kbr_log *log, enum kbr_flushing who)
 {
 	struct kbr_segment *seg;
@@ -139,7 +136,7 @@ static int kbr_log_collect(struct kbr_log *log, enum kbr_flushing who, struct kb
 
 	if (first && !READ_ONCE(log->stopped) && !kbr_log_begin_round(log, who))
 		return 0;
-	/* Again: the round before may have failed just now, and a second sync would succeed. */
+	/* Check again: the previous round may have just failed, and a second sync would wrongly succeed. */
 	err = READ_ONCE(log->stopped);
 	if (err || READ_ONCE(log->flushing) != who)
 		return err;
@@ -150,7 +147,7 @@ static int kbr_log_collect(struct kbr_log *log, enum kbr_flushing who, struct kb
 	return !!marker + kbr_log_collect_files(log, files, max - !!marker);
 }
 
-/* one segment whose bytes are all durable now, or that has left the log; NULL when there is none */
+/* Take a segment that is fully flushed or was removed off the dirty list. Returns NULL if there is none. */
 static struct kbr_segment *kbr_log_take_clean(struct kbr_log *log, struct kbr_files **pin)
 {
 	struct kbr_segment *seg;
@@ -317,13 +314,12 @@ int kbr_log_sync_now(struct kbr_log *log)
 {
 	return kbr_log_run_round(log, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_sync_now);
 
 int kbr_log_flush_now(struct kbr_log *log)
 {
 	int err = kbr_log_run_round(log, false);
 
-	/* The flusher's round tells the broker of the new end, or of the error. */
+	/* The flusher's round reports the new end, or the error, to the broker. */
 	kbr_log_request_flush(log);
 	return err;
 }
@@ -360,7 +356,7 @@ void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg
 	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
 	write_sequnlock(&log->tail);
 	kbr_log_env_add_unsynced(log->env, -(s64)bytes);
-	/* a running round lets go of it when it ends */
+	/* If a running round uses the segment, that round releases it when it ends. */
 	kbr_log_release_clean(log);
 }
 
@@ -375,7 +371,7 @@ void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s
 	seg->synced = min(seg->synced, pos);
 	seg->flushed = min(seg->flushed, pos);
 	bytes -= (s64)seg->size - seg->synced;
-	/* what a running round covers behind the cut may be other bytes by its end */
+	/* A running round must not cover bytes after the cut, which new appends may replace. */
 	if (seg->collecting)
 		seg->collected = min(seg->collected, pos);
 	if (log->noted > offset) {
@@ -389,7 +385,7 @@ void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s
 		smp_store_release(&log->synced, offset);	/* (C) */
 	}
 	WRITE_ONCE(log->flushed, min(log->flushed, offset));
-	/* At once, or a round that begins now would vouch for the old end. */
+	/* Lower the end in the same critical section, or a new round would report the old end as synced. */
 	if (log->end > offset)
 		kbr_log_reset_tail(log, seg, offset);
 	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
@@ -438,7 +434,7 @@ int kbr_log_write_snapshot_locked(struct kbr_log *log)
 	int err;
 
 	lockdep_assert_held(&log->lock);
-	/* written again it could be torn, and removed segments may rest on it */
+	/* Do not rewrite a snapshot: a crash could tear it, and removed segments may depend on it. */
 	if (log->snapshot == log->end)
 		return 0;
 	err = kbr_producer_encode(log->producers, &buf, &len);
@@ -491,11 +487,11 @@ int kbr_log_sync_snapshot(struct kbr_log *log, s64 offset)
 	err = kbr_log_sync_snapshot_file(log, offset);
 	mutex_lock(&log->lock);
 	if (cuts != log->cuts) {
-		/* the log was cut: another one may have that name by now */
+		/* The log was truncated, so another snapshot may have that name by now. */
 	} else if (!err) {
 		log->snapshot_durable = max(log->snapshot_durable, offset);
 	} else {
-		/* What it failed to write no later sync writes: another one must be taken. */
+		/* No later sync writes the pages that failed, so a new snapshot is needed. */
 		if (log->snapshot == offset) {
 			log->snapshot = -1;
 			WRITE_ONCE(log->snapshots_stale, true);
@@ -514,7 +510,7 @@ int kbr_log_secure_producers(struct kbr_log *log, s64 first)
 
 	mutex_lock(&log->lock);
 	if (kbr_producer_table_count(log->producers)) {
-		/* one that this run has written or read: others may be torn */
+		/* Use a snapshot that was written or read since the log was opened; others may be torn. */
 		if (log->snapshot < first)
 			err = READ_ONCE(log->stopped) ?: kbr_log_write_snapshot_locked(log);
 		if (!err && log->snapshot_wanted < first)
@@ -524,7 +520,7 @@ int kbr_log_secure_producers(struct kbr_log *log, s64 first)
 	mutex_unlock(&log->lock);
 	if (err || wanted < 0)
 		return err;
-	/* a crash makes one useless that is ahead of the log's end then */
+	/* A crash makes a snapshot useless if it lies above the synced end. */
 	if (wanted > kbr_log_synced(log)) {
 		kbr_log_request_sync(log, 0);
 		return -EAGAIN;
@@ -558,7 +554,7 @@ void kbr_log_epochs_failed(struct kbr_log *log)
 	mutex_unlock(&log->lock);
 }
 
-/* A cut that failed left files or bytes behind the log's end: the next open would take them for a part of it. */
+/* Remove the files and bytes that a failed truncation left after the log end; recovery would adopt them. */
 static int kbr_log_finish_cut_locked(struct kbr_log *log)
 {
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -566,7 +562,7 @@ static int kbr_log_finish_cut_locked(struct kbr_log *log)
 	int err;
 	size_t i;
 
-	/* its indexes, too, may have been left behind */
+	/* The truncation may also have left index entries behind. */
 	err = kbr_segment_cut(log, seg, log->end, seg->size);
 	if (!err)
 		err = kbr_found_list(log, &all);
@@ -579,8 +575,8 @@ static int kbr_log_finish_cut_locked(struct kbr_log *log)
 }
 
 /*
- * Neither the page cache nor a later sync shows what the disk has of the unsynced bytes, so all of them
- * go. Reading them from the disk would mean dropping a page that has synced records, too.
+ * Neither the page cache nor a later sync shows which unsynced bytes reached the disk, so all of them are
+ * removed. Rereading them from the disk would mean dropping a page that also has synced records.
  */
 static int kbr_log_repair_locked(struct kbr_log *log, s64 *lost)
 {
@@ -604,7 +600,7 @@ static int kbr_log_repair_locked(struct kbr_log *log, s64 *lost)
 			return err;
 	}
 	err = kbr_log_finish_cut_locked(log);
-	/* the cut that failed did not come to what it knew of producers */
+	/* A failed truncation did not get as far as reloading the producer state. */
 	if (!err && offset >= end)
 		err = kbr_log_load_producers_locked(log, false) ?:
 		      kbr_aborts_cut_locked(log, log->end);
@@ -625,7 +621,7 @@ int kbr_log_repair(struct kbr_log *log, s64 *lost)
 	*lost = -1;
 	kbr_log_each_syncer(log, kbr_syncer_remove);
 	err = kbr_clean_begin_cut(log);
-	/* damage that recovery found is not repaired by reading it again */
+	/* A repair cannot fix damage that recovery has found. */
 	if (READ_ONCE(log->stopped) && READ_ONCE(log->stopped) != -EIO)
 		err = READ_ONCE(log->stopped);
 	else if (!err)
@@ -633,4 +629,3 @@ int kbr_log_repair(struct kbr_log *log, s64 *lost)
 	kbr_clean_end_cut(log);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_repair);

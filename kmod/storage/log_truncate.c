@@ -11,19 +11,18 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "kbr_hex.h"
 #include "storage/log_internal.h"
 
-/* what a directory of a deleted log is called: "<log>.<32 hex digits>-delete" */
+/* The directory of a deleted log is renamed to "<log>.<32 hex digits>-delete". */
 #define KBR_LOG_DELETE_SUFFIX	"-delete"
 #define KBR_LOG_DELETE_EXTRA	(1 + 32 + sizeof(KBR_LOG_DELETE_SUFFIX) - 1)
 #define KBR_LOG_DIR_NAME_MAX	255
 
 /*
- * Take all segments from number @from on out of the log, files too, newest
- * first. @list: where the others go; NULL: there are none, or it stays.
+ * Remove the segments from index @from on, and their files, newest first. @list receives the remaining
+ * segments; if it is NULL, the caller updates the segment list.
  */
 static int kbr_log_remove_tail_locked(struct kbr_log *log, unsigned int from,
 				      struct kbr_segment_list *list)
@@ -43,7 +42,7 @@ static int kbr_log_remove_tail_locked(struct kbr_log *log, unsigned int from,
 		if (!err)
 			err = kbr_log_unlink_segment(log, seg->base, "");
 	}
-	/* a file that would not go is removed by the repair that follows */
+	/* If a file could not be unlinked, the repair that follows removes it. */
 	if (list) {
 		for (i = from; i < old->count; i++)
 			kbr_segment_put(old->seg[i]);
@@ -72,7 +71,7 @@ int kbr_log_restart_locked(struct kbr_log *log, s64 offset)
 		log->index_tail->times = 0;
 	}
 	kbr_prealloc_forget(log);
-	/* its files are made below, since an old segment may have had the same name */
+	/* Remove the old files first, because an old segment may have the new segment's name. */
 	err = kbr_log_remove_tail_locked(log, 0, NULL);
 	if (!err)
 		err = kbr_files_create(log, seg);
@@ -94,7 +93,7 @@ free:
 	return err;
 }
 
-/* Lower @offset, which all batches before @pos are below, to where the last one of them ends. */
+/* Lower *@offset to the end of the last batch before @pos. All those batches are below *@offset. */
 static int kbr_log_end_before(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
 			      u32 pos, s64 *offset)
 {
@@ -106,7 +105,7 @@ static int kbr_log_end_before(struct kbr_log *log, struct kbr_segment *seg, stru
 		*offset = seg->base;
 		return 0;
 	}
-	/* the last one is read last */
+	/* The search finds no match, and leaves the last header before @pos in @batch. */
 	err = kbr_segment_locate(log, seg, files, *offset, pos, &at, &batch);
 	if (err)
 		return err < 0 ? err : -EBADMSG;
@@ -115,9 +114,9 @@ static int kbr_log_end_before(struct kbr_log *log, struct kbr_segment *seg, stru
 }
 
 /*
- * Where to cut for @offset: segment @keep - 1 at @pos. @offset falls to the end of the batch before
- * its own, also if compaction has left a gap there. Otherwise a start would miss the records between
- * that batch and the end of the log.
+ * Find the truncation point for @offset: position @pos in segment @keep - 1. @offset is lowered to the end of
+ * the preceding batch, even across a gap from compaction. Otherwise recovery would find records missing between
+ * that batch and the log end.
  */
 static int kbr_log_find_cut_locked(struct kbr_log *log, unsigned int *keep, s64 *offset, u32 *pos)
 {
@@ -141,8 +140,8 @@ static int kbr_log_find_cut_locked(struct kbr_log *log, unsigned int *keep, s64 
 		err = kbr_log_end_before(log, seg, files, *pos, offset);
 	kbr_files_put(files);
 	/*
-	 * A segment that begins there is only emptied. It keeps its snapshot: an older one and a
-	 * compacted segment do not tell which transactions have ended.
+	 * A segment that begins at the cut is emptied, not removed, so that it keeps its snapshot. An older
+	 * snapshot and a compacted segment do not show which transactions have ended.
 	 */
 	if (!err && *keep < list->count && list->seg[*keep]->base == *offset && *pos == seg->size) {
 		++*keep;
@@ -166,7 +165,6 @@ int kbr_log_find_cut(struct kbr_log *log, s64 *offset)
 		*offset = at;
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_find_cut);
 
 int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 pos)
 {
@@ -181,7 +179,7 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 	if (err)
 		return err;
 	if (keep && keep < kbr_log_list_locked(log)->count) {
-		/* before anything is changed */
+		/* Allocate before anything is changed. */
 		list = kbr_log_list_alloc(keep);
 		if (!list)
 			return -ENOMEM;
@@ -193,7 +191,7 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 		err = kbr_log_restart_locked(log, offset);
 	} else {
 		seg = kbr_log_list_locked(log)->seg[keep - 1];
-		/* readers first: nobody may look behind the cut from here on */
+		/* Hide the removed records from readers before touching the files. */
 		WRITE_ONCE(log->size, log->size - (seg->size - pos));
 		kbr_log_clamp_synced_locked(log, seg, offset, pos);
 		err = kbr_log_remove_tail_locked(log, keep, list);
@@ -202,7 +200,7 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 		kbr_log_set_end_locked(log, offset);
 		if (offset < log->start)
 			kbr_log_publish_start(log, offset);
-		/* half cut: what is left on disk does not belong to the log */
+		/* After a partial truncation, the disk holds data that is not part of the log. */
 		if (err)
 			WRITE_ONCE(log->stopped, -EIO);
 	}
@@ -211,13 +209,13 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 	if (err)
 		return err;
 	/*
-	 * Transactions that are open again hold up readers before they are no longer listed as
-	 * aborted. Who has mapped records since the cut looks again.
+	 * Reopened transactions must hold up readers before they are dropped from the aborted lists. The new
+	 * generation makes readers that mapped records since the cut repeat their lookup.
 	 */
 	err = kbr_log_load_producers_locked(log, false);
 	WRITE_ONCE(log->generation, log->generation + 1);
 	err = err ?: kbr_aborts_cut_locked(log, offset);
-	/* The repair reads them again. */
+	/* The repair reloads the producers and the aborted transactions. */
 	if (err)
 		WRITE_ONCE(log->stopped, -EIO);
 	return err;
@@ -239,7 +237,6 @@ int kbr_log_truncate(struct kbr_log *log, s64 offset)
 	kbr_clean_end_cut(log);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_truncate);
 
 int kbr_log_restart(struct kbr_log *log, s64 offset)
 {
@@ -247,23 +244,22 @@ int kbr_log_restart(struct kbr_log *log, s64 offset)
 
 	err = kbr_clean_begin_cut(log);
 	err = READ_ONCE(log->stopped) ?: err;
-	/* First: after a crash in between they would be taken for what the new log is told of. */
+	/* Remove the snapshots first; after a crash they would otherwise be applied to the new log. */
 	if (!err)
 		err = kbr_log_drop_snapshots_locked(log);
 	if (!err)
 		err = kbr_log_cut_locked(log, 0, offset, 0);
-	/* The disk still has the old log's epochs: no recovery point may vouch for them. */
+	/* The disk still has the old log's epochs, so no recovery point may cover them. */
 	if (!err)
 		WRITE_ONCE(log->checkpoint, 0);
-	/* What comes may have older epochs than what was there; a cut that failed may have kept that. */
+	/* New records may have older epochs than the removed ones. A failed cut may have kept the old records. */
 	if (log->start == log->end)
 		kbr_log_set_epochs_locked(log, NULL);
 	kbr_clean_end_cut(log);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_restart);
 
-/* names in a directory that match, gathered before anything is removed */
+/* The matching names of a directory, collected before any entry is removed */
 struct kbr_log_names {
 	struct list_head names;
 	const char *suffix;
@@ -301,7 +297,7 @@ static void kbr_log_names_free(struct kbr_log_names *all)
 		kfree(one);
 }
 
-/* a directory with all files in it */
+/* Remove a directory and all files in it. */
 static int kbr_log_remove_dir(struct kbr_dir *dir, const char *name)
 {
 	struct kbr_log_names all = { .names = LIST_HEAD_INIT(all.names), .suffix = "" };
@@ -320,7 +316,7 @@ static int kbr_log_remove_dir(struct kbr_dir *dir, const char *name)
 	return err ?: kbr_dir_rmdir(dir, name);
 }
 
-/* Rename directory @name to one that a start removes, if this does not come to it. */
+/* Rename directory @name to "*-delete", so that the next start removes it if the caller cannot. */
 static int kbr_log_doom(struct kbr_dir *dir, const char *name, char **doomed)
 {
 	char hex[33];
@@ -329,7 +325,7 @@ static int kbr_log_doom(struct kbr_dir *dir, const char *name, char **doomed)
 	get_random_bytes(id, sizeof(id));
 	bin2hex(hex, id, sizeof(id));
 	hex[32] = '\0';
-	/* long names are cut: only the end of it matters */
+	/* A long name is truncated, since only the suffix matters. */
 	*doomed = kasprintf(GFP_KERNEL, "%.*s.%s" KBR_LOG_DELETE_SUFFIX,
 			    (int)(KBR_LOG_DIR_NAME_MAX - KBR_LOG_DELETE_EXTRA), name, hex);
 	return *doomed ? kbr_dir_rename(dir, name, *doomed) : -ENOMEM;
@@ -372,7 +368,6 @@ int kbr_log_delete(struct kbr_log *log)
 {
 	return kbr_log_remove(log, true);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_delete);
 
 int kbr_log_discard(struct kbr_log *log)
 {
@@ -384,7 +379,7 @@ int kbr_log_set_aside(struct kbr_log *log, const char *to)
 	int err;
 
 	mutex_lock(&log->lock);
-	/* without success the next start does it */
+	/* If this fails, the next start removes the zeros. */
 	kbr_prealloc_trim(log);
 	mutex_unlock(&log->lock);
 	kbr_log_close_syncs(log);
@@ -439,4 +434,3 @@ int kbr_log_delete_leftovers(struct kbr_dir *dir)
 	kbr_log_names_free(&all);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_delete_leftovers);

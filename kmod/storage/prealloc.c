@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Zeros behind the logs with many small appends; see prealloc.h. */
-#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/limits.h"
@@ -18,7 +17,7 @@ void kbr_prealloc_forget(struct kbr_log *log)
 	WRITE_ONCE(log->prealloc_end, 0);
 }
 
-/* How many zeros to write from @from on; 0 none */
+/* Returns the number of zeros to write at @from, which may be 0. */
 static u32 kbr_prealloc_size(struct kbr_log *log, u32 from)
 {
 	u32 max = min_t(u32, READ_ONCE(log->config->segment_bytes), KBR_SEGMENT_BYTES_MAX);
@@ -31,7 +30,7 @@ static u32 kbr_prealloc_size(struct kbr_log *log, u32 from)
 	return all > div_u64(avail, KBR_PREALLOC_SHARE) ? 0 : size;
 }
 
-/* Nothing can be preallocated now: try again when as many appends have shown that the log is busy. */
+/* Preallocation is not possible now. Retry once enough appends have shown again that the log is busy. */
 static void kbr_prealloc_unwant(struct kbr_log *log)
 {
 	log->prealloc.appends = 0;
@@ -45,7 +44,7 @@ void kbr_prealloc_extend(struct kbr_log *log, struct kbr_file *file, u32 from)
 	int err = 0;
 
 	lockdep_assert_held(&log->lock);
-	/* the appends have used up what was there */
+	/* The appends have used up the previous zeros. */
 	kbr_prealloc_forget(log);
 	size = kbr_prealloc_size(log, from);
 	zeros = size ? kvzalloc(KBR_PREALLOC_CHUNK, GFP_KERNEL | __GFP_NOWARN) : NULL;
@@ -58,7 +57,7 @@ void kbr_prealloc_extend(struct kbr_log *log, struct kbr_file *file, u32 from)
 		err = kbr_file_write(file, zeros, part, from + done);
 	}
 	kvfree(zeros);
-	/* The next segment's appends are not synced before this one is flushed, with the cut. */
+	/* This segment is flushed, with this truncation, before the next segment's appends count as synced. */
 	if (err && !kbr_file_truncate(file, from)) {
 		kbr_prealloc_unwant(log);
 		return;

@@ -9,12 +9,10 @@
 #include <linux/list.h>
 #include <linux/log2.h>
 #include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/random.h>
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/crc32c.h"
 #include "codec/txn_marker.h"
@@ -69,14 +67,14 @@ struct kbr_producer_batch {
  * @idle: in the table's list, latest append last
  * @id: producer id
  * @txn: its open transaction, or NULL
- * @changed: kbr_txn_open.changes when something of it was last appended that voids guards
+ * @changed: kbr_txn_open.changes at the producer's last append that invalidates guards
  * @noted: kbr_txn_open.changes before the last of its batches and markers
- * @timestamp: of what was last appended, -1 not known
- * @heard_ms: when that was appended or loaded here (monotonic): clients choose their timestamps
+ * @timestamp: timestamp of the producer's last batch, -1 unknown
+ * @heard_ms: monotonic time of the last append or load; @timestamp cannot serve, since clients choose it
  * @epoch: its epoch
  * @checked_epoch: epoch after the batches checked in this append
- * @opening: append that has memory for a transaction of it
- * @ending: append in which a marker ends the one that is open
+ * @opening: number of the append that has reserved memory for a transaction of this producer
+ * @ending: number of the append in which a marker ends the open transaction
  * @coordinator_epoch: of the last transaction marker, -1 none
  * @checked: append in which @checked_epoch and @checked_sequence were noted
  * @checked_sequence: last sequence after those batches
@@ -106,15 +104,15 @@ struct kbr_producer {
 };
 
 /**
- * struct kbr_producer_table - all of one log
+ * struct kbr_producer_table - the producers of one log
  * @count: producers
  * @bits: log2 of the buckets
  * @append: number of the append being checked
- * @opening: transactions that it may open
- * @skipped: producers that it has moved to the end of @idle, because they cannot be forgotten
+ * @opening: transactions that this append may open
+ * @skipped: producers that this append has moved to the end of @idle, because they cannot be evicted
  * @retired: its producers no longer count among those of all logs
  * @buffer_cache: entries of @spare
- * @spare: memory for them
+ * @spare: preallocated transaction ranges
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
  * @bucket: hash table
@@ -140,7 +138,6 @@ struct kbr_producer_table {
 /* Producers of all logs of all brokers */
 static atomic_long_t kbr_producers;
 unsigned long kbr_producers_all_max;
-KBR_EXPORT_IF_KUNIT(kbr_producers_all_max);
 
 static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *table, s64 id)
 {
@@ -154,7 +151,7 @@ static unsigned long kbr_producers_limit(void)
 	return kbr_producers_all_max ?: totalram_pages() / KBR_PRODUCERS_RAM_PART * per_page;
 }
 
-/* Has @table all that it may have, with @spare more? While memory is short, only small ones grow. */
+/* Is @table full, allowing for @spare additional producers? While memory is short, only small tables grow. */
 static bool kbr_producer_is_full(const struct kbr_producer_table *table, unsigned int spare)
 {
 	if (table->count < KBR_PRODUCERS_FEW + spare)
@@ -184,9 +181,9 @@ struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open)
 	INIT_LIST_HEAD(&table->idle);
 	INIT_LIST_HEAD(&table->spare);
 	table->open = open;
-	/* No producer was checked for it: followers and recovery check none. */
+	/* New producers have checked == 0, which must not match: followers and recovery run no checks. */
 	table->append = 1;
-	/* The table that it replaces may have had the marker that a waiting batch must not follow. */
+	/* Invalidate old guards: the replaced table may have had a marker that a waiting batch must not follow. */
 	table->forgot = open->changes;
 	table->factor = get_random_u64() | 1;
 	table->bits = KBR_PRODUCER_BITS_MIN;
@@ -197,7 +194,6 @@ struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open)
 	}
 	return table;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_table_create);
 
 void kbr_producer_table_move(struct kbr_producer_table *table, struct kbr_txn_open *open)
 {
@@ -211,7 +207,6 @@ void kbr_producer_table_retire(struct kbr_producer_table *table)
 	table->retired = true;
 	atomic_long_sub(table->count, &kbr_producers);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_table_retire);
 
 static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_producer *prod)
 {
@@ -223,7 +218,7 @@ static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_pro
 	kfree(prod);
 }
 
-/* Its marker may have come while a batch waited for the coordinator: that one has to ask again. */
+/* Eviction invalidates guards, since the producer's marker may have arrived while a batch was being verified. */
 static void kbr_producer_evict(struct kbr_producer_table *table, struct kbr_producer *prod)
 {
 	table->forgot = max(table->forgot, prod->noted + 1);
@@ -245,13 +240,11 @@ void kbr_producer_table_destroy(struct kbr_producer_table *table)
 	kvfree(table->bucket);
 	kfree(table);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_table_destroy);
 
 unsigned int kbr_producer_table_count(const struct kbr_producer_table *table)
 {
 	return table ? READ_ONCE(table->count) : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_table_count);
 
 static struct kbr_producer *kbr_producer_find(const struct kbr_producer_table *table, s64 id)
 {
@@ -282,8 +275,8 @@ static void kbr_producer_grow(struct kbr_producer_table *table)
 }
 
 /*
- * Make room for one more. A producer stays if this append has checked it, or if it has an open
- * transaction. Where many such follow each other, there are more producers for a while.
+ * Evict a producer if the table is full. A producer stays if this append has checked it, or if it has an open
+ * transaction. If the scan finds only such producers, the table exceeds its limit for a while.
  */
 static bool kbr_producer_make_room(struct kbr_producer_table *table)
 {
@@ -334,14 +327,13 @@ void kbr_producer_begin(struct kbr_producer_table *table)
 	table->opening = 0;
 	table->skipped = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_begin);
 
 static s32 kbr_producer_last_sequence(const struct kbr_batch *batch)
 {
 	return ((u32)batch->base_sequence + (u32)batch->last_offset_delta) & S32_MAX;
 }
 
-/* what follows @sequence, which wraps to 0 */
+/* Sequences wrap from S32_MAX to 0. */
 static s32 kbr_producer_next_sequence(s32 sequence)
 {
 	return ((u32)sequence + 1) & S32_MAX;
@@ -352,10 +344,10 @@ static bool kbr_producer_repeats(const struct kbr_producer *prod, const struct k
 {
 	unsigned int i;
 
-	/* What the broker itself appends has no sequence, and is never repeated. */
+	/* The broker's own batches have no sequence, and are never retried. */
 	if (prod->epoch != batch->producer_epoch || batch->base_sequence < 0)
 		return false;
-	/* What its producer wrote before, or somebody else in its name, is not in this transaction. */
+	/* Without an open transaction, a matching batch belongs to an earlier transaction and is no duplicate. */
 	if (batch->attributes & KBR_BATCH_TRANSACTIONAL && !prod->txn)
 		return false;
 	for (i = 0; i < prod->count; i++) {
@@ -412,13 +404,12 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 	prod->checked = table->append;
 	prod->checked_epoch = batch->producer_epoch;
 	prod->checked_sequence = kbr_producer_last_sequence(batch);
-	/* what this append uses is not what makes room for it */
+	/* Mark the producer as recently used, so that this append does not evict it. */
 	list_move_tail(&prod->idle, &table->idle);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_check);
 
-/* The append may open one more transaction: have memory for it. */
+/* Reserve memory for a transaction that the append may open. */
 static int kbr_producer_reserve(struct kbr_producer_table *table, struct kbr_producer *prod)
 {
 	struct kbr_txn_range *range;
@@ -452,7 +443,6 @@ int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_ba
 	}
 	return prod->txn ? -EOWNERDEAD : kbr_producer_reserve(table, prod);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_check_txn);
 
 int kbr_producer_check_first(const struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
@@ -477,7 +467,6 @@ int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr
 	list_move_tail(&prod->idle, &table->idle);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_check_marker);
 
 int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
@@ -487,7 +476,7 @@ int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch
 	if (!prod)
 		return -ENOMEM;
 	if (batch->attributes & KBR_BATCH_CONTROL) {
-		/* What follows it begins another one. */
+		/* A batch after this marker opens a new transaction. */
 		prod->ending = table->append;
 		prod->opening = 0;
 	} else if (!prod->txn || prod->ending == table->append) {
@@ -497,7 +486,6 @@ int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch
 	list_move_tail(&prod->idle, &table->idle);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_expect);
 
 void kbr_producer_abort(struct kbr_producer_table *table)
 {
@@ -509,10 +497,9 @@ void kbr_producer_abort(struct kbr_producer_table *table)
 		if (!prod->known)
 			kbr_producer_forget(table, prod);
 	}
-	/* whatever stays was checked for an append that is over */
+	/* Start a new append number, so that the remaining producers no longer count as checked. */
 	kbr_producer_begin(table);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_abort);
 
 static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_batch *batch)
 {
@@ -530,7 +517,7 @@ static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_ba
 	b->delta = batch->last_offset_delta;
 }
 
-/* Something of the producer of @batch was appended; NULL on -ENOMEM */
+/* Update the producer of the appended @batch. Returns NULL if out of memory. */
 static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 					      const struct kbr_batch *batch)
 {
@@ -586,7 +573,6 @@ int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch
 		return 0;
 	return kbr_producer_open_txn(table, prod, batch->base_offset, batch->max_timestamp);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_update);
 
 int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		     const struct kbr_txn_marker *marker, s64 *first)
@@ -596,7 +582,7 @@ int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *b
 	*first = -1;
 	if (!prod)
 		return -ENOMEM;
-	/* The first batch of the next transaction often waits for the coordinator meanwhile. */
+	/* A raised marker keeps guards valid, as the next transaction's first batch is often being verified. */
 	if (!marker || !marker->raised)
 		prod->changed = ++table->open->changes;
 	if (marker)
@@ -608,7 +594,6 @@ int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *b
 	prod->txn = NULL;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_end);
 
 void kbr_producer_expire(struct kbr_producer_table *table, s64 mono_ms, s64 expiration_ms)
 {
@@ -619,7 +604,6 @@ void kbr_producer_expire(struct kbr_producer_table *table, s64 mono_ms, s64 expi
 				   kbr_producer_is_full(table, 1) || kbr_producer_must_give_way(table)))
 			kbr_producer_evict(table, prod);
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_expire);
 
 bool kbr_producer_ends(const struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
@@ -674,7 +658,6 @@ int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size
 	*buf = head;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_encode);
 
 bool kbr_producer_view(const void *buf, size_t len, u32 n, struct kbr_producer_view *view)
 {
@@ -692,7 +675,6 @@ bool kbr_producer_view(const void *buf, size_t len, u32 n, struct kbr_producer_v
 	view->txn_first = be64_to_cpu(e->txn_first_offset);
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_view);
 
 static int kbr_producer_decode_one(struct kbr_producer_table *table,
 				   const struct kbr_snapshot_entry *e)
@@ -742,4 +724,3 @@ int kbr_producer_decode(struct kbr_producer_table *table, const void *buf, size_
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_producer_decode);

@@ -9,7 +9,7 @@
  * torn, wrong or out of order ends the log, and everything from there on is
  * removed: none of it was acknowledged, unless the disk has damaged it. That
  * cannot be told here, so whole batches behind it are set aside first, and a cluster
- * compares its logs (M9). A bad batch below the recovery point means that the disk has lost
+ * compares its logs (H9). A bad batch below the recovery point means that the disk has lost
  * synced records: nothing is removed then, and the log ends before the damage.
  *
  * Nothing on disk is trusted: names, sizes, index entries and snapshots are
@@ -17,12 +17,9 @@
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
-#include <linux/mm.h>
-#include <linux/module.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/txn_marker.h"
 #include "storage/checkpoint.h"
@@ -35,7 +32,6 @@
 #define KBR_EPOCH_FILE_MAX	(1U << 20)
 #define KBR_SNAPSHOT_FILE_MAX	(16 + 2 * KBR_PRODUCERS_MAX * 46UL)
 
-/* a log being opened */
 struct kbr_recovery {
 	struct kbr_log *log;
 	struct kbr_log_report *report;
@@ -44,13 +40,13 @@ struct kbr_recovery {
 	s64 recovery_point;
 	s64 start;		/* log start as checkpointed */
 	s64 offset;		/* end of what was found good so far */
-	bool epochs_lost;	/* the history has to be made from the batches */
+	bool epochs_lost;	/* the epoch history must be rebuilt from the batches */
 	bool stale_aborts;	/* some files of aborted transactions must be written */
 	bool aside;		/* this start has set the rest of the log aside */
-	bool markers;		/* of transactions are behind the recovery point */
+	bool markers;		/* transaction markers lie above the recovery point */
 };
 
-/* the segment's size, and that nothing else is known of it yet */
+/* Initialise @seg from its file size, and mark its index state as unknown. */
 static int kbr_recovery_add_segment(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_files *files = kbr_files_get(log, seg);
@@ -72,16 +68,14 @@ static int kbr_recovery_add_segment(struct kbr_log *log, struct kbr_segment *seg
 }
 
 /*
- * A segment gets its successor when it holds a batch, so that an empty one in
- * front of another is what a failed roll left, or one that lost all it was
- * given. It must not limit what the segment before it may hold: that one may
- * have gone on. Nor is one at the end the log's when the recovery point lies
- * behind it. Their files go when the log is known to be whole.
+ * A segment gets a successor only once it holds a batch. So an empty segment in front of another one is the
+ * leftover of a failed roll, or has lost all its data. It must not limit the offsets of its predecessor, which
+ * may have grown past it. An empty last segment below the recovery point is not part of the log either. The
+ * files of these segments are removed once the log is known to be intact.
  *
- * Where the first segment of a replica lost its records, it stays in the list:
- * otherwise they would seem to have been deleted. A leader has them. So it does
- * in any log if none of it was known to be synced: then nothing behind it was
- * acknowledged, and producers send its records again.
+ * An empty first segment of a replica stays in the list; otherwise its lost records, which the leader still
+ * has, would appear deleted. It also stays in any log if none of it was known to be synced: then no later
+ * record was acknowledged, and producers send the records again.
  */
 static void kbr_recovery_skip_empty(struct kbr_recovery *rec, bool clean)
 {
@@ -104,7 +98,7 @@ static void kbr_recovery_skip_empty(struct kbr_recovery *rec, bool clean)
 		struct kbr_segment *seg = list->seg[i];
 		bool last = i == list->count - 1;
 
-		/* Where all is lost, nothing behind the recovery point was deleted: a follower copies it. */
+		/* If all data is lost, keep the segment at the recovery point; a follower fetches from there. */
 		if (empty && i < first ? i == begin :
 		    seg->size || (last && (!kept || seg->base >= rec->recovery_point))) {
 			list->seg[kept++] = seg;
@@ -116,7 +110,7 @@ static void kbr_recovery_skip_empty(struct kbr_recovery *rec, bool clean)
 	list->count = kept;
 }
 
-/* What was skipped goes, or is skipped again at the next start. */
+/* Unlink the skipped segments. If that fails, the next start skips them again. */
 static void kbr_recovery_unlink_skipped(struct kbr_recovery *rec)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -128,7 +122,7 @@ static void kbr_recovery_unlink_skipped(struct kbr_recovery *rec)
 
 		if (f->kind != KBR_FOUND_LOG)
 			continue;
-		/* both rise */
+		/* Both lists are sorted by base offset. */
 		while (at < list->count && list->seg[at]->base < f->base)
 			at++;
 		if (at == list->count || list->seg[at]->base != f->base)
@@ -201,7 +195,7 @@ static int kbr_recovery_drop(struct kbr_recovery *rec, unsigned int from, bool r
 	return err;
 }
 
-/* the index of @seg is written anew from the headers up to @end; a bad header ends it */
+/* Rebuild the indexes of @seg from its batch headers, up to the first bad header. */
 static int kbr_recovery_rebuild_index(struct kbr_recovery *rec, struct kbr_segment *seg)
 {
 	struct kbr_files *files = kbr_files_get(rec->log, seg);
@@ -230,7 +224,7 @@ static int kbr_recovery_rebuild_index(struct kbr_recovery *rec, struct kbr_segme
 	return err == -EBADMSG ? 0 : err;
 }
 
-/* What was cut, the indexes made anew, and names: durable before anybody builds on them. */
+/* Make truncations, rebuilt indexes and directory entries durable, before anything depends on them. */
 static int kbr_recovery_sync(struct kbr_recovery *rec, unsigned int from, unsigned int to)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -254,7 +248,7 @@ static int kbr_recovery_sync(struct kbr_recovery *rec, unsigned int from, unsign
 	return err ?: kbr_dir_sync(rec->log->env->dir, rec->log->name);
 }
 
-/* Indexes that are missing below what is read anyway. The next start trusts them, so they are synced. */
+/* Rebuild the missing indexes of the segments below index @to. Sync them, since the next start trusts them. */
 static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int to)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -275,8 +269,8 @@ static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int t
 }
 
 /*
- * The active segment after a clean stop: the last index entries, and the
- * batches behind them. 1: everything agrees; 0: it does not; or an error.
+ * Check the active segment after a clean stop: its last index entries, and the batches after them. Returns 1 if
+ * they are consistent, 0 if not, or an error.
  */
 static int kbr_recovery_clean_tail(struct kbr_recovery *rec, struct kbr_segment *seg)
 {
@@ -357,7 +351,7 @@ static int kbr_recovery_walk_known(struct kbr_recovery *rec, struct kbr_segment 
 			err = -EBADMSG;
 			break;
 		}
-		/* the recovery point lies in a gap: what is here is not known */
+		/* The recovery point lies in a gap, so this batch is not known to be synced. */
 		if (batch.base_offset >= rec->recovery_point)
 			break;
 		kbr_segment_note_batch(rec->log, seg, &batch, scan.pos);
@@ -371,7 +365,7 @@ static int kbr_recovery_walk_known(struct kbr_recovery *rec, struct kbr_segment 
 	return err != -EBADMSG && (rec->offset >= rec->recovery_point || *pos < seg->size);
 }
 
-/* Find the position of the recovery point in @seg, believing its index as far as it agrees. */
+/* Find the position of the recovery point in @seg, trusting its index as far as it matches the log. */
 static int kbr_recovery_find_point(struct kbr_recovery *rec, struct kbr_segment *seg,
 				   struct kbr_files *files, u32 *pos)
 {
@@ -389,7 +383,7 @@ static int kbr_recovery_find_point(struct kbr_recovery *rec, struct kbr_segment 
 			err = 0;
 		if (err)
 			return min(err, 0);
-		/* the index led astray, or the log is damaged: only the whole way tells */
+		/* Either the index or the log is damaged. Only a scan from the segment's start shows which. */
 		rec->report->rebuilt_indexes++;
 		err = kbr_segment_cut_index(rec->log, seg, files, seg->base, 0, pos);
 		if (err)
@@ -437,7 +431,7 @@ static int kbr_recovery_check(struct kbr_recovery *rec, struct kbr_segment *seg,
 	return err == -EBADMSG ? 0 : min(err, 0);
 }
 
-/* Below the recovery point something is wrong at rec->offset: stop there, remove nothing. */
+/* The log is damaged at rec->offset, below the recovery point. End the log there, but remove no files. */
 static int kbr_recovery_damaged(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
 	struct kbr_segment *seg = kbr_log_list_locked(rec->log)->seg[at];
@@ -468,8 +462,9 @@ static bool kbr_recovery_only_zeros(struct kbr_file *file, u32 pos, u32 end)
 }
 
 /*
- * Have a durable copy of the whole batches that the cut is about to remove. An empty file then says so until
- * the cut is durable: a start that finds half of the cut done must not add a newer copy with fewer records.
+ * Make a durable copy of the intact batches that the truncation will remove. An empty ".aside" file records
+ * that until the truncation is durable, so that a start that finds it half done does not add a newer copy with
+ * fewer records.
  */
 static int kbr_recovery_set_aside(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
@@ -501,7 +496,7 @@ static int kbr_recovery_set_aside(struct kbr_recovery *rec, unsigned int at, u32
 	return kbr_dir_sync(log->env->dir, log->name);
 }
 
-/* The cut is durable. The mark must be gone for good before other records get these offsets. */
+/* The truncation is durable. Durably remove the ".aside" mark before new records reuse these offsets. */
 static int kbr_recovery_unmark(struct kbr_recovery *rec)
 {
 	const struct kbr_found own = { .base = rec->report->cut_offset, .kind = KBR_FOUND_ASIDE };
@@ -518,7 +513,7 @@ static int kbr_recovery_unmark(struct kbr_recovery *rec)
 	return err || !any ? err : kbr_dir_sync(rec->log->env->dir, rec->log->name);
 }
 
-/* The log ends in segment number @at, at @pos. */
+/* Truncate the log at position @pos of segment number @at. */
 static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -550,9 +545,8 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 }
 
 /*
- * A sync that failed earlier in this boot has left in the page cache what is
- * not on the disk, and marked it clean: no later sync would tell. Only the disk
- * does, once it has been given what is dirty still.
+ * A sync that failed earlier in this boot has left clean pages that are not on disk, and no later sync reports
+ * that. Write the dirty pages and drop the cache, so that reads show the disk.
  */
 static int kbr_recovery_disbelieve_cache(struct kbr_file *file, u32 pos)
 {
@@ -592,7 +586,7 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 	kbr_files_put(files);
 	if (err)
 		return err;
-	/* an empty one, which this one went past: a failed roll left it */
+	/* An empty next segment that this segment has grown past is the leftover of a failed roll. */
 	if (next && !next->size && rec->offset > next->base) {
 		next = NULL;
 		err = kbr_recovery_drop(rec, at + 1, false);
@@ -603,14 +597,14 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 	    (damaged || pos < seg->size || !next || !rec->log->may_gap))
 		return kbr_recovery_damaged(rec, at, pos);
 	/*
-	 * A hole before the next segment: what was between was never acknowledged, so is what
-	 * follows. Compaction leaves holes, but only below the recovery point.
+	 * A hole before the next segment means that the missing records, and all later ones, were never
+	 * acknowledged. Compaction leaves holes too, but only below the recovery point.
 	 */
 	if (pos < seg->size || !next ||
 	    (rec->offset != next->base &&
 	     (!rec->log->may_gap || next->base > rec->recovery_point)))
 		return kbr_recovery_cut(rec, at, pos);
-	/* its entries are written before the next segment's begin */
+	/* Write this segment's buffered index entries before the next segment uses the buffer. */
 	kbr_segment_seal_index(rec->log, seg);
 	return 1;
 }
@@ -630,8 +624,8 @@ static int kbr_recovery_unclean(struct kbr_recovery *rec)
 	int err;
 
 	/*
-	 * A segment that ends at the recovery point may have been closed after
-	 * that was noted: the last entries of its indexes are not vouched for.
+	 * A segment that ends at the recovery point may have been closed after the checkpoint, so its last
+	 * index entries may not be durable.
 	 */
 	while (first && list->seg[first]->base >= rec->recovery_point)
 		first--;
@@ -669,11 +663,11 @@ static int kbr_recovery_clean(struct kbr_recovery *rec)
 		rec->report->clean = !rec->report->rebuilt_indexes;
 		return 0;
 	}
-	/* a clean stop does not leave this: check what the checkpoint does not vouch for */
+	/* A clean stop cannot leave this state, so check everything above the recovery point. */
 	return kbr_recovery_unclean(rec);
 }
 
-/* leader-epoch-checkpoint up to the recovery point; the check adds what is behind it */
+/* Load leader-epoch-checkpoint up to the recovery point. The check of the batches adds later epochs. */
 static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
 {
 	char *path = kbr_log_path(rec->log, KBR_LOG_EPOCH_FILE), *buf;
@@ -699,7 +693,7 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
 	if (cut != cache)
 		kvfree(cache);
 	err = kbr_log_set_epochs_locked(rec->log, cut);
-	/* as it is on disk */
+	/* The history matches the file. */
 	if (cut == cache)
 		rec->log->epochs_dirty = false;
 	return err;
@@ -709,14 +703,14 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * struct kbr_replay - reads a log once more, from an offset on
  * @log: the log
  * @note: called for each batch; kbr_scan_body() gives all of it
- * @producers: what it knows of them, NULL nothing yet; for @note
- * @open: where the transactions of these are
- * @markers_from: aborted transactions are noted whose markers are there or behind it
+ * @producers: the producer state that @note builds; NULL at first
+ * @open: the open transactions of these producers
+ * @markers_from: only aborted transactions with markers at or after this offset are recorded
  * @until: segments from this offset on are not read; 0: all are
  * @list: gets the aborted transactions; NULL: their segments do, and the caller holds log->lock
  * @base: the segment that is being read
- * @strict: damage in it is an error
- * @good: where the good batches end in it
+ * @strict: damage in that segment is an error
+ * @good: end of the valid batches in that segment
  */
 struct kbr_replay {
 	struct kbr_log *log;
@@ -731,7 +725,7 @@ struct kbr_replay {
 	struct kbr_log_border good;
 };
 
-/* One bit tells an abort from a commit, and one a marker from data. */
+/* Verify the CRC, because a single flipped bit turns an abort into a commit, or a marker into data. */
 static int kbr_recovery_replay_check(struct kbr_scan *scan, const struct kbr_batch *batch)
 {
 	const void *body;
@@ -767,7 +761,7 @@ static int kbr_recovery_replay_batches(struct kbr_replay *replay, struct kbr_seg
 		kbr_scan_stop(&scan);
 	}
 	kbr_files_put(files);
-	/* A commit may lie behind the damage, and a later abort must not take its records. */
+	/* The damage may hide a commit, so forget the open transactions; a later abort must not claim their records. */
 	if (err == -EBADMSG && replay->until) {
 		kbr_producer_table_destroy(replay->producers);
 		replay->producers = NULL;
@@ -776,7 +770,7 @@ static int kbr_recovery_replay_batches(struct kbr_replay *replay, struct kbr_seg
 	return err;
 }
 
-/* The same, but only damage that matters is an error. @next: where the segment behind it begins */
+/* Replay @seg, which ends at offset @next, and report only damage that affects the result. */
 static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from, s64 next)
 {
 	s64 start = kbr_log_start(replay->log);
@@ -827,7 +821,7 @@ static int kbr_recovery_note_epoch(struct kbr_replay *replay, struct kbr_scan *s
 	return kbr_log_note_epoch_locked(replay->log, batch->leader_epoch, batch->base_offset);
 }
 
-/* A transaction has ended with @batch. */
+/* Handle the marker @batch, which ends a transaction. */
 static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *scan,
 				    const struct kbr_batch *batch)
 {
@@ -842,11 +836,11 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	ret = kbr_scan_body(scan, batch, &body);
 	if (ret)
 		return ret;
-	/* One that can't be read ends the transaction, too. */
+	/* An unparsable marker ends the transaction, too. */
 	ret = max(kbr_txn_marker_parse(batch, body, &marker), 0);
 	txn.last = kbr_batch_last_offset(batch);
 	ret = kbr_producer_end(replay->producers, batch, ret ? &marker : NULL, &txn.first) ?: ret;
-	/* For every marker, since it frees what has ended. A log keeps that for its high watermark. */
+	/* This frees ended transactions, so it runs for every marker. A log's own state keeps them for its readers. */
 	if (replay->markers_from != S64_MAX)
 		txn.stable = kbr_txn_open_stable(replay->open, txn.last + 1);
 	if (ret <= 0 || marker.commit || txn.first < 0 || txn.last < replay->markers_from)
@@ -877,7 +871,7 @@ static int kbr_recovery_note_producer(struct kbr_replay *replay, struct kbr_scan
 	return kbr_producer_update(replay->producers, batch);
 }
 
-/* As kbr_recovery_disbelieve_cache(), but what is lost of a snapshot its CRC tells. */
+/* Like kbr_recovery_disbelieve_cache(), but a failed sync is ignored: the snapshot's CRC reveals any loss. */
 static int kbr_recovery_disbelieve_snapshot(struct kbr_log *log, const char *path)
 {
 	struct kbr_file *file;
@@ -925,8 +919,9 @@ static int kbr_recovery_read_snapshot(struct kbr_replay *replay, const struct kb
 }
 
 /*
- * Find the transactions that were aborted from @replay->markers_from on. Where they began, only the log
- * before that offset tells, or a snapshot. The caller also sets @replay->log, and perhaps @until and @list.
+ * Find the transactions that were aborted from @replay->markers_from on. Their first offsets come from a
+ * snapshot, or from the log before that offset. The caller also sets @replay->log, and optionally @until and
+ * @list.
  */
 static int kbr_recovery_find_aborts(struct kbr_replay *replay)
 {
@@ -971,7 +966,7 @@ int kbr_log_find_aborts(struct kbr_log *log, s64 base, struct kbr_aborted_list *
 int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 {
 	struct kbr_found_all all = { .file = NULL };
-	/* below the log's start, too: who wrote there last may still repeat it */
+	/* Include batches below the log start, because their producers may still retry them. */
 	s64 from = kbr_log_list_locked(log)->seg[0]->base;
 	struct kbr_txn_open open;
 	struct kbr_replay replay = {
@@ -986,7 +981,7 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 
 	lockdep_assert_held(&log->lock);
 	kbr_txn_open_init(&open);
-	/* Who has asked about a transaction must ask again. */
+	/* Invalidate all guards, so that transactions are verified with their coordinators again. */
 	open.changes = ++log->txns.changes;
 	kbr_producer_table_retire(log->producers);
 	log->snapshot = -1;
@@ -998,7 +993,7 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 
 		if (f->kind != KBR_FOUND_SNAPSHOT || f->state != KBR_FOUND_LIVE)
 			continue;
-		/* of offsets that are gone, or of an earlier stop */
+		/* Remove snapshots beyond the log end, and older snapshots at which no segment begins. */
 		if (f->base > log->end ||
 		    (log->snapshot >= 0 && !kbr_found_has(&all, f->base, KBR_FOUND_LOG))) {
 			cut |= f->base > log->end;
@@ -1016,13 +1011,13 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 		}
 	}
 	kvfree(all.file);
-	/* One that a loss of power brings back would be believed of what comes at its offsets. */
+	/* If a power loss brought back a removed snapshot, it would be applied to the new records at its offset. */
 	if (!err && cut)
 		err = kbr_dir_sync(log->env->dir, log->name);
 	if (!err)
 		err = kbr_recovery_replay(&replay, from);
 	if (err) {
-		/* Readers go on as before: the log is stopped, and a repair reads it again. */
+		/* Readers keep the old state. The log is stopped, and a repair loads the producers again. */
 		kbr_producer_table_destroy(replay.producers);
 		kbr_txn_open_clear(&open);
 		return err;
@@ -1053,7 +1048,6 @@ int kbr_log_drop_snapshots_locked(struct kbr_log *log)
 	kvfree(all.file);
 	return err ?: kbr_dir_sync(log->env->dir, log->name);
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_drop_snapshots_locked);
 
 /* The files of aborted transactions are believed up to the recovery point only. */
 static int kbr_recovery_aborts(struct kbr_recovery *rec)
@@ -1061,7 +1055,7 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 	struct kbr_replay replay = { .log = rec->log, .markers_from = min(rec->recovery_point, rec->log->end) };
 	int err;
 
-	/* Behind damage nothing is removed. */
+	/* Nothing is removed from a damaged log. */
 	if (rec->log->stopped)
 		return 0;
 	err = kbr_aborts_cut_locked(rec->log, replay.markers_from);
@@ -1069,8 +1063,8 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 }
 
 /*
- * Check the files of aborted transactions. A segment below @end that has lost all its indexes may need
- * such a file, too. That is noted on the disk before it has an .index again.
+ * Check the .txnindex files. A segment below @end that has lost its indexes may have lost a .txnindex, too.
+ * Record that on disk before the segment gets a new .index.
  */
 static int kbr_recovery_check_aborts(struct kbr_recovery *rec, s64 end)
 {
@@ -1095,7 +1089,7 @@ static int kbr_recovery_check_aborts(struct kbr_recovery *rec, s64 end)
 	return err || !bare ? err : kbr_dir_sync(rec->log->env->dir, rec->log->name);
 }
 
-/* Fill the lists that this check has emptied, of segments below @end. */
+/* Rebuild the lists that kbr_recovery_check_aborts() has emptied, for the segments below @end. */
 static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -1106,7 +1100,7 @@ static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
 
 	rec->log->start = rec->start;
 	rec->log->end = rec->offset;
-	/* Each run of them begins with the snapshot before it, whatever became of older segments. */
+	/* Each run of such segments is replayed from the snapshot before it, so older segments do not matter. */
 	for (first = 0; first < list->count && !err; first = i + 1) {
 		for (i = first; i < list->count && list->seg[i]->base < end && list->seg[i]->size; i++) {
 			aborts = kbr_aborts_of_locked(rec->log, list->seg[i]);
@@ -1132,7 +1126,7 @@ static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
 /* After a failure, as on a full disk, readers use the lists in memory, and each checkpoint tries again. */
 static void kbr_recovery_save_aborts(struct kbr_log *log)
 {
-	/* Nobody else knows the log yet. */
+	/* No other thread knows the log yet. */
 	const struct kbr_segment_list *list = rcu_dereference_protected(log->segments, true);
 	unsigned int i;
 
@@ -1140,7 +1134,7 @@ static void kbr_recovery_save_aborts(struct kbr_log *log)
 		kbr_aborts_save(log, list->seg[i]);
 }
 
-/* The parts are known: start, end, sizes, epochs. */
+/* Set the log's start, end, size and epochs from the results of recovery, and load its producers. */
 static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 {
 	struct kbr_log *log = rec->log;
@@ -1153,7 +1147,7 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	log->end = rec->offset;
 	log->synced = log->end;
 	log->flushed = log->end;
-	/* damage stays known: the next start must not take the end for what was promised */
+	/* A damaged log keeps its old recovery point, so that the next start detects the damage again. */
 	if (log->stopped)
 		log->checkpoint = rec->recovery_point;
 	else
@@ -1161,7 +1155,7 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	for (i = 0; i < list->count; i++)
 		log->size += list->seg[i]->size;
 	if (log->start > log->end && !log->stopped) {
-		/* delete-records went further than what is left */
+		/* DeleteRecords had moved the start beyond the records that are left. */
 		err = kbr_log_restart_locked(log, log->start);
 		if (err)
 			return err;
@@ -1176,7 +1170,7 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 			return err;
 	}
 	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
-	/* an epoch in which nothing was appended yet goes on after a clean stop */
+	/* After a clean stop, keep an epoch that has no record yet. */
 	err = kbr_log_set_epochs_locked(log, kbr_epoch_cut_end(epochs, log->end + clean));
 	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
 	if (!err)
@@ -1214,7 +1208,7 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	return err;
 }
 
-/* Nothing was learned from the disk: what was known before must be noted again. */
+/* After a failed open, keep the checkpointed offsets, so that the next checkpoint writes them again. */
 static void kbr_log_keep_checkpoints(struct kbr_log *log, s64 recovery_point, s64 start)
 {
 	WRITE_ONCE(log->checkpoint, recovery_point);
@@ -1261,4 +1255,3 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	log->start_noted = rec.start;
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_log_open);

@@ -11,7 +11,6 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "kbr_compat.h"
 #include "storage/log_internal.h"
@@ -38,7 +37,7 @@ static void kbr_segment_release(struct kref *ref)
 {
 	struct kbr_segment *seg = container_of(ref, struct kbr_segment, ref);
 
-	/* Only who has a reference looks at them. */
+	/* seg->aborts is only read with a reference to the segment, so it needs no grace period. */
 	kvfree(rcu_access_pointer(seg->aborts));
 	kfree_rcu(seg, rcu);
 }
@@ -47,7 +46,6 @@ void kbr_segment_put(struct kbr_segment *seg)
 {
 	kref_put(&seg->ref, kbr_segment_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_segment_put);
 
 char *kbr_segment_path(const struct kbr_log *log, s64 base, const char *suffix)
 {
@@ -164,7 +162,7 @@ static int kbr_segment_write_index(struct kbr_log *log, struct kbr_segment *seg,
 	return err;
 }
 
-/* A write failed: the files end with the last good entry again, now or at the next try. */
+/* After a failed write, truncate the index files to their last good entries. A failure is retried later. */
 static int kbr_segment_trim_index(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_files *files = kbr_files_get(log, seg);
@@ -187,7 +185,7 @@ static int kbr_segment_trim_index(struct kbr_log *log, struct kbr_segment *seg)
 	if (!err && seg->time_count)
 		err = kbr_time_index_read(time, seg->time_count - 1, &last);
 	if (!err) {
-		/* the largest timestamp may be among what is dropped: it is due again */
+		/* The dropped entries may include the largest timestamp, which is then due again. */
 		seg->time_last = last.timestamp;
 		seg->index_due = false;
 	}
@@ -245,7 +243,7 @@ int kbr_segment_mend_index(struct kbr_log *log, struct kbr_segment *seg)
 	lockdep_assert_held(&log->lock);
 	if (!seg->index_due)
 		return 0;
-	/* what is gathered for it comes before the closing entry */
+	/* Buffered entries must precede the closing entry. */
 	if (seg == kbr_log_active_locked(log))
 		kbr_segment_flush_index(log, seg);
 	err = kbr_segment_trim_index(log, seg);
@@ -287,12 +285,11 @@ u32 kbr_segment_index_count(struct kbr_segment *seg, struct kbr_file *index)
 	if (count == KBR_COUNT_UNKNOWN) {
 		count = min_t(loff_t, kbr_file_size(index), KBR_SEGMENT_BYTES_MAX) /
 			sizeof(struct kbr_index_disk);
-		/* a sealed segment: everybody who looks stores the same */
+		/* The segment is sealed, so concurrent readers all store the same value. */
 		WRITE_ONCE(seg->index_count, count);
 	}
 	return count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_segment_index_count);
 
 u32 kbr_segment_time_count(struct kbr_segment *seg, struct kbr_file *time)
 {
@@ -306,7 +303,6 @@ u32 kbr_segment_time_count(struct kbr_segment *seg, struct kbr_file *time)
 	}
 	return count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_segment_time_count);
 
 int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg)
 {
@@ -350,9 +346,8 @@ int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch
 		return -EBADMSG;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_segment_header);
 
-/* where the index says to begin the walk to @offset; 0 if it is not to be believed */
+/* Set *@pos to the indexed position from which to scan for @offset, or to 0 if the index is not valid. */
 static int kbr_segment_floor(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
 			     s64 offset, u32 end, u32 *pos)
 {
@@ -396,7 +391,6 @@ int kbr_segment_locate(struct kbr_log *log, struct kbr_segment *seg, struct kbr_
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_segment_locate);
 
 int kbr_segment_cut_index(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
 			  s64 offset, u32 pos, u32 *rewalk)
@@ -446,7 +440,7 @@ int kbr_segment_cut_index(struct kbr_log *log, struct kbr_segment *seg, struct k
 		return err;
 	/* pairs with the acquires in kbr_segment_index_count() and _time_count() */
 	smp_store_release(&seg->index_count, (u32)count);
-	/* likewise */
+	/* pairs with the same acquires */
 	smp_store_release(&seg->time_count, (u32)tcount);
 	seg->index_due = false;
 	seg->indexed_pos = last.pos;
@@ -469,11 +463,11 @@ int kbr_segment_cut(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u3
 	lockdep_assert_held(&log->lock);
 	if (IS_ERR(files))
 		return PTR_ERR(files);
-	/* the log first: an index that points behind its end is found out, a log never */
+	/* Truncate the log first: an index that points beyond the log's end is detected, but excess records are not. */
 	err = kbr_file_truncate(files->log, pos);
 	if (!err)
 		kbr_prealloc_forget(log);
-	/* a sealed segment is believed to be as long as its file: a crash must not undo this */
+	/* A sealed segment's size is taken from its file, so a crash must not undo the truncation. */
 	if (!err)
 		err = kbr_file_sync(files->log);
 	if (!err)
@@ -502,11 +496,10 @@ int kbr_scan_start(struct kbr_scan *scan, struct kbr_file *file, u32 pos, u32 en
 	scan->buf = kvmalloc(size, GFP_KERNEL_ACCOUNT);
 	return scan->buf ? 0 : -ENOMEM;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scan_start);
 
 /*
- * Have @want bytes at @scan->pos in the buffer. A file that gives fewer, though
- * it is longer, was not read: nobody may call torn what is in it.
+ * Make the buffer hold @want bytes at @scan->pos. A short read within the file is an I/O error, so that it is
+ * not mistaken for a torn tail.
  */
 static int kbr_scan_fill(struct kbr_scan *scan, size_t want)
 {
@@ -556,7 +549,6 @@ int kbr_scan_header(struct kbr_scan *scan, struct kbr_batch *batch)
 		return -EBADMSG;
 	return 1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scan_header);
 
 int kbr_scan_body(struct kbr_scan *scan, const struct kbr_batch *batch, const void **body)
 {
@@ -567,11 +559,9 @@ int kbr_scan_body(struct kbr_scan *scan, const struct kbr_batch *batch, const vo
 	*body = scan->buf + (scan->pos - scan->at);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scan_body);
 
 void kbr_scan_stop(struct kbr_scan *scan)
 {
 	kvfree(scan->buf);
 	scan->buf = NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scan_stop);

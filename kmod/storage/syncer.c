@@ -37,27 +37,26 @@
 #include <linux/workqueue.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "storage/syncer.h"
 
-/* The longest wait for others to join, and that of a patient leader */
+/* The longest wait for other writers to join a round, normally and in patient mode */
 #define KBR_SYNC_WINDOW_NS	(2 * NSEC_PER_MSEC)
 #define KBR_SYNC_PATIENT_NS	(8 * NSEC_PER_MSEC)
-/* A patient leader waits for so many times as long as a sync takes */
+/* In patient mode, the wait is up to this many times the duration of a sync. */
 #define KBR_SYNC_PATIENCE	4
-/* Rounds after which is decided anew whether to be patient */
+/* Patient mode is reconsidered after this many rounds. */
 #define KBR_SYNC_TRIAL		16
-/* Patience is tried again after at most so many times KBR_SYNC_TRIAL rounds */
+/* Patient mode is retried after at most this many times KBR_SYNC_TRIAL rounds. */
 #define KBR_SYNC_TRIAL_PAUSE_MAX	64
-/* Fewer writers a round are not worth patience */
+/* Patient mode needs at least this many writers per round. */
 #define KBR_SYNC_TRIAL_WRITERS	4
-/* At most one writer in so many may come while the others are served */
+/* Patient mode ends if more than one in this many writers arrives during a sync. */
 #define KBR_SYNC_TRIAL_LATE	8
-/* What nobody waits for is synced so much later */
+/* A request without a waiting writer is synced after this delay. */
 #define KBR_SYNC_LAZY_MS	10
-/* After so many windows in vain at most 2^n - 1 rounds go without one */
+/* After n useless waits in a row, 2^n - 1 rounds do not wait. This is the limit of n. */
 #define KBR_SYNC_MISSES_MAX	6
-/* Files of one flush */
+/* The initial and the maximum number of files in one flush */
 #define KBR_SYNC_FILES_MIN	64
 #define KBR_SYNC_FILES_MAX	4096
 /* The disk makes writers wait behind a flush in the background, so such a flush has few files. */
@@ -67,9 +66,9 @@
  * struct kbr_sync_batch - files of one flush; the worker's own
  * @files: the files
  * @errs: results
- * @owners: whose they are
- * @n: how many
- * @cap: room in the three, which are one allocation
+ * @owners: the target of each file
+ * @n: number of files
+ * @cap: capacity of the three arrays, which share one allocation
  * @cap_max: it does not grow beyond this
  */
 struct kbr_sync_batch {
@@ -83,26 +82,26 @@ struct kbr_sync_batch {
 
 /**
  * struct kbr_syncer - see the head of this file
- * @dir: whose files are synced
+ * @dir: the directory whose files are synced
  * @wq: one worker of its own
  * @work: the leader; delayed if nobody waits
  * @lock: guards what follows up to @stats; taken with interrupts off
  * @queue: targets of the next round
  * @joined: writers that wait for the next round
- * @hurry: somebody waits for a target of @queue
+ * @hurry: a writer waits for a target in @queue
  * @running: the leader is awake and will look at @queue again
  * @expected: writers that the leader waits for before it starts
  * @stats: counters
  * @window: where the leader waits for writers
  * @ended: where others wait for the end of a round
- * @batch: files of the flush under way
+ * @batch: files of the current flush
  * @sync_ns: moving average of the time that a sync takes
  * @last_end: when the last round ended
- * @misses: windows in vain in a row
+ * @misses: consecutive waits that too few writers joined
  * @skip: rounds that go without a window
  * @habit: how long to wait
  * @served_ns: how long rounds have taken that writers waited for (lock)
- * @serving_ns: when such a round began, if one is under way; -1: none is (lock)
+ * @serving_ns: start of the running round if writers wait for it; else -1 (lock)
  */
 struct kbr_syncer {
 	struct kbr_dir *dir;
@@ -150,10 +149,10 @@ static int kbr_sync_batch_grow(struct kbr_sync_batch *batch)
 }
 
 /**
- * kbr_sync_habit_note() - a round is over: how long to wait before the next ones?
- * @habit: what was noted before; zeroed at first
+ * kbr_sync_habit_note() - update the statistics after a round, and decide on patient mode
+ * @habit: the statistics; zeroed at first
  * @served: writers that the round served
- * @late: writers that came while they were
+ * @late: writers that arrived during the round
  *
  * Sets @habit->patient.
  */
@@ -181,7 +180,6 @@ void kbr_sync_habit_note(struct kbr_sync_habit *habit, unsigned int served, unsi
 	habit->served = 0;
 	habit->late = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_sync_habit_note);
 
 /* Wait for the writers of the previous round, if that is likely to help. */
 static void kbr_syncer_wait_window(struct kbr_syncer *syncer)
@@ -193,14 +191,14 @@ static void kbr_syncer_wait_window(struct kbr_syncer *syncer)
 
 	if (!ns || before >= syncer->expected)
 		return;
-	/* Whoever comes after such a pause is not one of those who were served. */
+	/* A writer that arrives after such a long pause is not returning from the previous round. */
 	if (ktime_to_ns(ktime_sub(ktime_get(), syncer->last_end)) > syncer->sync_ns)
 		return;
 	if (syncer->skip && !syncer->habit.patient) {
 		syncer->skip--;
 		return;
 	}
-	/* The kernel's macro reads unmarked whether its timer has fired; the timer also wakes us. */
+	/* The macro has an unmarked read of whether its timer has fired. That is harmless: the timer also wakes us. */
 	data_race(wait_event_hrtimeout(syncer->window,
 				       READ_ONCE(syncer->joined) >= syncer->expected,
 				       ns_to_ktime(ns)));
@@ -241,7 +239,7 @@ static unsigned int kbr_syncer_begin(struct kbr_syncer *syncer, struct list_head
 	return waiters;
 }
 
-/* Sync what was collected, and charge the errors to those whose files they are. */
+/* Sync the collected files, and assign each error to the file's target. */
 static void kbr_syncer_sync(struct kbr_syncer *syncer)
 {
 	struct kbr_sync_batch *batch = &syncer->batch;
@@ -269,7 +267,7 @@ static void kbr_syncer_sync(struct kbr_syncer *syncer)
 	batch->n = 0;
 }
 
-/* Tell the targets of a flush. Once one is not busy it may be gone. */
+/* Report the result to the targets of a flush. A target may be freed once it is no longer busy. */
 static void kbr_syncer_end(struct kbr_syncer *syncer, struct list_head *done)
 {
 	struct kbr_sync_target *target, *tmp;
@@ -327,7 +325,7 @@ static void kbr_syncer_round(struct kbr_syncer *syncer)
 	kbr_syncer_wait_window(syncer);
 	served = kbr_syncer_begin(syncer, &round);
 	list_for_each_entry_safe(target, tmp, &round, node) {
-		/* A full batch is a flush of its own, unless there is memory for more. */
+		/* If the batch is full and cannot grow, flush it now. */
 		if (syncer->batch.n == syncer->batch.cap && kbr_sync_batch_grow(&syncer->batch)) {
 			kbr_syncer_sync(syncer);
 			kbr_syncer_end(syncer, &done);
@@ -367,7 +365,7 @@ static void kbr_syncer_work(struct work_struct *work)
 	spin_unlock_irq(&syncer->lock);
 }
 
-/* Have the leader start now; the lock is held. */
+/* Start a round without the lazy delay. */
 static void kbr_syncer_kick_locked(struct kbr_syncer *syncer)
 {
 	lockdep_assert_held(&syncer->lock);
@@ -376,19 +374,11 @@ static void kbr_syncer_kick_locked(struct kbr_syncer *syncer)
 		if (!syncer->running)
 			mod_delayed_work(syncer->wq, &syncer->work, 0);
 	}
-	/* Some more than expected never come: then the window ends by itself. */
+	/* If fewer writers than expected arrive, the window ends by its timeout. */
 	if (syncer->running && syncer->joined >= syncer->expected)
 		wake_up(&syncer->window);
 }
 
-/**
- * kbr_syncer_create() - make a syncer of a broker
- * @dir: broker directory; must live longer
- * @name: of the broker, shown in the worker's name
- * @background: no writer is going to wait for it
- *
- * Return: the syncer, or NULL without memory.
- */
 struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name, bool background)
 {
 	struct kbr_syncer *syncer = kzalloc(sizeof(*syncer), GFP_KERNEL);
@@ -416,14 +406,7 @@ err_free:
 	kfree(syncer);
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_create);
 
-/**
- * kbr_syncer_destroy() - stop and free
- * @syncer: may be NULL; all targets have been removed
- *
- * Context: process; waits for a round under way.
- */
 void kbr_syncer_destroy(struct kbr_syncer *syncer)
 {
 	if (!syncer)
@@ -434,12 +417,11 @@ void kbr_syncer_destroy(struct kbr_syncer *syncer)
 	kvfree(syncer->batch.files);
 	kfree(syncer);
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_destroy);
 
 /**
  * kbr_sync_target_init() - prepare a target
- * @target: zeroed or not
- * @ops: how to reach it
+ * @target: need not be zeroed
+ * @ops: the target's callbacks
  */
 void kbr_sync_target_init(struct kbr_sync_target *target, const struct kbr_sync_ops *ops)
 {
@@ -447,19 +429,7 @@ void kbr_sync_target_init(struct kbr_sync_target *target, const struct kbr_sync_
 	INIT_LIST_HEAD(&target->node);
 	target->ops = ops;
 }
-KBR_EXPORT_IF_KUNIT(kbr_sync_target_init);
 
-/**
- * kbr_syncer_request() - have a target synced soon
- * @syncer: of its broker
- * @target: what has something to sync
- * @waiters: how many more writers will wait for it; 0: nobody, no hurry
- *
- * What the target had before this call is collected by a round that begins
- * after it.
- *
- * Context: any that may take a spinlock.
- */
 void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *target,
 			unsigned int waiters)
 {
@@ -472,7 +442,7 @@ void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *targe
 	WRITE_ONCE(syncer->joined, syncer->joined + waiters);
 	if (!target->queued) {
 		target->queued = true;
-		/* A busy one is in the round's list; it comes back when that is over. */
+		/* A busy target is on the round's list, and is queued again when that round ends. */
 		if (!target->busy)
 			list_add_tail(&target->node, &syncer->queue);
 	}
@@ -483,7 +453,6 @@ void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *targe
 unlock:
 	spin_unlock_irqrestore(&syncer->lock, flags);
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_request);
 
 static bool kbr_syncer_target_ended(struct kbr_syncer *syncer, struct kbr_sync_target *target,
 				    u32 want)
@@ -496,15 +465,6 @@ static bool kbr_syncer_target_ended(struct kbr_syncer *syncer, struct kbr_sync_t
 	return ended;
 }
 
-/**
- * kbr_syncer_flush() - wait until all that was requested for a target is done
- * @syncer: of its broker
- * @target: target
- *
- * A queued target is synced at once. Requests made meanwhile are not waited for.
- *
- * Context: process, not the target's own callbacks; waits for the disk.
- */
 void kbr_syncer_flush(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 {
 	u32 want;
@@ -516,17 +476,7 @@ void kbr_syncer_flush(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 	spin_unlock_irq(&syncer->lock);
 	wait_event(syncer->ended, kbr_syncer_target_ended(syncer, target, want));
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_flush);
 
-/**
- * kbr_syncer_remove() - forget a target
- * @syncer: of its broker
- * @target: may be freed when this returns, if nobody requests it any more
- *
- * What is only queued is not synced. A round that includes it is waited for.
- *
- * Context: process, not the target's own callbacks; may wait for the disk.
- */
 void kbr_syncer_remove(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 {
 	u32 begun;
@@ -540,10 +490,9 @@ void kbr_syncer_remove(struct kbr_syncer *syncer, struct kbr_sync_target *target
 	target->waiters = 0;
 	spin_unlock_irq(&syncer->lock);
 	wait_event(syncer->ended, kbr_syncer_target_ended(syncer, target, begun));
-	/* Others who flushed it see that it is no longer queued. */
+	/* Wake the callers of kbr_syncer_flush(), since the target is no longer queued. */
 	wake_up_all(&syncer->ended);
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_remove);
 
 void kbr_syncer_close(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 {
@@ -563,7 +512,6 @@ void kbr_syncer_add_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *st
 	stats->usecs += syncer->stats.usecs;
 	spin_unlock_irq(&syncer->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_add_stats);
 
 s64 kbr_syncer_served_ns(struct kbr_syncer *syncer)
 {
@@ -574,4 +522,3 @@ s64 kbr_syncer_served_ns(struct kbr_syncer *syncer)
 	spin_unlock_irq(&syncer->lock);
 	return ns;
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_served_ns);

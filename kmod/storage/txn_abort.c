@@ -6,15 +6,13 @@
 #include <linux/sched.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
-#include "base/limits.h"
 #include "codec/crc32c.h"
 #include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 #include "storage/txn_abort.h"
 
-/* Entries that there is room for at first */
+/* The initial capacity of a list */
 #define KBR_ABORTS_ROOM		8
 /* Entries that are read from a file at once, and have one checksum in memory */
 #define KBR_ABORTS_CHUNK	120
@@ -52,9 +50,9 @@ static int kbr_aborts_open(struct kbr_log *log, s64 base, const char *suffix, un
 	return err;
 }
 
-/* ---- what a segment has in memory ---- */
+/* ---- a segment's entries in memory ---- */
 
-/* A list with room for @room entries, and what @old has; NULL on -ENOMEM */
+/* Copy @old into a new list with room for @room entries. Returns NULL if out of memory. */
 static struct kbr_aborts *kbr_aborts_grown(const struct kbr_aborts *old, size_t room)
 {
 	struct kbr_aborts *new;
@@ -176,9 +174,9 @@ void kbr_aborts_add_locked(struct kbr_log *log, struct kbr_segment *seg,
 	WRITE_ONCE(log->meta_dirty, true);
 }
 
-/* ---- looking for some ---- */
+/* ---- lookups ---- */
 
-/* 0; 1 no later one can matter; -ENOSPC @list is full */
+/* Add @txn to @list if it overlaps the range. Returns 0, 1 if no later entry can overlap, or -ENOSPC. */
 static int kbr_aborts_take(struct kbr_aborted_list *list, const struct kbr_txn_aborted *txn,
 			   s64 from, s64 to)
 {
@@ -195,7 +193,7 @@ static int kbr_aborts_take(struct kbr_aborted_list *list, const struct kbr_txn_a
  * @first: number of its first entry
  * @count: entries
  * @seed: CRC-32C of the file before it
- * @crc: the same up to its end
+ * @crc: CRC-32C of the file up to the chunk's end
  * @last: offset of its last marker
  */
 struct kbr_aborts_chunk {
@@ -206,7 +204,7 @@ struct kbr_aborts_chunk {
 	s64 last;
 };
 
-/* As kbr_aborts_take() for all in memory; -ENOENT the next ones are in @chunk of the file */
+/* Call kbr_aborts_take() for the entries in memory. -ENOENT means that the next ones are in @chunk of the file. */
 static int kbr_aborts_visit_memory(struct kbr_segment *seg, s64 from, s64 to,
 				   struct kbr_aborted_list *list, struct kbr_aborts_chunk *chunk)
 {
@@ -240,7 +238,7 @@ static int kbr_aborts_visit_memory(struct kbr_segment *seg, s64 from, s64 to,
 	return ret;
 }
 
-/* As kbr_aborts_take() for all in @chunk; -EBADMSG the file is missing, unreadable or has changed */
+/* Call kbr_aborts_take() for the entries in @chunk. -EBADMSG means that the file is missing or damaged. */
 static int kbr_aborts_visit_file(struct kbr_log *log, s64 base, const struct kbr_aborts_chunk *chunk,
 				 s64 from, s64 to, struct kbr_aborted_list *list)
 {
@@ -358,7 +356,7 @@ static int kbr_aborts_load_locked(struct kbr_log *log, struct kbr_segment *seg)
 	return kbr_aborts_replace_locked(log, seg, kbr_aborts_read_all(log, seg));
 }
 
-/* A reader has found the file of @seg damaged. Appends do not wait while it reads the segment. */
+/* Rebuild the entries of @seg after a reader found its .txnindex damaged. The scan does not block appends. */
 static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
 {
 	u16 cuts = READ_ONCE(log->cuts);
@@ -420,10 +418,10 @@ static int kbr_aborts_read_file(struct kbr_log *log, s64 base, const char *suffi
 	return err;
 }
 
-/* The entries of a .txnindex; -ENODATA it is empty; -EBADMSG it has not only entries */
+/* Read a .txnindex. Returns -ENODATA if it is empty, and -EBADMSG if it has anything but valid entries. */
 static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, const struct kbr_segment *seg)
 {
-	/* No marker has offset 0, so zeros are no entry. */
+	/* No marker has offset 0, so an all-zero entry is invalid. */
 	s64 before = max(seg->base - 1, 0LL);
 	const struct kbr_txn_disk *d;
 	struct kbr_txn_aborted txn;
@@ -432,7 +430,7 @@ static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, const struct kb
 	char *buf;
 	int err;
 
-	/* An entry is smaller than its marker. */
+	/* An entry is smaller than its marker, so the segment's size bounds the file's size. */
 	err = kbr_aborts_read_file(log, seg->base, KBR_SUFFIX_TXN, seg->size, &buf, &len);
 	if (err)
 		return ERR_PTR(err);
@@ -488,7 +486,7 @@ int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 		err = len == sizeof(sum) && !memcmp(buf, &sum, len) ? 0 : -EBADMSG;
 		kvfree(buf);
 	}
-	/* Kafka and older versions write no checksum. Their index is believed, and gets one. */
+	/* Kafka and older versions write no checksum. Their index is trusted, and gets a checksum later. */
 	if (!err || err == -ENOENT) {
 		aborts->saved = aborts->count;
 		aborts->stale = err;
@@ -509,8 +507,8 @@ bad:
 /* ---- looking in all segments ---- */
 
 /*
- * The first segment with aborted transactions that has offset @at or begins behind it: a
- * reference; NULL there is none; -ESTALE it was just removed. @next: where the one behind it begins
+ * Find the first segment with aborted transactions that contains offset @at or begins after it. Returns a
+ * reference, NULL, or -ESTALE if the segment was just removed. *@next is the base of the following segment.
  */
 static struct kbr_segment *kbr_aborts_next_segment(struct kbr_log *log, s64 at, s64 *next)
 {
@@ -557,11 +555,10 @@ int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_li
 	}
 	return min(ret, 0);
 }
-KBR_EXPORT_IF_KUNIT(kbr_aborts_list);
 
 /* ---- files ---- */
 
-/* Forget those of one segment, of which the file may have some. */
+/* Drop the entries of @seg whose markers are at or after @offset. The file is rewritten later. */
 static int kbr_aborts_cut_segment(struct kbr_log *log, struct kbr_segment *seg, s64 offset)
 {
 	struct kbr_aborts *old, *new;
@@ -577,7 +574,7 @@ static int kbr_aborts_cut_segment(struct kbr_log *log, struct kbr_segment *seg, 
 		count--;
 	if (count == old->count)
 		return 0;
-	/* Somebody may be reading what goes. */
+	/* Copy the list, because RCU readers may be using the dropped entries. */
 	new = kbr_aborts_grown(old, old->room);
 	if (!new)
 		return -ENOMEM;
@@ -598,14 +595,14 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
 
 	if (!log->aborted)
 		return 0;
-	/* One that ends at @offset may have been cut there, and a crash may have undone that in its file. */
+	/* Include a segment that ends at @offset: a crash may have undone a truncation of its .txnindex. */
 	for (i = list->count; i-- > 0 && end >= offset && !err; end = list->seg[i]->base)
 		if (list->seg[i]->aborted)
 			err = kbr_aborts_cut_segment(log, list->seg[i], offset);
 	return err;
 }
 
-/* The segment has no aborted transaction any more. The index goes first: alone it would be believed. */
+/* Remove both files of a segment without aborts. The index goes first, since it is trusted without a checksum. */
 static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 {
 	return kbr_found_unlink(log, &(struct kbr_found) { .base = base, .kind = KBR_FOUND_TXN }) ?:
@@ -613,7 +610,7 @@ static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 	       kbr_dir_sync(log->env->dir, log->name);
 }
 
-/* A good index gets its first checksum atomically, since an empty checksum file would condemn it. */
+/* Write a valid index's first checksum atomically, since an empty checksum file would invalidate the index. */
 static int kbr_aborts_first_sum(struct kbr_log *log, s64 base, const struct kbr_aborts *aborts)
 {
 	struct kbr_txn_sum sum;
@@ -629,7 +626,7 @@ static int kbr_aborts_first_sum(struct kbr_log *log, s64 base, const struct kbr_
 	return err;
 }
 
-/* Write what the files of @seg lack. The caller closes @file, and syncs it if this returns 1. */
+/* Write the unsaved entries of @seg. The caller closes both files, and syncs them if this returns 1. */
 static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg, struct kbr_file *file[2])
 {
 	struct kbr_aborts *aborts = kbr_aborts_of_locked(log, seg);
@@ -640,7 +637,7 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 
 	if (aborts->sparse || (aborts->saved == aborts->count && !aborts->stale))
 		return 0;
-	/* Its name may be another segment's by now, unless retention has yet to take its files. */
+	/* A removed segment's file names may belong to another segment, unless retention has yet to rename them. */
 	if (seg->removed && (seg->replaced || seg->renamed || list_empty(&seg->doomed)))
 		return 0;
 	if (!aborts->count) {
@@ -651,10 +648,10 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 	}
 	err = kbr_aborts_first_sum(log, seg->base, aborts) ?:
 	      kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
-	/* Half of a rebuilt index would be believed if a crash left it without a checksum file. */
+	/* A half-written index would be trusted if a crash left it without a checksum file. */
 	if (!err && aborts->rebuilt)
 		err = kbr_dir_sync(log->env->dir, log->name);
-	/* At the end it may still have what an earlier attempt to write left. */
+	/* Truncate first, because an earlier attempt may have left a partial write. */
 	err = err ?: kbr_aborts_open(log, seg->base, KBR_SUFFIX_TXN, KBR_FILE_CREATE, &file[0]) ?:
 	      kbr_file_truncate(file[0], (loff_t)aborts->saved * sizeof(d));
 	for (i = aborts->saved; i < aborts->count && !err; i++) {
@@ -684,7 +681,7 @@ int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 	if (!ret)
 		kbr_aborts_drop_closed(log, seg);
 	mutex_unlock(&log->lock);
-	/* What fails is written again the next time. */
+	/* After a failed sync the entries stay unsaved, and are written again. */
 	if (ret > 0)
 		ret = kbr_file_sync_many(log->env->dir, file, errs, 2) ?: 1;
 	kbr_file_close(file[0]);

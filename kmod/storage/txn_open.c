@@ -3,7 +3,6 @@
 #include <linux/kernel.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "storage/txn_open.h"
 
 void kbr_txn_open_init(struct kbr_txn_open *open)
@@ -13,9 +12,8 @@ void kbr_txn_open_init(struct kbr_txn_open *open)
 	WRITE_ONCE(open->any, false);
 	open->changes = 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_open_init);
 
-/* Ends a change of the list. */
+/* Publish whether the list is empty, and unlock. */
 static void kbr_txn_open_unlock(struct kbr_txn_open *open)
 	__releases(&open->lock)
 {
@@ -50,14 +48,13 @@ void kbr_txn_open_clear(struct kbr_txn_open *open)
 	kbr_txn_open_init(&none);
 	kbr_txn_open_replace(open, &none);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_open_clear);
 
 void kbr_txn_open_add(struct kbr_txn_open *open, struct kbr_txn_range *range)
 {
 	struct kbr_txn_range *before;
 
 	spin_lock(&open->lock);
-	/* A snapshot lists them in another order; otherwise a new one is the last. */
+	/* Keep the list sorted. A new range is normally the last, but a snapshot has another order. */
 	list_for_each_entry_reverse(before, &open->ranges, node)
 		if (before->first <= range->first)
 			break;
@@ -95,7 +92,6 @@ s64 kbr_txn_open_first(struct kbr_txn_open *open)
 
 	return kbr_txn_open_oldest(open, &oldest) ? oldest.first : S64_MAX;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_open_first);
 
 s64 kbr_txn_open_stable_at(struct kbr_txn_open *open, s64 hw)
 {
@@ -119,7 +115,7 @@ s64 kbr_txn_open_stable_slow(struct kbr_txn_open *open, s64 hw)
 	s64 stable = hw;
 
 	spin_lock(&open->lock);
-	/* Also behind an open one: it may last, while many others come and go. */
+	/* Scan past open transactions too: one may last long while many later ones end. */
 	list_for_each_entry_safe(range, next, &open->ranges, node) {
 		if (range->last >= hw) {
 			stable = min(stable, range->first);
@@ -131,4 +127,3 @@ s64 kbr_txn_open_stable_slow(struct kbr_txn_open *open, s64 hw)
 	kbr_txn_open_unlock(open);
 	return stable;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_open_stable_slow);

@@ -4,7 +4,6 @@
 #include <linux/sort.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "storage/txn_skip.h"
 
 /* By producer and first offset: the transactions of a producer do not overlap. */
@@ -22,9 +21,8 @@ void kbr_aborted_list_sort(struct kbr_aborted_list *list)
 	if (list->count > 1)
 		sort(list->txn, list->count, sizeof(*list->txn), kbr_aborted_order, NULL);
 }
-KBR_EXPORT_IF_KUNIT(kbr_aborted_list_sort);
 
-/* The last transaction of @producer that began at @offset or before, NULL none */
+/* Returns the last transaction of @producer that began at or before @offset, or NULL. */
 static struct kbr_txn_aborted *kbr_aborted_before(const struct kbr_aborted_list *list, s64 producer,
 						  s64 offset)
 {
@@ -53,7 +51,6 @@ struct kbr_txn_aborted *kbr_aborted_list_find(const struct kbr_aborted_list *lis
 	txn = kbr_aborted_before(list, batch->producer_id, offset);
 	return txn && txn->last >= offset ? txn : NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_aborted_list_find);
 
 void kbr_aborted_list_end(struct kbr_aborted_list *list, const u8 *data, size_t len)
 {

@@ -7,9 +7,9 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
-#include "tests/lib/broker_test.h"
 #include "codec/proto/proto.h"
-#include "forward/call.h"
+#include "remote/call.h"
+#include "tests/lib/broker_test.h"
 
 #define KBR_CT_PEER	2
 #define KBR_CT_LONG_MS	KBR_TEST_PATIENCE_MS

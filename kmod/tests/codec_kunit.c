@@ -23,6 +23,7 @@
 #include "codec/record.h"
 #include "codec/regex.h"
 #include "codec/varint.h"
+#include "tests/varint_decode.h"
 #include "tests/lib/codec_packed.h"
 #include "tests/lib/codec_vectors.h"
 

@@ -97,6 +97,14 @@ static const struct kbr_config_case {
 	{ "cleanup.policy", "compact,", -EINVAL, "delete, compact, or compact,delete" },
 	{ "cleanup.policy", "compact delete", -EINVAL, "delete, compact, or compact,delete" },
 	{ "cleanup.policy", "compact,delete,shrink", -EINVAL, "not \"compact,delete,shrink\"" },
+	{ "retention.hold.groups", "", 0, NULL },
+	{ "retention.hold.groups", "a b , __mirror:c", 0, NULL },
+	{ "retention.hold.groups", "a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p", 0, NULL },
+	{ "retention.hold.groups", "a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q", -EINVAL, "more than 16 groups" },
+	{ "retention.hold.groups", "a,", -EINVAL, "one comma between them" },
+	{ "retention.hold.groups", "a, ,b", -EINVAL, "one comma between them" },
+	{ "retention.hold.max.ms", "-1", 0, NULL },
+	{ "retention.hold.max.ms", "-2", -EINVAL, "between" },
 	{ "flush.policy", "sync", 0, NULL },
 	{ "flush.policy", "async", 0, NULL },
 	{ "flush.policy", "Async", -EINVAL, "sync or async" },
@@ -341,12 +349,13 @@ static void kbr_config_test_describe(struct kunit *test)
 	KUNIT_EXPECT_GT(test, i, 20);
 	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, broker, &set, NULL), 0);
 	for (i = 0; (name = kbr_topic_config_describe(&config, &set, i, value, &is_default)); i++) {
+		if (!*name)
+			continue;
 		KUNIT_ASSERT_EQ(test, kbr_config_set_put(&set, name, value), 0);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_topic_config_apply(&config, broker, &set, &why), 0,
 				    "%s: %s", name, why.text);
 		kbr_config_set_free(&set);
 	}
-	/* The listing ends at mirror.source, which is not set: a row behind that one would never be shown. */
 	KUNIT_EXPECT_NULL(test, kbr_topic_config_describe(&config, &set, i + 1, value, &is_default));
 }
 

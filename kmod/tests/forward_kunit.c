@@ -10,9 +10,9 @@
 
 #include "broker/partition_life.h"
 #include "broker/replica.h"
-#include "tests/lib/broker_test.h"
 #include "codec/record.h"
-#include "forward/forward.h"
+#include "remote/forward.h"
+#include "tests/lib/broker_test.h"
 
 struct kbr_fwd_test {
 	struct kunit *test;

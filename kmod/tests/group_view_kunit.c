@@ -8,11 +8,11 @@
 #include <linux/slab.h>
 
 #include "codec/proto/proto.h"
-#include "forward/call.h"
-#include "tests/lib/group_test.h"
 #include "groups/group_offsets.h"
 #include "ops/group_remote.h"
 #include "ops/group_view.h"
+#include "remote/call.h"
+#include "tests/lib/group_test.h"
 
 /* More than one page holds */
 #define KBR_GV_GROUPS	800
@@ -118,8 +118,8 @@ static void kbr_gv_delete(struct kunit *test, struct kbr_broker *broker, const c
 static void kbr_gv_test_groups(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_group_offset_told offset;
-	struct kbr_group_told told;
+	struct kbr_group_offset_view_entry offset;
+	struct kbr_group_view_entry entry;
 	struct kbr_gv_walk walk;
 	struct kbr_group_wait *waits;
 	unsigned int i, seen, end;
@@ -135,13 +135,13 @@ static void kbr_gv_test_groups(struct kunit *test)
 		kbr_gv_committed(test, &waits[i]);
 	kbr_gv_begin(&walk, gt->broker, KBR_GROUP_VIEW_GROUPS, NULL);
 	for (i = 0, seen = 0; kbr_gv_next(test, &walk); i++) {
-		kbr_group_get_told(&walk.page.r, &told);
-		if (kbr_str_equal(&told.name, "g"))
+		kbr_group_get_view_entry(&walk.page.r, &entry);
+		if (kbr_str_equal(&entry.name, "g"))
 			continue;
 		snprintf(name, sizeof(name), "v%06u", seen++);
-		KUNIT_ASSERT_TRUE(test, kbr_str_equal(&told.name, name));
-		KUNIT_EXPECT_EQ(test, told.offsets, 1);
-		KUNIT_EXPECT_EQ(test, told.state, KBR_GROUP_EMPTY);
+		KUNIT_ASSERT_TRUE(test, kbr_str_equal(&entry.name, name));
+		KUNIT_EXPECT_EQ(test, entry.offsets, 1);
+		KUNIT_EXPECT_EQ(test, entry.state, KBR_GROUP_EMPTY);
 	}
 	KUNIT_EXPECT_EQ(test, seen, KBR_GV_GROUPS);
 	KUNIT_EXPECT_GT(test, walk.pages, 1);
@@ -173,7 +173,7 @@ static void kbr_gv_test_members(struct kunit *test)
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	struct kbr_gt_member m = { .gt = gt };
 	struct kbr_group_assignment share;
-	struct kbr_group_member_told told;
+	struct kbr_group_member_view_entry entry;
 	struct kbr_gv_walk walk;
 	char *text, *got;
 	size_t len = 0;
@@ -194,12 +194,12 @@ static void kbr_gv_test_members(struct kunit *test)
 	KUNIT_ASSERT_TRUE(test, kbr_gt_sync(&m, &share, 1) || kbr_gt_synced(&m));
 	kbr_gv_begin(&walk, gt->broker, KBR_GROUP_VIEW_MEMBERS, "g");
 	while (kbr_gv_next(test, &walk)) {
-		kbr_group_get_member(&walk.page.r, &told);
-		KUNIT_EXPECT_TRUE(test, kbr_str_equal(&told.id, m.id));
-		KUNIT_EXPECT_FALSE(test, told.device);
-		KUNIT_ASSERT_LE(test, len + told.assignment.len, KBR_GV_SHARE);
-		memcpy(got + len, told.assignment.at, told.assignment.len);
-		len += told.assignment.len;
+		kbr_group_get_member(&walk.page.r, &entry);
+		KUNIT_EXPECT_TRUE(test, kbr_str_equal(&entry.id, m.id));
+		KUNIT_EXPECT_FALSE(test, entry.device);
+		KUNIT_ASSERT_LE(test, len + entry.assignment.len, KBR_GV_SHARE);
+		memcpy(got + len, entry.assignment.at, entry.assignment.len);
+		len += entry.assignment.len;
 	}
 	KUNIT_EXPECT_EQ(test, len, KBR_GV_SHARE);
 	KUNIT_EXPECT_MEMEQ(test, got, text, KBR_GV_SHARE);
@@ -280,7 +280,7 @@ static void kbr_gv_test_remote(struct kunit *test)
 					.topic.at = "", .partition = -1 };
 	struct kbr_gv_asker *asker = kunit_kzalloc(test, sizeof(*asker), GFP_KERNEL);
 	struct kbr_wire_writer w, none;
-	struct kbr_group_told told;
+	struct kbr_group_view_entry entry;
 	struct kbr_group_wait wait = {};
 
 	KUNIT_ASSERT_NOT_NULL(test, asker);
@@ -294,8 +294,8 @@ static void kbr_gv_test_remote(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_gv_answer(test, asker, 0, &w, 0), 0);
 	KUNIT_EXPECT_FALSE(test, asker->page.more);
 	KUNIT_ASSERT_GE(test, asker->page.left, 1);
-	kbr_group_get_told(&asker->page.r, &told);
-	KUNIT_EXPECT_TRUE(test, kbr_str_equal(&told.name, "far"));
+	kbr_group_get_view_entry(&asker->page.r, &entry);
+	KUNIT_EXPECT_TRUE(test, kbr_str_equal(&entry.name, "far"));
 	kbr_group_page_free(&asker->page);
 
 	KUNIT_EXPECT_EQ(test, kbr_gv_answer(test, asker, 0, &w, 1), -EPROTO);

@@ -164,11 +164,22 @@ static void kbr_limit_test_hosts(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_limit_test_holder6(0, 0, 0xffff, 0xc0000207), kbr_limit_test_holder4(0xc0000207));
 }
 
+/* Share groups store the ids of clients, so these must not depend on the module's random key. */
+static void kbr_limit_test_ids(struct kunit *test)
+{
+	u16 holder = kbr_limit_test_holder4(0xc0000207);
+
+	KUNIT_EXPECT_EQ(test, kbr_holder_id(holder), 0x09cf157fd9aa0007ULL);
+	KUNIT_EXPECT_EQ(test, kbr_holder_of_id(0x09cf157fd9aa0007ULL), holder);
+	KUNIT_EXPECT_EQ(test, kbr_holder_id(KBR_HOLDER_NONE), 0);
+}
+
 static struct kunit_case kbr_limit_test_cases[] = {
 	KUNIT_CASE(kbr_limit_test_subordinate),
 	KUNIT_CASE(kbr_limit_test_container),
 	KUNIT_CASE(kbr_limit_test_reserve),
 	KUNIT_CASE(kbr_limit_test_hosts),
+	KUNIT_CASE(kbr_limit_test_ids),
 	{}
 };
 

@@ -142,6 +142,10 @@ static void kbr_metadata_test_rules(struct kunit *test)
 	out.buf[3] = KBR_METADATA_TOPIC_PUT;
 	KUNIT_EXPECT_EQ(test, kbr_metadata_decode(&value, out.buf, out.len, &why), -EBADMSG);
 	KUNIT_EXPECT_TRUE_MSG(test, strstr(why.text, "without attribute"), "it says: %s", why.text);
+	out.len = 0;
+	kbr_metadata_encode_broker(&out, &(struct kbr_metadata_broker) { .mode = 0660, .producer_ids = -1 });
+	KUNIT_EXPECT_EQ(test, kbr_metadata_decode(&value, out.buf, out.len, &why), -EBADMSG);
+	KUNIT_EXPECT_TRUE_MSG(test, strstr(why.text, "negative producer id"), "it says: %s", why.text);
 }
 
 /* Altered over and over, the log stays small, and a restart finds the last state. */

@@ -10,7 +10,6 @@
 #include "broker/replica.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
-#include "broker/replica_nearest.h"
 #include "control/config_set.h"
 #include "ops/cluster_join.h"
 #include "ops/topic_ops.h"

@@ -348,7 +348,7 @@ static void nl_privilege(struct kunit *test)
 			    op->cmd == KBROKER_CMD_REQUEST_GET ||
 			    op->cmd == KBROKER_CMD_REPLICA_GET || op->cmd == KBROKER_CMD_QUEUE_GET ||
 			    op->cmd == KBROKER_CMD_DELETED_GET || op->cmd == KBROKER_CMD_GROUP_CONFIG_GET ||
-			    op->cmd == KBROKER_CMD_LATENCY_GET;
+			    op->cmd == KBROKER_CMD_LATENCY_GET || op->cmd == KBROKER_CMD_BACKLOG_GET;
 
 		KUNIT_EXPECT_EQ_MSG(test, !(op->flags & GENL_ADMIN_PERM), open, "command %u", op->cmd);
 		/* strictly checked, and within what kbr_nl_check_unique() looks at */

@@ -301,11 +301,11 @@ static void kbr_partition_test_async_retention(struct kunit *test)
 	kbr_part_test_begin(test, &pt, "flush.policy", "async");
 	kbr_ram_hold_syncs(pt.tb->dir, true);
 	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "old", KBR_ACKS_ALL), 0);
-	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, 0, later, false), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 0);
 	kbr_ram_hold_syncs(pt.tb->dir, false);
 	KUNIT_EXPECT_EQ(test, kbr_partition_sync(pt.part, 1, 0), 0);
-	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, 0, later, false), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 1);
 	kbr_part_test_end(&pt);
 }

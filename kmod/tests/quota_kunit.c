@@ -2,6 +2,7 @@
 /* Quotas: which one applies to a client, how long one waits who has used too much, and Kafka's requests. */
 #include <kunit/test.h>
 #include <linux/ktime.h>
+#include <linux/sched.h>
 #include <linux/string.h>
 
 #include "auth/quota.h"
@@ -241,11 +242,82 @@ static void kbr_quota_test_level(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+#if IS_ENABLED(CONFIG_FAILSLAB)
+/* Each allocation fails once. The connection ends, or each item is answered under its own name. */
+static void kbr_quota_test_api_no_memory(struct kunit *test)
+{
+	static const char * const users[] = { "first", "second" };
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	unsigned int nth, i, left = 0;
+	struct kbr_test_request *tr;
+	struct kbr_wire_reader peek;
+	bool answered;
+
+	for (nth = 1; !left; nth++) {
+		tr = kbr_test_request(ts, KBR_API_ALTER_QUOTAS, 1);
+		kbr_put_count(&tr->body, ARRAY_SIZE(users));
+		for (i = 0; i < ARRAY_SIZE(users); i++) {
+			kbr_quota_test_put_entity(tr, "user", users[i]);
+			kbr_quota_test_put_op(tr, "producer_byte_rate", 1024, false);
+		}
+		kbr_put_bool(&tr->body, true);	/* validate_only */
+		kbr_put_tags(&tr->body);
+		current->fail_nth = nth;
+		answered = kbr_test_send(tr) == KBR_REQUEST_DONE && !tr->req.reply.err;
+		left = current->fail_nth;
+		current->fail_nth = 0;
+		if (answered) {
+			kbr_test_finish(tr);
+			kbr_get_s32(&tr->reply);
+			KUNIT_ASSERT_EQ(test, kbr_get_count(&tr->reply), ARRAY_SIZE(users));
+		}
+		for (i = 0; answered && i < ARRAY_SIZE(users); i++) {
+			peek = tr->reply;
+			kbr_quota_test_expect(tr, kbr_get_s16(&peek) ? KBR_KAFKA_TIMED_OUT : 0, "user", users[i]);
+		}
+		kbr_test_release(tr);
+	}
+	KUNIT_EXPECT_GT(test, nth, 2U);
+	kbr_test_server_end(ts);
+}
+
+/* Each allocation fails once. A change that has failed does not take effect at the next start. */
+static void kbr_quota_test_store_no_memory(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	unsigned int nth, left = 0, stored = 0, refused = 0;
+	char limits[40];
+	int err;
+
+	for (nth = 1; !left; nth++) {
+		struct kbr_entry_list list = {};
+
+		snprintf(limits, sizeof(limits), "producer_byte_rate=%u", nth);
+		KUNIT_ASSERT_EQ(test, kbr_entry_list_add(&list, KBR_QUOTA_ENTRY " user=u", limits), 0);
+		current->fail_nth = nth;
+		err = kbr_entries_store(ts->server.broker, &list, NULL);
+		left = current->fail_nth;
+		current->fail_nth = 0;
+		kbr_entry_list_free(&list);
+		refused += !!err;
+		stored = err ? stored : nth;
+		kbr_test_server_restart(ts);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_quota_test_limit(ts, "u", "c"), stored, "allocation %u", nth);
+	}
+	KUNIT_EXPECT_GT(test, refused, 2U);
+	kbr_test_server_end(ts);
+}
+#endif
+
 static struct kunit_case kbr_quota_test_cases[] = {
 	KUNIT_CASE(kbr_quota_test_order),
 	KUNIT_CASE(kbr_quota_test_waits),
 	KUNIT_CASE(kbr_quota_test_api),
 	KUNIT_CASE(kbr_quota_test_level),
+#if IS_ENABLED(CONFIG_FAILSLAB)
+	KUNIT_CASE(kbr_quota_test_api_no_memory),
+	KUNIT_CASE(kbr_quota_test_store_no_memory),
+#endif
 	{}
 };
 

@@ -11,10 +11,10 @@
 
 #include "broker/partition_life.h"
 #include "broker/replica.h"
-#include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/record.h"
-#include "forward/remote_read.h"
+#include "remote/read.h"
+#include "tests/lib/broker_test.h"
 
 struct kbr_rem_test {
 	struct kunit *test;

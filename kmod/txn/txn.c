@@ -1,23 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * The table of a broker's transactional ids, their lifetimes and time-outs.
- * txn.h explains transactions.
- */
+/* The table of a broker's transactional ids, their lifetimes and time-outs. txn.h explains transactions. */
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
+#include "base/tree.h"
 #include "broker/cluster.h"
 #include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "coord/coord_load.h"
 #include "txn/txn_log.h"
-#include "txn/txn_marker.h"
 #include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
 
-/* How long an id is kept at least, however little room there is */
+/* Under memory pressure unused ids expire early, but not before this time */
 #define KBR_TXN_KEEP_MIN_MS	3600000LL
 
 /* ---- one id ---- */
@@ -51,7 +47,6 @@ void kbr_txn_put(struct kbr_txn *txn)
 	if (txn)
 		kref_put(&txn->ref, kbr_txn_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_put);
 
 void kbr_txn_wake_locked(struct kbr_txn *txn)
 {
@@ -60,7 +55,7 @@ void kbr_txn_wake_locked(struct kbr_txn *txn)
 		wake_up_all(&txn->wait);
 }
 
-/* A partition costs its entry and, at the end, its marker. */
+/* Return the memory charge for @set, including the marker state that each partition needs at the end. */
 static size_t kbr_txn_set_cost(const struct kbr_txn_set *set)
 {
 	return set ? set->bytes + set->count * sizeof(struct kbr_txn_mark) : 0;
@@ -103,7 +98,10 @@ bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t
 	s64 bytes = sizeof(struct kbr_txn) + len + 1;
 	bool small = kbr_client_memory_is_small(&txns->holdings, holder, bytes, max);
 
-	/* A quarter is kept for open transactions. Those of one client must not shut others out. */
+	/*
+	 * New ids must leave a quarter of the memory for open transactions. A client that uses little memory must
+	 * leave only a sixteenth, so that another client's transactions cannot shut it out.
+	 */
 	return kbr_txns_have_memory(txns, holder, bytes, max - max / (small ? 16 : 4));
 }
 
@@ -137,34 +135,28 @@ static struct kbr_txn *kbr_txn_alloc(struct kbr_txns *txns, const struct kbr_str
 
 /* ---- the table ---- */
 
-/* The id, or where @link and @parent put a new one */
-static struct kbr_txn *kbr_txns_search(struct kbr_txns *txns, const struct kbr_str *id,
-				       struct rb_node ***link, struct rb_node **parent)
+static int kbr_txn_order(const void *id, const struct rb_node *node)
 {
-	struct kbr_txn *txn;
-	int diff;
+	return kbr_str_cmp(id, &rb_entry(node, struct kbr_txn, node)->id);
+}
 
-	*link = &txns->tree.rb_node;
-	*parent = NULL;
-	while (**link) {
-		txn = rb_entry(**link, struct kbr_txn, node);
-		diff = kbr_str_cmp(id, &txn->id);
-		if (!diff)
-			return txn;
-		*parent = **link;
-		*link = diff < 0 ? &(**link)->rb_left : &(**link)->rb_right;
-	}
-	return NULL;
+static bool kbr_txn_less(struct rb_node *a, const struct rb_node *b)
+{
+	return kbr_txn_order(&rb_entry(a, struct kbr_txn, node)->id, b) < 0;
+}
+
+static struct kbr_txn *kbr_txns_search(struct kbr_txns *txns, const struct kbr_str *id)
+{
+	return rb_entry_safe(rb_find(id, &txns->tree, kbr_txn_order), struct kbr_txn, node);
 }
 
 struct kbr_txn *kbr_txn_get_here(struct kbr_txns *txns, const struct kbr_str *id, s16 *code)
 {
-	struct rb_node **link, *parent;
 	struct kbr_txn *txn;
 
 	down_read(&txns->coord.lock);
 	*code = kbr_coord_check_here(&txns->coord, kbr_group_partition(id, txns->coord.partitions));
-	txn = *code ? NULL : kbr_txns_search(txns, id, &link, &parent);
+	txn = *code ? NULL : kbr_txns_search(txns, id);
 	if (txn)
 		kref_get(&txn->ref);
 	else if (!*code)
@@ -175,11 +167,10 @@ struct kbr_txn *kbr_txn_get_here(struct kbr_txns *txns, const struct kbr_str *id
 
 struct kbr_txn *kbr_txn_get_or_create(struct kbr_txns *txns, const struct kbr_str *id)
 {
-	struct rb_node **link, *parent;
 	struct kbr_txn *txn, *new;
 
 	down_read(&txns->coord.lock);
-	txn = kbr_txns_search(txns, id, &link, &parent);
+	txn = kbr_txns_search(txns, id);
 	if (txn)
 		kref_get(&txn->ref);
 	up_read(&txns->coord.lock);
@@ -189,12 +180,11 @@ struct kbr_txn *kbr_txn_get_or_create(struct kbr_txns *txns, const struct kbr_st
 	if (!new)
 		return NULL;
 	down_write(&txns->coord.lock);
-	txn = kbr_txns_search(txns, id, &link, &parent);
-	/* An id of a partition that is led no more would not be forgotten with the others. */
+	txn = kbr_txns_search(txns, id);
+	/* Add no id to a partition that this broker no longer leads, because nothing would remove it again. */
 	if (!txn && !kbr_coord_stopped(&txns->coord) &&
 	    txns->coord.parts[new->partition].where != KBR_COORD_AWAY) {
-		rb_link_node(&new->node, parent, link);
-		rb_insert_color(&new->node, &txns->tree);
+		rb_add(&new->node, &txns->tree, kbr_txn_less);
 		txn = new;
 		new = NULL;
 	}
@@ -210,7 +200,7 @@ struct kbr_txn *kbr_txn_find(struct kbr_broker *broker, const struct kbr_str *id
 	struct kbr_txns *txns = kbr_txns_of(broker);
 	int err;
 
-	/* A broker that is starting may get its coordinator at this moment. */
+	/* Use only the @txns read above: a starting broker may publish its coordinator at any moment. */
 	err = txns ? kbr_txns_ready(broker, false) : -ENODEV;
 	if (!err)
 		return kbr_txn_get_here(txns, id, code);
@@ -219,33 +209,23 @@ struct kbr_txn *kbr_txn_find(struct kbr_broker *broker, const struct kbr_str *id
 		KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_find);
 
 struct kbr_txn *kbr_txn_next(struct kbr_broker *broker, const struct kbr_str *after)
 {
 	struct kbr_txns *txns = kbr_txns_of(broker);
-	struct kbr_txn *found = NULL, *txn;
+	struct kbr_txn *found;
 	struct rb_node *node;
 
 	if (!txns || kbr_coord_state(&txns->coord) != KBR_COORD_READY)
 		return NULL;
 	down_read(&txns->coord.lock);
-	node = txns->tree.rb_node;
-	while (node) {
-		txn = rb_entry(node, struct kbr_txn, node);
-		if (after->len < 0 || kbr_str_cmp(after, &txn->id) < 0) {
-			found = txn;
-			node = node->rb_left;
-		} else {
-			node = node->rb_right;
-		}
-	}
+	node = after->len < 0 ? rb_first(&txns->tree) : kbr_rb_after(after, &txns->tree, kbr_txn_order);
+	found = rb_entry_safe(node, struct kbr_txn, node);
 	if (found)
 		kref_get(&found->ref);
 	up_read(&txns->coord.lock);
 	return found;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_next);
 
 bool kbr_txn_describe(struct kbr_txn *txn, struct kbr_txn_info *info)
 {
@@ -253,7 +233,7 @@ bool kbr_txn_describe(struct kbr_txn *txn, struct kbr_txn_info *info)
 
 	mutex_lock(&txn->lock);
 	kbr_txn_settle_locked(txn);
-	/* Of one that is being loaded a newer record may come. */
+	/* Hide an id whose partition is still loading, because a newer record may follow. */
 	used = txn->now.producer.epoch >= 0 && !kbr_txn_is_stand_in(txn) &&
 	       kbr_coord_is_here(&txn->txns->coord, txn->partition);
 	*info = (struct kbr_txn_info) {
@@ -268,39 +248,38 @@ bool kbr_txn_describe(struct kbr_txn *txn, struct kbr_txn_info *info)
 	mutex_unlock(&txn->lock);
 	return used;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_describe);
 
 wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn)
 {
 	return &txn->wait;
 }
 
-/* ---- the end of ids ---- */
+/* ---- removing ids ---- */
 
-/* @txn was taken out of the table, whose reference is dropped. Who waits asks again, in vain. */
+/* Finish off an id that was removed from the table: wake its waiters, cancel its work, drop the table's reference. */
 static void kbr_txn_bury(struct kbr_txn *txn)
 {
 	mutex_lock(&txn->lock);
 	txn->dead = true;
 	kbr_txn_owed_unlist_locked(txn);
-	/* If its partition is loaded again, its record is counted again. */
+	/* Subtract the record's size, since it is counted again if the partition is loaded again. */
 	atomic64_sub(txn->record_bytes, &txn->txns->coord.parts[txn->partition].live);
 	kbr_waiter_drop(&txn->waiter);
 	kbr_txn_wake_locked(txn);
 	mutex_unlock(&txn->lock);
-	/* Nobody queues them any more. */
+	/* Now that the id is dead, nothing queues its work items again. */
 	cancel_delayed_work_sync(&txn->later);
 	cancel_work_sync(&txn->work);
 	kbr_txn_marks_free(txn);
 	kbr_txn_put(txn);
 }
 
-/* Does nothing say that there is such an id? */
+/* Is the id unused, with neither a committed record nor a pending change? */
 static bool kbr_txn_vacant(struct kbr_txn *txn)
 {
 	bool vacant;
 
-	/* Who has its lock may look at the table. */
+	/* Only try the lock: the caller holds the table's lock, which the id lock's holder may be waiting for. */
 	if (!mutex_trylock(&txn->lock))
 		return false;
 	vacant = txn->now.producer.epoch < 0 && !txn->change;
@@ -308,8 +287,8 @@ static bool kbr_txn_vacant(struct kbr_txn *txn)
 	return vacant;
 }
 
-/* Which ids leave the table, beside those of one partition */
-#define KBR_TXNS_VACANT	(-1)	/* that nobody holds */
+/* Special values for kbr_txns_drop(), in place of a partition number */
+#define KBR_TXNS_VACANT	(-1)	/* ids without a record or a user */
 #define KBR_TXNS_ALL	(-2)
 
 static bool kbr_txn_leaves(struct kbr_txn *txn, s64 which)
@@ -318,14 +297,14 @@ static bool kbr_txn_leaves(struct kbr_txn *txn, s64 which)
 	case KBR_TXNS_ALL:
 		return true;
 	case KBR_TXNS_VACANT:
-		/* The table's lock keeps everybody from finding it. */
+		/* The caller holds the table's lock, so no new reference can be taken. */
 		return kref_read(&txn->ref) == 1 && kbr_txn_vacant(txn);
 	default:
 		return txn->partition == which;
 	}
 }
 
-/* @which: number of a partition, or one of the above */
+/* Remove ids from the table. @which is a partition number, KBR_TXNS_VACANT or KBR_TXNS_ALL. */
 static void kbr_txns_drop(struct kbr_txns *txns, s64 which)
 {
 	struct rb_node *node, *next;
@@ -354,7 +333,7 @@ void kbr_txns_forget(struct kbr_coord *coord, u32 index)
 	kbr_txns_drop(container_of(coord, struct kbr_txns, coord), index);
 }
 
-/* ---- time ---- */
+/* ---- timeouts and expiry ---- */
 
 int kbr_txn_abort_locked(struct kbr_txn *txn, bool fence)
 {
@@ -362,7 +341,7 @@ int kbr_txn_abort_locked(struct kbr_txn *txn, bool fence)
 
 	next.state = KBR_TXN_PREPARE_ABORT;
 	kbr_txn_raise(&next);
-	/* The markers carry the new epoch. If nobody gets it, it fences the producer. */
+	/* The markers carry the raised epoch. Forgetting the last epoch keeps the producer from continuing. */
 	if (fence || !txn->now.v2 || next.producer.epoch > KBR_TXN_EPOCH_LAST) {
 		next.v2 = false;
 		next.producer.last_id = -1;
@@ -378,19 +357,19 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 	struct kbr_txns *txns = txn->txns;
 	s64 keep_ms = READ_ONCE(txns->broker->config.txn_id_expiration_ms);
 
-	/* Its work decides whether the topic is gone for good. */
+	/* A stand-in's work checks whether its deleted topic is gone for good. */
 	if (hash_hashed(&txn->owed))
 		kbr_txn_kick_locked(txn);
 	if (txn->dead || txn->change || txn->now.producer.epoch < 0 ||
 	    kbr_txn_state_ending(txn->now.state))
 		return;
 	if (txn->now.state == KBR_TXN_ONGOING) {
-		/* What fails is tried again the next time. */
+		/* If the abort fails, the next upkeep tries again. */
 		if (txn->doomed || kbr_clock_mono_ms() >= txn->deadline)
 			kbr_txn_abort_locked(txn, false);
 		return;
 	}
-	/* Many clients make a new id at each start. */
+	/* Expire ids early under memory pressure, since many clients create a new id at each start. */
 	if (!kbr_txns_have_memory_for_id(txns, txn->holder, txn->id.len))
 		keep_ms = min(keep_ms, KBR_TXN_KEEP_MIN_MS);
 	if (now_ms - txn->now.update_ms >= keep_ms) {
@@ -405,7 +384,7 @@ void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name)
 	struct kbr_str none = { .len = -1 };
 	struct kbr_txn *txn, *next;
 
-	/* Then they have that one, and the other does not come back. */
+	/* If a topic of that name exists, the transactions refer to it, and the deleted topic cannot return. */
 	if (topic) {
 		kbr_topic_put(topic);
 		return;
@@ -415,7 +394,7 @@ void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name)
 		kbr_txn_settle_locked(txn);
 		if (txn->now.state == KBR_TXN_ONGOING && kbr_txn_set_has_name(txn->now.set, name)) {
 			txn->doomed = true;
-			/* At once if possible: another coordinator would not know. */
+			/* Abort now if possible: @doomed is not stored, so another coordinator would not see it. */
 			if (kbr_coord_is_here(&txn->txns->coord, txn->partition))
 				kbr_txn_expire_locked(txn, kbr_clock_now_ms());
 		}
@@ -437,7 +416,7 @@ void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms)
 	if (!txns || kbr_coord_state(&txns->coord) != KBR_COORD_READY)
 		return;
 	for (txn = kbr_txn_next(broker, &none); txn; txn = next) {
-		/* Of one that is being loaded a newer record may come. */
+		/* Skip ids whose partition is still loading, because a newer record may follow. */
 		if (kbr_coord_is_here(&txns->coord, txn->partition)) {
 			mutex_lock(&txn->lock);
 			kbr_txn_settle_locked(txn);
@@ -456,17 +435,15 @@ void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms)
 		kbr_coord_close_segment(&txns->coord, kbr_topic_partition(topic, i));
 	kbr_topic_put(topic);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txns_upkeep);
 
 /* ---- the broker's coordinator ---- */
 
 bool kbr_txns_supported(const struct kbr_broker *broker)
 {
-	/* A member that waits for its epoch may not know the level yet: clients should try again. */
+	/* A broker that waits for its epoch may not know the cluster's level yet. Say yes, so that clients retry. */
 	return !kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
 	       kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txns_supported);
 
 bool kbr_txns_offer_v2(const struct kbr_broker *broker)
 {
@@ -487,7 +464,6 @@ int kbr_txns_ready(struct kbr_broker *broker, bool create)
 {
 	return kbr_txns_of(broker) ? kbr_coord_ready(&broker->txns->coord, create) : -ENODEV;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txns_ready);
 
 bool kbr_txns_loading(struct kbr_broker *broker)
 {
@@ -495,7 +471,6 @@ bool kbr_txns_loading(struct kbr_broker *broker)
 
 	return err ? err != -ENOENT : kbr_coord_is_taking_over(&broker->txns->coord);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txns_loading);
 
 int kbr_txns_coordinator(struct kbr_broker *broker, const struct kbr_str *name, s32 *id)
 {
@@ -553,7 +528,7 @@ void kbr_txns_stop(struct kbr_broker *broker)
 	kbr_coord_stop(&txns->coord);
 	kbr_txns_drop(txns, KBR_TXNS_ALL);
 	kbr_txn_outbox_stop(broker);
-	/* The topic holds the broker; no id that is not dead needs it. */
+	/* The topic holds a reference on the broker, so drop it now; all ids are dead and no longer need it. */
 	kbr_coord_put_topic(&txns->coord);
 }
 

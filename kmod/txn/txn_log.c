@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * __transaction_state, the topic that stores transactional ids. The last record
- * of an id is valid. The topic is compacted.
- */
+/* __transaction_state, the compacted topic that stores transactional ids. An id's last record is its state. */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/mm.h>
@@ -10,17 +7,15 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/proto/group_record.h"
 #include "codec/proto/proto.h"
 #include "codec/proto/txn_record.h"
 #include "codec/record.h"
 #include "txn/txn_log.h"
-#include "txn/txn_marker.h"
 #include "txn/txn_owed.h"
 
-/* Largest record: names and numbers of all partitions of a transaction, bytes */
+/* Size limit for a record, which lists all partitions of a transaction, bytes */
 #define KBR_TXN_RECORD_MAX	(16u << 20)
 /* Record framing: lengths, deltas, header count */
 #define KBR_TXN_FRAMING		32
@@ -68,7 +63,7 @@ static void kbr_txn_encode(struct kbr_wire_writer *w, const struct kbr_txn_statu
 	kbr_txn_value_encode_tail(w, &value);
 }
 
-/* Append one record. @change->status is what it says. */
+/* Append the record for @change, and store its size and offset in @change. */
 static int kbr_txn_append(struct kbr_txn *txn, struct kbr_txn_change *change, int acks,
 			  const struct kbr_wire_writer *key, const struct kbr_wire_writer *value)
 {
@@ -84,7 +79,7 @@ static int kbr_txn_append(struct kbr_txn *txn, struct kbr_txn_change *change, in
 		.acks = acks,
 		.trusted = true,
 		.internal = true,
-		/* What ends transactions must not wait for room, which they may be taking. */
+		/* Never wait for room: open transactions may occupy it, and this record may end them. */
 		.final = true,
 		.now_ms = rec.timestamp,
 		.verdict.record = -1,
@@ -109,7 +104,7 @@ static int kbr_txn_append(struct kbr_txn *txn, struct kbr_txn_change *change, in
 	return err;
 }
 
-/* A member's: has it led the partition without a pause since it loaded the id? */
+/* Has this broker led the id's partition continuously since loading it? Always true outside a cluster. */
 static bool kbr_txn_leads(const struct kbr_txn *txn)
 {
 	const struct kbr_coord *coord = &txn->txns->coord;
@@ -119,7 +114,7 @@ static bool kbr_txn_leads(const struct kbr_txn *txn)
 	       kbr_partition_leader_epoch(kbr_txn_log_part(txn));
 }
 
-/* Append what @next says; its set belongs to the change, or is given back. */
+/* Append a record with the state @next. The returned change owns the set of @next; on error the set is dropped. */
 static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 						   struct kbr_txn_status *next, int acks)
 {
@@ -139,7 +134,7 @@ static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 	kbr_wire_writer_init(&key, KBR_TXN_RECORD_MAX, false);
 	kbr_wire_writer_init(&value, KBR_TXN_RECORD_MAX, false);
 	kbr_txn_key_encode(&key, &txn->id);
-	/* A record that is repeated still names the producer id under which the transaction ended. */
+	/* When an end state is written again, keep the producer id under which the transaction ended. */
 	if (next->state == txn->now.state && next->state != KBR_TXN_ONGOING && next->producer.last_id >= 0)
 		previous_id = next->producer.last_id;
 	if (next->state != KBR_TXN_DEAD)
@@ -156,7 +151,7 @@ static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 	return change;
 }
 
-/* @txn is what a committed record says. */
+/* Make @status, whose record has @bytes bytes, the current state of @txn. Takes over the set of @status. */
 static void kbr_txn_apply_locked(struct kbr_txn *txn, struct kbr_txn_status *status, u32 bytes)
 {
 	struct kbr_txns *txns = txn->txns;
@@ -176,7 +171,7 @@ static void kbr_txn_apply_locked(struct kbr_txn *txn, struct kbr_txn_status *sta
 	kbr_txn_account_locked(txn);
 }
 
-/* The change under way has ended. */
+/* Finish the pending change: apply it unless @err is set, and wake the waiters. */
 static void kbr_txn_finish_locked(struct kbr_txn *txn, int err)
 {
 	struct kbr_txn_change *change = txn->change;
@@ -246,7 +241,10 @@ int kbr_txn_take_over_locked(struct kbr_txn *txn, struct kbr_txn_status *next, s
 		return PTR_ERR(change);
 	mark->last = change->last;
 	mark->failures = change->failures;
-	/* The decision is committed already. One that is ending has it, and only its work may change it. */
+	/*
+	 * Apply without waiting: the decision is already committed under the original id. A stand-in that is ending
+	 * has the decision already, and only its work may change its state.
+	 */
 	if (!kbr_txn_state_ending(txn->now.state))
 		kbr_txn_apply_locked(txn, &change->status, change->bytes);
 	kbr_txn_change_put(change);
@@ -264,10 +262,10 @@ int kbr_txn_complete_locked(struct kbr_txn *txn)
 	next.set = NULL;
 	next.producer = kbr_txn_successor(&next);
 	next.next_id = -1;
-	/* No later record of a stand-in would make up for a lost one. */
+	/* A stand-in waits for the commit, because no later record would make up for a lost one. */
 	if (kbr_txn_is_stand_in(txn))
 		return kbr_txn_begin_change(txn, &next, NULL);
-	/* Whatever is synced next takes it along. */
+	/* Do not force a sync; the partition's next sync covers this record. */
 	change = kbr_txn_store_locked(txn, &next, KBR_ACKS_LEADER);
 	if (IS_ERR(change))
 		return PTR_ERR(change);
@@ -312,7 +310,7 @@ static int kbr_txn_load_set(struct kbr_txn_status *status, s32 topics, struct kb
 	return status->set ? 0 : -ENOMEM;
 }
 
-/* What a record of transaction.version 2 says besides: whose request would be a repeat of the end */
+/* Restore the transaction.version 2 fields; the last producer id and epoch identify a retried EndTxn. */
 static void kbr_txn_load_v2(struct kbr_txn_status *status, const struct kbr_txn_value *value)
 {
 	struct kbr_txn_producer *producer = &status->producer;
@@ -371,8 +369,8 @@ static int kbr_txn_load_record(struct kbr_coord *coord, u32 index, const struct 
 }
 
 /*
- * Transactions that were ending go on; the time of open ones goes on, too. Those of devices are
- * aborted: the broker that has them no longer coordinates them, or has stopped.
+ * After loading, resume the transactions that were ending, and set the deadlines of open transactions. Device
+ * transactions expire at once, because their broker has stopped or no longer coordinates them.
  */
 static void kbr_txns_loaded(struct kbr_coord *coord, u32 first, u32 end)
 {

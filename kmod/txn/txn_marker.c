@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The work of a transactional id. It completes changes whose records are
- * committed, even if the client is gone. When the end of a transaction is decided, it
- * writes a marker to each partition, and repeats those that were lost. When all
+ * The work of a transactional id. It completes changes whose records are committed, even if the client is gone. When
+ * the end of a transaction is decided, it writes a marker to each partition, and repeats those that were lost. When all
  * markers are committed, the transaction is complete.
  */
 #include <linux/mm.h>
@@ -12,14 +11,13 @@
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "txn/txn_log.h"
-#include "txn/txn_marker.h"
 #include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
 
-/* What failed is tried again: at first, at last */
+/* The shortest and the longest delay before the work retries after a failure, ms */
 #define KBR_TXN_LATER_MIN_MS	20U
 #define KBR_TXN_LATER_MAX_MS	1000U
-/* A message that could not be sent for so long is written anew: there may be another leader */
+/* A message that is still unsent after this time is recalled and rebuilt, since the leader may have changed */
 #define KBR_TXN_RECALL_MS	1000U
 
 void kbr_txn_kick_locked(struct kbr_txn *txn)
@@ -35,12 +33,6 @@ void kbr_txn_later_work(struct work_struct *work)
 	mutex_lock(&txn->lock);
 	kbr_txn_kick_locked(txn);
 	mutex_unlock(&txn->lock);
-}
-
-static void kbr_txn_retry_locked(struct kbr_txn *txn)
-{
-	txn->later_ms = clamp(2 * txn->later_ms, KBR_TXN_LATER_MIN_MS, KBR_TXN_LATER_MAX_MS);
-	mod_delayed_work(txn->txns->coord.wq, &txn->later, msecs_to_jiffies(txn->later_ms));
 }
 
 /* ---- markers ---- */
@@ -69,7 +61,7 @@ void kbr_txn_marks_free(struct kbr_txn *txn)
 	txn->due = 0;
 }
 
-/* Which leadership of the id's partition of __transaction_state decided */
+/* Return the coordinator epoch for markers: the leader epoch of the id's partition of __transaction_state. */
 static s32 kbr_txn_coordinator_epoch(const struct kbr_txn *txn)
 {
 	const struct kbr_coord *coord = &txn->txns->coord;
@@ -90,7 +82,7 @@ static void kbr_txn_marker(const struct kbr_txn *txn, struct kbr_txn_marker *mar
 	};
 }
 
-/* Another broker leads @part: the marker goes there. */
+/* Address the marker to the broker that leads @part. Returns -EREMOTE if no other broker does. */
 static int kbr_txn_mark_remote(struct kbr_txn_mark *mark, struct kbr_partition *part)
 {
 	enum kbroker_replica_role role;
@@ -104,7 +96,7 @@ static int kbr_txn_mark_remote(struct kbr_txn_mark *mark, struct kbr_partition *
 	return 0;
 }
 
-/* The record that @mark says was appended to @part is waited for; takes over a reference on its topic. */
+/* Record that @mark waits for a commit in @part. Takes over the caller's reference on the topic of @part. */
 static void kbr_txn_mark_written(struct kbr_txn_mark *mark, struct kbr_partition *part)
 {
 	if (mark->part)
@@ -113,7 +105,7 @@ static void kbr_txn_mark_written(struct kbr_txn_mark *mark, struct kbr_partition
 	mark->step = KBR_TXN_MARK_WRITTEN;
 }
 
-/* The topic of mark @i is deleted, and may come back. -ENXIO: @txn is the stand-in that waits for that. */
+/* Hand mark @i, whose topic is deleted, to a stand-in. Returns -ENXIO if @txn is the stand-in and must wait. */
 static int kbr_txn_mark_owe(struct kbr_txn *txn, u32 i)
 {
 	const struct kbr_txn_item *item = &txn->now.set->items[i];
@@ -127,7 +119,7 @@ static int kbr_txn_mark_owe(struct kbr_txn *txn, u32 i)
 		mark->step = KBR_TXN_MARK_DONE;
 		return 0;
 	}
-	/* One record has all partitions of the topic. */
+	/* One stand-in record covers all partitions of the topic, so reuse the previous mark's record. */
 	if (i && item[-1].topic.at == item->topic.at && mark[-1].part == log &&
 	    mark[-1].step == KBR_TXN_MARK_WRITTEN) {
 		mark->last = mark[-1].last;
@@ -157,7 +149,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 	topic = kbr_topic_unless_condemned(by_id ? kbr_topic_lookup_id(broker, item->id) :
 						   kbr_topic_lookup(broker, item->topic.at));
 	part = topic ? kbr_topic_partition(topic, item->partition) : NULL;
-	/* Only a deleted topic gets no marker now. A stop takes the topics away, too. */
+	/* A missing topic counts as deleted only if the broker is not stopping and knows all topics. */
 	if (part)
 		err = kbr_partition_end_txn(part, marker, &p);
 	else if (READ_ONCE(broker->dead))
@@ -168,12 +160,12 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 		err = 0;
 	else
 		return kbr_txn_mark_owe(txn, i);
-	/* A newer epoch of the producer is there only if this transaction had been ended. */
+	/* The partition can have a newer producer epoch only if this transaction has already ended there. */
 	if (err == -EKEYEXPIRED) {
 		part = NULL;
 		err = 0;
 	}
-	/* A partition that it can no longer write to fails here, until another broker leads it. */
+	/* Try another leader. After a local write error this fails until another broker takes the partition over. */
 	if (part && (err == -EREMOTE || err == -EIO))
 		err = kbr_txn_mark_remote(mark, part);
 	else if (!part && !err)
@@ -254,10 +246,7 @@ static int kbr_txn_write_markers(struct kbr_txn *txn)
 	return kbr_txn_send_markers(txn, &marker) ?: err;
 }
 
-/*
- * What has become of the markers in @msg? They are written again if it was not answered.
- * True: some were refused.
- */
+/* Apply the results in @msg; failed or unanswered markers become due again. True if the leader refused any. */
 static bool kbr_txn_read_msg(struct kbr_txn *txn, const struct kbr_txn_msg *msg)
 {
 	bool answered = kbr_txn_msg_answered(msg);
@@ -269,7 +258,7 @@ static bool kbr_txn_read_msg(struct kbr_txn *txn, const struct kbr_txn_msg *msg)
 	for (i = 0; i < msg->set->count; i++) {
 		mark = &txn->marks[kbr_txn_set_find(txn->now.set, &msg->set->items[i])];
 		code = answered ? msg->codes[i] : KBR_KAFKA_TIMED_OUT;
-		/* see kbr_txn_mark_write() */
+		/* A newer epoch means that the transaction has already ended, as in kbr_txn_mark_write(). */
 		if (!code || code == KBR_KAFKA_INVALID_PRODUCER_EPOCH) {
 			mark->step = KBR_TXN_MARK_DONE;
 		} else {
@@ -298,8 +287,8 @@ static bool kbr_txn_read_msgs(struct kbr_txn *txn)
 }
 
 /*
- * Are all markers committed? -EINPROGRESS: not yet that of txn->marked; -EALREADY: another broker
- * has not answered; -EAGAIN: some are lost
+ * Return 0 if all markers are committed; -EINPROGRESS if marker txn->marked is not committed yet; -EALREADY if
+ * another broker has not responded yet; -EAGAIN if a marker must be written again.
  */
 static int kbr_txn_look_at_markers(struct kbr_txn *txn)
 {
@@ -327,7 +316,7 @@ static int kbr_txn_look_at_markers(struct kbr_txn *txn)
 	return 0;
 }
 
-/* Once the end of the transaction is decided. Return: as kbr_txn_look_at_markers(), or an error. */
+/* Write and check the markers of a decided transaction. Returns as kbr_txn_look_at_markers(), or an error. */
 static int kbr_txn_end_partitions(struct kbr_txn *txn)
 {
 	const struct kbr_txn_set *set = txn->now.set;
@@ -342,7 +331,7 @@ static int kbr_txn_end_partitions(struct kbr_txn *txn)
 		txn->marks_count = set->count;
 		txn->due = set->count;
 	}
-	/* What was refused is refused again unless some time passes. */
+	/* Back off after a refusal, since an immediate retry would be refused too. */
 	if (kbr_txn_read_msgs(txn))
 		return -EAGAIN;
 	if (txn->due) {
@@ -355,10 +344,7 @@ static int kbr_txn_end_partitions(struct kbr_txn *txn)
 
 /* ---- the work ---- */
 
-/*
- * Have the work run when the record of @part at @offset may be committed. False: look once more,
- * it may be already.
- */
+/* Run the work when @offset of @part may be committed. False: the waiter is new, so the caller must check again. */
 static bool kbr_txn_watch_locked(struct kbr_txn *txn, struct kbr_partition *part, s64 offset)
 {
 	if (txn->waiter.count && txn->entry.part == part && txn->entry.offset == offset)
@@ -369,7 +355,7 @@ static bool kbr_txn_watch_locked(struct kbr_txn *txn, struct kbr_partition *part
 	return false;
 }
 
-/* One step. 0: go on; 1: wait for a commit, or there is nothing to do; else try again later */
+/* Run one step. Returns 0 to continue, 1 if waiting or idle, or an error to retry after a delay. */
 static int kbr_txn_step_locked(struct kbr_txn *txn)
 {
 	const struct kbr_txn_mark *mark;
@@ -382,10 +368,10 @@ static int kbr_txn_step_locked(struct kbr_txn *txn)
 		kbr_waiter_drop(&txn->waiter);
 		return 1;
 	}
-	/* A marker may replace a lost one in a topic that is waited for. */
+	/* Stop waiting first: rewriting a lost marker may drop the reference on the partition that is waited for. */
 	if (txn->due)
 		kbr_waiter_drop(&txn->waiter);
-	/* Nobody else changes an id whose transaction is ending. */
+	/* Unlocking is safe: only this work changes an id whose transaction is ending. */
 	mutex_unlock(&txn->lock);
 	err = kbr_txn_end_partitions(txn);
 	mutex_lock(&txn->lock);
@@ -420,7 +406,9 @@ void kbr_txn_work(struct work_struct *work)
 	mutex_lock(&txn->lock);
 	while (!txn->dead && !ret)
 		ret = kbr_txn_step_locked(txn);
-	if (ret < 0)
-		kbr_txn_retry_locked(txn);
+	if (ret < 0) {
+		txn->later_ms = clamp(2 * txn->later_ms, KBR_TXN_LATER_MIN_MS, KBR_TXN_LATER_MAX_MS);
+		mod_delayed_work(txn->txns->coord.wq, &txn->later, msecs_to_jiffies(txn->later_ms));
+	}
 	mutex_unlock(&txn->lock);
 }

@@ -6,14 +6,12 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "txn/txn_internal.h"
-#include "txn/txn_marker.h"
 #include "txn/txn_outbox.h"
 
-/* Partitions that one request names, beside those of its last message */
+/* No more messages are added to a request once it names this many partitions */
 #define KBR_TXN_OUTBOX_PARTITIONS	5000
 
 /* ---- messages ---- */
@@ -33,7 +31,6 @@ void kbr_txn_msg_put(struct kbr_txn_msg *msg)
 	if (msg)
 		kref_put(&msg->ref, kbr_txn_msg_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_msg_put);
 
 static struct kbr_txn_msg *kbr_txn_msg_new(struct kbr_broker *broker, s32 to, s16 key,
 					   struct kbr_txn_set *set)
@@ -54,7 +51,7 @@ static struct kbr_txn_msg *kbr_txn_msg_new(struct kbr_broker *broker, s32 to, s1
 	return msg;
 }
 
-/* The queue has a reference of its own. */
+/* Queue @msg, with a reference for the queue, and wake the link to its destination. */
 static void kbr_txn_msg_queue(struct kbr_txn_msg *msg)
 {
 	struct kbr_txns *txns = msg->broker->txns;
@@ -83,7 +80,6 @@ struct kbr_txn_msg *kbr_txn_outbox_markers(struct kbr_txn *txn, s32 to,
 	kbr_txn_msg_queue(msg);
 	return msg;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_markers);
 
 struct kbr_txn_msg *kbr_txn_outbox_question(struct kbr_broker *broker, s32 to,
 					    const struct kbr_txn_who *who, struct kbr_txn_set *set,
@@ -106,7 +102,6 @@ struct kbr_txn_msg *kbr_txn_outbox_question(struct kbr_broker *broker, s32 to,
 	kbr_txn_msg_queue(msg);
 	return msg;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_question);
 
 bool kbr_txn_msg_recall(struct kbr_txn_msg *msg)
 {
@@ -123,15 +118,14 @@ bool kbr_txn_msg_recall(struct kbr_txn_msg *msg)
 		kbr_txn_msg_put(msg);
 	return queued;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_msg_recall);
 
-/* @msg has its codes. */
+/* Complete @msg, whose codes are filled in, and notify its sender. */
 static void kbr_txn_msg_end(struct kbr_txn_msg *msg)
 {
 	list_del(&msg->node);
-	/* release: the codes, for who has written it */
+	/* Publish the codes; pairs with the acquire in kbr_txn_msg_answered(). */
 	smp_store_release(&msg->answered, true);
-	/* Who waits for its answer drops the message first, so it has no queue of its own. */
+	/* The wait queue is shared, because a waiter may free its message before it leaves the queue. */
 	wake_up_all(&msg->broker->txns->answers);
 	if (msg->txn) {
 		mutex_lock(&msg->txn->lock);
@@ -141,9 +135,9 @@ static void kbr_txn_msg_end(struct kbr_txn_msg *msg)
 	kbr_txn_msg_put(msg);
 }
 
-/* ---- for the broker that gets a message ---- */
+/* ---- for the receiving broker ---- */
 
-/* @renamed: the topic with the id may have another name by now */
+/* Look up the topic at @r, by id if the message has one. Unless @renamed is set, the name must match too. */
 static struct kbr_topic *kbr_txn_outbox_lookup(struct kbr_broker *broker, struct kbr_wire_reader *r, bool renamed)
 {
 	const struct kbr_str name = kbr_get_string(r);
@@ -201,9 +195,8 @@ bool kbr_txn_outbox_waits(struct kbr_broker *broker, s32 to, s16 key)
 	spin_unlock(&txns->outbox_lock);
 	return waits;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_waits);
 
-/* A topic without an id gets the one that its name has on this broker; none if it was deleted meanwhile. */
+/* Encode the topics of @msg. A topic without an id gets the id of the local topic of that name, if that exists. */
 static void kbr_txn_msg_write_topics(struct kbr_wire_writer *w,
 				     const struct kbr_txn_msg *msg)
 {
@@ -232,7 +225,7 @@ static void kbr_txn_msg_write(struct kbr_wire_writer *w, const struct kbr_txn_ms
 		kbr_put_str(w, &msg->id);
 	kbr_put_s64(w, marker->producer_id);
 	kbr_put_s16(w, marker->producer_epoch);
-	/* questions: verify_only */
+	/* This is verify_only for a question, and the transaction's result for a marker. */
 	kbr_put_bool(w, msg->key == KBR_API_ADD_PARTITIONS_TO_TXN ? !msg->add : marker->commit);
 	kbr_txn_msg_write_topics(w, msg);
 	if (msg->key == KBR_API_WRITE_TXN_MARKERS)
@@ -267,9 +260,8 @@ void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key, s16 version
 		kbr_txn_msg_write(w, msg, version);
 	kbr_put_tags(w);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_take);
 
-/* The codes of one message, whose partitions are answered in their order */
+/* Decode the error codes for @msg. Returns false unless the response lists its partitions in the same order. */
 static bool kbr_txn_msg_read(struct kbr_txn_msg *msg, struct kbr_wire_reader *r)
 {
 	const struct kbr_txn_set *set = msg->set;
@@ -319,7 +311,6 @@ int kbr_txn_outbox_answered(struct list_head *sent, s16 key, struct kbr_wire_rea
 		kbr_txn_msg_end(msg);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_answered);
 
 void kbr_txn_outbox_lost(struct list_head *sent)
 {
@@ -332,9 +323,8 @@ void kbr_txn_outbox_lost(struct list_head *sent)
 		kbr_txn_msg_end(msg);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_lost);
 
-/* Messages to @to, or to all brokers if it is -1, that were not sent */
+/* Fail the unsent messages of API @key for broker @to, or all unsent messages if @to is -1. */
 static void kbr_txn_outbox_give_up(struct kbr_txns *txns, s32 to, s16 key)
 {
 	struct kbr_txn_msg *msg, *next;
@@ -356,7 +346,6 @@ void kbr_txn_outbox_unreached(struct kbr_broker *broker, s32 to, s16 key)
 	if (kbr_txns_of(broker))
 		kbr_txn_outbox_give_up(broker->txns, to, key);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_unreached);
 
 void kbr_txn_outbox_stop(struct kbr_broker *broker)
 {

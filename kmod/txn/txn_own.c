@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Transactional ids that a broker makes for itself. It chooses them so that it is
- * their coordinator, and needs no other broker to begin a transaction. No client can
- * use them, so nobody can fence or end the transaction of a stranger's device.
+ * Transactional ids that a broker makes for itself. It chooses them so that it is their coordinator, and needs no other
+ * broker to begin a transaction. No client can use them, so nobody can fence or end another user's device transaction.
  *
  * An id is used again after its transaction. So a script with a transaction every second
  * leaves neither thousands of ids in __transaction_state nor as many producers in each log.
  *
- * A broker that has restarted leads no partition of __transaction_state until the controller
- * elects preferred leaders, minutes later. If a device needs one, the broker asks for it at once.
+ * A broker that has restarted leads no partition of __transaction_state until the controller elects preferred
+ * leaders, minutes later. If a device needs a coordinator sooner, the broker requests an election at once.
  */
 #include <linux/hash.h>
 #include <linux/random.h>
@@ -17,7 +16,6 @@
 #include <linux/string.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"
 #include "codec/proto/group_record.h"
@@ -25,15 +23,15 @@
 #include "txn/txn_internal.h"
 #include "txn/txn_own.h"
 
-/* Names for each partition that are tried: that all of them miss one partition is out of the question */
+/* Candidate names to try, per partition of __transaction_state; enough to hit any given partition in practice */
 #define KBR_TXN_OWN_TRIES	64
-/* How long the controller may take to elect this broker, until it is asked again, ms */
+/* How long to wait for a requested election before requesting it again, ms */
 #define KBR_TXN_OWN_ELECT_MS	1000
 
 /**
  * struct kbr_txn_own - an id that no transaction uses
  * @node: in kbr_txns.own, the last one used first
- * @id: it
+ * @id: the transactional id
  */
 struct kbr_txn_own {
 	struct list_head node;
@@ -53,7 +51,7 @@ bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t s
 	u32 left;
 
 	for (left = KBR_TXN_OWN_TRIES * coord->partitions; left; left--) {
-		/* Kafka's hash has the factor 31: short numbers in a row miss some partitions altogether. */
+		/* Scramble the counter: under Kafka's hash, short consecutive numbers miss some partitions. */
 		snprintf(name + len, size - len, "-%u", hash_32(left, 32));
 		if (kbr_txn_own_partition(coord, name) == index)
 			return true;
@@ -61,9 +59,8 @@ bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t s
 	}
 	return false;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_own_finish_name);
 
-/* One that was used before; false: there is none */
+/* Take a previously used id that this broker still coordinates. Returns false if there is none. */
 static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_SIZE])
 {
 	struct kbr_txn_own *own;
@@ -93,8 +90,8 @@ static bool kbr_txn_own_is_preferred(struct kbr_partition *part)
 }
 
 /*
- * A partition that this broker coordinates, looked for from @first on; -EHOSTDOWN: none. If possible
- * one that it keeps when another broker comes back, since a change of the coordinator aborts.
+ * Choose a partition that this broker coordinates, searching from @first, or return -EHOSTDOWN. Prefer one that
+ * stays here after a preferred leader election, because a coordinator change aborts device transactions.
  */
 static int kbr_txn_own_choose(struct kbr_coord *coord, struct kbr_topic *topic, u32 first)
 {
@@ -123,7 +120,7 @@ static void kbr_txn_own_elect(struct kbr_txns *txns, struct kbr_topic *topic)
 
 	while ((part = kbr_topic_partition(topic, i)) && !kbr_txn_own_is_preferred(part))
 		i++;
-	/* If it leads already, it is loading the partition. */
+	/* If this broker already leads the partition, it is still loading it and needs no election. */
 	if (!part || !kbr_partition_check_leader(part) || now_ms < next_ms ||
 	    !atomic64_try_cmpxchg(&txns->elect_ms, &next_ms, now_ms + KBR_TXN_OWN_ELECT_MS))
 		return;
@@ -135,7 +132,7 @@ static void kbr_txn_own_elect(struct kbr_txns *txns, struct kbr_topic *topic)
 	request->topic.has_id = true;
 	memcpy(request->topic.id, topic->id, sizeof(request->topic.id));
 	request->topic.partition = i;
-	/* Whatever becomes of it, the caller looks again. */
+	/* The result does not matter, because the caller retries anyway. */
 	kbr_cluster_request_open(request, KBR_TXN_OWN_ELECT_MS, &why);
 	kbr_cluster_request_put(request);
 }
@@ -174,7 +171,6 @@ int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE])
 	snprintf(id, KBR_TXN_OWN_ID_SIZE, KBR_TXN_OWN_PREFIX "%s", uuid);
 	return kbr_txn_own_finish_name(&broker->txns->coord, id, KBR_TXN_OWN_ID_SIZE, index) ? 0 : -EHOSTDOWN;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_own_take);
 
 void kbr_txn_own_return(struct kbr_broker *broker, const char *id)
 {
@@ -182,13 +178,12 @@ void kbr_txn_own_return(struct kbr_broker *broker, const char *id)
 	struct kbr_txns *txns = broker->txns;
 
 	if (!own)
-		return;	/* It expires. */
+		return;	/* The id is not reused, and expires eventually. */
 	strscpy(own->id, id, sizeof(own->id));
 	spin_lock(&txns->outbox_lock);
 	list_add(&own->node, &txns->own);
 	spin_unlock(&txns->outbox_lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_own_return);
 
 void kbr_txn_own_free(struct kbr_txns *txns)
 {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What producers ask of the coordinator; see txn.h. A request that comes while a
- * change of its id is under way, or while a transaction is ending, waits for that.
- * Kafka refuses it instead, and the client tries again after a pause.
+ * Producers' requests to the coordinator; see txn.h. A request waits if its id has a pending change, or if the id's
+ * transaction is ending. Kafka refuses such a request instead, and the client retries after a pause.
  */
 #include <linux/mm.h>
 
 #include "base/clock.h"
-#include "base/kunit.h"
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
@@ -15,7 +13,7 @@
 #include "txn/txn_owed.h"
 #include "txn/txn_own.h"
 
-/* Partitions of one transaction */
+/* The most partitions in one transaction */
 #define KBR_TXN_PARTITIONS_MAX	(2 * KBR_TOPIC_PARTITIONS_MAX)
 
 void kbr_txn_progress_drop(struct kbr_txn_progress *progress)
@@ -27,9 +25,8 @@ void kbr_txn_progress_drop(struct kbr_txn_progress *progress)
 	kbr_txn_put(progress->txn);
 	*progress = (struct kbr_txn_progress) {};
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_progress_drop);
 
-/* Kafka's error of a change that failed. The client looks for the coordinator and tries again. */
+/* Convert a change's errno to a Kafka error that makes the client look up the coordinator and retry. */
 static s16 kbr_txn_code(struct kbr_txn_progress *progress, int err)
 {
 	progress->err = err;
@@ -44,7 +41,7 @@ static s16 kbr_txn_wait_for(struct kbr_txn_progress *progress, wait_queue_head_t
 	return KBR_TXN_WAIT;
 }
 
-/* Find the id of a request that was not here before. */
+/* Look up the transactional id on a request's first attempt, and create it if @create is set. */
 static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 				 const struct kbr_str *id, bool create)
 {
@@ -70,8 +67,8 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 }
 
 /*
- * Begin or continue a request: 0 with the lock of @progress->txn, for which nothing is under way;
- * otherwise what is answered.
+ * Begin or resume a request. If *@done is false, @progress->txn is locked and has no pending change. Otherwise
+ * nothing is locked, and the return value is the request's result or KBR_TXN_WAIT.
  */
 static s16 kbr_txn_progress_lock(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 				 const struct kbr_str *id, bool create, bool *done)
@@ -89,7 +86,7 @@ static s16 kbr_txn_progress_lock(struct kbr_broker *broker, struct kbr_txn_progr
 	kbr_txn_settle_locked(txn);
 	if (progress->change && progress->change->done)
 		code = kbr_txn_code(progress, progress->change->err) ?: progress->refusal;
-	/* Of one that is being loaded a newer record may come. */
+	/* An id whose partition is still loading is unusable, because a newer record may follow. */
 	else if (txn->dead || !kbr_coord_is_here(&txn->txns->coord, txn->partition))
 		code = kbr_coord_stopped(&txn->txns->coord) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
 							      KBR_KAFKA_NOT_COORDINATOR;
@@ -102,13 +99,13 @@ static s16 kbr_txn_progress_lock(struct kbr_broker *broker, struct kbr_txn_progr
 	return code;
 }
 
-/* Could another broker have become its coordinator, and this one not have heard of it? */
+/* Could another broker have become the id's coordinator without this broker knowing yet? */
 static bool kbr_txn_may_be_stale(const struct kbr_txn *txn)
 {
 	return kbr_txn_log_part(txn)->replicas && !kbr_txn_is_own(&txn->id);
 }
 
-/* Could @code be wrong for that? Clients give up at these errors. An older epoch is fenced in any case. */
+/* Could this error, which is fatal to clients, come from stale coordinator state? Not for an older epoch. */
 static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_who *who, s16 code)
 {
 	const struct kbr_txn_producer *now = &txn->now.producer;
@@ -120,7 +117,10 @@ static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_
 	       (who->producer_id != now->id || who->producer_epoch >= now->epoch);
 }
 
-/* @code, which is 0 if a change has begun: then wait for it. */
+/*
+ * Unlock the id and return the request's result: @code, or KBR_TXN_WAIT if a change has begun. An error that may be
+ * due to stale state is returned only after a write has confirmed this broker as the coordinator.
+ */
 static s16 kbr_txn_progress_unlock(struct kbr_txn_progress *progress, const struct kbr_txn_who *who, s16 code)
 {
 	struct kbr_txn *txn = progress->txn;
@@ -135,7 +135,7 @@ static s16 kbr_txn_progress_unlock(struct kbr_txn_progress *progress, const stru
 	return code;
 }
 
-/* May more be appended? What begins or goes on with transactions waits until it may. */
+/* Does the broker have room for more unsynced data? Requests that begin or extend a transaction wait for it. */
 static bool kbr_txn_has_room(struct kbr_txn_progress *progress)
 {
 	struct kbr_broker *broker = progress->txn->txns->broker;
@@ -174,7 +174,7 @@ static s16 kbr_txn_init_locked(struct kbr_txn_progress *progress, const struct k
 		*answer = txn->now.producer;
 		return KBR_KAFKA_NONE;
 	}
-	/* A producer that names itself recovers from an error: in version 2 that does not fence it. */
+	/* A producer that sends its own id is recovering from an error; in version 2 the abort does not fence it. */
 	if (txn->now.state == KBR_TXN_ONGOING)
 		return kbr_txn_abort_first(progress, who->producer_id < 0);
 	if (!kbr_txn_has_room(progress))
@@ -193,7 +193,7 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_progress *progress, c
 
 	if (who->id.len <= 0 || who->id.len > KBR_TXN_ID_MAX)
 		return KBR_KAFKA_INVALID_REQUEST;
-	/* Both are known, or neither is. */
+	/* The producer id and the epoch must both be set, or both be unset. */
 	if (who->producer_id < 0 ? who->producer_epoch >= 0 : who->producer_epoch < 0)
 		return KBR_KAFKA_INVALID_REQUEST;
 	if (timeout_ms <= 0 || (u32)timeout_ms > READ_ONCE(broker->config.txn_timeout_ms_max))
@@ -208,7 +208,6 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_progress *progress, c
 		kbr_txn_set_holder_locked(progress->txn, progress->holder);
 	return kbr_txn_progress_unlock(progress, who, kbr_txn_init_locked(progress, who, timeout_ms, next));
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_init);
 
 /* ---- AddPartitionsToTxn, EndTxn ---- */
 
@@ -219,12 +218,12 @@ static s16 kbr_txn_check_locked(const struct kbr_txn *txn, const struct kbr_txn_
 
 	if (now->epoch < 0 || now->id != who->producer_id)
 		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
-	/* The epoch after the last one only fences: no transaction of it could be aborted. */
+	/* An epoch above KBR_TXN_EPOCH_LAST serves only for fencing, since an abort could not raise it further. */
 	return now->epoch == who->producer_epoch && now->epoch <= KBR_TXN_EPOCH_LAST ? 0 :
 	       KBR_KAFKA_PRODUCER_FENCED;
 }
 
-/* Give @item the id that its topic has now; false: that is deleted. The broker's own topics need none. */
+/* Fill in the current id of the topic of @item; false if the topic is deleted. Internal topics need no id. */
 static bool kbr_txn_identify(struct kbr_broker *broker, struct kbr_txn_item *item)
 {
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -242,7 +241,7 @@ static bool kbr_txn_identify(struct kbr_broker *broker, struct kbr_txn_item *ite
 	return true;
 }
 
-/* @items: sorted, with their ids */
+/* Add @items, which are sorted and have topic ids, to the transaction, and begin it if necessary. */
 static s16 kbr_txn_grow_locked(struct kbr_txn_progress *progress, const struct kbr_txn_item *items, u32 count,
 			       bool v2)
 {
@@ -277,7 +276,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_progress *progress, const struct k
 	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
 
-/* @items: sorted, without ids */
+/* Check the producer, look up the topic ids of the sorted @items, and add them to the transaction. */
 static s16 kbr_txn_add_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 			      const struct kbr_txn_item *items, u32 count, bool v2)
 {
@@ -314,7 +313,6 @@ s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_progress *progress, co
 	kbr_txn_items_sort(items, count);
 	return kbr_txn_progress_unlock(progress, who, kbr_txn_add_locked(progress, who, items, count, false));
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_add);
 
 s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		       const struct kbr_txn_who *who, const struct kbr_txn_set *set)
@@ -344,7 +342,10 @@ static s16 kbr_txn_end_locked(struct kbr_txn_progress *progress, const struct kb
 		kbr_txn_set_get(next.set);
 		return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 	case KBR_TXN_END_DONE:
-		/* The epoch is the same in the producer's next transaction, which a successor may have. */
+		/*
+		 * This looks like a retry, but it could be the producer's next transaction, which has the same epoch
+		 * and which only a newer coordinator knows. So confirm that this broker is still the coordinator.
+		 */
 		if (kbr_txn_may_be_stale(txn))
 			return kbr_txn_code(progress, kbr_txn_confirm_locked(txn, &progress->change));
 		return KBR_KAFKA_NONE;
@@ -361,7 +362,6 @@ s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_progress *progress, co
 
 	return done ? code : kbr_txn_progress_unlock(progress, who, kbr_txn_end_locked(progress, who, commit));
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_end);
 
 static s16 kbr_txn_raise_end_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 				    bool commit, struct kbr_txn_producer *answer)
@@ -386,7 +386,7 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_progress *progress, const str
 		return KBR_KAFKA_INVALID_TXN_STATE;
 	}
 	if (next.state != KBR_TXN_ONGOING) {
-		/* It gives no room back. */
+		/* Ending an empty transaction frees nothing, so it waits for room like any other write. */
 		if (!kbr_txn_has_room(progress))
 			return KBR_TXN_WAIT;
 		next.start_ms = kbr_clock_now_ms();
@@ -413,7 +413,7 @@ s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_progress *progre
 	return code;
 }
 
-/* ---- what the leaders of partitions ask ---- */
+/* ---- queries from partition leaders ---- */
 
 /* Does @item belong to the open transaction? */
 static s16 kbr_txn_has_locked(struct kbr_txn *txn, const struct kbr_txn_item *item)
@@ -427,7 +427,7 @@ static s16 kbr_txn_has_locked(struct kbr_txn *txn, const struct kbr_txn_item *it
 		return KBR_KAFKA_NONE;
 	if (!kbr_txn_set_has_namesake(txn->now.set, item))
 		return KBR_KAFKA_TRANSACTION_ABORTABLE;
-	/* The name has gone to another topic since the producer added it: add that one, too. */
+	/* The topic was recreated since the producer added it, so add the new topic too. */
 	if (!txn->change)
 		kbr_txn_grow_locked(&progress, &known, 1, txn->now.v2);
 	kbr_txn_change_put(progress.change);
@@ -448,7 +448,7 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 	kbr_txn_settle_locked(txn);
 	code = txn->dead || !kbr_coord_is_here(&txn->txns->coord, txn->partition) ?
 	       KBR_KAFKA_NOT_COORDINATOR : kbr_txn_check_locked(txn, who);
-	/* A producer with a later epoch has it from a later coordinator. */
+	/* A producer with a newer epoch must have got it from a newer coordinator. */
 	if (who->producer_id == txn->now.producer.id && who->producer_epoch > txn->now.producer.epoch &&
 	    kbr_txn_is_doubtful(txn, who, code))
 		code = KBR_KAFKA_NOT_COORDINATOR;
@@ -460,9 +460,8 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 	kbr_txn_put(txn);
 	return code;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_verify_here);
 
-/* What another broker says to @progress->msg; that is gone then */
+/* Return the other broker's response to @progress->msg and drop the message, or return KBR_TXN_WAIT. */
 static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_progress *progress)
 {
 	s16 code;
@@ -494,7 +493,6 @@ s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 	}
 	return kbr_txn_read_answer(broker, progress);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_verify);
 
 static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 			      const struct kbr_txn_who *who, struct kbr_txn_set *set)
@@ -513,7 +511,7 @@ static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_progress
 		}
 	}
 	code = kbr_txn_enter_here(broker, progress, who, set);
-	/* The caller may ask about others, and may still be in the id's wait queue. */
+	/* Reset @progress for the caller's next partitions, but keep the id: the caller may be in its wait queue. */
 	if (code != KBR_TXN_WAIT) {
 		kbr_txn_change_put(progress->change);
 		progress->change = NULL;
@@ -527,7 +525,7 @@ s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_progress *progress, 
 {
 	s16 code = kbr_txn_enter_once(broker, progress, who, set);
 
-	/* Another broker has waited for a while, and had to answer the questions of others. */
+	/* A remote coordinator waits only briefly, as other queries share the request; so ask once more. */
 	if (code == KBR_KAFKA_CONCURRENT_TRANSACTIONS)
 		code = kbr_txn_enter_once(broker, progress, who, set);
 	return code;

@@ -1,15 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The partitions that belong to a transaction. Each change makes a new set, since
- * the old one stays valid until the change is committed. The record of a change
- * lists all partitions anyway, so copying them costs no more than that.
+ * The partitions that belong to a transaction. Each change makes a new set, since the old one stays valid until the
+ * change is committed. The record of a change lists all partitions anyway, so copying them costs no more than that.
  */
+#include <linux/bsearch.h>
 #include <linux/mm.h>
 #include <linux/overflow.h>
 #include <linux/sort.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "txn/txn_set.h"
 
@@ -25,13 +24,13 @@ static int kbr_txn_item_cmp(const void *left, const void *right)
 	return kbr_txn_topic_cmp(a, b) ?: a->partition - b->partition;
 }
 
-/* Two sorted lists */
+/* The positions in two sorted arrays that are being merged */
 struct kbr_txn_merge {
 	const struct kbr_txn_item *at[2];
 	const struct kbr_txn_item *end[2];
 };
 
-/* The next item of both that is not @last; NULL at the end */
+/* Return the smallest remaining item of both arrays, skipping duplicates of @last; NULL at the end. */
 static const struct kbr_txn_item *kbr_txn_merge_next(struct kbr_txn_merge *merge,
 						     const struct kbr_txn_item *last)
 {
@@ -105,33 +104,23 @@ struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_tx
 	kbr_txn_items_sort(more, count);
 	return kbr_txn_set_merge(set, more, count);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_set_add);
 
 s32 kbr_txn_set_find(const struct kbr_txn_set *set, const struct kbr_txn_item *item)
 {
-	u32 low = 0, high = set ? set->count : 0, middle;
-	int diff;
+	const struct kbr_txn_item *found;
 
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		diff = kbr_txn_item_cmp(item, &set->items[middle]);
-		if (!diff)
-			return middle;
-		if (diff < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return -1;
+	if (!set)
+		return -1;
+	found = bsearch(item, set->items, set->count, sizeof(*item), kbr_txn_item_cmp);
+	return found ? found - set->items : -1;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_set_find);
 
-/* Items from @first on that have the same topic */
+/* Return the number of consecutive items, from @first on, that have the same topic. */
 static u32 kbr_txn_set_alike(const struct kbr_txn_set *set, u32 first)
 {
 	u32 end = first + 1;
 
-	/* one copy of the name for each topic */
+	/* Comparing pointers is enough, since a set stores each topic's name once. */
 	while (end < set->count && set->items[end].topic.at == set->items[first].topic.at)
 		end++;
 	return end - first;
@@ -177,7 +166,6 @@ s32 kbr_txn_set_topics(const struct kbr_txn_set *set)
 		topics++;
 	return topics;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_set_topics);
 
 u32 kbr_txn_set_encode_topic(struct kbr_wire_writer *w, const struct kbr_txn_set *set, u32 i)
 {
@@ -224,4 +212,3 @@ void kbr_txn_set_put(struct kbr_txn_set *set)
 	if (set)
 		kref_put(&set->ref, kbr_txn_set_release);
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_set_put);

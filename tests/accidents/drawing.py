@@ -33,6 +33,7 @@ def command(story, rng, racks):
         f"rebalance {node} {factor}", f"reassign {node} {topic}/0 {ids}", f"maintenance {at} {rng.choice(('on', 'off'))}",
         f"heal {node} 8s", f"replace {node} {rng.choice(brokers).node_id or 1}", f"handover {node}", f"elect {node}",
         f"address {node}", f"rekey {node}", f"stop {node}", f"start {node}", f"rescue {node}", f"backup {at}", f"backup {at}",
+        *((f"work {at} {topic}", f"clear {at}") * 2 if story.crews else ()),
         *((f"prune {at}", f"retrieve {at} {topic}") * 2 if story.newest_backup() else ())))
 
 
@@ -77,6 +78,8 @@ def draw(story, rng, count):
     theme = rng.choices(("", "backup 1", "mirror 1", "mirror 1 slow"), (8, 5, 5, 2))[0]
     if theme:
         yield theme
+    if rng.random() < 0.4:
+        yield f"work {rng.choice([each for each in story.world.nodes() if not each.is_witness] or [story.world[1]]).id} first"
     if rng.random() < 0.3:
         yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():

@@ -10,7 +10,12 @@ from device_lib import batch
 from listener_client import Connection
 
 PAUSE = 2
+KEYS = 3
 ERRORS = (OSError, EOFError, ValueError, struct.error)
+
+
+def key_of(value):
+    return b"%d" % (int(value.rpartition("-")[2]) % KEYS)
 
 
 class Load(threading.Thread):
@@ -40,7 +45,7 @@ class Load(threading.Thread):
         try:
             for place in led:
                 value = f"record-{next(self.numbers)}"
-                error, offset, _ = conn.produce(*place, batch((value.encode(),)), timeout_ms=1000)
+                error, offset, _ = conn.produce(*place, batch((value.encode(),), key=key_of(value)), timeout_ms=1000)
                 if not error:
                     self.acked[place].append((offset, value, machine))
                     taken.add(place)

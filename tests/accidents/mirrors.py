@@ -220,7 +220,7 @@ class MirrorSteps:
         ends = [max(end + GROWTH[growth], 0) for end in source.ends(topic)] or [5] * TOPICS[topic][0]
         self.migration.disturbed = True
         source.drop(topic)
-        # A mirror cannot tell this from a purge if all of it happens between two surveys; see limits.rst.
+        # A mirror cannot tell this from a purge if all of it happens between two surveys; see kbroker-mirror(8).
         if less is not None:
             time.sleep(2)
             comes_true(lambda: not self.migration.is_copying(topic), 12)

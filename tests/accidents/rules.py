@@ -14,6 +14,7 @@ RULES = {
     5: "the messages' advice leads to a healthy cluster",
     6: "what cannot be undone is refused before anything has changed",
     7: "nothing that happens at a mirror's source removes other records here",
+    8: "workers do each acknowledged job, in the order of its key",
 }
 changes = itertools.count(10 ** 9)
 

@@ -24,6 +24,7 @@ from load import Load
 from mirrors import MirrorSteps
 from rules import Broken, check_records, check_status, problems
 from source import SOURCE
+from workers import WorkerSteps
 from world import Done
 
 BOTH = ("broker", "daemon")
@@ -38,12 +39,14 @@ def tracer(modifier, *more):
     return "strace", "-qq", "-o", "/dev/null", *more, "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={count}"
 
 
-class Story(BackupSteps, MirrorSteps):
+class Story(BackupSteps, MirrorSteps, WorkerSteps):
     def __init__(self, world):
         self.world, self.load = world, Load(world)
         self.steps, self.told = [], []
         self.excused = set()    # partitions whose records an accident or the operator has given up
         self.rescued = set()
+        self.crews, self.purged = [], set()
+        self.forgetful = False  # an accident may have destroyed what the cluster knew of a queue
         self.starts = {}        # partition: the offset before which the operator has deleted its records
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
         self.common = ()        # options of init and of each join
@@ -84,6 +87,7 @@ class Story(BackupSteps, MirrorSteps):
 
     def endanger(self, machine):
         """An accident is about to destroy this broker's logs. A partition survives it if another replica is in sync."""
+        self.forgetful = True
         with self.load.lock:
             safe = self.places()
             views = [each.ask("replica", "list") for each in self.world.brokers() if each is not machine]
@@ -105,6 +109,7 @@ class Story(BackupSteps, MirrorSteps):
 
     def rescuing(self):
         """A rescue with the logs of all brokers loses nothing."""
+        self.forgetful = True
         if self.restored or not all(each.is_witness or self.has_logs(each) for each in self.world.nodes()):
             self.excused |= self.places()
             self.rescued |= set(self.load.partitions())
@@ -531,11 +536,13 @@ class Story(BackupSteps, MirrorSteps):
             self.load.stop()
             time.sleep(1)
             check_records(self)
+            self.conclude_work()
             self.conclude_migration()
 
     def end(self):
         self.await_besides()
         self.load.stop()
+        self.end_work()
         self.end_tracers()
         self.end_migration()
         for machine in self.world.values():

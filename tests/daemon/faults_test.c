@@ -18,7 +18,7 @@
 
 #include <raft/uv.h>
 
-#include "kbrokerd/raft.h"
+#include "kbrokerd/raft/raft.h"
 
 /* Exit status after the log has said that it gives up */
 #define GAVE_UP		42

@@ -18,7 +18,7 @@
 
 #include <raft/uv.h>
 
-#include "kbrokerd/raft.h"
+#include "kbrokerd/raft/raft.h"
 
 #define NODES		3
 #define DEADLINE_MS	60000

@@ -20,7 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tlsd/sandbox.h"
+#include "common/sandbox.h"
 
 #define SKIPPED	77
 

@@ -16,7 +16,7 @@ PKG_CONFIG ?= pkg-config
 PLAIN	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota \
 	acl regex share journal
 # The parsers of these are in sources of the module beyond the codec
-MODULE	:= users entries mapping
+MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
 COMMAND	:= json s3xml s3ini manifest
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
@@ -24,26 +24,27 @@ TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
 	-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
-	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib -I$(TOP)
+	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib -I$(TOP) -I$(TOP)/tests/unit/include
 FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
 
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(TOP)/tools/lib/reader.c $(TOP)/tools/lib/message.c \
-	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c
+	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c $(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 
 MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmod/ops/entry_ops.o kmod/broker/entry.o \
-	kmod/base/refusal.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
+	kmod/base/refusal.o kmod/chardev/words.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
 # Headers that module/kernel.h and module/broker.h replace
-REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h \
-	broker/controller_request.h groups/share_config.h ops/acl_ops.h ops/topic_ops.h ops/user_ops.h storage/checkpoint.h \
-	$(patsubst %,linux/%.h,cred init_task mm mutex random rbtree rwsem spinlock uio user_namespace))
+REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h broker/disk_reserve.h \
+	groups/share/config.h ops/acl_ops.h ops/user_ops.h storage/checkpoint.h \
+	$(patsubst %,linux/%.h,cred ctype init_task math64 mm mutex random rbtree rwsem spinlock time64 uio user_namespace))
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
-COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,tlsd/text $(addprefix kbroker/,error json properties records/format \
-	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml backup/manifest backup/manifest_read \
-	backup/manifest_write backup/settings backup/values output records/device transfer/catalog) netlink/attrs)
+COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbroker/,error json properties records/format \
+	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml backup/manifest backup/manifest_read \
+	backup/manifest_write backup/settings backup/finished backup/values backup/store/digest output device \
+	transfer/catalog) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
@@ -72,6 +73,7 @@ $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)
 	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
 $(MODULE_ALL): | $(REPLACED)
 $(DAEMON_ALL): FUZZ_CFLAGS += -I$(TOP)/tools -Wno-unused-parameter
+$(BUILD)/tools/tlsd/principal.o $(BUILD)/tests/fuzz/principal.o: FUZZ_CFLAGS += -I$(TOP)/tools
 # libnl comes first: kmod/ has a netlink/netlink.h as well.
 $(COMMAND_ALL): FUZZ_CFLAGS := $(shell $(PKG_CONFIG) --cflags libnl-3.0) $(FUZZ_CFLAGS) -I$(TOP)/tools/kbroker -I$(TOP)/tools \
 	-Wno-unused-parameter -ffunction-sections

@@ -27,7 +27,7 @@ static void fuzz_key(const uint8_t *data, size_t size)
 	kbr_wire_writer_init(&w, SIZE_MAX, false);
 	kbr_group_key_encode(&w, &key);
 	FUZZ_HOLDS(!w.err && !kbr_group_key_decode(&again, w.buf, w.len));
-	FUZZ_HOLDS(again.kind == key.kind && again.partition == key.partition);
+	FUZZ_HOLDS(again.kind == key.kind && again.partition == key.partition && again.page == key.page);
 	FUZZ_HOLDS(same(&again.group, &key.group) && same(&again.topic, &key.topic));
 	FUZZ_HOLDS(same(&again.name, &key.name) && !memcmp(again.topic_id, key.topic_id, sizeof(key.topic_id)));
 	kbr_wire_writer_free(&w);
@@ -142,6 +142,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fuzz_offset(data + 1, size - 1);
 		fuzz_share(KBR_GROUP_RECORD_SHARE, data + 1, size - 1);
 		fuzz_share(KBR_GROUP_RECORD_SHARE_STATE, data + 1, size - 1);
+		fuzz_share(KBR_GROUP_RECORD_SHARE_PAGE, data + 1, size - 1);
 		break;
 	case 3:
 		fuzz_consumer(data + 1, size - 1);

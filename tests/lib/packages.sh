@@ -34,7 +34,7 @@ packages_for()
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
 		    echo python3-pip python3-setuptools python3-wheel ;;
-	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client python3-yaml logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;

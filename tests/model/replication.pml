@@ -4,30 +4,30 @@
  * controller whose decisions are atomic and durable (Raft is not modelled), and
  * brokers that learn of them late. What the code promises, and where:
  *
- *	M1  A follower appends only what follows its own end, and only from a
+ *	H1  A follower appends only what follows its own end, and only from a
  *	    leader whose leader epoch is the one that both were told of
  *	    (kbr_replica_fetched(), kbr_link_obey(), kbr_replica_append()).
- *	M2  The leader counts a follower's synced end only from a Fetch of its
+ *	H2  The leader counts a follower's synced end only from a Fetch of its
  *	    own leader epoch whose end does not diverge from its own log
  *	    (kbr_replica_fetched(), kbr_replica_reset_progress()).
- *	M3  The high watermark is the smallest synced end of the in-sync set as
+ *	H3  The high watermark is the smallest synced end of the in-sync set as
  *	    the controller last told it, together with who was asked to join
  *	    it; it rests while that set is below min.insync.replicas
  *	    (kbr_replica_raise_hw()).
- *	M4  A follower cuts its log by leader epochs alone, never by its high
+ *	H4  A follower cuts its log by leader epochs alone, never by its high
  *	    watermark (kbr_replica_truncate()).
- *	M5  A restarted broker leads nothing and follows nobody before it has
+ *	H5  A restarted broker leads nothing and follows nobody before it has
  *	    a new broker epoch (kbr_replica_judge(), kbr_link_connect()); to
  *	    register ends what it led, even where nobody noticed that it had
  *	    died (apply_register()).
- *	M6  The in-sync set changes only by the controller, by compare-and-set of
+ *	H6  The in-sync set changes only by the controller, by compare-and-set of
  *	    the partition epoch, and with the broker epochs that its members
  *	    have (kbd_partition_change_isr()).
- *	M7  Who loses its disk is in no set that may be elected
+ *	H7  Who loses its disk is in no set that may be elected
  *	    (kbd_partition_forget()).
- *	M8  What a start finds is on the disk before anybody is told of it
+ *	H8  What a start finds is on the disk before anybody is told of it
  *	    (kbr_partition_settle()).
- *	M9  An eligible replica that has lost power leads only after the logs were
+ *	H9  An eligible replica that has lost power leads only after the logs were
  *	    compared (kbd_partition_choose()). The controller's wait for them has
  *	    no end here; after that end records may be lost, and are set aside.
  *
@@ -39,12 +39,12 @@
  * requests that arrive late, answers that never do.
  *
  * Each of these plants a bug, which the model must find:
- *	BUG_UNSYNCED	M3 over log ends instead of synced ends
- *	BUG_TRUNCATE_HW	M4 by the high watermark
- *	BUG_STALE_EPOCH	M6 without the broker epochs
- *	BUG_ISR_LOCAL	M6 by the leader itself
- *	BUG_SAME_EPOCH	M5 without the end of what it led
- *	BUG_UNCOMPARED	M9 left out
+ *	BUG_UNSYNCED	H3 over log ends instead of synced ends
+ *	BUG_TRUNCATE_HW	H4 by the high watermark
+ *	BUG_STALE_EPOCH	H6 without the broker epochs
+ *	BUG_ISR_LOCAL	H6 by the leader itself
+ *	BUG_SAME_EPOCH	H5 without the end of what it led
+ *	BUG_UNCOMPARED	H9 left out
  *
  * ONE_RECORD: producers send but one record, so that logs can differ in their
  * lengths alone.
@@ -219,7 +219,7 @@ inline stop(b) {
 	forget_known(b)
 }
 
-/* ---- what the controller decides (tools/kbrokerd/election.c) ---- */
+/* ---- what the controller decides (tools/kbrokerd/state/election.c) ---- */
 
 /* The in-sync set becomes @to; who leaves it may still be eligible. */
 inline set_isr(to) {

@@ -3,7 +3,8 @@
 """Let the module recover each crash state of queues, and finish their jobs (runs in the user-mode kernel).
 
 Each job must be accepted or become a dead letter, also a new one at an offset that the log has lost, and none
-may come again after its fsync(). Prints TAP. The controls remove dead letters and the group's state.
+may come again after its fsync(), overtake an earlier job of its key, or come before its time. Prints TAP.
+The controls remove dead letters and the group's state.
 """
 import glob
 import json
@@ -11,6 +12,7 @@ import os
 import shutil
 import subprocess
 import sys
+import time
 import traceback
 from typing import Any
 
@@ -18,7 +20,7 @@ import device_lib as device
 import queue_history
 import queues
 from compaction_verify import BROKER, mounted
-from queue_lib import EXPLICIT, Worker, dead_letters, put
+from queue_lib import EXPLICIT, Worker, dead_letters
 from verify import MOUNT
 
 State = dict[str, Any]
@@ -33,23 +35,40 @@ def finish(state: State, topic: str, patience: int) -> tuple[list[str], bool]:
     def dead() -> list[bytes]:
         return [letter["value"] for letter in dead_letters(f"dlq.{topic}.{queues.GROUP}")]
 
-    def finished() -> bool:
+    def work() -> None:
         while account.work(worker, 100, sync=False):
             pass
+
+    def finished() -> bool:
+        account.hasten(worker, records)
+        work()
         return not queue_history.unfinished([account], jobs, dead())
 
     account = queue_history.Account()
     account.accepts(noted(state, topic, queues.ACCEPTS))
+    account.changes(queue_history.CANCEL, noted(state, topic, queues.CANCELS))
+    account.changes(queue_history.REVOKE, noted(state, topic, queues.REVOKES))
+    account.gets(noted(state, topic, queues.GOT), time.monotonic())
     account.stores(noted(state, topic, queues.STORED))
+    account.has_cancelled(noted(state, topic, queues.CANCELLED))
     # These come last, so everything that would come again has come before them.
     for partition in range(queues.PARTITIONS):
-        put(topic, *(b"new %d.%d" % (partition, number) for number in range(40)), partition=partition)
-    jobs = {record["value"] for record in device.records_of(f"{device.DEV}/{topic}/all")}
+        values = [b"new %d.%d" % (partition, number) for number in range(40)]
+        queue_history.write(topic, [(value, queue_history.key_of(value), None) for value in values], partition)
+    records = device.records_of(f"{device.DEV}/{topic}/all")
+    jobs = {record["value"] for record in records}
+    # The async log may have lost jobs that were delivered before the power cut.
+    for value in account.delivered.keys() - jobs if queues.TOPICS[topic] == "async" else ():
+        del account.delivered[value]
     if queues.TOPICS[topic] == "sync":
         jobs |= noted(state, topic, queues.WRITTEN)
     with Worker(topic, queues.GROUP, 64, EXPLICIT) as worker:
+        work()
         device.wait_for(finished, patience)
-    return [f"{topic}: {line}" for line in queue_history.judge([account], jobs, dead())], bool(account.stored.keys() - jobs)
+    letters = dead()
+    wrong = queue_history.judge([account], jobs, letters) + queue_history.disordered([account], records, letters) + \
+        queue_history.untimely([account], records)
+    return [f"{topic}: {line}" for line in wrong], bool(account.stored.keys() - jobs)
 
 
 def check(state: State, patience: int = 60) -> tuple[list[str], bool]:
@@ -87,12 +106,13 @@ def main() -> int:
         what = "with part of the pending writes" if state["subset"] else "without the pending writes"
         device.say(not wrong, f"crash at block write {state['entry']}, {what}", "\n".join(wrong[:10]))
     device.say(cuts, f"the async log has lost jobs that were finished ({cuts} of {len(states)} times)")
-    for topics, finding in ("dlq.*", "durable: no dead letter"), ("__consumer_offsets", "durable: again"):
+    for topics, *findings in ("dlq.*", "no dead letter"), ("__consumer_offsets", "again", "out of order"):
         with mounted(share, states[-1]):
             empty(topics)
             wrong, _ = check(states[-1], patience=3)
-        count = sum(line.startswith(finding) for line in wrong)
-        device.say(count, f"control: the loss of {topics} is found ({count} jobs)", "\n".join(wrong[:10]))
+        for finding in findings:
+            count = sum(line.startswith(f"durable: {finding}") for line in wrong)
+            device.say(count, f"control: the loss of {topics} is found ({finding}: {count} jobs)", "\n".join(wrong[:10]))
     print(f"1..{len(device.results)}")
     return 0 if all(device.results) else 1
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""Workers accept, release and reject jobs while the disk's writes are recorded (runs in the machine).
+"""Workers accept, release, reject, put off, cancel and revoke jobs while the disk's writes are recorded (runs in the machine).
 
+The group keeps each key in order, and so many jobs wait for their time that it stores pages.
 Their accounts are recorded as the acknowledgements of workload.py are.
 """
 import concurrent.futures
@@ -13,10 +14,12 @@ import time
 import device_lib as device
 import queue_history
 import queues
-from queue_lib import EXPLICIT, Worker, put
+from queue_lib import EXPLICIT, Worker
 from workload import MOUNT, Acknowledgements
 
 WORKERS = 2     # of each topic
+DISTANT = 150   # jobs for much later, from each worker
+NOTE_VALUES = 16
 
 
 class RecordedAccount(queue_history.Account):
@@ -25,8 +28,17 @@ class RecordedAccount(queue_history.Account):
         self.acks, self.topic = acks, topic
 
     def note(self, what: str, values: list[bytes]) -> None:
-        if values:
-            self.acks.add(phase=queues.PHASE, topic=self.topic, what=what, values=[value.decode() for value in values])
+        for at in range(0, len(values), NOTE_VALUES):
+            self.acks.add(phase=queues.PHASE, topic=self.topic, what=what, values=[value.decode() for value in values[at:at + NOTE_VALUES]])
+
+    def gets(self, values: list[bytes], began: float) -> None:
+        self.note(queues.GOT, values)
+
+    def changes(self, kind: int, values: list[bytes]) -> None:
+        self.note(queues.CANCELS if kind == queue_history.CANCEL else queues.REVOKES, values)
+
+    def has_cancelled(self, values: list[bytes]) -> None:
+        self.note(queues.CANCELLED, values)
 
     def accepts(self, values: list[bytes]) -> None:
         self.note(queues.ACCEPTS, values)
@@ -37,12 +49,15 @@ class RecordedAccount(queue_history.Account):
 
 def work(account: RecordedAccount, seed: int, number: int, count: int) -> None:
     rng = random.Random(f"{seed} {account.topic} {number}")
-    with Worker(account.topic, queues.GROUP, 4, EXPLICIT) as worker:
+    with (Worker, queue_history.Speaker)[number % 2](account.topic, queues.GROUP, 4, EXPLICIT) as worker:
         for turn in range(count):
-            values = [b"%d.%d.%d.%d" % (seed, number, turn, index) for index in range(rng.randint(3, 9))]
-            put(account.topic, *values, partition=rng.randrange(queues.PARTITIONS))
+            backlog, partition = turn == 2 + number, rng.randrange(queues.PARTITIONS)
+            values = [b"%d.%d.%d.%d" % (seed, number, turn, index) for index in range(DISTANT if backlog else rng.randint(3, 9))]
+            queue_history.write(account.topic, queue_history.distant(values) if backlog else queue_history.soon(values, rng), partition)
             account.note(queues.WRITTEN, values)
-            account.work(worker, rng.randint(2, 4), sync=rng.random() < 0.8)
+            account.work(worker, rng.randint(3, 6), sync=rng.random() < 0.8)
+            if rng.random() < 0.5:
+                account.meddle(worker, device.records_of(f"{device.DEV}/{account.topic}/{partition}"), rng)
 
 
 def main() -> None:
@@ -50,7 +65,7 @@ def main() -> None:
     acks, directory = Acknowledgements(area, size), os.path.join(MOUNT, "broker")
     os.makedirs(directory)
     device.kbroker("broker", "start", "--dir", directory, "--config", "offsets.topic.num.partitions=1")
-    device.kbroker("group", "alter", queues.GROUP, *queue_history.CONFIGS)
+    device.kbroker("group", "alter", queues.GROUP, *queue_history.CONFIGS, *queue_history.ORDERED)
     for topic, policy in queues.TOPICS.items():
         device.topic(topic, queues.PARTITIONS, "segment.bytes=65536", f"flush.policy={policy}")
     start = time.monotonic()

@@ -6,3 +6,5 @@ PARTITIONS = 2
 TOPICS = {"durable": "sync", "lazy": "async"}
 # The notes: jobs were written, a worker is about to accept them, its fsync() has returned
 WRITTEN, ACCEPTS, STORED = "written", "accepts", "stored"
+# A worker has got them, is about to cancel or revoke them, and its fsync() after a cancellation has returned
+GOT, CANCELS, REVOKES, CANCELLED = "got", "cancels", "revokes", "cancelled"

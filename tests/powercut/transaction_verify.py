@@ -93,9 +93,19 @@ def check(seed: int, state: State) -> tuple[list[str], bool]:
 
 
 def falsify() -> None:
-    """As if the last commit in one partition had been an abort there"""
+    """As if the first commit in one partition had been an abort there.
+
+    A start and a clean stop come first, since the journal would restore the marker. The files that let the next start
+    trust the log without reading it are then removed.
+    """
+    transactions.start(BROKER)
+    device.kbroker("broker", "stop")
+    folder = "{}-{}".format(*transactions.PARTITIONS[0])
+    for pattern in ".kafka_cleanshutdown", "recovery-point-offset-checkpoint", f"{folder}/*.snapshot":
+        for path in glob.glob(f"{BROKER}/{pattern}"):
+            os.unlink(path)
     path, at, batch = [each for each in batches(transactions.PARTITIONS[0])
-                       if is_marker(each[2]) and each[2][TYPE_AT:TYPE_AT + 2] == COMMIT][-1]
+                       if is_marker(each[2]) and each[2][TYPE_AT:TYPE_AT + 2] == COMMIT][0]
     covered = batch[ATTRIBUTES_AT:TYPE_AT] + b"\0\0" + batch[TYPE_AT + 2:]
     with open(path, "r+b") as out:
         out.seek(at + CRC_AT)
@@ -120,8 +130,8 @@ def main() -> int:
     device.say(within, f"the power was cut between a decision and its last marker ({within} of {len(states)} times)")
     with mounted(share, states[-1]):
         falsify()
-        wrong, _ = check(seed, states[-1])
-    device.say(any("half visible" in sentence for sentence in wrong), f"control: a false marker is found ({wrong[:1]})")
+        wrong = [sentence for sentence in check(seed, states[-1])[0] if "half visible" in sentence]
+    device.say(wrong, f"control: a false marker is found ({wrong[:1]})")
     print(f"1..{len(device.results)}")
     return 0 if all(device.results) else 1
 

@@ -223,6 +223,8 @@ CAST = {"topics": (commands, "topic create churn --partitions 2", "topic alter c
                   "quota set --default-user --producer-byte-rate {n}K", "broker alter --config log.retention.ms={n}000",
                   "acl remove bob read topic:other", "quota remove --default-user", "group describe devices"),
         "queues": (commands, "group describe workers", "group alter workers --config share.partition.max.record.locks=20",
-                   "group list", "group alter workers --config share.partition.max.record.locks=2000"),
+                   "group list", "group alter workers --config share.partition.max.record.locks=2000",
+                   "group alter ordered --config share.paused=true", "group alter ordered --config share.paused=false",
+                   "group describe ordered"),
         "listeners": (listeners,), "dumps": (dumps,), "hasty": (hasty,), "guest": (guest_member,), "opens": (opens,),
         "outages": (outages,)}

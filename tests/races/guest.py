@@ -12,6 +12,7 @@ import time
 from collections import defaultdict
 
 import ledger
+import queue_history
 import rounds
 from device_lib import results, say
 
@@ -75,7 +76,7 @@ def main():
     os.environ["PATH"] += ":" + PROGRAMS
     os.lseek(kmsg, 0, os.SEEK_END)
     say(len(os.sched_getaffinity(0)) > 1 and "PREEMPT" in os.uname().version, "the kernel has two processors and preempts")
-    unnoticed = ledger.unnoticed()
+    unnoticed = ledger.unnoticed() + queue_history.unnoticed()
     say(not unnoticed, "the checks notice planted faults", "\n".join(unnoticed))
     kinds, number, end = KINDS.split(","), 0, time.monotonic() + int(SECONDS)
     while all(results) and (number < len(kinds) or time.monotonic() < end):

@@ -167,7 +167,7 @@ def check(stage, found):
     stage.wait(lambda: unsettled(stage.nodes), "not settled")
     accounts = {"log": of(actors.device_writer, "log") + of(actors.client_writer),
                 "txn": of(actors.device_transactions) + of(actors.client_transactions)}
-    wrong = workers.check(stage, of(workers.device_worker) + of(workers.share_consumer))
+    wrong = workers.check(stage, of(workers.device_worker) + of(workers.steward) + of(workers.share_consumer))
     for node in stage.nodes:
         logs = {topic: {partition: [value for _, value in stored(node, topic, partition)] for partition in range(TOPICS[topic][0])}
                 for topic in ("log", "txn", "short")}

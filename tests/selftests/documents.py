@@ -4,7 +4,8 @@
 """The commands of README.md, the quick start and the pages of concepts and queues, run as a reader types them.
 
 A command whose comment says "until Ctrl-C" must run until it is interrupted, and must print records
-that are written meanwhile. The latter pages have the prompt "$ " before their commands, and show
+that are written meanwhile. The first two pages cause no warning.
+The latter pages have the prompt "$ " before their commands, and show
 their output. Other tests cover the commands that build, install or unload.
 """
 import contextlib
@@ -36,7 +37,7 @@ def literal(text):
         if inside and line.startswith("  "):
             lines.append(line.strip())
         elif line.strip():
-            inside = line.endswith("::")
+            inside = line.endswith("::") and not line.startswith(".. ")
     return lines
 
 
@@ -85,7 +86,7 @@ def try_all(page, lines):
             good, output = follow(line, "/dev/kbroker/orders/0")
         else:
             good, output = run(line)
-        say(good, f"{page}: {shown}", output)
+        say(good and "warning:" not in output, f"{page}: {shown}", output)
 
 
 def plain(lines):
@@ -127,7 +128,7 @@ def clean():
             kbroker broker stop --all --now
             ip netns del blue
             ip link del nodes
-            rm -rf /srv/blue /var/lib/kbrokerd
+            rm -rf /var/lib/kbrokerd
             find {DIR} -mindepth 1 -delete""")
 
 
@@ -140,7 +141,9 @@ def main():
     for page, blocks in (("README.md", fenced), ("Documentation/quickstart.rst", literal)):
         try_all(page, [line for line in blocks(read(page)) if line and not line.startswith(ELSEWHERE)])
         clean()
-    try_session("Documentation/queues.rst", literal(read("Documentation/queues.rst")))
+    # The second page continues the session of the first.
+    for page in ("Documentation/queues.rst", "Documentation/queue-operations.rst"):
+        try_session(page, literal(read(page)))
     clean()
     for page in ("Documentation/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
         try_session(page, literal(read(page)))

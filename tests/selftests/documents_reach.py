@@ -4,6 +4,8 @@
 import re
 import struct
 
+import yaml
+
 from device_lib import equal, kbroker, run, say
 from listener_client import Connection, string
 from nlclient import TOP
@@ -52,8 +54,8 @@ def before_login():
 
 def without_privilege():
     """spec_netlink.py compares the specification's flags with what the module does."""
-    operations = re.split(r"\n +-\s+name: ", read("netlink/specs/kbroker.yaml").split("\noperations:")[1].split("\nmcast-groups:")[0])
-    free = {text.split()[0] for text in operations if re.search(r"^ +(do|dump):", text, re.MULTILINE) and "admin-perm" not in text}
+    operations = yaml.load(read("netlink/specs/kbroker.yaml"), yaml.CSafeLoader)["operations"]["list"]
+    free = {op["name"] for op in operations if ("do" in op or "dump" in op) and not any("admin-perm" in flag for flag in op.get("flags", []))}
     equal("the listed netlink commands need no privilege", free, {f"{name}-get" for name in listed(r"``\*-get`` for (.*?)\n +- ")})
 
 

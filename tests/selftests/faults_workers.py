@@ -7,7 +7,7 @@ faults.py lets each allocation of a caller fail once. But much of the module run
 starts, recoveries, operations, syncs, retention. Here some percent of the allocations of all kernel
 workers and of the test's own tasks fail, while topics are created and deleted, logs roll and are
 written and read, and the broker starts and stops. All acknowledged records must then be there, once
-and in order.
+and in order. A queue with keys in order and jobs for later is worked on meanwhile, and must keep its promises.
 """
 import errno
 import os
@@ -17,7 +17,9 @@ import sys
 import time
 
 import device_lib as lib
+import queue_history
 from device_lib import BATCH, DIR, RECORD, batch, drain, open_, parse_record, record, say
+from queue_lib import EXPLICIT, Worker, dead_letters
 
 SECONDS = int(os.environ.get("KBROKER_FUZZ_SECONDS", "10"))
 rng = random.Random(int(os.environ.get("KBROKER_FUZZ_SEED", "1")))
@@ -25,6 +27,7 @@ ON_TMPFS = os.environ.get("KBROKER_FAULTS_FS", "tmpfs") == "tmpfs"
 DEBUG = "/sys/kernel/debug/"
 DECENT = {errno.ENOMEM, errno.EIO, errno.ENODEV, errno.ENXIO, errno.ENOENT, errno.EINTR, errno.EAGAIN, errno.ENOSPC,
           errno.ETIMEDOUT, errno.EFAULT, errno.ENFILE, errno.EMFILE, errno.EPIPE, errno.ENOBUFS}
+DISTANT = 150
 
 
 def setting(name, value):
@@ -73,6 +76,7 @@ def unlucky(function, *args):
 problems = []
 own = os.open("/proc/self/make-it-fail", os.O_WRONLY) if os.path.exists("/proc/self/make-it-fail") else -1
 acked, elsewhere, tried, counter = set(), set(), set(), [0]
+account = queue_history.Account()
 
 
 def value():
@@ -102,7 +106,35 @@ def read(node):
         os.close(fd)
 
 
+def work():
+    """Write jobs, do some, and cancel or revoke others."""
+    jobs = queue_history.soon([value()[:20] for _ in range(rng.randint(1, 8))], rng)
+    unlucky(queue_history.write, "jobs", jobs, 0)
+    with unlucky(rng.choice((Worker, queue_history.Speaker)), "jobs", "crew", 4, EXPLICIT) as worker:
+        unlucky(account.work, worker, 4)
+        unlucky(account.meddle, worker, lib.records_of("/dev/kbroker/jobs/0"), rng)
+
+
+def finish_jobs():
+    def dead():
+        return [letter["value"] for letter in dead_letters("dlq.jobs.crew")]
+
+    def finished():
+        account.hasten(worker, records)
+        return not account.work(worker, 1000) and not queue_history.unfinished([account], jobs, dead())
+
+    records, before = lib.records_of("/dev/kbroker/jobs/0"), len(account.stored)
+    jobs = {each["value"] for each in records}
+    with Worker("jobs", "crew", 64, EXPLICIT) as worker:
+        lib.wait_for(finished)
+    wrong = queue_history.judge([account], jobs, dead()) + queue_history.disordered([account], records, dead()) + \
+        queue_history.untimely([account], records)
+    say(not wrong, f"{len(jobs)} jobs are done once, in order and in time, {before} of them among the faults", "\n".join(wrong[:10]))
+
+
 def step():
+    if rng.random() < 0.25:
+        return work()
     what = rng.random()
     node = f"/dev/kbroker/t/{rng.choice(['0', '1', 'all'])}"
     if what < 0.6:
@@ -149,6 +181,11 @@ def main():
         subprocess.run(["mount", "-t", "tmpfs", "none", DIR], check=True)
     lib.kbroker("broker", "start", "--dir", DIR)
     lib.kbroker("topic", "create", "t", "--partitions", "2", "--config", "segment.bytes=16384")
+    lib.kbroker("broker", "alter", "--config", "offsets.topic.num.partitions=1")
+    lib.kbroker("topic", "create", "jobs")
+    lib.kbroker("group", "alter", "crew", *queue_history.CONFIGS, *queue_history.ORDERED)
+    Worker("jobs", "crew").close()
+    queue_history.write("jobs", queue_history.distant([value()[:20] for _ in range(DISTANT)]), 0)
     end = time.monotonic() + SECONDS
     steps = failures = 0
     faulty(True)
@@ -197,6 +234,7 @@ def main():
     print("#", said.strip())
     say(status == 0, "the broker starts when there is memory")
     look("after a restart")
+    finish_jobs()
     lib.kbroker("topic", "create", "fresh")
     write("/dev/kbroker/t/1")
     say(True, "and works")

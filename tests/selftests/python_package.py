@@ -17,8 +17,11 @@ import sys
 import tempfile
 import textwrap
 import threading
+import time
 
 from device_lib import DEV, DIR, equal, kbroker as command, records_of, run, say, topic, wait_for
+from queue_lib import dead_letters
+from words_lib import reason_of
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SITE = tempfile.mkdtemp()
@@ -225,6 +228,29 @@ def queues():
             equal("a delayed job waits, and an expired one moves", (job.text, again.text), ("slow", "slow"))
         with raises("a late answer fails", kbroker.JobLost, "lock"):
             job.accept()
+    topic("s")
+    command("group", "alter", "s", "--config", "share.delivery.count.limit=1")
+    put("s", "off", "raises", "refused", "cancelled", "skipped")
+    with Worker("s", "s") as worker:
+        worker.poll(LONG).later(3600)
+        with contextlib.suppress(KeyError), worker.poll(LONG):
+            raise KeyError("a key")
+        worker.poll(LONG).reject("no\0good \udc80")
+        equal("dead letters have the exception or the reason", sorted(map(reason_of, dead_letters("dlq.s.s", 2))),
+              ["KeyError: 'a key'", "no\\0good \\udc80"])
+        equal("jobs are cancelled, skipped and revoked",
+              [worker.cancel(0, 3), worker.skip(0, 4, 99), worker.cancel(0, 3, 4), worker.revoke(0, 0)], [True, True, False, True])
+        with worker.poll(LONG) as job:
+            equal("later() has cost no attempt", (job.text, job.attempt), ("off", 1))
+        with raises("a job that does not exist cannot be cancelled", kbroker.Error, "no record at offset 5"):
+            worker.cancel(0, 5)
+    put("s", "twice")
+    with Worker("s", "s", jobs=2) as worker:
+        lost = worker.poll(LONG)
+        worker.revoke(0, lost.offset)
+        worker.poll(LONG).accept()
+        with raises("of two deliveries of a job to one worker, only the second can be answered", kbroker.JobLost, "revoked"):
+            lost.reject()
     put("q", "1", "2", "3")
     with Worker("q", "q", jobs=2) as worker:
         first, second = worker.poll(LONG), worker.poll(LONG)
@@ -232,6 +258,56 @@ def queues():
         equal("a full worker waits for another thread's answer", (first.text, worker.poll(LONG).text), ("1", "3"))
         with raises("but not for a job that the program has dropped", kbroker.JobUnanswered):
             worker.poll(LONG)
+    topic("busy")
+    put("busy", *"123")
+    with Worker("busy", "busy", jobs=2, idle=0.2) as worker:
+        first, second = worker.poll(LONG), worker.poll(LONG)
+        timer = threading.Timer(1.5, second.accept)
+        timer.start()
+        equal("a full worker is not idle", getattr(next(worker, None), "text", None), "3")
+        timer.join()
+
+
+async def jobs_of_tasks():
+    topic("tasks")
+    command("group", "alter", "tasks", "--config", "share.retry.backoff.ms=0")
+    put("tasks", *"123")
+    async with Worker("tasks", "tasks", jobs=2, idle=0.2) as worker:
+        first, second = await worker.apoll(LONG), await worker.apoll(LONG)
+        asyncio.get_running_loop().call_later(1.5, second.accept)
+        with raises("a full worker is not idle for asyncio, and a job works with async with", KeyError):
+            async with await worker.__anext__():
+                raise KeyError
+        job = await worker.apoll(3)
+        equal("that job is retried", (first.text, job and (job.text, job.attempt)), ("1", ("3", 2)))
+
+
+async def cancellations():
+    topic("keyed", 1, "cleanup.policy=compact")
+    async with Producer("keyed", linger=LONG) as producer:
+        producer.send("no key")
+        task = asyncio.create_task(Transaction(producer).__aenter__())
+        await asyncio.sleep(0)
+        # The begin finds the failed record, while its task cannot run.
+        time.sleep(1)
+        task.cancel()
+        await asyncio.wait([task])
+        with raises("a cancelled begin does not swallow the failure of an earlier record", kbroker.Error, "without a key"):
+            await producer.aflush()
+
+    topic("slow")
+    put("slow", "1", "2")
+    async with Member("slow", "slow") as member:
+        await member.apoll(LONG)
+        disk = os.path.dirname(DIR)
+        subprocess.run(("fsfreeze", "--freeze", disk), check=True)
+        thaw = threading.Timer(3, subprocess.run, (("fsfreeze", "--unfreeze", disk),))
+        thaw.start()
+        with raises("a commit can be given up", asyncio.TimeoutError):
+            await asyncio.wait_for(member.acommit(), 0.3)
+        equal("it then holds up neither the event loop nor a poll", (await member.apoll(0.1), member.poll(0.1)), (None, None))
+        thaw.join()
+        equal("the member continues after it", getattr(await member.apoll(3), "text", None), "2")
 
 
 async def tasks():
@@ -283,6 +359,23 @@ def interruptions():
     finally:
         subprocess.run(("fsfreeze", "--unfreeze", disk), check=True)
     say(wait_for(lambda: stored("i") == [b"first", b"frozen"]), "the record is stored after all")
+
+
+def handlers():
+    topic("h")
+    put("h", "1")
+    equal("a signal handler that interrupts its reader fails, and does not hang", python("""
+        import kbroker, signal
+        signal.alarm(20)
+        for reader in kbroker.Member("h", "h"), kbroker.Worker("h", "h-jobs"):
+            item, take = reader.poll(), reader._take
+            signal.signal(signal.SIGTERM, lambda *_: item.retry() if isinstance(item, kbroker.Job) else reader.commit())
+            reader._take = lambda pointer: signal.raise_signal(signal.SIGTERM) or take(pointer)
+            try:
+                reader.poll(0)
+            except RuntimeError as error:
+                print("signal handler" in str(error))
+        """), "True\nTrue\n")
 
 
 def processes():
@@ -354,9 +447,10 @@ def errors():
 
 def main():
     try:
-        for part in (declarations, examples, records, groups, transactions, queues, lambda: asyncio.run(tasks()), interruptions,
-                     processes, errors):
-            part()
+        for part in (declarations, examples, records, groups, transactions, queues, tasks, jobs_of_tasks, cancellations,
+                     interruptions, handlers, processes, errors):
+            if asyncio.iscoroutine(result := part()):
+                asyncio.run(result)
     finally:
         shutil.rmtree(SITE)
 

@@ -109,8 +109,8 @@ def age(name):
 
 
 def stuck(name):
-    configure(name, DEAD + "auto.create.topics.enable=false", "share.partition.max.record.locks=1")
-    put(name, *numbered(3))
+    configure(name, DEAD + "auto.create.topics.enable=false", "share.partition.max.record.locks=1", "share.partition.max.waiting=1")
+    put(name, *numbered(4))
     with Worker(name, name, 1, EXPLICIT) as worker:
         worker.ack(REJECT, worker.take())
         say(wait_for(lambda: f"dlq.{name}.{name}: it does not exist" in attention()), "top says why a dead letter is stuck")
@@ -119,8 +119,9 @@ def stuck(name):
         job = worker.take()
         shows("the topic mends it", name, failed=0, dead_letters=1, stuck_partitions=0)
         worker.ack(RELEASE, job, HOUR_MS)
+        worker.ack(RELEASE, worker.take(), HOUR_MS)
         text = kbroker("group", "describe", name)
-        say("fill share.partition.max.record.locks" in text, "a partition that is full of failed jobs is stuck", text)
+        say("delayed jobs fill share.partition.max.waiting" in text, "a partition that is full of delayed jobs is stuck", text)
         say(DEAD + "auto.create.topics.enable" in text and described(name)["configs"], "the configs are shown", text)
 
 

@@ -107,6 +107,10 @@ def worker():
     step("its stop waits for the job", "systemctl stop --no-block kbroker-work@packers && "
          f"timeout 60 sh -c 'until grep \"waiting for 1 job\" {HOME}/log; do sleep 0.1; done; echo yes >{HOME}/finish' && "
          f"systemctl stop kbroker-work@packers && grep yes {HOME}/finished && ! systemctl is-failed kbroker-work@packers")
+    write(f"{UNITS}/kbroker-work@packers.service.d/short.conf", "[Service]\nTimeoutStopSec=500ms\n")
+    step("a job that outlasts the stop loses no attempt", "systemctl daemon-reload && echo two >/dev/kbroker/jobs/0 && "
+         f"systemctl start kbroker-work@packers && timeout 60 grep -x 'packers two' {HOME}/begun && systemctl stop kbroker-work@packers && "
+         "timeout 60 kbroker work jobs --group packers --count 1 printenv KBROKER_ATTEMPT | grep -x 1")
 
 
 def mirror():
@@ -136,7 +140,7 @@ def backup():
          f" && {enable} --runtime && systemctl list-timers | grep kbroker-backup.service")
     step("its service creates no place, but makes backups, and prunes them", f"! systemctl start kbroker-backup && mkdir {HOME}/place && "
          f"echo 'PRUNE=--keep 1' >>{HOME}/backup.conf && systemctl start kbroker-backup && "
-         f"systemctl start kbroker-backup && kbroker log dump {HOME}/place --topic jobs --format %s | grep -x one && "
+         f"systemctl start kbroker-backup && kbroker log dump {HOME}/place --topic jobs --format '%s\\n' | grep -x one && "
          f"[ $(ls {HOME}/place/backups | wc -l) = 1 ] && systemctl stop kbroker-backup.timer")
     start, kept = "systemctl reset-failed kbroker-backup; systemctl start kbroker-backup", f"$(ls {HOME}/place/backups | cut -d - -f 1 | xargs)"
     step("a partial backup fails the service, which still prunes, and keeps the last whole one",

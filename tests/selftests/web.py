@@ -175,7 +175,8 @@ def check_state(web):
     say(wait_for(lambda: rate() > 0), "top has the rates at once")
     text = kbroker("top", "--interval", "100")
     say(re.search(r"^t\t[0-9.]+\t", text, re.MULTILINE) and "\033" not in text, "top prints a table for scripts", text)
-    say("\tOFFSETS\t" in text and "\tRECORDS\t" not in text and "not shown" not in text, "it is whole, and calls offsets so", text)
+    say("\tFETCH-P99\tRECORDS\tBYTES\t" in text and re.search(r"started .* ago, \d{4}-", text) and "not shown" not in text,
+        "it is whole, and has the first line and the headings that scripts know", text)
 
 
 def check_terminal():

@@ -33,7 +33,7 @@ results = []
 
 def constants():
     """The enums of the daemons' messages, for numbers that no release has fixed yet"""
-    with open(f"{os.path.dirname(os.path.abspath(__file__))}/../../tools/kbrokerd/encode.h", encoding="ascii") as header:
+    with open(f"{os.path.dirname(os.path.abspath(__file__))}/../../tools/kbrokerd/state/encode.h", encoding="ascii") as header:
         source = re.sub(r"/\*.*?\*/", "", header.read(), flags=re.S)
     found = {}
     for body in re.findall(r"enum \w+ {(.*?)}", source, re.S):
@@ -260,10 +260,17 @@ def partitions():
              asked=[message(REASSIGN, replica("orders", 4, 3, 1))])
     exchange("and two", [DONE, DONE], ["cluster", "reassign", "orders/4", "more/0", "-r", "1"],
              asked=[message(REASSIGN, replica("orders", 4, 1)), message(REASSIGN, replica("more", 0, 1))])
-    exchange("one that is refused", [refusal(EBUSY, "broker 9 is not registered"), DONE],
+    exchange("one that is refused", [refusal(EBUSY, "broker 9 is not registered")],
              ["cluster", "reassign", "orders/4", "more/0", "--replicas", "9"], 1,
              "cannot reassign orders/4: broker 9 is not registered",
-             [message(REASSIGN, replica("orders", 4, 9)), message(REASSIGN, replica("more", 0, 9))])
+             [message(REASSIGN, replica("orders", 4, 9))])
+    exchange("the moves before a refused one are named", [DONE, DONE, refusal(EBUSY, "no")],
+             ["cluster", "reassign", "a/0", "a/1", "a/2", "a/3", "-r", "1"], 1, "has begun to move these partitions: a/0, a/1\n",
+             [message(REASSIGN, replica("a", number, 1)) for number in range(3)])
+    exchange("a malformed partition moves none", [], ["cluster", "reassign", "a/0", "a", "-r", "1"], 2, "is not TOPIC/PARTITION", [])
+    exchange("and elects none", [], ["cluster", "elect", "a/0", "a"], 2, "is not TOPIC/PARTITION", [])
+    exchange("elections go on after a refusal, and are named", [DONE, refusal(EBUSY, "no"), DONE],
+             ["cluster", "elect", "a/0", "a/1", "a/2"], 1, "has elected the leaders of these partitions: a/0, a/2\n")
     changed = refusal(EAGAIN, "the controller has changed")
     exchange("a new controller is asked again", [changed, changed, DONE], ["cluster", "reassign", "orders/4", "-r", "1"],
              asked=[message(REASSIGN, replica("orders", 4, 1))] * 3)

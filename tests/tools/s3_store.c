@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/store.h"
-#include "backup/store_s3_config.h"
+#include "backup/store/s3_config.h"
+#include "backup/store/store.h"
 #include "kbroker.h"
 
 #define INPUT_MAX (64 << 20)

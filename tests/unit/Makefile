@@ -3,7 +3,7 @@
 # The codec and libkbroker in user space, under sanitizers.
 #	make check		built by gcc; and the fuzz targets over their corpora
 #	make check COMPILERS=clang
-#	make plain CC=...	only build the tests, without sanitizers: for tests/foreign
+#	make plain CC=...	only build the tests, without sanitizers: for tests/platforms/foreign
 # $KBROKER_SEED repeats the random part of a run.
 
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
@@ -20,7 +20,7 @@ UNIT_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wshadow -Wmissing-
 	-Wstrict-prototypes -Wno-sign-compare -Wno-missing-field-initializers -Werror \
 	-fno-sanitize-recover=all -fno-omit-frame-pointer -MMD -MP \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib \
-	-I$(TOP)/tools/kbrokerd -I$(TOP)/tools/kbroker -I$(TOP)/tests/unit
+	-I$(TOP)/tools -I$(TOP)/tools/kbroker -I$(TOP)/tests/unit -I$(TOP)/tests/unit/include
 # devices in memory, in the place of the kernel's
 UNIT_LDFLAGS := $(foreach call,open close read write ioctl lseek fsync,-Wl,--wrap=$(call))
 UNIT_LIBS := $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lsnappy -lpthread
@@ -28,11 +28,9 @@ UNIT_LIBS := $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lsnappy -lpthread
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
+	$(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
-	$(addprefix $(TOP)/tools/kbrokerd/,election.c encode.c entries.c state.c apply.c apply_leaders.c apply_topics.c recover.c rescue.c adopt.c compare.c controller.c request.c session.c updates.c voters.c) \
-	$(wildcard $(TOP)/tools/kbrokerd/planner*.c) \
-	$(addprefix $(TOP)/tools/kbrokerd/,goals.c goals_wire.c sizes.c forecast.c tend.c progress.c) \
-	$(addprefix $(TOP)/tools/kbrokerd/,listeners.c routes.c health.c history.c) \
+	$(wildcard $(patsubst %,$(TOP)/tools/kbrokerd/%/*.c,state controller broker)) $(TOP)/tools/kbrokerd/raft/voters.c \
 	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)
@@ -78,7 +76,7 @@ FUZZED_OBJ := $(FUZZED:%=$(BUILD)/gcc/tests/fuzz/%.o)
 $(FUZZED_OBJ): MORE_CFLAGS = -I$(TOP) -Wno-shadow -DLLVMFuzzerTestOneInput=fuzz_target_$(basename $(@F))
 $(BUILD)/gcc/tests/fuzz/gen/corpus.o: MORE_CFLAGS = -I$(TOP) -I$(TOP)/tests/fuzz -Wno-shadow
 SHARED_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/unit/message.c \
-	$(filter $(TOP)/kmod/codec/% $(TOP)/tools/lib/kernel-compat/% %/reader.c %/lib/message.c %/tlsd/principal.c,$(SOURCES)))
+	$(filter $(TOP)/kmod/% $(TOP)/tools/lib/kernel-compat/% %/reader.c %/lib/message.c %/tlsd/principal.c,$(SOURCES)))
 -include $(wildcard $(addprefix $(BUILD)/gcc/tests/,fuzz/*.d fuzz/gen/*.d unit/gen/*.d))
 
 $(BUILD)/gcc/replay: $(BUILD)/gcc/tests/fuzz/replay.o $(FUZZED_OBJ) $(SHARED_OBJ)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller.h"
-#include "state.h"
+#include "kbrokerd/controller/controller.h"
+#include "kbrokerd/state/state.h"
 #include "tap.h"
 
 #define DAEMONS		3

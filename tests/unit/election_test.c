@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "election.h"
+#include "kbrokerd/state/election.h"
 #include "tap.h"
 
 static struct kbd_brokers brokers;

@@ -4,7 +4,7 @@
 
 #include <linux/netlink.h>
 
-#include "encode.h"
+#include "kbrokerd/state/encode.h"
 #include "tap.h"
 
 static const u8 request[] = {

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller.h"
-#include "goals.h"
-#include "health.h"
-#include "history.h"
+#include "kbrokerd/controller/controller.h"
+#include "kbrokerd/controller/health.h"
+#include "kbrokerd/state/goals.h"
+#include "kbrokerd/state/history.h"
 #include "tap.h"
 
 #define NODES		8

@@ -28,21 +28,21 @@ static void put_page(struct kbr_wire_writer *w, u8 kind)
 {
 	static const u32 partitions[] = { 0, 9999 };
 	struct kbr_group_place next = place_of(kind);
-	struct kbr_group_told told = {
+	struct kbr_group_view_entry entry = {
 		.name = str("orders"), .kind = 1, .state = 3, .generation = -1, .members = 2, .offsets = 5,
 		.protocol_type = str("consumer"), .protocol = { .len = -1 }, .state_ms = 77, .bytes = 99,
 	};
-	struct kbr_group_member_told client = {
+	struct kbr_group_member_view_entry client = {
 		.group = str("orders"), .nth = 1, .id = str("id"), .instance_id = { .len = -1 },
 		.client_id = str("me"), .client_host = str("/192.0.2.1"), .session_timeout_ms = 6000,
 		.rebalance_timeout_ms = 7000, .assignment = { "\0\1", 2 },
 	};
-	struct kbr_group_member_told device = {
+	struct kbr_group_member_view_entry device = {
 		.group = str("orders"), .nth = 2, .device = true, .node = -1, .pid = 42, .comm = str("cat"),
 		.topic = str("t"), .count = 2, .partitions = partitions,
 	};
-	struct kbr_group_queue_told queue = { .group = str("orders"), .topic = str("t"), .partition = 1 };
-	struct kbr_group_offset_told offset = {
+	struct kbr_group_queue_view_entry queue = { .group = str("orders"), .topic = str("t"), .partition = 1 };
+	struct kbr_group_offset_view_entry offset = {
 		.group = str("orders"), .topic = str("t"), .partition = 1, .offset = -1, .expire_ms = -1,
 		.position = 12,
 	};
@@ -53,7 +53,7 @@ static void put_page(struct kbr_wire_writer *w, u8 kind)
 	switch (kind) {
 	case KBR_GROUP_VIEW_GROUPS:
 		kbr_put_count(w, 1);
-		kbr_group_put_told(w, &told);
+		kbr_group_put_view_entry(w, &entry);
 		break;
 	case KBR_GROUP_VIEW_MEMBERS:
 		kbr_put_count(w, 2);
@@ -63,6 +63,10 @@ static void put_page(struct kbr_wire_writer *w, u8 kind)
 	case KBR_GROUP_VIEW_QUEUES:
 		kbr_put_count(w, 1);
 		kbr_group_put_queue(w, &queue);
+		break;
+	case KBR_GROUP_VIEW_RUNS:
+		kbr_put_count(w, 1);
+		kbr_share_run_put(w, &(struct kbr_share_run) { .first = 9, .count = 2 });
 		break;
 	default:
 		kbr_put_count(w, 2);
@@ -103,80 +107,105 @@ static void open_page(struct kbr_wire_reader *r, const struct kbr_wire_writer *w
 
 static void test_groups(void)
 {
-	struct kbr_group_told told;
+	struct kbr_group_view_entry entry;
 	struct kbr_wire_writer w;
 	struct kbr_wire_reader r;
 
 	put_page(&w, KBR_GROUP_VIEW_GROUPS);
 	expect_eq(check(&w, w.len, KBR_GROUP_VIEW_GROUPS), 0);
 	open_page(&r, &w, 1);
-	kbr_group_get_told(&r, &told);
-	expect(kbr_str_equal(&told.name, "orders"));
-	expect_eq(told.kind, 1);
-	expect_eq(told.state, 3);
-	expect_eq(told.generation, -1);
-	expect_eq(told.members, 2);
-	expect_eq(told.offsets, 5);
-	expect(kbr_str_equal(&told.protocol_type, "consumer"));
-	expect_eq(told.protocol.len, 0);
-	expect_eq(told.leader.len, 0);
-	expect_eq(told.state_ms, 77);
-	expect_eq(told.bytes, 99);
+	kbr_group_get_view_entry(&r, &entry);
+	expect(kbr_str_equal(&entry.name, "orders"));
+	expect_eq(entry.kind, 1);
+	expect_eq(entry.state, 3);
+	expect_eq(entry.generation, -1);
+	expect_eq(entry.members, 2);
+	expect_eq(entry.offsets, 5);
+	expect(kbr_str_equal(&entry.protocol_type, "consumer"));
+	expect_eq(entry.protocol.len, 0);
+	expect_eq(entry.leader.len, 0);
+	expect_eq(entry.state_ms, 77);
+	expect_eq(entry.bytes, 99);
 	expect(!r.bad && !kbr_wire_reader_left(&r));
 	kbr_wire_writer_free(&w);
 }
 
+/* A broker of level 6 reads an entry with 21 figures, and nothing behind them. */
+static void test_figures(void)
+{
+	struct kbr_group_queue_view_entry queue = { .group = str("g"), .topic = str("t"), .flags = 3 }, got;
+	struct kbr_wire_writer w;
+	struct kbr_wire_reader r;
+	int extended;
+
+	KBR_FIGURE(&queue, LOG_ERROR) = 5;
+	KBR_FIGURE(&queue, BUSY_OFFSET) = 7;
+	for (extended = 0; extended < 2; extended++) {
+		queue.extended = extended;
+		kbr_wire_writer_init(&w, 1 << 20, false);
+		kbr_group_put_queue(&w, &queue);
+		expect_eq(w.len, 23 + 8 * (extended ? KBR_FIGURES : 21));
+		kbr_wire_reader_init(&r, w.buf, w.len, false);
+		kbr_group_get_queue(&r, &got);
+		expect(!r.bad && !kbr_wire_reader_left(&r) && got.extended == extended);
+		expect_eq(got.flags, 3);
+		expect_eq(KBR_FIGURE(&got, LOG_ERROR), 5);
+		expect_eq(KBR_FIGURE(&got, BUSY_OFFSET), extended ? 7 : -1);
+		kbr_wire_writer_free(&w);
+	}
+}
+
 static void test_members(void)
 {
-	struct kbr_group_member_told told;
+	struct kbr_group_member_view_entry entry;
 	struct kbr_wire_writer w;
 	struct kbr_wire_reader r;
 
 	put_page(&w, KBR_GROUP_VIEW_MEMBERS);
 	expect_eq(check(&w, w.len, KBR_GROUP_VIEW_MEMBERS), 0);
 	open_page(&r, &w, 2);
-	kbr_group_get_member(&r, &told);
-	expect(!told.device);
-	expect_eq(told.nth, 1);
-	expect(kbr_str_equal(&told.id, "id"));
-	expect_eq(told.instance_id.len, -1);
-	expect(kbr_str_equal(&told.client_id, "me"));
-	expect(kbr_str_equal(&told.client_host, "/192.0.2.1"));
-	expect_eq(told.session_timeout_ms, 6000);
-	expect_eq(told.rebalance_timeout_ms, 7000);
-	expect_bytes(told.assignment.at, (size_t)told.assignment.len, "\0\1", 2);
-	kbr_group_get_member(&r, &told);
-	expect(told.device);
-	expect_eq(told.node, -1);
-	expect_eq(told.pid, 42);
-	expect(kbr_str_equal(&told.comm, "cat"));
-	expect(kbr_str_equal(&told.topic, "t"));
-	expect_eq(told.count, 2);
-	expect_eq(kbr_get_s32(&told.list), 0);
-	expect_eq(kbr_get_s32(&told.list), 9999);
+	kbr_group_get_member(&r, &entry);
+	expect(!entry.device);
+	expect_eq(entry.nth, 1);
+	expect(kbr_str_equal(&entry.id, "id"));
+	expect_eq(entry.instance_id.len, -1);
+	expect(kbr_str_equal(&entry.client_id, "me"));
+	expect(kbr_str_equal(&entry.client_host, "/192.0.2.1"));
+	expect_eq(entry.session_timeout_ms, 6000);
+	expect_eq(entry.rebalance_timeout_ms, 7000);
+	expect_bytes(entry.assignment.at, (size_t)entry.assignment.len, "\0\1", 2);
+	kbr_group_get_member(&r, &entry);
+	expect(entry.device);
+	expect_eq(entry.node, -1);
+	expect_eq(entry.pid, 42);
+	expect(kbr_str_equal(&entry.comm, "cat"));
+	expect(kbr_str_equal(&entry.topic, "t"));
+	expect_eq(entry.count, 2);
+	expect_eq(kbr_get_s32(&entry.list), 0);
+	expect_eq(kbr_get_s32(&entry.list), 9999);
 	expect(!r.bad && !kbr_wire_reader_left(&r));
 	kbr_wire_writer_free(&w);
 }
 
 static void test_offsets(void)
 {
-	struct kbr_group_offset_told told;
+	struct kbr_group_offset_view_entry entry;
 	struct kbr_wire_writer w;
 	struct kbr_wire_reader r;
 
 	put_page(&w, KBR_GROUP_VIEW_OFFSETS);
 	expect_eq(check(&w, w.len, KBR_GROUP_VIEW_OFFSETS), 0);
 	open_page(&r, &w, 2);
-	kbr_group_get_offset(&r, &told);
-	expect(!told.placed);
-	expect_eq(told.offset, -1);
-	expect_eq(told.position, 12);
-	kbr_group_get_offset(&r, &told);
-	expect(told.placed);
-	expect_eq(told.end, 20);
-	expect_eq(told.from, 12);
-	expect_eq(told.lag, 8);
-	expect_eq(told.lag_ms, -1);
+	kbr_group_get_offset(&r, &entry);
+	expect(!entry.placed);
+	expect_eq(entry.offset, -1);
+	expect_eq(entry.position, 12);
+	kbr_group_get_offset(&r, &entry);
+	expect(entry.placed);
+	expect_eq(entry.end, 20);
+	expect_eq(entry.from, 12);
+	expect_eq(entry.lag, 8);
+	expect_eq(entry.lag_ms, -1);
 	expect(!r.bad && !kbr_wire_reader_left(&r));
 	kbr_wire_writer_free(&w);
 }
@@ -252,6 +281,7 @@ static void test_places(void)
 const struct tap_case group_wire_cases[] = {
 	{ "group wire: pages of groups", test_groups },
 	{ "group wire: pages of members", test_members },
+	{ "group wire: the figures of queues at both levels", test_figures },
 	{ "group wire: pages of offsets", test_offsets },
 	{ "group wire: pages that are cut, or of another kind", test_cut },
 	{ "group wire: places in views of groups", test_places },

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "listeners.h"
-#include "state.h"
+#include "kbrokerd/state/listeners.h"
+#include "kbrokerd/state/state.h"
 #include "tap.h"
 
 struct spec {

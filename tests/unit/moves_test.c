@@ -15,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller.h"
-#include "goals.h"
+#include "kbrokerd/controller/controller.h"
+#include "kbrokerd/state/goals.h"
 #include "tap.h"
 
 #define DAEMONS		2

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "planner.h"
+#include "kbrokerd/controller/planner.h"
 #include "tap.h"
 
 #define BROKERS		50

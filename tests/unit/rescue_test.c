@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "rescue.h"
+#include "kbrokerd/state/rescue.h"
 #include "tap.h"
 
 #define LAST_INDEX	77

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "session.h"
+#include "kbrokerd/broker/session.h"
 #include "tap.h"
 
 #define QUEUE	64
@@ -150,7 +150,7 @@ static int kernel_known(void *arg, struct kbd_state *state)
 	state->entries.index = node.had.index;
 	if (node.odd && node.topic && topic) {
 		known = kbd_state_add_topic(state, "logs", topic->id);
-		kbd_topic_know(state, known, 1);
+		kbd_topic_grow_view(state, known, 1);
 		known->applied[0] = node.partition_epoch;
 		if (node.has_min)
 			kbd_topic_set_config(known, "min.insync.replicas", "1");
@@ -892,11 +892,11 @@ static void test_defaults(void)
 	end();
 }
 
-/* A module of level 6 is not sent a default of level 7, for which it would refuse the others, too. */
-static void test_newer_default(void)
+/* A module of level 6 would delete the records that retention keeps for groups, so it takes no part at level 7. */
+static void test_older_module(void)
 {
 	begin();
-	node.kernel.level = 6;
+	node.kernel.level = 7;
 	node.kernel.incarnation[0]++;
 	pass(5000);
 	upgrade_to(7);
@@ -905,11 +905,13 @@ static void test_newer_default(void)
 	put_config(&node.request, "num.replica.fetchers", "2");
 	pass(500);
 	expect_eq(node.answer, 0);
-	expect_eq(node.default_configs, 1);
-	node.kernel.level = 7;
+	expect_eq(node.default_configs, 2);
+	node.kernel.level = 6;
 	node.kernel.incarnation[0]++;
-	pass(5000);
-	expect_eq(node.default_configs, 3);
+	node.told = 0;
+	pass(20000);
+	expect_eq(node.told, 0);
+	expect(broker()->fenced);
 	end();
 }
 
@@ -1427,7 +1429,7 @@ const struct tap_case session_cases[] = {
 	{ "session: what was refused is told anew", test_refused },
 	{ "session: what the kernel refuses to lead gets another leader", test_unled },
 	{ "session: configs of all brokers", test_defaults },
-	{ "session: a config of all brokers that is newer than the module", test_newer_default },
+	{ "session: a module of level 6 in a cluster of level 7", test_older_module },
 	{ "session: new configs wait for the level of the cluster", test_new_config },
 	{ "session: compaction waits for all kernels", test_agreed_level },
 	{ "session: entries reach the kernel, once", test_entries },

@@ -4,30 +4,53 @@
 
 #include "share_model.h"
 
-static void become(struct kbr_share_job *job, u8 state)
+static void become(struct cell *job, u8 state)
 {
 	job->state = state;
 	job->holder = 0;
 	job->due = KBR_SHARE_NEVER;
-	if (state == KBR_JOB_FINISHED)
-		job->deliveries = 0;
 }
 
-static bool has_room(struct model *m)
+static void finish(struct model *m, struct cell *job)
+{
+	if (job->keyed)
+		job->unstored |= MODEL_UNSENT;
+	if (job->unexamined && m->ordered)
+		m->unstored |= MODEL_UNSENT;
+	become(job, KBR_JOB_FINISHED);
+	job->deliveries = 0;
+	job->keyed = false;
+	job->unexamined = false;
+}
+
+static bool is_dying(const struct cell *job)
+{
+	return job->state == KBR_JOB_REJECTED || job->state == KBR_JOB_EXHAUSTED;
+}
+
+/* Count the jobs that are @locked in the sense of J14, or the other unfinished ones. */
+static u32 count_jobs(struct model *m, bool locked)
 {
 	u32 count = 0;
 
 	model_for_each(job, m)
-		count += job->state != KBR_JOB_FINISHED;
-	return count < m->limit;
+		count += job->state != KBR_JOB_FINISHED && (job->state == KBR_JOB_ACQUIRED || is_dying(job)) == locked;
+	return count;
 }
 
-static struct kbr_share_job *cell_of(struct model *m, s64 offset)
+static bool delivers(struct model *m)
 {
-	return &m->cell[offset - m->cell[0].offset];
+	return count_jobs(m, true) < m->limit && !m->unstored;
 }
 
-static void lock(struct kbr_share_job *job, const struct kbr_share_actor *by)
+static bool has_room(struct model *m, s64 more)
+{
+	if (m->waiting_max)
+		return count_jobs(m, false) + more <= m->waiting_max + 1;
+	return count_jobs(m, false) + count_jobs(m, true) + more <= m->limit;
+}
+
+static void lock(struct cell *job, const struct kbr_share_actor *by)
 {
 	become(job, KBR_JOB_ACQUIRED);
 	job->holder = by->holder;
@@ -36,7 +59,7 @@ static void lock(struct kbr_share_job *job, const struct kbr_share_actor *by)
 }
 
 /* J9 */
-static void postpone(struct kbr_share_job *job, u32 delay_ms, const struct kbr_share_actor *by)
+static void postpone(struct cell *job, u32 delay_ms, const struct kbr_share_actor *by)
 {
 	s64 pause = 0;
 
@@ -52,13 +75,18 @@ static void postpone(struct kbr_share_job *job, u32 delay_ms, const struct kbr_s
 }
 
 /* J10 */
-static void give_up(struct model *m, struct kbr_share_job *job, u8 state, const struct kbr_share_actor *by)
+static void give_up(struct model *m, struct cell *job, u8 state, const struct kbr_share_actor *by)
 {
-	become(job, by->rules->dead_letters ? state : KBR_JOB_FINISHED);
-	m->totals.dropped += !by->rules->dead_letters;
+	if (by->rules->dead_letters) {
+		become(job, state);
+		job->due = by->now;
+	} else {
+		finish(m, job);
+		m->totals.dropped++;
+	}
 }
 
-static void fail(struct model *m, struct kbr_share_job *job, u32 delay_ms, const struct kbr_share_actor *by)
+static void fail(struct model *m, struct cell *job, u32 delay_ms, const struct kbr_share_actor *by)
 {
 	if (job->deliveries >= by->rules->delivery_limit)
 		give_up(m, job, KBR_JOB_EXHAUSTED, by);
@@ -66,20 +94,88 @@ static void fail(struct model *m, struct kbr_share_job *job, u32 delay_ms, const
 		postpone(job, delay_ms, by);
 }
 
-void model_init(struct model *m, s64 start, u32 limit)
+void model_init(struct model *m, s64 start)
 {
-	*m = (struct model){ .next = start, .limit = limit };
+	*m = (struct model){ .next = start };
 	model_for_each(job, m) {
 		job->offset = start++;
 		become(job, KBR_JOB_FINISHED);
 	}
 }
 
+void model_order(struct model *m, bool ordered)
+{
+	if (m->ordered == ordered)
+		return;
+	m->ordered = ordered;
+	m->plain = 0;
+	m->unstored |= ordered ? MODEL_UNSENT : 0;
+	model_for_each(job, m) {
+		job->keyed = false;
+		if (job->state == KBR_JOB_ACQUIRED)
+			m->held_last = job->offset;
+		job->unexamined = job->state == KBR_JOB_UNREAD || (ordered && job->state != KBR_JOB_FINISHED);
+	}
+}
+
+u32 model_blocked(struct model *m, bool blocked[MODEL_OFFSETS])
+{
+	bool taken[MODEL_KEYS] = {};
+	u32 count = 0;
+
+	model_for_each(job, m)
+		taken[job->key] |= job->keyed && job->state == KBR_JOB_ACQUIRED;
+	model_for_each(job, m) {
+		taken[job->key] |= job->unstored;
+		blocked[job - m->cell] = job->keyed && job->state == KBR_JOB_AVAILABLE && taken[job->key];
+		count += blocked[job - m->cell];
+		taken[job->key] |= job->keyed;
+	}
+	return count;
+}
+
+s64 model_unexamined(struct model *m)
+{
+	model_for_each(job, m)
+		if (job->unexamined)
+			return job->offset;
+	return !delivers(m) || !has_room(m, 1) ? KBR_SHARE_NEVER : m->plain > m->next ? m->plain : m->next;
+}
+
+bool model_examine(struct model *m, s64 offset, s64 due)
+{
+	struct cell *job = model_cell(m, offset);
+	bool unread = offset >= m->next || job->state == KBR_JOB_UNREAD;
+
+	if (offset >= m->next && !has_room(m, offset - m->next + 1))
+		return false;
+	while (m->next <= offset)
+		become(model_cell(m, m->next++), KBR_JOB_AVAILABLE);
+	if (unread) {
+		become(job, due == KBR_SHARE_NEVER ? KBR_JOB_AVAILABLE : KBR_JOB_DELAYED);
+		job->due = due;
+	}
+	job->unexamined = false;
+	job->keyed = m->ordered && job->key;
+	return true;
+}
+
 s64 model_peek(struct model *m, s64 from, u16 *deliveries)
 {
+	bool blocked[MODEL_OFFSETS];
+
+	if (!delivers(m))
+		return KBR_SHARE_NEVER;
+	model_for_each(job, m)
+		if (job->unexamined && job->offset <= m->held_last)
+			return KBR_SHARE_NEVER;
+	model_blocked(m, blocked);
 	model_for_each(job, m) {
 		*deliveries = job->deliveries;
-		if (job->offset >= from && (job->state == KBR_JOB_AVAILABLE || (job->offset == m->next && has_room(m))))
+		if (job->unexamined)
+			break;
+		if (job->offset >= from && ((job->state == KBR_JOB_AVAILABLE && !blocked[job - m->cell]) ||
+					    (job->offset == m->next && m->next < m->plain && has_room(m, 1))))
 			return job->offset;
 	}
 	return KBR_SHARE_NEVER;
@@ -87,7 +183,7 @@ s64 model_peek(struct model *m, s64 from, u16 *deliveries)
 
 void model_acquire(struct model *m, s64 offset, const struct kbr_share_actor *by)
 {
-	struct kbr_share_job *job = cell_of(m, offset);
+	struct cell *job = model_cell(m, offset);
 
 	m->next += offset == m->next;
 	m->totals.retries += job->deliveries > 0;
@@ -101,11 +197,16 @@ static u64 remove_offsets(struct model *m, s64 first, s64 end)
 	u64 removed = 0;
 
 	model_for_each(job, m) {
-		if (job->offset < first || job->offset >= end || job->state == KBR_JOB_ACQUIRED)
+		if (job->offset < first || job->offset >= end)
 			continue;
+		job->gone |= job->offset <= m->next;
+		if (job->state == KBR_JOB_ACQUIRED) {
+			job->unexamined = false;
+			continue;
+		}
 		removed += job->state != KBR_JOB_FINISHED || job->offset == m->next;
 		m->next += job->offset == m->next;
-		become(job, KBR_JOB_FINISHED);
+		finish(m, job);
 	}
 	return removed;
 }
@@ -123,7 +224,13 @@ u64 model_trim(struct model *m, s64 start)
 	return lost;
 }
 
-static void ack_one(struct model *m, struct kbr_share_job *job, u8 type, u32 delay_ms, const struct kbr_share_actor *by)
+static void give_back(struct model *m, struct cell *job)
+{
+	m->totals.retries -= --job->deliveries > 0;
+	become(job, KBR_JOB_AVAILABLE);
+}
+
+static void ack_one(struct model *m, struct cell *job, u8 type, u32 delay_ms, const struct kbr_share_actor *by)
 {
 	if (type == KBR_SHARE_RELEASE) {
 		fail(m, job, delay_ms, by);
@@ -131,12 +238,13 @@ static void ack_one(struct model *m, struct kbr_share_job *job, u8 type, u32 del
 		give_up(m, job, KBR_JOB_REJECTED, by);
 	} else if (type == KBR_SHARE_RENEW) {
 		lock(job, by);
-	} else if (type == KBR_SHARE_RETURN) {
-		m->totals.retries -= --job->deliveries > 0;
-		become(job, KBR_JOB_AVAILABLE);
+	} else if (type == KBR_SHARE_RETURN || type == KBR_SHARE_LATER) {
+		give_back(m, job);
+		if (type == KBR_SHARE_LATER && delay_ms)
+			postpone(job, delay_ms, by);
 	} else {
 		m->totals.accepted += type == KBR_SHARE_ACCEPT;
-		become(job, KBR_JOB_FINISHED);
+		finish(m, job);
 	}
 }
 
@@ -153,12 +261,12 @@ int model_ack(struct model *m, const struct kbr_share_ack *acks, u32 count, s64 
 
 			if (offset < from)
 				continue;
-			if (offset >= m->next || type > KBR_SHARE_RETURN)
+			if (offset >= m->next || (type > KBR_SHARE_RETURN && type != KBR_SHARE_LATER))
 				faults |= MODEL_MALFORMED;
-			if (offset < m->next && cell_of(m, offset)->holder != by->holder)
+			if (offset < m->next && model_cell(m, offset)->holder != by->holder)
 				faults |= MODEL_NOT_HELD;
 			if (!faults)
-				ack_one(&after, cell_of(&after, offset), type, ack->delay_ms, by);
+				ack_one(&after, model_cell(&after, offset), type, ack->delay_ms, by);
 		}
 	}
 	if (!faults)
@@ -184,7 +292,7 @@ bool model_expire(struct model *m, const struct kbr_share_actor *by)
 	bool any = false;
 
 	model_for_each(job, m) {
-		if (job->due > by->now)
+		if (job->due > by->now || is_dying(job))
 			continue;
 		if (job->state == KBR_JOB_ACQUIRED)
 			fail(m, job, 0, by);
@@ -197,18 +305,18 @@ bool model_expire(struct model *m, const struct kbr_share_actor *by)
 
 void model_archive(struct model *m, s64 offset, bool written)
 {
-	struct kbr_share_job *job = cell_of(m, offset);
+	struct cell *job = model_cell(m, offset);
 
-	if (job->state != KBR_JOB_REJECTED && job->state != KBR_JOB_EXHAUSTED)
+	if (!is_dying(job))
 		return;
-	become(job, KBR_JOB_FINISHED);
+	finish(m, job);
 	m->totals.dead += written;
 	m->totals.dropped += !written;
 }
 
 void model_retry(struct model *m, s64 offset, const struct kbr_share_actor *by)
 {
-	struct kbr_share_job *job = cell_of(m, offset);
+	struct cell *job = model_cell(m, offset);
 
 	if (job->state != KBR_JOB_EXHAUSTED)
 		return;
@@ -220,32 +328,70 @@ void model_retry(struct model *m, s64 offset, const struct kbr_share_actor *by)
 
 int model_redrive(struct model *m, s64 offset)
 {
-	if (offset >= m->next || cell_of(m, offset)->state != KBR_JOB_FINISHED)
+	if (offset >= m->next || model_cell(m, offset)->state != KBR_JOB_FINISHED)
 		return -EALREADY;
-	if (!has_room(m))
+	if (!has_room(m, m->waiting_max ? 2 : 1))
 		return -ENOBUFS;
-	become(cell_of(m, offset), KBR_JOB_AVAILABLE);
+	become(model_cell(m, offset), KBR_JOB_AVAILABLE);
+	model_cell(m, offset)->unexamined = m->ordered;
 	m->totals.redriven++;
 	return 0;
+}
+
+int model_cancel(struct model *m, s64 first, s64 end, bool counted)
+{
+	int err = -EALREADY;
+
+	if (first > m->next &&
+	    count_jobs(m, false) + count_jobs(m, true) + (first - m->next) > m->waiting_max + m->limit)
+		return -ENOBUFS;
+	for (; m->next < end; m->next++) {
+		become(model_cell(m, m->next), KBR_JOB_UNREAD);
+		model_cell(m, m->next)->unexamined = true;
+	}
+	model_for_each(job, m) {
+		if (job->offset < first || job->offset >= end || job->state == KBR_JOB_FINISHED)
+			continue;
+		finish(m, job);
+		m->totals.dropped += counted;
+		err = 0;
+	}
+	return err;
+}
+
+int model_revoke(struct model *m, s64 first, s64 end)
+{
+	int err = -EALREADY;
+
+	model_for_each(job, m) {
+		if (job->offset < first || job->offset >= end ||
+		    (job->state != KBR_JOB_ACQUIRED && job->state != KBR_JOB_DELAYED && job->state != KBR_JOB_UNREAD))
+			continue;
+		if (job->state == KBR_JOB_ACQUIRED)
+			give_back(m, job);
+		become(job, KBR_JOB_AVAILABLE);
+		err = 0;
+	}
+	return err;
 }
 
 void model_cut(struct model *m, s64 end)
 {
 	model_for_each(job, m)
 		if (job->offset >= end)
-			become(job, KBR_JOB_FINISHED);
+			finish(m, job);
 	if (m->next > end)
 		m->next = end;
 }
 
-void model_reload(struct model *m, s64 shift)
+static u8 after_write(u8 unstored, bool confirmed)
 {
-	model_for_each(job, m) {
-		if (job->state == KBR_JOB_ACQUIRED) {
-			job->deliveries--;
-			become(job, KBR_JOB_AVAILABLE);
-		} else if (job->state == KBR_JOB_DELAYED) {
-			job->due += shift;
-		}
-	}
+	return confirmed ? unstored & MODEL_UNSENT : unstored ? MODEL_SENT : 0;
+}
+
+void model_write(struct model *m, bool confirmed)
+{
+	m->unstored = after_write(m->unstored, confirmed);
+	model_for_each(job, m)
+		job->unstored = after_write(job->unstored, confirmed);
 }

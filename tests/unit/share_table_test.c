@@ -6,73 +6,166 @@
 #include <linux/kbroker.h>
 
 #include "base/limits.h"
-#include "codec/share_state.h"
-#include "share_model.h"
+#include "share_disk.h"
 #include "tap.h"
 
-#define ROUNDS		100
-#define STEPS		400
+#define ROUNDS		60
+#define STEPS		500
 /* A step reaches no further beyond the next offset. */
-#define REACH		16
+#define REACH		48
 #define WALL_MS		1800000000000
 
+/**
+ * struct twins - a table and its model
+ * @table: the table
+ * @model: the model
+ * @rules: the rules of @by
+ * @by: who acts, and when
+ * @wall_ms: the difference between the wall clock and that time
+ * @disk: the coordinator's records
+ * @confirmed: @disk at the last confirmed write, or at the load
+ * @write: the write in flight, or empty
+ * @written: what @write has to store
+ * @cut: where the log was cut, until that is stored; else KBR_SHARE_NEVER
+ */
 struct twins {
 	struct kbr_share_table table;
 	struct model model;
 	struct kbr_share_rules rules;
 	struct kbr_share_actor by;
 	s64 wall_ms;
+	struct disk disk;
+	struct disk_view confirmed;
+	struct kbr_wire_writer write;
+	struct disk_view written;
+	s64 cut;
 };
+
+/* How often the rounds have reached the cases that matter most */
+static struct {
+	unsigned int torn;
+	unsigned int blocked;
+	unsigned int ordered;
+} reached;
 
 static s64 below(s64 n)
 {
 	return tap_random_below(n);
 }
 
+static s64 base_of(const struct twins *w)
+{
+	return w->model.cell[0].offset;
+}
+
 /* Mostly an offset with a job, or near the next one */
 static s64 pick_offset(const struct twins *w)
 {
-	s64 base = w->model.cell[0].offset;
+	s64 any = base_of(w) + below(w->model.next - base_of(w) + 1);
+	const struct kbr_share_job *job = kbr_share_table_find(&w->table, any);
 
-	if (w->table.count && below(3))
-		return w->table.jobs[below(w->table.count)].offset;
-	return below(2) ? w->model.next + below(2) : base + below(w->model.next - base + 1);
+	return job && below(3) ? job->offset : below(2) ? w->model.next + below(2) : any;
+}
+
+static bool compare_keys(struct twins *w)
+{
+	u32 jobs[MODEL_KEYS] = {}, most = 0, count;
+	bool blocked[MODEL_OFFSETS];
+	s64 offset = -1;
+
+	model_for_each(cell, &w->model)
+		if (cell->keyed && ++jobs[cell->key] > most)
+			most++;
+	count = model_blocked(&w->model, blocked);
+	reached.blocked += count > 0;
+	return expect_eq(kbr_share_table_busiest(&w->table, &offset), most) &&
+	       (!most || expect_eq(jobs[model_cell(&w->model, offset)->key], most)) &&
+	       (w->model.unstored || expect_eq(w->table.in[KBR_JOB_BLOCKED], count)) &&
+	       expect_eq(kbr_share_table_unexamined(&w->table), model_unexamined(&w->model));
 }
 
 static bool compare(struct twins *w)
 {
 	const struct kbr_share_table *t = &w->table;
-	u32 in[KBR_JOB_STATES] = {}, n = 0;
+	const struct kbr_share_job *job = kbr_share_table_find(t, 0), *dying = kbr_share_table_find_dying(t, 0);
+	u32 in[KBR_JOB_STATES] = { [KBR_JOB_FINISHED] = t->in[KBR_JOB_FINISHED] }, n = 0;
 	s64 start = w->model.next;
 
-	model_for_each(job, &w->model) {
-		if (!expect_eq(kbr_share_table_find(t, job->offset), n))
-			return false;
-		if (job->state == KBR_JOB_FINISHED)
+	model_for_each(cell, &w->model) {
+		if (cell->state == KBR_JOB_FINISHED)
 			continue;
-		if (!(expect(n < t->count) && expect_eq(t->jobs[n].offset, job->offset) &&
-		      expect_eq(t->jobs[n].state, job->state) && expect_eq(t->jobs[n].holder, job->holder) &&
-		      expect_eq(t->jobs[n].deliveries, job->deliveries) && expect_eq(t->jobs[n].due, job->due) &&
-		      expect(t->due <= job->due)))
+		if (!(expect(job) && expect_eq(job->offset, cell->offset) &&
+		      expect_eq(job->state == KBR_JOB_BLOCKED ? KBR_JOB_AVAILABLE : job->state, cell->state) &&
+		      expect_eq(job->holder, cell->holder) && expect_eq(job->deliveries, cell->deliveries) &&
+		      expect_eq(job->due, cell->due) &&
+		      expect(kbr_share_job_dying(job) ? job == dying : t->due <= job->due)))
 			return false;
+		if (job == dying)
+			dying = kbr_share_table_find_dying(t, job->offset + 1);
 		in[job->state]++;
 		if (!n++)
 			start = job->offset;
+		job = kbr_share_job_next(job);
 	}
-	return expect_eq(t->count, n) && expect_eq(t->next, w->model.next) &&
+	return expect(!job && !dying) && expect_eq(t->count, n) && expect_eq(t->next, w->model.next) &&
 	       expect_eq(kbr_share_table_start(t), start) && expect_bytes(t->in, sizeof(in), in, sizeof(in)) &&
-	       expect_bytes(&t->totals, sizeof(t->totals), &w->model.totals, sizeof(t->totals));
+	       expect_bytes(&t->totals, sizeof(t->totals), &w->model.totals, sizeof(t->totals)) && compare_keys(w);
 }
 
-/* The array has no spare room, so that the sanitizer sees an entry too many. */
+/* A cluster's level does not fall, so only a table without a waiting limit can stay without one. */
 static void step_configure(struct twins *w)
 {
-	struct kbr_share_table *t = &w->table;
+	struct model *m = &w->model;
+	bool ordered;
 
 	w->rules = (struct kbr_share_rules){ 1 + below(7), 5 * below(3), below(50), below(3) };
-	t->limit = 1 + below(24);
-	t->jobs = realloc(t->jobs, (t->count > t->limit ? t->count : t->limit) * sizeof(*t->jobs));
-	w->model.limit = t->limit;
+	m->limit = 1 + below(below(3) ? 60 : 5);
+	if (m->waiting_max || below(5))
+		m->waiting_max = 1 + below(below(5) ? 1000 : 20);
+	w->table.limit = m->limit;
+	w->table.waiting_max = m->waiting_max;
+	ordered = m->waiting_max && below(3);
+	expect_eq(kbr_share_table_order(&w->table, ordered), ordered && !m->ordered);
+	model_order(m, ordered);
+}
+
+/* Read up to @records records, as a worker or a share consumer does. */
+static void examine(struct twins *w, int records)
+{
+	struct model *m = &w->model;
+	s64 offset, due;
+	struct cell *cell;
+	u64 key;
+
+	while (records-- && (offset = model_unexamined(m)) < m->cell[MODEL_OFFSETS - REACH].offset) {
+		cell = model_cell(m, offset);
+		key = m->ordered && cell->key ? (u64)cell->key << 8 | KBR_JOB_KEYED : KBR_JOB_KEYLESS;
+		due = cell->delay && m->waiting_max ? w->by.now + cell->delay : KBR_SHARE_NEVER;
+		if (offset >= m->next && !key && due == KBR_SHARE_NEVER) {
+			m->plain = offset + 1;
+			w->table.plain = m->plain;
+		} else {
+			expect_eq(kbr_share_table_examine(&w->table, offset, key, due), model_examine(m, offset, due));
+		}
+	}
+}
+
+/*
+ * This is the promise of order by key, apart from the model: the earlier jobs of the key are finished on disk, and no
+ * later one is held. A job that has lost its record has no key, and the table's caller never delivers it.
+ */
+static void check_order(struct twins *w, const struct cell *job)
+{
+	model_for_each(cell, &w->model) {
+		if (!w->model.ordered || !job->key || job->gone || cell->key != job->key || cell->gone)
+			continue;
+		reached.ordered += cell < job;
+		if (cell < job)
+			expect(cell->state == KBR_JOB_FINISHED && cell->offset < w->confirmed.sum.next &&
+			       !w->confirmed.job[cell - w->model.cell].count);
+		else
+			expect(cell->state != KBR_JOB_ACQUIRED);
+	}
 }
 
 static void step_acquire(struct twins *w)
@@ -80,12 +173,14 @@ static void step_acquire(struct twins *w)
 	s64 offset = below(4) ? 0 : pick_offset(w), wanted;
 	u16 deliveries, modelled;
 
+	examine(w, below(4) ? below(10) : w->table.count + 10);
 	for (int n = 1 + below(5); n; n--, offset++) {
 		wanted = model_peek(&w->model, offset, &modelled);
 		offset = kbr_share_table_peek(&w->table, offset, &deliveries);
 		if (!expect_eq(offset, wanted) || offset == KBR_SHARE_NEVER)
 			return;
 		expect_eq(deliveries, modelled);
+		check_order(w, model_cell(&w->model, offset));
 		kbr_share_table_acquire(&w->table, offset, &w->by);
 		model_acquire(&w->model, offset, &w->by);
 	}
@@ -93,7 +188,9 @@ static void step_acquire(struct twins *w)
 
 static u8 pick_type(void)
 {
-	return below(2) ? KBR_SHARE_RELEASE : below(KBR_SHARE_RETURN + 1 + !below(5));
+	if (below(2))
+		return KBR_SHARE_ACCEPT + below(2);
+	return below(6) ? below(KBR_SHARE_RETURN + 1) : KBR_SHARE_LATER - !below(5);
 }
 
 /* Ranges that the holder holds, of which one may be spoilt */
@@ -115,7 +212,7 @@ static void step_ack(struct twins *w)
 			continue;
 		}
 		acks[n] = (struct kbr_share_ack){ job->offset, job->offset, below(2) ? types + n : NULL, pick_type(),
-						  below(5) ? 0 : below(30) };
+						  below(3) ? 0 : below(3000) };
 		n++;
 	}
 	if (n && !below(4)) {
@@ -137,7 +234,7 @@ static void step_release(struct twins *w)
 
 static void step_expire(struct twins *w)
 {
-	w->by.now += below(10) ? below(15) : 1000;
+	w->by.now += below(20) ? below(15) : 1000;
 	expect_eq(kbr_share_table_expire(&w->table, &w->by), model_expire(&w->model, &w->by));
 	/* Otherwise the caller's timer would spin. */
 	expect(w->table.due > w->by.now);
@@ -164,54 +261,149 @@ static void step_redrive(struct twins *w)
 	expect_eq(kbr_share_table_redrive(&w->table, offset), model_redrive(&w->model, offset));
 }
 
+static void step_withdraw(struct twins *w)
+{
+	s64 first = below(3) ? pick_offset(w) : w->model.next + below(20), end = first + 1 + below(below(5) ? 3 : 20);
+	bool counted = below(2);
+
+	if (!w->model.waiting_max)
+		return;
+	if (below(2))
+		expect_eq(kbr_share_table_revoke(&w->table, first, end), model_revoke(&w->model, first, end));
+	else
+		expect_eq(kbr_share_table_cancel(&w->table, first, end, counted),
+			  model_cancel(&w->model, first, end, counted));
+}
+
 static void step_change_log(struct twins *w)
 {
 	s64 offset = pick_offset(w), end = offset + below(5);
 
-	if (below(2)) {
-		kbr_share_table_skip(&w->table, offset, end);
+	if (below(8)) {
+		kbr_share_table_pass(&w->table, offset, end, false);
 		model_skip(&w->model, offset, end);
-	} else if (below(2)) {
-		expect_eq(kbr_share_table_trim(&w->table, end), model_trim(&w->model, end));
 	} else {
-		kbr_share_table_cut(&w->table, end);
-		model_cut(&w->model, end);
+		expect_eq(kbr_share_table_trim(&w->table, end), model_trim(&w->model, end));
 	}
 }
 
-/* Replace @t with what a leader loads at @now; its wall clock is at @now + @to_wall. */
-static void reload(struct kbr_share_table *t, s64 from_wall, s64 now, s64 to_wall)
+/* ---- writes ---- */
+
+static bool stored_alike(const struct disk_view *a, const struct disk_view *b, int i)
 {
-	const struct kbr_share_origin origin = { below(100) - 1, below(1LL << 40) };
-	struct kbr_share_summary sum;
-	struct kbr_wire_writer out;
-	struct kbr_str state;
+	const struct kbr_share_run *x = &a->job[i], *y = &b->job[i];
 
-	kbr_wire_writer_init(&out, KBR_SHARE_STATE_BYTES_MAX, false);
-	kbr_share_state_put(&out, t, &origin, from_wall);
-	state = (struct kbr_str){ (const char *)out.buf, out.len };
-	if (expect_eq(out.err, 0) && expect_eq(kbr_share_state_check(&state, &sum), 0) &&
-	    expect_eq(sum.count, t->count)) {
-		memset(t->jobs, 0xff, t->count * sizeof(*t->jobs));
-		*t = (struct kbr_share_table){ .jobs = t->jobs, .limit = t->limit, .due = KBR_SHARE_NEVER };
-		kbr_share_state_get(&state, t, now, to_wall);
-		expect(sum.origin.epoch == origin.epoch && sum.origin.start == origin.start);
-		expect(sum.start == kbr_share_table_start(t) && sum.next == t->next);
-		expect_bytes(sum.in, sizeof(sum.in), t->in, sizeof(t->in));
-	}
-	state.len--;
-	expect_eq(kbr_share_state_check(&state, &sum), -EBADMSG);
-	kbr_wire_writer_free(&out);
+	return (a->first + i < a->sum.next) == (b->first + i < b->sum.next) && x->count == y->count &&
+	       x->state == y->state && x->deliveries == y->deliveries && x->due == y->due;
 }
 
+/* Send a write. If one was in flight, it has failed. */
+static void send_write(struct twins *w)
+{
+	struct disk_view *view = &w->written;
+
+	*view = (struct disk_view){ .first = base_of(w), .sum = { .start = w->model.next, .next = w->model.next } };
+	model_for_each(cell, &w->model) {
+		bool held = cell->state == KBR_JOB_ACQUIRED;
+
+		if (cell->state == KBR_JOB_FINISHED)
+			continue;
+		view->job[cell - w->model.cell] = (struct kbr_share_run){
+			cell->offset, cell->state == KBR_JOB_DELAYED ? cell->due + w->wall_ms : KBR_SHARE_NEVER, 1,
+			cell->deliveries - held, held ? KBR_JOB_AVAILABLE : cell->state,
+		};
+		view->sum.in[held || cell->state == KBR_JOB_UNREAD ? KBR_JOB_AVAILABLE : cell->state]++;
+		if (!view->sum.count++)
+			view->sum.start = cell->offset;
+	}
+	if (below(2))
+		w->table.aged = w->table.next;
+	w->write.len = 0;
+	kbr_share_table_put(&w->table, &w->write, &(struct kbr_share_origin){ 1, 0 }, w->wall_ms);
+	model_write(&w->model, false);
+	expect(w->model.waiting_max || !w->table.boundary);
+}
+
+/* After each record of the write, every job is stored as before or as written. Keep all records, or some if @torn. */
+static void append_write(struct twins *w, bool torn)
+{
+	const struct kbr_str write = { (const char *)w->write.buf, w->write.len };
+	static struct disk_view before, view;
+	static struct disk disk;
+	int records = 1;
+
+	disk_read(&w->disk, base_of(w), &before);
+	for (int n = 1; n <= records; n++) {
+		disk = w->disk;
+		records = disk_write(&disk, &write, n);
+		disk_read(&disk, base_of(w), &view);
+		for (int i = 0; i < MODEL_OFFSETS; i++)
+			if (!expect(stored_alike(&view, &w->written, i) ||
+				    (n < records && (stored_alike(&view, &before, i) || base_of(w) + i >= w->cut))))
+				return;
+	}
+	expect(view.sum.start == w->written.sum.start && view.sum.count == w->written.sum.count);
+	expect_bytes(view.sum.in, sizeof(view.sum.in), w->written.sum.in, sizeof(view.sum.in));
+	reached.torn += torn && records > 2;
+	disk_write(&w->disk, &write, torn ? below(records + 1) : records);
+	w->write.len = 0;
+}
+
+/* A write is sent in one step, and confirmed in a later one, unless it is lost or torn. */
+static void step_write(struct twins *w)
+{
+	bool torn = !below(6);
+
+	if (!w->write.len || !below(10)) {
+		send_write(w);
+		return;
+	}
+	append_write(w, torn);
+	if (torn)
+		return;
+	kbr_share_table_stored(&w->table);
+	model_write(&w->model, true);
+	disk_read(&w->disk, base_of(w), &w->confirmed);
+	w->cut = KBR_SHARE_NEVER;
+}
+
+/* Another leader takes over, with another clock and perhaps a shorter log. */
 static void step_reload(struct twins *w)
 {
 	s64 shift = below(100000) - w->by.now;
+	const struct disk_view *view = &w->confirmed;
+	struct model *m = &w->model;
 
-	w->by.now += shift + below(10);
-	reload(&w->table, w->wall_ms, w->by.now, w->wall_ms - shift);
-	model_reload(&w->model, shift);
+	if (w->write.len)
+		append_write(w, true);
+	w->by.now += shift;
 	w->wall_ms -= shift;
+	disk_read(&w->disk, base_of(w), &w->confirmed);
+	table_free(&w->table);
+	kbr_share_table_init(&w->table, 0, m->ordered);
+	m->held_last = 0;
+	w->table.limit = m->limit;
+	w->table.waiting_max = m->waiting_max;
+	table_reserve(&w->table, view->sum.listed);
+	kbr_share_table_get(&w->table, &view->sum, w->by.now, w->wall_ms);
+	model_for_each(cell, m) {
+		const struct kbr_share_run *job = &view->job[cell - m->cell];
+		s64 due = job->state == KBR_JOB_DELAYED ? job->due - w->wall_ms : KBR_SHARE_NEVER;
+
+		*cell = (struct cell){
+			cell->offset, cell->key, cell->delay, cell->gone, job->count ? job->state : KBR_JOB_FINISHED,
+			.due = due > w->by.now ? due : w->by.now, .deliveries = job->deliveries,
+			.unexamined = job->count && (m->ordered || job->state == KBR_JOB_UNREAD),
+		};
+	}
+	m->next = view->sum.next;
+	m->totals = view->sum.totals;
+	m->plain = 0;
+	m->unstored = 0;
+	if (w->cut == KBR_SHARE_NEVER && !below(4))
+		w->cut = pick_offset(w);
+	kbr_share_table_cut(&w->table, w->cut);
+	model_cut(m, w->cut);
 	step_expire(w);
 }
 
@@ -222,9 +414,10 @@ static bool run_round(struct twins *w, int round)
 		void (*run)(struct twins *w);
 		int percent;
 	} steps[] = {
-		{ "acquire", step_acquire, 28 }, { "ack", step_ack, 25 }, { "release", step_release, 6 },
-		{ "expire", step_expire, 15 }, { "dead letter", step_dead_letter, 12 }, { "redrive", step_redrive, 5 },
-		{ "log", step_change_log, 4 }, { "reload", step_reload, 3 }, { "configure", step_configure, 2 },
+		{ "acquire", step_acquire, 25 }, { "ack", step_ack, 20 }, { "release", step_release, 3 },
+		{ "expire", step_expire, 8 }, { "dead letter", step_dead_letter, 8 }, { "redrive", step_redrive, 5 },
+		{ "withdraw", step_withdraw, 4 }, { "log", step_change_log, 2 }, { "write", step_write, 21 },
+		{ "reload", step_reload, 2 }, { "configure", step_configure, 2 },
 	};
 
 	step_configure(w);
@@ -236,7 +429,9 @@ static bool run_round(struct twins *w, int round)
 		tap_context("round %d, step %d: %s", round, n, steps[i].name);
 		w->by.holder = 1 + below(3);
 		w->by.lock_ms = 20 * below(3);
+		table_reserve(&w->table, MODEL_OFFSETS + 1);
 		steps[i].run(w);
+		table_reserve(&w->table, 1);
 		if (!compare(w))
 			return false;
 	}
@@ -246,54 +441,139 @@ static bool run_round(struct twins *w, int round)
 static void share_random_steps(void)
 {
 	static const s64 starts[] = { 0, (1LL << 32) - 20, S64_MAX - MODEL_OFFSETS };
+	static struct twins w;
 	bool same = true;
 
 	for (int round = 0; same && round < ROUNDS; round++) {
-		struct twins w = { .table.next = starts[round % 3], .by.rules = &w.rules, .wall_ms = WALL_MS };
+		s64 start = starts[round % 3], keys = 2 + below(MODEL_KEYS - 1), delayed = below(4);
 
-		model_init(&w.model, w.table.next, 0);
+		w = (struct twins){ .by.rules = &w.rules, .wall_ms = WALL_MS, .cut = KBR_SHARE_NEVER };
+		kbr_share_table_init(&w.table, start, false);
+		model_init(&w.model, start);
+		model_for_each(cell, &w.model) {
+			cell->key = below(keys);
+			cell->delay = below(4) < delayed ? 1 + below(3000) : 0;
+		}
+		kbr_wire_writer_init(&w.write, DISK_RECORD_MAX, false);
+		w.disk.base = kbr_share_page_start(start);
+		kbr_share_state_put_start(&w.write, start);
+		disk_write(&w.disk, &(struct kbr_str){ (const char *)w.write.buf, w.write.len }, 1);
+		disk_read(&w.disk, start, &w.confirmed);
+		w.write.len = 0;
 		same = run_round(&w, round);
-		free(w.table.jobs);
+		table_free(&w.table);
+		kbr_wire_writer_free(&w.write);
 	}
+	expect(reached.torn && reached.blocked && reached.ordered);
+}
+
+/* ---- limits ---- */
+
+static void plain_table(struct kbr_share_table *t, u32 spares)
+{
+	kbr_share_table_init(t, 0, false);
+	table_reserve(t, spares);
+	t->limit = KBR_SHARE_JOBS_MAX;
+	t->waiting_max = KBR_SHARE_WAITING_MAX;
+	t->plain = KBR_SHARE_NEVER;
+}
+
+/* Write @t, and return the bytes of that write. With @loaded, also load it there at time 0, at @wall_ms. */
+static size_t store(struct kbr_share_table *t, struct kbr_share_table *loaded, s64 wall_ms)
+{
+	struct kbr_share_summary sum;
+	struct kbr_wire_writer out;
+	size_t len;
+
+	kbr_wire_writer_init(&out, KBR_SHARE_STATE_BYTES_MAX, false);
+	kbr_share_table_put(t, &out, &(struct kbr_share_origin){ 3, 4 }, WALL_MS);
+	kbr_share_table_stored(t);
+	len = out.len;
+	expect_eq(out.err, 0);
+	expect_eq(kbr_share_state_check(&(struct kbr_str){ (const char *)out.buf, len - 1 }, &sum), -EBADMSG);
+	expect_eq(kbr_share_state_check(&(struct kbr_str){ (const char *)out.buf, len }, &sum), 0);
+	expect(sum.origin.epoch == 3 && sum.origin.start == 4 && sum.count == t->count);
+	if (loaded) {
+		plain_table(loaded, sum.listed);
+		kbr_share_table_get(loaded, &sum, 0, wall_ms);
+	}
+	kbr_wire_writer_free(&out);
+	return len;
 }
 
 static void share_endless_failures(void)
 {
 	const struct kbr_share_rules rules = { 5, 1 << 20, KBROKER_ACK_DELAY_MS_MAX, true };
 	struct kbr_share_actor by = { .rules = &rules, .holder = 1 };
-	struct kbr_share_job job;
-	struct kbr_share_table t = { .jobs = &job, .limit = 1 };
+	struct kbr_share_table t, loaded;
 
+	plain_table(&t, 1);
 	for (int n = 0; n < 70000; n++) {
 		by.now += rules.backoff_max_ms;
 		kbr_share_table_expire(&t, &by);
 		kbr_share_table_acquire(&t, 0, &by);
 		kbr_share_table_release(&t, &by);
 		kbr_share_table_retry(&t, 0, &by);
-		if (n > 20 && !expect_eq(job.due, by.now + rules.backoff_max_ms))
-			return;
+		if (n > 20 && !expect_eq(kbr_share_table_job(&t, 0)->due, by.now + rules.backoff_max_ms))
+			break;
 	}
 	/* The wall clock was set back to 1970. */
-	reload(&t, WALL_MS, 0, 0);
-	expect_eq(job.deliveries, KBR_SHARE_DELIVERIES_MAX);
-	expect_eq(job.due, KBROKER_ACK_DELAY_MS_MAX);
+	store(&t, &loaded, 0);
+	expect_eq(kbr_share_table_job(&loaded, 0)->deliveries, KBR_SHARE_DELIVERIES_MAX);
+	expect_eq(kbr_share_table_job(&loaded, 0)->due, KBROKER_ACK_DELAY_MS_MAX);
+	table_free(&t);
+	table_free(&loaded);
 }
 
 static void share_largest_state(void)
 {
-	static struct kbr_share_job jobs[KBR_SHARE_JOBS_MAX];
-	struct kbr_share_table t = { .jobs = jobs, .limit = KBR_SHARE_JOBS_MAX };
+	const u32 jobs = KBR_SHARE_JOBS_MAX + KBR_SHARE_WAITING_MAX;
 	const struct kbr_share_rules rules = { .delivery_limit = 5 };
-	const struct kbr_share_actor by = { .rules = &rules, .holder = 1 };
+	struct kbr_share_actor by = { .rules = &rules, .holder = 1 };
+	struct kbr_share_table t, loaded;
+	u16 deliveries;
+	int rounds = 0;
 
-	for (int n = 0; n < KBR_SHARE_JOBS_MAX; n++) {
-		const struct kbr_share_ack ack = { n, n, NULL, KBR_SHARE_RELEASE, 1 + n };
-
+	plain_table(&t, jobs + 1);
+	for (u32 n = 0; n < jobs; n++) {
 		kbr_share_table_acquire(&t, n, &by);
-		kbr_share_table_ack(&t, &ack, 1, 0, &by);
+		kbr_share_table_ack(&t, &(struct kbr_share_ack){ n, n, NULL, KBR_SHARE_RELEASE, 1 + n }, 1, 0, &by);
 	}
-	reload(&t, WALL_MS, 0, WALL_MS);
-	expect_eq(t.in[KBR_JOB_DELAYED], KBR_SHARE_JOBS_MAX);
+	expect_eq(kbr_share_table_peek(&t, 0, &deliveries), KBR_SHARE_NEVER);
+	store(&t, &loaded, WALL_MS);
+	expect_eq(loaded.in[KBR_JOB_DELAYED], jobs);
+	kbr_share_table_cancel(&t, 5000, 5001, true);
+	expect(store(&t, NULL, 0) < 3000);
+	for (by.now = jobs; loaded.due <= by.now; rounds++)
+		kbr_share_table_expire(&loaded, &by);
+	expect(rounds > 10 && loaded.in[KBR_JOB_AVAILABLE] == jobs);
+	table_free(&t);
+	table_free(&loaded);
+}
+
+static void share_order_begins(void)
+{
+	const struct kbr_share_rules rules = { .delivery_limit = 5 };
+	struct kbr_share_actor by = { .rules = &rules, .holder = 1 };
+	struct kbr_share_table t;
+	u16 deliveries;
+
+	plain_table(&t, 4);
+	kbr_share_table_acquire(&t, 0, &by);
+	kbr_share_table_acquire(&t, 1, &by);
+	kbr_share_table_ack(&t, &(struct kbr_share_ack){ 0, 0, NULL, KBR_SHARE_ACCEPT }, 1, 0, &by);
+	kbr_share_table_order(&t, true);
+	store(&t, NULL, 0);
+	expect_eq(kbr_share_table_redrive(&t, 0), 0);
+	for (s64 offset = 0; offset < 2; offset++) {
+		expect_eq(kbr_share_table_unexamined(&t), offset);
+		kbr_share_table_examine(&t, offset, KBR_JOB_KEYED, KBR_SHARE_NEVER);
+		expect_eq(kbr_share_table_peek(&t, 0, &deliveries), KBR_SHARE_NEVER);
+	}
+	kbr_share_table_ack(&t, &(struct kbr_share_ack){ 1, 1, NULL, KBR_SHARE_ACCEPT }, 1, 0, &by);
+	store(&t, NULL, 0);
+	expect_eq(kbr_share_table_peek(&t, 0, &deliveries), 0);
+	table_free(&t);
 }
 
 static void share_start_only(void)
@@ -310,9 +590,10 @@ static void share_start_only(void)
 }
 
 const struct tap_case share_table_cases[] = {
-	{ "share table: random steps agree with the model", share_random_steps },
+	{ "share table: random steps agree with the model, and each prefix of a write is safe", share_random_steps },
 	{ "share table: the count and the pause of a job that always fails do not overflow", share_endless_failures },
-	{ "share table: the largest state fits", share_largest_state },
+	{ "share table: the largest state fits, and a change of it writes one page", share_largest_state },
+	{ "share table: a redriven job waits for one of its key that was held before order began", share_order_begins },
 	{ "share table: states without jobs", share_start_only },
 	{ NULL, NULL }
 };

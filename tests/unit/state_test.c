@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "state.h"
+#include "kbrokerd/state/state.h"
 #include "tap.h"
 
 #define NODES	5
@@ -1471,6 +1471,8 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
 	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
+	expect_eq(kbd_config_level("retention.hold.groups", "g"), 7);
+	expect_eq(kbd_config_level("retention.hold.max.ms", NULL), 7);
 }
 
 static void set_default(struct world *world, const char *name, const char *value)

@@ -19,7 +19,8 @@ static const struct tap_case * const tap_tables[] = {
 	controller_cases, session_cases, library_cases, wire_cases, proto_cases, group_record_cases, group_wire_cases,
 	regex_cases, acl_cases, consumer_record_cases, planner_cases, moves_cases,
 	txn_record_cases,
-	voters_cases, listeners_cases, when_cases, goals_cases, principal_cases,
+	voters_cases, listeners_cases, when_cases, dead_letter_cases,
+	goals_cases, principal_cases,
 };
 
 static unsigned int tap_failures;

@@ -55,6 +55,7 @@ extern const struct tap_case goals_cases[];
 extern const struct tap_case voters_cases[];
 extern const struct tap_case listeners_cases[];
 extern const struct tap_case when_cases[];
+extern const struct tap_case dead_letter_cases[];
 extern const struct tap_case journal_cases[];
 
 /* Fails the case that runs, and says why */

@@ -6,6 +6,7 @@
 
 #include "codec/crc32c.h"
 #include "codec/varint.h"
+#include "tests/varint_decode.h"
 #include "tap.h"
 #include "tests/lib/codec_vectors.h"
 

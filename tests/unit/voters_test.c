@@ -2,8 +2,8 @@
 /* Which daemons vote in clusters of any size, and which replace those that are silent. */
 #include <string.h>
 
+#include "kbrokerd/raft/voters.h"
 #include "tap.h"
-#include "voters.h"
 
 #define MEMBERS	12
 

@@ -44,6 +44,9 @@ static void test_forms(void)
 		{ "-1h30min", NOW - 3 * HOUR / 2 },
 		{ "2 hours ago", NOW - 2 * HOUR },
 		{ "+5m", NOW + 300000 },
+		{ "in 5 minutes", NOW + 300000 },
+		{ "yesterday 06:53:54", NOW - 24 * HOUR },
+		{ "7am", NOW + 366000 },
 		/* Python: time.time(), ctime(), str() and isoformat() of a datetime, logging */
 		{ "1798091634.2509987", NOW + 250 },
 		{ "Thu Dec 24 06:53:54 2026", NOW },
@@ -81,6 +84,33 @@ static void test_forms(void)
 	}
 }
 
+static void test_ahead(void)
+{
+	static const struct { const char *text; int64_t ms; } forms[] = {
+		{ "07:53:54", NOW + HOUR },
+		{ "06:53", NOW - 54000 },
+		{ "05:53:54", NOW + 23 * HOUR },
+		{ "7 PM", NOW + 12 * HOUR + 366000 },
+		{ "22:53:54-08:00", NOW + HOUR },
+		{ "today 05:53:54", NOW - HOUR },
+		{ "Tomorrow 07:53:54", NOW + 25 * HOUR },
+		{ "Saturday 06:53:54", NOW + 48 * HOUR },
+		{ "Thu 05:53:54", NOW + 167 * HOUR },
+		{ "Dec 31 06:53:54", NOW + 7 * 24 * HOUR },
+		{ "Jan 2 06:53:54", NOW + 9 * 24 * HOUR },
+		{ "Wed Dec 23 06:53:54 2026", NOW - 24 * HOUR },
+	};
+	struct kb_when when;
+	size_t i;
+
+	set_zone();
+	for (i = 0; i < COUNT(forms); i++) {
+		tap_context("%s", forms[i].text);
+		expect(kb_when_read_ahead(forms[i].text, NOW, &when));
+		expect_eq(when.ms, forms[i].ms);
+	}
+}
+
 static void test_refused(void)
 {
 	/* what the message has to say */
@@ -102,6 +132,9 @@ static void test_refused(void)
 		{ "-", "is not a time" },
 		{ "", "is not a time" },
 		{ "2h", "is not a time" },
+		{ "13pm", "is not a time" },
+		{ "tomorrow Dec 24", "is not a time" },
+		{ "in 2h ago", "is not a time" },
 		{ "-2x", "is not a time" },
 		{ "-2h ago", "is not a time" },
 		{ "-99999999999999999h", "is not a time" },
@@ -142,6 +175,7 @@ static void test_spans(void)
 
 const struct tap_case when_cases[] = {
 	{ "times in the forms of date, journalctl, Python and others", test_forms },
+	{ "a time for later that lacks its day or year is the next such time", test_ahead },
 	{ "implausible and malformed times are refused with a reason", test_refused },
 	{ "durations", test_spans },
 	{ 0 }

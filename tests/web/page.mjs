@@ -2,10 +2,9 @@
 // page.mjs CHROMIUM URL TOKEN DIR: open the page at phone and desktop width, log in, click through
 // it, and take pictures. Prints TAP.
 import { writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { launch } from "./launch.mjs";
 
 const [, , executablePath, url, token, dir] = process.argv;
-const { chromium } = createRequire(import.meta.url)(process.env.KBROKER_PLAYWRIGHT);
 const PATIENCE = 120000;
 let n = Number(process.env.KBROKER_TAP_FIRST ?? 0), failed = 0;
 
@@ -16,12 +15,7 @@ function say(good, name, seen = "") {
   if (!good && seen) console.log(`#   ${String(seen).replaceAll("\n", "\n#   ").slice(0, 2000)}`);
 }
 
-const browser = await chromium.launch({
-  executablePath,
-  chromiumSandbox: process.getuid() !== 0,
-  args: ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
-    "--disable-sync"],
-});
+const browser = await launch(executablePath);
 
 // What a page must not do: ask others, fail, or run what is in a record
 async function open(options) {
@@ -71,11 +65,8 @@ async function desktop() {
   say(true, "the latency of a topic is shown");
   await page.screenshot({ path: `${dir}/desktop.png`, fullPage: true });
   await wide(page, "overview");
-  // For the documentation: the page down to the groups, one of which has HTML for a name
-  const { y } = await page.locator("#groups-part").boundingBox();
-  await page.emulateMedia({ media: "screen" });
-  await page.pdf({ path: `${dir}/desktop.pdf`, width: page.viewportSize().width, height: Math.floor(y), pageRanges: "1",
-    printBackground: true });
+  const columns = await page.locator("#topics th").allTextContents();
+  say(columns.includes("Offsets") && !columns.includes("Records"), "topics are counted in offsets", columns);
 
   await page.getByRole("button", { name: "Size", exact: true }).click();
   say(await page.locator("#topics th[aria-sort=descending]").innerText().then(text => text.startsWith("Size")), "a click sorts by a column");

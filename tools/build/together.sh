@@ -32,7 +32,7 @@ together_files()
 # together_sources TREE FOLDER: the sources in that folder of kmod
 together_sources()
 {
-	(cd "$1" && find "kmod/$2" -name '*.c' ! -name '*.mod.c' ! -name 'bench*' ! -path '*/probes/*' | LC_ALL=C sort)
+	(cd "$1" && find "kmod/$2" -name '*.c' ! -name '*.mod.c' ! -name exports-gen.c ! -name 'bench*' ! -path '*/probes/*' | LC_ALL=C sort)
 }
 
 # together_module TREE: KBR_OBJECTS

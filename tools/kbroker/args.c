@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "broker/config_file.h"
+#include "configs.h"
 #include "kbroker.h"
 #include "names.h"
 #include "objects.h"
@@ -205,9 +205,9 @@ int kb_each_arg(int argc, char **argv, int (*one)(const char *arg, void *context
 }
 
 /**
- * kb_remove_by_id() - all of a command that removes the object with a given id
+ * kb_remove_by_id() - run a command that removes the object with a given id
  * @text: id on the command line
- * @by: what it removes
+ * @by: describes the kind of object
  *
  * Return: KB_OK, KB_USAGE or KB_REFUSED (reported).
  */

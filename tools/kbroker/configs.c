@@ -97,6 +97,16 @@ static void take_wanted(const struct kb_nl_msg *msg, void *arg)
 		want->value = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]));
 }
 
+/** kb_config_ask() - like kb_config_value(), with the result in @value; returns the error of the request */
+int kb_config_ask(struct kb_nl *nl, const char *topic, const char *name, char **value)
+{
+	struct wanted want = { .name = name };
+	int err = kb_nl_call(nl, get_request(nl, topic), take_wanted, &want);
+
+	*value = want.value;
+	return err;
+}
+
 /**
  * kb_config_value() - the effective value of one config
  * @nl: connection
@@ -107,10 +117,20 @@ static void take_wanted(const struct kb_nl_msg *msg, void *arg)
  */
 char *kb_config_value(struct kb_nl *nl, const char *topic, const char *name)
 {
-	struct wanted want = { .name = name };
+	char *value;
 
-	kb_nl_call(nl, get_request(nl, topic), take_wanted, &want);
-	return want.value;
+	kb_config_ask(nl, topic, name, &value);
+	return value;
+}
+
+/** kb_config_integer() - kb_config_value() as a number, or @unknown if there is none */
+int64_t kb_config_integer(struct kb_nl *nl, const char *topic, const char *name, int64_t unknown)
+{
+	char *text = kb_config_value(nl, topic, name);
+	int64_t number = text ? atoll(text) : unknown;
+
+	free(text);
+	return number;
 }
 
 /* ---- configs that do less than they say ---- */
@@ -244,4 +264,10 @@ void kb_configs_warn_broker(struct kb_nl *nl, const char *path)
 	kb_configs_warn_compression();
 	if (!kb_opt_has("no-wait"))
 		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), warn_broker, &path);
+}
+
+/** kb_config_is_file() - whether a value of --config is a FILE, not NAME=VALUE */
+bool kb_config_is_file(const char *text)
+{
+	return text[0] == '/' || text[0] == '.' || !strchr(text, '=');
 }

@@ -68,7 +68,7 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 
 /**
  * kb_usage() - report an error in the command line
- * @fmt: what is wrong
+ * @fmt: the error message
  *
  * Return: KB_USAGE, for the caller to return.
  */
@@ -88,8 +88,8 @@ int kb_usage(const char *fmt, ...)
 /**
  * kb_fail() - report that a command failed
  * @err: errno, or 0 if none fits
- * @hint: what the user can do about it, or NULL
- * @fmt: what failed, and why
+ * @hint: advice for the user, or NULL
+ * @fmt: the failed action and the cause
  *
  * Return: KB_REFUSED, for the caller to return.
  */
@@ -170,17 +170,18 @@ const char *kb_errno_cause(int err)
 	return abs(err) == EPERM ? strerror(EPERM) : kbroker_strerror(err);
 }
 
-/** kb_errno_hint() - what to do about it, or NULL */
+/** kb_errno_hint() - advice for an errno, or NULL */
 const char *kb_errno_hint(int err)
 {
 	switch (abs(err)) {
 	case EREMOTE:
 	case EHOSTDOWN:
 	case EHOSTUNREACH:
-	case ETIMEDOUT:
 	case ENOLINK:
 	case EAGAIN:
 		return SEE_CLUSTER;
+	case ETIMEDOUT:
+		return "the kernel log may say why; in a cluster, " SEE_CLUSTER;
 	case ENOSPC:
 		return "free space on the broker's disk";
 	default:
@@ -191,7 +192,7 @@ const char *kb_errno_hint(int err)
 /**
  * kb_fail_errno() - report an error of a device with its cause and remedy
  * @err: errno
- * @fmt: what failed
+ * @fmt: the failed action
  *
  * Return: KB_REFUSED, for the caller to return.
  */

@@ -48,8 +48,8 @@ struct kb_opt {
 
 /**
  * struct kb_cmd - one command
- * @name: second word, or NULL if the object is itself the command. Such a command can have named
- *	ones beside it; it comes first in their table
+ * @name: second word, or NULL if the object is itself the command. Such a command can have named sibling
+ *     commands; it comes first in their table
  * @args: arguments as shown in help; "[X]" is optional, "X..." repeats
  * @summary: one line
  * @opts: its options, ended by an entry without name; may be NULL
@@ -66,7 +66,7 @@ struct kb_cmd {
 };
 
 /**
- * struct kb_object - a first word
+ * struct kb_object - the first word of a command line, such as "topic", with its subcommands
  * @name: the word
  * @summary: one line
  * @cmds: its commands, ended by an entry without @run
@@ -92,8 +92,8 @@ struct kb_object {
  * @err_tty: standard error is a terminal
  * @color: colour on standard output
  * @err_color: colour on standard error
- * @where: place in a file that errors and remarks are about, as they begin; or NULL
- * @blame: sets @where for an error that has this text; or NULL
+ * @where: file position that prefixes errors and remarks; or NULL
+ * @blame: callback that gets the text of an error and sets @where for it; or NULL
  * @blame_arg: its argument
  */
 struct kb_state {
@@ -139,12 +139,13 @@ bool kb_read_size(const char *text, int64_t *val);
 int kb_opt_s64(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_size(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_ms(const char *name, int64_t min, int64_t max, int64_t *ms);
+int kb_arg_span(const char *what, const char *text, int64_t min, int64_t max, int64_t *ms);
 int kb_opt_percent(const char *name, double *fraction);
 int kb_arg_s64(const char *what, const char *text, int64_t min, int64_t max, int64_t *val);
 
 /**
  * struct kb_start - where to start reading: the value of --offset
- * @kind: what it is
+ * @kind: the meaning of @value
  * @value: the offset, the number of records before the end, or the time in ms
  */
 struct kb_start {

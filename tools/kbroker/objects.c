@@ -10,7 +10,7 @@
 #include "base/base64.h"
 #include "codec/proto/proto.h"
 #include "kbroker.h"
-#include "kbrokerd/tls_files.h"
+#include "kbrokerd/net/tls_files.h"
 #include "objects.h"
 
 static const char *const broker_states[] = { "starting", "running", "stopping", "stopped", "failed" };

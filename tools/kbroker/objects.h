@@ -13,7 +13,7 @@
 
 enum kb_attr_kind {
 	KB_ATTR_TEXT,
-	KB_ATTR_FOREIGN,	/* text that anybody can choose: in a line it never looks like further attributes */
+	KB_ATTR_FOREIGN,	/* untrusted text, printed so that it cannot pass for additional attributes */
 	KB_ATTR_U8,
 	KB_ATTR_WORD,		/* u8, an index into @words */
 	KB_ATTR_BITS,		/* u8 or u64, bits named by @words */
@@ -39,8 +39,8 @@ enum kb_attr_kind {
  * @type: KBROKER_A_*
  * @kind: how it is encoded
  * @name: its name in JSON
- * @words: see @kind
- * @words_count: how many
+ * @words: names of the values or bits, for KB_ATTR_WORD and KB_ATTR_BITS
+ * @words_count: number of @words
  */
 struct kb_attr_def {
 	int type;
@@ -86,7 +86,7 @@ const char *kb_group_name(uint32_t gid, char buf[32]);
 /**
  * struct kb_list - how a list of objects is shown
  * @heads: column headings of the table; NULL if it is shown as JSON only
- * @columns: how many
+ * @columns: number of @heads
  * @row: adds the cells of one object
  * @json: writes the members of one object; NULL: all of @attrs
  * @attrs: attributes of the objects
@@ -135,7 +135,7 @@ int kb_check_rack(void);
  * @type: attribute of the id
  * @min: least id
  * @max: largest id; above UINT32_MAX the attribute has 64 bits
- * @action: what it does ("delete listener")
+ * @action: the action, for messages ("delete listener")
  * @hint: how to find the ids
  */
 struct kb_by_id {
@@ -159,6 +159,8 @@ int kb_op_wait(struct kb_nl *nl, uint32_t id, const char *what);
 /* configs.c: the effective configs of the broker (@topic NULL) or of a topic */
 int kb_configs_print(struct kb_nl *nl, const char *topic);
 int kb_configs_json(struct kb_nl *nl, struct kb_json *js, const char *topic);
+int kb_config_ask(struct kb_nl *nl, const char *topic, const char *name, char **value);
 char *kb_config_value(struct kb_nl *nl, const char *topic, const char *name);
+int64_t kb_config_integer(struct kb_nl *nl, const char *topic, const char *name, int64_t unknown);
 
 #endif /* KBROKER_TOOL_OBJECTS_H */

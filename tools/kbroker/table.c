@@ -17,7 +17,7 @@ const struct kb_object kb_objects[] = {
 	{ "acl", "manage what Kafka clients may do", kb_cmds_acl },
 	{ "topic", "create, delete, show and alter topics", kb_cmds_topic },
 	{ "partition", "show partitions and their readers, delete old records", kb_cmds_partition },
-	{ "group", "show consumer groups and their lag, reset and delete their offsets", kb_cmds_group },
+	{ "group", "show and reset consumer groups, and control the jobs of queues", kb_cmds_group },
 	{ "transaction", "show transactional ids, abort their transactions", kb_cmds_transaction },
 	{ "cluster", "create a cluster or join one, show and change it", kb_cmds_cluster },
 	{ "peer", "show the other brokers of the cluster", kb_cmds_peer },
@@ -160,9 +160,9 @@ static size_t distance(const char *a, const char *b)
 
 /**
  * kb_guess() - the word that was probably meant
- * @word: what was typed
- * @words: what exists
- * @n: how many
+ * @word: the user's input
+ * @words: the valid words
+ * @n: number of @words
  *
  * Return: one of @words, or NULL if none is near.
  */

@@ -117,6 +117,34 @@ int kb_opt_ms(const char *name, int64_t min, int64_t max, int64_t *ms)
 	return KB_OK;
 }
 
+/**
+ * kb_arg_span() - read a duration that needs a unit, because its users think in seconds or minutes
+ * @what: the option's name, for the message
+ * @text: the duration; NULL leaves @ms untouched
+ * @min: least value
+ * @max: largest value
+ * @ms: result
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_arg_span(const char *what, const char *text, int64_t min, int64_t max, int64_t *ms)
+{
+	char least[24], most[24];
+	int64_t span = 0;
+
+	if (!text)
+		return KB_OK;
+	if (!text[strspn(text, "0123456789.")] && atof(text) > 0)
+		return kb_usage("%s: %s needs a unit, as in %ss or %sm", what, text, text, text);
+	if (strcmp(text, "0") && !kb_when_read_span(text, &span))
+		return kb_usage("%s: '%s' is not a duration like 500ms, 30s, 10m, 1h30m or 2d", what, text);
+	if (span < min || span > max)
+		return kb_usage("%s: %s is outside the range from %s to %s", what, text, kb_human_span(min, least),
+				kb_human_span(max, most));
+	*ms = span;
+	return KB_OK;
+}
+
 static bool ends_with(const char *text, const char *end)
 {
 	size_t len = strlen(text), end_len = strlen(end);

@@ -16,6 +16,7 @@
 #include "when.h"
 
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
+#define MINUTE_MS	60000
 #define DAY_MS		86400000LL
 /* numbers must be between the beginnings of these years */
 #define MS_1980		315532800000LL
@@ -130,6 +131,7 @@ bool kb_when_read_span(const char *text, int64_t *ms)
  * @zone: minutes east of Greenwich
  * @zoned: there is a @zone
  * @pm: "AM" or "PM" was found, and this is the number of hours to add
+ * @near: the index of a word of near_days[] that was found, or -1
  */
 struct date {
 	struct tm tm;
@@ -137,7 +139,10 @@ struct date {
 	int zone;
 	bool zoned;
 	int pm;
+	int near;
 };
+
+static const char *const near_days[] = { "yesterday", "today", "tomorrow" };
 
 static int find_name(const char *const *names, size_t count, const char *word, size_t len)
 {
@@ -217,6 +222,13 @@ static bool take_figures(const char **text, struct date *d)
 	}
 	if (*at == ':')
 		return take_clock(text, d, n);
+	at = skip_spaces(at);
+	if (d->tm.tm_hour < 0 && (!strncasecmp(at, "AM", 2) || !strncasecmp(at, "PM", 2))) {
+		d->tm.tm_hour = n;
+		d->tm.tm_min = 0;
+		d->tm.tm_sec = 0;
+		return true;
+	}
 	if (d->tm.tm_mday >= 0)
 		return false;
 	d->tm.tm_mday = n;
@@ -260,8 +272,16 @@ static bool take_word(const char **text, struct date *d, struct kb_when *when)
 	while (isalpha((unsigned char)word[len]))
 		len++;
 	*text += len;
-	if (find_name(days, ARRAY_SIZE(days), word, len) >= 0)
+	i = find_name(days, ARRAY_SIZE(days), word, len);
+	if (i >= 0) {
+		d->tm.tm_wday = i;
 		return true;
+	}
+	i = find_name(near_days, ARRAY_SIZE(near_days), word, len);
+	if (i >= 0 && d->near < 0) {
+		d->near = i;
+		return true;
+	}
 	i = find_name(months, ARRAY_SIZE(months), word, len);
 	if (i >= 0 && d->tm.tm_mon < 0) {
 		d->tm.tm_mon = i;
@@ -302,10 +322,12 @@ static bool complete(struct date *d, int64_t now, bool *guessed)
 	time_t sec = (time_t)(now / 1000);
 	struct tm today;
 
-	if (d->zoned)
+	if (d->zoned) {
+		sec += d->zone * 60;
 		gmtime_r(&sec, &today);
-	else
+	} else {
 		localtime_r(&sec, &today);
+	}
 	*guessed = d->tm.tm_year < 0;
 	d->tm.tm_year = d->tm.tm_year < 0 ? today.tm_year : d->tm.tm_year - 1900;
 	if (*guessed && d->tm.tm_mon < 0 && d->tm.tm_mday < 0 && d->tm.tm_hour >= 0) {
@@ -330,14 +352,30 @@ static int64_t date_ms(const struct date *d)
 	return ((int64_t)(d->zoned ? timegm(&tm) : mktime(&tm)) - d->zone * 60) * 1000 + d->ms;
 }
 
-static bool read_date(const char *text, int64_t now, struct kb_when *when)
+/* The day of @d with its fields in their ranges, and with its weekday */
+static struct tm day_of(const struct date *d)
+{
+	struct tm day = { .tm_year = d->tm.tm_year, .tm_mon = d->tm.tm_mon, .tm_mday = d->tm.tm_mday };
+
+	timegm(&day);
+	return day;
+}
+
+/* "09:00" and "Friday 09:00" are the next such time. The minute that is running counts. */
+static void move_ahead(struct date *d, int64_t now)
+{
+	while (date_ms(d) <= now - MINUTE_MS || (d->tm.tm_wday >= 0 && day_of(d).tm_wday != d->tm.tm_wday))
+		d->tm.tm_mday++;
+}
+
+static bool read_date(const char *text, int64_t now, bool ahead, struct kb_when *when)
 {
 	struct date d = {
-		.tm = { .tm_year = -1, .tm_mon = -1, .tm_mday = -1, .tm_hour = -1, .tm_isdst = -1 }, .pm = -1
+		.tm = { .tm_year = -1, .tm_mon = -1, .tm_mday = -1, .tm_wday = -1, .tm_hour = -1, .tm_isdst = -1 },
+		.pm = -1, .near = -1,
 	};
 	const char *all = text;
-	struct tm same;
-	bool guessed, ok;
+	bool guessed, dayless, ok;
 
 	while (*text) {
 		if (strchr(" ,/", *text)) {
@@ -356,18 +394,21 @@ static bool read_date(const char *text, int64_t now, struct kb_when *when)
 		if (!ok)
 			return false;
 	}
-	if (!complete(&d, now, &guessed))
+	dayless = d.tm.tm_mday < 0;
+	if ((d.near >= 0 && !dayless) || !complete(&d, now, &guessed))
 		return false;
-	/* 31 February would become 3 March */
-	same = (struct tm){ .tm_year = d.tm.tm_year, .tm_mon = d.tm.tm_mon, .tm_mday = d.tm.tm_mday };
-	timegm(&same);
-	if (same.tm_mday != d.tm.tm_mday || same.tm_mon != d.tm.tm_mon)
-		return false;
-	when->ms = date_ms(&d);
-	if (guessed && when->ms > now + DAY_MS) {
+	if (guessed && ahead && date_ms(&d) < now - DAY_MS)
+		d.tm.tm_year++;
+	else if (guessed && !ahead && date_ms(&d) > now + DAY_MS)
 		d.tm.tm_year--;
-		when->ms = date_ms(&d);
-	}
+	/* 31 February would become 3 March */
+	if (day_of(&d).tm_mday != d.tm.tm_mday || day_of(&d).tm_mon != d.tm.tm_mon)
+		return false;
+	if (d.near >= 0)
+		d.tm.tm_mday += d.near - 1;
+	else if (ahead && dayless)
+		move_ahead(&d, now);
+	when->ms = date_ms(&d);
 	if (when->ms < 0)
 		snprintf(when->why, sizeof(when->why), "'%.60s' is before 1970", all);
 	return when->ms >= 0;
@@ -451,11 +492,11 @@ static bool read_number(const char *text, struct kb_when *when)
 
 /* ---- all forms ---- */
 
-/* "now", "-2h", "2 hours ago", "+5m", "today" and its neighbours */
+/* "now", "-2h", "2 hours ago", "+5m", "in 5 minutes", "today" and its neighbours */
 static bool read_relative(const char *text, int64_t now, struct kb_when *when)
 {
-	static const char *const days[] = { "yesterday", "today", "tomorrow" };
-	const char *rest = text + (*text == '-' || *text == '+');
+	bool in = !strncasecmp(text, "in ", 3), forward = in || *text == '+', prefixed = forward || *text == '-';
+	const char *rest = text + (in ? 3 : prefixed);
 	time_t sec = (time_t)(now / 1000);
 	struct tm tm;
 	int64_t span;
@@ -464,8 +505,8 @@ static bool read_relative(const char *text, int64_t now, struct kb_when *when)
 	when->ms = now;
 	if (!strcasecmp(text, "now"))
 		return true;
-	for (i = 0; i < ARRAY_SIZE(days); i++) {
-		if (strcasecmp(text, days[i]))
+	for (i = 0; i < ARRAY_SIZE(near_days); i++) {
+		if (strcasecmp(text, near_days[i]))
 			continue;
 		localtime_r(&sec, &tm);
 		tm.tm_mday += (int)i - 1;
@@ -479,12 +520,28 @@ static bool read_relative(const char *text, int64_t now, struct kb_when *when)
 	if (!take_span(&rest, &span))
 		return false;
 	rest = skip_spaces(rest);
-	if (*text != '+' && *text != '-' && strcmp(rest, "ago"))
+	if (strcmp(rest, prefixed ? "" : "ago"))
 		return false;
-	if ((*text == '+' || *text == '-') && *rest)
-		return false;
-	when->ms = *text == '+' ? now + span : now - span;
+	when->ms = forward ? now + span : now - span;
 	return true;
+}
+
+static bool read_any(const char *text, int64_t now, bool ahead, struct kb_when *when)
+{
+	size_t digits = strspn(text, "0123456789"), fraction = 0;
+
+	when->why[0] = '\0';
+	if (digits && text[digits] == '.')
+		fraction = 1 + strspn(text + digits + 1, "0123456789");
+	if (digits && !text[digits + fraction])
+		return read_number(text, when);
+	if (read_relative(text, now, when) || read_date(text, now, ahead, when))
+		return true;
+	if (!when->why[0])
+		snprintf(when->why, sizeof(when->why),
+			 "'%.60s' is not a time like 2026-01-31T12:00:00Z, %s or a number of ms since 1970",
+			 text, ahead ? "09:00, +2h" : "-2h, now");
+	return false;
 }
 
 /**
@@ -495,18 +552,11 @@ static bool read_relative(const char *text, int64_t now, struct kb_when *when)
  */
 bool kb_when_read(const char *text, int64_t now, struct kb_when *when)
 {
-	size_t digits = strspn(text, "0123456789"), fraction = 0;
+	return read_any(text, now, false, when);
+}
 
-	when->why[0] = '\0';
-	if (digits && text[digits] == '.')
-		fraction = 1 + strspn(text + digits + 1, "0123456789");
-	if (digits && !text[digits + fraction])
-		return read_number(text, when);
-	if (read_relative(text, now, when) || read_date(text, now, when))
-		return true;
-	if (!when->why[0])
-		snprintf(when->why, sizeof(when->why),
-			 "'%.60s' is not a time like 2026-01-31T12:00:00Z, -2h, now or a number of ms since 1970",
-			 text);
-	return false;
+/** kb_when_read_ahead() - like kb_when_read(), but a time without a day or a year is the next such time */
+bool kb_when_read_ahead(const char *text, int64_t now, struct kb_when *when)
+{
+	return read_any(text, now, true, when);
 }

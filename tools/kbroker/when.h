@@ -17,6 +17,7 @@ struct kb_when {
 };
 
 bool kb_when_read(const char *text, int64_t now, struct kb_when *when);
+bool kb_when_read_ahead(const char *text, int64_t now, struct kb_when *when);
 bool kb_when_guess(int64_t n, int64_t *ms);
 bool kb_when_read_span(const char *text, int64_t *ms);
 

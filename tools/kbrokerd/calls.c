@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * Requests from the kbroker command, from other daemons and from this daemon's own
- * session. The controller handles them; any other daemon passes them to it.
+ * Routing of requests from the kbroker command, from other daemons and from this daemon's own session. The controller
+ * handles the requests; any other daemon forwards them to the controller.
  */
 #include <errno.h>
 #include <stdlib.h>
@@ -9,39 +9,39 @@
 
 #include "checkup.h"
 #include "daemon.h"
-#include "goals.h"
+#include "kbrokerd/state/goals.h"
 #include "outcast.h"
 #include "reach.h"
 
-/* Most accepted connections, and most requests from all of them */
+/* Limits of accepted connections, and of their pending requests in total */
 #define CONNS_MAX	512
 #define CALLS_MAX	4096
-/* How long a request waits for a controller, and for its answer */
+/* How long a request waits until a controller is found, and then for the response */
 #define WAIT_MS		5000
 #define ANSWER_MS	60000
-/* The same for heartbeats, and for requests of the session that found no controller */
+/* Timeout of the session's heartbeats, and of its other requests while there is no controller */
 #define SESSION_MS	1000
-/* How long a command's request waits for this daemon to hear of a controller, before it finds out why */
+/* After a command has waited this long for a controller, the daemon asks the other voters (send_scout()). */
 #define GUESS_MS	1000
-/* Interval in which a daemon without a controller asks the other voters by itself */
+/* Interval at which a daemon without a controller asks the other voters even if no command waits */
 #define SCOUT_MS	1000
 
 /**
- * struct kbd_call - a request without an answer
- * @next: the next newer one
- * @id: identifies it in this daemon, and is its token towards the controller
- * @conn: connection of the client; NULL if that is the session or has disconnected
- * @session: it came from the session
+ * struct kbd_call - a pending request
+ * @next: the next newer request
+ * @id: id in this daemon, also used as the token when the request is forwarded
+ * @conn: the client's connection; NULL if the client is the session or has disconnected
+ * @session: the request came from the broker's session
  * @token: the client's token
- * @passed: another daemon passed it on to this one
- * @scout: it is this daemon's own question whether it is still a member
- * @sent: the controller has it
- * @above: connection on which it was sent there; NULL if this daemon is the controller
- * @since_ms: when it arrived
+ * @passed: another daemon forwarded the request to this daemon
+ * @scout: this daemon asks whether it is still a member; see send_scout()
+ * @sent: the request was passed to the controller
+ * @above: connection on which the request was forwarded; NULL if this daemon is the controller
+ * @since_ms: arrival time
  * @kind: kind of the message
  * @len: length of @data
- * @data: the message until the controller handles it; once @answered, the answer
- * @answered: the session must get @data, or learn that no answer will come if it is NULL
+ * @data: the request until the controller handles it; once @answered, the response
+ * @answered: @data is ready for the session; if @data is NULL, no response will come
  */
 struct kbd_call {
 	struct kbd_call *next;
@@ -128,7 +128,7 @@ void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t
 	if (!call || call->answered)
 		return;
 	if (call->session) {
-		/* This may run inside a call from the session, so it gets the answer later. */
+		/* The session may be the caller, so defer the response to kbd_calls_work(). */
 		keep(call, data, len);
 		call->answered = true;
 		daemon->news = true;
@@ -153,14 +153,17 @@ void kbd_calls_refuse(struct kbd_daemon *daemon, u64 id, int err, const char *te
 	kbd_put_u32(&buf, KBD_A_ERROR, err);
 	if (err)
 		kbd_put_text(&buf, KBD_A_MESSAGE, text);
-	/* A rescue should begin at the survivor that has heard most. */
+	/*
+	 * Report the last log index: after a loss of the majority, the operator should rescue the cluster from the
+	 * surviving node with the longest Raft log.
+	 */
 	if (err == ENOTCONN && daemon->raft)
 		kbd_put_u64(&buf, KBD_A_INDEX, kbd_raft_last(daemon->raft));
 	kbd_calls_reply(daemon, id, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }
 
-/* Let the session know, later, that no answer will come. */
+/* Mark a session's request as lost. kbd_calls_work() notifies the session later. */
 static void lose(struct kbd_daemon *daemon, struct kbd_call *call)
 {
 	free(call->data);
@@ -169,7 +172,7 @@ static void lose(struct kbd_daemon *daemon, struct kbd_call *call)
 	daemon->news = true;
 }
 
-/* ---- passing requests to the controller ---- */
+/* ---- forwarding requests to the controller ---- */
 
 static void answer_scout(struct kbd_daemon *daemon, u64 id, const struct kbd_message *msg, const u8 *data, size_t len)
 {
@@ -210,8 +213,10 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 }
 
 /*
- * A daemon that was removed still passes on its command's requests, but its broker must not come back. One whose id
- * another machine has taken must not act in that one's name at all. Return: true if @call has been refused.
+ * Refuse requests that a former member forwards. A removed daemon may still forward commands, but must not register its
+ * broker. A daemon whose node id has joined again with another directory may do nothing.
+ *
+ * Return: true if @call has been refused.
  */
 static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *call)
 {
@@ -250,7 +255,10 @@ static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
 	call->sent = false;
 }
 
-/* Unless a command waits, a scout asks one voter. The next one asks another a second later. */
+/*
+ * Drop the status request of send_scout() after one voter was tried, unless a command waits. The next voter is asked a
+ * second later.
+ */
 static void end_scout(struct kbd_daemon *daemon)
 {
 	struct kbd_call *call = daemon->calls;
@@ -261,7 +269,7 @@ static void end_scout(struct kbd_daemon *daemon)
 		call_free(daemon, call);
 }
 
-/* A daemon that refuses this one is a likelier cause of a missing controller than the network. */
+/* Remember an authentication or TLS failure, to report it as the likely reason why no controller is found. */
 static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *peer, int status)
 {
 	if (status == -EACCES)
@@ -309,8 +317,8 @@ static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer
 }
 
 /*
- * Nobody tells a node that has left who the controller is, but its command waits to hear that it may stop
- * this daemon. So try the other voters in turn.
+ * Pick the next voter in turn as the presumed controller. A removed node no longer learns who the controller is, but
+ * its command still waits for the confirmation that the daemon may be stopped.
  */
 static s32 guess_controller(struct kbd_daemon *daemon, const char **address)
 {
@@ -359,7 +367,7 @@ static bool reach(struct kbd_daemon *daemon, const struct kbd_call *call)
 
 static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 {
-	/* While the role is being handed over, other requests wait for the next controller. */
+	/* During a controller handover, all requests except heartbeats wait for the next controller. */
 	if (call->kind == KBD_HEARTBEAT ? daemon->leads : kbd_daemon_leads(daemon)) {
 		carry_out(daemon, call);
 	} else if (call->passed) {
@@ -374,8 +382,9 @@ static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 }
 
 /*
- * A daemon without a controller asks the other voters in turn. The answer shows whether this daemon was removed while
- * it was stopped. The request also lets a controller detect that its own log is an old copy.
+ * A daemon without a controller sends a status request (a "scout") to the other voters in turn. The response shows
+ * whether this daemon was removed while it was stopped. The request also lets a controller detect that its own log is
+ * an old copy.
  */
 static void send_scout(struct kbd_daemon *daemon)
 {
@@ -425,7 +434,7 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 	if (kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ && daemon->raft &&
 	    kbd_members_find(daemon, daemon->above_id, &member))
 		kbd_outcast_diverged(daemon, member.address);
-	/* That daemon is not the controller, so nothing was decided: ask again. */
+	/* ENOTCONN: the peer is not the controller and has done nothing, so a retry is safe. */
 	if (kbd_u32(&msg.attr[KBD_A_ERROR]) == ENOTCONN) {
 		daemon->above_wrong |= conn == daemon->above;
 		if (call && call->above == conn && !call->session) {
@@ -495,7 +504,7 @@ static void request(void *arg, struct kbd_frames *conn, u64 token, u8 flags, con
 		kbd_calls_refuse(daemon, call->id, EMSGSIZE, "the request is too large");
 		return;
 	}
-	/* Heartbeats need no place here: they never wait long. */
+	/* Heartbeats are exempt from the limit, because they never wait long. */
 	if (daemon->n_calls > CALLS_MAX && call->kind != KBD_HEARTBEAT) {
 		kbd_calls_refuse(daemon, call->id, EAGAIN,
 				 "too many requests are waiting for the controller; try again later");
@@ -553,7 +562,7 @@ void kbd_calls_ask(struct kbd_daemon *daemon, u64 token, const void *data, size_
 
 void kbd_calls_send(struct kbd_daemon *daemon, const void *data, size_t len)
 {
-	/* like a request whose client has disconnected */
+	/* The call has no connection, so its response is discarded. */
 	struct kbd_call *call = call_new(daemon, 0, data, len);
 
 	daemon->n_calls++;
@@ -576,7 +585,7 @@ void kbd_calls_work(struct kbd_daemon *daemon)
 {
 	struct kbd_call *call, *next;
 
-	/* Requests that the session makes here are appended to the list. */
+	/* The session's callbacks may append requests to the list, so read call->next after them. */
 	for (call = daemon->calls; call; call = next) {
 		if (call->answered && call->data)
 			kbd_session_answer(daemon->session, call->token, call->data, call->len);
@@ -603,8 +612,8 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 }
 
 /*
- * How long the request may wait. Once the controller has it, it may be carried out and must
- * not be repeated; the session calls kbd_calls_forget() when its kernel no longer waits.
+ * Return the timeout of @call. Once the controller has a request, it may execute it, so the request must not be
+ * repeated. The session calls kbd_calls_forget() when its kernel no longer waits.
  */
 static u64 limit_ms(const struct kbd_call *call)
 {

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* Collects the facts for the judgement of a cluster's health; see checkup.h. */
+/* Collects the facts from which health.c judges the cluster; see checkup.h. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "checkup.h"
 #include "daemon.h"
-#include "health.h"
+#include "kbrokerd/controller/health.h"
 #include "reach.h"
 
-/* Election timeouts for which a thorough checkup waits for the disks */
+/* A thorough checkup waits this many election timeouts for the members to store its empty Raft entry. */
 #define WAIT_TIMEOUTS	12
-/* Ticks in which another daemon hears of a round of connections, and reports its end */
+/* Additional ticks for another daemon to receive the request to probe the brokers, and to report the result */
 #define PROBE_TICKS	10
 
 /**
- * struct kbd_checkup - a request that waits for the end of its checks
- * @next: the next one
- * @call: the request
- * @index: the entry that has to be committed, and stored by all members
+ * struct kbd_checkup - a KBD_HEALTH request that waits for its checks
+ * @next: the next older checkup
+ * @call: id of the request
+ * @index: index of the empty Raft entry that has to be committed, and stored by all members
  * @stalled: errno of the failure to append that entry, or 0
- * @since_ms: when the request came
+ * @since_ms: arrival time of the request
  */
 struct kbd_checkup {
 	struct kbd_checkup *next;
@@ -90,12 +90,12 @@ void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 
 void kbd_checkup_put_probe(struct kbd_daemon *daemon, struct kbd_buf *buf)
 {
-	/* The newest request is the first. */
+	/* The list starts with the newest checkup. */
 	if (daemon->checkups)
 		kbd_put_u64(buf, KBD_A_PROBE, daemon->checkups->index);
 }
 
-/* Has the daemon of active broker @id yet to report its connections? */
+/* Whether broker @id is active and its daemon has not yet reported its probe for @checkup */
 static bool is_probing(struct kbd_daemon *daemon, s32 id, const struct kbd_checkup *checkup)
 {
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
@@ -116,7 +116,7 @@ static bool has_ended(struct kbd_daemon *daemon, const struct kbd_checkup *check
 	if (age_ms >= WAIT_TIMEOUTS * election_ms && age_ms > KBD_REACH_MS + PROBE_TICKS * KBD_TICK_MS)
 		return true;
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
-		/* Members have not had the time to answer a controller that is new, or that has just added them. */
+		/* Also wait for members that a new controller has just contacted, or that were just added. */
 		bool awaited = member.answers || member.silent_ms < 2 * election_ms ||
 			       (member.role == KBD_RAFT_SPARE && age_ms < 2 * election_ms);
 

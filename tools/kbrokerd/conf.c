@@ -10,8 +10,8 @@
 
 #include "base/base64.h"
 #include "conf.h"
-#include "raft.h"
-#include "tls_files.h"
+#include "kbrokerd/net/tls_files.h"
+#include "kbrokerd/raft/raft.h"
 
 __attribute__((format(printf, 3, 4)))
 static int refuse(char *why, int err, const char *fmt, ...)
@@ -33,7 +33,7 @@ static bool number(const char *value, unsigned long max, unsigned long *result)
 	return isdigit((unsigned char)*value) && !*end && !errno && *result <= max;
 }
 
-/* 0 stands for the default; smaller values than @min can't work */
+/* Parse a timeout of at least @min ms, or 0 for the default. */
 static bool time_ms(const char *value, unsigned long min, unsigned int *result)
 {
 	unsigned long n;
@@ -100,7 +100,7 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 		return text(value, at->rack, sizeof(at->rack));
 	if (!strcmp(key, "broker.dir"))
 		return text(value, conf->broker_dir, sizeof(conf->broker_dir));
-	/* for "kbroker broker start" */
+	/* Only "kbroker broker start" uses these keys. */
 	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl") || !strcmp(key, "broker.data.only"))
 		return true;
 	if (!strcmp(key, "node.id")) {
@@ -167,7 +167,7 @@ static int take_line(kbd_taker take, void *conf, char *line, const char *path, u
 	return 0;
 }
 
-/* Read and close @file. */
+/* Pass each line of @file to @take, and close the file. */
 static int take_lines(kbd_taker take, void *conf, FILE *file, const char *path, char *why)
 {
 	unsigned int at = 0;
@@ -201,7 +201,7 @@ int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why)
 	memset(conf, 0, sizeof(*conf));
 	if (!file)
 		return errno == ENOENT ? 0 : refuse(why, -errno, "cannot read %s: %s", path, strerror(errno));
-	/* A file that was cut short must not switch TLS off. */
+	/* Require a mode, so that a truncated file cannot switch TLS off. */
 	conf->mode = UINT8_MAX;
 	err = take_lines(take_tls, conf, file, path, why);
 	if (!err && conf->mode == UINT8_MAX)

@@ -11,29 +11,29 @@
 #ifndef _KBROKERD_CONF_H
 #define _KBROKERD_CONF_H
 
-#include "link.h"
-#include "secret.h"
-#include "session.h"
+#include "common/secret.h"
+#include "kbrokerd/broker/session.h"
+#include "kbrokerd/net/link.h"
 
 #define KBD_PORT	9094
-/* File that is written when the daemon has joined; it holds the life of its directory (raft.h) */
+/* Marker file that the daemon writes when it has joined. It holds the directory's random "life" number (raft.h). */
 #define KBD_JOINED	"joined"
 
 /**
  * struct kbd_conf - daemon.conf and secret
  * @dir: the directory
- * @self: cluster.id, node.id and advertised; its key is derived from the secret
+ * @self: cluster.id, node.id, the advertised address, and a key derived from the secret
  * @secret: secret by which the brokers authenticate each other
  * @broker: name of the broker, "" for a witness, which has none
  * @broker_dir: broker.dir, or ""
  * @listen: "ADDRESS:PORT" where other daemons connect
  * @join: address of a daemon to join through, "" none
  * @bootstrap: this daemon creates the cluster
- * @level: level of the cluster that it creates
+ * @level: feature level of the cluster that this daemon creates
  * @endpoint: broker.address, broker.port, broker.host, broker.host.port, rack
- * @session_ms: session.timeout.ms, 0 the default
- * @election_ms: election.timeout.ms, likewise
- * @log_wait_ms: log.wait.ms, likewise
+ * @session_ms: session.timeout.ms, 0 for the default
+ * @election_ms: election.timeout.ms, 0 for the default
+ * @log_wait_ms: log.wait.ms, 0 for the default
  */
 struct kbd_conf {
 	char dir[200];
@@ -55,8 +55,8 @@ struct kbd_conf {
  * struct kbd_tls_conf - tls.conf
  * @mode: enum kbroker_cluster_tls
  * @certificate: file with the node's certificate; "": the cluster's authority issues one
- * @key: file with its private key; "": the same one
- * @ca: file with the authorities of other nodes and their revocation lists, or ""
+ * @key: file with the private key; "" if the key is in @certificate
+ * @ca: file with the CA certificates and revocation lists for verifying other nodes, or ""
  */
 struct kbd_tls_conf {
 	u8 mode;
@@ -65,19 +65,19 @@ struct kbd_tls_conf {
 	char ca[KBROKER_TLS_PATH_MAX + 1];
 };
 
-/** kbd_conf_read_life() - read KBD_JOINED in @dir; false if there is none, and @life is 0 then */
+/** kbd_conf_read_life() - read @life from KBD_JOINED in @dir; if the file is missing, set 0 and return false */
 bool kbd_conf_read_life(const char *dir, u32 *life);
 
 #define KBD_WHY_CONF	512
 
-/** kbd_conf_read() - 0, or a negative errno with a message in @why, KBD_WHY_CONF bytes */
+/** kbd_conf_read() - read daemon.conf and secret; 0, or a negative errno with a message in @why[KBD_WHY_CONF] */
 int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why);
-/** kbd_conf_read_tls() - the same for the file @path; if there is none, TLS is off */
+/** kbd_conf_read_tls() - like kbd_conf_read(), for the TLS settings in @path; a missing file means no TLS */
 int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why);
 
-/* Takes a line into @arg. false: the value is invalid; @known is cleared for an unknown key */
+/* Stores one setting in @arg. Returns false for an invalid value, and clears @known for an unknown key. */
 typedef bool (*kbd_taker)(void *arg, const char *key, const char *value, bool *known);
-/** kbd_conf_read_lines() - pass each line of another such file to @take; the file may be missing */
+/** kbd_conf_read_lines() - pass each key=value line of @path to @take; a missing file is no error */
 int kbd_conf_read_lines(kbd_taker take, void *arg, const char *path, char *why);
 
 #endif /* _KBROKERD_CONF_H */

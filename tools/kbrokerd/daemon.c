@@ -18,22 +18,22 @@
 #include "broker_links.h"
 #include "checkup.h"
 #include "daemon.h"
-#include "finder.h"
-#include "guests.h"
+#include "discovery.h"
+#include "kbrokerd/net/resolver.h"
+#include "kbrokerd/raft/opener.h"
+#include "kbrokerd/state/state.h"
 #include "kernel.h"
-#include "opener.h"
 #include "outcast.h"
 #include "reach.h"
 #include "reserve.h"
-#include "resolver.h"
-#include "state.h"
+#include "unauthenticated.h"
 
 #define BACKLOG		1024
 /* Interval of requests to join the cluster */
 #define JOIN_MS		1000
-/* Interval of looks at the settings and certificates for TLS */
+/* Interval at which the TLS settings and certificates are checked for changes */
 #define TLS_MS		1000
-/* Interval of looks at the space for the next start */
+/* Interval at which the disk space reserved for the next start is checked */
 #define RESERVE_MS	10000
 
 static u64 now(struct kbd_daemon *daemon)
@@ -79,7 +79,7 @@ static void signalled(uv_signal_t *handle, int signal)
 	stop(handle->data, 0);
 }
 
-/* ---- functions for several parts ---- */
+/* ---- shared callbacks ---- */
 
 static void ctl_random(void *arg, void *buf, size_t len)
 {
@@ -118,14 +118,14 @@ static int raft_restore_state(void *arg, const void *data, size_t len)
 	struct kbd_daemon *daemon = arg;
 	int err = kbd_controller_restore(daemon->ctl, data, len);
 
-	/* At the start a damaged snapshot is a reason to join again. */
+	/* A damaged snapshot is not fatal during startup, where the daemon rejoins the cluster instead. */
 	if (err && (err != -EBADMSG || daemon->raft))
 		stop(daemon, 1);
 	return err;
 }
 
 /*
- * Append the first entry of a new cluster, which has the cluster's id, and a level that the kernel's
+ * Append the first entry of a new cluster, which has the cluster's id, and a feature level that the kernel's
  * module supports.
  */
 static void begin_cluster(struct kbd_daemon *daemon)
@@ -207,7 +207,7 @@ static const char *raft_locate(void *arg, s32 id, u32 life)
 {
 	struct kbd_daemon *daemon = arg;
 
-	return kbd_finder_address(daemon->finder, id, life);
+	return kbd_discovery_address(daemon->discovery, id, life);
 }
 
 static const struct kbd_raft_ops raft_ops = {
@@ -232,15 +232,15 @@ static void begin_life(struct kbd_daemon *daemon)
 	} while (!*life);
 }
 
-/* A witness has no second directory. */
+/* The promise log is kept with the broker's logs. A witness (a node without a broker) uses the daemon's directory. */
 static const char *promises_dir(const struct kbd_conf *conf)
 {
 	return *conf->broker_dir ? conf->broker_dir : conf->dir;
 }
 
 /*
- * The daemon's log is an old copy, or has the @damage that is named. Others may count on votes and entries that it
- * lacks, so the daemon must join the cluster as a new member, as if its directory was lost.
+ * Prepare to rejoin because the daemon's log is an old copy, or is damaged (@damage is not NULL). Other members may
+ * rely on votes and entries that the log lacks, so the daemon must join as a new member.
  */
 static void begin_again(struct kbd_daemon *daemon, const char *damage)
 {
@@ -318,9 +318,9 @@ static void ctl_applied(void *arg, u64 index, const struct kbd_touched *touched)
 }
 
 /**
- * struct work - a job of the controller for another thread
- * @request: for libuv
- * @fn: what to call with its data
+ * struct work - a controller job that runs in libuv's thread pool
+ * @request: libuv's work request
+ * @fn: function to call with @request.data
  */
 struct work {
 	uv_work_t request;
@@ -371,7 +371,7 @@ static const struct kbd_controller_ops ctl_ops = {
 
 /* ---- TLS ---- */
 
-/* Be ready for the broker's wishes before it has a reason to connect. */
+/* Subscribe to the kernel's requests for TLS connections before the broker needs the first connection. */
 static void hear_broker(struct kbd_daemon *daemon)
 {
 	struct kbd_kernel kernel;
@@ -380,7 +380,7 @@ static void hear_broker(struct kbd_daemon *daemon)
 		kbd_broker_links_listen(daemon->links, kernel.incarnation);
 }
 
-/* 0, or -1 if tls.conf cannot be used */
+/* Reload and apply the TLS settings. Return: 0, or -1 if tls.conf cannot be used. */
 static int refresh_tls(struct kbd_daemon *daemon)
 {
 	int err = kbd_tls_refresh(&daemon->tls, &daemon->conf);
@@ -527,7 +527,7 @@ static const struct kbd_session_ops session_ops = {
 	.voters = session_voters,
 };
 
-/* Called from the thread that talks to the kernel */
+/* The netlink thread calls this to wake the main loop. */
 static void kernel_wakes(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
@@ -551,9 +551,8 @@ static void woken(uv_async_t *wake)
 static const struct kbd_frames_ops join_ops;
 
 /*
- * Find out whether the directory belongs to a member of the cluster. If its Raft log is
- * gone, the daemon must join again under a new life: it no longer knows its votes and the
- * entries that it had acknowledged.
+ * Find out whether the directory belongs to a cluster member. If the Raft log is missing, the daemon must rejoin with a
+ * new life number (a random id of this membership), because it has forgotten its votes and acknowledged entries.
  */
 static int find_member(struct kbd_daemon *daemon)
 {
@@ -607,7 +606,7 @@ static void remove_files(const char *path)
 	rmdir(path);
 }
 
-/* Remove the log of an earlier life, if there is one: at once, since half a log looks like a damaged one. */
+/* Remove the Raft log of an earlier membership. Rename it first: a half-deleted log would look damaged. */
 static int remove_log(const struct kbd_daemon *daemon)
 {
 	char log[256], old[256];
@@ -646,7 +645,7 @@ static void join_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flag
 			stop(daemon, 1);
 		return;
 	}
-	/* No command waits for a daemon that joins again by itself, so it stays to tell the next one. */
+	/* No command is waiting during an automatic rejoin, so keep running and report the error to later ones. */
 	if (daemon->noted && (err == EEXIST || err == EINVAL)) {
 		snprintf(daemon->refusal, sizeof(daemon->refusal), "this daemon cannot join again: %s",
 			 kbd_text(&msg.attr[KBD_A_MESSAGE]));
@@ -655,7 +654,7 @@ static void join_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flag
 		return;
 	}
 	kbd_log("the cluster did not accept this daemon: %s", kbd_text(&msg.attr[KBD_A_MESSAGE]));
-	/* Trying again would not help. */
+	/* These errors are permanent, so a retry would not help. */
 	if (err == EEXIST || err == EINVAL)
 		stop(daemon, 1);
 }
@@ -674,7 +673,7 @@ static const struct kbd_frames_ops join_ops = {
 	.closed = join_closed,
 };
 
-/* The daemon through which this one last tried to join */
+/* Return the address of the latest join attempt. */
 static const char *last_door(const struct kbd_daemon *daemon)
 {
 	return daemon->doors[(daemon->joins - 1) % daemon->n_doors];
@@ -688,7 +687,7 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 	size_t nest;
 
 	daemon->joining = false;
-	/* An old copy of the directory can have the token from before a rekey or a rescue. */
+	/* A restored directory may hold the secret from before a rekey or a rescue, so point that out. */
 	if ((status == -EACCES || status == -EKEYREJECTED) && daemon->trouble && !daemon->diverged) {
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
 			 "this daemon cannot join again through %.60s: %.110s; see OTHER TOKENS in kbroker-cluster(8)",
@@ -735,10 +734,10 @@ static void daemon_comes(uv_stream_t *listener, int status)
 
 	if (status)
 		return;
-	/* "kbroker cluster tls" connects to see that its change is in effect. */
+	/* Reload changed settings now: "kbroker cluster tls" connects to verify that its change is in effect. */
 	if (kbd_tls_is_outdated(&daemon->tls, &daemon->conf))
 		refresh_tls(daemon);
-	kbd_guests_accept(daemon, listener);
+	kbd_unauthenticated_accept(daemon, listener);
 }
 
 static void command_comes(uv_stream_t *listener, int status)
@@ -795,7 +794,7 @@ static void raft_withdrawn(void *arg)
 	(void)arg;
 }
 
-/* The daemon stops Raft and fences its broker, but keeps running to report the cause. */
+/* After the log has diverged, stop Raft and fence the broker. The daemon keeps running to report the cause. */
 static void withdraw(struct kbd_daemon *daemon)
 {
 	struct kbd_raft *raft = daemon->raft;
@@ -828,7 +827,7 @@ static void ticked(uv_timer_t *timer)
 	kbd_reach_tick(daemon->reach);
 	kbd_checkup_tick(daemon);
 	kbd_controller_tick(daemon->ctl, now(daemon));
-	kbd_finder_tick(daemon->finder);
+	kbd_discovery_tick(daemon->discovery);
 	kbd_calls_tick(daemon);
 	kbd_members_tick(daemon);
 	if (daemon->leads && !daemon->begun && !daemon->stopping)
@@ -836,7 +835,7 @@ static void ticked(uv_timer_t *timer)
 	daemon->news = true;
 }
 
-/* Called before the loop waits: let the session handle what has happened since. */
+/* Let the session handle new events before the loop sleeps. */
 static void before_wait(uv_prepare_t *prepare)
 {
 	struct kbd_daemon *daemon = prepare->data;
@@ -844,7 +843,7 @@ static void before_wait(uv_prepare_t *prepare)
 
 	if (!daemon->session)
 		return;
-	/* On the controller, requests of the session are answered at once and may cause others. */
+	/* Loop, because a local controller responds at once, and a response may cause more requests. */
 	for (round = 0; daemon->news && round < 4; round++) {
 		daemon->news = false;
 		kbd_calls_work(daemon);
@@ -870,7 +869,7 @@ static int init_session(struct kbd_daemon *daemon)
 	return 0;
 }
 
-/* With TLS, a connection that is being made has two descriptors. */
+/* Raise the open file limit: each TLS connection attempt needs two descriptors. */
 static void allow_files(void)
 {
 	struct rlimit limit;
@@ -896,8 +895,8 @@ static int init(struct kbd_daemon *daemon)
 	kbd_daemon_add_door(daemon, daemon->conf.join);
 	kbd_outcast_recall(daemon);
 	daemon->reach = kbd_reach_new(daemon);
-	daemon->finder = kbd_finder_new(daemon);
-	kbd_finder_each(daemon->finder, raft_old_member);
+	daemon->discovery = kbd_discovery_new(daemon);
+	kbd_discovery_each(daemon->discovery, raft_old_member);
 	if (find_member(daemon))
 		return -EIO;
 	if (!daemon->member && !*daemon->conf.join) {
@@ -940,13 +939,13 @@ static bool is_foreign(const char *path)
 }
 
 /*
- * The daemon listens by now, but has read nothing and has no threads. It needs CAP_NET_ADMIN for the module
- * and the kernel's TLS, and may have to read a key that belongs to another user.
+ * Enter the sandbox, after the sockets are bound but before any input is read or any thread is started. The daemon
+ * needs CAP_NET_ADMIN for the module and kernel TLS, and may have to read a key that belongs to another user.
  */
 static int confine(const struct kbd_conf *conf, const char **lacks)
 {
 	char raft[256];
-	/* The log may be a link to another disk. */
+	/* List the Raft directory separately, because it may be a symlink to another disk. */
 	const char *const dirs[] = { conf->dir, raft, NULL };
 	struct kt_sandbox sandbox = { .capabilities = KT_CAP(NET_ADMIN) | KT_CAP(DAC_READ_SEARCH), .writes = dirs };
 	int err;

@@ -1,45 +1,44 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemon: one thread with one libuv loop. daemon.c connects the parts, calls.c
- * brings requests to the controller and answers back, and members.c adds and
- * removes members of the Raft group.
+ * The daemon runs one libuv loop. daemon.c connects the parts, calls.c routes requests to the controller and responses
+ * back, and members.c adds and removes members of the Raft group.
  */
 #ifndef _KBROKERD_DAEMON_H
 #define _KBROKERD_DAEMON_H
 
+#include "common/sandbox.h"
 #include "conf.h"
-#include "controller.h"
-#include "encode.h"
-#include "frames.h"
-#include "link.h"
-#include "raft.h"
-#include "rpc.h"
-#include "session.h"
+#include "kbrokerd/broker/session.h"
+#include "kbrokerd/controller/controller.h"
+#include "kbrokerd/net/frames.h"
+#include "kbrokerd/net/link.h"
+#include "kbrokerd/net/rpc.h"
+#include "kbrokerd/raft/raft.h"
+#include "kbrokerd/raft/transport.h"
+#include "kbrokerd/state/encode.h"
 #include "tls.h"
-#include "tlsd/sandbox.h"
-#include "transport.h"
 
 struct kbd_broker_links;
 struct kbd_call;
 struct kbd_checkup;
-struct kbd_guest;
+struct kbd_unauthenticated;
 struct kbd_kernel_io;
-struct kbd_finder;
+struct kbd_discovery;
 struct kbd_reach;
 
-/* Most addresses that a daemon tries in turn to join its cluster again */
+/* Limit of the addresses ("doors") that a daemon tries in turn to rejoin its cluster */
 #define KBD_DOORS_MAX	16
-/* Most daemons whose levels the controller remembers */
+/* Limit of the daemons whose reports the controller keeps */
 #define KBD_REPORTS_MAX	(2 * KBD_BROKERS_MAX)
 
 /**
- * struct kbd_report - what a daemon has last reported to the controller
- * @id: its node.id
- * @level: the level that it supports
+ * struct kbd_report - a daemon's latest report to the controller
+ * @id: the daemon's node.id
+ * @level: the highest feature level that the daemon supports
  * @rack: its rack, or "" if it has reported none
- * @probed: its last round of connections to the brokers (reach.h)
+ * @probed: id of its last completed probe of the brokers (reach.h)
  * @unreached: a broker to which it cannot connect, or KBD_NO_BROKER
- * @at_ms: when it reported that
+ * @at_ms: time of the report
  */
 struct kbd_report {
 	s32 id;
@@ -57,62 +56,62 @@ struct kbd_report {
  * @listener: socket for other daemons
  * @local: Unix socket for the kbroker command
  * @tick: timer that fires every KBD_TICK_MS
- * @before_wait: lets the session handle @news
- * @wake: signals that the thread that talks to the kernel has something
+ * @before_wait: libuv hook that runs the session before the loop sleeps, if @news is set
+ * @wake: the netlink thread signals new results with this handle
  * @signals: handlers of the signals that stop the daemon
  * @transport: connections of the Raft library
  * @raft: the replicated log; NULL until the daemon has joined the cluster
- * @finder: where its members are now
+ * @discovery: the members' current addresses
  * @reach: whether the brokers can be reached
  * @checkups: requests for the cluster's health that wait for their checks
  * @trouble: why the daemon's log cannot be used (outcast.h), or NULL
- * @diverged: that log has another history than the cluster's
- * @reserve_ms: when the space for the next start was last looked after
+ * @diverged: the daemon's log has diverged from the cluster's
+ * @reserve_ms: when the disk space reserved for the next start was last checked
  * @ctl: the controller
  * @session: the session of the kernel's broker; NULL on a witness
  * @kernel: the connection to the kernel
- * @tls: whether it uses TLS with other nodes, and its certificate
- * @tls_ms: when that was last brought up to date
+ * @tls: settings and certificate for TLS with other nodes
+ * @tls_ms: when @tls was last refreshed
  * @links: makes encrypted connections for the broker; NULL on a witness
  * @news: the session has something to do
- * @noted: the file that marks a member exists
+ * @noted: the marker file KBD_JOINED exists
  * @member: this daemon is a member of its cluster, or creates it
  * @leads: this daemon is the controller
- * @leads_ms: since when
- * @begun: it has seen to it that the cluster's log has a first entry
+ * @leads_ms: when @leads last changed
+ * @begun: this controller has made sure that the cluster's log has its first entry
  * @stopping: the daemon is stopping
  * @exit_code: exit code of the process
- * @guests: accepted connections that are not authenticated yet, oldest first
+ * @unauthenticated: accepted connections that are not authenticated yet, oldest first
  * @conns: number of accepted connections that carry frames
- * @calls: requests without an answer, oldest first
+ * @calls: pending requests, oldest first
  * @last_call: end of the list @calls
  * @n_calls: number of @calls that do not come from the session
  * @next_call: id of the last request
  * @above: connection to the controller, or NULL
- * @above_link: the same while it is being authenticated, or NULL
+ * @above_link: that connection while it is being authenticated, or NULL
  * @above_id: node.id of that controller
- * @above_wrong: it could not be reached, or was not the controller
- * @removed: it has no leader, and a controller has not listed it among the members
+ * @above_wrong: node @above_id was unreachable or not the controller
+ * @removed: this daemon has no leader, and a controller did not list it as a member
  * @command_waits: a request has waited for a controller for a second
- * @scout_ms: when it last had a leader, or asked the other voters why it has none
- * @refusal: why another daemon has last refused this one, or ""
- * @refusal_err: the errno for it
- * @refusal_ms: when that was
+ * @scout_ms: when this daemon last had a leader, or asked another voter whether it is still a member
+ * @refusal: why another daemon last refused this daemon, or ""
+ * @refusal_err: errno for @refusal
+ * @refusal_ms: time of @refusal
  * @change: the member that is being added or removed, or NULL
- * @promoted: the member whose role was last to change
- * @promoted_ms: when the next one may
- * @raising: level to which this controller is raising the cluster's, or 0
+ * @promoted: the member whose role change was started last
+ * @promoted_ms: earliest time of the next role change
+ * @raising: feature level to which this controller is upgrading the cluster, or 0
  * @n_reports: number of @reports
- * @reports: levels that the daemons reported to this controller
+ * @reports: feature levels that the daemons reported to this controller
  * @reported_to: the controller to which this daemon last reported its level
- * @reported_ms: when that was
- * @reported_probe: the round of connections that it has reported then
- * @fresh: the life of its directory is a new one, in which it has promised nothing
- * @doors: addresses of daemons through which it can join the cluster
+ * @reported_ms: time of that report
+ * @reported_probe: id of the broker probe in that report
+ * @fresh: the daemon has just joined with a new life number, so it has no earlier votes or entries
+ * @doors: addresses of daemons through which this daemon can join the cluster
  * @n_doors: number of @doors
  * @joining: a request to join the cluster waits for its answer
- * @join_ms: when it was sent
- * @joins: number of these requests; each goes to the next of @doors
+ * @join_ms: when the last join request was sent
+ * @joins: number of join requests so far; each is sent to the next address in @doors
  */
 struct kbd_daemon {
 	struct kbd_conf conf;
@@ -125,7 +124,7 @@ struct kbd_daemon {
 	uv_signal_t signals[2];
 	struct kbd_transport *transport;
 	struct kbd_raft *raft;
-	struct kbd_finder *finder;
+	struct kbd_discovery *discovery;
 	struct kbd_reach *reach;
 	struct kbd_checkup *checkups;
 	const char *trouble;
@@ -145,7 +144,7 @@ struct kbd_daemon {
 	bool begun;
 	bool stopping;
 	int exit_code;
-	struct kbd_guest *guests;
+	struct kbd_unauthenticated *unauthenticated;
 	unsigned int conns;
 	struct kbd_call *calls;
 	struct kbd_call **last_call;
@@ -182,7 +181,7 @@ struct kbd_daemon {
 
 /** kbd_log() - write a line to the log */
 void kbd_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/** kbd_log_rarely() - the same for lines that others can cause: a few a minute, and each one once */
+/** kbd_log_rarely() - rate-limited kbd_log() for messages that peers can trigger; drops duplicates */
 void kbd_log_rarely(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /** kbd_confine() - enter a sandbox that reports to the log; 0 or a negative errno (logged) */
@@ -190,7 +189,7 @@ int kbd_confine(struct kt_sandbox *sandbox);
 
 /**
  * kbd_daemon_run() - run the daemon until a signal stops it
- * @ready: called once the daemon accepts requests; it is @stranded if it can use neither its log nor another member
+ * @ready: called once the daemon accepts requests; @stranded: its log is unusable and it knows no member to join
  *
  * Return: exit code of the process.
  */
@@ -198,7 +197,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 
 /** kbd_daemon_leads() - whether this daemon is the controller, and is not handing that role over */
 bool kbd_daemon_leads(struct kbd_daemon *daemon);
-/** kbd_daemon_add_door() - note the address of a daemon through which this one can join the cluster again */
+/** kbd_daemon_add_door() - remember the address of a daemon through which this daemon can rejoin the cluster */
 void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address);
 
 /* ---- calls.c ---- */
@@ -211,15 +210,15 @@ void kbd_calls_accept(struct kbd_daemon *daemon, uv_stream_t *stream, const stru
 void kbd_calls_ask(struct kbd_daemon *daemon, u64 token, const void *data, size_t len);
 /** kbd_calls_send() - send a request whose answer does not matter */
 void kbd_calls_send(struct kbd_daemon *daemon, const void *data, size_t len);
-/** kbd_calls_forget() - drop such a request: neither function is called for it any more */
+/** kbd_calls_forget() - cancel a request of kbd_calls_ask(); the session gets no callback for it */
 void kbd_calls_forget(struct kbd_daemon *daemon, u64 token);
-/** kbd_calls_reply() - send the answer to request @id, if somebody still waits for it */
+/** kbd_calls_reply() - send the response to request @id, unless the client no longer waits */
 void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t len);
 /** kbd_calls_refuse() - answer request @id with an errno and a message */
 void kbd_calls_refuse(struct kbd_daemon *daemon, u64 id, int err, const char *text);
 /** kbd_calls_tick() - send requests that wait for a controller, and drop those that waited too long */
 void kbd_calls_tick(struct kbd_daemon *daemon);
-/** kbd_calls_work() - give the session its answers; must not be called by the session */
+/** kbd_calls_work() - deliver pending responses to the session; the session itself must not call this */
 void kbd_calls_work(struct kbd_daemon *daemon);
 
 /* ---- members.c ---- */
@@ -228,25 +227,25 @@ void kbd_calls_work(struct kbd_daemon *daemon);
 bool kbd_members_find(struct kbd_daemon *daemon, s32 id, struct kbd_raft_member *member);
 /** kbd_members_join() - handle KBD_JOIN on the controller */
 void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
-/** kbd_members_leave() - handle KBD_LEAVE on the controller; false if the next controller has to */
+/** kbd_members_leave() - handle KBD_LEAVE on the controller; false: the request waits for the next controller */
 bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
-/** kbd_members_hand_over() - handle KBD_HANDOVER on the controller; false if the next controller has to */
+/** kbd_members_hand_over() - handle KBD_HANDOVER on the controller; false: retry on the next controller */
 bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
-/** kbd_members_report() - the report of node @id, or NULL if this controller has had none lately */
+/** kbd_members_report() - get the latest report of node @id, or NULL if there is no recent report */
 const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
 /** kbd_members_rack() - the rack of node @id as far as the controller knows, or "" */
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id);
 /**
- * kbd_members_level() - the highest level that this daemon and its kernel's module support
+ * kbd_members_level() - the highest feature level that this daemon and its kernel's module support
  *
  * Return: the level; -EAGAIN not known yet; -ENODEV its broker is not running.
  */
 int kbd_members_level(const struct kbd_daemon *daemon);
-/** kbd_members_heard() - handle KBD_HEARTBEAT of a daemon, with the level that it supports, on the controller */
+/** kbd_members_heard() - handle a daemon's KBD_HEARTBEAT, which reports its supported level, on the controller */
 void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_upgrade() - handle KBD_UPGRADE on the controller: raise the level if all members support it */
 void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call);
-/* See has_daemon and dismiss in struct kbd_controller_ops; @arg is the daemon */
+/* The callbacks has_daemon and dismiss of struct kbd_controller_ops; @arg is the daemon. */
 bool kbd_members_has(void *arg, s32 id);
 bool kbd_members_dismiss(void *arg, s32 id);
 /** kbd_members_put() - append a KBD_A_DAEMON for each member */

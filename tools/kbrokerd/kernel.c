@@ -16,20 +16,20 @@
 #include <linux/kbroker_netlink.h>
 
 #include "daemon.h"
+#include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "netlink/client.h"
-#include "state.h"
 
-/* How often the thread reads the state of the broker, and of a running operation */
+/* Polling intervals for the broker's state and for a running operation */
 #define LOOK_MS		100
 #define OP_MS		10
-/* How often it looks for the module: each time the kernel runs modprobe for the missing family */
+/* Polling interval while the module is not loaded. It is longer because each attempt triggers modprobe. */
 #define ABSENT_MS	1000
 /* Room in a request for the attribute that names the broker */
 #define BROKER_ATTR_SIZE (2 * NLA_HDRLEN + KBROKER_BROKER_NAME_MAX + 1)
 
 /**
- * struct told - an update for the kernel
+ * struct told - a queued update for the kernel
  * @next: next in the queue
  * @what: its kind
  * @len: bytes of @attrs
@@ -43,7 +43,7 @@ struct told {
 };
 
 /**
- * struct open - an open request of the kernel
+ * struct open - a pending request from the kernel to the controller
  * @next: next in the list
  * @id: its id
  * @attrs: the request as a message for the controller
@@ -55,8 +55,8 @@ struct open {
 };
 
 /**
- * struct listing - the open requests that are being read, in the order of their ids
- * @first: the first one
+ * struct listing - the kernel's pending requests while they are being read, ordered by id
+ * @first: head of the list
  * @last: end of the list
  */
 struct listing {
@@ -65,7 +65,7 @@ struct listing {
 };
 
 /**
- * struct kbd_kernel_io - see kernel.h
+ * struct kbd_kernel_io - state shared by the netlink thread and the main thread
  * @broker: name of the broker
  * @cluster: UUID of the cluster
  * @secret: the cluster's secret
@@ -73,41 +73,41 @@ struct listing {
  * @wake: wakes the main thread
  * @arg: argument of @wake
  * @thread: the netlink thread
- * @nudge: eventfd that wakes it
+ * @nudge: eventfd that wakes the netlink thread
  * @requests: connection for requests; only for the netlink thread
- * @events: connection for events; likewise
- * @presence: connection that shows the kernel that a daemon is running; likewise
- * @keyed: incarnation of the broker that has the secret; likewise
- * @absent_ms: time before which it does not look for the module again; likewise
- * @listeners_read: no event has outdated @listeners; likewise
+ * @events: connection for events; only for the netlink thread
+ * @presence: connection that shows the kernel that a daemon is running; only for the netlink thread
+ * @keyed: incarnation of the broker that was given the secret; only for the netlink thread
+ * @absent_ms: earliest time of the next check for the module; only for the netlink thread
+ * @listeners_read: @listeners is up to date; only for the netlink thread
  * @lock: protects all that follows
  * @stop: the netlink thread shall end
  * @tls: enum kbroker_cluster_tls that the broker shall have
- * @err: result of its last look at the broker
- * @kernel: state of the broker then
- * @listeners: its listeners, as in KBD_A_LISTENERS
+ * @err: result of the last poll of the broker's state
+ * @kernel: the broker's state at that poll
+ * @listeners: the broker's listeners, as in KBD_A_LISTENERS
  * @queue: updates for the kernel
  * @last: end of @queue
  * @telling: an update that was taken from @queue is being sent
  * @want_known: the main thread wants the kernel's topics and peers
- * @known: these, NULL until they are read
+ * @known: the kernel's topics and peers; NULL until they are read
  * @want_kept: the main thread wants to know which deleted topics the kernel has kept
- * @kept_asked: number of these requests; the result of an earlier one is dropped
+ * @kept_asked: number of requests for @kept, so that the result of an outdated request is dropped
  * @kept_read: @kept is complete
  * @kept: the deleted topics that the kernel has kept
- * @want_found: the main thread wants to know what the broker has on its disk
- * @found: that; empty until it is read
- * @want_tails: the main thread wants to know how far the logs of partitions without a leader go
- * @tails: that; empty until it is read
+ * @want_found: the main thread wants the topics on the broker's disk
+ * @found: the topics on the disk; empty until they are read
+ * @want_tails: the main thread wants the log ends of leaderless partitions
+ * @tails: the log ends; empty until they are read
  * @want_sizes: the main thread wants the sizes of the disk and the logs
- * @sizes: these; empty until they are read
+ * @sizes: the sizes; empty until they are read
  * @want_open: the main thread wants the kernel's open requests
- * @listed: @open has all of them
+ * @listed: @open is complete
  * @open: open requests
  * @news: the kernel has new requests, or events were lost
  * @refused: errno of a request that the kernel refused, 0 none
  * @why: the kernel's message
- * @said: the message that was logged last
+ * @said: the last logged @why, to avoid repeats
  */
 struct kbd_kernel_io {
 	char broker[KBROKER_BROKER_NAME_MAX + 1];
@@ -166,7 +166,7 @@ static bool stopping(struct kbd_kernel_io *io)
 	return stop;
 }
 
-/* What events were about */
+/* Flags for the kinds of events received */
 #define HEARD_REQUESTS	1
 #define HEARD_LISTENERS	2
 
@@ -242,7 +242,7 @@ static void hear_events(struct kbd_kernel_io *io)
 		kb_nl_close(&io->events);
 		return;
 	}
-	/* A failover has one for each partition, and each would wake this thread. */
+	/* A failover sends one such event per partition, and each would wake this thread needlessly. */
 	kb_nl_ignore(&io->events, KBROKER_CMD_PARTITION_NTF);
 	tell_news(io);
 }
@@ -250,8 +250,8 @@ static void hear_events(struct kbd_kernel_io *io)
 /* ---- netlink thread: requests ---- */
 
 /**
- * struct op - an operation of the kernel
- * @type: attribute of the answer that has its id, 0 if the request starts none
+ * struct op - an asynchronous kernel operation
+ * @type: response attribute with the operation's id, 0 if the request starts no operation
  * @id: its id, 0 none
  * @state: enum kbroker_op_state
  * @error: errno if it failed
@@ -314,7 +314,7 @@ static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 	return err;
 }
 
-/* A request about the broker, with room for @size bytes of other attributes */
+/* Allocate a request that names the broker, with room for @size bytes of other attributes. */
 static struct nl_msg *broker_request(struct kbd_kernel_io *io, u8 cmd, int flags, int broker_attr, size_t size)
 {
 	struct nl_msg *msg = kb_nl_request_sized(&io->requests, cmd, flags, BROKER_ATTR_SIZE + size);
@@ -344,7 +344,7 @@ static int dump(struct kbd_kernel_io *io, u8 cmd, int broker_attr, kb_nl_handler
 /**
  * struct look - the state of the broker
  * @state: enum kbroker_cluster_state
- * @kernel: the rest of it
+ * @kernel: the broker's ids, epoch and flags
  */
 struct look {
 	u8 state;
@@ -373,7 +373,10 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 	epoch = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_BROKER_EPOCH]);
 	if (msg->attrs[KBROKER_A_CLUSTER_BROKER_EPOCH] && epoch > look->kernel.previous)
 		look->kernel.previous = epoch;
-	/* The life with this epoch ended in a crash, even if a later one without an epoch stopped cleanly. */
+	/*
+	 * If the epoch on disk is newer than the previous epoch, the broker run that stored it crashed, even if a later
+	 * run without an epoch stopped cleanly.
+	 */
 	epoch = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_STORED_EPOCH]);
 	if (msg->attrs[KBROKER_A_CLUSTER_STORED_EPOCH] && epoch > look->kernel.previous) {
 		look->kernel.previous = epoch;
@@ -405,8 +408,8 @@ static void refused(struct kbd_kernel_io *io, int err, const char *why)
 }
 
 /*
- * A standalone broker must join the cluster first. After each start it needs the secret, which the
- * kernel does not store, and must know at the same moment whether it has to use TLS.
+ * Make a standalone broker join the cluster. After each start the broker also needs the secret, which the kernel does
+ * not store. The TLS mode must arrive in the same request as the secret.
  */
 static int make_member(struct kbd_kernel_io *io, struct look *look)
 {
@@ -429,7 +432,7 @@ static int make_member(struct kbd_kernel_io *io, struct look *look)
 	if (!member)
 		kb_put_bytes(msg, KBROKER_A_CLUSTER_CLUSTER_ID, io->cluster, sizeof(io->cluster));
 	kb_put_bytes(msg, KBROKER_A_CLUSTER_SECRET, io->secret, io->secret_len);
-	/* Older modules do not know the attribute. */
+	/* Send the TLS mode only if it changes, because older modules do not know the attribute. */
 	if (look->tls != tls)
 		kb_put_u8(msg, KBROKER_A_CLUSTER_TLS, tls);
 	err = carry_out(io, msg, KBROKER_A_CLUSTER_OP_ID, why);
@@ -438,7 +441,7 @@ static int make_member(struct kbd_kernel_io *io, struct look *look)
 		return -ENODEV;
 	}
 	memcpy(io->keyed, look->kernel.incarnation, sizeof(io->keyed));
-	/* The first look may be from during the broker's start, when it did not know yet how it had stopped. */
+	/* Read the state again: a broker that was still starting did not know yet whether it had stopped cleanly. */
 	err = ask_look(io, look);
 	return err ?: memcmp(io->keyed, look->kernel.incarnation, sizeof(io->keyed)) ? -EAGAIN : 0;
 }
@@ -518,7 +521,7 @@ static void look_at_broker(struct kbd_kernel_io *io)
 
 /* ---- netlink thread: topics, partitions, peers and requests of the kernel ---- */
 
-/* The configs in @msg that are nests of @type */
+/* Set the configs of @topic from the nested attributes of @type in @msg. */
 static void take_configs(const struct kb_nl_msg *msg, int type, struct kbd_topic *topic)
 {
 	struct nlattr *config[KBROKER_A_CONFIG_MAX + 1], *attr;
@@ -565,7 +568,7 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 	topic->mode = msg->attrs[KBROKER_A_TOPIC_MODE] ?
 		      kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]) : KBD_UNSET;
 	take_configs(msg, KBROKER_A_TOPIC_CONFIG, topic);
-	kbd_topic_know(state, topic, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
+	kbd_topic_grow_view(state, topic, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
 }
 
 static void take_replica(const struct kb_nl_msg *msg, void *arg)
@@ -579,7 +582,7 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 		topic->applied[number] = kb_attr_s32(msg->attrs[KBROKER_A_REPLICA_PARTITION_EPOCH]);
 }
 
-/* With an impossible epoch, so that the session sends the peer to the kernel again */
+/* Record the peer with an impossible epoch, so that the session sends it to the kernel again. */
 static void take_peer(const struct kb_nl_msg *msg, void *arg)
 {
 	s32 id = kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]);
@@ -616,7 +619,7 @@ static void take_kept(const struct kb_nl_msg *msg, void *arg)
 	struct nlattr *id = msg->attrs[KBROKER_A_DELETED_ID];
 	struct kbd_kept *kept = arg;
 
-	/* Replicas that were moved to other brokers do not count. */
+	/* Collect only deleted topics, not single replicas that were moved to other brokers. */
 	if (!id || nla_len(id) != KBD_UUID_SIZE || msg->attrs[KBROKER_A_DELETED_PARTITION])
 		return;
 	kept->id = reallocarray(kept->id, kept->count + 1, sizeof(*kept->id));
@@ -660,12 +663,12 @@ static void find_found(struct kbd_kernel_io *io)
 	u8 life[KBD_UUID_SIZE];
 	int err;
 
-	/* Only this thread changes it. */
+	/* No lock is needed: only this thread writes the incarnation. */
 	memcpy(life, io->kernel.incarnation, sizeof(life));
 	kbd_begin(&found, KBD_FOUND);
 	err = send_request(io, broker_request(io, KBROKER_CMD_FOUND_GET, NLM_F_DUMP, KBROKER_A_TOPIC_BROKER, 0),
 			   take_found, &found, why);
-	/* Without a broker the dump is empty. It counts only if the same broker is still running. */
+	/* A stopped broker gives an empty dump, so trust the result only if the same broker is still running. */
 	look_at_broker(io);
 	pthread_mutex_lock(&io->lock);
 	if (!err && !io->err && !memcmp(life, io->kernel.incarnation, sizeof(life))) {
@@ -682,7 +685,7 @@ static void find_found(struct kbd_kernel_io *io)
 		io->wake(io->arg);
 }
 
-/* Append a nest of @type with those attributes of @msg that @types names. */
+/* Append a nest of @type with the attributes of @msg that are listed in @types. */
 static void put_some(struct kbd_buf *buf, u16 type, const struct kb_nl_msg *msg, const u16 *types, size_t count)
 {
 	size_t nest = kbd_nest(buf, type), i;
@@ -708,7 +711,7 @@ static void find_listeners(struct kbd_kernel_io *io)
 {
 	struct kbd_buf found = { 0 };
 
-	/* Only this thread changes them. */
+	/* No lock is needed: only this thread writes these two fields. */
 	if (io->listeners_read || io->err)
 		return;
 	io->listeners_read = !dump(io, KBROKER_CMD_LISTENER_GET, KBROKER_A_LISTENER_BROKER, take_listener, &found);
@@ -867,12 +870,12 @@ static const struct {
 
 static void free_told(struct told *told)
 {
-	/* It may have had what is kept of passwords. */
+	/* The update may contain password hashes. */
 	explicit_bzero(told->attrs, told->len);
 	free(told);
 }
 
-/* The next update; @failed: the kernel has refused one, and the session does not know yet */
+/* Dequeue the next update. @failed is set if the kernel has refused an update and the session does not know yet. */
 static struct told *take_told(struct kbd_kernel_io *io, bool *failed)
 {
 	struct told *told;
@@ -890,7 +893,7 @@ static struct told *take_told(struct kbd_kernel_io *io, bool *failed)
 	return told;
 }
 
-/* The list of open requests has one that was just answered: read it again. */
+/* The cached list of pending requests may include the request just answered, so read the list again. */
 static void forget_open(struct kbd_kernel_io *io)
 {
 	pthread_mutex_lock(&io->lock);
@@ -904,9 +907,8 @@ static void forget_open(struct kbd_kernel_io *io)
 }
 
 /*
- * Continue after an update that the kernel refuses, for example because the disk is full: it also
- * refuses the updates that depend on it. But do not answer requests then, because an answer would
- * say that the change is complete.
+ * Send the queued updates. Continue if the kernel refuses one, for example on a full disk: the kernel also refuses the
+ * updates that depend on it. But drop responses then, because a response would say that the change is complete.
  */
 static void tell_queued(struct kbd_kernel_io *io)
 {
@@ -927,7 +929,7 @@ static void tell_queued(struct kbd_kernel_io *io)
 		kbd_to_netlink(told->attrs, told->len);
 		kb_put_attrs(msg, told->attrs, told->len);
 		err = carry_out(io, msg, tells[told->what].op, why);
-		/* The kernel may have given up the request: a refused answer does no harm. */
+		/* A refused response is harmless: the kernel may no longer wait for it. */
 		if (told->what == KBD_TELL_ANSWER)
 			forget_open(io);
 		else if (err && !(told->what == KBD_TELL_PURGE && err == -ENOENT))
@@ -1054,7 +1056,7 @@ int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept)
 	return read ? 0 : -EAGAIN;
 }
 
-/* Take what the thread has @read, or ask for it. */
+/* Move the netlink thread's result from @read to @to. If there is none yet, set @want and return -EAGAIN. */
 static int fetch(struct kbd_kernel_io *io, struct kbd_buf *read, bool *want, struct kbd_buf *to)
 {
 	pthread_mutex_lock(&io->lock);

@@ -4,13 +4,13 @@
  *
  * Operations of the kernel may take long, and the daemon's main thread must not
  * wait. So a second thread sends the queued requests in order, and reads the state of
- * the broker ten times a second and after each event. It keeps the results until the
+ * the broker ten times a second and after each event. That thread keeps the results until the
  * main thread fetches them. All functions here are for the main thread.
  */
 #ifndef _KBROKERD_KERNEL_H
 #define _KBROKERD_KERNEL_H
 
-#include "session.h"
+#include "kbrokerd/broker/session.h"
 
 struct kbd_kernel_io;
 
@@ -19,7 +19,7 @@ struct kbd_kernel_io;
  * @broker: name of the broker
  * @cluster: UUID of the cluster that the broker shall belong to
  * @secret: the cluster's secret, @len bytes
- * @tls: whether the broker encrypts its connections with others: enum kbroker_cluster_tls
+ * @tls: whether the broker encrypts its connections to other brokers: enum kbroker_cluster_tls
  * @wake: called by the netlink thread; the main thread must then call kbd_kernel_handle()
  *
  * Return: NULL if the thread could not be started.
@@ -27,29 +27,29 @@ struct kbd_kernel_io;
 struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, const void *secret,
 				     size_t len, u8 tls, void (*wake)(void *arg), void *arg);
 void kbd_kernel_free(struct kbd_kernel_io *io);
-/** kbd_kernel_set_tls() - change @tls of kbd_kernel_new() */
+/** kbd_kernel_set_tls() - change the TLS mode that was passed to kbd_kernel_new() */
 void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls);
 
-/** kbd_kernel_look() - get the state of the broker; -ENODEV: not running, or no member; -EAGAIN: not known yet */
+/** kbd_kernel_look() - get the broker's state; -ENODEV: not running or not in the cluster; -EAGAIN: not read yet */
 int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel);
-/** kbd_kernel_listeners() - see kbd_session_ops.listeners */
+/** kbd_kernel_listeners() - read the broker's listeners; see kbd_session_ops.listeners */
 bool kbd_kernel_listeners(struct kbd_kernel_io *io, struct kbd_buf *known);
 /** kbd_kernel_known() - read topics and peers of the broker into an empty state; -EAGAIN: call it again after @wake */
 int kbd_kernel_known(struct kbd_kernel_io *io, struct kbd_state *state);
 /**
  * kbd_kernel_kept() - read which deleted topics the broker has kept
- * @kept: NULL: begin to read them; otherwise set to the result, whose @id is for free()
+ * @kept: NULL to start reading; otherwise receives the result, and the caller frees @kept->id
  *
  * Return: 0; -EAGAIN: call it again after @wake.
  */
 int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept);
-/** kbd_kernel_found() - see kbd_session_ops.found; -EAGAIN: call it again after @wake */
+/** kbd_kernel_found() - read the topics on the broker's disk, for a recovery; -EAGAIN: call it again after @wake */
 int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found);
-/** kbd_kernel_tails() - see kbd_session_ops.tails; -EAGAIN: call it again after @wake */
+/** kbd_kernel_tails() - read the log ends of leaderless partitions; -EAGAIN: call it again after @wake */
 int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails);
-/** kbd_kernel_sizes() - see kbd_session_ops.sizes; -EAGAIN: call it again after @wake */
+/** kbd_kernel_sizes() - read the sizes of the broker's disk and logs; -EAGAIN: call it again after @wake */
 int kbd_kernel_sizes(struct kbd_kernel_io *io, struct kbd_buf *sizes);
-/** kbd_kernel_requests() - read the open requests, which kbd_kernel_handle() then passes to the session */
+/** kbd_kernel_requests() - start reading the kernel's pending requests; kbd_kernel_handle() delivers them */
 void kbd_kernel_requests(struct kbd_kernel_io *io);
 /** kbd_kernel_tell() - queue an update for the kernel */
 void kbd_kernel_tell(struct kbd_kernel_io *io, enum kbd_tell what, const struct kbd_buf *attrs);

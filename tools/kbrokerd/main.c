@@ -24,19 +24,19 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "ask.h"
-#include "ask_login.h"
 #include "base/base64.h"
 #include "daemon.h"
+#include "kbrokerd/net/ask.h"
+#include "kbrokerd/net/ask_login.h"
+#include "kbrokerd/net/resolver.h"
+#include "kbrokerd/net/tls_files.h"
 #include "priority.h"
 #include "reserve.h"
-#include "resolver.h"
 #include "survivor.h"
-#include "tls_files.h"
 
-/* A message that repeats the last one is logged once in this time */
+/* Consecutive identical messages are logged only once in this many seconds. */
 #define AGAIN_S	60
-/* Most lines of kbd_log_rarely() in that time */
+/* kbd_log_rarely() logs at most this many lines in AGAIN_S seconds. */
 #define RARE_MAX	16
 
 static const char usage[] =
@@ -81,7 +81,7 @@ void kbd_log(const char *fmt, ...)
 	vsnprintf(line, sizeof(line), fmt, ap);
 	va_end(ap);
 	clock_gettime(CLOCK_REALTIME, &ts);
-	/* An action that is retried for ever must not fill the disk. */
+	/* Drop a repeat of the last line, so that an action that is retried for ever cannot fill the disk. */
 	if (!strcmp(line, last) && ts.tv_sec >= last_s && ts.tv_sec - last_s < AGAIN_S)
 		return;
 	strcpy(last, line);
@@ -112,7 +112,7 @@ void kbd_log_rarely(const char *fmt, ...)
 		kbd_log("%s", lines[count++]);
 }
 
-/* Called in a handler of a signal, in any thread */
+/* Log a system call that the sandbox refused. This runs in a signal handler, in any thread. */
 static void log_refusal(const char *line)
 {
 	struct iovec parts[] = { { "kbrokerd: ", 10 }, { (char *)line, strlen(line) }, { "\n", 1 } };
@@ -174,11 +174,11 @@ static int await_child(int fd, pid_t child)
 }
 
 /**
- * struct start - what the daemon needs once it listens, and could not open in its sandbox; or -1
- * @waiter: leads to the process that waits for the start
- * @log: DIR/log, in the background
- * @null: /dev/null, in the background
- * @lacks: a line for the log on the priority that the daemon did not get, or NULL
+ * struct start - descriptors opened before entering the sandbox, for use once the daemon listens; -1 if unused
+ * @waiter: pipe or socket to the process that waits for the start
+ * @log: DIR/log, when running in the background
+ * @null: /dev/null, when running in the background
+ * @lacks: warning to log if the daemon could not raise its priority, or NULL
  */
 struct start {
 	int waiter;
@@ -187,7 +187,7 @@ struct start {
 	const char *lacks;
 };
 
-/* The socket at which systemd waits, or -1; see sd_notify(3). */
+/* Connect to systemd's notification socket; see sd_notify(3). Returns the descriptor or -1. */
 static int reach_systemd(void)
 {
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
@@ -207,7 +207,7 @@ static int reach_systemd(void)
 	return -1;
 }
 
-/* The daemon listens. In the background its messages go to DIR/log from now on. */
+/* Report readiness once the daemon listens. A background daemon logs to DIR/log from now on. */
 static void started(void *arg, bool stranded)
 {
 	const char *ready = stranded ? STRANDED : READY;
@@ -268,7 +268,7 @@ static int serve(const char *dir, bool background)
 	status = take_pid_file(full) ?: kbd_survivor_obey(&conf);
 	if (status)
 		return status;
-	/* A rescue may have replaced the secret. */
+	/* Read the configuration again: kbd_survivor_obey() may have replaced the cluster's secret. */
 	if (kbd_conf_read(&conf, full, why)) {
 		fprintf(stderr, "kbrokerd: %s\n", why);
 		return 1;
@@ -283,7 +283,7 @@ static int serve(const char *dir, bool background)
 	return kbd_daemon_run(&conf, started, &start);
 }
 
-/* Let @conf->self use TLS as the file @path says, or @wherever it can. Returns 0 or the exit status. */
+/* Load the TLS settings in @path into @conf->self; @wherever forces optional TLS. Returns 0 or the exit status. */
 static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 {
 	static struct kbd_tls tls;
@@ -303,7 +303,7 @@ static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 	return 0;
 }
 
-/* A question to another daemon needs no capability and no file. Returns 0 or the exit status. */
+/* Enter a sandbox without capabilities or files: a query needs neither. Returns 0 or the exit status. */
 static int confine_client(void)
 {
 	struct kt_sandbox sandbox = { 0 };

@@ -14,17 +14,17 @@
 #include <string.h>
 
 #include "daemon.h"
-#include "finder.h"
-#include "goals.h"
-#include "history.h"
+#include "discovery.h"
+#include "kbrokerd/raft/voters.h"
+#include "kbrokerd/state/goals.h"
+#include "kbrokerd/state/history.h"
+#include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "reach.h"
-#include "state.h"
-#include "voters.h"
 
-/* Time until the next attempt if a member could not become a voter */
+/* Delay before the next attempt after a member's role change has failed */
 #define AGAIN_MS	5000
-/* How often a daemon reports its level, and how long the report counts: the daemon may be replaced by an older one */
+/* Interval of a daemon's level reports, and their lifetime. Reports expire because a daemon may be downgraded. */
 #define REPORT_MS	1000
 #define REPORTED_MS	5000
 
@@ -33,7 +33,7 @@
  * @daemon: the daemon
  * @call: the request to answer, or 0
  * @id: the member's node.id
- * @life: life of its directory, if it is to be added
+ * @life: random number that identifies the member's directory (raft.h), if the member is to be added
  * @address: its address, or "" if it is not to be added
  */
 struct kbd_change {
@@ -84,7 +84,7 @@ static void added(void *arg, int status)
 
 	if (!status) {
 		kbd_log("added daemon %d at %s to the cluster", change->id, change->address);
-		/* Make it a voter next, before members that may not answer. */
+		/* The search for a member to promote starts after this id, so the new member is tried first. */
 		change->daemon->promoted = change->id - 1;
 		change->daemon->promoted_ms = 0;
 	}
@@ -114,7 +114,7 @@ static void removed(void *arg, int status)
 		add(change);
 }
 
-/* The entry that removes member @id counts at once, so it needs a majority of the other voters. */
+/* Whether a majority of the voters other than @id is up. Only that majority can commit the removal of @id. */
 static bool is_dispensable(struct kbd_daemon *daemon, s32 id)
 {
 	unsigned int voters = 0, up = 0, at;
@@ -129,7 +129,7 @@ static bool is_dispensable(struct kbd_daemon *daemon, s32 id)
 	return 2 * up > voters;
 }
 
-/* Begin to hand the controller's role to the voter with the most entries. */
+/* Start a leadership transfer to the voter with the most log entries. */
 static void step_down(struct kbd_daemon *daemon)
 {
 	struct kbd_raft_member member, best = { .id = -1 };
@@ -175,7 +175,7 @@ static struct kbd_change *change_new(struct kbd_daemon *daemon, u64 call, s32 id
 	return change;
 }
 
-/* Answer @call if node @id cannot join at @address. */
+/* Refuse @call and return true if node @id cannot join at @address. */
 static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const char *address)
 {
 	static const u8 no_cluster[KBD_UUID_SIZE];
@@ -197,7 +197,7 @@ static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const ch
 
 		if (member.id == id ? id == daemon->conf.self.id : same)
 			snprintf(text, sizeof(text), "%s", words(-EEXIST));
-		else if (member.id == id && !same && !kbd_finder_is_given(daemon->finder, &member, address))
+		else if (member.id == id && !same && !kbd_discovery_is_given(daemon->discovery, &member, address))
 			snprintf(text, sizeof(text),
 				 "node %d is at %.50s; if it has moved here, run 'kbroker cluster address %d=HOST' on the other nodes, and join again",
 				 id, member.address, id);
@@ -208,8 +208,8 @@ static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const ch
 }
 
 /*
- * The library refuses an address that the log still has for a member that has moved away. Zeros before the port
- * make another text of it, and the daemons learn the usual one like any new address.
+ * libraft refuses an address that the log still records for a member that has moved away. Leading zeros in the port
+ * make the string unique. The daemons then discover the normal spelling like any new address.
  */
 static void set_address(struct kbd_change *change, const char *address)
 {
@@ -252,7 +252,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 		kbd_calls_refuse(daemon, call, EINVAL, "the daemon has the id of another cluster");
 		return;
 	}
-	/* A daemon that does not report its level has the first release. */
+	/* A daemon of the first release reports no level, which reads as 0. */
 	if (kbd_u64(&msg->attr[KBD_A_EPOCH]) < daemon->raising ||
 	    kbd_u64(&msg->attr[KBD_A_EPOCH]) < kbd_controller_state(daemon->ctl)->level) {
 		kbd_calls_refuse(daemon, call, EINVAL,
@@ -267,7 +267,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 	if (refuse_address(daemon, call, number, address))
 		return;
 	there = kbd_members_find(daemon, number, &member);
-	/* It was added already, but the answer was lost. */
+	/* The daemon was already added and the response was lost, so report success again. */
 	if (there && life && member.life == life) {
 		kbd_calls_refuse(daemon, call, 0, NULL);
 		return;
@@ -281,13 +281,13 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 		add(change);
 }
 
-/* A new controller has not heard from all members yet. */
+/* Whether this controller was elected so recently that some members may not have responded yet */
 static bool is_new(struct kbd_daemon *daemon)
 {
 	return uv_now(&daemon->loop) - daemon->leads_ms < (daemon->conf.election_ms ?: KBD_RAFT_ELECTION_MS);
 }
 
-/* Find the member that a request names, or else refuse it. */
+/* Find the member that a request names. If there is none, refuse the request and return false. */
 static bool find_named(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg,
 		       struct kbd_raft_member *member)
 {
@@ -329,7 +329,7 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 
 	if (!find_named(daemon, call, msg, &member))
 		return true;
-	/* The next controller answers, and one of an older version could not. */
+	/* The new controller answers the handover request, so all daemons must be recent enough to know it. */
 	if (kbd_controller_state(daemon->ctl)->level < KBD_HANDOVER_LEVEL) {
 		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
 	} else if (member.id == daemon->conf.self.id) {
@@ -376,11 +376,11 @@ int kbd_members_level(const struct kbd_daemon *daemon)
 	err = kbd_kernel_look(daemon->kernel, &kernel);
 	if (err)
 		return err;
-	/* level 1 needs no newer module */
+	/* Every module supports cluster level 1. Levels above KBD_MODULE_LEVEL need nothing new from the module. */
 	return kernel.level <= 1 ? 1 : kernel.level < KBD_MODULE_LEVEL ? (int)kernel.level : KBD_LEVEL;
 }
 
-/* Report to the controller: regularly, and at once if that is another one or waits for a round of connections. */
+/* Report to the controller every REPORT_MS, and at once if the controller has changed or a probe has completed. */
 static void report(struct kbd_daemon *daemon)
 {
 	const char *address;
@@ -405,12 +405,12 @@ static void report(struct kbd_daemon *daemon)
 	kbd_put_text(&buf, KBROKER_A_PEER_RACK, daemon->conf.endpoint.rack);
 	kbd_nest_end(&buf, nest);
 	kbd_history_put(&buf, kbd_controller_state(daemon->ctl));
-	/* Daemons connect to the brokers from level 7 on, so an older controller gets neither attribute. */
+	/* Daemons probe the brokers only from level 7 on, so an older controller never gets the probe results. */
 	if (probed)
 		kbd_put_u64(&buf, KBD_A_PROBE, probed);
 	if (unreached != KBD_NO_BROKER)
 		kbd_put_u32(&buf, KBD_A_UNREACHED, unreached);
-	/* without a broker nobody knows which module it will have */
+	/* While the broker is not running, the module's level is unknown, so report level 1. */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
 	kbd_calls_send(daemon, buf.data, buf.len);
@@ -458,7 +458,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	if (!from && daemon->n_reports < KBD_REPORTS_MAX) {
 		from = &daemon->reports[daemon->n_reports++];
 	} else if (!from) {
-		/* replace the oldest */
+		/* The table is full: replace the oldest report. */
 		from = &daemon->reports[0];
 		for (i = 1; i < KBD_REPORTS_MAX; i++)
 			if (daemon->reports[i].at_ms < from->at_ms)
@@ -473,7 +473,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	kbd_calls_refuse(daemon, call, 0, NULL);
 }
 
-/* Write the members that do not support the newest level to @list, as far as there is room. */
+/* Write the ids of members that do not support the newest level to @list. Return: whether there are any. */
 static bool find_old(struct kbd_daemon *daemon, char *list, size_t size)
 {
 	struct kbd_raft_member member;
@@ -499,7 +499,7 @@ void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call)
 	char list[80], text[KBD_WHY_SIZE];
 	struct kbd_buf buf = { 0 };
 
-	/* An older daemon that is being added would end at the entry. */
+	/* Refuse while a daemon is joining: an older version would exit when it applies the upgrade. */
 	if (daemon->change && *daemon->change->address) {
 		kbd_calls_refuse(daemon, call, EBUSY, words(-EBUSY));
 		return;
@@ -570,7 +570,7 @@ static void made_observer(void *arg, int status)
 	assigned(change, status);
 }
 
-/* Only daemons that report their level are heard of: the others never count as silent. */
+/* Whether member @id has stopped reporting. At level 0 daemons may not report, so no member counts as silent. */
 static bool is_silent(struct kbd_daemon *daemon, s32 id)
 {
 	struct kbd_report *from = report_find(daemon, id);
@@ -581,7 +581,7 @@ static bool is_silent(struct kbd_daemon *daemon, s32 id)
 	       (!from || now - from->at_ms > KBD_VOTERS_SILENT_MS);
 }
 
-/* The member whose role has to change next, or -1 */
+/* Return the id of the member whose role has to change next, or -1. */
 static s32 next_change(struct kbd_daemon *daemon, enum kbd_raft_role *role)
 {
 	static struct kbd_voter members[KBD_REPORTS_MAX];
@@ -594,11 +594,11 @@ static s32 next_change(struct kbd_daemon *daemon, enum kbd_raft_role *role)
 			.role = member.role,
 			.self = member.id == daemon->conf.self.id,
 			.silent = is_silent(daemon, member.id),
-			/* A new controller learns the racks of witnesses from their first reports. */
+			/* Wait two report intervals after an election: reports carry the daemons' racks. */
 			.up = member.up && uv_now(&daemon->loop) - daemon->leads_ms >= 2ULL * REPORT_MS,
 			.rack = kbd_members_rack(daemon, member.id),
 		};
-	/* In the first release every daemon votes. */
+	/* At cluster level 0 every daemon votes; later levels allow KBD_VOTERS_MAX voters. */
 	return kbd_voters_next(members, count,
 			       kbd_controller_state(daemon->ctl)->level ? KBD_VOTERS_MAX : KBD_REPORTS_MAX,
 			       daemon->promoted, role);

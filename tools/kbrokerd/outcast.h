@@ -1,29 +1,30 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A daemon whose log cannot be used. It does not vote, and answers each request with the reason.
+ * Handling of a daemon whose Raft log is unusable. Such a daemon does not vote, and refuses each request with the
+ * reason.
  *
- * A log that is an old copy or damaged only lacks entries: the daemon joins again with a new life. A log that has
- * gone on from an old copy has other entries than the cluster's, and the broker may have other records at the same
- * offsets and epochs. Only the operator can give those up, so the daemon fences its broker and waits.
+ * A log that is an old copy or damaged only lacks entries, so the daemon rejoins as a new member. A log that has
+ * continued from an old copy has diverged from the cluster's, and the broker may have different records at the same
+ * offsets and epochs. Only the operator may discard those, so the daemon fences its broker and waits.
  */
 #ifndef _KBROKERD_OUTCAST_H
 #define _KBROKERD_OUTCAST_H
 
-#include "encode.h"
+#include "kbrokerd/state/encode.h"
 
 struct kbd_daemon;
 
-/** kbd_outcast_outdated() - the log is an old copy, or @damaged */
+/** kbd_outcast_outdated() - record that the log is an old copy, or @damaged */
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged);
-/** kbd_outcast_cured() - the daemon has a log that it can use */
+/** kbd_outcast_cured() - record that the daemon has a usable log again */
 void kbd_outcast_cured(struct kbd_daemon *daemon);
-/** kbd_outcast_diverged() - the log has another history than the daemon at @address; the next tick stops it */
+/** kbd_outcast_diverged() - record that the log has diverged from the one at @address; the next tick stops Raft */
 void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address);
-/** kbd_outcast_put_members() - append to a KBD_STATUS what kbd_outcast_compare_members() needs */
+/** kbd_outcast_put_members() - append this daemon's id, address and last committed member change to a KBD_STATUS */
 void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf);
-/** kbd_outcast_compare_members() - on the controller: give up if it lacks a change that the sender has committed */
+/** kbd_outcast_compare_members() - mark this log diverged if it lacks a member change that @status has committed */
 void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_message *status);
-/** kbd_outcast_recall() - find out whether an earlier start has found such a history */
+/** kbd_outcast_recall() - restore the diverged state if an earlier run left the marker file */
 void kbd_outcast_recall(struct kbd_daemon *daemon);
 
 #endif /* _KBROKERD_OUTCAST_H */

@@ -3,19 +3,19 @@
 #include <stdlib.h>
 
 #include "daemon.h"
+#include "kbrokerd/state/state.h"
 #include "reach.h"
-#include "state.h"
 
-/* Time between two attempts while they fail, and after which the broker counts as unreachable */
+/* Retry interval of a failing probe, and the time after which the broker counts as unreachable */
 #define AGAIN_MS	500
 #define FAILING_MS	3000
-/* Most connections that begin in one tick: with TLS each one is a handshake */
+/* Limit of probes started per tick, because with TLS each costs a handshake */
 #define BEGIN_MAX	8
 
 /**
- * struct attempt - a connection that is being made
- * @tcp: the connection; it is the first member, so that free() takes it
- * @request: for libuv
+ * struct attempt - a probe's TCP connection attempt
+ * @tcp: the connection; the first member, so that freeing the handle frees the whole struct
+ * @request: libuv's connect request
  * @target: its broker, or NULL if the result no longer matters
  */
 struct attempt {
@@ -25,15 +25,15 @@ struct attempt {
 };
 
 /**
- * struct target - an active broker
+ * struct target - an active broker to probe
  * @id: node.id
  * @epoch: its broker epoch
- * @result: what is known
+ * @result: the outcome of the probes so far
  * @due: kbd_reach_again() waits for the next result
  * @tried_ms: when the last attempt began
  * @failing_ms: when the first of the attempts that have failed in a row began
- * @attempt: the one that is under way, or NULL
- * @link: the same if it goes to the broker's daemon
+ * @attempt: the running attempt to connect to the broker, or NULL
+ * @link: the running attempt to connect to the broker's daemon, or NULL
  * @daemon: this daemon
  */
 struct target {
@@ -49,12 +49,12 @@ struct target {
 };
 
 /**
- * struct kbd_reach - see reach.h
+ * struct kbd_reach - the probes of one daemon
  * @daemon: the daemon
- * @leads: it was the controller at the last tick. A new controller acts only on fresh results
- * @probe: the last round that the controller has asked for
- * @probed: the last one that has ended
- * @target: the brokers, in the order of kbd_state.brokers. One that changes its place is tried again
+ * @leads: this daemon was the controller at the last tick. A new controller acts only on fresh results
+ * @probe: number of the last round of probes that the controller has requested
+ * @probed: number of the last completed round
+ * @target: the brokers, in the order of kbd_state.brokers. A broker whose index changes is probed again
  */
 struct kbd_reach {
 	struct kbd_daemon *daemon;
@@ -156,7 +156,7 @@ void kbd_reach_tick(struct kbd_reach *reach)
 	struct kbd_daemon *daemon = reach->daemon;
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
 	bool tries = daemon->raft && (daemon->leads || daemon->session) && state->level >= KBD_HEALTH_LEVEL;
-	/* A single broker may serve only its devices. */
+	/* Do not probe a cluster's only broker: it may serve only devices and need no listener. */
 	unsigned int count = tries && state->brokers.count > 1 ? state->brokers.count : 0, begun = 0, i;
 	u64 now_ms = uv_now(&daemon->loop);
 
@@ -242,7 +242,7 @@ bool kbd_reach_fails(const struct kbd_reach *reach, s32 id)
 	return result_of(reach, id) >= KBD_REACH_FAILING;
 }
 
-/* Does the controller reach none of several brokers on other nodes? Then its own network is the likely cause. */
+/* Whether several remote brokers fail and none is reachable, which points to the controller's own network */
 static bool is_blind(const struct kbd_reach *reach)
 {
 	const struct target *target;
@@ -265,7 +265,7 @@ enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
 
 	if (result != KBD_REACH_NO || !is_blind(reach))
 		return result;
-	/* A newcomer has no leadership to lose. */
+	/* The fault may be local, so declare only a new broker unreachable: it has no leadership to lose. */
 	return state->brokers.broker[kbd_broker_place(state, id)].flags & KBD_NODE_IS_NEW ? result : KBD_REACH_FAILING;
 }
 

@@ -8,30 +8,30 @@
 #include <unistd.h>
 
 #include "daemon.h"
+#include "discovery.h"
 #include "files.h"
-#include "finder.h"
-#include "opener.h"
-#include "raft.h"
-#include "rescue.h"
-#include "rescue_files.h"
-#include "stored.h"
+#include "kbrokerd/raft/opener.h"
+#include "kbrokerd/raft/raft.h"
+#include "kbrokerd/raft/rescue_files.h"
+#include "kbrokerd/raft/stored.h"
+#include "kbrokerd/state/rescue.h"
 #include "survivor.h"
 
-/* Connections to a daemon that time out before it counts as silent: its machine may only be busy */
+/* A daemon counts as silent only after this many connection timeouts, because its machine may just be busy. */
 #define TRIES		2
-/* Time for connecting and for an answer; a daemon without a controller says so after five seconds. */
+/* Timeout for connecting and the response. A daemon without a controller takes five seconds to report that. */
 #define ANSWER_MS	12000
 
-/* ---- the survey ---- */
+/* ---- kbrokerd --survey: find out what is left of the cluster ---- */
 
 /**
- * struct inquiry - a question to another daemon
- * @member: the daemon
+ * struct inquiry - a status query to another daemon
+ * @member: the queried daemon
  * @last: index of the last entry of this daemon's log
- * @found: the word for the result
- * @address: where it is asked
- * @due: it has not been asked there, or the connection has timed out
- * @answers: the daemon has proved the secret
+ * @found: the result as "kbrokerd --survey" prints it, such as "working"
+ * @address: address to query
+ * @due: @address has not been tried yet, or the connection has timed out
+ * @answers: the expected daemon has authenticated itself
  * @conn: the connection while it is open
  */
 struct inquiry {
@@ -53,7 +53,7 @@ static void answered(void *arg, struct kbd_frames *conn, u64 token, u8 flags, co
 	(void)token;
 	(void)flags;
 	kbd_frames_close(conn);
-	/* An answer that only a later version can read is no refusal. */
+	/* An undecodable response comes from a later version and is no refusal, so the cluster works. */
 	if (kbd_decode(&msg, data, len, why) || !kbd_u32(&msg.attr[KBD_A_ERROR]))
 		inquiry->found = "working";
 	else if (kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ && inquiry->answers)
@@ -82,9 +82,9 @@ static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 		inquiry->found = "foreign";
 	if (status)
 		return;
-	/* Another node may have the address by now. It can still show that the cluster works. */
+	/* Another node may own the address by now. Query it anyway: it can show that the cluster works. */
 	inquiry->answers = peer->id == inquiry->member->id;
-	/* A daemon with another life has lost the log with which it voted. */
+	/* A different life number means that the daemon has lost the log with which it voted. */
 	if (inquiry->answers)
 		inquiry->found = peer->life == inquiry->member->life ? "answers" : "outdated";
 	inquiry->conn = kbd_frames_new((uv_stream_t *)tcp, &ops, inquiry);
@@ -104,7 +104,7 @@ static void time_is_up(uv_timer_t *timer)
 			kbd_frames_close(inquiry->conn);
 }
 
-/* Ask all daemons that are due, at once. */
+/* Query all daemons marked as due, in parallel. */
 static void ask_round(const struct kbd_identity *self, struct inquiry *all)
 {
 	struct inquiry *inquiry;
@@ -130,8 +130,9 @@ static void ask_round(const struct kbd_identity *self, struct inquiry *all)
 }
 
 /*
- * Ask the other members where they were last, and then where the operator says that they are.
- * Return: the results, ended by one without a member; for free().
+ * Query the other members at their last known addresses, then at the addresses that the operator gave.
+ *
+ * Return: an array that ends with an entry whose @member is NULL. The caller frees it.
  */
 static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd_stored_log *log)
 {
@@ -148,12 +149,13 @@ static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd
 		bool other = member->id != self->id;
 
 		all[i] = (struct inquiry) { member, log->last, other ? "silent" : own, .due = other };
-		strcpy(all[i].address, kbd_finder_address(daemon->finder, member->id, member->life) ?: member->address);
+		strcpy(all[i].address,
+		       kbd_discovery_address(daemon->discovery, member->id, member->life) ?: member->address);
 	}
 	ask_round(self, all);
 	for (i = 0; i < log->members; i++) {
 		all[i].due = !all[i].answers && strcmp(all[i].found, "working") &&
-			     kbd_finder_given(daemon->finder, log->member[i].id, all[i].address, given) &&
+			     kbd_discovery_given(daemon->discovery, log->member[i].id, all[i].address, given) &&
 			     strcmp(given, all[i].address);
 		if (all[i].due)
 			strcpy(all[i].address, given);
@@ -162,7 +164,7 @@ static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd
 	return all;
 }
 
-/* A line for the partitions of @topic with @risk, if there are any: "0-2,5" */
+/* Print a line with the ranges of @topic's partitions that have @risk, such as "0-2,5", if there are any. */
 static void print_risk(const struct kbd_topic *topic, const struct kbd_survivors *survivors, enum kbd_risk risk)
 {
 	u32 count = 0, first, end;
@@ -221,7 +223,7 @@ static int check_members(const struct kbd_stored_log *log, const struct kbd_surv
 int kbd_survivor_survey(const struct kbd_conf *conf, const char *named, int (*confine)(void))
 {
 	struct kbd_survivors survivors = { .count = 1, .id = { conf->self.id } };
-	/* It never runs, and only knows where the members have moved. */
+	/* This daemon never runs. It only holds the discovery state with the members' current addresses. */
 	static struct kbd_daemon daemon;
 	struct inquiry *all, *inquiry;
 	struct kbd_stored_log log;
@@ -235,8 +237,8 @@ int kbd_survivor_survey(const struct kbd_conf *conf, const char *named, int (*co
 		return 1;
 	daemon.conf = *conf;
 	kbd_conf_read_life(conf->dir, &daemon.conf.self.life);
-	daemon.finder = kbd_finder_new(&daemon);
-	/* The log of a rescue that has begun lacks the survivors that have not joined yet. */
+	daemon.discovery = kbd_discovery_new(&daemon);
+	/* Skip check_members() during a rescue: the new Raft log lacks the nodes that have not rejoined yet. */
 	status = (log.state->rescuing ? 0 : check_members(&log, &survivors)) ?: confine();
 	if (!status) {
 		all = inquire(&daemon, &log);
@@ -277,7 +279,7 @@ static int read_order(unsigned int *number, struct kbd_survivors *survivors)
 	return ok ? 0 : failed("read", KBD_RESCUE_ORDER);
 }
 
-/* Without a log the cluster consists of the survivors' brokers, which report all topics. */
+/* Build a state in place of a missing log. It has only the survivors' brokers, which will report all topics. */
 static void imagine_log(const struct kbd_conf *conf, const struct kbd_survivors *survivors, struct kbd_stored_log *log)
 {
 	unsigned int i;
@@ -289,7 +291,7 @@ static void imagine_log(const struct kbd_conf *conf, const struct kbd_survivors 
 		kbd_state_add_broker(log->state, survivors->id[i]);
 }
 
-/* Write the log of a Raft group that has only this daemon, with what the log @kept knows. */
+/* Write the log of a new Raft group with this daemon as its only member, from the state in the old log @kept. */
 static int found_group(const struct kbd_conf *conf, const char *kept, const struct kbd_survivors *survivors)
 {
 	struct kbd_identity self = conf->self;
@@ -307,16 +309,16 @@ static int found_group(const struct kbd_conf *conf, const char *kept, const stru
 	return err;
 }
 
-/* Promises to the old group are void. If the broker's disk is not there, the new term outdates them. */
+/* Delete the record of votes in the old Raft group. If its disk is not mounted, the new, higher term overrides it. */
 static void forget_promises(const struct kbd_conf *conf)
 {
-	char path[sizeof(conf->broker_dir) + sizeof(KBD_KEEPER_FILE) + 1];
+	char path[sizeof(conf->broker_dir) + sizeof(KBD_PROMISE_LOG_FILE) + 1];
 
-	snprintf(path, sizeof(path), "%s/" KBD_KEEPER_FILE, *conf->broker_dir ? conf->broker_dir : ".");
+	snprintf(path, sizeof(path), "%s/" KBD_PROMISE_LOG_FILE, *conf->broker_dir ? conf->broker_dir : ".");
 	unlink(path);
 }
 
-/* Each step can be repeated, since the old log is kept first and the new one is made of that copy. */
+/* Execute the rescue order. Each step is safe to repeat, because the new log is built from a copy of the old log. */
 static int obey(const struct kbd_conf *conf)
 {
 	struct kbd_survivors survivors = { 0 };
@@ -326,7 +328,7 @@ static int obey(const struct kbd_conf *conf)
 	if (read_order(&number, &survivors))
 		return 1;
 	snprintf(kept, sizeof(kept), KBD_RESCUE_KEPT, number);
-	/* An empty copy stands for a missing log, or a second attempt would take the new log for the old one. */
+	/* Back up the old log once. If it is missing, make an empty backup, or a retry would back up the new log. */
 	if (access(kept, F_OK) && (access("raft", F_OK) ? kbd_stored_empty(kept) : kbd_stored_copy("raft", kept)))
 		return 1;
 	if (kbd_stored_sync("."))
@@ -343,7 +345,7 @@ static int obey(const struct kbd_conf *conf)
 	return kbd_stored_sync(".") || remove_if_there(KBD_RESCUE_ORDER) || kbd_stored_sync(".");
 }
 
-/* The library starts threads, which the daemon must not have before its sandbox. So a child does the work. */
+/* A child process does the work: libraft starts threads, and the daemon must have none when it enters its sandbox. */
 int kbd_survivor_obey(const struct kbd_conf *conf)
 {
 	pid_t child;

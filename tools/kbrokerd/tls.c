@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A node's settings and certificate for TLS; see tls.h. */
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "authority.h"
+#include "common/ktls.h"
+#include "common/replace.h"
 #include "daemon.h"
-#include "handshake.h"
+#include "kbrokerd/net/authority.h"
+#include "kbrokerd/net/handshake.h"
+#include "kbrokerd/net/tls_files.h"
 #include "tls.h"
-#include "tls_files.h"
-#include "tlsd/ktls.h"
 
-/* The cluster's authority issues a new certificate so often */
+/* The cluster's authority issues a new certificate at this interval. */
 #define RENEW_S		(7 * KBD_DAY_S)
 #define PATH_SIZE	256
 
@@ -27,27 +27,27 @@ static struct kt_files files_of(struct kbd_tls_conf *conf)
 	};
 }
 
-/* Others read it at any time. It need not be synced: each start of the daemon writes it again. */
+/* Replace a file atomically, as other processes may read it. No fsync is needed: each start writes it again. */
 static int save(const char *dir, const char *name, const gnutls_datum_t *data, char *why)
 {
-	char path[PATH_SIZE], new[PATH_SIZE + 4];
-	int fd, err = 0;
+	char path[PATH_SIZE];
+	FILE *file;
+	int err;
 
 	snprintf(path, sizeof(path), "%s/%s", dir, name);
-	snprintf(new, sizeof(new), "%s.new", path);
-	fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	errno = fd < 0 ? errno : ENOSPC;
-	if (fd < 0 || write(fd, data->data, data->size) != (ssize_t)data->size || rename(new, path)) {
-		snprintf(why, KT_WHY_SIZE, "cannot write %s: %s", path, strerror(errno));
-		unlink(new);
-		err = -1;
+	file = kt_replace_begin(path, 0600);
+	if (file) {
+		/* A buffer would leave a copy of the private key in freed memory. */
+		setvbuf(file, NULL, _IONBF, 0);
+		fwrite(data->data, 1, data->size, file);
 	}
-	if (fd >= 0)
-		close(fd);
-	return err;
+	err = kt_replace_end(file, path, true, KT_SYNC_NONE);
+	if (err)
+		snprintf(why, KT_WHY_SIZE, "cannot write %s: %s", path, strerror(err));
+	return err ? -1 : 0;
 }
 
-/* A certificate of the cluster's authority. If it cannot be saved for the TLS daemon, @why says so. */
+/* Issue a certificate from the cluster's authority. If saving it for kbroker-tlsd fails, @why is set too. */
 static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
 {
 	char address[KBD_DAEMON_ADDRESS_MAX + 1], machine[HOST_NAME_MAX + 1] = "";
@@ -72,7 +72,7 @@ static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, 
 	return creds;
 }
 
-/* The operator's certificate, if other nodes would accept it */
+/* Load the operator's certificate. Return: NULL if it is unusable or other nodes would reject it. */
 static struct kt_creds *read_own(struct kbd_tls *tls, const struct kbd_conf *conf, char *why)
 {
 	struct kt_files files = files_of(&tls->conf);
@@ -86,7 +86,7 @@ static struct kt_creds *read_own(struct kbd_tls *tls, const struct kbd_conf *con
 	return NULL;
 }
 
-/* 0; or -1 and @why, also if there are new credentials, which could not be saved */
+/* Return: 0, or -1 with a message in @why. New credentials that could not be saved are used, but also give -1. */
 static int get_creds(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
 {
 	struct kt_files files = files_of(&tls->conf);
@@ -149,7 +149,7 @@ static int read_conf(struct kbd_tls *tls, const struct kbd_conf *node)
 	return 0;
 }
 
-/* The clock may have been set back, too. */
+/* Whether the certificate is due for renewal, which includes a clock that was set back */
 static bool is_old(time_t issued)
 {
 	time_t now = time(NULL);
@@ -157,7 +157,7 @@ static bool is_old(time_t issued)
 	return now > issued + RENEW_S || now < issued - RENEW_S;
 }
 
-/* Listeners may still have the file of a certificate that the node itself does not use any more. */
+/* Renew the saved certificate even if the node no longer uses it, because Kafka listeners still may. */
 static void renew_leftover(struct kbd_tls *tls, const struct kbd_conf *conf)
 {
 	char path[PATH_SIZE], why[KT_WHY_SIZE] = "";

@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Whether a node uses TLS with the others, and with which certificate: what tls.conf says, kept
- * up to date while the daemon runs. handshake.h uses it for connections.
+ * A node's TLS mode and certificate for connections to other nodes. The settings come from tls.conf, and are reloaded
+ * while the daemon runs. handshake.h uses them for connections.
  */
 #ifndef _KBROKERD_TLS_H
 #define _KBROKERD_TLS_H
 
+#include "common/creds.h"
 #include "conf.h"
-#include "tlsd/creds.h"
 
 /**
- * struct kbd_tls - a node's TLS
+ * struct kbd_tls - a node's TLS settings and credentials
  * @conf: the settings in use
  * @creds: certificate, key and authorities; NULL: TLS is off, or they cannot be used
- * @conf_stamp: of tls.conf when it was read
- * @tried: stamps of the files of @conf when they were read
+ * @conf_stamp: file metadata of tls.conf when it was read, to detect changes
+ * @tried: the same for the files that @conf names
  * @issued: when the cluster's authority last issued a certificate, or 0
  * @again: the last try to get or to save a certificate has failed
  * @started: kbd_tls_refresh() was called before
- * @said: what was logged last about that
+ * @said: the last logged error, to avoid repeats
  */
 struct kbd_tls {
 	struct kbd_tls_conf conf;
@@ -33,8 +33,8 @@ struct kbd_tls {
 
 /**
  * kbd_tls_load() - get a certificate, but write no file
- * @tls: all zeros but for its settings
- * @conf: the node; one that has not joined yet needs only the cluster's id and secret
+ * @tls: zeroed, except for @tls->conf
+ * @conf: the node's configuration; a node that has not joined yet needs only the cluster's id and secret
  *
  * Return: 0, or -1 with a sentence in @why.
  */
@@ -44,11 +44,11 @@ int kbd_tls_load(struct kbd_tls *tls, const struct kbd_conf *conf, char why[KT_W
 bool kbd_tls_is_outdated(const struct kbd_tls *tls, const struct kbd_conf *conf);
 
 /**
- * kbd_tls_refresh() - follow changes of the files, and renew the certificate when that is due
+ * kbd_tls_refresh() - reload changed files, and renew the certificate when that is due
  * @tls: all zeros at the first call
  *
- * For the daemon, about once a second. Logs what changes after the first call, and what cannot be used: the
- * earlier settings or certificate stay then.
+ * The daemon calls this about once a second. Changes after the first call are logged. Unusable files are logged too,
+ * and the earlier settings or certificate stay in use.
  *
  * Return: 0, or -1 if tls.conf has become malformed, or is missing although the node needs it.
  */

@@ -9,6 +9,8 @@
 
 #include <kbroker/partitioner.h>
 
+#include "codec/murmur2.h"
+
 static const char * const kbl_partitioner_names[] = {
 	[KBROKER_PARTITIONER_MURMUR2] = "murmur2",
 	[KBROKER_PARTITIONER_CRC32] = "crc32",
@@ -35,30 +37,9 @@ const char *kbroker_partitioner_name(int partitioner)
 	return kbl_partitioner_names[partitioner];
 }
 
-/* 32-bit MurmurHash2 with the seed of Kafka's Java client */
 uint32_t kbroker_murmur2(const void *key, size_t len)
 {
-	const uint32_t m = 0x5bd1e995;
-	const unsigned char *p = key;
-	uint32_t hash = 0x9747b28cu ^ (uint32_t)len;
-
-	for (; len >= 4; len -= 4, p += 4) {
-		uint32_t k = p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
-
-		k *= m;
-		k ^= k >> 24;
-		k *= m;
-		hash = hash * m ^ k;
-	}
-	if (len) {
-		if (len == 3)
-			hash ^= (uint32_t)p[2] << 16;
-		if (len >= 2)
-			hash ^= (uint32_t)p[1] << 8;
-		hash = (hash ^ p[0]) * m;
-	}
-	hash = (hash ^ hash >> 13) * m;
-	return hash ^ hash >> 15;
+	return kbr_murmur2(key, len);
 }
 
 uint32_t kbroker_crc32(const void *key, size_t len)

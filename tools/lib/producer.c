@@ -285,7 +285,7 @@ static int kbl_producer_take_error(struct kbroker_producer *p)
 	return err;
 }
 
-/* What a caller must know first: there is no room, an earlier record failed, it is closed */
+/* Before a record is added: return an earlier record's error, wait for buffer space, and fail if closed. */
 static int kbl_producer_check(struct kbroker_producer *p)
 {
 	if (p->error)
@@ -384,6 +384,11 @@ int kbroker_producer_flush(struct kbroker_producer *p, int timeout_ms)
 		err = kbl_producer_take_error(p);
 	kbl_unlock(&p->lock);
 	return err;
+}
+
+void kbroker_producer_set_gapless(struct kbroker_producer *p)
+{
+	p->gapless = true;
 }
 
 uint32_t kbroker_producer_partitions(const struct kbroker_producer *p)

@@ -23,16 +23,16 @@
  * @next: next in its list
  * @prev: previous in the list of open ones
  * @batch: the records
- * @opaques: what the caller gave with each record; NULL without a callback
- * @opaques_max: room at @opaques
- * @number: counts batches from 0, for flush
+ * @opaques: the caller's opaque pointer for each record; NULL without a callback
+ * @opaques_max: capacity of @opaques
+ * @number: sequence number of the batch, from 0; a flush uses it to wait for earlier batches
  * @deadline: when it must be sent, monotonic ms
  * @opened: when it was begun, by the wall clock in ms
- * @size: most bytes it may get; batches of another size than usual are not kept
- * @partition: where it goes
- * @offset: thread: offset of its first record; -1 unknown
- * @sent: thread: bytes written
- * @error: thread: 0, or why it is not known to be committed
+ * @size: capacity in bytes; only batches of the producer's usual size are reused
+ * @partition: the destination partition
+ * @offset: offset of its first record, or -1 if unknown; only the sender thread uses this and the next members
+ * @sent: bytes written
+ * @error: 0, or why the batch is not known to be committed
  */
 struct kbl_pbatch {
 	struct kbl_pbatch *next;
@@ -59,12 +59,13 @@ struct kbl_queue {
 /**
  * struct kbl_ppartition - a partition of a producer
  * @open: the batch that records are added to
- * @fd: thread: its device; -1 until it is needed
- * @joined: thread: @fd has joined the producer's transaction
- * @refused: thread: a batch of this round has waited for it in vain
- * @unconfirmed: thread: written in this round, not known to be committed
- * @end: thread: offset after the last of these
- * @touched: thread: next one with something unconfirmed
+ * @fd: its device, or -1 until it is needed; only the sender thread uses this and the next members
+ * @joined: @fd has joined the producer's transaction
+ * @refused: in the sender's current round of writes, a batch timed out waiting for the partition
+ * @unconfirmed: records were written in this round, and are not yet known to be committed
+ * @error: after kbroker_producer_set_gapless(), the error of its first batch that failed
+ * @end: offset after its last unconfirmed record
+ * @touched: next partition with unconfirmed records
  */
 struct kbl_ppartition {
 	struct kbl_pbatch *open;
@@ -72,6 +73,7 @@ struct kbl_ppartition {
 	bool joined;
 	bool refused;
 	bool unconfirmed;
+	int error;
 	s64 end;
 	struct kbl_ppartition *touched;
 };
@@ -88,23 +90,24 @@ struct kbl_ppartition {
  * @thread: the sender
  * @transaction: an open device that has joined the producer's transaction, or -1; it changes
  *	while the thread has nothing to do, and so do the partitions' @joined
- * @lock: guards what follows
- * @work: the thread has something to do
- * @done: batches were delivered: there may be room, a flush may be over
+ * @gapless: a partition gets no records after one has failed; set before the first record
+ * @lock: protects the following members
+ * @work: signalled when the sender thread has something to do
+ * @done: signalled after deliveries, to wake callers that wait for buffer space or for a flush
  * @open: head of the list of open batches, the oldest first
  * @open_tail: its end
  * @ready: batches to be sent
  * @free: batches to be used again
  * @free_count: how many
  * @created: batches begun so far
- * @sending: lowest number of a batch with the thread, U64_MAX if it has none
+ * @sending: lowest sequence number among the batches that the sender thread holds, or U64_MAX
  * @waiting_bytes: bytes of all batches that were not delivered
  * @blocked: callers that wait for room
  * @sticky: partition of records without a key
  * @turn: next partition of round-robin
- * @random: state of the choice of sticky partitions
- * @error: first error that nobody was told
- * @closing: no more records come
+ * @random: state of the random generator that chooses @sticky
+ * @error: first error that has not been reported to a caller
+ * @closing: the producer accepts no more records
  * @stats: counters
  */
 struct kbroker_producer {
@@ -117,6 +120,7 @@ struct kbroker_producer {
 	size_t batch_bytes_max;
 	pthread_t thread;
 	int transaction;
+	bool gapless;
 
 	struct kbl_lock lock;
 	struct kbl_event work;
@@ -138,7 +142,6 @@ struct kbroker_producer {
 	struct kbroker_producer_stats stats;
 };
 
-/** kbl_queue_push() - append @b */
 static inline void kbl_queue_push(struct kbl_queue *queue, struct kbl_pbatch *b)
 {
 	b->next = NULL;
@@ -149,16 +152,18 @@ static inline void kbl_queue_push(struct kbl_queue *queue, struct kbl_pbatch *b)
 	queue->tail = b;
 }
 
-/** kbl_producer_seal() - an open batch takes no more records; call with the lock */
+/** kbl_producer_seal() - close an open batch to new records; call with the lock */
 void kbl_producer_seal(struct kbroker_producer *p, struct kbl_pbatch *b);
-/** kbl_producer_recycle() - a batch is done with; call with the lock */
+/** kbl_producer_recycle() - keep a finished batch for reuse, or free it; call with the lock */
 void kbl_producer_recycle(struct kbroker_producer *p, struct kbl_pbatch *b);
-/** kbl_pbatch_free() - NULL is allowed */
+/** kbl_pbatch_free() - free a batch, which may be NULL */
 void kbl_pbatch_free(struct kbl_pbatch *b);
-/** kbl_sender_run() - the thread; ends when closing and nothing is left */
+/** kbl_sender_run() - the sender thread; exits once the producer is closing and all batches are sent */
 void *kbl_sender_run(void *producer);
 
-/** kbl_transaction_fail() - a record has failed: the producer's transaction, if any, must not be committed */
+/**
+ * kbl_transaction_fail() - prevent the commit of the producer's transaction, if there is one, after a record has failed
+ */
 void kbl_transaction_fail(const struct kbroker_producer *p);
 
 #endif /* _KB_LIB_PRODUCER_H */

@@ -20,7 +20,7 @@
 /* how long devices may refuse writes for want of room, a leader or replicas in sync, ms */
 #define KBL_SENDER_PATIENCE_MS	120000
 
-/* What is written next belongs to the producer's transaction, if it has one */
+/* Joins the partition's device to the producer's transaction, if there is one, before the next write. */
 static int kbl_sender_join(const struct kbroker_producer *p, struct kbl_ppartition *part)
 {
 	__s32 transaction = p->transaction;
@@ -79,7 +79,7 @@ static void kbl_sender_send(struct kbroker_producer *p, struct kbl_pbatch *b,
 	const void *data;
 	size_t len;
 
-	b->error = kbl_sender_open(p, part, b->partition);
+	b->error = part->error ?: kbl_sender_open(p, part, b->partition);
 	if (!b->error)
 		b->error = kbroker_batch_finish(b->batch, &data, &len);
 	/* The batches of a round share the wait: else each of hundreds would have its own. */
@@ -148,11 +148,15 @@ static void kbl_sender_round(struct kbroker_producer *p, struct kbl_pbatch *roun
 		 */
 		if (b->error == -EIO && part->unconfirmed)
 			kbl_sender_fail(p, round, part, -EIO);
+		if (p->gapless)
+			part->error = b->error;
 	}
 	for (part = touched; part; part = part->touched) {
 		err = kbl_sender_confirm(part);
 		if (err)
 			kbl_sender_fail(p, round, part, err);
+		if (p->gapless && !part->error)
+			part->error = err;
 		part->unconfirmed = false;
 	}
 	for (b = round; b; b = b->next)
@@ -184,7 +188,7 @@ static struct kbl_pbatch *kbl_sender_take(struct kbroker_producer *p, s64 now)
 {
 	struct kbl_pbatch *b;
 
-	/* who waits for room cannot fill what is open */
+	/* A caller that waits for buffer space cannot fill the open batches, so send them now. */
 	while (p->open && (p->closing || p->blocked || p->open->deadline <= now))
 		kbl_producer_seal(p, p->open);
 	for (b = p->ready.head; b; b = b->next)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /*
- * A worker of a queue: J1 to J17 of the ABI. Its acknowledgements are explicit, so that neither a
+ * A worker of a queue: J1 to J20 of the ABI. Its acknowledgements are explicit, so that neither a
  * read nor a commit accepts a job that was only read ahead.
  */
 #include <errno.h>
@@ -157,15 +157,54 @@ int kbroker_worker_take(struct kbroker_worker *w, struct kbroker_message *job, i
 	return KBROKER_RECORD_ATTEMPT(rec->flags);
 }
 
+/* A module without KBROKER_IOC_ANSWER has neither reasons nor the types after KBROKER_ACK_REDRIVE. */
+static int kbl_worker_send(struct kbroker_worker *w, const struct kbroker_answer *answer)
+{
+	bool new_type = answer->ack.type >= KBROKER_ACK_LATER && answer->ack.type <= KBROKER_ACK_REVOKE;
+
+	if (new_type || answer->reason_len) {
+		if (!TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ANSWER, answer)))
+			return 0;
+		if (errno != ENOTTY)
+			return -errno;
+		if (new_type)
+			return -EOPNOTSUPP;
+	}
+	return TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ACK, &answer->ack)) ? -errno : 0;
+}
+
+static bool kbl_worker_takes_range(enum kbroker_ack_type type)
+{
+	return type == KBROKER_ACK_CANCEL || type == KBROKER_ACK_SKIP || type == KBROKER_ACK_REVOKE;
+}
+
+int kbroker_worker_answer(struct kbroker_worker *w, const struct kbroker_message *job, enum kbroker_ack_type type,
+			  uint32_t delay_ms, const char *reason)
+{
+	const struct kbroker_answer answer = {
+		.ack = { job->offset, job->partition, type, delay_ms },
+		.last = kbl_worker_takes_range(type) ? job->offset : 0,
+		.reason = (uintptr_t)reason,
+		/* One more byte lets the module see whether its cut would split a character. */
+		.reason_len = reason ? strnlen(reason, KBROKER_REASON_MAX + 1) : 0,
+	};
+
+	/* For the device, -1 is the last job of a read, which the caller may not have seen. */
+	return job->partition < 0 ? -ENOENT : kbl_worker_send(w, &answer);
+}
+
 int kbroker_worker_ack(struct kbroker_worker *w, const struct kbroker_message *job, enum kbroker_ack_type type,
 		       uint32_t delay_ms)
 {
-	struct kbroker_ack ack = { job->offset, job->partition, type, delay_ms };
+	return kbroker_worker_answer(w, job, type, delay_ms, NULL);
+}
 
-	/* For the device, -1 is the last job of a read, which the caller may not have seen. */
-	if (job->partition < 0)
-		return -ENOENT;
-	return TEMP_FAILURE_RETRY(ioctl(w->fd, KBROKER_IOC_ACK, &ack)) ? -errno : 0;
+int kbroker_worker_change(struct kbroker_worker *w, int32_t partition, int64_t first, int64_t last,
+			  enum kbroker_ack_type type)
+{
+	const struct kbroker_answer answer = { .ack = { first, partition, type }, .last = last };
+
+	return kbl_worker_takes_range(type) ? kbl_worker_send(w, &answer) : -EINVAL;
 }
 
 int kbroker_worker_commit(struct kbroker_worker *w)

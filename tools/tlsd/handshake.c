@@ -11,40 +11,40 @@
 
 #include <linux/kbroker_netlink.h>
 
+#include "common/ktls.h"
 #include "handshake.h"
 #include "kernel.h"
-#include "ktls.h"
 
-/* At once; of one IPv4 address or IPv6 network; and how long one may take, ms */
+/* Limits of concurrent handshakes, in total and per IPv4 address or IPv6 /64, and the timeout of one handshake */
 #define HANDSHAKES_MAX		1024
 #define HANDSHAKES_HOST_MAX	256
 #define HANDSHAKE_MS		10000
-/* How long a refused client may take to read why, ms */
+/* Time that a refused client gets to read the alert */
 #define FAREWELL_MS		1000
-/* How often a refused client is read from, before others are looked after */
+/* Limit of reads from a refused client per event, so that other clients do not starve */
 #define DRAIN_TURNS		16U
-/* Longest message of a handshake, bytes: a chain of certificates */
+/* Size limit of a handshake message in bytes; the largest message is a certificate chain. */
 #define MESSAGE_MAX		(64 * 1024)
 
 /**
- * struct handshake - one connection until the kernel has it
+ * struct handshake - a client's connection until it is handed to the kernel
  * @source: its socket
- * @prev: an older one
- * @next: a newer one
+ * @prev: the next older handshake
+ * @next: the next newer handshake
  * @listener: its listener
- * @creds: a reference
- * @session: NULL: nothing has come yet
+ * @creds: reference to the credentials in use
+ * @session: the GnuTLS session; NULL until the first byte arrives
  * @peer: the client's address
- * @until_ms: when it is over
- * @writes: it waits for room to write
- * @refused: the client was told why, and has to read that before the end
- * @alert: what was read last, if that looks like a fatal alert that is not encrypted; else 0
- * @status: what is wrong with the client's certificate
- * @missing: the client has sent none
- * @subject: of the client's certificate, or ""
- * @is_long: it does not fit there
- * @name: what the listener's rules make of it, or ""
- * @nameless: why they make nothing of it, or NULL
+ * @until_ms: deadline
+ * @writes: the handshake waits until the socket is writable
+ * @refused: an alert was sent, and the client gets time to read it
+ * @alert: alert number if the last read looks like an unencrypted fatal alert; else 0
+ * @status: verification errors of the client's certificate
+ * @missing: the client has sent no certificate
+ * @subject: subject of the client's certificate, or ""
+ * @is_long: the subject does not fit into @subject
+ * @name: principal name that the listener's rules derive from @subject, or ""
+ * @nameless: why the rules give no name, or NULL
  */
 struct handshake {
 	struct kt_source source;
@@ -66,7 +66,7 @@ struct handshake {
 	const char *nameless;
 };
 
-/* Oldest first. A refused one stays in its place, but ends sooner. */
+/* All handshakes, oldest first. A refused handshake keeps its position, but has an earlier deadline. */
 static struct handshake *first, *last;
 static unsigned int count;
 static gnutls_priority_t priorities;
@@ -111,7 +111,7 @@ static void log_refusal(const struct handshake *hs, const char *why)
 		      hs->nameless ? ": " : "", hs->nameless ? hs->subject : "");
 }
 
-/* What is wrong with a client's certificate, as an alert for the client and a sentence for the log */
+/* Describe the fault of a client's certificate: set @alert for the client, and return a message for the log. */
 static const char *certificate_fault(const struct handshake *hs, gnutls_alert_description_t *alert)
 {
 	static const struct {
@@ -151,8 +151,8 @@ static const char *certificate_fault(const struct handshake *hs, gnutls_alert_de
 }
 
 /*
- * Tell the client why, and give it time to read that: closed with input that was not read, the
- * socket would take back what it has sent.
+ * Send an alert, and give the client time to read it. Closing a socket with unread input would reset the connection and
+ * discard the alert.
  */
 static void refuse(struct handshake *hs, gnutls_alert_description_t alert)
 {
@@ -226,12 +226,12 @@ static int take_subject(struct handshake *hs)
 	if (err >= 0)
 		err = gnutls_x509_crt_get_dn3(crt, &name, 0);
 	gnutls_x509_crt_deinit(crt);
-	/* It may have other names alone. */
+	/* A certificate may have only alternative names and no subject. */
 	if (err == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE)
 		return 0;
 	if (err < 0)
 		return -1;
-	/* Cut short it could be somebody else's. */
+	/* Refuse instead of truncating: a truncated subject could match another client's. */
 	hs->is_long = name.size >= sizeof(hs->subject) || memchr(name.data, 0, name.size);
 	if (!hs->is_long)
 		memcpy(hs->subject, name.data, name.size);
@@ -257,7 +257,7 @@ static int check_client(gnutls_session_t session)
 		return 1;
 	if (take_subject(hs))
 		return 1;
-	/* With SASL the client is its user. */
+	/* With SASL the principal is the SASL user, so the rules do not apply. */
 	if (hs->listener->rules && !hs->listener->sasl)
 		hs->nameless = kt_rules_apply(hs->listener->rules, hs->subject, hs->name);
 	return !!hs->nameless;
@@ -265,7 +265,7 @@ static int check_client(gnutls_session_t session)
 
 /* ---- progress ---- */
 
-/* GnuTLS reads the head of a record, then its content. That of an alert is its level and its number. */
+/* Read for GnuTLS, and note plaintext alerts: GnuTLS reads a record's body separately, and an alert's is two bytes. */
 static ssize_t pull(gnutls_transport_ptr_t arg, void *data, size_t size)
 {
 	struct handshake *hs = arg;
@@ -317,7 +317,7 @@ static void hand_over(struct handshake *hs)
 	end(hs);
 }
 
-/* What comes first shows whether the client speaks TLS. false: nothing has come, or it has ended */
+/* Start the session if the client's first byte is TLS. Return: false if nothing has arrived or @hs was freed. */
 static bool greet(struct handshake *hs)
 {
 	unsigned char byte;
@@ -327,7 +327,7 @@ static bool greet(struct handshake *hs)
 	if (n < 0 && errno == EAGAIN)
 		return false;
 	if (n <= 0) {
-		/* Port scanners and load balancers do that all the time. */
+		/* Do not log this: port scanners and load balancers connect and close all the time. */
 		end(hs);
 		return false;
 	}
@@ -386,7 +386,7 @@ static void advance(struct kt_source *source)
 
 /* ---- bounds ---- */
 
-/* A host with one address of an IPv6 network can usually use all of them. */
+/* Compare only the /64 prefix of IPv6 addresses, because one host can usually use the whole network. */
 static bool same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
 {
 	if (a->ss_family != b->ss_family)

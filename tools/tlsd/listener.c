@@ -10,12 +10,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/ktls.h"
 #include "handshake.h"
 #include "hasher.h"
-#include "ktls.h"
 
 #define BACKLOG		1024
-/* Connections accepted before others have their turn */
+/* Limit of connections accepted per event, so that other sockets do not starve */
 #define ACCEPT_MAX	64
 
 const char *kt_address_text(const struct sockaddr_storage *address, char *text, size_t size)
@@ -61,12 +61,12 @@ static int open_socket(struct kt_listener *listener)
 	if (fd < 0)
 		return -errno;
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	/* An address of each kind is a listener of its own. */
+	/* IPv4 and IPv6 addresses are separate listeners. */
 	if (family == AF_INET6)
 		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
 	listener->source.fd = fd;
 	listener->source.ready = accept_clients;
-	/* The port that it gets is part of its name. */
+	/* Read the bound address back: with port 0 the kernel picks the port, which is part of the name. */
 	if (bind(fd, address, family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6)) ||
 	    listen(fd, BACKLOG) || getsockname(fd, (struct sockaddr *)&listener->address, &len))
 		err = -errno;
@@ -90,7 +90,7 @@ static void close_socket(struct kt_listener *listener)
 	listener->source.fd = -1;
 }
 
-/* Why it is not open; the kernel and the log hear of it once. */
+/* Record why the listener is not open. Each new reason is reported to the kernel and logged once. */
 static __attribute__((format(printf, 2, 3))) void explain(struct kt_listener *listener, const char *fmt, ...)
 {
 	char why[KT_WHY_SIZE];
@@ -105,7 +105,7 @@ static __attribute__((format(printf, 2, 3))) void explain(struct kt_listener *li
 	listener->told = false;
 }
 
-/* @again: the same files were tried before, so only another reason is news */
+/* Load the credentials. With @again the files are unchanged, so a failure is logged only if its reason is new. */
 static void read_files(struct kt_listener *listener, bool again)
 {
 	struct kt_creds *creds;
@@ -162,7 +162,7 @@ static bool can_name_clients(struct kt_listener *listener, char why[KT_WHY_SIZE]
 		if (!listener->rules)
 			return false;
 	}
-	/* No client may send a password that another process would get. */
+	/* Open a PLAIN listener only if this process is the hasher, so that no other process gets passwords. */
 	return !(listener->sasl & KBROKER_SASL_MECHANISM_PLAIN) || !kt_hasher_start(why);
 }
 
@@ -178,7 +178,7 @@ void kt_listener_refresh(struct kt_listener *listener, bool force)
 	}
 	kt_stamps_take(&listener->files, now);
 	force |= memcmp(now, listener->tried, sizeof(now)) != 0;
-	/* A certificate that was not valid yet may be so now. */
+	/* Retry rejected files too: a certificate that was not valid yet may be valid now. */
 	if (force || !listener->creds || listener->kept[0])
 		read_files(listener, !force);
 	if (listener->source.fd < 0 && listener->creds)

@@ -7,27 +7,28 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "creds.h"
+#include "common/creds.h"
+#include "log.h"
 #include "loop.h"
 #include "principal.h"
 
 /**
  * struct kt_listener - a listener with TLS
- * @next: of the list
+ * @next: next in the list
  * @source: its socket
  * @id: its id in the kernel
- * @seen: the last look at the kernel found it
- * @told: the kernel knows how it is
+ * @seen: the kernel's latest dump listed this listener
+ * @told: the kernel knows the listener's current state
  * @address: where it listens
- * @name: the same as text
+ * @name: @address as text
  * @files: its certificate and key
  * @client_auth: KBROKER_CLIENT_AUTH_*
  * @sasl: its mechanisms, KBROKER_SASL_MECHANISM_*
  * @rules_text: its rules for principals, or ""
- * @rules: the same, compiled; NULL: it has none, or they are wrong
- * @creds: what the files have; NULL: they could not be used yet
- * @tried: stamps of the files that were tried last
- * @kept: why those could not take the place of @creds, or ""
+ * @rules: @rules_text compiled; NULL if there are no rules or they are invalid
+ * @creds: the loaded credentials; NULL until the files are usable
+ * @tried: metadata of @files at the last attempt to load them, to detect changes
+ * @kept: why the changed files could not replace @creds, or ""
  * @why: why it is not open, or ""
  */
 struct kt_listener {
@@ -49,17 +50,17 @@ struct kt_listener {
 	char why[KT_WHY_SIZE];
 };
 
-/** kt_address_text() - "192.0.2.1:9093" or "[2001:db8::1]:9093" */
+/** kt_address_text() - format an address as "192.0.2.1:9093" or "[2001:db8::1]:9093" */
 const char *kt_address_text(const struct sockaddr_storage *address, char *text, size_t size);
 
 /**
- * kt_listener_refresh() - read its files if they have changed or were refused, and open its socket if it is closed
- * @force: read them in any case
+ * kt_listener_refresh() - reload changed or rejected files, and open the socket if it is closed
+ * @force: reload the files even if they are unchanged
  *
- * What cannot be used leaves an open listener as it is. Call it again later.
+ * If the new files are unusable, an open listener keeps its credentials. Call this again later to retry.
  */
 void kt_listener_refresh(struct kt_listener *listener, bool force);
-/** kt_listener_free() - close and free it; its handshakes have ended */
+/** kt_listener_free() - close and free a listener whose handshakes have all ended */
 void kt_listener_free(struct kt_listener *listener);
 
 #endif /* KBROKER_TLSD_LISTENER_H */

@@ -5,20 +5,17 @@
 
 #include <stdint.h>
 
-#include <linux/kbroker_netlink.h>
+#include "common/why.h"
 
-/* Bytes of a sentence that says why something cannot be done */
-#define KT_WHY_SIZE	(KBROKER_TLS_MESSAGE_MAX + 1)
-
-/** kt_log_to_syslog() - from now on */
+/** kt_log_to_syslog() - send all later messages to syslog */
 void kt_log_to_syslog(void);
 void kt_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-/** kt_log_in_handler() - a message from the handler of a signal */
+/** kt_log_in_handler() - log a message from a signal handler */
 void kt_log_in_handler(const char *line);
-/** kt_log_client() - a message that a client can cause: there are at most a few in a second */
+/** kt_log_client() - rate-limited kt_log() for messages that clients can trigger */
 void kt_log_client(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
-/** kt_now_ms() - a clock that never jumps */
+/** kt_now_ms() - read the monotonic clock */
 int64_t kt_now_ms(void);
 
 #endif /* KBROKER_TLSD_LOG_H */

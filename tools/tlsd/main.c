@@ -22,18 +22,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/sandbox.h"
 #include "handshake.h"
 #include "kernel.h"
-#include "sandbox.h"
 
 #define RUN_DIR		"/run/kbroker"
-/* Exit status if the daemon of this network namespace is running */
+/* Exit status if another daemon is already running in this network namespace */
 #define RUNS		3
-/* Pause between two looks at the files of certificates, and at what could not be opened, ms */
+/* Interval for checking the certificate files, and for retrying listeners that could not be opened */
 #define REFRESH_MS	10000
-/* And after an error of the kernel, ms */
+/* Retry delay after a failed request to the kernel */
 #define RETRY_MS	1000
-/* Without a listener the daemon exits after so long, ms */
+/* The daemon exits after this time without a listener. */
 #define IDLE_MS		5000
 
 static const char usage[] =
@@ -74,7 +74,7 @@ static int catch_signals(void)
 	return signals.fd < 0 ? -errno : kt_loop_watch(&signals, false);
 }
 
-/* One daemon for each network namespace: its file is locked as long as it runs. 0 or the exit status */
+/* Lock a pid file, so that only one daemon runs per network namespace. Returns 0 or the exit status. */
 static int take_pid_file(void)
 {
 	char path[64], pid[16];
@@ -104,7 +104,7 @@ static int take_pid_file(void)
 	return 0;
 }
 
-/* Each handshake has a descriptor. */
+/* Raise the open file limit, because each handshake needs a descriptor. */
 static void allow_files(void)
 {
 	struct rlimit limit;
@@ -115,7 +115,7 @@ static void allow_files(void)
 	setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/* It talks to the module, listens on any port, and reads keys that may belong to other users. */
+/* Keep the capabilities to use the module, bind privileged ports, and read keys that belong to other users. */
 static int confine(void)
 {
 	struct kt_sandbox sandbox = {

@@ -14,7 +14,7 @@
 #include <linux/ioctl.h>
 
 /**
- * enum kbroker_format - how read() and write() of one open speak
+ * enum kbroker_format - the data format of read() and write() on one open file
  * @KBROKER_FORMAT_LINES: values, each ended by a newline (the default)
  * @KBROKER_FORMAT_RECORD: one struct kbroker_record per call
  * @KBROKER_FORMAT_BATCH: whole Kafka v2 record batches, one or many per call
@@ -26,9 +26,9 @@ enum kbroker_format {
 };
 
 /**
- * enum kbroker_isolation - which records an open reads
- * @KBROKER_READ_UNCOMMITTED: all, those of open and aborted transactions included
- * @KBROKER_READ_COMMITTED: those that no transaction can take back (the default)
+ * enum kbroker_isolation - which records an open file reads
+ * @KBROKER_READ_UNCOMMITTED: all records, including those of open and aborted transactions
+ * @KBROKER_READ_COMMITTED: only records below the last stable offset that were not aborted (the default)
  */
 enum kbroker_isolation {
 	KBROKER_READ_UNCOMMITTED = 0,
@@ -37,10 +37,10 @@ enum kbroker_isolation {
 
 #define KBROKER_RECORD_NULL_KEY		(1u << 0)
 #define KBROKER_RECORD_NULL_VALUE	(1u << 1)
-/* In a write to "all": the hash of the key chooses the partition */
+/* In a write to "all", the hash of the key selects the partition. */
 #define KBROKER_RECORD_BY_KEY		(1u << 2)
 #define KBROKER_RECORD_FLAGS		(KBROKER_RECORD_NULL_KEY | KBROKER_RECORD_NULL_VALUE | KBROKER_RECORD_BY_KEY)
-/* In the flags of a job that a worker has read: the number of this delivery, from 1 on */
+/* When a worker reads a job, the upper bits of the flags hold its delivery count, starting at 1. */
 #define KBROKER_RECORD_ATTEMPT_SHIFT	16
 #define KBROKER_RECORD_ATTEMPT(flags)	((flags) >> KBROKER_RECORD_ATTEMPT_SHIFT)
 
@@ -49,19 +49,19 @@ enum kbroker_isolation {
  * @size: bytes of this struct, key, value and headers together; on write it
  *	must equal the length of the write
  * @flags: KBROKER_RECORD_*; unknown bits are refused
- * @partition: read: partition it came from; write: partition to write to
- *	through "all" (-1: the kernel chooses in turn, or by the key with
- *	KBROKER_RECORD_BY_KEY); on a partition node -1 or that partition
+ * @partition: read: the record's partition. Write to "all": the target partition, or -1 to let the kernel
+ *	choose (round-robin, or by key with KBROKER_RECORD_BY_KEY). Write to a partition's device: -1 or that
+ *	partition
  * @headers_count: number of headers
- * @offset: read: its offset; write: must be 0
+ * @offset: read: the record's offset; write: must be 0
  * @timestamp: ms since the epoch; write: -1 lets the kernel stamp it
  * @key_len: bytes of key
  * @value_len: bytes of value
  * @headers_len: bytes of headers
- * @leader_epoch: read: leader epoch of its batch; write: must be 0
+ * @leader_epoch: read: leader epoch of the record's batch; write: must be 0
  *
- * Followed by the key, the value, then the headers without padding; each
- * header is a struct kbroker_header, its key and its value.
+ * The key, the value and the headers follow the struct, without padding. Each header is a struct
+ * kbroker_header, followed by the header's key and value.
  */
 struct kbroker_record {
 	__u32 size;
@@ -87,15 +87,15 @@ struct kbroker_header {
 };
 
 /**
- * struct kbroker_info - KBROKER_IOC_GET_INFO: what this open is
- * @size: bytes the caller has room for (set before the call); bytes filled
+ * struct kbroker_info - KBROKER_IOC_GET_INFO: the properties of an open file
+ * @size: in: size of the caller's struct; out: bytes filled
  * @format: enum kbroker_format
  * @partition: partition, or -1 for "all"
  * @partitions: partitions of the topic
  * @acks: 0, 1 or -1 (all)
  * @flags: 0
  * @batch_bytes_max: max.message.bytes of the topic
- * @lost: records that retention took from this reader
+ * @lost: records that retention deleted before this reader read them
  * @features: KBROKER_FEATURE_* of this module
  * @topic_id: the topic's UUID
  */
@@ -124,17 +124,18 @@ struct kbroker_info {
 #define KBROKER_FEATURE_QUEUE	(1ull << 9)
 #define KBROKER_FEATURE_MIRROR	(1ull << 10)
 #define KBROKER_FEATURE_BY_KEY	(1ull << 11)
+#define KBROKER_FEATURE_ANSWER	(1ull << 12)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
- * @partition: in: which partition ("all" only; a partition node takes its own or -1)
+ * @partition: in: which partition ("all" only; a partition's device takes its own number or -1)
  * @leader_epoch: out: current leader epoch
  * @position: out: offset of the next record that read() returns
  * @log_start: out: first offset that exists
- * @high_watermark: out: first offset that this open can't read yet
+ * @high_watermark: out: first offset that this open file cannot read yet
  * @log_end: out: offset of the next append
  * @synced_end: out: first offset not known to be on stable storage
- * @written_end: out: one past the last record this open wrote there; -1 none
+ * @written_end: out: offset after the last record that this open file wrote to the partition, or -1
  */
 struct kbroker_position {
 	__s32 partition;
@@ -148,8 +149,8 @@ struct kbroker_position {
 };
 
 /**
- * struct kbroker_seek_time - KBROKER_IOC_SEEK_TIME: go to a time
- * @timestamp: in: ms since the epoch; go to the first record at or after it
+ * struct kbroker_seek_time - KBROKER_IOC_SEEK_TIME: seek to a timestamp
+ * @timestamp: in: ms since the epoch; seek to the first record at or after this time
  * @partition: in: which partition ("all": -1 means every partition)
  * @flags: must be 0
  * @offset: out: offset reached (high watermark if there is no such record; 0
@@ -166,10 +167,10 @@ struct kbroker_seek_time {
 
 /**
  * struct kbroker_next - KBROKER_IOC_NEXT: what the next read() would return
- * @partition: out: its partition; -1 if there is nothing to read
+ * @partition: out: partition of the next record; -1 if there is nothing to read
  * @flags: out: 0
  * @offset: out: offset of the next record
- * @size: out: bytes that read() needs in this open's format (batch: the whole
+ * @size: out: bytes that read() needs in this open file's format (batch: the whole
  *	batch; record: the whole struct; lines: the value and its newline)
  */
 struct kbroker_next {
@@ -180,7 +181,7 @@ struct kbroker_next {
 };
 
 /**
- * struct kbroker_result - KBROKER_IOC_LAST_WRITE: where the last write() of this open went
+ * struct kbroker_result - KBROKER_IOC_LAST_WRITE: the result of the last write() on this open file
  * @partition: partition; -1 if nothing was written yet
  * @records: records of that write
  * @base_offset: offset of its first record
@@ -194,8 +195,8 @@ struct kbroker_result {
 };
 
 /**
- * struct kbroker_target - KBROKER_IOC_SET_TARGET: partition that write() on "all" goes to
- * @partition: a partition, or -1 for in turn (the default)
+ * struct kbroker_target - KBROKER_IOC_SET_TARGET: the partition for writes to "all"
+ * @partition: a partition, or -1 for round-robin (the default)
  * @flags: must be 0
  */
 struct kbroker_target {
@@ -204,9 +205,9 @@ struct kbroker_target {
 };
 
 /**
- * struct kbroker_group - KBROKER_IOC_JOIN_GROUP: make this open of "all" a member of a group
+ * struct kbroker_group - KBROKER_IOC_JOIN_GROUP: make this open file of "all" a member of a group
  * @name: pointer to the name of the group, in user memory
- * @len: its bytes, 1 to 249
+ * @len: length of the name in bytes, 1 to 249
  * @flags: must be 0
  */
 struct kbroker_group {
@@ -216,13 +217,13 @@ struct kbroker_group {
 };
 
 /**
- * struct kbroker_share - KBROKER_IOC_GET_SHARE: what this member of a group has
+ * struct kbroker_share - KBROKER_IOC_GET_SHARE: the partitions that are assigned to this group member
  * @partitions: pointer to an array of __u32 for the partitions' numbers, in user memory
  * @room: in: entries of that array
- * @count: out: partitions it has; may be more than @room, then @room of them are told
+ * @count: out: number of assigned partitions; if it exceeds @room, only @room entries are filled
  * @members: out: members of the group on this topic
  * @flags: must be 0
- * @generation: out: changes with each change of the share
+ * @generation: out: changes whenever the assignment changes
  */
 struct kbroker_share {
 	__u64 partitions;
@@ -234,10 +235,11 @@ struct kbroker_share {
 };
 
 /**
- * struct kbroker_progress - in the page of KBROKER_IOC_OPEN_PROGRESS: what a member's last read() of batches gave it
- * @consumed: offset below which its records count; read() sets it, and the member raises it
- * @partition: their partition
- * @recalled: not 0: the member should read again before it begins another record
+ * struct kbroker_progress - a member's progress in the batches of its last read(); mapped with
+ * KBROKER_IOC_OPEN_PROGRESS
+ * @consumed: records below this offset count as consumed; read() sets it, and the member raises it
+ * @partition: the partition of those batches
+ * @recalled: if not 0, the member should call read() again before it begins another record
  */
 struct kbroker_progress {
 	__s64 consumed;
@@ -246,13 +248,13 @@ struct kbroker_progress {
 };
 
 /**
- * struct kbroker_txn - KBROKER_IOC_TXN_BEGIN: begin a transaction, which this open joins
- * @timeout_ms: it is aborted if it is not committed so long after its first write; 0: 60 seconds
+ * struct kbroker_txn - KBROKER_IOC_TXN_BEGIN: begin a transaction, which this open file joins
+ * @timeout_ms: the transaction is aborted unless it commits within this time of its first write; 0: 60 seconds
  * @flags: must be 0
  *
- * The ioctl returns a new file descriptor: KBROKER_IOC_TXN_COMMIT on it commits
- * the transaction, its last close() aborts it. KBROKER_IOC_TXN_JOIN has another
- * open join it, or with -1 leave it.
+ * The ioctl returns a file descriptor for the transaction. KBROKER_IOC_TXN_COMMIT on that descriptor commits
+ * the transaction, and its last close() aborts it. Another open file joins by passing the descriptor to
+ * KBROKER_IOC_TXN_JOIN, and leaves by passing -1.
  */
 struct kbroker_txn {
 	__u32 timeout_ms;
@@ -261,12 +263,12 @@ struct kbroker_txn {
 
 #define KBROKER_WORKER_EXPLICIT		(1u << 0)
 #define KBROKER_WORKER_JOBS_MAX		1024
-/* The jobs of one read() begin at multiples of so many bytes */
+/* In the buffer of one read(), each job begins at a multiple of this many bytes. */
 #define KBROKER_JOB_ALIGN		8
 
 /**
  * struct kbroker_worker_mode - KBROKER_IOC_SET_WORKER: how a worker of a queue takes its jobs
- * @jobs: how many it may hold, 1 (the default) to KBROKER_WORKER_JOBS_MAX
+ * @jobs: most jobs that the worker may hold at once, 1 (the default) to KBROKER_WORKER_JOBS_MAX
  * @flags: KBROKER_WORKER_EXPLICIT: only KBROKER_IOC_ACK accepts a job
  */
 struct kbroker_worker_mode {
@@ -275,13 +277,17 @@ struct kbroker_worker_mode {
 };
 
 /**
- * enum kbroker_ack_type - what becomes of a job; the first four have Kafka's numbers
- * @KBROKER_ACK_ACCEPT: it is done
- * @KBROKER_ACK_RELEASE: it has failed, and is retried
- * @KBROKER_ACK_REJECT: it can never succeed, and becomes a dead letter
- * @KBROKER_ACK_RENEW: the time of KBROKER_IOC_SET_MAX_POLL begins again
- * @KBROKER_ACK_RETURN: the worker has not begun it, so this delivery does not count
- * @KBROKER_ACK_REDRIVE: it was finished, and is to be delivered again
+ * enum kbroker_ack_type - the outcome of a job; the first four values are Kafka's
+ * @KBROKER_ACK_ACCEPT: the job is done
+ * @KBROKER_ACK_RELEASE: the job has failed, and is retried
+ * @KBROKER_ACK_REJECT: the job can never succeed, and becomes a dead letter
+ * @KBROKER_ACK_RENEW: restart the job's time limit (KBROKER_IOC_SET_MAX_POLL)
+ * @KBROKER_ACK_RETURN: the worker has not begun the job, so this delivery does not count
+ * @KBROKER_ACK_REDRIVE: deliver a finished job again
+ * @KBROKER_ACK_LATER: deliver the job again after a delay; this delivery does not count
+ * @KBROKER_ACK_CANCEL: finish jobs without a dead letter, also held ones, and count them as dropped
+ * @KBROKER_ACK_SKIP: like KBROKER_ACK_CANCEL, but the jobs are not counted
+ * @KBROKER_ACK_REVOKE: make held or delayed jobs available now; a delivery that this ends does not count
  */
 enum kbroker_ack_type {
 	KBROKER_ACK_ACCEPT = 1,
@@ -290,17 +296,25 @@ enum kbroker_ack_type {
 	KBROKER_ACK_RENEW = 4,
 	KBROKER_ACK_RETURN = 5,
 	KBROKER_ACK_REDRIVE = 6,
+	KBROKER_ACK_LATER = 7,
+	KBROKER_ACK_CANCEL = 8,
+	KBROKER_ACK_SKIP = 9,
+	KBROKER_ACK_REVOKE = 10,
 };
 
 #define KBROKER_ACK_DELAY_MS_MAX	(7 * 24 * 3600 * 1000)
+/* The most bytes of the text that says why a job has failed */
+#define KBROKER_REASON_MAX		256
+/* A queue delivers a record with this header no earlier than its value: ms since the epoch, in decimal digits. */
+#define KBROKER_HEADER_DELIVER_AT	"__kbroker.deliver.at"
 
 /**
  * struct kbroker_ack - KBROKER_IOC_ACK: acknowledge one job
- * @offset: its offset; ignored if @partition is -1
- * @partition: its partition; -1: the last read of the jobs that the worker holds
+ * @offset: the job's offset; ignored if @partition is -1
+ * @partition: the job's partition; -1 selects the most recently read job that the worker holds
  * @type: enum kbroker_ack_type
- * @delay_ms: a release: the pause before the retry, up to KBROKER_ACK_DELAY_MS_MAX, or 0 for
- *	that of the group; must be 0 for other types
+ * @delay_ms: for a release, the delay before the retry, up to KBROKER_ACK_DELAY_MS_MAX, or 0 for the
+ *	group's backoff; for KBROKER_ACK_LATER, the delay; must be 0 for other types
  * @flags: must be 0
  */
 struct kbroker_ack {
@@ -308,6 +322,23 @@ struct kbroker_ack {
 	__s32 partition;
 	__u32 type;
 	__u32 delay_ms;
+	__u32 flags;
+};
+
+/**
+ * struct kbroker_answer - KBROKER_IOC_ANSWER: KBROKER_IOC_ACK with a reason, or for a range of jobs
+ * @ack: as for KBROKER_IOC_ACK
+ * @last: for KBROKER_ACK_CANCEL, _SKIP and _REVOKE, the last offset of the range that begins at @ack.offset;
+ *	must be 0 for other types
+ * @reason: address of the text that says why a released or rejected job has failed
+ * @reason_len: bytes of @reason, of which KBROKER_REASON_MAX are kept; must be 0 for other types
+ * @flags: must be 0
+ */
+struct kbroker_answer {
+	struct kbroker_ack ack;
+	__s64 last;
+	__u64 reason;
+	__u32 reason_len;
 	__u32 flags;
 };
 
@@ -333,5 +364,6 @@ struct kbroker_ack {
 #define KBROKER_IOC_SET_WORKER		_IOW(KBROKER_IOC_MAGIC, 19, struct kbroker_worker_mode)
 #define KBROKER_IOC_ACK			_IOW(KBROKER_IOC_MAGIC, 20, struct kbroker_ack)
 #define KBROKER_IOC_SET_MIRROR		_IO(KBROKER_IOC_MAGIC, 21)
+#define KBROKER_IOC_ANSWER		_IOW(KBROKER_IOC_MAGIC, 22, struct kbroker_answer)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

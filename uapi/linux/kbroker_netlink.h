@@ -373,6 +373,39 @@ enum kbroker_direction {
 };
 
 /**
+ * enum kbroker_job_state - state of an unfinished job, as the coordinator has
+ *   stored it
+ * @KBROKER_JOB_STATE_WAITING: waits for a worker or for its key, or a worker
+ *   holds it
+ * @KBROKER_JOB_STATE_WORKING: a worker holds it; only job-get knows these jobs
+ * @KBROKER_JOB_STATE_DELAYED: waits for its time, or pauses before a retry
+ * @KBROKER_JOB_STATE_REJECTED: was rejected, and waits for its dead letter
+ * @KBROKER_JOB_STATE_EXHAUSTED: has failed too often, and waits for its dead
+ *   letter
+ * @KBROKER_JOB_STATE_UNREAD: waits, and its record may name a later time
+ */
+enum kbroker_job_state {
+	KBROKER_JOB_STATE_WAITING,
+	KBROKER_JOB_STATE_WORKING,
+	KBROKER_JOB_STATE_DELAYED,
+	KBROKER_JOB_STATE_REJECTED,
+	KBROKER_JOB_STATE_EXHAUSTED,
+	KBROKER_JOB_STATE_UNREAD,
+};
+
+/**
+ * enum kbroker_defaults - defaults that a share group's configs have for a
+ *   topic, if they are not Kafka's
+ * @KBROKER_DEFAULTS_QUEUE: the defaults of a queue
+ * @KBROKER_DEFAULTS_MAY_CREATE: the dead-letter topic is created if it is
+ *   missing
+ */
+enum kbroker_defaults {
+	KBROKER_DEFAULTS_QUEUE = 1,
+	KBROKER_DEFAULTS_MAY_CREATE = 2,
+};
+
+/**
  * enum kbroker_sasl_mechanism - way in which clients prove who they are
  * @KBROKER_SASL_MECHANISM_SCRAM_SHA_256: SCRAM-SHA-256
  * @KBROKER_SASL_MECHANISM_SCRAM_SHA_512: SCRAM-SHA-512
@@ -409,7 +442,7 @@ enum kbroker_acl_pattern {
 };
 
 /**
- * enum kbroker_acl_operation - what an ACL allows or denies
+ * enum kbroker_acl_operation - the operation that an ACL allows or denies
  * @KBROKER_ACL_OPERATION_ALL: all operations
  * @KBROKER_ACL_OPERATION_READ: consume a topic; join a group and commit its
  *   offsets
@@ -800,6 +833,13 @@ enum {
 	KBROKER_A_QUEUE_LEADER_ERROR,
 	KBROKER_A_QUEUE_STATE_ERROR,
 	KBROKER_A_QUEUE_LOG_ERROR,
+	KBROKER_A_QUEUE_PAUSED,
+	KBROKER_A_QUEUE_WAITING_ROOM,
+	KBROKER_A_QUEUE_BEHIND_MS,
+	KBROKER_A_QUEUE_BLOCKED,
+	KBROKER_A_QUEUE_BUSY_JOBS,
+	KBROKER_A_QUEUE_BUSY_OFFSET,
+	KBROKER_A_QUEUE_DEFAULTS,
 
 	__KBROKER_A_QUEUE_MAX,
 	KBROKER_A_QUEUE_MAX = (__KBROKER_A_QUEUE_MAX - 1)
@@ -816,6 +856,8 @@ enum {
 	KBROKER_A_JOB_NAME,
 	KBROKER_A_JOB_PID,
 	KBROKER_A_JOB_NODE,
+	KBROKER_A_JOB_STATE,
+	KBROKER_A_JOB_DUE_MS,
 
 	__KBROKER_A_JOB_MAX,
 	KBROKER_A_JOB_MAX = (__KBROKER_A_JOB_MAX - 1)
@@ -1246,6 +1288,7 @@ enum {
 	KBROKER_CMD_JOB_GET,
 	KBROKER_CMD_GROUP_CONFIG_GET,
 	KBROKER_CMD_GROUP_CONFIG_SET,
+	KBROKER_CMD_BACKLOG_GET,
 
 	__KBROKER_CMD_MAX,
 	KBROKER_CMD_MAX = (__KBROKER_CMD_MAX - 1)

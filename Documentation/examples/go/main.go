@@ -133,7 +133,16 @@ func save(path string, data []byte) error {
 	if _, err := file.Write(data); err != nil {
 		return err
 	}
-	return file.Sync()
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	// The name of a new file survives a power cut only once its directory is synced.
+	directory, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer directory.Close()
+	return directory.Sync()
 }
 
 // attempt rejects a job that can never succeed, and retries one that may succeed later.

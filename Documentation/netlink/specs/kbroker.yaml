@@ -607,6 +607,41 @@ definitions:
         name: write
         doc: writing
   -
+    type: enum
+    name: job-state
+    doc: state of an unfinished job, as the coordinator has stored it
+    value-start: 0
+    entries:
+      -
+        name: waiting
+        doc: waits for a worker or for its key, or a worker holds it
+      -
+        name: working
+        doc: a worker holds it; only job-get knows these jobs
+      -
+        name: delayed
+        doc: waits for its time, or pauses before a retry
+      -
+        name: rejected
+        doc: was rejected, and waits for its dead letter
+      -
+        name: exhausted
+        doc: has failed too often, and waits for its dead letter
+      -
+        name: unread
+        doc: waits, and its record may name a later time
+  -
+    type: flags
+    name: defaults
+    doc: defaults that a share group's configs have for a topic, if they are not Kafka's
+    entries:
+      -
+        name: queue
+        doc: the defaults of a queue
+      -
+        name: may-create
+        doc: the dead-letter topic is created if it is missing
+  -
     type: flags
     name: sasl-mechanism
     doc: way in which clients prove who they are
@@ -653,7 +688,7 @@ definitions:
   -
     type: enum
     name: acl-operation
-    doc: what an ACL allows or denies
+    doc: the operation that an ACL allows or denies
     value-start: 2
     entries:
       -
@@ -941,7 +976,7 @@ attribute-sets:
         name: now
         type: flag
         doc: |
-          Stop at once, without waiting until the controller has moved the
+          Stop at once, without waiting for held jobs, or until the controller has moved the
           broker's leaderships to other brokers.
       -
         name: crash
@@ -2216,7 +2251,7 @@ attribute-sets:
         name: delayed
         type: u64
         byte-order: big-endian
-        doc: Number of jobs that pause before a retry.
+        doc: Number of jobs that wait for their time, or pause before a retry.
       -
         name: failed
         type: u64
@@ -2284,10 +2319,58 @@ attribute-sets:
         name: log-error
         type: u64
         byte-order: big-endian
-        doc: Errno with which the leader last failed to read a job, if any.
+        doc: >-
+          Errno with which the leader last failed to read a job, if any. Otherwise it is ESHUTDOWN while
+          a planned stop of the leader, or of the broker that was asked, withholds the jobs.
+      -
+        name: paused
+        type: u64
+        byte-order: big-endian
+        doc: |
+          1 if share.paused is set at the leader, else 0. This and the next five are
+          absent in a cluster below level 7.
+      -
+        name: waiting-room
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of further jobs that share.partition.max.waiting lets the group come to.
+      -
+        name: behind-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          As oldest-ms; but while jobs are delayed, the age of the batch at next-offset.
+      -
+        name: blocked
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of the waiting jobs that wait for an earlier job of their key; absent
+          while the queue is not in use.
+      -
+        name: busy-jobs
+        type: u64
+        byte-order: big-endian
+        doc: |
+          The most unfinished jobs of one key; only while jobs are blocked and
+          waiting-room is 0.
+      -
+        name: busy-offset
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Offset of the first of those jobs, whose record has the key.
+      -
+        name: defaults
+        type: u64
+        byte-order: big-endian
+        enum: defaults
+        enum-as-flags: true
+        doc: Which defaults apply to the group's configs for this topic.
   -
     name: job
-    doc: Jobs with consecutive offsets that one worker or client holds.
+    doc: Jobs with consecutive offsets that one worker or client holds, or that are stored alike.
     attributes:
       -
         name: broker
@@ -2298,18 +2381,22 @@ attribute-sets:
       -
         name: group
         type: string
-        doc: Name of the group. A request without it shows all share groups.
+        doc: Name of the group. A job-get without it shows all share groups.
         checks:
           max-len: group-name-max
       -
         name: topic
         type: string
         doc: Name of the topic.
+        checks:
+          max-len: topic-name-max
       -
         name: partition
         type: u32
         byte-order: big-endian
         doc: Number of the partition.
+        checks:
+          max: partition-max
       -
         name: offset
         type: u64
@@ -2324,7 +2411,7 @@ attribute-sets:
         name: deliveries
         type: u32
         byte-order: big-endian
-        doc: Number of deliveries of each, including this one.
+        doc: Number of deliveries of each; for job-get including this one.
       -
         name: name
         type: string
@@ -2343,6 +2430,17 @@ attribute-sets:
         doc: |
           node.id of the broker whose device it is; absent for a client, and if the
           broker is in no cluster.
+      -
+        name: state
+        type: u8
+        enum: job-state
+        doc: State of the jobs.
+      -
+        name: due-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          When delayed jobs become available, in milliseconds since 1970.
   -
     name: cluster
     doc: A broker's membership in a cluster.
@@ -3850,9 +3948,10 @@ operations:
       doc: |
         Stop the broker, even if its devices are open. Their readers get end of
         file. Writers that opened them only for writing wait for the next start,
-        for at most delivery.timeout.ms; the others get ENODEV. In a cluster, the broker first waits until
-        the controller has moved its leaderships to other brokers, for at most
-        controlled.shutdown.timeout.ms, unless now or crash is given.
+        for at most delivery.timeout.ms; the others get ENODEV. Unless now or crash is given, the broker
+        first waits for the jobs that workers hold, for at most group.share.drain.timeout.ms. In a cluster it then
+        waits until the controller has moved its leaderships to other brokers, for at most
+        controlled.shutdown.timeout.ms.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
@@ -5060,6 +5159,13 @@ operations:
             - leader-error
             - state-error
             - log-error
+            - paused
+            - waiting-room
+            - behind-ms
+            - blocked
+            - busy-jobs
+            - busy-offset
+            - defaults
     -
       name: job-get
       doc: |
@@ -5109,6 +5215,22 @@ operations:
           attributes: [ broker, group, config ]
         reply:
           attributes: [ group, op-id ]
+    -
+      name: backlog-get
+      doc: |
+        Show the unfinished jobs of a share group in one partition, by offset, as the
+        coordinator has stored them. The request needs group, topic and partition. The
+        last message has only an offset: the first one that the group has not come to.
+        The dump is empty if the group has no start in the partition. Refused with
+        EOPNOTSUPP in a cluster below level 7.
+      attribute-set: job
+      dump:
+        pre: kbroker-nl-backlog-dump-start
+        post: kbroker-nl-dump-done
+        request:
+          attributes: [ broker, group, topic, partition ]
+        reply:
+          attributes: [ offset, count, deliveries, state, due-ms ]
 
 mcast-groups:
   list:

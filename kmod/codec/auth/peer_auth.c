@@ -5,9 +5,7 @@
  */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/auth/peer_auth.h"
 
 static u8 *kbr_proof_put_be(u8 *at, u64 value, unsigned int bytes)
@@ -48,7 +46,6 @@ void kbr_proof_put_hello(const struct kbr_proof *proof, u8 hello[KBR_PROOF_HELLO
 	memcpy(hello + 1, proof->cluster, sizeof(proof->cluster));
 	kbr_proof_put_side(&proof->client, hello + 1 + sizeof(proof->cluster));
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_put_hello);
 
 int kbr_proof_get_hello(struct kbr_proof *proof, const void *bytes, size_t len)
 {
@@ -60,14 +57,12 @@ int kbr_proof_get_hello(struct kbr_proof *proof, const void *bytes, size_t len)
 	kbr_proof_get_side(&proof->client, at + 1 + sizeof(proof->cluster));
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_get_hello);
 
 void kbr_proof_put_answer(const struct kbr_proof *proof, const u8 mac[KBR_PROOF_MAC_SIZE],
 			  u8 answer[KBR_PROOF_ANSWER_SIZE])
 {
 	memcpy(kbr_proof_put_side(&proof->server, answer), mac, KBR_PROOF_MAC_SIZE);
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_put_answer);
 
 int kbr_proof_get_answer(struct kbr_proof *proof, const void *bytes, size_t len,
 			 u8 mac[KBR_PROOF_MAC_SIZE])
@@ -77,7 +72,6 @@ int kbr_proof_get_answer(struct kbr_proof *proof, const void *bytes, size_t len,
 	memcpy(mac, kbr_proof_get_side(&proof->server, bytes), KBR_PROOF_MAC_SIZE);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_get_answer);
 
 void kbr_proof_transcript(const struct kbr_proof *proof, bool server,
 			  u8 transcript[KBR_PROOF_TRANSCRIPT_SIZE])
@@ -87,7 +81,6 @@ void kbr_proof_transcript(const struct kbr_proof *proof, bool server,
 	kbr_proof_put_hello(proof, transcript);
 	kbr_proof_put_side(&proof->server, transcript + KBR_PROOF_HELLO_SIZE);
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_transcript);
 
 bool kbr_proof_mac_equal(const u8 a[KBR_PROOF_MAC_SIZE], const u8 b[KBR_PROOF_MAC_SIZE])
 {
@@ -98,4 +91,3 @@ bool kbr_proof_mac_equal(const u8 a[KBR_PROOF_MAC_SIZE], const u8 b[KBR_PROOF_MA
 		differ |= a[i] ^ b[i];
 	return !differ;
 }
-KBR_EXPORT_IF_KUNIT(kbr_proof_mac_equal);

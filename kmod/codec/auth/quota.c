@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
-/* Quotas as text and as numbers of requests; see quota.h. */
+/* Conversions of quotas to and from text and the doubles in requests; see quota.h. */
 #include <linux/errno.h>
 #include <linux/kernel.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/auth/quota.h"
 
 static const char *const kbr_quota_part_names[] = { "user", "client-id", "ip", "cgroup" };
@@ -19,13 +17,11 @@ const char *kbr_quota_part_name(enum kbr_quota_part part)
 {
 	return kbr_quota_part_names[part];
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_part_name);
 
 const char *kbr_quota_kind_name(enum kbr_quota_kind kind)
 {
 	return kbr_quota_kind_names[kind];
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_kind_name);
 
 bool kbr_quota_kind_fits(enum kbr_quota_kind kind, u8 parts)
 {
@@ -33,13 +29,11 @@ bool kbr_quota_kind_fits(enum kbr_quota_kind kind, u8 parts)
 		return kind == KBR_QUOTA_PRODUCE || kind == KBR_QUOTA_FETCH;
 	return (kind == KBR_QUOTA_CONNECT) == (parts == 1 << KBR_QUOTA_IP);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_kind_fits);
 
 bool kbr_quota_is_entity(u8 parts)
 {
 	return parts && (parts <= 1 << KBR_QUOTA_IP || parts == 1 << KBR_QUOTA_CGROUP);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_is_entity);
 
 bool kbr_quota_tidy_cgroup(char *path)
 {
@@ -69,7 +63,7 @@ bool kbr_quota_tidy_cgroup(char *path)
 
 /* ---- entities ---- */
 
-/* A text that is being written */
+/* An output buffer; @full is set when it overflows. */
 struct kbr_quota_text {
 	char *at;
 	char *end;
@@ -126,14 +120,13 @@ int kbr_quota_print_entity(const struct kbr_quota_entity *entity, char out[KBR_Q
 	*text.at = '\0';
 	return text.full ? -ENAMETOOLONG : text.at - out;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_print_entity);
 
 static int kbr_quota_digit(char c)
 {
 	return c >= '0' && c <= '9' ? c - '0' : c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
-/* A name of @len bytes at @text; false: malformed */
+/* Decode a percent-encoded name of @len bytes. Returns false if it is malformed. */
 static bool kbr_quota_get_name(const char *text, size_t len, char name[KBR_QUOTA_NAME_MAX + 1])
 {
 	size_t n = 0;
@@ -156,7 +149,7 @@ static bool kbr_quota_get_name(const char *text, size_t len, char name[KBR_QUOTA
 	return n;
 }
 
-/* The one of @count @names that is at @text, up to @end; @count: none */
+/* Returns the index in @names of the word from @text to @end, or @count if it is not there. */
 static unsigned int kbr_quota_name_index(const char *const *names, unsigned int count, const char *text,
 					 const char *end)
 {
@@ -168,7 +161,7 @@ static unsigned int kbr_quota_name_index(const char *const *names, unsigned int 
 	return i;
 }
 
-/* The end of the word at @text, and the "=" in it, or its end */
+/* Returns the end of the word at @text. *@equals is set to the word's first "=", or else to its end. */
 static const char *kbr_quota_word(const char *text, const char **equals)
 {
 	const char *end = text;
@@ -182,7 +175,7 @@ static const char *kbr_quota_word(const char *text, const char **equals)
 	return end;
 }
 
-/* Each cgroup has one text only. */
+/* Only the normalised path is valid, so that each cgroup has a single spelling. */
 static bool kbr_quota_is_cgroup(char *path)
 {
 	size_t len = strlen(path);
@@ -198,7 +191,7 @@ int kbr_quota_parse_entity(const char *text, struct kbr_quota_entity *entity)
 	memset(entity, 0, sizeof(*entity));
 	for (; *text; text = *end ? end + 1 : end) {
 		end = kbr_quota_word(text, &equals);
-		/* a second space is an empty word */
+		/* A double space gives an empty word, which is refused. */
 		part = kbr_quota_name_index(kbr_quota_part_names, KBR_QUOTA_PARTS, text, equals);
 		if (part == KBR_QUOTA_PARTS || entity->parts >> part ||
 		    (equals < end &&
@@ -210,7 +203,6 @@ int kbr_quota_parse_entity(const char *text, struct kbr_quota_entity *entity)
 		return -EBADMSG;
 	return kbr_quota_is_entity(entity->parts) ? 0 : -EBADMSG;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_parse_entity);
 
 /* ---- limits ---- */
 
@@ -249,9 +241,8 @@ int kbr_quota_print_limits(const struct kbr_quota_limits *limits, char out[KBR_Q
 	*text.at = '\0';
 	return text.at - out;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_print_limits);
 
-/* Digits from *@text up to @end or the first other character; false: none, or too many */
+/* Parse decimal digits and advance *@text. Returns false if there are none or the value is too large. */
 static bool kbr_quota_get_number(const char **text, const char *end, u64 *value)
 {
 	const char *from = *text;
@@ -298,16 +289,15 @@ int kbr_quota_parse_limits(const char *text, struct kbr_quota_limits *limits)
 	}
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_parse_limits);
 
-/* ---- numbers of requests ---- */
+/* ---- doubles in requests ---- */
 
 u64 kbr_quota_from_double(enum kbr_quota_kind kind, u64 bits)
 {
 	unsigned int per = kbr_quota_fraction(kind), exponent = bits >> 52, shift;
 	u64 number = (bits & ((1ull << 52) - 1)) | 1ull << 52, limit;
 
-	/* below 2^-11, from 2^53 on, negative ones, and what is no number */
+	/* Refuse values below 2^-11 or from 2^53 on, negative values (sign bit in @exponent), and NaN. */
 	if (exponent < 1023 - 11 || exponent >= 1023 + 53)
 		return 0;
 	shift = 1023 + 52 - exponent;
@@ -321,7 +311,6 @@ u64 kbr_quota_from_double(enum kbr_quota_kind kind, u64 bits)
 	limit = number >> shift;
 	return limit << shift == number ? limit : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_from_double);
 
 u64 kbr_quota_to_double(enum kbr_quota_kind kind, u64 limit)
 {
@@ -331,7 +320,7 @@ u64 kbr_quota_to_double(enum kbr_quota_kind kind, u64 limit)
 
 	if (!limit)
 		return 0;
-	/* one bit more than a double has, for rounding */
+	/* Compute one bit more than a double's mantissa has, for rounding. */
 	while (!(number >> 53)) {
 		rest *= 2;
 		number = number << 1 | (rest >= per);
@@ -340,7 +329,6 @@ u64 kbr_quota_to_double(enum kbr_quota_kind kind, u64 limit)
 		exponent--;
 	}
 	number = (number >> 1) + (number & 1 && (rest || number & 2));
-	/* rounding up may have made it one bit longer, all zeros */
+	/* If rounding overflows the mantissa, the addition carries into the exponent. */
 	return ((u64)exponent << 52) + number - (1ull << 52);
 }
-KBR_EXPORT_IF_KUNIT(kbr_quota_to_double);

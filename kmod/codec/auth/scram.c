@@ -2,9 +2,7 @@
 /* Reads the messages of SCRAM; see scram.h. */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/auth/scram.h"
 
 /* ---- base64 ---- */
@@ -31,7 +29,6 @@ size_t kbr_scram_encode(const void *data, size_t len, char *text)
 	*out = '\0';
 	return out - text;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_encode);
 
 static int kbr_scram_digit(char c)
 {
@@ -58,13 +55,12 @@ int kbr_scram_decode(const struct kbr_str *text, void *data, size_t size)
 		if (digit < 0)
 			return -EPROTO;
 		bits = bits << 6 | digit;
-		/* whole bytes after the second, third and fourth digit */
+		/* The second, third and fourth digit of a group each complete a byte. */
 		if (i % 4)
 			*out++ = (u8)(bits >> (6 - 2 * (i % 4)));
 	}
 	return out - (u8 *)data;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_decode);
 
 size_t kbr_scram_salt(const u8 random[KBR_SCRAM_RANDOM_LEN], char salt[KBR_SCRAM_SALT_LEN + 1])
 {
@@ -74,7 +70,7 @@ size_t kbr_scram_salt(const u8 random[KBR_SCRAM_RANDOM_LEN], char salt[KBR_SCRAM
 
 	memcpy(number, random, sizeof(number));
 	number[0] &= 3;
-	/* from the last digit to the first */
+	/* Repeated division by 36 yields the digits from the last to the first. */
 	while (len < sizeof(digits)) {
 		u32 rest = 0;
 		u8 any = 0;
@@ -94,11 +90,10 @@ size_t kbr_scram_salt(const u8 random[KBR_SCRAM_RANDOM_LEN], char salt[KBR_SCRAM
 	salt[len] = '\0';
 	return len;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_salt);
 
 /* ---- names ---- */
 
-/* Bytes of the UTF-8 character at @at, 0: it is none, or a control character */
+/* Returns the length of the UTF-8 character at @at, or 0 if it is invalid or a control character. */
 static size_t kbr_scram_char_len(const u8 *at, size_t left)
 {
 	size_t len = at[0] < 0x80 ? 1 : at[0] < 0xc2 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 :
@@ -110,7 +105,7 @@ static size_t kbr_scram_char_len(const u8 *at, size_t left)
 	for (i = 1; i < len; i++)
 		if ((at[i] & 0xc0) != 0x80)
 			return 0;
-	/* longer than needed, surrogates, beyond the last character, and controls of Latin-1 */
+	/* Refuse overlong encodings, surrogates, values above U+10FFFF, and C1 control characters. */
 	if ((at[0] == 0xe0 && at[1] < 0xa0) || (at[0] == 0xed && at[1] > 0x9f) ||
 	    (at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xf4 && at[1] > 0x8f) ||
 	    (at[0] == 0xc2 && at[1] < 0xa0))
@@ -131,9 +126,8 @@ bool kbr_scram_is_name(const char *name, size_t len)
 	}
 	return true;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_is_name);
 
-/* A name as SCRAM writes it, with "=2C" and "=3D" for "," and "=" */
+/* Decode a SCRAM user name, in which "=2C" and "=3D" stand for "," and "=". */
 static int kbr_scram_get_name(const struct kbr_str *text, char name[KBR_SCRAM_USER_MAX + 1])
 {
 	size_t len = 0;
@@ -161,7 +155,7 @@ static int kbr_scram_get_name(const struct kbr_str *text, char name[KBR_SCRAM_US
 
 /* ---- messages ---- */
 
-/* The value of the next attribute, which must be @key; @text goes on behind its comma. */
+/* Parse the next attribute, which must be @key, and advance @text past its comma. */
 static int kbr_scram_take(struct kbr_str *text, char key, struct kbr_str *value)
 {
 	const char *comma;
@@ -178,7 +172,7 @@ static int kbr_scram_take(struct kbr_str *text, char key, struct kbr_str *value)
 	return 0;
 }
 
-/* Printable, without a comma: that has ended it. */
+/* A nonce is printable ASCII. It cannot contain a comma, because a comma ends the attribute. */
 static bool kbr_scram_is_nonce(const struct kbr_str *nonce)
 {
 	s32 i;
@@ -189,7 +183,7 @@ static bool kbr_scram_is_nonce(const struct kbr_str *nonce)
 	return nonce->len;
 }
 
-/* "n," or "y,": no channel binding; then perhaps "a=NAME", and a comma. */
+/* Parse the GS2 header: "n," or "y," (no channel binding), an optional "a=NAME", and a comma. */
 static int kbr_scram_take_head(struct kbr_str *text, struct kbr_str *as)
 {
 	if (text->len < 3 || text->at[1] != ',')
@@ -222,12 +216,11 @@ int kbr_scram_parse_first(const struct kbr_str *text, struct kbr_scram_first *fi
 	if (kbr_scram_take(&rest, 'n', &name) || kbr_scram_take(&rest, 'r', &first->nonce) ||
 	    kbr_scram_get_name(&name, first->user) || !kbr_scram_is_nonce(&first->nonce))
 		return -EPROTO;
-	/* Nobody may act as somebody else. What follows are extensions, which may be ignored. */
+	/* A client may not act as another user. Extensions after the nonce are ignored. */
 	if (as.len >= 0 && (as.len != name.len || memcmp(as.at, name.at, as.len)))
 		return -EOPNOTSUPP;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_parse_first);
 
 int kbr_scram_parse_final(const struct kbr_str *text, struct kbr_scram_final *final)
 {
@@ -251,4 +244,3 @@ int kbr_scram_parse_final(const struct kbr_str *text, struct kbr_scram_final *fi
 	final->proof_len = len;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_scram_parse_final);

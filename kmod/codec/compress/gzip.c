@@ -5,7 +5,6 @@
  */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
 #include "codec/compress/unpack_internal.h"
 
@@ -19,17 +18,17 @@
 #define KBR_GZIP_FCOMMENT	0x10
 #define KBR_GZIP_RESERVED	0xe0
 
-/* deflate never expands by more than this: 258 bytes from two bits */
+/* Deflate's maximum ratio: two bits can expand to 258 bytes. */
 #define KBR_GZIP_RATIO_MAX	1032
 
-/* the first byte after a zero-ended string */
+/* Returns the position after a NUL-terminated string, or NULL. */
 static const u8 *kbr_gzip_skip_string(const u8 *p, const u8 *end)
 {
 	p = memchr(p, 0, end - p);
 	return p ? p + 1 : NULL;
 }
 
-/* the deflate stream: its first byte, NULL if the header is damaged */
+/* Returns the start of the deflate stream, or NULL if the gzip header is damaged. */
 static const u8 *kbr_gzip_body(const u8 *src, const u8 *end)
 {
 	const u8 *p = src + KBR_GZIP_HEADER_LEN;
@@ -75,7 +74,7 @@ static ssize_t kbr_gzip_size(const u8 *src, size_t len, size_t max)
 
 	if (len < KBR_GZIP_HEADER_LEN + KBR_GZIP_TRAILER_LEN)
 		return -EBADMSG;
-	/* the trailer's word, which kbr_gzip_expand() holds it to */
+	/* The trailer announces the size, and kbr_gzip_expand() verifies it. */
 	size = kbr_get_le32(src + len - 4);
 	if (size / KBR_GZIP_RATIO_MAX > len)
 		return -EBADMSG;

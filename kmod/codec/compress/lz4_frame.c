@@ -5,18 +5,16 @@
  * Sources: "LZ4 Frame Format Description" 1.6, and the block format. A batch has one
  * frame; skippable frames, the legacy frame and dictionaries are refused.
  *
- * A frame may omit its decompressed size. A small one gets as much room as its
- * blocks can fill. For a large one, a first pass adds up the sizes that the
- * sequences produce, and the allocation is exact.
+ * A frame may omit its decompressed size. A small frame gets a buffer for the most that its blocks can expand
+ * to. For a large frame, a first pass adds up the sizes of the sequences, and the allocation is exact.
  *
- * The LZ4 library accepts a match at offset 0, at which some consumers fail. The
- * decoder here refuses it without a pass of its own.
+ * The kernel's LZ4 library accepts a match at offset 0, on which some consumers fail. The decoder here refuses
+ * such a match without an additional pass.
  */
 #include <linux/compiler.h>
 #include <linux/errno.h>
 #include <linux/minmax.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
 #include "base/limits.h"
 #include "codec/compress/unpack_internal.h"
@@ -32,12 +30,12 @@
 #define KBR_LZ4_BD_RESERVED	0x8f
 #define KBR_LZ4_UNCOMPRESSED	0x80000000u
 #define KBR_LZ4_MATCH_MIN	4
-/* A block ends with so many literals, and a frame's last match starts so many bytes before its end, at least */
+/* A block ends with at least 5 literals, and a frame's last match starts at least 12 bytes before its end. */
 #define KBR_LZ4_LAST_LITERALS	5
 #define KBR_LZ4_LAST_MATCH	12
-/* One byte of a block gives at most so many */
+/* One compressed byte expands to at most this many bytes. */
 #define KBR_LZ4_RATIO_MAX	255
-/* With so much left to read and to write, short literals and matches are copied in pieces of a fixed size */
+/* While this many bytes are left to read and to write, short literals and matches use fixed-size copies. */
 #define KBR_LZ4_SLACK		32
 
 /**
@@ -45,8 +43,8 @@
  * @pos: next byte
  * @end: end of the frame
  * @flags: FLG byte of the descriptor
- * @block_max: most bytes that one block may give
- * @content_size: as announced; -1 if not
+ * @block_max: maximum decompressed size of a block
+ * @content_size: decompressed size from the descriptor, or -1
  * @block: bytes of the current block
  * @block_len: number of bytes at @block
  * @compressed: whether @block is compressed
@@ -67,7 +65,7 @@ static int kbr_lz4_frame_init(struct kbr_lz4_frame *f, const u8 *src, size_t len
 	const u8 *descriptor = src + 4, *p = src + 6;
 	u8 bd;
 
-	/* magic, FLG, BD, header checksum */
+	/* The shortest header has the magic, FLG, BD and the header checksum. */
 	if (len < 7 || kbr_get_le32(src) != KBR_LZ4_MAGIC)
 		return -EBADMSG;
 	f->flags = descriptor[0];
@@ -110,7 +108,7 @@ static int kbr_lz4_frame_next(struct kbr_lz4_frame *f)
 	f->block = f->pos;
 	f->pos += f->block_len;
 	if (f->flags & KBR_LZ4_BLOCK_CHECKSUM) {
-		/* compared when the block is expanded */
+		/* kbr_lz4_expand() verifies the block checksum. */
 		if (f->end - f->pos < 4)
 			return -EBADMSG;
 		f->pos += 4;
@@ -118,7 +116,7 @@ static int kbr_lz4_frame_next(struct kbr_lz4_frame *f)
 	return 1;
 }
 
-/* A length of 15 and more goes on in bytes, of which the last is below 255 */
+/* A length of 15 or more continues in additional bytes, up to the first byte below 255. */
 static const u8 *kbr_lz4_extend(const u8 *p, const u8 *end, size_t *len)
 {
 	u8 byte;
@@ -132,7 +130,7 @@ static const u8 *kbr_lz4_extend(const u8 *p, const u8 *end, size_t *len)
 	return p;
 }
 
-/* Bytes that one compressed block gives, or -EBADMSG */
+/* Returns the decompressed size of a block, or -EBADMSG. */
 static ssize_t kbr_lz4_block_size(const u8 *p, size_t src_len, size_t block_max)
 {
 	const u8 *end = p + src_len;
@@ -148,7 +146,7 @@ static ssize_t kbr_lz4_block_size(const u8 *p, size_t src_len, size_t block_max)
 			return -EBADMSG;
 		p += len;
 		total += len;
-		/* the last sequence is literals alone */
+		/* The last sequence has only literals. */
 		if (p == end)
 			return total <= block_max ? (ssize_t)total : -EBADMSG;
 
@@ -231,7 +229,7 @@ static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, 
 	return out - dst;
 }
 
-/* What the blocks give if @exact, and otherwise the most that blocks of their lengths can give */
+/* Returns the frame's decompressed size if @exact, and otherwise an upper bound from the block lengths. */
 static ssize_t kbr_lz4_sum(const u8 *src, size_t len, size_t max, bool exact)
 {
 	struct kbr_lz4_frame f;

@@ -7,9 +7,8 @@
 #include <linux/minmax.h>
 #include <linux/sizes.h>
 #include <linux/string.h>
-#include <linux/types.h>
+#include <asm/byteorder.h>
 
-#include "base/kunit.h"
 #include "codec/compress/pack.h"
 #include "codec/compress/unpack_internal.h"
 
@@ -21,13 +20,13 @@
 #define KBR_LZ4_BLOCK		SZ_64K
 #define KBR_LZ4_UNCOMPRESSED	0x80000000u
 
-/* No name, no time, unknown system */
+/* A gzip header without a file name or time, from an unknown operating system */
 static const u8 kbr_gzip_header[] = { 0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255 };
 
-/* Magic, version, oldest version that can read it */
+/* The xerial header: magic, version, and the oldest version that can read the stream */
 static const u8 kbr_xerial_header[] = { 0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0, 0, 0, 0, 1, 0, 0, 0, 1 };
 
-/* Magic, independent blocks without checksums, of 64 KiB each, header checksum */
+/* An LZ4 frame header: magic, independent blocks without checksums, 64 KiB block size, header checksum */
 static const u8 kbr_lz4_header[] = { 0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82 };
 
 static u8 *kbr_put_le32(u8 *p, u32 val)
@@ -39,34 +38,24 @@ static u8 *kbr_put_le32(u8 *p, u32 val)
 	return p + 4;
 }
 
-static u8 *kbr_put_be32(u8 *p, u32 val)
-{
-	p[0] = (u8)(val >> 24);
-	p[1] = (u8)(val >> 16);
-	p[2] = (u8)(val >> 8);
-	p[3] = (u8)val;
-	return p + 4;
-}
-
 size_t kbr_pack_bound(enum kbr_codec codec, size_t len)
 {
 	switch (codec) {
 	case KBR_CODEC_GZIP:
-		/* as zlib's manual gives it for any settings */
+		/* This is zlib's bound for any settings. */
 		return sizeof(kbr_gzip_header) + KBR_GZIP_TRAILER_LEN +
 		       len + (len >> 5) + (len >> 7) + (len >> 11) + 7;
 	case KBR_CODEC_SNAPPY:
 		return sizeof(kbr_xerial_header) +
 		       (len / KBR_XERIAL_BLOCK + 1) * (4 + kbr_snappy_bound(KBR_XERIAL_BLOCK));
 	case KBR_CODEC_LZ4:
-		/* what does not become smaller is stored; the end mark */
+		/* Incompressible blocks are stored as they are. Each block header, and the end mark, takes 4 bytes. */
 		return sizeof(kbr_lz4_header) + len + 4 * (len / KBR_LZ4_BLOCK + 1) + 4;
 	default:
 		/* ZSTD_compressBound() or a little more */
 		return len + (len >> 8) + 64;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_pack_bound);
 
 static ssize_t kbr_pack_gzip(const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work)
 {
@@ -94,9 +83,12 @@ static ssize_t kbr_pack_snappy(const u8 *src, size_t len, u8 *dst, struct kbr_sc
 	memcpy(dst, kbr_xerial_header, sizeof(kbr_xerial_header));
 	while (len) {
 		size_t n = min_t(size_t, len, KBR_XERIAL_BLOCK), size;
+		__be32 head;
 
 		size = kbr_snappy_encode(work->data, src, n, p + 4);
-		p = kbr_put_be32(p, (u32)size) + size;
+		head = cpu_to_be32((u32)size);
+		memcpy(p, &head, sizeof(head));
+		p += sizeof(head) + size;
 		src += n;
 		len -= n;
 	}
@@ -142,4 +134,3 @@ ssize_t kbr_pack(enum kbr_codec codec, const u8 *src, size_t len, u8 *dst, struc
 		return -EOPNOTSUPP;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_pack);

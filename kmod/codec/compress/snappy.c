@@ -6,21 +6,19 @@
  */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/compress/unpack.h"
 #include "codec/compress/unpack_internal.h"
 
 #define KBR_XERIAL_HEADER_LEN	16
 #define KBR_XERIAL_VERSION	1
 
-/* a copy element is at least 3 bytes and gives at most 64 */
+/* The maximum ratio: a copy element of 3 bytes expands to at most 64 bytes. */
 #define KBR_SNAPPY_RATIO_MAX	22
 
 static const u8 kbr_xerial_magic[8] = { 0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0 };
 
-/* the length before a block: an unsigned base-128 number of up to 32 bits */
+/* Parse a block's preamble: the decompressed length, an unsigned varint of up to 32 bits. */
 static const u8 *kbr_snappy_preamble(const u8 *p, const u8 *end, u32 *length)
 {
 	unsigned int shift;
@@ -50,9 +48,8 @@ ssize_t kbr_snappy_length(const u8 *src, size_t src_len)
 		return -EBADMSG;
 	return length;
 }
-KBR_EXPORT_IF_KUNIT(kbr_snappy_length);
 
-/* A copy whose source may overlap its target: the bytes written repeat */
+/* Copy a match. If the source overlaps the destination, the bytes repeat. */
 static void kbr_snappy_copy(u8 *dst, size_t offset, size_t len)
 {
 	const u8 *from = dst - offset;
@@ -130,7 +127,6 @@ ssize_t kbr_snappy_decode(const u8 *src, size_t src_len, u8 *dst, size_t dst_siz
 	}
 	return out == out_end ? (ssize_t)length : -EBADMSG;
 }
-KBR_EXPORT_IF_KUNIT(kbr_snappy_decode);
 
 static bool kbr_snappy_is_xerial(const u8 *src, size_t len)
 {
@@ -163,7 +159,7 @@ static ssize_t kbr_xerial_size(const u8 *src, size_t len, size_t max)
 	u32 block_len;
 	int ret;
 
-	/* version written, then the oldest version that can read it */
+	/* The header ends with the oldest version that can read the stream. */
 	if (len < KBR_XERIAL_HEADER_LEN || kbr_get_be32(src + 12) > KBR_XERIAL_VERSION)
 		return -EBADMSG;
 	src += KBR_XERIAL_HEADER_LEN;

@@ -11,11 +11,10 @@
 #include <linux/types.h>
 #include <asm/byteorder.h>
 
-#include "base/kunit.h"
 #include "codec/compress/pack.h"
 
 #define KBR_SNAPPY_FRAGMENT	65536u
-/* bytes at a fragment's end that are not searched: a match is found by reading 4 */
+/* The last bytes of a fragment are not searched, because the search reads 4 bytes at a time. */
 #define KBR_SNAPPY_MARGIN	15
 #define KBR_SNAPPY_BITS_MIN	8
 
@@ -23,9 +22,8 @@ size_t kbr_snappy_bound(size_t len)
 {
 	return 32 + len + len / 6;
 }
-KBR_EXPORT_IF_KUNIT(kbr_snappy_bound);
 
-/* Little-endian: the hash of this word chooses the matches, and all machines are to write the same bytes. */
+/* The load is little-endian, because its hash selects the matches and all machines must produce the same output. */
 static u32 kbr_snappy_load32(const u8 *p)
 {
 	__le32 word;
@@ -54,7 +52,7 @@ static u8 *kbr_snappy_literal(u8 *dst, const u8 *src, size_t len)
 		*dst++ = 60 << 2;
 		*dst++ = (u8)n;
 	} else {
-		/* a fragment has no more than 2^16 */
+		/* Two length bytes suffice, because a fragment has at most 64 KiB. */
 		*dst++ = 61 << 2;
 		*dst++ = (u8)n;
 		*dst++ = (u8)(n >> 8);
@@ -79,7 +77,7 @@ static u8 *kbr_snappy_copy_64(u8 *dst, size_t offset, size_t len)
 static u8 *kbr_snappy_copies(u8 *dst, size_t offset, size_t len)
 {
 	while (len > 64) {
-		/* leave at least 4, which may then take two bytes only */
+		/* Leave at least 4 bytes for the last copy, so that it can use the two-byte encoding. */
 		size_t n = len - 64 < 4 ? 60 : 64;
 
 		dst = kbr_snappy_copy_64(dst, offset, n);
@@ -88,7 +86,7 @@ static u8 *kbr_snappy_copies(u8 *dst, size_t offset, size_t len)
 	return kbr_snappy_copy_64(dst, offset, len);
 }
 
-/* How many bytes at @b, before @end, are those at @a */
+/* Returns the length of the common prefix of @a and @b, where @b is limited by @end. */
 static size_t kbr_snappy_match(const u8 *a, const u8 *b, const u8 *end)
 {
 	const u8 *start = b;
@@ -106,7 +104,7 @@ static size_t kbr_snappy_match(const u8 *a, const u8 *b, const u8 *end)
 
 static u8 *kbr_snappy_fragment(u16 *table, const u8 *src, size_t len, u8 *dst)
 {
-	/* no larger than the fragment: a small batch would spend its time on clearing it */
+	/* Scale the hash table to the fragment, or a small batch would spend its time on clearing the table. */
 	const unsigned int bits = min_t(unsigned int, KBR_SNAPPY_TABLE_BITS,
 					max_t(unsigned int, KBR_SNAPPY_BITS_MIN, fls(len)));
 	const u8 *p = src, *end = src + len, *pending = src;
@@ -119,7 +117,7 @@ static u8 *kbr_snappy_fragment(u16 *table, const u8 *src, size_t len, u8 *dst)
 
 		table[hash] = (u16)(p - src);
 		if (seen >= p || kbr_snappy_load32(seen) != word) {
-			/* the longer nothing was found, the fewer places are tried */
+			/* Skip ahead faster the longer no match was found. */
 			p += 1 + ((p - pending) >> 5);
 			continue;
 		}
@@ -151,4 +149,3 @@ size_t kbr_snappy_encode(u16 *table, const u8 *src, size_t len, u8 *dst)
 	}
 	return dst - start;
 }
-KBR_EXPORT_IF_KUNIT(kbr_snappy_encode);

@@ -7,9 +7,7 @@
 #include <linux/minmax.h>
 #include <linux/slab.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/compress/unpack.h"
 #include "codec/compress/unpack_internal.h"
@@ -51,9 +49,9 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 	if (size < 0)
 		return size;
 
-	/* Only the processor works: more at a time would not be faster, but take all memory. */
+	/* Large batches take turns: decompression is CPU-bound, so more concurrency would only use more memory. */
 	out->large = size > KBR_UNPACKED_SMALL && kbr_lib_begin_large();
-	/* never nothing: zero bytes have no address that a library would take */
+	/* Allocate at least one byte, because the libraries need a valid address. */
 	dst = kbr_lib_alloc(max_t(size_t, size, 1), &out->spare);
 	out->owned = dst;
 	written = dst ? unpacker->expand(src, len, dst, size) : -ENOMEM;
@@ -65,7 +63,6 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 	out->len = written;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_unpack);
 
 size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf)
 {
@@ -98,7 +95,6 @@ int kbr_unpacked_keep(struct kbr_unpacked *out)
 	*out = (struct kbr_unpacked) { .data = copy, .len = len, .owned = copy };
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_unpacked_keep);
 
 /** kbr_unpacked_release() - free what kbr_unpack() allocated; @out is then empty */
 void kbr_unpacked_release(struct kbr_unpacked *out)
@@ -109,4 +105,3 @@ void kbr_unpacked_release(struct kbr_unpacked *out)
 		kbr_lib_end_large();
 	*out = (struct kbr_unpacked) { };
 }
-KBR_EXPORT_IF_KUNIT(kbr_unpacked_release);

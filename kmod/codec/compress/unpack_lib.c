@@ -3,11 +3,10 @@
  * The kbr_lib_*() functions of unpack_internal.h for the kernel, with its own
  * decompressors and checksums. User space uses another file instead.
  *
- * Work memory belongs to the processors (base/spare.h), so partitions cost none.
+ * Work memory is kept per CPU (base/spare.h), so it does not grow with the number of partitions.
  */
 #include <linux/crc32.h>
 #include <linux/errno.h>
-#include <linux/types.h>
 #include <linux/xxhash.h>
 #include <linux/zlib.h>
 #include <linux/zstd.h>
@@ -67,7 +66,7 @@ ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size)
 
 	if (!workspace)
 		return -ENOMEM;
-	/* Each frame resets the context. A new one asks the processor for its features, which a hypervisor traps. */
+	/* Reuse the context, which each frame resets. Creating one executes CPUID, which a hypervisor traps. */
 	dctx = spare && spare->state ? spare->state : zstd_init_dctx(workspace, size);
 	if (spare)
 		spare->state = dctx;

@@ -8,7 +8,6 @@
 #include <linux/errno.h>
 #include <linux/minmax.h>
 #include <linux/sizes.h>
-#include <linux/types.h>
 
 #include "codec/compress/unpack_internal.h"
 
@@ -29,11 +28,11 @@ enum kbr_zstd_block_type {
 };
 
 /**
- * struct kbr_zstd_header - what a frame's header says
- * @block_max: most bytes that one block may give
+ * struct kbr_zstd_header - the decoded header of a frame
+ * @block_max: maximum decompressed size of a block
  * @checksum: four bytes of checksum follow the blocks
  * @known: @content_size is given
- * @content_size: bytes that the frame gives
+ * @content_size: decompressed size of the frame
  */
 struct kbr_zstd_header {
 	u32 block_max;
@@ -42,7 +41,7 @@ struct kbr_zstd_header {
 	u64 content_size;
 };
 
-/* Reads the header after the magic; the byte after it, NULL if it is damaged */
+/* Parse the frame header after the magic. Returns the header's end, or NULL if it is damaged. */
 static const u8 *kbr_zstd_header(const u8 *p, const u8 *end, struct kbr_zstd_header *h)
 {
 	unsigned int fcs_bytes, i;
@@ -78,7 +77,7 @@ static const u8 *kbr_zstd_header(const u8 *p, const u8 *end, struct kbr_zstd_hea
 	return p;
 }
 
-/* Adds to *@total what the blocks at @p can give; the byte after the last one */
+/* Add an upper bound on the blocks' decompressed size to *@total. Returns the blocks' end, or NULL. */
 static const u8 *kbr_zstd_blocks(const u8 *p, const u8 *end, u32 block_max, u64 *total)
 {
 	bool last;
@@ -118,7 +117,7 @@ static const u8 *kbr_zstd_blocks(const u8 *p, const u8 *end, u32 block_max, u64 
 static ssize_t kbr_zstd_size(const u8 *src, size_t len, size_t max)
 {
 	const u8 *p = src, *end = src + len;
-	/* least and most that the frames can give */
+	/* lower and upper bounds on the decompressed size */
 	u64 least = 0, most = 0;
 
 	while (p != end) {
@@ -162,7 +161,7 @@ static ssize_t kbr_zstd_size(const u8 *src, size_t len, size_t max)
 		}
 		most += blocks;
 	}
-	/* if all of it does not fit after all, expanding it will show */
+	/* If the data exceeds @max after all, the decompression reports it. */
 	return min_t(u64, most, max);
 }
 

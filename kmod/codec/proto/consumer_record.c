@@ -3,17 +3,15 @@
 #include <linux/errno.h>
 #include <linux/minmax.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/proto/consumer_record.h"
 
-/* The one tagged field that values, and lists of partitions in them, have */
+/* Record values, and the partition lists in them, have at most this one tagged field. */
 #define KBR_GROUP_TAG		0
 /* Version of all values */
 #define KBR_GROUP_VALUE_VERSION	0
 
-/* A value is flexible behind its version. */
+/* A value uses the flexible encoding after its version field. */
 static int kbr_group_value_open(struct kbr_wire_reader *r, const void *buf, size_t len)
 {
 	s16 version;
@@ -49,7 +47,7 @@ static u32 kbr_group_uvarint_size(u32 v)
 	return size;
 }
 
-/* How many of @parts from @at on are of the same topic */
+/* Returns the number of consecutive @parts, from index @at on, that have the same topic. */
 static u32 kbr_group_parts_run(const struct kbr_group_part *parts, u32 count, u32 at)
 {
 	u32 end = at + 1;
@@ -84,9 +82,8 @@ void kbr_group_parts_put(struct kbr_wire_writer *w, const struct kbr_group_part 
 			kbr_put_s32(w, parts[at + i].epoch);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_put);
 
-/* The epochs of the @count partitions that were read last */
+/* Read the tagged field with the epochs of the @count partitions that were just decoded. */
 static void kbr_group_parts_get_epochs(struct kbr_wire_reader *r, struct kbr_group_part *parts, u32 count)
 {
 	struct kbr_wire_reader field;
@@ -125,7 +122,6 @@ u32 kbr_group_parts_get(struct kbr_wire_reader *r, struct kbr_group_part *parts,
 	}
 	return r->bad ? 0 : total;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_parts_get);
 
 /* ---- values ---- */
 
@@ -138,7 +134,6 @@ void kbr_group_epoch_encode(struct kbr_wire_writer *w, s32 epoch, s64 extra)
 	kbr_put_s64(w, extra);
 	w->flexible = false;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_epoch_encode);
 
 int kbr_group_epoch_decode(s32 *epoch, s64 *extra, const void *buf, size_t len)
 {
@@ -155,9 +150,8 @@ int kbr_group_epoch_decode(s32 *epoch, s64 *extra, const void *buf, size_t len)
 			*extra = kbr_get_s64(&field);
 	return r.bad || *epoch < 0 ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_epoch_decode);
 
-/* What is only known of a member that uses the classic protocol */
+/* Encode the tagged field that only members with the classic protocol have. */
 static void kbr_group_client_put_classic(struct kbr_wire_writer *w,
 					 const struct kbr_group_client_value *value)
 {
@@ -178,7 +172,7 @@ static void kbr_group_client_put_classic(struct kbr_wire_writer *w,
 	kbr_put_tags(&inner);
 	kbr_put_uvarint(w, 1);
 	kbr_put_tag(w, KBR_GROUP_TAG, inner.len + 1);
-	kbr_put_uvarint(w, 1);	/* it is not null */
+	kbr_put_uvarint(w, 1);	/* the struct is not null */
 	kbr_put_raw(w, inner.buf, inner.len);
 	if (inner.err)
 		w->err = inner.err;
@@ -207,7 +201,6 @@ void kbr_group_client_encode(struct kbr_wire_writer *w, const struct kbr_group_c
 		kbr_group_value_end(w);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_client_encode);
 
 void kbr_group_protocol_get(struct kbr_wire_reader *r, struct kbr_group_protocol *protocol)
 {
@@ -215,7 +208,6 @@ void kbr_group_protocol_get(struct kbr_wire_reader *r, struct kbr_group_protocol
 	protocol->metadata = kbr_get_bytes(r);
 	kbr_get_tags(r);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_protocol_get);
 
 static void kbr_group_client_get_classic(struct kbr_wire_reader *r,
 					 struct kbr_group_client_value *value)
@@ -262,7 +254,6 @@ int kbr_group_client_decode(struct kbr_group_client_value *value, const void *bu
 	}
 	return r.bad ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_client_decode);
 
 void kbr_group_current_encode(struct kbr_wire_writer *w, const struct kbr_group_current_value *value,
 			      const struct kbr_group_part *assigned, u32 assigned_count,
@@ -276,7 +267,6 @@ void kbr_group_current_encode(struct kbr_wire_writer *w, const struct kbr_group_
 	kbr_group_parts_put(w, revoking, revoking_count, true);
 	kbr_group_value_end(w);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_current_encode);
 
 int kbr_group_current_decode(struct kbr_group_current_value *value, struct kbr_wire_reader *r,
 			     const void *buf, size_t len)
@@ -290,7 +280,6 @@ int kbr_group_current_decode(struct kbr_group_current_value *value, struct kbr_w
 	value->state = kbr_get_s8(r);
 	return r->bad ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_current_decode);
 
 void kbr_group_target_encode(struct kbr_wire_writer *w, const struct kbr_group_part *parts, u32 count)
 {
@@ -298,13 +287,11 @@ void kbr_group_target_encode(struct kbr_wire_writer *w, const struct kbr_group_p
 	kbr_group_parts_put(w, parts, count, false);
 	kbr_group_value_end(w);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_target_encode);
 
 int kbr_group_target_decode(struct kbr_wire_reader *r, const void *buf, size_t len)
 {
 	return kbr_group_value_open(r, buf, len);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_target_decode);
 
 void kbr_group_regex_encode(struct kbr_wire_writer *w, const struct kbr_str *names, u32 count,
 			    s64 now_ms)
@@ -315,11 +302,10 @@ void kbr_group_regex_encode(struct kbr_wire_writer *w, const struct kbr_str *nam
 	kbr_put_count(w, count);
 	for (i = 0; i < count; i++)
 		kbr_put_str(w, &names[i]);
-	kbr_put_s64(w, 0);	/* version of the metadata: they are looked up again after a start */
+	kbr_put_s64(w, 0);	/* metadata version; unused, as a start resolves the expression again */
 	kbr_put_s64(w, now_ms);
 	kbr_group_value_end(w);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_regex_encode);
 
 int kbr_group_regex_decode(struct kbr_wire_reader *r, s32 *count, const void *buf, size_t len)
 {
@@ -330,11 +316,10 @@ int kbr_group_regex_decode(struct kbr_wire_reader *r, s32 *count, const void *bu
 	*count = kbr_get_count(r);
 	return r->bad ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_regex_decode);
 
 /* ---- metadata of the classic protocol ---- */
 
-/* Read over @count topics with partitions. */
+/* Skip @count topics and their partition lists. */
 static void kbr_group_skip_topics(struct kbr_wire_reader *r, s32 count)
 {
 	s32 parts;
@@ -358,7 +343,7 @@ int kbr_group_subscription_decode(struct kbr_group_subscription *sub, const stru
 	sub->names = r;
 	for (i = 0; i < sub->names_count && !r.bad; i++)
 		kbr_get_string(&r);
-	kbr_get_nullable_bytes(&r);	/* of the assignor */
+	kbr_get_nullable_bytes(&r);	/* the assignor's user data */
 	if (sub->version >= 1) {
 		sub->owned_count = kbr_get_count(&r);
 		sub->owned = r;
@@ -370,7 +355,6 @@ int kbr_group_subscription_decode(struct kbr_group_subscription *sub, const stru
 		sub->rack = kbr_get_nullable_string(&r);
 	return r.bad || sub->version < 0 ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_subscription_decode);
 
 int kbr_group_assignment_decode(struct kbr_wire_reader *r, s32 *count,
 				const struct kbr_str *assignment)
@@ -380,7 +364,7 @@ int kbr_group_assignment_decode(struct kbr_wire_reader *r, s32 *count,
 
 	*count = 0;
 	kbr_wire_reader_init(r, assignment->at, assignment->len > 0 ? assignment->len : 0, false);
-	/* A member that never got one */
+	/* A member that was never assigned anything has an empty assignment. */
 	if (assignment->len <= 0)
 		return 0;
 	kbr_get_s16(r);
@@ -392,4 +376,3 @@ int kbr_group_assignment_decode(struct kbr_wire_reader *r, s32 *count,
 		return -EBADMSG;
 	return data.len > 0 ? -EOPNOTSUPP : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_assignment_decode);

@@ -6,7 +6,6 @@
 #include <linux/errno.h>
 #include <linux/string.h>
 
-#include "base/kunit.h"
 #include "codec/proto/devgroup_wire.h"
 
 void kbr_devgroup_put_head(struct kbr_wire_writer *w, const struct kbr_devgroup_message *message)
@@ -20,14 +19,12 @@ void kbr_devgroup_put_head(struct kbr_wire_writer *w, const struct kbr_devgroup_
 	kbr_put_s64(w, message->synced);
 	kbr_put_s32(w, message->members);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_put_head);
 
 void kbr_devgroup_put_reader(struct kbr_wire_writer *w, const struct kbr_devgroup_reader *reader)
 {
 	kbr_put_s32(w, reader->pid);
 	kbr_put_string(w, reader->comm);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_put_reader);
 
 void kbr_devgroup_put_item(struct kbr_wire_writer *w, const struct kbr_devgroup_item *item)
 {
@@ -37,7 +34,6 @@ void kbr_devgroup_put_item(struct kbr_wire_writer *w, const struct kbr_devgroup_
 	kbr_put_s64(w, item->offset);
 	kbr_put_s32(w, item->reader);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_put_item);
 
 void kbr_devgroup_get_head(struct kbr_wire_reader *r, struct kbr_devgroup_message *message)
 {
@@ -50,13 +46,6 @@ void kbr_devgroup_get_head(struct kbr_wire_reader *r, struct kbr_devgroup_messag
 	message->synced = kbr_get_s64(r);
 	message->members = kbr_get_s32(r);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_get_head);
-
-static bool kbr_devgroup_comm_valid(const struct kbr_str *comm)
-{
-	return comm->len <= KBR_DEVGROUP_COMM_MAX && (!comm->len || !memchr(comm->at, 0,
-									    comm->len));
-}
 
 void kbr_devgroup_get_reader(struct kbr_wire_reader *r, struct kbr_devgroup_reader *reader)
 {
@@ -64,13 +53,12 @@ void kbr_devgroup_get_reader(struct kbr_wire_reader *r, struct kbr_devgroup_read
 
 	reader->pid = kbr_get_s32(r);
 	comm = kbr_get_string(r);
-	r->bad |= !kbr_devgroup_comm_valid(&comm);
+	r->bad |= comm.len > KBR_DEVGROUP_COMM_MAX || (comm.len && memchr(comm.at, 0, comm.len));
 	if (r->bad)
 		comm.len = 0;
 	memcpy(reader->comm, comm.at, comm.len);
 	reader->comm[comm.len] = '\0';
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_get_reader);
 
 void kbr_devgroup_get_item(struct kbr_wire_reader *r, struct kbr_devgroup_item *item)
 {
@@ -80,7 +68,6 @@ void kbr_devgroup_get_item(struct kbr_wire_reader *r, struct kbr_devgroup_item *
 	item->offset = kbr_get_s64(r);
 	item->reader = kbr_get_s32(r);
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_get_item);
 
 static bool kbr_devgroup_head_valid(const struct kbr_devgroup_message *message)
 {
@@ -122,4 +109,3 @@ int kbr_devgroup_check(const struct kbr_wire_reader *reader)
 	}
 	return r->bad || kbr_wire_reader_left(r) ? -EPROTO : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_devgroup_check);

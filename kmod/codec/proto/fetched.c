@@ -4,9 +4,7 @@
  */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/batch.h"
 #include "codec/proto/fetched.h"
 #include "codec/proto/proto.h"
@@ -24,7 +22,6 @@ int kbr_fetched_open(struct kbr_wire_reader *r, const void *buf, size_t len,
 	head->session = kbr_get_s32(r);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetched_open);
 
 static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_part *part)
 {
@@ -80,7 +77,6 @@ void kbr_fetched_get_part(struct kbr_wire_reader *r, struct kbr_fetched_part *pa
 	part->records = kbr_get_nullable_bytes(r);
 	kbr_fetched_get_tags(r, part);
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetched_get_part);
 
 void kbr_fetched_trim(struct kbr_str *records, s64 end)
 {
@@ -92,4 +88,3 @@ void kbr_fetched_trim(struct kbr_str *records, s64 end)
 		records->len -= (s32)batch.size;
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_fetched_trim);

@@ -3,16 +3,16 @@
 #include <linux/errno.h>
 #include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/proto/group_record.h"
 
 /* Versions of keys */
-#define KBR_KEY_OFFSET		1	/* 0 looks the same */
+#define KBR_KEY_OFFSET		1	/* version 0 has the same layout */
 #define KBR_KEY_REGEX		16
+/* The keys of share groups are in the order of enum kbr_group_record_kind. */
 #define KBR_KEY_SHARE		10000
-#define KBR_KEY_SHARE_STATE	10001
+#define KBR_KEY_SHARE_PAGE	10002
 
-/* What the key versions mean */
+/* The record type for each key version */
 static const u8 kbr_key_kinds[KBR_KEY_REGEX + 1] = {
 	[0] = KBR_GROUP_RECORD_OFFSET,
 	[KBR_KEY_OFFSET] = KBR_GROUP_RECORD_OFFSET,
@@ -26,18 +26,18 @@ static const u8 kbr_key_kinds[KBR_KEY_REGEX + 1] = {
 	[KBR_KEY_REGEX] = KBR_GROUP_RECORD_REGEX,
 };
 
-/* Is it about one member, or one expression, of a group? */
+/* Does a key of this kind include a member id or a regular expression? */
 static bool kbr_key_has_name(enum kbr_group_record_kind kind)
 {
 	return kind == KBR_GROUP_RECORD_CLIENT || kind == KBR_GROUP_RECORD_TARGET ||
 	       kind == KBR_GROUP_RECORD_CURRENT || kind == KBR_GROUP_RECORD_REGEX;
 }
 
-/* Newest versions of values; the next ones are flexible */
+/* The newest supported value versions; Kafka's later versions use the flexible encoding. */
 #define KBR_OFFSET_VALUE	3
 #define KBR_OFFSET_VALUE_EXPIRY	1
 #define KBR_GROUP_VALUE		3
-#define KBR_SHARE_VALUE		0
+#define KBR_SHARE_VALUE		1
 
 int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 {
@@ -45,16 +45,14 @@ int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 	s16 version;
 
 	kbr_wire_reader_init(&r, buf, len, false);
-	*key = (struct kbr_group_key) { .topic.len = -1, .partition = -1, .name.len = -1 };
+	*key = (struct kbr_group_key) { .topic.len = -1, .partition = -1, .page = -1, .name.len = -1 };
 	version = kbr_get_s16(&r);
 	if (r.bad || version < 0)
 		return -EBADMSG;
 	if (version <= KBR_KEY_REGEX)
 		key->kind = kbr_key_kinds[version];
-	else if (version == KBR_KEY_SHARE)
-		key->kind = KBR_GROUP_RECORD_SHARE;
-	else if (version == KBR_KEY_SHARE_STATE)
-		key->kind = KBR_GROUP_RECORD_SHARE_STATE;
+	else if (version >= KBR_KEY_SHARE && version <= KBR_KEY_SHARE_PAGE)
+		key->kind = KBR_GROUP_RECORD_SHARE + version - KBR_KEY_SHARE;
 	if (key->kind == KBR_GROUP_RECORD_UNKNOWN)
 		return 0;
 	key->group = kbr_get_string(&r);
@@ -64,6 +62,11 @@ int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 	} else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE) {
 		kbr_get_uuid(&r, key->topic_id);
 		key->partition = kbr_get_s32(&r);
+	} else if (key->kind == KBR_GROUP_RECORD_SHARE_PAGE) {
+		kbr_get_uuid(&r, key->topic_id);
+		key->partition = kbr_get_s32(&r);
+		key->page = kbr_get_s64(&r);
+		r.bad |= key->partition < 0 || key->page < 0;
 	} else if (kbr_key_has_name(key->kind)) {
 		key->name = kbr_get_string(&r);
 	}
@@ -72,7 +75,6 @@ int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 		return -EBADMSG;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_key_decode);
 
 void kbr_group_key_encode(struct kbr_wire_writer *w, const struct kbr_group_key *key)
 {
@@ -80,23 +82,43 @@ void kbr_group_key_encode(struct kbr_wire_writer *w, const struct kbr_group_key 
 
 	while (version > 0 && kbr_key_kinds[version] != key->kind)
 		version--;
-	if (key->kind == KBR_GROUP_RECORD_SHARE)
-		version = KBR_KEY_SHARE;
-	else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE)
-		version = KBR_KEY_SHARE_STATE;
+	if (key->kind >= KBR_GROUP_RECORD_SHARE)
+		version = KBR_KEY_SHARE + key->kind - KBR_GROUP_RECORD_SHARE;
 	kbr_put_s16(w, version);
 	kbr_put_str(w, &key->group);
 	if (key->kind == KBR_GROUP_RECORD_OFFSET) {
 		kbr_put_str(w, &key->topic);
 		kbr_put_s32(w, key->partition);
-	} else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE) {
+	} else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE || key->kind == KBR_GROUP_RECORD_SHARE_PAGE) {
 		kbr_put_uuid(w, key->topic_id);
 		kbr_put_s32(w, key->partition);
+		if (key->kind == KBR_GROUP_RECORD_SHARE_PAGE)
+			kbr_put_s64(w, key->page);
 	} else if (kbr_key_has_name(key->kind)) {
 		kbr_put_str(w, &key->name);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_key_encode);
+
+void kbr_share_joined_get(struct kbr_wire_reader *r, struct kbr_share_joined *joined)
+{
+	joined->ms = kbr_get_s64(r);
+	joined->offset = kbr_get_s64(r);
+	joined->epoch = kbr_get_s32(r);
+}
+
+void kbr_share_joined_put(struct kbr_wire_writer *w, const struct kbr_share_joined *joined)
+{
+	kbr_put_s64(w, joined->ms);
+	kbr_put_s64(w, joined->offset);
+	kbr_put_s32(w, joined->epoch);
+}
+
+/* Only a value that needs version 1 has it, so that older versions of kbroker can read the others. */
+static s16 kbr_share_value_version(enum kbr_group_record_kind kind, const struct kbr_share_value *value)
+{
+	return kind == KBR_GROUP_RECORD_SHARE ? !!value->payer :
+	       kind == KBR_GROUP_RECORD_SHARE_STATE && value->joined.ms > 0;
+}
 
 int kbr_share_value_decode(struct kbr_share_value *value, enum kbr_group_record_kind kind, const void *buf, size_t len)
 {
@@ -113,23 +135,35 @@ int kbr_share_value_decode(struct kbr_share_value *value, enum kbr_group_record_
 		value->token = kbr_get_s64(&r);
 		value->seq = kbr_get_s64(&r);
 		value->deleted_ms = kbr_get_s64(&r);
-		value->state = kbr_get_bytes(&r);
 	}
-	return r.bad || version < 0 || kbr_wire_reader_left(&r) ? -EBADMSG : 0;
+	if (kind != KBR_GROUP_RECORD_SHARE)
+		value->state = kbr_get_bytes(&r);
+	if (version && kind == KBR_GROUP_RECORD_SHARE)
+		value->payer = kbr_get_s64(&r);
+	else if (version)
+		kbr_share_joined_get(&r, &value->joined);
+	return r.bad || version != kbr_share_value_version(kind, value) || kbr_wire_reader_left(&r) ? -EBADMSG : 0;
 }
 
 void kbr_share_value_encode(struct kbr_wire_writer *w, enum kbr_group_record_kind kind,
 			    const struct kbr_share_value *value)
 {
-	kbr_put_s16(w, KBR_SHARE_VALUE);
+	s16 version = kbr_share_value_version(kind, value);
+
+	kbr_put_s16(w, version);
 	kbr_put_s8(w, value->flags);
-	if (kind != KBR_GROUP_RECORD_SHARE_STATE)
-		return;
-	kbr_put_s32(w, value->leader_epoch);
-	kbr_put_s64(w, value->token);
-	kbr_put_s64(w, value->seq);
-	kbr_put_s64(w, value->deleted_ms);
-	kbr_put_bytes(w, value->state.len ? value->state.at : "", value->state.len);
+	if (kind == KBR_GROUP_RECORD_SHARE_STATE) {
+		kbr_put_s32(w, value->leader_epoch);
+		kbr_put_s64(w, value->token);
+		kbr_put_s64(w, value->seq);
+		kbr_put_s64(w, value->deleted_ms);
+	}
+	if (kind != KBR_GROUP_RECORD_SHARE)
+		kbr_put_bytes(w, value->state.len ? value->state.at : "", value->state.len);
+	if (version && kind == KBR_GROUP_RECORD_SHARE)
+		kbr_put_s64(w, value->payer);
+	else if (version)
+		kbr_share_joined_put(w, &value->joined);
 }
 
 int kbr_offset_value_decode(struct kbr_offset_value *value, const void *buf, size_t len)
@@ -150,13 +184,12 @@ int kbr_offset_value_decode(struct kbr_offset_value *value, const void *buf, siz
 	value->expire_ms = version == KBR_OFFSET_VALUE_EXPIRY ? kbr_get_s64(&r) : -1;
 	return r.bad || kbr_wire_reader_left(&r) || value->offset < 0 ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_offset_value_decode);
 
 void kbr_offset_value_encode(struct kbr_wire_writer *w, const struct kbr_offset_value *value)
 {
 	bool expires = value->expire_ms >= 0;
 
-	/* The one version that can tell when it ends has no leader epoch, as Kafka writes it. */
+	/* Only version 1 has an expiry time, and it lacks the leader epoch. Kafka chooses the same way. */
 	kbr_put_s16(w, expires ? KBR_OFFSET_VALUE_EXPIRY : KBR_OFFSET_VALUE);
 	kbr_put_s64(w, value->offset);
 	if (!expires)
@@ -166,7 +199,6 @@ void kbr_offset_value_encode(struct kbr_wire_writer *w, const struct kbr_offset_
 	if (expires)
 		kbr_put_s64(w, value->expire_ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_offset_value_encode);
 
 int kbr_group_value_decode(struct kbr_group_value *value, struct kbr_wire_reader *r,
 			   const void *buf, size_t len)
@@ -185,7 +217,6 @@ int kbr_group_value_decode(struct kbr_group_value *value, struct kbr_wire_reader
 	value->members = kbr_get_count(r);
 	return r->bad ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_value_decode);
 
 int kbr_group_value_member_decode(struct kbr_group_value_member *member,
 				  const struct kbr_group_value *value, struct kbr_wire_reader *r)
@@ -205,7 +236,6 @@ int kbr_group_value_member_decode(struct kbr_group_value_member *member,
 	member->assignment = kbr_get_bytes(r);
 	return r->bad ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_value_member_decode);
 
 void kbr_group_value_encode(struct kbr_wire_writer *w, const struct kbr_group_value *value)
 {
@@ -217,7 +247,6 @@ void kbr_group_value_encode(struct kbr_wire_writer *w, const struct kbr_group_va
 	kbr_put_s64(w, value->state_ms);
 	kbr_put_count(w, value->members);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_value_encode);
 
 static void kbr_group_put_blob(struct kbr_wire_writer *w, const struct kbr_str *bytes)
 {
@@ -236,9 +265,8 @@ void kbr_group_value_member_encode(struct kbr_wire_writer *w,
 	kbr_group_put_blob(w, &member->subscription);
 	kbr_group_put_blob(w, &member->assignment);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_value_member_encode);
 
-/* The next character of @name at *@at, replaced where it is no UTF-8. */
+/* Decode the UTF-8 character at *@at and advance. An invalid byte becomes U+FFFD. */
 static u32 kbr_utf8_next(const struct kbr_str *name, s32 *at)
 {
 	const u8 *s = (const u8 *)name->at + *at;
@@ -279,9 +307,8 @@ u32 kbr_group_partition(const struct kbr_str *name, u32 count)
 		}
 		hash = 31 * hash + c;
 	}
-	/* Java's abs(), with that of the least integer taken as 0 */
+	/* As in Kafka's Utils.abs(), the absolute value of INT_MIN is 0. */
 	if (hash & 0x80000000u)
 		hash = hash == 0x80000000u ? 0 : -hash;
 	return hash % count;
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_partition);

@@ -3,7 +3,7 @@
  * Messages about consumer groups between the brokers of a cluster. A broker asks
  * the coordinator of groups for a page of them with a private request, API key
  * 10002, which is only accepted from an authenticated broker (peer_auth.h). The
- * request is a place in the view of all groups, in Kafka's types, big-endian:
+ * request is a cursor (place) in the listing (view) of all groups, in Kafka's types, big-endian:
  *
  *	i8 kind, bool one, bool inside, nullable string group, string topic,
  *	i32 partition, i32 nth, i32 part
@@ -16,8 +16,8 @@
  *
  *	bool more, place of the next page, [entry]
  *
- * The kind of the place decides whether an entry is a group, a member, an offset or a share group's
- * partition; see the structures below, whose fields are in the order of the wire.
+ * The kind of the place decides whether an entry is a group, a member, an offset, a share group's
+ * partition or a run of its jobs; see the structures below, whose fields are in the order of the wire.
  * To get the next page, send the place from the previous one: the coordinator
  * keeps no state about a view.
  *
@@ -29,21 +29,24 @@
 #include <linux/kbroker_netlink.h>
 
 #include "base/limits.h"
-#include "codec/wire.h"
+#include "codec/share_state.h"
 
 #define KBR_GROUP_WIRE_VERSION	0
-/* A page ends with the entry that reaches it, bytes */
+/* Groups are listed in pages. A page ends with the entry that brings it to this many bytes. */
 #define KBR_GROUP_PAGE_BYTES	(32u << 10)
-/* More than such an entry, and the head, can have */
+/* An upper bound on the size of one page of a group listing, including its header and its last entry */
 #define KBR_GROUP_PAGE_MAX	(KBR_GROUP_PAGE_BYTES + (32u << 10))
-/* Of what clients say of themselves, no more is told, bytes */
+/* Strings that clients supply are truncated to this many bytes. */
 #define KBR_GROUP_TEXT_MAX	255
-/* Of an assignment, no more in one entry: bytes of a client's, partitions of a device's */
+/* One entry holds at most this many bytes of a client's assignment, or this many partitions of a device. */
 #define KBR_GROUP_PART_MAX	8192
 #define KBR_GROUP_LIST_MAX	1024
 /* Bytes of a process's name */
 #define KBR_GROUP_COMM_MAX	15
-/* Partitions of share groups in one page, and ranges of jobs that are listed for each */
+/*
+ * Limits of a share group listing: partitions per page, ranges of acquired records per partition, and bytes of the text
+ * that explains why dead letters cannot be written
+ */
 #define KBR_GROUP_QUEUES_MAX	64
 #define KBR_GROUP_JOBS_MAX	256
 #define KBR_GROUP_STUCK_MAX	1024
@@ -52,20 +55,23 @@ enum kbr_group_view_kind {
 	KBR_GROUP_VIEW_GROUPS,
 	KBR_GROUP_VIEW_MEMBERS,
 	KBR_GROUP_VIEW_OFFSETS,
-	KBR_GROUP_VIEW_QUEUES,	/* only in a cluster with the level of share groups */
+	KBR_GROUP_VIEW_QUEUES,	/* only if the cluster's level supports share groups */
+	KBR_GROUP_VIEW_RUNS,	/* struct kbr_share_run of one partition, then one without jobs at its next offset */
 	KBR_GROUP_VIEW_KINDS
 };
 
 /**
- * struct kbr_group_place - where a view of groups goes on
+ * struct kbr_group_place - a cursor in a listing of groups
  * @kind: enum kbr_group_view_kind
- * @one: of one group alone, @group
- * @inside: in @group, else behind it
- * @group: its name, null before the first one
- * @topic: offsets: behind this topic's @partition, "" before the first one; queues: its id in hex
- * @partition: -1 before its first one
- * @nth: members: number of the one that comes next
- * @part: how much of its assignment was told
+ * @one: list only @group
+ * @inside: continue inside @group; otherwise continue after it
+ * @group: group name; null before the first group
+ * @topic: for offsets, continue after @partition of this topic ("" at the start); for share groups, the topic id in hex
+ * @partition: -1 before the topic's first partition
+ * @nth: for members, index of the next member
+ * @part: how much of that member's assignment was already sent
+ *
+ * For runs, @topic and @partition name the partition, and @nth and @part are the high and low half of the next offset.
  */
 struct kbr_group_place {
 	u8 kind;
@@ -79,20 +85,20 @@ struct kbr_group_place {
 };
 
 /**
- * struct kbr_group_told - a group
+ * struct kbr_group_view_entry - a group
  * @name: its name
  * @kind: enum kbr_group_kind (groups/group.h)
  * @state: enum kbr_group_state
- * @generation: see struct kbr_group_info, as the rest
- * @members: how many
- * @offsets: how many
- * @protocol_type: at most KBR_GROUP_TEXT_MAX bytes, as the two below
- * @protocol: of the generation
- * @leader: member id
- * @state_ms: since when it is in @state
- * @bytes: of memory
+ * @generation: see struct kbr_group_info, also for the following fields
+ * @members: number of members
+ * @offsets: number of committed offsets
+ * @protocol_type: at most KBR_GROUP_TEXT_MAX bytes, as are @protocol and @leader
+ * @protocol: the protocol of the current generation
+ * @leader: member id of the leader
+ * @state_ms: time at which the group entered @state
+ * @bytes: memory that the group uses
  */
-struct kbr_group_told {
+struct kbr_group_view_entry {
 	struct kbr_str name;
 	u8 kind;
 	u8 state;
@@ -107,28 +113,28 @@ struct kbr_group_told {
 };
 
 /**
- * struct kbr_group_member_told - a member, or a part of one with a long assignment
+ * struct kbr_group_member_view_entry - a member, or a part of one with a long assignment
  * @group: its group
- * @nth: its number there
- * @device: it is an open device, else a client
- * @id: client: member id, at most KBR_GROUP_TEXT_MAX bytes, as the three below
+ * @nth: index of the member in its group
+ * @device: the member is an open device, not a Kafka client
+ * @id: a client's member id; this and the next three strings have at most KBR_GROUP_TEXT_MAX bytes
  * @instance_id: null: a dynamic member
- * @client_id: what it calls itself
- * @client_host: its address
- * @session_timeout_ms: its
- * @rebalance_timeout_ms: its
- * @assignment: a part of it, at most KBR_GROUP_PART_MAX bytes
- * @node: device: node.id of its broker, -1 none
- * @pid: its process
- * @comm: name of that, at most KBR_GROUP_COMM_MAX bytes
- * @topic: what it reads
+ * @client_id: the client's client.id
+ * @client_host: the client's address
+ * @session_timeout_ms: the client's session timeout
+ * @rebalance_timeout_ms: the client's rebalance timeout
+ * @assignment: a piece of the client's assignment, at most KBR_GROUP_PART_MAX bytes
+ * @node: node.id of the device's broker, -1 none
+ * @pid: the process that has opened the device
+ * @comm: name of that process, at most KBR_GROUP_COMM_MAX bytes
+ * @topic: the topic that the device reads
  * @count: entries of @partitions, at most KBR_GROUP_LIST_MAX
- * @partitions: writing: a part of those it has
- * @list: reading: the same, an s32 each
+ * @partitions: encoding: some of the device's partitions
+ * @list: decoding: a reader at those partitions, an s32 each
  *
- * The fields of a client, or those of a device, are on the wire behind @device.
+ * On the wire, @device is followed by either the client's fields or the device's fields.
  */
-struct kbr_group_member_told {
+struct kbr_group_member_view_entry {
 	struct kbr_str group;
 	u32 nth;
 	bool device;
@@ -149,23 +155,23 @@ struct kbr_group_member_told {
 };
 
 /**
- * struct kbr_group_offset_told - how far a group is in one partition
+ * struct kbr_group_offset_view_entry - a group's progress in one partition
  * @group: the group
  * @topic: of the partition
  * @partition: its number
- * @offset: what is committed, -1 nothing
- * @commit_ms: when that was
- * @expire_ms: when it ends, -1 not known
- * @position: how far its devices are, -1 there are none, or they have not begun
- * @placed: the broker has the log, and the rest is told
+ * @offset: committed offset, -1 none
+ * @commit_ms: time of the commit
+ * @expire_ms: expiry time, -1 unknown
+ * @position: read position of the group's devices; -1 if there are none, or they have not begun
+ * @placed: the broker has the partition's log, so the following fields are valid
  * @start: log start
  * @end: high watermark
- * @from: where the group goes on
- * @lag: records from there on
- * @lag_bytes: bytes
- * @lag_ms: age of the first of them, -1 not known
+ * @from: offset at which the group resumes
+ * @lag: number of records from @from on
+ * @lag_bytes: their size
+ * @lag_ms: age of the oldest of these records, -1 unknown
  */
-struct kbr_group_offset_told {
+struct kbr_group_offset_view_entry {
 	struct kbr_str group;
 	struct kbr_str topic;
 	s32 partition;
@@ -183,40 +189,45 @@ struct kbr_group_offset_told {
 };
 
 #define KBR_FIGURE_FIRST	KBROKER_A_QUEUE_START_OFFSET
-#define KBR_FIGURES		(KBROKER_A_QUEUE_LOG_ERROR + 1 - KBR_FIGURE_FIRST)
-#define KBR_FIGURE(told, name)	((told)->figures[KBROKER_A_QUEUE_##name - KBR_FIGURE_FIRST])
+#define KBR_FIGURES		(KBROKER_A_QUEUE_BUSY_OFFSET + 1 - KBR_FIGURE_FIRST)
+/* Brokers below level 7 know only these figures. On the wire, this bit of an entry's flags announces the others. */
+#define KBR_FIGURES_BASIC	(KBROKER_A_QUEUE_PAUSED - KBR_FIGURE_FIRST)
+#define KBR_FIGURES_EXTENDED	0x80
+#define KBR_FIGURE(entry, name)	((entry)->figures[KBROKER_A_QUEUE_##name - KBR_FIGURE_FIRST])
 
 /**
- * struct kbr_group_queue_told - a share group in one partition
+ * struct kbr_group_queue_view_entry - a share group in one partition
  * @group: the group
  * @topic: of the partition
  * @partition: its number
- * @flags: KBR_SHARE_* (groups/share_config.h)
- * @token: of the leader's claim, as the coordinator has it
+ * @flags: KBR_SHARE_* (groups/share/config.h)
+ * @extended: the wire has all @figures, not only the first KBR_FIGURES_BASIC
+ * @token: number with which the partition's leader has claimed the share state at the coordinator
  * @stuck: why dead letters cannot be written, at most KBR_GROUP_STUCK_MAX bytes; or empty
- * @figures: the values of netlink's attributes, negative if absent. From the coordinator, "waiting" lacks the
- *	jobs that were never delivered
+ * @figures: statistics for netlink, negative if absent. The coordinator's count of waiting records omits the
+ *	records that were never delivered
  */
-struct kbr_group_queue_told {
+struct kbr_group_queue_view_entry {
 	struct kbr_str group;
 	struct kbr_str topic;
 	s32 partition;
 	u8 flags;
+	bool extended;
 	u64 token;
 	struct kbr_str stuck;
 	s64 figures[KBR_FIGURES];
 };
 
 /**
- * struct kbr_group_job_told - jobs with consecutive offsets and one holder
- * @offset: of the first
- * @count: how many
- * @deliveries: of each
- * @node: as in struct kbr_share_who, like the next two
- * @pid: a worker's process
- * @name: of that process, or a member id
+ * struct kbr_group_job_view_entry - consecutive records that one share consumer has acquired
+ * @offset: offset of the first record
+ * @count: number of records
+ * @deliveries: delivery count of each record
+ * @node: node.id of the broker on which the consumer reads a device; -1 for a Kafka client
+ * @pid: the process that reads the device
+ * @name: name of that process, or a Kafka client's member id
  */
-struct kbr_group_job_told {
+struct kbr_group_job_view_entry {
 	s64 offset;
 	u16 count;
 	u16 deliveries;
@@ -226,27 +237,27 @@ struct kbr_group_job_told {
 };
 
 void kbr_group_put_place(struct kbr_wire_writer *w, const struct kbr_group_place *place);
-void kbr_group_put_told(struct kbr_wire_writer *w, const struct kbr_group_told *told);
-void kbr_group_put_member(struct kbr_wire_writer *w, const struct kbr_group_member_told *told);
-void kbr_group_put_offset(struct kbr_wire_writer *w, const struct kbr_group_offset_told *told);
-void kbr_group_put_queue(struct kbr_wire_writer *w, const struct kbr_group_queue_told *told);
-void kbr_group_put_job(struct kbr_wire_writer *w, const struct kbr_group_job_told *told);
+void kbr_group_put_view_entry(struct kbr_wire_writer *w, const struct kbr_group_view_entry *entry);
+void kbr_group_put_member(struct kbr_wire_writer *w, const struct kbr_group_member_view_entry *entry);
+void kbr_group_put_offset(struct kbr_wire_writer *w, const struct kbr_group_offset_view_entry *entry);
+void kbr_group_put_queue(struct kbr_wire_writer *w, const struct kbr_group_queue_view_entry *entry);
+void kbr_group_put_job(struct kbr_wire_writer *w, const struct kbr_group_job_view_entry *entry);
 
 /**
- * kbr_group_place_check() - is what lies at @r such a place, and nothing else?
+ * kbr_group_place_check() - validate that @r holds exactly one struct kbr_group_place
  *
- * Takes a copy of the reader. Return: 0 or -EPROTO.
+ * Does not advance @r. Return: 0 or -EPROTO.
  */
 int kbr_group_place_check(const struct kbr_wire_reader *r);
-/** kbr_group_page_check() - is it a page of a view of @kind, all of it? Likewise */
+/** kbr_group_page_check() - validate, without advancing @r, that it holds one listing page of @kind; 0 or -EPROTO */
 int kbr_group_page_check(const struct kbr_wire_reader *r, u8 kind);
-/* Reading what was checked, in the same order; texts are inside the reader's buffer */
+/* These decode validated data in wire order. Strings point into the reader's buffer. */
 void kbr_group_get_place(struct kbr_wire_reader *r, struct kbr_group_place *place);
-void kbr_group_get_told(struct kbr_wire_reader *r, struct kbr_group_told *told);
-void kbr_group_get_member(struct kbr_wire_reader *r, struct kbr_group_member_told *told);
-void kbr_group_get_offset(struct kbr_wire_reader *r, struct kbr_group_offset_told *told);
-/* These two check what they read, and set @r->bad. */
-void kbr_group_get_queue(struct kbr_wire_reader *r, struct kbr_group_queue_told *told);
-void kbr_group_get_job(struct kbr_wire_reader *r, struct kbr_group_job_told *told);
+void kbr_group_get_view_entry(struct kbr_wire_reader *r, struct kbr_group_view_entry *entry);
+void kbr_group_get_member(struct kbr_wire_reader *r, struct kbr_group_member_view_entry *entry);
+void kbr_group_get_offset(struct kbr_wire_reader *r, struct kbr_group_offset_view_entry *entry);
+/* These decoders of share group entries validate their input themselves, and set @r->bad on error. */
+void kbr_group_get_queue(struct kbr_wire_reader *r, struct kbr_group_queue_view_entry *entry);
+void kbr_group_get_job(struct kbr_wire_reader *r, struct kbr_group_job_view_entry *entry);
 
 #endif /* _KBR_CODEC_PROTO_GROUP_WIRE_H */

@@ -5,9 +5,7 @@
  */
 #include <linux/errno.h>
 #include <linux/string.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/proto/proto.h"
 
 const struct kbr_api *kbr_api_find(s16 key)
@@ -19,11 +17,10 @@ const struct kbr_api *kbr_api_find(s16 key)
 			return &kbr_apis[i];
 	return NULL;
 }
-KBR_EXPORT_IF_KUNIT(kbr_api_find);
 
 int kbr_request_decode_header(struct kbr_wire_reader *r, struct kbr_request_header *header)
 {
-	/* the client id keeps its int16 length in flexible versions, too */
+	/* The client id has an int16 length even in flexible versions. */
 	r->flexible = false;
 	header->key = kbr_get_s16(r);
 	header->version = kbr_get_s16(r);
@@ -43,13 +40,12 @@ int kbr_request_decode_header(struct kbr_wire_reader *r, struct kbr_request_head
 	kbr_get_tags(r);
 	return r->bad ? -EPROTO : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_decode_header);
 
 /**
- * struct kbr_tally - elements that the arrays of a request have had so far
+ * struct kbr_tally - the element counts of a request's arrays, for enforcing their limits
  * @field: the arrays, in the order in which they were met
- * @count: their elements
- * @over: the one that has too many, or NULL
+ * @count: total elements of each array so far
+ * @over: the array that exceeds its limit, or NULL
  */
 struct kbr_tally {
 	const struct kbr_field *field[KBR_REQUEST_ARRAYS];
@@ -155,9 +151,8 @@ void kbr_field_skip(struct kbr_wire_reader *r, const struct kbr_field *field, s1
 {
 	kbr_field_check(r, field, version, NULL);
 }
-KBR_EXPORT_IF_KUNIT(kbr_field_skip);
 
-/* Recursion ends with the schema: no message nests deeper than four */
+/* The schema bounds the recursion: no message nests more than four levels deep. */
 static void kbr_struct_check(struct kbr_wire_reader *r, const struct kbr_field *fields, s16 version,
 			     struct kbr_tally *tally)
 {
@@ -175,7 +170,6 @@ int kbr_message_check(const struct kbr_wire_reader *r, const struct kbr_field *f
 	kbr_struct_check(&copy, fields, version, NULL);
 	return copy.bad ? -EPROTO : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_message_check);
 
 int kbr_request_check(const struct kbr_wire_reader *r, const struct kbr_request_header *header,
 		      const struct kbr_field **over)
@@ -189,7 +183,6 @@ int kbr_request_check(const struct kbr_wire_reader *r, const struct kbr_request_
 		return -E2BIG;
 	return copy.bad ? -EPROTO : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_request_check);
 
 void kbr_put_identity(struct kbr_wire_writer *w, const u8 id[16], s32 partition_epoch)
 {
@@ -197,7 +190,6 @@ void kbr_put_identity(struct kbr_wire_writer *w, const u8 id[16], s32 partition_
 	kbr_put_uuid(w, id);
 	kbr_put_s32(w, partition_epoch);
 }
-KBR_EXPORT_IF_KUNIT(kbr_put_identity);
 
 bool kbr_get_identity(struct kbr_wire_reader *r, u8 id[16])
 {
@@ -221,12 +213,11 @@ void kbr_response_begin(struct kbr_wire_writer *w, const struct kbr_request_head
 
 	kbr_put_s32(w, 0);
 	kbr_put_s32(w, header->correlation_id);
-	/* whoever asks for the versions does not know yet which header will come */
+	/* An ApiVersions response never has a flexible header, since the client does not know our versions yet. */
 	w->flexible = flexible && header->key != KBR_API_API_VERSIONS;
 	kbr_put_tags(w);
 	w->flexible = flexible;
 }
-KBR_EXPORT_IF_KUNIT(kbr_response_begin);
 
 void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_request_header *header, u32 ms)
 {
@@ -237,7 +228,7 @@ void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_reque
 
 	if (w->err || w->len < at)
 		return;
-	/* It is the first field, or behind an error or the results of a Produce. */
+	/* throttle_time_ms is the first field, or follows an error code or the results of a Produce. */
 	if (header->key == KBR_API_PRODUCE || field->type == KBR_FIELD_S16) {
 		kbr_wire_reader_init(&r, w->buf + at, w->len - at, tags);
 		kbr_field_skip(&r, field++, header->version);
@@ -246,11 +237,9 @@ void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_reque
 	if (field->name && !strcmp(field->name, "throttle_time_ms") && header->version >= field->min)
 		kbr_wire_writer_patch_s32(w, at, ms);
 }
-KBR_EXPORT_IF_KUNIT(kbr_response_set_throttle);
 
 void kbr_response_end(struct kbr_wire_writer *w, size_t elsewhere)
 {
 	if (w->len >= sizeof(__be32))
 		kbr_wire_writer_patch_s32(w, 0, (s32)(w->len - sizeof(__be32) + elsewhere));
 }
-KBR_EXPORT_IF_KUNIT(kbr_response_end);

@@ -4,51 +4,54 @@
  * fields in the order of the wire. Source: Kafka's protocol guide and message
  * definitions.
  *
- * Only the supported versions of an API are described. Tagged fields are not:
- * a reader that knows some reads them with kbr_get_tag(), all others skip
- * them.
+ * Only the supported versions of an API are described. Tagged fields are not described: code that needs one
+ * reads it with kbr_get_tag(), and all other tagged fields are skipped.
  */
 #include <linux/kernel.h>
 #include <linux/types.h>
 
-#include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/proto/proto.h"
 
 #define KBR_NEWEST	127
 
-/* A field that versions @first to @last have */
+/* A field that exists in versions @first to @last */
 #define FIELD_IN(_name, _type, _first, _last) \
 	{ .name = _name, .type = KBR_FIELD_##_type, .min = _first, .max = _last }
 #define FIELD(_name, _type)		FIELD_IN(_name, _type, 0, KBR_NEWEST)
 #define FIELD_SINCE(_name, _type, _first) FIELD_IN(_name, _type, _first, KBR_NEWEST)
-/* The same for fields that may be null */
+/* A nullable field */
 #define NULLABLE_SINCE(_name, _type, _first) \
 	{ .name = _name, .type = KBR_FIELD_##_type, .nullable = true, .min = _first, \
 	  .max = KBR_NEWEST }
 #define NULLABLE(_name, _type)		NULLABLE_SINCE(_name, _type, 0)
-/* In all versions, and may be null from @null on */
+/* A field that exists in all versions, and may be null from version @null on */
 #define NULL_SINCE(_name, _type, _null) \
 	{ .name = _name, .type = KBR_FIELD_##_type, .nullable = true, .null_min = _null, \
 	  .max = KBR_NEWEST }
 
-/* In versions @first to @last, and may be null in all of them */
+/* A nullable field that exists in versions @first to @last */
 #define NULLABLE_IN(_name, _type, _first, _last) \
 	{ .name = _name, .type = KBR_FIELD_##_type, .nullable = true, .min = _first, \
 	  .max = _last }
 
-/* A struct that may be null */
-#define STRUCT(_name, _fields) \
-	{ .name = _name, .type = KBR_FIELD_STRUCT, .fields = _fields, .nullable = true, \
-	  .max = KBR_NEWEST }
+#define END	{ .type = KBR_FIELD_END }
 
-/* A struct that is always there */
-#define INNER(_name, _fields) \
-	{ .name = _name, .type = KBR_FIELD_STRUCT, .fields = _fields, .max = KBR_NEWEST }
+/* The last argument of a struct, or of an array of structs, lists its fields or names a shared table. */
+#define OF(...)		.fields = ((const struct kbr_field[]) { __VA_ARGS__, END })
+#define AS(_table)	.fields = _table
+
+/* A struct that may be null */
+#define STRUCT(_name, ...) \
+	{ .name = _name, .type = KBR_FIELD_STRUCT, .nullable = true, .max = KBR_NEWEST, __VA_ARGS__ }
+
+/* A struct that is never null */
+#define INNER(_name, ...) \
+	{ .name = _name, .type = KBR_FIELD_STRUCT, .max = KBR_NEWEST, __VA_ARGS__ }
 
 /*
- * The last argument of each array in a request: how many elements it may have (kbr_field.most).
- * Without it, the array must be empty. Arrays of responses need none.
+ * MOST() limits the number of elements of an array in a request (kbr_field.most).
+ * Without it, the array must be empty. Arrays in responses need no limit.
  */
 #define MOST(_kind)	.most = KBR_REQUEST_##_kind##_MAX
 
@@ -60,102 +63,53 @@
 #define LIST(_name, _of, ...)		LIST_SINCE(_name, _of, 0, __VA_ARGS__)
 #define NULLABLE_LIST(_name, _of, ...)	LIST(_name, _of, .nullable = true, __VA_ARGS__)
 
-/* Arrays of structs; null from version @null on */
-#define ARRAY_IN(_name, _fields, _first, _last, ...) \
-	{ .name = _name, .type = KBR_FIELD_ARRAY, .fields = _fields, \
-	  .min = _first, .max = _last, __VA_ARGS__ }
-#define ARRAY_SINCE(_name, _fields, _first, ...) \
-	ARRAY_IN(_name, _fields, _first, KBR_NEWEST, __VA_ARGS__)
-#define ARRAY(_name, _fields, ...)	ARRAY_SINCE(_name, _fields, 0, __VA_ARGS__)
-#define NULLABLE_ARRAY_IN(_name, _fields, _null, _first, _last, ...) \
-	ARRAY_IN(_name, _fields, _first, _last, .nullable = true, .null_min = _null, __VA_ARGS__)
-#define NULLABLE_ARRAY(_name, _fields, _null, ...) \
-	NULLABLE_ARRAY_IN(_name, _fields, _null, 0, KBR_NEWEST, __VA_ARGS__)
+/* Arrays of structs. The nullable ones may be null from version @null on. */
+#define ARRAY_IN(_name, _first, _last, ...) \
+	{ .name = _name, .type = KBR_FIELD_ARRAY, .min = _first, .max = _last, __VA_ARGS__ }
+#define ARRAY_SINCE(_name, _first, ...)	ARRAY_IN(_name, _first, KBR_NEWEST, __VA_ARGS__)
+#define ARRAY(_name, ...)		ARRAY_SINCE(_name, 0, __VA_ARGS__)
+#define NULLABLE_ARRAY_IN(_name, _null, _first, _last, ...) \
+	ARRAY_IN(_name, _first, _last, .nullable = true, .null_min = _null, __VA_ARGS__)
+#define NULLABLE_ARRAY(_name, _null, ...) NULLABLE_ARRAY_IN(_name, _null, 0, KBR_NEWEST, __VA_ARGS__)
 
 /* Versions before @first name a topic by its name, later ones by its id. */
 #define TOPIC_NAME_BEFORE(_first)	FIELD_IN("name", STRING, 0, (_first) - 1)
 #define TOPIC_ID_SINCE(_first)		FIELD_SINCE("topic_id", UUID, _first)
 
-#define END	{ .type = KBR_FIELD_END }
-
 /* Produce 3-13 */
-
-static const struct kbr_field produce_request_partition[] = {
-	FIELD("index", S32),
-	NULLABLE("records", BYTES),
-	END
-};
-
-static const struct kbr_field produce_request_topic[] = {
-	TOPIC_NAME_BEFORE(13),
-	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", produce_request_partition, MOST(PARTS)),
-	END
-};
 
 static const struct kbr_field produce_request[] = {
 	NULLABLE("transactional_id", STRING),
 	FIELD("acks", S16),
 	FIELD("timeout_ms", S32),
-	ARRAY("topics", produce_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field produce_response_record_error[] = {
-	FIELD("batch_index", S32),
-	NULLABLE("message", STRING),
-	END
-};
-
-static const struct kbr_field produce_response_partition[] = {
-	FIELD("index", S32),
-	FIELD("error", S16),
-	FIELD("base_offset", S64),
-	FIELD("log_append_time_ms", S64),
-	FIELD_SINCE("log_start_offset", S64, 5),
-	ARRAY_SINCE("record_errors", produce_response_record_error, 8),
-	NULLABLE_SINCE("error_message", STRING, 8),
-	END
-};
-
-static const struct kbr_field produce_response_topic[] = {
-	TOPIC_NAME_BEFORE(13),
-	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", produce_response_partition),
+	ARRAY("topics", MOST(NAMES),
+	      OF(TOPIC_NAME_BEFORE(13),
+		 TOPIC_ID_SINCE(13),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("index", S32),
+			  NULLABLE("records", BYTES))))),
 	END
 };
 
 static const struct kbr_field produce_response[] = {
-	ARRAY("topics", produce_response_topic),
+	ARRAY("topics",
+	      OF(TOPIC_NAME_BEFORE(13),
+		 TOPIC_ID_SINCE(13),
+		 ARRAY("partitions",
+		       OF(FIELD("index", S32),
+			  FIELD("error", S16),
+			  FIELD("base_offset", S64),
+			  FIELD("log_append_time_ms", S64),
+			  FIELD_SINCE("log_start_offset", S64, 5),
+			  ARRAY_SINCE("record_errors", 8,
+				      OF(FIELD("batch_index", S32),
+					 NULLABLE("message", STRING))),
+			  NULLABLE_SINCE("error_message", STRING, 8))))),
 	FIELD("throttle_time_ms", S32),
 	END
 };
 
 /* Fetch 4-18 */
-
-static const struct kbr_field fetch_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD_SINCE("current_leader_epoch", S32, 9),
-	FIELD("fetch_offset", S64),
-	FIELD_SINCE("last_fetched_epoch", S32, 12),
-	FIELD_SINCE("log_start_offset", S64, 5),
-	FIELD("partition_max_bytes", S32),
-	END
-};
-
-static const struct kbr_field fetch_request_topic[] = {
-	TOPIC_NAME_BEFORE(13),
-	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", fetch_request_partition, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field fetch_request_forgotten[] = {
-	TOPIC_NAME_BEFORE(13),
-	TOPIC_ID_SINCE(13),
-	LIST("partitions", S32, MOST(PARTS)),
-	END
-};
 
 static const struct kbr_field fetch_request[] = {
 	FIELD_IN("replica_id", S32, 0, 14),
@@ -165,34 +119,21 @@ static const struct kbr_field fetch_request[] = {
 	FIELD("isolation_level", S8),
 	FIELD_SINCE("session_id", S32, 7),
 	FIELD_SINCE("session_epoch", S32, 7),
-	ARRAY("topics", fetch_request_topic, MOST(NAMES)),
-	ARRAY_SINCE("forgotten", fetch_request_forgotten, 7, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(TOPIC_NAME_BEFORE(13),
+		 TOPIC_ID_SINCE(13),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD_SINCE("current_leader_epoch", S32, 9),
+			  FIELD("fetch_offset", S64),
+			  FIELD_SINCE("last_fetched_epoch", S32, 12),
+			  FIELD_SINCE("log_start_offset", S64, 5),
+			  FIELD("partition_max_bytes", S32))))),
+	ARRAY_SINCE("forgotten", 7, MOST(NAMES),
+		    OF(TOPIC_NAME_BEFORE(13),
+		       TOPIC_ID_SINCE(13),
+		       LIST("partitions", S32, MOST(PARTS)))),
 	FIELD_SINCE("rack_id", STRING, 11),
-	END
-};
-
-static const struct kbr_field fetch_response_aborted[] = {
-	FIELD("producer_id", S64),
-	FIELD("first_offset", S64),
-	END
-};
-
-static const struct kbr_field fetch_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	FIELD("high_watermark", S64),
-	FIELD("last_stable_offset", S64),
-	FIELD_SINCE("log_start_offset", S64, 5),
-	NULLABLE_ARRAY("aborted", fetch_response_aborted, 0),
-	FIELD_SINCE("preferred_read_replica", S32, 11),
-	NULLABLE("records", BYTES),
-	END
-};
-
-static const struct kbr_field fetch_response_topic[] = {
-	TOPIC_NAME_BEFORE(13),
-	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", fetch_response_partition),
 	END
 };
 
@@ -200,34 +141,33 @@ static const struct kbr_field fetch_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD_SINCE("error", S16, 7),
 	FIELD_SINCE("session_id", S32, 7),
-	ARRAY("topics", fetch_response_topic),
+	ARRAY("topics",
+	      OF(TOPIC_NAME_BEFORE(13),
+		 TOPIC_ID_SINCE(13),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16),
+			  FIELD("high_watermark", S64),
+			  FIELD("last_stable_offset", S64),
+			  FIELD_SINCE("log_start_offset", S64, 5),
+			  NULLABLE_ARRAY("aborted", 0,
+					 OF(FIELD("producer_id", S64),
+					    FIELD("first_offset", S64))),
+			  FIELD_SINCE("preferred_read_replica", S32, 11),
+			  NULLABLE("records", BYTES))))),
 	END
 };
 
 /* ShareFetch 1-2, ShareAcknowledge 1-2 */
 
-static const struct kbr_field share_acks_range[] = {
-	FIELD("first_offset", S64),
-	FIELD("last_offset", S64),
-	LIST("ack_types", S8, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field share_acks_partition[] = {
-	FIELD("index", S32),
-	ARRAY("acknowledgements", share_acks_range, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field share_acks_topic[] = {
 	FIELD("topic_id", UUID),
-	ARRAY("partitions", share_acks_partition, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field share_fetch_forgotten[] = {
-	FIELD("topic_id", UUID),
-	LIST("partitions", S32, MOST(PARTS)),
+	ARRAY("partitions", MOST(PARTS),
+	      OF(FIELD("index", S32),
+		 ARRAY("acknowledgements", MOST(PARTS),
+		       OF(FIELD("first_offset", S64),
+			  FIELD("last_offset", S64),
+			  LIST("ack_types", S8, MOST(PARTS)))))),
 	END
 };
 
@@ -242,8 +182,10 @@ static const struct kbr_field share_fetch_request[] = {
 	FIELD("batch_size", S32),
 	FIELD_SINCE("acquire_mode", S8, 2),
 	FIELD_SINCE("is_renew_ack", BOOL, 2),
-	ARRAY("topics", share_acks_topic, MOST(NAMES)),
-	ARRAY("forgotten", share_fetch_forgotten, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES), AS(share_acks_topic)),
+	ARRAY("forgotten", MOST(NAMES),
+	      OF(FIELD("topic_id", UUID),
+		 LIST("partitions", S32, MOST(PARTS)))),
 	END
 };
 
@@ -261,38 +203,26 @@ static const struct kbr_field share_fetch_node[] = {
 	END
 };
 
-static const struct kbr_field share_fetch_acquired[] = {
-	FIELD("first_offset", S64),
-	FIELD("last_offset", S64),
-	FIELD("delivery_count", S16),
-	END
-};
-
-static const struct kbr_field share_fetch_partition[] = {
-	FIELD("index", S32),
-	FIELD("error", S16),
-	NULLABLE("message", STRING),
-	FIELD("ack_error", S16),
-	NULLABLE("ack_message", STRING),
-	INNER("current_leader", share_fetch_leader),
-	FIELD("records", BYTES),
-	ARRAY("acquired", share_fetch_acquired),
-	END
-};
-
-static const struct kbr_field share_fetch_topic[] = {
-	FIELD("topic_id", UUID),
-	ARRAY("partitions", share_fetch_partition),
-	END
-};
-
 static const struct kbr_field share_fetch_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("message", STRING),
 	FIELD("lock_timeout_ms", S32),
-	ARRAY("topics", share_fetch_topic),
-	ARRAY("node_endpoints", share_fetch_node),
+	ARRAY("topics",
+	      OF(FIELD("topic_id", UUID),
+		 ARRAY("partitions",
+		       OF(FIELD("index", S32),
+			  FIELD("error", S16),
+			  NULLABLE("message", STRING),
+			  FIELD("ack_error", S16),
+			  NULLABLE("ack_message", STRING),
+			  INNER("current_leader", AS(share_fetch_leader)),
+			  FIELD("records", BYTES),
+			  ARRAY("acquired",
+				OF(FIELD("first_offset", S64),
+				   FIELD("last_offset", S64),
+				   FIELD("delivery_count", S16))))))),
+	ARRAY("node_endpoints", AS(share_fetch_node)),
 	END
 };
 
@@ -301,21 +231,7 @@ static const struct kbr_field share_acknowledge_request[] = {
 	NULLABLE("member_id", STRING),
 	FIELD("share_session_epoch", S32),
 	FIELD_SINCE("is_renew_ack", BOOL, 2),
-	ARRAY("topics", share_acks_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field share_acknowledge_partition[] = {
-	FIELD("index", S32),
-	FIELD("error", S16),
-	NULLABLE("message", STRING),
-	INNER("current_leader", share_fetch_leader),
-	END
-};
-
-static const struct kbr_field share_acknowledge_topic[] = {
-	FIELD("topic_id", UUID),
-	ARRAY("partitions", share_acknowledge_partition),
+	ARRAY("topics", MOST(NAMES), AS(share_acks_topic)),
 	END
 };
 
@@ -324,106 +240,80 @@ static const struct kbr_field share_acknowledge_response[] = {
 	FIELD("error", S16),
 	NULLABLE("message", STRING),
 	FIELD_SINCE("lock_timeout_ms", S32, 2),
-	ARRAY("topics", share_acknowledge_topic),
-	ARRAY("node_endpoints", share_fetch_node),
+	ARRAY("topics",
+	      OF(FIELD("topic_id", UUID),
+		 ARRAY("partitions",
+		       OF(FIELD("index", S32),
+			  FIELD("error", S16),
+			  NULLABLE("message", STRING),
+			  INNER("current_leader", AS(share_fetch_leader)))))),
+	ARRAY("node_endpoints", AS(share_fetch_node)),
 	END
 };
 
 /* ListOffsets 1-11 */
 
-static const struct kbr_field list_offsets_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD_SINCE("current_leader_epoch", S32, 4),
-	FIELD("timestamp", S64),
-	END
-};
-
-static const struct kbr_field list_offsets_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", list_offsets_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field list_offsets_request[] = {
 	FIELD("replica_id", S32),
 	FIELD_SINCE("isolation_level", S8, 2),
-	ARRAY("topics", list_offsets_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD_SINCE("current_leader_epoch", S32, 4),
+			  FIELD("timestamp", S64))))),
 	FIELD_SINCE("timeout_ms", S32, 10),
-	END
-};
-
-static const struct kbr_field list_offsets_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	FIELD("timestamp", S64),
-	FIELD("offset", S64),
-	FIELD_SINCE("leader_epoch", S32, 4),
-	END
-};
-
-static const struct kbr_field list_offsets_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", list_offsets_response_partition),
 	END
 };
 
 static const struct kbr_field list_offsets_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 2),
-	ARRAY("topics", list_offsets_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16),
+			  FIELD("timestamp", S64),
+			  FIELD("offset", S64),
+			  FIELD_SINCE("leader_epoch", S32, 4))))),
 	END
 };
 
 /* Metadata 0-13 */
 
-static const struct kbr_field metadata_request_topic[] = {
-	FIELD_SINCE("topic_id", UUID, 10),
-	NULL_SINCE("name", STRING, 10),
-	END
-};
-
 static const struct kbr_field metadata_request[] = {
-	NULLABLE_ARRAY("topics", metadata_request_topic, 1, MOST(NAMES)),
+	NULLABLE_ARRAY("topics", 1, MOST(NAMES),
+		       OF(FIELD_SINCE("topic_id", UUID, 10),
+			  NULL_SINCE("name", STRING, 10))),
 	FIELD_SINCE("allow_auto_topic_creation", BOOL, 4),
 	FIELD_IN("include_cluster_authorized_operations", BOOL, 8, 10),
 	FIELD_SINCE("include_topic_authorized_operations", BOOL, 8),
 	END
 };
 
-static const struct kbr_field metadata_response_broker[] = {
-	FIELD("node_id", S32),
-	FIELD("host", STRING),
-	FIELD("port", S32),
-	NULLABLE_SINCE("rack", STRING, 1),
-	END
-};
-
-static const struct kbr_field metadata_response_partition[] = {
-	FIELD("error", S16),
-	FIELD("partition", S32),
-	FIELD("leader", S32),
-	FIELD_SINCE("leader_epoch", S32, 7),
-	LIST("replicas", S32),
-	LIST("isr", S32),
-	LIST_SINCE("offline_replicas", S32, 5),
-	END
-};
-
-static const struct kbr_field metadata_response_topic[] = {
-	FIELD("error", S16),
-	NULL_SINCE("name", STRING, 12),
-	FIELD_SINCE("topic_id", UUID, 10),
-	FIELD_SINCE("is_internal", BOOL, 1),
-	ARRAY("partitions", metadata_response_partition),
-	FIELD_SINCE("authorized_operations", S32, 8),
-	END
-};
-
 static const struct kbr_field metadata_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 3),
-	ARRAY("brokers", metadata_response_broker),
+	ARRAY("brokers",
+	      OF(FIELD("node_id", S32),
+		 FIELD("host", STRING),
+		 FIELD("port", S32),
+		 NULLABLE_SINCE("rack", STRING, 1))),
 	NULLABLE_SINCE("cluster_id", STRING, 2),
 	FIELD_SINCE("controller_id", S32, 1),
-	ARRAY("topics", metadata_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("error", S16),
+		 NULL_SINCE("name", STRING, 12),
+		 FIELD_SINCE("topic_id", UUID, 10),
+		 FIELD_SINCE("is_internal", BOOL, 1),
+		 ARRAY("partitions",
+		       OF(FIELD("error", S16),
+			  FIELD("partition", S32),
+			  FIELD("leader", S32),
+			  FIELD_SINCE("leader_epoch", S32, 7),
+			  LIST("replicas", S32),
+			  LIST("isr", S32),
+			  LIST_SINCE("offline_replicas", S32, 5))),
+		 FIELD_SINCE("authorized_operations", S32, 8))),
 	FIELD_IN("cluster_authorized_operations", S32, 8, 10),
 	FIELD_SINCE("error", S16, 13),
 	END
@@ -431,47 +321,31 @@ static const struct kbr_field metadata_response[] = {
 
 /* OffsetCommit 2-10 */
 
-static const struct kbr_field offset_commit_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	FIELD_SINCE("leader_epoch", S32, 6),
-	NULLABLE("metadata", STRING),
-	END
-};
-
-static const struct kbr_field offset_commit_request_topic[] = {
-	TOPIC_NAME_BEFORE(10),
-	TOPIC_ID_SINCE(10),
-	ARRAY("partitions", offset_commit_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field offset_commit_request[] = {
 	FIELD("group", STRING),
 	FIELD("generation", S32),
 	FIELD("member_id", STRING),
 	NULLABLE_SINCE("group_instance_id", STRING, 7),
 	FIELD_IN("retention_ms", S64, 2, 4),
-	ARRAY("topics", offset_commit_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field offset_commit_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	END
-};
-
-static const struct kbr_field offset_commit_response_topic[] = {
-	TOPIC_NAME_BEFORE(10),
-	TOPIC_ID_SINCE(10),
-	ARRAY("partitions", offset_commit_response_partition),
+	ARRAY("topics", MOST(NAMES),
+	      OF(TOPIC_NAME_BEFORE(10),
+		 TOPIC_ID_SINCE(10),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD("offset", S64),
+			  FIELD_SINCE("leader_epoch", S32, 6),
+			  NULLABLE("metadata", STRING))))),
 	END
 };
 
 static const struct kbr_field offset_commit_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 3),
-	ARRAY("topics", offset_commit_response_topic),
+	ARRAY("topics",
+	      OF(TOPIC_NAME_BEFORE(10),
+		 TOPIC_ID_SINCE(10),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16))))),
 	END
 };
 
@@ -484,50 +358,38 @@ static const struct kbr_field offset_fetch_request_topic[] = {
 	END
 };
 
-static const struct kbr_field offset_fetch_request_group[] = {
-	FIELD("group", STRING),
-	NULLABLE_SINCE("member_id", STRING, 9),
-	FIELD_SINCE("member_epoch", S32, 9),
-	NULLABLE_ARRAY("topics", offset_fetch_request_topic, 0, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field offset_fetch_request[] = {
 	FIELD_IN("group", STRING, 0, 7),
-	NULLABLE_ARRAY_IN("topics", offset_fetch_request_topic, 2, 0, 7, MOST(NAMES)),
-	ARRAY_SINCE("groups", offset_fetch_request_group, 8, MOST(NAMES)),
+	NULLABLE_ARRAY_IN("topics", 2, 0, 7, MOST(NAMES), AS(offset_fetch_request_topic)),
+	ARRAY_SINCE("groups", 8, MOST(NAMES),
+		    OF(FIELD("group", STRING),
+		       NULLABLE_SINCE("member_id", STRING, 9),
+		       FIELD_SINCE("member_epoch", S32, 9),
+		       NULLABLE_ARRAY("topics", 0, MOST(PARTS), AS(offset_fetch_request_topic)))),
 	FIELD_SINCE("require_stable", BOOL, 7),
-	END
-};
-
-static const struct kbr_field offset_fetch_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	FIELD_SINCE("leader_epoch", S32, 5),
-	NULLABLE("metadata", STRING),
-	FIELD("error", S16),
 	END
 };
 
 static const struct kbr_field offset_fetch_response_topic[] = {
 	TOPIC_NAME_BEFORE(10),
 	TOPIC_ID_SINCE(10),
-	ARRAY("partitions", offset_fetch_response_partition),
-	END
-};
-
-static const struct kbr_field offset_fetch_response_group[] = {
-	FIELD("group", STRING),
-	ARRAY("topics", offset_fetch_response_topic),
-	FIELD("error", S16),
+	ARRAY("partitions",
+	      OF(FIELD("partition", S32),
+		 FIELD("offset", S64),
+		 FIELD_SINCE("leader_epoch", S32, 5),
+		 NULLABLE("metadata", STRING),
+		 FIELD("error", S16))),
 	END
 };
 
 static const struct kbr_field offset_fetch_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 3),
-	ARRAY_IN("topics", offset_fetch_response_topic, 0, 7),
+	ARRAY_IN("topics", 0, 7, AS(offset_fetch_response_topic)),
 	FIELD_IN("error", S16, 2, 7),
-	ARRAY_SINCE("groups", offset_fetch_response_group, 8),
+	ARRAY_SINCE("groups", 8,
+		    OF(FIELD("group", STRING),
+		       ARRAY("topics", AS(offset_fetch_response_topic)),
+		       FIELD("error", S16))),
 	END
 };
 
@@ -540,16 +402,6 @@ static const struct kbr_field find_coordinator_request[] = {
 	END
 };
 
-static const struct kbr_field find_coordinator_response_coordinator[] = {
-	FIELD("key", STRING),
-	FIELD("node_id", S32),
-	FIELD("host", STRING),
-	FIELD("port", S32),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	END
-};
-
 static const struct kbr_field find_coordinator_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 1),
 	FIELD_IN("error", S16, 0, 3),
@@ -557,17 +409,17 @@ static const struct kbr_field find_coordinator_response[] = {
 	FIELD_IN("node_id", S32, 0, 3),
 	FIELD_IN("host", STRING, 0, 3),
 	FIELD_IN("port", S32, 0, 3),
-	ARRAY_SINCE("coordinators", find_coordinator_response_coordinator, 4),
+	ARRAY_SINCE("coordinators", 4,
+		    OF(FIELD("key", STRING),
+		       FIELD("node_id", S32),
+		       FIELD("host", STRING),
+		       FIELD("port", S32),
+		       FIELD("error", S16),
+		       NULLABLE("error_message", STRING))),
 	END
 };
 
 /* JoinGroup 0-9 */
-
-static const struct kbr_field join_group_request_protocol[] = {
-	FIELD("name", STRING),
-	FIELD("metadata", BYTES),
-	END
-};
 
 static const struct kbr_field join_group_request[] = {
 	FIELD("group", STRING),
@@ -576,15 +428,10 @@ static const struct kbr_field join_group_request[] = {
 	FIELD("member_id", STRING),
 	NULLABLE_SINCE("group_instance_id", STRING, 5),
 	FIELD("protocol_type", STRING),
-	ARRAY("protocols", join_group_request_protocol, MOST(FEW)),
+	ARRAY("protocols", MOST(FEW),
+	      OF(FIELD("name", STRING),
+		 FIELD("metadata", BYTES))),
 	NULLABLE_SINCE("reason", STRING, 8),
-	END
-};
-
-static const struct kbr_field join_group_response_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE_SINCE("group_instance_id", STRING, 5),
-	FIELD("metadata", BYTES),
 	END
 };
 
@@ -597,7 +444,10 @@ static const struct kbr_field join_group_response[] = {
 	FIELD("leader", STRING),
 	FIELD_SINCE("skip_assignment", BOOL, 9),
 	FIELD("member_id", STRING),
-	ARRAY("members", join_group_response_member),
+	ARRAY("members",
+	      OF(FIELD("member_id", STRING),
+		 NULLABLE_SINCE("group_instance_id", STRING, 5),
+		 FIELD("metadata", BYTES))),
 	END
 };
 
@@ -619,41 +469,27 @@ static const struct kbr_field heartbeat_response[] = {
 
 /* LeaveGroup 0-5 */
 
-static const struct kbr_field leave_group_request_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE("group_instance_id", STRING),
-	NULLABLE_SINCE("reason", STRING, 5),
-	END
-};
-
 static const struct kbr_field leave_group_request[] = {
 	FIELD("group", STRING),
 	FIELD_IN("member_id", STRING, 0, 2),
-	ARRAY_SINCE("members", leave_group_request_member, 3, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field leave_group_response_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE("group_instance_id", STRING),
-	FIELD("error", S16),
+	ARRAY_SINCE("members", 3, MOST(NAMES),
+		    OF(FIELD("member_id", STRING),
+		       NULLABLE("group_instance_id", STRING),
+		       NULLABLE_SINCE("reason", STRING, 5))),
 	END
 };
 
 static const struct kbr_field leave_group_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 1),
 	FIELD("error", S16),
-	ARRAY_SINCE("members", leave_group_response_member, 3),
+	ARRAY_SINCE("members", 3,
+		    OF(FIELD("member_id", STRING),
+		       NULLABLE("group_instance_id", STRING),
+		       FIELD("error", S16))),
 	END
 };
 
 /* SyncGroup 0-5 */
-
-static const struct kbr_field sync_group_request_assignment[] = {
-	FIELD("member_id", STRING),
-	FIELD("assignment", BYTES),
-	END
-};
 
 static const struct kbr_field sync_group_request[] = {
 	FIELD("group", STRING),
@@ -662,7 +498,9 @@ static const struct kbr_field sync_group_request[] = {
 	NULLABLE_SINCE("group_instance_id", STRING, 3),
 	NULLABLE_SINCE("protocol_type", STRING, 5),
 	NULLABLE_SINCE("protocol_name", STRING, 5),
-	ARRAY("assignments", sync_group_request_assignment, MOST(NAMES)),
+	ARRAY("assignments", MOST(NAMES),
+	      OF(FIELD("member_id", STRING),
+		 FIELD("assignment", BYTES))),
 	END
 };
 
@@ -683,31 +521,23 @@ static const struct kbr_field describe_groups_request[] = {
 	END
 };
 
-static const struct kbr_field describe_groups_response_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE_SINCE("group_instance_id", STRING, 4),
-	FIELD("client_id", STRING),
-	FIELD("client_host", STRING),
-	FIELD("metadata", BYTES),
-	FIELD("assignment", BYTES),
-	END
-};
-
-static const struct kbr_field describe_groups_response_group[] = {
-	FIELD("error", S16),
-	NULLABLE_SINCE("error_message", STRING, 6),
-	FIELD("group", STRING),
-	FIELD("state", STRING),
-	FIELD("protocol_type", STRING),
-	FIELD("protocol", STRING),
-	ARRAY("members", describe_groups_response_member),
-	FIELD_SINCE("authorized_operations", S32, 3),
-	END
-};
-
 static const struct kbr_field describe_groups_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 1),
-	ARRAY("groups", describe_groups_response_group),
+	ARRAY("groups",
+	      OF(FIELD("error", S16),
+		 NULLABLE_SINCE("error_message", STRING, 6),
+		 FIELD("group", STRING),
+		 FIELD("state", STRING),
+		 FIELD("protocol_type", STRING),
+		 FIELD("protocol", STRING),
+		 ARRAY("members",
+		       OF(FIELD("member_id", STRING),
+			  NULLABLE_SINCE("group_instance_id", STRING, 4),
+			  FIELD("client_id", STRING),
+			  FIELD("client_host", STRING),
+			  FIELD("metadata", BYTES),
+			  FIELD("assignment", BYTES))),
+		 FIELD_SINCE("authorized_operations", S32, 3))),
 	END
 };
 
@@ -719,18 +549,14 @@ static const struct kbr_field list_groups_request[] = {
 	END
 };
 
-static const struct kbr_field list_groups_response_group[] = {
-	FIELD("group", STRING),
-	FIELD("protocol_type", STRING),
-	FIELD_SINCE("state", STRING, 4),
-	FIELD_SINCE("type", STRING, 5),
-	END
-};
-
 static const struct kbr_field list_groups_response[] = {
 	FIELD_SINCE("throttle_time_ms", S32, 1),
 	FIELD("error", S16),
-	ARRAY("groups", list_groups_response_group),
+	ARRAY("groups",
+	      OF(FIELD("group", STRING),
+		 FIELD("protocol_type", STRING),
+		 FIELD_SINCE("state", STRING, 4),
+		 FIELD_SINCE("type", STRING, 5))),
 	END
 };
 
@@ -770,141 +596,93 @@ static const struct kbr_field api_versions_request[] = {
 	END
 };
 
-static const struct kbr_field api_versions_response_api[] = {
-	FIELD("key", S16),
-	FIELD("min", S16),
-	FIELD("max", S16),
-	END
-};
-
 static const struct kbr_field api_versions_response[] = {
 	FIELD("error", S16),
-	ARRAY("apis", api_versions_response_api),
+	ARRAY("apis",
+	      OF(FIELD("key", S16),
+		 FIELD("min", S16),
+		 FIELD("max", S16))),
 	FIELD_SINCE("throttle_time_ms", S32, 1),
 	END
 };
 
 /* CreateTopics 2-7 */
 
-static const struct kbr_field create_topics_request_assignment[] = {
-	FIELD("partition", S32),
-	LIST("broker_ids", S32, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field create_topics_request_config[] = {
-	FIELD("name", STRING),
-	NULLABLE("value", STRING),
-	END
-};
-
-static const struct kbr_field create_topics_request_topic[] = {
-	FIELD("name", STRING),
-	FIELD("num_partitions", S32),
-	FIELD("replication_factor", S16),
-	ARRAY("assignments", create_topics_request_assignment, MOST(NAMES)),
-	ARRAY("configs", create_topics_request_config, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field create_topics_request[] = {
-	ARRAY("topics", create_topics_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 FIELD("num_partitions", S32),
+		 FIELD("replication_factor", S16),
+		 ARRAY("assignments", MOST(NAMES),
+		       OF(FIELD("partition", S32),
+			  LIST("broker_ids", S32, MOST(PARTS)))),
+		 ARRAY("configs", MOST(PARTS),
+		       OF(FIELD("name", STRING),
+			  NULLABLE("value", STRING))))),
 	FIELD("timeout_ms", S32),
 	FIELD("validate_only", BOOL),
 	END
 };
 
-static const struct kbr_field create_topics_response_config[] = {
-	FIELD("name", STRING),
-	NULLABLE("value", STRING),
-	FIELD("read_only", BOOL),
-	FIELD("source", S8),
-	FIELD("sensitive", BOOL),
-	END
-};
-
-static const struct kbr_field create_topics_response_topic[] = {
-	FIELD("name", STRING),
-	FIELD_SINCE("topic_id", UUID, 7),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD_SINCE("num_partitions", S32, 5),
-	FIELD_SINCE("replication_factor", S16, 5),
-	NULLABLE_ARRAY_IN("configs", create_topics_response_config, 5, 5, KBR_NEWEST),
-	END
-};
-
 static const struct kbr_field create_topics_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", create_topics_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 FIELD_SINCE("topic_id", UUID, 7),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 FIELD_SINCE("num_partitions", S32, 5),
+		 FIELD_SINCE("replication_factor", S16, 5),
+		 NULLABLE_ARRAY_IN("configs", 5, 5, KBR_NEWEST,
+				   OF(FIELD("name", STRING),
+				      NULLABLE("value", STRING),
+				      FIELD("read_only", BOOL),
+				      FIELD("source", S8),
+				      FIELD("sensitive", BOOL))))),
 	END
 };
 
 /* DeleteTopics 1-6 */
 
-static const struct kbr_field delete_topics_request_topic[] = {
-	NULLABLE("name", STRING),
-	FIELD("topic_id", UUID),
-	END
-};
-
 static const struct kbr_field delete_topics_request[] = {
-	ARRAY_SINCE("topics", delete_topics_request_topic, 6, MOST(NAMES)),
+	ARRAY_SINCE("topics", 6, MOST(NAMES),
+		    OF(NULLABLE("name", STRING),
+		       FIELD("topic_id", UUID))),
 	LIST_IN("names", STRING, 0, 5, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	END
 };
 
-static const struct kbr_field delete_topics_response_topic[] = {
-	NULL_SINCE("name", STRING, 6),
-	FIELD_SINCE("topic_id", UUID, 6),
-	FIELD("error", S16),
-	NULLABLE_SINCE("error_message", STRING, 5),
-	END
-};
-
 static const struct kbr_field delete_topics_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", delete_topics_response_topic),
+	ARRAY("topics",
+	      OF(NULL_SINCE("name", STRING, 6),
+		 FIELD_SINCE("topic_id", UUID, 6),
+		 FIELD("error", S16),
+		 NULLABLE_SINCE("error_message", STRING, 5))),
 	END
 };
 
 /* DeleteRecords 0-2 */
 
-static const struct kbr_field delete_records_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	END
-};
-
-static const struct kbr_field delete_records_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", delete_records_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field delete_records_request[] = {
-	ARRAY("topics", delete_records_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD("offset", S64))))),
 	FIELD("timeout_ms", S32),
-	END
-};
-
-static const struct kbr_field delete_records_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("low_watermark", S64),
-	FIELD("error", S16),
-	END
-};
-
-static const struct kbr_field delete_records_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", delete_records_response_partition),
 	END
 };
 
 static const struct kbr_field delete_records_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", delete_records_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("low_watermark", S64),
+			  FIELD("error", S16))))),
 	END
 };
 
@@ -934,47 +712,35 @@ static const struct kbr_field add_partitions_to_txn_request_topic[] = {
 	END
 };
 
-static const struct kbr_field add_partitions_to_txn_request_transaction[] = {
-	FIELD("transactional_id", STRING),
-	FIELD("producer_id", S64),
-	FIELD("producer_epoch", S16),
-	FIELD("verify_only", BOOL),
-	ARRAY("topics", add_partitions_to_txn_request_topic, MOST(NAMES)),
-	END
-};
-
 static const struct kbr_field add_partitions_to_txn_request[] = {
-	ARRAY_SINCE("transactions", add_partitions_to_txn_request_transaction, 4, MOST(NAMES)),
+	ARRAY_SINCE("transactions", 4, MOST(NAMES),
+		    OF(FIELD("transactional_id", STRING),
+		       FIELD("producer_id", S64),
+		       FIELD("producer_epoch", S16),
+		       FIELD("verify_only", BOOL),
+		       ARRAY("topics", MOST(NAMES), AS(add_partitions_to_txn_request_topic)))),
 	FIELD_IN("transactional_id", STRING, 0, 3),
 	FIELD_IN("producer_id", S64, 0, 3),
 	FIELD_IN("producer_epoch", S16, 0, 3),
-	ARRAY_IN("topics", add_partitions_to_txn_request_topic, 0, 3, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field txn_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
+	ARRAY_IN("topics", 0, 3, MOST(NAMES), AS(add_partitions_to_txn_request_topic)),
 	END
 };
 
 static const struct kbr_field txn_response_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", txn_response_partition),
-	END
-};
-
-static const struct kbr_field add_partitions_to_txn_response_transaction[] = {
-	FIELD("transactional_id", STRING),
-	ARRAY("topics", txn_response_topic),
+	ARRAY("partitions",
+	      OF(FIELD("partition", S32),
+		 FIELD("error", S16))),
 	END
 };
 
 static const struct kbr_field add_partitions_to_txn_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD_SINCE("error", S16, 4),
-	ARRAY_SINCE("transactions", add_partitions_to_txn_response_transaction, 4),
-	ARRAY_IN("topics", txn_response_topic, 0, 3),
+	ARRAY_SINCE("transactions", 4,
+		    OF(FIELD("transactional_id", STRING),
+		       ARRAY("topics", AS(txn_response_topic)))),
+	ARRAY_IN("topics", 0, 3, AS(txn_response_topic)),
 	END
 };
 
@@ -1012,47 +778,25 @@ static const struct kbr_field end_txn_response[] = {
 
 /* WriteTxnMarkers 1-2 */
 
-static const struct kbr_field write_txn_markers_request_marker[] = {
-	FIELD("producer_id", S64),
-	FIELD("producer_epoch", S16),
-	FIELD("transaction_result", BOOL),
-	ARRAY("topics", add_partitions_to_txn_request_topic, MOST(NAMES)),
-	FIELD("coordinator_epoch", S32),
-	FIELD_SINCE("transaction_version", S8, 2),
-	END
-};
-
 static const struct kbr_field write_txn_markers_request[] = {
-	ARRAY("markers", write_txn_markers_request_marker, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field write_txn_markers_response_marker[] = {
-	FIELD("producer_id", S64),
-	ARRAY("topics", txn_response_topic),
+	ARRAY("markers", MOST(NAMES),
+	      OF(FIELD("producer_id", S64),
+		 FIELD("producer_epoch", S16),
+		 FIELD("transaction_result", BOOL),
+		 ARRAY("topics", MOST(NAMES), AS(add_partitions_to_txn_request_topic)),
+		 FIELD("coordinator_epoch", S32),
+		 FIELD_SINCE("transaction_version", S8, 2))),
 	END
 };
 
 static const struct kbr_field write_txn_markers_response[] = {
-	ARRAY("markers", write_txn_markers_response_marker),
+	ARRAY("markers",
+	      OF(FIELD("producer_id", S64),
+		 ARRAY("topics", AS(txn_response_topic)))),
 	END
 };
 
 /* TxnOffsetCommit 0-5 */
-
-static const struct kbr_field txn_offset_commit_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	FIELD_SINCE("leader_epoch", S32, 2),
-	NULLABLE("metadata", STRING),
-	END
-};
-
-static const struct kbr_field txn_offset_commit_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", txn_offset_commit_request_partition, MOST(PARTS)),
-	END
-};
 
 static const struct kbr_field txn_offset_commit_request[] = {
 	FIELD("transactional_id", STRING),
@@ -1062,13 +806,19 @@ static const struct kbr_field txn_offset_commit_request[] = {
 	FIELD_SINCE("generation", S32, 3),
 	FIELD_SINCE("member_id", STRING, 3),
 	NULLABLE_SINCE("group_instance_id", STRING, 3),
-	ARRAY("topics", txn_offset_commit_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD("offset", S64),
+			  FIELD_SINCE("leader_epoch", S32, 2),
+			  NULLABLE("metadata", STRING))))),
 	END
 };
 
 static const struct kbr_field txn_offset_commit_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", txn_response_topic),
+	ARRAY("topics", AS(txn_response_topic)),
 	END
 };
 
@@ -1079,21 +829,17 @@ static const struct kbr_field describe_transactions_request[] = {
 	END
 };
 
-static const struct kbr_field describe_transactions_response_state[] = {
-	FIELD("error", S16),
-	FIELD("transactional_id", STRING),
-	FIELD("state", STRING),
-	FIELD("timeout_ms", S32),
-	FIELD("start_time_ms", S64),
-	FIELD("producer_id", S64),
-	FIELD("producer_epoch", S16),
-	ARRAY("topics", add_partitions_to_txn_request_topic),
-	END
-};
-
 static const struct kbr_field describe_transactions_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("transactions", describe_transactions_response_state),
+	ARRAY("transactions",
+	      OF(FIELD("error", S16),
+		 FIELD("transactional_id", STRING),
+		 FIELD("state", STRING),
+		 FIELD("timeout_ms", S32),
+		 FIELD("start_time_ms", S64),
+		 FIELD("producer_id", S64),
+		 FIELD("producer_epoch", S16),
+		 ARRAY("topics", AS(add_partitions_to_txn_request_topic)))),
 	END
 };
 
@@ -1107,178 +853,118 @@ static const struct kbr_field list_transactions_request[] = {
 	END
 };
 
-static const struct kbr_field list_transactions_response_state[] = {
-	FIELD("transactional_id", STRING),
-	FIELD("producer_id", S64),
-	FIELD("state", STRING),
-	END
-};
-
 static const struct kbr_field list_transactions_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	LIST("unknown_state_filters", STRING),
-	ARRAY("transactions", list_transactions_response_state),
+	ARRAY("transactions",
+	      OF(FIELD("transactional_id", STRING),
+		 FIELD("producer_id", S64),
+		 FIELD("state", STRING))),
 	END
 };
 
 /* OffsetForLeaderEpoch 2-4 */
 
-static const struct kbr_field offset_for_leader_epoch_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("current_leader_epoch", S32),
-	FIELD("leader_epoch", S32),
-	END
-};
-
-static const struct kbr_field offset_for_leader_epoch_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", offset_for_leader_epoch_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field offset_for_leader_epoch_request[] = {
 	FIELD_SINCE("replica_id", S32, 3),
-	ARRAY("topics", offset_for_leader_epoch_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field offset_for_leader_epoch_response_partition[] = {
-	FIELD("error", S16),
-	FIELD("partition", S32),
-	FIELD("leader_epoch", S32),
-	FIELD("end_offset", S64),
-	END
-};
-
-static const struct kbr_field offset_for_leader_epoch_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", offset_for_leader_epoch_response_partition),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD("current_leader_epoch", S32),
+			  FIELD("leader_epoch", S32))))),
 	END
 };
 
 static const struct kbr_field offset_for_leader_epoch_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", offset_for_leader_epoch_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("error", S16),
+			  FIELD("partition", S32),
+			  FIELD("leader_epoch", S32),
+			  FIELD("end_offset", S64))))),
 	END
 };
 
 /* DescribeConfigs 1-4 */
 
-static const struct kbr_field describe_configs_request_resource[] = {
-	FIELD("type", S8),
-	FIELD("name", STRING),
-	NULLABLE_LIST("keys", STRING, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field describe_configs_request[] = {
-	ARRAY("resources", describe_configs_request_resource, MOST(NAMES)),
+	ARRAY("resources", MOST(NAMES),
+	      OF(FIELD("type", S8),
+		 FIELD("name", STRING),
+		 NULLABLE_LIST("keys", STRING, MOST(PARTS)))),
 	FIELD("include_synonyms", BOOL),
 	FIELD_SINCE("include_documentation", BOOL, 3),
 	END
 };
 
-static const struct kbr_field describe_configs_response_synonym[] = {
-	FIELD("name", STRING),
-	NULLABLE("value", STRING),
-	FIELD("source", S8),
-	END
-};
-
-static const struct kbr_field describe_configs_response_config[] = {
-	FIELD("name", STRING),
-	NULLABLE("value", STRING),
-	FIELD("read_only", BOOL),
-	FIELD("source", S8),
-	FIELD("sensitive", BOOL),
-	ARRAY("synonyms", describe_configs_response_synonym),
-	FIELD_SINCE("type", S8, 3),
-	NULLABLE_SINCE("documentation", STRING, 3),
-	END
-};
-
-static const struct kbr_field describe_configs_response_result[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD("type", S8),
-	FIELD("name", STRING),
-	ARRAY("configs", describe_configs_response_config),
-	END
-};
-
 static const struct kbr_field describe_configs_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", describe_configs_response_result),
+	ARRAY("results",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 FIELD("type", S8),
+		 FIELD("name", STRING),
+		 ARRAY("configs",
+		       OF(FIELD("name", STRING),
+			  NULLABLE("value", STRING),
+			  FIELD("read_only", BOOL),
+			  FIELD("source", S8),
+			  FIELD("sensitive", BOOL),
+			  ARRAY("synonyms",
+				OF(FIELD("name", STRING),
+				   NULLABLE("value", STRING),
+				   FIELD("source", S8))),
+			  FIELD_SINCE("type", S8, 3),
+			  NULLABLE_SINCE("documentation", STRING, 3))))),
 	END
 };
 
 /* AlterConfigs 0-2 */
 
-static const struct kbr_field alter_configs_request_config[] = {
-	FIELD("name", STRING),
-	NULLABLE("value", STRING),
-	END
-};
-
-static const struct kbr_field alter_configs_request_resource[] = {
-	FIELD("type", S8),
-	FIELD("name", STRING),
-	ARRAY("configs", alter_configs_request_config, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field alter_configs_request[] = {
-	ARRAY("resources", alter_configs_request_resource, MOST(NAMES)),
+	ARRAY("resources", MOST(NAMES),
+	      OF(FIELD("type", S8),
+		 FIELD("name", STRING),
+		 ARRAY("configs", MOST(PARTS),
+		       OF(FIELD("name", STRING),
+			  NULLABLE("value", STRING))))),
 	FIELD("validate_only", BOOL),
-	END
-};
-
-static const struct kbr_field alter_configs_response_result[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD("type", S8),
-	FIELD("name", STRING),
 	END
 };
 
 static const struct kbr_field alter_configs_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", alter_configs_response_result),
+	ARRAY("results",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 FIELD("type", S8),
+		 FIELD("name", STRING))),
 	END
 };
 
 /* CreatePartitions 0-3 */
 
-static const struct kbr_field create_partitions_request_assignment[] = {
-	LIST("broker_ids", S32, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field create_partitions_request_topic[] = {
-	FIELD("name", STRING),
-	FIELD("count", S32),
-	NULLABLE_ARRAY("assignments", create_partitions_request_assignment, 0, MOST(NAMES)),
-	END
-};
-
 static const struct kbr_field create_partitions_request[] = {
-	ARRAY("topics", create_partitions_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 FIELD("count", S32),
+		 NULLABLE_ARRAY("assignments", 0, MOST(NAMES),
+				OF(LIST("broker_ids", S32, MOST(PARTS)))))),
 	FIELD("timeout_ms", S32),
 	FIELD("validate_only", BOOL),
 	END
 };
 
-static const struct kbr_field create_partitions_response_result[] = {
-	FIELD("name", STRING),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	END
-};
-
 static const struct kbr_field create_partitions_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", create_partitions_response_result),
+	ARRAY("results",
+	      OF(FIELD("name", STRING),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
@@ -1289,75 +975,47 @@ static const struct kbr_field delete_groups_request[] = {
 	END
 };
 
-static const struct kbr_field delete_groups_response_result[] = {
-	FIELD("group", STRING),
-	FIELD("error", S16),
-	END
-};
-
 static const struct kbr_field delete_groups_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", delete_groups_response_result),
+	ARRAY("results",
+	      OF(FIELD("group", STRING),
+		 FIELD("error", S16))),
 	END
 };
 
 /* IncrementalAlterConfigs 0-1; its response is that of AlterConfigs */
 
-static const struct kbr_field incremental_alter_configs_request_config[] = {
-	FIELD("name", STRING),
-	FIELD("operation", S8),
-	NULLABLE("value", STRING),
-	END
-};
-
-static const struct kbr_field incremental_alter_configs_request_resource[] = {
-	FIELD("type", S8),
-	FIELD("name", STRING),
-	ARRAY("configs", incremental_alter_configs_request_config, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field incremental_alter_configs_request[] = {
-	ARRAY("resources", incremental_alter_configs_request_resource, MOST(NAMES)),
+	ARRAY("resources", MOST(NAMES),
+	      OF(FIELD("type", S8),
+		 FIELD("name", STRING),
+		 ARRAY("configs", MOST(PARTS),
+		       OF(FIELD("name", STRING),
+			  FIELD("operation", S8),
+			  NULLABLE("value", STRING))))),
 	FIELD("validate_only", BOOL),
 	END
 };
 
 /* OffsetDelete 0 */
 
-static const struct kbr_field offset_delete_request_partition[] = {
-	FIELD("partition", S32),
-	END
-};
-
-static const struct kbr_field offset_delete_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", offset_delete_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field offset_delete_request[] = {
 	FIELD("group", STRING),
-	ARRAY("topics", offset_delete_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field offset_delete_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	END
-};
-
-static const struct kbr_field offset_delete_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", offset_delete_response_partition),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32))))),
 	END
 };
 
 static const struct kbr_field offset_delete_response[] = {
 	FIELD("error", S16),
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", offset_delete_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16))))),
 	END
 };
 
@@ -1374,86 +1032,62 @@ static const struct kbr_field acl_filter[] = {
 	END
 };
 
-static const struct kbr_field describe_acls_response_acl[] = {
-	FIELD("principal", STRING),
-	FIELD("host", STRING),
-	FIELD("operation", S8),
-	FIELD("permission_type", S8),
-	END
-};
-
-static const struct kbr_field describe_acls_response_resource[] = {
-	FIELD("resource_type", S8),
-	FIELD("resource_name", STRING),
-	FIELD("pattern_type", S8),
-	ARRAY("acls", describe_acls_response_acl),
-	END
-};
-
 static const struct kbr_field describe_acls_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("resources", describe_acls_response_resource),
-	END
-};
-
-static const struct kbr_field create_acls_request_creation[] = {
-	FIELD("resource_type", S8),
-	FIELD("resource_name", STRING),
-	FIELD("pattern_type", S8),
-	FIELD("principal", STRING),
-	FIELD("host", STRING),
-	FIELD("operation", S8),
-	FIELD("permission_type", S8),
+	ARRAY("resources",
+	      OF(FIELD("resource_type", S8),
+		 FIELD("resource_name", STRING),
+		 FIELD("pattern_type", S8),
+		 ARRAY("acls",
+		       OF(FIELD("principal", STRING),
+			  FIELD("host", STRING),
+			  FIELD("operation", S8),
+			  FIELD("permission_type", S8))))),
 	END
 };
 
 static const struct kbr_field create_acls_request[] = {
-	ARRAY("creations", create_acls_request_creation, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field create_acls_response_result[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
+	ARRAY("creations", MOST(NAMES),
+	      OF(FIELD("resource_type", S8),
+		 FIELD("resource_name", STRING),
+		 FIELD("pattern_type", S8),
+		 FIELD("principal", STRING),
+		 FIELD("host", STRING),
+		 FIELD("operation", S8),
+		 FIELD("permission_type", S8))),
 	END
 };
 
 static const struct kbr_field create_acls_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", create_acls_response_result),
+	ARRAY("results",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
 static const struct kbr_field delete_acls_request[] = {
-	ARRAY("filters", acl_filter, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field delete_acls_response_acl[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD("resource_type", S8),
-	FIELD("resource_name", STRING),
-	FIELD("pattern_type", S8),
-	FIELD("principal", STRING),
-	FIELD("host", STRING),
-	FIELD("operation", S8),
-	FIELD("permission_type", S8),
-	END
-};
-
-static const struct kbr_field delete_acls_response_result[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	ARRAY("acls", delete_acls_response_acl),
+	ARRAY("filters", MOST(NAMES), AS(acl_filter)),
 	END
 };
 
 static const struct kbr_field delete_acls_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", delete_acls_response_result),
+	ARRAY("results",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 ARRAY("acls",
+		       OF(FIELD("error", S16),
+			  NULLABLE("error_message", STRING),
+			  FIELD("resource_type", S8),
+			  FIELD("resource_name", STRING),
+			  FIELD("pattern_type", S8),
+			  FIELD("principal", STRING),
+			  FIELD("host", STRING),
+			  FIELD("operation", S8),
+			  FIELD("permission_type", S8))))),
 	END
 };
 
@@ -1465,69 +1099,45 @@ static const struct kbr_field named_partitions[] = {
 
 /* AlterReplicaLogDirs 1-2 */
 
-static const struct kbr_field alter_log_dirs_request_dir[] = {
-	FIELD("path", STRING),
-	ARRAY("topics", named_partitions, MOST(NAMES)),
-	END
-};
-
 static const struct kbr_field alter_log_dirs_request[] = {
-	ARRAY("dirs", alter_log_dirs_request_dir, MOST(FEW)),
-	END
-};
-
-static const struct kbr_field alter_log_dirs_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	END
-};
-
-static const struct kbr_field alter_log_dirs_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", alter_log_dirs_response_partition),
+	ARRAY("dirs", MOST(FEW),
+	      OF(FIELD("path", STRING),
+		 ARRAY("topics", MOST(NAMES), AS(named_partitions)))),
 	END
 };
 
 static const struct kbr_field alter_log_dirs_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", alter_log_dirs_response_topic),
+	ARRAY("results",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16))))),
 	END
 };
 
 /* DescribeLogDirs 1-4 */
 
 static const struct kbr_field describe_log_dirs_request[] = {
-	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field describe_log_dirs_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("size", S64),
-	FIELD("offset_lag", S64),
-	FIELD("is_future_key", BOOL),
-	END
-};
-
-static const struct kbr_field describe_log_dirs_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", describe_log_dirs_response_partition),
-	END
-};
-
-static const struct kbr_field describe_log_dirs_response_dir[] = {
-	FIELD("error", S16),
-	FIELD("log_dir", STRING),
-	ARRAY("topics", describe_log_dirs_response_topic),
-	FIELD_SINCE("total_bytes", S64, 4),
-	FIELD_SINCE("usable_bytes", S64, 4),
+	NULLABLE_ARRAY("topics", 0, MOST(NAMES), AS(named_partitions)),
 	END
 };
 
 static const struct kbr_field describe_log_dirs_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD_SINCE("error", S16, 3),
-	ARRAY("results", describe_log_dirs_response_dir),
+	ARRAY("results",
+	      OF(FIELD("error", S16),
+		 FIELD("log_dir", STRING),
+		 ARRAY("topics",
+		       OF(FIELD("name", STRING),
+			  ARRAY("partitions",
+				OF(FIELD("partition", S32),
+				   FIELD("size", S64),
+				   FIELD("offset_lag", S64),
+				   FIELD("is_future_key", BOOL))))),
+		 FIELD_SINCE("total_bytes", S64, 4),
+		 FIELD_SINCE("usable_bytes", S64, 4))),
 	END
 };
 
@@ -1535,49 +1145,37 @@ static const struct kbr_field describe_log_dirs_response[] = {
 
 static const struct kbr_field elect_leaders_request[] = {
 	FIELD_SINCE("election_type", S8, 1),
-	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
+	NULLABLE_ARRAY("topics", 0, MOST(NAMES), AS(named_partitions)),
 	FIELD("timeout_ms", S32),
-	END
-};
-
-static const struct kbr_field partition_result[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
 	END
 };
 
 static const struct kbr_field partition_results[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", partition_result),
+	ARRAY("partitions",
+	      OF(FIELD("partition", S32),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
 static const struct kbr_field elect_leaders_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD_SINCE("error", S16, 1),
-	ARRAY("topics", partition_results),
+	ARRAY("topics", AS(partition_results)),
 	END
 };
 
 /* AlterPartitionReassignments 0-1 */
 
-static const struct kbr_field alter_reassignments_request_partition[] = {
-	FIELD("partition", S32),
-	NULLABLE_LIST("replicas", S32, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field alter_reassignments_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", alter_reassignments_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field alter_reassignments_request[] = {
 	FIELD("timeout_ms", S32),
 	FIELD_SINCE("allow_replication_factor_change", BOOL, 1),
-	ARRAY("topics", alter_reassignments_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  NULLABLE_LIST("replicas", S32, MOST(PARTS)))))),
 	END
 };
 
@@ -1586,7 +1184,7 @@ static const struct kbr_field alter_reassignments_response[] = {
 	FIELD_SINCE("allow_replication_factor_change", BOOL, 1),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("topics", partition_results),
+	ARRAY("topics", AS(partition_results)),
 	END
 };
 
@@ -1594,21 +1192,7 @@ static const struct kbr_field alter_reassignments_response[] = {
 
 static const struct kbr_field list_reassignments_request[] = {
 	FIELD("timeout_ms", S32),
-	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field list_reassignments_response_partition[] = {
-	FIELD("partition", S32),
-	LIST("replicas", S32),
-	LIST("adding", S32),
-	LIST("removing", S32),
-	END
-};
-
-static const struct kbr_field list_reassignments_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", list_reassignments_response_partition),
+	NULLABLE_ARRAY("topics", 0, MOST(NAMES), AS(named_partitions)),
 	END
 };
 
@@ -1616,25 +1200,23 @@ static const struct kbr_field list_reassignments_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("topics", list_reassignments_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  LIST("replicas", S32),
+			  LIST("adding", S32),
+			  LIST("removing", S32))))),
 	END
 };
 
 /* DescribeQuorum 0-2 */
 
-static const struct kbr_field describe_quorum_request_partition[] = {
-	FIELD("index", S32),
-	END
-};
-
-static const struct kbr_field describe_quorum_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", describe_quorum_request_partition, MOST(FEW)),
-	END
-};
-
 static const struct kbr_field describe_quorum_request[] = {
-	ARRAY("topics", describe_quorum_request_topic, MOST(FEW)),
+	ARRAY("topics", MOST(FEW),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(FEW),
+		       OF(FIELD("index", S32))))),
 	END
 };
 
@@ -1647,66 +1229,39 @@ static const struct kbr_field describe_quorum_response_replica[] = {
 	END
 };
 
-static const struct kbr_field describe_quorum_response_partition[] = {
-	FIELD("index", S32),
-	FIELD("error", S16),
-	NULLABLE_SINCE("error_message", STRING, 2),
-	FIELD("leader_id", S32),
-	FIELD("leader_epoch", S32),
-	FIELD("high_watermark", S64),
-	ARRAY("voters", describe_quorum_response_replica),
-	ARRAY("observers", describe_quorum_response_replica),
-	END
-};
-
-static const struct kbr_field describe_quorum_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", describe_quorum_response_partition),
-	END
-};
-
-static const struct kbr_field describe_quorum_response_listener[] = {
-	FIELD("name", STRING),
-	FIELD("host", STRING),
-	FIELD("port", S16),
-	END
-};
-
-static const struct kbr_field describe_quorum_response_node[] = {
-	FIELD("node_id", S32),
-	ARRAY("listeners", describe_quorum_response_listener),
-	END
-};
-
 static const struct kbr_field describe_quorum_response[] = {
 	FIELD("error", S16),
 	NULLABLE_SINCE("error_message", STRING, 2),
-	ARRAY("topics", describe_quorum_response_topic),
-	ARRAY_SINCE("nodes", describe_quorum_response_node, 2),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("index", S32),
+			  FIELD("error", S16),
+			  NULLABLE_SINCE("error_message", STRING, 2),
+			  FIELD("leader_id", S32),
+			  FIELD("leader_epoch", S32),
+			  FIELD("high_watermark", S64),
+			  ARRAY("voters", AS(describe_quorum_response_replica)),
+			  ARRAY("observers", AS(describe_quorum_response_replica)))))),
+	ARRAY_SINCE("nodes", 2,
+		    OF(FIELD("node_id", S32),
+		       ARRAY("listeners",
+			     OF(FIELD("name", STRING),
+				FIELD("host", STRING),
+				FIELD("port", S16))))),
 	END
 };
 
 /* UpdateFeatures 0-2 */
 
-static const struct kbr_field update_features_request_update[] = {
-	FIELD("feature", STRING),
-	FIELD("max_version_level", S16),
-	FIELD_IN("allow_downgrade", BOOL, 0, 0),
-	FIELD_SINCE("upgrade_type", S8, 1),
-	END
-};
-
 static const struct kbr_field update_features_request[] = {
 	FIELD("timeout_ms", S32),
-	ARRAY("updates", update_features_request_update, MOST(FEW)),
+	ARRAY("updates", MOST(FEW),
+	      OF(FIELD("feature", STRING),
+		 FIELD("max_version_level", S16),
+		 FIELD_IN("allow_downgrade", BOOL, 0, 0),
+		 FIELD_SINCE("upgrade_type", S8, 1))),
 	FIELD_SINCE("validate_only", BOOL, 1),
-	END
-};
-
-static const struct kbr_field update_features_response_result[] = {
-	FIELD("feature", STRING),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
 	END
 };
 
@@ -1714,21 +1269,20 @@ static const struct kbr_field update_features_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY_IN("results", update_features_response_result, 0, 1),
+	ARRAY_IN("results", 0, 1,
+		 OF(FIELD("feature", STRING),
+		    FIELD("error", S16),
+		    NULLABLE("error_message", STRING))),
 	END
 };
 
 /* DescribeUserScramCredentials 0 and AlterUserScramCredentials 0 */
 
-static const struct kbr_field describe_quotas_request_component[] = {
-	FIELD("entity_type", STRING),
-	FIELD("match_type", S8),
-	NULLABLE("match", STRING),
-	END
-};
-
 static const struct kbr_field describe_quotas_request[] = {
-	ARRAY("components", describe_quotas_request_component, MOST(FEW)),
+	ARRAY("components", MOST(FEW),
+	      OF(FIELD("entity_type", STRING),
+		 FIELD("match_type", S8),
+		 NULLABLE("match", STRING))),
 	FIELD("strict", BOOL),
 	END
 };
@@ -1739,79 +1293,41 @@ static const struct kbr_field quota_entity[] = {
 	END
 };
 
-static const struct kbr_field describe_quotas_response_value[] = {
-	FIELD("key", STRING),
-	FIELD("value", F64),
-	END
-};
-
-static const struct kbr_field describe_quotas_response_entry[] = {
-	ARRAY("entity", quota_entity),
-	ARRAY("values", describe_quotas_response_value),
-	END
-};
-
 static const struct kbr_field describe_quotas_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	NULLABLE_ARRAY("entries", describe_quotas_response_entry, 0),
-	END
-};
-
-static const struct kbr_field alter_quotas_request_op[] = {
-	FIELD("key", STRING),
-	FIELD("value", F64),
-	FIELD("remove", BOOL),
-	END
-};
-
-static const struct kbr_field alter_quotas_request_entry[] = {
-	ARRAY("entity", quota_entity, MOST(PARTS)),
-	ARRAY("ops", alter_quotas_request_op, MOST(PARTS)),
+	NULLABLE_ARRAY("entries", 0,
+		       OF(ARRAY("entity", AS(quota_entity)),
+			  ARRAY("values",
+				OF(FIELD("key", STRING),
+				   FIELD("value", F64))))),
 	END
 };
 
 static const struct kbr_field alter_quotas_request[] = {
-	ARRAY("entries", alter_quotas_request_entry, MOST(NAMES)),
+	ARRAY("entries", MOST(NAMES),
+	      OF(ARRAY("entity", MOST(PARTS), AS(quota_entity)),
+		 ARRAY("ops", MOST(PARTS),
+		       OF(FIELD("key", STRING),
+			  FIELD("value", F64),
+			  FIELD("remove", BOOL))))),
 	FIELD("validate_only", BOOL),
-	END
-};
-
-static const struct kbr_field alter_quotas_response_entry[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	ARRAY("entity", quota_entity),
 	END
 };
 
 static const struct kbr_field alter_quotas_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("entries", alter_quotas_response_entry),
-	END
-};
-
-static const struct kbr_field describe_users_request_user[] = {
-	FIELD("name", STRING),
+	ARRAY("entries",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 ARRAY("entity", AS(quota_entity)))),
 	END
 };
 
 static const struct kbr_field describe_users_request[] = {
-	NULLABLE_ARRAY("users", describe_users_request_user, 0, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field describe_users_response_credential[] = {
-	FIELD("mechanism", S8),
-	FIELD("iterations", S32),
-	END
-};
-
-static const struct kbr_field describe_users_response_result[] = {
-	FIELD("user", STRING),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	ARRAY("credential_infos", describe_users_response_credential),
+	NULLABLE_ARRAY("users", 0, MOST(NAMES),
+		       OF(FIELD("name", STRING))),
 	END
 };
 
@@ -1819,41 +1335,35 @@ static const struct kbr_field describe_users_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("results", describe_users_response_result),
-	END
-};
-
-static const struct kbr_field alter_users_request_deletion[] = {
-	FIELD("name", STRING),
-	FIELD("mechanism", S8),
-	END
-};
-
-static const struct kbr_field alter_users_request_upsertion[] = {
-	FIELD("name", STRING),
-	FIELD("mechanism", S8),
-	FIELD("iterations", S32),
-	FIELD("salt", BYTES),
-	FIELD("salted_password", BYTES),
+	ARRAY("results",
+	      OF(FIELD("user", STRING),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 ARRAY("credential_infos",
+		       OF(FIELD("mechanism", S8),
+			  FIELD("iterations", S32))))),
 	END
 };
 
 static const struct kbr_field alter_users_request[] = {
-	ARRAY("deletions", alter_users_request_deletion, MOST(NAMES)),
-	ARRAY("upsertions", alter_users_request_upsertion, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field alter_users_response_result[] = {
-	FIELD("user", STRING),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
+	ARRAY("deletions", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 FIELD("mechanism", S8))),
+	ARRAY("upsertions", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 FIELD("mechanism", S8),
+		 FIELD("iterations", S32),
+		 FIELD("salt", BYTES),
+		 FIELD("salted_password", BYTES))),
 	END
 };
 
 static const struct kbr_field alter_users_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("results", alter_users_response_result),
+	ARRAY("results",
+	      OF(FIELD("user", STRING),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
@@ -1866,15 +1376,6 @@ static const struct kbr_field describe_cluster_request[] = {
 	END
 };
 
-static const struct kbr_field describe_cluster_response_broker[] = {
-	FIELD("node_id", S32),
-	FIELD("host", STRING),
-	FIELD("port", S32),
-	NULLABLE("rack", STRING),
-	FIELD_SINCE("is_fenced", BOOL, 2),
-	END
-};
-
 static const struct kbr_field describe_cluster_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
@@ -1882,7 +1383,12 @@ static const struct kbr_field describe_cluster_response[] = {
 	FIELD_SINCE("endpoint_type", S8, 1),
 	FIELD("cluster_id", STRING),
 	FIELD("controller_id", S32),
-	ARRAY("brokers", describe_cluster_response_broker),
+	ARRAY("brokers",
+	      OF(FIELD("node_id", S32),
+		 FIELD("host", STRING),
+		 FIELD("port", S32),
+		 NULLABLE("rack", STRING),
+		 FIELD_SINCE("is_fenced", BOOL, 2))),
 	FIELD("cluster_authorized_operations", S32),
 	END
 };
@@ -1890,37 +1396,25 @@ static const struct kbr_field describe_cluster_response[] = {
 /* DescribeProducers 0 */
 
 static const struct kbr_field describe_producers_request[] = {
-	ARRAY("topics", named_partitions, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field describe_producers_response_producer[] = {
-	FIELD("producer_id", S64),
-	FIELD("producer_epoch", S32),
-	FIELD("last_sequence", S32),
-	FIELD("last_timestamp", S64),
-	FIELD("coordinator_epoch", S32),
-	FIELD("current_txn_start_offset", S64),
-	END
-};
-
-static const struct kbr_field describe_producers_response_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	ARRAY("producers", describe_producers_response_producer),
-	END
-};
-
-static const struct kbr_field describe_producers_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", describe_producers_response_partition),
+	ARRAY("topics", MOST(NAMES), AS(named_partitions)),
 	END
 };
 
 static const struct kbr_field describe_producers_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", describe_producers_response_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16),
+			  NULLABLE("error_message", STRING),
+			  ARRAY("producers",
+				OF(FIELD("producer_id", S64),
+				   FIELD("producer_epoch", S32),
+				   FIELD("last_sequence", S32),
+				   FIELD("last_timestamp", S64),
+				   FIELD("coordinator_epoch", S32),
+				   FIELD("current_txn_start_offset", S64))))))),
 	END
 };
 
@@ -1931,16 +1425,12 @@ static const struct kbr_field list_resources_request[] = {
 	END
 };
 
-static const struct kbr_field list_resources_response_resource[] = {
-	FIELD("resource_name", STRING),
-	FIELD_SINCE("resource_type", S8, 1),
-	END
-};
-
 static const struct kbr_field list_resources_response[] = {
 	FIELD("throttle_ms", S32),
 	FIELD("error", S16),
-	ARRAY("config_resources", list_resources_response_resource),
+	ARRAY("config_resources",
+	      OF(FIELD("resource_name", STRING),
+		 FIELD_SINCE("resource_type", S8, 1))),
 	END
 };
 
@@ -1952,45 +1442,33 @@ static const struct kbr_field describe_topics_cursor[] = {
 	END
 };
 
-static const struct kbr_field describe_topics_request_topic[] = {
-	FIELD("name", STRING),
-	END
-};
-
 static const struct kbr_field describe_topics_request[] = {
-	ARRAY("topics", describe_topics_request_topic, MOST(NAMES)),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING))),
 	FIELD("partition_limit", S32),
-	STRUCT("cursor", describe_topics_cursor),
-	END
-};
-
-static const struct kbr_field describe_topics_response_partition[] = {
-	FIELD("error", S16),
-	FIELD("partition", S32),
-	FIELD("leader", S32),
-	FIELD("leader_epoch", S32),
-	LIST("replicas", S32),
-	LIST("isr", S32),
-	NULLABLE_LIST("eligible_leader_replicas", S32),
-	NULLABLE_LIST("last_known_elr", S32),
-	LIST("offline_replicas", S32),
-	END
-};
-
-static const struct kbr_field describe_topics_response_topic[] = {
-	FIELD("error", S16),
-	NULLABLE("name", STRING),
-	FIELD("topic_id", UUID),
-	FIELD("is_internal", BOOL),
-	ARRAY("partitions", describe_topics_response_partition),
-	FIELD("authorized_operations", S32),
+	STRUCT("cursor", AS(describe_topics_cursor)),
 	END
 };
 
 static const struct kbr_field describe_topics_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", describe_topics_response_topic),
-	STRUCT("next_cursor", describe_topics_cursor),
+	ARRAY("topics",
+	      OF(FIELD("error", S16),
+		 NULLABLE("name", STRING),
+		 FIELD("topic_id", UUID),
+		 FIELD("is_internal", BOOL),
+		 ARRAY("partitions",
+		       OF(FIELD("error", S16),
+			  FIELD("partition", S32),
+			  FIELD("leader", S32),
+			  FIELD("leader_epoch", S32),
+			  LIST("replicas", S32),
+			  LIST("isr", S32),
+			  NULLABLE_LIST("eligible_leader_replicas", S32),
+			  NULLABLE_LIST("last_known_elr", S32),
+			  LIST("offline_replicas", S32))),
+		 FIELD("authorized_operations", S32))),
+	STRUCT("next_cursor", AS(describe_topics_cursor)),
 	END
 };
 
@@ -2012,12 +1490,7 @@ static const struct kbr_field consumer_heartbeat_request[] = {
 	NULLABLE_LIST("subscribed_topic_names", STRING, MOST(NAMES)),
 	NULLABLE_SINCE("subscribed_topic_regex", STRING, 1),
 	NULLABLE("server_assignor", STRING),
-	NULLABLE_ARRAY("topic_partitions", consumer_topic_partitions, 0, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field consumer_heartbeat_assignment[] = {
-	ARRAY("topic_partitions", consumer_topic_partitions),
+	NULLABLE_ARRAY("topic_partitions", 0, MOST(NAMES), AS(consumer_topic_partitions)),
 	END
 };
 
@@ -2028,7 +1501,8 @@ static const struct kbr_field consumer_heartbeat_response[] = {
 	NULLABLE("member_id", STRING),
 	FIELD("member_epoch", S32),
 	FIELD("heartbeat_interval_ms", S32),
-	STRUCT("assignment", consumer_heartbeat_assignment),
+	STRUCT("assignment",
+	       OF(ARRAY("topic_partitions", AS(consumer_topic_partitions)))),
 	END
 };
 
@@ -2040,49 +1514,37 @@ static const struct kbr_field consumer_describe_request[] = {
 	END
 };
 
-static const struct kbr_field consumer_describe_partitions[] = {
-	FIELD("topic_id", UUID),
-	FIELD("topic_name", STRING),
-	LIST("partitions", S32),
-	END
-};
-
 static const struct kbr_field consumer_describe_assignment[] = {
-	ARRAY("topic_partitions", consumer_describe_partitions),
-	END
-};
-
-static const struct kbr_field consumer_describe_response_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE("instance_id", STRING),
-	NULLABLE("rack_id", STRING),
-	FIELD("member_epoch", S32),
-	FIELD("client_id", STRING),
-	FIELD("client_host", STRING),
-	LIST("subscribed_topic_names", STRING),
-	NULLABLE("subscribed_topic_regex", STRING),
-	INNER("assignment", consumer_describe_assignment),
-	INNER("target_assignment", consumer_describe_assignment),
-	FIELD_SINCE("member_type", S8, 1),
-	END
-};
-
-static const struct kbr_field consumer_describe_response_group[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD("group", STRING),
-	FIELD("group_state", STRING),
-	FIELD("group_epoch", S32),
-	FIELD("assignment_epoch", S32),
-	FIELD("assignor_name", STRING),
-	ARRAY("members", consumer_describe_response_member),
-	FIELD("authorized_operations", S32),
+	ARRAY("topic_partitions",
+	      OF(FIELD("topic_id", UUID),
+		 FIELD("topic_name", STRING),
+		 LIST("partitions", S32))),
 	END
 };
 
 static const struct kbr_field consumer_describe_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("groups", consumer_describe_response_group),
+	ARRAY("groups",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 FIELD("group", STRING),
+		 FIELD("group_state", STRING),
+		 FIELD("group_epoch", S32),
+		 FIELD("assignment_epoch", S32),
+		 FIELD("assignor_name", STRING),
+		 ARRAY("members",
+		       OF(FIELD("member_id", STRING),
+			  NULLABLE("instance_id", STRING),
+			  NULLABLE("rack_id", STRING),
+			  FIELD("member_epoch", S32),
+			  FIELD("client_id", STRING),
+			  FIELD("client_host", STRING),
+			  LIST("subscribed_topic_names", STRING),
+			  NULLABLE("subscribed_topic_regex", STRING),
+			  INNER("assignment", AS(consumer_describe_assignment)),
+			  INNER("target_assignment", AS(consumer_describe_assignment)),
+			  FIELD_SINCE("member_type", S8, 1))),
+		 FIELD("authorized_operations", S32))),
 	END
 };
 
@@ -2097,117 +1559,67 @@ static const struct kbr_field share_heartbeat_request[] = {
 	END
 };
 
-static const struct kbr_field share_describe_member[] = {
-	FIELD("member_id", STRING),
-	NULLABLE("rack_id", STRING),
-	FIELD("member_epoch", S32),
-	FIELD("client_id", STRING),
-	FIELD("client_host", STRING),
-	LIST("subscribed_topic_names", STRING),
-	INNER("assignment", consumer_describe_assignment),
-	END
-};
-
-static const struct kbr_field share_describe_group[] = {
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	FIELD("group", STRING),
-	FIELD("group_state", STRING),
-	FIELD("group_epoch", S32),
-	FIELD("assignment_epoch", S32),
-	FIELD("assignor_name", STRING),
-	ARRAY("members", share_describe_member),
-	FIELD("authorized_operations", S32),
-	END
-};
-
 static const struct kbr_field share_describe_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("groups", share_describe_group),
+	ARRAY("groups",
+	      OF(FIELD("error", S16),
+		 NULLABLE("error_message", STRING),
+		 FIELD("group", STRING),
+		 FIELD("group_state", STRING),
+		 FIELD("group_epoch", S32),
+		 FIELD("assignment_epoch", S32),
+		 FIELD("assignor_name", STRING),
+		 ARRAY("members",
+		       OF(FIELD("member_id", STRING),
+			  NULLABLE("rack_id", STRING),
+			  FIELD("member_epoch", S32),
+			  FIELD("client_id", STRING),
+			  FIELD("client_host", STRING),
+			  LIST("subscribed_topic_names", STRING),
+			  INNER("assignment", AS(consumer_describe_assignment)))),
+		 FIELD("authorized_operations", S32))),
 	END
 };
 
 /* DescribeShareGroupOffsets 0-1 */
 
-static const struct kbr_field share_offsets_request_topic[] = {
-	FIELD("name", STRING),
-	LIST("partitions", S32, MOST(PARTS)),
-	END
-};
-
-static const struct kbr_field share_offsets_request_group[] = {
-	FIELD("group", STRING),
-	NULLABLE_ARRAY("topics", share_offsets_request_topic, 0, MOST(NAMES)),
-	END
-};
-
 static const struct kbr_field share_offsets_request[] = {
-	ARRAY("groups", share_offsets_request_group, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field share_offsets_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	FIELD("leader_epoch", S32),
-	FIELD_SINCE("lag", S64, 1),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	END
-};
-
-static const struct kbr_field share_offsets_topic[] = {
-	FIELD("name", STRING),
-	FIELD("topic_id", UUID),
-	ARRAY("partitions", share_offsets_partition),
-	END
-};
-
-static const struct kbr_field share_offsets_group[] = {
-	FIELD("group", STRING),
-	ARRAY("topics", share_offsets_topic),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
+	ARRAY("groups", MOST(NAMES),
+	      OF(FIELD("group", STRING),
+		 NULLABLE_ARRAY("topics", 0, MOST(NAMES),
+				OF(FIELD("name", STRING),
+				   LIST("partitions", S32, MOST(PARTS)))))),
 	END
 };
 
 static const struct kbr_field share_offsets_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("groups", share_offsets_group),
+	ARRAY("groups",
+	      OF(FIELD("group", STRING),
+		 ARRAY("topics",
+		       OF(FIELD("name", STRING),
+			  FIELD("topic_id", UUID),
+			  ARRAY("partitions",
+				OF(FIELD("partition", S32),
+				   FIELD("offset", S64),
+				   FIELD("leader_epoch", S32),
+				   FIELD_SINCE("lag", S64, 1),
+				   FIELD("error", S16),
+				   NULLABLE("error_message", STRING))))),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
 /* AlterShareGroupOffsets 0, DeleteShareGroupOffsets 0 */
 
-static const struct kbr_field share_alter_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("offset", S64),
-	END
-};
-
-static const struct kbr_field share_alter_request_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions", share_alter_request_partition, MOST(PARTS)),
-	END
-};
-
 static const struct kbr_field share_alter_request[] = {
 	FIELD("group", STRING),
-	ARRAY("topics", share_alter_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field share_alter_partition[] = {
-	FIELD("partition", S32),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
-	END
-};
-
-static const struct kbr_field share_alter_topic[] = {
-	FIELD("name", STRING),
-	FIELD("topic_id", UUID),
-	ARRAY("partitions", share_alter_partition),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING),
+		 ARRAY("partitions", MOST(PARTS),
+		       OF(FIELD("partition", S32),
+			  FIELD("offset", S64))))),
 	END
 };
 
@@ -2215,26 +1627,20 @@ static const struct kbr_field share_alter_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("topics", share_alter_topic),
-	END
-};
-
-static const struct kbr_field share_delete_request_topic[] = {
-	FIELD("name", STRING),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 FIELD("topic_id", UUID),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16),
+			  NULLABLE("error_message", STRING))))),
 	END
 };
 
 static const struct kbr_field share_delete_request[] = {
 	FIELD("group", STRING),
-	ARRAY("topics", share_delete_request_topic, MOST(NAMES)),
-	END
-};
-
-static const struct kbr_field share_delete_topic[] = {
-	FIELD("name", STRING),
-	FIELD("topic_id", UUID),
-	FIELD("error", S16),
-	NULLABLE("error_message", STRING),
+	ARRAY("topics", MOST(NAMES),
+	      OF(FIELD("name", STRING))),
 	END
 };
 
@@ -2242,26 +1648,15 @@ static const struct kbr_field share_delete_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
 	NULLABLE("error_message", STRING),
-	ARRAY("topics", share_delete_topic),
+	ARRAY("topics",
+	      OF(FIELD("name", STRING),
+		 FIELD("topic_id", UUID),
+		 FIELD("error", S16),
+		 NULLABLE("error_message", STRING))),
 	END
 };
 
-/* DeviceGroup 0: brokers of ours about device members (devgroup_wire.h) */
-
-static const struct kbr_field devgroup_request_member[] = {
-	FIELD("pid", S32),
-	FIELD("comm", STRING),
-	END
-};
-
-static const struct kbr_field devgroup_request_partition[] = {
-	FIELD("partition", S32),
-	FIELD("grant", S64),
-	FIELD("flags", S8),
-	FIELD("offset", S64),
-	FIELD("reader", S32),
-	END
-};
+/* DeviceGroup 0: a private request about the device members of a group (devgroup_wire.h) */
 
 static const struct kbr_field devgroup_request[] = {
 	FIELD("kind", S8),
@@ -2272,8 +1667,15 @@ static const struct kbr_field devgroup_request[] = {
 	FIELD("sequence", S64),
 	FIELD("synced", S64),
 	FIELD("members", S32),
-	ARRAY("readers", devgroup_request_member, MOST(NAMES)),
-	ARRAY("partitions", devgroup_request_partition, MOST(PARTS)),
+	ARRAY("readers", MOST(NAMES),
+	      OF(FIELD("pid", S32),
+		 FIELD("comm", STRING))),
+	ARRAY("partitions", MOST(PARTS),
+	      OF(FIELD("partition", S32),
+		 FIELD("grant", S64),
+		 FIELD("flags", S8),
+		 FIELD("offset", S64),
+		 FIELD("reader", S32))),
 	END
 };
 
@@ -2282,7 +1684,7 @@ static const struct kbr_field devgroup_response[] = {
 	END
 };
 
-/* GroupView 0: what a broker of ours knows of groups (group_wire.h) */
+/* GroupView 0: a private request that lists a broker's groups (group_wire.h) */
 
 static const struct kbr_field group_view_request[] = {
 	FIELD("kind", S8),
@@ -2302,26 +1704,18 @@ static const struct kbr_field group_view_response[] = {
 	END
 };
 
-/* ShareCalls 0: calls about share groups between our brokers (share/call.h) */
-
-static const struct kbr_field share_calls_call[] = {
-	FIELD("call", BYTES),
-	END
-};
+/* ShareCalls 0: a private request with calls about share groups (share/call.h) */
 
 static const struct kbr_field share_calls_request[] = {
-	ARRAY("calls", share_calls_call, MOST(FEW)),
-	END
-};
-
-static const struct kbr_field share_calls_answer[] = {
-	FIELD("result", S8),
-	FIELD("answer", BYTES),
+	ARRAY("calls", MOST(FEW),
+	      OF(FIELD("call", BYTES))),
 	END
 };
 
 static const struct kbr_field share_calls_response[] = {
-	ARRAY("answers", share_calls_answer),
+	ARRAY("answers",
+	      OF(FIELD("result", S8),
+		 FIELD("answer", BYTES))),
 	END
 };
 
@@ -2331,9 +1725,8 @@ static const struct kbr_field share_calls_response[] = {
 #define NEVER	(KBR_NEWEST + 1)
 
 /*
- * librdkafka before 2.11 compresses nothing unless Produce 0 is told, and
- * needs FindCoordinator 0 and InitProducerId 0 in the same way: Produce tells
- * versions that nobody sends any more.
+ * Produce advertises old versions that are not served, because librdkafka before 2.11 does not compress unless
+ * Produce 0 is advertised. It depends on FindCoordinator 0 and InitProducerId 0 in the same way.
  */
 const struct kbr_api kbr_apis[] = {
 	API(PRODUCE, "Produce", 0, 3, 13, 9, produce_request, produce_response),
@@ -2446,7 +1839,5 @@ const struct kbr_api kbr_apis[] = {
 	API(GROUP_VIEW, "GroupView", 0, 0, 0, NEVER, group_view_request, group_view_response),
 	API(SHARE_CALLS, "ShareCalls", 0, 0, 0, NEVER, share_calls_request, share_calls_response),
 };
-KBR_EXPORT_IF_KUNIT(kbr_apis);
 
 const unsigned int kbr_apis_count = ARRAY_SIZE(kbr_apis);
-KBR_EXPORT_IF_KUNIT(kbr_apis_count);

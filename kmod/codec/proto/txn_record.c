@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /* Keys and values of __transaction_state; see txn_record.h. */
 #include <linux/errno.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/proto/txn_record.h"
 
 /* Version of keys, and of values without tagged fields */
@@ -12,7 +10,7 @@
 /* Newest version of values, the first flexible one */
 #define KBR_TXN_VALUE_FLEXIBLE	1
 
-/* Its tagged fields */
+/* The tagged fields of a flexible value */
 enum {
 	KBR_TXN_TAG_PREVIOUS_ID,
 	KBR_TXN_TAG_NEXT_ID,
@@ -33,7 +31,6 @@ int kbr_txn_key_decode(struct kbr_str *id, const void *buf, size_t len)
 	*id = kbr_get_string(&r);
 	return r.bad || kbr_wire_reader_left(&r) || !id->len ? -EBADMSG : 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_key_decode);
 
 void kbr_txn_key_encode(struct kbr_wire_writer *w, const struct kbr_str *id)
 {
@@ -121,7 +118,6 @@ int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r,
 	value->state = state;
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_value_decode);
 
 void kbr_txn_value_encode_head(struct kbr_wire_writer *w, const struct kbr_txn_value *value)
 {
@@ -131,7 +127,7 @@ void kbr_txn_value_encode_head(struct kbr_wire_writer *w, const struct kbr_txn_v
 	kbr_put_s16(w, value->producer_epoch);
 	kbr_put_s32(w, value->timeout_ms);
 	kbr_put_s8(w, value->state);
-	/* Kafka refuses to load a list, even an empty one, of an id without a transaction. */
+	/* In the Empty state the topic list must be null; Kafka refuses to load even an empty list. */
 	kbr_put_count(w, value->state == KBR_TXN_EMPTY ? -1 : value->topics);
 }
 

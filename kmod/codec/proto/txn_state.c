@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /* The states of a transactional id; see txn_state.h. */
 #include <linux/kernel.h>
-#include <linux/types.h>
 
-#include "base/kunit.h"
 #include "codec/proto/txn_state.h"
 
 #define FROM(state)	(1u << KBR_TXN_##state)
 #define COMPLETE	(FROM(COMPLETE_COMMIT) | FROM(COMPLETE_ABORT))
 
 /**
- * struct kbr_txn_state_row - what is known of a state
- * @name: Kafka's
+ * struct kbr_txn_state_row - a state's name and its valid predecessors
+ * @name: the name that Kafka uses
  * @from: a bit for each state that may come before it
  */
 struct kbr_txn_state_row {
@@ -33,7 +31,6 @@ const char *kbr_txn_state_name(enum kbr_txn_state state)
 {
 	return kbr_txn_states[state].name;
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_state_name);
 
 enum kbr_txn_state kbr_txn_state_find(const struct kbr_str *name)
 {
@@ -71,7 +68,7 @@ enum kbr_txn_end kbr_txn_end_v2(enum kbr_txn_state state, const struct kbr_txn_p
 		return state == KBR_TXN_ONGOING || !commit ? KBR_TXN_END_BEGIN : KBR_TXN_END_INVALID;
 	if (!raised || !(COMPLETE & 1u << state) || id != now->last_id || epoch != now->last_epoch)
 		return KBR_TXN_END_FENCED;
-	/* It was open for too long. Clients recover from this error as in the old protocol. */
+	/* The transaction has timed out. Clients recover from this error as in the old protocol. */
 	if (state == KBR_TXN_COMPLETE_ABORT && commit)
 		return KBR_TXN_END_FENCED;
 	return kbr_txn_end_in(state, commit);

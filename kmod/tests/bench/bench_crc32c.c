@@ -10,7 +10,6 @@
 #include <linux/types.h>
 #include <linux/unaligned.h>
 
-#include "base/kunit.h"
 #include "codec/crc32c.h"
 
 u32 kbr_crc32c(u32 crc, const void *data, size_t len)
@@ -23,4 +22,3 @@ u32 kbr_crc32c(u32 crc, const void *data, size_t len)
 		asm("crc32b %1, %k0" : "+r" (sum) : "qm" (*(const u8 *)data));
 	return ~(u32)sum;
 }
-KBR_EXPORT_IF_KUNIT(kbr_crc32c);

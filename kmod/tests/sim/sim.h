@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * A deterministic simulation of a cluster: real brokers on RAM disks that lose what was not
- * synced, the daemon's real decisions (tools/kbrokerd/election.c), and a simulated network,
+ * synced, the daemon's real decisions (tools/kbrokerd/state/election.c), and a simulated network,
  * clock and metadata log. One seed determines everything that happens.
  *
  * Real are all parts of a broker except its sockets: logs, recovery, checkpoints,
  * retention, roles, high watermarks, and requests to the controller. In clusters with
  * transactions (sim_txn.h) so are the coordinators and the handlers of their requests.
  *
- * Simulated are Fetches and their responses (with the functions that server/api_fetch.c and
+ * Simulated are Fetches and their responses (with the functions that server/api/fetch.c and
  * links/fetch.c call), the daemons (what a session sends to its kernel, and their log), the
  * clients, and time.
  *
@@ -36,13 +36,13 @@
 
 #include <linux/prandom.h>
 
-#include "../../../tools/kbrokerd/election.h"
-#include "../../../tools/kbrokerd/promise.h"
+#include "../../../tools/kbrokerd/state/election.h"
+#include "../../../tools/kbrokerd/raft/promise.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"
 #include "codec/record.h"
-#include "forward/forward.h"
+#include "remote/forward.h"
 #include "tests/lib/broker_test.h"
 
 /* Brokers; partitions, each of a topic of its own; replicas that each has at first */
@@ -105,6 +105,9 @@ enum sim_bug {
 	SIM_BUG_UNOWED,		/* a topic that comes back never gets the markers that it has missed */
 	SIM_BUG_UNSTORED,	/* a coordinator answers for the state of a queue that is not committed */
 	SIM_BUG_UNFINISHED,	/* a leader loads the next offset of a queue without the unfinished jobs */
+	SIM_BUG_UNORDERED,	/* a broker that has started again does not know that keys are in order */
+	SIM_BUG_KEY_FREED,	/* the next job of a key does not wait until the end of the one before is on disk */
+	SIM_BUG_PAGES,		/* a leader loads the head of a queue's state without its pages */
 };
 
 /* Rare things that may happen */

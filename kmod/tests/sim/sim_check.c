@@ -243,6 +243,6 @@ void sim_check_end(struct sim *s)
 		if (!sim_is_compacted(s, p))
 			sim_check_once(s, p, there);
 	for (p = 0; p < SIM_PARTS && s->queues; p++)
-		sim_workers_check(s, p);
+		sim_jobs_check(s, p);
 	bitmap_free(there);
 }

@@ -5,7 +5,7 @@
  */
 #include "codec/crc32c.h"
 #include "codec/record.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_queue.h"
 
 /* Is there room for more at @node, in what is known of partition @p? */
 static bool sim_has_room(const struct sim *s, const struct sim_node *node, unsigned int p)
@@ -31,6 +31,8 @@ size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned 
 		rec.value_len = 4 + sim_below(s, sizeof(value) - 4);
 		if (sim_is_compacted(s, home % SIM_PARTS))
 			sim_clean_key(s, &rec);
+		if (s->queues)
+			sim_jobs_dress(s, &rec);
 		KUNIT_ASSERT_EQ(s->test, kbr_batch_builder_add(&bld, &rec), 0);
 	}
 	return kbr_batch_builder_finish(&bld);
@@ -54,13 +56,16 @@ void sim_produce(struct sim *s, unsigned int i, unsigned int p, int acks)
 {
 	struct kbr_produce produce = { .buf = s->buf, .acks = acks, .nowait = true };
 	struct sim_node *node = &s->node[i];
+	unsigned int count;
 	int err;
 
 	if (!sim_has_room(s, node, p) || s->waiting == SIM_PENDING_MAX)
 		return;
+	count = 1 + sim_below(s, SIM_BATCH_RECORDS);
+	if (s->queues && sim_leads(node, p))
+		count += sim_jobs_burst(s, node->replica[p].part);
 	/* a node that is late may still take records for a topic that is deleted */
-	produce.len = sim_make_batch(s, sim_home(node->replica[p].nth, p), s->buf, SIM_BUF,
-				     1 + sim_below(s, SIM_BATCH_RECORDS));
+	produce.len = sim_make_batch(s, sim_home(node->replica[p].nth, p), s->buf, SIM_BUF, count);
 	err = kbr_partition_produce(node->replica[p].part, &produce);
 	sim_trace(s, "produce", sim_at(i, p), err, err ? 0 : produce.base_offset);
 	if (err || acks != KBR_ACKS_ALL)

@@ -76,6 +76,9 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 	case SIM_BUG_ABORTS:
 	case SIM_BUG_UNSTORED:
 	case SIM_BUG_UNFINISHED:
+	case SIM_BUG_UNORDERED:
+	case SIM_BUG_KEY_FREED:
+	case SIM_BUG_PAGES:
 		/* leaders and coordinators that change, and records that stay */
 		habits->often = SIM_TROUBLE_LIFE;
 		habits->eager = true;

@@ -17,6 +17,7 @@
  *	  order, and none of any other
  *	- the workers of a queue get each committed record until they accept it, and never in the
  *	  same or a later leader epoch once that was reported as stored
+ *	- no job comes before its time, or before the earlier jobs of its key are finished for good
  *	- after the last fault all replicas get in sync and accept records, and all transactions end
  *
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
@@ -67,6 +68,7 @@ MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find
 #define SIM_CALM_ROUNDS	100
 /* So many seeds have clusters of all kinds */
 #define SIM_MANY_SEEDS	100
+#define SIM_MANY_QUEUE_SEEDS	20
 
 static const char sim_stuck[] = "the cluster does not come back";
 static const char sim_open[] = "a transaction never ends";
@@ -243,10 +245,17 @@ static void sim_calm(struct sim *s)
 	s->stalled = false;
 	for (i = 0; i < SIM_NODES; i++)
 		s->node[i].linked = true;
+	if (s->queues)
+		sim_queue_calm(s);
 	for (round = 0; round < SIM_CALM_ROUNDS && !s->what; round++) {
 		sim_calm_all(s);
 		if (!s->what && !sim_unrest(s))
 			return;
+		/* Each job of a key needs a write of its own, so a backlog takes as long as it takes. */
+		if (s->queues && s->queues->advanced) {
+			s->queues->advanced = false;
+			round = 0;
+		}
 	}
 	if (!s->what)
 		sim_expect(s, false, sim_unrest(s), s->part[0].decided.leader, s->part[1].decided.leader, 0);
@@ -337,6 +346,8 @@ static void sim_draw_habits(struct sim *s)
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
+	/* That may have lowered the level to one at which the controller does not compare logs. */
+	habits->outages &= habits->level >= 5;
 }
 
 static const char *sim_play(struct sim *s)
@@ -463,6 +474,16 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 
 /* ---- cases ---- */
 
+static void sim_report_jobs(struct kunit *test, unsigned int n, const struct sim_queue_counts *jobs)
+{
+	kunit_info(test, "%u clusters: %u ends of jobs stored, %u jobs repeated, %u ShareCalls lost\n",
+		   n, jobs->stored, jobs->again, jobs->lost);
+	kunit_info(test, "%u clusters: %u jobs in order, %u for later, %u changes of ranges, %u loads with pages\n",
+		   n, jobs->ordered, jobs->timed, jobs->steered, jobs->paged);
+	KUNIT_EXPECT_TRUE(test, n < SIM_MANY_QUEUE_SEEDS ||
+			  (jobs->ordered > n && jobs->timed > n && jobs->steered > n && jobs->paged > n / 10));
+}
+
 static void sim_test_seeds(struct kunit *test)
 {
 	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
@@ -488,6 +509,10 @@ static void sim_test_seeds(struct kunit *test)
 		jobs.stored += result.jobs.stored;
 		jobs.again += result.jobs.again;
 		jobs.lost += result.jobs.lost;
+		jobs.ordered += result.jobs.ordered;
+		jobs.timed += result.jobs.timed;
+		jobs.steered += result.jobs.steered;
+		jobs.paged += result.jobs.paged;
 		members.drained += result.members.drained;
 		members.healed += result.members.healed;
 		members.joined += result.members.joined;
@@ -500,9 +525,8 @@ static void sim_test_seeds(struct kunit *test)
 		   n, txns.committed, txns.aborted, txns.cuts);
 	kunit_info(test, "%u clusters: %u nodes drained, %u dead ones replaced, %u joined\n",
 		   n, members.drained, members.healed, members.joined);
-	if (jobs.stored)
-		kunit_info(test, "%u clusters: %u acceptances stored, %u jobs repeated, %u ShareCalls lost\n",
-			   n, jobs.stored, jobs.again, jobs.lost);
+	if (sim_first > SIM_QUEUE_SEEDS)
+		sim_report_jobs(test, n, &jobs);
 	/* else it tries nothing */
 	KUNIT_EXPECT_GT(test, acks, n);
 	KUNIT_EXPECT_GT(test, elections, n);
@@ -548,7 +572,7 @@ static void sim_test_txns(struct kunit *test)
 }
 
 /* The simulation is not blind: with that bug something acknowledged or seen is lost before long. */
-static void sim_find(struct kunit *test, enum sim_bug bug, u64 first)
+static const char *sim_find(struct kunit *test, enum sim_bug bug, u64 first)
 {
 	struct sim_result result = { .safe = true };
 	u64 seed;
@@ -560,6 +584,7 @@ static void sim_find(struct kunit *test, enum sim_bug bug, u64 first)
 	kunit_info(test, "found in seed %llu: %s\n", seed - 1, result.what ?: "nothing");
 	/* and it is the bug that does it */
 	KUNIT_EXPECT_NULL(test, sim_run(test, seed - 1, SIM_BUG_NONE, bug, false).what);
+	return result.what;
 }
 
 static void sim_test_unsynced(struct kunit *test)
@@ -687,6 +712,20 @@ static void sim_test_queues(struct kunit *test)
 	sim_find(test, SIM_BUG_UNFINISHED, SIM_QUEUE_SEEDS + 2);
 }
 
+static void sim_test_order(struct kunit *test)
+{
+	const char *found = sim_find(test, SIM_BUG_UNORDERED, SIM_QUEUE_SEEDS + 1);
+
+	KUNIT_EXPECT_TRUE(test, found == sim_overtakes || found == sim_returns);
+	found = sim_find(test, SIM_BUG_KEY_FREED, SIM_QUEUE_SEEDS + 1);
+	KUNIT_EXPECT_TRUE(test, found == sim_returns);
+}
+
+static void sim_test_pages(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_PAGES, SIM_QUEUE_SEEDS + 1);
+}
+
 static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_seeds),
 	KUNIT_CASE(sim_test_again),
@@ -715,6 +754,8 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_producer),
 	KUNIT_CASE_SLOW(sim_test_unowed),
 	KUNIT_CASE_SLOW(sim_test_queues),
+	KUNIT_CASE_SLOW(sim_test_order),
+	KUNIT_CASE_SLOW(sim_test_pages),
 	{}
 };
 

@@ -21,10 +21,20 @@ static struct kbr_queue *sim_queue_next(struct kbr_broker *broker, u8 id[16])
 
 void sim_queue_begin(struct sim *s)
 {
-	s->queues = kvzalloc(sizeof(*s->queues), GFP_KERNEL);
-	KUNIT_ASSERT_NOT_NULL(s->test, s->queues);
-	s->queues->latest = !sim_below(s, 4);
-	s->queues->locks = 2 + sim_below(s, 30);
+	struct sim_queues *queues = kvzalloc(sizeof(*queues), GFP_KERNEL);
+	bool wants_order = s->help == SIM_BUG_UNORDERED || s->help == SIM_BUG_KEY_FREED;
+
+	KUNIT_ASSERT_NOT_NULL(s->test, queues);
+	s->queues = queues;
+	queues->latest = !sim_below(s, 4);
+	queues->locks = 2 + sim_below(s, 30);
+	queues->ordered = sim_below(s, 2) || wants_order;
+	queues->switches = !queues->ordered && !sim_below(s, 3);
+	queues->backlog = (sim_below(s, 2) && !wants_order) || s->help == SIM_BUG_PAGES;
+	queues->timed = sim_below(s, 2) || queues->backlog;
+	queues->steers = sim_below(s, 3);
+	queues->keys = queues->backlog ? 20 + sim_below(s, 200) : 1 + sim_below(s, 8);
+	queues->waiting = sim_below(s, 4) ? KBR_SHARE_WAITING_MAX : 1 + sim_below(s, queues->backlog ? 300 : 10);
 }
 
 struct sim_queue_counts sim_queue_end(struct sim *s)
@@ -52,31 +62,50 @@ void sim_queue_hurry(struct kbr_broker *broker)
 
 /* ---- calls ---- */
 
-/* The planted bug: a state that was just loaded has no unfinished jobs. */
-static void sim_queue_forget(struct kbr_broker *broker)
+/* The queues of @broker that have loaded their state, as bits in the order of sim_queue_next() */
+static u64 sim_queue_loaded(struct kbr_broker *broker)
+{
+	struct kbr_share_part *sp;
+	struct kbr_queue *queue;
+	u64 loaded = 0, bit;
+	u8 id[16] = {};
+
+	for (bit = 1; (queue = sim_queue_next(broker, id)); bit <<= 1) {
+		sp = xa_load(&queue->parts, 0);
+		if (sp && sp->loaded)
+			loaded |= bit;
+	}
+	return loaded;
+}
+
+/* The queues in @fresh have just loaded their state. The planted bugs forget its jobs, or those of its pages. */
+static void sim_queue_note_loads(struct sim *s, struct kbr_broker *broker, u64 fresh)
 {
 	struct kbr_share_part *sp;
 	struct kbr_queue *queue;
 	u8 id[16] = {};
 
-	while ((queue = sim_queue_next(broker, id))) {
-		sp = xa_load(&queue->parts, 0);
-		if (!sp || sp->pos.hint)
+	for (; fresh && (queue = sim_queue_next(broker, id)); fresh >>= 1) {
+		if (!(fresh & 1))
 			continue;
-		sp->table.count = 0;
-		memset(sp->table.in, 0, sizeof(sp->table.in));
+		sp = xa_load(&queue->parts, 0);
+		s->queues->counts.paged += kbr_share_table_start(&sp->table) < sp->table.boundary;
+		if (s->bug == SIM_BUG_UNFINISHED)
+			kbr_share_table_pass(&sp->table, 0, sp->table.next, false);
+		if (s->bug == SIM_BUG_PAGES)
+			kbr_share_table_pass(&sp->table, 0, sp->table.boundary, false);
 	}
 }
 
 static void sim_line_end(struct sim *s, void *owner, struct kbr_wire_reader *answer)
 {
 	struct kbr_share_line *line = owner;
+	u64 loaded = sim_queue_loaded(line->broker);
 
 	s->queues->counts.lost += !answer;
 	kbr_share_line_end(line, answer ? answer->at : NULL, answer ? kbr_wire_reader_left(answer) : 0);
 	sim_queue_hurry(line->broker);
-	if (s->bug == SIM_BUG_UNFINISHED)
-		sim_queue_forget(line->broker);
+	sim_queue_note_loads(s, line->broker, sim_queue_loaded(line->broker) & ~loaded);
 }
 
 /* The calls of a broker to itself take the same way, but cannot overtake each other. */
@@ -101,18 +130,48 @@ static void sim_line_send(struct sim *s, unsigned int i, struct kbr_share_line *
 
 /* ---- brokers ---- */
 
+static void sim_queue_configure(struct sim *s, unsigned int i)
+{
+	const struct sim_queues *queues = s->queues;
+	bool ordered = queues->ordered && (s->bug != SIM_BUG_UNORDERED || s->node[i].starts < 2);
+	char name[] = SIM_QUEUE_GROUP, configs[320];
+
+	snprintf(configs, sizeof(configs),
+		 "%s share.partition.max.record.locks=%u share.partition.max.waiting=%u share.auto.offset.reset=%s share.order.by.key=%s share.paused=%s",
+		 "share.delivery.count.limit=1000 share.record.lock.duration.ms=1000 share.retry.backoff.max.ms=100",
+		 queues->locks, queues->waiting, queues->latest ? "latest" : "earliest", ordered ? "true" : "false",
+		 queues->paused ? "true" : "false");
+	sim_expect(s, !kbr_share_config_set_entry(s->node[i].broker, name, configs), "the group's configs are refused",
+		   i, 0, 0);
+}
+
+/* All brokers that run hear of it at once. */
+static void sim_queue_alter(struct sim *s, bool ordered, bool paused)
+{
+	unsigned int i;
+
+	s->queues->ordered = ordered;
+	s->queues->paused = paused;
+	sim_trace(s, "order and pause", ordered, paused, 0);
+	for (i = 0; i < SIM_NODES; i++)
+		if (s->node[i].up)
+			sim_queue_configure(s, i);
+}
+
+void sim_queue_calm(struct sim *s)
+{
+	sim_queue_alter(s, s->queues->ordered, false);
+	s->now = max(s->now, s->queues->last_due);
+}
+
 void sim_queue_node_start(struct sim *s, unsigned int i)
 {
 	struct kbr_broker *broker = s->node[i].broker;
-	char name[] = SIM_QUEUE_GROUP, configs[256];
 	unsigned int n;
 
 	sim_coord_take_over(s, i, &broker->groups->coord);
 	broker->shares->wq = s->txns->wq;
-	snprintf(configs, sizeof(configs), "%s share.partition.max.record.locks=%u share.auto.offset.reset=%s",
-		 "share.delivery.count.limit=1000 share.record.lock.duration.ms=1000 share.retry.backoff.max.ms=100",
-		 s->queues->locks, s->queues->latest ? "latest" : "earliest");
-	sim_expect(s, !kbr_share_config_set_entry(broker, name, configs), "the group's configs are refused", i, 0, 0);
+	sim_queue_configure(s, i);
 	kbr_share_configs_complete(broker);
 	for (n = 0; n < SIM_PARTS * SIM_WORKERS; n++) {
 		s->queues->worker[i][n].at = i;
@@ -155,6 +214,10 @@ void sim_queue_work(struct sim *s, unsigned int i)
 	unsigned long n;
 	u8 id[16] = {};
 
+	if (!s->calm && s->queues->steers && !sim_below(s, s->queues->paused ? 40 : 800))
+		sim_queue_alter(s, s->queues->ordered, !s->queues->paused);
+	if (!s->calm && s->queues->switches && !s->queues->ordered && !sim_below(s, 600))
+		sim_queue_alter(s, true, s->queues->paused);
 	if (s->calm || sim_below(s, 2))
 		sim_coord_run_delayed(&broker->groups->coord.move);
 	for (n = 0; n < SIM_PARTS * SIM_WORKERS; n++)

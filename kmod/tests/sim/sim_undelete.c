@@ -4,7 +4,7 @@
  * brokers forward their batches meanwhile; see sim.h. The streams are real. The simulation carries
  * their batches, one at a time to each leader, as the fetcher and forward_local.c do.
  */
-#include "forward/forward_internal.h"
+#include "remote/forward_internal.h"
 #include "tests/sim/sim_txn.h"
 
 /* One event of so many brings a topic back; of so many, if a commit is under way */

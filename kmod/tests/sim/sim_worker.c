@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The workers of a simulated cluster, and the checks of their jobs; see sim_queue.h. A worker stays at its
- * node when that no longer leads, so a leader that was replaced without its knowledge goes on delivering.
+ * The workers of a simulated cluster; see sim_queue.h. A worker stays at its node when that no longer leads, so
+ * a leader that was replaced without its knowledge goes on delivering.
  */
 #include "tests/sim/sim_queue.h"
-
-static struct sim_jobs *sim_jobs_of(struct sim *s, unsigned int p)
-{
-	struct sim_jobs *jobs = &s->queues->jobs[p];
-
-	if (jobs->nth != s->part[p].nth) {
-		memset(jobs, 0, sizeof(*jobs));
-		jobs->nth = s->part[p].nth;
-	}
-	return jobs;
-}
 
 static struct kbr_partition *sim_worker_part(struct sim *s, const struct sim_worker *w)
 {
 	return s->node[w->at].replica[w->part].part;
+}
+
+/* The way of devices. Unlike Kafka's, it fails for a job that is finished. */
+static int sim_worker_apply(struct sim_worker *w, const struct kbr_share_ack *ack)
+{
+	int err;
+
+	kbr_queue_lock(w->holder->queue);
+	err = kbr_share_holder_apply(w->holder, 0, ack, 0);
+	kbr_queue_unlock(w->holder->queue);
+	return err;
 }
 
 static void sim_worker_open(struct sim *s, struct sim_worker *w)
@@ -34,6 +34,7 @@ static void sim_worker_open(struct sim *s, struct sim_worker *w)
 	w->nth = s->part[w->part].nth;
 	w->count = 0;
 	memset(w->unstored, 0, sizeof(w->unstored));
+	w->promise.type = 0;
 	/* The report of a device's open() creates the group, and gives it the topic. */
 	holder->queue->report.workers = 1;
 	holder->queue->report.wanted++;
@@ -48,10 +49,26 @@ void sim_worker_close(struct sim_worker *w)
 
 /* ---- taking ---- */
 
+/* A key has one job running at most, so @w must have lost any other job with the key of @offset. */
+static void sim_worker_check_alone(struct sim *s, struct sim_worker *w, s64 offset)
+{
+	u8 key = sim_jobs_key(s, w->part, offset);
+	struct kbr_share_ack renew = { .type = KBR_SHARE_RENEW };
+	unsigned int n;
+
+	for (n = 0; key && n < w->count; n++) {
+		renew.first = w->held[n];
+		renew.last = renew.first;
+		if (renew.first != offset && sim_jobs_key(s, w->part, renew.first) == key)
+			sim_expect(s, sim_worker_apply(w, &renew), "two jobs of a key run at once",
+				   sim_at(w->at, w->part), offset, renew.first);
+	}
+}
+
 static void sim_worker_hold(struct sim *s, struct sim_worker *w, s64 offset)
 {
 	s32 epoch = kbr_partition_leader_epoch(sim_worker_part(s, w));
-	struct sim_jobs *jobs = sim_jobs_of(s, w->part);
+	struct sim_worker *other = s->queues->worker[w->at];
 	s64 at = sim_at(w->at, w->part);
 
 	sim_trace(s, "job", at, offset, epoch);
@@ -60,10 +77,10 @@ static void sim_worker_hold(struct sim *s, struct sim_worker *w, s64 offset)
 	w->held[w->count++] = offset;
 	if (offset >= SIM_RECORDS_MAX)
 		return;
-	sim_expect(s, !jobs->stored[offset] || epoch + 1 < jobs->stored[offset],
-		   "a job is delivered after its acceptance was stored", at, offset, epoch);
-	s->queues->counts.again += jobs->accepted[offset];
-	jobs->delivered[offset] = true;
+	sim_jobs_deliver(s, w->at, w->part, offset, epoch);
+	for (; s->queues->ordered && other < s->queues->worker[w->at] + SIM_PARTS * SIM_WORKERS; other++)
+		if (other->holder && other->holder->queue == w->holder->queue)
+			sim_worker_check_alone(s, other, offset);
 }
 
 /* The way of Kafka's clients */
@@ -116,6 +133,9 @@ static void sim_worker_take(struct sim *s, struct sim_worker *w)
 {
 	u32 most = 1 + sim_below(s, SIM_HELD_MAX - w->count);
 
+	/* The checks need the keys of all records that this leader can deliver. */
+	if (sim_leads(&s->node[w->at], w->part) && sim_is_current(s, w->at, w->part))
+		sim_reader_read(s, w->at, w->part);
 	if (sim_below(s, 2))
 		sim_worker_fetch(s, w, most);
 	else
@@ -124,38 +144,124 @@ static void sim_worker_take(struct sim *s, struct sim_worker *w)
 
 /* ---- acknowledging ---- */
 
-static void sim_worker_ack(struct sim *s, struct sim_worker *w, u8 type)
+static u16 sim_worker_epoch(struct sim *s, const struct sim_worker *w)
+{
+	return kbr_partition_leader_epoch(sim_worker_part(s, w)) + 1;
+}
+
+/* Choose one of the jobs that @w holds, and forget it. */
+static struct kbr_share_ack sim_worker_choose(struct sim *s, struct sim_worker *w, u8 type)
 {
 	s64 *held = &w->held[sim_below(s, w->count)], offset = *held;
-	const struct kbr_share_ack ack = { .first = offset, .last = offset, .type = type };
+
+	*held = w->held[--w->count];
+	return (struct kbr_share_ack) { .first = offset, .last = offset, .type = type };
+}
+
+/* The planted bug: finished jobs free their keys at once. */
+static void sim_worker_free_keys(struct sim_worker *w)
+{
+	struct kbr_share_part *sp = xa_load(&w->holder->queue->parts, 0);
+
+	list_splice_tail_init(&sp->table.changed, &sp->table.sent);
+	kbr_share_table_stored(&sp->table);
+}
+
+static void sim_worker_ack(struct sim *s, struct sim_worker *w, u8 type)
+{
+	const struct kbr_share_ack ack = sim_worker_choose(s, w, type);
 	int err = kbr_share_holder_ack(w->holder, 0, &ack, 1);
 
-	sim_trace(s, type == KBR_SHARE_ACCEPT ? "accept" : "release", sim_at(w->at, w->part), offset, err);
-	*held = w->held[--w->count];
-	if (err || type != KBR_SHARE_ACCEPT || offset >= SIM_RECORDS_MAX)
+	sim_trace(s, type == KBR_SHARE_ACCEPT ? "accept" : "release", sim_at(w->at, w->part), ack.first, err);
+	if (err || type != KBR_SHARE_ACCEPT || ack.first >= SIM_RECORDS_MAX)
 		return;
-	sim_jobs_of(s, w->part)->accepted[offset] = true;
-	w->unstored[offset] = kbr_partition_leader_epoch(sim_worker_part(s, w)) + 1;
+	s->queues->advanced |= !sim_jobs_of(s, w->part)->job[ack.first].accepts++;
+	w->unstored[ack.first] = sim_worker_epoch(s, w);
+	if (s->bug == SIM_BUG_KEY_FREED)
+		sim_worker_free_keys(w);
+}
+
+static void sim_worker_put_off(struct sim *s, struct sim_worker *w)
+{
+	struct kbr_share_ack ack = sim_worker_choose(s, w, KBR_SHARE_LATER);
+	s64 until = sim_jobs_delay(s, SIM_DELAY_MS);
+	int err;
+
+	ack.delay_ms = until - s->now;
+	err = sim_worker_apply(w, &ack);
+	sim_trace(s, "later", sim_at(w->at, w->part), ack.first, err ?: ack.delay_ms);
+	if (!err && ack.first < SIM_RECORDS_MAX)
+		w->promise = (struct sim_promise) { ack.type, ack.first, sim_worker_epoch(s, w), until };
+}
+
+/* Most ranges are short and near the end of the log, where workers hold jobs. Some span pages. */
+static void sim_worker_steer(struct sim *s, struct sim_worker *w, u8 type)
+{
+	s64 end = min_t(s64, kbr_partition_hw(sim_worker_part(s, w)), SIM_RECORDS_MAX), offset;
+	struct sim_job *job = sim_jobs_of(s, w->part)->job;
+	struct kbr_share_ack ack = { .type = type };
+	int err;
+
+	if (end <= 0)
+		return;
+	ack.first = end - 1 - sim_below(s, sim_below(s, 2) ? end : min_t(s64, end, 16));
+	ack.last = min(ack.first + sim_below(s, sim_below(s, 16) ? 4 : 300), end - 1);
+	if (type == KBR_SHARE_REDRIVE) {
+		while (ack.first >= 0 && !job[ack.first].accepts)
+			ack.first--;
+		ack.last = ack.first;
+	}
+	if (ack.first < 0)
+		return;
+	err = sim_worker_apply(w, &ack);
+	sim_trace(s, type == KBR_SHARE_CANCEL ? "cancel" : type == KBR_SHARE_REVOKE ? "revoke" : "redrive",
+		  sim_at(w->at, w->part), ack.first, err ?: ack.last);
+	if (err)
+		return;
+	s->queues->counts.steered++;
+	for (offset = ack.first; offset <= ack.last; offset++) {
+		job[offset].cancelled |= type == KBR_SHARE_CANCEL;
+		job[offset].revoked |= type == KBR_SHARE_REVOKE;
+		job[offset].redriven |= type == KBR_SHARE_REDRIVE;
+		if (type == KBR_SHARE_CANCEL)
+			w->unstored[offset] = sim_worker_epoch(s, w);
+	}
+	if (type == KBR_SHARE_REDRIVE)
+		w->promise = (struct sim_promise) { type, ack.first, .accepts = job[ack.first].accepts };
+}
+
+static void sim_worker_keep(struct sim_job *job, const struct sim_promise *promise)
+{
+	if (promise->type == KBR_SHARE_REDRIVE) {
+		job->undone = max(job->undone, promise->accepts);
+	} else if (promise->type == KBR_SHARE_LATER) {
+		job->put_off = promise->epoch;
+		job->until = promise->until;
+	}
 }
 
 static void sim_worker_sync(struct sim *s, struct sim_worker *w)
 {
-	struct sim_jobs *jobs = sim_jobs_of(s, w->part);
+	struct sim_job *job = sim_jobs_of(s, w->part)->job;
 	int fate = kbr_share_holder_stored(w->holder);
 	unsigned int offset;
 
-	if (!fate || !memchr_inv(w->unstored, 0, sizeof(w->unstored)))
+	if (!fate || (!w->promise.type && !memchr_inv(w->unstored, 0, sizeof(w->unstored))))
 		return;
 	sim_trace(s, "stored", sim_at(w->at, w->part), fate, 0);
 	for (offset = 0; fate > 0 && offset < SIM_RECORDS_MAX; offset++) {
-		jobs->stored[offset] = min_not_zero(jobs->stored[offset], w->unstored[offset]);
+		job[offset].stored = min_not_zero(job[offset].stored, w->unstored[offset]);
 		s->queues->counts.stored += w->unstored[offset] && !s->calm;
 	}
+	if (fate > 0)
+		sim_worker_keep(&job[w->promise.offset], &w->promise);
 	memset(w->unstored, 0, sizeof(w->unstored));
+	w->promise.type = 0;
 }
 
 static void sim_worker_act(struct sim *s, struct sim_worker *w)
 {
+	static const u8 steering[] = { KBR_SHARE_CANCEL, KBR_SHARE_REVOKE, KBR_SHARE_REDRIVE };
 	unsigned int dice = sim_below(s, 64);
 
 	if (s->calm) {
@@ -171,6 +277,10 @@ static void sim_worker_act(struct sim *s, struct sim_worker *w)
 		sim_worker_take(s, w);
 	} else if (dice < 36 && w->count) {
 		sim_worker_ack(s, w, sim_below(s, 4) ? KBR_SHARE_ACCEPT : KBR_SHARE_RELEASE);
+	} else if (dice < 39 && w->count && s->queues->timed) {
+		sim_worker_put_off(s, w);
+	} else if (dice >= 62 && s->queues->steers && sim_opened(&s->node[w->at], w->part)) {
+		sim_worker_steer(s, w, steering[sim_below(s, ARRAY_SIZE(steering))]);
 	} else {
 		sim_worker_sync(s, w);
 	}
@@ -209,23 +319,4 @@ bool sim_workers_are_done(struct sim *s)
 			return false;
 	}
 	return true;
-}
-
-void sim_workers_check(struct sim *s, unsigned int p)
-{
-	const struct sim_jobs *jobs = sim_jobs_of(s, p);
-	bool begun = !s->queues->latest;
-	const struct sim_txn *txn;
-	s64 offset;
-	u32 value;
-
-	for (offset = 0; offset < SIM_RECORDS_MAX; offset++) {
-		value = s->part[p].record[offset].value;
-		txn = value <= s->values ? s->txns->of[value] : NULL;
-		begun |= jobs->delivered[offset];
-		if (value > s->values || (txn && txn->hidden))
-			sim_expect(s, !jobs->delivered[offset], "a marker or an aborted record is a job", p, offset, 0);
-		else if (value && begun && offset >= jobs->start)
-			sim_expect(s, jobs->accepted[offset], "a job is lost", p, offset, jobs->delivered[offset]);
-	}
 }

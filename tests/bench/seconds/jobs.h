@@ -10,6 +10,8 @@
  * @target: the server
  * @load: its topic is the queue, and names the group; its clients are the workers, who take a batch at a time
  * @sync_state: Kafka is to sync the state of its share groups
+ * @sync_once: a worker of the device waits for the disk only at the end, instead of after each turn
+ * @keys: the jobs have so many keys in turn, and the group keeps each key in order; 0: they have none
  * @limit: the run ends after so many jobs, or after the load's duration
  * @done: result: accepted jobs
  * @ns: result: their time
@@ -18,6 +20,8 @@ struct jobs_run {
 	struct kb_target target;
 	struct kb_load load;
 	bool sync_state;
+	bool sync_once;
+	int64_t keys;
 	int64_t limit;
 	int64_t done;
 	int64_t ns;
@@ -36,5 +40,7 @@ void jobs_take_over(struct jobs_run *run);
 /* jobs_network.c */
 void jobs_by_kafka(struct jobs_run *run);
 void jobs_by_nats(struct jobs_run *run);
+/* Publish at least @count jobs. */
+void jobs_fill_nats(struct jobs_run *run, uint64_t count);
 
 #endif /* KBROKER_BENCH_JOBS_H */

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Workers on the device of a queue, whose next read accepts their jobs. */
+/* Workers on the device of a queue, whose fsync() or next read accepts their jobs. */
+#include <err.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -17,7 +20,14 @@
 /* Time for a process to fall asleep before it is killed */
 #define DOZE_US		2000
 
-static pthread_barrier_t start;
+/*
+ * The workers are processes that share this. A user-mode kernel lets only one thread of a process run in user space at
+ * a time, and the others spin on its mutex.
+ */
+struct crew {
+	pthread_barrier_t start;
+	int64_t done;
+};
 
 static int open_queue(const struct kb_load *load)
 {
@@ -42,37 +52,70 @@ static int64_t take(int fd, struct kbroker_record *jobs)
 }
 
 /* A look at the clock is a system call in a user-mode kernel, so only the number of jobs ends the run. */
-static void *work(void *arg)
+static void work(const struct jobs_run *run, struct crew *crew)
 {
 	struct kbroker_record *jobs = kb_alloc(READ_BYTES);
-	struct jobs_run *run = arg;
 	int fd = open_queue(&run->load);
+	int64_t held = take(fd, jobs);
 
-	take(fd, jobs);
-	pthread_barrier_wait(&start);
-	pthread_barrier_wait(&start);
-	while (__atomic_add_fetch(&run->done, take(fd, jobs), __ATOMIC_RELAXED) < run->limit)
-		;
+	pthread_barrier_wait(&crew->start);
+	pthread_barrier_wait(&crew->start);
+	while (__atomic_add_fetch(&crew->done, held, __ATOMIC_RELAXED) < run->limit) {
+		must(run->sync_once || !fsync(fd), "store the acknowledgements");
+		held = take(fd, jobs);
+	}
 	must(!fsync(fd), "store the acknowledgements");
-	pthread_barrier_wait(&start);
+	pthread_barrier_wait(&crew->start);
 	/* The end of the program closes the device, outside of the measurement. */
-	pause();
-	return jobs;
+	for (;;)
+		pause();
+}
+
+/* A worker has reported an error, so the others would wait for ever. */
+static void give_up(int number)
+{
+	(void)number;
+	_exit(1);
+}
+
+static void order_by_key(const char *group)
+{
+	char *command = kb_asprintf("kbroker group alter %s --config share.order.by.key=true >/dev/null", group);
+
+	if (system(command))
+		errx(1, "'%s' has failed", command);
+	free(command);
 }
 
 void jobs_by_device(struct jobs_run *run)
 {
+	struct crew *crew = mmap(NULL, sizeof(*crew), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	pthread_barrierattr_t shared;
 	int64_t began, i;
-	pthread_t thread;
+	pid_t pid;
 
-	pthread_barrier_init(&start, NULL, run->load.clients + 1);
-	for (i = 0; i < run->load.clients; i++)
-		must(!pthread_create(&thread, NULL, work, run), "start a worker");
-	pthread_barrier_wait(&start);
+	if (run->keys)
+		order_by_key(run->load.topic);
+	must(crew != MAP_FAILED, "share memory");
+	pthread_barrierattr_init(&shared);
+	pthread_barrierattr_setpshared(&shared, PTHREAD_PROCESS_SHARED);
+	pthread_barrier_init(&crew->start, &shared, run->load.clients + 1);
+	signal(SIGCHLD, give_up);
+	for (i = 0; i < run->load.clients; i++) {
+		pid = fork();
+		must(pid >= 0, "start a worker");
+		if (!pid) {
+			prctl(PR_SET_PDEATHSIG, SIGKILL);
+			work(run, crew);
+		}
+	}
+	pthread_barrier_wait(&crew->start);
 	began = kb_mono_ns();
-	pthread_barrier_wait(&start);
-	pthread_barrier_wait(&start);
+	pthread_barrier_wait(&crew->start);
+	pthread_barrier_wait(&crew->start);
 	run->ns = kb_mono_ns() - began;
+	run->done = crew->done;
+	signal(SIGCHLD, SIG_DFL);
 }
 
 /* ---- a worker dies ---- */

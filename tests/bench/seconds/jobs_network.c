@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Workers with a connection each, all in one thread: Kafka's share consumers, and pull consumers of NATS.
- * A worker sends its acknowledgements together with its request for the next jobs, as Kafka's clients do.
+ * A worker sends its acknowledgements together with its request for the next jobs, as Kafka's clients do,
+ * and waits for the answers to both.
  */
 #include <err.h>
 #include <stdlib.h>
@@ -21,6 +22,8 @@
 #define RESOURCE_TOPIC	2
 #define RESOURCE_GROUP	32
 #define ACCEPT		1
+/* The most messages that NATS allows in an atomic batch */
+#define NATS_BATCH	1000
 
 /**
  * struct worker - a connection
@@ -29,6 +32,7 @@
  * @epoch: of its next request in the share session
  * @held: jobs that its next request accepts
  * @accepting: jobs that its last request accepts
+ * @confirmed: NATS has answered the last acknowledgement of these
  * @acks: the encoded acknowledgements of @held
  * @in: bytes that have arrived
  * @len: how many
@@ -39,6 +43,7 @@ struct worker {
 	int32_t epoch;
 	int64_t held;
 	int64_t accepting;
+	bool confirmed;
 	struct kbr_wire_writer acks;
 	uint8_t in[BUFFER_BYTES];
 	size_t len;
@@ -337,6 +342,8 @@ void jobs_by_kafka(struct jobs_run *run)
 
 	kb_listener_split(run->target.name, broker.host, &broker.port);
 	set_config(RESOURCE_GROUP, run->load.topic, "share.auto.offset.reset", "earliest");
+	if (run->keys)
+		set_config(RESOURCE_GROUP, run->load.topic, "share.order.by.key", "true");
 	drive(run, &kafka);
 	if (run->sync_state)
 		set_config(RESOURCE_TOPIC, "__share_group_state", "flush.messages", NULL);
@@ -348,7 +355,7 @@ static void nats_join(struct jobs_run *run, struct worker *w)
 {
 	unsigned int inbox;
 
-	must_ok(nats_connect(&run->target, &w->fd, &inbox));
+	must_ok(nats_connect(&run->target, false, &w->fd, &inbox));
 	snprintf(w->name, sizeof(w->name), "r%u", inbox);
 }
 
@@ -360,9 +367,13 @@ static void nats_pull(struct jobs_run *run, struct worker *w)
 	len = sprintf(pull, "PUB $JS.API.CONSUMER.MSG.NEXT.%s.c %s %d\r\n%s\r\n", run->load.topic, w->name, len, count);
 	kbr_put_raw(&w->acks, pull, len);
 	send_all(w, &w->acks);
+	w->confirmed = !w->held;
 }
 
-/* A job is "MSG SUBJECT ID REPLY-TO BYTES", and an empty message to REPLY-TO accepts it. */
+/*
+ * A job is "MSG SUBJECT ID REPLY-TO BYTES", and an empty message to REPLY-TO accepts it. The server handles
+ * these messages in order, so only the last one of a turn asks for an answer, which is empty too.
+ */
 static bool nats_take_jobs(struct jobs_run *run, struct worker *w)
 {
 	const char *at = (const char *)w->in, *payload, *to, *end;
@@ -371,17 +382,49 @@ static bool nats_take_jobs(struct jobs_run *run, struct worker *w)
 	for (; (whole = nats_parse(at, w->len, &payload)); at += whole, w->len -= whole) {
 		if (!payload && *at != '-')
 			continue;
+		if (payload && !w->confirmed && at + whole - payload == strlen("\r\n")) {
+			w->confirmed = true;
+			continue;
+		}
 		to = payload ? memmem(at, payload - at, "$JS.ACK.", strlen("$JS.ACK.")) : NULL;
 		if (!to)
 			errx(1, "%s: %.*s", run->target.name, (int)whole, at);
 		end = memrchr(at, ' ', payload - at);
 		kbr_put_raw(&w->acks, "PUB ", strlen("PUB "));
-		kbr_put_raw(&w->acks, to, end - to);
-		kbr_put_raw(&w->acks, " 0\r\n\r\n", strlen(" 0\r\n\r\n"));
-		w->held++;
+		kbr_put_raw(&w->acks, to, end + 1 - to);
+		if (++w->held == run->load.batch_records) {
+			kbr_put_raw(&w->acks, w->name, strlen(w->name));
+			kbr_put_s8(&w->acks, ' ');
+		}
+		kbr_put_raw(&w->acks, "0\r\n\r\n", strlen("0\r\n\r\n"));
 	}
 	memmove(w->in, at, w->len);
-	return w->held == run->load.batch_records;
+	return w->confirmed && w->held == run->load.batch_records;
+}
+
+/* The messages of an atomic batch share their flush, without which a synced server would take minutes to fill. */
+void jobs_fill_nats(struct jobs_run *run, uint64_t count)
+{
+	int size = (int)run->load.value_bytes, fd, len, i;
+	char headers[128], reply[NATS_REPLY_MAX], to[16];
+	unsigned int inbox, batch;
+	FILE *out;
+
+	must_ok(nats_connect(&run->target, true, &fd, &inbox));
+	out = fdopen(fd, "w");
+	must(out, "buffer a connection");
+	sprintf(to, "r%u ", inbox);
+	for (batch = 0; batch * NATS_BATCH < count; batch++) {
+		for (i = 1; i <= NATS_BATCH; i++) {
+			len = sprintf(headers, "NATS/1.0\r\nNats-Batch-Id:%u\r\nNats-Batch-Sequence:%d\r\n%s\r\n",
+				      batch, i, i == NATS_BATCH ? "Nats-Batch-Commit:1\r\n" : "");
+			fprintf(out, "HPUB s %s%d %d\r\n%s%*s\r\n", i == NATS_BATCH ? to : "", len, len + size, headers,
+				size, "");
+		}
+		must(!fflush(out), "send");
+		must_ok(nats_await(&run->target, fd, reply));
+	}
+	fclose(out);
 }
 
 /* The limit of unfinished jobs is the default of Kafka and kbroker. */

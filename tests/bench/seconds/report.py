@@ -6,6 +6,7 @@ import textwrap
 from typing import Any
 
 import bars
+import queues
 from bench_lib import print_table
 from field_report import Field, print_markup
 
@@ -23,8 +24,10 @@ UNFAIR = (
     "of a peer is that of its process, with Kafka's heap of 1 GiB; kbroker's leaves out the kernel that it runs in.",
 )
 ACKNOWLEDGEMENTS = (
-    "Over the network kbroker answers an acknowledgement when it is on disk, which Kafka does only as 'Kafka, synced'. Workers of "
-    "NATS wait for no answer. Those of the device run in kbroker's machine, and wait for the disk once, at the end of the run."
+    "A worker waits after each turn until the server has confirmed its acknowledgements, and they are on disk then, with two "
+    "exceptions. With 'one fsync' it waits only at the end of the run. A single server of NATS confirms at once, whatever its "
+    "settings, and writes up to 100 ms later; only a replicated consumer waits for the disk. Workers of the device run in "
+    "kbroker's machine. No peer keeps keys in order."
 )
 
 
@@ -75,6 +78,25 @@ def draw(path: str, title: str, note: str, groups: dict[str, dict[str, float]]) 
             out.write(bars.draw(title, note, groups, columns=2))
 
 
+def print_queue_ratios(groups: dict[str, dict[str, float]]) -> None:
+    def ratio(rates: dict[str, float], name: str, *others: str) -> str:
+        """To the best of the others that have run"""
+        best = max(rates.get(other, 0) for other in others)
+        return f"{rates[name] / best:.2f}" if best and name in rates else ""
+
+    ours = queues.DEVICE, queues.NETWORK, queues.DEVICE_ONCE
+    lines = [("load", "way", "to the better durable peer", f"to {queues.NATS_ALONE}", f"{queues.KEYS:,} keys to none")]
+    for load, rates in groups.items():
+        lines += [("" if number else load, name, ratio(rates, name, queues.KAFKA, queues.NATS_DURABLE) * (name != queues.DEVICE_ONCE),
+                   ratio(rates, name, queues.NATS_ALONE), ratio(rates, name + queues.IN_ORDER, name)) for number, name in enumerate(ours)]
+    print()
+    print_table(lines)
+    print()
+    one, many = (groups[queues.shape_name(workers, 1)] for workers in (1, 64))
+    for name in queues.DEVICE, queues.DEVICE_ONCE:
+        print(f"{name}: 64 workers have {many[name] / one[name]:.2f} times the rate of one, with one job at a time.")
+
+
 def show_queues(results: dict[str, Any], folder: str, where: str) -> None:
     lines, groups = [("load", "server", "jobs/s", "spread")], {}
     for load, servers in results["queues"].items():
@@ -84,6 +106,7 @@ def show_queues(results: dict[str, Any], folder: str, where: str) -> None:
             lines.append(("" if number else load, name, bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}"))
     print("\nQueues\n")
     print_table(lines)
+    print_queue_ratios(groups)
     print("\n" + textwrap.fill(ACKNOWLEDGEMENTS, 110))
     draw(f"{folder}/queues-rates.svg", "Queues: jobs of 100 bytes a second (more is better)", where,
          {load: rates for load, rates in groups.items() if rates})

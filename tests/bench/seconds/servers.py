@@ -299,13 +299,13 @@ class Nats(Server):
     """Syncing is a setting of the server, so there are two sets of them. Each starts when it is first needed."""
     name = "NATS"
 
-    def __init__(self, nodes: int) -> None:
+    def __init__(self, nodes: int, port: int = 4220) -> None:
         super().__init__()
-        self.nodes = nodes
+        self.nodes, self.port = nodes, port
         self.ports: dict[bool, range] = {}
 
     def start(self, durable: bool = False) -> None:
-        first = 4230 if durable else 4220
+        first = self.port + 10 * durable
         ports = self.ports[durable] = range(first, first + self.nodes)
         routes = ", ".join(f'"nats://127.0.0.1:{port + 2000}"' for port in ports)
         for port in ports:

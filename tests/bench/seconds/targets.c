@@ -76,29 +76,24 @@ size_t nats_parse(const char *bytes, size_t len, const char **payload)
 	return whole <= len ? whole : 0;
 }
 
-int nats_connect(const struct kb_target *target, int *fd, unsigned int *inbox)
+int nats_connect(const struct kb_target *target, bool headers, int *fd, unsigned int *inbox)
 {
 	static unsigned int last;
 
 	*inbox = ++last;
 	if (kb_kafka_connect(target->data, fd))
 		return KB_REFUSED;
-	dprintf(*fd, "CONNECT {\"verbose\": false, \"pedantic\": false}\r\nSUB r%u 1\r\n", *inbox);
+	dprintf(*fd, "CONNECT {\"verbose\": false, \"pedantic\": false, \"headers\": %s}\r\nSUB r%u 1\r\n",
+		headers ? "true" : "false", *inbox);
 	return KB_OK;
 }
 
-int nats_ask(const struct kb_target *target, const char *verb, const char *stream, const char *request,
-	     char reply[NATS_REPLY_MAX])
+int nats_await(const struct kb_target *target, int fd, char reply[NATS_REPLY_MAX])
 {
 	const char *payload = NULL;
 	size_t len = 0, at = 0, whole = 0;
-	unsigned int inbox;
 	ssize_t got = 1;
-	int fd;
 
-	if (nats_connect(target, &fd, &inbox))
-		return KB_REFUSED;
-	dprintf(fd, "PUB $JS.API.%s.%s r%u %zu\r\n%s\r\n", verb, stream, inbox, strlen(request), request);
 	while (!(whole && payload) && got > 0) {
 		whole = nats_parse(reply + at, len - at, &payload);
 		at += whole;
@@ -107,11 +102,24 @@ int nats_ask(const struct kb_target *target, const char *verb, const char *strea
 			len += (size_t)got;
 		}
 	}
-	close(fd);
 	if (got <= 0)
 		return kb_fail(0, NULL, "%s does not answer", target->name);
 	reply[len] = '\0';
 	return strstr(payload, "\"error\"") ? kb_fail(0, NULL, "%s: %s", target->name, payload) : KB_OK;
+}
+
+int nats_ask(const struct kb_target *target, const char *verb, const char *stream, const char *request,
+	     char reply[NATS_REPLY_MAX])
+{
+	unsigned int inbox;
+	int fd, ret;
+
+	if (nats_connect(target, false, &fd, &inbox))
+		return KB_REFUSED;
+	dprintf(fd, "PUB $JS.API.%s.%s r%u %zu\r\n%s\r\n", verb, stream, inbox, strlen(request), request);
+	ret = nats_await(target, fd, reply);
+	close(fd);
+	return ret;
 }
 
 /* Clients go to the stream's leader, as Kafka's do. Each server is named after its port. */
@@ -122,7 +130,8 @@ static int nats_create(struct kb_target *target, const struct kb_load *load)
 	const char *leader;
 
 	snprintf(request, sizeof(request),
-		 "{\"name\": \"%s\", \"subjects\": [\"s\"], \"storage\": \"file\", \"num_replicas\": %" PRId64 "}",
+		 "{\"name\": \"%s\", \"subjects\": [\"s\"], \"storage\": \"file\", \"allow_atomic\": true, "
+		 "\"num_replicas\": %" PRId64 "}",
 		 load->topic, load->replicas);
 	if (nats_ask(target, "STREAM.CREATE", load->topic, request, reply))
 		return KB_REFUSED;
@@ -146,7 +155,7 @@ static int nats_open(struct kb_target *target, struct kb_client *client)
 	unsigned int inbox, i;
 	FILE *out;
 
-	if (nats_connect(target, &client->fd, &inbox))
+	if (nats_connect(target, false, &client->fd, &inbox))
 		return KB_REFUSED;
 	out = open_memstream((char **)&client->request, &client->request_len);
 	if (!out)

@@ -1,15 +1,30 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The manifests of backups; an input lacks the last line, with the checksum. What is accepted is printed
- * and read back alike, and its settings fit into requests.
+ * and read back alike, its settings fit into requests, and the finished jobs of its queues are rising ranges.
  */
 #include <string.h>
 
+#include "backup/finished.h"
 #include "backup/manifest.h"
 #include "kbroker.h"
 #include "tests/fuzz/fuzz.h"
 
 struct kb_state kb;
+
+/* This replaces the command's own, and keeps only the last range. */
+void kb_job_change_add(struct kb_job_change *change, int32_t partition, int64_t first, int64_t last)
+{
+	FUZZ_HOLDS(first > change->ranges->last && first <= last);
+	change->ranges->last = last;
+}
+
+static void check_finished(const json_t *queue)
+{
+	struct kb_job_range range = { .last = -1 };
+
+	kb_finished_ranges(queue, INT64_MAX, &(struct kb_job_change){ .ranges = &range });
+}
 
 static void check_settings(const struct kb_manifest *manifest)
 {
@@ -23,6 +38,8 @@ static void check_settings(const struct kb_manifest *manifest)
 			kb_setting_put(msg, kind, setting);
 			free(kb_setting_key(kind, setting));
 			nlmsg_free(msg);
+			if (kind == KB_SETTING_QUEUE)
+				check_finished(setting);
 		}
 	}
 }

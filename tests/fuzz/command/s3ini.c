@@ -2,9 +2,9 @@
 /* The files with the settings of S3. No value can add a line to a request, and a refusal has its line. */
 #include <string.h>
 
-#include "backup/store_s3_text.h"
+#include "backup/store/s3_text.h"
+#include "common/text.h"
 #include "tests/fuzz/fuzz.h"
-#include "tlsd/text.h"
 
 static void visit(void *arg, const struct kb_ini_line *line)
 {

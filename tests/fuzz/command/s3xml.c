@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "backup/store_s3_text.h"
+#include "backup/store/s3_text.h"
 #include "tests/fuzz/fuzz.h"
 
 static int visit(void *arg, const char *key, uint64_t size, int64_t modified_ms)

@@ -10,7 +10,7 @@
 
 #include "tests/fuzz/fuzz.h"
 #include "tools/kbrokerd/conf.h"
-#include "tools/kbrokerd/tls_files.h"
+#include "tools/kbrokerd/net/tls_files.h"
 
 /* conf.c needs these four for daemon.conf alone. */
 int kbd_address(const char *text, struct sockaddr_storage *address)

@@ -121,6 +121,24 @@ static void save_groups(const char *top)
 	}
 }
 
+/* The key and the value of each kind of record that a share group has */
+static void save_share_records(const char *top)
+{
+	struct kbr_group_key key = { .group = TEXT("queue"), .topic_id = { 1 }, .page = KBR_SHARE_PAGE };
+	const struct kbr_share_value value = { .flags = 1, .payer = 7, .joined = { 9, 8, 1 }, .state = TEXT("runs") };
+	struct kbr_wire_writer w;
+
+	for (key.kind = KBR_GROUP_RECORD_SHARE; key.kind <= KBR_GROUP_RECORD_SHARE_PAGE; key.kind++) {
+		kbr_wire_writer_init(&w, SIZE_MAX, false);
+		kbr_group_key_encode(&w, &key);
+		save(top, "group", 100 + key.kind, 0, w.buf, w.len);
+		w.len = 0;
+		kbr_share_value_encode(&w, key.kind, &value);
+		save(top, "group", 200 + key.kind, 1, w.buf, w.len);
+		kbr_wire_writer_free(&w);
+	}
+}
+
 /* A key and values of __transaction_state */
 static void save_txns(const char *top)
 {
@@ -230,15 +248,15 @@ static void save_views(const char *top)
 {
 	static const u32 partitions[] = { 1, 2 };
 	struct kbr_group_place next = { .group = TEXT("group"), .topic = TEXT("topic"), .partition = 3 };
-	const struct kbr_group_told group = { .name = TEXT("group"), .leader = TEXT("member") };
-	struct kbr_group_member_told member = {
+	const struct kbr_group_view_entry group = { .name = TEXT("group"), .leader = TEXT("member") };
+	struct kbr_group_member_view_entry member = {
 		.group = TEXT("group"), .id = TEXT("member"), .instance_id = { .len = -1 },
 		.client_id = TEXT("client"), .client_host = TEXT("/192.0.2.1"), .assignment = TEXT("part"),
 		.node = 1, .pid = 77, .comm = TEXT("cat"), .topic = TEXT("topic"), .count = 2,
 		.partitions = partitions,
 	};
-	const struct kbr_group_queue_told queue = { .group = TEXT("group"), .topic = TEXT("topic") };
-	struct kbr_group_offset_told offset = { .group = TEXT("group"), .topic = TEXT("topic"), .offset = 7 };
+	const struct kbr_group_queue_view_entry queue = { .group = TEXT("group"), .topic = TEXT("topic") };
+	struct kbr_group_offset_view_entry offset = { .group = TEXT("group"), .topic = TEXT("topic"), .offset = 7 };
 	struct kbr_wire_writer w;
 
 	for (next.kind = 0; next.kind < KBR_GROUP_VIEW_KINDS; next.kind++) {
@@ -248,11 +266,13 @@ static void save_views(const char *top)
 		kbr_put_count(&w, 2);
 		for (member.device = 0; ; member.device = offset.placed = true) {
 			if (next.kind == KBR_GROUP_VIEW_GROUPS)
-				kbr_group_put_told(&w, &group);
+				kbr_group_put_view_entry(&w, &group);
 			else if (next.kind == KBR_GROUP_VIEW_MEMBERS)
 				kbr_group_put_member(&w, &member);
 			else if (next.kind == KBR_GROUP_VIEW_QUEUES)
 				kbr_group_put_queue(&w, &queue);
+			else if (next.kind == KBR_GROUP_VIEW_RUNS)
+				kbr_share_run_put(&w, &(struct kbr_share_run) { .first = 7, .count = !member.device });
 			else
 				kbr_group_put_offset(&w, &offset);
 			if (member.device)
@@ -387,19 +407,23 @@ static void save_rights(const char *top)
 
 static void save_share(const char *top)
 {
-	struct kbr_share_job jobs[] = {
-		{ 3, 0, 0, 1, KBR_JOB_AVAILABLE }, { 4, 0, 0, 1, KBR_JOB_AVAILABLE },
-		{ 5, 9000, 0, 2, KBR_JOB_DELAYED },
-		{ 70, 0, 0, 1, KBR_JOB_REJECTED }, { 900, 0, 0, 5, KBR_JOB_EXHAUSTED },
+	/* The last three runs are those of pages. */
+	static const struct kbr_share_run runs[] = {
+		{ 130, 0, 2, 1, KBR_JOB_AVAILABLE }, { 135, 1800000009000, 1, 2, KBR_JOB_DELAYED },
+		{ 170, 0, 1, 1, KBR_JOB_REJECTED }, { 900, 0, 1, 5, KBR_JOB_EXHAUSTED },
+		{ 901, 0, 99, 0, KBR_JOB_UNREAD },
+		{ 3, 0, 2, 1, KBR_JOB_AVAILABLE }, { 9, 1800000009000, 1, 0, KBR_JOB_DELAYED }, { 64 },
 	};
-	struct kbr_share_table table = { .next = 20000, .jobs = jobs };
-	const struct kbr_share_origin origin = { 1, 2 };
+	struct kbr_share_summary sum = { .origin = { 1, 2 }, .start = 3, .next = 20000 };
 	struct kbr_wire_writer w;
 
-	for (; table.count <= sizeof(jobs) / sizeof(jobs[0]); table.count++) {
+	for (size_t count = 0; count <= sizeof(runs) / sizeof(runs[0]); count++) {
 		kbr_wire_writer_init(&w, 4096, false);
-		kbr_share_state_put(&w, &table, &origin, 1800000000000);
-		save(top, "share", table.count, -1, w.buf, w.len);
+		sum.boundary = count > 5 ? 2 * KBR_SHARE_PAGE : 0;
+		kbr_share_state_put(&w, &sum);
+		for (size_t i = 0; i < count; i++)
+			kbr_share_run_put(&w, &runs[i]);
+		save(top, "share", count, -1, w.buf, w.len);
 		kbr_wire_writer_free(&w);
 	}
 }
@@ -473,6 +497,7 @@ int main(int argc, char **argv)
 	save_principal(argv[1]);
 	save_quota(argv[1]);
 	save_share(argv[1]);
+	save_share_records(argv[1]);
 	save_journal(argv[1]);
 	save_rights(argv[1]);
 	return status;

@@ -237,6 +237,44 @@ static void run_write(const void *unused)
 		       format == KBROKER_FORMAT_RECORD ? build_record() : build_batches(false, position.log_end));
 }
 
+/* A worker's answer in words (J19), in so many pieces */
+static void run_say(const void *unused)
+{
+	static const char *const parts[][2] = {
+		{ "verb", "accept" }, { "job", "" }, { "time", "" }, { "reason", "" }, { "end", "\\x0a" },
+	};
+	s64 pieces = ask_range("pieces", "1", 1, 8);
+	struct kbr_wire_writer w;
+	struct kbr_str word;
+
+	kbr_wire_writer_init(&w, VALUE_MAX, false);
+	for (unsigned int i = 0; i < COUNT_OF(parts); i++) {
+		word = ask_str(parts[i][0], parts[i][1]);
+		if (word.len <= 0)
+			continue;
+		if (i)
+			kbr_put_s8(&w, ' ');
+		kbr_put_raw(&w, word.at, word.len);
+	}
+	for (s64 i = 0, at = 0, end; w.len && i < pieces; i++, at = end) {
+		end = w.len * (i + 1) / pieces;
+		transfer(true, (struct kbr_str) { (char *)w.buf + at, end - at });
+	}
+	kbr_wire_writer_free(&w);
+}
+
+/* The file in /proc that names a worker's jobs */
+static void run_fdinfo(const void *unused)
+{
+	char path[40], text[4096];
+	int fd;
+
+	sprintf(path, "/proc/self/fdinfo/%d", fd_of_step());
+	fd = open(path, O_RDONLY);
+	outcome(read(fd, text, sizeof(text)));
+	drop(&fd);
+}
+
 static void run_read(const void *unused)
 {
 	transfer(false, (struct kbr_str) { NULL, ask_range("bytes", "4096", 0, VALUE_MAX) });
@@ -306,6 +344,20 @@ static void run_SET_FORMAT(const void *unused)
 
 	if (!call(fd_of_step(), KBROKER_IOC_SET_FORMAT, &format))
 		opens[step->slot].format = format;
+}
+
+static void run_ANSWER(const void *unused)
+{
+	struct kbr_str reason = ask_str("reason", "null");
+	struct kbroker_answer answer = {
+		.ack = { JOB, ask_number("type", "1"), ask_number("delay_ms", "0") },
+		.last = ask_number("last", "0"),
+		.reason = (uintptr_t)reason.at,
+		.reason_len = reason.len > 0 ? reason.len : 0,
+		FLAGS,
+	};
+
+	call(fd_of_step(), KBROKER_IOC_ANSWER, &answer);
 }
 
 static void run_SET_MIRROR(const void *unused)
@@ -381,6 +433,8 @@ void device_init(void)
 	op_add("close", run_close, NULL, 8);
 	op_add("look", run_look, NULL, 2);
 	op_add("write", run_write, NULL, 30);
+	op_add("say", run_say, NULL, 10);
+	op_add("fdinfo", run_fdinfo, NULL, 1);
 	op_add("read", run_read, NULL, 30);
 	op_add("seek", run_seek, NULL, 5);
 	op_add("fsync", run_fsync, NULL, 4);

@@ -28,6 +28,15 @@ static void put_sized(struct kbr_wire_writer *w, struct kbr_str text)
 		kbr_put_raw(w, text.at, text.len);
 }
 
+/* The header of a job for later */
+static void put_delay(struct kbr_wire_writer *w, u64 ms)
+{
+	char text[24];
+
+	put_sized(w, (struct kbr_str) { KBROKER_HEADER_DELIVER_AT, strlen(KBROKER_HEADER_DELIVER_AT) });
+	put_sized(w, (struct kbr_str) { text, sprintf(text, "%llu", ms + ask_number("record.delay_from", "$now")) });
+}
+
 static void put_records(struct kbr_wire_writer *w, unsigned int count)
 {
 	u64 first = ask_number("batch.first_delta", "0"), stride = ask_number("batch.stride", "1");
@@ -36,7 +45,7 @@ static void put_records(struct kbr_wire_writer *w, unsigned int count)
 
 	kbr_wire_writer_init(&one, BYTES_MAX, false);
 	for (step->element = 0; step->element < count && !w->err && !steps_exhausted(); step->element++) {
-		s64 headers = ask_range("record.headers", "0", 0, 200);
+		s64 headers = ask_range("record.headers", "0", 0, 200), delay = ask_number("record.delay", "-1");
 
 		one.len = 0;
 		kbr_put_s8(&one, 0);
@@ -44,7 +53,9 @@ static void put_records(struct kbr_wire_writer *w, unsigned int count)
 		put_varint(&one, first + stride * step->element);
 		put_sized(&one, ask_str("record.key", "k%"));
 		put_sized(&one, ask_str("record.value", "v%"));
-		put_varint(&one, headers);
+		put_varint(&one, headers + (delay >= 0));
+		if (delay >= 0)
+			put_delay(&one, delay);
 		while (headers-- && !one.err) {
 			put_sized(&one, ask_str("record.header", "h"));
 			put_sized(&one, ask_str("record.header_value", "w"));

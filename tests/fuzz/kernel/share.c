@@ -7,32 +7,38 @@
 #include "machine.h"
 
 /* In the order of enum kbr_share_op */
-#define SHARE_OPS	"workers claim write open take ack sync close renew wake look"
-enum { WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK };
+#define SHARE_OPS	"workers claim write open take ack sync close renew wake look positions"
+enum { WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK, POSITIONS };
+#define ACK_TYPES	"accept release reject renew return redrive later cancel skip revoke unknown"
 
 static void put_name(struct kbr_wire_writer *w, const char *key, const char *preset)
 {
 	kbr_put_string(w, ask_text(key, preset));
 }
 
-/* The state has "state.jobs" unfinished jobs, at every second offset; with -1 there is no state. */
+/*
+ * The state has "state.jobs" unfinished jobs, at every second offset; with -1 there is no state. Those in the first
+ * "state.pages" pages follow the head.
+ */
 static void put_state(struct kbr_wire_writer *w)
 {
-	const struct kbr_share_origin origin = { ask_number("state.epoch", "0"), ask_number("state.start", "0") };
-	struct kbr_share_job job = { .deliveries = ask_number("state.deliveries", "1") };
+	struct kbr_share_summary sum = { .origin = { ask_number("state.epoch", "0"), ask_number("state.start", "0") } };
+	struct kbr_share_run run = { .count = 1, .deliveries = ask_number("state.deliveries", "1") };
 	s32 count = ask_count("state.jobs", "1", -1, 11000);
-	struct kbr_share_table table = {};
 
 	if (count < 0)
 		return;
-	job.state = ask_choice("state.kind", "available acquired delayed rejected exhausted");
-	job.due = ask_number("state.due", "0");
-	table.jobs = calloc(count + 1, sizeof(job));
-	for (; table.count < count; job.offset += 2)
-		table.jobs[table.count++] = job;
-	table.next = job.offset + (u64)ask_number("state.finished", "0");
-	kbr_share_state_put(w, &table, &origin, 0);
-	free(table.jobs);
+	run.state = ask_choice("state.kind", "available acquired delayed rejected exhausted unread");
+	run.due = ask_number("state.due", "0");
+	sum.next = 2 * count + (u64)ask_number("state.finished", "0");
+	sum.boundary = KBR_SHARE_PAGE * ask_range("state.pages", "0", 0, 400);
+	sum.rewritten = KBR_SHARE_PAGE * ask_range("state.kept", "0", 0, 400);
+	sum.in[KBR_JOB_AVAILABLE] = count;
+	kbr_share_state_put(w, &sum);
+	for (run.first = sum.boundary; run.first < 2 * count; run.first += 2)
+		kbr_share_run_put(w, &run);
+	for (run.first = sum.rewritten; run.first < sum.boundary && run.first < 2 * count; run.first += 2)
+		kbr_share_run_put(w, &run);
 }
 
 static void put_look(struct kbr_wire_writer *w)
@@ -59,6 +65,8 @@ static void put_arguments(struct kbr_wire_writer *w, unsigned int op)
 		kbr_put_s32(w, ask_number("call.workers", "1"));
 		kbr_put_s8(w, ask_number("call.flags", "2"));
 		kbr_put_s16(w, ask_number("call.payer", "0"));
+		if (ask_number("call.payer_id", "-1") != -1)
+			kbr_put_s64(w, ask_number("call.payer_id", "-1"));
 		break;
 	case CLAIM:
 	case WRITE:
@@ -82,9 +90,11 @@ static void put_arguments(struct kbr_wire_writer *w, unsigned int op)
 		kbr_put_s32(w, ask_number("call.partition", "0"));
 		kbr_put_s64(w, ask_number("call.first", "0"));
 		kbr_put_s64(w, ask_number("call.last", "0"));
-		kbr_put_s8(w, 1 + ask_choice("call.ack", "accept release reject renew return redrive unknown"));
+		kbr_put_s8(w, 1 + ask_choice("call.ack", ACK_TYPES));
 		kbr_put_s32(w, ask_number("call.delay", "0"));
 		kbr_put_s32(w, ask_number("call.lock", "0"));
+		if (ask_str("call.reason", "null").len >= 0)
+			put_name(w, "call.reason", "null");
 		break;
 	case LOOK:
 		put_look(w);

@@ -24,8 +24,9 @@
 		"compact,delete async sync LogAppendTime gzip producer 0.01 null User:alice " \
 		"org.apache.kafka.metadata.authorizer.StandardAuthorizer range uniform * " \
 		"org.apache.kafka.common.replica.RackAwareReplicaSelector 0:1,1:2 " \
-		"earliest by_duration:P1DT2H3M4.5S read_committed u"
+		"earliest by_duration:P1DT2H3M4.5S read_committed u q q,g"
 #define PATTERNS "t.* .* [tu] (t|u)+ n\\d{1,3} ( [ .*.*.*x (a{50}){50} ^t$ (?i)T \\w+ x.* null"
+#define AT	"__kbroker.deliver.at"
 #define NEAR(name) "$" name " $" name "+1 $" name "-1 $" name "@0 $" name "@1 -1 0"
 
 /* The first row that matches "OPERATION:KEY" counts. Patterns are those of the shell, with alternatives. */
@@ -46,20 +47,31 @@ static const struct {
 	{ "@(open|look):node", NULL,
 	  "t/0 t/1 t/all u/0 u/all t/@g t/@h u/@g n/0 n/all n/@g t/7 __consumer_offsets/0 t t/@x*260 " QUEUES },
 	{ "SET_WORKER:jobs", NULL, "1 2 100 1024 1025" },
-	{ "ACK:type", NULL, "1 2 3 4 5 6" },
-	{ "ACK:@(partition|offset)", NULL, "-1 0 1 2 %" },
-	{ "ACK:delay_ms", NULL, TIMES " 604800000" },
+	{ "@(ACK|ANSWER):type", NULL, "1 2 3 4 5 6 7 8 9 10" },
+	{ "@(ACK|ANSWER):@(partition|offset)", NULL, "-1 0 1 2 % 127 128 300" },
+	{ "@(ACK|ANSWER):delay_ms", NULL, TIMES " 604800000" },
+	{ "*:@(last|call.last)", NULL, "-1 0 1 5 % 127 128 300 9223372036854775807" },
+	{ "@(ANSWER|say|ShareCalls):?(call.)reason", NULL,
+	  "why -- --\\x205 a\\x0ab \\x00 r*256 r*257 \\xc3\\xa4*301 r*70000" },
+	{ "say:verb", NULL, "accept retry later reject renew ACCEPT \\xef\\xbb\\xbfaccept acc null" },
+	{ "say:job", NULL, "0:0 0:1 1:0 0:% 0: 2147483648:0 0:9223372036854775808" },
+	{ "say:time", NULL, "0s 100ms 2s 1h30m 1.5\\x20hours 7d 8d 5 9*30" },
+	{ "say:end", NULL, "\\x0d\\x0a \\x0aaccept\\x0a null" },
 	{ "write:text", NULL,
 	  "a a\\x0ab a\\x0ab\\x0a \\x0a a\\x0a*1000 a*5000 a*70000 abcdefg\\x0a*2000000 a*2000000" },
 	{ "read:bytes", NULL, "1 3 48 61 100 65536" },
-	{ "controller:level", NULL, "1 2 3 4 5" },
+	{ "controller:level", NULL, "1 2 3 4 5 6" },
 	{ "lead:topic", NULL, TOPICS },
 	{ "@(login|password):@(user|as)", NULL, USERS },
 	{ "tls:subject", NULL, "CN=alice CN=bob,O=x" },
 	{ "tls-record:type", NULL, "20 22 23 24" },
 	{ "tls-record:bytes", NULL, "\\x02\\x28 \\x18\\x00\\x00\\x01\\x00 \\x18\\x00\\x00\\x01\\x01" },
 	{ "login:nonce", NULL, "n,x=y n,tokenauth=true n*300" },
-	{ "*:@(record.key|record.value|record.header*)", NULL, "k k% null v*200 v*5000 v*100000 v*1100000" },
+	{ "*:record.delay", NULL, "0 100 3000 %00 100%000 86400000 700000000 9223372036854775807" },
+	{ "*:record.delay_from", NULL, "0 $now-700000000" },
+	{ "*:record.header", NULL, "k k% null v*200 v*5000 v*100000 v*1100000 " AT " " AT },
+	{ "*:record.header_value", NULL, "k null v*200 v*5000 v*100000 v*1100000 $now+3000 $now+3000 -1 9*19 9*40" },
+	{ "*:@(record.key|record.value|record.headers)", NULL, "k k% null v*200 v*5000 v*100000 v*1100000" },
 	{ "*:@(batch.time|record.time)", NULL, "-1 0 $now-700000000 $now+7200000" },
 	{ "*:batch.sequence", NULL, "$sequence-2 $sequence+1 0 2147483647" },
 	{ "*:batch.base_offset", NULL, "-1 1 4294967296 9223372036854775807" },

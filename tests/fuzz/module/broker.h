@@ -50,6 +50,9 @@ void kbr_audit_note_entry(struct kbr_broker *broker, const char *resource, const
 			  bool deleted);
 #define kbr_audit_loaded(broker)	((void)0)
 
+/* broker/disk_reserve.h */
+#define kbr_reserve_lend(broker, bytes)	false
+
 /* auth/quota.h, ops/acl_ops.h and ops/user_ops.h: quotas and ACLs are parsed, but not kept */
 #define KBR_QUOTA_ENTRY		"quota"
 #define KBR_ACL_ENTRY		"acl"
@@ -58,7 +61,7 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_acl_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_user_set_entry(struct kbr_broker *broker, char *name, char *value);
 
-/* groups/share_config.h: tests/fuzz/kernel has the configs of groups; here their entries are refused */
+/* groups/share/config.h: tests/fuzz/kernel has the configs of groups; here their entries are refused */
 #define KBR_GROUP_ENTRY				"group"
 #define kbr_share_configs_complete(broker)	((void)0)
 static inline int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value)
@@ -66,18 +69,12 @@ static inline int kbr_share_config_set_entry(struct kbr_broker *broker, char *na
 	return -EBADMSG;
 }
 
-/* broker/cluster.h, broker/controller_request.h and ops/topic_ops.h */
+/* broker/cluster.h */
 #define KBR_CLUSTER_ENTRIES			3
 #define KBR_CLUSTER_MAC_SIZE			32
 #define kbr_cluster_is_member(broker)		false
 #define kbr_cluster_is_waiting(broker)		false
 #define kbr_cluster_level(broker)		0
 #define kbr_cluster_prove(...)			(-EINVAL)
-#define kbr_cluster_request_alloc(broker, kind)	NULL
-#define kbr_ask_controller(...)			(-EINVAL)
-
-struct kbr_cluster_request {
-	struct kbr_entry_list entries;
-};
 
 #endif /* _KBR_FUZZ_BROKER_H */

@@ -32,7 +32,7 @@ void *rb_container(const struct rb_node *node, size_t offset)
 	return node ? (char *)node - offset : NULL;
 }
 
-void rb_link_node(struct rb_node *node, struct rb_node *parent, struct rb_node **link)
+static void rb_link_node(struct rb_node *node, struct rb_node *parent, struct rb_node **link)
 {
 	*node = (struct rb_node){ .parent = parent };
 	*link = node;

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What auth/user.c, auth/mapping.c and ops/entry_ops.c need of the kernel, for one thread in user space.
- * The Makefile puts this header before each of them, and makes empty ones for those that it replaces.
+ * What auth/user.c, auth/mapping.c, ops/entry_ops.c and chardev/words.c need of the kernel, for one thread in user
+ * space. The Makefile puts this header before each of them, and makes empty ones for those that it replaces.
  */
 #ifndef _KBR_FUZZ_KERNEL_H
 #define _KBR_FUZZ_KERNEL_H
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include <linux/types.h>
 
 #define BIT(n)			(1UL << (n))
+#define round_up(x, to)		((((x) - 1) | ((to) - 1)) + 1)
 #define READ_ONCE(x)		(x)
 #define WRITE_ONCE(x, value)	((x) = (value))
 #define smp_load_acquire(p)	(*(p))	/* there is one thread */
@@ -25,6 +27,8 @@
 #define __printf(text, first)	__attribute__((format(printf, text, first)))
 #define __stringify_1(x)	#x
 #define __stringify(x)		__stringify_1(x)
+#define USEC_PER_SEC		1000000L
+#define mul_u64_u32_div(a, mul, by)	((u64)((__uint128_t)(a) * (mul) / (by)))
 
 struct kvec {
 	void *iov_base;
@@ -89,13 +93,11 @@ struct rb_root {
 #define RB_ROOT				((struct rb_root){})
 #define rb_entry(node, type, member)	((type *)rb_container(node, offsetof(type, member)))
 #define rb_entry_safe			rb_entry
-#define rb_insert_color(node, root)	((void)0)
 /* Its users free each entry, so it takes the tree apart. */
 #define rbtree_postorder_for_each_entry_safe(entry, next, root, member) \
 	for ((void)(next); ((entry) = rb_entry(rb_take(root), typeof(*(entry)), member));)
 
 void *rb_container(const struct rb_node *node, size_t offset);
-void rb_link_node(struct rb_node *node, struct rb_node *parent, struct rb_node **link);
 void rb_add(struct rb_node *node, struct rb_root *root, bool (*less)(struct rb_node *, const struct rb_node *));
 void rb_erase(struct rb_node *node, struct rb_root *root);
 struct rb_node *rb_take(struct rb_root *root);

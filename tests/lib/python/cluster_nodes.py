@@ -207,10 +207,10 @@ class Node:
             subprocess.run(("umount", self.disk), check=False)
 
 
-def metadata(node, names):
+def metadata(node, names, seconds=1):
     """{(topic, partition): (leader, [isr])} as a node tells clients"""
-    # one that is cut off is not waited for
-    conn = Connection((node.address, PORT), timeout=1)
+    # By default, one that is cut off is not waited for.
+    conn = Connection((node.address, PORT), timeout=seconds)
     try:
         conn.send(METADATA, 1, array([string(name) for name in names]))
         reader = conn.receive()

@@ -68,7 +68,7 @@ def run(main):
                 print("# " + line)
             say(False, f"the test ran to its end ({error})")
     finally:
-        subprocess.run(("kbroker", "broker", "stop"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        subprocess.run(("kbroker", "broker", "stop", "--now"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         shutil.rmtree(DIR, ignore_errors=True)
     print(f"1..{len(results)}", flush=True)
     # threads that still block in a call must not keep us
@@ -459,17 +459,24 @@ def lines_of(path):
         os.close(fd)
 
 
-def records_of(path):
-    """The records that a partition has now. If retention overtakes the reader, only those that are left count."""
-    fd = open_(path, os.O_RDONLY | os.O_NONBLOCK, RECORD)
+def records_from(fd):
+    """The records that can be read now. If retention overtakes the reader, only those that are left count."""
     out = []
+    while True:
+        try:
+            if not (data := os.read(fd, 4 << 20)):
+                raise OSError(errno.ENODEV, "the broker has stopped, or the topic is gone")
+            out.append(parse_record(data))
+        except BrokenPipeError:
+            out.clear()
+        except BlockingIOError:
+            return out
+
+
+def records_of(path):
+    """The records that this broker's replica of a partition has now"""
+    fd = open_(path, os.O_RDONLY | os.O_NONBLOCK, RECORD)
     try:
-        while True:
-            try:
-                out.append(parse_record(os.read(fd, 4 << 20)))
-            except BrokenPipeError:
-                out.clear()
-            except BlockingIOError:
-                return out
+        return records_from(fd)
     finally:
         os.close(fd)

@@ -9,7 +9,7 @@ import struct
 import time
 import traceback
 
-from device_lib import DEV, RECORD, ioc, kbroker, open_, parse_record, records_of, run, say, topic, wait_for
+from device_lib import BATCH, DEV, RECORD, batch, ioc, kbroker, open_, parse_record, records_from, run, say, topic, varint, wait_for
 
 SET_WORKER, ACK = ioc(1, 19, 8), ioc(1, 20, 24)
 EXPLICIT = 1
@@ -17,6 +17,8 @@ ACCEPT, RELEASE, REJECT, RENEW, RETURN, REDRIVE = range(1, 7)
 HOUR_MS = 3600 * 1000
 NO_PAUSE = "share.retry.backoff.ms=0"
 DEAD = "errors.deadletterqueue."
+ORDERED = "share.order.by.key=true"
+DELIVER_AT = b"__kbroker.deliver.at"
 
 Job = collections.namedtuple("Job", "partition offset attempt key value timestamp headers")
 
@@ -114,6 +116,26 @@ def put(name, *values, partition=0, dev=DEV):
         device.write(b"".join(value + b"\n" for value in values))
 
 
+def put_jobs(name, *jobs, times=1, dev=DEV):
+    """One batch for partition 0, so many @times. A job is (value, key), or (value, key, header, ...) with the values
+    of its headers __kbroker.deliver.at."""
+    records = b""
+    for delta, (value, key, *due) in enumerate(jobs):
+        body = b"\0\0" + varint(delta) + (varint(-1) if key is None else varint(len(key)) + key) + varint(len(value)) + value + varint(len(due))
+        for text in due:
+            body += varint(len(DELIVER_AT)) + DELIVER_AT + (varint(-1) if text is None else varint(len(text)) + text)
+        records += varint(len(body)) + body
+    data = batch(records=records, count=len(jobs))
+    with open(open_(f"{dev}/{name}/0", os.O_WRONLY, BATCH), "wb", buffering=0) as out:
+        for _ in range(times):
+            out.write(data)
+
+
+def after(ms):
+    """The value of a header __kbroker.deliver.at"""
+    return b"%d" % (time.time() * 1000 + ms)
+
+
 def numbered(count):
     return [b"%d" % number for number in range(count)]
 
@@ -145,15 +167,19 @@ def remaining(name, group, partitions=1, dev=DEV):
 def dead_letters(name, count=0, dev=DEV):
     """The records of the topic @name without repeats, once it has @count.
     "about" has the headers __dlq.errors.*, by the rest of their names."""
-    found = {}
+    found, path = {}, f"{dev}/{name}/all"
 
-    def enough():
-        for letter in records_of(f"{dev}/{name}/all") if os.path.exists(f"{dev}/{name}/all") else ():
-            about = {key.decode().removeprefix("__dlq.errors."): value.decode() for key, value in letter["headers"]
-                     if key.startswith(b"__dlq.errors.")}
-            found[tuple(about.items())] = letter | {"about": about}
+    def enough(fd):
+        for letter in records_from(fd):
+            about = {key.decode().removeprefix("__dlq.errors."): value.decode(errors="replace")
+                     for key, value in letter["headers"] if key.startswith(b"__dlq.errors.")}
+            # A letter that is written again after a crash has another time, and no reason.
+            found[tuple(item for item in about.items() if item[0] not in ("reason", "time"))] = letter | {"about": about}
         return len(found) >= count
-    wait_for(enough)
+    if wait_for(lambda: not count or os.path.exists(path)) and os.path.exists(path):
+        # A broker without a replica fetches the records for an open, whose first read finds none (C9).
+        with open(open_(path, os.O_RDONLY | os.O_NONBLOCK, RECORD), "rb", buffering=0) as device:
+            wait_for(lambda: enough(device.fileno()))
     return list(found.values())
 
 

@@ -27,3 +27,8 @@ def refused(name, why, function, *args):
         say(why in str(error), name, str(error))
     else:
         say(False, name, "it has succeeded")
+
+
+def jobs_of(group, *options, command=kbroker):
+    """All jobs that "group jobs" lists"""
+    return json.loads(command("group", "jobs", group, "--json", "--limit", "0", *options))

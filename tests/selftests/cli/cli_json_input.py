@@ -126,11 +126,25 @@ def log_dump():
     says("one without records", load("dumped", kbroker("log", "dump", "--json", f"{DIR}/txns-0").encode()), 1, "--records")
 
 
+def refused_batch():
+    """A compacted topic refuses the batch with a record that has no key, and would take those after it."""
+    path = topic("gap", 1, "cleanup.policy=compact", "max.message.bytes=2000")
+    rows = [{"key": str(n), "payload": "x" * 1500} for n in range(1, 31)]
+    del rows[2]["key"]
+    says("the first record that failed is named", load("gap", lines(*rows)), 1, r"from record 3 on.*; 2 earlier records were safely stored")
+    equal("its partition gets no later record", [r["key"] for r in records_of(path)], [b"1", b"2"])
+    topic("gaps", 2, "cleanup.policy=compact")
+    rows = [{"partition": 0, "key": "a", "payload": "a"}, {"partition": 1, "payload": "no key"}, {"partition": 0, "key": "b", "payload": "b"}]
+    says("later records of other partitions are not called earlier", load("gaps", lines(*rows), "--linger-ms", "60000"), 1,
+         r"from record 2 on.*; 1 earlier records and 1 later ones of other partitions were safely stored")
+
+
 def main():
     round_trip()
     options()
     timestamps()
     wrong_lines()
+    refused_batch()
     log_dump()
 
 

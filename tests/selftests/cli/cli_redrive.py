@@ -4,9 +4,10 @@
 import json
 import os
 import subprocess
+import time
 
 from device_lib import DEV, DIR, RECORD, Thread, equal, kbroker, lines_of, open_, record, say, topic, wait_for
-from queue_lib import DEAD, REJECT, Worker, brief, configure, numbered, put, remaining, run_parts, values_of
+from queue_lib import DEAD, REJECT, Worker, brief, configure, dead_letters, numbered, put, remaining, run_parts, values_of
 
 
 def command(group, *options):
@@ -94,21 +95,71 @@ def gone(name):
     done = command(name)
     equal("other records at the same offsets are not redriven", (counts(done), remaining(name, name)), ((0, 0, 3), []))
     advice = done.stderr.split("'")[1].replace("-- COMMAND", "--count 3 cat").split()
-    equal("the command that the warning names works on the letters", kbroker(*advice[1:]), "abc")
+    equal("the command that the warning names works on the letters", kbroker(*advice[1:]).splitlines(),
+          [f"kbroker work: created group NEW; 3 jobs wait in topic dlq.{name}.{name}", "abc"])
 
 
 def full(name):
-    configure(name, "share.partition.max.record.locks=3")
+    configure(name, "share.partition.max.waiting=3")
     put(name, *numbered(10))
     reject(name, name, 10)
     done = command(name, "--timeout", "1s")
-    say((done.returncode, counts(done)) == (1, (3, 0, 0)) and "max.record.locks" in done.stderr, "a full queue ends the run", done.stderr)
+    say((done.returncode, counts(done)) == (1, (3, 0, 0)) and "max.waiting" in done.stderr, "a full queue ends the run", done.stderr)
     rest = Thread(redrive, name)
     with Worker(name, name) as worker:
         first = list(map(brief, worker.gather(3)))
         worker.sync()
     equal("the next one goes on as a worker makes room", sorted(first + reject(name, name, 7)), [(value, 1) for value in numbered(10)])
     equal("and ends, although the jobs fail again", rest.result(), (7, 0, 0))
+
+
+def refuse(name, *reasons):
+    """Reject the next jobs with these reasons, and wait for their letters."""
+    before = len(dead_letters(f"dlq.{name}.{name}"))
+    with open(f"{DEV}/{name}/+{name}", "r+b", buffering=0) as worker:
+        for reason in reasons:
+            worker.read(4096)
+            worker.write(b"reject " + reason + b"\n")
+        return dead_letters(f"dlq.{name}.{name}", before + len(reasons))
+
+
+def chosen(name):
+    def listed(*options):
+        done = command(name, "-nv", *options)
+        return done.stderr if done.returncode else [letter["offset"] for letter in json.loads(done.stdout)[0]["letters"]]
+
+    def back():
+        return b"".join(values_of(remaining(name, name)))
+
+    # The first job was a dead letter itself, and its old reason must not count.
+    write(name, b"0", key=b"a", headers=[(b"__dlq.errors.topic", b"old"), (b"__dlq.errors.reason", b"disk full")])
+    for number, key in enumerate(b"abcab", 1):
+        write(name, b"%d" % number, key=bytes((key,)), headers=[(b"tenant", b"%d" % (number % 2))])
+    refuse(name, b"exit status 1", b"exit status 137", b"Disk full")
+    time.sleep(0.005)
+    between = min(each["about"]["time"] for each in refuse(name, b"disk full again", "Größe".encode(), b"exit status 1")[3:])
+    for options, offsets in ((("--offset", "4, 1-2"), [1, 2, 4]), (("-p", "1"), []), (("-k", "b", "-k", "c"), [2, 3, 5]),
+                             (("--job", "0:4", "--job", f"{name}/0/2", "--job", "other/0/3", "--job", "1:5"), [2, 4]),
+                             (("-H", "tenant"), [1, 2, 3, 4, 5]), (("-H", "tenant=1", "-k", "a"), [1]),
+                             (("--reason", "disk FULL"), [2, 3]), (("--reason", "status 1"), [0, 5]),
+                             (("--reason", "Größe", "--reason", "137"), [1, 4]), (("--reason", "rejected by"), [0, 1, 2, 3, 4, 5]),
+                             (("--since", between), [3, 4, 5]), (("--until", between, "--since", "-2h"), [0, 1, 2])):
+        equal(f"{' '.join(options).replace(between, 'TIME')} chooses", listed(*options), offsets)
+    equal("a choice that is malformed or empty is refused",
+          {command(name, *options).returncode for options in (("--job", "4"), ("-o", "3-1"), ("-o", ""), ("-o", "1,"), ("-o", "9" * 20), ("--reason", ""),
+                                                              ("-H", "=1"), ("--since", "soon"), ("--since", "now", "--until", "-1h"))}, {2})
+    line, summary = kbroker("group", "redrive", name, "-nv", "-o", "2").splitlines()
+    equal("the text has the job, its key and its reason", (line.split("\t")[::2], line.split("\t")[3], summary),
+          ([f"{name}/0/2", "b"], "Disk full", f"{name}: 1 job would be redriven from dlq.{name}.{name}, 5 left there"))
+    equal("the first letter is redriven without a note", (redrive(name, "-o", "0"), back(), os.path.exists(f"{DEV}/dlq.redriven")),
+          ((1, 0, 0), b"0", False))
+    equal("later ones are redriven out of turn", (redrive(name, "-k", "b"), back()), ((2, 0, 0), b"25"))
+    kbroker("broker", "stop", "--crash")
+    kbroker("broker", "start", "--dir", DIR)
+    equal("only once, also after a crash", (redrive(name, "-k", "b"), redrive(name, "--reason", "disk full"), back()), ((0, 0, 0), (1, 0, 0), b"3"))
+    equal("a run without a choice takes the rest", (redrive(name), back(), redrive(name)), ((2, 0, 0), b"14", (0, 0, 0)))
+    kbroker("group", "delete", f"__redrive:{name}:{name}")
+    equal("the notes end with the place", (redrive(name, "-o", "3"), redrive(name), back()), ((1, 0, 0), (5, 0, 0), b"012345"))
 
 
 def names(name):
@@ -124,4 +175,4 @@ def names(name):
     equal("the longest name works", (redrive(group), redrive(group)), ((1, 0, 0), (0, 0, 0)))
 
 
-run_parts(usual, common, gone, full, names)
+run_parts(usual, common, chosen, gone, full, names)

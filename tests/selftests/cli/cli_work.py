@@ -11,44 +11,15 @@ import tempfile
 from pathlib import Path
 
 from device_lib import DEV, DIR, RECORD, equal, kbroker, open_, record, say, wait_for
-from queue_lib import NO_PAUSE, Worker, brief, configure, dead_letters, numbered, outcome, put, remaining, run_parts
+from queue_lib import NO_PAUSE, Worker, configure, dead_letters, numbered, outcome, put, run_parts
+from work_lib import ends, is_dead, left, output, says, shell, start
 
 # The command prints the pid of a child, and succeeds when that has ended.
 WAITS = "sleep 600 & echo $!; wait"
 
 
-def start(name, options, *command):
-    return subprocess.Popen(["kbroker", "work", name, "--group", name, *options.split(), *command], stdout=subprocess.PIPE,
-                            stderr=subprocess.PIPE, encoding="latin-1", start_new_session=True,
-                            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
-
-
-def shell(name, options, script):
-    return start(name, options, "--", "sh", "-c", script)
-
-
-def output(process):
-    return process.communicate(timeout=120)[0]
-
-
-def ends(title, process, status, words=""):
-    said = process.communicate(timeout=120)[1]
-    say(process.returncode == status and words in said, title, f"status {process.returncode}: {said}")
-
-
-def is_dead(pid):
-    try:
-        return ") Z " in Path(f"/proc/{pid}/stat").read_text()
-    except OSError:
-        return True
-
-
 def has_device(pid):
     return "/+" in subprocess.run(["readlink", *glob.glob(f"/proc/{pid}/fd/*")], stdout=subprocess.PIPE, text=True, check=False).stdout
-
-
-def left(name):
-    return list(map(brief, remaining(name, name)))
 
 
 def contents(name):
@@ -105,19 +76,19 @@ def signals(name):
     pids = [int(worker.stdout.readline()) for _ in range(2)]
     equal("two commands run, without the device", [has_device(pid) for pid in (worker.pid, *pids)], [True, False, False])
     os.killpg(worker.pid, signal.SIGINT)
-    say("waiting for 2 jobs" in worker.stderr.readline(), "Ctrl-C waits for them")
+    say(says(worker, "waiting for 2 jobs"), "Ctrl-C waits for them")
     for pid in pids:
         os.kill(pid, signal.SIGTERM)
     ends("then the worker ends", worker, 0)
     equal("it has accepted their jobs and taken no other", left(name), [(b"c", 1)])
-    for title, number, status in ("a second signal", signal.SIGTERM, 1), ("SIGKILL", signal.SIGKILL, -9):
+    for title, number, status, attempt in ("a third signal", signal.SIGTERM, 1, 1), ("SIGKILL", signal.SIGKILL, -9, 2):
         put(name, b"d")
         worker = shell(name, "", f"trap '' TERM; {WAITS}")
         pid = int(worker.stdout.readline())
         wait_for(lambda: worker.poll() is not None or os.killpg(worker.pid, number))
         ends(f"{title} ends the worker", worker, status)
         say(wait_for(lambda: is_dead(pid)), "and the child of its command")
-        equal("the job is released", left(name), [(b"d", 2)])
+        equal("the job is released", left(name), [(b"d", attempt)])
 
 
 def overdue(name):
@@ -168,8 +139,8 @@ def restart(name):
     put(name, b"a")
     worker = shell(name, "-c 2", WAITS)
     pid = int(worker.stdout.readline())
-    kbroker("broker", "stop")
-    say("waiting for topic" in worker.stderr.readline() and not has_device(worker.pid) and not is_dead(pid),
+    kbroker("broker", "stop", "--now")
+    say(says(worker, "waiting for topic") and not has_device(worker.pid) and not is_dead(pid),
         "when the broker stops, a busy worker closes its device")
     os.kill(pid, signal.SIGTERM)
     say("had gone back to the queue" in worker.stderr.readline(), "it reports the job that it has lost")

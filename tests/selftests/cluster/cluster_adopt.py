@@ -161,9 +161,9 @@ def main(nodes):
     say("max.connections" not in two.run("broker", "describe"), "without the limits of the first machine")
     equal("all topics get three replicas", cluster_command(one, "rebalance", "--replication-factor", "3")[0], 0)
     names = ["kafka", "device", "txn", "gone", "jobs", "__consumer_offsets", "__transaction_state"]
-    say(wait_for(lambda: [len(isr) for _, isr in metadata(two, names).values()] == [3] * 11), "which are in sync")
+    say(wait_for(lambda: [len(isr) for _, isr in metadata(two, names, 60).values()] == [3] * 11), "which are in sync")
     one.stop_broker("--crash")
-    say(wait_for(lambda: all(leader in (2, 3) for leader, _ in metadata(two, names).values())), "the first broker dies")
+    say(wait_for(lambda: all(leader in (2, 3) for leader, _ in metadata(two, names, 60).values())), "the first broker dies")
     check(two, before, 2)
     say(check_readback(two, producer) and two.has("device", *written), "each acknowledged record is there once")
 

@@ -167,6 +167,21 @@ def remote(nodes):
     say(all(reader.ended() for reader in every + members_), "it is deleted: all end")
 
 
+def acknowledged_now(nodes):
+    """E4: a .now node has each record that was acknowledged before its open, on leaders and followers."""
+    nodes[0].run("topic", "create", "n", "--partitions", "1", "--replication-factor", "3")
+    say(whole(nodes, "n", 0), "a topic on all nodes")
+    short = []
+    with open(f"/dev/{nodes[0].name}/n/0", "wb", buffering=0) as device:
+        for count in range(1, 91):
+            device.write(b"%d\n" % count)
+            with open(f"/dev/{nodes[count % 3].name}/n/0.now", "rb") as now:
+                if now.read().count(b"\n") != count:
+                    short.append(count)
+    equal("0.now has the last acknowledged record on every node", short, [])
+    nodes[0].run("topic", "delete", "n")
+
+
 def shares(nodes):
     """Members of group h that have partitions"""
     try:
@@ -182,6 +197,7 @@ def main(nodes):
     say(all(whole(nodes, "t", number) for number in range(PARTITIONS)), "a topic")
 
     remote(nodes)
+    acknowledged_now(nodes)
     readers = [Reader(one)]
     say(shared(nodes, readers), "a member, on one node, has all of it")
     readers.append(Reader(nodes[1]))

@@ -2,13 +2,44 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Each node of a cluster shows and changes a queue, whichever brokers coordinate it and have its partitions."""
 import os
+import shutil
 
+from backup_lib import PLACE
 from cluster_nodes import Node, leader_of, run
 from device_lib import equal, say, wait_for
-from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, RELEASE, Worker, numbered, put
-from queue_view_lib import described, refused, shows
+from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, RELEASE, Worker, numbered, outcome, put
+from queue_view_lib import described, jobs_of, refused, shows
 
 Node.configs = ("offsets.topic.num.partitions=1",)
+
+
+def places(node, *options):
+    return [(job["partition"], job["offset"]) for job in jobs_of("live", *options, command=node.run)]
+
+
+def control(nodes):
+    """Each node changes a partition of each leader, while a worker holds all jobs."""
+    with Worker("t", "live", 12, EXPLICIT, dev=f"/dev/{nodes[0].name}") as worker:
+        jobs = worker.gather(12)
+        for node in nodes:
+            equal(f"node {node.id} lists the jobs with their holder", [(job["state"], job["node"], job["value"]) for job in jobs_of("live", command=node.run)],
+                  [("working", nodes[0].id, str(offset)) for offset in range(4)] * 3)
+        nodes[1].run("group", "pause", "live")
+        for partition in range(3):
+            nodes[1].run("group", "cancel", "live", f"{partition}:1")
+            nodes[2].run("group", "release", "live", f"{partition}:2")
+        equal("the worker has lost the jobs that were cancelled or released", {outcome(worker.ack, ACCEPT, job) for job in jobs if job.offset in (1, 2)}, {"ESTALE"})
+        say(worker.idle(0.1), "no leader of a paused queue delivers")
+        nodes[2].run("group", "resume", "live")
+        equal("and all do after the pause", sorted(job[:3] for job in worker.gather(3)), [(partition, 2, 1) for partition in range(3)])
+        nodes[1].run("backup", PLACE)
+        nodes[2].run("group", "purge", "live")
+        equal("a purge reaches all leaders", places(nodes[0]), [])
+    wait_for(lambda: described("live", nodes[0].run)["state"] == "empty")
+    nodes[2].run("restore", PLACE, "t", "--as", "u")
+    equal("a restore in a cluster has the jobs that were unfinished", places(nodes[0], "--topic", "u"),
+          [(partition, offset) for partition in range(3) for offset in (0, 2, 3)])
+    shutil.rmtree(PLACE)
 
 
 def main(nodes):
@@ -16,6 +47,7 @@ def main(nodes):
     say(wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/t/2") for node in nodes)), "all nodes have the topic")
     for partition in range(3):
         put("t", *numbered(4), partition=partition, dev=f"/dev/{nodes[0].name}")
+    control(nodes)
     for node in nodes:
         node.run("group", "reset-offsets", "g", "--queue", "--topic", "t", "--to-offset", "-1")
         group = shows(f"node {node.id} sets the start of a new queue", "g", node.run, waiting=3, stuck_partitions=0)
@@ -45,6 +77,8 @@ def main(nodes):
     group = shows("a partition without its leader is stuck, and the others are shown", "g", here.run,
                   stuck_partitions=led, waiting=12 - 4 * led)
     say(any("no leader" in (at["queue"]["stuck"] or "") for at in group["offsets"]), "the reason is named")
+    refused("and nothing is purged then", "nothing was purged", here.run, "group", "purge", "g")
+    say("does not answer" in here.run("group", "pause", "g"), "a pause names the leader that it has not reached")
 
 
 if __name__ == "__main__":

@@ -9,9 +9,10 @@ import os
 import select
 
 from cluster_nodes import Node, metadata, run
-from device_lib import LINES, RECORD, Thread, equal, fails, open_, parse_record, say, set_max_poll, wait_for
-from queue_lib import (ACCEPT, EXPLICIT, NO_PAUSE, REDRIVE, REJECT, RELEASE, RETURN, Worker, brief, numbered, outcome, put,
-                       remaining, values_of)
+from device_lib import LINES, RECORD, Thread, equal, fails, open_, parse_record, records_of, say, set_max_poll, wait_for
+from queue_lib import (ACCEPT, EXPLICIT, HOUR_MS, NO_PAUSE, ORDERED, REDRIVE, REJECT, RELEASE, RETURN, Worker, after, brief,
+                       numbered, outcome, put, put_jobs, remaining, values_of)
+from words_lib import CANCEL, REVOKE, Talker, answer
 
 OFFSETS = "__consumer_offsets"
 Node.configs = ("offsets.topic.num.partitions=1",)
@@ -125,6 +126,67 @@ def dead(nodes):
     say(buried(b"x" * 3000000, two), "J10 and if the job is large")
 
 
+def words(nodes):
+    one, _, three = nodes
+    put("t", b"put off", b"refused", b"cancelled", b"last", dev=dev(one))
+    with Talker("t", "g", dev=dev(three)) as far:
+        first = far.read() and far.job()
+        equal("J19 a worker at another node answers in words", [far.say("later 1h"), far.read(), far.say("reject 멀리서")], [0, b"refused\n", 0])
+        say(wait_for(lambda: any(value.endswith("멀리서".encode()) for _, value in records_of(f"{dev(three)}/dlq.t.g/all")[-1]["headers"])),
+            "J20 its reason is in the dead letter")
+        equal("J20 it changes ranges at the leader",
+              [answer(far, CANCEL, first[1] + 2), answer(far, CANCEL, first[1] + 2), answer(far, CANCEL, 5, 4), answer(far, REVOKE, 0, 2 ** 63 - 1)],
+              [0, "EALREADY", "EINVAL", 0])
+        equal("J20 and gets the other jobs", [(far.read(), far.job()[2], far.say("accept")) for _ in range(2)],
+              [(b"put off\n", 1, 0), (b"last\n", 1, 0)])
+        far.sync()
+
+
+def planned_stop(nodes):
+    one, two, three = nodes
+    one.run("topic", "create", "s", "--partitions", "2", "--replication-factor", "2")
+    place(nodes, "s", one, two)
+    place(nodes, "s", two, one, partition=1)
+    one.run("topic", "create", "elsewhere", "--replication-factor", "1")
+    place(nodes, "elsewhere", two)
+    put("elsewhere", b"waits", dev=dev(two))
+    one.run("broker", "alter", "--config", "group.share.drain.timeout.ms=3600000")
+    put("s", b"theirs", b"spare", partition=1, dev=dev(one))
+    near, far, idle = (Talker("s", group, dev=dev(node)) for node, group in ((one, "g"), (three, "g"), (one, "probe")))
+    near.read()
+    far.read()
+    far.say("accept")
+    put("s", b"ours", b"next", dev=dev(one))
+    far.read()
+    stopper = Thread(one.stop_broker)
+    say(wait_for(lambda: not idle.events()) and idle.idle() and far.say("renew") == 0, "J21 the workers of a node that is to stop get no jobs")
+    for node, name, whose in (one, "elsewhere", "its own node"), (three, "s", "the leader"):
+        try:
+            told = node.run("work", name, "--group", "g", "--idle", "10ms", "--", "true")
+        except RuntimeError as error:
+            told = str(error)
+        say("waits for a broker that is stopping" in told, f"kbroker work --idle fails while {whose} withholds jobs")
+    equal("J21 it waits for a job that its worker has from another node", (far.say("accept"), far.idle(0.3), stopper.is_alive()), (0, True, True))
+    equal("J21 and then hands its partition over", (near.say("accept"), stopper.result().returncode, far.read(), far.say("accept")), (0, 0, b"next\n", 0))
+
+
+def order(nodes):
+    one, two, three = nodes
+    one.run("group", "alter", "o", "--config", ORDERED)
+    one.run("topic", "create", "o", "--replication-factor", "2")
+    place(nodes, "o", one, two)
+    # These jobs take more than the 1 MiB of other calls, in the response to the next leader's claim.
+    put_jobs("o", *((b"later", None, after(HOUR_MS + 10 * n)) for n in range(1000)), times=60, dev=dev(one))
+    put_jobs("o", (b"a1", b"a"), (b"a2", b"a"), (b"a3", b"a"), (b"b1", b"b"), dev=dev(one))
+    far = Worker("o", "o", 4, EXPLICIT, dev=dev(three))
+    first = far.gather(2)
+    far.ack(ACCEPT, first[0])
+    equal("J22 a worker at another node gets a key's jobs in order", values_of(first + [far.take()]), [b"a1", b"b1", b"a2"])
+    place(nodes, "o", two, one)
+    with Worker("o", "o", 4, EXPLICIT, dev=dev(three)) as other:
+        equal("J22, J23 and a new leader keeps the order and the delays", (values_of(other.gather(2)), other.idle()), ([b"a2", b"b1"], True))
+
+
 def moves(nodes):
     one, two, three = nodes
     put("t", *numbered(9), dev=dev(one))
@@ -160,7 +222,10 @@ def main(nodes):
     remote(one, two, "a follower")
     remote(one, three, "a node without a replica")
     dead(nodes)
+    words(nodes)
+    order(nodes)
     moves(nodes)
+    planned_stop(nodes)
 
 
 if __name__ == "__main__":

@@ -103,7 +103,7 @@ def silent_worker(nodes):
     put("quiet", b"accepted", b"held", dev=dev(one))
     leaving = Worker("quiet", "g", 2, EXPLICIT, dev=dev(three))
     leaving.ack(ACCEPT, leaving.gather(2)[0])
-    three.stop_broker()
+    three.stop_broker("--now")
     equal("J12 a broker that stops passes its workers' acceptances on", brief(heir.take()), (b"held", 2))
     heir.sync()
     three.start_broker()

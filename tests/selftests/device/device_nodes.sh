@@ -82,7 +82,7 @@ check_equal "N7c: access mode 3 is no way around it" \
 	"$(setpriv --reuid 4 --regid 4 --clear-groups /usr/bin/python3 -c "$mode_3" /run/kbnode)" EINVAL
 check_equal "N7c: it opens no node, no directory, and no open device again" \
 	"$(python3 -c "$mode_3" $D/t/{0,all,@g,+q} /proc/self/fd/7 $D/t $D 7<$D/t/0 | xargs)" \
-	"EINVAL EINVAL EROFS EROFS EINVAL EISDIR EISDIR"
+	"EINVAL EINVAL EROFS EINVAL EINVAL EISDIR EISDIR"
 chmod 600 /run/kbnode
 check_fails "N7: both must permit" "Permission denied" user cat /run/kbnode
 if user unshare -Ur true 2>/dev/null; then

@@ -7,7 +7,8 @@ import time
 
 from device_lib import Thread, equal, kbroker, say
 from library_lib import Message, lib, text
-from queue_lib import ACCEPT, HOUR_MS, RELEASE, Worker, brief, put, remaining, run_parts
+from queue_lib import ACCEPT, HOUR_MS, REJECT, RELEASE, Worker, brief, dead_letters, numbered, put, remaining, run_parts
+from words_lib import CANCEL, LATER, REVOKE, reason_of
 
 
 class Config(ctypes.Structure):
@@ -26,6 +27,12 @@ class Library:
 
     def ack(self, kind, delay_ms=0):
         return lib.kbroker_worker_ack(self.worker, ctypes.byref(self.job), kind, delay_ms)
+
+    def answer(self, kind, reason):
+        return lib.kbroker_worker_answer(self.worker, ctypes.byref(self.job), kind, 0, reason)
+
+    def change(self, kind, first, last):
+        return lib.kbroker_worker_change(self.worker, 0, ctypes.c_int64(first), ctypes.c_int64(last), kind)
 
     def close(self):
         lib.kbroker_worker_close(self.worker)
@@ -68,4 +75,17 @@ def locked(name):
     worker.close()
 
 
-run_parts(single, ahead, locked)
+def answers(name):
+    put(name, *numbered(5))
+    worker = Library(name, name)
+    worker.take()
+    equal("a job is put off", (worker.ack(LATER, HOUR_MS), worker.take()), (0, (b"1", 1)))
+    equal("only a failure has a reason", [worker.answer(kind, "가".encode() * 99) for kind in (ACCEPT, REJECT)], [-errno.EINVAL, 0])
+    equal("which is cut between characters", reason_of(dead_letters(f"dlq.{name}.{name}", 1)[0]), "가" * 85)
+    equal("ranges are revoked and cancelled", [worker.change(*each) for each in ((REVOKE, 0, 0), (CANCEL, 3, 2 ** 63 - 1), (ACCEPT, 2, 2))],
+          [0, 0, -errno.EINVAL])
+    worker.close()
+    equal("the other jobs come, and have lost no attempt", list(map(brief, remaining(name, name))), [(b"0", 1), (b"2", 1)])
+
+
+run_parts(single, ahead, locked, answers)

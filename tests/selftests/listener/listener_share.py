@@ -203,7 +203,7 @@ def ends(q):
     b, = consumers(q, 1)
     equal("a new topic of that name has another id", (errors(a.fetch()), counts(b.take(1))), ({(q, 0): UNKNOWN_ID}, [(0, 1)]))
     park(b)
-    kbroker("broker", "stop")
+    kbroker("broker", "stop", "--now")
     equal("a broker that stops answers a fetch", b.answer().jobs, [])
 
 

@@ -13,6 +13,8 @@ import socket
 import struct
 import time
 
+import yaml
+
 from device_lib import DEV, equal, kbroker, run, say, topic
 from nlclient import (Client, K, NETLINK_GENERIC, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, Refused, TOP, attr, be, parse, text,
                       walk)
@@ -24,59 +26,8 @@ SIZES = {"u8": 1, "u16": 2, "u32": 4, "s32": 4, "u64": 8, "s64": 8}
 
 # --- the specification ------------------------------------------------------------
 
-def load_yaml(path):
-    """What of YAML the specification uses."""
-    rows = []
-    with open(path, encoding="utf-8") as stream:
-        for line in stream:
-            if line.strip() and not line.lstrip().startswith("#"):
-                rows.append((len(line) - len(line.lstrip()), line.strip()))
-    anchors = {}
-
-    def scalar(word):
-        if word.startswith("[") and word.endswith("]"):
-            return [scalar(w.strip()) for w in word[1:-1].split(",") if w.strip()]
-        if word.startswith("*"):
-            return anchors[word[1:]]
-        return {"true": True, "false": False}.get(word, int(word) if word.lstrip("-").isdigit() else word)
-
-    def block(at, indent):
-        if rows[at][1] == "-" or rows[at][1].startswith("- "):
-            out = []
-            while at < len(rows) and rows[at][0] == indent and rows[at][1][:1] == "-":
-                if rows[at][1] == "-":
-                    item, at = block(at + 1, rows[at + 1][0])
-                else:
-                    item, at = scalar(rows[at][1][2:].strip()), at + 1
-                    if isinstance(item, str) and item.startswith("name: "):
-                        item = {"name": scalar(item[6:])}
-                out.append(item)
-            return out, at
-        out = {}
-        while at < len(rows) and rows[at][0] == indent and rows[at][1][:1] != "-":
-            key, _, word = rows[at][1].partition(":")
-            word, at = word.strip(), at + 1
-            anchor = None
-            if word.startswith("&"):
-                anchor, _, word = word[1:].partition(" ")
-            if word == "|":
-                while at < len(rows) and rows[at][0] > indent:
-                    at += 1
-                value = "..."
-            elif word:
-                value = scalar(word)
-            elif at < len(rows) and rows[at][0] > indent:
-                value, at = block(at, rows[at][0])
-            else:
-                value = None
-            out[key] = value
-            if anchor:
-                anchors[anchor] = value
-        return out, at
-    return block(0, 0)[0]
-
-
-SPEC = load_yaml(os.path.join(TOP, "Documentation/netlink/specs/kbroker.yaml"))
+with open(os.path.join(TOP, "Documentation/netlink/specs/kbroker.yaml"), encoding="utf-8") as stream:
+    SPEC = yaml.load(stream, yaml.CSafeLoader)
 CONSTS = {d["name"]: d["value"] for d in SPEC["definitions"] if d["type"] == "const"}
 ENUMS = {d["name"]: len(d["entries"]) for d in SPEC["definitions"] if d["type"] in ("enum", "flags")}
 RAW = {s["name"]: s for s in SPEC["attribute-sets"]}
@@ -144,6 +95,7 @@ WHOLE = {
     "replica-get": {"topic": "two", "partition": 0}, "topic-undel": {"name": "gone"}, "user-del": {"name": "nobody"}, "entry-set": {"index": 1},
     "mapping-set": {"principal": "User:nobody", "uid": 1, "gid": 1}, "mapping-del": {"principal": "User:nobody"},
     "group-config-get": {"group": "workers"}, "group-config-set": {"group": "workers", "config": {"name": "share.isolation.level"}},
+    "backlog-get": {"group": "workers", "topic": "two", "partition": 0},
     "quota-set": {"user": "x", "producer-byte-rate": 1},
     "acl-set": {"resource": 2, "name": "two", "principal": "User:nobody", "operation": 3}, "acl-del": {"principal": "User:nobody"},
     "user-set": {"name": "nobody", "credential": {"mechanism": 1, "iterations": 4096, "salt": b"salt", "stored-key": bytes(32), "server-key": bytes(32)}},
@@ -401,7 +353,7 @@ def check_value(what, payload):
 
 
 # left out only where there is nothing to say
-OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error",
+OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error", "blocked", "busy-jobs", "busy-offset",
             "cluster-id", "config", "internal", "error", "damaged-offset", "message", "done", "total", "all", "position", "lag-records", "lag-bytes",
             "lag-ms", "lost", "topic", "partition", "pin", "default", "advertised-host", "advertised-port", "certificate", "key", "client-ca", "client-auth", "valid-until-ms", "tls", "subject", "sasl", "principal", "principal-rules", "data-only",
             "protocol-type", "protocol", "leader", "coordinator", "expire-ms", "broker-epoch", "fenced", "controller", "metadata-offset", "rack", "requests",
@@ -419,11 +371,11 @@ def replies(client):
             continue
         for dump in modes(name):
             part = op["dump" if dump else "do"]
-            payload = b"" if dump else whole(name)
+            payload = b"" if dump and name != "backlog-get" else whole(name)
             answers = client.ask(cmd(name), payload, NLM_F_DUMP if dump else NLM_F_ACK)
             allowed = part["reply"]["attributes"]
             wrong = [w for number_, body in answers for w in check_reply(op, allowed, body) + ([] if number_ == cmd(name) else [f"command {number_}"])]
-            needed = {number(op, a): a for a in allowed if a not in OPTIONAL}
+            needed = {number(op, a): a for a in allowed if a not in OPTIONAL and (name != "backlog-get" or a == "offset")}
             wrong += [f"no {a}" for _, body in answers for k, a in needed.items() if k not in parse(body)]
             equal(f"{name}, {'dump' if dump else 'do'}: answers have the attributes of the reply, of their types, and all of them", (bool(answers), wrong[:9]), (True, []))
     A = "KBROKER_A_HANDLE_"
@@ -493,6 +445,9 @@ def meaning(client):
         ("group-get", "another broker", {"name": "readers", "broker": "other"}, "broker", None),
         ("group-member-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}), ("group-offset-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}),
         ("queue-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}), ("job-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}),
+        ("backlog-get", "one that is not there", {"group": "none", "topic": "two", "partition": 0}, "group", {errno.ENOENT}),
+        ("backlog-get", "without a group", {"topic": "two", "partition": 0}, None, {errno.EINVAL}),
+        ("backlog-get", "without a partition", {"group": "workers", "topic": "two"}, None, {errno.EINVAL}),
         ("group-offset-del", "one that is not there", {"group": "none", "entry": {"topic": "two", "partition": 0}}, "group", {errno.ENOENT}),
         ("group-offset-del", "with an offset", {"group": "readers", "entry": {"topic": "two", "partition": 0, "offset": 1}}, "offset", None),
         ("group-offset-set", "without an offset", {"group": "readers", "entry": {"topic": "two", "partition": 0}}, "entry", None),

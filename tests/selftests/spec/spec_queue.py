@@ -3,7 +3,8 @@
 # kernels: uml 6.1
 """Workers of a queue, sentence by sentence: J1 to J9, J11, J14 and J17 of the ABI text.
 
-spec_queue_dead.py has J10 and J16, spec_queue_log.py J12 and J15, and cluster_queues.py J13.
+spec_queue_dead.py has J10 and J16, spec_queue_log.py J12 and J15, cluster_queues.py J13, and spec_queue_order.py
+J22 to J25.
 """
 import ctypes
 import errno
@@ -28,7 +29,7 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 def nodes(q):
     path = f"{DEV}/{q}/+a group"
-    equal("J1 an open for writing is refused", {outcome(os.open, path, flags) for flags in (os.O_WRONLY, os.O_RDWR)}, {"EROFS"})
+    fails("J1 an open for writing alone is refused", errno.EROFS, os.open, path, os.O_WRONLY)
     fails("J1 a name is needed", errno.ENOENT, Worker, q, "")
     fails("J1 of 249 bytes at most", errno.ENAMETOOLONG, Worker, q, "x" * 250)
     say(stat.S_ISCHR(os.stat(path).st_mode), "J1 the node exists without preparation")
@@ -203,7 +204,7 @@ def acknowledging(q):
     jobs, foreign = a.gather(3), b.take()
     equal("J8 any other job is ENOENT", {outcome(a.ack, kind, job) for kind in (ACCEPT, RELEASE, REJECT, RENEW, RETURN)
                                          for job in (foreign, (0, 4), (0, 2 ** 63 - 1), (1, 0), (2 ** 31 - 1, 0))}, {"ENOENT"})
-    for name, kind, delay, flags in (("type 0", 0, 0, 0), ("type 7", 7, 0, 0), ("type 257", 257, 0, 0), ("flags", ACCEPT, 0, 1),
+    for name, kind, delay, flags in (("type 0", 0, 0, 0), ("type 11", 11, 0, 0), ("type 257", 257, 0, 0), ("flags", ACCEPT, 0, 1),
                                      ("a delay without a release", ACCEPT, 1, 0), ("a delay over a week", RELEASE, 168 * HOUR_MS + 1, 0)):
         fails(f"I1 ACK with {name}", errno.EINVAL, a.ack, kind, jobs[0], delay, flags)
     equal("I1 memory that is not there", {outcome(fcntl.ioctl, a.fd, number, 1) for number in (ACK, SET_WORKER)}, {"EFAULT"})
@@ -284,15 +285,15 @@ def window(q):
     put(q, *numbered(200))
     greedy = Worker(q, q, 1024, EXPLICIT)
     jobs = greedy.gather(99)
-    equal("J14 no more than the limit are unfinished", (len(jobs), greedy.idle(), quick.idle()), (99, True, True))
+    equal("J14 no more than the limit are held", (len(jobs), greedy.idle(), quick.idle()), (99, True, True))
     greedy.ack(RELEASE, jobs[0], HOUR_MS)
-    equal("J14 a job that waits for its retry counts", (quick.idle(), quick.events()), (True, 0))
+    equal("J14 a job that waits for its retry does not count", (brief(greedy.take()), quick.idle(), quick.events()), ((b"99", 1), True, 0))
     greedy.ack(RELEASE, jobs[1])
-    equal("J14 at the limit, these are still delivered", brief(greedy.take()), (b"1", 2))
+    equal("J14 a released job goes before the new ones", brief(greedy.take()), (b"1", 2))
     read = Thread(quick.jobs)
     read.sleeps()
     greedy.ack(ACCEPT, jobs[50])
-    equal("J14 an acceptance in their middle makes room for one", values_of(read.result()), [b"99"])
+    equal("J14 an acceptance in their middle makes room for one", values_of(read.result()), [b"100"])
 
 
 def other_calls(q):

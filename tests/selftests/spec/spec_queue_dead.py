@@ -47,7 +47,7 @@ def letters(q):
     fail(worker, REJECT)
     first, = dead_letters(f"dlq.{q}.{q}", 1)
     equal("J10 a rejected job becomes a dead letter with its key, value, timestamp and headers",
-          (first["key"], first["value"], first["timestamp"], first["headers"][:-6]), (b"key", b"\0two\nlines", then, headers))
+          (first["key"], first["value"], first["timestamp"], first["headers"][:-8]), (b"key", b"\0two\nlines", then, headers))
     equal("J10 followed by its origin", list(first["about"].items())[:5],
           [("topic", q), ("partition", "1"), ("offset", "0"), ("group", q), ("delivery.count", "1")])
     equal("J5 the attempts are counted", [fail(worker, RELEASE).attempt for _ in range(5)], [1, 2, 3, 4, 5])
@@ -107,10 +107,10 @@ def rights(q):
         fail(worker, ACCEPT)
         fails("J16 that user cannot redrive", errno.EACCES, worker.ack, REDRIVE, good)
     say(not os.path.exists(f"{DEV}/{dead}"), "nor does it get a topic created")
-    with user(1000):
-        fails("J16 the topic's owner cannot redrive either", errno.EACCES, Worker(q, q).ack, REDRIVE, good)
     Worker(q, q).close()
     equal("J10 once root has opened the queue, the job that was kept becomes a dead letter", dead_values(dead, 1), [b"rejected"])
+    with user(1000):
+        fails("J16 the topic's owner cannot redrive either", errno.EACCES, Worker(q, q).ack, REDRIVE, good)
     status = os.stat(f"{DEV}/{dead}/0")
     equal("its topic has the owner, group and mode of the jobs'", (status.st_uid, status.st_gid, status.st_mode & 0o777), (1000, 1001, 0o640))
     equal("so nobody else reads them there", [opens_as(uid, f"{DEV}/{dead}/0") for uid in (1001, 1002)], [0, errno.EACCES])
@@ -171,7 +171,7 @@ def deleted(q):
 
 
 def redrive(q):
-    configure(q, "share.partition.max.record.locks=100")
+    configure(q, "share.partition.max.waiting=100")
     put(q, *numbered(4))
     remaining(q, "bystander")
     worker = Worker(q, q)
@@ -190,8 +190,9 @@ def redrive(q):
     equal("J16 and to no other group", values_of(remaining(q, "bystander")), [])
     put(q, *numbered(100))
     worker = Worker(q, q, 100, EXPLICIT)
-    worker.gather(100)
-    fails("J16 at the limit of J14", errno.ENOBUFS, worker.ack, REDRIVE, accepted)
+    for job in worker.gather(100):
+        worker.ack(RELEASE, job, 3600000)
+    fails("J16 at the limit of J24", errno.ENOBUFS, worker.ack, REDRIVE, accepted)
 
 
 run_parts(redrive, large, letters, crowd, configs, rights, foreign, deleted)

@@ -17,7 +17,7 @@ def start():
 
 
 def restart(*options):
-    kbroker("broker", "stop", *options)
+    kbroker("broker", "stop", "--now", *options)
     start()
 
 
@@ -89,7 +89,7 @@ def cut(q):
 
 
 def ending(q):
-    for name, end, again in (("the broker stops", ("broker", "stop"), start),
+    for name, end, again in (("the broker stops", ("broker", "stop", "--now"), start),
                              ("the topic is deleted", ("topic", "delete", q), lambda: kbroker("topic", "undelete", q))):
         put(q, b"done", b"held")
         holder, sleeper, poller = (Worker(q, q) for _ in range(3))

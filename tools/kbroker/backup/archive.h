@@ -4,19 +4,16 @@
 #define KBROKER_TOOL_BACKUP_ARCHIVE_H
 
 #include "backup/manifest.h"
-#include "backup/store.h"
+#include "backup/store/store.h"
 
 #define KB_KEY_SIZE		160
-#define KB_KEY_MANIFESTS	"backups/"
-#define KB_KEY_RECORDS		"records/"
-#define KB_KEY_STATE		"state/"
 
 /**
  * struct kb_archive - an open store
- * @store: it
+ * @store: the store
  * @ids: the ids of its backups, the oldest first
  * @sizes: of their manifests
- * @count: how many
+ * @count: number of backups
  */
 struct kb_archive {
 	struct kb_store *store;
@@ -25,26 +22,26 @@ struct kb_archive {
 	size_t count;
 };
 
-/* These report what fails, and return KB_OK, KB_USAGE or KB_REFUSED. */
+/* These functions report their failures, and return KB_OK, KB_USAGE or KB_REFUSED. */
 
-/** enum kb_archive_need - what a place must have before it is opened */
+/** enum kb_archive_need - the content that a store needs in order to be opened */
 enum kb_archive_need {
-	KB_NEEDS_NOTHING,	/* a directory is created */
-	KB_NEEDS_PLACE,
-	KB_NEEDS_OBJECT,	/* a backup, or what an interrupted one has left */
+	KB_NEEDS_NOTHING,	/* a missing directory is created */
+	KB_NEEDS_PLACE,		/* the location must exist, but may be empty */
+	KB_NEEDS_OBJECT,	/* a backup, or the remains of an interrupted backup */
 	KB_NEEDS_BACKUP,
 };
 
 /** kb_archive_open() - open a store and list its backups */
 int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_archive *archive);
-/** kb_archive_refresh() - list the backups again */
+/** kb_archive_refresh() - reload the list of backups */
 int kb_archive_refresh(struct kb_archive *archive);
 void kb_archive_close(struct kb_archive *archive);
-/** kb_archive_find() - the index of the backup that has this id or number */
+/** kb_archive_find() - set *@index to the backup whose id, or the number at the start of its id, is @text */
 int kb_archive_find(const struct kb_archive *archive, const char *text, size_t *index);
-/** kb_archive_load() - kb_archive_read() */
+/** kb_archive_load() - kb_archive_read() that reports a failure */
 int kb_archive_load(const struct kb_archive *archive, size_t index, bool whole, struct kb_manifest *manifest);
-/** kb_archive_refuse() - report the last failure of the store with @err */
+/** kb_archive_refuse() - print this thread's last store error with a hint for the errno @err; returns KB_REFUSED */
 int kb_archive_refuse(int err);
 
 /* These return 0 or a negative errno, and leave the cause in kb_store_error(). */
@@ -63,23 +60,23 @@ struct kb_buffer {
 /** kb_buffer_reserve() - make room for @size bytes; the content is lost */
 void kb_buffer_reserve(struct kb_buffer *buffer, size_t size);
 
-/** kb_object_read() - read the bytes of an object or a list, and compare their size and checksum */
+/** kb_object_read() - read the object @key into @buf, and verify its size and checksum against @run */
 int kb_object_read(struct kb_store *store, const char *key, const struct kb_run *run, void *buf);
 /**
  * kb_run_read() - read an object, and check it against its manifest
  *
- * After a success the buffer has whole batches with rising offsets, from the run's first one to its end.
- * Return: 0; -ENOENT it is missing; -EBADMSG it is damaged, or is a lost list; errors of the store.
+ * After a success the buffer has whole batches with rising offsets, from @run->first up to @run->end.
+ * Return: 0; -ENOENT it is missing; -EBADMSG it is damaged, or is an unreadable index object; errors of the store.
  */
 int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *run, struct kb_buffer *buffer);
-/** kb_run_is_lost() - does this error of kb_run_read() concern only the object, and will it stay? */
+/** kb_run_is_lost() - does @err from kb_run_read() mean that this object is missing or damaged for good? */
 bool kb_run_is_lost(const struct kb_store *store, int err);
 
 char *kb_run_key(const struct kb_saved_topic *topic, int32_t partition, const struct kb_run *run,
 		 char key[KB_KEY_SIZE]);
-/** kb_key_is_run() - is it named like an object or a list of a backup? */
+/** kb_key_is_run() - is @key the name of a backup's data object or index object? */
 bool kb_key_is_run(const char *key);
-/** kb_key_is_unfinished() - is it named like what an interrupted write of an object or a manifest leaves? */
+/** kb_key_is_unfinished() - is @key the leftover of an interrupted write of an object or a manifest? */
 bool kb_key_is_unfinished(const char *key);
 
 /**

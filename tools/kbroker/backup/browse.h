@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The objects of a backup one after the other, for "kbroker log dump". */
+/* Iterating over the objects of a backup, for "kbroker log dump". */
 #ifndef KBROKER_TOOL_BACKUP_BROWSE_H
 #define KBROKER_TOOL_BACKUP_BROWSE_H
 
-#include "backup/store.h"
+#include "backup/store/store.h"
 
 #define KB_OPTS_BROWSE \
 	{ "backup", 0, "ID", "of backups: print this one (default: the newest that has the topics)" }, \
@@ -29,9 +29,9 @@ struct kb_browsed {
 	size_t len;
 };
 
-/** kb_is_backup_place() - is it a URL, or a directory with backups? */
+/** kb_is_backup_place() - is @place a URL, or a directory with backups? */
 bool kb_is_backup_place(const char *place);
-/** kb_browse_opts_given() - has the command line an option that chooses within a backup? */
+/** kb_browse_opts_given() - does the command line have an option that selects within a backup? */
 bool kb_browse_opts_given(void);
 
 /**

@@ -2,8 +2,8 @@
 /* "kbroker backup": its rows of the command table; see make.c, list.c, verify.c and prune.c. */
 #include "backup/choice.h"
 #include "backup/commands.h"
-#include "backup/crew.h"
-#include "backup/store.h"
+#include "backup/store/store.h"
+#include "backup/workers.h"
 
 static const struct kb_opt make_opts[] = {
 	{ "topic", 't', "PATTERN", "back up only these topics; repeatable" },

@@ -7,12 +7,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "backup/crew.h"
 #include "backup/lock.h"
 #include "backup/restoring.h"
-#include "broker/mounts.h"
+#include "backup/workers.h"
+#include "device.h"
+#include "mounts.h"
 #include "objects.h"
-#include "records/device.h"
 
 static const struct kb_opt restore_opts[] = {
 	{ "backup", 0, "ID", "restore from this backup (default: the newest that has the topics)" },
@@ -182,7 +182,7 @@ static int read_options(struct kb_restoring *r, int argc, char **argv)
 	if (kb_opt_has("as") && kb_check_topic(kb_opt_get("as")))
 		return KB_USAGE;
 	r->whole = argc == 1 && !kb_opt_has("as") && !kb_opt_has("prefix");
-	return kb_choice_check_excluded() ?: kb_check_configs() ?: kb_crew_jobs(&r->jobs) ?:
+	return kb_choice_check_excluded() ?: kb_check_configs() ?: kb_workers_jobs(&r->jobs) ?:
 	       kb_opt_s64("replication-factor", 1, KBROKER_REPLICAS_MAX, &r->replicas) ?:
 	       until ? kb_parse_time("--until", until, &r->until) : KB_OK;
 }
@@ -210,7 +210,7 @@ static void release(struct kb_restoring *r)
 	kb_config_list_free(&r->configs);
 	kb_manifest_free(&r->manifest);
 	kb_catalog_free(&r->catalog);
-	kb_site_free(&r->site);
+	kb_broker_info_free(&r->broker_info);
 	kb_nl_close(&r->nl);
 }
 
@@ -225,7 +225,7 @@ static int run_restore(int argc, char **argv)
 	if (ret == KB_OK) {
 		if (!kb_opt_has("dry-run"))
 			ret = kb_lock_take(r.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&r.archive);
-		ret = ret ?: kb_nl_open(&r.nl) ?: kb_site_load(&r.nl, &r.site) ?: check_devices(&r) ?:
+		ret = ret ?: kb_nl_open(&r.nl) ?: kb_broker_info_load(&r.nl, &r.broker_info) ?: check_devices(&r) ?:
 		      kb_restore_plan(&r) ?: restore(&r);
 		kb_lock_release(lock);
 		kb_archive_close(&r.archive);

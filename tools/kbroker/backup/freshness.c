@@ -9,9 +9,10 @@
 
 #include "backup/freshness.h"
 #include "backup/values.h"
+#include "common/replace.h"
+#include "device.h"
 #include "kbroker.h"
 #include "nl.h"
-#include "records/device.h"
 
 #define DIR		"/var/lib/kbroker-backup"
 #define PLACE_MAX	4096
@@ -39,13 +40,8 @@ static int write_place(const char *dir, const char *path, const json_t *content)
 	mkdir(DIR, 0755);
 	mkdir(dir, 0755);
 	file = fopen(part, "we");
-	err = !file || json_dumpf(content, file, 0) || fflush(file) || fsync(fileno(file)) || rename(part, path) ?
-	      errno : 0;
+	err = kt_replace_end_as(file, part, path, file && !json_dumpf(content, file, 0), KT_SYNC_FILE);
 	umask(mask);
-	if (file)
-		fclose(file);
-	if (err)
-		unlink(part);
 	free(part);
 	return err;
 }

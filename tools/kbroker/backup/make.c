@@ -13,15 +13,16 @@
 #include <sys/utsname.h>
 #include <time.h>
 
+#include "backup/broker_info.h"
 #include "backup/choice.h"
 #include "backup/commands.h"
-#include "backup/crew.h"
+#include "backup/finished.h"
 #include "backup/freshness.h"
 #include "backup/lock.h"
 #include "backup/saving.h"
-#include "backup/site.h"
-#include "broker/mounts.h"
-#include "records/device.h"
+#include "backup/workers.h"
+#include "device.h"
+#include "mounts.h"
 
 /* How long a topic whose devices are gone may stay in the broker's list */
 #define DELETION_WAIT_MS	10000
@@ -63,7 +64,7 @@ static void name_backup(struct kb_saving *saving)
 		 unique >> 8);
 }
 
-static void describe_backup(struct kb_saving *saving, const struct kb_site *site)
+static void describe_backup(struct kb_saving *saving, const struct kb_broker_info *broker_info)
 {
 	struct kb_manifest *manifest = &saving->manifest;
 	const char *secrets = kb_opt_get("secrets");
@@ -71,17 +72,17 @@ static void describe_backup(struct kb_saving *saving, const struct kb_site *site
 	size_t i;
 
 	manifest->started = kb_now_ms();
-	manifest->origin = kb_strdup(site->origin);
+	manifest->origin = kb_strdup(broker_info->origin);
 	manifest->host = kb_strdup(uname(&machine) ? "" : machine.nodename);
 	manifest->selection = add_selection(add_selection(kb_strdup(""), "topic"), "exclude");
-	manifest->clustered = site->clustered;
+	manifest->clustered = broker_info->clustered;
 	manifest->secrets = secrets ? !strcmp(secrets, "yes") :
 			    !saving->archive.store->remote || kb_store_encrypts(saving->archive.store);
-	saving->hanging_ms = kb_config_number(&site->configs, "transaction.max.timeout.ms") + ABORT_MS;
-	for (i = 0; i < site->configs.count; i++)
-		if (!site->configs.list[i].is_default)
-			kb_config_list_put(&manifest->broker_configs, site->configs.list[i].name,
-					   site->configs.list[i].value, false);
+	saving->hanging_ms = kb_config_number(&broker_info->configs, "transaction.max.timeout.ms") + ABORT_MS;
+	for (i = 0; i < broker_info->configs.count; i++)
+		if (!broker_info->configs.list[i].is_default)
+			kb_config_list_put(&manifest->broker_configs, broker_info->configs.list[i].name,
+					   broker_info->configs.list[i].value, false);
 	name_backup(saving);
 }
 
@@ -104,6 +105,28 @@ static int take_kinds(struct kb_nl *nl, struct kb_manifest *manifest, json_t *un
 	return KB_OK;
 }
 
+/* After a coordinator has failed, the other queues keep only their start, so that the backup does not wait for each. */
+static void take_finished(struct kb_nl *nl, struct kb_manifest *manifest)
+{
+	char reason[KB_NL_REASON_SIZE], *key;
+	json_t *queue;
+	size_t i;
+	int err;
+
+	json_array_foreach(manifest->settings[KB_SETTING_QUEUE], i, queue) {
+		err = kb_finished_save(nl, queue);
+		if (!err)
+			continue;
+		key = kb_setting_key(KB_SETTING_QUEUE, queue);
+		kb_saving_lacks(&manifest->lacks, "which jobs are finished in the queue %s%s: %s", key,
+				err == -E2BIG ? "" : " and the following ones",
+				err == -E2BIG ? "not all ranges fit" : kb_nl_reason(nl, err, reason));
+		free(key);
+		if (err != -E2BIG)
+			break;
+	}
+}
+
 /* The broker lists the groups of one coordinator after the other, so it misses those that have none, or move. */
 static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 {
@@ -116,8 +139,8 @@ static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 	const char *key;
 
 	do {
-		ret = kb_site_coordinators(nl, &before) ?: take_kinds(nl, manifest, unusable) ?:
-		      kb_site_coordinators(nl, &after);
+		ret = kb_broker_info_coordinators(nl, &before) ?: take_kinds(nl, manifest, unusable) ?:
+		      kb_broker_info_coordinators(nl, &after);
 		whole = ret != KB_OK || (before >= 0 && before == after);
 		/* One try can outlast the deadline, while it waits for a new coordinator. */
 	} while (!whole && needed && (!tries++ || kb_mono_ms() < deadline) && !kb_poll(NULL, 0, 1000));
@@ -126,6 +149,7 @@ static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 	json_decref(unusable);
 	if (ret != KB_OK)
 		return ret;
+	take_finished(nl, manifest);
 	saving->lacks_offsets = !whole && needed;
 	if (saving->lacks_offsets)
 		kb_saving_lacks(&manifest->lacks,
@@ -295,7 +319,7 @@ static int confirm_deletion(struct kb_nl *nl, const struct kb_topic *topic)
 static int drop_deleted(struct kb_nl *nl, struct kb_saving *saving)
 {
 	struct kb_manifest *manifest = &saving->manifest;
-	struct kb_site site = { 0 };
+	struct kb_broker_info broker_info = { 0 };
 	size_t i, kept = 0;
 	int ret = KB_OK;
 
@@ -305,14 +329,14 @@ static int drop_deleted(struct kb_nl *nl, struct kb_saving *saving)
 			continue;
 		}
 		/* A broker that is starting does not list all its topics. */
-		if (ret == KB_OK && !site.origin)
-			ret = kb_site_load(nl, &site);
+		if (ret == KB_OK && !broker_info.origin)
+			ret = kb_broker_info_load(nl, &broker_info);
 		if (ret == KB_OK)
 			ret = confirm_deletion(nl, &manifest->topics[i].topic);
 		kb_saved_topic_free(&manifest->topics[i]);
 	}
 	manifest->count = kept;
-	kb_site_free(&site);
+	kb_broker_info_free(&broker_info);
 	return ret;
 }
 
@@ -355,7 +379,8 @@ static int print_result(const struct kb_manifest *manifest)
 	return kb_out_check();
 }
 
-static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site *site, const struct kb_choice *choice)
+static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_broker_info *broker_info,
+		const struct kb_choice *choice)
 {
 	struct kb_lock *lock = NULL;
 	size_t i;
@@ -364,7 +389,7 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site
 	/* A prune may have ended since the store was opened. */
 	ret = kb_lock_take(saving->archive.store, KB_LOCK_BACKUP, &lock) ?: kb_archive_refresh(&saving->archive);
 	if (ret == KB_OK) {
-		describe_backup(saving, site);
+		describe_backup(saving, broker_info);
 		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: find_previous(saving) ?:
 		      kb_saving_find_ends(nl, saving) ?: kb_saving_copy(saving);
 	}
@@ -378,10 +403,10 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site
 }
 
 /* The broker takes every directory in its own for a partition. */
-static int check_place(const char *place, const struct kb_site *site)
+static int check_place(const char *place, const struct kb_broker_info *broker_info)
 {
 	char *copy = kb_strdup(place), *path = realpath(place, NULL) ?: realpath(dirname(copy), NULL);
-	char *dir = realpath(site->dir, NULL);
+	char *dir = realpath(broker_info->dir, NULL);
 	size_t len = dir ? strlen(dir) : 0;
 	bool inside = path && dir && !strncmp(path, dir, len) && (!path[len] || path[len] == '/');
 
@@ -394,12 +419,12 @@ static int check_place(const char *place, const struct kb_site *site)
 	return KB_OK;
 }
 
-static void warn_of_disk(const struct kb_archive *archive, const struct kb_site *site)
+static void warn_of_disk(const struct kb_archive *archive, const struct kb_broker_info *broker_info)
 {
 	struct stat place, logs;
 
 	if (!archive->count && !archive->store->remote && !stat(archive->store->location, &place) &&
-	    !stat(site->dir, &logs) && place.st_dev == logs.st_dev)
+	    !stat(broker_info->dir, &logs) && place.st_dev == logs.st_dev)
 		kb_warn("%s is on the same file system as the broker's logs; is its own disk mounted?",
 			archive->store->location);
 }
@@ -411,7 +436,7 @@ static int read_options(struct kb_choice *choice, int *jobs)
 	while ((pattern = kb_opt_nth("topic", choice->count)))
 		if (kb_choice_add(choice, pattern))
 			return KB_USAGE;
-	return kb_choice_check_excluded() ?: kb_crew_jobs(jobs);
+	return kb_choice_check_excluded() ?: kb_workers_jobs(jobs);
 }
 
 /** kb_backup_make() - "kbroker backup PLACE" */
@@ -419,7 +444,7 @@ int kb_backup_make(int argc, char **argv)
 {
 	struct kb_saving saving = { .full = kb_opt_has("full") };
 	struct kb_choice choice = { 0 };
-	struct kb_site site = { 0 };
+	struct kb_broker_info broker_info = { 0 };
 	struct kb_nl nl = { 0 };
 	int64_t warn_ms = 0;
 	int ret;
@@ -429,14 +454,14 @@ int kb_backup_make(int argc, char **argv)
 	ret = kb_opt_ms("warn-after", 1000, INT64_MAX / 2, &warn_ms);
 	if (ret == KB_OK && warn_ms)
 		kb_freshness_note(argv[0], warn_ms, 0);
-	ret = ret ?: read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_site_load(&nl, &site) ?:
-	      check_place(argv[0], &site) ?:
+	ret = ret ?: read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_broker_info_load(&nl, &broker_info) ?:
+	      check_place(argv[0], &broker_info) ?:
 	      kb_archive_open(argv[0], kb_opt_has("no-create") ? KB_NEEDS_PLACE : KB_NEEDS_NOTHING, &saving.archive);
 	if (ret == KB_OK) {
-		warn_of_disk(&saving.archive, &site);
+		warn_of_disk(&saving.archive, &broker_info);
 		kb_manifest_init(&saving.manifest);
 		saving.root = kb_device_root();
-		ret = save(&nl, &saving, &site, &choice);
+		ret = save(&nl, &saving, &broker_info, &choice);
 		if (ret == KB_OK && (warn_ms || !*saving.manifest.selection) &&
 		    !kb_manifest_is_partial(&saving.manifest))
 			kb_freshness_note(argv[0], warn_ms, saving.manifest.started);
@@ -448,7 +473,7 @@ int kb_backup_make(int argc, char **argv)
 	free(saving.topics);
 	free(saving.root);
 	free(choice.patterns);
-	kb_site_free(&site);
+	kb_broker_info_free(&broker_info);
 	kb_nl_close(&nl);
 	return ret;
 }

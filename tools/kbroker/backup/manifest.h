@@ -7,25 +7,23 @@
 #include "backup/values.h"
 #include "transfer/catalog.h"
 
-/* A manifest has format 2 only if it names a list. */
+/* A manifest has format 2 only if it refers to an index object, which lists other objects (tree.h). */
 #define KB_BACKUP_FORMAT	2
 /* "NUMBER-TIME-RANDOM" and a NUL */
 #define KB_BACKUP_ID_SIZE	40
 #define KB_MANIFEST_BYTES_MAX	(1u << 30)
-/* An object has at most this size, unless it is one batch */
+/* A stored object has at most this size, unless it consists of a single larger batch. */
 #define KB_OBJECT_BYTES		(8u << 20)
 #define KB_LIST_BYTES_MAX	(64u << 10)
 #define KB_LIST_LEVEL_MAX	8
-/* How the mirror.source of a topic begins until its restore has finished */
-#define KB_RESTORE_SOURCE	"restore:"
 
 /**
- * struct kb_run - consecutive batches of a partition: an object, or a list of runs (tree.h)
+ * struct kb_run - consecutive batches of a partition: a data object, or an index object ("list") of runs (tree.h)
  * @first: base offset of its first batch
  * @end: offset after its last batch
  * @oldest: least max timestamp of its batches with records; -1 if there are none
- * @newest: largest timestamp of its records, likewise
- * @records: how many it has, without markers
+ * @newest: largest timestamp of its records; -1 if there are none
+ * @records: its record count, without markers
  * @bytes: size of the object, or of the list itself
  * @level: 0 for an object; a list has runs of lower levels
  * @objects: for a list, the objects below it
@@ -59,14 +57,15 @@ static inline int64_t kb_run_size(const struct kb_run *run)
  * struct kb_saved_partition - a partition in a backup
  * @start: its log start; the first run can begin before it
  * @end: the backup has all committed records from @start up to here
- * @withheld: committed offsets after @end, which an open transaction has kept out
+ * @withheld: number of committed offsets after @end that the backup omits because of an open transaction
  * @withheld_since: since when that transaction is known to be open, in ms since the epoch
- * @settled: for a restore with --until: the records before this offset are older, whatever their timestamps
- * @covered: likewise: the offset from which records before that time may be missing
+ * @settled: for a restore with --until: records below this offset count as older than that time, whatever their
+ *	timestamps
+ * @covered: for a restore with --until: the offset from which the backups may lack records older than that time
  * @last_batch: base offset of the last batch of the last run, by which the next backup recognizes the log
  * @last_header: SHA-256 of that batch's header
- * @runs: with rising offsets
- * @count: how many
+ * @runs: the stored objects with the partition's batches, in offset order
+ * @count: number of @runs
  */
 struct kb_saved_partition {
 	int64_t start;
@@ -84,10 +83,10 @@ struct kb_saved_partition {
 /**
  * struct kb_saved_topic - a topic in a backup
  * @topic: with all its effective configs; its uid and gid are not used
- * @owner: see kb_value_from_id()
- * @group: likewise
+ * @owner: the topic's Unix owner, as a JSON object with uid and name (kb_value_from_id())
+ * @group: the topic's Unix group, in the same form
  * @parts: one for each partition
- * @records: how many it has
+ * @records: its record count
  * @bytes: size of its objects
  * @lacks: describes the parts of the topic that the backup could not save, or is NULL
  */
@@ -110,13 +109,13 @@ struct kb_saved_topic {
  * @host: name of the machine that made it
  * @selection: the options that chose its topics; "" for all
  * @lacks: describes the data outside of topics that the backup could not save, or is NULL
- * @clustered: it is of a cluster
+ * @clustered: the backup is from a cluster
  * @secrets: the users have the hashes of their passwords
  * @added: bytes of the objects that it has written
- * @broker_configs: those that were set
- * @settings: an array for each kind
+ * @broker_configs: the broker configs that were set explicitly
+ * @settings: a JSON array for each enum kb_setting_kind: users, ACLs, group offsets and so on
  * @topics: sorted by name
- * @count: how many
+ * @count: number of @topics
  */
 struct kb_manifest {
 	char id[KB_BACKUP_ID_SIZE];
@@ -138,14 +137,14 @@ struct kb_manifest {
 /* manifest.c */
 void kb_manifest_init(struct kb_manifest *manifest);
 void kb_manifest_free(struct kb_manifest *manifest);
-/** kb_manifest_add_topic() - append a topic without partitions or configs; earlier ones can move */
+/** kb_manifest_add_topic() - append an empty topic; this can invalidate pointers to the other topics */
 struct kb_saved_topic *kb_manifest_add_topic(struct kb_manifest *manifest);
 struct kb_saved_topic *kb_manifest_find(const struct kb_manifest *manifest, const char *name);
 /** kb_manifest_sum() - the records and bytes of all topics */
 void kb_manifest_sum(const struct kb_manifest *manifest, int64_t *records, int64_t *bytes);
-/** kb_manifests_alike() - are they of the same broker or cluster, with the same choice of topics? */
+/** kb_manifests_alike() - are two backups from the same broker or cluster, with the same choice of topics? */
 bool kb_manifests_alike(const struct kb_manifest *a, const struct kb_manifest *b);
-/** kb_manifest_is_partial() - does it lack something that it was asked to save? */
+/** kb_manifest_is_partial() - does the backup lack something that it was asked to save? */
 bool kb_manifest_is_partial(const struct kb_manifest *manifest);
 void kb_saved_topic_free(struct kb_saved_topic *topic);
 /** kb_saved_topic_count() - set @topic->records and @topic->bytes from its runs */
@@ -172,7 +171,11 @@ char *kb_runs_print(const struct kb_run *runs, size_t count, size_t *len);
  * Return: 0; -EBADMSG it is damaged; -EPROTONOSUPPORT it has a newer format. After a failure there is nothing to free.
  */
 int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manifest *manifest, char why[128]);
-/** kb_runs_parse() - append the runs in the @text of @list to @runs; false if they do not fit to @list */
+/**
+ * kb_runs_parse() - parse @text, the content of the index object @list, and append its entries to @runs
+ *
+ * Return: false if the text is malformed or does not cover the offsets of @list.
+ */
 bool kb_runs_parse(const char *text, const struct kb_run *list, struct kb_saved_partition *runs);
 
 #endif /* KBROKER_TOOL_BACKUP_MANIFEST_H */

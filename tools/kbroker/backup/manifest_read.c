@@ -8,8 +8,8 @@
 #include "base/base64.h"
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 
 #define LINE_BYTES_MAX	(1 << 20)
 /* With these, a request has room for all configs of a topic. */
@@ -235,7 +235,7 @@ static bool begins(const char *line, size_t len, const char *start)
 static bool is_detail(const char *line, size_t len)
 {
 	return begins(line, len, "{\"type\":\"object\",") || begins(line, len, "{\"type\":\"list\",") ||
-	       begins(line, len, "{\"type\":\"offset\",");
+	       begins(line, len, "{\"type\":\"offset\",") || begins(line, len, "{\"type\":\"queue\",");
 }
 
 /* Returns 0, or the number of the wrong line. */

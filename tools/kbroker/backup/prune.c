@@ -10,11 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/broker_info.h"
 #include "backup/commands.h"
 #include "backup/damage.h"
 #include "backup/lock.h"
 #include "backup/pruning.h"
-#include "backup/site.h"
 #include "backup/tree.h"
 #include "kbroker.h"
 
@@ -78,7 +78,7 @@ static int apply_rules(struct pruning *p)
 		return kb_fail(ENOENT, "'kbroker backup list' shows the origins", "no backup has the origin %s",
 			       origin);
 	} else if (!origin && all && count_of(p, p->state.heads[i].origin) < all) {
-		local = kb_site_origin();
+		local = kb_broker_info_origin();
 		if (!local)
 			return kb_fail(EINVAL, "choose one with --origin; 'kbroker backup list' shows them",
 				       "%s has backups of several brokers or clusters, and no broker runs here",

@@ -53,7 +53,7 @@ static void choose_configs(struct kb_restoring *r)
 
 	for (i = 0; i < saved->count; i++) {
 		const struct kb_config *then = &saved->list[i];
-		const struct kb_config *now = kb_config_list_find(&r->site.configs, then->name);
+		const struct kb_config *now = kb_config_list_find(&r->broker_info.configs, then->name);
 
 		/* An authorizer without ACLs would shut all clients out. */
 		if (!now || !strcmp(now->value, then->value) ||
@@ -69,7 +69,7 @@ static void choose_configs(struct kb_restoring *r)
 
 static const char *find_widening(const struct kb_restoring *r)
 {
-	const struct kb_config_list *then = &r->manifest.broker_configs, *now = &r->site.configs;
+	const struct kb_config_list *then = &r->manifest.broker_configs, *now = &r->broker_info.configs;
 
 	if (!*value_of(then, KB_AUTHORIZER))
 		return NULL;
@@ -108,7 +108,7 @@ int kb_restore_broker(struct kb_restoring *r)
 		return KB_OK;
 	msg = kb_request(&r->nl, KBROKER_CMD_BROKER_SET, 0);
 	for (i = 0; i < r->configs.count; i++) {
-		struct nlattr *nest = kb_put_nest(msg, r->site.clustered ? KBROKER_A_BROKER_DEFAULT :
+		struct nlattr *nest = kb_put_nest(msg, r->broker_info.clustered ? KBROKER_A_BROKER_DEFAULT :
 						  KBROKER_A_BROKER_CONFIG);
 
 		kb_put_text(msg, KBROKER_A_CONFIG_NAME, r->configs.list[i].name);

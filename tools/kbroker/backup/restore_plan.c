@@ -10,8 +10,8 @@
 #include "backup/restoring.h"
 #include "backup/tree.h"
 #include "base/base64.h"
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 
 #define HINT_TOPICS	"'kbroker backup list --backup ID' shows the topics of a backup"
 
@@ -64,7 +64,7 @@ static char *source_of(const struct kb_restoring *r, const struct kb_saved_topic
 	return kb_asprintf(KB_RESTORE_SOURCE "%s:%s:%08" PRIx32 ":%" PRId64, r->manifest.id, id, until_tag(), r->until);
 }
 
-/* What follows "restore:" in its mirror.source, or NULL */
+/* Returns the text after "restore:" in the topic's mirror.source, or NULL. */
 static const char *restore_of(const struct kb_topic *topic)
 {
 	const char *source = topic ? kb_topic_mirror_source(topic) : NULL;

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "backup/batches.h"
-#include "backup/crew.h"
 #include "backup/restoring.h"
+#include "backup/workers.h"
 #include "transfer/mirror_batch.h"
 #include "transfer/sink.h"
 
@@ -46,17 +46,17 @@ struct writer {
 };
 
 /**
- * struct writing - what the threads share
+ * struct writing - state shared by the threads
  * @r: the restore
- * @crew: the threads
+ * @workers: the threads
  * @writers: for all partitions
- * @count: how many
- * @begun: those that a thread has taken
- * @taken: those before it have no step left to take
+ * @count: number of @writers
+ * @begun: number of writers that a thread has taken
+ * @taken: the writers before this index have no step left to take
  */
 struct writing {
 	struct kb_restoring *r;
-	struct kb_crew crew;
+	struct kb_workers workers;
 	struct writer *writers;
 	size_t count;
 	size_t begun;
@@ -64,10 +64,10 @@ struct writing {
 };
 
 /**
- * struct hand - what a thread holds
+ * struct hand - the state of one thread
  * @all: the shared state
  * @buffer: an object
- * @loaded: the run that it is, or NULL
+ * @loaded: the run in @buffer, or NULL
  * @key: the key of the last object that was read
  */
 struct hand {
@@ -130,7 +130,7 @@ static int write_run(struct writer *w, const struct kb_run *run, uint8_t *data)
 	return err ?: kb_sink_write(&w->sink, data + from, len);
 }
 
-/* Returns 0 or an error of kb_run_read(). The crew is stopped unless that means that the object is lost. */
+/* Returns 0 or an error of kb_run_read(). The workers are stopped unless that means that the object is lost. */
 static int load(struct hand *hand, const struct writer *w, const struct kb_run *run)
 {
 	struct kb_store *store = hand->all->r->archive.store;
@@ -141,26 +141,26 @@ static int load(struct hand *hand, const struct writer *w, const struct kb_run *
 	err = kb_run_read(store, kb_run_key(w->target->saved, w->index, run, hand->key), run, &hand->buffer);
 	hand->loaded = err ? NULL : run;
 	if (err && !kb_run_is_lost(store, err))
-		kb_crew_stop(&hand->all->crew, kb_archive_refuse(err));
+		kb_workers_stop(&hand->all->workers, kb_archive_refuse(err));
 	return err;
 }
 
 /* Returns whether the partition goes on without the object. */
 static bool report_lost(struct hand *hand, struct writer *w, const struct kb_run *run, int err)
 {
-	struct kb_crew *crew = &hand->all->crew;
+	struct kb_workers *workers = &hand->all->workers;
 
 	if (!kb_opt_has("skip-damaged")) {
 		w->target->incomplete = true;
-		kb_crew_say(crew,
-			    kb_fail(err, NULL, "cannot restore offsets %" PRId64 " to %" PRId64 " of %s partition %"
+		kb_workers_say(workers,
+			       kb_fail(err, NULL, "cannot restore offsets %" PRId64 " to %" PRId64 " of %s partition %"
 					  PRId32 ": %s", run->first, run->end - 1, w->target->name, w->index,
 					  kb_store_error()));
 		return false;
 	}
 	w->target->skipped++;
-	kb_crew_say(crew, kb_warn("left out offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32 ": %s",
-				  run->first, run->end - 1, w->target->name, w->index, kb_store_error()));
+	kb_workers_say(workers, kb_warn("left out offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32 ": %s",
+					run->first, run->end - 1, w->target->name, w->index, kb_store_error()));
 	return true;
 }
 
@@ -181,7 +181,7 @@ static int write_up_to(struct hand *hand, struct writer *w, int64_t to)
 
 		if (run && run->records) {
 			err = load(hand, w, run);
-			if (!kb_crew_goes_on(&hand->all->crew) || (err && !report_lost(hand, w, run, err)))
+			if (!kb_workers_go_on(&hand->all->workers) || (err && !report_lost(hand, w, run, err)))
 				return -ECANCELED;
 			err = err ? 0 : write_run(w, run, hand->buffer.data);
 		}
@@ -212,11 +212,11 @@ static int refuse(const struct writer *w, int err)
 /* Opens the partition if need be, and writes it up to @to, through changes of its leader and restarts of the broker. */
 static void advance(struct hand *hand, struct writer *w, int64_t to, bool sync)
 {
-	struct kb_crew *crew = &hand->all->crew;
+	struct kb_workers *workers = &hand->all->workers;
 	int64_t deadline = 0, reached = -1;
 	int err;
 
-	while (!w->failed && kb_crew_goes_on(crew)) {
+	while (!w->failed && kb_workers_go_on(workers)) {
 		err = w->sink.fd < 0 ? open_sink(hand->all->r, w) : 0;
 		if (!err && w->sink.end > reached) {
 			reached = w->sink.end;
@@ -229,7 +229,7 @@ static void advance(struct hand *hand, struct writer *w, int64_t to, bool sync)
 		w->failed = kb_mono_ms() > deadline ||
 			    !(kb_sink_may_retry(err) || err == -ENODEV || err == -ENXIO || err == -ENOENT);
 		if (w->failed && err != -ECANCELED)
-			kb_crew_stop(crew, refuse(w, err));
+			kb_workers_stop(workers, refuse(w, err));
 		if (w->failed)
 			return;
 		kb_poll(NULL, 0, PAUSE_MS);
@@ -241,26 +241,26 @@ static void advance(struct hand *hand, struct writer *w, int64_t to, bool sync)
 static void do_step(struct hand *hand, struct writer *w, size_t step)
 {
 	const struct kb_run *run = step + 1 < w->steps ? &w->part->runs[step] : NULL;
-	struct kb_crew *crew = &hand->all->crew;
+	struct kb_workers *workers = &hand->all->workers;
 
 	/* An object that is lost is reported in its turn. */
 	if (run && run->records && !w->failed)
 		load(hand, w, run);
-	pthread_mutex_lock(&crew->mutex);
-	while (w->turn != step && kb_crew_goes_on(crew))
-		kb_crew_wait(crew);
-	pthread_mutex_unlock(&crew->mutex);
-	if (!kb_crew_goes_on(crew))
+	pthread_mutex_lock(&workers->mutex);
+	while (w->turn != step && kb_workers_go_on(workers))
+		kb_workers_wait(workers);
+	pthread_mutex_unlock(&workers->mutex);
+	if (!kb_workers_go_on(workers))
 		return;
 	advance(hand, w, run && run->end < w->end ? run->end : w->end, !run);
 	if (!run)
 		kb_sink_close(&w->sink);
-	crew->done += run ? run->bytes : 0;
-	crew->bytes += run ? run->bytes : 0;
-	pthread_mutex_lock(&crew->mutex);
+	workers->done += run ? run->bytes : 0;
+	workers->bytes += run ? run->bytes : 0;
+	pthread_mutex_lock(&workers->mutex);
 	w->turn++;
-	pthread_cond_broadcast(&crew->changed);
-	pthread_mutex_unlock(&crew->mutex);
+	pthread_cond_broadcast(&workers->changed);
+	pthread_mutex_unlock(&workers->mutex);
 }
 
 /* ---- sharing the work ---- */
@@ -268,18 +268,18 @@ static void do_step(struct hand *hand, struct writer *w, size_t step)
 /* Called with the mutex, which it gives up meanwhile */
 static void begin(struct hand *hand, struct writer *w)
 {
-	struct kb_crew *crew = &hand->all->crew;
+	struct kb_workers *workers = &hand->all->workers;
 	size_t first = 0;
 
-	pthread_mutex_unlock(&crew->mutex);
+	pthread_mutex_unlock(&workers->mutex);
 	advance(hand, w, 0, false);
-	pthread_mutex_lock(&crew->mutex);
+	pthread_mutex_lock(&workers->mutex);
 	for (; first + 1 < w->steps && w->part->runs[first].end <= w->sink.end; first++)
-		crew->total -= w->part->runs[first].bytes;
+		workers->total -= w->part->runs[first].bytes;
 	w->next = first;
 	w->turn = first;
 	w->open = true;
-	pthread_cond_broadcast(&crew->changed);
+	pthread_cond_broadcast(&workers->changed);
 }
 
 /* Called with the mutex. The writer with a step to take, or NULL at the end. */
@@ -287,7 +287,7 @@ static struct writer *choose(struct hand *hand, struct writer *w)
 {
 	struct writing *all = hand->all;
 
-	while (kb_crew_goes_on(&all->crew)) {
+	while (kb_workers_go_on(&all->workers)) {
 		if (w && w->next < w->steps)
 			return w;
 		if (all->begun < all->count) {
@@ -296,7 +296,7 @@ static struct writer *choose(struct hand *hand, struct writer *w)
 		} else if (all->taken == all->count) {
 			break;
 		} else if (!all->writers[all->taken].open) {
-			kb_crew_wait(&all->crew);
+			kb_workers_wait(&all->workers);
 		} else {
 			w = &all->writers[all->taken];
 			all->taken += w->next == w->steps;
@@ -312,10 +312,10 @@ static void work(void *arg)
 	size_t step;
 
 	do {
-		pthread_mutex_lock(&hand.all->crew.mutex);
+		pthread_mutex_lock(&hand.all->workers.mutex);
 		w = choose(&hand, w);
 		step = w ? w->next++ : 0;
-		pthread_mutex_unlock(&hand.all->crew.mutex);
+		pthread_mutex_unlock(&hand.all->workers.mutex);
 		if (w)
 			do_step(&hand, w, step);
 	} while (w);
@@ -335,21 +335,21 @@ static void add_writers(struct writing *all, struct kb_restore_target *target)
 			.sink.fd = -1,
 		};
 		for (; w->steps < w->part->count && w->part->runs[w->steps].first < w->end; w->steps++)
-			all->crew.total += w->part->runs[w->steps].bytes;
+			all->workers.total += w->part->runs[w->steps].bytes;
 		w->steps++;
 	}
 }
 
 int kb_restore_records(struct kb_restoring *r)
 {
-	struct writing all = { .r = r, .crew = KB_CREW_INIT };
+	struct writing all = { .r = r, .workers = KB_WORKERS_INIT };
 	size_t i;
 	int ret;
 
 	for (i = 0; i < r->count; i++)
 		if (kb_target_unfinished(&r->targets[i]))
 			add_writers(&all, &r->targets[i]);
-	ret = kb_crew_run(&all.crew, r->jobs, "restore", work, &all);
+	ret = kb_workers_run(&all.workers, r->jobs, "restore", work, &all);
 	for (i = 0; i < all.count; i++)
 		kb_sink_close(&all.writers[i].sink);
 	free(all.writers);

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Restoring ACLs, users, quotas and groups. A setting that the broker has already is never changed. */
+/*
+ * Restoring ACLs, users, quotas and groups. A setting that the broker has already is never changed, except for the
+ * state of a queue in an unfinished topic.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/finished.h"
 #include "backup/restoring.h"
 #include "groups/groups.h"
 #include "objects.h"
 
-/* Those of @wanted that the broker lacks, or NULL (reported). Frees @wanted. */
+/* Returns the settings in @wanted that the broker lacks, or NULL (reported). Frees @wanted. */
 static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, json_t *wanted, bool warn)
 {
 	json_t *present = json_array_size(wanted) ? kb_settings_load(&r->nl, kind, r->manifest.secrets, NULL) :
@@ -179,6 +183,18 @@ static int compare_saved(const void *name, const void *target)
 	return strcmp(name, ((const struct kb_restore_target *)target)->saved->topic.name);
 }
 
+const struct kb_restore_target *kb_restore_target_of(const struct kb_restoring *r, const json_t *saved)
+{
+	const char *topic = json_string_value(json_object_get(saved, "topic")) ?: "";
+	int64_t partition = json_integer_value(json_object_get(saved, "partition"));
+	const struct kb_restore_target *target;
+
+	if (kb_restore_leaves_out("offsets") || !r->count)
+		return NULL;
+	target = bsearch(topic, r->targets, r->count, sizeof(*target), compare_saved);
+	return target && !target->incomplete && partition < target->saved->topic.partitions ? target : NULL;
+}
+
 enum { UNFINISHED = 1, PRESENT = 2 };
 
 /* The offsets in the topics of these @states: under their new names, and not beyond their ends */
@@ -187,20 +203,15 @@ static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_
 	json_t *wanted = json_array(), *saved;
 	size_t i;
 
-	if (kb_restore_leaves_out("offsets") || !r->count)
-		return wanted;
 	json_array_foreach(r->manifest.settings[kind], i, saved) {
-		const char *topic = json_string_value(json_object_get(saved, "topic")) ?: "";
-		const struct kb_restore_target *target = bsearch(topic, r->targets, r->count, sizeof(*target),
-								 compare_saved);
+		const struct kb_restore_target *target = kb_restore_target_of(r, saved);
 		int64_t partition = json_integer_value(json_object_get(saved, "partition"));
 		json_t *setting;
 
-		if (!target || !(states & (kb_target_unfinished(target) ? UNFINISHED : PRESENT)) ||
-		    target->incomplete ||
-		    partition >= target->saved->topic.partitions)
+		if (!target || !(states & (kb_target_unfinished(target) ? UNFINISHED : PRESENT)))
 			continue;
 		setting = json_copy(saved);
+		json_object_del(setting, KB_FINISHED);
 		json_object_set_new(setting, "topic", json_string(target->name));
 		if (json_integer_value(json_object_get(saved, "offset")) > target->ends[partition])
 			json_object_set_new(setting, "offset", json_integer(target->ends[partition]));
@@ -214,13 +225,36 @@ static bool same_group(const json_t *a, const json_t *b)
 	return json_equal(json_object_get(a, "group"), json_object_get(b, "group"));
 }
 
-static int refuse_members(struct kb_restoring *r, const json_t *missing)
+/*
+ * Returns the offsets to set in the topics of these @states, or NULL (reported). A worker that opens an unfinished topic
+ * begins at its first record. Such a state cannot be told from that of an interrupted run, so both are replaced.
+ */
+static json_t *offsets_to_set(struct kb_restoring *r, enum kb_setting_kind kind, int states, bool warn)
+{
+	json_t *wanted = offsets_of_targets(r, kind, states);
+
+	return kind == KB_SETTING_QUEUE && states == UNFINISHED ? wanted : find_missing(r, kind, wanted, warn);
+}
+
+static int refuse_group(enum kb_setting_kind kind, const char *name)
+{
+	if (kind == KB_SETTING_QUEUE)
+		return kb_fail(EBUSY, "stop its workers and run this again, or restore with '--without offsets'",
+			       "cannot restore the jobs of queue %s: it has workers", name);
+	return kb_fail(EBUSY, "stop its consumers, or restore with '--without offsets'",
+		       "cannot restore the offsets of group %s: it has members", name);
+}
+
+static int refuse_members(struct kb_restoring *r, enum kb_setting_kind kind, const json_t *missing)
 {
 	struct kb_groups groups;
-	int ret = kb_groups_load(&r->nl, NULL, false, &groups);
 	json_t *setting;
 	size_t i;
+	int ret;
 
+	if (!json_array_size(missing))
+		return KB_OK;
+	ret = kb_groups_load(&r->nl, NULL, false, &groups);
 	if (ret)
 		return kb_nl_refused(&r->nl, ret, NULL, "cannot list the groups");
 	json_array_foreach(missing, i, setting) {
@@ -228,18 +262,17 @@ static int refuse_members(struct kb_restoring *r, const json_t *missing)
 		const struct kb_group *group = kb_group_find(&groups, name);
 
 		if (group && group->members_count && !same_group(setting, json_array_get(missing, i - 1)))
-			ret = kb_fail(EBUSY, "stop its consumers, or restore with '--without offsets'",
-				      "cannot restore the offsets of group %s: it has members", kb_disarm(name));
+			ret = refuse_group(kind, kb_disarm(name));
 		free(name);
 	}
 	kb_groups_free(&groups);
 	return ret;
 }
 
-static int check_kind(struct kb_restoring *r, enum kb_setting_kind kind)
+static int check_kind(struct kb_restoring *r, enum kb_setting_kind kind, int states)
 {
-	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind, UNFINISHED | PRESENT), false);
-	int ret = !missing ? KB_REFUSED : json_array_size(missing) ? refuse_members(r, missing) : KB_OK;
+	json_t *missing = offsets_to_set(r, kind, states, false);
+	int ret = missing ? refuse_members(r, kind, missing) : KB_REFUSED;
 
 	json_decref(missing);
 	return ret;
@@ -247,7 +280,8 @@ static int check_kind(struct kb_restoring *r, enum kb_setting_kind kind)
 
 int kb_restore_check_groups(struct kb_restoring *r)
 {
-	return check_kind(r, KB_SETTING_OFFSET) ?: check_kind(r, KB_SETTING_QUEUE);
+	return check_kind(r, KB_SETTING_OFFSET, UNFINISHED | PRESENT) ?: check_kind(r, KB_SETTING_QUEUE, UNFINISHED) ?:
+	       check_kind(r, KB_SETTING_QUEUE, PRESENT);
 }
 
 /* One request: the offsets of one group from *@at on */
@@ -267,7 +301,8 @@ static int commit_some(struct kb_restoring *r, const json_t *missing, size_t *at
 		setting = json_array_get(missing, ++*at);
 	}
 	ret = kb_nl_call(&r->nl, msg, kb_op_take_id, &op);
-	ret = kb_op_result(&r->nl, ret, op, "stop its consumers and run this again, or add '--without offsets'",
+	ret = kb_op_result(&r->nl, ret, op, share ? "stop its workers and run this again, or add '--without offsets'" :
+			   "stop its consumers and run this again, or add '--without offsets'",
 			   "cannot restore the offsets of group %s", kb_disarm(group));
 	free(group);
 	return ret;
@@ -276,7 +311,7 @@ static int commit_some(struct kb_restoring *r, const json_t *missing, size_t *at
 /* In a topic that is present, groups have usually moved on, which needs no warning. */
 static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, int state, bool change)
 {
-	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind, state), state == UNFINISHED);
+	json_t *missing = offsets_to_set(r, kind, state, state == UNFINISHED);
 	int ret = missing ? KB_OK : KB_REFUSED;
 	size_t at = 0;
 
@@ -287,7 +322,7 @@ static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, int sta
 	return ret;
 }
 
-/* Those of all groups, or of the queues that work on the restored topics */
+/* Returns the configs of all groups, or only of the queues that work on the restored topics. */
 static json_t *wanted_group_configs(const struct kb_restoring *r)
 {
 	json_t *queues = offsets_of_targets(r, KB_SETTING_QUEUE, UNFINISHED | PRESENT);
@@ -309,5 +344,6 @@ int kb_restore_groups(struct kb_restoring *r, bool change)
 	return store_missing(r, KB_SETTING_GROUP_CONFIG, wanted_group_configs(r), change) ?:
 	       commit_all(r, KB_SETTING_OFFSET, UNFINISHED, change) ?:
 	       commit_all(r, KB_SETTING_OFFSET, PRESENT, change) ?:
-	       commit_all(r, KB_SETTING_QUEUE, UNFINISHED, change) ?: commit_all(r, KB_SETTING_QUEUE, PRESENT, change);
+	       commit_all(r, KB_SETTING_QUEUE, UNFINISHED, change) ?:
+	       commit_all(r, KB_SETTING_QUEUE, PRESENT, change) ?: change ? kb_restore_queues(r) : KB_OK;
 }

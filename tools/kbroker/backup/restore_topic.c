@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "backup/restoring.h"
+#include "hold.h"
 #include "objects.h"
 
 #define MIN_INSYNC	"min.insync.replicas"
@@ -21,9 +22,9 @@ static int32_t choose_replicas(const struct kb_restoring *r, const struct kb_sav
 
 	if (r->replicas)
 		return r->replicas;
-	if (r->site.clustered && !r->manifest.clustered)
+	if (r->broker_info.clustered && !r->manifest.clustered)
 		return 0;
-	return replicas < r->site.brokers ? replicas : r->site.brokers;
+	return replicas < r->broker_info.brokers ? replicas : r->broker_info.brokers;
 }
 
 /* Does the config mean nothing here? Lists of throttled replicas name the old brokers. */
@@ -54,10 +55,10 @@ int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_ta
 	size_t i;
 
 	target->replicas = choose_replicas(r, target->saved);
-	if (target->replicas > r->site.brokers)
+	if (target->replicas > r->broker_info.brokers)
 		return kb_fail(EINVAL, "leave out --replication-factor, or start more brokers",
 			       "%" PRId32 " replicas need as many brokers, but %d %s running", target->replicas,
-			       r->site.brokers, r->site.brokers == 1 ? "is" : "are");
+			       r->broker_info.brokers, r->broker_info.brokers == 1 ? "is" : "are");
 	for (i = 0; i < saved->count; i++)
 		if (!is_dropped(r, target, &saved->list[i]))
 			kb_config_list_put(&target->configs, saved->list[i].name, saved->list[i].value,
@@ -172,6 +173,17 @@ static void warn_of_size(const struct kb_restore_target *target)
 			target->name);
 }
 
+/* The age from which retention deletes a record even if the groups of a hold have not finished it */
+static int64_t held_ms(const struct kb_restore_target *target, int64_t retention_ms)
+{
+	const struct kb_config *groups = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_GROUPS);
+	const struct kb_config *max_ms = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_MAX);
+
+	if (!groups || !groups->value || !*groups->value)
+		return retention_ms;
+	return kb_hold_retention_ms(retention_ms, max_ms ? max_ms->value : NULL);
+}
+
 int kb_restore_check_retention(const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
@@ -189,7 +201,7 @@ int kb_restore_check_retention(const struct kb_restore_target *target)
 		return KB_OK;
 	for (p = 0; p < target->saved->topic.partitions; p++) {
 		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
-		least += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, true);
+		least += count_expired(&target->saved->parts[p], target->ends[p], held_ms(target, ms), bytes, true);
 	}
 	if (most > target->records)
 		most = target->records;
@@ -247,7 +259,7 @@ static void take_default(const struct kb_nl_msg *msg, void *defaults)
 			   kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_DEFAULT]), true);
 }
 
-/* What was a default is set where this broker has another one, so that the topic behaves as it did. */
+/* A former default is set explicitly if this broker's default differs, so that the topic behaves as before. */
 static void choose_changes(const struct kb_restore_target *target, const struct kb_config_list *defaults,
 			   struct kb_config_list *changes)
 {
@@ -261,6 +273,9 @@ static void choose_changes(const struct kb_restore_target *target, const struct 
 		const struct kb_config *here = kb_config_list_find(defaults, config->name);
 
 		if (config->is_default && (!here || !strcmp(here->value, config->value)))
+			continue;
+		/* A cluster below level 7 refuses even the deletion of these configs. */
+		if (!config->value && !here && kb_hold_is_config(config->name))
 			continue;
 		kb_config_list_put(changes, config->name, config->value, false);
 		if (config->is_default)

@@ -142,7 +142,7 @@ static void add_protection(struct kb_restoring *r, const struct kb_manifest *nex
 	size_t i, known;
 
 	if (has_authorizer(&next->broker_configs) && !has_authorizer(&r->manifest.broker_configs) &&
-	    !has_authorizer(&r->site.configs))
+	    !has_authorizer(&r->broker_info.configs))
 		kb_restore_lacks(r,
 				 "the protection of topic %s: ACLs were switched on after backup %lld, and are off here",
 				 topic, atoll(r->manifest.id));

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "backup/batches.h"
-#include "backup/crew.h"
 #include "backup/saving.h"
 #include "backup/source.h"
+#include "backup/workers.h"
 
 /* See extend() */
 #define ROUNDS_MAX	16
@@ -28,7 +28,7 @@
  * @saved: its topic; NULL if this reader is free
  * @work: the same
  * @index: its number
- * @part: the result; its runs are guarded by the crew's mutex
+ * @part: the result; its runs are guarded by the workers' mutex
  * @fd: its device, or -1
  * @new_from: the first offset that the previous backup lacks; without one, the log start when this one began
  * @next: offset after the last batch that was taken
@@ -56,16 +56,16 @@ struct reader {
 };
 
 /**
- * struct copying - what the threads share
+ * struct copying - state shared by the threads
  * @saving: the backup
- * @crew: the threads
+ * @workers: the threads
  * @readers: at most one for each thread is in use
  * @topic: index of the next topic to be read
  * @partition: its next partition
  */
 struct copying {
 	struct kb_saving *saving;
-	struct kb_crew crew;
+	struct kb_workers workers;
 	struct reader readers[KB_JOBS_MAX];
 	size_t topic;
 	int32_t partition;
@@ -189,12 +189,12 @@ static void warn_of_losses(struct copying *c, const struct reader *r)
 	int64_t kept_ms = kb_config_number(&r->saved->topic.configs, "delete.retention.ms");
 
 	if (r->new_from < r->part->start)
-		kb_crew_say(&c->crew, kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
-					      " were deleted before any backup had them",
-					      r->new_from, r->part->start - 1, r->saved->topic.name, r->index));
+		kb_workers_say(&c->workers, kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
+						    " were deleted before any backup had them",
+						    r->new_from, r->part->start - 1, r->saved->topic.name, r->index));
 	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) && kb_mono_ms() - r->began_ms > kept_ms)
-		kb_crew_say(&c->crew,
-			    kb_warn("reading %s partition %" PRId32 " took longer than its delete.retention.ms; "
+		kb_workers_say(&c->workers,
+			       kb_warn("reading %s partition %" PRId32 " took longer than its delete.retention.ms; "
 					      "the backup can have keys that were deleted meanwhile",
 					      r->saved->topic.name, r->index));
 }
@@ -227,7 +227,7 @@ static bool describe(struct kb_run *run, const uint8_t *data)
 	return true;
 }
 
-/* Returns false if a batch is damaged. After an error of the store the crew is stopped. */
+/* Returns false if a batch is damaged. After an error of the store the workers are stopped. */
 static bool store_run(struct copying *c, const struct kb_saved_topic *saved, int32_t index, struct kb_run *run,
 		      const uint8_t *data)
 {
@@ -238,17 +238,17 @@ static bool store_run(struct copying *c, const struct kb_saved_topic *saved, int
 	if (!describe(run, data))
 		return false;
 	kb_store_blind(store, run->digest);
-	c->crew.bytes += run->bytes;
+	c->workers.bytes += run->bytes;
 	if (kb_saving_has_object(c->saving, kb_run_key(saved, index, run, key), run))
 		return true;
 	err = store->ops->put(store, key, data, run->bytes);
 	if (!err && kb_keys_have(&c->saving->damaged, key))
 		err = kb_damage_clear(store, key);
 	if (err)
-		kb_crew_stop(&c->crew, kb_archive_refuse(err));
-	pthread_mutex_lock(&c->crew.mutex);
+		kb_workers_stop(&c->workers, kb_archive_refuse(err));
+	pthread_mutex_lock(&c->workers.mutex);
 	c->saving->manifest.added += run->bytes;
-	pthread_mutex_unlock(&c->crew.mutex);
+	pthread_mutex_unlock(&c->workers.mutex);
 	return true;
 }
 
@@ -270,12 +270,12 @@ static int same_log(struct reader *r, const struct kb_saved_partition *old, stru
 }
 
 /**
- * struct mending - what the callbacks of a struct kb_heir need
+ * struct repair - the argument of the callbacks of a struct kb_heir
  * @c: the backup
  * @r: the partition
  * @buffer: the thread's
  */
-struct mending {
+struct repair {
 	struct copying *c;
 	struct reader *r;
 	struct kb_buffer *buffer;
@@ -283,16 +283,17 @@ struct mending {
 
 static void report_lost(void *arg, const char *key)
 {
-	struct copying *c = ((struct mending *)arg)->c;
+	struct copying *c = ((struct repair *)arg)->c;
 
-	kb_crew_say(&c->crew, kb_warn("%s/%s is missing or damaged, so earlier backups are incomplete; "
-				      "this one copies its records again", c->saving->archive.store->location, key));
+	kb_workers_say(&c->workers, kb_warn("%s/%s is missing or damaged, so earlier backups are incomplete; "
+					    "this one copies its records again",
+					    c->saving->archive.store->location, key));
 }
 
 /* If the log still has all its batches, the object gets its old name, and the earlier backups are whole again. */
 static bool copy_again(void *arg, const struct kb_run *lost, struct kb_run *again)
 {
-	struct mending *m = arg;
+	struct repair *m = arg;
 	struct reader r = *m->r;
 	struct kb_saved_partition range = { .start = r.part->start, .end = lost->end };
 
@@ -310,12 +311,12 @@ static int inherit(struct copying *c, struct reader *r, const struct kb_saved_pa
 	struct kb_saved_partition *part = r->part;
 	struct kb_heir heir = {
 		c->saving, { c->saving->archive.store, r->saved, r->index }, part, report_lost,
-		compacted ? NULL : copy_again, &(struct mending) { c, r, buffer },
+		compacted ? NULL : copy_again, &(struct repair) { c, r, buffer },
 	};
 	int err = kb_saving_inherit(&heir, old);
 
 	if (err) {
-		kb_crew_stop(&c->crew, kb_archive_refuse(err));
+		kb_workers_stop(&c->workers, kb_archive_refuse(err));
 		return -ECANCELED;
 	}
 	/* The last merge may have failed, at a damaged batch that the objects still have. */
@@ -345,8 +346,8 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 		return same;
 	err = kb_source_position(r->fd, &at);
 	if (!err && !compacted && at.log_start <= old->last_batch)
-		kb_crew_say(&c->crew,
-			    kb_warn("%s partition %" PRId32 " has lost or replaced records since the last backup; "
+		kb_workers_say(&c->workers,
+			       kb_warn("%s partition %" PRId32 " has lost or replaced records since the last backup; "
 					      "this one copies it whole", name, r->index));
 	return err;
 }
@@ -404,8 +405,8 @@ static struct reader *claim(struct copying *c)
 {
 	struct reader *r, *found = NULL;
 
-	pthread_mutex_lock(&c->crew.mutex);
-	while (kb_crew_goes_on(&c->crew)) {
+	pthread_mutex_lock(&c->workers.mutex);
+	while (kb_workers_go_on(&c->workers)) {
 		struct reader *unused = NULL;
 		bool busy = false;
 
@@ -420,11 +421,11 @@ static struct reader *claim(struct copying *c)
 			found = unused;
 		if (found || !busy)
 			break;
-		kb_crew_wait(&c->crew);
+		kb_workers_wait(&c->workers);
 	}
 	if (found)
 		found->busy = true;
-	pthread_mutex_unlock(&c->crew.mutex);
+	pthread_mutex_unlock(&c->workers.mutex);
 	return found;
 }
 
@@ -433,20 +434,20 @@ static void release(struct copying *c, struct reader *r, struct piece *piece, bo
 	int64_t reached = ended || r->next > r->goal ? r->goal : r->next;
 
 	if (reached > r->counted) {
-		c->crew.done += reached - r->counted;
+		c->workers.done += reached - r->counted;
 		r->counted = reached;
 	}
 	if (ended && r->fd >= 0)
 		close(r->fd);
-	pthread_mutex_lock(&c->crew.mutex);
+	pthread_mutex_lock(&c->workers.mutex);
 	piece->slot = r->part->count;
 	if (piece->run.bytes)
 		kb_partition_add_run(r->part, &piece->run);
 	r->busy = false;
 	if (ended)
 		r->saved = NULL;
-	pthread_cond_broadcast(&c->crew.changed);
-	pthread_mutex_unlock(&c->crew.mutex);
+	pthread_cond_broadcast(&c->workers.changed);
+	pthread_mutex_unlock(&c->workers.mutex);
 }
 
 static void read_piece(struct copying *c, struct reader *r, struct piece *piece, struct kb_buffer *buffer)
@@ -470,9 +471,9 @@ static void write_piece(struct copying *c, struct piece *piece, const uint8_t *d
 {
 	if (!store_run(c, piece->saved, piece->index, &piece->run, data))
 		piece->work->errors[piece->index] = -EBADMSG;
-	pthread_mutex_lock(&c->crew.mutex);
+	pthread_mutex_lock(&c->workers.mutex);
 	piece->saved->parts[piece->index].runs[piece->slot] = piece->run;
-	pthread_mutex_unlock(&c->crew.mutex);
+	pthread_mutex_unlock(&c->workers.mutex);
 }
 
 static void work(void *arg)
@@ -498,7 +499,7 @@ static int finish_partition(const struct kb_tree *tree, void *arg)
 
 int kb_saving_copy(struct kb_saving *saving)
 {
-	struct copying c = { .saving = saving, .crew = KB_CREW_INIT };
+	struct copying c = { .saving = saving, .workers = KB_WORKERS_INIT };
 	struct kb_saved_topic *topics = saving->manifest.topics;
 	int32_t p;
 	size_t t;
@@ -506,8 +507,8 @@ int kb_saving_copy(struct kb_saving *saving)
 
 	for (t = 0; t < saving->manifest.count; t++)
 		for (p = 0; p < topics[t].topic.partitions; p++)
-			c.crew.total += topics[t].parts[p].end - likely_start(&topics[t], &saving->topics[t], p);
-	ret = kb_crew_run(&c.crew, saving->jobs, "backup", work, &c);
+			c.workers.total += topics[t].parts[p].end - likely_start(&topics[t], &saving->topics[t], p);
+	ret = kb_workers_run(&c.workers, saving->jobs, "backup", work, &c);
 	for (t = 0; t < KB_JOBS_MAX; t++)
 		if (c.readers[t].saved && c.readers[t].fd >= 0)
 			close(c.readers[t].fd);

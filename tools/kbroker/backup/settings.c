@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/finished.h"
 #include "backup/settings.h"
 #include "backup/values.h"
 #include "objects.h"
@@ -102,7 +103,7 @@ static const struct field offset_fields[] = {
 	{ 0 }
 };
 
-/* All jobs below the start offset are finished. */
+/* All jobs below the start offset are finished; finished.h adds those above it. */
 static const struct field queue_fields[] = {
 	{ "group", KBROKER_A_QUEUE_GROUP, TEXT, KEY | REQUIRED },
 	{ "topic", KBROKER_A_QUEUE_TOPIC, TEXT, KEY | REQUIRED },
@@ -299,7 +300,7 @@ static bool fields_valid(const struct field *fields, const json_t *setting)
 
 bool kb_setting_valid(enum kb_setting_kind kind, const json_t *setting)
 {
-	return fields_valid(kinds[kind].fields, setting);
+	return fields_valid(kinds[kind].fields, setting) && (kind != KB_SETTING_QUEUE || kb_finished_valid(setting));
 }
 
 char *kb_setting_key(enum kb_setting_kind kind, const json_t *setting)

@@ -1,34 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Reading a partition from its device; see source.h. */
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include "backup/source.h"
+#include "device.h"
 #include "kbroker.h"
 
 #define STALL_MS	60000
 
 int kb_source_open(const char *root, const struct kb_topic *topic, int32_t partition)
 {
-	char *path = kb_asprintf("%s/%s/%" PRId32, root, topic->name, partition);
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), err = 0;
-	struct kbroker_info info = { .size = sizeof(info) };
-	uint32_t format = KBROKER_FORMAT_BATCH;
+	int fd = kb_batches_open(root, topic->name, topic->id, partition);
 
-	if (fd < 0 || ioctl(fd, KBROKER_IOC_SET_FORMAT, &format) || ioctl(fd, KBROKER_IOC_GET_INFO, &info))
-		err = errno == ENOENT || errno == ENXIO ? -ENODEV : -errno;
-	else if (memcmp(info.topic_id, topic->id, sizeof(topic->id)))
-		err = -ENODEV;
-	free(path);
-	if (err && fd >= 0)
-		close(fd);
-	return err ?: fd;
+	return fd == -ENOENT || fd == -ENXIO ? -ENODEV : fd;
 }
 
 int kb_source_position(int fd, struct kbroker_position *position)

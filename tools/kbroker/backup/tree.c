@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/crew.h"
 #include "backup/tree.h"
+#include "backup/workers.h"
 
 /* Fewer objects are not worth a merge. */
 #define MERGE_MIN	8
@@ -173,15 +173,15 @@ int kb_tree_expire(const struct kb_tree *tree, struct kb_saved_partition *part)
 /* ---- all partitions ---- */
 
 /**
- * struct visiting - what the threads share
- * @crew: the threads
+ * struct visiting - state shared by the threads
+ * @workers: the threads
  * @next: the partition that is visited next
  * @end: the topic after the last one
  * @visit: the caller's function
  * @arg: its argument
  */
 struct visiting {
-	struct kb_crew crew;
+	struct kb_workers workers;
 	struct kb_tree next;
 	const struct kb_saved_topic *end;
 	int (*visit)(const struct kb_tree *tree, void *arg);
@@ -194,30 +194,30 @@ static void work(void *arg)
 	struct kb_tree tree;
 	int err;
 
-	while (kb_crew_goes_on(&v->crew)) {
-		pthread_mutex_lock(&v->crew.mutex);
+	while (kb_workers_go_on(&v->workers)) {
+		pthread_mutex_lock(&v->workers.mutex);
 		tree = v->next;
 		if (tree.saved < v->end && ++v->next.index == tree.saved->topic.partitions)
 			v->next = (struct kb_tree) { tree.store, tree.saved + 1 };
-		pthread_mutex_unlock(&v->crew.mutex);
+		pthread_mutex_unlock(&v->workers.mutex);
 		if (tree.saved == v->end)
 			break;
 		err = v->visit(&tree, v->arg);
 		if (err)
-			kb_crew_stop(&v->crew, kb_archive_refuse(err));
-		v->crew.done++;
+			kb_workers_stop(&v->workers, kb_archive_refuse(err));
+		v->workers.done++;
 	}
 }
 
 int kb_trees_visit(struct kb_store *store, const struct kb_saved_topic *topics, size_t count, int jobs,
 		   int (*visit)(const struct kb_tree *tree, void *arg), void *arg)
 {
-	struct visiting v = { KB_CREW_INIT, { store, topics }, topics + count, visit, arg };
+	struct visiting v = { KB_WORKERS_INIT, { store, topics }, topics + count, visit, arg };
 	size_t i;
 
 	for (i = 0; i < count; i++)
-		v.crew.total += topics[i].topic.partitions;
-	return count ? kb_crew_run(&v.crew, jobs, "lists", work, &v) : KB_OK;
+		v.workers.total += topics[i].topic.partitions;
+	return count ? kb_workers_run(&v.workers, jobs, "lists", work, &v) : KB_OK;
 }
 
 int kb_topic_unfold(struct kb_store *store, const struct kb_saved_topic *saved, int jobs)

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "backup/commands.h"
-#include "backup/crew.h"
 #include "backup/damage.h"
 #include "backup/lock.h"
 #include "backup/tree.h"
+#include "backup/workers.h"
 
 /* struct kb_stored.mark. A list is WHOLE once all objects below it are. */
 enum { UNREAD, WHOLE, DAMAGED };
@@ -31,20 +31,20 @@ struct object {
  * struct verifying - state of the command
  * @archive: the store
  * @inventory: its objects; empty with --share
- * @damaged: those that have a mark; the crew's mutex guards it
+ * @damaged: the objects marked as damaged; the workers' mutex guards it
  * @jobs: --jobs
  * @quick: --quick
  * @share: --share as a fraction, or 0
- * @crew: the threads
+ * @workers: the threads
  * @manifest: the backup that is being checked
  * @position: bytes of its objects before the run that is looked at
  * @from: the objects that begin at this position or later are checked
  * @to: if they begin before this one
- * @list: what is to be checked
- * @count: how many
+ * @list: the objects to check
+ * @count: entries in @list
  * @next: the first that no thread has taken
  * @objects: the backup's objects in the share
- * @faults: those of them that are missing or damaged
+ * @faults: how many of @objects are missing or damaged
  */
 struct verifying {
 	struct kb_archive archive;
@@ -53,7 +53,7 @@ struct verifying {
 	int jobs;
 	bool quick;
 	double share;
-	struct kb_crew crew;
+	struct kb_workers workers;
 	struct kb_manifest manifest;
 	uint64_t position;
 	uint64_t from;
@@ -74,7 +74,7 @@ static void add_object(struct verifying *v, const struct object *object)
 		return;
 	v->objects += kb_run_objects(&object->run);
 	if (!object->stored || object->stored->mark == UNREAD)
-		v->crew.total += object->run.bytes;
+		v->workers.total += object->run.bytes;
 }
 
 /* Returns 0 or an error of the store. */
@@ -123,8 +123,8 @@ static int check(struct verifying *v, const struct object *object, const char *k
 	if (!object->run.level && stored && stored->bytes == object->run.bytes && (stored->mark == WHOLE || v->quick))
 		return 0;
 	err = kb_run_read(store, key, &object->run, buffer);
-	v->crew.done += object->run.bytes;
-	v->crew.bytes += object->run.bytes;
+	v->workers.done += object->run.bytes;
+	v->workers.bytes += object->run.bytes;
 	if (stored && err != -ENOENT)
 		stored->mark = err ? DAMAGED : WHOLE;
 	return err;
@@ -135,11 +135,11 @@ static void update_mark(struct verifying *v, const char *key, bool lost)
 {
 	bool marked;
 
-	pthread_mutex_lock(&v->crew.mutex);
+	pthread_mutex_lock(&v->workers.mutex);
 	marked = kb_keys_have(&v->damaged, key);
 	if (lost && !marked && v->damaged.count < KB_DAMAGE_MAX && !kb_damage_mark(v->archive.store, key))
 		kb_keys_add(&v->damaged, key);
-	pthread_mutex_unlock(&v->crew.mutex);
+	pthread_mutex_unlock(&v->workers.mutex);
 	if (!lost && marked && !v->quick)
 		kb_damage_clear(v->archive.store, key);
 }
@@ -152,19 +152,19 @@ static void work(void *arg)
 	size_t i;
 	int err;
 
-	while (kb_crew_goes_on(&v->crew) && (i = v->next++) < v->count) {
+	while (kb_workers_go_on(&v->workers) && (i = v->next++) < v->count) {
 		const struct object *object = &v->list[i];
 		const struct kb_tree *tree = &object->tree;
 
 		err = check(v, object, kb_run_key(tree->saved, tree->index, &object->run, key), &buffer);
 		if (kb_run_is_lost(v->archive.store, err)) {
 			v->faults++;
-			kb_crew_say(&v->crew, kb_fail(err, NULL, "backup %s lacks offsets %" PRId64 " to %" PRId64
-						      " of %s partition %" PRId32 ": %s", v->manifest.id,
-						      object->run.first, object->run.end - 1, tree->saved->topic.name,
-						      tree->index, kb_store_error()));
+			kb_workers_say(&v->workers, kb_fail(err, NULL, "backup %s lacks offsets %" PRId64 " to %" PRId64
+							    " of %s partition %" PRId32 ": %s", v->manifest.id,
+							    object->run.first, object->run.end - 1,
+							    tree->saved->topic.name, tree->index, kb_store_error()));
 		} else if (err) {
-			kb_crew_stop(&v->crew, kb_archive_refuse(err));
+			kb_workers_stop(&v->workers, kb_archive_refuse(err));
 			break;
 		}
 		update_mark(v, key, err);
@@ -190,14 +190,14 @@ static int check_objects(struct verifying *v)
 	int err = 0, ret;
 	size_t i;
 
-	v->crew = (struct kb_crew)KB_CREW_INIT;
+	v->workers = (struct kb_workers)KB_WORKERS_INIT;
 	v->count = 0;
 	v->next = 0;
 	choose_range(v);
 	for (i = 0; i < v->manifest.count; i++, tree.saved++)
 		for (tree.index = 0; tree.index < tree.saved->topic.partitions && !err; tree.index++)
 			err = collect(v, &tree, &tree.saved->parts[tree.index]);
-	ret = err ? kb_archive_refuse(err) : kb_crew_run(&v->crew, v->jobs, "verify", work, v);
+	ret = err ? kb_archive_refuse(err) : kb_workers_run(&v->workers, v->jobs, "verify", work, v);
 	for (i = 0; i < v->count && !v->faults; i++)
 		if (v->list[i].opened && v->list[i].stored)
 			v->list[i].stored->mark = WHOLE;
@@ -284,7 +284,7 @@ int kb_backup_verify(int argc, char **argv)
 
 	(void)argc;
 	kb_signals_catch();
-	ret = kb_crew_jobs(&v.jobs) ?: kb_opt_percent("share", &v.share) ?:
+	ret = kb_workers_jobs(&v.jobs) ?: kb_opt_percent("share", &v.share) ?:
 	      kb_archive_open(argv[0], KB_NEEDS_BACKUP, &v.archive);
 	if (ret != KB_OK)
 		return ret;

@@ -24,9 +24,9 @@
 #include "bench/compare.h"
 #include "bench/histogram.h"
 #include "bench/plot.h"
+#include "device.h"
 #include "json.h"
 #include "kbroker.h"
-#include "records/device.h"
 #include "records/producer_opts.h"
 
 #define POOL_BYTES	(64u << 10)
@@ -64,7 +64,7 @@ static const struct kb_opt consume_opts[] = {
  * @took: how long, ns
  * @usage: processor time at the beginning
  * @user_ms: processor time used
- * @system_ms: likewise, in the kernel
+ * @system_ms: processor time used in the kernel
  * @latency: of the records that are timed
  */
 struct bench {

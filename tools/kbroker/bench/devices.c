@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "bench/target.h"
+#include "device.h"
 #include "objects.h"
-#include "records/device.h"
 
 static int change_topic(const struct kb_load *load, bool create)
 {

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 
 #include "broker/all_brokers.h"
-#include "broker/mounts.h"
 #include "kbroker.h"
+#include "mounts.h"
 #include "objects.h"
 
 static void take_pins(const struct kb_nl_msg *msg, void *arg)

@@ -14,19 +14,19 @@
 #include "broker/config_file.h"
 #include "broker/hidden_files.h"
 #include "broker/modprobe.h"
-#include "broker/mounts.h"
+#include "broker/start_check.h"
 #include "clients/listener.h"
 #include "clients/tls.h"
-#include "cluster/adopt.h"
-#include "cluster/daemon.h"
-#include "cluster/node_tls.h"
-#include "cluster/setup.h"
+#include "common/hosts.h"
 #include "configs.h"
+#include "device.h"
 #include "fitness/fitness.h"
 #include "kbroker.h"
+#include "keyless.h"
+#include "mounts.h"
+#include "node/daemon.h"
+#include "node/node_tls.h"
 #include "objects.h"
-#include "records/device.h"
-#include "topics/keyless.h"
 
 static const struct kb_opt start_opts[] = {
 	{ "dir", 'd', "DIR", "directory of its logs (required, here or in a FILE)" },
@@ -34,7 +34,8 @@ static const struct kb_opt start_opts[] = {
 	{ "id", 0, "N", "Kafka's node.id (default: the one stored in the directory, or 1)" },
 	{ "mount", 0, "DIR", "where to mount its devices (default: /dev/NAME)" },
 	{ "no-mount", 0, NULL, "do not mount its devices" },
-	{ "listener", 0, "HOST:PORT", "listen on this address for Kafka clients, with TLS on SSL://HOST:PORT, with users on SASL_SSL://HOST:PORT; NAME= before it names it; repeatable" },
+	{ "listener", 0, "HOST:PORT",
+	  "listen on this address for Kafka clients, with TLS on SSL://HOST:PORT, with users on SASL_SSL://HOST:PORT; NAME= before it names it; repeatable" },
 	{ "data-only-listener", 0, "HOST:PORT",
 	  "serve only producers and consumers at this one of the listeners; repeatable" },
 	KB_OPT_ADVERTISED,
@@ -61,7 +62,7 @@ static const struct kb_opt list_opts[] = {
 
 static const struct kb_opt stop_opts[] = {
 	{ "all", 'a', NULL, "stop the brokers of all network namespaces" },
-	{ "now", 0, NULL, "stop without waiting until the cluster has moved its leaderships to other brokers" },
+	{ "now", 0, NULL, "stop without waiting for workers' jobs, or for leaderships to move" },
 	{ "crash", 0, NULL, "stop as in a crash, without syncing anything" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
@@ -347,15 +348,21 @@ static void undo_start(struct kb_nl *nl, const char *name)
 	kb_op_result(nl, err, op, NULL, "cannot stop broker %s again", name);
 }
 
+/* where the start mounts the devices, to be freed; NULL: nowhere */
+static char *mount_point(const char *name)
+{
+	if (kb_opt_has("no-mount") || kb_opt_has("no-wait"))
+		return NULL;
+	return kb_opt_has("mount") ? kb_strdup(kb_opt_get("mount")) : kb_asprintf("/dev/%s", name);
+}
+
 static int mount_devices(struct kb_nl *nl, const char *name)
 {
-	const char *at = kb_opt_get("mount");
-	char *path;
+	char *path = mount_point(name);
 	int ret;
 
-	if (kb_opt_has("no-mount") || kb_opt_has("no-wait"))
+	if (!path)
 		return KB_OK;
-	path = at ? kb_strdup(at) : kb_asprintf("/dev/%s", name);
 	ret = kb_mount(name, path);
 	if (ret == KB_OK)
 		kb_note("broker %s is running; its devices are in %s", name, path);
@@ -389,10 +396,45 @@ static void warn_of_failed(struct kb_nl *nl)
 			count == 1 ? "partition has" : "partitions have");
 }
 
+static void take_name(const struct kb_nl_msg *msg, void *arg)
+{
+	char *name = arg;
+
+	snprintf(name, KBROKER_BROKER_NAME_MAX + 1, "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_NAME]));
+}
+
+/* name of the broker of this namespace; "" if there is none */
+static int running_name(struct kb_nl *nl, char name[KBROKER_BROKER_NAME_MAX + 1])
+{
+	name[0] = '\0';
+	return kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_name, name);
+}
+
+/* The last steps of a start must not fail after the first ones have written to @dir. */
+static int check_last_steps(const char *name, const char *dir, const struct kb_listeners *listeners)
+{
+	char running[KBROKER_BROKER_NAME_MAX + 1] = "", *path;
+	struct kb_nl nl;
+	int ret;
+
+	if (!kb_nl_connect(&nl)) {
+		running_name(&nl, running);
+		kb_nl_close(&nl);
+	}
+	/* The kernel refuses a second broker at once, which says more than that the first one has the port. */
+	if (running[0])
+		return KB_OK;
+	path = mount_point(name);
+	ret = kb_start_check_listeners(name, dir, listeners) ?: (path ? kb_mount_check(name, path) : KB_OK);
+	free(path);
+	return ret;
+}
+
 static int start_checked(const char *name, const char *daemon, struct kb_server_file *file)
 {
 	bool as_member = daemon && !kb_opt_has("listener"), advertised = kb_opt_has("advertised-listener");
 	struct kb_listeners listeners;
+	struct kb_dir_state before;
 	int64_t id = -1;
 	uint32_t op = 0;
 	char *dir = NULL, *what;
@@ -419,6 +461,11 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		ret = start_dir(&dir);
 	if (ret == KB_OK)
 		ret = check_cluster(name, daemon, dir);
+	if (ret == KB_OK) {
+		ret = check_last_steps(name, dir, &listeners);
+		if (ret != KB_OK && as_member)
+			explain_address(daemon);
+	}
 	if (ret == KB_OK)
 		ret = kb_modprobe();
 	if (ret == KB_OK)
@@ -428,6 +475,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		return ret;
 	}
 	kb_hidden_warn(dir);
+	kb_dir_state_read(dir, &before);
 	ret = request_start(&nl, dir, name, id, &listeners, &op);
 	if (ret == KB_OK) {
 		what = kb_asprintf("cannot start broker %s", name);
@@ -438,6 +486,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		explain_address(daemon);
 	if (ret == KB_OK)
 		ret = mount_devices(&nl, name);
+	if (ret != KB_OK && op)
+		kb_dir_state_report(dir, &before);
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		kb_tls_settle(&nl);
 		kb_listeners_warn(&nl, &listeners);
@@ -472,20 +522,6 @@ static int cmd_start(int argc, char **argv)
 	kb_server_file_free(&file);
 	free(daemon);
 	return ret;
-}
-
-static void take_name(const struct kb_nl_msg *msg, void *arg)
-{
-	char *name = arg;
-
-	snprintf(name, KBROKER_BROKER_NAME_MAX + 1, "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_NAME]));
-}
-
-/* name of the broker of this namespace; "" if there is none */
-static int running_name(struct kb_nl *nl, char name[KBROKER_BROKER_NAME_MAX + 1])
-{
-	name[0] = '\0';
-	return kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_name, name);
 }
 
 /* stop the broker of the namespace that this process is in */
@@ -785,7 +821,7 @@ out:
 static void compare_file(struct kb_nl *nl)
 {
 	char name[KBROKER_BROKER_NAME_MAX + 1], *config, *value;
-	struct kb_server_file file;
+	struct kb_server_file file = { 0 };
 	const char *text;
 	size_t i;
 

@@ -29,7 +29,7 @@ enum config_type {
 	KB_CONFIG_OTHER,
 };
 
-/* what the module takes; made from its tables */
+/* The configs that the module accepts, generated from its tables */
 static const struct known {
 	const char *name;
 	enum config_type type;
@@ -123,12 +123,6 @@ static const struct {
 	{ "advertised.host.name", OLD_ADDRESS },
 	{ "offsets.topic.replication.factor", INTERNAL },
 };
-
-/** kb_config_is_file() - whether a value of --config is a FILE, not NAME=VALUE */
-bool kb_config_is_file(const char *text)
-{
-	return text[0] == '/' || text[0] == '.' || !strchr(text, '=');
-}
 
 /* errors are about this line from now on */
 void kb_file_where(struct kb_server_file *file, unsigned int line)

@@ -16,16 +16,16 @@
  * struct kb_server_file - a configuration file
  * @path: where it is; NULL without a file
  * @props: its settings
- * @where: place in it that errors are about
+ * @where: the position in the file, for error messages
  * @daemon: directory of the daemon, if the broker belongs to a cluster; or NULL
- * @dir_line: line that the directory is from, 0: none
- * @listeners_line: the same for the listeners
- * @first_name: "NAME=" of the listener where the cluster expects that broker, or ""
- * @first_public: address that the file advertises for that one, or ""
- * @sasl: the file asks for SASL where the cluster expects that broker
+ * @dir_line: number of the line that sets the log directory; 0 if there is none
+ * @listeners_line: number of the line that sets the listeners; 0 if there is none
+ * @first_name: "NAME=" of the file's listener on the port that the cluster assigns to this broker, or ""
+ * @first_public: address that the file advertises for that listener, or ""
+ * @sasl: the file configures SASL for that listener
  * @advertises: the command line has an address to advertise
- * @shared_auth: a TLS listener of the file has no settings of its own for the certificates of clients
- * @own_authority: one asks for them with its own settings
+ * @shared_auth: a TLS listener has no client certificate settings of its own, so the file's general ones apply
+ * @own_authority: a TLS listener requests client certificates with its own settings
  */
 struct kb_server_file {
 	char *path;
@@ -42,7 +42,6 @@ struct kb_server_file {
 	bool own_authority;
 };
 
-bool kb_config_is_file(const char *text);
 int kb_server_file_load(struct kb_server_file *file, const char *daemon);
 void kb_server_file_compare(const struct kb_server_file *file, const char *name, const char *value);
 bool kb_server_file_is_true(const char *path, const char *name);

@@ -11,9 +11,9 @@
 
 #include "broker/config_listeners.h"
 #include "clients/listener.h"
-#include "cluster/daemon.h"
-#include "cluster/node_tls.h"
 #include "kbroker.h"
+#include "node/daemon.h"
+#include "node/node_tls.h"
 
 #define OWN		"listener.name."
 #define NO_CERTIFICATES	"no listener asks for certificates (ssl.client.auth)"
@@ -32,7 +32,7 @@ static const struct listener all;
 
 /* ---- settings ---- */
 
-/* what follows "listener.name.NAME." in the name of @prop; NULL: it is no setting of the listener @name */
+/* Returns the rest of @prop's name after "listener.name.NAME.", or NULL if @prop is not for the listener @name. */
 static const char *own_name(const struct kb_property *prop, const char *name)
 {
 	const char *at = prop->name;
@@ -84,7 +84,7 @@ static int set_option(const struct listener *of, const char *option, const char 
 	return KB_OK;
 }
 
-/* what @item, "KEY SEPARATOR VALUE" with or without blanks, has for @key; NULL: it is about another key */
+/* Returns the value in @item ("KEY SEPARATOR VALUE", blanks optional), or NULL if its key is not @key. */
 static const char *value_of(const char *item, const char *key, const char *separator)
 {
 	if (strncasecmp(item, key, strlen(key)))
@@ -399,8 +399,8 @@ static char *own_host_name(void)
 }
 
 /*
- * What a listener on @host advertises if advertised.listeners has @given for it, which may be NULL.
- * NULL: the address that the client has used. That will do unless it is to match a certificate's name.
+ * Returns the address that a listener on @host advertises. @given is its entry in advertised.listeners, or NULL. A
+ * NULL result means the address that the client used, which suffices unless it must match a certificate's name.
  */
 static char *to_advertise(const struct listener *of, const char *host, bool tls, const char *given)
 {

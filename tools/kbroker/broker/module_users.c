@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What uses the module; see module_users.h. Mounts and devices are found in /proc and /sys, which works
+ * Finding the module's users; see module_users.h. Mounts and devices are found in /proc and /sys, which works
  * whatever state the module is in.
  */
 #include <dirent.h>
@@ -13,10 +13,10 @@
 
 #include "broker/all_brokers.h"
 #include "broker/module_users.h"
-#include "broker/mount_table.h"
-#include "broker/mounts.h"
 #include "device_major.h"
 #include "kbroker.h"
+#include "mount_table.h"
+#include "mounts.h"
 
 /**
  * struct search - a search for users

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "broker/mounts.h"
 #include "broker/restart.h"
 #include "clients/tls.h"
 #include "kbroker.h"
+#include "mounts.h"
 #include "objects.h"
 
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
@@ -31,7 +31,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 		KBROKER_A_LISTENER_DATA_ONLY, KBROKER_A_LISTENER_NAME,
 	};
 	struct kb_restart *restart = arg;
-	/* the default: clients act as the broker's owner, whoever that will be */
+	/* By default, clients act as the broker's owner, who may differ after the restart. */
 	bool owner = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]) == restart->uid &&
 		     kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_GID]) == restart->gid;
 	const struct nlattr *attr;

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "clients/listener.h"
+#include "device.h"
 #include "kbroker.h"
 #include "names.h"
 #include "objects.h"
-#include "records/device.h"
 
 #define OP(name) (1U << KBROKER_ACL_OPERATION_##name)
 
@@ -430,7 +430,7 @@ out:
 	return ret;
 }
 
-/* Who adds ACLs without using them should know. */
+/* Tell a user who adds ACLs if the broker does not enforce them. */
 static void remark_unused(void)
 {
 	struct kb_nl nl;

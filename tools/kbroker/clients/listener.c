@@ -3,10 +3,12 @@
  * Listeners on the command line: parsing their addresses, adding them to
  * requests, and a warning if one gives access that file modes deny.
  */
+#include <arpa/inet.h>
 #include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <arpa/inet.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,8 +16,9 @@
 #include <unistd.h>
 
 #include "clients/listener.h"
-#include "cluster/setup.h"
+#include "common/hosts.h"
 #include "kbroker.h"
+#include "node/running.h"
 #include "objects.h"
 
 /*
@@ -24,30 +27,24 @@
  */
 static bool split(const char *text, char *host, size_t size, uint16_t *port)
 {
-	const char *colon = strrchr(text, ':'), *end = text + strlen(text);
+	struct kbd_address_parts parts;
 	unsigned long val;
 	char *rest;
 
-	if (text[0] == '[') {
-		end = strchr(++text, ']');
-		if (!end || (end[1] && end[1] != ':'))
-			return false;
-		colon = end[1] ? end + 1 : NULL;
-	} else if (colon) {
-		/* an IPv6 address without brackets is ambiguous */
-		if (strchr(text, ':') != colon)
-			return false;
-		end = colon;
-	}
-	if (colon) {
-		val = strtoul(colon + 1, &rest, 10);
-		if (rest == colon + 1 || *rest || colon[1] == '-' || colon[1] == '+' || val > 65535)
+	if (!kbd_address_split(text, &parts))
+		return false;
+	/* An IPv6 address without brackets is ambiguous. */
+	if (text[0] != '[' && memchr(parts.host, ':', parts.len))
+		return false;
+	if (parts.port) {
+		val = strtoul(parts.port, &rest, 10);
+		if (rest == parts.port || *rest || *parts.port == '-' || *parts.port == '+' || val > 65535)
 			return false;
 		*port = (uint16_t)val;
 	}
-	if ((size_t)(end - text) >= size)
+	if (parts.len >= size)
 		return false;
-	snprintf(host, size, "%.*s", (int)(end - text), text);
+	snprintf(host, size, "%.*s", (int)parts.len, parts.host);
 	return true;
 }
 
@@ -97,7 +94,7 @@ const char *kb_listener_skip_name(const char *text)
 	return text[len] == '=' ? text + len + 1 : text;
 }
 
-/* what follows the protocol's name, whose meaning goes to @end; NULL for an unknown protocol (reported) */
+/* Parses the protocol into @end, and returns the text after it; NULL for an unknown protocol (reported). */
 static const char *skip_protocol(const char *text, struct kb_endpoint *end)
 {
 	static const struct {
@@ -231,7 +228,7 @@ static const char *tls_option(const struct kb_endpoint *end, const char *option)
 	return kb_opt_get(option);
 }
 
-/* those that a listener with SASL offers */
+/* Returns the mechanisms that a SASL listener offers. */
 static uint8_t mechanisms_of(const struct kb_endpoint *end)
 {
 	const char *text;
@@ -608,7 +605,8 @@ static bool authenticates(const struct kb_endpoint *end)
 	return end->sasl || (end->tls && (auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca")));
 }
 
-static bool is_loopback(const char *address)
+/** kb_is_loopback() - whether only this machine can reach the IP address @address */
+bool kb_is_loopback(const char *address)
 {
 	return !strncmp(address, "127.", 4) || !strcmp(address, "::1");
 }
@@ -625,7 +623,7 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 	for (i = 0; required && i < listeners->count; i++) {
 		const struct kb_endpoint *end = &listeners->list[i];
 
-		if (authenticates(end) || is_loopback(end->address))
+		if (authenticates(end) || kb_is_loopback(end->address))
 			continue;
 		kb_host_port(at, sizeof(at), end->address, end->port);
 		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set; 'kbroker listener add --sasl :PORT' adds one for clients with a password",
@@ -654,7 +652,7 @@ static const char *audience(const struct kb_listeners *listeners)
 	for (i = 0; i < listeners->count; i++) {
 		if (authenticates(&listeners->list[i]))
 			continue;
-		if (!is_loopback(listeners->list[i].address))
+		if (!kb_is_loopback(listeners->list[i].address))
 			return "without a password, everybody who can reach this machine";
 		who = "without a password, every user of this machine";
 	}
@@ -705,4 +703,25 @@ bool kb_listeners_have_tls(void)
 			return true;
 	}
 	return false;
+}
+
+/** kb_try_listen() - 0 if this machine can listen on an IP address and a port (0: any), else a negative errno */
+int kb_try_listen(const char *ip, int64_t port)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *at;
+	char service[24];
+	int fd, err = 0;
+
+	snprintf(service, sizeof(service), "%" PRId64, port);
+	if (getaddrinfo(ip, service, &hints, &at))
+		return -EINVAL;
+	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
+	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
+		err = -errno;
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(at);
+	return err;
 }

@@ -10,7 +10,7 @@
 #define KB_OPT_LISTENER_USER { "listener-user", 0, "USER", \
 	"user that clients act as (default: the broker's owner)" }
 
-/* of listeners with TLS */
+/* Options of TLS listeners */
 #define KB_OPTS_TLS \
 	{ "certificate", 0, "FILE", "PEM file with the certificate of a TLS listener and those of its issuers" }, \
 	{ "key", 0, "FILE", "PEM file with the certificate's private key (default: the --certificate FILE)" }, \
@@ -20,15 +20,15 @@
 	{ "principal-rules", 0, "RULES", \
 	  "how the subject of a client's certificate becomes its principal, as in Kafka's ssl.principal.mapping.rules" }
 
-/* of listeners whose clients must authenticate */
+/* Option of listeners whose clients must authenticate */
 #define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain", \
 	"how clients of a listener with SASL authenticate; repeatable (default: all, plain only with TLS)" }
 
-/* what the options above set for all listeners, for one of them */
+/* This option sets one of the options above for a single listener. */
 #define KB_OPT_LISTENER_OPTION { "listener-option", 0, "PORT:OPTION=VALUE", \
 	"one of the options for TLS and SASL, such as client-auth, for the listener on PORT alone; repeatable" }
 
-/* Kafka's own, and what most use for TLS */
+/* Kafka's default port, and the customary port for TLS */
 #define KB_PORT_DEFAULT 9092
 #define KB_PORT_TLS 9093
 
@@ -58,8 +58,8 @@ struct kb_endpoint {
 /**
  * struct kb_listeners - listeners asked for
  * @list: one entry for each address
- * @advertised: number of each one's --advertised-listener
- * @count: entries
+ * @advertised: for each listener, the number of its --advertised-listener option
+ * @count: number of listeners in @list
  */
 struct kb_listeners {
 	struct kb_endpoint list[KB_LISTENERS_MAX];
@@ -81,9 +81,11 @@ int kb_advertised_check(void);
 int kb_listeners_check(void);
 int kb_listeners_check_ports(const struct kb_listeners *listeners);
 bool kb_listeners_have_tls(void);
+bool kb_is_loopback(const char *address);
 void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, size_t n);
 int kb_advertised_put(struct nl_msg *msg, size_t n, int host_type, int port_type);
 const char *kb_acls_command(const char *name);
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners);
+int kb_try_listen(const char *ip, int64_t port);
 
 #endif /* KBROKER_TOOL_LISTENER_H */

@@ -13,9 +13,9 @@
 #include <nettle/sha2.h>
 
 #include "clients/password.h"
+#include "common/text.h"
 #include "json.h"
 #include "kbroker.h"
-#include "tlsd/text.h"
 
 /* Room for more than the longest password, also in UTF-16 */
 #define TEXT_SIZE	(2 * KB_PASSWORD_MAX + 16)
@@ -140,7 +140,7 @@ int kb_password_read(const char *path, char password[KB_PASSWORD_MAX + 1])
 
 /* ---- hashing ---- */
 
-/* What nettle has for a mechanism; the keys of its MAC are as long as the hash */
+/* Nettle's functions for a SCRAM mechanism. The MAC's keys are as long as the hash. */
 struct functions {
 	void (*stretch)(size_t key_len, const uint8_t *key, unsigned int iterations, size_t salt_len,
 			const uint8_t *salt, size_t len, uint8_t *out);

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "clients/tls.h"
-#include "cluster/daemon.h"
 #include "kbroker.h"
+#include "node/daemon.h"
 #include "objects.h"
 
 /* How long the daemon may take to open a listener, ms */

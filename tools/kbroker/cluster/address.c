@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "clients/listener.h"
 #include "cluster/setup.h"
 
 /* Debian gives the name of the machine this address in /etc/hosts. */
@@ -44,21 +45,17 @@ static int resolve(const char *host, const char *port, struct addrinfo **list)
 /* Cut HOST, HOST:PORT or [HOST]:PORT down to HOST in lower case. KB_OK or KB_USAGE (reported) */
 static int split(char **text, int64_t *port)
 {
-	char *host = *text, *colon = strrchr(host, ':'), *at;
-	int ret = KB_OK;
+	struct kbd_address_parts parts;
+	char *at;
 
-	if (colon && (strchr(host, ':') == colon || (*host == '[' && colon[-1] == ']'))) {
-		*colon = '\0';
-		ret = kb_arg_s64("port", colon + 1, 1, 65535, port);
-	}
-	for (at = host; *at && *at != '%'; at++)
+	/* The caller refuses a malformed text, which is no host. */
+	if (!kbd_address_split(*text, &parts))
+		return KB_OK;
+	*text += parts.host - *text;
+	(*text)[parts.len] = '\0';
+	for (at = *text; *at && *at != '%'; at++)
 		*at = (char)tolower((unsigned char)*at);
-	at += strlen(at);
-	if (*host == '[' && at[-1] == ']') {
-		at[-1] = '\0';
-		++*text;
-	}
-	return ret;
+	return parts.port ? kb_arg_s64("port", parts.port, 1, 65535, port) : KB_OK;
 }
 
 /**

@@ -13,12 +13,12 @@
 #include <unistd.h>
 
 #include "broker/modprobe.h"
-#include "broker/mounts.h"
 #include "clients/tls.h"
 #include "cluster/adopt.h"
-#include "kbrokerd/opener.h"
+#include "device.h"
+#include "kbrokerd/raft/opener.h"
+#include "mounts.h"
 #include "objects.h"
-#include "records/device.h"
 
 /* How long a new daemon may take to create the cluster */
 #define BEGIN_MS	60000
@@ -246,7 +246,7 @@ static int hand_over(struct kb_nl *nl, struct kb_setup *setup, const struct kb_a
 	int ret;
 
 	/* With the notes of an earlier attempt's daemon, this one would take its log for an old copy. */
-	kb_remove_file(adoption->broker.dir, KBD_KEEPER_FILE);
+	kb_remove_file(adoption->broker.dir, KBD_PROMISE_LOG_FILE);
 	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: sync_daemon_dir(setup->dir) ?:
 	      kb_adopt_move_policies(nl, adoption) ?: kb_adopt_read_configs(nl, adoption, &defaults, &adopt) ?:
 	      stop_broker(nl) ?: start_daemon(setup->dir) ?: wait_begun() ?:

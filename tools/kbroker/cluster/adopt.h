@@ -3,7 +3,7 @@
  * "kbroker cluster init" on a standalone broker that has topics, users or the like: the new cluster
  * adopts them. tools/kbrokerd/README.rst has the steps.
  *
- * Functions that return an int return KB_OK, or the exit status of what failed (reported).
+ * Functions that return an int return KB_OK, or the exit status of the failed step (reported).
  */
 #ifndef KBROKER_TOOL_CLUSTER_ADOPT_H
 #define KBROKER_TOOL_CLUSTER_ADOPT_H
@@ -11,17 +11,15 @@
 #include "broker/restart.h"
 #include "cluster/setup.h"
 
-/* The file in the daemon's directory that exists until the adoption is complete or undone */
-#define KB_ADOPT_JOURNAL	"adopting"
 #define KB_ADOPT_FAILS		"cannot create the cluster"
-/* Number of a broker's defaults that a member of a cluster cannot have */
+/* Number of broker defaults with values that a cluster member cannot have; see kb_adoption.policy. */
 #define KB_ADOPT_POLICIES	2
 
 /**
- * struct kb_adoption - an adoption in progress; the journal has all but @lock
- * @broker: how the broker ran
- * @id: id of its directory, which its clients know as that of the cluster
- * @policy: its log.cleanup.policy and log.flush.policy; "" if a member can have the value
+ * struct kb_adoption - an adoption in progress; the file KB_ADOPT_JOURNAL stores all members except @lock
+ * @broker: the parameters for restarting the standalone broker
+ * @id: id of its directory, which its clients know as the cluster id
+ * @policy: its log.cleanup.policy and log.flush.policy; "" if a cluster member can keep the value
  * @lock: the journal, locked; or NULL
  */
 struct kb_adoption {
@@ -52,7 +50,6 @@ int kb_adopt_dir_hand_over(const struct kb_adoption *adoption, int64_t node, str
 int kb_adopt_dir_tidy(const char *path);
 
 /* adopt_journal.c */
-bool kb_adopt_is_unfinished(const char *daemon);
 int kb_adopt_journal_write(const char *daemon, struct kb_adoption *adoption);
 int kb_adopt_journal_read(const char *daemon, struct kb_adoption *adoption);
 void kb_adoption_free(struct kb_adoption *adoption);

@@ -11,7 +11,7 @@
 
 #include "broker/config_file.h"
 #include "cluster/adopt.h"
-#include "kbrokerd/state.h"
+#include "kbrokerd/state/state.h"
 #include "objects.h"
 
 /* A member refuses to start with a value that has @refused in it; these rows come first. */

@@ -8,16 +8,6 @@
 
 #include "cluster/adopt.h"
 
-/** kb_adopt_is_unfinished() - whether the daemon's directory @daemon has a journal */
-bool kb_adopt_is_unfinished(const char *daemon)
-{
-	char *path = kb_asprintf("%s/" KB_ADOPT_JOURNAL, daemon);
-	bool there = !access(path, F_OK);
-
-	free(path);
-	return there;
-}
-
 static int lock(const char *daemon, struct kb_adoption *adoption)
 {
 	char *path = kb_asprintf("%s/" KB_ADOPT_JOURNAL, daemon);

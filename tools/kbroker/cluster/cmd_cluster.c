@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * "kbroker cluster": the table of its commands, and "show" and "set" for the
- * broker's membership as the kernel knows it. "set" changes by hand what kbrokerd
- * maintains, for tests and for repairs.
+ * "kbroker cluster": the table of its commands, and the short ones among them.
+ * "show" and "set" are about the broker's membership as the kernel knows it. "set"
+ * changes by hand what kbrokerd maintains, for tests and for repairs.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -10,8 +10,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cluster/daemon.h"
-#include "cluster/node_tls.h"
+#include "cluster/commands.h"
+#include "node/daemon.h"
+#include "node/node_tls.h"
 #include "objects.h"
 
 static const struct kb_opt set_opts[] = {
@@ -184,6 +185,53 @@ static int cmd_set(int argc, char **argv)
 	return ret;
 }
 
+/* ---- upgrade ---- */
+
+static int cmd_upgrade(int argc, char **argv)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	int ret;
+
+	(void)argc;
+	(void)argv;
+	kbd_begin(&buf, KBD_UPGRADE);
+	ret = kb_daemon_ask(&buf, &answer, "cannot upgrade the cluster");
+	if (ret != KB_OK)
+		return ret;
+	kb_note("the cluster is at level %" PRIu64, (uint64_t)kbd_u64(&answer.msg.attr[KBD_A_EPOCH]));
+	kb_answer_free(&answer);
+	return KB_OK;
+}
+
+/* ---- recover ---- */
+
+static const struct kb_opt recover_opts[] = {
+	{ "force", 0, NULL, "really let the controller forget all topics" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+static int cmd_recover(int argc, char **argv)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	int ret;
+
+	(void)argc;
+	(void)argv;
+	if (!kb_opt_has("force"))
+		return kb_fail(EINVAL, "read OLD COPIES in kbrokerd(8), then add --force",
+			       "the controller would forget all topics, which cannot be undone");
+	kbd_begin(&buf, KBD_RECOVER);
+	ret = kb_daemon_ask(&buf, &answer, "cannot recover the cluster");
+	if (ret != KB_OK)
+		return ret;
+	kb_note("the recovery has begun: now run 'kbroker cluster start' on all nodes");
+	kb_answer_free(&answer);
+	return KB_OK;
+}
+
 const struct kb_cmd kb_cmds_cluster[] = {
 	{ "init", NULL, "create a cluster with this machine as its first node", kb_cluster_init_opts, kb_cluster_init },
 	{ "join", "HOST", "make this machine a node of an existing cluster", kb_cluster_join_opts, kb_cluster_join },
@@ -213,9 +261,9 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	{ "tls", "[MODE]", "show which nodes use TLS, or set this one's mode: off, optional or required",
 	  kb_cluster_tls_opts, kb_cluster_tls },
 	{ "upgrade", NULL, "enable new features once all nodes have the same version",
-	  kb_cluster_daemon_opts, kb_cluster_upgrade },
+	  kb_cluster_daemon_opts, cmd_upgrade },
 	{ "recover", NULL, "learn the topics from the brokers after the daemons' log was restored",
-	  kb_cluster_recover_opts, kb_cluster_recover },
+	  recover_opts, cmd_recover },
 	{ "rescue", NULL, "make a cluster of the nodes that are left after the loss of the majority",
 	  kb_cluster_rescue_opts, kb_cluster_rescue },
 	{ "show", NULL, "show the broker's membership of its cluster", NULL, cmd_show },

@@ -11,10 +11,10 @@
 
 #include "cluster/adopt.h"
 #include "cluster/unfinished.h"
+#include "device.h"
 #include "kbrokerd/files.h"
-#include "kbrokerd/opener.h"
-#include "kbrokerd/rescue_files.h"
-#include "records/device.h"
+#include "kbrokerd/raft/opener.h"
+#include "kbrokerd/raft/rescue_files.h"
 
 #define NEW_SECRET	"secret.new"
 
@@ -23,7 +23,7 @@ static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "
 				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY,
 				     KB_MOVING_FILE,
 				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KBD_RESERVE, KBD_OUTDATED, KBD_DIVERGED,
-				     KBD_KEEPER_FILE, KBD_RESCUE_ORDER, "daemon.conf.new", KB_ADOPT_JOURNAL,
+				     KBD_PROMISE_LOG_FILE, KBD_RESCUE_ORDER, "daemon.conf.new", KB_ADOPT_JOURNAL,
 				     KB_UNFINISHED };
 
 /* Also takes copies that somebody has kept, like "log.1" */
@@ -96,51 +96,6 @@ void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE])
 	kb_read_key(dir, "daemon.conf", "advertised", address, KB_HOST_PORT_SIZE);
 	if (!address[0])
 		kb_read_key(dir, "daemon.conf", "listen", address, KB_HOST_PORT_SIZE);
-}
-
-/**
- * kb_daemon_file_write() - write a file that only root can read, and sync it
- * @dir: the daemon's directory
- * @name: name of the file
- * @text: its contents
- *
- * Return: KB_OK or KB_REFUSED (reported).
- */
-int kb_daemon_file_write(const char *dir, const char *name, const char *text)
-{
-	char *path = kb_asprintf("%s/%s", dir, name);
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), err = 0;
-	ssize_t len = (ssize_t)strlen(text), done = fd < 0 ? -1 : write(fd, text, (size_t)len);
-
-	if (done < 0 || (done == len && fsync(fd)))
-		err = errno;
-	else if (done < len)
-		err = ENOSPC;
-	if (fd >= 0)
-		close(fd);
-	if (err)
-		kb_fail(err, NULL, "cannot write %s: %s", path, strerror(err));
-	free(path);
-	return err ? KB_REFUSED : KB_OK;
-}
-
-/**
- * kb_daemon_file_rename() - put a file in the place of another one, durably
- * @dir: the daemon's directory
- * @from: name of a file from kb_daemon_file_write()
- * @to: its new name
- *
- * Return: KB_OK or KB_REFUSED (reported).
- */
-int kb_daemon_file_rename(const char *dir, const char *from, const char *to)
-{
-	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), ret = KB_OK;
-
-	if (fd < 0 || renameat(fd, from, fd, to) || fsync(fd))
-		ret = kb_fail(errno, NULL, "cannot write %s/%s: %s", dir, to, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return ret;
 }
 
 static bool has_key(const char *line, const char *const pairs[])

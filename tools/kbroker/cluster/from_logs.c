@@ -9,9 +9,9 @@
 
 #include "cluster/replica.h"
 #include "cluster/setup.h"
-#include "kbrokerd/rescue_files.h"
+#include "device.h"
+#include "kbrokerd/raft/rescue_files.h"
 #include "objects.h"
-#include "records/device.h"
 
 #define FAILS	"cannot rescue the cluster"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/goal.h"
-#include "kbrokerd/rpc.h"
+#include "kbrokerd/net/rpc.h"
 
 /* A lower rate is taken for one whose unit was forgotten. */
 #define RATE_MIN	1024
@@ -129,6 +129,20 @@ int kb_goal_set(const struct kb_goal *goal, uint64_t *index)
 
 	if (ret == KB_OK && index)
 		*index = kbd_u64(&outlook.answer.msg.attr[KBD_A_INDEX]);
+	kb_outlook_free(&outlook);
+	return ret;
+}
+
+int kb_goal_check(const struct kb_goal *goal, const char *failure)
+{
+	struct kb_outlook outlook = { 0 };
+	struct kbd_buf buf = { 0 };
+	int ret;
+
+	kbd_begin(&buf, goal ? KBD_PLAN : KBD_PROGRESS);
+	if (goal)
+		put_goal(&buf, goal);
+	ret = kb_outlook_ask(&buf, &outlook, failure);
 	kb_outlook_free(&outlook);
 	return ret;
 }

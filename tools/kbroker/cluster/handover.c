@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cluster/commands.h"
 #include "cluster/handover.h"
 #include "cluster/outlook.h"
 

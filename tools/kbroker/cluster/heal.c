@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "cluster/commands.h"
 #include "cluster/goal.h"
 #include "when.h"
 

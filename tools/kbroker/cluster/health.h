@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The controller's judgement of the cluster (kbrokerd/health.h): its answer to KBD_HEALTH. */
+/* The controller's health report for the cluster (kbrokerd/controller/health.h), as returned for KBD_HEALTH. */
 #ifndef KBROKER_TOOL_HEALTH_H
 #define KBROKER_TOOL_HEALTH_H
 
-#include "cluster/daemon.h"
 #include "json.h"
+#include "node/daemon.h"
 
 /**
- * struct kb_health - an answer; all zero if there is none
- * @answer: the whole of it
- * @known: there is one
- * @number: its numbers, by enum kbd_health_attr
- * @problems: number of its findings that are no mere warnings
+ * struct kb_health - a health report; all zero if there is none
+ * @answer: the raw response
+ * @known: a report was received
+ * @number: the report's numeric attributes, indexed by enum kbd_health_attr
+ * @problems: number of its findings that are problems, not warnings
  */
 struct kb_health {
 	struct kb_answer answer;
@@ -26,7 +26,7 @@ struct kb_health {
  * @problem: it is a problem
  * @node: the node that it concerns, or -1
  * @text: description of the problem or warning
- * @command: command that mends it, to be run on @node if there is one; or ""
+ * @command: command that fixes it, to be run on @node if there is one; or ""
  */
 struct kb_finding {
 	uint8_t kind;
@@ -42,9 +42,9 @@ struct kb_finding {
  * @voter: it votes
  * @leader: it is the controller
  * @answers: the controller hears from it
- * @up: it also keeps up with the log
+ * @up: the member responds and keeps up with the Raft log
  * @silent_ms: time since its last answer
- * @lag: entries that it lacks
+ * @lag: number of Raft log entries that the member lacks
  */
 struct kb_health_daemon {
 	int32_t id;
@@ -56,29 +56,35 @@ struct kb_health_daemon {
 	uint64_t lag;
 };
 
-/* Always free the result of the next three. */
+/* The caller always frees the result of the next three functions. */
 
-/** kb_health_get() - have the controller check thoroughly; KB_OK or KB_REFUSED (reported) */
+/** kb_health_get() - request a thorough health report from the controller; KB_OK or KB_REFUSED (reported) */
 int kb_health_get(struct kb_health *health, const char *what);
-/** kb_health_try() - the same, but report nothing; false if there is no answer, as below level 7 */
+/**
+ * kb_health_try() - like kb_health_get(), but print no errors
+ *
+ * Return: false without a report, also if the cluster's feature level is below KBD_HEALTH_LEVEL.
+ */
 bool kb_health_try(struct kb_health *health);
-/** kb_health_try_at() - the same for a caller that knows the cluster's @level */
+/** kb_health_try_at() - like kb_health_try(), for a caller that already knows the cluster's feature @level */
 bool kb_health_try_at(uint64_t level, struct kb_health *health);
-/** kb_health_glance() - ask the daemon in @dir for what the controller knows already; takes a second at most */
+/** kb_health_glance() - ask the daemon in @dir for the controller's existing findings; takes a second at most */
 void kb_health_glance(const char *dir, struct kb_health *health);
 void kb_health_free(struct kb_health *health);
 
-/* These go through the answer; @pos begins with 0. They return false at the end. */
+/* Iterators over the report. Set @pos to 0 first. They return false at the end. */
 bool kb_health_next_finding(const struct kb_health *health, size_t *pos, struct kb_finding *finding);
 bool kb_health_next_daemon(const struct kb_health *health, size_t *pos, struct kb_health_daemon *daemon);
-/** kb_health_daemon() - find a member; false if there is none */
+/** kb_health_daemon() - fill @daemon with the report's entry for node @id; false if there is none */
 bool kb_health_daemon(const struct kb_health *health, int32_t id, struct kb_health_daemon *daemon);
-/** kb_health_needs() - whether the others have no majority once node @id is @removed, or else only stopped */
+/**
+ * kb_health_needs() - would the Raft voters lose their majority if node @id stopped, or left the cluster if @removed?
+ */
 bool kb_health_needs(const struct kb_health *health, int32_t id, bool removed);
 
-/** kb_health_print() - print how much more may fail, and the findings */
+/** kb_health_print() - print how many more failures the cluster tolerates, and the findings */
 void kb_health_print(const struct kb_health *health);
-/** kb_health_json() - add the same as object "health" */
+/** kb_health_json() - write the report as the JSON object "health" */
 void kb_health_json(struct kb_json *js, const struct kb_health *health);
 
 #endif /* KBROKER_TOOL_HEALTH_H */

@@ -13,10 +13,11 @@
 #include "broker/restart.h"
 #include "clients/listener.h"
 #include "cluster/adopt.h"
+#include "cluster/commands.h"
 #include "cluster/unfinished.h"
-#include "kbrokerd/rescue_files.h"
+#include "device.h"
+#include "kbrokerd/raft/rescue_files.h"
 #include "objects.h"
-#include "records/device.h"
 
 #define BROKER_PORT	9092
 /* How long the broker may take to become an active member */
@@ -156,7 +157,7 @@ static const char *join_hint(const struct kb_setup *setup)
 /**
  * kb_setup_ask() - ask the daemon at @setup->member for the nodes of its cluster
  * @secret: file in the daemon's directory with the cluster's secret
- * @out: gets the lines that kbrokerd/ask.h describes, or an error; to be freed
+ * @out: gets the lines that kbrokerd/net/ask.h describes, or an error; to be freed
  *
  * Return: as kb_daemon_run().
  */

@@ -6,10 +6,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "cluster/commands.h"
 #include "cluster/goal.h"
 #include "cluster/health.h"
 #include "cluster/setup.h"
-#include "records/device.h"
+#include "device.h"
 
 /* How many steps to wait until a broker that has stopped is fenced */
 #define FENCED_STEPS	30

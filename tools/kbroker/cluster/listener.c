@@ -2,15 +2,14 @@
 /* The listener through which the cluster reaches a node's broker. */
 #include <errno.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
+#include "clients/listener.h"
 #include "cluster/setup.h"
+#include "device.h"
 #include "objects.h"
-#include "records/device.h"
 
 /**
  * struct listening - search for a running broker's listener that the other nodes can use
@@ -138,27 +137,6 @@ int kb_setup_finish_listener(const struct kb_setup *setup, bool missing)
 	if (missing)
 		return kb_setup_add_listener(setup);
 	return setup->name[0] && !setup->witness ? kb_listeners_follow(setup, setup->address, "") : KB_OK;
-}
-
-/** kb_try_listen() - 0 if this machine can listen on an IP address and a port (0: any), else a negative errno */
-int kb_try_listen(const char *ip, int64_t port)
-{
-	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
-	struct addrinfo *at;
-	char service[24];
-	int fd, err = 0;
-
-	snprintf(service, sizeof(service), "%" PRId64, port);
-	if (getaddrinfo(ip, service, &hints, &at))
-		return -EINVAL;
-	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
-	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
-		err = -errno;
-	if (fd >= 0)
-		close(fd);
-	freeaddrinfo(at);
-	return err;
 }
 
 /**

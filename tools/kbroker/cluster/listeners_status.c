@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/listeners_status.h"
-#include "kbrokerd/listeners.h"
+#include "kbrokerd/state/listeners.h"
 #include "objects.h"
 
 /**

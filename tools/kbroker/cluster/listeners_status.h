@@ -3,8 +3,8 @@
 #ifndef KBROKER_TOOL_LISTENERS_STATUS_H
 #define KBROKER_TOOL_LISTENERS_STATUS_H
 
-#include "cluster/daemon.h"
 #include "json.h"
+#include "node/daemon.h"
 
 int kb_status_add_listeners(struct kb_answer *status);
 void kb_status_print_listeners(const struct kbd_message *status);

@@ -2,6 +2,7 @@
 /* "kbroker cluster maintenance": prepare a node for being down, and say which partitions need it. */
 #include <errno.h>
 
+#include "cluster/commands.h"
 #include "cluster/goal.h"
 #include "cluster/handover.h"
 
@@ -28,7 +29,7 @@ struct affected {
 };
 
 /**
- * struct impact - what depends on a node
+ * struct impact - the partitions that depend on a node
  * @id: its node.id
  * @outlook: the controller's view, while the partitions are counted
  * @leads: partitions that it leads, according to the controller or this node's broker, whichever knows of more

@@ -4,8 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/daemon.h"
+#include "changes.h"
+#include "cluster/commands.h"
 #include "cluster/replica.h"
+#include "cluster/setup.h"
+#include "device.h"
+#include "node/daemon.h"
 #include "objects.h"
 
 const struct kb_opt kb_cluster_reassign_opts[] = {
@@ -91,7 +95,8 @@ static void take_partitions(const struct kb_nl_msg *msg, void *partitions)
 	*(uint32_t *)partitions = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]);
 }
 
-static int count_partitions(const char *topic, uint32_t *partitions)
+/* @verb: what cannot be done if there is no such topic */
+static int count_partitions(const char *verb, const char *topic, uint32_t *partitions)
 {
 	struct nl_msg *msg;
 	struct kb_nl nl;
@@ -102,9 +107,53 @@ static int count_partitions(const char *topic, uint32_t *partitions)
 	msg = kb_request(&nl, KBROKER_CMD_TOPIC_GET, 0);
 	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
 	ret = kb_nl_call(&nl, msg, take_partitions, partitions);
-	ret = ret ? kb_nl_refused(&nl, ret, NULL, "cannot reassign topic %s", topic) : KB_OK;
+	ret = ret ? kb_nl_refused(&nl, ret, NULL, "cannot %s topic %s", verb, topic) : KB_OK;
 	kb_nl_close(&nl);
 	return ret;
+}
+
+/* Without a broker on this node, only the controller knows the partitions. */
+static int check_partition(const char *verb, const char *arg)
+{
+	struct kb_running running;
+	uint32_t partitions = 0;
+	struct kb_place place;
+	int ret = read_place(arg, &place);
+
+	if (ret != KB_OK)
+		return ret;
+	kb_running_get(kb_broker_name(), &running);
+	if (!running.found || !running.member)
+		return KB_OK;
+	ret = count_partitions(verb, place.topic, &partitions);
+	if (ret == KB_OK && place.partition >= partitions)
+		return kb_fail(ENOENT, "'kbroker topic describe TOPIC' lists the partitions",
+			       "cannot %s %s: the topic has no such partition", verb, arg);
+	return ret;
+}
+
+static int check_reassign(const char *arg, void *context)
+{
+	(void)context;
+	return check_partition("reassign", arg);
+}
+
+static int read_topic(const char *arg, struct kb_place *place, uint32_t *partitions)
+{
+	int ret = kb_place_parse(arg, place);
+
+	if (ret == KB_OK && place->partition >= 0)
+		return kb_usage("--all-partitions takes topics, not '%s'", arg);
+	return ret ?: count_partitions("reassign", place->topic, partitions);
+}
+
+static int check_topic(const char *arg, void *context)
+{
+	struct kb_place place;
+	uint32_t partitions;
+
+	(void)context;
+	return read_topic(arg, &place, &partitions);
 }
 
 /* The brokers take turns as the preferred leader. */
@@ -114,28 +163,29 @@ static int reassign_topic(const char *arg, void *context)
 	struct kbd_set turned = *replicas;
 	uint32_t partitions = 0, i;
 	struct kb_place place;
-	int ret = kb_place_parse(arg, &place);
+	int ret = read_topic(arg, &place, &partitions);
 
-	if (ret == KB_OK && place.partition >= 0)
-		return kb_usage("--all-partitions takes topics, not '%s'", arg);
-	if (ret == KB_OK)
-		ret = count_partitions(place.topic, &partitions);
 	for (place.partition = 0; ret == KB_OK && place.partition < partitions; place.partition++) {
 		for (i = 0; i < replicas->count; i++)
 			turned.id[i] = replicas->id[(place.partition + i) % replicas->count];
 		ret = move(&place, &turned);
+		if (ret != KB_OK && place.partition)
+			kb_fail(0, NULL, "the command has begun to move partitions 0 to %d of topic %s",
+				(int)place.partition - 1, place.topic);
 	}
 	return ret;
 }
 
 int kb_cluster_reassign(int argc, char **argv)
 {
+	static const struct kb_changes partitions = { check_reassign, reassign, "begun to move these partitions" };
+	static const struct kb_changes topics = { check_topic, reassign_topic, "begun to move these topics" };
 	struct kbd_set replicas;
 	int ret = read_replicas(&replicas);
 
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_each_arg(argc, argv, kb_opt_has("all-partitions") ? reassign_topic : reassign, &replicas);
+	ret = kb_change_each(argc, argv, kb_opt_has("all-partitions") ? &topics : &partitions, &replicas);
 	if (ret == KB_OK)
 		kb_remark("the move has begun; 'kbroker cluster status' lists the partitions until they have arrived");
 	return ret;
@@ -163,7 +213,17 @@ static int elect(const char *arg, void *context)
 	return ret;
 }
 
+static int check_elect(const char *arg, void *context)
+{
+	(void)context;
+	return check_partition("elect a leader for", arg);
+}
+
 int kb_cluster_elect(int argc, char **argv)
 {
-	return argc ? kb_each_arg(argc, argv, elect, NULL) : elect(NULL, NULL);
+	/* In an outage, a partition that cannot get a leader must not keep the others without one. */
+	static const struct kb_changes how = { check_elect, elect, "elected the leaders of these partitions",
+		.goes_on = true };
+
+	return argc ? kb_change_each(argc, argv, &how, NULL) : elect(NULL, NULL);
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * "kbroker cluster address": give this node a new address, and tell its daemon those of others. The command changes
- * only this node's files and listeners, so it needs no majority. The daemons then find each other (kbrokerd/finder.h).
+ * only this node's files and listeners, so it needs no majority. The daemons then find each other
+ * (kbrokerd/discovery.h).
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -12,7 +13,9 @@
 #include <unistd.h>
 
 #include "broker/config_file.h"
+#include "clients/listener.h"
 #include "clients/tls.h"
+#include "cluster/commands.h"
 #include "cluster/setup.h"
 #include "objects.h"
 

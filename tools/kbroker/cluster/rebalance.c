@@ -2,6 +2,7 @@
 /* "kbroker cluster rebalance": even out the brokers or make the moves of a file; show or cancel that. */
 #include <stdlib.h>
 
+#include "cluster/commands.h"
 #include "cluster/goal.h"
 
 const struct kb_opt kb_cluster_rebalance_opts[] = {

@@ -4,7 +4,7 @@
 
 #include "cluster/redundancy.h"
 #include "kbroker.h"
-#include "kbrokerd/encode.h"
+#include "kbrokerd/state/encode.h"
 
 #define REPLICAS_WANTED	3
 

@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "cluster/replica.h"
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 
 /**
  * kb_place_parse() - "TOPIC" or "TOPIC/PARTITION"
- * @text: what was typed
+ * @text: the user's input
  * @place: result
  *
  * Return: KB_OK or KB_USAGE (reported).
@@ -33,7 +33,7 @@ int kb_place_parse(const char *text, struct kb_place *place)
 /**
  * kb_ids_parse() - ids of brokers with commas between them
  * @what: for the message: option's or argument's name
- * @text: what was typed; "" is none
+ * @text: the user's input; "" is none
  * @ids: result
  *
  * Return: KB_OK or KB_USAGE (reported).

@@ -12,9 +12,10 @@
 #include <unistd.h>
 
 #include "broker/restart.h"
+#include "cluster/commands.h"
 #include "cluster/setup.h"
 #include "cluster/survey.h"
-#include "kbrokerd/rescue_files.h"
+#include "kbrokerd/raft/rescue_files.h"
 
 /* How long the node may take to become a member of the new cluster */
 #define RESCUED_MS	120000

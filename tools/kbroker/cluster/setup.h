@@ -10,14 +10,14 @@
 #include <netinet/in.h>
 
 #include "base/base64.h"
-#include "cluster/daemon.h"
-#include "cluster/node_tls.h"
-#include "kbrokerd/hosts.h"
-#include "kbrokerd/secret.h"
+#include "common/hosts.h"
+#include "common/secret.h"
+#include "node/daemon.h"
+#include "node/node_tls.h"
+#include "node/running.h"
 
 /* The usual port of a daemon */
 #define KB_DAEMON_PORT		9094
-#define KB_UUID_SIZE		16
 /* "HOST:PORT" and the NUL */
 #define KB_HOST_PORT_SIZE	(KBD_DAEMON_ADDRESS_MAX + 1)
 #define KB_USER_SIZE		64
@@ -39,16 +39,16 @@
  * @host_port: port advertised to clients
  * @user: user that the listener's clients act as, "" for the broker's owner
  * @sasl: the listener serves only clients that authenticate
- * @login: why it should, or NULL
- * @data_only: it serves only producers and consumers
+ * @login: why the listener should require authentication, or NULL
+ * @data_only: the listener serves only producers and consumers
  * @listener_tls: the listener has TLS
  * @tls: TLS between the nodes
  * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
- * @member_name: its "NAME:PORT" if a name was given and is still to be tried, else ""
- * @survivors: for a cluster that is made of brokers' logs, the ids of these brokers; else NULL
+ * @member_name: that daemon's "NAME:PORT" if a name was given and is still to be tried, else ""
+ * @survivors: if the cluster is rebuilt from the logs of surviving brokers, their ids; else NULL
  * @awaited: a rescued cluster waits for the report of this node's logs
  * @member_suffices: the command does not wait for the broker to become active
- * @token: what a node needs to join
+ * @token: the join token
  * @token.cluster: UUID of the cluster
  * @token.secret: its secret
  *
@@ -79,34 +79,6 @@ struct kb_setup {
 		unsigned char cluster[KB_UUID_SIZE];
 		unsigned char secret[KBD_SECRET_SIZE];
 	} token;
-};
-
-/**
- * struct kb_running - the running broker of this network namespace
- * @found: there is one; otherwise the rest is zero
- * @id: its node.id
- * @member: it belongs to a cluster
- * @cluster: that cluster's UUID
- * @state: enum kbroker_cluster_state
- * @level: highest level of a cluster that its module supports
- * @knows_tls: its module has TLS between brokers
- * @tls: enum kbroker_cluster_tls
- * @agreed_level: its cluster's level, or 0 if it was not told
- * @topics: number of its topics
- * @dir: directory of its logs
- */
-struct kb_running {
-	bool found;
-	uint32_t id;
-	bool member;
-	unsigned char cluster[KB_UUID_SIZE];
-	uint8_t state;
-	uint32_t level;
-	bool knows_tls;
-	uint8_t tls;
-	uint16_t agreed_level;
-	uint32_t topics;
-	char dir[PATH_MAX];
 };
 
 /* init.c */
@@ -142,7 +114,6 @@ const char *kb_setup_host(const struct kb_setup *setup);
 int kb_setup_find_address(struct kb_setup *setup);
 
 /* broker.c */
-void kb_running_get(const char *name, struct kb_running *running);
 int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls);
 int kb_run_self(const char *const argv[]);
 const char *kb_logs_dir(void);
@@ -157,7 +128,6 @@ int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const c
 int kb_listeners_have_port(const struct kb_setup *node);
 
 /* listener.c */
-int kb_try_listen(const char *ip, int64_t port);
 bool kb_setup_has_listener(const struct kb_setup *setup);
 int kb_setup_try_listener(const struct kb_setup *setup);
 int kb_setup_add_listener(const struct kb_setup *setup);
@@ -168,8 +138,6 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 int kb_daemon_dir_make(const char *path);
 void kb_daemon_dir_remove(const char *dir, bool log);
 void kb_daemon_log_remove(const char *dir);
-int kb_daemon_file_write(const char *dir, const char *name, const char *text);
-int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
 int kb_daemon_conf_set(const char *dir, const char *name, const char *const pairs[]);
 void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
 int kb_setup_write_secret(const struct kb_setup *setup);

@@ -10,9 +10,10 @@
 
 #include "broker/config_file.h"
 #include "broker/container.h"
-#include "broker/mounts.h"
+#include "cluster/commands.h"
 #include "cluster/unfinished.h"
-#include "kbrokerd/rpc.h"
+#include "kbrokerd/net/rpc.h"
+#include "mounts.h"
 
 /* The broker of kbroker.service */
 #define SERVICE_BROKER	"kbroker"

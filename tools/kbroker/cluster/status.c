@@ -5,14 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/commands.h"
 #include "cluster/health.h"
 #include "cluster/listeners_status.h"
 #include "cluster/outlook.h"
 #include "cluster/redundancy.h"
 #include "cluster/replica.h"
+#include "device.h"
 #include "json.h"
 #include "objects.h"
-#include "records/device.h"
 
 const struct kb_opt kb_cluster_status_opts[] = {
 	{ "check", 0, NULL, "end with status 0 only if the cluster has no problem" },

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What is left of a cluster; see survey.h. */
+/* Surveying the surviving nodes of a cluster; see survey.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/daemon.h"
 #include "cluster/survey.h"
 #include "json.h"
+#include "node/daemon.h"
 
 #define WORDS_MAX	7
 

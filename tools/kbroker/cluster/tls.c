@@ -7,9 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cluster/node_tls.h"
+#include "cluster/commands.h"
 #include "cluster/setup.h"
 #include "json.h"
+#include "node/node_tls.h"
 #include "objects.h"
 
 #define NEW_CONF	KBD_TLS_CONF ".new"
@@ -30,7 +31,7 @@ const struct kb_opt kb_cluster_tls_opts[] = {
  * @id: node.id
  * @mode: name of its mode, or "unreachable"
  * @expires_s: when its certificate expires, 0: not known
- * @clients: what its Kafka clients use: "tls", "plaintext" or "-"
+ * @clients: the transport of its Kafka clients: "tls", "plaintext" or "-"
  * @why: why there was no connection, or none with TLS; may be ""
  */
 struct node {

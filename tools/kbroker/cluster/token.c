@@ -10,9 +10,10 @@
 #include <sys/random.h>
 
 #include "base/base64.h"
+#include "cluster/commands.h"
 #include "cluster/setup.h"
+#include "common/text.h"
 #include "objects.h"
-#include "tlsd/text.h"
 
 #define TOKEN_LEN	KBR_BASE64_LEN(sizeof(((struct kb_setup *)0)->token))
 

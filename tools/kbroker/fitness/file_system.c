@@ -17,8 +17,8 @@
 #include <linux/fs.h>
 #include <linux/fsmap.h>
 
-#include "broker/mounts.h"
 #include "fitness/fitness.h"
+#include "mounts.h"
 
 #define IN_MEMORY	"is in memory, and loses all records with the machine"
 #define NOT_MEASURED	"could not be measured, because "
@@ -212,7 +212,10 @@ static void add_btrfs(struct walk walk, int fd)
 		kb_fit_lower(walk.fs, KB_FIT_UNKNOWN, NOT_MEASURED "its devices cannot be found");
 }
 
-/* What is at the beginning of @dev, if the file system of @fd uses it. Return: 0; EINVAL: it does not; an errno. */
+/*
+ * Finds the owner of the first extent of @dev. Returns 0; EINVAL if @fd's file system does not use @dev; or an
+ * errno.
+ */
 static int first_owner(int fd, dev_t dev, uint64_t *owner)
 {
 	struct fsmap_head *head = kb_alloc(fsmap_sizeof(1));

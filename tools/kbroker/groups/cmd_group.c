@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "changes.h"
+#include "device.h"
 #include "groups/group_configs.h"
 #include "groups/groups.h"
+#include "groups/job_records.h"
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
-#include "records/device.h"
 
 static const struct kb_opt describe_opts[] = {
 	{ "all-groups", 0, NULL, "describe all groups" },
@@ -325,6 +327,8 @@ static int describe(const char *name, void *context)
 
 	ret = kb_groups_load(&to->nl, name, true, &groups);
 	for (i = 0; i < groups.count && !ret; i++) {
+		if (groups.list[i].share)
+			kb_queue_find_busy_keys(&groups.list[i]);
 		if (kb.json)
 			json_group(&to->nl, &to->js, &groups.list[i], groups.hidden);
 		else
@@ -363,7 +367,7 @@ static int cmd_describe(int argc, char **argv)
 /* ---- delete ---- */
 
 /**
- * struct offsets - what --offsets names
+ * struct offsets - the partitions that --offsets names
  * @topics: its topics
  * @wanted: a byte for each partition of each topic, not 0 where it is named
  * @count: topics
@@ -375,9 +379,9 @@ struct offsets {
 };
 
 /**
- * struct deleting - what "delete" works with
+ * struct deleting - the state of "group delete"
  * @nl: connection
- * @offsets: what to delete of each group; all of the group if it is empty
+ * @offsets: the offsets to delete from each group; if empty, the whole group is deleted
  */
 struct deleting {
 	struct kb_nl nl;
@@ -426,38 +430,43 @@ static bool is_named(const struct kb_group_offset *at, const struct offsets *off
 	return false;
 }
 
-static int delete_named(struct deleting *d, const struct kb_group *group)
+/* whether "--offsets" needs an entry in a request for the nth offset of @group */
+static bool is_deleted(const struct kb_group *group, size_t n, const struct offsets *offsets)
 {
-	char *what = kb_asprintf("cannot delete offsets of group %s", group->name);
+	const struct kb_group_offset *at = &group->offsets[n];
+
+	/* In a share group one partition stands for its topic. */
+	return !at->untouched && is_named(at, offsets) && !(group->share && n && !strcmp(at->topic, at[-1].topic));
+}
+
+static int delete_named(struct deleting *d, const struct kb_group *group, const char *what)
+{
+	const struct kb_group_offset *at = NULL, *last = NULL;
 	struct nl_msg *msg = NULL;
-	size_t i, n = 0, total = 0;
+	size_t i, total = 0;
 	int ret = KB_OK;
 
 	for (i = 0; i < group->count && ret == KB_OK; i++) {
-		const struct kb_group_offset *at = &group->offsets[i];
-
-		if (at->untouched || !is_named(at, &d->offsets))
+		if (!is_deleted(group, i, &d->offsets))
 			continue;
-		/* One partition stands for its topic. */
-		if (group->share && i && !strcmp(at->topic, at[-1].topic))
-			continue;
+		at = &group->offsets[i];
 		if (!msg)
 			msg = kb_group_change_request(&d->nl, KBROKER_CMD_GROUP_OFFSET_DEL, group->name, group->share);
 		kb_group_put_offset(msg, at->topic, at->partition, NULL);
-		total++;
-		if (++n < KB_GROUP_OFFSETS_STEP)
+		if (++total % KB_GROUP_OFFSETS_STEP)
 			continue;
 		ret = kb_group_change(&d->nl, msg, what);
 		msg = NULL;
-		n = 0;
+		if (ret == KB_OK)
+			last = at;
 	}
 	if (msg)
 		ret = kb_group_change(&d->nl, msg, what);
-	if (!total && !kb_opt_has("if-exists"))
-		ret = kb_fail(ENOENT, "'kbroker group describe' lists the offsets it has",
-			      "%s: it has no committed offsets for these topics or partitions", what);
-	free(what);
-	return ret;
+	if (ret != KB_OK && last)
+		kb_fail(0, "'kbroker group describe' lists the offsets in this order",
+			"the command has deleted the named offsets of group %s up to partition %" PRId32 " of topic %s",
+			group->name, last->partition, last->topic);
+	return total ? ret : KB_UNCHANGED;
 }
 
 static bool names_partitions(const struct offsets *offsets)
@@ -470,24 +479,93 @@ static bool names_partitions(const struct offsets *offsets)
 	return false;
 }
 
-static int delete_offsets(const char *name, void *context)
+static bool is_consumed(const struct kb_group *group, const char *topic)
 {
-	struct deleting *d = context;
+	size_t m, i;
+
+	for (m = 0; m < group->shown; m++)
+		for (i = 0; i < group->members[m].count; i++)
+			if (!strcmp(group->members[m].parts[i].topic, topic))
+				return true;
+	return false;
+}
+
+static int refuse_members(const char *what, const char *name)
+{
+	return kb_fail(EBUSY, kb_group_hint(-EBUSY), "%s: group %s has members; it can be changed after all have left",
+		       what, name);
+}
+
+static int check_named(const struct kb_group *group, const struct offsets *offsets, const char *what)
+{
+	const char *topic = NULL;
+	size_t i;
+
+	if (group->share && names_partitions(offsets))
+		return kb_fail(EINVAL, "name only the topic, or use 'kbroker group reset-offsets'",
+			       "cannot delete offsets of single partitions: %s is a share group", group->name);
+	for (i = 0; i < group->count; i++) {
+		if (!is_deleted(group, i, offsets) || (topic && !strcmp(topic, group->offsets[i].topic)))
+			continue;
+		topic = group->offsets[i].topic;
+		if (group->share && group->members_count)
+			return refuse_members(what, group->name);
+		if (is_consumed(group, topic))
+			return kb_fail(EBUSY, kb_group_hint(-EBUSY),
+				       "%s: it has members that are consuming the topic %s", what, topic);
+	}
+	if (topic || kb_opt_has("if-exists"))
+		return KB_OK;
+	return kb_fail(ENOENT, "'kbroker group describe' lists the offsets it has",
+		       "%s: it has no committed offsets for these topics or partitions", what);
+}
+
+static int handle_offsets(struct deleting *d, const char *name, bool check_only)
+{
+	char *what = kb_asprintf("cannot delete offsets of group %s", name);
 	struct kb_groups groups;
 	int ret;
 
 	kb_queue_await_empty(&d->nl, name);
 	ret = kb_groups_load(&d->nl, name, true, &groups);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
-		ret = KB_OK;
+		ret = check_only ? KB_OK : KB_UNCHANGED;
 	else if (ret)
-		ret = kb_nl_refused(&d->nl, ret, kb_group_hint(ret), "cannot delete offsets of group %s", name);
-	else if (groups.list[0].share && names_partitions(&d->offsets))
-		ret = kb_fail(EINVAL, "name only the topic, or use 'kbroker group reset-offsets'",
-			      "cannot delete offsets of single partitions: %s is a share group", name);
+		ret = kb_nl_refused(&d->nl, ret, kb_group_hint(ret), "%s", what);
 	else
-		ret = delete_named(d, &groups.list[0]);
+		ret = check_named(&groups.list[0], &d->offsets, what);
+	if (ret == KB_OK && !check_only)
+		ret = delete_named(d, &groups.list[0], what);
 	kb_groups_free(&groups);
+	free(what);
+	return ret;
+}
+
+static int check_offsets(const char *name, void *context)
+{
+	return handle_offsets(context, name, true);
+}
+
+static int delete_offsets(const char *name, void *context)
+{
+	return handle_offsets(context, name, false);
+}
+
+static int check_group(const char *name, void *context)
+{
+	char *what = kb_asprintf("cannot delete group %s", name);
+	struct deleting *d = context;
+	struct kb_groups groups;
+	int err, ret = KB_OK;
+
+	kb_queue_await_empty(&d->nl, name);
+	err = kb_groups_load(&d->nl, name, false, &groups);
+	if (err && (err != -ENOENT || !kb_opt_has("if-exists")))
+		ret = kb_nl_refused(&d->nl, err, kb_group_hint(err), "%s", what);
+	else if (groups.count && groups.list[0].members_count)
+		ret = refuse_members(what, name);
+	kb_groups_free(&groups);
+	free(what);
 	return ret;
 }
 
@@ -500,19 +578,24 @@ static int delete_group(const char *name, void *context)
 	kb_queue_await_empty(&d->nl, name);
 	ret = kb_nl_call(&d->nl, kb_group_request(&d->nl, KBROKER_CMD_GROUP_DEL, 0, name), kb_op_take_id, &op);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
-		return KB_OK;
+		return KB_UNCHANGED;
 	return kb_op_result(&d->nl, ret, op, kb_group_hint(ret), "cannot delete group %s", name);
 }
 
 static int cmd_delete(int argc, char **argv)
 {
+	bool begun = kb_opt_has("no-wait");
+	const struct kb_changes groups = { check_group, delete_group,
+		begun ? "begun to delete these groups" : "deleted these groups" };
+	const struct kb_changes offsets = { check_offsets, delete_offsets,
+		begun ? "begun to delete the offsets of these groups" : "deleted the offsets of these groups" };
 	struct deleting d = { 0 };
 	int ret = read_offsets(&d.offsets);
 
 	if (ret == KB_OK)
 		ret = kb_nl_open(&d.nl);
 	if (ret == KB_OK)
-		ret = kb_each_arg(argc, argv, d.offsets.count ? delete_offsets : delete_group, &d);
+		ret = kb_change_each(argc, argv, d.offsets.count ? &offsets : &groups, &d);
 	kb_nl_close(&d.nl);
 	free_offsets(&d.offsets);
 	return ret;
@@ -523,6 +606,13 @@ const struct kb_cmd kb_cmds_group[] = {
 	{ "describe", "[GROUP...]", "show the offsets, lag and members of groups", describe_opts, cmd_describe },
 	{ "reset-offsets", "GROUP", "set the offsets from which a group without members will continue",
 	  kb_group_reset_opts, kb_group_reset },
+	{ "jobs", "GROUP", "list the unfinished jobs of a queue, without taking any", kb_group_jobs_opts,
+	  kb_group_jobs },
+	{ "pause", "GROUP", "stop the deliveries of a queue", kb_group_pause_opts, kb_group_pause },
+	{ "resume", "GROUP", "let a paused queue deliver jobs again", kb_group_pause_opts, kb_group_resume },
+	{ "purge", "GROUP", "drop all unfinished jobs of a queue", kb_group_purge_opts, kb_group_purge },
+	{ "cancel", "GROUP JOB", "drop one job of a queue", kb_group_job_opts, kb_group_cancel },
+	{ "release", "GROUP JOB", "make a held or delayed job available now", kb_group_job_opts, kb_group_release },
 	{ "redrive", "GROUP", "give the dead letters of a share group to its workers again", kb_group_redrive_opts,
 	  kb_group_redrive },
 	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,

@@ -1,12 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The configs of share groups; see group_configs.h. */
 #include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "groups/group_configs.h"
+#include "groups/queue.h"
+#include "groups/retries.h"
+#include "hold.h"
 #include "objects.h"
 
-const struct kb_opt kb_group_alter_opts[] = { KB_OPT_CONFIG, KB_OPT_DELETE_CONFIG, KB_OPT_NO_WAIT, { 0 } };
+const struct kb_opt kb_group_alter_opts[] = {
+	KB_OPT_RETRY_FOR,
+	KB_OPT_CONFIG,
+	KB_OPT_DELETE_CONFIG,
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
 
 static const struct kb_attr_def group_config_attrs[] = {
 	{ KBROKER_A_GROUP_CONFIG_GROUP, KB_ATTR_FOREIGN, "group" },
@@ -47,7 +59,7 @@ static const char *find_cell(const struct kb_nl_msg *msg, int type, const char *
 	return "-";
 }
 
-static struct nl_msg *make_request(struct kb_nl *nl, uint8_t cmd, const char *group)
+struct nl_msg *kb_group_config_request(struct kb_nl *nl, uint8_t cmd, const char *group)
 {
 	struct nl_msg *msg = kb_request(nl, cmd, 0);
 
@@ -55,9 +67,42 @@ static struct nl_msg *make_request(struct kb_nl *nl, uint8_t cmd, const char *gr
 	return msg;
 }
 
+void kb_group_config_put(struct nl_msg *msg, const char *name, const char *value)
+{
+	struct nlattr *nest = kb_put_nest(msg, KBROKER_A_GROUP_CONFIG_CONFIG);
+
+	kb_put_text(msg, KBROKER_A_CONFIG_NAME, name);
+	if (value)
+		kb_put_text(msg, KBROKER_A_CONFIG_VALUE, value);
+	nla_nest_end(msg, nest);
+}
+
+struct wanted_number {
+	int type;
+	const char *name;
+	int64_t value;
+};
+
+static void take_number(const struct kb_nl_msg *msg, void *arg)
+{
+	struct wanted_number *want = arg;
+	const char *text = find_cell(msg, want->type, want->name);
+
+	if (strcmp(text, "-"))
+		want->value = strcasecmp(text, "true") ? atoll(text) : 1;
+}
+
+int64_t kb_group_config_number(struct kb_nl *nl, const char *group, int type, const char *name)
+{
+	struct wanted_number want = { type, name, -1 };
+
+	kb_nl_call(nl, kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_GET, group), take_number, &want);
+	return want.value;
+}
+
 static int show_group(struct kb_nl *nl, const char *group, kb_nl_handler show, void *arg)
 {
-	int ret = kb_nl_call(nl, make_request(nl, KBROKER_CMD_GROUP_CONFIG_GET, group), show, arg);
+	int ret = kb_nl_call(nl, kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_GET, group), show, arg);
 
 	return ret ? kb_nl_refused(nl, ret, NULL, "cannot show the configs of group %s", group) : KB_OK;
 }
@@ -87,7 +132,70 @@ int kb_group_configs_json(struct kb_nl *nl, struct kb_json *js, const char *grou
 	return show_group(nl, group, write_set, js);
 }
 
-static void write_all(const struct kb_nl_msg *msg, void *arg)
+/* Return the index of the first partition of the topic that follows the one at @at. */
+static size_t next_topic(const struct kb_group *group, size_t at)
+{
+	const char *topic = group->offsets[at].topic;
+
+	while (at < group->count && !strcmp(group->offsets[at].topic, topic))
+		at++;
+	return at;
+}
+
+/* Return the attribute that has the value of the config @name for the topic of @at. */
+static int type_in_effect(const struct kb_group_offset *at, const char *name)
+{
+	bool create = !strcmp(name, "errors.deadletterqueue.auto.create.topics.enable");
+
+	return KB_QUEUE(at->queue, DEFAULTS) & (create ? KBROKER_DEFAULTS_MAY_CREATE : KBROKER_DEFAULTS_QUEUE) ?
+	       KBROKER_A_GROUP_CONFIG_QUEUE : KBROKER_A_GROUP_CONFIG_KAFKA;
+}
+
+static const char *cell_in_effect(const struct kb_nl_msg *msg, const struct kb_group_offset *at, const char *name)
+{
+	return find_cell(msg, type_in_effect(at, name), name);
+}
+
+/* Add the value that all topics of @group have, or else TOPIC=VALUE for each of them. */
+static void add_in_effect(struct kb_table *tab, const struct kb_nl_msg *msg, const struct kb_group *group,
+			  const char *name)
+{
+	const char *first = cell_in_effect(msg, group->offsets, name), *value;
+	char *list = NULL, *longer;
+	bool same = true;
+	size_t at;
+
+	for (at = 0; at < group->count; at = next_topic(group, at)) {
+		value = cell_in_effect(msg, &group->offsets[at], name);
+		same &= !strcmp(value, first);
+		longer = kb_asprintf("%s%s%s=%s", list ?: "", list ? "," : "", group->offsets[at].topic, value);
+		free(list);
+		list = longer;
+	}
+	kb_table_cell(tab, "%s", same ? first : list);
+	free(list);
+}
+
+static void write_in_effect(struct kb_json *js, const struct kb_nl_msg *msg, const struct kb_group *group)
+{
+	struct pair pair;
+	size_t at, i;
+
+	kb_json_object(js, "in_effect");
+	for (at = 0; group && at < group->count; at = next_topic(group, at)) {
+		kb_json_object(js, group->offsets[at].topic);
+		for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_QUEUE, i, &pair); i++) {
+			/* Both attributes list the configs in the same order. */
+			get_pair(msg, type_in_effect(&group->offsets[at], pair.name), i, &pair);
+			kb_json_string(js, pair.name, pair.value);
+		}
+		kb_json_object_end(js);
+	}
+	kb_json_object_end(js);
+}
+
+/* @group is NULL unless it has topics. */
+static void write_all(const struct kb_nl_msg *msg, void *group)
 {
 	static const struct kb_attr_def effective[] = {
 		{ KBROKER_A_GROUP_CONFIG_QUEUE, KB_ATTR_CONFIGS, "as_queue" },
@@ -96,30 +204,52 @@ static void write_all(const struct kb_nl_msg *msg, void *arg)
 	};
 	struct kb_json js;
 
-	(void)arg;
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
 	kb_attrs_json(&js, group_config_attrs, msg);
 	kb_attrs_json(&js, effective, msg);
+	write_in_effect(&js, msg, group);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
 }
 
-static void print_all(const struct kb_nl_msg *msg, void *arg)
+static void print_all(const struct kb_nl_msg *msg, void *group)
 {
-	static const char *const heads[] = { "CONFIG", "SET", "AS-QUEUE", "AS-KAFKA-GROUP" };
-	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
+	static const char *const heads[] = { "CONFIG", "SET", "AS-QUEUE", "AS-KAFKA-GROUP", "IN-EFFECT" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - !group);
 	struct pair pair;
 	size_t i;
 
-	(void)arg;
 	for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_QUEUE, i, &pair); i++) {
 		kb_table_cell(tab, "%s", pair.name);
 		kb_table_cell(tab, "%s", find_cell(msg, KBROKER_A_GROUP_CONFIG_CONFIG, pair.name));
 		kb_table_cell(tab, "%s", find_cell(msg, KBROKER_A_GROUP_CONFIG_QUEUE, pair.name));
 		kb_table_cell(tab, "%s", find_cell(msg, KBROKER_A_GROUP_CONFIG_KAFKA, pair.name));
+		if (group)
+			add_in_effect(tab, msg, group, pair.name);
 	}
 	kb_table_print(tab);
+}
+
+static int show_all(struct kb_nl *nl, const char *name)
+{
+	struct kb_group *group = NULL;
+	struct kb_groups groups;
+	int ret = kb_groups_load(nl, name, false, &groups);
+
+	if (!ret) {
+		groups.hidden = true;	/* spares the request for the jobs, which only root may see */
+		ret = kb_queues_load(nl, name, &groups);
+		group = ret ? NULL : kb_group_find(&groups, name);
+	}
+	/* The configs exist without the group, and do not depend on its coordinator. */
+	if (ret && ret != -ENOENT)
+		kb_warn("cannot tell which values are in effect for group %s: %s", name, kb_errno_cause(ret));
+	if (group && (!group->count || KB_QUEUE(group->offsets->queue, DEFAULTS) < 0))
+		group = NULL;
+	ret = show_group(nl, name, kb.json ? write_all : print_all, group);
+	kb_groups_free(&groups);
+	return ret;
 }
 
 static void add_rows(struct kb_table *tab, const struct kb_nl_msg *msg)
@@ -154,31 +284,71 @@ int kb_group_configs(int argc, char **argv)
 	ret = check_group(argv[0]) ?: kb_nl_open(&nl);
 	if (ret)
 		return ret;
-	ret = show_group(&nl, argv[0], kb.json ? write_all : print_all, NULL) ?: kb_out_check();
+	ret = show_all(&nl, argv[0]) ?: kb_out_check();
 	kb_nl_close(&nl);
 	return ret;
+}
+
+static void warn_of_backoff(struct kb_nl *nl, const char *group)
+{
+	int64_t first = kb_group_config_number(nl, group, KBROKER_A_GROUP_CONFIG_CONFIG, "share.retry.backoff.ms");
+	int64_t most = kb_group_config_number(nl, group, KBROKER_A_GROUP_CONFIG_QUEUE, "share.retry.backoff.max.ms");
+
+	if (most >= 0 && first > most)
+		kb_warn("share.retry.backoff.ms is %" PRId64 ", but share.retry.backoff.max.ms cuts each pause to %"
+			PRId64 " ms", first, most);
+}
+
+/* A mistyped name would leave the real group without the configs, unnoticed. */
+static void tell_of_group(struct kb_nl *nl, const char *name, int64_t retry_ms)
+{
+	const struct kb_group *group = NULL;
+	struct kb_groups groups;
+	int err = kb_groups_load(nl, name, false, &groups);
+	size_t i;
+
+	if (err == -ENOENT)
+		kb_remark("group %s does not exist yet; the configs wait for it", name);
+	groups.hidden = true;
+	if (!err && retry_ms && !kb_queues_load(nl, name, &groups))
+		group = kb_group_find(&groups, name);
+	for (i = 0; group && i < group->count; i++)
+		if (!i || strcmp(group->offsets[i - 1].topic, group->offsets[i].topic))
+			kb_retention_warn_wait(nl, group->offsets[i].topic, name, "--retry-for", retry_ms);
+	kb_groups_free(&groups);
 }
 
 int kb_group_alter(int argc, char **argv)
 {
 	const char *hint = NULL;
+	int64_t retry_ms = 0;
 	struct nl_msg *msg;
 	struct kb_nl nl;
 	uint32_t op = 0;
 	int ret;
 
 	(void)argc;
-	if (!kb_opt_has("config") && !kb_opt_has("delete-config"))
-		return kb_usage("nothing to change: give --config or --delete-config");
-	ret = check_group(argv[0]) ?: kb_check_configs() ?: kb_nl_open(&nl);
+	if (!kb_opt_has("config") && !kb_opt_has("delete-config") && !kb_opt_has("retry-for"))
+		return kb_usage("nothing to change: give --config or --delete-config, or --retry-for");
+	ret = check_group(argv[0]) ?: kb_check_configs() ?: kb_retry_for_read(&retry_ms) ?: kb_nl_open(&nl);
 	if (ret)
 		return ret;
-	msg = make_request(&nl, KBROKER_CMD_GROUP_CONFIG_SET, argv[0]);
+	msg = kb_group_config_request(&nl, KBROKER_CMD_GROUP_CONFIG_SET, argv[0]);
 	kb_put_configs(msg, KBROKER_A_GROUP_CONFIG_CONFIG);
+	if (retry_ms && kb_retry_for_put(&nl, msg, retry_ms)) {
+		nlmsg_free(msg);
+		kb_nl_close(&nl);
+		return KB_REFUSED;
+	}
 	ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 	if (ret == -EINVAL && !strcmp(nl.attr, "config"))
 		hint = "'kbroker group configs GROUP' lists all configs";
 	ret = kb_op_result(&nl, ret, op, hint, "cannot alter group %s", argv[0]);
+	if (ret == KB_OK && !kb_opt_has("no-wait")) {
+		warn_of_backoff(&nl, argv[0]);
+		if (retry_ms || kb_opt_has("config"))
+			tell_of_group(&nl, argv[0], retry_ms);
+	}
 	kb_nl_close(&nl);
 	return ret;
 }

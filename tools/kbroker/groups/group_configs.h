@@ -11,7 +11,19 @@ extern const struct kb_opt kb_group_alter_opts[];
 int kb_group_alter(int argc, char **argv);
 int kb_group_configs(int argc, char **argv);
 
-/* The configs that are set for @group, as fields or as the member "configs"; KB_OK or KB_REFUSED (reported) */
+/** kb_group_config_request() - begin a request with the command @cmd about the configs of @group */
+struct nl_msg *kb_group_config_request(struct kb_nl *nl, uint8_t cmd, const char *group);
+/** kb_group_config_put() - add a config to a request that sets configs; a @value of NULL resets it */
+void kb_group_config_put(struct nl_msg *msg, const char *name, const char *value);
+/**
+ * kb_group_config_number() - read a config of @group that is a number, or a truth value as 0 or 1
+ * @type: KBROKER_A_GROUP_CONFIG_CONFIG for the value that is set, KBROKER_A_GROUP_CONFIG_QUEUE for a queue's value
+ *
+ * Return: the value, or -1 if there is none or it cannot be read.
+ */
+int64_t kb_group_config_number(struct kb_nl *nl, const char *group, int type, const char *name);
+
+/* These print the configs that are set for @group, as text or as JSON. They return KB_OK or KB_REFUSED (reported). */
 int kb_group_configs_print(struct kb_nl *nl, const char *group);
 int kb_group_configs_json(struct kb_nl *nl, struct kb_json *js, const char *group);
 

@@ -12,11 +12,11 @@
 #include <string.h>
 
 #include "codec/wire.h"
+#include "device.h"
 #include "groups/groups.h"
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
-#include "records/device.h"
 
 const char *kb_group_hint(int err)
 {
@@ -293,7 +293,7 @@ int kb_groups_load(struct kb_nl *nl, const char *name, bool whole, struct kb_gro
 			 take_group, groups);
 	if (ret)
 		return ret;
-	/* those of a cluster come broker by broker */
+	/* In a cluster, the groups arrive broker by broker. */
 	if (groups->count)
 		qsort(groups->list, groups->count, sizeof(*groups->list), compare_names);
 	if (!whole)
@@ -440,7 +440,7 @@ void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partitio
  * kb_group_change() - change a group, and wait for the operation unless --no-wait was given
  * @nl: connection
  * @msg: request; freed
- * @what: what to report if it fails
+ * @what: the message for a failure
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */

@@ -13,7 +13,7 @@
 #include "kbroker.h"
 #include "nl.h"
 
-/* Offsets that one request sets or deletes: as many as fit with the longest names */
+/* This many offsets fit into one netlink request that sets or deletes them, even with the longest names. */
 #define KB_GROUP_OFFSETS_STEP	200
 
 /**
@@ -37,7 +37,7 @@ struct kb_group_part {
  * @assignment: a client's encoded assignment
  * @assignment_len: its bytes
  * @parts: its partitions
- * @count: how many
+ * @count: number of @parts
  */
 struct kb_group_member {
 	char *id;
@@ -62,7 +62,7 @@ struct kb_group_member {
  * @start: log start, -1 if the partition no longer exists
  * @end: high watermark
  * @lag: records behind, -1 unknown
- * @held: further records that an open transaction holds back
+ * @held: additional records that an open transaction holds back
  * @lag_bytes: bytes behind, -1 unknown
  * @lag_ms: age of the next record, -1 unknown
  * @owner: index of the member that has it, -1 none
@@ -96,16 +96,16 @@ struct kb_group_offset {
  * @protocol: assignment strategy of its clients, "" none
  * @generation: number of its last rebalance
  * @coordinator: node.id of its coordinator, -1 without a cluster
- * @members_count: members
+ * @members_count: number of members
  * @offsets_count: partitions with a committed offset
  * @state_ms: when it reached @state
- * @bytes: memory
+ * @bytes: memory that the group uses
  * @members: members, if they were loaded
  * @shown: entries of @members
  * @offsets: offsets, if they were loaded
  * @count: entries of @offsets
  * @share: it is a share group
- * @jobs: those being worked on, if the members were loaded
+ * @jobs: the jobs in progress, if the members were loaded
  * @jobs_count: entries of @jobs
  */
 struct kb_group {
@@ -131,7 +131,7 @@ struct kb_group {
 /**
  * struct kb_groups - groups, sorted by name
  * @list: groups
- * @count: how many
+ * @count: number of groups
  * @hidden: this user may not see the members
  */
 struct kb_groups {
@@ -143,11 +143,11 @@ struct kb_groups {
 /**
  * struct kb_group_lag - lag of a group over all its partitions
  * @records: records behind
- * @held: further records that open transactions hold back
+ * @held: additional records that open transactions hold back
  * @bytes: bytes behind
  * @ms: age of the oldest record that was not consumed
  * @unread: partitions with records in which its clients have not committed yet: their lag is not known
- * @unknown: all partitions that the sums lack: @unread, and those that are away
+ * @unknown: number of partitions left out of the sums: @unread plus the partitions with kb_group_offset.away set
  */
 struct kb_group_lag {
 	int64_t records;
@@ -169,9 +169,21 @@ struct nl_msg *kb_group_change_request(struct kb_nl *nl, uint8_t cmd, const char
 void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partition, const int64_t *offset);
 int kb_group_change(struct kb_nl *nl, struct nl_msg *msg, const char *what);
 
-/* ends.c: add what the kernel does not list with the offsets of the groups */
+/* ends.c: add the data that the kernel's list of group offsets lacks */
 void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups);
 int kb_group_compare_offsets(const void *a, const void *b);
+
+/* control.c, jobs.c */
+extern const struct kb_opt kb_group_pause_opts[];
+extern const struct kb_opt kb_group_purge_opts[];
+extern const struct kb_opt kb_group_job_opts[];
+extern const struct kb_opt kb_group_jobs_opts[];
+int kb_group_pause(int argc, char **argv);
+int kb_group_resume(int argc, char **argv);
+int kb_group_purge(int argc, char **argv);
+int kb_group_cancel(int argc, char **argv);
+int kb_group_release(int argc, char **argv);
+int kb_group_jobs(int argc, char **argv);
 
 /* redrive.c */
 extern const struct kb_opt kb_group_redrive_opts[];

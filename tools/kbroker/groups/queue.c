@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "device.h"
 #include "groups/queue.h"
 
 /* How long a coordinator may take to learn that the last worker has gone, and how often it is asked */
@@ -13,7 +14,8 @@
 const struct kb_queue_count kb_queue_counts[] = {
 	{ KBROKER_A_QUEUE_WAITING, "waiting", "kbroker_queue_waiting_jobs", "Jobs that wait for a worker." },
 	{ KBROKER_A_QUEUE_WORKING, "working", "kbroker_queue_working_jobs", "Jobs that are being worked on." },
-	{ KBROKER_A_QUEUE_DELAYED, "delayed", "kbroker_queue_delayed_jobs", "Jobs that pause before a retry." },
+	{ KBROKER_A_QUEUE_DELAYED, "delayed", "kbroker_queue_delayed_jobs", "Jobs that wait for a time or retry." },
+	{ KBROKER_A_QUEUE_BLOCKED, "blocked", "kbroker_queue_blocked_jobs", "Waiting jobs whose key is not free." },
 	{ KBROKER_A_QUEUE_FAILED, "failed", "kbroker_queue_failed_jobs", "Jobs whose dead letter is not written yet." },
 	{ KBROKER_A_QUEUE_ACCEPTED, "accepted", "kbroker_queue_accepted_total", "Jobs that were done." },
 	{ KBROKER_A_QUEUE_RETRIES, "retries", "kbroker_queue_retries_total", "Deliveries after a job's first." },
@@ -24,6 +26,23 @@ const struct kb_queue_count kb_queue_counts[] = {
 	{ 0 }
 };
 
+/* Explain the limit that keeps the group from new jobs, or return NULL. Busy workers reach limits without trouble. */
+static char *limit_of(const struct kb_queue *queue)
+{
+	/* Below cluster level 7, delayed jobs count against the record locks. */
+	int64_t failed = KB_QUEUE(queue, FAILED) + (KB_QUEUE(queue, WAITING_ROOM) < 0 ? KB_QUEUE(queue, DELAYED) : 0);
+
+	if (!KB_QUEUE(queue, ROOM) && failed > KB_QUEUE(queue, WORKING))
+		return kb_strdup("jobs that have failed fill share.partition.max.record.locks, so new ones wait");
+	if (KB_QUEUE(queue, WAITING_ROOM))
+		return NULL;
+	if (KB_QUEUE(queue, BLOCKED) > KB_QUEUE(queue, DELAYED))
+		return kb_strdup("jobs that wait for their keys fill share.partition.max.waiting, so new ones wait");
+	if (KB_QUEUE(queue, DELAYED) > 0)
+		return kb_strdup("delayed jobs fill share.partition.max.waiting, so new ones wait");
+	return NULL;
+}
+
 static char *problem_of(const struct kb_group *group, const struct kb_queue *queue, const struct nlattr *dead_error)
 {
 	if (KB_QUEUE(queue, LEADER_ERROR) > 0)
@@ -33,17 +52,13 @@ static char *problem_of(const struct kb_group *group, const struct kb_queue *que
 	if (KB_QUEUE(queue, STATE_ERROR) > 0)
 		return kb_asprintf("the group's coordinator does not store the state of its jobs: %s",
 				   kb_errno_cause((int)KB_QUEUE(queue, STATE_ERROR)));
-	if (KB_QUEUE(queue, LOG_ERROR) > 0)
+	if (KB_QUEUE(queue, LOG_ERROR) > 0 && KB_QUEUE(queue, LOG_ERROR) != ESHUTDOWN)
 		return kb_asprintf("the next job cannot be read: %s", kb_errno_cause((int)KB_QUEUE(queue, LOG_ERROR)));
 	if (dead_error)
 		return kb_strdup(kb_attr_text(dead_error));
 	if (KB_QUEUE(queue, FAILED) > 0 && !group->members_count)
 		return kb_strdup("dead letters are written only while the group has workers; start one");
-	/* Busy workers reach the limit, too, and that is no trouble. */
-	if (!KB_QUEUE(queue, ROOM) && KB_QUEUE(queue, NEXT_OFFSET) < KB_QUEUE(queue, HIGH_WATERMARK) &&
-	    KB_QUEUE(queue, DELAYED) + KB_QUEUE(queue, FAILED) > KB_QUEUE(queue, WORKING))
-		return kb_strdup("jobs that have failed fill share.partition.max.record.locks, so new ones wait");
-	return NULL;
+	return KB_QUEUE(queue, NEXT_OFFSET) < KB_QUEUE(queue, HIGH_WATERMARK) ? limit_of(queue) : NULL;
 }
 
 static void take_queue(const struct kb_nl_msg *msg, void *arg)
@@ -58,6 +73,8 @@ static void take_queue(const struct kb_nl_msg *msg, void *arg)
 	queue = kb_alloc(sizeof(*queue));
 	for (type = KBROKER_A_QUEUE_START_OFFSET; type <= KBROKER_A_QUEUE_MAX; type++)
 		queue->figures[type] = msg->attrs[type] ? kb_attr_s64(msg->attrs[type]) : -1;
+	if (KB_QUEUE(queue, BEHIND_MS) < 0)
+		KB_QUEUE(queue, BEHIND_MS) = KB_QUEUE(queue, OLDEST_MS);
 	if (msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC])
 		queue->dead_topic = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC]));
 	queue->problem = problem_of(group, queue, msg->attrs[KBROKER_A_QUEUE_DEAD_ERROR]);
@@ -152,6 +169,7 @@ void kb_queue_free(struct kb_group *group)
 	for (i = 0; group->share && i < group->count; i++) {
 		free(group->offsets[i].queue->dead_topic);
 		free(group->offsets[i].queue->problem);
+		free(group->offsets[i].queue->busy_key);
 		free(group->offsets[i].queue);
 	}
 	for (i = 0; i < group->jobs_count; i++) {
@@ -175,6 +193,9 @@ size_t kb_queue_sum(const struct kb_group *group, struct kb_queue *sum)
 				sum->figures[count->type] += queue->figures[count->type];
 		if (KB_QUEUE(queue, OLDEST_MS) > KB_QUEUE(sum, OLDEST_MS))
 			KB_QUEUE(sum, OLDEST_MS) = KB_QUEUE(queue, OLDEST_MS);
+		if (KB_QUEUE(queue, BEHIND_MS) > KB_QUEUE(sum, BEHIND_MS))
+			KB_QUEUE(sum, BEHIND_MS) = KB_QUEUE(queue, BEHIND_MS);
+		KB_QUEUE(sum, PAUSED) |= KB_QUEUE(queue, PAUSED) > 0;
 		stuck += !!queue->problem;
 	}
 	return stuck;
@@ -208,4 +229,81 @@ void kb_queue_await_empty(struct kb_nl *nl, const char *name)
 	while (!kb_nl_exchange(nl, msg, take_busy, &busy) && busy && kb_mono_ms() < end_ms && !kb_interrupted())
 		kb_poll(NULL, 0, LEAVING_STEP_MS);
 	nlmsg_free(msg);
+}
+
+int kb_queue_load(struct kb_nl *nl, const char *name, struct kb_groups *groups)
+{
+	int err;
+
+	*groups = (struct kb_groups){ 0 };
+	if (!*name || strlen(name) > KBROKER_GROUP_NAME_MAX)
+		return kb_usage("the name of a group must have 1 to %d bytes", KBROKER_GROUP_NAME_MAX);
+	err = kb_groups_load(nl, name, true, groups);
+	if (err)
+		return kb_nl_refused(nl, err, kb_group_hint(err), "cannot look up group %s", name);
+	if (!groups->list->share)
+		return kb_fail(EINVAL, "'kbroker group list' shows queues with the type share",
+			       "group %s is a consumer group, and has no jobs", name);
+	return KB_OK;
+}
+
+int kb_job_name_parse(const char *text, struct kb_job_name *job)
+{
+	const char *topic = kb_opt_get("topic");
+	char partition[11], offset[19], more;
+	bool valid;
+
+	job->topic[0] = '\0';
+	if (strchr(text, '/'))
+		valid = sscanf(text, " %255[^/]/%10[0-9]/%18[0-9] %c", job->topic, partition, offset, &more) == 3;
+	else
+		valid = sscanf(text, " %10[0-9]:%18[0-9] %c", partition, offset, &more) == 2;
+	if (!valid || atoll(partition) >= KBROKER_TOPIC_PARTITIONS_MAX)
+		return kb_usage("'%s' is not a job, which is PARTITION:OFFSET like 0:17, or TOPIC/PARTITION/OFFSET", text);
+	if (topic && *job->topic && strcmp(topic, job->topic))
+		return kb_usage("job %s is not of topic %s, which --topic names", text, topic);
+	job->partition = atoi(partition);
+	job->offset = atoll(offset);
+	return KB_OK;
+}
+
+int kb_queue_refuse_topic(const struct kb_group *group, const char *topic)
+{
+	return kb_fail(ENOENT, "'kbroker group describe' lists its topics", "group %s does not work on %s%s",
+		       group->name, topic ? "topic " : "any topic", topic ?: "");
+}
+
+static int choose_topic(const struct kb_group *group, const char *text)
+{
+	struct kb_group_topic topic;
+	size_t first, count = 0, i;
+	uint8_t *wanted;
+	int ret = kb_group_topic_parse(text, &topic);
+
+	for (first = 0; first < group->count && strcmp(group->offsets[first].topic, topic.name); first++)
+		;
+	while (first + count < group->count && !strcmp(group->offsets[first + count].topic, topic.name))
+		count++;
+	wanted = kb_alloc(count + 1);
+	if (ret == KB_OK)
+		ret = count ? kb_parse_partitions("topic", topic.list, (uint32_t)count, wanted) :
+			      kb_queue_refuse_topic(group, topic.name);
+	for (i = 0; i < count && ret == KB_OK; i++)
+		group->offsets[first + i].queue->chosen |= wanted[i];
+	free(wanted);
+	free(topic.name);
+	return ret;
+}
+
+int kb_queue_choose(const struct kb_group *group)
+{
+	const char *text;
+	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; i < group->count; i++)
+		group->offsets[i].queue->chosen = !kb_opt_has("topic");
+	for (i = 0; ret == KB_OK && (text = kb_opt_nth("topic", i)); i++)
+		ret = choose_topic(group, text);
+	return ret;
 }

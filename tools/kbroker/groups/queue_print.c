@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "groups/job_records.h"
 #include "groups/queue.h"
 
 /* Stuck partitions that are named; the others are counted */
@@ -22,6 +23,36 @@ static void print_dead_topics(const struct kb_group *group)
 	}
 }
 
+/* Name the topics that have the defaults of Kafka's clients, and those whose failed jobs are dropped. */
+static void print_defaults(const struct kb_group *group)
+{
+	const struct kb_group_offset *at;
+
+	for (at = group->offsets; at < group->offsets + group->count; at++) {
+		if (at > group->offsets && !strcmp(at->topic, at[-1].topic))
+			continue;
+		if (!(KB_QUEUE(at->queue, DEFAULTS) & KBROKER_DEFAULTS_QUEUE))
+			kb_field("defaults", "Kafka's for topic %s: see 'kbroker group configs'", at->topic);
+		if (!at->queue->dead_topic)
+			kb_field("dropping", "failed jobs of topic %s, because its dead letters are off", at->topic);
+	}
+}
+
+static void print_stuck(const struct kb_group_offset *at)
+{
+	const struct kb_queue *queue = at->queue;
+	char key[KB_JOB_TEXT_SIZE];
+
+	kb_field("stuck", "%s/%" PRId32 ": %s", at->topic, at->partition, queue->problem);
+	if (queue->busy_key)
+		kb_field("busy key", "%s/%" PRId32 ": '%s' has %" PRId64 " jobs, from offset %" PRId64 " on", at->topic,
+			 at->partition, kb_job_bytes_text(queue->busy_key, queue->busy_key_len, key),
+			 KB_QUEUE(queue, BUSY_JOBS), KB_QUEUE(queue, BUSY_OFFSET));
+	else if (KB_QUEUE(queue, BUSY_JOBS) > 0)
+		kb_field("busy key", "%s/%" PRId32 ": the key at offset %" PRId64 " has %" PRId64 " jobs", at->topic,
+			 at->partition, KB_QUEUE(queue, BUSY_OFFSET), KB_QUEUE(queue, BUSY_JOBS));
+}
+
 void kb_queue_print_sums(const struct kb_group *group)
 {
 	struct kb_group_lag lag;
@@ -31,7 +62,11 @@ void kb_queue_print_sums(const struct kb_group *group)
 
 	kb_group_sum(group, &lag);
 	kb_queue_sum(group, &sum);
+	if (KB_QUEUE(&sum, PAUSED))
+		kb_field("paused", "yes, until 'kbroker group resume'");
 	kb_field("waiting", "%" PRId64 "%s", KB_QUEUE(&sum, WAITING), lag.unknown ? "+" : "");
+	if (KB_QUEUE(&sum, BLOCKED))
+		kb_field("blocked", "%" PRId64 " of these, by earlier jobs of their keys", KB_QUEUE(&sum, BLOCKED));
 	if (lag.held)
 		kb_field("held back", "%" PRId64 ", by open transactions: see 'kbroker partition describe'", lag.held);
 	kb_field("working", "%" PRId64, KB_QUEUE(&sum, WORKING));
@@ -43,6 +78,7 @@ void kb_queue_print_sums(const struct kb_group *group)
 	kb_field("retries", "%" PRId64, KB_QUEUE(&sum, RETRIES));
 	kb_field("dead letters", "%" PRId64, KB_QUEUE(&sum, DEAD));
 	print_dead_topics(group);
+	print_defaults(group);
 	if (KB_QUEUE(&sum, REDRIVEN))
 		kb_field("redriven", "%" PRId64, KB_QUEUE(&sum, REDRIVEN));
 	if (KB_QUEUE(&sum, DROPPED))
@@ -53,7 +89,7 @@ void kb_queue_print_sums(const struct kb_group *group)
 		const struct kb_group_offset *at = &group->offsets[i];
 
 		if (at->queue->problem && stuck++ < STUCK_MAX)
-			kb_field("stuck", "%s/%" PRId32 ": %s", at->topic, at->partition, at->queue->problem);
+			print_stuck(at);
 	}
 	if (stuck > STUCK_MAX)
 		kb_field("stuck", "%zu more; --json shows all", stuck - STUCK_MAX);
@@ -121,6 +157,7 @@ static void begin_json(struct kb_json *js, const struct kb_queue *queue)
 	for (count = kb_queue_counts; count->key; count++)
 		kb_json_known(js, count->key, queue->figures[count->type]);
 	kb_json_known(js, "oldest_ms", KB_QUEUE(queue, OLDEST_MS));
+	kb_json_bool(js, "paused", KB_QUEUE(queue, PAUSED) > 0);
 }
 
 void kb_queue_json_sums(struct kb_json *js, const struct kb_group *group)
@@ -138,7 +175,13 @@ void kb_queue_json_partition(struct kb_json *js, const struct kb_queue *queue)
 	begin_json(js, queue);
 	kb_json_known(js, "next_offset", KB_QUEUE(queue, NEXT_OFFSET));
 	kb_json_string(js, "dead_letter_topic", queue->dead_topic);
+	kb_json_string(js, "defaults", KB_QUEUE(queue, DEFAULTS) < 0 ? NULL :
+		       KB_QUEUE(queue, DEFAULTS) & KBROKER_DEFAULTS_QUEUE ? "queue" : "kafka");
 	kb_json_string(js, "stuck", queue->problem);
+	kb_json_known(js, "busy_jobs", KB_QUEUE(queue, BUSY_JOBS));
+	kb_json_known(js, "busy_offset", KB_QUEUE(queue, BUSY_OFFSET));
+	if (queue->busy_key)
+		kb_json_bytes(js, "busy_key", queue->busy_key, queue->busy_key_len);
 	kb_json_object_end(js);
 }
 

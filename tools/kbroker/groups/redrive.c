@@ -5,6 +5,7 @@
  * No record is written: the job at the offset that a letter names becomes unfinished, for this group
  * alone. The bookmarks, the committed offsets of a consumer group on the dead-letter topic, say how far
  * the command has come. They move only when the jobs are on disk, so a crash repeats and loses none.
+ * A bookmark stays at the first letter that was not chosen; redriven.h has the letters behind it.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -15,19 +16,29 @@
 #include <kbroker/kbroker.h>
 
 #include "codec/dead_letter.h"
-#include "groups/letters.h"
+#include "device.h"
+#include "groups/letter_choice.h"
 #include "groups/queue.h"
+#include "groups/redriven.h"
 #include "objects.h"
-#include "records/device.h"
 
 #define READ_BYTES	16384
 #define AGAIN_MS	20
-/* The bookmark moves at least after so many letters. */
+/* The bookmark advances at least once per this many dead letters. */
 #define STEP		1000
 
 const struct kb_opt kb_group_redrive_opts[] = {
 	{ "topic", 't', "TOPIC", "only the jobs of this topic (default: of all topics of the group)" },
+	{ "partition", 'p', "LIST", "only the jobs of these partitions, like 0,2,5-7" },
+	{ "offset", 'o', "LIST", "only the jobs with these offsets, like 17,20-29" },
+	{ "job", 0, "JOB", "only this job, like 0:17 or TOPIC/0/17; repeat it to allow several" },
+	{ "key", 'k', "KEY", "only the jobs with this key; repeat it to allow several" },
+	{ "header", 'H', "NAME[=VALUE]", "only the letters with this header; repeat it to require several" },
+	{ "reason", 0, "TEXT", "only the letters whose reason contains this text; repeat it to allow several" },
+	{ "since", 0, "TIME", "only the jobs that failed at this time or later" },
+	{ "until", 0, "TIME", "only the jobs that failed before this time" },
 	{ "dry-run", 'n', NULL, "count the dead letters without changing anything" },
+	{ "verbose", 'v', NULL, "list the chosen letters with their times, keys and reasons" },
 	{ "timeout", 0, "TIME", "give up when the queue takes no job for this time (default: 30s)" },
 	{ 0 }
 };
@@ -41,6 +52,7 @@ const struct kb_opt kb_group_redrive_opts[] = {
  * @redriven: letters whose jobs were given back
  * @repeated: letters whose jobs were back already
  * @gone: letters whose records are gone
+ * @left: letters that stay for a later run
  */
 struct box {
 	const char *name;
@@ -50,6 +62,7 @@ struct box {
 	int64_t redriven;
 	int64_t repeated;
 	int64_t gone;
+	int64_t left;
 };
 
 /**
@@ -74,6 +87,8 @@ struct source {
  * struct redrive - the state of the command
  * @group: name of the share group
  * @timeout_ms: --timeout
+ * @choice: which letters are redriven
+ * @damaged: chosen letters that were left because their records cannot be read
  * @root: directory of the devices
  * @nl: connection
  * @js: the output, with --json
@@ -82,10 +97,26 @@ struct source {
 struct redrive {
 	const char *group;
 	int64_t timeout_ms;
+	struct kb_letter_choice choice;
+	int64_t damaged;
 	char *root;
 	struct kb_nl nl;
 	struct kb_json js;
 	struct source source;
+};
+
+/**
+ * struct place - how far the command has come in a partition of a dead-letter topic
+ * @partition: that partition
+ * @mark: where the bookmark belongs
+ * @stays: the letter at @mark is left for a later run
+ * @notes: the letters behind @mark that are done
+ */
+struct place {
+	int32_t partition;
+	int64_t mark;
+	bool stays;
+	struct kb_redriven notes;
 };
 
 /* ---- bookmarks ---- */
@@ -106,6 +137,7 @@ static int load_marks(struct redrive *r)
 	return KB_OK;
 }
 
+/* Returns -1 if there is no bookmark. */
 static int64_t find_mark(const struct source *source, const struct box *box, int32_t partition)
 {
 	size_t i;
@@ -116,10 +148,28 @@ static int64_t find_mark(const struct source *source, const struct box *box, int
 		if (at->partition == partition && at->committed >= 0 && !strcmp(at->topic, box->name))
 			return at->committed;
 	}
-	return 0;
+	return -1;
 }
 
-static int set_mark(struct redrive *r, const struct box *box, int32_t partition, int64_t offset)
+static int load_place(struct redrive *r, const struct box *box, struct place *place)
+{
+	place->notes = (struct kb_redriven){
+		.nl = &r->nl, .root = r->root, .timeout_ms = r->timeout_ms,
+		.key = kb_asprintf("%s/%" PRId32 "/%s", box->name, place->partition, r->source.marker),
+	};
+	if (kb_redriven_load(&place->notes))
+		return KB_REFUSED;
+	if (place->mark >= 0)
+		return KB_OK;
+	/* The notes end with their bookmark, which is deleted with its group or with the dead-letter topic. */
+	if (r->source.worker && kb_redriven_withdraw(&place->notes))
+		return KB_REFUSED;
+	kb_offset_set_clear(&place->notes.noted);
+	place->mark = 0;
+	return KB_OK;
+}
+
+static int set_mark(struct redrive *r, const struct box *box, struct place *place)
 {
 	struct nl_msg *msg;
 	int err;
@@ -133,8 +183,10 @@ static int set_mark(struct redrive *r, const struct box *box, int32_t partition,
 		return kb_fail(err, "run the command again; it repeats the last jobs",
 			       "cannot store the jobs of group %s: %s", r->group,
 			       err == -ESTALE ? "a partition has changed its leader" : kb_errno_cause(err));
+	if (kb_redriven_store(&place->notes))
+		return KB_REFUSED;
 	msg = kb_group_request(&r->nl, KBROKER_CMD_GROUP_OFFSET_SET, 0, r->source.marker);
-	kb_group_put_offset(msg, box->name, partition, &offset);
+	kb_group_put_offset(msg, box->name, place->partition, &place->mark);
 	return kb_group_change(&r->nl, msg, "cannot note which dead letters are redriven");
 }
 
@@ -179,7 +231,7 @@ static int refused(const struct redrive *r, const struct kbroker_message *job, i
 	const char *cause = kb_errno_cause(err), *hint = kb_errno_hint(err);
 
 	if (err == ENOBUFS) {
-		cause = "the partition has as many unfinished jobs as share.partition.max.record.locks allows";
+		cause = "the partition has as many jobs as share.partition.max.waiting allows (share.partition.max.record.locks before 'kbroker cluster upgrade')";
 		hint = "let workers finish them, then run the command again for the rest";
 	} else if (err == EAGAIN) {
 		cause = "its partition has no leader, or it waits for another dead letter";
@@ -192,10 +244,51 @@ static int refused(const struct redrive *r, const struct kbroker_message *job, i
 		       job->partition, job->offset, cause);
 }
 
-static int redrive_letter(struct redrive *r, struct box *box, const struct kb_letter *letter)
+static void print_letter(struct redrive *r, const struct kb_letter *letter)
+{
+	const struct kbroker_message *record = &letter->record;
+	char time[40], *key, *reason;
+
+	if (kb.json) {
+		kb_json_object(&r->js, NULL);
+		kb_json_s64(&r->js, "partition", letter->job.partition);
+		kb_json_s64(&r->js, "offset", letter->job.offset);
+		kb_json_s64(&r->js, "time_ms", letter->time);
+		kb_json_bytes(&r->js, "key", record->key, record->key_len);
+		kb_json_bytes(&r->js, "message", letter->message, strlen(letter->message));
+		kb_json_bytes(&r->js, "reason", letter->reason, strlen(letter->reason));
+		kb_json_object_end(&r->js);
+		return;
+	}
+	key = record->key ? kb_asprintf("%.*s", (int)record->key_len, (const char *)record->key) : kb_strdup("-");
+	reason = kb_strdup(*letter->reason ? letter->reason : letter->message);
+	printf("%s/%" PRId32 "/%" PRId64 "\t%s\t%s\t%s\n", r->source.dev.topic, letter->job.partition,
+	       letter->job.offset, kb_human_time(letter->time, time), kb_disarm(key), kb_disarm(reason));
+	free(key);
+	free(reason);
+}
+
+static void leave_letter(struct box *box, struct place *place)
+{
+	box->left++;
+	place->stays = true;
+}
+
+static int redrive_letter(struct redrive *r, struct box *box, struct place *place, const struct kb_letter *letter)
 {
 	int found = kb_interrupted() ? -EINTR : kb_letter_has_source(letter, r->source.reader), err;
+	bool out_of_turn = place->stays && r->source.worker;
 
+	if (kb_opt_has("verbose"))
+		print_letter(r, letter);
+	/* Another replica may have the record whole. */
+	if (found == -EBADMSG) {
+		r->damaged++;
+		leave_letter(box, place);
+		return KB_OK;
+	}
+	if (out_of_turn && kb_redriven_prepare(&place->notes))
+		return KB_REFUSED;
 	if (found < 0)
 		return refused(r, &letter->job, -found);
 	err = found ? -give_back(r, &letter->job) : ERANGE;
@@ -207,6 +300,8 @@ static int redrive_letter(struct redrive *r, struct box *box, const struct kb_le
 		box->gone++;
 	else
 		return refused(r, &letter->job, err);
+	if (out_of_turn)
+		kb_offset_set_add(&place->notes.new, letter->record.offset, letter->record.offset);
 	return KB_OK;
 }
 
@@ -217,30 +312,45 @@ static int unreadable(const char *topic, int err)
 	return kb_fail_errno(-err, "cannot read topic %s", topic);
 }
 
-static int redrive_partition(struct redrive *r, struct box *box, int32_t partition)
+static int redrive_letters(struct redrive *r, struct box *box, struct place *place)
 {
-	int64_t next = find_mark(&r->source, box, partition), end = box->ends[partition], count = 0;
+	int64_t end = box->ends[place->partition], count = 0;
 	struct kb_letter letter = { .restamped = box->restamped };
-	int ret = KB_OK, got;
+	int got = kbroker_consumer_assign(box->reader, place->partition, place->mark), ret = KB_OK;
 
-	if (next >= end)
-		return KB_OK;
-	got = kbroker_consumer_assign(box->reader, partition, next);
-	while (got >= 0 && (got = kb_read_below(box->reader, partition, end, &letter.record)) > 0) {
-		if (kb_letter_parse(&letter, r->source.dev.topic, r->group)) {
+	while (got >= 0 && (got = kb_read_below(box->reader, place->partition, end, &letter.record)) > 0) {
+		bool due = kb_letter_parse(&letter, r->source.dev.topic, r->group) &&
+			   !kb_offset_set_has(&place->notes.noted, letter.record.offset);
+
+		if (due && !kb_letter_is_chosen(&r->choice, r->source.dev.topic, &letter)) {
+			leave_letter(box, place);
+		} else if (due) {
 			/* The first time shows that the bookmark can be written, before a job depends on it. */
-			if (count++ % STEP == 0 && set_mark(r, box, partition, next))
+			if (count++ % STEP == 0 && set_mark(r, box, place))
 				return KB_REFUSED;
-			ret = redrive_letter(r, box, &letter);
+			ret = redrive_letter(r, box, place, &letter);
 			if (ret != KB_OK)
 				break;
 		}
-		next = letter.record.offset + 1;
+		if (!place->stays)
+			place->mark = letter.record.offset + 1;
 	}
 	if (got < 0)
 		ret = unreadable(box->name, got);
+	return set_mark(r, box, place) ?: ret;
+}
+
+static int redrive_partition(struct redrive *r, struct box *box, int32_t partition)
+{
+	struct place place = { .partition = partition, .mark = find_mark(&r->source, box, partition) };
+	int ret;
+
+	if (place.mark >= box->ends[partition] || !box->ends[partition])
+		return KB_OK;
+	ret = load_place(r, box, &place) ?: redrive_letters(r, box, &place);
 	kbroker_consumer_unassign(box->reader, partition);
-	return set_mark(r, box, partition, next) ?: ret;
+	kb_redriven_release(&place.notes);
+	return ret;
 }
 
 static int open_reader(const struct redrive *r, const char *topic, struct kbroker_consumer **reader)
@@ -253,7 +363,6 @@ static int open_reader(const struct redrive *r, const char *topic, struct kbroke
 static int open_box(struct redrive *r, struct box *box)
 {
 	int err = open_reader(r, box->name, &box->reader);
-	struct kbroker_position at = { 0 };
 	int32_t i, partitions;
 	char *type;
 
@@ -264,12 +373,8 @@ static int open_box(struct redrive *r, struct box *box)
 	free(type);
 	partitions = (int32_t)kbroker_consumer_partitions(box->reader);
 	box->ends = kb_alloc(partitions * sizeof(*box->ends));
-	for (i = 0; i < partitions && !err; i++) {
-		err = kbroker_consumer_assign(box->reader, i, KBROKER_OFFSET_END) ?:
-		      kbroker_consumer_position(box->reader, i, &at);
-		box->ends[i] = at.position;
-		kbroker_consumer_unassign(box->reader, i);
-	}
+	for (i = 0; i < partitions && !err; i++)
+		err = kb_read_end(box->reader, i, &box->ends[i]);
 	return err ? unreadable(box->name, err) : KB_OK;
 }
 
@@ -278,18 +383,20 @@ static void report(struct redrive *r, const struct box *box)
 	const char *topic = r->source.dev.topic;
 
 	if (kb.json) {
-		kb_json_object(&r->js, NULL);
-		kb_json_string(&r->js, "topic", topic);
-		kb_json_string(&r->js, "dead_letter_topic", box->name);
+		if (kb_opt_has("verbose"))
+			kb_json_array_end(&r->js);
 		kb_json_s64(&r->js, "redriven", box->redriven);
 		kb_json_s64(&r->js, "repeated", box->repeated);
 		kb_json_s64(&r->js, "gone", box->gone);
+		kb_json_s64(&r->js, "left", box->left);
 		kb_json_object_end(&r->js);
 	} else {
 		printf("%s: %" PRId64 " job%s %s from %s", topic, box->redriven, box->redriven == 1 ? "" : "s",
 		       r->source.worker ? "redriven" : "would be redriven", box->name);
 		if (box->repeated)
 			printf(", %" PRId64 " back in the queue already", box->repeated);
+		if (box->left)
+			printf(", %" PRId64 " left there", box->left);
 		putchar('\n');
 	}
 	if (box->gone)
@@ -303,6 +410,13 @@ static int redrive_box(struct redrive *r, struct box *box)
 	int ret = KB_OK;
 	uint32_t i;
 
+	if (kb.json) {
+		kb_json_object(&r->js, NULL);
+		kb_json_string(&r->js, "topic", r->source.dev.topic);
+		kb_json_string(&r->js, "dead_letter_topic", box->name);
+		if (kb_opt_has("verbose"))
+			kb_json_array(&r->js, "letters");
+	}
 	for (i = 0; box->reader && i < kbroker_consumer_partitions(box->reader) && ret == KB_OK; i++)
 		ret = redrive_partition(r, box, (int32_t)i);
 	report(r, box);
@@ -383,8 +497,11 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 		configured = NULL;
 	}
 	if (!found)
-		return kb_fail(ENOENT, "'kbroker group describe' lists its topics", "group %s does not work on %s%s",
-			       r->group, only ? "topic " : "any topic", only ?: "");
+		return kb_queue_refuse_topic(group, only);
+	if (ret == KB_OK && r->damaged)
+		return kb_fail(EBADMSG, "run the command at another node, or work on the dead-letter topic as a queue",
+			       "left %" PRId64 " dead letter%s whose original record is damaged", r->damaged,
+			       r->damaged == 1 ? "" : "s");
 	return ret;
 }
 
@@ -396,9 +513,12 @@ int kb_group_redrive(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = kb_check_queue(r.group) ?: kb_opt_ms("timeout", 0, INT32_MAX, &r.timeout_ms) ?: kb_nl_open(&r.nl);
-	if (ret != KB_OK)
+	ret = kb_check_queue(r.group) ?: kb_opt_ms("timeout", 0, INT32_MAX, &r.timeout_ms) ?:
+	      kb_letter_choice_init(&r.choice) ?: kb_nl_open(&r.nl);
+	if (ret != KB_OK) {
+		kb_letter_choice_release(&r.choice);
 		return ret;
+	}
 	/* An open of the queue would create the group. */
 	ret = kb_groups_load(&r.nl, r.group, true, &groups);
 	if (ret) {
@@ -419,6 +539,7 @@ int kb_group_redrive(int argc, char **argv)
 		}
 		free(r.root);
 	}
+	kb_letter_choice_release(&r.choice);
 	kb_groups_free(&groups);
 	kb_nl_close(&r.nl);
 	return ret;

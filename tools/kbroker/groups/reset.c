@@ -12,11 +12,11 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "device.h"
 #include "groups/groups.h"
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
-#include "records/device.h"
 
 const struct kb_opt kb_group_reset_opts[] = {
 	{ "topic", 't', "TOPIC[:0,2,5-7]", "reset this topic, or these partitions of it; repeatable" },
@@ -334,8 +334,8 @@ static int apply(struct kb_nl *nl, const struct reset *r)
 {
 	char *what = kb_asprintf("cannot reset offsets of group %s", r->group);
 	struct nl_msg *msg = NULL;
+	size_t i, done = 0;
 	int ret = KB_OK;
-	size_t i;
 
 	for (i = 0; i < r->count && ret == KB_OK; i++) {
 		if (!msg)
@@ -345,7 +345,13 @@ static int apply(struct kb_nl *nl, const struct reset *r)
 			continue;
 		ret = kb_group_change(nl, msg, what);
 		msg = NULL;
+		if (ret == KB_OK)
+			done = i + 1;
 	}
+	if (ret != KB_OK && done)
+		kb_fail(0, "'kbroker group reset-offsets --dry-run' lists the partitions in this order",
+			"the command has set the first %zu of %zu offsets, up to partition %" PRId32 " of topic %s",
+			done, r->count, r->places[done - 1].partition, r->places[done - 1].topic);
 	free(what);
 	return ret;
 }
@@ -360,10 +366,7 @@ static void print_places(const struct reset *r)
 		kb_table_cell(tab, "%s", r->group);
 		kb_table_cell(tab, "%s", r->places[i].topic);
 		kb_table_cell(tab, "%" PRId32, r->places[i].partition);
-		if (r->places[i].before < 0)
-			kb_table_cell(tab, "-");
-		else
-			kb_table_cell(tab, "%" PRId64, r->places[i].before);
+		kb_table_known(tab, r->places[i].before);
 		kb_table_cell(tab, "%" PRId64, r->places[i].offset);
 	}
 	kb_table_print(tab);
@@ -381,10 +384,7 @@ static void json_places(const struct reset *r)
 		kb_json_string(&js, "group", r->group);
 		kb_json_string(&js, "topic", r->places[i].topic);
 		kb_json_s64(&js, "partition", r->places[i].partition);
-		if (r->places[i].before < 0)
-			kb_json_null(&js, "old_offset");
-		else
-			kb_json_s64(&js, "old_offset", r->places[i].before);
+		kb_json_known(&js, "old_offset", r->places[i].before);
 		kb_json_s64(&js, "new_offset", r->places[i].offset);
 		kb_json_object_end(&js);
 	}

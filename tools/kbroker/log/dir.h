@@ -12,10 +12,8 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
-#include "codec/compress/unpack.h"
-#include "codec/record.h"
 #include "log/overlay.h"
-#include "records/record.h"
+#include "records/walk.h"
 
 /**
  * struct kb_logdir - the files of a partition directory
@@ -23,13 +21,13 @@
  * @topic: name of the topic, from the directory's name
  * @partition: its number; -1 if the directory's name has none
  * @segments: base offsets of the .log files and of the log's entries in the journal, rising
- * @segments_count: how many
+ * @segments_count: number of @segments
  * @snapshots: offsets of the .snapshot files, rising
- * @snapshots_count: how many
+ * @snapshots_count: number of @snapshots
  * @indexes: base offsets of the .index, .timeindex and .txnindex files (all kinds)
- * @indexes_count: how many
+ * @indexes_count: number of @indexes
  * @leftovers: .deleted, .cleaned, .swap and .tmp files
- * @markers: its part of the journal
+ * @markers: the marker files that link this log to its entries in the broker's journal
  * @clean: the broker directory above has the mark of a clean stop
  */
 struct kb_logdir {
@@ -54,9 +52,7 @@ void kb_logdir_warn(const struct kb_logdir *dir);
 void kb_logdir_release(struct kb_logdir *dir);
 char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suffix);
 
-/**
- * enum kb_seg_end - how a segment ends
- */
+/** enum kb_seg_end - how a segment ends */
 enum kb_seg_end {
 	KB_SEG_COMPLETE,	/* with its last batch */
 	KB_SEG_ZEROS,		/* with zeros: preallocated space */
@@ -101,26 +97,8 @@ void kb_seg_close(struct kb_seg *seg);
 const char *kb_seg_end_text(enum kb_seg_end end);
 const char *kb_seg_end_json(enum kb_seg_end end);
 
-/**
- * struct kb_batch_walk - walks the records of one batch, unpacking it
- * @it: iterator of the codec
- * @unpacked: the records
- * @headers: room for the headers of the current record
- * @room: headers that fit
- */
-struct kb_batch_walk {
-	struct kbr_record_iter it;
-	struct kbr_unpacked unpacked;
-	struct kb_bytes *headers;
-	size_t room;
-};
-
-int kb_walk_start(struct kb_batch_walk *walk, const struct kbr_batch *batch, const void *data);
-int kb_walk_next(struct kb_batch_walk *walk, struct kb_rec *rec);
-void kb_walk_end(struct kb_batch_walk *walk);
-
 ssize_t kb_read_at(int fd, void *buf, size_t len, off_t pos);
-/* all of a small file, NUL-terminated; NULL with errno set */
+/* Returns the contents of a small file, NUL-terminated; or NULL with errno set. */
 char *kb_file_read(const char *path, size_t max, size_t *len);
 
 int64_t kb_be(const void *p, unsigned int bytes);

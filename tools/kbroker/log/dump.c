@@ -11,10 +11,12 @@
 #include <sys/stat.h>
 
 #include "backup/browse.h"
+#include "base/base64.h"
+#include "codec/proto/group_record.h"
+#include "codec/share_state.h"
 #include "kbroker.h"
 #include "log/committed.h"
 #include "log/dir.h"
-#include "log/share_record.h"
 
 /**
  * struct dump - options and state of the command
@@ -139,6 +141,74 @@ static void print_quoted(const struct kb_bytes *b)
 		printf("... (%zu bytes)", b->len);
 }
 
+static void print_share_state(const struct kbr_share_value *value)
+{
+	struct kbr_share_summary sum;
+	int err = kbr_share_state_check(&value->state, &sum);
+	char time[40];
+
+	printf(" leader_epoch=%d token=%llx sequence=%llu", value->leader_epoch,
+	       (unsigned long long)value->token, (unsigned long long)value->seq);
+	if (value->deleted_ms >= 0)
+		printf(" topic_deleted=%s", kb_human_time(value->deleted_ms, time));
+	if (value->joined.ms)
+		printf(" joined=%s joined_offset=%lld joined_epoch=%d", kb_human_time(value->joined.ms, time),
+		       (long long)value->joined.offset, value->joined.epoch);
+	if (err)
+		fputs(err == -ENODATA ? " (no start yet)" : " (malformed state)", stdout);
+	else
+		printf(" start=%lld next=%lld unfinished=%u accepted=%llu dead=%llu",
+		       (long long)sum.start, (long long)sum.next, sum.count,
+		       (unsigned long long)sum.totals.accepted, (unsigned long long)sum.totals.dead);
+	if (!err && sum.boundary)
+		printf(" pages_below=%lld", (long long)sum.boundary);
+}
+
+static void print_share_page(const struct kbr_share_value *value, s64 first)
+{
+	int jobs = kbr_share_page_check(&value->state, first);
+
+	if (jobs < 0)
+		fputs(" (malformed page)", stdout);
+	else
+		printf(" unfinished=%d", jobs);
+}
+
+/* Decode a record of a share group in __consumer_offsets, which no tool of Kafka's knows. */
+static void share_record_line(const struct kb_rec *rec)
+{
+	struct kbr_share_value value;
+	struct kbr_group_key key;
+	char id[KBR_UUID_TEXT_LEN + 1];
+
+	if (!rec->topic || strcmp(rec->topic, "__consumer_offsets") || !rec->key.data ||
+	    kbr_group_key_decode(&key, rec->key.data, rec->key.len))
+		return;
+	kbr_uuid_print(key.topic_id, id);
+	if (key.kind == KBR_GROUP_RECORD_SHARE_STATE)
+		printf("      share state: topic_id=%s partition=%d", id, key.partition);
+	else if (key.kind == KBR_GROUP_RECORD_SHARE_PAGE)
+		printf("      share page: topic_id=%s partition=%d first=%lld", id, key.partition, (long long)key.page);
+	else if (key.kind == KBR_GROUP_RECORD_SHARE)
+		fputs("      share group:", stdout);
+	else
+		return;
+	if (!rec->value.data) {
+		fputs(" (deleted)", stdout);
+	} else if (kbr_share_value_decode(&value, key.kind, rec->value.data, rec->value.len)) {
+		fputs(" (malformed, or of a newer version)", stdout);
+	} else if (key.kind == KBR_GROUP_RECORD_SHARE_PAGE) {
+		print_share_page(&value, key.page);
+	} else {
+		printf(" flags=%u", value.flags);
+		if (value.payer)
+			printf(" payer=%016llx", (unsigned long long)value.payer);
+		if (key.kind == KBR_GROUP_RECORD_SHARE_STATE)
+			print_share_state(&value);
+	}
+	putchar('\n');
+}
+
 static void record_line(const struct kb_rec *rec)
 {
 	char time[40];
@@ -155,7 +225,7 @@ static void record_line(const struct kb_rec *rec)
 		print_quoted(&rec->headers[2 * i + 1]);
 	}
 	putchar('\n');
-	kb_share_record_print(rec);
+	share_record_line(rec);
 }
 
 /* The output of --format has no room for remarks. */

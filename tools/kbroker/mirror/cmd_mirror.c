@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "device.h"
 #include "kbroker.h"
 #include "program.h"
-#include "records/device.h"
 #include "status.h"
 #include "transfer/catalog.h"
 
@@ -21,7 +21,7 @@ static const struct kb_opt mirror_opts[] = {
 	{ "client-config", 0, "FILE", "settings of librdkafka or of Java's clients, as for TLS and SASL" },
 	{ "exclude", 0, "PATTERN", "leave out these topics; can be repeated" },
 	{ "groups", 0, "PATTERN", "with --from: copy the offsets of these groups (default: all); can be repeated" },
-	{ "rate", 0, "SIZE", "copy at most so many bytes a second" },
+	{ "rate", 0, "SIZE", "copy at most this many bytes a second" },
 	{ "compression", 0, "none|gzip|snappy|lz4|zstd",
 	  "with --from: codec of the local batches (default: the topic's, or none)" },
 	{ "prefix", 0, "TEXT", "with --to: put this before the names of the target's topics" },
@@ -29,7 +29,7 @@ static const struct kb_opt mirror_opts[] = {
 	{ "resend", 0, NULL, "with --to: send a partition again whose records the target has lost" },
 	{ "save", 0, NULL, "do not run the mirror, but save it for the service kbroker-mirror@NAME" },
 	{ "check", 0, NULL, "do not run the mirror, but compare this broker with the source" },
-	{ "samples", 0, "N", "with --check: compare so many samples of each partition (default: all records)" },
+	{ "samples", 0, "N", "with --check: compare this many samples of each partition (default: all records)" },
 	{ "acls", 0, NULL, "do not run the mirror, but copy the source's ACLs and quotas; with --check, compare them" },
 	{ "quotas", 0, "FILE", "with --acls: take the quotas from this output of kafka-configs.sh" },
 	{ 0 }

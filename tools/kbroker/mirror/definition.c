@@ -14,9 +14,10 @@
 
 #include <kbroker/batch.h>
 
+#include "common/replace.h"
 #include "definition.h"
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 #include "transfer/catalog.h"
 
 #define SMALL_FILE_MAX	(1 << 20)
@@ -365,11 +366,7 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 	put(file, "id", mirror->id);
 	put(file, "resend", mirror->resend ? "true" : NULL);
 	put(file, "broker", kb.broker);
-	if (fflush(file) || fsync(fd) || rename(temp, path)) {
-		err = errno;
-		unlink(temp);
-	}
-	fclose(file);
+	err = kt_replace_end_as(file, temp, path, true, KT_SYNC_FILE);
 out:
 	free(temp);
 	if (err)

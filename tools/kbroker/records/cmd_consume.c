@@ -15,13 +15,14 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/limits.h"
+#include "device.h"
 #include "kbroker.h"
-#include "log/dir.h"
-#include "records/device.h"
 #include "records/filter.h"
 #include "records/held.h"
 #include "records/latest.h"
 #include "records/printer.h"
+#include "records/walk.h"
 
 #define READ_BYTES	(1u << 20)
 #define EVENTS_MAX	64
@@ -97,7 +98,7 @@ struct consume {
 static const struct kb_opt consume_opts[] = {
 	{ "group", 'G', "CONSUMER-GROUP", "read as a member of this consumer group, from its committed offsets" },
 	{ "partition", 'p', "LIST", "read only these partitions, like 0,2,5-7 (default: all)" },
-	{ "from-beginning", 0, NULL, "start with the oldest record" },
+	{ "from-beginning", 0, NULL, "start with the oldest record (default: the end, unless --exit or --until)" },
 	{ "offset", 'o', "earliest|latest|N|-N|@TIME",
 	  "start at an offset, N records before the end, or at a time (ms, -2h, 2026-01-31T12:00Z)", true },
 	{ "until", 0, "TIME", "stop each partition at its first record of this time or later" },
@@ -157,6 +158,8 @@ static int read_options(struct consume *c)
 		if (ret != KB_OK)
 			return ret;
 	}
+	if (!i && c->start.kind == KB_START_END && !kb_opt_has("group") && (kb_opt_has("key") || kb_opt_has("header")))
+		kb_note("waiting for new records; --exit or --from-beginning searches the stored ones");
 	text = kb_opt_get("until");
 	if (text) {
 		ret = kb_parse_time("--until", text[0] == '@' ? text + 1 : text, &c->until);

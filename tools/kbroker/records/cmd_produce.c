@@ -35,6 +35,8 @@ static const struct kb_opt produce_opts[] = {
 	{ "header", 'H', "NAME=VALUE", "add a header to all records; repeatable" },
 	{ "partition", 'p', "N", "produce to this partition" },
 	{ "timestamp", 0, "TIME", "timestamp of all records (default: now)" },
+	{ "delay", 0, "TIME", "queues deliver each record only after this time, such as 10m" },
+	{ "at", 0, "TIME", "queues deliver the records only from this time on, such as 09:00" },
 	KB_PRODUCER_OPTS,
 	{ "null", 'Z', NULL, "make empty keys and values null" },
 	{ "lines", 'l', NULL, "split each FILE into records; without this option a FILE is one record" },
@@ -50,13 +52,14 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 {
 	struct produce *p = arg;
 	struct range *range;
-	int none = 0;
 
 	if (d->error) {
 		atomic_fetch_add_explicit(&p->failed, 1, memory_order_relaxed);
-		if (atomic_compare_exchange_strong(&p->error, &none, -d->error)) {
-			atomic_store(&p->error_partition, d->partition);
-			atomic_store(&p->error_line, (uintptr_t)d->opaque);
+		/* The results of different partitions do not come in the order of the input. */
+		if (!p->error || (int32_t)((uintptr_t)d->opaque - p->error_tag) < 0) {
+			p->error_partition = d->partition;
+			p->error_tag = (uintptr_t)d->opaque;
+			p->error = -d->error;
 		}
 		return;
 	}
@@ -134,7 +137,7 @@ static int read_options(struct produce *p)
 	if (ret == KB_OK && time)
 		ret = kb_parse_time("--timestamp", time, &p->message.timestamp);
 	if (ret == KB_OK)
-		ret = add_headers(p);
+		ret = add_headers(p) ?: kb_schedule_read(p);
 	if (key && (*key || !p->null)) {
 		p->message.key = key;
 		p->message.key_len = strlen(key);
@@ -179,6 +182,7 @@ static int open_topic(struct produce *p, const char *topic)
 	free(root);
 	if (ret)
 		return kb_fail_errno(-ret, "cannot produce to topic %s", topic);
+	kbroker_producer_set_gapless(p->producer);
 	return KB_OK;
 }
 
@@ -262,11 +266,18 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	}
 }
 
+/* Returns the number of the first record that failed, counted from 1. */
+static uint64_t first_failed(const struct produce *p)
+{
+	return p->accepted - (uint32_t)(p->accepted - p->error_tag);
+}
+
 static int report_failed(const struct produce *p, const char *done)
 {
 	const char *config, *why = why_failed(p, p->error, &config);
 	char *hint = NULL, *value = NULL, *limit = kb_strdup("");
-	char line[40] = "";
+	uint64_t earlier = first_failed(p) - 1;
+	char line[40] = "", later[64] = "";
 	int ret;
 
 	if (p->error == ENOSPC)
@@ -281,8 +292,10 @@ static int report_failed(const struct produce *p, const char *done)
 				   config, p->error == ETIME && p->newest >= 0 ? "; or use '--timestamp now'" : "");
 	if (config)
 		value = kb_produce_config(p, config);
-	if (p->error_line)
-		snprintf(line, sizeof(line), " (line %" PRIuPTR ")", (uintptr_t)p->error_line);
+	if ((uint64_t)p->error_tag >> 32)
+		snprintf(line, sizeof(line), " (line %" PRIu64 ")", (uint64_t)p->error_tag >> 32);
+	if (p->safe > earlier)
+		snprintf(later, sizeof(later), " and %" PRIu64 " later ones of other partitions", p->safe - earlier);
 	if (value) {
 		free(limit);
 		limit = kb_asprintf(" (%s=%s)", config, value);
@@ -290,11 +303,10 @@ static int report_failed(const struct produce *p, const char *done)
 	if (p->aborted)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
-		ret = kb_fail(p->error, hint, "%" PRIu64
-		      " records were not produced to topic %s, the first in partition %d%s: %s%s; %" PRIu64
-		      " earlier records were %s", (uint64_t)p->failed, p->dev.topic, p->error_partition, line, why,
-		      limit,
-		      (uint64_t)p->safe, done);
+		ret = kb_fail(p->error, hint, "%" PRIu64 " records were not produced to topic %s, from record %" PRIu64
+			      " on, the first in partition %d%s: %s%s; %" PRIu64 " earlier records%s were %s",
+			      (uint64_t)p->failed, p->dev.topic, earlier + 1, p->error_partition, line, why, limit,
+			      earlier, later, done);
 	free(limit);
 	free(value);
 	free(hint);
@@ -323,7 +335,7 @@ static int send_record(struct produce *p, const char *text, size_t len)
 	}
 	if (p->null && !m.value_len)
 		m.value = NULL;
-	return kb_produce_send(p, &m, 0, text, len);
+	return kb_schedule_record(p, m.timestamp) ?: kb_produce_send(p, &m, 0, text, len);
 }
 
 /* all records of one open file; also KB_OK when a signal or a failed write ends it */
@@ -423,6 +435,8 @@ static void print_json(const struct produce *p, int64_t ms)
 	kb_json_u64(&js, "accepted", p->accepted);
 	kb_json_u64(&js, "safe", p->safe);
 	kb_json_u64(&js, "failed", p->failed);
+	if (p->error)
+		kb_json_u64(&js, "first_failed", first_failed(p));
 	kb_json_u64(&js, "bytes", p->bytes);
 	kb_json_s64(&js, "ms", ms);
 	kb_json_bool(&js, "interrupted", kb_interrupted());
@@ -503,7 +517,7 @@ static int cmd_produce(int argc, char **argv)
 	if (ret == KB_OK && argc == 1 && kb_opt_has("lines"))
 		ret = kb_usage("--lines needs a FILE: standard input is always split into records");
 	if (ret == KB_OK)
-		ret = open_topic(&p, argv[0]);
+		ret = open_topic(&p, argv[0]) ?: kb_schedule_check(&p);
 	if (ret == KB_OK)
 		ret = open_transaction(&p);
 	if (ret != KB_OK)

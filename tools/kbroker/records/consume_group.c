@@ -14,11 +14,11 @@
 #include <sys/ioctl.h>
 #include <sys/param.h>
 
+#include "device.h"
 #include "groups/groups.h"
 #include "kbroker.h"
 #include "lib/member.h"
 #include "objects.h"
-#include "records/device.h"
 #include "records/held.h"
 #include "records/printer.h"
 

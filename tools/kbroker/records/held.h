@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Records that "consume" ends without, because an open transaction holds them back. */
+/* Records that "consume" did not get before it ended, because an open transaction holds them back. */
 #ifndef KBROKER_TOOL_HELD_H
 #define KBROKER_TOOL_HELD_H
 
-#include "records/device.h"
+#include "device.h"
 
 /**
- * struct kb_held - a count of them; zero it to start
+ * struct kb_held - counts the records that open transactions hold back from a consumer; zero it to start
  * @records: offsets between the last stable offset and the high watermark
  * @partition: the first partition that has some
  */
@@ -16,13 +16,13 @@ struct kb_held {
 };
 
 /**
- * kb_held_count() - add those that a partition has now
- * @pos: what its device has just reported, or NULL; needed if this broker has no replica
+ * kb_held_count() - add a partition's held-back records
+ * @pos: the position that its device just reported, or NULL; needed if this broker has no replica
  *
- * Waits for no other broker. What cannot be found out is not counted, and is no error.
+ * Waits for no other broker. An unknown count is skipped, and is not an error.
  */
 void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, const struct kbroker_position *pos);
-/** kb_held_warn() - warn if there are any */
+/** kb_held_warn() - warn if any records are held back */
 void kb_held_warn(const struct kb_held *held, const char *topic);
 
 #endif /* KBROKER_TOOL_HELD_H */

@@ -29,7 +29,7 @@ int kb_produce_too_long(const struct produce *p, const char *what)
  */
 int kb_produce_send(struct produce *p, const struct kbroker_message *m, uintptr_t line, const char *text, size_t len)
 {
-	int ret = kbroker_producer_send(p->producer, m, (void *)line);
+	int ret = kbroker_producer_send(p->producer, m, (void *)kb_produce_tag(p->accepted + 1, line));
 
 	if (ret == -EMSGSIZE)
 		return kb_produce_too_long(p, "");

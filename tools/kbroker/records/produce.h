@@ -6,8 +6,8 @@
 #include <kbroker/kbroker.h>
 #include <stdatomic.h>
 
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 #include "records/input.h"
 
 /**
@@ -23,12 +23,30 @@ struct range {
 };
 
 /**
+ * struct schedule - when queues are to deliver the records
+ * @digits: the value of the header KBROKER_HEADER_DELIVER_AT in &produce.headers; NULL without --delay and --at
+ * @delay_ms: --delay, or -1
+ * @due: the time in @digits
+ * @life_ms: how long the topic keeps a job; -1 for ever, or if that is not known
+ * @held: the topic's retention waits for some groups
+ * @restamped: the topic replaces the timestamps of records
+ */
+struct schedule {
+	char *digits;
+	int64_t delay_ms;
+	int64_t due;
+	int64_t life_ms;
+	bool held;
+	bool restamped;
+};
+
+/**
  * struct produce - the state of the command
  * @dev: the topic
- * @producer: libkbroker's
+ * @producer: the libkbroker producer that sends the records
  * @transaction: descriptor of --transaction, or -1
  * @aborted: that transaction was aborted
- * @joined: it is part of a "transaction run"
+ * @joined: the transaction belongs to an enclosing "kbroker transaction run"
  * @info: the topic's properties
  * @in: input being read
  * @key_sep: --key-separator, unescaped; NULL none
@@ -37,6 +55,7 @@ struct range {
  * @delim_len: its length
  * @message: template of every record
  * @headers: encoded headers of @message
+ * @schedule: --delay and --at
  * @json: --input json
  * @null: --null
  * @tee: --tee
@@ -47,13 +66,13 @@ struct range {
  * @input_done: bytes read
  * @safe: records acknowledged
  * @failed: records that failed
- * @error: errno of the first one that failed
+ * @error: errno of the failed record that comes first in the input
  * @error_partition: its partition
- * @error_line: its line of JSON, or 0
- * @oldest: the earliest timestamp that JSON has named, or INT64_MAX
+ * @error_tag: its number and line, see kb_produce_tag()
+ * @oldest: the earliest timestamp in the JSON input, or INT64_MAX
  * @newest: the latest one, or -1
- * @wrapped: JSON has named a partition that the topic lacks
- * @ranges: by partition; the producer's thread writes them
+ * @wrapped: the JSON input names a partition that the topic lacks
+ * @ranges: the acknowledged offsets of each partition, written by the producer's thread
  */
 struct produce {
 	struct kb_topic_dev dev;
@@ -69,6 +88,7 @@ struct produce {
 	size_t delim_len;
 	struct kbroker_message message;
 	char *headers;
+	struct schedule schedule;
 	bool json;
 	bool null;
 	bool tee;
@@ -81,18 +101,32 @@ struct produce {
 	atomic_uint_fast64_t failed;
 	atomic_int error;
 	atomic_int error_partition;
-	atomic_uintptr_t error_line;
+	atomic_uintptr_t error_tag;
 	int64_t oldest;
 	int64_t newest;
 	bool wrapped;
 	struct range *ranges;
 };
 
-/* produce.c; those that return a number return KB_OK or KB_REFUSED (reported) */
+/*
+ * The library returns this tag with a record's result. It holds the low 32 bits of the record's number, and the
+ * record's line in JSON input or 0.
+ */
+static inline uintptr_t kb_produce_tag(uint64_t number, uint64_t line)
+{
+	return (line <= UINT32_MAX ? line << 32 : 0) | (uint32_t)number;
+}
+
+/* produce.c; the functions that return an int return KB_OK or KB_REFUSED (reported) */
 int kb_produce_send(struct produce *p, const struct kbroker_message *m, uintptr_t line, const char *text, size_t len);
 int kb_produce_too_long(const struct produce *p, const char *what);
 void kb_produce_progress(struct produce *p, struct kb_progress *pr);
 char *kb_produce_config(const struct produce *p, const char *name);
+
+/* produce_later.c; these return KB_OK, or an exit status after they have reported the error */
+int kb_schedule_read(struct produce *p);
+int kb_schedule_check(struct produce *p);
+int kb_schedule_record(struct produce *p, int64_t timestamp);
 
 /* produce_json.c */
 int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progress *pr);

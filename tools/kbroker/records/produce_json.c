@@ -22,7 +22,7 @@
  * @where: the start of messages about the current line
  * @keep_key: no option replaces the keys
  * @keep_partition: no option chooses the partitions
- * @headers: those of the current record, encoded
+ * @headers: the encoded headers of the current record
  * @status: KB_REFUSED after an error that was reported
  */
 struct source {
@@ -106,6 +106,9 @@ static bool take(void *arg, const struct kb_rec *rec, const char *text, size_t l
 		if (m.timestamp > p->newest)
 			p->newest = m.timestamp;
 	}
+	s->status = kb_schedule_record(p, m.timestamp);
+	if (s->status != KB_OK)
+		return false;
 	if (rec->headers_count && !encode_headers(s, rec, &m))
 		s->status = kb_produce_too_long(p, "");
 	else

@@ -16,8 +16,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 #include "records/transaction.h"
 
 extern char **environ;

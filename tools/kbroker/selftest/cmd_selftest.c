@@ -15,9 +15,9 @@
 #include "broker/config_file.h"
 #include "broker/modprobe.h"
 #include "cluster/setup.h"
+#include "device.h"
 #include "json.h"
 #include "nl.h"
-#include "records/device.h"
 #include "selftest/selftest.h"
 
 #define TIMEOUT_MS	120000

@@ -8,9 +8,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "device.h"
 #include "kbroker.h"
 #include "objects.h"
-#include "records/device.h"
 #include "topics/partitions.h"
 
 static const struct kb_opt delete_opts[] = {
@@ -128,7 +128,7 @@ static int cmd_list(int argc, char **argv)
 }
 
 /**
- * struct txn_owner - who has a transaction
+ * struct txn_owner - the owner of a transaction
  * @producer: its producer id
  * @name: result: "transactional id X" or "process N (COMMAND)"; NULL: not known here
  */
@@ -165,7 +165,7 @@ static char *owner_of(int64_t producer)
 	return owner.name ? owner.name : kb_asprintf("producer id %" PRId64, producer);
 }
 
-/* what holds up readers of committed records; modules without transactions do not say */
+/* Prints the transaction that blocks readers of committed records. Modules without transactions report none. */
 static void transaction_text(const struct kb_nl_msg *msg)
 {
 	const struct nlattr *stable = msg->attrs[KBROKER_A_PARTITION_LAST_STABLE_OFFSET];

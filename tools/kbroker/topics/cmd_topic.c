@@ -5,17 +5,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "changes.h"
 #include "cluster/goal.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
 #include "configs.h"
+#include "device.h"
+#include "groups/holding.h"
 #include "kbroker.h"
+#include "keyless.h"
 #include "objects.h"
-#include "records/device.h"
-#include "topics/keyless.h"
 #include "topics/partitions.h"
 #include "topics/undelete_replica.h"
 #include "transfer/catalog.h"
+
+#define MIN_INSYNC "min.insync.replicas"
 
 #define KB_OPT_PARTITIONS { "partitions", 'p', "N", "number of partitions" }
 
@@ -135,7 +139,7 @@ static void take_most_replicas(const struct kb_nl_msg *msg, void *replicas)
 /* Brokers never wait for more replicas than there are. */
 static void check_min_insync(struct kb_nl *nl, const char *topic)
 {
-	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
+	char *isr = kb_config_value(nl, topic, MIN_INSYNC);
 	long wanted = isr ? strtol(isr, NULL, 10) : 0, replicas = 0;
 	struct nl_msg *msg;
 
@@ -155,7 +159,7 @@ static void check_min_insync(struct kb_nl *nl, const char *topic)
 /* how safe an acknowledged record is, for a user who may not know */
 static void explain_durability(struct kb_nl *nl, const char *topic)
 {
-	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
+	char *isr = kb_config_value(nl, topic, MIN_INSYNC);
 	char *flush = kb_config_value(nl, topic, "flush.policy");
 
 	if (flush && !strcmp(flush, "async"))
@@ -168,7 +172,7 @@ static void explain_durability(struct kb_nl *nl, const char *topic)
 }
 
 /**
- * struct options - what "create" and "alter" read from the command line
+ * struct options - the options of "create" and "alter"
  * @partitions: --partitions, 0 not given
  * @factor: --replication-factor, 0 not given
  */
@@ -228,8 +232,11 @@ static int cmd_create(int argc, char **argv)
 		ret = KB_OK;
 	} else {
 		ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot create topic %s", topic);
-		if (ret == KB_OK && !kb_opt_has("no-wait"))
+		if (ret == KB_OK && !kb_opt_has("no-wait")) {
 			explain_durability(&nl, topic);
+			if (kb_config_given(KB_CONFIG_HOLD_GROUPS))
+				kb_holdings_report(&nl, topic, false);
+		}
 		if (ret == KB_OK)
 			kb_configs_warn_compression();
 	}
@@ -248,7 +255,7 @@ static int begin_delete(struct kb_nl *nl, const char *topic, bool now, uint32_t 
 	return kb_nl_call(nl, msg, kb_op_take_id, op);
 }
 
-/* what was deleted before; 0 and the id of the operation, or the kernel's negative errno */
+/* Starts purging a deleted topic. Returns 0 with the operation's id in @op, or the kernel's negative errno. */
 static int begin_purge(struct kb_nl *nl, const char *topic, uint32_t *op)
 {
 	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_DELETED_DEL, 0);
@@ -256,6 +263,73 @@ static int begin_purge(struct kb_nl *nl, const char *topic, uint32_t *op)
 	kb_put_text(msg, KBROKER_A_DELETED_NAME, topic);
 	put_id_as(msg, KBROKER_A_DELETED_ID);
 	return kb_nl_call(nl, msg, kb_op_take_id, op);
+}
+
+/**
+ * struct sought - the search for a topic that is to be deleted
+ * @name: its name
+ * @found: a topic has that name, and the id of --id
+ * @internal: that is one of the broker's own
+ */
+struct sought {
+	const char *name;
+	bool found;
+	bool internal;
+};
+
+static bool suits_id(const struct nlattr *attr)
+{
+	const char *text = kb_opt_get("id");
+	unsigned char id[16];
+
+	return !text || (attr && !kb_uuid_parse(text, id) && !nla_memcmp(attr, id, sizeof(id)));
+}
+
+static void take_sought(const struct kb_nl_msg *msg, void *arg)
+{
+	struct sought *sought = arg;
+
+	sought->found = suits_id(msg->attrs[KBROKER_A_TOPIC_ID]);
+	sought->internal = msg->attrs[KBROKER_A_TOPIC_INTERNAL];
+}
+
+static void take_deleted(const struct kb_nl_msg *msg, void *arg)
+{
+	struct sought *sought = arg;
+
+	sought->found |= !strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), sought->name) &&
+			 suits_id(msg->attrs[KBROKER_A_DELETED_ID]);
+}
+
+/* whether --now may find records of a deleted topic; in a cluster only other brokers may have them */
+static bool may_be_kept(struct kb_nl *nl, const char *topic)
+{
+	struct sought sought = { .name = topic };
+	struct kb_running running;
+
+	kb_running_get(kb_broker_name(), &running);
+	return running.member ||
+	       kb_nl_call(nl, kb_request(nl, KBROKER_CMD_DELETED_GET, NLM_F_DUMP), take_deleted, &sought) ||
+	       sought.found;
+}
+
+static int check_delete(const char *topic, void *context)
+{
+	struct sought sought = { .name = topic };
+	struct kb_nl *nl = context;
+	int err;
+
+	if (kb_check_topic(topic))
+		return KB_USAGE;
+	err = kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_sought, &sought);
+	if (err && err != -ENOENT)
+		return kb_nl_refused(nl, err, NULL, "cannot delete topic %s", topic);
+	if (sought.internal && !kb_opt_has("id"))
+		return kb_fail(EPERM, NULL, "cannot delete topic %s: it is reserved for the broker", topic);
+	if (sought.found || kb_opt_has("if-exists") || (kb_opt_has("now") && may_be_kept(nl, topic)))
+		return KB_OK;
+	return kb_fail(ENOENT, topic_hint(nl, -ENOENT), "cannot delete topic %s: topic %s %s", topic, topic,
+		       err ? "does not exist" : "has another id");
 }
 
 static int delete_topic(const char *topic, void *context)
@@ -271,12 +345,18 @@ static int delete_topic(const char *topic, void *context)
 	if (now && ret == -ENOENT)
 		ret = begin_purge(nl, topic, &op);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
-		return KB_OK;
+		return KB_UNCHANGED;
 	return kb_op_result(nl, ret, op, topic_hint(nl, ret), "cannot delete topic %s", topic);
 }
 
 static int cmd_delete(int argc, char **argv)
 {
+	const struct kb_changes how = {
+		.check = check_delete,
+		.change = delete_topic,
+		.done = kb_opt_has("no-wait") ? "begun to delete these topics" : "deleted these topics",
+		.hint = kb_opt_has("now") ? NULL : "'kbroker topic undelete TOPIC' brings one back",
+	};
 	unsigned char id[16];
 	struct kb_nl nl;
 	int ret;
@@ -285,7 +365,7 @@ static int cmd_delete(int argc, char **argv)
 		return KB_USAGE;
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
-	ret = kb_each_arg(argc, argv, delete_topic, &nl);
+	ret = kb_change_each(argc, argv, &how, &nl);
 	kb_nl_close(&nl);
 	return ret;
 }
@@ -461,6 +541,7 @@ static int describe_topic(const char *topic, void *context)
 	ret = kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), kb.json ? describe_json : topic_text, js);
 	if (ret)
 		return kb_nl_refused(nl, ret, topic_hint(nl, ret), "cannot describe topic %s", topic);
+	kb_holdings_report(nl, topic, !kb.json);
 	if (kb.json)
 		ret = kb_partitions_json(nl, js, topic);
 	else
@@ -493,15 +574,17 @@ static int cmd_describe(int argc, char **argv)
 	return ret;
 }
 
-/* The first option with a change that the broker makes, or NULL */
+/* The options whose changes the broker makes, in one request */
+static const char *const broker_options[] = { "partitions", "config", "delete-config", "owner", "group", "mode" };
+
+/* The first of them that was given, or NULL */
 static const char *broker_change(void)
 {
-	static const char *const names[] = { "partitions", "config", "delete-config", "owner", "group", "mode" };
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(names); i++)
-		if (kb_opt_has(names[i]))
-			return names[i];
+	for (i = 0; i < ARRAY_SIZE(broker_options); i++)
+		if (kb_opt_has(broker_options[i]))
+			return broker_options[i];
 	return NULL;
 }
 
@@ -538,6 +621,54 @@ static int read_factor(struct kb_goal *goal)
 	return KB_OK;
 }
 
+/* The min.insync.replicas that the command sets; 0 if it resets the config, -1 if it leaves it */
+static long new_min_insync(void)
+{
+	size_t i, len = strlen(MIN_INSYNC "=");
+	const char *text;
+	long value = -1;
+
+	for (i = 0; (text = kb_opt_nth("delete-config", i)); i++)
+		if (!strcmp(text, MIN_INSYNC))
+			value = 0;
+	for (i = 0; (text = kb_opt_nth("config", i)); i++)
+		if (!strncmp(text, MIN_INSYNC "=", len))
+			value = strtol(text + len, NULL, 10);
+	return value;
+}
+
+/* Added partitions cannot be taken back, so the new factor is checked before the other changes are made. */
+static int check_factor(struct kb_nl *nl, const struct kb_goal *goal)
+{
+	long minimum = new_min_insync(), factor = 0;
+
+	if (minimum >= 0)
+		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, goal->topic), take_replicas, &factor);
+	if (goal->factor >= factor)
+		return kb_goal_check(goal, goal->failure);
+	/* The controller would compare the lower factor with the old minimum. */
+	if (minimum > goal->factor)
+		return kb_fail(EINVAL, NULL, "%s: " MIN_INSYNC "=%ld is more than the new factor", goal->failure,
+			       minimum);
+	return kb_goal_check(NULL, goal->failure);
+}
+
+static void report_changes(const char *topic)
+{
+	char *list = kb_strdup(""), *longer;
+	const char *value;
+	size_t i, n;
+
+	for (i = 0; i < ARRAY_SIZE(broker_options); i++)
+		for (n = 0; (value = kb_opt_nth(broker_options[i], n)); n++) {
+			longer = kb_asprintf("%s --%s %s", list, broker_options[i], value);
+			free(list);
+			list = longer;
+		}
+	kb_fail(0, NULL, "the command has made these changes to topic %s:%s", topic, list);
+	free(list);
+}
+
 static int cmd_alter(int argc, char **argv)
 {
 	struct kb_goal goal = { .kind = KBD_TO_REPLICATE, .failure = "cannot change the replication factor" };
@@ -556,13 +687,23 @@ static int cmd_alter(int argc, char **argv)
 		return kb_goal_run(&goal);
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
-	ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
-	ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
-	goal.failure = "made the other changes, but cannot change the replication factor";
-	if (ret == KB_OK && goal.factor)
+	if (goal.factor)
+		ret = check_factor(&nl, &goal);
+	if (ret == KB_OK) {
+		ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
+		ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
+	}
+	if (ret == KB_OK && goal.factor) {
 		ret = kb_goal_run(&goal);
-	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait"))
+		if (ret != KB_OK)
+			report_changes(topic);
+	}
+	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait")) {
 		check_min_insync(&nl, topic);
+		if (kb_config_given(KB_CONFIG_HOLD_GROUPS) || kb_config_given(KB_CONFIG_HOLD_MAX) ||
+		    kb_config_given("retention.ms"))
+			kb_holdings_report(&nl, topic, false);
+	}
 	if (ret == KB_OK)
 		kb_keyless_warn(&nl, topic);
 	if (ret == KB_OK)

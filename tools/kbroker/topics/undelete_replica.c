@@ -16,10 +16,10 @@
 
 #include <kbroker/kbroker.h>
 
+#include "device.h"
 #include "log/dir.h"
 #include "log/txns.h"
 #include "objects.h"
-#include "records/device.h"
 #include "topics/undelete_replica.h"
 
 /* The broker removes what it has kept when less than this part of the file system is free. */
@@ -38,12 +38,12 @@
  * @end: offset behind the last batch that is whole
  * @bytes: of the batches up to there
  * @codec: of the last of them that is compressed
- * @damage: what is wrong at @end; NULL: the log ends there
+ * @damage: the damage at @end; NULL: the log ends there
  * @reader: of one batch
  * @producer: to @as
  * @done: bytes of batches that were looked at
  * @records: how many were sent
- * @progress: shows these two
+ * @progress: shows @done and @records
  */
 struct rescue {
 	const char *topic;
@@ -196,7 +196,7 @@ static int check_space(const struct rescue *r)
 		       kb_human_bytes(needed, needed_text), kb_human_bytes(free_bytes, free_text));
 }
 
-/* Whatever the broker's defaults are, the topic takes all records as they are, keeps them, and is private. */
+/* Override the broker's defaults, so that the topic accepts all records unchanged, keeps them, and is private. */
 static int create_topic(struct kb_nl *nl, const struct rescue *r)
 {
 	static const char *const configs[][2] = {

@@ -14,6 +14,8 @@
 
 /* The config that makes a topic a mirror. Its value names the writer; deleting it promotes the topic. */
 #define KB_CONFIG_MIRROR "mirror.source"
+/* A topic's mirror.source has this prefix until its restore has finished. */
+#define KB_RESTORE_SOURCE "restore:"
 
 /**
  * struct kb_config - a config of a topic
@@ -42,11 +44,11 @@ void kb_config_list_free(struct kb_config_list *configs);
  * struct kb_topic - a topic
  * @name: its name
  * @id: its UUID
- * @partitions: how many it has
+ * @partitions: its partition count
  * @replication_factor: 0 in a change: the broker's default
  * @uid: its owner; -1 in a change: the default, or as it is
- * @gid: its group, likewise
- * @mode: its mode, likewise
+ * @gid: its group; -1 as for @uid
+ * @mode: its mode; -1 as for @uid
  * @internal: it belongs to the broker
  * @configs: all its configs with their effective values, after kb_topic_load_configs()
  */
@@ -62,7 +64,7 @@ struct kb_topic {
 	struct kb_config_list configs;
 };
 
-/* For a change: everything is the default, or stays as it is */
+/* Initializer for a change in which everything is the default or stays unchanged */
 #define KB_TOPIC_INIT(topic_name) ((struct kb_topic) { .name = (topic_name), .uid = -1, .gid = -1, .mode = -1 })
 
 /** struct kb_catalog - the topics, sorted by name */
@@ -81,7 +83,11 @@ const char *kb_topic_mirror_source(const struct kb_topic *topic);
 
 /** kb_topic_create() - create @topic with all of its configs; the id is ignored */
 int kb_topic_create(struct kb_nl *nl, const struct kb_topic *topic);
-/** kb_topic_change() - in one step: set or reset configs, add partitions unless @change has 0, set owner and mode */
+/**
+ * kb_topic_change() - apply the configs, partition count, owner and mode of @change to its topic in one request
+ *
+ * A @change->partitions of 0 keeps the partition count; any other value is the new total.
+ */
 int kb_topic_change(struct kb_nl *nl, const struct kb_topic *change);
 /** kb_partition_trim() - delete the records before @offset, which is at most the high watermark */
 int kb_partition_trim(struct kb_nl *nl, const char *topic, int32_t partition, int64_t offset);

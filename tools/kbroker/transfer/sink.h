@@ -3,7 +3,7 @@
  * Writing batches to a partition of a mirror, at the offsets that they name (M1 to M9 of the device
  * ABI). Mirrors and restores use it, at any node of a cluster.
  *
- * A writer keeps no state of its own: the end of the log says where it goes on. After any error it calls
+ * A writer keeps no state of its own: the end of the log says where it resumes. After any error it calls
  * kb_sink_resume() and continues at the offset that this returns, so no record is lost or repeated.
  *
  * Nothing here prints. A sink belongs to one thread.
@@ -15,9 +15,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "records/device.h"
+#include "device.h"
 
-/* The longest run of offsets without records that kb_sink_skip() covers: each 2^31 of them take a segment */
+/* The longest gap of offsets that kb_sink_skip() covers. Every 2^31 offsets need a segment. */
 #define KB_SINK_SKIP_MAX	(INT64_C(1) << 44)
 
 /**
@@ -63,7 +63,7 @@ int kb_sink_skip(struct kb_sink *sink, int64_t to);
 /** kb_sink_sync() - wait until everything below @sink->end is committed and on disk; 0 or as kb_sink_write() */
 int kb_sink_sync(struct kb_sink *sink);
 
-/** kb_sink_may_retry() - can @err of these functions pass, as when a leader changes? Then pause and resume */
+/** kb_sink_may_retry() - is @err temporary, as during a leader change? If so, pause and resume */
 bool kb_sink_may_retry(int err);
 
 #endif /* KBROKER_TOOL_SINK_H */

@@ -20,10 +20,10 @@
 #include <unistd.h>
 
 #include "broker/config_file.h"
-#include "cluster/daemon.h"
+#include "device.h"
 #include "json.h"
 #include "kbroker.h"
-#include "records/device.h"
+#include "node/daemon.h"
 
 /* Bytes of one command's output, and how long it may take */
 #define OUT_MAX		(1 << 20)
@@ -178,7 +178,7 @@ out:
 	free(script);
 }
 
-/* what the commands need to know, in the environment */
+/* Passes the broker's name and paths to the report's commands in the environment. */
 static void set_variables(void)
 {
 	char *daemon = kb_daemon_dir(), *conf = kb_asprintf("/run/kbroker/%s.conf", kb_broker_name());

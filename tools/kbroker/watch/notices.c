@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What needs attention, each with a command: it mends the trouble if there is only one way
+ * Notices about problems. Each suggests a command, which fixes the problem if there is only one way
  * to do so, and shows more if there is a choice.
  *
  * People paste these commands into a root shell, so no name may add words to them: group
@@ -14,6 +14,7 @@
 
 #include "cluster/redundancy.h"
 #include "codec/dead_letter.h"
+#include "groups/holding.h"
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "watch/watch.h"
@@ -360,12 +361,25 @@ static void check_redundancy(struct kb_watch *watch)
 
 /* ---- consumers ---- */
 
+/* Neither delayed jobs nor a pause, which has its own notice, put a queue behind. */
+static int64_t behind_ms(const struct kb_snap *now, size_t i)
+{
+	struct kb_queue sum;
+
+	if (!now->groups.list[i].share)
+		return now->lags[i].ms;
+	kb_queue_sum(&now->groups.list[i], &sum);
+	return KB_QUEUE(&sum, PAUSED) ? 0 : KB_QUEUE(&sum, BEHIND_MS);
+}
+
 static bool is_behind(const struct kb_snap *now, size_t i)
 {
 	const struct kb_group *group = &now->groups.list[i];
 
-	/* Nobody consumes the group in which "group redrive" keeps its place. */
-	return now->lags[i].ms >= LAG_MS && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) &&
+	/* Nobody consumes the groups in which "group redrive" and forwarding mirrors keep their places. */
+	if (!strncmp(group->name, KB_HOLD_MIRROR, strlen(KB_HOLD_MIRROR)))
+		return false;
+	return behind_ms(now, i) >= LAG_MS && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) &&
 	       (group->members_count || now->at_ms - group->state_ms < GROUP_AGE_MS);
 }
 
@@ -389,7 +403,7 @@ static void check_groups(struct kb_watch *watch)
 
 		if (!is_behind(now, i) || behind++ >= NAMED_MAX)
 			continue;
-		kb_human_span(now->lags[i].ms, span);
+		kb_human_span(behind_ms(now, i), span);
 		add(watch, KB_NOTICE_WARNING, kbroker_about("group describe %s", group->name, "group list"),
 		    behind_format(group), group->name, span, now->lags[i].records);
 	}
@@ -423,7 +437,10 @@ static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
 		add(watch, KB_NOTICE_WARNING, kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
 		    "Queue %s lost %" PRId64 " job%s that retention deleted.", group->name, KB_QUEUE(&sum, LOST),
 		    plural((size_t)KB_QUEUE(&sum, LOST)));
-	return stuck || losing;
+	if (KB_QUEUE(&sum, PAUSED))
+		add(watch, KB_NOTICE_WARNING, kbroker_about("group resume %s", group->name, "group list"),
+		    "Queue %s is paused; %" PRId64 " waiting.", group->name, KB_QUEUE(&sum, WAITING));
+	return stuck || losing || KB_QUEUE(&sum, PAUSED);
 }
 
 static void check_queues(struct kb_watch *watch)
@@ -433,6 +450,49 @@ static void check_queues(struct kb_watch *watch)
 
 	for (i = 0; i < groups->count && named < NAMED_MAX; i++)
 		named += groups->list[i].share && check_queue(watch, &groups->list[i]);
+}
+
+/* @named counts the groups that hold a topic for long. */
+static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic, size_t *named)
+{
+	struct kb_held_topic held = { .name = topic->name, .hold = &topic->hold, .count = topic->count };
+	char *names = kb_strdup(topic->hold.groups), *rest = names, *name;
+	const struct kb_snap *now = &watch->now;
+	const struct kb_group *group;
+	struct kb_holding holding;
+	size_t i;
+
+	held.oldest_ms = kb_alloc((held.count + 1) * sizeof(*held.oldest_ms));
+	for (i = 0; i < held.count; i++) {
+		int64_t oldest_ms = now->parts[topic->first + i].oldest_ms;
+
+		held.oldest_ms[i] = oldest_ms < 0 ? -1 : now->at_ms - oldest_ms;
+	}
+	while ((name = strsep(&rest, ","))) {
+		group = kb_group_find(&now->groups, name);
+		if (!group && now->groups_late)
+			continue;
+		kb_holding_find(&held, name, group, &holding);
+		if ((holding.is_long || holding.is_ending) && (*named)++ < NAMED_MAX)
+			add(watch, holding.is_ending ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
+			    kbroker_about("topic describe %s", topic->name, "topic list"),
+			    "Topic %s is held by %s %s: %s.", topic->name, holding.kind, holding.name, holding.text);
+	}
+	free(held.oldest_ms);
+	free(names);
+}
+
+static void check_holds(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, named = 0;
+
+	for (i = 0; i < now->topics_count; i++)
+		if (now->topics[i].hold.groups)
+			check_hold(watch, &now->topics[i], &named);
+	if (named > NAMED_MAX)
+		add(watch, KB_NOTICE_WARNING, kbroker("group top"), "Groups hold topics for long in %zu more cases.",
+		    named - NAMED_MAX);
 }
 
 /* Readers of committed records wait behind an open transaction. */
@@ -584,6 +644,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_syncs(watch, before);
 	check_groups(watch);
 	check_queues(watch);
+	check_holds(watch);
 	check_transactions(watch);
 	check_processes(watch);
 	check_backups(watch);

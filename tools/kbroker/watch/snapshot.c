@@ -115,6 +115,21 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	};
 }
 
+static bool has_hold(const struct kb_nl_msg *msg)
+{
+	struct nlattr *config[KBROKER_A_CONFIG_MAX + 1], *attr;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_TOPIC_CONFIG)
+			continue;
+		kb_attrs_parse(config, KBROKER_A_CONFIG_MAX, attr);
+		if (!strcmp(kb_attr_text(config[KBROKER_A_CONFIG_NAME]), KB_CONFIG_HOLD_GROUPS))
+			return true;
+	}
+	return false;
+}
+
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_snap *snap = arg;
@@ -125,6 +140,7 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 	snap->topics[snap->topics_count++] = (struct kb_snap_topic){
 		.name = text_of(msg->attrs[KBROKER_A_TOPIC_NAME]),
 		.internal = msg->attrs[KBROKER_A_TOPIC_INTERNAL],
+		.held = has_hold(msg),
 		.factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]),
 		.open = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
@@ -188,6 +204,7 @@ static void take_replicas(struct kb_snap_part *part, const struct kb_nl_msg *msg
 static void take_partition(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *damaged = msg->attrs[KBROKER_A_PARTITION_DAMAGED_OFFSET];
+	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
 	struct taking *taking = arg;
 	struct kb_snap *snap = taking->snap;
 	long topic = topic_of(taking, msg->attrs[KBROKER_A_PARTITION_TOPIC]);
@@ -207,6 +224,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		.high = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]),
 		.damaged = damaged ? kb_attr_s64(damaged) : -1,
 		.txn_ms = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_TXN_BEGAN_MS]),
+		.oldest_ms = oldest ? kb_attr_s64(oldest) : -1,
 		.bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
 	};
@@ -222,7 +240,7 @@ static int compare_parts(const void *a, const void *b)
 	return (left->index > right->index) - (left->index < right->index);
 }
 
-/* what only the cluster's list of replicas has */
+/* Reads the fields that only the cluster's replica list has. */
 static void take_replica(const struct kb_nl_msg *msg, void *arg)
 {
 	struct taking *taking = arg;
@@ -428,6 +446,7 @@ static int dump(struct kb_nl *nl, uint8_t cmd, kb_nl_handler handler, void *arg)
 static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 {
 	struct taking taking = { .snap = snap };
+	size_t i;
 	int err;
 
 	err = dump(nl, KBROKER_CMD_TOPIC_GET, take_topic, snap);
@@ -435,6 +454,9 @@ static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 		return err;
 	if (snap->topics_count)
 		qsort(snap->topics, snap->topics_count, sizeof(*snap->topics), compare_topics);
+	for (i = 0; i < snap->topics_count; i++)
+		if (snap->topics[i].held)
+			kb_retention_load(nl, snap->topics[i].name, &snap->topics[i].hold);
 	err = dump(nl, KBROKER_CMD_PARTITION_GET, take_partition, &taking);
 	if (err)
 		return err;
@@ -535,6 +557,7 @@ void kb_snap_free(struct kb_snap *snap)
 
 	for (i = 0; i < snap->topics_count; i++) {
 		free(snap->topics[i].name);
+		free(snap->topics[i].hold.groups);
 		for (kind = 0; kind < KB_KINDS; kind++)
 			kb_latency_free(&snap->topics[i].latency[kind]);
 	}

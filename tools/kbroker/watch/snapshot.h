@@ -13,6 +13,7 @@
 #include "backup/freshness.h"
 #include "cluster/health.h"
 #include "groups/groups.h"
+#include "hold.h"
 #include "mirror/status.h"
 #include "nl.h"
 #include "watch/latency.h"
@@ -29,8 +30,8 @@ enum kb_kind {
 
 /**
  * struct kb_snap_times - how long recent requests took
- * @p50: half of them took at most so long, ms; KB_NO_RATE there were none
- * @p99: 99 % of them
+ * @p50: the median in ms; KB_NO_RATE if there were no requests
+ * @p99: the 99th percentile
  */
 struct kb_snap_times {
 	double p50;
@@ -45,14 +46,15 @@ struct kb_snap_times {
  * @error: errno that stopped it, 0 none
  * @leader: node.id of the leader, -1 none
  * @replica: node.ids of its replicas, the preferred leader first
- * @replicas: how many
+ * @replicas: entries in @replica
  * @isr: a bit for each entry of @replica that is in sync
- * @adding: likewise for those that a move adds
+ * @adding: a bit for each entry of @replica that a move adds
  * @min_isr: replicas that must be in sync for writes, 0 unknown
  * @start: log start
  * @high: high watermark
  * @damaged: first damaged offset, -1 none
- * @txn_ms: since when its oldest open transaction lasts, 0 none is open
+ * @txn_ms: when its oldest open transaction began; 0 if none is open
+ * @oldest_ms: timestamp of its oldest record; -1 unknown
  * @bytes: size of the log
  * @rate: records per second
  * @byte_rate: bytes per second
@@ -72,6 +74,7 @@ struct kb_snap_part {
 	int64_t high;
 	int64_t damaged;
 	int64_t txn_ms;
+	int64_t oldest_ms;
 	uint64_t bytes;
 	double rate;
 	double byte_rate;
@@ -81,6 +84,8 @@ struct kb_snap_part {
  * struct kb_snap_topic - a topic; its partitions are next to each other
  * @name: its name
  * @internal: one of the broker's own
+ * @held: it has the config retention.hold.groups
+ * @hold: the groups that its retention waits for
  * @factor: replication factor
  * @open: open devices
  * @first: index of its first partition
@@ -94,11 +99,13 @@ struct kb_snap_part {
  * @rate: records per second
  * @byte_rate: bytes per second
  * @latency: how long requests took since the start, by enum kb_kind
- * @times: the same of recent ones
+ * @times: the latency of recent requests
  */
 struct kb_snap_topic {
 	char *name;
 	bool internal;
+	bool held;
+	struct kb_retention hold;
 	uint16_t factor;
 	uint32_t open;
 	size_t first;
@@ -168,7 +175,8 @@ struct kb_snap_peer {
 };
 
 /**
- * struct kb_snap_aside - records that a replica has set aside because its leader lacks them or a start cut them off
+ * struct kb_snap_aside - records that a replica has set aside because its leader lacks them or because the log was
+ * truncated when the broker started
  * @topic: name of their topic
  * @partition: their partition
  */
@@ -182,8 +190,8 @@ struct kb_snap_aside {
  * @address: HOST:PORT
  * @connections: open connections
  * @accepted: connections so far
- * @refused: those over a limit
- * @malformed: those that sent what the broker could not read
+ * @refused: connections refused because of a limit
+ * @malformed: connections that sent a malformed request
  */
 struct kb_snap_listener {
 	char *address;
@@ -213,10 +221,10 @@ struct kb_snap_request {
  * @counted: the counters are known
  * @read: bytes read so far
  * @written: bytes written so far
- * @busy_ms: time with requests under way so far
+ * @busy_ms: time with requests in flight so far
  * @read_rate: bytes per second
  * @write_rate: bytes per second
- * @busy: share of the time with requests under way, 0 to 1
+ * @busy: share of the time with requests in flight, 0 to 1
  */
 struct kb_snap_disk {
 	char *device;
@@ -269,9 +277,9 @@ struct kb_snap_broker {
  * struct kb_snap_cluster - the broker's membership
  * @member: it is in a cluster
  * @state: enum kbroker_cluster_state
- * @level: the cluster's level
+ * @level: the cluster's feature level
  * @controller: node.id of the controller, -1 unknown
- * @controller_lost: the daemon of this node finds none
+ * @controller_lost: the daemon of this node finds no controller
  * @daemon: a daemon runs on this node
  * @disk_full: the disk has no room for the records of a replica
  */
@@ -286,37 +294,37 @@ struct kb_snap_cluster {
 };
 
 /**
- * struct kb_snap - all of it
+ * struct kb_snap - a complete snapshot
  * @at_ms: when it was taken, since the epoch
  * @mono_ms: the same by the monotonic clock
  * @error: negative errno if the kernel could not be asked; the rest is empty then
- * @reason: what that error means
+ * @reason: the text for @error
  * @broker: the broker
  * @cluster: its cluster
  * @health: the controller's judgement of it, if this user may ask the daemon
  * @disk: its disk
  * @topics: topics, by name
- * @topics_count: how many
+ * @topics_count: number of @topics
  * @parts: partitions, by topic and number
- * @parts_count: how many
+ * @parts_count: number of @parts
  * @groups: consumer groups with their offsets, see kb_snap_put_groups()
- * @groups_late: they are older than the rest, or missing
+ * @groups_late: @groups are older than the rest, or missing
  * @lags: lag of each group
  * @group_rates: records consumed per second by each group
  * @processes: processes by pid and topic
- * @processes_count: how many
+ * @processes_count: number of @processes
  * @processes_hidden: this user may not see them
  * @mirrors: the mirrors of this machine, as they have published themselves
  * @backups: the places that this machine backs up to regularly
  * @peers: brokers of the cluster, by id
- * @peers_count: how many
- * @asides: what replicas have set aside, oldest first
- * @asides_count: how many
+ * @peers_count: number of @peers
+ * @asides: the records that replicas have set aside, oldest first
+ * @asides_count: number of @asides
  * @listeners: listeners
- * @listeners_count: how many
+ * @listeners_count: number of @listeners
  * @requests: other requests, by API
- * @requests_count: how many
- * @times: of all topics but the broker's own, as in struct kb_snap_topic
+ * @requests_count: number of @requests
+ * @times: latency of recent requests, over all topics except internal ones
  */
 struct kb_snap {
 	int64_t at_ms;
@@ -357,7 +365,7 @@ struct kb_snap {
  * @snap: result, without groups and rates; release it with kb_snap_free()
  */
 void kb_snap_take(struct kb_nl *nl, struct kb_snap *snap);
-/* add the groups, which @snap owns from then on */
+/** kb_snap_put_groups() - move @groups into @snap, which frees them later, and compute each group's lag */
 void kb_snap_put_groups(struct kb_snap *snap, const struct kb_groups *groups);
 void kb_snap_free(struct kb_snap *snap);
 

@@ -6,8 +6,8 @@
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
-#include "broker/mounts.h"
 #include "kbroker.h"
+#include "mounts.h"
 #include "watch/snapshot.h"
 
 #define SECTOR 512

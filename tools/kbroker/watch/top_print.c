@@ -14,7 +14,7 @@
 
 /* lines of a table beside its rows: an empty one and the headings */
 #define TABLE_HEAD	2
-/* A table gets so many rows before the next one gets any. */
+/* A table gets this many rows before the next table gets any. */
 #define TABLE_ROWS_MIN	3
 /* the width of a topic's rates, size and produce time, with enough of its name */
 #define TOPIC_WIDTH_MIN	70
@@ -177,6 +177,7 @@ static void queue_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 	else
 		kb_table_cell(tab, "%s[%" PRId64 "]%s", group->jobs->name, group->jobs->pid,
 			      group->jobs_count > 1 ? ",..." : "");
+	kb_table_known(tab, KB_QUEUE(&sum, BLOCKED));
 }
 
 static void mirror_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
@@ -219,16 +220,20 @@ static void peer_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 
 static const char *const topic_heads[] = { "TOPIC", ">RECORDS/S", ">BYTES/S", ">PRODUCE-P99", ">FETCH-P99",
 	">OFFSETS", ">BYTES", ">PARTITIONS", ">LEADERLESS", ">UNDER-REPLICATED", ">OFFLINE" };
+/* Scripts find the offsets under the heading RECORDS, as in JSON. */
+static const char *const script_topic_heads[ARRAY_SIZE(topic_heads)] = { "TOPIC", ">RECORDS/S", ">BYTES/S",
+	">PRODUCE-P99", ">FETCH-P99", ">RECORDS", ">BYTES", ">PARTITIONS", ">LEADERLESS", ">UNDER-REPLICATED",
+	">OFFLINE" };
 static const char *const group_heads[] = { "GROUP", "STATE", ">MEMBERS", ">RECORDS/S", ">LAG", ">LAG-TIME" };
 static const char *const queue_heads[] = { "QUEUE", ">WORKERS", ">JOBS/S", ">WAITING", ">WORKING", ">DELAYED",
-	">RETRIES", ">DEAD", ">LOST", ">OLDEST", "HELD-BY" };
+	">RETRIES", ">DEAD", ">LOST", ">OLDEST", "HELD-BY", ">BLOCKED" };
 static const char *const process_heads[] = { "PROCESS", ">PID", "TOPIC", "OPENED-FOR", ">RECORDS/S", ">LAG",
 	">LAG-TIME", ">LOST" };
 static const char *const peer_heads[] = { "BROKER", "ADDRESS", "STATE", ">LEADS", ">REPLICAS", ">OUT-OF-SYNC" };
 
-/* what a narrow terminal does not show, the least important first */
+/* Columns that a narrow terminal omits, the least important first */
 static const char *const group_spare[] = { "MEMBERS", NULL };
-static const char *const queue_spare[] = { "HELD-BY", "DELAYED", "LOST", "RETRIES", "WORKERS", NULL };
+static const char *const queue_spare[] = { "HELD-BY", "BLOCKED", "DELAYED", "LOST", "RETRIES", "WORKERS", NULL };
 static const char *const mirror_spare[] = { "PARTITIONS", "PEER", "AT-RISK", "STOPPED", "LOST", NULL };
 static const char *const process_spare[] = { "OPENED-FOR", "RECORDS/S", NULL };
 static const char *const peer_spare[] = { "REPLICAS", NULL };
@@ -328,7 +333,8 @@ static void print_table(struct page *page, enum kb_top_part part, size_t rows)
 	const struct kb_snap *now = &page->watch->now;
 	size_t count = entries(now, part), i, n;
 	struct kb_rank *list = kb_alloc(count * sizeof(*list));
-	struct kb_table *tab = kb_table_new(tables[part].heads, tables[part].columns);
+	const bool script = part == KB_TOP_TOPICS && page->columns == SIZE_MAX;
+	struct kb_table *tab = kb_table_new(script ? script_topic_heads : tables[part].heads, tables[part].columns);
 	const char *topic_spare[ARRAY_SIZE(topic_heads)];
 	struct kb_draft draft;
 
@@ -382,13 +388,15 @@ static void print_tables(struct page *page)
 
 static void print_head(const struct kb_snap *now, size_t columns)
 {
+	/* Scripts find the time after the last comma. */
+	const char *before_time = columns == SIZE_MAX ? "," : "; now";
 	char time[40], span[24], *text;
 
 	kb_human_time(now->at_ms, time);
 	if (now->broker.name)
-		text = kb_asprintf("broker %s (%" PRId32 "), %s, started %s ago; now %s", now->broker.name,
+		text = kb_asprintf("broker %s (%" PRId32 "), %s, started %s ago%s %s", now->broker.name,
 				   now->broker.id, kb_broker_state_name(now->broker.state),
-				   kb_human_span(now->at_ms - now->broker.started_ms, span), time);
+				   kb_human_span(now->at_ms - now->broker.started_ms, span), before_time, time);
 	else
 		text = kb_asprintf("no broker, %s", time);
 	fputs(kb_color(KB_BOLD), stdout);

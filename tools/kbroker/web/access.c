@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Who may read what of the web server; see web.h. */
+/* Access control of the web server; see web.h. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "common/text.h"
 #include "kbroker.h"
-#include "tlsd/text.h"
 #include "web/web.h"
 
 /* Bytes of a token that is made here */
@@ -30,7 +30,7 @@ static int make_token(char *token)
 	return KB_OK;
 }
 
-/* what cookies and headers can have */
+/* A token may contain only characters that are valid in cookies and headers. */
 static int check_token(const char *token, const char *path)
 {
 	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/=";

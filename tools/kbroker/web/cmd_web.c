@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/hosts.h"
 #include "json.h"
 #include "kbroker.h"
 #include "web/web.h"
@@ -21,9 +22,37 @@ static const struct kb_opt web_opts[] = {
 };
 
 #ifdef KB_HAVE_MICROHTTPD
+#include "loader.h"
 #include "web/library.h"
 
 #define HOST_MAX 256
+#define CALL(name) { #name, offsetof(struct kb_web_library, name) }
+
+static const struct kb_library_call calls[] = {
+	CALL(MHD_start_daemon),
+	CALL(MHD_stop_daemon),
+	CALL(MHD_create_response_from_buffer),
+	CALL(MHD_create_response_from_callback),
+	CALL(MHD_add_response_header),
+	CALL(MHD_queue_response),
+	CALL(MHD_destroy_response),
+	CALL(MHD_lookup_connection_value),
+	CALL(MHD_get_connection_info),
+	{ 0 }
+};
+
+/* KB_OK or KB_REFUSED (reported) */
+static int load_library(struct kb_web_library *library)
+{
+	static const struct kb_library microhttpd = {
+		.files = { "libmicrohttpd.so.12" },
+		.need = "the web page needs libmicrohttpd",
+		.hint = "'apt install libmicrohttpd12' installs it",
+		.calls = calls,
+	};
+
+	return kb_library_load(&microhttpd, library);
+}
 
 static int not_an_address(const char *text)
 {
@@ -33,31 +62,19 @@ static int not_an_address(const char *text)
 /* "ADDRESS:PORT" in the forms that people type; what is missing is loopback and 9308 */
 static int split(const char *text, char host[HOST_MAX], char port[8])
 {
-	const char *colon = strrchr(text, ':'), *end = text + strlen(text), *from = text, *digits = NULL;
+	struct kbd_address_parts parts;
 	long number = KB_WEB_PORT;
 
-	if (text[0] == '[') {
-		from++;
-		end = strchr(text, ']');
-		if (!end || (end[1] && end[1] != ':'))
-			return not_an_address(text);
-		digits = end[1] ? end + 2 : NULL;
-	} else if (colon && strchr(text, ':') == colon) {
-		/* more colons: IPv6 without brackets has no port */
-		end = colon;
-		digits = colon + 1;
-	} else if (*text && !text[strspn(text, "0123456789")]) {
-		end = text;
-		digits = text;
-	}
-	if (digits) {
-		number = strtol(digits, NULL, 10);
-		if (!*digits || digits[strspn(digits, "0123456789")] || number > 65535)
-			return not_an_address(text);
-	}
-	if (end - from >= HOST_MAX)
+	if (*text && !text[strspn(text, "0123456789")])
+		parts = (struct kbd_address_parts){ .host = "", .port = text };
+	else if (!kbd_address_split(text, &parts) || parts.len >= HOST_MAX)
 		return not_an_address(text);
-	snprintf(host, HOST_MAX, "%.*s", (int)(end - from), from);
+	if (parts.port) {
+		number = strtol(parts.port, NULL, 10);
+		if (!*parts.port || parts.port[strspn(parts.port, "0123456789")] || number > 65535)
+			return not_an_address(text);
+	}
+	snprintf(host, HOST_MAX, "%.*s", (int)parts.len, parts.host);
 	if (!*host)
 		strcpy(host, "127.0.0.1");
 	else if (!strcmp(host, "*"))
@@ -153,7 +170,7 @@ static int say_start(const struct kb_web_access *access, const char *url, const 
 		kb_json_object_end(&js);
 		kb_json_finish(&js);
 	} else if (file) {
-		/* whoever reads the log of a service need not know the token */
+		/* Keep the token out of the service's log. */
 		printf("%s\nThe token is in %s.\n", url, file);
 	} else {
 		/* a browser keeps what follows # to itself */
@@ -181,7 +198,7 @@ static int cmd_web(int argc, char **argv)
 		ret = listen_at(at ? at : "127.0.0.1", &fd);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_web_library_load(&lib);
+	ret = load_library(&lib);
 	if (ret != KB_OK) {
 		close(fd);
 		return ret;

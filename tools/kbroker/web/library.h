@@ -18,7 +18,4 @@ struct kb_web_library {
 	__typeof__(MHD_get_connection_info) *MHD_get_connection_info;
 };
 
-/* KB_OK or KB_REFUSED (reported) */
-int kb_web_library_load(struct kb_web_library *library);
-
 #endif /* KBROKER_TOOL_WEB_LIBRARY_H */

@@ -369,7 +369,7 @@ static void histogram(const struct metrics *m, uint16_t api, const char *topic, 
 	char labels[KBROKER_TOPIC_NAME_MAX + 64];
 	size_t i;
 
-	/* Those of a newer module would all have the same name. */
+	/* Skip the request types that only a newer module knows: they would all have the same label. */
 	if (!latency->total || !strcmp(kb_api_name(api), "?"))
 		return;
 	snprintf(labels, sizeof(labels), "request=\"%s\"%s%s%s", kb_api_name(api), topic ? ",topic=\"" : "",
@@ -402,6 +402,7 @@ static void latency_metrics(const struct metrics *m)
 /* Values below these are the KBROKER_A_QUEUE_* of kb_queue_counts. */
 enum {
 	QUEUE_OLDEST = KBROKER_A_QUEUE_MAX + 1,
+	QUEUE_BEHIND,
 	QUEUE_STUCK,
 	GROUP_OFFSET,
 	GROUP_LAG,
@@ -419,6 +420,8 @@ static double offset_value(const struct kb_group_offset *at, int which)
 	case GROUP_LAG_MS:
 	case QUEUE_OLDEST:
 		return (double)at->lag_ms / 1000;
+	case QUEUE_BEHIND:
+		return (double)KB_QUEUE(at->queue, BEHIND_MS) / 1000;
 	case QUEUE_STUCK:
 		return !!at->queue->problem;
 	default:
@@ -506,6 +509,9 @@ static void queue_metrics(const struct metrics *m)
 	for (count = kb_queue_counts; count->key; count++)
 		offset_metric(m, count->metric, count->help, count->type);
 	offset_metric(m, "kbroker_queue_oldest_job_seconds", "Age of the first unfinished job.", QUEUE_OLDEST);
+	offset_metric(m, "kbroker_queue_behind_seconds", "Age of the first job, apart from delayed ones.",
+		      QUEUE_BEHIND);
+	offset_metric(m, "kbroker_queue_paused", "1 if the queue is paused.", KBROKER_A_QUEUE_PAUSED);
 	offset_metric(m, "kbroker_queue_stuck", "1 if jobs or dead letters are stuck: see kbroker top.", QUEUE_STUCK);
 }
 

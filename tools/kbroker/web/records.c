@@ -6,8 +6,8 @@
 
 #include <kbroker/consumer.h>
 
+#include "device.h"
 #include "kbroker.h"
-#include "records/device.h"
 #include "web/web.h"
 
 /* Records that are shown */
@@ -197,7 +197,7 @@ static int read_all(struct kbroker_consumer *consumer, const struct kb_web_want 
 /**
  * kb_web_records() - write the last records as a JSON document
  * @out: output
- * @want: what to read
+ * @want: selects the records
  *
  * Return: 0 or a negative errno; nothing was written then.
  */

@@ -2,15 +2,19 @@
 /*
  * The processes of "kbroker work"; see children.h.
  *
- * The jobs of a worker that is killed go to other workers, so its commands must end. The kernel's
+ * The jobs of a worker that is killed go to other workers, so its commands must end first. The kernel's
  * PR_SET_PDEATHSIG would end a script, but not the program that the script waits for. So one more
- * process, the guard, waits for the worker's end and kills the process groups of the commands.
+ * process, the guard, waits for the worker's end and kills the families of the commands. It shares the
+ * worker's table of descriptors, so the queues stay open until it has done that.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -19,6 +23,11 @@
 
 #include "kbroker.h"
 #include "work/children.h"
+
+#define GUARD_STACK	(256u << 10)
+/* Only its parent learns of the end of a process, so a family is looked at in these intervals. */
+#define LOOK_MS		50
+#define KILLED_LOOK_MS	5
 
 static int check_file(const char *path)
 {
@@ -47,16 +56,29 @@ int kb_program_check(const char *name)
 	return err ? ENOENT : 0;
 }
 
-void kb_children_signal(const struct kb_children *children, int slot, int sig)
+/* ---- the guard ---- */
+
+/* Returns whether a process is left. */
+static bool kill_families(struct kb_children *children)
 {
-	if (children->pids[slot])
-		kill(-children->pids[slot], sig);
+	struct kb_processes all;
+	bool alive = false;
+	int slot;
+
+	kb_processes_load(&all);
+	for (slot = 0; slot < children->slots; slot++)
+		if (kb_family_signal(&children->list[slot].family, &all, SIGKILL))
+			alive = true;
+	kb_processes_free(&all);
+	return alive;
 }
 
-static _Noreturn void guard(const struct kb_children *children, int lifeline)
+static int guard(void *arg)
 {
+	struct kb_children *children = arg;
+	bool alive = false;
 	sigset_t all;
-	char none;
+	int64_t end;
 	int slot;
 
 	/* Signals for the worker's name or process group must miss it. */
@@ -64,10 +86,16 @@ static _Noreturn void guard(const struct kb_children *children, int lifeline)
 	sigprocmask(SIG_SETMASK, &all, NULL);
 	setsid();
 	prctl(PR_SET_NAME, "work-guard");
-	close(children->lifeline);
-	if (!read(lifeline, &none, 1))
-		for (slot = 0; slot < children->slots; slot++)
-			kb_children_signal(children, slot, SIGKILL);
+	prctl(PR_SET_PDEATHSIG, SIGHUP);
+	while (getppid() == children->worker)
+		sigwaitinfo(&all, NULL);
+	for (slot = 0; slot < children->slots; slot++) {
+		children->list[slot].family.leader = children->pids[slot];
+		alive |= !!children->pids[slot];
+	}
+	end = kb_mono_ms() + KB_GRACE_MS;
+	while (alive && kill_families(children) && kb_mono_ms() < end)
+		poll(NULL, 0, KILLED_LOOK_MS);
 	_exit(0);
 }
 
@@ -86,45 +114,53 @@ static void fill_standard_fds(void)
 int kb_children_init(struct kb_children *children, int slots)
 {
 	sigset_t child;
-	int ends[2];
-	pid_t pid;
+	char *stack;
+	int err;
 
 	fill_standard_fds();
 	sigemptyset(&child);
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, &children->mask);
 	children->slots = slots;
+	children->worker = getpid();
+	children->list = kb_alloc(slots * sizeof(*children->list));
 	children->ended = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	children->pids = mmap(NULL, slots * sizeof(pid_t), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	if (children->ended < 0 || children->pids == MAP_FAILED || pipe2(ends, O_CLOEXEC))
+	if (children->ended < 0 || children->pids == MAP_FAILED)
 		return errno;
-	children->lifeline = ends[1];
-	pid = fork();
-	if (pid < 0)
-		return errno;
-	if (!pid)
-		guard(children, ends[0]);
-	close(ends[0]);
-	return 0;
+	/* As after fork(), the guard has its own copy of this memory. */
+	stack = kb_alloc(GUARD_STACK);
+	err = clone(guard, stack + GUARD_STACK, CLONE_FILES | SIGCHLD, children) < 0 ? errno : 0;
+	free(stack);
+	return err;
 }
 
-/* The slot that has @pid, or -1 */
-static int find_slot(const struct kb_children *children, pid_t pid)
+void kb_children_release(struct kb_children *children)
 {
-	int slot = children->slots;
+	free(children->list);
+}
 
-	while (--slot >= 0 && children->pids[slot] != pid)
-		;
+/* ---- starting ---- */
+
+static int find_free(const struct kb_children *children)
+{
+	int slot = 0;
+
+	while (children->pids[slot])
+		slot++;
 	return slot;
 }
 
-/* In the child; returns an errno. It holds the lifeline until execvp(), so the guard cannot miss it. */
+/* In the child; returns an errno. */
 static int execute(struct kb_children *children, int slot, char **argv, const struct kb_delivery *job)
 {
 	setsid();
 	children->pids[slot] = getpid();
 	/* The guard may be killed together with the worker. */
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	/* If the worker has died already, the guard may have missed this process. */
+	if (getppid() != children->worker)
+		return ESRCH;
 	sigprocmask(SIG_SETMASK, &children->mask, NULL);
 	if (!kb_delivery_export(job))
 		execvp(argv[0], argv);
@@ -133,7 +169,7 @@ static int execute(struct kb_children *children, int slot, char **argv, const st
 
 int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job)
 {
-	int slot = find_slot(children, 0), report[2], err;
+	int slot = find_free(children), report[2], err;
 	pid_t pid;
 
 	if (pipe2(report, O_CLOEXEC))
@@ -148,37 +184,101 @@ int kb_children_start(struct kb_children *children, char **argv, const struct kb
 	close(report[1]);
 	if (pid > 0) {
 		children->pids[slot] = pid;
-		if (TEMP_FAILURE_RETRY(read(report[0], &err, sizeof(err))) > 0)
-			kb_children_reap(children, slot);
+		children->list[slot] = (struct kb_child){ .kill_at = KB_NEVER, .family.leader = pid };
+		if (TEMP_FAILURE_RETRY(read(report[0], &err, sizeof(err))) > 0) {
+			TEMP_FAILURE_RETRY(waitpid(pid, NULL, 0));
+			kb_children_free_slot(children, slot);
+		}
 	}
 	close(report[0]);
 	return err ? -err : slot;
 }
 
-int kb_children_find_ended(struct kb_children *children)
+/* ---- ending ---- */
+
+int kb_children_reap(struct kb_children *children)
 {
 	struct signalfd_siginfo signalled;
-	siginfo_t info;
-	int slot;
+	int slot, status;
+	pid_t pid;
 
 	while (read(children->ended, &signalled, sizeof(signalled)) > 0)
 		;
-	/* As long as it is not reaped, no other process group can get its number. */
-	while (!waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) && info.si_pid) {
-		slot = find_slot(children, info.si_pid);
-		if (slot >= 0)
+	/* A process without a slot is an orphan, which the first process of a container inherits. */
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+		for (slot = 0; slot < children->slots; slot++) {
+			struct kb_child *child = &children->list[slot];
+
+			if (children->pids[slot] != pid || child->exited)
+				continue;
+			child->exited = true;
+			child->status = status;
+			child->look_at = 0;
 			return slot;
-		/* The first process of a container inherits orphans. */
-		waitpid(info.si_pid, NULL, 0);
+		}
 	}
 	return -1;
 }
 
-int kb_children_reap(struct kb_children *children, int slot)
+void kb_children_end(struct kb_children *children, int slot, int64_t grace_ms)
 {
-	pid_t pid = children->pids[slot];
-	int status;
+	struct kb_child *child = &children->list[slot];
+	int64_t kill_at = kb_mono_ms() + grace_ms;
 
+	child->ending = true;
+	child->kill_at = MIN(child->kill_at, kill_at);
+	child->look_at = 0;
+}
+
+static void tend(struct kb_child *child, struct kb_processes *all, int64_t now)
+{
+	/* Without /proc nobody can tell when the rest of the family has ended. */
+	bool killing = now >= child->kill_at || (child->exited && !all->known);
+	pid_t alive = kb_family_signal(&child->family, all, killing ? SIGKILL : child->terminated ? 0 : SIGTERM);
+
+	/* A stopped process acts on SIGTERM only when it runs. */
+	if (!child->terminated)
+		kb_family_signal(&child->family, all, SIGCONT);
+	child->terminated = true;
+	child->ending = alive || !child->exited;
+	child->look_at = killing ? now + LOOK_MS : MIN(now + LOOK_MS, child->kill_at);
+	if (alive && !child->survivor && now - child->kill_at >= KB_GRACE_MS) {
+		kb_warn("SIGKILL has not ended process %d; its job is held until it has ended", alive);
+		child->survivor = alive;
+	}
+}
+
+int64_t kb_children_tend(struct kb_children *children)
+{
+	int64_t now = kb_mono_ms(), next = KB_NEVER;
+	struct kb_child *child, *end = children->list + children->slots;
+	struct kb_processes all;
+
+	for (child = children->list; child < end; child++)
+		if (child->ending)
+			next = MIN(next, child->look_at);
+	if (next > now)
+		return next;
+	next = KB_NEVER;
+	kb_processes_load(&all);
+	for (child = children->list; child < end; child++) {
+		if (child->ending)
+			tend(child, &all, now);
+		if (child->ending)
+			next = MIN(next, child->look_at);
+	}
+	kb_processes_free(&all);
+	return next;
+}
+
+bool kb_children_done(const struct kb_children *children, int slot)
+{
+	return children->list[slot].exited && !children->list[slot].ending;
+}
+
+void kb_children_free_slot(struct kb_children *children, int slot)
+{
 	children->pids[slot] = 0;
-	return TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0 ? W_EXITCODE(EXIT_FAILURE, 0) : status;
+	kb_family_free(&children->list[slot].family);
+	children->list[slot] = (struct kb_child){ 0 };
 }

@@ -1,28 +1,58 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The processes of "kbroker work". Each command has a session of its own: a terminal's Ctrl-C does not
- * reach it, and one signal reaches all that it has started. None outlives the worker.
+ * reach it, and all that it has started can be found (family.h). None outlives the worker.
  */
 #ifndef KBROKER_TOOL_WORK_CHILDREN_H
 #define KBROKER_TOOL_WORK_CHILDREN_H
 
 #include <signal.h>
 #include <stdbool.h>
+#include <stdint.h>
 
+#include "work/family.h"
 #include "work/job.h"
+
+#define KB_NEVER	INT64_MAX
+/* From SIGTERM to SIGKILL */
+#define KB_GRACE_MS	5000
+
+/**
+ * struct kb_child - the command of one slot
+ * @exited: its first process has ended
+ * @status: the waitpid() status of that process
+ * @ending: its family is being ended, and may still have a process
+ * @terminated: the family has got SIGTERM
+ * @kill_at: when the family gets SIGKILL
+ * @look_at: when the family is looked at next
+ * @family: its processes
+ * @survivor: a process of the family that SIGKILL was reported not to end, or 0
+ */
+struct kb_child {
+	bool exited;
+	int status;
+	bool ending;
+	bool terminated;
+	int64_t kill_at;
+	int64_t look_at;
+	struct kb_family family;
+	pid_t survivor;
+};
 
 /**
  * struct kb_children - the commands that run
- * @pids: the process of each slot, or 0; shared with the guard
- * @slots: entries of @pids
- * @lifeline: the guard kills the commands when this pipe is closed
+ * @pids: the process of each slot, or 0; shared with the guard process, which kills the commands if this process dies
+ * @list: the command of each slot
+ * @slots: entries of @pids and @list
+ * @worker: this process
  * @ended: a descriptor that is readable when a command may have ended
- * @mask: the signals that commands begin with blocked
+ * @mask: the initial signal mask of the commands
  */
 struct kb_children {
 	pid_t *pids;
+	struct kb_child *list;
 	int slots;
-	int lifeline;
+	pid_t worker;
 	int ended;
 	sigset_t mask;
 };
@@ -30,15 +60,24 @@ struct kb_children {
 /* Whether execvp() would find a program; 0 or an errno */
 int kb_program_check(const char *name);
 
-/* Call this before a device is open. It lasts until the process exits. 0 or an errno */
+/**
+ * kb_children_init() - set up @slots slots for commands, and start the guard process that kills them if this process
+ *     dies
+ *
+ * Call this before any thread is started. The guard lasts until the process exits. Return: 0 or an errno.
+ */
 int kb_children_init(struct kb_children *children, int slots);
-/* Run a command in a free slot, which must exist; the slot, or a negative errno */
+void kb_children_release(struct kb_children *children);
+/* Runs a command in a free slot, which must exist. Returns the slot, or a negative errno. */
 int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job);
-/* Send a signal to the process group of a slot, if it has one. */
-void kb_children_signal(const struct kb_children *children, int slot, int sig);
-/* The slot of a command that has ended, or -1. It stays in use until kb_children_reap(). */
-int kb_children_find_ended(struct kb_children *children);
-/* Free the slot; the status of its command as waitpid() has it */
-int kb_children_reap(struct kb_children *children, int slot);
+/** kb_children_reap() - return the slot of a command that has just exited, or -1 */
+int kb_children_reap(struct kb_children *children);
+/** kb_children_end() - have a slot's family get SIGTERM, and SIGKILL within @grace_ms */
+void kb_children_end(struct kb_children *children, int slot, int64_t grace_ms);
+/** kb_children_tend() - send the signals that are due; returns when to call it again */
+int64_t kb_children_tend(struct kb_children *children);
+/* Whether the slot has a command that has exited, and after kb_children_end() also its family */
+bool kb_children_done(const struct kb_children *children, int slot);
+void kb_children_free_slot(struct kb_children *children, int slot);
 
 #endif /* KBROKER_TOOL_WORK_CHILDREN_H */

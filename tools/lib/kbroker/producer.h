@@ -100,6 +100,15 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 			  const struct kbroker_producer_config *config);
 
 /**
+ * kbroker_producer_set_gapless() - leave no gap in a partition; call it before the first record
+ * @producer: the producer
+ *
+ * Once a record has failed, all later records for its partition fail with the same error.
+ * By default they are written, and the failed records are missing between them.
+ */
+void kbroker_producer_set_gapless(struct kbroker_producer *producer);
+
+/**
  * kbroker_producer_send() - produce one record, which is copied
  * @producer: the producer
  * @message: the record, with a partition or KBROKER_PARTITION_ANY

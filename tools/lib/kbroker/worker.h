@@ -31,8 +31,8 @@ struct kbroker_worker;
  * struct kbroker_worker_config - settings; initialize them with KBROKER_WORKER_CONFIG_INIT
  * @size: sizeof(struct kbroker_worker_config)
  * @mount: directory of the broker's devices; NULL for $KBROKER_DEVICES or "/dev/kbroker"
- * @jobs: how many jobs the worker may hold, 1 to KBROKER_WORKER_JOBS_MAX; it reads ahead up to so many
- * @lock_ms: a job is released so long after it was read or renewed; 0 for no limit
+ * @jobs: how many jobs the worker may hold, 1 to KBROKER_WORKER_JOBS_MAX; it reads ahead up to this many
+ * @lock_ms: a job is released this long after it was read or renewed; 0 for no limit
  */
 struct kbroker_worker_config {
 	size_t size;
@@ -50,12 +50,12 @@ struct kbroker_worker_config {
  * @group: name of the group, 1 to 249 bytes without "/"; it is created if it does not exist
  * @config: settings; NULL for the defaults
  *
- * Return: 0; -EINVAL; -ENOMEM; -EBUSY if @group is a consumer group; -EOPNOTSUPP if the cluster's
- * level is too low; -ETIMEDOUT or -EINTR while it waits for the coordinator; or an error of open(2).
+ * Return: 0; -EINVAL; -ENOMEM; -EBUSY if @group is a consumer group; -EOPNOTSUPP if the cluster
+ * needs an upgrade first; -ETIMEDOUT or -EINTR while it waits for the coordinator; or an error of open(2).
  */
 int kbroker_worker_open(struct kbroker_worker **worker, const char *topic, const char *group,
 			const struct kbroker_worker_config *config);
-/** kbroker_worker_close() - release the worker's jobs; those only read ahead lose no attempt. May be NULL */
+/** kbroker_worker_close() - free @worker (may be NULL) and release its jobs; untaken jobs count no delivery attempt */
 void kbroker_worker_close(struct kbroker_worker *worker);
 
 /**
@@ -72,24 +72,60 @@ void kbroker_worker_close(struct kbroker_worker *worker);
 int kbroker_worker_take(struct kbroker_worker *worker, struct kbroker_message *job, int timeout_ms);
 
 /**
- * kbroker_worker_ack() - say what becomes of a job
+ * kbroker_worker_ack() - acknowledge a job
  * @worker: the worker
  * @job: the job; only its partition and offset are used
  * @type: KBROKER_ACK_ACCEPT, _RELEASE, _REJECT, or another type of <linux/kbroker.h>
- * @delay_ms: the pause before a released job is retried; 0 for that of the group, and for other types
+ * @delay_ms: the pause before a released job is retried, or 0 for the group's setting; the delay of KBROKER_ACK_LATER;
+ *	0 for other types
  *
  * Return: 0; -ESTALE if the worker has lost the job, which is delivered again; -ENOENT if it has
- * not taken the job; -EINVAL; -ENODEV.
+ * not taken the job; -EOPNOTSUPP if the module or the cluster's level is too old for @type, and the
+ * worker still holds the job; -EINVAL; -ENODEV.
  */
 int kbroker_worker_ack(struct kbroker_worker *worker, const struct kbroker_message *job, enum kbroker_ack_type type,
 		       uint32_t delay_ms);
+
+/**
+ * kbroker_worker_answer() - kbroker_worker_ack() with the reason why a job has failed
+ * @worker: the worker
+ * @job: the job
+ * @type: KBROKER_ACK_RELEASE or _REJECT; any type if there is no reason
+ * @delay_ms: as for kbroker_worker_ack()
+ * @reason: text for the job's dead letter, or NULL; it is cut to KBROKER_REASON_MAX bytes
+ *
+ * If the module or the cluster's level is too old for reasons, the job is acknowledged without one.
+ *
+ * Return: as kbroker_worker_ack().
+ */
+int kbroker_worker_answer(struct kbroker_worker *worker, const struct kbroker_message *job,
+			  enum kbroker_ack_type type, uint32_t delay_ms, const char *reason);
+
+/**
+ * kbroker_worker_change() - cancel, skip or revoke a range of jobs, also those that other workers hold
+ * @worker: a worker of the group; the caller must be root or the broker's owner
+ * @partition: the partition of the jobs
+ * @first: the first offset
+ * @last: the last offset; INT64_MAX for all jobs that the partition has now
+ * @type: KBROKER_ACK_CANCEL, _SKIP or _REVOKE
+ *
+ * kbroker_worker_commit() waits until the change is on disk.
+ *
+ * Return: 0, or an error:
+ * -EALREADY: the range has no job to change. -ERANGE: @first is beyond the partition's last record.
+ * -ENOBUFS: too many jobs before the range would have to wait (share.partition.max.waiting).
+ * -EAGAIN: the partition's leader is not ready. -EOPNOTSUPP: the module or the cluster's level is too old.
+ * -EACCES, -EINVAL or -ENODEV.
+ */
+int kbroker_worker_change(struct kbroker_worker *worker, int32_t partition, int64_t first, int64_t last,
+			  enum kbroker_ack_type type);
 
 /**
  * kbroker_worker_commit() - wait until the worker's acknowledgements are on disk
  *
  * The broker also writes them within 100 ms, and when the worker leaves.
  *
- * Return: 0; -ESTALE if one since the last call may have been lost; -ETIMEDOUT, -EINTR or -ENODEV.
+ * Return: 0; -ESTALE if an acknowledgement since the last call may have been lost; -ETIMEDOUT, -EINTR or -ENODEV.
  */
 int kbroker_worker_commit(struct kbroker_worker *worker);
 

@@ -27,6 +27,10 @@ ACK_ACCEPT = 1
 ACK_RELEASE = 2
 ACK_REJECT = 3
 ACK_RENEW = 4
+ACK_LATER = 7
+ACK_CANCEL = 8
+ACK_SKIP = 9
+ACK_REVOKE = 10
 ACK_DELAY_MS_MAX = 7 * 24 * 3600 * 1000
 
 
@@ -92,9 +96,13 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "kbroker_worker_open": (c_int, POINTER(c_void_p), c_char_p, c_char_p, POINTER(WorkerConfig)),
     "kbroker_worker_take": (c_int, c_void_p, POINTER(Message), c_int),
     "kbroker_worker_ack": (c_int, c_void_p, POINTER(Message), c_int, c_uint32),
+    "kbroker_worker_answer": (c_int, c_void_p, POINTER(Message), c_int, c_uint32, c_char_p),
+    "kbroker_worker_change": (c_int, c_void_p, c_int32, c_int64, c_int64, c_int),
     "kbroker_worker_fd": (c_int, c_void_p),
     "kbroker_worker_close": (None, c_void_p),
 }
+# The library of 0.3.0 lacks these, and serves for everything else.
+OPTIONAL = ("kbroker_worker_answer", "kbroker_worker_change")
 
 
 def _candidates() -> Iterator[str]:
@@ -113,12 +121,14 @@ def _candidates() -> Iterator[str]:
 
 @functools.lru_cache(maxsize=None)
 def library() -> ctypes.CDLL:
-    """Load the first library that has all functions."""
+    """Load the first library that has all required functions."""
     reasons = []
     for path in _candidates():
         try:
             loaded = ctypes.CDLL(path)
             for name, (result, *arguments) in FUNCTIONS.items():
+                if name in OPTIONAL and not hasattr(loaded, name):
+                    continue
                 function = getattr(loaded, name)
                 function.restype, function.argtypes = result, arguments
             return loaded

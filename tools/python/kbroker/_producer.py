@@ -190,7 +190,9 @@ class Transaction:
     def __enter__(self) -> None:
         self._claim()
         try:
-            _waiting.call(self._begin)
+            while not self._active:
+                self._raise_failed()
+                _waiting.call(self._begin)
         except BaseException as error:
             _waiting.call(self._abort, error)
             raise
@@ -201,7 +203,9 @@ class Transaction:
     async def __aenter__(self) -> None:
         self._claim()
         try:
-            await _waiting.acall(self._begin)
+            while not self._active:
+                self._raise_failed()
+                await _waiting.acall(self._begin)
         except BaseException as error:
             await _waiting.acall(self._abort, error)
             raise
@@ -217,17 +221,23 @@ class Transaction:
             producer._transaction = self
         self._wanted = True
 
-    def _flush(self) -> None:
+    def _drain(self) -> None:
         for producer in self._producers:
             with contextlib.suppress(Closed):
                 producer._drain()
+
+    def _raise_failed(self) -> None:
+        for producer in self._producers:
             producer._raise_failed()
 
     def _begin(self) -> None:
         with self._lock:
             if not self._wanted:
                 return
-            self._flush()
+            self._drain()
+            # The caller raises the failure of an earlier record. If it was interrupted, the producer's next call does.
+            if any(producer._failed for producer in self._producers):
+                return
             for producer in self._producers:
                 with producer._handle as pointer:
                     if self._fd < 0:
@@ -243,7 +253,8 @@ class Transaction:
     def _commit(self) -> None:
         try:
             self._active = False
-            self._flush()
+            self._drain()
+            self._raise_failed()
             result = -errno.EINTR
             while result == -errno.EINTR:
                 result = library().kbroker_producer_commit(None, self._fd)

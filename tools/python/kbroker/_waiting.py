@@ -92,8 +92,8 @@ async def areadable(fd: int, seconds: float) -> None:
         os.close(copy)
 
 
-async def turn() -> None:
+async def turn(seconds: float = 0) -> None:
     """Let other tasks run, and a cancellation arrive."""
     import asyncio
 
-    await asyncio.sleep(0)
+    await asyncio.sleep(seconds)

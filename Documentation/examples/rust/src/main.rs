@@ -94,7 +94,9 @@ fn transaction(first_topic: &str, second_topic: &str, key: &str) -> Result<()> {
 fn save(path: &Path, data: &[u8]) -> io::Result<()> {
     let mut file = File::create(path)?;
     file.write_all(data)?;
-    file.sync_all()
+    file.sync_all()?;
+    // The name of a new file survives a power cut only once its directory is synced.
+    File::open(path.with_file_name("."))?.sync_all()
 }
 
 /// Rejects a job that can never succeed, and retries one that may succeed later.

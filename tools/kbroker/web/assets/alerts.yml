@@ -102,7 +102,7 @@ groups:
           summary: "A transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
           description: "Readers wait for its end. See kbroker partition describe."
       - alert: KbrokerGroupBehind
-        expr: max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{consumergroup!~"__redrive:.*"}) > 600
+        expr: max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{consumergroup!~"__(redrive|mirror):.*"}) > 600
         for: 10m
         labels:
           severity: warning
@@ -134,13 +134,13 @@ groups:
           summary: "Queue {{ $labels.group }} has given up jobs of topic {{ $labels.topic }}"
           description: "kbroker group describe names the topic of the dead letters, and kbroker group redrive retries them."
       - alert: KbrokerQueueBehind
-        expr: max by (job, group, topic) (kbroker_queue_oldest_job_seconds) > 600
+        expr: max by (job, group, topic) (kbroker_queue_behind_seconds) > 600
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: "The oldest job of queue {{ $labels.group }} in topic {{ $labels.topic }} is {{ $value | humanizeDuration }} old"
-          description: "Its workers have stopped, hang, or are too slow. See kbroker group describe."
+          description: "It is paused, or its workers have stopped, hang, or are too slow. See kbroker group describe."
       - alert: KbrokerBackupOverdue
         expr: kbroker_backup_overdue == 1
         for: 15m
@@ -187,7 +187,7 @@ groups:
           severity: critical
         annotations:
           summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has not copied records of topic {{ $labels.topic }} that retention will soon remove"
-          description: "Mend its link, or raise retention.ms and retention.bytes of the topic."
+          description: "Fix its link, or raise retention.ms and retention.bytes of the topic."
       - alert: KbrokerMirrorLosesRecords
         expr: sum by (job, instance, mirror, topic) (delta(kbroker_mirror_lost_records[1h])) > 0
         labels:

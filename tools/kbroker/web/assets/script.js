@@ -161,6 +161,7 @@ function topicBadges(topic) {
 // Of a share group, or of one of its partitions
 function queueBadges(queue) {
   return [...(queue.stuck || queue.stuck_partitions ? [["stuck", "error"]] : []),
+    ...(queue.paused ? [["paused", "warning"]] : []),
     ...["failed", "dropped", "lost"].filter(key => queue[key]).map(key => [`${count(queue[key])} ${key}`, "warning"])];
 }
 
@@ -173,8 +174,8 @@ function mirrorBadges(mirror) {
 }
 
 const queueColumns = [
-  ...[["Waiting", "waiting"], ["Working", "working"], ["Delayed", "delayed", true], ["Retries", "retries", true],
-    ["Dead letters", "dead_letters", true]].map(([name, key, minor]) =>
+  ...[["Waiting", "waiting"], ["Working", "working"], ["Delayed", "delayed", true], ["Blocked", "blocked", true],
+    ["Retries", "retries", true], ["Dead letters", "dead_letters", true]].map(([name, key, minor]) =>
     ({ name, value: row => row.queue[key], text: row => count(row.queue[key]), number: true, minor })),
   { name: "Oldest job", value: row => row.lag_ms, text: row => span(row.lag_records ? row.lag_ms : null), number: true },
 ];
@@ -520,7 +521,7 @@ function drawRecords(topic, records) {
 function drawQueue(group) {
   const stuck = group.offsets.find(o => o.queue.stuck);
   const dead = [...new Set(group.offsets.map(o => o.queue.dead_letter_topic).filter(Boolean))];
-  setText($("group-line"), [plural(group.members, "worker"),
+  setText($("group-line"), [...(group.queue.paused ? ["paused"] : []), plural(group.members, "worker"),
     `${group.unknown_partitions ? "at least " : ""}${plural(group.lag_records, "unfinished job")}`,
     `${count(group.queue.accepted)} accepted`, `${rate(group.records_per_second)} finished per second`].join(" · "));
   setText($("group-dead"), dead.length ? `Dead letters go to ${dead.join(", ")}.` : "This group keeps no dead letters.");

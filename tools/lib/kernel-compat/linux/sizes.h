@@ -3,6 +3,7 @@
 #ifndef _KBR_COMPAT_SIZES_H
 #define _KBR_COMPAT_SIZES_H
 
+#define SZ_4K	0x00001000
 #define SZ_32K	0x00008000
 #define SZ_64K	0x00010000
 #define SZ_128K	0x00020000

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The table of a share group's configs; see config_table.h. */
+#include <linux/ctype.h>
+#include <linux/kbroker.h>
+#include <linux/string.h>
+
+#include "broker/topic.h"
+#include "control/config_set.h"
+#include "groups/share/config_table.h"
+
+#define SHARE(field)		offsetof(struct kbr_share_config, field)
+#define KBR_QUEUE_BACKOFF_MS	1000
+
+/* Like the tables in control/config.c. "Default:" and "Values:" replace what the row would say. */
+static const struct kbr_config_def kbr_group_configs[] = {
+	/*
+	 * Whether a missing dead-letter topic is created.
+	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics, or by its owner
+	 * Kafka: a config of the cluster.
+	 */
+	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, SHARE(dead_create) },
+	/*
+	 * Whether a dead letter has the key, value and headers of its job. Without them, it only
+	 * says which record has failed.
+	 * Default: ``true`` for queues, otherwise ``false``
+	 * Kafka: never copies the headers.
+	 */
+	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, SHARE(dead_copy) },
+	/*
+	 * Whether a job that is rejected, or has failed too often, becomes a dead letter. If not,
+	 * the job is dropped.
+	 * Default: ``true`` for queues and for groups that name a dead-letter topic
+	 * Kafka: has no such config.
+	 */
+	{ "errors.deadletterqueue.enable", NULL, KBR_CONFIG_BOOL, SHARE(rules.dead_letters) },
+	/*
+	 * The topic for dead letters. If this is empty, they go to ``dlq.TOPIC.GROUP``.
+	 * Values: empty, or the name of a topic that does not begin with ``__``
+	 * Kafka: writes no dead letters without it.
+	 */
+	{ "errors.deadletterqueue.topic.name", NULL, KBR_CONFIG_TEXT, SHARE(dead_topic), .words = { "" } },
+	/*
+	 * Where the group begins in a topic that is new to it: at the end, at the start, or with
+	 * the records of a certain age.
+	 * Default: ``earliest`` for queues, otherwise ``latest``
+	 * Values: ``latest``, ``earliest``, or an ISO 8601 duration as in ``by_duration:P1DT12H``
+	 */
+	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, SHARE(reset), .words = { "latest", "earliest" } },
+	/*
+	 * The longest that the header ``__kbroker.deliver.at`` can delay a job, from when the group comes
+	 * to it. With 0 the header is ignored. A cluster needs level 7 for this.
+	 * Kafka: has no such config, and ignores the header.
+	 */
+	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, SHARE(delay_max_ms),
+	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX, .level = 7 },
+	/*
+	 * How often a job is delivered before the group gives it up.
+	 * Kafka: 2 to 25.
+	 */
+	{ "share.delivery.count.limit", "group.share.delivery.count.limit", KBR_CONFIG_U32,
+	  SHARE(rules.delivery_limit), 1, 1000 },
+	/* How often Kafka's share consumers send a heartbeat. It must be below ``share.session.timeout.ms``. */
+	{ "share.heartbeat.interval.ms", "group.share.heartbeat.interval.ms", KBR_CONFIG_U32,
+	  SHARE(heartbeat_ms), 1, INT_MAX },
+	/*
+	 * With ``read_committed``, the records of a transaction become jobs only when it commits.
+	 * Default: ``read_committed`` for queues, otherwise ``read_uncommitted``
+	 */
+	{ "share.isolation.level", NULL, KBR_CONFIG_WORD, SHARE(committed),
+	  .words = { "read_uncommitted", "read_committed" } },
+	/*
+	 * Whether a job is delivered only after all earlier jobs with its key in the partition are
+	 * finished. Jobs without a key are not ordered. A cluster needs level 7 for this.
+	 * Kafka: has no such config.
+	 */
+	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, SHARE(ordered), .level = 7 },
+	/*
+	 * How many jobs of a partition can be held by workers, or wait for their dead letters.
+	 * Kafka: also counts the finished jobs between them.
+	 */
+	{ "share.partition.max.record.locks", "group.share.partition.max.record.locks", KBR_CONFIG_U32,
+	  SHARE(jobs_max), 1, KBR_SHARE_JOBS_MAX },
+	/*
+	 * How many jobs of a partition can wait for their time, their key or a retry. Beyond this limit
+	 * the group reads no further in the partition. A cluster needs level 7 for this.
+	 * Unit: jobs
+	 * Kafka: has no such config.
+	 */
+	{ "share.partition.max.waiting", NULL, KBR_CONFIG_U32, SHARE(waiting_max),
+	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX, .level = 7 },
+	/*
+	 * Whether the group delivers no jobs. Workers can still finish the jobs that they hold. A change
+	 * needs the right to alter the cluster, and a cluster needs level 7 for it.
+	 * Kafka: has no such config.
+	 */
+	{ "share.paused", NULL, KBR_CONFIG_BOOL, SHARE(paused), .level = 7 },
+	/* How long one of Kafka's share consumers may hold a job. It does not apply to devices. */
+	{ "share.record.lock.duration.ms", "group.share.record.lock.duration.ms", KBR_CONFIG_U32,
+	  SHARE(lock_ms), 1, 3600000 },
+	/* Whether Kafka's share consumers may renew the locks of their jobs. */
+	{ "share.renew.acknowledge.enable", NULL, KBR_CONFIG_BOOL, SHARE(renew), .initial = 1 },
+	/*
+	 * The longest pause before a failed job is delivered again.
+	 * Kafka: has no such config.
+	 */
+	{ "share.retry.backoff.max.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_max_ms),
+	  0, KBROKER_ACK_DELAY_MS_MAX, 60000 },
+	/*
+	 * The pause after a job's second failure. It doubles with each further one. The first retry
+	 * never waits.
+	 * Default: 1000 (1 second) for queues, otherwise 0
+	 * Kafka: has no such config, and retries at once.
+	 */
+	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_ms), 0, KBROKER_ACK_DELAY_MS_MAX },
+	/* One of Kafka's share consumers that sends no heartbeat for this long is removed. */
+	{ "share.session.timeout.ms", "group.share.session.timeout.ms", KBR_CONFIG_U32,
+	  SHARE(session_ms), 1, INT_MAX },
+};
+
+static const struct kbr_group_default *kbr_share_config_bounds(const struct kbr_config_def *def,
+							       const struct kbr_broker_config *broker)
+{
+	switch (def->offset) {
+	case SHARE(rules.delivery_limit):
+		return &broker->share_deliveries;
+	case SHARE(heartbeat_ms):
+		return &broker->share_heartbeat_ms;
+	case SHARE(jobs_max):
+		return &broker->share_jobs;
+	case SHARE(lock_ms):
+		return &broker->share_lock_ms;
+	case SHARE(session_ms):
+		return &broker->share_session_ms;
+	}
+	return NULL;
+}
+
+static const struct kbr_config_def *kbr_share_config_find(const char *name, struct kbr_refusal *why)
+{
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(kbr_group_configs); i++)
+		if (!strcmp(kbr_group_configs[i].name, name))
+			return &kbr_group_configs[i];
+	kbr_refuse(why, -EINVAL, 0, "%s is not a config of a share group", name);
+	return NULL;
+}
+
+int kbr_share_config_known(const char *name, struct kbr_refusal *why)
+{
+	return kbr_share_config_find(name, why) ? 0 : -EINVAL;
+}
+
+u32 kbr_share_config_level(const struct kbr_config_set *set)
+{
+	u32 level = 0, i;
+
+	for (i = 0; i < set->count; i++)
+		level = max_t(u32, level, kbr_share_config_find(set->entries[i].name, NULL)->level);
+	return level;
+}
+
+int kbr_share_config_check_group(const struct kbr_str *name, struct kbr_refusal *why)
+{
+	bool valid = name->len > 0 && name->len <= KBR_GROUP_NAME_MAX;
+	s32 i;
+
+	for (i = 0; valid && i < name->len; i++)
+		valid = (u8)name->at[i] >= ' ';
+	if (valid)
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0,
+			  "the name of a group with configs must have 1 to %d bytes and no control characters",
+			  KBR_GROUP_NAME_MAX);
+}
+
+/* If *@text begins with a number and @letter: skip both, and return that many times @unit_ms. */
+static s64 kbr_duration_part(const char **text, char letter, u32 unit_ms)
+{
+	const char *at = *text;
+	s64 ms = 0;
+
+	/* Ten digits cannot overflow. */
+	for (; isdigit(*at) && at - *text < 10; at++)
+		ms = ms * 10 + (*at - '0') * unit_ms;
+	if (at == *text)
+		return 0;
+	if (letter == 'S' && *at == '.') {
+		for (at++; isdigit(*at); at++) {
+			unit_ms /= 10;
+			ms += (*at - '0') * unit_ms;
+		}
+	}
+	if (toupper(*at) != letter)
+		return 0;
+	*text = at + 1;
+	return ms;
+}
+
+/* Parse an ISO 8601 duration (PnDTnHnMn.nS). Returns milliseconds, or -1 if @text is invalid. */
+static s64 kbr_duration_parse(const char *text)
+{
+	const char *parts = text + 1;
+	s64 ms;
+
+	if (toupper(*text++) != 'P')
+		return -1;
+	ms = kbr_duration_part(&text, 'D', 24 * 60 * 60 * 1000);
+	if (toupper(*text) == 'T') {
+		parts = ++text;
+		ms += kbr_duration_part(&text, 'H', 60 * 60 * 1000);
+		ms += kbr_duration_part(&text, 'M', 60 * 1000);
+		ms += kbr_duration_part(&text, 'S', 1000);
+	}
+	return *text || text == parts ? -1 : ms;
+}
+
+static int kbr_share_config_parse_text(const struct kbr_config_def *def, const char *text,
+				       struct kbr_share_config *config, struct kbr_refusal *why)
+{
+	size_t prefix = str_has_prefix(text, "by_duration:");
+	int word = match_string(def->words, KBR_WORDS_MAX, text);
+
+	if (def->offset == SHARE(dead_topic)) {
+		strscpy(config->dead_topic, text, sizeof(config->dead_topic));
+		if (str_has_prefix(text, "__"))
+			return kbr_refuse(why, -EINVAL, 0,
+					  "config %s must not begin with \"__\", as internal topics do", def->name);
+		return *text ? kbr_topic_name_check(text, why) : 0;
+	}
+	config->reset = word < 0 ? KBR_SHARE_BY_DURATION : word;
+	config->reset_ms = prefix ? kbr_duration_parse(text + prefix) : 0;
+	if (prefix ? config->reset_ms >= 0 : word >= 0)
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0,
+			  "config %s must be latest, earliest, or like by_duration:P1DT2H30M, not \"%.40s\"",
+			  def->name, text);
+}
+
+int kbr_share_config_check(const struct kbr_config_set *set, const struct kbr_broker_config *bounds,
+			   struct kbr_refusal *why)
+{
+	struct kbr_share_config config;
+	struct kbr_config_value value;
+	unsigned int i;
+
+	for (i = 0; i < set->count; i++) {
+		const struct kbr_config_def *def = kbr_share_config_find(set->entries[i].name, why);
+		const char *text = set->entries[i].value;
+		const struct kbr_group_default *range;
+		bool low;
+
+		if (!def || (def->type == KBR_CONFIG_TEXT ? kbr_share_config_parse_text(def, text, &config, why) :
+			     kbr_config_parse(def, def->name, 1, text, &value, why)))
+			return -EINVAL;
+		range = bounds ? kbr_share_config_bounds(def, bounds) : NULL;
+		if (!range)
+			continue;
+		low = value.number < READ_ONCE(range->min);
+		if (low || value.number > READ_ONCE(range->max))
+			return kbr_refuse(why, -EINVAL, 0, "config %s must be at %s %u, the broker's group.share.%s%s",
+					  def->name, low ? "least" : "most",
+					  low ? READ_ONCE(range->min) : READ_ONCE(range->max),
+					  low ? "min" : "max", strchr(def->name, '.'));
+	}
+	return 0;
+}
+
+static void kbr_share_config_default(struct kbr_share_config *config, const struct kbr_broker_config *broker,
+				     u8 flags)
+{
+	struct kbr_config_value value;
+	unsigned int i;
+
+	memset(config, 0, sizeof(*config));
+	for (i = 0; i < ARRAY_SIZE(kbr_group_configs); i++) {
+		const struct kbr_group_default *range = kbr_share_config_bounds(&kbr_group_configs[i], broker);
+
+		value.number = range ? READ_ONCE(range->value) : kbr_group_configs[i].initial;
+		kbr_config_store(&kbr_group_configs[i], config, &value);
+	}
+	config->dead_create = flags & KBR_SHARE_MAY_CREATE;
+	if (flags & KBR_SHARE_QUEUE) {
+		config->reset = KBR_SHARE_EARLIEST;
+		config->committed = true;
+		config->rules.backoff_ms = KBR_QUEUE_BACKOFF_MS;
+		config->rules.dead_letters = true;
+		config->dead_copy = true;
+	}
+}
+
+bool kbr_share_config_apply(struct kbr_share_config *config, const struct kbr_broker_config *broker,
+			    const struct kbr_config_set *set, u8 flags)
+{
+	struct kbr_config_value value;
+	unsigned int i;
+
+	kbr_share_config_default(config, broker, flags);
+	for (i = 0; i < set->count; i++) {
+		const struct kbr_config_def *def = kbr_share_config_find(set->entries[i].name, NULL);
+		const struct kbr_group_default *range = kbr_share_config_bounds(def, broker);
+
+		if (def->type == KBR_CONFIG_TEXT) {
+			kbr_share_config_parse_text(def, set->entries[i].value, config, NULL);
+			continue;
+		}
+		kbr_config_parse(def, def->name, 1, set->entries[i].value, &value, NULL);
+		/* Clamp the value, because the broker's limits may have changed since it was set. */
+		if (range)
+			value.number = clamp_t(s64, value.number, READ_ONCE(range->min), READ_ONCE(range->max));
+		kbr_config_store(def, config, &value);
+	}
+	if (config->dead_topic[0] && !kbr_config_set_get(set, "errors.deadletterqueue.enable"))
+		config->rules.dead_letters = true;
+	config->dead_owner = (flags & KBR_SHARE_OPENERS) == KBR_SHARE_OWNER && !config->dead_topic[0] &&
+			     !kbr_config_set_get(set, "errors.deadletterqueue.auto.create.topics.enable");
+	config->dead_create |= config->dead_owner;
+	if (config->heartbeat_ms < config->session_ms)
+		return true;
+	config->heartbeat_ms = DIV_ROUND_UP(config->session_ms, 3);
+	return false;
+}
+
+const struct kbr_config_def *kbr_share_config_describe(const struct kbr_share_config *config,
+						       const struct kbr_config_set *set, unsigned int index,
+						       char *value)
+{
+	const struct kbr_config_def *def;
+
+	if (index >= ARRAY_SIZE(kbr_group_configs))
+		return NULL;
+	def = &kbr_group_configs[index];
+	if (def->type == KBR_CONFIG_TEXT)
+		strscpy(value, kbr_config_set_get(set, def->name) ?:
+			       def->words[def->offset == SHARE(reset) ? config->reset : 0], KBR_CONFIG_VALUE_MAX + 1);
+	else
+		kbr_config_print(def, config, value);
+	return def;
+}

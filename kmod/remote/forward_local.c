@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Appends batches that were to be forwarded after this broker has become the leader of their partition. They keep
+ * their order and their sequence numbers, since the previous leader may already have appended them. One batch at a
+ * time is enough: only the backlog takes this path.
+ */
+#include <linux/mm.h>
+#include <linux/slab.h>
+#include <linux/string.h>
+
+#include "control/hooks.h"
+#include "remote/forward_internal.h"
+#include "remote/forward_local.h"
+
+/* Append a copy, since appending modifies a batch that may yet go to another leader. On 0, wait for the commit. */
+static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forward_sent *sent)
+{
+	struct kbr_produce p = {
+		.buf = kvmalloc(sent->size, GFP_KERNEL),
+		.len = sent->size,
+		.acks = KBR_ACKS_ALL,
+		.nowait = true,
+		.transactional = sent->txn_id,
+		.mirror = kbr_forward_is_mirror(sent->header, sizeof(sent->header)),
+	};
+	int err;
+
+	if (!p.buf)
+		return -ENOMEM;
+	memcpy(p.buf, sent->header, sizeof(sent->header));
+	memcpy(p.buf + sizeof(sent->header), sent->records, sent->size - sizeof(sent->header));
+	err = kbr_partition_produce(stream->part, &p);
+	/* The log has no open transaction for this producer. Ask the coordinator whether it has ended meanwhile. */
+	if (err == -ENOTCONN) {
+		p.trusted = true;
+		err = kbr_hooks.verify_txn(stream->part, sent->txn_id, &p.verdict.batch) ?:
+		      kbr_partition_produce(stream->part, &p);
+	}
+	kvfree(p.buf);
+	if (err)
+		return err;
+	sent->base_offset = p.base_offset;
+	sent->last_offset = p.last_offset;
+	sent->log_append_time = p.log_append_time;
+	sent->failures = p.failures;
+	return 0;
+}
+
+/* Return 1 if the appended batch is committed, or an error; or 0, and the work is queued when that may have changed. */
+static int kbr_forward_acked(struct kbr_forward_stream *stream,
+			     const struct kbr_forward_sent *sent)
+{
+	int fate = kbr_partition_acked(stream->part, sent->last_offset, sent->failures);
+
+	if (fate)
+		return fate;
+	kbr_waiter_add_partition(&stream->waiter, stream->part, sent->last_offset);
+	/* Check again, since the commit may have happened before the waiter was added. */
+	fate = kbr_partition_acked(stream->part, sent->last_offset, sent->failures);
+	if (fate)
+		kbr_waiter_drop(&stream->waiter);
+	return fate;
+}
+
+void kbr_forward_local_work(struct work_struct *work)
+{
+	struct kbr_forward_stream *stream = container_of(to_delayed_work(work),
+							 struct kbr_forward_stream, local);
+	struct kbr_broker *broker = stream->part->topic->broker;
+	struct kbr_forward_route *route = &stream->route;
+	struct kbr_forward_sent *sent;
+	long retry;
+	int fate;
+
+	kbr_waiter_drop(&stream->waiter);
+	kbr_waiter_take_news(&stream->waiter);
+	for (;;) {
+		sent = list_first_entry_or_null(&route->sent, struct kbr_forward_sent, node);
+		if (sent) {
+			fate = kbr_forward_acked(stream, sent);
+			if (!fate)
+				return;
+			kbr_forward_answer(broker, route, min(fate, 0), sent->base_offset,
+					   sent->log_append_time);
+		}
+		sent = kbr_forward_take(broker, stream, route);
+		if (!sent)
+			break;
+		fate = kbr_forward_append(stream, sent);
+		if (fate)
+			kbr_forward_answer(broker, route, fate, -1, -1);
+		cond_resched();
+	}
+	retry = kbr_forward_next_retry(broker, route->leader);
+	if (retry >= 0)
+		queue_delayed_work(broker->work_wq, &stream->local, retry);
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * OffsetForLeaderEpoch, versions 2 to 4: returns the end offset of a leader
+ * epoch. Consumers use it to detect that records which they have read were
+ * truncated.
+ */
+#include "base/error.h"
+#include "broker/mode.h"
+#include "broker/partition.h"
+#include "server/request.h"
+
+static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic *topic, int err)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_wire_reader *r = &req->body;
+	struct kbr_partition *part = NULL;
+	s32 index, now, epoch, found = -1;
+	s64 end = -1;
+
+	index = kbr_get_s32(r);
+	now = kbr_get_s32(r);
+	epoch = kbr_get_s32(r);
+	kbr_get_tags(r);
+	if (!err && index >= 0)
+		part = kbr_topic_partition(topic, index);
+	if (!err && !part)
+		err = -ENOENT;
+	if (!err)
+		err = kbr_partition_check_epoch(part, now);
+	if (!err)
+		err = kbr_partition_check_leader(part);
+	if (!err)
+		err = kbr_partition_epoch_end(part, epoch, &found, &end);
+	/* In this API, the error code precedes the partition index. */
+	kbr_put_s16(w, kbr_error_to_kafka(err));
+	kbr_put_s32(w, index);
+	kbr_put_s32(w, found);
+	kbr_put_s64(w, end);
+	kbr_put_tags(w);
+}
+
+static enum kbr_request_state kbr_leader_epoch_start(struct kbr_request *req)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_wire_reader *r = &req->body;
+	struct kbr_topic *topic;
+	struct kbr_str name;
+	s32 topics, count;
+	int err;
+
+	if (req->header.version >= 3)
+		kbr_get_s32(r);	/* replica_id, ignored as in ListOffsets */
+	kbr_put_s32(w, 0);	/* throttle_time_ms */
+	topics = kbr_get_count(r);
+	kbr_put_count(w, topics);
+	kbr_request_for_each(req, topics) {
+		name = kbr_get_string(r);
+		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
+		count = kbr_get_count(r);
+		kbr_put_str(w, &name);
+		kbr_put_count(w, count);
+		kbr_request_for_each(req, count)
+			kbr_leader_epoch_partition(req, topic, err);
+		kbr_topic_put(topic);
+		kbr_get_tags(r);
+		kbr_put_tags(w);
+	}
+	kbr_put_tags(w);
+	return KBR_REQUEST_DONE;
+}
+
+const struct kbr_handler kbr_handle_offset_for_leader_epoch = {
+	.start = kbr_leader_epoch_start,
+	.looks = true,
+};

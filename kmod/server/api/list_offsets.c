@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * ListOffsets, versions 1 to 11: returns a partition's first or last offset, or the offset of the first record with at
+ * least the given timestamp. With read_committed, the last offset is the last stable offset. There is no tiered
+ * storage, so all offsets are local.
+ *
+ * Without followers, clients expect to find a record as soon as it is acknowledged with
+ * acks=1. If a partition has such records that are not synced yet, the response is discarded,
+ * and written again after their sync.
+ */
+#include <linux/slab.h>
+#include <linux/xarray.h>
+
+#include "base/error.h"
+#include "base/unpack_turn.h"
+#include "broker/mode.h"
+#include "broker/partition.h"
+#include "broker/replica.h"
+#include "server/request.h"
+
+/* Special timestamps, which ask for a particular offset */
+#define KBR_TIMESTAMP_LATEST	(-1)
+#define KBR_TIMESTAMP_EARLIEST	(-2)
+#define KBR_TIMESTAMP_MAX	(-3)
+#define KBR_TIMESTAMP_EARLIEST_LOCAL	(-4)
+#define KBR_TIMESTAMP_LATEST_REMOTE	(-5)
+#define KBR_TIMESTAMP_EARLIEST_PENDING	(-6)
+
+/* Longest time that a ListOffsets waits for acknowledged records to be synced to disk, ms */
+#define KBR_LIST_OFFSETS_SYNC_MS	5000
+
+/* Does @timestamp need a search in the log, which may decompress a batch? */
+static bool kbr_list_offsets_searches(s64 timestamp)
+{
+	return timestamp >= 0 || timestamp == KBR_TIMESTAMP_MAX;
+}
+
+/**
+ * struct kbr_found_offset - the result for one partition
+ * @timestamp: the record's timestamp, or -1 unless the search was by time
+ * @offset: the offset, or -1 if there is none
+ * @epoch: leader epoch at @offset, or -1 if unknown
+ */
+struct kbr_found_offset {
+	s64 timestamp;
+	s64 offset;
+	s32 epoch;
+};
+
+#define KBR_FOUND_NOTHING	((struct kbr_found_offset) { -1, -1, -1 })
+
+/* Return the first API version that supports the special @timestamp. */
+static s16 kbr_list_offsets_since(s64 timestamp)
+{
+	switch (timestamp) {
+	case KBR_TIMESTAMP_MAX:
+		return 7;
+	case KBR_TIMESTAMP_EARLIEST_LOCAL:
+		return 8;
+	case KBR_TIMESTAMP_LATEST_REMOTE:
+		return 9;
+	case KBR_TIMESTAMP_EARLIEST_PENDING:
+		return 11;
+	default:
+		return timestamp < KBR_TIMESTAMP_EARLIEST ? S16_MAX : 0;
+	}
+}
+
+static int kbr_list_offsets_find(struct kbr_request *req, struct kbr_partition *part, bool committed,
+				 s64 timestamp, struct kbr_found_offset *found)
+{
+	struct kbr_partition_bounds bounds;
+	int err = kbr_partition_get_bounds(part, &bounds);
+	s64 end;
+
+	if (err)
+		return err;
+	end = committed ? bounds.stable : bounds.hw;
+	if (req->header.version < kbr_list_offsets_since(timestamp))
+		return -EPROTONOSUPPORT;
+	switch (timestamp) {
+	case KBR_TIMESTAMP_LATEST:
+		/* A new leader's high watermark may be too low, and a client that used it would read records twice. */
+		if (!kbr_replica_hw_known(part))
+			return req->header.version >= 5 ? -EINPROGRESS : -EHOSTDOWN;
+		found->offset = end;
+		break;
+	case KBR_TIMESTAMP_EARLIEST:
+	case KBR_TIMESTAMP_EARLIEST_LOCAL:
+		found->offset = bounds.start;
+		break;
+	case KBR_TIMESTAMP_MAX:
+		err = kbr_partition_find_latest_time(part, &found->offset, &found->timestamp);
+		if (!err && committed && found->offset >= end)
+			*found = KBR_FOUND_NOTHING;
+		break;
+	case KBR_TIMESTAMP_LATEST_REMOTE:
+	case KBR_TIMESTAMP_EARLIEST_PENDING:
+		break;
+	default:
+		err = kbr_partition_find_time(part, timestamp, &found->offset, &found->timestamp);
+		if (!err && committed && found->offset >= end)
+			*found = KBR_FOUND_NOTHING;
+	}
+	if (!err && found->offset >= 0)
+		found->epoch = kbr_partition_epoch_at(part, found->offset);
+	return err;
+}
+
+/**
+ * struct kbr_awaited_sync - records that a ListOffsets waits for
+ * @node: in kbr_list_offsets.syncs
+ * @part: their partition; a reference on its topic
+ * @last: offset of the last one
+ * @failures: kbr_partition.sync_failures when the wait began, to detect a sync that fails later
+ */
+struct kbr_awaited_sync {
+	struct list_head node;
+	struct kbr_partition *part;
+	s64 last;
+	u32 failures;
+};
+
+/**
+ * struct kbr_list_offsets - the state of a ListOffsets request
+ * @committed: the isolation level is read_committed
+ * @searched: device minor numbers of the partitions already searched by time; a request may search each only once
+ * @syncs: the struct kbr_awaited_sync entries that the request waits for
+ * @syncs_left: how many more entries may be added to @syncs
+ * @entry: wait queue entry
+ * @body: reader at the first field, to process the request again
+ * @reply_at: start of the response body in the reply
+ */
+struct kbr_list_offsets {
+	bool committed;
+	struct xarray searched;
+	struct list_head syncs;
+	u32 syncs_left;
+	struct kbr_waiter_entry entry;
+	struct kbr_wire_reader body;
+	size_t reply_at;
+};
+
+/* If records of @part need only a sync to be committed, request the sync and make the request wait for it. */
+static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition *part)
+{
+	u32 failures = READ_ONCE(part->sync_failures);
+	struct kbr_list_offsets *list = req->priv;
+	s64 end = kbr_partition_synced_hw(part);
+	struct kbr_awaited_sync *sync;
+
+	if (!list->syncs_left || end <= kbr_partition_hw(part))
+		return;
+	sync = kmalloc(sizeof(*sync), GFP_KERNEL);
+	if (!sync)
+		return;
+	kbr_topic_get(part->topic);
+	*sync = (struct kbr_awaited_sync) { .part = part, .last = end - 1, .failures = failures };
+	list_add_tail(&sync->node, &list->syncs);
+	list->syncs_left--;
+	req->pinned += sizeof(*sync);
+	kbr_partition_request_sync(part, &(struct kbr_produce) { .acks = KBR_ACKS_ALL });
+}
+
+static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
+				       struct kbr_list_offsets *list)
+{
+	struct kbr_found_offset found = KBR_FOUND_NOTHING;
+	struct kbr_partition *part = NULL;
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_wire_reader *r = &req->body;
+	s32 index, epoch = -1;
+	s64 timestamp;
+	int other;
+
+	index = kbr_get_s32(r);
+	if (req->header.version >= 4)
+		epoch = kbr_get_s32(r);
+	timestamp = kbr_get_s64(r);
+	other = kbr_request_check_identity(req, topic);
+	if (!err)
+		err = other;
+	if (!err && index >= 0)
+		part = kbr_topic_partition(topic, index);
+	if (!err && !part)
+		err = -ENOENT;
+	if (!err)
+		err = kbr_partition_check_epoch(part, epoch);
+	if (!err)
+		err = kbr_partition_check_leader(part);
+	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
+		kbr_list_offsets_sync(req, part);
+	/* The request will wait for a disk sync and then build its response again, so skip the lookup now. */
+	if (!list_empty(&list->syncs))
+		return;
+	if (!err && kbr_list_offsets_searches(timestamp)) {
+		err = xa_insert(&list->searched, part->minor, xa_mk_value(0), GFP_KERNEL);
+		if (err == -EBUSY)
+			err = -EPROTO;
+		else if (!err && kbr_unpack_turn_is_crowded())
+			err = -ETIMEDOUT;
+	}
+	if (!err)
+		err = kbr_list_offsets_find(req, part, list->committed, timestamp, &found);
+	if (err)
+		found = KBR_FOUND_NOTHING;
+
+	kbr_put_s32(w, index);
+	kbr_put_s16(w, kbr_error_to_kafka(err));
+	kbr_put_s64(w, found.timestamp);
+	kbr_put_s64(w, found.offset);
+	if (req->header.version >= 4)
+		kbr_put_s32(w, found.epoch);
+	kbr_put_tags(w);
+}
+
+static void kbr_list_offsets_answer(struct kbr_request *req, struct kbr_list_offsets *list)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_wire_reader *r = &req->body;
+	struct kbr_topic *topic;
+	struct kbr_str name;
+	s32 topics, count;
+	int err;
+
+	*r = list->body;
+	w->len = list->reply_at;
+	kbr_get_s32(r);		/* replica_id: followers never ask, and some consumers leave it at 0 */
+	if (req->header.version >= 2) {
+		list->committed = kbr_get_s8(r) == KBR_ISOLATION_COMMITTED;
+		kbr_put_s32(w, 0);	/* throttle_time_ms */
+	}
+	xa_init(&list->searched);
+	topics = kbr_get_count(r);
+	kbr_put_count(w, topics);
+	kbr_request_for_each(req, topics) {
+		name = kbr_get_string(r);
+		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
+		count = kbr_get_count(r);
+		kbr_put_str(w, &name);
+		kbr_put_count(w, count);
+		kbr_request_for_each(req, count)
+			kbr_list_offsets_partition(req, topic, err, list);
+		kbr_topic_put(topic);
+		kbr_get_tags(r);
+		kbr_put_tags(w);
+	}
+	kbr_put_tags(w);
+	xa_destroy(&list->searched);
+}
+
+static void kbr_awaited_sync_free(struct kbr_awaited_sync *sync)
+{
+	list_del(&sync->node);
+	kbr_topic_put(sync->part->topic);
+	kfree(sync);
+}
+
+static enum kbr_request_state kbr_list_offsets_resume(struct kbr_request *req, bool expired)
+{
+	s64 left_ms = KBR_LIST_OFFSETS_SYNC_MS - ktime_ms_delta(ktime_get(), req->received);
+	struct kbr_list_offsets *list = req->priv;
+	struct kbr_awaited_sync *sync, *next;
+
+	kbr_waiter_drop(&req->waiter);
+	list_for_each_entry_safe(sync, next, &list->syncs, node) {
+		kbr_request_park(req, &list->entry, left_ms);
+		kbr_waiter_add_partition(&req->waiter, sync->part, sync->last);
+		if (!expired && !kbr_partition_acked(sync->part, sync->last, sync->failures))
+			return KBR_REQUEST_PARKED;
+		kbr_waiter_drop(&req->waiter);
+		kbr_awaited_sync_free(sync);
+	}
+	list->syncs_left = 0;
+	/* Denials were already audited in the first pass. */
+	req->quiet = true;
+	kbr_list_offsets_answer(req, list);
+	return KBR_REQUEST_DONE;
+}
+
+static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
+{
+	struct kbr_list_offsets *list = kzalloc(sizeof(*list), GFP_KERNEL);
+	s64 epoch;
+
+	if (!list)
+		return KBR_REQUEST_CLOSE;
+	req->priv = list;
+	req->pinned = sizeof(*list);
+	INIT_LIST_HEAD(&list->syncs);
+	/* Allow waits for disk syncs only to Kafka clients. A broker asks for its /dev readers, which must not wait. */
+	if (kbr_request_peer(req, &epoch) < 0)
+		list->syncs_left = KBR_FETCH_PARTITIONS_MAX;
+	list->body = req->body;
+	list->reply_at = req->reply.len;
+	kbr_list_offsets_answer(req, list);
+	return list_empty(&list->syncs) ? KBR_REQUEST_DONE : kbr_list_offsets_resume(req, false);
+}
+
+static void kbr_list_offsets_drop(struct kbr_request *req)
+{
+	struct kbr_list_offsets *list = req->priv;
+	struct kbr_awaited_sync *sync, *next;
+
+	if (!list)
+		return;
+	kbr_waiter_drop(&req->waiter);
+	list_for_each_entry_safe(sync, next, &list->syncs, node)
+		kbr_awaited_sync_free(sync);
+	kfree(list);
+	req->priv = NULL;
+}
+
+const struct kbr_handler kbr_handle_list_offsets = {
+	.start = kbr_list_offsets_start,
+	.resume = kbr_list_offsets_resume,
+	.drop = kbr_list_offsets_drop,
+	.looks = true,
+};

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * ApiVersions: lists the supported APIs, their versions, and features. If the client
+ * uses an unsupported version of ApiVersions itself, conn.c answers.
+ */
+#include <linux/ctype.h>
+
+#include "broker/cluster.h"
+#include "groups/group_consumer.h"
+#include "groups/share/store.h"
+#include "server/group_request.h"
+
+/* First version with features */
+#define KBR_VERSIONS_FEATURES		3
+
+/* Apply Kafka's rule for a client's software name and version, which also keeps out terminal control characters. */
+static bool kbr_software_valid(const struct kbr_str *text)
+{
+	s32 i;
+
+	if (text->len < 1 || !isalnum(text->at[0]) || !isalnum(text->at[text->len - 1]))
+		return false;
+	for (i = 0; i < text->len; i++)
+		if (!isalnum(text->at[i]) && text->at[i] != '-' && text->at[i] != '.')
+			return false;
+	return true;
+}
+
+static s16 kbr_api_versions_take_software(struct kbr_request *req)
+{
+	struct kbr_str name = kbr_get_string(&req->body);
+	struct kbr_str version = kbr_get_string(&req->body);
+
+	if (!kbr_software_valid(&name) || !kbr_software_valid(&version))
+		return KBR_KAFKA_INVALID_REQUEST;
+	kbr_request_set_software(req, &name, &version);
+	return 0;
+}
+
+static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_api *api)
+{
+	if (!kbr_request_may_use_api(req, api->key))
+		return false;
+	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
+	    !kbr_consumer_supported(kbr_request_broker(req)))
+		return false;
+	/* Hide the share group APIs only once they are known to be disabled: a client that misses them gives up. */
+	if (kbr_api_is_of_share_groups(api->key) && !kbr_share_groups_enabled(kbr_request_broker(req)) &&
+	    !kbr_cluster_is_waiting(kbr_request_broker(req)))
+		return false;
+	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
+}
+
+static enum kbr_request_state kbr_api_versions_start(struct kbr_request *req)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	s16 version = req->header.version;
+	s32 count = 0;
+	unsigned int i;
+	s16 code = 0;
+
+	if (version >= 3)
+		code = kbr_api_versions_take_software(req);
+	kbr_put_s16(w, code);
+	for (i = 0; !code && i < kbr_apis_count; i++)
+		count += kbr_api_is_served(req, &kbr_apis[i]);
+	kbr_put_count(w, count);
+	for (i = 0; count && i < kbr_apis_count; i++) {
+		if (!kbr_api_is_served(req, &kbr_apis[i]))
+			continue;
+		kbr_put_s16(w, kbr_apis[i].key);
+		kbr_put_s16(w, kbr_apis[i].min);
+		kbr_put_s16(w, kbr_apis[i].max);
+		kbr_put_tags(w);
+	}
+	if (version >= 1)
+		kbr_put_s32(w, 0);	/* throttle */
+	if (version >= KBR_VERSIONS_FEATURES && !code)
+		kbr_features_put(req);
+	else
+		kbr_put_tags(w);
+	return KBR_REQUEST_DONE;
+}
+
+const struct kbr_handler kbr_handle_api_versions = { .start = kbr_api_versions_start };

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A stop takes the jobs of this broker's partitions from all holders, and those of all partitions from this broker's
+ * workers. While kbr_broker.draining is set, neither are handed out (J21), so a planned stop can wait for them.
+ */
+#define pr_fmt(fmt) "kbroker: " fmt
+
+#include <linux/delay.h>
+
+#include "share/worker.h"
+
+#define KBR_SHARES_DRAIN_POLL_MS	20
+
+static bool kbr_queue_busy(struct kbr_queue *queue)
+{
+	struct kbr_worker *worker;
+	struct kbr_share_part *sp;
+	unsigned long i;
+
+	list_for_each_entry(worker, &queue->workers, node)
+		if (READ_ONCE(worker->count))
+			return true;
+	/* The next leader would repeat a job whose acceptance is not stored when it takes over. */
+	xa_for_each(&queue->parts, i, sp)
+		if (sp->table.in[KBR_JOB_ACQUIRED] || ((sp->dirty || sp->sent) && !sp->store_err))
+			return true;
+	return false;
+}
+
+static bool kbr_shares_busy(struct kbr_shares *shares)
+{
+	struct kbr_queue *queue = NULL, *next;
+
+	/* A queue that has ended has no successor in the table, so it counts as busy and the caller looks again. */
+	do {
+		spin_lock(&shares->lock);
+		next = rb_entry_safe(queue ? rb_next(&queue->node) : rb_first(&shares->queues), struct kbr_queue, node);
+		if (next)
+			kref_get(&next->ref);
+		spin_unlock(&shares->lock);
+		if (queue)
+			kbr_queue_exit(queue);
+		queue = next;
+		if (!queue)
+			return false;
+		kbr_queue_lock(queue);
+	} while (!queue->ended && !kbr_queue_busy(queue));
+	kbr_queue_exit(queue);
+	return true;
+}
+
+void kbr_shares_drain(struct kbr_broker *broker)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(READ_ONCE(broker->config.share_drain_ms));
+
+	/* The first pause lets the reads that are under way get their jobs. */
+	while (time_before(jiffies, until)) {
+		msleep(KBR_SHARES_DRAIN_POLL_MS);
+		if (kbr_broker_state(broker) != KBR_BROKER_RUNNING || !kbr_shares_busy(broker->shares))
+			return;
+	}
+	pr_info("%s: group.share.drain.timeout.ms is over; jobs that are still held will be delivered again\n",
+		broker->name);
+}

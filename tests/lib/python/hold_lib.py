@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Shared by the tests of retention.hold.groups. Each record that age() writes fills a segment."""
+import json
+import os
+import time
+
+from device_lib import BATCH, DEV, batch, kbroker, open_, wait_for
+
+HOUR = 3600 * 1000
+GROUPS, MAX = "retention.hold.groups", "retention.hold.max.ms"
+SHORT = "segment.bytes=16384", f"retention.ms={HOUR}"
+OFTEN = "log.retention.check.interval.ms=50"
+
+
+def options(*configs):
+    return [word for config in configs for word in ("--config", config)]
+
+
+def age(name, *hours, partition=0, dev=DEV):
+    """Write one record for each of these ages."""
+    fd = open_(f"{dev}/{name}/{partition}", os.O_WRONLY, BATCH)
+    for each in hours:
+        os.write(fd, batch([bytes(9000)], timestamp=int(time.time() * 1000 - each * HOUR)))
+    os.close(fd)
+
+
+def ranges(name, command=kbroker):
+    return [(each.get("log_start"), each.get("high_watermark")) for each in json.loads(command("partition", "list", name, "--json"))]
+
+
+def starts(name, command=kbroker):
+    return [start for start, _ in ranges(name, command)]
+
+
+def reaches(name, wanted, command=kbroker):
+    """The log starts, once they are at least these"""
+    wait_for(lambda: all(start >= least for start, least in zip(starts(name, command), wanted)))
+    return starts(name, command)
+
+
+def commit(group, name, offset, command=kbroker):
+    """@name may be TOPIC:PARTITION."""
+    command("group", "reset-offsets", group, "--topic", name, "--to-offset", str(offset))
+
+
+def checked(name, partition=0, command=kbroker, dev=DEV, group=None):
+    """Wait until retention has run twice in the topic @name, so that a whole check lies after this call.
+    If @group holds that topic, the check has also asked for the positions in all topics whose names come before."""
+    for _ in range(2):
+        age(name, 2, partition=partition, dev=dev)
+        end = ranges(name, command)[partition][1]
+        if group:
+            commit(group, name, end, command)
+        if not wait_for(lambda end=end: starts(name, command)[partition] == end):
+            raise RuntimeError("retention does not run")

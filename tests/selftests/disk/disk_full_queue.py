@@ -1,0 +1,100 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""Groups on a full disk go on with the reserve, and say why they stop when it is used up (J2 and J12 of the ABI text)."""
+import os
+import subprocess
+
+from cluster_nodes import fill, has_loop_devices
+from device_lib import equal, kbroker, run, say, topic, wait_for
+from queue_lib import Worker, numbered, outcome, put
+from queue_view_lib import described
+
+DISK = "/run/full-queue"
+RESERVE = f"{DISK}/dir/.reserve"
+MIB = 1 << 20
+JOBS = 1000
+
+
+def command(*argv):
+    return subprocess.run(("kbroker", *argv), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+
+
+def start():
+    kbroker("broker", "start", "--dir", f"{DISK}/dir", "--config", "offsets.topic.num.partitions=1",
+            "--config", "log.retention.check.interval.ms=500")
+
+
+def work(worker, count):
+    """Store the acceptance of each job."""
+    for _ in range(count):
+        worker.take()
+        worker.sync()
+
+
+def with_reserve():
+    put("t", *numbered(JOBS))
+    Worker("t", "g").close()
+    say(wait_for(lambda: os.path.getsize(RESERVE) == 5 * MIB), "a broker with groups has a larger reserve")
+    # This takes the blocks that ext4 keeps for root, too.
+    fill(f"{DISK}/filler")
+    with Worker("t", "g") as worker:
+        equal("J12 a worker stores acceptances on a full disk", outcome(work, worker, 60), 0)
+    say(MIB < os.path.getsize(RESERVE) < 5 * MIB, "they come from the reserve")
+    equal("J2 a new queue starts", command("work", "t", "--group", "new", "--count", "2", "--", "true").returncode, 0)
+    equal("a consumer group commits", {command("consume", "t", "--group", f"{n:0200}", "--count", "1").returncode for n in range(8)}, {0})
+    equal("a queue is paused and resumed", [command("group", verb, "g").returncode for verb in ("pause", "resume")], [0, 0])
+    fill(f"{DISK}/rest")
+    equal("W8 writers get none of it", outcome(put, "t", b"x" * 20000), "ENOSPC")
+
+
+def without_reserve():
+    kbroker("broker", "stop")
+    os.truncate(RESERVE, MIB)
+    for name in "filler", "rest":
+        os.unlink(f"{DISK}/{name}")
+    # The broker does not refill its reserve on a disk with 3 MiB left.
+    fill(f"{DISK}/ballast")
+    os.truncate(f"{DISK}/ballast", os.path.getsize(f"{DISK}/ballast") - 3 * MIB - os.statvfs(DISK).f_blocks * 4096 // 20)
+    start()
+    with Worker("t", "g") as worker:
+        fill(f"{DISK}/filler")
+        # The last block of the log has room for a few states.
+        equal("J12 without the reserve, fsync() says that the disk is full", outcome(work, worker, 100), "ENOSPC")
+        say(worker.idle(), "J12 and the worker gets no more jobs")
+        equal("J2 open() says so, too", outcome(Worker, "t", "newer"), "ENOSPC")
+        for words in ("work", "t", "--group", "g", "--idle", "1s", "--", "true"), ("group", "reset-offsets", "new", "--topic", "t", "--to-earliest"):
+            done = command(*words)
+            say(done.returncode and "disk is full" in done.stdout and "rescue" not in done.stdout, f"and so does '{words[0]}'", done.stdout)
+        say(wait_for(lambda: "disk is full" in (described("g")["offsets"][0]["queue"]["stuck"] or "")), "and 'group describe'")
+        say("t-0: cannot store the jobs of share group g (-28)" in subprocess.check_output("dmesg", text=True), "and the kernel log")
+        for name in "filler", "ballast":
+            os.unlink(f"{DISK}/{name}")
+        equal("J12 with space the worker goes on", outcome(work, worker, 2), 0)
+    say(wait_for(lambda: os.path.getsize(RESERVE) == 5 * MIB), "and the reserve is filled again")
+
+
+def main():
+    kbroker("broker", "stop")
+    os.makedirs(DISK)
+    with open(f"{DISK}.img", "wb") as image:
+        image.truncate(48 * MIB)
+    subprocess.run(("mkfs.ext4", "-q", "-F", "-b", "4096", f"{DISK}.img"), check=True)
+    loop = subprocess.check_output(("losetup", "--show", "-f", f"{DISK}.img"), text=True).strip()
+    subprocess.run(("mount", loop, DISK), check=True)
+    try:
+        subprocess.run(("losetup", "-d", loop), check=True)     # takes effect once the disk is unmounted
+        os.mkdir(f"{DISK}/dir")
+        start()
+        topic("t")
+        with_reserve()
+        without_reserve()
+    finally:
+        command("broker", "stop")
+        subprocess.run(("umount", DISK), check=True)
+        os.rmdir(DISK)
+        os.unlink(f"{DISK}.img")
+
+
+if has_loop_devices():
+    run(main)
+print("1..0 # SKIP this kernel has no loop devices")

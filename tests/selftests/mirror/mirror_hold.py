@@ -1,0 +1,66 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+"""Retention waits for a forwarding mirror, and a following mirror copies the configs of a hold."""
+import follow_lib
+from device_lib import equal, kbroker, say, topic, wait_for
+from follow_lib import Mirror, Side
+from forward_lib import TARGET, Forwarder, hub, link, processes, run_with_hub, values
+from hold_lib import GROUPS, MAX, OFTEN, SHORT, age, checked, commit, options, reaches, starts
+
+here, there = Side("kbroker"), Side("hub", "hub")
+
+
+def settled(name):
+    checked("zz", group="zz")
+    return starts(name)
+
+
+def forwarding():
+    topic("edge", 1, *SHORT, f"{GROUPS}=__mirror:up", f"{MAX}=7d")
+    topic("plain")
+    age("edge", 2, 2)
+    age("plain", 0)
+    equal("a mirror that has never run keeps all records", settled("edge"), [0])
+    mirror = Forwarder("up", "edge", "plain")
+    mirror.soon("it forwards them", lambda: len(values("edge")) == 2 and values("plain"))
+    equal("and then retention deletes them", reaches("edge", [2]), [2])
+    say("retention.hold" not in hub("topic", "describe", "edge"), "the target does not get the hold")
+    say("plain" not in kbroker("group", "describe", "__mirror:up"), "only topics that name the mirror are in its group")
+    link(False)
+    age("edge", 2, 2)
+    mirror.soon("with the link down, the mirror falls behind", lambda: mirror.part("edge").get("end_offset") == 4)
+    equal("its records stay, and are not at risk", (settled("edge"), mirror.part("edge")["at_risk_records"]), ([2], 0))
+    link(True)
+    mirror.soon("they arrive once the link is back", lambda: mirror.part("edge").get("position") == 4)
+    equal("a mirror that ends commits its position", (mirror.stop(), reaches("edge", [4])), (0, [4]))
+
+
+def following():
+    there.create("far", 1, *SHORT, f"{GROUPS}=none", f"{MAX}=2d")
+    age("far", 2, 2, dev=there.dev)
+    here.run("mirror", "--from", TARGET, "far", "--name", "down", "--save")
+    mirror = Mirror(here, "down", "run", "down")
+    processes.append(mirror.process)
+    say(wait_for(lambda: here.ranges("far") == [(0, 2)]), "a held topic is mirrored", mirror.log())
+    equal("with its hold, which keeps the copies", (here.config("far", GROUPS), here.config("far", MAX), settled("far")),
+          ("none", "172800000", [0]))
+    mirror.stop()
+    there.run("topic", "alter", "far", "--delete-config", MAX)
+    status, text = here.attempt("mirror", "promote", "far")
+    say(status == 0 and MAX not in here.run("topic", "describe", "far"), "a config that the source has deleted is deleted here", text)
+    equal("the promoted topic keeps its records", settled("far"), [0])
+    commit("none", "far", 2)
+    equal("until the local group has finished them", reaches("far", [2]), [2])
+    follow_lib.remove_files()
+
+
+def main():
+    kbroker("broker", "alter", *options(OFTEN, "offsets.topic.num.partitions=1"))
+    topic("zz", 1, *SHORT, f"{GROUPS}=zz")
+    forwarding()
+    following()
+
+
+follow_lib.need_program()
+run_with_hub(main)

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The identity of a mirror's source; see identity.h. The file NAME.source has its cluster id. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "identity.h"
+#include "kbroker.h"
+#include "local.h"
+#include "notes.h"
+
+/* The result is empty if no id is noted. False if the file cannot be read. */
+static bool load(const char *path, char id[KB_CLUSTER_ID_SIZE])
+{
+	FILE *file = fopen(path, "re");
+	bool good = file ? fgets(id, KB_CLUSTER_ID_SIZE, file) || !ferror(file) : errno == ENOENT;
+
+	id[strcspn(id, "\n")] = '\0';
+	if (file)
+		fclose(file);
+	return good;
+}
+
+static bool save(const char *path, const char *id)
+{
+	FILE *file = kb_notes_begin_file(path);
+
+	if (file)
+		fprintf(file, "%s\n", id);
+	return kb_notes_end_file(file, path);
+}
+
+/* A broker that does not answer may have some. */
+static bool has_topics(struct kb_nl *nl, const char *mirror)
+{
+	struct kb_catalog catalog;
+	bool found = kb_catalog_load(nl, &catalog);
+	size_t i;
+
+	for (i = 0; !found && i < catalog.count; i++)
+		found = kb_topic_load_configs(nl, &catalog.list[i]) ||
+			!strcmp(kb_topic_mirror_source(&catalog.list[i]) ?: "", mirror);
+	kb_catalog_free(&catalog);
+	return found || kb_local_cluster_id(nl, (char[KB_CLUSTER_ID_SIZE]) { 0 });
+}
+
+char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bind)
+{
+	char *path = kb_mirror_state_path(mirror->name, "source"), *why = NULL, *ends;
+	char noted[KB_CLUSTER_ID_SIZE] = "", own[KB_CLUSTER_ID_SIZE] = "";
+	struct kb_nl nl;
+	bool connected;
+
+	if (!load(path, noted)) {
+		why = kb_asprintf("the mirror cannot read the source's cluster id in %s: %s", path, strerror(errno));
+		free(path);
+		return kb_disarm(why);
+	}
+	connected = !kb_local_connect(&nl);
+	if (connected && !kb_local_cluster_id(&nl, own) && !strcmp(own, id)) {
+		why = kb_asprintf("%s leads to this broker itself; give the mirror an address of the source",
+				  mirror->servers);
+	} else if (noted[0] && strcmp(noted, id) && (!own[0] || has_topics(&nl, mirror->name))) {
+		why = kb_asprintf("%s leads to the cluster %s, but the topics are copies from %s; %s",
+				  mirror->servers, id, noted,
+				  "correct the address, or forget that source with 'kbroker mirror delete'");
+	} else if (bind && own[0] && strcmp(noted, id)) {
+		/* The ends at earlier promotions are those of another cluster. */
+		ends = kb_mirror_state_path(mirror->name, KB_NOTES_PROMOTED);
+		if (noted[0])
+			unlink(ends);
+		free(ends);
+		if (!save(path, id))
+			why = kb_asprintf("the mirror copies nothing until it can note the source's cluster id in %s",
+					  path);
+	}
+	if (connected)
+		kb_nl_close(&nl);
+	free(path);
+	return why ? kb_disarm(why) : NULL;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The identity of a mirror's source. An address can come to point at another cluster, for example when clients are
+ * migrated by moving the source's host name. So a mirror keeps the first cluster id that it saw while it has
+ * topics.
+ */
+#ifndef KBROKER_MIRROR_IDENTITY_H
+#define KBROKER_MIRROR_IDENTITY_H
+
+#include "mirror.h"
+
+/**
+ * kb_identity_check() - is the cluster @id the mirror's source?
+ * @bind: record @id as the source if the mirror has none
+ *
+ * Return: NULL if so; otherwise an explanation, which the caller frees.
+ */
+char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bind);
+
+#endif /* KBROKER_MIRROR_IDENTITY_H */

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The checksums of objects and of requests to S3, and their text. */
+#ifndef KBROKER_TOOL_BACKUP_STORE_DIGEST_H
+#define KBROKER_TOOL_BACKUP_STORE_DIGEST_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define KB_DIGEST_LEN		32
+#define KB_DIGEST_TEXT_SIZE	(2 * KB_DIGEST_LEN + 1)
+
+/** kb_digest() - compute the SHA-256 of @data */
+void kb_digest(const void *data, size_t len, uint8_t digest[KB_DIGEST_LEN]);
+/** kb_hex_print() - write 2 * @len digits and a NUL; returns @text */
+char *kb_hex_print(const void *data, size_t len, char *text);
+
+#endif /* KBROKER_TOOL_BACKUP_STORE_DIGEST_H */

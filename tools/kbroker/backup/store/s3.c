@@ -1,0 +1,417 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The store in a bucket of S3: its operations, their retries, and the causes of their failures.
+ *
+ * Each request can be repeated: a PUT writes the same bytes again, and a page of a listing is
+ * visited only after all of it has arrived.
+ */
+#include <errno.h>
+
+#include "backup/store/store.h"
+#include "have_curl.h"
+#include "kbroker.h"
+
+#ifdef KB_HAVE_CURL
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/store/s3_http.h"
+#include "backup/store/s3_text.h"
+
+/* 1,000 objects with the longest keys, each byte of which is escaped */
+#define PAGE_BYTES_MAX		(8u << 20)
+#define PAUSE_MS_FIRST		200
+#define PAUSE_MS_MAX		20000
+/* A mistake in the endpoint should not take a minute to show. */
+#define FIRST_CONTACT_ATTEMPTS	3
+/* The difference of clocks that S3 tolerates */
+#define SKEW_S_MAX		900
+
+/**
+ * struct s3 - a store in a bucket
+ * @store: its common part
+ * @conf: its settings
+ * @http: its connections
+ * @reached: the server has sent a listing; constant after the store was opened
+ */
+struct s3 {
+	struct kb_store store;
+	struct kb_s3_config conf;
+	struct kb_s3_http *http;
+	bool reached;
+};
+
+/**
+ * struct call - a request with its attempts
+ * @s3: the store
+ * @request: the request
+ * @token: for a page of a listing, the result of kb_s3_page_check(); else NULL
+ * @response: the result of the last attempt
+ * @attempts: how often it may be tried; a failure that would recur sets this to 0
+ */
+struct call {
+	struct s3 *s3;
+	struct kb_s3_request request;
+	char *token;
+	struct kb_s3_response response;
+	unsigned int attempts;
+};
+
+static bool has_credentials(const struct kb_s3_config *conf, const char *text)
+{
+	return strstr(text, conf->key_id) || strstr(text, conf->secret) || (conf->token && strstr(text, conf->token));
+}
+
+static bool is_one_of(const char *code, const char *const *codes)
+{
+	for (; *codes; codes++)
+		if (!strcmp(code, *codes))
+			return true;
+	return false;
+}
+
+#define CODE_IS(e, ...) is_one_of((e)->code, (const char *const []){ __VA_ARGS__, NULL })
+
+static int fail_clock(const struct kb_s3_config *conf, int64_t ahead_s)
+{
+	char span[24];
+
+	if (!ahead_s)
+		return kb_store_fail(-ETIME, "%s refuses the time of this machine; set its clock", conf->endpoint);
+	return kb_store_fail(-ETIME, "the clock of this machine is %s %s that of %s; set the one that is wrong",
+			     kb_human_span(llabs(ahead_s) * 1000, span), ahead_s > 0 ? "ahead of" : "behind",
+			     conf->endpoint);
+}
+
+/* The cause of a response that has an error's status */
+static int fail_refused(struct call *c, const struct kb_s3_error *e)
+{
+	const struct kb_s3_config *conf = &c->s3->conf;
+	const struct kb_s3_response *r = &c->response;
+	const char *region = r->region[0] ? r->region : e->region;
+	int64_t ahead_s = r->date ? kb_now_ms() / 1000 - r->date : 0;
+	char said[sizeof(*e) + 32];
+
+	snprintf(said, sizeof(said), "HTTP %ld%s%s%s%s", r->status, e->code[0] ? " " : "", e->code,
+		 e->message[0] ? ": " : "", e->message);
+	if (r->status == 507 || (r->status <= 403 && strcasestr(said, "quota"))) {
+		c->attempts = 0;
+		return kb_store_fail(-EDQUOT, "bucket %s at %s is full (%s)", conf->bucket, conf->endpoint, said);
+	}
+	if ((r->status >= 500 && r->status != 501) || r->status == 408 || r->status == 429 ||
+	    CODE_IS(e, "RequestTimeout", "SlowDown", "OperationAborted", "IncompleteBody", "BadDigest",
+		    "XAmzContentSHA256Mismatch", "InternalError"))
+		return kb_store_fail(-EIO, "%s has failed (%s)", conf->endpoint, said);
+	c->attempts = 0;
+	if (CODE_IS(e, "NoSuchBucket"))
+		return kb_store_fail(-ENXIO, "%s has no bucket %s; create it, or correct its name", conf->endpoint,
+				     conf->bucket);
+	if (CODE_IS(e, "NoSuchKey") && !c->token && strcmp(c->request.method, "PUT"))
+		return kb_store_fail(-ENOENT, "there is no such object");
+	if (CODE_IS(e, "RequestTimeTooSkewed") || (r->status == 403 && llabs(ahead_s) > SKEW_S_MAX))
+		return fail_clock(conf, ahead_s);
+	if (region[0] && strcmp(region, conf->region) && r->status != 403)
+		return kb_store_fail(-EREMOTE, "bucket %s is in region %s, not in %s; set region = %s", conf->bucket,
+				     region, conf->region, region);
+	if (CODE_IS(e, "InvalidAccessKeyId"))
+		return kb_store_fail(-EACCES, "%s does not know the access_key_id in %s; check it, and endpoint_url",
+				     conf->endpoint, conf->origin);
+	if (CODE_IS(e, "SignatureDoesNotMatch"))
+		return kb_store_fail(-EACCES, "%s refuses the signature; check the secret_access_key in %s",
+				     conf->endpoint, conf->origin);
+	if (CODE_IS(e, "ExpiredToken", "InvalidToken", "TokenRefreshRequired"))
+		return kb_store_fail(-EKEYEXPIRED, "the session_token in %s has expired or is wrong; get a new one",
+				     conf->origin);
+	if (CODE_IS(e, "AccessDenied"))
+		return kb_store_fail(-EACCES,
+				     "%s refuses the request (%s); check the key in %s, and its permission s3:%s for bucket %s",
+				     conf->endpoint, said, conf->origin,
+				     c->token ? "ListBucket" : c->request.method[0] == 'G' ? "GetObject" :
+				     c->request.method[0] == 'P' ? "PutObject" : "DeleteObject", conf->bucket);
+	if (r->status / 100 == 3 || !e->code[0])
+		return kb_store_fail(-EPROTO,
+				     "%s does not serve bucket %s (%s); check endpoint_url, region and addressing_style",
+				     conf->endpoint, conf->bucket, said);
+	return kb_store_fail(r->status == 403 ? -EACCES : -EIO, "%s refuses the request (%s)", conf->endpoint, said);
+}
+
+static int check_response(struct call *c)
+{
+	const struct kb_s3_config *conf = &c->s3->conf;
+	const struct kb_s3_response *r = &c->response;
+	struct kb_s3_error error;
+	const char *why;
+
+	kb_s3_error_parse(r->error, r->error_len, &error);
+	if (has_credentials(conf, error.message))
+		error.message[0] = '\0';
+	if (error.code[0] || (r->status != 200 && (r->status != 204 || c->request.method[0] == 'G')))
+		return fail_refused(c, &error);
+	if (r->versioned && c->request.method[0] == 'P')
+		c->s3->store.versioned = true;
+	why = c->token ? kb_s3_page_check(c->request.buf, r->len, c->token) : NULL;
+	if (!why)
+		return 0;
+	if (!c->s3->reached && c->attempts > FIRST_CONTACT_ATTEMPTS)
+		c->attempts = FIRST_CONTACT_ATTEMPTS;
+	return kb_store_fail(-EPROTO, "the listing from %s cannot be used: %s%s", conf->endpoint, why,
+			     c->s3->reached ? "" : "; check that endpoint_url names the port of S3");
+}
+
+static int attempt(struct call *c)
+{
+	const char *endpoint = c->s3->conf.endpoint, *cause = c->response.cause;
+
+	switch (kb_s3_http_send(c->s3->http, &c->request, &c->response)) {
+	case KB_S3_ANSWERED:
+		return check_response(c);
+	case KB_S3_TOO_LARGE:
+		c->attempts = 0;
+		return kb_store_fail(c->token ? -EPROTO : -EFBIG,
+				     "%s has %" PRIu64 " bytes, more than the %zu expected",
+				     c->token ? "a page of the listing" : "the object", c->response.len,
+				     c->request.room);
+	case KB_S3_UNREACHABLE:
+		if (!c->s3->reached && c->attempts > FIRST_CONTACT_ATTEMPTS)
+			c->attempts = FIRST_CONTACT_ATTEMPTS;
+		return kb_store_fail(-EHOSTUNREACH, "cannot connect to %s (%s)%s", endpoint, cause,
+				     c->s3->reached ? "" : "; check endpoint_url, also its http:// or https://");
+	case KB_S3_BROKEN:
+		return kb_store_fail(-ECONNRESET, "the connection to %s broke or stalled (%s)", endpoint, cause);
+	case KB_S3_UNTRUSTED:
+		c->attempts = 0;
+		return kb_store_fail(-EKEYREJECTED,
+				     "the certificate of %s is not trusted (%s); ca_bundle names the PEM file of a private CA",
+				     endpoint, cause);
+	default:
+		c->attempts = 0;
+		return kb_store_fail(-EIO, "the request to %s failed (%s)", endpoint, cause);
+	}
+}
+
+/* Wait twice as long after each failure. The random half keeps clients from coming back together. */
+static void pause_after(const struct call *c, unsigned int failures)
+{
+	int64_t ms = failures < 16 ? PAUSE_MS_FIRST << (failures - 1) : PAUSE_MS_MAX, end;
+
+	if (ms > PAUSE_MS_MAX)
+		ms = PAUSE_MS_MAX;
+	ms = ms / 2 + kb_mono_ns() % (ms / 2);
+	if (c->response.retry_after_s > ms / 1000)
+		ms = c->response.retry_after_s < PAUSE_MS_MAX / 1000 ? c->response.retry_after_s * 1000 : PAUSE_MS_MAX;
+	/* The signal may go to another thread. */
+	for (end = kb_mono_ms() + ms; !kb_interrupted() && kb_mono_ms() < end;)
+		poll(NULL, 0, 50);
+}
+
+static int call(struct call *c)
+{
+	unsigned int made = 0;
+	int ret;
+
+	kb_s3_request_digest(&c->request);
+	c->attempts = c->s3->conf.attempts;
+	while (!kb_interrupted() || c->request.parting) {
+		ret = attempt(c);
+		if (ret && kb_interrupted())
+			break;
+		if (!ret || !c->attempts || c->attempts == 1)
+			return ret;
+		if (++made >= c->attempts)
+			return kb_store_fail(ret, "after %u attempts: %s", made, kb_store_error());
+		pause_after(c, made);
+	}
+	return kb_store_fail(-EINTR, "the command was interrupted");
+}
+
+/* libcurl would resolve "." and "..", and so leave the prefix. */
+static bool is_key(const char *key)
+{
+	const char *part;
+	size_t len;
+
+	for (part = key;; part += len + 1) {
+		len = strcspn(part, "/");
+		if (len <= 2 && strspn(part, ".") == len)
+			return false;
+		if (!part[len])
+			return !key[strspn(key, KB_S3_KEY_CHARACTERS)];
+	}
+}
+
+static int call_object(struct call *c, struct kb_store *store, const char *key)
+{
+	char *target;
+	int ret;
+
+	if (!is_key(key))
+		return kb_store_fail(-EINVAL, "an object cannot have such a key");
+	c->s3 = (struct s3 *)store;
+	target = kb_asprintf("/%s%s", c->s3->conf.prefix, key);
+	c->request.target = target;
+	ret = call(c);
+	free(target);
+	return ret;
+}
+
+static int s3_put(struct kb_store *store, const char *key, const void *data, size_t len)
+{
+	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
+
+	return call_object(&c, store, key);
+}
+
+static int s3_get(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len)
+{
+	struct call c = { .request = { .method = "GET", .buf = buf, .room = room } };
+	int ret = call_object(&c, store, key);
+
+	*len = c.response.len;
+	return ret;
+}
+
+static int s3_remove(struct kb_store *store, const char *key)
+{
+	/* An interrupted command still removes its lock. */
+	struct call c = { .request = { .method = "DELETE", .parting = kb_interrupted() } };
+	int ret = call_object(&c, store, key);
+
+	return ret == -ENOENT ? 0 : ret;
+}
+
+/* as SigV4 wants a parameter */
+static char *encode(const char *text)
+{
+	char *encoded = kb_alloc(3 * strlen(text) + 1), *to = encoded;
+
+	for (; *text; text++)
+		if (*text == '~' || (*text != '/' && strchr(KB_S3_KEY_CHARACTERS, *text)))
+			*to++ = *text;
+		else
+			to += sprintf(to, "%%%02X", (unsigned char)*text);
+	return encoded;
+}
+
+/* Get the page that c->token names, or the first one, and replace the token. */
+static int get_page(struct call *c, const char *prefix, unsigned int keys)
+{
+	char *token = encode(c->token), *encoded = encode(prefix);
+	char *target = kb_asprintf("/?%s%s%slist-type=2&max-keys=%u%s%s", *token ? "continuation-token=" : "", token,
+				   *token ? "&" : "", keys, *encoded ? "&prefix=" : "", encoded);
+	int ret;
+
+	c->request.method = "GET";
+	c->request.room = PAGE_BYTES_MAX;
+	c->request.target = target;
+	ret = call(c);
+	free(target);
+	free(encoded);
+	free(token);
+	return ret;
+}
+
+/**
+ * struct listing - a listing in progress
+ * @prefix: the prefix of its keys in the bucket
+ * @hidden: the length of the store's own prefix
+ * @visit: the caller's function
+ * @arg: its argument
+ */
+struct listing {
+	char *prefix;
+	size_t hidden;
+	kb_store_visit visit;
+	void *arg;
+};
+
+static int visit_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	const struct listing *l = arg;
+
+	if (strncmp(key, l->prefix, strlen(l->prefix)))
+		return kb_store_fail(-EPROTO, "the server lists objects that are not under %s", l->prefix);
+	/* Other programs may have left objects here, such as the marks of folders. */
+	return is_key(key + l->hidden) ? l->visit(l->arg, key + l->hidden, size, modified_ms) : 0;
+}
+
+static int s3_list(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg)
+{
+	struct s3 *s3 = (struct s3 *)store;
+	struct listing l = { kb_asprintf("%s%s", s3->conf.prefix, prefix), strlen(s3->conf.prefix), visit, arg };
+	char token[KB_S3_TEXT_SIZE] = "", earlier[KB_S3_TEXT_SIZE] = "";
+	struct call c = { .s3 = s3, .request.buf = kb_alloc(PAGE_BYTES_MAX), .token = token };
+	uint64_t pages = 0;
+	int ret;
+
+	do {
+		ret = get_page(&c, l.prefix, 1000);
+		if (!ret && token[0] && !strcmp(token, earlier))
+			ret = kb_store_fail(-EPROTO, "the listing from %s repeats its pages", s3->conf.endpoint);
+		/* Remembering the tokens of pages 1, 2, 4 and so on finds a circle of any length. */
+		pages++;
+		if (!(pages & (pages - 1)))
+			strcpy(earlier, token);
+		if (!ret)
+			ret = kb_s3_page_visit(c.request.buf, c.response.len, visit_object, &l);
+	} while (!ret && token[0]);
+	free(c.request.buf);
+	free(l.prefix);
+	return ret;
+}
+
+static void s3_close(struct kb_store *store)
+{
+	struct s3 *s3 = (struct s3 *)store;
+
+	kb_s3_http_close(s3->http);
+	kb_s3_config_release(&s3->conf);
+	free(store->location);
+	free(s3);
+}
+
+static const struct kb_store_ops s3_ops = { s3_put, s3_get, s3_list, s3_remove, s3_close };
+
+/* One small listing shows wrong settings before any work begins. */
+static int make_contact(struct s3 *s3)
+{
+	char token[KB_S3_TEXT_SIZE] = "";
+	struct call c = { .s3 = s3, .request.buf = kb_alloc(PAGE_BYTES_MAX), .token = token };
+	int ret = get_page(&c, s3->conf.prefix, 1);
+
+	free(c.request.buf);
+	s3->reached = !ret;
+	return ret ? kb_fail(ret, NULL, "cannot use %s: %s", s3->store.location, kb_store_error()) : KB_OK;
+}
+
+int kb_store_open_s3(const char *url, struct kb_store **store)
+{
+	struct s3 *s3 = kb_alloc(sizeof(*s3));
+	const struct kb_s3_config *conf = &s3->conf;
+	int ret = kb_s3_config_read(url, kb_opt_known("s3-config") ? kb_opt_get("s3-config") : NULL, &s3->conf);
+
+	if (ret == KB_OK)
+		ret = kb_s3_http_open(conf, &s3->http);
+	if (ret == KB_OK) {
+		s3->store.ops = &s3_ops;
+		s3->store.remote = true;
+		s3->store.location = kb_asprintf("s3://%s/%s", conf->bucket, conf->prefix);
+		s3->store.location[strlen(s3->store.location) - 1] = '\0';
+		ret = make_contact(s3);
+	}
+	if (ret == KB_OK)
+		*store = &s3->store;
+	else
+		s3_close(&s3->store);
+	return ret;
+}
+#else
+int kb_store_open_s3(const char *url, struct kb_store **store)
+{
+	(void)url;
+	(void)store;
+	return kb_fail(ENOSYS, "install the headers of libcurl 7.88 or later, and build kbroker again",
+		       "this kbroker was built without S3");
+}
+#endif

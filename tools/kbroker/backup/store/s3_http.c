@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Requests to S3; see s3_http.h. Each handle of libcurl keeps its connection for the next request. */
+#include "have_curl.h"
+#ifdef KB_HAVE_CURL
+#define CURL_DISABLE_TYPECHECK
+#include <curl/curl.h>
+#include <errno.h>
+#include <nettle/base16.h>
+#include <nettle/base64.h>
+#include <nettle/md5.h>
+#include <nettle/sha2.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "backup/store/s3_http.h"
+#include "kbroker.h"
+#include "loader.h"
+
+#define IDLE_MAX		32
+/* A transfer that is slower has stalled. */
+#define BYTES_PER_S_MIN		64L
+/* The largest object that one PUT can write */
+#define OBJECT_BYTES_MAX	(5ULL << 30)
+
+static struct curl_calls {
+	__typeof__(curl_global_init) *global_init;
+	__typeof__(curl_easy_init) *easy_init;
+	__typeof__(curl_easy_reset) *easy_reset;
+	__typeof__(curl_easy_setopt) *easy_setopt;
+	__typeof__(curl_easy_perform) *easy_perform;
+	__typeof__(curl_easy_getinfo) *easy_getinfo;
+	__typeof__(curl_easy_header) *easy_header;
+	__typeof__(curl_easy_strerror) *easy_strerror;
+	__typeof__(curl_easy_cleanup) *easy_cleanup;
+	__typeof__(curl_slist_append) *slist_append;
+	__typeof__(curl_slist_free_all) *slist_free_all;
+	__typeof__(curl_getdate) *getdate;
+} curl;
+
+#define CALL(name) { "curl_" #name, offsetof(struct curl_calls, name) }
+
+static const struct kb_library_call calls[] = {
+	CALL(global_init), CALL(easy_init), CALL(easy_reset), CALL(easy_setopt), CALL(easy_perform),
+	CALL(easy_getinfo), CALL(easy_header), CALL(easy_strerror), CALL(easy_cleanup), CALL(slist_append),
+	CALL(slist_free_all), CALL(getdate), { 0 }
+};
+
+static const struct kb_library libcurl = {
+	/* Only Debian and its derivatives have the first one. */
+	.files = { "libcurl-gnutls.so.4", "libcurl.so.4" },
+	.need = "S3 needs libcurl",
+	.hint = "'apt install libcurl3-gnutls' installs it",
+	.calls = calls,
+};
+
+/**
+ * struct kb_s3_http - the connections to a bucket
+ * @conf: its settings
+ * @lock: guards @idle and @idle_count
+ * @idle: handles that no thread uses
+ * @idle_count: how many
+ */
+struct kb_s3_http {
+	const struct kb_s3_config *conf;
+	pthread_mutex_t lock;
+	void *idle[IDLE_MAX];
+	size_t idle_count;
+};
+
+/**
+ * struct attempt - state shared by the callbacks of one attempt
+ * @handle: libcurl's
+ * @request: the request
+ * @response: its result
+ * @sent: bytes of its body that libcurl has taken
+ * @enough: the rest of the response is not needed
+ */
+struct attempt {
+	CURL *handle;
+	const struct kb_s3_request *request;
+	struct kb_s3_response *response;
+	size_t sent;
+	bool enough;
+};
+
+int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http)
+{
+	int ret = kb_library_load(&libcurl, &curl);
+	CURLcode code;
+
+	if (ret != KB_OK)
+		return ret;
+	code = curl.global_init(CURL_GLOBAL_DEFAULT);
+	if (code)
+		return kb_fail(EIO, NULL, "cannot start libcurl: %s", curl.easy_strerror(code));
+	*http = kb_alloc(sizeof(**http));
+	(*http)->conf = conf;
+	pthread_mutex_init(&(*http)->lock, NULL);
+	return KB_OK;
+}
+
+void kb_s3_http_close(struct kb_s3_http *http)
+{
+	if (!http)
+		return;
+	while (http->idle_count)
+		curl.easy_cleanup(http->idle[--http->idle_count]);
+	pthread_mutex_destroy(&http->lock);
+	free(http);
+}
+
+static CURL *take_handle(struct kb_s3_http *http)
+{
+	CURL *handle;
+
+	pthread_mutex_lock(&http->lock);
+	handle = http->idle_count ? http->idle[--http->idle_count] : curl.easy_init();
+	pthread_mutex_unlock(&http->lock);
+	return handle;
+}
+
+static void return_handle(struct kb_s3_http *http, CURL *handle)
+{
+	curl.easy_reset(handle);
+	pthread_mutex_lock(&http->lock);
+	if (http->idle_count < IDLE_MAX)
+		http->idle[http->idle_count++] = handle;
+	else
+		curl.easy_cleanup(handle);
+	pthread_mutex_unlock(&http->lock);
+}
+
+/* Not each server checks SHA-256, and a bucket with Object Lock takes no object without MD5. */
+void kb_s3_request_digest(struct kb_s3_request *request)
+{
+	const uint8_t *data = request->len ? request->data : "";
+	uint8_t digest[SHA256_DIGEST_SIZE];
+	struct sha256_ctx sha256;
+	struct md5_ctx md5;
+
+	sha256_init(&sha256);
+	sha256_update(&sha256, request->len, data);
+	sha256_digest(&sha256, SHA256_DIGEST_SIZE, digest);
+	base16_encode_update(request->sha256, SHA256_DIGEST_SIZE, digest);
+	md5_init(&md5);
+	md5_update(&md5, request->len, data);
+	md5_digest(&md5, MD5_DIGEST_SIZE, digest);
+	base64_encode_raw(request->md5, MD5_DIGEST_SIZE, digest);
+}
+
+static size_t on_read(char *buf, size_t size, size_t count, void *arg)
+{
+	struct attempt *a = arg;
+	size_t len = a->request->len - a->sent;
+
+	if (len > size * count)
+		len = size * count;
+	if (len)
+		memcpy(buf, (const char *)a->request->data + a->sent, len);
+	a->sent += len;
+	return len;
+}
+
+/* libcurl sends a request again if the server has closed an idle connection. */
+static int on_seek(void *arg, curl_off_t offset, int origin)
+{
+	struct attempt *a = arg;
+
+	if (origin != SEEK_SET || offset < 0 || (uint64_t)offset > a->request->len)
+		return CURL_SEEKFUNC_FAIL;
+	a->sent = (size_t)offset;
+	return CURL_SEEKFUNC_OK;
+}
+
+static size_t keep_error(struct attempt *a, const char *data, size_t len)
+{
+	struct kb_s3_response *r = a->response;
+	size_t room = sizeof(r->error) - r->error_len;
+
+	a->enough = len > room;
+	memcpy(r->error + r->error_len, data, a->enough ? room : len);
+	r->error_len += a->enough ? room : len;
+	return a->enough ? 0 : len;
+}
+
+static size_t on_write(char *data, size_t size, size_t count, void *arg)
+{
+	struct attempt *a = arg;
+	struct kb_s3_response *r = a->response;
+	size_t len = size * count;
+	curl_off_t total = -1;
+
+	curl.easy_getinfo(a->handle, CURLINFO_RESPONSE_CODE, &r->status);
+	if (r->status / 100 != 2 || strcmp(a->request->method, "GET"))
+		return keep_error(a, data, len);
+	r->len += len;
+	if (r->len <= a->request->room) {
+		memcpy((char *)a->request->buf + r->len - len, data, len);
+		return len;
+	}
+	/* The caller wants the size. Without a header that has it, the bytes are counted. */
+	curl.easy_getinfo(a->handle, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &total);
+	if (total >= 0 && (uint64_t)total > r->len)
+		r->len = (uint64_t)total;
+	a->enough = total >= 0 || r->len > OBJECT_BYTES_MAX;
+	return a->enough ? 0 : len;
+}
+
+/* libcurl calls this once a second at least. */
+static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
+{
+	(void)arg;
+	(void)down_total;
+	(void)down;
+	(void)up_total;
+	(void)up;
+	return kb_interrupted();
+}
+
+static bool add_header(struct curl_slist **list, const char *name, const char *value)
+{
+	char *line = kb_asprintf("%s: %s", name, value);
+	struct curl_slist *longer = curl.slist_append(*list, line);
+
+	free(line);
+	if (longer)
+		*list = longer;
+	return longer;
+}
+
+static bool make_headers(const struct kb_s3_config *conf, const struct kb_s3_request *request,
+			 struct curl_slist **list)
+{
+	char stamp[17], *host = kb_s3_host(conf), *authorization;
+	time_t now = time(NULL);
+	struct tm tm;
+	bool added;
+
+	strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	authorization = kb_s3_authorization(conf, request, stamp);
+	added = add_header(list, "Host", host) && add_header(list, "Authorization", authorization) &&
+		add_header(list, "x-amz-date", stamp) && add_header(list, "x-amz-content-sha256", request->sha256);
+	free(authorization);
+	free(host);
+	if (!added)
+		return false;
+	if (conf->token && !add_header(list, "x-amz-security-token", conf->token))
+		return false;
+	return strcmp(request->method, "PUT") ||
+	       (add_header(list, "content-md5", request->md5) &&
+		add_header(list, "content-type", "application/octet-stream"));
+}
+
+#define SET(option, value) (code = code ? code : curl.easy_setopt(a->handle, CURLOPT_##option, value))
+
+/* Redirects are not followed: a signature holds for one host. */
+static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
+{
+	const struct kb_s3_config *conf = http->conf;
+	CURLcode code = CURLE_OK;
+
+	SET(PROTOCOLS_STR, "http,https");
+	SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	SET(USERAGENT, "kbroker/" KB_VERSION);
+	SET(NOSIGNAL, 1L);
+	/* An interruption does not wait for a name server. */
+	SET(QUICK_EXIT, 1L);
+	SET(CONNECTTIMEOUT, (long)conf->stall_s);
+	SET(LOW_SPEED_TIME, (long)conf->stall_s);
+	SET(LOW_SPEED_LIMIT, BYTES_PER_S_MIN);
+	SET(BUFFERSIZE, 256L << 10);
+	SET(TIMEOUT, a->request->parting ? 2L : 0L);
+	SET(NOPROGRESS, (long)a->request->parting);
+	SET(XFERINFOFUNCTION, on_progress);
+	SET(WRITEFUNCTION, on_write);
+	SET(WRITEDATA, a);
+	SET(ERRORBUFFER, a->response->cause);
+	if (conf->loopback)
+		SET(PROXY, "");
+	if (conf->ca_bundle) {
+		SET(CAINFO, conf->ca_bundle);
+		/* Not each flavour of libcurl has a directory of CAs. */
+		curl.easy_setopt(a->handle, CURLOPT_CAPATH, NULL);
+	}
+	if (strcmp(a->request->method, "PUT"))
+		return SET(CUSTOMREQUEST, a->request->method);
+	SET(UPLOAD, 1L);
+	SET(INFILESIZE_LARGE, (curl_off_t)a->request->len);
+	SET(READFUNCTION, on_read);
+	SET(READDATA, a);
+	SET(SEEKFUNCTION, on_seek);
+	return SET(SEEKDATA, a);
+}
+
+static const char *header(CURL *handle, const char *name)
+{
+	struct curl_header *found;
+
+	return curl.easy_header(handle, name, 0, CURLH_HEADER, -1, &found) ? "" : found->value;
+}
+
+static void read_headers(CURL *handle, struct kb_s3_response *r)
+{
+	const char *version = header(handle, "x-amz-version-id");
+	const char *region = header(handle, "x-amz-bucket-region");
+	time_t date = curl.getdate(header(handle, "date"), NULL);
+	curl_off_t wait = 0;
+
+	curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &r->status);
+	curl.easy_getinfo(handle, CURLINFO_RETRY_AFTER, &wait);
+	r->versioned = *version && strcmp(version, "null");
+	r->retry_after_s = wait;
+	r->date = date > 0 ? date : 0;
+	if (strlen(region) < sizeof(r->region) && !region[strspn(region, KB_S3_KEY_CHARACTERS)])
+		strcpy(r->region, region);
+}
+
+static enum kb_s3_outcome outcome_of(CURLcode code)
+{
+	switch (code) {
+	case CURLE_ABORTED_BY_CALLBACK:
+		return KB_S3_INTERRUPTED;
+	case CURLE_COULDNT_RESOLVE_PROXY:
+	case CURLE_COULDNT_RESOLVE_HOST:
+	case CURLE_COULDNT_CONNECT:
+	case CURLE_SSL_CONNECT_ERROR:
+		return KB_S3_UNREACHABLE;
+	case CURLE_OPERATION_TIMEDOUT:
+	case CURLE_PARTIAL_FILE:
+	case CURLE_GOT_NOTHING:
+	case CURLE_SEND_ERROR:
+	case CURLE_RECV_ERROR:
+	case CURLE_SEND_FAIL_REWIND:
+	case CURLE_WEIRD_SERVER_REPLY:
+		return KB_S3_BROKEN;
+	case CURLE_PEER_FAILED_VERIFICATION:
+	case CURLE_SSL_CACERT_BADFILE:
+		return KB_S3_UNTRUSTED;
+	default:
+		return KB_S3_FAILED;
+	}
+}
+
+static CURLcode perform(struct kb_s3_http *http, struct attempt *a)
+{
+	char *url = kb_asprintf("%s%s", http->conf->url, a->request->target);
+	struct curl_slist *headers = NULL;
+	CURLcode code = make_headers(http->conf, a->request, &headers) ? set_options(http, a) : CURLE_OUT_OF_MEMORY;
+	long sent;
+
+	SET(URL, url);
+	SET(HTTPHEADER, headers);
+	if (!code)
+		code = curl.easy_perform(a->handle);
+	if (code == CURLE_OPERATION_TIMEDOUT && !curl.easy_getinfo(a->handle, CURLINFO_REQUEST_SIZE, &sent) && !sent)
+		code = CURLE_COULDNT_CONNECT;
+	read_headers(a->handle, a->response);
+	return_handle(http, a->handle);
+	curl.slist_free_all(headers);
+	free(url);
+	return code;
+}
+
+enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_request *request,
+				   struct kb_s3_response *response)
+{
+	struct attempt a = { .handle = take_handle(http), .request = request, .response = response };
+	CURLcode code;
+
+	_Static_assert(sizeof(response->cause) >= CURL_ERROR_SIZE, "libcurl writes its message there");
+	memset(response, 0, sizeof(*response));
+	code = a.handle ? perform(http, &a) : CURLE_OUT_OF_MEMORY;
+	if (!code || a.enough)
+		return response->len > request->room ? KB_S3_TOO_LARGE : KB_S3_ANSWERED;
+	if (!response->cause[0])
+		snprintf(response->cause, sizeof(response->cause), "%s", curl.easy_strerror(code));
+	return outcome_of(code);
+}
+#endif

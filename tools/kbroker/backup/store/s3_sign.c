@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Signature Version 4 of AWS. Several versions of libcurl sign a "+" in a query wrongly, as in the token of a page. */
+#include <nettle/hmac.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/store/digest.h"
+#include "backup/store/s3_http.h"
+#include "kbroker.h"
+
+#define ALGORITHM	"AWS4-HMAC-SHA256"
+
+static void sign(const void *key, size_t len, const char *text, uint8_t result[KB_DIGEST_LEN])
+{
+	struct hmac_sha256_ctx hmac;
+
+	hmac_sha256_set_key(&hmac, len, key);
+	hmac_sha256_update(&hmac, strlen(text), (const uint8_t *)text);
+	hmac_sha256_digest(&hmac, KB_DIGEST_LEN, result);
+	explicit_bzero(&hmac, sizeof(hmac));
+}
+
+char *kb_s3_host(const struct kb_s3_config *conf)
+{
+	const char *host = strstr(conf->url, "://") + 3;
+
+	return kb_asprintf("%.*s", (int)strcspn(host, "/"), host);
+}
+
+static void digest_request(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time,
+			   const char *names, char hex[KB_DIGEST_TEXT_SIZE])
+{
+	char *host = kb_s3_host(conf), *text;
+	const char *query = strchrnul(request->target, '?');
+	uint8_t digest[KB_DIGEST_LEN];
+
+	text = kb_asprintf("%s\n%s%.*s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n%s%s%s\n%s\n%s",
+			   request->method, strchrnul(strstr(conf->url, "://") + 3, '/'),
+			   (int)(query - request->target), request->target, query + !!*query, host, request->sha256,
+			   time, conf->token ? "x-amz-security-token:" : "", conf->token ?: "", conf->token ? "\n" : "",
+			   names, request->sha256);
+	kb_digest(text, strlen(text), digest);
+	kb_hex_print(digest, sizeof(digest), hex);
+	free(text);
+	free(host);
+}
+
+char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time)
+{
+	const char *names = conf->token ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token" :
+			    "host;x-amz-content-sha256;x-amz-date";
+	char *scope = kb_asprintf("%.8s/%s/s3/aws4_request", time, conf->region);
+	char *secret = kb_asprintf("AWS4%s", conf->secret), *day = kb_asprintf("%.8s", time), *text, *result;
+	char hex[KB_DIGEST_TEXT_SIZE];
+	uint8_t key[KB_DIGEST_LEN];
+
+	digest_request(conf, request, time, names, hex);
+	text = kb_asprintf(ALGORITHM "\n%s\n%s\n%s", time, scope, hex);
+	sign(secret, strlen(secret), day, key);
+	sign(key, sizeof(key), conf->region, key);
+	sign(key, sizeof(key), "s3", key);
+	sign(key, sizeof(key), "aws4_request", key);
+	sign(key, sizeof(key), text, key);
+	result = kb_asprintf(ALGORITHM " Credential=%s/%s, SignedHeaders=%s, Signature=%s", conf->key_id, scope, names,
+			     kb_hex_print(key, sizeof(key), hex));
+	explicit_bzero(secret, strlen(secret));
+	free(secret);
+	free(scope);
+	free(day);
+	free(text);
+	return result;
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * A store keeps backups as objects under keys, in a directory or in an S3 bucket.
+ *
+ * An object is written whole or not at all, and is durable when kb_store_put() returns. A key has the
+ * characters [A-Za-z0-9._/-]. Several threads can use one store at a time.
+ *
+ * The functions return 0 or a negative errno; -ENOENT means that there is no such object, and -EINTR
+ * that the user has interrupted the command. They print no errors: kb_store_error() has the cause.
+ */
+#ifndef KBROKER_TOOL_BACKUP_STORE_STORE_H
+#define KBROKER_TOOL_BACKUP_STORE_STORE_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The prefixes of the keys that backups use */
+#define KB_KEY_MANIFESTS	"backups/"
+#define KB_KEY_RECORDS		"records/"
+#define KB_KEY_STATE		"state/"
+
+struct kb_store;
+
+/* Called for each object of a listing, in any order. A nonzero result ends the listing and is returned. */
+typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, int64_t modified_ms);
+
+/**
+ * struct kb_store_ops - a kind of store
+ * @put: write an object, replacing one with that key
+ * @get: read a whole object of at most @room bytes into @buf; -EFBIG if it has more. Sets *@len to
+ *	the object's size, also with -EFBIG
+ * @list: visit all objects whose keys begin with @prefix, which is "" or ends with "/"
+ * @remove: remove an object; 0 also if there is none
+ * @close: free the store
+ * @blind: see kb_store_blind(); NULL unless the store encrypts
+ */
+struct kb_store_ops {
+	int (*put)(struct kb_store *store, const char *key, const void *data, size_t len);
+	int (*get)(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len);
+	int (*list)(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg);
+	int (*remove)(struct kb_store *store, const char *key);
+	void (*close)(struct kb_store *store);
+	void (*blind)(const struct kb_store *store, uint8_t *digest);
+};
+
+/**
+ * struct kb_store - the first member of each kind of store
+ * @ops: its functions
+ * @location: for messages; has no credentials
+ * @remote: users other than this machine's root may be able to read the store
+ * @versioned: a write has shown that it keeps old versions of objects, also of removed ones
+ */
+struct kb_store {
+	const struct kb_store_ops *ops;
+	char *location;
+	bool remote;
+	atomic_bool versioned;
+};
+
+/* An encrypted object begins with this magic string. */
+#define KB_ENCRYPTED_MAGIC	"kbcrypt1"
+
+static inline bool kb_store_encrypts(const struct kb_store *store)
+{
+	return store->ops->blind;
+}
+
+/** kb_store_blind() - turn an object's SHA-256 into the checksum in its name, which must not reveal its content */
+static inline void kb_store_blind(const struct kb_store *store, uint8_t *digest)
+{
+	if (kb_store_encrypts(store))
+		store->ops->blind(store, digest);
+}
+
+/* Options of each command that opens a store */
+#define KB_OPTS_STORE \
+	{ "key-file", 0, "FILE", "file with the key that encrypts the backups" }, \
+	{ "s3-config", 0, "FILE", "file with the endpoint, the region and the credentials of S3" }
+
+/**
+ * kb_store_open() - open the store at a directory's path, or at s3://BUCKET/PREFIX, with the key of --key-file
+ * @create: make the directory if there is none
+ *
+ * Return: KB_OK, KB_USAGE or KB_REFUSED (reported).
+ */
+int kb_store_open(const char *location, bool create, struct kb_store **store);
+int kb_store_open_encrypted(const char *location, bool create, const char *key_file, struct kb_store **store);
+int kb_store_open_plain(const char *location, bool create, struct kb_store **store);
+int kb_store_open_dir(const char *path, bool create, struct kb_store **store);
+int kb_store_open_s3(const char *url, struct kb_store **store);
+
+/** kb_store_fail() - note the cause of this thread's failure, and return @err, which is negative */
+int kb_store_fail(int err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/** kb_store_error() - the cause of this thread's last failure */
+const char *kb_store_error(void);
+
+#endif /* KBROKER_TOOL_BACKUP_STORE_STORE_H */

@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Checks before a broker's start, and the report of a failed one; see start_check.h. */
+#include <dirent.h>
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/start_check.h"
+#include "kbroker.h"
+#include "node/daemon.h"
+
+#define REQUIRE_AUTHENTICATION "listeners.require.authentication="
+
+/* 0 or an errno. The socket has the options of the module's, but does not listen, so that no client connects. */
+static int try_bind(const struct kb_endpoint *end)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM }, *at;
+	int fd, err = 0, on = 1;
+	char port[8];
+
+	snprintf(port, sizeof(port), "%u", end->port);
+	if (getaddrinfo(end->address, port, &hints, &at))
+		return EINVAL;
+	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
+	    (at->ai_family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on))) ||
+	    bind(fd, at->ai_addr, at->ai_addrlen))
+		err = errno;
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(at);
+	return err;
+}
+
+/* whether an earlier one of @listeners takes the address of the nth */
+static bool is_taken(const struct kb_listeners *listeners, size_t n)
+{
+	const struct kb_endpoint *end = &listeners->list[n], *other;
+	bool ipv6 = strchr(end->address, ':');
+	const char *any = ipv6 ? "::" : "0.0.0.0";
+
+	for (other = listeners->list; end->port && other < end; other++) {
+		if (other->tls || other->port != end->port || ipv6 != !!strchr(other->address, ':'))
+			continue;
+		if (!strcmp(other->address, end->address) || !strcmp(other->address, any) || !strcmp(end->address, any))
+			return true;
+	}
+	return false;
+}
+
+/* whether this start makes a standalone broker refuse listeners without authentication */
+static bool requires_authentication(const char *dir)
+{
+	size_t i, len = strlen(REQUIRE_AUTHENTICATION);
+	bool required = false;
+	const char *text;
+	char cluster[64];
+
+	for (i = 0; (text = kb_opt_nth("config", i)); i++)
+		if (!strncmp(text, REQUIRE_AUTHENTICATION, len))
+			required = !strcasecmp(text + len, "true");
+	kb_read_key(dir, "meta.properties", "cluster.id", cluster, sizeof(cluster));
+	return required && !cluster[0];
+}
+
+int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners)
+{
+	bool required = requires_authentication(dir);
+	char at[KBROKER_ADDRESS_MAX + 16];
+	size_t i;
+	int err;
+
+	for (i = 0; i < listeners->count; i++) {
+		const struct kb_endpoint *end = &listeners->list[i];
+
+		/* A broker runs without a TLS listener that cannot be opened. */
+		if (end->tls)
+			continue;
+		kb_host_port(at, sizeof(at), end->address, end->port);
+		if (required && !end->sasl && !kb_is_loopback(end->address))
+			return kb_fail(EACCES, NULL,
+				       "cannot start broker %s: listeners.require.authentication is set: a listener on %s needs SASL or client certificates",
+				       name, at);
+		/* Other errors may apply only to this process. */
+		err = is_taken(listeners, i) ? EADDRINUSE : try_bind(end);
+		if (err == EADDRINUSE)
+			return kb_fail(err, "choose another port; 'ss -ltnp' shows the programs that listen",
+				       "cannot start broker %s: address %s is already in use", name, at);
+		if (err == EADDRNOTAVAIL)
+			return kb_fail(err, NULL, "cannot start broker %s: this network namespace has no address %s",
+				       name, at);
+	}
+	return KB_OK;
+}
+
+void kb_dir_state_read(const char *dir, struct kb_dir_state *state)
+{
+	char *meta = kb_asprintf("%s/meta.properties", dir), *log = kb_asprintf("%s/__cluster_metadata-0", dir);
+	DIR *files = opendir(log);
+	struct dirent *ent;
+	struct stat st;
+
+	*state = (struct kb_dir_state){ .initialized = !access(meta, F_OK) };
+	while (files && (ent = readdir(files)))
+		if (!strcmp(strrchr(ent->d_name, '.') ?: "", ".log") && !fstatat(dirfd(files), ent->d_name, &st, 0))
+			state->metadata_bytes += st.st_size;
+	if (files)
+		closedir(files);
+	free(meta);
+	free(log);
+}
+
+void kb_dir_state_report(const char *dir, const struct kb_dir_state *before)
+{
+	struct kb_dir_state now;
+	char id[16];
+
+	kb_dir_state_read(dir, &now);
+	if (now.initialized && !before->initialized) {
+		kb_read_key(dir, "meta.properties", "node.id", id, sizeof(id));
+		kb_fail(0, "the next start can use it; empty it to begin again",
+			"the start has initialized %s for node %s", dir, id);
+	}
+	if (now.metadata_bytes > before->metadata_bytes &&
+	    (kb_opt_has("owner") || kb_opt_has("group") || kb_opt_has("mode") || kb_opt_has("config")))
+		kb_fail(0, "they apply to later starts that do not give other values",
+			"the start has stored its owner, group, mode and configs in %s", dir);
+}

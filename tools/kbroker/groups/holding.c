@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* How long groups keep the records of a topic; see holding.h. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "groups/holding.h"
+
+#define DAY_MS	(24 * 3600 * INT64_C(1000))
+
+/* Returns whether the oldest unfinished record is in a partition without a position, which is kept as a whole. */
+static bool find_age(const struct kb_held_topic *topic, const struct kb_group *group, struct kb_holding *holding)
+{
+	bool *placed = kb_alloc(topic->count + 1), unplaced = false;
+	size_t i;
+
+	for (i = 0; group && i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		if (strcmp(at->topic, topic->name) || at->committed < 0 || (size_t)at->partition >= topic->count)
+			continue;
+		placed[at->partition] = true;
+		holding->absent = false;
+		if (at->lag > 0)
+			holding->age_ms = MAX(holding->age_ms, at->lag_ms);
+	}
+	for (i = 0; i < topic->count; i++) {
+		if (placed[i] || topic->oldest_ms[i] <= holding->age_ms)
+			continue;
+		holding->age_ms = topic->oldest_ms[i];
+		unplaced = true;
+	}
+	free(placed);
+	return unplaced;
+}
+
+void kb_holding_find(const struct kb_held_topic *topic, const char *name, const struct kb_group *group,
+		     struct kb_holding *holding)
+{
+	int64_t retention_ms = topic->hold->ms, max_ms = topic->hold->held_ms;
+	char span[24], end[64] = "";
+	bool unplaced;
+
+	*holding = (struct kb_holding){
+		.kind = group && group->share ? "queue" : "group", .name = name, .age_ms = -1, .absent = true,
+	};
+	if (!strncmp(name, KB_HOLD_MIRROR, strlen(KB_HOLD_MIRROR))) {
+		holding->kind = "mirror";
+		holding->name += strlen(KB_HOLD_MIRROR);
+	}
+	unplaced = find_age(topic, group, holding);
+	if (retention_ms >= 0 && holding->age_ms > retention_ms) {
+		holding->is_long = holding->age_ms - retention_ms > MIN(retention_ms, DAY_MS);
+		holding->is_ending = max_ms >= 0 && holding->age_ms >= max_ms - max_ms / 4;
+	}
+	if (max_ms >= 0)
+		snprintf(end, sizeof(end), " and is kept until it is %s old", kb_human_span(max_ms, span));
+	if (holding->age_ms < 0)
+		snprintf(holding->text, sizeof(holding->text), "%s",
+			 holding->absent ? "it has no position yet" : "it has no unfinished records");
+	else
+		snprintf(holding->text, sizeof(holding->text), "%s record is %s old%s",
+			 !unplaced ? "its oldest unfinished" : holding->absent ? "it has no position, and the oldest" :
+			 "it has no position in a partition whose oldest", kb_human_span(holding->age_ms, span), end);
+}
+
+/* The kernel lists the partitions of a topic in order. */
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
+	struct kb_held_topic *topic = arg;
+
+	topic->oldest_ms = kb_realloc(topic->oldest_ms, (topic->count + 1) * sizeof(*topic->oldest_ms));
+	topic->oldest_ms[topic->count++] = oldest ? MAX(kb_now_ms() - kb_attr_s64(oldest), 0) : -1;
+}
+
+static void report_group(struct kb_nl *nl, const struct kb_held_topic *topic, char *name, bool fields)
+{
+	struct kb_holding holding;
+	struct kb_groups groups;
+	int err = kb_groups_load(nl, name, true, &groups);
+
+	kb_holding_find(topic, name, kb_group_find(&groups, name), &holding);
+	kb_groups_free(&groups);
+	kb_disarm(name);
+	if (err && err != -ENOENT) {
+		kb_remark("the position of %s %s cannot be read now, and retention waits for it: %s", holding.kind,
+			  holding.name, strerror(-err));
+		return;
+	}
+	if (fields)
+		kb_field("held for", "%s %s: %s", holding.kind, holding.name, holding.text);
+	if (holding.is_long || holding.is_ending)
+		kb_warn("%s %s holds topic %s: %s", holding.kind, holding.name, topic->name, holding.text);
+	else if (holding.absent && !fields)
+		kb_remark("%s '%s' has no position in topic %s yet, so retention keeps all records for it",
+			  holding.kind, holding.name, topic->name);
+}
+
+void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
+{
+	struct kb_retention hold;
+	struct kb_held_topic held = { .name = topic, .hold = &hold };
+	struct nl_msg *msg;
+	char *rest;
+
+	kb_retention_load(nl, topic, &hold);
+	if (!hold.groups)
+		return;
+	if (hold.compacted)
+		kb_warn("topic %s is not compacted while it has retention.hold.groups", topic);
+	if (hold.ms >= 0 && hold.held_ms == hold.ms)
+		kb_warn("retention.hold.groups has no effect on topic %s: retention.hold.max.ms is not above retention.ms",
+			topic);
+	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
+	if (!kb_nl_call(nl, msg, take_partition, &held))
+		for (rest = hold.groups; rest;)
+			report_group(nl, &held, strsep(&rest, ","), fields);
+	free(held.oldest_ms);
+	free(hold.groups);
+}

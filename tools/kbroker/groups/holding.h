@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* How long the groups of retention.hold.groups keep the records of a topic, for "top" and "topic describe". */
+#ifndef KBROKER_TOOL_HOLDING_H
+#define KBROKER_TOOL_HOLDING_H
+
+#include "groups/groups.h"
+#include "hold.h"
+
+/**
+ * struct kb_held_topic - a topic that waits for groups
+ * @name: its name
+ * @hold: its configs
+ * @oldest_ms: for each partition, the age of its oldest record; -1 if it has none, or no replica here
+ * @count: number of partitions
+ */
+struct kb_held_topic {
+	const char *name;
+	const struct kb_retention *hold;
+	int64_t *oldest_ms;
+	size_t count;
+};
+
+/**
+ * struct kb_holding - the records of a topic that one group keeps
+ * @kind: "group", "queue" or "mirror"
+ * @name: the name of the group or the mirror; it points into the caller's text
+ * @age_ms: age of the oldest record that it has not finished; -1 if there is none
+ * @absent: the group has no position in any partition
+ * @is_long: that record has outlived retention.ms by a day, or by retention.ms if that is shorter
+ * @is_ending: it has outlived retention.ms, and has used three quarters of the time for which it is kept
+ * @text: a clause with @age_ms and the time for which the record is kept
+ */
+struct kb_holding {
+	const char *kind;
+	const char *name;
+	int64_t age_ms;
+	bool absent;
+	bool is_long;
+	bool is_ending;
+	char text[192];
+};
+
+/** kb_holding_find() - fill @holding for the group @name, whose offsets are in @group; that is NULL if it is unknown */
+void kb_holding_find(const struct kb_held_topic *topic, const char *name, const struct kb_group *group,
+		     struct kb_holding *holding);
+/** kb_holdings_report() - warn of problems with the hold of @topic, if any; @fields adds a line for each group */
+void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields);
+
+#endif /* KBROKER_TOOL_HOLDING_H */

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker produce --delay" and "--at": the header that makes a record a job for later. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "hold.h"
+#include "objects.h"
+#include "records/produce.h"
+#include "when.h"
+
+/* Times from 2001 to 2286 have 13 digits, so each record's time is written over that of the last one. */
+#define DIGITS		13
+#define DUE_MIN		1000000000000LL
+#define DUE_MAX		9999999999999LL
+#define DAY_MS		86400000LL
+#define DELAY_MAX_MS	(36500 * DAY_MS)
+/* The default of share.delay.max.ms */
+#define GROUP_DELAY_MS	(7 * DAY_MS)
+/* "--at 09:00" is not late during that minute. */
+#define LATE_MS		60000
+/* The cluster level from which queues obey the header */
+#define LEVEL		7
+
+static void set_due(struct schedule *s, int64_t due)
+{
+	int i;
+
+	s->due = MIN(MAX(due, DUE_MIN), DUE_MAX);
+	for (i = DIGITS - 1, due = s->due; i >= 0; i--, due /= 10)
+		s->digits[i] = (char)('0' + due % 10);
+}
+
+/* The header is the last one, so it wins over one of --header or of the JSON input. */
+static void add_header(struct produce *p, int64_t due)
+{
+	static const char blank[DIGITS];
+	const struct kbroker_message_header header = {
+		KBROKER_HEADER_DELIVER_AT, strlen(KBROKER_HEADER_DELIVER_AT), blank, DIGITS
+	};
+	/* A length takes five bytes at most. */
+	size_t room = header.key_len + DIGITS + 10;
+	struct kbroker_message *m = &p->message;
+
+	p->headers = kb_realloc(p->headers, m->headers_len + room);
+	m->headers_len += (size_t)kbroker_header_encode(p->headers + m->headers_len, room, &header);
+	m->headers_count++;
+	m->headers = p->headers;
+	p->schedule.digits = p->headers + m->headers_len - DIGITS;
+	set_due(&p->schedule, due);
+}
+
+static int read_at(const char *text, int64_t now, int64_t *due)
+{
+	struct kb_when when;
+	char time[40];
+	int64_t span;
+
+	if (kb_when_read_span(text, &span))
+		return kb_usage("--at: %s is a duration; give it to --delay", text);
+	if (!kb_when_read_ahead(text, now, &when))
+		return kb_usage("--at: %s", when.why);
+	if (when.ms < DUE_MIN && !text[strspn(text, "0123456789")])
+		return kb_usage("--at: %s is too small for ms since 1970; write a time like 09:00 or 2027-01-31", text);
+	if (when.ms <= now - LATE_MS)
+		kb_warn("--at: %s has passed, so queues deliver the records at once", kb_human_time(when.ms, time));
+	*due = when.ms;
+	return KB_OK;
+}
+
+/** kb_schedule_read() - read --delay and --at, and add their header behind the others */
+int kb_schedule_read(struct produce *p)
+{
+	const char *delay = kb_opt_get("delay"), *at = kb_opt_get("at");
+	struct schedule *s = &p->schedule;
+	int64_t now = kb_now_ms(), due = now;
+	int ret;
+
+	*s = (struct schedule){ .delay_ms = -1, .life_ms = -1 };
+	if (!delay && !at)
+		return KB_OK;
+	if (delay && at)
+		return kb_usage("--delay and --at cannot be used together");
+	ret = at ? read_at(at, now, &due) : kb_arg_span("--delay", delay, 0, DELAY_MAX_MS, &s->delay_ms);
+	if (ret == KB_OK)
+		add_header(p, at ? due : now + s->delay_ms);
+	return ret;
+}
+
+static int refuse_beyond(const struct produce *p, int64_t timestamp)
+{
+	const struct schedule *s = &p->schedule;
+	const char *config = s->held ? KB_CONFIG_HOLD_MAX : "retention.ms";
+	char *hint = kb_asprintf("choose an earlier time, or use 'kbroker topic alter %s --config %s=TIME'",
+				 p->dev.topic, config);
+	char due[40], end[40], life[24];
+
+	kb_fail(ERANGE, hint, "the job would be due at %s, but topic %s keeps it only for %s, until %s",
+		kb_human_time(s->due, due), p->dev.topic, kb_human_span(s->life_ms, life),
+		kb_human_time(timestamp + s->life_ms, end));
+	free(hint);
+	return KB_REFUSED;
+}
+
+/** kb_schedule_record() - set the header for the next record, and refuse it if retention would come first */
+int kb_schedule_record(struct produce *p, int64_t timestamp)
+{
+	struct schedule *s = &p->schedule;
+	int64_t now;
+
+	if (!s->digits)
+		return KB_OK;
+	now = kb_now_ms();
+	if (s->delay_ms >= 0)
+		set_due(s, now + s->delay_ms);
+	if (timestamp < 0 || s->restamped)
+		timestamp = now;
+	return s->life_ms >= 0 && s->due - timestamp >= s->life_ms ? refuse_beyond(p, timestamp) : KB_OK;
+}
+
+static void take_level(const struct kb_nl_msg *msg, void *arg)
+{
+	uint32_t *level = arg;
+
+	/* A standalone broker has no agreed level, and goes by that of its module. */
+	*level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]) ?:
+		 kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
+}
+
+static void load_life(struct produce *p, struct kb_nl *nl)
+{
+	char *type = kb_config_value(nl, p->dev.topic, "message.timestamp.type");
+	struct schedule *s = &p->schedule;
+	struct kb_retention retention;
+
+	kb_retention_load(nl, p->dev.topic, &retention);
+	s->held = retention.groups;
+	s->life_ms = s->held ? retention.held_ms : retention.ms;
+	s->restamped = type && !strcmp(type, "LogAppendTime");
+	free(retention.groups);
+	free(type);
+}
+
+/** kb_schedule_check() - check that the broker and the topic can keep the jobs until their time */
+int kb_schedule_check(struct produce *p)
+{
+	struct schedule *s = &p->schedule;
+	uint32_t level = LEVEL;
+	struct kb_nl nl;
+	int ret;
+
+	if (!s->digits)
+		return KB_OK;
+	/* A container can have the devices without the broker's network namespace. */
+	if (!kb_nl_connect(&nl)) {
+		kb_nl_call(&nl, kb_request(&nl, KBROKER_CMD_CLUSTER_GET, 0), take_level, &level);
+		load_life(p, &nl);
+		kb_nl_close(&nl);
+	}
+	if (level < LEVEL)
+		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' on each node, and then 'kbroker cluster upgrade'",
+			       "queues would deliver the records at once: jobs for later need level %d, not %u", LEVEL,
+			       level);
+	ret = kb_schedule_record(p, p->message.timestamp);
+	if (ret == KB_OK && s->due - kb_now_ms() > GROUP_DELAY_MS)
+		kb_remark("a group delivers these jobs early unless its share.delay.max.ms is raised from 7 days");
+	return ret;
+}

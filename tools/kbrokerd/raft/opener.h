@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Opens the promise log's file (promise_log.h), the only file that the daemon writes outside its own directory. The
+ * sandbox cannot allow that path, because the broker's log directory may be mounted or replaced at any time. So a
+ * helper process opens this one file for the daemon, and does nothing else.
+ */
+#ifndef _KBROKERD_RAFT_OPENER_H
+#define _KBROKERD_RAFT_OPENER_H
+
+#include <stdbool.h>
+
+/* Name of the promise log's file in the broker's log directory */
+#define KBD_PROMISE_LOG_FILE	".kbrokerd"
+
+/**
+ * kbd_opener_start() - start the helper process, which exits when this process does
+ * @dir: the directory of the broker's logs
+ *
+ * Return: 0 or a negative errno.
+ */
+int kbd_opener_start(const char *dir);
+
+/**
+ * kbd_opener_open() - open the file for reading and writing; any thread may call this
+ * @dir: the file's directory; used only if kbd_opener_start() was not called
+ * @create: create it if the directory is a broker's or a daemon's
+ *
+ * Return: a descriptor or a negative errno.
+ */
+int kbd_opener_open(const char *dir, bool create);
+
+#endif /* _KBROKERD_RAFT_OPENER_H */
