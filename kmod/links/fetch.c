@@ -78,6 +78,11 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 			      const struct kbr_replica_position *pos)
 {
+	/*
+	 * In these cases the follower ignores the responses to earlier requests. A leader sends each high watermark
+	 * only once in a session, so it must be asked to repeat it.
+	 */
+	bool refresh = !lp->in_session || pos->end < lp->offset || pos->leader_epoch != lp->epoch;
 	struct kbr_wire_writer *w = &link->out;
 
 	kbr_put_s32(w, (s32)lp->part->index);
@@ -86,7 +91,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	kbr_put_s32(w, pos->last_epoch);
 	kbr_put_s64(w, pos->start);
 	kbr_put_s32(w, READ_ONCE(kbr_link_config(link)->replica_fetch_bytes_max));
-	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0));
+	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0) + refresh);
 	kbr_put_tag(w, KBR_TAG_FETCH_SYNCED, sizeof(s64));
 	kbr_put_s64(w, pos->synced);
 	kbr_put_identity(w, lp->part->topic->id, pos->partition_epoch);
@@ -94,8 +99,10 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 		kbr_put_tag(w, KBR_TAG_FETCH_CLEANED, sizeof(s64));
 		kbr_put_s64(w, pos->cleaned);
 	}
-	if (!lp->in_session || pos->end < lp->offset)
+	if (refresh) {
+		kbr_put_tag(w, KBR_TAG_FETCH_REFRESH, 0);
 		lp->since = link->correlation;
+	}
 	if (!lp->in_session) {
 		lp->in_session = true;
 		link->listed++;
@@ -331,7 +338,7 @@ static void kbr_link_part_refused(struct kbr_link *link, struct kbr_link_part *l
 		link->session_epoch = 0;
 }
 
-/* Is Fetch @correlation recent enough, that is, sent since @lp last joined the session or was truncated? */
+/* Was Fetch @correlation sent since @lp last joined the session, was truncated or changed its leader epoch? */
 static bool kbr_link_part_asked(const struct kbr_link_part *lp, s32 correlation)
 {
 	return lp->in_session && (s32)((u32)correlation - (u32)lp->since) >= 0;

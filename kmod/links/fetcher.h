@@ -86,8 +86,8 @@ struct kbr_fetcher {
  * @cleaned: offset up to which the log is compacted, as last sent to the leader
  * @epoch: leader epoch last sent to the leader
  * @partition_epoch: partition epoch last sent to the leader
- * @since: correlation id of the Fetch since which @offset has never decreased; responses to older requests describe
- *	the log before a truncation, and are ignored
+ * @since: correlation id of the Fetch since which @offset has never decreased and @epoch has not changed; responses to
+ *	older requests are outdated, and are ignored
  * @backoff: when the partition may be fetched again, after an error or while it is throttled
  */
 struct kbr_link_part {

@@ -794,26 +794,94 @@ static void kbr_lnk_test_stale(struct kunit *test)
 	kbr_lnk_end(lt);
 }
 
-/* The partition is forgotten in the Fetch that goes out: read as the leader reads it. */
-static bool kbr_lnk_forgets(struct kbr_lnk_test *lt)
+/* Encode a Fetch in the session, check it as the leader does, and set @r to its topics. */
+static void kbr_lnk_read_fetch(struct kbr_lnk_test *lt, struct kbr_wire_reader *r)
 {
 	const struct kbr_api *api = kbr_api_find(KBR_API_FETCH);
 	struct kbr_request_header header;
+
+	KUNIT_ASSERT_TRUE(lt->test, kbr_link_put_fetch(lt->link, true));
+	kbr_wire_reader_init(r, lt->link->out.buf, lt->link->out.len, false);
+	kbr_get_s32(r);
+	KUNIT_ASSERT_EQ(lt->test, kbr_request_decode_header(r, &header), 0);
+	KUNIT_ASSERT_EQ(lt->test, kbr_message_check(r, api->request, header.version), 0);
+	kbr_get_s32(r);
+	kbr_get_s32(r);
+	kbr_get_s32(r);
+	kbr_get_s32(r);
+	kbr_get_s8(r);
+	KUNIT_EXPECT_EQ(lt->test, kbr_get_s32(r), KBR_LNK_SESSION);
+	kbr_get_s32(r);
+}
+
+/* Does the next Fetch, which must list the partition, ask the leader to repeat the offsets? */
+static bool kbr_lnk_refreshes(struct kbr_lnk_test *lt)
+{
+	struct kbr_wire_reader r, field;
+	bool found = false;
+	u32 tags;
+
+	kbr_link_part_news(lt->lp);
+	kbr_lnk_read_fetch(lt, &r);
+	KUNIT_EXPECT_EQ(lt->test, kbr_get_count(&r), 1);
+	kbr_get_string(&r);
+	KUNIT_EXPECT_EQ(lt->test, kbr_get_count(&r), 1);
+	kbr_get_s32(&r);
+	kbr_get_s32(&r);
+	KUNIT_EXPECT_EQ(lt->test, kbr_get_s64(&r), kbr_log_end(&lt->part->log));
+	kbr_get_s32(&r);
+	kbr_get_s64(&r);
+	kbr_get_s32(&r);
+	for (tags = kbr_get_tag_count(&r); tags; tags--)
+		found |= kbr_get_tag(&r, &field) == KBR_TAG_FETCH_REFRESH;
+	KUNIT_EXPECT_FALSE(lt->test, r.bad);
+	lt->link->out.len = 0;
+	return found;
+}
+
+/* Whenever the follower has ignored a high watermark, its next Fetch asks for it again. */
+static void kbr_lnk_test_refresh(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+
+	kbr_lnk_batch(lt, 0, 2, 4);
+	kbr_lnk_batch(lt, 2, 2, 5);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, 0, 0), 0);
+	KUNIT_EXPECT_FALSE_MSG(test, kbr_lnk_refreshes(lt), "after an append");
+
+	answer.hw = 2;
+	answer.diverges = true;
+	answer.diverging = (struct kbr_replica_diverging) { .epoch = 4, .end = 2 };
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
+	KUNIT_EXPECT_TRUE_MSG(test, kbr_lnk_refreshes(lt), "after a truncation");
+
+	answer.diverges = false;
+	kbr_lnk_elect(lt, 2);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
+	KUNIT_EXPECT_TRUE_MSG(test, kbr_lnk_refreshes(lt), "in a new leader epoch");
+
+	/* The pause ends before a Fetch has removed the partition from the leader's session. */
+	mutex_lock(&lt->link->lock);
+	kbr_link_part_wait(lt->lp, 1);
+	mutex_unlock(&lt->link->lock);
+	lt->lp->backoff.until = jiffies - 1;
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
+	KUNIT_EXPECT_TRUE_MSG(test, kbr_lnk_refreshes(lt), "after a pause");
+
+	KUNIT_EXPECT_EQ(test, kbr_partition_hw(lt->part), 0);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_hw(lt->part), 2);
+	kbr_lnk_end(lt);
+}
+
+/* The partition is forgotten in the Fetch that goes out: read as the leader reads it. */
+static bool kbr_lnk_forgets(struct kbr_lnk_test *lt)
+{
 	struct kbr_wire_reader r;
 	s32 forgotten;
 
-	KUNIT_ASSERT_TRUE(lt->test, kbr_link_put_fetch(lt->link, true));
-	kbr_wire_reader_init(&r, lt->link->out.buf, lt->link->out.len, false);
-	kbr_get_s32(&r);
-	KUNIT_ASSERT_EQ(lt->test, kbr_request_decode_header(&r, &header), 0);
-	KUNIT_ASSERT_EQ(lt->test, kbr_message_check(&r, api->request, header.version), 0);
-	kbr_get_s32(&r);
-	kbr_get_s32(&r);
-	kbr_get_s32(&r);
-	kbr_get_s32(&r);
-	kbr_get_s8(&r);
-	KUNIT_EXPECT_EQ(lt->test, kbr_get_s32(&r), KBR_LNK_SESSION);
-	kbr_get_s32(&r);
+	kbr_lnk_read_fetch(lt, &r);
 	KUNIT_EXPECT_EQ(lt->test, kbr_get_count(&r), 0);	/* topics */
 	forgotten = kbr_get_count(&r);
 	if (forgotten) {
@@ -1559,6 +1627,7 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_many_cuts),
 	KUNIT_CASE(kbr_lnk_test_taken_back),
 	KUNIT_CASE(kbr_lnk_test_stale),
+	KUNIT_CASE(kbr_lnk_test_refresh),
 	KUNIT_CASE(kbr_lnk_test_throttled),
 	KUNIT_CASE(kbr_lnk_test_retry),
 	KUNIT_CASE(kbr_lnk_test_retry_beside),

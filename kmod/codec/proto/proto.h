@@ -106,6 +106,8 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_CLEANED		10002
 /* Tagged field of a follower's Fetch: this connection's index and the number of its connections, a byte each */
 #define KBR_TAG_FETCH_LINK		10003
+/* Empty field of a partition in a Fetch: the follower may have ignored earlier responses, so resend the offsets */
+#define KBR_TAG_FETCH_REFRESH		10004
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

@@ -789,6 +789,13 @@ static enum kbr_request_state kbr_fetch_run(struct kbr_request *req)
 
 /* ---- the request ---- */
 
+/* Forget what earlier responses have reported for @fp, so that the next response has all its offsets. */
+static void kbr_fetch_forget_told(struct kbr_fetch_part *fp)
+{
+	fp->told = KBR_PARTITION_NO_BOUNDS;
+	fp->cleaned_told = -1;
+}
+
 static struct kbr_fetch_part *kbr_fetch_part_new(const char *name, s32 index)
 {
 	size_t size = strlen(name) + 1;
@@ -798,9 +805,8 @@ static struct kbr_fetch_part *kbr_fetch_part_new(const char *name, s32 index)
 		return NULL;
 	memcpy(fp->name, name, size);
 	fp->index = index;
-	fp->told = KBR_PARTITION_NO_BOUNDS;
 	fp->cleaned = -1;
-	fp->cleaned_told = -1;
+	kbr_fetch_forget_told(fp);
 	return fp;
 }
 
@@ -825,8 +831,7 @@ static void kbr_fetch_find_topics(struct kbr_request *req)
 			fp->part = NULL;
 			/* A new topic of the same name starts without a cached position or reported bounds. */
 			fp->pos = (struct kbr_log_pos) {};
-			fp->told = KBR_PARTITION_NO_BOUNDS;
-			fp->cleaned_told = -1;
+			kbr_fetch_forget_told(fp);
 			/* Partitions of one topic mostly come one after the other. */
 			if (last && last->topic && !strcmp(last->name, fp->name)) {
 				kbr_topic_get(last->topic);
@@ -889,6 +894,9 @@ static void kbr_fetch_parse_tags(struct kbr_wire_reader *r, struct kbr_fetch_par
 			fp->cleaned = kbr_get_s64(&field);
 			if (field.bad)
 				fp->cleaned = -1;
+			break;
+		case KBR_TAG_FETCH_REFRESH:
+			kbr_fetch_forget_told(fp);
 			break;
 		case KBR_TAG_IDENTITY:
 			if (fp->by_id)

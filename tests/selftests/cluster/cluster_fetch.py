@@ -7,7 +7,7 @@ only a former leader has are cut off, and a broker that does not know the secret
 import os
 
 from cluster_lib import BROKERS, join, run
-from device_lib import equal, say, wait_for
+from device_lib import equal, position, say, wait_for
 from nlclient import K, be
 
 
@@ -21,6 +21,25 @@ def same(one, other):
 
 
 UUID = bytes(range(64, 80))
+
+
+def high_watermark(broker):
+    with open(f"/dev/{broker.name}/t/0", "rb", buffering=0) as device:
+        return position(device.fileno())["high_watermark"]
+
+
+def idle_after_cut(one, two, three):
+    """Broker 3 leads in epoch 2. Its last record but one gets committed without it, and nobody writes afterwards."""
+    say(wait_for(lambda: high_watermark(three) == high_watermark(one) == 2102), "all that was written is committed")
+    for follower, line in (one, "kept"), (two, "lost"):
+        tell((follower,), -1, 3, 3, (1, 3))
+        three.produce([line], "--acks", "1")
+        say(wait_for(lambda: b"kept" in two.log()), f"broker {follower.id} stops following, and the leader takes a record")
+    tell((one, two), 2, 4, 4, (1, 2))
+    say(wait_for(lambda: high_watermark(two) == 2103), "a new leader commits the first of these records")
+    tell((one, two, three), 2, 4, 5, BROKERS)
+    say(same(two, three) and b"lost" not in three.log(), "the former leader cuts the second one, and has nothing to copy")
+    say(wait_for(lambda: high_watermark(three) == 2103), "it learns the high watermark without a further write")
 
 
 def main(one, two, three):
@@ -63,6 +82,7 @@ def main(one, two, three):
     equal("it gets nothing", len(one.log()), before)
     one.secret(secret)
     say(wait_for(lambda: one.connected(three)) and same(three, one), "with the right one it catches up")
+    idle_after_cut(one, two, three)
 
 
 run(main)
