@@ -7,9 +7,11 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
+#include "base/error.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
+#include "codec/proto/fetched.h"
 #include "server/fetch_session.h"
 #include "tests/lib/server_test.h"
 
@@ -23,12 +25,14 @@
  * @topic: "t"
  * @session: id of the follower's session
  * @epoch: that its next request has
+ * @max_bytes: limit of the next response
  */
 struct kbr_watch_test {
 	struct kbr_test_server *ts;
 	struct kbr_topic *topic;
 	s32 session;
 	s32 epoch;
+	s32 max_bytes;
 };
 
 static struct kbr_partition *kbr_watch_part(struct kbr_watch_test *wt, unsigned int index)
@@ -47,7 +51,7 @@ static struct kbr_test_request *kbr_watch_ask(struct kbr_watch_test *wt, s32 fir
 	kbr_put_s32(w, 2);
 	kbr_put_s32(w, KBR_TEST_LONG_MS);
 	kbr_put_s32(w, 1);
-	kbr_put_s32(w, 1 << 20);
+	kbr_put_s32(w, wt->max_bytes);
 	kbr_put_s8(w, 0);
 	kbr_put_s32(w, wt->session);
 	kbr_put_s32(w, wt->epoch++);
@@ -103,7 +107,7 @@ static void kbr_watch_begin(struct kunit *test, struct kbr_watch_test *wt)
 	struct kbr_refusal why;
 	unsigned int i;
 
-	memset(wt, 0, sizeof(*wt));
+	*wt = (struct kbr_watch_test) { .max_bytes = 1 << 20 };
 	wt->ts = kbr_test_server_begin(test);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(wt->ts->tb, "t", KBR_WATCH_PARTS, "flush.policy", "async"), 0);
 	wt->topic = kbr_test_topic(wt->ts->tb, "t");
@@ -249,9 +253,56 @@ static void kbr_watch_test_ends(struct kunit *test)
 	kbr_watch_end(&wt);
 }
 
+/* A full response still refuses an old leader epoch: the follower's log was not compared, and may diverge. */
+static void kbr_watch_test_full(struct kunit *test)
+{
+	const struct kbr_replica_state later = {
+		.leader = 1,
+		.leader_epoch = 1,
+		.partition_epoch = 1,
+		.replicas = { 2, { 1, 2 } },
+		.isr = { 1, { 1 } },
+	};
+	struct kbr_fetched_part fetched;
+	struct kbr_test_request *tr;
+	struct kbr_watch_test wt;
+	struct kbr_refusal why;
+
+	kbr_watch_begin(test, &wt);
+	KUNIT_EXPECT_GE(test, kbr_test_produce(kbr_watch_part(&wt, 1), "x", KBR_ACKS_LEADER), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_apply(kbr_watch_part(&wt, 1), &later, &why), 0);
+	wt.epoch = 0;
+	wt.max_bytes = 1;
+	tr = kbr_watch_ask(&wt, 0, 2, 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_finish(tr), KBR_REQUEST_DONE);
+	KUNIT_EXPECT_GT(test, tr->req.slices_bytes, 1);
+	kbr_get_s32(&tr->reply);
+	kbr_get_s16(&tr->reply);
+	kbr_get_s32(&tr->reply);
+	KUNIT_EXPECT_EQ(test, kbr_get_count(&tr->reply), 1);
+	KUNIT_EXPECT_EQ(test, kbr_test_read_topic(tr, "t"), 2);
+	/* Skip partition 0. Its records are not in the reply, but in a slice. */
+	KUNIT_EXPECT_EQ(test, kbr_get_s32(&tr->reply), 0);
+	kbr_get_s16(&tr->reply);
+	kbr_get_s64(&tr->reply);
+	kbr_get_s64(&tr->reply);
+	kbr_get_s64(&tr->reply);
+	kbr_get_nullable_count(&tr->reply);
+	kbr_get_s32(&tr->reply);
+	kbr_get_uvarint(&tr->reply);
+	kbr_get_tags(&tr->reply);
+	kbr_fetched_get_part(&tr->reply, &fetched);
+	KUNIT_EXPECT_EQ(test, fetched.index, 1);
+	KUNIT_EXPECT_EQ(test, fetched.code, kbr_error_to_kafka(-ESTALE));
+	KUNIT_EXPECT_EQ(test, fetched.hw, -1);
+	kbr_test_release(tr);
+	kbr_watch_end(&wt);
+}
+
 static struct kunit_case kbr_watch_cases[] = {
 	KUNIT_CASE(kbr_watch_test_changes),
 	KUNIT_CASE(kbr_watch_test_ends),
+	KUNIT_CASE(kbr_watch_test_full),
 	{}
 };
 

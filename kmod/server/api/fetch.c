@@ -217,18 +217,17 @@ static bool kbr_fetch_throttle(struct kbr_fetch_state *state, struct kbr_fetch_p
 	return true;
 }
 
-/* Like kbr_partition_map(), for a follower: map up to the log end, if this broker leads in the follower's epoch. */
+/* Check that the follower's log was compared with this one, and that this broker still leads in its epoch. */
+static int kbr_fetch_check_replica(struct kbr_fetch_part *fp)
+{
+	return fp->noted ?: kbr_partition_check_leader(fp->part) ?:
+	       kbr_partition_check_epoch(fp->part, fp->leader_epoch);
+}
+
+/* Like kbr_partition_map(), for a follower: map up to the log end. */
 static int kbr_fetch_map_replica(struct kbr_request *req, struct kbr_fetch_part *fp, size_t max,
 				 struct kbr_log_slice *slice)
 {
-	int err = fp->noted;
-
-	if (!err)
-		err = kbr_partition_check_leader(fp->part);
-	if (!err)
-		err = kbr_partition_check_epoch(fp->part, fp->leader_epoch);
-	if (err)
-		return err;
 	/*
 	 * Lagging partitions catch up in turns (kbr_fetch_turn_plan()). This partition waits if it has no turn, or if
 	 * the turn's bytes are mostly used: the rest is not worth another file sync on the follower.
@@ -328,8 +327,8 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 	ret = kbr_fetch_find(req, fp);
 	if (!ret && kbr_fetch_watches(state))
 		kbr_watch_look(&state->session->watch, &fp->watched, fp->part);
-	if (!ret && !kbr_fetch_is_replica(req))
-		ret = kbr_fetch_check(req, fp);
+	if (!ret)
+		ret = kbr_fetch_is_replica(req) ? kbr_fetch_check_replica(fp) : kbr_fetch_check(req, fp);
 	if (ret)
 		return ret;
 	kbr_waiter_mark(&fp->mark, fp->part);
