@@ -70,7 +70,7 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 	if (kbr_replica_get_position(lp->part, pos) || pos->leader != link->peer ||
 	    kbr_link_part_throttled(link, lp))
 		return false;
-	return !lp->in_session || pos->end != lp->offset ||
+	return !lp->in_session || pos->end != lp->offset || pos->start != lp->start ||
 	       pos->synced != lp->synced || pos->leader_epoch != lp->epoch ||
 	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned;
 }
@@ -109,6 +109,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 		kbr_link_keep_gone(link, lp->part);
 	}
 	lp->offset = pos->end;
+	lp->start = pos->start;
 	lp->synced = pos->synced;
 	lp->cleaned = pos->cleaned;
 	lp->epoch = pos->leader_epoch;

@@ -82,6 +82,7 @@ struct kbr_fetcher {
  * @part: the partition; no reference is held, since unfollow() runs before it is freed
  * @in_session: the partition is in the leader's fetch session
  * @offset: fetch offset last sent to the leader
+ * @start: log start last sent to the leader
  * @synced: offset up to which the log is on disk, as last sent to the leader
  * @cleaned: offset up to which the log is compacted, as last sent to the leader
  * @epoch: leader epoch last sent to the leader
@@ -100,6 +101,7 @@ struct kbr_link_part {
 	bool removed;
 	bool in_session;
 	s64 offset;
+	s64 start;
 	s64 synced;
 	s64 cleaned;
 	s32 epoch;

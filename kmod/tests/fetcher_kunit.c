@@ -875,6 +875,24 @@ static void kbr_lnk_test_refresh(struct kunit *test)
 	kbr_lnk_end(lt);
 }
 
+/* The leader redirects consumers by the follower's log start, so a start that retention has raised is reported. */
+static void kbr_lnk_test_own_start(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+
+	kbr_lnk_batch(lt, 0, 2, 5);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, 0, 2), 0);
+	kbr_log_request_sync(&lt->part->log, 0);
+	kbr_log_wait_syncs(&lt->part->log);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, lt->len, 2), 0);
+	kbr_link_part_news(lt->lp);
+	KUNIT_EXPECT_FALSE(test, kbr_link_put_fetch(lt->link, false));
+	KUNIT_EXPECT_EQ(test, kbr_log_set_start(&lt->part->log, 2), 0);
+	kbr_link_part_news(lt->lp);
+	KUNIT_EXPECT_TRUE(test, kbr_link_put_fetch(lt->link, false));
+	kbr_lnk_end(lt);
+}
+
 /* The partition is forgotten in the Fetch that goes out: read as the leader reads it. */
 static bool kbr_lnk_forgets(struct kbr_lnk_test *lt)
 {
@@ -1628,6 +1646,7 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_taken_back),
 	KUNIT_CASE(kbr_lnk_test_stale),
 	KUNIT_CASE(kbr_lnk_test_refresh),
+	KUNIT_CASE(kbr_lnk_test_own_start),
 	KUNIT_CASE(kbr_lnk_test_throttled),
 	KUNIT_CASE(kbr_lnk_test_retry),
 	KUNIT_CASE(kbr_lnk_test_retry_beside),
