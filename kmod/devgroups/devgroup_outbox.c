@@ -225,6 +225,26 @@ void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id)
 	spin_unlock(&outbox->lock);
 }
 
+void kbr_devgroups_topic_grown(struct kbr_topic *topic)
+{
+	struct kbr_devgroup_outbox *outbox = topic->broker->devgroup_outbox;
+	struct kbr_devgroup_local *local;
+	struct kbr_devgroup_node *node;
+
+	/* A node may have ignored the grant of a partition that it did not know. Its STATE makes that come again. */
+	mutex_lock(&outbox->locals_lock);
+	list_for_each_entry(local, &outbox->locals, node)
+		if (local->dg->topic == topic)
+			kbr_devgroup_send(topic->broker, &local->update, READ_ONCE(local->leader));
+	mutex_unlock(&outbox->locals_lock);
+	/* At the coordinator, the commit work adds the partitions and grants them. */
+	spin_lock(&outbox->lock);
+	list_for_each_entry(node, &outbox->nodes, all)
+		if (node->dg->topic == topic && !outbox->stopped)
+			kbr_devgroup_linger(node->dg, 0);
+	spin_unlock(&outbox->lock);
+}
+
 s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct kbr_wire_reader *r)
 {
 	struct kbr_devgroup_message message;

@@ -11,6 +11,7 @@
 
 struct kbr_broker;
 struct kbr_devgroup_update;
+struct kbr_topic;
 struct kbr_wire_reader;
 struct kbr_wire_writer;
 
@@ -110,5 +111,7 @@ s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct 
 
 /** kbr_devgroups_peer_changed() - peer @id has another epoch, was fenced, or is gone */
 void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id);
+/** kbr_devgroups_topic_grown() - have the added partitions of @topic granted, also if its groups are idle; may sleep */
+void kbr_devgroups_topic_grown(struct kbr_topic *topic);
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_OUTBOX_H */

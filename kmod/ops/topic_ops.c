@@ -28,6 +28,7 @@
 #include "control/config_set.h"
 #include "control/event.h"
 #include "control/op.h"
+#include "devgroups/devgroup_outbox.h"
 #include "groups/group.h"
 #include "groups/group_expiry.h"
 #include "metadata/metadata.h"
@@ -1005,6 +1006,7 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 	if (grown) {
 		kvfree_rcu(old, rcu);
 		kbr_groups_topic_changed(broker);
+		kbr_devgroups_topic_grown(topic);
 	}
 	/* flush.policy may have become async, which makes unsynced records readable at once. */
 	for (i = 0; i < kbr_topic_array(topic)->count; i++)

@@ -8,6 +8,7 @@ or its coordinator is lost.
 import errno
 import itertools
 import json
+import os
 import subprocess
 import threading
 import time
@@ -136,10 +137,10 @@ def given_once(name, nodes, readers):
     say(not found or fences(nodes) > 0, f"{name}, unless a broker was fenced")
 
 
-def lag(node):
+def lag(node, group="g"):
     """Records of the topic that are not committed yet, -1 not known"""
     try:
-        told = json.loads(node.run("group", "describe", "g", "--json"))[0]["offsets"]
+        told = json.loads(node.run("group", "describe", group, "--json"))[0]["offsets"]
     except RuntimeError:
         return -1
     return sum(part["log_end_offset"] - max(part["committed_offset"] or 0, 0) for part in told)
@@ -165,6 +166,31 @@ def remote(nodes):
     say(wait_for(lambda: all(len(reader.values) > had for reader, had in zip(members_, before))), "and reads what comes")
     nodes[0].run("topic", "delete", "u")
     say(all(reader.ended() for reader in every + members_), "it is deleted: all end")
+
+
+def added_while_idle(nodes):
+    """G16: idle members of groups and idle workers get added partitions, wherever their coordinator is."""
+    def write(partition):
+        path = f"/dev/{nodes[0].name}/a/{partition}"
+        wait_for(lambda: os.path.exists(path))
+        with open(path, "wb", buffering=0) as device:
+            device.write(b"%d\n" % partition)
+
+    nodes[0].run("topic", "create", "a", "--partitions", "1", "--replication-factor", "3")
+    say(whole(nodes, "a", 0), "a topic with one partition")
+    readers = {"G16 members": [Reader(node, f"a/@idle{node.id}") for node in nodes],
+               "workers": [Reader(node, f"a/+jobs{node.id}") for node in nodes]}
+    everybody = sum(readers.values(), [])
+    write(0)
+    say(wait_for(lambda: all(reader.values == [0] for reader in everybody)), "a group and a queue on each node read it")
+    say(wait_for(lambda: all(lag(nodes[0], f"idle{node.id}") == 0 for node in nodes)), "the groups have committed")
+    for partition in 1, 2:
+        nodes[partition].run("topic", "alter", "a", "--partitions", str(partition + 1))
+        write(partition)
+        for what, some in readers.items():
+            say(wait_for(lambda: all(partition in reader.values for reader in some)), f"{what} read the added partition {partition}")
+    nodes[0].run("topic", "delete", "a")
+    say(all(reader.ended() for reader in everybody), "all of them end with the topic")
 
 
 def acknowledged_now(nodes):
@@ -197,6 +223,7 @@ def main(nodes):
     say(all(whole(nodes, "t", number) for number in range(PARTITIONS)), "a topic")
 
     remote(nodes)
+    added_while_idle(nodes)
     acknowledged_now(nodes)
     readers = [Reader(one)]
     say(shared(nodes, readers), "a member, on one node, has all of it")
