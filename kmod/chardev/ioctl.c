@@ -164,6 +164,18 @@ static s64 kbr_ioctl_remote_position(struct kbr_open *open, unsigned int index,
 	return position < 0 ? bounds->start : position;
 }
 
+/* Find where the file's last write to partition @index ended. It counts across a restart, unless it may be lost. */
+static int kbr_ioctl_written_end(struct kbr_open *open, unsigned int index, s64 *end)
+{
+	for (*end = -1; open && *end < 0; open = open->writer.crashed ? NULL : open->former) {
+		if (mutex_lock_interruptible(&open->writer.lock))
+			return -ERESTARTSYS;
+		*end = kbr_writer_end(open, index);
+		mutex_unlock(&open->writer.lock);
+	}
+	return 0;
+}
+
 static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 {
 	struct kbr_remote_bounds bounds = { };
@@ -201,12 +213,10 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	if (remote && !err && !group)
 		pos.position = kbr_ioctl_remote_position(open, index, &bounds);
 	mutex_unlock(&open->reader.lock);
+	if (!err)
+		err = kbr_ioctl_written_end(open, index, &pos.written_end);
 	if (err)
 		return err;
-	if (mutex_lock_interruptible(&open->writer.lock))
-		return -ERESTARTSYS;
-	pos.written_end = kbr_writer_end(open, index);
-	mutex_unlock(&open->writer.lock);
 	if (remote) {
 		/* A leader does not report its offsets above the high watermark to readers. */
 		pos.log_start = bounds.start;
@@ -514,6 +524,7 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	fmode_t mode = kbr_ioctl_mode(cmd);
 	void __user *user = (void __user *)arg;
 	u32 number;
+	int err;
 
 	if (mode && !(file->f_mode & mode))
 		return -EBADF;
@@ -537,7 +548,9 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	case KBROKER_IOC_GET_INFO:
 		return kbr_ioctl_get_info(open, user);
 	case KBROKER_IOC_GET_POSITION:
-		return kbr_ioctl_get_position(open, user);
+		/* P13: a writer whose broker has restarted gets the offsets of the new instance. */
+		err = kbr_open_reopen((struct kbr_open **)&file->private_data, false);
+		return err && err != -ENODEV ? err : kbr_ioctl_get_position(kbr_open_current(file), user);
 	case KBROKER_IOC_SEEK_TIME:
 		return kbr_ioctl_seek_time(open, user);
 	case KBROKER_IOC_NEXT:

@@ -146,6 +146,7 @@ struct kbr_written {
  * @written_count: number of entries in @written
  * @unsettled: an entry of @written may have uncommitted records, or @lost is set
  * @lost: writes that did not wait for their acks may have been lost when the broker died
+ * @crashed: like @lost, but stays set after the loss was reported
  * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
  * @last: the result for KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
@@ -168,6 +169,7 @@ struct kbr_writer {
 	unsigned int written_count;
 	bool unsettled;
 	bool lost;
+	bool crashed;
 	bool mirror;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;

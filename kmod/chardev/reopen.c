@@ -122,6 +122,7 @@ static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 	writer->lost = from->lost || (from->unsettled && (!kbr_open_topic(open)->broker->clean ||
 							  !kbr_reopen_all_committed(old)));
 	writer->unsettled = writer->lost;
+	writer->crashed = writer->lost;
 }
 
 static struct kbr_open *kbr_reopen_open(const struct kbr_open *old, struct kbr_topic *topic)

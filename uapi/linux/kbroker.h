@@ -135,7 +135,8 @@ struct kbroker_info {
  * @high_watermark: out: first offset that this open file cannot read yet
  * @log_end: out: offset of the next append
  * @synced_end: out: first offset not known to be on stable storage
- * @written_end: out: offset after the last record that this open file wrote to the partition, or -1
+ * @written_end: out: offset after the last record that this open file wrote to the partition while this broker led it,
+ *	or -1
  */
 struct kbroker_position {
 	__s32 partition;

@@ -72,6 +72,12 @@ def places(nodes):
         more = [first, sparse(at + 3, 2), sparse(at + 5, 2, (0,), value=b"%d" + bytes(1100000 * (role == "a follower")))]
         equal(f"M8 at {role} the writer goes on", outcome(os.write, fd, b"".join(more[got > at:])), 0)
         batches, at = batches + more, at + 7
+    outsider.stop_broker("--crash")
+    outsider.start_broker()
+    fd = fds["a broker without a replica"]
+    say(wait_for(lambda: not outcome(position, fd) and position(fd)["high_watermark"] == at),
+        "M8 after a crash of its broker the writer learns where to go on")
+    wait_for(lambda: outsider.id in leader.alive())
     for fd in fds.values():
         os.close(fd)
     does("the third broker is to get a replica", nodes[0], "topic alter t --replication-factor 3")

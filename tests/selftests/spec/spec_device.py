@@ -1380,10 +1380,28 @@ def broker_stop():
     os.rmdir("/run/spec-mnt")
 
 
+def restarted_position():
+    node = topic("restarted")
+    safe, hasty = os.open(node, os.O_WRONLY), os.open(node, os.O_WRONLY)
+    set_acks(hasty, 0)
+    os.write(safe, b"safe\n")
+    os.write(hasty, b"hasty\n")
+    kbroker("broker", "stop", "--crash")
+    equal("P13 GET_POSITION does not wait for a stopped broker", position(safe)["written_end"], 1)
+    kbroker("broker", "start", "--dir", DIR)
+    put(node, b"more\nmore\n")
+    equal("P13 it reports the offsets of the restarted broker", position(safe)["log_end"], end_of(node))
+    equal("P13 and the end of a write from before, unless that may be lost", [position(fd)["written_end"] for fd in (safe, hasty)], [1, -1])
+    fails("W5 fsync() still reports the possible loss", errno.EIO, os.fsync, hasty)
+    for fd in safe, hasty:
+        os.close(fd)
+
+
 def main():
     only = os.environ.get("KBROKER_SPEC_ONLY", "").split()
     for part in (node_names, node_changes, node_access, lines_written, lines_read, record_format, batch_format, idempotence, append_time,
-                 memory, positions, overtaken, by_time, writes, signals, events, whole_topic, ioctls, broker_stop) + (damage,) * LONG:
+                 memory, positions, overtaken, by_time, writes, signals, events, whole_topic, ioctls, broker_stop,
+                 restarted_position) + (damage,) * LONG:
         if only and part.__name__ not in only:
             continue
         began = time.monotonic()
