@@ -297,7 +297,7 @@ static bool kbr_queue_tend_part(struct kbr_queue *queue, struct kbr_share_part *
 	}
 	if (!gone)
 		kbr_dead_letters_run(queue, sp);
-	if ((tick && sp->loaded) || (leaving && sp->dirty))
+	if ((tick && (sp->loaded || sp->store_err == -ENOENT)) || (leaving && sp->dirty))
 		sp->call_at = 0;
 	if (sp->loaded || !leaving)
 		kbr_share_part_sync(queue, sp);

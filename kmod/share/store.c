@@ -429,7 +429,7 @@ static void kbr_share_part_fail(struct kbr_queue *queue, struct kbr_share_part *
 	kbr_share_part_watch(queue, sp);
 	sp->dirty = sp->sent ?: sp->dirty;
 	sp->sent = 0;
-	/* If the group does not exist, ask the coordinator again only when a consumer asks for the partition. */
+	/* If the group does not exist, ask again at the next tick, or when a consumer asks for the partition. */
 	sp->call_at = err == -ENOENT ? KBR_SHARE_NEVER : 0;
 	kbr_queue_back_off(queue, &sp->backoff);
 	kbr_queue_settle(queue, 0);
