@@ -7,6 +7,7 @@ yet. That leader has no worker of its own, and still delivers its jobs once it h
 import signal
 
 from cluster_devices import Reader
+from cluster_groups import coordinator
 from cluster_nodes import Node, run
 from cluster_queues import dev, place
 from device_lib import say, wait_for
@@ -21,15 +22,18 @@ def main(nodes):
             device.write(b"%d\n" % partition)
     three.process.send_signal(signal.SIGSTOP)
     try:
-        # Node 2 leads nothing, so it becomes the coordinator. The open ends once node 3 has left the in-sync set.
-        worker = Reader(one, "t/+jobs")
+        # These names fall into all three partitions. The open ends once node 3 has left the in-sync set.
+        names = "jobs0", "jobs1", "jobs2"
+        wait_for(lambda: all(coordinator(one, name) for name in names))
+        group = next(name for name in names if coordinator(one, name)[0] != three.id)
+        worker = Reader(one, f"t/+{group}")
         say(wait_for(lambda: worker.values == [0]), "the worker gets the job of its own node")
-        say(wait_for(lambda: "jobs" in one.run("group", "list")), "and has made the group")
+        say(wait_for(lambda: group in one.run("group", "list")), "and has made the group")
     finally:
         three.process.send_signal(signal.SIGCONT)
     say(wait_for(lambda: worker.values == [0, 1]), "then it gets the job of the late leader", str(worker.values))
     worker.kill()
 
 
-Node.configs = ("offsets.topic.num.partitions=1", "replica.lag.time.max.ms=2000")
+Node.configs = ("offsets.topic.num.partitions=3", "replica.lag.time.max.ms=2000")
 run(main, **{"session.timeout.ms": 30000})
