@@ -50,6 +50,12 @@ def lose(*nodes):
         node.stop_broker("--crash")
 
 
+def lose_majority(survivor, *nodes):
+    """Return once @survivor has noticed: a controller stays in office for an election timeout, and refuses a rescue."""
+    lose(*nodes)
+    wait_for(lambda: not survivor.status())
+
+
 def printed(said):
     """The command in the last line of a rescue, without its first word"""
     return said.splitlines()[-1].removeprefix("kbroker ")

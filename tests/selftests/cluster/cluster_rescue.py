@@ -13,7 +13,7 @@ import subprocess
 import txn_client
 from cluster_moves import ask, command, does, ends, factors
 from cluster_nodes import Producer, check_readback, run, whole
-from cluster_rescue_lib import Survivor, lose, printed
+from cluster_rescue_lib import Survivor, lose, lose_majority, printed
 from device_lib import equal, say, wait_for
 
 
@@ -51,11 +51,10 @@ def refusals(nodes):
     one, two, three = nodes
     does("a cluster with a majority is not rescued", one, "cluster rescue --yes", "has a majority", 1)
     does("a survivor is in maintenance", one, "cluster maintenance on")
-    lose(two, three)
+    lose_majority(one, two, three)
     does("nor is one whose survivors are a majority", one, "cluster rescue --yes --survivors 1,2", "cluster start", 1)
     does("a survivor must be a member", one, "cluster rescue --yes --survivors 7", "node 7 is not a member", 1)
     does("and have a number", one, "cluster rescue --yes --survivors two", "not a list of node ids", 2)
-    wait_for(lambda: not one.status())
     does("status names the command", one, "cluster status", "kbroker cluster rescue", 1)
     equal("a dry run lists the partition without a replica", ask(one, "cluster rescue --dry-run")["at_risk"],
           [{"topic": "elsewhere", "partitions": "0", "has_replica": False}])

@@ -13,7 +13,7 @@ import subprocess
 
 from cluster_moves import ask, does
 from cluster_nodes import ROOT, cluster, ip, run, whole
-from cluster_rescue_lib import Survivor, lose, printed
+from cluster_rescue_lib import Survivor, lose_majority, printed
 from device_lib import equal, say, wait_for
 
 CLONE_NEWNS = 0x20000
@@ -53,7 +53,7 @@ def fall_apart(nodes):
     three.place("later", 1, 3, 4)
     for topic in ("both", "first", "second", "later"):
         three.write(topic, "b")
-    lose(three, four, five)
+    lose_majority(one, three, four, five)
 
 
 def main(nodes):
@@ -83,7 +83,7 @@ def main(nodes):
         say(wait_for(lambda: one.values(topic) == two.values(topic) == list(values)), f"topic {topic} has the records {values}")
 
     wait_for(lambda: "voter" in two.status().get(("daemon", 1), ()))
-    lose(two)
+    lose_majority(one, two)
     does("a rescued cluster is rescued again", one, "cluster rescue --yes", "raft.before-rescue.2")
     one.write("both", "d")
     equal("with its records", one.values("both"), list("abcd"))
