@@ -201,7 +201,10 @@ void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u32 pos)
 	smp_store_release(&log->synced, synced);	/* (C) */
 }
 
-/* The flushed end comes first, so that a log without entries in the journal always counts as flushed. */
+/*
+ * Raise log->flushed before log->synced. In the other order, a lockless reader could find flushed
+ * below synced, and conclude that some records are durable only in the journal.
+ */
 static void kbr_log_publish_flushed(struct kbr_log *log, s64 flushed, s64 base, u32 pos)
 {
 	WRITE_ONCE(log->flushed, max(log->flushed, flushed));

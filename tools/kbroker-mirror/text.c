@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Texts that quote the other side; see text.h. */
+/* Formats messages with strings from the remote cluster so that they are safe to print. */
 #include <stdlib.h>
 
 #include "text.h"

@@ -155,7 +155,10 @@ s16 kbr_share_entry_store(struct kbr_group *group, const u8 topic_id[16], s32 pa
 	group->share->entries_count += entry->dead && page < 0;
 	entry->dead = false;
 	kbr_share_entry_mark(group, entry);
-	/* In the log, pages come before the head that relies on them, so a load keeps all until it has ended. */
+	/*
+	 * A new head makes the pages from its boundary on obsolete. Keep them while the group
+	 * loads: pages are logged before their head, so a later head may still need them.
+	 */
 	if (page < 0 && !group->loading)
 		kbr_share_pages_bury(group, &entry->part, entry->boundary, S64_MAX);
 	return 0;

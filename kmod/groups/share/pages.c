@@ -82,7 +82,7 @@ u32 kbr_share_pages_runs(struct kbr_group *group, const struct kbr_share_entry *
 		sum->next = sum->start;
 		return 0;
 	}
-	/* The head's runs follow those of the last page. */
+	/* Pages hold the jobs below the boundary and @head the rest, so read @head last. */
 	for (at = kbr_share_page_start(from); at >= 0 && count < room;) {
 		page = kbr_share_page_find(group, &head->part, at);
 		at = page && page->page < sum->boundary ? page->page + 1 : -1;

@@ -171,7 +171,10 @@ static void tell_topic(struct kb_health *health, const struct kb_look *look, int
 	tell_retention(told, topic, group, &look->retention[index], &sum);
 }
 
-/* Waits for the look that is in progress, and reports it. Returns false if it goes on. */
+/*
+ * Waits for the thread that queries the state of the group and its topics, if one runs, and warns
+ * of the problems that it found. Returns false if the thread still runs after @timeout_ms.
+ */
 static bool finish(struct kb_health *health, int timeout_ms)
 {
 	struct kb_look *look = health->look;
