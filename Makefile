@@ -3,7 +3,7 @@
 # kbroker: "make help" lists the targets. The module is built for one kernel at
 # a time (KERNEL=), out of the sources, into build/.
 
-KERNEL	?= $(shell bash -c '. tests/lib/common.sh && kb_default_kernel')
+KERNEL	?= $(shell bash -c '. tools/build/common.sh && kb_default_kernel')
 BUILD	?= $(CURDIR)/build
 DESTDIR	?=
 KVER	?=
@@ -25,7 +25,7 @@ help:
 	@echo "make check           test it: the unit tests, and each feature once"
 	@echo "make shell           a shell in a machine with the module loaded"
 	@echo ""
-	@echo "make modules         kbroker.ko for KERNEL: native, running, uml, or one of tests/lib/kernels"
+	@echo "make modules         kbroker.ko for KERNEL: native, running, uml, or one of tools/build/kernels"
 	@echo "make tools           the kbroker command, its library, man pages"
 	@echo "make install         both, for the running and the newest kernel, or KVER=RELEASE (DESTDIR, PREFIX)"
 	@echo "make uninstall       remove what install has installed, for all kernels"
@@ -58,10 +58,10 @@ help:
 # --- building ---------------------------------------------------------------
 
 setup-%:
-	@tests/lib/setup.sh $*
+	@tools/build/setup.sh $*
 
 modules:
-	@case $(KERNEL) in running|kcsan) ;; uml*) tests/lib/setup.sh uml ;; *) tests/lib/setup.sh build-$(KERNEL) ;; esac
+	@case $(KERNEL) in running|kcsan) ;; uml*) tools/build/setup.sh uml ;; *) tools/build/setup.sh build-$(KERNEL) ;; esac
 	@tools/build/module $(KERNEL)
 
 tools: setup-tools setup-daemon
@@ -94,19 +94,19 @@ clean:
 # --- trying -----------------------------------------------------------------
 
 demo:
-	@tests/demo/run
+	@tools/vm/demo/run
 
 serve:
-	@tests/serve/run
+	@tools/vm/serve/run
 
 # The shell there expands the command, not make.
 override COMMAND := $(value COMMAND)
 export COMMAND
 serve-shell:
-	@tests/serve/shell
+	@tools/vm/serve/shell
 
 shell: setup-demo setup-kcat modules tools
-	@tests/vm/run --interactive --timeout 86400 -- tests/demo/shell
+	@tools/vm/qemu/run --interactive --timeout 86400 -- tools/vm/demo/shell
 
 # --- testing ----------------------------------------------------------------
 
@@ -123,7 +123,7 @@ check-long: setup-all
 	@tests/run --long $(if $(filter-out file,$(origin KERNEL)),--kernel $(KERNEL))
 
 check-install:
-	@tests/platforms/deb/run
+	@tests/compat/platforms/deb/run
 
 check-debug: setup-check-all
 	@tests/run kunit selftest-uml
@@ -132,12 +132,12 @@ check-chaos: setup-check-all
 	@tests/run --verbose simulation clusters queue-clusters chaos machines
 
 check-accidents: setup-check-all
-	@tests/accidents/run
-	@tests/accidents/run --seconds $(or $(ACCIDENTS_SECONDS),600) $(if $(SEED),--seed $(SEED))
+	@tests/faults/accidents/run
+	@tests/faults/accidents/run --seconds $(or $(ACCIDENTS_SECONDS),600) $(if $(SEED),--seed $(SEED))
 
 check-races: setup-races
 	@for kernel in smp kcsan; do \
-		tests/races/run --kernel $$kernel --seconds $(or $(RACES_SECONDS),180) $(if $(SEED),--seed $(SEED)) || exit; \
+		tests/faults/races/run --kernel $$kernel --seconds $(or $(RACES_SECONDS),180) $(if $(SEED),--seed $(SEED)) || exit; \
 	done
 
 check-static: setup-check-all
@@ -150,16 +150,16 @@ kunit: setup-uml
 	@tests/kunit/run
 
 selftest: setup-selftest modules tools
-	@tests/selftests/run --kernel $(KERNEL)
+	@tests/system/run --kernel $(KERNEL)
 
 interop: modules tools
-	@tests/interop/run --kernel $(KERNEL)
+	@tests/compat/interop/run --kernel $(KERNEL)
 
 interop-apps: setup-uml
-	@tests/interop/apps/run --uml
+	@tests/compat/interop/apps/run --uml
 
 soak: setup-uml modules tools
-	@KBROKER_SOAK_SECONDS=$(or $(SOAK_SECONDS),1800) tests/interop/run --uml --long soak
+	@KBROKER_SOAK_SECONDS=$(or $(SOAK_SECONDS),1800) tests/compat/interop/run --uml --long soak
 
 fuzz: setup-fuzz
 	@tests/fuzz/run --seconds $(or $(FUZZ_SECONDS),60)

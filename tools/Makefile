@@ -89,12 +89,12 @@ $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
-# The command's functions without its main(), for tests/tools
+# The command's functions without its main(), for tests/unit/tools
 $(BUILD)/command.a: $(filter-out %/main.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ)
 	@rm -f $@
 	@$(AR) qcs $@ $^
 
-$(BUILD)/tests/%: $(TOP)/tests/tools/%.c $(BUILD)/command.a $(ARCHIVES)
+$(BUILD)/tests/%: $(TOP)/tests/unit/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
@@ -269,7 +269,7 @@ uninstall:
 	rmdir --ignore-fail-on-non-empty $(DESTDIR)$(INCDIR)/kbroker $(DESTDIR)$(INCDIR)/linux $(DESTDIR)$(CONFDIR) 2>/dev/null || true
 
 check: all
-	$(TOP)/tests/tools/run $(BUILD)/kbroker
+	$(TOP)/tests/unit/tools/run $(BUILD)/kbroker
 
 clean:
 	rm -rf $(BUILD)

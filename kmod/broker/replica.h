@@ -17,7 +17,7 @@
  * A log is truncated according to leader epochs only (KIP-101, KIP-279,
  * KIP-320).
  *
- * tests/model/replication.pml checks these rules. Its assumptions, H1 to H9,
+ * tests/static/model/replication.pml checks these rules. Its assumptions, H1 to H9,
  * are named where the code fulfils them: here, in the fetcher and in the
  * daemon.
  */

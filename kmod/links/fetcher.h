@@ -11,7 +11,7 @@
  * follow() to unfollow(), or until the number of links changes. Code that appends fetched records holds the link's
  * lock while it uses the partition.
  *
- * H1 and H5 are assumptions of tests/model/replication.pml.
+ * H1 and H5 are assumptions of tests/static/model/replication.pml.
  */
 #ifndef _KBR_LINKS_FETCHER_H
 #define _KBR_LINKS_FETCHER_H

@@ -3,7 +3,7 @@
  * Connections over the loopback device: responses come in the order of the requests,
  * whatever each one waits for; limits stop the reading instead of failing; and either side
  * can end a connection in every way, with requests in every state. The suites of the
- * handlers test single requests, and tests/selftests/listener/listener_pressure.py tests clients
+ * handlers test single requests, and tests/system/listener/listener_pressure.py tests clients
  * that do not read.
  */
 #include <kunit/test.h>

@@ -51,7 +51,7 @@ def build(kernel: str, share: str) -> str:
 
 
 def counted(share: str, profile: bool = False) -> list[str]:
-    """Options of tests/vm/run for a machine whose instructions are counted into SHARE/counts."""
+    """Options of tools/vm/qemu/run for a machine whose instructions are counted into SHARE/counts."""
     # Every byte of a rep movsb would count as an instruction.
     return ["--smp", "1", "--cpu", "max,-erms,-fsrm", "--plugin",
             f"{OUT}/icount.so,out={share}/counts" + (f",profile={share}/profile" if profile else "")]
@@ -59,7 +59,7 @@ def counted(share: str, profile: bool = False) -> list[str]:
 
 def machine(kernel: str, what: str, share: str, records: int, *options: str, shrink: int = 1) -> dict[str, Part]:
     """Run a part of tests/bench/guest in the virtual machine; return {section: (output, counts)}."""
-    text = call(["tests/vm/run", "--kernel", kernel, "--disk", "3072", "--memory", "2048", "--share", share,
+    text = call(["tools/vm/qemu/run", "--kernel", kernel, "--disk", "3072", "--memory", "2048", "--share", share,
                  "--timeout", "1500", *options, "--", os.path.join(TOP, "tests/bench/guest"), what, share, str(records),
                  str(shrink)])
     counts: list[tuple[int, ...]] = []

@@ -4,7 +4,7 @@
  * and its modules, and reports the counts whenever the guest executes a marker
  * (icount.h). Emulated time means nothing; instructions repeat exactly.
  *
- * Use: tests/vm/run --smp 1 --plugin build/bench/icount.so,out=FILE ...
+ * Use: tools/vm/qemu/run --smp 1 --plugin build/bench/icount.so,out=FILE ...
  * (one processor: the counters are not atomic). FILE gets a line per marker:
  * "ID USER KERNEL MODULES", counted since the machine started.
  * With ",profile=FILE2" that file gets the blocks executed between the last markers 1 and

@@ -3,7 +3,7 @@
 # The codec and libkbroker in user space, under sanitizers.
 #	make check		built by gcc; and the fuzz targets over their corpora
 #	make check COMPILERS=clang
-#	make plain CC=...	only build the tests, without sanitizers: for tests/platforms/foreign
+#	make plain CC=...	only build the tests, without sanitizers: for tests/compat/platforms/foreign
 # $KBROKER_SEED repeats the random part of a run.
 
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
@@ -95,7 +95,7 @@ $(BUILD)/gcc/gen-packed: $(addprefix $(BUILD)/gcc/,tests/unit/gen/packed.o tests
 		kmod/codec/batch.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o)
 	@gcc -fsanitize=address,undefined -o $@ $^ $(UNIT_LIBS)
 
-# Batches and what compaction makes of them, the schemas of messages, and decisions of ACLs, for tests/kafka
+# Batches and what compaction makes of them, the schemas of messages, and decisions of ACLs, for tests/compat/kafka
 cleaned: $(BUILD)/gcc/gen-cleaned
 schemas: $(BUILD)/gcc/gen-schemas
 acls: $(BUILD)/gcc/check-acls

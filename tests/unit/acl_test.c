@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Access control lists: super users, and their file. tests/kafka compares decisions with Kafka's. */
+/* Access control lists: super users, and their file. tests/compat/kafka compares decisions with Kafka's. */
 #include <errno.h>
 #include <linux/kernel.h>
 #include <linux/slab.h>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: GPL-2.0-only -->
-<!-- MirrorMaker 2 for mirrors.py, for tests/lib/setup.sh. -->
+<!-- MirrorMaker 2 for mirrors.py, for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kbroker</groupId>

@@ -123,9 +123,9 @@ class Machine(Processes):
         call(["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", DISK])
         call(["ip", "neighbour", "flush", "dev", "card"])
         if kernel == "uml-speed":
-            runner = [f"{TOP}/tests/uml/run", "--variant", "speed", "--parameters", f"ncpus={processors} ubd0={DISK}"]
+            runner = [f"{TOP}/tools/vm/uml/run", "--variant", "speed", "--parameters", f"ncpus={processors} ubd0={DISK}"]
         else:
-            runner = [f"{TOP}/tests/vm/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
+            runner = [f"{TOP}/tools/vm/qemu/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
         with socket.create_server((HOST, 7000)) as listener:
             listener.setblocking(False)
             self.spawn("machine", [*runner, "--tap", "card", "--memory", str(MEMORY_MIB), "--timeout", "86400", "--",

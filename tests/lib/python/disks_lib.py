@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The machine's side of "tests/vm/run --volatile-disks"; tests/vm/disks.py describes the disks."""
+"""The machine's side of "tools/vm/qemu/run --volatile-disks"; tools/vm/qemu/disks.py describes the disks."""
 import contextlib
 import fcntl
 import json

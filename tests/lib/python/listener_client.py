@@ -9,7 +9,7 @@ import struct
 from device_lib import kbroker
 
 PRODUCE, FETCH, LIST_OFFSETS, INIT_PRODUCER_ID = 0, 1, 2, 22
-# another broker shows what clients may expect of any (tests/interop/lib.py)
+# another broker shows what clients may expect of any (tests/compat/interop/lib.py)
 HOST, _, PORT = os.environ.get("KBROKER_INTEROP_BOOTSTRAP", "127.0.0.1:9092").rpartition(":")
 ADDRESS = (HOST, int(PORT))
 

@@ -15,7 +15,7 @@ import threading
 import urllib.parse
 
 KEY_ID, SECRET = "TESTKEYID0123456789", "test/Secret+Key=0123456789abcdef"
-MISSING = "there is no rclone with 'serve s3'; Debian's lacks it, and 'tests/lib/setup.sh s3' needs micromamba to fetch one"
+MISSING = "there is no rclone with 'serve s3'; Debian's lacks it, and 'tools/build/setup.sh s3' needs micromamba to fetch one"
 
 
 def find_rclone():

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Compares decisions with those of Kafka's authorizer, which tests/kafka/Acls.java writes to standard input. */
+/* Compares decisions with those of Kafka's authorizer, which tests/compat/kafka/Acls.java writes to standard input. */
 #include <linux/slab.h>
 #include <stdio.h>
 #include <stdlib.h>

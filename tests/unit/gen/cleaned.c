@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Writes random batches, rules, and what compaction makes of the batches, for
- * tests/kafka/Filter.java, which compares it with Kafka's own result. Arguments: number of
+ * tests/compat/kafka/Filter.java, which compares it with Kafka's own result. Arguments: number of
  * batches, seed.
  */
 #include <errno.h>

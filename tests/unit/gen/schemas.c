@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Prints the schemas of all requests and responses that Kafka has, too: a line "KEY VERSION
- * request|response FIELDS" each. tests/kafka compares them with Kafka's own.
+ * request|response FIELDS" each. tests/compat/kafka compares them with Kafka's own.
  */
 #include <stdio.h>
 

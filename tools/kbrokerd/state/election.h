@@ -20,7 +20,7 @@
  *	- the leader epoch increases with each change of the leader, the partition
  *	  epoch with every change
  *
- * "H5" to "H9" below refer to the assumptions that tests/model/replication.pml lists.
+ * "H5" to "H9" below refer to the assumptions that tests/static/model/replication.pml lists.
  */
 #ifndef _KBROKERD_STATE_ELECTION_H
 #define _KBROKERD_STATE_ELECTION_H

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: GPL-2.0-only -->
-<!-- Apache Kafka and its client for "make bench", for tests/lib/setup.sh. -->
+<!-- Apache Kafka and its client for "make bench", for tools/build/setup.sh. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kbroker</groupId>

@@ -1,0 +1,291 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""store.py DRIVER: the tests of tests/unit/s3/run. DRIVER is built from tests/unit/tools/s3_store.c."""
+import concurrent.futures
+import email.utils
+import itertools
+import os
+import pathlib
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+
+from device_lib import equal, results, say
+from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, is_signed, write_config
+
+DRIVER = sys.argv[1]
+DATA = random.Random(1).randbytes(300000)
+MANY = [f"many/{i:04}" for i in range(2100)]
+NAMES = itertools.count()
+printed = []
+
+
+def run(*argv, data=b"", **variables):
+    done = subprocess.run([DRIVER, *map(str, argv)], input=data, capture_output=True,
+                          env={**environment(str(top / "home")), **variables}, timeout=300)
+    done.stderr = done.stderr.decode()
+    printed.append(done.stderr)
+    return done
+
+
+def refused(name, done, pattern, status=1):
+    say(done.returncode == status and re.search(pattern, done.stderr), name, f"status {done.returncode}: {done.stderr}")
+
+
+def file(text, encoding="utf-8", path=None):
+    path = path or top / f"file{next(NAMES)}"
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(text.encode(encoding))
+    path.chmod(0o600)
+    return str(path)
+
+
+def config(endpoint, **more):
+    return "--s3-config", write_config(top / f"config{next(NAMES)}", endpoint, **more)
+
+
+def settings():
+    """Nothing here contacts a server."""
+    def found(*argv, url="s3://b/p", **variables):
+        done = run(*argv, url, "config", **variables)
+        return done.stdout.decode().strip() + done.stderr
+
+    keys = f"access_key_id = id\nsecret_access_key = {SECRET}\n"
+    plain = f"endpoint_url = https://s3.example:9000\nregion = r1\n{keys}"
+    wanted = f"https://s3.example:9000/b /p/ r1 id {SECRET} -"
+    for name, path in {
+        "a plain file": file(plain),
+        "CRLF and a byte order mark": file(plain.replace("\n", "\r\n"), "utf-8-sig"),
+        "UTF-16": file(plain.replace("\n", "\r\n"), "utf-16"),
+        "CR alone, and no last line end": file(plain.replace("\n", "\r").strip()),
+        "comments, blanks and case": file(f"# a\n\n; b\n  Endpoint-URL:\ts3.example:9000/  # c\n  REGION=r1\xa0\n{keys}"),
+        "shell variables": file("export AWS_ENDPOINT_URL='https://s3.example:9000'\nAWS_DEFAULT_REGION=r1\n"
+                                f'export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY="{SECRET}"\n'),
+        "s3cmd's names": file(f"[default]\nhost_base = s3.example:9000\nregion = r1\naccess_key = id\nsecret_key = {SECRET}\n"),
+        "an only section of any name": file("[mine]\ntype = s3\nsession_token =\n" + plain),
+        "the default profile": file(f"[other]\nregion = r2\nsession_token = t\n[default]\n{plain}[last]\nregion = r3\n"),
+        "an endpoint among the services": file(f"[default]\nservices = mine\nregion = r1\n{keys}[services mine]\ns3 =\n"
+                                               "  endpoint_url = s3.example:9000\nsqs =\n  endpoint_url = sqs.example\n"),
+    }.items():
+        equal(f"--s3-config: {name}", found("--s3-config", path), wanted)
+    variables = {"AWS_ACCESS_KEY_ID": "e", "AWS_SECRET_ACCESS_KEY": "s\r", "AWS_SESSION_TOKEN": "t", "AWS_REGION": "r9"}
+    equal("the environment, and Amazon's endpoint", found(**variables), "https://b.s3.r9.amazonaws.com /p/ r9 e s t")
+    equal("a bucket with a dot is in the path", found(url="S3://a.b//x//y/", **variables),
+          "https://s3.r9.amazonaws.com/a.b /x/y/ r9 e s t")
+    equal("a file's key does not get the environment's token", found("--s3-config", file(keys), **variables),
+          f"https://b.s3.r9.amazonaws.com /p/ r9 id {SECRET} -")
+    file(plain, path=top / "systemd/s3")
+    equal("systemd's credential comes before the environment", found(CREDENTIALS_DIRECTORY=str(top / "systemd"), **variables), wanted)
+    file(f"[default]\naws_access_key_id=d\naws_secret_access_key=ds\n[work]\n{keys}", path=top / "aws/.aws/credentials")
+    file("[default]\noutput=json\n[profile work]\ns3 =\n    addressing_style = path\nregion = r2\n", path=top / "aws/.aws/config")
+    equal("AWS's files", found(url="s3://b", HOME=str(top / "aws")), "https://b.s3.us-east-1.amazonaws.com / us-east-1 d ds -")
+    equal("with a profile", found(HOME=str(top / "aws"), AWS_PROFILE="work"), f"https://s3.r2.amazonaws.com/b /p/ r2 id {SECRET} -")
+    equal("by its older variable", found(HOME=str(top / "aws"), AWS_DEFAULT_PROFILE="work"),
+          f"https://s3.r2.amazonaws.com/b /p/ r2 id {SECRET} -")
+    refused("an unknown profile", run("s3://b", "config", HOME=str(top / "aws"), AWS_PROFILE="x"), "no file has the profile x")
+    refused("no credentials", run("s3://b", "config"), "no access key")
+    for name, text, pattern, status in (
+        ("a secret on a line of its own", f"region = r\n{SECRET.replace('=', '')}\n", "line 2: .* NAME = VALUE", 1),
+        ("half a key", "access_key_id = id\n", "needs a secret_access_key", 1),
+        ("several profiles, but no default", f"[a]\n{keys}[b]\n{keys}", "no profile default\n.*AWS_PROFILE", 1),
+        ("credentials in the endpoint", f"{keys}endpoint = https://id:{SECRET}@h\n", "without credentials", 1),
+        ("another scheme", f"{keys}endpoint = file:///etc\n", "must have the form", 1),
+        ("a wrong number", f"{keys}max_attempts = 0\n", "max_attempts .* from 1 to 1000", 1),
+        ("a virtual host of an address", f"{keys}endpoint = 127.0.0.1\naddressing_style = virtual\n", "needs a host name", 1),
+        ("a missing CA", f"{keys}ca_bundle = {top}/none\n", "ca_bundle in .* can be read", 1),
+        ("a file that is too large", "#" * (2 << 20), "more than 1 MiB", 1),
+        ("a misspelt name gets a warning", f"{keys}endpiont = h\n", "line 3 .* resembles endpoint", 0),
+        ("so does any unknown name", f"{keys}server_side_encryption = AES256\n", "line 3 .* no such setting", 0),
+        ("an empty endpoint does not mean Amazon", f"{keys}endpoint_url =\n", "line 3: the endpoint is empty", 1),
+        ("http to another machine gets a warning", f"{keys}endpoint = http://s3.example\n", "does not use TLS", 0),
+        ("but not to this one", f"{keys}endpoint = http://[::1]:9000\n", r"\A\Z", 0),
+    ):
+        refused(name, run("--s3-config", file(text), "s3://b", "config"), pattern, status)
+    os.chmod(path := file(plain), 0o644)
+    refused("a key that all can read gets a warning", run("--s3-config", path, "s3://b", "config"), "chmod 600", 0)
+    refused("a missing file", run("--s3-config", top / "none", "s3://b", "config"), "cannot read .*none: No such file")
+    for url, pattern in ((f"s3://id:{SECRET}@b/p", "cannot have credentials"), (f"s3://b?secret={SECRET}", "cannot have credentials"),
+                         ("s3://host:9000/b", "endpoint_url"), ("s3:///p", "bucket's name"), ("s3://b/a b", "prefix"),
+                         ("s3://b/../c", "prefix")):
+        refused(f"a wrong URL: {pattern}", run(url, "config", **variables), pattern, 2)
+
+
+def fill():
+    """Before the server starts, since it remembers directories."""
+    file("foreign", path=top / "data/bucket/a/b/not <ours> & é")
+    file("beside", path=top / "data/bucket/a/bb/other")
+    (top / "data/bucket/f/many").mkdir(parents=True)
+    (top / "data/bucket/f/data").write_bytes(DATA)
+    for key in MANY:
+        (top / "data/bucket/f" / key).touch()
+
+
+def operations(server):
+    direct = config(f"http://127.0.0.1:{server.port}")
+    store = (*direct, "s3://bucket/a/b")
+    for key, data in (("x/data.0-1_2", DATA), ("empty", b"")):
+        done = run(*store, "put", key, data=data)
+        say(not done.returncode and (top / "data/bucket/a/b" / key).read_bytes() == data, f"put of {len(data)} bytes", done.stderr)
+        done = run(*store, "get", key, len(data))
+        say(not done.returncode and done.stdout == data, "get", done.stderr)
+    done = run(*store, "get", "x/data.0-1_2", len(DATA) - 1)
+    equal("an object that is too large has its size", (done.stdout, done.stderr[:5]), (b"300000", "EFBIG"))
+    listed = [line.split() for line in run(*store, "list", "").stdout.decode().splitlines()]
+    equal("a listing has the store's own objects", sorted(row[:2] for row in listed), [["empty", "0"], ["x/data.0-1_2", "300000"]])
+    say(listed and all(abs(int(ms) / 1000 - os.stat(top / "data/bucket/a/b" / key).st_mtime) < 2 for key, _, ms in listed),
+        "and their times")
+    done = run(*store, "list", "none/")
+    equal("an empty listing", (done.returncode, done.stdout), (0, b""))
+    equal("remove, also what is not there", [run(*store, "remove", "empty").returncode for _ in range(2)], [0, 0])
+    refused("a missing object", run(*store, "get", "empty", 1), "^ENOENT")
+    refused("a key cannot leave the prefix", run(*store, "get", "../bb/other", 100), "^EINVAL")
+    refused("a missing bucket", run(*direct, "s3://none", "list", ""), "has no bucket none; create it")
+    for name in ("access_key_id", "secret_access_key"):
+        refused(f"a wrong {name}", run(*config(f"http://127.0.0.1:{server.port}", **{name: "wrongwrongwrong"}), "s3://bucket", "list", ""),
+                f"the {name} in {top}/config")
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        refused("a closed port", run(*config(f"http://127.0.0.1:{closed.getsockname()[1]}"), "s3://bucket", "list", ""),
+                "after 3 attempts: cannot connect .* check endpoint_url")
+        closed.listen()
+        refused("a handshake that is not answered",
+                run(*config(f"127.0.0.1:{closed.getsockname()[1]}", stall_seconds=1), "s3://bucket", "list", ""),
+                "after 3 attempts: cannot connect")
+    with Proxy(server) as proxy:
+        done = run(*config(proxy.endpoint, session_token="to/ken+=", region="eu-west-3"), "s3://bucket/t", "threads", 4, 10)
+        say(not done.returncode and proxy.connections <= 8 and len(proxy.requests) > 120, "threads reuse their connections",
+            f"{proxy.connections} for {len(proxy.requests)} requests {done.stderr}")
+        say(all(r.headers["x-amz-security-token"] == "to/ken+=" and
+                re.search("/eu-west-3/s3/.*x-amz-content-sha256.*x-amz-security-token", r.headers["authorization"])
+                for r in proxy.requests), "the session token and the region are signed")
+
+
+def tls():
+    pem, key = top / "tls.pem", top / "tls.key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
+                    "-addext", "subjectAltName=DNS:bucket.localhost", "-out", pem, "-keyout", key], check=True, capture_output=True)
+    with Server(str(top / "data"), "--cert", pem, "--key", key, "--force-path-style=false") as server:
+        endpoint = f"localhost:{server.port}"
+        store = (*config(endpoint, ca_bundle=pem, addressing_style="virtual"), "s3://bucket")
+        done = run(*store, "put", "tls", data=DATA)
+        say(run(*store, "get", "tls", len(DATA)).stdout == DATA, "a virtual host with a private CA", done.stderr)
+        refused("an unknown CA", run(*config(endpoint, addressing_style="virtual"), "s3://bucket", "list", ""), "not trusted.*ca_bundle")
+        refused("a certificate for another name", run(*config(endpoint, ca_bundle=pem), "s3://bucket", "list", ""), "not trusted")
+
+
+def after_contact(*faults):
+    """These faults in turn for the requests after the first listing; then none."""
+    rest = iter(faults)
+    return lambda method, path: None if "max-keys=1&" in path else next(rest, None)
+
+
+def faults(server):
+    def through(fault, *argv, data=b"", **more):
+        with Proxy(server, fault) as proxy:
+            done = run(*config(proxy.endpoint, **more), "s3://bucket/f", *argv, data=data)
+            done.requests = len(proxy.requests) - 1
+            return done
+
+    def retried(verb, fault):
+        more = {"stall_seconds": 3} if "stall" in fault else {}
+        if verb == "get":
+            done = through(after_contact(fault), "get", "data", len(DATA), **more)
+            return done, done.stdout
+        key = f"put{next(NAMES)}"
+        done = through(after_contact(fault), "put", key, data=DATA, **more)
+        return done, done.returncode or (top / "data/bucket/f" / key).read_bytes()
+
+    cases = [(verb, fault) for verb in ("get", "put")
+             for fault in ("stall", "reset", "lost", error(500, "InternalError"), error(503, "SlowDown"), (502, b"<html>", {}),
+                           error(400, "RequestTimeout"))]
+    cases += [("get", "stall in body"), ("get", "short"), ("get", "short chunk"), ("put", "corrupt"), ("put", error(200, "InternalError"))]
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        for (verb, fault), (done, data) in zip(cases, pool.map(lambda case: retried(*case), cases)):
+            say(not done.returncode and data == DATA and done.requests >= 2,
+                f"{verb} is repeated after: {fault if isinstance(fault, str) else fault[0]}", done.stderr)
+    equal("the size of a large object in chunks", through(after_contact("chunked"), "get", "data", 10).stdout, b"300000")
+    done = through(after_contact(*["short"] * 9), "get", "data", len(DATA), max_attempts=2)
+    refused("attempts end", done, "^ECONNRESET: after 2 attempts: the connection .* broke")
+    past = email.utils.formatdate(time.time() - 7210, usegmt=True)
+    for name, fault, pattern in (
+        ("a bucket that vanishes is not a missing object", error(404, "NoSuchBucket"), "^ENXIO"),
+        ("nor is a web server's page", (404, b"<html>Not Found</html>", {}), "^EPROTO"),
+        ("nor a refusal", error(403, "AccessDenied"), "^EACCES.* s3:GetObject"),
+        ("a full bucket is no missing permission", error(403, "AccessDenied", "Bucket size quota is reached"), "^EDQUOT"),
+        ("a wrong region", error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>"), "set region = eu-west-1"),
+        ("a redirect is not followed", error(301, "PermanentRedirect", x_amz_bucket_region="r2", Location="/bucket/f/data"), "region = r2"),
+        ("a wrong clock", error(403, "RequestTimeTooSkewed", Date=past), "clock of this machine is 2.* ahead of"),
+        ("an old token", error(400, "ExpiredToken"), "session_token .* has expired"),
+        ("a server that quotes the key", error(400, "Odd", f"{KEY_ID} {SECRET}"), r"\(HTTP 400 Odd\)"),
+        ("or writes to the terminal", error(400, "Odd", "\x1b[2J&#27;"), r"Odd: \?\[2J\?\)"),
+    ):
+        refused(name, through(after_contact(fault), "get", "data", len(DATA)), pattern)
+    refused("a console in place of S3", through(lambda *_: (200, b"<html><p>Log in</p></html>", {}), "list", ""), "port of S3")
+
+    def halve(body):
+        return body[:body.rindex(b"<Contents>")]
+
+    done = through(after_contact(None, "short", halve, None, error(503, "SlowDown")), "list", "many/")
+    equal("a listing of three pages has each object once, despite faults", (done.stdout.decode().split()[::3], done.requests), (MANY, 6))
+    for name, change, pattern in (
+        ("that is cut between two objects", halve, "ends too early"),
+        ("without its token", lambda body: re.sub(b"<NextC.*</NextContinuationToken>", b"", body), "no token"),
+        ("that does not say whether it is whole", lambda body: re.sub(b"<IsT.*</IsTruncated>", b"", body), "whether more pages"),
+        ("with an object that has no size", lambda body: body.replace(b"<Size>0</Size>", b"", 1), "lacks its key, its size"),
+        ("of another prefix", lambda body: body.replace(b"<Key>f/", b"<Key>g/"), "not under f/many/"),
+        ("that is huge", lambda body: b" " * (9 << 20), "more than the"),
+    ):
+        refused(f"a listing {name} fails", through(after_contact(change), "list", "many/", max_attempts=1), "^EPROTO.*" + pattern)
+    page = "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>{}</NextContinuationToken></ListBucketResult>"
+    circle = [(200, page.format(i % 3).encode(), {}) for i in range(50)]
+    refused("so does one that goes in a circle", through(after_contact(*circle), "list", "many/"), "repeats its pages")
+
+    with Proxy(server, after_contact((200, page.format("1/a+b/c==").encode(), {}), (200, page.replace("true", "false").encode(), {}))) as proxy:
+        done = run(*config(proxy.endpoint, session_token="to/ken+="), "s3://bucket/f", "list", "many/")
+        equal("a token with +, / and = is encoded and signed", (done.returncode, "token=1%2Fa%2Bb%2Fc%3D%3D&" in proxy.requests[-1].path,
+                                                                [is_signed(each) for each in proxy.requests]), (0, True, [True] * 3))
+
+    rng = random.Random(2)
+    with Proxy(server, lambda *_: rng.choice(["reset", "lost", "short", error(500, "InternalError")] + [None] * 20)) as proxy:
+        done = run(*config(proxy.endpoint), "s3://bucket/t", "threads", 8, 6)
+        say(not done.returncode and proxy.faults > 10, "threads under random faults", done.stderr)
+
+
+def interruptions(server):
+    """Without the signal each would take a quarter of an hour."""
+    for name, fault in (("a stalled request", "stall"), ("the pauses between attempts", error(503, "SlowDown", Retry_After=20))):
+        with Proxy(server, after_contact(*[fault] * 1000)) as proxy:
+            process = subprocess.Popen([DRIVER, *config(proxy.endpoint, stall_seconds=1000, max_attempts=50), "s3://bucket/f", "threads", "2", "1"],
+                                       stderr=subprocess.PIPE, env=environment(str(top / "home")),
+                                       preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+            while proxy.faults < 2 and process.poll() is None:
+                time.sleep(0.01)
+            process.send_signal(signal.SIGINT)
+            try:
+                equal(f"Ctrl-C ends {name}", (process.communicate(timeout=60)[1].count(b"EINTR"), proxy.faults), (2, 2))
+            finally:
+                process.kill()
+
+
+with tempfile.TemporaryDirectory() as temporary:
+    top = pathlib.Path(temporary)
+    if "built without S3" in run("s3://", "list", "").stderr:
+        print("1..0 # SKIP built without libcurl")
+        sys.exit(0)
+    settings()
+    if find_rclone():
+        fill()
+        with Server(str(top / "data")) as rclone:
+            operations(rclone)
+            faults(rclone)
+            interruptions(rclone)
+        tls()
+    else:
+        say(True, f"requests # SKIP {MISSING}")
+    equal("no message has a secret", [text for text in printed if SECRET[:15] in text or KEY_ID in text], [])
+print(f"1..{len(results)}")
+sys.exit(not all(results))

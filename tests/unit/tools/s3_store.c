@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * s3_store [--s3-config FILE] URL VERB [ARGUMENT...]: one operation of a store, for tests/unit/s3/run
+ *
+ *	config			print the settings, and contact no server
+ *	put KEY			from standard input
+ *	get KEY ROOM		to standard output
+ *	list PREFIX
+ *	remove KEY
+ *	threads COUNT ROUNDS	each thread writes, reads, compares and removes objects
+ *
+ * A failure is printed with the name of its errno.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/store/s3_config.h"
+#include "backup/store/store.h"
+#include "kbroker.h"
+
+#define INPUT_MAX (64 << 20)
+
+static const struct kb_opt opts[] = { KB_OPTS_STORE, { 0 } };
+static const struct kb_cmd cmd = { .opts = opts };
+struct kb_state kb = { .cmd = &cmd };
+static struct kb_store *store;
+static int rounds;
+
+static int said(int err)
+{
+	if (err)
+		fprintf(stderr, "%s: %s\n", kb_errno_name(-err), kb_store_error());
+	return !!err;
+}
+
+static int print_config(const char *url)
+{
+	struct kb_s3_config c;
+	int ret = kb_s3_config_read(url, kb_opt_get("s3-config"), &c);
+
+	if (ret == KB_OK)
+		printf("%s /%s %s %s %s %s\n", c.url, c.prefix, c.region, c.key_id, c.secret, c.token ? c.token : "-");
+	kb_s3_config_release(&c);
+	return ret;
+}
+
+static int print_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	fprintf(arg, "%s %" PRIu64 " %" PRId64 "\n", key, size, modified_ms);
+	return 0;
+}
+
+static void *work(void *arg)
+{
+	unsigned int seed = (unsigned int)(uintptr_t)arg;
+	char key[40], out[40000], in[sizeof(out)];
+	size_t i, len, got;
+	int round, err = 0;
+
+	for (round = 0; round < rounds && !err; round++) {
+		sprintf(key, "%d-%d", (int)(uintptr_t)arg, round);
+		len = (size_t)rand_r(&seed) % sizeof(out);
+		for (i = 0; i < len; i++)
+			out[i] = (char)rand_r(&seed);
+		err = store->ops->put(store, key, out, len);
+		if (!err)
+			err = store->ops->get(store, key, in, sizeof(in), &got);
+		if (!err && (got != len || memcmp(in, out, len)))
+			err = kb_store_fail(-EBADMSG, "%s differs", key);
+		if (!err)
+			err = store->ops->remove(store, key);
+	}
+	return said(err) ? store : NULL;
+}
+
+static int run_threads(int count)
+{
+	pthread_t threads[count];
+	int i, failed = 0;
+	void *result;
+
+	for (i = 0; i < count; i++)
+		if (pthread_create(&threads[i], NULL, work, (void *)(uintptr_t)i))
+			abort();
+	for (i = 0; i < count; i++)
+		failed |= pthread_join(threads[i], &result) || result;
+	return failed;
+}
+
+static int operate(int argc, char **argv, char *buf)
+{
+	size_t len = 0;
+	int err;
+
+	if (!strcmp(argv[0], "put"))
+		return said(store->ops->put(store, argv[1], buf, fread(buf, 1, INPUT_MAX, stdin)));
+	if (!strcmp(argv[0], "list"))
+		return said(store->ops->list(store, argv[1], print_object, stdout));
+	if (!strcmp(argv[0], "remove"))
+		return said(store->ops->remove(store, argv[1]));
+	if (argc != 3)
+		return KB_USAGE;
+	rounds = atoi(argv[2]);
+	if (!strcmp(argv[0], "threads"))
+		return run_threads(atoi(argv[1]));
+	err = store->ops->get(store, argv[1], buf, strtoul(argv[2], NULL, 10), &len);
+	if (!err)
+		fwrite(buf, 1, len, stdout);
+	else if (err == -EFBIG)
+		printf("%zu", len);
+	return said(err);
+}
+
+int main(int argc, char **argv)
+{
+	static char buf[INPUT_MAX];
+	int ret = kb_opts_parse(argc - 1, argv + 1, opts, 0, &argv, &argc);
+
+	if (ret == KB_OK && argc == 2 && !strcmp(argv[1], "config"))
+		return print_config(argv[0]);
+	if (ret != KB_OK || argc < 3)
+		return KB_USAGE;
+	kb_signals_catch();
+	ret = kb_store_open(argv[0], false, &store);
+	if (ret != KB_OK)
+		return ret;
+	ret = operate(argc - 1, argv + 1, buf);
+	store->ops->close(store);
+	return ret;
+}

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-2.0-only
+# shellcheck shell=bash
+#
+# Sourced after common.sh by the scripts that build a kernel of our own.
+
+# kb_source_newest: the source of Linux 7.3 with tools/vm/uml/patches; unpacked on first use, and when
+# the package or a patch changes.
+kb_source_newest()
+{
+	local package=$KB_CACHE/linux-source-7.3 version dir patch
+
+	[ -e "$package/version" ] || kb_die "the source of Linux 7.3 is missing: run tools/build/setup.sh source-7.3"
+	version="$(cat "$package/version") $(cat "$KB_TOP"/tools/vm/uml/patches/*.patch | sha256sum | cut -c1-16)"
+	dir=$KB_CACHE/src/linux-source-7.3-$(printf '%s' "$version" | sha256sum | cut -c1-8)
+	mkdir -p "$KB_CACHE/src"
+	(
+		flock 9
+		[ ! -e "$dir/.kbroker-version" ] || exit 0
+		kb_say "unpacking linux-source-7.3 ${version% *}"
+		rm -rf "$dir"
+		mkdir "$dir"
+		tar -C "$dir" --strip-components=1 -I 'xz -T0' --exclude='*/drivers/gpu/*.[ch]' --exclude='*/drivers/media/*.[ch]' \
+			--exclude='*/drivers/net/*/*.[ch]' --exclude='*/sound/*.[ch]' --exclude='*/arch/[!ux]*/*.[chS]' \
+			--exclude='*/Documentation/*.rst' --exclude='*/devicetree/*' --exclude='*.dts*' --exclude='*/tools/testing/*' \
+			--exclude='*/tools/perf/*' -xf "$package/usr/src/linux-source-7.3.tar.xz" || exit 1
+		for patch in "$KB_TOP"/tools/vm/uml/patches/*.patch; do
+			patch -s -d "$dir" -p1 <"$patch" >&2 || exit 1
+		done
+		echo "$version" >"$dir/.kbroker-version"
+	) 9>"$KB_CACHE/src/.lock" || kb_die "cannot unpack and patch the source of Linux 7.3"
+	printf '%s\n' "$dir"
+}
+
+# kb_options FILE...: the options of those files. A line "-CONFIG_X" takes back the earlier ones for X.
+kb_options()
+{
+	awk '/^-CONFIG_/ { for (i = 0; i < n; i++) if (index(lines[i], substr($0, 2) "=") == 1) lines[i] = "#"; next }
+	     { lines[n++] = $0 }
+	     END { for (i = 0; i < n; i++) print lines[i] }' "$@"
+}
+
+# kb_build_kernel NAME SOURCE ARCH OPTIONS FLAGS: builds a kernel with nothing but OPTIONS, unless the
+# cache has it, and prints its directory. FLAGS are words for make.
+kb_build_kernel()
+{
+	local name=$1 source=$2 arch=$3 config=$4 flags=$5 key out dropped kmake
+
+	key="$(cat "$source/.kbroker-version") $(printf '%s' "$config $flags" | sha256sum | cut -c1-16)"
+	# one directory per set of options: clones with others don't rebuild each other's
+	out=$KB_CACHE/$name-$(printf '%s' "$key" | sha256sum | cut -c1-8)
+	mkdir -p "$out"
+	exec 9>"$out.lock"
+	flock 9
+	if [ "$(cat "$out/.kbroker-key" 2>/dev/null)" != "$key" ]; then
+		kb_say "building the kernel $name (a few minutes, once): $out/build.log"
+		rm -rf "$out"
+		mkdir -p "$out"
+		printf '%s\n' "$config" >"$out/fragment"
+
+		# This does not use ccache, which takes a seventh more time: every file reads the options, so
+		# that a build with others would find nothing in the cache.
+		kmake=(env KBUILD_BUILD_TIMESTAMP="Thu Jan  1 00:00:00 UTC 1970" KBUILD_BUILD_USER=kbroker KBUILD_BUILD_HOST=kbroker
+		       make -C "$source" O="$out" ARCH="$arch")
+		"${kmake[@]}" -s KCONFIG_ALLCONFIG="$out/fragment" allnoconfig >"$out/build.log" 2>&1 ||
+			{ tail -20 "$out/build.log" >&2; kb_die "the configuration failed"; }
+		# allnoconfig drops what has an unmet dependency without a word
+		if dropped=$(grep '^CONFIG' "$out/fragment" | grep -vxFf "$out/.config"); then
+			kb_die "options the kernel did not take: $dropped"
+		fi
+		# shellcheck disable=SC2086
+		"${kmake[@]}" $flags -j"$KB_JOBS" all >>"$out/build.log" 2>&1 ||
+			{ grep -E 'error|Error' "$out/build.log" | tail -20 >&2; kb_die "the kernel did not build"; }
+		echo "$key" >"$out/.kbroker-key"
+	fi
+	exec 9>&-
+	printf '%s\n' "$out"
+}

@@ -1,0 +1,393 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-only
+#
+# tools/build/setup.sh PURPOSE...: install what a purpose needs and the machine
+# lacks, with apt and without questions, and say what is done. Purposes:
+#
+#	build-KERNEL	compile the module for a kernel of tools/build/kernels, or for "native"
+#	vm-KERNEL	boot that kernel in a virtual machine
+#	tools		compile the command and the library
+#	cross-ARCH	compile and run them for arm64, ppc64el or s390x
+#	foreign		run such programs under QEMU's emulator of programs
+#	uml		build and run the user-mode kernel
+#	source-6.12, source-7.3	the source of that kernel
+#	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
+#	daemon		compile kbrokerd, and libraft for it
+#	install		build the module for this machine's own kernels, and manual pages
+#	deb, debootstrap	build Debian packages; install them in a fresh Debian
+#	unit, fuzz	compile the codec in user space; with clang and libFuzzer
+#	instructions	count those of the main paths
+#	checks		static checks
+#	kafka		run classes of Apache Kafka
+#	mirrormaker	run MirrorMaker 2
+#	kafka-peer, nats	run the peers of "make bench"
+#	apps		run programs beside Kafka, such as Kafka Connect
+#	s3		run a server of S3
+#	s3-servers	run two further ones
+#	web		click through the page of "kbroker web" in a browser
+#	containers	run Podman and Docker in a virtual machine
+#	disks		make the file systems and arrays of tests/faults/powercut/disks
+#	docs, coverage, model, litmus, conversations, selftests, examples, interop, kafkajs, librdkafka
+#	demo, serve, selftest, bench, bench-counts	what these targets of make need, for one kernel
+#	check, check-all, release	what "make check", "make check-all" and "make check-release" need
+#	all		everything
+#
+# Kernels and their headers are unpacked into the cache rather than installed: a test must
+# not add a boot entry. The machine's apt sources are never touched. The exit status is 4
+# if this machine cannot have a kernel; check, check-all, release and all go on without it.
+set -euo pipefail
+. "$(dirname "$0")/common.sh"
+. "$KB_TOP/tools/build/packages.sh"
+. "$KB_TOP/tools/build/archive.sh"
+
+expand()
+{
+	local kernel
+
+	kernel=$(kb_default_kernel)
+	case $1 in
+	deb)   echo tools daemon deb ;;
+	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
+	serve) echo "$(expand demo) kcat python" ;;
+	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
+	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker kcat nats" ;;
+	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
+	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
+	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
+	check)
+		[ "$(kb_sample_kernel)" = uml ] || echo build-native vm-native
+		echo tools uml unit daemon selftests kcat
+		;;
+	check-all)
+		for kernel in $(kb_check_kernels); do
+			echo "build-$kernel vm-$kernel"
+		done
+		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples
+		;;
+	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats web containers" ;;
+	*)     echo "$1" ;;
+	esac
+}
+
+# Libraries that the tools are built with, and programs that the tests run in a machine
+cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
+		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
+cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
+		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
+		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
+
+fetch_cross()
+{
+	fetch_root "$1" "${cross_libraries[@]}" "${cross_programs[@]}"
+	install_missing "gcc-$(kb_triplet "$1")" "libc6-dev-$1-cross"
+}
+
+# fetch_build KERNEL: its headers, and the compiler that it was built with
+fetch_build()
+{
+	local arch compiler
+
+	fetch_headers "$1"
+	arch=$(kb_kernel_arch "$1") compiler=$(kb_kernel_compiler "$(kb_headers "$1")")
+	if [ "$arch" != "$(kb_host_arch)" ]; then
+		install_missing "gcc-$(kb_triplet "$arch")"
+	elif [ -z "$(kb_kernel_release "$1")" ] && kb_has_apt && [[ $compiler =~ gcc-[0-9]+$ ]] && ! command -v "$compiler" >/dev/null; then
+		install_missing "${BASH_REMATCH[0]}"
+	fi
+}
+
+# fetch_vm KERNEL: its image, and for another architecture the emulator and the programs
+fetch_vm()
+{
+	local arch
+
+	fetch_image "$1"
+	arch=$(kb_kernel_arch "$1")
+	[ "$arch" != "$(kb_host_arch)" ] || return 0
+	fetch_cross "$arch"
+	case $arch in
+	arm64) install_missing qemu-system-arm ;;
+	s390x) install_missing qemu-system-misc ;;
+	*) kb_skip "no virtual machine boots $arch" ;;
+	esac
+}
+
+# Debian 12 and Ubuntu 24.04 have an older libraft: that of Debian 12's backports serves both.
+fetch_libraft()
+{
+	local dir=$KB_CACHE/libraft
+
+	! "$KB_TOP/tools/build/libraft" >/dev/null || return 0
+	if kb_has_apt && (
+		kb_say "setup: unpacking libraft into the cache"
+		[[ $(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p') = 0.22.1-* ]] ||
+			archive "$(kb_host_arch)" bookworm-backports
+		unpack "$dir" libraft0 libraft-dev
+	); then
+		publish "$dir"
+	else
+		kb_say "setup: going on without kbrokerd, which clusters need. It is built with libraft.a of libraft 0.22.1:" \
+			"see Documentation/install.rst"
+	fi
+}
+
+# Debian has herd7 from release 14 on, so it comes with that release's libraries. The litmus tests are
+# skipped where it can't be had.
+fetch_herd()
+{
+	local dir=$KB_CACHE/herdtools7
+
+	[ ! -x "$dir/usr/bin/herd7" ] && kb_has_apt || return 0
+	kb_say "setup: unpacking herd7 into the cache"
+	(
+		archive "$(kb_host_arch)" forky
+		unpack "$dir" herdtools7 libc6 libgmp10
+	) || {
+		kb_say "setup: herd7 can't be fetched: see $apt_log"
+		return 0
+	}
+	find "$dir.new/usr/bin" ! -type d ! -name herd7 -delete
+	publish "$dir"
+}
+
+# No release of Debian has a NATS with batches, so Go builds one. The benchmark goes on without it.
+fetch_nats()
+{
+	local dir=$KB_CACHE/nats-server package=github.com/nats-io/nats-server/v2@v2.15.3
+
+	[ "$(cat "$dir/version" 2>/dev/null)" != $package ] || return 0
+	kb_say "setup: building $package into the cache"
+	rm -rf "$dir.new"
+	GOBIN=$dir.new timeout 900 go install $package >>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: going on without NATS, which needs Go 1.26, or a Go from 1.21 on that may fetch it: see $apt_log"
+		return 0
+	}
+	echo $package >"$dir.new/version"
+	publish "$dir"
+}
+
+# The tests of S3 need "rclone serve s3", which Debian's rclone lacks in each release. They are skipped
+# unless another rclone is installed, or micromamba is there to fetch conda-forge's.
+fetch_rclone()
+{
+	[[ $(rclone serve s3 --help 2>/dev/null) = *--auth-key* ]] || fetch_conda rclone 'rclone>=1.73'
+}
+
+# fetch_conda NAME PACKAGE...: packages of conda-forge, into that directory of the cache; nothing without micromamba
+fetch_conda()
+{
+	local dir=$KB_CACHE/$1
+
+	[ ! -d "$dir/bin" ] && command -v micromamba >/dev/null || return 0
+	kb_say "setup: fetching $1 into the cache"
+	rm -rf "$dir.new"
+	timeout 300 micromamba create -q -y -p "$dir.new" --override-channels -c conda-forge "${@:2}" \
+		>>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: micromamba can't fetch $1: see $apt_log"
+		return 0
+	}
+	publish "$dir"
+}
+
+# fetch_npm NAME PACKAGE VERSION: a package without what it depends on; the tests that need it are
+# skipped where npm can't fetch it.
+fetch_npm()
+{
+	local dir=$KB_CACHE/npm/$1 package=$2@$3
+
+	[ "$(cat "$dir/version" 2>/dev/null)" != "$package" ] || return 0
+	kb_say "setup: fetching $package into the cache"
+	rm -rf "$dir.new"
+	mkdir -p "$dir.new"
+	(cd "$dir.new" && timeout 120 npm pack --silent "$package" && tar xzf ./*.tgz && rm ./*.tgz && echo "$package" >version) \
+		>>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: npm can't fetch $package: see $apt_log"
+		return 0
+	}
+	publish "$dir"
+}
+
+# promtool, which checks metrics and alert rules, comes with a server that nobody needs to have running.
+fetch_promtool()
+{
+	local dir=$KB_CACHE/prometheus
+
+	[ ! -x "$dir/usr/bin/promtool" ] || return 0
+	apt_update
+	kb_say "setup: unpacking prometheus into the cache"
+	unpack "$dir" prometheus
+	publish "$dir"
+}
+
+# Installing mdadm would start services, and change how this machine boots.
+fetch_mdadm()
+{
+	local dir=$KB_CACHE/mdadm
+
+	[ ! -x "$dir/usr/sbin/mdadm" ] && kb_has_apt || return 0
+	apt_update
+	kb_say "setup: unpacking mdadm into the cache"
+	unpack "$dir" mdadm
+	publish "$dir"
+}
+
+# Podman and Docker, with what they need and this machine lacks. Installing them would start services.
+fetch_containers()
+{
+	local dir=$KB_CACHE/containers wanted=(podman crun docker.io) missing
+
+	[ ! -d "$dir" ] || return 0
+	apt_update
+	kb_say "setup: unpacking Podman and Docker into the cache"
+	! available docker-cli || wanted+=(docker-cli)
+	mapfile -t missing < <(apt-get -s install --no-install-recommends "${wanted[@]}" | awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }')
+	unpack "$dir" "${wanted[@]}" "${missing[@]}"
+	publish "$dir"
+}
+
+# fetch_jars DIR POM: what a POM names with all that it needs; the tests are skipped where Maven
+# can't fetch it.
+fetch_jars()
+{
+	local dir=$1 pom=$2
+
+	! cmp -s "$pom" "$dir/pom.xml" || return 0
+	kb_say "setup: fetching the classes of ${pom#"$KB_TOP/"} into the cache"
+	rm -rf "$dir" "$dir.new"
+	timeout 600 mvn -q -B -f "$pom" dependency:copy-dependencies -DoutputDirectory="$dir.new" >>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: Maven can't fetch them: see $apt_log"
+		return 0
+	}
+	cp "$pom" "$dir.new/pom.xml"
+	mv "$dir.new" "$dir"
+}
+
+# Programs beside Kafka; the test of each is skipped where it can't be fetched.
+fetch_apps()
+{
+	local dir=$KB_CACHE/apps
+
+	mkdir -p "$dir"
+	fetch_jars "$dir/kafka" "$KB_TOP/tests/compat/interop/apps/pom.xml"
+	fetch_jars "$dir/debezium" "$KB_TOP/tests/compat/interop/apps/debezium/pom.xml"
+	fetch_jars "$dir/flink" "$KB_TOP/tests/compat/interop/apps/flink/pom.xml"
+	if [ ! -d "$dir/python" ]; then
+		kb_say "setup: fetching aiokafka into the cache"
+		rm -rf "$dir/python.new"
+		if /usr/bin/python3 -m pip install -q --target "$dir/python.new" aiokafka==0.14.0 cramjam >>"$apt_log" 2>&1 </dev/null; then
+			mv "$dir/python.new" "$dir/python"
+		else
+			kb_say "setup: pip can't fetch aiokafka: see $apt_log"
+		fi
+	fi
+}
+
+# librdkafka with its tests is inside a package for Node.js.
+build_librdkafka()
+{
+	local dir=$KB_CACHE/npm/librdkafka name=confluentinc-kafka-javascript-1.10.1.tgz
+
+	# Without RapidJSON some of the tests do nothing.
+	if [ -x "$dir/package/deps/librdkafka/tests/test-runner" ] &&
+	   grep -q '^WITH_RAPIDJSON=.y' "$dir/package/deps/librdkafka/Makefile.config"; then
+		return 0
+	fi
+	kb_say "setup: fetching and building librdkafka's tests (some minutes)"
+	rm -rf "$dir"
+	mkdir -p "$dir"
+	(
+		cd "$dir" && timeout 300 npm pack --silent @confluentinc/kafka-javascript@1.10.1 && tar xzf $name && rm $name &&
+		cd package/deps/librdkafka && ./configure --disable-gssapi --disable-curl &&
+		make -j"$KB_JOBS" libs && make -j"$KB_JOBS" -C tests build
+	) >>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: npm can't fetch librdkafka's tests, or they don't build: see $apt_log"
+		return 0
+	}
+}
+
+fetch()
+{
+	case $1 in
+	build-*) fetch_build "${1#build-}" ;;
+	vm-*) fetch_vm "${1#vm-}" ;;
+	cross-*) fetch_cross "${1#cross-}" ;;
+	uml|source-6.12) fetch_source 6.12 bookworm ;;
+	source-7.3) fetch_source 7.3 trixie-backports ;;
+	kafkajs) fetch_npm kafkajs kafkajs 2.2.4 ;;
+	web)
+		fetch_npm playwright playwright-core 1.60.0
+		fetch_promtool
+		;;
+	kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/compat/kafka/pom.xml" ;;
+	apps) fetch_apps ;;
+	daemon) fetch_libraft ;;
+	litmus) fetch_herd ;;
+	nats) fetch_nats ;;
+	s3) fetch_rclone ;;
+	s3-servers) fetch_conda s3-servers minio-server seaweedfs libcurl=8.14 ;;
+	disks) fetch_mdadm ;;
+	containers) fetch_containers ;;
+	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
+	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
+	librdkafka) build_librdkafka ;;
+	esac
+}
+
+# try_fetch PURPOSE: in a shell of its own, so that the next one begins with this machine's apt again
+try_fetch()
+{
+	local status
+
+	set +e
+	(set -e; fetch "$1")
+	status=$?
+	set -e
+	[ $status = 0 ] || { [ $status = 4 ] && [ -n "$suites" ]; } || exit $status
+}
+
+# known PURPOSE
+known()
+{
+	case $1 in
+	build-*|vm-*) grep -qxF -- "${1#*-}" < <(kb_kernel_names) || kb_die "no such kernel: ${1#*-} ($(kb_kernel_names | xargs))" ;;
+	cross-*) kb_triplet "${1#cross-}" >/dev/null ;;
+	source-6.12) ;;
+	*) packages_for "$1" >/dev/null || kb_die "no such purpose: $1" ;;
+	esac
+}
+
+main()
+{
+	local purpose part suites='' packages=() purposes=()
+
+	[ $# -gt 0 ] || { sed -n '4,/^[^#]/s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+	mkdir -p "$KB_CACHE"
+	# Two checkouts may set up at once.
+	exec 8>"$KB_CACHE/.setup.lock"
+	flock 8
+	for purpose; do
+		case $purpose in check|check-all|release|all) suites=1 ;; esac
+		for part in $(expand "$purpose"); do
+			known "$part"
+			purposes+=("$part")
+			# shellcheck disable=SC2207 # package names have no blanks
+			packages+=($(packages_for "$part" || true))
+		done
+	done
+	if [ -n "$suites" ] && kb_has_apt; then
+		# Start the longest build while other packages are installed. A suite that needs
+		# this kernel waits for it, and builds it again if this build fails.
+		# shellcheck disable=SC2046 # package names have no blanks
+		install_missing $(packages_for uml)
+		try_fetch uml
+		[ ! -e "$KB_CACHE/linux-source-6.12" ] || { "$KB_TOP/tools/vm/uml/build" >/dev/null 8>&- & }
+	fi
+	mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sed '/^$/d' | sort -u)
+	install_missing "${packages[@]}"
+	for part in "${purposes[@]}"; do
+		try_fetch "$part"
+	done
+}
+
+main "$@"
