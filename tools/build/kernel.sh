@@ -32,11 +32,12 @@ kb_source_newest()
 }
 
 # kb_options FILE...: the options of those files. A line "-CONFIG_X" takes back the earlier ones for X.
+# Comments are left out, so that a change of them builds no kernel.
 kb_options()
 {
 	awk '/^-CONFIG_/ { for (i = 0; i < n; i++) if (index(lines[i], substr($0, 2) "=") == 1) lines[i] = "#"; next }
 	     { lines[n++] = $0 }
-	     END { for (i = 0; i < n; i++) print lines[i] }' "$@"
+	     END { for (i = 0; i < n; i++) if (lines[i] ~ /^(# )?CONFIG_/) print lines[i] }' "$@"
 }
 
 # kb_build_kernel NAME SOURCE ARCH OPTIONS FLAGS: builds a kernel with nothing but OPTIONS, unless the
