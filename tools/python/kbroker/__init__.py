@@ -15,7 +15,7 @@ from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFou
 from ._producer import Producer, Transaction
 from ._readers import Consumer, Job, Member, Record, Worker
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 __all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered", "LibraryNotFound", "Member", "NoBroker",
            "PartitionsLost", "Producer", "Record", "RecordTooLarge", "RecordsLost", "TopicGone", "TopicNotFound",
            "Transaction", "TransactionAborted", "Unavailable", "Worker"]
