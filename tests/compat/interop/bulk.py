@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
+# needs: build-clients
 # timeout: 900
 """100 MB through one producer and one consumer, compared byte for byte."""
 import hashlib

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
+# needs: build-clients
 # timeout: 1500
 """Static members that return, and members that hand over partitions step by step. Then groups of
 one to eight members for each client, which join, leave and are killed at random (KBROKER_SEED),

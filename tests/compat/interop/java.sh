@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
+# needs: build-clients
 # timeout: 2400
-# long
 # A virtual machine takes a minute for the start of Java.
 # Kafka's own Java client (KBROKER_KAFKA has its classes, which tools/build/setup.sh kafka fetches): a
 # consumer notices that a topic was created again, and that a log has lost its end.

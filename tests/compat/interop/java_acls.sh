@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 2400
-# long
 # A virtual machine takes a minute for the start of Java.
 # Kafka's own kafka-acls.sh manages the ACLs that the command "kbroker acl" manages, and Kafka's client
 # follows them.

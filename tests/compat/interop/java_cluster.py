@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 2400
-# long
 # A virtual machine takes a minute for the start of Java.
 """Kafka's own tools manage a cluster of three brokers: they move replicas, elect leaders, set defaults
 for all brokers and compare the replicas.

@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 2400
-# long
 # Kafka's Java consumer with group.protocol=consumer shares a group with a device, and
 # kafka-consumer-groups.sh describes both (KBROKER_KAFKA has their classes, as for java.sh).
 . "$(dirname "$0")/lib.sh"

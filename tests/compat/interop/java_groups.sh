@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 2400
-# long
 # Kafka's Java consumer with group.protocol=consumer (KBROKER_KAFKA has its classes, as for java.sh):
 # members share the partitions, clients of both protocols are in one group, and Kafka's tools describe it
 # and read its records.

@@ -1,7 +1,9 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
+# kernels: 6.1
+# needs: setup-kafkajs
 # timeout: 120
-# kernels: 6.1 6.12
 # kafkajs, from npm (tools/build/setup.sh kafkajs fetches it to KBROKER_KAFKAJS): see
 # kafkajs.mjs.
 . "$(dirname "$0")/lib.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
+# needs: build-clients
 # timeout: 2400
 """Mixed clients for KBROKER_SOAK_SECONDS (default 60; "make soak": 1800): producers with and
 without idempotence, consumers, device readers, an administrator who creates and deletes topics,

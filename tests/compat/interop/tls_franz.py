@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 1200
-# long
 """franz-go over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
 import os
 

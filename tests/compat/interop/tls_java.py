@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# needs: build-clients
 # timeout: 3000
-# long
 """Kafka's Java client over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
 import os
 

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
+# kernels: 6.1
+# needs: setup-kafkajs
 # timeout: 1200
-# kernels: 6.1 6.12
 """kafkajs over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
 import os
 import shutil

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 600
 """Released daemons with the current module, replaced by current ones one node after the other
 while clients write: both versions decide together meanwhile. KBROKER_RELEASED_VERSION=1 or 2 takes those of 0.1.0

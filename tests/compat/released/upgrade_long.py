@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
+# kernels: 6.1
+# needs: build-released-6.1
 # timeout: 900
 """A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
 through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.

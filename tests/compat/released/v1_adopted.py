@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The directory of a standalone broker of 0.1.0 becomes a cluster."""
 from opened import run_adopted
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The directories of a cluster whose nodes were stopped, of 0.1.0"""
 from opened import run_cluster
 

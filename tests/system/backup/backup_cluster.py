@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 1800
 """A cluster of three is backed up at each node under load, destroyed, and restored on one broker and on three.
 

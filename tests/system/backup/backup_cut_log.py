@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 600
 """A start ends a partition's only replica at damage. A backup at each node is partial, and keeps the saved records."""
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """A backup of a cluster has each offset of each group once, or says that it has not, while coordinators and leaders are lost."""
 import json
 import os

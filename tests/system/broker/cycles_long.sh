@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
 # timeout: 900
-# long
 # Fifty cycles of start, write, read and stop, with readers that wait while the broker stops.
 # kmemleak finds nothing afterwards. reload.sh does the same and also loads and unloads the module,
 # on kernels without kmemleak.

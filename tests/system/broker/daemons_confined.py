@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1 6.12
+# kernels: 6.1 6.12 7.3
 """kbrokerd and kbroker-tlsd, started without systemd, have few capabilities and a system call filter, and
 do their work with these: handshakes, passwords, keys and directories of other users, new certificates.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # timeout: 900
 """The units of tools/systemd, and what programs.rst and containers.rst in Documentation say for services that are hardened,
 with systemd as process 1 of a namespace.

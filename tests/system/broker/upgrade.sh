@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # timeout: 600
 # "kbroker upgrade" replaces the module while a broker runs: what its programs and clients notice, and
 # what keeps it from doing so.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.12
+# kernels: 6.1 6.12 7.3
 # timeout: 600
 """Mirrors of both directions let "kbroker upgrade" replace the module, and go on without a loss or a repeat."""
 import follow_lib

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # Administration with the command: brokers, topics, partitions, operations and events; refusals,
 # with their messages and exit statuses.
 . "$(dirname "$0")/../lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # "kbroker group redrive" remembers its place for longer than offsets.retention.minutes.
 . "$(dirname "$0")/../lib.sh"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 # timeout: 1800
 #
 # "kbroker selftest" passes, and leaves alone the broker and the daemon in whose directory it works.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.12
+# kernels: 6.1 6.12 7.3
 # timeout: 1800
 #
 # "kbroker selftest" and "broker start" find all disks below a file system, and count their flushes.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """Transactions of a Kafka client, as devices and "kbroker transaction" show them."""
 import errno
 import json

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml
+# tier: release
 # timeout: 900
-# long
 """Two brokers and a witness get names and new addresses, with the commands that a user types: first without TLS, then
 with TLS and users. Two of the nodes know their own names as 127.0.1.1, as on Debian."""
 import ctypes

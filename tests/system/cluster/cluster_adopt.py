@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 600
 """A broker with topics becomes a cluster while its clients run, and keeps all that it has. Two nodes
 join, and have it too when the first one is gone.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 1800
 """Random faults of every kind, several at a time, on three brokers and their daemons, while clients
 write with acks=all, among them kcat and kafkajs. Links are cut in one or both directions, or delay

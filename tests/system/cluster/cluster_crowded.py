@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Clients have taken all connections of a leader, and all its memory for requests. The other brokers still
 replicate, and forward what their devices write.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """A link is cut for half a minute while records are written. TCP alone would retry only after
 another half minute, but the replicas are in sync again soon after the cut, also if a daemon or a
 broker was restarted meanwhile.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # timeout: 900
-# long
 """Transactions on the devices of a cluster whose leaders and coordinators die: most writes go to other
 brokers, and so do markers. Readers see the committed ones, and nothing else.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 600
 """How long a partition with three replicas accepts no records when its leader dies together with

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # timeout: 900
 """A cluster follows a single broker, while the leaders of its partitions crash, and is promoted."""
 import os

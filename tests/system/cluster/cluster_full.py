@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The disk of one broker fills up and stays full. Writers go on without it, although
 replica.lag.time.max.ms never passes, and deleting records at any broker makes room there.
 """

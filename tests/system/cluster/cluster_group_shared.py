@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """Devices at two brokers and a client of the consumer group protocol are members of one group while brokers die
 and stop: G19 to G21, C10 and C11 of the ABI text.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 """An idle cluster is quiet: however many partitions a broker follows at another one, it sends no
 more than two requests a second there.

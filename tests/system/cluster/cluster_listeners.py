@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Clients on two networks, which reach neither each other nor that of the nodes, get each broker's address for their listener."""
 import json
 import shutil

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 900
 """A topic with a thousand partitions on three brokers: it is created, gets new leaders when a
 broker stops and when one dies, is in sync again each time, and is deleted. The time until the

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """A new cluster on a machine whose processors and disk are overloaded: its first worker gets a job, the coordinators
 answer, and no leadership moves back and forth. The times are printed.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 1200
 """A node that pauses for two seconds again and again loses its leaderships, and does not get them back in between.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The first worker of a cluster opens its queue while the leader of a partition has not heard of __consumer_offsets
 yet. That leader has no worker of its own, and still delivers its jobs once it has caught up.
 """

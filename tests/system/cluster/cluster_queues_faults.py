@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """Workers at all nodes, while the leader of their jobs, their coordinator and the leader of their dead letters
 stop, crash and are cut off. No job and no dead letter is lost, and no job comes again after its fsync(),

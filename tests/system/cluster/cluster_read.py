@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Device reads at a broker that has no replica of the partition: the records come from the leader,
 whichever broker that is, and look like local ones.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The directories of all three daemons are replaced by old copies, in which a broker is in sync that has
 fallen behind since. After "cluster recover" no acknowledged record is missing: of a topic that the copy
 knows, of those that it lacks, and of a deleted one.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Replicas that lose their log: a segment that is damaged while a follower or a leader runs, one
 that is missing after a crash, and a partition whose directory is gone. The broker deletes and
 copies them again without help, and no acknowledged record is lost. It keeps a log that no other

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # timeout: 900
-# long
 """Two nodes of three are lost while the third runs. "cluster rescue" keeps what that one has, its clients go on,
 the old nodes stay out, and new ones get the replicas.
 """

@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml
+# tier: release
 # timeout: 900
-# long
 """Three nodes of five with TLS are lost. The rescue begins on a survivor that was stopped and has missed records
 and a topic, and keeps those of the other survivor, which has a new address. The first one has a name.
 """

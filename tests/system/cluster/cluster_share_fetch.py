@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Share consumers in a cluster: a partition's leader changes, a leader dies, and acknowledgements cannot be stored."""
 import time
 

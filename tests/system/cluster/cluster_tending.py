@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 1200
 """Moves in a cluster with two racks, while a producer writes: the bandwidth limit, commands that are
 interrupted, killed and cancelled, a controller that dies, healing and maintenance.

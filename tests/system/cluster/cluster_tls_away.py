@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 """Encrypted connections between brokers whose daemons are gone: they go on for a minute, and do not keep a
 network namespace for longer. What a daemon may hand to the kernel instead."""

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """Nodes with the operator's certificates, and a clock by which one of these is not valid yet, or not any more."""
 import re

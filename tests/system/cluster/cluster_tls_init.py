@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 # timeout: 900
 """A cluster that has TLS and users from its beginning, made with the commands that a user types."""
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The broker that is to take over as the coordinator has a damaged record of an open transaction. It does
 not act on the rest: another broker takes over, and the damaged log is copied again.
 """

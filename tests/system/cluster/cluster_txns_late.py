@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # timeout: 900
-# long
 """A topic is deleted and created again, and a coordinator of transactions hears of it late: one that still
 coordinates, and one that was replaced meanwhile. Each transaction in the new topic must get its own marker.
 """

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # timeout: 1800
-# long
 """Kafka clients of both protocols and devices write transactions to a cluster, and others read committed
 records all the time. Brokers die while a batch or a commit is on its way, are cut off, stop, and lose
 power together. While transactions are open, records are deleted, expire and are compacted, a partition

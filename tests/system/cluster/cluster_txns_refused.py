@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """A broker cannot store a new topic, and then becomes the coordinator of a transaction that has written to it.
 It must not take the topic for deleted, or for an earlier one of that name: the marker has to be written
 once the broker has the topic.

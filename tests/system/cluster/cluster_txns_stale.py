@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """A coordinator of transactions is replaced and does not hear of it, because its daemon is dead. It must not
 give a producer that has gone on with its successor an error at which clients give up, nor
 acknowledge its commit.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """The commands "work" and "group redrive" at each node, also at those without a replica of the jobs or their dead letters."""
 import json
 import signal

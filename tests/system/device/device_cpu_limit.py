@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
+# kernels: uml 6.12 7.3
 """A writer that cpu.max stops for most of each second does not stop the others of its partition."""
 import os
 import subprocess

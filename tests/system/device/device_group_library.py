@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """Members of a group through libkbroker (<kbroker/member.h>), as a program that uses the library
 sees them.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # allow: XFS
 """A cgroup that memory.max and io.max hold back waits for its limits, but never in a partition that others use."""
 import contextlib

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # 32-bit programs at the devices: see device_ioctl32.c.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """The writes of a limited process, here one with a low priority, have the same results as those of any other."""
 import os
 import random

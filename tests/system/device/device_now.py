@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """The nodes that end (E1 to E5), the times of nodes (N12), and keys that choose partitions (R2a)."""
 import errno
 import os

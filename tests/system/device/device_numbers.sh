@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # timeout: 600
 # Device numbers over a reload of the module: the major stays, and a node that was copied reaches no other topic.
 . "$(dirname "$0")/../lib.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """Workers of a queue through libkbroker (<kbroker/worker.h>)."""
 import ctypes
 import errno

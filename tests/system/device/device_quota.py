@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """Quotas of cgroups at the devices: Q1 to Q9 of the ABI. The test moves itself from cgroup to cgroup."""
 import contextlib
 import errno

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# tier: check
+# kernels: uml 6.1 7.3
 """Record and batch formats: R1 to R6, B1 to B6, F3 to F6 of the ABI text."""
 import errno
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """splice() with a file system that is frozen, writes that fail, and pipes that others use: W15a and W16 of the ABI text."""
 import contextlib
 import errno

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Processes write batches that take long to expand. They can be killed, and they hold up no Kafka client."""
 import os
 import signal

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 # Small batches that nobody syncs replace zeros only where that is cheaper: on ext4 whose blocks are pages.
 . "$(dirname "$0")/../lib.sh"
 

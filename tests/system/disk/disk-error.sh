@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # allow: I/O error|EXT4-fs warning
 # A disk that returns EIO: no record is acknowledged that is not on the disk.
 . "$(dirname "$0")/../lib.sh"

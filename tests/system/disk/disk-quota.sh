@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # allow: XFS
 # A quota on the broker's directory is a full disk: deleted topics go first, then writers get
 # ENOSPC, and delete-records makes room.

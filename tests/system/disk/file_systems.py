@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # allow: EXT4-fs|XFS|BTRFS|JBD2|I/O error|kbroker:|WARNING: .* fs/btrfs/
 """What is acknowledged is on the disk, on each file system that is supported:
 no write returns without a flush of the device, each round of syncs has a flush

@@ -1,7 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 900
-# kernels: uml 6.1
 # The examples in Go and Rust have the same commands, so they get the same checks. The command kbroker is their peer.
 . "$(dirname "$0")/../lib.sh"
 

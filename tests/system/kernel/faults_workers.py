@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Allocations fail in kernel workers, too.
 
 faults.py lets each allocation of a caller fail once. But much of the module runs in workers:

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 #
 # Hibernation and a broker exclude each other, and suspend to RAM works. With pm_test the kernel
 # goes only as far as freezing the processes.

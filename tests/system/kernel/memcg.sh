@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
+# kernels: uml 6.12 7.3
 # A producer and a consumer in a memory cgroup that is far smaller than the data they move.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml 6.12 7.3
 # One broker per network namespace: they share the kernel and nothing else.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml 6.12 7.3
 """The netlink family: its replies, and how it refuses invalid requests.
 
 Messages are built byte by byte (nlclient.py), because the tools only send valid ones. Each refusal

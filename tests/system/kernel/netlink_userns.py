@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """A broker in a container's network namespace: the container's root gets no audit trail, and is no daemon."""
 import array
 import ctypes

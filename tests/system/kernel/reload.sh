@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 # The module loads, unloads and loads again, and is held only while in use.
 . "$(dirname "$0")/../lib.sh"
 

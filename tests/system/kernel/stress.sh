@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml 6.12
 # Everything at the same time, with signals: see stress.c.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
 # timeout: 1200
-# long
 # stress.sh for some minutes and with several seeds, also without restarts.
 dir=$(dirname "$0")
 n=0 bad=0

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # timeout: 600
 """ACLs: the command, kcat as a user who may write and one who may read, changes that open connections
 follow, and what a restart keeps.

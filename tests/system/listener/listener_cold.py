@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 """A disk that does not respond: requests for records that must be read from it wait, each in its
 own worker, and delay no other request. When the disk responds, all of them are answered.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """The same records through network and devices: what one of them has produced can be read through
 the other, byte for byte and without delay.
 """

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 900
 """listener_fuzz with more seeds, each for longer."""
 import listener_fuzz

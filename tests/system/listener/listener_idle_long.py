@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 1200
 """5,000 connections, most of them idle: the memory of each one, that busy ones are served as if
 they were alone, and that nothing is left behind.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: 6.1
+# kernels: 6.1 7.3
 """A listener on an IPv6 address: clients can connect, get the address that they used, and are shown
 with it. A listener on all IPv6 addresses leaves the IPv4 addresses to others, and the reverse.
 """

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# tier: check
+# kernels: uml 6.1 7.3
 # timeout: 900
 """SASL PLAIN: logins with the users of SCRAM, and the file through which the TLS daemon hashes the
 passwords (linux/kbroker_hasher.h), with this test in the daemon's place.

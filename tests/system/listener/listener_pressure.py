@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """Clients that bring a listener to its limits with well-formed requests: pipelines whose responses
 are not read for a while, small requests that need much work, waiting requests that hold memory

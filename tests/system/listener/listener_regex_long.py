@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 600
 """A subscription to a regular expression follows the owners, groups and modes of topics."""
 import struct

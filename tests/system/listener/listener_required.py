@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # timeout: 600
 """listeners.require.authentication, with the configuration file that is installed: what is refused, and
 that the first steps of the README and "kbroker cluster init" work with it.

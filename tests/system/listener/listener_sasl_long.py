@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: long
 # timeout: 300
 """A client that never authenticates cannot stay at a listener with SASL, whatever it sends slowly. Nor can one
 whose session has expired.

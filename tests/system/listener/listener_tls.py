@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 # timeout: 900
 """TLS listeners: all versions and ciphers, large requests and responses, clients that read slowly, the
 end of a connection, renewed certificates, and a daemon that is away.

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 900
 """Clients of a TLS listener whose daemon is gone: they go on for about a minute, and do not keep a network namespace

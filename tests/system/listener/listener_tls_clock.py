@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """TLS listeners and clocks that are wrong: both ends say what the matter is with a certificate that is not valid yet,
 and it is used once its time has come."""
 import os

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """An encrypted connection whose keys are used up ends in good order: what the broker has taken is answered.
 
 The test makes both ends as the TLS daemon would, so that it can choose the number of the first record.

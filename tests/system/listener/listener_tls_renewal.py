@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """A listener's key and certificate are replaced again and again, while clients write on connections that they keep,
 and others connect for each record. None of them may notice more than the new certificate."""

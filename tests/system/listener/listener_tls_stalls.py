@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 2400
 """Clients with certificates that stall at every byte of a handshake with kbroker-tlsd, in TLS 1.2 and 1.3. They go on,

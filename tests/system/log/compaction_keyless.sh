@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # Compaction that is turned on over records without a key keeps them, and the command says so.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
 # timeout: 1200
-# long
 # dir_fuzz.py for some minutes, with a new seed every day.
 seed=$(date +%j)
 echo "# KBROKER_FUZZ_SEED=$seed"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 # A write that is flushed changes the time of its segment, which retention and programs that copy files go by.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # Deleted topics: listed with the space they take, brought back with their
 # records, removed at once on request.
 . "$(dirname "$0")/../lib.sh"

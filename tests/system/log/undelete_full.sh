@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # A full disk: deleted topics go one by one, the oldest first, before a writer
 # gets ENOSPC.
 . "$(dirname "$0")/../lib.sh"

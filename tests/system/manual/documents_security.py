@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 2400
 """The commands of security.rst and cluster.rst, run as a reader types them: first on a single broker in the order of the page,
 then on clusters of three nodes (tools/vm/demo/nodes). The configuration file starts a broker. The test fails if a literal block

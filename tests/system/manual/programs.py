@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
 # timeout: 2400
-# long
 """The examples of Documentation/programs.rst: each configuration and program is taken from the page,
 and the records that it should produce must be there. A program that is not installed is skipped."""
 import contextlib

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # timeout: 900
 """A following mirror whose source has what only Kafka can have, or hides its configs. A proxy edits the answers of a kbroker."""
 import os

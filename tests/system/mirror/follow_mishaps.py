@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 900
 """A following mirror after mishaps on its own machine: it was never started, a group's offset has gone back, its

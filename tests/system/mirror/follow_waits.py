@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """A following mirror behind a proxy that fails or holds back requests, and counts the bytes: each wait has a reason,
 and --rate covers an idle mirror."""

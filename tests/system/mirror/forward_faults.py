@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 1800
 """The command "kbroker mirror --to" while its link, its target and its own broker fail, and beside other sources."""
 import os

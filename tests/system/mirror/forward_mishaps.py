@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # clock: simulated
 # timeout: 3000
 """A forwarder after mishaps: a topic of the target is replaced, either broker is put back from a snapshot, the disk is

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 # timeout: 900
 """A forwarder and the topics of its target: their configs, their retention, and their loss."""
 import os

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 # timeout: 900
 """The rights that Documentation/forwarding.rst and migration.rst name are enough for a mirror, and one that lacks a
 right says so. The mirrors are User:ANONYMOUS at the other broker."""

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
 """Retention waits for a forwarding mirror, and a following mirror copies the configs of a hold."""
 import follow_lib
 from device_lib import equal, kbroker, say, topic, wait_for

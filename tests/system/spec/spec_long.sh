@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: long
 # timeout: 900
-# long
 # The tests that follow the specifications, with more cases.
 export KBROKER_SPEC_LONG=1
 n=0 failed=0

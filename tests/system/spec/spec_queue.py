@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """Workers of a queue, sentence by sentence: J1 to J9, J11, J14 and J17 of the ABI text.
 
 spec_queue_dead.py has J10 and J16, spec_queue_log.py J12 and J15, cluster_queues.py J13, and spec_queue_order.py

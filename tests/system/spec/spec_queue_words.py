@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml 6.1
+# kernels: uml 6.1 7.3
 """Workers that answer in words, and answers with a reason or a range, and a planned stop: J18 to J21 of the ABI text."""
 import contextlib
 import errno

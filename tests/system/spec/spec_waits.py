@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# tier: release
+# kernels: uml 6.12
 """Writes that wait for a disk: W1 to W9 of Documentation/ABI/testing/dev-kbroker.
 
 The broker's disk is a device-mapper device that is suspended. Writes to it do not finish until it

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: check
 """What "kbroker top", the web page and the metrics say while records flow, when names and records have
 HTML in them, and when the broker has stopped; and who may read what.
 """
