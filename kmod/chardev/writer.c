@@ -522,8 +522,8 @@ int kbr_writer_sync(struct kbr_open *open)
  * kbr_writer_close() - make the unfinished line a record, and wait for it as a write does
  * @open: the open; the caller is the last to use it
  *
- * If that fails the line is dropped: the caller knows that it is not stored. Only if the broker stops,
- * it stays for kbr_open_reopen().
+ * If the append fails, the line is dropped, unless the broker stops: then it stays for
+ * kbr_open_reopen(). If only the wait fails, the line may be stored nevertheless.
  *
  * Context: no lock held; only a fatal signal ends the wait.
  * Return: 0; kbr_writer_append()'s and kbr_writer_settle()'s errors.

@@ -180,6 +180,7 @@ func (d *Device) Close() error {
 }
 
 // Write returns when the record is stored. The key chooses the partition.
+// After ETIMEDOUT, EREMOTE, ENODEV or EIO the record may be stored nevertheless.
 func (d *Device) Write(r Record) error {
 	var headers []byte
 	for _, h := range r.Headers {
@@ -289,6 +290,7 @@ func Begin(first *Device, others ...*Device) (*Transaction, error) {
 }
 
 // Commit returns when the transaction is committed.
+// After ETIMEDOUT or ENODEV it may be committed nevertheless.
 func (t *Transaction) Commit() error {
 	_, err := ioctl(t.file, "commit", iocTxnCommit, nil)
 	return err

@@ -32,8 +32,9 @@ struct kbroker_producer;
 /**
  * struct kbroker_delivery - the result for one record
  * @opaque: the argument of kbroker_producer_send()
- * @error: 0, or a negative errno if the record was not committed; after -ETIMEDOUT it
- *	may still be committed later. -EAGAIN: for two minutes, whatever delivery.timeout.ms says,
+ * @error: 0, or a negative errno if the record was not acknowledged. After -ETIMEDOUT, -EREMOTE,
+ *	-ENODEV or -EIO it may be stored nevertheless, so sending it again can store it twice.
+ *	-EAGAIN: for two minutes, whatever delivery.timeout.ms says,
  *	the partition, or one that was written just before it, had no leader, too few
  *	replicas in sync or no room
  * @partition: its partition
@@ -104,7 +105,7 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
  * @producer: the producer
  *
  * Once a record has failed, all later records for its partition fail with the same error.
- * By default they are written, and the failed records are missing between them.
+ * By default they are written, and the failed records may be missing between them.
  */
 void kbroker_producer_set_gapless(struct kbroker_producer *producer);
 

@@ -17,7 +17,7 @@
  *
  * If a record of a transaction fails, or kbroker_producer_send() refuses it, the transaction can
  * no longer be committed. So a program that looks at the result of the commit alone never stores
- * half of its records.
+ * half of its records. A commit that fails may still take effect: see kbroker_producer_commit().
  */
 #ifndef _KBROKER_TRANSACTION_H
 #define _KBROKER_TRANSACTION_H

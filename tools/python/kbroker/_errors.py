@@ -19,7 +19,7 @@ class TopicNotFound(Error):
 
 
 class TopicGone(Error):
-    """The topic was deleted, or the broker has stopped."""
+    """The topic was deleted, or the broker has stopped. A write or commit may have succeeded."""
 
 
 class AccessDenied(Error, PermissionError):

@@ -175,8 +175,9 @@ class Producer(Client):
 class Transaction:
     """A "with" block in which the records of these producers are stored all or not at all.
 
-    The end of the block commits, and an exception aborts. The broker aborts the transaction if it is still open
-    timeout seconds after its first write; the default is one minute.
+    The end of the block commits, and an exception in the block aborts. If the commit raises
+    Unavailable or TopicGone, it may still take effect. The broker aborts the transaction if it is
+    still open timeout seconds after its first write; the default is one minute.
     """
 
     def __init__(self, producer: Producer, *others: Producer, timeout: float | None = None) -> None:

@@ -273,6 +273,7 @@ impl Device {
     }
 
     /// Returns when the record is stored. The key chooses the partition.
+    /// After ETIMEDOUT, EREMOTE, ENODEV or EIO the record may be stored nevertheless.
     pub fn write(&mut self, record: &Record) -> Result<()> {
         // One write is one record, and the device takes it whole or not at all.
         let result = self.file.write_all(&encode(record));
@@ -339,6 +340,7 @@ impl Transaction {
     }
 
     /// Returns when the transaction is committed.
+    /// After ETIMEDOUT or ENODEV it may be committed nevertheless.
     pub fn commit(self) -> Result<()> {
         ioctl(&self.0, IOC_TXN_COMMIT, &()).map_err(|error| failed("commit", "the transaction", error))?;
         Ok(())
