@@ -32,8 +32,9 @@ struct kbroker_producer;
 /**
  * struct kbroker_delivery - the result for one record
  * @opaque: the argument of kbroker_producer_send()
- * @error: 0, or a negative errno if the record was not acknowledged. After -ETIMEDOUT, -EREMOTE,
- *	-ENODEV or -EIO it may be stored nevertheless, so sending it again can store it twice.
+ * @error: 0, or a negative errno if the record was not acknowledged. It may be stored
+ *	nevertheless, as after -ETIMEDOUT, -EREMOTE, -ENODEV or -EIO.
+ *	Sending it again can store it twice.
  *	-EAGAIN: for two minutes, whatever delivery.timeout.ms says,
  *	the partition, or one that was written just before it, had no leader, too few
  *	replicas in sync or no room
