@@ -18,7 +18,8 @@ packages_for()
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
-	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps ;;
+	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps
+		    echo busybox-static iproute2 ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
