@@ -22,11 +22,11 @@ deb_mount()
 	echo 'DPkg::Path "/test:/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin";' >"$debian/etc/apt/apt.conf.d/test"
 }
 
-# deb_clone DIR: a clone of this repository, with changes that are not committed. tests/static/style looks at
-# the newest three commits, and the oldest commit of a shallow clone changes every file.
+# deb_clone DIR: a clone of this repository, with changes that are not committed.
+# It has the history, because tests/static/style compares with the last release.
 deb_clone()
 {
-	git -c advice.detachedHead=false clone -q --depth 4 "file://$KB_TOP" "$1" && deb_checkout "$1"
+	git -c advice.detachedHead=false clone -q "file://$KB_TOP" "$1" && deb_checkout "$1"
 }
 
 # deb_boot DIR LOG KVER...: boot the Debian in DIR in a virtual machine, from a copy on a disk of its own,
