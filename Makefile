@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 #
-# kbroker: "make help" lists the targets. The module is built for one kernel at
+# kbroker: "make help" lists the main targets. The module is built for one kernel at
 # a time (KERNEL=), out of the sources, into build/.
 
 KERNEL	?= $(shell bash -c '. tools/build/common.sh && kb_default_kernel')
@@ -19,41 +19,24 @@ endif
 all: modules tools
 
 help:
-	@echo "make demo            see it work: builds, boots a throw-away machine, cuts its power"
-	@echo "make serve           a broker in a virtual machine, on localhost:9092 (PORT, NODES, DATA, SHARE)"
-	@echo "make serve-shell     a shell in that machine (PORT, COMMAND)"
-	@echo "make check           test it: the unit tests, and each feature once"
-	@echo "make shell           a shell in a machine with the module loaded"
+	@echo "make demo           see it work: builds, boots a throw-away machine, cuts its power"
+	@echo "make serve          a broker in a virtual machine, on localhost:9092"
+	@echo "make shell          a shell in a machine with the module loaded"
 	@echo ""
-	@echo "make modules         kbroker.ko for KERNEL: native, running, uml, or one of tools/build/kernels"
-	@echo "make tools           the kbroker command, its library, man pages"
-	@echo "make install         both, for the running and the newest kernel, or KVER=RELEASE (DESTDIR, PREFIX)"
-	@echo "make uninstall       remove what install has installed, for all kernels"
-	@echo "make deb             Debian packages, into build/deb"
-	@echo "make docs            the documentation, as HTML, into build/docs"
+	@echo "make                build the module and the tools, into build/"
+	@echo "make install        install them, for the running and the newest kernel"
+	@echo "make uninstall      remove what install has installed"
+	@echo "make deb            Debian packages, into build/deb"
+	@echo "make docs           the manual as HTML, into build/docs"
+	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 	@echo ""
-	@echo "make kunit           KUnit suites in the user-mode kernel, under KASAN and lockdep"
-	@echo "make selftest        tests of module, tools and cluster together, on KERNEL"
-	@echo "make interop         tests with four Kafka clients, on KERNEL"
-	@echo "make interop-apps    Kafka Connect, Kafka Streams, MirrorMaker and others"
-	@echo "make soak            mixed Kafka clients for half an hour"
-	@echo "make check-static    layers, style, sparse, documents"
-	@echo "make check-install   the packages in fresh Debians: install, boot, new kernels, purge"
-	@echo "make check-all       check, and all that a change must pass; resumes at the same commit"
-	@echo "make check-release   check-all, and what a release must pass; resumes, too"
-	@echo "make check-long      check-release, and all that takes longer; resumes, too (KERNEL)"
-	@echo "make check-debug     KUnit and all selftests under KASAN, lockdep, UBSAN and kmemleak"
-	@echo "make check-chaos     ten thousand simulated clusters, and one of machines that die"
-	@echo "make check-one SUITE=NAME    one suite of tests/suites"
-	@echo "make check-races     everything at once on two processors: KASAN, then KCSAN (RACES_SECONDS=180, SEED)"
-	@echo "make check-accidents clusters through commands that are killed, and accidents (ACCIDENTS_SECONDS=600, SEED)"
-	@echo "make fuzz            libFuzzer over every parser, FUZZ_SECONDS=60 each"
-	@echo "make fuzz-kernel     conversations with the module, guided by coverage, for FUZZ_SECONDS=600"
-	@echo "make coverage        line coverage of kmod/ by the KUnit suites"
-	@echo "make bench           speed in seconds beside Apache Kafka and NATS: tables and plots"
-	@echo "make bench-copies    the speed of mirrors and backups"
-	@echo "make bench-counts    instructions, flushes and memory, in an emulated machine"
-	@echo "make clean           remove build/ (kernels and sources stay in ~/.cache/kbroker)"
+	@echo "make check          test it: the unit tests, and each feature once"
+	@echo "make check-all      all that a change must pass"
+	@echo "make check-release  all that a release must pass"
+	@echo "make check-long     that, and the searches for new faults"
+	@echo "make bench          measure the speed"
+	@echo ""
+	@echo "tests/run NAME runs one test. Documentation/contributing.rst has the other targets."
 
 # --- building ---------------------------------------------------------------
 
@@ -110,17 +93,19 @@ shell: setup-demo setup-kcat modules tools
 
 # --- testing ----------------------------------------------------------------
 
-check: setup-check
-	@tests/run
+# Several of these targets in one call make one run, of the widest tier among them.
+tier := $(or $(lastword $(foreach t,all release long,$(if $(filter check-$t,$(MAKECMDGOALS)),$t))),check)
+purpose-check := check
+purpose-all := check-all
+purpose-release := release
+purpose-long := all
+long-kernel := $(and $(filter long,$(tier)),$(filter-out file,$(origin KERNEL)),--kernel $(KERNEL))
 
-check-all: setup-check-all
-	@tests/run --all
+check check-all check-release check-long: run-tier
+	@:
 
-check-release: setup-release
-	@tests/run --release
-
-check-long: setup-all
-	@tests/run --long $(if $(filter-out file,$(origin KERNEL)),--kernel $(KERNEL))
+run-tier: setup-$(purpose-$(tier))
+	@tests/run --tier $(tier) $(long-kernel)
 
 check-install:
 	@tests/compat/platforms/deb/run
@@ -150,16 +135,16 @@ kunit: setup-uml
 	@tests/kunit/run
 
 selftest: setup-selftest modules tools
-	@tests/system/run --kernel $(KERNEL)
+	@tests/run --on $(KERNEL) tests/system
 
 interop: modules tools
-	@tests/compat/interop/run --kernel $(KERNEL)
+	@tests/run --on $(KERNEL) interop $(if $(filter uml,$(KERNEL)),,kafkajs tls_kafkajs)
 
 interop-apps: setup-uml
 	@tests/compat/interop/apps/run --uml
 
 soak: setup-uml modules tools
-	@KBROKER_SOAK_SECONDS=$(or $(SOAK_SECONDS),1800) tests/compat/interop/run --uml --long soak
+	@KBROKER_SOAK_SECONDS=$(or $(SOAK_SECONDS),1800) tests/run --verbose soak
 
 fuzz: setup-fuzz
 	@tests/fuzz/run --seconds $(or $(FUZZ_SECONDS),60)
@@ -182,5 +167,6 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
+.PHONY: run-tier
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

@@ -64,8 +64,8 @@ expand()
 		done
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples
 		;;
-	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
-	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats web containers" ;;
+	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks web" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats containers" ;;
 	*)     echo "$1" ;;
 	esac
 }

@@ -1,8 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# tier: release
+# clock: simulated
+# The disk holds the disks of six nodes, and a copy of each.
+# disk: 3072
 # timeout: 1000000
 # allow: kbroker.*
-"""Runs lists of steps, drawn or kept, and shortens those that break a rule. tests/README.rst has the rules."""
+"""Runs lists of steps, drawn or kept, and shortens those that break a rule. tests/faults/README.rst has the rules."""
 import faulthandler
 import os
 import pathlib
@@ -67,10 +71,12 @@ def judge(world, name, steps):
 
 def main(_):
     with World() as world, own_hosts():
-        for path in map(pathlib.Path, os.environ.get("KBROKER_ACCIDENTS_LISTS", "").splitlines()):
+        alarm = os.environ.get("KBROKER_ACCIDENTS_ALARM")
+        named = os.environ.get("KBROKER_ACCIDENTS_LISTS", "").splitlines()
+        kept = [] if alarm else sorted(pathlib.Path(__file__).parent.glob("lists/*.txt"))
+        for path in map(pathlib.Path, named or kept):
             lines = [line.strip() for line in path.read_text(encoding="utf-8").splitlines()]
             judge(world, path.stem, [line for line in lines if line and not line.startswith("#")])
-        alarm = os.environ.get("KBROKER_ACCIDENTS_ALARM")
         seed = int(os.environ.get("KBROKER_ACCIDENTS_SEED", 0))
         while alarm:
             judge(world, f"seed {seed}", lambda story, rng=random.Random(seed): draw(story, rng, STEPS))

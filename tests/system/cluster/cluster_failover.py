@@ -5,7 +5,7 @@
 # timeout: 600
 """How long a partition with three replicas accepts no records when its leader dies together with
 its daemon, and when it is stopped. The times are printed. They are compared with limits where they
-mean something (tests/system/run --time-travel).
+mean something (tests/run times).
 """
 import os
 import random
