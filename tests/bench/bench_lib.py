@@ -13,6 +13,7 @@ from collections.abc import Sequence
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("KBROKER_BUILD", os.path.join(TOP, "build"))
 OUT = os.path.join(BUILD, "bench")
+sys.path.append(os.path.join(TOP, "tests/lib/python"))
 
 Part = tuple[object, list[tuple[int, ...]]]
 

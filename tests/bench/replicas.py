@@ -15,8 +15,9 @@ import shutil
 import subprocess
 import sys
 
-from cluster_lib import BROKERS, ROOT, Broker, ip, join
-from device_lib import wait_for
+from cluster_lib import BROKERS, ROOT, Broker, join
+from network import add_bridge, remove_bridge
+from waits import comes_true
 
 UUID = bytes(range(64, 80))
 
@@ -34,8 +35,7 @@ def main():
     policy, *command = sys.argv[1:]
     shutil.rmtree(ROOT, ignore_errors=True)
     os.makedirs(ROOT)
-    ip("link", "add", "kbbr", "type", "bridge")
-    ip("link", "set", "kbbr", "up")
+    add_bridge()
     brokers = [Broker(number) for number in BROKERS]
     join(brokers, os.urandom(32))
     for broker in brokers:
@@ -43,17 +43,17 @@ def main():
     for broker in brokers:
         broker.replica("t", UUID, 1, 0, 0, BROKERS)
     leader = brokers[0]
-    if not wait_for(lambda: all(other.connected(leader) for other in brokers[1:])):
+    if not comes_true(lambda: all(other.connected(leader) for other in brokers[1:])):
         raise SystemExit("the followers do not come")
     before = [syncs(broker) for broker in brokers]
     done = subprocess.run(command, env=dict(os.environ, KBROKER_DEVICES=f"/dev/{leader.name}"), check=True, stdout=subprocess.PIPE)
-    if not wait_for(lambda: len({size(broker) for broker in brokers}) == 1):
+    if not comes_true(lambda: len({size(broker) for broker in brokers}) == 1):
         raise SystemExit("the followers do not have all")
     print(json.dumps({"output": json.loads(done.stdout or b"null"), "bytes": size(leader),
                       "syncs": [syncs(broker) - was for broker, was in zip(brokers, before)]}))
     for broker in brokers:
         broker.end()
-    ip("link", "del", "kbbr")
+    remove_bridge()
 
 
 main()

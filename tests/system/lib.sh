@@ -13,16 +13,12 @@
 #	done_testing
 #
 # Use wait_for() to wait for something, never a sleep of fixed length.
+# shellcheck source=tests/lib/tap.sh
+. "${BASH_SOURCE[0]%/*}/../lib/tap.sh"
 
 T_DIR=/var/lib/kbroker/test
 T_TMP=$(mktemp -d /run/selftest.XXXXXX)
-t_n=0 t_failed=0 t_cleanup=()
-
-ok() { t_n=$((t_n + 1)); printf 'ok %d - %s\n' $t_n "$*"; }
-not_ok() { t_n=$((t_n + 1)); t_failed=$((t_failed + 1)); printf 'not ok %d - %s\n' $t_n "$*"; }
-skip() { t_n=$((t_n + 1)); printf 'ok %d - %s # SKIP %s\n' $t_n "$1" "$2"; }
-diag() { printf '# %s\n' "$*"; }
-bail() { diag "$*"; not_ok "$*"; exit 1; }
+t_cleanup=()
 
 # check NAME COMMAND...: a result by the command's status; its output if it fails
 check()
@@ -121,18 +117,6 @@ json()
 	printf '%s\n' "$answer"
 }
 
-# wait_for SECONDS COMMAND...: until it succeeds
-wait_for()
-{
-	local end=$((SECONDS + $1))
-
-	shift
-	until "$@" >/dev/null 2>&1; do
-		[ $SECONDS -lt $end ] || return 1
-		sleep 0.05
-	done
-}
-
 # at_end COMMAND: run at the end, last one first
 at_end() { t_cleanup+=("$1"); }
 
@@ -148,28 +132,9 @@ t_end()
 	# shellcheck disable=SC2046 # pids are words
 	kill $(jobs -p) 2>/dev/null
 	rm -rf "$T_TMP"
-	if [ -z "${t_done:-}" ]; then
-		not_ok "the test ran to its end (status $status)"
-		echo "1..$t_n"
-		exit 1
-	fi
+	[ -n "${t_done:-}" ] || bail "the test ran to its end (status $status)"
 }
 trap t_end EXIT
-
-done_testing()
-{
-	t_done=1
-	echo "1..$t_n"
-	exit $((t_failed > 0))
-}
-
-# skip_all REASON: nothing here can run
-skip_all()
-{
-	t_done=1
-	echo "1..0 # SKIP $*"
-	exit 0
-}
 
 # small_disk DIR SIZE [OPTION OF MKFS]...: an empty ext4 file system of that size there, in memory, removed at the end
 small_disk()

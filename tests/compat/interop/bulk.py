@@ -12,7 +12,8 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib import BOOTSTRAP, UNIQUE, equal, run
+from lib import BOOTSTRAP, UNIQUE, run
+from tap import equal
 
 BYTES = int(os.environ.get("KBROKER_BULK_BYTES", 100_000_000))
 

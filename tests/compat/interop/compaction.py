@@ -9,7 +9,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 from kafka import KafkaConsumer
 from kafka import TopicPartition as OldPartition
 
-from lib import BOOTSTRAP, HERE, KAFKA_PYTHON, UNIQUE, equal, kbroker, run, say, wait_for
+from lib import BOOTSTRAP, HERE, KAFKA_PYTHON, UNIQUE, kbroker, run
+from tap import equal, say
+from waits import comes_true
 
 TOPIC = "compacted" + UNIQUE
 KEYS = 25
@@ -73,7 +75,7 @@ def main():
         kbroker("broker", "alter", "--config", "log.cleaner.backoff.ms=100",
                 "--config", "log.flush.offset.checkpoint.interval.ms=1000")
     newest = produce(25)
-    say(wait_for(lambda: len(librdkafka()) < 15 * KEYS), "the log is compacted")
+    say(comes_true(lambda: len(librdkafka()) < 15 * KEYS), "the log is compacted")
     got = librdkafka()
     equal("librdkafka: the newest value of each key", {key: value for _, key, value in got}, newest)
     equal("librdkafka: offsets rise", [offset for offset, _, _ in got], sorted({offset for offset, _, _ in got}))

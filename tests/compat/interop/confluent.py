@@ -7,7 +7,8 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 
-from lib import BOOTSTRAP, UNIQUE, equal, fails, run, say
+from lib import BOOTSTRAP, UNIQUE, fails, run
+from tap import equal, say
 
 
 def wait(futures):

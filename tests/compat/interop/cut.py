@@ -14,7 +14,8 @@ import time
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib import BOOTSTRAP, HERE, UNIQUE, equal, run, say
+from lib import BOOTSTRAP, HERE, UNIQUE, run
+from tap import equal, say
 
 PROXY = 9093 if HERE else int(BOOTSTRAP.rsplit(":", 1)[1])
 SEED = int(os.environ.get("KBROKER_SEED", random.SystemRandom().randrange(1 << 32)))

@@ -7,10 +7,12 @@ if no member dies. groups_long.py has more of this, and static and cooperative m
 """
 
 
-from lib import BOOTSTRAP, DIR, HERE, UNIQUE, equal, kbroker, run, say, wait_for
+from lib import BOOTSTRAP, DIR, HERE, UNIQUE, kbroker, run
 from members import KINDS, Feed, Member, all_taken, end_all, taken, twice
 
 from confluent_kafka.admin import AdminClient, NewTopic
+from tap import equal, say
+from waits import comes_true
 
 PARTITIONS = 8
 CONFIGS = ("group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000", "offsets.topic.num.partitions=4")
@@ -60,7 +62,7 @@ def come_and_go():
         def fed(name=name, group=group):
             topics[name].give(1)
             return group[1].records()
-        say(wait_for(fed, 90) and all_taken(group, topics[name]), f"{kinds[name]}: a second gets its share")
+        say(comes_true(fed, 90) and all_taken(group, topics[name]), f"{kinds[name]}: a second gets its share")
     for name, group in groups.items():
         say(group[0].leave(), f"{kinds[name]}: the first leaves")
     for name, group in groups.items():
@@ -84,7 +86,7 @@ def survive():
     def fed():
         feed.give(1)
         return all(member.records() for member in group)
-    say(wait_for(fed, 120) and all_taken(group, feed), "three kinds of clients in one group")
+    say(comes_true(fed, 120) and all_taken(group, feed), "three kinds of clients in one group")
     if HERE:
         restart()
         feed.give(5)

@@ -12,8 +12,10 @@ import random
 import time
 
 from groups import OPTIONS, PARTITIONS, SHORT, feeds, owns, restart, moves
-from lib import HERE, UNIQUE, equal, run, say, wait_for
+from lib import HERE, UNIQUE, run
 from members import KINDS, Member, all_taken, end_all, taken, twice
+from tap import equal, say
+from waits import comes_true
 
 SEED = int(os.environ.get("KBROKER_SEED", random.SystemRandom().randrange(1 << 32)))
 SECONDS = float(os.environ.get("KBROKER_GROUPS_SECONDS", 60))
@@ -28,7 +30,7 @@ def static():
     def fed():
         feed.give(1)
         return all(member.records() for member in group) and sum(len(owns(m)) for m in group) == PARTITIONS
-    say(wait_for(fed, 90) and all_taken(group, feed), "two static members")
+    say(comes_true(fed, 90) and all_taken(group, feed), "two static members")
     before = owns(group[0]), moves(group[1])
     group[0].leave()
     feed.give(5)
@@ -57,7 +59,7 @@ def cooperative():
         def fed():
             feed.give(1)
             return all(len(owns(member)) == PARTITIONS // count for member in group) and all(m.records() for m in group)
-        say(wait_for(fed, 90), f"{count} of them share evenly")
+        say(comes_true(fed, 90), f"{count} of them share evenly")
     say(all_taken(group, feed), "all is read")
     equal("nothing was given twice", twice(group), 0)
     equal("the first gave up only what moved", sum(len(line[1]) for line in moves(group[0]) if line[0] == "-"),

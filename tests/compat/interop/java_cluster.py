@@ -14,11 +14,11 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 
-from lib import equal, say, wait_for
 from cluster_nodes import CLUSTER, PORT, leader_of, run
+from tap import equal, say, skip_all
+from waits import comes_true, wait_for
 
 JARS = os.environ.get("KBROKER_KAFKA", "")
 JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{JARS}/*")
@@ -70,23 +70,23 @@ def reassign(nodes, file):
     tool("it lists the move", r"^t-0: replicas: [123,]{5}\. adding: 3\. removing: 1\.", one, REASSIGN, "--list")
     say(throttles(nodes), "which has a throttle")
     tool("it cancels the move", "^Successfully cancelled partition reassignment for: t-0", two, REASSIGN, "--cancel", *moves)
-    say(wait_for(lambda: sorted(replica(one)["replicas"]) == [1, 2]), "the replicas are what they were")
+    say(comes_true(lambda: sorted(replica(one)["replicas"]) == [1, 2]), "the replicas are what they were")
 
     moves = plan(file, three, one)
     tool("it begins a quick one", r"throttle limit was set to 100000000 B/s[\s\S]*^Successfully started", two,
          REASSIGN, "--execute", "--throttle", "100000000", *moves)
-    say(wait_for(lambda: replica(one)["replicas"] == [3, 1]), "the partition moves")
+    say(comes_true(lambda: replica(one)["replicas"] == [3, 1]), "the partition moves")
     say(three.log("t", 0) == one.log("t", 0), "with its records")
     tool("it verifies the move, and lifts the throttle", r"t-0 is completed[\s\S]*^Clearing topic-level throttles on topic t", three,
          REASSIGN, "--verify", *moves)
-    say(wait_for(lambda: not throttles(nodes)), "on all brokers", "\n".join(throttles(nodes)))
+    say(comes_true(lambda: not throttles(nodes)), "on all brokers", "\n".join(throttles(nodes)))
 
 
 def elect(nodes):
     equal("the leader is not the first replica", leader_of(nodes, "t", 0), 1)
     tool("kafka-leader-election", r"^Successfully completed leader election \(PREFERRED\) for partitions t-0", nodes[1],
          TOOLS + "LeaderElectionCommand", "--election-type", "preferred", "--topic", "t", "--partition", "0")
-    say(wait_for(lambda: leader_of(nodes, "t", 0) == 3), "now it is")
+    say(comes_true(lambda: leader_of(nodes, "t", 0) == 3), "now it is")
 
 
 def verify_replicas(node):
@@ -123,6 +123,5 @@ def main(nodes):
 
 
 if not shutil.which("javac") or not os.path.isdir(JARS):
-    print("1..0 # SKIP Java is not installed, or Maven could not fetch Apache Kafka")
-    sys.exit(0)
+    skip_all("Java is not installed, or Maven could not fetch Apache Kafka")
 run(main)

@@ -39,7 +39,7 @@ counts() { echo "$(java_got | grep -c "^$1-") $(grep -c "^$1-" "$T_TMP/device")"
 round()
 {
 	write "$1"
-	check "the records of round $1 are consumed" wait_for 240 consumed
+	check "the records of round $1 are consumed" comes_true 240 consumed
 	check_equal "$2" "$(counts "$1")" "$3"
 }
 # describe OPTION...: the rows of kafka-consumer-groups.sh, which only starts this class
@@ -58,7 +58,7 @@ reader=$!
 round 1 "a device reads all partitions" "0 40"
 "${java[@]}" Member "$B" consumer t >>"$T_TMP/java" 2>"$T_TMP/java.log" &
 consumer=$!
-check "a consumer joins it, and gets two partitions" wait_for 240 has_count 2
+check "a consumer joins it, and gets two partitions" comes_true 240 has_count 2
 round 2 "each of them reads half" "20 20"
 
 wanted=$(for i in 0 1 2 3; do
@@ -71,11 +71,11 @@ check_equal "and both members, with two partitions each" \
 	"$(printf '%s\n' "consumer-g-1 2" "kbroker devices 2")"
 
 stop "$reader"
-check "the device's process ends, and the consumer gets all partitions" wait_for 240 has_count 4
+check "the device's process ends, and the consumer gets all partitions" comes_true 240 has_count 4
 round 3 "it reads all of them" "40 0"
 device
 reader=$!
-check "a device joins the consumer, which gives up two partitions" wait_for 240 has_count 2
+check "a device joins the consumer, which gives up two partitions" comes_true 240 has_count 2
 round 4 "each of them reads half again" "20 20"
 stop "$consumer"
 round 5 "the consumer leaves, and the device reads all partitions" "0 40"

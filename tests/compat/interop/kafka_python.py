@@ -7,7 +7,8 @@ from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient, Ne
 from kafka.errors import (InvalidTopicError, MessageSizeTooLargeError, TopicAlreadyExistsError,
                           UnknownTopicOrPartitionError)
 
-from lib import HERE, KAFKA_PYTHON, UNIQUE, equal, eventually, fails, run, say
+from lib import HERE, KAFKA_PYTHON, UNIQUE, eventually, fails, run
+from tap import equal, say
 
 
 def admin_calls(admin, producer):

@@ -75,7 +75,7 @@ topic "w$u" 1
 timeout 60 "${K[@]}" -C -q -u -t "w$u" -p 0 -o beginning -c 2 >"$T_TMP/got" &
 waiting=$!
 echo one | timeout 60 "${K[@]}" -P -t "w$u" -p 0
-check "a waiting consumer gets what comes" wait_for 30 grep -qx one "$T_TMP/got"
+check "a waiting consumer gets what comes" comes_true 30 grep -qx one "$T_TMP/got"
 if here; then
 	echo two >"/dev/kbroker/w$u/0"
 	timeout 60 head -n 3 "/dev/kbroker/w$u/0" >"$T_TMP/device" &
@@ -95,7 +95,7 @@ fi
 for acks in 0 1 all; do
 	topic "a-$acks-$u" 1
 	seq 100 | timeout 60 "${K[@]}" -P -t "a-$acks-$u" -p 0 -X acks=$acks
-	check "acks=$acks" wait_for 30 bash -c "[ \"\$(timeout 20 kcat -b $B -C -e -q -t a-$acks-$u | wc -l)\" = 100 ]"
+	check "acks=$acks" comes_true 30 bash -c "[ \"\$(timeout 20 kcat -b $B -C -e -q -t a-$acks-$u | wc -l)\" = 100 ]"
 done
 if here; then
 	check_fails "a topic that the listener's user may not write" "[Aa]uthori" \

@@ -5,10 +5,10 @@ import shutil
 import subprocess
 import sys
 import time
-import traceback
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../lib/python"))
-from device_lib import DIR, equal, kbroker, results, say, wait_for  # noqa: E402,F401
+from device_lib import DIR, kbroker  # noqa: E402,F401
+from tap import aborted, done_testing, say  # noqa: E402
 
 HERE = not os.environ.get("KBROKER_INTEROP_BOOTSTRAP")
 BOOTSTRAP = os.environ.get("KBROKER_INTEROP_BOOTSTRAP", "127.0.0.1:9092")
@@ -41,22 +41,17 @@ def fails(name, classes, function, *args, **kw):
 
 
 def run(main, *options):
-    done = False
     try:
         start(*options)
         main()
-        done = True
-    except Exception as error:  # pylint: disable=broad-except
-        for line in traceback.format_exc().splitlines():
-            print("# " + line)
-        say(False, f"the test ran to its end ({error})")
+    except Exception:
+        aborted()
     finally:
         if HERE:
             subprocess.run(("kbroker", "broker", "stop", "--all"), stdout=subprocess.DEVNULL,
                            stderr=subprocess.DEVNULL, check=False)
             shutil.rmtree(DIR, ignore_errors=True)
-    print(f"1..{len(results)}", flush=True)
-    os._exit(0 if done and all(results) else 1)     # clients' threads must not keep us
+    done_testing()
 
 
 def eventually(function, seconds=60):

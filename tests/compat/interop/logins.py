@@ -10,8 +10,10 @@ import os
 import subprocess
 from collections.abc import Callable, Sequence
 
-from lib import HERE, equal, kbroker, run, say, wait_for
+from lib import HERE, kbroker, run
+from tap import equal, say
 from tls_lib import HOST, certificate, clean_up, listen, make_certificates, openssl, path
+from waits import comes_true
 
 SASL, CERTIFICATES = 9093, 9094
 MECHANISMS = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "SSL")
@@ -53,9 +55,9 @@ def again(name: str, command: Sequence[str]) -> None:
         return any(row["age_ms"] - row["idle_ms"] > 2 * SESSION_MS for row in json.loads(kbroker("connection", "list", "--json")))
     kbroker("broker", "alter", "--config", f"connections.max.reauth.ms={SESSION_MS}")
     for mechanism in "PLAIN", "SCRAM-SHA-512":
-        equal("no client is connected", wait_for(lambda: not json.loads(kbroker("connection", "list", "--json"))), True)
+        equal("no client is connected", comes_true(lambda: not json.loads(kbroker("connection", "list", "--json"))), True)
         client = start(command, f"{name}-again-{mechanism}", mechanism, "secret", 100000)
-        lasted = wait_for(lambda: has_lasted() or client.poll() is not None, 300) and client.poll() is None
+        lasted = comes_true(lambda: has_lasted() or client.poll() is not None, 300) and client.poll() is None
         client.kill()
         say(lasted, f"{name}: authenticates again with {mechanism}", client.communicate()[0][-2000:])
     kbroker("broker", "alter", "--delete-config", "connections.max.reauth.ms")

@@ -4,11 +4,13 @@ import atexit
 import os
 import socket
 import subprocess
+import sys
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.abspath(f"{HERE}/../../..")
 BUILD = os.environ.get("KBROKER_BUILD", os.path.join(TOP, "build"))
+sys.path.append(os.path.join(TOP, "tests/lib/python"))
 
 
 def free_port():

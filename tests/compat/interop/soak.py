@@ -19,7 +19,8 @@ import time
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib import BOOTSTRAP, HERE, UNIQUE, equal, kbroker, run, say
+from lib import BOOTSTRAP, HERE, UNIQUE, kbroker, run
+from tap import equal, say
 
 SECONDS = float(os.environ.get("KBROKER_SOAK_SECONDS", 60))
 SEED = int(os.environ.get("KBROKER_SEED", random.SystemRandom().randrange(1 << 32)))

@@ -6,8 +6,8 @@
 """Kafka's Java client over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
 import os
 
-from lib import say
 from logins import again, each_mechanism, run_logins
+from tap import say
 
 
 def main():

@@ -8,8 +8,8 @@
 import os
 import shutil
 
-from lib import say
 from logins import again, each_mechanism, run_logins
+from tap import say
 
 
 def main():

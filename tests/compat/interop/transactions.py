@@ -8,7 +8,8 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from lib import BOOTSTRAP, UNIQUE, equal, fails, run, say
+from lib import BOOTSTRAP, UNIQUE, fails, run
+from tap import equal, say
 
 PARTITIONS = 3
 IN, OUT = "in" + UNIQUE, "out" + UNIQUE

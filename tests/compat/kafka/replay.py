@@ -11,7 +11,9 @@ import struct
 import subprocess
 import sys
 
-from device_lib import BATCH, DIR, kbroker, open_, records_of, topic, txn_abort, txn_begin, txn_commit, txn_join, wait_for
+from device_lib import (BATCH, DIR, kbroker, open_, records_of, topic, txn_abort, txn_begin,
+                        txn_commit, txn_join)
+from waits import comes_true
 
 
 def written(path):
@@ -51,7 +53,7 @@ def main():
                  "index.interval.bytes=512")
     replay(node, os.path.join(share, "written"))
     end = described()["log_end"]
-    if not wait_for(lambda: described().get("compacted_end", 0) > end * 3 // 4):
+    if not comes_true(lambda: described().get("compacted_end", 0) > end * 3 // 4):
         raise SystemExit(f"it is not compacted: {described()}")
     last = {record["key"]: record["value"] for record in records_of(node)}
     with open(os.path.join(share, "values"), "wb") as out:

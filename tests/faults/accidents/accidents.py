@@ -13,11 +13,11 @@ import pathlib
 import random
 
 from cluster_nodes import run
-from device_lib import say
 from drawing import draw
 from rules import Broken
 from source import own_hosts
 from story import Story
+from tap import say
 from world import World
 
 STEPS = 14

@@ -12,6 +12,7 @@ from cluster_nodes import ROOT
 from follow_lib import remove_files
 from rules import Broken
 from source import ADDRESS, GROUP, GROUP_OFFSET, SOURCE, STRANGER, TOPICS, Source, point_at, read
+from waits import comes_true
 
 # What a log gets back after it has lost its end, against its former length
 GROWTH = {"shorter": -3, "equal": 0, "longer": 7}
@@ -19,15 +20,6 @@ FOLLOW = "mirror", "--from", ADDRESS, "--name", "old", "--exclude", "sent.*"
 FORWARD = "mirror", "--to", ADDRESS, "--name", "back", "first", "--prefix", "sent."
 PROMOTE = "mirror", "promote", "--timeout", "40s"
 PLACES = [(topic, number) for topic, (partitions, *_) in TOPICS.items() for number in range(partitions)]
-
-
-def comes_true(condition, seconds):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(2)
-    return True
 
 
 class Migration:
@@ -135,7 +127,7 @@ class MirrorSteps:
         migration = self.migration
         if self.has_lost(PLACES) or not self.calm or self.besides or self.tracers:
             return
-        if not comes_true(lambda: not migration.lacks(before), 2):
+        if not comes_true(lambda: not migration.lacks(before), 2, pause=2):
             raise Broken(2, f"after 'kbroker {' '.join(words)}' the copy lacks {migration.lacks(before)[:5]}")
 
     def step_check(self, _):
@@ -166,7 +158,7 @@ class MirrorSteps:
             raise Broken(6, f"the promotion has failed, but {mirrored - left} were promoted")
         if done.status or self.has_lost(PLACES):
             return done
-        if alone and not comes_true(lambda: not migration.mirrored(), 4):
+        if alone and not comes_true(lambda: not migration.mirrored(), 4, pause=2):
             raise Broken(2, f"{left} were not promoted")
         migration.promoted = True
         if held and migration.source.hangs():
@@ -223,7 +215,8 @@ class MirrorSteps:
         # A mirror cannot tell this from a purge if all of it happens between two surveys; see kbroker-mirror(8).
         if less is not None:
             time.sleep(2)
-            comes_true(lambda: not self.migration.is_copying(topic), 12)
+            if not comes_true(lambda: not self.migration.is_copying(topic), 12, pause=2):
+                self.note(f"the mirror has not noticed that {topic} is gone")
         source.create_with_defaults(topic)
         source.fill_to(topic, ends)
         if less is None:
@@ -271,7 +264,7 @@ class MirrorSteps:
                 migration.seen |= {(topic, *place): value for place, value in (here or {}).items() if (topic, *place) not in migration.seen}
                 return [place for place, value in migration.seen.items() if here is not None and place[0] == topic and
                         here.get(place[1:]) != value and value not in migration.purged and place[:2] not in self.excused]
-            if not comes_true(lambda: not gone(), 2):
+            if not comes_true(lambda: not gone(), 2, pause=2):
                 raise Broken(7, f"{gone()[:5]} are gone")
             if migration.seen.get((topic, 0, 0)) not in migration.purged and not self.has_lost(PLACES):
                 self.check_retention(topic)
@@ -314,7 +307,7 @@ class MirrorSteps:
 
         def sent():
             return list((read(migration.source.machine, "sent.first") or {}).values())
-        if not comes_true(lambda: wanted <= set(sent()), 90):
+        if not comes_true(lambda: wanted <= set(sent()), 90, pause=2):
             raise Broken(5, f"the target lacks {sorted(wanted - set(sent()))[:5]}: {migration.home.do('mirror', 'list').said}")
         if not migration.rewound and len(sent()) != len(set(sent())):
             raise Broken(2, "the target has a record twice")

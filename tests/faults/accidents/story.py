@@ -133,9 +133,9 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
             self.tell(machine, words, done)
         if not has_done or not calm or "crash" in how or "beside" in how:
             return first if not first.status else done
-        if (not first.status or not done.status) and not self.comes_true(has_done):
+        if (not first.status or not done.status) and not self.status_shows(has_done):
             raise Broken(2, f"kbroker {' '.join(words)}")
-        if killed and done.status and must and STOP_FIRST not in done.said and not self.comes_true(has_done):
+        if killed and done.status and must and STOP_FIRST not in done.said and not self.status_shows(has_done):
             raise Broken(3, f"kbroker {' '.join(words)}: {done.said}")
         return first if not first.status else done
 
@@ -145,7 +145,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         if machine.pid():
             self.tracers.append(subprocess.Popen((*tracer(modifier), "-p", str(machine.pid())), stderr=subprocess.DEVNULL))
 
-    def comes_true(self, has_done):
+    def status_shows(self, has_done):
         """A command may end the majority only if it says so, and none of those here does."""
         for _ in range(3):
             machine = self.controlled()
@@ -222,7 +222,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         done = self.command(at, ["cluster", "leave", "--id", node], lambda status: all(each["id"] != node for each in status["daemons"]))
         if not done.status and (at is machine or not machine.pid()):
             machine.reset()
-        if controlled and self.world.nodes() and not self.comes_true(bool):
+        if controlled and self.world.nodes() and not self.status_shows(bool):
             raise Broken(3 if done.status else 2, f"after 'leave --id {node}' the cluster has no controller")
 
     def step_topic(self, machine, name, partitions, factor):
@@ -254,7 +254,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         with self.load.lock:
             self.forget_records(name)
             self.step_delete(machine, name)
-        if not self.comes_true(lambda _: (name, 0) not in self.layout()):
+        if not self.status_shows(lambda _: (name, 0) not in self.layout()):
             return
         self.step_topic(machine, name, "2", "1")
 

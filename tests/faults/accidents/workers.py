@@ -9,8 +9,8 @@ import time
 
 from cluster_nodes import ROOT
 from load import key_of
-from mirrors import comes_true
 from rules import Broken
+from waits import comes_true
 
 GROUP = "crew"
 # Each command notes its job here when it begins. It then takes some time, so that accidents meet jobs that are held.
@@ -96,7 +96,7 @@ class WorkerSteps:
         self.command(machine, ["group", "resume", GROUP])
         self.crews += [Crew(machine, topic) for topic in topics]
         jobs = {place: values for place, values in self.jobs_of(topics).items() if place not in self.excused}
-        if not comes_true(lambda: not undone(), PATIENCE):
+        if not comes_true(lambda: not undone(), PATIENCE, pause=2):
             self.tell(machine, ("group", "describe"), machine.do("group", "describe", GROUP))
             raise Broken(8, f"these jobs are not done: {undone()[:10]}")
         order = begun()

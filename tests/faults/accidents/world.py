@@ -9,7 +9,8 @@ import signal
 import subprocess
 import time
 
-from cluster_nodes import ROOT, Node, fill, ip
+from cluster_nodes import ROOT, Node, fill
+from network import ip
 
 DISK_MIB = 160
 # An operator interrupts a command that has not ended after so many seconds.

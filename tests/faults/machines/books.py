@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Compares the logs with what the clients (clients.py) have written down in the shared directory."""
-from machine import say, wait_for
+from machine import comes_true
+from tap import say
 
 PARTITIONS = (0, 1)
 
@@ -12,7 +13,7 @@ def writes(share, machines):
     def stuck():
         return [path.name for path, size in before.items() if path.stat().st_size == size]
 
-    return before and (wait_for(lambda: not stuck()) or print("# stuck:", stuck()))
+    return before and (comes_true(lambda: not stuck()) or print("# stuck:", stuck()))
 
 
 def lines_of(share, kind):
@@ -53,7 +54,7 @@ def compare(share, machine, gone=()):
         f"kbroker consume t --partition {partition} --from-beginning --exit --format '%s\\n' >{share}/read.{partition} &&"
         for partition in PARTITIONS) + "true"), "can be read")
     logs = {partition: (share / f"read.{partition}").read_bytes().splitlines() for partition in PARTITIONS}
-    say(wait_for(lambda: not behind(share, logs, gone)), "every reader comes to the end") or print("#", behind(share, logs, gone))
+    say(comes_true(lambda: not behind(share, logs, gone)), "every reader comes to the end") or print("#", behind(share, logs, gone))
     tried, acked, seen = (lines_of(share, kind) for kind in ("tried", "acked", "seen"))
     say(sum(map(len, acked.values())) > 100, f"{sum(map(len, acked.values()))} records were acknowledged")
     for partition in PARTITIONS:

@@ -1,37 +1,26 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Virtual machines that take orders through a shared directory, and the clients beside them."""
 import contextlib
+import functools
 import os
 import pathlib
 import signal
 import subprocess
 import sys
-import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[2]
+sys.path.append(str(TOP / "tests/lib/python"))
+import waits  # noqa: E402
+
 BUILD = pathlib.Path(os.environ.get("KBROKER_BUILD", TOP / "build"))
 CACHE = pathlib.Path(os.environ.get("KBROKER_CACHE") or
                      pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "kbroker")
 # Emulated machines, on a host that may be busy: how long anything may take, seconds
 PATIENCE = 300
 
-results = []
-
-
-def say(good, name):
-    results.append(bool(good))
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {name}", flush=True)
-    return good
-
-
-def wait_for(condition, seconds=PATIENCE):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.3)
-    return True
+wait_for = functools.partial(waits.wait_for, seconds=PATIENCE, pause=0.3)
+comes_true = functools.partial(waits.comes_true, seconds=PATIENCE, pause=0.3)
 
 
 class Machine:
@@ -75,7 +64,7 @@ class Machine:
         order.write_text(command)
         order.rename(self.share / f"do.{name}")
         done = self.share / f"did.{name}"
-        good = wait_for(done.exists) and done.read_text() == "0"
+        good = comes_true(done.exists) and done.read_text() == "0"
         if tell or not good:
             print("".join(f"# machine {self.number}: {line}\n" for line in [command, *self.said().splitlines()]), end="", flush=True)
         return good

@@ -6,6 +6,7 @@ import os
 import history
 
 import device_lib as device
+from waits import comes_true
 
 # Compaction begins as soon as a segment is closed, and removes tombstones in its next pass.
 BROKER = ("log.cleaner.backoff.ms=20", "log.flush.offset.checkpoint.interval.ms=200", "transaction.state.log.num.partitions=1")
@@ -76,5 +77,5 @@ class Partition:
         return 0
 
     def await_compaction(self, offset):
-        if not device.wait_for(lambda: self.compacted_end() >= offset):
+        if not comes_true(lambda: self.compacted_end() >= offset):
             raise RuntimeError(f"{self.path} is not compacted up to offset {offset}")

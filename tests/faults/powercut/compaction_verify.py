@@ -19,7 +19,9 @@ import traceback
 import compacted
 import history
 from compacted import device
+from tap import plan, say
 from verify import MOUNT, build
+from waits import comes_true
 
 BROKER = os.path.join(MOUNT, "broker")
 SWAP = "with files named .swap"
@@ -62,7 +64,7 @@ def judge(partition, seed, state, when):
     def read_all():
         found[:] = partition.read()
         return found and found[-1][0] >= last
-    wrong = [] if device.wait_for(read_all) else ["a new record cannot be read"]
+    wrong = [] if comes_true(read_all) else ["a new record cannot be read"]
     found = [record for record in found if record[1] != FILLER]
     wrong += history.judge(seed, partition.number, acknowledged, found)
     return [f"partition {partition.number} {when}: {sentence}" for sentence in wrong], found
@@ -147,16 +149,15 @@ def main():
             wrong = check(seed, state)
         stages[where].append(state)
         what = "with part of the pending writes" if state["subset"] else "without the pending writes"
-        device.say(not wrong, f"crash at block write {state['entry']}, {where}, {what}", "\n".join(wrong[:10]))
+        say(not wrong, f"crash at block write {state['entry']}, {where}, {what}", "\n".join(wrong[:10]))
     counts = ", ".join(f"{len(some)} {where}" for where, some in sorted(stages.items()))
-    device.say(SWAP in stages, f"the power was cut while segments were replaced ({counts})")
+    say(SWAP in stages, f"the power was cut while segments were replaced ({counts})")
     for name, some, plant, words in (
             ("a segment that was not synced", stages[SWAP], unsynced_segment, " is lost"),
             ("a checkpoint that is too early", states[::-1], early_checkpoint, " is back")):
         found = control(share, seed, some, plant, words)
-        device.say(found, f"control: {name} is found ({found})")
-    print(f"1..{len(device.results)}")
-    return 0 if all(device.results) else 1
+        say(found, f"control: {name} is found ({found})")
+    return plan()
 
 
 if __name__ == "__main__":

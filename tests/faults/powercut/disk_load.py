@@ -7,7 +7,7 @@ import time
 from collections.abc import Sequence
 
 import store
-from device_lib import wait_for
+from waits import comes_true
 
 # Writers have come to rest if none was acknowledged for so long. A shorter time would find less, but nothing false.
 QUIET_SECONDS = 0.15
@@ -52,7 +52,7 @@ class Load:
     def advance(self, each: int) -> None:
         """Waits until each writer has so many more acknowledgements."""
         goals = [count + each for count in self.counts]
-        done = wait_for(lambda: self.errors or all(count >= goal for count, goal in zip(self.counts, goals)), 120)
+        done = comes_true(lambda: self.errors or all(count >= goal for count, goal in zip(self.counts, goals)), 120)
         if self.errors or not done:
             raise RuntimeError(f"the writers of {self.topic} do not get on: {self.errors or self.counts}")
 
@@ -65,7 +65,7 @@ class Load:
 
     def join(self) -> None:
         """Waits until each writer has stopped or failed."""
-        if not wait_for(lambda: not any(thread.is_alive() for thread in self.threads), 120):
+        if not comes_true(lambda: not any(thread.is_alive() for thread in self.threads), 120):
             raise RuntimeError(f"a writer of {self.topic} does not end")
 
     def __enter__(self) -> "Load":

@@ -24,10 +24,11 @@ from collections.abc import Callable, Iterator, Sequence
 
 import store
 import verify
-from device_lib import say, results, wait_for
 from disk_load import Ack, Load
 from disks_lib import Disks, set_flushes
 from layouts import LAYOUTS
+from tap import diag, plan, say
+from waits import comes_true, wait_for
 
 MOUNT = "/run/disks"
 BALLAST = f"{MOUNT}/ballast"
@@ -277,7 +278,7 @@ def await_checkpoint(bench: Bench, started: float, ballast: int) -> None:
     free("for the config")
     bench.configure(f"{CHECKPOINT_MS}={int((time.monotonic() - started + 3) * 1000)}")
     fill(ballast)
-    if not wait_for(lambda: written() != before or bench.log.matching("cannot write the offset checkpoints"), 120):
+    if not comes_true(lambda: written() != before or bench.log.matching("cannot write the offset checkpoints"), 120):
         bench.wrong.append("the broker tries no checkpoint")
 
 
@@ -308,7 +309,7 @@ def full(bench: Bench) -> None:
             bench.judge("after a restart on the full disk", bench.acks)
             write_until_full(bench, (30000,))
         os.unlink(BALLAST)
-        if not wait_for(writes):
+        if not comes_true(writes):
             bench.wrong.append("writing does not resume when there is space")
         bench.save("power cut after there was space again", share=0)
     bench.recover()
@@ -369,12 +370,12 @@ def main() -> int:
         kind, _, layout = test.partition(":")
         if kind not in KINDS or layout not in LAYOUTS:
             sys.exit(f"no such test: {test} (kinds: {' '.join(KINDS)}; layouts: {' '.join(LAYOUTS)})")
-    print(f"1..{len(tests)}\n# Linux {os.uname().release}", flush=True)
+    diag(f"Linux {os.uname().release}")
     os.makedirs(MOUNT)
     disks = Disks(2)
     for test in tests:
         run(disks, test, seed)
-    return 0 if all(results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

@@ -21,7 +21,9 @@ import queue_history
 import queues
 from compaction_verify import BROKER, mounted
 from queue_lib import EXPLICIT, Worker, dead_letters
+from tap import diag, plan, say
 from verify import MOUNT
+from waits import comes_true
 
 State = dict[str, Any]
 
@@ -64,7 +66,9 @@ def finish(state: State, topic: str, patience: int) -> tuple[list[str], bool]:
         jobs |= noted(state, topic, queues.WRITTEN)
     with Worker(topic, queues.GROUP, 64, EXPLICIT) as worker:
         work()
-        device.wait_for(finished, patience)
+        # The controls have lost jobs on purpose, and judge() names them.
+        if not comes_true(finished, patience):
+            diag(f"{topic} still has unfinished jobs after {patience} s")
     letters = dead()
     wrong = queue_history.judge([account], jobs, letters) + queue_history.disordered([account], records, letters) + \
         queue_history.untimely([account], records)
@@ -104,17 +108,16 @@ def main() -> int:
             wrong, cut = check(state)
         cuts += cut
         what = "with part of the pending writes" if state["subset"] else "without the pending writes"
-        device.say(not wrong, f"crash at block write {state['entry']}, {what}", "\n".join(wrong[:10]))
-    device.say(cuts, f"the async log has lost jobs that were finished ({cuts} of {len(states)} times)")
+        say(not wrong, f"crash at block write {state['entry']}, {what}", "\n".join(wrong[:10]))
+    say(cuts, f"the async log has lost jobs that were finished ({cuts} of {len(states)} times)")
     for topics, *findings in ("dlq.*", "no dead letter"), ("__consumer_offsets", "again", "out of order"):
         with mounted(share, states[-1]):
             empty(topics)
             wrong, _ = check(states[-1], patience=3)
         for finding in findings:
             count = sum(line.startswith(f"durable: {finding}") for line in wrong)
-            device.say(count, f"control: the loss of {topics} is found ({finding}: {count} jobs)", "\n".join(wrong[:10]))
-    print(f"1..{len(device.results)}")
-    return 0 if all(device.results) else 1
+            say(count, f"control: the loss of {topics} is found ({finding}: {count} jobs)", "\n".join(wrong[:10]))
+    return plan()
 
 
 if __name__ == "__main__":

@@ -19,8 +19,10 @@ from typing import Any
 
 import transactions
 from compaction_verify import BROKER, mounted
+from tap import plan, say
 from transactions import Name, Partition, device
 from verify import MOUNT
+from waits import comes_true
 
 LAST = b"last"
 # Of a batch: its length, where its checksum and what that covers begin, and where a marker has its type
@@ -64,7 +66,7 @@ def read(partition: Partition) -> list[bytes]:
     def read_all() -> bool:
         lines[:] = [record["value"] for record in device.records_of(path)]
         return LAST in lines
-    if not device.wait_for(read_all):
+    if not comes_true(read_all):
         raise RuntimeError(f"a transaction stays open in {partition}")
     return [line for line in lines if line != LAST]
 
@@ -126,14 +128,13 @@ def main() -> int:
         within += finished
         what = "with part of the pending writes" if state["subset"] else "without the pending writes"
         where = ", within a commit" if finished else ""
-        device.say(not wrong, f"crash at block write {state['entry']}{where}, {what}", "\n".join(wrong[:10]))
-    device.say(within, f"the power was cut between a decision and its last marker ({within} of {len(states)} times)")
+        say(not wrong, f"crash at block write {state['entry']}{where}, {what}", "\n".join(wrong[:10]))
+    say(within, f"the power was cut between a decision and its last marker ({within} of {len(states)} times)")
     with mounted(share, states[-1]):
         falsify()
         wrong = [sentence for sentence in check(seed, states[-1])[0] if "half visible" in sentence]
-    device.say(wrong, f"control: a false marker is found ({wrong[:1]})")
-    print(f"1..{len(device.results)}")
-    return 0 if all(device.results) else 1
+    say(wrong, f"control: a false marker is found ({wrong[:1]})")
+    return plan()
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ import traceback
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import store  # noqa: E402
+from tap import plan, say  # noqa: E402
 
 CONTROLS = ("lazy", "nobarrier")
 MOUNT = "/run/powercut"
@@ -111,17 +112,12 @@ def main():
         states = json.load(text)
     real = [s for s in states if s["phase"] not in CONTROLS]
     controls = [phase for phase in CONTROLS if any(s["phase"] == phase for s in states)]
-    print(f"1..{len(real) + len(controls)}", flush=True)
-    failed = 0
-    for n, state in enumerate(real, 1):
+    for state in real:
         wrong = check(kind, share, state)
         what = "with part of the pending writes" if state["subset"] else "without the pending writes"
-        print(f"{'not ok' if wrong else 'ok'} {n} - crash at block write {state['entry']}, {len(state['acks'])} batches "
-              f"acknowledged, {what}", flush=True)
-        failed += bool(wrong)
-        for sentence in wrong[:10]:
-            print("\n".join(f"# {line}" for line in sentence.splitlines()), flush=True)
-    for n, phase in enumerate(controls, len(real) + 1):
+        say(not wrong, f"crash at block write {state['entry']}, {len(state['acks'])} batches "
+            f"acknowledged, {what}", *wrong[:10])
+    for phase in controls:
         # The control is there to show that loss is found; the first is enough.
         mine = [s for s in states if s["phase"] == phase]
         found = None
@@ -129,10 +125,9 @@ def main():
             found = [w for w in check(kind, share, state) if " is lost" in w or " is gone" in w]
             if found:
                 break
-        print(f"{'ok' if found else 'not ok'} {n} - control: with {phase} writes, loss is found "
-              f"({found[0] if found else f'none in {len(mine)} states'})", flush=True)
-        failed += not found
-    return 1 if failed else 0
+        say(found, f"control: with {phase} writes, loss is found "
+            f"({found[0] if found else f'none in {len(mine)} states'})")
+    return plan()
 
 
 if __name__ == "__main__":

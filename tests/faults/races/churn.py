@@ -13,11 +13,11 @@ import subprocess
 import time
 
 import nlclient
-from cluster_lib import in_namespace
 from cluster_nodes import PORT
 from device_lib import batch, kbroker
 from group_client import Groups
 from listener_client import array, string
+from network import in_namespace
 from sasl_lib import try_login
 
 SASL_PORT = 9095

@@ -14,7 +14,7 @@ from collections import defaultdict
 import ledger
 import queue_history
 import rounds
-from device_lib import results, say
+from tap import plan, results, say
 
 KERNEL, MODULE, PROGRAMS, SECONDS, SEED, KINDS, JITTER = sys.argv[1:]
 # Seconds of load in a round, and those that it may take in all before it counts as hung
@@ -88,8 +88,7 @@ def main():
         if not say(not wrong, f"round {number}, {kind}"):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(pid, signal.SIGKILL)
-    print(f"1..{len(results)}")
-    return not all(results)
+    return plan()
 
 
 sys.exit(main())

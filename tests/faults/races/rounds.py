@@ -17,8 +17,10 @@ import actors
 import churn
 import ledger
 import workers
-from cluster_nodes import PORT, ROOT, Node, cluster, ip
-from device_lib import RECORD, open_, parse_record, position, wait_for
+from cluster_nodes import PORT, ROOT, Node, cluster
+from device_lib import RECORD, open_, parse_record, position
+from network import add_bridge, remove_bridge
+from waits import comes_true
 
 STUCK = 3   # the exit status of a round that waited in vain
 PR_SET_NAME = 15
@@ -102,7 +104,7 @@ class Stage:
                     del self.running[name]
             return not missing()
         began = time.monotonic()
-        while not wait_for(done, self.patience / 8):
+        while not comes_true(done, self.patience / 8):
             print(f"# waiting, {what}: {missing()!s:.500}", flush=True)
             if time.monotonic() > began + self.patience:
                 raise Stuck(what)
@@ -202,8 +204,7 @@ def play(kind, seed, seconds, patience, module, jitter):
     times = [time.monotonic()]
     subprocess.run(("insmod", module, f"jitter={jitter}"), check=True)
     os.makedirs(ROOT)
-    ip("link", "add", "kbbr", "up", "type", "bridge")
-    ip("addr", "add", "10.99.0.100/24", "dev", "kbbr")
+    add_bridge()
     cast = actors.CAST | workers.CAST | churn.CAST
     if kind == "cluster":
         nodes = cluster()
@@ -226,7 +227,7 @@ def play(kind, seed, seconds, patience, module, jitter):
         asker = fork(churn.last_requests, stage)
         for node in nodes:
             node.end()
-        ip("link", "del", "kbbr")
+        remove_bridge()
         unload(stage)
         stage.unloaded[0] = 1
         if os.waitpid(asker, 0)[1]:

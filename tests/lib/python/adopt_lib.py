@@ -5,7 +5,7 @@ import subprocess
 
 from cluster_nodes import Node
 from cluster_tls_lib import cluster_command
-from device_lib import wait_for
+from waits import comes_true
 
 
 class Machine(Node):
@@ -29,7 +29,7 @@ class Machine(Node):
 
     def has(self, topic, *values):
         """Does the topic come to have these committed records?"""
-        return wait_for(lambda: sorted(self.run("consume", topic, "--from-beginning", "--exit").split()) == sorted(values))
+        return comes_true(lambda: sorted(self.run("consume", topic, "--from-beginning", "--exit").split()) == sorted(values))
 
     def write(self, partition, text):
         with open(f"/dev/{self.name}/{partition}", "w", encoding="ascii") as device:

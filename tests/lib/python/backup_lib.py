@@ -9,8 +9,10 @@ import shutil
 import subprocess
 import time
 
-from device_lib import (BATCH, DEV, DIR, RECORD, batch, batch_records, gzip_, kbroker, lz4, open_, position, record, records_of,
-                        say, snappy, txn_abort, txn_begin, txn_commit, zstd)
+from device_lib import (BATCH, DEV, DIR, RECORD, batch, batch_records, gzip_, kbroker, lz4, open_,
+                        position, record, records_of, snappy, txn_abort, txn_begin, txn_commit,
+                        zstd)
+from tap import say
 
 PLACE = "/var/lib/kbroker/backups"
 CGROUPS = "/run/backup-cgroups"

@@ -4,8 +4,8 @@ import struct
 import time
 
 from cluster_nodes import PORT, Node, metadata
-from device_lib import wait_for
 from group_client import Groups
+from waits import wait_for
 
 ERRORS = (OSError, EOFError, ValueError, struct.error)
 OFFSETS = "__consumer_offsets"

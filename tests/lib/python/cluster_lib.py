@@ -2,29 +2,25 @@
 """Shared by tests of clusters: three brokers in three network namespaces, with the test as their
 controller.
 """
-import ctypes
 import os
 import shutil
 import struct
 import subprocess
 
 import nlclient
-from device_lib import batches_in, kbroker, results, say, wait_for
+from device_lib import batches_in, kbroker
+from network import Host, add_bridge, in_namespace, remove_bridge
 from nlclient import K, attr, be, config, parse, u16, u32
+from tap import aborted, done_testing
+from waits import wait_for
 
 ROOT = "/var/lib/kbroker/cluster"
 BROKERS = (1, 2, 3)
 CLUSTER = bytes(range(16, 32))
-CLONE_NEWNET = 0x40000000
-libc = ctypes.CDLL(None, use_errno=True)
 
 
 def sh(*argv):
     subprocess.run(argv, check=True)
-
-
-def ip(*argv):
-    sh("ip", *argv)
 
 
 def s32(kind, value):
@@ -39,31 +35,14 @@ def u64(kind, value):
     return attr(kind, struct.pack(">Q", value))
 
 
-def in_namespace(net, function):
-    """What the function returns in that network namespace"""
-    with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{net}", encoding="ascii") as there:
-        if libc.setns(there.fileno(), CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), "setns")
-        try:
-            return function()
-        finally:
-            libc.setns(home.fileno(), CLONE_NEWNET)
-
-
-class Broker:
+class Broker(Host):
     """One broker in a namespace of its own."""
 
     def __init__(self, number):
-        self.id, self.name, self.net = number, f"kbc{number}", f"kbc{number}"
-        self.address, self.dir = f"10.99.0.{number}", f"{ROOT}/{number}"
+        super().__init__(number)
+        self.dir = f"{ROOT}/{number}"
         self.epoch = 10 + number
         self.rack = None
-        ip("netns", "add", self.net)
-        ip("link", "add", f"kbv{number}", "type", "veth", "peer", "name", "eth0", "netns", self.net)
-        ip("link", "set", f"kbv{number}", "master", "kbbr", "up")
-        ip("-n", self.net, "addr", "add", f"{self.address}/24", "dev", "eth0")
-        ip("-n", self.net, "link", "set", "eth0", "up")
-        ip("-n", self.net, "link", "set", "lo", "up")
         os.makedirs(self.dir)
         self.run("broker", "start", "--dir", self.dir, "--name", self.name, "--id", str(number),
                  "--listener", f"{self.address}:9092", broker=False)
@@ -79,9 +58,7 @@ class Broker:
         subprocess.run(("kbroker", "--netns", self.net, "--broker", self.name, "broker", "stop", "--now"),
                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.client.close()
-        # the namespace ends later, and the link with it
-        subprocess.run(("ip", "link", "del", f"kbv{self.id}"), stderr=subprocess.DEVNULL)
-        subprocess.run(("ip", "netns", "del", self.net), stderr=subprocess.DEVNULL)
+        self.remove_namespace()
 
     def operation(self, answers, kind):
         """Wait for the end of the operation that was begun; its error."""
@@ -142,9 +119,6 @@ class Broker:
     def log(self):
         return batches_in(f"{self.dir}/t-0/00000000000000000000.log")
 
-    def link(self, state):
-        ip("link", "set", f"kbv{self.id}", state)
-
 
 def join(brokers, secret):
     """They are one cluster, and know each other."""
@@ -158,26 +132,17 @@ def join(brokers, secret):
 def run(main):
     """The frame of a test: three brokers, main(), the plan."""
     shutil.rmtree(ROOT, ignore_errors=True)
-    brokers, done = [], False
-    # one that was stopped in the middle of it has left its own
-    subprocess.run(("ip", "link", "del", "kbbr"), stderr=subprocess.DEVNULL)
-    ip("link", "add", "kbbr", "type", "bridge")
-    ip("link", "set", "kbbr", "up")
+    brokers = []
+    add_bridge()
     try:
         for number in BROKERS:
             brokers.append(Broker(number))
         main(*brokers)
-        done = True
-    except Exception:  # the rest could not run: that is a failure, too
-        import traceback
-        for text in traceback.format_exc().splitlines():
-            print("# " + text)
-        say(False, "the test ran to its end")
+    except Exception:
+        aborted()
     finally:
         for broker in brokers:
             broker.end()
-        ip("link", "del", "kbbr")
+        remove_bridge()
         shutil.rmtree(ROOT, ignore_errors=True)
-    print(f"1..{len(results)}", flush=True)
-    # threads that still block in a call must not keep us
-    os._exit(0 if done and all(results) else 1)
+    done_testing()

@@ -9,7 +9,8 @@ import subprocess
 import threading
 
 from cluster_nodes import Node, metadata
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 
 def command(node, line):
@@ -69,7 +70,7 @@ def join(nodes, **conf):
     node.configure(nodes[0] if nodes else None, **conf)
     node.start_daemon()
     nodes.append(node)
-    if not wait_for(lambda: node.id in nodes[0].alive() and "voter" in nodes[0].status().get(("daemon", node.id), ()), 200):
+    if not comes_true(lambda: node.id in nodes[0].alive() and "voter" in nodes[0].status().get(("daemon", node.id), ()), 200):
         raise RuntimeError(f"node {node.id} does not join")
     return node
 
@@ -94,8 +95,8 @@ class Filled:
     def replicated(self, nodes):
         """Do all replicas come to have the same log?"""
         by_id = {node.id: node for node in nodes}
-        return wait_for(lambda: all(by_id[broker].log(*place) == by_id[replicas[0]].log(*place)
-                                    for place, replicas in layout(nodes[0], self.name).items() for broker in replicas))
+        return comes_true(lambda: all(by_id[broker].log(*place) == by_id[replicas[0]].log(*place)
+                                      for place, replicas in layout(nodes[0], self.name).items() for broker in replicas))
 
 
 class InSync(threading.Thread):

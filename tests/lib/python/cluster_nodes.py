@@ -11,12 +11,14 @@ import shutil
 import signal
 import struct
 import subprocess
-import sys
 import threading
 import time
 
-from device_lib import batch, batches_in, kbroker, results, say, wait_for
+from device_lib import batch, batches_in, kbroker
 from listener_client import Connection, array, string
+from network import Host, add_bridge, remove_bridge
+from tap import aborted, done_testing, results, say, skip_all
+from waits import comes_true, wait_for
 
 ROOT = "/var/lib/kbroker/cluster"
 CLUSTER = "AAECAwQFBgcICQoLDA0ODw"
@@ -38,10 +40,6 @@ def timed():
     return simulated() or not ("TCG" in cpu or "User Mode Linux" in cpu)
 
 
-def ip(*argv):
-    subprocess.run(("ip",) + argv, check=True)
-
-
 def fill(path):
     """Make a file that leaves no room on its disk."""
     with open(path, "wb") as filler:
@@ -54,7 +52,7 @@ def fill(path):
                     raise
 
 
-class Node:
+class Node(Host):
     """A broker and its daemon, in a namespace of their own."""
 
     # An emulated machine that is busy may not be heard of for a second, and did not die.
@@ -66,18 +64,12 @@ class Node:
     forwarded = {}  # node.id: the port of 127.0.0.1 that leads clients outside of the machine to it
 
     def __init__(self, number, witness=False, disk=0):
-        self.id, self.name, self.net = number, f"kbc{number}", f"kbc{number}"
-        self.address, self.witness = f"10.99.0.{number}", witness
+        super().__init__(number)
+        self.witness = witness
         self.dir, self.daemon_dir = f"{ROOT}/{number}", f"{ROOT}/daemon{number}"
         self.process = self.disk = None
         if disk:
             self.add_disk(disk)
-        ip("netns", "add", self.net)
-        ip("link", "add", f"kbv{number}", "type", "veth", "peer", "name", "eth0", "netns", self.net)
-        ip("link", "set", f"kbv{number}", "master", "kbbr", "up")
-        ip("-n", self.net, "addr", "add", f"{self.address}/24", "dev", "eth0")
-        ip("-n", self.net, "link", "set", "eth0", "up")
-        ip("-n", self.net, "link", "set", "lo", "up")
 
     # --- its disk -----------------------------------------------------------
 
@@ -149,7 +141,7 @@ class Node:
         self.start_broker(listen=False)
         self.configure(join=member)
         self.start_daemon()
-        if not wait_for(lambda: "state\tactive" in self.run("cluster", "show")):
+        if not comes_true(lambda: "state\tactive" in self.run("cluster", "show")):
             raise RuntimeError(f"node {self.id} does not come back")
         self.run("listener", "add", f"{self.address}:{PORT}")
 
@@ -187,9 +179,6 @@ class Node:
 
     # --- all of it ----------------------------------------------------------
 
-    def link(self, state):
-        ip("link", "set", f"kbv{self.id}", state)
-
     def log(self, name, partition):
         """Its batches; equal to no other while it is missing, as before it is copied again."""
         try:
@@ -200,9 +189,7 @@ class Node:
     def end(self):
         self.kill_daemon()
         self.stop_broker("--now")
-        # the namespace ends later, and the link with it
-        subprocess.run(("ip", "link", "del", f"kbv{self.id}"), stderr=subprocess.DEVNULL, check=False)
-        subprocess.run(("ip", "netns", "del", self.net), stderr=subprocess.DEVNULL, check=False)
+        self.remove_namespace()
         if self.disk:
             subprocess.run(("umount", self.disk), check=False)
 
@@ -243,7 +230,7 @@ def leader_of(nodes, name, partition):
 
 
 def whole(nodes, name, partition=0):
-    """Do all nodes come to say that all of them are in sync, and who leads? One that was
+    """Wait until all nodes say that all of them are in sync, and who leads. One that was
     away says for a while what it knew before."""
     def agreed():
         try:
@@ -369,8 +356,8 @@ def cluster(count=3, witness=False, disk=0, kind=None, **more):
             wait_for(lambda: node.status(), 200)
     brokers = {node.id for node in nodes if not node.witness}
     # A busy machine takes more than a minute for what all of them do at the same time.
-    if not wait_for(lambda: nodes[0].alive() == brokers and
-                    sum(key[0] == "daemon" and "voter" in words for key, words in nodes[0].status().items()) == count, 200):
+    if not comes_true(lambda: nodes[0].alive() == brokers and
+                      sum(key[0] == "daemon" and "voter" in words for key, words in nodes[0].status().items()) == count, 200):
         for node in nodes:
             node.tell()
         raise RuntimeError(f"the cluster does not come together: {nodes[0].status()}")
@@ -385,19 +372,13 @@ def has_loop_devices():
 def run(main, begin=cluster, **options):
     """The frame of a test: a cluster that begin() starts, main(nodes), the plan."""
     if not shutil.which("kbrokerd"):
-        print("1..0 # SKIP kbrokerd is not built: libraft could not be fetched")
-        sys.exit(0)
+        skip_all("kbrokerd is not built: libraft could not be fetched")
     if options.get("disk") and not has_loop_devices():
-        print("1..0 # SKIP this kernel has no loop devices")
-        sys.exit(0)
+        skip_all("this kernel has no loop devices")
     shutil.rmtree(ROOT, ignore_errors=True)
     os.makedirs(ROOT)
-    nodes, done = [], False
-    # one that was stopped in the middle of it has left its own
-    subprocess.run(("ip", "link", "del", "kbbr"), stderr=subprocess.DEVNULL, check=False)
-    ip("link", "add", "kbbr", "type", "bridge")
-    ip("link", "set", "kbbr", "up")
-    ip("addr", "add", "10.99.0.100/24", "dev", "kbbr")
+    nodes = []
+    add_bridge()
     try:
         nodes = begin(**options)
         main(nodes)
@@ -406,21 +387,16 @@ def run(main, begin=cluster, **options):
                 for line in file:
                     if b"refused system call" in line:
                         say(False, f"{log}: {line.decode().strip()}")
-        done = True
-    except Exception:  # the rest could not run: that is a failure, too
-        import traceback
-        for text in traceback.format_exc().splitlines():
-            print("# " + text)
-        say(False, "the test ran to its end")
+    except Exception:
+        aborted()
     finally:
-        if not (done and all(results)):
+        if not all(results):
             for node in nodes:
                 node.tell()
             said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, text=True, check=False).stdout
             print("".join(f"# {line}\n" for line in said.splitlines()[-100:] if "kbroker" in line), end="")
         for node in nodes:
             node.end()
-        subprocess.run(("ip", "link", "del", "kbbr"), check=False)
+        remove_bridge()
         shutil.rmtree(ROOT, ignore_errors=True)
-    print(f"1..{len(results)}", flush=True)
-    os._exit(0 if done and all(results) else 1)
+    done_testing()

@@ -7,7 +7,7 @@ import subprocess
 
 import cluster_nodes
 from cluster_moves import command, layout
-from device_lib import wait_for
+from waits import comes_true, wait_for
 
 
 class Survivor(cluster_nodes.Node):
@@ -37,7 +37,7 @@ class Survivor(cluster_nodes.Node):
         """Create a topic with one partition on these brokers."""
         self.run("topic", "create", topic, "--partitions", "1", "--replication-factor", str(len(ids)))
         subprocess.run(command(self, f"cluster reassign {topic}/0 --replicas {','.join(map(str, ids))}"), check=True)
-        if not wait_for(lambda: layout(self, topic)[topic, 0] == list(ids) and self.in_sync(topic) == set(ids)):
+        if not comes_true(lambda: layout(self, topic)[topic, 0] == list(ids) and self.in_sync(topic) == set(ids)):
             raise RuntimeError(f"{topic} does not get its replicas")
 
 

@@ -5,8 +5,8 @@ import json
 import re
 import subprocess
 
-from cluster_lib import CLONE_NEWNET
-from device_lib import wait_for
+from network import CLONE_NEWNET
+from waits import comes_true
 
 
 def inside(node, function):
@@ -34,7 +34,7 @@ def refused(node, pattern, *argv):
 
 def set_tls(node, *argv):
     """The command refuses while the daemons have no controller."""
-    if not wait_for(lambda: not cluster_command(node, "tls", *argv)[0]):
+    if not comes_true(lambda: not cluster_command(node, "tls", *argv)[0]):
         raise RuntimeError(f"node {node.id} does not take tls {argv}")
 
 
@@ -45,7 +45,7 @@ def shown(node):
 
 
 def all_are(nodes, mode):
-    return wait_for(lambda: [row["tls"] for row in shown(nodes[0]).values()] == [mode] * len(nodes))
+    return comes_true(lambda: [row["tls"] for row in shown(nodes[0]).values()] == [mode] * len(nodes))
 
 
 def sockets(node):
@@ -61,8 +61,8 @@ def sockets(node):
 
 def all_encrypted(nodes, dead=0):
     """@dead: sockets that a node may keep after a failure has ended their connection; the kernel counts them as encrypted"""
-    return wait_for(lambda: all(encrypted and -dead <= plain <= 0 for encrypted, plain in map(sockets, nodes)))
+    return comes_true(lambda: all(encrypted and -dead <= plain <= 0 for encrypted, plain in map(sockets, nodes)))
 
 
 def logs(node, pattern):
-    return wait_for(lambda: re.search(pattern, node.daemon_log()))
+    return comes_true(lambda: re.search(pattern, node.daemon_log()))

@@ -12,7 +12,7 @@ import threading
 import time
 
 from cluster_nodes import PORT, Producer
-from device_lib import wait_for
+from waits import comes_true, wait_for
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 PATIENCE = 180  # seconds; node alone takes a minute to begin where a machine is emulated and loaded
@@ -74,7 +74,7 @@ class Watcher(threading.Thread):
 
     def covers(self, partition, offsets):
         """Does it come to see all of them?"""
-        return wait_for(lambda: offsets <= self.got[partition], PATIENCE)
+        return comes_true(lambda: offsets <= self.got[partition], PATIENCE)
 
     def stop(self):
         self.ended = True
@@ -215,7 +215,7 @@ class ForeignProducer(threading.Thread):
             good = not self.process.wait(PATIENCE)
         except (OSError, subprocess.TimeoutExpired):
             good = False
-        good = good and wait_for(lambda: self.told == self.number)
+        good = good and comes_true(lambda: self.told == self.number)
         if not good:
             print(f"# {self.process.args[0]}: {len(self.acked)} of {self.number} acknowledged: {self.said[-5:]}", flush=True)
         return good

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Shared by the tests of the devices: TAP, the ioctls of <linux/kbroker.h>, and records and batches
+"""Shared by the tests of the devices: the ioctls of <linux/kbroker.h>, and records and batches
 that are packed here, so that no code is shared with the module.
 
 Each check names the sentence of Documentation/ABI/testing/dev-kbroker that it tests, like "L2".
@@ -16,28 +16,15 @@ import threading
 import time
 import zlib
 
+from tap import aborted, done_testing, equal, results, say  # noqa: F401
+from waits import wait_for
+
 DIR = "/var/lib/kbroker/test"
 DEV = "/dev/kbroker"
 LINES, RECORD, BATCH = 0, 1, 2
-results = []
 
 
-# --- TAP --------------------------------------------------------------------
-
-def say(good, name, output=""):
-    results.append(bool(good))
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {name}", flush=True)
-    if not good:
-        for line in output.splitlines()[-30:]:
-            print("# " + line, flush=True)
-    return bool(good)
-
-
-def equal(name, got, wanted):
-    if not say(got == wanted, name):
-        print(f"#   wanted {wanted!r:.300}")
-        print(f"#   got    {got!r:.300}", flush=True)
-
+# --- the frame --------------------------------------------------------------
 
 def fails(name, number, function, *args):
     """function(*args) must raise OSError number (one, or a set of them)."""
@@ -56,23 +43,16 @@ def run(main):
     """The frame of a test: a broker, main(), the plan."""
     shutil.rmtree(DIR, ignore_errors=True)
     os.makedirs(DIR)
-    done = False
     try:
         kbroker("broker", "start", "--dir", DIR)
         try:
             main()
-            done = True
-        except Exception as error:  # the rest could not run: that is a failure, too
-            import traceback
-            for line in traceback.format_exc().splitlines():
-                print("# " + line)
-            say(False, f"the test ran to its end ({error})")
+        except Exception:
+            aborted()
     finally:
         subprocess.run(("kbroker", "broker", "stop", "--now"), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         shutil.rmtree(DIR, ignore_errors=True)
-    print(f"1..{len(results)}", flush=True)
-    # threads that still block in a call must not keep us
-    os._exit(0 if done and all(results) else 1)
+    done_testing()
 
 
 def kbroker(*argv):
@@ -100,18 +80,6 @@ def batches_in(path):
     return data[:end]
 
 
-def wait_for(condition, seconds=60):
-    """Is it so within that time? Looks less and less often, lest looking is all the machine does."""
-    end = time.monotonic() + seconds
-    rest = 0.005
-    while not condition():
-        if time.monotonic() > end:
-            return False
-        time.sleep(rest)
-        rest = min(2 * rest, 0.1)
-    return True
-
-
 class Thread(threading.Thread):
     """Run a function; result() waits for its value or OSError."""
 
@@ -130,7 +98,7 @@ class Thread(threading.Thread):
             self.error = error
 
     def sleeps(self, seconds=60):
-        """It sleeps in the kernel by now."""
+        """Wait until it sleeps in the kernel."""
         def asleep():
             try:
                 with open(f"/proc/self/task/{self.tid}/stat", encoding="ascii") as stat:

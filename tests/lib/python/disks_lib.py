@@ -10,7 +10,7 @@ import subprocess
 import threading
 from collections.abc import Iterator
 
-from device_lib import wait_for
+from waits import comes_true
 
 DISK_BYTES = 512 << 20
 NBD_SET_SOCK, NBD_SET_BLKSIZE, NBD_DO_IT, NBD_SET_SIZE_BLOCKS, NBD_SET_FLAGS = 0xAB00, 0xAB01, 0xAB03, 0xAB07, 0xAB0A
@@ -63,7 +63,7 @@ class Disks:
             fcntl.ioctl(fd, NBD_SET_SIZE_BLOCKS, DISK_BYTES // 512)
             fcntl.ioctl(fd, NBD_SET_FLAGS, NBD_HAS_FLAGS | NBD_SEND_FLUSH | NBD_SEND_FUA | NBD_SEND_TRIM)
             threading.Thread(target=keep_attached, args=(fd,), daemon=True).start()
-            if not wait_for(lambda: attribute(device, "size") != "0" and attribute(device, "queue/fua") == "1"):
+            if not comes_true(lambda: attribute(device, "size") != "0" and attribute(device, "queue/fua") == "1"):
                 raise RuntimeError(f"{device} does not come up with a write cache and FUA")
 
     @contextlib.contextmanager

@@ -6,17 +6,17 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
 
-from device_lib import kbroker, wait_for
+from device_lib import kbroker
+from tap import skip_all
+from waits import wait_for
 
 FILES = "/etc/kbroker/mirrors", "/var/lib/kbroker-mirror", "/run/kbroker-mirror"
 
 
 def need_program():
     if not shutil.which("kbroker-mirror"):
-        print("1..0 # SKIP kbroker-mirror is not built: librdkafka is missing")
-        sys.exit(0)
+        skip_all("kbroker-mirror is not built: librdkafka is missing")
 
 
 def remove_files():

@@ -10,7 +10,9 @@ import struct
 import subprocess
 import threading
 
-from device_lib import kbroker, records_of, run, say, wait_for
+from device_lib import kbroker, records_of, run
+from tap import say
+from waits import comes_true
 
 TARGET, PROXY = "10.77.0.2:9092", "127.0.0.1:9100"
 FETCH, DESCRIBE_CONFIGS = 1, 32
@@ -120,7 +122,7 @@ class Forwarder:
                      if (each["topic"], each["partition"]) == (topic, partition)), {})
 
     def soon(self, name, condition):
-        return say(wait_for(condition, 120), name, f"{self.log()}\n{self.status()}")
+        return say(comes_true(condition, 120), name, f"{self.log()}\n{self.status()}")
 
     def has_all(self, name, topic, partitions=1):
         wanted = [contents(self.broker or "kbroker", topic, number) for number in range(partitions)]

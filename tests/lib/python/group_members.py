@@ -8,10 +8,12 @@ import itertools
 import os
 
 from cluster_nodes import PORT
-from device_lib import RECORD, commit, info, open_, parse_record, say, share, wait_for
+from device_lib import RECORD, commit, info, open_, parse_record, share
 from group_client import Groups, subscription
 from listener_client import Reader
+from tap import say
 from txn_client import AGAIN, BROKEN, GROUP, Consumer, Unanswered
+from waits import comes_true
 
 REBALANCE_IN_PROGRESS, UNSTABLE_OFFSET_COMMIT = 27, 88
 PATIENCE = 60
@@ -68,7 +70,7 @@ class Group:
         def reached():
             (step or self.step)()
             return condition()
-        if not wait_for(reached, PATIENCE):
+        if not comes_true(reached, PATIENCE):
             raise RuntimeError(f"{name}: not with {self.shares()}, due {self.due}, ends {self.ends}, {self.faults}")
         say(True, name)
 
@@ -77,7 +79,7 @@ class Group:
         def done():
             self.step()
             return self.due == self.ends
-        good = wait_for(done, PATIENCE)
+        good = comes_true(done, PATIENCE)
         say(good and not self.faults, name, "\n".join([*self.faults, f"due {self.due}", f"ends {self.ends}"]))
         self.faults = []
 
@@ -168,7 +170,7 @@ class Client:
             except Unanswered:
                 pass
             return answers
-        if not wait_for(answered, PATIENCE):
+        if not comes_true(answered, PATIENCE):
             raise RuntimeError(f"{self}: the coordinator does not answer {function.__name__}")
         return answers[0]
 

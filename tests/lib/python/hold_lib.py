@@ -4,7 +4,8 @@ import json
 import os
 import time
 
-from device_lib import BATCH, DEV, batch, kbroker, open_, wait_for
+from device_lib import BATCH, DEV, batch, kbroker, open_
+from waits import comes_true, wait_for
 
 HOUR = 3600 * 1000
 GROUPS, MAX = "retention.hold.groups", "retention.hold.max.ms"
@@ -51,5 +52,5 @@ def checked(name, partition=0, command=kbroker, dev=DEV, group=None):
         end = ranges(name, command)[partition][1]
         if group:
             commit(group, name, end, command)
-        if not wait_for(lambda end=end: starts(name, command)[partition] == end):
+        if not comes_true(lambda end=end: starts(name, command)[partition] == end):
             raise RuntimeError("retention does not run")

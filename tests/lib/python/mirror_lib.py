@@ -7,7 +7,7 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 
-from device_lib import wait_for
+from waits import wait_for
 
 # timestamp: (its type, ms)
 Record = collections.namedtuple("Record", "offset key value headers timestamp")

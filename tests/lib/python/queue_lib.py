@@ -9,7 +9,10 @@ import struct
 import time
 import traceback
 
-from device_lib import BATCH, DEV, RECORD, batch, ioc, kbroker, open_, parse_record, records_from, run, say, topic, varint, wait_for
+from device_lib import (BATCH, DEV, RECORD, batch, ioc, kbroker, open_, parse_record, records_from,
+                        run, topic, varint)
+from tap import say
+from waits import comes_true, wait_for
 
 SET_WORKER, ACK = ioc(1, 19, 8), ioc(1, 20, 24)
 EXPLICIT = 1
@@ -176,7 +179,7 @@ def dead_letters(name, count=0, dev=DEV):
             # A letter that is written again after a crash has another time, and no reason.
             found[tuple(item for item in about.items() if item[0] not in ("reason", "time"))] = letter | {"about": about}
         return len(found) >= count
-    if wait_for(lambda: not count or os.path.exists(path)) and os.path.exists(path):
+    if comes_true(lambda: not count or os.path.exists(path)) and os.path.exists(path):
         # A broker without a replica fetches the records for an open, whose first read finds none (C9).
         with open(open_(path, os.O_RDONLY | os.O_NONBLOCK, RECORD), "rb", buffering=0) as device:
             wait_for(lambda: enough(device.fileno()))

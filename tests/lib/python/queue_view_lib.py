@@ -2,7 +2,9 @@
 """Shared by the tests of what "kbroker group" shows of queues."""
 import json
 
-from device_lib import equal, kbroker, say, wait_for
+from device_lib import kbroker
+from tap import say
+from waits import comes_true
 
 
 def described(group, command=kbroker):
@@ -15,8 +17,8 @@ def shows(name, group, command=kbroker, **wanted):
 
     def sums():
         return {key: last["queue"][key] for key in wanted}
-    wait_for(lambda: last.update(described(group, command)) or sums() == wanted)
-    equal(name, sums(), wanted)
+    good = comes_true(lambda: last.update(described(group, command)) or sums() == wanted)
+    say(good, name, f"wanted {wanted}", f"got    {sums()}")
     return last
 
 

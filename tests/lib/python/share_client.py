@@ -12,11 +12,11 @@ import struct
 import uuid
 from collections import namedtuple
 
-from device_lib import wait_for
 from flexible_lib import ask, nullable, receive, send, structs
 from listener_client import Connection, Reader, listen, take_unsigned
 from queue_lib import configure
 from txn_client import CONTROL, TAGS, compact, take_signed
+from waits import comes_true, wait_for
 
 METADATA, FIND_COORDINATOR, SHARE_HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 3, 10, 76, 78, 79
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
@@ -86,7 +86,7 @@ class ShareConsumer:
         return not error and assigned == 1 and take_unsigned(r) > 1
 
     def join(self):
-        assert wait_for(self.heartbeat), f"{self.group} assigns nothing"
+        assert comes_true(self.heartbeat), f"{self.group} assigns nothing"
         return self
 
     def by_topic(self, partitions, element):

@@ -13,8 +13,9 @@ import subprocess
 import tempfile
 import time
 
-from device_lib import kbroker, wait_for
+from device_lib import kbroker
 from listener_client import Connection
+from waits import comes_true, wait_for
 
 HOST = "127.0.0.1"
 FOLDER = tempfile.mkdtemp(prefix="tls-", dir="/run")
@@ -118,7 +119,7 @@ def logged(pattern, seconds=60):
     def is_there():
         with open(LOG, encoding="utf-8", errors="replace") as log:
             return re.search(pattern, log.read())
-    return wait_for(is_there, seconds)
+    return comes_true(is_there, seconds)
 
 
 def log_text():

@@ -14,9 +14,10 @@ import struct
 import threading
 from collections import Counter
 
-from device_lib import (BATCH, LINES, RECORD, batch, drain, open_, record, txn_abort, txn_begin, txn_commit,
-                        txn_join, wait_for)
+from device_lib import (BATCH, LINES, RECORD, batch, drain, open_, record, txn_abort, txn_begin,
+                        txn_commit, txn_join)
 from listener_client import Connection, array, string
+from waits import wait_for
 
 ADD_PARTITIONS, END_TXN = 24, 26
 TRANSACTIONAL = 0x10

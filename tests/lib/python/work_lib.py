@@ -6,8 +6,8 @@ import signal
 import subprocess
 from pathlib import Path
 
-from device_lib import say
 from queue_lib import brief, remaining
+from tap import say
 
 
 def start(name, options, *command):

@@ -15,8 +15,10 @@ import threading
 import cluster_nodes
 from backup_lib import PLACE, all_codecs, as_json, bulk, call, ends_with, extent, finishes, slowed, write
 from cluster_nodes import ROOT, Node, cluster, leader_of, whole
-from device_lib import LINES, RECORD, equal, kbroker, record, say, wait_for
+from device_lib import LINES, RECORD, kbroker, record
+from tap import equal, say
 from txn_lib import Writer
+from waits import comes_true, wait_for
 
 PARTITIONS = [(name, number) for name in ("codecs", "keys", "txns") for number in range(3)]
 KEYS = 20
@@ -51,7 +53,7 @@ class Load(threading.Thread):
 
     def goes_on(self, rounds):
         goal = self.rounds + rounds
-        if not wait_for(lambda: self.rounds >= goal, 300):
+        if not comes_true(lambda: self.rounds >= goal, 300):
             raise RuntimeError("the load has stopped")
 
 
@@ -83,7 +85,7 @@ def back_up_under_load(nodes):
     first.run("acl", "add", "alice", "read", "topic:txns")
     load, writer = Load(first), Writer(1, "w", [path(nodes[1], "txns", number) for number in range(3)])
     load.goes_on(1)
-    say(wait_for(lambda: all(read_all(node, "keys", 0, KEYS) == [] for node in nodes), 100), "the cleaners are at work")
+    say(comes_true(lambda: all(read_all(node, "keys", 0, KEYS) == [] for node in nodes), 100), "the cleaners are at work")
     for node in nodes:
         load.goes_on(3)
         writer.writes(3)
@@ -153,7 +155,7 @@ def main(nodes):
     equal("the topics have their replicas", [as_json(*at(here), "topic", "describe", name)[0]["replication_factor"]
                                              for name in ("big", "txns")], [3, 2])
     for number in range(3):
-        say(wait_for(lambda: extent(path(here, "late", number))[0] == 3),
+        say(comes_true(lambda: extent(path(here, "late", number))[0] == 3),
             f"partition {number} begins where it began", said)
     ends_with("the same command at another node has nothing to do", 0, (*at(nodes[1]), "restore", PLACE), "present")
     kbroker(*at(nodes[1]), "restore", f"{PLACE}-one", "codecs", "--as", "grown")

@@ -8,7 +8,8 @@ import os
 import cluster_nodes
 from backup_lib import PLACE, ends_with, write
 from cluster_nodes import leader_of
-from device_lib import LINES, wait_for
+from device_lib import LINES
+from waits import wait_for
 
 RECORDS = 20
 

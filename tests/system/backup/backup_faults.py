@@ -11,7 +11,9 @@ import subprocess
 import time
 
 from backup_lib import (MIB, PLACE, as_json, bulk, call, contents, ends_with, extent, finishes, flip, manifests, objects, slowed, write)
-from device_lib import BATCH, DEV, DIR, LINES, batch, equal, fails, kbroker, open_, run, say, topic, wait_for
+from device_lib import BATCH, DEV, DIR, LINES, batch, fails, kbroker, open_, run, topic
+from tap import equal, say
+from waits import wait_for
 
 SIZE = 28
 

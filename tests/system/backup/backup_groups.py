@@ -9,7 +9,9 @@ import shutil
 import cluster_nodes
 from backup_lib import PLACE, as_json, ends_with, manifests, now_ms, write
 from cluster_nodes import Node, whole
-from device_lib import LINES, equal, say, wait_for
+from device_lib import LINES
+from tap import equal, say
+from waits import wait_for
 
 GROUPS = [f"g{number}" for number in range(6)]
 Node.configs = ("offsets.topic.num.partitions=3",)

@@ -5,9 +5,11 @@ import shutil
 
 import follow_lib
 from backup_lib import PLACE, ends_with, fresh_broker, now_ms
-from device_lib import equal, kbroker, say, wait_for
+from device_lib import kbroker
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, processes, run_with_hub
+from tap import equal, say
+from waits import comes_true
 
 here, there = Side("kbroker"), Side("hub", "hub")
 WARNING = "has no size limit"
@@ -23,7 +25,7 @@ def main():
     here.run("mirror", "--from", TARGET, "--name", "old", "--save")
     mirror = Mirror(here, "old", "run", "old")
     processes.append(mirror.process)
-    say(wait_for(lambda: here.ranges("orders") == [(0, 5)]), "a topic is mirrored", mirror.log())
+    say(comes_true(lambda: here.ranges("orders") == [(0, 5)]), "a topic is mirrored", mirror.log())
     mirror.stop()
     then = str(now_ms())
     kbroker("backup", PLACE)

@@ -8,7 +8,8 @@ import shutil
 import subprocess
 
 from backup_lib import contents, fresh_broker, now_ms, state_of, write
-from device_lib import DEV, DIR, RECORD, equal, kbroker, record, run, say, topic
+from device_lib import DEV, DIR, RECORD, kbroker, record, run, topic
+from tap import equal, say
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
 DISK = "/var/lib/kbroker/other-disk"

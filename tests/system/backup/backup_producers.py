@@ -9,8 +9,10 @@ import shutil
 from adopt_lib import Machine
 import cluster_nodes
 from cluster_nodes import PORT, ROOT, Node
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
+from tap import equal, say
+from waits import comes_true, wait_for
 
 PLACE, COPY = f"{ROOT}/backups", f"{ROOT}/copy"
 
@@ -36,7 +38,7 @@ class Producer:
             answer[:] = request(conn)
             conn.close()
             return not answer[0]
-        if not wait_for(accepted):
+        if not comes_true(accepted):
             raise RuntimeError(f"error {answer[0]}")
         return answer
 

@@ -7,9 +7,11 @@ import shutil
 import subprocess
 
 from backup_lib import PLACE, call, edit_manifest, ends_with, fresh_broker, manifests, now_ms, write
-from device_lib import DEV, RECORD, equal, kbroker, record, run, say, topic, wait_for
+from device_lib import DEV, RECORD, kbroker, record, run, topic
 from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, REDRIVE, RELEASE, Worker, numbered, put, remaining
 from queue_view_lib import described, jobs_of, shows
+from tap import equal, say
+from waits import wait_for
 from words_lib import SKIP, answer
 from work_lib import ends, output, says
 

@@ -8,8 +8,10 @@ import stat
 
 from backup_lib import (PLACE, all_codecs, as_json, call, contents, ends_with, extent, fresh_broker, manifests, now_ms, objects,
                         state_of, transaction, write)
-from device_lib import (BATCH, DEV, DIR, LINES, RECORD, batch, equal, gzip_, kbroker, open_, record, run, say, topic, txn_begin,
-                        varint, wait_for)
+from device_lib import (BATCH, DEV, DIR, LINES, RECORD, batch, gzip_, kbroker, open_, record, run,
+                        topic, txn_begin, varint)
+from tap import equal, say
+from waits import comes_true
 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 NO_CLEANER = "log.cleaner.enable=false"
@@ -44,7 +46,7 @@ def fill_topics():
     write(topic("old", 1, "retention.ms=-1"), RECORD, record(b"ancient", timestamp=1000))
     keys = topic("keys", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0.01")
     write(keys, RECORD, record(None, key=b"gone"), *(record(b"%01000d" % n, key=b"k%d" % (n % 5)) for n in range(60)))
-    say(wait_for(lambda: len(contents(keys)) < 40), "a topic is compacted")
+    say(comes_true(lambda: len(contents(keys)) < 40), "a topic is compacted")
     kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", DIR, "--config", AUTHORIZER, "--config", NO_CLEANER)
 
@@ -185,7 +187,7 @@ def restore_elsewhere(wanted):
               "timed keeps retention.ms=604800000", 'another user {"name": "alice"}')
     ends_with("it warns of what retention will delete", 0,
               ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.ms=1h", "--let-expire"), "delete up to 1 of the 1 records")
-    say(wait_for(lambda: not contents(f"{DEV}/doomed/0")), "which it then does")
+    say(comes_true(lambda: not contents(f"{DEV}/doomed/0")), "which it then does")
     equal("while the other topics keep their records", state_of("timed"), wanted["timed"])
     kbroker("backup", PLACE, "--secrets", "no")
     equal("'--secrets no' leaves out the hashes", {key for user in lines_of_type(manifests()[-1], "user")

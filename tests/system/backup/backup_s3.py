@@ -7,11 +7,11 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
 
 from backup_lib import PLACE, all_codecs, bulk, call, contents, fresh_broker, manifests, objects, state_of, transaction, write
-from device_lib import LINES, equal, run, say, topic
+from device_lib import LINES, run, topic
 from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, write_config
+from tap import equal, say, skip_all
 
 URL, FILES, CONFIG = "s3://bucket/site", f"{PLACE}/bucket/site", f"{PLACE}.conf"
 TOPICS = ("orders", "large")
@@ -104,9 +104,7 @@ def main():
 
 
 if "built without S3" in call("backup", "list", "s3://").stderr:
-    print("1..0 # SKIP built without libcurl")
-    sys.exit(0)
+    skip_all("built without libcurl")
 if not find_rclone():
-    print(f"1..0 # SKIP {MISSING}")
-    sys.exit(0)
+    skip_all(MISSING)
 run(main)

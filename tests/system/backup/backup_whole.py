@@ -6,9 +6,11 @@ import shutil
 import time
 
 from backup_lib import PLACE, as_json, call, contents, edit_manifest, ends_with, fresh_broker, manifests, now_ms, state_of, write
-from device_lib import DEV, DIR, LINES, RECORD, equal, kbroker, open_, record, run, say, topic, txn_begin, wait_for
+from device_lib import DEV, DIR, LINES, RECORD, kbroker, open_, record, run, topic, txn_begin
 from group_client import Groups
 from listener_client import listen
+from tap import equal, say
+from waits import wait_for
 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

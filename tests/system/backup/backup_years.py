@@ -10,7 +10,9 @@ import shutil
 
 from backup_lib import (PLACE, as_json, bulk, call, contents, edit_manifest, ends_with, flip, fresh_broker, manifests, now_ms, objects,
                         state_of, write)
-from device_lib import DEV, LINES, equal, kbroker, run, say, topic, wait_for
+from device_lib import DEV, LINES, kbroker, run, topic
+from tap import equal, say
+from waits import comes_true
 
 HOURS = 300
 AGES = "/var/lib/kbroker-backup"
@@ -158,7 +160,7 @@ def watched():
 def age():
     os.makedirs(PLACE)
     call("backup", f"{PLACE}/none/none", "--warn-after", "1s")
-    say(wait_for(lambda: any("no whole backup" in each["text"] for each in watched()["attention"])), "top warns of backups that keep failing")
+    say(comes_true(lambda: any("no whole backup" in each["text"] for each in watched()["attention"])), "top warns of backups that keep failing")
     shutil.rmtree(f"{AGES}/kbroker")
     began = now_ms()
     kbroker("backup", PLACE, "--warn-after", "1d")

@@ -10,9 +10,10 @@ import struct
 import subprocess
 import time
 
-from device_lib import DEV, DIR, batch, equal, kbroker, run, say, topic
+from device_lib import DEV, DIR, batch, kbroker, run, topic
 from listener_client import Connection, array, string
 from sasl_lib import try_login
+from tap import equal, say
 from tls_lib import Client, clean_up, listen, make_certificates
 
 HOST, PLAIN, SASL, TLS, NOBODY = "127.0.0.1", 9093, 9094, 9095, 65534

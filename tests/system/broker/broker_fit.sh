@@ -56,5 +56,5 @@ fsfreeze -f "$disk"
 check "a frozen disk does not hold up --no-wait" timeout 60 kbroker broker start --dir "$disk/dir" --no-wait
 fsfreeze -u "$disk"
 broker_stop
-check "and nothing keeps it busy" wait_for 60 umount "$disk"
+check "and nothing keeps it busy" comes_true 60 umount "$disk"
 done_testing

@@ -11,9 +11,11 @@ import subprocess
 
 from config_client import (ALL_BROKERS, APPEND, BROKER, DEFAULT, DELETE, DYNAMIC, GROUP, INVALID_CONFIG, INVALID_REQUEST, LOGGER,
                            METRICS, OF_TOPIC, SET, STATIC, SUBTRACT, TOPIC, Configs)
-from device_lib import DIR, batches_in, equal, kbroker, lines_of, run, say, topic, wait_for
+from device_lib import DIR, batches_in, kbroker, lines_of, run, topic
 from group_client import CONSUMER_HEARTBEAT, compact, compact_array, compact_string
 from nlclient import K, Client, config, u32
+from tap import equal, say
+from waits import comes_true, wait_for
 
 FILE = "/tmp/configs.properties"
 ME, ALL = (BROKER, "1"), (BROKER, "")
@@ -182,7 +184,7 @@ def consumers():
     equal("a session is longer than the interval", client.alter(ME, SET, "group.consumer.session.timeout.ms", "100"), INVALID_CONFIG)
     client.alter(ME, SET, "group.consumer.session.timeout.ms", "200")
     equal("a member joins", join(client, "h", "a")[0], 0)
-    say(wait_for(lambda: not client.consumer_describe("h")["members"], 30), "and is removed after its session")
+    say(comes_true(lambda: not client.consumer_describe("h")["members"], 30), "and is removed after its session")
 
 
 def void():

@@ -22,7 +22,7 @@ one()
 	kbroker produce t --partition 1 --compression gzip <"$T_DIR/meta.properties" >/dev/null 2>&1 || return
 	kbroker consume t --exit >/dev/null || return
 	kbroker topic delete "once-$1" >/dev/null || return
-	wait_for 60 grep -qx "$1" "$T_TMP/read" || return
+	comes_true 60 grep -qx "$1" "$T_TMP/read" || return
 	kbroker broker stop >"$T_TMP/out" 2>&1 || return
 	wait
 }

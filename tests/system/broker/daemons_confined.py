@@ -12,9 +12,11 @@ import socket
 import ssl
 import subprocess
 
-from device_lib import DIR, equal, kbroker, run, say, wait_for
+from device_lib import DIR, kbroker, run
 from sasl_lib import try_login
+from tap import equal, say, skip_all
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, listen, log_text, logged, make_certificates, path
+from waits import comes_true, wait_for
 
 NODE, WITNESS = "/var/lib/kbrokerd/kbroker", "/var/lib/kbrokerd/witness"
 DAC_READ_SEARCH, NET_BIND_SERVICE, NET_ADMIN = 1 << 2, 1 << 10, 1 << 12
@@ -69,7 +71,7 @@ def node():
     say(not status, "a witness joins, whose GnuTLS has ktls = true", said)
     del os.environ["GNUTLS_SYSTEM_PRIORITY_FILE"]
     kbroker("cluster", "tls", "optional")
-    say(wait_for(lambda: "new connections use a certificate" in text(f"{NODE}/log")), "the daemon issues a new certificate")
+    say(comes_true(lambda: "new connections use a certificate" in text(f"{NODE}/log")), "the daemon issues a new certificate")
     kbroker("topic", "create", "t")
 
 
@@ -129,4 +131,4 @@ def main():
 
 if shutil.which("kbrokerd"):
     run(main)
-print("1..0 # SKIP kbrokerd is not built: libraft could not be fetched")
+skip_all("kbrokerd is not built: libraft could not be fetched")

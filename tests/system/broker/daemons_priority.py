@@ -7,7 +7,9 @@ import shutil
 import subprocess
 import tempfile
 
-from device_lib import equal, run, say, wait_for
+from device_lib import run
+from tap import equal, say, skip_all
+from waits import comes_true
 
 CONF = "cluster.id=AAECAwQFBgcICQoLDA0ODw\nnode.id=1\nlisten=127.0.0.1:9094\nbootstrap=1\nwitness=1\n"
 
@@ -21,7 +23,7 @@ def started(*prefix):
         secret.chmod(0o600)
         with log.open("w") as out, subprocess.Popen((*prefix, "kbrokerd", "--dir", folder), stderr=out) as daemon:
             try:
-                say(wait_for(lambda: "now the controller" in log.read_text()), "the daemon works", log.read_text())
+                say(comes_true(lambda: "now the controller" in log.read_text()), "the daemon works", log.read_text())
                 proc = pathlib.Path("/proc", str(daemon.pid))
                 threads = os.listdir(proc / "task")
                 classes = subprocess.check_output(("ionice", "-p", *threads), text=True).splitlines()
@@ -45,4 +47,4 @@ def main():
 
 if shutil.which("kbrokerd"):
     run(main)
-print("1..0 # SKIP kbrokerd is not built: libraft could not be fetched")
+skip_all("kbrokerd is not built: libraft could not be fetched")

@@ -6,9 +6,10 @@ import subprocess
 import time
 
 from config_client import APPEND, DEFAULT, DELETE, GROUP, INVALID_CONFIG, INVALID_REQUEST, SET, STATIC, Configs
-from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from device_lib import DIR, batch, kbroker, run, topic
 from nlclient import K, Client, attr, s64, u32
 from queue_lib import Worker, put
+from tap import equal, say
 
 OF_GROUP, GROUP_DENIED, CLUSTER_DENIED, POLICY_VIOLATION = 8, 30, 31, 44
 LIMIT, RESET, BACKOFF = "share.delivery.count.limit", "share.auto.offset.reset", "share.retry.backoff.ms"

@@ -8,8 +8,9 @@ import socket
 import struct
 import subprocess
 
-from device_lib import batch, equal, kbroker, run, say, topic
+from device_lib import batch, kbroker, run, topic
 from sasl_lib import try_login
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, make_certificates, openssl, path
 
 ports = iter(range(9100, 9200))

@@ -12,7 +12,8 @@ import subprocess
 import sys
 import textwrap
 
-from device_lib import equal, results, say, wait_for
+from tap import equal, plan, say, skip_all
+from waits import wait_for
 
 TOP = os.path.abspath(f"{__file__}/../../../..")
 SYSTEMD, UNITS, HOME = "/lib/systemd/systemd", "/run/systemd/system", "/run/units"
@@ -206,10 +207,9 @@ def main():
             subprocess.run(f"rm -rf /run/systemd {HOME} {NODE} {LOGS}/* {LOGS}/.[!.]*", shell=True, check=False)
             os.chown(LOGS, 0, 0)
             os.chmod(LOGS, 0o755)
-    print(f"1..{len(results)}")
-    return not all(results)
+    return plan()
 
 
 if os.path.exists(SYSTEMD) and shutil.which("kbrokerd"):
     sys.exit(main())
-print("1..0 # SKIP it needs systemd and kbrokerd")
+skip_all("it needs systemd and kbrokerd")

@@ -39,7 +39,7 @@ contain()
 {
 	unshare --mount --propagation "$1" sh -c "$2 && exec sleep 600" &
 	contained=$!
-	wait_for 60 grep -qx sleep /proc/$contained/comm || bail "no mount namespace"
+	comes_true 60 grep -qx sleep /proc/$contained/comm || bail "no mount namespace"
 }
 mount --make-shared /run
 at_end "mount --make-private /run"
@@ -78,17 +78,17 @@ client=
 if command -v kcat >/dev/null; then
 	kcat -b 127.0.0.1:9092 -C -E -u -t t -o beginning -X reconnect.backoff.max.ms=500 >"$T_TMP/consumed" 2>/dev/null &
 	client=$!
-	check "a client consumes" wait_for 60 grep -q four "$T_TMP/consumed"
+	check "a client consumes" comes_true 60 grep -q four "$T_TMP/consumed"
 fi
-check "a reader waits" wait_for 60 pid_waits $reader
+check "a reader waits" comes_true 60 pid_waits $reader
 topic_create jobs --partitions 1
 echo 600 >/run/devices/jobs/0
 kbroker work jobs --group sleepers -j 2 -- sh -c 'echo begun; sleep "$(cat)"' >"$T_TMP/jobs" 2>&1 &
 worker=$!
-check "a worker is busy" wait_for 60 grep -q begun "$T_TMP/jobs"
+check "a worker is busy" comes_true 60 grep -q begun "$T_TMP/jobs"
 check "the module is replaced" kbroker upgrade --force --json
 cp "$T_TMP/out" "$T_TMP/upgrade"
-check "the worker gets its job again" wait_for 60 awk '/begun/ { n++ } END { exit n != 2 }' "$T_TMP/jobs"
+check "the worker gets its job again" comes_true 60 awk '/begun/ { n++ } END { exit n != 2 }' "$T_TMP/jobs"
 kill -KILL $worker
 diag "$(tr -d '\n' <"$T_TMP/upgrade")"
 check_equal "by the new build" "$(cat $loaded)" "$(modinfo -F srcversion kbroker)"
@@ -100,7 +100,7 @@ check_equal "the listeners are there again" "$(listeners)" "$listeners"
 check "the devices are where they were" bash -c "echo five >$node"
 check_equal "with all records" "$(kbroker consume t --exit | grep . | tr '\n' ' ')" "one two three four five "
 if [ -n "$client" ]; then
-	check "the client consumes again" wait_for 60 grep -q five "$T_TMP/consumed"
+	check "the client consumes again" comes_true 60 grep -q five "$T_TMP/consumed"
 	kill $client
 fi
 
@@ -125,16 +125,16 @@ if command -v kbrokerd >/dev/null; then
 	until [ -e "$T_TMP/end" ]; do kbrokerd --dir "$daemon"; sleep 0.01; done 2>"$T_TMP/daemon.log" &
 	supervisor=$!
 	witness() { kbroker cluster status --daemon-dir "$daemon"; }
-	check "a daemon runs" wait_for 60 witness
+	check "a daemon runs" comes_true 60 witness
 	cp "$program" "$program.new" && mv "$program.new" "$program"
 	old=$(cat "$daemon/pid")
 	check "its program is replaced" kbroker upgrade --daemon-dir "$daemon"
 	check_equal "the old one has exited" "$(kill -0 "$old" 2>&1 | grep -o 'No such process')" "No such process"
-	check "a new daemon runs" wait_for 60 witness
+	check "a new daemon runs" comes_true 60 witness
 	touch "$T_TMP/end"
 	# If the command was first, the supervisor's last attempt may take the place of the daemon that stops.
 	stop_daemons() { kbroker cluster stop --daemon-dir "$daemon"; ! kill -0 $supervisor && flock -n "$daemon/pid" true; }
-	check "it stops" wait_for 60 stop_daemons
+	check "it stops" comes_true 60 stop_daemons
 fi
 kbroker broker start --dir "$T_DIR" >/dev/null 2>&1
 done_testing

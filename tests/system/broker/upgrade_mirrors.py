@@ -4,9 +4,10 @@
 # timeout: 600
 """Mirrors of both directions let "kbroker upgrade" replace the module, and go on without a loss or a repeat."""
 import follow_lib
-from device_lib import equal, say, wait_for
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, processes, run_with_hub, start_hub
+from tap import equal, say
+from waits import comes_true
 
 here, hub = Side("kbroker"), Side("hub", "hub")
 
@@ -18,7 +19,7 @@ def values(side, topic):
 def arrive(when, count, mirrors):
     wanted = [str(number) for number in range(count)]
     for mirror, side, topic in zip(mirrors, (here, hub), ("in", "out")):
-        say(wait_for(lambda side=side, topic=topic: values(side, topic) == wanted), f"{mirror.name} has copied each record once {when}",
+        say(comes_true(lambda side=side, topic=topic: values(side, topic) == wanted), f"{mirror.name} has copied each record once {when}",
             f"{values(side, topic)}\n{mirror.log()}")
 
 

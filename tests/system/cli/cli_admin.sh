@@ -121,10 +121,10 @@ check_fails "nor consume what is not theirs" "owned by" "${as_nobody[@]}" kbroke
 # --- events ----------------------------------------------------------------------
 kbroker monitor --json >"$T_TMP/events" 2>"$T_TMP/err" &
 monitor=$!
-check "monitor prints a marker" wait_for 60 grep -q marker "$T_TMP/events"
+check "monitor prints a marker" comes_true 60 grep -q marker "$T_TMP/events"
 kbroker topic create seen >/dev/null 2>&1
 kbroker topic delete seen
-check "and what happens then" wait_for 60 grep -q '"event":"topic".*"reason":"deleted".*"topic":"seen"' "$T_TMP/events"
+check "and what happens then" comes_true 60 grep -q '"event":"topic".*"reason":"deleted".*"topic":"seen"' "$T_TMP/events"
 kill -TERM $monitor
 wait $monitor
 check_equal "SIGTERM, like Ctrl-C, ends it well" $? 0

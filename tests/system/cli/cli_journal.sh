@@ -15,7 +15,7 @@ dumped() { kbroker log dump "$1" --format '%s\n'; }
 # crash: the last ten lines are only in the journal. $size is that of the segment without them.
 crash()
 {
-	wait_for 60 write_until_marked || bail "the log does not join the journal"
+	comes_true 60 write_until_marked || bail "the log does not join the journal"
 	for _ in {1..10}; do write_line; done
 	kbroker broker stop --crash
 	size=$(kbroker log dump "$log" --offset $((written - 10)) --count 1 | awk '$1 ~ /^[0-9]+$/ { print $5 }')
@@ -27,7 +27,7 @@ topic_create t --partitions 1
 topic_create busy --partitions 1
 while :; do echo x; done >/dev/kbroker/busy/0 &
 writer=$!
-wait_for 60 compgen -G "$T_DIR/busy-0/journal.*" || bail "no journal is created"
+comes_true 60 compgen -G "$T_DIR/busy-0/journal.*" || bail "no journal is created"
 for _ in {1..5}; do kbroker log check "$T_DIR"; kbroker log dump "$T_DIR"/journal.[01]; done >"$T_TMP/live" 2>&1
 check_equal "a journal that is being written is sound" "$(grep -E 'journal.* (damaged|missing)' "$T_TMP/live")" ""
 check "its entries are listed" grep -q "log busy-0" "$T_TMP/live"

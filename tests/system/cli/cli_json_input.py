@@ -10,7 +10,9 @@ import subprocess
 import tempfile
 import time
 
-from device_lib import DIR, RECORD, equal, kbroker, open_, record, records_of, run, say, topic, wait_for
+from device_lib import DIR, RECORD, kbroker, open_, record, records_of, run, topic
+from tap import equal, say
+from waits import comes_true
 
 NOW = int(time.time() * 1000)
 
@@ -116,7 +118,7 @@ def log_dump():
     process = subprocess.Popen(["kbroker", "produce", "txns", "--input", "json", "-t"], stdin=subprocess.PIPE, stderr=subprocess.PIPE)
     process.stdin.write(lines({"payload": "aborted"}))
     process.stdin.flush()
-    say(wait_for(lambda: "aborted" in kbroker("log", "dump", "-r", f"{DIR}/txns-0")), "a record is written while its pipe stays open")
+    say(comes_true(lambda: "aborted" in kbroker("log", "dump", "-r", f"{DIR}/txns-0")), "a record is written while its pipe stays open")
     process.send_signal(signal.SIGTERM)
     equal("a signal ends the command", process.wait(60), 1)
     load("txns", lines({"payload": "last"}))

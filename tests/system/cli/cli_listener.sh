@@ -47,11 +47,11 @@ check_equal "a table for people" "$(kbroker listener list | tr '\t' ' ' | tail -
 
 # --- later ---------------------------------------------------------------------
 kbroker monitor --json >"$T_TMP/events" 2>&1 &
-check "a monitor begins with those there are" wait_for 60 grep -q 'broker.example' "$T_TMP/events"
+check "a monitor begins with those there are" comes_true 60 grep -q 'broker.example' "$T_TMP/events"
 check_fails "an address twice" "127.0.0.1:9092 is already in use" kbroker listener add 127.0.0.1:9092
 status 1 "it is refused by the kernel" kbroker listener add 127.0.0.1:9092
 check_equal "a port of the kernel's choice is told" "$(json 'd["listener"], d["port"] > 1023' kbroker --json listener add 127.0.0.1:0)" "3 True"
-check "the monitor hears of it" wait_for 60 grep -q '"listener": *3' "$T_TMP/events"
+check "the monitor hears of it" comes_true 60 grep -q '"listener": *3' "$T_TMP/events"
 kbroker listener add 127.0.0.1:9094 --listener-user nobody >"$T_TMP/out" 2>&1
 check_equal "whom its clients act as" "$(kbroker listener list --json | fields listener uid | tail -n 1)" "4 $(id -u nobody)"
 check_equal "and by name" "$(kbroker listener list | cut -f 2,4 | tail -n 1 | tr '\t' ' ')" "127.0.0.1:9094 nobody"
@@ -68,9 +68,9 @@ check_equal "nobody is connected" "$(kbroker connection list --json | tr -d '[:s
 listed() { [ "$(kbroker connection list --json | grep -o '"peer"' | wc -l)" = "$1" ]; }
 connect 7 9092
 # Each listener accepts in its own time, and the ids go by that.
-check "one is listed" wait_for 60 listed 1
+check "one is listed" comes_true 60 listed 1
 connect 8 9094
-check "both are listed" wait_for 60 listed 2
+check "both are listed" comes_true 60 listed 2
 check_equal "by listener" "$(kbroker connection list --json | fields connection listener requests in_flight)" "1 1 0 0
 2 4 0 0"
 check_equal "for people" "$(kbroker connection list | cut -f 1,2,4-7 | tr '\t' ' ' | tail -n 1)" "2 4 - - 0 0"
@@ -78,10 +78,10 @@ check "with their addresses" bash -c "kbroker connection list | cut -f 3 | tail 
 # ApiVersions, version 3, of "shell", software "bash 5"
 printf '\0\0\0\x18\0\x12\0\x03\0\0\0\x01\0\x05shell\0\x05bash\x025\0' >&7
 says() { kbroker connection list | cut -f 1,2,4-7,13 | tr '\t' ' ' | grep '^1 '; }
-check "a client says something of itself" wait_for 60 eval '[ "$(says)" = "1 1 shell bash 5 1 0 ApiVersions:3" ]'
+check "a client says something of itself" comes_true 60 eval '[ "$(says)" = "1 1 shell bash 5 1 0 ApiVersions:3" ]'
 status 0 "one is closed" kbroker connection close 2
 check_equal "its client sees the end" "$(timeout 60 cat <&8; echo $?)" 0
-check "and it is gone" wait_for 60 bash -c "! kbroker connection list --json | grep -q '\"connection\": *2\b'"
+check "and it is gone" comes_true 60 bash -c "! kbroker connection list --json | grep -q '\"connection\": *2\b'"
 check_fails "it can't be closed again" "connection 2 does not exist" kbroker connection close 2
 check_equal "the listener has counted them" "$(kbroker listener list --json | fields listener connections accepted malformed | sed -n '1p;4p')" "1 1 1 0
 4 0 1 0"
@@ -94,7 +94,7 @@ check_equal "and is counted" "$(kbroker listener list --json | fields listener m
 # --- deleted -------------------------------------------------------------------
 status 0 "a listener is deleted" kbroker listener del 1
 check "its connections end" timeout 60 cat <&7
-check "the monitor hears of it" wait_for 60 bash -c "grep -c 'listener' $T_TMP/events | grep -qv '^[0-4]\$'"
+check "the monitor hears of it" comes_true 60 bash -c "grep -c 'listener' $T_TMP/events | grep -qv '^[0-4]\$'"
 check_fails "nobody gets in there any more" "[Rr]efused" bash -c 'exec 7<>/dev/tcp/127.0.0.1/9092'
 check_equal "the others stay" "$(kbroker listener list --json | fields listener)" "2
 3

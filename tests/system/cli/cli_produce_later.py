@@ -5,8 +5,10 @@ import json
 import subprocess
 import time
 
-from device_lib import DEV, equal, kbroker, records_of, say, wait_for
+from device_lib import DEV, kbroker, records_of
 from queue_lib import HOUR_MS, Worker, run_parts
+from tap import equal, say
+from waits import wait_for
 
 HEADER = b"__kbroker.deliver.at"
 

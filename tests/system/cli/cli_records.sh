@@ -99,9 +99,9 @@ check_equal "--timeout-ms" "$(kbroker consume w --from-beginning --timeout-ms 20
 check_equal "--count over all" "$(kbroker consume rr --from-beginning --count 7 | wc -l)" 7
 kbroker consume w >"$T_TMP/follow" &
 follower=$!
-check "it waits" wait_for 60 bash -c 'kbroker partition describe w --json | grep -q "\"readers\": 1"'
+check "it waits" comes_true 60 bash -c 'kbroker partition describe w --json | grep -q "\"readers\": 1"'
 echo new | kbroker produce w
-check "and prints what comes" wait_for 60 grep -q new "$T_TMP/follow"
+check "and prints what comes" comes_true 60 grep -q new "$T_TMP/follow"
 kill -TERM $follower
 wait $follower
 check_equal "SIGTERM, like Ctrl-C, ends it well" $? 0
@@ -125,7 +125,7 @@ follower=$!
 wait_for 60 test -s "$T_TMP/busy"
 kbroker topic alter busy --partitions 2
 echo new >/dev/kbroker/busy/1
-check "also while others are never quiet" wait_for 60 grep -q '^1$' "$T_TMP/busy"
+check "also while others are never quiet" comes_true 60 grep -q '^1$' "$T_TMP/busy"
 kill $writer $follower
 wait $writer $follower
 

@@ -6,8 +6,10 @@ import os
 import subprocess
 import time
 
-from device_lib import DEV, DIR, RECORD, Thread, equal, kbroker, lines_of, open_, record, say, topic, wait_for
+from device_lib import DEV, DIR, RECORD, Thread, kbroker, lines_of, open_, record, topic
 from queue_lib import DEAD, REJECT, Worker, brief, configure, dead_letters, numbered, put, remaining, run_parts, values_of
+from tap import equal, say
+from waits import wait_for
 
 
 def command(group, *options):

@@ -12,9 +12,9 @@ broker_start --config offsets.retention.minutes=1 --config offsets.retention.che
 topic_create t --partitions 1
 echo job >/dev/kbroker/t/0
 check "a job is rejected" kbroker work t --group workers --count 1 sh -c 'exit 65'
-check "redriven" wait_for 60 redrives 1
+check "redriven" comes_true 60 redrives 1
 check "and done" kbroker work t --group workers --count 1 true
 check "a consumer group commits later" kbroker group reset-offsets readers --topic t --to-earliest
-check "its offsets expire" wait_for 180 expired
+check "its offsets expire" comes_true 180 expired
 check "the job is not redriven again" redrives 0
 done_testing

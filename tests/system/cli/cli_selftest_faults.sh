@@ -33,7 +33,7 @@ begin()
 {
 	setsid "${selftest[@]}" >"$T_TMP/log" 2>&1 &
 	pid=$!
-	wait_for 300 has_broker || bail "no broker appears: $(cat "$T_TMP/log")"
+	comes_true 300 has_broker || bail "no broker appears: $(cat "$T_TMP/log")"
 }
 ends()
 {
@@ -101,7 +101,7 @@ fsfreeze -u "$T_TMP/disk"
 said "a frozen disk ends the step" "step setup failed: no end after 2 s .*while creating"
 check_equal "and the cleaning up" "$(json '*[s["result"] for s in d["steps"]], d["fit"]' <"$T_TMP/result")" "failed failed ok False"
 check_equal "a loop device in memory is not fit" "$(json 'd["file_system_fit"], "in memory" in d["file_system_remark"]' <"$T_TMP/result")" "False True"
-check "which goes on when the disk does" wait_for 120 is_clean "$T_TMP/disk"
+check "which goes on when the disk does" comes_true 120 is_clean "$T_TMP/disk"
 
 # ---- the kernel's log ----
 begin
@@ -119,17 +119,17 @@ clean SIGTERM
 
 begin
 kill -KILL -- "-$pid"
-check "SIGKILL to the process group: nothing is left" wait_for 120 is_clean "$T_DIR"
+check "SIGKILL to the process group: nothing is left" comes_true 120 is_clean "$T_DIR"
 
 begin
 kill -KILL "$(keeper)"
 ends "SIGKILL to the second process"
-check "nothing is left of that" wait_for 120 is_clean "$T_DIR"
+check "nothing is left of that" comes_true 120 is_clean "$T_DIR"
 
 begin
 kill -STOP "$pid"
 kill -KILL "$(keeper)" "$pid"
-check "SIGKILL to both: the kernel stops the broker" wait_for 120 eval '! has_broker'
+check "SIGKILL to both: the kernel stops the broker" comes_true 120 eval '! has_broker'
 stale=$(echo "$T_DIR"/.kbroker-selftest.*)
 check "the directory stays" test -d "$stale"
 check "a broker can start beside it" kbroker broker start --dir "$T_DIR" --no-mount

@@ -8,8 +8,10 @@ import os
 import struct
 import subprocess
 
-from device_lib import batch, equal, fails, open_, position, run, say, set_isolation, topic, wait_for
+from device_lib import batch, fails, open_, position, run, set_isolation, topic
 from listener_client import Connection, array, listen, string
+from tap import equal, say
+from waits import wait_for
 
 ADD_PARTITIONS, END_TXN = 24, 26
 TRANSACTIONAL = 0x10

@@ -11,7 +11,7 @@ has_members() { kbroker group describe "$1" --json | grep -q '"state": *"stable"
 
 # --- broker start ----------------------------------------------------------------
 python3 -c 'import signal, socket; s = socket.create_server(("127.0.0.1", 9099)); signal.pause()' &
-wait_for 60 bash -c 'exec 7<>/dev/tcp/127.0.0.1/9099' || bail "nothing listens"
+comes_true 60 bash -c 'exec 7<>/dev/tcp/127.0.0.1/9099' || bail "nothing listens"
 touch "$T_TMP/file"
 rm -rf "$T_DIR"
 mkdir -p "$T_DIR"
@@ -67,7 +67,7 @@ check_equal "those are gone" "$(names topic)" "c t u "
 # --- group delete ----------------------------------------------------------------
 kbroker consume u --group m >/dev/null &
 member=$!
-wait_for 60 has_members m || bail "the group has no member"
+comes_true 60 has_members m || bail "the group has no member"
 offsets() { kbroker group describe g m | grep -cP '^(\S+\t)?[tu]\t0\t0\t'; }
 check_equal "two groups have four offsets" "$(offsets)" 4
 status 1 "a group that does not exist" kbroker group delete g missing

@@ -10,8 +10,10 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from device_lib import DEV, DIR, RECORD, equal, kbroker, open_, record, say, wait_for
+from device_lib import DEV, DIR, RECORD, kbroker, open_, record
 from queue_lib import NO_PAUSE, Worker, configure, dead_letters, numbered, outcome, put, run_parts
+from tap import equal, say
+from waits import comes_true, wait_for
 from work_lib import ends, is_dead, left, output, says, shell, start
 
 # The command prints the pid of a child, and succeeds when that has ended.
@@ -87,7 +89,7 @@ def signals(name):
         pid = int(worker.stdout.readline())
         wait_for(lambda: worker.poll() is not None or os.killpg(worker.pid, number))
         ends(f"{title} ends the worker", worker, status)
-        say(wait_for(lambda: is_dead(pid)), "and the child of its command")
+        say(comes_true(lambda: is_dead(pid)), "and the child of its command")
         equal("the job is released", left(name), [(b"d", attempt)])
 
 

@@ -5,9 +5,10 @@ import os
 import signal
 import time
 
-from device_lib import equal, kbroker, say
+from device_lib import kbroker
 from queue_lib import NO_PAUSE, Worker, configure, put, run_parts
 from queue_view_lib import shows
+from tap import equal, say
 from work_lib import ends, is_dead, left, says, shell
 
 # A program that prints its pid, and needs a moment to end after SIGTERM

@@ -6,9 +6,11 @@ import os
 import subprocess
 import time
 
-from device_lib import DEV, RECORD, equal, kbroker, open_, record, say, topic, wait_for
+from device_lib import DEV, RECORD, kbroker, open_, record, topic
 from queue_lib import DEAD, HOUR_MS, NO_PAUSE, configure, dead_letters, numbered, put, run_parts
 from queue_view_lib import shows
+from tap import equal, say
+from waits import comes_true
 from work_lib import ends, left, output, says, shell, start
 
 
@@ -146,7 +148,7 @@ def throttled(name):
         equal("--idle outlasts a short throttle while jobs wait", [worker.stdout.readline() for _ in range(2)], ["12000\n", "500000\n"])
         stopped = start(name, "--idle 1ms", "true")
         listing = ("ls", "-l", f"/proc/{stopped.pid}/fd")
-        say(wait_for(lambda: f"/+{name}" in subprocess.run(listing, capture_output=True, text=True, check=False).stdout),
+        say(comes_true(lambda: f"/+{name}" in subprocess.run(listing, capture_output=True, text=True, check=False).stdout),
             "a second worker opens the queue")
         stopped.terminate()
         ends("a signal ends that wait as any other", stopped, 0)

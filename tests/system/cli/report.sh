@@ -32,7 +32,7 @@ check "a cluster is made" kbroker cluster init --dir "$T_DIR" --address 127.0.0.
 token=$(sed -n 's/.*--token //p' "$T_TMP/out")
 check "its broker stops" kbroker broker stop
 check "and starts with the file" kbroker broker start --config "$file"
-check "a topic is created" wait_for 60 kbroker topic create orders --partitions 1
+check "a topic is created" comes_true 60 kbroker topic create orders --partitions 1
 check "a record is written" bash -c 'echo unreported5 >/dev/kbroker/orders/0'
 check "a user is added" bash -c 'echo unreported6 | kbroker user add alice --password-file -'
 

@@ -12,10 +12,12 @@ import ssl
 import subprocess
 
 import tls_lib
-from cluster_nodes import METADATA, PORT, ROOT, Node, ip, readback, run
-from device_lib import equal, say, wait_for
+from cluster_nodes import METADATA, PORT, ROOT, Node, readback, run
 from listener_client import Connection, array
+from network import ip
 from sasl_lib import authenticate
+from tap import equal, say
+from waits import comes_true, wait_for
 
 CLONE_NEWNS = 0x20000
 
@@ -87,12 +89,12 @@ def succeeds(node, *argv, text=""):
 def works(nodes, what):
     """Clients learn the present hosts, and both brokers store a record that each of them takes."""
     brokers = nodes[:2]
-    say(wait_for(lambda: all(told(node) == {other.id: other.host for other in brokers} for node in brokers)), f"{what}: clients get the hosts")
+    say(comes_true(lambda: all(told(node) == {other.id: other.host for other in brokers} for node in brokers)), f"{what}: clients get the hosts")
     for node in brokers:
         wait_for(lambda: succeeds(node, "produce", "t", text=f"{what} {node.id}\n"))
-    say(wait_for(lambda: nodes[0].log("t", 0) == nodes[1].log("t", 0)) and
+    say(comes_true(lambda: nodes[0].log("t", 0) == nodes[1].log("t", 0)) and
         {f"{what} 1", f"{what} 2", "names 1", "names 2"} <= {value for _, value in readback(nodes[1], "t", 0)}, "old and new records are replicated")
-    say(wait_for(lambda: sorted(re.findall(r"(\S+):9094", nodes[2].cluster("status")[1])) == sorted(node.host for node in nodes)),
+    say(comes_true(lambda: sorted(re.findall(r"(\S+):9094", nodes[2].cluster("status")[1])) == sorted(node.host for node in nodes)),
         "the witness shows the daemons")
 
 
@@ -107,7 +109,7 @@ def begin(nodes, *options):
     equal("init and token print the name", (join[1], one.cluster("token")[1].split()[2:]), ("node1.test", join))
     for node, more in (one, None), (two, ("--dir", two.dir)), (witness, ("--witness",)):
         if more:
-            say(wait_for(lambda: node.cluster(*join, "--address", node.host, *more)[0]), f"{node.host} joins")
+            say(comes_true(lambda: node.cluster(*join, "--address", node.host, *more)[0]), f"{node.host} joins")
         # A busy machine may not be heard of for a second.
         write(f"{node.daemon_dir}/daemon.conf", "session.timeout.ms=2000\nelection.timeout.ms=1000\n", "a")
         node.kill_daemon()

@@ -15,10 +15,12 @@ import threading
 from adopt_lib import Machine
 from cluster_nodes import METADATA, PORT, ROOT, Producer, check_readback, metadata, run
 from cluster_tls_lib import cluster_command
-from device_lib import RECORD, Thread, equal, open_, parse_record, say, wait_for
+from device_lib import RECORD, Thread, open_, parse_record
 from listener_client import Connection, array
 from sasl_lib import produced, try_login
 import txn_client
+from tap import equal, say
+from waits import comes_true, wait_for
 
 CONFIGS = ("log.retention.hours=9000", "authorizer.class.name=StandardAuthorizer", "allow.everyone.if.no.acl.found=true",
            "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=3", "max.connections=777")
@@ -137,17 +139,17 @@ def main(nodes):
     producer, written, ended = Producer([one], "kafka", 0), [], threading.Event()
     producer.start()
     writer = Thread(write_on, os.open(f"/dev/{one.name}/device/0", os.O_WRONLY), written, ended)
-    say(producer.writes(5) and wait_for(lambda: written), "a Kafka client and a program write")
+    say(producer.writes(5) and comes_true(lambda: written), "a Kafka client and a program write")
     kcat = follow(one)
     wait_for(lambda: not kcat or followed())
 
     join = adopt(one)
     count = len(written)
-    say(producer.writes(5) and wait_for(lambda: len(written) > count + 3), "both go on")
+    say(producer.writes(5) and comes_true(lambda: len(written) > count + 3), "both go on")
     ended.set()
     equal("without an error", (producer.stop(), writer.result()), (True, True))
     if kcat:
-        say(wait_for(lambda: followed() == written), "a member of a group has read each record once")
+        say(comes_true(lambda: followed() == written), "a member of a group has read each record once")
         kcat.kill()
     equal("the transaction goes on", (txn.produce(("txn", 0), None, [b"after"], 60)[0], txn.end(True, 60)), (0, 0))
     say(Connection((one.address, PORT)).producer_id()[1] >= 1 << 62 > txn.who[0], "producer ids are above those of the standalone broker")
@@ -161,9 +163,9 @@ def main(nodes):
     say("max.connections" not in two.run("broker", "describe"), "without the limits of the first machine")
     equal("all topics get three replicas", cluster_command(one, "rebalance", "--replication-factor", "3")[0], 0)
     names = ["kafka", "device", "txn", "gone", "jobs", "__consumer_offsets", "__transaction_state"]
-    say(wait_for(lambda: [len(isr) for _, isr in metadata(two, names, 60).values()] == [3] * 11), "which are in sync")
+    say(comes_true(lambda: [len(isr) for _, isr in metadata(two, names, 60).values()] == [3] * 11), "which are in sync")
     one.stop_broker("--crash")
-    say(wait_for(lambda: all(leader in (2, 3) for leader, _ in metadata(two, names, 60).values())), "the first broker dies")
+    say(comes_true(lambda: all(leader in (2, 3) for leader, _ in metadata(two, names, 60).values())), "the first broker dies")
     check(two, before, 2)
     say(check_readback(two, producer) and two.has("device", *written), "each acknowledged record is there once")
 

@@ -10,8 +10,9 @@ import time
 from adopt_lib import Machine
 from cluster_nodes import PORT, ROOT, run
 from cluster_tls_lib import cluster_command, inside
-from device_lib import equal, say, wait_for
 from sasl_lib import try_login
+from tap import equal, say
+from waits import comes_true
 
 INIT = "init", "--sasl"
 
@@ -115,7 +116,7 @@ def main(nodes):
     say(one.has("lines", "a", "b"), "the records are there")
     say(all(f'"{value}"' in one.run("topic", "describe", name, "--json") for name in ("table", "late") for value in ("compact", "async")),
         "the topics have the broker's policies")
-    say(wait_for(lambda: not try_login((one.address, PORT), "alice", "secret")), "a user logs in")
+    say(comes_true(lambda: not try_login((one.address, PORT), "alice", "secret")), "a user logs in")
     say(try_login((one.address, PORT), "bob", "secret"), "one that was deleted between the attempts does not")
     say(not os.path.exists(f"{one.dir}/.users") and "already belongs" in one.set_up(*INIT)[1], "nothing is left to do")
     logins(*nodes)

@@ -23,7 +23,8 @@ import time
 
 from cluster_nodes import Producer, check_readback, leader_of, readback, run, whole
 from cluster_watch import DeviceWatcher, GroupWatcher, KafkajsProducer, KcatProducer, KcatWatcher, Watcher, have_kafkajs
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 SEED = int(os.environ.get("KBROKER_CHAOS_SEED", "0")) or random.SystemRandom().randrange(1 << 32)
 SECONDS = float(os.environ.get("KBROKER_CHAOS_SECONDS", "120"))
@@ -206,7 +207,7 @@ def main(nodes):
     for thread in producers + watchers:
         thread.start()
     say(all(producer.writes() for producer in producers), "records are taken")
-    say(wait_for(lambda: all(watcher.got for watcher in watchers)), "and read")
+    say(comes_true(lambda: all(watcher.got for watcher in watchers)), "and read")
 
     end = time.monotonic() + SECONDS
     faults = [Faults(nodes, node, SEED + node.id, end) for node in nodes]
@@ -220,14 +221,13 @@ def main(nodes):
     print(f"# all: {' '.join(disasters.done)}", flush=True)
     errors = [fault.error for fault in faults + [disasters] if fault.error]
     say(not errors, f"nothing else failed {errors}")
-    still = [f"{producer.name_}-{producer.partition}" for producer in producers if not producer.writes()]
-    say(not still, f"afterwards records are taken again {still}")
+    say(all(producer.writes() for producer in producers), "afterwards records are taken again")
     partitions = [(producer.name_, producer.partition) for producer in producers]
     say(all(whole(nodes, *partition) for partition in partitions), "all are in sync")
     say(all([producer.stop() for producer in producers]), "the producers end")
     for producer in producers:
         name, number = producer.name_, producer.partition
-        say(wait_for(lambda: len({node.log(name, number) for node in nodes}) == 1),
+        say(comes_true(lambda: len({node.log(name, number) for node in nodes}) == 1),
             f"the logs of {name}-{number} are the same, byte for byte")
         leader = leader_of(nodes, name, number)
         say(any(node.id == leader and check_readback(node, producer) for node in nodes),

@@ -9,8 +9,10 @@ import subprocess
 import time
 
 from cluster_nodes import PORT, leader_of, run, whole
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
+from tap import equal, say
+from waits import comes_true, wait_for
 
 COMPACT = ("cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0", "delete.retention.ms=500")
 QUICK = ("log.cleaner.backoff.ms=50", "log.flush.offset.checkpoint.interval.ms=200", "log.retention.check.interval.ms=200")
@@ -45,7 +47,7 @@ class Writer:
         return False
 
     def put(self, key, value):
-        if not wait_for(lambda: self.try_put(key, value)):
+        if not comes_true(lambda: self.try_put(key, value)):
             raise RuntimeError(f"{self.name} takes no records")
         self.newest[key.decode()] = value.decode() if value else None
         self.count += 1
@@ -72,7 +74,7 @@ def newest(node, name):
 def same(nodes, writer):
     """Do all replicas come to have the newest values, and nothing that was deleted?"""
     wanted = {key: value for key, value in writer.newest.items() if value is not None}
-    if wait_for(lambda: all(newest(node, writer.name) == wanted for node in nodes)):
+    if comes_true(lambda: all(newest(node, writer.name) == wanted for node in nodes)):
         return True
     for node in nodes:
         there = newest(node, writer.name)
@@ -83,7 +85,7 @@ def same(nodes, writer):
 
 def small(nodes, name, most=120):
     """Are superseded records removed from all replicas?"""
-    return wait_for(lambda: all(len(log(node, name)) <= most for node in nodes))
+    return comes_true(lambda: all(len(log(node, name)) <= most for node in nodes))
 
 
 def state(node, name):
@@ -96,8 +98,7 @@ def quick(node):
 
 def create(nodes, name):
     nodes[0].run("topic", "create", name, "--partitions", "1", "--replication-factor", "3", *configs(COMPACT))
-    if not whole(nodes, name):
-        raise RuntimeError(f"{name} is not replicated")
+    whole(nodes, name)
     return Writer(nodes, name)
 
 
@@ -128,7 +129,7 @@ def away(nodes, writer):
             writer.put(b"other%d" % (number % 5), b"%d.%s" % (writer.count, b"z" * 400))
         time.sleep(0.6)
         return not any(value is None for node in nodes for _, _, value in log(node, writer.name))
-    say(wait_for(expired), "and then the tombstones go from all replicas")
+    say(comes_true(expired), "and then the tombstones go from all replicas")
     say(same(nodes, writer), "and nothing that they had deleted is back")
 
 
@@ -143,8 +144,7 @@ def elections(nodes, writer):
         quick(leader)
         leader.start_daemon()
         writer.fill(5)
-        if not whole(nodes, writer.name):
-            return False
+        whole(nodes, writer.name)
     return small(nodes, writer.name) and same(nodes, writer)
 
 

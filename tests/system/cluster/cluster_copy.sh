@@ -34,9 +34,9 @@ go_on()
 	kbroker broker stop --now
 	cluster stop
 	cluster start --no-broker
-	check "$1: the recovery begins" wait_for 60 recover
+	check "$1: the recovery begins" comes_true 60 recover
 	cluster start
-	check "$1: the broker is accepted" wait_for 60 state active
+	check "$1: the broker is accepted" comes_true 60 state active
 }
 
 at_end "kbroker cluster stop --daemon-dir $daemon; kbroker broker stop --now; rm -rf $T_DIR"
@@ -48,7 +48,7 @@ for how in now crash; do
 	take_copy
 	kbroker broker stop --now
 	cluster start
-	check "$how: the broker has another life" wait_for 60 state active
+	check "$how: the broker has another life" comes_true 60 state active
 	topic_create "$how"
 	check "$how: a record is written" sh -c "echo one >/dev/kbroker/$how/0"
 	restore
@@ -57,7 +57,7 @@ for how in now crash; do
 	cluster stop
 	rm "$T_DIR/.kbrokerd"
 	check "$how: it starts without its notes" cluster start
-	check "$how: it refuses the broker" wait_for 60 grep -q "their log may be an old copy" "$daemon/log"
+	check "$how: it refuses the broker" comes_true 60 grep -q "their log may be an old copy" "$daemon/log"
 	go_on "$how"
 	check "$how: the topic takes records" sh -c "echo two >/dev/kbroker/$how/0"
 	check_equal "$how: and has the earlier one" "$(records "$how" 2)" "one two"
@@ -71,7 +71,7 @@ restore
 kbroker broker stop --crash
 rm "$T_DIR/.kbrokerd"
 cluster start
-check "a topic that the copy lacks is deleted" wait_for 60 is_deleted late
+check "a topic that the copy lacks is deleted" comes_true 60 is_deleted late
 check_fails "the controller does not know it" "OLD COPIES" kbroker topic undelete late
 go_on deleted
 check "now it comes back" kbroker topic undelete late

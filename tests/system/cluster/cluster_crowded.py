@@ -10,7 +10,8 @@ import struct
 import subprocess
 
 from cluster_nodes import PORT, leader_of, run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 
 def connect(node):
@@ -37,7 +38,7 @@ def main(nodes):
     say(whole(nodes, "t"), "three replicas")
     leader = next(node for node in nodes if node.id == leader_of(nodes, "t", 0))
     other = next(node for node in nodes if node is not leader)
-    say(wait_for(lambda: produces(other, 1)), "another broker forwards a record")
+    say(comes_true(lambda: produces(other, 1)), "another broker forwards a record")
 
     def connections():
         return json.loads(leader.run("connection", "list", "--json"))
@@ -48,7 +49,7 @@ def main(nodes):
     leader.run("broker", "alter", "--config", "queued.max.request.bytes=1048576")
     with connect(leader) as slow:
         slow.sendall(struct.pack(">i", 2 << 20) + bytes(1 << 20))
-        say(wait_for(holds), "a client holds all memory for requests")
+        say(comes_true(holds), "a client holds all memory for requests")
         say(produces(other, 500000), "a large record is forwarded nevertheless")
 
     leader.run("broker", "alter", "--config", "max.connections=0")
@@ -56,7 +57,7 @@ def main(nodes):
     before = {one["connection"] for one in connections()}
     for number in before:
         subprocess.run(("kbroker", "--netns", leader.net, "connection", "close", str(number)), check=False)
-    say(wait_for(lambda: produces(other, 1)), "the other brokers connect again, and all replicas get a record")
+    say(comes_true(lambda: produces(other, 1)), "the other brokers connect again, and all replicas get a record")
     equal("on new connections", before & {one["connection"] for one in connections()}, set())
 
 

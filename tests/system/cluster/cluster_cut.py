@@ -9,7 +9,8 @@ import subprocess
 import time
 
 from cluster_nodes import Producer, check_readback, leader_of, run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 CUT = 28
 # It takes three seconds; TCP alone takes more than twenty.
@@ -50,7 +51,7 @@ def main(nodes):
     node = [node for node in nodes if node.id == leader][0]
     subprocess.run(("tc", "qdisc", "add", "dev", f"kbv{node.id}", "root", "netem", "loss", "100%"), check=True)
     rest = others(nodes, node)
-    say(wait_for(lambda: leader_of(rest, "t", 0) not in (None, node.id)), "another leads when the leader hears nothing")
+    say(comes_true(lambda: leader_of(rest, "t", 0) not in (None, node.id)), "another leads when the leader hears nothing")
     rest[0].kill_daemon()
     rest[0].start_daemon()
     rest[1].stop_broker("--crash")
@@ -61,7 +62,7 @@ def main(nodes):
     soon(nodes, "others were started anew:")
 
     say(producer.stop(), "the producer ends")
-    say(wait_for(lambda: len({node.log("t", 0) for node in nodes}) == 1), "the logs are the same, byte for byte")
+    say(comes_true(lambda: len({node.log("t", 0) for node in nodes}) == 1), "the logs are the same, byte for byte")
     for node in nodes:
         if node.id == leader_of(nodes, "t", 0):
             say(check_readback(node, producer), "what was acknowledged is there once, in order")

@@ -15,7 +15,8 @@ import time
 
 from cluster_groups import partition_of, same_coordinator
 from cluster_nodes import run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true, wait_for
 
 PARTITIONS = 6
 OFFSETS = "__consumer_offsets"
@@ -76,7 +77,7 @@ class Writer(threading.Thread):
 
     def writes(self, more=30):
         want = len(self.acked) + more
-        return wait_for(lambda: len(self.acked) >= want)
+        return comes_true(lambda: len(self.acked) >= want)
 
 
 def members(node):
@@ -96,7 +97,7 @@ def shared(nodes, readers):
         counts = [len(one[2]) for one in told]
         return sorted((reader.node.id, reader.process.pid) for reader in readers) == sorted(one[:2] for one in told) and \
             all_ == list(range(PARTITIONS)) and max(counts) - min(counts) <= 1
-    good = wait_for(even)
+    good = comes_true(even)
     if not good:
         print("#", members(same_coordinator(nodes, "g")), [(reader.node.id, reader.process.pid) for reader in readers])
     return good
@@ -108,7 +109,7 @@ def seen(readers):
 
 def all_read(readers, writers):
     want = {number for writer in writers for number in writer.acked}
-    good = wait_for(lambda: want <= set(seen(readers)), 60)
+    good = comes_true(lambda: want <= set(seen(readers)), 60)
     if not good:
         print("# missing", sorted(want - set(seen(readers)))[:20])
     return good
@@ -155,15 +156,15 @@ def remote(nodes):
             for count in range(count + 1, count + 201):
                 device.write(b"%d\n" % count)
     every = [Reader(node, "u/all") for node in nodes]
-    say(wait_for(lambda: all(seen([reader]) == list(range(1, count + 1)) for reader in every)), "every node has all records, once")
+    say(comes_true(lambda: all(seen([reader]) == list(range(1, count + 1)) for reader in every)), "every node has all records, once")
     members_ = [Reader(node, "u/@h") for node in nodes]
-    say(wait_for(lambda: len(set(seen(members_))) == count), "members on all nodes have all of it between them")
-    say(wait_for(lambda: {one["node"] for one in shares(nodes)} == {node.id for node in nodes}), "each has a part")
+    say(comes_true(lambda: len(set(seen(members_))) == count), "members on all nodes have all of it between them")
+    say(comes_true(lambda: {one["node"] for one in shares(nodes)} == {node.id for node in nodes}), "each has a part")
     with open(f"/dev/{nodes[0].name}/u/all", "wb", buffering=0) as device:
         before = [len(reader.values) for reader in members_]
         for count in range(count + 1, count + 201):
             device.write(b"%d\n" % count)
-    say(wait_for(lambda: all(len(reader.values) > had for reader, had in zip(members_, before))), "and reads what comes")
+    say(comes_true(lambda: all(len(reader.values) > had for reader, had in zip(members_, before))), "and reads what comes")
     nodes[0].run("topic", "delete", "u")
     say(all(reader.ended() for reader in every + members_), "it is deleted: all end")
 
@@ -182,13 +183,13 @@ def added_while_idle(nodes):
                "workers": [Reader(node, f"a/+jobs{node.id}") for node in nodes]}
     everybody = sum(readers.values(), [])
     write(0)
-    say(wait_for(lambda: all(reader.values == [0] for reader in everybody)), "a group and a queue on each node read it")
-    say(wait_for(lambda: all(lag(nodes[0], f"idle{node.id}") == 0 for node in nodes)), "the groups have committed")
+    say(comes_true(lambda: all(reader.values == [0] for reader in everybody)), "a group and a queue on each node read it")
+    say(comes_true(lambda: all(lag(nodes[0], f"idle{node.id}") == 0 for node in nodes)), "the groups have committed")
     for partition in 1, 2:
         nodes[partition].run("topic", "alter", "a", "--partitions", str(partition + 1))
         write(partition)
         for what, some in readers.items():
-            say(wait_for(lambda: all(partition in reader.values for reader in some)), f"{what} read the added partition {partition}")
+            say(comes_true(lambda: all(partition in reader.values for reader in some)), f"{what} read the added partition {partition}")
     nodes[0].run("topic", "delete", "a")
     say(all(reader.ended() for reader in everybody), "all of them end with the topic")
 
@@ -250,7 +251,7 @@ def main(nodes):
     # One writer stays where nobody dies from here on.
     say(all(writer.stop() for writer in writers), "the writers end")
     say(all_read(readers + killed, writers), "no record is lost")
-    say(wait_for(lambda: lag(first) == 0), "all of it is committed")
+    say(comes_true(lambda: lag(first) == 0), "all of it is committed")
     writers.append(Writer(other))
     say(writers[-1].writes(), "one writes again")
     equal("the coordinator stops", first.stop_broker().returncode, 0)
@@ -287,7 +288,7 @@ def main(nodes):
     readers += lost
     say(shared(nodes, readers), "it is back, with its members")
     say(writers[-1].writes() and writers[-1].stop() and all_read(readers + killed, writers), "all go on to the end")
-    say(wait_for(lambda: lag(same_coordinator(nodes, "g")) == 0), "all is committed")
+    say(comes_true(lambda: lag(same_coordinator(nodes, "g")) == 0), "all is committed")
     stored_once(one)
 
 

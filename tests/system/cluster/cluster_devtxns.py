@@ -9,8 +9,10 @@ import os
 import random
 
 from cluster_nodes import leader_of, metadata, run, whole
-from device_lib import equal, say, txn_begin, txn_commit, txn_join, wait_for
+from device_lib import txn_begin, txn_commit, txn_join
+from tap import equal, say
 from txn_lib import ABORTED, COMMITTED, DOUBT, Writer, read, wrong
+from waits import comes_true
 
 SEED = int(os.environ.get("KBROKER_TXN_SEED", random.SystemRandom().randrange(1 << 32)))
 PARTITIONS = 4
@@ -35,7 +37,7 @@ def first(nodes):
         os.write(fd, b"first 0 2 1\n")
     equal("nothing can be read before the commit", [read(path)[0] for path in there], [{}] * len(there))
     txn_commit(txn)
-    say(wait_for(lambda: all(read(path)[0] == {("first", 0): [2, 2]} for path in there)), "all of it after that")
+    say(comes_true(lambda: all(read(path)[0] == {("first", 0): [2, 2]} for path in there)), "all of it after that")
     for fd in (txn, *devices):
         os.close(fd)
 
@@ -51,7 +53,7 @@ def restarted(nodes, node):
     txn_commit(txn)
     os.close(txn)
     os.close(fd)
-    say(wait_for(lambda: coordinated() == 1), "T14: its devices commit a transaction, for which it takes one partition")
+    say(comes_true(lambda: coordinated() == 1), "T14: its devices commit a transaction, for which it takes one partition")
 
 
 class First:
@@ -63,8 +65,8 @@ def main(nodes):
     print(f"# KBROKER_TXN_SEED={SEED}", flush=True)
     nodes[0].run("topic", "create", "t", "--partitions", str(PARTITIONS), "--replication-factor", "3")
     nodes[0].run("topic", "create", "single", "--partitions", "1", "--replication-factor", "1")
-    say(wait_for(lambda: all(leader_of(nodes, "t", p) is not None for p in range(PARTITIONS)) and
-                 leader_of(nodes, "single", 0) is not None), "two topics")
+    say(comes_true(lambda: all(leader_of(nodes, "t", p) is not None for p in range(PARTITIONS)) and
+                   leader_of(nodes, "single", 0) is not None), "two topics")
     first(nodes)
     writers = [Writer(SEED, f"n{node.id}", paths_of(node)) for node in nodes[:2]]
     early = set()
@@ -84,7 +86,7 @@ def main(nodes):
     equal("it stops", nodes[2].stop_broker().returncode, 0)
     go_on("and they go on")
     nodes[2].start_broker()
-    say(wait_for(lambda: os.path.exists(f"/dev/{nodes[2].name}/t/0")), "it starts")
+    say(comes_true(lambda: os.path.exists(f"/dev/{nodes[2].name}/t/0")), "it starts")
     restarted(nodes, nodes[2])
     say(all(whole(nodes, "t", p) for p in range(PARTITIONS)), "it is back, too")
     go_on("they still go on")
@@ -93,7 +95,7 @@ def main(nodes):
     say(ABORTED in fates, f"{fates.count(COMMITTED)} were committed, {fates.count(ABORTED)} aborted, {fates.count(DOUBT)} in doubt")
     writers.append(First)
     for node in nodes:
-        say(wait_for(lambda node=node: not wrong(writers, paths_of(node), early), 120), f"node {node.id} shows the committed ones, and nothing else")
+        say(comes_true(lambda node=node: not wrong(writers, paths_of(node), early), 120), f"node {node.id} shows the committed ones, and nothing else")
         equal("all of them", wrong(writers, paths_of(node), early)[:10], [])
 
 

@@ -9,7 +9,8 @@ import shutil
 import signal
 
 from cluster_nodes import Producer, check_readback, leader_of, run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def others(nodes, *without):
@@ -28,7 +29,7 @@ def leader_node(nodes, name, among=None):
 
 
 def everywhere(nodes, text, *argv):
-    return wait_for(lambda: all(text in node.run(*argv) for node in nodes))
+    return comes_true(lambda: all(text in node.run(*argv) for node in nodes))
 
 
 def controllers(nodes):
@@ -43,7 +44,7 @@ def deleted(nodes):
         return {json.loads(node.run("partition", "describe", "d", "0", "--json"))["partitions"][0]["log_start"] for node in nodes}
 
     def all_begin_at(offset):
-        return wait_for(lambda: starts() == {offset})
+        return comes_true(lambda: starts() == {offset})
 
     nodes[0].run("topic", "create", "d", "--replication-factor", "3")
     with open(f"/dev/{nodes[0].name}/d/0", "wb", buffering=0) as device:
@@ -63,7 +64,7 @@ def deleted(nodes):
 def main(nodes):
     one, two, three = nodes
     say(everywhere(nodes, "daemon\tyes", "cluster", "show"), "each broker has a daemon")
-    say(wait_for(lambda: controllers(nodes) in [{(node.id, 0)} for node in nodes]), "all brokers know the controller")
+    say(comes_true(lambda: controllers(nodes) in [{(node.id, 0)} for node in nodes]), "all brokers know the controller")
     two.run("topic", "create", "t", "--replication-factor", "3")
     say(everywhere(nodes, "replicas\t3", "topic", "describe", "t"), "a topic made at one node is at all")
     three.run("topic", "alter", "t", "--config", "retention.ms=86400000")
@@ -78,7 +79,7 @@ def main(nodes):
     first = leader_node(nodes, "t")
     first.link("down")
     rest = others(nodes, first.id)
-    say(wait_for(lambda: leader_of(rest, "t", 0) in {node.id for node in rest}), "another leads when the leader is cut off")
+    say(comes_true(lambda: leader_of(rest, "t", 0) in {node.id for node in rest}), "another leads when the leader is cut off")
     say(producer.writes(), "and takes records")
     first.link("up")
     say(whole(nodes, "t"), "the one that was cut off is in sync again")
@@ -90,7 +91,7 @@ def main(nodes):
     say(producer.writes(50), "a daemon that is killed and started at once")
     second.kill_daemon()
     rest = others(nodes, second.id)
-    say(wait_for(lambda: leader_of(rest, "t", 0) in {node.id for node in rest}), "a broker without its daemon is fenced")
+    say(comes_true(lambda: leader_of(rest, "t", 0) in {node.id for node in rest}), "a broker without its daemon is fenced")
     say(producer.writes(), "and others take the records")
     equal("those of other namespaces are not its", [("daemon\tyes" in node.run("cluster", "show")) for node in (second, *rest)],
           [False, True, True])
@@ -115,21 +116,21 @@ def main(nodes):
 
     one.kill_daemon(signal.SIGTERM)
     two.kill_daemon(signal.SIGTERM)
-    say(wait_for(lambda: controllers([three]) == {(-1, 1)}), "the broker knows that its cluster has lost the majority")
+    say(comes_true(lambda: controllers([three]) == {(-1, 1)}), "the broker knows that its cluster has lost the majority")
     three.kill_daemon(signal.SIGTERM)
     for node in nodes:
         node.start_daemon()
     say(producer.writes(), "all daemons restarted")
-    say(wait_for(lambda: controllers(nodes) in [{(node.id, 0)} for node in nodes]), "there is a controller again")
+    say(comes_true(lambda: controllers(nodes) in [{(node.id, 0)} for node in nodes]), "there is a controller again")
     say(producer.stop(), "the producer ends")
     say(whole(nodes, "t"), "all are in sync at the end")
-    say(wait_for(lambda: one.log("t", 0) == two.log("t", 0) == three.log("t", 0)), "the logs are the same, byte for byte")
+    say(comes_true(lambda: one.log("t", 0) == two.log("t", 0) == three.log("t", 0)), "the logs are the same, byte for byte")
     for node in nodes:
         if node.id == leader_of(nodes, "t", 0):
             say(check_readback(node, producer), "what was acknowledged is there once, in order")
 
     one.run("topic", "delete", "t")
-    say(wait_for(lambda: not any("t\t" in node.run("topic", "list") for node in nodes)), "a topic deleted at one is gone at all")
+    say(comes_true(lambda: not any("t\t" in node.run("topic", "list") for node in nodes)), "a topic deleted at one is gone at all")
     equal("no broker complains", [node.id for node in nodes if "refused" in node.daemon_log()], [])
 
 

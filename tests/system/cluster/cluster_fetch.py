@@ -7,8 +7,10 @@ only a former leader has are cut off, and a broker that does not know the secret
 import os
 
 from cluster_lib import BROKERS, join, run
-from device_lib import equal, position, say, wait_for
+from device_lib import position
 from nlclient import K, be
+from tap import equal, say
+from waits import comes_true
 
 
 def tell(brokers, leader, epoch, partition_epoch, isr):
@@ -17,7 +19,7 @@ def tell(brokers, leader, epoch, partition_epoch, isr):
 
 
 def same(one, other):
-    return wait_for(lambda: one.log() == other.log())
+    return comes_true(lambda: one.log() == other.log())
 
 
 UUID = bytes(range(64, 80))
@@ -30,16 +32,16 @@ def high_watermark(broker):
 
 def idle_after_cut(one, two, three):
     """Broker 3 leads in epoch 2. Its last record but one gets committed without it, and nobody writes afterwards."""
-    say(wait_for(lambda: high_watermark(three) == high_watermark(one) == 2102), "all that was written is committed")
+    say(comes_true(lambda: high_watermark(three) == high_watermark(one) == 2102), "all that was written is committed")
     for follower, line in (one, "kept"), (two, "lost"):
         tell((follower,), -1, 3, 3, (1, 3))
         three.produce([line], "--acks", "1")
-        say(wait_for(lambda: b"kept" in two.log()), f"broker {follower.id} stops following, and the leader takes a record")
+        say(comes_true(lambda: b"kept" in two.log()), f"broker {follower.id} stops following, and the leader takes a record")
     tell((one, two), 2, 4, 4, (1, 2))
-    say(wait_for(lambda: high_watermark(two) == 2103), "a new leader commits the first of these records")
+    say(comes_true(lambda: high_watermark(two) == 2103), "a new leader commits the first of these records")
     tell((one, two, three), 2, 4, 5, BROKERS)
     say(same(two, three) and b"lost" not in three.log(), "the former leader cuts the second one, and has nothing to copy")
-    say(wait_for(lambda: high_watermark(three) == 2103), "it learns the high watermark without a further write")
+    say(comes_true(lambda: high_watermark(three) == 2103), "it learns the high watermark without a further write")
 
 
 def main(one, two, three):
@@ -49,7 +51,7 @@ def main(one, two, three):
     for broker in everybody:
         broker.topic("t", UUID)
     tell(everybody, 1, 0, 0, BROKERS)
-    say(wait_for(lambda: two.connected(one) and three.connected(one)), "followers prove what they are to the leader")
+    say(comes_true(lambda: two.connected(one) and three.connected(one)), "followers prove what they are to the leader")
     say("kbroker" in one.run("connection", "list"), "their connections are connections")
 
     equal("with acks=all all disks have it", (one.produce([f"a{i}" for i in range(1000)])[0],
@@ -57,7 +59,7 @@ def main(one, two, three):
     say(same(one, two) and same(one, three), "followers have the leader's log, byte for byte")
     say(b"a999" in two.log(), "with the records in it")
     equal("what is written at a follower", two.produce(["x"])[0], 0)
-    say(wait_for(lambda: b"x" in one.log()) and same(one, two) and same(one, three), "goes to the leader")
+    say(comes_true(lambda: b"x" in one.log()) and same(one, two) and same(one, three), "goes to the leader")
 
     tell(everybody, 2, 1, 1, BROKERS)
     equal("another leader goes on", two.produce([f"b{i}" for i in range(1000)])[0], 0)
@@ -75,13 +77,13 @@ def main(one, two, three):
     say(same(three, one), "as the other one has")
 
     one.secret(os.urandom(32))
-    say(wait_for(lambda: not one.connected(three)), "with another secret there is no connection")
-    say(wait_for(lambda: be(one.peer(three).get(K["KBROKER_A_PEER_ERROR"], b"\0")) != 0), "and the peer's error is told")
+    say(comes_true(lambda: not one.connected(three)), "with another secret there is no connection")
+    say(comes_true(lambda: be(one.peer(three).get(K["KBROKER_A_PEER_ERROR"], b"\0")) != 0), "and the peer's error is told")
     before = len(one.log())
     equal("those that are left go on", three.produce(["d"], "--acks", "1")[0], 0)
     equal("it gets nothing", len(one.log()), before)
     one.secret(secret)
-    say(wait_for(lambda: one.connected(three)) and same(three, one), "with the right one it catches up")
+    say(comes_true(lambda: one.connected(three)) and same(three, one), "with the right one it catches up")
     idle_after_cut(one, two, three)
 
 

@@ -8,8 +8,10 @@ import signal
 
 import cluster_nodes
 import follow_lib
-from device_lib import equal, kbroker, say, wait_for
+from device_lib import kbroker
 from follow_lib import Mirror, Side
+from tap import equal, say
+from waits import comes_true
 
 SOURCE, PARTITIONS = "10.99.0.100:9092", 3
 
@@ -31,12 +33,12 @@ def main(nodes):
     try:
         there.create("t", PARTITIONS)
         more()
-        say(wait_for(copied, 120), "the partitions of all leaders are copied", mirror.log())
+        say(comes_true(copied, 120), "the partitions of all leaders are copied", mirror.log())
         equal("each node leads one", {cluster_nodes.leader_of(nodes, "t", number) for number in range(PARTITIONS)}, {1, 2, 3})
         more()
         nodes[1].stop_broker("--crash")
         more()
-        say(wait_for(copied, 200), "it goes on when a leader crashes", mirror.log())
+        say(comes_true(copied, 200), "it goes on when a leader crashes", mirror.log())
         nodes[1].start_broker()
         there.commit("readers", "t", 123)
         more()
@@ -45,9 +47,9 @@ def main(nodes):
         status, text = here.attempt("mirror", "promote")
         say(not status, "the mirror's node promotes", text + mirror.log())
         other = Side(nodes[2].name, nodes[2].net)
-        say(wait_for(lambda: other.records("t") == there.records("t")), "each record is there once, at its offset", mirror.log())
+        say(comes_true(lambda: other.records("t") == there.records("t")), "each record is there once, at its offset", mirror.log())
         equal("the group has its offset", other.committed("readers"), 123)
-        say(wait_for(lambda: not other.attempt("produce", "t", text="mine\n")[0]), "producers can write at any node")
+        say(comes_true(lambda: not other.attempt("produce", "t", text="mine\n")[0]), "producers can write at any node")
     finally:
         mirror.stop(signal.SIGKILL)
         there.attempt("broker", "stop")

@@ -18,8 +18,10 @@ import subprocess
 import threading
 
 from cluster_lib import BROKERS, join, run
-from device_lib import RECORD, SET_ACKS, Thread, equal, fails, last_write, open_, record, say, wait_for
+from device_lib import RECORD, SET_ACKS, Thread, fails, last_write, open_, record
 from nlclient import K, attr
+from tap import equal, say
+from waits import comes_true
 
 FEW, UUID, LONE, GONE, AWAY, OLD, NEW = (bytes(range(at, at + 16)) for at in (32, 64, 96, 128, 160, 192, 224))
 
@@ -100,7 +102,7 @@ class Writer(Thread):
     def more(self, count=8):
         """So many more writes were acknowledged."""
         goal = len(self.acked) + count
-        return wait_for(lambda: len(self.acked) >= goal)
+        return comes_true(lambda: len(self.acked) >= goal)
 
 
 def check(writers, found):
@@ -124,7 +126,7 @@ def simple(one, two, three):
     equal("and the leader has it", lines(one), ["a"])
     equal("so has another one by a shell", subprocess.run(f"echo b >{device(three)}", shell=True).returncode, 0)
     equal("behind it", lines(one), ["a", "b"])
-    say(wait_for(lambda: lines(two) == ["a", "b"]), "followers show what is committed")
+    say(comes_true(lambda: lines(two) == ["a", "b"]), "followers show what is committed")
 
     fd = open_(device(two), os.O_WRONLY, RECORD)
     os.write(fd, record(b"c"))
@@ -151,7 +153,7 @@ def simple(one, two, three):
     say(lines(one)[7:] == text.splitlines(), "five megabytes go over")
     fd = os.open(device(two), os.O_RDONLY)
     end = len(lines(one))
-    say(wait_for(lambda: os.lseek(fd, 0, os.SEEK_END) == end), "the follower has it, too")
+    say(comes_true(lambda: os.lseek(fd, 0, os.SEEK_END) == end), "the follower has it, too")
     reader = Thread(os.read, fd, 100)
     say(reader.sleeps(), "a reader waits there")
     put(three, "news\n")
@@ -176,7 +178,7 @@ def moves(part, one, two, three):
         one.link("down")
         waiting = len(writers[0].acked)
         one.link("up")
-        say(wait_for(lambda: len(writers[0].acked) > waiting + 2), "a cut connection is a pause")
+        say(comes_true(lambda: len(writers[0].acked) > waiting + 2), "a cut connection is a pause")
     for writer in writers:
         writer.halt.set()
     say(all(writer.result() is None for writer in writers), "all of them end")
@@ -196,7 +198,7 @@ def killed(part, one, two, three):
     say(all(writer.result() is None for writer in writers), "all of them end")
     equal("none has failed", [writer.failed for writer in writers if writer.failed], [])
     check(writers, lines(one))
-    say(wait_for(lambda: lines(one) == lines(two)), "and both have the same")
+    say(comes_true(lambda: lines(one) == lines(two)), "and both have the same")
 
 
 def waiting(part, one, two):
@@ -262,7 +264,7 @@ def ends(one, two):
     gone.led_by(1, (one,))
     tries = (f"w{i}" for i in itertools.count())
     taken = []
-    say(wait_for(lambda: taken.append(next(tries)) or written(two, taken[-1] + "\n", "gone")), "once it does it goes on")
+    say(comes_true(lambda: taken.append(next(tries)) or written(two, taken[-1] + "\n", "gone")), "once it does it goes on")
     found = lines(one, "gone")
     equal("with what was acknowledged", (found[0], found[-1]), ("x", taken[-1]))
     equal("and nothing twice", len(set(found)), len(found))
@@ -315,7 +317,7 @@ def created_again(one, two):
     Partition("again", OLD, (1,)).led_by(1, (two,))
     before = json.loads(two.run("cluster", "show", "--json"))["forward_retries"]
     late = Thread(put, two, "old\n", 0, "again")
-    say(wait_for(lambda: json.loads(two.run("cluster", "show", "--json"))["forward_retries"] > before + 1),
+    say(comes_true(lambda: json.loads(two.run("cluster", "show", "--json"))["forward_retries"] > before + 1),
         "the leader refuses what is for the old topic")
     equal("and has none of it", lines(one, "again"), [])
     answers = two.client.ask(K["KBROKER_CMD_TOPIC_DEL"],

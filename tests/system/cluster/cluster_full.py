@@ -8,7 +8,8 @@ import glob
 import subprocess
 
 from cluster_nodes import Producer, leader_of, metadata, run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 LINES = 8000
 
@@ -44,12 +45,12 @@ def main(nodes):
         producer.start()
     # first records that it has, then more than it has
     for offset in (str(LINES // 2), "latest"):
-        say(wait_for(lambda: without(nodes, full, "t")), "the broker with the full disk does not lead, and is not in sync")
-        say(wait_for(lambda: without(nodes, full, "old")), "nor is it in the other partition")
+        say(comes_true(lambda: without(nodes, full, "t")), "the broker with the full disk does not lead, and is not in sync")
+        say(comes_true(lambda: without(nodes, full, "old")), "nor is it in the other partition")
         say(all(producer.writes() for producer in producers), "writers go on while the disk is full")
         first = min(segments(full))
         full.run("partition", "delete-records", "old", "0", "--offset", offset)
-        say(wait_for(lambda first=first: first not in segments(full)), f"deleting up to {offset} removes files there")
+        say(comes_true(lambda first=first: first not in segments(full)), f"deleting up to {offset} removes files there")
         if offset != "latest":
             full.free_disk()
             say(whole(nodes, "t") and whole(nodes, "old"), "with room its replicas are in sync again")

@@ -5,14 +5,15 @@ import json
 
 from cluster_nodes import run
 from config_client import GROUP, SET, Configs
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 LIMIT, RESET = "share.delivery.count.limit", "share.auto.offset.reset"
 
 
 def all_have(nodes, wanted):
-    return wait_for(lambda: all({row["group"]: row["configs"] for row in json.loads(node.run("group", "configs", "--json"))} == wanted
-                                for node in nodes))
+    return comes_true(lambda: all({row["group"]: row["configs"] for row in json.loads(node.run("group", "configs", "--json"))} == wanted
+                                  for node in nodes))
 
 
 def main(nodes):
@@ -33,7 +34,7 @@ def main(nodes):
     two.start_broker()
     say(all_have(nodes, {"c": {LIMIT: "9"}}), "a broker that starts again gets the configs")
     one.run("broker", "alter", "--all-brokers", "--config", "group.share.max.delivery.count.limit=4")
-    say(wait_for(lambda: all(json.loads(node.run("group", "configs", "c", "--json"))["as_queue"][LIMIT] == "4" for node in nodes)),
+    say(comes_true(lambda: all(json.loads(node.run("group", "configs", "c", "--json"))["as_queue"][LIMIT] == "4" for node in nodes)),
         "a bound for all brokers limits them")
 
 

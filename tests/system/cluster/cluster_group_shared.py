@@ -11,8 +11,9 @@ import time
 
 from cluster_groups import OFFSETS, partition_of, same_coordinator
 from cluster_nodes import Node, Producer, run, whole
-from device_lib import equal, say, wait_for
 from group_members import Client, Device, Group
+from tap import equal, say
+from waits import comes_true
 
 PARTITIONS = 6
 # G21: a new coordinator keeps the partitions of devices for so many seconds.
@@ -51,7 +52,7 @@ class Cluster:
 
     def append(self, partition):
         """The members work while a record waits for its leader."""
-        if not wait_for(lambda: self.producers[partition].send(self.group.ends[partition]) or self.step()):
+        if not comes_true(lambda: self.producers[partition].send(self.group.ends[partition]) or self.step()):
             raise RuntimeError(f"{partition} takes no record")
         self.group.ends[partition] += 1
 

@@ -11,8 +11,9 @@ import subprocess
 import threading
 
 from cluster_nodes import Producer, leader_of, run, whole
-from device_lib import equal, say, wait_for
 from listener_client import Connection, string
+from tap import equal, say
+from waits import comes_true, wait_for
 
 FIND_COORDINATOR, GROUP_VIEW = 10, 10002
 CLUSTER_AUTHORIZATION = 31
@@ -115,7 +116,7 @@ def same_at_all(nodes, group):
     def agreed():
         told[:] = [still(node) for node in nodes]
         return told[0] and all(one == told[0] for one in told)
-    return told[0] if wait_for(agreed) else {}
+    return told[0] if comes_true(agreed) else {}
 
 
 class Device:
@@ -161,7 +162,7 @@ def changed_anywhere(nodes, first):
         equal("and its offset, too", {committed(node, group) for node in nodes}, {groups.index(group) % 2})
     other = next(node for node in nodes if node.id != same_coordinator(nodes, "g0").id)
     equal("an offset is deleted at another node", kb(other, "group", "delete", "g0", "--offsets", "t:0")[::2], (0, ""))
-    say(wait_for(lambda: not any(described(node, "g0").get("offsets") for node in nodes)), "it is gone everywhere")
+    say(comes_true(lambda: not any(described(node, "g0").get("offsets") for node in nodes)), "it is gone everywhere")
     for number, group in enumerate(groups[1:]):
         equal(f"{group} is deleted at a node", kb(nodes[number % 3], "group", "delete", group)[::2], (0, ""))
     gone = kb(other, "group", "delete", "g1")
@@ -183,7 +184,7 @@ def changed_anywhere(nodes, first):
     equal("who is no broker of the cluster is told nothing, and let go", stranger(first), (CLUSTER_AUTHORIZATION, True))
 
     devices = [Device(node, "t/@d") for node in nodes[:2]]
-    say(wait_for(lambda: len(described(nodes[2], "d").get("members", [])) == 2), "a group of devices at two nodes")
+    say(comes_true(lambda: len(described(nodes[2], "d").get("members", [])) == 2), "a group of devices at two nodes")
     told = same_at_all(nodes, "d")
     equal("all nodes tell the same of them",
           sorted((member["node"], member["pid"]) for member in told.get("members", [])),
@@ -193,18 +194,18 @@ def changed_anywhere(nodes, first):
     say(busy[0] == 1 and "has members" in busy[2], "it can't be set while it has members")
     for device in devices:
         device.end()
-    say(wait_for(lambda: kb(away, "group", "delete", "d")[0] == 0), "once they have gone it can be deleted at any node")
+    say(comes_true(lambda: kb(away, "group", "delete", "d")[0] == 0), "once they have gone it can be deleted at any node")
 
 
 def caught_up(consumer, producer):
     want = len(producer.acked)
-    return wait_for(lambda: len(set(consumer.values)) >= want, 120)
+    return comes_true(lambda: len(set(consumer.values)) >= want, 120)
 
 
 def drained(nodes):
     """The cluster's first member of a group reads at a node that has one of three partitions."""
     nodes[0].run("topic", "create", "far", "--partitions", "3", "--replication-factor", "1")
-    say(wait_for(lambda: all(leader_of(nodes, "far", number) is not None for number in range(3))), "a topic with one replica")
+    say(comes_true(lambda: all(leader_of(nodes, "far", number) is not None for number in range(3))), "a topic with one replica")
     for number in range(3):
         subprocess.run(("kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "transaction", "run", "--",
                         "kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "produce", "far", "-p", str(number)),
@@ -212,19 +213,19 @@ def drained(nodes):
     for name, expected in ("first", ["0", "1", "2"]), ("second", []):
         status, output, _ = kb(nodes[1], "consume", "far", "--group", "drain", "--exit")
         equal(f"the {name} consume --group --exit gets all that is left", (status, sorted(output.split())), (0, expected))
-    say(wait_for(lambda: not kb(nodes[1], "group", "delete", "drain")[0]), "that group is deleted")
+    say(comes_true(lambda: not kb(nodes[1], "group", "delete", "drain")[0]), "that group is deleted")
 
 
 def main(nodes):
     one = nodes[0]
     drained(nodes)
     one.run("topic", "create", "t", "--replication-factor", "3")
-    say(wait_for(lambda: leader_of(nodes, "t", 0) is not None), "a topic")
+    say(comes_true(lambda: leader_of(nodes, "t", 0) is not None), "a topic")
     producer = Producer(nodes, "t", 0)
     producer.start()
     say(producer.writes(), "that is written to")
 
-    say(wait_for(lambda: all(coordinator(node, "g") for node in nodes)), "the group has a coordinator")
+    say(comes_true(lambda: all(coordinator(node, "g") for node in nodes)), "the group has a coordinator")
     first = same_coordinator(nodes, "g")
     equal("who leads its partition of the offsets", first.id, leader_of(nodes, OFFSETS, partition_of("g")))
     equal("at its address", coordinator(one, "g")[1:], (first.address, 9092))
@@ -233,7 +234,7 @@ def main(nodes):
     consumer = Consumer(nodes, "g", "t")
     consumer.start()
     say(caught_up(consumer, producer), "a member is given records")
-    say(wait_for(lambda: committed(first, "g") > 0), "and commits")
+    say(comes_true(lambda: committed(first, "g") > 0), "and commits")
 
     changed_anywhere(nodes, first)
 
@@ -244,12 +245,12 @@ def main(nodes):
     rest = [node for node in nodes if node is not first]
     equal("the coordinator is cut off: what a node is asked to set is set at the next one",
           kb(rest[0], "group", "reset-offsets", orphan, "--topic", "t", "--to-offset", "0")[::2], (0, ""))
-    say(wait_for(lambda: committed(rest[1], orphan) == 0), "as the other one shows")
+    say(comes_true(lambda: committed(rest[1], orphan) == 0), "as the other one shows")
     second = same_coordinator(rest, "g")
     say(second and second is not first, "another one has taken the group")
-    say(wait_for(lambda: committed(second, "g") >= before), "with what was committed")
+    say(comes_true(lambda: committed(second, "g") >= before), "with what was committed")
     say(producer.writes() and caught_up(consumer, producer), "the member goes on")
-    say(wait_for(lambda: committed(second, "g") > before), "and commits there")
+    say(comes_true(lambda: committed(second, "g") > before), "and commits there")
 
     first.link("up")
     first.start_daemon()
@@ -268,7 +269,7 @@ def main(nodes):
 
     say(producer.stop() and caught_up(consumer, producer), "the producer ends; all was consumed")
     end = len(producer.acked)
-    say(wait_for(lambda: committed(same_coordinator(nodes, "g"), "g") >= end), "and all of it is committed")
+    say(comes_true(lambda: committed(same_coordinator(nodes, "g"), "g") >= end), "and all of it is committed")
     consumer.stop()
     first_seen = list(dict.fromkeys(consumer.values))
     equal("each record came, in order", first_seen, sorted(first_seen))
@@ -277,7 +278,7 @@ def main(nodes):
     heir.start()
     more = Producer(nodes, "t", 0)
     more.start()
-    say(more.writes() and wait_for(lambda: heir.values), "a new member")
+    say(more.writes() and comes_true(lambda: heir.values), "a new member")
     equal("begins where the group was", heir.values[0] in (0, 1), True)
     heir.stop("kill")
     more.stop()

@@ -4,9 +4,10 @@
 import os
 
 from cluster_lib import BROKERS, join, run
-from device_lib import equal, say, wait_for
 from hints_lib import UUID, fetch, produce, receive_produce, send_produce
 from listener_client import Connection
+from tap import equal, say
+from waits import comes_true
 
 
 def main(one, two, three):
@@ -21,7 +22,7 @@ def main(one, two, three):
     # The followers do not know of the partition yet, so nothing is committed.
     one.replica("t", UUID, 1, 4, 0, BROKERS)
     send_produce(conn, 10, (0, 7, 0))
-    say(wait_for(lambda: one.log().count(b"value") == 2), "two batches wait for their acks")
+    say(comes_true(lambda: one.log().count(b"value") == 2), "two batches wait for their acks")
     one.replica("t", UUID, 2, 5, 1, BROKERS)
     parts, brokers = receive_produce(conn, 10)
     equal("the leader steps down, and names its successor", (parts, brokers.get(2)), ([(6, (2, 5)), (3, None), (6, (2, 5))], there))

@@ -5,10 +5,11 @@ import os
 
 from cluster_nodes import PORT, Node, leader_of, run, whole
 from config_client import TOPIC, Configs
-from device_lib import equal, say, wait_for
 from hold_lib import GROUPS, HOUR, OFTEN, SHORT, age, checked, commit, options, reaches, starts
 from queue_lib import ACCEPT, EXPLICIT, Worker
 from queue_view_lib import refused
+from tap import equal, say
+from waits import comes_true, wait_for
 
 Node.configs = "offsets.topic.num.partitions=1", OFTEN
 OFFSETS = "__consumer_offsets"
@@ -28,8 +29,8 @@ def main(nodes):
     first.run("topic", "create", "tick", "--partitions", "3", "--replication-factor", "1", *options(*SHORT))
     hold = "topic", "alter", "t", *options(f"{GROUPS}=reader,jobs")
     refused("level 6 refuses a hold", "cluster upgrade", first.run, *hold)
-    say(wait_for(lambda: succeeds(first.run, "cluster", "upgrade", "--daemon-dir", first.daemon_dir)) and
-        wait_for(lambda: succeeds(first.run, *hold)), "level 7 accepts it")
+    say(comes_true(lambda: succeeds(first.run, "cluster", "upgrade", "--daemon-dir", first.daemon_dir)) and
+        comes_true(lambda: succeeds(first.run, *hold)), "level 7 accepts it")
     refused("and then no compaction", "cannot have both", first.run, "topic", "alter", "t", *options("cleanup.policy=compact"))
     whole(nodes, "t")
     wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/tick/2") for node in nodes))
@@ -66,7 +67,7 @@ def main(nodes):
     whole(nodes, "t")
     leader.stop_broker("--now")
     rest = [coordinator, third]
-    say(wait_for(lambda: leader_of(rest, "t", 0) in (coordinator.id, third.id)), "the partition gets another leader")
+    say(comes_true(lambda: leader_of(rest, "t", 0) in (coordinator.id, third.id)), "the partition gets another leader")
     equal("which holds, too", settled(rest), [2, 2])
     commit("reader", "t", 8, third.run)
     equal("and goes on to the start of the queue", [reaches("t", [4], node.run)[0] for node in rest], [4, 4])

@@ -13,8 +13,10 @@ import struct
 import time
 
 from cluster_lib import join, run, s32, u64
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from nlclient import K, attr, be, parse, u16
+from tap import equal, say
+from waits import comes_true, wait_for
 
 UUID = bytes(range(64, 80))
 HOSTILE, PORT, EPOCH = 4, 9099, 14
@@ -170,7 +172,7 @@ def main(one, two, three):
     say(time.monotonic() - since >= 0.15, "a partition with wrong records is asked for again, and less and less often")
     equal("and nothing is written of them", one.log(), b"")
     leader.say(answer(correlation, RECORDS, 3))
-    say(wait_for(lambda: one.log() == RECORDS), "what is right is")
+    say(comes_true(lambda: one.log() == RECORDS), "what is right is")
 
     # it tells of what reached its disk
     correlation, _ = leader.request(FETCH)
@@ -182,7 +184,7 @@ def main(one, two, three):
     say(b"\x02t" in body and struct.pack(">q", 3) in body, "after an end it goes on where it was")
     more = led(batch((b"four",)), 3)
     leader.say(answer(correlation, more, 99))
-    say(wait_for(lambda: one.log() == RECORDS + more), "and has all in the end")
+    say(comes_true(lambda: one.log() == RECORDS + more), "and has all in the end")
 
     def fetched():
         peer = parse(one.client.ask(K["KBROKER_CMD_PEER_GET"], s32(K["KBROKER_A_PEER_ID"], HOSTILE))[0][1])
@@ -196,7 +198,7 @@ def main(one, two, three):
     file = os.path.join(one.dir, ".clock")
     say(not os.path.exists(file), "a leader that tells no time, as the first release, raises no doubt about the clock")
     leader.accept(clock=struct.pack(">q", int(time.time() - 8 * 86400) * 1000))
-    say(wait_for(lambda: os.path.exists(file)), "one whose clock is eight days behind does")
+    say(comes_true(lambda: os.path.exists(file)), "one whose clock is eight days behind does")
     leader.close()
     leader.socket.close()
 

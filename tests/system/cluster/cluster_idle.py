@@ -8,7 +8,8 @@ more than two requests a second there.
 import time
 
 from cluster_nodes import run, simulated, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 PARTITIONS = 60
 SECONDS = 20 if simulated() else 8
@@ -42,7 +43,7 @@ def main(nodes):
     def settled():
         counts, took = asked(nodes, 1)
         return all(count <= 2 * took + 2 for count in counts.values())
-    say(wait_for(settled), "it comes to rest")
+    say(comes_true(settled), "it comes to rest")
     told = []
 
     def quiet():

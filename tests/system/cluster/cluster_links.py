@@ -7,8 +7,10 @@ import json
 import time
 
 from cluster_nodes import PORT, Node, Producer, check_readback, leader_of, metadata, run, whole
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
+from tap import equal, say
+from waits import comes_true
 
 PARTITIONS, LINKS, RATE = 16, 4, 100000
 RECORD = batch((bytes(20000),))
@@ -27,7 +29,7 @@ def fill(leader: Node, name: str) -> None:
 
 
 def copied(leader: Node, follower: Node, name: str) -> bool:
-    return bool(wait_for(lambda: all(follower.log(name, number) == leader.log(name, number) for number in range(PARTITIONS))))
+    return bool(comes_true(lambda: all(follower.log(name, number) == leader.log(name, number) for number in range(PARTITIONS))))
 
 
 def main(nodes: list[Node]) -> None:
@@ -44,11 +46,11 @@ def main(nodes: list[Node]) -> None:
         cluster("reassign", name, "--replicas", ",".join(map(str, replicas)))
         if len(replicas) > 1:
             cluster("elect", name)
-        say(wait_for(placed), f"broker {replicas[0]} leads all partitions of {name}")
+        say(comes_true(placed), f"broker {replicas[0]} leads all partitions of {name}")
 
     def spread(count: int) -> bool:
         two.run("broker", "alter", "--config", f"num.replica.fetchers={count}")
-        return bool(wait_for(lambda: len(links(one, two)) == count))
+        return bool(comes_true(lambda: len(links(one, two)) == count))
 
     create("t", 1, 2, 3)
     say(spread(LINKS), f"a follower connects {LINKS} times", str(links(one, two)))
@@ -67,7 +69,7 @@ def main(nodes: list[Node]) -> None:
         begin, count = time.monotonic(), asked()
         time.sleep(1)
         return asked() - count <= LINKS * (2 * (time.monotonic() - begin) + 2)
-    say(wait_for(rests), "they do not take each other's sessions")
+    say(comes_true(rests), "they do not take each other's sessions")
 
     create("w", 1, 2, 3)
     writers = [Producer(nodes, "w", number) for number in range(LINKS)]

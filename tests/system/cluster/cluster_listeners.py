@@ -7,14 +7,16 @@ import shutil
 import subprocess
 
 import tls_lib
-from cluster_lib import in_namespace
-from cluster_nodes import METADATA, PORT, ROOT, ip, leader_of, run
-from device_lib import equal, kbroker, say, wait_for
+from cluster_nodes import METADATA, PORT, ROOT, leader_of, run
+from device_lib import kbroker
 from flexible_lib import ask, structs
 from hints_lib import fetch, produce
 from listener_client import Connection
+from network import in_namespace, ip
 from share_client import FIND_COORDINATOR, ShareConsumer
+from tap import equal, say
 from txn_client import compact
+from waits import comes_true, wait_for
 
 DESCRIBE_CLUSTER = 60
 RED, BLUE = "10.97.1", "10.97.2"
@@ -92,7 +94,7 @@ def other_responses(nodes):
         r = ask(conn, FIND_COORDINATOR, 3, compact("g") + b"\0")
         return (r.take("4xh"), r.string(), r.take("i"), (r.string(), r.take("i")))[2:]
     conns = [connect(address) for address in OUTSIDE.values()]
-    say(wait_for(lambda: all(coordinator(each) in OUTSIDE.items() for each in conns)), "and FindCoordinator")
+    say(comes_true(lambda: all(coordinator(each) in OUTSIDE.items() for each in conns)), "and FindCoordinator")
     worker = ShareConsumer("workers", ["t"], conn)
     for name, (_, found) in ("Produce", produce(conn, 10)), ("Fetch", fetch(conn, 16, -1, worker.ids["t"])):
         equal(f"and the response to {name} of a broker that does not lead", {n: each[:2] for n, each in found.items()}, OUTSIDE)
@@ -137,7 +139,7 @@ def changes(one, three):
     text = "broker 3 has no listener like OUTSIDE of broker 1, whose clients may not reach it"
     equal("the status warns once", warnings(one), [text])
     say(f"warning: {text}\n  on node 3: kbroker listener add OUTSIDE=" in status(one), "and says what to do")
-    say(wait_for(lambda: "OUTSIDE (port 9101) are sent to the first address of broker 3: add" in one.daemon_log()), "as does the daemon")
+    say(comes_true(lambda: "OUTSIDE (port 9101) are sent to the first address of broker 3: add" in one.daemon_log()), "as does the daemon")
     three.run("listener", "add", f"Outside={RED}.3:9300", "--advertised-listener", "three.example:19300")
     told("a new listener is known everywhere", [OUTSIDE[1], OUTSIDE[2], (f"{RED}.3", 9300)], OUTSIDE | {3: ("three.example", 19300)})
     equal("which ends the warning", warnings(one), [])
@@ -154,7 +156,7 @@ def story(nodes):
         restart_with_file(node)
     told("at level 5 clients are sent to the first listeners", [OUTSIDE[1]], FIRST | {1: OUTSIDE[1]})
     told("those with TLS with their own port", [SECURE[1]], {n: (FIRST[n][0], 9201) for n in IDS} | {1: SECURE[1]})
-    say(wait_for(lambda: "until 'kbroker cluster upgrade'" in one.daemon_log()), "and the daemon says so")
+    say(comes_true(lambda: "until 'kbroker cluster upgrade'" in one.daemon_log()), "and the daemon says so")
     one.run("cluster", "upgrade", "--daemon-dir", one.daemon_dir)
     for name, addresses in ("OUTSIDE", OUTSIDE), ("SECURE", SECURE), ("INSIDE", FIRST):
         told(f"at level 6 each broker names the listeners {name} to their clients", addresses.values(), addresses)

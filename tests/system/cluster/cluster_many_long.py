@@ -11,7 +11,8 @@ import struct
 import time
 
 from cluster_nodes import Node, metadata, run, timed
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 PARTITIONS = 1000 if timed() else 200
 
@@ -40,7 +41,7 @@ def whole(nodes):
 def soon(condition, name, seconds=200):
     """It comes to be so, and within that time where times mean something."""
     begin = time.monotonic()
-    good = wait_for(condition, 200)
+    good = comes_true(condition, 200)
     took = time.monotonic() - begin
     say(good and (took <= seconds or not timed()), name)
     print(f"#   after {took:.1f} s", flush=True)

@@ -13,9 +13,12 @@ import time
 
 from cluster_moves import does, layout
 from cluster_nodes import leader_of, run, whole
-from device_lib import BATCH, RECORD, Thread, batch, equal, open_, parse_record, position, records_of, say, seek_time, set_acks, wait_for
+from device_lib import (BATCH, RECORD, Thread, batch, open_, parse_record, position, records_of,
+                        seek_time, set_acks)
 from queue_lib import outcome
 from sparse_lib import MIRROR, SPAN_MAX, Gaps, base_of, end_of, mirror_writer, sparse, split, stored, without_epochs
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def device(node, name, partition=0):
@@ -35,7 +38,7 @@ def agreed(nodes, name, partition=0):
     def same():
         logs[:] = (stored(f"{node.dir}/{name}-{partition}") for node in nodes)
         return logs[0] and len(set(logs)) == 1
-    return without_epochs(logs[0]) if wait_for(same) else None
+    return without_epochs(logs[0]) if comes_true(same) else None
 
 
 def places(nodes):
@@ -58,7 +61,7 @@ def places(nodes):
 
     batches, at = list(log.batches), log.end
     for role, fd in fds.items():
-        say(wait_for(lambda: position(fd)["high_watermark"] == at), f"M8 {role} has the high watermark")
+        say(comes_true(lambda: position(fd)["high_watermark"] == at), f"M8 {role} has the high watermark")
         equal(f"M3 at {role} other offsets are ERANGE", [outcome(os.write, fd, sparse(at + step, 1, (0,))) for step in (-1, 1)], ["ERANGE"] * 2)
         equal(f"M4 at {role} a bad batch is EBADMSG", outcome(os.write, fd, sparse(at, 2, (1, 0))), "EBADMSG")
         plain = open_(device(roles[role], "t"), os.O_WRONLY, BATCH)
@@ -75,14 +78,14 @@ def places(nodes):
     outsider.stop_broker("--crash")
     outsider.start_broker()
     fd = fds["a broker without a replica"]
-    say(wait_for(lambda: not outcome(position, fd) and position(fd)["high_watermark"] == at),
+    say(comes_true(lambda: not outcome(position, fd) and position(fd)["high_watermark"] == at),
         "M8 after a crash of its broker the writer learns where to go on")
     wait_for(lambda: outsider.id in leader.alive())
     for fd in fds.values():
         os.close(fd)
     does("the third broker is to get a replica", nodes[0], "topic alter t --replication-factor 3")
     say(whole(nodes, "t") and agreed(nodes, "t") == batches, "it copies the log with its gaps, and all three are equal")
-    equal("it reads its own copy", wait_for(lambda: [found["offset"] for found in records_of(device(outsider, "t"))][:len(log.offsets)] == log.offsets), True)
+    equal("it reads its own copy", comes_true(lambda: [found["offset"] for found in records_of(device(outsider, "t"))][:len(log.offsets)] == log.offsets), True)
 
 
 class Source:
@@ -170,7 +173,7 @@ class Stream:
 
 def grow(streams, node):
     goals = {stream: stream.count(node) + 15 for stream in streams}
-    return wait_for(lambda: all(stream.count(node) >= goal for stream, goal in goals.items()))
+    return comes_true(lambda: all(stream.count(node) >= goal for stream, goal in goals.items()))
 
 
 def failures(nodes):
@@ -199,11 +202,11 @@ def promotion(nodes):
     nodes[1].run("topic", "alter", "p", "--delete-config", "mirror.source")
     for node in nodes:
         fd = os.open(device(node, "p"), os.O_WRONLY)
-        say(wait_for(lambda: not outcome(os.write, fd, b"ordinary\n")), f"M1 without the config broker {node.id} takes an ordinary write")
+        say(comes_true(lambda: not outcome(os.write, fd, b"ordinary\n")), f"M1 without the config broker {node.id} takes an ordinary write")
         os.close(fd)
     stream.check(("ERANGE", "EROFS"), 3)
     equal("M2 each writer was refused", [writer.errors["EROFS"] for writer in stream.writers], [1] * 3)
-    say(wait_for(lambda: [found["value"] for found in records_of(device(nodes[0], "p"))[-3:]] == [b"ordinary"] * 3), "M1 the ordinary records are the last ones")
+    say(comes_true(lambda: [found["value"] for found in records_of(device(nodes[0], "p"))[-3:]] == [b"ordinary"] * 3), "M1 the ordinary records are the last ones")
 
 
 def main(nodes):

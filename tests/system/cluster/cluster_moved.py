@@ -9,7 +9,8 @@ import os
 import subprocess
 
 from cluster_nodes import run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 
 def command(node, *argv, text=""):
@@ -65,7 +66,7 @@ def main(nodes):
     still.stdout.readline()
     say(produce(one, "last=record\n"), "another one stays open")
     move(nodes, "1,2")
-    say(wait_for(lambda: "only 1" in three.run("topic", "list", "--deleted")), "a replica is moved away, and kept")
+    say(comes_true(lambda: "only 1" in three.run("topic", "list", "--deleted")), "a replica is moved away, and kept")
     still.communicate()
     wanted = records(one, "orders", 1)
     say(len(wanted) == 304, "the others have the committed records")
@@ -101,7 +102,7 @@ def main(nodes):
     move(nodes, "1,2,3")
     say(whole(nodes, "orders") and produce(one, "after=return\n"), "the replica returns")
     move(nodes, "1,2")
-    say(wait_for(lambda: len(kept(three)) == 2 and three.run("topic", "list", "--deleted").count("only 1") == 2),
+    say(comes_true(lambda: len(kept(three)) == 2 and three.run("topic", "list", "--deleted").count("only 1") == 2),
         "and is moved away again")
     say(not undelete(three, "--partition", "1", "--as", "new")[0] and records(three, "new", 0) == records(one, "orders", 1),
         "the later one is copied")

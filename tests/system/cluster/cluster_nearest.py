@@ -10,7 +10,8 @@ import subprocess
 import tempfile
 
 from cluster_lib import BROKERS, join, run
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true, wait_for
 
 UUID = bytes(range(64, 80))
 RACKS = {1: "a", 2: "b", 3: "c"}
@@ -66,7 +67,7 @@ def main(one, two, three):
     value = "v" * 100
     equal("records", one.produce([value] * 2000)[0], 0)
     wanted = [f"{offset} {value}" for offset in range(2000)]
-    say(wait_for(lambda: two.log() == one.log() and three.log() == one.log()), "they are on all replicas")
+    say(comes_true(lambda: two.log() == one.log() and three.log() == one.log()), "they are on all replicas")
 
     listed = one.in_namespace(lambda: subprocess.run(("kcat", "-L", "-J", "-b", f"{one.address}:9092"),
                                                      stdout=subprocess.PIPE, check=False, timeout=60))
@@ -95,7 +96,7 @@ def main(one, two, three):
     late.end()
     for broker in everybody:
         broker.replica("t", UUID, 1, 0, 2, (1, 3))
-    say(wait_for(lambda: two.log() == one.log()), "the follower is back")
+    say(comes_true(lambda: two.log() == one.log()), "the follower is back")
     for broker in everybody:
         broker.replica("t", UUID, 1, 0, 3, BROKERS)
     before = sent(two, near)
@@ -107,7 +108,7 @@ def main(one, two, three):
             return False
         produced += 100
         return sent(two, near) > before
-    say(wait_for(there_again), "and so is the consumer")
+    say(comes_true(there_again), "and so is the consumer")
     say(near.has([f"{offset} {value}" for offset in range(produced)]), "with every record once")
 
     for broker in everybody:

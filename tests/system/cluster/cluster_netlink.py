@@ -5,14 +5,13 @@ gets the updates that it missed.
 """
 import shutil
 import subprocess
-import sys
 
 from cluster_nodes import run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say, skip_all
+from waits import comes_true
 
 if not shutil.which("strace"):
-    print("1..0 # SKIP strace is not installed")
-    sys.exit(0)
+    skip_all("strace is not installed")
 
 
 def epochs(node):
@@ -39,12 +38,12 @@ def main(nodes):
         def failed():
             with open(f"{node.daemon_dir}/strace", encoding="utf-8", errors="replace") as lines:
                 return "(INJECTED)" in lines.read()
-        say(wait_for(failed), f"one {call} of the daemon fails")
+        say(comes_true(failed), f"one {call} of the daemon fails")
         # on a busy machine a traced daemon is too slow to keep its broker in the cluster
         tracer.terminate()
         tracer.wait()
-        say(wait_for(lambda: made(nodes[0], f"t{number}")) and whole(nodes, f"t{number}"), "a topic that is made then is at all")
-        say(wait_for(lambda: epochs(node) == before), "and its broker is the same")
+        say(comes_true(lambda: made(nodes[0], f"t{number}")) and whole(nodes, f"t{number}"), "a topic that is made then is at all")
+        say(comes_true(lambda: epochs(node) == before), "and its broker is the same")
     # It may have been fenced for being slow, under strace, but is not said to have stopped.
     equal("nobody took it for gone", [line for other in nodes for line in other.daemon_log().splitlines()
                                       if "it has stopped" in line], [])

@@ -43,37 +43,37 @@ for i in 2 3; do
 done
 for topic in __consumer_offsets __transaction_state; do
 	remedy="topic alter $topic --replication-factor 3"
-	check "cluster status warns of $topic" wait_for 60 says "$topic has only 1 replica" cluster 2 status
+	check "cluster status warns of $topic" comes_true 60 says "$topic has only 1 replica" cluster 2 status
 	check "with the remedy" says "$remedy" cluster 2 status
 	check "in JSON" says "$remedy" cluster 2 status --json
 	check "and so does top" says "$remedy" node 2 top --count 1 --interval 50
 	# shellcheck disable=SC2086 # words
 	check "which works" node 2 $remedy --daemon-dir $top/daemon2
 done
-check "then the warning ends" wait_for 60 lacks "only 1 replica" cluster 2 status
+check "then the warning ends" comes_true 60 lacks "only 1 replica" cluster 2 status
 check "in top, too" lacks "only 1 replica" node 2 top --count 1 --interval 50
 for topic in __consumer_offsets __transaction_state; do
-	check "min.insync.replicas of $topic has grown with it" wait_for 60 lacks "$topic has min.insync" cluster 2 status
+	check "min.insync.replicas of $topic has grown with it" comes_true 60 lacks "$topic has min.insync" cluster 2 status
 	node 2 topic alter $topic --config min.insync.replicas=1
 	remedy="topic alter $topic --config min.insync.replicas=2"
-	check "a warning if one replica in sync is enough for $topic" wait_for 60 says "$remedy" cluster 2 status
-	check "says top, too" wait_for 60 says "$remedy" node 2 top --count 1 --interval 50
+	check "a warning if one replica in sync is enough for $topic" comes_true 60 says "$remedy" cluster 2 status
+	check "says top, too" comes_true 60 says "$remedy" node 2 top --count 1 --interval 50
 	# shellcheck disable=SC2086 # words
 	check_fails "nothing else of it can be changed" reserved node 2 $remedy --config retention.ms=1
 	# shellcheck disable=SC2086 # words
 	check_equal "the remedy works without a warning" "$(node 2 $remedy 2>&1; echo $?)" 0
 done
-check "then that warning ends" wait_for 60 lacks "min.insync.replicas" cluster 2 status
+check "then that warning ends" comes_true 60 lacks "min.insync.replicas" cluster 2 status
 check "and groups commit" node 2 group reset-offsets g --topic t --to-earliest
 preferred() { [ "$(node 2 partition list __transaction_state | grep -oE '[123],[123],[123]' | cut -c 1 | sort -u | wc -l)" = 3 ]; }
-check "each broker is preferred for a partition" wait_for 60 preferred
+check "each broker is preferred for a partition" comes_true 60 preferred
 
 # Node 2 has no replica of these topics. If node 1 coordinates the group, it reports the end of two/0.
 check "a lag that is not known here" says "not counted.(1 partition|2 partitions) without" node 2 group describe far
 check "is marked in top" says "far.*0\+" node 2 top --count 1 --interval 50
 mkfifo "$T_TMP/go"
 node 1 transaction run sh -c "echo open | kbroker --broker kbo1 produce t; read -r _ <$T_TMP/go" &
-check "an open transaction at the leader" wait_for 60 says "held back 1 record" node 2 consume t --exit
+check "an open transaction at the leader" comes_true 60 says "held back 1 record" node 2 consume t --exit
 echo >"$T_TMP/go"
 wait $!
 

@@ -31,11 +31,11 @@ topic_create mine
 check_fails "with topics it joins none" "has 1 topics" kbroker cluster set --cluster-id $ID
 kbroker topic delete mine
 kbroker monitor --json >"$T_TMP/events" 2>&1 &
-check "a monitor sees it stand alone" wait_for 60 grep -q '"standalone"' "$T_TMP/events"
+check "a monitor sees it stand alone" comes_true 60 grep -q '"standalone"' "$T_TMP/events"
 head -c 32 /dev/urandom >"$T_TMP/secret"
 check "without, it does" kbroker cluster set --cluster-id $ID --secret-file "$T_TMP/secret"
 check_equal "it waits for an epoch" "$(state)" waiting
-check "which is an event" wait_for 60 grep -q '"waiting"' "$T_TMP/events"
+check "which is an event" comes_true 60 grep -q '"waiting"' "$T_TMP/events"
 check "its directory says so" grep -qx "cluster.id=$ID" "$T_DIR/meta.properties"
 check_equal "broker list, too" "$(kbroker broker describe --json | field cluster_id)" $ID
 check_fails "it never changes its cluster" "cannot move to another cluster" kbroker cluster set --cluster-id $OTHER

@@ -8,7 +8,8 @@ import json
 import subprocess
 
 from cluster_nodes import leader_of, readback, run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true, wait_for
 
 LINES = [f"line {number:02d}" for number in range(20)]
 
@@ -63,11 +64,11 @@ def main(nodes):
     for name in ("t", "pair", "hasty"):
         damage(one, name)
     start(one)
-    say(wait_for(lambda: leader_of([one], "alone", 0) == one.id), "a partition with one replica gets its leader")
+    say(comes_true(lambda: leader_of([one], "alone", 0) == one.id), "a partition with one replica gets its leader")
     say(leader_of([one], "t", 0) is None, "one with other replicas waits for their logs")
     say("waits for the logs of" in cluster(one, "status"), "the cluster's status says so")
     cluster(one, "elect", "--unclean", "hasty/0")
-    say(wait_for(lambda: leader_of([one], "hasty", 0) == one.id), "an unclean election ends the wait")
+    say(comes_true(lambda: leader_of([one], "hasty", 0) == one.id), "an unclean election ends the wait")
 
     start(two)
     say(whole(nodes[:2], "t") and values(one, "t") == LINES, "the longer of two eligible logs is elected")
@@ -85,7 +86,7 @@ def main(nodes):
     say(notices(two) == found, "also after a restart")
     if say(bool(found), "it has a command"):
         subprocess.run(found[0]["command"], shell=True, check=True, timeout=120)
-        say(wait_for(lambda: values(two, "hasty-0-rescued") == LINES[4:]), "which copies the records into a new topic")
+        say(comes_true(lambda: values(two, "hasty-0-rescued") == LINES[4:]), "which copies the records into a new topic")
 
 
 run(main)

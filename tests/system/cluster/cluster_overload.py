@@ -12,8 +12,9 @@ import time
 
 from cluster_busy import PARTITIONS, fencings, leaders, seconds_to_commit
 from cluster_nodes import ROOT, Producer, check_readback, run
-from device_lib import say, wait_for
 from queue_lib import Worker, put
+from tap import say
+from waits import wait_for
 
 SECONDS = 40
 SPINNERS = 8 * os.cpu_count()

@@ -12,7 +12,7 @@ import time
 
 from cluster_busy import PARTITIONS, leaders, seconds_to_commit
 from cluster_nodes import run, timed, whole
-from device_lib import equal, say
+from tap import equal, say
 
 PAUSE = 2
 # Longer than the 30 seconds after which a broker is preferred again

@@ -7,9 +7,10 @@ import os
 
 from cluster_nodes import Node, metadata, run, whole
 from cluster_queues import dev, place
-from device_lib import equal, say, wait_for
 from queue_lib import REJECT, Worker, dead_letters, put, values_of
 from queue_view_lib import described
+from tap import equal, say
+from waits import comes_true, wait_for
 
 # The scrub would find the damage before the queue does.
 Node.configs = ("offsets.topic.num.partitions=1", "log.scrub.bytes.per.second=0")
@@ -49,13 +50,13 @@ def main(nodes):
            [letter["about"]["offset"] for node in (one, two) for letter in dead_letters("dlq.single.single", 1, dev(node))]),
           ([b"first", b"third"], ["1", "1"]))
     workers["pair"].take()
-    say(wait_for(lambda: workers["pair"].idle(0.1) and "cannot be read" in (described("pair", two.run)["offsets"][0]["queue"]["stuck"] or "")),
+    say(comes_true(lambda: workers["pair"].idle(0.1) and "cannot be read" in (described("pair", two.run)["offsets"][0]["queue"]["stuck"] or "")),
         "J15 a queue waits while a replica that may have the batch is down, and says so")
 
     three.start_broker()
     three.start_daemon()
     equal("J15 when that replica is back, it delivers the job", values_of(workers["pair"].gather(2)), [b"second", b"third"])
-    say(wait_for(lambda: one.log("pair", 0) == three.log("pair", 0)) and not os.path.exists(f"{dev(two)}/dlq.pair.pair"),
+    say(comes_true(lambda: one.log("pair", 0) == three.log("pair", 0)) and not os.path.exists(f"{dev(two)}/dlq.pair.pair"),
         "the damaged log is copied again, and there is no dead letter")
     say(whole(nodes, "dlq.all.all"), "J10 the dead-letter topic gets its third replica")
 

@@ -10,7 +10,8 @@ from cluster_devices import Reader
 from cluster_groups import coordinator
 from cluster_nodes import Node, run
 from cluster_queues import dev, place
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true, wait_for
 
 
 def main(nodes):
@@ -27,11 +28,11 @@ def main(nodes):
         wait_for(lambda: all(coordinator(one, name) for name in names))
         group = next(name for name in names if coordinator(one, name)[0] != three.id)
         worker = Reader(one, f"t/+{group}")
-        say(wait_for(lambda: worker.values == [0]), "the worker gets the job of its own node")
-        say(wait_for(lambda: group in one.run("group", "list")), "and has made the group")
+        say(comes_true(lambda: worker.values == [0]), "the worker gets the job of its own node")
+        say(comes_true(lambda: group in one.run("group", "list")), "and has made the group")
     finally:
         three.process.send_signal(signal.SIGCONT)
-    say(wait_for(lambda: worker.values == [0, 1]), "then it gets the job of the late leader", str(worker.values))
+    say(comes_true(lambda: worker.values == [0, 1]), "then it gets the job of the late leader", str(worker.values))
     worker.kill()
 
 

@@ -8,10 +8,12 @@ import subprocess
 
 from cluster_nodes import PORT, leader_of, run
 from cluster_queues import OFFSETS, dev, place
-from device_lib import RECORD, equal, open_, record, say, wait_for
+from device_lib import RECORD, open_, record
 from listener_client import Connection
 from queue_lib import Worker, numbered, put, remaining, values_of
 from share_client import ShareConsumer
+from tap import equal, say
+from waits import comes_true, wait_for
 
 LONG_AGO = 1000
 NOW = -1
@@ -68,7 +70,7 @@ def unstored(one, two, three):
         worker.take()
         two.stop_broker("--crash")
         worker.take()
-        say(wait_for(lambda: "t-0: cannot store the jobs of share group latest" in subprocess.check_output("dmesg", text=True)),
+        say(comes_true(lambda: "t-0: cannot store the jobs of share group latest" in subprocess.check_output("dmesg", text=True)),
             "a leader without a coordinator says so in the kernel log")
         say(worker.idle(), "J12 and delivers no more jobs")
         two.start_broker()

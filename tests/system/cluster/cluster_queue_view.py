@@ -6,9 +6,10 @@ import shutil
 
 from backup_lib import PLACE
 from cluster_nodes import Node, leader_of, run
-from device_lib import equal, say, wait_for
 from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, RELEASE, Worker, numbered, outcome, put
 from queue_view_lib import described, jobs_of, refused, shows
+from tap import equal, say
+from waits import comes_true, wait_for
 
 Node.configs = ("offsets.topic.num.partitions=1",)
 
@@ -44,7 +45,7 @@ def control(nodes):
 
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--partitions", "3", "--replication-factor", "1")
-    say(wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/t/2") for node in nodes)), "all nodes have the topic")
+    say(comes_true(lambda: all(os.path.exists(f"/dev/{node.name}/t/2") for node in nodes)), "all nodes have the topic")
     for partition in range(3):
         put("t", *numbered(4), partition=partition, dev=f"/dev/{nodes[0].name}")
     control(nodes)

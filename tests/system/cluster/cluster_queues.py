@@ -9,9 +9,11 @@ import os
 import select
 
 from cluster_nodes import Node, metadata, run
-from device_lib import LINES, RECORD, Thread, equal, fails, open_, parse_record, records_of, say, set_max_poll, wait_for
+from device_lib import LINES, RECORD, Thread, fails, open_, parse_record, records_of, set_max_poll
 from queue_lib import (ACCEPT, EXPLICIT, HOUR_MS, NO_PAUSE, ORDERED, REDRIVE, REJECT, RELEASE, RETURN, Worker, after, brief,
                        numbered, outcome, put, put_jobs, remaining, values_of)
+from tap import equal, say
+from waits import comes_true, wait_for
 from words_lib import CANCEL, REVOKE, Talker, answer
 
 OFFSETS = "__consumer_offsets"
@@ -45,7 +47,7 @@ def place(nodes, name, *replicas, partition=0):
         return False
 
     asked = []
-    if not wait_for(placed):
+    if not comes_true(placed):
         raise RuntimeError(f"{name}/{partition} does not move to {ids}")
 
 
@@ -70,7 +72,7 @@ def everywhere(nodes):
 
 def remote(leader, node, role):
     near, far = worker_at(leader), worker_at(node)
-    say(far.idle() and wait_for(lambda: not far.events()), f"a worker at {role} has no job")
+    say(far.idle() and comes_true(lambda: not far.events()), f"a worker at {role} has no job")
     put("t", b"job", dev=dev(leader))
     equal("J6 its poll() reports one and does not take it", (far.events(60), brief(near.take())), (select.POLLIN, (b"job", 1)))
     near.ack(RETURN)
@@ -132,7 +134,7 @@ def words(nodes):
     with Talker("t", "g", dev=dev(three)) as far:
         first = far.read() and far.job()
         equal("J19 a worker at another node answers in words", [far.say("later 1h"), far.read(), far.say("reject 멀리서")], [0, b"refused\n", 0])
-        say(wait_for(lambda: any(value.endswith("멀리서".encode()) for _, value in records_of(f"{dev(three)}/dlq.t.g/all")[-1]["headers"])),
+        say(comes_true(lambda: any(value.endswith("멀리서".encode()) for _, value in records_of(f"{dev(three)}/dlq.t.g/all")[-1]["headers"])),
             "J20 its reason is in the dead letter")
         equal("J20 it changes ranges at the leader",
               [answer(far, CANCEL, first[1] + 2), answer(far, CANCEL, first[1] + 2), answer(far, CANCEL, 5, 4), answer(far, REVOKE, 0, 2 ** 63 - 1)],
@@ -159,7 +161,7 @@ def planned_stop(nodes):
     put("s", b"ours", b"next", dev=dev(one))
     far.read()
     stopper = Thread(one.stop_broker)
-    say(wait_for(lambda: not idle.events()) and idle.idle() and far.say("renew") == 0, "J21 the workers of a node that is to stop get no jobs")
+    say(comes_true(lambda: not idle.events()) and idle.idle() and far.say("renew") == 0, "J21 the workers of a node that is to stop get no jobs")
     for node, name, whose in (one, "elsewhere", "its own node"), (three, "s", "the leader"):
         try:
             told = node.run("work", name, "--group", "g", "--idle", "10ms", "--", "true")

@@ -15,8 +15,10 @@ import time
 import queue_history
 from cluster_nodes import leader_of, run, whole
 from cluster_queues import OFFSETS, dev, place, worker_at
-from device_lib import Thread, equal, fails, records_of, say, wait_for
+from device_lib import Thread, fails, records_of
 from queue_lib import ACCEPT, DEAD, EXPLICIT, REDRIVE, REJECT, Worker, brief, dead_letters, outcome, put, remaining, values_of
+from tap import equal, say
+from waits import comes_true, wait_for
 
 # What a device may answer while brokers stop and leaders move
 AWAY = {errno.ENOENT, errno.ENXIO, errno.ENODEV, errno.ETIMEDOUT, errno.EREMOTE, errno.ENOLINK}
@@ -48,7 +50,7 @@ def work(node, account, over):
 def under_load(nodes):
     def progress(some):
         goals = {node: len(accounts[node].stored) + 8 for node in some}
-        return wait_for(lambda: all(len(accounts[node].stored) >= goal for node, goal in goals.items()))
+        return comes_true(lambda: all(len(accounts[node].stored) >= goal for node, goal in goals.items()))
 
     def dead():
         return [letter["value"] for letter in dead_letters("dead", dev=dev(nodes[2]))]

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """DescribeQuorum shows the controller and the voters as the daemons have them, with a witness that has no broker."""
 from cluster_nodes import PORT, run
-from device_lib import say, wait_for
 from flexible_lib import quorum
 from listener_client import Connection
+from tap import say
+from waits import comes_true
 
 
 def main(nodes):
@@ -14,7 +15,7 @@ def main(nodes):
         return (error, [leader], sorted(voters), observers) == (0, controllers, [1, 2, 3], [])
     for node in nodes[:2]:
         conn = Connection((node.address, PORT))
-        say(wait_for(agrees), f"broker {node.id} names the controller and all voters", str(quorum(conn)))
+        say(comes_true(agrees), f"broker {node.id} names the controller and all voters", str(quorum(conn)))
 
 
 run(main, witness=True)

@@ -13,9 +13,11 @@ import time
 
 from cluster_forward import Partition, device, put
 from cluster_lib import join, run
-from device_lib import (BATCH, RECORD, Thread, equal, fails, info, lines_of, next_, open_, parse_batches,
-                        parse_record, position, record, say, seek_time, wait_for)
+from device_lib import (BATCH, RECORD, Thread, fails, info, lines_of, next_, open_, parse_batches,
+                        parse_record, position, record, seek_time)
 from nlclient import K, attr
+from tap import equal, say
+from waits import comes_true
 
 FAR, OTHER, GONE, EMPTY = (bytes(range(at, at + 16)) for at in (1, 33, 65, 97))
 
@@ -44,7 +46,7 @@ def formats(part, one, two):
     put(two, "b\nc\n", name="far")
     equal("also what was written here", take(fd, 4), b"b\nc\n")
     os.close(fd)
-    say(wait_for(lambda: lines_of(device(one, "far")) == b"a\nb\nc\n"), "the leader has it")
+    say(comes_true(lambda: lines_of(device(one, "far")) == b"a\nb\nc\n"), "the leader has it")
     equal("from the beginning", take(os.open(device(two, "far"), os.O_RDONLY), 6), b"a\nb\nc\n")
     shell = subprocess.run(f"while read -r line; do echo \"<$line>\"; [ $line = c ] && break; done <{device(two, 'far')}",
                            shell=True, stdout=subprocess.PIPE, check=False)
@@ -167,7 +169,7 @@ def moves(part, one, two, three):
     part.led_by(1, (one, two, three))
     put(one, "west\n", name="other")
     equal("it becomes a replica itself, and reads on", reader.result(), b"west\n")
-    say(wait_for(lambda: len(lines_of(device(two, "other")).splitlines()) == 30004), "which has all")
+    say(comes_true(lambda: len(lines_of(device(two, "other")).splitlines()) == 30004), "which has all")
     part.replicas = (1, 3)
     part.led_by(1, (one, two, three))
     os.lseek(fd, 30000, os.SEEK_SET)
@@ -190,7 +192,7 @@ def overtaken(one, two):
             return parse_record(os.read(records, 4096))["offset"] >= 4
         except BrokenPipeError:
             return True
-    equal("retention overtakes", wait_for(told), True)
+    equal("retention overtakes", comes_true(told), True)
     data = b""
     while not data.endswith(b"g\n"):
         data += os.read(lines, 100)

@@ -9,7 +9,8 @@ import os
 
 from cluster_moves import Filled, InSync, ask, brokers, does, factors, join, layout, shares
 from cluster_nodes import Node, Producer, check_readback, run
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 
 def standalone():
@@ -31,7 +32,7 @@ def rebalance(one):
     say(plan["rate"] > 0, "and limits the bandwidth by default")
     equal("a dry run moves nothing", layout(one), before)
     does("rebalance", one, "cluster rebalance", "0 -> 4")
-    say(wait_for(lambda: [(each["replicas"], each["leads"]) for each in brokers(one).values()] == [(4, 2)] * 3), "replicas and leaders are even")
+    say(comes_true(lambda: [(each["replicas"], each["leads"]) for each in brokers(one).values()] == [(4, 2)] * 3), "replicas and leaders are even")
     does("a second one has nothing to do", one, "cluster rebalance --dry-run", "nothing to move")
 
 
@@ -44,17 +45,17 @@ def from_file(one):
     does("a file with an unknown broker is refused", one, "cluster rebalance --file -", "broker 8", 1, moves(target, [1, 8]))
     equal("as a whole", layout(one), before)
     does("Kafka's reassignment JSON", one, "cluster rebalance --file -", given=moves(target))
-    say(wait_for(lambda: layout(one) == before | {("t", 0): target}), "moves its partition and no other")
+    say(comes_true(lambda: layout(one) == before | {("t", 0): target}), "moves its partition and no other")
 
 
 def factor(one, three):
     does("more replicas than brokers are refused", one, "topic alter t --replication-factor 4", "join", 1)
     does("so is an unknown topic", one, "topic alter none --replication-factor 2", "does not exist", 1)
     does("the replication factor rises", one, "topic alter t --replication-factor 3")
-    say(wait_for(lambda: factors(one, "t") == {3} and "replicas\t3" in one.run("topic", "describe", "t")), "for each partition and the topic")
+    say(comes_true(lambda: factors(one, "t") == {3} and "replicas\t3" in one.run("topic", "describe", "t")), "for each partition and the topic")
     does("now the topic needs each node", three, "cluster leave", "--replication-factor", 1)
     does("the replication factor falls", one, "topic alter t --replication-factor 2")
-    say(wait_for(lambda: factors(one, "t") == {2}), "for each partition")
+    say(comes_true(lambda: factors(one, "t") == {2}), "for each partition")
 
 
 def main(nodes):
@@ -81,7 +82,7 @@ def main(nodes):
     producer.start()
     producer.writes(5)
     does("a running node leaves", three, "cluster leave")
-    say(wait_for(lambda: three.process.poll() is not None) and not os.path.exists(f"/dev/{three.name}/t"), "its daemon and broker have stopped")
+    say(comes_true(lambda: three.process.poll() is not None) and not os.path.exists(f"/dev/{three.name}/t"), "its daemon and broker have stopped")
     equal("the cluster has forgotten both", {number for _, number in one.status()}, {1, 2})
     equal("the others have its replicas", shares(one, "t"), {1: 6, 2: 6})
     say(producer.writes(5) and producer.stop() and check_readback(two, producer), "its producer has gone on, and lost nothing")

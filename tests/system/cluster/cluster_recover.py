@@ -10,7 +10,9 @@ import shutil
 import subprocess
 
 from cluster_nodes import leader_of, run, whole
-from device_lib import kbroker, say, wait_for
+from device_lib import kbroker
+from tap import say
+from waits import comes_true
 
 
 def produce(node, name, partition, *records):
@@ -43,7 +45,7 @@ def main(nodes):
     for node in nodes:
         shutil.copytree(f"{node.daemon_dir}/raft", f"{node.daemon_dir}/copy")
         node.start_daemon()
-    say(wait_for(lambda: one.alive() == {1, 2, 3}), "the daemons' logs are copied")
+    say(comes_true(lambda: one.alive() == {1, 2, 3}), "the daemons' logs are copied")
 
     # The partitions of "single" fill more than one message of the kernel.
     for name, partitions, factor in (("new", 1, 3), ("gone", 1, 3), ("single", 130, 1)):
@@ -53,11 +55,11 @@ def main(nodes):
         produce(one, "single", partition, partition)
     late.kill_daemon()
     late.stop_broker("--crash")
-    say(wait_for(lambda: first.alive() == {first.id, second.id}), "the leader of the first one dies")
+    say(comes_true(lambda: first.alive() == {first.id, second.id}), "the leader of the first one dies")
     for name in ("old", "new", "gone"):
         produce(first, name, 0, "b", "c")
     first.run("topic", "delete", "gone")
-    say(wait_for(lambda: "gone" in second.run("topic", "list", "--deleted")), "it misses records and a deletion")
+    say(comes_true(lambda: "gone" in second.run("topic", "list", "--deleted")), "it misses records and a deletion")
 
     for node in (first, second):
         node.kill_daemon()
@@ -69,35 +71,35 @@ def main(nodes):
         os.unlink(f"{node.daemon_dir}/.kbrokerd")
     for node in nodes:
         node.start_daemon()
-    say(wait_for(lambda: recover(one) is None), "the copies are restored, and the recovery begins")
+    say(comes_true(lambda: recover(one) is None), "the copies are restored, and the recovery begins")
     late.start_broker()
     first.start_broker()
-    say(wait_for(lambda: f"waits for broker {second.id}" in recover(one)), "it waits for the last broker")
+    say(comes_true(lambda: f"waits for broker {second.id}" in recover(one)), "it waits for the last broker")
     say(leader_of((late, first), "old", 0) is None, "no broker leads until then")
     second.start_broker()
     say(whole(nodes, "old") and whole(nodes, "new"), "all replicas come to be in sync")
     say(all(lines(node, "old") == ["a", "b", "c"] for node in nodes), "the topic of the copy has all records")
     say(all(lines(node, "new") == ["b", "c"] for node in nodes), "so has one that the copy lacks")
     say(all(lines(one, "single", number) == [str(number)] for number in (0, 128, 129)), "and one without replication")
-    say(wait_for(lambda: "gone" in late.run("topic", "list", "--deleted")), "the deleted one stays deleted")
+    say(comes_true(lambda: "gone" in late.run("topic", "list", "--deleted")), "the deleted one stays deleted")
     late.run("topic", "undelete", "gone")
     say(whole(nodes, "gone"), "the broker that was behind brings it back")
     produce(late, "gone", 0, "d")
-    say(wait_for(lambda: all(lines(node, "gone") == ["b", "c", "d"] for node in nodes)), "with the others' records")
+    say(comes_true(lambda: all(lines(node, "gone") == ["b", "c", "d"] for node in nodes)), "with the others' records")
 
     # The same with a node that is lost for good
     lost = next(number for number in range(130) if leader_of(nodes, "single", number) == late.id)
     late.kill_daemon()
     for node in nodes:
         node.stop_broker("--crash")
-    say(wait_for(lambda: recover(first) is None), "another recovery begins")
+    say(comes_true(lambda: recover(first) is None), "another recovery begins")
     first.start_broker()
     second.start_broker()
     kbroker("--netns", first.net, "cluster", "leave", "--id", str(late.id), "--daemon-dir", first.daemon_dir)
     say(whole((first, second), "old") and lines(first, "old") == ["a", "b", "c"], "two logs of three are enough")
     say(leader_of((first, second), "single", lost) is None, "a partition without a log has no leader")
     kbroker("--netns", first.net, "cluster", "elect", f"single/{lost}", "--unclean", "--daemon-dir", first.daemon_dir)
-    say(wait_for(lambda: leader_of((first, second), "single", lost)), "until an unclean election")
+    say(comes_true(lambda: leader_of((first, second), "single", lost)), "until an unclean election")
 
 
 run(main)

@@ -13,8 +13,10 @@ import signal
 import threading
 
 from cluster_lib import BROKERS, join, run
-from device_lib import BATCH, RECORD, Thread, equal, fails, open_, parse_record, position, say, seek_time, wait_for
+from device_lib import BATCH, RECORD, Thread, fails, open_, parse_record, position, seek_time
 from nlclient import K, attr
+from tap import equal, say
+from waits import comes_true
 
 UUID = bytes(range(64, 80))
 FAR = "/dev/kbc3/t/0"
@@ -51,7 +53,7 @@ class Follower(threading.Thread):
             self.error = error
 
     def has(self, count):
-        if wait_for(lambda: len(self.got) >= count or self.error, 60) and self.got == list(range(count)):
+        if comes_true(lambda: len(self.got) >= count or self.error, 60) and self.got == list(range(count)):
             return True
         at = next((i for i, value in enumerate(self.got) if value != i), len(self.got))
         print(f"# {len(self.got)} of {count} lines; from {at}: {self.got[at:at + 5]}; {self.error}")
@@ -136,7 +138,7 @@ def interrupted():
     def sleeps():
         with open(f"/proc/{pid}/stat", encoding="ascii") as stat:
             return stat.read().rsplit(")", 1)[1].split()[0] == "S"
-    say(wait_for(sleeps), "a reader at the end sleeps")
+    say(comes_true(sleeps), "a reader at the end sleeps")
     os.kill(pid, signal.SIGALRM)
     equal("until a signal", os.waitpid(pid, 0)[1], signal.SIGALRM)
     os.close(fd)
@@ -170,7 +172,7 @@ def leaders(part, followers, count):
         before = numbers[0]
         part.led_by(leader)
         if leader > 0:
-            say(wait_for(lambda before=before: numbers[0] > before + 100 or failed), f"it is led by {leader}: writes go on")
+            say(comes_true(lambda before=before: numbers[0] > before + 100 or failed), f"it is led by {leader}: writes go on")
     halt.set()
     writer.result()
     say(not failed and all(follower.has(numbers[0]) for follower in followers), "every reader has every record, once")
@@ -182,7 +184,7 @@ def replicas(part, three, followers, count):
     part.led_by(1, BROKERS, (1, 2))
     put(range(count, count + 500))
     say(all(follower.has(count + 500) for follower in followers), "a replica is made here: readers go on where they were")
-    say(wait_for(lambda: "follower" in three.run("replica", "list")), "it follows")
+    say(comes_true(lambda: "follower" in three.run("replica", "list")), "it follows")
     part.led_by(1)
     put(range(count + 500, count + 1000))
     say(all(follower.has(count + 1000) for follower in followers), "it is gone again, and they go on")
@@ -250,7 +252,7 @@ def main(one, two, three):
         answers = broker.client.ask(K["KBROKER_CMD_TOPIC_DEL"],
                                     attr(K["KBROKER_A_TOPIC_NAME"], "t") + attr(K["KBROKER_A_TOPIC_ID"], UUID))
         broker.operation(answers, K["KBROKER_A_TOPIC_OP_ID"])
-    say(wait_for(lambda: not any(follower.is_alive() for follower in followers + [member])) and
+    say(comes_true(lambda: not any(follower.is_alive() for follower in followers + [member])) and
         not any(follower.error for follower in followers + [member]), "the topic is deleted: all get the end of the file")
     damaged((one, two, three))
 

@@ -15,7 +15,8 @@ import subprocess
 import time
 
 from cluster_nodes import leader_of, run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true, wait_for
 
 LINES = 3000
 
@@ -47,7 +48,7 @@ def digest(node, name):
 
 
 def same(nodes, name):
-    return wait_for(lambda: len({digest(node, name) for node in nodes}) == 1)
+    return comes_true(lambda: len({digest(node, name) for node in nodes}) == 1)
 
 
 def lines(node, name):
@@ -111,7 +112,7 @@ def mark():
 
 def watches(node, since, what):
     """Did its kernel say that it dropped the log of a lost replica?"""
-    say(wait_for(lambda: f"{node.name}: t-0: deleted the damaged log" in said(since)), f"{what}: its log is dropped and copied anew")
+    say(comes_true(lambda: f"{node.name}: t-0: deleted the damaged log" in said(since)), f"{what}: its log is dropped and copied anew")
 
 
 def main(nodes):
@@ -143,7 +144,7 @@ def main(nodes):
     watches(leader, since, "a leader's segment is damaged")
     more()
     mended(nodes, "t", "a leader's segment is damaged")
-    say(wait_for(lambda: (leader.id, "copied") in lost(nodes[0], "t") or reigns(nodes) > before), "the cluster's status tells of it")
+    say(comes_true(lambda: (leader.id, "copied") in lost(nodes[0], "t") or reigns(nodes) > before), "the cluster's status tells of it")
 
     follower = [node for node in nodes if node is not leads(nodes, "t")][0]
     follower.stop_broker("--crash")
@@ -169,7 +170,7 @@ def main(nodes):
     say(whole(nodes, "short") and produce(nodes[0], "short", range(100)), "a topic has only its active segment")
     since, leader = mark(), leads(nodes, "short")
     damage(leader, "short")
-    say(wait_for(lambda: f"{leader.name}: short-0: deleted the damaged log" in said(since)), "its leader finds damage there")
+    say(comes_true(lambda: f"{leader.name}: short-0: deleted the damaged log" in said(since)), "its leader finds damage there")
     mended(nodes, "short", "a leader's active segment is damaged")
 
     # Nothing was noted yet of what it has.
@@ -179,14 +180,14 @@ def main(nodes):
     others = [node for node in nodes if node is not leader]
     for node in others:
         node.stop_broker("--crash")
-    say(wait_for(lambda: leader.alive() == {leader.id}), "two die, then the last one that could lead")
+    say(comes_true(lambda: leader.alive() == {leader.id}), "two die, then the last one that could lead")
     leader.stop_broker("--crash")
     for name in glob.glob(f"{leader.dir}/*checkpoint*"):
         os.unlink(name)
     shutil.rmtree(f"{leader.dir}/young-0")
     since = mark()
     leader.start_broker()
-    say(wait_for(lambda: f"{leader.name}: young-0: log missing" in said(since)), "it comes back without its log, and says so")
+    say(comes_true(lambda: f"{leader.name}: young-0: log missing" in said(since)), "it comes back without its log, and says so")
     for node in others:
         node.start_broker()
     mended(nodes, "young", "its directory is gone")
@@ -194,13 +195,13 @@ def main(nodes):
 
     # One that nobody else has stays as it is, and says so.
     nodes[1].run("topic", "create", "alone", "--replication-factor", "1", "--config", "segment.bytes=1048576")
-    say(wait_for(lambda: leader_of(nodes, "alone", 0) is not None), "a topic of one replica")
+    say(comes_true(lambda: leader_of(nodes, "alone", 0) is not None), "a topic of one replica")
     say(produce(nodes[0], "alone", range(LINES)), "takes records")
     leader = leads(nodes, "alone")
     damage(leader, "alone")
-    say(wait_for(lambda: "failed" in state(leader, "alone")), "it is damaged: it fails")
+    say(comes_true(lambda: "failed" in state(leader, "alone")), "it is damaged: it fails")
     say(not glob.glob(f"{leader.dir}/alone-0.*-delete") and len(segments(leader, "alone")) > 2, "its log is kept")
-    say(wait_for(lambda: lost(nodes[0], "alone") == [(leader.id, "waiting")]), "the cluster's status tells of it")
+    say(comes_true(lambda: lost(nodes[0], "alone") == [(leader.id, "waiting")]), "the cluster's status tells of it")
     say("LOST LOGS" in status(nodes[1]), "and what to do")
     more()
 

@@ -14,7 +14,8 @@ import txn_client
 from cluster_moves import ask, command, does, ends, factors
 from cluster_nodes import Producer, check_readback, run, whole
 from cluster_rescue_lib import Survivor, lose, lose_majority, printed
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def answered(node, answer):
@@ -69,7 +70,7 @@ def old_nodes(nodes):
     for node in (two, three):
         node.start_broker()
         node.start_daemon()
-    say(wait_for(lambda: two.alive() == {2, 3}), "the old nodes form the old cluster")
+    say(comes_true(lambda: two.alive() == {2, 3}), "the old nodes form the old cluster")
     stray = txn_client.Producer((two, three), "stray", 2)
     stray.init(60000)
     equal("the new one has none of them", set(one.status()), {("broker", 1), ("daemon", 1)})
@@ -93,7 +94,7 @@ def main(nodes):
     say(os.listdir(f"{one.daemon_dir}/raft.before-rescue.1"), "the daemon's old log is kept")
     say(load.writes() and load.stop() and check_readback(one, load), "the producer goes on, and has lost nothing")
     say(not txn.produce(("txn", 0), None, [b"after"], 60)[0] and not txn.end(True, 60) and
-        wait_for(lambda: one.values("txn") == ["before", "after"]), "the transaction is committed")
+        comes_true(lambda: one.values("txn") == ["before", "after"]), "the transaction is committed")
     say(os.write(device, b"c\n") == 2, "a device that was open takes a record")
     os.close(device)
     equal("the group goes on at its offset", group_reads(one, 1), ["c"])
@@ -119,12 +120,12 @@ def main(nodes):
     does("that broker starts", nodes[2], "cluster start")
     wait_for(lambda: one.in_sync("elsewhere") == {1, 3})
     does("a rebalance restores the replicas", one, "cluster rebalance --replication-factor 3")
-    say(wait_for(lambda: factors(one) == {3}) and whole(nodes, "load") and
-        wait_for(lambda: all(node.log("load", 0) == one.log("load", 0) for node in nodes)), "of all topics")
+    say(comes_true(lambda: factors(one) == {3}) and whole(nodes, "load") and
+        comes_true(lambda: all(node.log("load", 0) == one.log("load", 0) for node in nodes)), "of all topics")
     lose(one)
-    say(wait_for(lambda: nodes[1].alive() == {2, 3}), "the cluster outlives the survivor")
+    say(comes_true(lambda: nodes[1].alive() == {2, 3}), "the cluster outlives the survivor")
     nodes[1].write("jobs", "d")
-    say(wait_for(lambda: nodes[2].values("jobs") == list("abcd")), "with its records")
+    say(comes_true(lambda: nodes[2].values("jobs") == list("abcd")), "with its records")
 
 
 Survivor.configs = ("offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3")

@@ -11,9 +11,11 @@ import pathlib
 import subprocess
 
 from cluster_moves import ask, does
-from cluster_nodes import ROOT, cluster, ip, run, whole
+from cluster_nodes import ROOT, cluster, run, whole
 from cluster_rescue_lib import Survivor, lose_majority, printed
-from device_lib import equal, say, wait_for
+from network import ip
+from tap import equal, say
+from waits import comes_true, wait_for
 
 CLONE_NEWNS = 0x20000
 
@@ -79,7 +81,7 @@ def main(nodes):
     say(whole((one, two), "both"), "both come to be in sync")
     for topic, values in {"both": "abc", "first": "abc", "second": "ac", "later": "bc", "unheard": "c"}.items():
         two.write(topic, "c")
-        say(wait_for(lambda: one.values(topic) == two.values(topic) == list(values)), f"topic {topic} has the records {values}")
+        say(comes_true(lambda: one.values(topic) == two.values(topic) == list(values)), f"topic {topic} has the records {values}")
 
     wait_for(lambda: "voter" in two.status().get(("daemon", 1), ()))
     lose_majority(one, two)
@@ -89,7 +91,7 @@ def main(nodes):
 
     does("the rescue of two old nodes begins", three, "cluster rescue --yes --survivors 4", "have followed: 4")
     does("the second one is given up after all", three, "cluster leave --id 4")
-    say(wait_for(lambda: three.values("second") == ["a", "b"]), "the first one goes on alone")
+    say(comes_true(lambda: three.values("second") == ["a", "b"]), "the first one goes on alone")
 
 
 Survivor.tls = True

@@ -5,10 +5,12 @@
 import time
 
 from cluster_nodes import PORT, leader_of, run, whole
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
 from queue_lib import numbered
 from share_client import NOT_LEADER, ShareConsumer, acks_of, offsets
+from tap import equal, say
+from waits import comes_true
 
 P = "t", 0
 TIMED_OUT = 7
@@ -38,7 +40,7 @@ def main(nodes):
     first.run("cluster", "reassign", "t/0", "--replicas", f"{second.id},{third.id},{first.id}", "--daemon-dir", first.daemon_dir)
     first.run("cluster", "elect", "t/0", "--daemon-dir", first.daemon_dir)
     equal("a waiting fetch learns that the leader has changed", a.answer().parts[P].error, NOT_LEADER)
-    say(wait_for(lambda: a.fetch().parts[P].leader[0] == second.id), "and who leads now")
+    say(comes_true(lambda: a.fetch().parts[P].leader[0] == second.id), "and who leads now")
     part = a.acknowledge(acks_of(jobs[1:2])).parts[P]
     equal("so does an acknowledgement", (part.ack_error, part.leader[0]), (NOT_LEADER, second.id))
     began = time.monotonic()
@@ -50,7 +52,7 @@ def main(nodes):
     second.kill_daemon()
     second.stop_broker("--now")
     nodes = [first, third]
-    say(wait_for(lambda: all(leader_of([node], *P) in (first.id, third.id) for node in nodes)), "that leader dies, and has a successor")
+    say(comes_true(lambda: all(leader_of([node], *P) in (first.id, third.id) for node in nodes)), "that leader dies, and has a successor")
     last = leader()
     c = consumer(last)
     jobs = c.take(3)

@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The coordinator of a share group asks other leaders for their lags, and hands the group on when it stops."""
 from cluster_nodes import PORT, run, whole
-from device_lib import equal, say, wait_for
 from queue_lib import numbered, put
 from share_admin import ShareAdmin
+from tap import equal, say
+from waits import comes_true
 
 NOT_COORDINATOR, NO_MEMBER = 16, 25
 
@@ -12,7 +13,7 @@ NOT_COORDINATOR, NO_MEMBER = 16, 25
 def coordinator(clients):
     """The node that answers for the group"""
     found = []
-    assert wait_for(lambda: found.extend(node for node, c in clients.items() if not c.find("g")[0] and not c.starts("g")[1]) or found)
+    assert comes_true(lambda: found.extend(node for node, c in clients.items() if not c.find("g")[0] and not c.starts("g")[1]) or found)
     return found[0]
 
 
@@ -29,14 +30,14 @@ def main(nodes):
     assert whole(nodes, "__consumer_offsets")
     c = clients.pop(first)
     equal("the coordinator resets the group", c.alter("g", "t", dict.fromkeys(range(3), 2)), (0, [0] * 3))
-    say(wait_for(lambda: all(other.beat("g", "a", 0, ["t"]).error == NOT_COORDINATOR for other in clients.values())), "the others send members to it")
-    say(wait_for(lambda: c.starts("g") == ({("t", number): (2, 3 + number, 0) for number in range(3)}, 0)),
+    say(comes_true(lambda: all(other.beat("g", "a", 0, ["t"]).error == NOT_COORDINATOR for other in clients.values())), "the others send members to it")
+    say(comes_true(lambda: c.starts("g") == ({("t", number): (2, 3 + number, 0) for number in range(3)}, 0)),
         "it knows the lags of partitions of which it has no replica")
     epoch = c.beat("g", "a", 0, ["t"]).epoch
     first.stop_broker()
     c = clients[coordinator(clients)]
     equal("the next coordinator has the offsets", [start for start, _, _ in c.starts("g")[0].values()], [2] * 3)
-    say(wait_for(lambda: lags(c).count(-1) == 1), "only the lag of the stopped broker's partition is unknown")
+    say(comes_true(lambda: lags(c).count(-1) == 1), "only the lag of the stopped broker's partition is unknown")
     equal("the member joins again", (c.beat("g", "a", epoch).error, c.beat("g", "a", 0, ["t"]).assigned), (NO_MEMBER, [[0, 1, 2]]))
 
 

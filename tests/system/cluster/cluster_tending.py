@@ -17,7 +17,8 @@ import time
 
 from cluster_moves import Filled, InSync, ask, begin, brokers, command, does, ends, factors, join, layout, progress, shares
 from cluster_nodes import Node, Producer, check_readback, run
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 RACKS = {1: "east", 2: "west", 3: "east", 4: "west", 5: "east"}
 OFFSETS = "__consumer_offsets"
@@ -34,11 +35,11 @@ def controller(nodes):
 
 
 def settles(node, condition):
-    return wait_for(lambda: condition() and progress(node)["state"] == "idle")
+    return comes_true(lambda: condition() and progress(node)["state"] == "idle")
 
 
 def copying(node):
-    return wait_for(lambda: any(move["topic"] == "t" and move["bytes"] for move in progress(node)["partitions"]))
+    return comes_true(lambda: any(move["topic"] == "t" and move["bytes"] for move in progress(node)["partitions"]))
 
 
 def in_both_racks(node):
@@ -48,7 +49,7 @@ def in_both_racks(node):
 def outlasts(one, silent):
     """Does a node keep its replicas for twice the time after which healing replaces one?"""
     before = layout(one)
-    return wait_for(lambda: (brokers(one)[silent.id]["silent_ms"] or 0) > 2 * AFTER_MS) and layout(one) == before
+    return comes_true(lambda: (brokers(one)[silent.id]["silent_ms"] or 0) > 2 * AFTER_MS) and layout(one) == before
 
 
 def metrics(node):
@@ -75,9 +76,9 @@ def interrupt(one):
             screen.extend(os.read(master, 4096))
         return re.search(pattern, screen, re.S)
 
-    say(wait_for(lambda: shows(rb"moving \[.*about .* left")), "a terminal shows a bar with the time left")
+    say(comes_true(lambda: shows(rb"moving \[.*about .* left")), "a terminal shows a bar with the time left")
     process.send_signal(signal.SIGINT)
-    say(process.wait(60) == 1 and wait_for(lambda: shows(rb"goes on.*rebalance --cancel")), "Ctrl-C says that it goes on, and how to cancel")
+    say(process.wait(60) == 1 and comes_true(lambda: shows(rb"goes on.*rebalance --cancel")), "Ctrl-C says that it goes on, and how to cancel")
     print("".join(f"#   {line}\n" for line in re.sub(r"\x1b\[\d*.", "", screen.decode()).splitlines()), end="")
     os.close(master)
     os.close(slave)
@@ -92,7 +93,7 @@ def cancel(one, nodes):
     say("kbroker_partition_adding_replicas{" in text and re.findall(r"^\w+_underreplicatedpartitions\S* (\d+)", text, re.M) == ["0"] * 3,
         "so do the metrics, without an alert", text)
     waiting = begin(one, "cluster rebalance --rate 5k")
-    say(wait_for(lambda: progress(one)["rate"] == 5120), "the same command changes the rate")
+    say(comes_true(lambda: progress(one)["rate"] == 5120), "the same command changes the rate")
     does("it is cancelled", one, "cluster rebalance --cancel")
     ends("which the waiting command reports", waiting, "cancelled", 1)
     say(settles(one, lambda: shares(one, "t") == before), "the moves under way are undone")
@@ -119,14 +120,14 @@ def controller_dies(nodes, topic):
     waiting = begin(other, "cluster rebalance --replication-factor 3 --rate 64k")
     say(copying(other), "all topics are to get three replicas")
     dead.kill_daemon()
-    say(wait_for(lambda: (alive := other.alive()) and dead.id not in alive), "the controller dies meanwhile")
+    say(comes_true(lambda: (alive := other.alive()) and dead.id not in alive), "the controller dies meanwhile")
     equal("the new one has the goal and its limit", [progress(other)[key] for key in ("goals", "rate")],
           [[{"kind": "rebalance", "replication_factor": 3}], 65536])
     dead.start_daemon()
     ends("the command waits to the end, with progress for a log", waiting, "% done")
-    say(wait_for(lambda: factors(other) == {3}) and topic.replicated(nodes), "three replicas have the records")
+    say(comes_true(lambda: factors(other) == {3}) and topic.replicated(nodes), "three replicas have the records")
     does("back to two", other, "topic alter t --replication-factor 2")
-    say(wait_for(lambda: in_both_racks(other)), "which are in both racks")
+    say(comes_true(lambda: in_both_racks(other)), "which are in both racks")
 
 
 def heal(nodes):
@@ -136,11 +137,11 @@ def heal(nodes):
     five.stop_broker()
     say(outlasts(one, five), "a node in maintenance is not replaced")
     five.start_broker()
-    say(wait_for(lambda: 5 in one.alive() and not ask(one, "cluster status")["partitions"]["under_replicated"]), "it comes back")
+    say(comes_true(lambda: 5 in one.alive() and not ask(one, "cluster status")["partitions"]["under_replicated"]), "it comes back")
     does("preferred leaders are elected", one, "cluster elect")
     equal("but not on that node", brokers(one)[5]["leads"], 0)
     does("the maintenance ends", five, "cluster maintenance off")
-    say(wait_for(lambda: brokers(one)[5]["leads"]), "and it leads again")
+    say(comes_true(lambda: brokers(one)[5]["leads"]), "and it leads again")
 
     does("healing is switched off", one, "cluster heal off")
     five.kill_daemon()
@@ -167,9 +168,9 @@ def drain(one, four):
     ends("its command fails", waiting, "cancelled", 1)
     say(4 in one.alive() and settles(one, lambda: shares(one, "t")[4]), "and it runs on with its replicas")
     does("it leaves without a command that waits", four, "cluster leave --no-wait")
-    say(wait_for(lambda: {number for _, number in one.status()} == {1, 2, 3}), "the cluster removes it")
+    say(comes_true(lambda: {number for _, number in one.status()} == {1, 2, 3}), "the cluster removes it")
     does("the same command then stops it", four, "cluster leave")
-    say(wait_for(lambda: four.process.poll() is not None), "with its daemon")
+    say(comes_true(lambda: four.process.poll() is not None), "with its daemon")
     say(in_both_racks(one), "each partition is still in both racks")
 
 
@@ -202,7 +203,7 @@ def main(nodes):
     last = controller(nodes)
     rest = [node for node in nodes[:3] if node is not last]
     does("the controller's own node leaves", last, "cluster leave", "has left the cluster")
-    say(wait_for(lambda: factors(rest[0]) == {2}), "internal topics have shrunk with the cluster")
+    say(comes_true(lambda: factors(rest[0]) == {2}), "internal topics have shrunk with the cluster")
     say(producer.writes() and producer.stop() and check_readback(rest[0], producer), "no acknowledged record is lost, doubled or reordered")
     say(topic.intact(rest[0]) and topic.replicated(rest), "each replica has all records")
 

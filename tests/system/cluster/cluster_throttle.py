@@ -7,7 +7,8 @@ import os
 import time
 
 from cluster_lib import BROKERS, join, run
-from device_lib import equal, say, wait_for
+from tap import equal, say
+from waits import comes_true
 
 UUID = bytes(range(64, 80))
 RATE = 200000
@@ -28,7 +29,7 @@ def main(one, two, three):
         since = time.monotonic()
         tell(isr)
         equal(f"{what}: while it copies, those in sync go on", one.produce([f"beside {what}"])[0], 0)
-        say(wait_for(lambda: three.log() == one.log()), "it has all in the end")
+        say(comes_true(lambda: three.log() == one.log()), "it has all in the end")
         took = time.monotonic() - since
         print(f"# {took:.1f} s for {len(one.log())} bytes")
         return took
@@ -59,7 +60,7 @@ def main(one, two, three):
     three.run("broker", "alter", "--config", f"{FOLLOWER}=1")
     tell(BROKERS)
     equal("acks=all with all in sync", one.produce(["v" * 1000] * 200)[0], 0)
-    say(wait_for(lambda: three.log() == one.log() == two.log()), "is on all of them")
+    say(comes_true(lambda: three.log() == one.log() == two.log()), "is on all of them")
 
 
 run(main)

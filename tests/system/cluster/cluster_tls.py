@@ -17,9 +17,10 @@ import tls_lib
 from clock_lib import DAY, later
 from cluster_nodes import PORT, Producer, check_readback, leader_of, run, simulated, whole
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
-from device_lib import equal, say, wait_for
 from listener_client import Connection, string
+from tap import equal, say
 from tls_lib import openssl, path
+from waits import comes_true, wait_for
 
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 
@@ -96,7 +97,7 @@ def failures(nodes, producer):
     say(producer.writes() and whole(nodes, "t"), "the leader's daemon is killed and started again")
     leader = nodes[leader_of(nodes, "t", 0) - 1]
     leader.link("down")
-    say(wait_for(lambda: leader_of([node for node in nodes if node is not leader], "t", 0) not in (None, leader.id)) and
+    say(comes_true(lambda: leader_of([node for node in nodes if node is not leader], "t", 0) not in (None, leader.id)) and
         producer.writes(), "the leader is cut off, and another one goes on")
     leader.link("up")
     say(whole(nodes, "t"), "it comes back")
@@ -153,8 +154,8 @@ def strangers(nodes, producer):
 def renewal(nodes, producer):
     before = shown(nodes[0])
     with later(100):
-        say(wait_for(lambda: [row.get("valid_until_ms", 0) > before[number]["valid_until_ms"] + 99_000 * DAY
-                              for number, row in shown(nodes[0]).items()] == [True] * 3) and producer.writes(),
+        say(comes_true(lambda: [row.get("valid_until_ms", 0) > before[number]["valid_until_ms"] + 99_000 * DAY
+                                for number, row in shown(nodes[0]).items()] == [True] * 3) and producer.writes(),
             "a hundred days later all nodes have new certificates")
     say(all_are(nodes, "required"), "and again when the clock is set back")
 
@@ -195,11 +196,11 @@ def own_certificates(nodes, producer):
         return round((shown(nodes[0]).get(number, {}).get("valid_until_ms", 0) / 1000 - time.time()) / DAY)
     leftover = read(f"{nodes[0].daemon_dir}/tls-node.pem")
     with later(8):
-        say(wait_for(lambda: read(f"{nodes[0].daemon_dir}/tls-node.pem") != leftover), "the certificate that listeners may have is still renewed")
-    say(wait_for(lambda: [days_left(node.id) for node in nodes] == [30] * 3) and producer.writes(),
+        say(comes_true(lambda: read(f"{nodes[0].daemon_dir}/tls-node.pem") != leftover), "the certificate that listeners may have is still renewed")
+    say(comes_true(lambda: [days_left(node.id) for node in nodes] == [30] * 3) and producer.writes(),
         "the nodes change to the operator's authority in three rounds")
     tls_lib.certificate("node2", "node2", days=60)
-    say(wait_for(lambda: days_left(2) == 60) and producer.writes(), "a certificate that is replaced is used")
+    say(comes_true(lambda: days_left(2) == 60) and producer.writes(), "a certificate that is replaced is used")
 
     write(path("index"), "")
     write(path("revoke"), "[ca]\ndefault_ca = it\n[it]\ndatabase = index\ndefault_md = sha256\ndefault_crl_days = 30\n")
@@ -207,11 +208,11 @@ def own_certificates(nodes, producer):
     openssl(*signer, "-revoke", "node3.pem")
     openssl(*signer, "-gencrl", "-out", "list.pem")
     write(path("ca.pem"), read(path("ca.pem")) + read(path("list.pem")))
-    say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == "its certificate was revoked"), "one that is revoked is refused")
+    say(comes_true(lambda: shown(nodes[0]).get(3, {}).get("message") == "its certificate was revoked"), "one that is revoked is refused")
     say(logs(nodes[2], "cannot renew the certificate: the certificate in .*node3.pem was revoked"), "its own node says so")
     nodes[2].kill_daemon()
     nodes[2].start_daemon()
-    say(wait_for(lambda: "its log says why" in shown(nodes[0]).get(3, {}).get("message", "")) and
+    say(comes_true(lambda: "its log says why" in shown(nodes[0]).get(3, {}).get("message", "")) and
         logs(nodes[2], "refused 10.99.0.1: this node has no certificate"), "also after a restart, and others are told to look there")
     tls_lib.certificate("node3", "node3")
     say(all_are(nodes, "required") and producer.writes(), "until it has another one")
@@ -274,7 +275,7 @@ def main(nodes):
             "TLS is switched off the same way")
     finally:
         tls_lib.clean_up()
-    say(producer.stop() and whole(nodes, "t") and wait_for(lambda: all(check_readback(node, producer) for node in nodes)),
+    say(producer.stop() and whole(nodes, "t") and comes_true(lambda: all(check_readback(node, producer) for node in nodes)),
         "all nodes have all that was acknowledged")
 
 

@@ -11,10 +11,12 @@ import time
 
 import nlclient
 from cluster_lib import u64
-from cluster_nodes import Node, Producer, check_readback, ip, leader_of, run, whole
+from cluster_nodes import Node, Producer, check_readback, leader_of, run, whole
 from cluster_tls_lib import all_encrypted, inside, sockets
-from device_lib import equal, say, wait_for
+from network import ip
 from nlclient import K, be, u32
+from tap import equal, say
+from waits import comes_true
 
 SOL_NETLINK, NETLINK_NO_ENOBUFS = 270, 5
 
@@ -68,14 +70,14 @@ def main(nodes):
     ip("netns", "del", ends.net)
     say(producer.writes(100), "records are acknowledged without any daemon")
     producer.stop()
-    say(wait_for(lambda: has_ended(ends), 200) and time.monotonic() - began > 55, "a namespace ends after a minute")
+    say(comes_true(lambda: has_ended(ends), 200) and time.monotonic() - began > 55, "a namespace ends after a minute")
     print(f"# after {time.monotonic() - began:.0f} s")
-    say(wait_for(lambda: not any(sockets(leader) + sockets(stays))), "the other brokers have closed their connections")
+    say(comes_true(lambda: not any(sockets(leader) + sockets(stays))), "the other brokers have closed their connections")
     wrong_daemon(stays, leader)
     for node in (leader, stays):
         node.kill_daemon()
         node.start_daemon()
-    say(whole([leader, stays], "t") and wait_for(lambda: check_readback(leader, producer)) and all_encrypted([leader, stays]),
+    say(whole([leader, stays], "t") and comes_true(lambda: check_readback(leader, producer)) and all_encrypted([leader, stays]),
         "with their daemons they go on")
 
 

@@ -9,8 +9,9 @@ import tls_lib
 from clock_lib import later
 from cluster_nodes import Node, Producer, run, whole
 from cluster_tls_lib import all_are, refused, set_tls, shown
-from device_lib import say, wait_for
+from tap import say
 from tls_lib import path
+from waits import comes_true
 
 
 def issue(name, node, days):
@@ -38,7 +39,7 @@ def own_certificates(nodes):
 
 def wrong_clock(nodes, producer, days, text):
     with later(days):
-        say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
+        say(comes_true(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
         say(producer.writes(), "old connections go on")
         before = len(nodes[2].daemon_log())
         # Daemons talk only to the controller. Without one, each asks all others for their votes.
@@ -46,9 +47,9 @@ def wrong_clock(nodes, producer, days, text):
             node.kill_daemon()
         for node in nodes[:2]:
             node.start_daemon()
-        say(wait_for(lambda: any(text in node.daemon_log() for node in nodes[:2])),
+        say(comes_true(lambda: any(text in node.daemon_log() for node in nodes[:2])),
             "a daemon that needs a new connection logs the same")
-        say(wait_for(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
+        say(comes_true(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
             "the other end logs the alert")
     say(all_are(nodes, "required"), "with the right clock all nodes are reached again")
 

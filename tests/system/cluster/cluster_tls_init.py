@@ -11,9 +11,11 @@ import subprocess
 
 from cluster_nodes import PORT, ROOT, Node, run
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused, shown
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
 from sasl_lib import authenticate
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 class TypedNode(Node):
@@ -58,12 +60,12 @@ def produces(node, trusted):
             return False
         finally:
             conn.close()
-    return wait_for(once)
+    return comes_true(once)
 
 
 def in_time(node, pattern, *argv):
     """As refused(); on a busy machine the command may time out first."""
-    return wait_for(lambda: refused(node, pattern, *argv))
+    return comes_true(lambda: refused(node, pattern, *argv))
 
 
 def trusts(node, trusted):
@@ -90,12 +92,12 @@ def rekey(nodes, trusted, join):
     wait_for(lambda: not cluster_command(one, "reassign", "t/0", "--replicas", "1,2")[0])
     say(produces(one, trusted), "a strict client writes at the same listener, with the new authority")
     say(not trusts(one, leaked), "the old one has not issued the broker's certificate")
-    say(wait_for(lambda: [row["tls"] for row in shown(one).values()] == ["required", "required", "unreachable"]),
+    say(comes_true(lambda: [row["tls"] for row in shown(one).values()] == ["required", "required", "unreachable"]),
         "a node with the old token is refused")
     witness.kill_daemon()
     say(not cluster_command(witness, *again)[0] and not cluster_command(witness, "start")[0] and all_are(nodes, "required"),
         "until it has the new one")
-    say(wait_for(lambda: one.log("t", 0) == two.log("t", 0)), "the brokers replicate again")
+    say(comes_true(lambda: one.log("t", 0) == two.log("t", 0)), "the brokers replicate again")
 
 
 def main(nodes):
@@ -118,9 +120,9 @@ def main(nodes):
     two.start_broker()
     say(in_time(two, "listener 1 of the broker on port 9092 has no TLS", *join), "or with a listener in the way")
     two.stop_broker()
-    say(wait_for(lambda: not cluster_command(two, *join, "--dir", two.dir, "--port", "9099")[0]), "a node joins, on another port")
+    say(comes_true(lambda: not cluster_command(two, *join, "--dir", two.dir, "--port", "9099")[0]), "a node joins, on another port")
     two.be_patient()
-    say(wait_for(lambda: not cluster_command(witness, *join, "--witness")[0]), "and a witness")
+    say(comes_true(lambda: not cluster_command(witness, *join, "--witness")[0]), "and a witness")
     witness.be_patient()
     equal("it knows the same command", cluster_command(witness, "token")[1].split()[4:], join[2:])
     say(all_are(nodes, "required"), "all require TLS")

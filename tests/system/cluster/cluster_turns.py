@@ -9,9 +9,10 @@ import struct
 import time
 
 from cluster_lib import CLUSTER, join, run
-from device_lib import batch, equal, parse_batches, say
+from device_lib import batch, parse_batches
 from flexible_lib import ask, numbers, structs
 from listener_client import Connection, blob, string, take_unsigned
+from tap import equal, say
 from txn_client import compact
 
 FETCH, HANDSHAKE, AUTHENTICATE = 1, 17, 36

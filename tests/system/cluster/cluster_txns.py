@@ -14,8 +14,10 @@ import time
 
 from cluster_groups import committed, partition_of
 from cluster_nodes import PORT, leader_of, run, whole
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection, array, string
+from tap import equal, say
+from waits import comes_true, wait_for
 
 FIND_COORDINATOR, INIT, ADD_PARTITIONS, ADD_OFFSETS, END_TXN, COMMIT_OFFSETS = 10, 22, 24, 25, 26, 28
 GROUP, TRANSACTION = 0, 1
@@ -162,7 +164,7 @@ class Transactions(threading.Thread):
 
     def goes_on(self, more=6):
         want = len(self.committed) + more
-        return wait_for(lambda: len(self.committed) >= want, 300)
+        return comes_true(lambda: len(self.committed) >= want, 300)
 
 
 def read(nodes, topic, partition):
@@ -185,7 +187,7 @@ def coordinator_of(nodes, name):
 
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--partitions", str(PARTITIONS), "--replication-factor", "3")
-    say(wait_for(lambda: all(leader_of(nodes, "t", p) is not None for p in range(PARTITIONS))), "a topic")
+    say(comes_true(lambda: all(leader_of(nodes, "t", p) is not None for p in range(PARTITIONS))), "a topic")
     writers = [Transactions(nodes, "t", name) for name in ("a", "b")]
     for writer in writers:
         writer.start()
@@ -210,7 +212,7 @@ def main(nodes):
     want = sorted(number for writer in writers for number in writer.committed)
     aborted = sum(len(writer.aborted) for writer in writers)
     say(aborted, f"{len(want)} transactions were committed, {aborted} aborted")
-    say(wait_for(lambda: all(len(read(nodes, "t", p)) >= len(want) for p in range(PARTITIONS)), 120),
+    say(comes_true(lambda: all(len(read(nodes, "t", p)) >= len(want) for p in range(PARTITIONS)), 120),
         "all transactions have ended in all partitions")
     for writer in writers:
         equal(f"the group of {writer.id} has the offset of the last committed one",

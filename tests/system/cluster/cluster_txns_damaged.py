@@ -7,8 +7,9 @@ not act on the rest: another broker takes over, and the damaged log is copied ag
 import glob
 
 from cluster_nodes import Node, leader_of, run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say
 from txn_client import Producer
+from waits import comes_true
 
 STATE, PARTITION = "__transaction_state", ("t", 0)
 Node.configs = ("transaction.state.log.num.partitions=1",)
@@ -49,7 +50,7 @@ def take_over(nodes, header):
     old.stop_broker()
     producer.nodes, producer.known = {node.id: node for node in (heir, other)}, {}
     equal("the transaction is committed", producer.end(True), 0)
-    say(wait_for(lambda: has(heir, b"the-producer") and not has(heir, b"damaged")), "the damaged log is copied again")
+    say(comes_true(lambda: has(heir, b"the-producer") and not has(heir, b"damaged")), "the damaged log is copied again")
     old.start_broker()
 
 

@@ -12,9 +12,10 @@ import struct
 
 from cluster_groups import partition_of
 from cluster_nodes import PORT, Node, leader_of, run, whole
-from device_lib import equal, say, wait_for
 from listener_client import Connection, array, string
+from tap import equal, say
 from txn_client import Consumer, Producer, Unanswered
+from waits import comes_true, wait_for
 
 CREATE_TOPICS = 19
 STATE = "__transaction_state"
@@ -29,13 +30,13 @@ def create(nodes, name, replica):
               struct.pack(">i?", 60000, False))
     conn.receive()
     conn.close()
-    if not wait_for(lambda: all(leader_of([node], name, 0) == replica.id for node in nodes)):
+    if not comes_true(lambda: all(leader_of([node], name, 0) == replica.id for node in nodes)):
         raise RuntimeError(f"broker {replica.id} does not lead {name}")
 
 
 def create_again(nodes, name, replica):
     replica.run("topic", "delete", name)
-    if not wait_for(lambda: not any(name in node.run("topic", "list").split() for node in nodes)):
+    if not comes_true(lambda: not any(name in node.run("topic", "list").split() for node in nodes)):
         raise RuntimeError(f"{name} is not deleted")
     create(nodes, name, replica)
 
@@ -109,8 +110,8 @@ def replaced(nodes):
     three.link("down")
     three.kill_daemon()
     two.run("listener", "add", f"{two.address}:{PORT}")
-    say(wait_for(lambda: all(leader_of([node], STATE, partition_of(producer.name)) in (one.id, two.id)
-                             for node in (one, two))), "the coordinator is cut off, and replaced")
+    say(comes_true(lambda: all(leader_of([node], STATE, partition_of(producer.name)) in (one.id, two.id)
+                               for node in (one, two))), "the coordinator is cut off, and replaced")
     producer.close()
     producer.conns, producer.known, producer.nodes = {}, {}, {node.id: node for node in (one, two)}
     equal("the next one completes the commit", producer.end(True), 0)
@@ -119,8 +120,8 @@ def replaced(nodes):
     producer.sequences = {}
     write(producer, partition, b"second")
     three.link("up")
-    say(wait_for(lambda: any(three.address in line and "WriteTxnMarkers" in line
-                             for line in two.run("connection", "list").splitlines())),
+    say(comes_true(lambda: any(three.address in line and "WriteTxnMarkers" in line
+                               for line in two.run("connection", "list").splitlines())),
         "the first coordinator sends its marker while the producer's next transaction is open")
     equal("the producer aborts that one", producer.end(False), 0)
     write(producer, partition, b"third")

@@ -26,10 +26,12 @@ from collections import Counter
 
 from cluster_groups import committed
 from cluster_nodes import PORT, Node, leader_of, run, whole
-from device_lib import (BATCH, LINES, RECORD, batch, equal, open_, parse_record, position, record, say, set_format,
-                        txn_abort, txn_begin, txn_commit, txn_join, wait_for)
+from device_lib import (BATCH, LINES, RECORD, batch, open_, parse_record, position, record,
+                        set_format, txn_abort, txn_begin, txn_commit, txn_join)
+from tap import equal, say
 from txn_client import Consumer, Producer, Unanswered, transaction_version
 from txn_history import ABORTED, COMMITTED, COMPACTED, DELETED, DOUBT, KEPT, TRIMMED, History
+from waits import comes_true, wait_for
 
 SEED = int(os.environ.get("KBROKER_TXN_SEED", random.SystemRandom().randrange(1 << 32)))
 ROUNDS = int(os.environ.get("KBROKER_TXN_ROUNDS", "3"))
@@ -353,7 +355,7 @@ class Faults:
                 errors.append(error)
                 return False
             return True
-        if not wait_for(works, 120):
+        if not comes_true(works, 120):
             raise errors[-1]
 
     def elect(self):
@@ -447,7 +449,7 @@ class Faults:
         with self.held("expiring"):
             start = self.start_of("expiring")
             self.command("topic", "alter", "expiring", "--config", "retention.ms=500")
-            if not wait_for(lambda: self.start_of("expiring") > start):
+            if not comes_true(lambda: self.start_of("expiring") > start):
                 raise RuntimeError("no record expires")
             self.pause(3)
             self.command("topic", "alter", "expiring", "--config", "retention.ms=-1")
@@ -464,7 +466,7 @@ class Faults:
         with self.held("moved"):
             self.command("cluster", "reassign", "moved/0", "--replicas", ",".join(map(str, replicas)),
                          "--daemon-dir", self.nodes[0].daemon_dir)
-            if not wait_for(lambda: leader_of(self.nodes, "moved", 0) in replicas):
+            if not comes_true(lambda: leader_of(self.nodes, "moved", 0) in replicas):
                 raise RuntimeError("the partition does not move")
 
     def delete(self):
@@ -475,8 +477,7 @@ class Faults:
                 release.set()
             self.pause(2)
             self.command("topic", "undelete", "deleted")
-            if not whole(self.nodes, "deleted"):
-                raise RuntimeError("the topic does not come back")
+            whole(self.nodes, "deleted")
 
 
 def planted():
@@ -522,7 +523,7 @@ def is_compacted(nodes, history):
 
 def check(nodes, history, writers, readers):
     write_ends(nodes[0])
-    say(wait_for(lambda: is_compacted(nodes, history)), "compaction has removed records")
+    say(comes_true(lambda: is_compacted(nodes, history)), "compaction has removed records")
     last = [ClientReader("a new client", history, nodes)]
     last += [DeviceReader(f"a new device of node {node.id}", history, node) for node in nodes]
     for reader in last:
@@ -555,7 +556,7 @@ def check(nodes, history, writers, readers):
         # one in doubt of which no record is left
         hidden = [txn.number for txn in writer.with_offset if txn.fate == DOUBT and txn.number > newest and
                   all(TOPICS[partition[0]][0] != KEPT for partition, _ in txn.records)]
-        say(wait_for(lambda writer=writer, good=(newest, *hidden): committed(nodes[0], writer.name) in good),
+        say(comes_true(lambda writer=writer, good=(newest, *hidden): committed(nodes[0], writer.name) in good),
             f"the group of {writer.name} has the offset of its last committed transaction")
 
 

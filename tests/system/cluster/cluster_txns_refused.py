@@ -12,9 +12,11 @@ import subprocess
 
 from cluster_nodes import PORT, Node, leader_of, run, whole
 from cluster_txns_late import LONG_MS, STATE, create, create_again, read, write
-from device_lib import batch, equal, say, wait_for
+from device_lib import batch
 from listener_client import Connection
+from tap import equal, say
 from txn_client import Producer
+from waits import comes_true
 
 UNKNOWN_TOPIC = 3
 Node.configs = ("transaction.state.log.num.partitions=1",)
@@ -34,7 +36,7 @@ def state_of(node, name):
 
 @contextlib.contextmanager
 def refusing(nodes, node):
-    say(wait_for(lambda: not any(lacks_topics(each) for each in nodes)), "all brokers have all topics")
+    say(comes_true(lambda: not any(lacks_topics(each) for each in nodes)), "all brokers have all topics")
     lock_topics(node, True)
     try:
         yield
@@ -44,7 +46,7 @@ def refusing(nodes, node):
 
 def move(nodes, name, node):
     nodes[0].run("cluster", "reassign", f"{name}/0", "--replicas", str(node.id), "--daemon-dir", nodes[0].daemon_dir)
-    return wait_for(lambda: all(leader_of([each], name, 0) == node.id for each in nodes))
+    return comes_true(lambda: all(leader_of([each], name, 0) == node.id for each in nodes))
 
 
 def lacking(nodes, producer):
@@ -86,7 +88,7 @@ def deleted(nodes, producer):
     with refusing(nodes, one):
         three.run("topic", "delete", partition[0])
         equal("a coordinator that cannot delete a topic commits a transaction in it", producer.end(True), 0)
-        say(wait_for(lambda: state_of(one, producer.name) == "complete-commit"), "and completes it without a marker")
+        say(comes_true(lambda: state_of(one, producer.name) == "complete-commit"), "and completes it without a marker")
 
 
 def undeleted(nodes, producer):
@@ -96,12 +98,12 @@ def undeleted(nodes, producer):
     write(producer, partition, b"lost")
     with refusing(nodes, one):
         three.run("topic", "delete", partition[0])
-        say(wait_for(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == UNKNOWN_TOPIC),
+        say(comes_true(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == UNKNOWN_TOPIC),
             "the coordinator, which has the only replica of a topic, cannot delete it")
         equal("the producer aborts its transaction", producer.end(False), 0)
-        say(wait_for(lambda: state_of(one, producer.name) == "complete-abort"), "which is complete without a marker")
+        say(comes_true(lambda: state_of(one, producer.name) == "complete-abort"), "which is complete without a marker")
         three.run("topic", "undelete", partition[0])
-        say(wait_for(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == 0), "the topic comes back")
+        say(comes_true(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == 0), "the topic comes back")
     write(producer, partition, b"value")
     equal("the producer commits its next transaction", producer.end(True), 0)
     equal("only its new record is read", read(one, partition, b"value"), [b"value"])

@@ -6,8 +6,9 @@ give a producer that has gone on with its successor an error at which clients gi
 acknowledge its commit.
 """
 from cluster_nodes import Node, leader_of, run, whole
-from device_lib import equal, say, wait_for
+from tap import equal, say
 from txn_client import Producer, Unanswered
+from waits import comes_true
 
 STATE, PARTITION = "__transaction_state", ("t", 0)
 INVALID_TXN_STATE, PRODUCER_FENCED = 48, 90
@@ -47,7 +48,7 @@ def main(nodes):
     equal("and an epoch that it has not given out", end_at(ahead, old), PRODUCER_FENCED)
 
     old.kill_daemon()
-    say(wait_for(lambda: all(leader_of(others, name, 0) not in (None, old.id) for name in (STATE, "t"))),
+    say(comes_true(lambda: all(leader_of(others, name, 0) not in (None, old.id) for name in (STATE, "t"))),
         "the others take over")
     for producer in producers:
         producer.nodes, producer.known = {node.id: node for node in others}, {}

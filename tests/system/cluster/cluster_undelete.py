@@ -10,7 +10,8 @@ import os
 import subprocess
 
 from cluster_nodes import leader_of, run, whole
-from device_lib import say, wait_for
+from tap import say
+from waits import comes_true
 
 
 def produce(node, name, lines):
@@ -53,7 +54,7 @@ def refused(text, node, *argv):
 
 
 def same(nodes, name):
-    return wait_for(lambda: len({node.log(name, 0) for node in nodes}) == 1)
+    return comes_true(lambda: len({node.log(name, 0) for node in nodes}) == 1)
 
 
 def main(nodes):
@@ -62,21 +63,21 @@ def main(nodes):
     one.run("topic", "create", "orders", "--partitions", "2", "--replication-factor", "3", "--config", "segment.ms=3600000")
     say(whole(nodes, "orders") and produce(one, "orders", wrote), "a topic takes records")
     one.run("consume", "orders", "--group", "readers", "--count", "50")
-    say(wait_for(lambda: (0, 50) in committed(one, "orders")), "a group has read some")
+    say(comes_true(lambda: (0, 50) in committed(one, "orders")), "a group has read some")
 
     # One that is away hears of nothing.
     three.kill_daemon()
     three.stop_broker("--crash")
-    say(wait_for(lambda: one.alive() == {1, 2}), "a broker dies")
+    say(comes_true(lambda: one.alive() == {1, 2}), "a broker dies")
     one.run("topic", "delete", "orders")
-    say(wait_for(lambda: all("orders" in deleted(node) for node in (one, two))), "the topic is deleted, and listed by each node")
-    say(wait_for(lambda: not committed(two, "orders")), "its offsets have gone with it")
+    say(comes_true(lambda: all("orders" in deleted(node) for node in (one, two))), "the topic is deleted, and listed by each node")
+    say(comes_true(lambda: not committed(two, "orders")), "its offsets have gone with it")
     say(refused("no broker has kept", one, "topic", "undelete", "none"), "another one does not come back")
     two.run("topic", "undelete", "orders")
-    say(wait_for(lambda: leader_of((one, two), "orders", 0) is not None), "it comes back")
+    say(comes_true(lambda: leader_of((one, two), "orders", 0) is not None), "it comes back")
     say(lines(one, "orders") == wrote, "with its records")
     say("segment.ms=3600000" in one.run("topic", "describe", "orders"), "its configs")
-    say(wait_for(lambda: (0, 50) in committed(one, "orders")), "and the group's offset")
+    say(comes_true(lambda: (0, 50) in committed(one, "orders")), "and the group's offset")
     wrote.append("later")
     say(produce(one, "orders", ["later"]), "and takes more")
     three.start_broker()
@@ -100,13 +101,13 @@ def main(nodes):
     three.kill_daemon()
     three.stop_broker()
     one.run("topic", "delete", "old")
-    say(wait_for(lambda: kept(one, "old") and kept(two, "old")), "it is deleted again")
+    say(comes_true(lambda: kept(one, "old") and kept(two, "old")), "it is deleted again")
     two.run("topic", "delete", "old", "--now")
-    say(wait_for(lambda: not kept(one, "old") and not kept(two, "old")), "--now removes it on all brokers")
+    say(comes_true(lambda: not kept(one, "old") and not kept(two, "old")), "--now removes it on all brokers")
     say(refused("kept the records", one, "topic", "undelete", "old"), "for good")
     three.start_broker()
     three.start_daemon()
-    say(wait_for(lambda: not os.path.exists(f"{three.dir}/old-0") and not kept(three, "old")), "also on one that was away")
+    say(comes_true(lambda: not os.path.exists(f"{three.dir}/old-0") and not kept(three, "old")), "also on one that was away")
 
 
 run(main)

@@ -7,15 +7,16 @@ import json
 
 from cluster_nodes import Node, leader_of, run, whole
 from cluster_txns_late import LONG_MS, STATE, create, read, write
-from device_lib import equal, say, wait_for
+from tap import equal, say
 from txn_client import Producer
+from waits import comes_true
 
 OTHER = ("other", 0)
 
 
 def delete(nodes, name):
     nodes[0].run("topic", "delete", name)
-    say(wait_for(lambda: not any(name in node.run("topic", "list").split() for node in nodes)), f"{name} is deleted")
+    say(comes_true(lambda: not any(name in node.run("topic", "list").split() for node in nodes)), f"{name} is deleted")
 
 
 def crash(node):
@@ -38,12 +39,12 @@ def coordinate_at(nodes, node):
             return True
         nodes[0].run("cluster", "elect", "--daemon-dir", nodes[0].daemon_dir)
         return False
-    say(wait_for(leads), f"broker {node.id} is the coordinator")
+    say(comes_true(leads), f"broker {node.id} is the coordinator")
 
 
 def completes(node, producer):
-    return wait_for(lambda: json.loads(node.run("transaction", "describe", producer.name, "--json"))["state"]
-                    .startswith("complete"))
+    return comes_true(lambda: json.loads(node.run("transaction", "describe", producer.name, "--json"))["state"]
+                      .startswith("complete"))
 
 
 def devices(nodes):

@@ -9,10 +9,12 @@ import json
 import os
 
 from cluster_nodes import PORT, Producer, check_readback, run, whole
-from device_lib import fails, say, txn_begin, wait_for
+from device_lib import fails, txn_begin
 from listener_client import Connection, string
 from share_admin import ShareAdmin
+from tap import say
 from txn_client import transaction_version
+from waits import comes_true
 
 FIND_COORDINATOR = 10
 OFFSETS = "__consumer_offsets"
@@ -29,8 +31,7 @@ def state(node, name):
 def create(nodes, name):
     """A topic of this name; its first leader epoch"""
     nodes[0].run("topic", "create", name, "--replication-factor", "3")
-    if not whole(nodes, name):
-        raise RuntimeError(f"{name} is not replicated")
+    whole(nodes, name)
     return state(nodes[0], name)["leader_epoch"]
 
 
@@ -79,7 +80,7 @@ def main(nodes):
     nodes[0].run("topic", "create", "gone", "--replication-factor", "3")
     nodes[0].run("topic", "delete", "gone")
     # The other node may not have heard of the deletion yet.
-    say(wait_for(lambda: refused(nodes[1], "topic", "undelete", "gone")), "and deleted topics do not come back")
+    say(comes_true(lambda: refused(nodes[1], "topic", "undelete", "gone")), "and deleted topics do not come back")
     say(refused(nodes[1], "user", "remove", "alice"), "and there are no users")
     say(refused(nodes[1], "quota", "set", "--cgroup", "/a", "--producer-byte-rate", "1M"), "and no quotas")
     say(not transaction_version((nodes[1].address, PORT)), "nor is transaction.version announced")
@@ -91,25 +92,25 @@ def main(nodes):
     say(ShareAdmin((nodes[1].address, PORT)).alter("early", "t", {0: 0})[0], "or share groups")
     say(refused(nodes[1], "work", "t", "--group", "workers", "true"), "which a worker explains")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
-    say(wait_for(lambda: raised(nodes[2])) and "cluster level 7" in cluster(nodes[1], "status"), "it is upgraded")
-    say(wait_for(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
+    say(comes_true(lambda: raised(nodes[2])) and "cluster level 7" in cluster(nodes[1], "status"), "it is upgraded")
+    say(comes_true(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
 
     for argv in new:
         nodes[1].run(*argv)
-    say(wait_for(lambda: all("3600000\tcluster" in node.run("broker", "describe", "--configs") for node in nodes)),
+    say(comes_true(lambda: all("3600000\tcluster" in node.run("broker", "describe", "--configs") for node in nodes)),
         "now they have them")
-    say(wait_for(lambda: all(compacted(node, name) for node in nodes for name in ("t", OFFSETS))), "and compact topics")
+    say(comes_true(lambda: all(compacted(node, name) for node in nodes for name in ("t", OFFSETS))), "and compact topics")
 
     nodes[0].run("topic", "delete", "t")
     second = create(nodes, "t")
     say(second > first, f"a topic that is created again has a higher leader epoch: {first}, {second}")
     nodes[0].run("topic", "alter", "t", "--config", "min.insync.replicas=3")
-    say(wait_for(lambda: all(state(node, "t").get("min_insync_replicas") == 3 for node in nodes)),
+    say(comes_true(lambda: all(state(node, "t").get("min_insync_replicas") == 3 for node in nodes)),
         "a new minimum reaches all kernels")
     leader = state(nodes[0], "t")["leader"]
     others = [node.id for node in nodes if node.id != leader]
     cluster(nodes[0], "reassign", "t/0", "--replicas", f"{leader},{others[0]}")
-    say(wait_for(lambda: len(state(nodes[0], "t")["replicas"]) == 2), "a replica is removed")
+    say(comes_true(lambda: len(state(nodes[0], "t")["replicas"]) == 2), "a replica is removed")
     before = state(nodes[0], "t")["leader_epoch"]
     cluster(nodes[0], "reassign", "t/0", "--replicas", f"{leader},{others[0]},{others[1]}")
     say(whole(nodes, "t") and state(nodes[0], "t")["leader_epoch"] > before, "and given back in a new leader epoch")

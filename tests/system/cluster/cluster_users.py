@@ -6,9 +6,11 @@ import os
 import subprocess
 
 from cluster_nodes import METADATA, run, whole
-from device_lib import Thread, batch, equal, opens_as, say, wait_for
+from device_lib import Thread, batch, opens_as
 from listener_client import Connection, array
 from sasl_lib import authenticate, handshake, salt, served, try_login
+from tap import equal, say
+from waits import comes_true
 
 PORT = 9093
 DENIED = 29
@@ -30,7 +32,7 @@ def add(node, name, password):
 
 
 def all_serve(nodes, name, password):
-    return wait_for(lambda: not any(try_login(at(node), name, password) for node in nodes))
+    return comes_true(lambda: not any(try_login(at(node), name, password) for node in nodes))
 
 
 def restart(node, *options):
@@ -50,7 +52,7 @@ def devices(node):
     path = f"/dev/{node.name}/t/0"
     node.run("topic", "alter", "t", "--mode", "0644")
     node.run("acl", "add", "*", "read", "topic:t", "--deny")
-    say(wait_for(lambda: opens_as(4003, path) == errno.EACCES), "N7b: a denial counts at devices")
+    say(comes_true(lambda: opens_as(4003, path) == errno.EACCES), "N7b: a denial counts at devices")
     node.kill_daemon()
     restart(node, "--now")
     opener = Thread(opens_as, 4003, path, os.O_NONBLOCK)
@@ -65,18 +67,18 @@ def acls(nodes):
     nodes[0].run("topic", "create", "t", "--replication-factor", "3")
     say(whole(nodes, "t"), "a topic")
     nodes[0].run("broker", "alter", "--all-brokers", "--config", "authorizer.class.name=StandardAuthorizer")
-    say(wait_for(lambda: not any(may_write(node, "alice", "changed") for node in nodes)), "all brokers use the ACLs, and there are none")
+    say(comes_true(lambda: not any(may_write(node, "alice", "changed") for node in nodes)), "all brokers use the ACLs, and there are none")
     nodes[1].run("acl", "add", "alice", "write", "topic:t", "topic:u*")
-    say(wait_for(lambda: all(may_write(node, "alice", "changed") for node in nodes)), "an ACL counts at all of them")
+    say(comes_true(lambda: all(may_write(node, "alice", "changed") for node in nodes)), "an ACL counts at all of them")
     restart(nodes[2])
-    say(wait_for(lambda: not try_login(at(nodes[2]), "alice", "changed")) and may_write(nodes[2], "alice", "changed"),
+    say(comes_true(lambda: not try_login(at(nodes[2]), "alice", "changed")) and may_write(nodes[2], "alice", "changed"),
         "also at one that starts again")
     equal("all list the same", len({node.run("acl", "list") for node in nodes}), 1)
     devices(nodes[2])
     nodes[2].run("acl", "remove", "alice")
-    say(wait_for(lambda: not any(may_write(node, "alice", "changed") for node in nodes)), "until all of a user's ACLs are removed")
+    say(comes_true(lambda: not any(may_write(node, "alice", "changed") for node in nodes)), "until all of a user's ACLs are removed")
     nodes[0].run("broker", "alter", "--all-brokers", "--delete-config", "authorizer.class.name")
-    say(wait_for(lambda: all(may_write(node, "alice", "changed") for node in nodes)), "without the authorizer they do not count")
+    say(comes_true(lambda: all(may_write(node, "alice", "changed") for node in nodes)), "without the authorizer they do not count")
 
 
 def required(nodes):
@@ -89,18 +91,18 @@ def required(nodes):
     old = Connection((nodes[0].address, 9092))
     say(is_served(old), "the listener of the brokers serves everybody")
     nodes[0].run("broker", "alter", "--all-brokers", "--config", "listeners.require.authentication=true")
-    say(wait_for(lambda: not any(is_served(Connection((node.address, 9092))) for node in nodes)) and not is_served(old),
+    say(comes_true(lambda: not any(is_served(Connection((node.address, 9092))) for node in nodes)) and not is_served(old),
         "until authentication is required")
     restart(nodes[2])
     say(all_serve(nodes, "carol", "third"), "a broker still starts with it, and users are served")
-    say(wait_for(lambda: len(nodes[0].alive()) == 3), "it is active again")
+    say(comes_true(lambda: len(nodes[0].alive()) == 3), "it is active again")
     nodes[0].run("topic", "create", "copied", "--replication-factor", "3", "--config", "min.insync.replicas=3")
 
     def is_stored(node):
         client = Connection(at(node))
         authenticate(client, "carol", "third")
         return client.produce("copied", 0, batch())[0] == 0
-    say(wait_for(lambda: any(is_stored(node) for node in nodes)), "their records reach all replicas")
+    say(comes_true(lambda: any(is_stored(node) for node in nodes)), "their records reach all replicas")
     out = nodes[0].run("listener", "add", f"{nodes[0].address}:9099")
     say("serves no Kafka clients that do not authenticate" in out, "the command warns of such a listener", out)
 
@@ -123,11 +125,11 @@ def main(nodes):
     try_login(at(nodes[2]), "bob", "another", clients=clients)
     nodes[2].kill_daemon()
     nodes[0].run("user", "remove", "bob")
-    say(wait_for(lambda: try_login(at(nodes[1]), "bob", "another")), "a user is removed")
+    say(comes_true(lambda: try_login(at(nodes[1]), "bob", "another")), "a user is removed")
     equal("a broker whose daemon is away still lets it in", try_login(at(nodes[2]), "bob", "another"), None)
     served(clients[0])
     nodes[2].start_daemon()
-    say(wait_for(lambda: try_login(at(nodes[2]), "bob", "another")) and clients[0].closed(),
+    say(comes_true(lambda: try_login(at(nodes[2]), "bob", "another")) and clients[0].closed(),
         "a broker whose daemon was away hears of it, and closes the user's connections")
 
     add(nodes[0], "bob", "another")
@@ -142,9 +144,9 @@ def main(nodes):
     nodes[0].run("user", "remove", "bob")
 
     nodes[1].run("quota", "set", "--user", "alice", "--producer-byte-rate", "1M")
-    say(wait_for(lambda: all("1 MiB" in node.run("quota", "list").replace("1.0", "1") for node in nodes)), "a quota holds at all brokers")
+    say(comes_true(lambda: all("1 MiB" in node.run("quota", "list").replace("1.0", "1") for node in nodes)), "a quota holds at all brokers")
     nodes[2].run("quota", "set", "--cgroup", "/a.slice", "--consumer-byte-rate", "1M")
-    say(wait_for(lambda: all("/a.slice" in node.run("quota", "list") for node in nodes)), "and so does one for a cgroup")
+    say(comes_true(lambda: all("/a.slice" in node.run("quota", "list") for node in nodes)), "and so does one for a cgroup")
     nodes[1].run("quota", "set", "--user", "alice", "--request-percentage", "0.001")
     client = Connection(at(nodes[1]))
     authenticate(client, "alice", "changed")
@@ -153,12 +155,12 @@ def main(nodes):
     def is_throttled():
         client.send(METADATA, 3, array([]))
         return client.receive().take("i") > 0
-    say(wait_for(is_throttled), "also for a client that begins the proof of a broker")
+    say(comes_true(is_throttled), "also for a client that begins the proof of a broker")
     client.close()
     nodes[1].run("quota", "set", "--user", "alice", "--request-percentage", "0")
 
     nodes[2].run("user", "map", "CN=Ann Lee", "4001")
-    say(wait_for(lambda: all("User:CN=Ann Lee" in node.run("user", "mappings") for node in nodes)), "so does a mapping")
+    say(comes_true(lambda: all("User:CN=Ann Lee" in node.run("user", "mappings") for node in nodes)), "so does a mapping")
 
     acls(nodes)
     restart(nodes[1])
@@ -166,10 +168,10 @@ def main(nodes):
     say(try_login(at(nodes[1]), "bob", "another"), "and not those that were removed")
     say("4001" in nodes[1].run("user", "mappings"), "and the mappings")
     nodes[1].run("user", "unmap", "CN=Ann Lee")
-    say(wait_for(lambda: not any("4001" in node.run("user", "mappings") for node in nodes)), "one is deleted at all brokers")
+    say(comes_true(lambda: not any("4001" in node.run("user", "mappings") for node in nodes)), "one is deleted at all brokers")
     nodes[0].kill_daemon()
     nodes[0].start_daemon()
-    say(wait_for(lambda: nodes[0].status()), "a daemon starts again")
+    say(comes_true(lambda: nodes[0].status()), "a daemon starts again")
     add(nodes[0], "carol", "third")
     say(all_serve(nodes, "carol", "third") and all_serve(nodes, "alice", "changed"), "and goes on with them")
     required(nodes)

@@ -9,9 +9,10 @@ import time
 
 from cluster_nodes import Node, run, whole
 from cluster_queues import OFFSETS, place
-from device_lib import equal, say, wait_for
 from queue_lib import outcome, put
 from queue_view_lib import described
+from tap import equal, say
+from waits import comes_true, wait_for
 
 IDLE = 2
 Node.configs = ("offsets.topic.num.partitions=1",)
@@ -60,7 +61,7 @@ def main(nodes):
     for node, other in zip(nodes, nodes[1:] + nodes[:1]):
         wait_for(lambda: not outcome(lambda: put("t", b"a%d" % node.id, b"b%d" % node.id, dev=f"/dev/{node.name}")))
         equal(f"a worker at node {node.id} rejects two jobs", work(node, "exit 65").count("is rejected"), 2)
-        say(wait_for(lambda: redriven(node, "--dry-run") == 2), "the node finds their letters")
+        say(comes_true(lambda: redriven(node, "--dry-run") == 2), "the node finds their letters")
         equal("it redrives them, and another node does not repeat that", (redriven(node), redriven(other)), (2, 0))
         equal("the jobs begin anew", sorted(work(node, 'echo "$(cat):$KBROKER_ATTEMPT"').split()), [f"a{node.id}:1", f"b{node.id}:1"])
     idle_at_failover(nodes)

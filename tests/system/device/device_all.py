@@ -4,9 +4,11 @@
 import errno
 import os
 
-from device_lib import (BATCH, DEV, RECORD, Thread, equal, fails, info, kbroker, last_write, lines_of, open_,
-                        parse_batches, parse_record, position, record, run, say, seek_time, set_format, set_target,
-                        topic, wait_for)
+from device_lib import (BATCH, DEV, RECORD, Thread, fails, info, kbroker, last_write, lines_of,
+                        open_, parse_batches, parse_record, position, record, run, seek_time,
+                        set_format, set_target, topic)
+from tap import equal, say
+from waits import wait_for
 
 ALL = f"{DEV}/a1/all"
 

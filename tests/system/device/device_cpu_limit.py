@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 import time
 
-from device_lib import equal, open_, position, run, say, topic
+from device_lib import open_, position, run, topic
+from tap import equal, say, skip_all
 
 PERIODS = 25
 MOUNT = tempfile.mkdtemp(prefix="cgroup-", dir="/run")
@@ -83,4 +84,4 @@ with open(f"{MOUNT}/cgroup.controllers", encoding="ascii") as controllers:
 if has_cpu:
     run(main)
 subprocess.run(("umount", MOUNT), check=True)
-print("1..0 # SKIP no cpu controller")
+skip_all("no cpu controller")

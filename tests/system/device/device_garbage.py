@@ -15,8 +15,9 @@ import struct
 import time
 
 import device_lib as lib
-from device_lib import (BATCH, LINES, RECORD, batch, batch_records, crc32c, drain, equal, fails, gzip_, lz4, open_,
-                        parse_batches, record, records_of, run, say, snappy, topic, zstd)
+from device_lib import (BATCH, LINES, RECORD, batch, batch_records, crc32c, drain, fails, gzip_,
+                        lz4, open_, parse_batches, record, records_of, run, snappy, topic, zstd)
+from tap import equal, say
 
 SECONDS = int(os.environ.get("KBROKER_FUZZ_SECONDS", "2"))
 rng = random.Random(int(os.environ.get("KBROKER_FUZZ_SEED", "1")))

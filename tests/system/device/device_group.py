@@ -10,9 +10,12 @@ import stat
 import struct
 import time
 
-from device_lib import (BATCH, COMMIT, DEV, DIR, GET_SHARE, JOIN_GROUP, LINES, RECORD, SET_MAX_POLL, Thread, commit,
-                        equal, fails, info, join_group, kbroker, next_, open_, parse_batches, parse_record, position,
-                        run, say, seek_time, set_format, set_max_poll, share, topic, wait_for)
+from device_lib import (BATCH, COMMIT, DEV, DIR, GET_SHARE, JOIN_GROUP, LINES, RECORD, SET_MAX_POLL,
+                        Thread, commit, fails, info, join_group, kbroker, next_, open_,
+                        parse_batches, parse_record, position, run, seek_time, set_format,
+                        set_max_poll, share, topic)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 NONBLOCK = os.O_RDONLY | os.O_NONBLOCK
 
@@ -413,7 +416,7 @@ def sitting():
     fails("I1: a limit beyond all reason", errno.EINVAL, set_max_poll, a, 1 << 40)
     set_max_poll(a, 20)
     rec = parse_record(os.read(a, 4096))
-    say(wait_for(lambda: share(b)["count"] == 2), "G13: who sits on records for too long loses its partitions")
+    say(comes_true(lambda: share(b)["count"] == 2), "G13: who sits on records for too long loses its partitions")
     equal("G13: all of them", share(a)["count"], 0)
     fails("G13: it hears of it", errno.ESTALE, os.read, a, 4096)
     again = []
@@ -427,7 +430,7 @@ def sitting():
     say(rec["offset"] == 0, "G13: and had read something")
     produce(nodes[share(a)["partitions"][0]], b"x")
     os.read(a, 4096)
-    say(wait_for(lambda: share(b)["count"] == 2), "G13: again")
+    say(comes_true(lambda: share(b)["count"] == 2), "G13: again")
     fails("G13: COMMIT says so, too", errno.ESTALE, commit, a)
     commit(a)
     say(True, "G13: once")
@@ -439,7 +442,7 @@ def sitting():
     equal("G13: one that waits sits on nothing", share(b)["count"], 2)
     produce(nodes[0], b"line")
     os.read(b, 2)
-    say(wait_for(lambda: share(b)["count"] == 0), "G13: a part of a line is sat on, too")
+    say(comes_true(lambda: share(b)["count"] == 0), "G13: a part of a line is sat on, too")
     equal("G13: lines go on: the line is finished, and comes again", os.read(b, 100), b"ne\nline\n")
     os.close(b)
 

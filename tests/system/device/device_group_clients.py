@@ -5,10 +5,12 @@ import errno
 import os
 import struct
 
-from device_lib import (DEV, RECORD, commit, equal, fails, join_group, kbroker, open_, parse_record, run, say, topic,
-                        wait_for)
+from device_lib import (DEV, RECORD, commit, fails, join_group, kbroker, open_, parse_record, run,
+                        topic)
 from group_client import Groups, assignment, subscription
 from listener_client import Connection, array, blob, listen, string
+from tap import equal, say
+from waits import comes_true
 
 OFFSET_COMMIT, OFFSET_FETCH, JOIN, LEAVE, SYNC, DELETE = 8, 9, 11, 13, 14, 42
 INCONSISTENT_GROUP_PROTOCOL, NON_EMPTY_GROUP = 23, 68
@@ -86,7 +88,7 @@ def main():
     listen()
     client = Connection()
     device = open_(PATH, os.O_RDONLY | os.O_NONBLOCK, RECORD)
-    say(wait_for(lambda: find(client) == 0), "the coordinator is there")
+    say(comes_true(lambda: find(client) == 0), "the coordinator is there")
     for _ in range(4):
         os.read(device, 4096)
     commit(device)
@@ -117,7 +119,7 @@ def main():
     equal("G12: a device goes on where the client stopped", got, [(p, o) for p in range(2) for o in range(7, 10)])
     fails("P8: to the end", errno.EAGAIN, os.read, device, 4096)
     os.close(device)
-    say(wait_for(lambda: [fetched(client, i) for i in range(2)] == [10, 10]), "G11: and what it counted is committed when it leaves")
+    say(comes_true(lambda: [fetched(client, i) for i in range(2)] == [10, 10]), "G11: and what it counted is committed when it leaves")
     equal("G17: an empty group can be deleted", delete_group(client), 0)
     device = open_(PATH, os.O_RDONLY | os.O_NONBLOCK, RECORD)
     equal("G10: and begins anew", parse_record(os.read(device, 4096))["offset"], 0)

@@ -11,9 +11,11 @@ import random
 import select
 import signal
 
-from device_lib import (BATCH, RECORD, Thread, batch, batch_records, equal, gzip_, info, kbroker, open_, position, record, run, say,
-                        share, topic, txn_abort, txn_begin, txn_commit, wait_for)
+from device_lib import (BATCH, RECORD, Thread, batch, batch_records, gzip_, info, kbroker, open_,
+                        position, record, run, share, topic, txn_abort, txn_begin, txn_commit)
 from library_lib import Header, Message, lib, text
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 class Config(ctypes.Structure):
@@ -163,7 +165,7 @@ def main():
     writer = os.open(nodes[0], os.O_WRONLY)
     os.write(writer, b"slow\n")
     member.poll(60000)
-    say(wait_for(lambda: not share(lib.kbroker_member_fd(member.member))["count"]), "who is slow loses its partitions")
+    say(comes_true(lambda: not share(lib.kbroker_member_fd(member.member))["count"]), "who is slow loses its partitions")
     equal("is told", member.poll(), -errno.ESTALE)
     message = member.poll(60000)
     equal("and goes on", text(message.value, message.value_len), b"slow")

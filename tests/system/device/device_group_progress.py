@@ -9,8 +9,11 @@ import select
 import struct
 import time
 
-from device_lib import (BATCH, DEV, DIR, OPEN_PROGRESS, RECORD, batch, commit, equal, fails, kbroker, open_, parse_batches,
-                        parse_record, position, run, say, set_format, set_max_poll, share, topic, wait_for)
+from device_lib import (BATCH, DEV, DIR, OPEN_PROGRESS, RECORD, batch, commit, fails, kbroker,
+                        open_, parse_batches, parse_record, position, run, set_format, set_max_poll,
+                        share, topic)
+from tap import equal, say
+from waits import comes_true
 
 FAR = 2 ** 63 - 1
 
@@ -107,7 +110,7 @@ def recalls():
         fill(path)
     member = Member("r", "g")
     partition = member.read()[0]
-    say(wait_for(member.recalled), "G24: a read is recalled after some time")
+    say(comes_true(member.recalled), "G24: a read is recalled after some time")
     member.consume(4)
     say(member.read()[0] != partition, "the partitions take turns")
     equal("G23: and each has its own rest", member.read(), (partition, 4, [0, 10, 20]))

@@ -12,11 +12,13 @@ import subprocess
 import traceback
 from types import SimpleNamespace
 
-from device_lib import DEV, equal, fails, kbroker, position, run, say, set_max_poll, topic, wait_for
+from device_lib import DEV, fails, kbroker, position, run, set_max_poll, topic
 from group_client import Groups, subscription
 from group_members import Classic, Client, Device, Group
 from listener_client import HOST, listen
+from tap import equal, say
 from txn_client import Producer, Unanswered
+from waits import comes_true
 
 ILLEGAL_GENERATION, INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER_ID = 22, 23, 25
 NON_EMPTY_GROUP, GROUP_MAX_SIZE_REACHED, STALE_MEMBER_EPOCH = 68, 81, 113
@@ -380,9 +382,9 @@ def at_random():
     group.step()
     end(group)
     conn = Groups()
-    say(wait_for(lambda: all(conn.offset_of(group.name, *partition) == end for partition, end in group.ends.items())),
+    say(comes_true(lambda: all(conn.offset_of(group.name, *partition) == end for partition, end in group.ends.items())),
         "G11: everything is committed when the last one has left")
-    say(wait_for(lambda: conn.delete(group.name) == {group.name: 0}), "and the group can be deleted")
+    say(comes_true(lambda: conn.delete(group.name) == {group.name: 0}), "and the group can be deleted")
 
 
 def main():
@@ -394,7 +396,7 @@ def main():
         topic(name, count)
     listen()
     conn = Groups()
-    say(wait_for(lambda: conn.find("g")[0] == 0), "the coordinator is there")
+    say(comes_true(lambda: conn.find("g")[0] == 0), "the coordinator is there")
     broker.id = conn.find("g")[1]
     for case in (device_first, client_first, uncounted, killed, stalled, refused_commits, open_transaction, two_topics,
                  described, command, classic_group, classic_member, full, at_random):

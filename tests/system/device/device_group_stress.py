@@ -16,7 +16,9 @@ import socket
 import subprocess
 import time
 
-from device_lib import DEV, DIR, equal, run, say, topic, wait_for
+from device_lib import DEV, DIR, run, topic
+from tap import equal, say
+from waits import wait_for
 
 SECONDS = float(os.environ.get("KBROKER_STRESS_SECONDS", "12"))
 SEED = int(os.environ.get("KBROKER_STRESS_SEED", str(random.randrange(1 << 32))))

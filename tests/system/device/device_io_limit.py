@@ -8,7 +8,9 @@ import os
 import subprocess
 import tempfile
 
-from device_lib import DIR, equal, kbroker, lines_of, run, say, topic, wait_for
+from device_lib import DIR, kbroker, lines_of, run, topic
+from tap import equal, say
+from waits import comes_true, wait_for
 
 MOUNT = tempfile.mkdtemp(prefix="cgroup-", dir="/run")
 LIMITED = f"{MOUNT}/limited"
@@ -73,7 +75,7 @@ def writer():
         source.write(data)
         source.flush()
         own = start(f"dd if=/dev/zero of={DIR}.own bs=64k count=8000 status=none")
-        say(wait_for(lambda: "balance_dirty_pages" in stack(own)), "a cgroup that writes a file of its own is throttled")
+        say(comes_true(lambda: "balance_dirty_pages" in stack(own)), "a cgroup that writes a file of its own is throttled")
         lines = start(f"dd if={source.name} of={node} bs={LINE_BYTES} status=none")
         ends_outside("its writes to a partition are not throttled there", lines, "balance_dirty_pages")
     os.unlink(f"{DIR}.own")

@@ -9,8 +9,10 @@ import signal
 import subprocess
 import threading
 
-from device_lib import (DIR, RECORD, Thread, commit, equal, lines_of, open_, parse_record, run, say, topic, txn_abort, txn_begin,
-                        txn_commit, wait_for)
+from device_lib import (DIR, RECORD, Thread, commit, lines_of, open_, parse_record, run, topic,
+                        txn_abort, txn_begin, txn_commit)
+from tap import equal, say
+from waits import comes_true
 
 COUNT = 1500
 
@@ -101,9 +103,9 @@ def frozen():
                    for _ in range(os.cpu_count() + 1)]
         for writer in writers:
             writer.stdout.readline()
-        say(wait_for(one_has_no_worker), "on a frozen disk there is a worker for each processor, and a further writer waits")
+        say(comes_true(one_has_no_worker), "on a frozen disk there is a worker for each processor, and a further writer waits")
         writers[-1].terminate()
-        say(wait_for(lambda: writers[-1].poll() == -signal.SIGTERM), "a signal ends that wait")
+        say(comes_true(lambda: writers[-1].poll() == -signal.SIGTERM), "a signal ends that wait")
     finally:
         subprocess.run(("fsfreeze", "-u", top), check=True)
     equal("the others finish after the thaw", [writer.wait(60) for writer in writers[:-1]], [0] * os.cpu_count())

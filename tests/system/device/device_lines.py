@@ -7,8 +7,10 @@ import signal
 import struct
 import time
 
-from device_lib import (BATCH, LINES, RECORD, drain, equal, fails, info, last_write, lines_of, next_, open_,
-                        parse_record, position, record, records_of, run, say, set_format, topic, wait_for)
+from device_lib import (BATCH, LINES, RECORD, drain, fails, info, last_write, lines_of, next_,
+                        open_, parse_record, position, record, records_of, run, set_format, topic)
+from tap import equal, say
+from waits import comes_true
 
 
 def writes():
@@ -123,7 +125,7 @@ def killed():
     child(b"whole\nhalf", lambda fd: os.kill(os.getpid(), signal.SIGKILL))
     child(b"whole\nhalf", lambda fd: os.kill(os.getpid(), signal.SIGTERM))
     child(b"whole\nexit", lambda fd: os._exit(1))
-    say(wait_for(lambda: lines_of(node) == b"whole\nwhole\nwhole\nexit\n"),
+    say(comes_true(lambda: lines_of(node) == b"whole\nwhole\nwhole\nexit\n"),
         "L6: SIGKILL and SIGTERM lose the half line, exit(1) does not")
 
     fd = os.open(node, os.O_WRONLY)
@@ -236,7 +238,7 @@ def volume():
         step = (step * 31 + 1789) % 200000 + 1
         at += os.write(fd, data[at:at + step])
     os.close(fd)
-    say(wait_for(lambda: lines_of(node) == data), "L2, L3, L10: 30000 lines in writes of odd sizes come back as they were")
+    say(comes_true(lambda: lines_of(node) == data), "L2, L3, L10: 30000 lines in writes of odd sizes come back as they were")
 
 
 def main():

@@ -8,7 +8,9 @@ import random
 import select
 import subprocess
 
-from device_lib import BATCH, DEV, DIR, LINES, NULL_KEY, RECORD, equal, fails, info, kbroker, open_, record, run, say, set_format, topic
+from device_lib import (BATCH, DEV, DIR, LINES, NULL_KEY, RECORD, fails, info, kbroker, open_,
+                        record, run, set_format, topic)
+from tap import equal, say
 
 BY_KEY = 4
 

@@ -25,7 +25,7 @@ reachable()
 reload()
 {
 	kbroker broker stop --all >/dev/null 2>&1
-	wait_for 60 rmmod kbroker || bail "the module stays"
+	comes_true 60 rmmod kbroker || bail "the module stays"
 	dmesg >"$T_TMP/before"
 	modprobe kbroker "$@" || bail "the module does not load"
 }

@@ -9,9 +9,11 @@ import struct
 import threading
 import time
 
-from device_lib import (BATCH, GET_INFO, LAST_WRITE, LINES, RECORD, Thread, equal, fails, info, kbroker, last_write,
-                        next_, open_, parse_batches, parse_record, position, record, run, say, seek_time, set_acks,
-                        set_isolation, set_target, topic, wait_for)
+from device_lib import (BATCH, GET_INFO, LAST_WRITE, LINES, RECORD, Thread, fails, info, kbroker,
+                        last_write, next_, open_, parse_batches, parse_record, position, record,
+                        run, seek_time, set_acks, set_isolation, set_target, topic)
+from tap import equal, say
+from waits import comes_true
 
 
 def fill(node, first, count):
@@ -156,7 +158,7 @@ def retention():
     sought = open_(node, os.O_RDONLY | os.O_NONBLOCK, RECORD)
     os.lseek(sought, 5, os.SEEK_SET)
     kbroker("partition", "delete-records", "s4", "0", "--offset", "12")
-    say(wait_for(lambda: position(fresh)["log_start"] == 12), "P9: delete-records moves the log start")
+    say(comes_true(lambda: position(fresh)["log_start"] == 12), "P9: delete-records moves the log start")
     equal("P9: lines just go on there", os.read(opens["lines"], 3), b"12\n")
     equal("P9: the loss is counted", info(opens["lines"])["lost"], 11)
     fd = opens["records"]

@@ -6,9 +6,10 @@ import ctypes
 import errno
 import time
 
-from device_lib import Thread, equal, kbroker, say
+from device_lib import Thread, kbroker
 from library_lib import Message, lib, text
 from queue_lib import ACCEPT, HOUR_MS, REJECT, RELEASE, Worker, brief, dead_letters, numbered, put, remaining, run_parts
+from tap import equal, say
 from words_lib import CANCEL, LATER, REVOKE, reason_of
 
 

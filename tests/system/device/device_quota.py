@@ -12,7 +12,9 @@ import subprocess
 import tempfile
 import time
 
-from device_lib import DEV, DIR, Thread, equal, fails, kbroker, lines_of, run, say, share, topic, wait_for
+from device_lib import DEV, DIR, Thread, fails, kbroker, lines_of, run, share, topic
+from tap import equal, say
+from waits import comes_true
 
 MOUNT = tempfile.mkdtemp(prefix="cgroup-", dir="/run")
 LINE = b"x" * 9999 + b"\n"
@@ -211,7 +213,7 @@ def group():
         equal("a member reads both partitions", len(os.read(first, 1 << 16)), 2 * len(LINE))
         second = os.open(f"{DEV}/group/@g", os.O_RDONLY | NONBLOCK)
         reader = Thread(os.read, first, 100)
-        say(waits(reader) and wait_for(lambda: share(second)["count"] == 1), "Q6: while it waits, another member gets one")
+        say(waits(reader) and comes_true(lambda: share(second)["count"] == 1), "Q6: while it waits, another member gets one")
         kbroker("topic", "delete", "group")
         equal("Q7: the end of the topic is the end of its file", reader.result(), b"")
     os.close(first)

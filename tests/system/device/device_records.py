@@ -8,9 +8,11 @@ import os
 import struct
 import time
 
-from device_lib import (BATCH, DIR, LINES, NULL_KEY, NULL_VALUE, RECORD, batch, batch_records, equal, fails, gzip_,
-                        last_write, lines_of, lz4, next_, open_, parse_batches, parse_record, position, record,
-                        records_of, run, say, set_format, snappy, topic, varint, zstd)
+from device_lib import (BATCH, DIR, LINES, NULL_KEY, NULL_VALUE, RECORD, batch, batch_records,
+                        fails, gzip_, last_write, lines_of, lz4, next_, open_, parse_batches,
+                        parse_record, position, record, records_of, run, set_format, snappy, topic,
+                        varint, zstd)
+from tap import equal, say
 
 
 def read(fd, size):

@@ -71,16 +71,16 @@ check_equal "P5a: what they wrote" "$(kbroker consume a --exit | tr '\n' ' ')" "
 check_equal "tail -n 3" "$(kbroker consume c --partition 0 --offset -3 --exit | tr '\n' ' ')" "19998 19999 20000 "
 tail -n +19999 -f $D/c/0 >"$T_TMP/tail" &
 tail=$!
-check "tail -n +N -f" wait_for 60 grep -q '^20000$' "$T_TMP/tail"
+check "tail -n +N -f" comes_true 60 grep -q '^20000$' "$T_TMP/tail"
 kill $tail
 
 # cat follows like tail -f
 topic_create f --partitions 1
 cat $D/f/0 >"$T_TMP/followed" &
 echo one >$D/f/0
-check "cat follows" wait_for 60 grep -q one "$T_TMP/followed"
+check "cat follows" comes_true 60 grep -q one "$T_TMP/followed"
 echo two >$D/f/0
-check "and goes on" wait_for 60 grep -q two "$T_TMP/followed"
+check "and goes on" comes_true 60 grep -q two "$T_TMP/followed"
 check_equal "nothing is there twice" "$(wc -l <"$T_TMP/followed")" 2
 kbroker topic delete f >/dev/null
 check "P12: until the topic is deleted" wait

@@ -10,8 +10,10 @@ import struct
 import subprocess
 import termios
 
-from device_lib import (DIR, RECORD, Thread, drain, equal, fails, kbroker, lines_of, open_, record, records_of, run, say,
-                        topic, wait_for)
+from device_lib import (DIR, RECORD, Thread, drain, fails, kbroker, lines_of, open_, record,
+                        records_of, run, topic)
+from tap import equal, say
+from waits import wait_for
 
 PAGE = os.sysconf("SC_PAGE_SIZE")
 DISK = os.path.dirname(DIR)

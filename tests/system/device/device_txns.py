@@ -13,8 +13,10 @@ import signal
 import socket
 import subprocess
 
-from device_lib import (BATCH, DEV, DIR, RECORD, batch, equal, fails, kbroker, lines_of, position, record, run, say,
-                        set_format, topic, txn_abort, txn_begin, txn_commit, txn_join, wait_for)
+from device_lib import (BATCH, DEV, DIR, RECORD, batch, fails, kbroker, lines_of, position, record,
+                        run, set_format, topic, txn_abort, txn_begin, txn_commit, txn_join)
+from tap import equal, say
+from waits import comes_true
 
 NONBLOCK = os.O_NONBLOCK
 
@@ -32,7 +34,7 @@ def polled(fd):
 
 def ends(fd):
     """It has ended, or will be aborted: wait for that"""
-    return wait_for(lambda: polled(fd))
+    return comes_true(lambda: polled(fd))
 
 
 def formats():
@@ -116,9 +118,9 @@ def several():
     os.close(txn)
     os.write(one, b"still open\n")
     os.close(keeper)
-    say(wait_for(lambda: position(os.open(first[0], os.O_RDONLY))["high_watermark"] > 0 and
-                 not any(part.get("transaction_producer_id") for i in range(3)
-                         for part in show("partition", "describe", "several", str(i))["partitions"])),
+    say(comes_true(lambda: position(os.open(first[0], os.O_RDONLY))["high_watermark"] > 0 and
+                   not any(part.get("transaction_producer_id") for i in range(3)
+                           for part in show("partition", "describe", "several", str(i))["partitions"])),
         "T7: the last close() aborts")
     equal("T2: none of it is read", b"gone" in b"".join(map(lines_of, first)) or b"still" in lines_of(first[0]), False)
     fails("T8: nor more written", errno.ECANCELED, os.write, one, b"late\n")
@@ -246,7 +248,7 @@ def waiting():
         except BlockingIOError:
             tries.append(0)
         return tries[-1]
-    say(wait_for(written), "T11: RWF_NOWAIT tries again")
+    say(comes_true(written), "T11: RWF_NOWAIT tries again")
     equal("T11: and was refused first", tries[0], 0)
     txn_commit(txn)
     equal("T6: both", lines_of(node), b"one\ntwo\n")
@@ -270,7 +272,7 @@ def restart():
     kbroker("broker", "start", "--dir", DIR)
     fails("T8: the first write comes after a restart", errno.ECANCELED, os.write, unwritten, b"after\n")
     fails("T8: COMMIT after that", errno.ECANCELED, txn_commit, txn)
-    say(wait_for(lambda: not show("partition", "describe", "restart", "0")["partitions"][0].get("transaction_producer_id")),
+    say(comes_true(lambda: not show("partition", "describe", "restart", "0")["partitions"][0].get("transaction_producer_id")),
         "T8: the broker aborts it after its start")
     txn = txn_begin(fd)
     os.write(fd, b"new\n")

@@ -7,9 +7,11 @@ $KBROKER_TXN_SEED repeats a run, $KBROKER_TXN_COMMITS makes it longer.
 import os
 import random
 
-from device_lib import equal, run, say, topic, wait_for
+from device_lib import run, topic
 from listener_client import listen
+from tap import equal, say
 from txn_lib import ABORTED, COMMITTED, Client, Writer, read, wrong
+from waits import comes_true
 
 SEED = int(os.environ.get("KBROKER_TXN_SEED", random.SystemRandom().randrange(1 << 32)))
 COMMITS = int(os.environ.get("KBROKER_TXN_COMMITS", "8"))
@@ -26,13 +28,13 @@ def main():
     def enough():
         early.update(read(random.choice(paths))[0])
         return all(writer.committed() >= COMMITS for writer in writers)
-    say(wait_for(enough, 60 + 10 * COMMITS), f"three writers commit {COMMITS} transactions each")
+    say(comes_true(enough, 60 + 10 * COMMITS), f"three writers commit {COMMITS} transactions each")
     writers.append(client)
     say(all(writer.stop() for writer in writers), "all writers end")
     fates = [fate for writer in writers for fate in writer.fates.values()]
     say(ABORTED in fates, f"{fates.count(COMMITTED)} transactions were committed, {fates.count(ABORTED)} aborted")
     # those of the killed ones are being aborted
-    say(wait_for(lambda: not wrong(writers, paths, early)), "readers see the committed ones, and nothing else")
+    say(comes_true(lambda: not wrong(writers, paths, early)), "readers see the committed ones, and nothing else")
     equal("all of them", wrong(writers, paths, early)[:10], [])
 
 

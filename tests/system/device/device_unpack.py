@@ -7,8 +7,10 @@ import signal
 import subprocess
 import tempfile
 
-from device_lib import BATCH, batch, batch_records, equal, gzip_, open_, position, run, say, topic, wait_for
+from device_lib import BATCH, batch, batch_records, gzip_, open_, position, run, topic
 from listener_client import Connection, listen
+from tap import equal, say
+from waits import comes_true
 
 # 8 KiB, which expand to 8 MiB
 LARGE = batch((), records=gzip_(batch_records((bytes(8 << 20),))), count=1, attributes=1)
@@ -43,7 +45,7 @@ def kernel_seconds(pid):
 def killed():
     node = topic("killed")
     pid = writer(node, LARGE * ((4 << 20) // len(LARGE)))
-    say(wait_for(lambda: kernel_seconds(pid) > 0.3), "a write expands four gigabytes")
+    say(comes_true(lambda: kernel_seconds(pid) > 0.3), "a write expands four gigabytes")
     os.kill(pid, signal.SIGKILL)
     os.waitpid(pid, 0)
     fd = os.open(node, os.O_RDONLY)
@@ -66,7 +68,7 @@ def throttled(top):
             os.mkdir(cgroup)
             put(f"{cgroup}/memory.high", str(HIGH))
             pids.append(writer(node, LARGE, cgroup))
-        say(wait_for(lambda: all(is_throttled(cgroup) for cgroup in cgroups), 20),
+        say(comes_true(lambda: all(is_throttled(cgroup) for cgroup in cgroups), 20),
             f"{WRITERS} writers are throttled for the memory to expand their batches")
         listen()
         equal("a Kafka client's batch is expanded", Connection().produce("fast", 0, LARGE), (0, 0, -1))

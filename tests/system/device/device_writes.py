@@ -12,8 +12,10 @@ import socket
 import struct
 import time
 
-from device_lib import (DEV, RECORD, SET_ACKS, Thread, equal, fails, kbroker, last_write, lines_of, open_, parse_record,
-                        position, run, say, set_acks, topic, wait_for)
+from device_lib import (DEV, RECORD, SET_ACKS, Thread, fails, kbroker, last_write, lines_of, open_,
+                        parse_record, position, run, set_acks, topic)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 libc = ctypes.CDLL(None, use_errno=True)
 libc.splice.restype = ctypes.c_ssize_t
@@ -241,7 +243,7 @@ def splicing():
             at += os.write(into, text[at:at + 30000])
         sent += splice(out, writer, 1 << 20, SPLICE_F_NONBLOCK)
     os.close(writer)
-    say(wait_for(lambda: lines_of(node) == text), "W15: splice() from a pipe to the device")
+    say(comes_true(lambda: lines_of(node) == text), "W15: splice() from a pipe to the device")
     reader = os.open(node, os.O_RDONLY)
     got = b""
     while len(got) < len(text):
@@ -274,13 +276,13 @@ def splicing():
         os.write(writer, b"%03d\n" % number)
         free += sum(Thread(os.write, pipe[1], b"free").result(5) == 4 for pipe in pipes)
         got = b""
-        while len(got) < 12 and wait_for(lambda: select.select([pipe[0] for pipe in pipes], [], [], 0)[0]):
+        while len(got) < 12 and comes_true(lambda: select.select([pipe[0] for pipe in pipes], [], [], 0)[0]):
             got += b"".join(os.read(pipe[0], 100) for pipe in pipes if select.select([pipe[0]], [], [], 0)[0])
     equal("W16: nor does one whose record another reader of the open took", free, 80)
     for follower, pipe in zip(followers, pipes):
         os.close(pipe[0])
     os.write(writer, b"end\n")
-    equal("W15: a pipe that nobody reads", wait_for(lambda: not any(f.is_alive() for f in followers)) and [f.result() for f in followers], ["EPIPE"] * 2)
+    equal("W15: a pipe that nobody reads", comes_true(lambda: not any(f.is_alive() for f in followers)) and [f.result() for f in followers], ["EPIPE"] * 2)
     for pipe in pipes:
         os.close(pipe[1])
 

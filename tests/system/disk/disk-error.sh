@@ -46,7 +46,7 @@ break_block t
 check_fails "a write that can't be synced is EIO" "Input/output error" bash -c 'echo lost >/dev/kbroker/t/0'
 check_equal "what was safe is still read" "$(timeout 60 head -n 5 /dev/kbroker/t/0 | tr '\n' ' ')" "safe 1 safe 2 safe 3 safe 4 safe 5 "
 swap "$good"
-check "writing goes on once the disk works" wait_for 60 bash -c 'echo "safe 6" >/dev/kbroker/t/0'
+check "writing goes on once the disk works" comes_true 60 bash -c 'echo "safe 6" >/dev/kbroker/t/0'
 check "the broker stops" kbroker broker stop
 check "and starts" kbroker broker start --dir /run/eio/dir
 # what was not acknowledged may be there, or twice if it was tried again
@@ -56,7 +56,7 @@ check_equal "every acknowledged record is there, in order" "$(kbroker consume t 
 topic_create busy --partitions 1
 topic_create late --partitions 1
 has_marker() { echo "$2" >"/dev/kbroker/$1/0" && compgen -G "/run/eio/dir/$1-0/journal.*" >/dev/null; }
-wait_for 60 has_marker busy x || bail "the broker uses no journal"
+comes_true 60 has_marker busy x || bail "the broker uses no journal"
 for i in 1 2 3 4 5; do
 	echo "$i"
 done >/dev/kbroker/late/0
@@ -67,7 +67,7 @@ sync
 echo 1 >/proc/sys/vm/drop_caches
 timeout 120 kbroker consume late --offset 5 --count 1 >"$T_TMP/read" &
 reader=$!
-check "a reader finds the failed write-back" wait_for 60 bash -c 'dmesg | grep -q "late-0: failed to repair the log"'
+check "a reader finds the failed write-back" comes_true 60 bash -c 'dmesg | grep -q "late-0: failed to repair the log"'
 check "other partitions go on" has_marker busy x
 swap "$good"
 wait "$reader"

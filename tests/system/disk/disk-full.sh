@@ -59,7 +59,7 @@ check_equal "and those of other topics" "$(timeout 60 head -n 1 /dev/kbroker/sma
 check "the broker stops on a full disk" kbroker broker stop
 check "and starts" kbroker broker start --dir /run/full/dir
 check "a topic can be deleted on a full disk" kbroker topic delete big
-check "writing resumes by itself" wait_for 60 bash -c 'echo after >/dev/kbroker/small/0'
+check "writing resumes by itself" comes_true 60 bash -c 'echo after >/dev/kbroker/small/0'
 check_equal "nothing was lost or doubled" "$(timeout 60 head -n 2 /dev/kbroker/small/0 | tr '\n' ' ')" "before after "
 check "the broker stops" kbroker broker stop
 kbroker broker start --dir /run/full/dir >/dev/null 2>&1

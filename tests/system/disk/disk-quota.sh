@@ -39,7 +39,7 @@ with_quota()
 	check "other programs still have room" dd if=/dev/zero of=/run/quota/other bs=1M count=8 conv=fsync status=none
 	check_equal "every record that was taken is read" "$(kbroker consume new --exit | wc -l)" "$n"
 	check "delete-records works at the limit" kbroker partition delete-records new 0 --offset "$n"
-	check "writing resumes" wait_for 60 bash -c 'head -c 65000 /dev/zero >/dev/kbroker/new/0'
+	check "writing resumes" comes_true 60 bash -c 'head -c 65000 /dev/zero >/dev/kbroker/new/0'
 	check "the broker stops" kbroker broker stop
 	umount /run/quota
 }

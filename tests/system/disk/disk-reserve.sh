@@ -18,5 +18,5 @@ check "root can still write 10 of its 12 MiB" dd if=/dev/zero of=/run/reserve/ro
 check_fails "the other topic gets none of the rest" "No space left" bash -c 'echo line >/dev/kbroker/other/0'
 check_equal "every record that was taken is read" "$(kbroker consume t --exit | wc -l)" "$n"
 check "the topic is deleted" kbroker topic delete t
-check "and writing resumes" wait_for 60 bash -c 'echo line >/dev/kbroker/other/0'
+check "and writing resumes" comes_true 60 bash -c 'echo line >/dev/kbroker/other/0'
 done_testing

@@ -5,9 +5,11 @@ import os
 import subprocess
 
 from cluster_nodes import fill, has_loop_devices
-from device_lib import equal, kbroker, run, say, topic, wait_for
+from device_lib import kbroker, run, topic
 from queue_lib import Worker, numbered, outcome, put
 from queue_view_lib import described
+from tap import equal, say, skip_all
+from waits import comes_true
 
 DISK = "/run/full-queue"
 RESERVE = f"{DISK}/dir/.reserve"
@@ -34,7 +36,7 @@ def work(worker, count):
 def with_reserve():
     put("t", *numbered(JOBS))
     Worker("t", "g").close()
-    say(wait_for(lambda: os.path.getsize(RESERVE) == 5 * MIB), "a broker with groups has a larger reserve")
+    say(comes_true(lambda: os.path.getsize(RESERVE) == 5 * MIB), "a broker with groups has a larger reserve")
     # This takes the blocks that ext4 keeps for root, too.
     fill(f"{DISK}/filler")
     with Worker("t", "g") as worker:
@@ -65,12 +67,12 @@ def without_reserve():
         for words in ("work", "t", "--group", "g", "--idle", "1s", "--", "true"), ("group", "reset-offsets", "new", "--topic", "t", "--to-earliest"):
             done = command(*words)
             say(done.returncode and "disk is full" in done.stdout and "rescue" not in done.stdout, f"and so does '{words[0]}'", done.stdout)
-        say(wait_for(lambda: "disk is full" in (described("g")["offsets"][0]["queue"]["stuck"] or "")), "and 'group describe'")
+        say(comes_true(lambda: "disk is full" in (described("g")["offsets"][0]["queue"]["stuck"] or "")), "and 'group describe'")
         say("t-0: cannot store the jobs of share group g (-28)" in subprocess.check_output("dmesg", text=True), "and the kernel log")
         for name in "filler", "ballast":
             os.unlink(f"{DISK}/{name}")
         equal("J12 with space the worker goes on", outcome(work, worker, 2), 0)
-    say(wait_for(lambda: os.path.getsize(RESERVE) == 5 * MIB), "and the reserve is filled again")
+    say(comes_true(lambda: os.path.getsize(RESERVE) == 5 * MIB), "and the reserve is filled again")
 
 
 def main():
@@ -97,4 +99,4 @@ def main():
 
 if has_loop_devices():
     run(main)
-print("1..0 # SKIP this kernel has no loop devices")
+skip_all("this kernel has no loop devices")

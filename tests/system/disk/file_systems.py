@@ -20,6 +20,8 @@ import subprocess
 import threading
 
 import device_lib as t
+from tap import equal, say
+from waits import comes_true, wait_for
 
 TOP = "/run/file_systems"
 WRITERS, WRITES = 4, 150
@@ -64,11 +66,11 @@ def check_flushes(name, disk):
         writer.start()
     for writer in writers:
         writer.join()
-    t.equal(f"{name}: each of {WRITERS * WRITES} writes waits for a flush of the device", len(unflushed), 0)
+    equal(f"{name}: each of {WRITERS * WRITES} writes waits for a flush of the device", len(unflushed), 0)
     # A write also sees the flush of the round before its own, so only the totals show a round without one.
     synced, flushed = rounds() - synced, flushes(disk) - flushed
     print(f"# {name}: {synced} rounds, {flushed} flushes", flush=True)
-    t.say(WRITES <= synced <= flushed, f"{name}: there are at least as many flushes as rounds of syncs")
+    say(WRITES <= synced <= flushed, f"{name}: there are at least as many flushes as rounds of syncs")
 
 
 def late_is_synced():
@@ -99,7 +101,7 @@ def abort(top, loop):
     map_disk("error")
     subprocess.run(("sync", "-f", top), check=False, stderr=subprocess.DEVNULL)
     map_disk("linear", loop, "0")
-    t.say(os.statvfs(top).f_flag & os.ST_RDONLY, "btrfs: it has aborted")
+    say(os.statvfs(top).f_flag & os.ST_RDONLY, "btrfs: it has aborted")
 
 
 def give_up(name, top, loop):
@@ -116,7 +118,7 @@ def check_shutdown(name, top, loop):
     # The broker syncs by itself every few seconds. Begin right after it did.
     for fd in fds:
         os.write(fd, b"x\n")
-    t.wait_for(late_is_synced)
+    wait_for(late_is_synced)
     for fd in fds:
         os.write(fd, b"x" * 1000 + b"\n")
     for path in glob.glob(f"{top}/dir/late-*/*.log"):
@@ -126,7 +128,7 @@ def check_shutdown(name, top, loop):
         os.close(fd)
     give_up(name, top, loop)
     results = [syncer.result() for syncer in [t.Thread(os.fsync, fd) for fd in fds]]
-    t.equal(f"{name}: no fsync() succeeds after the file system has shut down", set(results), {"EIO"})
+    equal(f"{name}: no fsync() succeeds after the file system has shut down", set(results), {"EIO"})
     for fd in fds:
         os.close(fd)
 
@@ -143,7 +145,7 @@ def check_load(name, top, loop, device):
     """The file system gives up while writers are busy. Mounted again, it has all that was acknowledged."""
     paths, acknowledged = t.topic("load", WRITERS), []
     writers = [t.Thread(write_until_refused, paths[i % WRITERS], i, acknowledged) for i in range(2 * WRITERS)]
-    t.say(t.wait_for(lambda: len(acknowledged) > WRITES), f"{name}: writers are busy")
+    say(comes_true(lambda: len(acknowledged) > WRITES), f"{name}: writers are busy")
     give_up(name, top, loop)
     for writer in writers:
         writer.result()
@@ -152,7 +154,7 @@ def check_load(name, top, loop, device):
     command("mount", device, top)
     t.kbroker("broker", "start", "--dir", f"{top}/dir")
     found = set(t.kbroker("consume", "load", "--from-beginning", "--exit").encode().splitlines(keepends=True))
-    t.equal(f"{name}: none of {len(acknowledged)} acknowledged records is lost", len(set(acknowledged) - found), 0)
+    equal(f"{name}: none of {len(acknowledged)} acknowledged records is lost", len(set(acknowledged) - found), 0)
 
 
 def has_file_system(name):
@@ -164,7 +166,7 @@ def has_file_system(name):
 
 def check_file_system(name, mebibytes, make):
     if not shutil.which(make[0]) or not has_file_system(name):
-        t.say(True, f"{name} # SKIP {make[0]} or the file system's module is missing")
+        say(True, f"{name} # SKIP {make[0]} or the file system's module is missing")
         return
     top, image = f"{TOP}/{name}", f"{TOP}/{name}.img"
     os.makedirs(top)
@@ -191,7 +193,7 @@ def check_file_system(name, mebibytes, make):
 def main():
     with open("/proc/cpuinfo", encoding="ascii") as info:
         if "User Mode Linux" in info.read():
-            t.say(True, "file systems # SKIP the user-mode kernel has neither xfs nor btrfs")
+            say(True, "file systems # SKIP the user-mode kernel has neither xfs nor btrfs")
             return
     t.kbroker("broker", "stop")
     shutil.rmtree(TOP, ignore_errors=True)

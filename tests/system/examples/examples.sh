@@ -67,7 +67,7 @@ transactions()
 	check_fails "$language: a transaction fails at its second topic" "$topic-small/all: [Mm]essage too long" \
 		example transaction "$topic-1" "$topic-small" k <"$T_TMP/large"
 	check "$language: another one is committed" example transaction "$topic-1" "$topic-2" k <"$T_TMP/large"
-	check "$language: the first topic has only its record" wait_for 60 is_large "$topic-1"
+	check "$language: the first topic has only its record" comes_true 60 is_large "$topic-1"
 	check "$language: the second topic has it, too" is_large "$topic-2"
 	check_equal "$language: a marker follows it there" \
 		"$(echo next >"/dev/kbroker/$topic-2/0" && stored "$topic-2" '%o ')" "0 2 "

@@ -17,15 +17,10 @@ import subprocess
 import sys
 
 from device_lib import COMMIT, NEXT, SEEK_TIME, SET_FORMAT
+from tap import plan, say, skip_all
 
 DIR = "/var/lib/kbroker/test"
 DECENT = {errno.ENOMEM, errno.EAGAIN, errno.ENOBUFS, errno.EINTR, errno.ENFILE, errno.EMFILE, errno.EFAULT}
-results = []
-
-
-def say(good, name):
-    results.append(good)
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {name}", flush=True)
 
 
 def kbroker(*argv):
@@ -68,8 +63,7 @@ def every_allocation_fails(name, operation, undo=None):
 
 def main():
     if not os.path.exists("/proc/self/fail-nth"):
-        print("1..0 # SKIP this kernel injects no faults")
-        return 0
+        skip_all("this kernel injects no faults")
     for fault in ("failslab", "fail_page_alloc"):
         setting(fault + "/ignore-gfp-wait", "N")
         setting(fault + "/ignore-gfp-highmem", "N")
@@ -173,8 +167,7 @@ def main():
         f"of what failed nothing is there twice or torn ({len(extra)} lines were written after all)")
     kbroker("broker", "stop")
     subprocess.run(["rm", "-rf", DIR], check=True)
-    print(f"1..{len(results)}")
-    return 0 if all(results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

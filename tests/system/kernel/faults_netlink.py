@@ -9,8 +9,9 @@ import sys
 import time
 
 import nlclient
-from device_lib import DIR, say, results
+from device_lib import DIR
 from nlclient import K, NLM_F_ACK, NLM_F_DUMP, Refused, attr, config, s64, u32
+from tap import plan, say, skip_all
 
 B, T, P = (f"KBROKER_A_{name}_" for name in ("BROKER", "TOPIC", "PARTITION"))
 DECENT = {errno.ENOMEM, errno.EAGAIN, errno.ENOBUFS, errno.EINTR, errno.EMSGSIZE, errno.ENOENT, errno.ENFILE}
@@ -90,8 +91,7 @@ def calm(*argv):
 
 def main():
     if not os.path.exists("/proc/self/fail-nth"):
-        print("1..0 # SKIP this kernel injects no faults")
-        return 0
+        skip_all("this kernel injects no faults")
     for fault in ("failslab", "fail_page_alloc"):
         setting(fault + "/ignore-gfp-wait", "N")
         setting(fault + "/verbose", "0")
@@ -139,8 +139,7 @@ def main():
     say(os.path.exists("/dev/kbroker/t/1"), "what is left works")
     calm("broker", "stop")
     shutil.rmtree(DIR, ignore_errors=True)
-    print(f"1..{len(results)}")
-    return 0 if all(results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

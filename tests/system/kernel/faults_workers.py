@@ -18,8 +18,10 @@ import time
 
 import device_lib as lib
 import queue_history
-from device_lib import BATCH, DIR, RECORD, batch, drain, open_, parse_record, record, say
+from device_lib import BATCH, DIR, RECORD, batch, drain, open_, parse_record, record
 from queue_lib import EXPLICIT, Worker, dead_letters
+from tap import plan, say, skip_all
+from waits import wait_for
 
 SECONDS = int(os.environ.get("KBROKER_FUZZ_SECONDS", "10"))
 rng = random.Random(int(os.environ.get("KBROKER_FUZZ_SEED", "1")))
@@ -126,7 +128,7 @@ def finish_jobs():
     records, before = lib.records_of("/dev/kbroker/jobs/0"), len(account.stored)
     jobs = {each["value"] for each in records}
     with Worker("jobs", "crew", 64, EXPLICIT) as worker:
-        lib.wait_for(finished)
+        wait_for(finished)
     wrong = queue_history.judge([account], jobs, dead()) + queue_history.disordered([account], records, dead()) + \
         queue_history.untimely([account], records)
     say(not wrong, f"{len(jobs)} jobs are done once, in order and in time, {before} of them among the faults", "\n".join(wrong[:10]))
@@ -166,8 +168,7 @@ def step():
 
 def main():
     if own < 0:
-        print("1..0 # SKIP this kernel injects no faults")
-        return 0
+        skip_all("this kernel injects no faults")
     setting("ignore-gfp-wait", "N")
     setting("ignore-gfp-highmem", "N")
     setting("min-order", 0)
@@ -242,8 +243,7 @@ def main():
     if ON_TMPFS:
         subprocess.run(["umount", DIR], check=True)
     subprocess.run(["rm", "-rf", DIR], check=True)
-    print(f"1..{len(lib.results)}")
-    return 0 if all(lib.results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

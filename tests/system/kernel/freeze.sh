@@ -16,7 +16,7 @@ synced() { kbroker partition describe t 0 | grep -q "^synced end[[:space:]]*1$";
 echo one >/dev/kbroker/t/0
 echo one >/dev/kbroker/t/1
 fsfreeze -f /run/freeze || bail "cannot freeze it"
-check "what was appended before is known to be durable" wait_for 60 synced
+check "what was appended before is known to be durable" comes_true 60 synced
 check_equal "and is read" "$(timeout 60 head -n 1 /dev/kbroker/t/0)" one
 fsfreeze -u /run/freeze
 check "writing goes on afterwards" bash -c 'echo two >/dev/kbroker/t/0'

@@ -60,7 +60,7 @@ exec 7<&-
 check "the other broker goes on, and stops" kbroker --netns blue --broker blue broker stop
 wait_for 60 bash -c '! kbroker broker list --all 2>/dev/null | grep -qw red'
 ip netns add red
-check "a new namespace starts over the same directory" wait_for 60 \
+check "a new namespace starts over the same directory" comes_true 60 \
 	kbroker --netns red broker start --dir /var/lib/kbroker/red --name red
 check_equal "and finds the record" "$(timeout 60 head -n 1 /dev/red/u/2)" red
 done_testing

@@ -19,23 +19,14 @@ import time
 
 import nlclient
 from nlclient import K, NLM_F_ACK, NLM_F_DUMP, Client, Refused, attr, be, config, s64, text, u16, u32
+from tap import plan, say
 
 DIR = "/var/lib/kbroker/netlink"
 B, T, P, H, C = (f"KBROKER_A_{name}_" for name in ("BROKER", "TOPIC", "PARTITION", "HANDLE", "CONFIG_ENTRY"))
 
-count = failed = 0
-
 
 def ok(name, good, *diagnostics):
-    global count, failed
-    count += 1
-    failed += not good
-    print(f"{'ok' if good else 'not ok'} {count} - {name}")
-    if not good:
-        for line in diagnostics:
-            print(f"#   {line}")
-    sys.stdout.flush()
-    return good
+    return say(good, name, *diagnostics)
 
 
 def cmd(name):
@@ -580,5 +571,4 @@ finally:
     if nl.dump(cmd("BROKER_GET")):
         stop()
     shutil.rmtree(DIR, ignore_errors=True)
-print(f"1..{count}")
-sys.exit(failed > 0)
+sys.exit(plan())

@@ -5,8 +5,9 @@ generic netlink's lock. Only their queue makes requests wait behind a dump that 
 import errno
 import struct
 
-from device_lib import equal, run
+from device_lib import run
 from nlclient import K, NLM_F_DUMP, NLMSG_ERROR, Client, attr
+from tap import equal
 
 USER_MAX = 128
 

@@ -10,8 +10,9 @@ import os
 import socket
 import subprocess
 
-from device_lib import DIR, equal, fails, kbroker, run, say
+from device_lib import DIR, fails, kbroker, run
 from nlclient import Client, K, NETLINK_GENERIC, SOL_NETLINK, attr, be, u16, u32
+from tap import equal, say
 
 CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
 NETLINK_NO_ENOBUFS, SIOCGSKNS = 5, 0x894c

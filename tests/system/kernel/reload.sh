@@ -23,7 +23,7 @@ check_equal "a record is read" "$line" one
 check "the broker stops while a device is open" kbroker broker stop
 check_fails "rmmod is refused while a device is open" "in use|busy" rmmod kbroker
 exec 7<&-
-check "rmmod works once it is closed" wait_for 60 rmmod kbroker
+check "rmmod works once it is closed" comes_true 60 rmmod kbroker
 check "modprobe loads it again" modprobe kbroker
 kbroker broker start --dir "$T_DIR" >/dev/null 2>&1
 check_equal "what was written is there" "$(timeout 60 head -n 1 /dev/kbroker/t/0)" one
@@ -55,10 +55,10 @@ if command -v kbrokerd >/dev/null; then
 	active() { kbroker cluster show 2>/dev/null | grep -qP '^state\tactive'; }
 	check "a cluster begins" kbroker cluster init --dir "$T_DIR/member" --daemon-dir "$T_TMP/daemon" --address 127.0.0.1
 	check "its broker stops" kbroker broker stop
-	check "the module goes" wait_for 60 rmmod kbroker
+	check "the module goes" comes_true 60 rmmod kbroker
 	check "and comes" modprobe kbroker
 	check "the broker starts" kbroker broker start --dir "$T_DIR/member"
-	check "and its daemon finds it" wait_for 60 active
+	check "and its daemon finds it" comes_true 60 active
 	kbroker cluster stop --daemon-dir "$T_TMP/daemon"
 	kbroker broker stop >/dev/null 2>&1
 else

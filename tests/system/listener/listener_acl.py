@@ -8,9 +8,11 @@ follow, and what a restart keeps.
 import json
 import subprocess
 
-from device_lib import DIR, batch, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, batch, kbroker, run, topic
 from group_client import CONSUMER_DESCRIBE, Groups, compact
 from listener_client import Connection
+from tap import equal, say
+from waits import comes_true
 
 HOST, PLAIN, SASL = "127.0.0.1", 9093, 9094
 CLASS = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -138,7 +140,7 @@ def withheld():
     kbroker("broker", "alter", "--delete-config", "authorizer.class.name")
     topic("hidden")
     client, topics = Groups((HOST, PLAIN)), ["hidden"] + [f"{number:0120}" for number in range(120)]
-    say(wait_for(lambda: not client.find("wide")[0] and client.consumer_heartbeat("wide", "m", 0, topics, {})[2]),
+    say(comes_true(lambda: not client.find("wide")[0] and client.consumer_heartbeat("wide", "m", 0, topics, {})[2]),
         "a member with many topics gets a partition")
     kbroker("acl", "add", "ANONYMOUS", "describe", "group:wide")
     kbroker("acl", "add", "ANONYMOUS", "describe", "topic:hidden", "--deny")

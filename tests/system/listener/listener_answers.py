@@ -3,9 +3,10 @@
 """Requests that few clients send, and fields that clients leave at zero, get Apache Kafka's answers."""
 import struct
 
-from device_lib import batch, equal, kbroker, run, say, topic
+from device_lib import batch, kbroker, run, topic
 from flexible_lib import ask, nullable, numbers, quorum, receive, send, structs
 from listener_client import LIST_OFFSETS, Connection, array, listen, string
+from tap import equal, say
 from txn_client import ADD_PARTITIONS, API_VERSIONS, END_TXN, TRANSACTIONAL, compact
 
 CREATE_TOPICS, DELETE_TOPICS, DELETE_RECORDS, LEADER_EPOCH, CREATE_PARTITIONS = 19, 20, 21, 23, 37

@@ -8,9 +8,10 @@ import json
 import os
 import subprocess
 
-from device_lib import batch, batch_records, equal, kbroker, say, topic, wait_for
-from device_lib import results
+from device_lib import batch, batch_records, kbroker, topic
 from listener_client import Connection, array, listen, string
+from tap import equal, plan, results, say, skip_all
+from waits import comes_true
 
 METADATA = 3
 # more than work items of one queue that run at once by default
@@ -60,7 +61,7 @@ def main():
     try:
         for one in cold:
             one.send_fetch({"cold": {0: 0}}, each=100000)
-        say(wait_for(lambda: in_flight() == COLD), f"{COLD} clients wait for the disk")
+        say(comes_true(lambda: in_flight() == COLD), f"{COLD} clients wait for the disk")
         say(served(c, 50), "another client is served")
         new = Connection()
         say(served(new, 50), "and one that comes")
@@ -75,8 +76,7 @@ def run():
     quietly("modprobe", "-a", "loop", "dm-mod")
     if subprocess.run(("dmsetup", "version"), check=False, env=DM, stdout=subprocess.DEVNULL,
                       stderr=subprocess.DEVNULL).returncode:
-        print("1..0 # SKIP this kernel has no device mapper")
-        return 0
+        skip_all("this kernel has no device mapper")
     shell("truncate", "-s", "64M", IMAGE)
     loop = shell("losetup", "--show", "-f", IMAGE)
     done = False
@@ -97,7 +97,7 @@ def run():
         quietly("dmsetup", "remove", "-f", "cold")
         quietly("losetup", "-d", loop)
         os.unlink(IMAGE)
-    print(f"1..{len(results)}", flush=True)
+    plan()
     return 0 if done and all(results) else 1
 
 

@@ -8,9 +8,11 @@ import os
 import time
 
 import nlclient
-from device_lib import (BATCH, DIR, RECORD, Thread, batch, batch_records, drain, equal, gzip_, kbroker, lz4, open_,
-                        parse_batches, parse_record, run, say, snappy, topic, wait_for, zstd)
+from device_lib import (BATCH, DIR, RECORD, Thread, batch, batch_records, drain, gzip_, kbroker,
+                        lz4, open_, parse_batches, parse_record, run, snappy, topic, zstd)
 from listener_client import Connection, listen
+from tap import equal, say
+from waits import comes_true
 
 
 def bare(data):
@@ -131,7 +133,7 @@ def no_acks():
     c = Connection()
     c.send_produce({"d4": {1: batch((b"quiet",))}}, acks=0)
     equal("acks=0: no answer, and what follows has its own", c.offset("d4", 1, -2), (0, -1, 0))
-    say(wait_for(lambda: c.offset("d4", 1, -1)[2] == 2), "acks=0: it is there")
+    say(comes_true(lambda: c.offset("d4", 1, -1)[2] == 2), "acks=0: it is there")
     c.send_produce({"nowhere": {0: batch()}}, acks=0)
     say(c.closed(), "acks=0: an error closes the connection")
     c.close()
@@ -198,14 +200,14 @@ def latencies(c):
     c.fetch("d8", 0, 0)
     c.fetch("d8", 0, 2, wait_ms=10)
     # counted once the response is sent
-    say(wait_for(lambda: (latency("d8", 0)[0], latency("d8", 1)[0]) == (2, 1)), "latencies of two batches and a Fetch", f"{latency('d8', 1)}")
+    say(comes_true(lambda: (latency("d8", 0)[0], latency("d8", 1)[0]) == (2, 1)), "latencies of two batches and a Fetch", f"{latency('d8', 1)}")
     before = latency("d8", 1)[1]
     c.send_fetch({"d8": {0: 2}})
     time.sleep(2)
     with open(node, "w") as lines:
         lines.write("late\n")
     c.receive_fetch()
-    say(wait_for(lambda: latency("d8", 1)[0] == 2) and latency("d8", 1)[1] - before < 2, "the wait for a record is not counted", f"{latency('d8', 1)}")
+    say(comes_true(lambda: latency("d8", 1)[0] == 2) and latency("d8", 1)[1] - before < 2, "the wait for a record is not counted", f"{latency('d8', 1)}")
     equal("a line at the device is", latency("d8", 0)[0], 3)
 
 

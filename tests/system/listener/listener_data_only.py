@@ -6,9 +6,10 @@ import struct
 import subprocess
 
 import tls_lib
-from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from device_lib import DIR, batch, kbroker, run, topic
 from group_client import Groups
 from listener_client import Connection, array, string
+from tap import equal, say
 from txn_client import transaction_version
 
 HOST = "127.0.0.1"

@@ -7,8 +7,9 @@ import os
 import struct
 import time
 
-from device_lib import run, say
+from device_lib import run
 from listener_client import LIST_OFFSETS, Connection, listen
+from tap import say, skip_all
 
 DEBUG = "/sys/kernel/debug/failslab/"
 
@@ -59,4 +60,4 @@ def main():
 
 if os.path.exists(DEBUG):
     run(main)
-print("1..0 # SKIP this kernel injects no faults")
+skip_all("this kernel injects no faults")

@@ -14,8 +14,10 @@ import struct
 import threading
 import time
 
-from device_lib import DIR, batch, batch_records, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, batch, batch_records, kbroker, run, topic
 from listener_client import ADDRESS, Connection, array, blob, string
+from tap import equal, say
+from waits import comes_true
 
 SEED, SECONDS = 1, 12
 PORTS = (ADDRESS[1], ADDRESS[1] + 1)
@@ -257,8 +259,8 @@ def attack(seconds):
     for config in ("max.connections", "queued.max.request.bytes"):
         quietly("broker", "alter", "--delete-config", config)
     start_listening()
-    say(wait_for(lambda: not connections(), 60), "no connection is left behind")
-    say(wait_for(lambda: unreclaimable() - before < 16 << 20, 60), "and no memory was lost")
+    say(comes_true(lambda: not connections(), 60), "no connection is left behind")
+    say(comes_true(lambda: unreclaimable() - before < 16 << 20, 60), "and no memory was lost")
     c = Connection()
     found, offset = {}, min(kept, default=0)
     while offset <= max(kept, default=-1):

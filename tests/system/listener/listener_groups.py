@@ -13,9 +13,11 @@ import os
 import time
 
 import device_lib
-from device_lib import DIR, equal, kbroker, say, wait_for
+from device_lib import DIR, kbroker
 from group_client import Groups, array, assignment, string, subscription
 from listener_client import ADDRESS, listen
+from tap import equal, say
+from waits import comes_true
 
 HERE = "KBROKER_INTEROP_BOOTSTRAP" not in os.environ
 CONFIGS = {"group.initial.rebalance.delay.ms": 0, "group.min.session.timeout.ms": 100, "group.max.size": 4}
@@ -64,7 +66,7 @@ def waits(c):
 
 def coordinator(c, g):
     # elsewhere the topic of offsets is made while the client asks again
-    say(HERE or wait_for(lambda: not c.find(g)[0] and c.join(g, version=3)["error"] not in (14, 15, 16)), "there is a coordinator")
+    say(HERE or comes_true(lambda: not c.find(g)[0] and c.join(g, version=3)["error"] not in (14, 15, 16)), "there is a coordinator")
     for version in range(4):
         error, node, host, port = c.find(g, version=version)
         equal(f"FindCoordinator version {version}", (error, host, port), (0, *ADDRESS))
@@ -123,7 +125,7 @@ def two(a, b, g):
     equal("a sync again gives the same", a.sync(g, generation, one), (0, b"all"))
     second = b.join(g)["member"]
     b.send_join(g, second, protocols=(("range", b"second"),))
-    say(wait_for(lambda: a.heartbeat(g, generation, one) == 27), "the first is told to rejoin")
+    say(comes_true(lambda: a.heartbeat(g, generation, one) == 27), "the first is told to rejoin")
     equal("its sync, too", a.sync(g, generation, one)[0], 27)
     say(waits(b), "the second waits")
     equal("the state says so", a.state(g), "PreparingRebalance")
@@ -145,7 +147,7 @@ def two(a, b, g):
           (lambda x: (x["error"], x["generation"]))(b.join(g, second, protocols=(("range", b"second"),))), (0, generation))
     equal("nobody else noticed", a.heartbeat(g, generation, one), 0)
     b.send_join(g, second, protocols=(("range", b"changed"),))
-    say(wait_for(lambda: a.heartbeat(g, generation, one) == 27), "one that changed begins a rebalance")
+    say(comes_true(lambda: a.heartbeat(g, generation, one) == 27), "one that changed begins a rebalance")
     led = a.join(g, one)
     equal("the leader sees the change", (led["generation"], led["members"][second]), (generation + 1, b"changed"))
     generation = b.receive_join()["generation"]
@@ -163,7 +165,7 @@ def votes(a, b, g):
     """The protocol that all have and most want; the leader stays while it is a member."""
     first = a.join(g, version=3, protocols=(("range", b"r1"), ("sticky", b"s1")))
     b.send_join(g, version=3, protocols=(("sticky", b"s2"), ("other", b"o2")))
-    say(wait_for(lambda: a.heartbeat(g, first["generation"], first["member"]) == 27), "a rebalance begins")
+    say(comes_true(lambda: a.heartbeat(g, first["generation"], first["member"]) == 27), "a rebalance begins")
     again = a.join(g, first["member"], version=3, protocols=(("range", b"r1"), ("sticky", b"s1")))
     equal("what both have", (again["protocol"], sorted(again["members"].values())), ("sticky", [b"s1", b"s2"]))
     equal("the leader stayed", again["leader"], first["member"])
@@ -178,7 +180,7 @@ def timers(a, b, g):
     """Sessions end, and those who do not come back in time are left behind."""
     member, generation = stable(a, g + "-s", session=SHORT)
     began = time.monotonic()
-    say(wait_for(lambda: b.state(g + "-s") == "Empty", 30), "a session ends")
+    say(comes_true(lambda: b.state(g + "-s") == "Empty", 30), "a session ends")
     say(time.monotonic() - began >= SHORT / 1000 * 0.9, "not before its time")
     equal("its member is unknown", a.heartbeat(g + "-s", generation, member), 25)
 
@@ -195,7 +197,7 @@ def timers(a, b, g):
     led = b.join(g + "-r", second, rebalance=SHORT)
     equal("who does not rejoin in time is left behind", (led["error"], led["leader"], set(led["members"])), (0, second, {second}))
     equal("and unknown", a.heartbeat(g + "-r", generation, member), 25)
-    say(wait_for(lambda: a.state(g + "-r") in ("Empty", "PreparingRebalance"), 30), "so is who does not sync in time")
+    say(comes_true(lambda: a.state(g + "-r") in ("Empty", "PreparingRebalance"), 30), "so is who does not sync in time")
     equal("even if it beats", b.heartbeat(g + "-r", led["generation"], second) in (25, 27), True)
 
 
@@ -204,9 +206,9 @@ def abandoned(a, g):
     member, generation = stable(a, g)
     gone = Groups()
     gone.send_join(g, version=3, rebalance=LONG)
-    say(wait_for(lambda: a.heartbeat(g, generation, member) == 27), "somebody joins")
+    say(comes_true(lambda: a.heartbeat(g, generation, member) == 27), "somebody joins")
     gone.close()
-    say(wait_for(lambda: len(a.describe(g)["members"]) == 1, 30), "and is forgotten as soon as it is gone")
+    say(comes_true(lambda: len(a.describe(g)["members"]) == 1, 30), "and is forgotten as soon as it is gone")
     joined = a.join(g, member)
     equal("the other is alone again", (joined["error"], joined["members"]), (0, {member: b"m"}))
     a.leave(g, member)
@@ -281,7 +283,7 @@ def commits_of_members(a, b, g):
     commit(11, -1, "", 25, "nor from outside while there are members")
     equal("nothing of that counts", a.offset_of(g, TOPIC), 10)
     b.send_join(g, version=3, protocols=(("range", subscription(SECOND)),))
-    say(wait_for(lambda: a.heartbeat(g, generation, member) == 27), "a rebalance begins")
+    say(comes_true(lambda: a.heartbeat(g, generation, member) == 27), "a rebalance begins")
     commit(12, generation, member, 0, "a member that has to rejoin may commit what it has")
     a.leave(g, member)
     second = b.receive_join(3)["member"]
@@ -332,7 +334,7 @@ def full(g):
     others = [Groups() for _ in range(3)]
     for c in others:
         c.send_join(g, version=3)
-    say(wait_for(lambda: len(first.describe(g)["members"]) == 4), "four of four join")
+    say(comes_true(lambda: len(first.describe(g)["members"]) == 4), "four of four join")
     equal("the first rejoins", first.join(g, member)["error"], 0)
     equal("all have joined", [c.receive_join(3)["error"] for c in others], [0, 0, 0])
     late = Groups()

@@ -4,9 +4,11 @@
 import itertools
 import struct
 
-from device_lib import DIR, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, kbroker, run, topic
 from group_client import Groups
 from listener_client import array, listen, string
+from tap import equal, say
+from waits import comes_true
 
 LIMIT = 192 << 10
 ADD_PARTITIONS, ADD_OFFSETS, COMMIT_OFFSETS = 24, 25, 28
@@ -69,7 +71,7 @@ def offsets(greedy, other):
     for group in greedy.groups()[1]:
         if group != "other":
             greedy.delete(group)
-    say(wait_for(lambda: not commit(greedy, "again")), "once its groups are deleted, the first client commits again")
+    say(comes_true(lambda: not commit(greedy, "again")), "once its groups are deleted, the first client commits again")
 
 
 def loaded(greedy, other):
@@ -80,7 +82,7 @@ def loaded(greedy, other):
     kbroker("broker", "start", "--dir", DIR)
     set_up()
     greedy, other = Groups(source="127.0.0.2"), Groups(source="127.0.0.3")
-    say(wait_for(lambda: other.state("wide") == "Empty"), "after a restart, somebody looks at a large group")
+    say(comes_true(lambda: other.state("wide") == "Empty"), "after a restart, somebody looks at a large group")
     equal("the client that commits there gets more, up to its limit",
           until_refused(lambda: commit(greedy, "wide", next(partitions)))[1], OFFSETS_FULL)
     equal("the group counts for that one, not for the one that looked", [commit(other, "other", index) for index in range(4, 12)], [0] * 8)
@@ -116,8 +118,8 @@ def main():
     set_up()
     topic("t", 250)
     greedy, other = Groups(source="127.0.0.2"), Groups(source="127.0.0.3")
-    say(wait_for(lambda: not commit(other, "other")), "groups have a coordinator")
-    say(wait_for(lambda: not greedy.producer_id("first")[0]), "so have transactions")
+    say(comes_true(lambda: not commit(other, "other")), "groups have a coordinator")
+    say(comes_true(lambda: not greedy.producer_id("first")[0]), "so have transactions")
     offsets(greedy, other)
     greedy, other = loaded(greedy, other)
     members(greedy, other)

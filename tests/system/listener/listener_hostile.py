@@ -12,7 +12,9 @@ import struct
 import threading
 import time
 
-from device_lib import equal, kbroker, run, say, topic, wait_for
+from device_lib import kbroker, run, topic
+from tap import equal, say
+from waits import comes_true, wait_for
 
 PORT = 9292
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
@@ -180,7 +182,7 @@ def claims():
 
     def held():
         return [c["buffered_bytes"] for c in connections() if c["peer"] in mine and c["received_bytes"] == 5004]
-    if say(wait_for(lambda: len(held()) == 50, PATIENCE), "what was announced was begun to be received"):
+    if say(comes_true(lambda: len(held()) == 50, PATIENCE), "what was announced was begun to be received"):
         say(max(held()) <= 1 << 17, "announcing 100 MB makes nobody allocate them")
     for sock in socks:
         sock.close()
@@ -284,7 +286,7 @@ def limits():
     kbroker("broker", "alter", "--delete-config", "max.connections.per.ip", "--config", "connections.max.idle.ms=2000")
     say(all(is_closed(sock) for sock in socks), "connections that are idle for long are closed")
     # on a busy machine one may be idle for that long before its request is read
-    say(wait_for(fetched_late, PATIENCE), "not one that waits for its answer")
+    say(comes_true(fetched_late, PATIENCE), "not one that waits for its answer")
     sock = connect()
     sock.sendall(b"\0\0")
     say(is_closed(sock), "one that stops in the middle of a frame is")
@@ -303,7 +305,7 @@ def memory():
 
 
 def all_gone():
-    return wait_for(lambda: listener()["connections"] == 1, PATIENCE)
+    return comes_true(lambda: listener()["connections"] == 1, PATIENCE)
 
 
 def main():
@@ -313,7 +315,7 @@ def main():
             stream.write(b"".join(rng.randbytes(500).hex().encode() + b"\n" for _ in range(100)))
     kbroker("listener", "add", f"127.0.0.1:{PORT}")
     bystander = Bystander()
-    say(wait_for(lambda: bystander.served > 0 or bystander.error, PATIENCE), "a client is served")
+    say(comes_true(lambda: bystander.served > 0 or bystander.error, PATIENCE), "a client is served")
     for part in (lies, claims, pieces, floods, storms):
         part()
         say(all_gone(), f"after {part.__name__} no connection is left behind")
@@ -321,10 +323,10 @@ def main():
     for part in (lies, claims, floods, storms):
         part()
     say(all_gone(), "nor after all that again")
-    say(wait_for(lambda: memory() - before < 8 << 20, PATIENCE), "and no memory was lost")
+    say(comes_true(lambda: memory() - before < 8 << 20, PATIENCE), "and no memory was lost")
     limits()
     served = bystander.served
-    say(wait_for(lambda: bystander.served > served + 10, PATIENCE), "the other client is still served")
+    say(comes_true(lambda: bystander.served > served + 10, PATIENCE), "the other client is still served")
     bystander.stop = True
     bystander.join(PATIENCE)
     equal("and was so all the time", bystander.error, None)

@@ -16,8 +16,10 @@ import struct
 import threading
 import time
 
-from device_lib import batch, batch_records, equal, kbroker, run, say, topic, wait_for
+from device_lib import batch, batch_records, kbroker, run, topic
 from listener_client import ADDRESS, Connection, listen
+from tap import equal, say
+from waits import comes_true
 
 COUNT = int(os.environ.get("KBROKER_CONNECTIONS", 5000))
 BUSY = 50
@@ -101,9 +103,9 @@ def main():
     plain = ordinary()
     # what is made once is there
     busy(1)
-    say(wait_for(lambda: connected() == 0), "the busy ones are gone")
+    say(comes_true(lambda: connected() == 0), "the busy ones are gone")
     alone = busy(10)
-    say(wait_for(lambda: connected() == 0), "and again")
+    say(comes_true(lambda: connected() == 0), "and again")
 
     before, idle = settled(), []
     for n in range(COUNT):
@@ -127,7 +129,7 @@ def main():
     equal("every idle one is served, too", answered, COUNT)
     for sock in idle:
         sock.close()
-    say(wait_for(lambda: connected() == 0, 120), "all have gone")
+    say(comes_true(lambda: connected() == 0, 120), "all have gone")
     left = settled() - before
     print(f"# {left} bytes are left")
     say(left < COUNT * 1024, "and so has their memory")

@@ -5,13 +5,14 @@
 with it. A listener on all IPv6 addresses leaves the IPv4 addresses to others, and the reverse.
 """
 import json
-import os
 import socket
 import subprocess
 
 import listener_client
-from device_lib import batch, batch_records, equal, kbroker, run, say, topic, wait_for
+from device_lib import batch, batch_records, kbroker, run, topic
 from listener_client import Connection, array, string
+from tap import equal, say, skip_all
+from waits import comes_true
 
 METADATA = 3
 
@@ -70,7 +71,7 @@ def main():
     equal("delete takes both kinds", [one["listener"] for one in listeners()], before)
 
     kbroker("broker", "alter", "--config", "max.connections.per.ip=2")
-    say(wait_for(lambda: len(json.loads(kbroker("--json", "connection", "list"))) == 3), "three are connected")
+    say(comes_true(lambda: len(json.loads(kbroker("--json", "connection", "list"))) == 3), "three are connected")
     try:
         closed = connect("::1", 9094).closed()
     except ConnectionResetError:
@@ -83,6 +84,5 @@ def main():
 try:
     socket.create_server(("::1", 0), family=socket.AF_INET6).close()
 except OSError:
-    print("1..0 # SKIP this kernel has no IPv6", flush=True)
-    os._exit(0)
+    skip_all("this kernel has no IPv6")
 run(main)

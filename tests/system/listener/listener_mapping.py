@@ -10,10 +10,12 @@ import os
 import struct
 import subprocess
 
-from device_lib import DEV, DIR, equal, kbroker, opens_as, run, say, wait_for
+from device_lib import DEV, DIR, kbroker, opens_as, run
 from listener_client import Connection, array, string
 from sasl_lib import authenticate, produced
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, make_certificates, path
+from waits import wait_for
 
 PORT, TLS = 9094, 9093
 DENIED, CREATE_TOPICS = 29, 19

@@ -75,11 +75,11 @@ for round in 1 2; do
 	python3 "$T_TMP/clients.py" <"$T_TMP/go$round" >"$T_TMP/clients$round" 2>&1 &
 	clients=$!
 	exec 7>"$T_TMP/go$round"
-	wait_for 120 grep -q connected "$T_TMP/clients$round" || { sed 's/^/# /' "$T_TMP/clients$round"; bail "the clients are not served"; }
-	check "five clients are connected" wait_for 60 bash -c \
+	comes_true 120 grep -q connected "$T_TMP/clients$round" || { sed 's/^/# /' "$T_TMP/clients$round"; bail "the clients are not served"; }
+	check "five clients are connected" comes_true 60 bash -c \
 		"[ \"\$(kbroker --netns blue --broker blue connection list --json | grep -o '\"peer\"' | wc -l)\" = 5 ]"
 	check "the namespace goes" timeout 60 ip netns del blue
-	check "its broker ends by itself" wait_for 120 bash -c '! kbroker broker list --all 2>/dev/null | grep -qw blue'
+	check "its broker ends by itself" comes_true 120 bash -c '! kbroker broker list --all 2>/dev/null | grep -qw blue'
 	echo >&7
 	exec 7>&-
 	wait $clients

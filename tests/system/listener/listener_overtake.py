@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A batch of a producer that a partition does not know never overtakes one that was refused."""
-from device_lib import batch, equal, run, say, topic
+from device_lib import batch, run, topic
 from listener_client import Connection, listen
+from tap import equal, say
 
 UNKNOWN_TOPIC, TIMED_OUT, OUT_OF_ORDER = 3, 7, 45
 

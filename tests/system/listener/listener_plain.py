@@ -14,11 +14,13 @@ import socket
 import struct
 import subprocess
 
-from device_lib import DIR, equal, kbroker, run, say, wait_for
+from device_lib import DIR, kbroker, run
 from listener_client import Connection, blob
 from nlclient import Client as Netlink, K, Refused, attr, be, parse
 from sasl_lib import AUTHENTICATE, Failed, authenticate, handshake, hear, served, try_login
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, clean_up, listen, log_text, logged, make_certificates, path
+from waits import comes_true, wait_for
 
 PORT = 9093
 JOB = struct.Struct("=QII1024s" + "III128s" * 2)
@@ -208,7 +210,7 @@ def has_file(daemon):
 
 
 def restart(daemon):
-    say(wait_for(lambda: is_open() and has_file(daemon)), "the daemon has the file")
+    say(comes_true(lambda: is_open() and has_file(daemon)), "the daemon has the file")
     kbroker("broker", "stop")
     say(not has_file(daemon), "but not when the broker has stopped, so that the module can be unloaded")
     with open(path("server.properties"), "w", encoding="ascii") as out:

@@ -13,9 +13,11 @@ import select
 import socket
 import struct
 
-from device_lib import batch, batch_records, equal, gzip_, kbroker, run, say, topic, wait_for
+from device_lib import batch, batch_records, gzip_, kbroker, run, topic
 from group_client import Groups
 from listener_client import ADDRESS, FETCH, LIST_OFFSETS, PRODUCE, Connection, array, blob, listen, string
+from tap import equal, say
+from waits import comes_true, wait_for
 
 METADATA, DESCRIBE_GROUPS, CREATE_TOPICS, DESCRIBE_CONFIGS = 3, 15, 19, 32
 TIMED_OUT = 7
@@ -47,7 +49,7 @@ def pipeline():
     c.send_fetch({"p0": {0: 0}}, version=4, maximum=16 << 20, each=16 << 20)
     for _ in range(count):
         c.send(METADATA, 1, array([string("p0")]))
-    say(wait_for(lambda: connection(c)["in_flight"] == 64, PATIENCE), "as many are in flight as may be")
+    say(comes_true(lambda: connection(c)["in_flight"] == 64, PATIENCE), "as many are in flight as may be")
     answers = 0
     c.receive_fetch(4)
     try:
@@ -88,7 +90,7 @@ def heavy():
     c.send(LIST_OFFSETS, 5, struct.pack(">ib", -1, 0) + array([string("p0") + array(looked)]))
     wait_for(lambda: connection(c)["received_bytes"] > 8000000, PATIENCE)
     kbroker("connection", "close", str(connection(c)["connection"]))
-    say(wait_for(lambda: not connection(c), 20), "half a million searches end with their connection")
+    say(comes_true(lambda: not connection(c), 20), "half a million searches end with their connection")
     c.close()
     # 8 KiB each, which unpack to 8 MiB
     bomb = batch((), records=gzip_(batch_records((bytes(8 << 20),))), count=1, attributes=1)
@@ -97,7 +99,7 @@ def heavy():
     c.send(PRODUCE, 7, body + array([string("p0") + array([struct.pack(">i", 0) + blob(bomb)] * 1500)]))
     wait_for(lambda: connection(c)["requests"], PATIENCE)
     kbroker("connection", "close", str(connection(c)["connection"]))
-    say(wait_for(lambda: not connection(c), 20), "so do batches that unpack to twelve gigabytes")
+    say(comes_true(lambda: not connection(c), 20), "so do batches that unpack to twelve gigabytes")
     c.close()
     c = impatient()
     c.send(METADATA, 1, bytes(4) + bytes(9 << 20))
@@ -131,7 +133,7 @@ def expansion():
     equal("beside a crowd of such clients, a small batch is taken", c.produce("z", 5, zeros(1000))[:2], (0, 0))
     errors = [one.receive_produce()["z", 6][0] for one in crowd]
     equal(f"each of theirs is taken, or told to try again: {errors.count(TIMED_OUT)}", set(errors) - {TIMED_OUT}, {0})
-    say(wait_for(lambda: c.offset("z", 6, -1)[2] == errors.count(0), PATIENCE), "those that were taken can be read, and no others")
+    say(comes_true(lambda: c.offset("z", 6, -1)[2] == errors.count(0), PATIENCE), "those that were taken can be read, and no others")
     for one in crowd + [c]:
         one.close()
 
@@ -168,7 +170,7 @@ def hoard():
         c.send(FETCH, 4, fetch_body([("p1", range(20))], wait_ms=900000, padding=700000))
         idle.append(c)
     other = impatient()
-    say(wait_for(lambda: all(connection(c)["in_flight"] for c in idle), PATIENCE), "fetches wait")
+    say(comes_true(lambda: all(connection(c)["in_flight"] for c in idle), PATIENCE), "fetches wait")
     other.send(METADATA, 1, array([string("p1")]))
     other.receive()
     say(True, "and another client is answered meanwhile")
@@ -203,7 +205,7 @@ def answers():
         first = c.socket.recv(1)
         c.close()
         return first
-    say(wait_for(served, PATIENCE), "those who do not read theirs are closed, and another client gets one")
+    say(comes_true(served, PATIENCE), "those who do not read theirs are closed, and another client gets one")
     for c in clients + [member]:
         c.close()
     kbroker("broker", "alter", "--delete-config", "queued.max.request.bytes")
@@ -249,7 +251,7 @@ def farewell():
         c.send_produce({"p2": {0: batch((os.urandom(30000),))}}, acks=0)
     c.close()
     other = Connection()
-    say(wait_for(lambda: other.offset("p2", 0, -1)[2] == 40, PATIENCE), "nothing is lost")
+    say(comes_true(lambda: other.offset("p2", 0, -1)[2] == 40, PATIENCE), "nothing is lost")
     other.close()
     kbroker("broker", "alter", "--delete-config", "log.unsynced.bytes.max")
 
@@ -271,7 +273,7 @@ def orphans():
         for _ in range(60):
             c.send_fetch({"p0": {0: 0}}, version=4, maximum=250000, each=250000)
         clients.append(c)
-    say(wait_for(lambda: all(connection(c)["in_flight"] > 10 for c in clients), PATIENCE), "clients do not read their answers")
+    say(comes_true(lambda: all(connection(c)["in_flight"] > 10 for c in clients), PATIENCE), "clients do not read their answers")
     kbroker("broker", "stop")
     equal("the broker is gone with all its sockets", sockets(), [])
     for c in clients:

@@ -7,8 +7,10 @@ import struct
 import subprocess
 import time
 
-from device_lib import DIR, batch, crc32c, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, batch, crc32c, kbroker, run, topic
 from listener_client import Connection, array, string
+from tap import equal, say
+from waits import comes_true, wait_for
 
 HOST, PORT = "127.0.0.1", 9094
 FETCH, METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_QUOTAS, ALTER_QUOTAS = 1, 3, 19, 20, 37, 48, 49
@@ -128,7 +130,7 @@ def gone():
     client.produce_throttled()
     say("gone" in kbroker("connection", "list"), "a client that has to wait for a day")
     client.close()
-    say(wait_for(lambda: "gone" not in kbroker("connection", "list")), "may go")
+    say(comes_true(lambda: "gone" not in kbroker("connection", "list")), "may go")
     quota("remove", "--client-id", "gone")
 
 
@@ -211,7 +213,7 @@ def mutations():
     equal("nor one that creates a topic by its use, whose connection goes on", [use(client, "second") for _ in range(2)], [NO_LEADER] * 2)
     say("second" not in kbroker("topic", "list"), "none of them has created it")
     quota("set", "--client-id", "admin", "--controller-mutation-rate", "0.03")
-    say(wait_for(lambda: not use(client, "second")), "a topic is created by its use if the client owes nothing")
+    say(comes_true(lambda: not use(client, "second")), "a topic is created by its use if the client owes nothing")
     equal("and that counts", create(b"third", 1)[0], THROTTLED)
     quota("set", "--client-id", "admin", "--controller-mutation-rate", "0.04")
     client.send(CREATE_TOPICS, 4, array([string(name) + struct.pack(">ihii", 1, 1, 0, 0) for name in "ab"]) + struct.pack(">i?", 30000, False))

@@ -5,9 +5,11 @@
 """A subscription to a regular expression follows the owners, groups and modes of topics."""
 import struct
 
-from device_lib import kbroker, run, say, wait_for
+from device_lib import kbroker, run
 from group_client import Groups, compact, compact_array, compact_string
 from listener_client import HOST, PORT
+from tap import say
+from waits import comes_true
 
 CONSUMER_HEARTBEAT = 68
 
@@ -39,10 +41,10 @@ def main():
     kbroker("topic", "create", "t2", "--partitions", "2", "--mode", "0640")
     kbroker("listener", "add", f"{HOST}:{PORT}", "--listener-user", "nobody")
     member = Member()
-    say(wait_for(lambda: member.beat() == 1), "a member gets the topics that it may read")
+    say(comes_true(lambda: member.beat() == 1), "a member gets the topics that it may read")
     for name, change, count in ("t2", ("--mode", "0644"), 3), ("t1", ("--mode", "0600"), 2), ("t1", ("--owner", "nobody"), 3):
         kbroker("topic", "alter", name, *change)
-        say(wait_for(lambda count=count: member.beat() == count), f"it has {count} partitions after {' '.join(change)} for {name}")
+        say(comes_true(lambda count=count: member.beat() == count), f"it has {count} partitions after {' '.join(change)} for {name}")
 
 
 run(main)

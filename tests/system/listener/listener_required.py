@@ -9,10 +9,12 @@ import os
 import shutil
 import subprocess
 
-from device_lib import DEV, DIR, equal, kbroker, run, say, wait_for
+from device_lib import DEV, DIR, kbroker, run
 from listener_client import Connection
 from nlclient import TOP
 from sasl_lib import served, try_login
+from tap import equal, say
+from waits import comes_true
 
 HOST, PUBLIC = "127.0.0.1", "10.97.0.1"
 SETTING = "listeners.require.authentication"
@@ -27,7 +29,7 @@ def outcome(*argv, **options):
 
 def user_is_served(port):
     outcome("user", "add", "alice", "--password-file", "-", input="secret")
-    return wait_for(lambda: not try_login((PUBLIC, port), "alice", "secret"))
+    return comes_true(lambda: not try_login((PUBLIC, port), "alice", "secret"))
 
 
 def standalone():

@@ -10,9 +10,10 @@ import struct
 import subprocess
 import time
 
-from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from device_lib import DIR, batch, kbroker, run, topic
 from listener_client import Connection, blob, string
 from sasl_lib import HANDSHAKE, Failed, authenticate, exchange, handshake, salt, served, try_login
+from tap import equal, say
 
 HOST, PORT = "127.0.0.1", 9094
 METADATA, API_VERSIONS = 3, 18

@@ -9,9 +9,11 @@ import struct
 import subprocess
 import time
 
-from device_lib import DEV, equal, kbroker, run, say, topic, wait_for
+from device_lib import DEV, kbroker, run, topic
 from listener_client import Connection
 from sasl_lib import authenticate, handshake, served
+from tap import equal, say
+from waits import comes_true, wait_for
 
 ADDRESS = ("127.0.0.1", 9094)
 
@@ -59,7 +61,7 @@ def expired():
     def goes_on():
         authenticate(renewing, "alice", "secret")
         return is_cut_off(stalling)
-    say(wait_for(goes_on, 100), "a client that only ever begins to authenticate again is closed")
+    say(comes_true(goes_on, 100), "a client that only ever begins to authenticate again is closed")
     say(idle.closed(), "and so is an idle one whose session has expired")
     authenticate(renewing, "alice", "secret")
     served(renewing)

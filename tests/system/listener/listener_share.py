@@ -4,12 +4,14 @@
 import subprocess
 import time
 
-from device_lib import equal, kbroker, say, topic, wait_for
+from device_lib import kbroker, topic
 from listener_client import HOST, Connection
 from queue_lib import HOUR_MS, Worker, brief, configure, numbered, put, remaining, run_parts
 from sasl_lib import authenticate
 from share_client import (ACCEPT, BATCH_OPTIMIZED, CLOSE, GAP, INVALID_REQUEST, INVALID_STATE, NO_ROOM, NO_SESSION, OPEN, REJECT,
                           RELEASE, RENEW, UNKNOWN_ID, WRONG_EPOCH, ShareConsumer, acks_of, consumers, counts, offsets)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 TOPIC_DENIED, GROUP_DENIED = 29, 30
 
@@ -18,7 +20,7 @@ def park(consumer):
     """Send a fetch that outlasts the test, and wait until the broker has it."""
     consumer.conn.client_id = name = f"{consumer.member}-{consumer.epoch}"
     consumer.send_fetch(wait_ms=HOUR_MS)
-    assert wait_for(lambda: name in kbroker("--json", "connection", "list"))
+    assert comes_true(lambda: name in kbroker("--json", "connection", "list"))
 
 
 def twin(consumer, conn=None):
@@ -41,7 +43,7 @@ def bounds(q):
     say(refused.error == NO_ROOM and "group.share.max.share.sessions" in refused.message and time.monotonic() - began > 0.15,
         "the next one is refused after its wait", str(refused))
     a.conn.close()
-    say(wait_for(lambda: not c.fetch().error), "and accepted when a connection has closed")
+    say(comes_true(lambda: not c.fetch().error), "and accepted when a connection has closed")
     kbroker("broker", "alter", "--delete-config", "group.share.max.share.sessions")
     equal("a session with too many partitions ends", [b.fetch(add=[(q, n) for n in range(50001)]).error, b.fetch().error],
           [NO_ROOM, NO_SESSION])

@@ -9,11 +9,13 @@ import random
 import subprocess
 from collections import Counter
 
-from device_lib import DEV, DIR, equal, fails, kbroker, run, say, topic, wait_for
+from device_lib import DEV, DIR, fails, kbroker, run, topic
 from listener_client import listen
 from queue_lib import configure, numbered, put
 from share_admin import ShareAdmin
 from share_client import ShareConsumer
+from tap import equal, say
+from waits import comes_true
 
 NO_TOPIC, OTHER_PROTOCOL, NO_MEMBER, TOPIC_DENIED, GROUP_DENIED, INVALID, NOT_EMPTY, NO_GROUP, FULL, FENCED = 3, 23, 25, 29, 30, 42, 68, 69, 81, 110
 UNKNOWN = (-1, -1, 0)
@@ -29,7 +31,7 @@ def restart():
     kbroker("broker", "start", "--dir", DIR)
     listen()
     c = ShareAdmin()
-    assert wait_for(lambda: not c.groups()[0])
+    assert comes_true(lambda: not c.groups()[0])
     return c
 
 
@@ -57,7 +59,7 @@ def members(c):
     equal("a member leaves its partition to the other", (c.beat("g", "b", -1)[:3], c.beat("g", "a", 4).assigned), ((0, "b", -1), [[0, 1]]))
     configure("g", "share.heartbeat.interval.ms=10", "share.session.timeout.ms=100")
     equal("the group's interval", c.beat("g", "a", 5).interval_ms, 10)
-    say(wait_for(lambda: c.share_describe("g").state == "Empty"), "a silent member is removed")
+    say(comes_true(lambda: c.share_describe("g").state == "Empty"), "a silent member is removed")
 
 
 def assignor(c):
@@ -140,7 +142,7 @@ def stored(c):
     put("read", b"a")
     c.commit("heir", {"read": {0: 1}})
     kbroker("topic", "delete", "read")
-    assert wait_for(lambda: c.alter("heir", "t", {0: 3}) == (0, [0]))
+    assert comes_true(lambda: c.alter("heir", "t", {0: 3}) == (0, [0]))
     kbroker("topic", "undelete", "read")
     epoch, before = c.beat("o", "a", 0, ["t"]).epoch, c.starts("o")
     c = restart()
@@ -192,7 +194,7 @@ def main():
     topic("t", 2)
     listen()
     c = ShareAdmin()
-    assert wait_for(lambda: not c.find("g")[0] and not c.groups()[0])
+    assert comes_true(lambda: not c.find("g")[0] and not c.groups()[0])
     for part in members, assignor, name_space, offsets, leaders, stored, memory, acls:
         c = part(c) or c
 

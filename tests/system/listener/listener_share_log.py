@@ -6,10 +6,12 @@ A check that is named KAFKA-N looks for the bug that Apache Kafka had under that
 import os
 import time
 
-from device_lib import (DEV, DIR, Thread, batch, batch_records, equal, gzip_, kbroker, records_of, say, topic, txn_abort, txn_begin,
-                        txn_commit, wait_for)
+from device_lib import (DEV, DIR, Thread, batch, batch_records, gzip_, kbroker, records_of, topic,
+                        txn_abort, txn_begin, txn_commit)
 from queue_lib import DEAD, configure, dead_letters, numbered, put, run_parts, values_of
 from share_client import ACCEPT, GAP, REJECT, RELEASE, ShareConsumer, acks_of, consumers, counts, offsets
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def crash():
@@ -61,7 +63,7 @@ def compaction(q):
         a.conn.produce(q, 0, batch(values, key=b"key"))
     a.finish(a.take(3), RELEASE)
     kbroker("topic", "alter", q, "--config", "cleanup.policy=compact", "--config", "min.cleanable.dirty.ratio=0", "--config", "segment.ms=100")
-    say(wait_for(is_compacted), "compaction removes released jobs")
+    say(comes_true(is_compacted), "compaction removes released jobs")
     jobs = until(a, b"new")
     equal("KAFKA-17351 they leave the window, and are not delivered", (min(offsets(jobs)) >= 3, data(jobs)[0]), (True, b"new"))
     kinds = [(job.offset, job.offset, ACCEPT if job.value else GAP) for job in jobs]
@@ -107,7 +109,7 @@ def reload(q):
     jobs = a.take(10)
     late = ShareConsumer("late", [q]).join()
     # Acknowledgements below the start succeed once the leader has chosen it.
-    say(wait_for(lambda: not late.fetch().jobs and not late.finish(jobs)), "a group begins at the latest offset")
+    say(comes_true(lambda: not late.fetch().jobs and not late.finish(jobs)), "a group begins at the latest offset")
     late.close()
     put(q, b"last")
     equal("scattered jobs are accepted", a.finish([jobs[n] for n in (0, 1, 5, 8)]), 0)

@@ -6,9 +6,11 @@ import resource
 import select
 import subprocess
 
-from device_lib import equal, kbroker, run, say, wait_for
+from device_lib import kbroker, run
 from listener_client import ADDRESS, Connection
 from sasl_lib import served, try_login
+from tap import equal, say
+from waits import comes_true
 
 MOST, STRANGERS_MAX = 8, 4096
 OTHER = "127.0.0.2"
@@ -44,7 +46,7 @@ def main():
     kbroker("broker", "alter", "--config", f"max.connections={MOST}")
     users = []
     crowd = [Connection(source=OTHER) for _ in range(MOST)]
-    say(wait_for(lambda: counts()["connections"] == MOST), "silent connections fill the listener")
+    say(comes_true(lambda: counts()["connections"] == MOST), "silent connections fill the listener")
     equal("a user logs in all the same", login(users), None)
     equal("the oldest silent connection has made room", ended(crowd), [True] + [False] * (MOST - 1))
     equal("it counts as refused", counts()["refused"], 1)
@@ -60,7 +62,7 @@ def main():
     kbroker("broker", "alter", "--delete-config", "max.connections")
     resource.setrlimit(resource.RLIMIT_NOFILE, (2 * STRANGERS_MAX,) * 2)
     crowd = [Connection(source=OTHER) for _ in range(STRANGERS_MAX + 1)] + [silent()]
-    say(wait_for(lambda: counts()["connections"] == MOST + STRANGERS_MAX), "far below max.connections, strangers have a limit of their own")
+    say(comes_true(lambda: counts()["connections"] == MOST + STRANGERS_MAX), "far below max.connections, strangers have a limit of their own")
 
 
 run(main)

@@ -13,10 +13,12 @@ import struct
 import subprocess
 import time
 
-from device_lib import batch, equal, kbroker, run, say, topic, wait_for
+from device_lib import batch, kbroker, run, topic
 from listener_client import LIST_OFFSETS, Connection
 from nlclient import Client as Netlink, K, Refused, s64, u32
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, log_text, logged, make_certificates, path
+from waits import comes_true
 
 PORT = 9093
 
@@ -145,7 +147,7 @@ def away(daemon, old):
     say("closed: kbroker-tlsd is not running" in kbroker("listener", "list"), "the list of listeners says why")
     slow_successor()
     daemon = Daemon()
-    say(wait_for(lambda: "until 20" in kbroker("listener", "list")), "a new daemon opens the listener again")
+    say(comes_true(lambda: "until 20" in kbroker("listener", "list")), "a new daemon opens the listener again")
     say(ask(Client(PORT)) and ask(old), "old and new connections work")
     return daemon
 

@@ -10,10 +10,13 @@ import signal
 import subprocess
 import time
 
-from cluster_nodes import ip, simulated
-from device_lib import batch, equal, kbroker, run, say, topic, wait_for
+from cluster_nodes import simulated
+from device_lib import batch, kbroker, run, topic
 from listener_client import Connection
+from network import ip
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, clean_up, context, listen, make_certificates, path
+from waits import comes_true
 
 PORT, PLAIN = 9093, 9092
 BLUE, BLUE_DIR = "192.0.2.2", "/var/lib/kbroker/blue"
@@ -71,7 +74,7 @@ def stays_away(daemon):
         "the kernel says why", said)
     equal("a client without TLS goes on", plain.produce("t", 0, batch())[0], 0)
     subprocess.run(("kbroker-tlsd", "--daemon"), check=True)
-    say(wait_for(lambda: "until 20" in kbroker("listener", "list")) and writes(Client(PORT), 15)[0] >= 15,
+    say(comes_true(lambda: "until 20" in kbroker("listener", "list")) and writes(Client(PORT), 15)[0] >= 15,
         "after 'kbroker-tlsd --daemon' clients connect again, and stay")
 
 
@@ -105,9 +108,9 @@ def namespace():
     began = time.monotonic()
     lasted, acked = writes(client, 300)
     say(lasted >= EARLIEST, "its broker goes on after its last process")
-    say(wait_for(blue_has_ended, 200) and time.monotonic() - began <= LATEST, "it ends within 70 seconds")
+    say(comes_true(blue_has_ended, 200) and time.monotonic() - began <= LATEST, "it ends within 70 seconds")
     print(f"# after {time.monotonic() - began:.1f} s")
-    say(wait_for(lambda: "blue" not in kbroker("broker", "list", "--all")), "and its broker with it")
+    say(comes_true(lambda: "blue" not in kbroker("broker", "list", "--all")), "and its broker with it")
     kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", BLUE_DIR, "--listener", f"{HOST}:{PLAIN}")
     # the last record may have been stored without an answer

@@ -11,11 +11,13 @@ import ssl
 import struct
 import subprocess
 
-from device_lib import DIR, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, kbroker, run, topic
 from listener_client import LIST_OFFSETS
 from sasl_lib import produced
+from tap import equal, say
 from tls_lib import (HOST, Client, Daemon, authority, certificate, clean_up, context, listen, log_text, logged, make_certificates,
                      openssl, path)
+from waits import comes_true
 
 
 def refused(*argv):
@@ -158,7 +160,7 @@ def file_start():
     out = kbroker("broker", "start", "--config", path("server.properties"))
     say("does not listen on 127.0.0.1:9096: cannot read" in out, "without the certificate it warns, and runs", out)
     os.rename(path("away.pem"), path("server.pem"))
-    say(wait_for(lambda: "until 20" in kbroker("listener", "list")), "the listener opens when the file is there")
+    say(comes_true(lambda: "until 20" in kbroker("listener", "list")), "the listener opens when the file is there")
     equal("and works", try_client(9096, "bob"), None)
 
 

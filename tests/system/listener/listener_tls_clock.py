@@ -9,8 +9,10 @@ import subprocess
 import time
 
 from clock_lib import DAY, later
-from device_lib import DIR, batch, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, batch, kbroker, run, topic
+from tap import equal, say
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, log_text, logged, make_certificates, path
+from waits import comes_true
 
 PORT, MUTUAL = 9093, 9096
 TOO_EARLY = r"the certificate in \S+ is not valid before (\S+ \S+) UTC: check this machine's clock"
@@ -60,7 +62,7 @@ def clients():
                                version, "-attime", str(int(time.time()) + days * DAY)), stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, timeout=120, check=False)
         say(done.returncode and text in done.stderr, f"a client whose clock is {days} days off says: {text}", done.stderr)
-        say(wait_for(lambda at=before, alert=alert: f"it has refused the handshake: {alert}" in log_text()[at:]),
+        say(comes_true(lambda at=before, alert=alert: f"it has refused the handshake: {alert}" in log_text()[at:]),
             f"{version}: the daemon logs the client's alert", log_text())
 
 
@@ -76,7 +78,7 @@ def renewal(daemon):
     time.sleep(11)
     equal("the daemon says that once", log_text().count(f"{PORT}: keeping"), said)
     with later(3):
-        say(wait_for(lambda: subject() == "early"), "it is used when its time has come", log_text())
+        say(comes_true(lambda: subject() == "early"), "it is used when its time has come", log_text())
 
 
 def start():
@@ -90,7 +92,7 @@ def start():
     said = kbroker("listener", "list")
     say(re.search(TOO_EARLY, said), "the list of listeners has the reason", said)
     with later(3):
-        say(wait_for(lambda: not refusal(PORT)), "the listener opens when the clock is right")
+        say(comes_true(lambda: not refusal(PORT)), "the listener opens when the clock is right")
 
 
 def main():

@@ -10,9 +10,10 @@ import socket
 import ssl
 import struct
 
-from device_lib import batch, equal, position, run, say, topic
+from device_lib import batch, position, run, topic
 from listener_client import Connection
 from nlclient import Client as Netlink, K, attr, be, u16, u32
+from tap import equal, say
 
 HOST = "127.0.0.1"
 TCP_ULP, SOL_TLS, TLS_TX, TLS_RX, AES_GCM_128 = 31, 282, 1, 2, 51

@@ -8,9 +8,11 @@ import os
 import threading
 import time
 
-from device_lib import batch, equal, parse_batches, run, say, topic, wait_for
+from device_lib import batch, parse_batches, run, topic
 from handshake_lib import Handshake
+from tap import equal, say
 from tls_lib import Client, Daemon, certificate, clean_up, context, listen, log_text, make_certificates, path
+from waits import comes_true
 
 PORT = 9093
 RENEWALS = 10
@@ -52,11 +54,11 @@ def name_in(tls):
 
 def go_on(writers):
     before = [writer.acked for writer in writers]
-    return wait_for(lambda: all(writer.error or writer.acked > acked + 2 for writer, acked in zip(writers, before)))
+    return comes_true(lambda: all(writer.error or writer.acked > acked + 2 for writer, acked in zip(writers, before)))
 
 
 def have(writers, number):
-    return wait_for(lambda: all(writer.error or writer.names[-1] == number for writer in writers if writer.reconnects))
+    return comes_true(lambda: all(writer.error or writer.names[-1] == number for writer in writers if writer.reconnects))
 
 
 def renew(daemon, writers, number):
@@ -65,7 +67,7 @@ def renew(daemon, writers, number):
     refusals = log_text().count("keeping the present certificate")
     os.rename(path("next.key"), path("server.key"))
     daemon.renew()
-    kept = wait_for(lambda: log_text().count("keeping the present certificate") > refusals) and go_on(writers)
+    kept = comes_true(lambda: log_text().count("keeping the present certificate") > refusals) and go_on(writers)
     begun = Handshake(PORT, context(), number % 3, 5)
     os.rename(path("next.pem"), path("server.pem"))
     daemon.renew()

@@ -12,9 +12,11 @@ import signal
 import ssl
 
 from cluster_nodes import simulated
-from device_lib import batch, equal, kbroker, run, say, topic, wait_for
+from device_lib import batch, kbroker, run, topic
 from handshake_lib import Handshake
+from tap import equal, say
 from tls_lib import Client, Daemon, certificate, clean_up, context, listen, log_text, logged, make_certificates, path
+from waits import comes_true, wait_for
 
 PORT = 9093
 # The daemon ends a handshake after so many seconds, and makes 256 with one address.
@@ -121,7 +123,7 @@ def work():
         print(f"# {version.name}: the client sends {everywhere[-1][0] + 1} flights")
         for fate in (go_on, leave, stay):
             fate(version.name, tls, everywhere, old)
-    say(wait_for(lambda: files() <= before and connections() == 1), "nothing is left of them")
+    say(comes_true(lambda: files() <= before and connections() == 1), "nothing is left of them")
 
 
 def main():

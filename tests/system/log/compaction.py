@@ -8,10 +8,12 @@ import json
 import os
 import time
 
-from device_lib import (BATCH, DEV, DIR, RECORD, batch, batch_records, equal, fails, gzip_, kbroker, lz4, next_, open_,
-                        parse_batches, parse_record, position, record, records_of, run, say, set_acks, set_format,
-                        snappy, topic, wait_for, zstd)
+from device_lib import (BATCH, DEV, DIR, RECORD, batch, batch_records, fails, gzip_, kbroker, lz4,
+                        next_, open_, parse_batches, parse_record, position, record, records_of,
+                        run, set_acks, set_format, snappy, topic, zstd)
 from listener_client import Connection, listen
+from tap import equal, say
+from waits import comes_true, wait_for
 
 COMPACT = ("cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
 KEYS = 20
@@ -45,7 +47,7 @@ def last_values(records):
 
 def compacted(name, most):
     """Wait until the log has no more than so many records."""
-    return wait_for(lambda: len(records_of(f"{DEV}/{name}/0")) <= most)
+    return comes_true(lambda: len(records_of(f"{DEV}/{name}/0")) <= most)
 
 
 def compacted_end(name):
@@ -69,7 +71,7 @@ def rate():
     checkpointed("slow")
     kbroker("broker", "alter", "--config", "log.cleaner.io.max.bytes.per.second=1")
     kbroker("topic", "alter", "slow", "--config", "min.cleanable.dirty.ratio=0")
-    say(wait_for(lambda: describe("slow").get("compaction_percent")), "partition describe says how far a pass has come")
+    say(comes_true(lambda: describe("slow").get("compaction_percent")), "partition describe says how far a pass has come")
     percent = describe("slow").get("compaction_percent")
     wanted = fill(node, 1)
     equal("records are written and read in the middle of it", last_values(records_of(node)), wanted)
@@ -99,7 +101,7 @@ def when():
     equal("younger ones stay", [r["offset"] for r in records_of(young)], list(range(8, 20)))
     equal("a log with less news than min.cleanable.dirty.ratio is left alone", compacted_end("ratio"), before)
     kbroker("topic", "alter", "ratio", "--config", "max.compaction.lag.ms=1")
-    say(wait_for(lambda: compacted_end("ratio") > before > 0), "until max.compaction.lag.ms has passed")
+    say(comes_true(lambda: compacted_end("ratio") > before > 0), "until max.compaction.lag.ms has passed")
 
 
 def newest(c):
@@ -112,7 +114,7 @@ def newest(c):
     offsets = [r["offset"] for r in records]
     equal("offsets rise", offsets, sorted(set(offsets)))
     equal("the log ends where it did", position(os.open(node, os.O_RDONLY))["log_end"], 100 * KEYS)
-    say(wait_for(lambda: compacted_end("c1") > 90 * KEYS), "partition describe says up to where")
+    say(comes_true(lambda: compacted_end("c1") > 90 * KEYS), "partition describe says up to where")
     say(describe("c1")["bytes"] < 60000, "and how little is left")
 
     # positions; compaction may go on meanwhile
@@ -123,7 +125,7 @@ def newest(c):
         after = next(r["offset"] for r in records_of(node) if r["offset"] > gap)
         return (os.lseek(fd, gap, os.SEEK_SET), parse_record(os.read(fd, 4096))["offset"]) == (after, after)
 
-    say(wait_for(skipped), "P15: lseek() into a gap moves to the next record, which read() returns")
+    say(comes_true(skipped), "P15: lseek() into a gap moves to the next record, which read() returns")
     set_format(fd, BATCH)
     equal("P15: in batch format it stays", os.lseek(fd, gap, os.SEEK_SET), gap)
     equal("P15: and finds the next batch", next_(fd)[0], 0)
@@ -212,7 +214,7 @@ def policies():
     kbroker("topic", "alter", "c3", "--config", "cleanup.policy=compact,delete", "--config", "retention.bytes=0")
     fill(node, 50)
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=1000")
-    say(wait_for(lambda: describe("c3")["log_start"] > 50 * KEYS), "compact,delete has retention, too")
+    say(comes_true(lambda: describe("c3")["log_start"] > 50 * KEYS), "compact,delete has retention, too")
 
 
 def busy():

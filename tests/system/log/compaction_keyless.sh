@@ -28,7 +28,7 @@ check "topic alter warns" grep -q "warning: topic t has records without a key" "
 kbroker broker alter --config log.cleanup.policy=compact 2>"$T_TMP/err"
 check "broker alter warns" grep -q "warning: topic u has records without a key" "$T_TMP/err"
 for topic in t u; do
-	check "$topic is compacted" wait_for 60 compacted $topic
+	check "$topic is compacted" comes_true 60 compacted $topic
 	check_equal "and has its lines" "$(kbroker consume $topic --exit --count 101)" "$(seq 100; echo new)"
 done
 done_testing

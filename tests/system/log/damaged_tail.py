@@ -6,7 +6,8 @@ import json
 import os
 import subprocess
 
-from device_lib import DEV, DIR, batches_in, equal, kbroker, lines_of, run, say, topic
+from device_lib import DEV, DIR, batches_in, kbroker, lines_of, run, topic
+from tap import equal, say
 
 
 def numbers(name):

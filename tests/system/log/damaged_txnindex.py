@@ -7,7 +7,8 @@ import pathlib
 import struct
 import subprocess
 
-from device_lib import DIR, crc32c, equal, kbroker, lines_of, run, say, topic, txn_abort, txn_begin, txn_commit
+from device_lib import DIR, crc32c, kbroker, lines_of, run, topic, txn_abort, txn_begin, txn_commit
+from tap import equal, say
 
 WARNING = "is missing or does not match its checksum"
 HARMS = {

@@ -16,9 +16,9 @@ import subprocess
 import sys
 import time
 
-from device_lib import (BATCH, DIR, RECORD, batch, kbroker, open_, parse_record, say, topic,
-                        txn_abort, txn_begin, txn_commit)
-import device_lib
+from device_lib import (BATCH, DIR, RECORD, batch, kbroker, open_, parse_record, topic, txn_abort,
+                        txn_begin, txn_commit)
+from tap import results, say
 
 BASE = "/var/lib/kbroker/fuzz"
 # so many directories, the same ones on every machine; or as many as fit a time
@@ -228,7 +228,7 @@ def main():
     shutil.rmtree(DIR, ignore_errors=True)
     shutil.rmtree(BASE, ignore_errors=True)
     print("1..3")
-    return 0 if all(device_lib.results) else 1
+    return 0 if all(results) else 1
 
 
 if __name__ == "__main__":

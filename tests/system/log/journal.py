@@ -8,7 +8,9 @@ import struct
 import subprocess
 import tempfile
 
-from device_lib import DEV, DIR, batches_in, crc32c, equal, kbroker, lines_of, run, say, topic, wait_for
+from device_lib import DEV, DIR, batches_in, crc32c, kbroker, lines_of, run, topic
+from tap import equal, say
+from waits import comes_true
 
 FIRST = f"{0:020}.log"
 
@@ -61,7 +63,7 @@ def fill():
                 device.write(lines[-1])
         return len(markers()) == 2
 
-    say(wait_for(write), "busy partitions get markers")
+    say(comes_true(write), "busy partitions get markers")
     for _ in range(10):
         write()
     kbroker("broker", "stop", "--crash")

@@ -7,10 +7,12 @@ import subprocess
 
 from backup_lib import PLACE, ends_with, now_ms, write
 from config_client import APPEND, SUBTRACT, TOPIC, Configs
-from device_lib import BATCH, DEV, DIR, batch, batch_records, equal, kbroker, say, topic, wait_for
+from device_lib import BATCH, DEV, DIR, batch, batch_records, kbroker, topic
 from hold_lib import GROUPS, HOUR, MAX, OFTEN, SHORT, age, checked, commit, options, reaches, starts
 from queue_lib import ACCEPT, EXPLICIT, REJECT, Worker, dead_letters, run_parts
 from queue_view_lib import refused
+from tap import equal, say
+from waits import comes_true, wait_for
 
 ADDRESS = "127.0.0.1", 9092
 
@@ -139,9 +141,9 @@ def expiry(name):
         return client.committed(group, {name: [0]})[1][(name, 0)][0]
     for group in "kept", "mortal":
         client.commit(group, {name: {0: 1}}, version=2, retention=1)
-    say(wait_for(lambda: offset("mortal") < 0) and offset("kept") == 1, "the offsets of a named group do not expire")
+    say(comes_true(lambda: offset("mortal") < 0) and offset("kept") == 1, "the offsets of a named group do not expire")
     alter(name, f"{GROUPS}=")
-    say(wait_for(lambda: offset("kept") < 0), "until it is no longer named")
+    say(comes_true(lambda: offset("kept") < 0), "until it is no longer named")
 
 
 def warnings(name):

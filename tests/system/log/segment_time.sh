@@ -23,11 +23,11 @@ done >/dev/kbroker/t/0
 age
 echo two >/dev/kbroker/t/0
 kbroker broker alter --config log.flush.offset.checkpoint.interval.ms=100 >/dev/null || bail "cannot alter the broker"
-check "a write that the journal has taken" wait_for 60 is_new "${segments[0]}"
+check "a write that the journal has taken" comes_true 60 is_new "${segments[0]}"
 
 kbroker topic alter t --config flush.policy=async >/dev/null || bail "cannot alter the topic"
 age
 echo three | tee /dev/kbroker/t/0 >/dev/kbroker/t/1
-check "writes that share a sync" wait_for 60 is_new "${segments[0]}"
-check "in both segments" wait_for 60 is_new "${segments[1]}"
+check "writes that share a sync" comes_true 60 is_new "${segments[0]}"
+check "in both segments" comes_true 60 is_new "${segments[1]}"
 done_testing

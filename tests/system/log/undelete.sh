@@ -46,6 +46,6 @@ topic_create short --partitions 1
 echo x >/dev/kbroker/short/0
 kbroker topic delete short
 check "a shorter time" kbroker broker alter --config deleted.topic.retention.ms=0
-check "removes what was kept" wait_for 60 bash -c '[ "$(kbroker topic list --deleted --json | tr -d " \n")" = "[]" ]'
+check "removes what was kept" comes_true 60 bash -c '[ "$(kbroker topic list --deleted --json | tr -d " \n")" = "[]" ]'
 check "the broker stops" broker_stop
 done_testing

@@ -18,7 +18,7 @@ import subprocess
 import sys
 import time
 
-from device_lib import results, say
+from tap import plan, say
 
 TOP = os.path.abspath(f"{__file__}/../../../..")
 DIR = "/var/lib/kbroker"
@@ -148,8 +148,7 @@ def main():
     for page in ("Documentation/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
         try_session(page, literal(read(page)))
         clean()
-    print(f"1..{len(results)}", flush=True)
-    return 0 if all(results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

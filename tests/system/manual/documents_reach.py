@@ -6,9 +6,10 @@ import struct
 
 import yaml
 
-from device_lib import equal, kbroker, run, say
+from device_lib import kbroker, run
 from listener_client import Connection, string
 from nlclient import TOP
+from tap import equal, say
 
 OPEN, SASL = ("127.0.0.1", 9092), ("127.0.0.1", 9096)
 LOGIN = {18: ("ApiVersions", b""), 17: ("SaslHandshake", string("SCRAM-SHA-256")), 36: ("SaslAuthenticate", struct.pack(">i", 0))}

@@ -17,8 +17,9 @@ import sys
 import textwrap
 
 import tls_lib
-from device_lib import equal, results, say, wait_for
 from documents import DIR, TOP, clean, expression, plain, run
+from tap import equal, plan, say, skip_all
+from waits import comes_true
 
 NODES = ("one", "two", "three")
 HOME, CONFIG = "/run/reader", "/etc/kbroker/kbroker.conf"
@@ -124,7 +125,7 @@ def prepare(command):
 
 
 def soon(name, command):
-    if not say(wait_for(lambda: run(command)[0]), name):
+    if not say(comes_true(lambda: run(command)[0]), name):
         print(textwrap.indent(run(command)[1], "# "))
 
 
@@ -258,8 +259,7 @@ def runs_already():
 
 def main():
     if not all(map(shutil.which, ("kcat", "kbrokerd"))):
-        print("1..0 # SKIP it needs kcat and kbrokerd")
-        return 0
+        skip_all("it needs kcat and kbrokerd")
     os.makedirs(HOME, exist_ok=True)
     try:
         clean()
@@ -277,8 +277,7 @@ def main():
         tls_lib.clean_up()
         for folder in (HOME, "/etc/kbroker/tls"):
             shutil.rmtree(folder, ignore_errors=True)
-    print(f"1..{len(results)}", flush=True)
-    return 0 if all(results) else 1
+    return plan()
 
 
 sys.exit(main())

@@ -13,17 +13,13 @@ import signal
 import subprocess
 import sys
 
-from device_lib import equal, results, say, wait_for
+from tap import equal, plan, say, skip
+from waits import comes_true, wait_for
 
 TOP = os.path.abspath(f"{__file__}/../../../..")
 DIR = "/var/lib/kbroker/programs"
 # Java compiles the example first, which would take minutes in the user-mode kernel of a busy machine.
 os.environ["JDK_JAVA_OPTIONS"] = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
-
-
-def skip(name, why):
-    results.append(True)
-    print(f"ok {len(results)} - {name} # SKIP {why}", flush=True)
 
 
 def sections(text):
@@ -61,7 +57,7 @@ def records():
 
 def arrives(name, pattern, log="", seconds=120):
     """A record that matches must come; the log explains a failure."""
-    good = wait_for(lambda: re.search(pattern, records(), re.M), seconds)
+    good = comes_true(lambda: re.search(pattern, records(), re.M), seconds)
     output = records()
     if log and os.path.exists(log):
         with open(log, encoding="utf-8", errors="replace") as text:
@@ -174,7 +170,7 @@ def copy_journal(topic, init):
         return [entry["MESSAGE"] for entry in entries if entry.get("SYSLOG_IDENTIFIER") == "numbered"]
 
     def complete(name):
-        good = wait_for(lambda: list(dict.fromkeys(copied())) == sent, 180)
+        good = comes_true(lambda: list(dict.fromkeys(copied())) == sent, 180)
         say(good, name, "" if good else f"{len(copied())} of {len(sent)} messages\n" +
             sh(f"nsenter -t {init} -m -p journalctl -n 20 -u journal")[1])
 
@@ -252,7 +248,7 @@ def languages(page):
             continue
         write("/run/programs/" + source, page[name][0])
         with daemon(f"bash -c 'cd /run/programs && HOME=/root && {command}'"):
-            say(wait_for(lambda name=name: f"from {name}" in said(), 600), f"{name} writes and reads", said()[-2000:])
+            say(comes_true(lambda name=name: f"from {name}" in said(), 600), f"{name} writes and reads", said()[-2000:])
             say(largest in said(), f"{name} reads a record of the largest size")
 
 
@@ -265,8 +261,7 @@ def main():
     say(good, "the topic", output)
     for part in sys.argv[1:] or ("system_logs", "jobs", "shippers", "systemd", "languages"):
         globals()[part](page)
-    print(f"1..{len(results)}", flush=True)
-    return 0 if all(results) else 1
+    return plan()
 
 
 sys.exit(main())

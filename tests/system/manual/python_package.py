@@ -19,7 +19,7 @@ import textwrap
 import threading
 import time
 
-from device_lib import DEV, DIR, equal, kbroker as command, records_of, run, say, topic, wait_for
+from device_lib import DEV, DIR, kbroker as command, records_of, run, topic
 from queue_lib import dead_letters
 from words_lib import reason_of
 
@@ -29,6 +29,8 @@ shutil.copytree(f"{TOP}/tools/python/kbroker", f"{SITE}/kbroker")
 sys.path.insert(0, SITE)
 import kbroker  # noqa: E402
 from kbroker import Consumer, Member, Producer, Transaction, Worker, _library  # noqa: E402
+from tap import equal, say  # noqa: E402
+from waits import comes_true  # noqa: E402
 
 LONG = 60
 
@@ -111,7 +113,7 @@ def examples():
     equal("the examples of the page", output.getvalue().splitlines(),
           ["b'alice' two coffees [('till', b'3')]", "b'alice' one tea []", "billing two coffees", "billing one tea",
            "cat.jpg is retried: the disk is busy", "resizing cat.jpg", "booking 4.50", "booking 2.00"])
-    say(wait_for(lambda: os.path.exists(f"{DEV}/dlq.jobs.thumbnails/0") and stored("dlq.jobs.thumbnails") == [b"notes.txt"]),
+    say(comes_true(lambda: os.path.exists(f"{DEV}/dlq.jobs.thumbnails/0") and stored("dlq.jobs.thumbnails") == [b"notes.txt"]),
         "the rejected job is a dead letter")
     equal("the page lists all exceptions", set(re.findall(r"^``(\w+)`` +[A-Zl]", page.split("\nErrors\n")[1], re.M)),
           {kind.__name__ for kind in kbroker.Error.__subclasses__()})
@@ -197,7 +199,7 @@ def transactions():
                 pass
         b.send("after")
     wanted = [b"before", b"committed"], [b"committed", b"after"]
-    say(wait_for(lambda: (stored("a"), stored("b")) == wanted), "only committed records can be read", repr((stored("a"), stored("b"))))
+    say(comes_true(lambda: (stored("a"), stored("b")) == wanted), "only committed records can be read", repr((stored("a"), stored("b"))))
 
 
 def queues():
@@ -358,7 +360,7 @@ def interruptions():
             producer.send("no room")
     finally:
         subprocess.run(("fsfreeze", "--unfreeze", disk), check=True)
-    say(wait_for(lambda: stored("i") == [b"first", b"frozen"]), "the record is stored after all")
+    say(comes_true(lambda: stored("i") == [b"first", b"frozen"]), "the record is stored after all")
 
 
 def handlers():

@@ -13,9 +13,11 @@ import subprocess
 import time
 
 import follow_lib
-from device_lib import (BATCH, DIR, RECORD, batch, batch_records, equal, open_, record, run, say, txn_abort, txn_begin, txn_commit,
-                        wait_for)
+from device_lib import (BATCH, DIR, RECORD, batch, batch_records, open_, record, run, txn_abort,
+                        txn_begin, txn_commit)
 from follow_lib import Mirror, Side
+from tap import equal, say
+from waits import comes_true, wait_for
 
 NET, SOURCE = "kbmirror", "10.98.0.1:9092"
 there, here = Side("kbroker"), Side("copy", NET)
@@ -111,12 +113,12 @@ def follows(mirror):
           [here.config("orders", name) for name in ("retention.ms", "max.message.bytes", "mirror.source")], ["-1", "3000000", "old"])
     say(mirror.says("are not copied: flush.policy"), "a remark names those that are left out", mirror.log())
     say(here.attempt("produce", "orders", text="x\n")[0], "producers are refused")
-    say(wait_for(lambda: "is no mirror" in mirror.stopped("taken")) and here.ranges("taken") == [(0, 0)],
+    say(comes_true(lambda: "is no mirror" in mirror.stopped("taken")) and here.ranges("taken") == [(0, 0)],
         "a local topic of the same name is named, and left alone", mirror.log())
     equal("an excluded topic is left out", here.ranges("private"), None)
     status, text = here.attempt("mirror", "run", "old")
     say(status == 1 and "already running" in text, "a mirror runs once", text)
-    say(wait_for(lambda: here.committed("readers") == 2), "the offsets of groups are copied")
+    say(comes_true(lambda: here.committed("readers") == 2), "the offsets of groups are copied")
 
     there.run("topic", "alter", "orders", "--partitions", "3", "--config", "retention.ms=1000d")
     there.write("orders", ["new"], 2)
@@ -125,8 +127,8 @@ def follows(mirror):
     there.run("partition", "delete-records", "late", "--offset", "90")
     there.commit("readers", "orders", 1)
     same("new partitions and topics follow, and so does the start of a log", mirror, "orders", "fresh", "late")
-    say(wait_for(lambda: here.config("orders", "retention.ms") == str(1000 * 86400000)), "and configs")
-    say(wait_for(lambda: here.committed("readers") == 1), "and a group that is set back")
+    say(comes_true(lambda: here.config("orders", "retention.ms") == str(1000 * 86400000)), "and configs")
+    say(comes_true(lambda: here.committed("readers") == 1), "and a group that is set back")
 
     there.create("marked")
     transaction("marked", b"committed\n", txn_commit)
@@ -142,7 +144,7 @@ def follows(mirror):
     finish = transaction("fresh", b"open\n", None)
     there.write("fresh", ["behind it"])
     there.commit("ahead", "fresh", 5)
-    say(wait_for(lambda: here.committed("ahead") == 3), "an offset is lowered to the mirror's end, which is before an open transaction")
+    say(comes_true(lambda: here.committed("ahead") == 3), "an offset is lowered to the mirror's end, which is before an open transaction")
     equal("a group that has committed here is not set back", here.committed("readers"), 3)
     say(here.committed("present") != 2 and "cannot copy" not in mirror.log(), "one with members here is left alone", mirror.log())
     os.close(member)
@@ -162,7 +164,7 @@ def survives(mirror):
         fault()
         more()
     here.run("broker", "stop", "--crash")
-    say(wait_for(lambda: not mirror.has_devices()), "it closes its devices when the local broker stops")
+    say(comes_true(lambda: not mirror.has_devices()), "it closes its devices when the local broker stops")
     more()
     start_here()
     same("nothing is lost or repeated after crashes of the mirror and both brokers", mirror, "stamped", "orders", "fresh")
@@ -176,7 +178,7 @@ def stops(mirror):
     there.create("reborn")
     there.write("reborn", range(100, 130))
     mirror.process.send_signal(signal.SIGCONT)
-    say(wait_for(lambda: "differs at offset 9" in mirror.stopped("reborn")) and here.ranges("reborn") == [(0, 10)],
+    say(comes_true(lambda: "differs at offset 9" in mirror.stopped("reborn")) and here.ranges("reborn") == [(0, 10)],
         "a topic that is created again under a running mirror stops", mirror.log())
     equal("SIGTERM ends it", mirror.stop(), 0)
     there.run("topic", "delete", "--now", "shrunk")
@@ -188,7 +190,7 @@ def stops(mirror):
     mirror.start()
     for topic, words in (("reborn", "differs at offset 9"), ("shrunk", "ends at offset 0, before"), ("gone", "does not have it"),
                          ("purged", "10 to 14 before they were copied, and group moved"), ("table", "would keep deleted keys")):
-        say(wait_for(lambda: words in mirror.stopped(topic)), f"a partition stops, and says why: {words}", mirror.log())
+        say(comes_true(lambda: words in mirror.stopped(topic)), f"a partition stops, and says why: {words}", mirror.log())
     status, text = here.attempt("mirror", "promote", "reborn")
     say(status == 1 and "differs" in text, "a promotion refuses such a topic", text)
     here.run("topic", "delete", "--now", "reborn", "purged")
@@ -205,7 +207,7 @@ def overtaken():
         slow.stop()
         there.run("partition", "delete-records", "private.big", "--offset", "199")
         slow.start()
-        say(wait_for(lambda: here.ranges("private.big") == [(0, 200)]) and "keeps its records" in slow.log(),
+        say(comes_true(lambda: here.ranges("private.big") == [(0, 200)]) and "keeps its records" in slow.log(),
             "a first copy that the source has overtaken unseen goes on, and keeps its records", slow.log())
         here.run("partition", "delete-records", "private.big", "--offset", "198")
         same("it follows the source's start once they are given up", slow, "private.big")
@@ -244,7 +246,7 @@ def promotes(mirror):
     there.write("fresh", ["too late", "and more"])
     say(mirror.says("topic fresh was promoted") and here.records("fresh")[-1]["payload"] == "mine",
         "producers can write, and the mirror leaves the topic alone", mirror.log())
-    say(wait_for(lambda: "since got offsets 7 to 8" in mirror.stopped("fresh")), "it reports what the source still gets", mirror.log())
+    say(comes_true(lambda: "since got offsets 7 to 8" in mirror.stopped("fresh")), "it reports what the source still gets", mirror.log())
     mirror.stop()
     there.write("late", ["while it was stopped"])
     here.run("partition", "delete-records", "late", "--offset", "95")

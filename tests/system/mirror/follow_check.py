@@ -8,9 +8,11 @@ import subprocess
 import time
 
 import follow_lib
-from device_lib import RECORD, equal, open_, record, say, txn_abort, txn_begin, wait_for
+from device_lib import RECORD, open_, record, txn_abort, txn_begin
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, WORK, processes, run_with_hub
+from tap import equal, say
+from waits import wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 DEFINITION = "--from", TARGET, "--exclude", "private", "--groups", "r*", "--name", "old"

@@ -9,9 +9,11 @@ import signal
 import subprocess
 
 import follow_lib
-from device_lib import RECORD, equal, open_, record, say, txn_abort, txn_begin, txn_commit, wait_for
+from device_lib import RECORD, open_, record, txn_abort, txn_begin, txn_commit
 from follow_lib import Mirror, Side
 from forward_lib import HUB_DIR, TARGET, processes, run_with_hub, start_hub
+from tap import equal, say
+from waits import comes_true, wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 TABLES = "reborn", "rewritten", "cleaned"
@@ -60,12 +62,12 @@ def has_all(mirror, *topics):
 def sees_configs(mirror, number):
     """Returns when the mirror has acted on a survey with configs that began after this call."""
     there.run("topic", "alter", "plain", "--config", f"segment.jitter.ms={number}")
-    say(wait_for(lambda: here.config("plain", "segment.jitter.ms") == str(number)), "a new config is copied", mirror.log())
+    say(comes_true(lambda: here.config("plain", "segment.jitter.ms") == str(number)), "a new config is copied", mirror.log())
 
 
 def accidents(mirror):
     purge("emptied", 10)
-    say(has_all(mirror, *TABLES, *LOGS[1:], "sized", "swollen") and wait_for(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
+    say(has_all(mirror, *TABLES, *LOGS[1:], "sized", "swollen") and comes_true(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
     sees_configs(mirror, 1)
     mirror.stop()
     # The mirror is killed as soon as it shows that it has this topic.
@@ -92,10 +94,10 @@ def accidents(mirror):
         purge(topic, 15)
     mirror.start()
 
-    say(wait_for(lambda: "differs at offset 10" in mirror.stopped("rewritten")), "a compacted topic is compared further back", mirror.log())
+    say(comes_true(lambda: "differs at offset 10" in mirror.stopped("rewritten")), "a compacted topic is compared further back", mirror.log())
     say(has_all(mirror, "cleaned") and not mirror.stopped("cleaned"), "and goes on if the records there are equal", mirror.log())
     say(has_all(mirror, "overgrown", "emptied", "app-repartition"), "partitions go on behind what the source has removed", mirror.log())
-    say(wait_for(lambda: here.ranges("app-repartition") == [(15, 20)]), "a repartition topic follows the source's start")
+    say(comes_true(lambda: here.ranges("app-repartition") == [(15, 20)]), "a repartition topic follows the source's start")
     sees_configs(mirror, 2)
     equal("the loss is counted, also without a local record", [mirror.part(topic).get("lost_records") for topic in LOGS], [5, 5, 5, 0])
     say("removed offsets 10 to 14 of emptied/0" in mirror.log(), "and logged", mirror.log())
@@ -105,7 +107,7 @@ def accidents(mirror):
     status, text = here.attempt("mirror", "promote", "overgrown", "--timeout", "1min")
     say(status == 1 and "may be of an earlier topic" in text, "which a promotion names", text)
     here.run("partition", "delete-records", "overgrown", "--offset", "10")
-    say(wait_for(lambda: (here.config("overgrown", "retention.ms"), here.ranges("overgrown")) == ("3600000", [(15, 20)])),
+    say(comes_true(lambda: (here.config("overgrown", "retention.ms"), here.ranges("overgrown")) == ("3600000", [(15, 20)])),
         "until the user gives up its old records", mirror.log())
 
 
@@ -144,7 +146,7 @@ def without_notes(mirror):
     processes.append(mirror.process)
     say(mirror.says("until it can note") and here.ranges("unnoted") is None, "a mirror copies nothing before it has noted its source", mirror.log())
     os.rmdir(f"{folder}/full.source.new")
-    say(wait_for(lambda: here.ranges("unnoted")), "and begins when it can", mirror.log())
+    say(comes_true(lambda: here.ranges("unnoted")), "and begins when it can", mirror.log())
     mirror.stop()
 
 

@@ -7,9 +7,11 @@ import os
 import struct
 
 import follow_lib
-from device_lib import RECORD, crc32c, equal, open_, record, say, wait_for
+from device_lib import RECORD, crc32c, open_, record
 from follow_lib import Mirror, Side
 from forward_lib import DESCRIBE_CONFIGS, PROXY, Proxy, processes, run_with_hub
+from tap import equal, say
+from waits import comes_true
 
 here, there = Side("kbroker"), Side("hub", "hub")
 # The proxy turns this timestamp into one before 1970.
@@ -45,9 +47,9 @@ def main():
     Proxy().change = like_kafka
     mirror = Mirror(here, "old", "--from", PROXY, "--name", "old")
     processes.append(mirror.process)
-    say(wait_for(lambda: all(here.ranges(topic) for topic in ("wide", "ancient", "hidden"))), "the topics are created", mirror.log())
+    say(comes_true(lambda: all(here.ranges(topic) for topic in ("wide", "ancient", "hidden"))), "the topics are created", mirror.log())
     say(mirror.says("offset 2: its timestamp is before 1970"), "a record from before 1970 is named", mirror.log())
-    say(wait_for(lambda: here.ranges("ancient") == [(0, 2)]), "and those before it are copied", mirror.log())
+    say(comes_true(lambda: here.ranges("ancient") == [(0, 2)]), "and those before it are copied", mirror.log())
     equal("a config gets the nearest value that the broker takes, and an exponent is read",
           [here.config("wide", name) for name in ("max.message.bytes", "min.cleanable.dirty.ratio")], ["104857600", "0.0001"])
     status, text = here.attempt("mirror", "promote", "hidden", "--timeout", "1min")

@@ -9,9 +9,10 @@ import os
 import time
 
 import follow_lib
-from device_lib import equal, say, wait_for
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, processes, run_with_hub
+from tap import equal, say
+from waits import comes_true, wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 ADVICE = "group reset-offsets back --topic t:0 --to-offset 50"
@@ -40,16 +41,16 @@ def offsets(mirror):
     mirror.says("cannot save")
     there.commit("ahead", "t", 20)
     os.rmdir(blocker)
-    say(wait_for(lambda: here.committed("ahead") == 20), "a group follows the source's after the notes could not be saved", mirror.log())
+    say(comes_true(lambda: here.committed("ahead") == 20), "a group follows the source's after the notes could not be saved", mirror.log())
 
 
 def clock(mirror):
     time.clock_settime(time.CLOCK_REALTIME, time.time() - 3600)
     try:
         there.create("later")
-        say(wait_for(lambda: here.ranges("later")), "an idle mirror goes on when the clock is set back", mirror.log())
+        say(comes_true(lambda: here.ranges("later")), "an idle mirror goes on when the clock is set back", mirror.log())
         mirror.process.terminate()
-        say(wait_for(lambda: mirror.process.poll() == 0), "and can be stopped")
+        say(comes_true(lambda: mirror.process.poll() == 0), "and can be stopped")
     finally:
         time.clock_settime(time.CLOCK_REALTIME, time.time() + 3600)
 
@@ -63,7 +64,7 @@ def overtaken():
     processes.append(mirror.process)
     wait_for(lambda: here.ranges("big") not in (None, [(0, 0)]))
     there.run("partition", "delete-records", "big", "--offset", "799")
-    say(wait_for(lambda: here.ranges("big") == [(799, 800)], 300) and "removed offsets" in mirror.log() and "keeps" not in mirror.log(),
+    say(comes_true(lambda: here.ranges("big") == [(799, 800)], 300) and "removed offsets" in mirror.log() and "keeps" not in mirror.log(),
         "a first copy follows a start that has overtaken it while the mirror watched", mirror.log())
     mirror.stop()
 

@@ -8,9 +8,10 @@ import fcntl
 import time
 
 import follow_lib
-from device_lib import equal, say, wait_for
 from follow_lib import Mirror, Side
 from forward_lib import PROXY, Proxy, processes, run_with_hub
+from tap import equal, say
+from waits import comes_true, wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 
@@ -27,13 +28,13 @@ def waits(proxy):
     proxy.failing = b"orders"
     proxy.fetches.clear()
     mirror = start("old", "orders")
-    say(wait_for(lambda: "does not send its configs" in mirror.stopped("orders")) and "does not send its configs" in mirror.log(),
+    say(comes_true(lambda: "does not send its configs" in mirror.stopped("orders")) and "does not send its configs" in mirror.log(),
         "the list and the log name a topic whose configs fail", mirror.log())
     proxy.failing = None
-    say(wait_for(lambda: "orders/0 waits for the source's answer" in here.attempt("mirror", "list")[1], 120),
+    say(comes_true(lambda: "orders/0 waits for the source's answer" in here.attempt("mirror", "list")[1], 120),
         "the list names a partition that gets no answer", f"{mirror.log()}{mirror.status()}")
     proxy.fetches.set()
-    say(wait_for(lambda: mirror.status()["lag_records"] == 0), "it goes on", mirror.log())
+    say(comes_true(lambda: mirror.status()["lag_records"] == 0), "it goes on", mirror.log())
     proxy.fetches.clear()
     mirror.stop()
 
@@ -54,7 +55,7 @@ def idle_rate(proxy):
     for number in range(10):
         there.create(f"idle.{number}", 20)
     mirror = start("idle", "idle.*", "--rate", str(rate))
-    say(wait_for(lambda: [each["position"] for each in mirror.status()["partitions_list"]] == [0] * 200, 300), "200 idle partitions are followed",
+    say(comes_true(lambda: [each["position"] for each in mirror.status()["partitions_list"]] == [0] * 200, 300), "200 idle partitions are followed",
         mirror.log())
     began, first = time.monotonic(), len(proxy.sizes)
     wait_for(lambda: sum(proxy.sizes[first:]) > 30 * rate, 120)

@@ -10,8 +10,11 @@ import subprocess
 import time
 import urllib.request
 
-from device_lib import BATCH, RECORD, batch, equal, kbroker, open_, record, say, topic, txn_abort, txn_begin, txn_commit, wait_for
+from device_lib import (BATCH, RECORD, batch, kbroker, open_, record, topic, txn_abort, txn_begin,
+                        txn_commit)
 from forward_lib import STATE, TARGET, WORK, Forwarder, contents, hub, link, listed, processes, run_with_hub, sh, values
+from tap import equal, say
+from waits import comes_true, wait_for
 
 TOP = os.environ["KBROKER_TOP"]
 HOUR = 3600 * 1000
@@ -48,7 +51,7 @@ def the_page():
             wait_for(lambda: len(values("readings")) > 1 and listed("hub")["state"] == "up", 120)
             equal("the service goes on where the first run ended", values("readings"), [b"21.5", b"22.0"])
         else:
-            say(wait_for(lambda: values("readings") == [b"21.5"], 120), "the page's first mirror forwards a record")
+            say(comes_true(lambda: values("readings") == [b"21.5"], 120), "the page's first mirror forwards a record")
             process.send_signal(signal.SIGINT)
             equal("and ends with Ctrl-C", process.wait(), 0)
     again = subprocess.run(("kbroker", "mirror", "run", "hub"), capture_output=True, text=True, check=False)

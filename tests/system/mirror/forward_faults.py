@@ -10,8 +10,10 @@ import subprocess
 import threading
 
 import cluster_lib
-from device_lib import DIR, RECORD, equal, kbroker, open_, record, say, topic
+from device_lib import DIR, RECORD, kbroker, open_, record, topic
 from forward_lib import STATE, WORK, Forwarder, hub, link, run_with_hub, sh, start_hub, values
+from network import add_bridge, remove_bridge
+from tap import equal, say
 
 CLIENT = f"{WORK}/client.properties"
 
@@ -197,7 +199,8 @@ def from_a_cluster():
     def forward(broker):
         sh(f"ip -n {broker.net} route add default via 10.99.0.9")
         return Forwarder(broker.name, "t", "--netns", broker.net, broker=broker.name)
-    sh("ip link add kbbr type bridge; ip link set kbbr up; ip link add kbv9 type veth peer name third netns hub;"
+    add_bridge()
+    sh("ip link add kbv9 type veth peer name third netns hub;"
        "ip link set kbv9 master kbbr up; ip -n hub address add 10.99.0.9/24 dev third; ip -n hub link set third up")
     try:
         brokers += [cluster_lib.Broker(number) for number in cluster_lib.BROKERS]
@@ -219,7 +222,8 @@ def from_a_cluster():
     finally:
         for broker in brokers:
             broker.end()
-        sh("ip link del kbv9; ip link del kbbr")
+        sh("ip link del kbv9")
+        remove_bridge()
         shutil.rmtree(cluster_lib.ROOT, ignore_errors=True)
 
 

@@ -9,9 +9,11 @@ import os
 import time
 
 import follow_lib
-from device_lib import DIR, RECORD, equal, kbroker, open_, record, say, wait_for
+from device_lib import DIR, RECORD, kbroker, open_, record
 from follow_lib import Side
 from forward_lib import HUB_DIR, STATE, WORK, Forwarder, hub, run_with_hub, sh, start_hub, values
+from tap import equal, say
+from waits import comes_true, wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 # The mirror looks at the target's topics every five minutes.
@@ -48,16 +50,16 @@ def replaced():
     write(there, "trimmed", 0, 20, "other")
     there.run("partition", "delete-records", "trimmed", "--offset", "10")
     replace("running")
-    say(wait_for(lambda: "created again" in stopped(mirror, "running"), LOOK), "a topic that was replaced by a longer one stops", mirror.log())
+    say(comes_true(lambda: "created again" in stopped(mirror, "running"), LOOK), "a topic that was replaced by a longer one stops", mirror.log())
     mirror.stop()
     replace("resting")
     mirror.start()
-    say(wait_for(lambda: "--resend" in stopped(mirror, "resting"), 20) and len(values("resting")) == 20,
+    say(comes_true(lambda: "--resend" in stopped(mirror, "resting"), 20) and len(values("resting")) == 20,
         "a mirror that starts adds nothing to such a topic", mirror.log())
     say("topic trimmed is not" not in mirror.log(), "records that the target has removed are no loss", mirror.log())
     mirror.stop()
     mirror = Forwarder("replaced", "running", "resting", "trimmed", "--id", "replaced", "--resend")
-    say(wait_for(lambda: all(b"a0" in values(topic) for topic in ("running", "resting")), 20), "--resend sends both again", mirror.log())
+    say(comes_true(lambda: all(b"a0" in values(topic) for topic in ("running", "resting")), 20), "--resend sends both again", mirror.log())
     equal("and no other topic", b"a0" in values("trimmed"), False)
     mirror.stop()
 
@@ -128,11 +130,11 @@ def source_put_back():
     put_back(DIR)
     kbroker("broker", "start", "--dir", DIR)
     mirror.start()
-    say(wait_for(lambda: "snapshot" in stopped(mirror, "source"), 20), "a local snapshot is named as a cause", mirror.log())
+    say(comes_true(lambda: "snapshot" in stopped(mirror, "source"), 20), "a local snapshot is named as a cause", mirror.log())
     mirror.stop()
     write(here, "source", 5, 7, "b")
     mirror = Forwarder("source", "source", "--id", "new")
-    say(wait_for(lambda: b"b6" in values("source"), 20), "and the advice works", mirror.log())
+    say(comes_true(lambda: b"b6" in values("source"), 20), "and the advice works", mirror.log())
     mirror.stop()
 
 
@@ -160,12 +162,12 @@ def clock_set_back():
     try:
         time.sleep(70)
         write(here, "clock", 5, 8)
-        say(wait_for(lambda: len(values("clock")) == 8, 20), "an idle mirror goes on after the clock was set back", mirror.log())
+        say(comes_true(lambda: len(values("clock")) == 8, 20), "an idle mirror goes on after the clock was set back", mirror.log())
         time.sleep(LOOK)
         write(here, "clock", 8, 9)
-        say(wait_for(lambda: len(values("clock")) == 9, 20) and "not forwarded" not in mirror.log(), "and finds no loss", mirror.log())
+        say(comes_true(lambda: len(values("clock")) == 9, 20) and "not forwarded" not in mirror.log(), "and finds no loss", mirror.log())
         mirror.process.terminate()
-        say(wait_for(lambda: mirror.process.poll() == 0, 10), "and ends at a signal", mirror.log())
+        say(comes_true(lambda: mirror.process.poll() == 0, 10), "and ends at a signal", mirror.log())
     finally:
         sh("date -s '+1 hour'")
 

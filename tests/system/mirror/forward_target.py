@@ -8,9 +8,11 @@ import subprocess
 import time
 
 import follow_lib
-from device_lib import RECORD, equal, open_, record, say, wait_for
+from device_lib import RECORD, open_, record
 from follow_lib import Side
 from forward_lib import PROXY, TARGET, Forwarder, Proxy, run_with_hub, values
+from tap import equal, say
+from waits import wait_for
 
 here, there = Side("kbroker"), Side("hub", "hub")
 DAY = 24 * 3600 * 1000

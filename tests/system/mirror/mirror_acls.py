@@ -5,9 +5,10 @@
 """The rights that Documentation/forwarding.rst and migration.rst name are enough for a mirror, and one that lacks a
 right says so. The mirrors are User:ANONYMOUS at the other broker."""
 import follow_lib
-from device_lib import equal, say, wait_for
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, Forwarder, processes, run_with_hub
+from tap import equal, say
+from waits import comes_true, wait_for
 
 here, hub = Side("kbroker"), Side("hub", "hub")
 
@@ -22,7 +23,7 @@ def trouble(mirror):
 
 
 def names(mirror, what, *words):
-    say(wait_for(lambda: all(word in trouble(mirror) for word in words), 120), what, f"{mirror.log()}{mirror.status()}")
+    say(comes_true(lambda: all(word in trouble(mirror) for word in words), 120), what, f"{mirror.log()}{mirror.status()}")
 
 
 def forwards():
@@ -50,13 +51,13 @@ def follows():
     names(mirror, "and that the records are", "fetch", "uthoriz")
     allow("read", "topic:orders")
     allow("describe", "group:readers")
-    say(wait_for(lambda: here.ranges("orders") == [(0, 5)] and here.committed("readers") == 3, 120),
+    say(comes_true(lambda: here.ranges("orders") == [(0, 5)] and here.committed("readers") == 3, 120),
         "with the rights of the page it copies the records and the group's offset", mirror.log())
     wait_for(lambda: not mirror.stopped("orders"))
     status, text = here.attempt("mirror", "promote", "--timeout", "2min")
     say(status == 1 and "add the ACL DescribeConfigs" in text, "a promotion refuses a topic without its configs", text)
     allow("describe-configs", "topic:orders")
-    say(wait_for(lambda: "retention.ms=123456789" in here.run("topic", "describe", "orders"), 120), "with that right it copies them", mirror.log())
+    say(comes_true(lambda: "retention.ms=123456789" in here.run("topic", "describe", "orders"), 120), "with that right it copies them", mirror.log())
     equal("these rights are enough for a promotion", here.attempt("mirror", "promote", "--timeout", "2min", "--quiet"), (0, "promoted orders\n"))
 
 

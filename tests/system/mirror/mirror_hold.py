@@ -3,10 +3,12 @@
 # tier: release
 """Retention waits for a forwarding mirror, and a following mirror copies the configs of a hold."""
 import follow_lib
-from device_lib import equal, kbroker, say, topic, wait_for
+from device_lib import kbroker, topic
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, Forwarder, hub, link, processes, run_with_hub, values
 from hold_lib import GROUPS, MAX, OFTEN, SHORT, age, checked, commit, options, reaches, starts
+from tap import equal, say
+from waits import comes_true
 
 here, there = Side("kbroker"), Side("hub", "hub")
 
@@ -42,7 +44,7 @@ def following():
     here.run("mirror", "--from", TARGET, "far", "--name", "down", "--save")
     mirror = Mirror(here, "down", "run", "down")
     processes.append(mirror.process)
-    say(wait_for(lambda: here.ranges("far") == [(0, 2)]), "a held topic is mirrored", mirror.log())
+    say(comes_true(lambda: here.ranges("far") == [(0, 2)]), "a held topic is mirrored", mirror.log())
     equal("with its hold, which keeps the copies", (here.config("far", GROUPS), here.config("far", MAX), settled("far")),
           ("none", "172800000", [0]))
     mirror.stop()

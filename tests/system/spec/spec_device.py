@@ -21,10 +21,13 @@ import subprocess
 import time
 import zlib
 
-from device_lib import (BATCH, DEV, DIR, GET_INFO, LINES, NULL_KEY, NULL_VALUE, RECORD, RECORD_STRUCT, Thread, batch,
-                        crc32c, drain, equal, fails, gzip_, info, ioc, kbroker, last_write, lines_of, lz4, next_, open_,
-                        parse_batches, parse_record, position, record, records_of, run, say, seek_time, set_acks,
-                        set_format, set_target, snappy, topic, txn_begin, txn_join, varint, wait_for, zstd)
+from device_lib import (BATCH, DEV, DIR, GET_INFO, LINES, NULL_KEY, NULL_VALUE, RECORD,
+                        RECORD_STRUCT, Thread, batch, crc32c, drain, fails, gzip_, info, ioc,
+                        kbroker, last_write, lines_of, lz4, next_, open_, parse_batches,
+                        parse_record, position, record, records_of, run, seek_time, set_acks,
+                        set_format, set_target, snappy, topic, txn_begin, txn_join, varint, zstd)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 LONG = bool(os.environ.get("KBROKER_SPEC_LONG"))
 CLONE_NEWUSER = 0x10000000
@@ -432,7 +435,7 @@ def lines_written():
     os.close(copy)
     equal("L5 a close that is not the last does nothing", end_of(node), start)
     os.close(other)
-    say(wait_for(lambda: values_of(node, start) == [b"last close"]), "L5 the last close() makes it a record")
+    say(comes_true(lambda: values_of(node, start) == [b"last close"]), "L5 the last close() makes it a record")
 
     start = end_of(node)
     deadly = (signal.SIGKILL, signal.SIGTERM, signal.SIGSEGV, signal.SIGINT)[:4 if LONG else 2]
@@ -443,7 +446,7 @@ def lines_written():
             time.sleep(60)
         closed_with(node, b"whole\nhalf", die)
     closed_with(node, b"whole\nexited", lambda: os._exit(3))
-    say(wait_for(lambda: values_of(node)[-1:] == [b"exited"]), "L6 exit() with any status is no signal")
+    say(comes_true(lambda: values_of(node)[-1:] == [b"exited"]), "L6 exit() with any status is no signal")
     equal("L6 a process that a signal killed loses the unfinished line", values_of(node, start), [b"whole"] * (len(deadly) + 1) + [b"exited"])
     start = end_of(node)
     for who in ("child", "parent"):
@@ -687,7 +690,7 @@ def batch_format():
     start = end_of(node)
     equal("B3 of a write over 4 MiB, as many whole batches as fit into 4 MiB", os.write(fd, big * (fit + 5)), fit * len(big))
     os.close(fd)        # O_NONBLOCK: it need not be committed yet
-    say(wait_for(lambda: end_of(node) == start + fit), "B3 and all of those are appended")
+    say(comes_true(lambda: end_of(node) == start + fit), "B3 and all of those are appended")
 
 
 def append_time():

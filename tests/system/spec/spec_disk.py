@@ -15,7 +15,8 @@ import re
 import struct
 import time
 
-from device_lib import BATCH, DEV, DIR, batch, crc32c, equal, gzip_, kbroker, open_, position, run, say, varint
+from device_lib import BATCH, DEV, DIR, batch, crc32c, gzip_, kbroker, open_, position, run, varint
+from tap import equal, say
 
 LONG = bool(os.environ.get("KBROKER_SPEC_LONG"))
 SEGMENT, INTERVAL = 16384, 4096

@@ -12,14 +12,17 @@ import struct
 import subprocess
 
 from config_client import APPEND, DELETE, INVALID_CONFIG, INVALID_REQUEST, SET, SUBTRACT, TOPIC, Configs
-from device_lib import (BATCH, DEV, DIR, LINES, RECORD, batch, crc32c, equal, info, kbroker, last_write, lines_of, open_, position,
-                        record, records_of, say, set_format, topic, txn_begin, txn_commit, txn_join, varint, wait_for)
+from device_lib import (BATCH, DEV, DIR, LINES, RECORD, batch, crc32c, info, kbroker, last_write,
+                        lines_of, open_, position, record, records_of, set_format, topic, txn_begin,
+                        txn_commit, txn_join, varint)
 from listener_client import array, listen, string
 from nlclient import Client, K, NLM_F_DUMP, Refused, attr, parse, text, walk
 from queue_lib import REJECT, Worker, dead_letters, outcome, put, run_parts
 from sasl_lib import try_login
 from sparse_lib import (APPEND_TIME, CONTROL, GZIP, MIRROR, NOW, SPAN_MAX, TRANSACTIONAL, complaints, mirror_writer, set_mirror,
                         sparse, split, stored, without_epochs)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 CREATE_TOPICS, ADD_PARTITIONS, END_TXN = 19, 24, 26
 CONCURRENT_TRANSACTIONS, COORDINATOR_AWAY = 51, (14, 15, 16)
@@ -182,7 +185,7 @@ def transactions(name):
           (outcome(os.write, fd, b"x\n"), outcome(txn_commit, begun)), ("EROFS", "ECANCELED"))
     for each in fd, beside, begun:
         os.close(each)
-    equal("M1 it leaves no marker either", (wait_for(lambda: end("beside") == 6), end(name)), (True, 0))
+    equal("M1 it leaves no marker either", (comes_true(lambda: end("beside") == 6), end(name)), (True, 0))
 
     late = topic("late")
     txn = Transaction("y")
@@ -202,7 +205,7 @@ def dead(name):
     put(name, b"job")
     with Worker(name, name) as worker:
         worker.ack(REJECT, worker.take())
-        equal("M1 a mirror takes no dead letters either", (wait_for(stuck), end(letters)), (True, 0))
+        equal("M1 a mirror takes no dead letters either", (comes_true(stuck), end(letters)), (True, 0))
         promote(letters)
         equal("J10 the job is kept until it does", [letter["value"] for letter in dead_letters(letters, 1)], [b"job"])
 

@@ -10,11 +10,13 @@ import select
 import shutil
 import subprocess
 
-from device_lib import (BATCH, DEV, DIR, RECORD, Thread, commit, drain, equal, kbroker, lines_of, next_, open_, parse_record, position,
-                        records_of, say, seek_time, wait_for)
+from device_lib import (BATCH, DEV, DIR, RECORD, Thread, commit, drain, kbroker, lines_of, next_,
+                        open_, parse_record, position, records_of, seek_time)
 from listener_client import Connection, listen
 from queue_lib import ACCEPT, EXPLICIT, Worker, run_parts
 from sparse_lib import MIRROR, NOW, SPAN_MAX, Gaps, base_of, complaints, end_of, mirror_writer, sparse, split, without_epochs
+from tap import equal, say
+from waits import comes_true, wait_for
 
 LOG = Gaps()
 TEXT = "".join(f"{offset}\n" for offset in LOG.offsets)
@@ -229,10 +231,10 @@ def deletion(name):
 def retention(name):
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=50")
     path = fill(name, "retention.bytes=300")
-    say(wait_for(lambda: ends(path)[0] == base_of(LOG.batches[-4])), "M9 retention.bytes removes segments")
+    say(comes_true(lambda: ends(path)[0] == base_of(LOG.batches[-4])), "M9 retention.bytes removes segments")
     equal("M9 and keeps the newest records", offsets(path), LOG.offsets[-4:])
     kbroker("topic", "alter", name, "--config", "retention.ms=1")
-    say(wait_for(lambda: ends(path) == (LOG.end, LOG.end)), "M9 retention.ms removes the rest, also batches without a time", str(ends(path)))
+    say(comes_true(lambda: ends(path) == (LOG.end, LOG.end)), "M9 retention.ms removes the rest, also batches without a time", str(ends(path)))
     kbroker("topic", "alter", name, "--delete-config", "retention.ms")
     append(path, LOG.end)
     equal("M9 the writer goes on", offsets(path), [LOG.end + 2])
@@ -242,7 +244,7 @@ def retention(name):
 def old_records(name):
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=50")
     path = fill(name, "retention.ms=3600000", log=Gaps(NOW - 7200000))
-    say(wait_for(lambda: ends(path)[0] > LOG.offsets[7]), "M9 retention.ms goes by the times that the records had at their source")
+    say(comes_true(lambda: ends(path)[0] > LOG.offsets[7]), "M9 retention.ms goes by the times that the records had at their source")
 
 
 def compaction(name):

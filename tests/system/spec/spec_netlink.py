@@ -15,9 +15,10 @@ import time
 
 import yaml
 
-from device_lib import DEV, equal, kbroker, run, say, topic
+from device_lib import DEV, kbroker, run, topic
 from nlclient import (Client, K, NETLINK_GENERIC, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, Refused, TOP, attr, be, parse, text,
                       walk)
+from tap import equal, say
 
 LONG = bool(os.environ.get("KBROKER_SPEC_LONG"))
 OLD = os.uname().release.startswith("6.1.")     # a dump's refusal has no offset there

@@ -18,10 +18,12 @@ import tempfile
 import time
 
 import device_lib
-from device_lib import (BATCH, DEV, LINES, RECORD, RECORD_STRUCT, Thread, commit, equal, fails, info, kbroker, next_,
-                        open_, opens_as, record, say, set_format, set_max_poll, wait_for)
+from device_lib import (BATCH, DEV, LINES, RECORD, RECORD_STRUCT, Thread, commit, fails, info,
+                        kbroker, next_, open_, opens_as, record, set_format, set_max_poll)
 from queue_lib import (ACCEPT, ACK, EXPLICIT, HOUR_MS, NO_PAUSE, REJECT, RELEASE, RENEW, RETURN, SET_WORKER, Worker,
                        brief, configure, numbered, outcome, put, remaining, run_parts, values_of)
+from tap import equal, say
+from waits import comes_true
 
 HEAD = RECORD_STRUCT.size
 libc = ctypes.CDLL(None, use_errno=True)
@@ -145,7 +147,7 @@ def accepting(q):
         equal(f"J6 {name} {'accepts' if accepted else 'does not accept'} a job", [brief(job) for job in remaining(q, q)],
               [] if accepted else [(b"job", 2)])
     a, b = Worker(q, q), Worker(q, q)
-    say(wait_for(lambda: not a.events()), "W13 without a job, poll() reports nothing")
+    say(comes_true(lambda: not a.events()), "W13 without a job, poll() reports nothing")
     put(q, b"job")
     equal("J6 poll() reports a job and does not take it", (a.events(60), brief(b.take())), (select.POLLIN, (b"job", 1)))
     put(q, b"next")

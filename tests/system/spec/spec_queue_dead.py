@@ -7,9 +7,11 @@ import json
 import os
 import time
 
-from device_lib import DEV, DIR, RECORD, equal, fails, kbroker, open_, opens_as, record, say, topic, wait_for
+from device_lib import DEV, DIR, RECORD, fails, kbroker, open_, opens_as, record, topic
 from queue_lib import (ACCEPT, DEAD, EXPLICIT, NO_PAUSE, REDRIVE, REJECT, RELEASE, Worker, brief, configure, dead_letters,
                        numbered, outcome, put, remaining, run_parts, values_of)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 TWICE = ("share.delivery.count.limit=2", "share.retry.backoff.ms=10", "share.retry.backoff.max.ms=50")
 
@@ -167,7 +169,7 @@ def deleted(q):
     dead_letters(f"dlq.{q}.{q}", 1)
     kbroker("topic", "delete", f"dlq.{q}.{q}", "--now")
     fail(worker, REJECT)
-    say(wait_for(lambda: b"second" in dead_values(f"dlq.{q}.{q}", 0)), "J10 a dead-letter topic that was deleted is created again")
+    say(comes_true(lambda: b"second" in dead_values(f"dlq.{q}.{q}", 0)), "J10 a dead-letter topic that was deleted is created again")
 
 
 def redrive(q):
@@ -181,7 +183,7 @@ def redrive(q):
     kbroker("partition", "delete-records", q, "0", "--offset", "1")
     equal("J16 offsets that the log does not have", {outcome(worker.ack, REDRIVE, job) for job in (gone, (0, 5), (0, 2 ** 63 - 1))}, {"ERANGE"})
     equal("J16 an accepted job is redriven, once", [outcome(worker.ack, REDRIVE, accepted) for _ in range(2)], [0, "EALREADY"])
-    say(wait_for(lambda: not outcome(worker.ack, REDRIVE, rejected)) and dead_letters(f"dlq.{q}.{q}"), "J16 a rejected one when its dead letter is there")
+    say(comes_true(lambda: not outcome(worker.ack, REDRIVE, rejected)) and dead_letters(f"dlq.{q}.{q}"), "J16 a rejected one when its dead letter is there")
     worker.sync()
     worker.close()
     kbroker("broker", "stop", "--crash")

@@ -6,10 +6,13 @@ import json
 import os
 import select
 
-from device_lib import (BATCH, DEV, DIR, RECORD, Thread, batch, batch_records, batches_in, commit, equal, gzip_, kbroker,
-                        lz4, open_, record, records_of, say, snappy, topic, txn_abort, txn_begin, txn_commit, wait_for, zstd)
+from device_lib import (BATCH, DEV, DIR, RECORD, Thread, batch, batch_records, batches_in, commit,
+                        gzip_, kbroker, lz4, open_, record, records_of, snappy, topic, txn_abort,
+                        txn_begin, txn_commit, zstd)
 from queue_lib import (ACCEPT, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, brief, configure, dead_letters, numbered,
                        outcome, put, remaining, run_parts, values_of)
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def start():
@@ -39,7 +42,7 @@ def unasked(q):
     before = stored()
     worker.take()
     worker.idle()
-    say(wait_for(lambda: stored() > before), "J12 an acceptance is written without fsync() or close()")
+    say(comes_true(lambda: stored() > before), "J12 an acceptance is written without fsync() or close()")
 
 
 def restarts(q):
@@ -163,7 +166,7 @@ def compaction(q):
         jobs = worker.gather(4)
         worker.ack(RELEASE, jobs[0])
         kbroker("topic", "alter", q, "--config", "cleanup.policy=compact")
-        say(wait_for(lambda: len(records_of(f"{DEV}/{q}/0")) == 4), "compaction removes jobs that are released, held and new")
+        say(comes_true(lambda: len(records_of(f"{DEV}/{q}/0")) == 4), "compaction removes jobs that are released, held and new")
         equal("J8 one that is held can still be accepted", outcome(worker.ack, ACCEPT, jobs[2]), 0)
     worker = Worker(q, q)
     equal("J15 the others are no jobs any more", [job[1:3] for job in worker.gather(4)], [(1, 2), (4, 1), (7, 1), (8, 1)])

@@ -5,11 +5,13 @@ import glob
 import re
 import time
 
-from device_lib import DIR, Thread, batches_in, equal, kbroker, say, wait_for
+from device_lib import DIR, Thread, batches_in, kbroker
 from queue_lib import (ACCEPT, DEAD, EXPLICIT, HOUR_MS, NO_PAUSE, ORDERED, REDRIVE, REJECT, RELEASE, Worker, after, brief, configure,
                        dead_letters, numbered, outcome, put, put_jobs, remaining, run_parts, values_of)
 from queue_view_lib import described
 from share_client import BATCH_OPTIMIZED, consumers
+from tap import equal, say
+from waits import comes_true
 from words_lib import CANCEL, LATER, REVOKE, SKIP, answer
 
 
@@ -212,7 +214,7 @@ def pages(q):
     kinds, seen = records_from(seen)
     equal("a write has the changed pages, and then the state", (kinds[:3], kinds.index("state")), (["page", "page-", "page"], len(kinds) - 1))
     worker.close()
-    say(wait_for(lambda: described(q)["state"].lower() == "empty"), "the group has no workers")
+    say(comes_true(lambda: described(q)["state"].lower() == "empty"), "the group has no workers")
     _, seen = records_from({})
     kbroker("group", "reset-offsets", q, "--topic", q, "--to-offset", "1549")
     kinds = records_from(seen)[0]
@@ -224,7 +226,7 @@ def pages(q):
 def deleted(q):
     put_jobs(q, *((b"later", None, after(HOUR_MS + 10 * n)) for n in range(1500)))
     remaining(q, q)
-    say(wait_for(lambda: described(q)["state"].lower() == "empty"), "the group with pages has no workers")
+    say(comes_true(lambda: described(q)["state"].lower() == "empty"), "the group with pages has no workers")
     _, seen = records_from({})
     kbroker("group", "delete", q)
     kinds = records_from(seen)[0]

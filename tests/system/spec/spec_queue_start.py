@@ -8,12 +8,14 @@ import json
 import os
 import subprocess
 
-from device_lib import DEV, DIR, batch, equal, kbroker, opens_as, say, topic, wait_for
+from device_lib import DEV, DIR, batch, kbroker, opens_as, topic
 from listener_client import listen
 from queue_lib import DEAD, Worker, configure, put, remaining, run_parts, values_of
 from queue_view_lib import described
 from share_admin import ShareAdmin
 from share_client import ShareConsumer
+from tap import equal, say
+from waits import comes_true
 
 USER = 4321
 LONG_AGO = 1000
@@ -31,7 +33,7 @@ def letters(group):
 def visit(group, *names):
     """A share consumer joins and leaves without a fetch."""
     client = ShareAdmin()
-    assert wait_for(lambda: not client.beat(group, "member", topics=names).error)
+    assert comes_true(lambda: not client.beat(group, "member", topics=names).error)
     assert not client.beat(group, "member", -1).error
 
 

@@ -10,10 +10,12 @@ import subprocess
 import tempfile
 import time
 
-from device_lib import DEV, DIR, RECORD, batches_in, equal, kbroker, open_, record, say, wait_for
+from device_lib import DEV, DIR, RECORD, batches_in, kbroker, open_, record
 from queue_lib import (ACCEPT, DEAD, EXPLICIT, NO_PAUSE, REJECT, RELEASE, Worker, configure, dead_letters, numbered, outcome,
                        put, remaining, run_parts, values_of)
 from queue_view_lib import described, shows
+from tap import equal, say
+from waits import comes_true, wait_for
 
 MIB = 1 << 20
 DAMAGED = "the record is damaged"
@@ -215,7 +217,7 @@ def owner(q):
     configure("named", DEAD + "topic.name=common")
     configure("off", DEAD + "auto.create.topics.enable=false")
     workers = [rejecting(q, "named"), rejecting(q, "off"), rejecting(f"dlq.{q}.{q}", "again")]
-    say(wait_for(lambda: all("does not exist" in stuck(group) for group in ("named", "off", "again"))),
+    say(comes_true(lambda: all("does not exist" in stuck(group) for group in ("named", "off", "again"))),
         "J10 but not if a config names or forbids it, nor for dead letters of dead letters")
     for number in range(6):
         kbroker("topic", "create", f"dlq.{q}.old{number}")

@@ -13,10 +13,12 @@ import tempfile
 import textwrap
 import time
 
-from device_lib import (DEV, DIR, RECORD, Thread, equal, fails, info, kbroker, lines_of, open_, opens_as, record, say,
-                        set_format, set_max_poll, wait_for)
+from device_lib import (DEV, DIR, RECORD, Thread, fails, info, kbroker, lines_of, open_, opens_as,
+                        record, set_format, set_max_poll)
 from queue_lib import (ACCEPT, NO_PAUSE, REJECT, RELEASE, Worker, brief, configure, dead_letters, numbered, outcome, put, remaining,
                        run_parts, values_of)
+from tap import equal, say
+from waits import comes_true, wait_for
 from words_lib import CANCEL, LATER, REVOKE, SKIP, Talker, answer, reason_of
 
 TOP = os.path.normpath(os.path.dirname(os.path.realpath(__file__)) + "/../../..")
@@ -201,7 +203,7 @@ def shells(q):
                 output.join(60)
                 equal(f"{name}: the manual's loop does each job, and retries one", output.value, jobs[:4] + jobs[3:])
                 equal(f"{name}: whose dead letter has the reason", list(map(reason_of, dead_letters(f"dlq.{q}.{name}", 1))), ["status 3"])
-                say(wait_for(lambda: holds_no_job(loop.pid)), f"{name}: it accepts its last job")
+                say(comes_true(lambda: holds_no_job(loop.pid)), f"{name}: it accepts its last job")
             equal(f"{name}: a child that reads the device accepts no job",
                   (lines(PLAIN % "cat <&3; exit", f"{name}-cat", shell), brief(Worker(q, f"{name}-cat").take())), ([b"1"], (b"1", 2)))
             named = r'''name=$(sed -n 's/^job:\t//p' /proc/self/fdinfo/3); printf 'accept ' >&3; echo "$name" >&3 && echo "$name"; exit'''

@@ -14,10 +14,11 @@ import os
 import select
 import signal
 import subprocess
-import sys
 import time
 
-from device_lib import DEV, Thread, drain, equal, fails, kbroker, position, run, say, set_acks, topic, wait_for
+from device_lib import DEV, Thread, drain, fails, kbroker, position, run, set_acks, topic
+from tap import equal, say, skip_all
+from waits import comes_true, wait_for
 
 IMAGE, MOUNT, NAME = "/run/spec-waits.img", "/run/spec-waits", "spec-waits"
 
@@ -103,7 +104,7 @@ def waiting(node):
     signal.signal(signal.SIGUSR1, lambda *_: None)
     with held():
         write = Thread(os.write, writer, b"second\n")
-        say(wait_for(lambda: ends(reader) == (2, 1)), "W1 a write appends, and is not committed before the disk has it")
+        say(comes_true(lambda: ends(reader) == (2, 1)), "W1 a write appends, and is not committed before the disk has it")
         for _ in range(20):
             signal.pthread_kill(write.ident, signal.SIGUSR1)
             write.join(0.02)
@@ -121,7 +122,7 @@ def waiting(node):
         wait_for(lambda: ends(reader) == (3, 2))
         os.kill(pid, signal.SIGKILL)
         equal("W4 a fatal signal ends the wait, before the disk answers", end(pid), -signal.SIGKILL)
-    say(wait_for(lambda: ends(reader) == (3, 3)), "W4 and the batch stays")
+    say(comes_true(lambda: ends(reader) == (3, 3)), "W4 and the batch stays")
     with held():
         begun = time.monotonic()
         for acks in (1, 0):
@@ -200,7 +201,7 @@ def late(node):
     with held():
         fails("W7 ETIMEDOUT: not committed within delivery.timeout.ms", errno.ETIMEDOUT, os.write, writer, b"in time?\nunfinished")
         fails("W7 fsync(), too", errno.ETIMEDOUT, os.fsync, writer)
-    say(wait_for(lambda: ends(reader) == (1, 1)), "W7 the records may still become committed")
+    say(comes_true(lambda: ends(reader) == (1, 1)), "W7 the records may still become committed")
     equal("W9 an unfinished line at the end is dropped", os.write(writer, b"anew\n"), 5)
     equal("W9 so all of it can be written again", drain(reader), b"in time?\nanew\n")
     equal("W3 fsync() is well again", os.fsync(writer), None)
@@ -223,6 +224,5 @@ def main():
 
 
 if not disk():
-    print("1..0 # SKIP this kernel has no device mapper")
-    sys.exit(0)
+    skip_all("this kernel has no device mapper")
 run(main)

@@ -8,10 +8,13 @@ import shutil
 import time
 
 from backup_lib import call, ends_with, now_ms, write
-from device_lib import DEV, DIR, RECORD, equal, kbroker, open_, record, say, topic, txn_abort, txn_begin, txn_commit, wait_for
+from device_lib import (DEV, DIR, RECORD, kbroker, open_, record, topic, txn_abort, txn_begin,
+                        txn_commit)
 from queue_lib import (ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, brief, configure, numbered, outcome, put, remaining,
                        run_parts, values_of)
 from queue_view_lib import described, jobs_of, shows
+from tap import equal, say
+from waits import wait_for
 from web import Web, sample
 
 # The command in the source tree may be in root's home, which is closed to others.

@@ -8,10 +8,12 @@ import time
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from device_lib import DEV, RECORD, equal, kbroker, open_, record, say, topic, txn_begin, txn_commit, wait_for
+from device_lib import DEV, RECORD, kbroker, open_, record, topic, txn_begin, txn_commit
 from queue_lib import ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, configure, numbered, put, run_parts
 from queue_view_lib import described, refused, shows
 from share_client import ShareConsumer
+from tap import equal, say
+from waits import comes_true, wait_for
 from web import Web, named, sample
 
 
@@ -90,16 +92,16 @@ def age(name):
         os.write(fd, record(b"job", timestamp=int(time.time() * 1000) - hours * HOUR_MS))
     start(name, "--to-offset", "1")
     equal("the age is that of the first unfinished job", described(name)["queue"]["oldest_ms"] // HOUR_MS, 2)
-    say(wait_for(lambda: f"Queue {name} has no workers" in attention()), "old jobs need attention")
+    say(comes_true(lambda: f"Queue {name} has no workers" in attention()), "old jobs need attention")
     kbroker("partition", "delete-records", name, "0", "--offset", "2")
     shows("deleted jobs are lost, also without a worker", name, lost=1, waiting=1)
-    say(wait_for(lambda: f"Queue {name} lost 1 job " in attention()), "that needs attention")
+    say(comes_true(lambda: f"Queue {name} lost 1 job " in attention()), "that needs attention")
     with Worker(name, name) as worker:
         worker.take()
         shows("they are counted once", name, lost=1, waiting=0, working=1)
         txn = txn_begin(fd)
         os.write(fd, record(b"job"))
-        say(wait_for(lambda: described(name)["held_records"] == 1), "an open transaction holds a job back")
+        say(comes_true(lambda: described(name)["held_records"] == 1), "an open transaction holds a job back")
         txn_commit(txn)
         worker.take()
         worker.sync()
@@ -113,7 +115,7 @@ def stuck(name):
     put(name, *numbered(4))
     with Worker(name, name, 1, EXPLICIT) as worker:
         worker.ack(REJECT, worker.take())
-        say(wait_for(lambda: f"dlq.{name}.{name}: it does not exist" in attention()), "top says why a dead letter is stuck")
+        say(comes_true(lambda: f"dlq.{name}.{name}: it does not exist" in attention()), "top says why a dead letter is stuck")
         shows("its job is kept", name, failed=1, stuck_partitions=1)
         topic(f"dlq.{name}.{name}")
         job = worker.take()

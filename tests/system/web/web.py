@@ -14,13 +14,14 @@ import shutil
 import socket
 import struct
 import subprocess
-import sys
 import termios
 import threading
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from device_lib import DEV, DIR, equal, kbroker, run, say, topic, wait_for
+from device_lib import DEV, DIR, kbroker, run, topic
+from tap import equal, say, skip_all
+from waits import comes_true, wait_for
 
 SCRIPT = "<script>alert(1)</script><b onclick='x()'>&amp;"
 # it would be a second command if somebody pasted it
@@ -153,7 +154,7 @@ def check_crowd(web):
 
 
 def check_state(web):
-    say(wait_for(lambda: (named(web.get("/state")["topics"], "topic", "t")["records_per_second"] or 0) > 0), "records flow")
+    say(comes_true(lambda: (named(web.get("/state")["topics"], "topic", "t")["records_per_second"] or 0) > 0), "records flow")
     state = web.get("/state")
     equal("the group is there under its name", named(state["groups"], "group", GROUP)["members"], 0)
     times = named(state["topics"], "topic", "t")
@@ -173,7 +174,7 @@ def check_state(web):
         top = json.loads(kbroker("top", "--json", "--interval", "500"))
         return named(top["topics"], "topic", "t")["records_per_second"]
 
-    say(wait_for(lambda: rate() > 0), "top has the rates at once")
+    say(comes_true(lambda: rate() > 0), "top has the rates at once")
     text = kbroker("top", "--interval", "100")
     say(re.search(r"^t\t[0-9.]+\t", text, re.MULTILINE) and "\033" not in text, "top prints a table for scripts", text)
     say("\tFETCH-P99\tRECORDS\tBYTES\t" in text and re.search(r"started .* ago, \d{4}-", text) and "not shown" not in text,
@@ -196,7 +197,7 @@ def check_terminal():
         say("Start its consumers." in " ".join(text.split()) and "\nTOPIC" in text and "not shown" in text and
             all(len(line.rstrip()) < 80 for line in text.splitlines()), "a terminal gets whole advice, topics, and what it lacks", text)
         terminal.write(b"w")
-        say(wait_for(lambda: "\nTOPIC" not in screen()), "a key shows only the warnings")
+        say(comes_true(lambda: "\nTOPIC" not in screen()), "a key shows only the warnings")
         top.terminate()
 
 
@@ -206,7 +207,7 @@ def check_many(web):
     kbroker("group", "reset-offsets", "g", "--topic", "many", "--to-earliest")
     with open(f"{DEV}/many/205", "wb", buffering=0) as device:
         device.write(b"x\n")
-    say(wait_for(lambda: (named(web.get("/state")["groups"], "group", "g") or {}).get("lag_records") == 1), "a group has some lag")
+    say(comes_true(lambda: (named(web.get("/state")["groups"], "group", "g") or {}).get("lag_records") == 1), "a group has some lag")
     many, group = web.get("/topic?name=many"), web.get("/group?name=g")
     equal("not all partitions are sent", [many["partitions"], len(many["partitions_list"]), group["partitions"], len(group["offsets"])],
           [210, 200, 210, 200])
@@ -223,7 +224,7 @@ def check_damaged(web):
         records = web.get("/records?topic=hurt")
         return records if isinstance(records, int) else sorted(record["value"] for record in records["records"])
 
-    say(wait_for(lambda: values() == ["record 0", "record 1"]), "two partitions have a record each")
+    say(comes_true(lambda: values() == ["record 0", "record 1"]), "two partitions have a record each")
     with open(f"{DIR}/hurt-0/{0:020}.log", "r+b") as log:
         at = log.read().index(b"record 0")
         log.seek(at)
@@ -283,7 +284,7 @@ def check_stopped(web):
     equal("the metrics say so", sample(web.ask("/metrics")[1], "kbroker_up"), 0)
     equal("its topics are gone", web.status("/topic?name=t"), 404)
     subprocess.run(state["attention"][0]["command"], shell=True, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    say(wait_for(lambda: (web.get("/state")["broker"] or {}).get("state") == "running"), "the page sees it return")
+    say(comes_true(lambda: (web.get("/state")["broker"] or {}).get("state") == "running"), "the page sees it return")
 
 
 def main():
@@ -316,6 +317,5 @@ def main():
 
 if __name__ == "__main__":
     if subprocess.run(("kbroker", "web", "--listen", "x.invalid"), capture_output=True, text=True, check=False).stderr.find("was built without") >= 0:
-        print("1..0 # SKIP built without libmicrohttpd")
-        sys.exit(0)
+        skip_all("built without libmicrohttpd")
     run(main)

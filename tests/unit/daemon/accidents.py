@@ -14,7 +14,10 @@ import struct
 import subprocess
 import sys
 
-from cluster import A_DAEMON, KIND_STATUS, KIND_UPGRADE, PROGRAM, Daemon, attr, leave_request, members, message, ok, results, wait_for
+from cluster import (A_DAEMON, KIND_STATUS, KIND_UPGRADE, PROGRAM, Daemon, attr, leave_request,
+                     members, message)
+from tap import plan, results, say
+from waits import comes_true, wait_for
 
 KIND_HANDOVER = 29
 started = []
@@ -24,7 +27,7 @@ def cluster(*numbers):
     first = Daemon(numbers[0]).write(bootstrap=1).start()
     daemons = [first] + [Daemon(number).write(join=first.address).start() for number in numbers[1:]]
     started.extend(daemons)
-    if not wait_for(lambda: members(first)[0] == set(numbers)):
+    if not comes_true(lambda: members(first)[0] == set(numbers)):
         raise RuntimeError("the cluster does not come together")
     return daemons
 
@@ -59,7 +62,7 @@ def copy(source, target):
 
 
 def hand_over(daemon, number):
-    return wait_for(lambda: daemon.request(message(KIND_HANDOVER, attr(A_DAEMON, attr(1, struct.pack(">I", number))))) == 0)
+    return comes_true(lambda: daemon.request(message(KIND_HANDOVER, attr(A_DAEMON, attr(1, struct.pack(">I", number))))) == 0)
 
 
 def damage():
@@ -73,11 +76,11 @@ def damage():
         flip(min(glob.glob(f"{victim.dir}/raft/{pattern}")), at)
         joins = victim.log().count("has joined")
         victim.start()
-        ok(wait_for(lambda v=victim, n=joins: v.log().count("has joined") > n) and
-           wait_for(lambda v=victim: members(v)[0] == {1, 2, 3} and not os.path.exists(f"{v.dir}/outdated")),
-           f"a daemon with damage in {name} joins again")
+        say(comes_true(lambda v=victim, n=joins: v.log().count("has joined") > n) and
+            comes_true(lambda v=victim: members(v)[0] == {1, 2, 3} and not os.path.exists(f"{v.dir}/outdated")),
+            f"a daemon with damage in {name} joins again")
     two.end(signal.SIGKILL)
-    ok(commits(one), "and the two that were damaged are a majority")
+    say(commits(one), "and the two that were damaged are a majority")
     end(one, three)
 
 
@@ -86,9 +89,9 @@ def lone_damage():
     one.end(signal.SIGTERM)
     flip(min(glob.glob(f"{one.dir}/raft/0*-0*")), 30)
     one.start()
-    ok(wait_for(lambda: answer(one, message(KIND_STATUS)) == errno.ENOTCONN), "a single daemon does not go on with half a log")
+    say(comes_true(lambda: answer(one, message(KIND_STATUS)) == errno.ENOTCONN), "a single daemon does not go on with half a log")
     survey = subprocess.run((PROGRAM, "--dir", one.dir, "--survey"), capture_output=True, check=False)
-    ok(survey.returncode == 1, "nor does a rescue")
+    say(survey.returncode == 1, "nor does a rescue")
     end(one)
 
 
@@ -103,31 +106,31 @@ def restored_founder():
     end(one, two, three)
     copy(f"{one.dir}.saved", one.dir)
     one.start()
-    ok(commits(one) and members(one)[0] == {5}, "a first daemon that was put back goes on alone")
+    say(commits(one) and members(one)[0] == {5}, "a first daemon that was put back goes on alone")
     two.start()
-    ok(wait_for(lambda: answer(two, message(KIND_STATUS)) is not None) and two.request(message(KIND_STATUS)) == errno.ENOTCONN,
-       "another member does not take it for its controller")
+    say(comes_true(lambda: answer(two, message(KIND_STATUS)) is not None) and two.request(message(KIND_STATUS)) == errno.ENOTCONN,
+        "another member does not take it for its controller")
     three.start()
-    ok(wait_for(lambda: answer(one, message(KIND_STATUS)) == errno.EILSEQ), "it stops when it meets its cluster")
-    ok(commits(two) and members(two)[1] in (6, 7), "which goes on")
-    ok(one.end(signal.SIGTERM) == 0 and one.start() and wait_for(lambda: answer(one, message(KIND_STATUS)) == errno.EILSEQ),
-       "it stays out after a restart")
+    say(comes_true(lambda: answer(one, message(KIND_STATUS)) == errno.EILSEQ), "it stops when it meets its cluster")
+    say(commits(two) and members(two)[1] in (6, 7), "which goes on")
+    say(one.end(signal.SIGTERM) == 0 and one.start() and comes_true(lambda: answer(one, message(KIND_STATUS)) == errno.EILSEQ),
+        "it stays out after a restart")
     end(one, two, three)
 
 
 def majority():
     one, two, three = cluster(8, 9, 10)
-    ok(hand_over(two, 10) and members(one)[1] == 10 and hand_over(three, 8), "the controller's role is handed over")
+    say(hand_over(two, 10) and members(one)[1] == 10 and hand_over(three, 8), "the controller's role is handed over")
     two.end(signal.SIGKILL)
-    ok(wait_for(lambda: one.request(message(KIND_HANDOVER, attr(A_DAEMON, attr(1, struct.pack(">I", 9))))) == errno.EHOSTUNREACH),
-       "but not to a daemon that is down")
-    ok([one.request(leave_request(number)) for number in (10, 8)] == [errno.EDEADLK] * 2 and commits(one),
-       "with one of three down, neither of the others can leave")
+    say(comes_true(lambda: one.request(message(KIND_HANDOVER, attr(A_DAEMON, attr(1, struct.pack(">I", 9))))) == errno.EHOSTUNREACH),
+        "but not to a daemon that is down")
+    say([one.request(leave_request(number)) for number in (10, 8)] == [errno.EDEADLK] * 2 and commits(one),
+        "with one of three down, neither of the others can leave")
     two.start()
-    ok(wait_for(lambda: one.request(leave_request(10)) == 0), "with all up, one can")
+    say(comes_true(lambda: one.request(leave_request(10)) == 0), "with all up, one can")
     three.end(signal.SIGTERM)
     three.start()
-    ok(wait_for(lambda: members(three)[0] == {8, 9}), "after a restart it still finds the controller")
+    say(comes_true(lambda: members(three)[0] == {8, 9}), "after a restart it still finds the controller")
     end(one, two, three)
 
 
@@ -136,12 +139,11 @@ try:
     lone_damage()
     restored_founder()
     majority()
-    ok(not any(re.search("ERROR: |runtime error|refused system call", each.log()) for each in started),
-       "sanitizers and the filter report nothing")
+    say(not any(re.search("ERROR: |runtime error|refused system call", each.log()) for each in started),
+        "sanitizers and the filter report nothing")
 finally:
     for each in started:
         each.end(signal.SIGKILL)
         if not all(results):
             print("".join(f"# {each.id}: {line}\n" for line in each.log().splitlines()), end="")
-    print(f"1..{len(results)}", flush=True)
-sys.exit(0 if all(results) else 1)
+sys.exit(plan())

@@ -14,7 +14,9 @@ import socket
 import subprocess
 import sys
 
-from cluster import KIND_UPGRADE, TOP, Daemon, ask, join_request, message, ok, results, wait_for
+from cluster import KIND_UPGRADE, TOP, Daemon, ask, join_request, message
+from tap import plan, results, say, skip_all
+from waits import comes_true
 
 UNSHARE = ("unshare", "--mount", "--net") + (("--map-root-user",) if os.geteuid() else ())
 started = []
@@ -49,12 +51,12 @@ class Node(Daemon):
 def together(nodes, askers=None):
     """Does each reach a controller that commits, and that has all as voters at their addresses?"""
     want = sorted(["daemon", str(node.id), node.address, "voter"] for node in nodes)
-    return all(wait_for(lambda node=node: sorted(line.split()[:4] for line in ask(node).stdout.splitlines()) == want and
-                        node.request(message(KIND_UPGRADE)) == 0) for node in askers or nodes)
+    return all(comes_true(lambda node=node: sorted(line.split()[:4] for line in ask(node).stdout.splitlines()) == want and
+                          node.request(message(KIND_UPGRADE)) == 0) for node in askers or nodes)
 
 
 def logs(node, text):
-    return wait_for(lambda: text in node.log())
+    return comes_true(lambda: text in node.log())
 
 
 def move_all(nodes, hosts):
@@ -68,36 +70,36 @@ def move_all(nodes, hosts):
 def moves(nodes):
     one, two, three = nodes
     three.move("127.0.2.3")
-    ok(together(nodes), "one moves, and the others need not be told")
+    say(together(nodes), "one moves, and the others need not be told")
     three.move("127.0.0.3")
-    ok(together(nodes), "it moves back")
+    say(together(nodes), "it moves back")
     three.stop()
     two.move("127.0.3.2")
-    ok(together(nodes, (one, two)), "one moves while another is down")
+    say(together(nodes, (one, two)), "one moves while another is down")
     three.move("127.0.3.3")
-    ok(logs(two, "to 127.0.3.3:9094") and logs(three, "to 127.0.3.2:9094"), "which moves, too: they meet through the third")
+    say(logs(two, "to 127.0.3.3:9094") and logs(three, "to 127.0.3.2:9094"), "which moves, too: they meet through the third")
     one.stop()
-    ok(together(nodes, (two, three)), "and then do without it")
+    say(together(nodes, (two, three)), "and then do without it")
     move_all(nodes, {1: "127.0.4.1", 2: "127.0.4.2", 3: "[::1]" if os.path.exists("/proc/net/if_inet6") else "127.0.4.3"})
-    ok(together(nodes), "all move at once")
+    say(together(nodes), "all move at once")
     move_all(nodes, {1: "127.0.4.2", 2: "127.0.4.3", 3: "127.0.4.1"})
-    ok(together(nodes), "they take each other's addresses")
+    say(together(nodes), "they take each other's addresses")
     for node in nodes:
         node.stop()
     for node in nodes:
         node.tell({2: "127.0.5.3", 3: "127.0.5.2", 9: "127.0.5.9"})
         node.move(f"127.0.5.{node.id}")
-    ok(logs(one, "daemon 2 is not at 127.0.5.3: another daemon answers there"), "a list that is mixed up makes none another one")
+    say(logs(one, "daemon 2 is not at 127.0.5.3: another daemon answers there"), "a list that is mixed up makes none another one")
     one.tell({2: "127.0.5.2", 3: "127.0.5.3:9094"})
-    ok(together(nodes) and all(logs(node, f"to {other.address}") for node in nodes for other in nodes if other is not node),
-       "the right list at one daemon that runs is enough")
+    say(together(nodes) and all(logs(node, f"to {other.address}") for node in nodes for other in nodes if other is not node),
+        "the right list at one daemon that runs is enough")
     for node in nodes:
         node.end(signal.SIGTERM)
     for node in nodes:
         write(f"{node.dir}/addresses.conf", "2=no address\n")
         node.start()
-    ok(together(nodes) and logs(one, "addresses.conf:1: invalid value"), "they remember the addresses, and report a malformed list")
-    ok(not any("removed daemon" in node.log() for node in nodes), "the members have never changed")
+    say(together(nodes) and logs(one, "addresses.conf:1: invalid value"), "they remember the addresses, and report a malformed list")
+    say(not any("removed daemon" in node.log() for node in nodes), "the members have never changed")
 
 
 def copy(nodes):
@@ -108,29 +110,29 @@ def copy(nodes):
     three.start()
     together(nodes)
     twin.move("127.0.6.3")
-    ok(all(logs(node, "the one at 127.0.6.3:9094 has a copy") for node in (one, two)) and
-       "no controller" in ask(twin).stderr and together(nodes), "a copy of a member that runs is refused")
+    say(all(logs(node, "the one at 127.0.6.3:9094 has a copy") for node in (one, two)) and
+        "no controller" in ask(twin).stderr and together(nodes), "a copy of a member that runs is refused")
     twin.stop()
 
 
 def newcomers(nodes):
     one, two, three = nodes
-    ok(one.request(join_request(4, two.address)) == 17, "none joins at a member's new address")
+    say(one.request(join_request(4, two.address)) == 17, "none joins at a member's new address")
     four = Node(4, "127.0.0.1").write(join=one.address).start()
-    ok(together(nodes + [four]) and all(logs(four, f"to {node.address}") for node in nodes),
-       "one joins at a member's first address, and learns where all are")
+    say(together(nodes + [four]) and all(logs(four, f"to {node.address}") for node in nodes),
+        "one joins at a member's first address, and learns where all are")
     four.stop()
     four = Node(4, "127.0.7.4", "new").write(join=one.address).start()
-    ok(logs(four, "kbroker cluster address 4=HOST") and four.process.wait() == 1, "without its directory and address it says what to do")
+    say(logs(four, "kbroker cluster address 4=HOST") and four.process.wait() == 1, "without its directory and address it says what to do")
     for node in nodes:
         node.tell({4: "127.0.7.4"})
-    ok(together(nodes + [four.start()]), "and then joins")
+    say(together(nodes + [four.start()]), "and then joins")
     three.stop()
     shutil.rmtree(f"{three.dir}/raft")
     three.start()
-    ok(together(nodes + [four]), "one that has lost its log joins through a member that has moved")
+    say(together(nodes + [four]), "one that has lost its log joins through a member that has moved")
     four.move("192.0.2.1")
-    ok(logs(four, "if this node has a new address, run 'kbroker cluster address HOST'"), "a daemon that has lost its address names the command")
+    say(logs(four, "if this node has a new address, run 'kbroker cluster address HOST'"), "a daemon that has lost its address names the command")
 
 
 def names():
@@ -144,11 +146,11 @@ def names():
     one, two, three = nodes
     for node in nodes:
         node.write(**{"bootstrap": 1} if node is one else {"join": one.address}).move(hosts[node.id], f"127.0.8.{node.id}")
-    ok(together(nodes), "daemons with names, one of the greatest length, become a cluster")
+    say(together(nodes), "daemons with names, one of the greatest length, become a cluster")
     write(f"{TOP}/hosts", f"127.0.8.11 one.test\n127.0.9.12 two.test\n127.0.8.13 {hosts[13]}\n")
     two.move("two.test", "127.0.9.12")
     three.stop()
-    ok(together(nodes, (one, two)) and logs(one, "two.test has the address 127.0.9.12"), "a name that changes is resolved again")
+    say(together(nodes, (one, two)) and logs(one, "two.test has the address 127.0.9.12"), "a name that changes is resolved again")
     with socket.socket(type=socket.SOCK_DGRAM) as server:
         server.bind(("127.0.0.1", 53))
         server.settimeout(60)
@@ -158,19 +160,19 @@ def names():
         renumber(10)
         for node in (two, three):
             node.move(hosts[node.id], f"127.0.10.{node.id}")
-        ok(logs(one, "two.test has the address 127.0.10.12") and "cannot resolve slow" not in one.log(),
-           "a name server that does not answer delays neither the daemon nor other names")
+        say(logs(one, "two.test has the address 127.0.10.12") and "cannot resolve slow" not in one.log(),
+            "a name server that does not answer delays neither the daemon nor other names")
     one.move("one.test", "127.0.10.11")
-    ok(together(nodes), "all names have new addresses")
+    say(together(nodes), "all names have new addresses")
     three.stop()
-    ok(together(nodes, (one, two)) and all(logs(node, "has the address 127.0.10.1") for node in (one, two)), "two are left")
+    say(together(nodes, (one, two)) and all(logs(node, "has the address 127.0.10.1") for node in (one, two)), "two are left")
     write(f"{TOP}/hosts", "127.0.10.11 one.test\n")
     two.stop()
-    ok(logs(one, "it keeps the address 127.0.10.12") and two.start() and together(nodes, (one,)), "a name that is gone keeps its address")
-    ok("its name cannot be resolved" in ask(two).stderr, "one that never had any is reported")
+    say(logs(one, "it keeps the address 127.0.10.12") and two.start() and together(nodes, (one,)), "a name that is gone keeps its address")
+    say("its name cannot be resolved" in ask(two).stderr, "one that never had any is reported")
     old = Node(21, "127.0.11.1").write(bootstrap=1, level=5).start()
-    ok(wait_for(lambda: not ask(old).returncode) and old.request(join_request(22, "one.test:9094")) == 22,
-       "no name joins a cluster that may have older daemons")
+    say(comes_true(lambda: not ask(old).returncode) and old.request(join_request(22, "one.test:9094")) == 22,
+        "no name joins a cluster that may have older daemons")
 
 
 def main():
@@ -181,20 +183,19 @@ def main():
             subprocess.run(("mount", "--bind", f"{TOP}/{name}", f"/etc/{name}"), check=True)
     nodes = [Node(1, "127.0.0.1").write(bootstrap=1).start()]
     nodes += [Node(number, f"127.0.0.{number}").write(join=nodes[0].address).start() for number in (2, 3)]
-    ok(together(nodes), "three daemons become a cluster")
+    say(together(nodes), "three daemons become a cluster")
     moves(nodes)
     copy(nodes)
     newcomers(nodes)
     for node in nodes:
         node.stop()
     names()
-    ok(not any(re.search("ERROR: |runtime error|refused system call", node.log()) for node in started), "sanitizers and the filter are silent")
+    say(not any(re.search("ERROR: |runtime error|refused system call", node.log()) for node in started), "sanitizers and the filter are silent")
 
 
 if "KBROKER_UNSHARED" not in os.environ:
     if subprocess.run(UNSHARE + ("true",), check=False).returncode:
-        print("1..0 # SKIP this user cannot create namespaces")
-        sys.exit(0)
+        skip_all("this user cannot create namespaces")
     os.execvpe("unshare", (*UNSHARE, sys.executable, *sys.argv), os.environ | {"KBROKER_UNSHARED": "1"})
 try:
     main()
@@ -203,5 +204,4 @@ finally:
         daemon.stop()
         if daemon.process and not all(results):
             print("".join(f"# {daemon.id}: {line}\n" for line in daemon.log().splitlines()), end="")
-    print(f"1..{len(results)}", flush=True)
-sys.exit(0 if all(results) else 1)
+sys.exit(plan())

@@ -20,7 +20,8 @@ import socket
 import struct
 import subprocess
 import sys
-import time
+from tap import plan, results, say
+from waits import comes_true, wait_for
 
 PROGRAM, TOP, *FOREIGN = sys.argv[1:]
 CLUSTER, OTHER = "AAECAwQFBgcICQoLDA0ODw", "BBECAwQFBgcICQoLDA0ODw"
@@ -29,21 +30,6 @@ DEADLINE = 60
 BASE = random.randrange(20000, 30000, 10)
 KIND_STATUS, KIND_ANSWER, KIND_JOIN, KIND_LEAVE, KIND_UPGRADE = 9, 10, 12, 13, 14
 A_CLUSTER, A_EPOCH, A_ERROR, A_DAEMON = 64, 74, 76, 78
-results = []
-
-
-def ok(good, text):
-    results.append(good)
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {text}", flush=True)
-
-
-def wait_for(condition):
-    end = time.monotonic() + DEADLINE
-    while time.monotonic() < end:
-        if condition():
-            return True
-        time.sleep(0.05)
-    return False
 
 
 def secret_file(path, secret=SECRET):
@@ -254,24 +240,24 @@ def levels():
     one = Daemon(11).write(bootstrap=1, level=0).start()
     two = Daemon(12).write(join=one.address).start()
     upgrade = message(KIND_UPGRADE)
-    ok(wait_for(lambda: members(one) == ({11, 12}, 11)) and one.request(join_request(13, "127.0.0.1:1", 0)) == 0,
-       "a daemon of the first release joins a cluster of level 0")
-    ok(wait_for(lambda: one.request(upgrade) == 95) and two.request(upgrade) == 95, "and keeps it there")
+    say(comes_true(lambda: members(one) == ({11, 12}, 11)) and one.request(join_request(13, "127.0.0.1:1", 0)) == 0,
+        "a daemon of the first release joins a cluster of level 0")
+    say(comes_true(lambda: one.request(upgrade) == 95) and two.request(upgrade) == 95, "and keeps it there")
     # not while the one that is not there is tried again
-    ok(wait_for(lambda: one.request(leave_request(13)) != 16) and wait_for(lambda: two.request(upgrade) == 0),
-       "without it the level rises")
-    ok("the cluster is now at level 7" in one.log() and
-       wait_for(lambda: "the cluster is now at level 7" in two.log()), "everywhere")
-    ok(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
+    say(comes_true(lambda: one.request(leave_request(13)) != 16) and comes_true(lambda: two.request(upgrade) == 0),
+        "without it the level rises")
+    say("the cluster is now at level 7" in one.log() and
+        comes_true(lambda: "the cluster is now at level 7" in two.log()), "everywhere")
+    say(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
         daemon.start()
-    ok(wait_for(lambda: members(two)[1]) and two.request(upgrade) == 0 and
-       one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "nor after all have restarted")
+    say(comes_true(lambda: members(two)[1]) and two.request(upgrade) == 0 and
+        one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "nor after all have restarted")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
-            ok(False, f"sanitizers or the filter: {daemon.log()}")
+            say(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def observers():
@@ -283,14 +269,14 @@ def observers():
         lines = [line.split() for line in ask(daemons[-1]).stdout.splitlines()]
         return sorted(line[3] for line in lines if line[0] == "daemon")
 
-    ok(wait_for(lambda: len(members(first)[0]) == 5 and len(roles()) == 7), "five of seven daemons vote")
+    say(comes_true(lambda: len(members(first)[0]) == 5 and len(roles()) == 7), "five of seven daemons vote")
     voter = max(members(first)[0] - {21})
-    ok(wait_for(lambda: first.request(leave_request(voter)) != 16) and
-       wait_for(lambda: len(members(first)[0] - {voter}) == 5), "an observer follows a voter that leaves")
+    say(comes_true(lambda: first.request(leave_request(voter)) != 16) and
+        comes_true(lambda: len(members(first)[0] - {voter}) == 5), "an observer follows a voter that leaves")
     for daemon in daemons:
         daemon.end(signal.SIGKILL)
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
-            ok(False, f"sanitizers or the filter: {daemon.log()}")
+            say(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def old_copies():
@@ -305,32 +291,32 @@ def old_copies():
             pass
         how = {"bootstrap": 1} if daemon is first else {"join": first.address}
         daemon.write(**{"broker.dir": logs} | how).start()
-    ok(wait_for(lambda: members(first)[0] == everybody), "three daemons note their promises")
+    say(comes_true(lambda: members(first)[0] == everybody), "three daemons note their promises")
     for daemon in daemons[:2]:
         daemon.end(signal.SIGTERM)
         shutil.copytree(f"{daemon.dir}/raft", f"{TOP}/copy{daemon.id}")
         daemon.start()
-        ok(wait_for(lambda: members(daemon)[1]) and "old copy" not in daemon.log(), f"daemon {daemon.id} restarts as it was")
+        say(comes_true(lambda: members(daemon)[1]) and "old copy" not in daemon.log(), f"daemon {daemon.id} restarts as it was")
         # a new controller needs a vote from the one that will forget it
         leader = next(other for other in daemons if other.id == members(daemon)[1])
         leader.end(signal.SIGKILL)
-        ok(wait_for(lambda: members(daemon)[1] not in (None, leader.id)), "another controller is elected")
+        say(comes_true(lambda: members(daemon)[1] not in (None, leader.id)), "another controller is elected")
         leader.start()
-        ok(wait_for(lambda: members(leader)[1]), "and the last one returns")
+        say(comes_true(lambda: members(leader)[1]), "and the last one returns")
         daemon.end(signal.SIGKILL)
         shutil.rmtree(f"{daemon.dir}/raft")
         shutil.copytree(f"{TOP}/copy{daemon.id}", f"{daemon.dir}/raft")
         daemon.start()
-        ok(wait_for(lambda: "raft is an old copy" in daemon.log() and members(daemon)[0] == everybody) and
-           any(f"removed daemon {daemon.id} from" in other.log() for other in daemons),
-           f"daemon {daemon.id} finds that its log is an old copy, and joins again")
+        say(comes_true(lambda: "raft is an old copy" in daemon.log() and members(daemon)[0] == everybody) and
+            any(f"removed daemon {daemon.id} from" in other.log() for other in daemons),
+            f"daemon {daemon.id} finds that its log is an old copy, and joins again")
         daemon.end(signal.SIGTERM)
         daemon.start()
-        ok(wait_for(lambda: members(daemon)[0] == everybody) and daemon.log().count("old copy") == 1, "it restarts as a member")
+        say(comes_true(lambda: members(daemon)[0] == everybody) and daemon.log().count("old copy") == 1, "it restarts as a member")
     for daemon in daemons:
         daemon.end(signal.SIGTERM)
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
-            ok(False, f"sanitizers or the filter: {daemon.log()}")
+            say(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def snapshots():
@@ -344,14 +330,14 @@ def snapshots():
     # Each of these requests is an entry, and a snapshot follows 1024 of them.
     for _ in range(1100):
         one.request(message(KIND_UPGRADE))
-    ok(os.path.exists(f"{logs}/.kbrokerd"), "promises are noted in a directory that was made after the start")
-    ok(wait_for(lambda: glob.glob(f"{one.dir}/raft/snapshot-*.meta")), "a snapshot is taken")
+    say(os.path.exists(f"{logs}/.kbrokerd"), "promises are noted in a directory that was made after the start")
+    say(comes_true(lambda: glob.glob(f"{one.dir}/raft/snapshot-*.meta")), "a snapshot is taken")
     two = Daemon(42).write(join=one.address).start()
-    ok(wait_for(lambda: members(two)[0] == {41, 42} and glob.glob(f"{two.dir}/raft/snapshot-*.meta")), "and installed")
+    say(comes_true(lambda: members(two)[0] == {41, 42} and glob.glob(f"{two.dir}/raft/snapshot-*.meta")), "and installed")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
-            ok(False, f"sanitizers or the filter: {daemon.log()}")
+            say(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def files_in(path):
@@ -375,8 +361,8 @@ def rescue():
     left.end(signal.SIGTERM)
     old = files_in(f"{left.dir}/raft")
     survey = subprocess.check_output((PROGRAM, "--dir", left.dir, "--survey"), text=True)
-    ok(f"node 51 {lost.address} voter witness silent lost" in survey and files_in(f"{left.dir}/raft") == old,
-       "a survey finds the lost daemon, and leaves the log alone")
+    say(f"node 51 {lost.address} voter witness silent lost" in survey and files_in(f"{left.dir}/raft") == old,
+        "a survey finds the lost daemon, and leaves the log alone")
     secret_file(f"{left.dir}/secret.rescue", WRONG)
     pathlib.Path(left.dir, "raft.rescue").write_text("1 52\n", encoding="ascii")
     shutil.copytree(left.dir, f"{TOP}/ordered", ignore=shutil.ignore_patterns("socket"))
@@ -387,15 +373,15 @@ def rescue():
         shutil.copytree(f"{TOP}/ordered", left.dir)
         crashed = crashes(left, sync)
         left.start()
-        good = wait_for(lambda: members(left) == ({52}, 52)) and files_in(f"{left.dir}/raft.before-rescue.1") == old and \
+        good = comes_true(lambda: members(left) == ({52}, 52)) and files_in(f"{left.dir}/raft.before-rescue.1") == old and \
             ask(left, secret=f"{lost.dir}/secret").returncode
         left.end(signal.SIGKILL)
-    ok(good and sync > 10, f"after a crash at each of {sync} syncs, a rescue ends with the new secret and keeps the old log")
+    say(good and sync > 10, f"after a crash at each of {sync} syncs, a rescue ends with the new secret and keeps the old log")
     new = Daemon(53).write(join=left.address)
     secret_file(f"{new.dir}/secret", WRONG)
     daemons = [daemon.start() for daemon in (left, lost, new)]
-    ok(wait_for(lambda: members(new)[0] == {52, 53}), "a new daemon joins, and the old one stays out")
-    ok(not any([daemon.end(signal.SIGTERM) for daemon in daemons]), "they end")
+    say(comes_true(lambda: members(new)[0] == {52, 53}), "a new daemon joins, and the old one stays out")
+    say(not any([daemon.end(signal.SIGTERM) for daemon in daemons]), "they end")
 
 
 def mixed(number, first, second, name):
@@ -409,19 +395,19 @@ def mixed(number, first, second, name):
     for _ in range(1100):
         one.request(upgrade)
     two.start()
-    ok(wait_for(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
-       wait_for(lambda: "the cluster is now at level 7" in two.log()), f"{name}: the other installs its snapshot")
-    ok(wait_for(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
-       f"{name}: the other's requests are committed, or refused with the right errno")
+    say(comes_true(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
+        comes_true(lambda: "the cluster is now at level 7" in two.log()), f"{name}: the other installs its snapshot")
+    say(comes_true(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
+        f"{name}: the other's requests are committed, or refused with the right errno")
     one.end(signal.SIGKILL)
     two.end(signal.SIGTERM)
     one.program, two.program = second, first
     one.start()
     two.start()
-    ok(wait_for(lambda: members(one)[1] and members(one)[0] == both) and
-       all(wait_for(lambda d=daemon: d.request(upgrade) == 0) for daemon in (one, two)),
-       f"{name}: each goes on in the other's directory")
-    ok([daemon.end(signal.SIGTERM) for daemon in (one, two)] == [0, 0], f"{name}: both end when told to")
+    say(comes_true(lambda: members(one)[1] and members(one)[0] == both) and
+        all(comes_true(lambda d=daemon: d.request(upgrade) == 0) for daemon in (one, two)),
+        f"{name}: each goes on in the other's directory")
+    say([daemon.end(signal.SIGTERM) for daemon in (one, two)] == [0, 0], f"{name}: both end when told to")
 
 
 def run():
@@ -432,66 +418,66 @@ def run():
     daemons = {1: one, 2: two, 3: three}
     # another cluster, one of whose daemons never came; see below
     other = Daemon(5).write(bootstrap=1).start()
-    ok(wait_for(lambda: members(other)[1] == 5) and other.request(join_request(7, "127.0.0.1:1")) == 0,
-       "a daemon that is not there is a member")
+    say(comes_true(lambda: members(other)[1] == 5) and other.request(join_request(7, "127.0.0.1:1")) == 0,
+        "a daemon that is not there is a member")
     late = Daemon(8).write(join=other.address).start()
-    ok(wait_for(lambda: members(one) == ({1, 2, 3}, 1)), "three daemons become a cluster")
-    ok(wait_for(lambda: members(three) == ({1, 2, 3}, 1)), "who is not the controller passes a question on")
-    ok("different cluster id or secret" in ask(two, secret=secret_file(f"{TOP}/wrong", WRONG)).stderr, "another secret is refused")
-    ok("different cluster id or secret" in ask(two, cluster=OTHER).stderr, "another cluster is refused")
-    ok(asks_again(f"{one.dir}/secret"), "a question is repeated after a time-out")
+    say(comes_true(lambda: members(one) == ({1, 2, 3}, 1)), "three daemons become a cluster")
+    say(comes_true(lambda: members(three) == ({1, 2, 3}, 1)), "who is not the controller passes a question on")
+    say("different cluster id or secret" in ask(two, secret=secret_file(f"{TOP}/wrong", WRONG)).stderr, "another secret is refused")
+    say("different cluster id or secret" in ask(two, cluster=OTHER).stderr, "another cluster is refused")
+    say(asks_again(f"{one.dir}/secret"), "a question is repeated after a time-out")
     again = subprocess.run((PROGRAM, "--dir", one.dir), capture_output=True, text=True, check=False, timeout=DEADLINE)
-    ok(again.returncode == 3 and "already running" in again.stderr, "a directory has one daemon")
-    ok(refusals(), "what is wrong with a configuration is said")
-    ok(strangers(two), "strangers are hung up on")
-    ok(hostile_frames(two), "frames that can't be are hung up on, messages answered")
-    ok(two.request(join_request(3, "127.0.0.1:1")) == 17, "an id that is another's is refused")
+    say(again.returncode == 3 and "already running" in again.stderr, "a directory has one daemon")
+    say(refusals(), "what is wrong with a configuration is said")
+    say(strangers(two), "strangers are hung up on")
+    say(hostile_frames(two), "frames that can't be are hung up on, messages answered")
+    say(two.request(join_request(3, "127.0.0.1:1")) == 17, "an id that is another's is refused")
 
     one.end(signal.SIGKILL)
-    ok(wait_for(lambda: members(two)[1] in (2, 3)), "another controller follows one that was killed")
+    say(comes_true(lambda: members(two)[1] in (2, 3)), "another controller follows one that was killed")
     leader = members(two)[1]
     one.start()
-    ok(wait_for(lambda: members(one) == ({1, 2, 3}, leader)), "the killed one comes back")
+    say(comes_true(lambda: members(one) == ({1, 2, 3}, leader)), "the killed one comes back")
 
     lost = daemons[5 - leader]
     lost.end(signal.SIGKILL)
     shutil.rmtree(lost.dir)
     lost.write(join=next(d for d in daemons.values() if d.id not in (leader, lost.id)).address).start()
-    ok(wait_for(lambda: members(lost) == ({1, 2, 3}, leader)) and
-       bool(re.search(f"removed daemon {lost.id} from", daemons[leader].log())), "one that lost its directory comes as another")
+    say(comes_true(lambda: members(lost) == ({1, 2, 3}, leader)) and
+        bool(re.search(f"removed daemon {lost.id} from", daemons[leader].log())), "one that lost its directory comes as another")
 
     lost.end(signal.SIGKILL)
     shutil.rmtree(f"{lost.dir}/raft")
     lost.start()
-    ok(wait_for(lambda: members(lost) == ({1, 2, 3}, leader)) and
-       len(re.findall(f"removed daemon {lost.id} from", daemons[leader].log())) == 2, "so does one that lost its log alone")
+    say(comes_true(lambda: members(lost) == ({1, 2, 3}, leader)) and
+        len(re.findall(f"removed daemon {lost.id} from", daemons[leader].log())) == 2, "so does one that lost its log alone")
 
-    ok(wait_for(lambda: members(other) == ({5, 8}, 5)), "a member that is not there keeps no other one from voting")
+    say(comes_true(lambda: members(other) == ({5, 8}, 5)), "a member that is not there keeps no other one from voting")
     # not while the one that is not there is tried again
-    ok(wait_for(lambda: other.request(leave_request(5)) != 16) and wait_for(lambda: members(late) == ({8}, 8)),
-       "the controller itself leaves, and another one follows")
-    ok(late.end(signal.SIGTERM) == 0 and other.end(signal.SIGTERM) == 0, "they end")
+    say(comes_true(lambda: other.request(leave_request(5)) != 16) and comes_true(lambda: members(late) == ({8}, 8)),
+        "the controller itself leaves, and another one follows")
+    say(late.end(signal.SIGTERM) == 0 and other.end(signal.SIGTERM) == 0, "they end")
 
     for daemon in daemons.values():
-        ok(daemon.end(signal.SIGTERM) == 0, f"daemon {daemon.id} ends when told to")
+        say(daemon.end(signal.SIGTERM) == 0, f"daemon {daemon.id} ends when told to")
     for daemon in daemons.values():
         daemon.start()
-    ok(wait_for(lambda: members(one)[1] and members(one)[0] == {1, 2, 3}), "all come back")
+    say(comes_true(lambda: members(one)[1] and members(one)[0] == {1, 2, 3}), "all come back")
 
     leader = members(one)[1]
     went = daemons[leader % 3 + 1]
     leave = leave_request(went.id)
     other = next(d for d in daemons.values() if d.id not in (leader, went.id))
-    ok(other.request(leave) == 0, "a daemon leaves")
-    ok(wait_for(lambda: members(other) == ({leader, other.id}, leader)), "two are left")
-    ok(other.request(leave) == 2, "who is gone can't leave")
+    say(other.request(leave) == 0, "a daemon leaves")
+    say(comes_true(lambda: members(other) == ({leader, other.id}, leader)), "two are left")
+    say(other.request(leave) == 2, "who is gone can't leave")
     went.end(signal.SIGKILL)
     daemons[leader].end(signal.SIGKILL)
-    ok(other.request(message(KIND_STATUS)) == 107, "without a majority there is no controller, which is said")
+    say(other.request(message(KIND_STATUS)) == 107, "without a majority there is no controller, which is said")
     other.end(signal.SIGTERM)
     for daemon in [*daemons.values(), late]:
         if re.search("ERROR: |runtime error|refused system call", daemon.log()):
-            ok(False, f"sanitizers or the filter: {daemon.log()}")
+            say(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 if __name__ == "__main__":
@@ -507,7 +493,7 @@ if __name__ == "__main__":
             snapshots()
             rescue()
     finally:
-        print(f"1..{len(results)}", flush=True)
+        plan()
         # whoever reads the results waits for the daemons, which have the same output
         subprocess.run(("pkill", "-KILL", "-P", str(os.getpid())), check=False)
     sys.exit(0 if all(results) else 1)

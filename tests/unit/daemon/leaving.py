@@ -11,7 +11,9 @@ import signal
 import struct
 import sys
 
-from cluster import A_CLUSTER, Daemon, attr, members, message, ok, results, wait_for
+from cluster import A_CLUSTER, Daemon, attr, members, message
+from tap import plan, results, say
+from waits import comes_true
 
 KIND_REGISTER, KIND_GOAL = 2, 21
 A_PEER, A_BROKER, A_GOAL = 65, 68, 96
@@ -31,35 +33,35 @@ def leave(number):
 
 def leaves(number, through):
     """Does a daemon hear that the node is out, and is it? The request may be repeated until then."""
-    return wait_for(lambda: nodes[through].request(leave(number)) == errno.ENOENT) and \
-        wait_for(lambda: members(nodes[through])[1]) and number not in members(nodes[through])[0]
+    return comes_true(lambda: nodes[through].request(leave(number)) == errno.ENOENT) and \
+        comes_true(lambda: members(nodes[through])[1]) and number not in members(nodes[through])[0]
 
 
 def run():
     nodes[1] = Daemon(1).write(bootstrap=1).start()
     nodes.update({n: Daemon(n).write(join=nodes[1].address).start() for n in range(2, 6)})
-    ok(wait_for(lambda: members(nodes[1])[0] == set(nodes)) and
-       wait_for(lambda: not any(nodes[1].request(register(n)) for n in nodes)), "five nodes have brokers")
+    say(comes_true(lambda: members(nodes[1])[0] == set(nodes)) and
+        comes_true(lambda: not any(nodes[1].request(register(n)) for n in nodes)), "five nodes have brokers")
     first = members(nodes[1])[1]
-    ok(leaves(first, first), "the controller's own node leaves, and hears of the end")
-    ok(wait_for(lambda: nodes[first].request(register(first)) == errno.EIDRM), "its broker cannot register again")
+    say(leaves(first, first), "the controller's own node leaves, and hears of the end")
+    say(comes_true(lambda: nodes[first].request(register(first)) == errno.EIDRM), "its broker cannot register again")
     leader = members(nodes[first])[1]
     living, dead, last = sorted(set(nodes) - {first, leader})
-    ok(leaves(living, living), "another node leaves, and hears of the end")
+    say(leaves(living, living), "another node leaves, and hears of the end")
 
     nodes[dead].end(signal.SIGKILL)
-    ok(wait_for(lambda: nodes[last].request(leave(last)) == 0) and
-       wait_for(lambda: nodes[last].request(register(last)) == errno.EIDRM), "with one of three dead, a living one's broker goes")
-    ok(leaves(dead, leader) and leaves(last, last), "its daemon follows the dead one, so the majority is never lost")
+    say(comes_true(lambda: nodes[last].request(leave(last)) == 0) and
+        comes_true(lambda: nodes[last].request(register(last)) == errno.EIDRM), "with one of three dead, a living one's broker goes")
+    say(leaves(dead, leader) and leaves(last, last), "its daemon follows the dead one, so the majority is never lost")
 
     nodes[first].end(signal.SIGKILL)
     shutil.rmtree(nodes[first].dir)
     nodes[first].write(join=nodes[leader].address).start()
-    ok(wait_for(lambda: members(nodes[first])[0] == {first, leader}) and
-       wait_for(lambda: nodes[first].request(register(first)) == 0), "a node that has left joins again")
-    ok(leaves(leader, leader), "the controller of two nodes leaves")
-    ok(not any(re.search("ERROR: |runtime error|refused system call", node.log()) for node in nodes.values()),
-       "sanitizers and the filter report nothing")
+    say(comes_true(lambda: members(nodes[first])[0] == {first, leader}) and
+        comes_true(lambda: nodes[first].request(register(first)) == 0), "a node that has left joins again")
+    say(leaves(leader, leader), "the controller of two nodes leaves")
+    say(not any(re.search("ERROR: |runtime error|refused system call", node.log()) for node in nodes.values()),
+        "sanitizers and the filter report nothing")
 
 
 try:
@@ -69,5 +71,4 @@ finally:
         daemon.end(signal.SIGKILL)
         if not all(results):
             print("".join(f"# {daemon.id}: {line}\n" for line in daemon.log().splitlines()), end="")
-    print(f"1..{len(results)}", flush=True)
-sys.exit(0 if all(results) else 1)
+sys.exit(plan())

@@ -6,8 +6,9 @@ import os
 import subprocess
 
 from backup_lib import all_codecs, bulk, call, fresh_broker, state_of, write
-from device_lib import LINES, equal, kbroker, run, topic
+from device_lib import LINES, kbroker, run, topic
 from s3_lib import environment, write_config
+from tap import equal
 
 URL, CONFIG, OUTSIDE = "s3://bucket/whole", "/run/s3.conf", "10.0.2.2"
 TOPICS = ("orders", "large")

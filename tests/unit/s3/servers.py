@@ -13,8 +13,9 @@ import tempfile
 import threading
 import types
 
-from device_lib import equal, results, say, wait_for
 from s3_lib import KEY_ID, SECRET, Proxy, environment, is_signed, write_config
+from tap import equal, plan, say
+from waits import comes_true
 
 DRIVER, PREFIX = sys.argv[1:]
 HERE = pathlib.Path(__file__).resolve().parent
@@ -33,7 +34,7 @@ def server(argv, **variables):
     with subprocess.Popen(argv, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd=top,
                           env={"HOME": str(top), "PATH": os.environ["PATH"], **variables}) as process:
         try:
-            say(wait_for(lambda: not curl("-X", "PUT", f"{ENDPOINT}/bucket").returncode, 300), f"{os.path.basename(argv[0])} starts")
+            say(comes_true(lambda: not curl("-X", "PUT", f"{ENDPOINT}/bucket").returncode, 300), f"{os.path.basename(argv[0])} starts")
             yield
         finally:
             process.kill()
@@ -122,5 +123,4 @@ with tempfile.TemporaryDirectory() as temporary:
             operations(start.__name__, {})
             operations(f"{start.__name__}, libcurl 8.14", newer)
             commands(start.__name__)
-print(f"1..{len(results)}")
-sys.exit(not all(results))
+sys.exit(plan())

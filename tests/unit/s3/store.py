@@ -14,8 +14,8 @@ import sys
 import tempfile
 import time
 
-from device_lib import equal, results, say
 from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, is_signed, write_config
+from tap import equal, plan, say, skip_all
 
 DRIVER = sys.argv[1]
 DATA = random.Random(1).randbytes(300000)
@@ -274,8 +274,7 @@ def interruptions(server):
 with tempfile.TemporaryDirectory() as temporary:
     top = pathlib.Path(temporary)
     if "built without S3" in run("s3://", "list", "").stderr:
-        print("1..0 # SKIP built without libcurl")
-        sys.exit(0)
+        skip_all("built without libcurl")
     settings()
     if find_rclone():
         fill()
@@ -287,5 +286,4 @@ with tempfile.TemporaryDirectory() as temporary:
     else:
         say(True, f"requests # SKIP {MISSING}")
     equal("no message has a secret", [text for text in printed if SECRET[:15] in text or KEY_ID in text], [])
-print(f"1..{len(results)}")
-sys.exit(not all(results))
+sys.exit(plan())

@@ -11,18 +11,16 @@ import re
 import subprocess
 import sys
 
+from tap import plan, say
+
 KBROKER, MANDIR = sys.argv[1:3]
 # these have no page of their own
 IN_MAIN_PAGE = {"completion", "version", "help"}
 OPTION = re.compile(r"^--([a-z0-9-]+)(?:, -(\w))?(?: (\S.*))?$")
-results = []
 
 
 def check(name, good, *said):
-    results.append(good)
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {name}")
-    for line in said if not good else ():
-        print(f"# {line}")
+    say(good, name, *said)
 
 
 def run(*args):
@@ -110,8 +108,7 @@ def main():
             check_command(obj, cmd, titles)
     pages.discard("tlsd")  # a daemon
     check("no page is left over", not pages, f"pages of no object: {sorted(pages)}")
-    print(f"1..{len(results)}")
-    return 0 if all(results) else 1
+    return plan()
 
 
 if __name__ == "__main__":

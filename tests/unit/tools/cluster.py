@@ -18,6 +18,8 @@ import tempfile
 import threading
 import types
 
+from tap import plan, say
+
 KBROKER = sys.argv[1]
 CLUSTER = "AAECAwQFBgcICQoLDA0ODw"
 TOKEN = base64.urlsafe_b64encode(bytes(range(16)) + b"\x5a" * 32).decode()
@@ -28,7 +30,6 @@ A_STOPPING, A_UNCLEAN, A_ERROR, A_MESSAGE, A_DAEMON, A_LOST, A_LAST = 72, 73, 76
 PEER_ID, PEER_EPOCH, PEER_FENCED, PEER_ADDRESS, PEER_PORT, PEER_RACK = 2, 3, 4, 5, 6, 9
 REPLICA_TOPIC, REPLICA_PARTITION, REPLICA_REPLICAS, REPLICA_ISR, REPLICA_ELR = 2, 4, 9, 10, 11
 EAGAIN, EBUSY, ENOENT, ENOTCONN, EPROTO = 11, 16, 2, 107, 71
-results = []
 
 
 def constants():
@@ -44,13 +45,6 @@ def constants():
 
 
 K = constants()
-
-
-def ok(good, text, *said):
-    results.append(good)
-    print(f"{'ok' if good else 'not ok'} {len(results)} - {text}", flush=True)
-    for line in said if not good else ():
-        print(f"# {line}")
 
 
 # --- messages ------------------------------------------------------------------
@@ -185,8 +179,8 @@ def exchange(name, answers, argv, status=0, says="", asked=None):
     good = done.returncode == status and says in said
     if asked is not None:
         good = good and fake.asked == [(0, msg) for msg in asked]
-    ok(good, name, f"exit {done.returncode}, wanted {status} and '{says}'", *said.splitlines(),
-       f"asked: {fake.asked}", f"wanted: {asked}")
+    say(good, name, f"exit {done.returncode}, wanted {status} and '{says}'", *said.splitlines(),
+        f"asked: {fake.asked}", f"wanted: {asked}")
     fake.end()
     return done, fake
 
@@ -202,29 +196,29 @@ def status():
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
                  "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "orders\t4\t2,3\t1,2,3\t1,2",
                  "cluster level 6: when all nodes have this version of kbroker, run 'kbroker cluster upgrade'"):
-        ok(line in lines, f"a line {' '.join(line.split())}", *lines)
+        say(line in lines, f"a line {' '.join(line.split())}", *lines)
     done, _ = exchange("status --json", [STATE, STATE, DONE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
-    ok([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
-       [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and
-       state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
-       "tells the same", done.stdout)
+    say([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
+        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and
+        state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
+        "tells the same", done.stdout)
     done, _ = exchange("lost logs", [losses(lost(1, 1, [1], [2]), lost(2, 0, [1]), lost(3, 0, [1, 3]))], ["cluster", "status"],
                        says="LOST LOGS")
     for line in ("bills\t0\t1\twaiting\t1,2,3\t1\t2", "bills\t0\t2\tcopying\t1,2,3\t1\t-", "bills\t0\t3\tcopied\t1,2,3\t1,3\t-"):
-        ok(line in done.stdout.splitlines(), f"a line {' '.join(line.split())}", done.stdout)
+        say(line in done.stdout.splitlines(), f"a line {' '.join(line.split())}", done.stdout)
     done, _ = exchange("that are being copied", [losses(lost(2, 0, [1]))], ["cluster", "status"])
-    ok("LOST LOGS" not in done.stdout, "need nobody's help", done.stdout)
+    say("LOST LOGS" not in done.stdout, "need nobody's help", done.stdout)
     done, _ = exchange("lost logs as JSON", [losses(lost(1, 1, [1], [2]))], ["cluster", "status", "--json"])
-    ok(json.loads(done.stdout)["lost"] == [{"topic": "bills", "partition": 0, "broker": 1, "state": "waiting",
-                                            "replicas": [1, 2, 3], "isr": [1], "eligible": [2]}], "tell the same", done.stdout)
+    say(json.loads(done.stdout)["lost"] == [{"topic": "bills", "partition": 0, "broker": 1, "state": "waiting",
+                                             "replicas": [1, 2, 3], "isr": [1], "eligible": [2]}], "tell the same", done.stdout)
     crowd = message(ANSWER, u32(A_ERROR, 0), *(broker(number, "192.0.2.1") for number in range(300)))
     done, _ = exchange("more brokers than a cluster has", [crowd], ["cluster", "status", "--json"])
-    ok(len(json.loads(done.stdout)["brokers"]) == 256, "are not all shown")
+    say(len(json.loads(done.stdout)["brokers"]) == 256, "are not all shown")
     exchange("a refusal, in the daemon's words", [refusal(ENOTCONN, "there is no controller: none")],
              ["cluster", "status"], 1, "cannot show the cluster: there is no controller: none")
     done, _ = exchange("a refusal as JSON", [refusal(ENOTCONN, "none")], ["cluster", "status", "--json"], 1)
-    ok(json.loads(done.stderr)["errno"] == "ENOTCONN" and not done.stdout, "has its errno, and no document", done.stderr)
+    say(json.loads(done.stderr)["errno"] == "ENOTCONN" and not done.stdout, "has its errno, and no document", done.stderr)
 
 
 # --- what is no answer ------------------------------------------------------------
@@ -341,8 +335,8 @@ def directory():
         return subprocess.run((KBROKER, *argv), capture_output=True, text=True, check=False, timeout=60, **more)
 
     def expect(name, done, code, says):
-        ok(done.returncode == code and says in done.stdout + done.stderr, name, f"exit {done.returncode}", done.stdout,
-           done.stderr)
+        say(done.returncode == code and says in done.stdout + done.stderr, name, f"exit {done.returncode}", done.stdout,
+            done.stderr)
 
     there = ("--daemon-dir", where)
     for command in ("status", "leave", "start", "token"):
@@ -366,14 +360,14 @@ def directory():
     done = run("cluster", "token", *there)
     token = done.stdout.split()[-1] if done.stdout else ""
     expect("the token names a daemon", done, 0, "kbroker cluster join 192.0.2.3 --token ")
-    ok(len(token) == 64 and token.startswith(CLUSTER[:20]), "and has cluster and secret", done.stdout)
+    say(len(token) == 64 and token.startswith(CLUSTER[:20]), "and has cluster and secret", done.stdout)
     rekey = ("cluster", "rekey", *there)
     expect("rekey without a token", run(*rekey), 2, "give --new")
     expect("or with two", run(*rekey, "--new", "--token", token), 2, "give --new")
     expect("rekey with the same token", run(*rekey, "--token", token), 1, "has that token already")
     expect("or with another cluster's", run(*rekey, "--token", "B" + token[1:]), 1, "another cluster")
     made = run(*rekey, "--new").stdout.split()[-1]
-    ok(made[:21] == token[:21] and made != token and made in run("cluster", "token", *there).stdout, "rekey makes a new secret", made)
+    say(made[:21] == token[:21] and made != token and made in run("cluster", "token", *there).stdout, "rekey makes a new secret", made)
     expect("or takes one", run(*rekey, "--token", "-", input=token + "\n"), 0, "")
     expect("which the node then has", run("cluster", "token", *there), 0, token)
     expect("also with spaces and CRLF", run(*rekey, "--token", "-", input=f" {token} \r\n"), 1, "has that token already")
@@ -395,7 +389,7 @@ def directory():
     env = {key: value for key, value in os.environ.items() if key != "KBROKER_CLUSTER_TOKEN"}
     expect("none at all", run(*join, *fresh, env=env), 2, "--token is missing")
     expect("a port", run("cluster", "init", "--daemon-port", "0", *fresh), 2, "outside the range 1..65535")
-    ok(not os.path.exists(f"{where}/fresh"), "nothing was left of what was refused")
+    say(not os.path.exists(f"{where}/fresh"), "nothing was left of what was refused")
     shutil.rmtree(where)
 
 
@@ -435,39 +429,39 @@ class Node:
 def joining():
     node = Node()
     done = node.join("--address", "192.0.2.7", "--rack", "north")
-    ok(done.returncode == 0, "a witness joins", done.stderr)
-    ok(node.conf()[1:] == [f"cluster.id={CLUSTER}", "node.id=3", "listen=192.0.2.7:9094", "witness=1", "rack=north",
-                           "join=192.0.2.1:9094"], "and is told all that it needs", *node.conf())
+    say(done.returncode == 0, "a witness joins", done.stderr)
+    say(node.conf()[1:] == [f"cluster.id={CLUSTER}", "node.id=3", "listen=192.0.2.7:9094", "witness=1", "rack=north",
+                            "join=192.0.2.1:9094"], "and is told all that it needs", *node.conf())
     with open(f"{node.dir}/secret", encoding="ascii") as secret:
-        ok(secret.read() == "5a" * 32 + "\n", "and the secret")
-    ok(os.stat(node.dir).st_mode & 0o777 == 0o700, "which nobody else sees")
+        say(secret.read() == "5a" * 32 + "\n", "and the secret")
+    say(os.stat(node.dir).st_mode & 0o777 == 0o700, "which nobody else sees")
     shutil.rmtree(node.dir)
     node.join("--address", "2001:DB8:0:0::0007")
-    ok("listen=[2001:db8::7]:9094" in node.conf(), "an address has one form", *node.conf())
+    say("listen=[2001:db8::7]:9094" in node.conf(), "an address has one form", *node.conf())
     shutil.rmtree(node.dir)
     for address in "0.0.0.0", "::":
         done = node.join("--address", address)
-        ok(done.returncode == 2 and "stands for all addresses" in done.stderr, f"{address} is no node's", done.stderr)
+        say(done.returncode == 2 and "stands for all addresses" in done.stderr, f"{address} is no node's", done.stderr)
     for host in "fe80::1%lo", "fe80:1111:2222:3333:4444:5555:6666:7777%4294967295":
         done = node.join("--address", "192.0.2.7", host=host)
-        ok(done.returncode == 1 and "cannot join the cluster" in done.stderr, f"nor is {host}", done.stderr)
+        say(done.returncode == 1 and "cannot join the cluster" in done.stderr, f"nor is {host}", done.stderr)
     os.makedirs(f"{node.dir}/topic-0")
     for name in "log", "secret":
         with open(f"{node.dir}/{name}", "w", encoding="ascii") as other:
             other.write("somebody else's\n")
     os.chmod(node.dir, 0o755)
     done = node.join("--address", "192.0.2.7")
-    ok(done.returncode == 1 and "not a daemon's directory: it contains topic-0" in done.stderr,
-       "another's directory is none for a daemon", done.stderr)
-    ok(sorted(os.listdir(node.dir)) == ["log", "secret", "topic-0"] and os.stat(node.dir).st_mode & 0o777 == 0o755,
-       "and stays as it is")
+    say(done.returncode == 1 and "not a daemon's directory: it contains topic-0" in done.stderr,
+        "another's directory is none for a daemon", done.stderr)
+    say(sorted(os.listdir(node.dir)) == ["log", "secret", "topic-0"] and os.stat(node.dir).st_mode & 0o777 == 0o755,
+        "and stays as it is")
     os.rename(f"{node.dir}/topic-0", f"{node.dir}/log.1")
-    ok(node.join("--address", "192.0.2.7").returncode == 0, "what a daemon has left is in nobody's way")
+    say(node.join("--address", "192.0.2.7").returncode == 0, "what a daemon has left is in nobody's way")
     shutil.rmtree(node.dir)
     done = node.join("--address", "192.0.2.7", preexec_fn=lambda: signal.signal(signal.SIGCHLD, signal.SIG_IGN))
-    ok(done.returncode == 0, "nor is one who ignores the ends of its children", done.stderr)
+    say(done.returncode == 0, "nor is one who ignores the ends of its children", done.stderr)
     done = node.join("--address", "192.0.2.7", "--daemon-dir", "")
-    ok(done.returncode == 2 and "--daemon-dir is empty" in done.stderr, "none at all is none", done.stderr)
+    say(done.returncode == 2 and "--daemon-dir is empty" in done.stderr, "none at all is none", done.stderr)
     node.end()
 
 
@@ -479,5 +473,4 @@ if __name__ == "__main__":
     levels()
     directory()
     joining()
-    print(f"1..{len(results)}")
-    sys.exit(0 if all(results) else 1)
+    sys.exit(plan())

@@ -10,7 +10,9 @@ import struct
 import sys
 import tempfile
 
-from cluster import DONE, STATE, Daemon, K, attr, daemon, exchange, ids, message, nest, ok, refusal, results, text, u32
+from cluster import (DONE, STATE, Daemon, K, attr, daemon, exchange, ids, message, nest,
+                     refusal, text, u32)
+from tap import plan, say
 
 MIB = 1 << 20
 REBALANCE = ["cluster", "rebalance"]
@@ -51,7 +53,7 @@ def plans():
                        asked=[message(K.PLAN, EVEN)] * 2)
     for line in ("orders\t4\t1\t3\t31457280", "1\t2 -> 1\t2 -> 1\t60.0 MiB -> 30.0 MiB",
                  "1 partition to change, 30.0 MiB to copy at up to 1.0 MiB/s per broker: about 30 s"):
-        ok(line in done.stdout.splitlines(), f"a line {' '.join(line.split())}", done.stdout)
+        say(line in done.stdout.splitlines(), f"a line {' '.join(line.split())}", done.stdout)
     exchange("a plan that is cut short says so", [outlook(9, MOVE)], [*REBALANCE, "--dry-run"], says="and 8 more")
     for word, rate in ("20M", 20 * MIB), ("20 MB/s", 20 * MIB), ("1.5MiB/s", 3 << 19), ("0", 0), ("Unlimited", 0):
         exchange(f"--rate {word}", [PLAN], [*REBALANCE, "--dry-run", "--rate", word],
@@ -72,11 +74,11 @@ def waits():
     done, fake = exchange("the wait outlasts controller and daemon",
                           [PLAN, refusal(errno.EAGAIN, "changed"), SET, refusal(errno.ENOTCONN, "none"), lambda *_: b"", BUSY, IDLE, IDLE],
                           [*REBALANCE, "--json"])
-    ok(not fake.answers and json.loads(done.stdout)["state"] == "done" and all(map(json.loads, done.stderr.splitlines())),
-       "and prints only JSON", done.stdout, done.stderr)
+    say(not fake.answers and json.loads(done.stdout)["state"] == "done" and all(map(json.loads, done.stderr.splitlines())),
+        "and prints only JSON", done.stdout, done.stderr)
     stuck = BUSY + text(K.A_MESSAGE, "no room")
     done, _ = exchange("an obstacle", [PLAN, SET, stuck, stuck, IDLE, IDLE], REBALANCE)
-    ok(done.stderr.count("moves are waiting: no room") == 1, "is reported once", done.stderr)
+    say(done.stderr.count("moves are waiting: no room") == 1, "is reported once", done.stderr)
     exchange("a cancellation is no success", [PLAN, SET, outlook(0, cancelled=51)], REBALANCE, 1, "cancelled")
     exchange("unless it was for another goal", [PLAN, SET, outlook(1, EVEN, cancelled=51), outlook(0, cancelled=51), IDLE], REBALANCE)
     exchange("nor is an end that leaves the brokers uneven", [PLAN, SET, IDLE, IDLE + text(K.A_MESSAGE, "no room")], REBALANCE, 1,
@@ -87,7 +89,7 @@ def waits():
                                         ("and does not remove a new node with its id", (), 3, True)):
         fake = Daemon(IDLE, DONE + daemon(other, "192.0.2.9:9094"))
         done = fake.run("cluster", "leave", *options)
-        ok(os.path.exists(f"{fake.dir}/secret") == stays and done.returncode == (other == 3), f"a node that has left {name}", done.stderr)
+        say(os.path.exists(f"{fake.dir}/secret") == stays and done.returncode == (other == 3), f"a node that has left {name}", done.stderr)
         fake.end()
     exchange("a cluster whose new node waits for its share is not idle", [outlook(0, node(2, 0, 0, u32(K.NODE_FLAGS, 8)))],
              [*REBALANCE, "--status", "--json"], says='"moving"')
@@ -117,7 +119,7 @@ def files(path):
     fake = Daemon(PLAN)
     with open(path, "rb") as file:
         done = fake.run(*argv[:-1], "-", stdin=file)
-    ok(not done.returncode and fake.asked == [(0, asked)], "can be read from standard input", done.stderr)
+    say(not done.returncode and fake.asked == [(0, asked)], "can be read from standard input", done.stderr)
     fake.end()
     for content, says in (("", "is empty"), (good[:40], "line 4"), (good.replace('"', "\u201d"), "typographic"),
                           ("\0".join(good), "in UTF-8"), (document(), 'no "partitions"'), (good.replace("1", "2"), '"version" must be 1'),
@@ -137,5 +139,4 @@ plans()
 waits()
 with tempfile.TemporaryDirectory() as top:
     files(f"{top}/moves.json")
-print(f"1..{len(results)}")
-sys.exit(0 if all(results) else 1)
+sys.exit(plan())

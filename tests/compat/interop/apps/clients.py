@@ -9,7 +9,8 @@ import subprocess
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from programs import BOOTSTRAP, CACHE, HERE, UNIQUE, Programs, equal, run, say
+from programs import BOOTSTRAP, CACHE, HERE, UNIQUE, Programs, run
+from tap import equal, say
 
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 EACH = 20

@@ -15,7 +15,9 @@ import time
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from programs import BOOTSTRAP, HERE, KAFKA, UNIQUE, Programs, equal, eventually, order, run, say, skip_unless, wait_for
+from programs import BOOTSTRAP, HERE, KAFKA, UNIQUE, Programs, eventually, order, run, skip_unless
+from tap import equal, say
+from waits import comes_true, wait_for
 
 APPLICATION = "counts" + UNIQUE
 CLIENT = {"bootstrap.servers": BOOTSTRAP, "log_level": 0, "topic.metadata.refresh.interval.ms": 2000}
@@ -108,7 +110,7 @@ def crash_brokers(programs, config, admin, words, goes_on):
 
     def come_back(*brokers):
         order("start", *brokers)
-        if not wait_for(lambda: all_in_sync(admin), 180):
+        if not comes_true(lambda: all_in_sync(admin), 180):
             raise RuntimeError(f"brokers {brokers} do not catch up")
 
     for role, find in (("the coordinator of a transaction", coordinator),

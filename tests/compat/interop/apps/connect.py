@@ -9,7 +9,9 @@ import signal
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
-from programs import BOOTSTRAP, KAFKA, UNIQUE, Programs, Worker, equal, restart_broker, run, say, skip_unless, wait_for
+from programs import BOOTSTRAP, KAFKA, UNIQUE, Programs, Worker, restart_broker, run, skip_unless
+from tap import equal, say
+from waits import comes_true, wait_for
 
 
 def committed(topic):
@@ -50,20 +52,20 @@ def main():
         first.create("source", connector_class="FileStreamSource", file=given, topic="lines" + UNIQUE,
                      exactly_once_support="required")
         first.create("sink", connector_class="FileStreamSink", file=got, topics="lines" + UNIQUE)
-        say(wait_for(first.runs("source")) and wait_for(first.runs("sink")), "it runs two connectors")
-        say(wait_for(lambda: len(read()) >= 100), "they copy a file")
+        say(comes_true(first.runs("source")) and comes_true(first.runs("sink")), "it runs two connectors")
+        say(comes_true(lambda: len(read()) >= 100), "they copy a file")
         equal("line by line", read(), lines(100))
 
         equal("the worker stops", first.stop(), 128 + signal.SIGTERM)
         write(101, 200)
         say(first.start(), "and starts again")
         equal("it knows its connectors", sorted(first.ask("GET", "/connectors")), ["sink", "source"])
-        say(wait_for(lambda: len(read()) >= 200), "they go on")
+        say(comes_true(lambda: len(read()) >= 200), "they go on")
         equal("where they were", read(), lines(200))
 
         if restart_broker():
             write(201, 300)
-            say(wait_for(lambda: len(read()) >= 300, 120), "they go on after a restart of the broker")
+            say(comes_true(lambda: len(read()) >= 300, 120), "they go on after a restart of the broker")
             equal("where they were then", read(), lines(300))
         else:
             write(201, 300)
@@ -71,11 +73,11 @@ def main():
         say(second.start(), "a second worker joins")
         first.stop(signal.SIGKILL)
         write(301, 400)
-        say(wait_for(lambda: read()[-1:] == ["line 400"], 120), "it takes over when the first is killed")
+        say(comes_true(lambda: read()[-1:] == ["line 400"], 120), "it takes over when the first is killed")
         # what the sink had not committed comes again
         equal("no line is missing", sorted(set(read()), key=read().index), lines(400))
         equal("the topic has each line once", committed("lines" + UNIQUE), lines(400))
-        say(wait_for(second.runs("source")) and wait_for(second.runs("sink")), "both connectors run there")
+        say(comes_true(second.runs("source")) and comes_true(second.runs("sink")), "both connectors run there")
 
         for name in ("source", "sink"):
             second.ask("PUT", f"/connectors/{name}/stop")
@@ -84,9 +86,9 @@ def main():
         before = len(read())
         for name in ("source", "sink"):
             second.ask("PUT", f"/connectors/{name}/resume")
-        say(wait_for(lambda: len(read()) >= before + 800), "without their offsets they begin again")
+        say(comes_true(lambda: len(read()) >= before + 800), "without their offsets they begin again")
         second.ask("DELETE", "/connectors/source")
-        say(wait_for(lambda: second.ask("GET", "/connectors") == ["sink"]), "a connector is deleted")
+        say(comes_true(lambda: second.ask("GET", "/connectors") == ["sink"]), "a connector is deleted")
 
 
 skip_unless(KAFKA, "Maven could not fetch Kafka Connect")

@@ -12,7 +12,10 @@ import tempfile
 
 from confluent_kafka import Consumer
 
-from programs import BOOTSTRAP, CACHE, UNIQUE, Programs, Worker, equal, free_port, restart_broker, run, say, skip_unless, wait_for
+from programs import (BOOTSTRAP, CACHE, UNIQUE, Programs, Worker, free_port, restart_broker, run,
+                      skip_unless)
+from tap import equal, say
+from waits import comes_true
 
 DEBEZIUM = os.path.join(CACHE, "debezium")
 TOPIC = f"shop{UNIQUE}.public.orders"
@@ -95,7 +98,7 @@ class Topic:
         def same():
             self.take()
             return self.rows == rows
-        return wait_for(same, 120)
+        return comes_true(same, 120)
 
 
 def main():
@@ -108,7 +111,7 @@ def main():
 
 
 def follow(programs, database):
-    if not say(wait_for(database.answers), "PostgreSQL starts"):
+    if not say(comes_true(database.answers), "PostgreSQL starts"):
         return
     database.sql("CREATE TABLE orders (id int PRIMARY KEY, article text)")
     database.sql("INSERT INTO orders SELECT n, 'article ' || n FROM generate_series(1, 200) n")
@@ -124,7 +127,7 @@ def follow(programs, database):
                   topic_creation_default_replication_factor="1", topic_creation_default_partitions="1",
                   topic_creation_default_cleanup_policy="compact")
     topic = Topic("reader")
-    say(wait_for(worker.runs("orders"), 120), "the connector runs")
+    say(comes_true(worker.runs("orders"), 120), "the connector runs")
     say(topic.comes_to(database.rows()), "the topic has the table")
     equal("as a snapshot", set(topic.kinds), {"r"})
 
@@ -132,7 +135,7 @@ def follow(programs, database):
     database.sql("INSERT INTO orders VALUES (201, 'new'); UPDATE orders SET article = 'changed' WHERE id = 1; "
                  "DELETE FROM orders WHERE id = 2")
     say(topic.comes_to(database.rows()), "changes follow")
-    say(wait_for(lambda: topic.take() or "tombstone" in topic.kinds), "a deleted row ends with a tombstone")
+    say(comes_true(lambda: topic.take() or "tombstone" in topic.kinds), "a deleted row ends with a tombstone")
     equal("each once, in order", topic.kinds, ["c", "u", "d", "tombstone"])
 
     worker.stop()

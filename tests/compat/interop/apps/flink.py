@@ -12,7 +12,10 @@ import subprocess
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from programs import BOOTSTRAP, CACHE, HERE, JAVA, UNIQUE, Programs, restart_broker, run, say, skip_unless, wait_for
+from programs import (BOOTSTRAP, CACHE, HERE, JAVA, UNIQUE, Programs, restart_broker, run,
+                      skip_unless)
+from tap import say
+from waits import comes_true, wait_for
 
 FLINK = os.path.join(CACHE, "flink")
 # Its serializers look into classes of Java 17.
@@ -71,18 +74,18 @@ def main():
         produce(1000)
         start(programs)
         sums = Sums()
-        if not say(wait_for(sums.are(500, 500), 120), "a job counts the words of a topic"):
+        if not say(comes_true(sums.are(500, 500), 120), "a job counts the words of a topic"):
             return
-        say(wait_for(lambda: glob.glob(programs.path("checkpoints", "*", "chk-*", "_metadata"))), "it makes checkpoints")
+        say(comes_true(lambda: glob.glob(programs.path("checkpoints", "*", "chk-*", "_metadata"))), "it makes checkpoints")
         produce(100)
         wait_for(sums.are(550, 550))
         programs.stop("flink", signal.SIGKILL)
         produce(100)
         say(start(programs), "it is killed, and begins with a checkpoint")
-        say(wait_for(sums.are(600, 600), 120), "no word is missing or counted twice")
+        say(comes_true(sums.are(600, 600), 120), "no word is missing or counted twice")
         if restart_broker():
             produce(100)
-            say(wait_for(sums.are(650, 650), 120), "it goes on after a restart of the broker")
+            say(comes_true(sums.are(650, 650), 120), "it goes on after a restart of the broker")
         say(sums.are_single(), "each count was written once")
         sums.consumer.close()
 

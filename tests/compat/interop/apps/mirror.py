@@ -8,7 +8,9 @@ import re
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 
-from programs import BOOTSTRAP, KAFKA, UNIQUE, Programs, equal, free_port, run, say, skip_unless, wait_for
+from programs import BOOTSTRAP, KAFKA, UNIQUE, Programs, free_port, run, skip_unless
+from tap import equal, say
+from waits import comes_true, wait_for
 
 PARTITIONS = 3
 GROUP = "readers" + UNIQUE
@@ -92,20 +94,20 @@ def start_kafka(programs):
 def direction(source, target, topic, seen):
     """What was there before the mirror, and what comes while it runs. The group has seen some of the records."""
     mirrored, way = f"{source.name}.{topic}", f"from {source.name} to {target.name}"
-    say(wait_for(lambda: mirrored in target.topics(), 120), f"{way}: it creates the topic")
+    say(comes_true(lambda: mirrored in target.topics(), 120), f"{way}: it creates the topic")
     equal("with its partitions", len(target.topics()[mirrored].partitions), PARTITIONS)
     source.produce(topic, 101, 200)
     wanted = records(1, 200)
     equal("it copies records", target.consume(mirrored, "audit", lambda got: len(got) >= 200), wanted)
-    say(wait_for(lambda: target.committed(mirrored, GROUP) > 0), "it copies the offsets of a group")
+    say(comes_true(lambda: target.committed(mirrored, GROUP) > 0), "it copies the offsets of a group")
     rest = target.consume(mirrored, GROUP, lambda got: got >= wanted - seen)
     say(rest >= wanted - seen, "the group misses no record there")
     say(len(rest) < 200, "and does not begin again")
-    say(wait_for(lambda: target.config(mirrored, "retention.ms") == "7200000", 60), "it copies configs")
+    say(comes_true(lambda: target.config(mirrored, "retention.ms") == "7200000", 60), "it copies configs")
     source.alter(topic, retention_ms="10800000")
-    say(wait_for(lambda: target.config(mirrored, "retention.ms") == "10800000", 60), "and their changes")
+    say(comes_true(lambda: target.config(mirrored, "retention.ms") == "10800000", 60), "and their changes")
     source.admin.create_partitions([NewPartitions(topic, PARTITIONS + 1)], request_timeout=60)[topic].result(60)
-    say(wait_for(lambda: len(target.topics()[mirrored].partitions) == PARTITIONS + 1, 60), "and new partitions")
+    say(comes_true(lambda: len(target.topics()[mirrored].partitions) == PARTITIONS + 1, 60), "and new partitions")
 
 
 def main():

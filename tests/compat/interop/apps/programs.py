@@ -13,8 +13,10 @@ import urllib.request
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
-from lib import BOOTSTRAP, UNIQUE, equal, eventually, results, run, say, wait_for  # noqa: E402,F401
+from lib import BOOTSTRAP, UNIQUE, eventually, run  # noqa: E402,F401
 from machine import free_port  # noqa: E402,F401
+from tap import equal, results, say, skip_all  # noqa: E402
+from waits import comes_true, wait_for  # noqa: E402
 
 # tools/build/setup.sh apps puts them there
 CACHE = os.path.join(os.environ.get("KBROKER_CACHE") or os.path.join(
@@ -27,8 +29,7 @@ JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Dlo
 def skip_unless(path, why):
     """End the test here if what it needs could not be fetched."""
     if not os.path.exists(path):
-        print(f"1..0 # SKIP {why}", flush=True)
-        sys.exit(0)
+        skip_all(why)
 
 
 class Programs:
@@ -163,7 +164,7 @@ def restart_broker():
     path = os.path.join(share, "restart")
     with open(path, "w", encoding="ascii"):
         pass
-    if not wait_for(lambda: not os.path.exists(path)):
+    if not comes_true(lambda: not os.path.exists(path)):
         raise RuntimeError("the broker does not restart")
     return True
 
@@ -174,7 +175,7 @@ def order(verb, *brokers):
     with open(path + ".new", "w", encoding="ascii") as file:
         print(verb, *brokers, file=file)
     os.rename(path + ".new", path)
-    if not wait_for(lambda: not os.path.exists(path), 180):
+    if not comes_true(lambda: not os.path.exists(path), 180):
         raise RuntimeError(f"the machine does not {verb} brokers {brokers}")
 
 

@@ -7,7 +7,9 @@ import json
 import shutil
 import signal
 
-from programs import Programs, answers, ask, equal, eventually, free_port, restart_broker, run, say, skip_unless, wait_for
+from programs import Programs, answers, ask, eventually, free_port, restart_broker, run, skip_unless
+from tap import equal, say
+from waits import comes_true
 
 KIND = "application/vnd.schemaregistry.v1+json"
 
@@ -34,7 +36,7 @@ def main():
 
         def start():
             programs.start("karapace", "karapace", **env)
-            return wait_for(lambda: programs.ended("karapace") or primary(), 120) and not programs.ended("karapace")
+            return comes_true(lambda: programs.ended("karapace") or primary(), 120) and not programs.ended("karapace")
 
         def primary():
             return answers("GET", url + "/master_available", lambda answer: answer["master_available"])()
@@ -59,7 +61,7 @@ def main():
         equal("it finds them", before, (["orders-value"], [1, 2], json.loads(schema("customer", "product"))))
         programs.stop("karapace", signal.SIGKILL)
         say(start(), "it starts again after it was killed")
-        say(wait_for(lambda: ask("GET", f"{url}/subjects") == before[0]), "it has read its topic")
+        say(comes_true(lambda: ask("GET", f"{url}/subjects") == before[0]), "it has read its topic")
         equal("it knows what it knew", known(), before)
         if restart_broker():
             # it has to become the primary again

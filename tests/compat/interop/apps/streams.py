@@ -8,8 +8,9 @@ import subprocess
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-from programs import (BOOTSTRAP, HERE, KAFKA, UNIQUE, Programs, equal, restart_broker, run, say, skip_unless,
-                      wait_for)
+from programs import BOOTSTRAP, HERE, KAFKA, UNIQUE, Programs, restart_broker, run, skip_unless
+from tap import equal, say
+from waits import comes_true
 
 APPLICATION = "counts" + UNIQUE
 # without a word about each broken connection
@@ -49,7 +50,7 @@ def start(programs, config):
     """Returns whether it runs."""
     seen = programs.log("counts").count("\nrunning\n")
     programs.java("counts", "Counts", config, UNIQUE)
-    return wait_for(lambda: programs.log("counts").count("\nrunning\n") > seen or programs.ended("counts"), 120) and \
+    return comes_true(lambda: programs.log("counts").count("\nrunning\n") > seen or programs.ended("counts"), 120) and \
         not programs.ended("counts")
 
 
@@ -66,9 +67,9 @@ def main():
         results = Results()
         produce("prices", ("tea", "3"), ("milk", "1"), ("tea", "4"))
         produce("words", *((None, word) for word in "a rose is a rose is a rose".split()))
-        say(wait_for(results.have("rose: total 3", "is: daily 2", "a: total 3")), "it counts")
+        say(comes_true(results.have("rose: total 3", "is: daily 2", "a: total 3")), "it counts")
         produce("orders", ("tea", "a cup"))
-        say(wait_for(results.have("tea: a cup costs 4")), "it joins a stream with a table")
+        say(comes_true(results.have("tea: a cup costs 4")), "it joins a stream with a table")
         for store, policy in STORES.items():
             resource = ConfigResource(ConfigResource.Type.TOPIC, f"{APPLICATION}-{store}-changelog")
             equal(f"the changelog of {store}: cleanup.policy",
@@ -79,12 +80,12 @@ def main():
         produce("words", (None, "rose"))
         produce("orders", ("milk", "a pint"))
         say(start(programs, config), "it starts without its directory")
-        say(wait_for(results.have("rose: total 4", "rose: daily 4", "milk: a pint costs 1")), "it knows what it knew")
+        say(comes_true(results.have("rose: total 4", "rose: daily 4", "milk: a pint costs 1")), "it knows what it knew")
         restored = dict(re.findall(r"^restored (\S+) ([1-9]\d*)$", programs.log("counts"), re.M))
         equal("from its changelogs", sorted(restored), sorted(STORES))
         if restart_broker():
             produce("words", (None, "rose"))
-            say(wait_for(results.have("rose: total 5", "rose: daily 5"), 120), "it goes on after a restart of the broker")
+            say(comes_true(results.have("rose: total 5", "rose: daily 5"), 120), "it goes on after a restart of the broker")
         results.consumer.close()
 
 

@@ -6,7 +6,9 @@ import os
 
 from confluent_kafka import Producer
 
-from programs import BOOTSTRAP, KAFKA, TOOLS, UNIQUE, Programs, run, say, skip_unless, tool, wait_for
+from programs import BOOTSTRAP, KAFKA, TOOLS, UNIQUE, Programs, run, skip_unless, tool
+from tap import say
+from waits import comes_true
 
 TOPIC = "u" + UNIQUE
 
@@ -124,7 +126,7 @@ def main():
     with Programs() as programs:
         programs.java("verification", TOOLS + "ReplicaVerificationTool", "--broker-list", BOOTSTRAP,
                       "--report-interval-ms", "1000")
-        say(wait_for(lambda: "max lag is 0" in programs.log("verification")), "kafka-replica-verification")
+        say(comes_true(lambda: "max lag is 0" in programs.log("verification")), "kafka-replica-verification")
 
 
 skip_unless(os.path.join(KAFKA, "pom.xml"), "Maven could not fetch Apache Kafka")

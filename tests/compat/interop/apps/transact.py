@@ -3,7 +3,9 @@
 """Kafka's Java producer uses transaction.version 2: it commits, aborts, is fenced and runs out of time."""
 import subprocess
 
-from programs import BOOTSTRAP, HERE, JAVA, KAFKA, UNIQUE, Programs, equal, restart_broker, run, skip_unless
+from programs import (BOOTSTRAP, HERE, JAVA, KAFKA, UNIQUE, Programs, restart_broker, run,
+                      skip_unless)
+from tap import equal
 
 
 def main():

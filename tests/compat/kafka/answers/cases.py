@@ -10,6 +10,7 @@ import time
 
 from device_lib import batch
 from messages import NO_UUID
+from waits import wait_for
 
 TOPIC, BROKER = 2, 4
 TRANSACTION = 1
@@ -70,20 +71,11 @@ class Broker:
         self.acl("known")
         self.must("AlterClientQuotas", 1, QUOTA | {"EntityName": "known"})
         self.must("AlterUserScramCredentials", 0, SCRAM | {"Deletions": [], "Name": "known"})
-        self.until(lambda: self.must("DescribeUserScramCredentials", 0, {"Users": None})["Results"])
+        wait_for(lambda: self.must("DescribeUserScramCredentials", 0, {"Users": None})["Results"])
         self.written = self.topic("written")
 
     def request(self, api, version, values):
         return build(self.connection.protocol.message(api + "Request", version), values)
-
-    @staticmethod
-    def until(function):
-        end = time.monotonic() + 60
-        while not (result := function()):
-            if time.monotonic() > end:
-                raise RuntimeError("the broker is never ready")
-            time.sleep(0.005)
-        return result
 
     def must(self, api, version, values, allowed=(0,)):
         def attempt():
@@ -92,7 +84,7 @@ class Broker:
             if isinstance(response, str) or codes - set(AGAIN):
                 raise RuntimeError(f"{api} at port {self.connection.port}: {response}")
             return not codes and response
-        return self.until(attempt)
+        return wait_for(attempt)
 
     def nothing(self, _):
         return {}
@@ -120,7 +112,7 @@ class Broker:
         """A share session that holds the record of the known topic"""
         values = self.known | {"groupId": name, "MemberId": name}
         self.must("AlterShareGroupOffsets", 0, values)
-        self.until(lambda: self.must("ShareFetch", 1, values | SHARE_FETCH | {"AcknowledgementBatches": [], "MaxWaitMs": 500})
+        wait_for(lambda: self.must("ShareFetch", 1, values | SHARE_FETCH | {"AcknowledgementBatches": [], "MaxWaitMs": 500})
                    ["Responses"][0]["Partitions"][0]["AcquiredRecords"])
         return values | {"ShareSessionEpoch": 1}
 
@@ -167,7 +159,7 @@ class Broker:
 
     def acl(self, name):
         self.must("CreateAcls", 3, ACL | {"ResourceName": name})
-        self.until(lambda: self.must("DescribeAcls", 3, FILTER | {"ResourceNameFilter": name})["Resources"])
+        wait_for(lambda: self.must("DescribeAcls", 3, FILTER | {"ResourceNameFilter": name})["Resources"])
         return {"ResourceNameFilter": name}
 
     def user(self, name):

@@ -19,9 +19,10 @@ import traceback
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.abspath(f"{HERE}/../../../..")
 sys.path += [f"{TOP}/tests/compat/interop", f"{TOP}/tests/lib/python"]
-from device_lib import results, say, wait_for  # noqa: E402
 from machine import BUILD, Machine, free_port  # noqa: E402
 from mirror_lib import Site  # noqa: E402
+from tap import plan, say, skip_all  # noqa: E402
+from waits import comes_true  # noqa: E402
 
 JARS = os.path.join(os.environ.get("KBROKER_CACHE") or os.path.join(
     os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kbroker"), "kafka")
@@ -144,7 +145,7 @@ class Kafka(Site):
         def listens():
             with socket.socket() as sock:
                 return not sock.connect_ex(("127.0.0.1", self.port))
-        if not wait_for(lambda: self.process.poll() is not None or listens(), 300) or self.process.poll() is not None:
+        if not comes_true(lambda: self.process.poll() is not None or listens(), 300) or self.process.poll() is not None:
             with open(f"{self.work}/kafka.log", encoding="utf-8", errors="replace") as log:
                 raise RuntimeError("Apache Kafka does not start:\n" + log.read()[-3000:])
 
@@ -205,8 +206,7 @@ def run(main, name, configs=None):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     subprocess.run((f"{TOP}/tools/build/setup.sh", "kafka", "interop"), check=True)
     if not os.path.isdir(JARS):
-        print("1..0 # SKIP Maven cannot fetch Apache Kafka")
-        sys.exit(0)
+        skip_all("Maven cannot fetch Apache Kafka")
     with tempfile.TemporaryDirectory(prefix="kbroker-mirrors.") as work:
         kafka = Kafka(work, configs or {})
         try:
@@ -220,5 +220,4 @@ def run(main, name, configs=None):
             say(not guest.stop(), "the kernel does not complain", guest.tail())
         finally:
             kafka.kill()
-    print(f"1..{len(results)}", flush=True)
-    sys.exit(0 if all(results) else 1)
+    sys.exit(plan())
