@@ -78,7 +78,8 @@ def transactions(admin, topic):
     write(second, "last")
     second.commit_transaction(60)
     want = [f"{name} {number}".encode() for name in (1, 2, 4, 5, 7, 8, "last") for number in range(0, 100, 3)]
-    got = consume(topic, len(want) + 1, isolation_level="read_committed", seconds=10)
+    got = consume(topic, len(want), isolation_level="read_committed")
+    got += consume(topic, 1, got[-1].offset() + 1, isolation_level="read_committed", seconds=3)
     equal("committed transactions, and nothing else", [m.value() for m in got], want)
 
 

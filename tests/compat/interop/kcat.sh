@@ -25,7 +25,7 @@ for codec in none gzip snappy lz4 zstd; do
 	consume -t "c-$codec-$u" -o beginning >"$T_TMP/got"
 	check "it consumes $codec" cmp "$T_TMP/values" "$T_TMP/got"
 	if here; then
-		timeout 20 head -n 500 "/dev/kbroker/c-$codec-$u/0" >"$T_TMP/got"
+		timeout 60 head -n 500 "/dev/kbroker/c-$codec-$u/0" >"$T_TMP/got"
 		check "the device shows $codec" cmp "$T_TMP/values" "$T_TMP/got"
 		# A batch that is too small to become smaller is sent as it is.
 		check_equal "what was sent as $codec is stored as $codec" "$(kbroker log dump --json "$T_DIR/c-$codec-$u-0" |
@@ -75,7 +75,7 @@ topic "w$u" 1
 timeout 60 "${K[@]}" -C -q -u -t "w$u" -p 0 -o beginning -c 2 >"$T_TMP/got" &
 waiting=$!
 echo one | timeout 60 "${K[@]}" -P -t "w$u" -p 0
-check "a waiting consumer gets what comes" comes_true 30 grep -qx one "$T_TMP/got"
+check "a waiting consumer gets what comes" comes_true 60 grep -qx one "$T_TMP/got"
 if here; then
 	echo two >"/dev/kbroker/w$u/0"
 	timeout 60 head -n 3 "/dev/kbroker/w$u/0" >"$T_TMP/device" &
@@ -95,7 +95,7 @@ fi
 for acks in 0 1 all; do
 	topic "a-$acks-$u" 1
 	seq 100 | timeout 60 "${K[@]}" -P -t "a-$acks-$u" -p 0 -X acks=$acks
-	check "acks=$acks" comes_true 30 bash -c "[ \"\$(timeout 20 kcat -b $B -C -e -q -t a-$acks-$u | wc -l)\" = 100 ]"
+	check "acks=$acks" comes_true 60 bash -c "[ \"\$(timeout 60 kcat -b $B -C -e -q -t a-$acks-$u | wc -l)\" = 100 ]"
 done
 if here; then
 	check_fails "a topic that the listener's user may not write" "[Aa]uthori" \

@@ -86,4 +86,4 @@ def main(_):
                 break
 
 
-run(main, begin=list)
+run(main, begin=list, failover=True, diverges="each list has compared its own")

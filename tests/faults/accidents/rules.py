@@ -4,6 +4,7 @@ import glob
 import itertools
 import time
 
+from convergence import divergence
 from device_lib import batches_in
 
 RULES = {
@@ -73,6 +74,13 @@ def log_of(machine, place, start):
     while log and int.from_bytes(log[:8], "big") < start:
         log = log[12 + int.from_bytes(log[8:12], "big"):]
     return log if paths else None
+
+
+def check_replicas(story):
+    """A rescue can leave different records at the same offsets."""
+    rescued = tuple("%s/%d:" % place for place in story.rescued)
+    if differences := [line for line in divergence() if not line.startswith(rescued)]:
+        raise Broken(1, f"in-sync replicas differ without a further write: {differences[:5]}")
 
 
 def check_records(story):

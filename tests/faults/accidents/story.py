@@ -22,7 +22,7 @@ from advice import Operator
 from backups import BackupSteps
 from load import Load
 from mirrors import MirrorSteps
-from rules import Broken, check_records, check_status, problems
+from rules import Broken, check_records, check_replicas, check_status, problems
 from source import SOURCE
 from workers import WorkerSteps
 from world import Done
@@ -532,12 +532,15 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
             time.sleep(SCRUB_SECONDS)
             self.step_mend(None)
         if self.world.brokers():
-            self.calm = check_status(self, self.world.brokers()[0])
             self.load.stop()
-            time.sleep(1)
+            # This comes first, because check_status() writes to every partition.
+            check_replicas(self)
+            self.calm = check_status(self, self.world.brokers()[0])
+            check_replicas(self)
             check_records(self)
             self.conclude_work()
             self.conclude_migration()
+            check_replicas(self)
 
     def end(self):
         self.await_besides()

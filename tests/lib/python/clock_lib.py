@@ -1,9 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The wall clock of the test's machine."""
+"""The clocks of the test's machine."""
 import contextlib
 import time
 
 DAY = 86400
+
+
+def simulated():
+    """Does the clock stand still while the machine computes, and jump while it sleeps? Then a test
+    measures the protocol and its timers alone, and long times cost nothing."""
+    with open("/sys/devices/system/clocksource/clocksource0/current_clocksource", "rb") as file:
+        return file.read().startswith(b"time-travel")
+
+
+def at_most(seconds):
+    """Return an upper bound for a duration. On the real clock the host may be busy, so the bound is
+    never below a minute there."""
+    return seconds if simulated() else max(seconds, 60)
 
 
 @contextlib.contextmanager

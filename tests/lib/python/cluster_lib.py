@@ -8,6 +8,7 @@ import struct
 import subprocess
 
 import nlclient
+from convergence import check_convergence
 from device_lib import batches_in, kbroker
 from network import Host, add_bridge, in_namespace, remove_bridge
 from nlclient import K, attr, be, config, parse, u16, u32
@@ -138,6 +139,7 @@ def run(main):
         for number in BROKERS:
             brokers.append(Broker(number))
         main(*brokers)
+        check_convergence()
     except Exception:
         aborted()
     finally:

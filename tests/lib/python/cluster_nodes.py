@@ -7,6 +7,7 @@ import errno
 import glob
 import os
 import random
+import re
 import shutil
 import signal
 import struct
@@ -14,23 +15,21 @@ import subprocess
 import threading
 import time
 
+from clock_lib import simulated
+from convergence import check_convergence, settled
 from device_lib import batch, batches_in, kbroker
 from listener_client import Connection, array, string
 from network import Host, add_bridge, remove_bridge
-from tap import aborted, done_testing, results, say, skip_all
+from tap import aborted, diag, done_testing, results, say, skip_all
 from waits import comes_true, wait_for
 
 ROOT = "/var/lib/kbroker/cluster"
 CLUSTER = "AAECAwQFBgcICQoLDA0ODw"
 METADATA = 3
 PORT = 9092
-
-
-def simulated():
-    """Is the clock one that stands still while the machine computes, and jumps while it sleeps? Then what
-    is measured is the protocol and its timers alone, and long times cost nothing."""
-    with open("/sys/devices/system/clocksource/clocksource0/current_clocksource", encoding="ascii") as file:
-        return file.read().startswith("time-travel")
+# The commands that change a cluster's metadata
+CHANGES = re.compile(r"(topic|user|acl|quota) (create|alter|(un)?delete|add|remove|set|(un)?map) "
+                     r"|broker alter .*--all-brokers|group alter ")
 
 
 def timed():
@@ -57,6 +56,10 @@ class Node(Host):
 
     # An emulated machine that is busy may not be heard of for a second, and did not die.
     patient = not timed()
+    # The test needs a silent node to be fenced soon. Otherwise a session lasts a minute.
+    failover = True
+    # The nodes that run() waits for after a change
+    peers = ()
     program = "kbrokerd"
     # The nodes use TLS with each other from the start.
     tls = bool(os.environ.get("KBROKER_CLUSTER_TLS"))
@@ -96,7 +99,11 @@ class Node(Host):
     # --- the broker ---------------------------------------------------------
 
     def run(self, *argv):
-        return kbroker("--netns", self.net, "--broker", self.name, *argv)
+        """Run the command. After a change by the test's main thread, any node can be asked."""
+        said = kbroker("--netns", self.net, "--broker", self.name, *argv)
+        if CHANGES.match(" ".join(argv)) and threading.current_thread() is threading.main_thread():
+            settled([node for node in self.peers if node.plugged and not node.is_paused()])
+        return said
 
     def start_broker(self, listen=True):
         os.makedirs(self.dir, exist_ok=True)
@@ -112,6 +119,16 @@ class Node(Host):
 
     # --- the daemon ---------------------------------------------------------
 
+    def timeouts(self):
+        keys = {"session.timeout.ms": 2000, "election.timeout.ms": 1000} if self.patient else {}
+        return keys if self.failover else keys | {"session.timeout.ms": 60000}
+
+    def is_paused(self):
+        if not self.process or self.process.poll() is not None:
+            return False
+        with open(f"/proc/{self.process.pid}/stat", "rb") as stat:
+            return b") T " in stat.read()
+
     def configure(self, join=None, **more):
         os.makedirs(self.daemon_dir, mode=0o700)
         with open(os.open(f"{self.daemon_dir}/secret", os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="ascii") as file:
@@ -120,7 +137,7 @@ class Node(Host):
         keys |= {"join": f"{join.address}:9094"} if join else {"bootstrap": 1}
         keys |= {"witness": 1} if self.witness else \
             {"broker": self.name, "broker.address": self.address, "broker.port": PORT}
-        keys |= {"session.timeout.ms": 2000, "election.timeout.ms": 1000} if self.patient else {}
+        keys |= self.timeouts()
         keys |= {"broker.host": "127.0.0.1", "broker.host.port": self.forwarded[self.id]} if self.forwarded else {}
         keys |= more
         with open(f"{self.daemon_dir}/daemon.conf", "w", encoding="ascii") as file:
@@ -194,9 +211,10 @@ class Node(Host):
             subprocess.run(("umount", self.disk), check=False)
 
 
-def metadata(node, names, seconds=1):
+def metadata(node, names, seconds=None):
     """{(topic, partition): (leader, [isr])} as a node tells clients"""
-    # By default, one that is cut off is not waited for.
+    # A node that may be cut off is not waited for.
+    seconds = seconds or (1 if Node.failover else 60)
     conn = Connection((node.address, PORT), timeout=seconds)
     try:
         conn.send(METADATA, 1, array([string(name) for name in names]))
@@ -369,8 +387,12 @@ def has_loop_devices():
     return not done.returncode or os.path.exists("/dev/loop-control")
 
 
-def run(main, begin=cluster, **options):
-    """The frame of a test: a cluster that begin() starts, main(nodes), the plan."""
+def run(main, begin=cluster, failover=False, diverges=None, **options):
+    """The frame of a test: a cluster that begin() starts, main(nodes), the plan.
+
+    @failover: see Node.failover. @diverges: why the in-sync replicas need not agree at the end.
+    """
+    Node.failover = failover
     if not shutil.which("kbrokerd"):
         skip_all("kbrokerd is not built: libraft could not be fetched")
     if options.get("disk") and not has_loop_devices():
@@ -380,8 +402,13 @@ def run(main, begin=cluster, **options):
     nodes = []
     add_bridge()
     try:
-        nodes = begin(**options)
+        Node.peers = nodes = begin(**options)
+        settled(nodes)
         main(nodes)
+        if diverges:
+            diag(f"the replicas are not compared: {diverges}")
+        else:
+            check_convergence()
         for log in glob.glob(f"{ROOT}/daemon*/out"):
             with open(log, "rb") as file:
                 for line in file:

@@ -49,6 +49,7 @@ class Host:
 
     def __init__(self, number):
         self.id, self.address = number, f"10.99.0.{number}"
+        self.plugged = True
         self.name = self.net = f"kbc{number}"
         _configure(f"netns add {self.net}",
                    f"link add kbv{number} type veth peer name eth0 netns {self.net}",
@@ -58,6 +59,7 @@ class Host:
 
     def link(self, state):
         ip("link", "set", f"kbv{self.id}", state)
+        self.plugged = state == "up"
 
     def remove_namespace(self):
         # The kernel frees a namespace later, and its link would keep its name until then.

@@ -34,7 +34,7 @@ def ends(title, process, status, *words):
 def says(process, words):
     """Does a line with these words come? This reads no further than that line."""
     line = b""
-    while select.select([process.stderr], [], [], 30)[0] and (byte := os.read(process.stderr.fileno(), 1)):
+    while select.select([process.stderr], [], [], 60)[0] and (byte := os.read(process.stderr.fileno(), 1)):
         line += byte
         if byte == b"\n" and words.encode() in line:
             return True

@@ -164,4 +164,4 @@ def main(nodes):
     shutil.rmtree(PLACE)
 
 
-cluster_nodes.run(main)
+cluster_nodes.run(main, failover=True)

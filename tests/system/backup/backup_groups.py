@@ -70,4 +70,4 @@ def main(nodes):
     shutil.rmtree(PLACE)
 
 
-cluster_nodes.run(main)
+cluster_nodes.run(main, failover=True)

@@ -122,4 +122,4 @@ def main(nodes):
     restored("a cluster that has adopted a broker", machine, start_adopted)
 
 
-cluster_nodes.run(main, lambda: [Rebuilt(1), Machine(2)])
+cluster_nodes.run(main, lambda: [Rebuilt(1), Machine(2)], failover=True)

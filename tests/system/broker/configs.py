@@ -9,6 +9,7 @@ import re
 import struct
 import subprocess
 
+from clock_lib import at_most
 from config_client import (ALL_BROKERS, APPEND, BROKER, DEFAULT, DELETE, DYNAMIC, GROUP, INVALID_CONFIG, INVALID_REQUEST, LOGGER,
                            METRICS, OF_TOPIC, SET, STATIC, SUBTRACT, TOPIC, Configs)
 from device_lib import DIR, batches_in, kbroker, lines_of, run, topic
@@ -184,7 +185,7 @@ def consumers():
     equal("a session is longer than the interval", client.alter(ME, SET, "group.consumer.session.timeout.ms", "100"), INVALID_CONFIG)
     client.alter(ME, SET, "group.consumer.session.timeout.ms", "200")
     equal("a member joins", join(client, "h", "a")[0], 0)
-    say(comes_true(lambda: not client.consumer_describe("h")["members"], 30), "and is removed after its session")
+    say(comes_true(lambda: not client.consumer_describe("h")["members"], at_most(30)), "and is removed after its session")
 
 
 def void():

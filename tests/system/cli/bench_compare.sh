@@ -31,24 +31,24 @@ check_equal "a rate that is too high shows in the median" \
 	"$(json 'all(r["p50_us"] > 50000 for r in d["results"])' kbroker bench compare "${both[@]}" --json --rounds 1 --flush async \
 	   --duration 200ms --rate 100000000 --max-bytes 100G)" True
 check_equal "the table has a line for each target" "$(compare "${both[@]}" --consume | grep -c '^1 consumer.async')" 2
-check "no topic is left" comes_true 10 no_topic
+check "no topic is left" comes_true 60 no_topic
 
 for target in "${both[@]}"; do
 	for flush in sync async; do
 		kbroker bench compare "$target" --flush $flush --rate 20 --duration 600s >/dev/null 2>&1 &
 		run=$!
-		wait_for 10 has_topic
+		wait_for 60 has_topic
 		topic=$(json 'd[0]["topic"]' kbroker topic list --json)
 		check "$target: the topic is $flush" grep -q "flush.policy=$flush" <(kbroker topic describe "$topic")
 		kill $run
 		wait $run
 		check_equal "a signal ends the run" $? 1
-		check "and the topic is deleted" comes_true 10 no_topic
+		check "and the topic is deleted" comes_true 60 no_topic
 	done
 	check_fails "$target: a batch that is too large" "$target: cannot (write|produce): .*(long|LARGE)" compare "$target" --batch-size 2M
 	check_fails "too many replicas" "cannot create topic kbroker-bench-.*broker" compare "$target" --replication-factor 2
 done
-check "no topic is left after failures" comes_true 10 no_topic
+check "no topic is left after failures" comes_true 60 no_topic
 
 check_fails "nothing listens" "cannot connect to 127.0.0.1:9: Connection refused" compare 127.0.0.1:9
 check_fails "a listener with SASL" "needs a listener without TLS and SASL" compare 127.0.0.1:9095

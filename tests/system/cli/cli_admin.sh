@@ -87,7 +87,7 @@ mkfifo "$T_TMP/hold"
 bash -c 'printf "a\tb\033[7m\302\233" >/proc/$BASHPID/comm; exec 7</dev/kbroker/orders/1; echo open >"$1"; read -r <"$2"' \
 	_ "$T_TMP/open" "$T_TMP/hold" &
 holder=$!
-wait_for 10 test -s "$T_TMP/open"
+wait_for 60 test -s "$T_TMP/open"
 check "a process's name does not control the terminal" \
 	grep -qP "\ta\?b\?\[7m\?\?\tread\t" <(kbroker partition describe orders 1)
 kill $holder

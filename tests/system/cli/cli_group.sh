@@ -146,7 +146,7 @@ kbroker group reset-offsets m --topic t --to-latest >/dev/null
 kbroker consume t --group m >"$T_TMP/got" &
 member=$!
 has_member() { [ "$(json 'len(d[0]["members"])' kbroker group describe m --json)" = "$1" ]; }
-check "it is a member" comes_true 20 has_member 1
+check "it is a member" comes_true 60 has_member 1
 check_equal "who it is" "$(json '[(m["pid"], m["client_id"], len(m["partitions"])) for m in d[0]["members"]]' kbroker group describe m --json)" \
 	"[($member, 'kbroker', 3)]"
 check_equal "what it has" "$(json '{(o["partition"], o["pid"]) for o in d[0]["offsets"]} == {(i, '$member') for i in range(3)}' kbroker group describe m --json)" True
@@ -157,14 +157,14 @@ check_fails "it cannot be reset now" "has members" kbroker group reset-offsets m
 check_fails "nor deleted" "has members" kbroker group delete m
 check_fails "nor its offsets" "consume the topic|has members" kbroker group delete m --offsets t
 echo more >/dev/kbroker/t/2
-check "it prints what comes" comes_true 20 grep -q more "$T_TMP/got"
+check "it prints what comes" comes_true 60 grep -q more "$T_TMP/got"
 check_equal "top knows it" "$(json '[(g["group"], g["members"]) for g in d["groups"] if g["group"] == "m"]' kbroker group top --json -c 1)" "[('m', 1)]"
 check_equal "top of one" "$(json 'len(d["partitions"]), d["partitions"][0]["member"] is not None' kbroker group top m --json -c 1)" "3 True"
 check_equal "top with a speed the second time" "$(kbroker group top --json -c 2 -i 50 | python3 -c '
 import json, sys
 lines = [json.loads(line) for line in sys.stdin]
 print(len(lines), [g["records_per_second"] is not None for g in lines[1]["groups"] if g["group"] == "m"])')" "2 [True]"
-check "top on a terminal ends with q" timeout 20 python3 -c '
+check "top on a terminal ends with q" timeout 60 python3 -c '
 import os, pty, sys
 pid, fd = pty.fork()
 if not pid:
@@ -181,11 +181,11 @@ except OSError:
 sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))'
 kbroker consume t --group m >>"$T_TMP/got2" &
 second=$!
-check "a second one shares" comes_true 20 has_member 2
+check "a second one shares" comes_true 60 has_member 2
 check_equal "all partitions" "$(json 'sorted(p["partition"] for m in d[0]["members"] for p in m["partitions"])' kbroker group describe m --json)" "[0, 1, 2]"
 kill -KILL $second
 wait $second 2>/dev/null
-check "and leaves with its process" comes_true 20 has_member 1
+check "and leaves with its process" comes_true 60 has_member 1
 kill -TERM $member
 wait $member
 check_equal "and leaves the group empty" "$(json 'd[0]["state"], d[0]["members_count"], d[0]["lag_records"]' kbroker group describe m --json)" "empty 0 0"
@@ -194,7 +194,7 @@ check "now it can be deleted" kbroker group delete m
 # --- events ------------------------------------------------------------------------
 kbroker monitor --no-state --json --timeout-ms 60000 >"$T_TMP/events" &
 watcher=$!
-check "the monitor listens" comes_true 20 grep -q marker "$T_TMP/events"
+check "the monitor listens" comes_true 60 grep -q marker "$T_TMP/events"
 kbroker group reset-offsets ev --topic u --to-earliest >/dev/null
 kbroker consume u --group ev --exit >/dev/null
 kbroker group delete ev
@@ -205,7 +205,7 @@ for line in open(sys.argv[1]):
     if d.get("event") == "group" and d["group"] == "ev":
         print(d["reason"], d["state"])' "$T_TMP/events"; }
 gone() { events | grep -q '^deleted dead'; }
-check "the deletion is told" comes_true 20 gone
+check "the deletion is told" comes_true 60 gone
 check_equal "its creation, too, once" "$(events | grep -c '^created')" 1
 check "and that it changed" grep -q '^state' <(events)
 kill $watcher

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it reads beside a writer that never pauses
 # "kbroker log" reads the journal that the module writes, and its advice about a lost one works.
 . "$(dirname "$0")/../lib.sh"
 

@@ -87,16 +87,13 @@ if ! command -v kbrokerd >/dev/null; then
 	skip "topic alter in a cluster" "there is no kbrokerd"
 	done_testing
 fi
-. "$(dirname "$0")/../../../tools/vm/demo/nodes"
-for name in one two three; do
-	at_end "$name cluster stop; $name broker stop --now; ip netns del $name; ip link del $name
-		rm -rf /var/lib/kbroker/$name /var/lib/kbrokerd/$name"
-done
-at_end "ip link del nodes"
-make_nodes
+. "$(dirname "$0")/../../lib/nodes.sh"
+nodes_begin
 one cluster init --listener-user nobody >"$T_TMP/init" 2>&1 || bail "no cluster"
+be_patient one
 two cluster join 10.0.0.1 --listener-user nobody --token "$(sed -n 's/.*--token //p' "$T_TMP/init")" \
 	>"$T_TMP/join" 2>&1 || bail "no second node"
+be_patient two
 check_equal "the demonstration's cluster deserves no warning" "$(grep warning: "$T_TMP/init" "$T_TMP/join")" ""
 one topic create t --partitions 1 --replication-factor 2 --config min.insync.replicas=2
 shape() { one topic describe t | grep -E '^(partitions|replicas|config|access)'; }
@@ -110,5 +107,6 @@ check_fails "a partition that does not exist is not moved" "no such partition" o
 check "nor are the others" grep -qE '1,2|2,1' <(one replica list)
 check_fails "a late failure lists the changes" "made these changes to topic t: --mode 0640$" \
 	bash -c 'one topic alter t --mode 0640 --replication-factor 2 >/dev/full'
+check_convergence
 check "factor and minimum fall together" one topic alter t --config min.insync.replicas=1 --replication-factor 1
 done_testing

@@ -12,6 +12,7 @@ import ssl
 import subprocess
 
 import tls_lib
+from clock_lib import at_most
 from cluster_nodes import METADATA, PORT, ROOT, Node, readback, run
 from listener_client import Connection, array
 from network import ip
@@ -66,7 +67,7 @@ def renumber(nodes, *numbers):
 def told(node):
     """{node.id: host} as a client learns it, which checks the certificate and logs in if the node has TLS"""
     try:
-        conn = Connection((node.address, PORT), timeout=10)
+        conn = Connection((node.address, PORT), timeout=at_most(10))
         try:
             if node.tls:
                 tls = ssl.create_default_context(cafile=f"{node.daemon_dir}/tls-ca.pem")
@@ -200,4 +201,4 @@ def main(nodes):
 if ctypes.CDLL(None).unshare(CLONE_NEWNS):
     raise OSError("no mount namespace for the test's /etc/hosts")
 subprocess.run(("mount", "--make-rprivate", "/"), check=True)
-run(main, lambda: [Machine(1), Machine(2), Machine(3, witness=True)])
+run(main, lambda: [Machine(1), Machine(2), Machine(3, witness=True)], failover=True)

@@ -122,4 +122,4 @@ def main(nodes):
     logins(*nodes)
 
 
-run(main, lambda: [Machine(number) for number in (1, 2, 3)])
+run(main, lambda: [Machine(number) for number in (1, 2, 3)], failover=True)

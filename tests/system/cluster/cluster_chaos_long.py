@@ -243,4 +243,4 @@ def main(nodes):
     print("".join(f"# {what}\n" for what in (Watcher.wrong + different)[:20]), end="", flush=True)
 
 
-run(main, disk=DISK)
+run(main, disk=DISK, failover=True)

@@ -182,4 +182,4 @@ def main(nodes):
         say(whole(nodes, "c") and same(nodes, writer), f"with cleanup.policy={policy} all replicas start, and are the same")
 
 
-run(main)
+run(main, failover=True)

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: simulated
 """A link is cut for half a minute while records are written. TCP alone would retry only after
 another half minute, but the replicas are in sync again soon after the cut, also if a daemon or a
 broker was restarted meanwhile.
@@ -68,4 +69,4 @@ def main(nodes):
             say(check_readback(node, producer), "what was acknowledged is there once, in order")
 
 
-run(main)
+run(main, failover=True)

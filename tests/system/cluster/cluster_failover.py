@@ -103,4 +103,4 @@ def main(nodes):
 
 # what takes how long is what a user has
 Node.patient = False
-run(main)
+run(main, failover=True)

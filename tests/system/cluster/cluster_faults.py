@@ -134,4 +134,4 @@ def main(nodes):
     equal("no broker complains", [node.id for node in nodes if "refused" in node.daemon_log()], [])
 
 
-run(main)
+run(main, failover=True)

@@ -186,4 +186,4 @@ def main(nodes):
 if __name__ == "__main__":
     # Devices write their positions only when they have to.
     Node.configs = ("auto.commit.interval.ms=3600000",)
-    run(main)
+    run(main, failover=True)

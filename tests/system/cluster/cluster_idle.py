@@ -7,7 +7,8 @@ more than two requests a second there.
 """
 import time
 
-from cluster_nodes import run, simulated, whole
+from clock_lib import simulated
+from cluster_nodes import run, whole
 from tap import say
 from waits import comes_true
 
@@ -57,4 +58,4 @@ def main(nodes):
     say(all(told[0]), "but some")
 
 
-run(main)
+run(main, failover=True)

@@ -186,4 +186,4 @@ def main(nodes):
             subprocess.run(("ip", "netns", "del", net), check=False)
 
 
-run(main, level=5)
+run(main, level=5, failover=True)

@@ -10,6 +10,7 @@ computing takes long, there are fewer of them.
 import struct
 import time
 
+from clock_lib import at_most
 from cluster_nodes import Node, metadata, run, timed
 from tap import equal, say
 from waits import comes_true
@@ -43,7 +44,7 @@ def soon(condition, name, seconds=200):
     begin = time.monotonic()
     good = comes_true(condition, 200)
     took = time.monotonic() - begin
-    say(good and (took <= seconds or not timed()), name)
+    say(good and (took <= at_most(seconds) or not timed()), name)
     print(f"#   after {took:.1f} s", flush=True)
 
 
@@ -74,4 +75,4 @@ def main(nodes):
 
 # what takes how long is what a user has
 Node.patient = False
-run(main)
+run(main, failover=True)

@@ -34,7 +34,7 @@ class Consumer:
         return os.pread(self.got.fileno(), size, 0).decode().splitlines()
 
     def has(self, wanted):
-        wait_for(lambda: len(self.lines()) >= len(wanted), 30)
+        wait_for(lambda: len(self.lines()) >= len(wanted))
         got = self.lines()
         if got == wanted:
             return True

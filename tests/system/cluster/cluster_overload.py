@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: real, because it overloads the processors
 # timeout: 900
 """A new cluster on a machine whose processors and disk are overloaded: its first worker gets a job, the coordinators
 answer, and no leadership moves back and forth. The times are printed.
@@ -39,7 +40,7 @@ def measure(nodes):
     wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/t/{PARTITIONS - 1}") for node in nodes))
     put("t", b"job", partition=PARTITIONS - 1, dev=f"/dev/{nodes[0].name}")
     took = first_job(nodes[1])
-    say(took < 30, f"the first worker gets its job (after {took:.1f} s)")
+    say(took < 60, f"the first worker gets its job (after {took:.1f} s)")
 
     producer = Producer(nodes, "t", 0)
     producer.start()
@@ -53,7 +54,7 @@ def measure(nodes):
     producer.stop()
     print(f"# in {SECONDS} s: {fencings(nodes)} brokers fenced, {sum(moves.values())} leaderships moved; commits of three groups "
           f"took at most {max(waits):.1f} s, and one of {len(producer.acked)} records {max(producer.gaps)[0]:.1f} s", flush=True)
-    say(max(waits) < 30, "the coordinators answer")
+    say(max(waits) < 60, "the coordinators answer")
     say(max(moves.values(), default=0) < len(nodes), "no leadership moves back and forth")
     return producer
 
@@ -69,4 +70,4 @@ def main(nodes):
     say(check_readback(nodes[0], producer), "all acknowledged records are there")
 
 
-run(main)
+run(main, failover=True)

@@ -59,4 +59,4 @@ def main(nodes):
     keep_pausing(nodes, nodes[0], "controller")
 
 
-run(main)
+run(main, failover=True)

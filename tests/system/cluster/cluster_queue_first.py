@@ -37,4 +37,4 @@ def main(nodes):
 
 
 Node.configs = ("offsets.topic.num.partitions=3", "replica.lag.time.max.ms=2000")
-run(main, **{"session.timeout.ms": 30000})
+run(main)

@@ -90,4 +90,4 @@ def main(nodes):
         part(*nodes)
 
 
-run(main, **{"session.timeout.ms": 10000})
+run(main)

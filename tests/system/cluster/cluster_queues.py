@@ -231,5 +231,4 @@ def main(nodes):
 
 
 if __name__ == "__main__":
-    # No node fails here, and a busy one must not lose its partitions.
-    run(main, **{"session.timeout.ms": 10000})
+    run(main)

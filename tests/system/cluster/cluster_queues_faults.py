@@ -158,4 +158,4 @@ def main(nodes):
         part(nodes)
 
 
-run(main)
+run(main, failover=True)

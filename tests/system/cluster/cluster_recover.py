@@ -102,4 +102,4 @@ def main(nodes):
     say(comes_true(lambda: leader_of((first, second), "single", lost)), "until an unclean election")
 
 
-run(main)
+run(main, failover=True)

@@ -66,11 +66,11 @@ def put(numbers, path=FAR):
     os.close(fd)
 
 
-def all_of(fd):
-    """What can be read until now; it may take a moment to come from the leader."""
+def all_of(fd, size):
+    """Wait for so many bytes from the leader, and return them with any that follow."""
     text, poll = b"", select.poll()
     poll.register(fd, select.POLLIN)
-    while poll.poll(3000):
+    while poll.poll(60000 if len(text) < size else 3000):
         try:
             text += os.read(fd, 1 << 20)
         except BlockingIOError:
@@ -85,7 +85,8 @@ def sent(broker):
 
 def formats(one):
     fd = open_(FAR, os.O_RDONLY | os.O_NONBLOCK)
-    equal("lines", all_of(fd), b"".join(b"%d\n" % number for number in range(3000)))
+    lines = b"".join(b"%d\n" % number for number in range(3000))
+    equal("lines", all_of(fd, len(lines)), lines)
     fails("at the end it is EAGAIN", errno.EAGAIN, os.read, fd, 10)
     os.close(fd)
     fd = open_(FAR, os.O_RDONLY | os.O_NONBLOCK, BATCH)
@@ -93,7 +94,7 @@ def formats(one):
     poll.register(fd, select.POLLIN)
     say(bool(poll.poll(60000)), "poll() alone has records fetched")
     fails("a buffer too small changes nothing", errno.EMSGSIZE, os.read, fd, 10)
-    say(all_of(fd) == one.log(), "batches are the leader's bytes")
+    say(all_of(fd, len(one.log())) == one.log(), "batches are the leader's bytes")
     os.close(fd)
     fd = open_(FAR, os.O_RDONLY, RECORD)
     records = [parse_record(os.read(fd, 1000)) for _ in range(3000)]
@@ -222,7 +223,7 @@ def damaged(brokers):
     with open("/dev/kbc1/d/0", "rb", buffering=0) as device:
         fails("the leader finds a damaged batch", errno.EBADMSG, device.read, 100)
     fd = os.open("/dev/kbc3/d/0", os.O_RDONLY | os.O_NONBLOCK)
-    say(select.select([fd], [], [], 30)[0], "poll() at another broker reports it")
+    say(select.select([fd], [], [], 60)[0], "poll() at another broker reports it")
     fails("and read() fails", errno.EBADMSG, os.read, fd, 100)
     os.close(fd)
 

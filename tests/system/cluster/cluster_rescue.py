@@ -129,4 +129,4 @@ def main(nodes):
 
 
 Survivor.configs = ("offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3")
-run(main, kind=Survivor)
+run(main, kind=Survivor, failover=True)

@@ -95,4 +95,4 @@ def main(nodes):
 
 
 Survivor.tls = True
-run(main, begin)
+run(main, begin, failover=True)

@@ -62,4 +62,4 @@ def main(nodes):
     say(error in (TIMED_OUT, NOT_LEADER), "an acknowledgement that cannot be stored is answered with an error", str(error))
 
 
-run(main)
+run(main, failover=True)

@@ -210,4 +210,4 @@ def main(nodes):
 
 # Small fetches, so that the limit shows with little data
 Node.configs = ("replica.fetch.max.bytes=16384", "offsets.topic.num.partitions=3")
-run(main, begin=list)
+run(main, begin=list, failover=True)

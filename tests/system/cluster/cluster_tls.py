@@ -15,7 +15,8 @@ import time
 
 import tls_lib
 from clock_lib import DAY, later
-from cluster_nodes import PORT, Producer, check_readback, leader_of, run, simulated, whole
+from clock_lib import simulated
+from cluster_nodes import PORT, Producer, check_readback, leader_of, run, whole
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
 from listener_client import Connection, string
 from tap import equal, say
@@ -279,4 +280,4 @@ def main(nodes):
         "all nodes have all that was acknowledged")
 
 
-run(main)
+run(main, failover=True)

@@ -82,4 +82,4 @@ def main(nodes):
 
 
 Node.tls = True
-run(main)
+run(main, failover=True)

@@ -73,4 +73,4 @@ def main(nodes):
 
 
 Node.tls = True
-run(main)
+run(main, failover=True)

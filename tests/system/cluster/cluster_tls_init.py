@@ -159,4 +159,4 @@ def main(nodes):
     say(not cluster_command(witness, "leave")[0] and not os.path.exists(witness.daemon_dir), "a node that leaves keeps no key")
 
 
-run(main, lambda: [TypedNode(1), TypedNode(2), TypedNode(3, witness=True)])
+run(main, lambda: [TypedNode(1), TypedNode(2), TypedNode(3, witness=True)], failover=True)

@@ -145,4 +145,4 @@ def main(nodes):
 if __name__ == "__main__":
     # A broker without a daemon goes on as if it were the leader, and keeps its session for a while.
     Node.configs = (f"replica.lag.time.max.ms={LONG_MS}",)
-    run(main, **{"session.timeout.ms": 10000})
+    run(main, failover=True, **{"session.timeout.ms": 10000})

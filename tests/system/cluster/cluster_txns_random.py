@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: real, because it looks for races
 # timeout: 1800
 """Kafka clients of both protocols and devices write transactions to a cluster, and others read committed
 records all the time. Brokers die while a batch or a commit is on its way, are cut off, stop, and lose
@@ -600,4 +601,4 @@ def main(nodes):
     equal("no writer or reader has met anything unexpected", Worker.failures, [])
 
 
-run(main)
+run(main, failover=True)

@@ -110,4 +110,4 @@ def main(nodes):
     say(comes_true(lambda: not os.path.exists(f"{three.dir}/old-0") and not kept(three, "old")), "also on one that was away")
 
 
-run(main)
+run(main, failover=True)

@@ -137,4 +137,4 @@ def main(nodes):
 
 if __name__ == "__main__":
     Node.configs = ("transaction.state.log.num.partitions=1",)
-    run(main)
+    run(main, failover=True)

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it exceeds a quota of processor time
 """Users, quotas and ACLs of a cluster: made at any broker, known to all of them, also after one was away."""
 import errno
 import os

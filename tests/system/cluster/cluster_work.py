@@ -67,4 +67,4 @@ def main(nodes):
     idle_at_failover(nodes)
 
 
-run(main)
+run(main, failover=True)

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
 # kernels: uml 6.12 7.3
+# clock: real, because it limits processor time
 """A writer that cpu.max stops for most of each second does not stop the others of its partition."""
 import os
 import subprocess
@@ -26,15 +27,22 @@ def throttled():
         return int(dict(line.split() for line in stream)["nr_throttled"])
 
 
+def idle_seconds():
+    """For each processor. Unlike the clock, this does not count work that a busy host delays."""
+    with open("/proc/uptime", encoding="ascii") as stream:
+        return float(stream.read().split()[1]) / os.cpu_count()
+
+
 def beside(node, writer, written):
-    """How long each write took until the limited writer had stopped and written so many times, and its stacks before each"""
+    """Write until the limited writer has stopped and written so many times. Return how long the
+    machine was idle during each write, and that writer's stack before each."""
     fd, times, stacks = open_(node, os.O_WRONLY), [], []
     while min(throttled(), written()) < PERIODS and writer.poll() is None:
         with open(f"/proc/{writer.pid}/stack", encoding="ascii") as stream:
             stacks.append(stream.read())
-        began = time.monotonic()
+        began = idle_seconds()
         os.write(fd, b"other\n")
-        times.append(time.monotonic() - began)
+        times.append(idle_seconds() - began)
         time.sleep(0.02)
     os.close(fd)
     return times, stacks

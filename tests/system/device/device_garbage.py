@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it writes without a pause for some seconds
 """What no program should pass to a device: false batches and records, ioctls with any number and
 pointer, memory that is missing or changes meanwhile, and absurd lengths. Each call ends with an
 errno or leaves a log that all formats can read.

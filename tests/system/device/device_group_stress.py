@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: real, because it looks for races
 """16 cats are members of one group, share 64 partitions under load, and are killed and replaced at
 random. No record may be lost. One may be delivered twice only if it was in the last read of a
 killed cat, since the next read counts the records before it (G4 to G6 of the ABI).

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.1 7.3
+# clock: real, because its writers compete for the processors
 """The writes of a limited process, here one with a low priority, have the same results as those of any other."""
 import os
 import random

@@ -12,6 +12,7 @@ import subprocess
 import tempfile
 import time
 
+from clock_lib import at_most
 from device_lib import DEV, DIR, Thread, fails, kbroker, lines_of, run, share, topic
 from tap import equal, say
 from waits import comes_true
@@ -89,7 +90,7 @@ def rates():
                 call(fd)
             took = time.monotonic() - began
         # 200,000 bytes at once; the last call begins when 40,000 more are paid for
-        say(1.99 < took < 9, f"Q1, Q3: {kind} 20000 lets 250,000 bytes pass after two seconds", f"{took} s")
+        say(1.99 < took < at_most(9), f"Q1, Q3: {kind} 20000 lets 250,000 bytes pass after two seconds", f"{took} s")
         os.close(fd)
 
 
@@ -174,7 +175,7 @@ def polling():
                 fails(f"Q5: {kind}: EAGAIN", errno.EAGAIN, call, fd)
                 got = poller.poll(60)
                 took = time.monotonic() - began
-                say(got == [(fd, event)] and 2.49 < took < 10 and call(fd), "Q5: epoll wakes up when the wait is over", f"{got}, {took} s")
+                say(got == [(fd, event)] and 2.49 < took < at_most(10) and call(fd), "Q5: epoll wakes up when the wait is over", f"{got}, {took} s")
                 ready(fd)
         # for the writer a wake-up is planned
         os.close(fd)

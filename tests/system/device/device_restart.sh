@@ -20,7 +20,7 @@ check "the broker stops again" broker_stop
 (echo three >&3) &
 writer=$!
 sleeping() { [ "$(sed 's/.*) //; s/ .*//' /proc/$writer/stat)" = S ]; }
-check "a writer waits for it" comes_true 30 sleeping
+check "a writer waits for it" comes_true 60 sleeping
 check "it starts" kbroker broker start --dir "$T_DIR"
 check "the writer has written" wait $writer
 check_equal "once" "$(lines)" "one two three "
@@ -28,7 +28,7 @@ check_equal "once" "$(lines)" "one two three "
 check "the broker stops for an upgrade" broker_stop
 (echo four >&3) 2>"$T_TMP/error" &
 writer=$!
-check "a writer waits" comes_true 30 sleeping
+check "a writer waits" comes_true 60 sleeping
 echo N >$wait
 wait $writer
 check_equal "and can be told not to" $? 1

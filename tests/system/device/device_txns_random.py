@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it looks for races
 """Programs with transactions on devices that commit, abort, run out of time and are killed at random, beside
 a Kafka client with transactions: readers see each committed one whole in each partition, and nothing else.
 $KBROKER_TXN_SEED repeats a run, $KBROKER_TXN_COMMITS makes it longer.

@@ -68,7 +68,7 @@ def throttled(top):
             os.mkdir(cgroup)
             put(f"{cgroup}/memory.high", str(HIGH))
             pids.append(writer(node, LARGE, cgroup))
-        say(comes_true(lambda: all(is_throttled(cgroup) for cgroup in cgroups), 20),
+        say(comes_true(lambda: all(is_throttled(cgroup) for cgroup in cgroups)),
             f"{WRITERS} writers are throttled for the memory to expand their batches")
         listen()
         equal("a Kafka client's batch is expanded", Connection().produce("fast", 0, LARGE), (0, 0, -1))

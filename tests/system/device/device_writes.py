@@ -274,7 +274,7 @@ def splicing():
     free = 0
     for number in range(40):
         os.write(writer, b"%03d\n" % number)
-        free += sum(Thread(os.write, pipe[1], b"free").result(5) == 4 for pipe in pipes)
+        free += sum(Thread(os.write, pipe[1], b"free").result() == 4 for pipe in pipes)
         got = b""
         while len(got) < 12 and comes_true(lambda: select.select([pipe[0] for pipe in pipes], [], [], 0)[0]):
             got += b"".join(os.read(pipe[0], 100) for pipe in pipes if select.select([pipe[0]], [], [], 0)[0])

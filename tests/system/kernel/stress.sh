@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.12
+# clock: real, because it looks for races
 # Everything at the same time, with signals: see stress.c.
 . "$(dirname "$0")/../lib.sh"
 

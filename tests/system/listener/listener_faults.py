@@ -43,7 +43,7 @@ def main():
             time.sleep(0.05)
         finally:
             setting("probability", 0)
-        c.socket.settimeout(30)
+        c.socket.settimeout(60)
         try:
             c.send(LIST_OFFSETS, 1, struct.pack(">ii", -1, 0))
             c.receive()

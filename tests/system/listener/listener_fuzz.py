@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because its threads send without a pause
 """Clients that send slightly modified messages of other implementations, split at any place, and
 disconnect in the middle, while listeners are added and removed, topics are created and deleted,
 limits change, and the broker stops and starts. The kernel reports no problem, each record that was

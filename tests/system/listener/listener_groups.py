@@ -13,6 +13,7 @@ import os
 import time
 
 import device_lib
+from clock_lib import at_most
 from device_lib import DIR, kbroker
 from group_client import Groups, array, assignment, string, subscription
 from listener_client import ADDRESS, listen
@@ -180,7 +181,7 @@ def timers(a, b, g):
     """Sessions end, and those who do not come back in time are left behind."""
     member, generation = stable(a, g + "-s", session=SHORT)
     began = time.monotonic()
-    say(comes_true(lambda: b.state(g + "-s") == "Empty", 30), "a session ends")
+    say(comes_true(lambda: b.state(g + "-s") == "Empty", at_most(30)), "a session ends")
     say(time.monotonic() - began >= SHORT / 1000 * 0.9, "not before its time")
     equal("its member is unknown", a.heartbeat(g + "-s", generation, member), 25)
 
@@ -197,7 +198,7 @@ def timers(a, b, g):
     led = b.join(g + "-r", second, rebalance=SHORT)
     equal("who does not rejoin in time is left behind", (led["error"], led["leader"], set(led["members"])), (0, second, {second}))
     equal("and unknown", a.heartbeat(g + "-r", generation, member), 25)
-    say(comes_true(lambda: a.state(g + "-r") in ("Empty", "PreparingRebalance"), 30), "so is who does not sync in time")
+    say(comes_true(lambda: a.state(g + "-r") in ("Empty", "PreparingRebalance"), at_most(30)), "so is who does not sync in time")
     equal("even if it beats", b.heartbeat(g + "-r", led["generation"], second) in (25, 27), True)
 
 
@@ -208,7 +209,7 @@ def abandoned(a, g):
     gone.send_join(g, version=3, rebalance=LONG)
     say(comes_true(lambda: a.heartbeat(g, generation, member) == 27), "somebody joins")
     gone.close()
-    say(comes_true(lambda: len(a.describe(g)["members"]) == 1, 30), "and is forgotten as soon as it is gone")
+    say(comes_true(lambda: len(a.describe(g)["members"]) == 1, at_most(30)), "and is forgotten as soon as it is gone")
     joined = a.join(g, member)
     equal("the other is alone again", (joined["error"], joined["members"]), (0, {member: b"m"}))
     a.leave(g, member)

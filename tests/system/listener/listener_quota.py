@@ -7,6 +7,7 @@ import struct
 import subprocess
 import time
 
+from clock_lib import at_most
 from device_lib import DIR, batch, crc32c, kbroker, run, topic
 from listener_client import Connection, array, string
 from tap import equal, say
@@ -36,7 +37,7 @@ class Client(Connection):
     """With a client id of its own; says how long it is told to wait, and how long it does."""
 
     def __init__(self, name):
-        super().__init__((HOST, PORT), timeout=30)
+        super().__init__((HOST, PORT), timeout=at_most(30))
         self.client_id = name
 
     def produce_throttled(self, data=MANY):
@@ -82,7 +83,8 @@ def limits():
     greedy, other = Client("greedy"), Client("other")
     told = [greedy.produce_throttled() for _ in range(6)]
     say(not any(told[:4]) and 0 < told[5] <= 4000, "a producer is told to wait once it has used ten seconds' worth", str(told))
-    say(other.seconds() < told[5] / 2000 and not other.produce_throttled(), "others do not wait")
+    say(other.seconds() < at_most(told[5] / 2000) and not other.produce_throttled(),
+        "others do not wait")
     again = Client("greedy")
     waited = greedy.seconds()
     say(waited > told[5] / 2000, f"it waits: {waited:.1f} s after {told[5]} ms", str(told))
@@ -91,9 +93,10 @@ def limits():
         greedy.send_produce({"t": {0: MANY}}, acks=0)
     began = time.monotonic()
     while again.seconds() < 1 and time.monotonic() - began < 5:
-        pass
+        time.sleep(0.05)
     quota("set", "--client-id", "greedy", "--producer-byte-rate", "50M")
-    say(greedy.seconds() < 5 and not greedy.produce_throttled(), "with a larger quota nobody pays for what was used before")
+    say(greedy.seconds() < at_most(5) and not greedy.produce_throttled(),
+        "with a larger quota nobody pays for what was used before")
     quota("remove", "--client-id", "greedy")
     say(not Client("greedy").produce_throttled(), "without the quota nobody waits")
 

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from cluster_nodes import simulated
+from clock_lib import simulated
 from device_lib import batch, kbroker, run, topic
 from listener_client import Connection
 from network import ip

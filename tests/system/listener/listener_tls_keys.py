@@ -55,7 +55,7 @@ def answers(client):
             count += 1
     except (EOFError, OSError):
         pass
-    client.socket.settimeout(5)
+    client.socket.settimeout(60)
     try:
         return count, client.socket.recvmsg(2, socket.CMSG_SPACE(1))[:2] == (b"\1\0", [(SOL_TLS, GET_RECORD_TYPE, bytes([ALERT]))])
     except OSError:

@@ -11,7 +11,7 @@ import os
 import signal
 import ssl
 
-from cluster_nodes import simulated
+from clock_lib import simulated
 from device_lib import batch, kbroker, run, topic
 from handshake_lib import Handshake
 from tap import equal, say

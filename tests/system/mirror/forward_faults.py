@@ -10,6 +10,7 @@ import subprocess
 import threading
 
 import cluster_lib
+from convergence import check_convergence
 from device_lib import DIR, RECORD, kbroker, open_, record, topic
 from forward_lib import STATE, WORK, Forwarder, hub, link, run_with_hub, sh, start_hub, values
 from network import add_bridge, remove_bridge
@@ -219,6 +220,7 @@ def from_a_cluster():
         mirror = forward(brokers[0])
         mirror.soon("another node goes on at that position", lambda: numbers("t") == list(range(30)))
         mirror.stop()
+        check_convergence()
     finally:
         for broker in brokers:
             broker.end()

@@ -18,6 +18,7 @@ import tempfile
 import time
 
 import device_lib
+from clock_lib import at_most
 from device_lib import (BATCH, DEV, LINES, RECORD, RECORD_STRUCT, Thread, commit, fails, info,
                         kbroker, next_, open_, opens_as, record, set_format, set_max_poll)
 from queue_lib import (ACCEPT, ACK, EXPLICIT, HOUR_MS, NO_PAUSE, REJECT, RELEASE, RENEW, RETURN, SET_WORKER, Worker,
@@ -242,7 +243,7 @@ def retries(q):
     worker.take()
     took = [pause(worker) for _ in range(9)]
     say(all(ms >= least for ms, least in zip(took, [0, 30, 60] + [120] * 6)), "J9 each further pause is twice as long", str(took))
-    say(min(took[-2:]) < 30 << 6, "J9 up to the limit", str(took))
+    say(min(took[-2:]) < 1000 * at_most(0.03 * 2 ** 6), "J9 up to the limit", str(took))
     configure("slow", f"share.retry.backoff.ms={HOUR_MS}", f"share.retry.backoff.max.ms={HOUR_MS}")
     worker = Worker(q, "slow")
     worker.take()
@@ -272,7 +273,7 @@ def many(q):
     poll = Thread(a.events, 60)
     poll.sleeps()
     a.ack(ACCEPT, (0, 7))
-    equal("J11 an acknowledgement makes room for one job", (poll.result(50), values_of(a.jobs())), (select.POLLIN, [b"more"]))
+    equal("J11 an acknowledgement makes room for one job", (poll.result(at_most(50)), values_of(a.jobs())), (select.POLLIN, [b"more"]))
     put(q, *numbered(1100))
     equal("J11 a worker can hold 1024 jobs", [job.offset for job in Worker(q, "greedy", 1024, EXPLICIT).gather(1024)], list(range(1024)))
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it compares processor times
 """Order by key, jobs for later, their limit and a pause: J22 to J25 of the ABI text, for devices and share consumers."""
 import glob
 import re
