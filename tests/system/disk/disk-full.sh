@@ -39,7 +39,7 @@ check "the disk really was filled" test "$n" -gt 200
 read_back=$(python3 - <<'END'
 import os
 fd = os.open("/dev/kbroker/big/0", os.O_RDONLY | os.O_NONBLOCK)
-data = b""
+data = bytearray()
 while True:
     try:
         part = os.read(fd, 1 << 20)
