@@ -134,11 +134,13 @@ check-one: setup-check-all
 kunit: setup-uml
 	@tests/kunit/run
 
+on-kernel = --on $(KERNEL) $(if $(filter uml,$(KERNEL)),--leaks)
+
 selftest: setup-selftest modules tools
-	@tests/run --on $(KERNEL) tests/system
+	@tests/run $(on-kernel) tests/system
 
 interop: modules tools
-	@tests/run --on $(KERNEL) interop $(if $(filter uml,$(KERNEL)),,kafkajs tls_kafkajs)
+	@tests/run $(on-kernel) interop $(if $(filter uml,$(KERNEL)),,kafkajs tls_kafkajs)
 
 interop-apps: setup-uml
 	@tests/compat/interop/apps/run --uml

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Turns a command line into jobs."""
+import dataclasses
 import difflib
 import os
 from argparse import Namespace
@@ -82,7 +83,8 @@ class Chooser:
         if "tests/run" not in row.command:
             return [CommandJob.of(row)]
         at = row.command.index("tests/run")
-        return self.choose(parse(row.command[at + 1:]), tuple(row.command[1:at]))
+        jobs = self.choose(parse(row.command[at + 1:]), tuple(row.command[1:at]))
+        return [dataclasses.replace(job, when=row.when) for job in jobs]
 
     def of_folder(self, folder: Path, options: Namespace, tier: str,
                   environment: tuple[str, ...]) -> list[Job]:

@@ -25,6 +25,8 @@ def count(text: str) -> Count:
     empty: dict[int, str] = {}      # indent -> why a plan promised none
     done: dict[int, int] = {}       # indent -> results seen against the plan
     for line in text.splitlines():
+        if line.lstrip().startswith("Bail out!"):
+            total.failures.append(line.strip())
         plan = PLAN.match(line)
         if plan:
             indent = len(plan.group(1).expandtabs(4))

@@ -84,7 +84,7 @@ class Tree:
         found = {self.part(folder)}
         for name in PATH.findall(text):
             found.add(self.part(os.path.normpath(f"{folder}/{name}" if name[0] == "." else name)))
-        if "Documentation" in text or "README.md" in text:
+        if re.search(r"Documentation(?!/netlink/)|README\.md", text):
             found.add(MANUAL)
         modules = IMPORT.findall(text)
         for test in self.tests:

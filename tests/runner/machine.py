@@ -14,8 +14,6 @@ from .jobs import Outcome, TestJob
 BOOT = 600
 # The machine stops a test at its timeout. The host stops the machine so many seconds later.
 GRACE = 120
-# A timeout on the simulated clock may be days.
-LONGEST = 3600
 MARK = "kbroker-selftest: "
 # The user-mode kernel flushes its TLB without the lock that lockdep wants held when it frees a
 # ring of Linux AIO, which the daemon's Raft library has.
@@ -81,6 +79,13 @@ class Watch:
         return times[n + 2] - times[n + 1]
 
 
+def real_limit(job: TestJob) -> int:
+    """A timeout on the simulated clock says little about real time, and may be days."""
+    if job.machine.clock == "simulated":
+        return 1200 if job.test.tier in ("check", "all") else 3600
+    return job.test.timeout + GRACE
+
+
 def judge(job: TestJob, text: str, status: str) -> Outcome:
     outcome = Outcome(count(text), text)
     if status in ("124", "137"):
@@ -90,6 +95,8 @@ def judge(job: TestJob, text: str, status: str) -> Outcome:
             fail(outcome, f"exit status {status}", [])
         elif not outcome.count.passed and not outcome.count.skips:
             fail(outcome, "no check ran", [])
+        elif not re.search(r"^1\.\.\d", text, re.MULTILINE):
+            fail(outcome, "it ended without its plan, which done_testing prints", [])
     return outcome
 
 
@@ -99,7 +106,7 @@ def run(jobs: list[TestJob], host: Host, timeout: int | None) -> list[Outcome]:
     with tempfile.TemporaryDirectory(dir=BUILD / "running",
                                      prefix=Path(jobs[0].name).name + ".") as name:
         share = Path(name).resolve()
-        watch = Watch(share, [timeout or min(job.test.timeout + GRACE, LONGEST) for job in jobs])
+        watch = Watch(share, [timeout or real_limit(job) for job in jobs])
         ended = process.run(command(jobs, host, share), share / "machine.log", watch.overdue)
         watch.overdue()
         outcomes: list[Outcome] = []

@@ -73,14 +73,14 @@ class Schedule:
         if job.when == "build":
             return job.name in (f"build-{self.host.first}", f"build-{self.host.second}",
                                 f"build-{self.host.sample}")
-        return job.when != "long" and (self.host.first != "native" or
-                                       self.options.tier in ("release", "long"))
+        return self.options.tier == "release" or \
+            (job.when != "long" and (self.host.first != "native" or self.options.tier == "long"))
 
     def finish(self, job: Job, outcome: Outcome) -> None:
         result = outcome.count
         fetched = not isinstance(job, TestJob) or job.test.needs
-        if job.when == "release" and fetched and result.skips and \
-                not result.passed and not result.failures:
+        release = job.when == "release" or (job.when, self.options.tier) == ("long", "release")
+        if release and fetched and result.skips and not result.passed and not result.failures:
             outcome.cannot = f"a release needs this test, but it was skipped: {result.skips[0]}"
         if outcome.cannot:
             reasons = [outcome.cannot]

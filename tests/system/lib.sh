@@ -2,11 +2,11 @@
 # shellcheck shell=bash
 #
 # Sourced by the selftests: TAP, and the usual steps with a broker. A test is an executable
-# tests/system/NAME.sh (or NAME.py, which does not use this file). It runs as root in a machine
+# NAME.sh in a folder here (or NAME.py, which does not use this file). It runs as root in a machine
 # with the module loaded, an ext4 disk on /var/lib/kbroker and the tools on PATH. What it has
 # started and created through this file is removed at its end.
 #
-#	. "$(dirname "$0")/lib.sh"
+#	. "$(dirname "$0")/../lib.sh"
 #	broker_start
 #	topic_create t --partitions 3
 #	check "a line is a record" test "$(...)" = x
@@ -197,5 +197,5 @@ topic_create()
 	}
 }
 
-# The programs of tests/system/*.c are here.
+# The programs in C beside the tests are here.
 PATH=$PATH:${KBROKER_SELFTEST_BIN:-}

@@ -14,6 +14,6 @@ traces()
 }
 
 # Goes before a command that starts daemons. The user-mode kernel may complain when the ring of Linux AIO of one is
-# freed while it exits, so the command must not see that kernel's log. tests/system/guest reads it instead.
+# freed while it exits, so the command must not see that kernel's log. tests/run reads it instead.
 unwatched=()
 [ -z "${KBROKER_SELFTEST_UML:-}" ] || unwatched=(unshare -m sh -c 'mount --bind /dev/null /dev/kmsg && exec "$@"' sh)

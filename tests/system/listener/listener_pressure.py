@@ -91,7 +91,9 @@ def heavy():
     c.send(LIST_OFFSETS, 5, struct.pack(">ib", -1, 0) + array([string("p0") + array(looked)]))
     wait_for(lambda: connection(c)["received_bytes"] > 8000000, PATIENCE)
     kbroker("connection", "close", str(connection(c)["connection"]))
-    say(comes_true(lambda: not connection(c)), "half a million searches end with their connection")
+    # These two bounds are short, because a minute may be enough to finish the work.
+    say(comes_true(lambda: not connection(c), 20),
+        "half a million searches end with their connection")
     c.close()
     # 8 KiB each, which unpack to 8 MiB
     bomb = batch((), records=gzip_(batch_records((bytes(8 << 20),))), count=1, attributes=1)
@@ -100,7 +102,7 @@ def heavy():
     c.send(PRODUCE, 7, body + array([string("p0") + array([struct.pack(">i", 0) + blob(bomb)] * 1500)]))
     wait_for(lambda: connection(c)["requests"], PATIENCE)
     kbroker("connection", "close", str(connection(c)["connection"]))
-    say(comes_true(lambda: not connection(c)), "so do batches that unpack to twelve gigabytes")
+    say(comes_true(lambda: not connection(c), 20), "so do batches that unpack to twelve gigabytes")
     c.close()
     c = impatient()
     c.send(METADATA, 1, bytes(4) + bytes(9 << 20))
