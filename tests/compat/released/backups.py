@@ -3,18 +3,39 @@
 continued, restored and pruned.
 """
 import json
+import pathlib
 import re
 import shutil
 
-from backup_lib import PLACE, as_json, fresh_broker, objects
+from backup_lib import PLACE, as_json, ends_with, fresh_broker, objects
 from content import OPEN, backups, content, differences
 import device_lib
-from device_lib import DIR, equal, kbroker, say
+from device_lib import DIR, kbroker
 from opened import hour_later, of_kind, released_command, unpack
+import pending
 from queue_lib import remaining, values_of
+from tap import equal, say
 
 # The kinds of lines that a restore brings back
 RESTORED = "topic", "start", "record", "committed", "user", "mapping", "acl", "quota", "group-configs"
+KEY_FILE = "/run/backup.key"
+
+
+def key_option(key, path=KEY_FILE):
+    pathlib.Path(path).touch(0o600)
+    pathlib.Path(path).write_text(key + "\n", encoding="ascii")
+    return "--key-file", path
+
+
+def options_of(lines):
+    """The options for a place's key and those for its topics, by its fixture's lines"""
+    return ([word for key, in of_kind(lines, "key") for word in key_option(key)],
+            [word for topic, in of_kind(lines, "without") for word in ("--exclude", topic)])
+
+
+def without(topic, lines):
+    about = re.compile(rf"(topic|start|record|committed .*) {topic}[ /]")
+    return [line for line in lines if not about.match(line)]
 
 
 def restorable(lines):
@@ -25,8 +46,8 @@ def restorable(lines):
             if line.split(" ", 1)[0] in RESTORED and not line.startswith("topic __")]
 
 
-def verified(ask):
-    return [each["whole"] for each in json.loads(ask("backup", "verify", PLACE, "--json"))]
+def verified(ask, key):
+    return [each["whole"] for each in json.loads(ask("backup", "verify", PLACE, *key, "--json"))]
 
 
 def restore(name, wanted, *options):
@@ -36,37 +57,63 @@ def restore(name, wanted, *options):
     say(not lost and not new, name, "".join([f"missing: {line}\n" for line in lost[:10]] + [f"new: {line}\n" for line in new[:10]]))
 
 
-def test(version, wanted):
-    listed = [" ".join(words) for words in of_kind(unpack(version, "backups", PLACE), "backup")]
-    equal("both backups are listed", backups(kbroker, PLACE), listed)
-    equal("and are whole", verified(kbroker), [True] * 2)
+def needs_key():
+    files = [path for path in pathlib.Path(PLACE).rglob("*") if path.is_file()]
+    equal("no file shows a record or a topic's name",
+          [path for path in files if re.search(b"append time|Odd_name", path.read_bytes())], [])
+    ends_with("the backups cannot be read without a key", 1, ("backup", "verify", PLACE), "key")
+    ends_with("nor with another one", 1,
+              ("backup", "verify", PLACE, *key_option("5a" * 32, "/run/other.key")), "key")
+
+
+def queues_go_on(wanted):
+    jobs = values_of(remaining("jobs", "thumbnails"))
+    equal("its queue goes on with the oldest unfinished job", jobs[:2], [b"delayed", b"due"])
+    # Only the versions that have jobs for later also save which jobs are finished.
+    for times in of_kind(wanted, "due"):
+        equal("and repeats no finished one", jobs[2:], [b"held", b"retried", b"waiting"])
+        pending.timed("restored", kbroker, "/dev/kbroker", times)
+        pending.paused("restored", kbroker, "/dev/kbroker")
+
+
+def test(version, fixture, wanted):
+    lines = unpack(version, fixture, PLACE)
+    key, topics = options_of(lines)
+    for topic, in of_kind(lines, "without"):
+        wanted = without(topic, wanted)
+    if key:
+        needs_key()
+    listed = [" ".join(words) for words in of_kind(lines, "backup")]
+    equal("both backups are listed", backups(kbroker, PLACE, *key), listed)
+    equal("and are whole", verified(kbroker, key), [True] * 2)
 
     kbroker("broker", "start", "--dir", DIR)
     with open("/dev/kbroker/lines/0", "wb") as device:
         device.write(b"written now\n")
     before, added = set(objects()), [line for line in content(kbroker, ()) if "written now" in line]
-    third = as_json("backup", PLACE)
+    third = as_json("backup", PLACE, *key, *topics)
     names = {json.loads(" ".join(words))["id"]: name for name, *words in of_kind(wanted, "topic")}
     # The transactions that have timed out may have been aborted by now.
     grown = [name for name in (names[path.split("/")[-3]] for path in set(objects()) - before) if not name.startswith(f"{OPEN}expired")]
     equal("the next backup only adds the new record", (before - set(objects()), grown, len(added)), (set(), ["lines"], 1))
-    equal("all three are whole", verified(kbroker), [True] * 3)
-    equal("also for the released command", verified(released_command(version)), [True] * 3)
+    equal("all three are whole", verified(kbroker, key), [True] * 3)
+    equal("also for the released command", verified(released_command(version), key), [True] * 3)
 
-    restore("the second backup restores everything", wanted, "--backup", listed[1].split()[0])
-    equal("its queue goes on with the oldest unfinished job", values_of(remaining("jobs", "thumbnails"))[:2], [b"delayed", b"due"])
-    kbroker("backup", "prune", PLACE, "--keep", "1")
-    equal("a prune leaves the third one", [line.split()[0] for line in backups(kbroker, PLACE)], [third["id"]])
-    restore("which restores everything, too", wanted + added)
+    restore("the second backup restores everything", wanted, *key, "--backup", listed[1].split()[0])
+    queues_go_on(wanted)
+    kbroker("backup", "prune", PLACE, *key, "--keep", "1")
+    equal("a prune leaves the third one",
+          [line.split()[0] for line in backups(kbroker, PLACE, *key)], [third["id"]])
+    restore("which restores everything, too", wanted + added, *key)
 
 
-def run_backups(version):
+def run_backups(version, fixture="backups"):
     def main():
         kbroker("broker", "stop")
         wanted = unpack(version, "alone-stopped", DIR)
         try:
             with hour_later(wanted):
-                test(version, wanted)
+                test(version, fixture, wanted)
         finally:
             shutil.rmtree(PLACE, ignore_errors=True)
     device_lib.run(main)

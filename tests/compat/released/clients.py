@@ -8,17 +8,17 @@ import os
 import shutil
 import subprocess
 
-from device_lib import DIR, equal, results, run, say, topic
+from device_lib import DIR, run, topic
 import nlclient
-
-RELEASED = os.environ["KBROKER_RELEASED"]
+from tap import equal, results, say
+from versions import VERSIONS, built
 
 
 class Version:
     """A released version"""
 
     def __init__(self, name):
-        self.tools, self.source = f"{RELEASED}/{name}/tools", f"{RELEASED}/{name}/source"
+        self.tools, self.source = f"{built(name)}/tools", f"{built(name)}/source"
 
     def run(self, *argv, text=None):
         """(exit status, what its command prints)"""
@@ -86,10 +86,10 @@ def netlink(version):
 
 
 def main():
-    for name in sorted(os.listdir(RELEASED)):
-        if name.isdigit():
-            for test in netlink, commands, libraries:
-                test(Version(name))
+    for name in VERSIONS:
+        print(f"# version {name}")
+        for test in netlink, commands, libraries:
+            test(Version(name))
 
 
 run(main)

@@ -4,6 +4,7 @@ upgrade. Written beside a directory of a released version, and compared with wha
 the current version finds in it.
 """
 import json
+import re
 import time
 import types
 import zlib
@@ -80,7 +81,9 @@ def content(ask, kinds=ALL_KINDS):
     found = [f"broker {json.dumps({key: broker[key] for key in keys}, sort_keys=True)}"]
     names = sorted(topic["topic"] for topic in json.loads(ask("topic", "list", "--json")))
     keys = "id", "partitions", "uid", "gid", "mode", "configs"
-    for topic in json.loads(ask("topic", "describe", *names, "--json")):
+    # @ask may mix in standard error, where the command warns of the groups that hold a topic.
+    described = re.sub(r'\{"(warning|remark)":.*\n', "", ask("topic", "describe", *names, "--json"))
+    for topic in json.loads(described):
         # how a broker keeps its own topics small is its own business
         if topic["topic"].startswith("__"):
             topic["configs"].pop("cleanup.policy", None)
@@ -95,10 +98,10 @@ def content(ask, kinds=ALL_KINDS):
     return found + committed(ask) + [line for kind in LISTS if kind in kinds for line in listed(ask, kind)]
 
 
-def backups(ask, place):
+def backups(ask, place, *options):
     """The id and the figures of each backup"""
     return [f"{each['id']} {each['topics_count']} {each['records']} {each['bytes']}"
-            for each in json.loads(ask("backup", "list", place, "--json"))]
+            for each in json.loads(ask("backup", "list", place, *options, "--json"))]
 
 
 def level(node):

@@ -3,20 +3,23 @@
 # tier: release
 # timeout: 600
 """Released daemons with the current module, replaced by current ones one node after the other
-while clients write: both versions decide together meanwhile. KBROKER_RELEASED_VERSION=1 or 2 takes those of 0.1.0
-or 0.2.0 instead of 0.3.0.
+while clients write: both versions decide together meanwhile. They are the last release's, unless
+KBROKER_RELEASED_VERSION names another folder, such as 1 for 0.1.0.
 """
 import os
 import signal
 
 import cluster_nodes
-from device_lib import say, wait_for
+from tap import say
+from versions import VERSIONS, built
+from waits import comes_true
 
 PARTITIONS = 3
 
 
 def begin():
-    cluster_nodes.Node.program = os.environ["KBROKER_RELEASED"] + f"/{os.environ.get('KBROKER_RELEASED_VERSION', '3')}/tools/kbrokerd"
+    version = os.environ.get("KBROKER_RELEASED_VERSION", VERSIONS[0])
+    cluster_nodes.Node.program = f"{built(version)}/tools/kbrokerd"
     return cluster_nodes.cluster()
 
 
@@ -24,7 +27,8 @@ def replace_daemon(node, nodes, producers):
     node.kill_daemon(signal.SIGTERM)
     node.program = "kbrokerd"
     node.start_daemon()
-    say(wait_for(lambda: all(other.alive() == {1, 2, 3} for other in nodes)), f"node {node.id} has the current daemon: all are alive")
+    say(comes_true(lambda: all(other.alive() == {1, 2, 3} for other in nodes)),
+        f"node {node.id} has the current daemon: all are alive")
     say(all(cluster_nodes.whole(nodes, "t", partition) for partition in range(PARTITIONS)), "all replicas are in sync")
     say(all(producer.writes() for producer in producers), "all producers go on")
     name = f"after-{node.id}"

@@ -2,8 +2,8 @@
 """fill.py OUT alone|cluster stopped|cut: with the version of kbroker that runs here, fill
 the directory of a broker, or those of a cluster of three with its daemons; stop it or cut
 the power; and pack the directories into OUT, with a text of what is in them. The broker that is
-stopped also leaves its backups. "fill.py OUT mirrors stopped" packs two brokers and the files of
-the mirrors between them. Run by tests/compat/released/make.
+stopped also leaves its backups, plain and encrypted. "fill.py OUT mirrors stopped" packs two
+brokers and the files of the mirrors between them. Run by tests/compat/released/make.
 """
 import fcntl
 import glob
@@ -15,13 +15,18 @@ import subprocess
 import sys
 import time
 
-from backup_lib import PLACE
-from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
+from backups import options_of
 import cluster_nodes
-from device_lib import DIR, batch, kbroker, set_acks, wait_for
+from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
+from device_lib import DIR, batch, kbroker, set_acks
+import holds
+import journal
 import mirrors
+import pending
 from queue_lib import ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, dead_letters
 import txn_client
+from waits import comes_true, wait_for
+from words_lib import answer as answer_job
 
 DISK = "/var/lib/kbroker"
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, struct.pack("I", 2)
@@ -29,7 +34,13 @@ CODECS = "none", "gzip", "snappy", "lz4", "zstd"
 # What expires is to be there however much later the directory is opened.
 CONFIGS = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647", "offsets.topic.num.partitions=3",
            "group.initial.rebalance.delay.ms=0", "deleted.topic.retention.ms=-1", "transaction.state.log.num.partitions=3",
-           "transaction.max.timeout.ms=2147483647", "log.cleaner.backoff.ms=100", "log.flush.offset.checkpoint.interval.ms=500")
+           "transaction.max.timeout.ms=2147483647", "log.cleaner.backoff.ms=100",
+           "log.flush.offset.checkpoint.interval.ms=500", "log.retention.check.interval.ms=500")
+# The lines that describe each place of backups. Encrypted records do not shrink in an archive, so
+# that place lacks the large topics.
+PLACES = {"backups": [],
+          "backups-encrypted": [f"key {bytes(range(32)).hex()}", "without orders",
+                                "without compacted", f"without {holds.TOPIC}"]}
 DAY_MS = 86400000
 HEADER = f"""# SPDX-License-Identifier: GPL-2.0-only
 # What is in the archive of this name, as tests/compat/released/content.py shows it. Records with
@@ -47,7 +58,7 @@ def sync(path):
 
 def must(condition, what):
     """It does in the end: a cluster may take a moment to know what it was told."""
-    if not wait_for(condition):
+    if not comes_true(condition):
         raise RuntimeError(f"never: {what}")
 
 
@@ -56,7 +67,7 @@ class Filler:
 
     def __init__(self, ask, devices, leader, nodes):
         self.ask, self.devices, self.leader, self.nodes = ask, devices, leader, nodes
-        self.extra, self.workers = [], []
+        self.extra, self.workers, self.journaled = [], [], []
 
     def topic(self, name, partitions, *configs):
         self.ask("topic", "create", name, "--partitions", str(partitions),
@@ -192,7 +203,8 @@ class Filler:
         self.write("jobs", "accepted\ndead\ndelayed\ndue\nheld\nretried\nfinished\n")
         worker = Worker("jobs", "thumbnails", 7, EXPLICIT, dev=self.devices)
         jobs = {job.value.decode(): job for job in worker.gather(7)}
-        for value, kind, delay_ms in (("accepted", ACCEPT, 0), ("dead", REJECT, 0), ("delayed", RELEASE, DAY_MS),
+        answer_job(worker, REJECT, jobs["dead"].offset, reason=b"no picture")
+        for value, kind, delay_ms in (("accepted", ACCEPT, 0), ("delayed", RELEASE, DAY_MS),
                                       ("due", RELEASE, HOUR_MS // 2), ("finished", ACCEPT, 0), ("retried", RELEASE, 0)):
             worker.ack(kind, jobs[value], delay_ms)
         worker.take()
@@ -232,8 +244,14 @@ class Filler:
         self.compacted()
         self.transactions()
         self.queues()
+        pending.fill(self, DISK)
+        holds.fill(self)
         self.security(everywhere)
         self.extra.append(f"clock {int(time.time())}")
+
+    def journal(self, brokers):
+        self.journaled = journal.fill(self, brokers)
+        self.extra.append("journal " + " ".join(self.journaled))
 
     def late(self):
         """Writes that do not wait for the disk, after all others have reached it"""
@@ -250,11 +268,13 @@ def cut_power():
     os.close(root)
 
 
-def boot():
-    """Mount the disk as after a power cut."""
+def boot(journaled):
+    """Mount the disk as after a power cut. @journaled: the values that only journals may have"""
     source = subprocess.run(("findmnt", "-no", "SOURCE", DISK), check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
     must(lambda: subprocess.run(("umount", DISK), check=False).returncode == 0, "the disk is no longer in use")
     subprocess.run(("mount", "-t", "ext4", source, DISK), check=True)
+    if wrong := journal.misplaced(DISK, journaled):
+        raise RuntimeError(f"not only in a journal: {wrong}")
 
 
 def pack(out, name, directory, wanted):
@@ -267,6 +287,12 @@ def pack(out, name, directory, wanted):
                    f"xz -9e >{out}/{name}.tar.xz", shell=True, check=True)
 
 
+def back_up():
+    for name, lines in PLACES.items():
+        key, topics = options_of(lines)
+        kbroker("backup", f"{DISK}/{name}", *key, *topics)
+
+
 def fill_alone(out, end):
     shutil.rmtree(DIR, ignore_errors=True)
     os.makedirs(DIR)
@@ -275,19 +301,23 @@ def fill_alone(out, end):
     filler = Filler(kbroker, "/dev/kbroker", lambda topic, partition: ("127.0.0.1", 9092), alone(kbroker))
     filler.fill()
     if end == "stopped":
-        kbroker("backup", PLACE)
+        back_up()
     filler.again()
     filler.produce("gzip", ["after the first backup"])
+    if end == "cut":
+        filler.journal([kbroker])
     wanted = content(kbroker) + filler.extra
     if end == "cut":
         filler.late()
         cut_power()
         subprocess.run(("kbroker", "broker", "stop", "--crash"), check=False)
         filler.close()
-        boot()
+        boot(filler.journaled)
     else:
-        kbroker("backup", PLACE)
-        pack(out, "backups", PLACE, [f"backup {line}" for line in backups(kbroker, PLACE)])
+        back_up()
+        for name, lines in PLACES.items():
+            listed = backups(kbroker, f"{DISK}/{name}", *options_of(lines)[0])
+            pack(out, name, f"{DISK}/{name}", lines + [f"backup {line}" for line in listed])
         kbroker("broker", "stop")
     pack(out, f"alone-{end}", DIR, wanted)
 
@@ -299,7 +329,7 @@ def agreed(nodes):
     def look():
         found[:] = [[line for line in content(node.run) if not line.startswith("broker ")] for node in nodes]
         return all(lines == found[0] for lines in found)
-    if not wait_for(look):
+    if not comes_true(look):
         for lines in found[1:]:
             print("".join(f"# only at one node: {line}\n" for line in sorted(set(found[0]) ^ set(lines))[:20]))
         raise RuntimeError("the nodes do not agree")
@@ -320,6 +350,8 @@ def fill_cluster(out, end):
         filler.fill("--all-brokers")
         for path in glob.glob(f"{cluster_nodes.ROOT}/daemon*/*"):
             sync(path)  # "kbroker cluster init" does it, unlike the selftests
+        if end == "cut":
+            filler.journal([node.run for node in nodes])
         wanted = agreed(nodes) + filler.extra + [f"level {level(nodes[0])}"]
         if end == "cut":
             filler.late()
@@ -330,9 +362,9 @@ def fill_cluster(out, end):
             node.kill_daemon(signal.SIGKILL if end == "cut" else signal.SIGTERM)
         filler.close()
         if end == "cut":
-            boot()
+            boot(filler.journaled)
         pack(out, f"cluster-{end}", cluster_nodes.ROOT, wanted)
-    cluster_nodes.run(main)
+    cluster_nodes.run(main, diverges="all brokers have stopped")
 
 
 def fill_mirrors(out, _):

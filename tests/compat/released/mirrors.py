@@ -7,11 +7,14 @@ import shutil
 import subprocess
 import time
 
-from device_lib import DIR, equal, kbroker, say, wait_for
+from device_lib import DIR, kbroker
 import follow_lib
 from follow_lib import Mirror, Side
 from forward_lib import HUB_DIR, STATE, TARGET, processes, run_with_hub, start_hub
-from opened import hour_later, unpack
+from opened import hour_later, of_kind, unpack
+from tap import equal, say
+from versions import built
+from waits import comes_true, wait_for
 
 NAMES = "follower", "forwarder"
 PACKED = "/var/lib/kbroker/packed"
@@ -19,6 +22,8 @@ PACKED = "/var/lib/kbroker/packed"
 FOLDERS = {"here": DIR, "hub": HUB_DIR, "definitions": follow_lib.FILES[0], "state": STATE}
 # Records of "out" that were deleted before they were forwarded
 LOST = range(10, 13)
+# The group with which the forwarder holds the records of "out"
+HOLDER = "__mirror:forwarder"
 here, hub = Side("kbroker"), Side("hub", "hub")
 
 
@@ -43,7 +48,7 @@ def arrive(when, count, mirrors, lost=LOST):
         def values(side=side, topic=topic):
             return side.attempt("consume", topic, "--from-beginning", "--exit")[1].split()
         wanted = [str(number) for number in range(count) if number not in missing]
-        say(wait_for(lambda values=values, wanted=wanted: values() == wanted, 120),
+        say(comes_true(lambda values=values, wanted=wanted: values() == wanted, 120),
             f"{when}: the {mirror.name} has copied each record once", f"{values()}\n{mirror.log()}")
 
 
@@ -64,6 +69,7 @@ def fill(pack):
         for side, topic in (hub, "in"), (here, "out"):
             side.run("broker", "alter", "--config", "offsets.topic.num.partitions=1")
             side.create(topic, 1, "retention.ms=-1")
+        here.run("topic", "alter", "out", "--config", f"retention.hold.groups={HOLDER}")
         write(range(10))
         for group in "copied", "moved":
             hub.commit(group, "in", 3)
@@ -71,41 +77,49 @@ def fill(pack):
         here.run("mirror", "--to", TARGET, "out", "--name", "forwarder", "--save")
         mirrors = start()
         arrive("at first", 10, mirrors, ())
-        say(wait_for(lambda: [here.committed(group) for group in ("copied", "moved")] == [3, 3]), "the offsets are copied")
+        say(comes_true(lambda: [here.committed(group) for group in ("copied", "moved")] == [3, 3]),
+            "the offsets are copied")
         stop(mirrors)
         here.commit("moved", "in", 8)
         write(range(10, 15))
         here.run("partition", "delete-records", "out", "0", "--offset", str(LOST.stop))
         mirrors = start()
         arrive("after a loss", 15, mirrors)
+        wait_for(lambda: here.committed(HOLDER) == 15)
         stop(mirrors)
         write(range(15, 20))
         stop_brokers()
         for name, path in FOLDERS.items():
             subprocess.run(("cp", "-aT", path, f"{PACKED}/{name}"), check=True)
-        pack(PACKED, [f"clock {int(time.time())}"])
+        pack(PACKED, [f"clock {int(time.time())}", "hold 15"])
     os.makedirs(PACKED)
     run_with_hub(main)
 
 
-def go_on(version):
+def go_on(version, wanted):
     kbroker("broker", "start", "--dir", DIR)
     start_hub()
     equal("both saved mirrors are listed", sorted((each["mirror"], each["state"]) for each in here.json("mirror", "list")),
           [(name, "not-running") for name in NAMES])
+    for offset, in of_kind(wanted, "hold"):
+        equal("the forwarder holds what it has not copied", here.committed(HOLDER), int(offset))
     hub.commit("copied", "in", 12)
     mirrors = start()
     arrive("what had waited", 20, mirrors)
-    say(wait_for(lambda: here.committed("copied") == 12), "a group follows its new offset at the source")
+    say(comes_true(lambda: here.committed("copied") == 12),
+        "a group follows its new offset at the source")
     equal("one that has moved on here keeps its own", here.committed("moved"), 8)
-    say(wait_for(lambda: [each["lost_records"] for each in mirrors[1].status()["partitions_list"]] == [len(LOST)]),
+    say(comes_true(lambda: [each["lost_records"]
+                            for each in mirrors[1].status()["partitions_list"]] == [len(LOST)]),
         "the forwarder still counts the records that it has lost", str(mirrors[1].status()))
     equal("and lists them once", losses(), [["out", "0", str(LOST[0]), str(LOST[-1])]])
+    if of_kind(wanted, "hold"):
+        say(comes_true(lambda: here.committed(HOLDER) == 20), "its hold moves on")
     stop(mirrors)
 
     write(range(20, 25))
     path = os.environ["PATH"]
-    os.environ["PATH"] = f"{os.environ['KBROKER_RELEASED']}/{version}/tools:{path}"
+    os.environ["PATH"] = f"{built(version)}/tools:{path}"
     mirrors = start()
     os.environ["PATH"] = path
     arrive("the released programs with the current module", 25, mirrors)
@@ -126,7 +140,7 @@ def run_mirrors(version):
                 os.makedirs(path)
                 subprocess.run(("cp", "-aT", f"{PACKED}/{name}", path), check=True)
             with hour_later(wanted):
-                go_on(version)
+                go_on(version, wanted)
         finally:
             shutil.rmtree(PACKED)
             follow_lib.remove_files()

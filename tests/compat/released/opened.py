@@ -11,20 +11,25 @@ import subprocess
 import time
 
 from adopt_lib import Machine
-from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences, level
 import cluster_nodes
+from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences, level
 import device_lib
-from device_lib import DIR, batch, equal, kbroker, say, wait_for
+from device_lib import DIR, batch, kbroker
+import holds
+import journal
+import pending
 from queue_lib import Worker, brief, dead_letters, put, remaining
 from queue_view_lib import shows
 from sasl_lib import authenticate, produced, try_login
+from tap import equal, say
 import txn_client
+from versions import HERE, built, highest_level
+from waits import comes_true, wait_for
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
 SASL_PORT = 9093
 # Kinds of lines that content() does not find: the test uses what they describe.
-USED = ("producer", "transaction", "clock", "level")
+USED = ("producer", "transaction", "clock", "level", "journal", "due")
 
 
 def unpack(version, name, directory):
@@ -33,12 +38,15 @@ def unpack(version, name, directory):
     os.makedirs(directory)
     subprocess.run(("tar", "-C", directory, "-xJf", f"{HERE}/{version}/{name}.tar.xz"), check=True)
     with open(f"{HERE}/{version}/{name}.txt", encoding="utf-8") as file:
-        return [line for line in file.read().splitlines() if not line.startswith("#")]
+        wanted = [line for line in file.read().splitlines() if not line.startswith("#")]
+    for values in of_kind(wanted, "journal"):
+        journal.check(name, directory, values, wanted)
+    return wanted
 
 
 def released_command(version):
     """The command of that version, as content() takes it"""
-    return lambda *argv: subprocess.run((f"{os.environ['KBROKER_RELEASED']}/{version}/tools/kbroker", *argv),
+    return lambda *argv: subprocess.run((f"{built(version)}/tools/kbroker", *argv),
                                         check=True, text=True, stdout=subprocess.PIPE).stdout
 
 
@@ -68,7 +76,7 @@ def compare(name, wanted, ask, seconds=0):
         found = [line for line in content(ask, kinds) if line.split(" ", 1)[0] in kinds]
         lost[:], new[:] = differences(wanted, found)
         return not lost and not new
-    if not say(wait_for(look, seconds), name):
+    if not say(comes_true(look, seconds), name):
         print("".join([f"# missing: {line}\n" for line in lost[:10]] + [f"# new: {line}\n" for line in new[:10]]), end="")
 
 
@@ -113,9 +121,11 @@ def end_transactions(name, wanted, ask, nodes, leader):
             conn.produce(topic, partition, batch((b"behind it",)))
             conn.close()
         records = sorted(["behind it"] * 2 + ([topic, topic, "more"] if going else []))
-        say(wait_for(lambda: committed_values(ask, topic) == records), f"{name}: {topic} is {'committed' if going else 'aborted'}")
+        say(comes_true(lambda: committed_values(ask, topic) == records),
+            f"{name}: {topic} is {'committed' if going else 'aborted'}")
         groups = coordinator(leader(topic, 0), topic)
-        say(wait_for(lambda: groups.offset_of(topic, "lines") == (3 if going else -1)), f"{name}: and so is its group's offset")
+        say(comes_true(lambda: groups.offset_of(topic, "lines") == (3 if going else -1)),
+            f"{name}: and so is its group's offset")
         groups.close()
 
 
@@ -149,6 +159,10 @@ def work_off(name, wanted, ask, devices):
         equal(f"{name}: it becomes a dead letter once that has a topic",
               [letter["value"] for letter in dead_letters("dlq.refused.stuck", 1, devices)], [b"kept"])
     equal(f"{name}: a new queue begins at the end, as its config says", begins_at(ask, devices, "future"), b"new")
+    for times in of_kind(wanted, "due"):
+        pending.go_on(name, ask, devices, times)
+    if of_kind(wanted, f"topic {holds.TOPIC}"):
+        holds.go_on(name, ask, devices)
 
 
 def begins_at(ask, devices, group):
@@ -175,7 +189,8 @@ def undelete(name, wanted, ask):
     if not of_kind(wanted, "deleted"):
         return
     ask("topic", "undelete", "gone")
-    say(wait_for(lambda: committed_values(ask, "gone") == ["old"]), f"{name}: a deleted topic comes back")
+    say(comes_true(lambda: committed_values(ask, "gone") == ["old"]),
+        f"{name}: a deleted topic comes back")
 
 
 def write_and_read(name, ask, devices):
@@ -266,7 +281,7 @@ def run_cluster(version, name, rolling=False):
         nodes = [cluster_nodes.Node(number) for number in (1, 2, 3)]
         for node in nodes:
             if rolling:
-                node.program = f"{os.environ['KBROKER_RELEASED']}/{version}/tools/kbrokerd"
+                node.program = f"{built(version)}/tools/kbrokerd"
             node.start_broker()
             node.start_daemon()
         return nodes
@@ -279,7 +294,8 @@ def run_cluster(version, name, rolling=False):
         topics = [line.split()[1] for line in wanted if line.startswith("topic ")]
         # ACLs hide "secret" from the client that asks
         parts = [(topic, 0) for topic in topics if topic != "secret"] + [("orders", 1), ("orders", 2)]
-        if not say(wait_for(lambda: nodes[0].alive() == {1, 2, 3}), f"{name}: the nodes find each other") or \
+        if not say(comes_true(lambda: nodes[0].alive() == {1, 2, 3}),
+                   f"{name}: the nodes find each other") or \
                 not say(all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: all replicas are in sync"):
             return
         for number, in of_kind(wanted, "level"):
@@ -291,7 +307,7 @@ def run_cluster(version, name, rolling=False):
                 node.program = "kbrokerd"
                 node.start_broker()
                 node.start_daemon()
-                say(wait_for(lambda: all(other.alive() == {1, 2, 3} for other in nodes)) and
+                say(comes_true(lambda: all(other.alive() == {1, 2, 3} for other in nodes)) and
                     all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: node {node.id} is upgraded, and in sync")
             compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
 
@@ -309,8 +325,10 @@ def run_cluster(version, name, rolling=False):
         if of_kind(wanted, "user"):
             log_in(name, wanted, leading("secret", 0).run, leading("secret", 0).address)
         undelete(name, wanted, nodes[0].run)
-        say(wait_for(lambda: not subprocess.run(
+        say(comes_true(lambda: not subprocess.run(
             ("kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "cluster", "upgrade", "--daemon-dir", nodes[0].daemon_dir),
             stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode), f"{name}: the cluster's level is raised")
+        say(comes_true(lambda: all(level(node) == highest_level() for node in nodes)),
+            f"{name}: all nodes have the highest level")
         write_and_read(name, nodes[1].run, f"/dev/{nodes[1].name}")
     cluster_nodes.run(main, begin)

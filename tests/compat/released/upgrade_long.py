@@ -6,7 +6,8 @@
 # timeout: 900
 """A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
 through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.
-At the end the released module must refuse the directory while it has a journal.
+At the end the released module gets the directory with a journal: it replays that, or refuses it if
+it is older than 0.4.0. The last release comes first; KBROKER_RELEASED_VERSION chooses a single one.
 """
 import errno
 import glob
@@ -16,11 +17,12 @@ import re
 import select
 import shutil
 import subprocess
-import sys
 import threading
 import time
 
-from device_lib import DEV, DIR, equal, kbroker, run, say, wait_for
+from device_lib import DEV, DIR, kbroker, run
+from tap import equal, say, skip_all
+from waits import comes_true, wait_for
 
 RELEASED = os.environ["KBROKER_RELEASED"]
 SERIES = ".".join(os.uname().release.split(".")[:2])
@@ -120,7 +122,8 @@ class Consumer(Program):
 
 def go_on(programs):
     goals = {program: len(program.done) + STEP for program in programs}
-    wait_for(lambda: all(len(program.done) >= goal for program, goal in goals.items()), 120)
+    if comes_true(lambda: all(len(program.done) >= goal for program, goal in goals.items()), 120):
+        return []
     return [program.name for program, goal in goals.items() if len(program.done) < goal]
 
 
@@ -173,10 +176,17 @@ def start_with(directory):
 def go_back(directory):
     with open(NODE, "wb", buffering=0) as node:
         wait_for(lambda: node.write(b"small\n") and glob.glob(f"{DIR}/devices-0/journal.*"))
+    records = stored("devices")
     kbroker("broker", "stop", "--crash")
     refusal = start_with(directory)
-    say("has version 2" in refusal, "the released module refuses a directory with a journal", refusal)
+    if os.path.exists(f"{directory}/source/kmod/codec/journal.c"):
+        equal("the released module replays the journal and removes it",
+              (refusal, glob.glob(f"{DIR}/journal.*")), ("", []))
+    else:
+        say("has version 2" in refusal, "the released module refuses a directory with a journal",
+            refusal)
     kbroker("broker", "start", "--dir", DIR)
+    equal("no record is lost by that", stored("devices"), records)
     kbroker("broker", "stop")
     equal("and takes it after a clean stop", start_with(directory), "")
     kbroker("broker", "start", "--dir", DIR)
@@ -230,9 +240,9 @@ def main():
         test(os.path.dirname(os.path.dirname(module)))
 
 
-modules = sorted(glob.glob(f"{RELEASED}/*/{SERIES}/kbroker.ko"))
+chosen = os.environ.get("KBROKER_RELEASED_VERSION", "*")
+modules = sorted(glob.glob(f"{RELEASED}/{chosen}/{SERIES}/kbroker.ko"), reverse=True)
 if os.environ.get("KBROKER_SELFTEST_UML") or not modules:
-    print("1..0 # SKIP no released module can be loaded into this kernel")
-    sys.exit(0)
+    skip_all("no released module can be loaded into this kernel")
 import confluent_kafka  # noqa: E402 slow, so only if it is needed
 run(main)

@@ -1,0 +1,6 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""Mirrors of 0.4.0 in both directions, with their saved definitions and state"""
+from mirrors import run_mirrors
+
+run_mirrors("4")

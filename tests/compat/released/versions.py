@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The released versions, by the names of their folders, and what the current one is."""
+import os
+import pathlib
+import re
+
+HERE = pathlib.Path(__file__).resolve().parent
+TOP = HERE.parents[2]
+# The newest comes first.
+VERSIONS = sorted((path.parent.name for path in HERE.glob("*/source.tar.xz")), key=int)[::-1]
+
+
+def built(version):
+    """The folder with the source and the tools that "build" has made of a version"""
+    return f"{os.environ['KBROKER_RELEASED']}/{version}"
+
+
+def highest_level():
+    """The highest cluster level of the current version. A released one may have the same."""
+    header = (TOP / "tools/kbrokerd/state/encode.h").read_text(encoding="utf-8")
+    return int(re.search(r"#define KBD_LEVEL\s+(\d+)", header)[1])
