@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because the benchmark runs for a time without a pause
 # "bench compare": its figures are those of what the broker has seen, it leaves no topic behind, and
 # it names the cause of each failure.
 . "$(dirname "$0")/../lib.sh"

@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because it reads beside a writer that never pauses
 # "produce" and "consume": records come out as they went in, split and printed as requested. After
 # Ctrl-C and errors the command reports how many records are stored.
 . "$(dirname "$0")/../lib.sh"

@@ -17,6 +17,7 @@ import struct
 import subprocess
 import threading
 
+from clock_lib import let_time_pass
 from cluster_lib import BROKERS, join, run
 from device_lib import RECORD, SET_ACKS, Thread, fails, last_write, open_, record
 from nlclient import K, attr
@@ -91,6 +92,7 @@ class Writer(Thread):
         fd = os.open(self.path, os.O_WRONLY)
         number = 0
         while not self.halt.is_set():
+            let_time_pass()
             try:
                 os.write(fd, f"{self.name_} {number}\n".encode())
                 self.acked.append(number)

@@ -12,6 +12,7 @@ import select
 import signal
 import threading
 
+from clock_lib import let_time_pass
 from cluster_lib import BROKERS, join, run
 from device_lib import BATCH, RECORD, Thread, fails, open_, parse_record, position, seek_time
 from nlclient import K, attr
@@ -162,6 +163,7 @@ def leaders(part, followers, count):
 
     def write():
         while not halt.is_set():
+            let_time_pass()
             try:
                 put(range(numbers[0], numbers[0] + 10))
             except OSError as error:

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because the command warns of the simulated clock's disk, which is in memory
 # timeout: 2400
 """The commands of README.md, the quick start and the pages of concepts and queues, run as a reader types them.
 
@@ -18,6 +19,7 @@ import subprocess
 import sys
 import time
 
+from convergence import check_convergence
 from tap import plan, say
 
 TOP = os.path.abspath(f"{__file__}/../../../..")
@@ -147,6 +149,7 @@ def main():
     clean()
     for page in ("Documentation/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
         try_session(page, literal(read(page)))
+        check_convergence()
         clean()
     return plan()
 
