@@ -11,6 +11,7 @@ import random
 import threading
 import time
 
+from clock_lib import let_time_pass
 from cluster_moves import does, layout
 from cluster_nodes import leader_of, run, whole
 from device_lib import (BATCH, RECORD, Thread, batch, open_, parse_record, position, records_of,
@@ -120,6 +121,7 @@ class Writer(Thread):
         set_acks(fd, self.acks)
         failed = False
         while not self.halt.is_set() and not self.errors["EROFS"]:
+            let_time_pass()
             try:
                 at = position(fd)["high_watermark"] if failed else self.at
                 batches = []

@@ -7,13 +7,12 @@ import mmap
 import os
 import select
 import struct
-import time
 
 from device_lib import (BATCH, DEV, DIR, OPEN_PROGRESS, RECORD, batch, commit, fails, kbroker,
                         open_, parse_batches, parse_record, position, run, set_format, set_max_poll,
                         share, topic)
 from tap import equal, say
-from waits import comes_true
+from waits import comes_true, wait_for
 
 FAR = 2 ** 63 - 1
 
@@ -117,9 +116,8 @@ def recalls():
     member.consume(6)
     set_max_poll(member.fd, 50)
     other = Member("r", "g")
-    end = time.monotonic() + 60
-    while share(other.fd)["count"] < 2 and time.monotonic() < end:
-        select.select([member.fd], [], [], 0)
+    wait_for(lambda: select.select([member.fd], [], [], 0) and share(other.fd)["count"] >= 2,
+             pause=0.001)
     equal("G13: a member that only polls loses its partitions", share(other.fd)["count"], 2)
     equal("G23: after its page was counted", (other.counted(partition), member.recalled()), (6, True))
     member.consume(9)
