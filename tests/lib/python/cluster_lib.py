@@ -130,7 +130,7 @@ def join(brokers, secret):
             broker.meet(other)
 
 
-def run(main):
+def run(main, diverges=None):
     """The frame of a test: three brokers, main(), the plan."""
     shutil.rmtree(ROOT, ignore_errors=True)
     brokers = []
@@ -139,7 +139,7 @@ def run(main):
         for number in BROKERS:
             brokers.append(Broker(number))
         main(*brokers)
-        check_convergence()
+        check_convergence(diverges)
     except Exception:
         aborted()
     finally:

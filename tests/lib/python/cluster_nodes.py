@@ -273,6 +273,8 @@ class Producer(threading.Thread):
         self.ended, self.id = False, next(Producer.ids)
         self.conn = None
         self.number = 0     # of the next record
+        # Each simulated second costs all its writes, so there are fewer while nobody waits for one.
+        self.eager, self.wanted = not simulated(), 0
 
     @staticmethod
     def value(name, partition, number):
@@ -318,7 +320,7 @@ class Producer(threading.Thread):
             self.gaps.append((now - self.last, now))
             self.number += 1
             # the machine has other things to do as well
-            time.sleep(0.005)
+            time.sleep(0.005 if self.eager or len(self.acked) < self.wanted else 0.1)
             self.last = time.monotonic()
 
     def stop(self):
@@ -328,7 +330,7 @@ class Producer(threading.Thread):
 
     def writes(self, more=20):
         """Wait until this many more are acknowledged."""
-        want = len(self.acked) + more
+        want = self.wanted = len(self.acked) + more
         return wait_for(lambda: len(self.acked) >= want)
 
 
@@ -405,10 +407,7 @@ def run(main, begin=cluster, failover=False, diverges=None, **options):
         Node.peers = nodes = begin(**options)
         settled(nodes)
         main(nodes)
-        if diverges:
-            diag(f"the replicas are not compared: {diverges}")
-        else:
-            check_convergence()
+        check_convergence(diverges)
         for log in glob.glob(f"{ROOT}/daemon*/out"):
             with open(log, "rb") as file:
                 for line in file:

@@ -1,22 +1,15 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the tests of TLS between the nodes of a cluster."""
-import ctypes
 import json
 import re
 import subprocess
 
-from network import CLONE_NEWNET
+from network import in_namespace
 from waits import comes_true
 
 
 def inside(node, function):
-    setns = ctypes.CDLL(None).setns
-    with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{node.net}", encoding="ascii") as there:
-        setns(there.fileno(), CLONE_NEWNET)
-        try:
-            return function()
-        finally:
-            setns(home.fileno(), CLONE_NEWNET)
+    return in_namespace(node.net, function)
 
 
 def cluster_command(node, *argv):

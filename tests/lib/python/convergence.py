@@ -172,7 +172,11 @@ def divergence(seconds=60):
     return differences
 
 
-def check_convergence():
+def check_convergence(diverges=None):
+    """@diverges: why the replicas of this test need not agree"""
+    if diverges:
+        diag(f"the replicas are not compared: {diverges}")
+        return
     differences = divergence()
     say(not differences, "the in-sync replicas agree without a further write", *differences[:20])
 

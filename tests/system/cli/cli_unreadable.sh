@@ -67,6 +67,8 @@ topic_create wide --partitions 4
 for i in 0 1 2; do
 	seq 1000 >/dev/kbroker/wide/$i
 done
+# On the simulated clock the records age only during a sleep.
+sleep 0.01
 kbroker consume wide --group w --count 5 >/dev/null
 check_equal "the lag of a group that has read a little" "$(lag w | cut -d ' ' -f 1)" 2995
 kbroker group reset-offsets one --topic wide:0 --to-latest >/dev/null

@@ -73,6 +73,7 @@ def stop(nodes):
     """The longest time for which a producer waited that asks again every 10 ms"""
     stopped = leader(nodes)
     producer = Producer(nodes, "t", 0)
+    producer.eager = True
     producer.start()
     producer.writes()
     began = time.monotonic()

@@ -9,6 +9,7 @@ import shutil
 import signal
 
 from cluster_nodes import Producer, check_readback, leader_of, run, whole
+from convergence import check_convergence
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -129,6 +130,7 @@ def main(nodes):
         if node.id == leader_of(nodes, "t", 0):
             say(check_readback(node, producer), "what was acknowledged is there once, in order")
 
+    check_convergence()
     one.run("topic", "delete", "t")
     say(comes_true(lambda: not any("t\t" in node.run("topic", "list") for node in nodes)), "a topic deleted at one is gone at all")
     equal("no broker complains", [node.id for node in nodes if "refused" in node.daemon_log()], [])

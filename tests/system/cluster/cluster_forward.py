@@ -19,6 +19,7 @@ import threading
 
 from clock_lib import let_time_pass
 from cluster_lib import BROKERS, join, run
+from convergence import check_convergence
 from device_lib import RECORD, SET_ACKS, Thread, fails, last_write, open_, record
 from nlclient import K, attr
 from tap import equal, say
@@ -377,6 +378,7 @@ def main(one, two, three):
     moves(part, *everybody)
     killed(part, *everybody)
     waiting(part, one, two)
+    check_convergence()
     ends(one, two)
     stops(part, one, two)
 

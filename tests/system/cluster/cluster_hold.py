@@ -36,7 +36,7 @@ def main(nodes):
     wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/tick/2") for node in nodes))
     ticks = {leader_of(nodes, "tick", partition): partition for partition in range(3)}
 
-    def settled(among):
+    def kept_from(among):
         for node in among:
             checked("tick", ticks[node.id], node.run, f"/dev/{node.name}")
         return [starts("t", node.run)[0] for node in among]
@@ -56,11 +56,11 @@ def main(nodes):
     coordinator, third = (node for node in nodes if node is not leader)
     whole(nodes, OFFSETS)
     first.run("cluster", "reassign", f"{OFFSETS}/0", "--replicas", str(coordinator.id), "--daemon-dir", first.daemon_dir)
-    wait_for(lambda: whole([coordinator], OFFSETS))
+    whole([coordinator], OFFSETS)
     coordinator.stop_broker("--now")
     leader.run("topic", "alter", "t", *options(SHORT[1]))
     wait_for(lambda: Configs((third.address, PORT)).config((TOPIC, "t"), "retention.ms")[0] == str(HOUR))
-    equal("while the coordinator is away, leader and follower keep everything", settled([leader, third]), [0, 0])
+    equal("while the coordinator is away, leader and follower keep everything", kept_from([leader, third]), [0, 0])
     coordinator.start_broker()
     equal("then all replicas begin at the slowest group", [reaches("t", [2], node.run)[0] for node in nodes], [2, 2, 2])
 
@@ -68,7 +68,7 @@ def main(nodes):
     leader.stop_broker("--now")
     rest = [coordinator, third]
     say(comes_true(lambda: leader_of(rest, "t", 0) in (coordinator.id, third.id)), "the partition gets another leader")
-    equal("which holds, too", settled(rest), [2, 2])
+    equal("which holds, too", kept_from(rest), [2, 2])
     commit("reader", "t", 8, third.run)
     equal("and goes on to the start of the queue", [reaches("t", [4], node.run)[0] for node in rest], [4, 4])
     equal("whose jobs are all there", accept(third, 3), [4, 5, 6])

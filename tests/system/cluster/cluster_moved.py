@@ -8,7 +8,7 @@ import json
 import os
 import subprocess
 
-from cluster_nodes import run, whole
+from cluster_nodes import Node, run, whole
 from tap import say
 from waits import comes_true
 
@@ -58,7 +58,7 @@ def fails(result, status, text):
 def main(nodes):
     one, _, three = nodes
     one.run("topic", "create", "orders", "--partitions", "2", "--replication-factor", "3", "--mode", "0666")
-    say(whole(nodes, "orders") and produce(one, "a=1\nb=\n", "--header", "h=v", "--null") and
+    say(whole(nodes, "orders", 1) and produce(one, "a=1\nb=\n", "--header", "h=v", "--null") and
         produce(one, "".join(f"k{n}={'x' * 100}\n" for n in range(300)), "--compression", "lz4"), "a topic takes records")
     say(in_transaction(one, "aborted", "false").wait() == 1 and in_transaction(one, "committed", "true").wait() == 0,
         "a transaction is aborted, and one is committed")
@@ -100,7 +100,7 @@ def main(nodes):
         "so are zeros in the place of records")
 
     move(nodes, "1,2,3")
-    say(whole(nodes, "orders") and produce(one, "after=return\n"), "the replica returns")
+    say(whole(nodes, "orders", 1) and produce(one, "after=return\n"), "the replica returns")
     move(nodes, "1,2")
     say(comes_true(lambda: len(kept(three)) == 2 and three.run("topic", "list", "--deleted").count("only 1") == 2),
         "and is moved away again")
@@ -108,4 +108,5 @@ def main(nodes):
         "the later one is copied")
 
 
+Node.configs = ("transaction.state.log.num.partitions=1",)
 run(main)

@@ -5,6 +5,7 @@ node leads them (J3 of the ABI text). Without its coordinator, a leader soon sto
 """
 import os
 import subprocess
+import time
 
 from cluster_nodes import PORT, leader_of, run
 from cluster_queues import OFFSETS, dev, place
@@ -35,6 +36,8 @@ def devices(one, two, _three):
     write(one, b"old", LONG_AGO)
     with Worker("t", "duration", dev=dev(two)):
         write(one, b"recent", NOW)
+        # Other leaders find the start by its time, which includes the millisecond of open().
+        time.sleep(0.01)
         Worker("t", "latest", dev=dev(two)).close()
         write(one, b"backdated", LONG_AGO)
     equal("J3 with latest, a group gets what all leaders have got since open()", rest(two, "latest"), [b"backdated"] * 3)

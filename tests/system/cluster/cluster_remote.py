@@ -14,6 +14,7 @@ import threading
 
 from clock_lib import let_time_pass
 from cluster_lib import BROKERS, join, run
+from convergence import check_convergence
 from device_lib import BATCH, RECORD, Thread, fails, open_, parse_record, position, seek_time
 from nlclient import K, attr
 from tap import equal, say
@@ -251,6 +252,7 @@ def main(one, two, three):
     count = leaders(part, followers + [member], count)
     count = replicas(part, three, followers + [member], count)
     overtaken(one, count)
+    check_convergence()
     for broker in (one, two, three):
         answers = broker.client.ask(K["KBROKER_CMD_TOPIC_DEL"],
                                     attr(K["KBROKER_A_TOPIC_NAME"], "t") + attr(K["KBROKER_A_TOPIC_ID"], UUID))

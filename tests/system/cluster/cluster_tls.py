@@ -14,8 +14,7 @@ import subprocess
 import time
 
 import tls_lib
-from clock_lib import DAY, later
-from clock_lib import simulated
+from clock_lib import DAY, later, simulated
 from cluster_nodes import PORT, Producer, check_readback, leader_of, run, whole
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
 from listener_client import Connection, string
@@ -58,6 +57,8 @@ def switch_on(nodes, producer):
         "a node cannot require it before the others have it")
     say(refused(nodes[0], "must be off, optional or required", "tls", "yes") and refused(nodes[0], "needs a mode", "tls", "--reset"),
         "the command names its modes")
+    eager, producer.eager = producer.eager, True
+    producer.writes(1)
     producer.gaps.clear()
     for node in nodes:
         set_tls(node, "Optional")
@@ -66,6 +67,7 @@ def switch_on(nodes, producer):
     for node in nodes:
         set_tls(node, "required")
         say(producer.writes(), f"it is required at node {node.id}, and records are acknowledged")
+    producer.eager = eager
     print(f"# longest wait for an acknowledgement: {max(producer.gaps)[0]:.2f} s")
     if simulated():
         say(max(producer.gaps)[0] < 0.2, "no record has waited for a fifth of a second")

@@ -152,4 +152,4 @@ def main(one, two, _three):
           [list(got) for got in follow(LARGE[0], *SMALL, "free").copy()], [[LARGE[0]], ["free"]])
 
 
-run(main)
+run(main, diverges="the test plays the follower, whose broker has no logs")
