@@ -55,3 +55,13 @@ def plan():
 def done_testing():
     """Print the plan and exit, without waiting for threads that still block in a call."""
     os._exit(plan())
+
+
+def _thread_failed(failure):
+    if failure.exc_type is not SystemExit:
+        lines = traceback.format_exception(failure.exc_type, failure.exc_value,
+                                           failure.exc_traceback)
+        say(False, f"a thread ran to its end ({failure.exc_value!r:.200})", "".join(lines))
+
+
+threading.excepthook = _thread_failed
