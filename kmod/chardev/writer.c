@@ -74,6 +74,9 @@ int kbr_writer_reserve(struct kbr_writer *writer, size_t size, size_t keep)
 /** kbr_writer_reserve_stage() - grow writer.stage, like kbr_writer_reserve() */
 int kbr_writer_reserve_stage(struct kbr_writer *writer, size_t size, size_t keep)
 {
+	/* A long line arrives in pieces. Growing by half keeps the copying linear in its length. */
+	if (size > writer->stage_size)
+		size = max(size, keep + keep / 2);
 	return kbr_writer_grow(&writer->stage, &writer->stage_size, size, keep);
 }
 

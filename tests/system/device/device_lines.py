@@ -241,6 +241,20 @@ def volume():
     say(comes_true(lambda: lines_of(node) == data), "L2, L3, L10: 30000 lines in writes of odd sizes come back as they were")
 
 
+def growth():
+    """Each new buffer copies the whole line. One of this size comes from vmalloc()."""
+    node, start, piece = topic("t10", 1, "max.message.bytes=8000000"), 5 << 20, 1 << 16
+    sizes = set()
+    with open(node, "wb", buffering=0) as device:
+        written = device.write(bytes(start))
+        while written < start + 16 * piece:
+            written += device.write(bytes(piece))
+            with open("/proc/vmallocinfo", encoding="ascii") as areas:
+                sizes.add(sum(size for line in areas
+                              if "pages=" in line and (size := int(line.split()[1])) >= start))
+    say(len(sizes) <= 3, "a long line is not copied again for each piece", f"{len(sizes)} buffers")
+
+
 def main():
     writes()
     unfinished()
@@ -248,6 +262,7 @@ def main():
     too_long()
     reads()
     volume()
+    growth()
 
 
 run(main)
