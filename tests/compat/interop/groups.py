@@ -62,7 +62,8 @@ def come_and_go():
         def fed(name=name, group=group):
             topics[name].give(1)
             return group[1].records()
-        say(comes_true(fed, 90) and all_taken(group, topics[name]), f"{kinds[name]}: a second gets its share")
+        say(comes_true(fed, 90, pause=0.5) and all_taken(group, topics[name]),
+            f"{kinds[name]}: a second gets its share")
     for name, group in groups.items():
         say(group[0].leave(), f"{kinds[name]}: the first leaves")
     for name, group in groups.items():
@@ -86,7 +87,8 @@ def survive():
     def fed():
         feed.give(1)
         return all(member.records() for member in group)
-    say(comes_true(fed, 120) and all_taken(group, feed), "three kinds of clients in one group")
+    say(comes_true(fed, 120, pause=0.5) and all_taken(group, feed),
+        "three kinds of clients in one group")
     if HERE:
         restart()
         feed.give(5)

@@ -10,12 +10,12 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import time
 
 from confluent_kafka import Consumer, Producer
 from kafka import ConsumerRebalanceListener, KafkaConsumer
 
 from lib import BOOTSTRAP, KAFKA_PYTHON
+from waits import comes_true
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 KAFKAJS = os.environ.get("KBROKER_KAFKAJS") or os.path.expanduser("~/.cache/kbroker/npm/kafkajs/package")
@@ -185,12 +185,7 @@ def taken(group):
 
 def all_taken(group, feed, seconds=90):
     """Has each record been given to one of them?"""
-    end = time.monotonic() + seconds
-    while not feed.expected <= set(taken(group)):
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.05)
-    return True
+    return comes_true(lambda: feed.expected <= set(taken(group)), seconds)
 
 
 def twice(group):

@@ -16,7 +16,7 @@ import threading
 import time
 import zlib
 
-from tap import aborted, done_testing, equal, results, say  # noqa: F401
+from tap import aborted, done_testing, say
 from waits import wait_for
 
 DIR = "/var/lib/kbroker/test"

@@ -160,13 +160,13 @@ def reading():
     kbroker("broker", "stop")
     # The scrub would open them first.
     kbroker("broker", "start", "--dir", DIR, "--config", "log.segment.files.max=16", "--config", "log.scrub.bytes.per.second=0")
+    # The file cache spares what was used in the last tenth of a second.
+    time.sleep(0.2)
     many = topic("many", 24)
     for node in many * 2:
         with open(node, "wb", buffering=0) as device:
             device.write(b"x\n")
     fds = [os.open(node, os.O_RDONLY) for node in nodes]
-    # The kernel releases the files that a worker has closed at a later tick.
-    time.sleep(0.1)
     with open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as caches:
         caches.write("2")
     out, into, _ = pipe(2)
