@@ -170,6 +170,16 @@ static inline bool kbr_replica_leads(const struct kbr_partition *part)
 	return !part->replicas || READ_ONCE(part->replicas->role) == KBROKER_REPLICA_ROLE_LEADER;
 }
 
+/**
+ * kbr_replica_check_leader() - return -EREMOTE unless this broker may answer as @part's leader
+ *
+ * The partition's state alone does not show the role while the log has failed or is repaired.
+ */
+static inline int kbr_replica_check_leader(const struct kbr_partition *part)
+{
+	return kbr_replica_leads(part) ? kbr_partition_check_leader(part) : -EREMOTE;
+}
+
 /** kbr_replica_unfollow() - stop fetching @part; the fetcher does not touch it afterwards. Only in an operation */
 void kbr_replica_unfollow(struct kbr_partition *part);
 

@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
+#include "broker/replica_resign.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/fetched.h"
 #include "server/fetch_session.h"
@@ -299,10 +300,55 @@ static void kbr_watch_test_full(struct kunit *test)
 	kbr_watch_end(&wt);
 }
 
+/* Ask for the end of partition 0 with ListOffsets, and return the Kafka error. */
+static s16 kbr_watch_list_end(struct kbr_watch_test *wt)
+{
+	struct kbr_test_request *tr = kbr_test_request(wt->ts, KBR_API_LIST_OFFSETS, 1);
+	s16 code;
+
+	kbr_put_s32(&tr->body, -1);
+	kbr_put_count(&tr->body, 1);
+	kbr_put_string(&tr->body, "t");
+	kbr_put_count(&tr->body, 1);
+	kbr_put_s32(&tr->body, 0);
+	kbr_put_s64(&tr->body, -1);
+	kbr_test_ask(tr);
+	kbr_get_count(&tr->reply);
+	kbr_test_read_topic(tr, "t");
+	kbr_get_s32(&tr->reply);
+	code = kbr_get_s16(&tr->reply);
+	kbr_test_release(tr);
+	return code;
+}
+
+/* A broker that has stepped down does not answer as the leader, although its log has failed. */
+static void kbr_watch_test_resigned(struct kunit *test)
+{
+	struct kbr_test_request *tr;
+	struct kbr_watch_test wt;
+	s64 hw;
+
+	kbr_watch_begin(test, &wt);
+	tr = kbr_watch_ask(&wt, 0, 1, 1);
+	kbr_watch_answer(tr, 0, &hw);
+	kbr_test_release(tr);
+	KUNIT_EXPECT_EQ(test, kbr_watch_list_end(&wt), 0);
+	tr = kbr_watch_ask(&wt, 0, 0, 0);
+	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	KUNIT_EXPECT_GE(test, kbr_test_produce(kbr_watch_part(&wt, 0), "x", KBR_ACKS_LEADER), 0);
+	kbr_partition_fail(kbr_watch_part(&wt, 0), -EIO, -1);
+	kbr_replica_resign(kbr_watch_part(&wt, 0));
+	KUNIT_EXPECT_EQ(test, kbr_watch_answer(tr, 0, &hw), kbr_error_to_kafka(-EREMOTE));
+	kbr_test_release(tr);
+	KUNIT_EXPECT_EQ(test, kbr_watch_list_end(&wt), kbr_error_to_kafka(-EREMOTE));
+	kbr_watch_end(&wt);
+}
+
 static struct kunit_case kbr_watch_cases[] = {
 	KUNIT_CASE(kbr_watch_test_changes),
 	KUNIT_CASE(kbr_watch_test_ends),
 	KUNIT_CASE(kbr_watch_test_full),
+	KUNIT_CASE(kbr_watch_test_resigned),
 	{}
 };
 

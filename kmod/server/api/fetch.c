@@ -220,7 +220,7 @@ static bool kbr_fetch_throttle(struct kbr_fetch_state *state, struct kbr_fetch_p
 /* Check that the follower's log was compared with this one, and that this broker still leads in its epoch. */
 static int kbr_fetch_check_replica(struct kbr_fetch_part *fp)
 {
-	return fp->noted ?: kbr_partition_check_leader(fp->part) ?:
+	return fp->noted ?: kbr_replica_check_leader(fp->part) ?:
 	       kbr_partition_check_epoch(fp->part, fp->leader_epoch);
 }
 
@@ -271,7 +271,7 @@ static int kbr_fetch_check(struct kbr_request *req, struct kbr_fetch_part *fp)
 	int err = kbr_partition_check_epoch(fp->part, fp->leader_epoch);
 
 	if (!err && req->header.version < 11)
-		err = kbr_partition_check_leader(fp->part);
+		err = kbr_replica_check_leader(fp->part);
 	return err ?: kbr_fetch_check_last(fp);
 }
 

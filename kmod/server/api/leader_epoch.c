@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/replica.h"
 #include "server/request.h"
 
 static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic *topic, int err)
@@ -28,7 +29,7 @@ static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic
 	if (!err)
 		err = kbr_partition_check_epoch(part, now);
 	if (!err)
-		err = kbr_partition_check_leader(part);
+		err = kbr_replica_check_leader(part);
 	if (!err)
 		err = kbr_partition_epoch_end(part, epoch, &found, &end);
 	/* In this API, the error code precedes the partition index. */

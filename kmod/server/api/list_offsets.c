@@ -187,7 +187,7 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 	if (!err)
 		err = kbr_partition_check_epoch(part, epoch);
 	if (!err)
-		err = kbr_partition_check_leader(part);
+		err = kbr_replica_check_leader(part);
 	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
 		kbr_list_offsets_sync(req, part);
 	/* The request will wait for a disk sync and then build its response again, so skip the lookup now. */

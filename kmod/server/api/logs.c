@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/replica.h"
 #include "server/admin.h"
 #include "storage/producer.h"
 
@@ -172,7 +173,7 @@ static void kbr_producers_partition(struct kbr_request *req, struct kbr_topic *t
 	if (!err && index >= 0)
 		part = kbr_topic_partition(topic, index);
 	if (!err)
-		err = part ? kbr_partition_check_leader(part) : -ENOENT;
+		err = part ? kbr_replica_check_leader(part) : -ENOENT;
 	if (!err)
 		err = kbr_partition_producers(part, &producers, &len);
 	kbr_put_s32(w, index);
