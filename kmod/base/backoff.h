@@ -10,15 +10,17 @@
 #include <linux/minmax.h>
 #include <linux/types.h>
 
+#include "base/clock.h"
+
 /**
  * struct kbr_backoff - retry state; all zero allows an attempt at once
  * @waits: no attempt is allowed before @until
- * @until: jiffies
+ * @until: kbr_clock_mono_ms()
  * @failures: number of consecutive failures
  */
 struct kbr_backoff {
 	bool waits;
-	unsigned long until;
+	s64 until;
 	unsigned int failures;
 };
 
@@ -26,7 +28,7 @@ struct kbr_backoff {
 static inline void kbr_backoff_wait(struct kbr_backoff *backoff, unsigned int ms)
 {
 	backoff->waits = true;
-	backoff->until = jiffies + msecs_to_jiffies(ms);
+	backoff->until = kbr_clock_mono_ms() + ms;
 }
 
 /** kbr_backoff_fail() - count a failure and return the next pause in ms, which doubles from @first up to @most */
@@ -45,16 +47,17 @@ static inline void kbr_backoff_reset(struct kbr_backoff *backoff)
 /** kbr_backoff_holds() - is it too early to try again? */
 static inline bool kbr_backoff_holds(const struct kbr_backoff *backoff)
 {
-	return backoff->waits && time_before(jiffies, backoff->until);
+	return backoff->waits && kbr_clock_mono_ms() < backoff->until;
 }
 
 /** kbr_backoff_sooner() - return the timeout @first (jiffies, -1: none), shortened to the end of @backoff's pause */
 static inline long kbr_backoff_sooner(const struct kbr_backoff *backoff, long first)
 {
-	long left = max_t(long, (long)(backoff->until - jiffies), 0);
+	long left;
 
 	if (!backoff->waits)
 		return first;
+	left = msecs_to_jiffies(clamp_t(s64, backoff->until - kbr_clock_mono_ms(), 0, INT_MAX));
 	return first < 0 ? left : min(first, left);
 }
 

@@ -2,8 +2,8 @@
 /*
  * The clock of the module, which tests can replace.
  *
- * Code that stamps records, ages segments or sets deadlines of consumer groups
- * reads the time here. Other deadlines and timers use jiffies or ktime.
+ * Code that stamps records, ages segments, backs off, parks a request or sets deadlines of
+ * consumer groups reads the time here. Other deadlines and all timers use jiffies or ktime.
  */
 #ifndef _KBR_BASE_CLOCK_H
 #define _KBR_BASE_CLOCK_H

@@ -5,6 +5,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "base/host.h"
 #include "broker/topic.h"
 #include "broker/cluster.h"
@@ -347,6 +348,6 @@ void kbr_request_park(struct kbr_request *req, struct kbr_waiter_entry *entries,
 	struct kbr_conn *conn = req->conn;
 
 	kbr_waiter_init(&req->waiter, conn->server->wq, &conn->work, entries);
-	req->deadline = ktime_add_ms(ktime_get(),
+	req->deadline = ktime_add_ms(kbr_clock_mono_ns(),
 				     clamp_t(s64, timeout_ms, 0, KBR_REQUEST_TIMEOUT_MS_MAX));
 }

@@ -88,7 +88,7 @@ struct kbr_handler {
  * @slices_room: entries allocated for @slices
  * @slices_bytes: total length of @slices
  * @waiter: wakes a parked request; the handler owns its entries
- * @deadline: when a parked request must end (ktime_get())
+ * @deadline: when a parked request must end (kbr_clock_mono_ns(): ktime_get(), except in tests)
  * @received: when the last byte of the frame arrived (ktime_get())
  * @began: start of the latency measurement: @received, or the end of a Fetch's wait for records; 0 if not measured
  * @worked: handler run time not yet charged to the request quota, ns; only measured if there are quotas

@@ -167,7 +167,7 @@ static size_t kbr_lnk_batch(struct kbr_lnk_test *lt, s64 offset, unsigned int co
 static void kbr_lnk_ask(struct kbr_lnk_test *lt)
 {
 	/* the time of a refusal is over, and whatever changed was told */
-	lt->lp->backoff.until = jiffies - 1;
+	lt->lp->backoff.until = kbr_clock_mono_ms() - 1;
 	kbr_link_part_news(lt->lp);
 	KUNIT_ASSERT_TRUE(lt->test, kbr_link_put_fetch(lt->link, true));
 	lt->link->out.len = 0;
@@ -275,7 +275,7 @@ static void kbr_lnk_expect_refused(struct kbr_lnk_test *lt, const char *what, s6
 	KUNIT_EXPECT_FALSE_MSG(test, lt->lp->in_session, "%s", what);
 	KUNIT_EXPECT_EQ_MSG(test, lt->link->session_epoch, 0, "%s", what);
 	/* while it waits there is nothing to fetch */
-	lt->lp->backoff.until = jiffies + HZ;
+	lt->lp->backoff.until = kbr_clock_mono_ms() + KBR_TEST_PATIENCE_MS;
 	KUNIT_EXPECT_FALSE_MSG(test, kbr_link_put_fetch(lt->link, true), "%s", what);
 	KUNIT_EXPECT_EQ_MSG(test, lt->link->in_flight, 0U, "%s", what);
 }
@@ -865,7 +865,7 @@ static void kbr_lnk_test_refresh(struct kunit *test)
 	mutex_lock(&lt->link->lock);
 	kbr_link_part_wait(lt->lp, 1);
 	mutex_unlock(&lt->link->lock);
-	lt->lp->backoff.until = jiffies - 1;
+	lt->lp->backoff.until = kbr_clock_mono_ms() - 1;
 	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
 	KUNIT_EXPECT_TRUE_MSG(test, kbr_lnk_refreshes(lt), "after a pause");
 
@@ -987,7 +987,7 @@ static void kbr_lnk_test_retry_beside(struct kunit *test)
 	kbr_link_part_wait(lt->lp, 10000);
 	mutex_unlock(&lt->link->lock);
 	KUNIT_EXPECT_FALSE(test, kbr_fetch_ops.put(lt->link));
-	lt->lp->backoff.until = jiffies;
+	lt->lp->backoff.until = kbr_clock_mono_ms();
 	KUNIT_EXPECT_TRUE(test, kbr_fetch_ops.put(lt->link));
 	kbr_lnk_end(lt);
 }

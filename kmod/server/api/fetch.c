@@ -57,7 +57,7 @@
  * @by_id: topics are named by their ids
  * @min_bytes: wait until the response has this many bytes
  * @max_bytes: limit for the records of the whole response
- * @deadline: end of the wait for @min_bytes
+ * @deadline: end of the wait for @min_bytes (kbr_clock_mono_ns())
  * @throttled_ms: for a follower, ms until the replication throttle lets a held-back partition be served
  * @rack: the consumer's rack, if it may be redirected to a replica there; or NULL
  * @session: the session in use, or NULL
@@ -703,7 +703,7 @@ static bool kbr_fetch_wait(struct kbr_request *req, s64 bytes)
 	struct kbr_fetch_state *state = req->priv;
 	unsigned int count = state->parts->count;
 	struct kbr_fetch_part *fp;
-	s64 ms = ktime_ms_delta(state->deadline, ktime_get());
+	s64 ms = ktime_ms_delta(state->deadline, kbr_clock_mono_ns());
 
 	/* The request's partitions stay the same, so allocate their wait queue entries only for the first wait. */
 	if (!state->entries) {
@@ -740,7 +740,7 @@ static void kbr_fetch_watch(struct kbr_request *req, s32 bytes)
 {
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_fetch_part *fp, *next;
-	s64 ms = ktime_ms_delta(state->deadline, ktime_get());
+	s64 ms = ktime_ms_delta(state->deadline, kbr_clock_mono_ns());
 
 	list_for_each_entry_safe(fp, next, &state->parts->due, due)
 		if (!fp->again)
@@ -763,7 +763,7 @@ static enum kbr_request_state kbr_fetch_run(struct kbr_request *req)
 		if (kbr_fetch_answer(req, &answer))
 			return KBR_REQUEST_CLOSE;
 		if (answer.now || !state->parts->count || answer.have >= state->min_bytes ||
-		    ktime_compare(ktime_get(), state->deadline) >= 0)
+		    ktime_compare(kbr_clock_mono_ns(), state->deadline) >= 0)
 			break;
 		if (kbr_fetch_watches(state)) {
 			kbr_fetch_discard(req);
@@ -1147,7 +1147,7 @@ static int kbr_fetch_parse(struct kbr_request *req)
 		req->began = 0;
 	}
 	max_wait_ms = kbr_get_s32(r);
-	state->deadline = ktime_add_ms(req->received, max(max_wait_ms, 0));
+	state->deadline = ktime_add_ms(kbr_clock_mono_ns(), max(max_wait_ms, 0));
 	state->min_bytes = kbr_get_s32(r);
 	state->max_bytes = min_t(s64, max(kbr_get_s32(r), 0),
 				 READ_ONCE(broker->config.fetch_bytes_max));

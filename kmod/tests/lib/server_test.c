@@ -2,6 +2,7 @@
 /* The fixture of the handlers' suites; see server_test.h. */
 #include <linux/slab.h>
 
+#include "base/clock.h"
 #include "tests/lib/server_test.h"
 
 static void kbr_test_conn_work(struct work_struct *work)
@@ -127,25 +128,36 @@ static void kbr_test_check_reply(const struct kbr_test_request *tr)
 			    header->api->name, header->version);
 }
 
+/* Return the deadline of @req in real time, which passes even if a test has stopped the clock. */
+static ktime_t kbr_test_deadline(const struct kbr_request *req)
+{
+	s64 left = req->deadline - kbr_clock_mono_ns();
+
+	return ktime_get() + left;
+}
+
 enum kbr_request_state kbr_test_finish(struct kbr_test_request *tr)
 {
 	struct kbr_request *req = &tr->req;
 	struct kunit *test = tr->ts->test;
 	unsigned long end = jiffies + msecs_to_jiffies(KBR_TEST_LONG_MS + 1000);
+	ktime_t deadline = kbr_test_deadline(req);
 	size_t head;
 
 	/* others may wait at the same connection, and take the completion */
 	while (req->state == KBR_REQUEST_PARKED) {
-		s64 left = ktime_ms_delta(req->deadline, ktime_get());
+		s64 left = ktime_ms_delta(deadline, ktime_get());
 		bool expired;
 
 		KUNIT_ASSERT_TRUE(test, time_before(jiffies, end));
 		if (left > 0)
 			wait_for_completion_timeout(&tr->ts->ran,
 						    msecs_to_jiffies(min(left, 20LL)) + 1);
-		expired = ktime_after(ktime_get(), req->deadline);
-		if (kbr_waiter_take_news(&req->waiter) || expired)
+		expired = ktime_after(ktime_get(), deadline);
+		if (kbr_waiter_take_news(&req->waiter) || expired) {
 			req->state = req->handler->resume(req, expired);
+			deadline = kbr_test_deadline(req);
+		}
 		KUNIT_ASSERT_FALSE(test, expired && req->state == KBR_REQUEST_PARKED);
 	}
 	if (req->state != KBR_REQUEST_DONE)
