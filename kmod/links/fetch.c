@@ -349,14 +349,13 @@ static void kbr_link_take_part_locked(struct kbr_link *link, struct kbr_partitio
 				      const struct kbr_fetched_part *fetched, s32 correlation)
 {
 	struct kbr_link_part *lp = kbr_link_find_locked(link, part);
-	int err;
 
 	/* Ignore a partition that this link no longer follows, or that the request did not ask for. */
 	if (lp)
 		kbr_link_part_news(lp);
 	if (lp && kbr_link_part_asked(lp, correlation)) {
-		err = kbr_link_obey(link, lp, fetched);
-		if (err)
+		lp->error = kbr_link_obey(link, lp, fetched);
+		if (lp->error)
 			kbr_link_part_refused(link, lp);
 		else
 			lp->backoff.failures = 0;

@@ -148,7 +148,7 @@ static void kbr_fetcher_put(struct kbr_fetcher *fetcher)
 	kref_put(&fetcher->ref, kbr_fetcher_release);
 }
 
-static struct kbr_fetcher *kbr_fetcher_create(struct kbr_broker *broker)
+struct kbr_fetcher *kbr_fetcher_create(struct kbr_broker *broker)
 {
 	struct kbr_fetcher *fetcher = kzalloc(sizeof(*fetcher), GFP_KERNEL);
 

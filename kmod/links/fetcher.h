@@ -89,6 +89,7 @@ struct kbr_fetcher {
  * @partition_epoch: partition epoch last sent to the leader
  * @since: correlation id of the Fetch since which @offset has never decreased and @epoch has not changed; responses to
  *	older requests are outdated, and are ignored
+ * @error: 0, or why the last response for the partition could not be applied
  * @backoff: when the partition may be fetched again, after an error or while it is throttled
  */
 struct kbr_link_part {
@@ -107,6 +108,7 @@ struct kbr_link_part {
 	s32 epoch;
 	s32 partition_epoch;
 	s32 since;
+	int error;
 	struct kbr_backoff backoff;
 };
 
@@ -289,6 +291,8 @@ struct kbr_link {
 };
 
 /* fetcher.c */
+/** kbr_fetcher_create() - a fetcher without links, for @broker->fetcher; NULL on -ENOMEM */
+struct kbr_fetcher *kbr_fetcher_create(struct kbr_broker *broker);
 /** kbr_fetcher_spread() - adjust the number of fetch links to the leader of @link; called from the link's work */
 void kbr_fetcher_spread(struct kbr_link *link);
 

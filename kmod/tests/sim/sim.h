@@ -4,13 +4,19 @@
  * synced, the daemon's real decisions (tools/kbrokerd/state/election.c), and a simulated network,
  * clock and metadata log. One seed determines everything that happens.
  *
- * Real are all parts of a broker except its sockets: logs, recovery, checkpoints,
- * retention, roles, high watermarks, and requests to the controller. In clusters with
- * transactions (sim_txn.h) so are the coordinators and the handlers of their requests.
+ * Real are a broker's logs, recovery, checkpoints, retention, roles, high watermarks and requests
+ * to the controller. So are both ends of replication, which exchange their real bytes: the
+ * follower's links/fetcher.c, link_part.c and fetch.c, and the leader's server/api/fetch.c and
+ * fetch_session.c. In clusters with transactions (sim_txn.h) so are the coordinators and the
+ * handlers of their requests.
  *
- * Simulated are Fetches and their responses (with the functions that server/api/fetch.c and
- * links/fetch.c call), the daemons (what a session sends to its kernel, and their log), the
- * clients, and time.
+ * Simulated are the disks, the clients, time, and the connections: links/link.c, links/greet.c,
+ * server/conn.c and server/send.c do not carry any request. Forwarded writes, transaction markers
+ * and the calls of queues bypass links/. Of the daemon, only election.c and raft/promise.h are
+ * real; its Raft log, its controller's loop and what it tells its kernel are simulated.
+ *
+ * There are no Kafka consumers, readers at brokers without a replica, device groups, replication
+ * throttles or netlink messages. Each topic has one partition.
  *
  * Everything runs in one thread. Once a broker runs, the simulation replaces its syncer: it
  * syncs when the seed says so, and lets other things happen during a sync. It waits for
@@ -20,11 +26,14 @@
  *	sim_event.c		the possible events, and how often they happen
  *	sim_client.c		producers, and what was acknowledged to them
  *	sim_check.c		the checks
+ *	sim_rest.c		the check that replicas agree without a further write
  *	sim_clean.c		compaction of the last partition, and its checks
  *	sim_controller.c	the controller, and what the daemons tell their kernels
  *	sim_daemon.c		the log that the daemons replicate
  *	sim_member.c		nodes that are drained, die for good and join
  *	sim_net.c		messages on their way
+ *	sim_follower.c		the follower's end of a connection (sim_fetch.h)
+ *	sim_leader.c		the leader's end
  *	sim_node.c		brokers and their disks
  *	sim_outage.c		outages that damage synced records, and the elections after them
  *	sim_undelete.c		topics that come back, and writes that brokers forward
@@ -43,7 +52,7 @@
 #include "broker/replica.h"
 #include "codec/record.h"
 #include "remote/forward.h"
-#include "tests/lib/broker_test.h"
+#include "tests/lib/server_test.h"
 
 /* Brokers; partitions, each of a topic of its own; replicas that each has at first */
 #define SIM_NODES	4
@@ -138,31 +147,35 @@ enum sim_msg_kind {
 };
 
 /**
- * struct sim_fetched - a partition in a Fetch, and what its leader answers
- * @asked: it is in there
- * @nth: which of the topics of that name the follower means; 0: it does not say
- * @topic_id: the id of that topic
- * @fetch: what the follower says
- * @error: errno
- * @diverges: @diverging is set
- * @diverging: where the logs differ
- * @bounds: of the leader's log
- * @cleaned: up to where all replicas are compacted
- * @buf: records
- * @len: bytes of @buf
+ * struct sim_asked - what the checks keep of a partition in a Fetch and its response
+ * @leader_epoch: in which the follower fetches
+ * @offset: the end of its log
+ * @start: the start of its log
+ * @answered: the response has the partition
+ * @diverges: it says that the logs differ
+ * @code: its error
  */
-struct sim_fetched {
-	bool asked;
-	u32 nth;
-	u8 topic_id[16];
-	struct kbr_replica_fetch fetch;
-	int error;
+struct sim_asked {
+	s32 leader_epoch;
+	s64 offset;
+	s64 start;
+	bool answered;
 	bool diverges;
-	struct kbr_replica_diverging diverging;
-	struct kbr_partition_bounds bounds;
-	s64 cleaned;
-	u8 *buf;
-	size_t len;
+	s16 code;
+};
+
+/**
+ * struct sim_fetch_counts - the Fetch requests of a run
+ * @all: that were sent
+ * @incremental: within a session
+ * @spread: on another link than the first to their leader
+ * @parked: that waited at the leader
+ */
+struct sim_fetch_counts {
+	unsigned int all;
+	unsigned int incremental;
+	unsigned int spread;
+	unsigned int parked;
 };
 
 /**
@@ -221,8 +234,11 @@ struct sim_wish {
  * @to: node that it goes to; likewise
  * @life: FETCH, ANSWER: broker epoch of the follower; STATE: of @to
  * @late: it does not come before this event
- * @conn: FETCH, ANSWER: connection of the follower
- * @part: FETCH, ANSWER
+ * @conn: FETCH, ANSWER: its connection; else NULL
+ * @number: FETCH, ANSWER: how many frames @conn has carried before in this direction
+ * @frame: FETCH, ANSWER: the bytes
+ * @len: of @frame
+ * @asked: ANSWER: its partitions
  * @state: STATE
  * @wish: WISH
  */
@@ -233,8 +249,11 @@ struct sim_msg {
 	unsigned int to;
 	s64 life;
 	unsigned int late;
-	u32 conn;
-	struct sim_fetched part[SIM_LOGS];
+	struct sim_conn *conn;
+	unsigned int number;
+	u8 *frame;
+	size_t len;
+	struct sim_asked asked[SIM_LOGS];
 	struct sim_state state;
 	struct sim_wish wish;
 };
@@ -248,7 +267,7 @@ struct sim_msg {
  * @lost: its log is damaged, and the controller does not know yet
  * @hw: high watermark that was seen, of this log in this life
  * @open: a device that was opened when the broker started, and reads
- * @told: high watermark in its leader's last answer
+ * @own_start: the last log start that it did not get from its present leader
  * @left: no log was here when the power went: what is left of an older one, and what was
  *	promised of that, may not fit together until the daemon says that it is to go
  * @start: where its log began then
@@ -266,17 +285,7 @@ struct sim_replica {
 	s64 gap;
 	s64 hw;
 	struct kbr_log_pos open;
-	s64 told;
-};
-
-/**
- * struct sim_link - a follower's connection to a leader
- * @conn: which one it is
- * @in_flight: a Fetch is under way
- */
-struct sim_link {
-	u32 conn;
-	bool in_flight;
+	s64 own_start;
 };
 
 /**
@@ -292,7 +301,7 @@ struct sim_link {
  * @fails: @aborted: the calls that fail
  * @syncing: a sync of its logs is under way
  * @yields: other things may happen when the disk syncs next
- * @old: it runs the version before the one that names topics by id
+ * @old: its Fetches are like those of a version that has one link and does not name topics by id
  * @clock_error: its wall clock is wrong by so many ms
  * @files: what is synced
  * @errs: with what result
@@ -300,7 +309,9 @@ struct sim_link {
  * @broker: reference while it runs
  * @syncer: its own, which rests
  * @replica: its partitions
- * @link: to each other node
+ * @fetcher: of @broker, which owns it
+ * @fetcher_wq: its own workqueue, which rests
+ * @server: answers its followers
  * @life: broker epoch of this start, -1 not registered yet
  * @since: place of that registration in the controller's log
  * @joined: life in which it was told its epoch, -1 none
@@ -326,7 +337,9 @@ struct sim_node {
 	struct kbr_broker *broker;
 	struct kbr_syncer *syncer;
 	struct sim_replica replica[SIM_LOGS];
-	struct sim_link link[SIM_NODES];
+	struct kbr_fetcher *fetcher;
+	struct workqueue_struct *fetcher_wq;
+	struct kbr_test_server server;
 	s64 life;
 	unsigned int since;
 	s64 joined;
@@ -475,6 +488,9 @@ struct sim_part {
  * @loss: one message of so many is lost
  * @lateness: one message of so many is late
  * @disk_loss: one disk of so many is lost with its broker's power
+ * @fetch_wait_ms: replica.fetch.wait.max.ms
+ * @links: a follower has up to so many links to a leader
+ * @together: all partitions begin with the same replicas, and so share fetch sessions
  * @hasty: brokers come back at once, often with another disk, and wishes come late
  * @eager: the first replica leads as soon as it is in sync
  * @orderly: a kernel works through what it is told in order, and may be late with all of
@@ -501,6 +517,9 @@ struct sim_habits {
 	unsigned int loss;
 	unsigned int lateness;
 	unsigned int disk_loss;
+	unsigned int fetch_wait_ms;
+	unsigned int links;
+	bool together;
 	bool hasty;
 	bool eager;
 	bool orderly;
@@ -578,7 +597,12 @@ struct sim_member {
  * @taken: the last wishes that the controller took
  * @takes: how many it took
  * @msgs: under way
- * @count: of them
+ * @count: of those that are not frames
+ * @conns: the connections of followers
+ * @fetches: for the report
+ * @wq: takes the works that the simulation runs itself, and runs only @plug
+ * @plug: waits for @over
+ * @over: the run has ended
  * @values: how many records were produced
  * @home: by value: for which topic, see sim_home()
  * @pending: batches whose producers wait
@@ -589,6 +613,7 @@ struct sim_member {
  * @cleaned: passes of compaction that came further than the one before
  * @buf: to read into
  * @what: what went wrong, NULL nothing
+ * @stuck: that is only a lack of progress
  * @detail: numbers to go with it
  */
 struct sim {
@@ -629,6 +654,11 @@ struct sim {
 	unsigned int takes;
 	struct list_head msgs;
 	unsigned int count;
+	struct list_head conns;
+	struct sim_fetch_counts fetches;
+	struct workqueue_struct *wq;
+	struct work_struct plug;
+	struct completion over;
 	u32 values;
 	u32 home[SIM_VALUES_MAX];
 	struct sim_pending pending[SIM_PENDING_MAX];
@@ -639,6 +669,7 @@ struct sim {
 	unsigned int cleaned;
 	u8 *buf;
 	const char *what;
+	bool stuck;
 	s64 detail[3];
 };
 
@@ -647,6 +678,8 @@ struct sim {
 u32 sim_below(struct sim *s, u32 n);
 /** sim_expect() - note the first thing that is wrong */
 bool sim_expect(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c);
+/** sim_expect_progress() - sim_expect() for a failure that loses no record */
+bool sim_expect_progress(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c);
 /** sim_trace() - it happened */
 void sim_trace(struct sim *s, const char *what, s64 a, s64 b, s64 c);
 
@@ -668,6 +701,8 @@ static inline u32 sim_home(u32 nth, unsigned int p)
 void sim_help_bug(struct sim_habits *habits, enum sim_bug bug);
 /** sim_event() - something, but nothing that node @busy can't do while it waits for its disk */
 void sim_event(struct sim *s, unsigned int busy);
+/** sim_last_event() - in a healthy cluster, a leader goes in the middle of the last writes */
+void sim_last_event(struct sim *s);
 /** sim_meanwhile() - node @i waits for its disk: other things happen */
 void sim_meanwhile(struct sim *s, unsigned int i);
 /** sim_recover() - node @i may start again, and its daemon does what is due; no node waits for its disk */
@@ -702,6 +737,8 @@ void sim_saw(struct sim *s, unsigned int p, s64 base, s64 last, u32 hash, bool a
 void sim_look_at(struct sim *s, unsigned int p, size_t len, s64 next);
 /** sim_check() - after each event */
 void sim_check(struct sim *s);
+/** sim_check_logs() - a new reader at each replica gets all records that are known */
+void sim_check_logs(struct sim *s);
 /** sim_check_end() - when all is well again */
 void sim_check_end(struct sim *s);
 
@@ -770,6 +807,8 @@ void sim_node_stop(struct sim *s, unsigned int i);
 void sim_node_replace_disk(struct sim *s, unsigned int i);
 /** sim_node_sync() - what was appended is synced; @fail: that of a partition fails, and its log is repaired */
 void sim_node_sync(struct sim *s, unsigned int i, bool fail);
+/** sim_node_replicate() - it fetches and syncs until it gets no more; only without faults */
+void sim_node_replicate(struct sim *s, unsigned int i);
 /** sim_node_damage() - its log of @p turns out to be damaged: it is to be given up, and copied anew */
 void sim_node_damage(struct sim *s, unsigned int i, unsigned int p);
 /** sim_node_abort() - its file system is aborted */
@@ -855,12 +894,26 @@ void sim_daemons_decided(struct sim *s);
 /** sim_daemons_event() - something may happen to the daemons or their directories */
 void sim_daemons_event(struct sim *s);
 
+/* ---- sim_follower.c and sim_leader.c: the two ends of a Fetch ---- */
+
+void sim_follower_start(struct sim *s, unsigned int i);
+void sim_follower_leave(struct sim *s, unsigned int i);
+/** sim_follower_run() - the links of node @i connect, time out and send what is due */
+void sim_follower_run(struct sim *s, unsigned int i);
+/** sim_follower_hang_up() - node @i closes the connections on which it fetches */
+void sim_follower_hang_up(struct sim *s, unsigned int i);
+/** sim_follower_spread() - draw num.replica.fetchers for node @i */
+void sim_follower_spread(struct sim *s, unsigned int i);
+void sim_leader_start(struct sim *s, unsigned int i);
+void sim_leader_leave(struct sim *s, unsigned int i);
+
+/* ---- sim_rest.c ---- */
+
+/** sim_rest_check() - all brokers run and know their roles: the replicas must come to agree */
+void sim_rest_check(struct sim *s);
+
 /* ---- sim_net.c: what is under way ---- */
 
-/** sim_net_fetch() - follower @i asks all whom it follows for more, unless it has asked already */
-void sim_net_fetch(struct sim *s, unsigned int i);
-/** sim_net_hang_up() - a follower waits no longer for answers, and begins other connections */
-void sim_net_hang_up(struct sim *s, unsigned int i);
 /** sim_net_ask() - the daemon of @i looks what its kernel asks for */
 void sim_net_ask(struct sim *s, unsigned int i);
 void sim_net_wish(struct sim *s, const struct sim_wish *wish);
@@ -868,6 +921,8 @@ void sim_net_wish(struct sim *s, const struct sim_wish *wish);
 void sim_net_push(struct sim *s, unsigned int i, unsigned int index);
 /** sim_net_deliver() - one message, if any can come; @chaos: any of them, and it may be lost or come again */
 bool sim_net_deliver(struct sim *s, bool chaos);
+/** sim_net_deliver_all() - all messages that can come, and those that they cause */
+void sim_net_deliver_all(struct sim *s);
 /** sim_net_catch_up() - the kernel of @i hears all that is under way to it */
 void sim_net_catch_up(struct sim *s, unsigned int i);
 void sim_net_drop_all(struct sim *s);

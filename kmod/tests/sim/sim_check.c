@@ -173,8 +173,16 @@ static void sim_check_whole(struct sim *s, unsigned int i, unsigned int p)
 				   sim_at(i, p), offset, end);
 	if (sim_is_compacted(s, p))
 		sim_clean_check(s, i, p);
-	if (s->txns)
-		sim_reader_check_whole(s, i, p);
+}
+
+void sim_check_logs(struct sim *s)
+{
+	unsigned int i, p;
+
+	for (i = 0; i < SIM_NODES; i++)
+		for (p = 0; p < SIM_PARTS; p++)
+			if (sim_opened(&s->node[i], p) && !s->what)
+				sim_check_whole(s, i, p);
 }
 
 /* The records of the batch in sim.buf: no value that is in @there already, and each where it was promised */
@@ -235,10 +243,11 @@ void sim_check_end(struct sim *s)
 	unsigned int i, p;
 
 	KUNIT_ASSERT_NOT_NULL(s->test, there);
-	for (i = 0; i < SIM_NODES; i++)
+	sim_check_logs(s);
+	for (i = 0; i < SIM_NODES && s->txns; i++)
 		for (p = 0; p < SIM_PARTS; p++)
 			if (sim_opened(&s->node[i], p) && !s->what)
-				sim_check_whole(s, i, p);
+				sim_reader_check_whole(s, i, p);
 	for (p = 0; p < SIM_PARTS && !s->what; p++)
 		if (!sim_is_compacted(s, p))
 			sim_check_once(s, p, there);

@@ -95,7 +95,7 @@ void sim_begin_parts(struct sim *s)
 	enum kbd_refusal ret;
 
 	for (p = 0; p < s->logs; p++) {
-		ret = sim_create(s, p, first + p);
+		ret = sim_create(s, p, s->habits.together ? first : first + p);
 		sim_expect(s, ret == KBD_OK, "no partition", p, ret, 0);
 	}
 	sim_decide(s);
@@ -494,10 +494,10 @@ void sim_tell(struct sim *s, const struct sim_msg *msg)
 			rep->lost = false;
 		/* gone, or copied anew */
 		if (!READ_ONCE(rep->part->opened) || (lost[p] && !kbr_partition_is_lost(rep->part)) ||
-		    kbr_log_end(&rep->part->log) < end[p]) {
+		    kbr_log_end(&rep->part->log) < end[p])
 			rep->hw = 0;
-			rep->told = -1;
-		}
+		if (sim_opened(node, p) && epoch[p] != kbr_partition_leader_epoch(rep->part))
+			rep->own_start = kbr_log_start(&rep->part->log);
 		if (s->bug == SIM_BUG_TRUNCATE && epoch[p] != kbr_partition_leader_epoch(rep->part))
 			sim_cut_at_hw(rep->part);
 	}

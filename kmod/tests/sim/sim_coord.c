@@ -67,7 +67,7 @@ void sim_coord_take_over(struct sim *s, unsigned int i, struct kbr_coord *coord)
 	flush_delayed_work(&coord->move);
 	sim_expect(s, coord->state == KBR_COORD_READY, "a coordinator does not start", i, coord->state,
 		   coord->err);
-	coord->wq = s->txns->wq;
+	coord->wq = s->wq;
 }
 
 void sim_coord_start(struct sim *s, unsigned int i)

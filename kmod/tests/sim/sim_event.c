@@ -297,18 +297,23 @@ static void sim_delete_records(struct sim *s, unsigned int i, unsigned int p)
 
 /* ---- all of it ---- */
 
-/* Follower @i asks for more; @patient: not if it has asked already. */
-static void sim_fetch(struct sim *s, unsigned int i, bool patient)
+/* The links of node @i run, and a few messages arrive. */
+static void sim_traffic(struct sim *s, unsigned int i)
 {
-	unsigned int n = sim_below(s, 4);
+	unsigned int n = 1 + sim_below(s, 4);
 
-	if (!s->node[i].up)
-		return;
-	if (!patient)
-		sim_net_hang_up(s, i);
-	sim_net_fetch(s, i);
+	sim_follower_run(s, i);
 	while (n-- && sim_net_deliver(s, true))
 		;
+}
+
+/* Node @i loses its connections, or gets another number of links. */
+static void sim_links_change(struct sim *s, unsigned int i)
+{
+	if (sim_below(s, 2))
+		sim_follower_hang_up(s, i);
+	else
+		sim_follower_spread(s, i);
 }
 
 /* Who goes: in a hasty cluster one that is about to be in sync, if there is one; else @i */
@@ -435,11 +440,11 @@ void sim_event(struct sim *s, unsigned int busy)
 		sim_txn_event(s, busy);
 	if (dice >= 100 - s->habits.trouble) {
 		sim_trouble(s, i, busy);
-	} else if (dice < 45) {
-		if (!sim_net_deliver(s, true))
-			sim_fetch(s, i, false);
+	} else if (dice < 55) {
+		sim_traffic(s, i);
 	} else if (dice < 57) {
-		sim_fetch(s, i, sim_below(s, 4));
+		if (node->up)
+			sim_links_change(s, i);
 	} else if (dice < 67) {
 		sim_write(s, i, sim_below(s, SIM_PARTS));
 	} else if (dice < 79) {
@@ -457,6 +462,23 @@ void sim_event(struct sim *s, unsigned int busy)
 		if (i != busy && (!node->up || kbd_broker_find(&s->brokers, i + 1)->stopping))
 			sim_life(s, i);
 	}
+}
+
+void sim_last_event(struct sim *s)
+{
+	unsigned int p = sim_below(s, SIM_PARTS), i = s->part[p].decided.leader - 1;
+	unsigned int n = 1 + sim_below(s, 4);
+
+	sim_trace(s, "last event", sim_at(i, p), n, 0);
+	while (n--) {
+		sim_traffic(s, sim_below(s, SIM_NODES));
+		sim_produce(s, i, sim_below(s, 4) ? p : sim_below(s, SIM_PARTS), KBR_ACKS_ALL);
+		sim_node_sync(s, sim_below(s, 2) ? i : sim_below(s, SIM_NODES), false);
+		sim_check(s);
+	}
+	if (sim_below(s, 2))
+		sim_cut_power(s, i);
+	sim_expire(s, i);
 }
 
 void sim_meanwhile(struct sim *s, unsigned int i)

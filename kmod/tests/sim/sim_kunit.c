@@ -11,6 +11,7 @@
  *	- a high watermark never moves back while its log is open
  *	- only records that were to be deleted are deleted
  *	- no leader epoch has two leaders
+ *	- only the leader of a follower's epoch answers its Fetch without an error
  *	- in a compacted topic, each replica has the newest record of each key, and deleted keys
  *	  do not come back
  *	- readers of committed records get all records of a committed transaction, once and in
@@ -18,6 +19,7 @@
  *	- the workers of a queue get each committed record until they accept it, and never in the
  *	  same or a later leader epoch once that was reported as stored
  *	- no job comes before its time, or before the earlier jobs of its key are finished for good
+ *	- without a further write, the replicas come to agree (sim_rest.c)
  *	- after the last fault all replicas get in sync and accept records, and all transactions end
  *
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
@@ -91,6 +93,12 @@ bool sim_expect(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c)
 	return false;
 }
 
+bool sim_expect_progress(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c)
+{
+	s->stuck |= !ok && !s->what;
+	return sim_expect(s, ok, what, a, b, c);
+}
+
 void sim_trace(struct sim *s, const char *what, s64 a, s64 b, s64 c)
 {
 	s64 detail[3] = { a, b, c };
@@ -101,72 +109,94 @@ void sim_trace(struct sim *s, const char *what, s64 a, s64 b, s64 c)
 		pr_info("sim: %u: %s %lld %lld %lld\n", s->step, what, a, b, c);
 }
 
-/* Fetches are the simulation's. */
-static void sim_follow(struct kbr_partition *part, s32 leader)
+/* The simulation looks for forwarded writes and the messages of transactions by itself. */
+static void sim_ignore_forward(struct kbr_broker *broker, s32 leader)
 {
 }
 
-static void sim_follow_part(struct kbr_partition *part)
+static void sim_ignore_txn(struct kbr_broker *broker, s32 peer, s16 key)
 {
 }
 
-static void sim_follow_peer(struct kbr_broker *broker, s32 id)
+static void sim_plug(struct work_struct *work)
 {
+	wait_for_completion_state(&container_of(work, struct sim, plug)->over, TASK_IDLE);
 }
 
-static void sim_follow_broker(struct kbr_broker *broker)
+/* Take over the module's clock, and all links but those that fetch. */
+static void sim_take_over(struct sim *s)
 {
-}
+	static struct kbr_fetcher_ops ops;
 
-static void sim_follow_txn(struct kbr_broker *broker, s32 peer, s16 key)
-{
+	s->wq = alloc_ordered_workqueue("kbr-sim", 0);
+	KUNIT_ASSERT_NOT_NULL(s->test, s->wq);
+	init_completion(&s->over);
+	INIT_WORK(&s->plug, sim_plug);
+	queue_work(s->wq, &s->plug);
+	ops = *kbr_fetcher();
+	ops.forward = sim_ignore_forward;
+	ops.txn = sim_ignore_txn;
+	ops.devgroup = NULL;
+	ops.remote = NULL;
+	ops.call = NULL;
+	kbr_fetcher_register(&ops);
+	kbr_clock_set_fake(&s->now);
 }
-
-static const struct kbr_fetcher_ops sim_follow_ops = {
-	.follow = sim_follow,
-	.unfollow = sim_follow_part,
-	.synced = sim_follow_part,
-	.forward = sim_follow_peer,
-	.txn = sim_follow_txn,
-	.peer_changed = sim_follow_peer,
-	.abort = sim_follow_broker,
-	.stop = sim_follow_broker,
-};
 
 /* ---- a run ---- */
 
-/* Has @node all of @p, if it is to have a replica, and else nothing? @end: of the others' logs, -1 not known */
-static bool sim_is_settled(const struct sim *s, const struct sim_node *node, unsigned int p, s64 *end)
+/* Does @node have the role for @p that the controller has decided? */
+static bool sim_has_role(const struct sim *s, const struct sim_node *node, unsigned int p)
 {
 	const struct kbd_partition *decided = &s->part[p].decided;
 	struct kbr_partition *part = node->replica[p].part;
 
-	if (node->joined < 0 || node->replica[p].nth != s->part[p].nth)
+	if (!node->up || node->joined < 0 || node->replica[p].nth != s->part[p].nth)
 		return false;
 	if (!kbd_set_has(&decided->replicas, node->tb->id))
 		return !sim_opened(node, p);
-	if (!sim_opened(node, p) || kbr_partition_leader_epoch(part) != decided->leader_epoch)
-		return false;
-	if (*end < 0)
-		*end = kbr_log_end(&part->log);
-	return kbr_log_end(&part->log) == *end && kbr_log_synced(&part->log) == *end &&
-	       kbr_partition_hw(part) == *end;
+	return sim_opened(node, p) && kbr_partition_serves(part) &&
+	       kbr_partition_leader_epoch(part) == decided->leader_epoch &&
+	       sim_leads(node, p) == (decided->leader == node->tb->id);
+}
+
+/* Do all brokers run in their roles, with all replicas in sync? */
+static bool sim_is_whole(struct sim *s)
+{
+	unsigned int i, p;
+
+	for (p = 0; p < s->logs; p++) {
+		const struct kbd_partition *decided = &s->part[p].decided;
+
+		if (decided->leader < 0 || decided->target.count ||
+		    decided->isr.count < decided->replicas.count)
+			return false;
+		for (i = 0; i < SIM_NODES; i++)
+			if (!sim_has_role(s, &s->node[i], p))
+				return false;
+	}
+	return true;
+}
+
+static bool sim_has_all(struct kbr_partition *part, s64 end)
+{
+	return kbr_log_end(&part->log) == end && kbr_log_synced(&part->log) == end &&
+	       kbr_partition_hw(part) == end;
 }
 
 /* All is well again: does the cluster come back? */
 static bool sim_is_calm(struct sim *s)
 {
 	unsigned int i, p;
+	s64 end;
 
+	if (!sim_is_whole(s))
+		return false;
 	for (p = 0; p < s->logs; p++) {
-		const struct kbd_partition *decided = &s->part[p].decided;
-		s64 end = -1;
-
-		if (decided->leader < 0 || decided->target.count ||
-		    decided->isr.count < decided->replicas.count)
-			return false;
+		end = kbr_log_end(&s->node[s->part[p].decided.leader - 1].replica[p].part->log);
 		for (i = 0; i < SIM_NODES; i++)
-			if (!sim_is_settled(s, &s->node[i], p, &end))
+			if (sim_opened(&s->node[i], p) &&
+			    !sim_has_all(s->node[i].replica[p].part, end))
 				return false;
 		if (s->part[p].persistent.len && end <= SIM_RECORDS_MAX - 8)
 			return false;
@@ -174,13 +204,8 @@ static bool sim_is_calm(struct sim *s)
 	return !s->waiting;
 }
 
-static void sim_deliver_all(struct sim *s)
-{
-	while (sim_net_deliver(s, false))
-		;
-}
-
-static void sim_calm_node(struct sim *s, unsigned int i)
+/* Node @i recovers and does what is due. Without @writes, its clients and coordinators wait. */
+static void sim_calm_node(struct sim *s, unsigned int i, bool writes)
 {
 	struct sim_node *node = &s->node[i];
 	unsigned int p;
@@ -204,24 +229,23 @@ static void sim_calm_node(struct sim *s, unsigned int i)
 	sim_net_push(s, i, s->index);
 	sim_node_upkeep(s, i);
 	sim_net_ask(s, i);
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < SIM_PARTS && writes; p++)
 		if (s->part[p].persistent.len && s->part[p].decided.leader == (s32)i + 1)
 			sim_persist(s, i, p);
-	if (s->txns)
+	if (s->txns && writes)
 		sim_txn_calm(s, i);
-	sim_net_hang_up(s, i);
-	sim_net_fetch(s, i);
-	sim_deliver_all(s);
+	sim_net_deliver_all(s);
 	sim_node_sync(s, i, false);
+	sim_node_replicate(s, i);
 	sim_check(s);
 }
 
-static void sim_calm_all(struct sim *s)
+static void sim_calm_all(struct sim *s, bool writes)
 {
 	unsigned int i;
 
 	for (i = 0; i < SIM_NODES && !s->what; i++)
-		sim_calm_node(s, i);
+		sim_calm_node(s, i, writes);
 	s->now += 20;
 	s->step++;
 }
@@ -236,19 +260,34 @@ static const char *sim_unrest(struct sim *s)
 	return s->queues && !sim_workers_are_done(s) ? sim_undone : NULL;
 }
 
-static void sim_calm(struct sim *s)
+/* The faults end, and the cluster must recover without a write. */
+static void sim_rest(struct sim *s)
 {
-	unsigned int i, round;
+	unsigned int i, round = 0;
 
 	memset(s->cut, 0, sizeof(s->cut));
 	s->calm = true;
 	s->stalled = false;
 	for (i = 0; i < SIM_NODES; i++)
 		s->node[i].linked = true;
+	do {
+		sim_calm_all(s, false);
+	} while (!s->what && !sim_is_whole(s) && ++round < SIM_CALM_ROUNDS);
+	sim_expect_progress(s, round < SIM_CALM_ROUNDS, sim_stuck, s->part[0].decided.leader,
+			    s->part[1].decided.leader, 0);
+	if (!s->what)
+		sim_rest_check(s);
+}
+
+/* The clients of a cluster without faults must finish what they have begun. */
+static void sim_calm(struct sim *s)
+{
+	unsigned int round;
+
 	if (s->queues)
 		sim_queue_calm(s);
 	for (round = 0; round < SIM_CALM_ROUNDS && !s->what; round++) {
-		sim_calm_all(s);
+		sim_calm_all(s, true);
 		if (!s->what && !sim_unrest(s))
 			return;
 		/* Each job of a key needs a write of its own, so a backlog takes as long as it takes. */
@@ -274,7 +313,7 @@ static void sim_fill_leader(struct sim *s, unsigned int p)
 	sim_node_fill(s, i, true);
 	sim_persist(s, i, p);
 	for (round = 0; round < SIM_CALM_ROUNDS && s->part[p].persistent.len && !s->what; round++)
-		sim_calm_all(s);
+		sim_calm_all(s, true);
 	sim_expect(s, !s->part[p].persistent.len, sim_full, sim_at(i, p), part->leader,
 		   part->isr.count);
 	sim_node_fill(s, i, false);
@@ -300,9 +339,12 @@ static void sim_begin(struct sim *s)
 		s->brokers.broker[i].fenced = false;
 	}
 	sim_begin_parts(s);
-	sim_deliver_all(s);
+	sim_net_deliver_all(s);
 	for (i = 0; i < SIM_PARTS && s->help == SIM_BUG_CONFIG; i++)
 		sim_alter(s, i, 2);
+	/* The follower that would lead next falls behind, and keeps its session. */
+	for (i = 0; i < SIM_PARTS && s->help == SIM_BUG_ISR_ALONE; i++)
+		s->cut[s->part[i].decided.replicas.id[1] - 1][s->part[i].decided.leader - 1] = true;
 	s->calm = false;
 }
 
@@ -343,11 +385,24 @@ static void sim_draw_habits(struct sim *s)
 	habits->members = habits->level && !habits->outages && !s->help && (sim_all_members || s->seed % 4 == 0);
 	if (habits->members)
 		habits->level = max(habits->level, 2U);
+	habits->fetch_wait_ms = 100 + sim_below(s, 400);
+	habits->links = sim_below(s, 3) ? 1 : 3;
+	habits->together = sim_below(s, 2);
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
 	/* That may have lowered the level to one at which the controller does not compare logs. */
 	habits->outages &= habits->level >= 5;
+}
+
+/* Draw the number of events. Compaction, queues, moves and transactions take their time. */
+static unsigned int sim_draw_steps(struct sim *s)
+{
+	unsigned int steps = 200 + sim_below(s, 300);
+
+	if (s->habits.compact || s->queues || s->habits.members)
+		return 3 * steps;
+	return s->txns ? 2 * steps : steps;
 }
 
 static const char *sim_play(struct sim *s)
@@ -359,6 +414,7 @@ static const char *sim_play(struct sim *s)
 	s->now = 1700000000000;
 	s->next_epoch = 1;
 	INIT_LIST_HEAD(&s->msgs);
+	INIT_LIST_HEAD(&s->conns);
 	sim_daemons_begin(s);
 	sim_clean_begin(s);
 	sim_outage_begin(s);
@@ -374,12 +430,17 @@ static const char *sim_play(struct sim *s)
 		s->part[p].decided.min_isr = s->habits.min_isr;
 	}
 	sim_begin(s);
-	/* compaction, transactions and moves take their time */
-	steps = (200 + sim_below(s, 300)) * (s->habits.compact || s->txns || s->habits.members ? 3 : 1);
+	steps = sim_draw_steps(s);
 	for (; steps && !s->what; steps--) {
 		sim_event(s, SIM_NODES);
 		sim_check(s);
 	}
+	if (!s->what)
+		sim_rest(s);
+	if (!s->what)
+		sim_last_event(s);
+	if (!s->what)
+		sim_rest(s);
 	if (!s->what)
 		sim_calm(s);
 	/* and it takes records */
@@ -396,10 +457,10 @@ static const char *sim_play(struct sim *s)
 		sim_calm(s);
 	if (!s->what)
 		sim_check_end(s);
-	sim_net_drop_all(s);
 	for (i = 0; i < SIM_NODES; i++)
 		if (s->node[i].tb)
 			sim_node_free(s, i);
+	sim_net_drop_all(s);
 	return s->what;
 }
 
@@ -415,6 +476,7 @@ static const char *sim_play(struct sim *s)
  * @txns: what became of transactions
  * @jobs: and of jobs
  * @members: nodes that left and joined
+ * @fetches: requests of followers
  */
 struct sim_result {
 	const char *what;
@@ -427,6 +489,7 @@ struct sim_result {
 	struct sim_txn_counts txns;
 	struct sim_queue_counts jobs;
 	struct sim_member_counts members;
+	struct sim_fetch_counts fetches;
 };
 
 /* @help: the cluster is one that @bug would harm, if it were there */
@@ -446,20 +509,22 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	s->bug = bug;
 	s->help = help;
 	s->verbose = verbose;
-	kbr_fetcher_register(&sim_follow_ops);
-	kbr_clock_set_fake(&s->now);
+	sim_take_over(s);
 	result.what = sim_play(s);
 	if (s->txns)
 		result.txns = sim_txn_end(s);
 	if (s->queues)
 		result.jobs = sim_queue_end(s);
+	complete(&s->over);
+	destroy_workqueue(s->wq);
 	kbr_clock_set_fake(NULL);
 	kbr_fetcher_register(follow);
-	result.safe = !result.what || result.what == sim_stuck ||
+	result.safe = !result.what || s->stuck || result.what == sim_stuck ||
 		      (result.what == sim_full && bug != SIM_BUG_FULL);
 	result.hash = s->hash;
 	result.acks = s->acks;
 	result.cleaned = s->cleaned;
+	result.fetches = s->fetches;
 	result.rots = s->rots;
 	result.members = s->member.counts;
 	for (p = 0; p < SIM_PARTS; p++)
@@ -484,10 +549,21 @@ static void sim_report_jobs(struct kunit *test, unsigned int n, const struct sim
 			  (jobs->ordered > n && jobs->timed > n && jobs->steered > n && jobs->paged > n / 10));
 }
 
+static void sim_report_fetches(struct kunit *test, unsigned int n,
+			       const struct sim_fetch_counts *fetches)
+{
+	kunit_info(test, "%u clusters: %u Fetches, %u incremental, %u parked, %u on extra links\n",
+		   n, fetches->all, fetches->incremental, fetches->parked, fetches->spread);
+	KUNIT_EXPECT_GT(test, fetches->incremental, fetches->all / 2);
+	KUNIT_EXPECT_GT(test, fetches->parked, n);
+	KUNIT_EXPECT_TRUE(test, n < SIM_MANY_SEEDS || fetches->spread > n);
+}
+
 static void sim_test_seeds(struct kunit *test)
 {
 	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
 	struct sim_member_counts members = {};
+	struct sim_fetch_counts fetches = {};
 	struct sim_queue_counts jobs = {};
 	struct sim_txn_counts txns = {};
 	struct sim_result result;
@@ -516,6 +592,10 @@ static void sim_test_seeds(struct kunit *test)
 		members.drained += result.members.drained;
 		members.healed += result.members.healed;
 		members.joined += result.members.joined;
+		fetches.all += result.fetches.all;
+		fetches.incremental += result.fetches.incremental;
+		fetches.spread += result.fetches.spread;
+		fetches.parked += result.fetches.parked;
 		cond_resched();
 	}
 	KUNIT_EXPECT_EQ(test, bad, 0U);
@@ -525,6 +605,7 @@ static void sim_test_seeds(struct kunit *test)
 		   n, txns.committed, txns.aborted, txns.cuts);
 	kunit_info(test, "%u clusters: %u nodes drained, %u dead ones replaced, %u joined\n",
 		   n, members.drained, members.healed, members.joined);
+	sim_report_fetches(test, n, &fetches);
 	if (sim_first > SIM_QUEUE_SEEDS)
 		sim_report_jobs(test, n, &jobs);
 	/* else it tries nothing */
@@ -589,52 +670,52 @@ static const char *sim_find(struct kunit *test, enum sim_bug bug, u64 first)
 
 static void sim_test_unsynced(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNSYNCED, 42);
+	sim_find(test, SIM_BUG_UNSYNCED, 45);
 }
 
 static void sim_test_truncate(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_TRUNCATE, 45);
+	sim_find(test, SIM_BUG_TRUNCATE, 57);
 }
 
 static void sim_test_stale_epoch(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_STALE_EPOCH, 13);
+	sim_find(test, SIM_BUG_STALE_EPOCH, 15);
 }
 
 static void sim_test_isr_alone(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_ISR_ALONE, 57);
+	sim_find(test, SIM_BUG_ISR_ALONE, 26);
 }
 
 static void sim_test_name(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_NAME, 3);
+	sim_find(test, SIM_BUG_NAME, 6);
 }
 
 static void sim_test_readded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_READDED, 4);
+	sim_find(test, SIM_BUG_READDED, 24);
 }
 
 static void sim_test_config(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CONFIG, 9);
+	sim_find(test, SIM_BUG_CONFIG, 11);
 }
 
 static void sim_test_clock(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CLOCK, 1);
+	sim_find(test, SIM_BUG_CLOCK, 2);
 }
 
 static void sim_test_aborted(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_ABORTED, 1);
+	sim_find(test, SIM_BUG_ABORTED, 10);
 }
 
 static void sim_test_unflushed(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNFLUSHED, 12);
+	sim_find(test, SIM_BUG_UNFLUSHED, 19);
 }
 
 static void sim_test_deleted(struct kunit *test)
@@ -644,17 +725,17 @@ static void sim_test_deleted(struct kunit *test)
 
 static void sim_test_full(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_FULL, 1);
+	sim_find(test, SIM_BUG_FULL, 4);
 }
 
 static void sim_test_copy(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_COPY, 8);
+	sim_find(test, SIM_BUG_COPY, 14);
 }
 
 static void sim_test_uncompared(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNCOMPARED, 5);
+	sim_find(test, SIM_BUG_UNCOMPARED, 9);
 }
 
 static void sim_test_tombstones(struct kunit *test)
@@ -664,17 +745,17 @@ static void sim_test_tombstones(struct kunit *test)
 
 static void sim_test_unheard(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNHEARD, 1);
+	sim_find(test, SIM_BUG_UNHEARD, 12);
 }
 
 static void sim_test_undecided(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNDECIDED, 50);
+	sim_find(test, SIM_BUG_UNDECIDED, 70);
 }
 
 static void sim_test_unmarked(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNMARKED, 4);
+	sim_find(test, SIM_BUG_UNMARKED, 18);
 }
 
 static void sim_test_unverified(struct kunit *test)
@@ -684,7 +765,7 @@ static void sim_test_unverified(struct kunit *test)
 
 static void sim_test_unloaded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNLOADED, 27);
+	sim_find(test, SIM_BUG_UNLOADED, 50);
 }
 
 static void sim_test_aborts(struct kunit *test)
@@ -699,7 +780,7 @@ static void sim_test_producer(struct kunit *test)
 
 static void sim_test_unowed(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNOWED, 3);
+	sim_find(test, SIM_BUG_UNOWED, 7);
 }
 
 static void sim_test_queues(struct kunit *test)
@@ -714,7 +795,7 @@ static void sim_test_queues(struct kunit *test)
 
 static void sim_test_order(struct kunit *test)
 {
-	const char *found = sim_find(test, SIM_BUG_UNORDERED, SIM_QUEUE_SEEDS + 1);
+	const char *found = sim_find(test, SIM_BUG_UNORDERED, SIM_QUEUE_SEEDS + 2);
 
 	KUNIT_EXPECT_TRUE(test, found == sim_overtakes || found == sim_returns);
 	found = sim_find(test, SIM_BUG_KEY_FREED, SIM_QUEUE_SEEDS + 1);

@@ -1,294 +1,151 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Messages on their way in a simulated cluster; see sim.h. A follower has one connection to
- * each leader, with one Fetch at a time for all partitions that it follows there. If it
- * stops waiting, it opens another connection, and messages of the old one may still arrive
- * at any later time.
+ * Messages on their way in a simulated cluster; see sim.h. Those between a daemon and the
+ * controller are lost, repeated and reordered. Frames belong to connections; see sim_fetch.h.
  */
 #include <linux/slab.h>
 
-#include "broker/expiry.h"
-#include "broker/replica_clean.h"
-#include "broker/replica_follow.h"
-#include "broker/replica_isr.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_fetch.h"
+
+/* Frames are late or lost this much more rarely, since each holds up or ends its connection. */
+#define SIM_FRAME_LUCK	4
+/* More messages than this without any other event are an endless loop. */
+#define SIM_BURST_MAX	20000
+
+static bool sim_is_frame(enum sim_msg_kind kind)
+{
+	return kind == SIM_FETCH || kind == SIM_ANSWER;
+}
+
+/* Draw whether a message of @kind meets a fault that hits one of @n. */
+static bool sim_is_unlucky(struct sim *s, enum sim_msg_kind kind, unsigned int n)
+{
+	return !sim_below(s, sim_is_frame(kind) ? SIM_FRAME_LUCK * n : n);
+}
 
 /* In a hasty cluster brokers change while a wish that is about them is under way. */
 static bool sim_is_late(struct sim *s, enum sim_msg_kind kind)
 {
 	return kind == SIM_WISH && s->habits.hasty ? sim_below(s, 4) :
-						     !sim_below(s, s->habits.lateness);
+						     sim_is_unlucky(s, kind, s->habits.lateness);
 }
 
 static struct sim_msg *sim_msg_new(struct sim *s, enum sim_msg_kind kind, unsigned int from,
-				   unsigned int to, s64 life)
+				   unsigned int to, s64 life, size_t len)
 {
 	struct sim_msg *msg;
 
-	if (s->count >= SIM_MSGS_MAX)
+	if (s->count >= SIM_MSGS_MAX && !sim_is_frame(kind))
 		return NULL;
-	msg = kzalloc(sizeof(*msg), GFP_KERNEL);
+	msg = kzalloc(sizeof(*msg) + len, GFP_KERNEL);
 	KUNIT_ASSERT_NOT_NULL(s->test, msg);
 	msg->kind = kind;
 	msg->from = from;
 	msg->to = to;
 	msg->life = life;
+	msg->frame = (u8 *)(msg + 1);
+	msg->len = len;
 	/* One state that is late holds up all later ones. */
 	if (sim_is_late(s, kind))
 		msg->late = s->step + sim_below(s, kind == SIM_STATE && s->habits.orderly ? 100 : 400);
+	/* Half of the late frames come before their follower gives up. */
+	if (msg->late && sim_is_frame(kind) && sim_below(s, 2))
+		msg->late = s->step + sim_below(s, 30);
 	list_add_tail(&msg->node, &s->msgs);
-	s->count++;
+	s->count += !sim_is_frame(kind);
 	return msg;
 }
 
-static void sim_msg_free(struct sim_msg *msg)
+static void sim_msg_unlink(struct sim *s, struct sim_msg *msg)
 {
-	unsigned int p;
+	list_del(&msg->node);
+	if (msg->conn)
+		msg->conn->flow[msg->kind].gone++;
+	else
+		s->count--;
+}
 
-	for (p = 0; p < SIM_LOGS; p++)
-		kfree(msg->part[p].buf);
+static void sim_msg_drop(struct sim *s, struct sim_msg *msg)
+{
+	sim_msg_unlink(s, msg);
 	kfree(msg);
+}
+
+/* ---- connections ---- */
+
+struct sim_conn *sim_net_connect(struct sim *s, unsigned int i, struct kbr_link *link)
+{
+	struct sim_conn *conn = kzalloc(sizeof(*conn), GFP_KERNEL);
+
+	KUNIT_ASSERT_NOT_NULL(s->test, conn);
+	conn->follower = i;
+	conn->leader = link->peer - 1;
+	conn->life = link->epoch;
+	conn->link = link;
+	conn->served = true;
+	list_add_tail(&conn->node, &s->conns);
+	return conn;
+}
+
+struct sim_msg *sim_net_send(struct sim *s, struct sim_conn *conn, enum sim_msg_kind kind,
+			     size_t len)
+{
+	struct sim_msg *msg = sim_msg_new(s, kind, conn->follower, conn->leader, conn->life, len);
+
+	if (kind == SIM_ANSWER)
+		swap(msg->from, msg->to);
+	msg->conn = conn;
+	msg->number = conn->flow[kind].sent++;
+	return msg;
+}
+
+void sim_net_drop_frames(struct sim *s, struct sim_conn *conn, enum sim_msg_kind kind)
+{
+	struct sim_msg *msg, *next;
+
+	list_for_each_entry_safe(msg, next, &s->msgs, node)
+		if (msg->conn == conn && msg->kind == kind)
+			sim_msg_drop(s, msg);
+}
+
+static void sim_conn_reset(struct sim *s, struct sim_conn *conn)
+{
+	sim_trace(s, "reset", conn->follower, conn->leader, 0);
+	sim_leader_close(s, conn);
+	sim_net_drop_frames(s, conn, SIM_ANSWER);
+}
+
+/* Resume parked requests, and free the connections that their followers have left. */
+static void sim_conns_tend(struct sim *s, bool chaos)
+{
+	struct sim_conn *conn, *next;
+
+	list_for_each_entry_safe(conn, next, &s->conns, node) {
+		if (!conn->link && !sim_conn_carries(conn, SIM_FETCH)) {
+			sim_leader_close(s, conn);
+			list_del(&conn->node);
+			kfree(conn);
+		} else if (conn->parked && s->node[conn->leader].up) {
+			if (!chaos || sim_below(s, 2))
+				sim_leader_resume(s, conn);
+		}
+	}
 }
 
 void sim_net_drop_all(struct sim *s)
 {
 	struct sim_msg *msg, *next;
 
-	list_for_each_entry_safe(msg, next, &s->msgs, node) {
-		list_del(&msg->node);
-		sim_msg_free(msg);
-	}
-	s->count = 0;
-}
-
-/* ---- followers fetch ---- */
-
-/* Partition @p, if @node follows @leader there */
-static bool sim_ask_for(struct sim *s, struct sim_node *node, unsigned int leader, unsigned int p,
-			struct sim_fetched *fetched)
-{
-	bool old = node->old || s->node[leader].old;
-	struct kbr_replica_position pos;
-
-	if (kbr_replica_get_position(node->replica[p].part, &pos) || pos.leader != (s32)leader + 1)
-		return false;
-	fetched->asked = true;
-	fetched->nth = old ? 0 : node->replica[p].nth;
-	memcpy(fetched->topic_id, node->replica[p].topic->id, sizeof(fetched->topic_id));
-	fetched->fetch = (struct kbr_replica_fetch) {
-		.id = node->tb->id,
-		.broker_epoch = node->life,
-		.leader_epoch = pos.leader_epoch,
-		.last_epoch = pos.last_epoch,
-		.offset = pos.end,
-		.synced = s->bug == SIM_BUG_UNSYNCED ? pos.end : pos.synced,
-		.start = pos.start,
-		.hw = node->replica[p].told,
-		.cleaned = pos.cleaned,
-		.has_partition_epoch = !old && s->bug != SIM_BUG_READDED,
-		.partition_epoch = pos.partition_epoch,
-	};
-	return true;
-}
-
-static void sim_fetch_from(struct sim *s, unsigned int i, unsigned int leader)
-{
-	struct sim_fetched part[SIM_LOGS] = {};
-	struct sim_node *node = &s->node[i];
-	struct sim_msg *msg;
-	unsigned int p;
-	bool any = false;
-
-	for (p = 0; p < s->logs; p++)
-		any |= sim_ask_for(s, node, leader, p, &part[p]);
-	msg = any ? sim_msg_new(s, SIM_FETCH, i, leader, node->life) : NULL;
-	if (!msg)
-		return;
-	msg->conn = node->link[leader].conn;
-	memcpy(msg->part, part, sizeof(part));
-	node->link[leader].in_flight = true;
-	for (p = 0; p < s->logs; p++)
-		if (part[p].asked)
-			sim_trace(s, "fetch", sim_at(i, p), part[p].fetch.offset,
-				  part[p].fetch.synced);
-}
-
-void sim_net_fetch(struct sim *s, unsigned int i)
-{
-	unsigned int leader;
-
-	for (leader = 0; leader < SIM_NODES && s->node[i].joined >= 0; leader++)
-		if (leader != i && !s->node[i].link[leader].in_flight)
-			sim_fetch_from(s, i, leader);
-}
-
-void sim_net_hang_up(struct sim *s, unsigned int i)
-{
-	unsigned int leader;
-
-	for (leader = 0; leader < SIM_NODES; leader++) {
-		s->node[i].link[leader].conn++;
-		s->node[i].link[leader].in_flight = false;
-	}
-	sim_trace(s, "hang up", i, 0, 0);
-}
-
-/* Records of @part from where the follower is on. */
-static int sim_map(struct sim *s, struct kbr_partition *part, struct sim_fetched *fetched)
-{
-	struct kbr_log_pos pos = { .offset = fetched->fetch.offset };
-	struct kbr_log_slice slice;
-	int ret;
-
-	ret = kbr_partition_map_replica(part, &pos, sim_below(s, 2) ? 1 : 2000, &slice,
-					&fetched->bounds);
-	if (ret != 1)
-		return ret;
-	fetched->buf = kmalloc(slice.len, GFP_KERNEL);
-	KUNIT_ASSERT_NOT_NULL(s->test, fetched->buf);
-	fetched->len = slice.len;
-	ret = kbr_file_read(slice.file, fetched->buf, slice.len, slice.pos);
-	sim_expect(s, ret == (int)slice.len, "a leader can't read its log", ret, slice.len,
-		   slice.pos);
-	kbr_log_unmap(&slice);
-	return 0;
-}
-
-/* As the server's Fetch (server/api/fetch.c). */
-static void sim_take_fetched(struct sim *s, const struct sim_replica *rep,
-			     struct sim_fetched *fetched)
-{
-	struct kbr_partition *part = rep->part;
-	int ret;
-
-	fetched->bounds = KBR_PARTITION_NO_BOUNDS;
-	/* one of the two is late: another topic has the name */
-	if (fetched->nth && s->bug != SIM_BUG_NAME) {
-		fetched->error = kbr_topic_check_id(rep->topic, fetched->topic_id);
-		if (fetched->error)
-			return;
-	}
-	ret = kbr_replica_fetched(part, &fetched->fetch, s->now, &fetched->diverging);
-	fetched->diverges = ret == 1 && s->bug != SIM_BUG_TRUNCATE;
-	if (ret >= 0)
-		ret = kbr_partition_check_leader(part) ?:
-		      kbr_partition_check_epoch(part, fetched->fetch.leader_epoch);
-	if (!ret && fetched->diverges)
-		ret = kbr_partition_get_bounds(part, &fetched->bounds);
-	else if (!ret)
-		ret = sim_map(s, part, fetched);
-	if (!ret && fetched->fetch.cleaned >= 0)
-		fetched->cleaned = kbr_replica_tombstones_below(part);
-	fetched->error = ret;
-}
-
-static void sim_take_fetch(struct sim *s, const struct sim_msg *msg)
-{
-	struct sim_node *node = &s->node[msg->to];
-	struct sim_msg *answer;
-	unsigned int p;
-
-	if (!node->up)
-		return;
-	answer = sim_msg_new(s, SIM_ANSWER, msg->to, msg->from, msg->life);
-	if (!answer)
-		return;
-	answer->conn = msg->conn;
-	for (p = 0; p < s->logs; p++) {
-		answer->part[p] = msg->part[p];
-		if (!msg->part[p].asked)
-			continue;
-		sim_take_fetched(s, &node->replica[p], &answer->part[p]);
-		sim_trace(s, "fetched", sim_at(msg->to, p), answer->part[p].error,
-			  answer->part[p].len);
-	}
-}
-
-static int sim_truncate(struct sim *s, struct kbr_partition *part,
-			const struct sim_fetched *fetched, s64 end)
-{
-	struct kbr_replica_diverging diverging = fetched->diverging;
-	/* where it was asked: retention may have moved it meanwhile, and it is asked once more */
-	s64 start = fetched->fetch.start;
-	int err;
-
-	sim_trace(s, "diverges", diverging.epoch, diverging.end, start);
-	diverging.start = fetched->bounds.start;
-	err = kbr_replica_truncate(part, fetched->fetch.leader_epoch, &diverging);
-	if (err || kbr_log_end(&part->log) != end || kbr_log_start(&part->log) != start)
-		return err;
-	return -EBADMSG;
-}
-
-/* As the fetcher (kbr_link_obey() in links/fetch.c). */
-static int sim_obey(struct sim *s, struct sim_replica *rep, unsigned int leader,
-		    const struct sim_fetched *fetched)
-{
-	s32 epoch = fetched->fetch.leader_epoch;
-	struct kbr_replica_position pos;
-	int err;
-
-	/* What was asked for a topic that is gone is not for the one that has its name. */
-	if (fetched->nth && fetched->nth != rep->nth)
-		return 0;
-	err = kbr_replica_get_position(rep->part, &pos);
-	if (err)
-		return err;
-	if (pos.leader_epoch != epoch || pos.leader != (s32)leader + 1)
-		return 0;
-	/* a repair cut the log meanwhile */
-	if (pos.end < fetched->fetch.offset)
-		return 0;
-	if (fetched->error == -ERANGE && fetched->bounds.start > pos.end)
-		return kbr_replica_restart(rep->part, epoch, fetched->bounds.start);
-	if (fetched->error)
-		return fetched->error;
-	if (fetched->diverges)
-		return sim_truncate(s, rep->part, fetched, pos.end);
-	rep->told = fetched->bounds.hw;
-	if (fetched->fetch.cleaned >= 0)
-		kbr_replica_note_cleaned(rep->part, epoch, fetched->cleaned);
-	return kbr_replica_append(rep->part, fetched->buf, fetched->len, epoch, fetched->bounds.hw,
-				  fetched->bounds.start);
-}
-
-static void sim_take_answer(struct sim *s, const struct sim_msg *msg)
-{
-	struct sim_node *node = &s->node[msg->to];
-	struct sim_link *link = &node->link[msg->from];
-	unsigned int p;
-	int err;
-
-	if (!node->up || node->life != msg->life || link->conn != msg->conn)
-		return;
-	link->in_flight = false;
-	/* A node with a new disk is lost if its leader's clock is as wrong as its own. */
-	kbr_expiry_hear(node->broker, s->now + min(s->node[msg->from].clock_error, 0LL));
-	for (p = 0; p < s->logs; p++) {
-		const struct sim_fetched *fetched = &msg->part[p];
-		struct sim_replica *rep = &node->replica[p];
-
-		if (!fetched->asked)
-			continue;
-		err = sim_obey(s, rep, msg->from, fetched);
-		/*
-		 * An append that the disk refuses may come after the log was begun anew a little before.
-		 * A cut that has to wait for the sync under way fails here, and is tried again.
-		 */
-		if ((node->refuses && (err == -EIO || err == -ENOSPC)) || (node->syncing && err == -EIO))
-			rep->hw = min(rep->hw, kbr_partition_hw(rep->part));
-		sim_trace(s, "answer", sim_at(msg->to, p), err, kbr_log_end(&rep->part->log));
-		sim_expect(s, err != -EBADMSG || fetched->error,
-			   "a follower is sent what does not follow", sim_at(msg->to, p),
-			   fetched->fetch.offset, fetched->fetch.leader_epoch);
-	}
+	list_for_each_entry_safe(msg, next, &s->msgs, node)
+		sim_msg_drop(s, msg);
+	sim_conns_tend(s, false);
 }
 
 /* ---- the controller ---- */
 
 void sim_net_wish(struct sim *s, const struct sim_wish *wish)
 {
-	struct sim_msg *msg = sim_msg_new(s, SIM_WISH, wish->from, wish->from, wish->life);
+	struct sim_msg *msg = sim_msg_new(s, SIM_WISH, wish->from, wish->from, wish->life, 0);
 
 	if (msg)
 		msg->wish = *wish;
@@ -370,7 +227,7 @@ void sim_net_push(struct sim *s, unsigned int i, unsigned int index)
 	if (!node->up || node->life < 0 || index < node->since ||
 	    (s->habits.slow && sim_is_busy(s, i)))
 		return;
-	msg = sim_msg_new(s, SIM_STATE, i, i, node->life);
+	msg = sim_msg_new(s, SIM_STATE, i, i, node->life, 0);
 	if (!msg)
 		return;
 	msg->state = s->history[index % SIM_HISTORY];
@@ -399,7 +256,8 @@ static bool sim_reaches(const struct sim *s, const struct sim_msg *msg)
 	switch (msg->kind) {
 	case SIM_FETCH:
 	case SIM_ANSWER:
-		return !s->cut[msg->from][msg->to];
+		return !s->cut[msg->from][msg->to] && s->node[msg->to].up &&
+		       msg->number == msg->conn->flow[msg->kind].gone;
 	case SIM_STATE:
 		return s->node[msg->to].linked && !sim_would_wait(s, msg);
 	case SIM_WISH:
@@ -412,9 +270,9 @@ static void sim_take(struct sim *s, const struct sim_msg *msg)
 {
 	switch (msg->kind) {
 	case SIM_FETCH:
-		return sim_take_fetch(s, msg);
+		return sim_leader_take(s, msg);
 	case SIM_ANSWER:
-		return sim_take_answer(s, msg);
+		return sim_follower_take(s, msg);
 	case SIM_STATE:
 		return sim_tell(s, msg);
 	case SIM_WISH:
@@ -448,36 +306,51 @@ static struct sim_msg *sim_pick(struct sim *s, unsigned int skip)
 	return first;
 }
 
+/* A full network loses the oldest of the daemons' messages that are stuck in it. */
+static void sim_net_overflow(struct sim *s)
+{
+	struct sim_msg *msg;
+
+	list_for_each_entry(msg, &s->msgs, node)
+		if (!msg->conn)
+			return sim_msg_drop(s, msg);
+}
+
 bool sim_net_deliver(struct sim *s, bool chaos)
 {
-	/* the oldest as a rule */
-	struct sim_msg *msg = sim_pick(s, chaos && !sim_below(s, 4) ? sim_below(s, 16) : 0);
+	struct sim_msg *msg;
 	bool again;
 
-	/* A full network loses what is stuck in it. */
-	if (!msg && s->count >= SIM_MSGS_MAX) {
-		msg = list_first_entry(&s->msgs, struct sim_msg, node);
-		list_del(&msg->node);
-		s->count--;
-		sim_msg_free(msg);
-		return false;
-	}
+	sim_conns_tend(s, chaos);
+	/* the oldest as a rule */
+	msg = sim_pick(s, chaos && !sim_below(s, 4) ? sim_below(s, 16) : 0);
+	if (!msg && s->count >= SIM_MSGS_MAX)
+		sim_net_overflow(s);
 	if (!msg)
 		return false;
-	list_del(&msg->node);
-	s->count--;
+	sim_msg_unlink(s, msg);
 	/* what is asked or told twice may come twice; a Fetch and its answer are their connection's */
 	again = chaos && !sim_below(s, 8) &&
 		(msg->kind == SIM_WISH || (msg->kind == SIM_STATE && !s->habits.orderly));
-	if (!chaos || sim_below(s, s->habits.loss))
+	if (!chaos || !sim_is_unlucky(s, msg->kind, s->habits.loss))
 		sim_take(s, msg);
+	else if (msg->conn)
+		sim_conn_reset(s, msg->conn);
 	if (again && s->count < SIM_MSGS_MAX) {
 		list_add_tail(&msg->node, &s->msgs);
 		s->count++;
 	} else {
-		sim_msg_free(msg);
+		kfree(msg);
 	}
 	return true;
+}
+
+void sim_net_deliver_all(struct sim *s)
+{
+	unsigned int count = 0;
+
+	while (!s->what && sim_net_deliver(s, false))
+		sim_expect_progress(s, ++count < SIM_BURST_MAX, "brokers talk in a loop", 0, 0, 0);
 }
 
 void sim_net_catch_up(struct sim *s, unsigned int i)
@@ -488,9 +361,8 @@ void sim_net_catch_up(struct sim *s, unsigned int i)
 	list_for_each_entry_safe(msg, next, &s->msgs, node) {
 		if (msg->kind != SIM_STATE || msg->to != i)
 			continue;
-		list_del(&msg->node);
-		s->count--;
+		sim_msg_unlink(s, msg);
 		sim_tell(s, msg);
-		sim_msg_free(msg);
+		kfree(msg);
 	}
 }

@@ -20,6 +20,8 @@ static const char * const sim_topics[SIM_LOGS] = { "t0", "t1", KBR_TXN_TOPIC, KB
 static const char * const sim_dirs[SIM_LOGS] = { "t0-0/", "t1-0/", KBR_TXN_TOPIC "-0/", KBR_OFFSETS_TOPIC "-0/" };
 /* Where a topic's id says which of its name it is */
 #define SIM_ID_NTH	15
+/* Most syncs in a row of a follower that catches up, which needs one for each turn */
+#define SIM_CATCH_UP_SYNCS	16
 
 /* Cases run one after the other: the one that runs, for disks to find their node. */
 static struct sim *sim_current;
@@ -196,7 +198,6 @@ static void sim_node_begin(struct sim *s, unsigned int i, unsigned int p)
 
 	rep->returns = SIM_RETURNS_UNKNOWN;
 	rep->hw = 0;
-	rep->told = -1;
 	rep->open = (struct kbr_log_pos) { .offset = 0 };
 	rep->gap = opened && kbr_log_start(&part->log) > rep->start ? kbr_log_start(&part->log) : 0;
 	sim_trace(s, "start", sim_at(i, p), opened ? kbr_log_end(&part->log) : -1,
@@ -266,7 +267,8 @@ void sim_node_start(struct sim *s, unsigned int i)
 	node->up = true;
 	node->life = -1;
 	node->joined = -1;
-	sim_net_hang_up(s, i);
+	sim_follower_start(s, i);
+	sim_leader_start(s, i);
 	for (p = 0; p < s->logs; p++)
 		sim_node_begin(s, i, p);
 	sim_forward_start(s, i);
@@ -280,6 +282,8 @@ static void sim_node_leave(struct sim *s, struct sim_node *node)
 	if (s->txns)
 		sim_txn_node_leave(s, node - s->node);
 	sim_forward_leave(s, node - s->node);
+	sim_follower_leave(s, node - s->node);
+	sim_leader_leave(s, node - s->node);
 	node->broker->env.syncer = node->syncer;
 	sim_node_drop(node);
 	node->up = false;
@@ -521,6 +525,35 @@ void sim_node_sync(struct sim *s, unsigned int i, bool fail)
 		sim_node_round(s, i, targets);
 	if (node->image)
 		sim_node_bury(s, node);
+	else
+		sim_follower_run(s, i);
+}
+
+/* Return how many records in the working logs of @node are not synced. */
+static s64 sim_node_unsynced(const struct sim *s, const struct sim_node *node)
+{
+	unsigned int p;
+	s64 count = 0;
+
+	for (p = 0; p < s->logs; p++) {
+		struct kbr_partition *part = node->replica[p].part;
+
+		if (sim_opened(node, p) && kbr_partition_serves(part))
+			count += kbr_log_end(&part->log) - kbr_log_synced(&part->log);
+	}
+	return count;
+}
+
+void sim_node_replicate(struct sim *s, unsigned int i)
+{
+	unsigned int syncs = SIM_CATCH_UP_SYNCS;
+
+	sim_follower_run(s, i);
+	sim_net_deliver_all(s);
+	while (syncs-- && sim_node_unsynced(s, &s->node[i])) {
+		sim_node_sync(s, i, false);
+		sim_net_deliver_all(s);
+	}
 }
 
 /* A checkpoint flushes what the journal has. Beside upkeep, chance would decide which of its appends that includes. */
@@ -542,8 +575,11 @@ static void sim_node_upkeep_in_turn(struct kbr_broker *broker)
 void sim_node_upkeep(struct sim *s, unsigned int i)
 {
 	struct sim_node *node = &s->node[i];
+	s64 start[SIM_LOGS];
 	unsigned int p;
 
+	for (p = 0; p < s->logs; p++)
+		start[p] = kbr_log_start(&node->replica[p].part->log);
 	sim_trace(s, "upkeep", i, node->clock_error, 0);
 	if (s->bug == SIM_BUG_CLOCK)
 		kbr_expiry_clock_init(&node->broker->expiry, s->now + node->clock_error, s->now, 0, 0);
@@ -553,8 +589,13 @@ void sim_node_upkeep(struct sim *s, unsigned int i)
 	sim_node_upkeep_in_turn(node->broker);
 	flush_work(&node->broker->checkpoint);
 	kbr_clock_set_error(0);
-	for (p = 0; p < s->logs; p++)
-		flush_work(&node->replica[p].part->repair);
+	for (p = 0; p < s->logs; p++) {
+		struct sim_replica *rep = &node->replica[p];
+
+		flush_work(&rep->part->repair);
+		if (kbr_log_start(&rep->part->log) != start[p])
+			rep->own_start = kbr_log_start(&rep->part->log);
+	}
 }
 
 /* ---- topics ---- */
@@ -584,7 +625,7 @@ void sim_node_renew(struct sim *s, unsigned int i, unsigned int p, u32 nth, u8 m
 	sim_node_heal(node);
 	memcpy(id, rep->topic->id, sizeof(id));
 	kbr_topic_put(rep->topic);
-	*rep = (struct sim_replica) { .told = -1 };
+	*rep = (struct sim_replica) {};
 	if (s->txns)
 		sim_reader_open(s, i, p);
 	/* It waits for its syncer, which writes what it notes. */

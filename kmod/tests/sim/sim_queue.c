@@ -170,7 +170,7 @@ void sim_queue_node_start(struct sim *s, unsigned int i)
 	unsigned int n;
 
 	sim_coord_take_over(s, i, &broker->groups->coord);
-	broker->shares->wq = s->txns->wq;
+	broker->shares->wq = s->wq;
 	sim_queue_configure(s, i);
 	kbr_share_configs_complete(broker);
 	for (n = 0; n < SIM_PARTS * SIM_WORKERS; n++) {

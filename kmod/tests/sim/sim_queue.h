@@ -177,7 +177,7 @@ void sim_queue_node_leave(struct sim *s, unsigned int i);
 void sim_queue_work(struct sim *s, unsigned int i);
 /** sim_queue_calm() - the faults end: the group is resumed, and the time of all jobs comes */
 void sim_queue_calm(struct sim *s);
-/** sim_queue_hurry() - end the pauses after failed calls at @broker, which would last for some real time */
+/** sim_queue_hurry() - end the pauses after failed calls at @broker, so that more calls are made */
 void sim_queue_hurry(struct kbr_broker *broker);
 
 /* ---- sim_worker.c ---- */

@@ -11,21 +11,11 @@
 /* One of so many cuts the power of a broker if a commit is under way */
 #define SIM_TXN_CUTS		48
 
-static void sim_txn_plug(struct work_struct *work)
-{
-	wait_for_completion_state(&container_of(work, struct sim_txns, plug)->over, TASK_IDLE);
-}
-
 void sim_txn_begin(struct sim *s)
 {
 	struct sim_txns *txns = kvzalloc(sizeof(*txns), GFP_KERNEL);
 
 	KUNIT_ASSERT_NOT_NULL(s->test, txns);
-	txns->wq = alloc_ordered_workqueue("kbr-sim", 0);
-	KUNIT_ASSERT_NOT_NULL(s->test, txns->wq);
-	init_completion(&txns->over);
-	INIT_WORK(&txns->plug, sim_txn_plug);
-	queue_work(txns->wq, &txns->plug);
 	s->txns = txns;
 	sim_writers_begin(s);
 }
@@ -40,8 +30,6 @@ struct sim_txn_counts sim_txn_end(struct sim *s)
 		counts.committed += txns->txn[n].shown;
 		counts.aborted += txns->txn[n].hidden;
 	}
-	complete(&txns->over);
-	destroy_workqueue(txns->wq);
 	kvfree(txns);
 	s->txns = NULL;
 	return counts;
@@ -107,11 +95,8 @@ static void sim_txn_replicate(struct sim *s)
 		sim_recover(s, i);
 		if (!s->node[i].up)
 			continue;
-		if (!sim_below(s, 4))
-			sim_net_hang_up(s, i);
-		sim_net_fetch(s, i);
-		while (sim_net_deliver(s, false))
-			;
+		sim_follower_run(s, i);
+		sim_net_deliver_all(s);
 		sim_node_sync(s, i, false);
 	}
 }

@@ -17,7 +17,6 @@
 #ifndef _KBR_TESTS_SIM_SIM_TXN_H
 #define _KBR_TESTS_SIM_SIM_TXN_H
 
-#include <linux/completion.h>
 #include <linux/workqueue.h>
 
 #include "tests/lib/server_test.h"
@@ -177,9 +176,6 @@ struct sim_txn_counts {
 
 /**
  * struct sim_txns - the transactions of one run
- * @wq: takes the works of all coordinators, and runs only @plug
- * @plug: waits for @over
- * @over: the run has ended
  * @node: the brokers
  * @call: requests
  * @writer: producers
@@ -189,9 +185,6 @@ struct sim_txn_counts {
  * @counts: for the report
  */
 struct sim_txns {
-	struct workqueue_struct *wq;
-	struct work_struct plug;
-	struct completion over;
 	struct sim_txn_node node[SIM_NODES];
 	struct sim_call call[SIM_CALLS_MAX];
 	struct sim_writer writer[SIM_WRITERS];

@@ -114,7 +114,7 @@ static int sim_forward_send(struct sim *s, unsigned int i, unsigned int to, stru
 	struct kbr_forward_sent *sent;
 	unsigned int p;
 
-	/* Pauses would depend on the real time. */
+	/* Skip the pauses, so that more batches are sent. */
 	for (p = 0; p < SIM_PARTS; p++)
 		if (sim_stream(node, p))
 			kbr_backoff_reset(&sim_stream(node, p)->backoff);
