@@ -167,6 +167,8 @@ def reading():
         with open(node, "wb", buffering=0) as device:
             device.write(b"x\n")
     fds = [os.open(node, os.O_RDONLY) for node in nodes]
+    # The kernel releases the files that a worker has closed at a later tick.
+    time.sleep(0.1)
     with open("/proc/sys/vm/drop_caches", "w", encoding="ascii") as caches:
         caches.write("2")
     out, into, _ = pipe(2)
