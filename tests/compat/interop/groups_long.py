@@ -87,8 +87,8 @@ def play(kind, name, rng, deadly):
             everybody.append(alive[-1])
         elif deed < 0.6:
             # kcat throws away what it has when it is told to end
-            if kind == "kcat":
-                all_taken(everybody, feed)
+            if kind == "kcat" and not all_taken(everybody, feed):
+                say(False, f"{kind}: the members get all before one leaves")
             if not alive.pop(rng.randrange(len(alive))).leave():
                 say(False, f"{kind}: a member leaves when it is asked to")
         elif deed < 0.75 and deadly:

@@ -20,7 +20,7 @@ from convergence import check_convergence, settled
 from device_lib import batch, batches_in, kbroker
 from listener_client import Connection, array, string
 from network import Host, add_bridge, remove_bridge
-from tap import aborted, diag, done_testing, results, say, skip_all
+from tap import aborted, done_testing, results, say, skip_all
 from waits import comes_true, wait_for
 
 ROOT = "/var/lib/kbroker/cluster"
