@@ -27,7 +27,8 @@ class Survivor(cluster_nodes.Node):
                        input="".join(f"{record}\n" for record in records), text=True, check=True, timeout=100)
 
     def values(self, topic):
-        with contextlib.suppress(RuntimeError):
+        """None if the command fails, or warns that an open transaction holds records back"""
+        with contextlib.suppress(RuntimeError, ValueError):
             return [value for _, value in cluster_nodes.readback(self, topic, 0)]
 
     def in_sync(self, topic):

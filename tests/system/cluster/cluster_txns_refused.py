@@ -110,6 +110,8 @@ def undeleted(nodes, producer):
 
 
 def main(nodes):
+    # Brokers refuse changes here, so a change cannot wait for all of them.
+    Node.peers = ()
     producer = Producer(nodes, "id", 1)
     equal("the producer has an epoch", producer.init(LONG_MS), 0)
     say(whole(nodes, STATE) and move(nodes, STATE, nodes[0]), "the first broker is its coordinator")
