@@ -69,6 +69,9 @@ class TestJob(Job):
     def emulates(self) -> bool:
         return self.machine.kernel != "uml"
 
+    def timeout(self) -> int:
+        return self.test.timeout * (3 if self.emulates() else 1)
+
     def repeat(self) -> str:
         return shlex.join((*self.machine.environment, "tests/run", *self.machine.options(),
                            self.test.path))

@@ -42,7 +42,7 @@ def command(jobs: list[TestJob], host: Host, share: Path) -> list[str]:
             f"KBROKER_SELFTEST_UML={'1' * uml}", *machine.environment, *boot,
             "--disk", str(disk), "--timeout", "86400", "--log", f"{share}/kernel.log",
             "--share", str(share), "--", f"{TOP}/tests/runner/guest", str(share),
-            *(word for job in jobs for word in (f"{TOP}/{job.test.path}", str(job.test.timeout)))]
+            *(word for job in jobs for word in (f"{TOP}/{job.test.path}", str(job.timeout())))]
 
 
 def fail(outcome: Outcome, reason: str, lines: list[str]) -> None:
@@ -83,13 +83,13 @@ def real_limit(job: TestJob) -> int:
     """A timeout on the simulated clock says little about real time, and may be days."""
     if job.machine.clock == "simulated":
         return 1200 if job.test.tier in ("check", "all") else 3600
-    return job.test.timeout + GRACE
+    return job.timeout() + GRACE
 
 
 def judge(job: TestJob, text: str, status: str) -> Outcome:
     outcome = Outcome(count(text), text)
     if status in ("124", "137"):
-        fail(outcome, f"it was killed, or took longer than {job.test.timeout} s", [])
+        fail(outcome, f"it was killed, or took longer than {job.timeout()} s", [])
     elif status and not outcome.count.failures:
         if status != "0":
             fail(outcome, f"exit status {status}", [])
