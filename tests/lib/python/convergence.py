@@ -116,15 +116,21 @@ def _metadata(members):
         yield _finding(f"{kind} {names}", {node: own - common for node, own in known.items()})
 
 
-def _replicas(members):
+def _replicas(members, were_in_sync):
+    """A replica that is stuck leaves the in-sync set during the wait, and must still catch up."""
     states = {member: {(each.text("TOPIC"), each.number("INDEX")): each
                        for each in member.dump("PARTITION")} for member in members}
     for leader in members:
         topics = {each.text("NAME"): each for each in leader.dump("TOPIC")}
         for place, led in states[leader].items():
-            in_sync = [member for member in members if member.id in map(be, led.all("ISR"))]
+            if led.number("LEADER") != leader.id:
+                continue
+            ids = were_in_sync[leader.cluster.all("CLUSTER_ID")[0], place]
+            ids.update(map(be, led.all("ISR")))
+            ids.intersection_update(map(be, led.all("REPLICA")))
+            in_sync = [member for member in members if member.id in ids]
             topic = topics.get(place[0])
-            if led.number("LEADER") != leader.id or len(in_sync) < 2 or not topic:
+            if len(in_sync) < 2 or not topic:
                 continue
             readable = led.number("LOG_START") < led.number("HIGH_WATERMARK") and \
                 not topic.all("INTERNAL")
@@ -156,20 +162,27 @@ def settled(nodes=None):
     """Wait until the live brokers among the nodes, by default all, have the same metadata.
 
     A change returns when the broker that was asked has applied the controller's entry, so after
-    this wait all of them have.
+    this wait all of them have. A broker that has not registered yet is not waited for.
     """
     _, differences = _await(_metadata, nodes and [node.net for node in nodes])
     if differences:
         raise TimedOut("the nodes do not settle\n" + "\n".join(differences))
 
 
+def _await_replicas(seconds):
+    were_in_sync = collections.defaultdict(set)
+    count, differences = _await(lambda members: _replicas(members, were_in_sync), None, seconds)
+    diag(f"the replicas of {count} partitions were compared")
+    return count, differences
+
+
 def divergence(seconds=60):
     """Wait until each live leader and its live in-sync followers have the same start, high
     watermark, last stable offset and readable records. Return a line for each partition that fails.
+
+    It sees the brokers of named network namespaces, and of internal topics only the offsets.
     """
-    count, differences = _await(_replicas, None, seconds)
-    diag(f"the replicas of {count} partitions were compared")
-    return differences
+    return _await_replicas(seconds)[1]
 
 
 def check_convergence(diverges=None):
@@ -177,8 +190,9 @@ def check_convergence(diverges=None):
     if diverges:
         diag(f"the replicas are not compared: {diverges}")
         return
-    differences = divergence()
-    say(not differences, "the in-sync replicas agree without a further write", *differences[:20])
+    count, lines = _await_replicas(60)
+    if count:
+        say(not lines, "the in-sync replicas agree without a further write", *lines[:20])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
 """The check that ends each test of a cluster finds replicas that differ."""
 import os
+import threading
 
 from cluster_lib import BROKERS, join, run
 from convergence import divergence
@@ -43,6 +45,8 @@ def main(*brokers):
     equal("a replica that is not in sync may lag", divergence(), [])
     one.replica("t", UUID, 1, 0, 2, BROKERS)
     finds("a high watermark that lags is found", "'high_watermark': 1")
+    threading.Timer(1, one.replica, ("t", UUID, 1, 0, 3, (1, 2))).start()
+    equal("also if that replica leaves the set during the wait", len(divergence(seconds=3)), 1)
     three.link("up")
 
 

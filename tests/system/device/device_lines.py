@@ -252,7 +252,8 @@ def growth():
             with open("/proc/vmallocinfo", encoding="ascii") as areas:
                 sizes.add(sum(size for line in areas
                               if "pages=" in line and (size := int(line.split()[1])) >= start))
-    say(len(sizes) <= 3, "a long line is not copied again for each piece", f"{len(sizes)} buffers")
+    say(len(sizes) <= 3 and 0 not in sizes, "a long line is not copied again for each piece",
+        f"{len(sizes)} buffers")
 
 
 def main():
