@@ -54,6 +54,8 @@ def main(nodes: list[Node]) -> None:
 
     create("t", 1, 2, 3)
     say(spread(LINKS), f"a follower connects {LINKS} times", str(links(one, two)))
+    # A link that has given partitions away begins a new session, and may get a batch twice.
+    fill(one, "t")
     before = links(one, two)
     fill(one, "t")
     sent = [row["sent_bytes"] - before[number]["sent_bytes"] for number, row in links(one, two).items()]

@@ -8,7 +8,7 @@ import json
 import os
 import subprocess
 
-from cluster_nodes import Node, run, whole
+from cluster_nodes import run, whole
 from tap import say
 from waits import comes_true
 
@@ -108,5 +108,4 @@ def main(nodes):
         "the later one is copied")
 
 
-Node.configs = ("transaction.state.log.num.partitions=1",)
 run(main)
