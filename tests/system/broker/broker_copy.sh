@@ -1,6 +1,5 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
 # A copy of a broker's directory that lacks hidden files is not taken for a broker without users and ACLs.
 . "$(dirname "$0")/../lib.sh"
 

@@ -1,6 +1,5 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
 #
 # "kbroker broker start" warns of a file system that cannot keep the promise, and starts all the same.
 . "$(dirname "$0")/../lib.sh"

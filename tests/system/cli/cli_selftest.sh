@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.1 7.3
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
+# clock: real, because the command measures the disk
 # timeout: 1800
 #
 # "kbroker selftest" passes, and leaves alone the broker and the daemon in whose directory it works.

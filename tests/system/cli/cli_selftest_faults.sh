@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
+# clock: real, because the command measures the disk
 # timeout: 1800
 # allow: WARNING: made up by a test
 #

@@ -1,6 +1,5 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
 # A command that fails has changed nothing, or says what it has changed: a broker's start, the deletion
 # of several topics or groups, and several changes of a topic in a cluster.
 . "$(dirname "$0")/../lib.sh"

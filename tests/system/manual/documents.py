@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: real, because the command warns of the simulated clock's disk, which is in memory
 # timeout: 2400
 """The commands of README.md, the quick start and the pages of concepts and queues, run as a reader types them.
 
