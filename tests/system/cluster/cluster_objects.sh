@@ -32,7 +32,7 @@ check_fails "with topics it joins none" "has 1 topics" kbroker cluster set --clu
 kbroker topic delete mine
 kbroker monitor --json >"$T_TMP/events" 2>&1 &
 check "a monitor sees it stand alone" comes_true 60 grep -q '"standalone"' "$T_TMP/events"
-head -c 32 /dev/urandom >"$T_TMP/secret"
+head -c 256 /dev/urandom | tr -d '\0\n-' | head -c 32 >"$T_TMP/secret"
 check "without, it does" kbroker cluster set --cluster-id $ID --secret-file "$T_TMP/secret"
 check_equal "it waits for an epoch" "$(state)" waiting
 check "which is an event" comes_true 60 grep -q '"waiting"' "$T_TMP/events"
