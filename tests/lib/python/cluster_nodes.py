@@ -56,7 +56,8 @@ class Node(Host):
 
     # An emulated machine that is busy may not be heard of for a second, and did not die.
     patient = not timed()
-    # The test needs a silent node to be fenced soon. Otherwise a session lasts a minute.
+    # The test needs a silent node to be fenced soon. Otherwise a session lasts 75 s. That is
+    # longer than a wait, so a test that should have set this fails each time.
     failover = True
     # The nodes that run() waits for after a change
     peers = ()
@@ -121,7 +122,7 @@ class Node(Host):
 
     def timeouts(self):
         keys = {"session.timeout.ms": 2000, "election.timeout.ms": 1000} if self.patient else {}
-        return keys if self.failover else keys | {"session.timeout.ms": 60000}
+        return keys if self.failover else keys | {"session.timeout.ms": 75000}
 
     def is_paused(self):
         if not self.process or self.process.poll() is not None:

@@ -68,4 +68,4 @@ def main(nodes):
 
 
 if __name__ == "__main__":
-    run(main)
+    run(main, failover=True)
