@@ -20,7 +20,7 @@ all: modules tools
 
 help:
 	@echo "make demo           see it work: builds, boots a throw-away machine, cuts its power"
-	@echo "make serve          a broker in a virtual machine, on localhost:9092"
+	@echo "make serve          a broker as an ordinary process, on localhost:9092"
 	@echo "make shell          a shell in a machine with the module loaded"
 	@echo ""
 	@echo "make                build the module and the tools, into build/"
@@ -78,6 +78,9 @@ clean:
 
 demo:
 	@tools/vm/demo/run
+
+serve-build:
+	@tools/build/serve
 
 serve:
 	@tools/vm/serve/run
@@ -169,6 +172,6 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: run-tier
+.PHONY: run-tier serve-build
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

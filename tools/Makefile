@@ -83,6 +83,12 @@ TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo
 MIRROR_OBJ := $(patsubst $(TOP)/tools/kbroker-mirror/%.c,$(BUILD)/mirror-obj/%.o,$(wildcard $(TOP)/tools/kbroker-mirror/*.c))
 MIRROR	:= $(if $(shell $(PKG_CONFIG) --atleast-version=2.0 rdkafka && echo yes),$(BUILD)/kbroker-mirror)
 
+# kbroker-serve is the command with libslirp. tools/build/serve builds it with all that it needs.
+serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o, \
+	$(wildcard $(addprefix $(TOP)/tools/kbroker-serve/,$1 protocol/*.c)))
+SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,notify sandbox)
+GUEST_OBJ := $(call serve_objects,guest/*.c)
+
 all: $(DAEMON) $(TLSD) $(MIRROR) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
 $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
@@ -129,6 +135,22 @@ $(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
 	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) -MT $@ -c -o $@ $<
+
+serve: all $(BUILD)/kbroker-serve $(BUILD)/serve-init
+
+$(BUILD)/kbroker-serve: $(SERVE_OBJ) $(filter-out %/serve/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) \
+		$(NETLINK_OBJ) $(ARCHIVES)
+	@echo "  LD      $(notdir $@)"
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) -lslirp -lseccomp
+
+$(BUILD)/serve-init: $(GUEST_OBJ)
+	@echo "  LD      $(notdir $@)"
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^
+
+$(BUILD)/serve-obj/%.o: $(TOP)/tools/kbroker-serve/%.c | packages
+	@mkdir -p $(dir $@)
+	@echo "  CC      $(notdir $@)"
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -Wno-unused-parameter -MT $@ -c -o $@ $<
 
 $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 	@mkdir -p $(dir $@)
@@ -274,5 +296,6 @@ check: all
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all packages install uninstall check clean FORCE
+.PHONY: all serve packages install uninstall check clean FORCE
+-include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d)
 -include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d) $(MIRROR_OBJ:.o=.d)

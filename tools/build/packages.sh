@@ -21,6 +21,7 @@ packages_for()
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps
 		    echo busybox-static iproute2 ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
+	launcher)   echo libslirp-dev patchelf libsodium23 binutils python3-docutils ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	foreign)    echo qemu-user python3 xz-utils ;;

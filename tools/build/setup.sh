@@ -11,6 +11,7 @@
 #	foreign		run such programs under QEMU's emulator of programs
 #	uml		build and run the user-mode kernel
 #	source-6.12, source-7.3	the source of that kernel
+#	launcher	build "kbroker serve" with its kernel
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
 #	daemon		compile kbrokerd, and libraft for it
 #	install		build the module for this machine's own kernels, and manual pages
@@ -49,6 +50,7 @@ expand()
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
 	serve) echo "$(expand demo) kcat python" ;;
+	launcher) echo source-7.3 tools daemon launcher ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
 	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker kcat nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;

@@ -26,7 +26,7 @@ static void print_opts(const struct kb_opt *opts, FILE *out)
 static void print_cmds(const struct kb_object *obj, const struct kb_cmd *cmd, FILE *out)
 {
 	for (; cmd->run; cmd++)
-		fprintf(out, "  kbroker %s %s%s%s%s\n      %s\n", obj->name, cmd->name,
+		fprintf(out, "  kbroker%s%s %s%s%s%s\n      %s\n", kb_joint(), obj->name, cmd->name,
 			cmd->args ? " " : "", cmd->args ? cmd->args : "",
 			cmd->opts ? " [--options]" : "", cmd->summary);
 }
@@ -81,9 +81,10 @@ void kb_help_object(const struct kb_object *obj, FILE *out)
  */
 void kb_help_command(const struct kb_object *obj, const struct kb_cmd *cmd)
 {
-	printf("kbroker %s%s%s - %s\n\n", obj->name, cmd->name ? " " : "",
+	printf("kbroker%s%s%s%s - %s\n\n", kb_joint(), obj->name, cmd->name ? " " : "",
 	       cmd->name ? cmd->name : "", cmd->summary);
-	printf("usage: kbroker %s%s%s%s%s%s%s\n", obj->name, cmd->name ? " " : "", cmd->name ? cmd->name : "",
+	printf("usage: kbroker%s%s%s%s%s%s%s%s\n", kb_joint(), obj->name,
+	       cmd->name ? " " : "", cmd->name ? cmd->name : "",
 	       cmd->runs_other ? " [--options]" : "", cmd->args ? " " : "", cmd->args ? cmd->args : "",
 	       cmd->runs_other ? "" : " [--options]");
 	if (cmd->opts && cmd->opts->name) {

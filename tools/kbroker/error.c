@@ -13,6 +13,12 @@
 #include "json.h"
 #include "kbroker.h"
 
+/** kb_joint() - what the user has typed between "kbroker" and the object */
+const char *kb_joint(void)
+{
+	return kb.is_serve ? "-" : " ";
+}
+
 static void command_name(char *buf, size_t size)
 {
 	if (kb.object && kb.cmd && kb.cmd->name)
@@ -56,7 +62,7 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 		kb_json_finish(&js);
 	} else {
 		fprintf(stderr, "%skbroker%s%s:%s ", kb.err_color ? KB_RED : "",
-			cmd[0] ? " " : "", cmd, kb.err_color ? KB_RESET : "");
+			cmd[0] ? kb_joint() : "", cmd, kb.err_color ? KB_RESET : "");
 		if (!strcmp(kind, "warning"))
 			fputs("warning: ", stderr);
 		fprintf(stderr, "%s\n", text);
@@ -78,7 +84,7 @@ int kb_usage(const char *fmt, ...)
 	va_list ap;
 
 	command_name(cmd, sizeof(cmd));
-	snprintf(hint, sizeof(hint), "try 'kbroker%s%s --help'", cmd[0] ? " " : "", cmd);
+	snprintf(hint, sizeof(hint), "try 'kbroker%s%s --help'", cmd[0] ? kb_joint() : "", cmd);
 	va_start(ap, fmt);
 	report("error", EINVAL, hint, fmt, ap);
 	va_end(ap);

@@ -54,7 +54,8 @@ struct kb_opt {
  * @summary: one line
  * @opts: its options, ended by an entry without name; may be NULL
  * @run: runs it; returns enum kb_exit
- * @runs_other: the last required argument begins another program's command line: options end there
+ * @runs_other: the last required argument, or else the first one, begins another program's
+ *     command line: options end there
  */
 struct kb_cmd {
 	const char *name;
@@ -83,6 +84,7 @@ struct kb_object {
  * struct kb_state - the command line
  * @argv: its words
  * @object: row of the object table, NULL before it is known
+ * @is_serve: the program was called as kbroker-serve, which names the object
  * @cmd: row of the command table
  * @json: --json
  * @quiet: --quiet
@@ -99,6 +101,7 @@ struct kb_object {
 struct kb_state {
 	char **argv;
 	const struct kb_object *object;
+	bool is_serve;
 	const struct kb_cmd *cmd;
 	bool json;
 	bool quiet;
@@ -167,6 +170,7 @@ bool kb_confirm(const char *question);
 
 /* error.c */
 #define KB_HINT_RESCUE "if most nodes are lost for good, see 'kbroker cluster rescue'"
+const char *kb_joint(void);
 int kb_usage(const char *fmt, ...) kb_printf(1, 2);
 int kb_fail(int err, const char *hint, const char *fmt, ...) kb_printf(3, 4);
 void kb_warn(const char *fmt, ...) kb_printf(1, 2);
@@ -235,6 +239,7 @@ bool kb_interrupted(void);
 int kb_signal_number(void);
 
 /* commands */
+extern const struct kb_cmd kb_cmds_serve[];
 extern const struct kb_cmd kb_cmds_broker[];
 extern const struct kb_cmd kb_cmds_listener[];
 extern const struct kb_cmd kb_cmds_connection[];

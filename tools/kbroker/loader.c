@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Loading a library; see loader.h. */
+/* Loading a library, or running another program; see loader.h. */
 #include <dlfcn.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kbroker.h"
 #include "loader.h"
@@ -23,4 +25,27 @@ int kb_library_load(const struct kb_library *library, void *table)
 		memcpy((char *)table + call->at, &address, sizeof(address));
 	}
 	return KB_OK;
+}
+
+int kb_program_exec(const char *name, const char *hint)
+{
+	char *self = realpath("/proc/self/exe", NULL);
+	int err = ENOENT;
+
+	fflush(NULL);
+	if (self) {
+		char *beside = kb_asprintf("%.*s/%s", (int)(strrchr(self, '/') - self), self, name);
+
+		execv(beside, kb.argv);
+		err = errno;
+		free(beside);
+		free(self);
+	}
+	if (err == ENOENT) {
+		execvp(name, kb.argv);
+		err = errno;
+	}
+	if (err != ENOENT)
+		return kb_fail(err, NULL, "cannot run %s: %s", name, strerror(err));
+	return kb_fail(err, hint, "the program %s is not installed", name);
 }

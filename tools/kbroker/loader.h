@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * Libraries that are loaded with dlopen() on demand. Each depends on a dozen others, so linking them would slow
- * the start of every command.
+ * the start of every command. Where much code needs a library, another program has that code.
  */
 #ifndef KBROKER_TOOL_LOADER_H
 #define KBROKER_TOOL_LOADER_H
@@ -34,5 +34,8 @@ struct kb_library {
 
 /** kb_library_load() - load a library permanently, and fill @table; KB_OK or KB_REFUSED (reported) */
 int kb_library_load(const struct kb_library *library, void *table);
+
+/** kb_program_exec() - run that program with this command line; returns only after an error */
+int kb_program_exec(const char *name, const char *hint);
 
 #endif /* KBROKER_TOOL_LOADER_H */

@@ -136,7 +136,8 @@ static int run_command(int argc, char **argv)
 	char **words;
 
 	kb_args_count(kb.cmd->args, &min, &max);
-	ret = kb_opts_parse(argc, argv, kb.cmd->opts, kb.cmd->runs_other ? min : 0, &words, &n);
+	ret = kb_opts_parse(argc, argv, kb.cmd->opts, kb.cmd->runs_other ? min ?: 1 : 0,
+			    &words, &n);
 	set_output();
 	if (ret != KB_OK)
 		return ret;
@@ -216,6 +217,17 @@ out:
 	return ret;
 }
 
+/* "kbroker-serve" is "kbroker serve". That command runs it with its own words, too. */
+static char **with_serve(int *argc, char **argv)
+{
+	char **words = kb_alloc((++*argc + 1) * sizeof(*words));
+
+	words[0] = argv[0];
+	words[1] = "serve";
+	memcpy(words + 2, argv + 1, (*argc - 2) * sizeof(*words));
+	return words;
+}
+
 int main(int argc, char **argv)
 {
 	int ret, closed;
@@ -223,8 +235,10 @@ int main(int argc, char **argv)
 	setlocale(LC_CTYPE, "");
 	/* If SIGCHLD stayed ignored, waitpid() could not return the status of programs run from here. */
 	signal(SIGCHLD, SIG_DFL);
-	kb.argv = argv;
-	ret = run(argc, argv);
+	kb.is_serve = !strcmp(program_invocation_short_name, "kbroker-serve") &&
+		      (argc < 2 || strcmp(argv[1], "serve"));
+	kb.argv = kb.is_serve ? with_serve(&argc, argv) : argv;
+	ret = run(argc, kb.argv);
 	kb_opts_release();
 	closed = kb_out_close();
 	return ret != KB_OK ? ret : closed;

@@ -9,6 +9,7 @@
 #include "kbroker.h"
 
 const struct kb_object kb_objects[] = {
+	{ "serve", "run a broker as an ordinary process, without root", kb_cmds_serve },
 	{ "broker", "start, stop, show and alter brokers", kb_cmds_broker },
 	{ "listener", "manage the addresses where the broker accepts Kafka clients", kb_cmds_listener },
 	{ "connection", "show and close connections of Kafka clients", kb_cmds_connection },

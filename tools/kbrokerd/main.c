@@ -19,12 +19,12 @@
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "common/notify.h"
 #include "daemon.h"
 #include "kbrokerd/net/ask.h"
 #include "kbrokerd/net/ask_login.h"
@@ -187,26 +187,6 @@ struct start {
 	const char *lacks;
 };
 
-/* Connect to systemd's notification socket; see sd_notify(3). Returns the descriptor or -1. */
-static int reach_systemd(void)
-{
-	struct sockaddr_un at = { .sun_family = AF_UNIX };
-	const char *name = getenv("NOTIFY_SOCKET") ?: "";
-	size_t len = strlen(name);
-	int fd;
-
-	if (!len || len > sizeof(at.sun_path))
-		return -1;
-	memcpy(at.sun_path, name, len);
-	if (*name == '@')
-		at.sun_path[0] = '\0';
-	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || !connect(fd, (struct sockaddr *)&at, offsetof(struct sockaddr_un, sun_path) + len))
-		return fd;
-	close(fd);
-	return -1;
-}
-
 /* Report readiness once the daemon listens. A background daemon logs to DIR/log from now on. */
 static void started(void *arg, bool stranded)
 {
@@ -274,7 +254,7 @@ static int serve(const char *dir, bool background)
 		return 1;
 	}
 	setvbuf(stderr, NULL, _IOLBF, 0);
-	start.waiter = background ? ready[1] : reach_systemd();
+	start.waiter = background ? ready[1] : kt_notify_connect();
 	if (background) {
 		start.log = open("log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 		start.null = open("/dev/null", O_RDWR | O_CLOEXEC);

@@ -141,27 +141,6 @@ static const char *start_hint(int err)
 	}
 }
 
-static int find_listeners(struct kb_listeners *listeners)
-{
-	const char *text;
-	size_t i;
-	int ret = kb_listeners_check();
-
-	listeners->count = 0;
-	for (i = 0; ret == KB_OK && (text = kb_opt_nth("listener", i)); i++)
-		ret = kb_listeners_add(listeners, text, i);
-	for (i = 0; ret == KB_OK && (text = kb_opt_nth("data-only-listener", i)); i++)
-		ret = kb_listeners_limit(listeners, text);
-	if (ret == KB_OK && !listeners->count &&
-	    (kb_opt_has("advertised-listener") || kb_opt_has("listener-user")))
-		ret = kb_usage("--advertised-listener and --listener-user need --listener");
-	for (i = 0; i < listeners->count && !listeners->list[i].tls; i++)
-		;
-	if (ret == KB_OK && i == listeners->count && kb_opt_has("certificate"))
-		ret = kb_usage("--certificate needs a TLS listener, such as --listener SSL://:9093");
-	return ret == KB_OK ? kb_listeners_check_ports(listeners) : ret;
-}
-
 #define DISK_HINT \
 	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s, and add --id %s to the command that 'kbroker cluster token' prints on another node; without another node, begin again with 'kbroker cluster init', and restore a backup"
 
@@ -456,7 +435,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		kb_node_lend_certificate(daemon);
 	if (kb_opt_has("dry-run"))
 		return kb_advertised_check() ?: print_start();
-	ret = find_listeners(&listeners);
+	ret = kb_listeners_of_start(&listeners);
 	if (ret == KB_OK)
 		ret = start_dir(&dir);
 	if (ret == KB_OK)

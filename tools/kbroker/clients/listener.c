@@ -215,7 +215,7 @@ static const char *own_option(const struct kb_endpoint *end, const char *option)
 }
 
 /* a TLS option of one listener: its own, or that of all unless its own certificate or client-auth rules that out */
-static const char *tls_option(const struct kb_endpoint *end, const char *option)
+const char *kb_tls_option(const struct kb_endpoint *end, const char *option)
 {
 	const char *auth = own_option(end, "client-auth");
 
@@ -229,7 +229,7 @@ static const char *tls_option(const struct kb_endpoint *end, const char *option)
 }
 
 /* Returns the mechanisms that a SASL listener offers. */
-static uint8_t mechanisms_of(const struct kb_endpoint *end)
+uint8_t kb_mechanisms_of(const struct kb_endpoint *end)
 {
 	const char *text;
 	uint8_t set = 0;
@@ -249,13 +249,14 @@ bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16
 
 static int check_tls(const struct kb_endpoint *end)
 {
-	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
+	const char *auth = kb_tls_option(end, "client-auth");
+	const char *rules = kb_tls_option(end, "principal-rules");
 
-	if (!tls_option(end, "certificate"))
+	if (!kb_tls_option(end, "certificate"))
 		return kb_usage("a TLS listener needs --certificate FILE");
-	if (auth && strcmp(auth, "none") && !tls_option(end, "client-ca"))
+	if (auth && strcmp(auth, "none") && !kb_tls_option(end, "client-ca"))
 		return kb_usage("--client-auth %s needs --client-ca FILE", auth);
-	if (rules && !tls_option(end, "client-ca"))
+	if (rules && !kb_tls_option(end, "client-ca"))
 		return kb_usage("--principal-rules needs --client-ca FILE");
 	if (rules && strlen(rules) > KBROKER_PRINCIPAL_RULES_MAX)
 		return kb_usage("--principal-rules: the rules have more than %d bytes", KBROKER_PRINCIPAL_RULES_MAX);
@@ -315,7 +316,7 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 
 	if (parse(text, &end, host) || (end.tls && check_tls(&end)))
 		return KB_USAGE;
-	if (end.sasl && !mechanisms_of(&end))
+	if (end.sasl && !kb_mechanisms_of(&end))
 		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
 	return add_host(listeners, host, &end, advertised);
 }
@@ -374,7 +375,7 @@ static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
 	if (stands_for_all(host))
 		return kb_usage("--advertised-listener: clients cannot connect to '%s'; give an address they reach",
 				text);
-	if (strpbrk(host, "$<>{}()[]\"'`#,;=/\\*@ \t"))
+	if (strpbrk(host, KB_NOT_IN_HOST))
 		return kb_usage("--advertised-listener: '%s' is no host name", host);
 	return KB_OK;
 }
@@ -509,6 +510,28 @@ int kb_listeners_check_ports(const struct kb_listeners *listeners)
 	return KB_OK;
 }
 
+/** kb_listeners_of_start() - parse and check all listeners of "broker start" */
+int kb_listeners_of_start(struct kb_listeners *listeners)
+{
+	const char *text;
+	size_t i;
+	int ret = kb_listeners_check();
+
+	listeners->count = 0;
+	for (i = 0; ret == KB_OK && (text = kb_opt_nth("listener", i)); i++)
+		ret = kb_listeners_add(listeners, text, i);
+	for (i = 0; ret == KB_OK && (text = kb_opt_nth("data-only-listener", i)); i++)
+		ret = kb_listeners_limit(listeners, text);
+	if (ret == KB_OK && !listeners->count &&
+	    (kb_opt_has("advertised-listener") || kb_opt_has("listener-user")))
+		ret = kb_usage("--advertised-listener and --listener-user need --listener");
+	for (i = 0; i < listeners->count && !listeners->list[i].tls; i++)
+		;
+	if (ret == KB_OK && i == listeners->count && kb_opt_has("certificate"))
+		ret = kb_usage("--certificate needs a TLS listener, such as --listener SSL://:9093");
+	return ret == KB_OK ? kb_listeners_check_ports(listeners) : ret;
+}
+
 static void put_path(struct nl_msg *msg, int type, const char *path)
 {
 	char *full;
@@ -522,12 +545,13 @@ static void put_path(struct nl_msg *msg, int type, const char *path)
 
 static void put_tls(struct nl_msg *msg, const struct kb_endpoint *end)
 {
-	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
+	const char *auth = kb_tls_option(end, "client-auth");
+	const char *rules = kb_tls_option(end, "principal-rules");
 	uint8_t val = KBROKER_CLIENT_AUTH_NONE;
 
-	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, tls_option(end, "certificate"));
-	put_path(msg, KBROKER_A_LISTENER_KEY, tls_option(end, "key"));
-	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, tls_option(end, "client-ca"));
+	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, kb_tls_option(end, "certificate"));
+	put_path(msg, KBROKER_A_LISTENER_KEY, kb_tls_option(end, "key"));
+	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, kb_tls_option(end, "client-ca"));
 	if (rules)
 		kb_put_text(msg, KBROKER_A_LISTENER_PRINCIPAL_RULES, rules);
 	if (auth && !strcmp(auth, "required"))
@@ -562,7 +586,7 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 	if (listeners->list[n].tls)
 		put_tls(msg, &listeners->list[n]);
 	if (listeners->list[n].sasl)
-		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, mechanisms_of(&listeners->list[n]));
+		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, kb_mechanisms_of(&listeners->list[n]));
 	if (listeners->list[n].data_only)
 		nla_put_flag(msg, KBROKER_A_LISTENER_DATA_ONLY);
 }
@@ -598,11 +622,12 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 }
 
 /* whether a listener serves only clients with a password or a certificate */
-static bool authenticates(const struct kb_endpoint *end)
+bool kb_authenticates(const struct kb_endpoint *end)
 {
-	const char *auth = tls_option(end, "client-auth");
+	const char *auth = kb_tls_option(end, "client-auth");
 
-	return end->sasl || (end->tls && (auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca")));
+	return end->sasl ||
+	       (end->tls && (auth ? !strcmp(auth, "required") : !!kb_tls_option(end, "client-ca")));
 }
 
 /** kb_is_loopback() - whether only this machine can reach the IP address @address */
@@ -623,7 +648,7 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 	for (i = 0; required && i < listeners->count; i++) {
 		const struct kb_endpoint *end = &listeners->list[i];
 
-		if (authenticates(end) || kb_is_loopback(end->address))
+		if (kb_authenticates(end) || kb_is_loopback(end->address))
 			continue;
 		kb_host_port(at, sizeof(at), end->address, end->port);
 		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set; 'kbroker listener add --sasl :PORT' adds one for clients with a password",
@@ -650,7 +675,7 @@ static const char *audience(const struct kb_listeners *listeners)
 	size_t i;
 
 	for (i = 0; i < listeners->count; i++) {
-		if (authenticates(&listeners->list[i]))
+		if (kb_authenticates(&listeners->list[i]))
 			continue;
 		if (!kb_is_loopback(listeners->list[i].address))
 			return "without a password, everybody who can reach this machine";

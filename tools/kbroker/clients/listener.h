@@ -37,6 +37,9 @@
 
 #define KB_LISTENERS_MAX 64
 
+/* No advertised host has one of these characters. */
+#define KB_NOT_IN_HOST "$<>{}()[]\"'`#,;=/\\*@ \t"
+
 /**
  * struct kb_endpoint - where to listen
  * @name: its name in capitals, or ""
@@ -80,6 +83,10 @@ int kb_listener_check_user(void);
 int kb_advertised_check(void);
 int kb_listeners_check(void);
 int kb_listeners_check_ports(const struct kb_listeners *listeners);
+int kb_listeners_of_start(struct kb_listeners *listeners);
+const char *kb_tls_option(const struct kb_endpoint *end, const char *option);
+uint8_t kb_mechanisms_of(const struct kb_endpoint *end);
+bool kb_authenticates(const struct kb_endpoint *end);
 bool kb_listeners_have_tls(void);
 bool kb_is_loopback(const char *address);
 void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, size_t n);

@@ -1,35 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* program.h for the command, which does without librdkafka. */
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "kbroker.h"
+#include "loader.h"
 #include "program.h"
 
 int kb_mirror_program(void)
 {
-	char *self = realpath("/proc/self/exe", NULL);
-	int err = ENOENT;
-
-	fflush(NULL);
-	if (self) {
-		char *beside = kb_asprintf("%.*s/" KB_MIRROR_PROGRAM, (int)(strrchr(self, '/') - self), self);
-
-		execv(beside, kb.argv);
-		err = errno;
-		free(beside);
-		free(self);
-	}
-	if (err == ENOENT) {
-		execvp(KB_MIRROR_PROGRAM, kb.argv);
-		err = errno;
-	}
-	if (err != ENOENT)
-		return kb_fail(err, NULL, "cannot run " KB_MIRROR_PROGRAM ": %s", strerror(err));
-	return kb_fail(err, "install the package kbroker-mirror; or install librdkafka-dev, and repeat 'make install'",
-		       "the program " KB_MIRROR_PROGRAM " is not installed");
+	return kb_program_exec(KB_MIRROR_PROGRAM,
+			       "install the package kbroker-mirror; or install librdkafka-dev, and repeat 'make install'");
 }
 
 int kb_mirror_run(const struct kb_mirror *mirror)

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The addresses of a broker that is ready; see announce.h. */
+#include <argz.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "announce.h"
+#include "common/hosts.h"
+#include "common/notify.h"
+#include "control.h"
+#include "directory.h"
+#include "json.h"
+#include "kbroker.h"
+#include "listeners.h"
+
+/* Returns the address at which a program of the host reaches a port. */
+static const char *local_address(const struct ks_addresses *at, int port)
+{
+	static char address[KBROKER_ADDRESS_MAX + 16];
+	const char *host = at->list[0];
+
+	if (kbd_is_wildcard(host) || !strcmp(host, "127.0.0.1"))
+		host = "localhost";
+	return kb_host_port(address, sizeof(address), host, port);
+}
+
+static char *bootstrap_servers(const struct ks_plan *plan, const struct ks_listener *listener)
+{
+	struct ks_frame list = { 0 };
+
+	for (int i = 0; i < plan->nodes; i++)
+		ks_word(&list, "%s", local_address(&listener->at, listener->ports[i]));
+	argz_stringify(list.body, list.len, ',');
+	return list.body;
+}
+
+static char *web_page(const struct ks_plan *plan, const char *token)
+{
+	if (!plan->web.count)
+		return NULL;
+	return kb_asprintf(token ? "http://%s/#%s" : "http://%s/",
+			   local_address(&plan->web, plan->web_port), token);
+}
+
+static const char *shell_command(const struct ks_plan *plan, bool by_port)
+{
+	char *command = kb_asprintf("kbroker%sserve exec", kb_joint());
+	int port = plan->listeners[0].ports[0];
+
+	/* "make serve" has its own. */
+	if (getenv("KBROKER_SERVE_SHELL"))
+		return getenv("KBROKER_SERVE_SHELL");
+	if (!by_port)
+		return kb_asprintf("%s --data '%s'", command, plan->data);
+	return port == KB_PORT_DEFAULT ? command : kb_asprintf("%s --port %d", command, port);
+}
+
+static void print_text(FILE *out, const struct ks_plan *plan, const char *token, bool by_port)
+{
+	for (size_t i = 0; i < plan->listener_count; i++) {
+		const struct ks_listener *listener = &plan->listeners[i];
+
+		fprintf(out, "  Kafka clients   %s", bootstrap_servers(plan, listener));
+		fprintf(out, listener->end.tls || listener->end.sasl ? " (%s)\n" : "\n",
+			ks_protocol(&listener->end));
+	}
+	if (plan->web.count)
+		fprintf(out, "  Web page        %s\n", web_page(plan, token));
+	fprintf(out, "  Data            %s\n", plan->data);
+	fprintf(out, "  A shell there   %s\n", shell_command(plan, by_port));
+}
+
+static void print_json(FILE *out, const struct ks_plan *plan, const char *token)
+{
+	struct kb_json js;
+
+	kb_json_init(&js, out, false);
+	kb_json_object(&js, NULL);
+	kb_json_string(&js, "bootstrap_servers",
+		       plan->listener_count ? bootstrap_servers(plan, plan->listeners) : NULL);
+	kb_json_array(&js, "listeners");
+	for (size_t i = 0; i < plan->listener_count; i++) {
+		const struct ks_listener *listener = &plan->listeners[i];
+
+		kb_json_object(&js, NULL);
+		kb_json_string(&js, "name", listener->end.name);
+		kb_json_string(&js, "protocol", ks_protocol(&listener->end));
+		kb_json_string(&js, "bootstrap_servers", bootstrap_servers(plan, listener));
+		kb_json_object_end(&js);
+	}
+	kb_json_array_end(&js);
+	kb_json_string(&js, "web", web_page(plan, token));
+	kb_json_string(&js, "data", plan->data);
+	kb_json_s64(&js, "pid", getpid());
+	kb_json_object_end(&js);
+	kb_json_finish(&js);
+}
+
+static void queue_status(const struct ks_plan *plan, const char *token, bool by_port, bool json)
+{
+	size_t len;
+	char *text;
+	FILE *out = open_memstream(&text, &len);
+
+	if (!out)
+		abort();
+	if (json)
+		print_json(out, plan, token);
+	else
+		print_text(out, plan, token, by_port);
+	fclose(out);
+	ks_control_set(json ? "status-json" : "status", "%s", text);
+	free(text);
+}
+
+static void print_banner(const struct ks_plan *plan, const char *token, bool by_port)
+{
+	bool is_open = false;
+
+	printf("%s.%s\n\n", plan->listener_count ? "kbroker is running" : "The disk is mounted",
+	       kb.out_tty ? " Ctrl-C stops it." : "");
+	print_text(stdout, plan, token, by_port);
+	for (size_t i = 0; i < plan->listener_count; i++)
+		is_open |= !plan->listeners[i].authenticates;
+	if (is_open)
+		puts("\nEvery user of this machine can produce and consume there, without a password.");
+}
+
+void ks_announce(const struct ks_plan *plan, const char *token, bool by_port, bool print)
+{
+	int systemd = kt_notify_connect();
+
+	queue_status(plan, token, by_port, true);
+	queue_status(plan, token, by_port, false);
+	if (ks_is_public(&plan->web))
+		kb_warn("other machines can reach the web page on port %d, which is not encrypted",
+			plan->web_port);
+	/* The token stays out of a service's log. */
+	if (systemd >= 0)
+		token = NULL;
+	if (print && kb.json)
+		print_json(stdout, plan, token);
+	else if (print && !kb.quiet)
+		print_banner(plan, token, by_port);
+	fflush(stdout);
+	if (systemd >= 0) {
+		ks_write_all(systemd, "READY=1", 7);
+		close(systemd);
+	}
+}
+
+void ks_announce_in_environment(const struct ks_plan *plan)
+{
+	if (plan->listener_count)
+		setenv("KAFKA_BOOTSTRAP_SERVERS", bootstrap_servers(plan, plan->listeners), 1);
+	setenv(KS_DATA_VARIABLE, plan->data, 1);
+}

@@ -1,0 +1,250 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker serve exec", "status" and "advertise": the host's side of a session. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "directory.h"
+#include "kbroker.h"
+#include "listeners.h"
+#include "machine.h"
+#include "serve/program.h"
+
+/* The status of "exec" if it could not run the command to its end, as with timeout and Docker */
+#define EXEC_FAILED	125
+#define STATUS_WAIT_MS	20000
+
+enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
+
+static int signal_pipe[2] = { -1, -1 };
+static struct termios saved_modes;
+static bool is_raw;
+
+static void restore_terminal(void)
+{
+	if (is_raw)
+		tcsetattr(STDIN_FILENO, TCSADRAIN, &saved_modes);
+}
+
+/* The command gets the first signal. The second one ends this process, and hangs the command up. */
+static void on_signal(int number)
+{
+	static volatile sig_atomic_t count;
+	int err = errno;
+
+	if ((number != SIGWINCH && count++) || write(signal_pipe[1], &(char){ number }, 1) < 0) {
+		restore_terminal();
+		_exit(128 + number);
+	}
+	errno = err;
+}
+
+static void catch_signals(void)
+{
+	static const int passed[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
+
+	if (pipe2(signal_pipe, O_CLOEXEC))
+		return;
+	for (size_t i = 0; i < ARRAY_SIZE(passed); i++)
+		if (signal(passed[i], on_signal) == SIG_IGN)
+			signal(passed[i], SIG_IGN);
+}
+
+static void send_window(int fd)
+{
+	struct winsize size = { 0 };
+
+	ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+	ks_send(fd, KS_WINDOW, &size, sizeof(size));
+}
+
+static void pass_signal(int fd)
+{
+	char number;
+
+	if (read(signal_pipe[0], &number, 1) != 1)
+		return;
+	if (number == SIGWINCH)
+		send_window(fd);
+	else
+		ks_send(fd, KS_SIGNAL, &number, 1);
+}
+
+/* An input that fails must not look complete to the command. */
+static int pass_input(int fd, bool *wants_input)
+{
+	char data[KS_INPUT_MAX];
+	ssize_t n = read(STDIN_FILENO, data, sizeof(data));
+
+	if (n < 0 && errno == EAGAIN)
+		return GOES_ON;
+	/* nohup gives an input that is open only for writing. */
+	if (n < 0 && errno != EBADF) {
+		kb_fail(errno, NULL, "cannot read standard input: %s", strerror(errno));
+		return EXEC_FAILED;
+	}
+	*wants_input = false;
+	ks_send(fd, KS_INPUT, data, n < 0 ? 0 : n);
+	return GOES_ON;
+}
+
+static int pass_output(const struct ks_frame *frame)
+{
+	if (ks_write_all(frame->kind == KS_OUTPUT ? STDOUT_FILENO : STDERR_FILENO, frame->body,
+			 frame->len))
+		return GOES_ON;
+	if (errno == EPIPE)
+		return 128 + SIGPIPE;
+	kb_fail(errno, NULL, "cannot write the output: %s", strerror(errno));
+	return EXEC_FAILED;
+}
+
+static int take_frame(int fd, bool *wants_input)
+{
+	struct ks_frame frame;
+	int status = GOES_ON;
+
+	if (!ks_receive(fd, &frame))
+		return LOST;
+	if (frame.kind == KS_MORE)
+		*wants_input = true;
+	else if (frame.kind == KS_EXIT)
+		status = (uint8_t)frame.body[0];
+	else if (frame.kind == KS_OUTPUT || frame.kind == KS_ERRORS)
+		status = pass_output(&frame);
+	free(frame.body);
+	return status;
+}
+
+/* Returns the command's status, or @failed (reported). */
+static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
+{
+	int status = ks_send(fd, request->kind, request->body, request->len) ? GOES_ON : LOST;
+	bool wants_input = false;
+
+	while (status == GOES_ON) {
+		struct pollfd fds[] = {
+			{ fd, POLLIN }, { wants_input ? STDIN_FILENO : -1, POLLIN },
+			{ signal_pipe[0], POLLIN },
+		};
+
+		if (!poll(fds, ARRAY_SIZE(fds), timeout_ms))
+			status = SILENT;
+		if (fds[2].revents)
+			pass_signal(fd);
+		if (fds[0].revents)
+			status = take_frame(fd, &wants_input);
+		if (fds[1].revents && status == GOES_ON)
+			status = pass_input(fd, &wants_input);
+	}
+	restore_terminal();
+	if (status == LOST)
+		kb_fail(ECONNRESET, NULL, "the broker has stopped");
+	if (status == SILENT)
+		kb_fail(ETIMEDOUT, NULL, "the broker is still starting, or does not answer");
+	return status < 0 ? failed : status;
+}
+
+static int connect_to_broker(void)
+{
+	ks_fill_standard_descriptors();
+	signal(SIGPIPE, SIG_IGN);
+	return ks_directory_connect();
+}
+
+static void add_variable(struct ks_frame *frame, const char *text)
+{
+	if (strchr(text, '='))
+		ks_word(frame, "%s", text);
+	else if (getenv(text))
+		ks_word(frame, "%s=%s", text, getenv(text));
+}
+
+static void send_variables(int fd)
+{
+	static const char *const usual[] = { "TERM", "NO_COLOR", "PATH", "HOME" };
+	struct ks_frame frame = { 0 };
+	const char *text;
+
+	for (size_t i = 0; i < ARRAY_SIZE(usual); i++)
+		add_variable(&frame, usual[i]);
+	for (size_t i = 0; (text = kb_opt_nth("env", i)); i++)
+		add_variable(&frame, text);
+	ks_send(fd, KS_VARIABLES, frame.body, frame.len);
+	free(frame.body);
+}
+
+/* A job in the background would be stopped by its first use of the terminal. */
+static bool is_in_background(void)
+{
+	pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+	return foreground > 0 && foreground != getpgrp();
+}
+
+static void use_terminal(int fd)
+{
+	struct termios modes;
+
+	if (is_in_background())
+		dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+	if (!kb.out_tty || !kb.err_tty || tcgetattr(STDIN_FILENO, &saved_modes))
+		return;
+	modes = saved_modes;
+	cfmakeraw(&modes);
+	is_raw = !tcsetattr(STDIN_FILENO, TCSADRAIN, &modes);
+	send_window(fd);
+}
+
+int kb_serve_exec(int argc, char **argv)
+{
+	struct ks_frame request = { KS_EXEC };
+	int fd = connect_to_broker();
+
+	if (fd < 0)
+		return EXEC_FAILED;
+	ks_word(&request, "%s", getcwd(NULL, 0) ?: "/");
+	for (int i = 0; i < argc; i++)
+		ks_word(&request, "%s", argv[i]);
+	catch_signals();
+	send_variables(fd);
+	use_terminal(fd);
+	return converse(fd, &request, -1, EXEC_FAILED);
+}
+
+static int ask(const struct ks_frame *request, int timeout_ms)
+{
+	int fd = connect_to_broker();
+
+	return fd < 0 ? KB_REFUSED : converse(fd, request, timeout_ms, KB_REFUSED);
+}
+
+int kb_serve_status(int argc, char **argv)
+{
+	struct ks_frame request = { KS_STATUS };
+
+	ks_word(&request, "%s", kb.json ? "status-json" : kb.quiet ? "" : "status");
+	return ask(&request, STATUS_WAIT_MS);
+}
+
+int kb_serve_advertise(int argc, char **argv)
+{
+	struct ks_frame request = { KS_ADVERTISE };
+	char host[KBROKER_HOST_MAX + 1], address[KBROKER_HOST_MAX + 16];
+	uint16_t port;
+
+	for (int i = 0; i < argc; i++) {
+		if (ks_advertised_parse(argv[i], host, &port))
+			return KB_USAGE;
+		if (!port)
+			return kb_usage("cannot advertise '%s': it has no port", argv[i]);
+		ks_word(&request, "%s", kb_host_port(address, sizeof(address), host, port));
+	}
+	return ask(&request, -1);
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Confines the two processes that read what clients send. Neither keeps a capability. seccomp lets
+ * them open no file and no socket, unless an option needs that; Landlock then limits the files.
+ * A process that cannot be confined ends.
+ */
+#ifndef KBROKER_SERVE_CONFINE_H
+#define KBROKER_SERVE_CONFINE_H
+
+#include "plan.h"
+
+/** ks_confine_kernel() - confine this process, which is about to execute the file @program */
+void ks_confine_kernel(const struct ks_plan *plan, int program);
+void ks_confine_network(bool outbound);
+
+/** ks_confine_warn() - warn if the host cannot keep the kernel to the files that @plan gives it */
+void ks_confine_warn(const struct ks_plan *plan);
+
+#endif /* KBROKER_SERVE_CONFINE_H */

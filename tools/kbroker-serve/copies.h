@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The few files of the host of which the guest gets copies, such as certificates. */
+#ifndef KBROKER_SERVE_COPIES_H
+#define KBROKER_SERVE_COPIES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/** ks_read_file() - return a file of up to @max bytes and a NUL, to be freed; or NULL with errno */
+char *ks_read_file(const char *path, size_t max, size_t *size);
+
+/** ks_copies_add() - queue a copy of a file; *@inside gets its path in the guest */
+int ks_copies_add(const char *path, const char **inside);
+
+/** ks_copies_add_names() - queue the files with which the guest finds and trusts other hosts */
+void ks_copies_add_names(bool outbound);
+
+/** ks_copies_refresh() - queue those again that have changed */
+void ks_copies_refresh(void);
+
+#endif /* KBROKER_SERVE_COPIES_H */

@@ -1,0 +1,196 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The disk's file; see disk.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "common/replace.h"
+#include "control.h"
+#include "disk.h"
+#include "kbroker.h"
+
+#define SIZE_DEFAULT	(8LL << 30)
+/* Writers are refused when the host has less than this, which is left for writes under way. */
+#define HOST_RESERVE	(64LL << 20)
+
+#define DAMAGE_HINT	"keep a copy of it, then start with --fsck; or restore a backup elsewhere"
+
+/* The start of ext4's superblock. The limit of --disk-size keeps the counts within 32 bits. */
+struct superblock {
+	uint32_t inodes;
+	uint32_t blocks;
+	uint32_t root_blocks;
+	uint32_t unused[3];
+	uint32_t log_block_size;
+	uint32_t more_unused[7];
+	uint16_t magic;
+	uint16_t state;
+};
+
+#define SUPERBLOCK_AT	1024
+#define STATE_ERRORS	2
+
+static int cannot(const struct ks_disk *disk, const char *verb)
+{
+	return kb_fail(errno, NULL, "cannot %s the disk in %s: %s", verb, disk->plan->data,
+		       strerror(errno));
+}
+
+static int damaged(const struct ks_disk *disk, const char *how)
+{
+	return kb_fail(EUCLEAN, DAMAGE_HINT, "%s/disk is damaged: %s", disk->plan->data, how);
+}
+
+static int resize(struct ks_disk *disk, int64_t size)
+{
+	disk->size = size;
+	return ftruncate(disk->fd, size) ? cannot(disk, "size") : KB_OK;
+}
+
+/* Returns the bytes by which the file may grow, in whole MiB. */
+static int64_t host_room(const struct ks_disk *disk)
+{
+	struct statfs fs;
+
+	if (fstatfs(disk->fd, &fs) || !fs.f_blocks)
+		return disk->size;
+	return MIN(MAX((int64_t)(fs.f_bavail * fs.f_frsize) - HOST_RESERVE, 0), disk->size) &
+	       -(1LL << 20);
+}
+
+/* "nodes" must not outlast "disk.new". */
+static void discard_new(const struct ks_disk *disk)
+{
+	if (!unlinkat(disk->dir, "nodes", 0))
+		fsync(disk->dir);
+	unlinkat(disk->dir, "disk.new", 0);
+}
+
+static int create(struct ks_disk *disk)
+{
+	const struct ks_plan *plan = disk->plan;
+
+	if (!faccessat(disk->dir, "disk", F_OK, AT_SYMLINK_NOFOLLOW) ||
+	    (!faccessat(disk->dir, "nodes", F_OK, 0) && faccessat(disk->dir, "disk.new", F_OK, 0)))
+		return kb_fail(ENOENT, "bring it back; or empty the directory to begin again",
+			       "%s/disk is missing, and with it all records", plan->data);
+	discard_new(disk);
+	disk->fd = openat(disk->dir, "disk.new", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (disk->fd < 0 || flock(disk->fd, LOCK_EX | LOCK_NB))
+		return cannot(disk, "create");
+	disk->is_new = !plan->temporary;
+	if (plan->temporary)
+		discard_new(disk);
+	ks_control_set("format", "1");
+	if (resize(disk, plan->disk_size ?: SIZE_DEFAULT))
+		return KB_REFUSED;
+	if (!host_room(disk))
+		return kb_fail(ENOSPC, NULL, "cannot create the disk: %s needs over %lld MiB free",
+			       plan->data, HOST_RESERVE >> 20);
+	return KB_OK;
+}
+
+static int check(struct ks_disk *disk)
+{
+	int64_t wanted = disk->plan->disk_size, block, inside;
+	bool repair = kb_opt_has("fsck");
+	struct superblock super = { 0 };
+	char size[16];
+
+	if (flock(disk->fd, LOCK_EX | LOCK_NB))
+		return kb_fail(errno, NULL, "another process uses %s/disk", disk->plan->data);
+	disk->size = lseek(disk->fd, 0, SEEK_END);
+	if (pread(disk->fd, &super, sizeof(super), SUPERBLOCK_AT) < 0)
+		return cannot(disk, "read");
+	if (super.magic != EXT4_SUPER_MAGIC || super.log_block_size > 2)
+		return repair ? KB_OK : damaged(disk, "it does not begin with a file system");
+	block = 1024 << super.log_block_size;
+	inside = super.blocks * block;
+	ks_control_set("root-blocks", "%" PRIu32, super.root_blocks);
+	if (disk->size < inside)
+		return repair ? resize(disk, inside) : damaged(disk, "its end is missing");
+	if (super.state & STATE_ERRORS && !repair)
+		return damaged(disk, "its file system has errors");
+	if (wanted && wanted < disk->size)
+		kb_warn("the disk keeps its %s: it cannot shrink", kb_human_bytes(disk->size, size));
+	if (wanted > disk->size && resize(disk, wanted))
+		return KB_REFUSED;
+	/* An earlier start may have been interrupted after it had grown the file. */
+	if (disk->size / block > super.blocks)
+		ks_control_set("grow", "%" PRId64, disk->size / block);
+	return KB_OK;
+}
+
+int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
+{
+	struct statfs fs;
+
+	if (!plan->temporary && !fstatfs(dir, &fs) &&
+	    (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
+		kb_warn("%s is in memory, so a reboot loses all records", plan->data);
+	*disk = (struct ks_disk){ .plan = plan, .dir = dir, .room = -1 };
+	disk->fd = openat(dir, "disk", O_RDWR | O_CLOEXEC);
+	if (disk->fd >= 0)
+		return check(disk);
+	return errno == ENOENT ? create(disk) : cannot(disk, "open");
+}
+
+static bool write_nodes(const struct ks_plan *plan)
+{
+	char *path = kb_asprintf("%s/nodes", plan->data);
+	FILE *file = kt_replace_begin(path, 0644);
+
+	errno = kt_replace_end(file, path, file && fprintf(file, "%d\n", plan->nodes) > 0,
+			       KT_SYNC_ALL);
+	free(path);
+	return !errno;
+}
+
+int ks_disk_commit(struct ks_disk *disk)
+{
+	if (disk->plan->temporary)
+		return KB_OK;
+	if (disk->is_new && (fsync(disk->fd) || !write_nodes(disk->plan) ||
+			     renameat(disk->dir, "disk.new", disk->dir, "disk")))
+		return cannot(disk, "create");
+	disk->is_new = false;
+	/* An earlier start may have been killed between the renaming and this. */
+	return fsync(disk->dir) ? cannot(disk, "sync") : KB_OK;
+}
+
+int ks_disk_watch(struct ks_disk *disk)
+{
+	struct ks_frame frame = { KS_ROOM };
+	int64_t room = host_room(disk);
+	struct stat st;
+
+	if (!disk->plan->temporary && !fstat(disk->fd, &st) && S_ISREG(st.st_mode) &&
+	    (!st.st_nlink || st.st_size < disk->size))
+		return kb_fail(ESTALE, NULL, "%s/disk has been %s, so the broker stops",
+			       disk->plan->data, st.st_nlink ? "cut short" : "deleted or replaced");
+	if (room == disk->room)
+		return KB_OK;
+	if (!room)
+		kb_warn("the host's disk is nearly full: writers are refused until %s has room",
+			disk->plan->data);
+	else if (!disk->room)
+		kb_remark("the host's disk has room again");
+	disk->room = room;
+	ks_word(&frame, "%" PRId64, room);
+	ks_control_queue(&frame);
+	return KB_OK;
+}
+
+void ks_disk_close(struct ks_disk *disk)
+{
+	if (disk->is_new)
+		discard_new(disk);
+}

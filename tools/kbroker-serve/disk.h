@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The disk: a sparse file with an ext4.
+ *
+ * A first start works on "disk.new". Before the ports open, it writes the file "nodes", and renames
+ * the disk. So an interrupted first start leaves nothing that counts, and "nodes" without either
+ * disk means that the disk has been lost.
+ */
+#ifndef KBROKER_SERVE_DISK_H
+#define KBROKER_SERVE_DISK_H
+
+#include "plan.h"
+
+/**
+ * struct ks_disk - an open disk
+ * @plan: the options
+ * @dir: the data directory
+ * @fd: the file, which is locked
+ * @size: its size
+ * @is_new: it is "disk.new"
+ * @room: the last KS_ROOM that the guest has got, or -1
+ */
+struct ks_disk {
+	const struct ks_plan *plan;
+	int dir;
+	int fd;
+	int64_t size;
+	bool is_new;
+	int64_t room;
+};
+
+/** ks_disk_open() - create, or check and grow the disk, and queue what the guest must do to it */
+int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir);
+/** ks_disk_commit() - end a first start */
+int ks_disk_commit(struct ks_disk *disk);
+/** ks_disk_watch() - tell the guest of the host's free space; fails if the file is gone or cut */
+int ks_disk_watch(struct ks_disk *disk);
+void ks_disk_close(struct ks_disk *disk);
+
+#endif /* KBROKER_SERVE_DISK_H */

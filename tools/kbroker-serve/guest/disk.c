@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The file system on the disk. */
+#include <err.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/fs.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+#define DEVICE		"/dev/ubdb"
+#define RESERVED	"/sys/fs/ext4/ubdb/reserved_clusters"
+/* The headers have this from Linux 6.4 on. */
+#define EXT4_RESIZE	_IOW('f', 16, uint64_t)
+/* e2fsck ends with less if the file system is in order afterwards. */
+#define FSCK_FAILED	4
+
+static int disk_ioctl(unsigned long request, void *arg)
+{
+	int fd = open(DISK, O_RDONLY | O_CLOEXEC), ret = ioctl(fd, request, arg);
+
+	close(fd);
+	return ret;
+}
+
+void disk_mount(void)
+{
+	uint64_t blocks = atoll(setting("grow") ?: "0");
+
+	/* The host's files must not change what a disk looks like. */
+	setenv("MKE2FS_CONFIG", KS_PREFIX "/mke2fs.conf", 1);
+	if (setting("format"))
+		must_run_silently(ARGV("mke2fs", "-qF", "-t", "ext4", "-T", "default", "-m", "0",
+				       "-E", "lazy_journal_init=1", DEVICE));
+	else if (setting("fsck") && run(ARGV("e2fsck", "-fy", DEVICE)) >= FSCK_FAILED)
+		errx(1, "the disk cannot be repaired; restore a backup into a new directory");
+	unsetenv("MKE2FS_CONFIG");
+	make_dirs(DISK);
+	if (mount(DEVICE, DISK, "ext4", MS_NOATIME, "discard,errors=panic"))
+		errx(1, "the disk is damaged (%m); keep a copy of it, then start with --fsck");
+	if (blocks && disk_ioctl(EXT4_RESIZE, &blocks))
+		err(1, "cannot grow the disk");
+}
+
+/* Gives the host the space that was freed shortly before a crash. */
+void disk_trim(void)
+{
+	disk_ioctl(FITRIM, &(struct fstrim_range){ .len = UINT64_MAX, .minlen = 1 << 20 });
+}
+
+/*
+ * Makes the file system as full as the host's, by reserving all its space beyond @room bytes. The
+ * broker then refuses writers in time, and still serves readers and deletes records.
+ */
+void disk_limit(int64_t room)
+{
+	static int64_t usual = -1;
+	int64_t for_root = atoll(setting("root-blocks") ?: "0"), beyond;
+	struct statvfs fs;
+	char line[32];
+
+	if (statvfs(DISK, &fs) || !*read_line(RESERVED, line, sizeof(line)))
+		return;
+	if (usual < 0)
+		usual = atoll(line);
+	beyond = (int64_t)fs.f_bfree - for_root - room / (int64_t)fs.f_bsize;
+	write_text(RESERVED, TEXT("%" PRId64, MAX(usual, beyond)));
+}
+
+void disk_unmount(void)
+{
+	sync();
+	if (mount(NULL, DISK, NULL, MS_REMOUNT | MS_RDONLY, NULL))
+		err(1, "cannot unmount the disk");
+}

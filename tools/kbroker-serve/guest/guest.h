@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Process 1 of the user-mode kernel.
+ *
+ * A step that fails says why on standard error, which reaches the user, and ends its process.
+ */
+#ifndef KBROKER_SERVE_GUEST_GUEST_H
+#define KBROKER_SERVE_GUEST_GUEST_H
+
+#include <sys/types.h>
+
+#include "../protocol/protocol.h"
+
+#define DISK		"/var/lib/kbroker"
+#define WEB_TOKEN	DISK "/web-token"
+
+/* settings.c: what the launcher has sent */
+extern int nodes;
+void settings_add(const struct ks_frame *frame);
+const struct ks_frame *settings_nth(enum ks_kind kind, size_t n);
+const char *setting_nth(const char *name, size_t n);
+const char *setting(const char *name);
+
+/* system.c: programs and files */
+#define ARGV(...)	((char *const *)(const char *[]){ __VA_ARGS__, NULL })
+/* The result of TEXT() lasts until the end of its block. */
+#define TEXT(...)	format((char [4200]){ "" }, 4200, __VA_ARGS__)
+char *format(char *buf, size_t size, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+pid_t spawn(char *const argv[], int in, int out, int errors);
+pid_t must_fork(void);
+int wait_for(pid_t pid);
+int run(char *const argv[]);
+int run_captured(char *const argv[], char **output);
+void must_run(char *const argv[]);
+void must_run_silently(char *const argv[]);
+void make_dirs(const char *path);
+void mount_at(const char *source, const char *path, const char *type, unsigned long flags,
+	      const char *options);
+void write_text(const char *path, const char *text);
+char *read_line(const char *path, char *buf, size_t size);
+
+/* root.c */
+void root_mount_early(void);
+void root_switch(void);
+void root_copy_file(const struct ks_frame *file);
+
+/* network.c */
+int network_listen(int port);
+int network_accept(int listener);
+void network_start(void);
+void network_enter(int node);
+
+/* disk.c */
+void disk_mount(void);
+void disk_trim(void);
+void disk_limit(int64_t room);
+void disk_unmount(void);
+
+/* brokers.c */
+void brokers_start(void);
+void brokers_stop(void);
+void brokers_check(void);
+void brokers_advertise(char **addresses);
+void brokers_restart_daemons(void);
+
+/* web.c */
+int web_start(void);
+void web_wait(int started);
+
+/* session.c */
+void session_serve(int client);
+
+#endif /* KBROKER_SERVE_GUEST_GUEST_H */

@@ -1,0 +1,300 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The main loop of process 1. Child processes make the start and the stop, so that the loop can
+ * pass their output on. The launcher kills the kernel when it gets KS_EXIT.
+ */
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/timex.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+#define OWN_PATH KS_PREFIX "/bin:" KS_PREFIX "/base"
+#define HOST_PATH KS_PREFIX "/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:" KS_PREFIX "/base"
+
+static int control, kernel_log, errors;
+static pid_t starter, stopper;
+
+/* ---- output ---- */
+
+static bool pass_errors(void)
+{
+	char data[4096];
+	ssize_t n = read(errors, data, sizeof(data));
+
+	return n > 0 && ks_send(control, KS_ERRORS, data, n);
+}
+
+static void flush_errors(void)
+{
+	for (int i = 0; i < 16 && pass_errors(); i++)
+		;
+}
+
+static void report_exit(int status, void *unused)
+{
+	(void)unused;
+	if (getpid() != 1)
+		return;
+	flush_errors();
+	if (ks_send(control, KS_EXIT, &(uint8_t){ status }, 1))
+		pause();
+}
+
+/* Until now, standard error has been the kernel's log. */
+static void report_to_launcher(void)
+{
+	int fds[2];
+
+	if (pipe2(fds, O_CLOEXEC))
+		err(1, "cannot create a pipe");
+	errors = fds[0];
+	fcntl(errors, F_SETFL, O_NONBLOCK);
+	dup2(fds[1], STDOUT_FILENO);
+	dup2(fds[1], STDERR_FILENO);
+	close(fds[1]);
+	on_exit(report_exit, NULL);
+}
+
+static int open_syslog(void)
+{
+	struct sockaddr_un at = { AF_UNIX, "/dev/log" };
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0 || bind(fd, &at, sizeof(at)))
+		err(1, "cannot create /dev/log");
+	return fd;
+}
+
+static void pass_syslog(int fd)
+{
+	char line[900];
+	ssize_t n = read(fd, line, sizeof(line));
+
+	if (n > 0)
+		dprintf(kernel_log, "%.*s\n", (int)n, line);
+}
+
+/* ---- the start and the stop ---- */
+
+static pid_t in_child(void (*step)(void))
+{
+	pid_t pid = fork();
+
+	if (!pid) {
+		step();
+		exit(0);
+	}
+	return pid;
+}
+
+static void start(void)
+{
+	const char *script = setting("setup");
+	int web, status;
+
+	disk_mount();
+	brokers_start();
+	web = setting("web-port") ? web_start() : -1;
+	if (script) {
+		setenv("PATH", HOST_PATH, 1);
+		status = run(ARGV("bash", "-e", "-c", script, "setup"));
+		if (status)
+			errx(1, "the script of --setup has ended with status %d", status);
+	}
+	if (web >= 0)
+		web_wait(web);
+	sync();
+}
+
+static void started(int status)
+{
+	char token[512];
+
+	if (status)
+		exit(1);
+	starter = 0;
+	flush_errors();
+	read_line(WEB_TOKEN, token, sizeof(token));
+	ks_send(control, KS_READY, token, strlen(token));
+	if (!setting("format"))
+		in_child(disk_trim);
+}
+
+/* Signals all processes, and waits two seconds at most for their end. */
+static void end_processes(int number)
+{
+	pid_t pid;
+
+	kill(-1, number);
+	for (int waits = 0; waits < 200 && (pid = waitpid(-1, NULL, WNOHANG)) >= 0; waits += !pid)
+		if (!pid)
+			usleep(10000);
+}
+
+static void stopped(int status)
+{
+	end_processes(SIGTERM);
+	end_processes(SIGKILL);
+	disk_unmount();
+	exit(!!status);
+}
+
+static void reap(int signals)
+{
+	struct signalfd_siginfo ignored;
+	siginfo_t child;
+	char name[32];
+	int status;
+
+	if (read(signals, &ignored, sizeof(ignored)) < 0)
+		return;
+	while (!waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) && child.si_pid) {
+		read_line(TEXT("/proc/%d/comm", child.si_pid), name, sizeof(name));
+		status = wait_for(child.si_pid);
+		if (child.si_pid == starter)
+			started(status);
+		else if (child.si_pid == stopper)
+			stopped(status);
+		else if (status && !stopper &&
+			 (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd")))
+			in_child(brokers_restart_daemons);
+	}
+}
+
+/* ---- the launcher's frames ---- */
+
+static void step_clock(int64_t ms)
+{
+	int64_t rest = (ms % 1000 + 1000) % 1000;
+	struct timex step = { .modes = ADJ_SETOFFSET, .time = { (ms - rest) / 1000, rest * 1000 } };
+
+	adjtimex(&step);
+}
+
+static struct ks_frame next_frame(void)
+{
+	struct ks_frame frame;
+
+	if (!ks_receive(control, &frame))
+		errx(1, "the connection to the launcher is lost");
+	return frame;
+}
+
+static void obey(struct ks_frame frame)
+{
+	switch (frame.kind) {
+	case KS_SETTING:
+		settings_add(&frame);
+		return;
+	case KS_FILE:
+		root_copy_file(&frame);
+		break;
+	case KS_CLOCK:
+		step_clock(atoll(frame.body));
+		break;
+	case KS_ROOM:
+		disk_limit(atoll(frame.body));
+		break;
+	case KS_STOP:
+		stopper = in_child(brokers_stop);
+		if (stopper < 0)
+			stopped(1);
+		break;
+	default:
+		break;
+	}
+	free(frame.body);
+}
+
+static void begin_session(int listener)
+{
+	int client = network_accept(listener);
+
+	if (client >= 0 && !fork()) {
+		session_serve(client);
+		exit(0);
+	}
+	close(client);
+}
+
+static void boot(void)
+{
+	int listener;
+
+	program_invocation_short_name = "kbroker-serve";
+	dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+	kernel_log = open("/dev/kmsg", O_WRONLY | O_CLOEXEC);
+	dup2(kernel_log, STDOUT_FILENO);
+	dup2(kernel_log, STDERR_FILENO);
+	setlinebuf(stderr);
+	setenv("PATH", OWN_PATH, 1);
+	/* The network comes first, so its settings are on the kernel's command line. */
+	nodes = atoi(getenv("nodes") ?: "1");
+	root_mount_early();
+	listener = network_listen(KS_PORT_CONTROL);
+	network_start();
+	control = network_accept(listener);
+	close(listener);
+
+	clearenv();
+	setenv("PATH", OWN_PATH, 1);
+	setenv("LC_CTYPE", "C.UTF-8", 1);
+	setenv("HOME", "/root", 1);
+	setenv("PYTHONPATH", KS_PREFIX "/python", 1);
+	setenv("KBROKER_LIBRARY", KS_PREFIX "/lib/libkbroker.so.0", 1);
+}
+
+int main(void)
+{
+	int sessions, signals, syslog;
+	struct ks_frame frame;
+	sigset_t children;
+
+	if (getpid() != 1)
+		errx(2, "only the kernel of kbroker-serve runs this program");
+	boot();
+	report_to_launcher();
+	while ((frame = next_frame()).kind != KS_START)
+		settings_add(&frame);
+	root_switch();
+	sessions = network_listen(KS_PORT_SESSIONS);
+	syslog = open_syslog();
+	sigemptyset(&children);
+	sigaddset(&children, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &children, NULL);
+	signals = signalfd(-1, &children, SFD_CLOEXEC);
+	starter = in_child(start);
+	if (signals < 0 || starter < 0)
+		err(1, "cannot start");
+	for (;;) {
+		/* The launcher sends the status when it has opened the ports. */
+		struct pollfd fds[] = {
+			{ errors, POLLIN }, { syslog, POLLIN }, { signals, POLLIN },
+			{ control, POLLIN }, { setting("status") ? sessions : -1, POLLIN },
+		};
+
+		poll(fds, 5, -1);
+		if (fds[0].revents)
+			pass_errors();
+		if (fds[1].revents)
+			pass_syslog(syslog);
+		if (fds[2].revents)
+			reap(signals);
+		if (fds[3].revents)
+			obey(next_frame());
+		if (fds[4].revents)
+			begin_session(sessions);
+	}
+}

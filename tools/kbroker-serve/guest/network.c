@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The guest's network. Node 1 lives in the first network namespace. Each other node N has the
+ * namespace "kbrokerN", and a bridge joins them all to the card.
+ */
+#include <err.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+#define BATCH "/run/ip-commands"
+
+int network_listen(int port)
+{
+	struct sockaddr_in at = { .sin_family = AF_INET, .sin_port = htons(port) };
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) ||
+	    bind(fd, &at, sizeof(at)) || listen(fd, SOMAXCONN))
+		err(1, "cannot listen on port %d", port);
+	return fd;
+}
+
+/* Returns a connection that comes from the launcher, or -1. */
+int network_accept(int listener)
+{
+	struct sockaddr_in from = { 0 };
+	int fd = accept4(listener, &from, &(socklen_t){ sizeof(from) }, SOCK_CLOEXEC);
+
+	if (fd < 0 || from.sin_addr.s_addr == KS_ADDRESS(KS_HOST))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+void network_enter(int node)
+{
+	const char *path = node == 1 ? "/proc/1/ns/net" : TEXT("/run/netns/kbroker%d", node);
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (fd < 0 || setns(fd, CLONE_NEWNET))
+		err(1, "cannot enter %s", path);
+	close(fd);
+}
+
+static void add_bridge(FILE *ip)
+{
+	fputs("link add nodes address 02:00:00:00:00:01 type bridge mcast_snooping 0\n", ip);
+	fprintf(ip, "link set vec0 mtu %d master nodes addrgenmode none up\n", KS_MTU);
+	for (int node = 2; node <= nodes; node++) {
+		fprintf(ip, "netns add kbroker%d\n", node);
+		fprintf(ip, "link add node%d type veth peer name eth0 netns kbroker%d\n",
+			node, node);
+		fprintf(ip, "link set node%d mtu %d master nodes addrgenmode none up\n",
+			node, KS_MTU);
+	}
+}
+
+static void configure(int node)
+{
+	const char *card = node > 1 ? "eth0" : nodes > 1 ? "nodes" : "vec0";
+	FILE *ip = fopen(BATCH, "we");
+
+	if (!ip)
+		err(1, "cannot create " BATCH);
+	network_enter(node);
+	/* The launcher may use a client's port again at once, with any sequence number. */
+	write_text("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0");
+	/* Connections between the nodes must not take the port of a listener. */
+	write_text("/proc/sys/net/ipv4/ip_local_reserved_ports", getenv("ports") ?: "");
+	if (node == 1 && nodes > 1)
+		add_bridge(ip);
+	fprintf(ip, "link set lo up\naddress add " KS_NET "%d/24 dev %s\n", KS_NODE(node), card);
+	fprintf(ip, "link set %s mtu %d addrgenmode none up\n", card, KS_MTU);
+	fprintf(ip, "route add default via " KS_NET "%d\n", KS_HOST);
+	fclose(ip);
+	must_run(ARGV("ip", "-batch", BATCH));
+	unlink(BATCH);
+}
+
+void network_start(void)
+{
+	struct sockaddr_in to = { AF_INET, htons(KS_PORT_CONTROL), { KS_ADDRESS(255) } };
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	for (int node = 1; node <= nodes; node++)
+		configure(node);
+	network_enter(1);
+	/* The launcher connects when it gets its first IPv4 packet, which it does not pass on. */
+	if (setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &(int){ 1 }, sizeof(int)) ||
+	    sendto(fd, "", 0, 0, &to, sizeof(to)) < 0)
+		err(1, "cannot reach the launcher");
+	close(fd);
+}

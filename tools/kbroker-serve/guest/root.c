@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The guest's files. Its root is a layer in memory over the image, or over the host's root. All
+ * programs and libraries of the image lie in KS_PREFIX, so they run in both.
+ */
+#include <err.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+#define NEW "/mnt/root"
+
+void root_mount_early(void)
+{
+	mount_at("proc", "/proc", "proc", 0, NULL);
+	mount_at("sysfs", "/sys", "sysfs", 0, NULL);
+	mount_at("run", "/run", "tmpfs", 0, "mode=755");
+	mount_at("shm", "/dev/shm", "tmpfs", 0, NULL);
+	mount_at("devpts", "/dev/pts", "devpts", 0, NULL);
+	if (symlink("/proc/self/fd", "/dev/fd") || symlink("fd/0", "/dev/stdin") ||
+	    symlink("fd/1", "/dev/stdout") || symlink("fd/2", "/dev/stderr"))
+		err(1, "cannot create the links in /dev");
+}
+
+/* Readers find either the old contents or the new ones. */
+void root_copy_file(const struct ks_frame *file)
+{
+	const char *path = file->body, *temp = TEXT("%s.new", path);
+	size_t skip = strlen(path) + 1;
+	int fd;
+
+	make_dirs(dirname(TEXT("%s", path)));
+	fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+	if (fd < 0 || !ks_write_all(fd, file->body + skip, file->len - skip) || rename(temp, path))
+		warn("cannot write %s", path);
+	close(fd);
+}
+
+void root_switch(void)
+{
+	static const char *const kept[] = { "/dev", "/proc", "/sys", "/run", KS_PREFIX, NULL };
+	/* A broker that is installed on the host must not show through. */
+	static const char *const hidden[] = { "/etc/kbroker", "/var/lib/kbrokerd", NULL };
+	const char *lower = setting("host-files") ? "/mnt/host" : "/", *share;
+	const struct ks_frame *file;
+
+	mount_at("layer", "/mnt", "tmpfs", 0, NULL);
+	make_dirs("/mnt/upper");
+	make_dirs("/mnt/work");
+	if (setting("host-files"))
+		mount_at("the host's files", lower, "hostfs", MS_RDONLY, "/");
+	mount_at("root", NEW, "overlay", 0,
+		 TEXT("lowerdir=%s,upperdir=/mnt/upper,workdir=/mnt/work", lower));
+	for (const char *const *dir = kept; *dir; dir++)
+		mount_at(*dir, TEXT(NEW "%s", *dir), NULL, MS_BIND | MS_REC, NULL);
+	if (chdir(NEW) || mount(".", "/", NULL, MS_MOVE, NULL) || chroot(".") || chdir("/"))
+		err(1, "cannot change the root");
+	for (const char *const *dir = hidden; *dir; dir++)
+		mount_at("empty", *dir, "tmpfs", 0, "mode=755");
+	for (size_t i = 0; (file = settings_nth(KS_FILE, i)); i++)
+		root_copy_file(file);
+	for (size_t i = 0; (share = setting_nth("share", i)); i++)
+		mount_at(share, share, "hostfs", 0, share);
+}

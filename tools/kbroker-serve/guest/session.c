@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The process that serves one "kbroker serve exec", "status" or "advertise". */
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pty.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+/**
+ * struct session - a command and its client
+ * @client: the connection
+ * @terminal: the command has a terminal, which all of @fds are
+ * @window: that terminal's size
+ * @pid: the command, which leads a process group
+ * @fds: the other ends of its standard descriptors; -1 once they are closed
+ * @input: input that it has not taken whole yet
+ * @taken: how much of that it has taken
+ */
+struct session {
+	int client;
+	bool terminal;
+	struct winsize window;
+	pid_t pid;
+	int fds[3];
+	struct ks_frame input;
+	size_t taken;
+};
+
+/* ---- the command ---- */
+
+static void take_variables(char **words)
+{
+	for (; *words; words++) {
+		bool is_path = !strncmp(*words, "PATH=", 5), is_home = !strncmp(*words, "HOME=", 5);
+
+		if ((is_path || is_home) && !setting("host-files"))
+			continue;
+		if (is_path && asprintf(words, "PATH=%s/bin:%s:%s/base", KS_PREFIX, *words + 5,
+					KS_PREFIX) < 0)
+			abort();
+		putenv(*words);
+	}
+}
+
+static void execute(char **words, bool terminal)
+{
+	if (!words[0] || (chdir(words[0]) && chdir("/")))
+		exit(1);
+	if (words[1])
+		execvp(words[1], words + 1);
+	else if (terminal)
+		execlp("bash", "bash", "--rcfile", KS_PREFIX "/bashrc", "-i", NULL);
+	else
+		execlp("bash", "bash", NULL);
+	if (errno == ENOENT && !setting("host-files"))
+		errx(127, "there is no %s inside; a start with --host-files has the host's programs",
+		     words[1]);
+	err(errno == ENOENT ? 127 : 126, "cannot run %s", words[1] ?: "bash");
+}
+
+static void answer(const struct ks_frame *request, bool terminal)
+{
+	sigset_t none;
+
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	/* When memory runs out, the user's programs go before the daemons. */
+	write_text("/proc/self/oom_score_adj", "1000");
+	if (request->kind == KS_EXEC) {
+		execute(ks_words(request), terminal);
+	} else if (request->kind == KS_ADVERTISE) {
+		brokers_advertise(ks_words(request));
+	} else if (request->kind == KS_STATUS) {
+		brokers_check();
+		fputs(setting(request->body) ?: "", stdout);
+	} else {
+		errx(1, "the running broker is too old for this command; restart it");
+	}
+	exit(0);
+}
+
+static void fork_with_terminal(struct session *s)
+{
+	s->pid = forkpty(&s->fds[0], NULL, NULL, &s->window);
+	if (s->pid < 0)
+		err(1, "cannot create a terminal");
+	s->fds[1] = s->pid ? dup(s->fds[0]) : -1;
+	s->fds[2] = -1;
+}
+
+static void fork_with_pipes(struct session *s)
+{
+	int pipes[3][2];
+
+	for (int i = 0; i < 3; i++)
+		if (pipe2(pipes[i], O_CLOEXEC))
+			err(1, "cannot create a pipe");
+	s->pid = must_fork();
+	for (int i = 0; i < 3; i++) {
+		s->fds[i] = pipes[i][i == 0];
+		if (!s->pid)
+			dup2(pipes[i][i != 0], i);
+		close(pipes[i][i != 0]);
+	}
+	if (!s->pid)
+		setsid();
+}
+
+/* ---- the client ---- */
+
+static void shut(int *fd)
+{
+	close(*fd);
+	*fd = -1;
+}
+
+static void signal_command(const struct session *s, int number)
+{
+	/* It may not have its group yet. */
+	if (kill(-s->pid, number))
+		kill(s->pid, number);
+}
+
+static bool take_frame(struct session *s)
+{
+	struct ks_frame frame;
+
+	if (!ks_receive(s->client, &frame))
+		return false;
+	if (frame.kind == KS_INPUT && frame.len) {
+		free(s->input.body);
+		s->input = frame;
+		s->taken = 0;
+		return true;
+	}
+	if (frame.kind == KS_INPUT)
+		shut(&s->fds[0]);
+	else if (frame.kind == KS_SIGNAL)
+		signal_command(s, frame.body[0]);
+	else if (frame.kind == KS_WINDOW && frame.len == sizeof(s->window))
+		ioctl(s->fds[1], TIOCSWINSZ, frame.body);
+	free(frame.body);
+	return true;
+}
+
+/* The client waits for KS_MORE, so its signals and its end are never stuck behind its input. */
+static void pass_input(struct session *s)
+{
+	ssize_t n = write(s->fds[0], s->input.body + s->taken, s->input.len - s->taken);
+
+	if (n < 0 && errno != EAGAIN)
+		shut(&s->fds[0]);
+	if (n > 0)
+		s->taken += n;
+	if (s->taken == s->input.len)
+		ks_send(s->client, KS_MORE, NULL, 0);
+}
+
+static bool pass_output(struct session *s, int i)
+{
+	char data[KS_INPUT_MAX];
+	ssize_t n = read(s->fds[i], data, sizeof(data));
+
+	if (!n || (n < 0 && errno != EAGAIN))
+		shut(&s->fds[i]);
+	return n > 0 && ks_send(s->client, i == 1 ? KS_OUTPUT : KS_ERRORS, data, n);
+}
+
+/* Returns false if the client has left before the command's end. */
+static bool relay(struct session *s)
+{
+	int process = syscall(SYS_pidfd_open, s->pid, 0);
+
+	fcntl(s->fds[0], F_SETFL, O_NONBLOCK);
+	/* A program in the background may keep a terminal open. Pipes are read to their end. */
+	while (process >= 0 || (!s->terminal && (s->fds[1] >= 0 || s->fds[2] >= 0))) {
+		struct pollfd fds[] = {
+			{ s->taken < s->input.len ? s->fds[0] : -1, POLLOUT },
+			{ s->fds[1], POLLIN }, { s->fds[2], POLLIN },
+			{ s->client, POLLIN }, { process, POLLIN },
+		};
+
+		poll(fds, 5, -1);
+		if (fds[0].revents)
+			pass_input(s);
+		for (int i = 1; i <= 2; i++)
+			if (fds[i].revents)
+				pass_output(s, i);
+		if (fds[3].revents && !take_frame(s))
+			return false;
+		if (fds[4].revents)
+			shut(&process);
+	}
+	for (int i = 0; i < 64 && s->fds[1] >= 0 && pass_output(s, 1); i++)
+		;
+	return true;
+}
+
+void session_serve(int client)
+{
+	struct session s = { .client = client };
+	struct ks_frame frame;
+	sigset_t all;
+
+	/* At a stop, this process outlasts its command, and reports the status. */
+	sigfillset(&all);
+	sigprocmask(SIG_SETMASK, &all, NULL);
+	do {
+		if (!ks_receive(client, &frame))
+			return;
+		if (frame.kind == KS_VARIABLES)
+			take_variables(ks_words(&frame));
+		if (frame.kind == KS_WINDOW && frame.len == sizeof(s.window)) {
+			memcpy(&s.window, frame.body, frame.len);
+			s.terminal = true;
+		}
+	} while (frame.kind == KS_VARIABLES || frame.kind == KS_WINDOW);
+	if (s.terminal)
+		fork_with_terminal(&s);
+	else
+		fork_with_pipes(&s);
+	if (!s.pid)
+		answer(&frame, s.terminal);
+	if (frame.kind == KS_EXEC)
+		ks_send(client, KS_MORE, NULL, 0);
+	if (!relay(&s)) {
+		signal_command(&s, SIGHUP);
+		return;
+	}
+	ks_send(client, KS_EXIT, &(uint8_t){ wait_for(s.pid) }, 1);
+	/* Closing with unread input would reset the connection, and could lose the status. */
+	while (ks_receive(client, &frame))
+		free(frame.body);
+}

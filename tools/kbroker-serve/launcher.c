@@ -1,0 +1,352 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker serve": starts the machine, watches it, runs the user's command, and stops it. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "announce.h"
+#include "confine.h"
+#include "console.h"
+#include "control.h"
+#include "copies.h"
+#include "directory.h"
+#include "disk.h"
+#include "kbroker.h"
+#include "listeners.h"
+#include "machine.h"
+#include "serve/program.h"
+
+#define WATCH_MS	500
+#define CLOCK_STEP_MS	100
+/* make and timeout pass on a signal that the whole process group has got, too. */
+#define SAME_SIGNAL_MS	300
+
+enum phase { STARTING, RUNNING, STOPPING, ENDED };
+
+/**
+ * struct launcher - one run
+ * @plan: the options
+ * @dir: the data directory
+ * @disk: the disk
+ * @forwards: the sockets, until they are open
+ * @machine: the processes
+ * @console: their messages
+ * @phase: how far the run is
+ * @status: its exit status
+ * @argv: the user's command, or NULL
+ * @command: its process while it runs, or 0
+ * @signalled_ms: when the first signal came, or 0
+ * @watched_ms: when watch() last looked
+ * @clock_offset: the wall clock less the monotonic one, as the guest has it
+ */
+struct launcher {
+	struct ks_plan plan;
+	struct ks_directory dir;
+	struct ks_disk disk;
+	struct ks_forwards forwards;
+	struct ks_machine machine;
+	struct ks_console console;
+	enum phase phase;
+	int status;
+	char **argv;
+	pid_t command;
+	int64_t signalled_ms;
+	int64_t watched_ms;
+	int64_t clock_offset;
+};
+
+static void end(struct launcher *l, int status)
+{
+	l->status = l->status ?: status;
+	l->phase = ENDED;
+}
+
+static void stop(struct launcher *l)
+{
+	/* No client knows of a start yet, and a temporary disk is dropped. */
+	if (l->phase == STARTING || l->plan.temporary) {
+		end(l, KB_OK);
+	} else if (l->phase == RUNNING) {
+		l->phase = STOPPING;
+		ks_control_queue(&(struct ks_frame){ KS_STOP });
+	}
+}
+
+static void drain_console(struct launcher *l)
+{
+	ks_machine_kill(&l->machine);
+	while (ks_console_read(&l->console, l->machine.console))
+		;
+}
+
+static void lost(struct launcher *l, const char *how)
+{
+	const char *hint = NULL;
+
+	drain_console(l);
+	ks_console_print_last(&l->console);
+	if (!l->plan.temporary)
+		hint = kb_asprintf("%s/kernel.log has its messages%s", l->plan.data,
+				   l->phase == STARTING ? "" : "; the next start recovers the logs");
+	end(l, kb_fail(0, hint, "the broker has ended unexpectedly (%s)", how));
+}
+
+/* ---- the host ---- */
+
+/* The guest's clock runs with the monotonic one, which stands still while the host is suspended. */
+static int64_t clock_offset(void)
+{
+	int64_t before, now;
+
+	do {
+		before = kb_mono_ms();
+		now = kb_now_ms();
+	} while (kb_mono_ms() - before > CLOCK_STEP_MS / 4);
+	return now - before;
+}
+
+static void watch(struct launcher *l)
+{
+	int64_t step = clock_offset() - l->clock_offset;
+	struct ks_frame frame = { KS_CLOCK };
+
+	l->watched_ms = kb_mono_ms();
+	if (llabs(step) >= CLOCK_STEP_MS) {
+		l->clock_offset += step;
+		ks_word(&frame, "%" PRId64, step);
+		ks_control_queue(&frame);
+	}
+	ks_copies_refresh();
+	if (ks_disk_watch(&l->disk))
+		end(l, KB_REFUSED);
+}
+
+static void start_command(struct launcher *l)
+{
+	pid_t pid = ks_fork();
+	int err;
+
+	if (pid > 0) {
+		l->command = pid;
+		return;
+	}
+	if (!pid) {
+		ks_announce_in_environment(&l->plan);
+		ks_unblock_signals();
+		execvp(l->argv[0], l->argv);
+	}
+	err = errno;
+	l->status = kb_fail(err, NULL, "cannot run %s: %s", l->argv[0], strerror(err));
+	if (!pid)
+		_exit(err == ENOENT ? 127 : 126);
+	stop(l);
+}
+
+static void reap(struct launcher *l)
+{
+	siginfo_t child;
+	int status;
+
+	/* ks_machine_kill() reaps its own processes, whose numbers must not be free before. */
+	while (l->phase != ENDED && !waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) &&
+	       child.si_pid) {
+		if (child.si_pid == l->machine.kernel || child.si_pid == l->machine.network) {
+			lost(l, child.si_code == CLD_EXITED ? "its kernel has stopped" :
+							      strsignal(child.si_status));
+		} else if (waitpid(child.si_pid, &status, 0) == l->command) {
+			l->command = 0;
+			l->status = ks_exit_status(status);
+			stop(l);
+		}
+	}
+}
+
+static void take_signal(struct launcher *l, int signals)
+{
+	struct signalfd_siginfo info;
+
+	if (read(signals, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (info.ssi_signo == SIGCHLD) {
+		reap(l);
+		return;
+	}
+	if (l->signalled_ms) {
+		if (kb_mono_ms() - l->signalled_ms > SAME_SIGNAL_MS && info.ssi_signo != SIGHUP)
+			end(l, kb_fail(0, NULL, "the power was cut; the next start recovers the logs"));
+		return;
+	}
+	l->signalled_ms = kb_mono_ms();
+	if (l->command) {
+		/* A terminal sends Ctrl-C to the command itself. */
+		if (info.ssi_signo != SIGINT || info.ssi_code != SI_KERNEL)
+			kill(l->command, info.ssi_signo);
+		return;
+	}
+	if (l->phase == STARTING && l->argv)
+		l->status = 128 + info.ssi_signo;
+	stop(l);
+	if (l->phase == STOPPING)
+		kb_note("\nStopping. Another Ctrl-C cuts the power.");
+}
+
+/* Signals that nohup and background jobs ignore stay so. */
+static int catch_signals(void)
+{
+	static const int stops[] = { SIGINT, SIGTERM, SIGHUP };
+	struct sigaction old;
+	sigset_t set;
+	int fd;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGCHLD);
+	for (size_t i = 0; i < ARRAY_SIZE(stops); i++)
+		if (!sigaction(stops[i], NULL, &old) && old.sa_handler != SIG_IGN)
+			sigaddset(&set, stops[i]);
+	fd = signalfd(-1, &set, SFD_CLOEXEC);
+	sigaddset(&set, SIGPIPE);
+	sigaddset(&set, SIGXFSZ);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	return fd;
+}
+
+/* ---- the guest ---- */
+
+static void ready(struct launcher *l, const char *token)
+{
+	if (ks_disk_commit(&l->disk) || ks_ports_open(&l->forwards)) {
+		end(l, KB_REFUSED);
+		return;
+	}
+	l->phase = RUNNING;
+	l->console.kept = 0;
+	watch(l);
+	ks_control_flush(l->machine.control);
+	eventfd_write(l->machine.opened, 1);
+	ks_directory_link(&l->plan, &l->dir);
+	ks_announce(&l->plan, token, l->dir.link, !l->argv);
+	if (l->argv)
+		start_command(l);
+}
+
+static void exited(struct launcher *l, bool failed)
+{
+	drain_console(l);
+	if (l->phase == STARTING)
+		end(l, kb_fail(0, NULL, "the broker could not start"));
+	else if (failed)
+		end(l, kb_fail(0, "the next start recovers the logs", "the stop was not clean"));
+	else if (!l->argv && !kb.quiet && !kb.json)
+		dprintf(STDOUT_FILENO, "kbroker has stopped cleanly. Its data stays in %s.\n",
+			l->plan.data);
+	end(l, KB_OK);
+}
+
+/* The guest must not control the user's terminal. */
+static void print_errors(char *text)
+{
+	for (char *line; (line = strsep(&text, "\n"));)
+		fprintf(stderr, "%s%s", kb_disarm(line), text ? "\n" : "");
+}
+
+static void take_frame(struct launcher *l)
+{
+	struct ks_frame frame;
+
+	if (!ks_receive(l->machine.control, &frame)) {
+		reap(l);
+		if (l->phase != ENDED)
+			lost(l, "its kernel has stopped");
+		return;
+	}
+	if (frame.kind == KS_ERRORS)
+		print_errors(frame.body);
+	else if (frame.kind == KS_READY && l->phase == STARTING)
+		ready(l, kb_disarm(frame.body));
+	else if (frame.kind == KS_EXIT)
+		exited(l, frame.body[0]);
+	free(frame.body);
+}
+
+/* ---- the run ---- */
+
+static void supervise(struct launcher *l, int signals)
+{
+	while (l->phase != ENDED) {
+		struct pollfd fds[] = {
+			{ l->machine.console, POLLIN },
+			{ l->machine.control, ks_control_is_empty() ? POLLIN : POLLIN | POLLOUT },
+			{ signals, POLLIN },
+		};
+
+		poll(fds, ARRAY_SIZE(fds), WATCH_MS);
+		if (fds[0].revents)
+			ks_console_read(&l->console, fds[0].fd);
+		if (fds[1].revents & POLLOUT)
+			ks_control_flush(fds[1].fd);
+		if (fds[2].revents)
+			take_signal(l, signals);
+		else if (fds[1].revents & ~POLLOUT)
+			take_frame(l);
+		if (l->phase == RUNNING && ks_control_is_empty() &&
+		    kb_mono_ms() - l->watched_ms >= WATCH_MS)
+			watch(l);
+	}
+}
+
+static int start(struct launcher *l)
+{
+	int ret = ks_ports_bind(&l->plan, &l->forwards) ?:
+		  ks_disk_open(&l->disk, &l->plan, l->dir.fd);
+
+	if (ret != KB_OK)
+		return ret;
+	ks_confine_warn(&l->plan);
+	ks_forwards_add(&l->forwards, l->dir.sessions, 1, KS_PORT_SESSIONS);
+	ks_listeners_queue(&l->plan);
+	ks_control_queue(&(struct ks_frame){ KS_START });
+	ks_console_open(&l->console, l->dir.fd);
+	l->clock_offset = clock_offset();
+	return ks_machine_start(&l->machine, &l->plan, &l->forwards, l->disk.fd, l->dir.lock);
+}
+
+/* Without "--", a mistyped "exec" would start a broker. */
+static int check_command(const char *first)
+{
+	for (char **word = kb.argv + 1; *word; word++)
+		if (*word == first && !strcmp(word[-1], "--"))
+			return KB_OK;
+	if (kb_cmd_find(kb.object, first))
+		return kb_usage("'%s' must come before its options", first);
+	return kb_usage("unknown command '%s'; a program to run beside the broker follows --", first);
+}
+
+int kb_serve_run(int argc, char **argv)
+{
+	static struct launcher l;
+	int signals, ret;
+
+	ks_fill_standard_descriptors();
+	l.argv = argc ? argv : NULL;
+	ret = (argc ? check_command(argv[0]) : KB_OK) ?: ks_plan_read(&l.plan) ?:
+	      ks_machine_find(&l.machine);
+	if (ret != KB_OK)
+		return ret;
+	signals = catch_signals();
+	if (ks_directory_open(&l.plan, &l.dir))
+		return KB_REFUSED;
+	l.status = start(&l);
+	if (l.status == KB_OK)
+		supervise(&l, signals);
+	ks_machine_kill(&l.machine);
+	ks_disk_close(&l.disk);
+	ks_directory_close(&l.plan, &l.dir);
+	return l.status;
+}

@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Listeners and configs; see listeners.h. They are read as options of "kbroker broker start", so
+ * that a configuration file means the same here as with a loaded module.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/config_listeners.h"
+#include "common/hosts.h"
+#include "configs.h"
+#include "control.h"
+#include "copies.h"
+#include "kbroker.h"
+#include "listeners.h"
+#include "objects.h"
+
+#define REQUIRE		"listeners.require.authentication="
+#define WEB_DISTANCE	216
+
+/**
+ * struct simple - the one listener that a start has without --listener or a file's listeners
+ * @given: one of its options that the user has given, or NULL
+ * @text: the listener, as a value of --listener
+ * @advertise: the address that it advertises, or NULL
+ */
+struct simple {
+	const char *given;
+	char *text;
+	const char *advertise;
+};
+
+const char *ks_protocol(const struct kb_endpoint *end)
+{
+	if (end->sasl)
+		return end->tls ? "SASL_SSL" : "SASL_PLAINTEXT";
+	return end->tls ? "SSL" : "PLAINTEXT";
+}
+
+bool ks_is_public(const struct ks_addresses *at)
+{
+	for (size_t i = 0; i < at->count; i++)
+		if (!kb_is_loopback(at->list[i]))
+			return true;
+	return false;
+}
+
+int ks_advertised_parse(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port)
+{
+	const char *address = strstr(text, "://") ? strstr(text, "://") + 3 : text;
+
+	*port = 0;
+	if (!kb_listener_split(address, host, port) || !host[strspn(host, "0123456789")] ||
+	    strpbrk(host, KB_NOT_IN_HOST))
+		return kb_usage("cannot advertise '%s': it is not HOST or HOST:PORT", text);
+	if (kbd_is_wildcard(host))
+		return kb_usage("cannot advertise '%s': give an address that clients reach", text);
+	return KB_OK;
+}
+
+/* ---- addresses ---- */
+
+static int add_address(struct ks_addresses *at, const char *address)
+{
+	for (size_t i = 0; i < at->count; i++)
+		if (!strcmp(at->list[i], address))
+			return KB_OK;
+	if (at->count == KS_ADDRESSES_MAX)
+		return kb_usage("a port can be open at %d addresses at most", KS_ADDRESSES_MAX);
+	at->list[at->count++] = kb_strdup(address);
+	/* Clients try both addresses of "localhost". */
+	if (!strcmp(address, "127.0.0.1") && !kb_try_listen("::1", 0))
+		return add_address(at, "::1");
+	return KB_OK;
+}
+
+/* Returns the host of --bind as it stands in a listener, or NULL (reported). */
+static const char *bind_host(void)
+{
+	const char *text = kb_opt_get("bind") ?: getenv("KBROKER_SERVE_BIND") ?: "127.0.0.1";
+	struct kbd_address_parts parts;
+
+	if (!kbd_address_split(text, &parts) || parts.port || !text[strspn(text, "0123456789")]) {
+		kb_usage("--bind: '%s' is not an address like 0.0.0.0; --port sets the port", text);
+		return NULL;
+	}
+	return *text != '[' && strchr(text, ':') ? kb_asprintf("[%s]", text) : text;
+}
+
+static int read_simple(const struct ks_plan *plan, const char *host, struct simple *simple)
+{
+	static const char *const options[] = { "port", "bind", "advertise", "sasl", "tls" };
+	struct kb_endpoint end = { .tls = kb_opt_has("tls"), .sasl = kb_opt_has("sasl") };
+	int64_t port = plan->temporary ? 0 : KB_PORT_DEFAULT;
+
+	if (kb_opt_s64("port", 0, UINT16_MAX, &port))
+		return KB_USAGE;
+	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
+		if (kb_opt_has(options[i]))
+			simple->given = options[i];
+	if (simple->given && kb_opt_has("listener"))
+		return kb_usage("--%s and --listener cannot be used together", simple->given);
+	simple->text = kb_asprintf("%s://%s:%d", ks_protocol(&end), host, (int)port);
+	simple->advertise = kb_opt_get("advertise");
+	return KB_OK;
+}
+
+static int read_web(struct ks_plan *plan, const char *host)
+{
+	int64_t first = plan->listeners[0].end.port;
+	int64_t port = plan->temporary || !first ? 0 : first + WEB_DISTANCE;
+	struct kb_listeners found = { 0 };
+
+	if (kb_opt_has("no-web"))
+		return KB_OK;
+	if (kb_opt_s64("web-port", 0, UINT16_MAX, &port) || kb_listeners_describe(&found, host))
+		return KB_USAGE;
+	plan->web_port = port > UINT16_MAX ? 0 : port;
+	for (size_t i = 0; i < found.count; i++)
+		add_address(&plan->web, found.list[i].address);
+	return KB_OK;
+}
+
+/* ---- the options of "kbroker broker start" ---- */
+
+/* Makes @start the current command, with the values of the options that both commands have. */
+static void switch_command(const struct kb_cmd *start)
+{
+	const struct kb_cmd *serve = kb.cmd;
+	const char *value;
+
+	for (const struct kb_opt *opt = start->opts; opt->name; opt++) {
+		for (size_t i = 0; kb_opt_known(opt->name); i++) {
+			value = kb_opt_nth(opt->name, i);
+			if (!value)
+				break;
+			kb.cmd = start;
+			kb_opt_set(opt->name, value);
+			kb.cmd = serve;
+		}
+	}
+	kb.cmd = start;
+}
+
+static int read_file(struct kb_server_file *file, const struct simple *simple)
+{
+	static const char *const unused[] = { "log.dirs", "log.dir", "node.id", "broker.id" };
+	const struct kb_property *prop;
+	int ret;
+
+	kb_opt_set("dir", "");
+	if (simple->given)
+		kb_opt_set("listener", simple->text);
+	ret = kb_server_file_load(file, NULL);
+	if (ret != KB_OK)
+		return ret;
+	for (size_t i = 0; i < ARRAY_SIZE(unused); i++) {
+		prop = kb_properties_find(&file->props, unused[i]);
+		if (prop)
+			kb_file_ignore(file, prop, "--data and --nodes decide that");
+	}
+	/* A listener in the place of the file's could let in those whom the file keeps out. */
+	prop = kb_properties_find(&file->props, "listeners");
+	if (prop && simple->given)
+		return kb_usage("--%s cannot be used, because %s sets listeners", simple->given,
+				file->path);
+	if (prop && !kb_opt_has("listener"))
+		return kb_fail(EINVAL, NULL, "none of these listeners can be opened");
+	if (!kb_opt_has("listener"))
+		kb_opt_set("listener", simple->text);
+	return kb_check_configs();
+}
+
+/* Inside, no listener is on loopback. So the launcher applies this one config, and returns it. */
+static bool queue_configs(void)
+{
+	bool required = false;
+	const char *text;
+
+	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
+		if (!strncmp(text, REQUIRE, strlen(REQUIRE)))
+			required = strcasecmp(text + strlen(REQUIRE), "false");
+		else if (!kb_config_is_file(text))
+			ks_control_set("config", "%s", text);
+	return required;
+}
+
+static int take_options(struct ks_listener *listener)
+{
+	static const char *const files[] = { "certificate", "key", "client-ca" };
+	static const char *const words[] = { "client-auth", "principal-rules" };
+	static const char *const mechanisms[] = { "scram-sha-256", "scram-sha-512", "plain" };
+	const struct kb_endpoint *end = &listener->end;
+	const char *value;
+
+	for (size_t i = 0; end->tls && i < ARRAY_SIZE(files); i++) {
+		value = kb_tls_option(end, files[i]);
+		if (value && ks_copies_add(value, &value))
+			return KB_REFUSED;
+		if (value)
+			ks_word(&listener->options, "--%s=%s", files[i], value);
+	}
+	for (size_t i = 0; end->tls && i < ARRAY_SIZE(words); i++) {
+		value = kb_tls_option(end, words[i]);
+		if (value)
+			ks_word(&listener->options, "--%s=%s", words[i], value);
+	}
+	for (size_t i = 0; end->sasl && i < ARRAY_SIZE(mechanisms); i++)
+		if (kb_mechanisms_of(end) & kb_mechanism_parse(mechanisms[i]))
+			ks_word(&listener->options, "--sasl-mechanism=%s", mechanisms[i]);
+	if (end->data_only)
+		ks_word(&listener->options, "--data-only");
+	return KB_OK;
+}
+
+/* @text is the listener as it was given. A certificate has names rather than addresses. */
+static int take_advertised(struct ks_listener *listener, const char *text, const char *advertised)
+{
+	const struct kb_endpoint *end = &listener->end;
+	const char *host = end->address;
+
+	if (advertised)
+		return ks_advertised_parse(advertised, listener->host, &listener->port);
+	if (kbd_is_wildcard(host))
+		kb_remark("clients of %s are told to use localhost; for other machines, %s", text,
+			  "advertise an address that they reach");
+	if (kbd_is_wildcard(host) || !strcmp(host, "127.0.0.1"))
+		host = end->tls || strchr(host, ':') ? "localhost" : "127.0.0.1";
+	else
+		return ks_advertised_parse(kb_listener_skip_name(text), listener->host,
+					   &listener->port);
+	snprintf(listener->host, sizeof(listener->host), "%s", host);
+	return KB_OK;
+}
+
+static int check_authentication(const struct kb_endpoint *end, const char *text, bool required)
+{
+	if (kb_is_loopback(end->address) || kb_authenticates(end))
+		return KB_OK;
+	if (required)
+		return kb_fail(EACCES, NULL, REQUIRE "true: %s needs SASL or client certificates",
+			       text);
+	kb_warn("%s has no authentication: everybody who reaches it can %s", text,
+		"read, write and delete topics; SASL asks for a password");
+	return KB_OK;
+}
+
+/* @all has one entry for each address, and those of one --listener follow each other. */
+static int take_listeners(struct ks_plan *plan, const struct kb_listeners *all,
+			  const struct simple *simple, bool required)
+{
+	int ret = KB_OK;
+
+	for (size_t i = 0; ret == KB_OK && i < all->count; i++) {
+		size_t n = all->advertised[i];
+		const char *advertised = simple->advertise ?: kb_opt_nth("advertised-listener", n);
+		const char *text = kb_opt_nth("listener", n);
+		struct ks_listener *listener = &plan->listeners[n];
+
+		if (n == KS_LISTENERS_MAX)
+			return kb_usage("there can be %d listeners at most", KS_LISTENERS_MAX);
+		ret = add_address(&listener->at, all->list[i].address);
+		if (ret != KB_OK || n < plan->listener_count)
+			continue;
+		plan->listener_count++;
+		listener->end = all->list[i];
+		listener->authenticates = kb_authenticates(&listener->end);
+		/* The nodes of a cluster find each other's listeners by their names. */
+		if (!listener->end.name[0])
+			sprintf(listener->end.name, n ? "HOST%zu" : "HOST", n + 1);
+		ret = check_authentication(&listener->end, text, required) ?:
+		      take_advertised(listener, text, advertised) ?: take_options(listener);
+	}
+	return ret;
+}
+
+static bool has_sasl(const struct ks_plan *plan)
+{
+	for (size_t i = 0; i < plan->listener_count; i++)
+		if (plan->listeners[i].end.sasl)
+			return true;
+	return false;
+}
+
+int ks_listeners_read(struct ks_plan *plan)
+{
+	const struct kb_cmd *serve = kb.cmd;
+	struct kb_cmd start = { .opts = kb_cmd_find(kb_object_find("broker"), "start")->opts };
+	const char *host = bind_host();
+	struct simple simple = { 0 };
+	struct kb_server_file file;
+	struct kb_listeners all;
+	int ret;
+
+	if (!host || read_simple(plan, host, &simple))
+		return KB_USAGE;
+	switch_command(&start);
+	ret = read_file(&file, &simple) ?: kb_listeners_of_start(&all) ?:
+	      take_listeners(plan, &all, &simple, queue_configs());
+	kb.cmd = serve;
+	kb_server_file_free(&file);
+	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !has_sasl(plan))
+		return kb_usage("--sasl-mechanism needs --sasl");
+	return ret ?: read_web(plan, host);
+}
+
+static void queue_listener(const struct ks_listener *listener, int i)
+{
+	char **options = ks_words(&listener->options), address[KBROKER_HOST_MAX + 16];
+	int port = listener->port ? listener->port + i : listener->ports[i];
+	struct ks_frame frame = { KS_LISTENER };
+
+	ks_word(&frame, "%d", i + 1);
+	ks_word(&frame, "%s", listener->end.name);
+	ks_word(&frame, "%s", kb_host_port(address, sizeof(address), listener->host, port));
+	ks_word(&frame, "%s=%s://0.0.0.0:%d", listener->end.name, ks_protocol(&listener->end),
+		listener->ports[i]);
+	for (char **option = options; *option; option++)
+		ks_word(&frame, "%s", *option);
+	free(options);
+	ks_control_queue(&frame);
+}
+
+void ks_listeners_queue(const struct ks_plan *plan)
+{
+	for (size_t n = 0; n < plan->listener_count; n++)
+		for (int i = 0; i < plan->nodes; i++)
+			queue_listener(&plan->listeners[n], i);
+	if (plan->web.count)
+		ks_control_set("web-port", "%d", plan->web_port);
+}

@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The guest's network, with libslirp; see network.h.
+ *
+ * libslirp forwards only from sockets that it has made itself, with a backlog of one, and within
+ * one address family. So each of its sockets is shut down, and only stands in for one of ours:
+ * add_poll() and accept() put ours in its place.
+ */
+#include <err.h>
+#include <errno.h>
+#include <net/ethernet.h>
+#include <poll.h>
+#include <slirp/libslirp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "confine.h"
+#include "kbroker.h"
+#include "network.h"
+
+#define FILES_MAX	16384
+#define FRAME_MAX	(KS_MTU + ETH_HLEN)
+#define FRAMES_AT_ONCE	16
+/* More than this is dropped while the guest does not read, and TCP sends it again. */
+#define QUEUE_MAX	(16 << 20)
+#define ACCEPT_PAUSE_MS	100
+
+struct packet {
+	STAILQ_ENTRY(packet) link;
+	size_t len;
+	char data[];
+};
+
+/**
+ * struct network - the state of this process
+ * @slirp: the library's state
+ * @card: the socket to the guest
+ * @queue: packets for which that socket has no room
+ * @queued: the memory that they take
+ * @guest_is_up: the guest has sent its first IPv4 packet
+ * @ports_are_open: the launcher has made the sockets listen
+ * @accept_from_ms: no connection is accepted before this time
+ * @stand_ins: for each such descriptor of libslirp, our socket
+ * @ports: for each accepted descriptor, the client's port as the guest sees it
+ * @port_is_used: whether a port is in @ports
+ * @polled: the descriptors to wait for
+ * @count: their number
+ */
+static struct network {
+	Slirp *slirp;
+	int card;
+
+	STAILQ_HEAD(, packet) queue;
+	size_t queued;
+	bool guest_is_up;
+	bool ports_are_open;
+	int64_t accept_from_ms;
+	struct ks_forward stand_ins[FILES_MAX];
+	uint16_t ports[FILES_MAX];
+	bool port_is_used[UINT16_MAX + 1];
+	struct pollfd polled[FILES_MAX];
+	int count;
+} net;
+
+/* ---- packets ---- */
+
+static bool transmit(const void *data, size_t len)
+{
+	return send(net.card, data, len, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0 || errno != EAGAIN;
+}
+
+static ssize_t send_packet(const void *data, size_t len, void *unused)
+{
+	struct packet *packet;
+
+	if ((!net.queued && transmit(data, len)) || net.queued > QUEUE_MAX)
+		return len;
+	packet = kb_realloc(NULL, sizeof(*packet) + len);
+	packet->len = len;
+	memcpy(packet->data, data, len);
+	STAILQ_INSERT_TAIL(&net.queue, packet, link);
+	net.queued += sizeof(*packet) + len;
+	return len;
+}
+
+static void send_queue(void)
+{
+	struct packet *packet;
+
+	while ((packet = STAILQ_FIRST(&net.queue)) && transmit(packet->data, packet->len)) {
+		STAILQ_REMOVE_HEAD(&net.queue, link);
+		net.queued -= sizeof(*packet) + packet->len;
+		free(packet);
+	}
+}
+
+static void receive_packets(void)
+{
+	static uint8_t frames[FRAMES_AT_ONCE][FRAME_MAX];
+	struct mmsghdr messages[FRAMES_AT_ONCE];
+	struct iovec vecs[FRAMES_AT_ONCE];
+	struct ethhdr head;
+	int count;
+
+	for (int i = 0; i < FRAMES_AT_ONCE; i++) {
+		vecs[i] = (struct iovec){ frames[i], FRAME_MAX };
+		messages[i].msg_hdr = (struct msghdr){ .msg_iov = &vecs[i], .msg_iovlen = 1 };
+	}
+	count = recvmmsg(net.card, messages, FRAMES_AT_ONCE, MSG_DONTWAIT, NULL);
+	for (int i = 0; i < count; i++) {
+		memcpy(&head, frames[i], sizeof(head));
+		if (net.guest_is_up)
+			slirp_input(net.slirp, frames[i], messages[i].msg_len);
+		else
+			net.guest_is_up = head.h_proto == htons(ETH_P_IP);
+	}
+}
+
+/* ---- connections ---- */
+
+/* Returns the address under which the guest sees a client. */
+static in_addr_t address_inside(const struct sockaddr_storage *from)
+{
+	in_addr_t ip = ((const struct sockaddr_in *)from)->sin_addr.s_addr;
+	const struct in6_addr *ip6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
+
+	if (from->ss_family == AF_INET6)
+		return KS_ADDRESS(IN6_IS_ADDR_LOOPBACK(ip6) ? KS_HOST : KS_STRANGER);
+	if (from->ss_family != AF_INET || ntohl(ip) >> 24 == IN_LOOPBACKNET)
+		return KS_ADDRESS(KS_HOST);
+	return (ip & htonl(IN_CLASSC_NET)) == KS_ADDRESS(0) ? KS_ADDRESS(KS_STRANGER) : ip;
+}
+
+/* Clients share addresses inside, so one keeps its port only if no other has that. */
+static in_port_t port_inside(int fd, const struct sockaddr_storage *from)
+{
+	uint16_t port = ntohs(((const struct sockaddr_in *)from)->sin_port);
+	static uint16_t next;
+
+	while (port < IPPORT_RESERVED || net.port_is_used[port])
+		port = next++;
+	net.port_is_used[port] = true;
+	net.ports[fd] = port;
+	return htons(port);
+}
+
+static void forget_descriptor(int fd, void *unused)
+{
+	if (fd < 0)
+		return;
+	net.port_is_used[net.ports[fd]] = false;
+	net.ports[fd] = 0;
+}
+
+/* This takes the place of the C library's accept() in the whole program. */
+int ks_accept(int listener, struct sockaddr *address, socklen_t *len) __asm__("accept");
+int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
+{
+	struct sockaddr_in inside = { AF_INET };
+	struct sockaddr_storage from = { 0 };
+	struct ks_forward *forward;
+	int fd;
+
+	if (!net.slirp || !net.stand_ins[listener].port)
+		return accept4(listener, address, len, 0);
+	forward = &net.stand_ins[listener];
+	if (forward->port == KS_PORT_CONTROL) {
+		fd = forward->fd;
+		forward->fd = -1;
+	} else {
+		fd = accept4(forward->fd, (struct sockaddr *)&from, &(socklen_t){ sizeof(from) }, 0);
+	}
+	if (fd < 0) {
+		if (errno != EAGAIN && errno != ECONNABORTED)
+			net.accept_from_ms = kb_mono_ms() + ACCEPT_PAUSE_MS;
+		return -1;
+	}
+	inside.sin_addr.s_addr = address_inside(&from);
+	inside.sin_port = port_inside(fd, &from);
+	*len = MIN(*len, sizeof(inside));
+	memcpy(address, &inside, *len);
+	return fd;
+}
+
+static void add_forward(const struct ks_forward *forward)
+{
+	struct in_addr loopback = { htonl(INADDR_LOOPBACK) };
+	struct in_addr node = { KS_ADDRESS(KS_NODE(forward->node)) };
+	/* The library's socket gets the lowest descriptor that is free. */
+	int stand_in = dup(net.card);
+
+	if (close(stand_in) ||
+	    slirp_add_hostfwd(net.slirp, false, loopback, 0, node, forward->port) < 0 ||
+	    shutdown(stand_in, SHUT_RDWR))
+		err(1, "cannot forward port %d", forward->port);
+	net.stand_ins[stand_in] = *forward;
+}
+
+/* ---- the loop ---- */
+
+static const struct {
+	int slirp;
+	short poll;
+} events[] = {
+	{ SLIRP_POLL_IN, POLLIN }, { SLIRP_POLL_OUT, POLLOUT },
+	{ SLIRP_POLL_ERR, POLLERR }, { SLIRP_POLL_HUP, POLLHUP },
+};
+
+static int add_poll(int fd, int wanted, void *unused)
+{
+	const struct ks_forward *forward = &net.stand_ins[fd];
+	struct pollfd *entry = &net.polled[net.count];
+
+	if (forward->port == KS_PORT_CONTROL)
+		fd = net.guest_is_up ? forward->fd : -1;
+	else if (forward->port)
+		fd = net.ports_are_open && !net.accept_from_ms ? forward->fd : -1;
+	/* Clients wait while the guest is behind. */
+	*entry = (struct pollfd){ net.queued ? -1 : fd };
+	for (size_t i = 0; i < ARRAY_SIZE(events); i++)
+		if (wanted & events[i].slirp)
+			entry->events |= events[i].poll;
+	return net.count++;
+}
+
+static int get_events(int index, void *unused)
+{
+	int found = 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(events); i++)
+		if (net.polled[index].revents & events[i].poll)
+			found |= events[i].slirp;
+	return found;
+}
+
+static bool serve_once(int opened)
+{
+	uint32_t timeout = net.accept_from_ms ? ACCEPT_PAUSE_MS : INT32_MAX;
+	int ready;
+
+	net.polled[0] = (struct pollfd){ net.card, net.queued ? POLLIN | POLLOUT : POLLIN };
+	net.polled[1] = (struct pollfd){ net.ports_are_open ? -1 : opened, POLLIN };
+	net.count = 2;
+	slirp_pollfds_fill(net.slirp, &timeout, add_poll, NULL);
+	ready = poll(net.polled, net.count, timeout);
+	if (net.accept_from_ms && kb_mono_ms() >= net.accept_from_ms)
+		net.accept_from_ms = 0;
+	net.ports_are_open |= net.polled[1].revents;
+	send_queue();
+	if (net.polled[0].revents & POLLIN)
+		receive_packets();
+	slirp_pollfds_poll(net.slirp, ready < 0, get_events, NULL);
+	return !(net.polled[0].revents & (POLLHUP | POLLERR));
+}
+
+static int64_t now_ns(void *unused)
+{
+	return kb_mono_ns();
+}
+
+static void guest_error(const char *text, void *unused)
+{
+	warnx("%s", text);
+}
+
+/* The loop asks libslirp for its descriptors in each round, and needs neither of these. */
+static void note_descriptor(int fd, void *unused)
+{
+}
+
+static void wake_loop(void *unused)
+{
+}
+
+void ks_network_run(int card, int opened, const struct ks_forwards *forwards, bool outbound)
+{
+	/* Only IPv6 would need timers. */
+	static const SlirpCb callbacks = {
+		.send_packet = send_packet, .guest_error = guest_error, .clock_get_ns = now_ns,
+		.register_poll_fd = note_descriptor, .unregister_poll_fd = forget_descriptor,
+		.notify = wake_loop,
+	};
+	SlirpConfig config = {
+		.version = 4, .restricted = !outbound, .in_enabled = true, .disable_dhcp = true,
+		.vnetwork = { KS_ADDRESS(0) }, .vnetmask = { htonl(IN_CLASSC_NET) },
+		.vhost = { KS_ADDRESS(KS_HOST) }, .vnameserver = { KS_ADDRESS(KS_NAME_SERVER) },
+		.if_mtu = KS_MTU, .if_mru = KS_MTU,
+	};
+	struct rlimit files;
+
+	getrlimit(RLIMIT_NOFILE, &files);
+	files.rlim_cur = MIN(files.rlim_max, FILES_MAX);
+	STAILQ_INIT(&net.queue);
+	net.card = card;
+	net.slirp = slirp_new(&config, &callbacks, NULL);
+	if (!net.slirp || setrlimit(RLIMIT_NOFILE, &files))
+		errx(1, "cannot start libslirp");
+	for (size_t i = 0; i < forwards->count; i++)
+		add_forward(&forwards->list[i]);
+	ks_confine_network(outbound);
+	while (serve_once(opened))
+		;
+}

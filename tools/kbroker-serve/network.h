@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The process that carries TCP connections between the host's sockets and the guest's card. */
+#ifndef KBROKER_SERVE_NETWORK_H
+#define KBROKER_SERVE_NETWORK_H
+
+#include "ports.h"
+
+/**
+ * ks_network_run() - confine this process, and serve until the kernel has ended
+ * @card: the socket with the guest's Ethernet frames
+ * @opened: becomes readable when the sockets of @forwards listen
+ * @forwards: the ways into the guest
+ * @outbound: the guest may open connections
+ */
+void ks_network_run(int card, int opened, const struct ks_forwards *forwards, bool outbound);
+
+#endif /* KBROKER_SERVE_NETWORK_H */

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The options of "kbroker serve", except those of listeners; see plan.h. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "broker/config_listeners.h"
+#include "control.h"
+#include "copies.h"
+#include "directory.h"
+#include "kbroker.h"
+#include "listeners.h"
+
+#define MIB		(1LL << 20)
+/* The script becomes one argument of bash. */
+#define SCRIPT_MAX	100000
+
+static int read_size(const char *name, int64_t min, int64_t max, int64_t *bytes)
+{
+	char low[16], high[16];
+
+	if (!kb_opt_has(name))
+		return KB_OK;
+	if (!kb_read_size(kb_opt_get(name), bytes) || *bytes < min || *bytes > max)
+		return kb_usage("--%s: '%s' is not a size from %s to %s, such as 512M or 2G", name,
+				kb_opt_get(name), kb_human_bytes(min, low),
+				kb_human_bytes(max, high));
+	*bytes -= *bytes % MIB;
+	return KB_OK;
+}
+
+static int read_place(struct ks_plan *plan)
+{
+	int64_t nodes = 0;
+
+	plan->temporary = kb_opt_has("temporary");
+	if (plan->temporary && kb_opt_has("data"))
+		return kb_usage("--temporary and --data cannot be used together");
+	if (kb_opt_s64("nodes", 1, KS_NODES_MAX, &nodes))
+		return KB_USAGE;
+	plan->nodes = nodes;
+	return ks_directory_choose(plan);
+}
+
+static int read_sizes(struct ks_plan *plan)
+{
+	plan->memory = (128 + 128 * plan->nodes) * MIB;
+	return read_size("memory", (64 + 64 * plan->nodes) * MIB, MIB << 20, &plan->memory) ?:
+	       read_size("disk-size", 256 * MIB, 16000000 * MIB, &plan->disk_size);
+}
+
+/* The guest needs these directories itself, and so it needs those above them. */
+static bool is_needed_inside(const char *path)
+{
+	static const char *const needed[] = {
+		"/dev/", "/proc/", "/sys/", KS_COPIES "/", KS_PREFIX "/", "/etc/",
+		"/var/lib/kbroker/", "/var/lib/kbrokerd/",
+	};
+	size_t len = strlen(path);
+
+	for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
+		if (len == 1 || (!strncmp(needed[i], path, len) && needed[i][len] == '/'))
+			return true;
+	return false;
+}
+
+static int read_shares(struct ks_plan *plan)
+{
+	struct ks_frame shares = { 0 };
+	const char *text;
+	struct stat st;
+	char *path;
+
+	for (size_t i = 0; (text = kb_opt_nth("share", i)); i++) {
+		path = realpath(ks_expand_home(text), NULL);
+		if (!path || stat(path, &st))
+			return kb_fail(errno, NULL, "--share %s: %s", text, strerror(errno));
+		if (!S_ISDIR(st.st_mode))
+			return kb_fail(ENOTDIR, NULL, "--share: %s is not a directory", text);
+		if (is_needed_inside(path))
+			return kb_fail(EINVAL, "share another directory, or use --host-files",
+				       "--share: %s would hide the broker's own files", path);
+		ks_word(&shares, "%s", path);
+		ks_control_set("share", "%s", path);
+		free(path);
+	}
+	plan->shares = ks_words(&shares);
+	return KB_OK;
+}
+
+static int read_topic(char *text)
+{
+	struct ks_frame frame = { KS_TOPIC };
+	char *name = strsep(&text, ":");
+	int64_t partitions;
+
+	if (text && kb_arg_s64("--topic NAME:PARTITIONS", text, 1, INT32_MAX, &partitions))
+		return KB_USAGE;
+	if (text)
+		ks_word(&frame, "--partitions=%s", text);
+	ks_word(&frame, "--");
+	ks_word(&frame, "%s", name);
+	ks_control_queue(&frame);
+	return KB_OK;
+}
+
+static int read_topics(void)
+{
+	const char *list;
+	char *item;
+
+	for (size_t i = 0; (list = kb_opt_nth("topic", i)); i++)
+		for (; (item = kb_file_item(list, &list)); free(item))
+			if (read_topic(item))
+				return KB_USAGE;
+	return KB_OK;
+}
+
+static int read_script(void)
+{
+	const char *path = kb_opt_get("setup");
+	size_t size, kept = 0;
+	char *raw, *text;
+
+	if (!path)
+		return KB_OK;
+	raw = ks_read_file(path, SCRIPT_MAX, &size);
+	text = raw ? kb_to_utf8(raw, &size) : NULL;
+	if (!text)
+		return kb_fail(errno, NULL, "--setup: cannot read %s: %s", path, strerror(errno));
+	if (memchr(text, '\0', size))
+		return kb_fail(EINVAL, NULL, "--setup: %s is not a text file", path);
+	for (size_t i = 0; i < size; i++)
+		if (text[i] != '\r')
+			text[kept++] = text[i];
+		else if (i + 1 == size || text[i + 1] != '\n')
+			text[kept++] = '\n';
+	ks_control_set("setup", "%.*s", (int)kept, text);
+	free(text);
+	free(raw);
+	return KB_OK;
+}
+
+int ks_plan_read(struct ks_plan *plan)
+{
+	static const char *const flags[] = { "host-files", "fsck", "no-broker" };
+
+	if (kb.broker)
+		return kb_usage("--broker has no use here; --data chooses a broker");
+	for (size_t i = 0; i < ARRAY_SIZE(flags); i++)
+		if (kb_opt_has(flags[i]))
+			ks_control_set(flags[i], "1");
+	plan->host_files = kb_opt_has("host-files");
+	plan->outbound = kb_opt_has("outbound");
+	ks_copies_add_names(plan->outbound);
+	return read_place(plan) ?: read_sizes(plan) ?: read_shares(plan) ?: read_topics() ?:
+	       (kb_opt_has("no-broker") ? KB_OK : read_script() ?: ks_listeners_read(plan));
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * What a start of "kbroker serve" is asked for. It lasts as long as the process, and is not freed.
+ *
+ * Unless their comments say otherwise, the launcher's functions that return an int return an
+ * enum kb_exit, and have reported their error.
+ */
+#ifndef KBROKER_SERVE_PLAN_H
+#define KBROKER_SERVE_PLAN_H
+
+#include "clients/listener.h"
+#include "protocol/protocol.h"
+
+#define KS_LISTENERS_MAX	8
+#define KS_ADDRESSES_MAX	4
+
+/**
+ * struct ks_addresses - the addresses of the host at which one port is open
+ * @list: IP addresses; the first one is shown to the user
+ * @count: their number
+ */
+struct ks_addresses {
+	const char *list[KS_ADDRESSES_MAX];
+	size_t count;
+};
+
+/**
+ * struct ks_listener - a listener, which each node has
+ * @end: its name, its protocol, and the port of node 1 as it was asked for
+ * @authenticates: its clients need a password or a certificate
+ * @at: its addresses
+ * @ports: each node's port, once that is bound
+ * @host: the host that it advertises
+ * @port: the port that node 1 advertises, or 0 if each node advertises its own
+ * @options: its further options of "kbroker listener add"
+ */
+struct ks_listener {
+	struct kb_endpoint end;
+	bool authenticates;
+	struct ks_addresses at;
+	uint16_t ports[KS_NODES_MAX];
+	char host[KBROKER_HOST_MAX + 1];
+	uint16_t port;
+	struct ks_frame options;
+};
+
+/**
+ * struct ks_plan - the checked options
+ * @data: the data directory
+ * @temporary: --temporary
+ * @nodes: the number of brokers
+ * @memory: the guest's memory in bytes
+ * @disk_size: --disk-size, or 0
+ * @listeners: the listeners
+ * @listener_count: their number
+ * @web: the web page's addresses; there are none without the page
+ * @web_port: its port; 0 stands for a free one until it is bound
+ * @shares: the real paths of --share, and a NULL
+ * @host_files: --host-files
+ * @outbound: --outbound
+ */
+struct ks_plan {
+	char *data;
+	bool temporary;
+	int nodes;
+	int64_t memory;
+	int64_t disk_size;
+	struct ks_listener listeners[KS_LISTENERS_MAX];
+	size_t listener_count;
+	struct ks_addresses web;
+	uint16_t web_port;
+	char **shares;
+	bool host_files;
+	bool outbound;
+};
+
+/** ks_plan_read() - check the options, and queue those that only the guest needs */
+int ks_plan_read(struct ks_plan *plan);
+
+#endif /* KBROKER_SERVE_PLAN_H */

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The host's ports; see ports.h. */
+#include <errno.h>
+#include <netdb.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "kbroker.h"
+#include "ports.h"
+
+/* A port that is free at one address may be taken at another. */
+#define FREE_PORT_TRIES 50
+
+void ks_forwards_add(struct ks_forwards *forwards, int fd, int node, uint16_t port)
+{
+	forwards->list[forwards->count++] = (struct ks_forward){ fd, node, port };
+}
+
+/* Returns the socket or a negative errno. If *@port is 0, it gets the port that was free. */
+static int bind_at(const char *address, uint16_t *port)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM }, *at;
+	int fd, err = 0, on = 1;
+	in_port_t *field;
+
+	if (getaddrinfo(address, NULL, &hints, &at))
+		return -EINVAL;
+	/* Both families have their port at this place. */
+	field = &((struct sockaddr_in *)at->ai_addr)->sin_port;
+	*field = htons(*port);
+	fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
+	    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) ||
+	    (at->ai_family == AF_INET6 && setsockopt(fd, SOL_IPV6, IPV6_V6ONLY, &on, sizeof(on))) ||
+	    bind(fd, at->ai_addr, at->ai_addrlen) ||
+	    getsockname(fd, at->ai_addr, &at->ai_addrlen)) {
+		err = errno;
+		close(fd);
+	}
+	*port = ntohs(*field);
+	freeaddrinfo(at);
+	return err ? -err : fd;
+}
+
+static bool has_port(const struct ks_forwards *forwards, size_t count, int port)
+{
+	for (size_t i = 0; i < count; i++)
+		if (forwards->list[i].port == port)
+			return true;
+	return false;
+}
+
+/* Returns 0 or an errno. */
+static int bind_all(struct ks_forwards *forwards, const struct ks_addresses *at, int node,
+		    uint16_t *port)
+{
+	size_t before = forwards->count;
+	int fd = 0;
+
+	for (size_t i = 0; fd >= 0 && i < at->count; i++) {
+		fd = bind_at(at->list[i], port);
+		if (fd >= 0)
+			ks_forwards_add(forwards, fd, node, *port);
+	}
+	if (fd >= 0 && !has_port(forwards, before, *port))
+		return 0;
+	while (forwards->count > before)
+		close(forwards->list[--forwards->count].fd);
+	return fd < 0 ? -fd : EADDRINUSE;
+}
+
+static int in_use(int port, const char *option)
+{
+	char *hint = kb_asprintf("%s takes another one; 'ss -ltnp' shows who listens", option);
+
+	return kb_fail(EADDRINUSE, hint, "port %d is in use", port);
+}
+
+static int take_port(struct ks_forwards *forwards, const struct ks_addresses *at, int node,
+		     int wanted, uint16_t *port, const char *option)
+{
+	int err, tries = wanted ? 1 : FREE_PORT_TRIES;
+
+	if (wanted > UINT16_MAX)
+		return kb_usage("node %d would need port %d, which does not exist", node, wanted);
+	if (wanted >= KS_PORT_CONTROL && wanted <= KS_PORT_DAEMONS)
+		return kb_usage("ports %d to %d are taken inside", KS_PORT_CONTROL, KS_PORT_DAEMONS);
+	if (has_port(forwards, forwards->count, wanted))
+		return kb_usage("port %d is needed twice: %s", wanted,
+				"the web page, and each listener of each node, have their own");
+	do {
+		*port = wanted;
+		err = bind_all(forwards, at, node, port);
+	} while (err == EADDRINUSE && --tries);
+	if (err == EADDRINUSE)
+		return in_use(*port, option);
+	if (err == EADDRNOTAVAIL)
+		return kb_fail(err, "'ip address' lists its addresses",
+			       "this machine has no address %s", at->list[0]);
+	if (err)
+		return kb_fail(err, err == EACCES ? "only root can use ports below 1024" : NULL,
+			       "cannot listen on port %d: %s", wanted, strerror(err));
+	return KB_OK;
+}
+
+int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards)
+{
+	int ret = KB_OK;
+
+	for (size_t n = 0; n < plan->listener_count; n++) {
+		struct ks_listener *listener = &plan->listeners[n];
+		int first = listener->end.port;
+
+		for (int i = 0; ret == KB_OK && i < plan->nodes; i++)
+			ret = take_port(forwards, &listener->at, i + 1, first ? first + i : 0,
+					&listener->ports[i], "--port");
+	}
+	if (ret != KB_OK || !plan->web.count)
+		return ret;
+	return take_port(forwards, &plan->web, 1, plan->web_port, &plan->web_port, "--web-port");
+}
+
+int ks_ports_open(struct ks_forwards *forwards)
+{
+	for (size_t i = 0; i < forwards->count; i++) {
+		const struct ks_forward *forward = &forwards->list[i];
+
+		/* Until one of them listens, several programs can bind a port. */
+		if (forward->port != KS_PORT_CONTROL && listen(forward->fd, SOMAXCONN))
+			return in_use(forward->port, "--port");
+		close(forward->fd);
+	}
+	forwards->count = 0;
+	return KB_OK;
+}

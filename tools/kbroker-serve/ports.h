@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The host's sockets that lead into the guest. They are bound early, and listen once it is ready. */
+#ifndef KBROKER_SERVE_PORTS_H
+#define KBROKER_SERVE_PORTS_H
+
+#include "plan.h"
+
+/* Beside those of listeners, there are the web page's sockets and two of the launcher. */
+#define KS_FORWARDS_MAX ((KS_LISTENERS_MAX * KS_NODES_MAX + 1) * KS_ADDRESSES_MAX + 2)
+
+/**
+ * struct ks_forward - a socket of the host, and where it leads
+ * @fd: the socket; that for KS_PORT_CONTROL is connected
+ * @node: the node
+ * @port: its port
+ */
+struct ks_forward {
+	int fd;
+	int node;
+	uint16_t port;
+};
+
+struct ks_forwards {
+	struct ks_forward list[KS_FORWARDS_MAX];
+	size_t count;
+};
+
+void ks_forwards_add(struct ks_forwards *forwards, int fd, int node, uint16_t port);
+
+/** ks_ports_bind() - bind the ports of @plan, and note their numbers there */
+int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards);
+/** ks_ports_open() - listen on them, and leave them to the network's process */
+int ks_ports_open(struct ks_forwards *forwards);
+
+#endif /* KBROKER_SERVE_PORTS_H */

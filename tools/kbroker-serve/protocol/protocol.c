@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Sending and receiving frames; see protocol.h. */
+#include <argz.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "protocol.h"
+
+static bool transfer(int fd, char *data, size_t len, short direction)
+{
+	ssize_t n;
+
+	while (len) {
+		n = direction == POLLIN ? read(fd, data, len) : write(fd, data, len);
+		if (n > 0) {
+			data += n;
+			len -= n;
+		} else if (n < 0 && errno == EAGAIN) {
+			poll(&(struct pollfd){ fd, direction }, 1, -1);
+		} else if (!n || errno != EINTR) {
+			return false;
+		}
+	}
+	return true;
+}
+
+bool ks_write_all(int fd, const void *data, size_t len)
+{
+	return transfer(fd, (char *)data, len, POLLOUT);
+}
+
+bool ks_send(int fd, enum ks_kind kind, const void *body, size_t len)
+{
+	struct ks_head head = { kind, len };
+
+	return ks_write_all(fd, &head, sizeof(head)) && ks_write_all(fd, body, len);
+}
+
+bool ks_receive(int fd, struct ks_frame *frame)
+{
+	struct ks_head head;
+
+	if (!transfer(fd, (char *)&head, sizeof(head), POLLIN) || head.len > KS_BODY_MAX)
+		return false;
+	*frame = (struct ks_frame){ head.kind, calloc(1, head.len + 1), head.len };
+	if (frame->body && transfer(fd, frame->body, frame->len, POLLIN))
+		return true;
+	free(frame->body);
+	return false;
+}
+
+void ks_word(struct ks_frame *frame, const char *fmt, ...)
+{
+	va_list ap;
+	char *word;
+
+	va_start(ap, fmt);
+	if (vasprintf(&word, fmt, ap) < 0 || argz_add(&frame->body, &frame->len, word))
+		abort();
+	va_end(ap);
+	free(word);
+}
+
+char **ks_words(const struct ks_frame *frame)
+{
+	size_t len = frame->len + (frame->len && frame->body[frame->len - 1]);
+	char **words = calloc(argz_count(frame->body, len) + 1, sizeof(*words));
+
+	if (!words)
+		abort();
+	argz_extract(frame->body, len, words);
+	return words;
+}
+
+int ks_exit_status(int status)
+{
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}

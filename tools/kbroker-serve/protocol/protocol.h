@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The network between the launcher and its guest, and the frames on their connections.
+ *
+ * A frame is a struct ks_head and a body. Most bodies are words, each of which ends with a NUL.
+ * The launcher and its guest are always of one version, but "exec" may be newer than both.
+ */
+#ifndef KBROKER_SERVE_PROTOCOL_PROTOCOL_H
+#define KBROKER_SERVE_PROTOCOL_PROTOCOL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The last bytes of the addresses in 10.0.2.0/24. The disk of a cluster has its nodes' ones. */
+#define KS_NET			"10.0.2."
+#define KS_ADDRESS(last)	htonl(0x0a000200 + (last))
+#define KS_HOST			2
+#define KS_NAME_SERVER		3
+#define KS_STRANGER		4
+#define KS_NODE(node)		(14 + (node))
+
+#define KS_NODES_MAX		5
+/* The largest segment of libslirp, with its headers */
+#define KS_MTU			32808
+
+/* The guest's own ports. All others have the same number inside and outside. */
+#define KS_PORT_CONTROL		999
+#define KS_PORT_SESSIONS	1000
+#define KS_PORT_REPLICAS	1001
+#define KS_PORT_DAEMONS		1002
+
+/* The guest's programs and libraries, and its copies of the host's files */
+#define KS_PREFIX		"/opt/kbroker-serve"
+#define KS_COPIES		"/run/host"
+
+#define KS_BODY_MAX		(4 << 20)
+#define KS_INPUT_MAX		65536
+
+enum ks_kind {
+	/* The launcher describes the start. */
+	KS_SETTING = 'S',	/* name, value; a name may repeat */
+	KS_LISTENER = 'L',	/* the words of enum ks_listener_word */
+	KS_TOPIC = 'T',		/* the arguments of "kbroker topic create" */
+	KS_FILE = 'F',		/* a path, then the file's bytes; it comes again after a change */
+	KS_START = 'G',
+	/* It sends these later. */
+	KS_CLOCK = 'C',		/* the milliseconds by which the host's clock has jumped */
+	KS_ROOM = 'R',		/* the bytes by which the disk's file may grow */
+	KS_STOP = 'Q',
+	/* The guest answers with KS_ERRORS and KS_EXIT, and with this. */
+	KS_READY = 'Y',		/* the web page's token */
+
+	/* A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them. */
+	KS_EXEC = 'x',		/* the directory, then the command */
+	KS_STATUS = 's',	/* the name of the setting to print */
+	KS_ADVERTISE = 'a',	/* an address for each node */
+	KS_VARIABLES = 'v',	/* NAME=VALUE... */
+	KS_WINDOW = 'w',	/* struct winsize; the first one asks for a terminal */
+	KS_SIGNAL = 'k',	/* one byte */
+	KS_INPUT = 'i',		/* bytes, after a KS_MORE; none at the end of the input */
+	/* The guest's part of a session */
+	KS_MORE = 'm',
+	KS_OUTPUT = 'o',	/* bytes */
+	KS_ERRORS = 'e',	/* bytes */
+	KS_EXIT = 'q',		/* the status, as one byte */
+};
+
+enum ks_listener_word {
+	KS_LISTENER_NODE,
+	KS_LISTENER_NAME,
+	KS_LISTENER_ADVERTISED,
+	KS_LISTENER_ARGUMENTS,	/* the first of the other arguments of "kbroker listener add" */
+};
+
+struct ks_head {
+	uint32_t kind;
+	uint32_t len;
+};
+
+/**
+ * struct ks_frame - a frame in memory
+ * @kind: its kind
+ * @body: its body, to be freed; a NUL follows that of a received frame
+ * @len: the length of @body
+ */
+struct ks_frame {
+	enum ks_kind kind;
+	char *body;
+	size_t len;
+};
+
+/* These wait, even if @fd does not block. They return false at an error or the stream's end. */
+bool ks_write_all(int fd, const void *data, size_t len);
+bool ks_send(int fd, enum ks_kind kind, const void *body, size_t len);
+bool ks_receive(int fd, struct ks_frame *frame);
+
+/** ks_word() - append a word to the body of @frame */
+void ks_word(struct ks_frame *frame, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/** ks_words() - return pointers to the words of @frame, and a NULL; free the array */
+char **ks_words(const struct ks_frame *frame);
+
+/** ks_exit_status() - turn a status of waitpid() into that of a shell */
+int ks_exit_status(int status);
+
+#endif /* KBROKER_SERVE_PROTOCOL_PROTOCOL_H */

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* program.h for the command, which does without libslirp. */
+#include "kbroker.h"
+#include "loader.h"
+#include "program.h"
+
+int kb_serve_run(int argc, char **argv)
+{
+	(void)argc;
+	(void)argv;
+	return kb_program_exec("kbroker-serve",
+			       "install the package kbroker-serve, which 'make serve-deb' builds");
+}
+
+int kb_serve_exec(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
+
+int kb_serve_status(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
+
+int kb_serve_advertise(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
