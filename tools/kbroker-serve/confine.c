@@ -83,7 +83,7 @@ static void enforce(int rules)
 #define COMMON_CALLS \
 	"brk mmap munmap mremap mprotect madvise futex rt_sigaction rt_sigprocmask rt_sigreturn " \
 	"restart_syscall exit exit_group getpid gettid getrandom clock_gettime gettimeofday time " \
-	"read readv write writev close fcntl poll ppoll recvfrom recvmsg recvmmsg sendto shutdown"
+	"read readv write writev close fcntl poll ppoll recvfrom recvmsg recvmmsg shutdown"
 
 #define NETWORK_CALLS "accept4 getsockname getpeername getsockopt setsockopt"
 #define OUTBOUND_CALLS "bind connect stat fstat newfstatat statx lseek"
@@ -140,6 +140,8 @@ static scmp_filter_ctx new_filter(void)
 	check(seccomp_attr_set(filter, SCMP_FLTATR_CTL_OPTIMIZE, 2));
 	check(seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOSYS), SCMP_SYS(clone3), 0));
 	allow(filter, COMMON_CALLS);
+	/* That flag would connect a socket. */
+	allow_if(filter, SCMP_SYS(sendto), LACKS(3, MSG_FASTOPEN));
 	return filter;
 }
 

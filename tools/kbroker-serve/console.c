@@ -31,6 +31,15 @@ static void take_disk_event(const char *event, int err)
 		kb_fail(err, NULL, "the host's disk has failed: %s", strerror(err));
 }
 
+static bool is_for_user(int level, const char *line)
+{
+	/* kbroker-tlsd has one level for all its messages. This one means that a renewal has failed. */
+	if (LOG_FAC(level))
+		return strstr(line, "keeping the present certificate");
+	return level <= LOG_WARNING &&
+	       (!strncmp(line, "kbroker", 7) || !strncmp(line, "Out of memory", 13));
+}
+
 static void take_line(struct ks_console *console, char *line)
 {
 	int level = LOG_ERR, skip = 0, err;
@@ -45,13 +54,12 @@ static void take_line(struct ks_console *console, char *line)
 	/* A line without a level comes from a process that could not start. */
 	if (sscanf(line, "<%d>[%*[ 0-9.]] %n", &level, &skip) == 1)
 		line += skip;
-	if (LOG_PRI(level) > LOG_WARNING || !*line || console->has_panicked)
-		return;
-	if (skip && (LOG_FAC(level) ? LOG_FAC(level) == LOG_FAC(LOG_DAEMON) :
-		     !strncmp(line, "kbroker", 7) || !strncmp(line, "Out of memory", 13))) {
+	if (skip && is_for_user(level, line)) {
 		kb_warn("%s", line);
 		return;
 	}
+	if (LOG_PRI(level) > LOG_WARNING || !*line || console->has_panicked)
+		return;
 	console->has_panicked = !strncmp(line, "Kernel panic", 12);
 	memcpy(console->last[console->kept++ % KS_LAST_LINES], line, strlen(line) + 1);
 }

@@ -70,6 +70,11 @@ static void end(struct launcher *l, int status)
 
 static void stop(struct launcher *l)
 {
+	/* A repair is not interrupted; ready() comes back here. */
+	if (l->phase == STARTING && kb_opt_has("fsck")) {
+		kb_remark("the broker stops after the repair; another signal stops it at once");
+		return;
+	}
 	/* No client knows of a start yet, and a temporary disk is dropped. */
 	if (l->phase == STARTING || l->plan.temporary) {
 		end(l, KB_OK);
@@ -221,6 +226,11 @@ static int catch_signals(void)
 
 static void ready(struct launcher *l, const char *token)
 {
+	if (l->signalled_ms) {
+		l->phase = RUNNING;
+		stop(l);
+		return;
+	}
 	if (ks_disk_commit(&l->disk) || ks_ports_open(&l->forwards)) {
 		end(l, KB_REFUSED);
 		return;
@@ -346,6 +356,9 @@ int kb_serve_run(int argc, char **argv)
 	if (l.status == KB_OK)
 		supervise(&l, signals);
 	ks_machine_kill(&l.machine);
+	/* After its own end a command may leave a daemon, as a build tool does. */
+	if (l.command)
+		ks_kill_children();
 	ks_disk_close(&l.disk);
 	ks_directory_close(&l.plan, &l.dir);
 	return l.status;

@@ -4,8 +4,11 @@
  * that a configuration file means the same here as with a loaded module.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 
 #include "broker/config_listeners.h"
 #include "common/hosts.h"
@@ -178,12 +181,43 @@ static bool queue_configs(void)
 	bool required = false;
 	const char *text;
 
+	ks_control_set("config", REQUIRE "false");
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
 		if (!strncmp(text, REQUIRE, strlen(REQUIRE)))
 			required = strcasecmp(text + strlen(REQUIRE), "false");
 		else if (!kb_config_is_file(text))
 			ks_control_set("config", "%s", text);
 	return required;
+}
+
+/* The defaults of the limits of memory are meant for a machine with 2 GiB. */
+static void queue_limits(const struct ks_plan *plan)
+{
+	static const struct {
+		const char *name;
+		int64_t usual_mib;
+		int part;
+	} limits[] = {
+		{ "queued.max.request.bytes", 256, 4 }, { "log.unsynced.bytes.max", 256, 4 },
+		{ "group.memory.max.bytes", 256, 6 }, { "transaction.memory.max.bytes", 64, 16 },
+		{ "log.cleaner.dedupe.buffer.size", 32, 32 },
+	};
+	int64_t mib = (plan->memory >> 20) / plan->nodes;
+
+	for (size_t i = 0; i < ARRAY_SIZE(limits); i++)
+		if (!kb_config_given(limits[i].name))
+			ks_control_set("config", "%s=%" PRId64, limits[i].name,
+				       MIN(mib / limits[i].part, limits[i].usual_mib) << 20);
+}
+
+/* A container's user often reads a key only in that way, so it is not refused. */
+static void warn_of_key(const struct kb_endpoint *end)
+{
+	const char *key = kb_tls_option(end, "key") ?: kb_tls_option(end, "certificate");
+	struct stat st;
+
+	if (!stat(key, &st) && st.st_mode & S_IROTH)
+		kb_warn("everybody can read the private key in %s: run 'chmod o-rwx' on it", key);
 }
 
 static int take_options(struct ks_listener *listener)
@@ -209,6 +243,12 @@ static int take_options(struct ks_listener *listener)
 	for (size_t i = 0; end->sasl && i < ARRAY_SIZE(mechanisms); i++)
 		if (kb_mechanisms_of(end) & kb_mechanism_parse(mechanisms[i]))
 			ks_word(&listener->options, "--sasl-mechanism=%s", mechanisms[i]);
+	if (end->tls)
+		warn_of_key(end);
+	/* With that option the guest does not warn of a listener whose audience it cannot know. */
+	if (kb_opt_has("listener-user") || !listener->authenticates)
+		ks_word(&listener->options, "--listener-user=%s",
+			kb_opt_get("listener-user") ?: "0");
 	if (end->data_only)
 		ks_word(&listener->options, "--data-only");
 	return KB_OK;
@@ -298,6 +338,7 @@ int ks_listeners_read(struct ks_plan *plan)
 	switch_command(&start);
 	ret = read_file(&file, &simple) ?: kb_listeners_of_start(&all) ?:
 	      take_listeners(plan, &all, &simple, queue_configs());
+	queue_limits(plan);
 	kb.cmd = serve;
 	kb_server_file_free(&file);
 	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !has_sasl(plan))

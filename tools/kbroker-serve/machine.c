@@ -113,9 +113,9 @@ static char **command_line(const struct ks_machine *machine, const struct ks_pla
 {
 	struct ks_frame line = { 0 }, ports = { 0 };
 
-	argz_create_sep("kbroker-kernel seccomp=on lazyipi quiet loglevel=7 panic=-1 oops=panic "
+	argz_create_sep("kbroker-kernel nofiles seccomp=on lazyipi quiet loglevel=7 panic=-1 oops=panic "
 			"con=null con0=null,fd:1 console_msg_format=syslog printk.devkmsg=on "
-			"uml_dir=/dev/null/ hostname=kbroker-serve loop.max_loop=0 audit=1 "
+			"hostname=kbroker-serve loop.max_loop=0 audit=1 "
 			"root=/dev/ubda rootfstype=ext4 ro init=" KS_PREFIX "/init",
 			' ', &line.body, &line.len);
 	ks_word(&line, "mem=%" PRId64, plan->memory);
@@ -146,7 +146,7 @@ static void run_kernel(const struct ks_machine *machine, const struct ks_plan *p
 	personality(ADDR_NO_RANDOMIZE);
 	ks_unblock_signals();
 	ks_confine_kernel(plan, machine->program);
-	fexecve(machine->program, argv, (char *[]){ "TMPDIR=/", NULL });
+	fexecve(machine->program, argv, (char *[]){ "PATH=", NULL });
 	err(1, "cannot run the kernel");
 }
 
@@ -213,4 +213,19 @@ void ks_fill_standard_descriptors(void)
 		fd = open("/dev/null", O_RDWR);
 	while (fd >= 0 && fd <= STDERR_FILENO);
 	close(fd);
+}
+
+void ks_kill_children(void)
+{
+	bool found = true;
+	FILE *children;
+	int pid;
+
+	/* The children of each one that dies become those of this process. */
+	while (found && (children = fopen("/proc/thread-self/children", "re"))) {
+		found = false;
+		while (fscanf(children, "%d", &pid) == 1)
+			found |= !kill(pid, SIGKILL) && waitpid(pid, NULL, __WALL) == pid;
+		fclose(children);
+	}
 }

@@ -37,6 +37,9 @@ int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
 /** ks_machine_kill() - cut the power, and wait until all its processes have ended */
 void ks_machine_kill(struct ks_machine *machine);
 
+/** ks_kill_children() - kill the user's command, and all that it has started */
+void ks_kill_children(void);
+
 /** ks_fill_standard_descriptors() - keep the disk and sockets off the numbers of closed ones */
 void ks_fill_standard_descriptors(void);
 

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #define AT(node, ...)	ARGV("kbroker", "--broker", NAME(node), __VA_ARGS__)
 /* A cluster that still has a problem after this time is opened with a warning. */
 #define SETTLE_SECONDS	30
+#define DAEMON_LOG_MAX	(4 << 20)
 
 /* Runs @step for all nodes at once, each in its network namespace. */
 static void each_node(void (*step)(int node))
@@ -79,11 +81,10 @@ static char **nth_listener(int node, size_t n)
 	return NULL;
 }
 
-/* Only the launcher knows who reaches a listener. --listener-user leaves that warning to it. */
 static void add_listener(int node, char **listener, const char *advertised)
 {
-	must_run(joined(AT(node, "listener", "add", "--listener-user=0", "--advertised-listener",
-			   advertised), listener + KS_LISTENER_ARGUMENTS));
+	must_run(joined(AT(node, "listener", "add", "--advertised-listener", advertised),
+			listener + KS_LISTENER_ARGUMENTS));
 }
 
 static void add_listeners(int node)
@@ -133,8 +134,7 @@ static void start_member(int node)
 		must_run_silently(AT(node, "cluster", "start"));
 	else
 		join(node);
-	if (setting("config"))
-		must_run(with_configs(AT(node, "broker", "alter")));
+	must_run(with_configs(AT(node, "broker", "alter")));
 	add_listeners(node);
 }
 
@@ -229,6 +229,8 @@ static void check_node(int node)
 	for (size_t i = 0; (listener = nth_listener(node, i)); i++)
 		if (!strstr(list, TEXT("\"%s\"", listener[KS_LISTENER_NAME])))
 			errx(1, "node %d lacks its listener %s", node, listener[KS_LISTENER_NAME]);
+	if (strstr(list, "\"waiting\"") || strstr(list, "\"failed\""))
+		errx(1, "a listener of node %d is closed; 'kbroker listener list' says why", node);
 }
 
 void brokers_check(void)
@@ -255,6 +257,22 @@ void brokers_advertise(char **addresses)
 	}
 	if (nodes > 1)
 		each_node(settle);
+}
+
+/* A daemon keeps its log open for appending. */
+void brokers_rotate_logs(void)
+{
+	struct stat st;
+
+	for (int node = 1; node <= nodes; node++) {
+		const char *path = TEXT(DISK "/daemon%d/log", node);
+
+		if (stat(path, &st) || st.st_size < DAEMON_LOG_MAX)
+			continue;
+		run_captured(ARGV("cp", path, TEXT("%s.1", path)), NULL);
+		if (truncate(path, 0))
+			warn("cannot empty %s", path);
+	}
 }
 
 /* Each of them ends at once if it runs already, or has nothing to do. */

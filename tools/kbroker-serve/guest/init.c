@@ -118,6 +118,14 @@ static void start(void)
 	sync();
 }
 
+static void tidy(void)
+{
+	if (!setting("format"))
+		disk_trim();
+	for (; nodes > 1; sleep(3600))
+		brokers_rotate_logs();
+}
+
 static void started(int status)
 {
 	char token[512];
@@ -128,8 +136,7 @@ static void started(int status)
 	flush_errors();
 	read_line(WEB_TOKEN, token, sizeof(token));
 	ks_send(control, KS_READY, token, strlen(token));
-	if (!setting("format"))
-		in_child(disk_trim);
+	in_child(tidy);
 }
 
 /* Signals all processes, and waits two seconds at most for their end. */

@@ -79,6 +79,8 @@ static void configure(int node)
 	fprintf(ip, "link set lo up\naddress add " KS_NET "%d/24 dev %s\n", KS_NODE(node), card);
 	fprintf(ip, "link set %s mtu %d addrgenmode none up\n", card, KS_MTU);
 	fprintf(ip, "route add default via " KS_NET "%d\n", KS_HOST);
+	/* libslirp answers ARP for no other address of this network. */
+	fprintf(ip, "route add " KS_NET "%d via " KS_NET "%d\n", KS_STRANGER, KS_HOST);
 	fclose(ip);
 	must_run(ARGV("ip", "-batch", BATCH));
 	unlink(BATCH);
@@ -89,6 +91,8 @@ void network_start(void)
 	struct sockaddr_in to = { AF_INET, htons(KS_PORT_CONTROL), { KS_ADDRESS(255) } };
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
+	/* The card cannot wait for memory, and libslirp repeats a lost packet only after a second. */
+	write_text("/proc/sys/vm/min_free_kbytes", "8192");
 	for (int node = 1; node <= nodes; node++)
 		configure(node);
 	network_enter(1);

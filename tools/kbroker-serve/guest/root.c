@@ -32,10 +32,11 @@ void root_copy_file(const struct ks_frame *file)
 {
 	const char *path = file->body, *temp = TEXT("%s.new", path);
 	size_t skip = strlen(path) + 1;
+	bool may_be_key = !strncmp(path, KS_COPIES, strlen(KS_COPIES));
 	int fd;
 
 	make_dirs(dirname(TEXT("%s", path)));
-	fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+	fd = open(temp, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, may_be_key ? 0600 : 0644);
 	if (fd < 0 || !ks_write_all(fd, file->body + skip, file->len - skip) || rename(temp, path))
 		warn("cannot write %s", path);
 	close(fd);

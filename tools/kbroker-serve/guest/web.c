@@ -36,6 +36,6 @@ int web_start(void)
 void web_wait(int started)
 {
 	if (read(started, &(char){ 0 }, 1) != 1)
-		errx(1, "the web page does not start; --no-web does without it");
+		errx(1, "the web page does not start: see kernel.log, or give --no-web");
 	close(started);
 }

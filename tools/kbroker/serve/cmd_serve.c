@@ -29,6 +29,7 @@ static const struct kb_opt serve_opts[] = {
 	{ "listener", 0, "HOST:PORT",
 	  "a listener as for 'kbroker broker start', in place of --bind and --port; repeatable" },
 	{ "advertised-listener", 0, "HOST:PORT", "address that the nth --listener advertises" },
+	{ "listener-user", 0, "USER", "user that clients act as inside (default: root)" },
 	{ "fsck", 0, NULL, "check and repair the disk's file system first" },
 	{ "no-broker", 0, NULL, "only mount the disk, so that 'exec' can look at it" },
 	{ 0 }
