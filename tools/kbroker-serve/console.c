@@ -2,7 +2,6 @@
 /* The kernel's messages; see console.h. */
 #include <fcntl.h>
 #include <string.h>
-#include <syslog.h>
 #include <unistd.h>
 
 #include "console.h"
@@ -31,19 +30,10 @@ static void take_disk_event(const char *event, int err)
 		kb_fail(err, NULL, "the host's disk has failed: %s", strerror(err));
 }
 
-static bool is_for_user(int level, const char *line)
-{
-	/* kbroker-tlsd has one level for all its messages. This one means that a renewal has failed. */
-	if (LOG_FAC(level))
-		return strstr(line, "keeping the present certificate");
-	return level <= LOG_WARNING &&
-	       (!strncmp(line, "kbroker", 7) || !strncmp(line, "Out of memory", 13));
-}
-
 static void take_line(struct ks_console *console, char *line)
 {
-	int level = LOG_ERR, skip = 0, err;
 	char event[8];
+	int err;
 
 	line[strcspn(line, "\r")] = '\0';
 	kb_disarm(line);
@@ -51,16 +41,9 @@ static void take_line(struct ks_console *console, char *line)
 		take_disk_event(event, err);
 		return;
 	}
-	/* A line without a level comes from a process that could not start. */
-	if (sscanf(line, "<%d>[%*[ 0-9.]] %n", &level, &skip) == 1)
-		line += skip;
-	if (skip && is_for_user(level, line)) {
-		kb_warn("%s", line);
+	if (!*line || console->has_panicked)
 		return;
-	}
-	if (LOG_PRI(level) > LOG_WARNING || !*line || console->has_panicked)
-		return;
-	console->has_panicked = !strncmp(line, "Kernel panic", 12);
+	console->has_panicked = strstr(line, "] Kernel panic");
 	memcpy(console->last[console->kept++ % KS_LAST_LINES], line, strlen(line) + 1);
 }
 

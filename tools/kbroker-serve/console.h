@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The kernel's messages. All go to DATA/kernel.log, and the broker's warnings also to the user. */
+/* The kernel's messages. All go to DATA/kernel.log, and the last ones explain a crash. */
 #ifndef KBROKER_SERVE_CONSOLE_H
 #define KBROKER_SERVE_CONSOLE_H
 
@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #define KS_LINE_MAX	1200
-#define KS_LAST_LINES	8
+#define KS_LAST_LINES	4
 
 /**
  * struct ks_console - the reader of the messages
@@ -16,7 +16,7 @@
  * @logged: the bytes in it
  * @line: the incomplete line
  * @len: its length
- * @last: the latest lines that may explain a failure, as a ring
+ * @last: the latest lines, as a ring
  * @kept: the number of lines that have gone into @last
  * @has_panicked: the kernel has said why it ends, and only its stack follows
  */

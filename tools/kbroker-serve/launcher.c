@@ -96,7 +96,8 @@ static void lost(struct launcher *l, const char *how)
 	const char *hint = NULL;
 
 	drain_console(l);
-	ks_console_print_last(&l->console);
+	if (l->phase == STARTING || l->console.has_panicked)
+		ks_console_print_last(&l->console);
 	if (!l->plan.temporary)
 		hint = kb_asprintf("%s/kernel.log has its messages%s", l->plan.data,
 				   l->phase == STARTING ? "" : "; the next start recovers the logs");
@@ -236,7 +237,6 @@ static void ready(struct launcher *l, const char *token)
 		return;
 	}
 	l->phase = RUNNING;
-	l->console.kept = 0;
 	watch(l);
 	ks_control_flush(l->machine.control);
 	eventfd_write(l->machine.opened, 1);

@@ -113,8 +113,8 @@ static char **command_line(const struct ks_machine *machine, const struct ks_pla
 {
 	struct ks_frame line = { 0 }, ports = { 0 };
 
-	argz_create_sep("kbroker-kernel nofiles seccomp=on lazyipi quiet loglevel=7 panic=-1 oops=panic "
-			"con=null con0=null,fd:1 console_msg_format=syslog printk.devkmsg=on "
+	argz_create_sep("kbroker-kernel nofiles seccomp=on lazyipi quiet loglevel=7 "
+			"panic=-1 oops=panic con=null con0=fd:0,fd:1 lpj=5000000 printk.devkmsg=on "
 			"hostname=kbroker-serve loop.max_loop=0 audit=1 "
 			"root=/dev/ubda rootfstype=ext4 ro init=" KS_PREFIX "/init",
 			' ', &line.body, &line.len);

@@ -39,6 +39,11 @@ void mount_at(const char *source, const char *path, const char *type, unsigned l
 void write_text(const char *path, const char *text);
 char *read_line(const char *path, char *buf, size_t size);
 
+/* output.c: call output_flush() when one of the sources is readable */
+#define OUTPUT_SOURCES	3
+void output_open(int control, int sources[OUTPUT_SOURCES]);
+void output_flush(void);
+
 /* root.c */
 void root_mount_early(void);
 void root_switch(void);

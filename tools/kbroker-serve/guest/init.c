@@ -12,9 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/timex.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -23,68 +21,8 @@
 #define OWN_PATH KS_PREFIX "/bin:" KS_PREFIX "/base"
 #define HOST_PATH KS_PREFIX "/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:" KS_PREFIX "/base"
 
-static int control, kernel_log, errors;
+static int control;
 static pid_t starter, stopper;
-
-/* ---- output ---- */
-
-static bool pass_errors(void)
-{
-	char data[4096];
-	ssize_t n = read(errors, data, sizeof(data));
-
-	return n > 0 && ks_send(control, KS_ERRORS, data, n);
-}
-
-static void flush_errors(void)
-{
-	for (int i = 0; i < 16 && pass_errors(); i++)
-		;
-}
-
-static void report_exit(int status, void *unused)
-{
-	(void)unused;
-	if (getpid() != 1)
-		return;
-	flush_errors();
-	if (ks_send(control, KS_EXIT, &(uint8_t){ status }, 1))
-		pause();
-}
-
-/* Until now, standard error has been the kernel's log. */
-static void report_to_launcher(void)
-{
-	int fds[2];
-
-	if (pipe2(fds, O_CLOEXEC))
-		err(1, "cannot create a pipe");
-	errors = fds[0];
-	fcntl(errors, F_SETFL, O_NONBLOCK);
-	dup2(fds[1], STDOUT_FILENO);
-	dup2(fds[1], STDERR_FILENO);
-	close(fds[1]);
-	on_exit(report_exit, NULL);
-}
-
-static int open_syslog(void)
-{
-	struct sockaddr_un at = { AF_UNIX, "/dev/log" };
-	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	if (fd < 0 || bind(fd, &at, sizeof(at)))
-		err(1, "cannot create /dev/log");
-	return fd;
-}
-
-static void pass_syslog(int fd)
-{
-	char line[900];
-	ssize_t n = read(fd, line, sizeof(line));
-
-	if (n > 0)
-		dprintf(kernel_log, "%.*s\n", (int)n, line);
-}
 
 /* ---- the start and the stop ---- */
 
@@ -133,7 +71,7 @@ static void started(int status)
 	if (status)
 		exit(1);
 	starter = 0;
-	flush_errors();
+	output_flush();
 	read_line(WEB_TOKEN, token, sizeof(token));
 	ks_send(control, KS_READY, token, strlen(token));
 	in_child(tidy);
@@ -241,10 +179,9 @@ static void boot(void)
 	int listener;
 
 	program_invocation_short_name = "kbroker-serve";
-	dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	kernel_log = open("/dev/kmsg", O_WRONLY | O_CLOEXEC);
-	dup2(kernel_log, STDOUT_FILENO);
-	dup2(kernel_log, STDERR_FILENO);
+	closefrom(0);
+	if (open("/dev/null", O_RDONLY) < 0 || dup(open("/dev/kmsg", O_WRONLY)) < 0)
+		exit(1);
 	setlinebuf(stderr);
 	setenv("PATH", OWN_PATH, 1);
 	/* The network comes first, so its settings are on the kernel's command line. */
@@ -265,19 +202,18 @@ static void boot(void)
 
 int main(void)
 {
-	int sessions, signals, syslog;
+	int sessions, signals, output[OUTPUT_SOURCES];
 	struct ks_frame frame;
 	sigset_t children;
 
 	if (getpid() != 1)
 		errx(2, "only the kernel of kbroker-serve runs this program");
 	boot();
-	report_to_launcher();
+	output_open(control, output);
 	while ((frame = next_frame()).kind != KS_START)
 		settings_add(&frame);
 	root_switch();
 	sessions = network_listen(KS_PORT_SESSIONS);
-	syslog = open_syslog();
 	sigemptyset(&children);
 	sigaddset(&children, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &children, NULL);
@@ -288,20 +224,19 @@ int main(void)
 	for (;;) {
 		/* The launcher sends the status when it has opened the ports. */
 		struct pollfd fds[] = {
-			{ errors, POLLIN }, { syslog, POLLIN }, { signals, POLLIN },
-			{ control, POLLIN }, { setting("status") ? sessions : -1, POLLIN },
+			{ output[0], POLLIN }, { output[1], POLLIN }, { output[2], POLLIN },
+			{ signals, POLLIN }, { control, POLLIN },
+			{ setting("status") ? sessions : -1, POLLIN },
 		};
 
-		poll(fds, 5, -1);
-		if (fds[0].revents)
-			pass_errors();
-		if (fds[1].revents)
-			pass_syslog(syslog);
-		if (fds[2].revents)
-			reap(signals);
+		poll(fds, 6, -1);
+		if (fds[0].revents || fds[1].revents || fds[2].revents)
+			output_flush();
 		if (fds[3].revents)
-			obey(next_frame());
+			reap(signals);
 		if (fds[4].revents)
+			obey(next_frame());
+		if (fds[5].revents)
 			begin_session(sessions);
 	}
 }

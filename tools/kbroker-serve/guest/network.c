@@ -16,6 +16,8 @@
 
 #define BATCH "/run/ip-commands"
 
+static int first_namespace;
+
 int network_listen(int port)
 {
 	struct sockaddr_in at = { .sin_family = AF_INET, .sin_port = htons(port) };
@@ -41,11 +43,11 @@ int network_accept(int listener)
 
 void network_enter(int node)
 {
-	const char *path = node == 1 ? "/proc/1/ns/net" : TEXT("/run/netns/kbroker%d", node);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int fd = node == 1 ? dup(first_namespace) :
+			     open(TEXT("/run/netns/kbroker%d", node), O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0 || setns(fd, CLONE_NEWNET))
-		err(1, "cannot enter %s", path);
+		err(1, "cannot enter the network of node %d", node);
 	close(fd);
 }
 
@@ -91,6 +93,7 @@ void network_start(void)
 	struct sockaddr_in to = { AF_INET, htons(KS_PORT_CONTROL), { KS_ADDRESS(255) } };
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
+	first_namespace = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 	/* The card cannot wait for memory, and libslirp repeats a lost packet only after a second. */
 	write_text("/proc/sys/vm/min_free_kbytes", "8192");
 	for (int node = 1; node <= nodes; node++)

@@ -7,11 +7,13 @@
 
 #include "guest.h"
 
+#define LOG "/run/web.log"
+
 /* Returns a descriptor for web_wait(). The token stays, so the page's address can be a bookmark. */
 int web_start(void)
 {
-	/* It listens on all addresses inside, so its warning about other machines is only logged. */
-	int log = open("/dev/kmsg", O_WRONLY | O_CLOEXEC), started[2];
+	/* Its warning about other machines is wrong inside, so only a failed start is shown. */
+	int log = open(LOG, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), started[2];
 	const char *address = TEXT("0.0.0.0:%s", setting("web-port"));
 	char *const *argv = ARGV("kbroker", "web", "--listen", address, "--token-file", WEB_TOKEN);
 	pid_t pid;
@@ -35,7 +37,9 @@ int web_start(void)
 /* The server prints its address when it listens. */
 void web_wait(int started)
 {
-	if (read(started, &(char){ 0 }, 1) != 1)
-		errx(1, "the web page does not start: see kernel.log, or give --no-web");
+	if (read(started, &(char){ 0 }, 1) != 1) {
+		run(ARGV("cat", LOG));
+		errx(1, "the web page does not start; --no-web does without it");
+	}
 	close(started);
 }
