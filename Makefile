@@ -27,6 +27,8 @@ help:
 	@echo "make install        install them, for the running and the newest kernel"
 	@echo "make uninstall      remove what install has installed"
 	@echo "make deb            Debian packages, into build/deb"
+	@echo "make serve-packages kbroker-serve, into build/serve-packages; or only one of them:"
+	@echo "                    make serve-deb, make serve-tar, make serve-image"
 	@echo "make docs           the manual as HTML, into build/docs"
 	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 	@echo ""
@@ -67,6 +69,11 @@ uninstall:
 
 deb: setup-deb
 	@tools/build/deb
+
+serve-packages: serve-deb serve-tar serve-image
+
+serve-deb serve-tar serve-image: serve-build
+	@tools/build/$@
 
 docs: setup-docs
 	@sphinx-build -q -W --keep-going -b html -d $(KBROKER_BUILD)/docs/.trees Documentation $(KBROKER_BUILD)/docs
@@ -173,5 +180,6 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/transactions
 
 .PHONY: run-tier serve-build
+.PHONY: serve-packages serve-deb serve-tar serve-image
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

@@ -22,6 +22,7 @@ packages_for()
 		    echo busybox-static iproute2 ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf libsodium23 binutils python3-docutils ;;
+	serve-packages) echo dpkg-dev ca-certificates ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	foreign)    echo qemu-user python3 xz-utils ;;

@@ -12,6 +12,7 @@
 #	uml		build and run the user-mode kernel
 #	source-6.12, source-7.3	the source of that kernel
 #	launcher	build "kbroker serve" with its kernel
+#	serve-packages	pack it
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
 #	daemon		compile kbrokerd, and libraft for it
 #	install		build the module for this machine's own kernels, and manual pages

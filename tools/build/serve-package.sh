@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-2.0-only
+# shellcheck shell=bash
+#
+# Sourced after common.sh by the scripts that pack what tools/build/serve has built.
+
+package=$KB_TOP/tools/kbroker-serve/package
+built=$KB_BUILD/serve
+launcher=$KB_BUILD/tools/kbroker-serve
+out=$KB_BUILD/serve-packages
+
+# begin_package: sets "version" by the rule of tools/build/deb, and "work" to an empty directory
+begin_package()
+{
+	local now changes
+
+	[ -e "$built/root.img" ] || kb_die "there is nothing to pack: run 'make serve-build'"
+	"$KB_TOP/tools/build/setup.sh" serve-packages
+	# No build may replace the files meanwhile.
+	exec 9<"$built/.lock"
+	flock --shared 9
+	umask 022
+	now=$(date +%s)
+	if changes=$(git -C "$KB_TOP" status --porcelain 2>/dev/null) && [ -z "$changes" ]; then
+		now=$(git -C "$KB_TOP" log -1 --format=%ct)
+	fi
+	export LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$now}
+	version=$(sed -n 's/^#define KBR_VERSION\s*"\(.*\)"/\1/p' "$KB_TOP/kmod/base/version.h")
+	version+=+$(package_date +%Y%m%d.%H%M)
+	mkdir -p "$out"
+	work=$(mktemp -d "$out/.work.XXXXXX")
+	trap 'rm -rf "$work"' EXIT
+}
+
+# end_package FILE PREFIX SUFFIX: the file takes the place of other versions, and is named
+end_package()
+{
+	mv "$1" "$out/$2$version$3"
+	find "$out" -maxdepth 1 -name "$2*$3" ! -name "$2$version$3" -delete
+	echo "$out/$2$version$3"
+}
+
+package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
+
+# plain_tar ARGUMENT...: tar without the builder's user, times and order
+plain_tar()
+{
+	tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --numeric-owner --owner=0 --group=0 "$@"
+}
+
+# add_machine DIR: the kernel and its root
+add_machine()
+{
+	install -D -m 755 -t "$1" "$built/linux"
+	install -m 644 -t "$1" "$built/root.img"
+}
+
+# add_portable DIR [FILE]...: all that runs on any distribution, as start.c describes it. The FILEs
+# are further ones of this machine that the package has.
+add_portable()
+{
+	local lib=$1/lib libraries
+
+	add_machine "$lib"
+	mapfile -t libraries < <(ldd "$launcher" | grep -oP '/\S*(?= \()')
+	install -m 755 -t "$lib" "${libraries[@]}"
+	mv "$lib/ld-linux-x86-64.so.2" "$lib/kbroker-serve"
+	install -s -m 755 "$launcher" "$lib/launcher"
+	# Unlike a RUNPATH, an RPATH outranks LD_LIBRARY_PATH, and serves the libraries, too.
+	patchelf --force-rpath --set-rpath "\$ORIGIN" "$lib/launcher"
+	# The host's NSS modules belong to another glibc. Those for files and DNS are built in.
+	patchelf --no-default-lib "$lib/libc.so.6"
+	"${CC:-gcc}" -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s -o "$1/kbroker-serve" \
+		"$package/start.c"
+	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "${libraries[@]}" "${@:2}" >/dev/null
+	install -m 644 -D -t "$1/doc/licenses/common-licenses" /usr/share/common-licenses/*
+	install -m 644 -t "$1/doc" "$KB_BUILD/tools/man/kbroker-serve.8"
+}
