@@ -855,6 +855,14 @@ static void kbr_broker_test_stop_open(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* A case that counts syncs must not count those of upkeep, or of the journal's creation. */
+static void kbr_broker_test_stop_background(struct kbr_broker *broker)
+{
+	broker->env.journal.create_syncs = UINT_MAX;
+	cancel_delayed_work_sync(&broker->upkeep);
+	flush_work(&broker->checkpoint);
+}
+
 /* What a truncation or DeleteRecords saves does not wait for the indexes of all other logs. */
 static void kbr_broker_test_save_offsets(struct kunit *test)
 {
@@ -868,9 +876,9 @@ static void kbr_broker_test_save_offsets(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 20, NULL, NULL), 0);
 	topic = kbr_test_topic(tb, "t");
 	broker = topic->broker;
+	kbr_broker_test_stop_background(broker);
 	for (i = 0; i < 20; i++)
 		KUNIT_ASSERT_EQ(test, kbr_test_produce(kbr_topic_partition(topic, i), "x", KBR_ACKS_ALL), 0);
-	cancel_delayed_work_sync(&broker->upkeep);
 	kbr_ram_get_stats(tb->dir, &before);
 	KUNIT_EXPECT_EQ(test, kbr_broker_save_offsets(broker), 0);
 	kbr_ram_get_stats(tb->dir, &saved);
@@ -913,9 +921,9 @@ static void kbr_broker_test_metadata_rewrite(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 50, NULL, NULL), 0);
 	topic = kbr_test_topic(tb, "t");
 	broker = topic->broker;
+	kbr_broker_test_stop_background(broker);
 	for (i = 0; i < 50; i++)
 		KUNIT_ASSERT_EQ(test, kbr_test_produce(kbr_topic_partition(topic, i), "x", KBR_ACKS_ALL), 0);
-	cancel_delayed_work_sync(&broker->upkeep);
 	/* A record that may be on the disk or not: it must not count. */
 	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(tb->dir, KBR_RAM_SYNC | KBR_RAM_READ | KBR_RAM_OPEN |
 					     KBR_RAM_TRUNCATE, 0, 0, -EIO, "__cluster_metadata-0/"));
