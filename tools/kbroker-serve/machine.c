@@ -146,7 +146,7 @@ static void run_kernel(const struct ks_machine *machine, const struct ks_plan *p
 	personality(ADDR_NO_RANDOMIZE);
 	ks_unblock_signals();
 	ks_confine_kernel(plan, machine->program);
-	fexecve(machine->program, argv, (char *[]){ "PATH=", NULL });
+	fexecve(machine->program, argv, (char *[]){ "HOME=/", NULL });
 	err(1, "cannot run the kernel");
 }
 
