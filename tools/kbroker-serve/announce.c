@@ -123,8 +123,9 @@ static void print_banner(const struct ks_plan *plan, const char *token, bool by_
 	print_text(stdout, plan, token, by_port);
 	for (size_t i = 0; i < plan->listener_count; i++)
 		is_open |= !plan->listeners[i].authenticates;
-	if (is_open)
-		puts("\nEvery user of this machine can produce and consume there, without a password.");
+	if (!is_open)
+		return;
+	puts("\nEvery user of this machine can produce and consume there, without a password.");
 }
 
 void ks_announce(const struct ks_plan *plan, const char *token, bool by_port, bool print)

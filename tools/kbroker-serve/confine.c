@@ -94,13 +94,13 @@ static void enforce(int rules)
 	"prctl arch_prctl seccomp set_tid_address set_robust_list rseq uname getuid getppid " \
 	"getrlimit setrlimit sched_yield clock_nanosleep nanosleep timer_create timer_settime " \
 	"signalfd4 eventfd2 epoll_create epoll_create1 epoll_ctl epoll_wait epoll_pwait dup dup2 " \
-	"close_range memfd_create lseek pread64 pwrite64 preadv pwritev fsync fdatasync fallocate " \
-	"fadvise64 sendmsg sendmmsg stat fstat newfstatat"
+	"close_range memfd_create lseek pread64 pwrite64 preadv pwritev fsync fdatasync " \
+	"fallocate fadvise64 sendmsg sendmmsg stat fstat newfstatat"
 
 #define READING_CALLS "lstat statx statfs access faccessat readlink readlinkat getdents64"
 #define WRITING_CALLS \
-	"openat mkdir mkdirat rmdir unlink unlinkat rename renameat renameat2 link linkat symlink " \
-	"symlinkat mknodat truncate ftruncate chmod fchmod fchmodat chown fchown utimensat"
+	"openat mkdir mkdirat rmdir unlink unlinkat rename renameat renameat2 link linkat " \
+	"symlink symlinkat mknodat truncate ftruncate chmod fchmod fchmodat chown fchown utimensat"
 
 #define IS(arg, value)		SCMP_CMP(arg, SCMP_CMP_MASKED_EQ, UINT32_MAX, value)
 #define LACKS(arg, flags)	SCMP_CMP(arg, SCMP_CMP_MASKED_EQ, flags, 0)

@@ -112,8 +112,8 @@ void ks_copies_add_names(bool outbound)
 {
 	size_t size;
 	char *theirs = outbound ? ks_read_file("/etc/hosts", FILE_MAX, &size) : NULL;
-	char *hosts = kb_asprintf("127.0.0.1 localhost kbroker-serve\n" KS_NET "%d host.internal\n%s",
-				  KS_HOST, theirs ?: "");
+	char *hosts = kb_asprintf("127.0.0.1 localhost kbroker-serve\n%s%d host.internal\n%s",
+				  KS_NET, KS_HOST, theirs ?: "");
 	/* Without a name server, a lookup fails at once. */
 	char *resolver = kb_asprintf(outbound ? "nameserver " KS_NET "%d\n" : "\n", KS_NAME_SERVER);
 

@@ -120,7 +120,7 @@ static int check(struct ks_disk *disk)
 	if (super.state & STATE_ERRORS && !repair)
 		return damaged(disk, "its file system has errors");
 	if (wanted && wanted < disk->size)
-		kb_warn("the disk keeps its %s: it cannot shrink", kb_human_bytes(disk->size, size));
+		kb_warn("the disk cannot shrink from %s", kb_human_bytes(disk->size, size));
 	if (wanted > disk->size && resize(disk, wanted))
 		return KB_REFUSED;
 	/* An earlier start may have been interrupted after it had grown the file. */

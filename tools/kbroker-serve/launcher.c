@@ -100,7 +100,8 @@ static void lost(struct launcher *l, const char *how)
 		ks_console_print_last(&l->console);
 	if (!l->plan.temporary)
 		hint = kb_asprintf("%s/kernel.log has its messages%s", l->plan.data,
-				   l->phase == STARTING ? "" : "; the next start recovers the logs");
+				   l->phase == STARTING ? "" :
+				   "; the next start recovers the logs");
 	end(l, kb_fail(0, hint, "the broker has ended unexpectedly (%s)", how));
 }
 
@@ -186,7 +187,8 @@ static void take_signal(struct launcher *l, int signals)
 	}
 	if (l->signalled_ms) {
 		if (kb_mono_ms() - l->signalled_ms > SAME_SIGNAL_MS && info.ssi_signo != SIGHUP)
-			end(l, kb_fail(0, NULL, "the power was cut; the next start recovers the logs"));
+			end(l, kb_fail(0, NULL,
+				       "the power was cut; the next start recovers the logs"));
 		return;
 	}
 	l->signalled_ms = kb_mono_ms();
@@ -335,7 +337,8 @@ static int check_command(const char *first)
 			return KB_OK;
 	if (kb_cmd_find(kb.object, first))
 		return kb_usage("'%s' must come before its options", first);
-	return kb_usage("unknown command '%s'; a program to run beside the broker follows --", first);
+	return kb_usage("unknown command '%s'; a program to run beside the broker follows --",
+			first);
 }
 
 int kb_serve_run(int argc, char **argv)

@@ -216,7 +216,7 @@ static void warn_of_key(const struct kb_endpoint *end)
 	const char *key = kb_tls_option(end, "key") ?: kb_tls_option(end, "certificate");
 	struct stat st;
 
-	if (!stat(key, &st) && st.st_mode & S_IROTH)
+	if (!stat(key, &st) && st.st_mode & 0004)
 		kb_warn("everybody can read the private key in %s: run 'chmod o-rwx' on it", key);
 }
 

@@ -111,13 +111,18 @@ static void run_network(const struct ks_machine *machine, const struct ks_plan *
 static char **command_line(const struct ks_machine *machine, const struct ks_plan *plan,
 			   const struct ks_forwards *forwards, int card, int disk)
 {
+	static const char *const fixed[] = {
+		"kbroker-kernel", "nofiles", "seccomp=on", "lazyipi", "panic=-1", "oops=panic",
+		"con=null", "con0=fd:0,fd:1", "quiet", "loglevel=7", "printk.devkmsg=on", "audit=1",
+		"root=/dev/ubda", "rootfstype=ext4", "ro", "init=" KS_PREFIX "/init",
+		"hostname=kbroker-serve",
+		/* These shorten the boot. */
+		"lpj=5000000", "loop.max_loop=0",
+	};
 	struct ks_frame line = { 0 }, ports = { 0 };
 
-	argz_create_sep("kbroker-kernel nofiles seccomp=on lazyipi quiet loglevel=7 "
-			"panic=-1 oops=panic con=null con0=fd:0,fd:1 lpj=5000000 printk.devkmsg=on "
-			"hostname=kbroker-serve loop.max_loop=0 audit=1 "
-			"root=/dev/ubda rootfstype=ext4 ro init=" KS_PREFIX "/init",
-			' ', &line.body, &line.len);
+	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++)
+		ks_word(&line, "%s", fixed[i]);
 	ks_word(&line, "mem=%" PRId64, plan->memory);
 	/* The letters mean read-only, without a further lock, and without a COW header. */
 	ks_word(&line, "ubd0rcd=/proc/self/fd/%d", machine->image);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The two processes of a broker: the user-mode kernel and its network. Both die with the launcher. */
+/* The processes of the user-mode kernel and of its network. Both die with the launcher. */
 #ifndef KBROKER_SERVE_MACHINE_H
 #define KBROKER_SERVE_MACHINE_H
 
@@ -14,7 +14,7 @@
  * @kernel: its process, or 0
  * @network: the network's process, or 0
  * @control: the connection to the guest's process 1
- * @console: what both processes print
+ * @console: the output of both processes
  * @opened: an eventfd that tells the network that the ports are open
  */
 struct ks_machine {

@@ -162,6 +162,7 @@ int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
 {
 	struct sockaddr_in inside = { AF_INET };
 	struct sockaddr_storage from = { 0 };
+	socklen_t size = sizeof(from);
 	struct ks_forward *forward;
 	int fd;
 
@@ -172,7 +173,7 @@ int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
 		fd = forward->fd;
 		forward->fd = -1;
 	} else {
-		fd = accept4(forward->fd, (struct sockaddr *)&from, &(socklen_t){ sizeof(from) }, 0);
+		fd = accept4(forward->fd, (struct sockaddr *)&from, &size, 0);
 	}
 	if (fd < 0) {
 		if (errno != EAGAIN && errno != ECONNABORTED)

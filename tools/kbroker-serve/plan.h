@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What a start of "kbroker serve" is asked for. It lasts as long as the process, and is not freed.
+ * The plan of one start of "kbroker serve". It lasts as long as the process, and is not freed.
  *
  * Unless their comments say otherwise, the launcher's functions that return an int return an
  * enum kb_exit, and have reported their error.

@@ -84,7 +84,7 @@ static int take_port(struct ks_forwards *forwards, const struct ks_addresses *at
 	if (wanted > UINT16_MAX)
 		return kb_usage("node %d would need port %d, which does not exist", node, wanted);
 	if (wanted >= KS_PORT_CONTROL && wanted <= KS_PORT_DAEMONS)
-		return kb_usage("ports %d to %d are taken inside", KS_PORT_CONTROL, KS_PORT_DAEMONS);
+		return kb_usage("ports %d to %d are reserved", KS_PORT_CONTROL, KS_PORT_DAEMONS);
 	if (has_port(forwards, forwards->count, wanted))
 		return kb_usage("port %d is needed twice: %s", wanted,
 				"the web page, and each listener of each node, have their own");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The host's sockets that lead into the guest. They are bound early, and listen once it is ready. */
+/* The host's sockets into the guest. They are bound early, and listen once it is ready. */
 #ifndef KBROKER_SERVE_PORTS_H
 #define KBROKER_SERVE_PORTS_H
 

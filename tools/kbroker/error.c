@@ -13,7 +13,7 @@
 #include "json.h"
 #include "kbroker.h"
 
-/** kb_joint() - what the user has typed between "kbroker" and the object */
+/** kb_joint() - the character that the user has typed between "kbroker" and the object */
 const char *kb_joint(void)
 {
 	return kb.is_serve ? "-" : " ";

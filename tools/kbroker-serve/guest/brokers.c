@@ -123,7 +123,7 @@ static void join(int node)
 	token = strstr(output, "--token ");
 	if (!token)
 		errx(1, "node %d cannot join: %s", node, output);
-	setenv("KBROKER_CLUSTER_TOKEN", strtok(token + strlen("--token "), " \n"), 1);
+	setenv("KBROKER_CLUSTER_TOKEN", strtok(token + strlen("--token "), "\n "), 1);
 	make_member(node, AT(node, "cluster", "join",
 			     TEXT(KS_NET "%d:%d", KS_NODE(1), KS_PORT_DAEMONS)));
 }

@@ -23,8 +23,9 @@ const char *setting(const char *name);
 
 /* system.c: programs and files */
 #define ARGV(...)	((char *const *)(const char *[]){ __VA_ARGS__, NULL })
+#define TEXT_SIZE	4200
 /* The result of TEXT() lasts until the end of its block. */
-#define TEXT(...)	format((char [4200]){ "" }, 4200, __VA_ARGS__)
+#define TEXT(...)	format((char [TEXT_SIZE]) { "" }, TEXT_SIZE, __VA_ARGS__)
 char *format(char *buf, size_t size, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 pid_t spawn(char *const argv[], int in, int out, int errors);
 pid_t must_fork(void);

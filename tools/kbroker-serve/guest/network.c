@@ -94,7 +94,7 @@ void network_start(void)
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	first_namespace = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-	/* The card cannot wait for memory, and libslirp repeats a lost packet only after a second. */
+	/* The card cannot wait for memory, and libslirp repeats a lost packet a second later. */
 	write_text("/proc/sys/vm/min_free_kbytes", "8192");
 	for (int node = 1; node <= nodes; node++)
 		configure(node);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What the user gets to see: standard error, the kernel's warnings, and the status of process 1. */
+/* The user gets standard error, the kernel's warnings, and the status of process 1. */
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -61,7 +61,7 @@ static void execute(char **words, bool terminal)
 	else
 		execlp("bash", "bash", NULL);
 	if (errno == ENOENT && !setting("host-files"))
-		errx(127, "there is no %s inside; a start with --host-files has the host's programs",
+		errx(127, "there is no %s inside; start with --host-files for the host's programs",
 		     words[1]);
 	err(errno == ENOENT ? 127 : 126, "cannot run %s", words[1] ?: "bash");
 }
