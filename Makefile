@@ -168,7 +168,8 @@ coverage: setup-uml setup-coverage
 	@tests/kunit/coverage
 
 bench: setup-bench
-	@tests/bench/seconds/run $(addprefix --only ,field broker queues replicas cluster processors)
+	@tests/bench/seconds/run \
+		$(addprefix --only ,field broker queues replicas cluster processors serve)
 
 bench-copies: setup-bench
 	@tests/bench/seconds/run --only mirror --only backup

@@ -59,17 +59,18 @@ def forget(*paths: str) -> None:
             os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def make_disk(kept: str | None) -> None:
+def make_disk(kept: str | None, size: int) -> None:
     """It is written once, so that the host has nothing to allocate when the machine syncs."""
     if kept:
         os.symlink(kept, DISK)
     if not os.path.exists(DISK):
-        call(["dd", "if=/dev/zero", f"of={DISK}", "bs=4M", f"count={DISK_BYTES >> 22}", "oflag=direct", "conv=fsync", "status=none"])
-    elif os.path.getsize(DISK) != DISK_BYTES:
+        call(["dd", "if=/dev/zero", f"of={DISK}", "bs=4M", f"count={size >> 22}", "oflag=direct",
+              "conv=fsync", "status=none"])
+    elif os.path.getsize(DISK) not in (size, DISK_BYTES):
         raise SystemExit(f"{kept} is not the disk of an earlier run: remove it, or name another file")
 
 
-def prepare(kept_disk: str | None) -> None:
+def prepare(kept_disk: str | None, disk_bytes: int) -> None:
     for folder in DATA, LOGS:
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(folder)
@@ -79,7 +80,7 @@ def prepare(kept_disk: str | None) -> None:
     # A user-mode kernel's memory is a file here. A real kernel maps its memory with huge pages, too.
     huge = ",huge=always" if os.path.exists("/sys/kernel/mm/transparent_hugepage") else ""
     call(["mount", "-t", "tmpfs", "-o", f"size={MEMORY_MIB + 1024}M{huge}", "memory", "/dev/shm"])
-    make_disk(kept_disk)
+    make_disk(kept_disk, disk_bytes)
     call(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=bench",
           "-addext", f"subjectAltName=IP:{GUEST},IP:127.0.0.1", "-keyout", KEY, "-out", CERTIFICATE], stderr=subprocess.STDOUT)
     call(["sh", "-c", 'cat "$0" "$1" >"$0.both"', KEY, CERTIFICATE])
@@ -116,19 +117,24 @@ class Processes:
 
 
 class Machine(Processes):
-    """A user-mode kernel ("uml-speed"), or QEMU with one of Debian's kernels. The module and the tools come from the folder build."""
+    """A user-mode kernel ("uml-speed" or "uml-serve"), or QEMU with one of Debian's kernels.
 
-    def __init__(self, kernel: str, processors: int, build: str) -> None:
+    The module and the tools come from the folder build.
+    """
+
+    def __init__(self, kernel: str, processors: int, build: str, mib: int = MEMORY_MIB) -> None:
         super().__init__()
         call(["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", DISK])
         call(["ip", "neighbour", "flush", "dev", "card"])
-        if kernel == "uml-speed":
-            runner = [f"{TOP}/tools/vm/uml/run", "--variant", "speed", "--parameters", f"ncpus={processors} ubd0={DISK}"]
+        if kernel.startswith("uml-"):
+            runner = [f"{TOP}/tools/vm/uml/run", "--variant", "speed", "--parameters",
+                      f"ncpus={processors} ubd0={DISK} log_buf_len=1M devtmpfs.mount=0"]
         else:
             runner = [f"{TOP}/tools/vm/qemu/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
         with socket.create_server((HOST, 7000)) as listener:
             listener.setblocking(False)
-            self.spawn("machine", [*runner, "--tap", "card", "--memory", str(MEMORY_MIB), "--timeout", "86400", "--",
+            self.spawn("machine", [*runner, "--tap", "card", "--memory", str(mib),
+                                   "--timeout", "86400", "--",
                                    f"{TOP}/tests/bench/seconds/guest", f"{build}/{kernel}"], TMPDIR="/dev/shm", KBROKER_BUILD=build)
             self.wait_until(lambda: self.accept(listener))
         self.run("touch_memory")
@@ -310,6 +316,7 @@ class Nats(Server):
         routes = ", ".join(f'"nats://127.0.0.1:{port + 2000}"' for port in ports)
         for port in ports:
             path = f"{DATA}/nats-{port}-of-{self.nodes}"
+            shutil.rmtree(path, ignore_errors=True)
             with open(f"{path}.conf", "w", encoding="utf-8") as file:
                 file.write(f'server_name: "{port}"\nlisten: "127.0.0.1:{port}"\nhttp: "127.0.0.1:{port + 4000}"\n'
                            f'jetstream {{ store_dir: "{path}"{", sync_interval: always" * durable} }}\n')
