@@ -21,8 +21,8 @@
 #define KS_NODE(node)		(14 + (node))
 
 #define KS_NODES_MAX		5
-/* The largest segment of libslirp, with its headers */
-#define KS_MTU			32808
+/* Two whole segments fit into the window of libslirp, which has no window scaling. */
+#define KS_MTU			32040
 
 /* The guest's own ports. All others have the same number inside and outside. */
 #define KS_PORT_CONTROL		999
