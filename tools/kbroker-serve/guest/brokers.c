@@ -275,14 +275,18 @@ void brokers_rotate_logs(void)
 	}
 }
 
-/* Each of them ends at once if it runs already, or has nothing to do. */
+/* Each of them ends at once if it runs already. */
 static void restart_daemons(int node)
 {
+	char *list;
+
 	if (!is_running(node))
 		return;
 	if (nodes > 1)
 		run_captured(AT(node, "cluster", "start", "--no-broker"), NULL);
-	run_captured(ARGV("kbroker-tlsd", "--daemon"), NULL);
+	run_captured(AT(node, "listener", "list", "--json"), &list);
+	if (strstr(list, "\"certificate\""))
+		run_captured(ARGV("kbroker-tlsd", "--daemon"), NULL);
 }
 
 void brokers_restart_daemons(void)

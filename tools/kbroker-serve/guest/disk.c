@@ -28,6 +28,15 @@ static int disk_ioctl(unsigned long request, void *arg)
 	return ret;
 }
 
+/* After it has fetched the superblock from a backup, e2fsck may need another run. */
+static void repair(void)
+{
+	for (int i = 0; i < 2; i++)
+		if (run(ARGV("e2fsck", "-fy", DEVICE)) < FSCK_FAILED)
+			return;
+	errx(1, "the disk cannot be repaired; restore a backup into a new directory");
+}
+
 void disk_mount(void)
 {
 	uint64_t blocks = atoll(setting("grow") ?: "0");
@@ -37,8 +46,8 @@ void disk_mount(void)
 	if (setting("format"))
 		must_run_silently(ARGV("mke2fs", "-qF", "-t", "ext4", "-T", "default", "-m", "0",
 				       "-E", "lazy_journal_init=1", DEVICE));
-	else if (setting("fsck") && run(ARGV("e2fsck", "-fy", DEVICE)) >= FSCK_FAILED)
-		errx(1, "the disk cannot be repaired; restore a backup into a new directory");
+	else if (setting("fsck"))
+		repair();
 	unsetenv("MKE2FS_CONFIG");
 	make_dirs(DISK);
 	if (mount(DEVICE, DISK, "ext4", MS_NOATIME, "discard,errors=panic"))
