@@ -71,7 +71,8 @@ add_portable()
 	patchelf --no-default-lib "$lib/libc.so.6"
 	"${CC:-gcc}" -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s -o "$1/kbroker-serve" \
 		"$package/start.c"
-	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "${libraries[@]}" "${@:2}" >/dev/null
+	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "${libraries[@]}" "${@:2}" \
+		>/dev/null
 	install -m 644 -D -t "$1/doc/licenses/common-licenses" /usr/share/common-licenses/*
 	install -m 644 -t "$1/doc" "$KB_BUILD/tools/man/kbroker-serve.8"
 }

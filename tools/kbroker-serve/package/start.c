@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The program kbroker-serve of the tar file and the image. It is static, and runs lib/launcher with
- * the bundled ld.so, wherever these lie. A script would need a shell, which changes the environment.
+ * the bundled ld.so, wherever these lie. A script needs a shell, which changes the environment.
  *
  * That ld.so is called lib/kbroker-serve, because the process gets its name. It is /proc/self/exe,
  * too, so the launcher looks for its kernel in lib.
