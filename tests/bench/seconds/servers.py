@@ -128,7 +128,7 @@ class Machine(Processes):
         call(["ip", "neighbour", "flush", "dev", "card"])
         if kernel.startswith("uml-"):
             runner = [f"{TOP}/tools/vm/uml/run", "--variant", "speed", "--parameters",
-                      f"ncpus={processors} ubd0={DISK} log_buf_len=1M devtmpfs.mount=0"]
+                      f"ncpus={processors} ubd0={DISK} log_buf_len=1M"]
         else:
             runner = [f"{TOP}/tools/vm/qemu/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
         with socket.create_server((HOST, 7000)) as listener:
