@@ -20,19 +20,19 @@ javac -nowarn -d "$T_TMP" -cp "$jars/*" "$(dirname "$0")/Follow.java" || bail "F
 got() { [ "$(wc -l <"$T_TMP/got")" -ge "$1" ]; }
 
 topic_create t --config flush.policy=async
-seq 10 >/dev/kbroker/t/0
+inside "seq 10 >/dev/kbroker/t/0"
 "${java[@]}" Follow "$B" t >"$T_TMP/got" 2>"$T_TMP/follow" &
 check "a consumer reads what is there" comes_true 240 got 10
 
 # The log loses its end, as in a power cut: the stop was not clean, and half of the records are gone.
 kbroker broker stop
-rm "$T_DIR/.kafka_cleanshutdown"
+"${EXEC[@]}" rm "$T_DIR/.kafka_cleanshutdown"
 log=$T_DIR/t-0/00000000000000000000.log
-truncate -s $(($(stat -c %s "$log") / 2)) "$log"
-sed -i 's/^t 0 .*/t 0 0/' "$T_DIR/recovery-point-offset-checkpoint"
+"${EXEC[@]}" truncate -s $(($("${EXEC[@]}" stat -c %s "$log") / 2)) "$log"
+"${EXEC[@]}" sed -i 's/^t 0 .*/t 0 0/' "$T_DIR/recovery-point-offset-checkpoint"
 kbroker broker start --dir "$T_DIR" --listener "$B"
 left=$(kbroker partition describe t 0 --json | grep -o '"log_end": *[0-9]*' | grep -o '[0-9]*$')
-seq 101 120 >/dev/kbroker/t/0
+inside "seq 101 120 >/dev/kbroker/t/0"
 check "it notices that records which it has read are gone" comes_true 120 grep -q ' 120$' "$T_TMP/got"
 check_equal "and reads on from there" "$(sed 1,10d "$T_TMP/got")" \
 	"$(for i in $(seq 0 19); do echo "$((left + i)) $((101 + i))"; done)"
@@ -40,7 +40,7 @@ check_equal "and reads on from there" "$(sed 1,10d "$T_TMP/got")" \
 kbroker topic delete t
 topic_create t
 # it goes on at the end of the new log, as auto.offset.reset says
-again() { echo 205 >/dev/kbroker/t/0; grep -q ' 205$' "$T_TMP/got"; }
+again() { inside "echo 205 >/dev/kbroker/t/0"; grep -q ' 205$' "$T_TMP/got"; }
 check "it reads a topic that is created again" comes_true 120 again
 kill %1
 done_testing

@@ -20,10 +20,12 @@ javac -nowarn -d "$T_TMP" -cp "$jars/*" "$(dirname "$0")/Member.java" || bail "M
 write()
 {
 	local i
-	for i in 0 1 2 3; do seq -f "$1-$i-%g" 10 | tee -a "$T_TMP/written" >"/dev/kbroker/t/$i"; done
+	for i in 0 1 2 3; do
+		seq -f "$1-$i-%g" 10 | tee -a "$T_TMP/written" | inside "cat >/dev/kbroker/t/$i"
+	done
 }
 # device: start one; its output is in $T_TMP/device
-device() { cat /dev/kbroker/t/@g >>"$T_TMP/device" & }
+device() { "${EXEC[@]}" cat /dev/kbroker/t/@g >>"$T_TMP/device" & }
 # has: partitions that the consumer has now
 has() { sed -n 's/^HAS //p' "$T_TMP/java" | tail -n 1 | tr , '\n'; }
 has_count() { [ "$(has | grep -c .)" = "$1" ]; }

@@ -33,7 +33,7 @@ all_read() { [ "$(records)" -ge "$1" ]; }
 stop() { kill "$1"; wait "$1"; }
 
 topic_create t --partitions 4
-for i in 0 1 2 3; do seq 10 >"/dev/kbroker/t/$i"; done
+for i in 0 1 2 3; do inside "seq 10 >/dev/kbroker/t/$i"; done
 member a consumer t
 a=$!
 check "a consumer reads all partitions" comes_true 240 all_read 40
@@ -44,7 +44,7 @@ check "the group's type is shown" sh -c 'kbroker group list | grep -qw consumer'
 member c classic t
 c=$!
 check "one of the classic protocol, too" comes_true 240 shared a b c
-for i in 0 1 2 3; do seq 11 20 >"/dev/kbroker/t/$i"; done
+for i in 0 1 2 3; do inside "seq 11 20 >/dev/kbroker/t/$i"; done
 check "all records are read" comes_true 240 all_read 80
 "${java[@]}" org.apache.kafka.tools.consumer.group.ConsumerGroupCommand --bootstrap-server "$B" \
 	--describe --group g --members --verbose >"$T_TMP/tool" 2>&1
@@ -53,7 +53,7 @@ stop "$a"
 stop "$b"
 check "the others of the new protocol leave: the classic member has everything" comes_true 240 shared c
 check "the group is a classic one again" sh -c 'kbroker group list | grep -qw classic'
-for i in 0 1 2 3; do seq 21 30 >"/dev/kbroker/t/$i"; done
+for i in 0 1 2 3; do inside "seq 21 30 >/dev/kbroker/t/$i"; done
 check "it goes on where they stopped" comes_true 240 all_read 120
 stop "$c"
 check_equal "each record was read once" "$(records)" 120

@@ -7,7 +7,7 @@ from kafka.admin import ConfigResource, ConfigResourceType, KafkaAdminClient, Ne
 from kafka.errors import (InvalidTopicError, MessageSizeTooLargeError, TopicAlreadyExistsError,
                           UnknownTopicOrPartitionError)
 
-from lib import HERE, KAFKA_PYTHON, UNIQUE, eventually, fails, run
+from lib import HERE, KAFKA_PYTHON, UNIQUE, eventually, fails, inside, run
 from tap import equal, say
 
 
@@ -79,8 +79,8 @@ def main():
           lambda: KafkaProducer(**KAFKA_PYTHON, max_request_size=3 << 20, buffer_memory=8 << 20)
           .send(topic, bytes(2 << 20), partition=0).get(30))
     if HERE:
-        with open(f"/dev/kbroker/{topic}/0", "rb") as device:
-            equal("the device shows the same", device.readline(), b"value 0\n")
+        line = inside("head", "-n", "1", f"/dev/kbroker/{topic}/0")
+        equal("the device shows the same", line, b"value 0\n")
     admin_calls(admin, producer)
 
 

@@ -25,7 +25,7 @@ for codec in none gzip snappy lz4 zstd; do
 	consume -t "c-$codec-$u" -o beginning >"$T_TMP/got"
 	check "it consumes $codec" cmp "$T_TMP/values" "$T_TMP/got"
 	if here; then
-		timeout 60 head -n 500 "/dev/kbroker/c-$codec-$u/0" >"$T_TMP/got"
+		timeout 60 "${EXEC[@]}" head -n 500 "/dev/kbroker/c-$codec-$u/0" >"$T_TMP/got"
 		check "the device shows $codec" cmp "$T_TMP/values" "$T_TMP/got"
 		# A batch that is too small to become smaller is sent as it is.
 		check_equal "what was sent as $codec is stored as $codec" "$(kbroker log dump --json "$T_DIR/c-$codec-$u-0" |
@@ -46,7 +46,7 @@ if here; then
 		"$(kbroker consume "r$u" --exit --offset 0 --count 1 -f '%o %k %s %h\n')" "0 k1 v1 a=1,b="
 	printf 'timed' | kbroker produce "r$u" --timestamp 1700000000123 -H h=x
 	check_equal "what the command produced, kcat consumes" "$(consume -t "r$u" -o -1 -f '%T %k|%K %s %h\n')" "1700000000123 |-1 timed h=x"
-	echo "from the shell" >/dev/kbroker/r$u/0
+	inside "echo 'from the shell' >/dev/kbroker/r$u/0"
 	check_equal "echo is a producer" "$(consume -t "r$u" -o -1 -f '%s')" "from the shell"
 	printf 'k\376:v\0\377"\303\251\n' | timeout 60 "${K[@]}" -P -t "r$u" -p 0 -K : -H $'b=\200' -H null
 	topic "j$u" 1
@@ -77,8 +77,8 @@ waiting=$!
 echo one | timeout 60 "${K[@]}" -P -t "w$u" -p 0
 check "a waiting consumer gets what comes" comes_true 60 grep -qx one "$T_TMP/got"
 if here; then
-	echo two >"/dev/kbroker/w$u/0"
-	timeout 60 head -n 3 "/dev/kbroker/w$u/0" >"$T_TMP/device" &
+	inside "echo two >/dev/kbroker/w$u/0"
+	timeout 60 "${EXEC[@]}" head -n 3 "/dev/kbroker/w$u/0" >"$T_TMP/device" &
 	reader=$!
 else
 	echo two | timeout 60 "${K[@]}" -P -t "w$u" -p 0

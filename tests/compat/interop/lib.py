@@ -12,6 +12,7 @@ from tap import aborted, done_testing, say  # noqa: E402
 
 HERE = not os.environ.get("KBROKER_INTEROP_BOOTSTRAP")
 BOOTSTRAP = os.environ.get("KBROKER_INTEROP_BOOTSTRAP", "127.0.0.1:9092")
+EXEC = os.environ.get("KBROKER_INTEROP_EXEC", "").split()
 # for the clients of kafka-python, which give up on a broker after two seconds otherwise
 KAFKA_PYTHON = {"bootstrap_servers": BOOTSTRAP, "api_version_auto_timeout_ms": 60000}
 UNIQUE = f"-{os.getpid()}"
@@ -23,6 +24,11 @@ def start(*options):
         shutil.rmtree(DIR, ignore_errors=True)
         os.makedirs(DIR)
         kbroker("broker", "start", "--dir", DIR, "--listener", BOOTSTRAP, *options)
+
+
+def inside(*argv):
+    """What the command prints in the broker's machine"""
+    return subprocess.check_output((*EXEC, *argv), stdin=subprocess.DEVNULL)
 
 
 def fails(name, classes, function, *args, **kw):

@@ -6,10 +6,17 @@
 #
 # With KBROKER_INTEROP_BOOTSTRAP=HOST:PORT the tests use another broker, to show what clients and
 # tests expect of any broker. What needs the devices or the command is then skipped.
+#
+# KBROKER_INTEROP_EXEC is a command that runs its arguments in the broker's machine, if the clients
+# are outside of it. So a test reaches the devices and the broker's files only by $EXEC or inside().
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../system/lib.sh"
 
 B=${KBROKER_INTEROP_BOOTSTRAP:-127.0.0.1:9092}
+read -ra EXEC <<<"${KBROKER_INTEROP_EXEC:-}"
+
+# inside SCRIPT: run it in the broker's machine
+inside() { "${EXEC[@]}" bash -ec "$1"; }
 
 # here: are the devices and the command those of the broker under test?
 here() { [ -z "${KBROKER_INTEROP_BOOTSTRAP:-}" ]; }
