@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""kbroker serve exec: pipes, exit statuses, signals, terminals, and who may use it."""
+import fcntl
+import os
+import pty
+import select
+import signal
+import struct
+import termios
+
+from serve_clients import kcat
+from serve_lib import AS_USER, MIB, PATIENCE, UID, Broker, call, directory, ends, run, spawn
+from tap import equal, say, skip
+from waits import comes_true
+
+
+def begin(script):
+    process = spawn("exec", "bash", "-c", f"{script}; echo begun; while :; do sleep 0.1; done")
+    process.stdout.readline()
+    return process
+
+
+def pipes(broker):
+    equal("output, errors and status stay apart",
+          broker.exec("sh", "-c", "id -u; echo bad >&2; exit 7"), (7, "0\n", "bad\n"))
+    equal("arguments stay whole", broker.exec("printf", "<%s>", "", "a b", "*")[1], "<><a b><*>")
+    equal("a shell reads a pipe", broker.exec(given="test -t 0 || echo pipe"), (0, "pipe\n", ""))
+    data = os.urandom(16 * MIB)
+    say(broker.exec("tee", "/dev/stderr", given=data, text=False) == (0, data, data),
+        "16 MiB of any bytes pass through all three pipes")
+    equal("a command may leave its input unread",
+          broker.exec("head", "-c", 5, given=data, text=False), (0, data[:5], b""))
+    broker.sh("kbroker produce t", given="inside\n")
+    kcat("-Pt", "t", given="host\n")
+    equal("the devices are there", broker.sh("cat /dev/kbroker/t/all.now"), "inside\nhost\n")
+    equal("only the chosen variables are passed on",
+          broker.exec("-e", "A", "-e", "B=2", "sh", "-c", "echo $A,$B,$C,$TERM,$HOME",
+                      env={"A": "1", "C": "3"})[1], "1,2,,xterm,/root\n")
+    ends("a missing command gives 127", broker.exec("absent"), 127, "absent")
+    ends("one that cannot run gives 126", broker.exec("/etc/passwd"), 126, "/etc/passwd")
+    process = spawn("exec", "yes")
+    process.stdout.close()
+    equal("a closed pipe ends exec", process.wait(PATIENCE), 128 + signal.SIGPIPE)
+
+
+def signals(broker):
+    equal("a killed command gives 137", broker.exec("sh", "-c", "kill -9 $$")[0], 137)
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        process = begin(f"trap 'exit 42' {number.name}")
+        process.send_signal(number)
+        equal(f"the command gets {number.name}", process.wait(PATIENCE), 42)
+    begin("exec 2>/dev/null; trap ': >/run/hung-up; exit' HUP").kill()
+    say(comes_true(lambda: not broker.exec("test", "-e", "/run/hung-up")[0]),
+        "it gets SIGHUP when exec is killed")
+
+
+def terminal():
+    def resize(rows, columns):
+        fcntl.ioctl(ours, termios.TIOCSWINSZ, struct.pack("4H", rows, columns, 0, 0))
+
+    def shows(name, typed, awaited):
+        os.write(ours, typed)
+        seen = b""
+        while awaited not in seen and select.select([ours], [], [], 60)[0]:
+            seen += os.read(ours, 1)
+        say(awaited in seen, name, seen)
+
+    ours, theirs = pty.openpty()
+    modes = termios.tcgetattr(theirs)
+    resize(30, 100)
+    process = spawn("exec", program=("setsid", "--ctty", *AS_USER, "kbroker-serve"),
+                    stdin=theirs, stdout=theirs, stderr=theirs, start_new_session=False)
+    shows("a terminal gets a shell", b"", b" # ")
+    shows("it has the window's size", b"stty size\n", b"30 100")
+    resize(40, 120)
+    shows("and follows a change", b"until stty size | grep ^40; do sleep 0.1; done\n", b"40 120")
+    shows("a reader follows a topic", b"cat /dev/kbroker/t/all\n", b"host\r\n")
+    shows("Ctrl-C ends only that reader", b"\x03", b" # ")
+    shows("kbroker top takes the screen", b"kbroker top\n", b"\x1b[?1049h")
+    shows("and a key ends it", b"q", b" # ")
+    os.write(ours, b"exit 7\n")
+    equal("the shell's status is returned", process.wait(PATIENCE), 7)
+    equal("the terminal has its old modes", termios.tcgetattr(theirs), modes)
+
+
+def users(broker):
+    if not UID:
+        skip("other users", "only root can become them")
+        return
+    other = ("setpriv", "--reuid=65533", "--regid=65533", "--clear-groups", "kbroker-serve")
+    ends("another user is refused, though the directory is open",
+         broker.exec("true", program=other), 125, "Permission denied")
+    equal("root is let in", broker.exec("true", program=["kbroker-serve"]), (0, "", ""))
+
+
+def main():
+    broker = Broker("--data", directory("data"), "--topic", "t")
+    pipes(broker)
+    signals(broker)
+    terminal()
+    users(broker)
+    process = begin("true")
+    broker.end(signal.SIGKILL)
+    equal("exec gives 125 if the broker dies", process.wait(PATIENCE), 125)
+    ends("and if none runs", call("exec", "--port", 9092, "true"), 125, "no broker")
+    with Broker("--data", "data"):
+        process = begin("trap '' TERM; exec 3</dev/kbroker/t/all 4>/var/lib/kbroker/held")
+    say(process.wait(PATIENCE), "a command with open files does not hold up a clean stop")
+
+
+run(main)

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""--temporary, and a command that runs beside the broker."""
+import os
+import signal
+
+from serve_lib import HOME, PATIENCE, TMP, Launcher, call, ends, processes, run, spawn
+from tap import equal, say
+from waits import comes_true
+
+
+def begin():
+    launcher = Launcher("--temporary", "--", "bash", "-c", """
+        trap 'kbroker-serve status && exit 42' TERM; echo begun; while :; do sleep 0.1; done""")
+    launcher.says("^begun")
+    return launcher
+
+
+def leftovers():
+    return [*TMP.iterdir(), *HOME.iterdir(), *processes()]
+
+
+def command():
+    equal("the command has the input, the output and the status",
+          call("--temporary", "--", "sh", "-c", "cat; exit 7", given="text"), (7, "text", ""))
+    ends("a missing command gives 127", call("--temporary", "--", "absent"), 127, "absent")
+    ends("the command gets the first signal, and still has its broker",
+         begin().end(signal.SIGTERM), 42, "Kafka clients")
+    equal("nothing is left", leftovers(), [])
+
+
+def accidents():
+    launcher = begin()
+    os.kill(launcher.child("network"), signal.SIGKILL)
+    ends("a broker that dies fails the run", launcher.end(), 1, "ended unexpectedly")
+    say(comes_true(lambda: not leftovers()), "and its command is killed", leftovers())
+    begin().end(signal.SIGKILL)
+    say(comes_true(lambda: not processes()), "a killed launcher leaves no process", processes())
+    equal("and no disk", list(TMP.glob("*/disk*")), [])
+
+
+def twenty():
+    script = """echo $0 | kcat -Pt t -m 120 -X enable.idempotence=true -b $KAFKA_BOOTSTRAP_SERVERS
+        echo $KAFKA_BOOTSTRAP_SERVERS; read -r _; kbroker-serve exec cat /dev/kbroker/t/all.now"""
+    runs = [spawn("--temporary", "-t", "t", "--", "sh", "-ec", script, number, stderr=None)
+            for number in range(20)]
+    equal("twenty run at once, each on its own port",
+          len({each.stdout.readline() for each in runs} - {""}), 20)
+    equal("each command reaches its own broker, as a client and by exec",
+          [(each.communicate("\n", PATIENCE)[0], each.returncode) for each in runs],
+          [(f"{number}\n", 0) for number in range(20)])
+    equal("nothing is left, not even of the killed launcher", leftovers(), [])
+
+
+run(command, accidents, twenty)
