@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The disk's file: its size, and what a start does if it is missing or damaged."""
+import os
+
+from serve_clients import Ledger
+from serve_lib import HOME, MIB, PATIENCE, Broker, call, ends, is_open, run, sh
+from tap import equal, say
+from waits import comes_true
+
+DISK = HOME / "data/disk"
+ledger = Ledger()
+
+
+def taken():
+    return DISK.stat().st_blocks * 512 // MIB
+
+
+def mebibytes(broker):
+    return int(broker.sh("df -Pm /var/lib/kbroker").splitlines()[1].split()[1])
+
+
+def sizes():
+    with Broker("-d", "data", "--disk-size", "256M", "-t", "t,large") as broker:
+        with ledger.writing():
+            ledger.grows(20)
+        say(200 < mebibytes(broker) <= 256, "--disk-size sets the size")
+    with Broker("-d", "data", "--disk-size", "2G") as broker:
+        say(1900 < mebibytes(broker) <= 2048, "the disk grows")
+        ledger.check("and keeps its records")
+        empty = taken()
+        broker.sh("yes $(printf %065535d 0) | head -n 1600 | kbroker produce large")
+        full = taken()
+        say(empty < 64 and full >= 100, "the file takes the space that is in use", empty, full)
+        broker.sh("kbroker topic delete large --now")
+        say(comes_true(lambda: taken() < full - 90, PATIENCE), "and gives it back", taken())
+    ends("it does not shrink", call("-d", "data", "--disk-size", "1G", "--", "true"), 0, "shrink")
+    equal("the file keeps its size", DISK.stat().st_size, 2048 * MIB)
+    say("needs_recovery" not in sh("dumpe2fs", "-h", DISK), "a stop leaves the file system clean")
+
+
+def copy(name):
+    sh("cp", "-a", "data", name)
+    return HOME / name / "disk"
+
+
+def wipe_start(path):
+    with open(path, "r+b") as file:
+        file.write(bytes(4096))
+
+
+def damage():
+    for name, harm, pattern in (
+            ("cut", lambda path: os.truncate(path, 2000 * MIB), "end is missing"),
+            ("wiped", wipe_start, "does not begin with a file system"),
+            ("faulty", lambda path: sh("debugfs", "-wR", "ssv state 2", path), "has errors")):
+        harm(disk := copy(name))
+        changed = disk.stat().st_mtime_ns
+        ends(f"a {name} disk is refused", call("-d", name, "--", "true"), 1,
+             f"(?s){pattern}.*--fsck")
+        equal("it is left as it is", disk.stat().st_mtime_ns, changed)
+        with Broker("-d", name, "--fsck"):
+            ledger.check("--fsck repairs it")
+    sh("debugfs", "-wR", "clri /node1", copy("inode"))
+    ends("damage that only the kernel finds is refused", call("-d", "inode", "--", "true"), 1, "")
+    ends("the next start asks for --fsck", call("-d", "inode", "--", "true"), 1, "--fsck")
+    os.truncate(disk := copy("zeros"), 0)
+    os.truncate(disk, 256 * MIB)
+    ends("--fsck does not begin again on a lost disk", call("-d", "zeros", "--fsck", "--", "true"),
+         1, "cannot be repaired")
+
+
+def missing():
+    copy("no-nodes").with_name("nodes").unlink()
+    ends("a missing number of nodes is refused", call("-d", "no-nodes", "--", "true"), 1, "'nodes'")
+    disk = copy("deleted")
+    broker = Broker("-d", "deleted")
+    disk.unlink()
+    ends("a broker stops when its disk is deleted", broker.end(), 1, "deleted or replaced")
+    ends("a missing disk is refused", call("-d", "deleted", "--", "true"), 1, "disk is missing")
+
+
+def no_broker():
+    meta = "/var/lib/kbroker/node1/meta.properties"
+    with Broker("-d", "data", "--no-broker") as broker:
+        equal("--no-broker opens no port", [is_open(9092), is_open(9308)], [False, False])
+        ends("the logs can be checked",
+             broker.exec("kbroker", "log", "check", "/var/lib/kbroker/node1"), 0, "")
+        saved = broker.sh(f"cat {meta}; echo nonsense >{meta}")
+    ends("a broker that cannot start says why", call("-d", "data", "--", "true"), 1,
+         "meta.properties")
+    with Broker("-d", "data", "--no-broker") as broker:
+        broker.sh(f"cat >{meta}", given=saved)
+    with Broker("-d", "data"):
+        ledger.check("it starts after a repair with --no-broker")
+
+
+run(sizes, damage, missing, no_broker)

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""power --kernel KERNEL [--without-sync]: power cuts of a virtual machine that runs kbroker-serve.
+
+This process is the machine's disk, which has a volatile cache, and the client that notes the
+acknowledgements. It kills the machine right after the first start, and again under load. Boots are
+dear, so it also keeps what cuts at other moments would leave, and recovers that on the host.
+With --without-sync, fdatasync() does nothing in the machine, and the test must fail.
+"""
+import os
+import random
+import shutil
+import signal
+import socket
+import sys
+import threading
+
+from disks_lib import DISK_BYTES
+from serve_clients import Ledger
+from serve_lib import TOP, UID, WORK, Broker, Launcher, directory, processes, run, sh
+from tap import diag
+from waits import wait_for
+
+sys.path.insert(0, str(TOP / "tools/vm/qemu"))
+import disks  # noqa: E402
+
+rack, ledger = disks.Rack(), Ledger(5000)
+listener = socket.create_server(("127.0.0.1", 0))
+# For each image, the number of records that were acknowledged before it
+counts = {}
+
+
+def serve_disks():
+    while True:
+        threading.Thread(target=disks.serve, args=(rack, listener.accept()[0]), daemon=True).start()
+
+
+def boot(*options):
+    machine = Launcher(
+        *sys.argv[1:3], "--no-module", "--disk", "none", "--smp", 1, "--timeout", 2400,
+        "--cpu", "max,erms=off,la57=off", "--forward", "9092:9092", "--share", WORK / "bin",
+        "--env", f"KB_VOLATILE_DISKS=10.0.2.2:{listener.getsockname()[1]}", "--",
+        "python3", TOP / "tests/system/serve/power_machine.py", WORK / "bin/kbroker-serve",
+        *options, *sys.argv[3:], program=[TOP / "tools/vm/qemu/run"], cwd=TOP,
+        env=os.environ | {"TMPDIR": str(WORK)})
+    wait_for(lambda: "is running" in machine.said() or machine.process.poll() is not None, 1200)
+    machine.says("is running")
+    return machine
+
+
+def cut(machine):
+    os.killpg(machine.process.pid, signal.SIGKILL)
+    wait_for(lambda: not processes())
+
+
+def keep(moment, share):
+    name = f"a cut {moment}, with {share:.0%} of the cache written,"
+    with rack.lock:
+        counts[name] = len(ledger.acknowledged)
+        rack.save(name, share, str(random.random()))
+    return name
+
+
+def cuts():
+    machine = boot("--format")
+    ledger.write()
+    cut(machine)
+    rack.load(keep("after the first record", 0))
+    machine = boot()
+    ledger.check("the machine starts again after a cut, with the first start's record")
+    with ledger.writing(), ledger.writing(), ledger.writing():
+        for number in range(1, 13):
+            ledger.grows(50)
+            keep(f"at moment {number}", number % 2 / 2)
+        cut(machine)
+    for share in (0, 0.5, 1):
+        keep("at the end", share)
+    diag(f"{len(ledger.acknowledged)} records were acknowledged")
+
+
+def recoveries():
+    for name, count in counts.items():
+        with open("image", "wb") as image:
+            image.truncate(DISK_BYTES)
+            for number, data in rack.images[name][0].items():
+                os.pwrite(image.fileno(), data, number * disks.SECTOR)
+        sh("e2fsck", "-y", "-E", "journal_only", "image")
+        sh("debugfs", "-R", f"rdump /new/data {directory('cut')}", "image")
+        sh("fallocate", "--dig-holes", "cut/data/disk")
+        sh("chown", "-R", UID, "cut")
+        with Broker("--data", "cut/data", "--no-web"):
+            ledger.check(f"{name} loses nothing", count)
+        shutil.rmtree("cut")
+
+
+threading.Thread(target=serve_disks, daemon=True).start()
+run(cuts, recoveries)

@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""power_machine.py LAUNCHER [--format] [--without-sync]: what the machine of power.py runs."""
+import subprocess
+import sys
+
+from disks_lib import Disks
+from serve_filter import FDATASYNC, take_away
+
+device = Disks(1).devices[0]
+if "--format" in sys.argv:
+    subprocess.run(("mkfs.ext4", "-q", "-b", "4096", "-E",
+                    "root_owner=65534:65534,lazy_journal_init=1,nodiscard", device), check=True)
+# No timer and no guess of the file system may make up for a missing sync.
+subprocess.run(("mount", "-o", "commit=3000,noauto_da_alloc,noinit_itable", device, "/mnt"),
+               check=True)
+with open("/proc/sys/vm/dirty_writeback_centisecs", "w", encoding="ascii") as file:
+    file.write("0")
+if "--without-sync" in sys.argv:
+    take_away(FDATASYNC, 0)
+subprocess.run((sys.argv[1], "--data", "/mnt/new/data", "--bind", "0.0.0.0", "--no-web", "--topic",
+                "t", "--disk-size", "256M", "--config", "log.segment.bytes=1048576"),
+               user=65534, group=65534, env={"HOME": "/nonexistent"}, check=True)
