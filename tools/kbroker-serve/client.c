@@ -24,7 +24,7 @@ enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
 
 static int signal_pipe[2] = { -1, -1 };
 static struct termios saved_modes;
-static bool is_raw;
+static bool has_terminal, is_raw;
 
 static void restore_terminal(void)
 {
@@ -45,12 +45,16 @@ static void on_signal(int number)
 	errno = err;
 }
 
-static void catch_signals(void)
+/* Until the command runs, Ctrl-C simply ends this process. */
+static void take_over(void)
 {
 	static const int passed[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH };
+	struct termios modes = saved_modes;
 
-	if (pipe2(signal_pipe, O_CLOEXEC))
+	if (signal_pipe[0] >= 0 || pipe2(signal_pipe, O_CLOEXEC))
 		return;
+	cfmakeraw(&modes);
+	is_raw = has_terminal && !tcsetattr(STDIN_FILENO, TCSADRAIN, &modes);
 	for (size_t i = 0; i < ARRAY_SIZE(passed); i++)
 		if (signal(passed[i], on_signal) == SIG_IGN)
 			signal(passed[i], SIG_IGN);
@@ -140,6 +144,8 @@ static int converse(int fd, const struct ks_frame *request, int timeout_ms, int 
 			pass_signal(fd);
 		if (fds[0].revents)
 			status = take_frame(fd, &wants_input);
+		if (wants_input)
+			take_over();
 		if (fds[1].revents && status == GOES_ON)
 			status = pass_input(fd, &wants_input);
 	}
@@ -190,16 +196,11 @@ static bool is_in_background(void)
 
 static void use_terminal(int fd)
 {
-	struct termios modes;
-
 	if (is_in_background())
 		dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	if (!kb.out_tty || !kb.err_tty || tcgetattr(STDIN_FILENO, &saved_modes))
-		return;
-	modes = saved_modes;
-	cfmakeraw(&modes);
-	is_raw = !tcsetattr(STDIN_FILENO, TCSADRAIN, &modes);
-	send_window(fd);
+	has_terminal = kb.out_tty && kb.err_tty && !tcgetattr(STDIN_FILENO, &saved_modes);
+	if (has_terminal)
+		send_window(fd);
 }
 
 int kb_serve_exec(int argc, char **argv)
@@ -212,7 +213,6 @@ int kb_serve_exec(int argc, char **argv)
 	ks_word(&request, "%s", getcwd(NULL, 0) ?: "/");
 	for (int i = 0; i < argc; i++)
 		ks_word(&request, "%s", argv[i]);
-	catch_signals();
 	send_variables(fd);
 	use_terminal(fd);
 	return converse(fd, &request, -1, EXEC_FAILED);

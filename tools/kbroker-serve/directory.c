@@ -92,6 +92,20 @@ static struct sockaddr_un socket_address(int dir)
 	return at;
 }
 
+static int connect_in(const char *path)
+{
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct sockaddr_un at = socket_address(dir);
+	int err = dir < 0 || connect(fd, &at, sizeof(at)) ? errno : 0;
+
+	close(dir);
+	if (err)
+		close(fd);
+	errno = err;
+	return err ? -1 : fd;
+}
+
 /* ---- the launcher ---- */
 
 static bool has_file(const char *dir, const char *name)
@@ -194,19 +208,31 @@ static int cannot_use(const struct ks_plan *plan, int err)
 		       "cannot use the directory %s: %s", plan->data, strerror(err));
 }
 
+static int in_use(const struct ks_plan *plan)
+{
+	return kb_fail(EBUSY, "a second broker needs its own --data and --port",
+		       "kbroker is already running: another process uses %s", plan->data);
+}
+
 static int lock(const struct ks_plan *plan, struct ks_directory *dir)
 {
 	int64_t deadline = kb_mono_ms() + LOCK_WAIT_MS;
+	int other;
 
 	dir->lock = openat(dir->fd, "lock", O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	while (dir->lock < 0 || flock(dir->lock, LOCK_EX | LOCK_NB)) {
 		if (errno != EWOULDBLOCK)
 			return cannot_use(plan, errno);
 		if (kb_mono_ms() > deadline)
-			return kb_fail(EBUSY, "a second broker needs its own --data and --port",
-				       "kbroker is already running: another process uses %s",
-				       plan->data);
+			return in_use(plan);
 		usleep(10000);
+	}
+	/* Somebody may have removed the lock of a running broker. Its socket must stay. */
+	while ((other = connect_in(plan->data)) >= 0) {
+		close(other);
+		if (kb_mono_ms() > deadline)
+			return in_use(plan);
+		usleep(200000);
 	}
 	return KB_OK;
 }
@@ -252,20 +278,6 @@ void ks_directory_close(const struct ks_plan *plan, struct ks_directory *dir)
 }
 
 /* ---- its clients ---- */
-
-static int connect_in(const char *path)
-{
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	int dir = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	struct sockaddr_un at = socket_address(dir);
-	int err = dir < 0 || connect(fd, &at, sizeof(at)) ? errno : 0;
-
-	close(dir);
-	if (err)
-		close(fd);
-	errno = err;
-	return err ? -1 : fd;
-}
 
 int ks_directory_connect(void)
 {

@@ -24,6 +24,7 @@
 #include "serve/program.h"
 
 #define WATCH_MS	500
+#define SLOW_START_MS	15000
 #define CLOCK_STEP_MS	100
 /* make and timeout pass on a signal that the whole process group has got, too. */
 #define SAME_SIGNAL_MS	300
@@ -264,8 +265,14 @@ static void exited(struct launcher *l, bool failed)
 /* The guest must not control the user's terminal. */
 static void print_errors(char *text)
 {
-	for (char *line; (line = strsep(&text, "\n"));)
-		fprintf(stderr, "%s%s", kb_disarm(line), text ? "\n" : "");
+	while (*text) {
+		size_t len = strcspn(text, "\t\n");
+		char end[2] = { text[len] };
+
+		text[len] = '\0';
+		fprintf(stderr, "%s%s", kb_disarm(text), end);
+		text += len + strlen(end);
+	}
 }
 
 static void take_frame(struct launcher *l)
@@ -291,6 +298,8 @@ static void take_frame(struct launcher *l)
 
 static void supervise(struct launcher *l, int signals)
 {
+	int64_t slow_ms = kb_mono_ms() + SLOW_START_MS;
+
 	while (l->phase != ENDED) {
 		struct pollfd fds[] = {
 			{ l->machine.console, POLLIN },
@@ -307,6 +316,11 @@ static void supervise(struct launcher *l, int signals)
 			take_signal(l, signals);
 		else if (fds[1].revents & ~POLLOUT)
 			take_frame(l);
+		if (l->phase == STARTING && kb_mono_ms() > slow_ms) {
+			slow_ms = INT64_MAX;
+			kb_note("Still starting: the ports open after the recovery of the logs%s.",
+				kb_opt_has("setup") ? " and the end of --setup" : "");
+		}
 		if (l->phase == RUNNING && ks_control_is_empty() &&
 		    kb_mono_ms() - l->watched_ms >= WATCH_MS)
 			watch(l);

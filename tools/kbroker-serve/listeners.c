@@ -152,6 +152,8 @@ static int read_file(struct kb_server_file *file, const struct simple *simple)
 	const struct kb_property *prop;
 	int ret;
 
+	if (kb_config_given("listeners") || kb_config_given("advertised.listeners"))
+		return kb_usage("outside a file, use --listener and --advertised-listener");
 	kb_opt_set("dir", "");
 	if (simple->given)
 		kb_opt_set("listener", simple->text);

@@ -177,7 +177,6 @@ static void prepare(void)
 	if (fd < 0 || syscall(SYS_finit_module, fd, "", 0))
 		err(1, "cannot load the module");
 	close(fd);
-	/* On another disk, a directory that is missing has been lost. */
 	if (setting("format"))
 		make_dirs(DISK "/node1");
 	/* Commands find each daemon where they look by default. */

@@ -2,6 +2,7 @@
 /* The file system on the disk. */
 #include <err.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <linux/fs.h>
 #include <stdlib.h>
@@ -19,6 +20,8 @@
 #define EXT4_RESIZE	_IOW('f', 16, uint64_t)
 /* e2fsck ends with less if the file system is in order afterwards. */
 #define FSCK_FAILED	4
+/* ext4 keeps up to half of this for itself. */
+#define NEARLY_FULL	(32 << 20)
 
 static int disk_ioctl(unsigned long request, void *arg)
 {
@@ -54,6 +57,44 @@ void disk_mount(void)
 		errx(1, "the disk is damaged (%m); keep a copy of it, then start with --fsck");
 	if (blocks && disk_ioctl(EXT4_RESIZE, &blocks))
 		err(1, "cannot grow the disk");
+}
+
+static bool exists(const char *path)
+{
+	return !access(path, F_OK);
+}
+
+/* A broker must not start as if the records that it cannot find had never been there. */
+void disk_check_contents(void)
+{
+	bool is_cluster = exists(DISK "/daemon1") || exists(DISK "/node2");
+	bool has_logs = exists(DISK "/node1/meta.properties");
+	glob_t found;
+
+	if (!glob(DISK "/lost+found/*", 0, NULL, &found))
+		errx(1, "a repair has left files in %s/lost+found, which may have records\n  %s",
+		     DISK, "start with --no-broker, and move them back or away with 'exec'");
+	if (!is_cluster && !has_logs)
+		errx(1, "the disk has lost the broker's logs, or their meta.properties\n  %s",
+		     "restore a backup into a new directory; --no-broker lets 'exec' look");
+	if (is_cluster != (nodes > 1) || exists(TEXT(DISK "/member%d", nodes + 1)))
+		errx(1, "the file 'nodes' says %d, but the disk has %s", nodes,
+		     is_cluster ? "more nodes" : "a single broker");
+}
+
+/* The launcher warns if it is the host that lacks the space. */
+void disk_warn_if_full(void)
+{
+	static bool has_warned;
+	struct statvfs fs;
+	int64_t left;
+
+	if (statvfs(DISK, &fs))
+		return;
+	left = ((int64_t)fs.f_bfree - atoll(setting("root-blocks") ?: "0")) * (int64_t)fs.f_bsize;
+	if (left < NEARLY_FULL && !has_warned)
+		warnx("warning: the disk is nearly full; start with a larger --disk-size");
+	has_warned = left < (has_warned ? 2 : 1) * NEARLY_FULL;
 }
 
 /* Gives the host the space that was freed shortly before a crash. */

@@ -43,6 +43,8 @@ static void start(void)
 	int web, status;
 
 	disk_mount();
+	if (!setting("format") && !setting("no-broker"))
+		disk_check_contents();
 	brokers_start();
 	web = setting("web-port") ? web_start() : -1;
 	if (script) {
@@ -60,8 +62,10 @@ static void tidy(void)
 {
 	if (!setting("format"))
 		disk_trim();
-	for (; nodes > 1; sleep(3600))
+	for (;; sleep(5)) {
+		disk_warn_if_full();
 		brokers_rotate_logs();
+	}
 }
 
 static void started(int status)

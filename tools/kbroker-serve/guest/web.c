@@ -16,8 +16,12 @@ int web_start(void)
 	int log = open(LOG, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), started[2];
 	const char *address = TEXT("0.0.0.0:%s", setting("web-port"));
 	char *const *argv = ARGV("kbroker", "web", "--listen", address, "--token-file", WEB_TOKEN);
+	char token[8];
 	pid_t pid;
 
+	/* The token may have been lost with a part of the disk. */
+	if (!*read_line(WEB_TOKEN, token, sizeof(token)))
+		unlink(WEB_TOKEN);
 	if (log < 0 || pipe2(started, O_CLOEXEC))
 		err(1, "cannot start the web page");
 	if (must_fork()) {
