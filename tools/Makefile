@@ -208,10 +208,13 @@ $(BUILD)/gen/web_files.h: $(TOP)/tools/kbroker/web/embed.sh $(WEB_FILES)
 	@$< $(WEB_FILES) > $@.tmp
 	@mv $@.tmp $@
 
+# Each make runs this, and several may run at once. It writes the header only when that changes.
+define_if = line=$$($(PKG_CONFIG) $2 && printf '\043define $1'); \
+	[ -e $@ ] && [ "$$line" = "$$(cat $@)" ] || echo "$$line" >$@
+
 $(BUILD)/gen/web_config.h: FORCE
 	@mkdir -p $(dir $@)
-	@if $(PKG_CONFIG) --exists libmicrohttpd; then echo '#define KB_HAVE_MICROHTTPD'; fi > $@.tmp
-	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
+	@$(call define_if,KB_HAVE_MICROHTTPD,--exists libmicrohttpd)
 
 $(addprefix $(BUILD)/obj/web/,cmd_web.o server.o): $(BUILD)/gen/web_config.h
 $(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
@@ -219,8 +222,7 @@ $(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 # Whether libcurl is there, for backups in S3. Earlier versions lack options that they need.
 $(BUILD)/gen/have_curl.h: FORCE
 	@mkdir -p $(dir $@)
-	@if $(PKG_CONFIG) --atleast-version=7.88 libcurl; then echo '#define KB_HAVE_CURL'; fi > $@.tmp
-	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
+	@$(call define_if,KB_HAVE_CURL,--atleast-version=7.88 libcurl)
 
 $(addprefix $(BUILD)/obj/backup/store/,s3.o s3_http.o): $(BUILD)/gen/have_curl.h
 

@@ -152,7 +152,8 @@ void ks_confine_kernel(const struct ks_plan *plan, int program)
 	scmp_filter_ctx filter = new_filter();
 	int rules;
 
-	check(kt_sandbox_keep(0));
+	/* Root may share a directory that belongs to somebody else. */
+	check(kt_sandbox_keep(plan->host_files || *plan->shares ? KT_CAP(DAC_OVERRIDE) : 0));
 	if (landlock_abi() > 0) {
 		rules = new_rules();
 		allow_file(rules, program,

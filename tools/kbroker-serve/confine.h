@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Confines the two processes that read what clients send. Neither keeps a capability. seccomp lets
- * them open no file and no socket, unless an option needs that; Landlock then limits the files.
+ * Confines the two processes that read what clients send. They keep no capability, and seccomp
+ * lets them open no file and no socket, unless an option needs that. Landlock limits the files.
  * A process that cannot be confined ends.
  */
 #ifndef KBROKER_SERVE_CONFINE_H

@@ -82,8 +82,9 @@ static int create(struct ks_disk *disk)
 	    (!faccessat(disk->dir, "nodes", F_OK, 0) && faccessat(disk->dir, "disk.new", F_OK, 0)))
 		return kb_fail(ENOENT, "bring it back; or empty the directory to begin again",
 			       "%s/disk is missing, and with it all records", plan->data);
-	if (kb_opt_has("no-broker") && !plan->temporary)
-		return kb_fail(ENOENT, NULL, "%s has no disk to look at", plan->data);
+	if ((kb_opt_has("no-broker") || kb_opt_has("fsck")) && !plan->temporary)
+		return kb_fail(ENOENT, "--data names the broker's directory", "%s has no disk",
+			       plan->data);
 	discard_new(disk);
 	disk->fd = openat(disk->dir, "disk.new", O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (disk->fd < 0 || flock(disk->fd, LOCK_EX | LOCK_NB))

@@ -22,6 +22,7 @@ def tinker(data, script):
 
 
 def lost_files():
+    ends("--fsck makes no new disk", call("--fsck", "--", "true"), 1, "has no disk")
     with Broker("--data", "lost", "--topic", "t") as broker:
         broker.sh("echo kept >/dev/kbroker/t/0")
     tinker("lost", "cp -a node1 whole; mv node1/t-0 lost+found/#12")
