@@ -20,6 +20,7 @@
 #define AT(node, ...)	ARGV("kbroker", "--broker", NAME(node), __VA_ARGS__)
 /* A cluster that still has a problem after this time is opened with a warning. */
 #define SETTLE_SECONDS	30
+#define RESTART_SECONDS	10
 #define DAEMON_LOG_MAX	(4 << 20)
 
 /* Runs @step for all nodes at once, each in its network namespace. */
@@ -277,12 +278,14 @@ void brokers_rotate_logs(void)
 /* Each of them ends at once if it runs already. */
 static void restart_daemons(int node)
 {
-	char *list;
+	char *output, *list;
 
-	if (!is_running(node))
-		return;
-	if (nodes > 1)
-		run_captured(AT(node, "cluster", "start", "--no-broker"), NULL);
+	while (nodes > 1 && is_running(node) &&
+	       run_captured(AT(node, "cluster", "start", "--no-broker"), &output)) {
+		warnx("warning: the daemon of node %d does not return yet: %s", node, output);
+		free(output);
+		sleep(RESTART_SECONDS);
+	}
 	run_captured(AT(node, "listener", "list", "--json"), &list);
 	if (strstr(list, "\"certificate\""))
 		run_captured(ARGV("kbroker-tlsd", "--daemon"), NULL);

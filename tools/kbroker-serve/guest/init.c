@@ -22,7 +22,8 @@
 #define HOST_PATH KS_PREFIX "/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:" KS_PREFIX "/base"
 
 static int control;
-static pid_t starter, stopper;
+static pid_t starter, stopper, restarter;
+static bool daemon_has_died;
 
 /* ---- the start and the stop ---- */
 
@@ -116,9 +117,14 @@ static void reap(int signals)
 			started(status);
 		else if (child.si_pid == stopper)
 			stopped(status);
-		else if (status && !stopper &&
-			 (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd")))
-			in_child(brokers_restart_daemons);
+		else if (child.si_pid == restarter)
+			restarter = 0;
+		else if (status && (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd")))
+			daemon_has_died = true;
+	}
+	if (daemon_has_died && restarter <= 0 && !stopper) {
+		restarter = in_child(brokers_restart_daemons);
+		daemon_has_died = restarter < 0;
 	}
 }
 
