@@ -10,6 +10,22 @@ from serve_lib import PATIENCE, WORK, Broker, call, ends, run, sh, signal_all, s
 from tap import equal, say
 from waits import comes_true, wait_for
 
+# With this in LD_PRELOAD, the wall clock is a day ahead while the file "jump" exists.
+JUMP = """
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *now)
+{
+    int ret = syscall(SYS_clock_gettime, clock, now);
+
+    if (clock == CLOCK_REALTIME && !access("jump", F_OK))
+        now->tv_sec += 86400;
+    return ret;
+}
+"""
+
 
 def start(data):
     return call("--data", data, "--", "true")
@@ -70,7 +86,7 @@ def clock():
         before = time.time()
         return before - 2 < int(broker.sh("date +%s")) - seconds < time.time() + 2
 
-    sh("gcc", "-shared", "-fPIC", "-o", WORK / "jump.so", SOURCE)
+    sh("gcc", "-shared", "-fPIC", "-o", WORK / "jump.so", write("jump.c", JUMP))
     with Broker("--data", "clock", env={"LD_PRELOAD": f"{WORK}/jump.so"}) as broker:
         write("jump", "")
         say(comes_true(lambda: is_ahead(86400)), "the clock jumps with the host's")
@@ -78,5 +94,4 @@ def clock():
         say(comes_true(lambda: is_ahead(0)), "and back")
 
 
-SOURCE = Path(__file__).resolve().with_name("jump.c")
 run(lost_files, wrong_nodes, running, frozen, clock)

@@ -77,7 +77,7 @@ void disk_check_contents(void)
 	if (!is_cluster && !has_logs)
 		errx(1, "the disk has lost the broker's logs, or their meta.properties\n  %s",
 		     "restore a backup into a new directory; --no-broker lets 'exec' look");
-	if (is_cluster != (nodes > 1) || exists(TEXT(DISK "/member%d", nodes + 1)))
+	if ((is_cluster ? nodes == 1 : nodes > 1) || exists(TEXT(DISK "/member%d", nodes + 1)))
 		errx(1, "the file 'nodes' says %d, but the disk has %s", nodes,
 		     is_cluster ? "more nodes" : "a single broker");
 }
