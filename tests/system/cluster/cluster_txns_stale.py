@@ -57,6 +57,8 @@ def main(nodes):
         equal(f"{producer.name}: it writes", write(producer), 0)
         equal(f"{producer.name}: the old coordinator does not end it", end_at(producer, old), None)
         equal(f"{producer.name}: the new one commits", producer.end(True), 0)
+    old.start_daemon()
+    say(whole(nodes, "t") and whole(nodes, STATE), "with its daemon, the old one is in sync again")
 
 
 if __name__ == "__main__":
