@@ -6,7 +6,8 @@ import signal
 from pathlib import Path
 
 from serve_clients import Ledger
-from serve_lib import AS_USER, PATIENCE, WORK, Broker, Launcher, call, ends, processes, run, write
+from serve_lib import (AS_USER, PATIENCE, WORK, Broker, Launcher, call, ends, processes, run,
+                       signal_all, spawn, write)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -14,8 +15,13 @@ OPTIONS = ("--topic", "t", "--no-web", "--disk-size", "256M")
 STEPS = "flock,ftruncate,clone,fsync,rename,renameat,symlink"
 
 
-def all_end():
-    return comes_true(lambda: not processes(), PATIENCE)
+def left_behind():
+    """Names the processes that do not end, and kills them so that they fail only one check."""
+    if comes_true(lambda: not processes(), PATIENCE):
+        return []
+    names = [Path(f"/proc/{pid}/comm").read_text().strip() for pid in processes()]
+    signal_all(signal.SIGKILL)
+    return names
 
 
 def under_load():
@@ -32,7 +38,7 @@ def under_load():
             ledger.grows(20)
             os.kill(launcher.process.pid if whom == "launcher" else launcher.child(whom), number)
             ends(f"{number.name} for the {whom} ends the broker", launcher.end(), status, pattern)
-        say(all_end(), "no process is left", processes())
+        equal("no process is left", left_behind(), [])
     with Broker(*OPTIONS):
         ledger.check("all acknowledged records have outlasted that")
 
@@ -42,14 +48,29 @@ def second_signal():
     os.kill(broker.child("kernel"), signal.SIGSTOP)
     wait_for(lambda: broker.process.terminate() or broker.process.poll() is not None)
     ends("a further signal cuts the power of a kernel that hangs", broker.end(), 1, "power was cut")
-    say(all_end(), "no process is left", processes())
+    equal("no process is left", left_behind(), [])
+
+
+def while_a_program_starts():
+    """strace holds a new process of the kernel before it can ask to die with its parent."""
+    broker = Broker(*OPTIONS)
+    kernel = broker.child("kernel")
+    tracer = Launcher("-f", "-p", kernel, "-e", "trace=prctl", "-e", "signal=none",
+                      "-e", f"inject=prctl:delay_enter={PATIENCE}s", program=("strace",))
+    tracer.says("attached")
+    spawn("exec", "--data", broker.data, "true")
+    tracer.says(r"prctl\(")
+    broker.end(signal.SIGKILL)
+    wait_for(lambda: kernel not in processes().values(), PATIENCE)
+    tracer.end(signal.SIGKILL)
+    equal("killed while a program starts inside: no process is left", left_behind(), [])
 
 
 def recovers(name, data):
-    ended = all_end()
+    left = left_behind()
     with Broker("--data", data, *OPTIONS):
-        equal(f"{name}: all processes end, and the next start works", (ended, Ledger().write()),
-              (True, 0))
+        equal(f"{name}: all processes end, and the next start works", (left, Ledger().write()),
+              ([], 0))
 
 
 def steps_of_the_launcher():
@@ -91,4 +112,5 @@ def twice_at_once():
     equal("and the other one serves", Ledger().write(), 0)
 
 
-run(under_load, second_signal, steps_of_the_launcher, steps_inside, twice_at_once)
+run(under_load, second_signal, while_a_program_starts, steps_of_the_launcher, steps_inside,
+    twice_at_once)
