@@ -5,9 +5,23 @@ import sys
 import time
 
 from serve_clients import Ledger, kcat
-from serve_lib import PATIENCE, Broker, run, signal_all
+from serve_lib import AS_USER, PATIENCE, WORK, Broker, run, signal_all
 from tap import equal, say
 from waits import comes_true
+
+
+def check_clock(name, broker):
+    before, inside, after = time.time(), float(broker.sh("echo $EPOCHREALTIME")), time.time()
+    say(before - 1 < inside < after + 1, name, before, inside, after)
+
+
+def during_the_boot():
+    """The kernel creates its timer after it has read the time, and before it has a clock source."""
+    strace = ("strace", "-Df", "-o", WORK / "boot", "-e", "trace=timer_create", "-e", "signal=none",
+              "-e", "inject=timer_create:delay_enter=3s")
+    with Broker("--no-web", program=(*strace, *AS_USER, "kbroker-serve")) as broker:
+        say("DELAYED" in (WORK / "boot").read_text(), "strace holds up the boot")
+        check_clock("the clock is right after that", broker)
 
 
 def suspended():
@@ -21,12 +35,11 @@ def suspended():
             signal_all(signal.SIGCONT)
             ledger.grows(20)
         ledger.check("a writer goes on with its connection, and nothing is lost")
-        before, inside, after = time.time(), float(broker.sh("echo $EPOCHREALTIME")), time.time()
-        say(before - 1 < inside < after + 1, "the clock inside is right", before, inside, after)
+        check_clock("the clock inside is right", broker)
         kcat("-Pt", "t", "-X", "enable.idempotence=true", given="after\n", port=7000)
         equal("the cluster goes on", kcat("-Cqt", "t", "-c", "2", port=7000), "before\nafter\n")
         say(comes_true(lambda: not cluster.exec("kbroker", "cluster", "status", "--check")[0],
                        PATIENCE), "and is whole")
 
 
-run(suspended)
+run(during_the_boot, suspended)
