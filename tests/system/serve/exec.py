@@ -72,6 +72,8 @@ def terminal():
                     stdin=theirs, stdout=theirs, stderr=theirs, start_new_session=False)
     shows("a terminal gets a shell", b"", b" # ")
     shows("it has the window's size", b"stty size\n", b"30 100")
+    # Before each prompt, bash reads the size and sets it again.
+    shows("the prompt returns", b"", b" # ")
     resize(40, 120)
     shows("and follows a change", b"until stty size | grep ^40; do sleep 0.1; done\n", b"40 120")
     shows("a reader follows a topic", b"cat /dev/kbroker/t/all\n", b"host\r\n")
@@ -100,7 +102,7 @@ def main():
     terminal()
     users(broker)
     process = begin("true")
-    broker.end(signal.SIGKILL)
+    broker.crash()
     equal("exec gives 125 if the broker dies", process.wait(PATIENCE), 125)
     ends("and if none runs", call("exec", "--port", 9092, "true"), 125, "no broker")
     with Broker("--data", "data"):

@@ -74,7 +74,7 @@ def last_block():
     with ledger.writing():
         ledger.grows(5)
         fill_unnoticed(broker)
-        broker.end(signal.SIGKILL)
+        broker.crash()
     leave(200)
     with Broker(*OPTIONS):
         ledger.check("nor does one that is killed while it waits")

@@ -83,7 +83,9 @@ def processes():
     for path in Path("/proc").glob("[0-9]*"):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
             state, parent = (path / "stat").read_text().rpartition(")")[2].split()[:2]
-            if state != "Z" and int(path.name) not in (1, os.getppid(), os.getpid()):
+            # A zombie keeps its files and locks until its last thread has ended.
+            lives = state != "Z" or len(os.listdir(path / "task")) > 1
+            if lives and int(path.name) not in (1, os.getppid(), os.getpid()):
                 found[int(path.name)] = int(parent)
     return found
 
@@ -124,6 +126,12 @@ class Launcher:
         if number:
             self.process.send_signal(number)
         return self.process.wait(PATIENCE), self.said()
+
+    def crash(self):
+        """Kills the launcher, and waits until its machine has let go of its lock and ports."""
+        machine = {self.child("kernel"), self.child("network")}
+        self.end(signal.SIGKILL)
+        wait_for(lambda: machine.isdisjoint(processes()), PATIENCE)
 
 
 class Broker(Launcher):
