@@ -27,6 +27,8 @@ make_disk()
 	rm -f "$data/nodes" "$data/disk.new"
 	(umask 077 && truncate -s "${disk_size}M" "$data/disk.new")
 	mkfs.ext4 -q -F -E nodiscard,lazy_journal_init=1 "$data/disk.new"
+	# Only a disk with this mark may lack the logs. The first start removes it.
+	debugfs -w -R 'mkdir unused' "$data/disk.new" 2>/dev/null
 	echo "$nodes" >"$data/nodes"
 	sync "$data/disk.new" "$data/nodes"
 	mv "$data/disk.new" "$data/disk"
