@@ -35,6 +35,10 @@ class Job:
         """Returns whether it runs virtual machines, or a user-mode kernel with two processors."""
         raise NotImplementedError
 
+    def alone(self) -> bool:
+        """Returns whether no other job may run beside it."""
+        return False
+
     def repeat(self) -> str:
         """Returns the command that runs this job alone."""
         raise NotImplementedError
@@ -54,6 +58,10 @@ class CommandJob(Job):
         return "--kernel" in command or command[0].startswith(
             ("tests/compat/platforms/deb/", "tests/compat/platforms/distributions/",
              "tests/system/make/"))
+
+    def alone(self) -> bool:
+        # Three busy emulated machines miss their deadlines with a part of the processors.
+        return self.row.command[0].startswith("tests/faults/machines/")
 
     def repeat(self) -> str:
         if self.when == "long":     # Its name may stand for another kernel after a change.

@@ -102,8 +102,8 @@ def judge(job: TestJob, text: str, status: str) -> Outcome:
 
 def run(jobs: list[TestJob], host: Host, timeout: int | None) -> list[Outcome]:
     """Returns the outcomes of the first jobs, at least one. The others have not begun."""
-    (BUILD / "running").mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=BUILD / "running",
+    (BUILD / "live").mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=BUILD / "live",
                                      prefix=Path(jobs[0].name).name + ".") as name:
         share = Path(name).resolve()
         watch = Watch(share, [timeout or real_limit(job) for job in jobs])

@@ -107,6 +107,8 @@ class Schedule:
 
     def take(self) -> list[Job]:
         """Returns the next job that can start, with the tests that share its machine."""
+        if any(job.alone() for job, *_ in self.running.values()):
+            return []
         # With more emulated machines than processors, their tests would time out.
         full = sum(batch[0].emulates() for batch in self.running.values()) >= \
             len(os.sched_getaffinity(0))
@@ -114,6 +116,8 @@ class Schedule:
         busy = {job.name for job, *_ in self.running.values() if isinstance(job, CommandJob)}
         for job in list(self.waiting):
             if set(job.needs) - set(self.built) or (full and job.emulates()) or job.name in busy:
+                continue
+            if job.alone() and self.running:
                 continue
             self.waiting.remove(job)
             if self.drop(job):
