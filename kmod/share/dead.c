@@ -410,7 +410,8 @@ static void kbr_dead_letters_choose(struct kbr_dead_letters *dead, const struct 
 
 	for (; job && dead->count < KBR_DEAD_LETTERS_MAX; job = kbr_share_table_find_dying(t, job->offset + 1))
 		dead->writes[dead->count++] = (struct kbr_dead_write) {
-			.offset = job->offset, .deliveries = job->deliveries, .rejected = job->state == KBR_JOB_REJECTED,
+			.offset = job->offset, .deliveries = job->deliveries,
+			.rejected = job->state == KBR_JOB_REJECTED,
 		};
 }
 

@@ -468,7 +468,8 @@ static int refuse_unstarted(const struct kb_patterns *asked)
 			for (n = 0, counts = !asked->count; n < asked->count; n++)
 				counts |= kb_mirror_has_topic(&mirror, asked->list[n]);
 			if (counts && access(state, F_OK))
-				ret = kb_fail(ENOENT, "start it with systemctl, or remove it with 'kbroker mirror delete'",
+				ret = kb_fail(ENOENT,
+					      "start it with systemctl, or remove it with 'kbroker mirror delete'",
 					      "the mirror %s is saved, but has never run", mirror.name);
 			free(state);
 		}

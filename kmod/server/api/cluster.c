@@ -32,11 +32,10 @@ static enum kbr_request_state kbr_describe_cluster_start(struct kbr_request *req
 	kbr_cluster_describe(kbr_request_broker(req), &info);
 	kbr_admin_cluster_id(req, &info, id);
 	kbr_put_s32(w, 0);		/* throttle */
-	if (endpoints == KBR_ENDPOINT_BROKERS) {
+	if (endpoints == KBR_ENDPOINT_BROKERS)
 		kbr_put_error(w, KBR_KAFKA_NONE, NULL);
-	} else {
+	else
 		kbr_put_error(w, KBR_KAFKA_MISMATCHED_ENDPOINT, KBR_NO_CONTROLLER);
-	}
 	if (version >= 1)
 		kbr_put_s8(w, KBR_ENDPOINT_BROKERS);
 	kbr_put_string(w, id);

@@ -7,9 +7,12 @@
 
 #include "kbr_export.h"
 
-/* An export needs only the address, so the declaration has no real type. */
-#define KBR_EXPORT(sym)		\
-	extern char sym[];	\
-	EXPORT_SYMBOL_NS_GPL(sym, KBR_NAMESPACE(KBROKER_KUNIT))
+/*
+ * An export needs only the address, so the declaration has no real type. The argument is one
+ * symbol. It has no name, because checkpatch would take its two uses for two evaluations.
+ */
+#define KBR_EXPORT(...)			\
+	extern char __VA_ARGS__[];	\
+	EXPORT_SYMBOL_NS_GPL(__VA_ARGS__, KBR_NAMESPACE(KBROKER_KUNIT))
 
 #endif /* _KBR_TESTS_LIB_EXPORT_H */

@@ -13,8 +13,8 @@
 /* The longest delay in a backlog, which is longer than most runs, ms */
 #define SIM_BACKLOG_MS		30000
 
-const char sim_overtakes[] = "a job overtakes an earlier one of its key";
-const char sim_returns[] = "a job is delivered after a later one of its key";
+const char *const sim_overtakes = "a job overtakes an earlier one of its key";
+const char *const sim_returns = "a job is delivered after a later one of its key";
 
 /* ---- producing ---- */
 

@@ -190,7 +190,8 @@ bool sim_workers_are_done(struct sim *s);
 /* ---- sim_jobs.c ---- */
 
 /* The two ways in which the order of a key can be broken, as &sim.what */
-extern const char sim_overtakes[], sim_returns[];
+extern const char *const sim_overtakes;
+extern const char *const sim_returns;
 
 /** sim_jobs_burst() - how many records more than usual the next batch for @part has */
 unsigned int sim_jobs_burst(struct sim *s, struct kbr_partition *part);

@@ -32,7 +32,7 @@
  * @epoch: of its next request in the share session
  * @held: jobs that its next request accepts
  * @accepting: jobs that its last request accepts
- * @confirmed: NATS has answered the last acknowledgement of these
+ * @confirmed: NATS has answered the last acknowledgment of these
  * @acks: the encoded acknowledgements of @held
  * @in: bytes that have arrived
  * @len: how many

@@ -130,9 +130,8 @@ static int nats_create(struct kb_target *target, const struct kb_load *load)
 	const char *leader;
 
 	snprintf(request, sizeof(request),
-		 "{\"name\": \"%s\", \"subjects\": [\"s\"], \"storage\": \"file\", \"allow_atomic\": true, "
-		 "\"num_replicas\": %" PRId64 "}",
-		 load->topic, load->replicas);
+		 "{\"name\": \"%s\", \"subjects\": [\"s\"], %s, \"num_replicas\": %" PRId64 "}",
+		 load->topic, "\"storage\": \"file\", \"allow_atomic\": true", load->replicas);
 	if (nats_ask(target, "STREAM.CREATE", load->topic, request, reply))
 		return KB_REFUSED;
 	leader = strstr(reply, "\"leader\":");

@@ -226,8 +226,9 @@ static bool same_group(const json_t *a, const json_t *b)
 }
 
 /*
- * Returns the offsets to set in the topics of these @states, or NULL (reported). A worker that opens an unfinished topic
- * begins at its first record. Such a state cannot be told from that of an interrupted run, so both are replaced.
+ * Returns the offsets to set in the topics of these @states, or NULL (reported). A worker that
+ * opens an unfinished topic begins at its first record. Such a state cannot be told from that of an
+ * interrupted run, so both are replaced.
  */
 static json_t *offsets_to_set(struct kb_restoring *r, enum kb_setting_kind kind, int states, bool warn)
 {

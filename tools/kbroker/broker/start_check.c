@@ -15,7 +15,10 @@
 
 #define REQUIRE_AUTHENTICATION "listeners.require.authentication="
 
-/* 0 or an errno. The socket has the options of the module's, but does not listen, so that no client connects. */
+/*
+ * Returns 0 or a negative errno. The socket has the options of the module's, but does not listen,
+ * so that no client connects.
+ */
 static int try_bind(const struct kb_endpoint *end)
 {
 	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM }, *at;
@@ -24,12 +27,12 @@ static int try_bind(const struct kb_endpoint *end)
 
 	snprintf(port, sizeof(port), "%u", end->port);
 	if (getaddrinfo(end->address, port, &hints, &at))
-		return EINVAL;
+		return -EINVAL;
 	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
 	    (at->ai_family == AF_INET6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on))) ||
 	    bind(fd, at->ai_addr, at->ai_addrlen))
-		err = errno;
+		err = -errno;
 	if (fd >= 0)
 		close(fd);
 	freeaddrinfo(at);
@@ -86,7 +89,7 @@ int kb_start_check_listeners(const char *name, const char *dir, const struct kb_
 				       "cannot start broker %s: listeners.require.authentication is set: a listener on %s needs SASL or client certificates",
 				       name, at);
 		/* Other errors may apply only to this process. */
-		err = is_taken(listeners, i) ? EADDRINUSE : try_bind(end);
+		err = is_taken(listeners, i) ? EADDRINUSE : -try_bind(end);
 		if (err == EADDRINUSE)
 			return kb_fail(err, "choose another port; 'ss -ltnp' shows the programs that listen",
 				       "cannot start broker %s: address %s is already in use", name, at);

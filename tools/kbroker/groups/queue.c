@@ -259,7 +259,8 @@ int kb_job_name_parse(const char *text, struct kb_job_name *job)
 	else
 		valid = sscanf(text, " %10[0-9]:%18[0-9] %c", partition, offset, &more) == 2;
 	if (!valid || atoll(partition) >= KBROKER_TOPIC_PARTITIONS_MAX)
-		return kb_usage("'%s' is not a job, which is PARTITION:OFFSET like 0:17, or TOPIC/PARTITION/OFFSET", text);
+		return kb_usage("'%s' is not a job, which is PARTITION:OFFSET like 0:17, or TOPIC/PARTITION/OFFSET",
+				text);
 	if (topic && *job->topic && strcmp(topic, job->topic))
 		return kb_usage("job %s is not of topic %s, which --topic names", text, topic);
 	job->partition = atoi(partition);

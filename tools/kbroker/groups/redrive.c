@@ -22,6 +22,10 @@
 #include "groups/redriven.h"
 #include "objects.h"
 
+#define TOO_MANY_JOBS \
+	"the partition has as many jobs as share.partition.max.waiting allows " \
+	"(share.partition.max.record.locks before 'kbroker cluster upgrade')"
+
 #define READ_BYTES	16384
 #define AGAIN_MS	20
 /* The bookmark advances at least once per this many dead letters. */
@@ -231,7 +235,7 @@ static int refused(const struct redrive *r, const struct kbroker_message *job, i
 	const char *cause = kb_errno_cause(err), *hint = kb_errno_hint(err);
 
 	if (err == ENOBUFS) {
-		cause = "the partition has as many jobs as share.partition.max.waiting allows (share.partition.max.record.locks before 'kbroker cluster upgrade')";
+		cause = TOO_MANY_JOBS;
 		hint = "let workers finish them, then run the command again for the rest";
 	} else if (err == EAGAIN) {
 		cause = "its partition has no leader, or it waits for another dead letter";

@@ -151,7 +151,7 @@ static int find_free(const struct kb_children *children)
 	return slot;
 }
 
-/* In the child; returns an errno. */
+/* In the child; returns a negative errno. */
 static int execute(struct kb_children *children, int slot, char **argv, const struct kb_delivery *job)
 {
 	setsid();
@@ -160,11 +160,11 @@ static int execute(struct kb_children *children, int slot, char **argv, const st
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	/* If the worker has died already, the guard may have missed this process. */
 	if (getppid() != children->worker)
-		return ESRCH;
+		return -ESRCH;
 	sigprocmask(SIG_SETMASK, &children->mask, NULL);
 	if (!kb_delivery_export(job))
 		execvp(argv[0], argv);
-	return errno;
+	return -errno;
 }
 
 int kb_children_start(struct kb_children *children, char **argv, const struct kb_delivery *job)
@@ -176,7 +176,7 @@ int kb_children_start(struct kb_children *children, char **argv, const struct kb
 		return -errno;
 	pid = fork();
 	if (!pid) {
-		err = execute(children, slot, argv, job);
+		err = -execute(children, slot, argv, job);
 		TEMP_FAILURE_RETRY(write(report[1], &err, sizeof(err)));
 		_exit(EXIT_FAILURE);
 	}

@@ -22,7 +22,7 @@ struct kb_later {
 
 /**
  * struct kb_verdict - the answer for a job
- * @type: the acknowledgement
+ * @type: how the job is acknowledged
  * @delay_ms: the delay of KBROKER_ACK_LATER
  * @reason: how the command has ended, as a sentence; empty if the job is accepted
  */

@@ -125,7 +125,8 @@ int kbroker_worker_change(struct kbroker_worker *worker, int32_t partition, int6
  *
  * The broker also writes them within 100 ms, and when the worker leaves.
  *
- * Return: 0; -ESTALE if an acknowledgement since the last call may have been lost; -ETIMEDOUT, -EINTR or -ENODEV.
+ * Return: 0; -ESTALE if acknowledgements since the last call may have been lost; -ETIMEDOUT,
+ * -EINTR or -ENODEV.
  */
 int kbroker_worker_commit(struct kbroker_worker *worker);
 
