@@ -60,8 +60,8 @@ class CommandJob(Job):
              "tests/system/make/"))
 
     def alone(self) -> bool:
-        # Three busy emulated machines miss their deadlines with a part of the processors.
-        return self.row.command[0].startswith("tests/faults/machines/")
+        # These keep two or three processors busy, and miss their deadlines with a part of one.
+        return self.row.command[0].startswith(("tests/faults/machines/", "tests/faults/races/"))
 
     def repeat(self) -> str:
         if self.when == "long":     # Its name may stand for another kernel after a change.
