@@ -18,7 +18,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
-COMMAND	:= json s3xml s3ini manifest
+COMMAND	:= json s3xml s3ini manifest ledger
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
@@ -44,7 +44,7 @@ DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbroker/,error json properties records/format \
 	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml backup/manifest backup/manifest_read \
 	backup/manifest_write backup/settings backup/finished backup/values backup/store/digest output device \
-	transfer/catalog) netlink/attrs)
+	backup/ledger/text backup/ledger/extent transfer/catalog) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
@@ -63,9 +63,9 @@ $(MODULE:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/module/%.o $(MODULE_OBJE
 $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/kmod/base/base64.o
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
 $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
-# The files of its parser also have requests to the kernel, which it never makes.
-$(BUILD)/manifest: FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
-$(BUILD)/manifest: $(BUILD)/kmod/base/base64.o
+# The files of their parsers also have requests to the kernel, which they never make.
+$(BUILD)/manifest $(BUILD)/ledger: FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
+$(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
 $(TARGETS:%=$(BUILD)/%): $(OBJECTS)
 	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
 

@@ -12,6 +12,8 @@
 #define KB_CONFIG_HOLD_MAX	"retention.hold.max.ms"
 /* A forwarding mirror commits its positions to the consumer group with this prefix and the mirror's name. */
 #define KB_HOLD_MIRROR		"__mirror:"
+/* A backup commits the ends of its history to the group with this prefix and its --hold. */
+#define KB_HOLD_BACKUP		"__backup:"
 
 /**
  * struct kb_retention - the limits of a topic; each number is -1 if it does not apply, or is not known

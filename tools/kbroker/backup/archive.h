@@ -28,7 +28,7 @@ struct kb_archive {
 enum kb_archive_need {
 	KB_NEEDS_NOTHING,	/* a missing directory is created */
 	KB_NEEDS_PLACE,		/* the location must exist, but may be empty */
-	KB_NEEDS_OBJECT,	/* a backup, or the remains of an interrupted backup */
+	KB_NEEDS_OBJECT,	/* a backup, a history, or the remains of an interrupted backup */
 	KB_NEEDS_BACKUP,
 };
 

@@ -13,6 +13,8 @@ static const struct kb_opt make_opts[] = {
 	{ "accept-partial", 0, NULL, "exit with 0 also if the backup lacks something" },
 	{ "no-create", 0, NULL, "fail if the directory does not exist" },
 	{ "warn-after", 0, "SPAN", "show the age of the last whole backup in 'kbroker top', and warn after this time" },
+	{ "keep-history", 0, "SPAN", "from now on, keep each saved record so long, such as 365d" },
+	{ "hold", 0, "NAME", "let the retention of topics that wait for __backup:NAME go on" },
 	KB_OPT_JOBS,
 	KB_OPTS_STORE,
 	{ 0 }
@@ -20,6 +22,7 @@ static const struct kb_opt make_opts[] = {
 
 static const struct kb_opt list_opts[] = {
 	{ "backup", 0, "ID", "show the topics of this backup" },
+	{ "history", 0, NULL, "show the offsets that the history has" },
 	KB_OPTS_STORE,
 	{ 0 }
 };
@@ -42,6 +45,7 @@ static const struct kb_opt prune_opts[] = {
 	{ "origin", 0, "ID", "apply these rules to the backups of this broker or cluster, or of 'all'" },
 	{ "sweep-after", 0, "PERCENT", "remove objects only once the backups have added this share" },
 	{ "backup", 0, "ID", "remove this backup; repeatable" },
+	{ "keep-history", 0, "SPAN", "change how long the history is kept; 'none' removes it" },
 	{ "dry-run", 'n', NULL, "show what would be removed" },
 	KB_OPTS_STORE,
 	{ 0 }

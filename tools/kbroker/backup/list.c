@@ -5,6 +5,7 @@
 
 #include "backup/archive.h"
 #include "backup/commands.h"
+#include "backup/ledger/steps.h"
 #include "kbroker.h"
 
 void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest)
@@ -193,6 +194,8 @@ int kb_backup_list(int argc, char **argv)
 	int ret;
 
 	(void)argc;
+	if (kb_opt_has("history"))
+		return kb_ledger_list(argv[0]);
 	ret = kb_archive_open(argv[0], KB_NEEDS_BACKUP, &archive);
 	if (ret != KB_OK)
 		return ret;

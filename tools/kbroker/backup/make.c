@@ -18,6 +18,7 @@
 #include "backup/commands.h"
 #include "backup/finished.h"
 #include "backup/freshness.h"
+#include "backup/ledger/steps.h"
 #include "backup/lock.h"
 #include "backup/saving.h"
 #include "backup/workers.h"
@@ -398,6 +399,7 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_brok
 		free(saving->topics[i].errors);
 	}
 	ret = ret ?: drop_deleted(nl, saving) ?: publish(saving, lock);
+	ret = ret ?: kb_ledger_update(nl, saving, lock);
 	kb_lock_release(lock);
 	return ret ?: print_result(&saving->manifest);
 }
@@ -436,7 +438,7 @@ static int read_options(struct kb_choice *choice, int *jobs)
 	while ((pattern = kb_opt_nth("topic", choice->count)))
 		if (kb_choice_add(choice, pattern))
 			return KB_USAGE;
-	return kb_choice_check_excluded() ?: kb_workers_jobs(jobs);
+	return kb_choice_check_excluded() ?: kb_workers_jobs(jobs) ?: kb_ledger_check_options();
 }
 
 /** kb_backup_make() - "kbroker backup PLACE" */

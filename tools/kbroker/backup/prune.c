@@ -13,6 +13,7 @@
 #include "backup/broker_info.h"
 #include "backup/commands.h"
 #include "backup/damage.h"
+#include "backup/ledger/steps.h"
 #include "backup/lock.h"
 #include "backup/pruning.h"
 #include "backup/tree.h"
@@ -147,7 +148,9 @@ static int choose_backups(struct pruning *p)
 		return KB_REFUSED;
 	if (kb_keep_is_set(&p->keep) && (apply_rules(p) || kb_keep_undamaged(&p->archive, state->heads)))
 		return KB_REFUSED;
-	p->sweeps = i || is_sweep_due(p);
+	if (kb_ledger_spare(&p->archive, state->heads))
+		return KB_REFUSED;
+	p->sweeps = i || kb_opt_has("keep-history") || is_sweep_due(p);
 	return KB_OK;
 }
 
@@ -226,7 +229,9 @@ static int find_garbage(struct pruning *p)
 	p->state = (struct kb_prune_state) { p->state.heads, kb_now_ms() };
 	err = err ?: store->ops->list(store, KB_KEY_RECORDS, take_garbage, p) ?:
 	      store->ops->list(store, KB_KEY_MANIFESTS, take_garbage, p);
-	return err ? kb_archive_refuse(err) : KB_OK;
+	if (err)
+		return kb_archive_refuse(err);
+	return kb_ledger_sweep(&p->archive, p->lock, &p->garbage, &p->bytes);
 }
 
 /* ---- removing ---- */
@@ -329,6 +334,8 @@ static void print_text(const struct pruning *p)
 
 static int prune(struct pruning *p)
 {
+	if (kb_ledger_check_prune())
+		return KB_USAGE;
 	if (!kb_opt_has("dry-run") &&
 	    (kb_lock_take(p->archive.store, KB_LOCK_PRUNE, &p->lock) || kb_archive_refresh(&p->archive)))
 		return KB_REFUSED;

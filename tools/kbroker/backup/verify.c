@@ -6,6 +6,7 @@
 
 #include "backup/commands.h"
 #include "backup/damage.h"
+#include "backup/ledger/steps.h"
 #include "backup/lock.h"
 #include "backup/tree.h"
 #include "backup/workers.h"
@@ -288,7 +289,12 @@ int kb_backup_verify(int argc, char **argv)
 	      kb_archive_open(argv[0], KB_NEEDS_BACKUP, &v.archive);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_lock_take(v.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&v.archive) ?: verify(&v);
+	ret = kb_lock_take(v.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&v.archive);
+	if (ret == KB_OK) {
+		ret = verify(&v);
+		if (!kb_opt_has("backup") && !kb_interrupted())
+			ret = kb_ledger_verify(&v.archive, v.jobs, v.share) ?: ret;
+	}
 	kb_lock_release(lock);
 	kb_keys_free(&v.damaged);
 	free(v.list);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* How long groups keep the records of a topic; see holding.h. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -8,6 +9,12 @@
 #include "groups/holding.h"
 
 #define DAY_MS	(24 * 3600 * INT64_C(1000))
+
+static bool is_placed(const struct kb_held_topic *topic, const struct kb_group_offset *at)
+{
+	return !strcmp(at->topic, topic->name) && at->committed >= 0 &&
+	       (size_t)at->partition < topic->count;
+}
 
 /* Returns whether the oldest unfinished record is in a partition without a position, which is kept as a whole. */
 static bool find_age(const struct kb_held_topic *topic, const struct kb_group *group, struct kb_holding *holding)
@@ -18,7 +25,7 @@ static bool find_age(const struct kb_held_topic *topic, const struct kb_group *g
 	for (i = 0; group && i < group->count; i++) {
 		const struct kb_group_offset *at = &group->offsets[i];
 
-		if (strcmp(at->topic, topic->name) || at->committed < 0 || (size_t)at->partition >= topic->count)
+		if (!is_placed(topic, at))
 			continue;
 		placed[at->partition] = true;
 		holding->absent = false;
@@ -33,6 +40,46 @@ static bool find_age(const struct kb_held_topic *topic, const struct kb_group *g
 	}
 	free(placed);
 	return unplaced;
+}
+
+/* A place has the only copy of old records, so each limit that overrides its hold is announced. */
+static void judge_backup(const struct kb_held_topic *topic, const struct kb_group *group,
+			 struct kb_holding *holding)
+{
+	int64_t max_ms = topic->hold->held_ms, max_bytes = topic->hold->bytes, unsaved = 0;
+	bool *placed = kb_alloc(topic->count + 1);
+	const struct kb_group_offset *lost = NULL;
+	char now[24], limit[24];
+	size_t i;
+
+	for (i = 0; group && i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		if (!is_placed(topic, at))
+			continue;
+		placed[at->partition] = true;
+		unsaved = MAX(unsaved, at->lag_bytes);
+		lost = at->committed < at->start ? at : lost;
+	}
+	for (i = 0; i < topic->count; i++)
+		unsaved = MAX(unsaved, placed[i] ? 0 : topic->bytes[i]);
+	free(placed);
+	if (lost)
+		snprintf(holding->text, sizeof(holding->text), "offsets %" PRId64 " to %" PRId64
+			 " of partition %" PRId32 " were deleted before it had saved them",
+			 lost->committed, lost->start - 1, lost->partition);
+	else if (max_bytes >= 0 && unsaved && unsaved >= max_bytes - max_bytes / 4)
+		snprintf(holding->text, sizeof(holding->text),
+			 "%s of a partition are not saved, and retention.bytes keeps only %s",
+			 kb_human_bytes(unsaved, now), kb_human_bytes(max_bytes, limit));
+	else if (max_ms >= 0 && holding->age_ms >= max_ms - max_ms / 4)
+		snprintf(holding->text, sizeof(holding->text),
+			 "a record that is not saved is %s old, and %s lets it go at %s",
+			 kb_human_span(holding->age_ms, now), KB_CONFIG_HOLD_MAX,
+			 kb_human_span(max_ms, limit));
+	else
+		return;
+	holding->is_ending = true;
 }
 
 void kb_holding_find(const struct kb_held_topic *topic, const char *name, const struct kb_group *group,
@@ -63,6 +110,11 @@ void kb_holding_find(const struct kb_held_topic *topic, const char *name, const 
 		snprintf(holding->text, sizeof(holding->text), "%s record is %s old%s",
 			 !unplaced ? "its oldest unfinished" : holding->absent ? "it has no position, and the oldest" :
 			 "it has no position in a partition whose oldest", kb_human_span(holding->age_ms, span), end);
+	if (!strncmp(name, KB_HOLD_BACKUP, strlen(KB_HOLD_BACKUP))) {
+		holding->kind = "backup";
+		holding->name += strlen(KB_HOLD_BACKUP);
+		judge_backup(topic, group, holding);
+	}
 }
 
 /* The kernel lists the partitions of a topic in order. */
@@ -71,6 +123,8 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
 	struct kb_held_topic *topic = arg;
 
+	topic->bytes = kb_realloc(topic->bytes, (topic->count + 1) * sizeof(*topic->bytes));
+	topic->bytes[topic->count] = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_BYTES]);
 	topic->oldest_ms = kb_realloc(topic->oldest_ms, (topic->count + 1) * sizeof(*topic->oldest_ms));
 	topic->oldest_ms[topic->count++] = oldest ? MAX(kb_now_ms() - kb_attr_s64(oldest), 0) : -1;
 }
@@ -119,5 +173,6 @@ void kb_holdings_report(struct kb_nl *nl, const char *topic, bool fields)
 		for (rest = hold.groups; rest;)
 			report_group(nl, &held, strsep(&rest, ","), fields);
 	free(held.oldest_ms);
+	free(held.bytes);
 	free(hold.groups);
 }

@@ -11,23 +11,26 @@
  * @name: its name
  * @hold: its configs
  * @oldest_ms: for each partition, the age of its oldest record; -1 if it has none, or no replica here
+ * @bytes: for each partition, the size of its log here
  * @count: number of partitions
  */
 struct kb_held_topic {
 	const char *name;
 	const struct kb_retention *hold;
 	int64_t *oldest_ms;
+	int64_t *bytes;
 	size_t count;
 };
 
 /**
  * struct kb_holding - the records of a topic that one group keeps
- * @kind: "group", "queue" or "mirror"
- * @name: the name of the group or the mirror; it points into the caller's text
+ * @kind: "group", "queue", "mirror" or "backup"
+ * @name: the name of the group, mirror or backup; it points into the caller's text
  * @age_ms: age of the oldest record that it has not finished; -1 if there is none
  * @absent: the group has no position in any partition
  * @is_long: that record has outlived retention.ms by a day, or by retention.ms if that is shorter
  * @is_ending: it has outlived retention.ms, and has used three quarters of the time for which it is kept
+ *	For a backup: it has used three quarters of that or of retention.bytes, or lost records
  * @text: a clause with @age_ms and the time for which the record is kept
  */
 struct kb_holding {

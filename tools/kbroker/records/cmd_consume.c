@@ -4,7 +4,8 @@
  *
  * The command opens the device of each partition in batch format and reads them in
  * turn, a few batches at a time. At the end of all partitions it waits in epoll.
- * Records of one partition are printed in order.
+ * Records of one partition are printed in order. With --history, a partition is read from
+ * the backups whenever its next offset is below the log's start.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "backup/ledger/past.h"
 #include "base/limits.h"
 #include "device.h"
 #include "kbroker.h"
@@ -32,11 +34,13 @@
 /**
  * struct source - one partition being read
  * @partition: its number
- * @fd: device, -1 once it is done
+ * @fd: device, -1 once it is done and with --backup
  * @next: next offset to print; records below it are skipped
  * @stop: with --exit the end of the partition when the command started, else INT64_MAX
  * @first_end: end of the partition when it was opened
  * @ready: there may be something to read
+ * @in_past: the log may lack @next, so the history is asked first
+ * @done: it was read to its end
  */
 struct source {
 	int32_t partition;
@@ -45,11 +49,14 @@ struct source {
 	int64_t stop;
 	int64_t first_end;
 	bool ready;
+	bool in_past;
+	bool done;
 };
 
 /**
  * struct consume - the state of the command
  * @dev: the topic
+ * @past: its history, or NULL
  * @sources: its partitions
  * @count: how many
  * @partitions: partitions that the topic had at the last check
@@ -73,6 +80,7 @@ struct source {
  */
 struct consume {
 	struct kb_topic_dev dev;
+	struct kb_past *past;
 	struct source *sources;
 	uint32_t count;
 	uint32_t partitions;
@@ -114,14 +122,17 @@ static const struct kb_opt consume_opts[] = {
 	{ "delimiter", 'D', "TEXT", "print this text after each value (default: \\n)" },
 	{ "null", 'Z', NULL, "print NULL for null keys and values" },
 	{ "unbuffered", 'u', NULL, "write each record to the output at once" },
+	KB_OPTS_PAST,
 	{ 0 }
 };
 
 static void finish_source(struct consume *c, struct source *src)
 {
-	if (src->fd < 0)
+	if (src->done)
 		return;
-	close(src->fd);
+	if (src->fd >= 0)
+		close(src->fd);
+	src->done = true;
 	src->fd = -1;
 	src->ready = false;
 	c->open--;
@@ -148,6 +159,8 @@ static int read_options(struct consume *c)
 		kb_opt_set("exit", NULL);
 	c->until = INT64_MAX;
 	c->start.kind = kb_opt_has("exit") || kb_opt_has("until") ? KB_START_BEGINNING : KB_START_END;
+	if (kb_opt_has("history"))
+		c->start.kind = KB_START_BEGINNING;
 	if (kb_opt_has("from-beginning")) {
 		c->start.kind = KB_START_BEGINNING;
 		if (kb_opt_has("offset"))
@@ -185,6 +198,16 @@ static int leave_out(struct consume *c, struct source *src)
 	return KB_OK;
 }
 
+static int seek_past(struct consume *c, struct source *src)
+{
+	if (c->start.kind == KB_START_OFFSET &&
+	    kb_check_offset("offset", c->start.value, src->first_end) != KB_OK)
+		return KB_USAGE;
+	src->in_past = true;
+	return kb_past_seek(c->past, src->partition, src->fd, &c->start, src->first_end,
+			    &src->next);
+}
+
 /* set the position of a newly opened device */
 static int seek_source(struct consume *c, struct source *src)
 {
@@ -198,6 +221,8 @@ static int seek_source(struct consume *c, struct source *src)
 	src->stop = kb_opt_has("exit") ? pos.high_watermark : INT64_MAX;
 	if (kb_opt_has("exit"))
 		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
+	if (c->past)
+		return seek_past(c, src);
 	switch (c->start.kind) {
 	case KB_START_BEGINNING:
 		reached = lseek(src->fd, 0, SEEK_SET);
@@ -240,7 +265,7 @@ static int open_source(struct consume *c, int32_t partition)
 	struct source *src = &c->sources[c->count];
 	int ret;
 
-	src->partition = partition;
+	*src = (struct source) { .partition = partition };
 	ret = kb_partition_open(&c->dev, partition, O_RDONLY | O_NONBLOCK, &src->fd);
 	if (ret != KB_OK)
 		return ret;
@@ -263,18 +288,44 @@ static int open_source(struct consume *c, int32_t partition)
 	return KB_OK;
 }
 
-static int open_sources(struct consume *c)
+/* With --backup a partition has no device, and ends with its history. */
+static int open_saved(struct consume *c, int32_t partition)
 {
-	struct kbroker_info info;
-	uint8_t *wanted;
-	uint32_t i;
+	int64_t end = kb_past_end(c->past, partition);
+	struct source *src = &c->sources[c->count++];
+	int ret;
+
+	*src = (struct source) { partition, -1, .stop = end, .first_end = end, .ready = true };
+	c->open++;
+	ret = seek_past(c, src);
+	if (src->next >= src->stop)
+		finish_source(c, src);
+	return ret;
+}
+
+static int describe_topic(struct consume *c, struct kbroker_info *info)
+{
 	int ret, fd;
 
+	if (kb_opt_has("backup")) {
+		info->partitions = kb_past_partitions(c->past);
+		return KB_OK;
+	}
 	ret = kb_partition_open(&c->dev, -1, O_RDONLY | O_NONBLOCK, &fd);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_device_info(&c->dev, fd, &info);
+	ret = kb_device_info(&c->dev, fd, info);
 	close(fd);
+	return ret;
+}
+
+static int open_sources(struct consume *c)
+{
+	struct kbroker_info info;
+	int ret = describe_topic(c, &info);
+	uint8_t *wanted;
+	uint32_t i;
+
 	if (ret != KB_OK)
 		return ret;
 	c->partitions = info.partitions;
@@ -284,7 +335,7 @@ static int open_sources(struct consume *c)
 	c->sources = kb_alloc(info.partitions * sizeof(*c->sources));
 	for (i = 0; i < info.partitions && ret == KB_OK; i++)
 		if (wanted[i])
-			ret = open_source(c, (int32_t)i);
+			ret = kb_opt_has("backup") ? open_saved(c, i) : open_source(c, i);
 	free(wanted);
 	return ret;
 }
@@ -322,7 +373,8 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 		return damaged(c, src, "wrong checksum");
 	/* a control batch holds markers of transactions, no records */
 	if (batch->attributes & KBR_BATCH_CONTROL) {
-		src->next = kbr_batch_last_offset(batch) + 1;
+		if (src->next <= kbr_batch_last_offset(batch))
+			src->next = kbr_batch_last_offset(batch) + 1;
 		return KB_OK;
 	}
 	ret = kb_walk_start(&c->walk, batch, data);
@@ -344,23 +396,41 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 		return taken;
 	if (ret < 0)
 		return damaged(c, src, ret == -EBADMSG ? "malformed record" : strerror(-ret));
-	if (src->fd >= 0 && src->next <= kbr_batch_last_offset(batch) && c->printer.left > 0)
+	if (!src->done && src->next <= kbr_batch_last_offset(batch) && c->printer.left > 0)
 		src->next = kbr_batch_last_offset(batch) + 1;
 	if (src->next >= src->stop)
 		finish_source(c, src);
 	return KB_OK;
 }
 
-static int print_batches(struct consume *c, struct source *src, size_t len)
+/*
+ * With --history: has the device reached @offset because retention removed the records before it?
+ * Its first read does not fail for that.
+ */
+static bool was_overtaken(const struct consume *c, struct source *src, int64_t offset)
+{
+	struct kbroker_position pos = { .partition = -1 };
+
+	if (!c->past || src->in_past || offset <= src->next)
+		return false;
+	src->in_past = ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos) || pos.log_start > src->next;
+	return src->in_past;
+}
+
+/* Prints the batches that begin before the offset @end. */
+static int print_batches(struct consume *c, struct source *src, const char *data, size_t len,
+			 int64_t end)
 {
 	struct kbr_batch batch;
 	size_t pos = 0;
 	int ret = KB_OK;
 
-	while (pos < len && src->fd >= 0 && c->printer.left > 0 && ret == KB_OK && !ferror(stdout)) {
-		if (kbr_batch_decode(&batch, c->buf + pos, len - pos) || batch.size > len - pos)
+	while (pos < len && !src->done && c->printer.left > 0 && ret == KB_OK && !ferror(stdout)) {
+		if (kbr_batch_decode(&batch, data + pos, len - pos) || batch.size > len - pos)
 			return damaged(c, src, "malformed batch");
-		ret = print_batch(c, src, &batch, c->buf + pos);
+		if (batch.base_offset >= end || (!pos && was_overtaken(c, src, batch.base_offset)))
+			break;
+		ret = print_batch(c, src, &batch, data + pos);
 		pos += batch.size;
 	}
 	return ret;
@@ -395,8 +465,37 @@ static void reached_end(struct consume *c, struct source *src)
 	struct kbroker_position pos = { .partition = -1 };
 
 	src->ready = false;
-	if (src->stop != INT64_MAX && !ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos) && pos.position >= src->stop)
+	if ((src->stop == INT64_MAX && !c->past) || ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
+		return;
+	if (c->past && pos.log_start > src->next) {
+		src->in_past = true;
+		src->ready = true;
+	} else if (pos.position >= src->stop) {
 		finish_source(c, src);
+	}
+}
+
+/* Reads one object of the history, or changes over to the log. */
+static int read_past(struct consume *c, struct source *src)
+{
+	struct kb_past_piece piece;
+	int ret;
+
+	if (src->next >= src->stop) {
+		finish_source(c, src);
+		return KB_OK;
+	}
+	ret = kb_past_read(c->past, src->partition, src->fd, src->next, &piece);
+	if (ret != KB_OK || kb_interrupted())
+		return ret;
+	if (piece.end == src->next) {
+		src->in_past = false;
+		return lseek(src->fd, src->next, SEEK_SET) < 0 ? read_failed(c, src, errno) : KB_OK;
+	}
+	ret = print_batches(c, src, piece.data, piece.len, piece.end);
+	if (src->next < piece.end)
+		src->next = piece.end;
+	return ret;
 }
 
 /* one read of one partition */
@@ -406,7 +505,7 @@ static int read_source(struct consume *c, struct source *src)
 	int err = errno;
 
 	if (n > 0)
-		return print_batches(c, src, (size_t)n);
+		return print_batches(c, src, c->buf, (size_t)n, INT64_MAX);
 	if (!n)
 		return kb_topic_ended(&c->dev);
 	switch (err) {
@@ -418,6 +517,9 @@ static int read_source(struct consume *c, struct source *src)
 	case EMSGSIZE:
 		return grow_buffer(c, src);
 	case EPIPE:
+		src->in_past = c->past;
+		if (src->in_past)
+			return KB_OK;
 		c->lost++;
 		kb_warn("partition %" PRId32 ": retention removed records from offset %" PRId64
 			" on before they were read", src->partition, src->next);
@@ -474,10 +576,12 @@ static bool read_sources(struct consume *c, int *ret)
 	uint32_t i;
 
 	for (i = 0; i < c->count && c->printer.left > 0 && *ret == KB_OK; i++) {
-		if (c->sources[i].fd < 0 || !c->sources[i].ready)
+		struct source *src = &c->sources[i];
+
+		if (src->done || !src->ready)
 			continue;
 		any = true;
-		*ret = read_source(c, &c->sources[i]);
+		*ret = src->in_past ? read_past(c, src) : read_source(c, src);
 	}
 	return any;
 }
@@ -545,6 +649,18 @@ static void warn_held(struct consume *c)
 	kb_held_warn(&c->held, c->dev.topic);
 }
 
+static int find_topic(struct consume *c, const char *topic)
+{
+	int ret = kb_opt_has("backup") ? kb_check_topic(topic) : kb_topic_dev_find(topic, &c->dev);
+
+	c->dev.topic = topic;
+	if (!kb_opt_has("history"))
+		return ret;
+	if (ret == KB_REFUSED)
+		kb_remark("with --backup, the history is read without the topic and its broker");
+	return ret ?: kb_past_open(topic, &c->past);
+}
+
 static int cmd_consume(int argc, char **argv)
 {
 	struct consume c = { .epfd = -1, .buf_size = READ_BYTES };
@@ -553,13 +669,13 @@ static int cmd_consume(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = kb_opt_ms("timeout-ms", 0, INT32_MAX, &timeout_ms);
+	ret = kb_opt_ms("timeout-ms", 0, INT32_MAX, &timeout_ms) ?: kb_past_check_options();
 	if (ret == KB_OK && kb_opt_has("group"))
 		return kb_consume_group(argv[0], timeout_ms);
 	if (ret == KB_OK)
 		ret = read_options(&c);
 	if (ret == KB_OK)
-		ret = kb_topic_dev_find(argv[0], &c.dev);
+		ret = find_topic(&c, argv[0]);
 	if (ret != KB_OK)
 		goto out;
 	kb_signals_catch();
@@ -581,6 +697,7 @@ out:
 			close(c.sources[i].fd);
 	if (c.epfd >= 0)
 		close(c.epfd);
+	kb_past_close(c.past);
 	free(c.sources);
 	free(c.buf);
 	free(c.walk.headers);

@@ -336,7 +336,7 @@ static void warn_held(struct group_consume *g)
 
 static int read_options(struct group_consume *g)
 {
-	static const char *const others[] = { "partition", "until", "max-memory" };
+	static const char *const others[] = { "partition", "until", "max-memory", "history" };
 	static const char *const choices[] = { "key", "header", "latest" };
 	size_t i;
 

@@ -376,8 +376,9 @@ static bool is_behind(const struct kb_snap *now, size_t i)
 {
 	const struct kb_group *group = &now->groups.list[i];
 
-	/* Nobody consumes the groups in which "group redrive" and forwarding mirrors keep their places. */
-	if (!strncmp(group->name, KB_HOLD_MIRROR, strlen(KB_HOLD_MIRROR)))
+	/* Nobody consumes the groups in which redrives, mirrors and backups keep their places. */
+	if (!strncmp(group->name, KB_HOLD_MIRROR, strlen(KB_HOLD_MIRROR)) ||
+	    !strncmp(group->name, KB_HOLD_BACKUP, strlen(KB_HOLD_BACKUP)))
 		return false;
 	return behind_ms(now, i) >= LAG_MS && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) &&
 	       (group->members_count || now->at_ms - group->state_ms < GROUP_AGE_MS);
@@ -463,10 +464,12 @@ static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic
 	size_t i;
 
 	held.oldest_ms = kb_alloc((held.count + 1) * sizeof(*held.oldest_ms));
+	held.bytes = kb_alloc((held.count + 1) * sizeof(*held.bytes));
 	for (i = 0; i < held.count; i++) {
 		int64_t oldest_ms = now->parts[topic->first + i].oldest_ms;
 
 		held.oldest_ms[i] = oldest_ms < 0 ? -1 : now->at_ms - oldest_ms;
+		held.bytes[i] = now->parts[topic->first + i].bytes;
 	}
 	while ((name = strsep(&rest, ","))) {
 		group = kb_group_find(&now->groups, name);
@@ -479,6 +482,7 @@ static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic
 			    "Topic %s is held by %s %s: %s.", topic->name, holding.kind, holding.name, holding.text);
 	}
 	free(held.oldest_ms);
+	free(held.bytes);
 	free(names);
 }
 

@@ -82,9 +82,16 @@ static bool begins(const char *key, const char *prefix)
 	return !strncmp(key, prefix, strlen(prefix));
 }
 
+/* An object stays authentic when it is copied into the history. */
+static const char *name_of(const char *key)
+{
+	return begins(key, KB_KEY_HISTORY) ? key + strlen(KB_KEY_HISTORY) : key;
+}
+
 /* Locks and marks of damage are empty. */
 static bool is_encrypted(const char *key)
 {
+	key = name_of(key);
 	return begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_RECORDS) || begins(key, KB_KEY_STATE);
 }
 
@@ -103,8 +110,8 @@ static int crypt_put(struct kb_store *store, const char *key, const void *data, 
 	memcpy(header->magic, KB_ENCRYPTED_MAGIC, sizeof(header->magic));
 	memcpy(header->key_id, s->key_id, sizeof(header->key_id));
 	sodium.random(header->nonce, sizeof(header->nonce));
-	sodium.encrypt((uint8_t *)(header + 1), NULL, data, len, (const uint8_t *)key, strlen(key), NULL, header->nonce,
-		       s->key);
+	sodium.encrypt((uint8_t *)(header + 1), NULL, data, len, (const uint8_t *)name_of(key),
+		       strlen(name_of(key)), NULL, header->nonce, s->key);
 	err = s->inner->ops->put(s->inner, key, header, len + OVERHEAD);
 	free(header);
 	return err;
@@ -114,10 +121,10 @@ static int crypt_put(struct kb_store *store, const char *key, const void *data, 
 static int decrypt(struct crypt_store *s, const char *key, const struct header *header, size_t len, void *buf)
 {
 	bool marked = len >= OVERHEAD && !memcmp(header->magic, KB_ENCRYPTED_MAGIC, sizeof(header->magic));
-	const char *place = s->store.location;
+	const char *place = s->store.location, *name = name_of(key);
 
 	if (marked && !sodium.decrypt(buf, NULL, NULL, (const uint8_t *)(header + 1), len - sizeof(*header),
-				      (const uint8_t *)key, strlen(key), header->nonce, s->key))
+				      (const uint8_t *)name, strlen(name), header->nonce, s->key))
 		return 0;
 	if (begins(key, KB_KEY_MANIFESTS) && !marked)
 		return kb_store_fail(-ENOKEY, "%s/%s is not encrypted, so it is refused with a key", place, key);
@@ -170,6 +177,13 @@ static int crypt_remove(struct kb_store *store, const char *key)
 	return inner->ops->remove(inner, key);
 }
 
+static int crypt_copy(struct kb_store *store, const char *from, const char *to)
+{
+	struct kb_store *inner = ((struct crypt_store *)store)->inner;
+
+	return inner->ops->copy(inner, from, to);
+}
+
 static void crypt_close(struct kb_store *store)
 {
 	struct crypt_store *s = (struct crypt_store *)store;
@@ -195,6 +209,7 @@ static const struct kb_store_ops crypt_ops = {
 	.remove = crypt_remove,
 	.close = crypt_close,
 	.blind = crypt_blind,
+	.copy = crypt_copy,
 };
 
 /* @key has room for FILE_BYTES_MAX bytes. */

@@ -132,6 +132,20 @@ static int dir_put(struct kb_store *store, const char *key, const void *data, si
 	return err ? fail(store, err, "write", key) : 0;
 }
 
+static int dir_copy(struct kb_store *store, const char *from, const char *to)
+{
+	const char *old_name, *new_name = to;
+	int old = open_parent(store, from, false, &old_name);
+	int new = old < 0 ? old : open_parent(store, to, true, &new_name);
+	int err = new < 0 ? new : linkat(old, old_name, new, new_name, 0) ? -errno : sync_dir(new);
+
+	if (old >= 0)
+		close(old);
+	if (new >= 0)
+		close(new);
+	return err ? fail(store, err, "link", to) : 0;
+}
+
 static int read_file(int fd, char *buf, size_t room, size_t *len)
 {
 	struct stat st;
@@ -278,6 +292,7 @@ static const struct kb_store_ops dir_ops = {
 	.list = dir_list,
 	.remove = dir_remove,
 	.close = dir_close,
+	.copy = dir_copy,
 };
 
 /* Its parent must exist: a missing one is more likely a disk that is not mounted than a wish. */

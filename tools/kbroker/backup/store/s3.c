@@ -263,6 +263,17 @@ static int s3_put(struct kb_store *store, const char *key, const void *data, siz
 	return call_object(&c, store, key);
 }
 
+static int s3_copy(struct kb_store *store, const char *from, const char *to)
+{
+	const struct kb_s3_config *conf = &((struct s3 *)store)->conf;
+	char *source = kb_asprintf("/%s/%s%s", conf->bucket, conf->prefix, from);
+	struct call c = { .request = { .method = "PUT", .data = "", .source = source } };
+	int ret = call_object(&c, store, to);
+
+	free(source);
+	return ret;
+}
+
 static int s3_get(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len)
 {
 	struct call c = { .request = { .method = "GET", .buf = buf, .room = room } };
@@ -371,7 +382,9 @@ static void s3_close(struct kb_store *store)
 	free(s3);
 }
 
-static const struct kb_store_ops s3_ops = { s3_put, s3_get, s3_list, s3_remove, s3_close };
+static const struct kb_store_ops s3_ops = {
+	s3_put, s3_get, s3_list, s3_remove, s3_close, .copy = s3_copy,
+};
 
 /* One small listing shows wrong settings before any work begins. */
 static int make_contact(struct s3 *s3)

@@ -248,6 +248,8 @@ static bool make_headers(const struct kb_s3_config *conf, const struct kb_s3_req
 		return false;
 	if (conf->token && !add_header(list, "x-amz-security-token", conf->token))
 		return false;
+	if (request->source)
+		return add_header(list, "x-amz-copy-source", request->source);
 	return strcmp(request->method, "PUT") ||
 	       (add_header(list, "content-md5", request->md5) &&
 		add_header(list, "content-type", "application/octet-stream"));

@@ -22,6 +22,7 @@ struct kb_s3_http;
  * @parting: the request cleans up after the command was interrupted, and times out after two seconds
  * @sha256: the digest of @data; kb_s3_request_digest() sets it
  * @md5: its MD5 digest
+ * @source: for a PUT that copies an object, its bucket and key; else NULL
  */
 struct kb_s3_request {
 	const char *method;
@@ -33,6 +34,7 @@ struct kb_s3_request {
 	bool parting;
 	char sha256[65];
 	char md5[25];
+	const char *source;
 };
 
 enum kb_s3_outcome {

@@ -27,28 +27,38 @@ char *kb_s3_host(const struct kb_s3_config *conf)
 	return kb_asprintf("%.*s", (int)strcspn(host, "/"), host);
 }
 
+static char *optional_header(const char *name, const char *value)
+{
+	return value ? kb_asprintf("%s:%s\n", name, value) : kb_strdup("");
+}
+
 static void digest_request(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time,
 			   const char *names, char hex[KB_DIGEST_TEXT_SIZE])
 {
+	char *source = optional_header("x-amz-copy-source", request->source);
+	char *token = optional_header("x-amz-security-token", conf->token);
 	char *host = kb_s3_host(conf), *text;
 	const char *query = strchrnul(request->target, '?');
 	uint8_t digest[KB_DIGEST_LEN];
 
-	text = kb_asprintf("%s\n%s%.*s\n%s\nhost:%s\nx-amz-content-sha256:%s\nx-amz-date:%s\n%s%s%s\n%s\n%s",
+	text = kb_asprintf("%s\n%s%.*s\n%s\nhost:%s\nx-amz-content-sha256:%s\n"
+			   "%sx-amz-date:%s\n%s\n%s\n%s",
 			   request->method, strchrnul(strstr(conf->url, "://") + 3, '/'),
-			   (int)(query - request->target), request->target, query + !!*query, host, request->sha256,
-			   time, conf->token ? "x-amz-security-token:" : "", conf->token ?: "", conf->token ? "\n" : "",
-			   names, request->sha256);
+			   (int)(query - request->target), request->target, query + !!*query, host,
+			   request->sha256, source, time, token, names, request->sha256);
 	kb_digest(text, strlen(text), digest);
 	kb_hex_print(digest, sizeof(digest), hex);
 	free(text);
 	free(host);
+	free(token);
+	free(source);
 }
 
 char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time)
 {
-	const char *names = conf->token ? "host;x-amz-content-sha256;x-amz-date;x-amz-security-token" :
-			    "host;x-amz-content-sha256;x-amz-date";
+	char *names = kb_asprintf("host;x-amz-content-sha256;%sx-amz-date%s",
+				  request->source ? "x-amz-copy-source;" : "",
+				  conf->token ? ";x-amz-security-token" : "");
 	char *scope = kb_asprintf("%.8s/%s/s3/aws4_request", time, conf->region);
 	char *secret = kb_asprintf("AWS4%s", conf->secret), *day = kb_asprintf("%.8s", time), *text, *result;
 	char hex[KB_DIGEST_TEXT_SIZE];
@@ -65,6 +75,7 @@ char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_re
 			     kb_hex_print(key, sizeof(key), hex));
 	explicit_bzero(secret, strlen(secret));
 	free(secret);
+	free(names);
 	free(scope);
 	free(day);
 	free(text);

@@ -20,6 +20,8 @@
 #define KB_KEY_MANIFESTS	"backups/"
 #define KB_KEY_RECORDS		"records/"
 #define KB_KEY_STATE		"state/"
+/* A history has the same prefixes below this one. */
+#define KB_KEY_HISTORY		"_history/"
 
 struct kb_store;
 
@@ -35,6 +37,8 @@ typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, int64_t
  * @remove: remove an object; 0 also if there is none
  * @close: free the store
  * @blind: see kb_store_blind(); NULL unless the store encrypts
+ * @copy: give the object @from the new key @to as well, without sending it again. Only its key in
+ *	the history can be @to. Not every file system or server can do that
  */
 struct kb_store_ops {
 	int (*put)(struct kb_store *store, const char *key, const void *data, size_t len);
@@ -43,6 +47,7 @@ struct kb_store_ops {
 	int (*remove)(struct kb_store *store, const char *key);
 	void (*close)(struct kb_store *store);
 	void (*blind)(const struct kb_store *store, uint8_t *digest);
+	int (*copy)(struct kb_store *store, const char *from, const char *to);
 };
 
 /**
@@ -90,6 +95,8 @@ int kb_store_open_encrypted(const char *location, bool create, const char *key_f
 int kb_store_open_plain(const char *location, bool create, struct kb_store **store);
 int kb_store_open_dir(const char *path, bool create, struct kb_store **store);
 int kb_store_open_s3(const char *url, struct kb_store **store);
+/** kb_store_open_history() - the keys below KB_KEY_HISTORY; close it before @place */
+struct kb_store *kb_store_open_history(struct kb_store *place);
 
 /** kb_store_fail() - note the cause of this thread's failure, and return @err, which is negative */
 int kb_store_fail(int err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

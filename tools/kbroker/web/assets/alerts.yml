@@ -102,7 +102,9 @@ groups:
           summary: "A transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
           description: "Readers wait for its end. See kbroker partition describe."
       - alert: KbrokerGroupBehind
-        expr: max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{consumergroup!~"__(redrive|mirror):.*"}) > 600
+        expr: >-
+          max by (job, consumergroup, topic)
+          (kafka_consumergroup_lag_seconds{consumergroup!~"__(redrive|mirror|backup):.*"}) > 600
         for: 10m
         labels:
           severity: warning

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The extents that lead up to a log. The same topic and offsets can stand for other records after
+ * a loss, and a restored topic has the same records under another id. So an extent precedes a log,
+ * or another extent, if it has the record with which that begins.
+ *
+ * The functions return 0 or a negative errno, and leave the cause in kb_store_error().
+ */
+#ifndef KBROKER_TOOL_BACKUP_LEDGER_CHAIN_H
+#define KBROKER_TOOL_BACKUP_LEDGER_CHAIN_H
+
+#include "backup/ledger/extent.h"
+
+/** struct kb_link - @extent supplies the offsets from its start up to @end; a gap can follow */
+struct kb_link {
+	const struct kb_extent *extent;
+	int64_t end;
+};
+
+/**
+ * struct kb_chain - the history of one partition; zero it to start
+ * @links: the newest first
+ * @count: number of @links
+ * @start: the oldest offset
+ * @end: the start of the log, or without a log the end of the first link
+ * @known: the place has this log, or a predecessor
+ * @rival: an extent with older offsets of the same topic that has another record at @start, or NULL
+ */
+struct kb_chain {
+	struct kb_link *links;
+	size_t count;
+	int64_t start;
+	int64_t end;
+	bool known;
+	const struct kb_extent *rival;
+};
+
+/** kb_chain_to_log() - link @extents to the device @fd, whose position it moves */
+int kb_chain_to_log(struct kb_chain *chain, const struct kb_extents *extents, int fd,
+		    struct kb_buffer *buffer);
+/** kb_chain_to_extent() - link @extents to @last, which becomes the first link */
+int kb_chain_to_extent(struct kb_chain *chain, const struct kb_extents *extents,
+		       const struct kb_extent *last, struct kb_buffer *buffer);
+void kb_chain_free(struct kb_chain *chain);
+
+#endif /* KBROKER_TOOL_BACKUP_LEDGER_CHAIN_H */

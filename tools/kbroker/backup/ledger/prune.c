@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* A prune's part in the history. Backups let records expire, and it removes their objects. */
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/ledger/steps.h"
+
+/**
+ * struct sweeping - the search for garbage
+ * @ends: the whole history is removed
+ * @inventory: its objects; those that stay are marked
+ * @unread: lists that are lost; all objects in their ranges stay
+ * @garbage: the result
+ * @bytes: its size
+ */
+struct sweeping {
+	bool ends;
+	struct kb_inventory inventory;
+	struct kb_keys unread;
+	struct kb_keys *garbage;
+	uint64_t *bytes;
+};
+
+static bool is_ending(void)
+{
+	return !strcasecmp(kb_opt_get("keep-history") ?: "", "none");
+}
+
+int kb_ledger_check_prune(void)
+{
+	int64_t span_ms;
+
+	return is_ending() ? KB_OK : kb_ledger_read_span(&span_ms);
+}
+
+/* A backup that was named with --backup has no origin, and can go if its manifest is lost. */
+static int spare(const struct kb_archive *archive, size_t index, struct kb_head *head)
+{
+	struct kb_manifest manifest;
+	int err;
+
+	if (head->origin) {
+		kb_remark("backup %s stays until it is in the history", archive->ids[index]);
+		head->doomed = false;
+		return KB_OK;
+	}
+	err = kb_archive_read(archive, index, true, &manifest);
+	kb_manifest_free(&manifest);
+	if (err)
+		return kb_run_is_lost(archive->store, err) ? KB_OK : kb_archive_refuse(err);
+	return kb_fail(EBUSY, "the next 'kbroker backup' adds it",
+		       "nothing was removed: backup %s is not in the history", archive->ids[index]);
+}
+
+int kb_ledger_spare(const struct kb_archive *archive, struct kb_head *heads)
+{
+	struct kb_ledger ledger;
+	size_t i;
+	int ret;
+
+	if (is_ending())
+		return KB_OK;
+	ret = kb_ledger_load(archive, &ledger);
+	for (i = 0; i < archive->count && ret == KB_OK && ledger.span_ms; i++)
+		if (heads[i].doomed && !kb_ledger_has_backup(&ledger, archive->ids[i]))
+			ret = spare(archive, i, &heads[i]);
+	kb_ledger_free(&ledger);
+	return ret;
+}
+
+static int mark_runs(struct sweeping *s, const struct kb_tree *tree,
+		     const struct kb_saved_partition *part)
+{
+	struct kb_saved_partition inner;
+	struct kb_stored *stored;
+	char key[KB_KEY_SIZE];
+	int err = 0;
+	size_t i;
+
+	for (i = 0; i < part->count && !err; i++) {
+		kb_run_key(tree->saved, tree->index, &part->runs[i], key);
+		stored = kb_inventory_find(&s->inventory, key);
+		if (stored)
+			stored->mark = 1;
+		if (!part->runs[i].level)
+			continue;
+		err = kb_tree_read(tree, &part->runs[i], &inner);
+		if (!err) {
+			err = kb_interrupted() ? -EINTR : mark_runs(s, tree, &inner);
+		} else if (kb_run_is_lost(tree->store, err)) {
+			kb_keys_add(&s->unread, key);
+			err = 0;
+		}
+		free(inner.runs);
+	}
+	return err;
+}
+
+static int take_garbage(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	struct sweeping *s = arg;
+	const struct kb_stored *stored = kb_inventory_find(&s->inventory, key);
+	char *whole;
+
+	(void)modified_ms;
+	if (stored ? stored->mark || kb_keys_overlap(&s->unread, key) :
+	    !s->ends && fnmatch("*.????????????????.part", key, 0))
+		return 0;
+	whole = kb_asprintf(KB_KEY_HISTORY "%s", key);
+	kb_keys_add(s->garbage, whole);
+	*s->bytes += size;
+	free(whole);
+	return 0;
+}
+
+/* The ledger goes first, so that no backup releases records for a history that is half removed. */
+static int find_garbage(struct sweeping *s, const struct kb_ledger *ledger)
+{
+	struct kb_store *store = ledger->store;
+	int err = kb_inventory_load(store, &s->inventory);
+	size_t i;
+
+	for (i = 0; i < ledger->extents.count && !err; i++) {
+		struct kb_tree tree = kb_extent_tree(ledger->extents.list[i]);
+
+		err = mark_runs(s, &tree, &ledger->extents.list[i]->part);
+	}
+	err = err ?: store->ops->list(store, KB_KEY_STATE, take_garbage, s) ?:
+	      store->ops->list(store, KB_KEY_RECORDS, take_garbage, s);
+	return err ? kb_archive_refuse(err) : KB_OK;
+}
+
+static int change_span(struct kb_ledger *ledger, int64_t span_ms, struct kb_lock *lock)
+{
+	int err = lock ? kb_lock_check(lock) : 0;
+
+	if (err)
+		return kb_archive_refuse(err);
+	if (!span_ms || span_ms == ledger->span_ms)
+		return KB_OK;
+	if (!ledger->span_ms)
+		return kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",
+			       "nothing was removed: %s keeps no history", ledger->place->location);
+	ledger->span_ms = span_ms;
+	return kb_ledger_expire(ledger) ?: lock ? kb_ledger_save(ledger) : KB_OK;
+}
+
+int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, struct kb_keys *garbage,
+		    uint64_t *bytes)
+{
+	struct sweeping s = { .ends = is_ending(), .garbage = garbage, .bytes = bytes };
+	struct kb_ledger ledger = { 0 };
+	int ret = KB_OK;
+	int64_t span_ms;
+
+	if (s.ends)
+		ledger.store = kb_store_open_history(archive->store);
+	else
+		ret = kb_ledger_read_span(&span_ms) ?: kb_ledger_load(archive, &ledger) ?:
+		      change_span(&ledger, span_ms, lock);
+	/* An earlier generation does not know the newest objects. */
+	if (ret == KB_OK && (s.ends || (ledger.span_ms && ledger.loaded == ledger.generation)))
+		ret = find_garbage(&s, &ledger);
+	kb_keys_free(&s.unread);
+	free(s.inventory.list);
+	kb_ledger_free(&ledger);
+	return ret;
+}

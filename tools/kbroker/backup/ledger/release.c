@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The broker's retention knows only groups, so a history commits its ends as a consumer group. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/ledger/steps.h"
+#include "groups/groups.h"
+#include "hold.h"
+
+int kb_ledger_check_hold(struct kb_nl *nl, const char *hold)
+{
+	char *name = kb_asprintf(KB_HOLD_BACKUP "%s", hold);
+	char *hint = kb_asprintf("choose another name, or run 'kbroker group delete %s'", name);
+	struct kb_groups groups;
+	int err = kb_groups_load(nl, name, false, &groups), ret = KB_OK;
+	const struct kb_group *group = kb_group_find(&groups, name);
+
+	if (err && err != -ENOENT)
+		ret = kb_nl_refused(nl, err, NULL, "cannot read group %s", name);
+	else if (group && group->offsets_count)
+		ret = kb_fail(EEXIST, hint,
+			      "another place has the hold %s, or this one has lost its history",
+			      hold);
+	kb_groups_free(&groups);
+	free(hint);
+	free(name);
+	return ret;
+}
+
+/* Offsets are committed by a topic's name, and a new topic of that name has saved nothing. */
+static bool is_waiting(const struct kb_topic *topic, const struct kb_catalog *catalog,
+		       const char *group)
+{
+	const struct kb_config *held = kb_config_list_find(&topic->configs, KB_CONFIG_HOLD_GROUPS);
+	const struct kb_topic *now = kb_catalog_find(catalog, topic->name);
+
+	return held && kb_hold_names(held->value, group) && now &&
+	       !memcmp(now->id, topic->id, sizeof(now->id));
+}
+
+static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *topic,
+		  const int64_t *ends)
+{
+	struct nl_msg *msg = NULL;
+	int ret = KB_OK;
+	int32_t p;
+
+	for (p = 0; p < topic->partitions && ret == KB_OK; p++) {
+		if (ends[p] >= 0 && !msg)
+			msg = kb_group_change_request(nl, KBROKER_CMD_GROUP_OFFSET_SET, group,
+						      false);
+		if (ends[p] >= 0)
+			kb_group_put_offset(msg, topic->name, p, &ends[p]);
+		if (!msg || (p + 1 < topic->partitions && (p + 1) % KB_GROUP_OFFSETS_STEP))
+			continue;
+		ret = kb_group_change(nl, msg, "cannot tell retention which records are saved");
+		msg = NULL;
+	}
+	return ret;
+}
+
+int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_manifest *manifest,
+		      const struct kb_added *added)
+{
+	char *group = kb_asprintf(KB_HOLD_BACKUP "%s", hold);
+	struct kb_catalog catalog;
+	int ret = kb_catalog_load(nl, &catalog);
+	bool any = false;
+	size_t i;
+
+	for (i = 0; i < manifest->count && ret == KB_OK; i++) {
+		if (!is_waiting(&manifest->topics[i].topic, &catalog, group))
+			continue;
+		ret = commit(nl, group, &manifest->topics[i].topic, added->ends[i]);
+		any = true;
+	}
+	if (ret == KB_OK && !any)
+		kb_remark("no topic waits for this backup: none has %s in %s", group,
+			  KB_CONFIG_HOLD_GROUPS);
+	kb_catalog_free(&catalog);
+	free(group);
+	return ret;
+}

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A backup's last step: it adds itself to the history, and all other backups that are not in it.
+ *
+ * Two backups that run at a time can write the same generation, of which only one counts. So each
+ * reads the ledger again after writing it, and repeats its work until no backup is left out.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/ledger/steps.h"
+#include "device.h"
+
+#define ROUNDS_MAX	16
+
+/**
+ * struct updating - state of the step
+ * @nl: the broker
+ * @saving: the backup
+ * @lock: its lock
+ * @span_ms: --keep-history, or 0
+ * @ledger: the history
+ * @added: the result for this backup
+ * @changed: this round has changed @ledger
+ */
+struct updating {
+	struct kb_nl *nl;
+	struct kb_saving *saving;
+	struct kb_lock *lock;
+	int64_t span_ms;
+	struct kb_ledger ledger;
+	struct kb_added added;
+	bool changed;
+};
+
+int kb_ledger_read_span(int64_t *span_ms)
+{
+	const char *text = kb_opt_get("keep-history");
+
+	*span_ms = 0;
+	if (text && !text[strspn(text, "0123456789 ")])
+		return kb_usage("--keep-history: '%s' needs a unit, as in 365d", text);
+	return kb_arg_span("--keep-history", text, KB_SPAN_MS_MIN, KB_SPAN_MS_MAX, span_ms);
+}
+
+int kb_ledger_check_options(void)
+{
+	const char *hold = kb_opt_get("hold");
+	int64_t span_ms;
+
+	if (hold && (strlen(hold) > KB_HOLD_NAME_MAX || kb_topic_name_problem(hold)))
+		return kb_usage("--hold: a name has up to %d letters, digits, '.', '_' and '-'",
+				KB_HOLD_NAME_MAX);
+	if (hold && !kb_opt_has("keep-history"))
+		return kb_usage("--hold needs --keep-history, or a prune could remove the records");
+	return kb_ledger_read_span(&span_ms);
+}
+
+static int save(struct updating *u)
+{
+	int err = kb_lock_check(u->lock);
+
+	return err ? kb_archive_refuse(err) : kb_ledger_save(&u->ledger);
+}
+
+static int apply_options(struct updating *u)
+{
+	const char *hold = kb_opt_get("hold");
+	struct kb_ledger *ledger = &u->ledger;
+
+	if (hold && (!ledger->hold || strcmp(hold, ledger->hold))) {
+		if (kb_ledger_check_hold(u->nl, hold))
+			return KB_REFUSED;
+		free(ledger->hold);
+		ledger->hold = kb_strdup(hold);
+		u->changed = true;
+	}
+	if (u->span_ms > ledger->span_ms) {
+		ledger->span_ms = u->span_ms;
+		u->changed = true;
+	}
+	kb_ledger_tick(ledger, kb_now_ms());
+	return ledger->generation ? KB_OK : save(u);
+}
+
+/* A manifest that is lost stays out, in case it comes back. A verify reports it. */
+static int add_other(struct updating *u, size_t index)
+{
+	const struct kb_archive *archive = &u->saving->archive;
+	struct kb_manifest manifest;
+	struct kb_added added;
+	int ret = kb_archive_read(archive, index, true, &manifest);
+
+	if (ret)
+		return kb_run_is_lost(archive->store, ret) ? KB_OK : kb_archive_refuse(ret);
+	ret = kb_ledger_add(&u->ledger, &manifest, u->saving->jobs, &added);
+	kb_added_free(&added);
+	kb_manifest_free(&manifest);
+	u->changed = true;
+	return ret;
+}
+
+static int add_backups(struct updating *u)
+{
+	const struct kb_archive *archive = &u->saving->archive;
+	const struct kb_manifest *own = &u->saving->manifest;
+	struct kb_ledger *ledger = &u->ledger;
+	json_t *present = json_object();
+	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; i < archive->count && ret == KB_OK; i++) {
+		const char *id = archive->ids[i];
+		bool known = kb_ledger_has_backup(ledger, id);
+
+		if (!strcmp(id, own->id) && (!known || !u->added.ends)) {
+			kb_added_free(&u->added);
+			ret = kb_ledger_add(ledger, own, u->saving->jobs, &u->added);
+			u->changed = true;
+		} else if (!known) {
+			ret = add_other(u, i);
+		}
+		if (kb_ledger_has_backup(ledger, id))
+			json_object_set_new(present, id, json_true());
+	}
+	json_decref(ledger->backups);
+	ledger->backups = present;
+	return ret;
+}
+
+static int run_round(struct updating *u)
+{
+	struct kb_archive *archive = &u->saving->archive;
+	int ret;
+
+	u->changed = false;
+	kb_ledger_free(&u->ledger);
+	ret = kb_ledger_load(archive, &u->ledger);
+	if (ret != KB_OK || (!u->ledger.span_ms && !u->span_ms))
+		return ret;
+	ret = apply_options(u) ?: kb_archive_refresh(archive) ?: kb_ledger_heal(&u->ledger) ?:
+	      add_backups(u);
+	return ret != KB_OK || !u->changed ? ret : kb_ledger_expire(&u->ledger) ?: save(u);
+}
+
+static int finish(struct updating *u)
+{
+	const struct kb_manifest *own = &u->saving->manifest;
+	int err = kb_lock_check(u->lock);
+	char span[24];
+
+	if (err)
+		return kb_archive_refuse(err);
+	if (u->changed || !u->added.ends)
+		return kb_fail(EAGAIN, "run the same command again",
+			       "backup %s is not in the history, which keeps changing", own->id);
+	if (u->span_ms && u->span_ms < u->ledger.span_ms)
+		kb_warn("the place keeps its history for %s; only a prune shortens that",
+			kb_human_span(u->ledger.span_ms, span));
+	if (u->ledger.hold && kb_ledger_release(u->nl, u->ledger.hold, own, &u->added))
+		return KB_REFUSED;
+	if (u->added.lost)
+		return kb_fail(EBADMSG, "the next backup writes these records again",
+			       "the history lacks records of backup %s", own->id);
+	return KB_OK;
+}
+
+int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock *lock)
+{
+	struct updating u = { nl, saving, lock, .changed = true };
+	int ret = kb_ledger_read_span(&u.span_ms), round;
+
+	for (round = 0; round < ROUNDS_MAX && u.changed && ret == KB_OK; round++)
+		ret = run_round(&u);
+	if (ret != KB_OK)
+		kb_remark("backup %s was made, but is not in the history", saving->manifest.id);
+	else if (u.ledger.span_ms)
+		ret = finish(&u);
+	kb_added_free(&u.added);
+	kb_ledger_free(&u.ledger);
+	return ret;
+}

@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* A verify's part in the history: it reads the objects, and marks those that are lost. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "backup/ledger/steps.h"
+#include "backup/workers.h"
+
+/**
+ * struct verifying - state shared by the threads
+ * @workers: the threads
+ * @ledger: the history
+ * @inventory: its objects with --quick, else empty
+ * @shares: the offsets of each extent are divided into this many shares
+ * @next: the first extent that no thread has taken
+ * @objects: how many were checked
+ * @faults: how many of them are missing or damaged
+ */
+struct verifying {
+	struct kb_workers workers;
+	struct kb_ledger ledger;
+	struct kb_inventory inventory;
+	int64_t shares;
+	atomic_size_t next;
+	atomic_size_t objects;
+	atomic_size_t faults;
+};
+
+/* A hard link shares its damage, so the backups' object is marked too, if it has some. */
+static void mark(struct verifying *v, const char *key, const struct kb_run *run,
+		 struct kb_buffer *buffer)
+{
+	struct kb_store *place = v->ledger.place;
+	int err = kb_run_read(place, key, run, buffer);
+
+	if (err != -ENOENT && kb_run_is_lost(place, err))
+		kb_damage_mark(place, key);
+	kb_damage_mark(v->ledger.store, key);
+}
+
+static int check_object(struct verifying *v, const struct kb_extent *extent,
+			const struct kb_run *run, struct kb_buffer *buffer)
+{
+	const struct kb_stored *stored;
+	char key[KB_KEY_SIZE];
+	int err;
+
+	v->objects++;
+	kb_run_key(&extent->saved, extent->index, run, key);
+	stored = kb_inventory_find(&v->inventory, key);
+	if (stored && stored->bytes == run->bytes && !run->level)
+		return 0;
+	err = kb_run_read(extent->store, key, run, buffer);
+	v->workers.bytes += run->bytes;
+	if (!kb_run_is_lost(extent->store, err))
+		return err;
+	kb_workers_say(&v->workers,
+		       kb_fail(err, NULL, "the history lacks offsets %" PRId64 " to %" PRId64
+			       " of %s partition %" PRId32 ": %s", run->first, run->end - 1,
+			       extent->saved.topic.name, extent->index, kb_store_error()));
+	if (v->faults++ < KB_DAMAGE_MAX && !run->level)
+		mark(v, key, run, buffer);
+	return 0;
+}
+
+/* Each backup raises the serial, and so chooses the next share. */
+static int check_extent(struct verifying *v, const struct kb_extent *extent,
+			struct kb_buffer *buffer)
+{
+	const struct kb_saved_partition *part = &extent->part;
+	uint64_t length = (part->end - part->start) / v->shares + 1;
+	uint64_t from = part->start + length * (v->ledger.serial % v->shares), first;
+	struct kb_run run = { .end = MIN(from, (uint64_t)part->end) };
+	struct kb_cursor cursor = KB_CURSOR_OF(extent);
+	int err = 0;
+
+	while (!err && kb_workers_go_on(&v->workers)) {
+		err = kb_cursor_find(&cursor, run.end, &run);
+		first = MAX(run.first, part->start);
+		if (err || !run.bytes || first >= from + length)
+			break;
+		if (first >= from)
+			err = check_object(v, extent, &run, buffer);
+	}
+	if (cursor.rebuilt)
+		kb_workers_say(&v->workers,
+			       kb_warn("the history of %s partition %" PRId32
+				       " has lost a list, but none of its objects",
+				       extent->saved.topic.name, extent->index));
+	kb_cursor_release(&cursor);
+	return err;
+}
+
+static void work(void *arg)
+{
+	struct kb_buffer buffer = { 0 };
+	struct verifying *v = arg;
+	size_t i;
+	int err;
+
+	while (kb_workers_go_on(&v->workers) && (i = v->next++) < v->ledger.extents.count) {
+		err = check_extent(v, v->ledger.extents.list[i], &buffer);
+		if (err)
+			kb_workers_stop(&v->workers, kb_archive_refuse(err));
+		v->workers.done++;
+	}
+	free(buffer.data);
+}
+
+static int verify(struct verifying *v, int jobs)
+{
+	int err = kb_opt_has("quick") ? kb_inventory_load(v->ledger.store, &v->inventory) : 0, ret;
+
+	if (err)
+		return kb_archive_refuse(err);
+	v->workers.total = v->ledger.extents.count;
+	ret = kb_workers_run(&v->workers, jobs, "history", work, v) ?:
+	      kb_ledger_check_copies(&v->ledger);
+	if (v->faults)
+		return kb_fail(EBADMSG, "the next backup replaces them, as far as it has them",
+			       "missing or damaged objects of the history: %zu of %zu",
+			       (size_t)v->faults, (size_t)v->objects);
+	if (ret == KB_OK && !kb.json && !kb.quiet)
+		printf("history: %swhole, %zu object%s\n", v->shares > 1 ? "the share is " : "",
+		       (size_t)v->objects, v->objects == 1 ? "" : "s");
+	return ret;
+}
+
+int kb_ledger_verify(const struct kb_archive *archive, int jobs, double share)
+{
+	struct verifying v = { KB_WORKERS_INIT, .shares = share ? 1 / share + 0.5 : 1 };
+	int ret = kb_ledger_load(archive, &v.ledger);
+
+	if (ret == KB_OK && v.ledger.span_ms)
+		ret = verify(&v, jobs);
+	free(v.inventory.list);
+	kb_ledger_free(&v.ledger);
+	return ret;
+}
