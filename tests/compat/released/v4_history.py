@@ -41,8 +41,11 @@ def main():
         equal(f"the released prune {options[0]} removes backups and their objects",
               (len(manifests(place.path)), len(objects(place.path))), (left, left))
         place.reads("but no record of the history", numbered(0, 12))
+    grow(12)
+    place.save()
+    trim("t", 15)
     place.prune()
-    place.reads("nor does the current one", numbered(0, 12))
+    place.reads("and the next backup continues it", numbered(0, 15))
     shutil.rmtree(PLACE)
 
 
