@@ -792,6 +792,68 @@ static void test_compare_old_copy(void)
 	}
 }
 
+/* A broker repeats the report of its lost log for each new epoch of the partition. */
+static void test_compare_lost(void)
+{
+	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	s32 id, epoch;
+
+	for (id = 1; id <= 3; id++)
+		crash(id);
+	ask_lost(2, part);
+	expect(!kbd_set_has(&part->elr, 2));
+	epoch = part->leader_epoch;
+	for (id = 1; id <= 3; id++) {
+		report(id, part->leader_epoch, id == 2 ? -1 : 0, id == 2 ? -1 : 20);
+		ask_lost(2, part);
+	}
+	pass(50, all);
+	expect_eq(lost(), 1);
+	expect_eq(group.last, 0);
+	expect_eq(part->leader, 1);
+	expect_eq(part->leader_epoch, epoch + 1);
+	end();
+}
+
+/* With a leader, the other brokers would replace their damaged logs by that one. */
+static void test_compare_all_lost(void)
+{
+	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	s32 id;
+
+	for (id = 1; id <= 3; id++) {
+		crash(id);
+		ask_lost(id, part);
+		expect_eq(group.err, ENOLINK);
+	}
+	expect_eq(part->elr.count, 2);
+	for (id = 1; id <= 3; id++)
+		report(id, part->leader_epoch, -1, -1);
+	pass(KBD_LOG_WAIT_MS + 1000, all);
+	expect_eq(part->leader, KBD_NO_BROKER);
+	/* The operator repairs one of them. */
+	report(2, part->leader_epoch, 0, 20);
+	pass(50, all);
+	expect_eq(part->leader, 2);
+	end();
+}
+
+static void test_lost_leader(void)
+{
+	const struct kbd_partition *part = three();
+	s32 epoch;
+
+	ask_lost(1, part);
+	ask_lost(2, part);
+	ask_lost(3, part);
+	expect_eq(part->leader, 3);
+	epoch = part->leader_epoch;
+	ask_lost(1, part);
+	expect_eq(group.err, ENOLINK);
+	expect_eq(part->leader_epoch, epoch);
+	end();
+}
+
 static void test_compare_late(void)
 {
 	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
@@ -860,6 +922,9 @@ const struct tap_case controller_cases[] = {
 	{ "controller: each request is answered once", test_calls },
 	{ "controller: after an outage the log that goes furthest is elected", test_compare },
 	{ "controller: an eligible log that is an old copy does not lead", test_compare_old_copy },
+	{ "controller: a lost log does not restart the comparison", test_compare_lost },
+	{ "controller: a lost log is not elected", test_compare_all_lost },
+	{ "controller: no log is given up for a leader's lost one", test_lost_leader },
 	{ "controller: it waits for the other logs only for a time", test_compare_late },
 	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
 	{ "controller: from level 5 on a partition remembers its last unclean election", test_unclean_epoch },

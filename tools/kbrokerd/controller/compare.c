@@ -150,6 +150,17 @@ static s32 contest_choose(const struct kbd_contest *contest, const struct kbd_st
 				    &state->brokers, &contest->tails, awaited, unclean);
 }
 
+/* A broker that cannot read its log must not lead: the others would give up theirs to copy it. */
+static bool cannot_read(const struct kbd_tails *tails, s32 id)
+{
+	int i;
+
+	for (i = 0; i < tails->from.count; i++)
+		if (tails->from.id[i] == id)
+			return tails->log[i].tail.end < 0;
+	return false;
+}
+
 static void put_leader(struct kbd_buf *buf, const struct kbd_contest *contest, const struct kbd_broker *leader,
 		       bool unclean)
 {
@@ -184,6 +195,8 @@ unsigned int kbd_contests_decide(struct kbd_contests *all, const struct kbd_stat
 			continue;
 		id = contest_choose(contest, state, &awaited, &unclean);
 		if (awaited.count && now_ms - contest->since_ms < wait_ms)
+			continue;
+		if (cannot_read(&contest->tails, id))
 			continue;
 		put_leader(buf, contest, kbd_broker_find((struct kbd_brokers *)&state->brokers, id), unclean);
 		contest->again_ms = now_ms + AGAIN_MS;

@@ -69,6 +69,7 @@ struct call {
  * @topic: the topic's UUID
  * @partition: number of the partition
  * @broker: node.id
+ * @leader_epoch: the partition's leader epoch at the last report
  * @last: no other active replica has all committed records; otherwise the log is copied
  *	from one that does
  * @said_ms: when the broker last reported the loss
@@ -77,6 +78,7 @@ struct loss {
 	u8 topic[KBD_UUID_SIZE];
 	u32 partition;
 	s32 broker;
+	s32 leader_epoch;
 	bool last;
 	u64 said_ms;
 };
@@ -223,6 +225,17 @@ static void losses_tidy(struct kbd_controller *ctl, u64 now_ms)
 	ctl->losses = kept;
 }
 
+static struct loss *loss_find(struct kbd_controller *ctl, const struct kbd_ref *ref, s32 id)
+{
+	struct loss *loss;
+
+	for (loss = ctl->loss; loss < ctl->loss + ctl->losses; loss++)
+		if (loss->broker == id && loss->partition == ref->partition &&
+		    !memcmp(loss->topic, ref->topic->id, KBD_UUID_SIZE))
+			return loss;
+	return NULL;
+}
+
 /* Return a free slot, or NULL. If the list is full, an irreplaceable loss (@last) evicts a replaceable one. */
 static struct loss *loss_new(struct kbd_controller *ctl, bool last, u64 now_ms)
 {
@@ -244,35 +257,65 @@ static struct loss *loss_new(struct kbd_controller *ctl, bool last, u64 now_ms)
 static void note_loss(struct kbd_controller *ctl, const struct kbd_ref *ref, s32 id, bool last,
 		      u64 now_ms)
 {
-	struct loss *loss = NULL;
-	unsigned int i;
+	struct loss *loss = loss_find(ctl, ref, id) ?: loss_new(ctl, last, now_ms);
 
-	for (i = 0; !loss && i < ctl->losses; i++)
-		if (ctl->loss[i].broker == id && ctl->loss[i].partition == ref->partition &&
-		    !memcmp(ctl->loss[i].topic, ref->topic->id, KBD_UUID_SIZE))
-			loss = &ctl->loss[i];
-	if (!loss)
-		loss = loss_new(ctl, last, now_ms);
 	if (!loss)
 		return;
 	memcpy(loss->topic, ref->topic->id, KBD_UUID_SIZE);
 	loss->partition = ref->partition;
 	loss->broker = id;
+	loss->leader_epoch = ref->topic->partition[ref->partition].leader_epoch;
 	loss->last = last;
 	loss->said_ms = now_ms;
 }
 
-/* Refuse a lost-log report that would change nothing, without a Raft entry: brokers repeat it for each lost log. */
+static bool is_counted_on(const struct kbd_partition *part, s32 id)
+{
+	return kbd_set_has(&part->isr, id) || kbd_set_has(&part->elr, id);
+}
+
+/* Whether an active replica other than @id has all committed records, and has reported no loss */
+static bool has_source(struct kbd_controller *ctl, const struct kbd_ref *ref, s32 id, u64 now_ms)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	const struct loss *loss;
+	int i;
+
+	for (i = 0; i < part->replicas.count; i++) {
+		s32 other = part->replicas.id[i];
+
+		if (other == id || !is_counted_on(part, other) ||
+		    !kbd_broker_may_lead(&ctl->state->brokers, other))
+			continue;
+		loss = loss_find(ctl, ref, other);
+		if (!loss || !loss->last || loss->leader_epoch != part->leader_epoch ||
+		    !loss_matters(ctl, loss, now_ms))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Refuse a lost-log report that cannot help, without a Raft entry. Its broker repeats it for each
+ * new epoch, and each new epoch restarts a comparison of logs. So a report that would only raise
+ * the epochs waits for the election, which raises them anyway.
+ */
 static bool refuse_lost(struct kbd_controller *ctl, u64 call, const struct kbd_message *msg,
 			u64 now_ms)
 {
+	const struct kbd_partition *part;
 	struct kbd_ref ref;
+	bool last;
 	s32 id;
 
 	if (msg->kind != KBD_REQUEST || !kbd_apply_lost(ctl->state, msg, &ref, &id))
 		return false;
-	note_loss(ctl, &ref, id, true, now_ms);
-	answer(ctl, call, ENOLINK, -1, KBD_WHY_LOST);
+	part = &ref.topic->partition[ref.partition];
+	last = !has_source(ctl, &ref, id, now_ms);
+	if (!last && (part->leader != KBD_NO_BROKER || is_counted_on(part, id)))
+		return false;
+	note_loss(ctl, &ref, id, last, now_ms);
+	answer(ctl, call, ENOLINK, -1, last ? KBD_WHY_LOST : "the partition has no leader yet");
 	return true;
 }
 

@@ -81,6 +81,7 @@ bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg
 	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
 	struct kbd_isr_change change = { 0 };
 	struct kbd_partition part;
+	enum kbd_refusal refusal;
 
 	if (!kbd_u8(&msg->attr[KBROKER_A_REQUEST_LOST]) || !msg->attr[KBD_A_PEER].data ||
 	    kbd_u8(&msg->attr[KBROKER_A_REQUEST_KIND]) != KBROKER_REQUEST_KIND_ISR)
@@ -96,7 +97,8 @@ bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg
 	change.partition_epoch = kbd_u32(&msg->attr[KBROKER_A_REQUEST_PARTITION_EPOCH]);
 	/* Dry run on a copy of the partition. */
 	part = ref->topic->partition[ref->partition];
-	return lose(&apply, &part, &change) == KBD_INELIGIBLE;
+	refusal = lose(&apply, &part, &change);
+	return refusal == KBD_OK || refusal == KBD_INELIGIBLE;
 }
 
 /* Change the in-sync sets of several partitions with a single Raft log entry (level 2). */

@@ -352,17 +352,15 @@ void kbd_apply_preferred(struct kbd_state *state, const struct kbd_ref *ref);
 void kbd_apply_remove(struct kbd_state *state, s32 id);
 
 /**
- * kbd_apply_lost() - whether @msg reports a lost log that no other replica can replace
+ * kbd_apply_lost() - whether @msg reports a lost log, with the present epochs
  * @msg: a message of kind KBD_REQUEST from kbd_decode()
  * @ref: set to the partition if the result is true
  * @id: set to the node.id of the broker if the result is true
- *
- * kbd_apply() would refuse such a request.
  */
 bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg,
 		    struct kbd_ref *ref, s32 *id);
 
-/* Error text for a request for which kbd_apply_lost() is true */
+/* Error text for a lost log that no other replica can replace */
 #define KBD_WHY_LOST		"no other active broker has all committed records"
 
 /** kbd_state_save_brokers() - append a KBD_A_BROKER for each broker, with its @listeners or without */
