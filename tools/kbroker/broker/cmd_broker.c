@@ -12,6 +12,7 @@
 
 #include "broker/all_brokers.h"
 #include "broker/config_file.h"
+#include "broker/former_mount.h"
 #include "broker/hidden_files.h"
 #include "broker/modprobe.h"
 #include "broker/start_check.h"
@@ -50,6 +51,7 @@ static const struct kb_opt start_opts[] = {
 	  "take the settings of a file like Kafka's server.properties, or set one (see 'man kbroker-configs'); repeatable",
 	  true },
 	{ "dry-run", 0, NULL, "print what the command would do, without a FILE, and start nothing" },
+	KB_OPT_IGNORE_MOUNT,
 	KB_OPT_DAEMON_DIR,
 	KB_OPT_NO_WAIT,
 	{ 0 }
@@ -100,6 +102,8 @@ static int start_dir(char **real)
 		return KB_OK;
 	free(*real);
 	*real = NULL;
+	if (err == ENOENT && dir[0] == '/' && kb_former_mount_check(dir))
+		return KB_REFUSED;
 	if (err == ENOENT) {
 		hint = strstr(dir, " #") ? kb_strdup("a comment needs a line of its own") :
 		       kb_asprintf("'mkdir -p %s' creates it", dir);
@@ -439,7 +443,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret == KB_OK)
 		ret = start_dir(&dir);
 	if (ret == KB_OK)
-		ret = check_cluster(name, daemon, dir);
+		ret = check_cluster(name, daemon, dir) ?: kb_former_mount_check(dir);
 	if (ret == KB_OK) {
 		ret = check_last_steps(name, dir, &listeners);
 		if (ret != KB_OK && as_member)
@@ -474,12 +478,12 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		if (!daemon)
 			warn_of_failed(&nl);
 	}
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
+		kb_former_mount_note(dir);
 		kb_server_file_note(file, name);
-	if (ret == KB_OK)
 		kb_configs_warn_broker(&nl, file->path);
-	if (ret == KB_OK)
 		kb_fit_warn(dir, !kb_opt_has("no-wait"));
+	}
 	kb_nl_close(&nl);
 	free(dir);
 	return ret;

@@ -158,11 +158,12 @@ int kb_setup_stop_broker(void)
  */
 int kb_setup_start_broker(const struct kb_setup *setup)
 {
+	bool anyway = kb_opt_known("ignore-mount") && kb_opt_has("ignore-mount");
 	const char *dir = kb_logs_dir();
 	struct kb_running running;
 	char id[16];
 	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", dir,
-			       "--id", id, NULL };
+			       "--id", id, anyway ? "--ignore-mount" : NULL, NULL };
 	int ret;
 
 	if (mkdir(dir, 0755) && errno != EEXIST)

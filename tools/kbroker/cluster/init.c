@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/config_file.h"
+#include "broker/former_mount.h"
 #include "broker/modprobe.h"
 #include "broker/restart.h"
 #include "clients/listener.h"
@@ -39,6 +40,7 @@
 	{ "plaintext-clients", 0, NULL, "with --tls: encrypt only the connections between the nodes" }, \
 	KB_OPTS_NODE_TLS, \
 	{ "rack", 0, "NAME", "this node's rack" }, \
+	KB_OPT_IGNORE_MOUNT, \
 	KB_OPT_DAEMON_DIR
 
 const struct kb_opt kb_cluster_init_opts[] = {

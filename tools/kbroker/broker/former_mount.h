@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The directory of a disk that is not mounted looks like that of a new broker. So each start notes
+ * the directory's mount point outside that disk, and the next one compares.
+ */
+#ifndef KBROKER_TOOL_FORMER_MOUNT_H
+#define KBROKER_TOOL_FORMER_MOUNT_H
+
+#define KB_OPT_IGNORE_MOUNT \
+	{ "ignore-mount", 0, NULL, "use the directory even if its former disk is not mounted" }
+
+/* Both functions take an absolute path, and obey --ignore-mount. */
+
+/** kb_former_mount_check() - KB_REFUSED (reported) if @dir lacks both a broker and its mount */
+int kb_former_mount_check(const char *dir);
+/** kb_former_mount_note() - note the mount point of @dir, in which a broker has started */
+void kb_former_mount_note(const char *dir);
+
+#endif /* KBROKER_TOOL_FORMER_MOUNT_H */
