@@ -29,6 +29,15 @@ starts "no journal" "$T_DIR.bare/dir" '\(ext4\) has no journal'
 disk=$T_DIR.disk
 small_disk "$disk" 32M
 starts "a loop device on a disk" "$disk/dir"
+advice()
+{
+	python3 -c 'import pty, sys; pty.spawn(sys.argv[1:])' \
+		kbroker broker start --dir "$disk/dir" </dev/null | grep -c errors=remount-ro
+	broker_stop
+}
+check_equal "a terminal gets one line of advice against errors=continue" "$(advice)" 1
+mount -o remount,errors=remount-ro "$disk"
+check_equal "until it is followed" "$(advice)" 0
 loop=$(findmnt -no SOURCE "$disk")
 umount "$disk"
 tune2fs -o nobarrier "$loop" >/dev/null

@@ -46,6 +46,10 @@ grep -qE "KBR_TESTED_KERNELS.*[\" ]${series}[\" ]" "$(dirname "$0")/../../../kmo
 check_equal "and says whether its series is tested" "$(result 'd["kernel_tested"]')" "$tested"
 check_equal "it has tested the file system of the running broker" \
 	"$(result 'd["directory"], d["file_system"], d["file_system_fit"], d["fit"]')" "$T_DIR ext4 True True"
+options=/proc/fs/ext4/$(basename "$(findmnt -no SOURCE -T "$T_DIR")")/options
+check_equal "and advises against errors=continue" \
+	"$(result 'd["file_system_advice"]' | grep -c errors=remount-ro)" \
+	"$(grep -cx errors=continue "$options")"
 check_equal "that broker, its daemon and the machine are as before" "$(own; traces "$T_DIR")" "$before"
 echo after >&3
 exec 3>&-

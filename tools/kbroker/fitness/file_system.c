@@ -22,6 +22,8 @@
 
 #define IN_MEMORY	"is in memory, and loses all records with the machine"
 #define NOT_MEASURED	"could not be measured, because "
+#define REMOUNT_RO \
+	"ext4 with errors=continue can drop writes once it is damaged; use errors=remount-ro"
 /* Of loop devices in files on loop devices */
 #define DEPTH_MAX	8
 /* The owner of a journal in the replies of FS_IOC_GETFSMAP, for both ext4 and XFS */
@@ -297,6 +299,22 @@ static bool lacks_journal(const char *type, dev_t dev)
 	return lacks;
 }
 
+/* The mount table leaves out the superblock's defaults, but ext4's own list has all options. */
+static bool ignores_errors(dev_t dev)
+{
+	char number[32], name[64], line[64];
+	char *path = kb_asprintf("/proc/fs/ext4/%s/options", device_name(dev, number, name));
+	FILE *options = fopen(path, "re");
+	bool ignores = false;
+
+	while (options && fgets(line, sizeof(line), options))
+		ignores |= !strcmp(line, "errors=continue\n");
+	if (options)
+		fclose(options);
+	free(path);
+	return ignores;
+}
+
 static void judge_type(struct walk walk, const char *type, dev_t dev)
 {
 	const char *remark = "has no journal, and may not report that a write has failed";
@@ -333,6 +351,8 @@ static void add_file_system(struct walk walk, const char *path)
 		return;
 	}
 	judge_type(walk, type, st.st_dev);
+	if (!walk.loop && ignores_errors(st.st_dev))
+		walk.fs->advice = REMOUNT_RO;
 	if (walk.fs->fit == KB_UNFIT)
 		return;
 	fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);

@@ -57,6 +57,7 @@ struct kb_fit_volume {
  * @fit: the verdict so far
  * @remark: the reason for the verdict, as a sentence without its subject "it"
  * @remedy: advice if the file system is unfit
+ * @advice: a safer mount option, which does not affect the verdict; or NULL
  * @nobarrier: a mount option says that it does not flush
  * @rounds: syncs that were measured
  * @overwrites: how many of these syncs were KB_FIT_OVERWRITE
@@ -70,6 +71,7 @@ struct kb_fitness {
 	enum kb_fit fit;
 	char remark[256];
 	const char *remedy;
+	const char *advice;
 	bool nobarrier;
 	unsigned int rounds;
 	unsigned int overwrites;

@@ -82,6 +82,7 @@ void kb_fit_warn(const char *dir, bool started)
 	struct pollfd end = { .events = POLLIN };
 	int fds[2];
 	pid_t child;
+	bool judged;
 	char byte;
 
 	if (fs == MAP_FAILED)
@@ -97,9 +98,12 @@ void kb_fit_warn(const char *dir, bool started)
 	end.fd = fds[0];
 	if (child > 0 && poll(&end, 1, WAIT_MS) > 0) {
 		waitpid(child, NULL, 0);
-		if (read(fds[0], &byte, 1) == 1 && fs->fit == KB_UNFIT)
+		judged = read(fds[0], &byte, 1) == 1;
+		if (judged && fs->fit == KB_UNFIT)
 			kb_warn("acknowledged records can be lost, because the file system of %s (%s) %s; %s",
 				dir, fs->type, fs->remark, fs->remedy);
+		else if (judged && fs->advice)
+			kb_note("%s: %s", dir, fs->advice);
 	}
 	close(fds[0]);
 out:

@@ -150,6 +150,7 @@ static void print_json(const struct kb_test *test, bool fit)
 	else
 		kb_json_bool(&js, "file_system_fit", test->fs->fit == KB_FIT);
 	kb_json_string(&js, "file_system_remark", test->fs->remark);
+	kb_json_string(&js, "file_system_advice", test->fs->advice);
 	kb_json_array(&js, "steps");
 	for (i = 0; i < test->result_count; i++) {
 		const struct kb_test_result *result = &test->results[i];
@@ -187,6 +188,8 @@ static int conclude(const struct kb_test *test)
 		print_json(test, !failed && test->fs->fit != KB_UNFIT);
 	} else {
 		kb_field("file system", "%s; it %s", test->fs->type, test->fs->remark);
+		if (test->fs->advice)
+			kb_field("advice", "%s", test->fs->advice);
 		for (i = 0; i < test->log_count; i++)
 			kb_field("kernel log", "%s", test->log[i]);
 		putchar('\n');
