@@ -5,6 +5,7 @@
 
 #include "checkup.h"
 #include "daemon.h"
+#include "discovery.h"
 #include "kbrokerd/controller/health.h"
 #include "reach.h"
 
@@ -48,6 +49,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 			.up = member.up && member.stored >= checkup->index,
 			.silent_ms = member.silent_ms,
 			.lag = kbd_raft_last(daemon->raft) - member.stored,
+			.copy = kbd_discovery_copy(daemon->discovery, member.id),
 		};
 	if (!facts.stalled && kbd_raft_committed(daemon->raft) < checkup->index)
 		facts.stalled = ETIMEDOUT;

@@ -43,6 +43,12 @@ static u64 now(struct kbd_daemon *daemon)
 
 /* ---- stopping ---- */
 
+static void close_listener(struct kbd_daemon *daemon)
+{
+	if (!uv_is_closing((uv_handle_t *)&daemon->listener))
+		uv_close((uv_handle_t *)&daemon->listener, NULL);
+}
+
 static void raft_stopped(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
@@ -65,7 +71,7 @@ static void stop(struct kbd_daemon *daemon, int exit_code)
 	daemon->exit_code = exit_code;
 	uv_timer_stop(&daemon->tick);
 	uv_prepare_stop(&daemon->before_wait);
-	uv_close((uv_handle_t *)&daemon->listener, NULL);
+	close_listener(daemon);
 	uv_close((uv_handle_t *)&daemon->local, NULL);
 	if (daemon->raft)
 		kbd_raft_stop(daemon->raft, raft_stopped);
@@ -801,6 +807,9 @@ static void withdraw(struct kbd_daemon *daemon)
 
 	if (daemon->session)
 		kbd_session_halt(daemon->session);
+	/* The members would take a copy that answers for the node at a new address. */
+	if (daemon->duplicate)
+		close_listener(daemon);
 	if (!raft)
 		return;
 	if (daemon->leads)

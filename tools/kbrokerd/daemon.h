@@ -65,7 +65,8 @@ struct kbd_report {
  * @reach: whether the brokers can be reached
  * @checkups: requests for the cluster's health that wait for their checks
  * @trouble: why the daemon's log cannot be used (outcast.h), or NULL
- * @diverged: the daemon's log has diverged from the cluster's
+ * @diverged: the daemon's log has diverged from the cluster's, or it is a @duplicate
+ * @duplicate: this daemon has a copy of the directory of another one
  * @reserve_ms: when the disk space reserved for the next start was last checked
  * @ctl: the controller
  * @session: the session of the kernel's broker; NULL on a witness
@@ -129,6 +130,7 @@ struct kbd_daemon {
 	struct kbd_checkup *checkups;
 	const char *trouble;
 	bool diverged;
+	bool duplicate;
 	u64 reserve_ms;
 	struct kbd_controller *ctl;
 	struct kbd_session *session;

@@ -10,9 +10,15 @@
 #include "daemon.h"
 #include "discovery.h"
 #include "kbrokerd/net/resolver.h"
+#include "outcast.h"
 
 /* Interval between searches for a member, and between checks of the address files */
 #define ROUND_MS	1000
+/* Rounds without a controller until a daemon asks all members, and until it uses their answers */
+#define ASK_ROUNDS	3
+#define JUDGE_ROUNDS	5
+/* How long the cluster's status names a copy of a node */
+#define COPY_MS		600000
 #define ADDRESS_SIZE	(KBD_DAEMON_ADDRESS_MAX + 1)
 #define PATH_SIZE	256
 
@@ -33,6 +39,9 @@ enum source {
  * @life: the random life number of the node's directory (raft.h)
  * @address: indexed by enum source; "" for none. Without a KNOWN address, the address in the Raft log applies.
  * @met: the node has responded, and knew this daemon's current address
+ * @expects: another address at which the node knows this daemon, or ""
+ * @copy: address of a daemon that has connected with a copy of the node's files
+ * @copy_ms: until when @copy is reported
  * @busy: a search is in progress
  * @trying: source of the address that the search is trying
  * @conn: the connection on which the answer is awaited, or NULL
@@ -45,6 +54,9 @@ struct place {
 	u32 life;
 	char address[SOURCES][ADDRESS_SIZE];
 	bool met;
+	char expects[ADDRESS_SIZE];
+	char copy[ADDRESS_SIZE];
+	u64 copy_ms;
 	bool busy;
 	enum source trying;
 	struct kbd_frames *conn;
@@ -54,12 +66,13 @@ struct place {
 /**
  * struct kbd_discovery - state of the address discovery
  * @daemon: the daemon
- * @list: the other nodes; entries are never freed
+ * @list: the nodes; entries are never freed
  * @given: stamp of the operator's address file when it was read
  * @moved: this daemon's address has differed from the one in the Raft log, so all members must be notified
  * @unsaved: the file KBD_ADDRESSES is out of date
  * @round_ms: when the next round is due
  * @turn: round-robin counter for asking other members for addresses
+ * @alone: number of rounds since this daemon had a controller
  * @knocking: a connection of knock() is open
  * @reached: the local IP address to which a member has connected last, or ""
  */
@@ -71,6 +84,7 @@ struct kbd_discovery {
 	bool unsaved;
 	u64 round_ms;
 	unsigned int turn;
+	unsigned int alone;
 	bool knocking;
 	char reached[INET6_ADDRSTRLEN];
 };
@@ -283,19 +297,63 @@ static void end_search(struct place *place)
 	place->due_ms = uv_now(&place->discovery->daemon->loop) + ROUND_MS;
 }
 
+static void note_copy(struct place *place, const char *address)
+{
+	strcpy(place->copy, address);
+	place->copy_ms = uv_now(&place->discovery->daemon->loop) + COPY_MS;
+}
+
+const char *kbd_discovery_copy(struct kbd_discovery *discovery, s32 id)
+{
+	struct place *place = find(discovery, id);
+
+	return place && uv_now(&discovery->daemon->loop) < place->copy_ms ? place->copy : NULL;
+}
+
 /* Record that the member, so far known at @before, has confirmed @address as its own. */
 static void found(struct place *place, const char *before, const char *address)
 {
 	if (strcmp(before, address)) {
 		kbd_log("daemon %d has moved from %s to %s", place->id, before, address);
 		strcpy(place->address[KNOWN], address);
+		place->copy_ms = 0;
 		save(place->discovery);
 	} else if (*place->address[CLAIMED] && strcmp(place->address[CLAIMED], address)) {
 		kbd_log_rarely("daemon %d still answers at %s: the one at %s has a copy of its files, and is refused",
 			       place->id, address, place->address[CLAIMED]);
+		note_copy(place, place->address[CLAIMED]);
 	}
 	*place->address[CLAIMED] = '\0';
 	*place->address[HEARD] = '\0';
+}
+
+/*
+ * The address at which the members know this daemon instead of its own, or NULL. A single member
+ * that knows its own address gives NULL, so that two copies do not both withdraw.
+ */
+static const char *expected_at(const struct kbd_discovery *discovery)
+{
+	const char *address = NULL;
+	const struct place *place;
+
+	for (place = discovery->list; place; place = place->next) {
+		if (place->met)
+			return NULL;
+		if (*place->expects)
+			address = place->expects;
+	}
+	return discovery->alone >= JUDGE_ROUNDS ? address : NULL;
+}
+
+/* A daemon with the id and the life of this one has answered, and has another @address. */
+static void met_original(struct kbd_discovery *discovery, const char *address)
+{
+	struct kbd_daemon *daemon = discovery->daemon;
+
+	if (daemon->diverged || !expected_at(discovery))
+		return;
+	kbd_log("node %d still answers at %s", daemon->conf.self.id, address);
+	kbd_outcast_duplicate(daemon);
 }
 
 /* Handle one member's address in the response from @from. */
@@ -312,8 +370,15 @@ static void take_daemon(struct place *from, const struct kbd_attr *nest)
 	id = kbd_u32(&attrs[KBD_DAEMON_ID]);
 	life = kbd_u32(&attrs[KBD_DAEMON_LIFE]);
 	address = kbd_text(&attrs[KBD_DAEMON_ADDRESS]);
-	if (id == self->id)
+	if (from->id == self->id) {
+		if (id == self->id && strcmp(address, self->address))
+			met_original(from->discovery, address);
+		return;
+	}
+	if (id == self->id) {
 		from->met = life == self->life && !strcmp(address, self->address);
+		strcpy(from->expects, !from->met && kbd_is_address(address) ? address : "");
+	}
 	if (!kbd_is_address(address) || !find_other(from->discovery, id, life, &member))
 		return;
 	if (id == from->id && life == from->life)
@@ -402,8 +467,10 @@ static void search(struct place *place)
 
 static bool is_wanted(const struct place *place)
 {
+	bool doubt = place->discovery->moved || place->discovery->alone >= ASK_ROUNDS;
+
 	return *place->address[CLAIMED] || *place->address[HEARD] ||
-	       (!place->met && (place->discovery->moved || *place->address[GIVEN]));
+	       (!place->met && (doubt || *place->address[GIVEN]));
 }
 
 static void search_all(struct kbd_discovery *discovery)
@@ -492,6 +559,38 @@ static void knock(struct kbd_discovery *discovery)
 
 /* ---- this node ---- */
 
+/* A daemon without a controller may be refused as a copy, so it asks the members again. */
+static void count_alone(struct kbd_discovery *discovery)
+{
+	const char *address;
+	struct place *place;
+
+	if (kbd_raft_leader(discovery->daemon->raft, &address) >= 0) {
+		discovery->alone = 0;
+	} else if (++discovery->alone == ASK_ROUNDS) {
+		for (place = discovery->list; place; place = place->next) {
+			place->met = false;
+			*place->expects = '\0';
+		}
+	}
+}
+
+/* Look for this very daemon where the members expect it. */
+static void search_original(struct kbd_discovery *discovery)
+{
+	struct kbd_daemon *daemon = discovery->daemon;
+	struct place *own = place_of(discovery, daemon->conf.self.id, daemon->conf.self.life);
+	const char *address = expected_at(discovery);
+
+	if (own->conn && uv_now(&daemon->loop) >= own->due_ms)
+		kbd_frames_close(own->conn);
+	if (!address || own->busy)
+		return;
+	own->trying = KNOWN;
+	own->busy = kbd_link_connect(&daemon->loop, &daemon->conf.self, address, KBD_FOR_DISCOVERY,
+				     linked, own);
+}
+
 static void note_own_move(struct kbd_discovery *discovery)
 {
 	struct kbd_raft_member self;
@@ -530,12 +629,15 @@ void kbd_discovery_tick(struct kbd_discovery *discovery)
 	note_own_move(discovery);
 	if (discovery->unsaved)
 		save(discovery);
+	count_alone(discovery);
 	search_all(discovery);
+	search_original(discovery);
 	knock(discovery);
 }
 
 void kbd_discovery_accepted(struct kbd_discovery *discovery, const uv_tcp_t *tcp, const struct kbd_proved *peer)
 {
+	const struct kbd_identity *self = &discovery->daemon->conf.self;
 	struct kbd_raft_member member;
 	struct sockaddr_storage own;
 	char ip[INET6_ADDRSTRLEN];
@@ -547,6 +649,9 @@ void kbd_discovery_accepted(struct kbd_discovery *discovery, const uv_tcp_t *tcp
 		strcpy(discovery->reached, ip);
 		follow_name(discovery);
 	}
+	if (peer->purpose == KBD_FOR_DISCOVERY && peer->id == self->id &&
+	    kbd_is_address(peer->address) && strcmp(peer->address, self->address))
+		note_copy(find_or_add(discovery, self->id), peer->address);
 	if (!kbd_is_address(peer->address) || !find_other(discovery, peer->id, peer->life, &member) ||
 	    !strcmp(member.address, peer->address))
 		return;

@@ -27,6 +27,8 @@ bool kbd_discovery_given(struct kbd_discovery *discovery, s32 id, const char *li
 			 char given[KBD_DAEMON_ADDRESS_MAX + 1]);
 /** kbd_discovery_is_given() - whether the operator's address list has @address for @member */
 bool kbd_discovery_is_given(struct kbd_discovery *discovery, const struct kbd_raft_member *member, const char *address);
+/** kbd_discovery_copy() - the address of a copy of node @id that has connected lately, or NULL */
+const char *kbd_discovery_copy(struct kbd_discovery *discovery, s32 id);
 
 /** kbd_discovery_accepted() - learn the peer's address and this node's from an authenticated incoming connection */
 void kbd_discovery_accepted(struct kbd_discovery *discovery, const uv_tcp_t *tcp, const struct kbd_proved *peer);

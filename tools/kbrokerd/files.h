@@ -9,5 +9,7 @@
 #define KBD_OUTDATED	"outdated"
 /* Marker file: the Raft log continued from an old copy and diverged, so the node stays out of the cluster. */
 #define KBD_DIVERGED	"diverged"
+/* Marker file: another daemon has answered as this node, so this copy stays out of the cluster. */
+#define KBD_DUPLICATE	"duplicate"
 
 #endif /* _KBROKERD_FILES_H */

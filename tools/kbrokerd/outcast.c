@@ -1,14 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A daemon whose log cannot be used; see outcast.h. */
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "daemon.h"
 #include "files.h"
+#include "marker.h"
 #include "outcast.h"
 
 #define OLD_COPY \
@@ -17,46 +11,34 @@
 	"this daemon's log is damaged, and no controller has let it join again: start the other nodes, or see DAMAGED LOGS in kbrokerd(8)"
 #define OTHER_HISTORY \
 	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)"
-
-static const char *path_of(const struct kbd_daemon *daemon, const char *name, char path[PATH_MAX])
-{
-	snprintf(path, PATH_MAX, "%s/%s", daemon->conf.dir, name);
-	return path;
-}
-
-/* Create a marker file, empty so that it fits on a full disk. Without it, the next start must detect the fault. */
-static void mark(const struct kbd_daemon *daemon, const char *name)
-{
-	int dir = open(daemon->conf.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int file = dir < 0 ? -1 : openat(dir, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-
-	if (file < 0 || fsync(dir))
-		kbd_log("cannot write %s/%s: %s", daemon->conf.dir, name, strerror(errno));
-	if (file >= 0)
-		close(file);
-	if (dir >= 0)
-		close(dir);
-}
+#define DUPLICATE \
+	"this node is a copy of one that has answered at another address, and stays out of the " \
+	"cluster: see COPIES OF A NODE in kbroker-cluster(8)"
 
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged)
 {
 	daemon->trouble = damaged ? DAMAGE : OLD_COPY;
-	mark(daemon, KBD_OUTDATED);
+	kbd_marker_set(daemon->conf.dir, KBD_OUTDATED, daemon->trouble);
 }
 
 void kbd_outcast_cured(struct kbd_daemon *daemon)
 {
-	char path[PATH_MAX];
-
 	daemon->trouble = NULL;
-	unlink(path_of(daemon, KBD_OUTDATED, path));
+	kbd_marker_clear(daemon->conf.dir, KBD_OUTDATED);
 }
 
-static void give_up(struct kbd_daemon *daemon)
+static void give_up(struct kbd_daemon *daemon, const char *marker, const char *trouble)
 {
+	kbd_marker_set(daemon->conf.dir, marker, trouble);
 	daemon->diverged = true;
-	daemon->trouble = OTHER_HISTORY;
-	kbd_log("%s", OTHER_HISTORY);
+	daemon->trouble = trouble;
+	kbd_log("%s", trouble);
+}
+
+void kbd_outcast_duplicate(struct kbd_daemon *daemon)
+{
+	daemon->duplicate = true;
+	give_up(daemon, KBD_DUPLICATE, DUPLICATE);
 }
 
 void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)
@@ -64,8 +46,7 @@ void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)
 	if (daemon->diverged)
 		return;
 	kbd_log("the daemon at %s has other committed entries than this one", address);
-	mark(daemon, KBD_DIVERGED);
-	give_up(daemon);
+	give_up(daemon, KBD_DIVERGED, OTHER_HISTORY);
 }
 
 void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf)
@@ -93,8 +74,8 @@ void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_mes
 
 void kbd_outcast_recall(struct kbd_daemon *daemon)
 {
-	char path[PATH_MAX];
-
-	if (!access(path_of(daemon, KBD_DIVERGED, path), F_OK))
-		give_up(daemon);
+	if (kbd_marker_is_set(daemon->conf.dir, KBD_DIVERGED))
+		give_up(daemon, KBD_DIVERGED, OTHER_HISTORY);
+	else if (kbd_marker_is_set(daemon->conf.dir, KBD_DUPLICATE))
+		kbd_outcast_duplicate(daemon);
 }

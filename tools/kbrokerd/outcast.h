@@ -20,6 +20,8 @@ void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged);
 void kbd_outcast_cured(struct kbd_daemon *daemon);
 /** kbd_outcast_diverged() - record that the log has diverged from the one at @address; the next tick stops Raft */
 void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address);
+/** kbd_outcast_duplicate() - the same for a copy of a node whose original has answered */
+void kbd_outcast_duplicate(struct kbd_daemon *daemon);
 /** kbd_outcast_put_members() - append this daemon's id, address and last committed member change to a KBD_STATUS */
 void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf);
 /** kbd_outcast_compare_members() - mark this log diverged if it lacks a member change that @status has committed */

@@ -138,7 +138,8 @@ static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd
 {
 	struct inquiry *all = calloc(log->members + 1, sizeof(*all));
 	const struct kbd_identity *self = &daemon->conf.self;
-	const char *own = access(KBD_OUTDATED, F_OK) && access(KBD_DIVERGED, F_OK) ? "self" : "outdated";
+	const char *own = access(KBD_OUTDATED, F_OK) && access(KBD_DIVERGED, F_OK) &&
+			  access(KBD_DUPLICATE, F_OK) ? "self" : "outdated";
 	char given[sizeof(all->address)];
 	unsigned int i;
 
@@ -338,7 +339,8 @@ static int obey(const struct kbd_conf *conf)
 		return 1;
 	if (survivors.count)
 		forget_promises(conf);
-	if (remove_if_there(KBD_DIVERGED) || remove_if_there(KBD_ADDRESSES) || remove_if_there(KBD_ADDRESSES_CONF))
+	if (remove_if_there(KBD_DIVERGED) || remove_if_there(KBD_DUPLICATE) ||
+	    remove_if_there(KBD_ADDRESSES) || remove_if_there(KBD_ADDRESSES_CONF))
 		return 1;
 	if (rename(KBD_RESCUE_SECRET, "secret") && errno != ENOENT)
 		return failed("rename", KBD_RESCUE_SECRET);

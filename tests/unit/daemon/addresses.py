@@ -111,8 +111,18 @@ def copy(nodes):
     together(nodes)
     twin.move("127.0.6.3")
     say(all(logs(node, "the one at 127.0.6.3:9094 has a copy") for node in (one, two)) and
-        "no controller" in ask(twin).stderr and together(nodes), "a copy of a member that runs is refused")
+        together(nodes), "a copy of a member that runs is refused")
+    say(logs(twin, "stays out of the cluster"), "it finds the original, and withdraws")
+    three.stop()
+    twin.move("127.0.6.3")
+    one.tell({3: "127.0.6.3"})
+    say(comes_true(lambda: twin.log().count("stays out of the cluster") == 2) and
+        logs(one, "daemon 3 is not at 127.0.6.3") and together(nodes, (one, two)),
+        "it stays out after a restart, while the original is down")
+    one.tell({})
     twin.stop()
+    three.start()
+    say(together(nodes), "the original returns")
 
 
 def newcomers(nodes):

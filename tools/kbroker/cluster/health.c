@@ -203,6 +203,7 @@ static const char *kind_name(uint8_t kind)
 		[KBD_FOUND_FEW_REPLICAS] = "few_replicas",
 		[KBD_FOUND_FEW_RACKS] = "few_racks",
 		[KBD_FOUND_VOTES_IN_RACK] = "votes_in_one_rack",
+		[KBD_FOUND_COPY] = "copy_of_node",
 	};
 
 	return kind < ARRAY_SIZE(names) && names[kind] ? names[kind] : "unknown";

@@ -17,6 +17,7 @@
 #include "clients/tls.h"
 #include "cluster/commands.h"
 #include "cluster/setup.h"
+#include "kbrokerd/files.h"
 #include "objects.h"
 
 /* How long the cluster may take to find the node */
@@ -26,6 +27,7 @@
 const struct kb_opt kb_cluster_address_opts[] = {
 	{ "config", 0, "FILE", "configuration file for a broker that is stopped (default: as for 'cluster start')" },
 	{ "no-wait", 0, NULL, "do not wait until the cluster has found the node" },
+	{ "take-over", 0, NULL, "let a copy of a node replace the original, which has stopped" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -289,6 +291,8 @@ static int move_node(struct kb_setup *node, const struct given *own, const char 
 		return ret;
 	if (!node->witness && strcmp(old_host, own->host))
 		warn_of_file(broker, old_host);
+	if (kb_opt_has("take-over"))
+		kb_remove_file(node->dir, KBD_DUPLICATE);
 	return kb_daemon_pid(node->dir) ? kb_daemon_restart(node->dir) : KB_OK;
 }
 
@@ -303,6 +307,15 @@ static bool is_back(const struct kb_setup *node, const char *address, const char
 	free(broker);
 	free(daemon);
 	return back && (node->witness || (!strcmp(state, "alive") && (node->name[0] || !strcmp(ip, node->address))));
+}
+
+static int check_duplicate(const struct kb_setup *node)
+{
+	if (!kb_daemon_has(node->dir, KBD_DUPLICATE))
+		return KB_OK;
+	return kb_fail(EEXIST, "see COPIES OF A NODE and --take-over in kbroker-cluster(8)",
+		       "this is a copy of node %" PRId64 ", which has answered at another address",
+		       node->id);
 }
 
 static int wait_for_cluster(const struct kb_setup *node)
@@ -320,11 +333,15 @@ static int wait_for_cluster(const struct kb_setup *node)
 	while (!back && !kb_interrupted() && kb_mono_ms() < end_ms && kb_daemon_run(argv, &out) >= 0) {
 		back = is_back(node, address, out);
 		free(out);
+		if (kb_daemon_has(node->dir, KBD_DUPLICATE))
+			break;
 		if (!back)
 			nanosleep(&step, NULL);
 	}
 	free(tls);
 	free(secret);
+	if (check_duplicate(node))
+		return KB_REFUSED;
 	if (back)
 		return KB_OK;
 	return kb_fail(ETIMEDOUT,
@@ -344,6 +361,10 @@ static int change(struct kb_setup *node, const struct given *list, int count)
 		own++;
 	if (own == list + count)
 		own = NULL;
+	if (kb_opt_has("take-over") && !own)
+		return kb_usage("--take-over needs the address of this node");
+	if (!kb_opt_has("take-over") && check_duplicate(node))
+		return KB_REFUSED;
 	kb_node_tls_read(node->dir, &node->tls);
 	/* The operator's own connection may end with the old address, which must not leave the node half moved. */
 	sigemptyset(&signals);

@@ -109,6 +109,17 @@ static void judge_votes(struct kbd_buf *buf, const struct kbd_health_facts *fact
 	}
 }
 
+static void judge_copies(struct kbd_buf *buf, const struct kbd_health_facts *facts)
+{
+	const struct kbd_health_daemon *daemon;
+
+	for (daemon = facts->daemon; daemon < facts->daemon + facts->daemons; daemon++)
+		if (daemon->copy)
+			report(buf, KBD_FOUND_COPY, daemon->id, NULL,
+			       "A copy of node %d at %s was refused. Stop it there. %s", daemon->id,
+			       daemon->copy, "See COPIES OF A NODE in kbroker-cluster(8).");
+}
+
 /* ---- brokers ---- */
 
 static bool is_unreached(const struct kbd_state *state, const struct kbd_health_facts *facts, unsigned int at)
@@ -311,6 +322,7 @@ void kbd_health_put(struct kbd_buf *buf, const struct kbd_state *state, const st
 	count_partitions(&tally, state);
 	judge_partitions(buf, state, &tally);
 	judge_votes(buf, facts, voters);
+	judge_copies(buf, facts);
 	nest = kbd_nest(buf, KBD_A_HEALTH);
 	kbd_put_u32(buf, KBD_HEALTH_VOTERS, voters);
 	kbd_put_u32(buf, KBD_HEALTH_VOTERS_UP, up);

@@ -20,6 +20,7 @@
  * @up: the member responds and keeps up with the Raft log
  * @silent_ms: how long the controller has not heard from it
  * @lag: number of entries that it lacks
+ * @copy: address of a copy of it that has connected lately, or NULL
  */
 struct kbd_health_daemon {
 	s32 id;
@@ -30,6 +31,7 @@ struct kbd_health_daemon {
 	bool up;
 	u64 silent_ms;
 	u64 lag;
+	const char *copy;
 };
 
 /**

@@ -306,6 +306,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
 	KBD_FOUND_FEW_RACKS,
 	KBD_FOUND_VOTES_IN_RACK,
+	KBD_FOUND_COPY,
 };
 
 /** enum kbd_finding_attr - attributes of a problem or a warning */
