@@ -274,7 +274,7 @@ static int start_raft(struct kbd_daemon *daemon)
 		.life = conf->self.life,
 		.address = conf->self.address,
 		.election_ms = conf->election_ms,
-		.bootstrap = conf->bootstrap && !daemon->fresh,
+		.bootstrap = conf->bootstrap && !daemon->noted && !daemon->fresh,
 		.promises = promises_dir(conf),
 		.fresh = daemon->fresh,
 	};
@@ -560,7 +560,7 @@ static const struct kbd_frames_ops join_ops;
  * Find out whether the directory belongs to a cluster member. If the Raft log is missing, the daemon must rejoin with a
  * new life number (a random id of this membership), because it has forgotten its votes and acknowledged entries.
  */
-static int find_member(struct kbd_daemon *daemon)
+static void find_member(struct kbd_daemon *daemon)
 {
 	struct kbd_conf *conf = &daemon->conf;
 	char path[256];
@@ -570,14 +570,10 @@ static int find_member(struct kbd_daemon *daemon)
 	there = kbd_raft_there(path);
 	daemon->noted = kbd_conf_read_life(conf->dir, &conf->self.life);
 	daemon->member = conf->bootstrap || (daemon->noted && there);
-	if (conf->bootstrap && daemon->noted && !there) {
-		kbd_log("%s/raft is missing: this daemon must join the cluster again, see kbrokerd(8)",
-			conf->dir);
-		return -EIO;
-	}
-	if (!daemon->member)
+	if (conf->bootstrap && daemon->noted && !there && !daemon->diverged)
+		begin_again(daemon, "its files are missing");
+	else if (!daemon->member)
 		begin_life(daemon);
-	return 0;
 }
 
 /* Write the file that marks a member, and sync it to the disk. */
@@ -609,7 +605,6 @@ static void remove_files(const char *path)
 		unlinkat(dirfd(dir), entry->d_name, 0);
 	if (dir)
 		closedir(dir);
-	rmdir(path);
 }
 
 /* Remove the Raft log of an earlier membership. Rename it first: a half-deleted log would look damaged. */
@@ -620,13 +615,18 @@ static int remove_log(const struct kbd_daemon *daemon)
 	snprintf(log, sizeof(log), "%s/raft", daemon->conf.dir);
 	snprintf(old, sizeof(old), "%s/raft.old", daemon->conf.dir);
 	remove_files(old);
-	if (!kbd_raft_there(log))
+	rmdir(old);
+	/* Segments without their votes count as no log, so they can go in any order. */
+	if (!kbd_raft_there(log)) {
+		remove_files(log);
 		return 0;
+	}
 	if (rename(log, old) || mkdir(log, 0700)) {
 		kbd_log("cannot replace %s: %s", log, strerror(errno));
 		return -EIO;
 	}
 	remove_files(old);
+	rmdir(old);
 	return 0;
 }
 
@@ -906,9 +906,8 @@ static int init(struct kbd_daemon *daemon)
 	daemon->reach = kbd_reach_new(daemon);
 	daemon->discovery = kbd_discovery_new(daemon);
 	kbd_discovery_each(daemon->discovery, raft_old_member);
-	if (find_member(daemon))
-		return -EIO;
-	if (!daemon->member && !*daemon->conf.join) {
+	find_member(daemon);
+	if (!daemon->member && !*daemon->conf.join && !daemon->conf.bootstrap) {
 		kbd_log("this daemon belongs to no cluster, and daemon.conf has no address to join one");
 		return -EINVAL;
 	}

@@ -67,7 +67,7 @@ class Operator:
         done = self.do(machine, "cluster", "start")
         if "is not a node of a cluster" in done.said or "has not finished" in done.said:
             self.join_again(machine)
-        elif "raft is missing" in done.said or "cannot start the daemon" in done.said:
+        elif "cannot start the daemon" in done.said:
             machine.kill_daemon()
             machine.wipe("daemon")
             self.join_again(machine)

@@ -7,6 +7,7 @@
 import errno
 import glob
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -84,6 +85,71 @@ def damage():
     end(one, three)
 
 
+def files(daemon, pattern):
+    return sorted(pathlib.Path(daemon.dir).glob(pattern))
+
+
+def joins_again(daemon, numbers):
+    joins = daemon.log().count("has joined")
+    daemon.start()
+    return comes_true(lambda: daemon.log().count("has joined") > joins and
+                      members(daemon)[0] == numbers)
+
+
+def cut_short(path):
+    os.truncate(path, path.stat().st_size - 3)
+
+
+def unreadable(path):
+    """A directory can be opened, but not read."""
+    path.unlink()
+    path.symlink_to(".")
+
+
+def lost_files():
+    """Each daemon is the first of its cluster, which must not begin another one."""
+    for pattern, harm in (("raft/0*-0*", cut_short), ("raft/0*-0*", unreadable),
+                          ("raft/metadata?", cut_short), ("raft/metadata?", os.unlink),
+                          ("raft", shutil.rmtree)):
+        daemons = cluster(11, 12, 13)
+        daemons[0].end(signal.SIGTERM)
+        for path in files(daemons[0], pattern):
+            harm(path)
+        say(joins_again(daemons[0], {11, 12, 13}), f"{pattern}, {harm.__name__}: it joins again")
+        end(*daemons)
+        for daemon in daemons:
+            daemon.dir = shutil.move(daemon.dir, f"{daemon.dir}.{len(started)}")
+
+
+def stale_segment():
+    """A copy in two passes keeps the open segment of the first pass."""
+    one, two, three = cluster(14, 15, 16)
+    segment, = files(three, "raft/open-1")
+    earlier = segment.read_bytes()
+    three.end(signal.SIGTERM)
+    segment.write_bytes(earlier)
+    say(joins_again(three, {14, 15, 16}), "an old copy of an open segment is not appended")
+    end(one, two, three)
+
+
+def earlier_term():
+    """The daemon has heard of a new term, but has got no entry in it."""
+    one, two = cluster(17, 18)
+    end(one, two)
+    for path in files(two, "raft/metadata?"):
+        form, version, term, _ = struct.unpack("<4Q", path.read_bytes())
+        path.write_bytes(struct.pack("<4Q", form, version, term + 1, 0))
+    two.start()
+    wait_for(lambda: two.log().count("is listening") == 2)
+    end(two)
+    intact = not files(two, "outdated")
+    files(two, "raft/0*-0*")[-1].unlink()
+    two.start()
+    say(intact and comes_true(lambda: files(two, "outdated")),
+        "a daemon misses entries that it has acknowledged in an earlier term")
+    end(two)
+
+
 def lone_damage():
     one, = cluster(4)
     one.end(signal.SIGTERM)
@@ -136,6 +202,9 @@ def majority():
 
 try:
     damage()
+    lost_files()
+    stale_segment()
+    earlier_term()
     lone_damage()
     restored_founder()
     majority()

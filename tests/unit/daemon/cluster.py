@@ -219,13 +219,8 @@ def refusals():
     for name, extra, words in (("a", {"node.id": "x"}, "invalid value for node.id"), ("b", {"colour": "red"}, "unknown key"),
                                ("c", {"listen": "here"}, "invalid value for listen"), ("d", {}, "no address to join"),
                                ("f", {"session.timeout.ms": 100}, "timeout.ms"),
-                               ("g", {"election.timeout.ms": 4}, "timeout.ms"),
-                               ("h", {"bootstrap": 1}, "raft is missing")):
+                               ("g", {"election.timeout.ms": 4}, "timeout.ms")):
         daemon = Daemon(name, BASE + 9).write(**({"node.id": 9} | extra))
-        if name == "h":
-            # it began a cluster, and has lost what it knew of it
-            with open(f"{daemon.dir}/joined", "w", encoding="ascii") as file:
-                file.write("0\n")
         done = subprocess.run((PROGRAM, "--dir", daemon.dir), capture_output=True, text=True, check=False,
                               timeout=DEADLINE)
         good = good and done.returncode == 1 and words in done.stderr

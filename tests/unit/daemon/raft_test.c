@@ -515,6 +515,25 @@ static void catches_up_by_snapshot(void)
 	expect(node->restored);
 }
 
+static void sends_lost_snapshot(void)
+{
+	struct node *node = follower();
+	char command[600];
+
+	stop(node);
+	propose(4 * SNAPSHOT);
+	until(leader() && !((struct raft *)leader()->log)->legacy.snapshot_taking);
+	snprintf(command, sizeof(command),
+		 "cd '%s' && mkdir ../aside && mv snapshot-*[0-9] ../aside", leader()->dir);
+	expect(!system(command));
+	snprintf(command, sizeof(command), "cd '%s' && mv ../aside/* .", leader()->dir);
+	start(node, false);
+	node->restored = 0;
+	until(all_have(proposed));
+	expect(node->restored);
+	expect(!system(command));
+}
+
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
 	(void)st;
@@ -762,6 +781,7 @@ static const struct {
 	{ "followers and entries too large are refused", refuses },
 	{ "another leads when the leader is gone", loses_leader },
 	{ "one that was away for long gets a snapshot", catches_up_by_snapshot },
+	{ "also from a leader whose files of it are gone", sends_lost_snapshot },
 	{ "a change of the members among other entries", hears_of_changes },
 	{ "one that lost its disk is added anew; what it said before comes late", loses_disk },
 	{ "an old copy of a log is found", finds_old_copy },

@@ -13,6 +13,7 @@
 /*
  * The file has a line for the entries and one for the votes. Each fills a sector, so a power
  * cut during a write leaves the old line or the new one, and both may be written at once.
+ * The line of the votes ends with @inherited, which version 0.4.0 neither writes nor reads.
  */
 #define LINE_SIZE	512
 
@@ -34,6 +35,7 @@ static const char *const names[LINES] = { "stored", "voted" };
  * @appended: the library's function to call, for entries
  * @put_done: the library's function to call, for a snapshot
  * @index: index of the last entry
+ * @cuts: number of truncations before the request
  */
 struct kbd_stored {
 	struct kbd_promise_log *promise_log;
@@ -44,6 +46,7 @@ struct kbd_stored {
 	raft_io_append_cb appended;
 	raft_io_snapshot_put_cb put_done;
 	u64 index;
+	unsigned int cuts;
 };
 
 static struct kbd_promise_log *promise_log_of(struct raft_io *io)
@@ -66,6 +69,8 @@ static int write_line(const struct kbd_promise_log *promise_log, enum line line,
 		return file;
 	len = snprintf(text, sizeof(text), "%s %s %u %llu %llu", names[line], promise_log->owner, promise_log->life,
 		       term, what);
+	if (line == LINE_VOTED)
+		len += snprintf(text + len, sizeof(text) - len, " %llu", promise_log->inherited);
 	memset(text + len, ' ', LINE_SIZE - 1 - len);
 	text[LINE_SIZE - 1] = '\n';
 	errno = EIO;
@@ -77,12 +82,13 @@ static int write_line(const struct kbd_promise_log *promise_log, enum line line,
 
 /* Read a line that belongs to this daemon. Return: false if there is none. */
 static bool read_line(const struct kbd_promise_log *promise_log, int file, enum line line, u32 *life, u64 *term,
-		      u64 *what)
+		      u64 *what, u64 *more)
 {
 	char text[LINE_SIZE + 1] = "", name[8], owner[sizeof(promise_log->owner)];
 
 	return pread(file, text, LINE_SIZE, line * LINE_SIZE) == LINE_SIZE &&
-	       sscanf(text, "%7s %63s %u %llu %llu", name, owner, life, term, what) == 5 &&
+	       sscanf(text, "%7s %63s %u %llu %llu %llu", name, owner, life, term, what,
+		      more) >= 5 &&
 	       !strcmp(name, names[line]) && !strcmp(owner, promise_log->owner);
 }
 
@@ -90,20 +96,24 @@ static bool read_line(const struct kbd_promise_log *promise_log, int file, enum 
 static bool read_file(const struct kbd_promise_log *promise_log, u32 *life, struct kbd_promise *made)
 {
 	int file = kbd_opener_open(promise_log->dir, false);
-	u64 term[LINES] = { 0 };
+	u64 term[LINES] = { 0 }, inherited = 0, unused;
 	bool stored, voted;
 
 	memset(made, 0, sizeof(*made));
 	if (file < 0)
 		return false;
-	voted = read_line(promise_log, file, LINE_VOTED, life, &term[LINE_VOTED], &made->vote);
-	stored = read_line(promise_log, file, LINE_STORED, life, &term[LINE_STORED], &made->index);
+	voted = read_line(promise_log, file, LINE_VOTED, life, &term[LINE_VOTED], &made->vote,
+			  &inherited);
+	stored = read_line(promise_log, file, LINE_STORED, life, &term[LINE_STORED], &made->index,
+			   &unused);
 	close(file);
 	made->term = term[LINE_STORED] > term[LINE_VOTED] ? term[LINE_STORED] : term[LINE_VOTED];
 	if (term[LINE_STORED] < made->term)
 		made->index = 0;
 	if (term[LINE_VOTED] < made->term)
 		made->vote = 0;
+	else if (made->index < inherited)
+		made->index = inherited;
 	return stored || voted;
 }
 
@@ -175,6 +185,58 @@ void kbd_loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries,
 	raft_free(snapshot);
 }
 
+static bool same_entry(const struct raft_entry *a, const struct raft_entry *b)
+{
+	return a->term == b->term && a->type == b->type && a->buf.len == b->buf.len &&
+	       !memcmp(a->buf.base, b->buf.base, a->buf.len);
+}
+
+/* The entries of one segment have the same batch. */
+static size_t segment_end(const struct raft_entry *entries, size_t n_entries, size_t first)
+{
+	size_t end = first;
+
+	while (end < n_entries && entries[end].batch == entries[first].batch)
+		end++;
+	return end;
+}
+
+/* Barriers and one request that is sent again and again can fill two segments alike. */
+static bool is_varied(const struct raft_entry *entries, size_t n_entries)
+{
+	const struct raft_entry *entry, *seen = NULL;
+
+	for (entry = entries; entry < entries + n_entries; entry++) {
+		if (entry->type == RAFT_BARRIER)
+			continue;
+		if (seen && !same_entry(seen, entry))
+			return true;
+		seen = entry;
+	}
+	return false;
+}
+
+/*
+ * Whether a segment repeats the beginning of an earlier one. An open segment has no indexes, so
+ * libraft appends an old copy of one to the log.
+ */
+static bool repeats_segment(const struct raft_entry *entries, size_t n_entries)
+{
+	size_t first, end, old, i;
+
+	for (first = 0; first < n_entries; first = end) {
+		end = segment_end(entries, n_entries, first);
+		for (old = 0; old < first; old = segment_end(entries, n_entries, old)) {
+			for (i = first; i < end; i++)
+				if (!same_entry(&entries[i], &entries[old + i - first]))
+					break;
+			if (i == end && is_varied(entries + first, end - first))
+				return true;
+		}
+	}
+	return false;
+}
+
 static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapshot **snapshot,
 		raft_index *start_index, struct raft_entry *entries[], size_t *n_entries)
 {
@@ -193,17 +255,20 @@ static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct 
 		.index = *start_index + *n_entries - 1,
 	};
 	if (!promise_log->fresh && read_file(promise_log, &life, &known) &&
-	    (life != promise_log->life || !kbd_promise_kept(&known, &log))) {
+	    (life != promise_log->life || !kbd_promise_kept(&known, &log) ||
+	     (known.index && log.index > known.index && repeats_segment(*entries, *n_entries)))) {
 		promise_log->outdated = true;
 		give_up(promise_log, *snapshot, *entries, *n_entries);
 		return RAFT_CORRUPT;
 	}
 	promise_log->next = log.index + 1;
 	promise_log->made = log;
-	/* Only entries of the current term must be remembered, because a new leader may replace older ones. */
+	promise_log->held = log.index;
+	promise_log->inherited = log.index;
+	/* The entries of the current term stay, but its leader may replace older ones. */
 	last = *n_entries ? (*entries)[*n_entries - 1].term : *snapshot ? (*snapshot)->term : 0;
 	if (last != log.term)
-		promise_log->made.index = !promise_log->fresh && known.term == log.term ? known.index : 0;
+		promise_log->made.index = 0;
 	written(promise_log, write_line(promise_log, LINE_VOTED, log.term, log.vote) ?:
 			write_line(promise_log, LINE_STORED, log.term, promise_log->made.index));
 	return 0;
@@ -219,6 +284,7 @@ static int set_term(struct raft_io *io, raft_term term)
 	if (rv)
 		return rv;
 	promise_log->made = (struct kbd_promise) { .term = term };
+	promise_log->inherited = promise_log->held;
 	written(promise_log, write_line(promise_log, LINE_VOTED, term, 0));
 	return 0;
 }
@@ -307,6 +373,8 @@ static void reached_disk(struct kbd_stored *stored, int status)
 		return;
 	}
 	promise_log->made.index = stored->index;
+	if (stored->cuts == promise_log->cuts)
+		promise_log->held = stored->index;
 	*promise_log->last = stored;
 	promise_log->last = &stored->next;
 	note_stored(promise_log);
@@ -331,6 +399,7 @@ static struct kbd_stored *stored_new(struct kbd_promise_log *promise_log, void *
 	stored->promise_log = promise_log;
 	stored->request = request;
 	stored->index = index;
+	stored->cuts = promise_log->cuts;
 	stored->append.data = stored;
 	stored->put.data = stored;
 	return stored;
@@ -352,10 +421,25 @@ static int append(struct raft_io *io, struct raft_io_append *request, const stru
 	return rv;
 }
 
+/* The leader replaces the entries after @last. Withdraw their promise before they are removed. */
+static void cut(struct kbd_promise_log *promise_log, u64 last)
+{
+	const struct kbd_promise *made = &promise_log->made;
+
+	promise_log->cuts++;
+	if (promise_log->held > last)
+		promise_log->held = last;
+	if (promise_log->inherited <= last)
+		return;
+	promise_log->inherited = last;
+	written(promise_log, write_line(promise_log, LINE_VOTED, made->term, made->vote));
+}
+
 static int truncate_log(struct raft_io *io, raft_index index)
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
 
+	cut(promise_log, index - 1);
 	promise_log->next = index;
 	return promise_log->disk.truncate(io, index);
 }
@@ -370,6 +454,7 @@ static int put_snapshot(struct raft_io *io, unsigned int trailing, struct raft_i
 
 	if (trailing)
 		return promise_log->disk.snapshot_put(io, trailing, request, snapshot, cb);
+	cut(promise_log, snapshot->index);
 	stored = stored_new(promise_log, request, snapshot->index);
 	stored->put_done = cb;
 	rv = promise_log->disk.snapshot_put(io, trailing, &stored->put, snapshot, snapshot_stored);

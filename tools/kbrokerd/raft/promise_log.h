@@ -42,6 +42,9 @@ struct kbd_promise_log_ops {
  * @outdated: the log was an old copy
  * @failed: the last write failed
  * @made: the current term, vote and last acknowledged entry
+ * @held: the last entry on the disk
+ * @inherited: the last entry of earlier terms that no leader has replaced
+ * @cuts: number of truncations
  * @next: index of the next entry
  * @first: entries and snapshots that are stored but not yet recorded in the file, oldest first
  * @last: end of that list
@@ -66,6 +69,9 @@ struct kbd_promise_log {
 	bool outdated;
 	bool failed;
 	struct kbd_promise made;
+	u64 held;
+	u64 inherited;
+	unsigned int cuts;
 	u64 next;
 	struct kbd_stored *first, **last;
 	uv_work_t work;

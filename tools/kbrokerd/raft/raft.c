@@ -17,6 +17,7 @@
 #include <raft/uv.h>
 
 #include "followers.h"
+#include "last_snapshot.h"
 #include "promise_log.h"
 #include "raft.h"
 #include "raft_private.h"
@@ -61,6 +62,7 @@ struct kbd_raft {
 	bool old_term;
 	/* a snapshot that receive_snapshot() holds back; unused if server_address is NULL */
 	struct raft_message early;
+	struct raft_snapshot *last_snapshot;
 	uv_prepare_t watch;
 	struct raft_barrier barrier;
 	/* the empty entry of kbd_raft_sync() */
@@ -155,6 +157,18 @@ static int raft_errno(int error)
 	default:
 		return -EIO;
 	}
+}
+
+/*
+ * Whether a new log would cure this error of a start. libraft has one code for a file that is cut
+ * short or unreadable, and for a disk that cannot be written; only its @message tells them apart.
+ */
+static bool is_damage(int error, const char *message)
+{
+	if (error == RAFT_IOERR)
+		return !strstr(message, "probe") && !strcasestr(message, "read-only") &&
+		       !strcasestr(message, "no space");
+	return error == RAFT_CORRUPT || error == RAFT_MALFORMED;
 }
 
 /* The token with which entry @index was proposed, or 0. Search, as applied entries stay listed until a batch ends. */
@@ -317,6 +331,33 @@ static int set_vote(struct raft_io *io, raft_id id)
 	return must(log_of(io), log_of(io)->inner.set_vote(io, id));
 }
 
+static int put_snapshot(struct raft_io *io, unsigned int trailing,
+			struct raft_io_snapshot_put *request, const struct raft_snapshot *snapshot,
+			raft_io_snapshot_put_cb done)
+{
+	struct kbd_raft *log = log_of(io);
+	int rv;
+
+	request = kbd_last_snapshot_wrap(&log->last_snapshot, snapshot, request, done);
+	rv = log->inner.snapshot_put(io, trailing, request, snapshot, request->cb);
+	if (rv)
+		free(request);
+	return rv;
+}
+
+/* @done only sends the snapshot and frees it, so it may be called at once. */
+static int get_snapshot(struct raft_io *io, struct raft_io_snapshot_get *request,
+			raft_io_snapshot_get_cb done)
+{
+	struct raft_snapshot *copy = NULL;
+
+	kbd_last_snapshot_set(&copy, log_of(io)->last_snapshot);
+	if (!copy)
+		give_up(log_of(io), RAFT_NOTFOUND, "there is no snapshot to send");
+	done(request, copy, 0);
+	return 0;
+}
+
 /*
  * libraft 0.22 leaves last_log_index uninitialized when it rejects an old term. If the sender leads again by then, it
  * may mistake the value for entries that this daemon has stored.
@@ -369,9 +410,10 @@ static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct 
 	/* A crash can leave open segments that end before the snapshot. The first load closes them, so retry. */
 	if (rv == RAFT_CORRUPT && !log->promise_log.outdated)
 		rv = log->inner.load(io, term, voted_for, snapshot, start_index, entries, n_entries);
-	log->damaged = (rv == RAFT_CORRUPT || rv == RAFT_MALFORMED) && !log->promise_log.outdated;
+	log->damaged = is_damage(rv, io->errmsg) && !log->promise_log.outdated;
 	if (rv)
 		return rv;
+	kbd_last_snapshot_set(&log->last_snapshot, *snapshot);
 	if (kbd_loaded_members(*entries, *n_entries, &members)) {
 		alone = votes_alone(&members, log->raft.id);
 		raft_configuration_close(&members);
@@ -582,6 +624,8 @@ static void wrap_io(struct kbd_raft *log)
 	io->truncate = truncate_log;
 	io->set_term = set_term;
 	io->set_vote = set_vote;
+	io->snapshot_put = put_snapshot;
+	io->snapshot_get = get_snapshot;
 	io->send = send_message;
 }
 
@@ -718,6 +762,7 @@ static void io_closed(struct raft *raft)
 
 	raft_uv_close(&log->promise_log.io);
 	drop_early(log);
+	kbd_last_snapshot_set(&log->last_snapshot, NULL);
 	free(log);
 	stopped(arg);
 }
@@ -840,7 +885,7 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		snprintf(error, error_size, "%s", raft_errmsg(&log->raft));
 		raft_uv_close(&log->promise_log.io);
 		free(log);
-		return rv == RAFT_CORRUPT || rv == RAFT_MALFORMED ? -EBADMSG : raft_errno(rv);
+		return is_damage(rv, error) ? -EBADMSG : raft_errno(rv);
 	}
 	log->raft.data = log;
 	log->election_ms = election_ms;
