@@ -111,7 +111,7 @@ static const char *const common_calls[] = {
 static const char *const writing_calls[] = {
 	"pwrite64", "pwritev", "pwritev2", "fsync", "fdatasync", "fallocate", "ftruncate", "ftruncate64", "fstatfs",
 	"fstatfs64", "mkdir", "mkdirat", "rmdir", "unlink", "unlinkat", "rename", "renameat", "renameat2", "linkat",
-	"io_setup", "io_submit", "io_getevents", "io_destroy", NULL
+	"io_setup", "io_submit", "io_getevents", "io_destroy", "flock", NULL
 };
 
 /* These calls fail silently with ENOSYS, because seccomp cannot inspect their arguments. Libraries fall back. */

@@ -24,6 +24,7 @@
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "outcast.h"
+#include "pid_file.h"
 #include "reach.h"
 #include "reserve.h"
 #include "unauthenticated.h"
@@ -31,8 +32,8 @@
 #define BACKLOG		1024
 /* Interval of requests to join the cluster */
 #define JOIN_MS		1000
-/* Interval at which the TLS settings and certificates are checked for changes */
-#define TLS_MS		1000
+/* Interval at which the files for TLS and the pid file are checked for changes */
+#define FILES_MS	1000
 /* Interval at which the disk space reserved for the next start is checked */
 #define RESERVE_MS	10000
 
@@ -822,8 +823,10 @@ static void ticked(uv_timer_t *timer)
 {
 	struct kbd_daemon *daemon = timer->data;
 
-	if (now(daemon) - daemon->tls_ms >= TLS_MS)
+	if (now(daemon) - daemon->tls_ms >= FILES_MS) {
 		refresh_tls(daemon);
+		kbd_pid_file_keep(daemon->conf.dir);
+	}
 	hear_broker(daemon);
 	if (daemon->diverged)
 		withdraw(daemon);

@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -30,8 +29,8 @@
 #include "kbrokerd/net/ask_login.h"
 #include "kbrokerd/net/resolver.h"
 #include "kbrokerd/net/tls_files.h"
+#include "pid_file.h"
 #include "priority.h"
-#include "reserve.h"
 #include "survivor.h"
 
 /* Consecutive identical messages are logged only once in this many seconds. */
@@ -132,31 +131,6 @@ int kbd_confine(struct kt_sandbox *sandbox)
 	return err;
 }
 
-/* Locks the directory for this process. Returns 0 or the exit status. */
-static int take_pid_file(const char *dir)
-{
-	char path[256], pid[16];
-	int fd, len;
-
-	snprintf(path, sizeof(path), "%s/pid", dir);
-	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0) {
-		fprintf(stderr, "kbrokerd: cannot open %s: %s\n", path, strerror(errno));
-		return 1;
-	}
-	if (flock(fd, LOCK_EX | LOCK_NB)) {
-		fprintf(stderr, "kbrokerd: the daemon of %s is already running\n", dir);
-		return KBD_EXIT_RUNS;
-	}
-	kbd_reserve_release(dir);
-	len = snprintf(pid, sizeof(pid), "%d\n", (int)getpid());
-	if (ftruncate(fd, 0) || pwrite(fd, pid, len, 0) != len) {
-		fprintf(stderr, "kbrokerd: cannot write %s: %s\n", path, strerror(errno));
-		return 1;
-	}
-	return 0;
-}
-
 #define READY		"READY=1"
 #define STRANDED	"STATUS=waiting for another member\n" READY
 
@@ -245,7 +219,7 @@ static int serve(const char *dir, bool background)
 		close(ready[0]);
 		setsid();
 	}
-	status = take_pid_file(full) ?: kbd_survivor_obey(&conf);
+	status = kbd_pid_file_take(full) ?: kbd_survivor_obey(&conf);
 	if (status)
 		return status;
 	/* Read the configuration again: kbd_survivor_obey() may have replaced the cluster's secret. */

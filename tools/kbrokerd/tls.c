@@ -9,9 +9,11 @@
 #include "common/ktls.h"
 #include "common/replace.h"
 #include "daemon.h"
+#include "files.h"
 #include "kbrokerd/net/authority.h"
 #include "kbrokerd/net/handshake.h"
 #include "kbrokerd/net/tls_files.h"
+#include "marker.h"
 #include "tls.h"
 
 /* The cluster's authority issues a new certificate at this interval. */
@@ -47,6 +49,16 @@ static int save(const char *dir, const char *name, const gnutls_datum_t *data, c
 	return err ? -1 : 0;
 }
 
+static void stamp_saved(const struct kbd_conf *conf, struct kt_stamp stamps[2])
+{
+	char path[PATH_SIZE];
+
+	snprintf(path, sizeof(path), "%s/" KBD_TLS_NODE, conf->dir);
+	kt_stamp_take(path, &stamps[0]);
+	snprintf(path, sizeof(path), "%s/" KBD_TLS_AUTHORITY, conf->dir);
+	kt_stamp_take(path, &stamps[1]);
+}
+
 /* Issue a certificate from the cluster's authority. If saving it for kbroker-tlsd fails, @why is set too. */
 static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
 {
@@ -67,6 +79,8 @@ static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, 
 		creds = kt_creds_make(&issued.node, &issued.authority, &files, why);
 	if (creds && saves && !save(conf->dir, KBD_TLS_AUTHORITY, &issued.authority, why))
 		save(conf->dir, KBD_TLS_NODE, &issued.node, why);
+	if (saves)
+		stamp_saved(conf, tls->saved);
 	kbd_issued_forget(&issued);
 	tls->issued = time(NULL);
 	return creds;
@@ -138,12 +152,17 @@ static int read_conf(struct kbd_tls *tls, const struct kbd_conf *node)
 		kbd_log("%s", why);
 		return -1;
 	}
-	if (access(path, F_OK) && (tls->conf.mode || node->self.clients_tls)) {
+	if (access(path, F_OK) && (tls->conf.mode || node->self.clients_tls ||
+				   kbd_marker_is_set(node->dir, KBD_TLS_REQUIRED))) {
 		kbd_log("%s is missing: 'kbroker cluster tls' writes it", path);
 		return -1;
 	}
 	if (tls->started && conf.mode != tls->conf.mode)
 		kbd_log("TLS between nodes is %s", modes[conf.mode]);
+	if (conf.mode == KBROKER_CLUSTER_TLS_REQUIRED)
+		kbd_marker_set(node->dir, KBD_TLS_REQUIRED, "the daemon needs " KBD_TLS_CONF);
+	else
+		kbd_marker_clear(node->dir, KBD_TLS_REQUIRED);
 	tls->conf = conf;
 	tls->again = true;
 	return 0;
@@ -172,7 +191,7 @@ static void renew_leftover(struct kbd_tls *tls, const struct kbd_conf *conf)
 		kbd_log("cannot renew the certificate in %s: %s", path, why);
 }
 
-static bool is_due(struct kbd_tls *tls)
+static bool is_due(struct kbd_tls *tls, const struct kbd_conf *conf)
 {
 	struct kt_files files = files_of(&tls->conf);
 	struct kt_stamp stamps[3];
@@ -180,7 +199,10 @@ static bool is_due(struct kbd_tls *tls)
 	kt_stamps_take(&files, stamps);
 	if (tls->again || memcmp(stamps, tls->tried, sizeof(stamps)))
 		return true;
-	return !*files.certificate && is_old(tls->issued);
+	if (*files.certificate)
+		return false;
+	stamp_saved(conf, stamps);
+	return is_old(tls->issued) || memcmp(stamps, tls->saved, sizeof(tls->saved));
 }
 
 int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
@@ -197,7 +219,7 @@ int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
 		tls->creds = NULL;
 		return err;
 	}
-	if (!is_due(tls))
+	if (!is_due(tls, conf))
 		return err;
 	tls->again = get_creds(tls, conf, true, why);
 	if (!tls->again && started) {

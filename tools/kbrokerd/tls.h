@@ -15,6 +15,7 @@
  * @creds: certificate, key and authorities; NULL: TLS is off, or they cannot be used
  * @conf_stamp: file metadata of tls.conf when it was read, to detect changes
  * @tried: the same for the files that @conf names
+ * @saved: the same for the two files that the daemon writes
  * @issued: when the cluster's authority last issued a certificate, or 0
  * @again: the last try to get or to save a certificate has failed
  * @started: kbd_tls_refresh() was called before
@@ -25,6 +26,7 @@ struct kbd_tls {
 	struct kt_creds *creds;
 	struct kt_stamp conf_stamp;
 	struct kt_stamp tried[3];
+	struct kt_stamp saved[2];
 	time_t issued;
 	bool again;
 	bool started;

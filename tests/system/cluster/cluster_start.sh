@@ -36,6 +36,12 @@ mount -t tmpfs conf /etc/kbroker
 at_end end
 check "a cluster begins" kbroker cluster init --dir "$T_DIR" --address 127.0.0.1 --tls
 check_equal "without a file a node has the cluster's listener" "$(restart)" 9092:0:0
+rm $daemon/tls-ca.pem
+check "the daemon writes a lost certificate again" comes_true 60 test -s $daemon/tls-ca.pem
+kbroker broker stop --now
+sed -i.whole '/^broker.tls/,$d' $daemon/daemon.conf
+check_fails "a daemon.conf that is cut short opens no listener" "cut short" kbroker cluster start
+mv $daemon/daemon.conf{.whole,}
 cat >/etc/kbroker/kbroker.conf <<END
 log.dirs=/nowhere
 listeners=SASL_SSL://:9092,SSL://127.0.0.1:9093
@@ -57,4 +63,6 @@ kbroker broker start --dir "$T_DIR" --listener 127.0.0.1:9092 --data-only-listen
 check "a cluster begins at a listener without admin requests" kbroker cluster init --address 127.0.0.1
 restart >/dev/null
 check_equal "which has none after the next start" "$(kbroker listener list | grep -cw data)" 1
+rm $daemon/socket
+check_fails "a lost socket is named" "runs, but its socket is missing" kbroker cluster status
 done_testing

@@ -5,6 +5,7 @@
 	accidents.py KBROKERD DIRECTORY
 """
 import errno
+import fcntl
 import glob
 import os
 import pathlib
@@ -150,6 +151,36 @@ def earlier_term():
     end(two)
 
 
+def names_daemon(path, daemon):
+    try:
+        with open(path, encoding="ascii") as file:
+            if file.read() == f"{daemon.process.pid}\n":
+                fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return error.errno == errno.EWOULDBLOCK
+    return False
+
+
+def other_files():
+    one, = cluster(19)
+    pid, tls = (pathlib.Path(one.dir, name) for name in ("pid", "tls.conf"))
+    for harm in cut_short, os.unlink:
+        harm(pid)
+        say(comes_true(lambda: names_daemon(pid, one)), f"pid, {harm.__name__}: it is restored")
+    end(one)
+    for starts, (mode, words) in enumerate((("required", "tls.conf is missing"),
+                                            ("off", "is listening")), 2):
+        tls.write_text(f"mode={mode}\n")
+        one.start()
+        wait_for(lambda: one.log().count("is listening") >= starts)
+        end(one)
+        tls.unlink()
+        before = len(one.log())
+        one.start()
+        say(comes_true(lambda: words in one.log()[before:]), f"after mode={mode} is lost: {words}")
+        end(one)
+
+
 def lone_damage():
     one, = cluster(4)
     one.end(signal.SIGTERM)
@@ -205,6 +236,7 @@ try:
     lost_files()
     stale_segment()
     earlier_term()
+    other_files()
     lone_damage()
     restored_founder()
     majority()

@@ -162,6 +162,20 @@ static int check_node_id(const char *name, const char *daemon, const char *dir)
 		       daemon, dir, theirs);
 }
 
+/* The line that the commands write last comes after those that protect the node's listener. */
+static int check_daemon_conf(const char *name, const char *daemon)
+{
+	char join[2], bootstrap[2];
+
+	kb_read_key(daemon, "daemon.conf", "join", join, sizeof(join));
+	kb_read_key(daemon, "daemon.conf", "bootstrap", bootstrap, sizeof(bootstrap));
+	if (join[0] || bootstrap[0])
+		return KB_OK;
+	return kb_fail(EBADMSG, "it may be cut short, and lack broker.sasl, too; see kbrokerd(8)",
+		       "cannot start broker %s: %s/daemon.conf has neither join nor bootstrap",
+		       name, daemon);
+}
+
 /*
  * If this machine is a node of a cluster, but the broker's directory does not say
  * so, its disk was lost or is not mounted. A broker started there would be
@@ -175,7 +189,7 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 	if (!daemon)
 		return KB_OK;
 	if (cluster[0])
-		return check_node_id(name, daemon, dir);
+		return check_node_id(name, daemon, dir) ?: check_daemon_conf(name, daemon);
 	if (kb_adopt_is_unfinished(daemon))
 		return kb_fail(EBUSY, "run it again: it starts the broker, with all its topics",
 			       "cannot start broker %s: 'kbroker cluster init' has not finished", name);

@@ -21,7 +21,7 @@
 /* Files of a daemon's directory, in the order in which they are removed */
 static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
 				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY,
-				     KB_MOVING_FILE, KBD_DUPLICATE,
+				     KB_MOVING_FILE, KBD_DUPLICATE, KBD_TLS_REQUIRED,
 				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KBD_RESERVE, KBD_OUTDATED, KBD_DIVERGED,
 				     KBD_PROMISE_LOG_FILE, KBD_RESCUE_ORDER, "daemon.conf.new", KB_ADOPT_JOURNAL,
 				     KB_UNFINISHED };

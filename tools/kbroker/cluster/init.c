@@ -17,6 +17,7 @@
 #include "cluster/commands.h"
 #include "cluster/unfinished.h"
 #include "device.h"
+#include "kbrokerd/files.h"
 #include "kbrokerd/raft/rescue_files.h"
 #include "objects.h"
 
@@ -306,6 +307,7 @@ static int prepare_broker(struct kb_setup *setup, struct kb_running *running, bo
 /* Settings that an earlier node has left in the directory do not count. */
 static int write_tls(const struct kb_setup *setup)
 {
+	kb_remove_file(setup->dir, KBD_TLS_REQUIRED);
 	kb_remove_file(setup->dir, KBD_TLS_CONF);
 	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
 }

@@ -145,7 +145,10 @@ static int open_socket(const char *dir)
 		return fd;
 	if (err == ENOENT && kb_daemon_check(dir) != KB_OK)
 		return -1;
-	if (err == ENOENT || err == ECONNREFUSED)
+	if (err == ENOENT && kb_daemon_pid(dir))
+		kb_fail(err, "unless it is just starting or stopping, restart it",
+			"the daemon of %s runs, but its socket is missing", dir);
+	else if (err == ENOENT || err == ECONNREFUSED)
 		kb_fail(err, "'kbroker cluster start' starts it", "the daemon of %s is not running", dir);
 	else if (err == ENAMETOOLONG)
 		kb_fail(err, NULL, "the path of the daemon's directory is too long: %s", dir);
