@@ -25,7 +25,7 @@
 
 #define KBD_VERSION	1
 /* The highest cluster level (feature version, see state.h) that this version supports; new clusters begin with it */
-#define KBD_LEVEL	7
+#define KBD_LEVEL	8
 /* The highest cluster level that requires a new feature of the kernel module */
 #define KBD_MODULE_LEVEL 7
 #define KBD_RECOVER_LEVEL 4
