@@ -77,8 +77,9 @@ def node():
 
 def listener():
     give_away(path("server.key"), 0o600)
-    daemon = Daemon()
     subprocess.run(("kbroker", "user", "add", "alice", "--password-file", "-"), input=b"secret", check=True)
+    # The daemon ends after five seconds without a listener, so nothing slow may come in between.
+    daemon = Daemon()
     listen(PORT, "--sasl")
     say(logs_in(), "a client logs in with PLAIN")
     confined("kbroker-tlsd", daemon.process.pid, NET_ADMIN | NET_BIND_SERVICE | DAC_READ_SEARCH)
