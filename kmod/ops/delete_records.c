@@ -61,6 +61,16 @@ static void kbr_delete_task_free(struct kbr_task *task)
 	kfree(kbr_delete_task_of(task));
 }
 
+/* Has the log of @part failed, while another replica is in sync and can take over? */
+static bool kbr_delete_has_successor(struct kbr_partition *part)
+{
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+
+	return !kbr_partition_serves(part) && kbr_replica_get(part, &state, &role) &&
+	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
+}
+
 bool kbr_topic_deletes_elsewhere(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -69,18 +79,18 @@ bool kbr_topic_deletes_elsewhere(struct kbr_partition *part)
 
 	if (!kbr_cluster_is_member(broker))
 		return false;
-	/* A damaged partition without a leader is handled locally, so that its damaged records can be given up. */
-	return kbr_partition_check_leader(part) ||
+	/* Damaged records are given up here only if no other replica can lead. */
+	return kbr_partition_check_leader(part) || kbr_delete_has_successor(part) ||
 	       (kbr_replica_get(part, &state, &role) && state.leader >= 0 &&
 		state.leader != READ_ONCE(broker->id));
 }
 
 /* ---- at the leader ---- */
 
-static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset, s64 hw,
+static int kbr_delete_check_here(struct kbr_partition *part, s64 offset, s64 hw,
 				 struct kbr_refusal *why)
 {
-	if (kbr_partition_check_leader(part))
+	if (kbr_partition_check_leader(part) || kbr_topic_deletes_elsewhere(part))
 		return kbr_refuse(why, -EREMOTE, 0, "this broker no longer leads %s-%u; try again",
 				  part->topic->name, part->index);
 	if (offset <= hw || !kbr_partition_opened(part))
@@ -163,6 +173,11 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 				  "%s-%u begins at offset %lld now, but this could not be saved: after a crash it may begin earlier",
 				  part->topic->name, part->index,
 				  (long long)kbr_log_start(&part->log));
+	/* If the sync has failed, the next leader may never learn of the new start. */
+	if (kbr_topic_deletes_elsewhere(part))
+		return kbr_refuse(why, offset < 0 ? -ETIMEDOUT : -EREMOTE, 0,
+				  "%s-%u lost its leader meanwhile; check where the log begins",
+				  part->topic->name, part->index);
 	return 0;
 }
 

@@ -9,8 +9,11 @@
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
+#include "broker/partition_life.h"
 #include "broker/replica_follow.h"
+#include "broker/replica_resign.h"
 #include "broker/trash.h"
+#include "ops/delete_records.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "ops/cluster_join.h"
@@ -284,6 +287,29 @@ static void kbr_loss_test_disk_fails(struct kunit *test)
 	kbr_loss_end(&lt);
 }
 
+/* A failed leader that has resigned leaves DeleteRecords to its successor, if there can be one. */
+static void kbr_loss_test_delete_resigned(struct kunit *test)
+{
+	struct kbr_cluster_change session = { .epoch = 5 };
+	struct kbr_loss_test lt;
+	unsigned int in_sync;
+	u32 op;
+
+	for (in_sync = 1; in_sync <= 2; in_sync++) {
+		kbr_loss_begin(test, &lt);
+		kbr_loss_fill(&lt, 6);
+		KUNIT_EXPECT_EQ(test, kbr_cluster_set(lt.broker, &session, &op, &lt.tb->why), 0);
+		lt.state.leader = 1;
+		lt.state.isr.count = in_sync;
+		kbr_loss_tell(&lt);
+		KUNIT_EXPECT_FALSE(test, kbr_topic_deletes_elsewhere(lt.part));
+		kbr_partition_fail(lt.part, -EBADMSG, 3);
+		kbr_replica_resign(lt.part);
+		KUNIT_EXPECT_EQ(test, kbr_topic_deletes_elsewhere(lt.part), in_sync > 1);
+		kbr_loss_end(&lt);
+	}
+}
+
 static struct kunit_case kbr_loss_cases[] = {
 	KUNIT_CASE(kbr_loss_test_never_made),
 	KUNIT_CASE(kbr_loss_test_gone),
@@ -293,6 +319,7 @@ static struct kunit_case kbr_loss_cases[] = {
 	KUNIT_CASE(kbr_loss_test_unclean),
 	KUNIT_CASE(kbr_loss_test_no_room),
 	KUNIT_CASE(kbr_loss_test_disk_fails),
+	KUNIT_CASE(kbr_loss_test_delete_resigned),
 	{}
 };
 
