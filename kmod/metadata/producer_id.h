@@ -15,6 +15,7 @@
 
 #include <linux/atomic.h>
 #include <linux/bits.h>
+#include <linux/notifier.h>
 #include <linux/types.h>
 
 #define KBR_PRODUCER_ID_RANGE	BIT_ULL(61)
@@ -26,14 +27,18 @@ struct kbr_broker;
  * @last: a counter; modulo KBR_PRODUCER_ID_RANGE, it is the position of the last issued id in the broker's range
  * @reserved: how far a version up to 0.3.0 has counted in this directory. It stays in the metadata
  *	log in case that version comes back.
+ * @fork: draws @last again when a virtual machine continues from a snapshot of its memory
  */
 struct kbr_producer_ids {
 	atomic64_t last;
 	s64 reserved;
+	struct notifier_block fork;
 };
 
 /** kbr_producer_ids_init() - choose the random starting point of a new @broker's producer ids */
 void kbr_producer_ids_init(struct kbr_broker *broker);
+/** kbr_producer_ids_free() - undo kbr_producer_ids_init(); may sleep */
+void kbr_producer_ids_free(struct kbr_broker *broker);
 
 /** kbr_producer_id_take() - the next id, which is positive; any context */
 s64 kbr_producer_id_take(struct kbr_broker *broker);

@@ -72,6 +72,7 @@ void kbr_broker_parts_free(struct kbr_broker *broker)
 	kbr_groups_free(broker);
 	if (!broker->producer_ids)
 		return;
+	kbr_producer_ids_free(broker);
 	kbr_shares_free(broker);
 	kbr_quotas_free(broker);
 	kbr_entries_free(broker);

@@ -45,6 +45,28 @@ static void kbr_id_test_unique(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* Two machines that continue from one snapshot of their memory count from different points. */
+static void kbr_id_test_fork(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_producer_ids *ids;
+	struct kbr_broker *broker;
+	s64 first[2];
+	int i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	broker = kbr_test_get(tb);
+	ids = broker->producer_ids;
+	for (i = 0; i < 2; i++) {
+		atomic64_set(&ids->last, 1000);
+		ids->fork.notifier_call(&ids->fork, 0, NULL);
+		first[i] = kbr_id_test_take_many(tb);
+	}
+	KUNIT_EXPECT_GT(test, abs(first[0] - first[1]), KBR_ID_TEST_APART);
+	kbr_broker_put(broker);
+	kbr_test_exit(tb);
+}
+
 /* After the last id of the range comes its first. */
 static void kbr_id_test_wrap(struct kunit *test)
 {
@@ -95,6 +117,7 @@ static void kbr_id_test_reserved(struct kunit *test)
 
 static struct kunit_case kbr_id_test_cases[] = {
 	KUNIT_CASE(kbr_id_test_unique),
+	KUNIT_CASE(kbr_id_test_fork),
 	KUNIT_CASE(kbr_id_test_wrap),
 	KUNIT_CASE(kbr_id_test_reserved),
 	{}
