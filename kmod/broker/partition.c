@@ -472,7 +472,8 @@ void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_pro
 	int idx = srcu_read_lock(&broker->io);
 
 	if (!kbr_partition_writable(part))
-		kbr_partition_want_sync(part, p->acks, READ_ONCE(part->topic->config.flush_async));
+		kbr_partition_want_sync(part, p->acks, !p->transactional &&
+					READ_ONCE(part->topic->config.flush_async));
 	srcu_read_unlock(&broker->io, idx);
 }
 

@@ -56,15 +56,25 @@ int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marke
 
 int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failures)
 {
+	/* Read first: a repair reuses the offsets of lost records, and syncs the new ones. */
+	bool synced = kbr_log_synced(&part->log) > offset;
 	int fate = kbr_partition_acked(part, offset, failures);
 
 	/* The followers have deleted the topic, so the marker can never be committed. */
 	if (!fate && READ_ONCE(part->topic->condemned))
 		return -ENODEV;
-	if (fate <= 0 || kbr_partition_state(part) != KBR_PARTITION_LEADER ||
-	    kbr_log_synced(&part->log) > offset)
+	if (fate <= 0 || synced || kbr_partition_check_leader(part))
 		return fate;
-	return kbr_topic_gone(part->topic) ? -ENODEV : 0;
+	if (kbr_topic_gone(part->topic))
+		return -ENODEV;
+	return kbr_partition_serves(part) ? 0 : -EIO;
+}
+
+int kbr_partition_stored(const struct kbr_partition *part, s64 offset, u32 failures, bool in_txn)
+{
+	if (unlikely(in_txn && READ_ONCE(part->topic->config.flush_async)))
+		return kbr_partition_marked(part, offset, failures);
+	return kbr_partition_acked(part, offset, failures);
 }
 
 /**

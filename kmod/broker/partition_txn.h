@@ -30,6 +30,11 @@ int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marke
  * transaction would stay open forever.
  */
 int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failures);
+/**
+ * kbr_partition_stored() - kbr_partition_acked() for a batch that may belong to a transaction
+ * @in_txn: it does, so it must be on disk before the commit, even with flush.policy=async
+ */
+int kbr_partition_stored(const struct kbr_partition *part, s64 offset, u32 failures, bool in_txn);
 
 /**
  * kbr_partition_abort_left() - abort the transactions that were open when the topic was deleted

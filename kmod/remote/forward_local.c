@@ -8,6 +8,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "broker/partition_txn.h"
 #include "control/hooks.h"
 #include "remote/forward_internal.h"
 #include "remote/forward_local.h"
@@ -20,6 +21,7 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 		.len = sent->size,
 		.acks = KBR_ACKS_ALL,
 		.nowait = true,
+		.defer_sync = sent->txn_id,
 		.transactional = sent->txn_id,
 		.mirror = kbr_forward_is_mirror(sent->header, sizeof(sent->header)),
 	};
@@ -39,6 +41,8 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 	kvfree(p.buf);
 	if (err)
 		return err;
+	if (p.defer_sync)
+		kbr_partition_request_sync(stream->part, &p);
 	sent->base_offset = p.base_offset;
 	sent->last_offset = p.last_offset;
 	sent->log_append_time = p.log_append_time;
@@ -50,13 +54,14 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 static int kbr_forward_acked(struct kbr_forward_stream *stream,
 			     const struct kbr_forward_sent *sent)
 {
-	int fate = kbr_partition_acked(stream->part, sent->last_offset, sent->failures);
+	bool in_txn = sent->txn_id;
+	int fate = kbr_partition_stored(stream->part, sent->last_offset, sent->failures, in_txn);
 
 	if (fate)
 		return fate;
 	kbr_waiter_add_partition(&stream->waiter, stream->part, sent->last_offset);
 	/* Check again, since the commit may have happened before the waiter was added. */
-	fate = kbr_partition_acked(stream->part, sent->last_offset, sent->failures);
+	fate = kbr_partition_stored(stream->part, sent->last_offset, sent->failures, in_txn);
 	if (fate)
 		kbr_waiter_drop(&stream->waiter);
 	return fate;

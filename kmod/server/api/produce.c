@@ -22,6 +22,7 @@
 #include "base/unpack_turn.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "codec/compress/unpack.h"
 #include "remote/forward.h"
@@ -608,7 +609,10 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 /* Request a sync for all batches appended since the last call, so that they are synced together. */
 static void kbr_produce_sync(struct kbr_produce_state *state)
 {
-	const struct kbr_produce p = { .acks = KBR_ACKS_ALL };
+	const struct kbr_produce p = {
+		.acks = KBR_ACKS_ALL,
+		.transactional = state->transactional_id.len >= 0,
+	};
 
 	for (; state->pending_synced < state->pending_count; state->pending_synced++)
 		kbr_partition_request_sync(state->pending[state->pending_synced].part, &p);
@@ -763,19 +767,20 @@ static bool kbr_produce_settle(struct kbr_request *req)
 	struct kbr_produce_state *state = req->priv;
 	ktime_t now = ktime_get();
 	bool expired = ktime_compare(now, state->deadline) >= 0;
+	bool in_txn = state->transactional_id.len >= 0;
 
 	for (; state->pending_done < state->pending_count; state->pending_done++) {
 		struct kbr_produce_pending *pending = &state->pending[state->pending_done];
-		int fate = kbr_partition_acked(pending->part, pending->last_offset,
-					       pending->failures);
+		int fate = kbr_partition_stored(pending->part, pending->last_offset,
+						pending->failures, in_txn);
 
 		if (!fate && !expired) {
 			kbr_produce_park(req);
 			kbr_waiter_add_partition(&req->waiter, pending->part,
 						 pending->last_offset);
 			/* Check again, in case the commit happened before the waiter was added. */
-			fate = kbr_partition_acked(pending->part, pending->last_offset,
-						   pending->failures);
+			fate = kbr_partition_stored(pending->part, pending->last_offset,
+						    pending->failures, in_txn);
 			if (!fate)
 				return false;
 			kbr_waiter_drop(&req->waiter);
