@@ -50,7 +50,7 @@ struct kbr_coord_load {
 /* In a cluster, fail a damaged log so that it is copied from another replica. A standalone broker must keep its log. */
 static void kbr_coord_load_damaged(struct kbr_coord_load *load, s64 offset)
 {
-	if (!load->coord->ops->whole || !load->part->replicas || load->err == -EBADMSG)
+	if (!load->part->replicas || load->err == -EBADMSG)
 		return;
 	load->err = -EBADMSG;
 	kbr_partition_damaged(load->part, offset, kbr_log_end(&load->part->log));
@@ -147,6 +147,13 @@ static bool kbr_coord_load_partition(struct kbr_coord_load *load)
 	return len != -ENODATA && !kbr_coord_stopped(load->coord);
 }
 
+/* May a load that has failed be used? Not if a repair or a later read may bring back the rest. */
+static bool kbr_coord_load_is_usable(const struct kbr_coord_load *load)
+{
+	return !load->coord->ops->whole && load->err != -ETXTBSY && load->err != -EIO &&
+	       kbr_partition_serves(load->part);
+}
+
 /* Load partitions @first to @end (exclusive). After -ENODEV the broker is stopping, and the result must not be used. */
 static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 {
@@ -167,8 +174,7 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 			kvfree(load.buf);
 			return -ENODEV;
 		}
-		/* Records that wait for a repair are not lost: the partition is loaded again later. */
-		WRITE_ONCE(coord->parts[i].err, coord->ops->whole || load.err == -ETXTBSY ? load.err : 0);
+		WRITE_ONCE(coord->parts[i].err, kbr_coord_load_is_usable(&load) ? 0 : load.err);
 		/* Skipped records may be valid for a newer release, so the log must keep them. */
 		coord->parts[i].partial = load.err || load.skipped > before;
 		if (load.err != -ETXTBSY)

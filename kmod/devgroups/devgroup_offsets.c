@@ -515,6 +515,9 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	if (unlikely(kbr_cluster_is_member(broker)))
 		return kbr_devgroup_local_join(member, topic, name);
 	group = kbr_group_find_for(broker, name, true, kbr_holder_of_current(), &code);
+	/* The groups are loaded by now, so this one's log is offline. */
+	if (code == KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+		return -EIO;
 	if (!group)
 		return kbr_devgroup_errno(code);
 	dg = kbr_devgroup_get(group, topic);

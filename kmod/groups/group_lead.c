@@ -70,6 +70,12 @@ s32 kbr_groups_partition(struct kbr_broker *broker, const struct kbr_str *name)
 	return kbr_group_partition(name, broker->groups->coord.partitions);
 }
 
+bool kbr_groups_is_offline(struct kbr_broker *broker, const struct kbr_str *name)
+{
+	return !kbr_cluster_is_member(broker) && !kbr_groups_ready(broker, false) &&
+	       READ_ONCE(broker->groups->coord.parts[kbr_groups_partition(broker, name)].err);
+}
+
 int kbr_groups_coordinator(struct kbr_broker *broker, const struct kbr_str *name, s32 *id)
 {
 	int err = kbr_groups_ready(broker, false);

@@ -24,6 +24,8 @@ void kbr_groups_moved(struct kbr_partition *part);
 int kbr_groups_coordinator(struct kbr_broker *broker, const struct kbr_str *name, s32 *id);
 /** kbr_groups_partition() - the partition of __consumer_offsets that stores group @name; the groups must be ready */
 s32 kbr_groups_partition(struct kbr_broker *broker, const struct kbr_str *name);
+/** kbr_groups_is_offline() - has a standalone broker failed to read the log of group @name? */
+bool kbr_groups_is_offline(struct kbr_broker *broker, const struct kbr_str *name);
 /** kbr_groups_leadership() - in a cluster, get the coordinator of group @name and its epoch; -EAGAIN if none */
 int kbr_groups_leadership(struct kbr_broker *broker, const struct kbr_str *name, s32 *id,
 			  s32 *epoch);

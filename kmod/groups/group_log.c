@@ -603,8 +603,8 @@ static void kbr_groups_loaded(struct kbr_coord *coord, u32 first, u32 end)
 
 static void kbr_groups_partial(struct kbr_coord *coord, int err)
 {
-	pr_err("%s: failed to load all of %s (%d); its groups may continue from older offsets\n",
-	       coord->broker->name, KBR_OFFSETS_TOPIC, err);
+	pr_err_ratelimited("%s: failed to load all of %s (%d); some groups are refused, or continue from older offsets\n",
+			   coord->broker->name, KBR_OFFSETS_TOPIC, err);
 }
 
 static u32 kbr_groups_partitions(const struct kbr_broker *broker)

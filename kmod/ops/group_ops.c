@@ -103,6 +103,10 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 	case KBR_KAFKA_NONE:
 		return 0;
 	case KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+		if (kbr_groups_is_offline(broker, &text))
+			return kbr_refuse(why, -EIO, 0, "group %.80s is in %s-%d, which is offline",
+					  name, KBR_OFFSETS_TOPIC,
+					  kbr_groups_partition(broker, &text));
 		return kbr_refuse(why, -EAGAIN, 0, "the broker is still loading its groups; try again");
 	case KBR_KAFKA_NOT_COORDINATOR:
 		/* A broker leads the group's partition a moment before it begins to load the group. */

@@ -12,6 +12,7 @@
 #include "broker/cluster.h"
 #include "broker/cluster_internal.h"
 #include "control/config_set.h"
+#include "groups/group_lead.h"
 #include "tests/lib/group_test.h"
 #include "groups/group_expiry.h"
 #include "groups/group_log.h"
@@ -423,9 +424,12 @@ static void kbr_gl_test_damaged_load(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	struct kbr_gl_commit *commit = kbr_gl_alloc(test);
+	const struct kbr_str name = { .at = "g", .len = 1 };
+	struct kbr_topic *topic;
 	struct kbr_log_lag lag;
 	s64 offset = 0;
 	u64 last;
+	s16 code;
 
 	kbr_gl_fill(gt, gt->group, NULL, commit, &offset, KBR_GL_ROUNDS);
 	kbr_log_get_lag(&kbr_gt_log(gt)->log, 0, &lag);
@@ -444,9 +448,16 @@ static void kbr_gl_test_damaged_load(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_ram_damage(gt->tb->dir, KBR_GL_LOG_G, 100, 1), 0);
 	KUNIT_ASSERT_EQ(test, kbr_ram_damage(gt->tb->dir, KBR_GL_LOG_G, last + 16, 1), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(gt->tb), 0);
-	kbr_gt_open(gt);
-	kbr_gl_expect(gt, offset - 1, offset - 1);
-	kbr_gl_expect_kept(gt, commit);
+	/* The start has stopped the log, so its group is refused and its records stay. */
+	gt->broker = kbr_test_get(gt->tb);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_groups_is_offline(gt->broker, &name)));
+	gt->group = kbr_group_find(gt->broker, &name, true, &code);
+	KUNIT_EXPECT_EQ(test, code, KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	topic = kbr_test_topic(gt->tb, KBR_OFFSETS_TOPIC);
+	WRITE_ONCE(topic->config.log.compact, false);
+	kbr_groups_upkeep(gt->broker, gt->now);
+	KUNIT_EXPECT_EQ(test, kbr_log_start(&kbr_topic_partition(topic, 1)->log), 0LL);
+	kbr_topic_put(topic);
 	kbr_gt_end(gt);
 }
 
