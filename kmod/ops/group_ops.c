@@ -194,7 +194,9 @@ static int kbr_group_await_ready(struct kbr_broker *broker, bool create)
 	int err;
 
 	kbr_group_sleep_begin(&sleep);
-	while ((err = kbr_groups_ready(broker, create)) == -EAGAIN) {
+	/* A failed creation is reported only once, so no result may be dropped. */
+	err = kbr_groups_ready(broker, create);
+	while (err == -EAGAIN) {
 		kbr_waiter_add_head(&sleep.waiter, kbr_groups_wait_head(broker));
 		err = kbr_groups_ready(broker, create);
 		if (err == -EAGAIN)

@@ -585,7 +585,8 @@ static int kbr_topic_create_run(struct kbr_task *task)
 	if (todo->undeleted)
 		return kbr_undelete_told(task->broker, &todo->found, todo->undeleted, task->op);
 	err = kbr_topic_add(task->broker, &todo->found, NULL, task->op);
-	if (err && !kbr_cluster_is_member(task->broker)) {
+	/* The daemon of a member tries again, but a full disk may last. */
+	if (err == -ENOSPC || (err && !kbr_cluster_is_member(task->broker))) {
 		kbr_groups_topic_told(task->broker, todo->name, err);
 		kbr_txns_topic_told(task->broker, todo->name, err);
 	}
