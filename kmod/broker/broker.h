@@ -127,6 +127,7 @@ enum kbr_broker_state {
  * @release: work item that frees the broker, on the module's own workqueue
  * @upkeep: periodic work: retention, checkpoints, file cache, scrub; only it writes the members marked "(upkeep)"
  * @held: deletes what the groups of retention.hold.groups have finished; apart from @upkeep, as it waits for brokers
+ * @losses: adjusts transactions and groups to logs that have lost records (ops/losses.c)
  * @checkpoint: writes the checkpoint files; separate from @upkeep, because that takes long with many partitions
  * @checkpoint_lock: held while the checkpoint files are written; nests only inside operations
  * @checkpoints_due: a checkpointed offset has changed
@@ -245,6 +246,7 @@ struct kbr_broker {
 	struct work_struct release;
 	struct delayed_work upkeep;
 	struct work_struct held;
+	struct work_struct losses;
 	struct work_struct checkpoint;
 	struct mutex checkpoint_lock;
 	atomic_t checkpoints_due;

@@ -49,6 +49,10 @@
 #define KBR_CLUSTER_SHARE_EXTENDED	7
 /* From this cluster level on, transaction coordinators keep a deleted topic's markers, in case it is undeleted. */
 #define KBR_CLUSTER_OWED	5
+/* From this level on, brokers adjust groups and transactions to logs that have lost records. */
+#define KBR_CLUSTER_LOSSES	8
+/* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
+#define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */
 #define KBR_CLUSTER_MAC_SIZE	32
 

@@ -72,6 +72,7 @@ int kbr_replica_alloc(struct kbr_partition *part)
 	if (!reps)
 		return -ENOMEM;
 	spin_lock_init(&reps->lock);
+	reps->rescued_end = S64_MAX;
 	reps->role = KBROKER_REPLICA_ROLE_NONE;
 	reps->state.leader = -1;
 	reps->state.leader_epoch = -1;

@@ -107,6 +107,7 @@ struct kbr_replica_progress {
  * @state: as received from the controller; @state.leader_epoch is -1 until then
  * @wanted: the in-sync set requested from the controller; empty if none
  * @epoch_start: leader: the log's end when its leadership began
+ * @rescued_end: where the last rescue ended the log, as its leader said; S64_MAX unknown
  * @absent: a log that the broker may have had was missing at the start or at an undelete (only operations write it)
  * @resigned: leader epoch in which this broker stepped down and must not lead again; -1 none
  * @lost: leader epoch in which this replica first reported its log as lost; -1 none
@@ -134,6 +135,7 @@ struct kbr_replicas {
 	struct kbr_replica_state state;
 	struct kbr_id_set wanted;
 	s64 epoch_start;
+	s64 rescued_end;
 	s32 resigned;
 	s32 lost;
 	s32 lost_asked;

@@ -22,6 +22,8 @@
  * @commit: true for COMMIT, false for ABORT
  * @raised: the end raised the epoch, so the marker ends only a transaction of epoch @producer_epoch - 1
  *	(transaction.version 2). This flag is not stored in the batch
+ * @guard: if not 0, the marker ends only a transaction that has been open and unchanged since the
+ *	log's count of producer changes was below this. It is not stored either
  */
 struct kbr_txn_marker {
 	s64 producer_id;
@@ -29,6 +31,7 @@ struct kbr_txn_marker {
 	s32 coordinator_epoch;
 	bool commit;
 	bool raised;
+	u64 guard;
 };
 
 /**

@@ -18,6 +18,7 @@ struct kbr_partition;
 struct kbr_produce;
 struct kbr_refusal;
 struct kbr_replicas;
+struct kbr_share_served;
 struct kbr_topic_params;
 struct kbr_txn_marker;
 
@@ -35,6 +36,7 @@ struct kbr_txn_marker;
  * @txn_ended: such a marker was appended; the last argument has its offset
  * @verify_txn: does a partition belong to an open device transaction? -EUNATCH if it does not, or if this broker no
  *	longer coordinates the transaction
+ * @serve_loss: answer the call of a broker whose partition may have lost records
  *
  * Context: process; all may sleep. Callers hold no lock; @leader_changed may be called
  * inside an I/O section of the broker (kbr_broker.io).
@@ -53,6 +55,7 @@ struct kbr_hooks {
 			  const struct kbr_produce *p);
 	int (*verify_txn)(const struct kbr_partition *part, const char *id,
 			  const struct kbr_batch *batch);
+	int (*serve_loss)(struct kbr_share_served *call);
 };
 
 extern const struct kbr_hooks kbr_hooks;

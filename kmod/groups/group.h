@@ -284,6 +284,7 @@ struct kbr_group_assignment {
  * @partition: partition number
  * @offset: next record to be read
  * @leader_epoch: leader epoch of the record before @offset, -1 if unknown
+ * @next_epoch: see group_truncation.c; 0 if unknown; ignored in an argument
  * @metadata: the client's metadata, at most offset.metadata.max.bytes
  * @commit_ms: commit time (wall clock); ignored in an argument
  * @expire_ms: expiry time; -1 means offsets.retention.minutes after the group became empty
@@ -295,6 +296,7 @@ struct kbr_group_offset {
 	s32 partition;
 	s64 offset;
 	s32 leader_epoch;
+	u32 next_epoch;
 	struct kbr_str metadata;
 	s64 commit_ms;
 	s64 expire_ms;

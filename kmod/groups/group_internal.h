@@ -262,6 +262,7 @@ struct kbr_group_text {
  * @record_bytes: size of that record
  * @partition: partition number
  * @leader_epoch: -1 if unknown
+ * @next_epoch: see group_truncation.c; 0 if unknown
  * @metadata_len: bytes of @metadata
  * @marked: a pending commit replaces this offset, so a log rewrite need not copy it
  * @metadata: the client's metadata
@@ -278,6 +279,7 @@ struct kbr_group_entry {
 	u32 record_bytes;
 	s32 partition;
 	s32 leader_epoch;
+	u32 next_epoch;
 	u32 metadata_len;
 	bool marked;
 	char metadata[];

@@ -34,6 +34,7 @@
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 #include "groups/share/log.h"
+#include "kbr_unaligned.h"
 
 /* Approximate size limit for a batch of offsets, in bytes */
 #define KBR_GROUP_BATCH_BYTES	(256u << 10)
@@ -48,7 +49,12 @@ static const u8 kbr_group_topic_header[] = {
 	2 * 8, 't', 'o', 'p', 'i', 'c', '-', 'i', 'd', 2 * 16,
 };
 
-#define KBR_GROUP_HEADERS_LEN	(sizeof(kbr_group_topic_header) + 16)
+/* Encoded start of a second header, with kbr_group_entry.next_epoch minus 1 if that is known */
+static const u8 kbr_group_epoch_header[] = { 2 * 5, 'e', 'p', 'o', 'c', 'h', 2 * 4 };
+
+#define KBR_GROUP_ID_END	(sizeof(kbr_group_topic_header) + 16)
+#define KBR_GROUP_EPOCH_AT	(KBR_GROUP_ID_END + sizeof(kbr_group_epoch_header))
+#define KBR_GROUP_HEADERS_LEN	(KBR_GROUP_EPOCH_AT + 4)
 
 struct kbr_partition *kbr_group_log_part(const struct kbr_group *group)
 {
@@ -169,12 +175,28 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 	return 0;
 }
 
+/* Give the record @rec of @entry its headers, which are built in @buf. */
+static void kbr_group_put_headers(struct kbr_record *rec, const struct kbr_group_entry *entry,
+				  u8 buf[KBR_GROUP_HEADERS_LEN])
+{
+	/* Older versions find the id only in a sole header, and need it for a deleted topic. */
+	bool epoch = entry->next_epoch && !kbr_group_entry_is_kept(entry);
+
+	memcpy(buf, kbr_group_topic_header, sizeof(kbr_group_topic_header));
+	memcpy(buf + sizeof(kbr_group_topic_header), entry->topic_id, 16);
+	memcpy(buf + KBR_GROUP_ID_END, kbr_group_epoch_header, sizeof(kbr_group_epoch_header));
+	put_unaligned_be32(entry->next_epoch - 1, buf + KBR_GROUP_EPOCH_AT);
+	rec->headers = buf;
+	rec->headers_len = epoch ? KBR_GROUP_HEADERS_LEN : KBR_GROUP_ID_END;
+	rec->headers_count = 1 + epoch;
+}
+
 /*
- * Add the record in @batch->key and @batch->value. Returns its index in the batch, or an error. @topic_id is NULL
- * unless the record is an offset, and zeros if the id is unknown.
+ * Add the record in @batch->key and @batch->value. Returns its index in the batch, or an error.
+ * @entry is NULL unless the record is an offset.
  */
-static int kbr_group_batch_put(struct kbr_group_batch *batch, bool tombstone, const u8 *topic_id,
-			       u32 *bytes)
+static int kbr_group_batch_put(struct kbr_group_batch *batch, bool tombstone,
+			       const struct kbr_group_entry *entry, u32 *bytes)
 {
 	u8 headers[KBR_GROUP_HEADERS_LEN];
 	struct kbr_record rec = {
@@ -187,14 +209,9 @@ static int kbr_group_batch_put(struct kbr_group_batch *batch, bool tombstone, co
 	size_t size = batch->key.len + batch->value.len + KBR_GROUP_FRAMING;
 	int err = batch->key.err ?: batch->value.err;
 
-	if (topic_id && memchr_inv(topic_id, 0, 16)) {
-		memcpy(headers, kbr_group_topic_header, sizeof(kbr_group_topic_header));
-		memcpy(headers + sizeof(kbr_group_topic_header), topic_id, 16);
-		rec.headers = headers;
-		rec.headers_len = sizeof(headers);
-		rec.headers_count = 1;
-		size += sizeof(headers);
-	}
+	if (entry && !tombstone && memchr_inv(entry->topic_id, 0, 16))
+		kbr_group_put_headers(&rec, entry, headers);
+	size += rec.headers_len;
 	*bytes = size;
 	if (err)
 		return err;
@@ -237,8 +254,7 @@ static int kbr_group_batch_put_entry(struct kbr_group_batch *batch, struct kbr_g
 	kbr_group_key_encode(&batch->key, &key);
 	if (entry->offset >= 0)
 		kbr_offset_value_encode(&batch->value, &value);
-	at = kbr_group_batch_put(batch, entry->offset < 0,
-				 entry->offset < 0 ? NULL : entry->topic_id, &bytes);
+	at = kbr_group_batch_put(batch, entry->offset < 0, entry, &bytes);
 	if (at < 0)
 		return at;
 	entry->record = at;
@@ -498,9 +514,13 @@ static int kbr_group_load_offset(struct kbr_group *group, const struct kbr_group
 		offset.commit_ms = value.commit_ms;
 		offset.expire_ms = value.expire_ms;
 	}
-	if (rec->headers_len == KBR_GROUP_HEADERS_LEN &&
+	if (rec->headers_len >= KBR_GROUP_ID_END &&
 	    !memcmp(rec->headers, kbr_group_topic_header, sizeof(kbr_group_topic_header)))
 		memcpy(offset.topic_id, rec->headers + sizeof(kbr_group_topic_header), 16);
+	if (rec->headers_len >= KBR_GROUP_HEADERS_LEN &&
+	    !memcmp(rec->headers + KBR_GROUP_ID_END, kbr_group_epoch_header,
+		    sizeof(kbr_group_epoch_header)))
+		offset.next_epoch = get_unaligned_be32(rec->headers + KBR_GROUP_EPOCH_AT) + 1;
 	/* Allow a tombstone even above the memory limit, because it frees memory. */
 	entry = kbr_group_entry_new(group, &offset, !rec->value);
 	if (IS_ERR(entry))

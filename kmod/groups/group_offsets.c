@@ -21,6 +21,7 @@
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/group_truncation.h"
 #include "groups/group_txn.h"
 #include "groups/share/log.h"
 
@@ -179,6 +180,7 @@ struct kbr_group_entry *kbr_group_entry_new(struct kbr_group *group,
 	entry->partition = offset->partition;
 	entry->offset = offset->offset;
 	entry->leader_epoch = offset->leader_epoch;
+	entry->next_epoch = offset->next_epoch;
 	entry->commit_ms = offset->commit_ms;
 	entry->expire_ms = offset->expire_ms;
 	entry->record = -1;
@@ -210,6 +212,7 @@ void kbr_group_entry_tell(const struct kbr_group_entry *entry, struct kbr_group_
 		.partition = entry->partition,
 		.offset = entry->offset,
 		.leader_epoch = entry->leader_epoch,
+		.next_epoch = entry->next_epoch,
 		.metadata = { .at = entry->metadata, .len = entry->metadata_len },
 		.commit_ms = entry->commit_ms,
 		.expire_ms = entry->expire_ms,
@@ -376,6 +379,17 @@ void kbr_group_forget_offsets_locked(struct kbr_group *group)
 		kbr_group_entry_remove(group, entry);
 }
 
+/* Fill @found with the offset that readers get for @entry. Returns false if @entry is NULL. */
+static bool kbr_group_entry_show(struct kbr_group *group, const struct kbr_group_entry *entry,
+				 struct kbr_group_offset *found)
+{
+	if (!entry)
+		return false;
+	kbr_group_entry_tell(entry, found);
+	found->offset = kbr_group_entry_offset_locked(group, entry);
+	return true;
+}
+
 bool kbr_group_offset_locked(struct kbr_group *group, const struct kbr_str *topic, s32 partition,
 			     struct kbr_group_offset *found)
 {
@@ -387,9 +401,7 @@ bool kbr_group_offset_locked(struct kbr_group *group, const struct kbr_str *topi
 		entry = NULL;
 	if (!entry)
 		entry = kbr_group_kept_locked(group, topic, partition);
-	if (entry)
-		kbr_group_entry_tell(entry, found);
-	return entry;
+	return kbr_group_entry_show(group, entry, found);
 }
 
 bool kbr_group_offset_next_locked(struct kbr_group *group, const struct kbr_str *topic,
@@ -401,9 +413,7 @@ bool kbr_group_offset_next_locked(struct kbr_group *group, const struct kbr_str 
 	entry = kbr_group_entry_after(group, topic, partition);
 	while (entry && kbr_group_entry_check_topic(group, entry) == -ESTALE)
 		entry = rb_entry_safe(rb_next(&entry->node), struct kbr_group_entry, node);
-	if (entry)
-		kbr_group_entry_tell(entry, found);
-	return entry;
+	return kbr_group_entry_show(group, entry, found);
 }
 
 /* ---- commits ---- */
@@ -443,6 +453,10 @@ static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_of
 	    (u32)offset->partition >= kbr_topic_partitions(topic) ||
 	    !kbr_group_offset_claim(offset, topic))
 		code = KBR_KAFKA_UNKNOWN_TOPIC;
+	else
+		offset->next_epoch =
+			kbr_group_next_epoch(kbr_topic_partition(topic, offset->partition),
+					     offset->offset);
 	kbr_topic_put(topic);
 	return code;
 }

@@ -31,6 +31,7 @@
 #include "ops/broker_stop.h"
 #include "ops/cleaner.h"
 #include "ops/entry_ops.h"
+#include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "ops/upkeep.h"
 #include "share/queue.h"
@@ -121,6 +122,7 @@ static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 	INIT_DELAYED_WORK(&broker->upkeep, kbr_upkeep_work);
 	INIT_DELAYED_WORK(&broker->cleaner, kbr_cleaner_work);
 	INIT_WORK(&broker->held, kbr_upkeep_held_work);
+	INIT_WORK(&broker->losses, kbr_losses_work);
 	INIT_WORK(&broker->checkpoint, kbr_upkeep_checkpoint_work);
 	if (!kbr_broker_parts_alloc(broker))
 		return broker;

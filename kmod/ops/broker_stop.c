@@ -150,6 +150,7 @@ void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *
 	cancel_delayed_work_sync(&broker->upkeep);
 	cancel_delayed_work_sync(&broker->cleaner);
 	cancel_work_sync(&broker->held);
+	cancel_work_sync(&broker->losses);
 	cancel_work_sync(&broker->checkpoint);
 	kbr_trash_stop(broker);
 	if (clean) {

@@ -9,6 +9,7 @@
 #include "groups/group_txn.h"
 #include "ops/broker_ops.h"
 #include "ops/broker_parts.h"
+#include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "remote/forward.h"
 #include "remote/read.h"
@@ -25,6 +26,7 @@ static void kbr_hook_leader_changed(struct kbr_partition *part)
 	kbr_groups_moved(part);
 	kbr_txns_moved(part);
 	kbr_shares_moved(part);
+	kbr_losses_check(part);
 }
 
 static void kbr_hook_replicas_free(struct kbr_replicas *reps)
@@ -44,4 +46,5 @@ const struct kbr_hooks kbr_hooks = {
 	.may_end_txn = kbr_groups_may_end_txn,
 	.txn_ended = kbr_groups_txn_ended,
 	.verify_txn = kbr_devtxn_verify_here,
+	.serve_loss = kbr_losses_serve,
 };

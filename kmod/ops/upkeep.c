@@ -25,6 +25,7 @@
 #include "broker/topic.h"
 #include "groups/group.h"
 #include "metadata/broker_dir.h"
+#include "ops/losses.h"
 #include "ops/scrub.h"
 #include "ops/upkeep.h"
 #include "share/positions.h"
@@ -156,6 +157,7 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
 			kbr_upkeep_partition(part, now_ms, retain);
+			kbr_losses_check(part);
 			cond_resched();
 		}
 		held |= READ_ONCE(topic->config.log.hold);

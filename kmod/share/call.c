@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 
 #include "broker/cluster.h"
+#include "control/hooks.h"
 #include "groups/group_offsets.h"
 #include "remote/call.h"
 #include "share/positions.h"
@@ -66,6 +67,8 @@ static int kbr_share_serve_one(struct kbr_share_served *call, const struct kbr_s
 	if (call->answer->len > KBR_SHARE_ANSWERS_BYTES &&
 	    (call->op == KBR_SHARE_OP_TAKE || call->op == KBR_SHARE_OP_CLAIM || call->op == KBR_SHARE_OP_POSITIONS))
 		return -EAGAIN;
+	if (call->op >= KBR_SHARE_OP_ORPHAN)
+		return kbr_hooks.serve_loss(call);
 	return kbr_share_ops[call->op](call);
 }
 

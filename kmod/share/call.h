@@ -38,6 +38,9 @@ enum kbr_share_op {
 	KBR_SHARE_OP_LOOK = 10,
 	/* A call from a partition leader to the coordinator of any kind of group (positions.c), from level 7 on */
 	KBR_SHARE_OP_POSITIONS = 11,
+	/* Calls after a loss of records (ops/losses.c), from level 8 on */
+	KBR_SHARE_OP_ORPHAN = 12,
+	KBR_SHARE_OP_RESCUED = 13,
 	KBR_SHARE_OPS
 };
 

@@ -461,6 +461,8 @@ int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr
 		return -EKEYEXPIRED;
 	if (marker->raised && prod->txn && marker->producer_epoch == prod->epoch)
 		return -EKEYEXPIRED;
+	if (marker->guard && (!prod->txn || max(prod->changed, table->forgot) >= marker->guard))
+		return -EKEYEXPIRED;
 	if (marker->coordinator_epoch < prod->coordinator_epoch)
 		return -EKEYREVOKED;
 	prod->checked = table->append;

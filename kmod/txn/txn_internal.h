@@ -6,6 +6,7 @@
  * txn_request.c	the requests of producers
  * txn_log.c		__transaction_state: appending and completing state changes, loading
  * txn_marker.c		writes markers and ends transactions, in the id's own work
+ * txn_orphan.c		answers leaders whose transactions may have no coordinator
  * txn_outbox.c		messages to other brokers
  * txn_own.c		transactional ids that the broker generates for device transactions
  * txn_owed.c		markers for deleted topics

@@ -219,6 +219,11 @@ static void sim_node_drop(struct sim_node *node)
 	node->broker = NULL;
 }
 
+/* That work waits for other brokers, which only the simulation's one thread can run. */
+static void sim_node_skip_losses(struct work_struct *work)
+{
+}
+
 void sim_node_start(struct sim *s, unsigned int i)
 {
 	struct sim_node *node = &s->node[i];
@@ -233,6 +238,7 @@ void sim_node_start(struct sim *s, unsigned int i)
 	if (!err) {
 		node->broker = kbr_test_get(node->tb);
 		cancel_delayed_work_sync(&node->broker->upkeep);
+		INIT_WORK(&node->broker->losses, sim_node_skip_losses);
 	}
 	kbr_clock_set_error(0);
 	if (!sim_expect(s, !err, "a broker does not start", i, err, 0))

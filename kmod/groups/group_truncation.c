@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A log that has lost its end uses those offsets again, in a new leader epoch. A group that had
+ * read the lost records must go on where that epoch begins, or it would skip the new ones.
+ *
+ * So a commit stores the "next epoch": the one after that of the record before its offset. The
+ * offset is valid up to where this or a later epoch begins. Each lookup compares the two, so that
+ * nothing has to be written before producers return.
+ *
+ * The epoch comes from the coordinator's own replica, because some clients send outdated ones. A
+ * commit without it is lowered only by a rescue, whose epochs are far above all earlier ones.
+ */
+#include "broker/cluster.h"
+#include "broker/replica.h"
+#include "groups/group_internal.h"
+#include "groups/group_log.h"
+#include "groups/group_truncation.h"
+
+u32 kbr_group_next_epoch(struct kbr_partition *part, s64 offset)
+{
+	/* A mirror fetches the same records again. */
+	if (offset > kbr_partition_hw(part) || READ_ONCE(part->topic->config.mirror) ||
+	    (part->replicas && kbr_cluster_level(part->topic->broker) < KBR_CLUSTER_LOSSES))
+		return 0;
+	return kbr_partition_epoch_at(part, offset - 1) + 1U;
+}
+
+/* Where the epochs from @epoch on begin in @part; S64_MAX if this broker cannot tell */
+static s64 kbr_group_epoch_start(struct kbr_partition *part, s64 epoch)
+{
+	s64 hw = kbr_partition_hw(part), end;
+	bool leads = kbr_partition_state(part) == KBR_PARTITION_LEADER;
+	s32 found;
+
+	if (!epoch || epoch > kbr_partition_leader_epoch(part) ||
+	    kbr_partition_epoch_end(part, epoch - 1, &found, &end) || end < 0)
+		return S64_MAX;
+	/* Another replica may have the records that a follower or a failed log lacks. */
+	return end < hw || (leads && !part->replicas) ||
+	       (leads && epoch <= READ_ONCE(part->replicas->state.unclean_epoch)) ? end : S64_MAX;
+}
+
+/* Where a rescue has cut @part since @entry was committed, or S64_MAX */
+static s64 kbr_group_rescued_end(struct kbr_group *group, const struct kbr_group_entry *entry,
+				 struct kbr_partition *part)
+{
+	s64 then, now = kbr_partition_leader_epoch(part);
+
+	if (likely(now < KBR_RESCUE_EPOCHS) || !part->replicas || group->state == KBR_GROUP_DEAD)
+		return S64_MAX;
+	then = kbr_partition_epoch_at(kbr_group_log_part(group), entry->record);
+	if (then < 0 || now - then < KBR_RESCUE_EPOCHS)
+		return S64_MAX;
+	return min(kbr_group_epoch_start(part, then + KBR_RESCUE_EPOCHS),
+		   READ_ONCE(part->replicas->rescued_end));
+}
+
+s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(group->groups->broker, entry->topic->text);
+	struct kbr_partition *part = topic ? kbr_topic_partition(topic, entry->partition) : NULL;
+	s64 offset = entry->offset;
+
+	lockdep_assert_held(&group->lock);
+	if (part && !READ_ONCE(topic->condemned))
+		offset = min3(offset, kbr_group_epoch_start(part, entry->next_epoch),
+			      kbr_group_rescued_end(group, entry, part));
+	kbr_topic_put(topic);
+	return offset;
+}
