@@ -10,6 +10,7 @@
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/printk.h>
+#include <linux/random.h>
 #include <linux/rbtree.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
@@ -252,6 +253,22 @@ static void kbr_metadata_free(struct kbr_metadata *meta)
 	kvfree(meta->batch);
 	kvfree(meta->value);
 	kfree(meta);
+}
+
+int kbr_metadata_set_aside(struct kbr_broker *broker, struct kbr_log_rest *rest)
+{
+	char name[sizeof(KBR_METADATA_DIR) + 32];
+	int err;
+
+	snprintf(name, sizeof(name), KBR_METADATA_DIR ".%016llx-stray", get_random_u64());
+	err = kbr_log_copy_rest(broker->metadata_log, rest, name, kbr_metadata_topic_id) ?:
+	      kbr_dir_sync(broker->dir, name) ?: kbr_dir_sync(broker->dir, "");
+	if (err)
+		kbr_log_discard_unopened(broker->dir, name);
+	else
+		pr_warn("%s: %s: the log ends at damage at offset %lld; the changes of topics and configs behind it are set aside in %s\n",
+			broker->name, KBR_METADATA_DIR, rest->from.offset, name);
+	return err;
 }
 
 static int kbr_metadata_open_log(struct kbr_broker *broker, bool clean, s64 recovery_point,

@@ -70,4 +70,7 @@ void kbr_metadata_compact(struct kbr_broker *broker);
 /** kbr_metadata_close() - close the log cleanly, or with @abandon without touching the disk */
 int kbr_metadata_close(struct kbr_broker *broker, bool abandon);
 
+/** kbr_metadata_set_aside() - copy the whole batches behind damage, while the log is opened */
+int kbr_metadata_set_aside(struct kbr_broker *broker, struct kbr_log_rest *rest);
+
 #endif /* _KBR_METADATA_METADATA_H */

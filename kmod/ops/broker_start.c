@@ -56,10 +56,7 @@ static int kbr_start_set_aside(struct kbr_log *log, struct kbr_log_rest *rest)
 
 	if (log != broker->metadata_log)
 		return kbr_trash_copy_rest(kbr_partition_of(log), rest);
-	/* No tool could restore metadata records, so no copy is made. The directories of the lost topics are kept. */
-	pr_warn("%s: %s: the log ends at damage at offset %lld; the changes of topics and configs behind it are lost\n",
-		broker->name, log->name, rest->from.offset);
-	return 0;
+	return kbr_metadata_set_aside(broker, rest);
 }
 
 static bool kbr_start_make_room(struct kbr_log_env *env, unsigned int room)
@@ -420,7 +417,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start,
 				&kbr_start_visitor, why);
 	if (!err)
-		err = kbr_start_open_partitions(broker);
+		err = kbr_start_find_trash(broker) ?: kbr_start_open_partitions(broker);
 	if (!err)
 		err = kbr_start_tidy(broker);
 	if (err)

@@ -217,17 +217,6 @@ void kbr_start_delete_leftovers(struct kbr_broker *broker)
 			broker->name, err);
 }
 
-/* Register the deleted topics and logs from earlier runs with the trash. */
-static void kbr_start_find_kept(struct kbr_stray_scan *scan)
-{
-	struct kbr_stray *stray;
-
-	list_for_each_entry(stray, &scan->records, node)
-		kbr_trash_found_record(scan->broker, stray->name);
-	list_for_each_entry(stray, &scan->kept, node)
-		kbr_trash_found_log(scan->broker, stray->name);
-}
-
 static void kbr_stray_free(struct list_head *strays)
 {
 	struct kbr_stray *stray, *next;
@@ -236,7 +225,8 @@ static void kbr_stray_free(struct list_head *strays)
 		kfree(stray);
 }
 
-int kbr_start_tidy(struct kbr_broker *broker)
+/* With @trash, register what earlier runs have kept; otherwise handle the other directories. */
+static int kbr_stray_scan(struct kbr_broker *broker, bool trash)
 {
 	struct kbr_stray_scan scan = {
 		.broker = broker,
@@ -252,7 +242,13 @@ int kbr_start_tidy(struct kbr_broker *broker)
 	/* If listing failed, all is left as it is. */
 	if (err)
 		goto free;
-	kbr_start_find_kept(&scan);
+	if (trash) {
+		list_for_each_entry(stray, &scan.records, node)
+			kbr_trash_found_record(broker, stray->name);
+		list_for_each_entry(stray, &scan.kept, node)
+			kbr_trash_found_log(broker, stray->name);
+		goto free;
+	}
 	list_for_each_entry(stray, &scan.found, node) {
 		if (kbr_stray_adopt(broker, stray))
 			continue;
@@ -269,4 +265,14 @@ free:
 	kbr_stray_free(&scan.kept);
 	kbr_stray_free(&scan.found);
 	return err;
+}
+
+int kbr_start_find_trash(struct kbr_broker *broker)
+{
+	return kbr_stray_scan(broker, true);
+}
+
+int kbr_start_tidy(struct kbr_broker *broker)
+{
+	return kbr_stray_scan(broker, false);
 }

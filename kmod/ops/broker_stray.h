@@ -9,6 +9,8 @@ struct kbr_broker;
 
 /** kbr_start_delete_leftovers() - remove the directories of deleted logs; a failure is only logged */
 void kbr_start_delete_leftovers(struct kbr_broker *broker);
+/** kbr_start_find_trash() - list the deleted topics, so that recovery can use their space */
+int kbr_start_find_trash(struct kbr_broker *broker);
 /** kbr_start_tidy() - at a start, move to the trash, remove or rename partition directories that no topic owns */
 int kbr_start_tidy(struct kbr_broker *broker);
 
