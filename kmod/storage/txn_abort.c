@@ -486,15 +486,16 @@ int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 		err = len == sizeof(sum) && !memcmp(buf, &sum, len) ? 0 : -EBADMSG;
 		kvfree(buf);
 	}
-	/* Kafka and older versions write no checksum. Their index is trusted, and gets a checksum later. */
-	if (!err || err == -ENOENT) {
+	if (!err) {
 		aborts->saved = aborts->count;
-		aborts->stale = err;
 		kbr_aborts_publish(log, seg, aborts);
 		kbr_aborts_drop_closed(log, seg);
 		return 0;
 	}
 	kvfree(aborts);
+	/* Kafka and older versions write no checksum. Their index is rebuilt once. */
+	if (err == -ENOENT)
+		return kbr_aborts_empty_locked(log, seg);
 bad:
 	if (err == -ENOMEM)
 		return err;
@@ -602,7 +603,7 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
 	return err;
 }
 
-/* Remove both files of a segment without aborts. The index goes first, since it is trusted without a checksum. */
+/* Remove both files of a segment without aborts. Older versions trust an index that is left. */
 static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 {
 	return kbr_found_unlink(log, &(struct kbr_found) { .base = base, .kind = KBR_FOUND_TXN }) ?:
@@ -648,7 +649,7 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 	}
 	err = kbr_aborts_first_sum(log, seg->base, aborts) ?:
 	      kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
-	/* A half-written index would be trusted if a crash left it without a checksum file. */
+	/* Older versions would trust a half-written index without a checksum file. */
 	if (!err && aborts->rebuilt)
 		err = kbr_dir_sync(log->env->dir, log->name);
 	/* Truncate first, because an earlier attempt may have left a partial write. */

@@ -642,7 +642,7 @@ static void txn_test_damage(struct kunit *test)
 	}
 }
 
-/* A directory without checksums gets them at its first start. Outdated ones only cost a rebuild. */
+/* An index without a checksum, or with an outdated one, is rebuilt and gets a new one. */
 static void txn_test_older_version(struct kunit *test)
 {
 	struct txns *t = test->priv;
@@ -654,6 +654,7 @@ static void txn_test_older_version(struct kunit *test)
 	base[1] = txn_base(t, 1);
 	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
 	txn_unlink(t, base[0], ".abortsum");
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, base[0], TXN_CUT_ENTRY));
 	txn_path(path, base[1], ".abortsum");
 	kbr_ram_damage(t->fix->dir, path, 3, 1);
 	KUNIT_ASSERT_EQ(test, txn_reopen(t, true), 0);
@@ -792,7 +793,7 @@ static void txn_test_rebuild_hidden_marker(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, t->fix->report.damaged_offset, 1);
 }
 
-/* A first checksum that cannot be written leaves no file that would make the next start rebuild the index. */
+/* A first checksum that cannot be written holds up neither the start nor readers. */
 static void txn_test_first_sum_full(struct kunit *test)
 {
 	struct txns *t = test->priv;
@@ -802,7 +803,7 @@ static void txn_test_first_sum_full(struct kunit *test)
 	txn_unlink(t, 0, ".abortsum");
 	kbr_ram_fail(t->fix->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, ".abortsum");
 	KUNIT_ASSERT_EQ(test, txn_reopen(t, true), 0);
-	KUNIT_EXPECT_FALSE(test, fix_exists(t->fix, "00000000000000000000.abortsum"));
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
 	kbr_ram_heal(t->fix->dir);
 	kbr_log_checkpoint(&t->fix->log);
 	KUNIT_EXPECT_TRUE(test, fix_exists(t->fix, "00000000000000000000.abortsum"));
