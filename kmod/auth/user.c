@@ -382,7 +382,7 @@ static int kbr_users_parse(struct kbr_users *users, char *text, struct kbr_refus
 	}
 	if (err == -EBADMSG)
 		return kbr_refuse(why, err, 0, "line %u of " KBR_USERS_FILE
-				  " is malformed; delete the line, or restore the file", number);
+				  " is malformed; delete the line and users.required, or restore the file", number);
 	return err;
 }
 

@@ -24,6 +24,7 @@
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "broker/topic.h"
+#include "codec/crc32c.h"
 #include "storage/checkpoint.h"
 
 /* One entry of a checkpoint file. Each has its own copy of the topic name, as the table only lives during the start. */
@@ -33,7 +34,15 @@ struct kbr_offset_row {
 	s64 offset;
 };
 
+/*
+ * The last entry has the CRC-32C of the entries' lines before it. It names a partition that does
+ * not exist, so Kafka and older versions ignore it, and drop it when they write the file.
+ */
+#define KBR_OFFSET_SUM_PARTITION	1
+
 struct kbr_offset_table {
+	u32 crc;
+	bool summed;
 	unsigned int count;
 	unsigned int size;
 	struct kbr_offset_row *rows;
@@ -48,11 +57,29 @@ static int kbr_offset_row_order(const void *a, const void *b)
 			(int)(left->partition < right->partition);
 }
 
+static u32 kbr_offset_entry_crc(u32 crc, const struct kbr_offset_entry *ent)
+{
+	char tail[40];
+	int len = scnprintf(tail, sizeof(tail), " %u %lld\n", ent->partition, ent->offset);
+
+	return kbr_crc32c(kbr_crc32c(crc, ent->topic, strlen(ent->topic)), tail, len);
+}
+
+bool kbr_offset_table_is_summed(const struct kbr_offset_table *table)
+{
+	return table->summed;
+}
+
 static int kbr_offset_table_add(void *arg, const struct kbr_offset_entry *ent)
 {
 	struct kbr_offset_table *table = arg;
 	struct kbr_offset_row *row;
 
+	/* The metadata log's own entry is the first, so a later one is the checksum. */
+	table->summed = table->count && !strcmp(ent->topic, KBR_METADATA_TOPIC);
+	if (table->summed)
+		return ent->offset == table->crc ? 0 : -EBADMSG;
+	table->crc = kbr_offset_entry_crc(table->crc, ent);
 	if (table->count == table->size) {
 		unsigned int size = max(64u, table->size * 2);
 		struct kbr_offset_row *rows = kvmalloc_array(size, sizeof(*rows), GFP_KERNEL);
@@ -99,7 +126,7 @@ void kbr_offset_table_free(struct kbr_offset_table *table)
  * @out: result; kbr_offset_table_free() it
  *
  * A file that is missing or damaged gives an empty table: recovery then has to scan more of each log. Return: 0;
- * -ENOMEM; -EPROTONOSUPPORT a newer version.
+ * -ENOMEM; -EBADMSG the file is there but unusable, and @out is such an empty table.
  */
 int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offset_table **out)
 {
@@ -110,7 +137,7 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 	if (!table)
 		return -ENOMEM;
 	err = kbr_checkpoint_read_offsets(dir, path, kbr_offset_table_add, table);
-	if (err == -ENOMEM || err == -EPROTONOSUPPORT) {
+	if (err == -ENOMEM) {
 		kbr_offset_table_free(table);
 		return err;
 	}
@@ -118,11 +145,12 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 		for (i = 0; i < table->count; i++)
 			kfree(table->rows[i].topic);
 		table->count = 0;
+		table->summed = false;
 	}
 	if (table->count)
 		sort(table->rows, table->count, sizeof(*table->rows), kbr_offset_row_order, NULL);
 	*out = table;
-	return 0;
+	return err && err != -ENOENT ? -EBADMSG : 0;
 }
 
 static const struct kbr_offset_row *kbr_offset_table_row(const struct kbr_offset_table *table,
@@ -156,13 +184,14 @@ struct kbr_offset_walk {
 	struct kbr_topic *topic;
 	unsigned int index;
 	bool begun;
+	bool ended;
+	u32 crc;
 	s64 (*offset)(struct kbr_partition *part);
 	s64 (*of_log)(struct kbr_log *log);
 };
 
-static int kbr_offset_walk_next(void *arg, struct kbr_offset_entry *ent)
+static int kbr_offset_walk_next(struct kbr_offset_walk *walk, struct kbr_offset_entry *ent)
 {
-	struct kbr_offset_walk *walk = arg;
 	struct kbr_partition *part;
 
 	if (!walk->begun) {
@@ -193,6 +222,21 @@ static int kbr_offset_walk_next(void *arg, struct kbr_offset_entry *ent)
 	return 0;
 }
 
+static int kbr_offset_walk_summed(void *arg, struct kbr_offset_entry *ent)
+{
+	struct kbr_offset_walk *walk = arg;
+
+	if (walk->ended)
+		return 0;
+	walk->ended = !kbr_offset_walk_next(walk, ent);
+	if (walk->ended)
+		*ent = (struct kbr_offset_entry) {
+			KBR_METADATA_TOPIC, KBR_OFFSET_SUM_PARTITION, walk->crc
+		};
+	walk->crc = kbr_offset_entry_crc(walk->crc, ent);
+	return 1;
+}
+
 static int kbr_offsets_write(struct kbr_broker *broker, const char *path,
 			     s64 (*offset)(struct kbr_partition *part),
 			     s64 (*of_log)(struct kbr_log *log))
@@ -202,7 +246,7 @@ static int kbr_offsets_write(struct kbr_broker *broker, const char *path,
 		.offset = offset,
 		.of_log = of_log,
 	};
-	int err = kbr_checkpoint_write_offsets(broker->dir, path, kbr_offset_walk_next, &walk);
+	int err = kbr_checkpoint_write_offsets(broker->dir, path, kbr_offset_walk_summed, &walk);
 
 	kbr_topic_put(walk.topic);
 	return err;
@@ -494,7 +538,7 @@ int kbr_broker_load_epoch(struct kbr_broker *broker)
 
 	err = kbr_checkpoint_read_offsets(broker->dir, KBR_HIGHEST_EPOCH, kbr_highest_epoch_read,
 					  &epoch);
-	if (err == -ENOMEM || err == -EPROTONOSUPPORT)
+	if (err == -ENOMEM)
 		return err;
 	broker->epoch_saved = epoch;
 	atomic_set(&broker->epoch_highest, epoch);

@@ -25,6 +25,8 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 /** kbr_offset_table_find() - return a partition's checkpointed offset; 0 if it has none or @table is NULL */
 s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topic, u32 partition);
 bool kbr_offset_table_is_empty(const struct kbr_offset_table *table);
+/** kbr_offset_table_is_summed() - had the file a checksum? Then no older version has run since */
+bool kbr_offset_table_is_summed(const struct kbr_offset_table *table);
 /** kbr_offset_table_lacks() - was the checkpoint file readable, but without an entry for this partition? */
 bool kbr_offset_table_lacks(const struct kbr_offset_table *table, const char *topic, u32 partition);
 void kbr_offset_table_free(struct kbr_offset_table *table);
@@ -60,7 +62,7 @@ void kbr_broker_stale_checkpoints(struct kbr_broker *broker, const char *topic);
  */
 int kbr_broker_refresh_checkpoints(struct kbr_broker *broker, const char *topic);
 
-/** kbr_broker_load_epoch() - read @broker->epoch_highest; 0, -ENOMEM, -EPROTONOSUPPORT */
+/** kbr_broker_load_epoch() - read @broker->epoch_highest; 0 or -ENOMEM */
 int kbr_broker_load_epoch(struct kbr_broker *broker);
 /** kbr_broker_note_epoch() - raise the standalone broker's highest leader epoch to @epoch; any context */
 void kbr_broker_note_epoch(struct kbr_broker *broker, s32 epoch);

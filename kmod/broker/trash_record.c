@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "broker/partition.h"
 #include "broker/trash_record.h"
+#include "codec/crc32c.h"
 #include "control/config_set.h"
 #include "storage/checkpoint.h"
 
@@ -27,6 +28,12 @@
 #define KBR_KEPT_CONFIG		"config."
 #define KBR_KEPT_LOG		"log."
 #define KBR_KEPT_END		"end."
+/*
+ * The first line has the CRC-32C of the others. Older versions refuse unknown keys, so it uses one
+ * that a later line sets again.
+ */
+#define KBR_KEPT_SUM		"keep.ms=%010u\n"
+#define KBR_KEPT_SUM_LEN	19
 
 enum kbr_kept_field {
 	KBR_KEPT_F_VERSION,
@@ -103,12 +110,27 @@ static size_t kbr_kept_print_tails(struct kbr_topic *topic, char *text, size_t s
 	return len;
 }
 
+static void kbr_kept_print_sum(const char *text, size_t len, char sum[KBR_KEPT_SUM_LEN + 1])
+{
+	sprintf(sum, KBR_KEPT_SUM, kbr_crc32c(0, text + KBR_KEPT_SUM_LEN, len - KBR_KEPT_SUM_LEN));
+}
+
+static bool kbr_kept_is_intact(const char *text, size_t len)
+{
+	char sum[KBR_KEPT_SUM_LEN + 1];
+
+	if (len < KBR_KEPT_SUM_LEN)
+		return false;
+	kbr_kept_print_sum(text, len, sum);
+	return str_has_prefix(text, "version=") || str_has_prefix(text, sum);
+}
+
 int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool still)
 {
 	const struct kbr_config_set *set = &topic->config_set;
 	size_t size = KBR_KEPT_HEAD + (size_t)set->count * KBR_KEPT_CONFIG_LINE +
 		      (size_t)kept->partitions * KBR_KEPT_LOG_LINE;
-	char path[KBR_KEPT_PATH_SIZE], id[KBR_UUID_TEXT_LEN + 1];
+	char path[KBR_KEPT_PATH_SIZE], id[KBR_UUID_TEXT_LEN + 1], sum[KBR_KEPT_SUM_LEN + 1];
 	char *text = kvmalloc(size, GFP_KERNEL);
 	unsigned int i;
 	size_t len;
@@ -117,9 +139,9 @@ int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool st
 	if (!text)
 		return -ENOMEM;
 	kbr_uuid_print(topic->id, id);
-	len = scnprintf(text, size,
+	len = scnprintf(text, size, KBR_KEPT_SUM
 			"version=%d\nname=%s\nid=%s\npartitions=%u\nreplication.factor=%u\nuid=%u\ngid=%u\nmode=%u\nkeep.ms=%lld\n",
-			kept->marked ? KBR_KEPT_MARKED : 0, topic->name, id, kept->partitions,
+			0, kept->marked ? KBR_KEPT_MARKED : 0, topic->name, id, kept->partitions,
 			topic->replication_factor, from_kuid(&init_user_ns, topic->uid),
 			from_kgid(&init_user_ns, topic->gid), topic->mode, kept->max_ms);
 	for (i = 0; i < set->count; i++)
@@ -128,6 +150,8 @@ int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool st
 	len += kbr_kept_print_logs(topic, text + len, size - len);
 	if (still)
 		len += kbr_kept_print_tails(topic, text + len, size - len);
+	kbr_kept_print_sum(text, len, sum);
+	memcpy(text, sum, KBR_KEPT_SUM_LEN);
 	kbr_kept_path(kept->key, path);
 	err = kbr_checkpoint_replace(topic->broker->dir, path, text, len);
 	kvfree(text);
@@ -255,7 +279,7 @@ int kbr_kept_read(struct kbr_broker *broker, u64 key, struct kbr_kept_record *re
 	err = kbr_checkpoint_read(broker->dir, path, KBR_KEPT_BYTES_MAX, &text, &len);
 	if (err)
 		return err;
-	err = kbr_kept_parse(record, text);
+	err = kbr_kept_is_intact(text, len) ? kbr_kept_parse(record, text) : -EBADMSG;
 	kvfree(text);
 	return err;
 }

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "broker/broker_checkpoint.h"
+#include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "broker/topic.h"
 #include "codec/record.h"
@@ -460,6 +461,29 @@ static int kbr_metadata_put(struct kbr_broker *broker, const struct kbr_metadata
 	return err;
 }
 
+/*
+ * Move the recovery point behind a change of rights. Otherwise a start would take its loss for an
+ * incomplete write, and go on with the old rights. After an error the next checkpoint does it.
+ */
+static void kbr_metadata_seal(struct kbr_broker *broker)
+{
+	if (kbr_cluster_is_member(broker) || READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
+		return;
+	kbr_log_checkpoint(broker->metadata_log);
+	kbr_broker_save_offsets(broker);
+}
+
+static bool kbr_metadata_changes_owner(struct kbr_broker *broker, const struct kbr_topic_record *to)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(broker, to->name);
+	struct kbr_topic_record now = *to;
+
+	if (topic)
+		kbr_metadata_of_topic(topic, &now);
+	kbr_topic_put(topic);
+	return now.uid != to->uid || now.gid != to->gid || now.mode != to->mode;
+}
+
 int kbr_metadata_put_topic(struct kbr_broker *broker, const struct kbr_topic_record *topic)
 {
 	struct kbr_metadata_buf value = { .buf = broker->metadata->value };
@@ -468,7 +492,10 @@ int kbr_metadata_put_topic(struct kbr_broker *broker, const struct kbr_topic_rec
 	if (err)
 		return err;
 	kbr_metadata_encode_topic(&value, topic);
-	return kbr_metadata_put(broker, &value, false);
+	err = kbr_metadata_put(broker, &value, false);
+	if (!err && kbr_metadata_changes_owner(broker, topic))
+		kbr_metadata_seal(broker);
+	return err;
 }
 
 int kbr_metadata_del_topic(struct kbr_broker *broker, const char *name, const u8 id[16])
@@ -490,7 +517,10 @@ int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata
 	if (err)
 		return err;
 	kbr_metadata_encode_broker(&value, found);
-	return kbr_metadata_put(broker, &value, false);
+	err = kbr_metadata_put(broker, &value, false);
+	if (!err)
+		kbr_metadata_seal(broker);
+	return err;
 }
 
 /* ---- compaction ---- */

@@ -31,6 +31,7 @@
 #include "ops/broker_stop.h"
 #include "ops/broker_stray.h"
 #include "ops/entry_ops.h"
+#include "ops/start_check.h"
 #include "txn/txn.h"
 
 /* ---- callbacks from storage ---- */
@@ -217,7 +218,9 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 				 kbr_offset_table_find(start->recovery, topic, part->index),
 				 kbr_offset_table_find(start->starts, topic, part->index),
 				 kbr_offset_table_find(start->hws, topic, part->index), &report);
-	if (err || report.damaged_offset >= 0) {
+	if (!kbr_partition_is_lost(part))
+		kbr_start_check_segments(part, &report);
+	if (err || kbr_partition_is_lost(part)) {
 		atomic_inc(&start->failed);
 		return;
 	}
@@ -309,27 +312,23 @@ int kbr_broker_check_membership(struct kbr_broker *broker, const struct kbr_brok
 			  "default.replication.factor must be 1, since this broker is not in a cluster");
 }
 
-static int kbr_start_read_offsets(struct kbr_broker *broker, struct kbr_refusal *why)
+static int kbr_start_read_offsets(struct kbr_broker *broker)
 {
 	struct kbr_start *start = broker->start;
 	int err;
 
-	err = kbr_offset_table_read(broker->dir, KBR_RECOVERY_CHECKPOINT, &start->recovery);
+	err = kbr_start_read_table(broker, KBR_RECOVERY_CHECKPOINT, &start->recovery);
 	if (!err)
-		err = kbr_offset_table_read(broker->dir, KBR_START_CHECKPOINT, &start->starts);
+		err = kbr_start_read_table(broker, KBR_START_CHECKPOINT, &start->starts);
 	if (!err)
-		err = kbr_offset_table_read(broker->dir, KBR_CLEANER_CHECKPOINT, &start->cleaned);
+		err = kbr_start_read_table(broker, KBR_CLEANER_CHECKPOINT, &start->cleaned);
 	/* The file may list logs that are gone, so it is written again even if nothing is compacted. */
 	if (!err)
 		WRITE_ONCE(broker->compacts, !kbr_offset_table_is_empty(start->cleaned));
 	if (!err && kbr_cluster_is_member(broker))
-		err = kbr_offset_table_read(broker->dir, KBR_HW_CHECKPOINT, &start->hws);
+		err = kbr_start_read_table(broker, KBR_HW_CHECKPOINT, &start->hws);
 	else if (!err)
 		err = kbr_broker_load_epoch(broker);
-	if (err == -EPROTONOSUPPORT)
-		kbr_refuse(why, err, 0,
-			   "an offset checkpoint in %.80s has a newer version than this module supports",
-			   broker->dir_path);
 	return err;
 }
 
@@ -402,7 +401,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	if (!err)
 		err = kbr_start_env(broker);
 	if (!err)
-		err = kbr_start_read_offsets(broker, why);
+		err = kbr_start_read_offsets(broker);
 	if (err)
 		return err;
 	kbr_broker_dir_load_epoch(broker);
@@ -440,7 +439,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_txns_start(broker);
 	if (!err)
 		err = kbr_users_load(broker, why) ?: kbr_acls_load(broker, why) ?:
-		      kbr_entries_load(broker, why);
+		      kbr_entries_load(broker, why) ?: kbr_start_check_rights(broker, why);
 	if (!err)
 		err = kbr_broker_add_listeners(broker, why);
 	return err;

@@ -14,6 +14,7 @@
 #include <linux/string.h>
 
 #include "base/limits.h"
+#include "codec/crc32c.h"
 #include "storage/checkpoint.h"
 
 #define KBR_CHECKPOINT_TMP	".tmp"
@@ -21,8 +22,8 @@
 #define KBR_CHECKPOINT_PATH_MAX	512
 /* A topic's name, a partition, an offset with its sign, two spaces, a newline */
 #define KBR_CHECKPOINT_LINE_MAX	(KBR_TOPIC_NAME_MAX + 10 + 20 + 3)
-/* All partitions that a broker may have, and its metadata log */
-#define KBR_CHECKPOINT_ENTRIES_MAX (KBR_BROKER_PARTITIONS_MAX + 1)
+/* All partitions that a broker may have, its metadata log, and a checksum */
+#define KBR_CHECKPOINT_ENTRIES_MAX (KBR_BROKER_PARTITIONS_MAX + 2)
 #define KBR_CHECKPOINT_BYTES_MAX ((size_t)KBR_CHECKPOINT_ENTRIES_MAX * KBR_CHECKPOINT_LINE_MAX)
 
 static int kbr_checkpoint_replace_with(struct kbr_dir *dir, const char *path, const void *buf,
@@ -90,12 +91,68 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path)
 	return false;
 }
 
+/* The content of a ".required" file: a CRC and its complement, which shows damage to the mark */
+static __be64 kbr_checkpoint_private_sum(const void *buf, size_t len)
+{
+	u32 crc = kbr_crc32c(0, buf, len);
+
+	return cpu_to_be64((u64)crc << 32 | (crc ^ U32_MAX));
+}
+
+/* Durably put @sum into the ".required" file of @path. Without @sum, empty it if it exists. */
+static int kbr_checkpoint_private_mark(struct kbr_dir *dir, const char *path, __be64 sum)
+{
+	struct kbr_file *file;
+	char mark[32];
+	int err;
+
+	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
+	err = kbr_file_open(dir, mark, sum ? KBR_FILE_CREATE : 0, &file);
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	err = kbr_file_truncate(file, 0);
+	if (!err && sum)
+		err = kbr_file_write(file, &sum, sizeof(sum), 0);
+	err = err ?: kbr_file_sync(file);
+	kbr_file_close(file);
+	return err;
+}
+
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len)
 {
-	int err = kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
+	/* An empty mark accepts both contents. If it stays empty, the next start fills it. */
+	int err = kbr_checkpoint_private_mark(dir, path, 0) ?:
+		  kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
 
-	return !err && kbr_checkpoint_private_lost(dir, path) ? -ENOENT : err;
+	if (!err)
+		kbr_checkpoint_private_mark(dir, path, kbr_checkpoint_private_sum(buf, len));
+	return err;
+}
+
+int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool strict)
+{
+	__be64 sum, noted = 0;
+	char mark[32], *buf;
+	size_t len;
+	int err;
+
+	err = kbr_checkpoint_read(dir, path, KBR_CHECKPOINT_BYTES_MAX, &buf, &len);
+	if (err)
+		return err == -ENOENT ? 0 : err;
+	sum = kbr_checkpoint_private_sum(buf, len);
+	kvfree_sensitive(buf, len);
+	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
+	if (!kbr_checkpoint_read(dir, mark, sizeof(noted), &buf, &len)) {
+		memcpy(&noted, buf, len);
+		kvfree(buf);
+	}
+	if (noted == sum)
+		return 0;
+	if (strict && upper_32_bits(be64_to_cpu(noted)) == ~lower_32_bits(be64_to_cpu(noted)))
+		return -EBADMSG;
+	kbr_checkpoint_private_mark(dir, path, sum);
+	return 0;
 }
 
 /* ---- many files ---- */

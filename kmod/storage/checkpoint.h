@@ -18,7 +18,7 @@
  */
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len);
 
-/* An empty file "NAME.required" marks that the directory has the hidden file ".NAME". */
+/* "NAME.required" marks that the directory has the hidden file ".NAME", and has its checksum. */
 #define KBR_REQUIRED_SUFFIX	".required"
 
 /**
@@ -30,6 +30,11 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path);
 /** kbr_checkpoint_replace_private() - atomically replace an owner-only hidden file; creates its ".required" marker */
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len);
+/**
+ * kbr_checkpoint_private_check() - compare the hidden file @path with its ".required" file
+ * @strict: a valid checksum that differs is -EBADMSG. Any other checksum is replaced
+ */
+int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool strict);
 
 /* Room for the name of a log's file */
 #define KBR_REPLACEMENT_NAME	32

@@ -12,11 +12,14 @@
 #include <linux/string.h>
 
 #include "base/limits.h"
+#include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Bytes read at once to walk headers */
 #define KBR_FOUND_CHUNK		(16U << 10)
+/* Larger indexes and snapshots are not tested for read errors. */
+#define KBR_FOUND_TEST_MAX	(16U << 20)
 
 static const char * const kbr_found_kinds[] = {
 	[KBR_FOUND_LOG] = KBR_SUFFIX_LOG,
@@ -297,4 +300,55 @@ bool kbr_found_has(const struct kbr_found_all *all, s64 base, u8 kind)
 	const struct kbr_found key = { .base = base, .kind = kind, .state = KBR_FOUND_LIVE };
 
 	return bsearch(&key, all->file, all->count, sizeof(key), kbr_found_compare);
+}
+
+s64 kbr_found_missing(const struct kbr_found_all *all)
+{
+	s64 base = -1;
+	size_t i;
+
+	for (i = all->count; i-- > 0;) {
+		const struct kbr_found *f = &all->file[i];
+
+		/* A crash during a deletion or a compaction leaves such indexes, too. */
+		if (f->state == KBR_FOUND_SWAP || (f->state != KBR_FOUND_LIVE && f->base == base))
+			return -1;
+		if (f->kind == KBR_FOUND_INDEX && f->state == KBR_FOUND_LIVE &&
+		    !kbr_found_has(all, f->base, KBR_FOUND_LOG))
+			base = f->base;
+	}
+	return base;
+}
+
+/* Remove the file @path if reading it fails, and free @path. */
+static bool kbr_found_drop_if_unreadable(struct kbr_log *log, char *path)
+{
+	struct kbr_dir *dir = log->env->dir;
+	char *buf = NULL;
+	bool dropped;
+	size_t len;
+
+	dropped = path && kbr_checkpoint_read(dir, path, KBR_FOUND_TEST_MAX, &buf, &len) == -EIO &&
+		  !kbr_dir_unlink(dir, path);
+	kvfree(buf);
+	kfree(path);
+	return dropped;
+}
+
+bool kbr_found_drop_unreadable(struct kbr_log *log, struct kbr_found_all *all)
+{
+	size_t i;
+
+	if (kbr_found_drop_if_unreadable(log, kbr_log_path(log, KBR_LOG_METADATA_FILE)) ||
+	    kbr_found_drop_if_unreadable(log, kbr_log_path(log, KBR_LOG_EPOCH_FILE)))
+		return true;
+	for (i = all->count; i-- > 0;) {
+		const struct kbr_found *f = &all->file[i];
+
+		if ((f->kind == KBR_FOUND_INDEX || f->kind == KBR_FOUND_TIME ||
+		     f->kind == KBR_FOUND_SNAPSHOT) &&
+		    kbr_found_drop_if_unreadable(log, kbr_found_path(log, f, KBR_FOUND_LIVE)))
+			return true;
+	}
+	return false;
 }

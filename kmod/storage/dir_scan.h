@@ -86,4 +86,13 @@ int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 
  */
 int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all);
 
+/** kbr_found_missing() - the lowest base in @all that has an index but no segment, or -1 */
+s64 kbr_found_missing(const struct kbr_found_all *all);
+/**
+ * kbr_found_drop_unreadable() - remove one unreadable file that recovery can do without
+ *
+ * Only one goes, because the whole disk may be failing. Return: true if there was one.
+ */
+bool kbr_found_drop_unreadable(struct kbr_log *log, struct kbr_found_all *all);
+
 #endif /* _KBR_STORAGE_DIR_SCAN_H */

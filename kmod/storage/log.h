@@ -245,8 +245,7 @@ struct kbr_log_border {
  * @snapshot_durable: the newest snapshot that was synced, -1 none (@lock)
  * @snapshot_behind: bytes appended since the newest snapshot (@lock)
  * @snapshots_stale: obsolete snapshot files exist (@lock)
- * @may_gap: a gap between two segments, or at the recovery point, is not damage: the log was found
- *	compacted on a standalone broker. Kafka's compaction leaves such gaps; this module's does not (constant)
+ * @may_gap: a gap between two segments, or at the recovery point, is not damage (log_gaps.c)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
  * @roll_failed: the last append that needed a new segment could not make one (@lock)
  * @half_made: base of a segment whose creation failed and whose file could not be removed, -1 none (@lock)
@@ -340,6 +339,7 @@ struct kbr_log {
  * @cut_offset: first offset that was cut
  * @removed_segments: segments after the cut that were removed
  * @rebuilt_indexes: indexes that were rebuilt
+ * @missing_segment: base of a segment whose index is there without its records, -1 if none
  * @damaged_offset: offset of damage below the recovery point, -1 if none:
  *	acknowledged data is lost from there on and the log stops at it
  */
@@ -351,6 +351,7 @@ struct kbr_log_report {
 	s64 cut_offset;
 	unsigned int removed_segments;
 	unsigned int rebuilt_indexes;
+	s64 missing_segment;
 	s64 damaged_offset;
 };
 

@@ -515,6 +515,8 @@ static int kbr_log_search_segment(struct kbr_log *log, struct kbr_segment *seg, 
 	time = kbr_files_time(log, seg, files);
 	if (!IS_ERR(time))
 		kbr_time_index_floor(time, kbr_segment_time_count(seg, time), s->timestamp, &e);
+	if (e.offset && !kbr_segment_confirms_time(log, seg, files, &e))
+		e.offset = 0;
 	err = kbr_segment_locate(log, seg, files, max(seg->base + e.offset, s->at), size, &pos,
 				 &batch);
 	if (err == 1)

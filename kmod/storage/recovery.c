@@ -103,6 +103,11 @@ static void kbr_recovery_skip_empty(struct kbr_recovery *rec, bool clean)
 		    seg->size || (last && (!kept || seg->base >= rec->recovery_point))) {
 			list->seg[kept++] = seg;
 		} else {
+			/* A failed roll leaves no time index. */
+			if (!last && list->seg[i + 1]->base > rec->start &&
+			    seg->base < rec->recovery_point &&
+			    kbr_found_has(&rec->found, seg->base, KBR_FOUND_TIME))
+				rec->report->missing_segment = seg->base;
 			kbr_files_detach(rec->log, seg);
 			kbr_segment_put(seg);
 		}
@@ -683,7 +688,7 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
 		err = kbr_epoch_decode(buf, len, &cache);
 		kvfree(buf);
 	}
-	if (err == -ENOENT || err == -EBADMSG || err == -EFBIG) {
+	if (err == -ENOENT || err == -EBADMSG || err == -EFBIG || err == -EPROTONOSUPPORT) {
 		rec->epochs_lost = true;
 		return 0;
 	}
@@ -1193,6 +1198,8 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	rec->report->marker = rec->found.marker;
 	if (rec->found.marker)
 		return -EIO;
+	if (!err)
+		rec->report->missing_segment = kbr_found_missing(&rec->found);
 	err = err ?: kbr_found_tidy(log, &rec->found) ?:
 	      kbr_recovery_segments(rec, clean) ?: kbr_recovery_check_aborts(rec, trusted);
 	if (!err)
@@ -1218,9 +1225,11 @@ static void kbr_log_keep_checkpoints(struct kbr_log *log, s64 recovery_point, s6
 	WRITE_ONCE(log->end, start);
 }
 
-int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
-		 const u8 topic_id[16], const struct kbr_log_config *config, unsigned int flags,
-		 s64 recovery_point, s64 start_checkpoint, struct kbr_log_report *report)
+/* Returns -EAGAIN after it has removed an unreadable file that the next attempt can rebuild. */
+static int kbr_log_try_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
+			    const u8 topic_id[16], const struct kbr_log_config *config,
+			    unsigned int flags, s64 recovery_point, s64 start_checkpoint,
+			    struct kbr_log_report *report)
 {
 	struct kbr_recovery rec = {
 		.log = log,
@@ -1233,6 +1242,7 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 
 	memset(report, 0, sizeof(*report));
 	report->cut_offset = -1;
+	report->missing_segment = -1;
 	report->damaged_offset = -1;
 	err = kbr_log_init(log, env, name, config);
 	if (err)
@@ -1246,6 +1256,8 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	}
 	if (!err && rec.stale_aborts && !log->stopped)
 		kbr_recovery_save_aborts(log);
+	if (err == -EIO && !report->marker && kbr_found_drop_unreadable(log, &rec.found))
+		err = -EAGAIN;
 	kvfree(rec.found.file);
 	if (err) {
 		kbr_log_free(log);
@@ -1254,4 +1266,17 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	log->checkpoint_noted = rec.recovery_point;
 	log->start_noted = rec.start;
 	return err;
+}
+
+int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
+		 const u8 topic_id[16], const struct kbr_log_config *config, unsigned int flags,
+		 s64 recovery_point, s64 start_checkpoint, struct kbr_log_report *report)
+{
+	int err, tries = 2;
+
+	do {
+		err = kbr_log_try_open(log, env, name, topic_id, config, flags, recovery_point,
+				       start_checkpoint, report);
+	} while (err == -EAGAIN && --tries);
+	return err == -EAGAIN ? -EIO : err;
 }

@@ -304,35 +304,6 @@ u32 kbr_segment_time_count(struct kbr_segment *seg, struct kbr_file *time)
 	return count;
 }
 
-int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg)
-{
-	struct kbr_time_entry e = { .timestamp = -1 };
-	struct kbr_files *files;
-	struct kbr_file *file;
-	u32 count;
-	int err;
-
-	if (READ_ONCE(seg->max_timestamp) != KBR_TIME_UNKNOWN)
-		return 0;
-	files = kbr_files_get(log, seg);
-	if (IS_ERR(files))
-		return PTR_ERR(files);
-	file = kbr_files_time(log, seg, files);
-	err = PTR_ERR_OR_ZERO(file);
-	if (!err) {
-		count = kbr_segment_time_count(seg, file);
-		if (count)
-			err = kbr_time_index_read(file, count - 1, &e);
-	}
-	kbr_files_put(files);
-	if (err)
-		return err;
-	WRITE_ONCE(seg->max_timestamp_offset, seg->base + e.offset);
-	WRITE_ONCE(seg->time_last, e.timestamp);
-	WRITE_ONCE(seg->max_timestamp, e.timestamp);
-	return 0;
-}
-
 int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch *batch)
 {
 	u8 hdr[KBR_BATCH_HEADER_LEN] __uninitialized;
@@ -363,7 +334,7 @@ static int kbr_segment_floor(struct kbr_log *log, struct kbr_segment *seg, struc
 	count = kbr_segment_index_count(seg, index);
 	err = kbr_index_floor(index, count, rel, end, count, &e);
 	if (err <= 0)
-		return err == -EBADMSG ? 0 : err;
+		return err == -EBADMSG || err == -EIO ? 0 : err;
 	if (e.pos >= end || kbr_segment_header(files->log, e.pos, end, &batch))
 		return 0;
 	if (kbr_batch_last_offset(&batch) == seg->base + e.offset)
@@ -389,6 +360,87 @@ int kbr_segment_locate(struct kbr_log *log, struct kbr_segment *seg, struct kbr_
 		*pos += batch->size;
 		cond_resched();
 	}
+	return 0;
+}
+
+bool kbr_segment_confirms_time(struct kbr_log *log, struct kbr_segment *seg,
+			       struct kbr_files *files, const struct kbr_time_entry *e)
+{
+	struct kbr_batch batch;
+	u32 pos = 0;
+
+	return kbr_segment_locate(log, seg, files, seg->base + e->offset, kbr_segment_size(seg),
+				  &pos, &batch) == 1 && batch.max_timestamp == e->timestamp;
+}
+
+/* Raise @e to the largest timestamp of the batches from @pos on. Returns 1 if that changed it. */
+static int kbr_segment_scan_times(struct kbr_segment *seg, struct kbr_file *file, u32 pos,
+				  struct kbr_time_entry *e)
+{
+	u32 size = kbr_segment_size(seg);
+	s64 before = e->timestamp;
+	struct kbr_batch batch;
+	int err = 0;
+
+	while (pos < size && !(err = kbr_segment_header(file, pos, size, &batch))) {
+		if (batch.max_timestamp > e->timestamp && batch.records_count) {
+			e->timestamp = batch.max_timestamp;
+			e->offset = kbr_batch_last_offset(&batch) - seg->base;
+		}
+		pos += batch.size;
+		cond_resched();
+	}
+	return err ?: e->timestamp != before;
+}
+
+/*
+ * Retention goes by the last entry @e of the time index. Unless its batch confirms it, and the last
+ * batches are no newer, take it from the whole segment. A damaged segment keeps the larger time.
+ */
+static void kbr_segment_check_times(struct kbr_log *log, struct kbr_segment *seg,
+				    struct kbr_files *files, struct kbr_time_entry *e)
+{
+	struct kbr_time_entry all = { .timestamp = -1 };
+	u32 pos;
+
+	kbr_segment_floor(log, seg, files, S64_MAX, kbr_segment_size(seg), &pos);
+	if (kbr_segment_scan_times(seg, files->log, pos, e) <= 0 &&
+	    (e->timestamp == -1 || kbr_segment_confirms_time(log, seg, files, e)))
+		return;
+	if (kbr_segment_scan_times(seg, files->log, 0, &all) >= 0 || all.timestamp > e->timestamp)
+		*e = all;
+}
+
+int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_time_entry e = { .timestamp = -1 };
+	struct kbr_files *files;
+	struct kbr_file *file;
+	u32 count;
+	int err;
+
+	if (READ_ONCE(seg->max_timestamp) != KBR_TIME_UNKNOWN)
+		return 0;
+	files = kbr_files_get(log, seg);
+	if (IS_ERR(files))
+		return PTR_ERR(files);
+	file = kbr_files_time(log, seg, files);
+	err = PTR_ERR_OR_ZERO(file);
+	if (!err) {
+		count = kbr_segment_time_count(seg, file);
+		if (count)
+			err = kbr_time_index_read(file, count - 1, &e);
+	}
+	if (err == -EIO || err == -EBADMSG)
+		err = 0;
+	if (!err)
+		kbr_segment_check_times(log, seg, files, &e);
+	kbr_files_put(files);
+	if (err)
+		return err;
+	WRITE_ONCE(seg->max_timestamp_offset, seg->base + e.offset);
+	WRITE_ONCE(seg->time_last, e.timestamp);
+	WRITE_ONCE(seg->max_timestamp, e.timestamp);
 	return 0;
 }
 

@@ -202,6 +202,9 @@ u32 kbr_segment_time_count(struct kbr_segment *seg, struct kbr_file *time);
  * Return: 0 or a negative errno (then it stays unknown).
  */
 int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg);
+/** kbr_segment_confirms_time() - has the batch that the time index entry @e names its timestamp? */
+bool kbr_segment_confirms_time(struct kbr_log *log, struct kbr_segment *seg,
+			       struct kbr_files *files, const struct kbr_time_entry *e);
 
 /**
  * kbr_segment_cut_index() - drop index entries of batches at or beyond @pos and @offset

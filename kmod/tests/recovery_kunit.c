@@ -318,7 +318,9 @@ static void rec_epochs(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, fix_exists(fix, "leader-epoch-checkpoint"));
 	/* damaged: the batches tell again */
 	rec_write(test, PATH("leader-epoch-checkpoint"), "9", 1, 0);
-	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 601, 0), -EPROTONOSUPPORT);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 601, 0), 0);
+	KUNIT_EXPECT_EQ(test, fix->log.epoch, 3);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
 	rec_write(test, PATH("leader-epoch-checkpoint"), "x", 1, 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 601, 0), 0);
 	KUNIT_EXPECT_EQ(test, fix->log.epoch, 3);

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A start compares files with what other files say of them, because a file that is missing or
+ * outdated looks valid by itself.
+ */
+#define pr_fmt(fmt) "kbroker: " fmt
+
+#include <linux/printk.h>
+
+#include "broker/broker_checkpoint.h"
+#include "broker/cluster.h"
+#include "broker/partition.h"
+#include "broker/partition_life.h"
+#include "ops/broker_start.h"
+#include "ops/start_check.h"
+#include "storage/checkpoint.h"
+#include "storage/log_gaps.h"
+
+int kbr_start_read_table(struct kbr_broker *broker, const char *path,
+			 struct kbr_offset_table **table)
+{
+	int err = kbr_offset_table_read(broker->dir, path, table);
+
+	/* The log starts are written before the recovery points. */
+	if (!err && table == &broker->start->starts && kbr_offset_table_is_empty(*table) &&
+	    kbr_offset_table_is_summed(broker->start->recovery))
+		err = -EBADMSG;
+	if (err != -EBADMSG)
+		return err;
+	pr_warn("%s: %s is damaged or missing; taking its offsets from the logs\n", broker->name,
+		path);
+	return 0;
+}
+
+void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_report *report)
+{
+	struct kbr_topic *topic = part->topic;
+	const struct kbr_start *start = topic->broker->start;
+	s64 first = kbr_offset_table_find(start->starts, topic->name, part->index);
+	bool known = kbr_offset_table_is_summed(start->recovery) &&
+		     kbr_offset_table_find(start->recovery, topic->name, part->index);
+	s64 missing = report->missing_segment;
+	struct kbr_log *log = &part->log;
+	struct kbr_log_damage gap;
+	bool beheaded;
+
+	if (!kbr_partition_opened(part))
+		return;
+	kbr_log_settle_gaps(log, known);
+	/* After a crash, retention may have been ahead of the checkpoint. */
+	beheaded = known && start->clean && kbr_offset_table_is_summed(start->starts) &&
+		   first < kbr_log_start(log);
+	if (!beheaded && missing < 0)
+		return;
+	pr_warn("%s: %s: the segment with offset %lld is missing or empty; the log begins at %lld and ends at %lld\n",
+		topic->broker->name, log->name, beheaded ? first : missing, kbr_log_start(log),
+		kbr_log_end(log));
+	if (!log->may_gap && kbr_log_find_gap(log, &gap) > 0)
+		kbr_partition_damaged(part, gap.offset, gap.end);
+	else if (beheaded && topic->replication_factor > 1)
+		kbr_partition_damaged(part, first, kbr_log_start(log));
+}
+
+int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	static const char * const files[] = { ".acls", ".users", ".entries" };
+	/* An older version changes these files without their checksums. */
+	bool strict = kbr_offset_table_is_summed(broker->start->recovery) ||
+		      kbr_offset_table_is_empty(broker->start->recovery);
+	int i, err = 0;
+
+	for (i = 0; i < ARRAY_SIZE(files) && !err && !kbr_cluster_is_member(broker); i++) {
+		err = kbr_checkpoint_private_check(broker->dir, files[i], strict);
+		if (err == -EBADMSG)
+			kbr_refuse(why, err, 0,
+				   "%s is damaged or outdated: restore it, or remove %s.required to accept it",
+				   files[i], files[i] + 1);
+	}
+	return err;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Gaps between the segments of a log that was just opened; see log_gaps.c. */
+#ifndef _KBR_STORAGE_LOG_GAPS_H
+#define _KBR_STORAGE_LOG_GAPS_H
+
+#include "storage/log.h"
+
+/** kbr_log_find_gap() - read the end of each closed segment; 1 with the first @gap, 0 or -errno */
+int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap);
+/**
+ * kbr_log_settle_gaps() - clear kbr_log.may_gap, unless the log came with gaps
+ * @known: an earlier start has done so for this log
+ */
+void kbr_log_settle_gaps(struct kbr_log *log, bool known);
+
+#endif /* _KBR_STORAGE_LOG_GAPS_H */
