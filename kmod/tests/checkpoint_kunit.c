@@ -292,7 +292,7 @@ static int checkpoint_next_of_many(void *arg, struct kbr_offset_entry *ent)
 /* A broker with all the partitions it may have writes them and its metadata log. */
 static void checkpoint_most(struct kunit *test)
 {
-	struct checkpoint_many many = { .count = KBR_BROKER_PARTITIONS_MAX + 1 };
+	struct checkpoint_many many = { .count = KBR_BROKER_PARTITIONS_MAX + 2 };
 	struct kbr_dir *dir = test->priv;
 
 	KUNIT_EXPECT_EQ(test, kbr_checkpoint_write_offsets(dir, "c", checkpoint_next_of_many,

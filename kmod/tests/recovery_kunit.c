@@ -233,6 +233,50 @@ static void rec_rebuilds_indexes(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, 2000), 600LL);
 }
 
+/* A file that can be rebuilt and cannot be read does not keep the log closed. A segment does. */
+static void rec_unreadable(struct kunit *test)
+{
+	static const char * const files[] = {
+		"0560.timeindex", "0600.snapshot", "leader-epoch-checkpoint", "partition.metadata",
+	};
+	struct fix *fix = test->priv;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(files); i++) {
+		KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+		kbr_ram_fail(fix->dir, KBR_RAM_READ, 0, 2, -EIO, files[i]);
+		KUNIT_ASSERT_EQ_MSG(test, fix_open(fix, true, 600, 0), 0, "%s", files[i]);
+		kbr_ram_heal(fix->dir);
+		KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 600LL);
+	}
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	kbr_ram_fail(fix->dir, KBR_RAM_READ, 0, 0, -EIO, "0560.log");
+	KUNIT_EXPECT_EQ(test, fix_open(fix, true, 600, 0), -EIO);
+	KUNIT_EXPECT_TRUE(test, fix_exists(fix, SEG("0560") ".log"));
+}
+
+/* Time indexes that are cut short, empty or changed mislead no search. */
+static void rec_wrong_times(struct kunit *test)
+{
+	const char *changed = PATH(SEG("0280") ".timeindex");
+	s64 right[60], offset, found;
+	struct fix *fix = test->priv;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(right); i++)
+		fix_find_time(fix, 1000 + 10 * i, S64_MAX, &right[i], &found);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	rec_truncate(test, PATH(SEG("0000") ".timeindex"), 12);
+	rec_truncate(test, PATH(SEG("0140") ".timeindex"), 0);
+	kbr_ram_damage(fix->dir, changed, rec_size(test, changed) - 6, 4);
+	kbr_ram_damage(fix->dir, PATH(SEG("0420") ".timeindex"), 11, 64);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
+	for (i = 0; i < ARRAY_SIZE(right); i++) {
+		fix_find_time(fix, 1000 + 10 * i, S64_MAX, &offset, &found);
+		KUNIT_EXPECT_EQ(test, offset, right[i]);
+	}
+}
+
 static void rec_leftovers(struct kunit *test)
 {
 	struct fix *fix = test->priv;
@@ -778,6 +822,8 @@ static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_damage_below_the_point),
 	KUNIT_CASE(rec_marker_lies),
 	KUNIT_CASE(rec_rebuilds_indexes),
+	KUNIT_CASE(rec_unreadable),
+	KUNIT_CASE(rec_wrong_times),
 	KUNIT_CASE(rec_leftovers),
 	KUNIT_CASE(rec_swap),
 	KUNIT_CASE(rec_start_checkpoint),

@@ -579,6 +579,30 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* A deleted topic gives way to the copy. */
+static void kbr_trash_test_rest_makes_room(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_dir *disk;
+	struct kbr_kept kept;
+	u32 size;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "u", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_trash_test_produce(tb, "u", 0, "x"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(tb, "u"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	kbr_test_crash(tb, U64_MAX);
+	kbr_dir_unlink(tb->dir, "recovery-point-offset-checkpoint");
+	kbr_rest_test_damage(tb, size, 5, 100, 1);
+	kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 9, 1, -ENOSPC, "-delete/");
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 34 * size);
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
 /* Records are given up for lack of space only if deleted records are not kept. */
 static void kbr_trash_test_rest_large(struct kunit *test)
 {
@@ -644,6 +668,7 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_rest),
 	KUNIT_CASE(kbr_trash_test_rest_crashes),
 	KUNIT_CASE(kbr_trash_test_rest_errors),
+	KUNIT_CASE(kbr_trash_test_rest_makes_room),
 	KUNIT_CASE(kbr_trash_test_rest_large),
 	KUNIT_CASE(kbr_trash_test_rest_bounded),
 	{}

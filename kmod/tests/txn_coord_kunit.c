@@ -716,15 +716,16 @@ static void kbr_tc_test_owed_time(struct kunit *test)
 static void kbr_tc_age_deleted(struct kbr_test_server *ts)
 {
 	struct kbr_kept kept = {};
-	char path[32], *text;
+	char path[32], *text, *rest;
 	size_t len;
 
 	KUNIT_ASSERT_TRUE(ts->test, kbr_trash_next(ts->server.broker, &kept));
 	snprintf(path, sizeof(path), "deleted-%016llx", kept.key);
 	KUNIT_ASSERT_EQ(ts->test, kbr_checkpoint_read(ts->tb->dir, path, PAGE_SIZE, &text, &len), 0);
-	KUNIT_EXPECT_TRUE(ts->test, str_has_prefix(text, "version=1\n"));
-	text[strlen("version=")] = '0';
-	KUNIT_EXPECT_EQ(ts->test, kbr_checkpoint_replace(ts->tb->dir, path, text, len), 0);
+	rest = strstr(text, "version=1\n");
+	KUNIT_ASSERT_NOT_NULL(ts->test, rest);
+	rest[strlen("version=")] = '0';
+	KUNIT_EXPECT_EQ(ts->test, kbr_checkpoint_replace(ts->tb->dir, path, rest, strlen(rest)), 0);
 	kvfree(text);
 }
 

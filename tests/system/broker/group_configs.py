@@ -38,6 +38,7 @@ def refused(words, *argv):
 def write_entries(entries):
     with open(f"{DIR}/.entries", "w", encoding="ascii") as file:
         file.write("1\n" + entries)
+    open(f"{DIR}/entries.required", "wb").close()
 
 
 def start():
