@@ -683,9 +683,14 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 			if (err)
 				kbr_partition_remove(part);
 		}
+		/* A group that waits for this partition's first leader gets the error. */
+		if (err == -ENOSPC)
+			WRITE_ONCE(part->error, err);
 		if (err)
 			return kbr_refuse(why, err, 0, "%s-%u: cannot create the log",
 					  part->topic->name, part->index);
+	} else if (kbr_partition_state(part) == KBR_PARTITION_REMOTE) {
+		WRITE_ONCE(part->error, 0);
 	}
 	/* Read reps->resigned and reps->role together: a step-down in between would look like a new leadership. */
 	spin_lock(&reps->lock);

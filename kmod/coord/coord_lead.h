@@ -15,7 +15,8 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part);
  * kbr_coord_leadership() - in a cluster, get the coordinator of partition @index and its leader epoch
  * @id: out: node.id
  *
- * Return: 0; -EAGAIN if the partition has no leader now. The coordinator must have become READY.
+ * Return: 0; -EAGAIN if the partition has no leader now; -ENOSPC if this broker has no room for its
+ * log. The coordinator must have become READY.
  */
 int kbr_coord_leadership(struct kbr_coord *coord, u32 index, s32 *id, s32 *epoch);
 /** kbr_coord_is_here() - does this broker coordinate partition @index? Has acquire semantics */

@@ -60,8 +60,14 @@ static void kbr_local_work(struct work_struct *work)
 	struct kbr_str name = kbr_local_group(local);
 	struct kbr_devgroup *dg = local->dg;
 	s32 leader, epoch;
+	int err;
 
-	if (!kbr_groups_leadership(kbr_local_broker(local), &name, &leader, &epoch)) {
+	err = kbr_groups_leadership(kbr_local_broker(local), &name, &leader, &epoch);
+	if (err == -ENOSPC) {
+		WRITE_ONCE(local->err, err);
+		wake_up_all(&local->wait);
+	}
+	if (!err) {
 		mutex_lock(&dg->lock);
 		/* A GRANT may have named a newer coordinator meanwhile. */
 		if (epoch >= local->leader_epoch) {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: simulated
 """The first group of a node whose disk is full gets an error, and works once there is room."""
 import subprocess
 
