@@ -158,6 +158,9 @@ int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_gr
 	s32 self = READ_ONCE(broker->id);
 	int err;
 
+	if (from->one && kbr_groups_is_offline(broker, &from->group))
+		return kbr_refuse(why, -EIO, 0, "the group is in %s-%d, which is offline",
+				  KBR_OFFSETS_TOPIC, kbr_groups_partition(broker, &from->group));
 	if (from->one && kbr_cluster_is_member(broker)) {
 		err = kbr_groups_coordinator(broker, &from->group, &owner);
 		if (err == -EAGAIN)

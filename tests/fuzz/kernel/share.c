@@ -7,8 +7,12 @@
 #include "machine.h"
 
 /* In the order of enum kbr_share_op */
-#define SHARE_OPS	"workers claim write open take ack sync close renew wake look positions"
-enum { WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK, POSITIONS };
+#define SHARE_OPS	"workers claim write open take ack sync close renew wake look positions " \
+			"orphan rescued"
+enum {
+	WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK, POSITIONS,
+	ORPHAN, RESCUED,
+};
 #define ACK_TYPES	"accept release reject renew return redrive later cancel skip revoke unknown"
 
 static void put_name(struct kbr_wire_writer *w, const char *key, const char *preset)
@@ -98,6 +102,14 @@ static void put_arguments(struct kbr_wire_writer *w, unsigned int op)
 		break;
 	case LOOK:
 		put_look(w);
+		break;
+	case ORPHAN:
+	case RESCUED:
+		kbr_put_s32(w, ask_number("call.partition", "0"));
+		kbr_put_s32(w, ask_number("call.led", "0"));
+		kbr_put_s32(w, ask_number("call.index", "0"));
+		kbr_put_s64(w, ask_number("call.producer_id", "0"));
+		kbr_put_s16(w, ask_number("call.producer_epoch", "0"));
 		break;
 	}
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
+# clock: simulated
 """A rescue keeps the coordinators on one survivor, and a replica that is behind on another.
 The group gets every new record, and the transaction whose marker is lost ends.
 """
