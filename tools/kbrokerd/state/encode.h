@@ -27,7 +27,7 @@
 /* The highest cluster level (feature version, see state.h) that this version supports; new clusters begin with it */
 #define KBD_LEVEL	8
 /* The highest cluster level that requires a new feature of the kernel module */
-#define KBD_MODULE_LEVEL 7
+#define KBD_MODULE_LEVEL 8
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
 #define KBD_ADOPT_LEVEL	6
