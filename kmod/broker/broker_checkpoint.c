@@ -488,12 +488,28 @@ int kbr_broker_save_cut(struct kbr_broker *broker, struct kbr_log *log)
 	return saved ? 0 : kbr_broker_save_offsets(broker);
 }
 
+static bool kbr_broker_has_failed_log(struct kbr_broker *broker)
+{
+	struct kbr_partition *part;
+	struct kbr_topic *topic;
+	bool failed = false;
+	unsigned int i;
+
+	for (topic = kbr_topic_next(broker, NULL); topic;
+	     topic = kbr_topic_walk_next(broker, topic))
+		for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
+			failed |= kbr_partition_state(part) == KBR_PARTITION_FAILED;
+	return failed;
+}
+
 int kbr_broker_write_checkpoints(struct kbr_broker *broker)
 {
 	bool markers;
 
 	/* Clear checkpoints_due first, so that a log that changes during the sync causes another checkpoint. */
 	atomic_set(&broker->checkpoints_due, 0);
+	if (READ_ONCE(broker->env.journal.kept) && !kbr_broker_has_failed_log(broker))
+		kbr_journal_dismiss(&broker->env.journal);
 	markers = kbr_journal_checkpoint(&broker->env.journal);
 	kbr_offsets_sync(broker);
 	/* The next checkpoint must find out whether logs that use the journal or preallocation have become idle. */

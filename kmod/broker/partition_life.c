@@ -109,7 +109,13 @@ static void kbr_partition_report(const char *name, const struct kbr_partition *p
 {
 	const char *broker = part->topic->broker->name;
 
-	if (report->damaged_offset >= 0)
+	if (report->damaged_offset >= 0 && report->journal.end == S64_MAX)
+		pr_err("%s: %s: may lack the journal's records from offset %lld on; stopped\n",
+		       broker, name, report->damaged_offset);
+	else if (report->damaged_offset >= 0 && report->journal.end > report->damaged_offset)
+		pr_err("%s: %s: damaged at offset %lld, but synced up to %lld; stopped there\n",
+		       broker, name, report->damaged_offset, report->journal.end);
+	else if (report->damaged_offset >= 0)
 		pr_err("%s: %s: damaged at offset %lld, although it was synced; the partition has stopped there\n",
 		       broker, name, report->damaged_offset);
 	else if (report->cut_bytes || report->removed_segments)
@@ -182,7 +188,7 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 		}
 		err = -ENODATA;		/* the log existed: other brokers may rely on its records */
 	}
-	if (err == -ENOENT && recovery_point <= 0) {
+	if (err == -ENOENT && recovery_point <= 0 && !report->journal.end) {
 		pr_info("%s: %s: created the missing log\n", topic->broker->name, name);
 		err = kbr_log_create(&part->log, env, name, topic->id, &topic->config.log, 0);
 	}
@@ -192,6 +198,9 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 	kbr_partition_report(name, part, report);
 	if (report->damaged_offset >= 0) {
 		part->hw = kbr_log_end(&part->log);
+		/* The newest records of a replica may never have been committed. */
+		if (topic->replication_factor > 1 && part->hw > recovery_point)
+			part->hw = clamp(hw, kbr_log_start(&part->log), part->hw);
 		kbr_partition_fail(part, -EBADMSG, report->damaged_offset);
 		return 0;
 	}
@@ -207,11 +216,8 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 	return 0;
 
 failed:
-	if (report->marker)
-		pr_err("%s: %s: the journal has not restored the newest records of the log; the partition is offline\n",
-		       topic->broker->name, name);
-	else
-		pr_err("%s: %s: cannot open the log (%d); the partition is offline\n", topic->broker->name, name, err);
+	pr_err("%s: %s: cannot open the log (%d); the partition is offline\n", topic->broker->name,
+	       name, err);
 	kbr_partition_fail(part, err, -1);
 	return err;
 }
@@ -285,8 +291,12 @@ static void kbr_partition_repair_work(struct work_struct *work)
 		kbr_partition_repaired(part);
 	} else if (err == -EBADMSG) {
 		lost = READ_ONCE(part->log.flushed);
-		pr_err("%s: %s-%u: the disk lost synced records; stopped at offset %lld\n",
-		       broker->name, part->topic->name, part->index, lost);
+		if (READ_ONCE(part->error) == -ESTALE)
+			pr_err("%s: %s: another program removed or shortened a segment; stopped\n",
+			       broker->name, part->log.name);
+		else
+			pr_err("%s: %s-%u: the disk lost synced records; stopped at offset %lld\n",
+			       broker->name, part->topic->name, part->index, lost);
 		kbr_partition_fail(part, err, lost);
 		kbr_replica_give_up(part);
 	} else {

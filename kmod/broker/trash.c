@@ -247,6 +247,13 @@ void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 	kfree(kept);
 }
 
+void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic)
+{
+	if (!kbr_journal_renew(&broker->env.journal))
+		pr_warn("%s: %s: the journal may keep its records while a failed log needs it\n",
+			broker->name, topic);
+}
+
 /*
  * Free disk space: remove the oldest trash entry that has files and add its size to @bytes. False
  * if there is none. Records that were set aside count only with @diverged.

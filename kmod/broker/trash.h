@@ -160,6 +160,8 @@ bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bo
  */
 struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, const u8 *id,
 				bool replicas);
+/** kbr_trash_purge_journal() - after the files of @topic were removed, have the journal erased */
+void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic);
 /** kbr_trash_remove() - remove the files of @kept, which is in no trash, and free it */
 void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept);
 

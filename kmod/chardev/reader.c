@@ -576,7 +576,8 @@ ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, str
 
 	/* The reader waits for the repair, which begins when the flusher has reported the error. */
 	if (unlikely(ret == -ETXTBSY)) {
-		cond_resched();
+		if (kbr_log_held_from(&part->log) == S64_MAX)
+			schedule_timeout_killable(1);
 		return 0;
 	}
 	if (likely(ret > 0))

@@ -37,6 +37,7 @@
 struct kbr_meta {
 	s32 version;
 	s32 node_id;
+	u32 journal;	/* 0 if it is missing */
 	const char *cluster_id;
 	const char *directory_id;
 	bool for_kafka;
@@ -67,6 +68,8 @@ static int kbr_meta_line(struct kbr_meta *meta, char *line)
 		return kstrtos32(value, 10, &meta->version);
 	if (!strcmp(key, "node.id") || !strcmp(key, "broker.id"))
 		return kstrtos32(value, 10, &meta->node_id);
+	if (!strcmp(key, "journal.id") && kstrtou32(value, 16, &meta->journal))
+		meta->journal = 0;
 	if (!strcmp(key, "cluster.id"))
 		meta->cluster_id = value;
 	if (!strcmp(key, "directory.id"))
@@ -91,7 +94,7 @@ static int kbr_meta_parse(struct kbr_meta *meta, char *text)
 }
 
 /* Write meta.properties. @cluster is NULL for a standalone broker. */
-static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *cluster)
+static int kbr_meta_write(struct kbr_broker *broker, s32 version, u32 journal, const u8 *cluster)
 {
 	char id[KBR_UUID_TEXT_LEN + 1], text[160];
 	size_t len;
@@ -103,6 +106,8 @@ static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *clus
 		kbr_uuid_print(cluster, id);
 	len += scnprintf(text + len, sizeof(text) - len, "%s=%s\n",
 			 cluster ? "cluster.id" : KBR_META_FOR_KAFKA, id);
+	if (journal)
+		len += scnprintf(text + len, sizeof(text) - len, "journal.id=%08x\n", journal);
 	return kbr_checkpoint_replace(broker->dir, KBR_META_PROPERTIES, text, len);
 }
 
@@ -110,7 +115,7 @@ static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *clus
  * Rewrite meta.properties. @version 0 and @cluster NULL keep the stored values, since the journal and a cluster join
  * may update the file concurrently.
  */
-static int kbr_meta_update(struct kbr_broker *broker, s32 version, const u8 *cluster)
+static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, const u8 *cluster)
 {
 	struct kbr_meta meta = { };
 	char *text = NULL;
@@ -119,26 +124,31 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, const u8 *clu
 	int err;
 
 	mutex_lock(&broker->checkpoint_lock);
+	cluster = cluster ?: kbr_cluster_id(broker, id) ? id : NULL;
 	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text, &len);
 	if (!err) {
 		err = kbr_meta_parse(&meta, text);
-		if (!err && !cluster && meta.cluster_id) {
-			err = kbr_uuid_parse(meta.cluster_id, id);
+		if (!err && !cluster && meta.cluster_id && !kbr_uuid_parse(meta.cluster_id, id))
 			cluster = id;
-		}
 		kvfree(text);
-	} else if (err == -ENOENT) {
-		err = 0;
-		cluster = cluster ?: kbr_cluster_id(broker, id) ? id : NULL;
 	}
-	err = err ?: kbr_meta_write(broker, version ?: max(meta.version, KBR_META_VERSION), cluster);
+	/* The broker knows what a lost or damaged file had. */
+	if (err == -ENOENT || err == -EBADMSG) {
+		meta.version = broker->env_ready ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION;
+		meta.journal = 0;
+		err = 0;
+	}
+	err = err ?: kbr_meta_write(broker, version ?: max(meta.version, KBR_META_VERSION),
+				    version ? journal : meta.journal, cluster);
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
 }
 
-int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists)
+int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists, u32 id)
 {
-	return kbr_meta_update(broker, exists ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION, NULL);
+	s32 version = exists ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION;
+
+	return kbr_meta_update(broker, version, id, NULL);
 }
 
 /* Find an entry that neither a new file system nor an interrupted first start leaves, and copy its name to @arg. */
@@ -256,14 +266,14 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
  * @broker: gets its id, and its directory id if there is one
  * @wanted_id: node.id asked for, -1: any
  * @fresh: out: kbr_broker_dir_claim() must create or rewrite meta.properties
- * @journal: out: the directory may have a journal
+ * @journal: out: gets what the file says of a journal
  * @why: out: the reason for a refusal
  *
  * Writes nothing, since the directory may belong to another program.
  * Return: 0, or an error with the sentence in @why.
  */
-int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, bool *journal,
-			 struct kbr_refusal *why)
+int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
+			 struct kbr_journal_start *journal, struct kbr_refusal *why)
 {
 	struct kbr_meta meta;
 	size_t len;
@@ -284,7 +294,8 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, 
 				 broker->dir_path);
 	else
 		err = kbr_dir_check_meta(broker, &meta, wanted_id, fresh, why);
-	*journal = meta.version == KBR_META_VERSION_JOURNAL;
+	journal->announced = meta.version == KBR_META_VERSION_JOURNAL || meta.journal;
+	journal->id = meta.journal;
 	kvfree(text);
 	return err;
 }
@@ -299,7 +310,7 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why)
 		generate_random_uuid(id);
 		kbr_broker_dir_set_id(broker, id);
 	}
-	err = kbr_meta_update(broker, 0, NULL);
+	err = kbr_meta_update(broker, 0, 0, NULL);
 	/* If the id was known, ignore the error: the old file only lacks the line for Kafka's tools. */
 	if (err && !known)
 		return kbr_refuse(why, err, 0, "cannot write to %.80s", broker->dir_path);
@@ -308,7 +319,7 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why)
 
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why)
 {
-	int err = kbr_meta_update(broker, 0, id);
+	int err = kbr_meta_update(broker, 0, 0, id);
 
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot write meta.properties in %.80s",

@@ -9,10 +9,11 @@
 #include <linux/types.h>
 
 struct kbr_broker;
+struct kbr_journal_start;
 struct kbr_refusal;
 
-int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, bool *journal,
-			 struct kbr_refusal *why);
+int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
+			 struct kbr_journal_start *journal, struct kbr_refusal *why);
 /** kbr_broker_dir_lock() - take the ".lock" file as Kafka does; closing broker->lock_file releases it */
 int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_dir_claim() - write meta.properties, with a new directory id if needed; the directory must be locked */
@@ -25,8 +26,9 @@ int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *w
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
 /**
  * kbr_broker_dir_announce_journal() - note in meta.properties if a journal @exists, so older releases refuse to start
+ * @id: the journal that a start must find and may replay; 0: any
  */
-int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists);
+int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists, u32 id);
 /** kbr_broker_dir_take_marker() - read and durably remove the clean-shutdown marker; sets @clean and previous_epoch */
 int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean);
 /** kbr_broker_dir_put_marker() - write the clean-shutdown marker with the last broker epoch, or -1 */

@@ -65,9 +65,35 @@ static bool kbr_start_make_room(struct kbr_log_env *env, unsigned int room)
 	return kbr_trash_make_room(container_of(env, struct kbr_broker, env), room);
 }
 
-static int kbr_start_announce_journal(struct kbr_log_env *env, bool exists)
+static int kbr_start_announce_journal(struct kbr_log_env *env, bool exists, u32 id)
 {
-	return kbr_broker_dir_announce_journal(container_of(env, struct kbr_broker, env), exists);
+	struct kbr_broker *broker = container_of(env, struct kbr_broker, env);
+
+	return kbr_broker_dir_announce_journal(broker, exists, id);
+}
+
+static void kbr_start_bad_journal(struct kbr_log_env *env)
+{
+	pr_warn_ratelimited("%s: a file of the journal was removed or changed; making it anew\n",
+			    container_of(env, struct kbr_broker, env)->name);
+}
+
+static const u8 *kbr_start_topic_id(struct kbr_log *log)
+{
+	return kbr_partition_of(log)->topic->id;
+}
+
+static bool kbr_start_is_sole(struct kbr_log *log)
+{
+	struct kbr_replicas *reps = kbr_partition_of(log)->replicas;
+	bool sole;
+
+	if (!reps)
+		return true;
+	spin_lock(&reps->lock);
+	sole = reps->role == KBROKER_REPLICA_ROLE_LEADER && !reps->followers;
+	spin_unlock(&reps->lock);
+	return sole;
 }
 
 void kbr_broker_configure_env(struct kbr_broker *broker)
@@ -94,6 +120,9 @@ static int kbr_start_env(struct kbr_broker *broker)
 	broker->env.bad_aborts = kbr_start_bad_aborts;
 	broker->env.set_aside = kbr_start_set_aside;
 	broker->env.announce_journal = kbr_start_announce_journal;
+	broker->env.bad_journal = kbr_start_bad_journal;
+	broker->env.topic_id = kbr_start_topic_id;
+	broker->env.is_sole = kbr_start_is_sole;
 	smp_store_release(&broker->env_ready, true);	/* pairs with kbr_nl_broker_fill_syncs() */
 	return 0;
 }
@@ -210,6 +239,7 @@ struct kbr_start_worker {
 static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *part)
 {
 	const char *topic = part->topic->name;
+	char name[KBR_PARTITION_NAME_SIZE];
 	struct kbr_log_report report;
 	s64 cleaned;
 	int err;
@@ -218,6 +248,11 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 				 kbr_offset_table_find(start->recovery, topic, part->index),
 				 kbr_offset_table_find(start->starts, topic, part->index),
 				 kbr_offset_table_find(start->hws, topic, part->index), &report);
+	if (err || report.damaged_offset >= 0) {
+		kbr_partition_name(part, name);
+		kbr_journal_keep_for(&part->topic->broker->env.journal, name, part->topic->id,
+				     &report.journal);
+	}
 	if (!kbr_partition_is_lost(part))
 		kbr_start_check_segments(part, &report);
 	if (err || kbr_partition_is_lost(part)) {
@@ -332,23 +367,48 @@ static int kbr_start_read_offsets(struct kbr_broker *broker)
 	return err;
 }
 
-static void kbr_start_replay_journal(struct kbr_broker *broker, bool announced)
+static int kbr_start_replay_journal(struct kbr_broker *broker, struct kbr_journal_start *known)
 {
 	struct kbr_journal_report report;
+	unsigned int count, i;
+	int err;
 
-	kbr_journal_replay(&broker->env.journal, announced, &report);
+	known->clean = broker->start->clean;
+	known->standalone = !kbr_cluster_is_member(broker);
+	err = kbr_journal_replay(&broker->env.journal, known, &report);
+	/* Each attempt reads the whole journal, so twice as many deleted topics go for the next. */
+	for (count = 1; report.err == -ENOSPC; count *= 2) {
+		for (i = 0; i < count && kbr_trash_make_room(broker, broker->env.room); i++)
+			;
+		if (!i)
+			break;
+		err = kbr_journal_replay(&broker->env.journal, known, &report);
+	}
 	/* The disk is full: free the reserve file, which may be enough for the replay, and retry. */
 	if (report.err == -ENOSPC && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, ""))
-		kbr_journal_replay(&broker->env.journal, announced, &report);
+		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	if (report.err)
-		pr_err("%s: cannot replay the journal (%d); %u logs stay offline until the next start, and the others run without a journal\n",
-		       broker->name, report.err, report.failed);
-	if (report.lost)
-		pr_err("%s: the journal is damaged or missing; %u logs may lack acknowledged records, and stay offline\n",
-		       broker->name, report.lost);
-	if (report.logs > report.failed + report.lost)
+		pr_err("%s: cannot replay the journal (%d); correct that, and start again\n",
+		       broker->name, report.err);
+	if (report.damaged)
+		pr_err("%s: the journal is damaged or missing\n", broker->name);
+	if (report.stale)
+		pr_warn("%s: %u marker files of the journal are of another time; not replayed\n",
+			broker->name, report.stale);
+	if (report.torn)
+		pr_warn("%s: the journal's last write, for %u logs, is incomplete or damaged\n",
+			broker->name, report.torn);
+	if (report.logs && !report.err)
 		pr_info("%s: replayed the journal: wrote %llu bytes to the segments of %u logs\n", broker->name,
-			report.bytes, report.logs - report.failed - report.lost);
+			report.bytes, report.logs);
+	/* No clean stop leaves anything to replay, so its mark is of another time. */
+	if (report.logs && known->clean) {
+		broker->start->clean = false;
+		broker->previous_epoch = -1;
+		WRITE_ONCE(broker->clean, false);
+		WRITE_ONCE(broker->checkpoints_unknown, true);
+	}
+	return err;
 }
 
 /* Allocate the topics' device minors and mark the topics active, so that lookups find them. */
@@ -383,8 +443,9 @@ static int kbr_start_keep_broker(struct kbr_broker *broker)
 static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	struct kbr_start *start = broker->start;
+	struct kbr_journal_start journal = { };
 	s64 recovery_point, log_start;
-	bool fresh = false, journal = false;
+	bool fresh = false;
 	int err;
 
 	err = kbr_broker_dir_check(broker, broker->id, &fresh, &journal, why);
@@ -410,17 +471,19 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	/* Only a clean stop leaves checkpoint files that are known to be current. */
 	WRITE_ONCE(broker->checkpoints_unknown, !start->clean);
 	kbr_start_delete_leftovers(broker);
-	kbr_start_replay_journal(broker, journal);
 	recovery_point = kbr_offset_table_find(start->recovery, KBR_METADATA_TOPIC, 0);
 	log_start = kbr_offset_table_find(start->starts, KBR_METADATA_TOPIC, 0);
 	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start,
 				&kbr_start_visitor, why);
 	if (!err)
-		err = kbr_start_find_trash(broker) ?: kbr_start_open_partitions(broker);
+		err = kbr_start_find_trash(broker) ?: kbr_start_replay_journal(broker, &journal);
+	if (!err)
+		err = kbr_start_open_partitions(broker);
 	if (!err)
 		err = kbr_start_tidy(broker);
 	if (err)
 		return err;
+	kbr_journal_settle(&broker->env.journal);
 	/* Create the reserve file only after recovery, whose files have priority for the disk space. */
 	kbr_reserve_make(broker);
 	err = kbr_broker_save_epoch(broker);

@@ -138,7 +138,8 @@ static void kbr_delete_files(struct kbr_partition *part)
 	 * A failure is logged, and upkeep retries. With the time 0 no record counts as expired, so only the requested
 	 * records are removed.
 	 */
-	if (kbr_partition_opened(part) && kbr_partition_serves(part)) {
+	if (kbr_partition_opened(part) &&
+	    (kbr_partition_serves(part) || kbr_log_awaits_replay(&part->log))) {
 		kbr_upkeep_retain(part, 0, 0, true);
 		/* The file system frees the space once the removal is synced, and the checkpoint may need it. */
 		kbr_dir_sync(broker->dir, part->log.name);

@@ -818,6 +818,8 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	/* The trash may also hold the topic's records from replicas that were moved away. */
 	while (todo->now && (moved = kbr_trash_pull(broker, NULL, topic->id, true)))
 		kbr_trash_remove(broker, moved);
+	if (todo->now)
+		kbr_trash_purge_journal(broker, todo->name);
 	kbr_broker_room_made(broker);
 	/* Some file systems free the space only after a sync. If it fails, the next start cleans up. */
 	kbr_dir_sync(broker->dir, "");

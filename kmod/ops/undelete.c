@@ -164,6 +164,8 @@ static int kbr_purge_run(struct kbr_task *task)
 		kbr_trash_remove(broker, kept);
 		some = true;
 	}
+	if (some)
+		kbr_trash_purge_journal(broker, todo->name);
 	return some ? 0 : kbr_undelete_refuse_none(todo->name, &task->op->why);
 }
 

@@ -120,6 +120,8 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		queue_work(broker->work_wq, &part->repair);
 		goto out;
 	}
+	if (unlikely(kbr_log_awaits_replay(&part->log)))
+		kbr_upkeep_retain(part, 0, now_ms, true);
 	if (!kbr_partition_serves(part))
 		goto out;
 	if (unlikely(READ_ONCE(part->returned)))
@@ -247,6 +249,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	/* Wake blocked writers: retention may have removed unsynced bytes, or the limit may have changed. */
 	kbr_broker_room_made(broker);
 	kbr_upkeep_checkpoints(broker, now_ms);
+	kbr_journal_watch(&broker->env.journal);
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);
 	kbr_buffer_cache_drain(broker->buffer_cache);
 	kbr_spares_drain();

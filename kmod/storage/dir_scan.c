@@ -38,7 +38,7 @@ static const char * const kbr_found_states[] = {
 	[KBR_FOUND_SWAP] = ".swap",
 };
 
-static bool kbr_found_parse(const char *name, struct kbr_found *f)
+bool kbr_found_parse(const char *name, struct kbr_found *f)
 {
 	unsigned int i, j;
 

@@ -56,6 +56,8 @@ struct kbr_found_all {
 	bool marker;
 };
 
+/** kbr_found_parse() - fill @f from a file's @name; false if that is no file of a segment */
+bool kbr_found_parse(const char *name, struct kbr_found *f);
 /** kbr_found_list() - read the directory of @log into @all, whose old contents are freed */
 int kbr_found_list(struct kbr_log *log, struct kbr_found_all *all);
 /** kbr_found_has() - does the listing @all have a segment file of this @base and @kind without a temporary suffix? */

@@ -111,6 +111,11 @@ bool kbr_file_has_failed(struct kbr_file *file)
 	return file->ops->has_failed && file->ops->has_failed(file);
 }
 
+int kbr_file_verify(struct kbr_file *file, loff_t from, loff_t to)
+{
+	return file->ops->verify ? file->ops->verify(file, from, to) : 0;
+}
+
 int kbr_file_invalidate(struct kbr_file *file, loff_t from)
 {
 	return file->ops->invalidate(file, from);

@@ -47,6 +47,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
  * struct kbr_file_ops - an implementation of the file interface
  *
  * @get_pages, @read_ahead, @write_cached, @start_sync and @has_failed may be NULL if there is no page cache.
+ * So may @verify if no other program can reach the files.
  * All others may sleep. They return 0, a byte count or a negative errno. A write either completes or fails,
  * because short writes are retried; after a failure the bytes from @pos on are undefined.
  */
@@ -68,6 +69,7 @@ struct kbr_file_ops {
 	int (*sync)(struct kbr_file *file);
 	int (*sync_many)(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
 	bool (*has_failed)(struct kbr_file *file);
+	int (*verify)(struct kbr_file *file, loff_t from, loff_t to);
 	int (*invalidate)(struct kbr_file *file, loff_t from);
 	int (*lock)(struct kbr_file *file);
 	int (*mkdir)(struct kbr_dir *dir, const char *path);
@@ -174,6 +176,14 @@ int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, 
  * truncated after that report.
  */
 bool kbr_file_has_failed(struct kbr_file *file);
+/**
+ * kbr_file_verify() - after a sync: would a start find what was appended to the file?
+ * @from: the sync was for the bytes from here on; the call does not sleep if there are none
+ * @to: the file was at least this long
+ *
+ * Return: 0; -ESTALE it was removed, replaced or shortened; -EIO some of the bytes were dropped.
+ */
+int kbr_file_verify(struct kbr_file *file, loff_t from, loff_t to);
 /** kbr_file_invalidate() - after a sync: drop the clean pages from @from on, so that reads show the disk */
 int kbr_file_invalidate(struct kbr_file *file, loff_t from);
 /**

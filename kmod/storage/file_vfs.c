@@ -588,6 +588,8 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	if (!len || kbr_vfs_write_cached(f, buf, len, pos))
 		return 0;
 	WRITE_ONCE(file->active, true);
+	if (unlikely(pos > i_size_read(file_inode(file->filp))))
+		WRITE_ONCE(file->shortened, true);
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
 	err = kbr_vfs_write_fn(&io);
@@ -654,6 +656,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.sync = kbr_vfs_sync,
 	.sync_many = kbr_vfs_sync_many,
 	.has_failed = kbr_vfs_has_failed,
+	.verify = kbr_vfs_verify,
 	.invalidate = kbr_vfs_invalidate,
 	.lock = kbr_vfs_lock,
 	.mkdir = kbr_vfs_mkdir,

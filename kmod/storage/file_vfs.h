@@ -61,6 +61,7 @@ struct kbr_vfs_dir {
  * @cred: credentials for writes: the directory's @cred or @records_cred
  * @locked: locked against other programs
  * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
+ * @shortened: a write began behind its end (READ_ONCE())
  * @wb_err: the write-back errors that kbr_file_has_failed() ignores (READ_ONCE())
  * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
  */
@@ -70,6 +71,7 @@ struct kbr_vfs_file {
 	const struct cred *cred;
 	bool locked;
 	bool active;
+	bool shortened;
 	errseq_t wb_err;
 	struct folio *tail;
 };
@@ -100,6 +102,7 @@ void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len);
 int kbr_vfs_sync(struct kbr_file *f);
 int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, unsigned int n);
 int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int n);
+int kbr_vfs_verify(struct kbr_file *f, loff_t from, loff_t to);
 int kbr_vfs_invalidate(struct kbr_file *f, loff_t from);
 
 /* file_vfs_dir.c */

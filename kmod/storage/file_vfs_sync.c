@@ -260,6 +260,22 @@ int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int 
 }
 
 /*
+ * If ext4 cannot allocate blocks, it drops the pages and tells only the thread that writes them
+ * back. Later syncs succeed, and a hole is left. Other file systems may store zeros as holes.
+ */
+int kbr_vfs_verify(struct kbr_file *f, loff_t from, loff_t to)
+{
+	struct kbr_vfs_file *file = kbr_vfs_file(f);
+	struct inode *inode = file_inode(file->filp);
+
+	if (!READ_ONCE(inode->i_nlink) || READ_ONCE(file->shortened) || i_size_read(inode) < to)
+		return -ESTALE;
+	if (from < to && kbr_vfs_dir(f->dir)->ext4 && vfs_llseek(file->filp, from, SEEK_HOLE) < to)
+		return -EIO;
+	return 0;
+}
+
+/*
  * The file system keeps the pages that it has yet to write (-EBUSY). With ext4's data=journal
  * that includes synced bytes, which are in the journal and not yet in their place.
  */

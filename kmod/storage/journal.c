@@ -28,16 +28,16 @@
 #define KBR_JOURNAL_GROWTH_MAX	(2U << 20)
 #define KBR_JOURNAL_SMALL_ROUND	(512U << 10)
 
-static void kbr_journal_work(struct work_struct *work)
-{
-	kbr_journal_tend(container_of(work, struct kbr_journal, work));
-}
+static void kbr_journal_work(struct work_struct *work);
+static void kbr_journal_tick(struct work_struct *work);
+static const struct kbr_sync_ops kbr_journal_idle_ops;
 
 void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env)
 {
 	*journal = (struct kbr_journal) {
 		.env = env,
 		.active = 1,
+		.idle = HZ,
 		.create_syncs = KBR_JOURNAL_CREATE_SYNCS,
 		.join_syncs = KBR_JOURNAL_JOIN_SYNCS,
 		.file_max = KBR_JOURNAL_FILE_MAX,
@@ -47,6 +47,8 @@ void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env)
 	INIT_LIST_HEAD(&journal->lap[0].members);
 	INIT_LIST_HEAD(&journal->lap[1].members);
 	INIT_WORK(&journal->work, kbr_journal_work);
+	INIT_DELAYED_WORK(&journal->tick, kbr_journal_tick);
+	kbr_sync_target_init(&journal->sync, &kbr_journal_idle_ops);
 }
 
 /* ---- laps ---- */
@@ -110,8 +112,8 @@ static int kbr_journal_prepare(struct kbr_journal *journal, struct kbr_journal_l
 
 	if (!block)
 		return -ENOMEM;
+	lap->header.salt += (number - lap->header.lap) * KBR_JOURNAL_SALT_STEP;
 	lap->header.lap = number;
-	lap->header.salt = get_random_u64();
 	kbr_journal_header_encode(&lap->header, block);
 	err = kbr_file_write(lap->file, block, KBR_JOURNAL_BLOCK, 0) ?: kbr_file_sync(lap->file);
 	kvfree(block);
@@ -142,28 +144,45 @@ static void kbr_journal_close_files(struct kbr_journal *journal)
 	journal->buf = NULL;
 }
 
-/* Older versions must refuse the directory before it has a journal, and both files exist before any marker. */
+/* Open file @i by its name, with a new header and nothing behind it. */
+static int kbr_journal_make_file(struct kbr_journal *journal, unsigned int i, u64 number)
+{
+	struct kbr_journal_lap *lap = &journal->lap[i];
+	struct kbr_dir *dir = journal->env->dir;
+	struct kbr_file *file;
+	int err;
+
+	err = kbr_file_open(dir, kbr_journal_name(i), KBR_FILE_CREATE | KBR_FILE_RECORDS, &file);
+	if (err)
+		return err;
+	kbr_file_close(lap->file);
+	lap->file = file;
+	lap->failed = true;
+	return kbr_journal_prepare(journal, lap, number) ?: kbr_dir_sync(dir, "");
+}
+
+static int kbr_journal_announce(struct kbr_journal *journal, u32 id)
+{
+	struct kbr_log_env *env = journal->env;
+
+	return env->announce_journal ? env->announce_journal(env, id || journal->foreign, id) : 0;
+}
+
+/* Both files exist before meta.properties names them, and it does so before any marker exists. */
 static void kbr_journal_create(struct kbr_journal *journal)
 {
-	const unsigned int flags = KBR_FILE_CREATE | KBR_FILE_TRUNC | KBR_FILE_RECORDS;
-	struct kbr_log_env *env = journal->env;
-	u32 id = get_random_u32() ?: 1;
-	unsigned int i;
-	int err;
+	const struct kbr_journal_header header = {
+		.id = get_random_u32() ?: 1, .block = KBR_JOURNAL_BLOCK, .salt = get_random_u64(),
+	};
 
 	if (!kbr_journal_limit(journal, 0))
 		return;
 	journal->announced = true;
-	err = env->announce_journal ? env->announce_journal(env, true) : 0;
-	journal->buf = err ? NULL : kvmalloc(KBR_JOURNAL_ROUND_MAX, GFP_KERNEL);
-	for (i = 0; i < 2 && journal->buf && !err; i++) {
-		struct kbr_journal_lap *lap = &journal->lap[i];
-
-		lap->header = (struct kbr_journal_header) { .id = id, .block = KBR_JOURNAL_BLOCK };
-		err = kbr_file_open(env->dir, kbr_journal_name(i), flags, &lap->file) ?:
-		      kbr_journal_prepare(journal, lap, i);
-	}
-	if (err || !journal->buf || kbr_dir_sync(env->dir, "")) {
+	journal->lap[0].header = header;
+	journal->lap[1].header = header;
+	journal->buf = kvmalloc(KBR_JOURNAL_ROUND_MAX, GFP_KERNEL);
+	if (!journal->buf || kbr_journal_make_file(journal, 0, 0) ||
+	    kbr_journal_make_file(journal, 1, 1) || kbr_journal_announce(journal, header.id)) {
 		kbr_journal_close_files(journal);
 		return;
 	}
@@ -176,12 +195,19 @@ static void kbr_journal_create(struct kbr_journal *journal)
 
 void kbr_journal_tend(struct kbr_journal *journal)
 {
-	unsigned int active;
-	bool free;
+	struct kbr_journal_lap *lap;
+	bool free, renew;
+	u64 number;
+	int err;
 
+	if (journal->kept && READ_ONCE(journal->dismissed) && !kbr_journal_unlink(journal))
+		WRITE_ONCE(journal->kept, false);
 	spin_lock(&journal->lock);
 	free = kbr_journal_can_free_locked(journal);
-	active = journal->active;
+	lap = &journal->lap[!journal->active];
+	number = journal->lap[journal->active].header.lap + 1;
+	renew = lap->renew;
+	lap->renew &= !free;
 	spin_unlock(&journal->lock);
 	if (!free || journal->kept)
 		return;
@@ -190,11 +216,88 @@ void kbr_journal_tend(struct kbr_journal *journal)
 		return;
 	}
 	/* The next lap cannot begin without a spare. After an error, the next checkpoint retries. */
-	if (kbr_journal_prepare(journal, &journal->lap[!active], journal->lap[active].header.lap + 1))
-		return;
+	err = renew ? kbr_journal_make_file(journal, number % 2, number) :
+		      kbr_journal_prepare(journal, lap, number);
 	spin_lock(&journal->lock);
-	journal->spare = true;
+	lap->renew |= renew && err;
+	journal->spare = !err && !lap->renew;
 	kbr_journal_turn_locked(journal);
+	spin_unlock(&journal->lock);
+}
+
+bool kbr_journal_renew(struct kbr_journal *journal)
+{
+	bool stays;
+
+	spin_lock(&journal->lock);
+	stays = journal->pinned || READ_ONCE(journal->kept);
+	if (journal->open || journal->counter) {
+		journal->lap[0].renew = true;
+		journal->lap[1].renew = true;
+		journal->spare = false;
+		kbr_journal_end_lap_locked(journal);
+		kbr_journal_kick_locked(journal);
+	}
+	spin_unlock(&journal->lock);
+	return !stays;
+}
+
+static void kbr_journal_lost(struct kbr_journal *journal)
+{
+	if (journal->env->bad_journal)
+		journal->env->bad_journal(journal->env);
+	kbr_journal_renew(journal);
+}
+
+/* Would a start find file @i, with its header and its length? A failed read proves nothing. */
+static bool kbr_journal_file_is_intact(struct kbr_journal *journal, unsigned int i)
+{
+	u8 found[KBR_JOURNAL_HEADER_LEN], own[KBR_JOURNAL_HEADER_LEN];
+	struct kbr_journal_lap *lap = &journal->lap[i];
+	struct kbr_file *file;
+	bool in_use;
+	ssize_t got;
+	u32 end;
+
+	spin_lock(&journal->lock);
+	in_use = journal->open && !lap->renew && (i == journal->active || journal->spare);
+	end = lap->end;
+	spin_unlock(&journal->lock);
+	if (!in_use)
+		return true;
+	if (kbr_file_verify(lap->file, end, end))
+		return false;
+	got = kbr_file_open(journal->env->dir, kbr_journal_name(i), KBR_FILE_RDONLY, &file);
+	if (got)
+		return got != -ENOENT;
+	got = kbr_file_read(file, found, sizeof(found), 0);
+	kbr_file_close(file);
+	kbr_journal_header_encode(&lap->header, own);
+	return got < 0 || (got == sizeof(own) && !memcmp(found, own, got));
+}
+
+static void kbr_journal_work(struct work_struct *work)
+{
+	struct kbr_journal *journal = container_of(work, struct kbr_journal, work);
+
+	if (!kbr_journal_file_is_intact(journal, 0) || !kbr_journal_file_is_intact(journal, 1))
+		kbr_journal_lost(journal);
+	kbr_journal_tend(journal);
+}
+
+void kbr_journal_watch(struct kbr_journal *journal)
+{
+	spin_lock(&journal->lock);
+	if (journal->open && journal->spare && !journal->stopped && journal->env->syncer)
+		queue_work(system_dfl_wq, &journal->work);
+	spin_unlock(&journal->lock);
+}
+
+void kbr_journal_dismiss(struct kbr_journal *journal)
+{
+	spin_lock(&journal->lock);
+	WRITE_ONCE(journal->dismissed, !journal->unwritten && !journal->replay);
+	kbr_journal_kick_locked(journal);
 	spin_unlock(&journal->lock);
 }
 
@@ -272,9 +375,26 @@ void kbr_journal_pin(struct kbr_journal *journal, struct kbr_journal_member *mem
 
 /* ---- rounds ---- */
 
+/* The bytes of the next round so far. It begins with the receipts of the last one. */
+static u32 kbr_journal_used(const struct kbr_journal *journal)
+{
+	return journal->len ?: KBR_JOURNAL_ROUND_LEN + KBR_JOURNAL_ENTRY_LEN + journal->last.len;
+}
+
+/* A receipt is shorter than its entry, so those of a round fit into the buffer. */
+void kbr_journal_add_receipt(struct kbr_journal *journal, const struct kbr_journal_receipt *got)
+{
+	if (WARN_ON_ONCE(journal->len))
+		return;
+	kbr_journal_receipt_encode(got, journal->buf + kbr_journal_used(journal));
+	journal->last.len += KBR_JOURNAL_RECEIPT_LEN;
+	if (journal->env->syncer && !delayed_work_pending(&journal->tick))
+		queue_delayed_work(system_dfl_wq, &journal->tick, journal->idle);
+}
+
 void *kbr_journal_space(struct kbr_journal *journal, u32 len)
 {
-	u32 at = (journal->len ?: KBR_JOURNAL_ROUND_LEN) + KBR_JOURNAL_ENTRY_LEN;
+	u32 at = kbr_journal_used(journal) + KBR_JOURNAL_ENTRY_LEN;
 
 	return at + len <= KBR_JOURNAL_ROUND_MAX ? journal->buf + at : NULL;
 }
@@ -289,7 +409,7 @@ static bool kbr_journal_has_room_locked(const struct kbr_journal *journal, u32 l
 struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal_member *member,
 				 const struct kbr_journal_entry *entry, s64 end)
 {
-	u32 at = journal->len ?: KBR_JOURNAL_ROUND_LEN, len = at + KBR_JOURNAL_ENTRY_LEN + entry->len;
+	u32 at = kbr_journal_used(journal), len = at + KBR_JOURNAL_ENTRY_LEN + entry->len;
 	struct kbr_file *file = ERR_PTR(journal->len ? -ENOBUFS : -ENOSPC);
 	unsigned int i;
 
@@ -332,6 +452,7 @@ static int kbr_journal_write(struct kbr_journal *journal, struct kbr_journal_lap
 	int err = lap->end + size < lap->size ? 0 : kbr_journal_grow(journal, lap, size);
 
 	memset(journal->buf + journal->len, 0, size - journal->len);
+	kbr_journal_entry_encode(&journal->last, journal->buf + KBR_JOURNAL_ROUND_LEN);
 	kbr_journal_round_seal(journal->buf, journal->len, lap->header.salt, journal->previous);
 	return err ?: kbr_file_write(lap->file, journal->buf, size, lap->end);
 }
@@ -343,17 +464,68 @@ int kbr_journal_commit(struct kbr_journal *journal)
 	u32 size = round_up(journal->len, KBR_JOURNAL_BLOCK);
 	int err = kbr_journal_write(journal, lap, size) ?: kbr_file_sync(lap->file);
 
+	if (!err && kbr_file_verify(lap->file, lap->size, lap->size)) {
+		kbr_journal_lost(journal);
+		err = -ESTALE;
+	}
 	spin_lock(&journal->lock);
 	journal->len = 0;
 	if (err) {
 		lap->failed = true;
 		kbr_journal_end_lap_locked(journal);
 	} else {
+		journal->last.base = lap->header.lap;
+		journal->last.pos = lap->end;
+		journal->last.len = 0;
+		WRITE_ONCE(journal->committed, jiffies);
 		lap->end += size;
 		kbr_journal_turn_locked(journal);
 	}
 	spin_unlock(&journal->lock);
 	return err;
+}
+
+/* ---- the last receipts ---- */
+
+/* If a log has begun a round, that one takes the receipts. */
+static int kbr_journal_idle_collect(struct kbr_sync_target *target, struct kbr_file **files,
+				    unsigned int max)
+{
+	struct kbr_journal *journal = container_of(target, struct kbr_journal, sync);
+	bool begins = !journal->len && journal->last.len;
+	u32 len = kbr_journal_used(journal);
+
+	spin_lock(&journal->lock);
+	if (begins && journal->open && !kbr_journal_has_room_locked(journal, len))
+		kbr_journal_end_lap_locked(journal);
+	begins = begins && kbr_journal_has_room_locked(journal, len);
+	if (begins)
+		journal->len = len;
+	spin_unlock(&journal->lock);
+	if (begins)
+		kbr_journal_commit(journal);
+	return 0;
+}
+
+static void kbr_journal_idle_done(struct kbr_sync_target *target, int err)
+{
+}
+
+static const struct kbr_sync_ops kbr_journal_idle_ops = {
+	.collect = kbr_journal_idle_collect,
+	.done = kbr_journal_idle_done,
+};
+
+static void kbr_journal_tick(struct work_struct *work)
+{
+	struct kbr_journal *journal = container_of(work, struct kbr_journal, tick.work);
+	long left = READ_ONCE(journal->committed) + journal->idle - jiffies;
+
+	kbr_journal_watch(journal);
+	if (left > 0)
+		queue_delayed_work(system_dfl_wq, &journal->tick, left);
+	else
+		kbr_syncer_request(journal->env->journal_syncer, &journal->sync, 0);
 }
 
 /* ---- the end ---- */
@@ -363,24 +535,35 @@ void kbr_journal_stop(struct kbr_journal *journal)
 	spin_lock(&journal->lock);
 	journal->stopped = true;
 	spin_unlock(&journal->lock);
+	cancel_delayed_work_sync(&journal->tick);
+	if (journal->env->journal_syncer)
+		kbr_syncer_close(journal->env->journal_syncer, &journal->sync);
 	cancel_work_sync(&journal->work);
+	kbr_journal_end_replay(journal);
 	kbr_journal_close_files(journal);
 }
 
 int kbr_journal_unlink(struct kbr_journal *journal)
 {
-	struct kbr_log_env *env = journal->env;
+	struct kbr_dir *dir = journal->env->dir;
+	int err = kbr_journal_announce(journal, 0);
+	struct kbr_file *file;
 	unsigned int i;
-	int err;
 
-	for (i = 0; i < 2; i++) {
-		err = kbr_dir_unlink(env->dir, kbr_journal_name(i));
-		if (err && err != -ENOENT)
-			return err;
+	/* A start would miss files that meta.properties names, but their blocks may go before. */
+	for (i = 0; i < 2 && err == -ENOSPC; i++) {
+		if (kbr_file_open(dir, kbr_journal_name(i), KBR_FILE_TRUNC, &file))
+			continue;
+		kbr_file_sync(file);
+		kbr_file_close(file);
+		err = kbr_journal_announce(journal, 0);
 	}
-	err = kbr_dir_sync(env->dir, "");
-	if (!err && !journal->foreign && env->announce_journal)
-		err = env->announce_journal(env, false);
+	for (i = 0; i < 2 && !err; i++) {
+		err = kbr_dir_unlink(dir, kbr_journal_name(i));
+		if (err == -ENOENT)
+			err = 0;
+	}
+	err = err ?: kbr_dir_sync(dir, "");
 	journal->announced = err;
 	return err;
 }
@@ -388,10 +571,7 @@ int kbr_journal_unlink(struct kbr_journal *journal)
 int kbr_journal_remove(struct kbr_journal *journal)
 {
 	kbr_journal_stop(journal);
-	/* A damaged journal is kept for the next start. Its logs are offline (the caller notices) or were replaced. */
-	if (journal->kept && journal->foreign)
-		return 0;
-	if (journal->markers || journal->kept)
+	if (journal->markers || (journal->kept && !journal->dismissed))
 		return -EBUSY;
 	return journal->announced ? kbr_journal_unlink(journal) : 0;
 }

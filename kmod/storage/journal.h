@@ -16,10 +16,11 @@
 #include <linux/workqueue.h>
 
 #include "codec/journal.h"
+#include "storage/syncer.h"
 
 struct kbr_file;
 struct kbr_log_env;
-struct kbr_sync_target;
+struct kbr_restore;
 
 /* Numbers of small syncs after which the broker creates its journal (CREATE), and a log starts using it (JOIN) */
 #define KBR_JOURNAL_CREATE_SYNCS	32
@@ -48,6 +49,7 @@ struct kbr_journal_member {
  * @size: size of the file
  * @limit: file position that no round of this lap may exceed
  * @failed: a write or sync has failed, so the file system may lose later writes to these blocks
+ * @renew: the file is to be made anew before it is used again (kbr_journal.lock)
  */
 struct kbr_journal_lap {
 	struct kbr_file *file;
@@ -57,6 +59,7 @@ struct kbr_journal_lap {
 	u32 size;
 	u32 limit;
 	bool failed;
+	bool renew;
 };
 
 /**
@@ -74,15 +77,23 @@ struct kbr_journal_lap {
  * @stopped: @work is not queued any more
  * @markers: number of logs whose directory has a marker file, which shows that the log uses the journal
  * @counter: lower 32 bits of the last token, the id that kbr_journal_join() gives to a log's entries
+ * @last: heads the receipts at the start of @buf: the last synced round, and their length
+ * @committed: when that round was synced, in jiffies (READ_ONCE)
+ * @idle: after this many jiffies without a round, its receipts are written alone (tests change it)
  * @small_syncs: small syncs so far, compared with @create_syncs; used by the worker of kbr_log_env.syncer
  * @create_syncs: KBR_JOURNAL_CREATE_SYNCS (constant; tests change it)
  * @join_syncs: KBR_JOURNAL_JOIN_SYNCS (constant; tests change it)
  * @file_max: KBR_JOURNAL_FILE_MAX (constant; tests change it)
  * @announced: kbr_log_env.announce_journal may have recorded that a journal exists
- * @kept: the replay at startup was incomplete, so the journal stays on disk and is not used
- * @foreign: startup found logs with a marker file whose journal is damaged or missing
+ * @kept: a log may need the journal that the start has found, so it stays and is not used
+ * @unwritten: the replay has had an error, so the next start must repeat it
+ * @dismissed: no failed log is left that could need the kept journal (READ_ONCE)
+ * @foreign: marker files of an earlier journal are left
+ * @replay: what the replay knows of each log, until kbr_journal_settle(); or NULL
  * @buf: KBR_JOURNAL_ROUND_MAX bytes, once there is a journal
  * @work: creates the journal, and prepares a file for the next lap
+ * @tick: runs each @idle while rounds are written
+ * @sync: has the committing thread write the last receipts
  * @rewrite_lock: serialises repairs that read the journal, to bound the memory of their buffers
  */
 struct kbr_journal {
@@ -98,15 +109,23 @@ struct kbr_journal {
 	bool stopped;
 	unsigned int markers;
 	u32 counter;
+	struct kbr_journal_entry last;
+	unsigned long committed;
+	unsigned long idle;
 	unsigned int small_syncs;
 	unsigned int create_syncs;
 	unsigned int join_syncs;
 	u32 file_max;
 	bool announced;
 	bool kept;
+	bool unwritten;
+	bool dismissed;
 	bool foreign;
+	struct kbr_restore *replay;
 	void *buf;
 	struct work_struct work;
+	struct delayed_work tick;
+	struct kbr_sync_target sync;
 	struct mutex rewrite_lock;
 };
 
@@ -128,7 +147,7 @@ int kbr_journal_remove(struct kbr_journal *journal);
 /**
  * kbr_journal_unlink() - durably remove the journal files
  *
- * Also removes the note in meta.properties that a journal exists, unless @journal->foreign is set.
+ * Their id goes from meta.properties first, and so does version 2 unless @journal->foreign is set.
  */
 int kbr_journal_unlink(struct kbr_journal *journal);
 
@@ -138,6 +157,12 @@ void kbr_journal_note_small_sync(struct kbr_journal *journal);
 void kbr_journal_tend(struct kbr_journal *journal);
 /** kbr_journal_checkpoint() - stop filling the current file, retry failed I/O; true if a log still uses the journal */
 bool kbr_journal_checkpoint(struct kbr_journal *journal);
+/** kbr_journal_watch() - check in the background that the names still lead to the journal */
+void kbr_journal_watch(struct kbr_journal *journal);
+/** kbr_journal_renew() - make both files anew, in the background; false if they must stay */
+bool kbr_journal_renew(struct kbr_journal *journal);
+/** kbr_journal_dismiss() - no log is failed any more: let a kept journal make way for a new one */
+void kbr_journal_dismiss(struct kbr_journal *journal);
 
 /** kbr_journal_join() - allocate the id (token) for a log's journal entries; 0 if the journal accepts no entries now */
 u64 kbr_journal_join(struct kbr_journal *journal);
@@ -160,30 +185,68 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 				 const struct kbr_journal_entry *entry, s64 end);
 /** kbr_journal_commit() - write and sync the pending entries; an error drops them and retires the current file */
 int kbr_journal_commit(struct kbr_journal *journal);
+/** kbr_journal_add_receipt() - confirm a log of the last commit, before the next entry */
+void kbr_journal_add_receipt(struct kbr_journal *journal, const struct kbr_journal_receipt *got);
+
+/**
+ * struct kbr_journal_start - what a start knows before it reads the journal
+ * @announced: meta.properties says that there is a journal
+ * @id: the journal that it names; 0: any
+ * @clean: the last stop was clean
+ * @standalone: no other broker has the records
+ */
+struct kbr_journal_start {
+	bool announced;
+	u32 id;
+	bool clean;
+	bool standalone;
+};
 
 /**
  * struct kbr_journal_report - the result of a replay
- * @logs: number of log directories whose marker file showed that they used the journal
- * @lost: logs whose journal is damaged or missing
- * @failed: logs whose replay failed and is retried at the next start
- * @err: the first error, if the journal was kept
+ * @logs: number of partitions' logs that were replayed
+ * @stale: marker files that were not replayed, since they are of another time
+ * @torn: logs with batches in a last round whose checksum is wrong
+ * @damaged: the journal is damaged or missing
+ * @err: the first error; the next start repeats the replay
  * @bytes: written to segments
  */
 struct kbr_journal_report {
 	unsigned int logs;
-	unsigned int lost;
-	unsigned int failed;
+	unsigned int stale;
+	unsigned int torn;
+	bool damaged;
 	int err;
 	u64 bytes;
 };
 
 /**
- * kbr_journal_replay() - at a start, before any log is opened: restore the segments, and remove the journal
- * @announced: meta.properties says that there is a journal
- *
- * A log that could not be restored keeps its marker, and kbr_log_open() refuses it.
+ * struct kbr_journal_verdict - what the journal requires of a log
+ * @end: the log has lost synced records unless it reaches this offset; S64_MAX: it may have anyway
+ * @fixed: if the disk was too full for the replay, the first segment with entries; otherwise 0
+ * @marked: the log has a marker file
  */
-void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_journal_report *report);
+struct kbr_journal_verdict {
+	s64 end;
+	s64 fixed;
+	bool marked;
+};
+
+/** kbr_journal_replay() - restore the segments, before their logs are opened; 0 or -ENOMEM */
+int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_start *start,
+		       struct kbr_journal_report *report);
+/** kbr_journal_judge() - the @verdict on directory @name, which has a marker file if @marked */
+void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+		       bool marked, struct kbr_journal_verdict *verdict);
+/** kbr_journal_unmark() - durably remove the marker files of a log that has met its verdict */
+int kbr_journal_unmark(struct kbr_journal *journal, const char *name);
+/** kbr_journal_keep_for() - a log has failed: keep the journal if @verdict requires anything */
+void kbr_journal_keep_for(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+			  const struct kbr_journal_verdict *verdict);
+/** kbr_journal_settle() - all logs are open: remove the journal unless it is needed, and end */
+void kbr_journal_settle(struct kbr_journal *journal);
+/** kbr_journal_end_replay() - free what a replay has left, if anything */
+void kbr_journal_end_replay(struct kbr_journal *journal);
 /**
  * kbr_journal_rewrite() - write the entries of one stopped log to a segment again, and sync that
  * @name: the log's directory

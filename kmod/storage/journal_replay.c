@@ -2,12 +2,17 @@
 /*
  * Writes the journal's entries back into segments: for all logs at startup, and for one log after a failed
  * sync. Writing an entry is idempotent, so a replay may be interrupted at any point and repeated.
+ * A start also learns how far each log must reach; the log's recovery finds out whether it does.
  */
 #include <linux/ctype.h>
+#include <linux/rbtree.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/xarray.h>
 
+#include "base/limits.h"
+#include "storage/checkpoint.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Segments that are synced with one call, and so are their directories */
@@ -20,6 +25,13 @@
  * @token: the name of its marker
  * @file: the segment that was written last and is not synced yet, or NULL
  * @base: its first offset
+ * @first: the first segment that has entries, or S64_MAX
+ * @newest: the directory's last segment
+ * @end: the highest offset in the token's entries and receipts
+ * @gaps: kbr_journal_reader.gaps at the last of these
+ * @content: of the marker file; zeros if it has none
+ * @stale: the marker file is of another time, so the entries are not written
+ * @unmarked: the marker file has been removed
  * @err: the first error; the directory's further entries are skipped
  * @name: of the directory
  */
@@ -29,18 +41,39 @@ struct kbr_restore_log {
 	u64 token;
 	struct kbr_file *file;
 	s64 base;
+	s64 first;
+	s64 newest;
+	s64 end;
+	u32 gaps;
+	u8 content[KBR_JOURNAL_MARKER_LEN];
+	bool stale;
+	bool unmarked;
 	int err;
 	char name[];
+};
+
+/* The highest receipt of a log that was its partition's only replica */
+struct kbr_restore_owner {
+	struct rb_node node;
+	u64 owner;
+	s64 end;
 };
 
 /**
  * struct kbr_restore - the state of a replay
  * @reader: calls back with the entries
  * @dir: the broker's directory
+ * @start: what the start knows
+ * @report: gets the results, during kbr_journal_replay()
+ * @owners: struct kbr_restore_owner
+ * @absent: neither of the journal's files exists
+ * @blind: any log may lack records, since its marker may be missing, too
+ * @needed: a log has failed that the journal knows of (READ_ONCE)
+ * @keeps_id: the marker files do not tell which logs need the journal (READ_ONCE)
  * @file: the journal's files; NULL: missing
  * @logs: the directories
  * @tokens: the directories with a marker, indexed by the lower half of their tokens
- * @listing: name of the directory that is being searched for markers
+ * @listing: the directory that is being searched for markers
  * @old: KBR_JOURNAL_ROUND_MAX bytes for comparing an entry with the segment; NULL: write without comparing
  * @bytes: written to segments
  * @from: for a repair: the position from which the log needs its entries
@@ -48,10 +81,17 @@ struct kbr_restore_log {
 struct kbr_restore {
 	struct kbr_journal_reader reader;
 	struct kbr_dir *dir;
+	struct kbr_journal_start start;
+	struct kbr_journal_report *report;
+	struct rb_root owners;
+	bool absent;
+	bool blind;
+	bool needed;
+	bool keeps_id;
 	struct kbr_file *file[2];
 	struct list_head logs;
 	struct xarray tokens;
-	const char *listing;
+	struct kbr_restore_log *listing;
 	void *old;
 	u64 bytes;
 	const struct kbr_journal_entry *from;
@@ -110,14 +150,92 @@ static int kbr_restore_write(struct kbr_restore *restore, struct kbr_restore_log
 	return kbr_file_write(log->file, entry->bytes, entry->len, entry->pos);
 }
 
+/* The next directory after @log (NULL: the first one) that has the marker file of @token */
+static struct kbr_restore_log *kbr_restore_next(struct kbr_restore *restore,
+						struct kbr_restore_log *log, u64 token)
+{
+	log = log ? log->twin : xa_load(&restore->tokens, (u32)token);
+	while (log && log->token != token)
+		log = log->twin;
+	return log;
+}
+
 static int kbr_restore_entry(struct kbr_journal_reader *reader, const struct kbr_journal_entry *entry)
 {
 	struct kbr_restore *restore = container_of(reader, struct kbr_restore, reader);
-	struct kbr_restore_log *log;
+	struct kbr_restore_log *log = NULL;
 
-	for (log = xa_load(&restore->tokens, (u32)entry->token); log; log = log->twin)
-		if (log->token == entry->token && !log->err)
+	while ((log = kbr_restore_next(restore, log, entry->token))) {
+		log->first = min(log->first, entry->base);
+		/* Nobody writes the batches of a stale marker, so the log must have these, too. */
+		log->end = max(log->end, kbr_journal_entry_offset(entry) + log->stale);
+		log->gaps = reader->gaps;
+		if (!log->err && !log->stale)
 			log->err = kbr_restore_write(restore, log, entry);
+	}
+	return 0;
+}
+
+static int kbr_restore_owner_order(const void *key, const struct rb_node *node)
+{
+	u64 a = *(const u64 *)key, b = rb_entry(node, struct kbr_restore_owner, node)->owner;
+
+	return a < b ? -1 : a > b;
+}
+
+static bool kbr_restore_owner_less(struct rb_node *a, const struct rb_node *b)
+{
+	return kbr_restore_owner_order(&rb_entry(a, struct kbr_restore_owner, node)->owner, b) < 0;
+}
+
+static struct kbr_restore_owner *kbr_restore_find_owner(struct kbr_restore *restore, u64 owner)
+{
+	struct rb_node *node = rb_find(&owner, &restore->owners, kbr_restore_owner_order);
+
+	return rb_entry_safe(node, struct kbr_restore_owner, node);
+}
+
+static int kbr_restore_receipt(struct kbr_journal_reader *reader,
+			       const struct kbr_journal_receipt *receipt)
+{
+	struct kbr_restore *restore = container_of(reader, struct kbr_restore, reader);
+	struct kbr_restore_owner *of = kbr_restore_find_owner(restore, receipt->owner);
+	struct kbr_restore_log *log = NULL;
+
+	while ((log = kbr_restore_next(restore, log, receipt->token))) {
+		log->end = max(log->end, receipt->end);
+		log->gaps = reader->gaps;
+	}
+	if (!of && receipt->owner) {
+		of = kzalloc(sizeof(*of), GFP_KERNEL);
+		if (!of)
+			return -ENOMEM;
+		of->owner = receipt->owner;
+		rb_add(&of->node, &restore->owners, kbr_restore_owner_less);
+	}
+	if (of)
+		of->end = max(of->end, receipt->end);
+	return 0;
+}
+
+/*
+ * Put an entry of the torn last round behind its log, with zeros in between. The recovery ends the
+ * log at these, and sets aside the whole batches that the log lacks.
+ */
+static int kbr_restore_torn_entry(struct kbr_journal_reader *reader,
+				  const struct kbr_journal_entry *entry)
+{
+	struct kbr_restore *restore = container_of(reader, struct kbr_restore, reader);
+	struct kbr_restore_log *log = kbr_restore_next(restore, NULL, entry->token);
+	loff_t pos;
+
+	if (!log || log->err || log->stale || entry->base != log->newest)
+		return 0;
+	restore->report->torn++;
+	log->err = kbr_restore_close(log) ?: kbr_restore_open(restore, log, entry);
+	pos = log->err ? 0 : kbr_file_size(log->file);
+	if (pos && pos + KBR_BATCH_HEADER_LEN + entry->len <= KBR_SEGMENT_BYTES_MAX)
+		kbr_file_write(log->file, entry->bytes, entry->len, pos + KBR_BATCH_HEADER_LEN);
 	return 0;
 }
 
@@ -133,8 +251,11 @@ static void kbr_restore_init(struct kbr_restore *restore, struct kbr_dir *dir)
 
 static void kbr_restore_exit(struct kbr_restore *restore)
 {
+	struct kbr_restore_owner *of, *after;
 	struct kbr_restore_log *log, *next;
 
+	rbtree_postorder_for_each_entry_safe(of, after, &restore->owners, node)
+		kfree(of);
 	list_for_each_entry_safe(log, next, &restore->logs, node) {
 		kbr_file_close(log->file);
 		kfree(log);
@@ -163,6 +284,7 @@ static int kbr_restore_add(struct kbr_restore *restore, const char *name, u64 to
 	if (!log)
 		return -ENOMEM;
 	log->token = token;
+	log->first = S64_MAX;
 	log->twin = xa_load(&restore->tokens, (u32)token);
 	return xa_err(xa_store(&restore->tokens, (u32)token, log, GFP_KERNEL));
 }
@@ -230,21 +352,53 @@ static int kbr_restore_note_marker(void *arg, const struct kbr_dirent *ent)
 {
 	struct kbr_restore *restore = arg;
 	u64 token = kbr_journal_marker_parse(ent->name);
+	struct kbr_found file;
 
-	return token ? kbr_restore_add(restore, restore->listing, token) : 0;
+	if (kbr_found_parse(ent->name, &file) && file.kind == KBR_FOUND_LOG)
+		restore->listing->newest = max(restore->listing->newest, file.base);
+	return token ? kbr_restore_add(restore, restore->listing->name, token) : 0;
+}
+
+static bool kbr_restore_is_foreign(const struct kbr_restore_log *log, const u8 topic_id[16])
+{
+	return kbr_journal_marker_is_foreign(kbr_journal_owner(topic_id, log->name), log->content,
+					     sizeof(log->content));
+}
+
+static void kbr_restore_read_marker(struct kbr_restore *restore, struct kbr_restore_log *log)
+{
+	char *path = kbr_log_marker_path(log->name, log->token), *text;
+	const struct kbr_journal_start *start = &restore->start;
+	size_t len;
+	u8 id[16];
+
+	if (path && !kbr_checkpoint_read(restore->dir, path, sizeof(log->content), &text, &len)) {
+		memcpy(log->content, text, len);
+		kvfree(text);
+	}
+	kfree(path);
+	log->newest = restore->listing->newest;
+	log->stale = !start->announced || (start->id && log->token >> 32 != start->id);
+	if (!kbr_log_read_topic_id(restore->dir, log->name, id))
+		log->stale |= kbr_restore_is_foreign(log, id);
 }
 
 /* Even after an error, the markers that were found can be replayed. */
 static int kbr_restore_find_markers(struct kbr_restore *restore)
 {
-	struct kbr_restore_log *dir, *next;
+	struct kbr_restore_log *dir, *next, *log;
 	LIST_HEAD(dirs);
 	int err, ret;
 
 	err = kbr_dir_list(restore->dir, "", kbr_restore_note_dir, &dirs);
 	list_for_each_entry_safe(dir, next, &dirs, node) {
-		restore->listing = dir->name;
+		restore->listing = dir;
 		ret = kbr_dir_list(restore->dir, dir->name, kbr_restore_note_marker, restore);
+		list_for_each_entry_reverse(log, &restore->logs, node) {
+			if (strcmp(log->name, dir->name))
+				break;
+			kbr_restore_read_marker(restore, log);
+		}
 		err = err ?: ret;
 		kfree(dir);
 		cond_resched();
@@ -274,23 +428,31 @@ static void kbr_restore_finish(struct kbr_restore *restore, struct kbr_restore_l
 	for (i = 0; i < count && !err && !restore->reader.damaged; i++)
 		logs[i]->err = logs[i]->err ?: kbr_log_unlink_marker(restore->dir, names[i], logs[i]->token);
 	err = err ?: kbr_dir_sync_many(restore->dir, names, count);
-	for (i = 0; i < count; i++)
+	for (i = 0; i < count; i++) {
 		logs[i]->err = logs[i]->err ?: err;
+		logs[i]->unmarked = !logs[i]->err && !restore->reader.damaged;
+	}
 }
 
 static int kbr_restore_all(struct kbr_restore *restore)
 {
 	struct kbr_restore_log *log, *some[KBR_RESTORE_SYNCS];
-	unsigned int count = 0;
+	struct kbr_journal_reader *reader = &restore->reader;
+	unsigned int count = 0, i;
 	int err;
 
+	reader->receipt = kbr_restore_receipt;
 	restore->reader.buf = kvmalloc(KBR_JOURNAL_ROUND_MAX, GFP_KERNEL);
 	restore->old = kvmalloc(KBR_JOURNAL_ROUND_MAX, GFP_KERNEL);
 	err = restore->reader.buf && restore->old ? kbr_journal_read(&restore->reader) : -ENOMEM;
+	reader->entry = kbr_restore_torn_entry;
+	for (i = 0; i < 2 && !err; i++)
+		if (reader->torn[i] && !reader->gaps)
+			err = kbr_journal_read_damaged(reader, i, reader->torn[i]);
 	if (err)
 		return err;
 	list_for_each_entry(log, &restore->logs, node) {
-		if (log->err || log->token >> 32 != restore->reader.id)
+		if (log->err || log->stale || !(u32)log->token || log->token >> 32 != reader->id)
 			continue;
 		some[count++] = log;
 		if (count < ARRAY_SIZE(some))
@@ -302,47 +464,211 @@ static int kbr_restore_all(struct kbr_restore *restore)
 	return 0;
 }
 
-void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_journal_report *report)
+/* Only the name of a partition's own directory ends with its number. */
+static bool kbr_restore_is_partition(const struct kbr_restore_log *log)
 {
+	return isdigit(log->name[strlen(log->name) - 1]);
+}
+
+/* Close all files, and sum up. @err: the journal could not be read. */
+static void kbr_restore_end(struct kbr_restore *restore, int err)
+{
+	struct kbr_journal_report *report = restore->report;
 	struct kbr_restore_log *log;
-	struct kbr_restore restore;
-	bool in_use = false;
+
+	report->err = report->err ?: err;
+	list_for_each_entry(log, &restore->logs, node) {
+		kbr_file_close(log->file);
+		log->file = NULL;
+		log->err = log->err ?: err;
+		report->err = report->err ?: log->err;
+		if (log->token >> 32 == restore->start.id)
+			restore->blind = false;
+		if (!kbr_restore_is_partition(log))
+			continue;
+		report->logs += !log->stale;
+		report->stale += log->stale;
+	}
+	report->damaged = restore->blind || (restore->reader.damaged && report->logs);
+	report->bytes = restore->bytes;
+	restore->keeps_id = report->stale || !restore->start.id;
+	restore->blind &= restore->start.standalone;
+	kbr_file_close(restore->file[0]);
+	kbr_file_close(restore->file[1]);
+}
+
+int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_start *start,
+		       struct kbr_journal_report *report)
+{
+	struct kbr_restore *restore = kmalloc(sizeof(*restore), GFP_KERNEL);
 	unsigned int i;
 	int err = 0, ret;
 
+	kbr_journal_end_replay(journal);
 	memset(report, 0, sizeof(*report));
-	kbr_restore_init(&restore, journal->env->dir);
+	if (!restore)
+		return -ENOMEM;
+	kbr_restore_init(restore, journal->env->dir);
+	restore->start = *start;
+	restore->report = report;
+	restore->absent = true;
+	journal->replay = restore;
 	for (i = 0; i < 2; i++) {
-		ret = kbr_file_open(restore.dir, kbr_journal_name(i), KBR_FILE_RDONLY, &restore.file[i]);
-		announced |= ret != -ENOENT;
+		ret = kbr_file_open(restore->dir, kbr_journal_name(i), KBR_FILE_RDONLY,
+				    &restore->file[i]);
+		restore->absent &= ret == -ENOENT;
 		if (ret != -ENOENT)
 			err = err ?: ret;
 	}
-	if (!announced)
+	journal->announced = start->announced || !restore->absent;
+	journal->kept = journal->announced;
+	if (!journal->announced)
+		return 0;
+	restore->blind = restore->absent && start->id && !start->clean;
+	report->err = kbr_restore_find_markers(restore);
+	kbr_restore_end(restore, err ?: kbr_restore_all(restore));
+	journal->unwritten = report->err;
+	return 0;
+}
+
+/* ---- the verdict on each log ---- */
+
+/* The tokens of a directory's marker files. A log has one; a copy over another may add some. */
+struct kbr_restore_tokens {
+	u64 token[16];
+	unsigned int count;
+};
+
+static int kbr_restore_note_token(void *arg, const struct kbr_dirent *ent)
+{
+	u64 token = kbr_journal_marker_parse(ent->name);
+	struct kbr_restore_tokens *all = arg;
+
+	if (token && all->count == ARRAY_SIZE(all->token))
+		return -E2BIG;
+	if (token)
+		all->token[all->count++] = token;
+	return 0;
+}
+
+static struct kbr_restore_log *kbr_restore_find(struct kbr_restore *restore, const char *name,
+						u64 token)
+{
+	struct kbr_restore_log *log = NULL;
+
+	while ((log = kbr_restore_next(restore, log, token)) && strcmp(log->name, name))
+		;
+	return log;
+}
+
+void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+		       bool marked, struct kbr_journal_verdict *verdict)
+{
+	struct kbr_restore *restore = journal->replay;
+	struct kbr_restore_tokens all = { };
+	struct kbr_restore_owner *of;
+	struct kbr_restore_log *log;
+	bool withdrawn;
+
+	*verdict = (struct kbr_journal_verdict) { .marked = marked };
+	if (!restore) {
+		verdict->end = marked ? S64_MAX : 0;
 		return;
-	report->err = kbr_restore_find_markers(&restore);
-	if (!err && !list_empty(&restore.logs))
-		err = kbr_restore_all(&restore);
-	report->err = report->err ?: err;
-	list_for_each_entry(log, &restore.logs, node) {
-		report->logs++;
-		if (err || log->err)
-			report->failed++;
-		else if (restore.reader.damaged || log->token >> 32 != restore.reader.id)
-			report->lost++;
-		report->err = report->err ?: log->err;
-		/* Only the name of a partition's own directory ends with its number. */
-		in_use |= isdigit(log->name[strlen(log->name) - 1]);
 	}
-	report->bytes = restore.bytes;
-	/* Keep a damaged journal for manual recovery, unless its logs were deleted or replaced. */
-	journal->kept = report->err || (restore.reader.damaged && in_use && (restore.file[0] || restore.file[1]));
-	kbr_file_close(restore.file[0]);
-	kbr_file_close(restore.file[1]);
-	kbr_restore_exit(&restore);
-	journal->announced = true;
-	journal->foreign = report->lost;
-	/* Without markers the files are harmless. If this fails, the stop or a new journal replaces them. */
+	/* A clean stop that has withdrawn the journal has left all its records in the segments. */
+	withdrawn = restore->start.clean && !restore->start.announced;
+	of = kbr_restore_find_owner(restore, kbr_journal_owner(topic_id, name));
+	/* Once the id is gone, a log without a marker has been found whole, or replaced. */
+	if (of && !withdrawn && (marked || restore->start.id || !restore->start.announced))
+		verdict->end = of->end;
+	if (restore->blind)
+		verdict->end = S64_MAX;
+	if (marked && kbr_dir_list(restore->dir, name, kbr_restore_note_token, &all))
+		verdict->end = S64_MAX;
+	while (all.count) {
+		log = kbr_restore_find(restore, name, all.token[--all.count]);
+		if (log && (kbr_restore_is_foreign(log, topic_id) ||
+			    (withdrawn && log->token >> 32 == restore->reader.id)))
+			continue;
+		if (!log || log->err || log->token >> 32 != restore->reader.id ||
+		    log->gaps != restore->reader.gaps)
+			verdict->end = S64_MAX;
+		else
+			verdict->end = max(verdict->end, log->end);
+		if (log && log->err == -ENOSPC)
+			verdict->fixed = log->first;
+	}
+}
+
+int kbr_journal_unmark(struct kbr_journal *journal, const char *name)
+{
+	struct kbr_dir *dir = journal->env->dir;
+	struct kbr_restore_tokens all = { };
+	struct kbr_restore_log *log;
+	int err = kbr_dir_list(dir, name, kbr_restore_note_token, &all);
+
+	while (all.count-- && !err) {
+		err = kbr_log_unlink_marker(dir, name, all.token[all.count]) ?:
+		      kbr_dir_sync(dir, name);
+		log = kbr_restore_find(journal->replay, name, all.token[all.count]);
+		if (log)
+			log->unmarked = !err;
+	}
+	return err;
+}
+
+/* No entry has the counter 0, so nothing is replayed for such a marker. */
+void kbr_journal_keep_for(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+			  const struct kbr_journal_verdict *verdict)
+{
+	struct kbr_restore *restore = journal->replay;
+	u32 id = restore->reader.id ?: restore->start.id;
+	u8 content[KBR_JOURNAL_MARKER_LEN];
+	char *path;
+
+	if (verdict->end)
+		WRITE_ONCE(restore->needed, true);
+	if (!verdict->end || verdict->marked)
+		return;
+	path = kbr_log_marker_path(name, (u64)id << 32);
+	kbr_journal_marker_encode(kbr_journal_owner(topic_id, name), content);
+	if (!path || kbr_checkpoint_replace(restore->dir, path, content, sizeof(content)))
+		WRITE_ONCE(restore->keeps_id, true);
+	kfree(path);
+}
+
+void kbr_journal_settle(struct kbr_journal *journal)
+{
+	struct kbr_restore *restore = journal->replay;
+	struct kbr_restore_log *log;
+
 	if (!journal->kept)
+		goto end;
+	journal->foreign = restore->needed;
+	list_for_each_entry(log, &restore->logs, node) {
+		journal->foreign |= !log->unmarked;
+		restore->needed |= !log->unmarked && kbr_restore_is_partition(log);
+	}
+	/* Without markers the files are harmless. If they stay, a new journal replaces them. */
+	if (!restore->needed && !journal->unwritten) {
 		kbr_journal_unlink(journal);
+		WRITE_ONCE(journal->kept, false);
+	} else if (!restore->keeps_id && !journal->unwritten) {
+		journal->env->announce_journal(journal->env, true, 0);
+	}
+end:
+	kbr_journal_end_replay(journal);
+}
+
+void kbr_journal_end_replay(struct kbr_journal *journal)
+{
+	struct kbr_restore *restore = journal->replay;
+
+	if (!restore)
+		return;
+	spin_lock(&journal->lock);
+	journal->replay = NULL;
+	spin_unlock(&journal->lock);
+	kbr_restore_exit(restore);
+	kfree(restore);
 }

@@ -124,7 +124,11 @@ extern const struct kbr_log_config kbr_log_config_default;
  *	missing, and is rebuilt. May be NULL
  * @set_aside: called without a lock while a log is being opened, before intact batches after damage are
  *	truncated. After an error nothing is truncated, and the log is not opened. May be NULL
- * @announce_journal: durably records whether a journal exists, for module versions without journal support. May be NULL
+ * @announce_journal: durably records whether marker files may exist, and the journal's id or 0.
+ *	May be NULL, like the next three
+ * @bad_journal: called when another program has removed or changed a file of the journal
+ * @topic_id: returns the id of the topic of a log that uses the journal
+ * @is_sole: is such a log the only replica of its partition? Called without locks
  * @jumps: wall-clock jumps, which must not age records; the broker records them
  */
 struct kbr_log_env {
@@ -142,7 +146,10 @@ struct kbr_log_env {
 	bool (*make_room)(struct kbr_log_env *env, unsigned int room);
 	void (*bad_aborts)(struct kbr_log *log, s64 base);
 	int (*set_aside)(struct kbr_log *log, struct kbr_log_rest *rest);
-	int (*announce_journal)(struct kbr_log_env *env, bool exists);
+	int (*announce_journal)(struct kbr_log_env *env, bool exists, u32 id);
+	void (*bad_journal)(struct kbr_log_env *env);
+	const u8 *(*topic_id)(struct kbr_log *log);
+	bool (*is_sole)(struct kbr_log *log);
 	struct kbr_clock_jumps jumps;
 	struct kbr_journal journal;
 };
@@ -333,7 +340,7 @@ struct kbr_log {
 /**
  * struct kbr_log_report - the result of opening and recovering a log
  * @clean: opening the log needed no recovery scan and rebuilt no index
- * @marker: the log was refused: it still has a journal marker file, so kbr_journal_replay() has not restored it
+ * @journal: what the journal requires of the log, also if that could not be opened
  * @scanned_bytes: bytes read to check what was not known to be synced
  * @cut_bytes: bytes of a torn tail that were cut; not preallocated zeros
  * @cut_offset: first offset that was cut
@@ -345,7 +352,7 @@ struct kbr_log {
  */
 struct kbr_log_report {
 	bool clean;
-	bool marker;
+	struct kbr_journal_verdict journal;
 	u64 scanned_bytes;
 	u64 cut_bytes;
 	s64 cut_offset;
@@ -563,6 +570,9 @@ static inline bool kbr_log_is_flushed(const struct kbr_log *log)
 
 	return READ_ONCE(log->flushed) >= synced;
 }
+
+/** kbr_log_awaits_replay() - has the log failed because the disk was too full for the replay? */
+bool kbr_log_awaits_replay(const struct kbr_log *log);
 
 /** kbr_log_held_from() - after a failed sync, the offset from which reads wait for a journal repair; or S64_MAX */
 static inline s64 kbr_log_held_from(const struct kbr_log *log)

@@ -170,6 +170,8 @@ enum kbr_journalling {
  * @handed_over: this round skips the log, and kbr_log_env.syncer syncs its segments instead
  * @used: an entry was added since the last checkpoint (log->tail)
  * @first: base offset of the oldest segment with entries under the current kbr_log.token; S64_MAX none (log->tail)
+ * @owner: kbr_journal_owner() of the log; 0 if that is not known
+ * @fixed: see kbr_log_await_replay(); otherwise 0
  * @member: tracks the log's journal entries that are not yet durable in its segments
  * @marker: the log's new marker file while it is being synced; belongs to the worker of kbr_log_env.syncer
  */
@@ -182,6 +184,8 @@ struct kbr_log_journal {
 	bool handed_over;
 	bool used;
 	s64 first;
+	u64 owner;
+	s64 fixed;
 	struct kbr_journal_member member;
 	struct kbr_file *marker;
 };
@@ -211,6 +215,10 @@ bool kbr_log_has_entries_below(struct kbr_log *log, s64 base);
 int kbr_log_restore_locked(struct kbr_log *log);
 /** kbr_log_free_journal() - free the log's journal state. Unless the log is @deleted, its entries are kept. */
 void kbr_log_free_journal(struct kbr_log *log, bool deleted);
+/** kbr_log_await_replay() - let retention remove the segments of a failed log below @fixed */
+void kbr_log_await_replay(struct kbr_log *log, s64 fixed);
+/** kbr_log_marker_path() - the marker file of @token in directory @name, or NULL; kfree() it */
+char *kbr_log_marker_path(const char *name, u64 token);
 /** kbr_log_unlink_marker() - remove the journal marker file for @token from directory @name, if it exists */
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 

@@ -16,7 +16,7 @@
 /* Markers whose removal is synced with one call */
 #define KBR_LOG_LEAVE_LOGS	32
 
-static char *kbr_log_marker_path(const char *name, u64 token)
+char *kbr_log_marker_path(const char *name, u64 token)
 {
 	return kasprintf(GFP_KERNEL, "%s/" KBR_JOURNAL_MARKER, name, token);
 }
@@ -102,9 +102,6 @@ static int kbr_log_journal_collect(struct kbr_sync_target *target, struct kbr_fi
 	struct kbr_files *from;
 	void *to;
 
-	/* The syncer asks again if the entry has filled its batch. */
-	if (lj->added)
-		return 0;
 	from = kbr_log_journal_begin(log, lj);
 	if (!from)
 		return 0;
@@ -112,7 +109,7 @@ static int kbr_log_journal_collect(struct kbr_sync_target *target, struct kbr_fi
 	files[0] = ERR_PTR(to ? -EIO : -ENOBUFS);
 	/* After a failed write-back the cache may have dropped these bytes, and read others. */
 	if (to && kbr_file_read(from->log, to, lj->entry.len, lj->entry.pos) == lj->entry.len &&
-	    !kbr_file_has_failed(from->log))
+	    !kbr_file_has_failed(from->log) && !kbr_file_verify(from->log, 0, 0))
 		files[0] = kbr_log_journal_add(log, lj);
 	kbr_files_put(from);
 	lj->added = !IS_ERR(files[0]);
@@ -126,6 +123,15 @@ static void kbr_log_journal_commit(struct kbr_sync_target *target, int *errs, un
 
 	while (n--)
 		errs[n] = err;
+}
+
+static void kbr_log_journal_confirm(struct kbr_log *log, const struct kbr_log_journal *lj)
+{
+	struct kbr_journal_receipt receipt = { .token = lj->entry.token, .end = lj->end };
+
+	if (log->env->is_sole && log->env->is_sole(log))
+		receipt.owner = lj->owner;
+	kbr_journal_add_receipt(&log->env->journal, &receipt);
 }
 
 static void kbr_log_journal_done(struct kbr_sync_target *target, int err)
@@ -144,6 +150,8 @@ static void kbr_log_journal_done(struct kbr_sync_target *target, int err)
 		lj->handed_over = false;
 	}
 	write_sequnlock(&log->tail);
+	if (lj->added && !lj->handed_over)
+		kbr_log_journal_confirm(log, lj);
 	lj->added = false;
 	kbr_log_env_add_unsynced(log->env, -(s64)bytes);
 	if (lj->handed_over && log->env->syncer)
@@ -174,6 +182,8 @@ static struct kbr_log_journal *kbr_log_journal_alloc(struct kbr_log *log)
 		return NULL;
 	lj->log = log;
 	lj->first = S64_MAX;
+	if (log->env->topic_id)
+		lj->owner = kbr_journal_owner(log->env->topic_id(log), log->name);
 	lj->member.flush = &log->flush;
 	INIT_LIST_HEAD(&lj->member.node[0]);
 	INIT_LIST_HEAD(&lj->member.node[1]);
@@ -181,9 +191,22 @@ static struct kbr_log_journal *kbr_log_journal_alloc(struct kbr_log *log)
 	return lj;
 }
 
+void kbr_log_await_replay(struct kbr_log *log, s64 fixed)
+{
+	log->journal = kbr_log_journal_alloc(log);
+	if (log->journal)
+		log->journal->fixed = fixed;
+}
+
+bool kbr_log_awaits_replay(const struct kbr_log *log)
+{
+	return kbr_log_journal(log) && log->journal->fixed;
+}
+
 struct kbr_file *kbr_log_begin_joining(struct kbr_log *log)
 {
 	struct kbr_journal *journal = &log->env->journal;
+	u8 content[KBR_JOURNAL_MARKER_LEN];
 	struct kbr_log_journal *lj;
 	char *path;
 	u64 token;
@@ -208,6 +231,10 @@ struct kbr_file *kbr_log_begin_joining(struct kbr_log *log)
 	if (path && kbr_file_open(log->env->dir, path, KBR_FILE_CREATE, &lj->marker))
 		lj->marker = NULL;
 	kfree(path);
+	/* A marker without its content is valid, too. */
+	kbr_journal_marker_encode(lj->owner, content);
+	if (lj->marker && lj->owner)
+		kbr_file_write(lj->marker, content, sizeof(content), 0);
 	return lj->marker;
 }
 
@@ -271,7 +298,19 @@ static void kbr_log_forget_token(struct kbr_log *log, u64 token)
 	write_sequnlock(&log->tail);
 }
 
-/* Has the log added no journal entry since the last call? */
+static bool kbr_log_lacks_marker(struct kbr_log *log)
+{
+	char *path = kbr_log_marker_path(log->name, READ_ONCE(log->token));
+	struct kbr_file *file;
+	int err = path ? kbr_file_open(log->env->dir, path, KBR_FILE_RDONLY, &file) : -ENOMEM;
+
+	if (!err)
+		kbr_file_close(file);
+	kfree(path);
+	return err == -ENOENT;
+}
+
+/* Has the log added no journal entry since the last call, or has somebody removed its marker? */
 static bool kbr_log_journal_is_idle(struct kbr_log *log)
 {
 	bool used;
@@ -280,7 +319,7 @@ static bool kbr_log_journal_is_idle(struct kbr_log *log)
 	used = log->journal->used;
 	log->journal->used = false;
 	read_sequnlock_excl(&log->tail);
-	return !used;
+	return !used || kbr_log_lacks_marker(log);
 }
 
 static int kbr_log_leave_some(struct kbr_log **logs, unsigned int count)

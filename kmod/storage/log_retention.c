@@ -273,6 +273,20 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 no
 	return due;
 }
 
+/* A failed log loses segments only to make room for its replay, and none that this writes to. */
+static int kbr_log_plan_failed_locked(struct kbr_log *log, s64 hw, s64 now_ms, s64 *first)
+{
+	const struct kbr_segment_list *list = kbr_log_list_locked(log);
+	unsigned int due;
+
+	if (!kbr_log_awaits_replay(log))
+		return 0;
+	due = kbr_log_count_due_locked(log, min(hw, log->journal->fixed), 0, now_ms);
+	due = min(due, list->count - 1);
+	*first = list->seg[due]->base;
+	return due;
+}
+
 /* The log starts at @start now. */
 static void kbr_log_raise_start_locked(struct kbr_log *log, s64 start)
 {
@@ -311,7 +325,8 @@ static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 finished, s64 now
 	int ret;
 
 	mutex_lock(&log->lock);
-	ret = READ_ONCE(log->stopped) ? 0 : kbr_log_plan_locked(log, hw, finished, now_ms, &first);
+	ret = READ_ONCE(log->stopped) ? kbr_log_plan_failed_locked(log, hw, now_ms, &first) :
+					kbr_log_plan_locked(log, hw, finished, now_ms, &first);
 	mutex_unlock(&log->lock);
 	if (ret <= 0)
 		return ret;

@@ -213,6 +213,33 @@ static void kbr_log_publish_flushed(struct kbr_log *log, s64 flushed, s64 base, 
 		kbr_journal_release(&log->env->journal, &log->journal->member, log->flushed);
 }
 
+/* Check that the round's sync has reached files that a start would find, without holes. */
+static int kbr_log_verify_round(struct kbr_log *log)
+{
+	struct kbr_segment *seg;
+	struct kbr_file *file;
+	u32 from, to;
+	int err = 0;
+
+	read_seqlock_excl(&log->tail);
+	/* A segment stays on the list while it is being collected. */
+	list_for_each_entry(seg, &log->dirty, dirty) {
+		if (!seg->collecting || err)
+			continue;
+		file = seg->pin->log;
+		from = seg->flushed;
+		to = seg->collected;
+		read_sequnlock_excl(&log->tail);
+		err = kbr_file_verify(file, from, to);
+		read_seqlock_excl(&log->tail);
+		/* The broker notes its own removals and cuts before it touches the file. */
+		if (READ_ONCE(seg->removed) || seg->collected < to)
+			err = 0;
+	}
+	read_sequnlock_excl(&log->tail);
+	return err;
+}
+
 /* Return: the bytes that the round has synced */
 static u64 kbr_log_end_round(struct kbr_log *log, int err)
 {
@@ -233,8 +260,9 @@ static u64 kbr_log_end_round(struct kbr_log *log, int err)
 		bytes += kbr_segment_raise_synced(log, seg, seg->collected);
 		seg->flushed = max(seg->flushed, seg->collected);
 	}
+	/* No repair brings back a file that has been removed. */
 	if (err && !READ_ONCE(log->stopped))
-		WRITE_ONCE(log->stopped, -EIO);
+		WRITE_ONCE(log->stopped, err == -ESTALE ? -EBADMSG : -EIO);
 	if (!err && log->round)
 		kbr_log_publish_flushed(log, log->noted, log->noted_base, log->noted_pos);
 	log->noted = -1;
@@ -257,6 +285,8 @@ static u64 kbr_log_end_round(struct kbr_log *log, int err)
 
 static void kbr_log_done(struct kbr_log *log, enum kbr_flushing who, int err)
 {
+	if (!err && READ_ONCE(log->flushing) == who)
+		err = kbr_log_verify_round(log);
 	if (READ_ONCE(log->flushing) != who) {
 		/* A repair may have ended since the log was found stopped. */
 		err = err ? READ_ONCE(log->stopped) : 0;
@@ -309,6 +339,7 @@ static int kbr_log_run_round(struct kbr_log *log, bool repairing)
 		n = kbr_log_collect_files(log, files, ARRAY_SIZE(files));
 		err = kbr_file_sync_many(log->env->dir, files, errs, n);
 	}
+	err = err ?: kbr_log_verify_round(log);
 	kbr_log_end_round(log, err);
 	return err;
 }

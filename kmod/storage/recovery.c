@@ -10,7 +10,8 @@
  * removed: none of it was acknowledged, unless the disk has damaged it. That
  * cannot be told here, so whole batches behind it are set aside first, and a cluster
  * compares its logs (H9). A bad batch below the recovery point means that the disk has lost
- * synced records: nothing is removed then, and the log ends before the damage.
+ * synced records: nothing is removed then, and the log ends before the damage. The same holds
+ * below the end that the journal requires.
  *
  * Nothing on disk is trusted: names, sizes, index entries and snapshots are
  * checked before use, and loops continue only while positions rise.
@@ -36,6 +37,7 @@ struct kbr_recovery {
 	struct kbr_log *log;
 	struct kbr_log_report *report;
 	struct kbr_found_all found;
+	const u8 *topic_id;
 	bool replica;		/* KBR_LOG_REPLICA */
 	s64 recovery_point;
 	s64 start;		/* log start as checkpointed */
@@ -436,7 +438,7 @@ static int kbr_recovery_check(struct kbr_recovery *rec, struct kbr_segment *seg,
 	return err == -EBADMSG ? 0 : min(err, 0);
 }
 
-/* The log is damaged at rec->offset, below the recovery point. End the log there, but remove no files. */
+/* The log lacks synced records from rec->offset on. End the log there, but remove no files. */
 static int kbr_recovery_damaged(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
 	struct kbr_segment *seg = kbr_log_list_locked(rec->log)->seg[at];
@@ -527,6 +529,8 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 	struct kbr_files *files;
 	int err;
 
+	if (rec->offset < rec->report->journal.end)
+		return kbr_recovery_damaged(rec, at, pos);
 	if (pos == seg->size && last)
 		return 0;
 	rec->report->cut_offset = rec->offset;
@@ -664,7 +668,7 @@ static int kbr_recovery_clean(struct kbr_recovery *rec)
 		err = kbr_recovery_clean_tail(rec, list->seg[list->count - 1]);
 	if (err < 0)
 		return err;
-	if (err && rec->offset >= rec->recovery_point) {
+	if (err && rec->offset >= max(rec->recovery_point, rec->report->journal.end)) {
 		rec->report->clean = !rec->report->rebuilt_indexes;
 		return 0;
 	}
@@ -1060,8 +1064,8 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 	struct kbr_replay replay = { .log = rec->log, .markers_from = min(rec->recovery_point, rec->log->end) };
 	int err;
 
-	/* Nothing is removed from a damaged log. */
-	if (rec->log->stopped)
+	/* Nothing is removed from a damaged log, unless the next start finds it again. */
+	if (rec->log->stopped && rec->log->end <= rec->recovery_point)
 		return 0;
 	err = kbr_aborts_cut_locked(rec->log, replay.markers_from);
 	return err || !rec->markers ? err : kbr_recovery_find_aborts(&replay);
@@ -1194,10 +1198,12 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	int err;
 
 	err = kbr_found_list(log, &rec->found);
-	/* The replay of the journal has not restored this log, so acknowledged records may be missing. */
-	rec->report->marker = rec->found.marker;
-	if (rec->found.marker)
-		return -EIO;
+	if (rec->found.marker) {
+		kbr_journal_judge(&log->env->journal, log->name, rec->topic_id, true,
+				  &rec->report->journal);
+		clean = false;
+		trusted = rec->recovery_point;
+	}
 	if (!err)
 		rec->report->missing_segment = kbr_found_missing(&rec->found);
 	err = err ?: kbr_found_tidy(log, &rec->found) ?:
@@ -1208,6 +1214,10 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 		err = clean ? kbr_recovery_clean(rec) : kbr_recovery_unclean(rec);
 	if (!err)
 		err = kbr_recovery_rebuild_aborts(rec, trusted);
+	if (!err && rec->found.marker && !log->stopped)
+		err = kbr_journal_unmark(&log->env->journal, log->name);
+	if (!err && rec->report->journal.fixed)
+		kbr_log_await_replay(log, min(rec->report->journal.fixed, rec->recovery_point));
 	if (!err)
 		err = kbr_recovery_finish(rec, clean) ?: kbr_recovery_unmark(rec);
 	if (!err && !log->stopped)
@@ -1234,6 +1244,7 @@ static int kbr_log_try_open(struct kbr_log *log, struct kbr_log_env *env, const 
 	struct kbr_recovery rec = {
 		.log = log,
 		.report = report,
+		.topic_id = topic_id,
 		.replica = flags & KBR_LOG_REPLICA,
 		.recovery_point = max_t(s64, recovery_point, 0),
 		.start = max_t(s64, start_checkpoint, 0),
@@ -1244,6 +1255,7 @@ static int kbr_log_try_open(struct kbr_log *log, struct kbr_log_env *env, const 
 	report->cut_offset = -1;
 	report->missing_segment = -1;
 	report->damaged_offset = -1;
+	kbr_journal_judge(&env->journal, name, topic_id, false, &report->journal);
 	err = kbr_log_init(log, env, name, config);
 	if (err)
 		return err;
@@ -1256,7 +1268,7 @@ static int kbr_log_try_open(struct kbr_log *log, struct kbr_log_env *env, const 
 	}
 	if (!err && rec.stale_aborts && !log->stopped)
 		kbr_recovery_save_aborts(log);
-	if (err == -EIO && !report->marker && kbr_found_drop_unreadable(log, &rec.found))
+	if (err == -EIO && kbr_found_drop_unreadable(log, &rec.found))
 		err = -EAGAIN;
 	kvfree(rec.found.file);
 	if (err) {

@@ -312,7 +312,7 @@ static void kbr_syncer_collect(struct kbr_syncer *syncer, struct kbr_sync_target
 		}
 		for (i = 0; i < n; i++)
 			batch->owners[batch->n++] = target;
-	} while (n == room);
+	} while (n == room && !target->ops->sync);
 }
 
 static void kbr_syncer_round(struct kbr_syncer *syncer)

@@ -54,7 +54,8 @@ struct kbr_sync_target {
  *	After -ENOBUFS, the worker syncs the files of other targets and calls again. Must not take a lock that is held
  *	during long I/O.
  * @sync: replaces kbr_file_sync_many() for the @n files collected from all targets, so all targets of a syncer must
- *	have the same @sync. May be NULL.
+ *	have the same @sync if they have files. Each then has at most one, and @done follows before
+ *	the next @collect. May be NULL.
  * @done: the noted end is durable (@err 0) or the sync failed; drops the
  *	references of the files given by @collect. Once a round. May request
  *	another round of the target, but neither flush nor remove it.

@@ -49,6 +49,8 @@ static void journal_start(struct journal_test *jt)
 {
 	KUNIT_ASSERT_EQ(jt->tb->test, kbr_test_start(jt->tb), 0);
 	jt->broker = kbr_test_get(jt->tb);
+	/* The tests count rounds. */
+	jt->broker->env.journal.idle = 3600 * HZ;
 	jt->topic = kbr_test_topic(jt->tb, "t");
 }
 
@@ -143,10 +145,10 @@ static u64 journal_lap(struct journal_test *jt)
 	return journal->lap[journal->active].header.lap;
 }
 
-static void journal_expect_offline(struct journal_test *jt, unsigned int p)
+static void journal_expect_failed(struct journal_test *jt, unsigned int p)
 {
 	KUNIT_EXPECT_EQ(jt->tb->test, (int)kbr_partition_state(journal_part(jt, p)), (int)KBR_PARTITION_FAILED);
-	KUNIT_EXPECT_FALSE(jt->tb->test, kbr_partition_opened(journal_part(jt, p)));
+	KUNIT_EXPECT_LT(jt->tb->test, kbr_test_produce(journal_part(jt, p), "", KBR_ACKS_ALL), 0LL);
 }
 
 static int journal_test_init(struct kunit *test)
@@ -204,7 +206,7 @@ static void journal_test_life(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
 	journal_enter(jt, 0);
 	snprintf(marker, sizeof(marker), "t-0/" KBR_JOURNAL_MARKER, journal_part(jt, 0)->log.token);
-	KUNIT_EXPECT_EQ(test, journal_size(jt, marker), 0LL);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, marker), (s64)KBR_JOURNAL_MARKER_LEN);
 	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
 	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_recovery_point(&journal_part(jt, 0)->log), jt->acked[0]);
@@ -266,6 +268,8 @@ static void journal_test_cut(struct kunit *test)
 	struct kbr_partition *part = journal_part(jt, 0);
 	s64 at;
 
+	/* Only a follower is cut. */
+	jt->broker->env.is_sole = NULL;
 	journal_enter(jt, 0);
 	at = jt->acked[0];
 	journal_write(jt, 0, 5);
@@ -378,7 +382,9 @@ static void journal_test_no_space(struct kunit *test)
 /* Wherever a replay is interrupted, the next one finishes it. */
 static void journal_test_interrupted(struct kunit *test)
 {
+	static const char *const files[] = { "meta.properties", "journal." };
 	struct journal_test *jt = test->priv;
+	const struct kbr_journal_start known = { .announced = true };
 	struct kbr_journal_report report;
 	struct kbr_log_env *env = kunit_kzalloc(test, sizeof(*env), GFP_KERNEL);
 	unsigned int after = 0;
@@ -391,18 +397,26 @@ static void journal_test_interrupted(struct kunit *test)
 	do {
 		kbr_ram_fail(jt->tb->dir, KBR_RAM_CHANGES | KBR_RAM_SYNC_MANY, after++, 0, -EIO, NULL);
 		KUNIT_ASSERT_EQ(test, kbr_log_env_init(env, jt->tb->dir, 8), 0);
-		kbr_journal_replay(&env->journal, false, &report);
+		KUNIT_EXPECT_EQ(test, kbr_journal_replay(&env->journal, &known, &report), 0);
 		kbr_log_env_exit(env);
-		KUNIT_ASSERT_EQ(test, report.lost, 0U);
+		KUNIT_ASSERT_FALSE(test, report.damaged);
 		kbr_test_crash(jt->tb, after);
-	} while (journal_size(jt, "journal.1") >= 0 && after < 100);
-	KUNIT_EXPECT_GT(test, after, 10U);
+	} while (report.logs && after < 100);
+	KUNIT_EXPECT_GT(test, after, 5U);
 	KUNIT_EXPECT_LT(test, after, 100U);
+	/* The rest of a start removes the journal, and may be interrupted, too. */
+	for (after = 0; after < 2 * ARRAY_SIZE(files); after++) {
+		kbr_ram_fail(jt->tb->dir, KBR_RAM_CHANGES, after % 2, 0, -EIO, files[after / 2]);
+		journal_start(jt);
+		journal_check(jt);
+		journal_cut_power(jt);
+	}
 	journal_start(jt);
 	journal_check(jt);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "journal.1"), (s64)-ENOENT);
 }
 
-/* A log that the replay cannot write stays offline and keeps its entries, while the others run. */
+/* A log that the replay cannot write fails and keeps its entries, while the others run. */
 static void journal_test_replay_fails(struct kunit *test)
 {
 	struct journal_test *jt = test->priv;
@@ -412,7 +426,7 @@ static void journal_test_replay_fails(struct kunit *test)
 	journal_cut_power(jt);
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_WRITE, 0, 0, -EIO, "t-0/");
 	journal_start(jt);
-	journal_expect_offline(jt, 0);
+	journal_expect_failed(jt, 0);
 	journal_write(jt, 1, 3 * KBR_JOURNAL_CREATE_SYNCS);
 	journal_drop(jt);
 	kbr_test_stop(jt->tb);
@@ -446,45 +460,90 @@ static void journal_crash_in_second_lap(struct journal_test *jt, u32 *rounds, ch
 	kbr_test_set_disk(jt->tb, image);
 }
 
+/**
+ * struct journal_damage - an accident after journal_crash_in_second_lap()
+ * @file: gets a wrong bit
+ * @block: in this block; 0: none does; 1: the header; -1: the last round of the first lap
+ * @removed: bits 0 and 1: the journal's files; bits 2 and 3: the markers
+ * @failed: a bit for each of the first three partitions that must fail
+ */
+static const struct journal_damage {
+	unsigned int file;
+	int block;
+	u8 removed;
+	u8 failed;
+} journal_damages[] = {
+	{ 0, 1 }, { 1, 1 }, { 0, -1 }, { 1, 2, .failed = 1 },
+	{ .removed = 2, .failed = 3 }, { .removed = 3, .failed = 3 },
+	{ .removed = 12, .failed = 1 }, { .removed = 15, .failed = 7 },
+};
+
+static void journal_do_damage(struct journal_test *jt, const struct journal_damage *damage,
+			      u32 rounds, char marker[2][64])
+{
+	u32 pos = (damage->block < 0 ? rounds : damage->block - 1) * JOURNAL_BLOCK + 30;
+	const char *names[] = { "journal.0", "journal.1", marker[0], marker[1] };
+	struct kunit *test = jt->tb->test;
+	unsigned int i;
+
+	if (damage->block)
+		KUNIT_EXPECT_EQ(test, kbr_ram_damage(jt->tb->dir, names[damage->file], pos, 1), 0);
+	for (i = 0; i < ARRAY_SIZE(names); i++)
+		if (damage->removed & BIT(i))
+			KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, names[i]), 0);
+}
+
+/* Only logs fail that may lack records, also at a second start, and the journal stays for them. */
 static void journal_test_damage(struct kunit *test)
 {
+	const struct journal_damage *damage;
 	struct journal_test *jt = test->priv;
+	char marker[2][64], value[32];
 	struct kbr_dir *image;
-	char marker[2][64];
-	unsigned int i;
+	unsigned int i, p;
 	u32 rounds;
 
 	journal_crash_in_second_lap(jt, &rounds, marker);
 	image = kbr_ram_crash(jt->tb->dir, 0);
-	for (i = 0; i < 5; i++) {
-		kbr_test_set_disk(jt->tb, kbr_ram_crash(image, 0));
-		/* a header, the last round of the older lap, the first of the newer one, a file, and both */
-		if (i < 3)
-			KUNIT_EXPECT_EQ(test, kbr_ram_damage(jt->tb->dir, kbr_journal_name(i == 2),
-							     (i == 1 ? rounds : i / 2) * JOURNAL_BLOCK + 30, 1), 0);
-		if (i >= 3)
-			KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, "journal.1"), 0);
-		if (i == 4)
-			KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, "journal.0"), 0);
+	for (i = 0; i < 2 * ARRAY_SIZE(journal_damages); i++) {
+		damage = &journal_damages[i / 2];
+		if (i % 2 == 0) {
+			kbr_test_set_disk(jt->tb, kbr_ram_crash(image, 0));
+			journal_do_damage(jt, damage, rounds, marker);
+		}
 		journal_start(jt);
-		/* A second start does not trust them either. */
-		journal_cut_power(jt);
-		journal_start(jt);
-		journal_expect_offline(jt, 0);
-		journal_expect_offline(jt, 1);
-		journal_check_from(jt, 2, 0);
-		KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
-		journal_cut_power(jt);
-		/* The operator accepts what is left. */
-		KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, marker[0]), 0);
-		KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, marker[1]), 0);
-		journal_start(jt);
-		journal_check_from(jt, 1, 0);
-		KUNIT_EXPECT_GE(test, kbr_log_end(&journal_part(jt, 0)->log), jt->acked[0] - 2);
-		KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+		for (p = 0; p < 3; p++)
+			if (damage->failed & BIT(p))
+				journal_expect_failed(jt, p);
+			else
+				journal_check_from(jt, p, 0);
+		KUNIT_EXPECT_EQ(test, kbr_test_read(journal_part(jt, 0), 0, value, 32), 0LL);
+		KUNIT_EXPECT_EQ_MSG(test, journal_version(jt), damage->failed ? 2 : 1, "%u", i);
 		journal_cut_power(jt);
 	}
 	kbr_dir_put(image);
+}
+
+/* A round with only receipts shows that the last one was synced, so its damage is no power cut. */
+static void journal_test_last_receipts(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_journal *journal = &jt->broker->env.journal;
+	u32 end;
+
+	journal_enter(jt, 1);
+	journal_enter(jt, 0);
+	kbr_log_wait_syncs(&journal_part(jt, 0)->log);
+	end = journal->lap[0].end;
+	journal->idle = 0;
+	flush_delayed_work(&journal->tick);
+	kbr_syncer_flush(journal->env->journal_syncer, &journal->sync);
+	KUNIT_EXPECT_EQ(test, journal->lap[0].end, end + JOURNAL_BLOCK);
+	journal_cut_power(jt);
+	KUNIT_EXPECT_EQ(test, kbr_ram_damage(jt->tb->dir, "journal.0", end - JOURNAL_BLOCK, 1), 0);
+	journal_start(jt);
+	journal_expect_failed(jt, 0);
+	journal_check_from(jt, 1, 0);
 }
 
 /* A copy has missed the end of a file. The start keeps the journal, so that a whole copy can take its place. */
@@ -503,7 +562,7 @@ static void journal_test_short_file(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_file_truncate(file, 2 * JOURNAL_BLOCK), 0);
 	kbr_file_close(file);
 	journal_start(jt);
-	journal_expect_offline(jt, 0);
+	journal_expect_failed(jt, 0);
 	journal_drop(jt);
 	kbr_test_stop(jt->tb);
 	KUNIT_ASSERT_EQ(test, kbr_file_open(jt->tb->dir, "journal.1", 0, &file), 0);
@@ -550,7 +609,7 @@ static void journal_test_directories(struct kunit *test)
 	journal_check(jt);
 }
 
-/* An incomplete last round is no damage: nobody was told of it. */
+/* An incomplete last round is no damage. Its whole batches are set aside. */
 static void journal_test_torn(struct kunit *test)
 {
 	struct journal_test *jt = test->priv;
@@ -562,6 +621,7 @@ static void journal_test_torn(struct kunit *test)
 	jt->acked[0]--;
 	journal_start(jt);
 	journal_check(jt);
+	KUNIT_EXPECT_TRUE(test, kbr_trash_has(jt->broker, "t", NULL, true));
 }
 
 static struct kunit_case journal_cases[] = {
@@ -578,6 +638,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_interrupted),
 	KUNIT_CASE(journal_test_replay_fails),
 	KUNIT_CASE(journal_test_damage),
+	KUNIT_CASE(journal_test_last_receipts),
 	KUNIT_CASE(journal_test_short_file),
 	KUNIT_CASE(journal_test_damage_deleted),
 	KUNIT_CASE(journal_test_directories),

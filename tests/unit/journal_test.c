@@ -21,11 +21,17 @@ static struct kbr_journal_reader reader;
 static char seen[16];
 /* The callback with this number fails; 0: none does */
 static int failing;
+/* The disk cannot read this block of file 0; -1: it reads all */
+static int unreadable = -1;
+/* What each lap adds to the salt; with 1, neither header follows from the other, as in 0.4.0 */
+static u64 step = 1;
 
 static ssize_t read_file(struct kbr_journal_reader *from, unsigned int file, void *buf, size_t len, u32 pos)
 {
 	(void)from;
 	if (failing && !--failing)
+		return -ENOMEM;
+	if (!file && (int)(pos / BLOCK) == unreadable)
 		return -EIO;
 	if (pos >= sizes[file])
 		return 0;
@@ -39,7 +45,7 @@ static int take_entry(struct kbr_journal_reader *from, const struct kbr_journal_
 	const u8 *bytes = entry->bytes;
 
 	if (failing && !--failing)
-		return -EIO;
+		return -ENOMEM;
 	expect(entry->token == TOKEN && entry->base == 1LL << 40 && entry->pos == 0x01020304);
 	expect(!memcmp(bytes, files[from->file] + from->pos + (bytes - (u8 *)from->buf), entry->len));
 	seen[strlen(seen)] = *bytes;
@@ -48,7 +54,8 @@ static int take_entry(struct kbr_journal_reader *from, const struct kbr_journal_
 
 static void put_header(u64 lap, u32 id, u32 block)
 {
-	headers[lap % 2] = (struct kbr_journal_header) { id, block, lap, 0xa0b0c0d0e0f00000 + lap };
+	headers[lap % 2] = (struct kbr_journal_header) { id, block, lap, 0xa0b0c0d0e0f00000 };
+	headers[lap % 2].salt += lap * step;
 	kbr_journal_header_encode(&headers[lap % 2], files[lap % 2]);
 }
 
@@ -198,6 +205,95 @@ static void journal_headers(void)
 	expect_read("the file of another journal", "abcdef", true, 0, 0);
 }
 
+static void journal_derived_headers(void)
+{
+	unsigned int i;
+
+	step = KBR_JOURNAL_SALT_STEP;
+	put_journal();
+	for (i = 0; i < 2 * KBR_JOURNAL_HEADER_LEN; i++) {
+		files[i % 2][i / 2] ^= 0x10;
+		expect_read("a bit of a header", "abcdef", false, 0, 0);
+	}
+	put_header(7, ID, BLOCK);
+	files[1][0] ^= 1;
+	expect_read("a spare file is taken for its earlier lap", "abcdef", false, 0, 0);
+	sizes[0] = BLOCK;
+	files[0][0] ^= 1;
+	expect_read("a file without rounds", "abcd", false, 0, 0);
+	sizes[0] = BLOCK - 1;
+	expect_read("a file that ends in its first block", "abcd", true, 0, 1);
+	memset(files[0], 0, sizeof(files[0]));
+	expect_read("a file of zeros", "abcd", true, 0, 0);
+	unreadable = 0;
+	expect_read("an unreadable header", "abcdef", false, 0, 0);
+	unreadable = 1;
+	expect_read("an unreadable round", "abcdf", true, 0, 1);
+	unreadable = 3;
+	expect_read("an unreadable block behind the last round", "abcdef", true, 0, 3);
+	unreadable = 4;
+	expect_read("an unreadable block further on", "abcdef", false, 0, 0);
+	unreadable = -1;
+	step = 1;
+}
+
+static int take_receipt(struct kbr_journal_reader *from, const struct kbr_journal_receipt *receipt)
+{
+	(void)from;
+	expect(receipt->token == TOKEN && receipt->owner == 77 && receipt->end == 1LL << 41);
+	seen[strlen(seen)] = '+';
+	return 0;
+}
+
+/* Block 3 of lap 6 confirms block 2. Each bit of @wrong damages the block with its number. */
+static void expect_gaps(unsigned int wrong, const char *entries, u32 gaps, u32 torn)
+{
+	const struct kbr_journal_entry entry = { 0, 6, 2 * BLOCK, KBR_JOURNAL_RECEIPT_LEN, NULL };
+	const struct kbr_journal_receipt receipt = { TOKEN, 77, 1LL << 41 };
+	u8 *round = files[0] + 3 * BLOCK;
+	unsigned int i;
+
+	tap_context("blocks %#x", wrong);
+	put_journal();
+	kbr_journal_entry_encode(&entry, round + KBR_JOURNAL_ROUND_LEN);
+	kbr_journal_receipt_encode(&receipt, round + FIRST);
+	kbr_journal_round_seal(round, FIRST + entry.len, headers[0].salt, 5 * BLOCK);
+	for (i = 0; i < BLOCKS; i++)
+		files[0][i * BLOCK] ^= wrong >> i & 1;
+	reader.receipt = take_receipt;
+	expect_eq(kbr_journal_read(&reader), 0);
+	expect_bytes(seen, strlen(seen), entries, strlen(entries));
+	expect_eq(reader.gaps, gaps);
+	expect_eq(reader.torn[0], torn * BLOCK);
+}
+
+static void journal_receipts(void)
+{
+	expect_gaps(0, "abcdef+", 0, 0);
+	expect_gaps(4, "abcde+", 0, 0);
+	expect_gaps(2 | 4, "abcd+", 1, 0);
+	/* Block 2 has no receipts. */
+	expect_gaps(2, "abcdf+", 1, 0);
+	expect_gaps(8, "abcdef", 0, 3);
+	expect_gaps(4 | 8, "abcde", 1, 2);
+	expect_eq(kbr_journal_read_damaged(&reader, 0, 2 * BLOCK), 0);
+	expect(!strcmp(seen, "abcdef"));
+}
+
+static void journal_marker_contents(void)
+{
+	static const u8 one[16] = { 1 }, two[16] = { 2 };
+	u8 marker[KBR_JOURNAL_MARKER_LEN];
+	u64 other = kbr_journal_owner(two, "t-0");
+
+	kbr_journal_marker_encode(kbr_journal_owner(one, "t-0"), marker);
+	expect(!kbr_journal_marker_is_foreign(kbr_journal_owner(one, "u-0"), marker, 8));
+	expect(kbr_journal_marker_is_foreign(other, marker, 8));
+	expect(!kbr_journal_marker_is_foreign(other, marker, 0));
+	marker[0] ^= 1;
+	expect(!kbr_journal_marker_is_foreign(other, marker, 8));
+}
+
 static void journal_entries(void)
 {
 	static const struct kbr_journal_entry wrong[] = {
@@ -235,7 +331,7 @@ static void journal_errors(void)
 		failing = n;
 		err = kbr_journal_read(&reader);
 		left = failing;
-		expect_eq(err, left ? 0 : -EIO);
+		expect_eq(err, left ? 0 : -ENOMEM);
 	}
 	failing = 0;
 	expect(n > 20);
@@ -247,6 +343,9 @@ const struct tap_case journal_cases[] = {
 	{ "journal: a power cut leaves no damage", journal_sound },
 	{ "journal: missing rounds", journal_holes },
 	{ "journal: wrong headers", journal_headers },
+	{ "journal: derived headers and unreadable blocks", journal_derived_headers },
+	{ "journal: receipts tell what one missing round had", journal_receipts },
+	{ "journal: a marker names its topic", journal_marker_contents },
 	{ "journal: wrong entries with a right checksum", journal_entries },
 	{ "journal: a lap with a known end", journal_lap },
 	{ "journal: each error of a callback ends the reading", journal_errors },

@@ -66,14 +66,16 @@ static int fix_restart(struct fix *fix, struct kbr_dir *dir)
 
 int fix_open(struct fix *fix, bool clean, s64 recovery_point, s64 start)
 {
+	const struct kbr_journal_start known = { .announced = true };
 	struct kbr_journal_report report;
 	int err = fix->journal ? fix_restart(fix, fix->dir) : 0;
 
 	if (!err && fix->journal)
-		kbr_journal_replay(&fix->env.journal, false, &report);
+		err = kbr_journal_replay(&fix->env.journal, &known, &report);
 	err = err ?: kbr_log_open(&fix->log, &fix->env, FIX_NAME, fix_topic_id, &fix->config,
 				  (clean ? KBR_LOG_CLEAN : 0) | (fix->replica ? KBR_LOG_REPLICA : 0),
 				  recovery_point, start, &fix->report);
+	kbr_journal_settle(&fix->env.journal);
 	fix->opened = !err;
 	return err;
 }

@@ -45,9 +45,11 @@ def rounds():
         entries, place = [], at + 20
         while place < at + length:
             token, base, position, size = struct.unpack_from(">QqII", data, place)
-            entries.append((token, base, position, data[place + 24:place + 24 + size]))
+            if token:
+                entries.append((token, base, position, data[place + 24:place + 24 + size]))
             place += 24 + size
-        found.append((at, entries))
+        if entries:
+            found.append((at, entries))
         at += -(-length // block) * block
     return found
 
