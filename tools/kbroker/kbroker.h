@@ -269,6 +269,7 @@ extern const struct kb_cmd kb_cmds_top[];
 extern const struct kb_cmd kb_cmds_web[];
 extern const struct kb_cmd kb_cmds_monitor[];
 extern const struct kb_cmd kb_cmds_log[];
+extern const struct kb_cmd kb_cmds_repair[];
 extern const struct kb_cmd kb_cmds_bench[];
 extern const struct kb_cmd kb_cmds_version[];
 extern const struct kb_cmd kb_cmds_completion[];

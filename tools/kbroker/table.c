@@ -39,6 +39,7 @@ const struct kb_object kb_objects[] = {
 	{ "web", "show the same on a web page, and as metrics for Prometheus", kb_cmds_web },
 	{ "monitor", "print the state of the broker, then every change", kb_cmds_monitor },
 	{ "log", "check and print log directories; works without the module", kb_cmds_log },
+	{ "repair", "repair the directory of a stopped broker", kb_cmds_repair },
 	{ "bench", "measure producing and consuming", kb_cmds_bench },
 	{ "completion", "print the completion script for the shell", kb_cmds_completion, true },
 	{ "version", "show the versions of the command and of the loaded module", kb_cmds_version, true },

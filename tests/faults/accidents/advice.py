@@ -2,10 +2,8 @@
 """An operator who knows only what the messages say, and the pages of the manual to which they point."""
 import glob
 import os
-import pathlib
 import re
 import shlex
-import shutil
 import time
 
 from rules import Broken, problems
@@ -112,9 +110,8 @@ class Operator:
             if len(loss["replicas"]) > 1:
                 self.do(machine, "cluster", "elect", f"{topic}/{number}", "--unclean")
             else:
-                shutil.rmtree(f"{node.dir}/{topic}-{number}", ignore_errors=True)
-                os.mkdir(f"{node.dir}/{topic}-{number}")
-                pathlib.Path(node.dir, "recovery-point-offset-checkpoint").unlink(missing_ok=True)
+                self.do(node, "repair", "--dir", node.dir, "--yes", "--accept-loss",
+                        f"{topic}/{number}")
             self.start(node)
 
     def rescue_from_logs(self, brokers):

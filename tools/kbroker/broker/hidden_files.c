@@ -26,16 +26,3 @@ bool kb_hidden_warn(const char *dir)
 		dir);
 	return true;
 }
-
-int kb_hidden_check(const char *dir)
-{
-	static const char *const names[] = { "acls", "users", "entries" };
-	int ret = KB_OK;
-	size_t i;
-
-	for (i = 0; i < ARRAY_SIZE(names); i++)
-		if (lacks(dir, ".%s", names[i]) && !lacks(dir, "%s.required", names[i]))
-			ret = kb_fail(ENOENT, "copy the hidden files, too: the broker does not start without them",
-				      "%s/.%s is missing", dir, names[i]);
-	return ret;
-}

@@ -7,7 +7,5 @@
 
 /** kb_hidden_warn() - warn and return true if the broker directory @dir was copied without its dot files */
 bool kb_hidden_warn(const char *dir);
-/** kb_hidden_check() - check for the hidden files that a broker needs to start; KB_OK or KB_REFUSED (reported) */
-int kb_hidden_check(const char *dir);
 
 #endif /* KBROKER_TOOL_HIDDEN_FILES_H */

@@ -1,28 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * "kbroker log check": check the files of a partition directory, and that they
- * agree with each other.
+ * Checks the files of a partition directory, and that they agree with each other; see check.h.
  *
  * Damage that the broker repairs at its next start is a warning: an incomplete end
  * above the recovery point after an unclean stop, or an index that will be rebuilt.
  * All other damage is an error.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
+#include <sys/param.h>
 
-#include "broker/hidden_files.h"
 #include "codec/crc32c.h"
-#include "kbroker.h"
-#include "log/dir.h"
+#include "log/array.h"
+#include "log/check.h"
+#include "log/meta.h"
 #include "log/txns.h"
-
-#define PROBLEMS_SHOWN_MAX 100
 
 /**
  * struct place - one batch, to be compared with the indexes
@@ -64,20 +57,12 @@ struct gap {
 
 /**
  * struct check - the check of one partition
- * @js: document, with --json
+ * @result: gets the findings
  * @dir: its directory
  * @recovery_point: offset below which all records were synced; 0 if unknown
  * @log_start: offset below which records were deleted; 0 if unknown
- * @errors: errors found
- * @warnings: warnings found
- * @batches: batches seen
- * @records: records seen
- * @bytes: bytes of batches seen
- * @journal_bytes: bytes that the journal has and the segments lack
- * @start: first offset, -1 if the log is empty
- * @next: next offset expected, -1 at the beginning
- * @epoch: leader epoch of the last batch
- * @stopped: the check stopped at damage
+ * @next: offset behind the last batch, -1 at the beginning
+ * @flaws: number of the log's flaws before that batch
  * @places: batches of the current segment
  * @places_count: how many
  * @places_room: allocated entries
@@ -85,76 +70,47 @@ struct gap {
  * @epochs_count: lines
  * @compacted: offsets below this one may be missing, because the log was compacted
  * @gaps: the first missing offsets from there on
- * @gaps_count: how many there are; only PROBLEMS_SHOWN_MAX are kept
+ * @gaps_count: how many there are; only KB_PROBLEMS_MAX are kept
  * @txns: its transactions, with the aborted ones of the current segment
  * @walk: record walker with its buffers
  */
 struct check {
-	struct kb_json *js;
-	struct kb_logdir dir;
+	struct kb_checked *result;
+	const struct kb_logdir *dir;
 	int64_t recovery_point;
 	int64_t log_start;
-	unsigned int errors;
-	unsigned int warnings;
-	uint64_t batches;
-	uint64_t records;
-	uint64_t bytes;
-	uint64_t journal_bytes;
-	int64_t start;
 	int64_t next;
-	int32_t epoch;
-	bool stopped;
+	size_t flaws;
 	struct place *places;
 	size_t places_count;
 	size_t places_room;
 	struct epoch *epochs;
 	size_t epochs_count;
 	int64_t compacted;
-	struct gap gaps[PROBLEMS_SHOWN_MAX];
+	struct gap gaps[KB_PROBLEMS_MAX];
 	unsigned int gaps_count;
 	struct kb_txns txns;
 	struct kb_batch_walk walk;
 };
 
-#define TXN_INDEX_REPAIR \
-	"stop the broker and remove this file and the segment's .index, so that the next start rebuilds them"
+#define TXN_INDEX_REPAIR "after 'kbroker repair' the next start rebuilds it"
 #define TXN_INDEX_REBUILT "; the next start rebuilds it"
-#define TRUNCATED "; the next start ends the log here, and sets aside the whole batches that follow"
-#define JOURNAL_UNREAD "A start that cannot read it leaves the log offline"
-#define JOURNAL_REPAIR \
-	"A start leaves the log offline, and a cluster copies it from another replica. On a standalone broker, " \
-	"restore a backup; or, to do without these records, stop the broker after that start, remove this file " \
-	"and start again"
+#define TRUNCATED "; the next start ends the log here"
+#define OFFSETS "offsets %" PRId64 " to %" PRId64
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
 				    const char *fmt, ...)
 {
-	unsigned int *count = error ? &c->errors : &c->warnings;
 	va_list ap;
-	char *text;
 
-	if (++*count > PROBLEMS_SHOWN_MAX)
-		return;
 	va_start(ap, fmt);
-	if (vasprintf(&text, fmt, ap) < 0)
-		abort();
+	kb_problems_add(&c->result->problems, error, file, pos, fmt, ap);
 	va_end(ap);
-	if (kb.json) {
-		kb_json_object(c->js, NULL);
-		kb_json_string(c->js, "severity", error ? "error" : "warning");
-		kb_json_string(c->js, "file", file);
-		if (pos >= 0)
-			kb_json_s64(c->js, "position", pos);
-		kb_json_string(c->js, "problem", text);
-		kb_json_object_end(c->js);
-	} else {
-		printf("%s%s%s: %s", kb_color(error ? KB_RED : KB_YELLOW), error ? "error" : "warning",
-		       kb_color(KB_RESET), file);
-		if (pos >= 0)
-			printf(" at %" PRId64, pos);
-		printf(": %s\n", text);
-	}
-	free(text);
+}
+
+static unsigned int errors(const struct check *c)
+{
+	return c->result->problems.errors;
 }
 
 static void add_place(struct check *c, const struct kb_seg *seg)
@@ -199,7 +155,7 @@ static void check_records(struct check *c, const struct kb_seg *seg)
 				" is outside the offsets of its batch", rec.offset);
 	}
 	kb_walk_end(&c->walk);
-	c->records += (uint64_t)count;
+	c->result->records += (uint64_t)count;
 	if (ret < 0)
 		problem(c, true, seg->path, seg->pos,
 			"cannot read record %" PRId64 " of the batch at offset %" PRId64 ": %s", count,
@@ -223,7 +179,7 @@ static void note_gap(struct check *c, int64_t segment, int64_t pos, int64_t next
 {
 	if (next <= c->compacted)
 		return;
-	if (c->gaps_count < PROBLEMS_SHOWN_MAX)
+	if (c->gaps_count < KB_PROBLEMS_MAX)
 		c->gaps[c->gaps_count] = (struct gap){ segment, pos, c->next, next - 1 };
 	c->gaps_count++;
 }
@@ -241,78 +197,70 @@ static void report_gaps(struct check *c)
 {
 	unsigned int i;
 
-	for (i = 0; i < c->gaps_count && i < PROBLEMS_SHOWN_MAX; i++) {
+	for (i = 0; i < c->gaps_count && i < KB_PROBLEMS_MAX; i++) {
 		const struct gap *gap = &c->gaps[i];
-		char *path = kb_logdir_file(&c->dir, gap->segment, ".log");
+		char *path = kb_logdir_file(c->dir, gap->segment, ".log");
 
 		problem(c, false, path, gap->pos, "offsets %" PRId64 " to %" PRId64 "%s are missing",
 			gap->first, gap->last, gap->pos < 0 ? " before this segment" : "");
 		free(path);
 	}
-	c->warnings += c->gaps_count - i;
+	c->result->problems.warnings += c->gaps_count - i;
 }
 
 /* After a crash, a start rebuilds the leader epochs and the producers' state from the recovery point on. */
 static bool is_recovered(const struct check *c, int64_t offset)
 {
-	return !c->dir.clean && offset >= c->recovery_point;
+	return !c->dir->clean && offset >= c->recovery_point;
 }
 
-static void check_batch(struct check *c, const struct kb_seg *seg, int64_t base)
+/* No epochs are kept for deleted records, which may share a batch with others. */
+static void check_epoch(struct check *c, const struct kb_seg *seg)
 {
 	const struct kbr_batch *b = &seg->batch;
-	int64_t epoch, kept = b->base_offset > c->log_start ? b->base_offset : c->log_start;
+	int64_t kept = MAX(b->base_offset, c->log_start), epoch = epoch_at(c, kept);
 
-	if (b->base_offset < base)
-		problem(c, true, seg->path, seg->pos, "offset %" PRId64 " is below the base offset of the segment",
-			(int64_t)b->base_offset);
-	if (c->next >= 0 && b->base_offset < c->next)
-		problem(c, true, seg->path, seg->pos,
-			"offset %" PRId64 " appears again where %" PRId64 " was expected",
-			(int64_t)b->base_offset, c->next);
-	else if (c->next >= 0 && b->base_offset > c->next)
-		note_gap(c, base, seg->pos, b->base_offset);
+	if (!c->epochs_count || kept > kbr_batch_last_offset(b) || epoch == b->leader_epoch ||
+	    is_recovered(c, kept) || seg->pos < 0)
+		return;
+	problem(c, true, seg->path, seg->pos,
+		"batch at offset %" PRId64 " has leader epoch %d, but %s has %" PRId64,
+		(int64_t)b->base_offset, b->leader_epoch, KB_EPOCH_FILE, epoch);
+	c->result->bad_epochs = true;
+	c->epochs_count = 0;
+}
+
+static void check_batch(struct kb_scan *scan, const struct kb_seg *seg)
+{
+	struct check *c = scan->arg;
+	struct kb_checked *result = c->result;
+	const struct kbr_batch *b = &seg->batch;
+	unsigned int before;
+
+	/* The scan has a flaw for each gap that compaction cannot explain. */
+	if (c->next < 0 || c->flaws < scan->count)
+		c->next = scan->next;
+	if (c->next < scan->base)
+		note_gap(c, scan->base, -1, scan->base);
+	c->next = MAX(c->next, scan->base);
+	if (c->next < b->base_offset)
+		note_gap(c, scan->base, seg->pos, b->base_offset);
 	note_compaction(c, b);
-	if (b->leader_epoch < c->epoch)
-		problem(c, true, seg->path, seg->pos, "leader epoch decreases from %d to %d", c->epoch,
-			b->leader_epoch);
-	/* no epochs are kept for deleted records, which may share a batch with others */
-	epoch = epoch_at(c, kept);
-	if (c->epochs_count && kept <= kbr_batch_last_offset(b) && epoch != b->leader_epoch && !is_recovered(c, kept))
-		problem(c, true, seg->path, seg->pos,
-			"batch at offset %" PRId64 " has leader epoch %d, but leader-epoch-checkpoint has %" PRId64,
-			(int64_t)b->base_offset, b->leader_epoch, epoch);
-	c->epoch = b->leader_epoch;
-	if (c->start < 0)
-		c->start = b->base_offset;
+	check_epoch(c, seg);
 	c->next = kbr_batch_last_offset(b) + 1;
-	c->batches++;
-	c->bytes += b->size;
+	c->flaws = scan->count;
+	if (result->start < 0)
+		result->start = b->base_offset;
+	result->batches++;
+	result->bytes += b->size;
+	result->transactional |= !!(b->attributes & KBR_BATCH_TRANSACTIONAL);
+	before = errors(c);
 	check_records(c, seg);
-	add_place(c, seg);
+	result->malformed |= errors(c) > before;
+	if (seg->pos >= 0)
+		add_place(c, seg);
 	if (kbr_batch_last_offset(b) >= c->log_start)
 		kb_txns_note(&c->txns, b, seg->data);
-}
-
-/* whether the broker truncates damage in segment @i at its next start */
-static bool repaired_by_start(const struct check *c, size_t i)
-{
-	int64_t offset = c->next >= 0 ? c->next : c->dir.segments[i];
-
-	return i + 1 == c->dir.segments_count && !c->dir.clean && offset >= c->recovery_point;
-}
-
-static void check_end(struct check *c, const struct kb_seg *seg, size_t i)
-{
-	if (seg->end == KB_SEG_COMPLETE)
-		return;
-	/* A broker that runs, or has crashed, has preallocated them. */
-	if (seg->end == KB_SEG_ZEROS && repaired_by_start(c, i))
-		return;
-	problem(c, !repaired_by_start(c, i), seg->path, seg->pos,
-		"%s (%lld bytes)%s", kb_seg_end_text(seg->end), (long long)(seg->size - seg->pos),
-		repaired_by_start(c, i) ? TRUNCATED : "");
-	c->stopped = true;
 }
 
 static const struct place *find_pos(const struct check *c, int64_t pos)
@@ -371,7 +319,7 @@ static char *read_index(struct check *c, const char *path, size_t width, bool re
 
 static void check_offset_index(struct check *c, int64_t base, bool repaired)
 {
-	char *path = kb_logdir_file(&c->dir, base, ".index"), *buf;
+	char *path = kb_logdir_file(c->dir, base, ".index"), *buf;
 	int64_t last = -1;
 	size_t len, at;
 
@@ -400,7 +348,7 @@ static void check_offset_index(struct check *c, int64_t base, bool repaired)
 
 static void check_time_index(struct check *c, int64_t base, bool repaired)
 {
-	char *path = kb_logdir_file(&c->dir, base, ".timeindex"), *buf;
+	char *path = kb_logdir_file(c->dir, base, ".timeindex"), *buf;
 	int64_t last = INT64_MIN;
 	size_t len, at;
 
@@ -437,7 +385,7 @@ static bool txn_entry_agrees(const char *entry, const struct kb_abort *marker)
 /* Does the next start believe the .txnindex about the marker at @offset, or read the log? */
 static bool is_believed(const struct check *c, int64_t offset)
 {
-	return c->dir.clean || offset < c->recovery_point;
+	return c->dir->clean || offset < c->recovery_point;
 }
 
 /* Go past the markers from number *@at on that are below @offset: they have no entry. */
@@ -452,19 +400,10 @@ static void pass_aborts(struct check *c, const char *path, size_t *at, int64_t o
 	}
 }
 
-static bool has_offset_index(const struct check *c, int64_t base)
-{
-	char *path = kb_logdir_file(&c->dir, base, ".index");
-	bool has = access(path, F_OK) == 0;
-
-	free(path);
-	return has;
-}
-
 /* Does the segment have a checksum that its .txnindex, @len bytes at @buf or NULL, does not match? */
 static bool fails_checksum(const struct check *c, int64_t base, const char *buf, size_t len)
 {
-	char *path = kb_logdir_file(&c->dir, base, ".abortsum");
+	char *path = kb_logdir_file(c->dir, base, ".abortsum");
 	size_t size;
 	char *sum = kb_file_read(path, KB_SMALL_FILE_MAX, &size);
 	bool fails = sum && (!buf || !len || size != 8 || (uint64_t)kb_be(sum, 4) * KB_TXNINDEX_ENTRY != len ||
@@ -478,7 +417,7 @@ static bool fails_checksum(const struct check *c, int64_t base, const char *buf,
 /* The broker believes a file that matches its checksum, or has none and is well-formed. */
 static void check_txn_index(struct check *c, int64_t base, bool repaired)
 {
-	char *path = kb_logdir_file(&c->dir, base, ".txnindex"), *buf;
+	char *path = kb_logdir_file(c->dir, base, ".txnindex"), *buf;
 	int64_t previous = base > 0 ? base - 1 : 0;
 	size_t len, at, next = 0;
 
@@ -490,7 +429,7 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 		goto out;
 	}
 	/* The next start rebuilds it. */
-	if (buf ? !len : !has_offset_index(c, base))
+	if (buf ? !len : !kb_logdir_has(c->dir, base, ".index"))
 		goto out;
 	if (buf && len % KB_TXNINDEX_ENTRY) {
 		problem(c, false, path, -1,
@@ -527,57 +466,39 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 	}
 	pass_aborts(c, path, &next, INT64_MAX);
 out:
-	c->txns.count = 0;
 	free(buf);
 	free(path);
 }
 
-static int check_segment(struct check *c, size_t i)
+/* Does the log seem to break off in the segment that was read last? */
+static bool is_cut_short(const struct kb_scan *scan)
 {
-	int64_t base = c->dir.segments[i];
-	char *path = kb_logdir_file(&c->dir, base, ".log");
-	bool repaired = i + 1 == c->dir.segments_count && !c->dir.clean;
-	struct kb_seg seg;
-	int ret;
+	const struct kb_logdir *dir = &scan->dir;
 
-	ret = kb_seg_open(&c->dir, path, &seg);
-	free(path);
-	if (ret != KB_OK)
-		return ret;
+	if (scan->base == dir->segments[dir->segments_count - 1])
+		return scan->next < scan->required;
+	return !scan->log->may_gap &&
+	       (scan->next == scan->base || !kb_logdir_has(dir, scan->next, ".log"));
+}
+
+/* The indexes of a damaged segment would only repeat its damage, and a repair replaces them. */
+static void check_indexes(struct kb_scan *scan, bool whole)
+{
+	struct check *c = scan->arg;
+	struct kb_checked *result = c->result;
+	int64_t base = scan->base;
+	bool repaired = base == c->dir->segments[c->dir->segments_count - 1] && !c->dir->clean;
+	unsigned int before = errors(c);
+
+	if (whole && !is_cut_short(scan)) {
+		check_offset_index(c, base, repaired);
+		check_time_index(c, base, repaired);
+		check_txn_index(c, base, repaired);
+	}
+	if (errors(c) > before)
+		*kb_push(result->bad_indexes, result->bad_indexes_count) = base;
 	c->places_count = 0;
-	c->journal_bytes += seg.overlay.bytes;
-	if (c->next >= 0 && base < c->next)
-		problem(c, true, seg.path, -1, "the base offset %" PRId64 " is below %" PRId64
-			", the end of the previous segment", base, c->next);
-	else if (c->next >= 0 && base > c->next)
-		note_gap(c, base, -1, base);
-	if (c->next < base)
-		c->next = base;
-	while ((ret = kb_seg_next(&seg)) > 0) {
-		if (kbr_batch_check_crc(seg.data, seg.batch.size)) {
-			seg.end = KB_SEG_BAD;
-			problem(c, !repaired_by_start(c, i), seg.path, seg.pos,
-				"batch at offset %" PRId64 " has a wrong checksum%s",
-				(int64_t)seg.batch.base_offset,
-				repaired_by_start(c, i) ? TRUNCATED : "");
-			c->stopped = true;
-			break;
-		}
-		check_batch(c, &seg, base);
-	}
-	if (!ret)
-		check_end(c, &seg, i);
-	if (ret < 0)
-		ret = kb_fail(seg.error, NULL, "cannot read %s: %s", seg.path, strerror(seg.error));
-	else
-		ret = KB_OK;
-	kb_seg_close(&seg);
-	if (ret == KB_OK) {
-		check_offset_index(c, base, repaired || c->stopped);
-		check_time_index(c, base, repaired || c->stopped);
-		check_txn_index(c, base, repaired || c->stopped);
-	}
-	return ret;
+	c->txns.count = 0;
 }
 
 /*
@@ -586,7 +507,7 @@ static int check_segment(struct check *c, size_t i)
  */
 static void check_snapshot(struct check *c, int64_t offset, bool newest)
 {
-	char *path = kb_logdir_file(&c->dir, offset, ".snapshot"), *buf;
+	char *path = kb_logdir_file(c->dir, offset, ".snapshot"), *buf;
 	bool needed = newest && !is_recovered(c, offset);
 	const char *note = needed ? "" : newest ? " (the next start does without it)" :
 			   " (the broker starts from a newer snapshot)";
@@ -605,8 +526,10 @@ static void check_snapshot(struct check *c, int64_t offset, bool newest)
 		if (count < 0 || (uint64_t)count != (len - KB_SNAPSHOT_HEADER) / KB_SNAPSHOT_ENTRY ||
 		    (len - KB_SNAPSHOT_HEADER) % KB_SNAPSHOT_ENTRY)
 			problem(c, true, path, 6, "the header claims %" PRId64 " producers in %zu bytes", count, len);
-		else if (!c->stopped && c->next >= 0 && offset > c->next)
-			problem(c, false, path, -1, "the snapshot is past the end of the log, %" PRId64, c->next);
+		else if (offset > c->result->scan.next)
+			problem(c, false, path, -1,
+				"the snapshot is past the end of the log, %" PRId64,
+				c->result->scan.next);
 	}
 	free(buf);
 	free(path);
@@ -614,7 +537,7 @@ static void check_snapshot(struct check *c, int64_t offset, bool newest)
 
 static void read_epochs(struct check *c)
 {
-	char *path = kb_asprintf("%s/leader-epoch-checkpoint", c->dir.path);
+	char *path = kb_asprintf("%s/leader-epoch-checkpoint", c->dir->path);
 	char *buf, *line, *save = NULL;
 	long long version = -1, count = -1, epoch, start;
 	size_t len, n = 0;
@@ -653,15 +576,22 @@ static void read_epochs(struct check *c)
 	free(path);
 }
 
+static bool has_right_id(const struct kb_log *log, const char *text)
+{
+	char right[KB_TOPIC_ID_SIZE];
+
+	return !log->assigned || !strncmp(text, kb_topic_id_print(log->id, right), strlen(text));
+}
+
 static void check_metadata(struct check *c)
 {
-	char *path = kb_asprintf("%s/partition.metadata", c->dir.path), *buf, *id;
+	char *path = kb_asprintf("%s/partition.metadata", c->dir->path), *buf, *id;
 	size_t len;
 
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
 	if (!buf) {
 		problem(c, errno != ENOENT, path, -1, "%s", strerror(errno));
-	} else if (!len && !c->dir.clean) {
+	} else if (!len && !c->dir->clean) {
 		problem(c, false, path, -1, "empty after an unclean stop; the broker writes it at its next start");
 	} else {
 		id = strstr(buf, "topic_id:");
@@ -669,198 +599,150 @@ static void check_metadata(struct check *c)
 			problem(c, true, path, -1, "version 0 or topic_id is missing");
 		else if (strspn(id + 9, " ") + 22 != strcspn(id + 9, "\n\r"))
 			problem(c, true, path, -1, "the topic_id does not have 22 characters");
+		else if (!has_right_id(c->result->scan.log, buf))
+			problem(c, true, path, -1, "the file differs from its topic's topic_id");
 	}
 	free(buf);
 	free(path);
-}
-
-/* this partition's line of a checkpoint of the broker; 0 if there is none */
-static int64_t checkpoint_offset(const struct kb_logdir *dir, const char *name)
-{
-	char *path = kb_asprintf("%s/../%s", dir->path, name);
-	char *buf, *line, *save = NULL, topic[256];
-	int64_t found = 0;
-	long long offset;
-	int partition;
-	size_t len;
-
-	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
-	for (line = buf ? strtok_r(buf, "\n", &save) : NULL; line; line = strtok_r(NULL, "\n", &save))
-		if (sscanf(line, "%255s %d %lld", topic, &partition, &offset) == 3 &&
-		    partition == dir->partition && !strcmp(topic, dir->topic))
-			found = offset;
-	free(buf);
-	free(path);
-	return found;
 }
 
 static void check_strays(struct check *c)
 {
 	size_t i, j;
 
-	for (i = 0; i < c->dir.indexes_count; i++) {
-		for (j = 0; j < c->dir.segments_count; j++)
-			if (c->dir.segments[j] == c->dir.indexes[i])
+	for (i = 0; i < c->dir->indexes_count; i++) {
+		int64_t base = c->dir->indexes[i];
+
+		for (j = 0; j < c->dir->segments_count; j++)
+			if (c->dir->segments[j] == base)
 				break;
-		if (j == c->dir.segments_count)
-			problem(c, false, c->dir.path, -1,
-				"the index files of segment %" PRId64 " have no .log file", c->dir.indexes[i]);
+		if (j == c->dir->segments_count && (!i || c->dir->indexes[i - 1] != base))
+			problem(c, false, c->dir->path, -1,
+				"the index files of segment %" PRId64 " have no .log file", base);
 	}
-	if (c->dir.leftovers)
-		problem(c, false, c->dir.path, -1, "%zu files are left over from a deletion or replacement",
-			c->dir.leftovers);
+	if (c->dir->leftovers)
+		problem(c, false, c->dir->path, -1,
+			"%zu files are left over from a deletion or replacement",
+			c->dir->leftovers);
 }
 
-static void check_journal(struct check *c)
+/* Report the flaw @at. Return: the last flaw that this has covered. */
+static size_t report_flaw(struct check *c, size_t at)
 {
-	const struct kb_markers *markers = &c->dir.markers;
+	const struct kb_scan *scan = &c->result->scan;
+	const struct kb_flaw *flaws = scan->flaws, *flaw = &flaws[at];
+	char *path = flaw->segment < 0 ? kb_strdup(c->dir->path) :
+					 kb_logdir_file(c->dir, flaw->segment, ".log");
 
-	if (markers->problem)
-		problem(c, true, markers->unrestored, -1, "the log may lack acknowledged records: %s. %s",
-			markers->problem, markers->journal->error ? JOURNAL_UNREAD : JOURNAL_REPAIR);
-}
-
-static void print_summary(const struct check *c)
-{
-	char size[16];
-
-	if (kb.json) {
-		kb_json_s64(c->js, "segments", (int64_t)c->dir.segments_count);
-		kb_json_u64(c->js, "batches", c->batches);
-		kb_json_u64(c->js, "records", c->records);
-		kb_json_u64(c->js, "bytes", c->bytes);
-		kb_json_u64(c->js, "journal_bytes", c->journal_bytes);
-		kb_json_s64(c->js, "start_offset", c->start);
-		kb_json_s64(c->js, "end_offset", c->next);
-		kb_json_s64(c->js, "recovery_point", c->recovery_point);
-		kb_json_bool(c->js, "clean", c->dir.clean);
-		kb_json_u64(c->js, "errors", c->errors);
-		kb_json_u64(c->js, "warnings", c->warnings);
-		return;
+	if (flaw->kind == KB_FLAW_SPARE) {
+		while (at + 1 < scan->count && flaws[at + 1].kind == KB_FLAW_SPARE &&
+		       flaws[at + 1].first == flaws[at].end)
+			at++;
+		problem(c, true, c->dir->path, -1,
+			OFFSETS " are only in the journal, and a start does not restore them",
+			flaw->first, flaws[at].end - 1);
+	} else if (flaw->kind == KB_FLAW_LOST && flaw->end > c->log_start) {
+		problem(c, !flaw->unsynced, c->dir->path, -1, OFFSETS " are %s",
+			MAX(flaw->first, c->log_start), flaw->end - 1,
+			flaw->unsynced ? "missing" TRUNCATED : "lost");
+	} else if (flaw->kind == KB_FLAW_HEADER) {
+		problem(c, true, path, flaw->pos, "%s; its records are intact", flaw->why);
+	} else if (flaw->why && (flaw->kind != KB_FLAW_ZEROS || !flaw->unsynced)) {
+		/* A broker that runs, or has crashed, has preallocated the zeros at the end. */
+		problem(c, !flaw->unsynced, path, flaw->pos, "%s%s", flaw->why,
+			flaw->unsynced ? TRUNCATED : "");
 	}
-	if (c->errors > PROBLEMS_SHOWN_MAX || c->warnings > PROBLEMS_SHOWN_MAX)
-		printf("(only the first %d of each kind are shown)\n", PROBLEMS_SHOWN_MAX);
-	printf("%s%s%s: %s: %zu segments, %" PRIu64 " batches, %" PRIu64 " records, %s",
-	       kb_color(c->errors ? KB_RED : KB_GREEN), c->errors ? "BAD" : "good",
-	       kb_color(KB_RESET), c->dir.path, c->dir.segments_count, c->batches, c->records,
-	       kb_human_bytes(c->bytes, size));
-	if (c->journal_bytes)
-		printf(" (%s only in the journal)", kb_human_bytes(c->journal_bytes, size));
-	if (c->start >= 0)
-		printf(", offsets %" PRId64 " to %" PRId64, c->start, c->next - 1);
-	if (c->errors || c->warnings)
-		printf(", %u errors, %u warnings", c->errors, c->warnings);
-	putchar('\n');
+	free(path);
+	return at;
 }
 
-/* returns KB_OK if the partition is good */
-static int check_partition(const char *path, struct kb_json *js)
+static void report_scan(struct check *c)
 {
-	struct check c = { .js = js, .start = -1, .next = -1, .epoch = -1 };
+	const struct kb_scan *scan = &c->result->scan;
+	const struct kb_markers *markers = &c->dir->markers;
+	const struct kb_spares *doubtful = &scan->doubtful;
+	char *path;
 	size_t i;
+
+	if (scan->log->absent)
+		problem(c, true, c->dir->path, -1, "the directory %s",
+			scan->log->foreign ? "has the log of another topic" : "is missing");
+	for (i = 0; i < scan->unreadable_count; i++) {
+		path = kb_logdir_file(c->dir, scan->unreadable[i], ".log");
+		problem(c, true, path, -1, "the disk cannot read all of the file");
+		free(path);
+	}
+	for (i = 0; i < scan->count; i++)
+		i = report_flaw(c, i);
+	if (scan->open_end)
+		problem(c, true, markers->unrestored ?: c->dir->path, -1,
+			"the log may lack acknowledged records from offset %" PRId64 " on: %s",
+			scan->next, markers->problem ?: "no file says where it ended");
+	if (doubtful->count)
+		problem(c, false, c->dir->path, -1,
+			"%zu batches from offset %" PRId64 " on can only be set aside: %s",
+			doubtful->count, (int64_t)doubtful->list->batch.base_offset,
+			doubtful->list->torn ? "their round of the journal has a wrong checksum" :
+					       "no receipt in the journal names this log");
+	else if (kb_markers_is_torn(markers, scan->next))
+		problem(c, false, c->dir->path, -1,
+			"the last round of the journal, with offset %" PRId64 ", is torn",
+			scan->next);
+}
+
+static void check_small_files(struct check *c)
+{
+	struct kb_checked *result = c->result;
+	unsigned int before = errors(c);
+	size_t i;
+
+	for (i = 0; i < c->dir->snapshots_count; i++) {
+		check_snapshot(c, c->dir->snapshots[i], i + 1 == c->dir->snapshots_count);
+		if (errors(c) > before)
+			result->bad_snapshot = MIN(result->bad_snapshot, c->dir->snapshots[i]);
+	}
+	before = errors(c);
+	check_metadata(c);
+	result->bad_id = errors(c) > before;
+	check_strays(c);
+}
+
+int kb_check_log(const struct kb_log *log, struct kb_checked *result)
+{
+	struct check c = {
+		.result = result, .dir = &result->scan.dir, .next = -1,
+		.recovery_point = log->offset[KB_RECOVERY_POINTS],
+		.log_start = log->offset[KB_LOG_STARTS], .compacted = log->offset[KB_CLEANED],
+	};
 	int ret;
 
-	ret = kb_logdir_open(path, &c.dir);
-	if (ret != KB_OK)
-		return ret;
-	if (!c.dir.segments_count) {
-		kb_logdir_release(&c.dir);
-		return kb_fail(ENOENT, "a partition directory is BROKER-DIRECTORY/TOPIC-PARTITION",
-			       "%s is not a partition directory: it has no .log file", path);
-	}
-	if (kb.json) {
-		kb_json_object(js, NULL);
-		kb_json_string(js, "directory", path);
-		kb_json_string(js, "topic", c.dir.topic);
-		kb_json_s64(js, "partition", c.dir.partition);
-		kb_json_array(js, "problems");
-	}
-	c.recovery_point = checkpoint_offset(&c.dir, "recovery-point-offset-checkpoint");
-	c.log_start = checkpoint_offset(&c.dir, "log-start-offset-checkpoint");
-	c.compacted = checkpoint_offset(&c.dir, "cleaner-offset-checkpoint");
-	check_journal(&c);
-	read_epochs(&c);
+	*result = (struct kb_checked){
+		.scan = { .log = log, .batch = check_batch, .segment = check_indexes, .arg = &c },
+		.start = -1, .bad_snapshot = INT64_MAX,
+	};
 	kb_txns_init(&c.txns);
-	for (i = 0; i < c.dir.segments_count && ret == KB_OK && !c.stopped; i++)
-		ret = check_segment(&c, i);
-	report_gaps(&c);
-	if (c.stopped && i < c.dir.segments_count)
-		problem(&c, true, c.dir.path, -1, "%zu segments after the damage were not checked",
-			c.dir.segments_count - i);
-	for (i = 0; i < c.dir.snapshots_count; i++)
-		check_snapshot(&c, c.dir.snapshots[i], i + 1 == c.dir.snapshots_count);
-	check_metadata(&c);
-	check_strays(&c);
-	if (kb.json)
-		kb_json_array_end(js);
-	print_summary(&c);
-	if (kb.json)
-		kb_json_object_end(js);
-	if (c.errors || (c.warnings && kb_opt_has("strict")))
-		ret = KB_REFUSED;
+	ret = kb_scan_open(&result->scan);
+	if (ret == KB_OK && !log->absent)
+		read_epochs(&c);
+	result->bad_epochs = errors(&c);
+	ret = ret ?: kb_scan_run(&result->scan);
+	if (ret == KB_OK) {
+		report_scan(&c);
+		report_gaps(&c);
+	}
+	if (ret == KB_OK && !log->absent)
+		check_small_files(&c);
+	result->scan.arg = NULL;
 	kb_txns_release(&c.txns);
 	free(c.places);
 	free(c.epochs);
 	free(c.walk.headers);
-	kb_logdir_release(&c.dir);
 	return ret;
 }
 
-static bool is_broker_dir(const char *path)
+void kb_checked_release(struct kb_checked *result)
 {
-	char *meta = kb_asprintf("%s/meta.properties", path);
-	bool is = access(meta, F_OK) == 0;
-
-	free(meta);
-	return is;
-}
-
-static int only_partitions(const struct dirent *ent)
-{
-	const char *dash = strrchr(ent->d_name, '-');
-
-	return dash && dash != ent->d_name && dash[1] && !dash[1 + strspn(dash + 1, "0123456789")];
-}
-
-static int check_broker(const char *path, struct kb_json *js)
-{
-	struct dirent **list;
-	int n = scandir(path, &list, only_partitions, versionsort);
-	int ret = KB_OK, i;
-
-	if (n < 0)
-		return kb_fail(errno, NULL, "cannot read directory %s: %s", path, strerror(errno));
-	for (i = 0; i < n; i++) {
-		char *part = kb_asprintf("%s/%s", path, list[i]->d_name);
-
-		ret |= check_partition(part, js);
-		free(part);
-		free(list[i]);
-	}
-	free(list);
-	if (kb_hidden_warn(path) && kb_opt_has("strict"))
-		ret = KB_REFUSED;
-	return ret | kb_hidden_check(path);
-}
-
-static int check_path(const char *path, void *js)
-{
-	return is_broker_dir(path) ? check_broker(path, js) : check_partition(path, js);
-}
-
-/** kb_log_check() - "kbroker log check DIR..." */
-int kb_log_check(int argc, char **argv)
-{
-	struct kb_json js;
-	int ret;
-
-	kb_json_init(&js, stdout, true);
-	if (kb.json)
-		kb_json_array(&js, NULL);
-	ret = kb_each_arg(argc, argv, check_path, &js);
-	if (kb.json) {
-		kb_json_array_end(&js);
-		kb_json_finish(&js);
-	}
-	return ret;
+	kb_scan_release(&result->scan);
+	kb_problems_release(&result->problems);
+	free(result->bad_indexes);
 }

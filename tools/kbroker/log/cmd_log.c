@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* "kbroker log": its rows of the command table; see dump.c, check.c and compare.c. */
+/* "kbroker log": its rows of the command table; see dump.c, cmd_check.c and compare.c. */
 #include "backup/browse.h"
 #include "kbroker.h"
 #include "log/dir.h"

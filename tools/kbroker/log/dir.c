@@ -13,6 +13,8 @@
 
 #include "kbroker.h"
 #include "log/dir.h"
+#include "log/meta.h"
+#include "log/offsets.h"
 
 /* "00000000000000004711.log" -> 4711; -1 if it is no such name */
 static int64_t offset_of(const char *name, const char *suffix)
@@ -76,6 +78,7 @@ static void take_name(struct kb_logdir *dir, const char *name)
 	if (has_suffix(name, ".deleted") || has_suffix(name, ".cleaned") ||
 	    has_suffix(name, ".swap") || has_suffix(name, ".tmp"))
 		dir->leftovers++;
+	dir->swapping |= has_suffix(name, ".log.swap");
 	kb_markers_note(&dir->markers, name);
 }
 
@@ -100,13 +103,6 @@ static void take_path(struct kb_logdir *dir, const char *path)
 			*dash = '\0';
 		}
 	}
-	if (slash) {
-		char mark[PATH_MAX + 32];
-
-		*slash = '\0';
-		snprintf(mark, sizeof(mark), "%s/.kafka_cleanshutdown", real);
-		dir->clean = access(mark, F_OK) == 0;
-	}
 }
 
 static bool has_segment(const struct kb_logdir *dir, size_t sorted, int64_t base)
@@ -115,12 +111,16 @@ static bool has_segment(const struct kb_logdir *dir, size_t sorted, int64_t base
 }
 
 /* A start creates the segments that have entries in the journal and no file. */
-static void add_journalled(struct kb_logdir *dir)
+static void add_journalled(struct kb_logdir *dir, const char *top, uint64_t owner)
 {
 	size_t files = dir->segments_count;
 	int64_t base = -1;
 
-	kb_markers_resolve(&dir->markers, dir->path);
+	dir->clean = kb_file_exists(top, KB_CLEAN_FILE);
+	kb_markers_resolve(&dir->markers, dir->path, top, owner);
+	if (dir->markers.journal->blind && !dir->markers.problem && dir->partition >= 0 &&
+	    strcmp(dir->topic, KB_METADATA_TOPIC))
+		dir->markers.problem = kb_asprintf("its journal in %s is missing", top);
 	while ((base = kb_markers_next_segment(&dir->markers, base)) >= 0)
 		if (!has_segment(dir, files, base))
 			add_offset(&dir->segments, &dir->segments_count, base);
@@ -128,7 +128,7 @@ static void add_journalled(struct kb_logdir *dir)
 }
 
 /* Return: 0, or an errno with @dir empty. */
-static int list_dir(const char *path, struct kb_logdir *dir)
+static int list_files(const char *path, struct kb_logdir *dir)
 {
 	DIR *d = opendir(path);
 	struct dirent *ent;
@@ -150,8 +150,46 @@ static int list_dir(const char *path, struct kb_logdir *dir)
 	sort(dir->segments, dir->segments_count);
 	sort(dir->snapshots, dir->snapshots_count);
 	sort(dir->indexes, dir->indexes_count);
-	add_journalled(dir);
 	return 0;
+}
+
+static int list_dir(const char *path, struct kb_logdir *dir)
+{
+	int err = list_files(path, dir);
+	char *top, *name;
+	uint8_t id[16];
+
+	if (err)
+		return err;
+	top = realpath(path, NULL) ?: kb_strdup(path);
+	name = kb_asprintf("%s-%d", dir->topic, dir->partition);
+	add_journalled(dir, dirname(top),
+		       kb_topic_id_read(path, id) ? kbr_journal_owner(id, name) : 0);
+	free(name);
+	free(top);
+	return 0;
+}
+
+/**
+ * kb_logdir_open_as() - like kb_logdir_open(), for a log whose topic is known
+ * @top: the real path of the broker's directory
+ * @owner: kbr_journal_owner() of the log, or 0
+ * @absent: take the directory for empty
+ */
+int kb_logdir_open_as(const char *path, const char *top, uint64_t owner, bool absent,
+		      struct kb_logdir *dir)
+{
+	int err = 0;
+
+	memset(dir, 0, sizeof(*dir));
+	if (absent)
+		take_path(dir, path);
+	else
+		err = list_files(path, dir);
+	if (err)
+		return kb_fail(err, NULL, "cannot read directory %s: %s", path, strerror(err));
+	add_journalled(dir, top, owner);
+	return KB_OK;
 }
 
 /**
@@ -193,11 +231,40 @@ bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path)
 	return has_segment(dir, dir->segments_count, base_of(path));
 }
 
-/** kb_logdir_warn() - warn if the journal cannot restore the log */
+/* Does the log break off before the end that the journal requires? */
+static bool falls_short(const struct kb_logdir *dir)
+{
+	const struct kb_markers *markers = &dir->markers;
+	int64_t first = kb_markers_next_segment(markers, -1), end = 0;
+	size_t i = dir->segments_count;
+	struct kb_seg seg;
+	char *path;
+
+	if (!markers->required || (markers->count && !markers->journal->reader.damaged))
+		return false;
+	while (i) {
+		end = dir->segments[--i];
+		if (first < 0 || end <= first)
+			break;
+	}
+	for (; i < dir->segments_count && end < markers->required && dir->segments[i] <= end; i++) {
+		path = kb_logdir_file(dir, dir->segments[i], ".log");
+		if (kb_seg_open(dir, path, &seg) == KB_OK) {
+			while (kb_seg_next(&seg) > 0)
+				end = kbr_batch_last_offset(&seg.batch) + 1;
+			kb_seg_close(&seg);
+		}
+		free(path);
+	}
+	return end < markers->required;
+}
+
+/** kb_logdir_warn() - warn if a start cannot restore the log from the journal */
 void kb_logdir_warn(const struct kb_logdir *dir)
 {
-	if (dir->markers.problem)
-		kb_warn("%s may lack acknowledged records: %s", dir->path, dir->markers.problem);
+	if (dir->markers.problem || falls_short(dir))
+		kb_warn("%s may lack acknowledged records: %s", dir->path,
+			dir->markers.problem ?: "the journal shows that it was longer");
 }
 
 void kb_logdir_release(struct kb_logdir *dir)
@@ -222,6 +289,16 @@ void kb_logdir_release(struct kb_logdir *dir)
 char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suffix)
 {
 	return kb_asprintf("%s/%020" PRId64 "%s", dir->path, base, suffix);
+}
+
+/** kb_logdir_has() - does the file that kb_logdir_file() names exist? */
+bool kb_logdir_has(const struct kb_logdir *dir, int64_t base, const char *suffix)
+{
+	char *path = kb_logdir_file(dir, base, suffix);
+	bool has = access(path, F_OK) == 0;
+
+	free(path);
+	return has;
 }
 
 /**
@@ -287,7 +364,7 @@ ssize_t kb_read_at(int fd, void *buf, size_t len, off_t pos)
 }
 
 /* reads up to @len bytes at @pos; returns how many are there, -1 with seg->error */
-static ssize_t read_at(struct kb_seg *seg, void *buf, size_t len, off_t pos)
+ssize_t kb_seg_read(struct kb_seg *seg, void *buf, size_t len, off_t pos)
 {
 	ssize_t n;
 
@@ -308,7 +385,7 @@ static bool only_zeros(struct kb_seg *seg, off_t pos)
 	char buf[4096];
 	ssize_t n;
 
-	while ((n = read_at(seg, buf, sizeof(buf), pos)) > 0) {
+	while ((n = kb_seg_read(seg, buf, sizeof(buf), pos)) > 0) {
 		if (memcmp(buf, zeros, (size_t)n))
 			return false;
 		pos += n;
@@ -335,7 +412,7 @@ int kb_seg_next(struct kb_seg *seg)
 		seg->end = KB_SEG_COMPLETE;
 		return 0;
 	}
-	n = read_at(seg, head, sizeof(head), seg->pos);
+	n = kb_seg_read(seg, head, sizeof(head), seg->pos);
 	if (n < 0)
 		return -1;
 	ret = kbr_batch_decode(&seg->batch, head, (size_t)n);
@@ -355,7 +432,7 @@ int kb_seg_next(struct kb_seg *seg)
 		free(seg->data);
 		seg->data = kb_alloc(seg->room);
 	}
-	n = read_at(seg, seg->data, seg->batch.size, seg->pos);
+	n = kb_seg_read(seg, seg->data, seg->batch.size, seg->pos);
 	if (n < 0)
 		return -1;
 	if ((size_t)n < seg->batch.size) {
@@ -435,6 +512,25 @@ char *kb_file_read(const char *path, size_t max, size_t *len)
 	close(fd);
 	*len = done;
 	return buf;
+}
+
+/** kb_file_read_in() - kb_file_read() of the file @name in @dir */
+char *kb_file_read_in(const char *dir, const char *name, size_t *len)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	char *text = kb_file_read(path, KB_SMALL_FILE_MAX, len);
+
+	free(path);
+	return text;
+}
+
+bool kb_file_exists(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	bool exists = access(path, F_OK) == 0;
+
+	free(path);
+	return exists;
 }
 
 /**

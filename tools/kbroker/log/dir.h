@@ -27,6 +27,7 @@
  * @indexes: base offsets of the .index, .timeindex and .txnindex files (all kinds)
  * @indexes_count: number of @indexes
  * @leftovers: .deleted, .cleaned, .swap and .tmp files
+ * @swapping: a start has to complete a compaction, which may have removed segments already
  * @markers: the marker files that link this log to its entries in the broker's journal
  * @clean: the broker directory above has the mark of a clean stop
  */
@@ -41,16 +42,20 @@ struct kb_logdir {
 	int64_t *indexes;
 	size_t indexes_count;
 	size_t leftovers;
+	bool swapping;
 	struct kb_markers markers;
 	bool clean;
 };
 
 int kb_logdir_open(const char *path, struct kb_logdir *dir);
+int kb_logdir_open_as(const char *path, const char *top, uint64_t owner, bool absent,
+		      struct kb_logdir *dir);
 void kb_logdir_open_around(const char *path, struct kb_logdir *dir);
 bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path);
 void kb_logdir_warn(const struct kb_logdir *dir);
 void kb_logdir_release(struct kb_logdir *dir);
 char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suffix);
+bool kb_logdir_has(const struct kb_logdir *dir, int64_t base, const char *suffix);
 
 /** enum kb_seg_end - how a segment ends */
 enum kb_seg_end {
@@ -92,6 +97,7 @@ struct kb_seg {
 
 int kb_seg_open(const struct kb_logdir *dir, const char *path, struct kb_seg *seg);
 void kb_seg_open_memory(const char *path, const void *data, size_t len, struct kb_seg *seg);
+ssize_t kb_seg_read(struct kb_seg *seg, void *buf, size_t len, off_t pos);
 int kb_seg_next(struct kb_seg *seg);
 void kb_seg_close(struct kb_seg *seg);
 const char *kb_seg_end_text(enum kb_seg_end end);
@@ -100,6 +106,8 @@ const char *kb_seg_end_json(enum kb_seg_end end);
 ssize_t kb_read_at(int fd, void *buf, size_t len, off_t pos);
 /* Returns the contents of a small file, NUL-terminated; or NULL with errno set. */
 char *kb_file_read(const char *path, size_t max, size_t *len);
+char *kb_file_read_in(const char *dir, const char *name, size_t *len);
+bool kb_file_exists(const char *dir, const char *name);
 
 int64_t kb_be(const void *p, unsigned int bytes);
 const char *kb_codec_name(enum kbr_codec codec);
@@ -111,7 +119,7 @@ const char *kb_codec_name(enum kbr_codec codec);
 #define KB_SNAPSHOT_ENTRY 46
 #define KB_SMALL_FILE_MAX (64u << 20)
 
-/* dump.c, check.c, compare.c */
+/* dump.c, cmd_check.c, compare.c */
 int kb_log_dump(int argc, char **argv);
 int kb_log_check(int argc, char **argv);
 int kb_log_compare(int argc, char **argv);

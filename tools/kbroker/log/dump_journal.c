@@ -78,17 +78,17 @@ static void find_owners(struct listing *l)
 		qsort(l->owners, l->owners_count, sizeof(*l->owners), by_token);
 }
 
-static void print_entry(const struct listing *l, const struct kb_journal_entry *entry)
+/* Begin the line or the object of an entry or a receipt. */
+static void print_token(const struct listing *l, const char *label, uint64_t number)
 {
-	const struct owner key = { .token = entry->token }, *owner = NULL;
+	const struct owner key = { .token = number }, *owner = NULL;
 	char token[17];
 
 	if (l->owners_count)
 		owner = bsearch(&key, l->owners, l->owners_count, sizeof(key), by_token);
-	snprintf(token, sizeof(token), "%016" PRIx64, entry->token);
+	snprintf(token, sizeof(token), "%016" PRIx64, number);
 	if (!kb.json) {
-		printf("    token %s\tlog %s\tsegment %" PRId64 "\tposition %" PRIu32 "\tbytes %" PRIu32 "\n", token,
-		       owner ? owner->name : "-", entry->base, entry->pos, entry->len);
+		printf("    %s %s\tlog %s", label, token, owner ? owner->name : "-");
 		return;
 	}
 	kb_json_object(l->js, NULL);
@@ -97,50 +97,74 @@ static void print_entry(const struct listing *l, const struct kb_journal_entry *
 		kb_json_string(l->js, "log", owner->name);
 	else
 		kb_json_null(l->js, "log");
+}
+
+static void print_entry(const struct listing *l, const struct kb_journal_entry *entry)
+{
+	print_token(l, "token", entry->token);
+	if (!kb.json) {
+		printf("\tsegment %" PRId64 "\tposition %" PRIu32 "\tbytes %" PRIu32 "\n",
+		       entry->base, entry->pos, entry->len);
+		return;
+	}
 	kb_json_s64(l->js, "segment", entry->base);
 	kb_json_s64(l->js, "position", entry->pos);
 	kb_json_s64(l->js, "bytes", entry->len);
 	kb_json_object_end(l->js);
 }
 
-/* Print the round that begins with entry number @first. Return: the number of its last entry. */
-static size_t print_round(const struct listing *l, size_t first)
+static void print_receipt(const struct listing *l, const struct kbr_journal_receipt *receipt)
 {
-	const struct kb_journal_entry *entries = l->journal->entries;
-	uint32_t pos = entries[first].at - KBR_JOURNAL_ENTRY_LEN - KBR_JOURNAL_ROUND_LEN;
-	uint32_t end = entries[first].at + entries[first].len;
-	size_t last = first;
+	char owner[17];
 
-	/* The entries of a round have nothing between them. */
-	while (last + 1 < l->journal->count && entries[last + 1].file == l->file &&
-	       entries[last + 1].at == end + KBR_JOURNAL_ENTRY_LEN)
-		end += KBR_JOURNAL_ENTRY_LEN + entries[++last].len;
+	snprintf(owner, sizeof(owner), "%016" PRIx64, (uint64_t)receipt->owner);
+	print_token(l, "receipt", receipt->token);
+	if (!kb.json) {
+		printf("\towner %s\tend %" PRId64 "\n", owner, (int64_t)receipt->end);
+		return;
+	}
+	kb_json_string(l->js, "owner", owner);
+	kb_json_s64(l->js, "end_offset", receipt->end);
+	kb_json_object_end(l->js);
+}
+
+static void print_round(const struct listing *l, const struct kb_journal_round *round)
+{
+	size_t i;
+
 	if (kb.json) {
 		kb_json_object(l->js, NULL);
-		kb_json_s64(l->js, "position", pos);
-		kb_json_s64(l->js, "bytes", end - pos);
-		kb_json_array(l->js, "entries");
+		kb_json_s64(l->js, "position", round->pos);
+		kb_json_s64(l->js, "bytes", round->len);
+		kb_json_array(l->js, "receipts");
 	} else {
-		printf("  round at %" PRIu32 "\tbytes %" PRIu32 "\tentries %zu\n", pos, end - pos, last - first + 1);
+		printf("  round at %" PRIu32 "\tbytes %" PRIu32 "\tentries %zu\n", round->pos,
+		       round->len, round->entries);
 	}
-	for (; first <= last; first++)
-		print_entry(l, &entries[first]);
+	for (i = 0; i < round->receipts; i++)
+		print_receipt(l, &l->journal->receipts[round->receipt + i]);
+	if (kb.json) {
+		kb_json_array_end(l->js);
+		kb_json_array(l->js, "entries");
+	}
+	for (i = 0; i < round->entries; i++)
+		print_entry(l, &l->journal->entries[round->entry + i]);
 	if (kb.json) {
 		kb_json_array_end(l->js);
 		kb_json_object_end(l->js);
 	}
-	return last;
 }
 
 static void print_header(const struct listing *l, const char *path)
 {
 	const struct kbr_journal_header *header = &l->journal->reader.header[l->file];
+	bool derived = l->journal->reader.derived[l->file];
 	char id[9];
 
 	snprintf(id, sizeof(id), "%08" PRIx32, header->id);
 	if (kb.json) {
 		kb_json_string(l->js, "file", path);
-		kb_json_bool(l->js, "header_ok", header->id);
+		kb_json_bool(l->js, "header_ok", header->id && !derived);
 	}
 	if (kb.json && header->id) {
 		kb_json_string(l->js, "journal", id);
@@ -149,6 +173,8 @@ static void print_header(const struct listing *l, const char *path)
 	} else if (header->id) {
 		kb_section("%s  lap %" PRIu64 " of journal %s, blocks of %" PRIu32 " bytes", path,
 			   (uint64_t)header->lap, id, header->block);
+		if (derived)
+			puts("  the header is damaged, but follows from that of the other file");
 	} else if (!kb.json) {
 		kb_section("%s  no valid header", path);
 	}
@@ -157,19 +183,22 @@ static void print_header(const struct listing *l, const char *path)
 static void print_lap(const struct listing *l, const char *path)
 {
 	const struct kbr_journal_reader *reader = &l->journal->reader;
-	uint32_t hole = reader->hole[l->file];
+	uint32_t hole = reader->hole[l->file], torn = reader->torn[l->file];
 	size_t i;
 
 	print_header(l, path);
 	if (kb.json)
 		kb_json_array(l->js, "rounds");
-	for (i = 0; i < l->journal->count && !ferror(stdout); i++)
-		if (l->journal->entries[i].file == l->file)
-			i = print_round(l, i);
+	for (i = 0; i < l->journal->rounds_count && !ferror(stdout); i++)
+		if (l->journal->rounds[i].file == l->file)
+			print_round(l, &l->journal->rounds[i]);
+	if (torn && !hole && !kb.json)
+		printf("  the last round, at position %" PRIu32 ", has a wrong checksum\n", torn);
 	if (kb.json) {
 		kb_json_array_end(l->js);
 		kb_json_bool(l->js, "damaged", reader->damaged);
 		kb_json_known(l->js, "damage_position", hole ? (int64_t)hole : -1);
+		kb_json_known(l->js, "torn_position", torn ? (int64_t)torn : -1);
 	} else if (hole) {
 		printf("  the journal is damaged: no valid round is at position %" PRIu32 "\n", hole);
 	} else if (reader->damaged && reader->header[l->file].id) {

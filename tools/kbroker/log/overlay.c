@@ -9,8 +9,12 @@
 
 #include "codec/crc32c.h"
 #include "kbroker.h"
+#include "log/array.h"
 #include "log/dir.h"
+#include "log/meta.h"
 #include "log/overlay.h"
+
+#define BLOCK	4096
 
 /* ---- a directory ---- */
 
@@ -18,10 +22,8 @@ void kb_markers_note(struct kb_markers *markers, const char *name)
 {
 	uint64_t token = kbr_journal_marker_parse(name);
 
-	if (!token)
-		return;
-	markers->tokens = kb_realloc(markers->tokens, (markers->count + 1) * sizeof(token));
-	markers->tokens[markers->count++] = token;
+	if (token)
+		*kb_push(markers->tokens, markers->files) = token;
 }
 
 static char *marker_path(const struct kb_markers *markers, uint64_t token)
@@ -39,26 +41,82 @@ static bool is_gone(const struct kb_markers *markers, uint64_t token)
 	return gone;
 }
 
-void kb_markers_resolve(struct kb_markers *markers, const char *dir)
+static bool is_foreign(const struct kb_markers *markers, uint64_t token, uint64_t owner)
 {
-	char *above, *real;
+	size_t len;
+	char *path = marker_path(markers, token);
+	char *content = kb_file_read(path, KBR_JOURNAL_MARKER_LEN, &len);
+	bool foreign = owner && content && kbr_journal_marker_is_foreign(owner, content, len);
+
+	free(content);
+	free(path);
+	return foreign;
+}
+
+static void claim(struct kb_markers *markers, uint64_t token, int64_t usable, int64_t required)
+{
+	size_t i = 0;
+
+	while (i < markers->claims_count && markers->claims[i].token != token)
+		i++;
+	if (i == markers->claims_count)
+		kb_push(markers->claims, markers->claims_count)->token = token;
+	markers->claims[i].usable = MAX(markers->claims[i].usable, usable);
+	if (!markers->settled)
+		markers->required = MAX(markers->required, required);
+}
+
+static void judge_marker(struct kb_markers *markers, size_t i, const struct kb_meta *meta)
+{
+	uint64_t token = markers->tokens[i];
+	struct kb_journal_token sum = kb_journal_token(markers->journal, token);
+	bool stale = !meta->announced || (meta->journal && token >> 32 != meta->journal);
+
+	claim(markers, token, stale ? 0 : INT64_MAX, MAX(sum.synced, stale ? sum.end : sum.begun));
+	if (!stale) {
+		markers->tokens[i] = markers->tokens[markers->count];
+		markers->tokens[markers->count++] = token;
+	}
+	if (markers->settled || markers->problem)
+		return;
+	markers->problem = kb_journal_problem(markers->journal, token);
+	if (markers->problem)
+		markers->unrestored = marker_path(markers, token);
+}
+
+/* The last round has no receipt yet. Under an older token, such a round may have been cut off. */
+static void judge_receipts(struct kb_markers *markers, uint64_t owner)
+{
+	const struct kb_journal *journal = markers->journal;
+	size_t i = journal->tokens_count;
+	bool newest = !markers->count;
+
+	while (owner && i--) {
+		const struct kb_journal_token *sum = &journal->tokens[i];
+
+		if (sum->owner != owner)
+			continue;
+		newest &= sum->owned == sum->synced;
+		claim(markers, sum->token, newest ? INT64_MAX : sum->owned, sum->owned);
+		newest = false;
+	}
+}
+
+void kb_markers_resolve(struct kb_markers *markers, const char *dir, const char *top,
+			uint64_t owner)
+{
+	struct kb_meta meta;
 	size_t i;
 
 	markers->dir = dir;
-	if (!markers->count)
-		return;
-	above = kb_asprintf("%s/..", dir);
-	real = realpath(above, NULL);
-	markers->journal = kb_journal_get(real ?: above, markers->tokens[0]);
-	free(real);
-	free(above);
-	for (i = 0; i < markers->count && !markers->problem; i++) {
-		if (is_gone(markers, markers->tokens[i]))
-			continue;
-		markers->problem = kb_journal_problem(markers->journal, markers->tokens[i]);
-		if (markers->problem)
-			markers->unrestored = marker_path(markers, markers->tokens[i]);
-	}
+	kb_meta_read(top, &meta);
+	markers->settled = !meta.announced && kb_file_exists(top, KB_CLEAN_FILE);
+	markers->journal = kb_journal_get(top, markers->files ? markers->tokens[0] : 0);
+	for (i = 0; i < markers->files; i++)
+		if (!is_gone(markers, markers->tokens[i]) &&
+		    !is_foreign(markers, markers->tokens[i], owner))
+			judge_marker(markers, i, &meta);
+	judge_receipts(markers, owner);
 }
 
 int64_t kb_markers_next_segment(const struct kb_markers *markers, int64_t base)
@@ -76,10 +134,24 @@ int64_t kb_markers_next_segment(const struct kb_markers *markers, int64_t base)
 	return next;
 }
 
+bool kb_markers_is_torn(const struct kb_markers *markers, int64_t offset)
+{
+	const struct kb_journal *journal = markers->journal;
+	size_t i, at;
+
+	for (i = 0; i < markers->count; i++)
+		for (at = 0; at < journal->torn_count; at++)
+			if (journal->torn[at].token == markers->tokens[i] &&
+			    journal->torn[at].first == offset)
+				return true;
+	return false;
+}
+
 void kb_markers_release(struct kb_markers *markers)
 {
 	kb_journal_put(markers->journal);
 	free(markers->tokens);
+	free(markers->claims);
 	free(markers->problem);
 	free(markers->unrestored);
 }
@@ -168,9 +240,29 @@ static size_t find_entry(const struct kb_overlay *overlay, off_t pos)
 	return lo;
 }
 
-ssize_t kb_overlay_read(const struct kb_overlay *overlay, int fd, char *buf, size_t len, off_t pos)
+static ssize_t read_file(struct kb_overlay *overlay, int fd, char *buf, size_t len, off_t pos)
 {
 	ssize_t got = kb_read_at(fd, buf, len, pos);
+	size_t done, part;
+	off_t size;
+
+	if (got >= 0 || errno != EIO || !overlay->tolerant)
+		return got;
+	size = lseek(fd, 0, SEEK_END);
+	len = (size_t)MIN((off_t)len, MAX(size - pos, 0));
+	for (done = 0; done < len; done += part) {
+		part = MIN(len - done, BLOCK - ((size_t)pos + done) % BLOCK);
+		if (kb_read_at(fd, buf + done, part, pos + (off_t)done) == (ssize_t)part)
+			continue;
+		memset(buf + done, 0, part);
+		overlay->unreadable = true;
+	}
+	return (ssize_t)len;
+}
+
+ssize_t kb_overlay_read(struct kb_overlay *overlay, int fd, char *buf, size_t len, off_t pos)
+{
+	ssize_t got = read_file(overlay, fd, buf, len, pos);
 	off_t end = MIN(pos + (off_t)len, overlay->end), from, to;
 	const struct kb_journal_entry *entry;
 	const char *bytes;

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* A broker's checkpoint files, which have an offset for each log. */
+#ifndef KBROKER_TOOL_LOG_OFFSETS_H
+#define KBROKER_TOOL_LOG_OFFSETS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define KB_METADATA_TOPIC	"__cluster_metadata"
+#define KB_METADATA_LOG		KB_METADATA_TOPIC "-0"
+
+enum kb_checkpoint {
+	KB_RECOVERY_POINTS,
+	KB_LOG_STARTS,
+	KB_CLEANED,
+	KB_WATERMARKS,
+	KB_CHECKPOINTS,
+};
+
+extern const char *const kb_checkpoint_files[KB_CHECKPOINTS];
+
+struct kb_offset_row {
+	const char *topic;
+	int32_t partition;
+	int64_t offset;
+};
+
+/**
+ * struct kb_offset_table - a checkpoint file
+ * @error: errno if a start ignores the file, which then has no rows; EBADMSG: it is damaged
+ * @summed: it has a checksum, which Kafka and versions up to 0.4.0 do not write
+ * @text: holds the names
+ * @rows: sorted by topic and partition
+ * @count: number of @rows
+ */
+struct kb_offset_table {
+	int error;
+	bool summed;
+	char *text;
+	struct kb_offset_row *rows;
+	size_t count;
+};
+
+void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_offset_table *table);
+/** kb_offset_table_find() - the offset of a log; 0 if it has none */
+int64_t kb_offset_table_find(const struct kb_offset_table *table, const char *topic, int32_t index);
+/** kb_offset_table_print() - the text of a file with @rows and a checksum, to be freed */
+char *kb_offset_table_print(const struct kb_offset_row *rows, size_t count);
+void kb_offset_table_release(struct kb_offset_table *table);
+
+#endif /* KBROKER_TOOL_LOG_OFFSETS_H */
