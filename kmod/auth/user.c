@@ -382,7 +382,8 @@ static int kbr_users_parse(struct kbr_users *users, char *text, struct kbr_refus
 	}
 	if (err == -EBADMSG)
 		return kbr_refuse(why, err, 0, "line %u of " KBR_USERS_FILE
-				  " is malformed; delete the line and users.required, or restore the file", number);
+				  " is malformed: restore the file, or see kbroker-repair(8)",
+				  number);
 	return err;
 }
 

@@ -335,8 +335,8 @@ int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *w
 	for (i = 0; i < ARRAY_SIZE(hidden); i++)
 		if (kbr_checkpoint_private_lost(broker->dir, hidden[i]))
 			return kbr_refuse(why, -ENOENT, 0,
-					  "%s is missing: copy the hidden files, too, or remove %s%s to start without it",
-					  hidden[i], hidden[i] + 1, KBR_REQUIRED_SUFFIX);
+					  "%s is missing: copy the hidden files, too, or %s",
+					  hidden[i], "see kbroker-repair(8)");
 	return 0;
 }
 

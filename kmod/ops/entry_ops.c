@@ -403,7 +403,7 @@ static int kbr_entries_skip_head(char **text, size_t len, struct kbr_refusal *wh
 damaged:
 	return kbr_refuse(why, -EBADMSG, 0,
 			  KBR_ENTRIES_FILE
-			  " is damaged: restore it, or remove it and entries.required, and set quotas, mappings and group configs again");
+			  " is damaged: restore it, or see kbroker-repair(8)");
 }
 
 static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, struct kbr_refusal *why)
@@ -425,7 +425,7 @@ static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, 
 	}
 	if (err == -EINVAL || err == -EOPNOTSUPP)
 		return kbr_refuse(why, err, 0, "line %d of " KBR_ENTRIES_FILE
-				  " is malformed: restore the file, or remove it and set quotas, mappings and group configs again",
+				  " is malformed: restore the file, or see kbroker-repair(8)",
 				  number);
 	return err;
 }

@@ -73,8 +73,8 @@ int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_checkpoint_private_check(broker->dir, files[i], strict);
 		if (err == -EBADMSG)
 			kbr_refuse(why, err, 0,
-				   "%s is damaged or outdated: restore it, or remove %s.required to accept it",
-				   files[i], files[i] + 1);
+				   "%s is damaged or outdated: see kbroker-repair(8)",
+				   files[i]);
 	}
 	return err;
 }

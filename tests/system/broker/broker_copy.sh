@@ -27,8 +27,9 @@ check_fails "its start" 'is missing.*hidden' kbroker broker start --dir $new
 for file in users acls entries; do
 	copy "$T_DIR"/.
 	rm $new/.$file
-	check_fails "a copy without .$file" "\\.$file is missing.*$file\\.required" kbroker broker start --dir $new
-	rm -f $new/$file.required
+	check_fails "a copy without .$file" "\\.$file is missing.*kbroker-repair" \
+		kbroker broker start --dir $new
+	check "a repair does without it" kbroker repair --dir $new --yes --accept-loss $file
 	check "starts once that is accepted" kbroker broker start --dir $new
 done
 copy "$T_DIR"/.
