@@ -1174,6 +1174,8 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	if (rec->epochs_lost && log->end > log->start) {
 		struct kbr_replay replay = { .log = log, .note = kbr_recovery_note_epoch };
 
+		/* The epochs from above the recovery point would hide the earlier ones. */
+		kbr_log_set_epochs_locked(log, NULL);
 		err = kbr_recovery_replay(&replay, log->start);
 		if (err)
 			return err;
