@@ -17,7 +17,7 @@ import tempfile
 from pathlib import Path
 
 from mkbroker import META, METADATA, Broker, crc32c, data, marker, topic_id
-from mklog import BLOCK, split
+from mklog import BLOCK, split, with_crc
 from tap import equal, plan, say
 
 WORK = Path(tempfile.mkdtemp())
@@ -233,6 +233,23 @@ def transactions():
     case("a lost record ends no transaction", "1 to 1 are lost", [0], 3)
 
 
+def transactional_ids():
+    def written(offset, producer):
+        body = data(offset, producer)[21:]
+        return data(offset, producer)[:17] + with_crc(body[:30] + b"\0\1" + body[32:])
+
+    states = [data(at, key=b"\0\0\0\1" + name, value=struct.pack(">hqh", 0, producer, epoch))
+              for at, (name, producer, epoch) in enumerate(
+                  ((b"a", 5, 0), (b"b", 6, 0), (b"a", 5, 1), (b"b", 6, 1)))]
+    broker = Broker(TOP, [written(0, 5), written(1, 6), marker(2, 5, True), marker(3, 6, True)],
+                    __transaction_state=[states])
+    flip(broker.file(topic="__transaction_state"), -2)
+    case("a lost producer epoch", "3 to 3 are lost", [0, 1], 4)
+    expect("deletes only its transactional id",
+           kbroker("log", "dump", TOP / "__transaction_state-0", "--format", r"%o %k %S\n"), 0,
+           r"\n2 ....a 12\n4 ....b -1\n$")
+
+
 def lose_metadata():
     shutil.rmtree(plain().top / f"{METADATA}-0")
 
@@ -353,7 +370,7 @@ def main():
         subprocess.run(("cc", "-shared", "-fPIC", "-o", WORK / "bad_disk.so",
                         Path(__file__).with_name("bad_disk.c")), check=True)
         for part in (command_line, segments, journal, transactions, metadata, small_files, node,
-                     deleted_topics, interruptions):
+                     transactional_ids, deleted_topics, interruptions):
             part()
     finally:
         shutil.rmtree(WORK)

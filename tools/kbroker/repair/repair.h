@@ -15,6 +15,7 @@
 #include "repair/disk.h"
 
 #define KB_GROUPS_TOPIC		"__consumer_offsets"
+#define KB_TXN_TOPIC		"__transaction_state"
 #define KB_SEGMENT_NAME_SIZE	32
 
 /** struct kb_ending - a transaction marker that takes one of the lost offsets */
@@ -33,6 +34,7 @@ struct kb_ending {
  * @endings_count: number of @endings
  * @appendix: batches that are appended
  * @appendix_len: their bytes
+ * @appended: their number
  */
 struct kb_log_plan {
 	const struct kb_log *log;
@@ -43,6 +45,7 @@ struct kb_log_plan {
 	size_t endings_count;
 	char *appendix;
 	size_t appendix_len;
+	int64_t appended;
 };
 
 /** struct kb_repair_step - a line of the plan; @left: it says why something is not done */
@@ -102,11 +105,13 @@ int kb_accept_check(const struct kb_repair *r);
 bool kb_accepts_log(const struct kb_log *log);
 bool kb_accepts_file(enum kb_rights_file which);
 
-/* plan.c, with ends.c, endings.c and topics.c */
+/* plan.c, with ends.c, endings.c, topics.c and txn_ids.c */
 int kb_plan_logs(struct kb_repair *r);
 int kb_plan_ends(struct kb_repair *r);
 int kb_plan_endings(struct kb_repair *r, struct kb_log_plan *plan);
 void kb_plan_topics(struct kb_repair *r, struct kb_log_plan *plan);
+int kb_plan_txn_ids(struct kb_repair *r);
+void kb_plan_append(struct kb_log_plan *plan, struct kbr_record rec);
 void kb_log_plan_release(struct kb_log_plan *plan);
 
 /* rewrite.c, with aside.c and replay.c */

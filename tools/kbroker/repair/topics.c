@@ -4,7 +4,6 @@
  * away or raised the retention, so each one in doubt is replaced by the most careful settings.
  */
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include <linux/kbroker_netlink.h>
 
@@ -18,14 +17,12 @@
  * struct change - a record that is being made
  * @r: the repair
  * @plan: that of the metadata log
- * @offset: of the record
  * @subject: for the plan's lines
  * @entry: the record's contents, with an array of configs of its own
  */
 struct change {
 	struct kb_repair *r;
 	struct kb_log_plan *plan;
-	int64_t offset;
 	char *subject;
 	struct kb_metadata_entry entry;
 };
@@ -44,22 +41,10 @@ static void begin(struct change *c, const struct kb_metadata_entry *from)
 
 static void append(struct change *c)
 {
-	struct kb_log_plan *plan = c->plan;
-	struct kbr_batch_builder builder;
-	size_t len, room;
-	char *value = kb_metadata_encode(&c->entry, &len), *batch;
-	const struct kbr_record rec = {
-		.timestamp = kb_now_ms(), .value = (u8 *)value, .value_len = len,
-	};
+	size_t len;
+	char *value = kb_metadata_encode(&c->entry, &len);
 
-	room = len + 2 * KBR_BATCH_HEADER_LEN;
-	plan->appendix = kb_realloc(plan->appendix, plan->appendix_len + room);
-	batch = plan->appendix + plan->appendix_len;
-	kbr_batch_builder_init(&builder, batch, room);
-	if (kbr_batch_builder_add(&builder, &rec))
-		abort();
-	plan->appendix_len += kbr_batch_builder_finish(&builder);
-	kbr_batch_stamp(batch, c->offset++, MAX(plan->found.scan.epoch, 0));
+	kb_plan_append(c->plan, (struct kbr_record){ .value = (u8 *)value, .value_len = len });
 	free(c->entry.configs);
 	free(c->subject);
 	free(value);
@@ -107,7 +92,7 @@ static void make_private(struct change *c)
 
 static bool is_internal(const char *name)
 {
-	return !strcmp(name, KB_GROUPS_TOPIC) || !strcmp(name, "__transaction_state");
+	return !strcmp(name, KB_GROUPS_TOPIC) || !strcmp(name, KB_TXN_TOPIC);
 }
 
 static void secure_topic(struct change *c)
@@ -165,8 +150,6 @@ void kb_plan_topics(struct kb_repair *r, struct kb_log_plan *plan)
 	struct change c = { r, plan };
 	size_t i;
 
-	kb_scan_extend(&plan->found.scan, plan->log->offset[KB_LOG_STARTS]);
-	c.offset = plan->found.scan.next;
 	for (i = 0; i < inv->metadata.count; i++) {
 		entry = &inv->metadata.entries[i];
 		if (!entry->doubtful || entry->type == KB_RECORD_DELETION ||
