@@ -202,7 +202,8 @@ def main(nodes):
     say(comes_true(lambda: "failed" in state(leader, "alone")), "it is damaged: it fails")
     say(not glob.glob(f"{leader.dir}/alone-0.*-delete") and len(segments(leader, "alone")) > 2, "its log is kept")
     say(comes_true(lambda: lost(nodes[0], "alone") == [(leader.id, "waiting")]), "the cluster's status tells of it")
-    say("LOST LOGS" in status(nodes[1]), "and what to do")
+    advice = status(nodes[1])
+    say("LOST LOGS" in advice and "kbroker repair" in advice, "and what to do")
     more()
 
 

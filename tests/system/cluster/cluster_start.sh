@@ -42,6 +42,12 @@ kbroker broker stop --now
 sed -i.whole '/^broker.tls/,$d' $daemon/daemon.conf
 check_fails "a daemon.conf that is cut short opens no listener" "cut short" kbroker cluster start
 mv $daemon/daemon.conf{.whole,}
+cp "$T_DIR/meta.properties" "$T_TMP"
+for damage in 's/=.*/=AAECAwQFBgcICQoLDA0ODw/' d; do
+	sed -i "/^cluster.id=/$damage" "$T_DIR/meta.properties"
+	check_fails "a wrong cluster.id is noticed: $damage" "kbroker repair" kbroker cluster start
+done
+cp "$T_TMP/meta.properties" "$T_DIR"
 cat >/etc/kbroker/kbroker.conf <<END
 log.dirs=/nowhere
 listeners=SASL_SSL://:9092,SSL://127.0.0.1:9093

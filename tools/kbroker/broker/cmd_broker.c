@@ -162,6 +162,18 @@ static int check_node_id(const char *name, const char *daemon, const char *dir)
 		       daemon, dir, theirs);
 }
 
+static int check_meta(const char *name, const char *daemon, const char *dir, const char *cluster)
+{
+	char ours[64];
+
+	kb_read_key(daemon, "daemon.conf", "cluster.id", ours, sizeof(ours));
+	if (!ours[0] || !strcmp(ours, cluster))
+		return KB_OK;
+	return kb_fail(EBADMSG, "mount the right disk; if this is it, run 'kbroker repair'",
+		       "cannot start broker %s: %s/meta.properties lacks this node's cluster.id %s",
+		       name, dir, ours);
+}
+
 /* The line that the commands write last comes after those that protect the node's listener. */
 static int check_daemon_conf(const char *name, const char *daemon)
 {
@@ -189,7 +201,8 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 	if (!daemon)
 		return KB_OK;
 	if (cluster[0])
-		return check_node_id(name, daemon, dir) ?: check_daemon_conf(name, daemon);
+		return check_node_id(name, daemon, dir) ?: check_daemon_conf(name, daemon) ?:
+		       check_meta(name, daemon, dir, cluster);
 	if (kb_adopt_is_unfinished(daemon))
 		return kb_fail(EBUSY, "run it again: it starts the broker, with all its topics",
 			       "cannot start broker %s: 'kbroker cluster init' has not finished", name);
@@ -198,6 +211,8 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 	kb_fail(ENOTEMPTY, hint,
 		"cannot start broker %s: this node belongs to a cluster (see %s), but %s does not contain its broker's data",
 		name, daemon, dir);
+	if (kb_daemon_has(dir, "__cluster_metadata-0"))
+		kb_remark("if only its meta.properties is damaged, 'kbroker repair' restores that");
 	free(hint);
 	return KB_REFUSED;
 }

@@ -267,7 +267,7 @@ static void print_lost(const struct kbd_message *msg)
 	if (waiting)
 		printf("A partition in state 'waiting' has lost a log, and no running broker has all of its committed\n"
 		       "records. Start the other brokers that are in sync or eligible. If there are none, see\n"
-		       "LOST LOGS in kbroker-cluster(8).\n");
+		       "LOST LOGS in kbroker-cluster(8): 'kbroker repair' saves what is intact.\n");
 }
 
 static void print_warnings(const struct count *count)

@@ -11,6 +11,10 @@
 /* The default replication factor of a topic, if the cluster has at least this many brokers */
 #define USUAL_FACTOR	3
 #define START		"kbroker cluster start"
+#define LOST_LOG \
+	"Partition %s/%u has lost a log, and no active broker has all of its records. " \
+	"If no other replica has them, 'kbroker repair' saves the intact ones. " \
+	"See LOST LOGS in kbroker-cluster(8)."
 
 /**
  * struct some - the partitions that have a certain problem
@@ -300,8 +304,7 @@ static void judge_controller(struct kbd_buf *buf, const struct kbd_state *state,
 		report(buf, KBD_FOUND_RECOVERING, KBD_NO_BROKER, NULL,
 		       "The cluster is being recovered. No partition has a leader until all brokers have started and reported their logs.");
 	if (facts->lost.topic)
-		report(buf, KBD_FOUND_LOST_LOG, KBD_NO_BROKER, NULL,
-		       "Partition %s/%u has lost a log, and no active broker has all of its records. See LOST LOGS in kbroker-cluster(8).",
+		report(buf, KBD_FOUND_LOST_LOG, KBD_NO_BROKER, NULL, LOST_LOG,
 		       facts->lost.topic->name, facts->lost.partition);
 }
 
