@@ -99,7 +99,7 @@ class Backup(Site):
                 self.fault(WRONG, text)
             if self.ledger.missing(topic, log):
                 lost.append(topic)
-        if not done.status:
+        if not done.status and not options:
             rights = self.must("user", "list"), self.must("acl", "list")
             if any("mallory" in text for text in rights):
                 self.fault(WRONG, "a restore ends with 0, and brings back revoked rights")
@@ -113,7 +113,7 @@ class Backup(Site):
     def judge_restore(self):
         kind = self.cell.kind.name
         verified = self.command(*self.on_place("backup verify"))
-        done, lost = self.restore(*["--skip-damaged"] * (kind in ("object", "list")))
+        done, lost = self.restore()
         if lost and not verified.status:
             self.fault(SILENT, "verify ends with 0, though a restore lacks records")
         if kind in ("object", "list"):
@@ -122,6 +122,8 @@ class Backup(Site):
             elif lost and not all(lost[0] in each.text and "offset" in each.text
                                   for each in (verified, done)):
                 self.fault(SILENT, "a report lacks the topic or the offsets")
+            if self.restore("--skip-damaged")[0].status:
+                self.fault(DESTROYED, "the objects behind the damage cannot be restored")
         elif kind == "key":
             self.put_back()
         elif kind != "manifest-new" and (lost or done.status):
@@ -160,7 +162,7 @@ class LongBackup(Backup):
     def begin_place(self):
         """A list takes 16 objects that are not merged. So each is larger than all later ones
         together, or one of the last seven, and a full one follows."""
-        for size in [1024 << shift for shift in range(8, -1, -1)] + [0] * 7 + [8 << 20]:
+        for size in [2048 << shift for shift in range(8, -1, -1)] + [0] * 7 + [8 << 20]:
             good(self.ledger.write(self.client, "orders", size))
             self.back_up()
 

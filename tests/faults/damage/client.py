@@ -76,7 +76,7 @@ class Client:
 
     def __init__(self, addresses, login=None, patient=False):
         self.addresses, self.login, self.patient = list(addresses), login, patient
-        self.conns = {}
+        self.conns, self.seconds = {}, PATIENCE
 
     def close(self):
         while self.conns:
@@ -108,7 +108,7 @@ class Client:
                     return got[:1 + fields]
                 waits |= got[0] in (LOADING, CONCURRENT)
             waited = time.monotonic() - begin
-            if not waits or waited > PATIENCE:
+            if not waits or waited > self.seconds:
                 return got[:1 + fields]
             time.sleep(0.002 + waited / 4)
 

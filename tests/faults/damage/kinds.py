@@ -208,7 +208,7 @@ SAMPLE = """
 standalone/*/removed/stopped standalone/*/bit-middle/cut standalone/segment-last/*/running
 standalone/journal/*/cut node/segment-last/*/cut node/journal/removed node/metadata/bit-middle
 daemon/raft-*/bit-middle/stopped follower/*/emptied forwarder/*/emptied backup/*/bit-middle
-encrypted/*/emptied
+encrypted/*/emptied history/*/removed
 """.split()
 
 

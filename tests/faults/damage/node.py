@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The cells of one node of three. The damaged node has founded the cluster and leads all
-partitions. All nodes stop at the same time, so it is still in sync and may be elected."""
+partitions. All nodes stop at the same time, and it starts last. At the end it leads again."""
 import contextlib
 import os
 import pathlib
@@ -70,7 +70,7 @@ class Node(BrokerSite):
         history.live(self)
 
     def start(self, numbers=(0, 1, 2)):
-        """Return the result of the damaged node's start. As the last, it stays eligible."""
+        """Return the result of the damaged node's start."""
         self.client.close()
         for number in numbers[1:]:
             self.must(*self.cluster(number, "start"))
@@ -110,7 +110,7 @@ class Node(BrokerSite):
             if not self.cell:
                 self.command(*self.cluster(0, "reassign", *(f"{topic}/0" for topic in leaders),
                                            "--replicas", "1,2,3"))
-            if set(leaders.values()) == {1}:
+            if {leader for topic, leader in leaders.items() if topic != "gone"} == {1}:
                 return True
             self.command(*self.cluster(0, "elect"))
             return False
@@ -190,7 +190,11 @@ class Node(BrokerSite):
             self.start((0,))
         if self.passes(self.unhealed):
             self.undelete()
-            self.passes(self.unserved, *[self.unhealed] * ("gone" in self.topics))
+            if "gone" not in self.topics or self.passes(self.unhealed):
+                # Only a leader uses its indexes and its state of producers and groups.
+                self.lead()
+                if self.serves():
+                    self.passes(self.unserved)
 
     def judge(self):
         self.reach_moment()

@@ -108,8 +108,10 @@ class Standalone(BrokerSite):
 
     # --- the rules ---
 
-    def visit(self, may_wait):
+    def visit(self, may_wait, repaired=False):
         """Be the broker's clients. Return what is lost, what else fails, and the logs."""
+        # A coordinator whose log is offline says that it is loading, until the repair.
+        self.client.seconds = 0.5 if may_wait & set(INTERNAL) and not repaired else PATIENCE
         # Retention gets its turn to act on the damaged file.
         time.sleep(2 * UPKEEP)
         logs = self.read()
@@ -206,7 +208,7 @@ class Standalone(BrokerSite):
             self.fault(DESTROYED, "the broker does not start after the repair")
             return
         self.said += text + started.text + self.undelete()
-        lost, failed, logs = self.visit({*self.topics, *INTERNAL, RIGHTS})
+        lost, failed, logs = self.visit({*self.topics, *INTERNAL, RIGHTS}, repaired=True)
         # Without its file, a deleted topic has neither owner nor configs to come back with.
         spared = {"gone"} if self.cell.kind.name == "deleted-topic" else set()
         for topic in set(failed) - spared:
@@ -228,7 +230,7 @@ class Standalone(BrokerSite):
         (self.cut if needs_cut else self.stop)()
 
     def judge(self):
-        self.said = ""
+        self.said, self.client.seconds = "", PATIENCE
         self.reach_moment()
         self.find_hits(self.damage())
         if self.cell.moment == "running":
