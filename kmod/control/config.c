@@ -261,7 +261,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * The consumer groups and queues for which ``retention.ms`` waits: it deletes a segment only when
 	 * each of them has committed or finished all its records, or after ``retention.hold.max.ms``. A
 	 * group without a position keeps all records, and the offsets that a group has committed for the
-	 * topic do not expire. ``__mirror:NAME`` names a mirror that forwards the topic.
+	 * topic do not expire. ``__mirror:NAME`` names a mirror that forwards the topic, and
+	 * ``__backup:NAME`` the backups with ``--hold NAME``.
 	 * ``retention.bytes`` and the deletion of records still apply. A compacted topic refuses it, and a
 	 * cluster needs level 7. A topic lists it only while it is set.
 	 * Kafka: has no such config.
