@@ -342,6 +342,27 @@ void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async)
 		kbr_log_request_flush(&part->log);
 }
 
+void kbr_partition_note_append_error(struct kbr_partition *part, int err)
+{
+	switch (-err) {
+	case EAGAIN:
+	case EILSEQ:
+	case EINTR:
+	case EKEYEXPIRED:
+	case EKEYREVOKED:
+	case ENOTCONN:
+	case EOWNERDEAD:
+	case ERANGE:
+	case EREMOTE:
+	case ESRCH:
+	case EUNATCH:
+		return;
+	}
+	WRITE_ONCE(part->append_error_ms, kbr_clock_mono_ms());
+	/* Pairs with the acquire in kbr_nl_partition_fill_append_error(). */
+	smp_store_release(&part->append_error, err);
+}
+
 /* Append the validated batches of @p. The SRCU read section of broker->io keeps the log open meanwhile. */
 static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *p,
 				struct kbr_append *append)
@@ -364,8 +385,10 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	p->txn_guard = append->txn_guard;
 	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
-	if (err)
+	if (err) {
+		kbr_partition_note_append_error(part, err);
 		goto out;
+	}
 	p->base_offset = append->base_offset;
 	p->last_offset = append->last_offset;
 	p->log_append_time = append->log_append_time;

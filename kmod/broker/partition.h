@@ -55,6 +55,8 @@ enum kbr_partition_state {
  * @repair: work item that repairs the log after a failed sync
  * @scrub: position at which the scrub, a background check of the log for damage, continues
  * @cleaner_pause_ms: compaction is paused until this monotonic time (READ_ONCE; compaction)
+ * @append_error_ms: monotonic time of @append_error (READ_ONCE; written before it)
+ * @append_error: negative errno of the last append that the storage failed (release/acquire)
  * @replicas: replication state; NULL on a standalone broker. Set once, before the partition is published
  * @handles: open devices of this partition alone (kbr_topic.handles_lock)
  */
@@ -79,6 +81,8 @@ struct kbr_partition {
 	struct work_struct repair;
 	struct kbr_log_pos scrub;
 	s64 cleaner_pause_ms;
+	s64 append_error_ms;
+	int append_error;
 	struct kbr_replicas *replicas;
 	struct kbr_handle_counts handles;
 };
@@ -206,6 +210,8 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p);
  * Return: 0, or the error that kbr_partition_produce() would return for the batches.
  */
 int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p);
+/** kbr_partition_note_append_error() - keep an error of kbr_log_append() that is no refusal */
+void kbr_partition_note_append_error(struct kbr_partition *part, int err);
 
 /**
  * kbr_partition_synced_hw() - return the high watermark that @part will have once the leader has synced its log

@@ -271,6 +271,8 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 	err = kbr_log_append(&part->log, &append, false);
 	if (unlikely(err == -ENOSPC))
 		err = kbr_reserve_append(part, &append);
+	if (unlikely(err))
+		kbr_partition_note_append_error(part, err);
 	/* Sync markers even for async topics: the coordinator forgets a finished transaction and never resends them. */
 	if (unlikely(markers) && !err)
 		kbr_log_request_sync(&part->log, 0);

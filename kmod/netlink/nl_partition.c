@@ -2,6 +2,7 @@
 /*
  * Netlink commands that show partitions and delete their oldest records.
  */
+#include "base/clock.h"
 #include "broker/handle.h"
 #include "broker/replica.h"
 #include "netlink/nl.h"
@@ -96,6 +97,20 @@ static int kbr_nl_partition_fill_txn(struct sk_buff *skb, const struct kbr_parti
 	return 0;
 }
 
+static int kbr_nl_partition_fill_append_error(struct sk_buff *skb, struct kbr_partition *part)
+{
+	/* Pairs with the release in kbr_partition_note_append_error(). */
+	int err = smp_load_acquire(&part->append_error);
+	s64 ms = READ_ONCE(part->append_error_ms);
+
+	if (!err)
+		return 0;
+	if (kbr_nl_put_u32(skb, KBROKER_A_PARTITION_APPEND_ERROR, -err) ||
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_APPEND_ERROR_AGE_MS, kbr_clock_mono_ms() - ms))
+		return -EMSGSIZE;
+	return 0;
+}
+
 int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_partition *part = obj;
@@ -116,7 +131,7 @@ int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u32(skb, KBROKER_A_PARTITION_WRITERS, handles.writers) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_PARTITION_MINOR, part->minor))
 		return -EMSGSIZE;
-	if (kbr_nl_partition_fill_txn(skb, &info))
+	if (kbr_nl_partition_fill_txn(skb, &info) || kbr_nl_partition_fill_append_error(skb, part))
 		return -EMSGSIZE;
 	if (info.oldest_ms >= 0 && kbr_nl_put_u64(skb, KBROKER_A_PARTITION_OLDEST_MS, info.oldest_ms))
 		return -EMSGSIZE;

@@ -1369,6 +1369,18 @@ attribute-sets:
         doc: |
           Estimated timestamp of the record at the log start, in milliseconds
           since the epoch; absent if there is none, or it is not known.
+      -
+        name: append-error
+        type: u32
+        byte-order: big-endian
+        doc: |
+          The errno of the last append that this broker could not store; absent if
+          there was none.
+      -
+        name: append-error-age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Milliseconds since that append.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -4062,6 +4074,8 @@ operations:
             - txn-offset
             - txn-began-ms
             - oldest-ms
+            - append-error
+            - append-error-age-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
