@@ -29,6 +29,9 @@
 #define TXN_MS		(16 * 60000LL)
 /* A mirror's loss is news for so long */
 #define LOSS_MS		(7 * 24 * 3600 * 1000LL)
+/* A failed append is an error for so long, and then a warning */
+#define APPEND_ERROR_MS		(5 * 60000LL)
+#define APPEND_WARNING_MS	(24 * 3600 * 1000LL)
 /* Free space of a disk, in per cent */
 #define FREE_WARNING	10
 #define FREE_ERROR	3
@@ -230,6 +233,37 @@ static void check_broken(struct kb_watch *watch)
 	if (topics > NAMED_MAX)
 		add(watch, KB_NOTICE_ERROR, kbroker("partition list"),
 		    "%zu more topics have partitions that cannot be used.", topics - NAMED_MAX);
+}
+
+static void check_appends(struct kb_watch *watch)
+{
+	const struct kb_snap_part *last = NULL;
+	const struct kb_snap *now = &watch->now;
+	char span[24], more[64] = "";
+	size_t failed = 0, i;
+	bool full;
+
+	for (i = 0; i < now->parts_count; i++) {
+		const struct kb_snap_part *part = &now->parts[i];
+
+		if (!part->append_error || part->append_error_age_ms > APPEND_WARNING_MS ||
+		    kb_snap_is_broken(part))
+			continue;
+		if (!failed++ || part->append_error_age_ms < last->append_error_age_ms)
+			last = part;
+	}
+	if (!last)
+		return;
+	if (failed > 1)
+		snprintf(more, sizeof(more), " Appends failed in %zu partitions.", failed);
+	full = last->append_error == ENOSPC;
+	add(watch,
+	    last->append_error_age_ms > APPEND_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
+	    kb_strdup(full ? "df -h --output=target,avail,iavail" : "journalctl -e -k"),
+	    "An append to %s/%" PRId32 " failed %s ago: %s.%s", now->topics[last->topic].name,
+	    last->index, kb_human_span(last->append_error_age_ms, span),
+	    full && now->disk.no_inodes ? "the file system has no inodes left" :
+	    strerror((int)last->append_error), more);
 }
 
 /* ---- the cluster ---- */
@@ -644,6 +678,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	}
 	check_asides(watch);
 	check_broken(watch);
+	check_appends(watch);
 	check_space(watch);
 	check_syncs(watch, before);
 	check_groups(watch);

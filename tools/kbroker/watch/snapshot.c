@@ -225,6 +225,9 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		.damaged = damaged ? kb_attr_s64(damaged) : -1,
 		.txn_ms = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_TXN_BEGAN_MS]),
 		.oldest_ms = oldest ? kb_attr_s64(oldest) : -1,
+		.append_error = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_APPEND_ERROR]),
+		.append_error_age_ms =
+			kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_APPEND_ERROR_AGE_MS]),
 		.bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
 	};

@@ -55,6 +55,8 @@ struct kb_snap_times {
  * @damaged: first damaged offset, -1 none
  * @txn_ms: when its oldest open transaction began; 0 if none is open
  * @oldest_ms: timestamp of its oldest record; -1 unknown
+ * @append_error: errno of the last append that could not be stored, 0 none
+ * @append_error_age_ms: time since that append
  * @bytes: size of the log
  * @rate: records per second
  * @byte_rate: bytes per second
@@ -75,6 +77,8 @@ struct kb_snap_part {
 	int64_t damaged;
 	int64_t txn_ms;
 	int64_t oldest_ms;
+	uint32_t append_error;
+	int64_t append_error_age_ms;
 	uint64_t bytes;
 	double rate;
 	double byte_rate;
@@ -218,6 +222,7 @@ struct kb_snap_request {
  * @sized: @size and @free are known
  * @size: bytes
  * @free: bytes that are left for the broker
+ * @no_inodes: it has no room for another file
  * @counted: the counters are known
  * @read: bytes read so far
  * @written: bytes written so far
@@ -232,6 +237,7 @@ struct kb_snap_disk {
 	bool sized;
 	uint64_t size;
 	uint64_t free;
+	bool no_inodes;
 	bool counted;
 	uint64_t read;
 	uint64_t written;

@@ -30,6 +30,7 @@ static void read_space(struct kb_snap_disk *disk, const char *dir)
 	disk->sized = true;
 	disk->size = (uint64_t)fs.f_blocks * fs.f_frsize;
 	disk->free = (uint64_t)fs.f_bavail * fs.f_frsize;
+	disk->no_inodes = fs.f_files && !fs.f_favail;
 }
 
 /* Documentation/ABI/stable/sysfs-block of the kernel: reads, merged, sectors, ms, the same for writes, ... */
