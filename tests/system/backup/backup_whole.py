@@ -227,6 +227,7 @@ def choices():
           kept(f"--origin={origins[0]}"), [1, 2, 4, 6])
     shutil.rmtree(f"{PLACE}/state")
     edit_manifest(manifests()[0], lambda lines: lines[0].update(started=now_ms() - 70 * 86400_000))
+    edit_manifest(manifests()[1], lambda lines: lines[0].update(started=now_ms() - 30 * 86400_000))
     equal("an old one stays for its month", kept("--origin=all", "--keep-monthly=2"), [1, 2, 4, 6])
     equal("but not for ever", kept("--origin=all"), [2, 4, 6])
     kbroker("backup", PLACE, "--topic", "a")

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "backup/damage.h"
@@ -13,6 +14,8 @@
 #define HOUR_MS	(3600 * 1000)
 /* Longer than the pause of a monthly backup */
 #define ENDED_MS	(35 * 24 * (int64_t)HOUR_MS)
+/* A pause of a span divided by this is never taken for a jump of the clock. */
+#define BELIEVED_PART	24
 
 int kb_keep_read_options(struct kb_keep *keep)
 {
@@ -55,9 +58,30 @@ static bool in_series(const struct kb_head *head, const char *origin, const char
 	return head->origin && !strcmp(head->origin, origin) && !strcmp(head->selection, selection);
 }
 
-static bool is_young(const struct kb_keep *keep, int64_t now, const struct kb_head *head)
+bool kb_keep_is_older(const struct kb_head *heads, size_t count, size_t index, int64_t now,
+		      int64_t span_ms)
 {
-	return keep->span_ms && head->started >= now - keep->span_ms;
+	int64_t longest = span_ms / BELIEVED_PART, second = longest, doubted = 0;
+	int64_t later = now, number = 0;
+
+	while (count-- > index) {
+		const struct kb_head *head = &heads[count];
+		/* The numbers show how many backups an earlier prune has removed in between. */
+		int64_t pauses = MAX(number - head->number, 1), each;
+
+		if (!head->origin)
+			continue;
+		/* No backup was made after its successor, whatever its time says. */
+		each = MAX(later - head->started, 0) / pauses;
+		second = MAX(second, MIN(each, longest));
+		if (each > longest) {
+			longest = each;
+			doubted = pauses;
+		}
+		later = MIN(later, head->started);
+		number = head->number;
+	}
+	return now - later - doubted * (longest - second) > span_ms;
 }
 
 /**
@@ -94,25 +118,59 @@ static bool count_in(const struct kb_keep *keep, const struct kb_head *head, str
 	return stays;
 }
 
-/* Once a series of some topics has ended, the later backups of all topics count too, or it would stay for ever. */
-static void judge_series(const struct kb_keep *keep, int64_t now, const struct kb_head *newest, struct kb_head *heads,
-			 size_t count)
-{
-	bool ended = newest->started < now - ENDED_MS;
-	struct tally whole = { 0 }, partial = { 0 };
+/**
+ * struct judging - the arguments of kb_keep_apply()
+ * @keep: the rules
+ * @now: the time
+ * @heads: all backups
+ * @count: number of @heads
+ * @spared: how many stay only because the clock may have jumped
+ */
+struct judging {
+	const struct kb_keep *keep;
+	int64_t now;
+	struct kb_head *heads;
+	size_t count;
+	size_t spared;
+};
 
-	while (count--) {
-		struct kb_head *head = &heads[count];
+static bool is_older(const struct judging *j, const struct kb_head *head, int64_t span_ms)
+{
+	return (head->started > j->now || j->now - head->started > span_ms) &&
+	       kb_keep_is_older(j->heads, j->count, head - j->heads, j->now, span_ms);
+}
+
+static bool is_young(struct judging *j, const struct kb_head *head)
+{
+	int64_t span_ms = j->keep->span_ms;
+
+	if (!span_ms || is_older(j, head, span_ms))
+		return false;
+	j->spared += j->now - head->started > span_ms + span_ms / BELIEVED_PART;
+	return true;
+}
+
+/* Once a series has ended, its successors count too, or it would stay for ever. */
+static void judge_series(struct judging *j, const struct kb_head *newest)
+{
+	struct tally whole = { 0 }, partial = { 0 };
+	bool ended = is_older(j, newest, ENDED_MS);
+	size_t i = j->count;
+
+	while (i--) {
+		struct kb_head *head = &j->heads[i];
 
 		if (in_series(head, newest->origin, newest->selection))
-			head->doomed = !count_in(keep, head, &whole, &partial) && !is_young(keep, now, head);
+			head->doomed = !count_in(j->keep, head, &whole, &partial) &&
+				       !is_young(j, head);
 		else if (ended && head > newest && !head->partial && in_series(head, newest->origin, ""))
-			count_in(keep, head, &whole, &partial);
+			count_in(j->keep, head, &whole, &partial);
 	}
 }
 
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count)
 {
+	struct judging j = { keep, now, heads, count };
 	size_t i, later;
 
 	for (i = 0; i < count; i++) {
@@ -123,8 +181,11 @@ void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, 
 		for (later = i + 1; later < count && !in_series(&heads[later], head->origin, head->selection);)
 			later++;
 		if (later == count)
-			judge_series(keep, now, head, heads, count);
+			judge_series(&j, head);
 	}
+	if (j.spared)
+		kb_remark("older backups stay, since the clock may have jumped: %zu; %s", j.spared,
+			  "--keep prunes without the clock");
 }
 
 /* ---- damaged backups ---- */

@@ -72,15 +72,17 @@ int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state 
 	for (i = archive->count; i-- && !err;) {
 		struct kb_head *head = &state->heads[i];
 
+		head->number = atoll(archive->ids[i]);
 		if (head->doomed || take_head(json_object_get(json_object_get(file, "heads"), archive->ids[i]), head))
 			continue;
 		err = kb_interrupted() ? -EINTR : kb_archive_read(archive, i, false, &manifest);
 		if (err)
 			break;
-		*head = (struct kb_head) {
-			kb_strdup(manifest.origin), kb_strdup(manifest.selection), manifest.started,
-			kb_manifest_is_partial(&manifest), .is_new = true,
-		};
+		head->origin = kb_strdup(manifest.origin);
+		head->selection = kb_strdup(manifest.selection);
+		head->started = manifest.started;
+		head->partial = kb_manifest_is_partial(&manifest);
+		head->is_new = true;
 		if (__builtin_add_overflow(state->added, manifest.added, &state->added))
 			state->added = INT64_MAX;
 		kb_manifest_free(&manifest);

@@ -9,6 +9,7 @@
  * struct kb_head - the summary of a backup that a prune needs
  * @origin: id of the backup's cluster or broker; NULL if the user named this backup for removal
  * @selection: the options that chose the backup's topics
+ * @number: the number with which its id begins
  * @started: when the backup began, in ms since the epoch
  * @partial: the backup lacks something that it was asked to save
  * @doomed: it is to be removed
@@ -17,6 +18,7 @@
 struct kb_head {
 	char *origin;
 	char *selection;
+	int64_t number;
 	int64_t started;
 	bool partial;
 	bool doomed;
@@ -68,6 +70,14 @@ struct kb_keep {
 /* prune_keep.c */
 int kb_keep_read_options(struct kb_keep *keep);
 bool kb_keep_is_set(const struct kb_keep *keep);
+/**
+ * kb_keep_is_older() - is the backup at @index older than @span_ms, even if the clock has jumped?
+ *
+ * The longest pause between the backups since then, or after the last one, may be a jump. So it
+ * counts only as much as the second longest.
+ */
+bool kb_keep_is_older(const struct kb_head *heads, size_t count, size_t index, int64_t now,
+		      int64_t span_ms);
 /** kb_keep_apply() - mark for removal the backups of @origin (NULL: all) that no rule keeps at @now */
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count);
 /** kb_keep_undamaged() - spare a complete backup from removal if the comparable backups that remain are damaged */

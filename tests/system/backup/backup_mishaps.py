@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""Backups outlast a wrong clock, a clone, a disk that is not mounted, and damage to their files."""
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+
+from backup_lib import (PLACE, as_json, call, edit_manifest, ends_with, fresh_broker, manifests,
+                        now_ms, write)
+from clock_lib import DAY, later
+from device_lib import DEV, DIR, LINES, kbroker, open_, run, topic, txn_begin, txn_commit
+from tap import equal, say
+
+NOTES = "/var/lib/kbroker-backup/kbroker"
+COPIES = f"{PLACE}-copies"
+
+
+def kept(*options):
+    done = as_json("backup", "prune", PLACE, *options)
+    return [int(each.split("-")[0]) for each in done["kept"]]
+
+
+def date(*ages):
+    """Give the first backups these ages, in days."""
+    shutil.rmtree(f"{PLACE}/state", ignore_errors=True)
+    for path, age in zip(manifests(), ages):
+        started = now_ms() - age * DAY * 1000
+        edit_manifest(path, lambda lines, started=started: lines[0].update(started=started))
+
+
+def clock():
+    kbroker("backup", PLACE)
+    kbroker("backup", PLACE, "--topic", "t")
+    for _ in range(4):
+        kbroker("backup", PLACE)
+    month = "--keep-for", "30d", "--dry-run"
+    date(35, 28, 21, 14, 7, 0)
+    equal("--keep-for removes an old backup", kept(*month), [2, 3, 4, 5, 6])
+    equal("of rare backups it keeps one more", kept("--keep-for", "3d", "-n"), [2, 5, 6])
+    date(5, 4, 3, 2, 1, 0)
+    with later(29):
+        equal("a jump that is shorter than the span removes none", len(kept(*month)), 6)
+    with later(8 * 365):
+        kbroker("backup", PLACE)
+        equal("nor does one of years", len(kept(*month)), 7)
+        ends_with("the prune says why", 0, ("backup", "prune", PLACE, *month), "may have jumped: 5")
+        equal("a jump ends no choice of topics", kept("--keep", "1", "-n"), [2, 7])
+    kbroker("backup", PLACE)
+    with later(8 * 365):
+        equal("the same mistake can recur", len(kept(*month)), 8)
+    date(3001, 3000, -3000, 36, 27, 18, 9, 0)
+    equal("the backups around a jump go in their time", kept(*month), [5, 6, 7, 8])
+
+
+def main():
+    host = socket.gethostname()
+    for part in (clock,):
+        fresh_broker()
+        write(topic("t"), LINES, b"a\n")
+        try:
+            part()
+        finally:
+            socket.sethostname(host)
+            for folder in PLACE, COPIES, NOTES:
+                shutil.rmtree(folder, ignore_errors=True)
+
+
+run(main)
