@@ -181,8 +181,10 @@ def lost_records():
     kbroker("broker", "start", "--dir", DIR)
     write(path, LINES, b"C\n", b"D\n")
     ends_with("a backup notices that records were replaced", 0, ("backup", PLACE), "cut partition 0 has lost or replaced")
-    equal("each backup keeps its own", [kbroker("log", "dump", PLACE, "-t", "cut", "-f", "%s", *more)
-                                        for more in (("--backup", lost), ())], ["abc", "abCD"])
+    dump = "log", "dump", PLACE, "-t", "cut", "-f", "%s"
+    equal("each backup keeps its own", (kbroker(*dump, "--backup", lost), call(*dump).stdout),
+          ("abc", "abCD"))
+    ends_with("and the earlier one is named", 0, dump, f"backup {lost} has records that")
     write(path, LINES, b"E\n", b"F\n")
     kbroker("partition", "delete-records", "cut", "0", "--offset", "5")
     ends_with("it warns of records that no backup has", 0, ("backup", PLACE), "offsets 4 to 4 of cut partition 0 were deleted")
@@ -252,7 +254,10 @@ def prune():
     ends_with("--keep-for needs a unit", 2, ("backup", "prune", PLACE, "--keep-for", "3600"), "needs a unit")
     ends_with("--keep-for refuses minutes, which may mean months", 2, ("backup", "prune", PLACE, "--keep-for", "6m"), "180d")
     equal("--keep-for keeps young backups", as_json("backup", "prune", PLACE, "--keep-for", "1d")["removed"], [])
-    kbroker("backup", "prune", PLACE, "--keep", "1")
+    lost, _ = as_json("backup", "prune", PLACE, "--keep", "1")["kept"]
+    equal("the last backup of lost records stays",
+          kbroker("log", "dump", PLACE, "-t", "cut", "-f", "%s", "--backup", lost), "abc")
+    kbroker("backup", "prune", PLACE, "--backup", lost)
     equal("--keep 1 leaves one backup, its objects and foreign files",
           (manifests(), len(objects()), [path for path in (*foreign, unfinished) if os.path.exists(path)]),
           ([newest], as_json("backup", "verify", PLACE)[0]["objects"], foreign))

@@ -54,9 +54,73 @@ def clock():
     equal("the backups around a jump go in their time", kept(*month), [5, 6, 7, 8])
 
 
+def copy_broker(*names):
+    kbroker("broker", "stop")
+    for name in names:
+        subprocess.run(("mkdir", "-p", f"{COPIES}/{name}/notes"), check=True)
+        subprocess.run(("cp", "-a", DIR, f"{COPIES}/{name}/logs"), check=True)
+    kbroker("broker", "start", "--dir", DIR)
+
+
+def become(name, host=None):
+    """This machine becomes one of the copies."""
+    kbroker("broker", "stop")
+    socket.sethostname(host or name)
+    kbroker("broker", "start", "--dir", f"{COPIES}/{name}/logs")
+
+
+def branches():
+    return [each.get("branch") for each in as_json("backup", "list", PLACE)]
+
+
+def clone():
+    copy_broker("original", "clone")
+    become("original")
+    for line in b"b\n", b"c\n":
+        write(f"{DEV}/t/0", LINES, line)
+        kbroker("backup", PLACE)
+    become("clone")
+    ends_with("a clone's backup begins a branch", 0, ("backup", PLACE, "--full"), "new branch")
+    kbroker("backup", PLACE)
+    equal("its prune removes only its own backups", kept("--keep-daily", "7"), [1, 2, 4])
+    ends_with("a restore asks", 1, ("restore", PLACE, "--prefix", "x"), "at clone", "at original")
+    become("original")
+    equal("the original goes on from its own backup", as_json("backup", PLACE)["added_bytes"], 0)
+    equal("and in its branch", branches(), [0, 0, 3, 0])
+    date(90, 80, 60, 30)
+    equal("a copy's last backup never expires", kept("--keep=1", "--origin=all", "-n"), [4, 5])
+    equal("--branch prunes no other one", kept("--keep", "1", "--branch", "4"), [1, 2, 4, 5])
+    become("clone")
+    equal("but that of another host", kept("--keep", "1", "--branch", "1"), [4, 5])
+    kbroker("backup", "prune", PLACE, "--backup", "4")
+    equal("then nothing is left to ask", kbroker("log", "dump", PLACE, "-f", "%s"), "abc")
+
+
+def lacking():
+    kbroker("backup", PLACE)
+    socket.sethostname("clone")
+    kbroker("topic", "delete", "t")
+    kbroker("backup", PLACE)
+    equal("a clone without a topic begins a branch", (branches(), kept("--keep=1")),
+          ([0, 2], [1, 2]))
+
+
+def moved():
+    kbroker("backup", PLACE)
+    socket.sethostname("successor")
+    write(f"{DEV}/t/0", LINES, b"b\n")
+    for _ in range(2):
+        kbroker("backup", PLACE)
+    equal("a broker that has moved keeps its branch", call("log", "dump", PLACE, "-f", "%s").stdout,
+          "ab")
+    equal("the old host's backup stays for a while", kept("--keep", "1", "-n"), [1, 3])
+    date(40, 20)
+    equal("but not for ever", kept("--keep", "1"), [3])
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock,):
+    for part in (clock, clone, lacking, moved):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

@@ -248,6 +248,7 @@ static void cache_heads(void)
 		abort();
 	for (i = 0; i < archive.count; i++) {
 		free(state.heads[i].origin);
+		free(state.heads[i].machine);
 		free(state.heads[i].selection);
 	}
 	free(state.heads);

@@ -43,6 +43,7 @@ static const struct kb_opt prune_opts[] = {
 	{ "keep-daily", 0, "N", "the same for days" },
 	{ "keep-monthly", 0, "N", "the same for months" },
 	{ "origin", 0, "ID", "apply these rules to the backups of this broker or cluster, or of 'all'" },
+	{ "branch", 0, "ID", "apply them only to the branch and the host of this backup" },
 	{ "sweep-after", 0, "PERCENT", "remove objects only once the backups have added this share" },
 	{ "backup", 0, "ID", "remove this backup; repeatable" },
 	{ "keep-history", 0, "SPAN", "change how long the history is kept; 'none' removes it" },

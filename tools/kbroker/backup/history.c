@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/branch.h"
 #include "backup/history.h"
 #include "kbroker.h"
 
@@ -70,6 +71,32 @@ bool kb_history_is_alternative(const struct kb_history *history, const struct kb
 	       (choice->count ? !strcmp(a->origin, b->origin) : kb_manifests_alike(a, b));
 }
 
+/* Only the operator knows which of two copies of a broker is the right one. */
+static int check_branches(const struct kb_history *history, const struct kb_choice *choice,
+			  size_t index)
+{
+	const struct kb_manifest *newest = &history->list[index], *cut = NULL;
+	size_t i = index;
+
+	while (i--) {
+		const struct kb_manifest *other = &history->list[i];
+
+		if (!kb_history_is_alternative(history, choice, index, i))
+			continue;
+		if (kb_are_rivals(kb_lineage_of(other), kb_lineage_of(newest)))
+			return kb_fail(EINVAL, "choose one with --backup",
+				       "%s has backups of copies that differ: %s at %s, %s at %s",
+				       history->archive->store->location, newest->id, newest->host,
+				       other->id, other->host);
+		if (!cut && other->branch != newest->branch && kb_manifests_alike(other, newest))
+			cut = other;
+	}
+	if (cut)
+		kb_warn("backup %s has records that the later ones lack; --backup chooses it",
+			cut->id);
+	return KB_OK;
+}
+
 int kb_history_choose(const struct kb_history *history, const struct kb_choice *choice, int64_t until, size_t *index)
 {
 	const struct kb_manifest *list = history->list, *newest;
@@ -94,5 +121,5 @@ int kb_history_choose(const struct kb_history *history, const struct kb_choice *
 		    (!list[i].id[0] || kb_history_is_alternative(history, choice, newest - list, i)))
 			*index = i;
 	}
-	return KB_OK;
+	return check_branches(history, choice, newest - list);
 }

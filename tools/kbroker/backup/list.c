@@ -18,6 +18,7 @@ void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest)
 	kb_json_s64(js, "finished_ms", manifest->finished);
 	kb_json_name(js, "origin", manifest->origin);
 	kb_json_name(js, "host", manifest->host);
+	kb_json_s64(js, "branch", manifest->branch);
 	kb_json_name(js, "selection", manifest->selection);
 	kb_json_bool(js, "secrets", manifest->secrets);
 	kb_json_bool(js, "partial", kb_manifest_is_partial(manifest));
@@ -149,6 +150,8 @@ static int print_contents(const struct kb_manifest *manifest)
 	kb_section("backup %s", manifest->id);
 	kb_field("started", "%s", kb_human_time(manifest->started, time));
 	kb_field("of", "%s %s, at %s", manifest->clustered ? "cluster" : "broker", manifest->origin, manifest->host);
+	if (manifest->branch)
+		kb_field("branch", "since backup %" PRId64, manifest->branch);
 	kb_field("passwords", "%s", manifest->secrets ? "yes" : "no");
 	for (i = 0; i < KB_SETTING_KINDS; i++)
 		kb_field(kb_setting_plural(i), "%zu", json_array_size(manifest->settings[i]));

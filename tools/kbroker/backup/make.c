@@ -266,10 +266,12 @@ static int64_t count_inherited(const struct kb_saving *saving)
 	return count;
 }
 
-/* A full backup needs it too, for the partitions that it cannot read, and to know that the key is the place's. */
-static int find_previous(struct kb_saving *saving)
+/*
+ * Searches the first @i backups. A full backup needs it too, for the partitions that it cannot
+ * read, and to know that the key is the place's. @again: the branch is known now.
+ */
+static int find_previous(struct kb_saving *saving, size_t i, bool again)
 {
-	size_t i = saving->archive.count;
 	struct kb_manifest old;
 	bool enough = false;
 	int err;
@@ -277,16 +279,37 @@ static int find_previous(struct kb_saving *saving)
 	while (i-- && !enough) {
 		err = kb_archive_read(&saving->archive, i, true, &old);
 		if (err == -EPROTONOSUPPORT || kb_run_is_lost(saving->archive.store, err)) {
-			kb_warn("%s; this backup does not rely on it", kb_store_error());
+			if (!again)
+				kb_warn("%s; this backup does not rely on it", kb_store_error());
 			continue;
 		}
 		if (err)
 			return kb_archive_refuse(err);
-		if (saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
+		if (again && saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
 			kb_saving_keep_offsets(saving, &old);
 		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
 		kb_manifest_free(&old);
 	}
+	return KB_OK;
+}
+
+static int settle_previous(struct kb_saving *saving)
+{
+	size_t usable, i;
+
+	if (kb_saving_choose_branch(saving, &usable))
+		return KB_REFUSED;
+	if (usable == saving->archive.count && !saving->lacks_offsets)
+		return KB_OK;
+	for (i = 0; i < saving->manifest.count; i++)
+		kb_saved_topic_free(&saving->topics[i].previous);
+	return find_previous(saving, usable, true);
+}
+
+static int survey_objects(struct kb_saving *saving)
+{
+	int err;
+
 	saving->has_inventory = !saving->full && count_inherited(saving) <= INVENTORY_MAX;
 	err = kb_damage_load(saving->archive.store, &saving->damaged);
 	if (!err && saving->has_inventory)
@@ -391,8 +414,10 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_brok
 	ret = kb_lock_take(saving->archive.store, KB_LOCK_BACKUP, &lock) ?: kb_archive_refresh(&saving->archive);
 	if (ret == KB_OK) {
 		describe_backup(saving, broker_info);
-		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: find_previous(saving) ?:
-		      kb_saving_find_ends(nl, saving) ?: kb_saving_copy(saving);
+		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?:
+		      find_previous(saving, saving->archive.count, false) ?:
+		      kb_saving_find_ends(nl, saving) ?: settle_previous(saving) ?:
+		      survey_objects(saving) ?: kb_saving_copy(saving);
 	}
 	for (i = 0; saving->topics && i < saving->manifest.count; i++) {
 		kb_saved_topic_free(&saving->topics[i].previous);

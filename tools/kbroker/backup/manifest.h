@@ -107,6 +107,7 @@ struct kb_saved_topic {
  * @finished: ms since the epoch
  * @origin: id of the cluster, or of the directory of a standalone broker
  * @host: name of the machine that made it
+ * @branch: number of the backup with which its branch began (branch.h); 0 for the first branch
  * @selection: the options that chose its topics; "" for all
  * @lacks: describes the data outside of topics that the backup could not save, or is NULL
  * @clustered: the backup is from a cluster
@@ -123,6 +124,7 @@ struct kb_manifest {
 	int64_t finished;
 	char *origin;
 	char *host;
+	int64_t branch;
 	char *selection;
 	char *lacks;
 	bool clustered;

@@ -93,6 +93,8 @@ static bool take_head(struct kb_manifest *manifest, const json_t *line)
 	return number(line, "started", 0, INT64_MAX, &manifest->started) &&
 	       number(line, "finished", 0, INT64_MAX, &manifest->finished) &&
 	       number(line, "added", 0, INT64_MAX, &manifest->added) &&
+	       (!json_object_get(line, "branch") ||
+		number(line, "branch", 0, INT64_MAX, &manifest->branch)) &&
 	       label(line, "origin", KBROKER_HOST_MAX, &manifest->origin) &&
 	       label(line, "host", KBROKER_HOST_MAX, &manifest->host) &&
 	       label(line, "selection", SELECTION_MAX, &manifest->selection) && take_lacks(line, &manifest->lacks) &&

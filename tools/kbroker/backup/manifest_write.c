@@ -118,7 +118,8 @@ char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len)
 		abort();
 	for (i = 0; i < manifest->count && !lists; i++)
 		lists = kb_saved_topic_has_lists(&manifest->topics[i]);
-	print_line(out, json_pack("{s:i, s:s, s:I, s:I, s:o, s:o, s:o, s:b, s:b, s:I, s:o*, s:o}",
+	print_line(out, json_pack("{s:i, s:s, s:I, s:I, s:o, s:o, s:o, s:b, s:b, s:I, s:I, "
+				  "s:o*, s:o}",
 				  "kbroker_backup", lists ? 2 : 1,
 				  "id", manifest->id, "started", (json_int_t)manifest->started,
 				  "finished", (json_int_t)manifest->finished,
@@ -127,6 +128,7 @@ char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len)
 				  "selection", kb_value_from_text(manifest->selection), "clustered",
 				  manifest->clustered,
 				  "secrets", manifest->secrets, "added", (json_int_t)manifest->added,
+				  "branch", (json_int_t)manifest->branch,
 				  "lacks", lacks_json(manifest->lacks),
 				  "broker_configs", configs_json(&manifest->broker_configs, false)));
 	for (i = 0; i < KB_SETTING_KINDS; i++)

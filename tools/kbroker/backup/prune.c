@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 
 #include "backup/broker_info.h"
 #include "backup/commands.h"
@@ -30,6 +31,7 @@
  * @archive: the store
  * @lock: NULL with --dry-run
  * @keep: the rules
+ * @machine: has the name of this host
  * @sweep_after: --sweep-after as a fraction, or 0
  * @state: the backups
  * @sweeps: this run removes objects
@@ -43,6 +45,7 @@ struct pruning {
 	struct kb_archive archive;
 	struct kb_lock *lock;
 	struct kb_keep keep;
+	struct utsname machine;
 	double sweep_after;
 	struct kb_prune_state state;
 	bool sweeps;
@@ -64,6 +67,29 @@ static size_t count_of(const struct pruning *p, const char *origin)
 	return count;
 }
 
+static int choose_branch(struct pruning *p)
+{
+	const char *id = kb_opt_get("branch");
+	size_t index;
+
+	if (!id && !kb_opt_has("origin") && !uname(&p->machine))
+		p->keep.machine = p->machine.nodename;
+	if (!id)
+		return KB_OK;
+	if (kb_archive_find(&p->archive, id, &index))
+		return KB_REFUSED;
+	p->keep.branch = &p->state.heads[index];
+	return KB_OK;
+}
+
+static int check_options(const struct pruning *p)
+{
+	if (kb_opt_has("branch") &&
+	    (!kb_keep_is_set(&p->keep) || kb_opt_has("origin") || kb_opt_has("backup")))
+		return kb_usage("--branch needs a --keep option, and no --origin or --backup");
+	return KB_OK;
+}
+
 /* In a place that has several brokers or clusters, the rules are for this machine's. */
 static int apply_rules(struct pruning *p)
 {
@@ -71,9 +97,11 @@ static int apply_rules(struct pruning *p)
 	size_t all = count_of(p, NULL), i;
 	char *local = NULL;
 
+	if (choose_branch(p))
+		return KB_REFUSED;
 	for (i = 0; i < p->archive.count && !p->state.heads[i].origin; i++)
 		;
-	if (origin && !strcasecmp(origin, "all")) {
+	if (p->keep.branch || (origin && !strcasecmp(origin, "all"))) {
 		origin = NULL;
 	} else if (origin && !count_of(p, origin)) {
 		return kb_fail(ENOENT, "'kbroker backup list' shows the origins", "no backup has the origin %s",
@@ -358,13 +386,14 @@ int kb_backup_prune(int argc, char **argv)
 	(void)argc;
 	kb_signals_catch();
 	ret = kb_keep_read_options(&p.keep) ?: kb_opt_percent("sweep-after", &p.sweep_after) ?:
-	      kb_archive_open(argv[0], KB_NEEDS_OBJECT, &p.archive);
+	      check_options(&p) ?: kb_archive_open(argv[0], KB_NEEDS_OBJECT, &p.archive);
 	if (ret != KB_OK)
 		return ret;
 	ret = prune(&p);
 	kb_lock_release(p.lock);
 	for (i = 0; p.state.heads && i < p.archive.count; i++) {
 		free(p.state.heads[i].origin);
+		free(p.state.heads[i].machine);
 		free(p.state.heads[i].selection);
 	}
 	free(p.state.heads);

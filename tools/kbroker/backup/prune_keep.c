@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Which backups a prune keeps. A series is the backups of one broker or cluster with the same choice of topics. */
+/*
+ * Which backups a prune keeps. A series is the backups of one broker or cluster with the same
+ * choice of topics, branch and machine.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
 
+#include "backup/branch.h"
 #include "backup/damage.h"
 #include "backup/pruning.h"
 #include "backup/tree.h"
@@ -53,9 +57,36 @@ static int64_t period_of(int64_t ms, enum kb_period period)
 	return (int64_t)tm.tm_year * 12 + tm.tm_mon;
 }
 
-static bool in_series(const struct kb_head *head, const char *origin, const char *selection)
+static bool same_origin(const struct kb_head *head, const struct kb_head *other)
 {
-	return head->origin && !strcmp(head->origin, origin) && !strcmp(head->selection, selection);
+	return head->origin && !strcmp(head->origin, other->origin);
+}
+
+static bool same_machine(const struct kb_head *head, const struct kb_head *other)
+{
+	return same_origin(head, other) && !strcmp(head->machine, other->machine);
+}
+
+static bool same_branch(const struct kb_head *head, const struct kb_head *other)
+{
+	return same_machine(head, other) && head->branch == other->branch;
+}
+
+static bool in_series(const struct kb_head *head, const struct kb_head *other)
+{
+	return same_branch(head, other) && !strcmp(head->selection, other->selection);
+}
+
+static struct kb_lineage lineage_of(const struct kb_head *head)
+{
+	return (struct kb_lineage) { head->number, head->branch, head->machine, head->selection };
+}
+
+static bool succeeds(const struct kb_head *head, const struct kb_head *old)
+{
+	return head > old && !head->partial && same_origin(head, old) &&
+	       (!*head->selection || !strcmp(head->selection, old->selection)) &&
+	       !kb_are_rivals(lineage_of(old), lineage_of(head));
 }
 
 bool kb_keep_is_older(const struct kb_head *heads, size_t count, size_t index, int64_t now,
@@ -160,12 +191,36 @@ static void judge_series(struct judging *j, const struct kb_head *newest)
 	while (i--) {
 		struct kb_head *head = &j->heads[i];
 
-		if (in_series(head, newest->origin, newest->selection))
+		if (in_series(head, newest))
 			head->doomed = !count_in(j->keep, head, &whole, &partial) &&
 				       !is_young(j, head);
-		else if (ended && head > newest && !head->partial && in_series(head, newest->origin, ""))
+		else if (ended && succeeds(head, newest))
 			count_in(j->keep, head, &whole, &partial);
 	}
+}
+
+/*
+ * If the broker has backups of this machine, another machine's may be those of a copy with other
+ * rules. They are this machine's to prune once it has continued them, and the other has stopped.
+ */
+static bool is_foreign(const struct judging *j, const struct kb_head *newest)
+{
+	const struct kb_head *head, *last = newest;
+	const char *machine = j->keep->machine;
+	bool here = false, continued = false;
+
+	if (!machine || !strcmp(newest->machine, machine))
+		return false;
+	for (head = j->heads; head < j->heads + j->count; head++)
+		if (same_machine(head, newest))
+			last = head;
+	for (head = j->heads; head < j->heads + j->count; head++) {
+		if (!same_origin(head, newest) || strcmp(head->machine, machine))
+			continue;
+		here = true;
+		continued |= succeeds(head, last);
+	}
+	return here && !(continued && is_older(j, last, ENDED_MS));
 }
 
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count)
@@ -178,9 +233,14 @@ void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, 
 
 		if (!head->origin || (origin && strcmp(head->origin, origin)))
 			continue;
-		for (later = i + 1; later < count && !in_series(&heads[later], head->origin, head->selection);)
+		for (later = i + 1; later < count && !in_series(&heads[later], head);)
 			later++;
-		if (later == count)
+		if (later < count || (keep->branch && !same_branch(head, keep->branch)))
+			continue;
+		if (is_foreign(&j, head))
+			kb_remark("the backups of host %s stay; '--branch %lld' prunes them",
+				  head->machine, (long long)head->number);
+		else
 			judge_series(&j, head);
 	}
 	if (j.spared)
@@ -235,7 +295,7 @@ static int is_damaged(const struct kb_archive *archive, const struct kb_head *he
 
 static bool is_whole_like(const struct kb_head *head, const struct kb_head *other)
 {
-	return !head->partial && in_series(head, other->origin, other->selection);
+	return !head->partial && in_series(head, other);
 }
 
 /* The series is that of @heads[@newest], its newest whole backup. Returns 0 or an error of the store. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/branch.h"
 #include "backup/pruning.h"
 #include "kbroker.h"
 
@@ -41,8 +42,10 @@ static json_t *read_file(struct kb_store *store)
 
 static bool take_head(const json_t *known, struct kb_head *head)
 {
-	if (!kb_value_number(json_object_get(known, "started"), 0, INT64_MAX, &head->started))
+	if (!kb_value_number(json_object_get(known, "started"), 0, INT64_MAX, &head->started) ||
+	    !kb_value_number(json_object_get(known, "branch"), 0, INT64_MAX, &head->branch))
 		return false;
+	head->machine = kb_value_text(json_object_get(known, "machine"), TEXT_MAX) ?: kb_strdup("");
 	head->origin = kb_disarm(kb_value_text(json_object_get(known, "origin"), TEXT_MAX) ?: kb_strdup(""));
 	head->selection = kb_value_text(json_object_get(known, "selection"), TEXT_MAX) ?: kb_strdup("");
 	head->partial = json_is_true(json_object_get(known, "partial"));
@@ -80,6 +83,8 @@ int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state 
 			break;
 		head->origin = kb_strdup(manifest.origin);
 		head->selection = kb_strdup(manifest.selection);
+		head->machine = kb_strdup(kb_lineage_of(&manifest).machine);
+		head->branch = manifest.branch;
 		head->started = manifest.started;
 		head->partial = kb_manifest_is_partial(&manifest);
 		head->is_new = true;
@@ -104,7 +109,9 @@ int kb_prune_state_save(const struct kb_archive *archive, const struct kb_prune_
 
 		if (!head->doomed)
 			json_object_set_new(heads, archive->ids[i],
-					    json_pack("{s:o, s:o, s:I, s:b}",
+					    json_pack("{s:o, s:I, s:o, s:o, s:I, s:b}",
+						      "machine", kb_value_from_text(head->machine),
+						      "branch", (json_int_t)head->branch,
 						      "origin", kb_value_from_text(head->origin),
 						      "selection", kb_value_from_text(head->selection),
 						      "started", (json_int_t)head->started, "partial", head->partial));

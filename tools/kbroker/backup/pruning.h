@@ -9,6 +9,8 @@
  * struct kb_head - the summary of a backup that a prune needs
  * @origin: id of the backup's cluster or broker; NULL if the user named this backup for removal
  * @selection: the options that chose the backup's topics
+ * @machine: as in struct kb_lineage
+ * @branch: as in its manifest
  * @number: the number with which its id begins
  * @started: when the backup began, in ms since the epoch
  * @partial: the backup lacks something that it was asked to save
@@ -18,6 +20,8 @@
 struct kb_head {
 	char *origin;
 	char *selection;
+	char *machine;
+	int64_t branch;
 	int64_t number;
 	int64_t started;
 	bool partial;
@@ -60,11 +64,15 @@ enum kb_period { KB_HOURLY, KB_DAILY, KB_MONTHLY, KB_PERIODS };
  * @last: --keep, or 0
  * @span_ms: --keep-for, or 0
  * @periods: --keep-hourly and the like, or 0
+ * @machine: the rules leave out the backups of other machines that may be in use; or NULL
+ * @branch: the rules are only for the branch and the machine of this backup; or NULL
  */
 struct kb_keep {
 	int64_t last;
 	int64_t span_ms;
 	int64_t periods[KB_PERIODS];
+	const char *machine;
+	const struct kb_head *branch;
 };
 
 /* prune_keep.c */

@@ -32,6 +32,7 @@ struct kb_saving_topic {
  * @damaged: the objects that a verify has marked
  * @manifest: the result
  * @topics: one for each topic of @manifest
+ * @own_last: the id of this machine's last backup in the place, if it has noted one; or ""
  * @lacks_offsets: some groups had no coordinator
  * @hanging_ms: the age from which an open transaction counts as hanging
  * @root: directory of the devices
@@ -45,6 +46,7 @@ struct kb_saving {
 	struct kb_keys damaged;
 	struct kb_manifest manifest;
 	struct kb_saving_topic *topics;
+	char own_last[KB_BACKUP_ID_SIZE];
 	bool lacks_offsets;
 	int64_t hanging_ms;
 	char *root;
@@ -53,6 +55,11 @@ struct kb_saving {
 
 /** kb_saving_find_ends() - set start and end of each partition, to cover all records that are committed now */
 int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving);
+/**
+ * kb_saving_choose_branch() - set the branch of the manifest, whose partitions have their ends
+ * @usable: result: the backup builds on this many of the archive's, since a copy made later ones
+ */
+int kb_saving_choose_branch(struct kb_saving *saving, size_t *usable);
 /** kb_saving_copy() - write the objects that the store lacks, and give each partition its runs */
 int kb_saving_copy(struct kb_saving *saving);
 

@@ -257,16 +257,9 @@ static bool store_run(struct copying *c, const struct kb_saved_topic *saved, int
 /* Does the log still have the batch with which @old ends? Returns 1, 0 or a negative errno. */
 static int same_log(struct reader *r, const struct kb_saved_partition *old, struct kb_buffer *buffer)
 {
-	uint8_t digest[KB_DIGEST_LEN];
-	ssize_t n;
-
 	if (old->last_batch < 0 || old->runs[old->count - 1].end > r->part->end)
 		return 0;
-	n = seek(r->fd, old->last_batch) ?: kb_source_read(r->fd, buffer, 0, KBR_BATCH_HEADER_LEN, r->part->end);
-	if (n <= 0)
-		return n == -EPIPE ? 0 : n;
-	kb_digest(buffer->data, KBR_BATCH_HEADER_LEN, digest);
-	return !memcmp(digest, old->last_header, sizeof(digest));
+	return kb_source_has_last_batch(r->fd, old, r->part->end, buffer);
 }
 
 /**

@@ -28,5 +28,8 @@ int kb_source_position(int fd, struct kbroker_position *position);
  * -EPIPE retention has overtaken the reader; -ETIMEDOUT nothing came for a minute; -EINTR.
  */
 ssize_t kb_source_read(int fd, struct kb_buffer *buffer, size_t used, size_t room, int64_t end);
+/** kb_source_has_last_batch() - 1 if the log has the last batch of @old before @end, else 0 */
+int kb_source_has_last_batch(int fd, const struct kb_saved_partition *old, int64_t end,
+			     struct kb_buffer *buffer);
 
 #endif /* KBROKER_TOOL_BACKUP_SOURCE_H */
