@@ -118,9 +118,28 @@ def moved():
     equal("but not for ever", kept("--keep", "1"), [3])
 
 
+def encrypted():
+    os.makedirs(COPIES)
+    pathlib.Path(f"{COPIES}/key").write_text("5a" * 32, encoding="ascii")
+    key = "--key-file", f"{COPIES}/key"
+    kbroker("backup", PLACE, *key)
+    for name, damage in (("is empty", lambda data: b""),
+                         ("begins with zeros", lambda data: bytes(64) + data[64:]),
+                         ("names another key", lambda data: data[:8] + bytes(56) + data[64:])):
+        path = pathlib.Path(manifests()[0])
+        kbroker("backup", PLACE, *key)
+        path.write_bytes(damage(path.read_bytes()))
+        ends_with(f"a restore passes an old manifest that {name}", 0,
+                  ("restore", PLACE, "--prefix", "x", "-n", *key))
+        ends_with("a verify names it", 1, ("backup", "verify", PLACE, *key), f"{path} is damaged")
+        kbroker("backup", "prune", PLACE, "--backup", path.stem, *key)
+    os.truncate(manifests()[-1], 0)
+    ends_with("backups go on after an empty one", 0, ("backup", PLACE, *key), "does not rely")
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock, clone, lacking, moved):
+    for part in (clock, clone, lacking, moved, encrypted):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

@@ -198,6 +198,37 @@ int kb_archive_find(const struct kb_archive *archive, const char *text, size_t *
 
 /* ---- manifests ---- */
 
+static bool can_decrypt(const struct kb_archive *archive, size_t index)
+{
+	struct kb_store *store = archive->store;
+	char key[KB_KEY_SIZE], *text;
+	size_t len;
+	int err;
+
+	if (index >= archive->count || archive->sizes[index] > KB_MANIFEST_BYTES_MAX)
+		return false;
+	text = kb_alloc(archive->sizes[index]);
+	manifest_key(archive->ids[index], key);
+	err = store->ops->get(store, key, text, archive->sizes[index], &len);
+	free(text);
+	return !err;
+}
+
+/* A manifest names another key. A place has only one, so its neighbours show which is at fault. */
+static int blame_key(const struct kb_archive *archive, size_t index, const char *key)
+{
+	char *cause = kb_strdup(kb_store_error());
+	int err;
+
+	if (can_decrypt(archive, index - 1) || can_decrypt(archive, index + 1))
+		err = kb_store_fail(-EBADMSG, "%s/%s is damaged, or has another key than the rest",
+				    archive->store->location, key);
+	else
+		err = kb_store_fail(-ENOKEY, "%s", cause);
+	free(cause);
+	return err;
+}
+
 int kb_archive_read(const struct kb_archive *archive, size_t index, bool whole, struct kb_manifest *manifest)
 {
 	struct kb_store *store = archive->store;
@@ -212,6 +243,8 @@ int kb_archive_read(const struct kb_archive *archive, size_t index, bool whole, 
 				     key);
 	text = kb_alloc(archive->sizes[index]);
 	err = store->ops->get(store, key, text, archive->sizes[index], &len);
+	if (err == -EKEYREJECTED)
+		err = blame_key(archive, index, key);
 	if (!err && len > strlen(KB_ENCRYPTED_MAGIC) && !memcmp(text, KB_ENCRYPTED_MAGIC, strlen(KB_ENCRYPTED_MAGIC)))
 		err = kb_store_fail(-ENOKEY, "the key is missing: %s/%s is encrypted", store->location, key);
 	if (!err) {

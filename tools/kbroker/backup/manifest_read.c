@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "backup/manifest.h"
+#include "backup/store/store.h"
 #include "base/base64.h"
 #include "base/limits.h"
 #include "codec/batch.h"
@@ -20,7 +21,6 @@
 /* Sums of these cannot overflow. */
 #define COUNT_MAX	(INT64_C(1) << 56)
 
-#define HEAD		"{\"kbroker_backup\":"
 #define TRAILER		"{\"sha256\":\"%s\"}\n"
 #define TRAILER_LEN	(sizeof(TRAILER) - sizeof("%s") + 2 * KB_DIGEST_LEN)
 
@@ -284,12 +284,12 @@ int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manife
 	size_t wrong;
 
 	*manifest = (struct kb_manifest) { 0 };
-	if (!checksum_holds(text, len) || !begins(text, len, HEAD)) {
+	if (!checksum_holds(text, len) || !begins(text, len, KB_MANIFEST_MAGIC)) {
 		strcpy(why, "it is damaged: its checksum is wrong");
 		return -EBADMSG;
 	}
 	/* The trailer ends the number at the latest. */
-	format = strtol(text + strlen(HEAD), NULL, 10);
+	format = strtol(text + strlen(KB_MANIFEST_MAGIC), NULL, 10);
 	if (format < 1 || format > KB_BACKUP_FORMAT) {
 		snprintf(why, 128, "it has format %ld, which needs a newer version of kbroker", format);
 		return -EPROTONOSUPPORT;

@@ -126,11 +126,14 @@ static int decrypt(struct crypt_store *s, const char *key, const struct header *
 	if (marked && !sodium.decrypt(buf, NULL, NULL, (const uint8_t *)(header + 1), len - sizeof(*header),
 				      (const uint8_t *)name, strlen(name), header->nonce, s->key))
 		return 0;
-	if (begins(key, KB_KEY_MANIFESTS) && !marked)
+	if (begins(key, KB_KEY_MANIFESTS) && len >= strlen(KB_MANIFEST_MAGIC) &&
+	    begins((const char *)header, KB_MANIFEST_MAGIC))
 		return kb_store_fail(-ENOKEY, "%s/%s is not encrypted, so it is refused with a key", place, key);
-	if (begins(key, KB_KEY_MANIFESTS) && memcmp(header->key_id, s->key_id, sizeof(header->key_id)))
-		return kb_store_fail(-ENOKEY, "the key in %s is wrong: %s/%s is encrypted with another one", s->path,
-				     place, key);
+	if (begins(key, KB_KEY_MANIFESTS) && marked &&
+	    memcmp(header->key_id, s->key_id, sizeof(header->key_id)))
+		return kb_store_fail(-EKEYREJECTED,
+				     "the key in %s is wrong: %s/%s is encrypted with another one",
+				     s->path, place, key);
 	return kb_store_fail(-EBADMSG, "%s/%s is damaged, or somebody has changed it", place, key);
 }
 

@@ -66,6 +66,8 @@ struct kb_store {
 
 /* An encrypted object begins with this magic string. */
 #define KB_ENCRYPTED_MAGIC	"kbcrypt1"
+/* A manifest that is not encrypted begins with this one. */
+#define KB_MANIFEST_MAGIC	"{\"kbroker_backup\":"
 
 static inline bool kb_store_encrypts(const struct kb_store *store)
 {
