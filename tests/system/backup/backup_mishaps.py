@@ -137,9 +137,25 @@ def encrypted():
     ends_with("backups go on after an empty one", 0, ("backup", PLACE, *key), "does not rely")
 
 
+def missing():
+    for line in b"b\n", b"c\n":
+        write(f"{DEV}/t/0", LINES, line)
+        kbroker("backup", PLACE)
+    lost = manifests()[-1]
+    os.unlink(lost)
+    for command in ("restore", "--prefix=x"), ("backup", "verify"), ("backup", "prune"):
+        ends_with(f"{' '.join(command)} misses the newest manifest", 1, (*command, PLACE), lost)
+    ends_with("the next backup does without it", 0, ("backup", PLACE), lost, "backup 3-")
+    for command in "verify", "prune":
+        ends_with(f"{command} misses an older one", 0, ("backup", command, PLACE), "is missing")
+    kbroker("backup", "prune", PLACE, "--backup", os.path.basename(manifests()[-1])[0])
+    done = call("backup", "verify", PLACE)
+    equal("but none that a prune has removed", (done.returncode, done.stderr), (0, ""))
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock, clone, lacking, moved, encrypted):
+    for part in (clock, clone, lacking, moved, encrypted, missing):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

@@ -58,6 +58,7 @@ def failing():
     bulk(path, 2)
     kbroker("backup", PLACE)
     os.unlink(manifests()[0])
+    shutil.rmtree(f"{PLACE}/made")
     equal("a timed prune leaves the objects of an unfinished first backup to the next one", (as_json(*timed)["swept"], len(objects())), (False, 1))
     kbroker("backup", PLACE)
     kbroker(*timed)

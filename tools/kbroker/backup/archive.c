@@ -12,6 +12,7 @@
 #include "kbroker.h"
 
 #define MANIFEST_SUFFIX	".jsonl"
+#define RECEIPTS	"made/"
 #define HINT_LIST	"'kbroker backup list' shows the backups"
 
 /* ---- keys ---- */
@@ -73,6 +74,12 @@ static char *manifest_key(const char *id, char key[KB_KEY_SIZE])
 	return key;
 }
 
+static char *receipt_key(const char *id, char key[KB_KEY_SIZE])
+{
+	snprintf(key, KB_KEY_SIZE, RECEIPTS "%s", id);
+	return key;
+}
+
 /* ---- the list of backups ---- */
 
 int kb_archive_refuse(int err)
@@ -87,17 +94,11 @@ int kb_archive_refuse(int err)
 		       "%s", kb_store_error());
 }
 
-static int take_id(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+/* Takes over @id. */
+static void add_id(struct kb_archive *archive, char *id, uint64_t size)
 {
-	const char *rest = after_manifest(key), *name = key + strlen(KB_KEY_MANIFESTS);
-	struct kb_archive *archive = arg;
 	size_t at = archive->count;
-	char *id;
 
-	(void)modified_ms;
-	if (!rest || *rest)
-		return 0;
-	id = kb_asprintf("%.*s", (int)kb_backup_id_length(name), name);
 	archive->count++;
 	archive->ids = kb_realloc(archive->ids, archive->count * sizeof(*archive->ids));
 	archive->sizes = kb_realloc(archive->sizes, archive->count * sizeof(*archive->sizes));
@@ -107,13 +108,69 @@ static int take_id(void *arg, const char *key, uint64_t size, int64_t modified_m
 	}
 	archive->ids[at] = id;
 	archive->sizes[at] = size;
+}
+
+static int take_id(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	const char *rest = after_manifest(key), *name = key + strlen(KB_KEY_MANIFESTS);
+
+	(void)modified_ms;
+	if (rest && !*rest)
+		add_id(arg, kb_asprintf("%.*s", (int)kb_backup_id_length(name), name), size);
 	return 0;
+}
+
+static int take_receipt(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	const char *id = key + strlen(RECEIPTS);
+	struct kb_archive *archive = arg;
+
+	(void)size;
+	(void)modified_ms;
+	if (!*id || id[kb_backup_id_length(id)])
+		return 0;
+	archive->missing = kb_realloc(archive->missing, (archive->missing_count + 1) * sizeof(id));
+	archive->missing[archive->missing_count++] = kb_strdup(id);
+	return 0;
+}
+
+static int compare_id(const void *id, const void *entry)
+{
+	return strverscmp(id, *(char *const *)entry);
+}
+
+/* @archive->missing has all receipts so far. */
+static void match_receipts(struct kb_archive *archive)
+{
+	size_t listed = archive->count, kept = 0, i;
+
+	for (i = 0; i < archive->missing_count; i++) {
+		char *id = archive->missing[i];
+
+		if (!listed || strverscmp(id, archive->ids[listed - 1]) > 0)
+			add_id(archive, id, 0);
+		else if (bsearch(id, archive->ids, listed, sizeof(id), compare_id))
+			free(id);
+		else
+			archive->missing[kept++] = id;
+	}
+	archive->missing_count = kept;
+}
+
+void kb_archive_warn_missing(const struct kb_archive *archive)
+{
+	size_t i;
+
+	for (i = 0; i < archive->missing_count; i++)
+		kb_warn("the manifest of backup %s is missing", archive->missing[i]);
 }
 
 static void forget_ids(struct kb_archive *archive)
 {
 	while (archive->count)
 		free(archive->ids[--archive->count]);
+	while (archive->missing_count)
+		free(archive->missing[--archive->missing_count]);
 }
 
 int kb_archive_refresh(struct kb_archive *archive)
@@ -121,7 +178,11 @@ int kb_archive_refresh(struct kb_archive *archive)
 	int err;
 
 	forget_ids(archive);
-	err = archive->store->ops->list(archive->store, KB_KEY_MANIFESTS, take_id, archive);
+	/* A backup that ends meanwhile writes its manifest first. */
+	err = archive->store->ops->list(archive->store, RECEIPTS, take_receipt, archive) ?:
+	      archive->store->ops->list(archive->store, KB_KEY_MANIFESTS, take_id, archive);
+	if (!err)
+		match_receipts(archive);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -175,6 +236,7 @@ void kb_archive_close(struct kb_archive *archive)
 	forget_ids(archive);
 	free(archive->ids);
 	free(archive->sizes);
+	free(archive->missing);
 	archive->store->ops->close(archive->store);
 }
 
@@ -265,7 +327,7 @@ int kb_archive_load(const struct kb_archive *archive, size_t index, bool whole, 
 {
 	int err = kb_archive_read(archive, index, whole, manifest);
 
-	if (err == -EBADMSG)
+	if (kb_run_is_lost(archive->store, err))
 		return kb_fail(err,
 			       "--backup chooses another backup; 'kbroker backup prune --backup ID' removes this one",
 			       "%s", kb_store_error());
@@ -288,11 +350,20 @@ int kb_archive_write(const struct kb_archive *archive, const struct kb_manifest 
 	return err;
 }
 
+/* Only its name counts, but a clean-up would remove an empty file. */
+int kb_archive_confirm(const struct kb_archive *archive, const char *id)
+{
+	char key[KB_KEY_SIZE];
+
+	return archive->store->ops->put(archive->store, receipt_key(id, key), id, strlen(id));
+}
+
 int kb_archive_remove(const struct kb_archive *archive, const char *id)
 {
 	char key[KB_KEY_SIZE];
 
-	return archive->store->ops->remove(archive->store, manifest_key(id, key));
+	return archive->store->ops->remove(archive->store, receipt_key(id, key)) ?:
+	       archive->store->ops->remove(archive->store, manifest_key(id, key));
 }
 
 /* ---- objects ---- */

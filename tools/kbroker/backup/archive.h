@@ -14,12 +14,17 @@
  * @ids: the ids of its backups, the oldest first
  * @sizes: of their manifests
  * @count: number of backups
+ * @missing: the ids of backups that have a receipt but no manifest. If no manifest is newer, such
+ *	a backup is in @ids instead, so that no command takes an older one for the newest.
+ * @missing_count: number of @missing
  */
 struct kb_archive {
 	struct kb_store *store;
 	char **ids;
 	uint64_t *sizes;
 	size_t count;
+	char **missing;
+	size_t missing_count;
 };
 
 /* These functions report their failures, and return KB_OK, KB_USAGE or KB_REFUSED. */
@@ -43,12 +48,16 @@ int kb_archive_find(const struct kb_archive *archive, const char *text, size_t *
 int kb_archive_load(const struct kb_archive *archive, size_t index, bool whole, struct kb_manifest *manifest);
 /** kb_archive_refuse() - print this thread's last store error with a hint for the errno @err; returns KB_REFUSED */
 int kb_archive_refuse(int err);
+/** kb_archive_warn_missing() - name the backups in @archive->missing */
+void kb_archive_warn_missing(const struct kb_archive *archive);
 
 /* These return 0 or a negative errno, and leave the cause in kb_store_error(). */
 
 /** kb_archive_read() - read the manifest of a backup; @whole as for kb_manifest_parse() */
 int kb_archive_read(const struct kb_archive *archive, size_t index, bool whole, struct kb_manifest *manifest);
 int kb_archive_write(const struct kb_archive *archive, const struct kb_manifest *manifest);
+/** kb_archive_confirm() - write a backup's receipt, by which a loss of its manifest is noticed */
+int kb_archive_confirm(const struct kb_archive *archive, const char *id);
 int kb_archive_remove(const struct kb_archive *archive, const char *id);
 
 /** struct kb_buffer - memory for one object; zero it to start, and free @data */

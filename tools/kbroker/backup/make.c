@@ -376,6 +376,8 @@ static int publish(struct kb_saving *saving, struct kb_lock *lock)
 	err = kb_lock_check(lock);
 	if (err)
 		err = kb_archive_remove(&saving->archive, saving->manifest.id) ?: err;
+	else
+		err = kb_archive_confirm(&saving->archive, saving->manifest.id);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 

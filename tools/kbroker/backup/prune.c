@@ -293,6 +293,9 @@ static int remove_all(struct pruning *p)
 	struct kb_progress progress;
 	int err = 0;
 
+	kb_archive_warn_missing(&p->archive);
+	for (i = 0; i < p->archive.missing_count && !err; i++)
+		err = may_remove(p) ?: kb_archive_remove(&p->archive, p->archive.missing[i]);
 	for (i = 0; i < p->archive.count && !err; i++)
 		if (p->state.heads[i].doomed)
 			err = may_remove(p) ?: kb_archive_remove(&p->archive, p->archive.ids[i]);

@@ -270,6 +270,8 @@ static int verify(struct verifying *v)
 		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", v->archive.store->location);
 	if (id && kb_archive_find(&v->archive, id, &index))
 		return KB_REFUSED;
+	if (!id)
+		kb_archive_warn_missing(&v->archive);
 	err = kb_damage_load(v->archive.store, &v->damaged);
 	if (!err && !v->share)
 		err = kb_inventory_load(v->archive.store, &v->inventory);
