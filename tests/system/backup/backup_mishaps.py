@@ -153,9 +153,52 @@ def missing():
     equal("but none that a prune has removed", (done.returncode, done.stderr), (0, ""))
 
 
+def attention():
+    return " ".join(each["text"] for each in as_json("top")["attention"])
+
+
+def unmounted():
+    timed = "backup", PLACE, "--no-create", "--warn-after", "1d"
+    os.makedirs(PLACE)
+    for name, words in ("a first disk", ()), ("a replaced disk", ("has lost backup 1-",)):
+        subprocess.run(("mount", "-t", "tmpfs", "none", PLACE), check=True)
+        try:
+            ends_with(f"{name} gets a backup", 0, timed, *words)
+        finally:
+            subprocess.run(("umount", PLACE), check=True)
+    say("has lost earlier backups" in attention(), "top shows the loss")
+    ends_with("the bare mount point is refused", 1, timed, f"not mounted on {PLACE}", "--new-place")
+    equal("and stays empty", os.listdir(PLACE), [])
+    ends_with("--new-place accepts it", 0, (*timed, "--new-place"))
+    kbroker(*timed)
+    kbroker("backup", "prune", PLACE, "--backup", "2")
+    equal("a prune is no loss", (call(*timed).stderr, "backups" in attention()), ("", False))
+    note, = pathlib.Path(NOTES).iterdir()
+    note.write_bytes(note.read_bytes().replace(b"86400000", b"96400000"))
+    say(f"{note} is damaged" in attention(), "top shows a damaged note")
+    ends_with("the next backup replaces it", 0, timed, f"{note} is damaged")
+    equal("and the place is watched again", len(as_json("top")["backups"]), 1)
+
+
+def twins():
+    """The clone has the original's host name, and gets no records."""
+    copy_broker("original", "clone")
+    os.makedirs(PLACE)
+    for name in ("original", "clone") * 2:
+        become(name, "twin")
+        if name == "original":
+            write(f"{DEV}/t/0", LINES, b"b\n")
+        shutil.move(f"{COPIES}/{name}/notes", NOTES)
+        kbroker("backup", PLACE, "--no-create")
+        shutil.move(NOTES, f"{COPIES}/{name}/notes")
+    equal("two machines of one name keep their branches", branches(), [0, 2, 0, 2])
+    equal("a prune keeps the newest of each", kept("--keep", "1"), [3, 4])
+    ends_with("a restore asks", 1, ("restore", PLACE, "--prefix", "x"), "copies that differ")
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock, clone, lacking, moved, encrypted, missing):
+    for part in (clock, clone, lacking, moved, encrypted, missing, unmounted, twins):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

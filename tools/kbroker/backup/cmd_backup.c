@@ -12,6 +12,7 @@ static const struct kb_opt make_opts[] = {
 	{ "full", 0, NULL, "write all records again, instead of relying on earlier backups" },
 	{ "accept-partial", 0, NULL, "exit with 0 also if the backup lacks something" },
 	{ "no-create", 0, NULL, "fail if the directory does not exist" },
+	{ "new-place", 0, NULL, "accept that the place has lost its backups or its disk" },
 	{ "warn-after", 0, "SPAN", "show the age of the last whole backup in 'kbroker top', and warn after this time" },
 	{ "keep-history", 0, "SPAN", "from now on, keep each saved record so long, such as 365d" },
 	{ "hold", 0, "NAME", "let the retention of topics that wait for __backup:NAME go on" },

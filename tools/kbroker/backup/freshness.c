@@ -17,16 +17,59 @@
 #define DIR		"/var/lib/kbroker-backup"
 #define PLACE_MAX	4096
 
-static bool read_place(const char *path, struct kb_fresh_place *place)
+static json_t *checksum_of(const json_t *content)
+{
+	char *text = json_dumps(content, JSON_COMPACT | JSON_SORT_KEYS), hex[KB_DIGEST_TEXT_SIZE];
+	uint8_t digest[KB_DIGEST_LEN];
+
+	if (!text)
+		abort();
+	kb_digest(text, strlen(text), digest);
+	free(text);
+	return json_string(kb_hex_print(digest, 8, hex));
+}
+
+/* The notes of version 0.4.0 have no checksum. */
+static bool is_intact(json_t *file)
+{
+	json_t *stored = json_incref(json_object_get(file, "checksum")), *right;
+	bool intact;
+
+	if (!stored)
+		return true;
+	json_object_del(file, "checksum");
+	right = checksum_of(file);
+	intact = json_equal(stored, right);
+	json_decref(stored);
+	json_decref(right);
+	return intact;
+}
+
+static int64_t time_in(const json_t *file, const char *name)
+{
+	int64_t ms;
+
+	return kb_value_number(json_object_get(file, name), 0, INT64_MAX, &ms) ? ms : 0;
+}
+
+/* Returns as kb_fresh_place_load() does. */
+static int read_place(const char *path, struct kb_fresh_place *place)
 {
 	json_t *file = json_load_file(path, 0, NULL);
 
-	*place = (struct kb_fresh_place) { .good = json_is_true(json_object_get(file, "good")) };
-	if (kb_value_number(json_object_get(file, "since_ms"), 0, INT64_MAX, &place->since_ms) &&
-	    kb_value_number(json_object_get(file, "limit_ms"), 0, INT64_MAX, &place->limit_ms))
+	*place = (struct kb_fresh_place) { kb_strdup(path) };
+	if (is_intact(file))
 		place->place = kb_value_text(json_object_get(file, "place"), PLACE_MAX);
+	if (place->place) {
+		place->since_ms = time_in(file, "since_ms");
+		place->limit_ms = time_in(file, "limit_ms");
+		place->lost_ms = time_in(file, "lost_ms");
+		place->good = json_is_true(json_object_get(file, "good"));
+		place->last = kb_value_text(json_object_get(file, "last"), PLACE_MAX);
+		place->mount = kb_value_text(json_object_get(file, "mount"), PLACE_MAX);
+	}
 	json_decref(file);
-	return place->place;
+	return place->place ? 0 : access(path, F_OK) ? -ENOENT : -EBADMSG;
 }
 
 /* Everybody can read it, as "kbroker top" needs no root. */
@@ -46,14 +89,12 @@ static int write_place(const char *dir, const char *path, const json_t *content)
 	return err;
 }
 
-void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms)
+int kb_fresh_place_load(const char *place, struct kb_fresh_place *note)
 {
-	char *dir = kb_asprintf(DIR "/%s", kb_broker_name()), *path, hex[KB_DIGEST_TEXT_SIZE];
+	char *path, hex[KB_DIGEST_TEXT_SIZE];
 	uint8_t digest[KB_DIGEST_LEN];
-	struct kb_fresh_place old;
 	size_t len;
-	bool known;
-	int err = 0;
+	int err;
 
 	/* A URL with credentials is refused later, and must not be shown. */
 	if (strstr(place, "://") && strpbrk(place, "@?"))
@@ -61,22 +102,42 @@ void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms)
 	for (len = strlen(place); len > 1 && place[len - 1] == '/'; len--)
 		;
 	kb_digest(place, len, digest);
-	path = kb_asprintf("%s/%s.json", dir, kb_hex_print(digest, 8, hex));
-	known = read_place(path, &old);
-	if (known || limit_ms) {
-		json_t *content = json_pack("{s:o, s:I, s:I, s:b}", "place", kb_value_from_text(place),
-					    "since_ms", (json_int_t)(good_ms ?: known ? old.since_ms : kb_now_ms()),
-					    "limit_ms", (json_int_t)(limit_ms ?: old.limit_ms),
-					    "good", good_ms || (known && old.good));
-
-		err = write_place(dir, path, content);
-		json_decref(content);
+	path = kb_asprintf(DIR "/%s/%s.json", kb_broker_name(), kb_hex_print(digest, 8, hex));
+	err = read_place(path, note);
+	if (err) {
+		note->place = kb_strdup(place);
+		note->since_ms = kb_now_ms();
 	}
-	if (err)
-		kb_warn("cannot write %s: %s; the age of the backups is not watched", path, strerror(err));
-	free(old.place);
 	free(path);
+	return err;
+}
+
+void kb_fresh_place_save(const struct kb_fresh_place *note)
+{
+	char *dir = kb_asprintf(DIR "/%s", kb_broker_name());
+	json_t *content = json_pack("{s:o, s:I, s:o*, s:b, s:o*, s:o*, s:I}",
+		"place", kb_value_from_text(note->place), "since_ms", (json_int_t)note->since_ms,
+		"limit_ms", note->limit_ms ? json_integer(note->limit_ms) : NULL,
+		"good", note->good, "last", note->last ? kb_value_from_text(note->last) : NULL,
+		"mount", note->mount ? kb_value_from_text(note->mount) : NULL,
+		"lost_ms", (json_int_t)note->lost_ms);
+	int err;
+
+	json_object_set_new(content, "checksum", checksum_of(content));
+	err = write_place(dir, note->path, content);
+	if (err)
+		kb_warn("cannot write %s: %s; the age of the backups is not watched", note->path,
+			strerror(err));
+	json_decref(content);
 	free(dir);
+}
+
+void kb_fresh_place_free(struct kb_fresh_place *note)
+{
+	free(note->path);
+	free(note->place);
+	free(note->last);
+	free(note->mount);
 }
 
 static int compare_ages(const void *a, const void *b)
@@ -97,9 +158,12 @@ void kb_freshness_read(const char *broker, struct kb_freshness *all)
 	for (i = 0; i < files.gl_pathc; i++) {
 		struct kb_fresh_place *place = &all->list[all->count];
 
-		if (!read_place(files.gl_pathv[i], place))
+		if (read_place(files.gl_pathv[i], place) == -EBADMSG && !all->damaged)
+			all->damaged = kb_strdup(place->path);
+		if (!place->limit_ms) {
+			kb_fresh_place_free(place);
 			continue;
-		place->path = kb_strdup(files.gl_pathv[i]);
+		}
 		kb_disarm(place->place);
 		all->count++;
 	}
@@ -110,10 +174,9 @@ void kb_freshness_read(const char *broker, struct kb_freshness *all)
 
 void kb_freshness_free(struct kb_freshness *all)
 {
-	while (all->count--) {
-		free(all->list[all->count].path);
-		free(all->list[all->count].place);
-	}
+	while (all->count--)
+		kb_fresh_place_free(&all->list[all->count]);
+	free(all->damaged);
 	free(all->list);
 	*all = (struct kb_freshness) { 0 };
 }

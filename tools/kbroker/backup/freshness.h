@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The time of the last complete backup to each of this machine's regular destinations, for "kbroker top". */
+/*
+ * This machine's notes of its regular backup destinations: the time of the last complete backup,
+ * for "kbroker top", and the facts by which place.h recognizes a destination.
+ */
 #ifndef KBROKER_TOOL_BACKUP_FRESHNESS_H
 #define KBROKER_TOOL_BACKUP_FRESHNESS_H
 
@@ -13,8 +16,11 @@
  * @path: its file on this machine
  * @place: its location
  * @since_ms: when its last whole backup began; without one, the first attempt
- * @limit_ms: --warn-after
+ * @limit_ms: --warn-after, or 0
  * @good: the destination has a complete backup
+ * @last: id of this machine's last backup there, or NULL
+ * @mount: mount point of the file system that has got that backup, or NULL
+ * @lost_ms: when the destination was found to have lost backups, or 0
  */
 struct kb_fresh_place {
 	char *path;
@@ -22,11 +28,21 @@ struct kb_fresh_place {
 	int64_t since_ms;
 	int64_t limit_ms;
 	bool good;
+	char *last;
+	char *mount;
+	int64_t lost_ms;
 };
 
+/**
+ * struct kb_freshness - the destinations whose age is watched
+ * @list: the destinations
+ * @count: number of @list
+ * @damaged: the path of a note that cannot be read, or NULL
+ */
 struct kb_freshness {
 	struct kb_fresh_place *list;
 	size_t count;
+	char *damaged;
 };
 
 /* A time in the future comes from a wrong clock and says nothing about the age, so the distance counts either way. */
@@ -36,10 +52,14 @@ static inline bool kb_fresh_is_overdue(const struct kb_fresh_place *place, int64
 }
 
 /**
- * kb_freshness_note() - record a backup attempt to @place; a nonzero @good_ms is the start time of a complete backup
- * @limit_ms: --warn-after; with 0, only a destination that is already monitored is updated
+ * kb_fresh_place_load() - read the note of @place, or begin a new one; always free @note
+ *
+ * Return: 0; -ENOENT there is none; -EBADMSG it cannot be read.
  */
-void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms);
+int kb_fresh_place_load(const char *place, struct kb_fresh_place *note);
+/** kb_fresh_place_save() - write a note, or warn */
+void kb_fresh_place_save(const struct kb_fresh_place *note);
+void kb_fresh_place_free(struct kb_fresh_place *note);
 /** kb_freshness_read() - the backup destinations of a broker, the one with the oldest backup first */
 void kb_freshness_read(const char *broker, struct kb_freshness *all);
 void kb_freshness_free(struct kb_freshness *all);

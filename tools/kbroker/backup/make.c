@@ -17,9 +17,9 @@
 #include "backup/choice.h"
 #include "backup/commands.h"
 #include "backup/finished.h"
-#include "backup/freshness.h"
 #include "backup/ledger/steps.h"
 #include "backup/lock.h"
+#include "backup/place.h"
 #include "backup/saving.h"
 #include "backup/workers.h"
 #include "device.h"
@@ -378,6 +378,7 @@ static int publish(struct kb_saving *saving, struct kb_lock *lock)
 		err = kb_archive_remove(&saving->archive, saving->manifest.id) ?: err;
 	else
 		err = kb_archive_confirm(&saving->archive, saving->manifest.id);
+	saving->published = !err;
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -481,8 +482,8 @@ int kb_backup_make(int argc, char **argv)
 	(void)argc;
 	kb_signals_catch();
 	ret = kb_opt_ms("warn-after", 1000, INT64_MAX / 2, &warn_ms);
-	if (ret == KB_OK && warn_ms)
-		kb_freshness_note(argv[0], warn_ms, 0);
+	if (ret == KB_OK && (warn_ms || kb_opt_has("no-create")))
+		kb_place_watch(argv[0], warn_ms);
 	ret = ret ?: read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_broker_info_load(&nl, &broker_info) ?:
 	      check_place(argv[0], &broker_info) ?:
 	      kb_archive_open(argv[0], kb_opt_has("no-create") ? KB_NEEDS_PLACE : KB_NEEDS_NOTHING, &saving.archive);
@@ -490,10 +491,12 @@ int kb_backup_make(int argc, char **argv)
 		warn_of_disk(&saving.archive, &broker_info);
 		kb_manifest_init(&saving.manifest);
 		saving.root = kb_device_root();
-		ret = save(&nl, &saving, &broker_info, &choice);
-		if (ret == KB_OK && (warn_ms || !*saving.manifest.selection) &&
-		    !kb_manifest_is_partial(&saving.manifest))
-			kb_freshness_note(argv[0], warn_ms, saving.manifest.started);
+		ret = kb_place_check(argv[0], &saving.archive, saving.own_last) ?:
+		      save(&nl, &saving, &broker_info, &choice);
+		if (saving.published)
+			kb_place_note(argv[0], &saving.manifest,
+				      ret == KB_OK && (warn_ms || !*saving.manifest.selection) &&
+				      !kb_manifest_is_partial(&saving.manifest));
 		kb_manifest_free(&saving.manifest);
 		kb_archive_close(&saving.archive);
 	}

@@ -16,6 +16,7 @@
 #include "backup/damage.h"
 #include "backup/ledger/steps.h"
 #include "backup/lock.h"
+#include "backup/place.h"
 #include "backup/pruning.h"
 #include "backup/tree.h"
 #include "kbroker.h"
@@ -393,6 +394,8 @@ int kb_backup_prune(int argc, char **argv)
 	if (ret != KB_OK)
 		return ret;
 	ret = prune(&p);
+	if (ret == KB_OK && p.lock && p.archive.count && p.state.heads[p.archive.count - 1].doomed)
+		kb_place_forget(argv[0]);
 	kb_lock_release(p.lock);
 	for (i = 0; p.state.heads && i < p.archive.count; i++) {
 		free(p.state.heads[i].origin);

@@ -35,6 +35,7 @@ struct kb_saving_topic {
  * @own_last: the id of this machine's last backup in the place, if it has noted one; or ""
  * @lacks_offsets: some groups had no coordinator
  * @hanging_ms: the age from which an open transaction counts as hanging
+ * @published: the manifest is in the place
  * @root: directory of the devices
  * @jobs: --jobs
  */
@@ -49,6 +50,7 @@ struct kb_saving {
 	char own_last[KB_BACKUP_ID_SIZE];
 	bool lacks_offsets;
 	int64_t hanging_ms;
+	bool published;
 	char *root;
 	int jobs;
 };

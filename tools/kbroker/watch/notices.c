@@ -584,9 +584,16 @@ static void check_backups(struct kb_watch *watch)
 	char span[24];
 	size_t i;
 
+	if (watch->now.backups.damaged)
+		add(watch, KB_NOTICE_WARNING, kb_strdup("systemctl start kbroker-backup"),
+		    "%s is damaged, so the age of its backups is unknown until the next one.",
+		    watch->now.backups.damaged);
 	for (i = 0; i < watch->now.backups.count; i++) {
 		const struct kb_fresh_place *place = &watch->now.backups.list[i];
 
+		if (place->lost_ms && llabs(watch->now.at_ms - place->lost_ms) < place->limit_ms)
+			add(watch, KB_NOTICE_WARNING, kb_strdup("journalctl -e -u kbroker-backup"),
+			    "%s has lost earlier backups, or is another disk.", place->place);
 		if (!kb_fresh_is_overdue(place, watch->now.at_ms))
 			continue;
 		if (place->since_ms > watch->now.at_ms)
