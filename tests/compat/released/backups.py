@@ -91,7 +91,7 @@ def test(version, fixture, wanted):
     with open("/dev/kbroker/lines/0", "wb") as device:
         device.write(b"written now\n")
     before, added = set(objects()), [line for line in content(kbroker, ()) if "written now" in line]
-    third = as_json("backup", PLACE, *key, *topics)
+    third = as_json("backup", PLACE, *key, *topics, "--ignore-transactions")
     names = {json.loads(" ".join(words))["id"]: name for name, *words in of_kind(wanted, "topic")}
     # The transactions that have timed out may have been aborted by now.
     grown = [name for name in (names[path.split("/")[-3]] for path in set(objects()) - before) if not name.startswith(f"{OPEN}expired")]

@@ -288,9 +288,11 @@ def pack(out, name, directory, wanted):
 
 
 def back_up():
+    # The open transactions belong to the fixture. Versions up to 0.4.0 never wait for them.
+    hurry = {"--ignore-transactions"} & set(kbroker("backup", "--help").split())
     for name, lines in PLACES.items():
         key, topics = options_of(lines)
-        kbroker("backup", f"{DISK}/{name}", *key, *topics)
+        kbroker("backup", f"{DISK}/{name}", *key, *topics, *hurry)
 
 
 def fill_alone(out, end):

@@ -196,9 +196,30 @@ def twins():
     ends_with("a restore asks", 1, ("restore", PLACE, "--prefix", "x"), "copies that differ")
 
 
+def transaction():
+    fd = open_(topic("out"), os.O_WRONLY)
+    txn = txn_begin(fd, 600_000)
+    os.write(fd, b"other\n")
+    write(f"{DEV}/out/0", LINES, b"result\n")
+    kbroker("group", "reset-offsets", "g", "--topic", "t", "--to-latest")
+    with subprocess.Popen(("kbroker", "backup", PLACE), stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True) as process:
+        say(any("waiting for an open transaction in out" in line for line in process.stdout),
+            "a backup with offsets waits for an open transaction")
+        txn_commit(txn)
+        os.close(txn)
+        txn = txn_begin(fd, 600_000)
+        os.write(fd, b"later\n")
+        equal("but not for the next one", process.wait(200), 0)
+    os.close(txn)
+    os.close(fd)
+    equal("and has the output behind it", kbroker("log", "dump", PLACE, "-t", "out", "-f", "%s "),
+          "other result ")
+
+
 def main():
     host = socket.gethostname()
-    for part in (clock, clone, lacking, moved, encrypted, missing, unmounted, twins):
+    for part in (clock, clone, lacking, moved, encrypted, missing, unmounted, twins, transaction):
         fresh_broker()
         write(topic("t"), LINES, b"a\n")
         try:

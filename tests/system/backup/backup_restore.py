@@ -97,7 +97,7 @@ def back_up():
     txn = txn_begin(fd)
     os.write(fd, b"not committed\n")
     wanted = {name: state_of(name) for name in TOPICS}
-    third = as_json("backup", PLACE)
+    third = as_json("backup", PLACE, "--ignore-transactions")
     os.close(txn)
     os.close(fd)
     new = sorted(int(os.path.basename(path).split("-")[0]) for path in set(objects()) - before)

@@ -11,6 +11,7 @@ static const struct kb_opt make_opts[] = {
 	{ "secrets", 0, "yes|no", "save the hashes of passwords (default: yes, but in S3 only with a key)" },
 	{ "full", 0, NULL, "write all records again, instead of relying on earlier backups" },
 	{ "accept-partial", 0, NULL, "exit with 0 also if the backup lacks something" },
+	{ "ignore-transactions", 0, NULL, "do not wait for open transactions" },
 	{ "no-create", 0, NULL, "fail if the directory does not exist" },
 	{ "new-place", 0, NULL, "accept that the place has lost its backups or its disk" },
 	{ "warn-after", 0, "SPAN", "show the age of the last whole backup in 'kbroker top', and warn after this time" },

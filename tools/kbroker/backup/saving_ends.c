@@ -5,11 +5,15 @@
  * A follower learns late what is committed, and so does a new leader. But an in-sync replica has every
  * committed record in its log, and the device of any other asks the leader. So the ends of all logs are
  * noted first, and then the backup waits until each high watermark has reached its end.
+ *
+ * The offsets of groups were read before. A program may have committed them for output that lies
+ * behind an open transaction, so a backup with offsets also waits until those transactions end.
  */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/saving.h"
@@ -22,6 +26,8 @@
 #define LEADER_WAIT_MS	30000
 /* For the devices of a topic that is being created */
 #define DEVICE_WAIT_MS	2000
+/* A shorter wait for transactions is not worth a remark. */
+#define QUIET_MS	2000
 
 /**
  * struct withheld - the records that open transactions keep out of the backup
@@ -29,12 +35,14 @@
  * @age_ms: of the oldest transaction
  * @topic: the topic of that transaction
  * @partition: its partition
+ * @remarked: the user knows that the backup waits for a transaction
  */
 struct withheld {
 	int64_t offsets;
 	int64_t age_ms;
 	const char *topic;
 	int32_t partition;
+	bool remarked;
 };
 
 static int note_end(int fd, struct kb_saved_partition *part)
@@ -101,13 +109,20 @@ static int await_commit(int fd, int64_t *end, int64_t deadline)
 	return err;
 }
 
-/* A transaction that seems to hang gets the time to end. Returns as above. */
+static bool awaits_transactions(const struct kb_manifest *manifest)
+{
+	return !kb_opt_has("ignore-transactions") &&
+	       (json_array_size(manifest->settings[KB_SETTING_OFFSET]) ||
+		json_array_size(manifest->settings[KB_SETTING_QUEUE]));
+}
+
+/* A transaction that seems to hang gets the time to end. Returns as await_commit() does. */
 static int settle_end(const struct kb_saving *saving, int fd, const struct kb_saved_topic *saved, int32_t p,
-		      int64_t deadline, int64_t *age_ms)
+		      int64_t deadline, int64_t *age_ms, bool *remarked)
 {
 	const struct kb_saving_topic *work = &saving->topics[saved - saving->manifest.topics];
 	struct kb_saved_partition *part = &saved->parts[p];
-	int64_t committed = part->end;
+	int64_t committed = part->end, noted_ms = deadline - COMMIT_WAIT_MS, open_at = -1;
 	int behind = await_commit(fd, &committed, deadline), err = behind < 0 ? behind : 0;
 	struct kbroker_position at;
 
@@ -118,9 +133,23 @@ static int settle_end(const struct kb_saving *saving, int fd, const struct kb_sa
 		part->start = at.log_start;
 		part->end = at.high_watermark > at.log_start ? at.high_watermark : at.log_start;
 		part->withheld = committed > part->end ? committed - part->end : 0;
-		part->withheld_since = part->withheld ? open_since(work, p, fd, part->end) : 0;
-		*age_ms = part->withheld ? kb_now_ms() - part->withheld_since : 0;
-	} while (*age_ms > saving->hanging_ms && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 200));
+		*age_ms = 0;
+		if (!part->withheld)
+			break;
+		if (part->end != open_at)
+			part->withheld_since = open_since(work, p, fd, part->end);
+		open_at = part->end;
+		/* It was open when the ends were noted, so all waits together are bounded. */
+		*age_ms = MAX(kb_now_ms() - part->withheld_since, kb_mono_ms() - noted_ms);
+		if (*age_ms > saving->hanging_ms ? kb_mono_ms() >= deadline :
+		    !awaits_transactions(&saving->manifest))
+			break;
+		if (!*remarked && kb_mono_ms() - noted_ms > QUIET_MS) {
+			kb_remark("waiting for an open transaction in %s partition %" PRId32,
+				  saved->topic.name, p);
+			*remarked = true;
+		}
+	} while (!kb_poll(NULL, 0, 200) || !kb_interrupted());
 	return behind;
 }
 
@@ -129,7 +158,7 @@ static int settle(struct kb_saving *saving, int fd, struct kb_saved_topic *saved
 {
 	struct kb_saved_partition *part = &saved->parts[p];
 	int64_t age_ms = 0;
-	int ret = settle_end(saving, fd, saved, p, deadline, &age_ms);
+	int ret = settle_end(saving, fd, saved, p, deadline, &age_ms, &all->remarked);
 	char span[24];
 
 	if (ret < 0)
@@ -142,8 +171,11 @@ static int settle(struct kb_saving *saving, int fd, struct kb_saved_topic *saved
 				" on: a transaction there has been hanging for %s", part->withheld,
 				saved->topic.name, p, part->end, kb_human_span(age_ms, span));
 	} else if (part->withheld) {
-		if (!all->offsets || age_ms > all->age_ms)
-			*all = (struct withheld) { all->offsets, age_ms, saved->topic.name, p };
+		if (!all->offsets || age_ms > all->age_ms) {
+			all->age_ms = age_ms;
+			all->topic = saved->topic.name;
+			all->partition = p;
+		}
 		all->offsets += part->withheld;
 	}
 	return 0;
