@@ -11,6 +11,7 @@
 
 #include "base/base64.h"
 #include "base/version.h"
+#include "broker/cluster.h"
 #include "broker/devnode.h"
 #include "control/config_set.h"
 #include "netlink/nl.h"
@@ -267,7 +268,8 @@ static int kbr_nl_broker_get_change(struct genl_info *info, struct kbr_broker_ch
 		return err;
 	change->decided = info->attrs[KBROKER_A_BROKER_DECIDED];
 	if (!kbr_owner_given(&change->owner) && !change->set.count && !change->del.count &&
-	    !change->default_set.count && !change->default_del.count)
+	    !change->default_set.count && !change->default_del.count &&
+	    (change->decided || !kbr_cluster_is_member(kbr_nl_broker(info))))
 		return kbr_nl_refuse(info->extack, NULL, -EINVAL,
 				     "the request changes nothing: give uid, gid, mode, config or default");
 	return 0;

@@ -641,6 +641,14 @@ static int kbr_broker_change_copy(struct kbr_broker_change *to, const struct kbr
 	       (from->decided ? 0 : kbr_broker_config_displace(&to->default_del, &to->default_set));
 }
 
+/* An empty change takes the way through the controller, so it ends after all earlier decisions. */
+static bool kbr_broker_change_is_barrier(const struct kbr_broker_change *change)
+{
+	return !change->dynamic && !change->decided && !kbr_owner_given(&change->owner) &&
+	       !change->set.count && !change->del.count &&
+	       !change->default_set.count && !change->default_del.count;
+}
+
 int kbr_broker_alter(struct kbr_net *knet, const struct kbr_broker_change *change, u32 *op_id,
 		     struct kbr_refusal *why)
 {
@@ -650,6 +658,10 @@ int kbr_broker_alter(struct kbr_net *knet, const struct kbr_broker_change *chang
 
 	if (!broker)
 		return kbr_refuse(why, -ENOENT, 0, "no broker is running in this network namespace");
+	if (kbr_cluster_is_member(broker) && kbr_broker_change_is_barrier(change)) {
+		err = kbr_broker_ask_defaults(broker, change, op_id, why);
+		goto out;
+	}
 	err = kbr_owner_check(&change->owner, why);
 	if (err)
 		goto out;

@@ -17,6 +17,7 @@
 #include "mirror/program.h"
 #include "offsets.h"
 #include "promote.h"
+#include "transfer/catch_up.h"
 
 /* The quick comparison has a sample at each end of a partition. */
 #define SAMPLES		2
@@ -546,7 +547,7 @@ int kb_mirror_promote(int argc, char **argv, int64_t timeout_ms)
 		return KB_REFUSED;
 	for (i = 0; (pattern = kb_opt_nth("accept", i)); i++)
 		kb_patterns_add(&accepted, pattern);
-	ret = find_mirrors(&nl, argc, argv, &names);
+	ret = kb_catch_up(&nl, NULL) ?: find_mirrors(&nl, argc, argv, &names);
 	all = kb_alloc(names.count * sizeof(*all));
 	for (i = 0; !ret && i < names.count; i++) {
 		all[i] = (struct kb_promotion) {

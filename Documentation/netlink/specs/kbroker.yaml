@@ -3913,6 +3913,9 @@ operations:
         Change owner, group, default mode and configs of the broker, or the
         configs that all brokers of its cluster have by default. A config without
         a value is reset.
+
+        In a cluster, a request without a change ends when the broker has the
+        controller's decisions.
       attribute-set: broker
       flags: [ admin-perm ]
       do:

@@ -5,21 +5,17 @@
 
 #include "backup/broker_info.h"
 #include "objects.h"
-
-/* Enough for a node that has just started, or for an election */
-#define TOUCH_WAIT_MS	30000
+#include "transfer/catch_up.h"
 
 /**
  * struct asking - the answers so far
  * @broker_info: the result
  * @running: the broker has started
- * @in_touch: it has a session with its cluster's controller
  * @id: its node.id
  */
 struct asking {
 	struct kb_broker_info *broker_info;
 	bool running;
-	bool in_touch;
 	uint32_t id;
 };
 
@@ -34,29 +30,6 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 	asking->broker_info->dir = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
 	asking->broker_info->origin = kb_strdup(cluster ? kb_attr_text(cluster) :
 						kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], id));
-}
-
-static void take_cluster(const struct kb_nl_msg *msg, void *arg)
-{
-	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
-	struct asking *asking = arg;
-
-	asking->broker_info->clustered = state != KBROKER_CLUSTER_STATE_STANDALONE;
-	asking->in_touch = state == KBROKER_CLUSTER_STATE_ACTIVE &&
-			   !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]) &&
-			   !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
-}
-
-static int await_cluster(struct kb_nl *nl, struct asking *asking)
-{
-	int64_t deadline = kb_mono_ms() + TOUCH_WAIT_MS;
-	int err;
-
-	do {
-		err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_cluster, asking);
-	} while (!err && asking->broker_info->clustered && !asking->in_touch && kb_mono_ms() < deadline &&
-		 !kb_poll(NULL, 0, 100));
-	return err;
 }
 
 static void take_peer(const struct kb_nl_msg *msg, void *arg)
@@ -83,8 +56,8 @@ int kb_broker_info_load(struct kb_nl *nl, struct kb_broker_info *broker_info)
 	err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_BROKER_GET, 0), take_broker, &asking);
 	if (!err && !asking.running)
 		return kb_fail(EAGAIN, "'kbroker broker list' shows its state", "the broker is starting or stopping");
-	if (!err)
-		err = await_cluster(nl, &asking);
+	if (!err && kb_catch_up(nl, &broker_info->clustered))
+		return KB_REFUSED;
 	if (!err && broker_info->clustered)
 		err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PEER_GET, NLM_F_DUMP), take_peer, &asking);
 	if (!err)
@@ -92,9 +65,6 @@ int kb_broker_info_load(struct kb_nl *nl, struct kb_broker_info *broker_info)
 				 &broker_info->configs);
 	if (err)
 		return kb_nl_refused(nl, err, NULL, "cannot use the broker");
-	if (broker_info->clustered && !asking.in_touch)
-		return kb_fail(EHOSTDOWN, "'kbroker cluster status' shows why; any other node can do it instead",
-			       "this node is out of touch with its cluster, so its topics may be out of date");
 	return KB_OK;
 }
 

@@ -24,6 +24,7 @@
 #include "backup/workers.h"
 #include "device.h"
 #include "mounts.h"
+#include "transfer/catch_up.h"
 
 /* How long a topic whose devices are gone may stay in the broker's list */
 #define DELETION_WAIT_MS	10000
@@ -417,7 +418,9 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_brok
 	ret = kb_lock_take(saving->archive.store, KB_LOCK_BACKUP, &lock) ?: kb_archive_refresh(&saving->archive);
 	if (ret == KB_OK) {
 		describe_backup(saving, broker_info);
-		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?:
+		/* The lock and the coordinators can take long enough for a node to lose touch. */
+		ret = take_settings(nl, saving) ?: kb_catch_up(nl, NULL) ?:
+		      take_topics(nl, saving, choice) ?:
 		      find_previous(saving, saving->archive.count, false) ?:
 		      kb_saving_find_ends(nl, saving) ?: settle_previous(saving) ?:
 		      survey_objects(saving) ?: kb_saving_copy(saving);
