@@ -282,6 +282,7 @@ static void save_notes(struct run *run)
 {
 	if (!run->follow.notes_due && kb_mono_ms() - run->saved_ms < NOTES_MS)
 		return;
+	kb_notes_verify(&run->follow.notes);
 	kb_notes_save(&run->follow.notes);
 	run->follow.notes_due = false;
 	run->saved_ms = kb_mono_ms();
@@ -356,6 +357,7 @@ static void finish(struct run *run)
 	kb_follow_topics(follow, &(struct kb_source_survey) { 0 });
 	for (i = 0; i < follow->count; i++)
 		has_work |= !follow->topics[i]->promoted && memcmp(follow->topics[i]->id, (uint8_t[16]) { 0 }, 16);
+	kb_notes_verify(&follow->notes);
 	kb_notes_save(&follow->notes);
 	publish(run);
 	kb_mirror_status_close(run->publisher, !has_work);

@@ -57,18 +57,26 @@ void kb_part_check_again(struct kb_follow_part *part)
 
 /* ---- records that cannot be compared ---- */
 
-/* The partition may go on only when the note is on disk. That takes a round, so that one save serves all partitions. */
-static bool keep(struct kb_follow_part *part)
+static void keep_before(struct kb_follow_part *part, int64_t offset)
 {
 	const char *name = part->topic->name;
 
+	part->kept = offset;
+	kb_part_note(part, KB_NOTE_KEPT, offset);
+	kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
+		" and its configs, because the source has none of these records to compare; "
+		"'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64
+		"' gives them up", name, part->index, offset, name, part->index, offset);
+}
+
+/*
+ * The partition may go on only when the note is on disk. That takes a round, so that one save
+ * serves all partitions.
+ */
+static bool keep(struct kb_follow_part *part)
+{
 	if (part->kept <= part->last) {
-		part->kept = part->sink.end;
-		kb_part_note(part, KB_NOTE_KEPT, part->kept);
-		kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
-			" and its configs, because the source has none of these records to compare; "
-			"'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64 "' gives them up",
-			name, part->index, part->kept, name, part->index, part->kept);
+		keep_before(part, part->sink.end);
 		kb_part_check_again(part);
 		return false;
 	}
@@ -105,6 +113,19 @@ static bool must_keep(const struct kb_follow_part *part)
 	if (part->last < 0 || is_transient(part->topic->name))
 		return false;
 	return !part->watched || (part->source.start > part->sink.end && !part->first_copy);
+}
+
+/* A partition without notes may have kept the records that the source does not have. */
+static void begin_notes(struct kb_follow_part *part)
+{
+	const char *name = part->topic->name;
+
+	part->first_copy = part->last < 0;
+	kb_part_note(part, KB_NOTE_FIRST, part->first_copy);
+	if (part->last >= part->source.start && part->sink.start < part->source.start &&
+	    part->kept < 0 && !is_transient(name) &&
+	    kb_local_has_record(part->follow->root, name, part->index, part->source.start))
+		keep_before(part, part->source.start);
 }
 
 static bool is_gap_needed(struct kb_follow_part *part)
@@ -223,10 +244,8 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once)
 		kb_part_is_shorter(part, part->source.end);
 		return;
 	}
-	if (kb_part_noted(part, KB_NOTE_FIRST) < 0) {
-		part->first_copy = part->last < 0;
-		kb_part_note(part, KB_NOTE_FIRST, part->first_copy);
-	}
+	if (kb_part_noted(part, KB_NOTE_FIRST) < 0)
+		begin_notes(part);
 	part->gap = 0;
 	if (part->source.start > part->sink.end && !pass_gap(part))
 		return;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "follow.h"
+#include "identity.h"
 #include "kbroker.h"
 #include "local.h"
 
@@ -290,6 +291,8 @@ bool kb_follow_topics(struct kb_follow *follow, const struct kb_source_survey *s
 	follow->root = kb_device_root();
 	if (survey->answered)
 		strcpy(follow->cluster_id, survey->cluster_id);
+	if (survey->answered && survey->cluster_id[0])
+		kb_follow_note(follow, KB_IDENTITY_KEY, kb_identity_hash(survey->cluster_id));
 	ret = kb_catalog_load(&nl, &catalog);
 	if (!ret)
 		choose(follow, &catalog, survey);

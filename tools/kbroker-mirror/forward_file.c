@@ -14,6 +14,7 @@
 #include "common/replace.h"
 #include "device.h"
 #include "forward.h"
+#include "notes.h"
 
 #define HINTS_MAX	(64 << 20)
 #define LOSSES_MAX	(1 << 20)
@@ -76,13 +77,35 @@ static void warn_file(const char *path, int err)
 	kb_warn("cannot write the mirror's file %s: %s", path, strerror(err));
 }
 
+static json_int_t checksum_of(const json_t *hints)
+{
+	char *text = json_dumps(hints, JSON_COMPACT | JSON_SORT_KEYS);
+	uint64_t hash = kb_hash(KB_HASH_INIT, text, text ? strlen(text) : 0);
+
+	free(text);
+	return hash >> 1;
+}
+
+/* A wrong position could release records that retention holds. Version 0.4.0 wrote no checksum. */
+static json_t *read_hints(const char *path)
+{
+	json_t *hints = json_load_file(path, 0, NULL);
+	json_int_t stored = json_integer_value(json_object_get(hints, "checksum"));
+
+	if (json_object_del(hints, "checksum") || stored == checksum_of(hints))
+		return hints;
+	json_decref(hints);
+	return NULL;
+}
+
 void kb_forward_load_hints(struct kb_forward *fwd)
 {
 	char *path = state_path(fwd, "positions");
 	struct stat st;
 
 	if (!stat(path, &st)) {
-		fwd->hints = S_ISREG(st.st_mode) && st.st_size <= HINTS_MAX ? json_load_file(path, 0, NULL) : NULL;
+		fwd->hints = S_ISREG(st.st_mode) && st.st_size <= HINTS_MAX ?
+			     read_hints(path) : NULL;
 		if (!json_is_object(fwd->hints))
 			kb_remark("%s is damaged: the lag counts from the log start until the target is reached", path);
 	}
@@ -146,7 +169,9 @@ void kb_forward_save_hints(struct kb_forward *fwd)
 	}
 	if (failed || !json_equal(hints, fwd->hints)) {
 		path = state_path(fwd, "positions");
+		json_object_set_new(hints, "checksum", json_integer(checksum_of(hints)));
 		err = replace_file(path, hints);
+		json_object_del(hints, "checksum");
 		if (err && err != failed)
 			warn_file(path, err);
 		failed = err;

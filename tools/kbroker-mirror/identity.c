@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The identity of a mirror's source; see identity.h. The file NAME.source has its cluster id. */
+/*
+ * The identity of a mirror's source; see identity.h. The file NAME.source has its cluster id, and
+ * the notes have a hash of that, so either file may be lost.
+ */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,15 +48,35 @@ static bool has_topics(struct kb_nl *nl, const char *mirror)
 	return found || kb_local_cluster_id(nl, (char[KB_CLUSTER_ID_SIZE]) { 0 });
 }
 
+int64_t kb_identity_hash(const char *id)
+{
+	return kb_hash(KB_HASH_INIT, id, strlen(id)) >> 1;
+}
+
+/* Returns -1 if there is none. */
+static int64_t load_hash(const char *mirror)
+{
+	struct kb_notes notes;
+	int64_t hash;
+
+	kb_notes_load(&notes, mirror, KB_NOTES_TOPICS);
+	hash = kb_notes_get(&notes, KB_IDENTITY_KEY);
+	kb_notes_free(&notes);
+	return hash;
+}
+
 char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bind)
 {
 	char *path = kb_mirror_state_path(mirror->name, "source"), *why = NULL, *ends;
 	char noted[KB_CLUSTER_ID_SIZE] = "", own[KB_CLUSTER_ID_SIZE] = "";
+	int err = load(path, noted) ? 0 : errno;
+	int64_t hash = strcmp(noted, id) ? load_hash(mirror->name) : kb_identity_hash(id);
+	bool other = hash != kb_identity_hash(id) && (noted[0] || hash >= 0), connected;
 	struct kb_nl nl;
-	bool connected;
 
-	if (!load(path, noted)) {
-		why = kb_asprintf("the mirror cannot read the source's cluster id in %s: %s", path, strerror(errno));
+	if (err && hash < 0) {
+		why = kb_asprintf("the mirror cannot read the source's cluster id in %s: %s", path,
+				  strerror(err));
 		free(path);
 		return kb_disarm(why);
 	}
@@ -61,14 +84,14 @@ char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bin
 	if (connected && !kb_local_cluster_id(&nl, own) && !strcmp(own, id)) {
 		why = kb_asprintf("%s leads to this broker itself; give the mirror an address of the source",
 				  mirror->servers);
-	} else if (noted[0] && strcmp(noted, id) && (!own[0] || has_topics(&nl, mirror->name))) {
+	} else if (other && (!own[0] || has_topics(&nl, mirror->name))) {
 		why = kb_asprintf("%s leads to the cluster %s, but the topics are copies from %s; %s",
-				  mirror->servers, id, noted,
+				  mirror->servers, id, noted[0] ? noted : "another one",
 				  "correct the address, or forget that source with 'kbroker mirror delete'");
 	} else if (bind && own[0] && strcmp(noted, id)) {
 		/* The ends at earlier promotions are those of another cluster. */
 		ends = kb_mirror_state_path(mirror->name, KB_NOTES_PROMOTED);
-		if (noted[0])
+		if (other)
 			unlink(ends);
 		free(ends);
 		if (!save(path, id))

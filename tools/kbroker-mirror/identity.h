@@ -17,4 +17,9 @@
  */
 char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bind);
 
+/* Under this key the notes of the topics have kb_identity_hash() of the source's cluster id. */
+#define KB_IDENTITY_KEY	0
+
+int64_t kb_identity_hash(const char *id);
+
 #endif /* KBROKER_MIRROR_IDENTITY_H */

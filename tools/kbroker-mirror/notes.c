@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Numbers that outlast a mirror's process; see notes.h. Each line of a file has a key in hexadecimal and its number. */
+/*
+ * Numbers that outlast a mirror's process; see notes.h. Each note is a line with a key in
+ * hexadecimal and its number. An empty first line announces the last one, "# CHECKSUM". Versions
+ * up to 0.4.0 ignore both, and write neither.
+ */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdatomic.h>
@@ -75,23 +79,62 @@ void kb_notes_put(struct kb_notes *notes, uint64_t key, int64_t value)
 	notes->list[at] = (struct kb_note_entry) { key, value, true };
 }
 
+static uint64_t checksum_of(const struct kb_notes *notes)
+{
+	uint64_t hash = KB_HASH_INIT;
+	size_t i;
+
+	for (i = 0; i < notes->count; i++) {
+		hash = kb_hash(hash, &notes->list[i].key, sizeof(notes->list[i].key));
+		hash = kb_hash(hash, &notes->list[i].value, sizeof(notes->list[i].value));
+	}
+	return hash;
+}
+
+/* Returns false if the file is damaged or cannot be read. */
+static bool read_file(struct kb_notes *notes, const char *path)
+{
+	FILE *file = fopen(path, "re");
+	bool sealed, good;
+	uint64_t key, sum;
+	int64_t value;
+	int fields;
+
+	if (!file)
+		return errno == ENOENT;
+	sealed = ungetc(getc(file), file) == '\n';
+	while ((fields = fscanf(file, "%" SCNx64 " %" SCNd64, &key, &value)) == 2)
+		kb_notes_put(notes, key, value);
+	good = sealed ? fscanf(file, "# %" SCNx64, &sum) == 1 && sum == checksum_of(notes) :
+			fields == EOF && !ferror(file);
+	fclose(file);
+	return good;
+}
+
 void kb_notes_load(struct kb_notes *notes, const char *mirror, const char *suffix)
 {
-	int64_t value;
-	uint64_t key;
-	FILE *file;
+	static atomic_flag warned = ATOMIC_FLAG_INIT;
+	bool good;
 	size_t i;
 
 	*notes = (struct kb_notes) { .path = kb_mirror_state_path(mirror, suffix) };
-	file = fopen(notes->path, "re");
-	if (!file)
-		return;
-	while (fscanf(file, "%" SCNx64 " %" SCNd64, &key, &value) == 2)
-		kb_notes_put(notes, key, value);
-	fclose(file);
+	good = read_file(notes, notes->path);
+	if (!good && !atomic_flag_test_and_set(&warned))
+		kb_warn("the mirror's notes in %s are damaged or unreadable", notes->path);
+	if (!good)
+		notes->count = 0;
 	for (i = 0; i < notes->count; i++)
 		notes->list[i].used = false;
-	notes->dirty = false;
+	notes->dirty = !good;
+}
+
+void kb_notes_verify(struct kb_notes *notes)
+{
+	struct kb_notes stored = { 0 };
+
+	notes->dirty = notes->dirty || !read_file(&stored, notes->path) ||
+		       checksum_of(&stored) != checksum_of(notes);
+	kb_notes_free(&stored);
 }
 
 void kb_notes_prune(struct kb_notes *notes)
@@ -128,8 +171,12 @@ bool kb_notes_save(struct kb_notes *notes)
 	if (!notes->dirty)
 		return true;
 	file = kb_notes_begin_file(notes->path);
+	if (file)
+		fputc('\n', file);
 	for (i = 0; file && i < notes->count; i++)
 		fprintf(file, "%016" PRIx64 " %" PRId64 "\n", notes->list[i].key, notes->list[i].value);
+	if (file)
+		fprintf(file, "# %016" PRIx64 "\n", checksum_of(notes));
 	notes->dirty = !kb_notes_end_file(file, notes->path);
 	return !notes->dirty;
 }

@@ -53,13 +53,15 @@ struct kb_notes {
 
 /** kb_notes_key() - the key for a partition of a local topic, and a word such as a group's name */
 uint64_t kb_notes_key(const uint8_t topic_id[16], int32_t partition, const char *word);
-/** kb_notes_load() - read a file of kb_mirror_state_path(); a missing file counts as empty */
+/** kb_notes_load() - read a file of kb_mirror_state_path(); a missing or damaged one is empty */
 void kb_notes_load(struct kb_notes *notes, const char *mirror, const char *suffix);
 /** kb_notes_get() - return the number that is stored under @key, or -1 if there is none */
 int64_t kb_notes_get(struct kb_notes *notes, uint64_t key);
 void kb_notes_put(struct kb_notes *notes, uint64_t key, int64_t value);
 /** kb_notes_prune() - drop the notes that were neither read nor written since the load */
 void kb_notes_prune(struct kb_notes *notes);
+/** kb_notes_verify() - have the next save write the file if something else has changed it */
+void kb_notes_verify(struct kb_notes *notes);
 /** kb_notes_save() - replace the file if it differs; false if that has failed */
 bool kb_notes_save(struct kb_notes *notes);
 void kb_notes_free(struct kb_notes *notes);

@@ -105,7 +105,7 @@ static int add_server(struct kb_mirror *mirror, const char *key, const char *ser
 		return kb_usage("--%s: write '%s' as HOST:PORT; set security.protocol with --client-config",
 				key, server);
 	number = port ? strtol(port + 1, &end, 10) : 1;
-	if (port == server || *end || number < 1 || number > 65535)
+	if (port == server || *end || number < 1 || number > 65535 || strpbrk(server, "\"\\"))
 		return kb_usage("--%s: '%s' is not HOST:PORT, or [ADDRESS]:PORT for IPv6", key, server);
 	replace(&mirror->servers, kb_asprintf("%s%s%s%s", mirror->servers ?: "", mirror->servers ? "," : "", server,
 					      port ? "" : ":" KAFKA_PORT));
@@ -353,8 +353,7 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 		err = errno;
 		goto out;
 	}
-	fprintf(file, "# The mirror %s; see kbroker-mirror(8)\n", mirror->name);
-	put(file, mirror->forwards ? "to" : "from", mirror->servers);
+	fprintf(file, "# The mirror %s; see kbroker-mirror(8)\n\n", mirror->name);
 	put_patterns(file, "topics", &mirror->topics);
 	put_patterns(file, "exclude", &mirror->excluded);
 	put_patterns(file, "groups", &mirror->groups);
@@ -366,6 +365,8 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 	put(file, "id", mirror->id);
 	put(file, "resend", mirror->resend ? "true" : NULL);
 	put(file, "broker", kb.broker);
+	/* The only required line is the last, so that a cut file does not choose all topics. */
+	fprintf(file, "%s=\"%s\"\n", mirror->forwards ? "to" : "from", mirror->servers);
 	err = kt_replace_end_as(file, temp, path, true, KT_SYNC_FILE);
 out:
 	free(temp);
