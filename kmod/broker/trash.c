@@ -35,6 +35,11 @@
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* The trash keeps 1/100 of the file system free for other programs. */
 #define KBR_TRASH_FREE_PART	100
+/*
+ * Recovery copies the records that follow damage in a log to the trash. If the disk has no space for the copy, up to
+ * this many bytes are discarded instead, as a tail that was never synced.
+ */
+#define KBR_TRASH_TORN_MAX	(64U << 20)
 /* Limit of trash entries: one for each partition that a broker may have */
 #define KBR_TRASH_COUNT_MAX	KBR_BROKER_PARTITIONS_MAX
 
@@ -254,11 +259,8 @@ void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic)
 			broker->name, topic);
 }
 
-/*
- * Free disk space: remove the oldest trash entry that has files and add its size to @bytes. False
- * if there is none. Records that were set aside count only with @diverged.
- */
-static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes, bool diverged)
+/* Free disk space: remove the oldest trash entry that has files and add its size to @bytes. False if there is none. */
+static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes)
 {
 	struct kbr_trash *trash = &broker->trash;
 	struct kbr_kept *kept;
@@ -267,11 +269,9 @@ static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes, bool 
 	lockdep_assert_held(&trash->emptying);
 	mutex_lock(&trash->lock);
 	/* On a member of a cluster, some entries have only a name and no files. */
-	for (node = rb_first(&trash->kept); node; node = rb_next(node)) {
-		kept = rb_entry(node, struct kbr_kept, node);
-		if (kept->logs && (diverged || !kept->diverged))
+	for (node = rb_first(&trash->kept); node; node = rb_next(node))
+		if (rb_entry(node, struct kbr_kept, node)->logs)
 			break;
-	}
 	kept = rb_entry_safe(node, struct kbr_kept, node);
 	if (kept)
 		kbr_trash_take_out_locked(trash, kept);
@@ -292,7 +292,7 @@ bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room)
 	bool made;
 
 	mutex_lock(&broker->trash.emptying);
-	made = broker->env.room != room || kbr_trash_remove_oldest(broker, &bytes, true);
+	made = broker->env.room != room || kbr_trash_remove_oldest(broker, &bytes);
 	mutex_unlock(&broker->trash.emptying);
 	return made;
 }
@@ -320,7 +320,7 @@ static bool kbr_trash_leave_room(struct kbr_broker *broker)
 	do {
 		mutex_lock(&broker->trash.emptying);
 		full = removed < lacks && kbr_trash_lacks(broker);
-		some = !full || kbr_trash_remove_oldest(broker, &removed, true);
+		some = !full || kbr_trash_remove_oldest(broker, &removed);
 		mutex_unlock(&broker->trash.emptying);
 	} while (full && some && !READ_ONCE(broker->dead));
 	return some;
@@ -665,21 +665,15 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 {
 	const char *broker = part->topic->broker->name, *log = part->log.name;
 	s64 at = rest->from.offset, first = rest->first, last = rest->last;
-	struct kbr_trash *trash = &part->topic->broker->trash;
-	u64 bytes = rest->bytes, freed = 0;
-	bool full, again;
+	u64 bytes = rest->bytes;
+	bool full;
 	int ret;
 
 	if (READ_ONCE(part->topic->broker->give_up))
 		return -ECANCELED;
-	do {
-		ret = kbr_trash_keep_end(part, bytes, 0, rest);
-		full = ret == -ENOSPC || ret == -EDQUOT;
-		mutex_lock(&trash->emptying);
-		again = full && kbr_trash_remove_oldest(part->topic->broker, &freed, false);
-		mutex_unlock(&trash->emptying);
-	} while (again);
-	if (full) {
+	ret = kbr_trash_keep_end(part, bytes, 0, rest);
+	full = ret == -ENOSPC || ret == -EDQUOT;
+	if (full && bytes > KBR_TRASH_TORN_MAX) {
 		pr_warn("%s: %s: no space to set aside records %lld to %lld behind damage at offset %lld; free %llu MiB and 2 percent of the disk, or set the topic's file.delete.delay.ms to 0 to lose them, and start again\n",
 			broker, log, first, last, at, (bytes >> 20) + 1);
 		return ret;
@@ -687,10 +681,16 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	if (ret > 0)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
 			broker, log, at, first, last);
-	else if (!ret)
-		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since deleted records are not kept\n",
-			broker, log, at, first, last);
-	return min(ret, 0);
+	/*
+	 * Drop the records if no copy is wanted or fits. Failing would leave the partition offline and the disk full.
+	 */
+	else if (!ret || full)
+		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
+			broker, log, at, first, last,
+			ret ? "the disk has no space for a copy" : "deleted records are not kept");
+	else
+		return ret;
+	return 0;
 }
 
 int kbr_trash_clear_way(struct kbr_partition *part)
@@ -752,7 +752,7 @@ free:
 
 void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 {
-	struct kbr_kept *kept = kzalloc(sizeof(*kept), GFP_KERNEL), *topic;
+	struct kbr_kept *kept = kzalloc(sizeof(*kept), GFP_KERNEL), *topic, *known;
 	struct kbr_topic *live;
 
 	if (!kept || !kbr_kept_get_dir(name, kept))
@@ -761,8 +761,12 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	topic = kbr_trash_topic_locked(&broker->trash, kept->key);
 	if (topic)
 		topic->logs++;
+	/* The entry may exist already, if recovery created it during this start. */
+	known = kbr_trash_after_locked(&broker->trash, kept->key, kept->partition - 1);
+	if (known && kbr_kept_order(kept->key, kept->partition, known))
+		known = NULL;
 	mutex_unlock(&broker->trash.lock);
-	if (topic)
+	if (topic || known)
 		goto free;
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;

@@ -255,7 +255,10 @@ int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16])
 			err = -ENOENT;
 		kvfree(buf);
 	}
-	return err == -ENOENT ? kbr_log_write_metadata(log, topic_id) : err;
+	if (err == -ENOENT)
+		err = kbr_log_write_metadata(log, topic_id);
+	/* On a full disk the log must open, so that it can be shortened. The next start retries. */
+	return err == -ENOSPC ? 0 : err;
 }
 
 int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16])

@@ -549,7 +549,7 @@ static void kbr_trash_test_rest_crashes(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* A copy that fails leaves the log whole for the next start. */
+/* A copy that fails leaves the log whole for the next start. Only a full disk gives the records up. */
 static void kbr_trash_test_rest_errors(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
@@ -569,41 +569,16 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 			kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 9, 0, i ? -ENOSPC : -EIO, "-delete/");
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 0);
-		KUNIT_EXPECT_LT_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), 0, "case %d", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x") == 5, i > 0, "case %d", i);
 		kbr_test_crash(tb, 0);
-		kbr_ram_set_space(tb->dir, total);
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), 34 * size, "case %d", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), i ? 0 : 34 * size, "case %d", i);
 	}
 	kbr_dir_put(disk);
 	kbr_test_exit(tb);
 }
 
-/* A deleted topic gives way to the copy. */
-static void kbr_trash_test_rest_makes_room(struct kunit *test)
-{
-	struct kbr_test_broker *tb = kbr_test_init(test);
-	struct kbr_dir *disk;
-	struct kbr_kept kept;
-	u32 size;
-
-	disk = kbr_rest_test_disk(tb, &size);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "u", 1, NULL, NULL), 0);
-	KUNIT_ASSERT_EQ(test, kbr_trash_test_produce(tb, "u", 0, "x"), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_delete(tb, "u"), 0);
-	KUNIT_ASSERT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
-	kbr_test_crash(tb, U64_MAX);
-	kbr_dir_unlink(tb->dir, "recovery-point-offset-checkpoint");
-	kbr_rest_test_damage(tb, size, 5, 100, 1);
-	kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 9, 1, -ENOSPC, "-delete/");
-	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
-	KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 34 * size);
-	kbr_dir_put(disk);
-	kbr_test_exit(tb);
-}
-
-/* Records are given up for lack of space only if deleted records are not kept. */
+/* More than an unsynced tail is given up for lack of space only if deleted records are not kept. */
 static void kbr_trash_test_rest_large(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
@@ -618,10 +593,10 @@ static void kbr_trash_test_rest_large(struct kunit *test)
 	kbr_dir_stat_space(tb->dir, &total, &avail);
 	kbr_ram_set_space(tb->dir, total - avail + (1 << 20));
 	for (i = 0; i < 3; i++) {
-		rest = (struct kbr_log_rest) { .bytes = i ? 100 << 20 : 1 << 20 };
+		rest = (struct kbr_log_rest) { .bytes = (64 << 20) + !!i };
 		topic = kbr_test_topic(tb, i < 2 ? "t" : "u");
 		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_copy_rest(kbr_topic_partition(topic, 0), &rest),
-				    i < 2 ? -ENOSPC : 0, "case %d", i);
+				    i == 1 ? -ENOSPC : 0, "case %d", i);
 		kbr_topic_put(topic);
 	}
 	kbr_test_exit(tb);
@@ -668,7 +643,6 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_rest),
 	KUNIT_CASE(kbr_trash_test_rest_crashes),
 	KUNIT_CASE(kbr_trash_test_rest_errors),
-	KUNIT_CASE(kbr_trash_test_rest_makes_room),
 	KUNIT_CASE(kbr_trash_test_rest_large),
 	KUNIT_CASE(kbr_trash_test_rest_bounded),
 	{}
