@@ -49,6 +49,8 @@ static s64 kbr_group_rescued_end(struct kbr_group *group, const struct kbr_group
 	if (likely(now < KBR_RESCUE_EPOCHS) || !part->replicas || group->state == KBR_GROUP_DEAD)
 		return S64_MAX;
 	then = kbr_partition_epoch_at(kbr_group_log_part(group), entry->record);
+	/* A rescue raises the epochs of all partitions, so also that of the group's log. */
+	now = min_t(s64, now, kbr_partition_leader_epoch(kbr_group_log_part(group)));
 	if (then < 0 || now - then < KBR_RESCUE_EPOCHS)
 		return S64_MAX;
 	return min(kbr_group_epoch_start(part, then + KBR_RESCUE_EPOCHS),
