@@ -406,7 +406,8 @@ static void journal_test_interrupted(struct kunit *test)
 	KUNIT_EXPECT_LT(test, after, 100U);
 	/* The rest of a start removes the journal, and may be interrupted, too. */
 	for (after = 0; after < 2 * ARRAY_SIZE(files); after++) {
-		kbr_ram_fail(jt->tb->dir, KBR_RAM_CHANGES, after % 2, 0, -EIO, files[after / 2]);
+		kbr_ram_fail(jt->tb->dir, KBR_RAM_CHANGES & ~KBR_RAM_OPEN, after % 2, 0, -EIO,
+			     files[after / 2]);
 		journal_start(jt);
 		journal_check(jt);
 		journal_cut_power(jt);

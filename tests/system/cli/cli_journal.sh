@@ -44,12 +44,14 @@ check "it has restored the same records" kbroker log compare "$T_TMP/copy/t-0" "
 
 crash
 rm "$T_DIR"/journal.[01]
-check_fails "a lost journal is an error" 'its journal in .* is missing.*remove this file' kbroker log check "$T_DIR"
+check_fails "a lost journal is an error" 'its journal in .* is missing' kbroker log check "$T_DIR"
 kbroker broker start --dir "$T_DIR"
 check_fails "also while the broker runs" 'its journal in .* is missing' kbroker log check "$log"
-check "which leaves the log offline" test "$(kbroker consume t --from-beginning --exit 2>/dev/null)" = ""
+check_fails "which stops the log" damaged kbroker consume t --from-beginning --exit
 kbroker broker stop
-rm "$log"/journal.*
+check_fails "the check advises a repair" 'kbroker repair --dir' kbroker log check "$T_DIR"
+check "which works" kbroker repair --dir "$T_DIR" --yes
 kbroker broker start --dir "$T_DIR"
-check_equal "without its marker the log has the other records" "$(kbroker consume t --from-beginning --exit)" "$(seq $((written - 10)))"
+check_equal "the log then has the other records" "$(kbroker consume t --from-beginning --exit)" \
+	"$(seq $((written - 10)))"
 done_testing

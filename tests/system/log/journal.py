@@ -25,7 +25,7 @@ def version():
 
 
 def markers():
-    return sorted(glob.glob(f"{DIR}/*/journal.*"))
+    return sorted(glob.glob(f"{DIR}/*/journal.??*"))
 
 
 def expect(what, words, status, message):
@@ -96,7 +96,7 @@ def main():
     equal("a start restores the records", [lines_of(f"{DEV}/t/{partition}") for partition in range(2)], [lines, lines])
     equal("and removes the journal", (version(), markers(), glob.glob(f"{DIR}/journal.*")), (b"version=1", [], []))
 
-    place, saved = tempfile.mkdtemp(), lines.count(b"\n")
+    place = tempfile.mkdtemp()
     kbroker("backup", place)
     lines = fill()
     found = rounds()
@@ -104,25 +104,31 @@ def main():
     with open(f"{DIR}/journal.0", "r+b") as file:
         file.seek(found[-2][0] + 50)
         file.write(b"damage")
-    expect("the start warns", ("broker", "start", "--dir", DIR), 0, "2 partitions have failed")
+    expect("the start warns", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
     said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, check=True).stdout.decode(errors="replace")
-    say("the journal is damaged or missing; 2 logs may lack acknowledged records" in said, "a start reports damage before a valid round")
-    say(all("failed" in kbroker("partition", "describe", "t", str(n)) for n in range(2)), "its logs are offline")
-    equal("the other one is not", lines_of(f"{DEV}/quiet/0"), b"rare\n")
+    end = lines.count(b"\n") - 1
+    say(f"t-0: damaged at offset {end}, but synced up to {end + 1}" in said,
+        "a start reports what a damaged round had")
+    say("failed" in kbroker("partition", "describe", "t", "0"), "its log has failed")
+    equal("the others have not", (lines_of(f"{DEV}/t/1"), lines_of(f"{DEV}/quiet/0")),
+          (lines, b"rare\n"))
     equal("the journal stays", sorted(glob.glob(f"{DIR}/journal.*")), [f"{DIR}/journal.0", f"{DIR}/journal.1"])
-    expect("a consumer does not take them for empty", ("consume", "t", "--exit"), 1, "partition 1 of topic t is offline")
-    expect("nor does a group", ("consume", "t", "--group", "g", "--exit"), 1, "partition 1 of topic t is offline")
-    expect("nor does a backup", ("backup", place), 1, f"lacks t partition 1 from offset {saved} on: it is offline")
+    expect("a consumer does not take it for whole", ("consume", "t", "--exit"), 1, "damaged")
+    expect("nor does a group", ("consume", "t", "--group", "g", "--exit"), 1, "damaged")
+    expect("nor does a backup", ("backup", place), 1, f"lacks t partition 0 from offset {end} on")
     kbroker("broker", "stop")
-    subprocess.run(("find", DIR, "-mindepth", "2", "-name", "journal.*", "-delete"), check=True)
+    kbroker("repair", "--dir", DIR, "--yes")
     kbroker("broker", "start", "--dir", DIR)
-    equal("without the markers, only the damaged round is missing", [lines_of(f"{DEV}/t/{partition}") for partition in range(2)],
+    equal("after a repair, only the damaged round is missing",
+          [lines_of(f"{DEV}/t/{partition}") for partition in range(2)],
           [b"".join(lines.splitlines(keepends=True)[:-1]), lines])
     kbroker("broker", "stop")
-    equal("a clean stop leaves Kafka's format", (version(), glob.glob(f"{DIR}/**/journal.*", recursive=True)), (b"version=1", []))
+    equal("a clean stop leaves Kafka's format",
+          (version(), glob.glob(f"{DIR}/journal.*"), markers()), (b"version=1", [], []))
+    equal("the repair has set the journal aside", len(glob.glob(f"{DIR}/*-stray/journal.?")), 2)
 
     # The start ends the log at this damage, so no read meets it. A backup keeps the longer of this log and the last backup's.
-    end = lines.count(b"\n") - 1
+    place = tempfile.mkdtemp()
     for size in (os.path.getsize(f"{DIR}/t-1/{FIRST}") - 1, 100):
         os.truncate(f"{DIR}/t-1/{FIRST}", size)
         expect("a start warns of a damaged segment, too", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")

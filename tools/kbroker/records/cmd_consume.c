@@ -639,14 +639,14 @@ static int print_latest(struct consume *c)
 }
 
 /* The command has ended by --exit or --timeout-ms: its output looks complete. */
-static void warn_held(struct consume *c)
+static int warn_held(struct consume *c)
 {
 	uint32_t i;
 
 	for (i = 0; i < c->count && !kb_opt_has("exit"); i++)
 		if (c->sources[i].fd >= 0)
 			kb_held_count(&c->held, c->dev.topic, c->sources[i].partition, NULL);
-	kb_held_warn(&c->held, c->dev.topic);
+	return kb_held_warn(&c->held, c->dev.topic);
 }
 
 static int find_topic(struct consume *c, const char *topic)
@@ -689,7 +689,7 @@ static int cmd_consume(int argc, char **argv)
 	if (ret == KB_OK)
 		ret = kb_out_check();
 	if (ret == KB_OK && (c.printer.left > 0 || c.only_latest) && !kb_interrupted())
-		warn_held(&c);
+		ret = warn_held(&c);
 	kb_printer_summary(&c.printer, kb_mono_ms() - began);
 out:
 	for (i = 0; i < c.count; i++)

@@ -323,7 +323,7 @@ static int commit(struct group_consume *g)
 }
 
 /* The command has ended by --exit or --timeout-ms: its output looks complete. */
-static void warn_held(struct group_consume *g)
+static int warn_held(struct group_consume *g)
 {
 	struct kbroker_info info = { .size = sizeof(info) };
 	uint32_t i;
@@ -331,7 +331,7 @@ static void warn_held(struct group_consume *g)
 	if (!g->stop && !ioctl(g->fd, KBROKER_IOC_GET_INFO, &info))
 		for (i = 0; i < info.partitions; i++)
 			kb_held_count(&g->held, g->dev.topic, (int32_t)i, NULL);
-	kb_held_warn(&g->held, g->dev.topic);
+	return kb_held_warn(&g->held, g->dev.topic);
 }
 
 static int read_options(struct group_consume *g)
@@ -385,7 +385,7 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 		if (ret == KB_OK)
 			ret = commit(&g);
 		if (ret == KB_OK && g.printer.left > 0 && !kb_interrupted())
-			warn_held(&g);
+			ret = warn_held(&g);
 		kb_printer_summary(&g.printer, kb_mono_ms() - began);
 	}
 	kbroker_member_close(g.member);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Records behind open transactions; see held.h. */
+/* Records behind open transactions or damage; see held.h. */
+#include <errno.h>
+
 #include "kbroker.h"
 #include "nl.h"
 #include "records/held.h"
@@ -8,17 +10,23 @@
  * struct asking - a partition being asked for
  * @pos: the position that its device reported, or NULL
  * @records: result
+ * @damaged: result: the log ends at damage, which no read meets
  */
 struct asking {
 	const struct kbroker_position *pos;
 	int64_t records;
+	bool damaged;
 };
 
 static void take_partition(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *stable = msg->attrs[KBROKER_A_PARTITION_LAST_STABLE_OFFSET];
+	const struct nlattr *damage = msg->attrs[KBROKER_A_PARTITION_DAMAGED_OFFSET];
 	struct asking *ask = arg;
 
+	ask->damaged = ask->pos && damage && kb_attr_s64(damage) >= ask->pos->log_end;
+	if (ask->pos && ask->pos->log_end <= ask->pos->high_watermark)
+		return;
 	/* A device that knows of more than this broker has was told the leader's high watermark as the log end. */
 	if (ask->pos && ask->pos->log_end > kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_END]))
 		ask->records = ask->pos->log_end - ask->pos->high_watermark;
@@ -32,7 +40,7 @@ void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, c
 	struct nl_msg *msg;
 	struct kb_nl nl;
 
-	if ((pos && pos->log_end <= pos->high_watermark) || kb_nl_connect(&nl))
+	if (kb_nl_connect(&nl))
 		return;
 	msg = kb_nl_request(&nl, KBROKER_CMD_PARTITION_GET, 0);
 	kb_put_text(msg, KBROKER_A_PARTITION_BROKER, kb_broker_name());
@@ -41,6 +49,7 @@ void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, c
 	kb_nl_exchange(&nl, msg, take_partition, &ask);
 	nlmsg_free(msg);
 	kb_nl_close(&nl);
+	held->damaged |= ask.damaged;
 	if (ask.records <= 0)
 		return;
 	if (!held->records)
@@ -48,9 +57,13 @@ void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, c
 	held->records += ask.records;
 }
 
-void kb_held_warn(const struct kb_held *held, const char *topic)
+int kb_held_warn(const struct kb_held *held, const char *topic)
 {
 	if (held->records)
 		kb_warn("topic %s: open transactions held back %lld record%s; see 'kbroker partition describe %s %d'",
 			topic, (long long)held->records, held->records == 1 ? "" : "s", topic, held->partition);
+	if (!held->damaged)
+		return KB_OK;
+	return kb_fail(EBADMSG, "'kbroker partition list' shows where; see kbroker-repair(8)",
+		       "topic %s is damaged, and may lack its last records", topic);
 }

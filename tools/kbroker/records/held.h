@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Records that "consume" did not get before it ended, because an open transaction holds them back. */
+/* Records that "consume" did not get, because they lie behind an open transaction or damage. */
 #ifndef KBROKER_TOOL_HELD_H
 #define KBROKER_TOOL_HELD_H
 
@@ -9,10 +9,12 @@
  * struct kb_held - counts the records that open transactions hold back from a consumer; zero it to start
  * @records: offsets between the last stable offset and the high watermark
  * @partition: the first partition that has some
+ * @damaged: a log ends at damage
  */
 struct kb_held {
 	int64_t records;
 	int32_t partition;
+	bool damaged;
 };
 
 /**
@@ -22,7 +24,7 @@ struct kb_held {
  * Waits for no other broker. An unknown count is skipped, and is not an error.
  */
 void kb_held_count(struct kb_held *held, const char *topic, int32_t partition, const struct kbroker_position *pos);
-/** kb_held_warn() - warn if any records are held back */
-void kb_held_warn(const struct kb_held *held, const char *topic);
+/** kb_held_warn() - warn if any records are held back; KB_REFUSED (reported) for damage */
+int kb_held_warn(const struct kb_held *held, const char *topic);
 
 #endif /* KBROKER_TOOL_HELD_H */
