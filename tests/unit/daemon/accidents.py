@@ -133,6 +133,17 @@ def stale_segment():
     end(one, two, three)
 
 
+def short_open_segment():
+    one, two, three = cluster(41, 42, 43)
+    one.end(signal.SIGKILL)
+    segment, = files(one, "raft/open-1")
+    os.truncate(segment, len(segment.read_bytes().rstrip(b"\0")) - 3)
+    one.start()
+    say(comes_true(lambda: one.log().count("is listening") >= 2),
+        "a daemon starts with an open segment that ends within a batch")
+    end(one, two, three)
+
+
 def earlier_term():
     """The daemon has heard of a new term, but has got no entry in it."""
     one, two = cluster(17, 18)
@@ -235,6 +246,7 @@ try:
     damage()
     lost_files()
     stale_segment()
+    short_open_segment()
     earlier_term()
     other_files()
     lone_damage()

@@ -161,13 +161,15 @@ static int raft_errno(int error)
 
 /*
  * Whether a new log would cure this error of a start. libraft has one code for a file that is cut
- * short or unreadable, and for a disk that cannot be written; only its @message tells them apart.
+ * short or unreadable, and for a disk that cannot be written. Only @message names the cause, after
+ * a colon; a segment that could not be closed has none.
  */
 static bool is_damage(int error, const char *message)
 {
 	if (error == RAFT_IOERR)
 		return !strstr(message, "probe") && !strcasestr(message, "read-only") &&
-		       !strcasestr(message, "no space");
+		       !strcasestr(message, "no space") && !strcasestr(message, "too many") &&
+		       strchr(message, ':');
 	return error == RAFT_CORRUPT || error == RAFT_MALFORMED;
 }
 
@@ -868,6 +870,7 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 	log->fsm.apply = fsm_apply;
 	log->fsm.snapshot = fsm_snapshot;
 	log->fsm.restore = fsm_restore;
+	kbd_raft_pad_segments(options->dir);
 	rv = raft_uv_init(&log->promise_log.io, loop, options->dir, transport);
 	if (rv) {
 		snprintf(error, error_size, "%s: %s", options->dir, log->promise_log.io.errmsg);

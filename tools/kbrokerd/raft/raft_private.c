@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Workarounds that use libraft's internals; see raft_private.h. */
+#include <dirent.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "raft_private.h"
 
@@ -98,4 +102,30 @@ bool kbd_raft_prepare_segments(struct raft_io *io)
 	if (!UvPrepareCount(io->impl))
 		UvPrepareStart(io->impl);
 	return UvPrepareCount(io->impl);
+}
+
+/*
+ * Assumes that open segments are created with 8 MiB, and that a load drops a last batch whose
+ * checksum is wrong. The promise log notices if that batch was acknowledged.
+ */
+void kbd_raft_pad_segments(const char *path)
+{
+	const off_t size = 8 << 20;
+	DIR *dir = opendir(path);
+	struct dirent *entry;
+	struct stat st;
+	int fd, err = 0;
+
+	while (dir && !err && (entry = readdir(dir))) {
+		if (strncmp(entry->d_name, "open-", 5))
+			continue;
+		fd = openat(dirfd(dir), entry->d_name, O_WRONLY | O_CLOEXEC);
+		if (fd < 0)
+			continue;
+		if (!fstat(fd, &st) && st.st_size && st.st_size < size)
+			err = ftruncate(fd, size);
+		close(fd);
+	}
+	if (dir)
+		closedir(dir);
 }

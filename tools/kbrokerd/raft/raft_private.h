@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Workarounds for libraft 0.22.1 that change its private state or call a private function. Each workaround lists its
- * assumptions about the library, so check them all before you allow another version. Only raft.c uses them.
+ * assumptions about the library, so check them all before you allow another version.
  */
 #ifndef _KBROKERD_RAFT_RAFT_PRIVATE_H
 #define _KBROKERD_RAFT_RAFT_PRIVATE_H
@@ -35,5 +35,12 @@ struct raft_change *kbd_raft_take_stuck_change(struct raft *raft);
  * Return: true if the log has a segment for new entries.
  */
 bool kbd_raft_prepare_segments(struct raft_io *io);
+
+/**
+ * kbd_raft_pad_segments() - extend the short open segments in @path with zeros, before a load
+ *
+ * The library frees its buffer twice if such a file ends within a batch.
+ */
+void kbd_raft_pad_segments(const char *path);
 
 #endif /* _KBROKERD_RAFT_RAFT_PRIVATE_H */

@@ -14,6 +14,7 @@
 
 #include "promise_log.h"
 #include "raft.h"
+#include "raft_private.h"
 #include "stored.h"
 
 /* Directory for the temporary copy of a log. A flock() on the daemon's directory protects it. */
@@ -167,6 +168,7 @@ static int disk_open(struct disk *disk, const char *name)
 	disk->transport.version = 1;
 	if (uv_loop_init(&disk->loop) || raft_uv_tcp_init(&disk->transport, &disk->loop))
 		return fail("open", name, strerror(ENOMEM));
+	kbd_raft_pad_segments(name);
 	if (raft_uv_init(&disk->io, &disk->loop, name, &disk->transport) || disk->io.init(&disk->io, 1, ""))
 		return fail("open", name, disk->io.errmsg);
 	/* With auto recovery, libraft would silently skip damaged segments. */
