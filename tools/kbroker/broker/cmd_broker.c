@@ -177,11 +177,16 @@ static int check_meta(const char *name, const char *daemon, const char *dir, con
 /* The line that the commands write last comes after those that protect the node's listener. */
 static int check_daemon_conf(const char *name, const char *daemon)
 {
-	char join[2], bootstrap[2];
+	char *path = kb_asprintf("%s/daemon.conf", daemon), join[2], bootstrap[2], line[64];
+	FILE *file = fopen(path, "re");
+	bool by_hand = file && fgets(line, sizeof(line), file) && strncmp(line, "# written by", 12);
 
+	if (file)
+		fclose(file);
+	free(path);
 	kb_read_key(daemon, "daemon.conf", "join", join, sizeof(join));
 	kb_read_key(daemon, "daemon.conf", "bootstrap", bootstrap, sizeof(bootstrap));
-	if (join[0] || bootstrap[0])
+	if (by_hand || join[0] || bootstrap[0])
 		return KB_OK;
 	return kb_fail(EBADMSG, "it may be cut short, and lack broker.sasl, too; see kbrokerd(8)",
 		       "cannot start broker %s: %s/daemon.conf has neither join nor bootstrap",
