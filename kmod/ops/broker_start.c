@@ -74,7 +74,7 @@ static int kbr_start_announce_journal(struct kbr_log_env *env, bool exists, u32 
 
 static void kbr_start_bad_journal(struct kbr_log_env *env)
 {
-	pr_warn_ratelimited("%s: a file of the journal was removed or changed; making it anew\n",
+	pr_warn_ratelimited("%s: a file of the journal was removed or changed; recreating it\n",
 			    container_of(env, struct kbr_broker, env)->name);
 }
 

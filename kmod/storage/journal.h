@@ -49,7 +49,7 @@ struct kbr_journal_member {
  * @size: size of the file
  * @limit: file position that no round of this lap may exceed
  * @failed: a write or sync has failed, so the file system may lose later writes to these blocks
- * @renew: the file is to be made anew before it is used again (kbr_journal.lock)
+ * @renew: the file is to be opened by its name and emptied before its next lap (kbr_journal.lock)
  */
 struct kbr_journal_lap {
 	struct kbr_file *file;
@@ -89,7 +89,7 @@ struct kbr_journal_lap {
  * @unwritten: the replay has had an error, so the next start must repeat it
  * @dismissed: no failed log is left that could need the kept journal (READ_ONCE)
  * @foreign: marker files of an earlier journal are left
- * @replay: what the replay knows of each log, until kbr_journal_settle(); or NULL
+ * @replay: the findings of the replay on each log, until kbr_journal_settle(); or NULL
  * @buf: KBR_JOURNAL_ROUND_MAX bytes, once there is a journal
  * @work: creates the journal, and prepares a file for the next lap
  * @tick: runs each @idle while rounds are written
@@ -159,7 +159,7 @@ void kbr_journal_tend(struct kbr_journal *journal);
 bool kbr_journal_checkpoint(struct kbr_journal *journal);
 /** kbr_journal_watch() - check in the background that the names still lead to the journal */
 void kbr_journal_watch(struct kbr_journal *journal);
-/** kbr_journal_renew() - make both files anew, in the background; false if they must stay */
+/** kbr_journal_renew() - reopen and empty both files, in the background; false if they stay */
 bool kbr_journal_renew(struct kbr_journal *journal);
 /** kbr_journal_dismiss() - no log is failed any more: let a kept journal make way for a new one */
 void kbr_journal_dismiss(struct kbr_journal *journal);
@@ -189,7 +189,7 @@ int kbr_journal_commit(struct kbr_journal *journal);
 void kbr_journal_add_receipt(struct kbr_journal *journal, const struct kbr_journal_receipt *got);
 
 /**
- * struct kbr_journal_start - what a start knows before it reads the journal
+ * struct kbr_journal_start - the facts that a start has before it reads the journal
  * @announced: meta.properties says that there is a journal
  * @id: the journal that it names; 0: any
  * @clean: the last stop was clean
@@ -221,7 +221,7 @@ struct kbr_journal_report {
 };
 
 /**
- * struct kbr_journal_verdict - what the journal requires of a log
+ * struct kbr_journal_verdict - the journal's requirements for a log
  * @end: the log has lost synced records unless it reaches this offset; S64_MAX: it may have anyway
  * @fixed: if the disk was too full for the replay, the first segment with entries; otherwise 0
  * @marked: the log has a marker file

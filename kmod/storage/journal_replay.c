@@ -63,7 +63,7 @@ struct kbr_restore_owner {
  * struct kbr_restore - the state of a replay
  * @reader: calls back with the entries
  * @dir: the broker's directory
- * @start: what the start knows
+ * @start: the facts that the start has
  * @report: gets the results, during kbr_journal_replay()
  * @owners: struct kbr_restore_owner
  * @absent: neither of the journal's files exists

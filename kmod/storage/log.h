@@ -340,7 +340,7 @@ struct kbr_log {
 /**
  * struct kbr_log_report - the result of opening and recovering a log
  * @clean: opening the log needed no recovery scan and rebuilt no index
- * @journal: what the journal requires of the log, also if that could not be opened
+ * @journal: the journal's requirements for the log, also if that could not be opened
  * @scanned_bytes: bytes read to check what was not known to be synced
  * @cut_bytes: bytes of a torn tail that were cut; not preallocated zeros
  * @cut_offset: first offset that was cut

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 #
-# A broker does not begin again in the mount point of its disk, unless it is told to.
+# A broker refuses the bare mount point of its disk, unless it has --ignore-mount.
 . "$(dirname "$0")/../lib.sh"
 
 disk=$T_DIR.disk

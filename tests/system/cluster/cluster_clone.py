@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""A copy of a node's directories on another machine replaces the node only when it is told to."""
+"""A copy of a node's directories on another machine replaces the node only with --take-over."""
 import contextlib
 import json
 import os
@@ -54,7 +54,7 @@ def story(nodes, clone):
     stop(three)
     wait_for(lambda: one.alive() == {1, 2})
     say(refused(clone, "--take-over", "address", clone.address), "nor one that has stopped")
-    equal("unless it is told to",
+    equal("--take-over lets the copy replace it",
           cluster_command(clone, "address", "--take-over", clone.address)[0], 0)
     say(comes_true(lambda: clone.log("t", 0) == one.log("t", 0) and
                    readback(clone, "t", 0) == [(0, "later")]), "it catches up")
