@@ -15,7 +15,7 @@
 #include "devgroups/devgroup_offsets.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
-#include "groups/group_txn.h"
+#include "groups/group_truncation.h"
 
 /* Minimum and maximum interval for polling whether a disk write or a client's transaction is done, in ms */
 #define KBR_MIXED_AGAIN_MIN_MS	4U
@@ -63,7 +63,7 @@ static void kbr_mixed_devices_begin(struct kbr_devgroup *dg, bool linked)
 		/* Devices may keep reading the partitions that an earlier coordinator assigned. */
 		if (linked)
 			sp->share = kbr_devset_share_locked(&dg->devset, i);
-		if (kbr_group_txn_unstable_locked(dg->group, &topic, i))
+		if (kbr_group_unstable_locked(dg->group, &topic, i))
 			sp->share = KBR_DEVSET_THEIRS;
 		dg->sharing |= sp->share != KBR_DEVSET_OURS;
 	}

@@ -11,7 +11,7 @@
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
 #include "groups/group_topics.h"
-#include "groups/group_txn.h"
+#include "groups/group_truncation.h"
 
 /* Client id and host of a member that represents /dev readers. No client can fake the host, so a load relies on it. */
 #define KBR_DEVSET_CLIENT	"devices"
@@ -334,5 +334,5 @@ bool kbr_devset_settled_locked(struct kbr_group *group, const struct kbr_devset 
 		if (first && (s32)(first->seq - devset->seq) <= 0)
 			return false;
 	}
-	return !kbr_group_txn_unstable_locked(group, &topic, partition);
+	return !kbr_group_unstable_locked(group, &topic, partition);
 }

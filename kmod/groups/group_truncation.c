@@ -15,6 +15,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_truncation.h"
+#include "groups/group_txn.h"
 
 u32 kbr_group_next_epoch(struct kbr_partition *part, s64 offset)
 {
@@ -40,21 +41,43 @@ static s64 kbr_group_epoch_start(struct kbr_partition *part, s64 epoch)
 	       (leads && epoch <= READ_ONCE(part->replicas->state.unclean_epoch)) ? end : S64_MAX;
 }
 
-/* Where a rescue has cut @part since @entry was committed, or S64_MAX */
-static s64 kbr_group_rescued_end(struct kbr_group *group, const struct kbr_group_entry *entry,
-				 struct kbr_partition *part)
+/* If @part was rescued since @entry was committed, an epoch that the rescue has skipped; else 0 */
+static s64 kbr_group_rescue_epoch(struct kbr_group *group, const struct kbr_group_entry *entry,
+				  struct kbr_partition *part)
 {
 	s64 then, now = kbr_partition_leader_epoch(part);
 
 	if (likely(now < KBR_RESCUE_EPOCHS) || !part->replicas || group->state == KBR_GROUP_DEAD)
-		return S64_MAX;
+		return 0;
 	then = kbr_partition_epoch_at(kbr_group_log_part(group), entry->record);
 	/* A rescue raises the epochs of all partitions, so also that of the group's log. */
 	now = min_t(s64, now, kbr_partition_leader_epoch(kbr_group_log_part(group)));
-	if (then < 0 || now - then < KBR_RESCUE_EPOCHS)
+	return then < 0 || now - then < KBR_RESCUE_EPOCHS ? 0 : then + KBR_RESCUE_EPOCHS;
+}
+
+/* Where that rescue has cut @part, or S64_MAX */
+static s64 kbr_group_rescued_end(struct kbr_group *group, const struct kbr_group_entry *entry,
+				 struct kbr_partition *part)
+{
+	s64 epoch = kbr_group_rescue_epoch(group, entry, part);
+
+	if (!epoch)
 		return S64_MAX;
-	return min(kbr_group_epoch_start(part, then + KBR_RESCUE_EPOCHS),
-		   READ_ONCE(part->replicas->rescued_end));
+	return min(kbr_group_epoch_start(part, epoch), READ_ONCE(part->replicas->rescued_end));
+}
+
+bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition)
+{
+	const struct kbr_group_entry *entry = kbr_group_entry_find(group, name, partition);
+	struct kbr_broker *broker = group->groups->broker;
+	struct kbr_topic *topic = entry ? kbr_topic_lookup(broker, entry->topic->text) : NULL;
+	struct kbr_partition *part = topic ? kbr_topic_partition(topic, partition) : NULL;
+	bool waits = part && kbr_group_rescue_epoch(group, entry, part) &&
+		     kbr_cluster_level(broker) >= KBR_CLUSTER_LOSSES && !kbr_replica_leads(part) &&
+		     kbr_group_rescued_end(group, entry, part) == S64_MAX;
+
+	kbr_topic_put(topic);
+	return waits || kbr_group_txn_unstable_locked(group, name, partition);
 }
 
 s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry)

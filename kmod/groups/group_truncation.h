@@ -8,10 +8,17 @@
 struct kbr_group;
 struct kbr_group_entry;
 struct kbr_partition;
+struct kbr_str;
 
 /** kbr_group_next_epoch() - the epoch to store with a commit of @offset in @part; 0 if unknown */
 u32 kbr_group_next_epoch(struct kbr_partition *part, s64 offset);
 /** kbr_group_entry_offset_locked() - the offset of @entry, or where its log was cut below it */
 s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry);
+/**
+ * kbr_group_unstable_locked() - may the group's offset in that partition still change?
+ *
+ * It waits for the end of a transaction, or for the leader to say where a rescue has cut the log.
+ */
+bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition);
 
 #endif /* _KBR_GROUPS_GROUP_TRUNCATION_H */

@@ -8,6 +8,7 @@
 #include "broker/mode.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/group_truncation.h"
 #include "server/group_request.h"
 
 /* First version that names topics by their ids */
@@ -34,14 +35,14 @@ static bool kbr_offset_fetch_stable(const struct kbr_request *req)
 	return kbr_get_bool(&r);
 }
 
-/* With require_stable, replace @offset by UNSTABLE_OFFSET_COMMIT if an open transaction may change it. */
+/* With require_stable, replace @offset by UNSTABLE_OFFSET_COMMIT if it may still change. */
 static void kbr_offset_fetch_hide(struct kbr_request *req, struct kbr_group *group,
 				  const struct kbr_str *topic, struct kbr_group_offset *offset)
 {
 	const struct kbr_group_request *greq = req->priv;
 
 	if (offset->code || !greq->stable ||
-	    !kbr_group_txn_unstable_locked(group, topic, offset->partition))
+	    !kbr_group_unstable_locked(group, topic, offset->partition))
 		return;
 	*offset = (struct kbr_group_offset) {
 		.partition = offset->partition,
