@@ -9,6 +9,7 @@ import re
 import subprocess
 import time
 import traceback
+import zlib
 
 import kinds
 from backup import Backup, Encrypted, History, LongBackup
@@ -36,9 +37,9 @@ class Table:
         self.options, self.left = options, 0
         self.kmsg = os.open("/dev/kmsg", os.O_RDONLY | os.O_NONBLOCK)
         # A line has a cell, a build, seconds and a verdict. The last line of a cell counts.
-        self.file = options.out / "results"
-        self.file.touch()
-        rows = (line.split("\t") for line in self.file.read_text(encoding="utf-8").splitlines())
+        self.file = options.out / f"results.{options.part}"
+        lines = (options.out / "results").read_text(encoding="utf-8").splitlines()
+        rows = (line.split("\t") for line in lines)
         self.last = {row[0]: (row[1], row[3]) for row in rows if len(row) == 4}
 
     def record(self, name, seconds, verdict):
@@ -102,6 +103,8 @@ class Table:
 
     def run_site(self, site):
         cells = [cell for cell in site.candidates() if self.is_chosen(cell.name)]
+        cells = [cell for cell in cells
+                 if zlib.crc32(cell.name.encode()) % self.options.parts == self.options.part]
         if not cells or self.options.alarm.exists():
             self.left += len(cells)
             return
@@ -122,6 +125,8 @@ def main():
         parser.add_argument(f"--{name}", action="store_true")
     for name in "module", "out", "alarm":
         parser.add_argument(f"--{name}", type=pathlib.Path, required=True)
+    for name in "part", "parts":
+        parser.add_argument(f"--{name}", type=int, required=True)
     parser.add_argument("--build", required=True)
     parser.add_argument("patterns", nargs="*")
     options = parser.parse_intermixed_args()
