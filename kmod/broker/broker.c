@@ -5,7 +5,9 @@
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
+#include <linux/device.h>
 #include <linux/memcontrol.h>
+#include <linux/pm_domain.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -273,7 +275,7 @@ void kbr_broker_unlist(struct kbr_broker *broker)
  * Refuse hibernation while a broker runs. Linux wakes the network and the disks to save its image, so the broker would
  * acknowledge records that it overwrites after the resume. Restoring an image would end the broker without a stop.
  */
-static int kbr_brokers_pm_notify(struct notifier_block *nb, unsigned long action, void *data)
+static int kbr_brokers_pm_event(unsigned long action)
 {
 	struct kbr_broker *broker = NULL;
 
@@ -294,12 +296,44 @@ static int kbr_brokers_pm_notify(struct notifier_block *nb, unsigned long action
 		break;
 	}
 	mutex_unlock(&kbr_brokers_lock);
-	return broker ? notifier_from_errno(-EBUSY) : NOTIFY_DONE;
+	return broker ? -EBUSY : 0;
+}
+
+static int kbr_brokers_pm_notify(struct notifier_block *nb, unsigned long action, void *data)
+{
+	return notifier_from_errno(kbr_brokers_pm_event(action));
 }
 
 static struct notifier_block kbr_brokers_pm_notifier = {
 	.notifier_call = kbr_brokers_pm_notify,
 };
+
+/*
+ * The notifier misses a program that opened /dev/snapshot before the module was loaded. Linux still
+ * asks each device before it makes or restores an image, so the module has a device to refuse that.
+ */
+static int kbr_brokers_pm_freeze(struct device *dev)
+{
+	return kbr_brokers_pm_event(PM_HIBERNATION_PREPARE);
+}
+
+static struct dev_pm_domain kbr_brokers_pm_domain = { .ops.freeze = kbr_brokers_pm_freeze };
+static struct device *kbr_brokers_pm_device;
+
+static int kbr_brokers_pm_init(void)
+{
+	/* This waits for a hibernation that is past its notifiers. */
+	unsigned int sleep_flags = lock_system_sleep();
+
+	kbr_brokers_pm_device = root_device_register("kbroker");
+	if (!IS_ERR(kbr_brokers_pm_device)) {
+		dev_pm_domain_set(kbr_brokers_pm_device, &kbr_brokers_pm_domain);
+		/* Only a duplicate registration fails. */
+		register_pm_notifier(&kbr_brokers_pm_notifier);
+	}
+	unlock_system_sleep(sleep_flags);
+	return PTR_ERR_OR_ZERO(kbr_brokers_pm_device);
+}
 
 void kbr_broker_put_dirs(struct kbr_broker *broker)
 {
@@ -431,7 +465,6 @@ unlock:
 
 int kbr_broker_init(void)
 {
-	unsigned int sleep_flags;
 	int err;
 
 	err = kbr_partition_init();
@@ -443,18 +476,18 @@ int kbr_broker_init(void)
 		kbr_partition_exit();
 		return -ENOMEM;
 	}
-	/*
-	 * lock_system_sleep() waits for a hibernation that is past its notifiers. Only a duplicate registration fails.
-	 */
-	sleep_flags = lock_system_sleep();
-	register_pm_notifier(&kbr_brokers_pm_notifier);
-	unlock_system_sleep(sleep_flags);
-	return 0;
+	err = kbr_brokers_pm_init();
+	if (err) {
+		destroy_workqueue(kbr_release_wq);
+		kbr_partition_exit();
+	}
+	return err;
 }
 
 void kbr_broker_exit(void)
 {
 	unregister_pm_notifier(&kbr_brokers_pm_notifier);
+	root_device_unregister(kbr_brokers_pm_device);
 	wait_event(kbr_brokers_wait, !atomic_read(&kbr_brokers_count));
 	/* This also waits until the last release work has returned. */
 	destroy_workqueue(kbr_release_wq);

@@ -39,4 +39,24 @@ for what in saved restored; do
 done
 broker_stop
 check "without a broker the machine can hibernate" to_save
+
+# These are SNAPSHOT_FREEZE, SNAPSHOT_CREATE_IMAGE and SNAPSHOT_UNFREEZE.
+make_image()
+{
+	python3 -c 'from fcntl import ioctl
+ioctl(3, 0x3301)
+try:
+    ioctl(3, 0x40043311, bytes(4))
+finally:
+    ioctl(3, 0x3302)'
+}
+
+echo devices >/sys/power/pm_test
+comes_true 60 rmmod kbroker || bail "the module stays"
+exec 3</dev/snapshot
+modprobe kbroker 3<&-
+kbroker broker start --dir "$T_DIR" >/dev/null 3<&-
+check_fails "a program that was there before the module gets no image" "busy" make_image
+exec 3<&-
+check "and the broker goes on" bash -c "echo on >/dev/kbroker/t/0"
 done_testing
