@@ -42,6 +42,7 @@ enum kbr_vfs_group {
  * @ext4: the file system is ext2, ext3 or ext4
  * @journal: superblock of ext4's internal journal, which shows a journal abort; NULL if there is none
  * @journal_errno: the errno in that superblock when the directory was opened; only e2fsck clears it
+ * @bdev_err: the write errors that the device's page cache had then
  */
 struct kbr_vfs_dir {
 	struct kbr_dir dir;
@@ -52,6 +53,7 @@ struct kbr_vfs_dir {
 	bool ext4;
 	struct buffer_head *journal;
 	__be32 journal_errno;
+	errseq_t bdev_err;
 };
 
 /**

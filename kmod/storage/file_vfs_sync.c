@@ -13,7 +13,6 @@
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/backing-dev.h>
-#include <linux/blkdev.h>
 #include <linux/buffer_head.h>
 #include <linux/fs.h>
 #include <linux/jbd2.h>
@@ -24,6 +23,7 @@
 #include <linux/slab.h>
 #include <linux/writeback.h>
 
+#include "kbr_blkdev.h"
 #include "kbr_compat.h"
 #include "storage/file_vfs.h"
 
@@ -105,6 +105,7 @@ void kbr_vfs_sync_init(struct kbr_vfs_dir *dir)
 	if (!sb->s_bdev || !sb->s_op->sync_fs || !sb->s_op->show_options)
 		return;
 	dir->ext4 = sb->s_magic == EXT4_SUPER_MAGIC;
+	dir->bdev_err = filemap_sample_wb_err(kbr_bdev_mapping(sb->s_bdev));
 	dir->journal = dir->ext4 ? kbr_vfs_ext4_journal(sb) : NULL;
 	if (dir->journal)
 		dir->journal_errno = kbr_vfs_journal_errno(dir);
@@ -134,6 +135,10 @@ bool kbr_vfs_journal_lives(const struct kbr_vfs_dir *dir)
  * 6.12), it refuses to write inodes, or, until its next change, only the journal's
  * superblock says so.
  *
+ * Without a journal, ext4 reports a failed write of a block that files share, such as a table of
+ * inodes, to at most one of them. These blocks are in the device's page cache, so any error there
+ * counts as an abort.
+ *
  * Context: after a sync that succeeded. Return: 0 or -EIO.
  */
 int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode)
@@ -146,6 +151,9 @@ int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode)
 	if (!dir->ext4)
 		return 0;
 	if (dir->journal && !kbr_vfs_journal_lives(dir))
+		return -EIO;
+	if (!dir->journal &&
+	    filemap_check_wb_err(kbr_bdev_mapping(inode->i_sb->s_bdev), dir->bdev_err))
 		return -EIO;
 	return inode->i_sb->s_op->write_inode(inode, &wbc);
 }

@@ -3,6 +3,7 @@
  * Control: every kernel compiles this. It includes the headers of all probes, so that an error in one
  * is noticed, and a change is, also if those probes are left out.
  */
+#include <linux/blk_types.h>
 #include <linux/dcache.h>
 #include <linux/fs.h>
 #include <linux/module.h>

@@ -317,7 +317,7 @@ static bool ignores_errors(dev_t dev)
 
 static void judge_type(struct walk walk, const char *type, dev_t dev)
 {
-	const char *remark = "has no journal, and may not report that a write has failed";
+	const char *remark = "has no journal, and must be checked with e2fsck after a power cut";
 	enum kb_fit fit = KB_UNFIT;
 	size_t i;
 
