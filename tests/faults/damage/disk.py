@@ -6,6 +6,7 @@ import errno
 import fcntl
 import os
 import pathlib
+import re
 import struct
 import subprocess
 
@@ -56,7 +57,7 @@ def read(path):
 
 
 class Disk:
-    empty = None
+    empty = unread = None
 
     def __init__(self, number):
         self.root = pathlib.Path(f"/run/disk{number}")
@@ -153,11 +154,11 @@ class Disk:
                 yield from self.entries(f"{folder}{entry.name}/")
 
     def files(self):
-        """Return {name: bytes}. One zero stands for the megabytes of a reserve."""
+        """Return {name: bytes}. One zero stands for the megabytes of a file in @unread."""
         found = {}
         for name, entry in self.entries():
             with contextlib.suppress(FileNotFoundError):
-                found[name] = b"\0" if name.endswith("reserve") else \
+                found[name] = b"\0" if re.search(self.unread, name) else \
                     read(entry.path) if entry.is_file() else b""
         return found
 

@@ -39,6 +39,7 @@ def end_daemons(how, folder=""):
 
 class Node(BrokerSite):
     disks_count = 3
+    unread = "reserve$|^daemon/raft/"
     security = ("--sasl",)
     hosts = ()
 
@@ -212,6 +213,7 @@ class Daemon(Node):
     """The nodes use TLS, and their replicated log is long enough for a snapshot."""
 
     security = "--sasl", "--tls", "--plaintext-clients"
+    unread = BrokerSite.unread
 
     def found(self):
         super().found()

@@ -40,6 +40,8 @@ class Site:
     fault(). The first disk is the one that is damaged."""
 
     disks_count = 1
+    # The large files whose content no cell needs
+    unread = "reserve$"
     # For each moment: the copy that its cells begin with, and one with the files that they find
     moments = {"stopped": ("stopped", "stopped"), "cut": ("cut", "cut"),
                "running": ("stopped", "cut")}
@@ -54,6 +56,7 @@ class Site:
         self.disks = [get_disk(number) for number in range(self.disks_count)]
         self.disk = self.disks[0]
         for disk in self.disks:
+            disk.unread = self.unread
             disk.load(Disk.empty)
         self.prepare()
 
