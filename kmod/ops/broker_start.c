@@ -388,8 +388,8 @@ static int kbr_start_replay_journal(struct kbr_broker *broker, struct kbr_journa
 	if (report.err == -ENOSPC && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, ""))
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	if (report.err)
-		pr_err("%s: cannot replay the journal (%d); correct that, and start again\n",
-		       broker->name, report.err);
+		pr_err("%s: cannot replay the journal (%d); %s, and start again\n", broker->name,
+		       report.err, report.err == -ENOSPC ? "free some disk space" : "correct that");
 	if (report.damaged)
 		pr_err("%s: the journal is damaged or missing\n", broker->name);
 	if (report.stale)
