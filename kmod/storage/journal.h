@@ -235,9 +235,13 @@ struct kbr_journal_verdict {
 /** kbr_journal_replay() - restore the segments, before their logs are opened; 0 or -ENOMEM */
 int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_start *start,
 		       struct kbr_journal_report *report);
-/** kbr_journal_judge() - the @verdict on directory @name, which has a marker file if @marked */
-void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
-		       bool marked, struct kbr_journal_verdict *verdict);
+/**
+ * kbr_journal_judge() - the @verdict on directory @name, which has a marker file if @marked
+ *
+ * Return: 0, or -ENOMEM if a marked log's end is unknown only for lack of memory. That is no damage.
+ */
+int kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+		      bool marked, struct kbr_journal_verdict *verdict);
 /** kbr_journal_unmark() - durably remove the marker files of a log that has met its verdict */
 int kbr_journal_unmark(struct kbr_journal *journal, const char *name);
 /** kbr_journal_keep_for() - a log has failed: keep the journal if @verdict requires anything */

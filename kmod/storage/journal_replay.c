@@ -66,6 +66,7 @@ struct kbr_restore_owner {
  * @start: the facts that the start has
  * @report: gets the results, during kbr_journal_replay()
  * @owners: struct kbr_restore_owner
+ * @unlisted: the error of the search for marker files
  * @absent: neither of the journal's files exists
  * @blind: any log may lack records, since its marker may be missing, too
  * @needed: a log has failed that the journal knows of (READ_ONCE)
@@ -84,6 +85,7 @@ struct kbr_restore {
 	struct kbr_journal_start start;
 	struct kbr_journal_report *report;
 	struct rb_root owners;
+	int unlisted;
 	bool absent;
 	bool blind;
 	bool needed;
@@ -525,7 +527,8 @@ int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_sta
 	if (!journal->announced)
 		return 0;
 	restore->blind = restore->absent && start->id && !start->clean;
-	report->err = kbr_restore_find_markers(restore);
+	restore->unlisted = kbr_restore_find_markers(restore);
+	report->err = restore->unlisted;
 	kbr_restore_end(restore, err ?: kbr_restore_all(restore));
 	journal->unwritten = report->err;
 	return 0;
@@ -561,19 +564,20 @@ static struct kbr_restore_log *kbr_restore_find(struct kbr_restore *restore, con
 	return log;
 }
 
-void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
-		       bool marked, struct kbr_journal_verdict *verdict)
+int kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
+		      bool marked, struct kbr_journal_verdict *verdict)
 {
 	struct kbr_restore *restore = journal->replay;
 	struct kbr_restore_tokens all = { };
 	struct kbr_restore_owner *of;
 	struct kbr_restore_log *log;
 	bool withdrawn;
+	int err;
 
 	*verdict = (struct kbr_journal_verdict) { .marked = marked };
 	if (!restore) {
 		verdict->end = marked ? S64_MAX : 0;
-		return;
+		return 0;
 	}
 	/* A clean stop that has withdrawn the journal has left all its records in the segments. */
 	withdrawn = restore->start.clean && !restore->start.announced;
@@ -583,7 +587,8 @@ void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 t
 		verdict->end = of->end;
 	if (restore->blind)
 		verdict->end = S64_MAX;
-	if (marked && kbr_dir_list(restore->dir, name, kbr_restore_note_token, &all))
+	err = marked ? kbr_dir_list(restore->dir, name, kbr_restore_note_token, &all) : 0;
+	if (err)
 		verdict->end = S64_MAX;
 	while (all.count) {
 		log = kbr_restore_find(restore, name, all.token[--all.count]);
@@ -597,7 +602,9 @@ void kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 t
 			verdict->end = max(verdict->end, log->end);
 		if (log && log->err == -ENOSPC)
 			verdict->fixed = log->first;
+		err = err ?: log ? log->err : restore->unlisted;
 	}
+	return err == -ENOMEM ? err : 0;
 }
 
 int kbr_journal_unmark(struct kbr_journal *journal, const char *name)

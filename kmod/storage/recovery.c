@@ -1201,8 +1201,8 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 
 	err = kbr_found_list(log, &rec->found);
 	if (rec->found.marker) {
-		kbr_journal_judge(&log->env->journal, log->name, rec->topic_id, true,
-				  &rec->report->journal);
+		err = kbr_journal_judge(&log->env->journal, log->name, rec->topic_id, true,
+					&rec->report->journal) ?: err;
 		clean = false;
 		trusted = rec->recovery_point;
 	}
