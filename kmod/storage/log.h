@@ -3,7 +3,7 @@
  * The log of one partition: ordered segments in a directory in Kafka's format.
  *
  * Records are appended with kbr_log_append() and read with kbr_log_map(), or
- * with kbr_log_read(), which uses it. Offsets are published with release and
+ * copied with kbr_log_read(). Offsets are published with release and
  * read with acquire, so readers never take the append lock. Files are opened
  * when they are used and kept in an LRU list of the broker (struct
  * kbr_log_env); an idle log has no open file, no timer and no thread.
@@ -734,6 +734,7 @@ struct kbr_log_pos {
  * @len: bytes, whole batches only
  * @next: offset after the last batch
  * @next_pos: a reader's place after it
+ * @end: the end of its segment
  */
 struct kbr_log_slice {
 	struct kbr_file *file;
@@ -743,10 +744,11 @@ struct kbr_log_slice {
 	size_t len;
 	s64 next;
 	struct kbr_log_pos next_pos;
+	struct kbr_log_border end;
 };
 
 /**
- * kbr_log_map() - find whole batches to read; all reads go through this function
+ * kbr_log_map() - find whole batches to read, up to the first with a damaged header
  * @pos: reader's place; its hint may be refreshed
  * @limit: only batches that end below this offset (the high watermark)
  * @max: byte limit, but at least one batch is always returned
@@ -763,6 +765,8 @@ struct kbr_log_slice {
 int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
 		struct kbr_log_slice *slice);
 void kbr_log_unmap(struct kbr_log_slice *slice);
+/** kbr_log_is_damaged_at() - does a read at @offset fail at damage, and not at a truncation? */
+bool kbr_log_is_damaged_at(struct kbr_log *log, s64 offset);
 
 /**
  * struct kbr_log_committed - additional state for a read_committed reader; starts zeroed

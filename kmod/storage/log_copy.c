@@ -154,6 +154,10 @@ static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy
 		err = kbr_scan_header(scan, &batch);
 		if (err < 0 && err != -EBADMSG)
 			return err;
+		/* If the damage is one bit of an offset, the copy gets the right one. */
+		if (err > 0 && scan->pos == rest->from.pos && next == rest->from.offset &&
+		    hweight64(batch.base_offset ^ next) == 1 && next < S64_MAX - S32_MAX)
+			batch.base_offset = next;
 		/*
 		 * A record's value may contain a batch, so offsets must rise after a search. At a known batch
 		 * border they need not: no CRC covers the offsets, and the previous batch may be the damaged
@@ -168,6 +172,8 @@ static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy
 		if (err)
 			return err;
 		if (!kbr_batch_check_crc(body, batch.size)) {
+			kbr_batch_stamp(scan->buf + (scan->pos - scan->at), batch.base_offset,
+					batch.leader_epoch);
 			err = kbr_rest_take(rest, copy, scan->file->dir, base, &batch, body);
 			if (err)
 				return err;

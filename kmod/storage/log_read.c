@@ -8,7 +8,8 @@
  * bytes away. Both are usually known without reading: from the reader's hint,
  * the ends of the last appends, the synced end or the end of a sealed segment.
  * Otherwise the offset index is used, and reading batch headers is the last
- * resort.
+ * resort. The headers in between are then checked, because a client cannot
+ * verify their offsets.
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -98,11 +99,33 @@ static s64 kbr_read_border_at(struct kbr_log_reading *r, s64 offset)
 	return pos;
 }
 
+/* The offset at which the batches before r->from end; S64_MAX if one of them should have @offset */
+static s64 kbr_read_follows(const struct kbr_log_reading *r, s64 offset)
+{
+	struct kbr_log_border at = { r->seg->base }, end = { S64_MAX, r->size };
+	struct kbr_batch batch;
+
+	if (r->from)
+		kbr_segment_floor(r->log, r->seg, r->files, offset - 1, r->from, &at.pos);
+	for (; at.pos < r->from; at.pos += batch.size) {
+		if (kbr_segment_header(r->files->log, at.pos, r->from, &batch))
+			break;
+		if (!kbr_segment_misplaces(r->files->log, &batch, at, end))
+			at.offset = batch.base_offset;
+		if (batch.last_offset_delta >= offset - at.offset)
+			return S64_MAX;
+		at.offset += batch.last_offset_delta + 1LL;
+		cond_resched();
+	}
+	return at.offset;
+}
+
 /* Set r->from to the batch that holds @pos->offset, or the next. Returns 1, 0 if not in this segment, or an error. */
 static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_pos *pos)
 {
 	struct kbr_batch batch __uninitialized;
 	s64 border;
+	int ret;
 
 	r->from = 0;
 	if (pos->offset <= r->seg->base)
@@ -126,7 +149,10 @@ static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_p
 		r->from = border;
 		return 1;
 	}
-	return kbr_segment_locate(r->log, r->seg, r->files, pos->offset, r->size, &r->from, &batch);
+	ret = kbr_segment_locate(r->log, r->seg, r->files, pos->offset, r->size, &r->from, &batch);
+	if (!ret && kbr_read_follows(r, pos->offset) == S64_MAX)
+		return -EBADMSG;
+	return ret;
 }
 
 /* End the slice at the newest remembered border within @limit and @target. Returns false if there is none. */
@@ -208,6 +234,8 @@ static int kbr_read_end_by_walk(struct kbr_log_reading *r, s64 limit, u32 target
 		err = kbr_segment_header(r->files->log, r->to, r->size, &batch);
 		if (err)
 			return r->to > r->from ? 1 : err;
+		if (r->to == r->from && kbr_batch_last_offset(&batch) >= kbr_log_end(r->log))
+			return -EBADMSG;
 		if (kbr_batch_last_offset(&batch) >= limit)
 			break;
 		if (r->to > r->from && batch.size > target - r->to)
@@ -262,6 +290,7 @@ static void kbr_read_fill_slice(const struct kbr_log_reading *r, u32 generation,
 	slice->pos = r->from;
 	slice->len = r->to - r->from;
 	slice->next = r->next;
+	slice->end = (struct kbr_log_border) { min(r->next_base, kbr_log_end(r->log)), r->size };
 	slice->next_pos = (struct kbr_log_pos) {
 		.offset = r->next,
 		.base = r->seg->base,
@@ -285,7 +314,7 @@ static noinline s64 kbr_read_limit_to_safe(struct kbr_log_reading *r, s64 limit)
 	return min(limit, READ_ONCE(r->log->flushed));
 }
 
-/* One attempt of kbr_log_map(). Returns -EAGAIN if the segment was removed meanwhile. */
+/* One attempt of kbr_log_find(). Returns -EAGAIN if the segment was removed meanwhile. */
 static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s64 limit, size_t max,
 			   struct kbr_log_slice *slice)
 {
@@ -334,8 +363,9 @@ static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s
 	return err;
 }
 
-int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
-		struct kbr_log_slice *slice)
+/* Like kbr_log_map(), but the caller checks the slice. */
+static int kbr_log_find(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
+			struct kbr_log_slice *slice)
 {
 	unsigned int tries = KBR_LOG_MAP_TRIES;
 	int err;
@@ -354,6 +384,61 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 		pos->hint = true;
 	}
 	return err;
+}
+
+/* Shorten @slice to its whole batches with right headers within @len bytes. Fails without any. */
+static int kbr_slice_check(struct kbr_log *log, s64 offset, struct kbr_log_slice *slice, size_t len)
+{
+	struct kbr_batch batch __uninitialized;
+	struct kbr_log_border at = { .pos = slice->pos };
+	u32 end = slice->pos + len;
+	int err;
+
+	err = kbr_segment_header(slice->file, at.pos, end, &batch);
+	if (err)
+		return err;
+	at.offset = batch.base_offset;
+	/* Without a gap on either side, the first batch needs no look at those before it. */
+	if (at.offset > offset || kbr_batch_last_offset(&batch) + 1 !=
+	    kbr_segment_offset_at(slice->file, at.pos + batch.size, slice->end)) {
+		const struct kbr_log_reading r = {
+			.log = log, .seg = slice->seg, .files = slice->files,
+			.size = slice->end.pos, .from = at.pos,
+		};
+
+		at.offset = kbr_read_follows(&r, offset);
+	}
+	while (!kbr_segment_misplaces(slice->file, &batch, at, slice->end)) {
+		at.offset = kbr_batch_last_offset(&batch) + 1;
+		at.pos += batch.size;
+		if (at.pos == slice->pos + slice->len)
+			return 0;
+		if (kbr_segment_header(slice->file, at.pos, end, &batch))
+			break;
+		cond_resched();
+	}
+	slice->len = at.pos - slice->pos;
+	slice->next = at.offset;
+	slice->next_pos.offset = at.offset;
+	slice->next_pos.batch = at.offset;
+	slice->next_pos.file_pos = at.pos;
+	return slice->len ? 0 : -EBADMSG;
+}
+
+int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
+		struct kbr_log_slice *slice)
+{
+	int ret = kbr_log_find(log, pos, limit, max, slice);
+
+	if (ret <= 0)
+		return ret;
+	/* Otherwise the check would wait for the disk at each header. */
+	if (min(max, slice->len) > PAGE_SIZE)
+		kbr_file_read_ahead(slice->file, slice->pos, slice->len);
+	ret = kbr_slice_check(log, pos->offset, slice, slice->len);
+	if (ret)
+		kbr_log_unmap(slice);
+	return ret ?: 1;
 }
 
 void kbr_log_unmap(struct kbr_log_slice *slice)
@@ -377,27 +462,12 @@ int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_sli
 	return slice->next_pos.generation == READ_ONCE(log->generation) ? 0 : -ESTALE;
 }
 
-/* After a short copy, keep the whole batches and revert the iterator over the rest. */
-static noinline size_t kbr_log_trim(struct kbr_log_slice *slice, size_t got, struct iov_iter *to)
-{
-	u32 pos = slice->pos, end = slice->pos + got;
-	struct kbr_batch batch;
-
-	while (pos < end && !kbr_segment_header(slice->file, pos, end, &batch)) {
-		pos += batch.size;
-		slice->next = kbr_batch_last_offset(&batch) + 1;
-	}
-	iov_iter_revert(to, end - pos);
-	slice->next_pos.offset = slice->next;
-	slice->next_pos.batch = slice->next;
-	slice->next_pos.file_pos = pos;
-	return pos - slice->pos;
-}
-
-static ssize_t kbr_log_copy(struct kbr_log_slice *slice, struct iov_iter *to)
+static ssize_t kbr_log_copy(struct kbr_log *log, s64 offset, struct kbr_log_slice *slice,
+			    struct iov_iter *to)
 {
 	size_t rest = iov_iter_count(to) - slice->len, got = 0;
 	ssize_t ret = 0;
+	int err;
 
 	iov_iter_truncate(to, slice->len);
 	while (got < slice->len) {
@@ -407,15 +477,15 @@ static ssize_t kbr_log_copy(struct kbr_log_slice *slice, struct iov_iter *to)
 		got += ret;
 	}
 	iov_iter_reexpand(to, iov_iter_count(to) + rest);
-	if (got < slice->len)
-		got = kbr_log_trim(slice, got, to);
-	if (got)
-		return got;
-	/* A read of 0 bytes without an error means that the file has shrunk. */
-	return ret < 0 ? ret : ret ? -EFAULT : -EBADMSG;
+	/* The check follows the copy, so that it does not disturb the file's readahead. */
+	err = got ? kbr_slice_check(log, offset, slice, got) : -EBADMSG;
+	iov_iter_revert(to, err ? got : got - slice->len);
+	if (err)
+		return ret < 0 ? ret : err;
+	return slice->len;
 }
 
-/* Like kbr_log_map(), and also list the aborted transactions in the slice. */
+/* Like kbr_log_find(), and also list the aborted transactions in the slice. */
 static int kbr_log_map_committed(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 				 size_t max, struct kbr_log_slice *slice,
 				 struct kbr_aborted_list *aborted)
@@ -426,7 +496,7 @@ static int kbr_log_map_committed(struct kbr_log *log, struct kbr_log_pos *pos, s
 	do {
 		/* A cut may have removed the marker of a transaction, which is open again. */
 		limit = kbr_txn_open_stable_at(&log->txns, limit);
-		ret = kbr_log_map(log, pos, limit, max, slice);
+		ret = kbr_log_find(log, pos, limit, max, slice);
 		if (ret <= 0)
 			return ret;
 		err = kbr_log_list_aborted(log, pos->offset, slice, aborted);
@@ -450,7 +520,7 @@ ssize_t kbr_log_read(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 	if (unlikely(committed && READ_ONCE(log->aborted)))
 		ret = kbr_log_map_committed(log, pos, limit, max, &slice, &committed->aborted);
 	else
-		ret = kbr_log_map(log, pos, limit, max, &slice);
+		ret = kbr_log_find(log, pos, limit, max, &slice);
 	if (ret <= 0)
 		return ret;
 	if (unlikely(committed && committed->aborted.count && committed->direct)) {
@@ -460,7 +530,7 @@ ssize_t kbr_log_read(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 			*room = slice.len;
 		ret = -EMSGSIZE;
 	} else {
-		ret = kbr_log_copy(&slice, to);
+		ret = kbr_log_copy(log, pos->offset, &slice, to);
 		if (ret > 0)
 			*pos = slice.next_pos;
 	}
@@ -504,6 +574,7 @@ static int kbr_log_search_segment(struct kbr_log *log, struct kbr_segment *seg, 
 	struct kbr_files *files = kbr_files_get(log, seg);
 	struct kbr_time_entry e = { .offset = 0 };
 	u32 size = kbr_segment_size(seg), pos = 0;
+	struct kbr_log_border at = { seg->base }, end = { next, size };
 	struct kbr_batch batch;
 	struct kbr_file *time;
 	struct kbr_scan scan;
@@ -526,8 +597,12 @@ static int kbr_log_search_segment(struct kbr_log *log, struct kbr_segment *seg, 
 	if (err || s->at == next)
 		goto put;
 	while ((err = kbr_scan_header(&scan, &batch)) == 1) {
-		if (batch.base_offset >= s->limit)
+		at.pos = scan.pos;
+		if (kbr_segment_misplaces(files->log, &batch, at, end))
+			err = -EBADMSG;
+		if (err < 0 || batch.base_offset >= s->limit)
 			break;
+		at.offset = kbr_batch_last_offset(&batch) + 1;
 		if (batch.max_timestamp >= s->timestamp) {
 			err = kbr_scan_body(&scan, &batch, &body);
 			if (!err)
@@ -603,6 +678,7 @@ int kbr_log_search_max_timestamp(struct kbr_log *log, s64 *at, s64 *max)
 static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos, u32 size, s64 until,
 			       size_t budget, struct kbr_log_damage *damage)
 {
+	const struct kbr_log_border end = { damage->end, size };
 	struct kbr_batch batch = { }, after;
 	struct kbr_scan scan;
 	const void *body;
@@ -613,9 +689,11 @@ static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos,
 	if (err)
 		return err;
 	do {
+		const struct kbr_log_border at = { pos->offset, scan.pos };
+
 		err = kbr_scan_header(&scan, &batch);
 		if (err == 1)
-			err = batch.base_offset < pos->offset ? -EBADMSG :
+			err = kbr_segment_misplaces(files->log, &batch, at, end) ? -EBADMSG :
 			      kbr_scan_body(&scan, &batch, &body);
 		else if (!err)
 			break;
@@ -651,6 +729,19 @@ static bool kbr_log_was_cut(struct kbr_log *log, u32 generation)
 	cut = generation != log->generation;
 	mutex_unlock(&log->lock);
 	return cut;
+}
+
+bool kbr_log_is_damaged_at(struct kbr_log *log, s64 offset)
+{
+	/* Read the generation first, as in kbr_log_try_map(). */
+	u32 generation = smp_load_acquire(&log->generation);
+	struct kbr_log_pos pos = { .offset = offset };
+	struct kbr_log_slice slice;
+	int ret = kbr_log_map(log, &pos, S64_MAX, 1, &slice);
+
+	if (ret > 0)
+		kbr_log_unmap(&slice);
+	return ret == -EBADMSG && !kbr_log_was_cut(log, generation);
 }
 
 int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, bool active,

@@ -275,6 +275,26 @@ static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int t
 	return 0;
 }
 
+/* Is the base offset of the current batch of @scan damaged? The one before ends at rec->offset. */
+static bool kbr_recovery_misplaces(struct kbr_recovery *rec, const struct kbr_segment *seg,
+				   const struct kbr_scan *scan, const struct kbr_batch *batch)
+{
+	struct kbr_log_border at = { rec->offset, scan->pos }, end = { S64_MAX, scan->end };
+	bool dense = !rec->replica && (!rec->log->may_gap || rec->recovery_point);
+
+	/* The last batch has no successor. It is wrong if it belongs at the end that is known. */
+	if (batch->base_offset > at.offset && seg == kbr_log_active_locked(rec->log) &&
+	    kbr_batch_last_offset(batch) >= rec->recovery_point) {
+		s64 right = at.offset + batch->last_offset_delta + 1;
+
+		/* Compaction spares a leader's last segment, so one wrong bit suffices there. */
+		if (right == rec->recovery_point ||
+		    (dense && hweight64(batch->base_offset ^ at.offset) == 1))
+			end.offset = right;
+	}
+	return kbr_segment_misplaces(scan->file, batch, at, end);
+}
+
 /*
  * Check the active segment after a clean stop: its last index entries, and the batches after them. Returns 1 if
  * they are consistent, 0 if not, or an error.
@@ -318,9 +338,9 @@ static int kbr_recovery_clean_tail(struct kbr_recovery *rec, struct kbr_segment 
 	if (err)
 		goto put;
 	while ((err = kbr_scan_header(&scan, &batch)) == 1) {
-		if (batch.base_offset < rec->offset ||
-		    (e.pos && scan.pos == e.pos &&
-		     kbr_batch_last_offset(&batch) != seg->base + e.offset)) {
+		if (e.pos && scan.pos == e.pos ?
+		    kbr_batch_last_offset(&batch) != seg->base + e.offset :
+		    kbr_recovery_misplaces(rec, seg, &scan, &batch)) {
 			err = -EBADMSG;
 			break;
 		}
@@ -354,7 +374,7 @@ static int kbr_recovery_walk_known(struct kbr_recovery *rec, struct kbr_segment 
 		err = kbr_scan_header(&scan, &batch);
 		if (err <= 0)
 			break;
-		if (batch.base_offset < rec->offset) {
+		if (kbr_recovery_misplaces(rec, seg, &scan, &batch)) {
 			err = -EBADMSG;
 			break;
 		}
@@ -384,7 +404,8 @@ static int kbr_recovery_find_point(struct kbr_recovery *rec, struct kbr_segment 
 		return err;
 	if (*pos) {
 		err = kbr_segment_header(files->log, *pos, seg->size, &batch);
-		if (!err && batch.base_offset > seg->base)
+		if (!err && batch.base_offset > seg->base &&
+		    kbr_batch_last_offset(&batch) < rec->recovery_point)
 			err = kbr_recovery_walk_known(rec, seg, files->log, pos);
 		else if (err == -EBADMSG)
 			err = 0;
@@ -413,7 +434,7 @@ static int kbr_recovery_check(struct kbr_recovery *rec, struct kbr_segment *seg,
 	if (err)
 		return err;
 	while ((err = kbr_scan_header(&scan, &batch)) == 1) {
-		if (batch.base_offset < rec->offset ||
+		if (kbr_recovery_misplaces(rec, seg, &scan, &batch) ||
 		    kbr_batch_last_offset(&batch) >= offset_end ||
 		    kbr_batch_last_offset(&batch) - seg->base > S32_MAX)
 			break;

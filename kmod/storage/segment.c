@@ -318,9 +318,30 @@ int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch
 	return 0;
 }
 
-/* Set *@pos to the indexed position from which to scan for @offset, or to 0 if the index is not valid. */
-static int kbr_segment_floor(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
-			     s64 offset, u32 end, u32 *pos)
+s64 kbr_segment_offset_at(struct kbr_file *file, u32 pos, struct kbr_log_border end)
+{
+	struct kbr_batch batch __uninitialized;
+
+	if (pos >= end.pos || kbr_segment_header(file, pos, end.pos, &batch))
+		return end.offset;
+	return batch.base_offset;
+}
+
+bool kbr_segment_misplaces(struct kbr_file *file, const struct kbr_batch *batch,
+			   struct kbr_log_border at, struct kbr_log_border end)
+{
+	s64 after;
+
+	if (likely(batch->base_offset <= at.offset))
+		return batch->base_offset < at.offset;
+	after = kbr_segment_offset_at(file, at.pos + batch->size, end);
+	/* A successor that leaves no room for this batch is the damaged one. */
+	return kbr_batch_last_offset(batch) >= after &&
+	       after - at.offset > batch->last_offset_delta;
+}
+
+int kbr_segment_floor(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
+		      s64 offset, u32 end, u32 *pos)
 {
 	u32 rel = min_t(u64, offset - seg->base, U32_MAX), count;
 	struct kbr_file *index = kbr_files_index(log, seg, files);

@@ -233,6 +233,21 @@ int kbr_segment_cut(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u3
 int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch *batch);
 
 /**
+ * kbr_segment_misplaces() - is the base offset of @batch, which no checksum covers, damaged?
+ * @at: the batch's position, and the offset at which the batch before it ends
+ * @end: the segment's size, and an offset that none of its batches reaches
+ *
+ * Compaction leaves gaps, so a batch behind one is wrong only if it overlaps its successor.
+ */
+bool kbr_segment_misplaces(struct kbr_file *file, const struct kbr_batch *batch,
+			   struct kbr_log_border at, struct kbr_log_border end);
+/** kbr_segment_offset_at() - the base offset of the batch at @pos, or else @end.offset */
+s64 kbr_segment_offset_at(struct kbr_file *file, u32 pos, struct kbr_log_border end);
+/** kbr_segment_floor() - set *@pos to the indexed position from which to scan for @offset, or 0 */
+int kbr_segment_floor(struct kbr_log *log, struct kbr_segment *seg, struct kbr_files *files,
+		      s64 offset, u32 end, u32 *pos);
+
+/**
  * kbr_segment_locate() - find the batch that holds @offset, or the first after it
  * @files: its open files
  * @end: position where to stop

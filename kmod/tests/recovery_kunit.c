@@ -188,6 +188,38 @@ static void rec_damage_below_the_point(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 560LL);
 }
 
+/* A bit in the offset of a first, a middle or a last batch ends every read before that batch. */
+static void rec_wrong_offsets(struct kunit *test)
+{
+	static const s64 bases[] = { 140, 200, 270, 560, 590 };
+	static const u8 bits[] = { 0, 1, 3, 4, 7, 9, 56, 63 };
+	u32 size = rec_size(test, PATH(SEG("0560") ".log")) / 4, i, at;
+	struct fix *fix = test->priv;
+	char path[64];
+
+	for (i = 0; i < ARRAY_SIZE(bases) * ARRAY_SIZE(bits); i++) {
+		s64 base = bases[i / ARRAY_SIZE(bits)];
+		u8 bit = bits[i % ARRAY_SIZE(bits)];
+		struct kbr_log_pos pos = { };
+		ssize_t ret;
+
+		snprintf(path, sizeof(path), PATH("%020lld.log"), rounddown(base, 140));
+		at = base % 140 / 10 * size + 7 - bit / 8;
+		KUNIT_ASSERT_EQ(test, kbr_ram_damage(fix->dir, path, at, BIT(bit % 8)), 0);
+		while ((ret = fix_read(fix, &pos, S64_MAX, FIX_BUF_SIZE)) > 0)
+			;
+		KUNIT_EXPECT_EQ_MSG(test, ret, -EBADMSG, "%lld, bit %u", base, bit);
+		KUNIT_EXPECT_EQ_MSG(test, pos.offset, base, "bit %u", bit);
+		KUNIT_EXPECT_TRUE_MSG(test, kbr_log_is_damaged_at(&fix->log, base + 5),
+				      "%lld, bit %u", base, bit);
+		kbr_ram_damage(fix->dir, path, at, BIT(bit % 8));
+	}
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	kbr_ram_damage(fix->dir, path, 3 * size + 7, 1);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
+	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 590LL);
+}
+
 /* The stop was not as clean as the marker says. */
 static void rec_marker_lies(struct kunit *test)
 {
@@ -820,6 +852,7 @@ static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_torn_tail),
 	KUNIT_CASE(rec_removes_what_follows_a_tear),
 	KUNIT_CASE(rec_damage_below_the_point),
+	KUNIT_CASE(rec_wrong_offsets),
 	KUNIT_CASE(rec_marker_lies),
 	KUNIT_CASE(rec_rebuilds_indexes),
 	KUNIT_CASE(rec_unreadable),

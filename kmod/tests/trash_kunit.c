@@ -485,7 +485,8 @@ static void kbr_trash_test_rest(struct kunit *test)
 		{ 5, 11, 1, 0, 5, 34 },		/* the length */
 		{ 5, 9, 1, 0, 5, 34 },		/* the length, which then leads beyond the file */
 		{ 5, 16, 1, 0, 5, 34 },		/* the magic byte */
-		{ 5, 7, 8, 0, 14, 34 },		/* the offset, which no CRC covers: the next batch seems wrong */
+		{ 5, 7, 8, 0, 5, 35 },		/* the offset, which no CRC covers */
+		{ 39, 7, 8, 0, 39, 1 },
 		{ 14, 100, 1, 0, 14, 25 },	/* the last batch of a segment */
 		{ 15, 16, 1, 0, 15, 24 },	/* the first one */
 		{ 5, 100, 1, 6, 5, 33 },	/* two in a row */
