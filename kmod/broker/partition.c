@@ -742,6 +742,7 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 {
 	s64 limit = kbr_partition_hw(part);
 	s64 damaged = READ_ONCE(part->damaged);
+	ssize_t ret;
 
 	if (unlikely(kbr_topic_gone(part->topic)))
 		return -ENODATA;
@@ -767,7 +768,10 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 		}
 		return 0;
 	}
-	return kbr_log_read(&part->log, pos, limit, to, room, committed);
+	ret = kbr_log_read(&part->log, pos, limit, to, room, committed);
+	if (unlikely(ret == -EBADMSG))
+		WRITE_ONCE(part->suspect, pos->offset);
+	return ret;
 }
 
 /*
@@ -889,6 +893,8 @@ static int kbr_partition_map_below(struct kbr_partition *part, struct kbr_log_po
 		limit = min(limit, damaged);
 	}
 	ret = kbr_log_map(&part->log, pos, limit, max, slice);
+	if (unlikely(ret == -EBADMSG))
+		WRITE_ONCE(part->suspect, pos->offset);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return unlikely(ret == -ETXTBSY) ? -EIO : ret;
@@ -1039,6 +1045,8 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 	info->damaged = READ_ONCE(part->damaged);
 	info->leader_epoch = kbr_partition_leader_epoch(part);
 	info->log_start = kbr_log_start(&part->log);
+	if (info->damaged < 0 && READ_ONCE(part->flawed) >= info->log_start)
+		info->damaged = READ_ONCE(part->flawed);
 	info->hw = kbr_partition_hw(part);
 	info->log_end = kbr_log_end(&part->log);
 	info->synced = kbr_log_synced(&part->log);

@@ -46,6 +46,9 @@ enum kbr_partition_state {
  * @failed_from: log's synced end when the last sync failed (before @sync_failures)
  * @damaged: offset of damage found by recovery or the scrub, -1 none
  * @damaged_end: end of the damaged range that the scrub found (written before @damaged)
+ * @suspect: offset at which a read has met damage, until the upkeep has looked; -1 none (READ_ONCE)
+ * @flawed: offset of damage in spite of which the partition goes on, -1 none (READ_ONCE)
+ * @lost_from: see kbr_partition_note_loss(); -1 none (READ_ONCE)
  * @hw: high watermark (release/acquire), see kbr_partition_hw()
  * @returned: log end when the topic was undeleted. Open transactions that began below it must be aborted, because no
  *	coordinator will end them. 0: there are none; negated while they are being aborted (READ_ONCE)
@@ -54,6 +57,7 @@ enum kbr_partition_state {
  * @turnstile: limits how many appends with &kbr_produce.takes_turn contend for the log's lock
  * @repair: work item that repairs the log after a failed sync
  * @scrub: position at which the scrub, a background check of the log for damage, continues
+ * @scrub_pause_ms: until this monotonic time, the scrub skips an active segment that has no copy
  * @cleaner_pause_ms: compaction is paused until this monotonic time (READ_ONCE; compaction)
  * @append_error_ms: monotonic time of @append_error (READ_ONCE; written before it)
  * @append_error: negative errno of the last append that the storage failed (release/acquire)
@@ -73,6 +77,9 @@ struct kbr_partition {
 	s64 failed_from;
 	s64 damaged;
 	s64 damaged_end;
+	s64 suspect;
+	s64 flawed;
+	s64 lost_from;
 	s64 hw;
 	s64 returned;
 	s64 hw_noted;
@@ -80,6 +87,7 @@ struct kbr_partition {
 	struct kbr_turnstile turnstile;
 	struct work_struct repair;
 	struct kbr_log_pos scrub;
+	s64 scrub_pause_ms;
 	s64 cleaner_pause_ms;
 	s64 append_error_ms;
 	int append_error;

@@ -45,6 +45,9 @@ struct kbr_partition *kbr_partition_alloc(struct kbr_topic *topic, u32 index)
 	part->index = index;
 	part->state = KBR_PARTITION_OFFLINE;
 	part->damaged = -1;
+	part->suspect = -1;
+	part->flawed = -1;
+	part->lost_from = -1;
 	init_waitqueue_head(&part->wait);
 	kbr_turnstile_init(&part->turnstile);
 	INIT_WORK(&part->repair, kbr_partition_repair_work);
@@ -357,6 +360,7 @@ int kbr_partition_join(struct kbr_partition *part)
 	kbr_log_stop_leading(&part->log);
 	WRITE_ONCE(part->error, 0);
 	WRITE_ONCE(part->damaged, -1);
+	WRITE_ONCE(part->flawed, -1);
 	/* Fail the writers that still wait on the previous log. */
 	kbr_partition_cutting(part, 0);
 	kbr_partition_set_state(part, KBR_PARTITION_FOLLOWER);
@@ -485,6 +489,23 @@ void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
 	kbr_partition_fail(part, -EBADMSG, offset);
 	kbr_partition_raise(part);
 	kbr_replica_give_up(part);
+}
+
+void kbr_partition_note_damage(struct kbr_partition *part, s64 offset)
+{
+	s64 known = READ_ONCE(part->flawed);
+
+	if (known >= kbr_log_start(&part->log) && known <= offset)
+		return;
+	WRITE_ONCE(part->flawed, offset);
+	pr_err_ratelimited("%s: %s-%u: found damage at offset %lld; the partition goes on\n",
+			   part->topic->broker->name, part->topic->name, part->index, offset);
+}
+
+void kbr_partition_note_loss(struct kbr_partition *part, s64 offset)
+{
+	if (READ_ONCE(part->lost_from) < 0 || offset < READ_ONCE(part->lost_from))
+		WRITE_ONCE(part->lost_from, offset);
 }
 
 bool kbr_partition_beyond_repair(struct kbr_partition *part, s64 offset, s64 end)

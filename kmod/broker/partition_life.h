@@ -28,6 +28,10 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 void kbr_partition_fail(struct kbr_partition *part, int err, s64 damaged);
 /** kbr_partition_damaged() - stop @part for log damage from @offset to @end; a cluster replica is copied again */
 void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end);
+/** kbr_partition_note_damage() - report damage at @offset, in spite of which @part goes on */
+void kbr_partition_note_damage(struct kbr_partition *part, s64 offset);
+/** kbr_partition_note_loss() - report that @part goes on without records that it had at @offset */
+void kbr_partition_note_loss(struct kbr_partition *part, s64 offset);
 /**
  * kbr_partition_beyond_repair() - is it certain that no replica has the leader's damaged range from @offset to @end?
  *

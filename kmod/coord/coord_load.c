@@ -47,10 +47,10 @@ struct kbr_coord_load {
 	int err;
 };
 
-/* In a cluster, fail a damaged log so that it is copied from another replica. A standalone broker must keep its log. */
+/* Fail a damaged log, so that it is copied from another replica, or repaired. */
 static void kbr_coord_load_damaged(struct kbr_coord_load *load, s64 offset)
 {
-	if (!load->part->replicas || load->err == -EBADMSG)
+	if (load->err == -EBADMSG || (!load->part->replicas && kbr_partition_is_lost(load->part)))
 		return;
 	load->err = -EBADMSG;
 	kbr_partition_damaged(load->part, offset, kbr_log_end(&load->part->log));
@@ -66,7 +66,10 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	int ret, err;
 
 	ret = kbr_batch_check_crc(buf, batch->size);
-	if (ret)
+	/* A standalone broker has no other copy, and goes on without this one batch. */
+	if (ret && !load->part->replicas)
+		kbr_partition_note_damage(load->part, batch->base_offset);
+	else if (ret)
 		kbr_coord_load_damaged(load, batch->base_offset);
 	else
 		ret = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &records);

@@ -133,6 +133,9 @@ int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 		return -EMSGSIZE;
 	if (kbr_nl_partition_fill_txn(skb, &info) || kbr_nl_partition_fill_append_error(skb, part))
 		return -EMSGSIZE;
+	if (READ_ONCE(part->lost_from) >= 0 &&
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_LOST_OFFSET, READ_ONCE(part->lost_from)))
+		return -EMSGSIZE;
 	if (info.oldest_ms >= 0 && kbr_nl_put_u64(skb, KBROKER_A_PARTITION_OLDEST_MS, info.oldest_ms))
 		return -EMSGSIZE;
 	if (info.stats.cleaned > 0 &&

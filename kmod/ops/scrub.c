@@ -10,6 +10,7 @@
 #include <linux/srcu.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
@@ -25,11 +26,10 @@
 #define KBR_SCRUB_OPEN_BYTES	(64u << 10)
 /* Partitions looked at in one run when none has anything to read */
 #define KBR_SCRUB_PARTITIONS	1000
+/* An active segment without a copy is read this often at most, so that an idle disk can rest. */
+#define KBR_SCRUB_PAUSE_MS	(3600 * MSEC_PER_SEC)
 
-/*
- * Is another replica in sync? Only then is the active segment checked. That segment may stay for days, and damage in it
- * blocks followers; but without a good copy, finding the damage would only stop the partition.
- */
+/* Is another replica in sync? */
 static bool kbr_scrub_has_copy(struct kbr_partition *part)
 {
 	enum kbroker_replica_role role;
@@ -39,11 +39,28 @@ static bool kbr_scrub_has_copy(struct kbr_partition *part)
 	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
 }
 
+/* Have a damaged replica copied again. Without a copy, stopping it would only block its writers. */
+static void kbr_scrub_heal(struct kbr_partition *part, s64 offset, s64 end)
+{
+	if (kbr_scrub_has_copy(part))
+		kbr_partition_damaged(part, offset, end);
+	else
+		kbr_partition_note_damage(part, offset);
+}
+
+void kbr_scrub_suspect(struct kbr_partition *part)
+{
+	s64 offset = xchg(&part->suspect, -1);
+
+	if (offset >= 0 && kbr_partition_serves(part) && kbr_log_is_damaged_at(&part->log, offset))
+		kbr_scrub_heal(part, offset, kbr_log_end(&part->log));
+}
+
 /* Check one step of @part and subtract it from @budget. Return: true once the partition is finished. */
 static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 {
 	u64 step = min_t(u64, *budget, KBR_SCRUB_STEP_BYTES);
-	bool active = kbr_scrub_has_copy(part);
+	bool active = kbr_clock_mono_ms() >= part->scrub_pause_ms || kbr_scrub_has_copy(part);
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log_damage damage = { .offset = -1 };
 	bool through = true;
@@ -63,8 +80,13 @@ static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 			damage.offset = -1;
 	}
 	srcu_read_unlock(&broker->io, idx);
-	if (damage.offset >= 0)
+	/* The step that finishes a partition has read its active segment. */
+	if (damage.offset >= 0 && through)
+		kbr_scrub_heal(part, damage.offset, damage.end);
+	else if (damage.offset >= 0)
 		kbr_partition_damaged(part, damage.offset, damage.end);
+	if (through && active)
+		part->scrub_pause_ms = kbr_clock_mono_ms() + KBR_SCRUB_PAUSE_MS;
 	if (through)
 		memset(&part->scrub, 0, sizeof(part->scrub));
 	return through;

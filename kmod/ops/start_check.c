@@ -59,6 +59,8 @@ void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_r
 		kbr_partition_damaged(part, gap.offset, gap.end);
 	else if (beheaded && topic->replication_factor > 1)
 		kbr_partition_damaged(part, first, kbr_log_start(log));
+	else if (topic->replication_factor == 1)
+		kbr_partition_note_loss(part, beheaded ? first : missing);
 }
 
 int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)

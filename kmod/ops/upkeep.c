@@ -120,6 +120,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		queue_work(broker->work_wq, &part->repair);
 		goto out;
 	}
+	kbr_scrub_suspect(part);
 	if (unlikely(kbr_log_awaits_replay(&part->log)))
 		kbr_upkeep_retain(part, 0, now_ms, true);
 	if (!kbr_partition_serves(part))

@@ -137,6 +137,7 @@ const struct kb_attr_def kb_partition_attrs[] = {
 	{ KBROKER_A_PARTITION_DAMAGED_OFFSET, KB_ATTR_S64, "damaged_offset" },
 	{ KBROKER_A_PARTITION_APPEND_ERROR, KB_ATTR_U32, "append_error" },
 	{ KBROKER_A_PARTITION_APPEND_ERROR_AGE_MS, KB_ATTR_S64, "append_error_age_ms" },
+	{ KBROKER_A_PARTITION_LOST_OFFSET, KB_ATTR_S64, "lost_offset" },
 	{ KBROKER_A_PARTITION_LEADER, KB_ATTR_S32, "leader" },
 	{ KBROKER_A_PARTITION_LEADER_EPOCH, KB_ATTR_S32, "leader_epoch" },
 	{ KBROKER_A_PARTITION_REPLICA, KB_ATTR_S32_LIST, "replicas" },

@@ -1232,8 +1232,8 @@ attribute-sets:
         type: s64
         byte-order: big-endian
         doc: |
-          First damaged offset that recovery or the background check has found;
-          absent if there is none.
+          First damaged offset that the broker has found; absent if there is none.
+          The state says whether the partition has stopped for it.
       -
         name: leader
         type: s32
@@ -1381,6 +1381,13 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: Milliseconds since that append.
+      -
+        name: lost-offset
+        type: s64
+        byte-order: big-endian
+        doc: |
+          First offset at which the partition has gone on without records that may
+          have been acknowledged; absent if it has not since the broker's start.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -4079,6 +4086,7 @@ operations:
             - oldest-ms
             - append-error
             - append-error-age-ms
+            - lost-offset
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

@@ -93,6 +93,10 @@ def checkpoints():
 def segments():
     with damage("the first segment", "t-0: the segment with offset 1 is missing"):
         remove(f"t-0/{1:020}.*")
+    say("t/0 has lost records at offset 1" in kbroker("top", "--json"), "top names the loss")
+    with damage("the active segment", "t-0: found damage at offset 3; the partition goes on"):
+        replace(TOP / f"t-0/{3:020}.log", b"xx", b"xy")
+    say("t/0 is damaged at offset 3" in kbroker("top", "--json"), "top names the damage")
     with damage("a middle segment", "t-0: found damage at offset 2"):
         remove(f"t-0/{2:020}.log")
     with damage("a segment of a compacted topic", "c-0: found damage at offset 2"):

@@ -196,10 +196,20 @@ static void check_syncs(struct kb_watch *watch, const struct kb_snap *before)
 
 /* ---- partitions ---- */
 
+static char *log_check_command(const struct kb_snap *now, const struct kb_snap_part *part)
+{
+	const char *topic = now->topics[part->topic].name;
+	char *path = kb_asprintf("%s/%s-%" PRId32, now->broker.dir, topic, part->index);
+	char *command = kbroker_about("log check %s", path, "partition list");
+
+	free(path);
+	return command;
+}
+
 static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic)
 {
 	const struct kb_snap_part *part = &watch->now.parts[topic->first];
-	char *path, *command, more[64] = "";
+	char *command, more[64] = "";
 
 	while (!kb_snap_is_broken(part))
 		part++;
@@ -211,9 +221,7 @@ static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic
 		    more);
 		return;
 	}
-	path = kb_asprintf("%s/%s-%" PRId32, watch->now.broker.dir, topic->name, part->index);
-	command = kbroker_about("log check %s", path, "partition list");
-	free(path);
+	command = log_check_command(&watch->now, part);
 	if (part->damaged >= 0)
 		add(watch, KB_NOTICE_ERROR, command, "%s/%" PRId32 " is damaged from offset %" PRId64 " on%s.",
 		    topic->name, part->index, part->damaged, more);
@@ -233,6 +241,34 @@ static void check_broken(struct kb_watch *watch)
 	if (topics > NAMED_MAX)
 		add(watch, KB_NOTICE_ERROR, kbroker("partition list"),
 		    "%zu more topics have partitions that cannot be used.", topics - NAMED_MAX);
+}
+
+/* These partitions go on, in spite of damage or a loss. */
+static void check_flaws(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t flawed = 0, i;
+
+	for (i = 0; i < now->parts_count; i++) {
+		const struct kb_snap_part *part = &now->parts[i];
+		const char *topic = now->topics[part->topic].name;
+
+		if ((part->damaged < 0 && part->lost_from < 0) || kb_snap_is_broken(part) ||
+		    flawed++ >= NAMED_MAX)
+			continue;
+		if (part->damaged >= 0)
+			add(watch, KB_NOTICE_ERROR, log_check_command(now, part),
+			    "%s/%" PRId32 " is damaged at offset %" PRId64 ", but takes records.",
+			    topic, part->index, part->damaged);
+		else
+			add(watch, KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+			    "%s/%" PRId32 " has lost records at offset %" PRId64
+			    ", which may have been acknowledged.",
+			    topic, part->index, part->lost_from);
+	}
+	if (flawed > NAMED_MAX)
+		add(watch, KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+		    "%zu partitions in all are damaged or have lost records.", flawed);
 }
 
 static void check_appends(struct kb_watch *watch)
@@ -685,6 +721,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	}
 	check_asides(watch);
 	check_broken(watch);
+	check_flaws(watch);
 	check_appends(watch);
 	check_space(watch);
 	check_syncs(watch, before);

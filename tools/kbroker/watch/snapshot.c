@@ -204,6 +204,7 @@ static void take_replicas(struct kb_snap_part *part, const struct kb_nl_msg *msg
 static void take_partition(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *damaged = msg->attrs[KBROKER_A_PARTITION_DAMAGED_OFFSET];
+	const struct nlattr *lost = msg->attrs[KBROKER_A_PARTITION_LOST_OFFSET];
 	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
 	struct taking *taking = arg;
 	struct kb_snap *snap = taking->snap;
@@ -223,6 +224,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		.start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]),
 		.high = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]),
 		.damaged = damaged ? kb_attr_s64(damaged) : -1,
+		.lost_from = lost ? kb_attr_s64(lost) : -1,
 		.txn_ms = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_TXN_BEGAN_MS]),
 		.oldest_ms = oldest ? kb_attr_s64(oldest) : -1,
 		.append_error = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_APPEND_ERROR]),

@@ -55,6 +55,7 @@ struct kb_snap_times {
  * @damaged: first damaged offset, -1 none
  * @txn_ms: when its oldest open transaction began; 0 if none is open
  * @oldest_ms: timestamp of its oldest record; -1 unknown
+ * @lost_from: offset at which it has gone on without some records, -1 none
  * @append_error: errno of the last append that could not be stored, 0 none
  * @append_error_age_ms: time since that append
  * @bytes: size of the log
@@ -77,6 +78,7 @@ struct kb_snap_part {
 	int64_t damaged;
 	int64_t txn_ms;
 	int64_t oldest_ms;
+	int64_t lost_from;
 	uint32_t append_error;
 	int64_t append_error_age_ms;
 	uint64_t bytes;
