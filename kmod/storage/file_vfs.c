@@ -624,9 +624,13 @@ static int kbr_vfs_truncate(struct kbr_file *f, loff_t size)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	struct kbr_vfs_io io = { .file = file, .pos = size };
+	u8 last;
 
 	if (!(file->filp->f_mode & FMODE_WRITE))
 		return -EBADF;
+	/* ext4 turns read-only if it cannot read the block whose rest it has to clear. */
+	if (offset_in_page(size) && kbr_vfs_read(f, &last, 1, size - 1) == -EIO)
+		return -EIO;
 	WRITE_ONCE(file->wb_err, READ_ONCE(file->filp->f_wb_err));
 	if (rlimit(RLIMIT_FSIZE) < size)
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_truncate_fn, &io));

@@ -162,6 +162,21 @@ static int kbr_segment_write_index(struct kbr_log *log, struct kbr_segment *seg,
 	return err;
 }
 
+/* Truncate an index to *@count entries of @size bytes. Give up its last page if that is bad. */
+static int kbr_segment_trim_to(struct kbr_file *file, u32 *count, size_t size)
+{
+	loff_t len = (loff_t)*count * size;
+	int err = kbr_file_truncate(file, len);
+
+	if (err != -EIO)
+		return err;
+	len = rounddown(round_down(len, PAGE_SIZE), size);
+	err = kbr_file_truncate(file, len);
+	if (!err)
+		WRITE_ONCE(*count, len / size);
+	return err;
+}
+
 /* After a failed write, truncate the index files to their last good entries. A failure is retried later. */
 static int kbr_segment_trim_index(struct kbr_log *log, struct kbr_segment *seg)
 {
@@ -177,11 +192,9 @@ static int kbr_segment_trim_index(struct kbr_log *log, struct kbr_segment *seg)
 	time = kbr_files_time(log, seg, files);
 	err = PTR_ERR_OR_ZERO(index) ?: PTR_ERR_OR_ZERO(time);
 	if (!err)
-		err = kbr_file_truncate(index, (loff_t)seg->index_count *
-						sizeof(struct kbr_index_disk));
+		err = kbr_segment_trim_to(index, &seg->index_count, sizeof(struct kbr_index_disk));
 	if (!err)
-		err = kbr_file_truncate(time, (loff_t)seg->time_count *
-					      sizeof(struct kbr_time_disk));
+		err = kbr_segment_trim_to(time, &seg->time_count, sizeof(struct kbr_time_disk));
 	if (!err && seg->time_count)
 		err = kbr_time_index_read(time, seg->time_count - 1, &last);
 	if (!err) {

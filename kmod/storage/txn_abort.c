@@ -665,6 +665,21 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 	return err ?: kbr_file_write(file[1], &sum, sizeof(sum), 0) ?: 1;
 }
 
+/* A block of @file may be unreadable. All entries are in memory, so write both files anew. */
+static int kbr_aborts_rewrite_locked(struct kbr_log *log, struct kbr_segment *seg,
+				     struct kbr_file *file[2])
+{
+	int i, err = 0;
+
+	kbr_aborts_of_locked(log, seg)->saved = 0;
+	for (i = 0; i < 2; i++) {
+		err = err ?: kbr_file_truncate(file[i], 0);
+		kbr_file_close(file[i]);
+		file[i] = NULL;
+	}
+	return err ?: kbr_aborts_write_locked(log, seg, file);
+}
+
 int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_file *file[2] = {};
@@ -679,6 +694,8 @@ int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 	cuts = log->cuts;
 	count = kbr_aborts_of_locked(log, seg)->count;
 	ret = kbr_aborts_write_locked(log, seg, file);
+	if (ret == -EIO && file[0])
+		ret = kbr_aborts_rewrite_locked(log, seg, file);
 	if (!ret)
 		kbr_aborts_drop_closed(log, seg);
 	mutex_unlock(&log->lock);
