@@ -83,6 +83,21 @@ static const u8 *kbr_start_topic_id(struct kbr_log *log)
 	return kbr_partition_of(log)->topic->id;
 }
 
+static bool kbr_start_find_topic_id(struct kbr_log_env *env, const char *name, u8 id[16])
+{
+	const char *dash = strrchr(name, '-') ?: name;
+	char text[KBR_PARTITION_NAME_SIZE];
+	struct kbr_topic *topic;
+
+	snprintf(text, sizeof(text), "%.*s", (int)(dash - name), name);
+	topic = kbr_topic_lookup(container_of(env, struct kbr_broker, env), text);
+	if (!topic)
+		return false;
+	memcpy(id, topic->id, sizeof(topic->id));
+	kbr_topic_put(topic);
+	return true;
+}
+
 static bool kbr_start_is_sole(struct kbr_log *log)
 {
 	struct kbr_replicas *reps = kbr_partition_of(log)->replicas;
@@ -122,6 +137,7 @@ static int kbr_start_env(struct kbr_broker *broker)
 	broker->env.announce_journal = kbr_start_announce_journal;
 	broker->env.bad_journal = kbr_start_bad_journal;
 	broker->env.topic_id = kbr_start_topic_id;
+	broker->env.find_topic_id = kbr_start_find_topic_id;
 	broker->env.is_sole = kbr_start_is_sole;
 	smp_store_release(&broker->env_ready, true);	/* pairs with kbr_nl_broker_fill_syncs() */
 	return 0;

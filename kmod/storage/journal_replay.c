@@ -367,7 +367,8 @@ static bool kbr_restore_is_foreign(const struct kbr_restore_log *log, const u8 t
 					     sizeof(log->content));
 }
 
-static void kbr_restore_read_marker(struct kbr_restore *restore, struct kbr_restore_log *log)
+static void kbr_restore_read_marker(struct kbr_restore *restore, struct kbr_log_env *env,
+				    struct kbr_restore_log *log)
 {
 	char *path = kbr_log_marker_path(log->name, log->token), *text;
 	const struct kbr_journal_start *start = &restore->start;
@@ -381,12 +382,15 @@ static void kbr_restore_read_marker(struct kbr_restore *restore, struct kbr_rest
 	kfree(path);
 	log->newest = restore->listing->newest;
 	log->stale = !start->announced || (start->id && log->token >> 32 != start->id);
-	if (!kbr_log_read_topic_id(restore->dir, log->name, id))
-		log->stale |= kbr_restore_is_foreign(log, id);
+	if (kbr_log_read_topic_id(restore->dir, log->name, id) || !kbr_restore_is_foreign(log, id))
+		return;
+	/* If the marker names the broker's topic, it is partition.metadata that is damaged. */
+	log->stale |= !env->find_topic_id || !env->find_topic_id(env, log->name, id) ||
+		      kbr_restore_is_foreign(log, id);
 }
 
 /* Even after an error, the markers that were found can be replayed. */
-static int kbr_restore_find_markers(struct kbr_restore *restore)
+static int kbr_restore_find_markers(struct kbr_restore *restore, struct kbr_log_env *env)
 {
 	struct kbr_restore_log *dir, *next, *log;
 	LIST_HEAD(dirs);
@@ -399,7 +403,7 @@ static int kbr_restore_find_markers(struct kbr_restore *restore)
 		list_for_each_entry_reverse(log, &restore->logs, node) {
 			if (strcmp(log->name, dir->name))
 				break;
-			kbr_restore_read_marker(restore, log);
+			kbr_restore_read_marker(restore, env, log);
 		}
 		err = err ?: ret;
 		kfree(dir);
@@ -527,7 +531,7 @@ int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_sta
 	if (!journal->announced)
 		return 0;
 	restore->blind = restore->absent && start->id && !start->clean;
-	restore->unlisted = kbr_restore_find_markers(restore);
+	restore->unlisted = kbr_restore_find_markers(restore, journal->env);
 	report->err = restore->unlisted;
 	kbr_restore_end(restore, err ?: kbr_restore_all(restore));
 	journal->unwritten = report->err;

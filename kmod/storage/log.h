@@ -125,9 +125,10 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @set_aside: called without a lock while a log is being opened, before intact batches after damage are
  *	truncated. After an error nothing is truncated, and the log is not opened. May be NULL
  * @announce_journal: durably records whether marker files may exist, and the journal's id or 0.
- *	May be NULL, like the next three
+ *	May be NULL, like the next four
  * @bad_journal: called when another program has removed or changed a file of the journal
  * @topic_id: returns the id of the topic of a log that uses the journal
+ * @find_topic_id: gets the id of the topic whose log is in directory @name; false if there is none
  * @is_sole: is such a log the only replica of its partition? Called without locks
  * @jumps: wall-clock jumps, which must not age records; the broker records them
  */
@@ -149,6 +150,7 @@ struct kbr_log_env {
 	int (*announce_journal)(struct kbr_log_env *env, bool exists, u32 id);
 	void (*bad_journal)(struct kbr_log_env *env);
 	const u8 *(*topic_id)(struct kbr_log *log);
+	bool (*find_topic_id)(struct kbr_log_env *env, const char *name, u8 id[16]);
 	bool (*is_sole)(struct kbr_log *log);
 	struct kbr_clock_jumps jumps;
 	struct kbr_journal journal;
