@@ -121,3 +121,9 @@ bool kbr_reserve_spend(struct kbr_broker *broker)
 		return false;
 	return !kbr_dir_sync(broker->dir, "");
 }
+
+bool kbr_reserve_yield(struct kbr_broker *broker)
+{
+	return !READ_ONCE(broker->reserve) && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) &&
+	       !kbr_dir_sync(broker->dir, "");
+}

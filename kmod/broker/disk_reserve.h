@@ -28,5 +28,7 @@ bool kbr_reserve_spend(struct kbr_broker *broker);
 bool kbr_reserve_lend(struct kbr_broker *broker, u32 bytes);
 /** kbr_reserve_append() - repeat an append that has got -ENOSPC, if @part may use the reserve; as kbr_log_append() */
 int kbr_reserve_append(struct kbr_partition *part, struct kbr_append *append);
+/** kbr_reserve_yield() - give the reserve's space to the recovery of a start; false if none */
+bool kbr_reserve_yield(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_DISK_RESERVE_H */

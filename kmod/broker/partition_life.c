@@ -112,6 +112,9 @@ static void kbr_partition_report(const char *name, const struct kbr_partition *p
 {
 	const char *broker = part->topic->broker->name;
 
+	/* kbr_trash_copy_rest() has said why the log was not cut. */
+	if (report->damaged_offset >= 0 && report->damaged_offset == report->cut_offset)
+		return;
 	if (report->damaged_offset >= 0 && report->journal.end == S64_MAX)
 		pr_err("%s: %s: may lack the journal's records from offset %lld on; stopped\n",
 		       broker, name, report->damaged_offset);

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
+#include "broker/disk_reserve.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/topic.h"
@@ -35,11 +36,10 @@
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* The trash keeps 1/100 of the file system free for other programs. */
 #define KBR_TRASH_FREE_PART	100
-/*
- * Recovery copies the records that follow damage in a log to the trash. If the disk has no space for the copy, up to
- * this many bytes are discarded instead, as a tail that was never synced.
- */
+/* Records that a start sets aside may take the disk's last space, and keep it, up to this size. */
 #define KBR_TRASH_TORN_MAX	(64U << 20)
+/* Up to this size they may also take a part of the broker's reserve. */
+#define KBR_TRASH_RESERVE_MAX	(256U << 10)
 /* Limit of trash entries: one for each partition that a broker may have */
 #define KBR_TRASH_COUNT_MAX	KBR_BROKER_PARTITIONS_MAX
 
@@ -269,9 +269,11 @@ static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes)
 	lockdep_assert_held(&trash->emptying);
 	mutex_lock(&trash->lock);
 	/* On a member of a cluster, some entries have only a name and no files. */
-	for (node = rb_first(&trash->kept); node; node = rb_next(node))
-		if (rb_entry(node, struct kbr_kept, node)->logs)
+	for (node = rb_first(&trash->kept); node; node = rb_next(node)) {
+		kept = rb_entry(node, struct kbr_kept, node);
+		if (kept->logs && (!kept->diverged || kept->bytes > KBR_TRASH_TORN_MAX))
 			break;
+	}
 	kept = rb_entry_safe(node, struct kbr_kept, node);
 	if (kept)
 		kbr_trash_take_out_locked(trash, kept);
@@ -624,7 +626,8 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 
 	if (!READ_ONCE(broker->config.deleted_retention_ms) || !kbr_trash_max_ms(part->topic))
 		return 0;
-	if (!kbr_dir_stat_space(broker->dir, &total, &avail) &&
+	if ((!rest || !rest->bytes || bytes > KBR_TRASH_TORN_MAX) &&
+	    !kbr_dir_stat_space(broker->dir, &total, &avail) &&
 	    avail < bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
 		return -ENOSPC;
 	kept = kbr_trash_create(part->topic, part->index);
@@ -665,15 +668,26 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 {
 	const char *broker = part->topic->broker->name, *log = part->log.name;
 	s64 at = rest->from.offset, first = rest->first, last = rest->last;
-	u64 bytes = rest->bytes;
-	bool full;
+	u64 bytes = rest->bytes + rest->damaged;
+	bool intact = rest->bytes, full;
 	int ret;
 
 	if (READ_ONCE(part->topic->broker->give_up))
 		return -ECANCELED;
 	ret = kbr_trash_keep_end(part, bytes, 0, rest);
+	if (ret == -ENOSPC && intact && bytes <= KBR_TRASH_RESERVE_MAX &&
+	    kbr_reserve_yield(part->topic->broker))
+		ret = kbr_trash_keep_end(part, bytes, 0, rest);
 	full = ret == -ENOSPC || ret == -EDQUOT;
-	if (full && bytes > KBR_TRASH_TORN_MAX) {
+	/* Without an intact batch, a full disk is no reason to stop the partition. */
+	if (!intact && (ret >= 0 || full)) {
+		pr_warn("%s: %s: the last batch, at offset %lld, is incomplete or damaged; %s\n",
+			broker, log, at, ret > 0 ? "set it aside" : "removed it");
+		if (part->topic->replication_factor == 1)
+			kbr_partition_note_loss(part, at);
+		return 0;
+	}
+	if (full) {
 		pr_warn("%s: %s: no space to set aside records %lld to %lld behind damage at offset %lld; free %llu MiB and 2 percent of the disk, or set the topic's file.delete.delay.ms to 0 to lose them, and start again\n",
 			broker, log, first, last, at, (bytes >> 20) + 1);
 		return ret;
@@ -681,16 +695,10 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	if (ret > 0)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
 			broker, log, at, first, last);
-	/*
-	 * Drop the records if no copy is wanted or fits. Failing would leave the partition offline and the disk full.
-	 */
-	else if (!ret || full)
-		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
-			broker, log, at, first, last,
-			ret ? "the disk has no space for a copy" : "deleted records are not kept");
-	else
-		return ret;
-	return 0;
+	else if (!ret)
+		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since deleted records are not kept\n",
+			broker, log, at, first, last);
+	return min(ret, 0);
 }
 
 int kbr_trash_clear_way(struct kbr_partition *part)

@@ -401,7 +401,7 @@ static int kbr_start_replay_journal(struct kbr_broker *broker, struct kbr_journa
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	}
 	/* The disk is full: free the reserve file, which may be enough for the replay, and retry. */
-	if (report.err == -ENOSPC && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, ""))
+	if (report.err == -ENOSPC && kbr_reserve_yield(broker))
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	if (report.err)
 		pr_err("%s: cannot replay the journal (%d); %s, and start again\n", broker->name,

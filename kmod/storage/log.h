@@ -123,7 +123,8 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @bad_aborts: called, perhaps under the log's lock, when the .txnindex of the segment at @base is damaged or
  *	missing, and is rebuilt. May be NULL
  * @set_aside: called without a lock while a log is being opened, before intact batches after damage are
- *	truncated. After an error nothing is truncated, and the log is not opened. May be NULL
+ *	truncated. After an error nothing is truncated; the log stops at the damage if the disk is
+ *	full, and is otherwise not opened. May be NULL
  * @announce_journal: durably records whether marker files may exist, and the journal's id or 0.
  *	May be NULL, like the next four
  * @bad_journal: called when another program has removed or changed a file of the journal
@@ -460,6 +461,7 @@ int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 to
  * @bytes: out: size of the intact batches in that part
  * @first: out: their first offset
  * @last: out: their last offset
+ * @damaged: out: size of the batch at @from if it has its whole length and a wrong CRC, or 0
  */
 struct kbr_log_rest {
 	unsigned int segment;
@@ -467,6 +469,7 @@ struct kbr_log_rest {
 	u64 bytes;
 	s64 first;
 	s64 last;
+	u32 damaged;
 };
 
 /**
@@ -573,7 +576,7 @@ static inline bool kbr_log_is_flushed(const struct kbr_log *log)
 	return READ_ONCE(log->flushed) >= synced;
 }
 
-/** kbr_log_awaits_replay() - has the log failed because the disk was too full for the replay? */
+/** kbr_log_awaits_replay() - has the log failed because the disk was too full for its recovery? */
 bool kbr_log_awaits_replay(const struct kbr_log *log);
 
 /** kbr_log_held_from() - after a failed sync, the offset from which reads wait for a journal repair; or S64_MAX */

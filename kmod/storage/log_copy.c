@@ -3,6 +3,7 @@
 #include <linux/sched.h>
 #include <linux/slab.h>
 
+#include "storage/checkpoint.h"
 #include "storage/log_internal.h"
 
 /* Bytes that are read and written at once */
@@ -140,6 +141,24 @@ static int kbr_rest_take(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, 
 	return err;
 }
 
+/* The batch at which the log ends may have been acknowledged. It gets a file that is no segment. */
+static int kbr_rest_take_damaged(struct kbr_log_rest *rest, const char *to, struct kbr_dir *dir,
+				 const struct kbr_batch *batch, const void *body)
+{
+	char *path;
+	int err;
+
+	if (rest->damaged || batch->base_offset != rest->from.offset)
+		return 0;
+	rest->damaged = batch->size;
+	if (!to)
+		return 0;
+	path = kasprintf(GFP_KERNEL, "%s/%020lld.damaged", to, batch->base_offset);
+	err = path ? kbr_checkpoint_replace(dir, path, body, batch->size) : -ENOMEM;
+	kfree(path);
+	return err;
+}
+
 /* Collect the intact batches below offset @end in the segment at @base. @next is the expected first offset. */
 static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, struct kbr_scan *scan,
 			   s64 base, s64 next, s64 end)
@@ -178,10 +197,15 @@ static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy
 			if (err)
 				return err;
 			next = kbr_batch_last_offset(&batch) + 1;
-		} else if (!kbr_rest_is_framed(scan, &batch)) {
-			budget -= batch.size;
-			kbr_rest_skip(scan);
-			continue;
+		} else {
+			err = kbr_rest_take_damaged(rest, copy->to, scan->file->dir, &batch, body);
+			if (err)
+				return err;
+			if (!kbr_rest_is_framed(scan, &batch)) {
+				budget -= batch.size;
+				kbr_rest_skip(scan);
+				continue;
+			}
 		}
 		kbr_scan_next(scan, &batch);
 		border = scan->pos;
@@ -200,6 +224,7 @@ int kbr_log_copy_rest(struct kbr_log *log, struct kbr_log_rest *rest, const char
 	int err = 0;
 
 	rest->bytes = 0;
+	rest->damaged = 0;
 	if (to)
 		err = kbr_dir_mkdir(log->env->dir, to) ?: kbr_log_put_metadata(log->env->dir, to, topic_id, true);
 	for (i = rest->segment; i < list->count && !err; i++) {

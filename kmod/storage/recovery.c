@@ -42,6 +42,7 @@ struct kbr_recovery {
 	s64 recovery_point;
 	s64 start;		/* log start as checkpointed */
 	s64 offset;		/* end of what was found good so far */
+	s64 spare;		/* a log that waits for space may lose its segments below this */
 	bool epochs_lost;	/* the epoch history must be rebuilt from the batches */
 	bool stale_aborts;	/* some files of aborted transactions must be written */
 	bool aside;		/* this start has set the rest of the log aside */
@@ -506,7 +507,7 @@ static int kbr_recovery_set_aside(struct kbr_recovery *rec, unsigned int at, u32
 	if (!log->env->set_aside || kbr_found_has(&rec->found, mark.base, mark.kind))
 		return 0;
 	err = kbr_log_copy_rest(log, &rest, NULL, NULL);
-	if (err || !rest.bytes)
+	if (err || (!rest.bytes && (!rest.damaged || log->config->privileged)))
 		return err;
 	/* The broker's locks rank before this one, and nobody else knows the log yet. */
 	mutex_unlock(&log->lock);
@@ -560,6 +561,12 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 		return PTR_ERR(files);
 	zeros = kbr_recovery_only_zeros(files->log, pos, seg->size);
 	err = zeros && last ? 0 : kbr_recovery_set_aside(rec, at, pos);
+	if ((err == -ENOSPC || err == -EDQUOT) && !rec->log->config->privileged) {
+		kbr_files_put(files);
+		/* Retention may make room, but not in the segments that a replay writes to. */
+		rec->spare = rec->found.marker ? rec->recovery_point : rec->offset;
+		return kbr_recovery_damaged(rec, at, pos);
+	}
 	err = err ?: kbr_recovery_drop(rec, at + 1, true) ?: kbr_dir_sync(rec->log->env->dir, rec->log->name);
 	if (!err && pos < seg->size) {
 		if (!zeros)
@@ -1241,6 +1248,8 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 		err = kbr_journal_unmark(&log->env->journal, log->name);
 	if (!err && rec->report->journal.fixed)
 		kbr_log_await_replay(log, min(rec->report->journal.fixed, rec->recovery_point));
+	else if (!err && rec->spare)
+		kbr_log_await_replay(log, rec->spare);
 	if (!err)
 		err = kbr_recovery_finish(rec, clean) ?: kbr_recovery_unmark(rec);
 	if (!err && !log->stopped)

@@ -6,6 +6,7 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
+#include "broker/partition_life.h"
 #include "broker/trash.h"
 #include "tests/lib/broker_test.h"
 #include "control/config_set.h"
@@ -475,7 +476,7 @@ static u64 kbr_rest_test_kept(struct kbr_test_broker *tb)
 	return bytes;
 }
 
-/* All whole batches behind damage are kept, wherever it is. A torn tail is not. */
+/* All whole batches behind damage are kept, wherever it is. So is a last batch. */
 static void kbr_trash_test_rest(struct kunit *test)
 {
 	static const struct {
@@ -508,7 +509,7 @@ static void kbr_trash_test_rest(struct kunit *test)
 		if (cases[i].also)
 			kbr_rest_test_damage(tb, size, cases[i].also, 16, 1);
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_count(tb, &kept), !!cases[i].kept, "case %u", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_count(tb, &kept), 1, "case %u", i);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), cases[i].kept * size, "case %u", i);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), cases[i].end, "case %u", i);
 	}
@@ -550,7 +551,7 @@ static void kbr_trash_test_rest_crashes(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* A copy that fails leaves the log whole for the next start. Only a full disk gives the records up. */
+/* A copy that fails leaves the log whole for the next start. */
 static void kbr_trash_test_rest_errors(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
@@ -563,6 +564,7 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 	for (i = 0; i < 3; i++) {
 		kbr_rest_test_use(tb, disk);
 		kbr_rest_test_damage(tb, size, 5, 100, 1);
+		kbr_dir_unlink(tb->dir, ".reserve");
 		kbr_dir_stat_space(tb->dir, &total, &avail);
 		if (i == 2)
 			kbr_ram_set_space(tb->dir, total - avail + 20 * size);
@@ -570,16 +572,55 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 			kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 9, 0, i ? -ENOSPC : -EIO, "-delete/");
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 0);
-		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x") == 5, i > 0, "case %d", i);
+		KUNIT_EXPECT_LT_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), 0, "case %d", i);
 		kbr_test_crash(tb, 0);
+		kbr_ram_set_space(tb->dir, total);
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), i ? 0 : 34 * size, "case %d", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), 34 * size, "case %d", i);
 	}
 	kbr_dir_put(disk);
 	kbr_test_exit(tb);
 }
 
-/* More than an unsynced tail is given up for lack of space only if deleted records are not kept. */
+/* A full disk: a torn tail goes, a small rest takes the reserve, and a log that waits shrinks. */
+static void kbr_trash_test_rest_full(struct kunit *test)
+{
+	enum { TORN, RESERVE, WAITS, CASES };
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_partition *part;
+	struct kbr_broker *broker;
+	struct kbr_dir *disk;
+	u64 total, avail;
+	u32 size;
+	int i;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	for (i = 0; i < CASES; i++) {
+		kbr_rest_test_use(tb, disk);
+		kbr_rest_test_damage(tb, size, i == TORN ? 39 : 20, 100, 1);
+		if (i != RESERVE)
+			kbr_dir_unlink(tb->dir, ".reserve");
+		kbr_dir_stat_space(tb->dir, &total, &avail);
+		kbr_ram_set_space(tb->dir, total - avail + size / 2);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		part = kbr_topic_partition(kbr_test_topic(tb, "t"), 0);
+		broker = part->topic->broker;
+		KUNIT_EXPECT_EQ_MSG(test, kbr_partition_is_lost(part), i == WAITS, "case %d", i);
+		KUNIT_EXPECT_EQ(test, kbr_partition_hw(part), i == TORN ? 39 : 20);
+		KUNIT_EXPECT_FALSE(test, kbr_trash_make_room(broker, broker->env.room));
+		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), i == RESERVE ? 19 * size : 0);
+		if (i == WAITS) {
+			KUNIT_EXPECT_EQ(test, kbr_partition_delete_records(part, 15), 0);
+			kbr_log_purge(&part->log, 20, 0);
+			KUNIT_EXPECT_EQ(test, kbr_log_dir_bytes(tb->dir, "t-0"), 25 * size);
+		}
+		kbr_topic_put(part->topic);
+	}
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
+/* Records are given up for lack of space only if deleted records are not kept. */
 static void kbr_trash_test_rest_large(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
@@ -593,11 +634,11 @@ static void kbr_trash_test_rest_large(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "u", 1, "file.delete.delay.ms", "0"), 0);
 	kbr_dir_stat_space(tb->dir, &total, &avail);
 	kbr_ram_set_space(tb->dir, total - avail + (1 << 20));
-	for (i = 0; i < 3; i++) {
-		rest = (struct kbr_log_rest) { .bytes = (64 << 20) + !!i };
-		topic = kbr_test_topic(tb, i < 2 ? "t" : "u");
+	for (i = 0; i < 2; i++) {
+		rest = (struct kbr_log_rest) { .bytes = 100 << 20 };
+		topic = kbr_test_topic(tb, i ? "u" : "t");
 		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_copy_rest(kbr_topic_partition(topic, 0), &rest),
-				    i == 1 ? -ENOSPC : 0, "case %d", i);
+				    i ? 0 : -ENOSPC, "case %d", i);
 		kbr_topic_put(topic);
 	}
 	kbr_test_exit(tb);
@@ -644,6 +685,7 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_rest),
 	KUNIT_CASE(kbr_trash_test_rest_crashes),
 	KUNIT_CASE(kbr_trash_test_rest_errors),
+	KUNIT_CASE(kbr_trash_test_rest_full),
 	KUNIT_CASE(kbr_trash_test_rest_large),
 	KUNIT_CASE(kbr_trash_test_rest_bounded),
 	{}

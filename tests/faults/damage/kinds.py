@@ -204,6 +204,12 @@ IMPOSSIBLE = [
      "standalone", "journal", "earlier", "cut repair-first"),
 ]
 
+# In these cells a warning of "log check" counts as its report.
+LIKE_TORN = [
+    ("an ordinary power cut leaves a last write with a wrong checksum, too",
+     "standalone", "segment-young journal", "bit-end", "cut repair-first"),
+]
+
 SAMPLE = """
 standalone/*/removed/stopped standalone/*/bit-middle/cut standalone/segment-last/*/running
 standalone/journal/*/cut node/segment-last/*/cut node/journal/removed node/metadata/bit-middle

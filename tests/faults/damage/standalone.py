@@ -10,6 +10,7 @@ from broker_site import BrokerSite
 from client import Client
 from disk import BLOCK, read
 from history import BUSY, INTERNAL, NO_CHECKPOINTS, SETTINGS, TOPICS
+from kinds import LIKE_TORN, reason
 from ledger import spans
 from site_base import DESTROYED, PATIENCE, SILENT, configs
 from waits import comes_true, wait_for
@@ -167,7 +168,10 @@ class Standalone(BrokerSite):
     def judge_reports(self, lost, checked):
         for topic in self.unreported(self.said, lost):
             self.fault(SILENT, f"neither the start nor top says that {topic} {lost[topic]}")
-        for topic in self.unreported(checked.text, lost) if checked.status else lost:
+        found = checked.text if checked.status else ""
+        if reason(LIKE_TORN, self.cell.name):
+            found += "".join(re.findall(r"warning: .* offset \d+.*\n", checked.text))
+        for topic in self.unreported(found, lost):
             self.fault(SILENT, f"log check does not fail for {topic}")
         for topic in set(lost) & set(self.hit) - set(INTERNAL):
             text = "\n".join(lines_about(self.said + checked.text, topic))

@@ -55,6 +55,19 @@ def main():
     equal("the log's directory keeps no mark", glob.glob(f"{DIR}/orders-0/*.aside"), [])
     kbroker(*command.split())
     equal("the new topic has all records behind the damaged one", numbers("orders-0-rescued"), list(range(6, 40)))
+    kbroker("broker", "stop")
+    os.unlink(f"{DIR}/.kafka_cleanshutdown")
+    os.unlink(f"{DIR}/recovery-point-offset-checkpoint")
+    patch(f"{DIR}/zeros-0/{first}", 3 * size - 100, b"y")
+    kbroker("broker", "start", "--dir", DIR)
+    equal("a last batch with a wrong checksum is kept",
+          [os.path.getsize(path) for path in glob.glob(f"{DIR}/zeros-0.*/{2:020}.damaged")], [size])
+    attention = json.dumps(json.loads(kbroker("top", "--json"))["attention"])
+    say("zeros/0 has lost records at offset 2" in attention and "undelete zeros" not in attention,
+        "top names its offset", attention)
+    kbroker("broker", "stop")
+    kbroker("log", "check", DIR)
+    kbroker("broker", "start", "--dir", DIR)
 
 
 run(main)

@@ -72,8 +72,12 @@ static void take_deleted(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
 	const struct nlattr *id = msg->attrs[KBROKER_A_DELETED_ID];
+	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
 	struct rescue *r = arg;
 
+	/* A copy without segments has only a damaged batch, and must not hide an older one. */
+	if (msg->attrs[KBROKER_A_DELETED_DIVERGED] && bytes && !kb_attr_u64(bytes))
+		return;
 	if (partition && kb_attr_u32(partition) == r->partition &&
 	    !strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), r->topic) &&
 	    (!r->id || (id && !nla_memcmp(id, r->id, KBROKER_UUID_SIZE))))

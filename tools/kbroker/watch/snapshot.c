@@ -89,9 +89,11 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 
 static void take_aside(const struct kb_nl_msg *msg, void *arg)
 {
+	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
 	struct kb_snap *snap = arg;
 
-	if (!msg->attrs[KBROKER_A_DELETED_DIVERGED])
+	/* A copy without segments has only a damaged batch. */
+	if (!msg->attrs[KBROKER_A_DELETED_DIVERGED] || (bytes && !kb_attr_u64(bytes)))
 		return;
 	snap->asides = grow(snap->asides, snap->asides_count, sizeof(*snap->asides));
 	snap->asides[snap->asides_count++] = (struct kb_snap_aside){
