@@ -944,6 +944,8 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 		mutex_unlock(&log->lock);
 		return min(err, 0);
 	}
+	if (unlikely(a.txns))
+		WRITE_ONCE(log->transactional, true);
 	err = kbr_append_stamp(log, &a);
 	if (!err)
 		err = kbr_append_clear_way(log);

@@ -268,6 +268,7 @@ struct kbr_log_border {
  * @epochs: leader epochs, immutable once published (RCU; written under @lock)
  * @txns: transactions that hold up readers of committed records
  * @aborted: the log may contain aborted transactions (READ_ONCE; written under @lock)
+ * @transactional: the log is known to have had transactions (READ_ONCE; written under @lock)
  * @index_tail: index entries not yet written, NULL if none (@lock)
  * @sync: handle for kbr_log_env.syncer
  * @flush: handle for kbr_log_env.flusher
@@ -310,6 +311,7 @@ struct kbr_log {
 	bool epochs_dirty;
 	bool snapshots_stale;
 	bool aborted;
+	bool transactional;
 	bool may_gap;
 	bool roll_failed;
 	u16 cuts;

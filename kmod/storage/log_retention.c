@@ -21,7 +21,8 @@
 
 /* The snapshot is last, because it describes the records before the segment; see kbr_log_unlink_empty(). */
 static const char * const kbr_log_suffixes[] = {
-	KBR_SUFFIX_LOG, KBR_SUFFIX_INDEX, KBR_SUFFIX_TIME, KBR_SUFFIX_TXN, KBR_SUFFIX_SUM, KBR_SUFFIX_SNAPSHOT,
+	KBR_SUFFIX_LOG, KBR_SUFFIX_INDEX, KBR_SUFFIX_TIME, KBR_SUFFIX_TXN, KBR_SUFFIX_SUM,
+	KBR_SUFFIX_COMMITTED, KBR_SUFFIX_SNAPSHOT,
 };
 
 int kbr_log_drop_locked(struct kbr_log *log, unsigned int from, unsigned int to, s64 now_ms)

@@ -241,6 +241,18 @@ void kbr_producer_table_destroy(struct kbr_producer_table *table)
 	kfree(table);
 }
 
+bool kbr_producer_any_txn(const struct kbr_producer_table *table)
+{
+	const struct kbr_producer *prod;
+
+	if (!table)
+		return false;
+	list_for_each_entry(prod, &table->idle, idle)
+		if (prod->txn || prod->coordinator_epoch >= 0)
+			return true;
+	return false;
+}
+
 unsigned int kbr_producer_table_count(const struct kbr_producer_table *table)
 {
 	return table ? READ_ONCE(table->count) : 0;

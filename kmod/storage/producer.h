@@ -38,6 +38,8 @@ void kbr_producer_table_retire(struct kbr_producer_table *table);
 void kbr_producer_table_destroy(struct kbr_producer_table *table);
 /** kbr_producer_table_count() - producers known; @table may be NULL */
 unsigned int kbr_producer_table_count(const struct kbr_producer_table *table);
+/** kbr_producer_any_txn() - has one of these producers had a transaction? @table may be NULL */
+bool kbr_producer_any_txn(const struct kbr_producer_table *table);
 
 /** kbr_producer_begin() - start a new append, whose batches kbr_producer_check() then checks in order */
 void kbr_producer_begin(struct kbr_producer_table *table);

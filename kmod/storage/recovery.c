@@ -169,6 +169,8 @@ static int kbr_recovery_segments(struct kbr_recovery *rec, bool clean)
 		seg->aborted = kbr_found_has(&rec->found, seg->base, KBR_FOUND_TXN) ||
 			       kbr_found_has(&rec->found, seg->base, KBR_FOUND_SUM);
 		log->aborted |= seg->aborted;
+		log->transactional |= seg->aborted ||
+				      kbr_found_has(&rec->found, seg->base, KBR_FOUND_COMMITTED);
 		/* freed with the log from here on */
 		list->seg[list->count++] = seg;
 		err = kbr_recovery_add_segment(log, seg);
@@ -276,6 +278,13 @@ static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int t
 	return 0;
 }
 
+static void kbr_recovery_pass(struct kbr_recovery *rec, const struct kbr_batch *batch)
+{
+	rec->offset = kbr_batch_last_offset(batch) + 1;
+	if (batch->attributes & KBR_BATCH_TRANSACTIONAL)
+		rec->log->transactional = true;
+}
+
 /* Is the base offset of the current batch of @scan damaged? The one before ends at rec->offset. */
 static bool kbr_recovery_misplaces(struct kbr_recovery *rec, const struct kbr_segment *seg,
 				   const struct kbr_scan *scan, const struct kbr_batch *batch)
@@ -346,7 +355,7 @@ static int kbr_recovery_clean_tail(struct kbr_recovery *rec, struct kbr_segment 
 			break;
 		}
 		kbr_segment_note_batch(rec->log, seg, &batch, scan.pos);
-		rec->offset = kbr_batch_last_offset(&batch) + 1;
+		kbr_recovery_pass(rec, &batch);
 		kbr_scan_next(&scan, &batch);
 	}
 	kbr_scan_stop(&scan);
@@ -383,7 +392,7 @@ static int kbr_recovery_walk_known(struct kbr_recovery *rec, struct kbr_segment 
 		if (batch.base_offset >= rec->recovery_point)
 			break;
 		kbr_segment_note_batch(rec->log, seg, &batch, scan.pos);
-		rec->offset = kbr_batch_last_offset(&batch) + 1;
+		kbr_recovery_pass(rec, &batch);
 		kbr_scan_next(&scan, &batch);
 	}
 	*pos = scan.pos;
@@ -450,7 +459,7 @@ static int kbr_recovery_check(struct kbr_recovery *rec, struct kbr_segment *seg,
 		err = kbr_log_note_epoch_locked(rec->log, batch.leader_epoch, begin);
 		if (err)
 			break;
-		rec->offset = kbr_batch_last_offset(&batch) + 1;
+		kbr_recovery_pass(rec, &batch);
 		rec->markers |= batch.attributes & KBR_BATCH_CONTROL && batch.producer_id >= 0;
 		kbr_scan_next(&scan, &batch);
 	}
@@ -1160,6 +1169,40 @@ static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
 	return err;
 }
 
+/* Has @seg no file about its aborted transactions? Without an .index it was rebuilt already. */
+static bool kbr_recovery_lacks_aborts(const struct kbr_recovery *rec, const struct kbr_segment *seg)
+{
+	return seg->size && kbr_found_has(&rec->found, seg->base, KBR_FOUND_INDEX) &&
+	       !kbr_found_has(&rec->found, seg->base, KBR_FOUND_TXN) &&
+	       !kbr_found_has(&rec->found, seg->base, KBR_FOUND_SUM) &&
+	       !kbr_found_has(&rec->found, seg->base, KBR_FOUND_COMMITTED);
+}
+
+/* In a log with transactions, read the headers of each run of such segments below @end. */
+static int kbr_recovery_lost_aborts(struct kbr_recovery *rec, s64 end)
+{
+	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	struct kbr_log *log = rec->log;
+	unsigned int i;
+	int err = 0;
+
+	log->transactional |= kbr_producer_any_txn(log->producers);
+	for (i = 0; i < list->count && log->transactional && !err; i++) {
+		struct kbr_replay replay = { .log = log, .markers_from = list->seg[i]->base };
+
+		for (; i < list->count && list->seg[i]->base < end && !err &&
+		       kbr_recovery_lacks_aborts(rec, list->seg[i]); i++) {
+			err = kbr_aborts_empty_locked(log, list->seg[i]);
+			list->seg[i]->aborted = false;
+			replay.until = list->seg[i]->base + 1;
+			rec->stale_aborts = true;
+		}
+		if (!err && replay.until)
+			err = kbr_recovery_find_aborts(&replay);
+	}
+	return err;
+}
+
 /* After a failure, as on a full disk, readers use the lists in memory, and each checkpoint tries again. */
 static void kbr_recovery_save_aborts(struct kbr_log *log)
 {
@@ -1251,7 +1294,8 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	else if (!err && rec->spare)
 		kbr_log_await_replay(log, rec->spare);
 	if (!err)
-		err = kbr_recovery_finish(rec, clean) ?: kbr_recovery_unmark(rec);
+		err = kbr_recovery_finish(rec, clean) ?: kbr_recovery_lost_aborts(rec, trusted) ?:
+		      kbr_recovery_unmark(rec);
 	if (!err && !log->stopped)
 		kbr_recovery_unlink_skipped(rec);
 	return err;

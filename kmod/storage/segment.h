@@ -22,6 +22,7 @@
 #define KBR_SUFFIX_TIME		".timeindex"
 #define KBR_SUFFIX_TXN		".txnindex"
 #define KBR_SUFFIX_SUM		".abortsum"
+#define KBR_SUFFIX_COMMITTED	".committed"
 #define KBR_SUFFIX_SNAPSHOT	".snapshot"
 #define KBR_SUFFIX_DELETED	".deleted"
 #define KBR_SUFFIX_CLEANED	".cleaned"

@@ -387,7 +387,7 @@ static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
 	return err;
 }
 
-static int kbr_aborts_empty_locked(struct kbr_log *log, struct kbr_segment *seg)
+int kbr_aborts_empty_locked(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_aborts *new = kbr_aborts_from_list(&(struct kbr_aborted_list) {}, true);
 
@@ -680,7 +680,7 @@ static int kbr_aborts_rewrite_locked(struct kbr_log *log, struct kbr_segment *se
 	return err ?: kbr_aborts_write_locked(log, seg, file);
 }
 
-int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
+static int kbr_aborts_save_list(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_file *file[2] = {};
 	struct kbr_aborts *aborts;
@@ -717,6 +717,27 @@ int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 	}
 	mutex_unlock(&log->lock);
 	return 0;
+}
+
+int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
+{
+	const struct kbr_found mark = { .base = seg->base, .kind = KBR_FOUND_COMMITTED };
+	int err = kbr_aborts_save_list(log, seg);
+	const struct kbr_aborts *aborts;
+	struct kbr_file *file;
+
+	if (err || !READ_ONCE(log->transactional))
+		return err;
+	mutex_lock(&log->lock);
+	aborts = kbr_aborts_of_locked(log, seg);
+	/* The mark needs no sync: without it, the next start reads the segment. */
+	if (aborts && aborts->count)
+		err = kbr_found_unlink(log, &mark);
+	else if (!seg->removed &&
+		 !kbr_aborts_open(log, seg->base, KBR_SUFFIX_COMMITTED, KBR_FILE_CREATE, &file))
+		kbr_file_close(file);
+	mutex_unlock(&log->lock);
+	return err;
 }
 
 int kbr_aborts_adopt(struct kbr_segment *seg, const struct kbr_aborted_list *list)

@@ -10,6 +10,9 @@
  * and every later read of the index is compared with checksums in memory. An index that does not match
  * is rebuilt from the log. So a crash between the writes of the two files only costs a rebuild.
  *
+ * In a log with transactions, a segment without aborted ones has an empty file (.committed). So a
+ * segment that has lost both files is noticed, too.
+ *
  * "_locked": the caller holds log->lock.
  */
 #ifndef _KBR_STORAGE_TXN_ABORT_H
@@ -131,6 +134,8 @@ int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_li
  * Return: 0 or -ENOMEM.
  */
 int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg);
+/** kbr_aborts_empty_locked() - give @seg an empty list that is marked as rebuilt; 0 or -ENOMEM */
+int kbr_aborts_empty_locked(struct kbr_log *log, struct kbr_segment *seg);
 /**
  * kbr_aborts_distrust_locked() - empty @seg's list of aborted transactions, so that it can be rebuilt
  *

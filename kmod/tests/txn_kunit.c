@@ -401,7 +401,8 @@ static void txn_remove_indexes(struct txns *t, const s64 *base, unsigned int cou
 	while (count--) {
 		if (txn_below(t, 2))
 			continue;
-		txn_unlink(t, base[count], ".index");
+		if (count % 2)
+			txn_unlink(t, base[count], ".index");
 		txn_unlink(t, base[count], ".txnindex");
 		txn_unlink(t, base[count], ".abortsum");
 	}

@@ -85,7 +85,7 @@ def logs(alone):
         Kind("journal-idle", r"broker/journal\.1"),
         Kind("journal-marker", orders + r"journal\.[0-9a-f]{16}"),
         # The same code opens every log.
-        known(r"broker/[^/]+/(\d{20}\.(log|index|timeindex|txnindex|abortsum|snapshot)"
+        known(r"broker/[^/]+/(\d{20}\.(log|index|timeindex|txnindex|abortsum|committed|snapshot)"
               r"|leader-epoch-checkpoint|partition\.metadata|journal\.[0-9a-f]{16})"),
     ]
 

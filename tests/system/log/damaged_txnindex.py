@@ -79,6 +79,13 @@ def main():
     equal("after a crash: no aborted record is read", shown(), committed)
     mended("after a crash")
 
+    for name, lost in ("one segment", [paths[1], sums[1]]), ("all segments", paths + sums):
+        for path in lost:
+            path.unlink()
+        start()
+        equal(f"{name} without both files: no aborted record is read", shown(), committed)
+        mended(name)
+
     # Earlier versions write no checksums.
     for path in sums:
         path.unlink(missing_ok=True)
