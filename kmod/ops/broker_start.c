@@ -32,6 +32,7 @@
 #include "ops/broker_stray.h"
 #include "ops/entry_ops.h"
 #include "ops/start_check.h"
+#include "storage/log_gaps.h"
 #include "txn/txn.h"
 
 /* ---- callbacks from storage ---- */
@@ -268,6 +269,10 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 		kbr_partition_name(part, name);
 		kbr_journal_keep_for(&part->topic->broker->env.journal, name, part->topic->id,
 				     &report.journal);
+		/* The next start takes this log for known, though none has looked for its gaps. */
+		if (part->topic->config.log.compact && !part->replicas &&
+		    !kbr_offset_table_is_summed(start->recovery))
+			kbr_log_mark_gaps(part->topic->broker->dir, name);
 	}
 	if (!kbr_partition_is_lost(part))
 		kbr_start_check_segments(part, &report);

@@ -36,6 +36,7 @@
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"
 #include "remote/forward.h"
+#include "storage/log_gaps.h"
 #include "txn/txn.h"
 
 #define KBR_MIN_INSYNC	"min.insync.replicas"
@@ -457,6 +458,9 @@ static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_ke
 	if (err && err != -ENOENT)
 		return err;
 	err = kbr_partition_open(part, false, log->recovery, log->start, log->hw, &report);
+	/* An older version may have deleted the topic. */
+	if (kbr_partition_opened(part))
+		kbr_log_settle_gaps(&part->log, report.missing_segment >= 0);
 	if (!err && !kept->marked) {
 		WRITE_ONCE(part->returned, kbr_log_end(&part->log));
 		/* Abort the transactions left open. A member does this when it becomes the leader. */

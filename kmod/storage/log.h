@@ -256,6 +256,7 @@ struct kbr_log_border {
  * @snapshot_behind: bytes appended since the newest snapshot (@lock)
  * @snapshots_stale: obsolete snapshot files exist (@lock)
  * @may_gap: a gap between two segments, or at the recovery point, is not damage (log_gaps.c)
+ * @gaps_due: the file that says so is still to be written (READ_ONCE)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
  * @roll_failed: the last append that needed a new segment could not make one (@lock)
  * @half_made: base of a segment whose creation failed and whose file could not be removed, -1 none (@lock)
@@ -313,6 +314,7 @@ struct kbr_log {
 	bool aborted;
 	bool transactional;
 	bool may_gap;
+	bool gaps_due;
 	bool roll_failed;
 	u16 cuts;
 	u8 journalling;
@@ -516,7 +518,7 @@ static inline bool kbr_log_needs_checkpoint(const struct kbr_log *log)
 {
 	return READ_ONCE(log->meta_dirty) || READ_ONCE(log->snapshots_stale) ||
 	       READ_ONCE(log->checkpoint) < READ_ONCE(log->synced) ||
-	       READ_ONCE(log->prealloc_end) || READ_ONCE(log->token);
+	       READ_ONCE(log->prealloc_end) || READ_ONCE(log->token) || READ_ONCE(log->gaps_due);
 }
 
 /** kbr_log_recovery_point() - the recovery point that kbr_log_checkpoint() or kbr_log_close() last reached */

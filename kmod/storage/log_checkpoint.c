@@ -15,6 +15,7 @@
 
 #include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
+#include "storage/log_gaps.h"
 #include "storage/log_internal.h"
 
 /* Bytes appended after which a checkpoint takes a producer snapshot */
@@ -311,6 +312,7 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 	of->cuts = log->cuts;
 	of->target = READ_ONCE(log->flushed);
 	mutex_unlock(&log->lock);
+	kbr_log_save_gaps(log);
 	/* A damaged log ends below its recovery point, which is kept so that the damage stays known. */
 	of->ends = READ_ONCE(log->stopped) == -EBADMSG;
 	if (of->ends)

@@ -5,7 +5,6 @@
  */
 #include <linux/slab.h>
 
-#include "storage/checkpoint.h"
 #include "storage/log_gaps.h"
 #include "storage/log_internal.h"
 
@@ -38,20 +37,47 @@ int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap)
 	return ret < 0 ? ret : !ret;
 }
 
-void kbr_log_settle_gaps(struct kbr_log *log, bool known)
+static int kbr_log_open_gaps(struct kbr_dir *dir, const char *name, unsigned int flags)
 {
 	static const char text[] = "This log came with gaps between its segments.\n";
-	char *path = log->may_gap ? kbr_log_path(log, KBR_LOG_GAPS_FILE) : NULL;
-	struct kbr_log_damage gap;
+	char *path = kasprintf(GFP_KERNEL, "%s/" KBR_LOG_GAPS_FILE, name);
 	struct kbr_file *file;
-	int err;
+	int err = path ? kbr_file_open(dir, path, flags, &file) : -ENOMEM;
 
-	err = path ? kbr_file_open(log->env->dir, path, KBR_FILE_RDONLY, &file) : -ENOMEM;
-	if (!err)
-		kbr_file_close(file);
-	else if (err == -ENOENT && (known || !kbr_log_find_gap(log, &gap)))
-		log->may_gap = false;
-	else if (err == -ENOENT)
-		kbr_checkpoint_replace(log->env->dir, path, text, strlen(text));
 	kfree(path);
+	if (err)
+		return err;
+	/* An empty file counts, too, so that a full disk can take it. */
+	if (flags & KBR_FILE_CREATE && !kbr_file_write(file, text, strlen(text), 0))
+		kbr_file_sync(file);
+	kbr_file_close(file);
+	return 0;
+}
+
+int kbr_log_mark_gaps(struct kbr_dir *dir, const char *name)
+{
+	return kbr_log_open_gaps(dir, name, KBR_FILE_CREATE) ?: kbr_dir_sync(dir, name);
+}
+
+bool kbr_log_has_gaps(struct kbr_log *log)
+{
+	return log->may_gap &&
+	       kbr_log_open_gaps(log->env->dir, log->name, KBR_FILE_RDONLY) != -ENOENT;
+}
+
+void kbr_log_save_gaps(struct kbr_log *log)
+{
+	if (READ_ONCE(log->gaps_due) && !kbr_log_mark_gaps(log->env->dir, log->name))
+		WRITE_ONCE(log->gaps_due, false);
+}
+
+void kbr_log_settle_gaps(struct kbr_log *log, bool known)
+{
+	struct kbr_log_damage gap;
+
+	if (!log->may_gap || kbr_log_has_gaps(log))
+		return;
+	log->may_gap = !known && kbr_log_find_gap(log, &gap);
+	log->gaps_due = log->may_gap;
+	kbr_log_save_gaps(log);
 }

@@ -12,5 +12,11 @@ int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap);
  * @known: an earlier start has done so for this log
  */
 void kbr_log_settle_gaps(struct kbr_log *log, bool known);
+/** kbr_log_save_gaps() - write the mark that kbr_log_settle_gaps() could not, if any */
+void kbr_log_save_gaps(struct kbr_log *log);
+/** kbr_log_mark_gaps() - durably mark the log in directory @name as one that came with gaps */
+int kbr_log_mark_gaps(struct kbr_dir *dir, const char *name);
+/** kbr_log_has_gaps() - has @log that mark? */
+bool kbr_log_has_gaps(struct kbr_log *log);
 
 #endif /* _KBR_STORAGE_LOG_GAPS_H */

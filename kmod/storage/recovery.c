@@ -25,6 +25,7 @@
 #include "codec/txn_marker.h"
 #include "storage/checkpoint.h"
 #include "storage/dir_scan.h"
+#include "storage/log_gaps.h"
 #include "storage/log_internal.h"
 
 /* Bytes read at once: whole batches, and headers only */
@@ -644,11 +645,12 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 		return kbr_recovery_damaged(rec, at, pos);
 	/*
 	 * A hole before the next segment means that the missing records, and all later ones, were never
-	 * acknowledged. Compaction leaves holes too, but only below the recovery point.
+	 * acknowledged. Compaction leaves holes too, but only below the recovery point, if known.
 	 */
 	if (pos < seg->size || !next ||
 	    (rec->offset != next->base &&
-	     (!rec->log->may_gap || next->base > rec->recovery_point)))
+	     (!rec->log->may_gap || next->base > rec->recovery_point) &&
+	     (rec->recovery_point || !kbr_log_has_gaps(rec->log))))
 		return kbr_recovery_cut(rec, at, pos);
 	/* Write this segment's buffered index entries before the next segment uses the buffer. */
 	kbr_segment_seal_index(rec->log, seg);

@@ -8,6 +8,7 @@
 #include <linux/prandom.h>
 #include <linux/slab.h>
 
+#include "storage/log_gaps.h"
 #include "tests/lib/log_fixture.h"
 
 #define SEG(n)	"0000000000000000" n
@@ -218,6 +219,26 @@ static void rec_wrong_offsets(struct kunit *test)
 	kbr_ram_damage(fix->dir, path, 3 * size + 7, 1);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
 	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 590LL);
+}
+
+/* The mark of a log that came with gaps needs no block. Without an inode, a checkpoint retries. */
+static void rec_gaps_on_full_disk(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, kbr_dir_unlink(fix->dir, PATH(SEG("0140") ".log")), 0);
+	fix->config.compact = true;
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
+	kbr_ram_fail(fix->dir, KBR_RAM_OPEN, 1, 1, -ENOSPC, "foreign-gaps");
+	kbr_ram_fail(fix->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, "foreign-gaps");
+	kbr_log_settle_gaps(&fix->log, false);
+	KUNIT_EXPECT_FALSE(test, fix_exists(fix, "foreign-gaps"));
+	kbr_log_checkpoint(&fix->log);
+	KUNIT_ASSERT_EQ(test, fix_crash(fix, 0), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 600, 0), 0);
+	kbr_log_settle_gaps(&fix->log, true);
+	KUNIT_EXPECT_TRUE(test, fix->log.may_gap);
 }
 
 /* The stop was not as clean as the marker says. */
@@ -853,6 +874,7 @@ static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_removes_what_follows_a_tear),
 	KUNIT_CASE(rec_damage_below_the_point),
 	KUNIT_CASE(rec_wrong_offsets),
+	KUNIT_CASE(rec_gaps_on_full_disk),
 	KUNIT_CASE(rec_marker_lies),
 	KUNIT_CASE(rec_rebuilds_indexes),
 	KUNIT_CASE(rec_unreadable),

@@ -105,6 +105,13 @@ def segments():
         remove(f"c-0/{2:020}.*")
         POINTS.write_text("0\n1\nc 0 4\n")
     say((TOP / "c-0/foreign-gaps").exists() and count("c") == 3, "it is noted, and read")
+    kbroker("topic", "delete", "c")
+    remove("c-0.*/foreign-gaps")
+    kbroker("topic", "undelete", "c")
+    say((TOP / "c-0/foreign-gaps").exists(), "an undelete notes it, too")
+    kbroker("broker", "stop", "--crash")
+    POINTS.unlink()
+    equal("a start without a recovery point keeps all records", (start(), count("c")), ("", 3))
 
 
 def rights(earlier):
