@@ -3,6 +3,7 @@
 #include <linux/kernel.h>
 #include <linux/slab.h>
 
+#include "base/clock.h"
 #include "storage/txn_open.h"
 
 void kbr_txn_open_init(struct kbr_txn_open *open)
@@ -53,6 +54,7 @@ void kbr_txn_open_add(struct kbr_txn_open *open, struct kbr_txn_range *range)
 {
 	struct kbr_txn_range *before;
 
+	range->opened_ms = kbr_clock_mono_ms();
 	spin_lock(&open->lock);
 	/* Keep the list sorted. A new range is normally the last, but a snapshot has another order. */
 	list_for_each_entry_reverse(before, &open->ranges, node)

@@ -20,6 +20,7 @@
  * @first: offset of its first batch
  * @last: offset of its marker; S64_MAX while the transaction is open
  * @began_ms: timestamp of the first batch
+ * @opened_ms: monotonic time at which this log learned of it
  */
 struct kbr_txn_range {
 	struct list_head node;
@@ -27,6 +28,7 @@ struct kbr_txn_range {
 	s64 first;
 	s64 last;
 	s64 began_ms;
+	s64 opened_ms;
 };
 
 /**
