@@ -3,8 +3,20 @@
 #include <errno.h>
 
 #include "backup/batches.h"
+#include "backup/manifest.h"
 #include "base/limits.h"
 #include "codec/compress/unpack.h"
+
+void kb_run_count_batch(struct kb_run *run, const struct kbr_batch *batch)
+{
+	if (!kb_batch_has_records(batch))
+		return;
+	if (!run->records || batch->max_timestamp < run->oldest)
+		run->oldest = batch->max_timestamp;
+	if (batch->max_timestamp > run->newest)
+		run->newest = batch->max_timestamp;
+	run->records += batch->records_count;
+}
 
 static int walk_batch(const struct kbr_batch *batch, const uint8_t *data, int64_t from, int64_t to,
 		      kb_record_visit visit, void *arg)

@@ -16,6 +16,11 @@ static inline bool kb_batch_has_records(const struct kbr_batch *batch)
 	return batch->records_count && !(batch->attributes & KBR_BATCH_CONTROL);
 }
 
+struct kb_run;
+
+/** kb_run_count_batch() - add @batch to the records and times of @run */
+void kb_run_count_batch(struct kb_run *run, const struct kbr_batch *batch);
+
 /**
  * kb_batches_walk() - visit the records with offsets from @from up to @to, without markers
  *

@@ -215,13 +215,7 @@ static bool describe(struct kb_run *run, const uint8_t *data)
 		if (kbr_batch_decode(&batch, data + at, run->bytes - at) || kbr_batch_check_crc(data + at, batch.size))
 			return false;
 		sha256_update(&sha, batch.size, data + at);
-		if (!kb_batch_has_records(&batch))
-			continue;
-		if (!run->records || batch.max_timestamp < run->oldest)
-			run->oldest = batch.max_timestamp;
-		if (batch.max_timestamp > run->newest)
-			run->newest = batch.max_timestamp;
-		run->records += batch.records_count;
+		kb_run_count_batch(run, &batch);
 	}
 	sha256_digest(&sha, sizeof(run->digest), run->digest);
 	return true;

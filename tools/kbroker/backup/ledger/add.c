@@ -126,6 +126,7 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 		return ret;
 	part->count = count;
 	kb_partition_add_run(part, &run);
+	extent->lowest = MIN(extent->lowest, run.first);
 	return 0;
 }
 

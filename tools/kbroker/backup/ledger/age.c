@@ -71,10 +71,11 @@ int kb_ledger_expire(struct kb_ledger *ledger)
 		struct kb_extent *extent = all->list[i];
 
 		err = err ?: expire_extent(extent, before_ms);
-		if (extent->stamps_count || extent->seen_ms >= before_ms)
-			all->list[kept++] = extent;
+		extent->expired = !extent->stamps_count && extent->seen_ms < before_ms;
+		if (extent->expired)
+			kb_extents_add(&ledger->expired, extent);
 		else
-			kb_extent_free(extent);
+			all->list[kept++] = extent;
 	}
 	all->count = kept;
 	return err ? kb_archive_refuse(err) : KB_OK;

@@ -21,6 +21,7 @@ struct kb_extent *kb_extent_alloc(const struct kb_tree *tree, int64_t start)
 	extent->index = tree->index;
 	extent->part = (struct kb_saved_partition) { .start = start, .end = start };
 	extent->base = start;
+	extent->lowest = start;
 	return extent;
 }
 
@@ -112,6 +113,28 @@ void kb_key_parse_run(const char *key, struct kb_run *run)
 		run->digest[i] = strtol((char []) { at[0], at[1], '\0' }, NULL, 16);
 }
 
+bool kb_key_parse_object(const char *key, uint64_t size, struct kb_run *run)
+{
+	if (!kb_key_is_run(key) || strcmp(strrchr(key, '.'), ".log") ||
+	    size < KBR_BATCH_HEADER_LEN || size > KBR_BATCH_BYTES_MAX + KBR_BATCH_PREFIX_LEN)
+		return false;
+	*run = (struct kb_run) { .oldest = -1, .newest = -1, .bytes = size };
+	kb_key_parse_run(key, run);
+	return run->first < run->end;
+}
+
+static int compare_runs(const void *left, const void *right)
+{
+	const struct kb_run *a = left, *b = right;
+
+	return ORDER(a->first, b->first) ?: ORDER(b->end, a->end);
+}
+
+void kb_runs_sort(struct kb_saved_partition *part)
+{
+	qsort(part->runs, part->count, sizeof(*part->runs), compare_runs);
+}
+
 bool kb_runs_equal(const struct kb_run *a, const struct kb_run *b)
 {
 	return a->first == b->first && a->end == b->end &&
@@ -140,24 +163,17 @@ struct rebuilding {
 static int take_name(void *arg, const char *key, uint64_t size, int64_t modified_ms)
 {
 	const struct rebuilding *r = arg;
-	struct kb_run run = { .oldest = r->list->oldest, .newest = r->list->newest, .bytes = size };
+	struct kb_run run;
 
 	(void)modified_ms;
-	if (!kb_key_is_run(key) || strcmp(strrchr(key, '.'), ".log") ||
-	    size < KBR_BATCH_HEADER_LEN || size > KBR_BATCH_BYTES_MAX + KBR_BATCH_PREFIX_LEN)
+	if (!kb_key_parse_object(key, size, &run))
 		return 0;
-	kb_key_parse_run(key, &run);
+	run.oldest = r->list->oldest;
+	run.newest = r->list->newest;
 	run.records = run.end - run.first;
-	if (run.first >= r->list->first && run.first < run.end && run.end <= r->list->end)
+	if (run.first >= r->list->first && run.end <= r->list->end)
 		kb_partition_add_run(r->runs, &run);
 	return 0;
-}
-
-static int compare_runs(const void *left, const void *right)
-{
-	const struct kb_run *a = left, *b = right;
-
-	return ORDER(a->first, b->first) ?: ORDER(b->end, a->end);
 }
 
 /* Drops the objects that were merged into others. Returns whether the rest are those of @list. */
@@ -168,7 +184,7 @@ static bool match_list(const struct kb_run *list, struct kb_saved_partition *fou
 
 	if (!found->count)
 		return false;
-	qsort(found->runs, found->count, sizeof(*found->runs), compare_runs);
+	kb_runs_sort(found);
 	for (i = 0; i < found->count; i++) {
 		const struct kb_run *run = &found->runs[i];
 		const struct kb_run *last = count ? &found->runs[count - 1] : NULL;

@@ -22,6 +22,8 @@ struct kb_stamp {
  * @index: its partition
  * @part: its start, its end and its runs
  * @base: its start before any of it expired
+ * @lowest: the first offset that its objects have had; at most @base
+ * @expired: all of it has expired
  * @first_backup: number of the backup that began it
  * @last_backup: number of the last backup that had this log
  * @serial: orders the extents by that backup, even if the numbers of backups begin again
@@ -35,6 +37,8 @@ struct kb_extent {
 	int32_t index;
 	struct kb_saved_partition part;
 	int64_t base;
+	int64_t lowest;
+	bool expired;
 	int64_t first_backup;
 	int64_t last_backup;
 	int64_t serial;
@@ -100,6 +104,10 @@ int kb_tree_read_object(const struct kb_tree *tree, const struct kb_run *run,
 			struct kb_buffer *buffer);
 /** kb_key_parse_run() - take offsets and checksum from @key, for which kb_key_is_run() holds */
 void kb_key_parse_run(const char *key, struct kb_run *run);
+/** kb_key_parse_object() - describe an object by its key and size; false if it is no object */
+bool kb_key_parse_object(const char *key, uint64_t size, struct kb_run *run);
+/** kb_runs_sort() - sort runs that may overlap, the longest first; there must be one */
+void kb_runs_sort(struct kb_saved_partition *part);
 bool kb_runs_equal(const struct kb_run *a, const struct kb_run *b);
 /** kb_object_seek() - the position of the first batch that ends after @offset, or the size */
 size_t kb_object_seek(const struct kb_run *run, const uint8_t *data, int64_t offset);

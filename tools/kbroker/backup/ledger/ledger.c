@@ -197,8 +197,9 @@ int kb_ledger_save(struct kb_ledger *ledger)
 	}
 	free(text);
 	err = err ?: remove_before(store, ledger->loaded);
-	ledger->loaded = file.generation;
-	return err ? kb_archive_refuse(err) : KB_OK;
+	if (!err)
+		ledger->loaded = file.generation;
+	return err;
 }
 
 int kb_ledger_check_copies(const struct kb_ledger *ledger)

@@ -22,6 +22,7 @@
  * @serial: the largest serial that an extent has got
  * @backups: a JSON object whose keys are the ids of the backups that were added
  * @extents: sorted
+ * @expired: extents that have expired, as long as their partition has objects
  * @generation: the largest number of the ledger's files
  * @loaded: the number of the file that was read; below @generation if the newer ones are lost
  */
@@ -35,6 +36,7 @@ struct kb_ledger {
 	int64_t serial;
 	json_t *backups;
 	struct kb_extents extents;
+	struct kb_extents expired;
 	int64_t generation;
 	int64_t loaded;
 };
@@ -48,7 +50,11 @@ static inline bool kb_ledger_has_backup(const struct kb_ledger *ledger, const ch
 
 /** kb_ledger_load() - read the ledger, if the place has one; free it also after a failure */
 int kb_ledger_load(const struct kb_archive *archive, struct kb_ledger *ledger);
-/** kb_ledger_save() - write the next generation, read it back, and remove outdated ones */
+/**
+ * kb_ledger_save() - write the next generation, read it back, and remove outdated ones
+ *
+ * Return: unlike the others, 0 or an error of the store.
+ */
 int kb_ledger_save(struct kb_ledger *ledger);
 /** kb_ledger_check_copies() - fail unless the newest generation has all its copies */
 int kb_ledger_check_copies(const struct kb_ledger *ledger);
@@ -94,5 +100,21 @@ int kb_ledger_add(struct kb_ledger *ledger, const struct kb_manifest *manifest, 
 void kb_added_free(struct kb_added *added);
 /** kb_ledger_heal() - replace the objects that a verify has marked, if the backups have them */
 int kb_ledger_heal(const struct kb_ledger *ledger);
+
+/**
+ * struct kb_strays - the result of kb_ledger_take_strays(); zero it to start
+ * @taken: number of objects that are in the ledger now
+ * @waiting: keys of those that cannot be taken yet, and must stay
+ * @forgotten: number of expired extents that were dropped
+ */
+struct kb_strays {
+	size_t taken;
+	struct kb_keys waiting;
+	size_t forgotten;
+};
+
+/** kb_ledger_take_strays() - add the objects that the ledger lacks; KB_OK or KB_REFUSED */
+int kb_ledger_take_strays(struct kb_ledger *ledger, const struct kb_archive *archive,
+			  struct kb_strays *strays);
 
 #endif /* KBROKER_TOOL_BACKUP_LEDGER_LEDGER_H */

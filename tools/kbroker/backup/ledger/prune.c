@@ -12,6 +12,7 @@
  * @ends: the whole history is removed
  * @inventory: its objects; those that stay are marked
  * @unread: lists that are lost; all objects in their ranges stay
+ * @strays: the objects that the ledger lacked
  * @garbage: the result
  * @bytes: its size
  */
@@ -19,6 +20,7 @@ struct sweeping {
 	bool ends;
 	struct kb_inventory inventory;
 	struct kb_keys unread;
+	struct kb_strays strays;
 	struct kb_keys *garbage;
 	uint64_t *bytes;
 };
@@ -70,20 +72,24 @@ int kb_ledger_spare(const struct kb_archive *archive, struct kb_head *heads)
 	return ret;
 }
 
+static void mark_key(struct sweeping *s, const char *key)
+{
+	struct kb_stored *stored = kb_inventory_find(&s->inventory, key);
+
+	if (stored)
+		stored->mark = 1;
+}
+
 static int mark_runs(struct sweeping *s, const struct kb_tree *tree,
 		     const struct kb_saved_partition *part)
 {
 	struct kb_saved_partition inner;
-	struct kb_stored *stored;
 	char key[KB_KEY_SIZE];
 	int err = 0;
 	size_t i;
 
 	for (i = 0; i < part->count && !err; i++) {
-		kb_run_key(tree->saved, tree->index, &part->runs[i], key);
-		stored = kb_inventory_find(&s->inventory, key);
-		if (stored)
-			stored->mark = 1;
+		mark_key(s, kb_run_key(tree->saved, tree->index, &part->runs[i], key));
 		if (!part->runs[i].level)
 			continue;
 		err = kb_tree_read(tree, &part->runs[i], &inner);
@@ -122,6 +128,8 @@ static int find_garbage(struct sweeping *s, const struct kb_ledger *ledger)
 	int err = kb_inventory_load(store, &s->inventory);
 	size_t i;
 
+	for (i = 0; i < s->strays.waiting.count; i++)
+		mark_key(s, s->strays.waiting.list[i]);
 	for (i = 0; i < ledger->extents.count && !err; i++) {
 		struct kb_tree tree = kb_extent_tree(ledger->extents.list[i]);
 
@@ -132,19 +140,65 @@ static int find_garbage(struct sweeping *s, const struct kb_ledger *ledger)
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
-static int change_span(struct kb_ledger *ledger, int64_t span_ms, struct kb_lock *lock)
+static bool is_full(int err)
 {
-	int err = lock ? kb_lock_check(lock) : 0;
+	return err == -ENOSPC || err == -EDQUOT;
+}
 
-	if (err)
-		return kb_archive_refuse(err);
-	if (!span_ms || span_ms == ledger->span_ms)
+/* The lists stay, because the stored ledger needs them if this prune is interrupted. */
+static int make_room(const struct sweeping *s, struct kb_store *place, struct kb_lock *lock)
+{
+	int err = 0;
+	size_t i;
+
+	for (i = 0; i < s->garbage->count && !err; i++)
+		if (!fnmatch(KB_KEY_HISTORY "*.log", s->garbage->list[i], 0))
+			err = kb_interrupted() ? -EINTR :
+			      kb_lock_check(lock) ?: place->ops->remove(place, s->garbage->list[i]);
+	return err;
+}
+
+/* On a full place only a new span must be saved. The next prune finds the rest again. */
+static int save(const struct sweeping *s, struct kb_ledger *ledger, struct kb_lock *lock,
+		bool new_span)
+{
+	int err = kb_lock_check(lock) ?: kb_ledger_save(ledger);
+
+	if (is_full(err))
+		err = make_room(s, ledger->place, lock) ?: kb_ledger_save(ledger);
+	if (!is_full(err))
+		return err ? kb_archive_refuse(err) : KB_OK;
+	if (!new_span)
 		return KB_OK;
-	if (!ledger->span_ms)
+	return kb_fail(err, "prune backups without --keep-history first, and then repeat this",
+		       "the new span frees too little to be saved: %s", kb_store_error());
+}
+
+static int sweep(struct sweeping *s, const struct kb_archive *archive, struct kb_ledger *ledger,
+		 int64_t span_ms, struct kb_lock *lock)
+{
+	bool new_span = span_ms && span_ms != ledger->span_ms;
+	char text[24];
+
+	if (!ledger->span_ms && span_ms)
 		return kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",
 			       "nothing was removed: %s keeps no history", ledger->place->location);
-	ledger->span_ms = span_ms;
-	return kb_ledger_expire(ledger) ?: lock ? kb_ledger_save(ledger) : KB_OK;
+	if (!ledger->span_ms)
+		return KB_OK;
+	ledger->span_ms = span_ms ?: ledger->span_ms;
+	if (kb_ledger_take_strays(ledger, archive, &s->strays) ||
+	    (new_span && kb_ledger_expire(ledger)) || find_garbage(s, ledger))
+		return KB_REFUSED;
+	if (s->strays.taken || s->strays.waiting.count)
+		kb_warn("the history keeps objects that its ledger did not name: %zu",
+			s->strays.taken + s->strays.waiting.count);
+	if (!lock || !(new_span || s->strays.taken || s->strays.forgotten))
+		return KB_OK;
+	if (save(s, ledger, lock, new_span))
+		return KB_REFUSED;
+	if (new_span)
+		kb_remark("the history is now kept for %s", kb_human_span(span_ms, text));
+	return KB_OK;
 }
 
 int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, struct kb_keys *garbage,
@@ -152,17 +206,17 @@ int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, stru
 {
 	struct sweeping s = { .ends = is_ending(), .garbage = garbage, .bytes = bytes };
 	struct kb_ledger ledger = { 0 };
-	int ret = KB_OK;
 	int64_t span_ms;
+	int ret;
 
-	if (s.ends)
+	if (s.ends) {
 		ledger.store = kb_store_open_history(archive->store);
-	else
-		ret = kb_ledger_read_span(&span_ms) ?: kb_ledger_load(archive, &ledger) ?:
-		      change_span(&ledger, span_ms, lock);
-	/* An earlier generation does not know the newest objects. */
-	if (ret == KB_OK && (s.ends || (ledger.span_ms && ledger.loaded == ledger.generation)))
 		ret = find_garbage(&s, &ledger);
+	} else {
+		ret = kb_ledger_read_span(&span_ms) ?: kb_ledger_load(archive, &ledger) ?:
+		      sweep(&s, archive, &ledger, span_ms, lock);
+	}
+	kb_keys_free(&s.strays.waiting);
 	kb_keys_free(&s.unread);
 	free(s.inventory.list);
 	kb_ledger_free(&ledger);

@@ -39,6 +39,9 @@ static void print_extent(FILE *out, const struct kb_extent *extent)
 	kbr_base64_print(extent->saved.topic.id, sizeof(extent->saved.topic.id), id);
 	line = json_pack("{s:s, s:s, s:i, s:o}", "topic", extent->saved.topic.name, "id", id,
 			 "partition", extent->index, "stamps", stamps);
+	if (extent->expired)
+		json_object_set_new(line, "expired", json_true());
+	put_number(line, "lowest", extent->lowest);
 	put_number(line, "base", extent->base);
 	put_number(line, "start", part->start);
 	put_number(line, "end", part->end);
@@ -84,6 +87,8 @@ char *kb_ledger_print(const struct kb_ledger *ledger, size_t *len)
 	print_line(out, head);
 	for (i = 0; i < ledger->extents.count; i++)
 		print_extent(out, ledger->extents.list[i]);
+	for (i = 0; i < ledger->expired.count; i++)
+		print_extent(out, ledger->expired.list[i]);
 	if (fflush(out))
 		abort();
 	checksum_line(text, *len, sum);
@@ -181,9 +186,11 @@ static bool take_extent(struct kb_ledger *ledger, const json_t *line, const char
 		return false;
 	extent = kb_alloc(sizeof(*extent));
 	*extent = (struct kb_extent) { ledger->store, { .topic.name = kb_strdup(name) }, index };
-	kb_extents_add(&ledger->extents, extent);
+	extent->expired = json_is_true(json_object_get(line, "expired"));
+	kb_extents_add(extent->expired ? &ledger->expired : &ledger->extents, extent);
 	return kbr_base64_parse(id, extent->saved.topic.id, sizeof(extent->saved.topic.id)) &&
 	       number(line, "base", 0, INT64_MAX - 1, &extent->base) &&
+	       number(line, "lowest", 0, extent->base, &extent->lowest) &&
 	       number(line, "start", extent->base, INT64_MAX - 1, &extent->part.start) &&
 	       number(line, "end", extent->part.start, INT64_MAX - 1, &extent->part.end) &&
 	       number(line, "first_backup", 0, NUMBER_MAX, &extent->first_backup) &&
@@ -222,6 +229,7 @@ int kb_ledger_parse(const char *text, size_t len, struct kb_ledger *ledger)
 void kb_ledger_clear(struct kb_ledger *ledger)
 {
 	kb_extents_free(&ledger->extents);
+	kb_extents_free(&ledger->expired);
 	json_object_clear(ledger->backups);
 	free(ledger->hold);
 	ledger->hold = NULL;

@@ -59,9 +59,9 @@ int kb_ledger_check_options(void)
 
 static int save(struct updating *u)
 {
-	int err = kb_lock_check(u->lock);
+	int err = kb_lock_check(u->lock) ?: kb_ledger_save(&u->ledger);
 
-	return err ? kb_archive_refuse(err) : kb_ledger_save(&u->ledger);
+	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
 static int apply_options(struct updating *u)

@@ -1,0 +1,91 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A history loses no record when its ledger, its place or its log has an accident."""
+import os
+import shutil
+import subprocess
+import time
+
+from backup_lib import PLACE, as_json, call, ends_with
+from device_lib import kbroker, run, topic
+from history_lib import YEAR, Place, add, numbered, trim
+from tap import equal
+
+DAY = 86400
+
+
+def replace(source, target):
+    shutil.rmtree(target, ignore_errors=True)
+    shutil.copytree(source, target)
+
+
+def older_ledger(name, backup_first):
+    """Since the copy, objects were merged, and a topic has come and gone."""
+    place = Place(name)
+    state, copy = f"{place.path}/_history/state", f"{PLACE}/ledger"
+    topic(name)
+    for number in range(11):
+        add(name, [f"r{number}"])
+        place.save(*YEAR)
+        if number == 2:
+            replace(state, copy)
+    topic("brief")
+    add("brief", ["gone"])
+    kbroker("backup", place.path, "--topic", "brief")
+    kbroker("topic", "delete", "--now", "brief")
+    add(name, numbered(11, 14))
+    place.save()
+    trim(name, 12)
+    place.save()
+    place.prune("--backup", "12")
+    replace(copy, state)
+    if backup_first:
+        place.save()
+    ends_with(f"{name}: a prune notices an older ledger", 0, ("backup", "prune", place.path),
+              "did not name")
+    place.save()
+    place.prune()
+    place.reads("and takes the newer records back", numbered(0, 14))
+    ends_with("so that the history is whole", 0, ("backup", "verify", place.path))
+    last = as_json("backup", "list", place.path, "--history")["extents"][-1]
+    equal("also those of a topic that it never knew",
+          call("consume", last["topic"], "--history", place.path, "--backup",
+               str(last["last_backup"])).stdout, "gone\n")
+
+
+def jump(days):
+    time.clock_settime(time.CLOCK_REALTIME, time.time() + days * DAY)
+
+
+def full_place():
+    place = Place("full")
+    os.mkdir(place.path)
+    subprocess.run(("mount", "-t", "tmpfs", "-o", "size=1m", "none", place.path), check=True)
+    try:
+        topic("full")
+        add("full", ["x" * 50000])
+        place.save(*YEAR)
+        kbroker("topic", "delete", "--now", "full")
+        topic("full")
+        add("full", ["new"])
+        jump(2)
+        place.save()
+        place.prune()
+        subprocess.run(("cp", "/dev/zero", place.path), capture_output=True, check=False)
+        ends_with("a history is shortened on a full place", 0,
+                  ("backup", "prune", place.path, "--keep-history", "1d"), "now kept for")
+        place.prune()
+        equal("and has only the newer topic", (place.extents(), len(place.files())), ([(0, 1)], 1))
+    finally:
+        jump(-2)
+        subprocess.run(("umount", place.path), check=True)
+
+
+def main():
+    older_ledger("pruned", False)
+    older_ledger("saved", True)
+    full_place()
+    shutil.rmtree(PLACE)
+
+
+run(main)
