@@ -6,8 +6,8 @@ import shutil
 import subprocess
 import time
 
-from backup_lib import PLACE, as_json, call, ends_with
-from device_lib import kbroker, run, topic
+from backup_lib import PLACE, as_json, call, ends_with, flip
+from device_lib import DIR, kbroker, run, topic
 from history_lib import YEAR, Place, add, numbered, trim
 from tap import equal
 
@@ -81,10 +81,40 @@ def full_place():
         subprocess.run(("umount", place.path), check=True)
 
 
+def segment(name, offset=0):
+    return f"{DIR}/{name}-0/{offset:020}.log"
+
+
+def repaired():
+    places = holed, unsaved, wiped = Place("holed"), Place("unsaved"), Place("wiped")
+    for place in places:
+        topic(place.name)
+    unsaved.save(*YEAR)
+    for place in places:
+        add(place.name, numbered(0, 3))
+    holed.save(*YEAR)
+    wiped.save(*YEAR)
+    kbroker("broker", "stop")
+    flip(segment("holed"))
+    flip(segment("unsaved"))
+    shutil.rmtree(f"{DIR}/wiped-0")
+    kbroker("repair", "--dir", DIR, "--yes")
+    kbroker("broker", "start", "--dir", DIR)
+    unsaved.reads("a record that a repair has given up is a gap", [], error="offsets 0 to 0")
+    for place in holed, wiped:
+        place.reads(f"{place.name}: unless the history has it", numbered(0, 3))
+        add(place.name, ["r3"])
+        place.save("--full")
+        trim(place.name, 4)
+        place.prune()
+        place.reads("where a copy of the repaired log does not replace it", numbered(0, 4))
+
+
 def main():
     older_ledger("pruned", False)
     older_ledger("saved", True)
     full_place()
+    repaired()
     shutil.rmtree(PLACE)
 
 

@@ -16,6 +16,12 @@ static inline bool kb_batch_has_records(const struct kbr_batch *batch)
 	return batch->records_count && !(batch->attributes & KBR_BATCH_CONTROL);
 }
 
+/* A repair leaves such a batch for lost records. Other empty ones have the base timestamp -1. */
+static inline bool kb_batch_is_hole(const struct kbr_batch *batch)
+{
+	return !batch->records_count && batch->producer_id < 0 && !batch->base_timestamp;
+}
+
 struct kb_run;
 
 /** kb_run_count_batch() - add @batch to the records and times of @run */

@@ -16,6 +16,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "backup/batches.h"
 #include "backup/ledger/past.h"
 #include "base/limits.h"
 #include "device.h"
@@ -417,6 +418,8 @@ static bool was_overtaken(const struct consume *c, struct source *src, int64_t o
 	return src->in_past;
 }
 
+static int print_hole(struct consume *c, struct source *src, const struct kbr_batch *hole);
+
 /* Prints the batches that begin before the offset @end. */
 static int print_batches(struct consume *c, struct source *src, const char *data, size_t len,
 			 int64_t end)
@@ -430,9 +433,32 @@ static int print_batches(struct consume *c, struct source *src, const char *data
 			return damaged(c, src, "malformed batch");
 		if (batch.base_offset >= end || (!pos && was_overtaken(c, src, batch.base_offset)))
 			break;
-		ret = print_batch(c, src, &batch, data + pos);
+		if (c->past && kb_interrupted())
+			break;
+		ret = c->past && kb_batch_is_hole(&batch) ? print_hole(c, src, &batch) :
+		      print_batch(c, src, &batch, data + pos);
 		pos += batch.size;
 	}
+	return ret;
+}
+
+/* The history may have the records that a repair has given up. */
+static int print_hole(struct consume *c, struct source *src, const struct kbr_batch *hole)
+{
+	bool in_past = src->in_past;
+	struct kb_past_piece piece;
+	int ret = KB_OK;
+
+	src->in_past = true;
+	if (src->next < hole->base_offset)
+		src->next = hole->base_offset;
+	while (ret == KB_OK && src->next <= kbr_batch_last_offset(hole) && !src->done &&
+	       c->printer.left > 0 && !ferror(stdout) && !kb_interrupted()) {
+		ret = kb_past_fill(c->past, src->partition, src->fd, hole, src->next, &piece) ?:
+		      print_batches(c, src, piece.data, piece.len, piece.end);
+		src->next = piece.end;
+	}
+	src->in_past = in_past;
 	return ret;
 }
 

@@ -117,13 +117,14 @@ static void tidy(const struct kb_log_plan *plan)
 
 /* ---- batches ---- */
 
+/* The base timestamp tells lost records from other empty offsets; see kb_batch_is_hole(). */
 static void put_empty(struct kb_disk *disk, FILE *out, const struct kb_flaw *gap, int64_t first,
 		      int64_t end)
 {
 	char buf[KBR_BATCH_HEADER_LEN];
 	const struct kbr_batch batch = {
 		.base_offset = first, .last_offset_delta = (int32_t)(end - first - 1),
-		.size = sizeof(buf), .leader_epoch = MAX(gap->epoch, 0), .base_timestamp = -1,
+		.size = sizeof(buf), .leader_epoch = MAX(gap->epoch, 0), .base_timestamp = 0,
 		.max_timestamp = gap->time, .producer_id = -1, .producer_epoch = -1,
 		.base_sequence = -1,
 	};

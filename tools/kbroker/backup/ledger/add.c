@@ -105,6 +105,27 @@ static int keep_rest(const struct kb_extent *extent, int64_t offset, struct kb_r
 	return put_object(extent->store, key, run, buffer);
 }
 
+/* Returns 1 if @run lacks records of the runs from @count on, as after a repair; 0, or an error. */
+static int is_poorer(struct source *src, const struct kb_saved_partition *part, size_t count,
+		     const struct kb_run *run)
+{
+	int err = kb_tree_read_object(&src->cursor.tree, run, &src->buffer);
+	const uint8_t *data = src->buffer.data;
+	struct kb_run common = { 0 };
+	struct kbr_batch batch;
+	size_t at, end;
+
+	if (err)
+		return kb_run_is_lost(src->cursor.tree.store, err) ? 1 : err;
+	at = kb_object_seek(run, data, part->runs[count].first);
+	end = kb_object_seek(run, data, part->runs[part->count - 1].end);
+	for (; at < end && !kbr_batch_decode(&batch, data + at, end - at); at += batch.size)
+		kb_run_count_batch(&common, &batch);
+	while (count < part->count)
+		common.records -= part->runs[count++].records;
+	return common.records < 0;
+}
+
 /* A merged object replaces its parts. One of a full backup can begin in the middle of another. */
 static int append_object(struct source *src, struct kb_extent *extent, struct kb_run run)
 {
@@ -116,6 +137,11 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 
 	while (count && part->runs[count - 1].first >= run.first)
 		count--;
+	ret = count < part->count ? is_poorer(src, part, count, &run) : 0;
+	if (ret < 0)
+		return ret;
+	if (ret)
+		count = part->count;
 	kb_run_key(&extent->saved, extent->index, &run, key);
 	if (count && part->runs[count - 1].end > run.first)
 		ret = read_original(ledger, key, &run, &src->buffer) ?:

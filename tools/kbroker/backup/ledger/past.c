@@ -48,6 +48,8 @@ struct reader {
  * @readers: by partition
  * @count: number of @readers
  * @buffer: one object
+ * @spare: the object from which a hole was filled last
+ * @spare_run: its description
  * @warned: the user knows that the place has records which are not read
  * @hint: for the last failure, or empty
  */
@@ -61,6 +63,8 @@ struct kb_past {
 	struct reader *readers;
 	int32_t count;
 	struct kb_buffer buffer;
+	struct kb_buffer spare;
+	struct kb_run spare_run;
 	bool warned;
 	char hint[128];
 };
@@ -415,7 +419,8 @@ static bool has_id(const struct reader *r, const struct kb_extent *extent)
 	for (i = 0; i < r->chain.count; i++)
 		if (kb_extent_has_id(extent, r->chain.links[i].extent->saved.topic.id))
 			return true;
-	return ioctl(r->fd, KBROKER_IOC_GET_INFO, &info) || kb_extent_has_id(extent, info.topic_id);
+	return !ioctl(r->fd, KBROKER_IOC_GET_INFO, &info) &&
+	       kb_extent_has_id(extent, info.topic_id);
 }
 
 static void warn_of_namesake(struct kb_past *past, const struct reader *r)
@@ -449,6 +454,74 @@ static int seek(struct kb_past *past, struct reader *r, const struct kb_start *s
 	*offset = r->chain.start;
 	warn_of_namesake(past, r);
 	return check_start(past, r);
+}
+
+/* ---- holes ---- */
+
+static int read_spare(struct kb_past *past, const struct kb_extent *extent, int64_t offset)
+{
+	struct kb_cursor cursor = KB_CURSOR_OF(extent);
+	struct kb_run run;
+	int err = kb_cursor_find(&cursor, offset, &run);
+
+	if (!err && run.bytes && !kb_runs_equal(&run, &past->spare_run))
+		err = kb_tree_read_object(&cursor.tree, &run, &past->spare);
+	past->spare_run = err ? (struct kb_run) { 0 } : run;
+	kb_cursor_release(&cursor);
+	return err;
+}
+
+/* Returns 1 if @extent knows what was at @offset. A batch of an older epoch is of another log. */
+static int fill_from(struct kb_past *past, const struct kb_extent *extent,
+		     const struct kbr_batch *hole, int64_t offset, struct kb_past_piece *piece)
+{
+	int64_t end = MIN(kbr_batch_last_offset(hole) + 1, extent->part.end);
+	const struct kb_run *run = &past->spare_run;
+	int err = read_spare(past, extent, offset);
+	struct kbr_batch batch;
+	size_t at, len;
+
+	if (err)
+		return err;
+	at = kb_object_seek(run, past->spare.data, offset);
+	*piece = (struct kb_past_piece) { .end = offset };
+	for (len = 0; at + len < run->bytes; len += batch.size) {
+		if (kbr_batch_decode(&batch, past->spare.data + at + len, run->bytes - at - len) ||
+		    batch.base_offset >= end)
+			break;
+		if (kb_batch_is_hole(&batch) || batch.leader_epoch < hole->leader_epoch ||
+		    kbr_batch_last_offset(&batch) >= end)
+			return len > 0;
+		*piece = (struct kb_past_piece) {
+			past->spare.data + at, len + batch.size, kbr_batch_last_offset(&batch) + 1,
+		};
+	}
+	/* Only aborted records were there. */
+	if (!len)
+		piece->end = end;
+	return 1;
+}
+
+static int fill(struct kb_past *past, const struct reader *r, const struct kbr_batch *hole,
+		int64_t offset, struct kb_past_piece *piece)
+{
+	struct kb_extents all = extents_of(past, r->index);
+	int64_t last = kbr_batch_last_offset(hole);
+	int ret = 0;
+	size_t i;
+
+	for (i = 0; i < all.count && !ret; i++) {
+		const struct kb_extent *extent = all.list[i];
+
+		if (extent->part.start <= offset && offset < extent->part.end && has_id(r, extent))
+			ret = fill_from(past, extent, hole, offset, piece);
+	}
+	if (ret)
+		return MIN(ret, 0);
+	hint_offset(past, r, last + 1);
+	return kb_store_fail(-ENODATA, "offsets %" PRId64 " to %" PRId64
+			     " are neither in the log nor in %s", offset, last,
+			     past->archive.store->location);
 }
 
 /* ---- the interface ---- */
@@ -504,6 +577,18 @@ int kb_past_read(struct kb_past *past, int32_t partition, int fd, int64_t offset
 	return ret;
 }
 
+int kb_past_fill(struct kb_past *past, int32_t partition, int fd, const struct kbr_batch *hole,
+		 int64_t offset, struct kb_past_piece *piece)
+{
+	struct reader *r = reader_of(past, partition, fd);
+	int reloads = 0, ret;
+
+	*piece = (struct kb_past_piece) { .end = offset };
+	while (retry(past, r, fill(past, r, hole, offset, piece), reloads, &ret))
+		reloads++;
+	return ret;
+}
+
 int kb_past_check_options(void)
 {
 	static const struct kb_opt opts[] = { KB_OPTS_PAST };
@@ -548,5 +633,6 @@ void kb_past_close(struct kb_past *past)
 	kb_archive_close(&past->archive);
 	free(past->readers);
 	free(past->buffer.data);
+	free(past->spare.data);
 	free(past);
 }

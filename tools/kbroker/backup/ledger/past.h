@@ -18,6 +18,7 @@
 	KB_OPTS_STORE
 
 struct kb_past;
+struct kbr_batch;
 
 /** struct kb_past_piece - @len bytes of batches at @data, which have all records up to @end */
 struct kb_past_piece {
@@ -47,5 +48,12 @@ int kb_past_seek(struct kb_past *past, int32_t partition, int fd, const struct k
  */
 int kb_past_read(struct kb_past *past, int32_t partition, int fd, int64_t offset,
 		 struct kb_past_piece *piece);
+/**
+ * kb_past_fill() - read the batches from @offset on that were in the place of @hole
+ *
+ * The result of kb_past_read() stays valid.
+ */
+int kb_past_fill(struct kb_past *past, int32_t partition, int fd, const struct kbr_batch *hole,
+		 int64_t offset, struct kb_past_piece *piece);
 
 #endif /* KBROKER_TOOL_BACKUP_LEDGER_PAST_H */
