@@ -436,8 +436,9 @@ bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_to
 }
 
 /* Validate one offset without the group's state or lock. Returns Kafka's error. */
-static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_offset *offset)
+static s16 kbr_group_check_offset(struct kbr_group *group, struct kbr_group_offset *offset)
 {
+	struct kbr_broker *broker = group->groups->broker;
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_topic *topic;
 	s16 code = KBR_KAFKA_NONE;
@@ -455,7 +456,7 @@ static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_of
 		code = KBR_KAFKA_UNKNOWN_TOPIC;
 	else
 		offset->next_epoch =
-			kbr_group_next_epoch(kbr_topic_partition(topic, offset->partition),
+			kbr_group_next_epoch(group, kbr_topic_partition(topic, offset->partition),
 					     offset->offset);
 	kbr_topic_put(topic);
 	return code;
@@ -554,7 +555,7 @@ void kbr_group_check_offsets(struct kbr_group *group, struct kbr_group_offset *o
 	for (i = 0; i < count; i++) {
 		offsets[i].commit_ms = now_ms;
 		if (!offsets[i].code)
-			offsets[i].code = kbr_group_check_offset(group->groups->broker, &offsets[i]);
+			offsets[i].code = kbr_group_check_offset(group, &offsets[i]);
 	}
 }
 
@@ -702,7 +703,7 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 			offset->code = KBR_KAFKA_NON_EMPTY_GROUP;
 		else if (!kbr_group_offset_locked(group, &offset->topic, offset->partition, &found))
 			/* A missing offset is no error, but an unknown partition is. */
-			offset->code = kbr_group_check_offset(group->groups->broker, offset);
+			offset->code = kbr_group_check_offset(group, offset);
 		offset->offset = -1;
 		offset->metadata.len = 0;
 		offset->commit_ms = now_ms;

@@ -17,13 +17,26 @@
 #include "groups/group_truncation.h"
 #include "groups/group_txn.h"
 
-u32 kbr_group_next_epoch(struct kbr_partition *part, s64 offset)
+/* Backups and forwarding mirrors commit only for retention.hold.groups. */
+static bool kbr_group_is_hold(const struct kbr_str *name)
 {
+	return name->len > 9 &&
+	       (!memcmp(name->at, "__backup:", 9) || !memcmp(name->at, "__mirror:", 9));
+}
+
+u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *part, s64 offset)
+{
+	s32 epoch;
+
 	/* A mirror fetches the same records again. */
-	if (offset > kbr_partition_hw(part) || READ_ONCE(part->topic->config.mirror) ||
+	if (READ_ONCE(part->topic->config.mirror) ||
 	    (part->replicas && kbr_cluster_level(part->topic->broker) < KBR_CLUSTER_LOSSES))
 		return 0;
-	return kbr_partition_epoch_at(part, offset - 1) + 1U;
+	epoch = offset > kbr_partition_hw(part) ? -1 : kbr_partition_epoch_at(part, offset - 1);
+	/* The present epoch may be outdated here, but that only makes a hold keep more. */
+	if (epoch < 0 && kbr_group_is_hold(&group->name))
+		epoch = kbr_partition_leader_epoch(part);
+	return epoch + 1U;
 }
 
 /* Where the epochs from @epoch on begin in @part; S64_MAX if this broker cannot tell */

@@ -11,7 +11,7 @@ struct kbr_partition;
 struct kbr_str;
 
 /** kbr_group_next_epoch() - the epoch to store with a commit of @offset in @part; 0 if unknown */
-u32 kbr_group_next_epoch(struct kbr_partition *part, s64 offset);
+u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *part, s64 offset);
 /** kbr_group_entry_offset_locked() - the offset of @entry, or where its log was cut below it */
 s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry);
 /**

@@ -30,8 +30,11 @@ static void kbr_positions_put(struct kbr_group *group, const struct kbr_topic *t
 		entry = kbr_share_entry_find(group, topic->id, partition);
 	if (!entry || kbr_share_state_check(&entry->value.state, &sum))
 		sum = (struct kbr_share_summary) { .origin.epoch = -1 };
-	if (!group->share && kbr_group_offset_locked(group, &name, partition, &committed))
+	if (!group->share && kbr_group_offset_locked(group, &name, partition, &committed)) {
 		sum.start = committed.offset;
+		sum.origin.epoch = committed.next_epoch - 1;
+		sum.origin.start = committed.offset;
+	}
 	kbr_put_s64(w, sum.start);
 	kbr_put_s32(w, sum.origin.epoch);
 	kbr_put_s64(w, sum.origin.start);
@@ -123,7 +126,7 @@ s64 kbr_positions_finished(const struct kbr_positions *positions, struct kbr_par
 		offset = kbr_get_s64(&r);
 		origin.epoch = kbr_get_s32(&r);
 		origin.start = kbr_get_s64(&r);
-		/* If the log was cut, a queue goes back to the cut when it is next loaded. */
+		/* If the log was cut, only the records before the cut are finished. */
 		finished = min3(finished, offset, kbr_share_common_end(part, &origin));
 	}
 	return finished;

@@ -2,14 +2,18 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A history loses no record when its ledger, its place or its log has an accident."""
 import os
+import pathlib
 import shutil
+import signal
 import subprocess
 import time
 
-from backup_lib import PLACE, as_json, call, ends_with, flip
+from backup_lib import PLACE, as_json, call, ends_with, flip, fresh_broker
 from device_lib import DIR, kbroker, run, topic
 from history_lib import YEAR, Place, add, numbered, trim
+from hold_lib import GROUPS, OFTEN, SHORT, age, checked, starts
 from tap import equal
+from waits import wait_for
 
 DAY = 86400
 
@@ -110,11 +114,47 @@ def repaired():
         place.reads("where a copy of the repaired log does not replace it", numbered(0, 4))
 
 
+def restart(source, target):
+    kbroker("broker", "stop")
+    replace(source, target)
+    kbroker("broker", "start", "--dir", DIR, "--config", OFTEN)
+
+
+def stays(title):
+    checked("witness", group="g")
+    equal(title, starts("held"), [0])
+
+
+def holds():
+    place, trace = Place("held"), pathlib.Path(PLACE, "trace")
+    fresh_broker(OFTEN)
+    topic("held", 1, *SHORT, f"{GROUPS}=__backup:far")
+    topic("witness", 1, *SHORT, f"{GROUPS}=g")
+    place.save(*YEAR, "--hold", "far")
+    restart(DIR, f"{PLACE}/broker")
+    age("held", 2, 2)
+    replace(place.path, f"{PLACE}/copy")
+    ends_with("a copy of a place is recognized", 0, ("backup", f"{PLACE}/copy"), "moved or copied")
+    stays("and releases nothing")
+    trace.touch()
+    # The backup stops when it links its object into the history.
+    with subprocess.Popen(("strace", "-Df", "-o", trace, "-e", "trace=linkat", "-e",
+                           "inject=linkat:signal=STOP", "kbroker",
+                           *place.backup("--quiet"))) as backup:
+        wait_for(lambda: b"stopped by" in trace.read_bytes())
+        restart(f"{PLACE}/broker", DIR)
+        age("held", 3, 3)
+        backup.send_signal(signal.SIGCONT)
+    equal("a backup outlasts the loss of the records that it has read", backup.returncode, 0)
+    stays("and does not release the new ones at their offsets")
+
+
 def main():
     older_ledger("pruned", False)
     older_ledger("saved", True)
     full_place()
     repaired()
+    holds()
     shutil.rmtree(PLACE)
 
 

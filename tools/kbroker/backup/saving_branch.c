@@ -22,18 +22,6 @@ static bool is_own(const struct kb_saving *saving, const struct kb_manifest *old
 	       (!*last || !strcmp(old->id, last) || atoll(old->id) < atoll(last));
 }
 
-/* Returns 1 if the log has another batch where @old has its last one, 0, or a negative errno. */
-static int is_replaced(int fd, const struct kb_saved_partition *old, int64_t end,
-		       struct kb_buffer *buffer)
-{
-	int same = kb_source_has_last_batch(fd, old, end, buffer);
-	struct kbroker_position at;
-
-	if (same)
-		return same < 0 ? same : 0;
-	return kb_source_position(fd, &at) ?: at.log_start <= old->last_batch;
-}
-
 /* A partition that cannot be read proves nothing. Compaction rewrites batches. */
 static bool continues_topic(const struct kb_saving *saving, const struct kb_saved_topic *now,
 			    const struct kb_saved_topic *then, struct kb_buffer *buffer)
@@ -57,7 +45,7 @@ static bool continues_topic(const struct kb_saving *saving, const struct kb_save
 		fd = kb_source_open(saving->root, &now->topic, p);
 		if (fd < 0)
 			continue;
-		ret = is_replaced(fd, old, part->end, buffer);
+		ret = kb_source_is_replaced(fd, old, part->end, buffer);
 		close(fd);
 		if (ret > 0)
 			return false;

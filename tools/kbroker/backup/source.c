@@ -83,3 +83,14 @@ int kb_source_has_last_batch(int fd, const struct kb_saved_partition *old, int64
 	kb_digest(buffer->data, KBR_BATCH_HEADER_LEN, digest);
 	return !memcmp(digest, old->last_header, sizeof(digest));
 }
+
+int kb_source_is_replaced(int fd, const struct kb_saved_partition *old, int64_t end,
+			  struct kb_buffer *buffer)
+{
+	int same = kb_source_has_last_batch(fd, old, end, buffer);
+	struct kbroker_position at;
+
+	if (same)
+		return same < 0 ? same : 0;
+	return kb_source_position(fd, &at) ?: at.log_start <= old->last_batch;
+}

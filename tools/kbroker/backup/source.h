@@ -31,5 +31,8 @@ ssize_t kb_source_read(int fd, struct kb_buffer *buffer, size_t used, size_t roo
 /** kb_source_has_last_batch() - 1 if the log has the last batch of @old before @end, else 0 */
 int kb_source_has_last_batch(int fd, const struct kb_saved_partition *old, int64_t end,
 			     struct kb_buffer *buffer);
+/** kb_source_is_replaced() - 1 if the log has another batch there, 0, or a negative errno */
+int kb_source_is_replaced(int fd, const struct kb_saved_partition *old, int64_t end,
+			  struct kb_buffer *buffer);
 
 #endif /* KBROKER_TOOL_BACKUP_SOURCE_H */

@@ -17,6 +17,7 @@
  * @store: the store of the history
  * @span_ms: how long records stay after they were saved; 0 if the place keeps no history
  * @hold: --hold, or NULL
+ * @home: hash of the path or URL to which --hold was given
  * @clock_ms: the ledger's own clock, by which records expire
  * @ticked_ms: the machine's clock when @clock_ms last moved
  * @serial: the largest serial that an extent has got
@@ -31,6 +32,7 @@ struct kb_ledger {
 	struct kb_store *store;
 	int64_t span_ms;
 	char *hold;
+	int64_t home;
 	int64_t clock_ms;
 	int64_t ticked_ms;
 	int64_t serial;

@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "backup/ledger/steps.h"
+#include "backup/source.h"
 #include "groups/groups.h"
 #include "hold.h"
 
@@ -39,6 +41,29 @@ static bool is_waiting(const struct kb_topic *topic, const struct kb_catalog *ca
 	       !memcmp(now->id, topic->id, sizeof(now->id));
 }
 
+/* The broker lowers a hold if the log loses its end later, but not if it has done so already. */
+static void drop_outdated(const char *root, const struct kb_saved_topic *saved, int64_t *ends,
+			  struct kb_buffer *buffer)
+{
+	struct kbroker_position at;
+	int32_t p;
+	int fd;
+
+	for (p = 0; p < saved->topic.partitions; p++) {
+		const struct kb_saved_partition *part = &saved->parts[p];
+
+		if (ends[p] <= 0)
+			continue;
+		fd = kb_source_open(root, &saved->topic, p);
+		if (fd < 0 || kb_source_position(fd, &at) || at.high_watermark < part->end ||
+		    (part->last_batch >= at.log_start &&
+		     kb_source_is_replaced(fd, part, part->end, buffer)))
+			ends[p] = -1;
+		if (fd >= 0)
+			close(fd);
+	}
+}
+
 static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *topic,
 		  const int64_t *ends)
 {
@@ -60,10 +85,12 @@ static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *to
 	return ret;
 }
 
-int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_manifest *manifest,
+int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving *saving,
 		      const struct kb_added *added)
 {
 	char *group = kb_asprintf(KB_HOLD_BACKUP "%s", hold);
+	const struct kb_manifest *manifest = &saving->manifest;
+	struct kb_buffer buffer = { 0 };
 	struct kb_catalog catalog;
 	int ret = kb_catalog_load(nl, &catalog);
 	bool any = false;
@@ -72,6 +99,7 @@ int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_manife
 	for (i = 0; i < manifest->count && ret == KB_OK; i++) {
 		if (!is_waiting(&manifest->topics[i].topic, &catalog, group))
 			continue;
+		drop_outdated(saving->root, &manifest->topics[i], added->ends[i], &buffer);
 		ret = commit(nl, group, &manifest->topics[i].topic, added->ends[i]);
 		any = true;
 	}
@@ -79,6 +107,7 @@ int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_manife
 		kb_remark("no topic waits for this backup: none has %s in %s", group,
 			  KB_CONFIG_HOLD_GROUPS);
 	kb_catalog_free(&catalog);
+	free(buffer.data);
 	free(group);
 	return ret;
 }

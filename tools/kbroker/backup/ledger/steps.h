@@ -23,7 +23,7 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 /** kb_ledger_check_hold() - refuse a new --hold for which another history has released records */
 int kb_ledger_check_hold(struct kb_nl *nl, const char *hold);
 /** kb_ledger_release() - commit the ends in @added for the topics that wait for @hold */
-int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_manifest *manifest,
+int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving *saving,
 		      const struct kb_added *added);
 
 /* prune.c */

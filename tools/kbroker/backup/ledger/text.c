@@ -80,6 +80,7 @@ char *kb_ledger_print(const struct kb_ledger *ledger, size_t *len)
 	if (!out)
 		abort();
 	put_number(head, "generation", ledger->generation);
+	put_number(head, "home", ledger->home);
 	put_number(head, "span", ledger->span_ms);
 	put_number(head, "clock", ledger->clock_ms);
 	put_number(head, "ticked", ledger->ticked_ms);
@@ -127,6 +128,7 @@ static int take_head(struct kb_ledger *ledger, const json_t *line)
 	ledger->hold = hold ? kb_strdup(hold) : NULL;
 	if (json_object_update(ledger->backups, json_object_get(line, "backups")) ||
 	    !number(line, "generation", 1, NUMBER_MAX, &ledger->loaded) ||
+	    !number(line, "home", 0, NUMBER_MAX, &ledger->home) ||
 	    !number(line, "span", KB_SPAN_MS_MIN, KB_SPAN_MS_MAX, &ledger->span_ms) ||
 	    !number(line, "clock", -NUMBER_MAX, NUMBER_MAX, &ledger->clock_ms) ||
 	    !number(line, "ticked", 0, NUMBER_MAX, &ledger->ticked_ms) ||

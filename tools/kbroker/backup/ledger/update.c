@@ -11,6 +11,7 @@
 
 #include "backup/ledger/steps.h"
 #include "device.h"
+#include "hold.h"
 
 #define ROUNDS_MAX	16
 
@@ -49,6 +50,8 @@ int kb_ledger_check_options(void)
 	const char *hold = kb_opt_get("hold");
 	int64_t span_ms;
 
+	if (hold && !strncmp(hold, KB_HOLD_BACKUP, strlen(KB_HOLD_BACKUP)))
+		return kb_usage("--hold: give the name without '" KB_HOLD_BACKUP "'");
 	if (hold && (strlen(hold) > KB_HOLD_NAME_MAX || kb_topic_name_problem(hold)))
 		return kb_usage("--hold: a name has up to %d letters, digits, '.', '_' and '-'",
 				KB_HOLD_NAME_MAX);
@@ -64,6 +67,20 @@ static int save(struct updating *u)
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
+static int64_t home_of(const struct kb_store *place)
+{
+	char *path = realpath(place->location, NULL) ?: kb_strdup(place->location);
+	uint8_t digest[KB_DIGEST_LEN];
+	size_t len = strlen(path), i;
+	int64_t home = 0;
+
+	kb_digest(path, len - (path[len - 1] == '/'), digest);
+	for (i = 0; i < 6; i++)
+		home = home << 8 | digest[i];
+	free(path);
+	return home;
+}
+
 static int apply_options(struct updating *u)
 {
 	const char *hold = kb_opt_get("hold");
@@ -76,6 +93,8 @@ static int apply_options(struct updating *u)
 		ledger->hold = kb_strdup(hold);
 		u->changed = true;
 	}
+	if (hold)
+		ledger->home = home_of(ledger->place);
 	if (u->span_ms > ledger->span_ms) {
 		ledger->span_ms = u->span_ms;
 		u->changed = true;
@@ -158,7 +177,10 @@ static int finish(struct updating *u)
 	if (u->span_ms && u->span_ms < u->ledger.span_ms)
 		kb_warn("the place keeps its history for %s; only a prune shortens that",
 			kb_human_span(u->ledger.span_ms, span));
-	if (u->ledger.hold && kb_ledger_release(u->nl, u->ledger.hold, own, &u->added))
+	if (u->ledger.hold && u->ledger.home != home_of(u->ledger.place))
+		kb_warn("the place was moved or copied, so it releases nothing without '--hold %s'",
+			u->ledger.hold);
+	else if (u->ledger.hold && kb_ledger_release(u->nl, u->ledger.hold, u->saving, &u->added))
 		return KB_REFUSED;
 	if (u->added.lost)
 		return kb_fail(EBADMSG, "the next backup writes these records again",
