@@ -149,10 +149,21 @@ def holds():
     stays("and does not release the new ones at their offsets")
 
 
+def verifies():
+    place = Place("alone")
+    topic("alone")
+    add("alone", ["r0"])
+    place.save(*YEAR)
+    kbroker("backup", "prune", place.path, "--backup", "1")
+    ends_with("a history without backups is verified", 0, ("backup", "verify", place.path),
+              "history: whole, 1 object")
+
+
 def main():
     older_ledger("pruned", False)
     older_ledger("saved", True)
     full_place()
+    verifies()
     repaired()
     holds()
     shutil.rmtree(PLACE)

@@ -199,7 +199,7 @@ static int stop_at_kept(void *arg, const char *key, uint64_t size, int64_t modif
 	return stop_at_object(arg, key + strlen(KB_KEY_HISTORY), size, modified_ms);
 }
 
-static bool has_history(struct kb_store *store)
+bool kb_store_has_history(struct kb_store *store)
 {
 	return store->ops->list(store, KB_KEY_HISTORY KB_KEY_RECORDS, stop_at_kept, NULL) > 0;
 }
@@ -209,7 +209,7 @@ static bool has_enough(const struct kb_archive *archive, enum kb_archive_need ne
 	struct kb_store *store = archive->store;
 
 	return archive->count || need < KB_NEEDS_OBJECT ||
-	       (need == KB_NEEDS_OBJECT && has_history(store)) ||
+	       (need == KB_NEEDS_OBJECT && kb_store_has_history(store)) ||
 	       (need == KB_NEEDS_OBJECT && store->ops->list(store, KB_KEY_RECORDS, stop_at_object, NULL) > 0);
 }
 

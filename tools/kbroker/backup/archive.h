@@ -41,6 +41,7 @@ enum kb_archive_need {
 int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_archive *archive);
 /** kb_archive_refresh() - reload the list of backups */
 int kb_archive_refresh(struct kb_archive *archive);
+bool kb_store_has_history(struct kb_store *store);
 void kb_archive_close(struct kb_archive *archive);
 /** kb_archive_find() - set *@index to the backup whose id, or the number at the start of its id, is @text */
 int kb_archive_find(const struct kb_archive *archive, const char *text, size_t *index);

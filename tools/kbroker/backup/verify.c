@@ -266,8 +266,13 @@ static int verify(struct verifying *v)
 	size_t index = v->archive.count - 1;
 	int err;
 
+	if (!v->archive.count && !id && kb_store_has_history(v->archive.store)) {
+		kb_remark("the place has no backup, only a history");
+		return check_backups(v, 0, 0);
+	}
 	if (!v->archive.count)
-		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", v->archive.store->location);
+		return kb_fail(ENOENT, NULL, "there is no backup in %s",
+			       v->archive.store->location);
 	if (id && kb_archive_find(&v->archive, id, &index))
 		return KB_REFUSED;
 	if (!id)
@@ -288,7 +293,7 @@ int kb_backup_verify(int argc, char **argv)
 	(void)argc;
 	kb_signals_catch();
 	ret = kb_workers_jobs(&v.jobs) ?: kb_opt_percent("share", &v.share) ?:
-	      kb_archive_open(argv[0], KB_NEEDS_BACKUP, &v.archive);
+	      kb_archive_open(argv[0], KB_NEEDS_OBJECT, &v.archive);
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_lock_take(v.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&v.archive);
