@@ -157,6 +157,19 @@ def verifies():
     kbroker("backup", "prune", place.path, "--backup", "1")
     ends_with("a history without backups is verified", 0, ("backup", "verify", place.path),
               "history: whole, 1 object")
+    for number in range(1, 4):
+        add("alone", [f"r{number}"])
+        place.save()
+    trim("alone", 4)
+    for path in place.files():
+        flip(path)
+    said = ""
+    for _ in range(3):
+        add("alone", numbered(0, 12))
+        place.save()
+        said += call("backup", "verify", place.path, "--share", "33%").stderr
+    equal("the shares of a growing history have each object once",
+          [said.count(f"history lacks offsets {n} to {n} ") for n in range(4)], [1] * 4)
 
 
 def main():

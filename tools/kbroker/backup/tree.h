@@ -55,4 +55,17 @@ int kb_trees_visit(struct kb_store *store, const struct kb_saved_topic *topics, 
 /** kb_topic_unfold() - kb_tree_unfold() for each partition; KB_OK or KB_REFUSED (reported) */
 int kb_topic_unfold(struct kb_store *store, const struct kb_saved_topic *saved, int jobs);
 
+/**
+ * kb_run_is_due() - does the verify with the number @turn check @run, if it takes one of @shares?
+ *
+ * The checksum decides, so that a run keeps its turn while others come and go. A list of objects
+ * has one turn for all of them, and higher lists are always opened.
+ */
+static inline bool kb_run_is_due(const struct kb_run *run, uint64_t shares, uint64_t turn)
+{
+	uint32_t hash = run->digest[0] << 16 | run->digest[1] << 8 | run->digest[2];
+
+	return run->level > 1 || hash % shares == turn % shares;
+}
+
 #endif /* KBROKER_TOOL_BACKUP_TREE_H */

@@ -38,9 +38,6 @@ struct object {
  * @share: --share as a fraction, or 0
  * @workers: the threads
  * @manifest: the backup that is being checked
- * @position: bytes of its objects before the run that is looked at
- * @from: the objects that begin at this position or later are checked
- * @to: if they begin before this one
  * @list: the objects to check
  * @count: entries in @list
  * @next: the first that no thread has taken
@@ -56,9 +53,6 @@ struct verifying {
 	double share;
 	struct kb_workers workers;
 	struct kb_manifest manifest;
-	uint64_t position;
-	uint64_t from;
-	uint64_t to;
 	struct object *list;
 	size_t count;
 	atomic_size_t next;
@@ -79,33 +73,34 @@ static void add_object(struct verifying *v, const struct object *object)
 }
 
 /* Returns 0 or an error of the store. */
-static int collect(struct verifying *v, const struct kb_tree *tree, const struct kb_saved_partition *part)
+static int collect(struct verifying *v, const struct kb_tree *tree,
+		   const struct kb_saved_partition *part, uint64_t shares)
 {
 	struct kb_saved_partition inner;
 	char key[KB_KEY_SIZE];
 	int err = 0;
 	size_t i;
 
-	for (i = 0; i < part->count && !err && v->position < v->to; i++) {
+	for (i = 0; i < part->count && !err; i++) {
 		struct object object = { *tree, part->runs[i] };
-		uint64_t after = v->position + kb_run_size(&object.run);
 
+		if (!kb_run_is_due(&object.run, shares, atoll(v->manifest.id)))
+			continue;
 		object.stored = kb_inventory_find(&v->inventory,
 						  kb_run_key(tree->saved, tree->index, &object.run, key));
 		if (!object.run.level) {
-			if (v->position >= v->from)
-				add_object(v, &object);
+			add_object(v, &object);
 		} else if (object.stored && object.stored->mark == WHOLE) {
 			v->objects += object.run.objects;
-		} else if (after > v->from) {
+		} else {
 			err = kb_tree_read(tree, &object.run, &inner);
 			object.opened = !err;
 			add_object(v, &object);
-			err = kb_interrupted() ? -EINTR : !err ? collect(v, tree, &inner) :
+			err = kb_interrupted() ? -EINTR :
+			      !err ? collect(v, tree, &inner, object.run.level > 1 ? shares : 1) :
 			      kb_run_is_lost(tree->store, err) ? 0 : err;
 			free(inner.runs);
 		}
-		v->position = after;
 	}
 	return err;
 }
@@ -173,31 +168,19 @@ static void work(void *arg)
 	free(buffer.data);
 }
 
-/* The backup's number chooses the share. */
-static void choose_range(struct verifying *v)
-{
-	uint64_t shares = v->share ? (uint64_t)(1 / v->share + 0.5) : 1, turn = atoll(v->manifest.id) % shares;
-	int64_t records, bytes;
-
-	kb_manifest_sum(&v->manifest, &records, &bytes);
-	v->position = 0;
-	v->from = (bytes / shares + 1) * turn;
-	v->to = turn + 1 < shares ? v->from + bytes / shares + 1 : UINT64_MAX;
-}
-
 static int check_objects(struct verifying *v)
 {
 	struct kb_tree tree = { v->archive.store, v->manifest.topics };
+	uint64_t shares = v->share ? 1 / v->share + 0.5 : 1;
 	int err = 0, ret;
 	size_t i;
 
 	v->workers = (struct kb_workers)KB_WORKERS_INIT;
 	v->count = 0;
 	v->next = 0;
-	choose_range(v);
 	for (i = 0; i < v->manifest.count; i++, tree.saved++)
 		for (tree.index = 0; tree.index < tree.saved->topic.partitions && !err; tree.index++)
-			err = collect(v, &tree, &tree.saved->parts[tree.index]);
+			err = collect(v, &tree, &tree.saved->parts[tree.index], shares);
 	ret = err ? kb_archive_refuse(err) : kb_workers_run(&v->workers, v->jobs, "verify", work, v);
 	for (i = 0; i < v->count && !v->faults; i++)
 		if (v->list[i].opened && v->list[i].stored)

@@ -236,7 +236,8 @@ static int open_list(struct kb_cursor *cursor, const struct kb_run *list)
 	return err;
 }
 
-int kb_cursor_find_time(struct kb_cursor *cursor, int64_t offset, int64_t ms, struct kb_run *run)
+static int descend(struct kb_cursor *cursor, int64_t offset, int64_t ms, uint8_t level,
+		   struct kb_run *run)
 {
 	const struct kb_saved_partition *part = cursor->part;
 	int err = kb_interrupted() ? -EINTR : 0;
@@ -245,12 +246,22 @@ int kb_cursor_find_time(struct kb_cursor *cursor, int64_t offset, int64_t ms, st
 	*run = (struct kb_run) { 0 };
 	while (!err && (i = kb_partition_find_run(part, offset)) < part->count) {
 		*run = part->runs[i];
-		if (!run->level || run->newest < ms)
+		if (run->level <= level || run->newest < ms)
 			break;
 		err = open_list(cursor, run);
 		part = &cursor->runs[run->level - 1];
 	}
 	return err;
+}
+
+int kb_cursor_find_time(struct kb_cursor *cursor, int64_t offset, int64_t ms, struct kb_run *run)
+{
+	return descend(cursor, offset, ms, 0, run);
+}
+
+int kb_cursor_find_list(struct kb_cursor *cursor, int64_t offset, struct kb_run *run)
+{
+	return descend(cursor, offset, INT64_MIN, 1, run);
 }
 
 int kb_cursor_find(struct kb_cursor *cursor, int64_t offset, struct kb_run *run)

@@ -97,6 +97,8 @@ struct kb_cursor {
 int kb_cursor_find(struct kb_cursor *cursor, int64_t offset, struct kb_run *run);
 /** kb_cursor_find_time() - the same, but stop at a list whose records are all older than @ms */
 int kb_cursor_find_time(struct kb_cursor *cursor, int64_t offset, int64_t ms, struct kb_run *run);
+/** kb_cursor_find_list() - the same, but stop at a list of objects */
+int kb_cursor_find_list(struct kb_cursor *cursor, int64_t offset, struct kb_run *run);
 void kb_cursor_release(struct kb_cursor *cursor);
 
 /** kb_tree_read_object() - kb_run_read() for an object of @tree */

@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "backup/ledger/steps.h"
 #include "backup/workers.h"
@@ -13,7 +12,7 @@
  * @workers: the threads
  * @ledger: the history
  * @inventory: its objects with --quick, else empty
- * @shares: the offsets of each extent are divided into this many shares
+ * @shares: the objects are divided into this many shares
  * @next: the first extent that no thread has taken
  * @objects: how many were checked
  * @faults: how many of them are missing or damaged
@@ -69,20 +68,19 @@ static int check_object(struct verifying *v, const struct kb_extent *extent,
 static int check_extent(struct verifying *v, const struct kb_extent *extent,
 			struct kb_buffer *buffer)
 {
-	const struct kb_saved_partition *part = &extent->part;
-	uint64_t length = (part->end - part->start) / v->shares + 1;
-	uint64_t from = part->start + length * (v->ledger.serial % v->shares), first;
-	struct kb_run run = { .end = MIN(from, (uint64_t)part->end) };
+	struct kb_run run = { .end = extent->part.start }, unit;
 	struct kb_cursor cursor = KB_CURSOR_OF(extent);
 	int err = 0;
 
 	while (!err && kb_workers_go_on(&v->workers)) {
-		err = kb_cursor_find(&cursor, run.end, &run);
-		first = MAX(run.first, part->start);
-		if (err || !run.bytes || first >= from + length)
+		err = kb_cursor_find_list(&cursor, run.end, &unit);
+		if (err || !unit.bytes)
 			break;
-		if (first >= from)
-			err = check_object(v, extent, &run, buffer);
+		if (kb_run_is_due(&unit, v->shares, v->ledger.serial))
+			err = kb_cursor_find(&cursor, run.end, &run) ?:
+			      check_object(v, extent, &run, buffer);
+		else
+			run = unit;
 	}
 	if (cursor.rebuilt)
 		kb_workers_say(&v->workers,
