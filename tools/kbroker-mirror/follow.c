@@ -278,12 +278,19 @@ static void take_survey(struct run *run, const struct kb_source_survey *survey)
 	run->follow.wants_configs = false;
 }
 
+static void write_notes(struct kb_follow *follow)
+{
+	kb_notes_verify(&follow->notes);
+	kb_notes_save(&follow->notes);
+	kb_notes_verify(&follow->kept);
+	kb_notes_save(&follow->kept);
+}
+
 static void save_notes(struct run *run)
 {
 	if (!run->follow.notes_due && kb_mono_ms() - run->saved_ms < NOTES_MS)
 		return;
-	kb_notes_verify(&run->follow.notes);
-	kb_notes_save(&run->follow.notes);
+	write_notes(&run->follow);
 	run->follow.notes_due = false;
 	run->saved_ms = kb_mono_ms();
 }
@@ -357,8 +364,7 @@ static void finish(struct run *run)
 	kb_follow_topics(follow, &(struct kb_source_survey) { 0 });
 	for (i = 0; i < follow->count; i++)
 		has_work |= !follow->topics[i]->promoted && memcmp(follow->topics[i]->id, (uint8_t[16]) { 0 }, 16);
-	kb_notes_verify(&follow->notes);
-	kb_notes_save(&follow->notes);
+	write_notes(follow);
 	publish(run);
 	kb_mirror_status_close(run->publisher, !has_work);
 }
@@ -396,6 +402,7 @@ int kb_follow_run(const struct kb_mirror *mirror)
 	if (!run.follow.fetcher || become_mirror(&run) || start_surveying(&run))
 		kb_client_exit(KB_REFUSED);
 	kb_notes_load(&run.follow.notes, mirror->name, KB_NOTES_TOPICS);
+	kb_notes_load(&run.follow.kept, mirror->name, KB_NOTES_KEPT);
 	publish(&run);
 	keep_copying(&run);
 	finish(&run);

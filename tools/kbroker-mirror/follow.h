@@ -187,6 +187,7 @@ struct kb_follow_topic {
  * @root: directory of the devices
  * @cluster_id: of the source
  * @notes: state saved for restarts: which topics this mirror has owned, and numbers for each partition (notes.h)
+ * @kept: a second copy of the notes that protect records
  * @notes_due: @notes must be saved at once
  * @wants_configs: a topic needs the next query of the source to include configs
  * @topics: sorted by name
@@ -206,6 +207,7 @@ struct kb_follow {
 	char *root;
 	char cluster_id[KB_CLUSTER_ID_SIZE];
 	struct kb_notes notes;
+	struct kb_notes kept;
 	bool notes_due;
 	bool wants_configs;
 	struct kb_follow_topic **topics;
@@ -244,6 +246,8 @@ int64_t kb_part_noted(const struct kb_follow_part *part, const char *word);
 void kb_part_halt(struct kb_follow_part *part);
 /** kb_part_fail() - close the local partition after the error @err; a lasting error appears in the mirror's status */
 void kb_part_fail(struct kb_follow_part *part, int err);
+/** kb_part_set_kept() - set @part->kept, and both notes of it */
+void kb_part_set_kept(struct kb_follow_part *part, int64_t offset);
 struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_topic *topic, int32_t index);
 void kb_part_free(struct kb_follow_part *part);
 /**

@@ -61,8 +61,7 @@ static void keep_before(struct kb_follow_part *part, int64_t offset)
 {
 	const char *name = part->topic->name;
 
-	part->kept = offset;
-	kb_part_note(part, KB_NOTE_KEPT, offset);
+	kb_part_set_kept(part, offset);
 	kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
 		" and its configs, because the source has none of these records to compare; "
 		"'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64
@@ -93,8 +92,7 @@ bool kb_part_keeps_records(struct kb_follow_part *part)
 		return false;
 	if (kb_local_has_record(part->follow->root, part->topic->name, part->index, part->kept))
 		return true;
-	part->kept = -1;
-	kb_part_note(part, KB_NOTE_KEPT, -1);
+	kb_part_set_kept(part, -1);
 	return false;
 }
 

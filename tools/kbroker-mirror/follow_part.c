@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include "follow.h"
 #include "kbroker.h"
@@ -68,6 +69,19 @@ int64_t kb_part_noted(const struct kb_follow_part *part, const char *word)
 	return kb_notes_get(&part->follow->notes, kb_notes_key(part->topic->id, part->index, word));
 }
 
+static uint64_t kept_key(const struct kb_follow_part *part)
+{
+	return kb_notes_key(part->topic->id, part->index, KB_NOTE_KEPT);
+}
+
+void kb_part_set_kept(struct kb_follow_part *part, int64_t offset)
+{
+	part->kept = offset;
+	kb_part_note(part, KB_NOTE_KEPT, offset);
+	if (kb_notes_get(&part->follow->kept, kept_key(part)) != offset)
+		kb_notes_put(&part->follow->kept, kept_key(part), offset);
+}
+
 struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_topic *topic, int32_t index)
 {
 	struct kb_follow_part *part = kb_alloc(sizeof(*part));
@@ -79,7 +93,8 @@ struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_to
 	};
 	part->first_copy = kb_part_noted(part, KB_NOTE_FIRST) > 0;
 	part->doubted = kb_part_noted(part, KB_NOTE_DOUBTED) > 0;
-	part->kept = kb_part_noted(part, KB_NOTE_KEPT);
+	kb_part_set_kept(part, MAX(kb_part_noted(part, KB_NOTE_KEPT),
+				   kb_notes_get(&follow->kept, kept_key(part))));
 	if (kb_part_noted(part, KB_NOTE_LOST) > 0) {
 		part->lost = kb_part_noted(part, KB_NOTE_LOST);
 		part->lost_ms = kb_part_noted(part, KB_NOTE_LOST_MS);

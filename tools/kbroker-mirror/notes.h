@@ -25,6 +25,9 @@
 /* This key records that the local partition has never caught up with the source. */
 #define KB_NOTE_FIRST		"first"
 
+/* This file repeats KB_NOTE_KEPT, whose loss would cost records. */
+#define KB_NOTES_KEPT		"kept"
+
 /* "promote" writes this file. KB_NOTE_END stores the end of the source's partition at the promotion. */
 #define KB_NOTES_PROMOTED	"promoted"
 #define KB_NOTE_END		"end"

@@ -133,6 +133,7 @@ FOLLOWER = [
     Kind("source", r"state/kbroker/copy\.source", operator=True),
     Kind("topics", r"state/kbroker/copy\.topics"),
     Kind("groups", r"state/kbroker/copy\.groups"),
+    Kind("kept", r"state/kbroker/copy\.kept"),
     Kind("promoted", r"state/kbroker/copy\.promoted"),
     Kind("lock", r"(state|run)/kbroker/copy\.lock"),
     Kind("status", r"run/kbroker/copy\.json"),

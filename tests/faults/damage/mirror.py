@@ -98,7 +98,10 @@ class Mirror(Site):
         self.write()
         good(self.ledger.commit(self.source))
         self.start()
-        wait_for(self.has_newest, 2 * PATIENCE)
+        if not comes_true(self.has_newest, 2 * PATIENCE):
+            self.command("mirror", "list", "--partitions")
+            self.note(self.said())
+            raise RuntimeError("the mirror does not copy")
 
     def goes_on(self):
         """Does the mirror copy new records? It may refuse, if it says why."""

@@ -38,6 +38,7 @@ def notes():
     mirror = start()
     wait_for(lambda: mirror.part("t").get("position") == 10)
     mirror.stop()
+    earlier = NOTES.read_bytes()
     there.write("t", range(10))
     there.run("partition", "delete-records", "t", "--offset", "15")
     mirror = start()
@@ -45,10 +46,15 @@ def notes():
     NOTES.unlink()
     mirror.stop()
     say(NOTES.exists(), "a running mirror writes its notes again")
+    NOTES.write_bytes(earlier)
+    mirror = start()
+    surveys()
+    mirror.stop()
+    equal("with earlier notes it keeps the records that only it has", here.ranges("t")[0][0], 0)
     for name, damage in (("changed", lambda text: text.replace(" 10\n", " 00\n")),
                          ("cut", lambda text: "".join(text.splitlines(True)[:2])),
                          ("emptied", lambda text: "")):
-        NOTES.touch()
+        NOTES.with_suffix(".kept").unlink()
         text = damage(NOTES.read_text(encoding="ascii"))
         NOTES.write_text(text, encoding="ascii")
         mirror = start()

@@ -204,7 +204,9 @@ static int remove_file(char *path, bool *found)
 
 static int cmd_delete(int argc, char **argv)
 {
-	static const char *const suffixes[] = { "conf", "groups", "lock", "positions", "promoted", "source", "topics" };
+	static const char *const suffixes[] = {
+		"conf", "groups", "kept", "lock", "positions", "promoted", "source", "topics",
+	};
 	struct kb_mirror_publisher *publisher;
 	int ret = kb_mirror_check_name(argv[0]), err;
 	struct kb_mirrors mirrors;
