@@ -193,15 +193,6 @@ static void take_entry(struct quotas *quotas, struct kbr_wire_reader *r)
 	free_entity(&entity);
 }
 
-static bool is_plain(const struct kb_source *source)
-{
-	char protocol[32] = "";
-	size_t size = sizeof(protocol);
-
-	rd_kafka_conf_get(rd_kafka_conf(kb_source_client(source)), "security.protocol", protocol, &size);
-	return !strcasecmp(protocol, "plaintext");
-}
-
 /* Returns why the source has not sent its quotas, or NULL. */
 static const char *ask(struct quotas *quotas)
 {
@@ -213,7 +204,7 @@ static const char *ask(struct quotas *quotas)
 	int32_t count;
 	int16_t code;
 
-	if (!is_plain(source))
+	if (!kb_client_is_plain(kb_source_client(source)))
 		return "librdkafka cannot ask for them over TLS or with a login";
 	if (!kb_source_broker(source, address.host, sizeof(address.host), &address.port))
 		return "the source does not answer";

@@ -403,6 +403,15 @@ rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 	return client;
 }
 
+bool kb_client_is_plain(rd_kafka_t *client)
+{
+	char protocol[32] = "";
+	size_t size = sizeof(protocol);
+
+	rd_kafka_conf_get(rd_kafka_conf(client), "security.protocol", protocol, &size);
+	return !strcasecmp(protocol, "plaintext");
+}
+
 void kb_client_cluster_id(rd_kafka_t *client, char id[KB_CLUSTER_ID_SIZE])
 {
 	char *found = rd_kafka_clusterid(client, 0);

@@ -65,6 +65,20 @@ struct kb_check {
 };
 
 /**
+ * struct kb_anchor - an earlier record that a partition compares, too; see follow_check.c
+ * @offset: its offset; -1 none
+ * @hash: its hash without the lowest bit
+ * @set_ms: when it was chosen, or the process began
+ * @fetching: the check is at this record
+ */
+struct kb_anchor {
+	int64_t offset;
+	int64_t hash;
+	int64_t set_ms;
+	bool fetching;
+};
+
+/**
  * struct kb_follow_part - a partition; times are those of kb_mono_ms() unless they say otherwise
  * @follow: its mirror
  * @topic: its topic
@@ -82,8 +96,10 @@ struct kb_check {
  * @needs_ms: fetching starts only after a survey from this time or later
  * @doubted: the source was shorter, differed or lacked the topic, and no record has been found equal since
  * @last: offset of the local record to compare, -1 none
+ * @newest: offset of the last record that was copied or compared
  * @last_hash: its hash
  * @check: the log comparison, which has passed if the state is KB_PART_FOLLOWING
+ * @anchor: the second record that it compares
  * @kept: the records before this offset could not be compared, so the mirror does not remove them; -1 none
  * @refused: the offset of a record that kbroker cannot store, -1 none
  * @waiting_ms: when it was last seen in KB_PART_FOLLOWING, or was made
@@ -117,8 +133,10 @@ struct kb_follow_part {
 	int64_t needs_ms;
 	bool doubted;
 	int64_t last;
+	int64_t newest;
 	uint64_t last_hash;
 	struct kb_check check;
+	struct kb_anchor anchor;
 	int64_t kept;
 	int64_t refused;
 	int64_t waiting_ms;
@@ -283,6 +301,9 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once);
 void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, unsigned int epoch);
 /** kb_part_check_again() - stop copying a partition, and restart its check at once */
 void kb_part_check_again(struct kb_follow_part *part);
+void kb_part_set_anchor(struct kb_follow_part *part, int64_t offset, uint64_t hash);
+/** kb_part_anchor_is_due() - has the time come to compare the anchor? */
+bool kb_part_anchor_is_due(const struct kb_follow_part *part);
 void kb_part_doubt(struct kb_follow_part *part, bool doubted);
 void kb_part_differs(struct kb_follow_part *part, int64_t offset);
 void kb_part_is_shorter(struct kb_follow_part *part, int64_t end);

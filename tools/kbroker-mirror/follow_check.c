@@ -4,6 +4,10 @@
  * and compares it. If compaction may have removed that record at the source, it steps back until both sides have a
  * record at one offset.
  *
+ * A new topic may have overtaken the mirror between two fetches, and then has the last record, too.
+ * So from time to time, and in any doubt, the check also fetches an earlier record: the anchor.
+ * Only when that is equal does the last record become the anchor.
+ *
  * Nothing that a survey reports removes local records before a check has passed that began after that survey. Records
  * that no check can reach, because the source has none of their offsets, are kept: its topic may be a new one. They go
  * only if the mirror has watched the source remove them.
@@ -23,6 +27,7 @@
 #define BACK_STEP	32
 /* A partition that a local group has stopped asks again after so long. */
 #define GROUP_MS	5000
+#define ANCHOR_MS	(5 * 60 * 1000)
 
 void kb_part_doubt(struct kb_follow_part *part, bool doubted)
 {
@@ -53,6 +58,44 @@ void kb_part_check_again(struct kb_follow_part *part)
 {
 	part->state = KB_PART_IDLE;
 	part->needs_ms = -1;
+}
+
+/* ---- the anchor ---- */
+
+/* An older anchor is as good, so these notes can wait for the next save. */
+void kb_part_set_anchor(struct kb_follow_part *part, int64_t offset, uint64_t hash)
+{
+	struct kb_notes *notes = &part->follow->notes;
+	const uint8_t *id = part->topic->id;
+
+	part->anchor = (struct kb_anchor) { offset, hash >> 1, kb_mono_ms() };
+	kb_notes_put(notes, kb_notes_key(id, part->index, KB_NOTE_ANCHOR), offset);
+	kb_notes_put(notes, kb_notes_key(id, part->index, KB_NOTE_ANCHOR_HASH), part->anchor.hash);
+}
+
+static bool has_anchor(const struct kb_follow_part *part)
+{
+	return part->anchor.offset >= MAX(part->source.start, 0) &&
+	       part->anchor.offset < part->newest;
+}
+
+bool kb_part_anchor_is_due(const struct kb_follow_part *part)
+{
+	return has_anchor(part) &&
+	       (part->doubted || kb_mono_ms() - part->anchor.set_ms >= ANCHOR_MS);
+}
+
+static void compare_anchor(struct kb_follow_part *part, const struct kbr_record *rec)
+{
+	bool found = rec && rec->offset == part->anchor.offset;
+
+	if (found ? (int64_t)(kb_record_hash(rec) >> 1) != part->anchor.hash :
+		    !part->topic->compacted) {
+		kb_part_differs(part, part->anchor.offset);
+		return;
+	}
+	kb_part_set_anchor(part, part->last, part->last_hash);
+	kb_part_check_again(part);
 }
 
 /* ---- records that cannot be compared ---- */
@@ -223,7 +266,11 @@ static int prepare_check(struct kb_follow_part *part)
 	check->start = part->source.start;
 	check->matched = false;
 	check->from = part->last < 0 ? part->sink.end : MAX(part->last - check->back, common_start(part));
-	if (check->from >= part->last)
+	part->newest = part->last;
+	part->anchor.fetching &= has_anchor(part);
+	if (part->anchor.fetching)
+		check->from = part->anchor.offset;
+	if (part->anchor.fetching || check->from >= part->last)
 		return 0;
 	return kb_reader_open(&check->reader, part->follow->root, part->topic->name, part->index) ?:
 	       kb_reader_seek(&check->reader, check->from, part->last);
@@ -283,6 +330,13 @@ static void pass(struct kb_follow_part *part, unsigned int epoch)
 		kb_part_halt(part);
 		return;
 	}
+	if (kb_part_anchor_is_due(part)) {
+		part->anchor.fetching = true;
+		kb_part_check_again(part);
+		return;
+	}
+	if (!has_anchor(part))
+		kb_part_set_anchor(part, part->last, part->last_hash);
 	part->state = KB_PART_FOLLOWING;
 	kb_part_doubt(part, false);
 	part->watched = true;
@@ -315,6 +369,8 @@ void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, un
 
 	if (part->last < 0) {
 		pass(part, epoch);
+	} else if (part->anchor.fetching) {
+		compare_anchor(part, rec);
 	} else if (rec && rec->offset < part->last) {
 		compare_earlier(part, rec);
 	} else if (found ? kb_record_hash(rec) != part->last_hash : part->doubted || !part->topic->compacted) {

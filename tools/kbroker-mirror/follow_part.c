@@ -91,6 +91,9 @@ struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_to
 		.survey_ms = -1, .last = -1, .refused = -1, .waiting_ms = kb_mono_ms(), .position = -1, .timestamp = -1,
 		.goal = -1,
 	};
+	part->anchor.hash = kb_part_noted(part, KB_NOTE_ANCHOR_HASH);
+	part->anchor.offset = part->anchor.hash < 0 ? -1 : kb_part_noted(part, KB_NOTE_ANCHOR);
+	part->anchor.set_ms = kb_mono_ms();
 	part->first_copy = kb_part_noted(part, KB_NOTE_FIRST) > 0;
 	part->doubted = kb_part_noted(part, KB_NOTE_DOUBTED) > 0;
 	kb_part_set_kept(part, MAX(kb_part_noted(part, KB_NOTE_KEPT),
@@ -293,6 +296,9 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 		return;
 	}
 	part->timestamp = rec->timestamp;
+	part->newest = rec->offset;
+	if (part->anchor.offset < part->source.start)
+		kb_part_set_anchor(part, rec->offset, kb_record_hash(rec));
 	follow->records++;
 	follow->bytes += rec->key_len + rec->value_len + rec->headers_len;
 	/* Not before the record is added: the fetcher's position is behind it already. */
@@ -429,6 +435,8 @@ static void watch(struct kb_follow_part *part, const struct kb_source_survey *su
 void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,
 		    const struct kb_source_survey *survey, const struct kb_range *range)
 {
+	int64_t end_before = part->source.end;
+
 	watch(part, survey, range);
 	if (!range) {
 		kb_part_halt(part);
@@ -456,6 +464,10 @@ void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow
 		reach_goal(part);
 		follow_start(nl, part);
 	}
+	/* A check drops the records that were fetched ahead, so it waits until few are. */
+	if (part->state == KB_PART_FOLLOWING && part->position >= end_before &&
+	    kb_part_anchor_is_due(part))
+		kb_part_check_again(part);
 	if (part->topic->tombstone_ms >= 0)
 		kb_notes_put(&follow->notes, kb_notes_key(part->topic->id, part->index, "whole"), part->whole_wall_ms);
 }

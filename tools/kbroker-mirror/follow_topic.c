@@ -194,6 +194,26 @@ static void add_parts(struct kb_follow *follow, struct kb_follow_topic *topic, i
 		topic->parts[topic->count] = kb_part_new(follow, topic, topic->count);
 }
 
+/* A restored topic has a new id too, so the records decide. */
+static void check_id(struct kb_follow *follow, struct kb_follow_topic *topic,
+		     const struct kb_topic *local, int64_t id)
+{
+	uint64_t key = kb_notes_key(local->id, -1, KB_NOTE_SOURCE_ID);
+	int64_t noted = kb_notes_get(&follow->notes, key);
+	int32_t i;
+
+	if (!id || id == noted)
+		return;
+	kb_follow_note(follow, key, id);
+	for (i = 0; noted >= 0 && i < local->partitions; i++) {
+		kb_follow_note(follow, kb_notes_key(local->id, i, KB_NOTE_DOUBTED), 1);
+		if (i < topic->count) {
+			kb_part_halt(topic->parts[i]);
+			kb_part_doubt(topic->parts[i], true);
+		}
+	}
+}
+
 static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic,
 			 struct kb_topic *local, const struct kb_source_survey *survey)
 {
@@ -210,6 +230,7 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 	if (!survey->answered || kb_mono_ms() < topic->retry_ms)
 		return;
 	if (source) {
+		check_id(follow, topic, local, source->id);
 		if (!topic->has_configs && !survey->has_configs) {
 			follow->wants_configs = true;
 			return;

@@ -24,6 +24,12 @@
 #include "mirror/status.h"
 #include "transfer/catalog.h"
 
+/** struct kb_forward_sample - the target's record before the offset @end has @hash; @end 0: none */
+struct kb_forward_sample {
+	int64_t end;
+	uint32_t hash;
+};
+
 /**
  * struct kb_forward_position - how far a partition has been forwarded
  * @offset: the next offset; -1 before the partition was first opened
@@ -35,6 +41,8 @@
  * @target_end: the target's partition ends at this offset or later, unless it has lost records
  * @mark_end: all records below this offset of the target's partition are older than @mark_ms; 0 unknown
  * @mark_ms: the timestamp that belongs to @mark_end
+ * @target_id: hash of the id of the target's topic; 0 unknown
+ * @sample: see forward_identity.c
  * @lost: offsets that were removed before they were forwarded
  * @lost_ms: when the most recent lost offsets were found missing
  */
@@ -48,6 +56,8 @@ struct kb_forward_position {
 	int64_t target_end;
 	int64_t mark_end;
 	int64_t mark_ms;
+	uint32_t target_id;
+	struct kb_forward_sample sample;
 	int64_t lost;
 	int64_t lost_ms;
 };
@@ -69,6 +79,10 @@ struct kb_forward_position {
  * @target_retention_ms: the age at which the target removes records; -1 never, or unknown
  * @has_answer: the target has shown its configs, or has refused to
  * @trusted: at the last check in this session, the target still had the records forwarded to it
+ * @target_id: hash of the id that the target has shown last; 0 unknown
+ * @identified: the last look at the target has checked the id or a sample
+ * @replaced: the target's topic is not the one that got the records
+ * @sample_ms: when a sample may be read again
  * @handle: librdkafka's topic in this session, or NULL
  * @stopped: why the target rejects the topic, or NULL
  * @retry_ms: when the target is asked about it again
@@ -92,6 +106,10 @@ struct kb_forward_topic {
 	int64_t target_retention_ms;
 	bool has_answer;
 	bool trusted;
+	uint32_t target_id;
+	bool identified;
+	bool replaced;
+	int64_t sample_ms;
 	rd_kafka_topic_t *handle;
 	char *stopped;
 	int64_t retry_ms;
@@ -123,6 +141,8 @@ struct kb_forward_topic {
  * @records: its records in the open transaction
  * @first_ms: timestamp of the first of them
  * @target_end: the end of its partition at the target is known to be at least this
+ * @delivered: a record that the target has stored, of the last transaction that had one
+ * @newest: the same of a committed one, since the position was read from the target
  * @shrunk: the target has stored one of its records below @target_end
  * @suspect_end: the target refused an unidentified record below this offset; smaller transactions isolate it
  * @suspect_max: the most records per transaction until @suspect_end is reached; 0 if no record was refused
@@ -152,6 +172,8 @@ struct kb_forward_part {
 	int64_t records;
 	int64_t first_ms;
 	int64_t target_end;
+	struct kb_forward_sample delivered;
+	struct kb_forward_sample newest;
 	bool shrunk;
 	int64_t suspect_end;
 	int64_t suspect_max;
@@ -232,7 +254,9 @@ struct kb_forward {
 static inline bool kb_forward_has_moved(const struct kb_forward_part *part)
 {
 	return part->records || part->sent.offset != part->done.offset || part->sent.last != part->done.last ||
-	       part->sent.mark_end != part->done.mark_end;
+	       part->sent.mark_end != part->done.mark_end ||
+	       part->sent.target_id != part->done.target_id ||
+	       part->sent.sample.end != part->done.sample.end;
 }
 
 /* Returns how many offsets the local log deleted before they were forwarded, and the forwarder has yet to skip. */
@@ -312,6 +336,7 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 bool kb_session_connect(struct kb_session *session);
 void kb_session_close(struct kb_session *session);
 bool kb_session_ping(struct kb_session *session);
+uint32_t kb_session_topic_id(struct kb_session *session, rd_kafka_topic_t *topic);
 bool kb_session_begin(struct kb_session *session);
 bool kb_session_commit(struct kb_session *session);
 bool kb_session_abort(struct kb_session *session);
@@ -323,6 +348,11 @@ bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, 
 /* forward_target.c: the topics at the target */
 bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topic);
 bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_message *record);
+
+/* forward_identity.c: whether a topic there is still the same */
+struct kb_forward_sample kb_forward_sample_of(const rd_kafka_message_t *message);
+void kb_target_identify(struct kb_session *session, struct kb_forward_topic *topic, int32_t found);
+bool kb_target_remember(struct kb_forward_topic *topic);
 
 /* forward_positions.c: the positions at the target */
 bool kb_positions_load(struct kb_session *session);

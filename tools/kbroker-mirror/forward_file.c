@@ -39,6 +39,9 @@ void kb_forward_position_from_json(struct kb_forward_position *position, const j
 	position->target_end = member(json, "target_end", 0, INT64_MAX);
 	position->mark_end = member(json, "mark_end", 0, INT64_MAX);
 	position->mark_ms = member(json, "mark_ms", 0, INT64_MAX);
+	position->target_id = (uint32_t)member(json, "id", 0, UINT32_MAX);
+	position->sample.end = member(json, "sample", 0, INT64_MAX);
+	position->sample.hash = (uint32_t)member(json, "hash", 0, UINT32_MAX);
 	position->lost = member(json, "lost", 0, INT64_MAX / 2);
 	position->lost_ms = member(json, "lost_ms", 0, INT64_MAX);
 }
@@ -54,6 +57,12 @@ json_t *kb_forward_position_json(const struct kb_forward_part *part, const struc
 	if (position->mark_end) {
 		json_object_set_new(json, "mark_end", json_integer(position->mark_end));
 		json_object_set_new(json, "mark_ms", json_integer(position->mark_ms));
+	}
+	if (position->target_id)
+		json_object_set_new(json, "id", json_integer(position->target_id));
+	if (position->sample.end) {
+		json_object_set_new(json, "sample", json_integer(position->sample.end));
+		json_object_set_new(json, "hash", json_integer(position->sample.hash));
 	}
 	if (position->lost) {
 		json_object_set_new(json, "lost", json_integer(position->lost));

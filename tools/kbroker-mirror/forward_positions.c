@@ -311,5 +311,6 @@ void kb_positions_resume(struct kb_session *session, struct kb_forward_part *par
 	if (part->done.offset < 0)
 		part->done.offset = first;
 	kb_forward_rewind(part);
+	part->newest.end = 0;
 	part->resumed = true;
 }

@@ -186,8 +186,10 @@ static bool take(void *arg, struct kb_forward_part *part, const struct kbroker_m
 						      part->topic->target, rd_kafka_err2str(err));
 		return false;
 	}
-	if (!part->records++)
+	if (!part->records++) {
 		part->first_ms = record->timestamp;
+		part->delivered.end = 0;
+	}
 	/* The target tells the offsets only after the position has been sent. */
 	if (part->target_end + part->records > part->sent.target_end)
 		part->sent.target_end = part->target_end + part->records;
@@ -288,6 +290,8 @@ static bool committed(struct link *link)
 			if (!part->done.target_end)
 				topic->retry_ms = clamp(topic->retry_ms, 0, kb_mono_ms() + MARK_MS);
 			kb_positions_committed(&link->session, part);
+			if (part->records)
+				part->newest = part->delivered;
 			part->records = 0;
 			/* kb_target_prepare() stops its topic. */
 			if (part->shrunk)

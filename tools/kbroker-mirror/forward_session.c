@@ -11,6 +11,7 @@
 
 #include "forward.h"
 #include "text.h"
+#include "topic_ids.h"
 
 /* The first wait for an answer, and the time between looks at a call that goes on */
 #define STEP_MS		1000
@@ -119,6 +120,8 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
 	if (!message->err && part && message->offset >= 0) {
 		part->shrunk |= message->offset < part->target_end;
 		part->target_end = message->offset + 1;
+		if (!part->delivered.end)
+			part->delivered = kb_forward_sample_of(message);
 	}
 	if (is_refusal(message->err) && !session->refusal) {
 		session->refusal = message->err;
@@ -235,6 +238,7 @@ void kb_session_close(struct kb_session *session)
 		topic->handle = NULL;
 		topic->retry_ms = 0;
 		topic->trusted = false;
+		topic->sample_ms = 0;
 		for (i = 0; i < topic->count; i++) {
 			kb_forward_rewind(topic->parts[i]);
 			topic->parts[i]->resumed = false;
@@ -282,6 +286,25 @@ bool kb_session_ping(struct kb_session *session)
 	if (metadata)
 		rd_kafka_metadata_destroy(metadata);
 	return metadata;
+}
+
+/** kb_session_topic_id() - a hash of the id of a topic at the target; 0 if that does not tell */
+uint32_t kb_session_topic_id(struct kb_session *session, rd_kafka_topic_t *topic)
+{
+	const char *name = rd_kafka_topic_name(topic);
+	const rd_kafka_metadata_t *metadata;
+	json_t *ids;
+	uint32_t id;
+
+	metadata = kb_client_is_plain(session->producer) ? ask(session, topic) : NULL;
+	if (!metadata)
+		return 0;
+	ids = json_pack("{si}", name, 0);
+	UNLOCKED(session, kb_topic_ids_ask(session->producer, metadata, ids));
+	id = (uint32_t)json_integer_value(json_object_get(ids, name));
+	json_decref(ids);
+	rd_kafka_metadata_destroy(metadata);
+	return id;
 }
 
 /* Hosted Kafkas limit many configs. So each further try to create a topic has fewer of them. */

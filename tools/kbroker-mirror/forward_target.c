@@ -108,6 +108,8 @@ static bool is_replaced(const struct kb_forward_part *part, int32_t found, const
 {
 	const struct kb_forward_position *done = &part->done;
 
+	if (part->topic->replaced && part->resumed && done->target_end)
+		return true;
 	return young && part->resumed && done->target >= 0 && done->target < found && young[done->target] >= 0 &&
 	       young[done->target] < done->mark_end;
 }
@@ -142,6 +144,7 @@ static bool commit_positions(struct kb_session *session, struct kb_forward_topic
 			continue;
 		kb_forward_rewind(part);
 		part->shrunk = false;
+		part->newest.end = 0;
 		kb_warn("the target has lost records of %s/%" PRId32 ", and gets all of them again", topic->name, i);
 	}
 	return true;
@@ -205,6 +208,7 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 		any = true;
 	}
 	topic->trusted = true;
+	topic->replaced = false;
 	/* The first records would make the target's logs look long enough, so the new positions go alone. */
 	return any ? commit_positions(session, topic) : move_marks(session, topic, found, ends, young);
 }
@@ -268,15 +272,21 @@ static bool look_up(struct kb_session *session, struct kb_forward_topic *topic, 
 	if (good && found) {
 		ends = kb_session_offsets(session, topic->target, found, RD_KAFKA_OFFSET_END);
 		young = ask_young(session, topic, found);
+		kb_target_identify(session, topic, found);
 	}
 	if (good && !*problem)
 		good = check_losses(session, topic, found, ends, young, problem);
-	if (good && !*problem && !found)
+	if (good && !*problem && !found) {
 		good = create(session, topic, &found, problem);
+		if (good && !*problem)
+			kb_target_identify(session, topic, found);
+	}
 	if (good && !*problem)
 		*problem = ask_retention(session, topic);
 	if (good && !*problem)
 		assign_partitions(topic, found, ends);
+	if (good && !*problem && kb_target_remember(topic))
+		good = commit_positions(session, topic);
 	free(young);
 	free(ends);
 	return good;

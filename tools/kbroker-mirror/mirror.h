@@ -31,6 +31,8 @@ rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *cons
 void kb_client_set(rd_kafka_conf_t *conf, const char *name, const char *value);
 /** kb_client_new() - rd_kafka_new() whose threads block all signals; it frees @conf. NULL (reported) if it fails */
 rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf);
+/** kb_client_is_plain() - does the client use neither TLS nor a login? */
+bool kb_client_is_plain(rd_kafka_t *client);
 /** kb_client_cluster_id() - the cluster id in the client's last metadata; empty if it has none */
 void kb_client_cluster_id(rd_kafka_t *client, char id[KB_CLUSTER_ID_SIZE]);
 /** kb_client_explain() - describe an error of the error callback for the user; the caller frees the text */

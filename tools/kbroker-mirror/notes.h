@@ -22,6 +22,11 @@
 /* These keys store how many offsets the source deleted before they were copied, and when that last happened. */
 #define KB_NOTE_LOST		"lost"
 #define KB_NOTE_LOST_MS		"lost-ms"
+/* This key stores a hash of the id of the source's topic. */
+#define KB_NOTE_SOURCE_ID	"source-id"
+/* These keys store the offset and the hash of the anchor (follow_check.c). */
+#define KB_NOTE_ANCHOR		"anchor"
+#define KB_NOTE_ANCHOR_HASH	"anchor-hash"
 /* This key records that the local partition has never caught up with the source. */
 #define KB_NOTE_FIRST		"first"
 

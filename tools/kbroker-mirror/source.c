@@ -6,12 +6,15 @@
 #include "device.h"
 #include "identity.h"
 #include "kbroker.h"
+#include "notes.h"
 #include "source.h"
+#include "topic_ids.h"
 #include "traffic.h"
 
 #define ASK_MS		20000
 /* While no broker is connected, a failure to connect is looked for so often. */
 #define CONNECT_MS	1000
+#define IDS_MS		30000
 #define GROUPS_AT_ONCE	32
 
 /**
@@ -23,6 +26,9 @@
  * @binds: see KB_SOURCE_BINDS
  * @cluster_id: that of the last survey
  * @bytes: its traffic
+ * @ids: the result of the last kb_topic_ids_ask()
+ * @ids_ms: when that was
+ * @starts: hash of the topics and the starts of their logs at that time
  */
 struct kb_source {
 	const struct kb_mirror *mirror;
@@ -32,6 +38,9 @@ struct kb_source {
 	bool binds;
 	char cluster_id[KB_CLUSTER_ID_SIZE];
 	atomic_int_least64_t bytes;
+	json_t *ids;
+	int64_t ids_ms;
+	uint64_t starts;
 };
 
 static void take_error(rd_kafka_t *client, int err, const char *reason, void *arg)
@@ -202,6 +211,33 @@ static void ask_ranges(struct kb_source *source, struct kb_source_survey *survey
 	rd_kafka_topic_partition_list_destroy(ends);
 }
 
+/* A later start removes local records, so it comes with an id that is not older. */
+static void ask_ids(struct kb_source *source, const struct rd_kafka_metadata *meta,
+		    struct kb_source_survey *survey)
+{
+	struct kb_source_topic *topic, *end = survey->topics + survey->count;
+	uint64_t starts = KB_HASH_INIT;
+	int32_t p;
+
+	for (topic = survey->topics; topic < end; topic++) {
+		starts = kb_hash(starts, topic->name, strlen(topic->name));
+		for (p = 0; p < topic->partitions; p++)
+			starts = kb_hash(starts, &topic->ranges[p].start, sizeof(int64_t));
+	}
+	if (starts != source->starts || survey->began_ms - source->ids_ms >= IDS_MS) {
+		json_decref(source->ids);
+		source->ids = json_object();
+		for (topic = survey->topics; topic < end; topic++)
+			json_object_set_new(source->ids, topic->name, json_integer(0));
+		kb_traffic_count(&source->bytes,
+				 kb_topic_ids_ask(source->client, meta, source->ids));
+		source->starts = starts;
+		source->ids_ms = survey->began_ms;
+	}
+	for (topic = survey->topics; topic < end; topic++)
+		topic->id = json_integer_value(json_object_get(source->ids, topic->name));
+}
+
 static bool is_refusal(rd_kafka_resp_err_t err)
 {
 	return err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
@@ -315,6 +351,8 @@ struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_co
 	take_topics(source->mirror, meta, survey);
 	for (i = 0; i < meta->broker_cnt; i++)
 		ask_ranges(source, survey, led_by(meta, survey, meta->brokers[i].id));
+	if (source->binds)
+		ask_ids(source, meta, survey);
 	rd_kafka_metadata_destroy(meta);
 	if (with_configs && survey->count)
 		ask_configs(source, survey);

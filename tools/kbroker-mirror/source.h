@@ -15,6 +15,7 @@ struct kb_range {
 /**
  * struct kb_source_topic - a topic of the source
  * @name: its name
+ * @id: hash of its id; 0 if that is unknown
  * @partitions: its partition count
  * @ranges: one for each partition
  * @configs: the effective ones; empty if they are unknown
@@ -23,6 +24,7 @@ struct kb_range {
  */
 struct kb_source_topic {
 	char *name;
+	int64_t id;
 	int32_t partitions;
 	struct kb_range *ranges;
 	struct kb_config_list configs;

@@ -15,6 +15,13 @@
 
 static atomic_int_least64_t unpaid;
 
+void kb_traffic_count(atomic_int_least64_t *own, size_t size)
+{
+	unpaid += size;
+	if (own)
+		*own += size;
+}
+
 static rd_kafka_resp_err_t on_request(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api,
 				      int16_t version, int32_t correlation, size_t size, void *arg)
 {
@@ -27,9 +34,7 @@ static rd_kafka_resp_err_t on_request(rd_kafka_t *client, int fd, const char *br
 	(void)api;
 	(void)version;
 	(void)correlation;
-	unpaid += size;
-	if (own)
-		*own += size;
+	kb_traffic_count(own, size);
 	return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 

@@ -17,5 +17,7 @@ int64_t kb_traffic_rate(const struct kb_mirror *mirror);
  * The sleep is limited, so that requests do not time out.
  */
 void kb_traffic_pay(int64_t rate);
+/** kb_traffic_count() - count bytes that have not gone through a watched client */
+void kb_traffic_count(atomic_int_least64_t *own, size_t size);
 
 #endif /* KBROKER_MIRROR_TRAFFIC_H */

@@ -4,6 +4,8 @@
 """A following mirror whose source loses topics and records, or becomes another cluster: it removes nothing that it
 cannot compare, it counts what it has missed, and a promotion refuses a copy that is not whole."""
 import os
+import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -65,6 +67,13 @@ def sees_configs(mirror, number):
     say(comes_true(lambda: here.config("plain", "segment.jitter.ms") == str(number)), "a new config is copied", mirror.log())
 
 
+def forget_ids():
+    """The notes become like those of 0.4.0, without hashes, so only records can be compared."""
+    path = pathlib.Path("/var/lib/kbroker-mirror/kbroker/old.topics")
+    notes = re.findall(r"^\w+ -?\d{1,13}\n", path.read_text(encoding="ascii"), re.M)
+    path.write_text("".join(notes), encoding="ascii")
+
+
 def accidents(mirror):
     purge("emptied", 10)
     say(has_all(mirror, *TABLES, *LOGS[1:], "sized", "swollen") and comes_true(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
@@ -92,6 +101,7 @@ def accidents(mirror):
     for topic in "overgrown", "emptied", "app-repartition":
         there.write(topic, range(10, 20))
         purge(topic, 15)
+    forget_ids()
     mirror.start()
 
     say(comes_true(lambda: "differs at offset 10" in mirror.stopped("rewritten")), "a compacted topic is compared further back", mirror.log())

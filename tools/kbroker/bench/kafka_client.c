@@ -17,9 +17,9 @@
 /* No reply overtakes another, so all requests can have this id. */
 #define CORRELATION_ID	1
 
-static int connect_to(const struct addrinfo *to)
+static int connect_to(const struct addrinfo *to, int send_s, int receive_s)
 {
-	struct timeval soon = { CONNECT_S }, later = { 2 * KB_KAFKA_TIMEOUT_MS / 1000 };
+	struct timeval soon = { send_s }, later = { receive_s };
 	int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1, err;
 
 	if (fd < 0)
@@ -33,20 +33,33 @@ static int connect_to(const struct addrinfo *to)
 	return -err;
 }
 
-int kb_kafka_connect(const struct kb_address *address, int *fd)
+/* Returns the error of getaddrinfo(), or 0 and a socket or a negative errno in @fd. */
+static int reach(const struct kb_address *address, int send_s, int receive_s, int *fd)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *list, *to;
-	char port[8], text[sizeof(address->host) + 8];
+	char port[8];
 	int ret;
 
 	snprintf(port, sizeof(port), "%u", address->port);
 	ret = getaddrinfo(address->host, port, &hints, &list);
 	if (ret)
-		return kb_fail(EHOSTUNREACH, NULL, "cannot resolve '%s': %s", address->host, gai_strerror(ret));
+		return ret;
 	for (ret = -1, to = list; to && ret < 0; to = to->ai_next)
-		while ((ret = connect_to(to)) == -EINTR)
+		while ((ret = connect_to(to, send_s, receive_s)) == -EINTR)
 			;
 	freeaddrinfo(list);
+	*fd = ret;
+	return 0;
+}
+
+int kb_kafka_connect(const struct kb_address *address, int *fd)
+{
+	int ret, unknown = reach(address, CONNECT_S, 2 * KB_KAFKA_TIMEOUT_MS / 1000, &ret);
+	char text[sizeof(address->host) + 8];
+
+	if (unknown)
+		return kb_fail(EHOSTUNREACH, NULL, "cannot resolve '%s': %s", address->host,
+			       gai_strerror(unknown));
 	if (ret < 0)
 		return kb_fail(ret, NULL, "cannot connect to %s: %s",
 			       kb_host_port(text, sizeof(text), address->host, address->port), strerror(-ret));
@@ -137,6 +150,24 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 		return kb_fail(err, "this command needs a listener without TLS and SASL",
 			       "%s does not answer in Kafka's protocol", text);
 	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));
+}
+
+uint8_t *kb_kafka_try(const struct kb_address *address, int seconds,
+		      struct kbr_wire_writer *request, struct kbr_wire_reader *body)
+{
+	uint8_t *reply = NULL;
+	int fd, err = 1;
+
+	kb_kafka_end(request);
+	if (!reach(address, seconds, seconds, &fd) && fd >= 0) {
+		err = exchange(fd, request, &reply, body);
+		close(fd);
+	}
+	kbr_wire_writer_free(request);
+	if (!err)
+		return reply;
+	free(reply);
+	return NULL;
 }
 
 void kb_kafka_put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t partition, int64_t offset, int32_t bytes)

@@ -47,6 +47,9 @@ size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *
  */
 int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *request, uint8_t **reply,
 		 struct kbr_wire_reader *body);
+/** kb_kafka_try() - the same without a message, and with waits of @seconds; returns the reply */
+uint8_t *kb_kafka_try(const struct kb_address *address, int seconds,
+		      struct kbr_wire_writer *request, struct kbr_wire_reader *body);
 
 /* Initialize @w with a Fetch of at most @bytes that does not wait. */
 void kb_kafka_put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t partition, int64_t offset, int32_t bytes);

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Asking for topic ids; see topic_ids.h. librdkafka 2.0 does not know them, so this file sends the
+ * request itself, which it can only without TLS and a login.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "bench/kafka_client.h"
+#include "notes.h"
+#include "topic_ids.h"
+
+/* The first version of Metadata with ids, from Kafka 2.8 */
+#define VERSION		10
+#define WAIT_S		3
+
+static const uint8_t no_id[16];
+
+static bool has_ids(const struct kb_address *address, size_t *bytes)
+{
+	struct kbr_wire_writer request;
+	struct kbr_wire_reader r;
+	bool found = false;
+	uint8_t *reply;
+	int32_t count;
+
+	kb_kafka_begin(&request, KBR_API_API_VERSIONS, 0);
+	*bytes += request.len;
+	reply = kb_kafka_try(address, WAIT_S, &request, &r);
+	if (!reply)
+		return false;
+	*bytes += kbr_wire_reader_left(&r);
+	kbr_get_s16(&r);
+	for (count = kbr_get_count(&r); count > 0; count--) {
+		int16_t key = kbr_get_s16(&r), min = kbr_get_s16(&r), max = kbr_get_s16(&r);
+
+		found |= key == KBR_API_METADATA && min <= VERSION && max >= VERSION;
+	}
+	free(reply);
+	return found;
+}
+
+static void put_request(struct kbr_wire_writer *w, json_t *ids)
+{
+	const char *name;
+	json_t *id;
+
+	kb_kafka_begin(w, KBR_API_METADATA, VERSION);
+	w->flexible = true;
+	kbr_put_tags(w);
+	kbr_put_count(w, json_object_size(ids));
+	json_object_foreach(ids, name, id) {
+		kbr_put_uuid(w, no_id);
+		kbr_put_string(w, name);
+		kbr_put_tags(w);
+	}
+	/* It creates no topic, and asks for no rights in the cluster or the topics. */
+	kbr_put_bool(w, false);
+	kbr_put_bool(w, false);
+	kbr_put_bool(w, false);
+	kbr_put_tags(w);
+}
+
+static void skip_numbers(struct kbr_wire_reader *r, int32_t count)
+{
+	while (count-- > 0)
+		kbr_get_s32(r);
+}
+
+static void take_topic(struct kbr_wire_reader *r, json_t *ids)
+{
+	int16_t code = kbr_get_s16(r);
+	struct kbr_str name = kbr_get_string(r);
+	int32_t count, list;
+	uint8_t id[16];
+	char *key;
+
+	kbr_get_uuid(r, id);
+	kbr_get_bool(r);
+	/* A partition has an error, its number, leader and epoch, and three lists of replicas. */
+	for (count = kbr_get_count(r); count > 0; count--) {
+		kbr_get_s16(r);
+		skip_numbers(r, 3);
+		for (list = 0; list < 3; list++)
+			skip_numbers(r, kbr_get_count(r));
+		kbr_get_tags(r);
+	}
+	kbr_get_s32(r);
+	kbr_get_tags(r);
+	if (r->bad || code || !memcmp(id, no_id, sizeof(id)))
+		return;
+	key = kb_asprintf("%.*s", (int)name.len, name.at);
+	json_integer_set(json_object_get(ids, key), kb_hash(KB_HASH_INIT, id, sizeof(id)) >> 1);
+	free(key);
+}
+
+static void take_response(struct kbr_wire_reader *r, const char *cluster_id, json_t *ids)
+{
+	struct kbr_str cluster;
+	int32_t count;
+
+	r->flexible = true;
+	kbr_get_tags(r);
+	kbr_get_s32(r);
+	/* A broker has an id, a host, a port and a rack. */
+	for (count = kbr_get_count(r); count > 0; count--) {
+		kbr_get_s32(r);
+		kbr_get_string(r);
+		kbr_get_s32(r);
+		kbr_get_nullable_string(r);
+		kbr_get_tags(r);
+	}
+	cluster = kbr_get_string(r);
+	if (r->bad || (size_t)cluster.len != strlen(cluster_id) ||
+	    memcmp(cluster.at, cluster_id, cluster.len))
+		return;
+	kbr_get_s32(r);
+	for (count = kbr_get_count(r); count > 0; count--)
+		take_topic(r, ids);
+}
+
+size_t kb_topic_ids_ask(rd_kafka_t *client, const rd_kafka_metadata_t *meta, json_t *ids)
+{
+	char cluster_id[KB_CLUSTER_ID_SIZE];
+	struct kbr_wire_writer request;
+	struct kbr_wire_reader body;
+	struct kb_address address;
+	int i = meta->broker_cnt - 1;
+	size_t bytes = 0;
+	uint8_t *reply;
+
+	if (i < 0 || !json_object_size(ids) || !kb_client_is_plain(client))
+		return 0;
+	while (i && meta->brokers[i].id != meta->orig_broker_id)
+		i--;
+	snprintf(address.host, sizeof(address.host), "%s", meta->brokers[i].host);
+	address.port = meta->brokers[i].port;
+	if (!has_ids(&address, &bytes))
+		return bytes;
+	put_request(&request, ids);
+	bytes += request.len;
+	reply = kb_kafka_try(&address, WAIT_S, &request, &body);
+	if (!reply)
+		return bytes;
+	bytes += kbr_wire_reader_left(&body);
+	kb_client_cluster_id(client, cluster_id);
+	take_response(&body, cluster_id, ids);
+	free(reply);
+	return bytes;
+}
