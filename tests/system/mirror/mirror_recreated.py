@@ -96,7 +96,8 @@ def main():
     config.write_text("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"
                       "sasl.username=mirror\nsasl.password=secret\n", encoding="ascii")
     pathlib.Path(WORK, "password").write_text("secret\n", encoding="ascii")
-    there.run("user", "add", "mirror", "--password-file", f"{WORK}/password")
+    there.run("user", "add", "mirror", "--password-file", f"{WORK}/password",
+              "--mechanism", "scram-sha-256")
     there.run("listener", "add", f"SASL_PLAINTEXT://{LOGIN}")
     following()
     following_without_ids("--client-config", str(config))
