@@ -131,6 +131,8 @@ def holds():
     topic("held", 1, *SHORT, f"{GROUPS}=__backup:far")
     topic("witness", 1, *SHORT, f"{GROUPS}=g")
     place.save(*YEAR, "--hold", "far")
+    ends_with("a mistyped hold does not replace it", 1, place.backup(*YEAR, "--hold", "Far"),
+              "already has the hold far")
     restart(DIR, f"{PLACE}/broker")
     age("held", 2, 2)
     replace(place.path, f"{PLACE}/copy")
@@ -170,6 +172,12 @@ def verifies():
         said += call("backup", "verify", place.path, "--share", "33%").stderr
     equal("the shares of a growing history have each object once",
           [said.count(f"history lacks offsets {n} to {n} ") for n in range(4)], [1] * 4)
+    shutil.rmtree(f"{place.path}/_history")
+    for verb in ("verify",), ("prune",), ():
+        ends_with(f"{' '.join(('backup', *verb))} misses a history that is gone", 1,
+                  ("backup", *verb, place.path), "missing or empty")
+    place.prune("--keep-history", "none")
+    ends_with("until that is accepted", 0, place.backup())
 
 
 def main():

@@ -25,8 +25,8 @@ def type_(line):
 
 
 def story(proxy):
-    alter, backup, listing, year, day = re.findall(r"^  (kbroker .*)",
-                                                   PAGE.read_text().replace("\\\n", ""), re.M)
+    alter, backup, shorten, listing, year, day = re.findall(
+        r"^  (kbroker .*)", PAGE.read_text().replace("\\\n", ""), re.M)
     path, puts = topic("orders", 1, f"{GROUPS}=__backup:s3"), []
 
     def add(days):
@@ -43,6 +43,7 @@ def story(proxy):
     type_(alter)
     type_(backup)
     equal("the server copies the object", len(puts), 1)
+    type_(shorten)
     add(8)
     type_(backup)
     equal("if it cannot, the object is sent", len(puts), 3)

@@ -104,6 +104,17 @@ static int refuse_object(void *arg, const char *key, uint64_t size, int64_t modi
 	return kb_store_fail(-ENOENT, "%s has records, but no ledger", store->location);
 }
 
+static int refuse_sign(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	const struct kb_store *store = arg;
+
+	(void)size;
+	(void)modified_ms;
+	if (strcmp(key, KB_KEY_HAS_HISTORY))
+		return 0;
+	return kb_store_fail(-ENOENT, "%s is missing or empty", store->location);
+}
+
 static int read_newest(struct kb_ledger *ledger)
 {
 	struct kb_store *store = ledger->store;
@@ -113,7 +124,8 @@ static int read_newest(struct kb_ledger *ledger)
 
 	/* A ledger is written before the first object, so objects prove that there was one. */
 	if (!err && !count)
-		err = store->ops->list(store, KB_KEY_RECORDS, refuse_object, store);
+		err = store->ops->list(store, KB_KEY_RECORDS, refuse_object, store) ?:
+		      ledger->place->ops->list(ledger->place, KB_KEY_STATE, refuse_sign, store);
 	ledger->generation = count ? files.list[0].generation : 0;
 	for (i = 0; i < count && (!i || kb_run_is_lost(store, err)); i++)
 		err = read_file(ledger, &files.list[i]);

@@ -210,6 +210,7 @@ int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, stru
 	int ret;
 
 	if (s.ends) {
+		kb_keys_add(garbage, KB_KEY_HAS_HISTORY);
 		ledger.store = kb_store_open_history(archive->store);
 		ret = find_garbage(&s, &ledger);
 	} else {

@@ -10,16 +10,18 @@
 #include "groups/groups.h"
 #include "hold.h"
 
-int kb_ledger_check_hold(struct kb_nl *nl, const char *hold)
+int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own)
 {
 	char *name = kb_asprintf(KB_HOLD_BACKUP "%s", hold);
-	char *hint = kb_asprintf("choose another name, or run 'kbroker group delete %s'", name);
+	char *hint = kb_asprintf("correct --hold, or run 'kbroker group delete %s'", name);
 	struct kb_groups groups;
 	int err = kb_groups_load(nl, name, false, &groups), ret = KB_OK;
 	const struct kb_group *group = kb_group_find(&groups, name);
 
 	if (err && err != -ENOENT)
 		ret = kb_nl_refused(nl, err, NULL, "cannot read group %s", name);
+	else if (group && group->offsets_count && own)
+		ret = kb_fail(EEXIST, hint, "this place already has the hold %s", hold);
 	else if (group && group->offsets_count)
 		ret = kb_fail(EEXIST, hint,
 			      "another place has the hold %s, or this one has lost its history",
@@ -104,7 +106,7 @@ int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving
 		any = true;
 	}
 	if (ret == KB_OK && !any)
-		kb_remark("no topic waits for this backup: none has %s in %s", group,
+		kb_remark("no topic of this backup waits for it: none has %s in %s", group,
 			  KB_CONFIG_HOLD_GROUPS);
 	kb_catalog_free(&catalog);
 	free(buffer.data);

@@ -20,8 +20,8 @@ int kb_ledger_check_options(void);
 int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock *lock);
 
 /* release.c */
-/** kb_ledger_check_hold() - refuse a new --hold for which another history has released records */
-int kb_ledger_check_hold(struct kb_nl *nl, const char *hold);
+/** kb_ledger_check_hold() - refuse to take or, with @own, to leave a hold that is in use */
+int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own);
 /** kb_ledger_release() - commit the ends in @added for the topics that wait for @hold */
 int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving *saving,
 		      const struct kb_added *added);

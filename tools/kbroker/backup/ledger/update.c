@@ -87,7 +87,8 @@ static int apply_options(struct updating *u)
 	struct kb_ledger *ledger = &u->ledger;
 
 	if (hold && (!ledger->hold || strcmp(hold, ledger->hold))) {
-		if (kb_ledger_check_hold(u->nl, hold))
+		if (kb_ledger_check_hold(u->nl, hold, false) ||
+		    (ledger->hold && kb_ledger_check_hold(u->nl, ledger->hold, true)))
 			return KB_REFUSED;
 		free(ledger->hold);
 		ledger->hold = kb_strdup(hold);
@@ -166,9 +167,13 @@ static int run_round(struct updating *u)
 static int finish(struct updating *u)
 {
 	const struct kb_manifest *own = &u->saving->manifest;
-	int err = kb_lock_check(u->lock);
+	static const char sign[] = "This place keeps a history in " KB_KEY_HISTORY ".\n";
+	struct kb_store *place = u->ledger.place;
 	char span[24];
+	int err;
 
+	err = kb_lock_check(u->lock) ?:
+	      place->ops->put(place, KB_KEY_HAS_HISTORY, sign, strlen(sign));
 	if (err)
 		return kb_archive_refuse(err);
 	if (u->changed || !u->added.ends)
