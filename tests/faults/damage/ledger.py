@@ -42,8 +42,11 @@ class Ledger:
         value = self.new_value(topic, size)
         self.clock = max(self.clock + 1, int(time.time() * 1000))
         key, timestamp = key or b"%d" % self.count, self.clock - age_ms
-        data = batch([value], key=key, timestamp=timestamp,
-                     producer=(PRODUCER_ID, 0, self.sequence) if idempotent else (-1, -1, -1))
+        producer = (PRODUCER_ID, 0, self.sequence) if idempotent else (-1, -1, -1)
+        # A damaged leader may step down with this batch, and the client sends it to the next one.
+        if not idempotent and not client.patient and len(client.addresses) > 1:
+            producer = PRODUCER_ID + self.count, 0, 0
+        data = batch([value], key=key, timestamp=timestamp, producer=producer)
         error, offset = client.produce(topic, data)
         for record in self.topics[topic].values():
             if record.key == key:

@@ -62,6 +62,10 @@ class Node(BrokerSite):
             self.must(*self.cluster(number, *how, "--dir", disk.root / "broker", "--id", host.id,
                                     "--address", host.address, *self.security))
             token = token or self.must(*self.cluster(0, "token")).split()[-1]
+        # After a cut the election waits for a node that needs its operator, by default for 30 s.
+        for disk in self.disks[1:]:
+            with open(disk.root / "daemon/daemon.conf", "a", encoding="ascii") as conf:
+                conf.write(f"log.wait.ms={max(PATIENCE * 300, 1000)}\n")
         self.configure(*SETTINGS, "super.users=User:admin", "default.replication.factor=3",
                        "log.retention.check.interval.ms=250", "replica.lag.time.max.ms=3000",
                        "log.scrub.bytes.per.second=16000000")
@@ -168,6 +172,9 @@ class Node(BrokerSite):
         if self.cell.moment == "running":
             # The scrub and retention get their turn, and the daemon reads its settings again.
             time.sleep(1.2 if self.cell.kind.name == "tls-conf" else 0.3)
+            # The scrub reads the newest records after a checkpoint, and the site has put those off.
+            if self.cell.kind.name == "segment-last" and self.unserved():
+                self.configure("log.flush.offset.checkpoint.interval.ms=200")
             if not self.serves():
                 return
             self.check_rights()
