@@ -911,6 +911,30 @@ static void test_unclean_epoch(void)
 	}
 }
 
+/* The last broker to return may have lost its log, so the first ones must stay eligible. */
+static void test_all_restart(void)
+{
+	const struct kbd_partition *part = three();
+
+	lead(1);
+	ask_register_as(2, 1);
+	ask_register_as(3, 1);
+	pass(1000, (const s32[]){ 2, 3, 0 });
+	expect_eq(part->isr.count + part->elr.count, 3);
+	expect(!broker(2)->fenced && !broker(3)->fenced);
+	end();
+
+	/* Neither a daemon's restart nor that of one broker among running ones is an outage. */
+	three();
+	lead(1);
+	ask_register(2);
+	lead(2);
+	beat(3);
+	ask_register_as(2, 1);
+	expect(!broker(1)->fenced && !broker(3)->fenced);
+	end();
+}
+
 const struct tap_case controller_cases[] = {
 	{ "controller: a session begins, ends, and goes on", test_session },
 	{ "controller: who falls silent leads no longer", test_failover },
@@ -923,6 +947,7 @@ const struct tap_case controller_cases[] = {
 	{ "controller: after an outage the log that goes furthest is elected", test_compare },
 	{ "controller: an eligible log that is an old copy does not lead", test_compare_old_copy },
 	{ "controller: a lost log does not restart the comparison", test_compare_lost },
+	{ "controller: replicas that went down together all stay eligible", test_all_restart },
 	{ "controller: a lost log is not elected", test_compare_all_lost },
 	{ "controller: no log is given up for a leader's lost one", test_lost_leader },
 	{ "controller: it waits for the other logs only for a time", test_compare_late },

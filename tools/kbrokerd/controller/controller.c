@@ -91,6 +91,7 @@ struct loss {
  * @state: the cluster's state, from all entries that were applied
  * @history: checksums of @state after each of the latest Raft entries
  * @leads: this daemon leads the Raft group
+ * @heard: a heartbeat or a registration has arrived since it began to lead
  * @sessions: number of sessions in @session
  * @session: the sessions of the brokers, while this daemon leads
  * @calls: number of requests in @call
@@ -110,6 +111,7 @@ struct kbd_controller {
 	struct kbd_state *state;
 	struct kbd_history history;
 	bool leads;
+	bool heard;
 	unsigned int sessions;
 	struct session session[KBD_BROKERS_MAX];
 	unsigned int calls;
@@ -517,6 +519,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	}
 	take_time(ctl, now_ms);
 	session = session_get(ctl, id, now_ms);
+	ctl->heard = true;
 	session->heard_ms = now_ms;
 	session->gone = kbd_u8(&peer[KBROKER_A_PEER_FENCED]);
 	if (session->gone) {
@@ -534,6 +537,24 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	    kbd_u64(&msg->attr[KBD_A_INDEX]) >= kbd_member_find(ctl->state, id)->registered)
 		unfence(ctl, broker, session);
 	answer_with(ctl, call, 0, broker->epoch, NULL, now_ms < ctl->reconciler.sizes_ms);
+}
+
+/*
+ * If the first broker that a new controller hears of has restarted unnoticed, the whole cluster has
+ * probably been down. Fence all brokers together, so that all in-sync replicas stay eligible.
+ * Otherwise each registration would shrink the sets, until only the last broker to return is left.
+ * A broker that has run all the time is active again after its next heartbeat.
+ */
+static void notice_outage(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms)
+{
+	unsigned int i;
+
+	if (!ctl->heard && kbd_apply_is_restart(ctl->state, msg)) {
+		for (i = 0; i < ctl->sessions; i++)
+			ctl->session[i].gone = true;
+		fence_silent(ctl, now_ms);
+	}
+	ctl->heard = true;
 }
 
 /* ---- preferred leaders ---- */
@@ -673,6 +694,7 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 	unsigned int i;
 
 	ctl->leads = leads;
+	ctl->heard = false;
 	ctl->sessions = 0;
 	kbd_reconcile_lead(&ctl->reconciler);
 	kbd_contests_clear(&ctl->contests);
@@ -827,9 +849,12 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 	case KBD_PROGRESS:
 		answer_progress(ctl, call, &msg, now_ms);
 		return;
+	case KBD_REGISTER:
+		notice_outage(ctl, &msg, now_ms);
+		command(ctl, call, &msg, data, len);
+		return;
 	case KBD_GOAL:
 	case KBD_INIT:
-	case KBD_REGISTER:
 	case KBD_REQUEST:
 	case KBD_ELECT:
 	case KBD_REASSIGN:

@@ -285,6 +285,19 @@ static bool registration_read(struct kbd_applying *apply, struct registration *r
 	       reg->incarnation && reg->cluster;
 }
 
+bool kbd_apply_is_restart(struct kbd_state *state, const struct kbd_message *msg)
+{
+	const struct kbd_broker *broker;
+	struct registration reg;
+
+	if (!registration_read(&(struct kbd_applying) { .msg = msg }, &reg))
+		return false;
+	broker = kbd_broker_find(&state->brokers, reg.id);
+	return broker && !broker->fenced &&
+	       !memcmp(broker->directory_id, reg.directory, KBD_UUID_SIZE) &&
+	       memcmp(kbd_member_find(state, reg.id)->incarnation, reg.incarnation, KBD_UUID_SIZE);
+}
+
 /* Store the addresses and the rack, which may have changed. */
 static void registration_endpoints(struct kbd_applying *apply, const struct registration *reg,
 				   struct kbd_broker *broker, struct kbd_member *member)

@@ -359,6 +359,8 @@ void kbd_apply_remove(struct kbd_state *state, s32 id);
  */
 bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg,
 		    struct kbd_ref *ref, s32 *id);
+/** kbd_apply_is_restart() - whether @msg registers a new start of a broker that is not fenced */
+bool kbd_apply_is_restart(struct kbd_state *state, const struct kbd_message *msg);
 
 /* Error text for a lost log that no other replica can replace */
 #define KBD_WHY_LOST		"no other active broker has all committed records"
