@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
@@ -446,7 +447,9 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	struct kbr_str text;
+	bool deleted = false;
 	s32 topics, parts;
+	s64 start;
 
 	for (topics = kbr_get_count(r); topics > 0; topics--) {
 		text = kbr_get_string(r);
@@ -456,8 +459,11 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 			kbr_fetched_get_part(r, &fetched);
 			part = topic && fetched.index >= 0 ?
 			       kbr_topic_partition(topic, fetched.index) : NULL;
-			if (part && !READ_ONCE(link->fetcher->dead))
-				kbr_link_take_part(link, part, &fetched, &cuts, correlation);
+			if (!part || READ_ONCE(link->fetcher->dead))
+				continue;
+			start = kbr_log_start(&part->log);
+			kbr_link_take_part(link, part, &fetched, &cuts, correlation);
+			deleted |= kbr_log_start(&part->log) > start;
 		}
 		kbr_get_tags(r);
 		kbr_topic_put(topic);
@@ -465,6 +471,9 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 	if (cuts.count)
 		kbr_link_take_cuts(link, &cuts, correlation);
 	kvfree(cuts.cut);
+	/* The next Fetch reports the new log starts, and the leader takes them for durable. */
+	if (deleted)
+		kbr_broker_save_starts(link->fetcher->broker);
 }
 
 int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len)

@@ -31,6 +31,11 @@
 /* Timeout for the leader's disk and for finding a leader, and the pause between retries, ms */
 #define KBR_DELETE_MS		30000
 #define KBR_DELETE_AGAIN_MS	100
+/*
+ * The leader waits for its followers until this many ms after the request. The wait holds up the
+ * ordered queue, and so the removal of a dead follower from the in-sync set.
+ */
+#define KBR_DELETE_FOLLOW_MS	1000
 /* The first DeleteRecords version that can carry the topic id, and the version for older brokers */
 #define KBR_DELETE_VERSION	2
 #define KBR_DELETE_VERSION_OLD	1
@@ -42,6 +47,7 @@
  * @id: the topic's UUID, to detect a recreated topic
  * @partition: the partition's index
  * @offset: the new log start offset; -1: the high watermark
+ * @until: the end of the wait for the followers, in jiffies
  */
 struct kbr_delete_task {
 	struct kbr_task task;
@@ -49,6 +55,7 @@ struct kbr_delete_task {
 	u8 id[16];
 	u32 partition;
 	s64 offset;
+	unsigned long until;
 };
 
 static struct kbr_delete_task *kbr_delete_task_of(struct kbr_task *task)
@@ -180,6 +187,23 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 				  "%s-%u lost its leader meanwhile; check where the log begins",
 				  part->topic->name, part->index);
 	return 0;
+}
+
+/* Has an in-sync follower yet to save the log start? After a crash it would serve the records. */
+static bool kbr_delete_is_pending(struct kbr_partition *part)
+{
+	struct kbr_replicas *reps = part->replicas;
+	bool pending = false;
+	unsigned int i;
+
+	if (!reps || kbr_topic_gone(part->topic))
+		return false;
+	spin_lock(&reps->lock);
+	for (i = 0; i < reps->followers; i++)
+		pending |= kbr_id_set_has(&reps->state.isr, reps->progress[i].id) &&
+			   reps->progress[i].start < kbr_log_start(&part->log);
+	spin_unlock(&reps->lock);
+	return pending;
 }
 
 /* ---- at another broker ---- */
@@ -350,6 +374,9 @@ static int kbr_delete_run(struct kbr_task *task)
 	if (part)
 		err = task->wq ? kbr_delete_there(part, todo->offset, why) :
 				 kbr_delete_here(part, todo->offset, why);
+	/* Poll, so that no Fetch has to look for this rare waiter. */
+	while (!err && kbr_delete_is_pending(part) && time_before(jiffies, todo->until))
+		schedule_timeout_idle(1);
 	kbr_topic_put(topic);
 	return err;
 }
@@ -403,6 +430,7 @@ int kbr_topic_delete_records(struct kbr_broker *broker, const char *name, u32 pa
 	memcpy(todo->id, id, sizeof(id));
 	todo->partition = partition;
 	todo->offset = offset;
+	todo->until = jiffies + msecs_to_jiffies(KBR_DELETE_FOLLOW_MS);
 	err = kbr_broker_queue(broker, &todo->task, KBR_OP_DELETE_RECORDS, name, op_id, why);
 	if (err)
 		kfree(todo);

@@ -151,7 +151,7 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 {
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
-	bool held = false, starts = false;
+	bool held = false;
 	unsigned int i;
 
 	broker->repairing = false;
@@ -161,9 +161,6 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 		for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
 			kbr_upkeep_partition(part, now_ms, retain);
 			kbr_losses_check(part);
-			/* A race with a checkpoint only costs an additional write. */
-			starts |= kbr_log_start(&part->log) > data_race(part->log.start_noted) &&
-				  kbr_partition_state(part) == KBR_PARTITION_FOLLOWER;
 			cond_resched();
 		}
 		held |= READ_ONCE(topic->config.log.hold);
@@ -173,9 +170,6 @@ static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool re
 		}
 	}
 	WRITE_ONCE(broker->disk_full, broker->found_full);
-	/* A follower that leads after a crash must not serve the records that were deleted. */
-	if (starts && !READ_ONCE(broker->dead))
-		kbr_broker_save_starts(broker);
 	if (retain && held)
 		queue_work(broker->work_wq, &broker->held);
 }

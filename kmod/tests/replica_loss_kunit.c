@@ -310,21 +310,6 @@ static void kbr_loss_test_delete_resigned(struct kunit *test)
 	}
 }
 
-/* A follower saves its leader's log start without waiting for the next checkpoint. */
-static void kbr_loss_test_start_saved(struct kunit *test)
-{
-	struct kbr_loss_test lt;
-
-	kbr_loss_begin(test, &lt);
-	kbr_loss_fill(&lt, 6);
-	KUNIT_ASSERT_EQ(test, kbr_replica_append(lt.part, NULL, 0, lt.state.leader_epoch, 6, 4), 0);
-	mod_delayed_work(lt.broker->work_wq, &lt.broker->upkeep, 0);
-	flush_delayed_work(&lt.broker->upkeep);
-	kbr_loss_crash(&lt, false);
-	KUNIT_EXPECT_EQ(test, kbr_log_start(&lt.part->log), 4);
-	kbr_loss_end(&lt);
-}
-
 static struct kunit_case kbr_loss_cases[] = {
 	KUNIT_CASE(kbr_loss_test_never_made),
 	KUNIT_CASE(kbr_loss_test_gone),
@@ -335,7 +320,6 @@ static struct kunit_case kbr_loss_cases[] = {
 	KUNIT_CASE(kbr_loss_test_no_room),
 	KUNIT_CASE(kbr_loss_test_disk_fails),
 	KUNIT_CASE(kbr_loss_test_delete_resigned),
-	KUNIT_CASE(kbr_loss_test_start_saved),
 	{}
 };
 

@@ -531,7 +531,8 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->cleaned_now = fp->cleaned_told;
 		return 0;
 	} else if (fp->diverges || fp->nearest >= 0 ||
-		   (kbr_fetch_is_replica(req) && fp->now.hw > fp->told.hw)) {
+		   (kbr_fetch_is_replica(req) &&
+		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start))) {
 		answer->now = true;
 	} else if (!answer->all && fp->now.hw == fp->told.hw && fp->now.start == fp->told.start &&
 		   fp->now.stable == fp->told.stable && fp->cleaned_now == fp->cleaned_told) {
