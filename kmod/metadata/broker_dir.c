@@ -30,6 +30,10 @@
 #define KBR_CLEAN_MARKER	".kafka_cleanshutdown"
 #define KBR_MARKER_BYTES_MAX	4096
 #define KBR_EPOCH_FILE		".broker-epoch"
+#define KBR_EPOCH_TEXT		"%lld\n%lld\n"
+/* The marker has Kafka's JSON format. */
+#define KBR_MARKER_EPOCH	"{\"version\":0,\"brokerEpoch\":%lld"
+#define KBR_MARKER_COPY		",\"copy\":%lld"
 
 /* ---- meta.properties ---- */
 
@@ -362,30 +366,29 @@ int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why)
 			  broker->dir_path);
 }
 
-/* Read the broker epoch from the marker, which has Kafka's JSON format. Return -1 for any other content. */
-static s64 kbr_marker_epoch(struct kbr_broker *broker)
+/*
+ * A broker epoch is stored twice, because the controller refuses a broker whose epoch is too high.
+ * Up to version 0.4.0 it was stored once. Returns -1 unless the file's epochs are valid and equal.
+ */
+static s64 kbr_dir_read_epoch(struct kbr_broker *broker, const char *path)
 {
-	static const char key[] = "\"brokerEpoch\":";
+	s64 epoch, copy;
+	char *text;
 	size_t len;
-	s64 epoch = -1;
-	char *text, *at;
+	int count;
 
-	if (kbr_checkpoint_read(broker->dir, KBR_CLEAN_MARKER, KBR_MARKER_BYTES_MAX, &text, &len))
+	if (kbr_checkpoint_read(broker->dir, path, KBR_MARKER_BYTES_MAX, &text, &len))
 		return -1;
-	at = strstr(text, key);
-	if (at) {
-		at += strlen(key);
-		at[strcspn(at, ",}")] = '\0';
-		if (kstrtos64(strim(at), 10, &epoch))
-			epoch = -1;
-	}
+	count = sscanf(text, KBR_MARKER_EPOCH KBR_MARKER_COPY, &epoch, &copy);
+	if (!count)
+		count = sscanf(text, KBR_EPOCH_TEXT, &epoch, &copy);
 	kvfree(text);
-	return epoch;
+	return count == 1 || (count == 2 && copy == epoch) ? max(epoch, -1LL) : -1;
 }
 
 int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean)
 {
-	s64 epoch = kbr_marker_epoch(broker);
+	s64 epoch = kbr_dir_read_epoch(broker, KBR_CLEAN_MARKER);
 	int err = kbr_dir_unlink(broker->dir, KBR_CLEAN_MARKER);
 
 	*clean = false;
@@ -402,11 +405,13 @@ int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean)
 
 int kbr_broker_dir_put_marker(struct kbr_broker *broker, s64 epoch)
 {
-	char text[64];
+	char text[96];
 	size_t len;
 
-	len = scnprintf(text, sizeof(text), "{\"version\":0,\"brokerEpoch\":%lld}",
-			(long long)epoch);
+	len = scnprintf(text, sizeof(text), KBR_MARKER_EPOCH, epoch);
+	if (epoch >= 0)
+		len += scnprintf(text + len, sizeof(text) - len, KBR_MARKER_COPY, epoch);
+	text[len++] = '}';
 	return kbr_checkpoint_replace(broker->dir, KBR_CLEAN_MARKER, text, len);
 }
 
@@ -414,27 +419,19 @@ int kbr_broker_dir_put_marker(struct kbr_broker *broker, s64 epoch)
 
 void kbr_broker_dir_load_epoch(struct kbr_broker *broker)
 {
-	size_t len;
-	char *text;
-	s64 epoch;
-
-	if (!kbr_cluster_is_member(broker) ||
-	    kbr_checkpoint_read(broker->dir, KBR_EPOCH_FILE, KBR_MARKER_BYTES_MAX, &text, &len))
-		return;
-	if (!kstrtos64(text, 10, &epoch) && epoch >= 0)
-		WRITE_ONCE(broker->stored_epoch, epoch);
-	kvfree(text);
+	if (kbr_cluster_is_member(broker))
+		WRITE_ONCE(broker->stored_epoch, kbr_dir_read_epoch(broker, KBR_EPOCH_FILE));
 }
 
 void kbr_broker_dir_store_epoch(struct kbr_broker *broker)
 {
 	s64 epoch = kbr_cluster_epoch(broker);
-	char text[24];
+	char text[48];
 	size_t len;
 
 	if (epoch <= broker->stored_epoch || READ_ONCE(broker->dead))
 		return;
-	len = scnprintf(text, sizeof(text), "%lld\n", (long long)epoch);
+	len = scnprintf(text, sizeof(text), KBR_EPOCH_TEXT, epoch, epoch);
 	if (!kbr_checkpoint_replace(broker->dir, KBR_EPOCH_FILE, text, len))
 		WRITE_ONCE(broker->stored_epoch, epoch);
 }
