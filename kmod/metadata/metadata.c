@@ -25,8 +25,12 @@
 #include "metadata/metadata.h"
 #include "metadata/metadata_record.h"
 #include "metadata/producer_id.h"
+#include "storage/checkpoint.h"
 
 #define KBR_METADATA_DIR	KBR_METADATA_TOPIC "-0"
+#define KBR_METADATA_STRAY	KBR_METADATA_DIR ".%016llx-stray"
+/* A member's copy of its own record. The daemon can restore everything else in the log. */
+#define KBR_METADATA_COPY	"broker-configs"
 /* Size of the batch buffer, which holds the largest value or many small ones */
 #define KBR_METADATA_BATCH	(256u << 10)
 /* The log is not compacted for fewer obsolete bytes than this. */
@@ -40,7 +44,7 @@
  * @value: where a value is built, KBR_METADATA_VALUE_MAX bytes
  * @bytes: size of all values since the log start
  * @check_at: check for obsolete records once @bytes reaches this
- * @doubt: a record that failed to sync may still be on disk; see kbr_metadata_repair()
+ * @doubt: the log was replaced, or may have a record that failed to sync; it must be rewritten
  */
 struct kbr_metadata {
 	struct kbr_log log;
@@ -208,6 +212,8 @@ static int kbr_metadata_visit(struct kbr_metadata_replay *replay,
 
 	if (replay->has_own)
 		err = visitor->broker(broker, &replay->own, replay->why);
+	if (broker->metadata->doubt)
+		return err ?: visitor->lost(broker, replay->why);
 	for (node = rb_first(&replay->topics); node && !err; node = rb_next(node)) {
 		struct kbr_metadata_entry *entry = rb_entry(node, struct kbr_metadata_entry, node);
 
@@ -261,7 +267,7 @@ int kbr_metadata_set_aside(struct kbr_broker *broker, struct kbr_log_rest *rest)
 	char name[sizeof(KBR_METADATA_DIR) + 32];
 	int err;
 
-	snprintf(name, sizeof(name), KBR_METADATA_DIR ".%016llx-stray", get_random_u64());
+	snprintf(name, sizeof(name), KBR_METADATA_STRAY, get_random_u64());
 	err = kbr_log_copy_rest(broker->metadata_log, rest, name, kbr_metadata_topic_id) ?:
 	      kbr_dir_sync(broker->dir, name) ?: kbr_dir_sync(broker->dir, "");
 	if (err)
@@ -299,8 +305,71 @@ static int kbr_metadata_open_log(struct kbr_broker *broker, bool clean, s64 reco
 	return err;
 }
 
+/* Forget what @replay has found in the log, and give it the copy of the broker's record. */
+static int kbr_metadata_replay_copy(struct kbr_metadata_replay *replay)
+{
+	struct kbr_broker *broker = replay->broker;
+	struct kbr_batch batch;
+	size_t len;
+	char *buf;
+	int err;
+
+	kbr_metadata_replay_free(replay);
+	*replay = (struct kbr_metadata_replay) { .broker = broker, .why = replay->why };
+	err = kbr_checkpoint_read(broker->dir, KBR_METADATA_COPY, KBR_METADATA_BATCH, &buf, &len);
+	if (err)
+		return err;
+	if (kbr_batch_decode(&batch, buf, len) || batch.size != len)
+		err = -EBADMSG;
+	else
+		err = kbr_metadata_replay_batch(replay, buf, &batch, S64_MIN);
+	kvfree(buf);
+	return err;
+}
+
+/* Set the log aside. The new one begins at @base, so that it contradicts no checkpoint. */
+static int kbr_metadata_replace(struct kbr_broker *broker, s64 base, struct kbr_refusal *why)
+{
+	struct kbr_metadata *meta = broker->metadata;
+	char name[sizeof(KBR_METADATA_DIR) + 32];
+	int err;
+
+	snprintf(name, sizeof(name), KBR_METADATA_STRAY, get_random_u64());
+	err = kbr_dir_rename(broker->dir, KBR_METADATA_DIR, name);
+	if (!err || err == -ENOENT)
+		err = kbr_log_create(&meta->log, &broker->env, KBR_METADATA_DIR,
+				     kbr_metadata_topic_id, &meta->config, base);
+	if (err)
+		return err;
+	pr_warn("%s: %s: damaged, missing or outdated; taking the topics from the cluster\n",
+		broker->name, KBR_METADATA_DIR);
+	why->text[0] = '\0';
+	meta->doubt = true;
+	err = kbr_log_set_epoch(&meta->log, 0);
+	if (err)
+		kbr_log_abandon(&meta->log);
+	return err;
+}
+
+/* Replay the open log, and close it after an error. */
+static int kbr_metadata_load(struct kbr_metadata_replay *replay, s64 synced)
+{
+	struct kbr_log *log = replay->broker->metadata_log;
+	int err = kbr_metadata_replay(replay);
+
+	if (!err && synced && (kbr_log_end(log) < synced || !replay->has_own))
+		err = kbr_refuse(replay->why, -EBADMSG, 0, "%s is damaged: it has lost its end",
+				 KBR_METADATA_DIR);
+	if (err && !replay->why->text[0])
+		kbr_refuse(replay->why, err, 0, "cannot read %s", KBR_METADATA_DIR);
+	if (err)
+		kbr_log_abandon(log);
+	return err;
+}
+
 int kbr_metadata_open(struct kbr_broker *broker, bool clean, s64 recovery_point, s64 start,
-		      const struct kbr_metadata_visitor *visitor, struct kbr_refusal *why)
+		      s64 synced, const struct kbr_metadata_visitor *visitor,
+		      struct kbr_refusal *why)
 {
 	struct kbr_metadata_replay replay = {
 		.broker = broker,
@@ -313,19 +382,19 @@ int kbr_metadata_open(struct kbr_broker *broker, bool clean, s64 recovery_point,
 	if (!broker->metadata)
 		return -ENOMEM;
 	broker->metadata_log = &broker->metadata->log;
-	err = kbr_metadata_open_log(broker, clean, recovery_point, start, why);
-	if (err)
-		goto free;
-	err = kbr_metadata_replay(&replay);
-	if (err && why && !why->text[0])
-		kbr_refuse(why, err, 0, "cannot read %s", KBR_METADATA_DIR);
-	if (!err)
+	err = kbr_metadata_open_log(broker, clean, recovery_point, start, why) ?:
+	      kbr_metadata_load(&replay, synced);
+	if (synced && (err == -EBADMSG || err == -EIO || err == -ENOENT) &&
+	    !kbr_metadata_replay_copy(&replay))
+		err = kbr_metadata_replace(broker, max3(synced, recovery_point, start), why);
+	if (!err) {
 		err = kbr_metadata_visit(&replay, visitor);
+		if (err)
+			kbr_log_abandon(&broker->metadata->log);
+	}
 	kbr_metadata_replay_free(&replay);
 	if (!err)
 		return 0;
-	kbr_log_abandon(&broker->metadata->log);
-free:
 	kbr_metadata_free(broker->metadata);
 	broker->metadata = NULL;
 	broker->metadata_log = NULL;
@@ -467,8 +536,13 @@ static int kbr_metadata_put(struct kbr_broker *broker, const struct kbr_metadata
  */
 static void kbr_metadata_seal(struct kbr_broker *broker)
 {
-	if (kbr_cluster_is_member(broker) || READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
+	if (READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
 		return;
+	/* A member's start also compares the log with its high watermark, which costs one file. */
+	if (kbr_cluster_is_member(broker)) {
+		kbr_broker_save_logs(broker);
+		return;
+	}
 	kbr_log_checkpoint(broker->metadata_log);
 	kbr_broker_save_offsets(broker);
 }
@@ -509,6 +583,23 @@ int kbr_metadata_del_topic(struct kbr_broker *broker, const char *name, const u8
 	return kbr_metadata_put(broker, &value, true);
 }
 
+void kbr_metadata_copy_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found)
+{
+	struct kbr_metadata *meta = broker->metadata;
+	struct kbr_metadata_buf value = { .buf = meta->value };
+	struct kbr_batch_builder bld;
+
+	if (!kbr_cluster_is_member(broker))
+		return;
+	kbr_metadata_encode_broker(&value, found);
+	kbr_metadata_builder(meta, &bld);
+	/* An outdated copy could widen rights. Without one, a start refuses a damaged log. */
+	if (kbr_metadata_add(meta, &bld, &value) ||
+	    kbr_checkpoint_replace(broker->dir, KBR_METADATA_COPY, meta->batch,
+				   kbr_batch_builder_finish(&bld)))
+		kbr_dir_unlink(broker->dir, KBR_METADATA_COPY);
+}
+
 int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found)
 {
 	struct kbr_metadata_buf value = { .buf = broker->metadata->value };
@@ -518,9 +609,11 @@ int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata
 		return err;
 	kbr_metadata_encode_broker(&value, found);
 	err = kbr_metadata_put(broker, &value, false);
-	if (!err)
-		kbr_metadata_seal(broker);
-	return err;
+	if (err)
+		return err;
+	kbr_metadata_copy_broker(broker, found);
+	kbr_metadata_seal(broker);
+	return 0;
 }
 
 /* ---- compaction ---- */
@@ -581,13 +674,10 @@ static int kbr_metadata_rewrite(struct kbr_broker *broker)
 	struct kbr_topic_record found;
 	struct kbr_batch_builder bld;
 	struct kbr_topic *topic;
-	int err;
+	int err = 0;
 
 	meta->bytes = 0;
 	kbr_metadata_builder(meta, &bld);
-	kbr_metadata_of_broker(broker, &own);
-	kbr_metadata_encode_broker(&value, &own);
-	err = kbr_metadata_rewrite_value(broker, &bld, &value);
 	for (topic = kbr_topic_next(broker, NULL); topic && !err;
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		value.len = 0;
@@ -596,8 +686,12 @@ static int kbr_metadata_rewrite(struct kbr_broker *broker)
 		err = kbr_metadata_rewrite_value(broker, &bld, &value);
 	}
 	kbr_topic_put(topic);
-	if (!err)
-		err = kbr_metadata_append(broker, &bld, false);
+	/* The broker comes last: a replaced log counts as lost until it has this record. */
+	value.len = 0;
+	kbr_metadata_of_broker(broker, &own);
+	kbr_metadata_encode_broker(&value, &own);
+	err = err ?: kbr_metadata_rewrite_value(broker, &bld, &value) ?:
+	      kbr_metadata_append(broker, &bld, false);
 	if (!err)
 		err = kbr_log_set_start(&meta->log, start);
 	/* The checkpoint must say where this log starts now. The indexes of other logs need no sync for that. */

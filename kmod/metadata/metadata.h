@@ -37,6 +37,7 @@ struct kbr_metadata_broker {
  * @broker: the broker's own record, if there is one
  * @topic: each topic that exists at the end of the log
  * @deleted: each topic whose deletion the log still shows
+ * @lost: called instead of these two if the log was replaced
  *
  * Each callback may take ownership of the config sets that it gets, and must then zero them. An error ends the replay.
  */
@@ -46,11 +47,18 @@ struct kbr_metadata_visitor {
 	int (*topic)(struct kbr_broker *broker, struct kbr_topic_record *found,
 		     struct kbr_refusal *why);
 	int (*deleted)(struct kbr_broker *broker, const char *name, const u8 id[16]);
+	int (*lost)(struct kbr_broker *broker, struct kbr_refusal *why);
 };
 
-/** kbr_metadata_open() - open or create the metadata log, recover it, and replay its contents to @visitor */
+/**
+ * kbr_metadata_open() - open or create the metadata log, recover it, and replay it to @visitor
+ * @synced: the end that a member's log is known to have had; 0 if the log must not be replaced
+ *
+ * A member replaces a log that is damaged, missing or shorter than that by an empty one.
+ */
 int kbr_metadata_open(struct kbr_broker *broker, bool clean, s64 recovery_point, s64 start,
-		      const struct kbr_metadata_visitor *visitor, struct kbr_refusal *why);
+		      s64 synced, const struct kbr_metadata_visitor *visitor,
+		      struct kbr_refusal *why);
 /**
  * kbr_metadata_of_topic() - fill @found with the current state of @topic; the configs are borrowed, not copied
  *
@@ -65,6 +73,8 @@ int kbr_metadata_del_topic(struct kbr_broker *broker, const char *name, const u8
 void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broker *found);
 /** kbr_metadata_put_broker() - append the broker's owner, mode and configs, and sync */
 int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found);
+/** kbr_metadata_copy_broker() - on a member, save @found outside the log, too */
+void kbr_metadata_copy_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found);
 /** kbr_metadata_compact() - if most records are obsolete, append the current state and delete the older records */
 void kbr_metadata_compact(struct kbr_broker *broker);
 /** kbr_metadata_close() - close the log cleanly, or with @abandon without touching the disk */

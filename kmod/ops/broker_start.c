@@ -206,8 +206,8 @@ static int kbr_start_found_broker(struct kbr_broker *broker, struct kbr_metadata
 	return err;
 }
 
-static int kbr_start_found_topic(struct kbr_broker *broker, struct kbr_topic_record *found,
-				 struct kbr_refusal *why)
+int kbr_start_found_topic(struct kbr_broker *broker, struct kbr_topic_record *found,
+			  struct kbr_refusal *why)
 {
 	struct kbr_topic *topic;
 	int err;
@@ -244,6 +244,7 @@ static const struct kbr_metadata_visitor kbr_start_visitor = {
 	.broker = kbr_start_found_broker,
 	.topic = kbr_start_found_topic,
 	.deleted = kbr_start_found_deletion,
+	.lost = kbr_start_guess_topics,
 };
 
 /* ---- partitions, in parallel ---- */
@@ -455,17 +456,18 @@ static int kbr_start_keep_broker(struct kbr_broker *broker)
 	struct kbr_metadata_broker own;
 
 	kbr_metadata_of_broker(broker, &own);
-	if (start->has_kept && own.uid == start->kept.uid && own.gid == start->kept.gid &&
-	    own.mode == start->kept.mode)
-		return 0;
-	return kbr_metadata_put_broker(broker, &own);
+	if (!start->has_kept || own.uid != start->kept.uid || own.gid != start->kept.gid ||
+	    own.mode != start->kept.mode)
+		return kbr_metadata_put_broker(broker, &own);
+	kbr_metadata_copy_broker(broker, &own);
+	return 0;
 }
 
 static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	struct kbr_start *start = broker->start;
 	struct kbr_journal_start journal = { };
-	s64 recovery_point, log_start;
+	s64 recovery_point, log_start, synced = 0;
 	bool fresh = false;
 	int err;
 
@@ -494,7 +496,10 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	kbr_start_delete_leftovers(broker);
 	recovery_point = kbr_offset_table_find(start->recovery, KBR_METADATA_TOPIC, 0);
 	log_start = kbr_offset_table_find(start->starts, KBR_METADATA_TOPIC, 0);
-	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start,
+	/* An older version does not update the copy of the broker's record. */
+	if (kbr_cluster_is_member(broker) && kbr_offset_table_is_summed(start->hws))
+		synced = kbr_offset_table_find(start->hws, KBR_METADATA_TOPIC, 0);
+	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start, synced,
 				&kbr_start_visitor, why);
 	if (!err)
 		err = kbr_start_find_trash(broker) ?: kbr_start_replay_journal(broker, &journal);

@@ -61,6 +61,9 @@ bool kbr_broker_directory_id(struct kbr_broker *broker, u8 id[16]);
 /** kbr_broker_check_membership() - is @config valid for @broker, as a standalone broker or a member? 0, -EINVAL */
 int kbr_broker_check_membership(struct kbr_broker *broker, const struct kbr_broker_config *config,
 				struct kbr_refusal *why);
+/** kbr_start_found_topic() - add a topic whose logs the start is to open; takes its configs */
+int kbr_start_found_topic(struct kbr_broker *broker, struct kbr_topic_record *found,
+			  struct kbr_refusal *why);
 /** kbr_broker_bring_up() - run all steps of a start up to the state RUNNING; undoes them on error */
 int kbr_broker_bring_up(struct kbr_broker *broker, struct kbr_op *op, struct kbr_refusal *why);
 

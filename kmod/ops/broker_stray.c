@@ -7,12 +7,14 @@
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/ctype.h>
+#include <linux/list_sort.h>
 #include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "broker/topic.h"
 #include "broker/trash.h"
+#include "control/config_set.h"
 #include "ops/broker_start.h"
 #include "ops/broker_stray.h"
 
@@ -29,12 +31,14 @@ struct kbr_stray {
 /**
  * struct kbr_stray_scan - the entries of a broker's directory that are not partitions of its topics
  * @broker: the broker
+ * @why: the reason for a refusal, or NULL
  * @records: files that describe deleted topics
  * @kept: directories of deleted topics and deleted replicas
  * @found: directories of partitions without a topic
  */
 struct kbr_stray_scan {
 	struct kbr_broker *broker;
+	struct kbr_refusal *why;
 	struct list_head records;
 	struct list_head kept;
 	struct list_head found;
@@ -225,31 +229,48 @@ static void kbr_stray_free(struct list_head *strays)
 		kfree(stray);
 }
 
-/* With @trash, register what earlier runs have kept; otherwise handle the other directories. */
-static int kbr_stray_scan(struct kbr_broker *broker, bool trash)
+/* List the broker's directory, and pass the result to @handle. If listing fails, all stays. */
+static int kbr_stray_scan(struct kbr_broker *broker, int (*handle)(struct kbr_stray_scan *scan),
+			  struct kbr_refusal *why)
 {
 	struct kbr_stray_scan scan = {
 		.broker = broker,
+		.why = why,
 		.records = LIST_HEAD_INIT(scan.records),
 		.kept = LIST_HEAD_INIT(scan.kept),
 		.found = LIST_HEAD_INIT(scan.found),
 	};
+	int err = kbr_dir_list(broker->dir, "", kbr_stray_look, &scan) ?: handle(&scan);
+
+	kbr_stray_free(&scan.records);
+	kbr_stray_free(&scan.kept);
+	kbr_stray_free(&scan.found);
+	return err;
+}
+
+static int kbr_stray_register(struct kbr_stray_scan *scan)
+{
+	struct kbr_stray *stray;
+
+	list_for_each_entry(stray, &scan->records, node)
+		kbr_trash_found_record(scan->broker, stray->name);
+	list_for_each_entry(stray, &scan->kept, node)
+		kbr_trash_found_log(scan->broker, stray->name);
+	return 0;
+}
+
+int kbr_start_find_trash(struct kbr_broker *broker)
+{
+	return kbr_stray_scan(broker, kbr_stray_register, NULL);
+}
+
+static int kbr_stray_tidy(struct kbr_stray_scan *scan)
+{
+	struct kbr_broker *broker = scan->broker;
 	struct kbr_stray *stray;
 	bool removed = false;
-	int err;
 
-	err = kbr_dir_list(broker->dir, "", kbr_stray_look, &scan);
-	/* If listing failed, all is left as it is. */
-	if (err)
-		goto free;
-	if (trash) {
-		list_for_each_entry(stray, &scan.records, node)
-			kbr_trash_found_record(broker, stray->name);
-		list_for_each_entry(stray, &scan.kept, node)
-			kbr_trash_found_log(broker, stray->name);
-		goto free;
-	}
-	list_for_each_entry(stray, &scan.found, node) {
+	list_for_each_entry(stray, &scan->found, node) {
 		if (kbr_stray_adopt(broker, stray))
 			continue;
 		if (!kbr_stray_is_deleted(broker, stray) && !kbr_stray_is_empty(broker, stray))
@@ -260,19 +281,73 @@ static int kbr_stray_scan(struct kbr_broker *broker, bool trash)
 	kbr_trash_found_all(broker);
 	if (removed)
 		kbr_start_delete_leftovers(broker);
-free:
-	kbr_stray_free(&scan.records);
-	kbr_stray_free(&scan.kept);
-	kbr_stray_free(&scan.found);
-	return err;
-}
-
-int kbr_start_find_trash(struct kbr_broker *broker)
-{
-	return kbr_stray_scan(broker, true);
+	return 0;
 }
 
 int kbr_start_tidy(struct kbr_broker *broker)
 {
-	return kbr_stray_scan(broker, false);
+	return kbr_stray_scan(broker, kbr_stray_tidy, NULL);
+}
+
+/* Make the topic whose last partition is @stray, or check that @stray belongs to a known one. */
+static int kbr_stray_guess_topic(struct kbr_broker *broker, const struct kbr_stray *stray)
+{
+	char name[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_topic_record found = { .name = name, .replication_factor = 1, .mode = 0600 };
+	struct kbr_topic *named, *same;
+	u32 last;
+	int err;
+
+	if (!kbr_stray_split(stray->name, name, &last) || last >= KBR_TOPIC_PARTITIONS_MAX ||
+	    kbr_topic_name_check(name, NULL))
+		return 0;
+	/* The id is synced only with the log's first record. */
+	err = kbr_log_read_topic_id(broker->dir, stray->name, found.id);
+	if (err)
+		return kbr_stray_is_empty(broker, stray) ? 0 : err;
+	found.partitions = last + 1;
+	named = kbr_topic_lookup(broker, name);
+	same = kbr_topic_lookup_id(broker, found.id);
+	if (named != same)
+		err = -EBADMSG;
+	else if (!named)
+		err = kbr_config_set_put(&found.configs, "retention.ms", "-1") ?:
+		      kbr_config_set_put(&found.configs, "retention.bytes", "-1") ?:
+		      kbr_start_found_topic(broker, &found, NULL);
+	kbr_config_set_free(&found.configs);
+	kbr_topic_put(named);
+	kbr_topic_put(same);
+	return err;
+}
+
+/* Sort the partitions of each topic by descending number. */
+static int kbr_stray_order(void *arg, const struct list_head *a, const struct list_head *b)
+{
+	const char *left = list_entry(a, struct kbr_stray, node)->name;
+	const char *right = list_entry(b, struct kbr_stray, node)->name;
+
+	return (int)strlen(right) - (int)strlen(left) ?: strcmp(right, left);
+}
+
+static int kbr_stray_guess(struct kbr_stray_scan *scan)
+{
+	struct kbr_stray *stray;
+	int err;
+
+	list_sort(NULL, &scan->found, kbr_stray_order);
+	list_for_each_entry(stray, &scan->found, node) {
+		err = kbr_stray_guess_topic(scan->broker, stray);
+		if (err)
+			return kbr_refuse(scan->why, err, 0,
+					  "%s-0 is damaged, and the topic of %.80s is unknown",
+					  KBR_METADATA_TOPIC, stray->name);
+		cond_resched();
+	}
+	return 0;
+}
+
+int kbr_start_guess_topics(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	broker->start->has_kept = false;
+	return kbr_stray_scan(broker, kbr_stray_guess, why);
 }

@@ -9,6 +9,7 @@
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
+#include "metadata/metadata.h"
 #include "ops/broker_ops.h"
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
@@ -68,6 +69,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 	struct kbr_broker *broker = task->broker;
 	struct kbr_event event = { .kind = KBR_EVENT_CLUSTER, .broker = broker };
 	struct kbr_refusal *why = &task->op->why;
+	struct kbr_metadata_broker own;
 	int err;
 
 	/* Check again: operations are serialized, so no topic or other join can intervene from here on. */
@@ -78,8 +80,11 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 		      kbr_broker_own_defaults(broker) ?:
 		      kbr_broker_dir_join(broker, change->id, why) ?:
 		      kbr_cluster_create(broker, change->id);
-		if (!err)
-			kbr_event_raise(broker->knet, &event);
+		if (err)
+			return err;
+		kbr_metadata_of_broker(broker, &own);
+		kbr_metadata_copy_broker(broker, &own);
+		kbr_event_raise(broker->knet, &event);
 	}
 	return err ?: kbr_cluster_apply(broker, change, why);
 }

@@ -100,6 +100,7 @@ STANDALONE = logs(True) + [
 
 NODE = logs(False) + [
     Kind("broker-epoch", r"broker/\.broker-epoch"),
+    Kind("broker-configs", "broker/broker-configs", damages=("removed", "unreadable", "earlier")),
     Kind("promises", r"broker/\.kbrokerd"),
     known("daemon/.*"),
 ]

@@ -61,6 +61,7 @@ static bool is_of_first_start(const char *name)
 	static const char *const patterns[] = {
 		"meta.properties", ".lock", ".kafka_cleanshutdown", ".broker-epoch", ".reserve", ".clock*",
 		"*-checkpoint", "highest-leader-epoch", "__cluster_metadata-0", "journal.[01]",
+		"broker-configs",
 	};
 	size_t i;
 

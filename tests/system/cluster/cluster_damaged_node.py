@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A node with a damaged file returns without an operator, with its records and its own configs."""
+import shutil
+from pathlib import Path
+
+from cluster_nodes import readback, run, whole
+from tap import equal, say
+from waits import comes_true, wait_for
+
+
+def mode(node, topic):
+    return Path(f"/dev/{node.name}/{topic}/0").stat().st_mode & 0o777
+
+
+def is_active(node):
+    return "state\tactive" in node.run("cluster", "show")
+
+
+def check_deletion(nodes):
+    for offset in range(1, 4):
+        Path(f"/dev/{nodes[0].name}/t/0").write_text("deleted\n")
+        nodes[0].run("partition", "delete-records", "t", "--offset", str(offset))
+        say(all(f"t 0 {offset}\n" in Path(node.dir, "log-start-offset-checkpoint").read_text()
+                for node in nodes), f"delete-records ends when all replicas have saved {offset}")
+
+
+def check_epochs(node):
+    for name, before in (".broker-epoch", ""), (".kafka_cleanshutdown", 'Epoch":'):
+        node.stop_broker()
+        path = Path(node.dir, name)
+        path.write_text(path.read_text().replace(before, before + "9", 1))
+        node.start_broker()
+        say(comes_true(lambda: is_active(node)), f"a wrong epoch in {name} is not believed")
+
+
+def check_metadata(nodes, node):
+    """Each node has the only replica of one partition of the topic "single"."""
+    log = Path(node.dir, "__cluster_metadata-0")
+    segment, = log.glob("*.log")
+    node.run("topic", "create", "single", "--partitions", "3", "--replication-factor", "1")
+    own = int(wait_for(lambda: next(Path(node.dir).glob("single-?"), None)).name[-1])
+    Path(f"/dev/{node.name}/single/{own}").write_text("only here\n")
+    earlier = segment.read_bytes()
+    node.run("topic", "alter", "t", "--mode", "0640")
+    node.run("broker", "alter", "--config", "log.retention.ms=9876543210")
+
+    def flip():
+        path, = log.glob("*.log")
+        path.write_bytes(path.read_bytes().replace(b"single", b"sinfle"))
+
+    for name, damage, stop in (("outdated", lambda: segment.write_bytes(earlier), "--crash"),
+                               ("damaged", flip, "--now"),
+                               ("missing", lambda: shutil.rmtree(log), "--crash")):
+        node.kill_daemon()
+        node.stop_broker(stop)
+        damage()
+        node.start_broker()
+        equal(f"{name} metadata: without the daemon a topic is closed", mode(node, "t"), 0o600)
+        say("98765" in node.run("broker", "describe", "--configs"), "the node has its own configs")
+        node.start_daemon()
+        say(comes_true(lambda: mode(node, "t") == 0o640) and whole(nodes, "t") and
+            whole([node], "single", own), "the daemon restores the topics")
+        equal("an only replica is kept", readback(node, "single", own), [(0, "only here")])
+    equal("the two logs are set aside, and no replica is",
+          [path.name.split(".")[0] for path in Path(node.dir).glob("*-stray")], [log.name] * 2)
+
+
+def main(nodes):
+    nodes[0].run("topic", "create", "t", "--partitions", "1", "--mode", "0666")
+    say(whole(nodes, "t"), "all replicas are in sync")
+    check_deletion(nodes)
+    check_epochs(nodes[2])
+    check_metadata(nodes, nodes[2])
+
+
+run(main)
