@@ -197,7 +197,7 @@ static void end(void)
 		free(data);
 		kbd_controller_snapshot(group.ctl[i], &data, &len);
 		expect_bytes(data, len, buf[0].data, buf[0].len);
-		expect_eq(kbd_controller_restore(group.ctl[i], data, len - 1), -EPROTO);
+		expect_eq(kbd_controller_restore(group.ctl[i], data, len - 1), -EBADMSG);
 		free(data);
 	}
 	for (i = 0; i < DAEMONS; i++) {

@@ -1012,6 +1012,9 @@ static void history(void)
 		buf.data[at] ^= 4;
 		expect(kbd_snapshot_is_damaged(buf.data, buf.len));
 		buf.data[at] ^= 4;
+		/* The bytes before the level are a whole snapshot of level 0. */
+		if (at != KBD_HEADER_SIZE + 48)
+			expect(kbd_snapshot_is_damaged(buf.data, at));
 	}
 	copy = kbd_state_load(buf.data, buf.len, result.text);
 	create("t", 1, 1, NULL);

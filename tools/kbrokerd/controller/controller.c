@@ -670,7 +670,7 @@ int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t 
 	struct kbd_state *state;
 
 	if (kbd_snapshot_is_damaged(data, len)) {
-		say(ctl, "cannot load a snapshot of the cluster's state: its checksum is wrong");
+		say(ctl, "cannot load a snapshot of the cluster's state: it is damaged");
 		return -EBADMSG;
 	}
 	state = kbd_state_load(data, len, why);

@@ -761,6 +761,24 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 	kbd_put_u64(buf, KBD_A_CHECKSUM, kbd_checksum(0, buf->data, buf->len));
 }
 
+/* Has a snapshot without a checksum lost its end? The first attributes say whether it had one. */
+static bool snapshot_is_short(const u8 *data, size_t len)
+{
+	size_t pos = KBD_HEADER_SIZE;
+	struct kbd_attr attr;
+	bool begun = false;
+
+	if (len && data[0] > KBD_VERSION)
+		return false;
+	while (kbd_each(data, len, &pos, &attr)) {
+		if (attr.type == KBD_A_LEVEL && attr.len == 4 &&
+		    kbd_u32(&attr) >= KBD_HISTORY_LEVEL)
+			return true;
+		begun |= attr.type == KBD_A_EPOCH;
+	}
+	return !begun || pos != len;
+}
+
 /* Snapshots with a checksum end in KBD_A_HISTORY and KBD_A_CHECKSUM. Look for either, as one may be damaged. */
 bool kbd_snapshot_is_damaged(const void *data, size_t len)
 {
@@ -768,7 +786,7 @@ bool kbd_snapshot_is_damaged(const void *data, size_t len)
 	const u8 *end = (const u8 *)data + len;
 
 	if (len < KBD_HEADER_SIZE + 24 || (memcmp(end - 24, history, 4) && memcmp(end - 12, checksum, 4)))
-		return false;
+		return snapshot_is_short(data, len);
 	return memcmp(end - 12, checksum, 4) || kbd_get_be64(end - 8) != kbd_checksum(0, data, len - 12);
 }
 

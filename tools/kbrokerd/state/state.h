@@ -384,7 +384,7 @@ void kbd_state_save_lost(const struct kbd_ref *ref, s32 id, bool last, struct kb
 /** kbd_state_save() - write a snapshot to @buf */
 void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf);
 
-/** kbd_snapshot_is_damaged() - whether a snapshot has a checksum (level 7), and that does not match */
+/** kbd_snapshot_is_damaged() - whether a snapshot is cut short, or has a wrong checksum */
 bool kbd_snapshot_is_damaged(const void *data, size_t len);
 
 /**
