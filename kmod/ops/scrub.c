@@ -17,6 +17,7 @@
 #include "broker/replica.h"
 #include "broker/topic.h"
 #include "ops/scrub.h"
+#include "storage/log_gaps.h"
 
 /* Maximum bytes for one run, however long the pause before it was */
 #define KBR_SCRUB_BYTES_MAX	(64u << 20)
@@ -69,7 +70,11 @@ static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part) &&
 	    kbr_partition_serves(part)) {
-		if (!kbr_log_scrub(&part->log, &part->scrub, step, active, &damage))
+		/* A removed file is readable while it is open, so only a copy is worth a stop. */
+		bool gone = kbr_scrub_has_copy(part) &&
+			    kbr_log_lacks_segment(&part->log, part->scrub.offset, &damage);
+
+		if (!gone && !kbr_log_scrub(&part->log, &part->scrub, step, active, &damage))
 			through = part->scrub.offset == S64_MAX;
 		if (!through)
 			*budget -= step;

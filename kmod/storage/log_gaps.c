@@ -10,6 +10,35 @@
 
 #define KBR_LOG_GAPS_FILE	"foreign-gaps"
 
+bool kbr_log_lacks_segment(struct kbr_log *log, s64 offset, struct kbr_log_damage *gap)
+{
+	s64 start = kbr_log_start(log), next;
+	struct kbr_segment *seg = kbr_log_segment_get(log, max(offset, start), &next);
+	struct kbr_files *files;
+	bool gone;
+
+	if (!seg)
+		return false;
+	files = kbr_segment_size(seg) ? kbr_files_get(log, seg) : ERR_PTR(-ENODATA);
+	gone = PTR_ERR_OR_ZERO(files) == -ENOENT;
+	if (!IS_ERR(files)) {
+		gone = kbr_file_verify(files->log, 0, 0) == -ESTALE;
+		kbr_files_put(files);
+	}
+	/* The log marks a segment under this lock before it removes the files itself. */
+	if (gone) {
+		mutex_lock(&log->lock);
+		gone = !seg->removed;
+		mutex_unlock(&log->lock);
+	}
+	if (gone) {
+		gap->offset = max(seg->base, start);
+		gap->end = min(next, kbr_log_end(log));
+	}
+	kbr_segment_put(seg);
+	return gone;
+}
+
 int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap)
 {
 	/* No other thread knows the log yet. */

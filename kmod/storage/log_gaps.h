@@ -5,6 +5,8 @@
 
 #include "storage/log.h"
 
+/** kbr_log_lacks_segment() - has another program removed the segment with @offset? At any time */
+bool kbr_log_lacks_segment(struct kbr_log *log, s64 offset, struct kbr_log_damage *gap);
 /** kbr_log_find_gap() - read the end of each closed segment; 1 with the first @gap, 0 or -errno */
 int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap);
 /**

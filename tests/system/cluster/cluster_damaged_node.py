@@ -66,12 +66,25 @@ def check_metadata(nodes, node):
           [path.name.split(".")[0] for path in Path(node.dir).glob("*-stray")], [log.name] * 2)
 
 
+def check_removed_segment(nodes, node):
+    node.run("topic", "create", "idle", "--partitions", "1")
+    say(whole(nodes, "idle"), "a new topic is in sync")
+    Path(f"/dev/{node.name}/idle/0").write_text("kept\n")
+    records = wait_for(lambda: nodes[0].log("idle", 0))
+    wait_for(lambda: node.log("idle", 0) == records)
+    for path in Path(node.dir).glob("idle-0/*.log"):
+        path.unlink()
+    say(comes_true(lambda: node.log("idle", 0) == records) and whole(nodes, "idle"),
+        "a segment that is removed under an idle replica is copied again")
+
+
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--partitions", "1", "--mode", "0666")
     say(whole(nodes, "t"), "all replicas are in sync")
     check_deletion(nodes)
     check_epochs(nodes[2])
     check_metadata(nodes, nodes[2])
+    check_removed_segment(nodes, nodes[2])
 
 
 run(main)
