@@ -104,6 +104,7 @@ def command_line():
     flip(broker.file(3), SIZE + 70)
     before = files()
     expect("a dry run", repair("--dry-run"), 0, "checksum.*keep 8 records.*give up offsets 4 to 4")
+    expect("as other commands spell it", kbroker("repair", "-n", TOP), 0, "nothing was changed")
     lost, = json.loads(repair("--dry-run", "--json")[1])["lost"]
     equal("as JSON", (lost["topic"], lost["first_offset"], lost["last_offset"]), ("t", 4, 4))
     expect("no terminal and no --yes", repair(), 1, "nothing was changed")
@@ -254,7 +255,27 @@ def lose_metadata():
     shutil.rmtree(plain().top / f"{METADATA}-0")
 
 
+def lose_id():
+    crashed()
+    shutil.rmtree(TOP / f"{METADATA}-0")
+    (TOP / "t-0/partition.metadata").write_bytes(b"")
+
+
+def moved_directories():
+    shutil.copytree(plain().top / "t-0", TOP / "t-copy-0")
+    expect("a copy of a log becomes no topic", repair(), 0, "needs no repair")
+    (plain().top / "t-0").rename(TOP / "t-0.bak")
+    expect("a renamed log is not given up", repair("--yes"), 1, "t-0.bak has this log")
+    (TOP / "t-0").symlink_to(TOP / "t-0.bak")
+    expect("a link fails the check", kbroker("log", "check", TOP), 1, "symbolic link")
+    expect("and is left", repair("--yes"), 1, "in place of the link")
+    (TOP / "t-0").unlink()
+    case("unless the loss is accepted", "is missing", [], 9, "--accept-loss", "t/0")
+
+
 def metadata():
+    lose_id()
+    case("a topic whose id is lost everywhere", "t-0: .* no topic", without(), 9)
     lose_metadata()
     (TOP / ".users").write_text(f"1\ndecoy {'A' * 43}\n")
     expect("with the least rights", case("a lost metadata log", "is missing", without(), 9), 0,
@@ -278,6 +299,9 @@ def small_files():
         case(f"a wrong {name}", name, without(), 9)
     flip(plain().top / "t-0/partition.metadata", 30)
     case("a wrong topic id", "topic_id", without(), 9)
+    path = plain().top / "t-0/partition.metadata"
+    path.write_text(path.read_text(), newline="\r\n")
+    case("the right one from an editor", "additional characters", without(), 9)
     flip(plain().top / "recovery-point-offset-checkpoint", 31)
     case("a wrong recovery point", "checkpoint: the file is damaged", without(), 9, status=0)
     (plain().top / "log-start-offset-checkpoint").unlink()
@@ -352,6 +376,7 @@ def interruptions():
             ("a missing marker file", lambda: crashed().marker_file().unlink(), "KILL_AT"),
             ("a lost commit", lambda: two_transactions(True, False), "KILL_AT"),
             ("two open transactions", two_producers, "KILL_AT"),
+            ("a lost topic id", lose_id, "KILL_AT"),
             ("the metadata log", lose_metadata, "KILL_AT")):
         damage()
         wanted, wrong = outcome(), []
@@ -370,7 +395,7 @@ def main():
         subprocess.run(("cc", "-shared", "-fPIC", "-o", WORK / "bad_disk.so",
                         Path(__file__).with_name("bad_disk.c")), check=True)
         for part in (command_line, segments, journal, transactions, metadata, small_files, node,
-                     transactional_ids, deleted_topics, interruptions):
+                     transactional_ids, deleted_topics, moved_directories, interruptions):
             part()
     finally:
         shutil.rmtree(WORK)

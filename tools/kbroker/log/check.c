@@ -576,7 +576,15 @@ static void read_epochs(struct check *c)
 	free(path);
 }
 
-static bool has_right_id(const struct kb_log *log, const char *text)
+static bool has_right_id(const struct kb_log *log)
+{
+	uint8_t id[16];
+
+	return !log->assigned ||
+	       (kb_topic_id_read(log->path, id) && !memcmp(id, log->id, sizeof(id)));
+}
+
+static bool has_right_form(const struct kb_log *log, const char *text)
 {
 	char right[KB_TOPIC_ID_SIZE];
 
@@ -599,8 +607,11 @@ static void check_metadata(struct check *c)
 			problem(c, true, path, -1, "version 0 or topic_id is missing");
 		else if (strspn(id + 9, " ") + 22 != strcspn(id + 9, "\n\r"))
 			problem(c, true, path, -1, "the topic_id does not have 22 characters");
-		else if (!has_right_id(c->result->scan.log, buf))
+		else if (!has_right_id(c->result->scan.log))
 			problem(c, true, path, -1, "the file differs from its topic's topic_id");
+		else if (!has_right_form(c->result->scan.log, buf))
+			problem(c, true, path, -1,
+				"the file has additional characters, as from an editor");
 	}
 	free(buf);
 	free(path);
@@ -664,7 +675,9 @@ static void report_scan(struct check *c)
 	char *path;
 	size_t i;
 
-	if (scan->log->absent)
+	if (scan->log->linked)
+		problem(c, true, c->dir->path, -1, "the broker does not follow this symbolic link");
+	else if (scan->log->absent)
 		problem(c, true, c->dir->path, -1, "the directory %s",
 			scan->log->foreign ? "has the log of another topic" : "is missing");
 	for (i = 0; i < scan->unreadable_count; i++) {
@@ -703,7 +716,7 @@ static void check_small_files(struct check *c)
 	}
 	before = errors(c);
 	check_metadata(c);
-	result->bad_id = errors(c) > before;
+	result->bad_id = errors(c) > before || result->scan.log->anonymous;
 	check_strays(c);
 }
 

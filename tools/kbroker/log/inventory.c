@@ -6,6 +6,8 @@
 #include <regex.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/random.h>
+#include <sys/stat.h>
 
 #include "codec/crc32c.h"
 #include "log/array.h"
@@ -109,6 +111,7 @@ static struct kb_log *add_log(struct kb_brokerdir *inv, const char *topic, int32
 			      const char *suffix)
 {
 	struct kb_log *log = kb_push(inv->logs, inv->count);
+	struct stat st;
 	int i;
 
 	*log = (struct kb_log){
@@ -117,6 +120,7 @@ static struct kb_log *add_log(struct kb_brokerdir *inv, const char *topic, int32
 		.own = inv->own, .replica = inv->member, .may_gap = !inv->own,
 	};
 	log->absent = !kb_file_exists(log->path, "") && errno == ENOENT;
+	log->linked = !lstat(log->path, &st) && S_ISLNK(st.st_mode);
 	log->has_id = kb_topic_id_read(log->path, log->id);
 	for (i = 0; i < KB_CHECKPOINTS && !*suffix; i++)
 		log->offset[i] = kb_offset_table_find(&inv->tables[i], topic, partition);
@@ -250,6 +254,18 @@ static bool has_records(const struct kb_log *log)
 	return has;
 }
 
+/* Does @log have the id of a topic with another name? */
+static bool is_copy(const struct kb_metadata *metadata, const struct kb_log *log)
+{
+	const struct kb_metadata_entry *topic = metadata->entries;
+
+	for (; log->has_id && topic < metadata->entries + metadata->count; topic++)
+		if (topic->type == KB_RECORD_TOPIC && !topic->doubtful && is_of(log, topic) &&
+		    strcmp(topic->name, log->topic))
+			return true;
+	return false;
+}
+
 /*
  * Does the directory of @log show that a record about its topic is lost? A crash can leave the
  * empty directories of a new topic, and the full ones of a deleted one.
@@ -259,11 +275,15 @@ static bool contradicts(const struct kb_brokerdir *inv, const struct kb_log *log
 {
 	bool doubtful = topic->type ? topic->doubtful : inv->metadata.lossy;
 
-	if (log->kind > KB_LOG_STRAY || !log->has_id || log->partition >= KBR_TOPIC_PARTITIONS_MAX)
+	if (log->kind > KB_LOG_STRAY || log->partition >= KBR_TOPIC_PARTITIONS_MAX)
+		return false;
+	if (!log->has_id && (inv->member || !has_records(log)))
 		return false;
 	if (topic->type == KB_RECORD_TOPIC && !is_of(log, topic))
 		return doubtful && log->kind == KB_LOG_LIVE;
 	if (topic->type == KB_RECORD_TOPIC && (uint32_t)log->partition < topic->partitions)
+		return false;
+	if (is_copy(&inv->metadata, log))
 		return false;
 	if (doubtful && log->kind == KB_LOG_LIVE)
 		return true;
@@ -271,12 +291,25 @@ static bool contradicts(const struct kb_brokerdir *inv, const struct kb_log *log
 	       (topic->type != KB_RECORD_DELETION || !is_of(log, topic));
 }
 
+/* A crash can leave a young log without its id. If those up to @end lack it, too, draw one. */
+static void find_id(const struct kb_log *log, const struct kb_log *end, uint8_t id[16])
+{
+	enum kb_log_kind kind = log->kind;
+
+	while (log < end && !(log->has_id && log->kind == kind))
+		log++;
+	if (log < end)
+		memcpy(id, log->id, sizeof(log->id));
+	else if (getrandom(id, sizeof(log->id), 0) != sizeof(log->id))
+		abort();
+}
+
 /* Bring @topic into line with its @count @logs. Return: whether it has changed. */
 static bool revise(struct kb_brokerdir *inv, struct kb_metadata_entry *topic,
-		   const struct kb_log *logs, size_t count)
+		   struct kb_log *logs, size_t count)
 {
 	bool changed = false, live = false, deleted = false;
-	const struct kb_log *log;
+	struct kb_log *log;
 
 	for (log = logs; log < logs + count; log++) {
 		live |= log->kind == KB_LOG_LIVE;
@@ -289,14 +322,16 @@ static bool revise(struct kb_brokerdir *inv, struct kb_metadata_entry *topic,
 			*topic = (struct kb_metadata_entry){
 				.type = KB_RECORD_TOPIC, .name = log->topic, .replicas = 1,
 			};
-			memcpy(topic->id, log->id, sizeof(log->id));
+			find_id(log, logs + count, topic->id);
 		}
 		changed = true;
 	}
-	for (log = logs; changed && log < logs + count; log++)
+	for (log = logs; changed && log < logs + count; log++) {
+		log->anonymous = !log->has_id;
 		if (log->kind <= KB_LOG_STRAY && is_of(log, topic) &&
 		    log->partition < KBR_TOPIC_PARTITIONS_MAX)
 			topic->partitions = MAX(topic->partitions, (uint32_t)log->partition + 1);
+	}
 	if (changed || live || !deleted || topic->type != KB_RECORD_TOPIC || inv->member)
 		return changed;
 	problem(inv, true, KB_METADATA_LOG, "the deletion of topic %s is missing", topic->name);

@@ -417,7 +417,7 @@ int kb_scan_open(struct kb_scan *scan)
 {
 	const struct kb_log *log = scan->log;
 	char *name = kb_asprintf("%s-%d", log->topic, log->partition);
-	bool owns = log->has_id && log->kind != KB_LOG_ASIDE;
+	bool owns = log->has_id && !log->anonymous && log->kind != KB_LOG_ASIDE;
 	int ret = kb_logdir_open_as(log->path, log->top,
 				    owns ? kbr_journal_owner(log->id, name) : 0, log->absent,
 				    &scan->dir);

@@ -28,6 +28,7 @@ enum kb_log_kind {
  * @kind: its role
  * @id: the topic's id
  * @has_id: @id is known
+ * @anonymous: neither its directory nor the metadata log has its id, so @id may be a new one
  * @offset: its offset in each checkpoint, or 0
  * @assigned: it is the log of a partition that exists
  * @own: kbroker has written it, so its last segment has no gaps unless it is a @replica
@@ -36,6 +37,7 @@ enum kb_log_kind {
  * @may_gap: compaction by Kafka may have left gaps between its segments
  * @absent: the directory is missing, or @foreign
  * @foreign: the directory has the log of another topic with this name
+ * @linked: the directory is a symbolic link
  */
 struct kb_log {
 	const char *top;
@@ -45,6 +47,7 @@ struct kb_log {
 	enum kb_log_kind kind;
 	uint8_t id[16];
 	bool has_id;
+	bool anonymous;
 	int64_t offset[KB_CHECKPOINTS];
 	bool assigned;
 	bool own;
@@ -53,6 +56,7 @@ struct kb_log {
 	bool may_gap;
 	bool absent;
 	bool foreign;
+	bool linked;
 };
 
 enum kb_flaw_kind {

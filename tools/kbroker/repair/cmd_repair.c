@@ -17,7 +17,7 @@
 
 static const struct kb_opt repair_opts[] = {
 	{ "dir", 'd', "DIR", "the broker's directory (default: the node's, or /var/lib/kbroker)" },
-	{ "dry-run", 0, NULL, "only print what would be done" },
+	{ "dry-run", 'n', NULL, "only print what would be done" },
 	{ "yes", 'y', NULL, "do not ask" },
 	{ "accept-loss", 0, "WHAT",
 	  "also repair TOPIC/PARTITION on a node, or acls, users or entries (repeatable)" },
@@ -49,9 +49,8 @@ static bool is_same_dir(const char *one, const char *other)
 }
 
 /* Return: the broker's directory, to be freed; NULL if it is unknown. Sets @r->daemon. */
-static char *find_dir(struct kb_repair *r)
+static char *find_dir(struct kb_repair *r, const char *given)
 {
-	const char *given = kb_opt_get("dir");
 	char *daemon = kb_daemon_dir(), logs[PATH_MAX];
 
 	kb_read_key(daemon, "daemon.conf", "broker.dir", logs, sizeof(logs));
@@ -139,21 +138,28 @@ static int check_space(const struct kb_repair *r, bool *reserve)
 		       kb_human_bytes(needed, wants), r->inv.path, kb_human_bytes(available, has));
 }
 
-static int carry_out(struct kb_repair *r, bool reserve)
+static void rewrite_logs(struct kb_repair *r, bool metadata)
 {
 	size_t i;
 
+	for (i = 0; i < r->count && !r->disk.failed; i++)
+		if (!r->plans[i].left && kb_log_is_metadata(r->plans[i].log) == metadata)
+			kb_rewrite_log(r, &r->plans[i]);
+}
+
+static int carry_out(struct kb_repair *r, bool reserve)
+{
 	/* The plan has the last known values of the settings that it replaces. */
 	if (kb_out_check())
 		return KB_REFUSED;
 	if (!kb_opt_has("yes") && !kb_confirm("Repair?"))
-		return kb_fail(ECANCELED, "answer yes, or add --yes", "nothing was changed");
+		return kb_fail(ECANCELED, "--yes repairs without asking", "nothing was changed");
 	if (reserve)
 		kb_disk_remove(&r->disk, r->inv.path, RESERVE_FILE);
 	kb_files_begin(r);
-	for (i = 0; i < r->count && !r->disk.failed; i++)
-		if (!r->plans[i].left)
-			kb_rewrite_log(r, &r->plans[i]);
+	rewrite_logs(r, false);
+	/* Until its damage is gone, a repeated repair takes the topics from their directories. */
+	rewrite_logs(r, true);
 	kb_files_finish(r);
 	if (r->disk.failed)
 		return KB_REFUSED;
@@ -180,6 +186,8 @@ static int repair(struct kb_repair *r)
 		kb_repair_print_json(r, !dry && ret == KB_OK);
 	else if (!r->steps_count)
 		printf("%s needs no repair.\n", r->inv.path);
+	else if (dry)
+		puts("\nThis was a dry run, so nothing was changed.");
 	if (ret == KB_OK && r->left)
 		return kb_fail(EUCLEAN, NULL, "some damage in %s is left", r->inv.path);
 	return ret;
@@ -203,11 +211,12 @@ static void release(struct kb_repair *r)
 static int cmd_repair(int argc, char **argv)
 {
 	struct kb_repair r = { 0 };
-	char *dir = find_dir(&r);
+	char *dir;
 	int ret;
 
-	(void)argc;
-	(void)argv;
+	if (argc && kb_opt_has("dir"))
+		return kb_usage("name the directory only once");
+	dir = find_dir(&r, argc ? argv[0] : kb_opt_get("dir"));
 	ret = dir ? lock_dir(dir, &r.disk) :
 		    kb_usage("name the directory of broker %s with --dir", kb_broker_name());
 	if (ret == KB_OK) {
@@ -220,7 +229,7 @@ static int cmd_repair(int argc, char **argv)
 }
 
 const struct kb_cmd kb_cmds_repair[] = {
-	{ NULL, NULL, "say what is damaged and what is lost, ask, and repair it", repair_opts,
+	{ NULL, "[DIR]", "say what is damaged and what is lost, ask, and repair it", repair_opts,
 	  cmd_repair },
 	{ 0 }
 };

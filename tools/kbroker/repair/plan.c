@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Checks each log, and decides what a repair does with it. */
+#include <dirent.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -11,27 +12,77 @@
 /* No log loses more offsets at once; such a number comes from a damaged name or checkpoint. */
 #define GAP_MAX		(1LL << 40)
 
-static bool is_metadata(const struct kb_log *log)
+/* A finding names its partition, or one of several as an example. */
+static bool may_lack_leader(const struct kb_finding *found, const struct kb_log *log)
 {
-	return !strcmp(kb_log_name(log), KB_METADATA_LOG);
+	char *name = kb_asprintf(" %s/%d ", log->topic, log->partition);
+	bool meant = strstr(found->text, name) || strstr(found->text, "for example");
+
+	free(name);
+	return found->kind < KBD_FOUND_LOST_LOG ||
+	       (meant && (found->kind == KBD_FOUND_LOST_LOG || found->kind == KBD_FOUND_ORPHANS ||
+			  found->kind == KBD_FOUND_LEADERLESS));
 }
 
 /* This broker is stopped, so another one has all committed records of a partition with a leader. */
-static bool all_have_leaders(const struct kb_repair *r)
+static bool has_leader(struct kb_repair *r, const struct kb_log *log)
 {
 	struct kb_health health = { 0 };
 	struct kb_finding found;
 	size_t pos = 0;
-	bool all;
+	bool has;
 
 	if (r->daemon)
 		kb_health_glance(r->daemon, &health);
-	all = health.known;
-	while (all && kb_health_next_finding(&health, &pos, &found))
-		all = found.kind > KBD_FOUND_LOST_LOG && found.kind != KBD_FOUND_LEADERLESS &&
-		      found.kind != KBD_FOUND_ORPHANS;
+	has = health.known;
+	if (!has)
+		kb_repair_will(r, kb_log_name(log), "%s, since the controller does not answer",
+			       "assume that no other replica has the records");
+	while (has && kb_health_next_finding(&health, &pos, &found))
+		has = !may_lack_leader(&found, log);
 	kb_health_free(&health);
-	return all;
+	return has;
+}
+
+/* The path of a directory such as "orders-0.bak" with the id of @log, to be freed; or NULL */
+static char *find_renamed(const struct kb_log *log)
+{
+	const char *name = kb_log_name(log), *rest;
+	DIR *dir = opendir(log->top);
+	struct dirent *ent;
+	char *path = NULL;
+	uint8_t id[16];
+
+	while (dir && !path && (ent = readdir(dir))) {
+		if (strncmp(ent->d_name, name, strlen(name)))
+			continue;
+		rest = ent->d_name + strlen(name);
+		if (strspn(rest, "0123456789") || strstr(rest, "-stray") || strstr(rest, "-delete"))
+			continue;
+		path = kb_asprintf("%s/%s", log->top, ent->d_name);
+		if (!kb_topic_id_read(path, id) || memcmp(id, log->id, sizeof(id))) {
+			free(path);
+			path = NULL;
+		}
+	}
+	if (dir)
+		closedir(dir);
+	return path;
+}
+
+/* Return: whether somebody has moved the directory of @log. If so, the plan says so. */
+static bool was_moved(struct kb_repair *r, const struct kb_log *log)
+{
+	char *path = log->absent && !kb_accepts_log(log) ? find_renamed(log) : NULL;
+	bool moved = log->linked || path;
+
+	if (log->linked)
+		kb_repair_wont(r, kb_log_name(log), "put the directory back in place of the link");
+	else if (path)
+		kb_repair_wont(r, kb_log_name(log), "%s has this log; %s --accept-loss %s/%d", path,
+			       "put it back, or add", log->topic, log->partition);
+	free(path);
+	return moved;
 }
 
 /* Return: whether the log's flaws may be removed. If not, the plan says why. */
@@ -51,11 +102,14 @@ static bool may_edit(struct kb_repair *r, const struct kb_scan *scan)
 			       "copy the log again into an empty directory, or restore a backup");
 	else if (absurd)
 		kb_repair_wont(r, name, "too many offsets are missing; restore a backup");
+	else if (shared && !kb_accepts_log(log) && log->kind == KB_LOG_DELETED)
+		kb_repair_wont(r, name, "its topic is deleted, so it expires; %s",
+			       "after 'kbroker topic undelete' it is a log like any other");
 	else if (shared && !kb_accepts_log(log))
 		kb_repair_wont(r, name, "%s; if none has, see %s for --accept-loss %s/%d",
 			       "a start copies it from a replica that has the records",
 			       "LOST LOGS in kbroker-cluster(8)", log->topic, log->partition);
-	else if (shared && log->kind == KB_LOG_LIVE && all_have_leaders(r))
+	else if (shared && log->kind == KB_LOG_LIVE && has_leader(r, log))
 		kb_repair_wont(r, name, "the partition has a leader, from which a start copies it");
 	else
 		return true;
@@ -88,10 +142,10 @@ static int examine(struct kb_repair *r, const struct kb_log *log)
 	*found = (struct kb_checked){ .scan.log = log, .bad_snapshot = INT64_MAX };
 	ret = is_served(log) ? kb_check_log(log, found) : kb_scan_open(scan);
 	plan.edits = has_flaws(scan) ||
-		     (is_metadata(log) && (r->inv.metadata.lossy || r->inv.revised_count));
-	if (ret == KB_OK && plan.edits && !may_edit(r, scan))
+		     (kb_log_is_metadata(log) && (r->inv.metadata.lossy || r->inv.revised_count));
+	if (ret == KB_OK && (was_moved(r, log) || (plan.edits && !may_edit(r, scan))))
 		plan.left = true;
-	if (plan.edits || found->problems.errors || scan->dir.markers.files ||
+	if (plan.edits || found->problems.errors || found->bad_id || scan->dir.markers.files ||
 	    scan->doubtful.count || (log->assigned && log->kind == KB_LOG_STRAY))
 		*kb_push(r->plans, r->count) = plan;
 	else
@@ -109,7 +163,9 @@ static void describe_flaws(struct kb_repair *r, const struct kb_log_plan *plan)
 
 	if (plan->log->foreign)
 		kb_repair_will(r, name, "set aside the log of the other topic");
-	kb_repair_will(r, name, "keep %" PRIu64 " records at their offsets", plan->found.records);
+	if (plan->found.records)
+		kb_repair_will(r, name, "keep %" PRIu64 " records at their offsets",
+			       plan->found.records);
 	for (i = 0; i < scan->count; i++) {
 		const struct kb_flaw *flaw = &scan->flaws[i];
 
@@ -144,7 +200,7 @@ static void describe(struct kb_repair *r, const struct kb_log_plan *plan)
 
 	if (scan->dir.markers.files)
 		kb_repair_will(r, name, "%sremove its marker file",
-			       scan->dir.markers.count ? "replay the journal, and " : "");
+			       scan->journal_bytes ? "replay the journal, and " : "");
 	if (scan->unreadable_count)
 		kb_repair_will(r, name, "copy the segments that the disk cannot read whole");
 	if (plan->edits)
@@ -186,7 +242,7 @@ int kb_plan_logs(struct kb_repair *r)
 		if (plan->edits && plan->found.transactional)
 			ret = kb_plan_endings(r, plan);
 		describe(r, plan);
-		if (plan->edits && is_metadata(plan->log))
+		if (plan->edits && kb_log_is_metadata(plan->log))
 			kb_plan_topics(r, plan);
 	}
 	return ret ?: kb_plan_txn_ids(r);

@@ -88,6 +88,11 @@ static inline const char *kb_log_name(const struct kb_log *log)
 	return strrchr(log->path, '/') + 1;
 }
 
+static inline bool kb_log_is_metadata(const struct kb_log *log)
+{
+	return !strcmp(kb_log_name(log), KB_METADATA_LOG);
+}
+
 static inline const char *kb_segment_name(int64_t base, char name[KB_SEGMENT_NAME_SIZE])
 {
 	snprintf(name, KB_SEGMENT_NAME_SIZE, "%020lld.log", (long long)base);

@@ -330,7 +330,8 @@ void kb_rewrite_log(struct kb_repair *r, const struct kb_log_plan *plan)
 	struct kb_disk *disk = &r->disk;
 	char *proper;
 
-	fix_dir(disk, plan);
+	if (!log->anonymous)
+		fix_dir(disk, plan);
 	kb_aside_batches(r, scan);
 	kb_replay_log(disk, scan);
 	if (plan->edits) {
@@ -341,6 +342,9 @@ void kb_rewrite_log(struct kb_repair *r, const struct kb_log_plan *plan)
 		retire_derived(disk, plan);
 	/* From here on bytes change their places, so no entry may be replayed again. */
 	kb_replay_unmark(disk, scan);
+	/* A new id would have made the marker file look like that of another topic. */
+	if (log->anonymous)
+		fix_dir(disk, plan);
 	if (plan->edits)
 		remove_flaws(disk, plan);
 	if (!disk->failed)

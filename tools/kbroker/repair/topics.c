@@ -78,6 +78,8 @@ static void make_private(struct change *c)
 {
 	struct kb_metadata_entry *entry = &c->entry;
 
+	if (!entry->uid && !entry->gid && entry->mode == PRIVATE_MODE)
+		return;
 	if (entry->value)
 		kb_repair_will(c->r, c->subject, "%s instead of %u:%u and %04o, since %s",
 			       "set the owner root and the mode 0600", entry->uid, entry->gid,
@@ -168,7 +170,8 @@ void kb_plan_topics(struct kb_repair *r, struct kb_log_plan *plan)
 		if (entry->type == KB_RECORD_DELETION) {
 			kb_repair_will(r, c.subject, "record that it was deleted");
 		} else {
-			kb_repair_will(r, c.subject, "record its %u partitions", entry->partitions);
+			kb_repair_will(r, c.subject, "record it with %u partition%s",
+				       entry->partitions, entry->partitions == 1 ? "" : "s");
 			secure_topic(&c);
 		}
 		append(&c);
