@@ -152,3 +152,14 @@ void kbr_txn_value_encode_tail(struct kbr_wire_writer *w, const struct kbr_txn_v
 	kbr_put_tag(w, KBR_TXN_TAG_VERSION, sizeof(s16));
 	kbr_put_s16(w, value->version);
 }
+
+bool kbr_txn_value_decides(const struct kbr_txn_value *value, bool once, s64 id, s16 epoch)
+{
+	if (value->state < KBR_TXN_PREPARE_COMMIT || value->state > KBR_TXN_COMPLETE_ABORT)
+		return false;
+	if (value->version < KBR_TXN_VERSION_2)
+		return once && value->producer_id == id && value->producer_epoch == epoch;
+	if (!value->producer_epoch)
+		return value->previous_id == id && epoch == KBR_TXN_EPOCH_LAST;
+	return value->producer_id == id && value->producer_epoch == epoch + 1;
+}

@@ -63,6 +63,14 @@ s32 kbr_txn_value_get_topic(struct kbr_wire_reader *r, struct kbr_str *topic,
 			    struct kbr_wire_reader *partitions);
 
 /**
+ * kbr_txn_value_decides() - does @value have the outcome of the batches with this id and epoch?
+ * @once: the producer takes a new epoch for each transaction, as a device does
+ *
+ * Otherwise an epoch names one transaction only in transaction.version 2.
+ */
+bool kbr_txn_value_decides(const struct kbr_txn_value *value, bool once, s64 id, s16 epoch);
+
+/**
  * kbr_txn_value_encode_head() - encode the fields in front of the topics
  *
  * Sets @w->flexible. Each topic follows: its name, the number of its partitions, each partition, tags.

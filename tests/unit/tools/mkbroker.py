@@ -7,7 +7,7 @@ import shutil
 import struct
 
 import mklog
-from mkcompacted import CONTROL, TRANSACTIONAL, batch
+from mkcompacted import CONTROL, STAMP, TRANSACTIONAL, batch
 from mklog import BLOCK, JOURNAL_ID, TOKEN, entry, with_crc
 
 METADATA = "__cluster_metadata"
@@ -30,6 +30,17 @@ def data(offset, producer=-1, value=None, key=b"k"):
 def marker(offset, producer, commit):
     return batch(offset, offset, [(offset, struct.pack(">hh", 0, commit), bytes(6))],
                  TRANSACTIONAL | CONTROL, producer=producer)
+
+
+def txn_log(*states, version=0, name=b"id"):
+    """A log of __transaction_state about producer 5 and t/0, from (state, epoch, milliseconds
+    since the other batches); None leaves a hole, as compaction does."""
+    def one(offset, state, epoch, delay):
+        topics = b"\2\2t\2\0\0\0\0\1\x91\x4e\x10" + topic_id("t") if 0 < state < 4 else b"\1"
+        return data(offset, key=struct.pack(">hh", 0, len(name)) + name,
+                    value=struct.pack(">hqhib", 1, 5, epoch, 60000, state) + topics +
+                    struct.pack(">qq3bh", STAMP + delay, STAMP + delay, 1, 2, 2, version))
+    return [[one(at, *each) if each else batch(at, at, []) for at, each in enumerate(states)]]
 
 
 def setting(offset, name):

@@ -16,13 +16,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-from mkbroker import META, METADATA, Broker, crc32c, data, marker, topic_id
+from mkbroker import META, METADATA, Broker, crc32c, data, marker, topic_id, txn_log
 from mklog import BLOCK, split, with_crc
 from tap import equal, plan, say
 
 WORK = Path(tempfile.mkdtemp())
 TOP = WORK / "broker"
 SIZE = len(data(0))
+EMPTY, ONGOING, COMMIT, ABORT = range(4)
 CLUSTER = "cluster.id=CCCCCCCCCCCCCCCCCCCCCA\n"
 
 
@@ -234,6 +235,46 @@ def transactions():
     case("a lost record ends no transaction", "1 to 1 are lost", [0], 3)
 
 
+def decided(*states, **how):
+    """The second of three transactions has lost its marker, and the others were aborted."""
+    broker = Broker(TOP, [data(0, 5), marker(1, 5, False), data(2, 5), marker(3, 5, True),
+                          data(4, 5), marker(5, 5, False)],
+                    __transaction_state=txn_log(*states, **how))
+    broker.file(0, "index").unlink()
+    flip(broker.file(), 2 * SIZE + len(marker(1, 5, False)) + 70)
+
+
+def lose_last_marker():
+    Broker(TOP, [data(0, 5)], __transaction_state=txn_log((COMMIT, 1, 1), version=2)).crash(
+        [marker(1, 5, True)])
+    for path in files("journal.?"):
+        path.unlink()
+
+
+def decisions():
+    def txn(decision, delay):
+        return [(ONGOING, 0, delay), (decision, 0, delay), (decision + 2, 0, delay)]
+
+    first = [(EMPTY, 0, -9), *txn(ABORT, -1)]
+    for name, states, how, kept, unknown in (
+            ("a commit between aborts", first + txn(COMMIT, 1) + txn(ABORT, 2), {}, [2], False),
+            ("an abort before a commit", first + txn(ABORT, 1) + txn(COMMIT, 2), {}, [], False),
+            ("a commit behind a hole", first + [None] + txn(COMMIT, 2), {}, [], True),
+            ("a commit without a past", txn(COMMIT, 2), {}, [], True),
+            ("two in one millisecond", first + txn(COMMIT, 0) + txn(ABORT, 0), {}, [], True),
+            ("a clock that went back", first + txn(ABORT, -5) + txn(COMMIT, 2), {}, [], True),
+            ("version 2", [(COMMIT, 1, 1), None, (ABORT, 2, 2)], {"version": 2}, [2], False),
+            ("a device", [(COMMIT, 0, 1), (ABORT, 1, 2)], {"name": b"__kbroker-x"}, [2], False),
+            ("a deleted topic's", [(COMMIT, 0, 1)], {"name": b"__kbroker-owed:x"}, [], True)):
+        decided(*states, **how)
+        done = case(f"the coordinator's log: {name}", "3 to 3 are lost", kept, 6, "--json")
+        equal("only an unknown outcome is a loss",
+              [(each["first_offset"], each["last_offset"]) for each in json.loads(done[1])["lost"]
+               if each.get("producer_id") == 5], [(2, 2)] * unknown)
+    lose_last_marker()
+    case("a marker behind an unknown end is appended", "may lack", [0], 2)
+
+
 def transactional_ids():
     def written(offset, producer):
         body = data(offset, producer)[21:]
@@ -375,6 +416,7 @@ def interruptions():
             ("segments and journal", much_damage, "FAIL_AT"),
             ("a missing marker file", lambda: crashed().marker_file().unlink(), "KILL_AT"),
             ("a lost commit", lambda: two_transactions(True, False), "KILL_AT"),
+            ("a last marker", lose_last_marker, "KILL_AT"),
             ("two open transactions", two_producers, "KILL_AT"),
             ("a lost topic id", lose_id, "KILL_AT"),
             ("the metadata log", lose_metadata, "KILL_AT")):
@@ -395,7 +437,8 @@ def main():
         subprocess.run(("cc", "-shared", "-fPIC", "-o", WORK / "bad_disk.so",
                         Path(__file__).with_name("bad_disk.c")), check=True)
         for part in (command_line, segments, journal, transactions, metadata, small_files, node,
-                     transactional_ids, deleted_topics, moved_directories, interruptions):
+                     decisions, transactional_ids, deleted_topics, moved_directories,
+                     interruptions):
             part()
     finally:
         shutil.rmtree(WORK)

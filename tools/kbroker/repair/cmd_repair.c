@@ -138,12 +138,18 @@ static int check_space(const struct kb_repair *r, bool *reserve)
 		       kb_human_bytes(needed, wants), r->inv.path, kb_human_bytes(available, has));
 }
 
-static void rewrite_logs(struct kb_repair *r, bool metadata)
+/* The damage of these logs goes last, since a repeated repair judges the others by them. */
+static bool goes_last(const struct kb_log *log)
 {
-	size_t i;
+	return kb_log_is_metadata(log) || !strcmp(log->topic, KB_TXN_TOPIC);
+}
 
-	for (i = 0; i < r->count && !r->disk.failed; i++)
-		if (!r->plans[i].left && kb_log_is_metadata(r->plans[i].log) == metadata)
+static void rewrite_logs(struct kb_repair *r, bool last)
+{
+	size_t i = r->count;
+
+	while (i-- && !r->disk.failed)
+		if (!r->plans[i].left && goes_last(r->plans[i].log) == last)
 			kb_rewrite_log(r, &r->plans[i]);
 }
 
@@ -158,7 +164,6 @@ static int carry_out(struct kb_repair *r, bool reserve)
 		kb_disk_remove(&r->disk, r->inv.path, RESERVE_FILE);
 	kb_files_begin(r);
 	rewrite_logs(r, false);
-	/* Until its damage is gone, a repeated repair takes the topics from their directories. */
 	rewrite_logs(r, true);
 	kb_files_finish(r);
 	if (r->disk.failed)

@@ -248,28 +248,37 @@ int kb_plan_logs(struct kb_repair *r)
 	return ret ?: kb_plan_txn_ids(r);
 }
 
+/** kb_plan_append_batch() - give @batch, which has one record, the next offset in the appendix */
+void kb_plan_append_batch(struct kb_log_plan *plan, void *batch, size_t len)
+{
+	struct kb_scan *scan = &plan->found.scan;
+
+	kb_scan_extend(scan, plan->log->offset[KB_LOG_STARTS]);
+	kbr_batch_stamp(batch, scan->next + plan->appended++, MAX(scan->epoch, 0));
+	plan->appendix = kb_realloc(plan->appendix, plan->appendix_len + len);
+	memcpy(plan->appendix + plan->appendix_len, batch, len);
+	plan->appendix_len += len;
+}
+
 /** kb_plan_append() - add a batch with @rec, which has no headers, to the appendix of @plan */
 void kb_plan_append(struct kb_log_plan *plan, struct kbr_record rec)
 {
 	size_t room = rec.key_len + rec.value_len + 2 * KBR_BATCH_HEADER_LEN;
-	struct kb_scan *scan = &plan->found.scan;
 	struct kbr_batch_builder builder;
-	char *batch;
+	char *batch = kb_alloc(room);
 
-	kb_scan_extend(scan, plan->log->offset[KB_LOG_STARTS]);
-	plan->appendix = kb_realloc(plan->appendix, plan->appendix_len + room);
-	batch = plan->appendix + plan->appendix_len;
 	rec.timestamp = kb_now_ms();
 	kbr_batch_builder_init(&builder, batch, room);
 	if (kbr_batch_builder_add(&builder, &rec))
 		abort();
-	plan->appendix_len += kbr_batch_builder_finish(&builder);
-	kbr_batch_stamp(batch, scan->next + plan->appended++, MAX(scan->epoch, 0));
+	kb_plan_append_batch(plan, batch, kbr_batch_builder_finish(&builder));
+	free(batch);
 }
 
 void kb_log_plan_release(struct kb_log_plan *plan)
 {
 	kb_checked_release(&plan->found);
 	free(plan->endings);
+	free(plan->undecided);
 	free(plan->appendix);
 }

@@ -24,6 +24,13 @@ struct kb_ending {
 	struct kbr_txn_marker marker;
 };
 
+/** struct kb_undecided - the offsets of a transaction whose outcome is lost */
+struct kb_undecided {
+	int64_t producer;
+	int64_t first;
+	int64_t last;
+};
+
 /**
  * struct kb_log_plan - the plan for one log
  * @log: the log
@@ -32,6 +39,8 @@ struct kb_ending {
  * @left: it stays as it is
  * @endings: the markers in its gaps, by their offsets
  * @endings_count: number of @endings
+ * @undecided: the transactions that may have committed, and may not be served
+ * @undecided_count: number of @undecided
  * @appendix: batches that are appended
  * @appendix_len: their bytes
  * @appended: their number
@@ -43,6 +52,8 @@ struct kb_log_plan {
 	bool left;
 	struct kb_ending *endings;
 	size_t endings_count;
+	struct kb_undecided *undecided;
+	size_t undecided_count;
 	char *appendix;
 	size_t appendix_len;
 	int64_t appended;
@@ -116,6 +127,7 @@ int kb_plan_ends(struct kb_repair *r);
 int kb_plan_endings(struct kb_repair *r, struct kb_log_plan *plan);
 void kb_plan_topics(struct kb_repair *r, struct kb_log_plan *plan);
 int kb_plan_txn_ids(struct kb_repair *r);
+void kb_plan_append_batch(struct kb_log_plan *plan, void *batch, size_t len);
 void kb_plan_append(struct kb_log_plan *plan, struct kbr_record rec);
 void kb_log_plan_release(struct kb_log_plan *plan);
 

@@ -154,7 +154,8 @@ static void put_flaw(struct kb_disk *disk, FILE *out, const struct kb_log_plan *
 		if (ending->offset < first || ending->offset >= end)
 			continue;
 		put_empty(disk, out, flaw, first, ending->offset);
-		kbr_txn_marker_build(buf, &ending->marker, MAX(flaw->time, 0), &batch);
+		/* It has no time, by which a later repair would look for the next transaction. */
+		kbr_txn_marker_build(buf, &ending->marker, -1, &batch);
 		kbr_batch_stamp(buf, ending->offset, MAX(flaw->epoch, 0));
 		kb_disk_put(disk, out, buf, batch.size);
 		first = ending->offset + 1;

@@ -82,7 +82,8 @@ static void json_steps(const struct kb_repair *r, bool left, struct kb_json *js)
 	kb_json_array_end(js);
 }
 
-static void json_loss(const struct kb_log *log, int64_t first, int64_t last, struct kb_json *js)
+static void json_loss(const struct kb_log *log, int64_t producer, int64_t first, int64_t last,
+		      struct kb_json *js)
 {
 	kb_json_object(js, NULL);
 	kb_json_string(js, "directory", log->path);
@@ -90,18 +91,23 @@ static void json_loss(const struct kb_log *log, int64_t first, int64_t last, str
 	kb_json_s64(js, "partition", log->partition);
 	kb_json_s64(js, "first_offset", MAX(first, log->offset[KB_LOG_STARTS]));
 	kb_json_known(js, "last_offset", last);
+	kb_json_known(js, "producer_id", producer);
 	kb_json_object_end(js);
 }
 
-static void json_losses(const struct kb_scan *scan, struct kb_json *js)
+static void json_losses(const struct kb_log_plan *plan, struct kb_json *js)
 {
+	const struct kb_undecided *txns = plan->undecided;
+	const struct kb_scan *scan = &plan->found.scan;
 	size_t i;
 
 	for (i = 0; i < scan->count; i++)
 		if (kb_scan_is_loss(scan, &scan->flaws[i]))
-			json_loss(scan->log, scan->flaws[i].first, scan->flaws[i].end - 1, js);
+			json_loss(scan->log, -1, scan->flaws[i].first, scan->flaws[i].end - 1, js);
 	if (scan->open_end)
-		json_loss(scan->log, scan->next, -1, js);
+		json_loss(scan->log, -1, scan->next, -1, js);
+	for (i = 0; i < plan->undecided_count; i++)
+		json_loss(scan->log, txns[i].producer, txns[i].first, txns[i].last, js);
 }
 
 /** kb_repair_print_json() - print the plan; @done: it has been carried out */
@@ -118,7 +124,7 @@ void kb_repair_print_json(const struct kb_repair *r, bool done)
 	kb_json_array_end(&js);
 	kb_json_array(&js, "lost");
 	for (i = 0; i < r->count; i++)
-		json_losses(&r->plans[i].found.scan, &js);
+		json_losses(&r->plans[i], &js);
 	kb_json_array_end(&js);
 	json_steps(r, false, &js);
 	json_steps(r, true, &js);

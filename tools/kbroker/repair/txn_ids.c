@@ -7,12 +7,11 @@
 #include <stdlib.h>
 
 #include "log/array.h"
+#include "repair/decisions.h"
 #include "repair/repair.h"
 
 /* A key has a version and the length of the id before that id. */
 #define KEY_HEAD	4
-/* Such an id keeps the decision for a deleted topic, and has no producer of its own. */
-#define OWED_PREFIX	"__kbroker-owed:"
 
 /**
  * struct txn_id - a record about a transactional id
@@ -45,7 +44,7 @@ static void take_record(struct txn_ids *ids, const struct kb_rec *rec)
 	const char *value = rec->value.len >= 12 ? rec->value.data : NULL;
 	char *key = memcpy(kb_alloc(rec->key.len + 1), rec->key.data, rec->key.len);
 
-	if (!strncmp(key + KEY_HEAD, OWED_PREFIX, strlen(OWED_PREFIX)))
+	if (!strncmp(key + KEY_HEAD, KB_OWED_PREFIX, strlen(KB_OWED_PREFIX)))
 		value = NULL;
 	*kb_push(ids->list, ids->count) = (struct txn_id){
 		ids->plan, key, rec->key.len, rec->offset,
