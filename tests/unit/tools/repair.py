@@ -121,9 +121,12 @@ def command_line():
     equal("none of these changes a file", files(), before)
     with open(TOP / ".reserve", "wb") as reserve:
         os.posix_fallocate(reserve.fileno(), 0, 1 << 16)
+    os.utime(TOP, (1 << 32, 1 << 32))
     expect("the answer yes, with the reserve", repair(stdin=terminal, FREE_BYTES=1), 0, "repaired")
     equal("the damaged batch is set aside", list(files("__repair-0.deleted-*-stray/*").values()),
           [before[broker.file(3)][SIZE:2 * SIZE]])
+    say(int(next(TOP.glob("__repair-*")).name.split("-")[2], 16) >> 16 >= 1000 << 32,
+        "a clock that is behind does not shorten its stay")
 
 
 def segments():
@@ -178,7 +181,7 @@ def journal():
     flip(crashed().top / "journal.0", 3 * BLOCK)
     before = files("journal.?")
     expect("a dump warns of a bad round", kbroker("log", "dump", TOP / "t-0"), 0, "may lack")
-    case("which costs only its own batch", "4 to 4 are lost", without(4), 9)
+    case("which costs only its own batch", "journal is damaged.*4 to 4 are lost", without(4), 9)
     equal("that is set aside", offsets(*TOP.glob("t-0.deleted-*-stray")), [4])
     equal("and so is the journal", [*files("__repair-*/journal.?").values()], [*before.values()])
     case("an unreadable round", "2 to 2 are lost", without(2), 9,

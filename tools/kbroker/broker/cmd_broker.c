@@ -408,9 +408,11 @@ static void warn_of_failed(struct kb_nl *nl)
 	unsigned int count = 0;
 
 	kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), count_failed, &count);
-	if (count)
-		kb_warn("%u %s failed; 'kbroker partition list' shows which, and the kernel log says why", count,
-			count == 1 ? "partition has" : "partitions have");
+	if (!count)
+		return;
+	kb_warn("%u %s failed; 'kbroker partition list' shows which, and the kernel log says why",
+		count, count == 1 ? "partition has" : "partitions have");
+	kb_remark("if a log is damaged, stop the broker and run 'kbroker repair DIR'");
 }
 
 static void take_name(const struct kb_nl_msg *msg, void *arg)

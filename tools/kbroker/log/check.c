@@ -685,6 +685,9 @@ static void report_scan(struct check *c)
 		problem(c, true, path, -1, "the disk cannot read all of the file");
 		free(path);
 	}
+	if (markers->count && markers->journal->reader.damaged && kb_scan_has_loss(scan))
+		problem(c, false, c->dir->path, -1,
+			"the journal is damaged; the segments are checked as a replay leaves them");
 	for (i = 0; i < scan->count; i++)
 		i = report_flaw(c, i);
 	if (scan->open_end)

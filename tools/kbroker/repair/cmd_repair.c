@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -84,6 +85,8 @@ static int lock_dir(const char *dir, struct kb_disk *disk)
 		return kb_fail_errno(errno, "cannot read %s", dir);
 	if (!kb_is_broker_dir(dir))
 		return not_a_broker(dir);
+	/* With a clock that is behind, the next start would take new copies for expired ones. */
+	disk->key = (uint64_t)MAX(st.st_mtime, 0) * 1000 << 16;
 	if (dry && fresh)
 		return KB_OK;
 	path = kb_asprintf("%s/.lock", dir);
@@ -94,7 +97,9 @@ static int lock_dir(const char *dir, struct kb_disk *disk)
 	if (fcntl(fd, F_SETLK, &lock))
 		return kb_fail(EBUSY, "run 'kbroker broker stop' first",
 			       "%s is in use by a broker or another repair", dir);
-	*disk = (struct kb_disk){ .top = dir, .uid = st.st_uid, .gid = st.st_gid };
+	disk->top = dir;
+	disk->uid = st.st_uid;
+	disk->gid = st.st_gid;
 	return KB_OK;
 }
 
@@ -133,7 +138,7 @@ static int check_space(const struct kb_repair *r, bool *reserve)
 	free(path);
 	if (available >= needed)
 		return KB_OK;
-	return kb_fail(ENOSPC, "make room, for example with 'kbroker partition delete-records'",
+	return kb_fail(ENOSPC, "make room; a started broker can delete records of intact topics",
 		       "the repair needs %s of free space in %s, but there is only %s",
 		       kb_human_bytes(needed, wants), r->inv.path, kb_human_bytes(available, has));
 }
