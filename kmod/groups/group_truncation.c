@@ -79,7 +79,7 @@ static s64 kbr_group_rescued_end(struct kbr_group *group, const struct kbr_group
 	return min(kbr_group_epoch_start(part, epoch), READ_ONCE(part->replicas->rescued_end));
 }
 
-bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition)
+bool kbr_group_unsettled_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition)
 {
 	const struct kbr_group_entry *entry = kbr_group_entry_find(group, name, partition);
 	struct kbr_broker *broker = group->groups->broker;
@@ -90,7 +90,13 @@ bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *na
 		     kbr_group_rescued_end(group, entry, part) == S64_MAX;
 
 	kbr_topic_put(topic);
-	return waits || kbr_group_txn_unstable_locked(group, name, partition);
+	return waits;
+}
+
+bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition)
+{
+	return kbr_group_unsettled_locked(group, name, partition) ||
+	       kbr_group_txn_unstable_locked(group, name, partition);
 }
 
 s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry)

@@ -14,11 +14,9 @@ struct kbr_str;
 u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *part, s64 offset);
 /** kbr_group_entry_offset_locked() - the offset of @entry, or where its log was cut below it */
 s64 kbr_group_entry_offset_locked(struct kbr_group *group, const struct kbr_group_entry *entry);
-/**
- * kbr_group_unstable_locked() - may the group's offset in that partition still change?
- *
- * It waits for the end of a transaction, or for the leader to say where a rescue has cut the log.
- */
+/** kbr_group_unsettled_locked() - has the leader yet to say where a rescue has cut that log? */
+bool kbr_group_unsettled_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition);
+/** kbr_group_unstable_locked() - is the group's offset there unsettled, or in a transaction? */
 bool kbr_group_unstable_locked(struct kbr_group *group, const struct kbr_str *name, s32 partition);
 
 #endif /* _KBR_GROUPS_GROUP_TRUNCATION_H */

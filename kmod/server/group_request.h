@@ -54,6 +54,7 @@ struct kbr_group_request_calls {
  * @names: names of the topics that the request identifies by id; @offsets point to them
  * @txn: TxnOffsetCommit: the transaction, or NULL
  * @stable: OffsetFetch: withhold offsets that an open transaction may change
+ * @unsettled: OffsetFetch: an offset of the current group was withheld without @stable
  * @offsets: the offsets to commit or delete
  * @offsets_count: entries of @offsets
  * @answer_at: ConsumerGroupHeartbeat: start of the response body, which is rewritten if the disk write fails
@@ -72,6 +73,7 @@ struct kbr_group_request {
 	struct kbr_group_request_name *names;
 	struct kbr_txn_commit *txn;
 	bool stable;
+	bool unsettled;
 	struct kbr_group_offset *offsets;
 	unsigned int offsets_count;
 	size_t answer_at;

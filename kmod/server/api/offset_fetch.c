@@ -35,21 +35,27 @@ static bool kbr_offset_fetch_stable(const struct kbr_request *req)
 	return kbr_get_bool(&r);
 }
 
-/* With require_stable, replace @offset by UNSTABLE_OFFSET_COMMIT if it may still change. */
+/*
+ * With require_stable, replace @offset by UNSTABLE_OFFSET_COMMIT if it may still change. Other
+ * clients need not know that error, so for them the coordinator loads while an offset is unsettled.
+ */
 static void kbr_offset_fetch_hide(struct kbr_request *req, struct kbr_group *group,
 				  const struct kbr_str *topic, struct kbr_group_offset *offset)
 {
-	const struct kbr_group_request *greq = req->priv;
+	struct kbr_group_request *greq = req->priv;
 
-	if (offset->code || !greq->stable ||
-	    !kbr_group_unstable_locked(group, topic, offset->partition))
+	if (offset->code ||
+	    !(greq->stable ? kbr_group_unstable_locked(group, topic, offset->partition) :
+			     kbr_group_unsettled_locked(group, topic, offset->partition)))
 		return;
+	greq->unsettled = !greq->stable;
 	*offset = (struct kbr_group_offset) {
 		.partition = offset->partition,
 		.offset = -1,
 		.leader_epoch = -1,
 		.metadata.at = "",
-		.code = KBR_KAFKA_UNSTABLE_OFFSET_COMMIT,
+		.code = greq->stable ? KBR_KAFKA_UNSTABLE_OFFSET_COMMIT :
+				       KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
 	};
 }
 
@@ -251,9 +257,11 @@ static s16 kbr_offset_fetch_group(struct kbr_request *req, const struct kbr_str 
 				  const struct kbr_str *member_id, s32 epoch)
 {
 	s32 topics = kbr_get_nullable_count(&req->body);
+	struct kbr_group_request *greq = req->priv;
 	struct kbr_group *group;
 	s16 code;
 
+	greq->unsettled = false;
 	group = kbr_group_request_find(req, name, false, KBR_KAFKA_NONE, &code);
 	if (group)
 		code = kbr_consumer_check_fetch(group, member_id, epoch);
@@ -268,7 +276,7 @@ static s16 kbr_offset_fetch_group(struct kbr_request *req, const struct kbr_str 
 	}
 	if (group)
 		kbr_group_put(group);
-	return code;
+	return greq->unsettled ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : code;
 }
 
 static void kbr_offset_fetch_groups(struct kbr_request *req)
