@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Transactions in a partition; see partition_txn.h. */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/mm.h>
 #include <linux/srcu.h>
 
 #include "base/clock.h"
 #include "base/offload.h"
+#include "broker/cluster.h"
+#include "broker/partition_life.h"
 #include "broker/partition_txn.h"
+#include "broker/replica.h"
 #include "control/hooks.h"
 
 static int kbr_partition_append_marker(struct kbr_partition *part,
@@ -41,9 +46,47 @@ static int kbr_partition_append_marker(struct kbr_partition *part,
 	return err;
 }
 
+/* Has an unclean election or a rescue chosen this log since it got @offset? */
+static bool kbr_partition_cut_since(struct kbr_partition *part, s64 offset)
+{
+	s32 cut = part->replicas ? READ_ONCE(part->replicas->state.unclean_epoch) : 0;
+
+	return cut && kbr_partition_epoch_at(part, offset) < cut;
+}
+
+/* The first offset of the producer's open transaction, if that may have lost its marker; or -1 */
+static s64 kbr_partition_txn_in_doubt(struct kbr_partition *part, s64 producer_id)
+{
+	struct kbr_producer_view view;
+	void *producers;
+	s64 first = -1;
+	size_t len;
+	u32 i;
+
+	if (!kbr_partition_cut_since(part, kbr_partition_stable(part)) ||
+	    kbr_partition_producers(part, &producers, &len))
+		return -1;
+	for (i = 0; kbr_producer_view(producers, len, i, &view); i++)
+		if (view.id == producer_id && kbr_partition_cut_since(part, view.txn_first))
+			first = view.txn_first;
+	kvfree(producers);
+	return first;
+}
+
+void kbr_partition_txn_lost(struct kbr_partition *part, s64 producer_id, s64 first, s64 marker)
+{
+	kbr_partition_note_loss(part, first);
+	pr_warn("%s: %s-%u: aborted producer %lld at offsets %lld to %lld; it may have committed\n",
+		part->topic->broker->name, part->topic->name, part->index, producer_id, first,
+		marker - 1);
+}
+
 int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
 			  struct kbr_produce *p)
 {
+	s64 first = -1;
+	int err;
+
 	/* A mirror topic refused the transaction's records, and a marker would shift its offsets from the source's. */
 	if (READ_ONCE(part->topic->config.mirror) && !part->topic->internal &&
 	    kbr_partition_state(part) == KBR_PARTITION_LEADER && !kbr_txn_open_any(&part->log.txns)) {
@@ -51,7 +94,13 @@ int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marke
 		p->failures = READ_ONCE(part->sync_failures);
 		return 0;
 	}
-	return kbr_partition_abort_left(part) ?: kbr_partition_append_marker(part, marker, p);
+	/* The coordinator may have lost the commit too, or may mean a later transaction. */
+	if (part->replicas && !marker->commit && !marker->guard)
+		first = kbr_partition_txn_in_doubt(part, marker->producer_id);
+	err = kbr_partition_abort_left(part) ?: kbr_partition_append_marker(part, marker, p);
+	if (!err && first >= 0)
+		kbr_partition_txn_lost(part, marker->producer_id, first, p->last_offset);
+	return err;
 }
 
 int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failures)
@@ -109,6 +158,9 @@ static int kbr_partition_abort_fn(void *arg)
 		if (view.txn_first < 0 || view.txn_first >= which->end)
 			continue;
 		if (newer && (view.id != newer->producer_id || view.epoch >= newer->producer_epoch))
+			continue;
+		if (newer && kbr_partition_cut_since(part, view.txn_first) &&
+		    kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_LOSSES)
 			continue;
 		marker = (struct kbr_txn_marker) {
 			.producer_id = view.id,

@@ -23,6 +23,9 @@
 int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
 			  struct kbr_produce *p);
 
+/** kbr_partition_txn_lost() - report an abort at @marker of records that may have been committed */
+void kbr_partition_txn_lost(struct kbr_partition *part, s64 producer_id, s64 first, s64 marker);
+
 /**
  * kbr_partition_marked() - kbr_partition_acked() for a transaction marker, which must also be on disk
  *
@@ -52,6 +55,8 @@ int kbr_partition_abort_left(struct kbr_partition *part);
  *
  * The coordinator has ended that transaction without this partition, or it would not have allowed the new one. The
  * caller must not hold a group's lock.
+ *
+ * A transaction that may have lost its marker stays open, until ops/losses.c has asked about it.
  */
 void kbr_partition_abort_older(struct kbr_partition *part, s64 producer_id, s16 epoch);
 

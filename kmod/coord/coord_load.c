@@ -36,6 +36,8 @@
  * @size: of @buf
  * @skipped: records that could not be understood, or were in a wrong partition
  * @err: the error that kept records from being read or stored in memory
+ * @visit: if set, it gets the records in place of the coordinator
+ * @arg: for @visit
  */
 struct kbr_coord_load {
 	struct kbr_coord *coord;
@@ -45,6 +47,8 @@ struct kbr_coord_load {
 	size_t size;
 	u64 skipped;
 	int err;
+	void (*visit)(void *arg, const struct kbr_record *rec);
+	void *arg;
 };
 
 /* Fail a damaged log, so that it is copied from another replica, or repaired. */
@@ -63,7 +67,7 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	struct kbr_unpacked records;
 	struct kbr_record_iter it;
 	struct kbr_record rec;
-	int ret, err;
+	int ret, err = 0;
 
 	ret = kbr_batch_check_crc(buf, batch->size);
 	/* A standalone broker has no other copy, and goes on without this one batch. */
@@ -81,7 +85,10 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	}
 	kbr_record_iter_init(&it, batch, records.data, records.len);
 	while ((ret = kbr_record_next(&it, &rec)) > 0) {
-		err = coord->ops->record(coord, load->part->index, batch, &rec);
+		if (load->visit)
+			load->visit(load->arg, &rec);
+		else
+			err = coord->ops->record(coord, load->part->index, batch, &rec);
 		if (err == -ENOMEM)
 			load->err = err;
 		else if (err)
@@ -201,6 +208,26 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 int kbr_coord_load_one(struct kbr_coord *coord, u32 index)
 {
 	return kbr_coord_load_some(coord, index, index + 1) ?: coord->parts[index].err;
+}
+
+int kbr_coord_read(struct kbr_coord *coord, u32 index,
+		   void (*visit)(void *arg, const struct kbr_record *rec), void *arg)
+{
+	struct kbr_coord_load load = { .coord = coord, .visit = visit, .arg = arg };
+	struct kbr_topic *topic = kbr_coord_get_topic(coord);
+
+	if (!topic)
+		return -ENODEV;
+	load.part = kbr_topic_partition(topic, index);
+	load.size = KBR_COORD_READ_BYTES;
+	load.buf = kvmalloc(load.size, GFP_KERNEL);
+	if (!load.buf)
+		load.err = -ENOMEM;
+	else if (!kbr_coord_load_partition(&load))
+		load.err = -ENODEV;
+	kvfree(load.buf);
+	kbr_topic_put(topic);
+	return load.err;
 }
 
 /*

@@ -7,6 +7,7 @@
 
 struct kbr_coord;
 struct kbr_partition;
+struct kbr_record;
 struct kbr_topic;
 struct work_struct;
 
@@ -16,6 +17,9 @@ struct work_struct;
 void kbr_coord_load_work(struct work_struct *work);
 /** kbr_coord_load_one() - load partition @index; -ENOMEM: nothing was read */
 int kbr_coord_load_one(struct kbr_coord *coord, u32 index);
+/** kbr_coord_read() - pass each record of the loaded partition @index to @visit; 0 or an error */
+int kbr_coord_read(struct kbr_coord *coord, u32 index,
+		   void (*visit)(void *arg, const struct kbr_record *rec), void *arg);
 /** kbr_coord_compact() - enable compaction of @topic; runs on the operations' queue, or during the start */
 void kbr_coord_compact(struct kbr_topic *topic);
 /**

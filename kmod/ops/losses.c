@@ -81,7 +81,7 @@ static int kbr_losses_ask(struct kbr_partition *to, struct kbr_partition *part,
 	return err;
 }
 
-/* End the transaction of @view, if every coordinator confirms that it will send no marker. */
+/* End the transaction of @view, if a coordinator has ended it, or none knows of it. */
 static int kbr_losses_end_orphan(struct kbr_partition *part, const struct kbr_producer_view *view,
 				 u64 guard)
 {
@@ -93,31 +93,42 @@ static int kbr_losses_end_orphan(struct kbr_partition *part, const struct kbr_pr
 		.guard = guard,
 	};
 	struct kbr_produce p = { .defer_sync = true };
-	int err = log ? 0 : -EAGAIN;
+	int err, answer = log ? -ENOENT : -EAGAIN;
 	u32 i;
 
-	for (i = 0; !err && i < kbr_topic_partitions(log); i++) {
-		err = kbr_losses_ask(kbr_topic_partition(log, i), part, view) ?: -EPROTO;
-		marker.commit |= err == -EALREADY;
-		if (err == -EALREADY || err == -ENOENT)
-			err = 0;
-	}
+	for (i = 0; answer == -ENOENT && i < kbr_topic_partitions(log); i++)
+		answer = kbr_losses_ask(kbr_topic_partition(log, i), part, view);
 	kbr_topic_put(log);
-	err = err ?: kbr_partition_end_txn(part, &marker, &p);
+	if (answer != -EALREADY && answer != -ESTALE && answer != -ENOENT)
+		return answer;
+	marker.commit = answer == -EALREADY;
+	err = kbr_partition_end_txn(part, &marker, &p);
 	if (err)
 		return err;
 	kbr_partition_sync_markers(part);
+	if (answer == -ENOENT) {
+		kbr_partition_txn_lost(part, view->id, view->txn_first, p.last_offset);
+		return 0;
+	}
 	pr_warn("%s: %s-%u: the transaction of producer %lld from offset %lld has lost its end; %s it\n",
 		part->topic->broker->name, part->topic->name, part->index, view->id,
 		view->txn_first, marker.commit ? "committed" : "aborted");
 	return 0;
 }
 
+static bool kbr_losses_may_be_cut(struct kbr_partition *part, s64 offset)
+{
+	s32 cut = kbr_partition_leader_epoch(part);
+
+	if (part->replicas && READ_ONCE(part->replicas->state.replicas.count) > 1)
+		cut = READ_ONCE(part->replicas->state.unclean_epoch);
+	return kbr_partition_epoch_at(part, offset) < cut;
+}
+
 /* Get the oldest open transaction, if the log may have been cut since it began or it is overdue. */
 static bool kbr_losses_find_suspect(struct kbr_partition *part, struct kbr_txn_range *txn)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	s32 cut = kbr_partition_leader_epoch(part);
 	bool open;
 	int idx;
 
@@ -129,14 +140,12 @@ static bool kbr_losses_find_suspect(struct kbr_partition *part, struct kbr_txn_r
 	srcu_read_unlock(&broker->io, idx);
 	if (!open)
 		return false;
-	if (part->replicas && READ_ONCE(part->replicas->state.replicas.count) > 1)
-		cut = READ_ONCE(part->replicas->state.unclean_epoch);
-	return kbr_partition_epoch_at(part, txn->first) < cut ||
-	       txn->began_ms < kbr_clock_now_ms() - READ_ONCE(broker->config.txn_timeout_ms_max);
+	return kbr_losses_may_be_cut(part, txn->first) ||
+	       kbr_clock_mono_ms() - txn->opened_ms > READ_ONCE(broker->config.txn_timeout_ms_max);
 }
 
-/* Returns 0 if the oldest transaction of @part was an orphan, and has ended. */
-static int kbr_losses_end_oldest(struct kbr_partition *part)
+/* Return: -ECONNRESET if a broker has not answered. The next upkeep retries after any error. */
+static int kbr_losses_end_orphans(struct kbr_partition *part)
 {
 	struct kbr_producer_view view;
 	struct kbr_txn_range txn;
@@ -152,8 +161,9 @@ static int kbr_losses_end_oldest(struct kbr_partition *part)
 	guard = data_race(part->log.txns.changes) + 1;
 	if (kbr_partition_producers(part, &producers, &len))
 		return -EAGAIN;
-	for (i = 0; kbr_producer_view(producers, len, i, &view); i++)
-		if (view.txn_first == txn.first)
+	for (i = 0; err != -ECONNRESET && kbr_producer_view(producers, len, i, &view); i++)
+		if (view.txn_first == txn.first ||
+		    (view.txn_first >= 0 && kbr_losses_may_be_cut(part, view.txn_first)))
 			err = kbr_losses_end_orphan(part, &view, guard);
 	kvfree(producers);
 	return err;
@@ -178,8 +188,7 @@ void kbr_losses_work(struct work_struct *work)
 	     topic = kbr_topic_walk_next(broker, topic))
 		for (i = 0; err != -ECONNRESET && (part = kbr_topic_partition(topic, i)); i++) {
 			err = kbr_losses_lacks_end(part) ? kbr_losses_ask(part, part, NULL) : 0;
-			while (!err)
-				err = kbr_losses_end_oldest(part);
+			err = err ?: kbr_losses_end_orphans(part);
 			cond_resched();
 		}
 }

@@ -15,6 +15,7 @@ struct kbr_broker;
  * @producer_epoch: the epoch of its batches
  * @topic_id: the topic in which it is open
  * @partition: the partition of that topic
+ * @outcome: the answer so far, while the coordinator's log is read
  */
 struct kbr_txn_inquiry {
 	u32 index;
@@ -23,14 +24,15 @@ struct kbr_txn_inquiry {
 	s16 producer_epoch;
 	const u8 *topic_id;
 	s32 partition;
+	int outcome;
 };
 
 /**
  * kbr_txns_inquire() - find out whether a marker is still to come
  *
- * Return: -EINPROGRESS it is; -EALREADY the transaction was committed; -ENOENT it was aborted or is
- * unknown; -EAGAIN this broker is not that coordinator now.
+ * Return: -EINPROGRESS it is; -EALREADY the transaction was committed; -ESTALE it was aborted;
+ * -ENOENT its outcome is not known here; -EAGAIN this broker is not that coordinator now.
  */
-int kbr_txns_inquire(struct kbr_broker *broker, const struct kbr_txn_inquiry *ask);
+int kbr_txns_inquire(struct kbr_broker *broker, struct kbr_txn_inquiry *ask);
 
 #endif /* _KBR_TXN_TXN_ORPHAN_H */

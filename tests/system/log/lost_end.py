@@ -3,6 +3,7 @@
 """After a log has lost its end, no group skips new records and no transaction hangs."""
 import glob
 import os
+import re
 import subprocess
 import types
 
@@ -96,7 +97,11 @@ def lost_markers():
     producers["unproved"].add(("unproved", 0), 60)
     producers["unproved"].produce(("unproved", 0), None, [b"b"], 60)
     producers["unproved"].end(True)
-    for name, end in ("device-abort", txn_abort), ("device-commit", txn_commit):
+    # This producer has gone on: it has aborted one transaction, and begun another.
+    producers["commit"].produce(("commit", 0), None, [b"b"], 60)
+    producers["commit"].end(False)
+    producers["commit"].produce(("commit", 0), None, [b"c"], 60)
+    for name, end in ("device-commit", txn_commit), ("device-abort", txn_abort):
         with open(topic(name), "wb", buffering=0) as device:
             txn = txn_begin(device)
             device.write(b"a\n")
@@ -113,6 +118,11 @@ def lost_markers():
     say(comes_true(lambda: all(map(shown, wanted))), "transactions without markers end")
     equal("only proven commits count",
           {name: shown(name) for name in wanted}, wanted)
+    equal("only the unknown outcome is reported as a loss",
+          re.findall(r"(\S+)-0: aborted producer \d+ at offsets (\d+) to",
+                     subprocess.check_output("dmesg", text=True)), [("unproved", "0")])
+    say("unproved/0 has lost records at offset 0" in kbroker("top", "--json", "--interval", "1"),
+        "also by top")
     equal("one that its coordinator knows stays open", shown("alive"), "")
     say(not alive.end(True) and comes_true(lambda: shown("alive") == "az"), "and commits")
 
