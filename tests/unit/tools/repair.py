@@ -232,6 +232,13 @@ def transactions():
     two_transactions(False, True).file(0, "txnindex").unlink()
     expect("and is named", case("an unknown outcome is an abort", "are lost", [2], 4), 0,
            "abort the records of producer 5 from offset 0 to 0, whose outcome is unknown")
+    for mark in False, True:
+        broker = two_transactions(mark, True)
+        broker.file(0, "txnindex").unlink()
+        broker.file(0, "abortsum").unlink()
+        if mark:
+            broker.file(0, "committed").touch()
+        case("only a mark proves that none was aborted", "are lost", [0] * mark + [2], 4)
     two_producers()
     case("also with more transactions than lost offsets", "2 to 2 are lost", [3], 6)
     flip(Broker(TOP, [data(0, 5)]).crash([data(1), marker(2, 5, True)]).top / "journal.0", BLOCK)
@@ -243,7 +250,6 @@ def decided(*states, **how):
     broker = Broker(TOP, [data(0, 5), marker(1, 5, False), data(2, 5), marker(3, 5, True),
                           data(4, 5), marker(5, 5, False)],
                     __transaction_state=txn_log(*states, **how))
-    broker.file(0, "index").unlink()
     flip(broker.file(), 2 * SIZE + len(marker(1, 5, False)) + 70)
 
 

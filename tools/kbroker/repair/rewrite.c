@@ -18,7 +18,7 @@
 
 /* A start rebuilds the aborted transactions only of a segment without .index, so that is first. */
 static const char *const derived[] = {
-	".index", ".timeindex", ".txnindex", ".abortsum", ".snapshot",
+	".index", ".timeindex", ".txnindex", ".abortsum", ".committed", ".snapshot",
 };
 
 static off_t size_of(const struct kb_logdir *dir, int64_t base)

@@ -111,7 +111,7 @@ static bool knows_segment(const struct kb_witness *w, int64_t base)
 	size_t len;
 	char *index = read_aborts(w, base, &len);
 	bool knows = index || (lacks(w, base, ".txnindex") && lacks(w, base, ".abortsum") &&
-			       !lacks(w, base, ".index"));
+			       !lacks(w, base, ".committed"));
 
 	free(index);
 	return knows;
