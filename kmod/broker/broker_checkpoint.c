@@ -39,6 +39,8 @@ struct kbr_offset_row {
  * not exist, so Kafka and older versions ignore it, and drop it when they write the file.
  */
 #define KBR_OFFSET_SUM_PARTITION	1
+/* Another such entry counts the writes of the log starts, to tell the newer of their two files. */
+#define KBR_OFFSET_SERIAL_PARTITION	2
 
 struct kbr_offset_table {
 	u32 crc;
@@ -76,7 +78,8 @@ static int kbr_offset_table_add(void *arg, const struct kbr_offset_entry *ent)
 	struct kbr_offset_row *row;
 
 	/* The metadata log's own entry is the first, so a later one is the checksum. */
-	table->summed = table->count && !strcmp(ent->topic, KBR_METADATA_TOPIC);
+	table->summed = table->count && !strcmp(ent->topic, KBR_METADATA_TOPIC) &&
+			ent->partition != KBR_OFFSET_SERIAL_PARTITION;
 	if (table->summed)
 		return ent->offset == table->crc ? 0 : -EBADMSG;
 	table->crc = kbr_offset_entry_crc(table->crc, ent);
@@ -176,6 +179,11 @@ s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topi
 	return row ? max(row->offset, 0LL) : 0;
 }
 
+s64 kbr_offset_table_serial(const struct kbr_offset_table *table)
+{
+	return kbr_offset_table_find(table, KBR_METADATA_TOPIC, KBR_OFFSET_SERIAL_PARTITION);
+}
+
 /* ---- write ---- */
 
 /* A walk over all partitions, the metadata log first */
@@ -186,6 +194,8 @@ struct kbr_offset_walk {
 	bool begun;
 	bool ended;
 	u32 crc;
+	u32 logs_crc;	/* without the serial number */
+	s64 serial;	/* 0: the file gets none, or has it already */
 	s64 (*offset)(struct kbr_partition *part);
 	s64 (*of_log)(struct kbr_log *log);
 };
@@ -228,11 +238,16 @@ static int kbr_offset_walk_summed(void *arg, struct kbr_offset_entry *ent)
 
 	if (walk->ended)
 		return 0;
-	walk->ended = !kbr_offset_walk_next(walk, ent);
-	if (walk->ended)
-		*ent = (struct kbr_offset_entry) {
-			KBR_METADATA_TOPIC, KBR_OFFSET_SUM_PARTITION, walk->crc
-		};
+	if (kbr_offset_walk_next(walk, ent)) {
+		walk->crc = kbr_offset_entry_crc(walk->crc, ent);
+		walk->logs_crc = walk->crc;
+		return 1;
+	}
+	ent->topic = KBR_METADATA_TOPIC;
+	ent->partition = walk->serial ? KBR_OFFSET_SERIAL_PARTITION : KBR_OFFSET_SUM_PARTITION;
+	ent->offset = walk->serial ?: walk->crc;
+	walk->ended = !walk->serial;
+	walk->serial = 0;
 	walk->crc = kbr_offset_entry_crc(walk->crc, ent);
 	return 1;
 }
@@ -250,6 +265,47 @@ static int kbr_offsets_write(struct kbr_broker *broker, const char *path,
 
 	kbr_topic_put(walk.topic);
 	return err;
+}
+
+struct kbr_starts_digest {
+	u32 logs_crc;
+	s64 serial;
+};
+
+static int kbr_starts_digest_add(void *arg, const struct kbr_offset_entry *ent)
+{
+	struct kbr_starts_digest *digest = arg;
+
+	if (!ent->partition || strcmp(ent->topic, KBR_METADATA_TOPIC))
+		digest->logs_crc = kbr_offset_entry_crc(digest->logs_crc, ent);
+	else if (ent->partition == KBR_OFFSET_SERIAL_PARTITION)
+		digest->serial = clamp(ent->offset, 0LL, S64_MAX - 1);
+	return 0;
+}
+
+/* The logs do not show which of their records were deleted, so this checkpoint has a copy. */
+static int kbr_starts_write(struct kbr_broker *broker, s64 (*offset)(struct kbr_partition *part),
+			    s64 (*of_log)(struct kbr_log *log))
+{
+	struct kbr_offset_walk walk = { .broker = broker, .offset = offset, .of_log = of_log };
+	struct kbr_starts_digest old = {}, copy = {};
+	struct kbr_dir *dir = broker->dir;
+	bool has_copy;
+	int err;
+
+	kbr_checkpoint_read_offsets(dir, KBR_START_CHECKPOINT, kbr_starts_digest_add, &old);
+	has_copy = !kbr_checkpoint_read_offsets(dir, KBR_START_COPY, kbr_starts_digest_add, &copy);
+	walk.serial = max(old.serial, copy.serial) + 1;
+	err = kbr_checkpoint_write_offsets(dir, KBR_START_CHECKPOINT, kbr_offset_walk_summed,
+					   &walk);
+	kbr_topic_put(walk.topic);
+	if (err || (has_copy && copy.logs_crc == walk.logs_crc))
+		return err;
+	if (!kbr_checkpoint_copy(dir, KBR_START_CHECKPOINT, KBR_START_COPY))
+		return 0;
+	/* A full disk does without the copy, but an outdated one must not stay. */
+	err = kbr_dir_unlink(dir, KBR_START_COPY) ?: kbr_dir_sync(dir, "");
+	return err == -ENOENT ? 0 : err;
 }
 
 /* Make the indexes of all changed logs durable, so that their recovery points rise. */
@@ -424,8 +480,7 @@ int kbr_broker_save_starts(struct kbr_broker *broker)
 	int err;
 
 	mutex_lock(&broker->checkpoint_lock);
-	err = kbr_offsets_write(broker, KBR_START_CHECKPOINT, kbr_offset_start_alone,
-				kbr_offset_log_start_alone);
+	err = kbr_starts_write(broker, kbr_offset_start_alone, kbr_offset_log_start_alone);
 	if (err)
 		WRITE_ONCE(broker->checkpoints_unknown, true);
 	atomic_set(&broker->checkpoints_due, 1);
@@ -455,8 +510,7 @@ int kbr_broker_save_offsets(struct kbr_broker *broker)
 	/* Clear the stale bits before writing, so that the bit of a topic deleted during the write survives. */
 	bitmap_zero(broker->checkpoints_stale, KBR_STALE_BITS);
 	/* Write the log starts first, so that no recovery point vouches for unsynced records below a start. */
-	err = kbr_offsets_write(broker, KBR_START_CHECKPOINT, kbr_offset_start,
-				kbr_offset_log_start);
+	err = kbr_starts_write(broker, kbr_offset_start, kbr_offset_log_start);
 	if (!err)
 		err = kbr_offsets_write(broker, KBR_RECOVERY_CHECKPOINT, kbr_offset_recovery,
 					kbr_offset_log_recovery);

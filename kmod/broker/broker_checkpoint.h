@@ -17,6 +17,7 @@ struct kbr_offset_table;
 
 #define KBR_RECOVERY_CHECKPOINT	"recovery-point-offset-checkpoint"
 #define KBR_START_CHECKPOINT	"log-start-offset-checkpoint"
+#define KBR_START_COPY		"log-start-copy-checkpoint"
 #define KBR_HW_CHECKPOINT	"replication-offset-checkpoint"
 #define KBR_HIGHEST_EPOCH	"highest-leader-epoch"
 #define KBR_CLEANER_CHECKPOINT	"cleaner-offset-checkpoint"
@@ -27,6 +28,8 @@ s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topi
 bool kbr_offset_table_is_empty(const struct kbr_offset_table *table);
 /** kbr_offset_table_is_summed() - had the file a checksum? Then no older version has run since */
 bool kbr_offset_table_is_summed(const struct kbr_offset_table *table);
+/** kbr_offset_table_serial() - of two tables of log starts, the newer has the higher number */
+s64 kbr_offset_table_serial(const struct kbr_offset_table *table);
 /** kbr_offset_table_lacks() - was the checkpoint file readable, but without an entry for this partition? */
 bool kbr_offset_table_lacks(const struct kbr_offset_table *table, const char *topic, u32 partition);
 void kbr_offset_table_free(struct kbr_offset_table *table);

@@ -16,15 +16,45 @@
 #include "storage/checkpoint.h"
 #include "storage/log_gaps.h"
 
+/* Replace the log starts by their copy if that is newer. Return: 1 if so; 0; -ENOMEM. */
+static int kbr_start_take_copy(struct kbr_broker *broker)
+{
+	struct kbr_start *start = broker->start;
+	struct kbr_offset_table *last = start->starts, *copy;
+	bool newer;
+
+	if (kbr_offset_table_is_empty(last))
+		last = start->recovery;
+	/* Kafka and older versions write no checksum, and do not update the copy. */
+	if (!kbr_offset_table_is_empty(last) && !kbr_offset_table_is_summed(last))
+		return 0;
+	if (kbr_offset_table_read(broker->dir, KBR_START_COPY, &copy) == -ENOMEM)
+		return -ENOMEM;
+	newer = kbr_offset_table_serial(copy) > kbr_offset_table_serial(start->starts);
+	if (newer) {
+		pr_warn("%s: %s is damaged, missing or outdated; using its copy\n", broker->name,
+			KBR_START_CHECKPOINT);
+		swap(start->starts, copy);
+	}
+	kbr_offset_table_free(copy);
+	return newer;
+}
+
 int kbr_start_read_table(struct kbr_broker *broker, const char *path,
 			 struct kbr_offset_table **table)
 {
 	int err = kbr_offset_table_read(broker->dir, path, table);
 
-	/* The log starts are written before the recovery points. */
-	if (!err && table == &broker->start->starts && kbr_offset_table_is_empty(*table) &&
-	    kbr_offset_table_is_summed(broker->start->recovery))
-		err = -EBADMSG;
+	if (err != -ENOMEM && table == &broker->start->starts) {
+		int taken = kbr_start_take_copy(broker);
+
+		if (taken)
+			return min(taken, 0);
+		/* The log starts are written before the recovery points. */
+		if (kbr_offset_table_is_empty(*table) &&
+		    kbr_offset_table_is_summed(broker->start->recovery))
+			err = -EBADMSG;
+	}
 	if (err != -EBADMSG)
 		return err;
 	pr_warn("%s: %s is damaged or missing; taking its offsets from the logs\n", broker->name,

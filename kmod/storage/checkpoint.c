@@ -22,8 +22,8 @@
 #define KBR_CHECKPOINT_PATH_MAX	512
 /* A topic's name, a partition, an offset with its sign, two spaces, a newline */
 #define KBR_CHECKPOINT_LINE_MAX	(KBR_TOPIC_NAME_MAX + 10 + 20 + 3)
-/* All partitions that a broker may have, its metadata log, and a checksum */
-#define KBR_CHECKPOINT_ENTRIES_MAX (KBR_BROKER_PARTITIONS_MAX + 2)
+/* All partitions that a broker may have, its metadata log, a serial number and a checksum */
+#define KBR_CHECKPOINT_ENTRIES_MAX (KBR_BROKER_PARTITIONS_MAX + 3)
 #define KBR_CHECKPOINT_BYTES_MAX ((size_t)KBR_CHECKPOINT_ENTRIES_MAX * KBR_CHECKPOINT_LINE_MAX)
 
 static int kbr_checkpoint_replace_with(struct kbr_dir *dir, const char *path, const void *buf,
@@ -65,6 +65,20 @@ out_free:
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len)
 {
 	return kbr_checkpoint_replace_with(dir, path, buf, len, 0);
+}
+
+int kbr_checkpoint_copy(struct kbr_dir *dir, const char *from, const char *to)
+{
+	size_t len;
+	char *buf;
+	int err;
+
+	err = kbr_checkpoint_read(dir, from, KBR_CHECKPOINT_BYTES_MAX, &buf, &len);
+	if (err)
+		return err;
+	err = kbr_checkpoint_replace(dir, to, buf, len);
+	kvfree(buf);
+	return err;
 }
 
 /* 0 if the file can be opened with @flags */

@@ -17,6 +17,8 @@
  * content, or either content if only the directory's sync failed.
  */
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len);
+/** kbr_checkpoint_copy() - kbr_checkpoint_replace() of @to with the content of @from */
+int kbr_checkpoint_copy(struct kbr_dir *dir, const char *from, const char *to);
 
 /* "NAME.required" marks that the directory has the hidden file ".NAME", and has its checksum. */
 #define KBR_REQUIRED_SUFFIX	".required"

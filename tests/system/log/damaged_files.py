@@ -19,7 +19,7 @@ POINTS = TOP / "recovery-point-offset-checkpoint"
 def attempt(*argv, stdin=""):
     done = subprocess.run(("kbroker", *argv), input=stdin, capture_output=True, text=True,
                           check=False)
-    return done.stderr if done.returncode else ""
+    return done.stdout + done.stderr if done.returncode else ""
 
 
 def start():
@@ -81,10 +81,23 @@ def checkpoints():
     starts = TOP / "log-start-offset-checkpoint"
     for name, path, old, new in (("a log start", starts, b"t 0 1", b"t 0 9"),
                                  ("a recovery point", POINTS, b"t 0 4", b"t 0 5"),
-                                 ("a version", starts, b"0\n3\n", b"1\n3\n")):
+                                 ("a version", starts, b"0\n4\n", b"1\n4\n")):
         with damage(name, f"{path.name} is damaged"):
             replace(path, old, new)
         equal("no record is lost", count("t"), 3)
+    with damage("the log starts of a former topic", "outdated; using its copy"):
+        start()
+        kbroker("topic", "delete", "t")
+        topic("t")
+        assert not attempt("produce", "t", stdin="first\nsecond\n")
+        kbroker("broker", "stop")
+        shutil.copy(GOOD / starts.name, starts)
+        said = attempt("log", "check", "--strict", DIR)
+        say("a start uses its copy" in said, "the check knows that, too", said)
+    equal("they delete no record of the new one", count("t"), 2)
+    with damage("log starts that an older version has written"):
+        starts.write_text("0\n1\nt 0 2\n")
+    equal("they override the copy", count("t"), 2)
     with damage("one bit in partition.metadata"):
         replace(TOP / "t-0/partition.metadata", b"topic_id", b"topic_ie")
     equal("its partition works", count("t"), 3)

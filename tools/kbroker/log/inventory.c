@@ -66,6 +66,10 @@ static void read_files(struct kb_brokerdir *inv)
 			problem(inv, false, kb_checkpoint_files[i],
 				"the file %s; a start takes its offsets from the logs",
 				state_of(inv->tables[i].error));
+		else if (inv->tables[i].replaces)
+			problem(inv, false, kb_checkpoint_files[i],
+				"the file %s; a start uses its copy",
+				state_of(inv->tables[i].replaces));
 	}
 	inv->own = !kb_file_exists(inv->path, KB_METADATA_LOG "/quorum-state") &&
 		   (kb_file_exists(inv->path, KB_METADATA_LOG) ||

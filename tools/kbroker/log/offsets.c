@@ -10,6 +10,8 @@
 #include "log/offsets.h"
 
 #define ROW	"%s %" PRId32 " %" PRId64 "\n"
+/* The row with this partition of the metadata log counts the writes of the log starts. */
+#define SERIAL	2
 
 const char *const kb_checkpoint_files[KB_CHECKPOINTS] = {
 	[KB_RECOVERY_POINTS]	= "recovery-point-offset-checkpoint",
@@ -62,7 +64,8 @@ static bool parse(struct kb_offset_table *table)
 		if (!topic || !is_number(next_word(&rest), &partition) || partition < 0 ||
 		    partition > INT32_MAX || !is_number(next_word(&rest), &offset))
 			return false;
-		table->summed = table->count && !strcmp(topic, KB_METADATA_TOPIC);
+		table->summed = table->count && !strcmp(topic, KB_METADATA_TOPIC) &&
+				partition != SERIAL;
 		if (!table->summed)
 			*kb_push(table->rows, table->count) =
 				(struct kb_offset_row){ topic, (int32_t)partition, offset };
@@ -79,12 +82,12 @@ static int by_log(const void *left, const void *right)
 	return strcmp(a->topic, b->topic) ?: a->partition - b->partition;
 }
 
-void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_offset_table *table)
+static void read_table(const char *dir, const char *name, struct kb_offset_table *table)
 {
 	size_t len;
 
 	memset(table, 0, sizeof(*table));
-	table->text = kb_file_read_in(dir, kb_checkpoint_files[which], &len);
+	table->text = kb_file_read_in(dir, name, &len);
 	table->error = !table->text ? errno : parse(table) ? 0 : EBADMSG;
 	if (table->error) {
 		table->count = 0;
@@ -92,6 +95,41 @@ void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_o
 	}
 	if (table->count)
 		qsort(table->rows, table->count, sizeof(*table->rows), by_log);
+}
+
+/* Kafka and older versions write no checksum, and do not update the copy of the log starts. */
+static bool trusts_copy(const char *dir, const struct kb_offset_table *starts)
+{
+	struct kb_offset_table points;
+	bool trusts;
+
+	if (starts->count)
+		return starts->summed;
+	read_table(dir, kb_checkpoint_files[KB_RECOVERY_POINTS], &points);
+	trusts = points.summed || !points.count;
+	kb_offset_table_release(&points);
+	return trusts;
+}
+
+void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_offset_table *table)
+{
+	struct kb_offset_table copy;
+
+	if (which != KB_LOG_STARTS) {
+		read_table(dir, kb_checkpoint_files[which], table);
+		return;
+	}
+	/* A running broker writes the copy last. */
+	read_table(dir, KB_STARTS_COPY, &copy);
+	read_table(dir, kb_checkpoint_files[which], table);
+	if (kb_offset_table_find(&copy, KB_METADATA_TOPIC, SERIAL) >
+	    kb_offset_table_find(table, KB_METADATA_TOPIC, SERIAL) && trusts_copy(dir, table)) {
+		copy.replaces = table->error ?: ESTALE;
+		kb_offset_table_release(table);
+		*table = copy;
+	} else {
+		kb_offset_table_release(&copy);
+	}
 }
 
 int64_t kb_offset_table_find(const struct kb_offset_table *table, const char *topic, int32_t index)

@@ -9,6 +9,7 @@
 
 #define KB_METADATA_TOPIC	"__cluster_metadata"
 #define KB_METADATA_LOG		KB_METADATA_TOPIC "-0"
+#define KB_STARTS_COPY		"log-start-copy-checkpoint"
 
 enum kb_checkpoint {
 	KB_RECOVERY_POINTS,
@@ -29,6 +30,7 @@ struct kb_offset_row {
 /**
  * struct kb_offset_table - a checkpoint file
  * @error: errno if a start ignores the file, which then has no rows; EBADMSG: it is damaged
+ * @replaces: errno of the log starts' own file, if the rows are from its copy
  * @summed: it has a checksum, which Kafka and versions up to 0.4.0 do not write
  * @text: holds the names
  * @rows: sorted by topic and partition
@@ -36,6 +38,7 @@ struct kb_offset_row {
  */
 struct kb_offset_table {
 	int error;
+	int replaces;
 	bool summed;
 	char *text;
 	struct kb_offset_row *rows;

@@ -160,6 +160,7 @@ static void write_starts(struct kb_repair *r)
 		};
 	}
 	text = kb_offset_table_print(rows, count);
+	kb_disk_set_aside(&r->disk, KB_STARTS_COPY);
 	kb_disk_keep(&r->disk, r->inv.path, name, name);
 	kb_disk_write(&r->disk, r->inv.path, name, text);
 	free(text);
