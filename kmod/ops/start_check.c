@@ -97,8 +97,7 @@ int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	static const char * const files[] = { ".acls", ".users", ".entries" };
 	/* An older version changes these files without their checksums. */
-	bool strict = kbr_offset_table_is_summed(broker->start->recovery) ||
-		      kbr_offset_table_is_empty(broker->start->recovery);
+	bool strict = broker->start->clean && kbr_offset_table_is_summed(broker->start->recovery);
 	int i, err = 0;
 
 	for (i = 0; i < ARRAY_SIZE(files) && !err && !kbr_cluster_is_member(broker); i++) {

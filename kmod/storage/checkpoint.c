@@ -105,67 +105,101 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path)
 	return false;
 }
 
-/* The content of a ".required" file: a CRC and its complement, which shows damage to the mark */
-static __be64 kbr_checkpoint_private_sum(const void *buf, size_t len)
-{
-	u32 crc = kbr_crc32c(0, buf, len);
+/*
+ * The checksum of the hidden file ".NAME" is in two marks: "NAME.required" and ".NAME.tmp". Older
+ * versions know no checksum, but they use up the second name when they replace the file.
+ */
+struct kbr_private_mark {
+	char path[32];
+	bool valid;
+	u32 crc;
+	u32 serial;
+};
 
-	return cpu_to_be64((u64)crc << 32 | (crc ^ U32_MAX));
+static void kbr_private_mark_read(struct kbr_dir *dir, const char *name, const char *suffix,
+				  struct kbr_private_mark *mark)
+{
+	__be32 disk[3] = {};
+	size_t len;
+	char *buf;
+
+	snprintf(mark->path, sizeof(mark->path), "%s%s", name, suffix);
+	if (!kbr_checkpoint_read(dir, mark->path, sizeof(disk), &buf, &len)) {
+		if (len == sizeof(disk))
+			memcpy(disk, buf, len);
+		kvfree(buf);
+	}
+	mark->valid = be32_to_cpu(disk[0] ^ disk[1] ^ disk[2]) == U32_MAX;
+	mark->crc = be32_to_cpu(disk[0]);
+	mark->serial = mark->valid ? be32_to_cpu(disk[1]) : 0;
 }
 
-/* Durably put @sum into the ".required" file of @path. Without @sum, empty it if it exists. */
-static int kbr_checkpoint_private_mark(struct kbr_dir *dir, const char *path, __be64 sum)
+static int kbr_private_mark_write(struct kbr_dir *dir, const struct kbr_private_mark *mark,
+				  unsigned int flags, const void *buf, size_t len)
 {
 	struct kbr_file *file;
-	char mark[32];
-	int err;
+	int err = kbr_file_open(dir, mark->path, flags, &file);
 
-	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
-	err = kbr_file_open(dir, mark, sum ? KBR_FILE_CREATE : 0, &file);
 	if (err)
 		return err == -ENOENT ? 0 : err;
 	err = kbr_file_truncate(file, 0);
-	if (!err && sum)
-		err = kbr_file_write(file, &sum, sizeof(sum), 0);
+	if (!err && len)
+		err = kbr_file_write(file, buf, len, 0);
 	err = err ?: kbr_file_sync(file);
 	kbr_file_close(file);
 	return err;
 }
 
+/* After an error, the next start or stop writes the marks. */
+static void kbr_private_marks_renew(struct kbr_dir *dir, const struct kbr_private_mark *first,
+				    const struct kbr_private_mark *second, u32 crc)
+{
+	u32 serial = max(first->serial, second->serial) + 1;
+	__be32 disk[] = { cpu_to_be32(crc), cpu_to_be32(serial), cpu_to_be32(~(crc ^ serial)) };
+
+	kbr_private_mark_write(dir, first, KBR_FILE_CREATE, disk, sizeof(disk));
+	kbr_private_mark_write(dir, second, KBR_FILE_CREATE | KBR_FILE_PRIVATE, disk, sizeof(disk));
+	kbr_dir_sync(dir, "");
+}
+
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len)
 {
-	/* An empty mark accepts both contents. If it stays empty, the next start fills it. */
-	int err = kbr_checkpoint_private_mark(dir, path, 0) ?:
-		  kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
+	struct kbr_private_mark first, second;
+	int err;
 
+	kbr_private_mark_read(dir, path + 1, KBR_REQUIRED_SUFFIX, &first);
+	kbr_private_mark_read(dir, path, KBR_CHECKPOINT_TMP, &second);
+	/* The new content must not inherit the owner or mode of a copied file. */
+	kbr_dir_unlink(dir, second.path);
+	/* An empty mark accepts both contents. */
+	err = kbr_private_mark_write(dir, &first, 0, NULL, 0) ?:
+	      kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
 	if (!err)
-		kbr_checkpoint_private_mark(dir, path, kbr_checkpoint_private_sum(buf, len));
+		kbr_private_marks_renew(dir, &first, &second, kbr_crc32c(0, buf, len));
 	return err;
 }
 
 int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool strict)
 {
-	__be64 sum, noted = 0;
-	char mark[32], *buf;
+	struct kbr_private_mark first, second;
 	size_t len;
+	char *buf;
+	u32 crc;
 	int err;
 
 	err = kbr_checkpoint_read(dir, path, KBR_CHECKPOINT_BYTES_MAX, &buf, &len);
 	if (err)
-		return err == -ENOENT ? 0 : err;
-	sum = kbr_checkpoint_private_sum(buf, len);
+		return err == -ENOENT && !kbr_checkpoint_private_lost(dir, path) ? 0 : err;
+	crc = kbr_crc32c(0, buf, len);
 	kvfree_sensitive(buf, len);
-	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
-	if (!kbr_checkpoint_read(dir, mark, sizeof(noted), &buf, &len)) {
-		memcpy(&noted, buf, len);
-		kvfree(buf);
-	}
-	if (noted == sum)
-		return 0;
-	if (strict && upper_32_bits(be64_to_cpu(noted)) == ~lower_32_bits(be64_to_cpu(noted)))
+	kbr_private_mark_read(dir, path + 1, KBR_REQUIRED_SUFFIX, &first);
+	kbr_private_mark_read(dir, path, KBR_CHECKPOINT_TMP, &second);
+	if (first.valid && (second.valid || strict) &&
+	    crc != (second.serial > first.serial ? second.crc : first.crc))
 		return -EBADMSG;
-	kbr_checkpoint_private_mark(dir, path, sum);
+	if (!first.valid || first.serial != second.serial)
+		kbr_private_marks_renew(dir, &first, &second, crc);
 	return 0;
 }
 

@@ -33,8 +33,11 @@ bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path);
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len);
 /**
- * kbr_checkpoint_private_check() - compare the hidden file @path with its ".required" file
- * @strict: a valid checksum that differs is -EBADMSG. Any other checksum is replaced
+ * kbr_checkpoint_private_check() - compare the hidden file @path with its checksum
+ * @strict: no older version can have changed the file
+ *
+ * A checksum that is lost or outdated is written again.
+ * Return: 0; -EBADMSG the file is damaged or outdated; -ENOENT it is lost; errors of the disk.
  */
 int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool strict);
 

@@ -97,6 +97,7 @@ STANDALONE = logs(True) + [
     Kind("acls", r"broker/\.acls", operator=True),
     Kind("entries", r"broker/\.entries", operator=True),
     Kind("required", r"broker/(acls|users|entries)\.required", 0),
+    Kind("required-copy", r"broker/\.(acls|users|entries)\.tmp", 0),
 ]
 
 NODE = logs(False) + [

@@ -132,9 +132,24 @@ def rights(earlier):
         replace(TOP / ".users", b" bob", b" bnb")
     with damage("earlier ACLs", refusal=".acls is damaged or outdated"):
         (TOP / ".acls").write_bytes(earlier)
-    with damage("ACLs that an older version has changed"):
+    with damage("earlier ACLs after a crash", refusal=".acls is damaged or outdated"):
         (TOP / ".acls").write_bytes(earlier)
-        POINTS.write_text("0\n1\nt 0 4\n")
+        remove(".kafka_cleanshutdown")
+    for ending, end in (("a stop", lambda: POINTS.write_text("0\n1\nt 0 4\n")),
+                        ("a crash", lambda: remove(".kafka_cleanshutdown"))):
+        with damage(f"ACLs that an older version has changed before {ending}"):
+            (TOP / ".acls.tmp").write_bytes(earlier)
+            (TOP / ".acls.tmp").rename(TOP / ".acls")
+            end()
+            equal("the check accepts them", attempt("log", "check", DIR), "")
+    for pattern, refusal in ("acls.required", None), (".acls*", ".acls is damaged or outdated"):
+        with damage(f"an earlier {pattern}", refusal=refusal):
+            start()
+            kbroker("acl", "delete", "bob")
+            kbroker("broker", "stop")
+            for path in GOOD.glob(pattern):
+                shutil.copy(path, TOP)
+            equal("the check agrees", bool(attempt("log", "check", DIR)), bool(refusal))
     with damage("the checksum itself"):
         (TOP / "acls.required").write_bytes(b"12345678")
     with damage("a deleted topic's owner", "which describes a deleted topic"):

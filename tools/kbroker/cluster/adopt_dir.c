@@ -256,6 +256,8 @@ int kb_adopt_dir_tidy(const char *path)
 	if (dir < 0)
 		return kb_fail_errno(errno, "cannot open %s", path);
 	for (store = 0; ret == KB_OK && store < STORES; store++) {
+		snprintf(mark, sizeof(mark), ".%s.tmp", stores[store]);
+		unlinkat(dir, mark, 0);
 		snprintf(mark, sizeof(mark), "%s.required", stores[store]);
 		snprintf(file, sizeof(file), ".%s", stores[store]);
 		/* A mark without its file would keep the broker from starting. */

@@ -83,7 +83,8 @@ static void read_files(struct kb_brokerdir *inv)
 	else if (inv->meta.version > KB_META_VERSION_MAX)
 		problem(inv, true, KB_META_FILE, "unknown version %d", inv->meta.version);
 	for (i = 0; i < KB_RIGHTS_FILES; i++) {
-		int err = kb_rights_check(inv->path, i, points->summed || !points->count);
+		int err = kb_rights_check(inv->path, i, points->summed &&
+					  kb_file_exists(inv->path, KB_CLEAN_FILE));
 
 		/* Only root can read these files, and a member does not. */
 		if (!err || err == EACCES || (inv->member && err != ENOENT))

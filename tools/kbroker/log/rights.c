@@ -8,6 +8,7 @@
 #include "codec/auth/acl.h"
 #include "codec/auth/scram.h"
 #include "codec/crc32c.h"
+#include "kbroker.h"
 #include "log/dir.h"
 #include "log/rights.h"
 
@@ -79,16 +80,31 @@ static bool is_well_formed(enum kb_rights_file which, char *text, size_t len)
 	return !memcmp(text, head, skip);
 }
 
-/* A mark that is empty or damaged accepts any file. */
-static bool fits_mark(const char *dir, enum kb_rights_file which, uint32_t crc)
+/* Return: the mark's serial number; 0 if it is missing, empty or damaged. */
+static uint32_t read_mark(const char *dir, const char *name, uint32_t *crc)
 {
 	size_t len;
-	char *mark = kb_file_read_in(dir, kb_rights_marks[which], &len);
-	bool fits = !mark || len != 8 || kb_be(mark, 4) != ~kb_be(mark + 4, 4) ||
-		    (uint32_t)kb_be(mark, 4) == crc;
+	char *mark = kb_file_read_in(dir, name, &len);
+	uint32_t serial = 0;
 
+	if (mark && len == 12 && (kb_be(mark, 4) ^ kb_be(mark + 4, 4)) == ~kb_be(mark + 8, 4)) {
+		*crc = (uint32_t)kb_be(mark, 4);
+		serial = (uint32_t)kb_be(mark + 4, 4);
+	}
 	free(mark);
-	return fits;
+	return serial;
+}
+
+/* Without the first mark any file fits. An older version that changes it removes the second. */
+static bool fits_marks(const char *dir, enum kb_rights_file which, uint32_t crc, bool strict)
+{
+	char *name = kb_asprintf("%s.tmp", kb_rights_files[which]);
+	uint32_t sums[2] = { 0 };
+	uint32_t first = read_mark(dir, kb_rights_marks[which], &sums[0]);
+	uint32_t second = read_mark(dir, name, &sums[1]);
+
+	free(name);
+	return !first || !(second || strict) || crc == sums[second > first];
 }
 
 int kb_rights_check(const char *dir, enum kb_rights_file which, bool strict)
@@ -101,7 +117,7 @@ int kb_rights_check(const char *dir, enum kb_rights_file which, bool strict)
 		return err != ENOENT || kb_file_exists(dir, kb_rights_marks[which]) ? err : 0;
 	if (!is_well_formed(which, text, len))
 		err = EBADMSG;
-	else if (strict && !fits_mark(dir, which, kbr_crc32c(0, text, len)))
+	else if (!fits_marks(dir, which, kbr_crc32c(0, text, len), strict))
 		err = ESTALE;
 	explicit_bzero(text, len);
 	free(text);

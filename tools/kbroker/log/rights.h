@@ -19,7 +19,7 @@ extern const char *const kb_rights_marks[KB_RIGHTS_FILES];
 
 /**
  * kb_rights_check() - would a start take the file @which of @dir?
- * @strict: compare it with its mark, which older versions do not update
+ * @strict: no older version can have changed it
  *
  * Return: 0; ENOENT it is missing; EBADMSG damaged; ESTALE it is well-formed, but not the one that
  * the broker has written last; or the errno of a read.
