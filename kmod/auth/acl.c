@@ -215,27 +215,40 @@ static int kbr_acl_check_change(const struct kbr_acl_table *old, const struct kb
 	return change->remove ? kbr_refuse(why, -ENOENT, 0, "there is no such ACL") : 0;
 }
 
+static int kbr_acls_save(struct kbr_broker *broker, const struct kbr_acl_table *table)
+{
+	size_t len;
+	char *text = kbr_acl_table_print(table, &len);
+	int err = -ENOMEM;
+
+	if (text)
+		err = kbr_checkpoint_replace_private(broker->dir, KBR_ACLS_FILE, text, len);
+	kvfree(text);
+	return err;
+}
+
+int kbr_acls_rewrite(struct kbr_broker *broker)
+{
+	return kbr_acls_save(broker, broker->acls->table);
+}
+
 int kbr_acl_apply(struct kbr_broker *broker, const struct kbr_acl_change *change,
 		  struct kbr_refusal *why)
 {
 	struct kbr_acls *acls = broker->acls;
 	struct kbr_acl_table *table;
-	char *text = NULL;
-	size_t len;
 	int ret;
 
 	table = change->remove ? kbr_acl_table_remove(acls->table, change->acl, change->count) :
 				 kbr_acl_table_add(acls->table, change->acl, change->count);
 	ret = table ? kbr_acl_check_change(acls->table, table, change, why) : -ENOMEM;
 	if (ret > 0) {
-		text = kbr_acl_table_print(table, &len);
-		ret = text ? kbr_checkpoint_replace_private(broker->dir, KBR_ACLS_FILE, text, len) : -ENOMEM;
+		ret = kbr_acls_save(broker, table);
 		if (ret)
 			kbr_refuse(why, ret, 0, "cannot write " KBR_ACLS_FILE);
 		else
 			table = kbr_acls_replace(broker, table);
 	}
-	kvfree(text);
 	kbr_acl_table_free(table);
 	return ret;
 }

@@ -57,6 +57,8 @@ int kbr_acls_init(struct kbr_broker *broker);
 void kbr_acls_free(struct kbr_broker *broker);
 /** kbr_acls_load() - read the stored ACLs from the file .acls when the broker starts */
 int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_acls_rewrite() - write that file from memory; only on the broker's ordered queue */
+int kbr_acls_rewrite(struct kbr_broker *broker);
 /** kbr_acls_ask_again() - invalidate connections' cached decisions after a topic's name, owner or mode changed */
 void kbr_acls_ask_again(struct kbr_broker *broker);
 /** kbr_acls_configure() - apply the current values of the broker configs that affect access, such as super.users */

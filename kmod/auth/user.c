@@ -283,6 +283,11 @@ static int kbr_users_save(struct kbr_broker *broker, const char *name, const str
 	return err;
 }
 
+int kbr_users_rewrite(struct kbr_broker *broker)
+{
+	return kbr_users_save(broker, "", NULL);
+}
+
 /* Decode the next word of @line as base64. Return: the number of bytes; -EBADMSG if invalid, empty or over @max. */
 static int kbr_users_get_bytes(char **line, u8 *data, size_t max)
 {

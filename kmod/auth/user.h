@@ -104,6 +104,8 @@ void kbr_users_init(struct kbr_broker *broker);
 void kbr_users_free(struct kbr_broker *broker);
 /** kbr_users_load() - read .users when the broker starts */
 int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_users_rewrite() - write that file from memory; only on the broker's ordered queue */
+int kbr_users_rewrite(struct kbr_broker *broker);
 
 /** kbr_user_check() - is @change possible? 0, -EINVAL, -ENOENT the user or its password does not exist, -E2BIG */
 int kbr_user_check(struct kbr_broker *broker, const struct kbr_user_change *change,

@@ -10,6 +10,8 @@
 #include <linux/printk.h>
 #include <linux/srcu.h>
 
+#include "auth/acl.h"
+#include "auth/user.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
@@ -27,9 +29,11 @@
 #include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "ops/broker_stop.h"
+#include "ops/entry_ops.h"
 #include "remote/call.h"
 #include "remote/forward.h"
 #include "share/queue.h"
+#include "storage/checkpoint.h"
 #include "txn/txn.h"
 
 /**
@@ -187,6 +191,15 @@ void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *
 	broker->lock_file = NULL;
 }
 
+/* If a file of rights was damaged since the start, the memory has the last good copy. */
+static void kbr_stop_keep_rights(struct kbr_broker *broker, const char *path,
+				 int (*rewrite)(struct kbr_broker *broker))
+{
+	if (kbr_checkpoint_private_check(broker->dir, path, true) && !rewrite(broker))
+		pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
+			broker->name, path);
+}
+
 void kbr_broker_stop_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, stop);
@@ -214,6 +227,11 @@ void kbr_broker_stop_work(struct work_struct *work)
 		kbr_txns_stop(broker);
 		kbr_groups_stop(broker);
 		kbr_server()->stop(broker, clean && !broker->net_gone);
+		if (clean && !kbr_cluster_is_member(broker)) {
+			kbr_stop_keep_rights(broker, ".acls", kbr_acls_rewrite);
+			kbr_stop_keep_rights(broker, ".users", kbr_users_rewrite);
+			kbr_stop_keep_rights(broker, ".entries", kbr_entries_rewrite);
+		}
 		kbr_broker_take_down(broker, clean, op);
 		kbr_broker_set_state(broker, KBR_BROKER_STOPPED);
 		pr_info("%s: %s\n", broker->name, clean ? "stopped" : "stopped without a final sync");

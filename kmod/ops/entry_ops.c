@@ -512,6 +512,11 @@ static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_li
 	return err;
 }
 
+int kbr_entries_rewrite(struct kbr_broker *broker)
+{
+	return kbr_entries_save(broker, &(struct kbr_entry_list) {});
+}
+
 int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *list,
 		      struct kbr_refusal *why)
 {
@@ -534,6 +539,6 @@ int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *li
 	mutex_unlock(&broker->entries->lock);
 	/* The file may already have the change that has failed, which would then take effect at the next start. */
 	if (err == -ENOMEM)
-		kbr_entries_save(broker, &(struct kbr_entry_list) {});
+		kbr_entries_rewrite(broker);
 	return err;
 }

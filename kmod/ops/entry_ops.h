@@ -82,6 +82,8 @@ int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why);
 
 /** kbr_entries_load() - read the file .entries when a standalone broker starts, after its users and ACLs are loaded */
 int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_entries_rewrite() - write that file from memory; only on the broker's ordered queue */
+int kbr_entries_rewrite(struct kbr_broker *broker);
 /** kbr_entries_next() - the name of the metadata entry after @name, or NULL. Context: within kbr_entries_set() */
 const char *kbr_entries_next(struct kbr_broker *broker, const char *name);
 unsigned int kbr_entries_count(struct kbr_broker *broker);

@@ -150,6 +150,15 @@ def rights(earlier):
             for path in GOOD.glob(pattern):
                 shutil.copy(path, TOP)
             equal("the check agrees", bool(attempt("log", "check", DIR)), bool(refusal))
+    with damage("rights under a running broker"):
+        start()
+        kbroker("user", "map", "bob", "nobody")
+        good = {name: (TOP / name).read_bytes() for name in (".acls", ".users", ".entries")}
+        (TOP / ".acls").write_bytes(earlier)
+        replace(TOP / ".users", b" bob", b" bnb")
+        remove(".entries")
+        kbroker("broker", "stop")
+    equal("its stop has restored them", {name: (TOP / name).read_bytes() for name in good}, good)
     with damage("the checksum itself"):
         (TOP / "acls.required").write_bytes(b"12345678")
     with damage("a deleted topic's owner", "which describes a deleted topic"):
