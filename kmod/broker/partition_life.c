@@ -194,7 +194,8 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 		}
 		err = -ENODATA;		/* the log existed: other brokers may rely on its records */
 	}
-	if (err == -ENOENT && recovery_point <= 0 && !report->journal.end) {
+	if (err == -ENOENT && recovery_point <= 0 && !report->journal.end &&
+	    (clean || !topic->broker->start)) {
 		pr_info("%s: %s: created the missing log\n", topic->broker->name, name);
 		err = kbr_log_create(&part->log, env, name, topic->id, &topic->config.log, 0);
 	}

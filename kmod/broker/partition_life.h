@@ -19,8 +19,8 @@ int kbr_partition_create(struct kbr_partition *part);
  * @start: checkpointed log start, 0 unknown
  * @hw: checkpointed high watermark, 0 unknown; only used in a cluster
  *
- * A missing directory is created if nothing was ever synced in it: a crash interrupted the topic's creation after its
- * commit. After an error the partition is FAILED, and the error is logged.
+ * A missing directory is created only if the log is known to have been empty: after a clean stop,
+ * or in an undelete. After an error the partition is FAILED, and the error is logged.
  */
 int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_point, s64 start,
 		       s64 hw, struct kbr_log_report *report);

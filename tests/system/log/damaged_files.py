@@ -173,7 +173,17 @@ def rights(earlier):
             METADATA.write_bytes(before)
 
 
+def crash_with_young_topic():
+    start()
+    topic("young")
+    assert not attempt("produce", "young", stdin="record\n")
+    kbroker("broker", "stop", "--crash")
+
+
 def metadata():
+    with damage("a new partition's directory", "young-0: cannot open the log"):
+        crash_with_young_topic()
+        shutil.rmtree(TOP / "young-0")
     with damage("damage in the metadata log", "behind it are set aside in"):
         start()
         topic("first-new")
