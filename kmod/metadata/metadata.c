@@ -530,14 +530,8 @@ static int kbr_metadata_put(struct kbr_broker *broker, const struct kbr_metadata
 	return err;
 }
 
-/*
- * Move the recovery point behind a change of rights. Otherwise a start would take its loss for an
- * incomplete write, and go on with the old rights. After an error the next checkpoint does it.
- */
-static void kbr_metadata_seal(struct kbr_broker *broker)
+void kbr_metadata_seal(struct kbr_broker *broker)
 {
-	if (READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
-		return;
 	/* A member's start also compares the log with its high watermark, which costs one file. */
 	if (kbr_cluster_is_member(broker)) {
 		kbr_broker_save_logs(broker);
@@ -547,28 +541,21 @@ static void kbr_metadata_seal(struct kbr_broker *broker)
 	kbr_broker_save_offsets(broker);
 }
 
-static bool kbr_metadata_changes_owner(struct kbr_broker *broker, const struct kbr_topic_record *to)
-{
-	struct kbr_topic *topic = kbr_topic_lookup(broker, to->name);
-	struct kbr_topic_record now = *to;
-
-	if (topic)
-		kbr_metadata_of_topic(topic, &now);
-	kbr_topic_put(topic);
-	return now.uid != to->uid || now.gid != to->gid || now.mode != to->mode;
-}
-
 int kbr_metadata_put_topic(struct kbr_broker *broker, const struct kbr_topic_record *topic)
 {
 	struct kbr_metadata_buf value = { .buf = broker->metadata->value };
 	int err = kbr_metadata_ready(broker);
+	struct kbr_topic *old;
 
 	if (err)
 		return err;
 	kbr_metadata_encode_topic(&value, topic);
 	err = kbr_metadata_put(broker, &value, false);
-	if (!err && kbr_metadata_changes_owner(broker, topic))
+	/* A new topic needs no seal, because its directories show that it exists. */
+	old = kbr_topic_lookup(broker, topic->name);
+	if (!err && old)
 		kbr_metadata_seal(broker);
+	kbr_topic_put(old);
 	return err;
 }
 
@@ -612,7 +599,8 @@ int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata
 	if (err)
 		return err;
 	kbr_metadata_copy_broker(broker, found);
-	kbr_metadata_seal(broker);
+	if (READ_ONCE(broker->state) == KBR_BROKER_RUNNING)
+		kbr_metadata_seal(broker);
 	return 0;
 }
 

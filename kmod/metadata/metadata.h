@@ -75,6 +75,13 @@ void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broke
 int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found);
 /** kbr_metadata_copy_broker() - on a member, save @found outside the log, too */
 void kbr_metadata_copy_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found);
+/**
+ * kbr_metadata_seal() - note in a checkpoint that the log has its last change
+ *
+ * Otherwise a start would take its loss for an incomplete write, and go on with the old rights or
+ * retention. After an error the next checkpoint does it.
+ */
+void kbr_metadata_seal(struct kbr_broker *broker);
 /** kbr_metadata_compact() - if most records are obsolete, append the current state and delete the older records */
 void kbr_metadata_compact(struct kbr_broker *broker);
 /** kbr_metadata_close() - close the log cleanly, or with @abandon without touching the disk */

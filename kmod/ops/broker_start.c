@@ -467,7 +467,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	struct kbr_start *start = broker->start;
 	struct kbr_journal_start journal = { };
-	s64 recovery_point, log_start, synced = 0;
+	s64 recovery_point, log_start, replayed, synced = 0;
 	bool fresh = false;
 	int err;
 
@@ -512,6 +512,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	kbr_journal_settle(&broker->env.journal);
 	/* Create the reserve file only after recovery, whose files have priority for the disk space. */
 	kbr_reserve_make(broker);
+	replayed = kbr_log_end(broker->metadata_log);
 	err = kbr_broker_save_epoch(broker);
 	if (!err || err == -ENOSPC)
 		err = kbr_start_keep_broker(broker);
@@ -531,6 +532,12 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		      kbr_entries_load(broker, why) ?: kbr_start_check_rights(broker, why);
 	if (!err)
 		err = kbr_broker_add_listeners(broker, why);
+	if (!err && !kbr_cluster_is_member(broker) &&
+	    kbr_log_end(broker->metadata_log) > replayed) {
+		/* Save a clock jump first, since the next start trusts the checkpoints' time. */
+		kbr_expiry_now_ms(broker);
+		kbr_metadata_seal(broker);
+	}
 	return err;
 }
 

@@ -164,6 +164,7 @@ def rights(earlier):
     with damage("a deleted topic's owner", "which describes a deleted topic"):
         replace(next(TOP.glob("deleted-*")), b"uid=0", b"uid=1")
     for change in (("topic", "alter", "t", "--mode", "0400"),
+                   ("topic", "alter", "t", "--config", "retention.ms=-1"),
                    ("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")):
         with damage(f"a lost '{change[0]} alter'", refusal="__cluster_metadata-0 is damaged"):
             start()
@@ -171,6 +172,10 @@ def rights(earlier):
             kbroker(*change)
             kbroker("broker", "stop", "--crash")
             METADATA.write_bytes(before)
+    with damage("a lost option of a start", refusal="__cluster_metadata-0 is damaged"):
+        kbroker("broker", "start", "--dir", DIR, "--mode", "0400")
+        kbroker("broker", "stop", "--crash")
+        METADATA.write_bytes(before)
 
 
 def crash_with_young_topic():
