@@ -189,6 +189,15 @@ def metadata():
     with damage("a new partition's directory", "young-0: cannot open the log"):
         crash_with_young_topic()
         shutil.rmtree(TOP / "young-0")
+    with damage("a new topic's record and id"):
+        crash_with_young_topic()
+        shutil.copy(GOOD / METADATA.relative_to(TOP), METADATA)
+        (TOP / "young-0/partition.metadata").write_bytes(b"")
+        said = subprocess.getoutput(f"kbroker broker start --dir {DIR}")
+        say("young-0-stray has records of no known topic" in said, "the start names it", said)
+        kbroker("broker", "stop")
+        kbroker("repair", "--dir", DIR, "--yes")
+    equal("a repair brings it back", count("young"), 1)
     with damage("damage in the metadata log", "behind it are set aside in"):
         start()
         topic("first-new")

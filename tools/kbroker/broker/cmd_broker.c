@@ -511,8 +511,10 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		kb_tls_settle(&nl);
 		kb_listeners_warn(&nl, &listeners);
 		/* A cluster copies them from other replicas. */
-		if (!daemon)
+		if (!daemon) {
 			warn_of_failed(&nl);
+			kb_start_warn_of_strays(dir);
+		}
 	}
 	if (ret == KB_OK) {
 		kb_former_mount_note(dir);

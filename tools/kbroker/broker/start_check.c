@@ -2,6 +2,7 @@
 /* Checks before a broker's start, and the report of a failed one; see start_check.h. */
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdlib.h>
@@ -132,4 +133,18 @@ void kb_dir_state_report(const char *dir, const struct kb_dir_state *before)
 	    (kb_opt_has("owner") || kb_opt_has("group") || kb_opt_has("mode") || kb_opt_has("config")))
 		kb_fail(0, "they apply to later starts that do not give other values",
 			"the start has stored its owner, group, mode and configs in %s", dir);
+}
+
+void kb_start_warn_of_strays(const char *path)
+{
+	DIR *dir = opendir(path);
+	struct dirent *ent;
+
+	while (dir && (ent = readdir(dir)))
+		if (!fnmatch("*-[0-9]*-stray", ent->d_name, 0) &&
+		    !strstr(ent->d_name, ".deleted-") && strncmp(ent->d_name, "__cluster_", 10))
+			kb_warn("%s has records of no known topic; see kbroker-repair(8)",
+				ent->d_name);
+	if (dir)
+		closedir(dir);
 }

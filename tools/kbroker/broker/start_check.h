@@ -28,5 +28,7 @@ int kb_start_check_listeners(const char *name, const char *dir, const struct kb_
 void kb_dir_state_read(const char *dir, struct kb_dir_state *state);
 /** kb_dir_state_report() - after a failed start, report how @dir differs from @before, if it does */
 void kb_dir_state_report(const char *dir, const struct kb_dir_state *before);
+/** kb_start_warn_of_strays() - name the logs in @path for which a start has found no topic */
+void kb_start_warn_of_strays(const char *path);
 
 #endif /* KBROKER_TOOL_START_CHECK_H */
