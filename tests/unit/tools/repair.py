@@ -358,6 +358,10 @@ def small_files():
     (TOP / "t-0/leader-epoch-checkpoint").write_text("0\n1\n0 2\n")
     case("lost log starts", "checkpoint: the file is missing", without(), 9, status=0)
     say("\nt 0 2\n" in (TOP / "log-start-offset-checkpoint").read_text(), "come from the epochs")
+    for path in TOP.glob("*-checkpoint"):
+        path.write_bytes(b"")
+    case("emptied checkpoints", "checkpoint: the file is damaged", without(), 9, status=0)
+    say("\nt 0 2\n" in (TOP / "log-start-offset-checkpoint").read_text(), "undelete nothing")
     (crashed().top / "meta.properties").unlink()
     case("a lost meta.properties", "meta.properties: the file is missing", without(), 9)
     (plain().top / "meta.properties").write_text(

@@ -98,14 +98,14 @@ static void read_files(struct kb_brokerdir *inv)
 /* ---- single logs ---- */
 
 /* The leader epochs begin at the log's start. */
-static int64_t start_by_epochs(const struct kb_log *log)
+static int64_t start_by_epochs(const struct kb_brokerdir *inv, const struct kb_log *log)
 {
 	size_t len;
 	char *text = kb_file_read_in(log->path, KB_EPOCH_FILE, &len);
 	int64_t start;
 
 	if (!text || sscanf(text, "0 %*d %*d %" SCNd64, &start) != 1 || start < 0 ||
-	    start > log->offset[KB_RECOVERY_POINTS])
+	    (start > log->offset[KB_RECOVERY_POINTS] && !inv->tables[KB_RECOVERY_POINTS].error))
 		start = 0;
 	free(text);
 	return start;
@@ -130,7 +130,7 @@ static struct kb_log *add_log(struct kb_brokerdir *inv, const char *topic, int32
 	for (i = 0; i < KB_CHECKPOINTS && !*suffix; i++)
 		log->offset[i] = kb_offset_table_find(&inv->tables[i], topic, partition);
 	if (kb_brokerdir_distrusts(inv, KB_LOG_STARTS))
-		log->offset[KB_LOG_STARTS] = start_by_epochs(log);
+		log->offset[KB_LOG_STARTS] = start_by_epochs(inv, log);
 	log->exact = inv->tables[KB_LOG_STARTS].summed && log->offset[KB_RECOVERY_POINTS];
 	return log;
 }
