@@ -242,6 +242,7 @@ def restart():
 def start_with(data):
     with open(f"{DIR}/.entries", "wb") as file:
         file.write(data)
+    open(f"{DIR}/entries.required", "wb").close()
     return subprocess.run(("kbroker", "broker", "start", "--dir", DIR), capture_output=True, text=True, check=False)
 
 
@@ -256,7 +257,6 @@ def stored():
                              ("the older version's number", b"1" + head[1:] + line, "line 2"), ("a later version", b"3\n", "newer version")):
         done = start_with(data)
         say(done.returncode == 1 and text in done.stderr, f"a file with {name} keeps the broker from starting", done.stderr)
-    open(f"{DIR}/entries.required", "wb").close()
     equal("one of the version without a checksum does not", start_with(b"1\n" + line).stderr, "")
     equal("and its quotas hold", [row.get("consumer_byte_rate") for row in listed()], [1 << 20])
 
