@@ -3,7 +3,8 @@
 import pathlib
 import subprocess
 
-from client import UNKNOWN_TOPIC, Client
+from client import UNKNOWN_TOPIC, Client, Log
+from device_lib import records_of
 from history import SETTINGS, good
 from ledger import GROUP, Ledger
 from site_base import DESTROYED, PATIENCE, SILENT, WRONG, Site, configs, get_host
@@ -58,9 +59,12 @@ class Mirror(Site):
         for topic in ("orders", "overtaken") * count:
             good(self.ledger.write(self.source, topic))
 
+    def read(self, topic):
+        return self.target.read(topic)
+
     def has_newest(self):
         return all(list(self.ledger.topics[topic])[-1] in
-                   dict(self.target.read(topic).records).values()
+                   dict(self.read(topic).records).values()
                    for topic in ("orders", "overtaken"))
 
     def prepare(self):
@@ -144,7 +148,7 @@ class Mirror(Site):
         if self.target.read("private").error != UNKNOWN_TOPIC:
             self.fault(WRONG, "the mirror copies a topic that was not chosen")
         for topic in "orders", "overtaken", "own":
-            log = self.target.read(topic)
+            log = self.read(topic)
             records = [(offset if self.direction == "--from" else None, value)
                        for offset, value in log.records]
             if text := self.ledger.wrong(topic, records):
@@ -168,3 +172,11 @@ class Follower(Mirror):
 
 class Forwarder(Mirror):
     direction = "--to"
+
+    def read(self, topic):
+        """The mirror compresses its batches, which a device decodes and Client does not."""
+        try:
+            found = records_of(f"/dev/{self.host.name}/{topic}/0")
+        except FileNotFoundError:
+            return Log(UNKNOWN_TOPIC)
+        return Log(records=[(each["offset"], each["value"]) for each in found])
