@@ -32,6 +32,8 @@
 #define KBR_KEPT_DIGITS		16
 /* This empty file marks a directory as a complete copy made by kbr_trash_copy(). */
 #define KBR_KEPT_DIVERGED	"diverged"
+/* This one marks a small copy of the intact records that a start has cut off. */
+#define KBR_KEPT_PINNED		"pinned"
 /* Length of the part of a directory name that follows "<topic>-<n>" */
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* The trash keeps 1/100 of the file system free for other programs. */
@@ -271,7 +273,7 @@ static bool kbr_trash_remove_oldest(struct kbr_broker *broker, u64 *bytes)
 	/* On a member of a cluster, some entries have only a name and no files. */
 	for (node = rb_first(&trash->kept); node; node = rb_next(node)) {
 		kept = rb_entry(node, struct kbr_kept, node);
-		if (kept->logs && (!kept->diverged || kept->bytes > KBR_TRASH_TORN_MAX))
+		if (kept->logs && !kept->pinned)
 			break;
 	}
 	kept = rb_entry_safe(node, struct kbr_kept, node);
@@ -602,10 +604,11 @@ int kbr_trash_drop(struct kbr_partition *part, bool open)
 	return err;
 }
 
-/* Look for the file KBR_KEPT_DIVERGED in directory @name, or create it. */
-static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned int flags)
+/* Look for the file @mark in directory @name, or create it. */
+static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, const char *mark,
+			      unsigned int flags)
 {
-	char *path = kasprintf(GFP_KERNEL, "%s/" KBR_KEPT_DIVERGED, name);
+	char *path = kasprintf(GFP_KERNEL, "%s/%s", name, mark);
 	struct kbr_file *file;
 	int err = path ? kbr_file_open(dir, path, flags, &file) : -ENOMEM;
 
@@ -618,6 +621,7 @@ static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned in
 /* Copy about @bytes to the trash: @rest, or else the log from offset @from on. 1 copied, 0 not kept, or -errno. */
 static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, struct kbr_log_rest *rest)
 {
+	bool pinned = rest && rest->bytes && bytes <= KBR_TRASH_TORN_MAX;
 	struct kbr_broker *broker = part->topic->broker;
 	char name[KBR_KEPT_NAME_SIZE], tmp[KBR_KEPT_NAME_SIZE];
 	struct kbr_kept *kept;
@@ -626,8 +630,7 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 
 	if (!READ_ONCE(broker->config.deleted_retention_ms) || !kbr_trash_max_ms(part->topic))
 		return 0;
-	if ((!rest || !rest->bytes || bytes > KBR_TRASH_TORN_MAX) &&
-	    !kbr_dir_stat_space(broker->dir, &total, &avail) &&
+	if (!pinned && !kbr_dir_stat_space(broker->dir, &total, &avail) &&
 	    avail < bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
 		return -ENOSPC;
 	kept = kbr_trash_create(part->topic, part->index);
@@ -638,7 +641,10 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 	snprintf(tmp, sizeof(tmp), "%.200s-%u.%032llx-delete", kept->name, part->index, kept->key);
 	err = rest ? kbr_log_copy_rest(&part->log, rest, tmp, part->topic->id) :
 		     kbr_log_copy_tail(&part->log, from, tmp, part->topic->id, &broker->dead);
-	err = err ?: kbr_kept_open_mark(broker->dir, tmp, KBR_FILE_CREATE) ?: kbr_dir_sync(broker->dir, tmp) ?:
+	if (!err && pinned)
+		err = kbr_kept_open_mark(broker->dir, tmp, KBR_KEPT_PINNED, KBR_FILE_CREATE);
+	err = err ?: kbr_kept_open_mark(broker->dir, tmp, KBR_KEPT_DIVERGED, KBR_FILE_CREATE) ?:
+	      kbr_dir_sync(broker->dir, tmp) ?:
 	      kbr_dir_rename(broker->dir, tmp, name) ?: kbr_dir_sync(broker->dir, "");
 	if (err) {
 		kbr_log_discard_unopened(broker->dir, tmp);
@@ -648,6 +654,7 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 	kept->logs = 1;
 	kept->bytes = kbr_log_dir_bytes(broker->dir, name);
 	kept->diverged = true;
+	kept->pinned = pinned;
 	kbr_trash_put(&broker->trash, kept);
 	return 1;
 }
@@ -778,7 +785,8 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 		goto free;
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;
-	kept->diverged = !kbr_kept_open_mark(broker->dir, name, KBR_FILE_RDONLY);
+	kept->diverged = !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_DIVERGED, KBR_FILE_RDONLY);
+	kept->pinned = !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_PINNED, KBR_FILE_RDONLY);
 	kbr_log_read_topic_id(broker->dir, name, kept->id);
 	live = kbr_topic_lookup(broker, kept->name);
 	if (live)

@@ -55,6 +55,7 @@ struct kbr_trash {
  * @bytes: size of their segments
  * @measured: @bytes is known
  * @diverged: the entry is not a whole replica, but records that the leader lacked or that followed damage
+ * @pinned: a full disk does not remove the entry
  * @marked: coordinators keep its transactions' markers; otherwise undelete aborts the open transactions
  * @max_ms: upper limit of the time to keep it, regardless of the broker's config
  * @id: UUID of the topic; zero: not known
@@ -69,6 +70,7 @@ struct kbr_kept {
 	u64 bytes;
 	bool measured;
 	bool diverged;
+	bool pinned;
 	bool marked;
 	s64 max_ms;
 	u8 id[16];

@@ -512,6 +512,7 @@ static void kbr_trash_test_rest(struct kunit *test)
 		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_count(tb, &kept), 1, "case %u", i);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), cases[i].kept * size, "case %u", i);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), cases[i].end, "case %u", i);
+		KUNIT_EXPECT_EQ_MSG(test, kept.pinned, !!cases[i].kept, "case %u", i);
 	}
 	kbr_dir_put(disk);
 	kbr_test_exit(tb);
