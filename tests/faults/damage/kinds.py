@@ -168,7 +168,7 @@ AS_BACKUP = [known(kind.pattern) for kind in BACKUP]
 ENCRYPTED = STORED + [Kind("key", "key", operator=True)] + AS_BACKUP
 LONG_BACKUP = [Kind("list", r"place/records/.*\.list")] + AS_BACKUP
 HISTORY = AS_BACKUP + [
-    Kind("sign", "place/state/history", damages=("removed", "emptied")),
+    Kind("sign", "place/state/history"),
     Kind("ledger-old", r"place/_history/state/[^/]+\.a", 0),
     Kind("ledger-a", r"place/_history/state/[^/]+\.a"),
     Kind("ledger-b", r"place/_history/state/[^/]+\.b"),

@@ -30,7 +30,7 @@ def older_ledger(name, backup_first):
     topic(name)
     for number in range(11):
         add(name, [f"r{number}"])
-        place.save(*YEAR)
+        place.save("--keep-history", "365d" if number > 2 else "30d")
         if number == 2:
             replace(state, copy)
     topic("brief")
@@ -51,10 +51,12 @@ def older_ledger(name, backup_first):
     place.prune()
     place.reads("and takes the newer records back", numbered(0, 14))
     ends_with("so that the history is whole", 0, ("backup", "verify", place.path))
-    last = as_json("backup", "list", place.path, "--history")["extents"][-1]
+    listed = as_json("backup", "list", place.path, "--history")
+    last = listed["extents"][-1]
     equal("also those of a topic that it never knew",
           call("consume", last["topic"], "--history", place.path, "--backup",
                str(last["last_backup"])).stdout, "gone\n")
+    equal("the newer span holds", listed["keep_ms"], 365 * DAY * 1000)
 
 
 def jump(days):

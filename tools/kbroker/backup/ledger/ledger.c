@@ -11,6 +11,7 @@
 #include "kbroker.h"
 
 #define COPIES		2
+#define SIGN_SIZE	64
 /* Backups can replace the files between their listing and their reading. */
 #define LOAD_TRIES	3
 #define HINT_LOST	"see \"Damage\" in kbroker-backup(8)"
@@ -133,6 +134,32 @@ static int read_newest(struct kb_ledger *ledger)
 	return err;
 }
 
+/* An older ledger may have a shorter span. The sign has it twice, in place of a checksum. */
+static int read_sign(struct kb_ledger *ledger)
+{
+	struct kb_store *place = ledger->place;
+	char text[SIGN_SIZE] = "", *rest;
+	int64_t span_ms;
+	size_t len;
+	int err = place->ops->get(place, KB_KEY_HAS_HISTORY, text, sizeof(text) - 1, &len);
+
+	if (err)
+		return err == -EFBIG || kb_run_is_lost(place, err) ? 0 : err;
+	span_ms = strtoll(text, &rest, 10);
+	if (span_ms > ledger->span_ms && span_ms <= KB_SPAN_MS_MAX &&
+	    span_ms == strtoll(rest, NULL, 10))
+		ledger->span_ms = span_ms;
+	return 0;
+}
+
+static int write_sign(const struct kb_ledger *ledger)
+{
+	char text[SIGN_SIZE];
+
+	snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 "\n", ledger->span_ms, ledger->span_ms);
+	return ledger->place->ops->put(ledger->place, KB_KEY_HAS_HISTORY, text, strlen(text));
+}
+
 /* A wrong or missing key looks like damage here, but not in a manifest. */
 static int refuse_lost(const struct kb_archive *archive, int err)
 {
@@ -161,6 +188,8 @@ int kb_ledger_load(const struct kb_archive *archive, struct kb_ledger *ledger)
 	} while (err == -ENOENT && --tries);
 	if (kb_run_is_lost(ledger->store, err))
 		return refuse_lost(archive, err);
+	if (!err && ledger->span_ms)
+		err = read_sign(ledger);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -211,7 +240,7 @@ int kb_ledger_save(struct kb_ledger *ledger)
 	err = err ?: remove_before(store, ledger->loaded);
 	if (!err)
 		ledger->loaded = file.generation;
-	return err;
+	return err ?: write_sign(ledger);
 }
 
 int kb_ledger_check_copies(const struct kb_ledger *ledger)

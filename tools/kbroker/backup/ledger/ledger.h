@@ -10,7 +10,7 @@
 #define KB_SPAN_MS_MIN		(KB_DAY_MS / 24)
 #define KB_SPAN_MS_MAX		(365000 * KB_DAY_MS)
 #define KB_HOLD_NAME_MAX	64
-/* This key of the place shows that it has a history, even if all of that is lost. */
+/* This key of the place has the span, and shows a history even if all of that is lost. */
 #define KB_KEY_HAS_HISTORY	KB_KEY_STATE "history"
 
 /**

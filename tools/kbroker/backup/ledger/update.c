@@ -167,13 +167,9 @@ static int run_round(struct updating *u)
 static int finish(struct updating *u)
 {
 	const struct kb_manifest *own = &u->saving->manifest;
-	static const char sign[] = "This place keeps a history in " KB_KEY_HISTORY ".\n";
-	struct kb_store *place = u->ledger.place;
+	int err = kb_lock_check(u->lock);
 	char span[24];
-	int err;
 
-	err = kb_lock_check(u->lock) ?:
-	      place->ops->put(place, KB_KEY_HAS_HISTORY, sign, strlen(sign));
 	if (err)
 		return kb_archive_refuse(err);
 	if (u->changed || !u->added.ends)
