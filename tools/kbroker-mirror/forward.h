@@ -351,7 +351,7 @@ bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_m
 
 /* forward_identity.c: whether a topic there is still the same */
 struct kb_forward_sample kb_forward_sample_of(const rd_kafka_message_t *message);
-void kb_target_identify(struct kb_session *session, struct kb_forward_topic *topic, int32_t found);
+bool kb_target_identify(struct kb_session *session, struct kb_forward_topic *topic, int32_t found);
 bool kb_target_remember(struct kb_forward_topic *topic);
 
 /* forward_positions.c: the positions at the target */

@@ -11,7 +11,7 @@
 #define SAMPLE_MS	(3600 * 1000)
 #define WAIT_MS		500
 
-enum verdict { UNKNOWN, SAME, OTHER };
+enum verdict { NO_ANSWER, UNKNOWN, SAME, OTHER };
 
 struct kb_forward_sample kb_forward_sample_of(const rd_kafka_message_t *message)
 {
@@ -25,6 +25,14 @@ struct kb_forward_sample kb_forward_sample_of(const rd_kafka_message_t *message)
 /* Retention or compaction may have removed the sample, or this user may not read it. */
 static enum verdict judge(const rd_kafka_message_t *message, struct kb_forward_sample sample)
 {
+	static atomic_flag said = ATOMIC_FLAG_INIT;
+	bool denied = message->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED;
+
+	if (denied && !atomic_flag_test_and_set(&said))
+		kb_remark("without the right to read, the mirror can miss a recreated topic");
+	if (message->err && !denied && message->err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET &&
+	    message->err != RD_KAFKA_RESP_ERR__PARTITION_EOF)
+		return NO_ANSWER;
 	if (message->err || message->offset + 1 != sample.end)
 		return UNKNOWN;
 	return kb_forward_sample_of(message).hash == sample.hash ? SAME : OTHER;
@@ -37,12 +45,12 @@ static enum verdict read_back(const struct kb_session *session, const char *name
 	rd_kafka_conf_t *conf = kb_client_conf(session->fwd->mirror, NULL);
 	int64_t until = kb_mono_ms() + session->timeout_ms / 4;
 	rd_kafka_message_t *message = NULL;
-	enum verdict verdict = UNKNOWN;
+	enum verdict verdict = NO_ANSWER;
 	rd_kafka_topic_t *topic;
 	rd_kafka_t *consumer;
 
 	if (!conf)
-		return UNKNOWN;
+		return NO_ANSWER;
 	kb_client_set(conf, "isolation.level", "read_uncommitted");
 	kb_client_set(conf, "auto.offset.reset", "error");
 	kb_client_set(conf, "enable.auto.commit", "false");
@@ -67,8 +75,8 @@ static enum verdict read_back(const struct kb_session *session, const char *name
 	return verdict;
 }
 
-/** kb_target_identify() - learn the id of the target's topic, and whether it is another topic */
-void kb_target_identify(struct kb_session *session, struct kb_forward_topic *topic, int32_t found)
+/** kb_target_identify() - check whether the target's topic is another one; false if it must wait */
+bool kb_target_identify(struct kb_session *session, struct kb_forward_topic *topic, int32_t found)
 {
 	struct kb_forward_position best = { 0 };
 	enum verdict verdict = UNKNOWN;
@@ -79,7 +87,7 @@ void kb_target_identify(struct kb_session *session, struct kb_forward_topic *top
 	topic->identified = (topic->target_id && !topic->replaced) ||
 			    kb_mono_ms() >= topic->sample_ms;
 	if (!topic->identified)
-		return;
+		return true;
 	for (i = 0; i < topic->count; i++) {
 		const struct kb_forward_position *done = &topic->parts[i]->done;
 
@@ -95,10 +103,14 @@ void kb_target_identify(struct kb_session *session, struct kb_forward_topic *top
 		pthread_mutex_unlock(&session->fwd->lock);
 		verdict = read_back(session, topic->target, best.target, best.sample);
 		pthread_mutex_lock(&session->fwd->lock);
+		topic->identified = verdict != NO_ANSWER;
+		if (!topic->identified)
+			return !new_id;
 		topic->sample_ms = kb_mono_ms() + SAMPLE_MS;
 	}
 	topic->replaced = verdict == OTHER ||
 			  (verdict == UNKNOWN && (topic->target_id ? new_id : topic->replaced));
+	return true;
 }
 
 /** kb_target_remember() - put the id and new samples into the positions; true if a commit is due */

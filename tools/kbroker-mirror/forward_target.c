@@ -272,7 +272,8 @@ static bool look_up(struct kb_session *session, struct kb_forward_topic *topic, 
 	if (good && found) {
 		ends = kb_session_offsets(session, topic->target, found, RD_KAFKA_OFFSET_END);
 		young = ask_young(session, topic, found);
-		kb_target_identify(session, topic, found);
+		if (!kb_target_identify(session, topic, found))
+			*problem = kb_strdup("the target's topic has a new id, and cannot be read");
 	}
 	if (good && !*problem)
 		good = check_losses(session, topic, found, ends, young, problem);

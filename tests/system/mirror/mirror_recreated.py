@@ -9,7 +9,8 @@ import pathlib
 import follow_lib
 from device_lib import RECORD, open_, record
 from follow_lib import Mirror, Side
-from forward_lib import TARGET, WORK, Forwarder, processes, run_with_hub, values
+from forward_lib import (FETCH, PROXY, TARGET, WORK, Forwarder, Proxy, processes, run_with_hub,
+                         values)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -90,6 +91,24 @@ def forwarding(name, target, *login):
           [b"uvwxyzabcd", b"abcd"])
 
 
+def unanswered():
+    def cut(api, response):
+        if api == FETCH and b"ids.same" in response[:40]:
+            raise ConnectionError
+        return response
+
+    proxy = Proxy()
+    passing, proxy.change = proxy.change, cut
+    create(there, "ids.same", "abcd")
+    put(here, "ids.same", "e")
+    mirror = Forwarder("ids", "ids.same", "--id", "ids", "--resend", target=PROXY)
+    mirror.soon("a topic with a new id waits for the answer",
+                lambda: "cannot be read" in mirror.log())
+    proxy.change = passing
+    mirror.has_all("and gets no record twice", "ids.same")
+    mirror.stop()
+
+
 def main():
     config = pathlib.Path(WORK, "client.conf")
     config.touch(0o600)
@@ -102,6 +121,7 @@ def main():
     following()
     following_without_ids("--client-config", str(config))
     forwarding("ids", TARGET)
+    unanswered()
     forwarding("login", LOGIN, "--client-config", str(config))
 
 
