@@ -35,7 +35,7 @@ struct folder {
  * @ledger: the history
  * @archive: its place
  * @strays: the result
- * @folders: those of all extents and objects
+ * @folders: one for each partition with an extent or an object
  * @indexes: a JSON object with the index in @folders for each key
  * @buffer: one object
  */
