@@ -209,7 +209,7 @@ static void end(void)
 }
 
 /* @life: another one after each crash */
-static s64 ask_register_as(s32 id, u8 life)
+static int try_register(s32 id, u8 life)
 {
 	u8 uuid[KBD_UUID_SIZE] = { id }, incarnation[KBD_UUID_SIZE] = { id, life };
 	struct kbd_buf buf = { 0 };
@@ -227,7 +227,14 @@ static s64 ask_register_as(s32 id, u8 life)
 	kbd_nest_end(&buf, inner);
 	kbd_nest_end(&buf, nest);
 	ask_done(&buf);
-	expect_eq(group.err, 0);
+	return group.err;
+}
+
+static s64 ask_register_as(s32 id, u8 life)
+{
+	int err = try_register(id, life);
+
+	expect_eq(err, 0);
 	return group.epoch;
 }
 
@@ -917,6 +924,10 @@ static void test_all_restart(void)
 	const struct kbd_partition *part = three();
 
 	lead(1);
+	try_register(2, 1);
+	expect_eq(group.err, EAGAIN);
+	expect(!broker(1)->fenced && !broker(3)->fenced);
+	pass(500, NULL);
 	ask_register_as(2, 1);
 	ask_register_as(3, 1);
 	pass(1000, (const s32[]){ 2, 3, 0 });
@@ -929,6 +940,7 @@ static void test_all_restart(void)
 	lead(1);
 	ask_register(2);
 	lead(2);
+	beat(1);
 	beat(3);
 	ask_register_as(2, 1);
 	expect(!broker(1)->fenced && !broker(3)->fenced);

@@ -288,6 +288,7 @@ static void start_node(s32 id)
 	const u8 directory[KBD_UUID_SIZE] = { 1, id }, incarnation[KBD_UUID_SIZE] = { 2, id, ++w.node[id].life };
 	const char rack[] = { w.racks ? 'a' + id % w.racks : 0, 0 };
 	struct kbd_buf buf = { 0 };
+	struct kbd_message answer;
 	size_t outer, nest;
 
 	kbd_begin(&buf, KBD_REGISTER);
@@ -304,6 +305,9 @@ static void start_node(s32 id)
 	kbd_nest_end(&buf, outer);
 	call(&buf);
 	w.node[id].up = accepted();
+	/* A new controller puts off a restart, so the node goes on as after a pause. */
+	answer = decode(&w.answer);
+	w.node[id].up |= kbd_u32(&answer.attr[KBD_A_ERROR]) == EAGAIN;
 	must(w.node[id].up || kbd_goals_departed(state(), id));
 }
 

@@ -38,6 +38,7 @@
  * struct session - the controller's session with a broker
  * @id: node.id
  * @heard_ms: time of its last heartbeat
+ * @heard: this controller has had a heartbeat of it
  * @gone: its daemon reported that the broker has stopped
  * @full: its disk is full
  * @refusing: its kernel keeps refusing updates
@@ -48,6 +49,7 @@ struct session {
 	s32 id;
 	u64 heard_ms;
 	u64 returned_ms;
+	bool heard;
 	bool gone;
 	bool full;
 	bool refusing;
@@ -91,7 +93,6 @@ struct loss {
  * @state: the cluster's state, from all entries that were applied
  * @history: checksums of @state after each of the latest Raft entries
  * @leads: this daemon leads the Raft group
- * @heard: a heartbeat or a registration has arrived since it began to lead
  * @sessions: number of sessions in @session
  * @session: the sessions of the brokers, while this daemon leads
  * @calls: number of requests in @call
@@ -111,7 +112,6 @@ struct kbd_controller {
 	struct kbd_state *state;
 	struct kbd_history history;
 	bool leads;
-	bool heard;
 	unsigned int sessions;
 	struct session session[KBD_BROKERS_MAX];
 	unsigned int calls;
@@ -519,7 +519,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	}
 	take_time(ctl, now_ms);
 	session = session_get(ctl, id, now_ms);
-	ctl->heard = true;
+	session->heard = true;
 	session->heard_ms = now_ms;
 	session->gone = kbd_u8(&peer[KBROKER_A_PEER_FENCED]);
 	if (session->gone) {
@@ -540,21 +540,19 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 }
 
 /*
- * If the first broker that a new controller hears of has restarted unnoticed, the whole cluster has
- * probably been down. Fence all brokers together, so that all in-sync replicas stay eligible.
- * Otherwise each registration would shrink the sets, until only the last broker to return is left.
- * A broker that has run all the time is active again after its next heartbeat.
+ * Several unfenced brokers that a new controller has not heard from may have gone down together.
+ * A restarted one waits until they are fenced together, which keeps all their replicas eligible.
+ * Otherwise each registration would shrink the in-sync sets, down to the last broker to return.
  */
-static void notice_outage(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms)
+static bool awaits_others(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms)
 {
-	unsigned int i;
+	const struct kbd_brokers *brokers = &ctl->state->brokers;
+	unsigned int unheard = 0, i;
 
-	if (!ctl->heard && kbd_apply_is_restart(ctl->state, msg)) {
-		for (i = 0; i < ctl->sessions; i++)
-			ctl->session[i].gone = true;
-		fence_silent(ctl, now_ms);
-	}
-	ctl->heard = true;
+	for (i = 0; i < brokers->count; i++)
+		unheard += !brokers->broker[i].fenced &&
+			   !session_get(ctl, brokers->broker[i].id, now_ms)->heard;
+	return unheard > 1 && kbd_apply_is_restart(ctl->state, msg);
 }
 
 /* ---- preferred leaders ---- */
@@ -694,7 +692,6 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 	unsigned int i;
 
 	ctl->leads = leads;
-	ctl->heard = false;
 	ctl->sessions = 0;
 	kbd_reconcile_lead(&ctl->reconciler);
 	kbd_contests_clear(&ctl->contests);
@@ -850,8 +847,10 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		answer_progress(ctl, call, &msg, now_ms);
 		return;
 	case KBD_REGISTER:
-		notice_outage(ctl, &msg, now_ms);
-		command(ctl, call, &msg, data, len);
+		if (awaits_others(ctl, &msg, now_ms))
+			answer(ctl, call, EAGAIN, -1, "the controller waits for the other brokers");
+		else
+			command(ctl, call, &msg, data, len);
 		return;
 	case KBD_GOAL:
 	case KBD_INIT:
