@@ -157,12 +157,21 @@ void kbr_coord_start(struct kbr_coord *coord)
 {
 	struct kbr_broker *broker = coord->broker;
 	struct kbr_topic *topic = kbr_topic_lookup(broker, coord->ops->topic);
+	bool guessed;
 
 	if (!topic)
 		return;
+	/* A topic that was made from its directories has only this one of the two configs. */
+	guessed = kbr_config_set_get(&topic->config_set, "retention.bytes") &&
+		  !kbr_config_set_get(&topic->config_set, "segment.bytes");
 	if (!kbr_cluster_is_member(broker))
 		kbr_coord_compact(topic);
 	kbr_topic_put(topic);
+	/* It may lack partitions, and their number places the names; see kbr_coord_moved(). */
+	if (guessed && kbr_cluster_is_member(broker)) {
+		WRITE_ONCE(coord->state, KBR_COORD_MAKING);
+		return;
+	}
 	WRITE_ONCE(coord->state, KBR_COORD_LOADING);
 	queue_work(broker->work_wq, &coord->load);
 }

@@ -121,6 +121,9 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part)
 {
 	if (strcmp(part->topic->name, coord->ops->topic))
 		return;
+	/* The daemon completes a topic before it sends the states of its partitions. */
+	if (unlikely(READ_ONCE(coord->state) == KBR_COORD_MAKING))
+		kbr_coord_topic_told(coord, coord->ops->topic, 0);
 	/* Changes before READY can be ignored, because the load checks all partitions when it sets READY. */
 	if (smp_load_acquire(&coord->state) == KBR_COORD_READY)
 		kbr_coord_move_now(coord);
