@@ -289,9 +289,24 @@ int kbr_start_tidy(struct kbr_broker *broker)
 	return kbr_stray_scan(broker, kbr_stray_tidy, NULL);
 }
 
-/* Make the topic whose last partition is @stray, or check that @stray belongs to a known one. */
-static int kbr_stray_guess_topic(struct kbr_broker *broker, const struct kbr_stray *stray)
+/* Read the id of @topic from @stray or a later directory. A crash can leave it in only one. */
+static int kbr_stray_find_id(struct kbr_stray_scan *scan, struct kbr_stray *stray,
+			     const char *topic, u8 id[16])
 {
+	size_t len = strlen(topic);
+
+	list_for_each_entry_from(stray, &scan->found, node)
+		if (!strncmp(stray->name, topic, len) &&
+		    strrchr(stray->name, '-') == stray->name + len &&
+		    !kbr_log_read_topic_id(scan->broker->dir, stray->name, id))
+			return 0;
+	return -EBADMSG;
+}
+
+/* Make the topic whose last partition is @stray, or check that @stray belongs to a known one. */
+static int kbr_stray_guess_topic(struct kbr_stray_scan *scan, struct kbr_stray *stray)
+{
+	struct kbr_broker *broker = scan->broker;
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_topic_record found = { .name = name, .replication_factor = 1, .mode = 0600 };
 	struct kbr_topic *named, *same;
@@ -301,14 +316,14 @@ static int kbr_stray_guess_topic(struct kbr_broker *broker, const struct kbr_str
 	if (!kbr_stray_split(stray->name, name, &last) || last >= KBR_TOPIC_PARTITIONS_MAX ||
 	    kbr_topic_name_check(name, NULL))
 		return 0;
-	/* The id is synced only with the log's first record. */
-	err = kbr_log_read_topic_id(broker->dir, stray->name, found.id);
-	if (err)
-		return kbr_stray_is_empty(broker, stray) ? 0 : err;
 	found.partitions = last + 1;
 	named = kbr_topic_lookup(broker, name);
-	same = kbr_topic_lookup_id(broker, found.id);
-	if (named != same)
+	err = named ? kbr_log_read_topic_id(broker->dir, stray->name, found.id) :
+		      kbr_stray_find_id(scan, stray, name, found.id);
+	same = err ? NULL : kbr_topic_lookup_id(broker, found.id);
+	if (err)
+		err = named || kbr_stray_is_empty(broker, stray) ? 0 : err;
+	else if (named != same)
 		err = -EBADMSG;
 	else if (!named)
 		err = kbr_config_set_put(&found.configs, "retention.ms", "-1") ?:
@@ -336,7 +351,7 @@ static int kbr_stray_guess(struct kbr_stray_scan *scan)
 
 	list_sort(NULL, &scan->found, kbr_stray_order);
 	list_for_each_entry(stray, &scan->found, node) {
-		err = kbr_stray_guess_topic(scan->broker, stray);
+		err = kbr_stray_guess_topic(scan, stray);
 		if (err)
 			return kbr_refuse(scan->why, err, 0,
 					  "%s-0 is damaged, and the topic of %.80s is unknown",

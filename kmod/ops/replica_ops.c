@@ -69,12 +69,26 @@ static int kbr_replica_unmake(struct kbr_partition *part, const struct kbr_repli
 	return 0;
 }
 
-/* Create all new logs, with one sync for all of them. */
+/* A start without the metadata log needs each topic's id from one of its logs. */
+static void kbr_replica_sync_id(struct kbr_broker *broker, const struct kbr_replica_item *item)
+{
+	char *path = kasprintf(GFP_KERNEL, "%s-%u/partition.metadata", item->topic,
+			       item->partition);
+	struct kbr_file *file;
+
+	if (path && !kbr_file_open(broker->dir, path, 0, &file)) {
+		kbr_file_sync(file);
+		kbr_file_close(file);
+	}
+	kfree(path);
+}
+
+/* Create all new logs, with one sync for each topic and one for all of them. */
 static int kbr_replica_make_logs(struct kbr_task *task, struct kbr_replica_task *todo)
 {
 	struct kbr_broker *broker = task->broker;
 	struct kbr_refusal why = {};
-	bool some = false;
+	const char *last = "";
 	unsigned int i;
 	int err;
 
@@ -82,10 +96,13 @@ static int kbr_replica_make_logs(struct kbr_task *task, struct kbr_replica_task 
 		struct kbr_replica_item *item = &todo->items[i];
 
 		item->made = kbr_replica_set_one(broker, item, kbr_replica_prepare, &why) > 0;
-		some |= item->made;
+		if (item->made && strcmp(item->topic, last)) {
+			kbr_replica_sync_id(broker, item);
+			last = item->topic;
+		}
 		cond_resched();
 	}
-	err = some ? kbr_broker_save_logs(broker) : 0;
+	err = *last ? kbr_broker_save_logs(broker) : 0;
 	if (!err)
 		return 0;
 	for (i = 0; i < todo->count; i++)
