@@ -71,6 +71,9 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 	if (kbr_replica_get_position(lp->part, pos) || pos->leader != link->peer ||
 	    kbr_link_part_throttled(link, lp))
 		return false;
+	/* The leader's DeleteRecords takes a reported start for a saved one. */
+	if (unlikely(lp->save))
+		pos->start = min(pos->start, lp->start);
 	return !lp->in_session || pos->end != lp->offset || pos->start != lp->start ||
 	       pos->synced != lp->synced || pos->leader_epoch != lp->epoch ||
 	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned;
@@ -325,8 +328,32 @@ static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 	if (fetched->cleaned >= 0)
 		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
 	err = kbr_link_append(link, lp, fetched, pos.end);
+	if (unlikely(kbr_log_start(&lp->part->log) > pos.start)) {
+		lp->save = link->saves + 1;
+		queue_work(link->fetcher->wq, &link->save);
+	}
 	/* -ESTALE means that the replica's role has changed, and the code that changed it notifies the fetcher. */
 	return err == -ESTALE ? 0 : err;
+}
+
+void kbr_link_save_work(struct work_struct *work)
+{
+	struct kbr_link *link = container_of(work, struct kbr_link, save);
+	struct kbr_link_part *lp;
+
+	mutex_lock(&link->lock);
+	link->saves++;
+	mutex_unlock(&link->lock);
+	/* After an error the next checkpoint saves them. */
+	kbr_broker_save_starts(link->fetcher->broker);
+	mutex_lock(&link->lock);
+	list_for_each_entry(lp, &link->parts, node) {
+		if (lp->save != link->saves)
+			continue;
+		lp->save = 0;
+		kbr_replica_tell_leader(lp->part);
+	}
+	mutex_unlock(&link->lock);
 }
 
 /* Pause the partition after an error; briefly at first, since a new leader may not know of its election yet. */
@@ -447,9 +474,7 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	struct kbr_str text;
-	bool deleted = false;
 	s32 topics, parts;
-	s64 start;
 
 	for (topics = kbr_get_count(r); topics > 0; topics--) {
 		text = kbr_get_string(r);
@@ -459,11 +484,8 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 			kbr_fetched_get_part(r, &fetched);
 			part = topic && fetched.index >= 0 ?
 			       kbr_topic_partition(topic, fetched.index) : NULL;
-			if (!part || READ_ONCE(link->fetcher->dead))
-				continue;
-			start = kbr_log_start(&part->log);
-			kbr_link_take_part(link, part, &fetched, &cuts, correlation);
-			deleted |= kbr_log_start(&part->log) > start;
+			if (part && !READ_ONCE(link->fetcher->dead))
+				kbr_link_take_part(link, part, &fetched, &cuts, correlation);
 		}
 		kbr_get_tags(r);
 		kbr_topic_put(topic);
@@ -471,9 +493,6 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 	if (cuts.count)
 		kbr_link_take_cuts(link, &cuts, correlation);
 	kvfree(cuts.cut);
-	/* The next Fetch reports the new log starts, and the leader takes them for durable. */
-	if (deleted)
-		kbr_broker_save_starts(link->fetcher->broker);
 }
 
 int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len)

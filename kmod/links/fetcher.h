@@ -83,6 +83,7 @@ struct kbr_fetcher {
  * @in_session: the partition is in the leader's fetch session
  * @offset: fetch offset last sent to the leader
  * @start: log start last sent to the leader
+ * @save: the run of kbr_link.save that saves a new log start, or 0
  * @synced: offset up to which the log is on disk, as last sent to the leader
  * @cleaned: offset up to which the log is compacted, as last sent to the leader
  * @epoch: leader epoch last sent to the leader
@@ -103,6 +104,7 @@ struct kbr_link_part {
 	bool in_session;
 	s64 offset;
 	s64 start;
+	u64 save;
 	s64 synced;
 	s64 cleaned;
 	s32 epoch;
@@ -186,6 +188,8 @@ struct kbr_spread {
  * @number: index in @first->spread; never changes
  * @allowed: number of fetch links that the peer accepts, as it announced during authentication
  * @work: runs the state machine: connects, sends and receives
+ * @save: saves the log starts, while @work goes on fetching
+ * @saves: runs of @save that have begun (@lock)
  * @flags: KBR_LINK_* bits
  * @lock: guards @parts, @waiting and @gone; also held while the link uses one of its partitions
  * @parts: followed partitions
@@ -243,6 +247,8 @@ struct kbr_link {
 	u8 number;
 	u8 allowed;
 	struct delayed_work work;
+	struct work_struct save;
+	u64 saves;
 	unsigned long flags;
 	struct mutex lock;
 	struct list_head parts;
@@ -334,6 +340,8 @@ void kbr_link_keep_gone(struct kbr_link *link, const struct kbr_partition *part)
 void kbr_link_drop_gone(struct kbr_link *link);
 
 /* fetch.c */
+/** kbr_link_save_work() - save the log starts that a leader has raised, and then report them */
+void kbr_link_save_work(struct work_struct *work);
 /**
  * kbr_link_put_fetch() - append the next Fetch to link->out
  * @always: send a Fetch even if no partition has changed

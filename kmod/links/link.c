@@ -581,6 +581,7 @@ struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_l
 	link->spread.link[0] = link;
 	kbr_forward_route_init(&link->route, peer);
 	INIT_DELAYED_WORK(&link->work, kbr_link_work);
+	INIT_WORK(&link->save, kbr_link_save_work);
 	mutex_init(&link->lock);
 	mutex_init(&link->sock_lock);
 	INIT_LIST_HEAD(&link->parts);
@@ -599,6 +600,7 @@ void kbr_link_free(struct kbr_link *link)
 {
 	kbr_link_abort(link);
 	cancel_delayed_work_sync(&link->work);
+	cancel_work_sync(&link->save);
 	link->ops->closed(link);
 	kbr_link_drop_frame(link);
 	kbr_wire_writer_free(&link->out);

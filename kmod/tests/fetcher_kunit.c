@@ -133,6 +133,7 @@ static struct kbr_lnk_test *kbr_lnk_begin(struct kunit *test)
 	};
 	kbr_lnk_elect(lt, 2);
 	lt->fetcher.broker = lt->topic->broker;
+	lt->fetcher.wq = lt->topic->broker->work_wq;
 	lt->link = kbr_link_create(&lt->fetcher, &kbr_fetch_ops, 2);
 	KUNIT_ASSERT_NOT_NULL(test, lt->link);
 	lt->link->state = KBR_LINK_READY;
@@ -610,6 +611,8 @@ static void kbr_lnk_test_watermarks(struct kunit *test)
 	kbr_lnk_ask(lt);
 	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&lt->part->log), 5);
+	flush_work(&lt->link->save);
+	KUNIT_EXPECT_EQ(test, lt->part->log.start_noted, 5);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&lt->part->log), 5);
 	/* out of range, it says, but what it has is what we have: that is no reason to drop it */
 	answer.error = 1;

@@ -106,6 +106,8 @@ static void sim_link_run(struct sim *s, unsigned int i, struct kbr_link *link, b
 	struct sim_conn *conn = sim_link_conn(s, link);
 	bool wanted = link->ops->wanted(link);
 
+	if (work_pending(&link->save) && cancel_work_sync(&link->save))
+		kbr_link_save_work(&link->save);
 	if (delayed_work_pending(&link->work))
 		woken |= cancel_delayed_work(&link->work);
 	if (conn && (reconnect || !wanted || sim_link_is_broken(s, conn))) {
