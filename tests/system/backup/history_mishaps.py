@@ -161,6 +161,7 @@ def verifies():
     kbroker("backup", "prune", place.path, "--backup", "1")
     ends_with("a history without backups is verified", 0, ("backup", "verify", place.path),
               "history: whole, 1 object")
+    trim("alone", 1)
     for number in range(1, 4):
         add("alone", [f"r{number}"])
         place.save()
