@@ -665,7 +665,7 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 	return err ?: kbr_file_write(file[1], &sum, sizeof(sum), 0) ?: 1;
 }
 
-/* A block of @file may be unreadable. All entries are in memory, so write both files anew. */
+/* A block of @file may be unreadable. All entries are in memory, so write both files again. */
 static int kbr_aborts_rewrite_locked(struct kbr_log *log, struct kbr_segment *seg,
 				     struct kbr_file *file[2])
 {
