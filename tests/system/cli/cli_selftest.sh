@@ -30,6 +30,9 @@ own()
 	cat /var/lib/kbrokerd/kbroker/{pid,daemon.conf} 2>/dev/null
 }
 
+read -r device point < <(findmnt -no SOURCE,TARGET -T "$T_DIR")
+at_end "mount -o remount,$(grep ^errors= "/proc/fs/ext4/${device##*/}/options") $point"
+mount -o remount,errors=continue "$point"
 before=$(own; traces "$T_DIR")
 # shellcheck disable=SC2154 # selftest_lib.sh sets it
 "${unwatched[@]}" kbroker selftest --json --timeout 10m >"$T_TMP/result" 2>"$T_TMP/errors"
@@ -46,10 +49,8 @@ grep -qE "KBR_TESTED_KERNELS.*[\" ]${series}[\" ]" "$(dirname "$0")/../../../kmo
 check_equal "and says whether its series is tested" "$(result 'd["kernel_tested"]')" "$tested"
 check_equal "it has tested the file system of the running broker" \
 	"$(result 'd["directory"], d["file_system"], d["file_system_fit"], d["fit"]')" "$T_DIR ext4 True True"
-options=/proc/fs/ext4/$(basename "$(findmnt -no SOURCE -T "$T_DIR")")/options
 check_equal "and advises against errors=continue" \
-	"$(result 'd["file_system_advice"]' | grep -c errors=remount-ro)" \
-	"$(grep -cx errors=continue "$options")"
+	"$(result 'd["file_system_advice"]' | grep -c errors=remount-ro)" 1
 check_equal "that broker, its daemon and the machine are as before" "$(own; traces "$T_DIR")" "$before"
 echo after >&3
 exec 3>&-

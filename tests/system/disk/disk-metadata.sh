@@ -31,7 +31,7 @@ losetup -c "$loop"
 check_fails "the next record is refused" "Input/output error" write after
 
 kbroker broker stop &>/dev/null
-comes_true 60 umount "$disk"
+comes_true 60 umount "$disk" || bail "the disk stays busy"
 e2fsck -fy "$loop" &>/dev/null
 mount "$loop" "$disk"
 start
