@@ -118,8 +118,7 @@ char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len)
 		abort();
 	for (i = 0; i < manifest->count && !lists; i++)
 		lists = kb_saved_topic_has_lists(&manifest->topics[i]);
-	print_line(out, json_pack("{s:i, s:s, s:I, s:I, s:o, s:o, s:o, s:b, s:b, s:I, s:I, "
-				  "s:o*, s:o}",
+	print_line(out, json_pack("{si, ss, sI, sI, so, so, so, sb, sb, sI, sI, so*, so}",
 				  "kbroker_backup", lists ? 2 : 1,
 				  "id", manifest->id, "started", (json_int_t)manifest->started,
 				  "finished", (json_int_t)manifest->finished,
