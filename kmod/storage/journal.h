@@ -238,7 +238,7 @@ int kbr_journal_replay(struct kbr_journal *journal, const struct kbr_journal_sta
 /**
  * kbr_journal_judge() - the @verdict on directory @name, which has a marker file if @marked
  *
- * Return: 0, or -ENOMEM if a marked log's end is unknown only for lack of memory. That is no damage.
+ * Return: 0, or -ENOMEM if a marked log's end is unknown for lack of memory, which is no damage.
  */
 int kbr_journal_judge(struct kbr_journal *journal, const char *name, const u8 topic_id[16],
 		      bool marked, struct kbr_journal_verdict *verdict);
