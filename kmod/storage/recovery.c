@@ -1193,7 +1193,7 @@ static int kbr_recovery_lost_aborts(struct kbr_recovery *rec, s64 end)
 		struct kbr_replay replay = { .log = log, .markers_from = list->seg[i]->base };
 
 		for (; i < list->count && list->seg[i]->base < end && !err &&
-		       kbr_recovery_lacks_aborts(rec, list->seg[i]); i++) {
+		     kbr_recovery_lacks_aborts(rec, list->seg[i]); i++) {
 			err = kbr_aborts_empty_locked(log, list->seg[i]);
 			list->seg[i]->aborted = false;
 			replay.until = list->seg[i]->base + 1;
