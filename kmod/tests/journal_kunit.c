@@ -483,7 +483,7 @@ static void journal_do_damage(struct journal_test *jt, const struct journal_dama
 			      u32 rounds, char marker[2][64])
 {
 	u32 pos = (damage->block < 0 ? rounds : damage->block - 1) * JOURNAL_BLOCK + 30;
-	const char *names[] = { "journal.0", "journal.1", marker[0], marker[1] };
+	const char *const names[] = { "journal.0", "journal.1", marker[0], marker[1] };
 	struct kunit *test = jt->tb->test;
 	unsigned int i;
 

@@ -13,6 +13,7 @@ enum {
 	WORKERS, CLAIM, WRITE, OPEN, TAKE, ACK, SYNC, CLOSE, RENEW, WAKE, LOOK, POSITIONS,
 	ORPHAN, RESCUED,
 };
+
 #define ACK_TYPES	"accept release reject renew return redrive later cancel skip revoke unknown"
 
 static void put_name(struct kbr_wire_writer *w, const char *key, const char *preset)

@@ -287,10 +287,11 @@ static bool registration_read(struct kbd_applying *apply, struct registration *r
 
 bool kbd_apply_is_restart(struct kbd_state *state, const struct kbd_message *msg)
 {
+	struct kbd_applying applying = { .msg = msg };
 	const struct kbd_broker *broker;
 	struct registration reg;
 
-	if (!registration_read(&(struct kbd_applying) { .msg = msg }, &reg))
+	if (!registration_read(&applying, &reg))
 		return false;
 	broker = kbd_broker_find(&state->brokers, reg.id);
 	return broker && !broker->fenced &&
