@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A node with a damaged file returns without an operator, with its records and its own configs."""
+import contextlib
 import shutil
 from pathlib import Path
 
 from cluster_nodes import readback, run, whole
+from listener_client import Connection, string
 from tap import equal, say
+from txn_client import FIND_COORDINATOR
 from waits import comes_true, wait_for
 
 
@@ -78,6 +81,35 @@ def check_removed_segment(nodes, node):
         "a segment that is removed under an idle replica is copied again")
 
 
+def coordinators(node):
+    """Return (error, node id) for two groups, which belong to different partitions of two."""
+    found = []
+    with contextlib.closing(Connection((node.address, 9092))) as conn:
+        for group in "a", "b":
+            conn.send(FIND_COORDINATOR, 0, string(group))
+            found.append(tuple(conn.receive().take("hi")))
+    return found
+
+
+def check_groups(one, node):
+    """The node has only the first partition of the groups' topic."""
+    one.run("broker", "alter", "--config", "offsets.topic.num.partitions=2")
+    one.run("cluster", "heal", "off", "--daemon-dir", one.daemon_dir)
+    wait_for(lambda: not any(error for error, _ in coordinators(one)))
+    for partition, replicas in (0, "3"), (1, "1"):
+        one.run("cluster", "reassign", f"__consumer_offsets/{partition}", "--replicas", replicas,
+                "--daemon-dir", one.daemon_dir)
+    wanted = [(0, 1), (0, 3)]
+    wait_for(lambda: coordinators(node) == wanted and
+             not Path(node.dir, "__consumer_offsets-1").exists())
+    node.stop_broker("--now")
+    shutil.rmtree(Path(node.dir, "__cluster_metadata-0"))
+    node.start_broker()
+    wait_for(lambda: is_active(node))
+    say(comes_true(lambda: coordinators(node) == wanted),
+        "a node that has guessed too few partitions names the right coordinators")
+
+
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--partitions", "1", "--mode", "0666")
     say(whole(nodes, "t"), "all replicas are in sync")
@@ -85,6 +117,7 @@ def main(nodes):
     check_epochs(nodes[2])
     check_metadata(nodes, nodes[2])
     check_removed_segment(nodes, nodes[2])
+    check_groups(nodes[0], nodes[2])
 
 
 run(main)
