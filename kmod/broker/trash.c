@@ -472,16 +472,14 @@ static s64 kbr_trash_max_ms(struct kbr_topic *topic)
 	return retention_ms < 0 || !READ_ONCE(config->retain) ? max_ms : min(max_ms, retention_ms);
 }
 
-/* Allocate an entry for @partition (-1: the whole topic). Return NULL if it is not to be kept or there is no room. */
-static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
+/* Allocate an entry for @partition (-1: the whole topic). Return NULL if it is not to be kept. */
+static struct kbr_kept *kbr_kept_alloc(struct kbr_topic *topic, s32 partition)
 {
 	struct kbr_broker *broker = topic->broker;
 	/* After a clock jump use the later of the old and new time, so that the entry cannot expire early. */
 	s64 now_ms = max(kbr_clock_now_ms(), READ_ONCE(broker->latest_ms));
 	struct kbr_kept *kept;
 
-	if (!kbr_trash_leave_room(broker))
-		return NULL;
 	kept = kzalloc(sizeof(*kept), GFP_KERNEL);
 	if (!kept)
 		return NULL;
@@ -498,6 +496,12 @@ static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
 		return kept;
 	kfree(kept);
 	return NULL;
+}
+
+/* Like kbr_kept_alloc(), but NULL if the disk is too full to keep anything. */
+static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
+{
+	return kbr_trash_leave_room(topic->broker) ? kbr_kept_alloc(topic, partition) : NULL;
 }
 
 /*
@@ -633,7 +637,7 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 	if (!pinned && !kbr_dir_stat_space(broker->dir, &total, &avail) &&
 	    avail < bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
 		return -ENOSPC;
-	kept = kbr_trash_create(part->topic, part->index);
+	kept = kbr_kept_alloc(part->topic, part->index);
 	if (!kept)
 		return -ENOMEM;
 	kbr_kept_dir(kept, part->index, name);

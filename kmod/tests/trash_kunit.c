@@ -566,6 +566,7 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 		kbr_rest_test_use(tb, disk);
 		kbr_rest_test_damage(tb, size, 5, 100, 1);
 		kbr_dir_unlink(tb->dir, ".reserve");
+		kbr_dir_sync(tb->dir, "");
 		kbr_dir_stat_space(tb->dir, &total, &avail);
 		if (i == 2)
 			kbr_ram_set_space(tb->dir, total - avail + 20 * size);
@@ -601,6 +602,7 @@ static void kbr_trash_test_rest_full(struct kunit *test)
 		kbr_rest_test_damage(tb, size, i == TORN ? 39 : 20, 100, 1);
 		if (i != RESERVE)
 			kbr_dir_unlink(tb->dir, ".reserve");
+		kbr_dir_sync(tb->dir, "");
 		kbr_dir_stat_space(tb->dir, &total, &avail);
 		kbr_ram_set_space(tb->dir, total - avail + size / 2);
 		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
@@ -611,7 +613,7 @@ static void kbr_trash_test_rest_full(struct kunit *test)
 		KUNIT_EXPECT_FALSE(test, kbr_trash_make_room(broker, broker->env.room));
 		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), i == RESERVE ? 19 * size : 0);
 		if (i == WAITS) {
-			KUNIT_EXPECT_EQ(test, kbr_partition_delete_records(part, 15), 0);
+			KUNIT_ASSERT_EQ(test, kbr_partition_delete_records(part, 15), 0);
 			kbr_log_purge(&part->log, 20, 0);
 			KUNIT_EXPECT_EQ(test, kbr_log_dir_bytes(tb->dir, "t-0"), 25 * size);
 		}
