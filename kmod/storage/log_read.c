@@ -107,6 +107,9 @@ static s64 kbr_read_follows(const struct kbr_log_reading *r, s64 offset)
 
 	if (r->from)
 		kbr_segment_floor(r->log, r->seg, r->files, offset - 1, r->from, &at.pos);
+	/* The index has confirmed the offset of this batch. */
+	if (at.pos)
+		at.offset = kbr_segment_offset_at(r->files->log, at.pos, end);
 	for (; at.pos < r->from; at.pos += batch.size) {
 		if (kbr_segment_header(r->files->log, at.pos, r->from, &batch))
 			break;
