@@ -223,7 +223,7 @@ static void kbr_watch_test_changes(struct kunit *test)
 	kbr_watch_next(&wt, KBR_WATCH_JUST);
 	KUNIT_EXPECT_EQ(test, kbr_partition_delete_records(kbr_watch_part(&wt, 0), 1), 0);
 	tr = kbr_watch_ask(&wt, 0, 0, 0);
-	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	KUNIT_EXPECT_EQ(test, kbr_watch_answer(tr, 0, &hw), 0);
 	KUNIT_EXPECT_EQ(test, kbr_watch_looked(&wt), 1);
 	kbr_test_release(tr);
 	kbr_watch_end(&wt);
