@@ -289,10 +289,10 @@ static int checkpoint_next_of_many(void *arg, struct kbr_offset_entry *ent)
 	return many->next++ < many->count;
 }
 
-/* A broker with all the partitions it may have writes them and its metadata log. */
+/* A checkpoint can have all partitions, the metadata log, a serial number and a checksum. */
 static void checkpoint_most(struct kunit *test)
 {
-	struct checkpoint_many many = { .count = KBR_BROKER_PARTITIONS_MAX + 2 };
+	struct checkpoint_many many = { .count = KBR_BROKER_PARTITIONS_MAX + 3 };
 	struct kbr_dir *dir = test->priv;
 
 	KUNIT_EXPECT_EQ(test, kbr_checkpoint_write_offsets(dir, "c", checkpoint_next_of_many,
