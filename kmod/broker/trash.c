@@ -681,6 +681,8 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	s64 at = rest->from.offset, first = rest->first, last = rest->last;
 	u64 bytes = rest->bytes + rest->damaged;
 	bool intact = rest->bytes, full;
+	/* A copy counts the bytes again, so one that fails leaves too few in @rest. */
+	struct kbr_log_rest retry = *rest;
 	int ret;
 
 	if (READ_ONCE(part->topic->broker->give_up))
@@ -688,7 +690,7 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	ret = kbr_trash_keep_end(part, bytes, 0, rest);
 	if (ret == -ENOSPC && intact && bytes <= KBR_TRASH_RESERVE_MAX &&
 	    kbr_reserve_yield(part->topic->broker))
-		ret = kbr_trash_keep_end(part, bytes, 0, rest);
+		ret = kbr_trash_keep_end(part, bytes, 0, &retry);
 	full = ret == -ENOSPC || ret == -EDQUOT;
 	/* Without an intact batch, a full disk is no reason to stop the partition. */
 	if (!intact && (ret >= 0 || full)) {
