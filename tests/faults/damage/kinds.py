@@ -72,6 +72,7 @@ def logs(alone):
         Kind("txnindex-last", orders + r"\d+\.txnindex"),
         Kind("abortsum-closed", orders + r"\d+\.abortsum", 1),
         Kind("abortsum-last", orders + r"\d+\.abortsum"),
+        Kind("committed", r"broker/pending-0/\d+\.committed"),
         Kind("snapshot", orders + r"\d+\.snapshot"),
         Kind("epochs", orders + "leader-epoch-checkpoint"),
         Kind("topic-id", orders + r"partition\.metadata"),
