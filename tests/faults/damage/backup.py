@@ -85,7 +85,7 @@ class Backup(Site):
         path.write_bytes(damages.flipped(data, 100))
         assert self.command(*self.on_place("backup verify")).status
         path.write_bytes(data)
-        assert self.command(*self.on_place("backup", "--full"),
+        assert self.command(*self.on_place("backup", "--full", "--jobs", 1),
                             before=("prlimit", "--fsize=2000", "--core=0")).status < 0
 
     def restore(self, *options):
