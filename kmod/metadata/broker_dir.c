@@ -23,9 +23,12 @@
 
 #define KBR_META_PROPERTIES	"meta.properties"
 #define KBR_META_BYTES_MAX	(64u << 10)
-/* Versions of meta.properties: Kafka's, and the one that kbroker writes while a journal exists */
+/*
+ * Versions of meta.properties: Kafka's, and the one that kbroker writes while a journal exists.
+ * The one in between is that of a journal without receipts.
+ */
 #define KBR_META_VERSION	1
-#define KBR_META_VERSION_JOURNAL	2
+#define KBR_META_VERSION_JOURNAL	3
 #define KBR_LOCK_FILE		".lock"
 #define KBR_CLEAN_MARKER	".kafka_cleanshutdown"
 #define KBR_MARKER_BYTES_MAX	4096
@@ -246,7 +249,7 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
 				  broker->dir_path);
 	if (meta->version > KBR_META_VERSION_JOURNAL)
 		return kbr_refuse(why, -EPROTONOSUPPORT, 0,
-				  "meta.properties in %.80s has version %d, but this module only supports versions up to 2",
+				  "meta.properties in %.80s has version %d, but this module only supports versions up to 3",
 				  broker->dir_path, meta->version);
 	if (meta->cluster_id && kbr_uuid_parse(meta->cluster_id, cluster))
 		return kbr_refuse(why, -EBADMSG, 0,
@@ -298,7 +301,7 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 				 broker->dir_path);
 	else
 		err = kbr_dir_check_meta(broker, &meta, wanted_id, fresh, why);
-	journal->announced = meta.version == KBR_META_VERSION_JOURNAL || meta.journal;
+	journal->announced = meta.version > KBR_META_VERSION || meta.journal;
 	journal->id = meta.journal;
 	kvfree(text);
 	return err;

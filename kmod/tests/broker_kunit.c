@@ -131,7 +131,7 @@ static const struct kbr_dir_case {
 	const char *says;
 } kbr_dir_cases[] = {
 	{ "letter.txt", "dear", -EINVAL, "letter.txt" },
-	{ "meta.properties", "version=3\nnode.id=1\n", -EPROTONOSUPPORT, "version 3" },
+	{ "meta.properties", "version=4\nnode.id=1\n", -EPROTONOSUPPORT, "version 4" },
 	{ "meta.properties", "version=1\nnode.id=1\ncluster.id=abc\n", -EBADMSG, "is not a UUID: \"abc\"" },
 	{ "meta.properties", "version=1\nnode.id=1\ndirectory.id=short\n", -EBADMSG, "UUID" },
 	{ "meta.properties", "hello\n", -EBADMSG, "malformed" },

@@ -207,7 +207,7 @@ static void journal_test_life(struct kunit *test)
 	journal_enter(jt, 0);
 	snprintf(marker, sizeof(marker), "t-0/" KBR_JOURNAL_MARKER, journal_part(jt, 0)->log.token);
 	KUNIT_EXPECT_EQ(test, journal_size(jt, marker), (s64)KBR_JOURNAL_MARKER_LEN);
-	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 3);
 	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_recovery_point(&journal_part(jt, 0)->log), jt->acked[0]);
 	KUNIT_EXPECT_EQ(test, journal_lap(jt), 1ULL);
@@ -340,7 +340,7 @@ static void journal_test_stop_unrepaired(struct kunit *test)
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
 	journal_drop(jt);
 	kbr_test_stop(jt->tb);
-	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 3);
 	kbr_ram_heal(jt->tb->dir);
 	journal_start(jt);
 	journal_crash_and_check(jt);
@@ -431,7 +431,7 @@ static void journal_test_replay_fails(struct kunit *test)
 	journal_write(jt, 1, 3 * KBR_JOURNAL_CREATE_SYNCS);
 	journal_drop(jt);
 	kbr_test_stop(jt->tb);
-	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 3);
 	journal_crash_and_check(jt);
 }
 
@@ -519,7 +519,7 @@ static void journal_test_damage(struct kunit *test)
 			else
 				journal_check_from(jt, p, 0);
 		KUNIT_EXPECT_EQ(test, kbr_test_read(journal_part(jt, 0), 0, value, 32), 0LL);
-		KUNIT_EXPECT_EQ_MSG(test, journal_version(jt), damage->failed ? 2 : 1, "%u", i);
+		KUNIT_EXPECT_EQ_MSG(test, journal_version(jt), damage->failed ? 3 : 1, "%u", i);
 		journal_cut_power(jt);
 	}
 	kbr_dir_put(image);

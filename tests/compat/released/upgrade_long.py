@@ -6,8 +6,8 @@
 # timeout: 900
 """A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
 through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.
-At the end the released module gets the directory with a journal: it replays that, or refuses it if
-it is older than 0.4.0. The last release comes first; KBROKER_RELEASED_VERSION chooses a single one.
+At the end the released module gets the directory with a journal: it must refuse that.
+The last release comes first; KBROKER_RELEASED_VERSION chooses a single one.
 """
 import errno
 import glob
@@ -179,17 +179,14 @@ def go_back(directory):
     records = stored("devices")
     kbroker("broker", "stop", "--crash")
     refusal = start_with(directory)
-    if os.path.exists(f"{directory}/source/kmod/codec/journal.c"):
-        equal("the released module replays the journal and removes it",
-              (refusal, glob.glob(f"{DIR}/journal.*")), ("", []))
-    else:
-        say("has version 2" in refusal, "the released module refuses a directory with a journal",
-            refusal)
+    say("has version 3" in refusal, "the released module refuses a directory with a journal",
+        refusal)
     kbroker("broker", "start", "--dir", DIR)
     equal("no record is lost by that", stored("devices"), records)
     kbroker("broker", "stop")
     equal("and takes it after a clean stop", start_with(directory), "")
     kbroker("broker", "start", "--dir", DIR)
+    equal("the current module has all records afterwards", stored("devices"), records)
 
 
 def test(directory):

@@ -90,7 +90,7 @@ def main():
         device.write(b"rare\n")
     equal("a quiet broker has no journal", (version(), glob.glob(f"{DIR}/journal.*")), (b"version=1", []))
     lines = fill()
-    equal("the journal raises the version", version(), b"version=2")
+    equal("the journal raises the version", version(), b"version=3")
     lose_segments(rounds())
     kbroker("broker", "start", "--dir", DIR)
     equal("a start restores the records", [lines_of(f"{DEV}/t/{partition}") for partition in range(2)], [lines, lines])

@@ -115,7 +115,7 @@ class Broker:
             blocks = [with_crc(part).ljust(BLOCK, b"\0") for part in [head, *parts]]
             (self.top / f"journal.{lap}").write_bytes(b"".join(blocks) + bytes(BLOCK * (1 - lap)))
         self.marker_file().write_bytes(struct.pack(">II", topic, topic ^ 0xFFFFFFFF))
-        (self.top / "meta.properties").write_text(f"version=2\n{META}journal.id={JOURNAL_ID:08x}\n")
+        (self.top / "meta.properties").write_text(f"version=3\n{META}journal.id={JOURNAL_ID:08x}\n")
         (self.top / ".kafka_cleanshutdown").unlink()
         return self
 

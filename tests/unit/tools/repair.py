@@ -404,7 +404,7 @@ def node():
     before = files("t-0/*") | files("journal.?")
     expect("it leaves lost records to the cluster", repair("--yes"), 1, "--accept-loss t/0")
     equal("with log and journal as they were", files("t-0/*") | files("journal.?"), before)
-    say(re.fullmatch(f"version=2\nnode.id=3\n.*\n{CLUSTER}", (TOP / "meta.properties").read_text()),
+    say(re.fullmatch(f"version=3\nnode.id=3\n.*\n{CLUSTER}", (TOP / "meta.properties").read_text()),
         "its ids come from the daemon")
     case("a loss that is accepted", "cluster copies", without(4), 9, "--accept-loss", "t/0")
     (WORK / "daemon.conf").unlink()

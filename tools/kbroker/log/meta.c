@@ -91,7 +91,7 @@ void kb_meta_read(const char *dir, struct kb_meta *meta)
 			meta->error = EBADMSG;
 	if (meta->version < 0 && !meta->error)
 		meta->error = EBADMSG;
-	meta->announced = meta->version == 2 || meta->journal ||
+	meta->announced = meta->version > 1 || meta->journal ||
 			  (meta->version < 0 && !kb_file_exists(dir, KB_CLEAN_FILE));
 	free(text);
 }

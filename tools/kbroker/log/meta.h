@@ -12,7 +12,7 @@
 #define KB_CLEAN_FILE		".kafka_cleanshutdown"
 #define KB_TOPIC_ID_FILE	"partition.metadata"
 #define KB_TOPIC_ID_SIZE	64
-#define KB_META_VERSION_MAX	2
+#define KB_META_VERSION_MAX	3
 
 /**
  * struct kb_meta - the valid lines of meta.properties

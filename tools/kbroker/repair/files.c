@@ -49,7 +49,7 @@ static void write_meta(struct kb_repair *r)
 	bool announced = meta->announced && !r->ends_journal;
 	char text[192], *at = text;
 
-	at += sprintf(at, "version=%d\n", announced ? 2 : 1);
+	at += sprintf(at, "version=%d\n", announced ? KB_META_VERSION_MAX : 1);
 	if (meta->node >= 0)
 		at += sprintf(at, "node.id=%d\n", meta->node);
 	if (meta->directory[0])
