@@ -14,6 +14,7 @@
 #include "broker/replica.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
+#include "groups/group_offsets.h"
 #include "groups/group_truncation.h"
 #include "groups/group_txn.h"
 
