@@ -33,7 +33,7 @@
 #define KBR_CLEAN_MARKER	".kafka_cleanshutdown"
 #define KBR_MARKER_BYTES_MAX	4096
 #define KBR_EPOCH_FILE		".broker-epoch"
-#define KBR_EPOCH_TEXT		"%lld\n%lld\n"
+#define KBR_EPOCH_TEXT		"%lld\n %lld\n"
 /* The marker has Kafka's JSON format. */
 #define KBR_MARKER_EPOCH	"{\"version\":0,\"brokerEpoch\":%lld"
 #define KBR_MARKER_COPY		",\"copy\":%lld"
@@ -382,6 +382,8 @@ static s64 kbr_dir_read_epoch(struct kbr_broker *broker, const char *path)
 
 	if (kbr_checkpoint_read(broker->dir, path, KBR_MARKER_BYTES_MAX, &text, &len))
 		return -1;
+	if (strlen(text) < len)
+		text[strlen(text)] = ' ';
 	count = sscanf(text, KBR_MARKER_EPOCH KBR_MARKER_COPY, &epoch, &copy);
 	if (!count)
 		count = sscanf(text, KBR_EPOCH_TEXT, &epoch, &copy);
@@ -435,6 +437,8 @@ void kbr_broker_dir_store_epoch(struct kbr_broker *broker)
 	if (epoch <= broker->stored_epoch || READ_ONCE(broker->dead))
 		return;
 	len = scnprintf(text, sizeof(text), KBR_EPOCH_TEXT, epoch, epoch);
+	/* Older versions expect a single line, and stop at the NUL. */
+	text[strcspn(text, " ")] = '\0';
 	if (!kbr_checkpoint_replace(broker->dir, KBR_EPOCH_FILE, text, len))
 		WRITE_ONCE(broker->stored_epoch, epoch);
 }
