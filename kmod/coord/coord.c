@@ -88,8 +88,11 @@ void kbr_coord_topic_told(struct kbr_coord *coord, const char *name, int err)
 	if (strcmp(name, coord->ops->topic) || err == -EEXIST)
 		return;
 	down_write(&coord->lock);
-	/* On a standalone broker the load work runs next on the same queue, and reports the error. */
-	if (!kbr_cluster_is_member(coord->broker)) {
+	/*
+	 * On a standalone broker the load work runs next on the same queue, and reports the error.
+	 * -EINPROGRESS means that the topic still lacks partitions, and the daemon tries again.
+	 */
+	if (!kbr_cluster_is_member(coord->broker) || err == -EINPROGRESS) {
 		if (coord->state == KBR_COORD_MAKING)
 			WRITE_ONCE(coord->err, err);
 		up_write(&coord->lock);

@@ -121,8 +121,8 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part)
 {
 	if (strcmp(part->topic->name, coord->ops->topic))
 		return;
-	/* The daemon completes a topic before it sends the states of its partitions. */
-	if (unlikely(READ_ONCE(coord->state) == KBR_COORD_MAKING))
+	/* The daemon completes a topic before it sends its partitions, unless that has failed. */
+	if (unlikely(READ_ONCE(coord->state) == KBR_COORD_MAKING) && !READ_ONCE(coord->err))
 		kbr_coord_topic_told(coord, coord->ops->topic, 0);
 	/* Changes before READY can be ignored, because the load checks all partitions when it sets READY. */
 	if (smp_load_acquire(&coord->state) == KBR_COORD_READY)

@@ -1108,6 +1108,13 @@ static int kbr_topic_alter_run(struct kbr_task *task)
 	if (!topic)
 		return -ENOENT;
 	err = kbr_topic_alter_one(topic, &todo->change, task->op);
+	/* A coordinator waits until a topic that the start has guessed has all its partitions. */
+	if (topic->internal && todo->change.partitions > 0 && kbr_cluster_is_member(task->broker)) {
+		int told = kbr_topic_partitions(topic) < todo->change.partitions ? -EINPROGRESS : 0;
+
+		kbr_groups_topic_told(task->broker, topic->name, told);
+		kbr_txns_topic_told(task->broker, topic->name, told);
+	}
 	if (!err)
 		kbr_metadata_compact(task->broker);
 	kbr_topic_put(topic);
