@@ -164,9 +164,9 @@ void kbr_coord_start(struct kbr_coord *coord)
 
 	if (!topic)
 		return;
-	/* A topic that was made from its directories has only this one of the two configs. */
-	guessed = kbr_config_set_get(&topic->config_set, "retention.bytes") &&
-		  !kbr_config_set_get(&topic->config_set, "segment.bytes");
+	/* A topic that was made from its directories has only the two configs of retention. */
+	guessed = topic->config_set.count == 2 &&
+		  kbr_config_set_get(&topic->config_set, "retention.bytes");
 	if (!kbr_cluster_is_member(broker))
 		kbr_coord_compact(topic);
 	kbr_topic_put(topic);
