@@ -147,7 +147,7 @@ int kbr_journal_remove(struct kbr_journal *journal);
 /**
  * kbr_journal_unlink() - durably remove the journal files
  *
- * Their id goes from meta.properties first, and so does version 2 unless @journal->foreign is set.
+ * Their id goes from meta.properties first, and so does version 3 unless @journal->foreign is set.
  */
 int kbr_journal_unlink(struct kbr_journal *journal);
 
