@@ -21,6 +21,7 @@
 struct kbd_broker_links;
 struct kbd_call;
 struct kbd_checkup;
+struct kbd_condition;
 struct kbd_unauthenticated;
 struct kbd_kernel_io;
 struct kbd_discovery;
@@ -38,6 +39,7 @@ struct kbd_reach;
  * @rack: its rack, or "" if it has reported none
  * @probed: id of its last completed probe of the brokers (reach.h)
  * @unreached: a broker to which it cannot connect, or KBD_NO_BROKER
+ * @condition: its condition, which is empty below level 8
  * @at_ms: time of the report
  */
 struct kbd_report {
@@ -46,6 +48,7 @@ struct kbd_report {
 	char rack[KBD_RACK_MAX + 1];
 	u64 probed;
 	s32 unreached;
+	struct kbd_condition *condition;
 	u64 at_ms;
 };
 
@@ -235,6 +238,12 @@ bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_report() - get the latest report of node @id, or NULL if there is no recent report */
 const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
+/**
+ * kbd_members_condition() - get the condition of node @id on the controller, also its own
+ *
+ * Return: NULL if there is no recent report; otherwise valid until the caller returns to the loop.
+ */
+const struct kbd_condition *kbd_members_condition(struct kbd_daemon *daemon, s32 id);
 /** kbd_members_rack() - the rack of node @id as far as the controller knows, or "" */
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id);
 /**

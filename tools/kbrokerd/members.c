@@ -17,6 +17,7 @@
 #include "discovery.h"
 #include "kbrokerd/raft/voters.h"
 #include "kbrokerd/state/goals.h"
+#include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/history.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
@@ -380,6 +381,15 @@ int kbd_members_level(const struct kbd_daemon *daemon)
 	return kernel.level <= 1 ? 1 : kernel.level < KBD_MODULE_LEVEL ? (int)kernel.level : KBD_LEVEL;
 }
 
+static const struct kbd_condition *own_condition(struct kbd_daemon *daemon)
+{
+	static struct kbd_condition own;
+
+	own.count = 0;
+	kbd_reach_condition(daemon->reach, &own);
+	return &own;
+}
+
 /* Report to the controller every REPORT_MS, and at once if the controller has changed or a probe has completed. */
 static void report(struct kbd_daemon *daemon)
 {
@@ -410,6 +420,8 @@ static void report(struct kbd_daemon *daemon)
 		kbd_put_u64(&buf, KBD_A_PROBE, probed);
 	if (unreached != KBD_NO_BROKER)
 		kbd_put_u32(&buf, KBD_A_UNREACHED, unreached);
+	if (kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
+		kbd_condition_put(&buf, own_condition(daemon));
 	/* While the broker is not running, the module's level is unknown, so report level 1. */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -432,6 +444,15 @@ const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id)
 	const struct kbd_report *from = report_find(daemon, id);
 
 	return from && uv_now(&daemon->loop) - from->at_ms < REPORTED_MS ? from : NULL;
+}
+
+const struct kbd_condition *kbd_members_condition(struct kbd_daemon *daemon, s32 id)
+{
+	const struct kbd_report *from = kbd_members_report(daemon, id);
+
+	if (id == daemon->conf.self.id)
+		return own_condition(daemon);
+	return from ? from->condition : NULL;
 }
 
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id)
@@ -457,6 +478,9 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	from = report_find(daemon, id);
 	if (!from && daemon->n_reports < KBD_REPORTS_MAX) {
 		from = &daemon->reports[daemon->n_reports++];
+		from->condition = malloc(sizeof(*from->condition));
+		if (!from->condition)
+			abort();
 	} else if (!from) {
 		/* The table is full: replace the oldest report. */
 		from = &daemon->reports[0];
@@ -469,6 +493,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	snprintf(from->rack, sizeof(from->rack), "%s", kbd_text(&peer[KBROKER_A_PEER_RACK]));
 	from->probed = kbd_u64(&msg->attr[KBD_A_PROBE]);
 	from->unreached = msg->attr[KBD_A_UNREACHED].data ? (s32)kbd_u32(&msg->attr[KBD_A_UNREACHED]) : KBD_NO_BROKER;
+	kbd_condition_read(from->condition, &msg->attr[KBD_A_CONDITION]);
 	from->at_ms = uv_now(&daemon->loop);
 	kbd_calls_refuse(daemon, call, 0, NULL);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "daemon.h"
+#include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/state.h"
 #include "reach.h"
 
@@ -267,6 +268,22 @@ enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
 		return result;
 	/* The fault may be local, so declare only a new broker unreachable: it has no leadership to lose. */
 	return state->brokers.broker[kbd_broker_place(state, id)].flags & KBD_NODE_IS_NEW ? result : KBD_REACH_FAILING;
+}
+
+const char *kbd_reach_error(const struct kbd_reach *reach, s32 id)
+{
+	return kbd_reach_fails(reach, id) ? "cannot connect" : "";
+}
+
+void kbd_reach_condition(const struct kbd_reach *reach, struct kbd_condition *condition)
+{
+	struct kbd_probe probe = {
+		.kind = KBD_PROBE_PEER, .result = KBD_PROBE_FAILED, .id = kbd_reach_failing(reach),
+		.tries = 1, .error = "cannot connect",
+	};
+
+	if (probe.id != KBD_NO_BROKER)
+		kbd_condition_add(condition, &probe);
 }
 
 struct kbd_reach *kbd_reach_new(struct kbd_daemon *daemon)

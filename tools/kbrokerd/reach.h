@@ -16,6 +16,7 @@
 /* Timeout of one connection attempt */
 #define KBD_REACH_MS	2000
 
+struct kbd_condition;
 struct kbd_daemon;
 struct kbd_reach;
 
@@ -36,5 +37,9 @@ s32 kbd_reach_failing(const struct kbd_reach *reach);
 bool kbd_reach_fails(const struct kbd_reach *reach, s32 id);
 /** kbd_reach_result() - reachability of broker @id; a controller that reaches no broker blames only new brokers */
 enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id);
+/** kbd_reach_error() - why the last attempt to reach broker @id has failed, or "" */
+const char *kbd_reach_error(const struct kbd_reach *reach, s32 id);
+/** kbd_reach_condition() - add this node's probes to @condition */
+void kbd_reach_condition(const struct kbd_reach *reach, struct kbd_condition *condition);
 
 #endif /* _KBROKERD_REACH_H */

@@ -8,6 +8,7 @@
 
 #include <linux/kbroker_netlink.h>
 
+#include "condition.h"
 #include "encode.h"
 #include "entries.h"
 
@@ -399,6 +400,25 @@ static const struct kbd_rule finding_rules[] = {
 	[KBD_FINDING_COMMAND]		= TEXT("finding command", KBD_FINDING_TEXT_MAX),
 };
 
+static const struct kbd_rule probe_rules[] = {
+	[KBD_PROBE_A_KIND]		= NUMBER("probe kind", 1),
+	[KBD_PROBE_A_RESULT]		= NUMBER("probe result", 1),
+	[KBD_PROBE_A_ID]		= NUMBER("probe id", 4),
+	[KBD_PROBE_A_TRIES]		= NUMBER("probe tries", 4),
+	[KBD_PROBE_A_FOR]		= NUMBER("probe for", 4),
+	[KBD_PROBE_A_WAITING]		= NUMBER("probe waiting", 4),
+	[KBD_PROBE_A_LATENCY]		= NUMBER("probe latency", 4),
+	[KBD_PROBE_A_NAME]		= TEXT("probe name", KBD_PROBE_NAME_MAX),
+	[KBD_PROBE_A_ERROR]		= TEXT("probe error", KBD_PROBE_ERROR_MAX),
+};
+
+static const struct kbd_rule condition_rules[] = {
+	[KBD_CONDITION_PROBE]		= NEST("condition probe", probe_rules),
+	[KBD_CONDITION_EXPIRES]		= NUMBER("condition expires", 8),
+	[KBD_CONDITION_EXPIRING]	= TEXT("condition expiring", KBD_PROBE_ERROR_MAX),
+	[KBD_CONDITION_REFUSED]		= TEXT("condition refused", KBD_PROBE_ERROR_MAX),
+};
+
 static const struct kbd_rule goal_rules[] = {
 	[KBD_GOAL_KIND]			= NUMBER("goal kind", 1),
 	[KBD_GOAL_OFF]			= NUMBER("goal off", 1),
@@ -503,6 +523,8 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_THOROUGH]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "thorough", 1),
 	[KBD_A_PROBE]			= NEW_NUMBER(KBD_HEALTH_LEVEL, "probe", 8),
 	[KBD_A_UNREACHED]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "unreached", 4),
+	[KBD_A_CONDITION]		= { .name = "condition", .form = FORM_NEST,
+					    RULES(condition_rules), .level = KBD_CONDITION_LEVEL },
 	[KBD_A_HEALTH]			= { .name = "health", .form = FORM_NEST, RULES(health_rules),
 					    .level = KBD_HEALTH_LEVEL },
 	[KBD_A_FINDING]			= { .name = "finding", .form = FORM_NEST, RULES(finding_rules),

@@ -37,6 +37,7 @@
 #define KBD_HISTORY_LEVEL 7
 #define KBD_HANDOVER_LEVEL 7
 #define KBD_REPLACE_LEVEL 7
+#define KBD_CONDITION_LEVEL 8
 /* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
 #define KBD_SAFE_MOVES_LEVEL 7
 #define KBD_HEADER_SIZE	4
@@ -58,7 +59,7 @@ enum kbd_kind {
 	 * broker's heartbeat and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer is
 	 * EILSEQ if the sender has applied other entries than the controller. KBD_A_PROBE in an answer asks the daemon
 	 * to connect to all brokers. The daemon's own heartbeats then carry the number of the last completed probe, and
-	 * KBD_A_UNREACHED.
+	 * KBD_A_UNREACHED. From level 8 on they also have KBD_A_CONDITION.
 	 */
 	KBD_HEARTBEAT,
 	/*
@@ -182,6 +183,7 @@ enum kbd_attr_type {
 	KBD_A_FINDING,			/* nest of enum kbd_finding_attr */
 	KBD_A_PROBE,			/* u64: number of a round of connections to the brokers (reach.h) */
 	KBD_A_UNREACHED,		/* u32: a broker to which the sender cannot connect */
+	KBD_A_CONDITION,		/* nest of enum kbd_condition_attr (condition.h) */
 	KBD_A_END
 };
 
