@@ -491,6 +491,8 @@ static void names_obstacles(void)
 	broker[3].disk_free--;
 	expect_stuck(KBD_STUCK_SPACE, "free disk space");
 	broker[3].state = KBD_PLAN_MAINTENANCE;
+	expect_stuck(KBD_STUCK_MAINTENANCE, "maintenance");
+	broker[3].state = KBD_PLAN_SILENT;
 	expect_stuck(KBD_STUCK_RACK, "in a rack");
 	broker[3].state = KBD_PLAN_GONE;
 	expect_move("02", KBD_MOVE_DRAIN);

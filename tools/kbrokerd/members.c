@@ -196,7 +196,11 @@ static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const ch
 	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {
 		bool same = !strcmp(member.address, address);
 
-		if (member.id == id ? id == daemon->conf.self.id : same)
+		if (member.id != id && same)
+			snprintf(text, sizeof(text),
+				 "node %d has this address; to replace it, join with --id %d",
+				 member.id, member.id);
+		else if (member.id == id && id == daemon->conf.self.id)
 			snprintf(text, sizeof(text), "%s", words(-EEXIST));
 		else if (member.id == id && !same && !kbd_discovery_is_given(daemon->discovery, &member, address))
 			snprintf(text, sizeof(text),

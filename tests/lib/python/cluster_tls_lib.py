@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 
+from cluster_nodes import Node
 from network import in_namespace
 from waits import comes_true
 
@@ -59,3 +60,24 @@ def all_encrypted(nodes, dead=0):
 
 def logs(node, pattern):
     return comes_true(lambda: re.search(pattern, node.daemon_log()))
+
+
+class TypedNode(Node):
+    """Its daemon is the one that the command starts."""
+
+    def daemon_log(self):
+        try:
+            with open(f"{self.daemon_dir}/log", encoding="utf-8") as file:
+                return file.read()
+        except OSError:
+            return ""
+
+    def kill_daemon(self, how=None):
+        cluster_command(self, "stop")
+
+    def be_patient(self):
+        """A busy machine may not be heard of for a second."""
+        with open(f"{self.daemon_dir}/daemon.conf", "a", encoding="ascii") as file:
+            file.write("session.timeout.ms=2000\nelection.timeout.ms=1000\n")
+        self.kill_daemon()
+        cluster_command(self, "start")

@@ -9,34 +9,13 @@ import shutil
 import ssl
 import subprocess
 
-from cluster_nodes import PORT, ROOT, Node, run
-from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused, shown
+from cluster_nodes import PORT, ROOT, run
+from cluster_tls_lib import TypedNode, all_are, all_encrypted, cluster_command, refused, shown
 from device_lib import batch
 from listener_client import Connection
 from sasl_lib import authenticate
 from tap import equal, say
 from waits import comes_true, wait_for
-
-
-class TypedNode(Node):
-    """Its daemon is the one that the command starts."""
-
-    def daemon_log(self):
-        try:
-            with open(f"{self.daemon_dir}/log", encoding="utf-8") as file:
-                return file.read()
-        except OSError:
-            return ""
-
-    def kill_daemon(self, how=None):
-        cluster_command(self, "stop")
-
-    def be_patient(self):
-        """A busy machine may not be heard of for a second."""
-        with open(f"{self.daemon_dir}/daemon.conf", "a", encoding="ascii") as file:
-            file.write("session.timeout.ms=2000\nelection.timeout.ms=1000\n")
-        self.kill_daemon()
-        cluster_command(self, "start")
 
 
 def client(node, trusted):

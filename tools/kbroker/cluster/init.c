@@ -93,8 +93,19 @@ static bool done(const struct kb_setup *setup)
 	return (joined || !setup->member[0]) && running.state == KBROKER_CLUSTER_STATE_ACTIVE;
 }
 
+/* Has another node joined with the id that this one has chosen? */
+static bool id_is_taken(struct kb_setup *setup)
+{
+	char *lines = NULL;
+	bool taken = setup->member[0] && !kb_opt_has("id") && kb_daemon_has(setup->dir, "daemon.conf") &&
+		     !kb_setup_ask(setup, "secret", &lines) && kb_lines_have(lines, "daemon", setup->id);
+
+	free(lines);
+	return taken;
+}
+
 /** kb_setup_wait_member() - wait until the cluster has accepted the daemon, and the broker is an active member */
-int kb_setup_wait_member(const struct kb_setup *setup)
+int kb_setup_wait_member(struct kb_setup *setup)
 {
 	struct timespec step = { 0, KB_STEP_NS };
 	int64_t end = kb_mono_ms() + MEMBER_MS;
@@ -114,6 +125,9 @@ int kb_setup_wait_member(const struct kb_setup *setup)
 			return kb_fail(ESRCH, "run the command again to finish",
 				       "this node's daemon has joined the cluster, but has ended since; its last message was: %s",
 				       message);
+		if (setup->id_was_free && id_is_taken(setup))
+			return kb_fail(EEXIST, NULL, "another node has just taken the id %" PRId64,
+				       setup->id);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
 	}
 	return KB_OK;
@@ -197,6 +211,7 @@ static int ask_cluster(struct kb_setup *setup)
 	else if (setup->id < 0)
 		setup->id = free_id(out);
 	if (!status) {
+		setup->id_was_free = !kb_lines_have(out, "daemon", setup->id);
 		setup->awaited = kb_lines_have(out, "broker", setup->id) && !kb_lines_have(out, "daemon", setup->id);
 		kb_setup_find_login(setup, out);
 	}
@@ -372,17 +387,6 @@ static int make_member(struct kb_setup *setup, bool missing, bool ran)
 	return ret ?: kb_setup_finish_listener(setup, missing);
 }
 
-/* Has another node joined with the id that this one has chosen? */
-static bool id_is_taken(struct kb_setup *setup)
-{
-	char *lines = NULL;
-	bool taken = setup->member[0] && !kb_opt_has("id") && kb_daemon_has(setup->dir, "daemon.conf") &&
-		     !kb_setup_ask(setup, "secret", &lines) && kb_lines_have(lines, "daemon", setup->id);
-
-	free(lines);
-	return taken;
-}
-
 /* Set the node up once "init" or "join" has the token. @again is set if another id would help. */
 static int set_up(struct kb_setup *setup, bool *again)
 {
@@ -508,8 +512,7 @@ static int join_anew(struct kb_setup *setup, const char *host)
 	if (ret != KB_OK)
 		return ret;
 	for (ret = set_up(setup, &again); again && --tries; ret = set_up(setup, &again)) {
-		kb_remark("another node has joined with id %" PRId64 " in the meantime: trying the next one",
-			  setup->id);
+		kb_remark("trying the next id");
 		setup->id = -1;
 	}
 	return ret;

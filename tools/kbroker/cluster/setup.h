@@ -34,6 +34,7 @@
  * @port: port of the broker, 1 to 65535
  * @daemon_port: port of the daemon, 1 to 65535
  * @id: node.id, -1 until it is known
+ * @id_was_free: no daemon had @id when the cluster was asked
  * @witness: the node has no broker
  * @host: host name advertised to clients, "" for the address
  * @host_port: port advertised to clients
@@ -61,6 +62,7 @@ struct kb_setup {
 	int64_t port;
 	int64_t daemon_port;
 	int64_t id;
+	bool id_was_free;
 	bool witness;
 	char host[KBROKER_HOST_MAX + 1];
 	uint16_t host_port;
@@ -83,7 +85,7 @@ struct kb_setup {
 
 /* init.c */
 void kb_daemon_last_message(const char *dir, char *line, size_t size);
-int kb_setup_wait_member(const struct kb_setup *setup);
+int kb_setup_wait_member(struct kb_setup *setup);
 int kb_setup_check_certificate(struct kb_setup *setup);
 int kb_setup_ask(struct kb_setup *setup, const char *secret, char **out);
 bool kb_lines_have(const char *lines, const char *kind, int64_t id);

@@ -195,7 +195,7 @@ static int read_node(struct kb_setup *node)
  * "broker start" refuses logs that are not a member's yet, unless it knows of no daemon. So the broker becomes a member
  * without a listener, and stops again for a start with its configuration file.
  */
-static int admit_newcomer(const struct kb_setup *node)
+static int admit_newcomer(struct kb_setup *node)
 {
 	char logs[PATH_MAX], cluster[32];
 	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", logs,

@@ -105,7 +105,7 @@ static bool add_one(const struct draft *d, struct repair *r)
 {
 	const struct draft_share *share = &r->p->topic->replicas;
 	int all = r->p->in->replicas.count, slack = slack_of(d, r), best = -1, b, i;
-	bool taken[KBD_BROKERS_MAX] = { 0 };
+	bool taken[KBD_BROKERS_MAX] = { 0 }, maintained = false;
 	s64 least = 0;
 
 	for (i = 0; i < r->set.count; i++) {
@@ -121,6 +121,8 @@ static bool add_one(const struct draft *d, struct repair *r)
 		rank = 2 * rank + copies;
 		rank = 2 * rank + (share->on[b] >= share->high);
 		rank = (rank << 32) + broker->replicas;
+		if (broker->state == KBD_PLAN_MAINTENANCE && draft_find(&r->set, b) < 0)
+			maintained |= !taken[broker->rack] || slack > 0;
 		if ((best >= 0 && rank >= least) || !draft_alive(d, b) || draft_find(&r->set, b) >= 0)
 			continue;
 		if (taken[broker->rack] && slack <= 0) {
@@ -137,6 +139,8 @@ static bool add_one(const struct draft *d, struct repair *r)
 	}
 	if (best >= 0)
 		r->set.at[r->set.count++] = best;
+	else if (maintained)
+		r->obstacle = KBD_STUCK_MAINTENANCE;
 	return best >= 0;
 }
 
@@ -207,7 +211,8 @@ static enum kbd_plan_obstacle repair(struct draft *d, struct draft_part *p, enum
 	if (r.set.count < r.factor && (r.set.count < fewest || draft_racks(d, &r.set) < r.racks))
 		return r.obstacle;
 	if (draft_racks(d, &r.set) < r.racks)
-		return r.obstacle == KBD_STUCK_SPACE ? KBD_STUCK_SPACE : KBD_STUCK_RACK;
+		return r.obstacle == KBD_STUCK_SPACE || r.obstacle == KBD_STUCK_MAINTENANCE ?
+		       r.obstacle : KBD_STUCK_RACK;
 	if (same_brokers(&r.set, &p->set))
 		return r.obstacle;
 	if (r.set.at[0] != p->set.at[0])
@@ -326,6 +331,8 @@ void kbd_plan_free(struct kbd_plan *plan)
 	memset(plan, 0, sizeof(*plan));
 }
 
+#define MAINTAINED \
+	"the nodes that could take it are in maintenance or sick: see 'kbroker cluster status'"
 #define NO_ROOM \
 	"no suitable node has room for it, since moves fill no disk beyond 85 %: free disk space, or add a node"
 #define NO_LEADER \
@@ -336,6 +343,8 @@ const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 	switch (obstacle) {
 	case KBD_STUCK_BROKERS:
 		return "too few nodes can take a replica: add or start a node, or lower the replication factor";
+	case KBD_STUCK_MAINTENANCE:
+		return MAINTAINED;
 	case KBD_STUCK_SPACE:
 		return NO_ROOM;
 	case KBD_STUCK_RACK:

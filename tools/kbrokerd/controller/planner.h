@@ -117,6 +117,7 @@ struct kbd_plan_move {
 /** enum kbd_plan_obstacle - why a partition cannot be healed, drained or given its factor */
 enum kbd_plan_obstacle {
 	KBD_STUCK_BROKERS,	/* too few brokers are alive */
+	KBD_STUCK_MAINTENANCE,	/* only a broker in KBD_PLAN_MAINTENANCE would be suitable */
 	KBD_STUCK_SPACE,	/* no suitable broker has enough disk space */
 	KBD_STUCK_RACK,		/* the partition would be in fewer racks until a broker returns */
 	KBD_STUCK_LEADER,	/* the partition has no leader to copy from */
