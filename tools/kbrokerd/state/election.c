@@ -114,13 +114,23 @@ bool kbd_broker_may_lead(const struct kbd_brokers *brokers, s32 id)
 	return broker && kbd_broker_is_usable(broker);
 }
 
-/* A broker that is in maintenance or unreachable leads a partition only if no other broker can. */
+static bool kbd_broker_is(const struct kbd_brokers *brokers, s32 id, u32 flag)
+{
+	const struct kbd_broker *broker = kbd_broker_get(brokers, id);
+
+	return broker && (broker->flags & flag);
+}
+
+bool kbd_broker_stores(const struct kbd_brokers *brokers, s32 id)
+{
+	return kbd_broker_may_lead(brokers, id) && !kbd_broker_is(brokers, id, KBD_NODE_IS_FAILED);
+}
+
 static bool kbd_broker_should_lead(const struct kbd_brokers *brokers, s32 id)
 {
 	const struct kbd_broker *broker = kbd_broker_get(brokers, id);
 
-	return broker && kbd_broker_is_usable(broker) &&
-	       !(broker->flags & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_UNREACHED));
+	return broker && kbd_broker_is_usable(broker) && !(broker->flags & KBD_NODE_DEMOTED);
 }
 
 /* ---- in-sync replicas ---- */
@@ -212,9 +222,94 @@ bool kbd_partition_doubt(struct kbd_partition *part, s32 id)
 	return true;
 }
 
+/* ---- sick replicas ---- */
+
+/* Remove the brokers with a failed disk from @set. */
+static void kbd_set_drop_failed(struct kbd_set *set, const struct kbd_brokers *brokers)
+{
+	int i;
+
+	for (i = set->count - 1; i >= 0; i--)
+		if (kbd_broker_is(brokers, set->id[i], KBD_NODE_IS_FAILED))
+			kbd_set_del(set, set->id[i]);
+}
+
+/* Remove failed disks from the ISR, if a working one is known to have all committed records. */
+static void kbd_partition_drop_failed(struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	struct kbd_set isr = part->isr;
+	bool other;
+	int i;
+
+	kbd_set_drop_failed(&isr, brokers);
+	if (isr.count == part->isr.count)
+		return;
+	other = isr.count;
+	for (i = 0; i < part->elr.count; i++)
+		other |= kbd_broker_stores(brokers, part->elr.id[i]) &&
+			 !kbd_set_has(&part->doubted, part->elr.id[i]);
+	if (other)
+		kbd_partition_set_isr(part, &isr);
+}
+
+/* Whether the reassignment would end if broker @id and the other slow ones were in sync */
+static bool kbd_move_awaits(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			    s32 id)
+{
+	int i;
+
+	for (i = 0; i < part->target.count; i++)
+		if (!kbd_set_has(&part->isr, part->target.id[i]) &&
+		    !kbd_broker_is(brokers, part->target.id[i], KBD_NODE_IS_SLOW))
+			return false;
+	return kbd_set_has(&part->target, id);
+}
+
+/* Whether broker @id is slow, and the ISR has two healthy members and its minimum without it */
+static bool kbd_partition_spares(const struct kbd_partition *part,
+				 const struct kbd_brokers *brokers, s32 id)
+{
+	unsigned int healthy = 0, i;
+
+	if (id == part->leader || !kbd_broker_is(brokers, id, KBD_NODE_IS_SLOW))
+		return false;
+	for (i = 0; i < part->isr.count; i++)
+		healthy += kbd_broker_should_lead(brokers, part->isr.id[i]);
+	return healthy >= 2 && healthy >= kbd_min_isr(part) && !kbd_move_awaits(part, brokers, id);
+}
+
+static void kbd_partition_drop_slow(struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	int i;
+
+	for (i = part->isr.count - 1; i >= 0; i--)
+		if (kbd_partition_spares(part, brokers, part->isr.id[i]))
+			kbd_set_del(&part->isr, part->isr.id[i]);
+}
+
+static bool kbd_partition_bars(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			       s32 id)
+{
+	if (kbd_set_has(&part->isr, id))
+		return false;
+	return kbd_broker_is(brokers, id, KBD_NODE_IS_FAILED) ||
+	       kbd_partition_spares(part, brokers, id);
+}
+
+u16 kbd_partition_barred(const struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	u16 barred = 0;
+	int i;
+
+	for (i = 0; i < part->replicas.count; i++)
+		if (kbd_partition_bars(part, brokers, part->replicas.id[i]))
+			barred |= 1u << i;
+	return barred;
+}
+
 /* ---- election ---- */
 
-/* Pick a leader from @set, other than @not, in replica order. Brokers in maintenance or unreachable come last. */
+/* Pick a leader from @set, other than @not, in replica order. Demoted brokers come last. */
 static s32 kbd_partition_pick(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			      const struct kbd_set *set, s32 not)
 {
@@ -279,6 +374,10 @@ static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_bro
 	/* The leader is stopping, but no other replica can lead: keep it until it has stopped. */
 	if (kbd_set_has(&part->isr, part->leader) && kbd_broker_lives(brokers, part->leader))
 		return;
+	/* No replica could copy a failed disk, so wait for any other eligible one. */
+	kbd_set_drop_failed(&trusted, brokers);
+	if (!trusted.count)
+		trusted = part->elr;
 	for (i = 0; i < part->doubted.count; i++)
 		kbd_set_del(&trusted, part->doubted.id[i]);
 	id = kbd_partition_pick(part, brokers, &trusted, KBD_NO_BROKER);
@@ -398,10 +497,14 @@ s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brok
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
 {
 	struct kbd_choice best = { kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER), { -1, -1 } };
-	struct kbd_set eligible = part->replicas;
+	struct kbd_set eligible = part->replicas, working;
 	int i;
 
 	kbd_set_keep(&eligible, &part->elr);
+	/* The first of equal logs wins, so begin with the disks that work. */
+	working = eligible;
+	kbd_set_drop_failed(&working, brokers);
+	kbd_choice_improve(&best, &working, tails, brokers, kbd_log_goes_further);
 	kbd_choice_improve(&best, &eligible, tails, brokers, kbd_log_goes_further);
 	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_continues);
 	*unclean = false;
@@ -570,11 +673,13 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 	struct kbd_partition before = *part;
 
 	kbd_partition_drop_dead(part, brokers);
+	kbd_partition_drop_failed(part, brokers);
 	kbd_partition_elect(part, brokers);
 	/* A stopping leader stayed in the ISR; if another broker leads now, remove it. */
 	kbd_partition_drop_dead(part, brokers);
 	kbd_partition_end_reassignment(part);
 	kbd_partition_elect(part, brokers);
+	kbd_partition_drop_slow(part, brokers);
 	if (part->isr.count >= kbd_min_isr(part))
 		part->elr.count = 0;
 	kbd_set_keep(&part->doubted, &part->elr);
@@ -622,7 +727,7 @@ static bool kbd_isr_member_ok(const struct kbd_partition *part, const struct kbd
 	s32 id = change->isr.id[i];
 	const struct kbd_broker *broker = kbd_broker_get(brokers, id);
 
-	if (!broker || broker->fenced)
+	if (!broker || broker->fenced || kbd_partition_bars(part, brokers, id))
 		return false;
 	if (broker->stopping && id != part->leader)
 		return false;
@@ -780,6 +885,26 @@ void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order)
 		for (i = 0; i < brokers->count; i++)
 			if (before[i] == turn && kbd_broker_takes_replicas(&brokers->broker[i]))
 				order->at[order->count++] = i;
+}
+
+static void kbd_order_drop(const struct kbd_brokers *brokers, struct kbd_order *order, u32 flag,
+			   unsigned int least)
+{
+	unsigned int count = order->count, kept = 0, i;
+
+	for (i = 0; i < count; i++) {
+		if (order->count > least && (brokers->broker[order->at[i]].flags & flag))
+			order->count--;
+		else
+			order->at[kept++] = order->at[i];
+	}
+}
+
+void kbd_place_spare(const struct kbd_brokers *brokers, struct kbd_order *order,
+		     unsigned int replication_factor)
+{
+	kbd_order_drop(brokers, order, KBD_NODE_IS_FAILED, replication_factor);
+	kbd_order_drop(brokers, order, KBD_NODE_IS_SICK, replication_factor);
 }
 
 enum kbd_refusal kbd_place(const struct kbd_brokers *brokers, const struct kbd_order *order,

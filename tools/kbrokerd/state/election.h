@@ -41,6 +41,13 @@
 #define KBD_NODE_IS_NEW		0x8	/* the controller has yet to move replicas to this new broker */
 #define KBD_NODE_IS_UNREACHED	0x10	/* level 7: the controller cannot connect to the broker */
 #define KBD_NODE_IS_GIVEN_UP	0x20	/* level 7: the operator forces its replacement, even in an outage */
+/* Level 8, the verdicts on its probes. 0x100 is KBD_NODE_HAS_LEFT. */
+#define KBD_NODE_IS_SICK	0x200	/* it leads only where no healthy broker can */
+#define KBD_NODE_IS_SLOW	0x400	/* it is sick, and out of each ISR that can spare it */
+#define KBD_NODE_IS_FAILED	0x800	/* it is sick, and its disk has failed or hangs */
+#define KBD_NODE_VERDICT	(KBD_NODE_IS_SICK | KBD_NODE_IS_SLOW | KBD_NODE_IS_FAILED)
+/* A broker with one of these flags leads only if no other one can. */
+#define KBD_NODE_DEMOTED	(KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_UNREACHED | KBD_NODE_IS_SICK)
 
 /* Flags of a partition */
 #define KBD_PART_PACED		0x1	/* the controller started the last move; its leader election is pending */
@@ -155,6 +162,23 @@ bool kbd_set_equal(const struct kbd_set *a, const struct kbd_set *b);
 struct kbd_broker *kbd_broker_find(struct kbd_brokers *brokers, s32 id);
 /** kbd_broker_may_lead() - whether a broker is registered and neither fenced nor stopping */
 bool kbd_broker_may_lead(const struct kbd_brokers *brokers, s32 id);
+/** kbd_broker_stores() - whether a broker may lead, and its disk has not failed */
+bool kbd_broker_stores(const struct kbd_brokers *brokers, s32 id);
+
+/** kbd_broker_is_down() - whether healing counts @broker as dead */
+static inline bool kbd_broker_is_down(const struct kbd_broker *broker)
+{
+	return broker->fenced || (broker->flags & KBD_NODE_IS_FAILED);
+}
+
+/**
+ * kbd_partition_barred() - the replicas that a verdict keeps out of the ISR
+ *
+ * The leader is told of them, since its writers wait for each replica that it asks to add.
+ *
+ * Return: a bit for each, in the order of @part->replicas.
+ */
+u16 kbd_partition_barred(const struct kbd_partition *part, const struct kbd_brokers *brokers);
 
 /**
  * kbd_partition_minimum() - the min.insync.replicas to send to brokers, which cap it at the replica count
@@ -176,7 +200,7 @@ enum kbd_refusal kbd_partition_init(struct kbd_partition *part, const struct kbd
 /**
  * kbd_partition_update() - adapt a partition to the state of the brokers
  *
- * Removes fenced brokers from the ISR, elects a new leader if necessary, and ends a
+ * Removes fenced, failed and slow brokers from the ISR, elects a new leader if necessary, and ends a
  * reassignment whose new replicas are all in sync. Call this for each partition of a
  * broker that has changed, after changes of the partition's configs, and after
  * kbd_partition_forget().
@@ -380,6 +404,9 @@ struct kbd_order {
 
 /** kbd_place_order() - compute the broker order that kbd_place() uses for all partitions of a topic */
 void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order);
+/** kbd_place_spare() - take sick brokers out of @order, as long as @replication_factor remain */
+void kbd_place_spare(const struct kbd_brokers *brokers, struct kbd_order *order,
+		     unsigned int replication_factor);
 
 /**
  * kbd_place() - choose the replicas of partition @index of a topic
