@@ -114,6 +114,9 @@ bool kb_health_next_finding(const struct kb_health *health, size_t *pos, struct 
 		.node = attr[KBD_FINDING_NODE].data ? (int32_t)kbd_u32(&attr[KBD_FINDING_NODE]) : -1,
 		.text = kbd_text(&attr[KBD_FINDING_TEXT]),
 		.command = kbd_text(&attr[KBD_FINDING_COMMAND]),
+		.probe = kbd_text(&attr[KBD_FINDING_PROBE]),
+		.error = kbd_text(&attr[KBD_FINDING_ERROR]),
+		.partition = kbd_text(&attr[KBD_FINDING_PARTITION]),
 	};
 	return true;
 }
@@ -204,6 +207,18 @@ static const char *kind_name(uint8_t kind)
 		[KBD_FOUND_FEW_RACKS] = "few_racks",
 		[KBD_FOUND_VOTES_IN_RACK] = "votes_in_one_rack",
 		[KBD_FOUND_COPY] = "copy_of_node",
+		[KBD_FOUND_DISK_FAILED] = "disk_failed",
+		[KBD_FOUND_DISK_SLOW] = "disk_slow",
+		[KBD_FOUND_LISTENER_FAILED] = "listener_failed",
+		[KBD_FOUND_LINK_FAILED] = "link_failed",
+		[KBD_FOUND_MOST_SICK] = "most_nodes_sick",
+		[KBD_FOUND_WAS_SICK] = "was_sick",
+		[KBD_FOUND_EXPIRED] = "certificate_expired",
+		[KBD_FOUND_TLS_UNUSABLE] = "tls_unusable",
+		[KBD_FOUND_EXPIRING] = "certificate_expiring",
+		[KBD_FOUND_RENEWAL_REFUSED] = "renewal_refused",
+		[KBD_FOUND_AUTH_DIFFERS] = "authentication_differs",
+		[KBD_FOUND_DIVERGED] = "diverged",
 	};
 
 	return kind < ARRAY_SIZE(names) && names[kind] ? names[kind] : "unknown";
@@ -222,6 +237,10 @@ static void json_findings(struct kb_json *js, const char *key, const struct kb_h
 		kb_json_string(js, "kind", kind_name(finding.kind));
 		if (finding.node >= 0)
 			kb_json_s64(js, "node", finding.node);
+		if (finding.probe[0])
+			kb_json_string(js, "probe", finding.probe);
+		if (finding.error[0])
+			kb_json_string(js, "error", finding.error);
 		kb_json_string(js, "text", finding.text);
 		if (finding.command[0])
 			kb_json_string(js, "command", finding.command);

@@ -27,6 +27,9 @@ struct kb_health {
  * @node: the node that it concerns, or -1
  * @text: description of the problem or warning
  * @command: command that fixes it, to be run on @node if there is one; or ""
+ * @probe: the probe that has found it: "disk", "listener" or "peer"; or ""
+ * @error: that probe's own error, or ""
+ * @partition: "TOPIC/NUMBER" if it is known to concern only that partition; or ""
  */
 struct kb_finding {
 	uint8_t kind;
@@ -34,6 +37,9 @@ struct kb_finding {
 	int32_t node;
 	const char *text;
 	const char *command;
+	const char *probe;
+	const char *error;
+	const char *partition;
 };
 
 /**

@@ -398,6 +398,9 @@ static const struct kbd_rule finding_rules[] = {
 	[KBD_FINDING_NODE]		= NUMBER("finding node", 4),
 	[KBD_FINDING_TEXT]		= TEXT("finding text", KBD_FINDING_TEXT_MAX),
 	[KBD_FINDING_COMMAND]		= TEXT("finding command", KBD_FINDING_TEXT_MAX),
+	[KBD_FINDING_PROBE]		= TEXT("finding probe", KBD_FINDING_TEXT_MAX),
+	[KBD_FINDING_ERROR]		= TEXT("finding error", KBD_FINDING_TEXT_MAX),
+	[KBD_FINDING_PARTITION]		= TEXT("finding partition", KBD_FINDING_TEXT_MAX),
 };
 
 static const struct kbd_rule probe_rules[] = {

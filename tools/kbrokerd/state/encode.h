@@ -304,11 +304,23 @@ enum kbd_finding_kind {
 	KBD_FOUND_BEHIND,
 	KBD_FOUND_BROKERS_CUT,
 	KBD_FOUND_BROKER_REFUSES,
+	KBD_FOUND_DISK_FAILED,
+	KBD_FOUND_DISK_SLOW,
+	KBD_FOUND_LISTENER_FAILED,
+	KBD_FOUND_LINK_FAILED,
+	KBD_FOUND_MOST_SICK,
+	KBD_FOUND_EXPIRED,
+	KBD_FOUND_TLS_UNUSABLE,
+	KBD_FOUND_AUTH_DIFFERS,
+	KBD_FOUND_DIVERGED,
 	KBD_FOUND_FIRST_WARNING = 64,
 	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
 	KBD_FOUND_FEW_RACKS,
 	KBD_FOUND_VOTES_IN_RACK,
 	KBD_FOUND_COPY,
+	KBD_FOUND_WAS_SICK,
+	KBD_FOUND_EXPIRING,
+	KBD_FOUND_RENEWAL_REFUSED,
 };
 
 /** enum kbd_finding_attr - attributes of a problem or a warning */
@@ -318,6 +330,9 @@ enum kbd_finding_attr {
 	KBD_FINDING_NODE,		/* u32: the node that it concerns, and on which the command has to run */
 	KBD_FINDING_TEXT,		/* whole sentences */
 	KBD_FINDING_COMMAND,		/* the command that fixes the problem, if any */
+	KBD_FINDING_PROBE,		/* level 8: "disk", "listener" or "peer" */
+	KBD_FINDING_ERROR,		/* level 8: the probe's own error */
+	KBD_FINDING_PARTITION,		/* level 8: "TOPIC/NUMBER", if it concerns only that one */
 	KBD_FINDING_END
 };
 
