@@ -218,6 +218,10 @@ bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms);
 s64 kbr_cluster_epoch(const struct kbr_broker *broker);
 /** kbr_cluster_is_waiting() - is @broker a cluster member that has no broker epoch yet? Any context */
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
+/** kbr_cluster_expects_rights() - may a controller soon bring rights that @broker has missed? */
+bool kbr_cluster_expects_rights(const struct kbr_broker *broker);
+/** kbr_cluster_is_outdated() - has controller.absence.max.ms passed? Any context */
+bool kbr_cluster_is_outdated(const struct kbr_broker *broker);
 /** kbr_cluster_level() - return the agreed cluster level; 0 if standalone or not yet received since the start */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */

@@ -134,6 +134,7 @@ struct kbr_group_default {
  * @connections_per_ip_max: max.connections.per.ip
  * @connections_idle_ms: connections.max.idle.ms
  * @connections_reauth_ms: connections.max.reauth.ms; 0: clients authenticate once
+ * @controller_absence_ms: controller.absence.max.ms; S64_MAX: no limit
  * @request_bytes_max: socket.request.max.bytes
  * @request_bytes_queued_max: queued.max.request.bytes: memory of all frames and replies
  * @fetch_bytes_max: fetch.max.bytes: size limit of one Fetch response
@@ -203,6 +204,7 @@ struct kbr_broker_config {
 	u32 connections_per_ip_max;
 	s64 connections_idle_ms;
 	s64 connections_reauth_ms;
+	s64 controller_absence_ms;
 	u32 request_bytes_max;
 	u64 request_bytes_queued_max;
 	u32 fetch_bytes_max;

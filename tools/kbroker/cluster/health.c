@@ -199,6 +199,7 @@ static const char *kind_name(uint8_t kind)
 		[KBD_FOUND_BROKERS_CUT] = "brokers_disconnected",
 		[KBD_FOUND_BROKER_REFUSES] = "change_refused",
 		[KBD_FOUND_BROKER_FULL] = "disk_full",
+		[KBD_FOUND_ACCESS_DIFFERS] = "access_differs",
 		[KBD_FOUND_LEADERLESS] = "leaderless",
 		[KBD_FOUND_ORPHANS] = "no_eligible_replica",
 		[KBD_FOUND_READ_ONLY] = "read_only",

@@ -325,10 +325,16 @@ static const struct kbd_rule listener_rules[] = {
 	[KBROKER_A_LISTENER_ADVERTISED_PORT] = NUMBER("listener advertised-port", 2),
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NUMBER("client-auth", 1),
 	[KBROKER_A_LISTENER_SASL]	= NUMBER("sasl", 1),
+	[KBROKER_A_LISTENER_UID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener uid", 4),
+	[KBROKER_A_LISTENER_GID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener gid", 4),
+	[KBROKER_A_LISTENER_DATA_ONLY]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "data-only", 0),
+	[KBD_LISTENER_RULES]		= NEW_NUMBER(KBD_RIGHTS_LEVEL, "principal-rules", 8),
 };
 
 static const struct kbd_rule listeners_rules[] = {
 	[KBD_A_LISTENER]		= NEST("listener", listener_rules),
+	[KBD_A_CONFIG]			= { .name = "config", .form = FORM_NEST,
+					    RULES(config_rules), .level = KBD_RIGHTS_LEVEL },
 };
 
 static const struct kbd_rule broker_rules[] = {
@@ -532,6 +538,7 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 					    .level = KBD_HEALTH_LEVEL },
 	[KBD_A_FINDING]			= { .name = "finding", .form = FORM_NEST, RULES(finding_rules),
 					    .level = KBD_HEALTH_LEVEL },
+	[KBD_A_OBEYED]			= NEW_NUMBER(KBD_RIGHTS_LEVEL, "obeyed", 8),
 	[KBD_A_RESCUING]		= NEW_NUMBER(6, "rescuing", 1),
 	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
 	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
@@ -582,6 +589,8 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
+	if (!strcmp(name, "controller.absence.max.ms"))
+		return KBD_RIGHTS_LEVEL;
 	if (!strcmp(name, "num.replica.fetchers") || !strncmp(name, "retention.hold.", 15))
 		return 7;
 	if (!strncmp(name, "group.share.", 12) || !strcmp(name, "mirror.source"))

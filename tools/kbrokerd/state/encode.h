@@ -38,6 +38,7 @@
 #define KBD_HANDOVER_LEVEL 7
 #define KBD_REPLACE_LEVEL 7
 #define KBD_CONDITION_LEVEL 8
+#define KBD_RIGHTS_LEVEL 8
 /* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
 #define KBD_SAFE_MOVES_LEVEL 7
 #define KBD_HEADER_SIZE	4
@@ -184,6 +185,13 @@ enum kbd_attr_type {
 	KBD_A_PROBE,			/* u64: number of a round of connections to the brokers (reach.h) */
 	KBD_A_UNREACHED,		/* u32: a broker to which the sender cannot connect */
 	KBD_A_CONDITION,		/* nest of enum kbd_condition_attr (condition.h) */
+	/*
+	 * u64, in a broker's heartbeat: the Raft index up to which its kernel has accepted all
+	 * changes. A KBD_STATUS with it gets only KBD_A_INDEX, and a KBD_A_PEER (id, fenced) for
+	 * each broker that has not reported this index.
+	 */
+	KBD_A_OBEYED,
+	KBD_A_CONFIG,			/* in KBD_A_LISTENERS: nest config, set for this broker */
 	KBD_A_END
 };
 
@@ -262,6 +270,8 @@ enum kbd_move_attr {
 
 /* snapshots: kbd_entry.changed, u64; in nest entry, numbered above the kernel's attributes */
 #define KBD_ENTRY_CHANGED	32
+/* level 8: kbd_checksum() of principal-rules, u64; in nest listener, and numbered likewise */
+#define KBD_LISTENER_RULES	48
 
 /** enum kbd_daemon_attr - attributes of a daemon, which is a member of the Raft group */
 enum kbd_daemon_attr {
@@ -313,6 +323,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_TLS_UNUSABLE,
 	KBD_FOUND_AUTH_DIFFERS,
 	KBD_FOUND_DIVERGED,
+	KBD_FOUND_ACCESS_DIFFERS,
 	KBD_FOUND_FIRST_WARNING = 64,
 	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
 	KBD_FOUND_FEW_RACKS,
