@@ -76,7 +76,7 @@ DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c)) \
-	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls sandbox text)
+	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls oom sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
 # kbroker-mirror is the command with librdkafka

@@ -17,6 +17,7 @@
 #include "base/base64.h"
 #include "broker_links.h"
 #include "checkup.h"
+#include "common/helper.h"
 #include "daemon.h"
 #include "discovery.h"
 #include "kbrokerd/net/resolver.h"
@@ -819,11 +820,25 @@ static void withdraw(struct kbd_daemon *daemon)
 	daemon->raft = NULL;
 }
 
+/* Only a new daemon can replace a helper process that was killed together with its keeper. */
+static bool stop_without_helper(struct kbd_daemon *daemon)
+{
+	const char *lost = kt_helpers_lost();
+
+	if (!lost)
+		return false;
+	kbd_log("stopping, because %s has ended and cannot be started again", lost);
+	stop(daemon, 1);
+	return true;
+}
+
 static void ticked(uv_timer_t *timer)
 {
 	struct kbd_daemon *daemon = timer->data;
 
 	if (now(daemon) - daemon->tls_ms >= FILES_MS) {
+		if (stop_without_helper(daemon))
+			return;
 		refresh_tls(daemon);
 		kbd_pid_file_keep(daemon->conf.dir);
 	}
@@ -972,12 +987,12 @@ static int confine(const struct kbd_conf *conf, const char **lacks)
 int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool stranded), void *arg)
 {
 	struct kbd_daemon *daemon = calloc(1, sizeof(*daemon));
-	int err = *conf->broker_dir ? kbd_opener_start(conf->broker_dir) : 0;
+	int err = *conf->broker_dir ? kbd_opener_add(conf->broker_dir) : 0;
 	const char *lacks = NULL;
 
 	if (!daemon)
 		abort();
-	err = err ?: kbd_resolver_start(kbd_log);
+	err = err ?: kbd_resolver_add(kbd_log) ?: kt_helpers_start(true);
 	if (err) {
 		kbd_log("cannot start a second process: %s", strerror(-err));
 		return 1;

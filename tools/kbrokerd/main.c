@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "base/base64.h"
+#include "common/helper.h"
 #include "common/notify.h"
 #include "daemon.h"
 #include "kbrokerd/net/ask.h"
@@ -194,6 +195,8 @@ static int serve(const char *dir, bool background)
 	pid_t child;
 	int status;
 
+	/* SIGHUP asks a daemon to reload, and this one notices new certificates by itself. */
+	signal(SIGHUP, SIG_IGN);
 	if (!full || chdir(full)) {
 		fprintf(stderr, "kbrokerd: cannot open directory %s: %s\n", dir, strerror(errno));
 		return 1;
@@ -261,7 +264,7 @@ static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 static int confine_client(void)
 {
 	struct kt_sandbox sandbox = { 0 };
-	int err = kbd_resolver_start(NULL);
+	int err = kbd_resolver_add(NULL) ?: kt_helpers_start(false);
 
 	if (err)
 		fprintf(stderr, "kbrokerd: cannot start a second process: %s\n", strerror(-err));

@@ -9,13 +9,11 @@
 
 #include <linux/ioprio.h>
 
+#include "common/oom.h"
 #include "priority.h"
 
 /* Avoid a real-time policy, because unauthenticated peers can keep the daemon busy with handshakes. */
 #define NICE		(-10)
-/* -1000 would disable the OOM killer, which must still kill a daemon that takes nearly all memory. */
-#define OOM_SCORE	(-900)
-#define OOM_FILE	"/proc/self/oom_score_adj"
 
 static bool write_number(const char *path, int number)
 {
@@ -59,19 +57,6 @@ static bool lock_memory(void)
 	return !setrlimit(RLIMIT_MEMLOCK, &none) && !mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
 }
 
-static bool avoid_oom_killer(void)
-{
-	FILE *file = fopen(OOM_FILE, "re");
-	bool safe;
-	int score;
-
-	if (!file)
-		return false;
-	safe = fscanf(file, "%d", &score) == 1 && score <= OOM_SCORE;
-	fclose(file);
-	return safe || write_number(OOM_FILE, OOM_SCORE);
-}
-
 const char *kbd_priority_raise(void)
 {
 	static char text[256];
@@ -79,7 +64,7 @@ const char *kbd_priority_raise(void)
 
 	if (!snprintf(lacks, sizeof(lacks), "%s%s%s%s", raise_processor() ? "" : ", nice value",
 		      raise_disk() ? "" : ", I/O class", lock_memory() ? "" : ", locked memory",
-		      avoid_oom_killer() ? "" : ", OOM score"))
+		      kt_oom_avoid() ? "" : ", OOM score"))
 		return NULL;
 	snprintf(text, sizeof(text),
 		 "the daemon may not raise its priority (%s), so a busy machine can delay its heartbeats: see PRIORITY in kbrokerd(8)",

@@ -3,13 +3,12 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 #include <uv.h>
 
+#include "common/helper.h"
 #include "common/sandbox.h"
 #include "kbrokerd/state/election.h"
 #include "resolver.h"
@@ -62,17 +61,14 @@ static void *answer(void *arg)
 	return NULL;
 }
 
-static __attribute__((__noreturn__)) void serve(int fd)
+static void serve(const void *arg)
 {
 	struct query *query;
 	pthread_t thread;
 
-	signal(SIGTERM, SIG_IGN);
-	signal(SIGINT, SIG_IGN);
-	prctl(PR_SET_NAME, "kbrokerd-names");
-	if (dup2(fd, STDIN_FILENO) < 0 || chdir("/") || kt_sandbox_read_only())
-		_exit(1);
-	closefrom(STDIN_FILENO + 1);
+	(void)arg;
+	if (kt_sandbox_read_only())
+		return;
 	while ((query = malloc(sizeof(*query))) && read(STDIN_FILENO, query, sizeof(*query)) == sizeof(*query)) {
 		/* Use a thread per lookup, so that a slow name does not delay the others. */
 		if (pthread_create(&thread, NULL, answer, query))
@@ -80,23 +76,13 @@ static __attribute__((__noreturn__)) void serve(int fd)
 		else
 			pthread_detach(thread);
 	}
-	_exit(0);
 }
 
-int kbd_resolver_start(void (*log)(const char *fmt, ...))
+int kbd_resolver_add(void (*log)(const char *fmt, ...))
 {
-	int ends[2];
-	pid_t child;
-
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends))
-		return -errno;
-	child = fork();
-	if (!child)
-		serve(ends[1]);
 	report = log;
-	channel = ends[0];
-	close(ends[1]);
-	return child < 0 ? -errno : 0;
+	channel = kt_helper_add("kbrokerd-names", 0, serve, NULL);
+	return channel < 0 ? channel : 0;
 }
 
 /* ---- the daemon ---- */
@@ -146,19 +132,30 @@ static void take_answer(struct query *query)
 	name->open = false;
 }
 
+static void forget_lookups(void)
+{
+	struct name *name;
+
+	if (report)
+		report("kbrokerd-names was killed, and has been started again");
+	for (name = names; name < names + n_names; name++)
+		name->open = false;
+}
+
 static void take_answers(void)
 {
 	struct query query;
 	ssize_t len;
 
-	while ((len = recv(channel, &query, sizeof(query), MSG_DONTWAIT)) == sizeof(query))
-		take_answer(&query);
-	if (len)
-		return;
-	if (report)
-		report("kbrokerd-names has ended: names keep their addresses until the daemon restarts");
-	close(channel);
-	channel = -1;
+	while ((len = recv(channel, &query, sizeof(query), MSG_DONTWAIT)) > 0) {
+		if (len == sizeof(query))
+			take_answer(&query);
+		else if (len == KT_HELPER_ANEW)
+			forget_lookups();
+	}
+	/* The socket stays open for kt_helpers_lost(). */
+	if (!len)
+		channel = -1;
 }
 
 int kbd_resolve(const char *address, char ip[INET6_ADDRSTRLEN])

@@ -12,12 +12,12 @@
 #include "common/hosts.h"
 
 /**
- * kbd_resolver_start() - start the resolver process, which exits when this process does
+ * kbd_resolver_add() - define the resolver process, which kt_helpers_start() starts
  * @log: reports new addresses and failures; may be NULL
  *
  * Return: 0 or a negative errno.
  */
-int kbd_resolver_start(void (*log)(const char *fmt, ...) __attribute__((format(printf, 1, 2))));
+int kbd_resolver_add(void (*log)(const char *fmt, ...) __attribute__((format(printf, 1, 2))));
 
 /**
  * kbd_resolve() - get the last known IP address of "HOST:PORT", and ask again if that answer is old

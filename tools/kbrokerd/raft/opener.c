@@ -2,17 +2,29 @@
 /* Opens the promise log's file; see opener.h. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <pthread.h>
-#include <signal.h>
+#include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "common/helper.h"
 #include "common/sandbox.h"
 #include "opener.h"
 
-/* Socket to the helper process. Request: a byte, whether to create the file. Response: errno, or 0 and an fd. */
+/**
+ * struct query - a request to the helper process, and its response
+ * @serial: tells the response from those to earlier requests
+ * @create: whether to create the file
+ * @err: an errno, or 0 if the response carries a descriptor
+ */
+struct query {
+	unsigned int serial;
+	int create;
+	int err;
+};
+
 static int channel = -1;
 static pthread_mutex_t channel_lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -50,14 +62,14 @@ static int open_file(const char *path, bool create)
 	return file < 0 ? -err : file;
 }
 
-static void answer(int file)
+static void answer(struct query *query, int file)
 {
-	int err = file < 0 ? -file : 0;
-	struct iovec data = { &err, sizeof(err) };
+	struct iovec data = { query, sizeof(*query) };
 	struct msghdr msg = { .msg_iov = &data, .msg_iovlen = 1 };
 	union rights rights = { .space = "" };
 
-	if (!err) {
+	query->err = file < 0 ? -file : 0;
+	if (file >= 0) {
 		rights.head.cmsg_len = CMSG_LEN(sizeof(file));
 		rights.head.cmsg_level = SOL_SOCKET;
 		rights.head.cmsg_type = SCM_RIGHTS;
@@ -68,62 +80,69 @@ static void answer(int file)
 	/* Exit on failure, or the daemon would wait for the response forever. */
 	if (sendmsg(STDIN_FILENO, &msg, MSG_NOSIGNAL) < 0)
 		_exit(1);
-	if (!err)
+	if (file >= 0)
 		close(file);
 }
 
-static __attribute__((__noreturn__)) void serve(int fd, const char *dir)
+static void serve(const void *dir)
 {
-	char create;
+	struct query query;
 
-	/* Ignore stop signals, because the daemon needs this process until it has stopped. */
-	signal(SIGTERM, SIG_IGN);
-	signal(SIGINT, SIG_IGN);
-	prctl(PR_SET_NAME, "kbrokerd-opener");
-	/* Release the daemon's lock, output and working directory, so that this process keeps none of them busy. */
-	if (dup2(fd, STDIN_FILENO) < 0 || (*dir == '/' && chdir("/")) || kt_sandbox_keep(KT_CAP(DAC_OVERRIDE)))
-		_exit(1);
-	closefrom(STDIN_FILENO + 1);
-	while (read(STDIN_FILENO, &create, 1) == 1)
-		answer(open_file(dir, create));
-	_exit(0);
+	while (read(STDIN_FILENO, &query, sizeof(query)) == sizeof(query))
+		answer(&query, open_file(dir, query.create));
 }
 
-int kbd_opener_start(const char *dir)
+int kbd_opener_add(const char *dir)
 {
-	int ends[2], err;
-	pid_t child;
+	static char path[2 * PATH_MAX];
+	char here[PATH_MAX] = "";
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends))
+	if (*dir != '/' && !getcwd(here, sizeof(here)))
 		return -errno;
-	child = fork();
-	if (!child)
-		serve(ends[1], dir);
-	err = child < 0 ? -errno : 0;
-	close(ends[1]);
-	if (err)
-		close(ends[0]);
-	else
-		channel = ends[0];
-	return err;
+	snprintf(path, sizeof(path), "%s/%s", here, dir);
+	channel = kt_helper_add("kbrokerd-opener", KT_CAP(DAC_OVERRIDE), serve, path);
+	return channel < 0 ? channel : 0;
 }
 
-static int ask(char create)
+/* Return: the length of the next message, or -1. @file gets its descriptor, or -1. */
+static ssize_t receive(struct query *query, int *file)
 {
-	int err, file;
-	struct iovec data = { &err, sizeof(err) };
+	struct iovec data = { query, sizeof(*query) };
 	union rights rights;
 	struct msghdr msg = {
 		.msg_iov = &data, .msg_iovlen = 1, .msg_control = &rights, .msg_controllen = sizeof(rights),
 	};
+	ssize_t len = TEMP_FAILURE_RETRY(recvmsg(channel, &msg, MSG_CMSG_CLOEXEC));
 
-	if (TEMP_FAILURE_RETRY(send(channel, &create, 1, MSG_NOSIGNAL)) != 1 ||
-	    TEMP_FAILURE_RETRY(recvmsg(channel, &msg, MSG_CMSG_CLOEXEC)) != sizeof(err))
-		return -EPIPE;
-	if (err || !CMSG_FIRSTHDR(&msg))
-		return -(err ?: EMFILE);
-	memcpy(&file, CMSG_DATA(&rights.head), sizeof(file));
-	return file;
+	*file = -1;
+	if (len > 0 && CMSG_FIRSTHDR(&msg))
+		memcpy(file, CMSG_DATA(&rights.head), sizeof(*file));
+	return len;
+}
+
+/* Wait for the response to the last request, so that no open file stays behind in the socket. */
+static int ask(bool create)
+{
+	struct query query = { .create = create }, response;
+	ssize_t len = KT_HELPER_ANEW;
+	static unsigned int serial;
+	int file;
+
+	while (len > 0) {
+		if (len == KT_HELPER_ANEW) {
+			query.serial = ++serial;
+			len = TEMP_FAILURE_RETRY(send(channel, &query, sizeof(query),
+						      MSG_NOSIGNAL));
+			if (len < 0)
+				break;
+		}
+		len = receive(&response, &file);
+		if (len == sizeof(response) && response.serial == query.serial)
+			return file >= 0 ? file : -(response.err ?: EMFILE);
+		if (file >= 0)
+			close(file);
+	}
+	return -EPIPE;
 }
 
 int kbd_opener_open(const char *dir, bool create)

@@ -13,16 +13,16 @@
 #define KBD_PROMISE_LOG_FILE	".kbrokerd"
 
 /**
- * kbd_opener_start() - start the helper process, which exits when this process does
+ * kbd_opener_add() - define the helper process, which kt_helpers_start() starts
  * @dir: the directory of the broker's logs
  *
  * Return: 0 or a negative errno.
  */
-int kbd_opener_start(const char *dir);
+int kbd_opener_add(const char *dir);
 
 /**
  * kbd_opener_open() - open the file for reading and writing; any thread may call this
- * @dir: the file's directory; used only if kbd_opener_start() was not called
+ * @dir: the file's directory; used only if kbd_opener_add() was not called
  * @create: create it if the directory is a broker's or a daemon's
  *
  * Return: a descriptor or a negative errno.
