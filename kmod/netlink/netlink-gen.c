@@ -429,7 +429,11 @@ static const struct nla_policy kbroker_backlog_get_nl_policy[KBROKER_A_JOB_PARTI
 	[KBROKER_A_JOB_PARTITION] = NLA_POLICY_MAX(NLA_BE32, KBROKER_PARTITION_MAX),
 };
 
-const struct genl_ops kbroker_nl_ops[62] = {
+static const struct nla_policy kbroker_daemon_new_nl_policy[KBROKER_A_DAEMON_GROUP + 1] = {
+	[KBROKER_A_DAEMON_GROUP] = { .type = NLA_NUL_STRING, .len = 15, },
+};
+
+const struct genl_ops kbroker_nl_ops[63] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -910,5 +914,12 @@ const struct genl_ops kbroker_nl_ops[62] = {
 		.done = kbroker_nl_dump_done,
 		.policy = kbroker_backlog_get_nl_policy,
 		.maxattr = KBROKER_A_JOB_PARTITION,
+	},
+	{
+		.cmd = KBROKER_CMD_DAEMON_NEW,
+		.doit = kbroker_nl_daemon_new_doit,
+		.policy = kbroker_daemon_new_nl_policy,
+		.maxattr = KBROKER_A_DAEMON_GROUP,
+		.flags = GENL_ADMIN_PERM,
 	},
 };

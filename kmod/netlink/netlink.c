@@ -407,8 +407,10 @@ int __init kbr_netlink_init(void)
 
 	if (err)
 		return err;
+	netlink_register_notifier(&kbr_nl_members_notifier);
 	err = genl_register_family(&kbr_nl_family);
 	if (err) {
+		kbr_nl_members_exit();
 		kbr_nl_deferred_exit();
 		return err;
 	}
@@ -422,5 +424,6 @@ void kbr_netlink_exit(void)
 	kbr_event_set_presence(NULL);
 	kbr_event_set_listener(NULL);
 	genl_unregister_family(&kbr_nl_family);
+	kbr_nl_members_exit();
 	kbr_nl_deferred_exit();
 }

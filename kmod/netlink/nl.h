@@ -267,6 +267,8 @@ void kbr_nl_view_free(struct kbr_nl_view *view);
 void kbr_nl_event(const struct kbr_event *event);
 
 /* nl_members.c */
+extern struct notifier_block kbr_nl_members_notifier;
+void kbr_nl_members_exit(void);
 void kbr_nl_members_send(struct net *net, struct sk_buff *skb, unsigned int group);
 bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon);
 

@@ -10,6 +10,47 @@
 
 #include "netlink/nl.h"
 
+static const u8 kbr_nl_daemon_groups[] = {
+	[KBR_DAEMON_CONTROLLER] = KBROKER_NLGRP_DAEMON,
+	[KBR_DAEMON_LINKS] = KBROKER_NLGRP_LINKS,
+	[KBR_DAEMON_TLS] = KBROKER_NLGRP_TLS,
+};
+
+/* The group of each open socket that has sent daemon-new, by KBR_NL_SOCKET_KEY() */
+static DEFINE_XARRAY(kbr_nl_daemons);
+#define KBR_NL_SOCKET_KEY(net, portid)	((unsigned long)(net)->ns.inum << 32 | (portid))
+
+/** kbroker_nl_daemon_new_doit() - note that the sender's socket is a daemon's */
+int kbroker_nl_daemon_new_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	unsigned long key = KBR_NL_SOCKET_KEY(genl_info_net(info), info->snd_portid), group, i;
+	const struct nlattr *name = info->attrs[KBROKER_A_DAEMON_GROUP];
+
+	for (i = 0; i < ARRAY_SIZE(kbr_nl_daemon_groups); i++) {
+		group = kbr_nl_daemon_groups[i];
+		if (!nla_strcmp(name, kbr_nl_family.mcgrps[group].name))
+			return xa_insert(&kbr_nl_daemons, key, xa_mk_value(group), GFP_KERNEL);
+	}
+	return kbr_nl_refuse(info->extack, name, -EINVAL, "the group must be daemon, tls or links");
+}
+
+static int kbr_nl_member_closed(struct notifier_block *block, unsigned long event, void *arg)
+{
+	const struct netlink_notify *closed = arg;
+
+	if (event == NETLINK_URELEASE && closed->protocol == NETLINK_GENERIC)
+		xa_erase(&kbr_nl_daemons, KBR_NL_SOCKET_KEY(closed->net, closed->portid));
+	return NOTIFY_DONE;
+}
+
+struct notifier_block kbr_nl_members_notifier = { .notifier_call = kbr_nl_member_closed };
+
+void kbr_nl_members_exit(void)
+{
+	netlink_unregister_notifier(&kbr_nl_members_notifier);
+	xa_destroy(&kbr_nl_daemons);
+}
+
 /* Is the core's capability check sufficient? It is if the initial user namespace owns @net. */
 static bool kbr_nl_members_are_checked(const struct net *net)
 {
@@ -60,15 +101,22 @@ static int kbr_nl_member_note(struct sock *sk, struct sk_buff *skb, void *arg)
 	return 1;
 }
 
-/* Does @group have a privileged member? Also true if that cannot be determined. */
+/* Does @group have a privileged member? A kernel without a filter knows only the declared ones. */
 static bool kbr_nl_members_have_privileged(struct net *net, unsigned int group)
 {
 	struct kbr_nl_search search = { .net = net };
-	struct sk_buff *skb = alloc_skb(0, GFP_KERNEL);
+	struct sk_buff *skb;
+	unsigned long key;
+	void *entry;
 
-	return !skb ||
-	       kbr_compat_multicast_filtered(&kbr_nl_family, net, skb, group, kbr_nl_member_note,
-					     &search) == -EOPNOTSUPP || search.found;
+	xa_for_each(&kbr_nl_daemons, key, entry)
+		if (upper_32_bits(key) == net->ns.inum && xa_to_value(entry) == group)
+			return true;
+	skb = alloc_skb(0, GFP_KERNEL);
+	if (skb)
+		kbr_compat_multicast_filtered(&kbr_nl_family, net, skb, group, kbr_nl_member_note,
+					      &search);
+	return search.found;
 }
 
 /**
@@ -83,12 +131,8 @@ static bool kbr_nl_members_have_privileged(struct net *net, unsigned int group)
  */
 bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon)
 {
-	static const u8 groups[] = {
-		[KBR_DAEMON_CONTROLLER] = KBROKER_NLGRP_DAEMON,
-		[KBR_DAEMON_LINKS] = KBROKER_NLGRP_LINKS,
-		[KBR_DAEMON_TLS] = KBROKER_NLGRP_TLS,
-	};
+	u8 group = kbr_nl_daemon_groups[daemon];
 
-	return genl_set_err(&kbr_nl_family, net, 0, groups[daemon], -ENOBUFS) > 0 &&
-	       (kbr_nl_members_are_checked(net) || kbr_nl_members_have_privileged(net, groups[daemon]));
+	return genl_set_err(&kbr_nl_family, net, 0, group, -ENOBUFS) > 0 &&
+	       (kbr_nl_members_are_checked(net) || kbr_nl_members_have_privileged(net, group));
 }

@@ -345,8 +345,16 @@ void kb_nl_ignore(struct kb_nl *nl, uint8_t cmd)
 
 int kb_nl_be_present(struct kb_nl *nl, const char *group)
 {
+	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_DAEMON_NEW, 0);
 	const int on = 1;
+	int err;
 
+	nla_put_string(msg, KBROKER_A_DAEMON_GROUP, group);
+	err = kb_nl_exchange(nl, msg, NULL, NULL);
+	nlmsg_free(msg);
+	/* Modules before 0.5.0 lack the command. */
+	if (err && err != -EOPNOTSUPP)
+		return err;
 	if (setsockopt(kb_nl_fd(nl), SOL_NETLINK, NETLINK_NO_ENOBUFS, &on, sizeof(on)))
 		return -errno;
 	return kb_nl_subscribe(nl, group);

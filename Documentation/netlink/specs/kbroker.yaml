@@ -3889,6 +3889,16 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: The operation that a request has started.
+  -
+    name: daemon
+    doc: A running daemon.
+    attributes:
+      -
+        name: group
+        type: string
+        doc: The daemon's multicast group, which is daemon, tls or links.
+        checks:
+          max-len: 15
 
 operations:
   list:
@@ -5256,6 +5266,17 @@ operations:
           attributes: [ broker, group, topic, partition ]
         reply:
           attributes: [ offset, count, deliveries, state, due-ms ]
+    -
+      name: daemon-new
+      doc: |
+        Declare that this socket, which also joins the group, belongs to a daemon
+        until it is closed. Before Linux 6.8 that is needed in the network namespace
+        of a container, whose root can join the group too.
+      attribute-set: daemon
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ group ]
 
 mcast-groups:
   list:

@@ -97,7 +97,7 @@ WHOLE = {
     "mapping-set": {"principal": "User:nobody", "uid": 1, "gid": 1}, "mapping-del": {"principal": "User:nobody"},
     "group-config-get": {"group": "workers"}, "group-config-set": {"group": "workers", "config": {"name": "share.isolation.level"}},
     "backlog-get": {"group": "workers", "topic": "two", "partition": 0},
-    "quota-set": {"user": "x", "producer-byte-rate": 1},
+    "quota-set": {"user": "x", "producer-byte-rate": 1}, "daemon-new": {"group": "tls"},
     "acl-set": {"resource": 2, "name": "two", "principal": "User:nobody", "operation": 3}, "acl-del": {"principal": "User:nobody"},
     "user-set": {"name": "nobody", "credential": {"mechanism": 1, "iterations": 4096, "salt": b"salt", "stored-key": bytes(32), "server-key": bytes(32)}},
 }
@@ -113,7 +113,7 @@ REQUIRED = {
     "mapping-set": ("principal", "uid", "gid"), "mapping-del": ("principal",),
     "group-config-get": ("group",), "group-config-set": ("group", "config"),
     "topic-undel": ("name",), "user-set": ("name", "credential"), "user-del": ("name",),
-    "acl-set": ("resource", "name", "principal", "operation"),
+    "acl-set": ("resource", "name", "principal", "operation"), "daemon-new": ("group",),
 }
 # a value that passes the checks of any attribute of that type
 SOME = {"string": "x", "u8": 1, "u16": 1, "u32": 1, "s32": 1, "u64": 1, "s64": 1, "flag": b"", "binary": bytes(16)}
