@@ -8,6 +8,10 @@
 #include "auth/mapping.h"
 #include "auth/user.h"
 #include "broker/cluster.h"
+#include "control/config_set.h"
+
+/* Dead letters can be jobs again. A longer chain of such topics counts as a loop. */
+#define KBR_DEAD_SOURCES_MAX	16
 
 struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 {
@@ -115,6 +119,32 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 
 /* ---- topics ---- */
 
+/*
+ * If @what reads dead letters from @topic, @check that @who may read their jobs, too.
+ * Return: 0; an error of @check; -ENOENT if the jobs' topic does not exist.
+ */
+static int kbr_access_check_jobs(const void *who, const struct kbr_topic *topic, unsigned int what,
+				 int (*check)(const void *, const struct kbr_topic *, unsigned int))
+{
+	struct kbr_broker *broker = topic->broker;
+	char name[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_topic *jobs = NULL;
+	int err = 0, depth = 0;
+
+	while (!err && (what & KBR_MAY_CONSUME) && READ_ONCE(topic->config.dead_source)) {
+		down_read(&broker->topics_sem);
+		strscpy(name, kbr_config_set_get(&topic->config_set, KBR_DEAD_SOURCE) ?: "",
+			sizeof(name));
+		up_read(&broker->topics_sem);
+		kbr_topic_put(jobs);
+		jobs = depth++ < KBR_DEAD_SOURCES_MAX ? kbr_topic_lookup(broker, name) : NULL;
+		err = jobs ? check(who, jobs, KBR_MAY_CONSUME) : -ENOENT;
+		topic = jobs;
+	}
+	kbr_topic_put(jobs);
+	return err;
+}
+
 /* @what is a single KBR_MAY_* bit. */
 static bool kbr_client_asks_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 				  unsigned int what)
@@ -134,9 +164,10 @@ static int kbr_client_check_mode(const struct kbr_client *client, const struct k
 	return err;
 }
 
-int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
-			 unsigned int what)
+static int kbr_client_check(const void *who, const struct kbr_topic *topic, unsigned int what)
 {
+	const struct kbr_client *client = who;
+
 	/* Another broker of the cluster forwards requests for its device users, and has checked their rights. */
 	if (client->trusted && (!topic->internal || !(what & KBR_MAY_PRODUCE)))
 		return 0;
@@ -145,6 +176,17 @@ int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic
 	if (topic->internal && (what & KBR_MAY_PRODUCE))
 		return -EROFS;
 	return kbr_client_asks_topic(client, topic, what) ? 0 : -EACCES;
+}
+
+int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
+			 unsigned int what)
+{
+	int err = kbr_client_check(client, topic, what) ?:
+		  kbr_access_check_jobs(client, topic, what, kbr_client_check);
+
+	if (err == -ENOENT)
+		return kbr_client_may_admin(client, KBR_ACL_ALTER) ? 0 : -EACCES;
+	return err;
 }
 
 bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *name,
@@ -291,19 +333,28 @@ static int kbr_process_wait_acls(const struct kbr_topic *topic)
 	return 0;
 }
 
-int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what)
+static int kbr_process_check(const void *cred, const struct kbr_topic *topic, unsigned int what)
 {
 	const struct kbr_str name = { .at = topic->name, .len = strlen(topic->name) };
+
+	if (((what & KBR_MAY_CONSUME) &&
+	     kbr_process_is_denied(cred, topic->broker, KBR_ACL_READ, KBR_ACL_TOPIC, &name)) ||
+	    ((what & KBR_MAY_PRODUCE) &&
+	     kbr_process_is_denied(cred, topic->broker, KBR_ACL_WRITE, KBR_ACL_TOPIC, &name)))
+		return -EACCES;
+	return kbr_access_check(topic, cred, what);
+}
+
+int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what)
+{
 	int err = kbr_access_check(topic, cred, what);
 
 	if (!err && !kbr_access_is_root(cred)) {
 		err = kbr_process_wait_acls(topic);
 		if (err)
 			return err;
-		if (((what & KBR_MAY_CONSUME) &&
-		     kbr_process_is_denied(cred, topic->broker, KBR_ACL_READ, KBR_ACL_TOPIC, &name)) ||
-		    ((what & KBR_MAY_PRODUCE) &&
-		     kbr_process_is_denied(cred, topic->broker, KBR_ACL_WRITE, KBR_ACL_TOPIC, &name)))
+		if (kbr_process_check(cred, topic, what) ||
+		    kbr_access_check_jobs(cred, topic, what, kbr_process_check))
 			err = -EACCES;
 	}
 	if (err)

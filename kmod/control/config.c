@@ -251,6 +251,15 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "unclean.leader.election.enable", "unclean.leader.election.enable", KBR_CONFIG_BOOL,
 	  TOPIC(unclean_election) },
 	/*
+	 * The topic whose failed jobs this one holds. A reader needs the right to read both, and
+	 * only administrators can read while that topic does not exist. The broker sets it for the
+	 * dead-letter topics that it creates. A cluster needs level 8. A topic lists it only while
+	 * it is set.
+	 * Kafka: has no such config.
+	 */
+	{ "dead.letter.source", NULL, KBR_CONFIG_LABEL, TOPIC(dead_source), .local = true,
+	  .level = KBR_DEAD_SOURCE_LEVEL },
+	/*
 	 * Makes the topic a mirror, which refuses producers and takes records at the offsets that they
 	 * have elsewhere. ``kbroker mirror`` and ``kbroker restore`` set it to a name of their own, and
 	 * delete it when they make the topic writable. A topic lists it only while it is set.

@@ -17,6 +17,9 @@
 
 /* The config that names the groups for which a topic's retention waits */
 #define KBR_HOLD_GROUPS		"retention.hold.groups"
+/* The config that names the topic whose rights also guard a dead-letter topic, and its level */
+#define KBR_DEAD_SOURCE		"dead.letter.source"
+#define KBR_DEAD_SOURCE_LEVEL	8
 
 /* Maximum number of partition:broker pairs in a list of throttled replicas */
 #define KBR_THROTTLED_MAX	16
@@ -76,6 +79,7 @@ struct kbr_unused_config {
  * @follower_throttled: follower.replication.throttled.replicas
  * @unclean_election: unclean.leader.election.enable: for the cluster's controller
  * @mirror: mirror.source is not empty
+ * @dead_source: dead.letter.source is not empty
  * @unused: the configs that have no effect
  */
 struct kbr_topic_config {
@@ -89,6 +93,7 @@ struct kbr_topic_config {
 	struct kbr_throttled follower_throttled;
 	bool unclean_election;
 	bool mirror;
+	bool dead_source;
 	struct kbr_unused_config unused;
 };
 

@@ -1008,7 +1008,7 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 		rcu_assign_pointer(topic->partitions, grown);
 	}
 	up_write(&broker->topics_sem);
-	if (kbr_owner_given(owner))
+	if (kbr_owner_given(owner) || config->dead_source)
 		kbr_acls_ask_again(broker);
 	if (grown) {
 		kvfree_rcu(old, rcu);

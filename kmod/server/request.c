@@ -48,7 +48,8 @@ static noinline int kbr_request_decide_topic(const struct kbr_request *req, cons
 	u64 key = kbr_permit_key(topic);
 	unsigned int slot = key % KBR_PERMITS;
 
-	if (err)
+	/* The generation does not cover the deletion of the topic of a dead letter's job. */
+	if (err || READ_ONCE(topic->config.dead_source))
 		return err;
 	if (permits->cred != req->conn->cred || permits->generation != generation) {
 		kbr_conn_drop_permits(req->conn);

@@ -9,6 +9,7 @@
 #include <linux/kbroker.h>
 #include <linux/slab.h>
 
+#include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "codec/dead_letter.h"
@@ -78,7 +79,7 @@ struct kbr_dead_letters {
 
 /*
  * Return the most permissive file mode for @source's dead letter topic. With ACLs enabled the mode is owner-only,
- * because an ACL that denies access to @source does not cover the dead letter topic.
+ * because an ACL that denies access to @source covers only a topic with dead.letter.source.
  */
 static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
 {
@@ -117,6 +118,8 @@ static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part
 		params.assignment = nodes;
 		params.assignment_len = (1 + i) * sizeof(*nodes);
 	}
+	if (!sp->part->replicas || kbr_cluster_level(source->broker) >= KBR_DEAD_SOURCE_LEVEL)
+		err = kbr_config_set_put(&params.configs, KBR_DEAD_SOURCE, source->name);
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
 		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
 	if (!err)

@@ -1471,6 +1471,7 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
 	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
+	expect_eq(kbd_config_level("dead.letter.source", "jobs"), 8);
 	expect_eq(kbd_config_level("retention.hold.groups", "g"), 7);
 	expect_eq(kbd_config_level("retention.hold.max.ms", NULL), 7);
 }
