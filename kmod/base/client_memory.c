@@ -26,6 +26,11 @@ void __init kbr_holder_init(void)
 	get_random_bytes(&kbr_holder_key, sizeof(kbr_holder_key));
 }
 
+u64 kbr_client_hash(const void *name, size_t len)
+{
+	return siphash(name, len, &kbr_holder_key);
+}
+
 /* The last byte is added, not hashed: neighbouring addresses and numbers never have the same holder. */
 u16 kbr_holder_of_id(u64 id)
 {

@@ -25,6 +25,8 @@ struct kbr_client_memory {
 
 /** kbr_holder_init() - choose the random key that hashes clients to accounting slots; called once at module load */
 void kbr_holder_init(void);
+/** kbr_client_hash() - a hash of @name for which no client can find a collision; never stored */
+u64 kbr_client_hash(const void *name, size_t len);
 /** kbr_holder_of_user() - return the memory accounting slot of the authenticated user @name, whatever its address */
 u16 kbr_holder_of_user(const char *name);
 /** kbr_holder_of_host() - return the accounting slot of unauthenticated clients at an IPv4 address or in an IPv6 /64 */

@@ -543,6 +543,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		.mirror = p->mirror,
 		.from_zero = p->from_zero,
 		.known_only = p->known_only,
+		.txn_owner = p->txn_owner,
 		.txn_guard = p->txn_guard,
 		.marker = p->marker,
 		.now_ms = p->now_ms ?: kbr_clock_now_ms(),

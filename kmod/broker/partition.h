@@ -156,6 +156,7 @@ struct kbr_produce_txn {
  * @known_only: a producer that the partition does not know must begin with sequence 0; else -ESRCH
  * @mirror: the write copies another topic to a mirror topic: the batches keep their offsets and times (M3 to M5)
  * @txn: the device transaction, for batches that are forwarded to another broker; else NULL
+ * @txn_owner: see kbr_producer_check_txn()
  * @txn_guard: in/out: 0 at first; see kbr_partition_produce()
  * @marker: see kbr_partition_end_txn()
  * @now_ms: time of the append, if the caller has already read the clock; else 0
@@ -183,6 +184,7 @@ struct kbr_produce {
 	bool known_only;
 	bool mirror;
 	const struct kbr_produce_txn *txn;
+	u64 txn_owner;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
 	s64 now_ms;

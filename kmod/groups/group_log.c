@@ -120,6 +120,7 @@ static void kbr_group_batch_join(const struct kbr_group_batch *batch, struct kbr
 	header->producer_epoch = batch->producer->epoch;
 	kbr_batch_encode_header(header, produce->buf);
 	kbr_batch_seal(produce->buf, produce->len);
+	produce->txn_owner = batch->producer->owner;
 	produce->txn_guard = batch->producer->guard;
 }
 

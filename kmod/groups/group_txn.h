@@ -21,11 +21,13 @@ struct list_head;
  * struct kbr_group_producer - the producer in whose transaction offsets are committed
  * @id: producer id
  * @epoch: its epoch
+ * @owner: see kbr_producer_check_txn()
  * @guard: 0 at first; state of the check with the transaction coordinator (see kbr_partition_produce())
  */
 struct kbr_group_producer {
 	s64 id;
 	s16 epoch;
+	u64 owner;
 	u64 guard;
 };
 

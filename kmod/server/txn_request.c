@@ -3,6 +3,7 @@
 #include <linux/mm.h>
 #include <linux/slab.h>
 
+#include "base/client_memory.h"
 #include "server/txn_request.h"
 #include "txn/txn_own.h"
 
@@ -22,6 +23,12 @@ bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id
 
 	return kbr_txns_supported(client.broker) && (!kbr_txn_is_own(id) || client.trusted) &&
 	       kbr_client_may_txn(&client, id, KBR_ACL_WRITE);
+}
+
+u64 kbr_txn_request_owner(const struct kbr_str *id)
+{
+	/* Only brokers may name the ids of device transactions. */
+	return id->len < 0 || kbr_txn_is_own(id) ? 0 : kbr_client_hash(id->at, id->len) | 1;
 }
 
 struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,

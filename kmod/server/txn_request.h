@@ -57,6 +57,8 @@ struct kbr_txn_request {
 void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who);
 /** kbr_txn_request_may() - may this client use transactional id @id? */
 bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id);
+/** kbr_txn_request_owner() - the owner of batches sent with @id, for kbr_producer_check_txn() */
+u64 kbr_txn_request_owner(const struct kbr_str *id);
 /** kbr_txn_request_alloc() - allocate the request's state and store it in @req->priv; NULL without memory */
 struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,
 					      const struct kbr_txn_request_calls *calls);

@@ -620,7 +620,8 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL) {
 			if (append->from_zero)
 				err = kbr_producer_check_first(log->producers, batch);
-			err = err ?: kbr_producer_check_txn(log->producers, batch, &append->txn_guard);
+			err = err ?: kbr_producer_check_txn(log->producers, batch,
+							    append->txn_owner, &append->txn_guard);
 		}
 		if (!err && unlikely(append->known_only) && kbr_producer_check_first(log->producers, batch))
 			err = -ESRCH;

@@ -612,6 +612,7 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
  * @privileged: the broker's reserve pays for this append, so it may use the blocks that the file system keeps for root
  * @follows: for a follower: the log end offset from which the batches continue
+ * @txn_owner: see kbr_producer_check_txn()
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
  * @now_ms: append time
@@ -635,6 +636,7 @@ struct kbr_append {
 	bool syncs;
 	bool privileged;
 	s64 follows;
+	u64 txn_owner;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
 	s64 now_ms;

@@ -67,6 +67,7 @@ struct kbr_producer_batch {
  * @idle: in the table's list, latest append last
  * @id: producer id
  * @txn: its open transaction, or NULL
+ * @owner: the last owner that kbr_producer_check_txn() has verified, 0 none; only in memory
  * @changed: kbr_txn_open.changes at the producer's last append that invalidates guards
  * @noted: kbr_txn_open.changes before the last of its batches and markers
  * @timestamp: timestamp of the producer's last batch, -1 unknown
@@ -80,6 +81,7 @@ struct kbr_producer_batch {
  * @checked_sequence: last sequence after those batches
  * @count: remembered batches
  * @known: appended before; false: only checked so far
+ * @transactional: its last batch was part of a transaction, or a marker
  * @batch: oldest first
  */
 struct kbr_producer {
@@ -87,6 +89,7 @@ struct kbr_producer {
 	struct list_head idle;
 	s64 id;
 	struct kbr_txn_range *txn;
+	u64 owner;
 	u64 changed;
 	u64 noted;
 	s64 timestamp;
@@ -100,6 +103,7 @@ struct kbr_producer {
 	s32 checked_sequence;
 	u8 count;
 	bool known;
+	bool transactional;
 	struct kbr_producer_batch batch[KBR_PRODUCER_BATCHES];
 };
 
@@ -385,12 +389,15 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 		       struct kbr_producer_hit *hit)
 {
 	struct kbr_producer *prod = kbr_producer_get(table, batch->producer_id);
+	bool in_txn = batch->attributes & KBR_BATCH_TRANSACTIONAL;
 	s32 sequence = -1;
 	bool known;
 	s16 epoch;
 
 	if (!prod)
 		return -ENOMEM;
+	if (prod->transactional && !in_txn)
+		return -EUNATCH;
 	if (prod->checked == table->append) {
 		known = true;
 		epoch = prod->checked_epoch;
@@ -398,7 +405,7 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 	} else {
 		if (prod->known && kbr_producer_repeats(prod, batch, hit))
 			return 1;
-		known = prod->known;
+		known = in_txn ? prod->transactional : prod->known;
 		epoch = prod->epoch;
 		if (prod->count)
 			sequence = prod->batch[prod->count - 1].last_sequence;
@@ -410,8 +417,6 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 		    (batch->producer_epoch > epoch ? batch->base_sequence != 0 :
 		     sequence >= 0 && batch->base_sequence != kbr_producer_next_sequence(sequence)))
 			return -EILSEQ;
-		if (prod->txn && !(batch->attributes & KBR_BATCH_TRANSACTIONAL))
-			return -EUNATCH;
 	}
 	prod->checked = table->append;
 	prod->checked_epoch = batch->producer_epoch;
@@ -441,26 +446,33 @@ static int kbr_producer_reserve(struct kbr_producer_table *table, struct kbr_pro
 }
 
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
-			   u64 *guard)
+			   u64 owner, u64 *guard)
 {
 	struct kbr_producer *prod = kbr_producer_find(table, batch->producer_id);
+	bool open;
 
 	if (WARN_ON_ONCE(!prod))
 		return -EINVAL;
-	if (prod->txn && prod->epoch == batch->producer_epoch)
+	open = prod->txn && prod->epoch == batch->producer_epoch;
+	if (open && (!owner || owner == prod->owner))
 		return 0;
-	if (!*guard || (prod->known ? prod->changed : table->forgot) >= *guard) {
+	if (!*guard || (prod->transactional ? prod->changed : table->forgot) >= *guard) {
 		*guard = table->open->changes + 1;
 		return -ENOTCONN;
 	}
+	prod->owner = owner;
+	if (open)
+		return 0;
 	return prod->txn ? -EOWNERDEAD : kbr_producer_reserve(table, prod);
 }
 
 int kbr_producer_check_first(const struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
 	const struct kbr_producer *prod = kbr_producer_find(table, batch->producer_id);
+	bool in_txn = batch->attributes & KBR_BATCH_TRANSACTIONAL;
+	bool begun = prod && prod->count && prod->transactional == in_txn;
 
-	return batch->base_sequence > 0 && (!prod || !prod->count) ? -EILSEQ : 0;
+	return batch->base_sequence > 0 && !begun ? -EILSEQ : 0;
 }
 
 int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr_txn_marker *marker)
@@ -469,7 +481,7 @@ int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr
 
 	if (!prod)
 		return -ENOMEM;
-	if (prod->known && marker->producer_epoch < prod->epoch)
+	if (prod->transactional && marker->producer_epoch < prod->epoch)
 		return -EKEYEXPIRED;
 	if (marker->raised && prod->txn && marker->producer_epoch == prod->epoch)
 		return -EKEYEXPIRED;
@@ -536,11 +548,16 @@ static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 					      const struct kbr_batch *batch)
 {
 	struct kbr_producer *prod = kbr_producer_get(table, batch->producer_id);
+	bool in_txn = batch->attributes & KBR_BATCH_TRANSACTIONAL;
 
 	if (!prod)
 		return NULL;
-	if (!prod->known || prod->epoch != batch->producer_epoch) {
+	/* The leader may have forgotten the id's transactions. A snapshot must say the same. */
+	if (!in_txn)
+		prod->coordinator_epoch = -1;
+	if (!prod->known || prod->epoch != batch->producer_epoch || prod->transactional != in_txn) {
 		prod->known = true;
+		prod->transactional = in_txn;
 		prod->epoch = batch->producer_epoch;
 		prod->count = 0;
 	}
@@ -706,6 +723,7 @@ static int kbr_producer_decode_one(struct kbr_producer_table *table,
 	prod->known = true;
 	prod->epoch = be16_to_cpu(e->epoch);
 	prod->coordinator_epoch = be32_to_cpu(e->coordinator_epoch);
+	prod->transactional = txn_first >= 0 || prod->coordinator_epoch >= 0;
 	prod->timestamp = be64_to_cpu(e->timestamp);
 	prod->changed = table->open->changes;
 	if (last_offset >= 0 && sequence >= 0) {

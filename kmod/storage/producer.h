@@ -4,6 +4,10 @@
  * repeated batch is recognised and a gap is refused, its open transaction, and
  * Kafka's snapshot file with them.
  *
+ * Any writer can put any id on a batch, and only transactions are verified with a coordinator. So
+ * an id that has had a transaction takes no other batches, and transactional batches and markers
+ * ignore the epoch and the sequence that other batches have left.
+ *
  * All functions need the log's append lock.
  */
 #ifndef _KBR_STORAGE_PRODUCER_H
@@ -52,7 +56,7 @@ void kbr_producer_begin(struct kbr_producer_table *table);
  * been appended. Memory that kbr_producer_update() needs is taken here.
  *
  * Return: 0 append the batch; 1 it is a duplicate; -EILSEQ out of order; -EKEYEXPIRED its epoch is older than
- * the known one; -EUNATCH it is not part of its producer's open transaction; -ENOMEM.
+ * the known one; -EUNATCH its producer is transactional, and it is not; -ENOMEM.
  */
 int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		       struct kbr_producer_hit *hit);
@@ -63,6 +67,8 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 /**
  * kbr_producer_check_txn() - may the transactional @batch open a transaction in this log?
  * @batch: a batch that has passed kbr_producer_check()
+ * @owner: a hash of the transactional id that the client has named; 0 for a broker's own batch.
+ *	An open transaction is verified again unless this owner has been verified for the producer.
  * @guard: 0 at first
  *
  * A delayed batch that arrives after its marker would open a transaction that never ends. The caller must
@@ -74,7 +80,7 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
  * older epoch is still open here, and has to be aborted first; -ENOMEM.
  */
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
-			   u64 *guard);
+			   u64 owner, u64 *guard);
 /**
  * kbr_producer_check_first() - the first batch of an epoch must have sequence 0
  * @batch: a batch that has passed kbr_producer_check(), which accepts any sequence in an unknown epoch

@@ -291,7 +291,8 @@ static void producer_forgotten_guard(struct kunit *test)
 	for (round = 0; round < 4; round++) {
 		kbr_producer_begin(t);
 		KUNIT_ASSERT_EQ(test, kbr_producer_check(t, &batch, &hit), 0);
-		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &batch, &guard), round < 3 ? -ENOTCONN : 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &batch, 0, &guard),
+				round < 3 ? -ENOTCONN : 0);
 		kbr_producer_abort(t);
 		if (round > 1)
 			continue;

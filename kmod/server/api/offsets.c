@@ -270,6 +270,7 @@ static void kbr_txn_commit_read(struct kbr_request *req, struct kbr_txn_commit *
 	txn->who.producer_epoch = kbr_get_s16(&req->body);
 	txn->producer.id = txn->who.producer_id;
 	txn->producer.epoch = txn->who.producer_epoch;
+	txn->producer.owner = kbr_txn_request_owner(&txn->who.id);
 	txn->member = (struct kbr_group_id) {
 		.generation = -1, .member_id.at = "", .instance_id.len = -1,
 	};

@@ -678,6 +678,7 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.nowait = true,
 		.defer_sync = state->acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
+		.txn_owner = kbr_txn_request_owner(&state->transactional_id),
 		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
 		.mirror = req->conn->peer_id >= 0 && kbr_forward_is_mirror(records.at, max(records.len, 0)),
 		/*
