@@ -114,6 +114,8 @@
 #define KBR_USERS_MAX		10000
 /* Quotas and principal-to-Unix-user mappings of a standalone broker; limited because each change rewrites them all */
 #define KBR_ENTRIES_MAX		10000
+/* Maximum number of groups with configs, which leaves entries free for users, ACLs and quotas */
+#define KBR_CONFIGURED_GROUPS_MAX	(KBR_ENTRIES_MAX / 5)
 /* Clients without connections whose use of quotas is remembered */
 #define KBR_QUOTA_IDLE_MAX	10000
 /* ACLs of a broker or a cluster */

@@ -10,9 +10,6 @@
 #include "ops/entry_submit.h"
 #include "ops/group_config_ops.h"
 
-/* Maximum number of groups with configs, which leaves entries free for users, ACLs and quotas */
-#define KBR_CONFIGURED_GROUPS_MAX	(KBR_ENTRIES_MAX / 5)
-
 /**
  * struct kbr_group_config_task - a change of a group's configs
  * @change: the change
