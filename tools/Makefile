@@ -53,6 +53,7 @@ TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c $(TOP
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/state/encode tools/kbrokerd/state/election tools/kbrokerd/state/listeners \
+	   tools/common/bulletin tools/common/expiry \
 	   tools/common/hosts tools/common/replace tools/common/secret tools/common/text kmod/base/base64 kmod/base/error)
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
@@ -76,12 +77,14 @@ DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c)) \
+	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,bulletin expiry trust) \
 	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls oom sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
-# kbroker-mirror is the command with librdkafka
+# kbroker-mirror is the command with librdkafka and GnuTLS
 MIRROR_OBJ := $(patsubst $(TOP)/tools/kbroker-mirror/%.c,$(BUILD)/mirror-obj/%.o,$(wildcard $(TOP)/tools/kbroker-mirror/*.c))
-MIRROR	:= $(if $(shell $(PKG_CONFIG) --atleast-version=2.0 rdkafka && echo yes),$(BUILD)/kbroker-mirror)
+MIRROR_OBJ += $(BUILD)/daemon/tools/common/trust.o
+MIRROR	:= $(shell $(PKG_CONFIG) --exists 'rdkafka >= 2.0' gnutls && echo $(BUILD)/kbroker-mirror)
 
 # kbroker-serve is the command with libslirp. tools/build/serve builds it with all that it needs.
 serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o, \
@@ -129,7 +132,7 @@ $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 
 $(BUILD)/kbroker-mirror: $(MIRROR_OBJ) $(filter-out %/mirror/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) $(shell $(PKG_CONFIG) --libs rdkafka)
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) $(shell $(PKG_CONFIG) --libs rdkafka gnutls)
 
 $(BUILD)/mirror-obj/%.o: $(TOP)/tools/kbroker-mirror/%.c | packages
 	@mkdir -p $(dir $@)

@@ -15,8 +15,6 @@
 
 /* Size limit of a file, in bytes */
 #define FILE_MAX	(1 << 20)
-/* Limit of certificates in a chain; GnuTLS sorts no more than this. */
-#define CHAIN_MAX	16
 
 static const char crl_head[] = "-----BEGIN X509 CRL-----";
 
@@ -95,12 +93,11 @@ static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *
 static int check_time(const char *path, time_t from, time_t until, char *why)
 {
 	time_t now = time(NULL), at = now < from ? from : until;
-	char text[32];
-	struct tm tm;
+	char text[KT_DATE_SIZE];
 
 	if (now >= from && now <= until)
 		return 0;
-	strftime(text, sizeof(text), "%Y-%m-%d %H:%M UTC", gmtime_r(&at, &tm));
+	kt_date(at, text);
 	return refuse(why, now < from ? "the certificate in %s is not valid before %s: check this machine's clock" :
 		      "the certificate in %s expired on %s", path, text);
 }
@@ -196,12 +193,12 @@ static void put_own_first(struct pair *pair)
 
 static int use_pair(struct kt_creds *creds, const struct kt_files *files, struct pair *pair, char *why)
 {
+	unsigned int count = pair->count < KT_CHAIN_MAX ? pair->count : KT_CHAIN_MAX;
 	int err;
 
 	put_own_first(pair);
 	creds->valid_until = gnutls_x509_crt_get_expiration_time(pair->chain[0]);
-	err = gnutls_certificate_set_x509_key(creds->gnutls, pair->chain,
-					      (int)(pair->count < CHAIN_MAX ? pair->count : CHAIN_MAX), pair->key);
+	err = gnutls_certificate_set_x509_key(creds->gnutls, pair->chain, (int)count, pair->key);
 	if (err == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
 		return refuse(why, "the private key in %s does not belong to the certificate in %s", files->key,
 			      files->certificate);
@@ -227,8 +224,24 @@ static int load_authorities(struct kt_creds *creds, const struct kt_files *files
 	else if (strstr((const char *)data.data, crl_head) &&
 		 gnutls_certificate_set_x509_crl_mem(creds->gnutls, &data, GNUTLS_X509_FMT_PEM) <= 0)
 		err = refuse(why, "the revocation list in %s is malformed%s", files->client_ca, "");
+	if (!err)
+		kt_trust_add_pem(&creds->trust, &data, files->client_ca);
 	forget(&data);
 	return err;
+}
+
+static int use_files(struct kt_creds *creds, const struct kt_files *files, struct pair *pair,
+		     char *why)
+{
+	const struct kt_expiry *first;
+
+	if (use_pair(creds, files, pair, why) || load_authorities(creds, files, why))
+		return -1;
+	kt_trust_set_own(&creds->trust, pair->chain, pair->count, files->certificate);
+	first = kt_expiries_first(&creds->trust.own, "");
+	if (first)
+		creds->valid_until = first->until;
+	return 0;
 }
 
 static int load(struct kt_creds *creds, const struct kt_files *files, char *why)
@@ -243,11 +256,11 @@ static int load(struct kt_creds *creds, const struct kt_files *files, char *why)
 	      import_chain(&pair, files->certificate, &certificate, why) ?:
 	      read_file(files->key, true, &key, why) ?:
 	      import_key(&pair, files->key, &key, why) ?:
-	      use_pair(creds, files, &pair, why);
+	      use_files(creds, files, &pair, why);
 	free_pair(&pair);
 	forget(&certificate);
 	forget(&key);
-	return err < 0 ? -1 : load_authorities(creds, files, why);
+	return err;
 }
 
 struct kt_creds *kt_creds_load(const struct kt_files *files, char why[KT_WHY_SIZE])
@@ -283,7 +296,7 @@ struct kt_creds *kt_creds_make(const gnutls_datum_t *own, const gnutls_datum_t *
 		err = refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
 	else
 		err = import_chain(&pair, files->certificate, own, why) ?: import_key(&pair, files->key, own, why) ?:
-		      use_pair(creds, files, &pair, why) ?: load_authorities(creds, files, why);
+		      use_files(creds, files, &pair, why);
 	free_pair(&pair);
 	if (!err)
 		return creds;
@@ -303,5 +316,6 @@ void kt_creds_put(struct kt_creds *creds)
 		return;
 	if (creds->gnutls)
 		gnutls_certificate_free_credentials(creds->gnutls);
+	kt_trust_free(&creds->trust);
 	free(creds);
 }

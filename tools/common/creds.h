@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "trust.h"
 #include "why.h"
 
 /**
@@ -38,13 +39,15 @@ struct kt_stamp {
  * struct kt_creds - loaded TLS credentials
  * @refs: reference count
  * @gnutls: the credentials for GnuTLS sessions
- * @valid_until: when the certificate expires
+ * @valid_until: when the certificate expires, or an authority above it
+ * @trust: all that expires
  * @stamps: stamps of the files, taken before they were read
  */
 struct kt_creds {
 	unsigned int refs;
 	gnutls_certificate_credentials_t gnutls;
 	time_t valid_until;
+	struct kt_trust trust;
 	struct kt_stamp stamps[3];
 };
 

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "certs.h"
 #include "kbroker.h"
 #include "mirror.h"
 #include "text.h"
@@ -246,6 +247,7 @@ static int put_pkcs12_cas(struct settings *set, const char *path, const char *da
 	char why[512];
 	int ret = KB_OK;
 
+	kb_certs_note_store(path, value_of(set, "ssl.truststore.password") ?: "");
 	/* librdkafka opens every store with the password of the key. */
 	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.truststore.password") ?: "");
 	if (rd_kafka_conf_set_ssl_cert(set->conf, RD_KAFKA_CERT_CA, RD_KAFKA_CERT_ENC_PKCS12, data, size, why,

@@ -14,6 +14,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "certs.h"
 #include "follow.h"
 #include "kbroker.h"
 #include "local.h"
@@ -235,6 +236,7 @@ static size_t publish(struct run *run)
 		for (p = 0; p < topic->count; p++)
 			status.parts[status.parts_count++] = part_status(topic->parts[p]);
 	}
+	kb_certs_publish(run->publisher, follow->mirror->name);
 	kb_mirror_status_publish(run->publisher, &status);
 	free(status.parts);
 	return status.parts_count;
@@ -381,7 +383,7 @@ static int become_mirror(struct run *run)
 			       "the mirror %s is already running", mirror->name);
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL,
-			       "cannot write to " KB_MIRROR_RUN_DIR ": %s", strerror(-err));
+			       "cannot write to " KT_MIRROR_RUN_DIR ": %s", strerror(-err));
 	path = kb_mirror_state_path(mirror->name, "conf");
 	ret = kb_mirror_save(mirror, path);
 	free(path);

@@ -10,6 +10,7 @@
 
 #include <kbroker/partitioner.h>
 
+#include "certs.h"
 #include "device.h"
 #include "forward.h"
 #include "hold.h"
@@ -76,6 +77,7 @@ static int publish(const struct kb_forward *fwd, struct kb_mirror_publisher *pub
 	kb_forward_each_topic(topic, fwd)
 		for (i = 0; i < topic->count && !topic->gone; i++)
 			status.parts[status.parts_count++] = part_status(topic->parts[i]);
+	kb_certs_publish(publisher, fwd->mirror->name);
 	err = kb_mirror_status_publish(publisher, &status);
 	free(status.parts);
 	return err;
@@ -114,7 +116,7 @@ static void watch(struct kb_forward *fwd, struct kb_mirror_publisher *publisher)
 		err = publish(fwd, publisher);
 		if (err && err != before)
 			kb_warn("cannot publish the status of mirror %s in %s: %s", fwd->mirror->name,
-				KB_MIRROR_RUN_DIR, strerror(-err));
+				KT_MIRROR_RUN_DIR, strerror(-err));
 		before = err;
 		if (!fwd->saved_ms || kb_mono_ms() - fwd->saved_ms >= SAVE_MS)
 			kb_forward_save_hints(fwd);
@@ -159,7 +161,7 @@ static int claim(const struct kb_mirror *mirror, struct kb_mirror_publisher **pu
 		return kb_fail(err, "'kbroker mirror list' shows it", "mirror %s runs already", mirror->name);
 	if (err)
 		return kb_fail(err, err == -EACCES ? "run this as root" : NULL,
-			       "cannot write to " KB_MIRROR_RUN_DIR ": %s", strerror(-err));
+			       "cannot write to " KT_MIRROR_RUN_DIR ": %s", strerror(-err));
 	return KB_OK;
 }
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "certs.h"
 #include "forward.h"
 #include "text.h"
 #include "topic_ids.h"
@@ -216,6 +217,7 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 	rd_kafka_conf_interceptor_add_on_new(conf, "session", on_new, session);
 	rd_kafka_conf_set_error_cb(conf, on_error);
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+	kb_certs_note(conf);
 	session->producer = kb_client_new(RD_KAFKA_PRODUCER, conf);
 	return session->producer ? KB_OK : KB_REFUSED;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "certs.h"
 #include "device.h"
 #include "identity.h"
 #include "kbroker.h"
@@ -70,6 +71,7 @@ struct kb_source *kb_source_new(const struct kb_mirror *mirror, unsigned int fla
 	kb_traffic_watch(conf, &source->bytes);
 	rd_kafka_conf_set_opaque(conf, source);
 	rd_kafka_conf_set_error_cb(conf, take_error);
+	kb_certs_note(conf);
 	source->client = kb_client_new(RD_KAFKA_CONSUMER, conf);
 	if (source->client)
 		return source;

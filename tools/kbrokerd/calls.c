@@ -7,10 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "certs.h"
 #include "checkup.h"
 #include "daemon.h"
 #include "kbrokerd/state/goals.h"
 #include "outcast.h"
+#include "publish.h"
 #include "reach.h"
 
 /* Limits of accepted connections, and of their pending requests in total */
@@ -134,6 +136,8 @@ void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t
 		daemon->news = true;
 		return;
 	}
+	if (call->kind == KBD_HEALTH && !call->passed)
+		kbd_publish_health(daemon, data, len);
 	kbd_copy(&buf, data, len);
 	if (daemon->leads && call->kind == KBD_STATUS)
 		kbd_members_put(daemon, &buf);
@@ -278,7 +282,7 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and TLS with node %d fails: %.110s", daemon->above_id,
+			 "this node finds no controller, and TLS with node %d fails: %s", daemon->above_id,
 			 peer->why);
 	else
 		return;
@@ -288,8 +292,12 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 
 static void refuse_without_controller(struct kbd_daemon *daemon, u64 id)
 {
+	char text[256];
+
 	if (daemon->trouble)
 		kbd_calls_refuse(daemon, id, ENOTCONN, daemon->trouble);
+	else if (kbd_certs_cut_off(daemon->certs, text))
+		kbd_calls_refuse(daemon, id, ENOTCONN, text);
 	else if (*daemon->refusal && uv_now(&daemon->loop) - daemon->refusal_ms < WAIT_MS)
 		kbd_calls_refuse(daemon, id, daemon->refusal_err, daemon->refusal);
 	else

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "certs.h"
 #include "checkup.h"
 #include "daemon.h"
 #include "discovery.h"
@@ -63,6 +64,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 	kbd_controller_facts(daemon->ctl, &facts, uv_now(&daemon->loop));
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
+	kbd_certs_put_all(daemon->certs, &buf);
 	kbd_health_put(&buf, state, &facts);
 	kbd_calls_reply(daemon, checkup->call, buf.data, buf.len);
 	kbd_buf_free(&buf);

@@ -16,6 +16,7 @@
 
 #include "base/base64.h"
 #include "broker_links.h"
+#include "certs.h"
 #include "checkup.h"
 #include "common/helper.h"
 #include "daemon.h"
@@ -26,6 +27,7 @@
 #include "kernel.h"
 #include "outcast.h"
 #include "pid_file.h"
+#include "publish.h"
 #include "reach.h"
 #include "reserve.h"
 #include "unauthenticated.h"
@@ -840,6 +842,7 @@ static void ticked(uv_timer_t *timer)
 		if (stop_without_helper(daemon))
 			return;
 		refresh_tls(daemon);
+		kbd_certs_post(daemon->certs);
 		kbd_pid_file_keep(daemon->conf.dir);
 	}
 	hear_broker(daemon);
@@ -857,6 +860,7 @@ static void ticked(uv_timer_t *timer)
 	kbd_discovery_tick(daemon->discovery);
 	kbd_calls_tick(daemon);
 	kbd_members_tick(daemon);
+	kbd_publish_tick(daemon);
 	if (daemon->leads && !daemon->begun && !daemon->stopping)
 		begin_cluster(daemon);
 	daemon->news = true;
@@ -954,7 +958,11 @@ static int init(struct kbd_daemon *daemon)
 		daemon->signals[i].data = daemon;
 		uv_signal_start(&daemon->signals[i], signalled, signals[i]);
 	}
-	return listen_all(daemon);
+	if (listen_all(daemon))
+		return -EINVAL;
+	daemon->certs = kbd_certs_new(daemon);
+	kbd_publish_init(daemon);
+	return 0;
 }
 
 static bool is_foreign(const char *path)

@@ -20,6 +20,7 @@
 
 struct kbd_broker_links;
 struct kbd_call;
+struct kbd_certs;
 struct kbd_checkup;
 struct kbd_condition;
 struct kbd_unauthenticated;
@@ -76,6 +77,9 @@ struct kbd_report {
  * @kernel: the connection to the kernel
  * @tls: settings and certificate for TLS with other nodes
  * @tls_ms: when @tls was last refreshed
+ * @certs: findings about certificates
+ * @bulletin: descriptor of the published health report (publish.h), or negative
+ * @bulletin_ms: when the next report is due
  * @links: makes encrypted connections for the broker; NULL on a witness
  * @news: the session has something to do
  * @noted: the marker file KBD_JOINED exists
@@ -140,6 +144,9 @@ struct kbd_daemon {
 	struct kbd_kernel_io *kernel;
 	struct kbd_tls tls;
 	u64 tls_ms;
+	struct kbd_certs *certs;
+	int bulletin;
+	u64 bulletin_ms;
 	struct kbd_broker_links *links;
 	bool news;
 	bool noted;

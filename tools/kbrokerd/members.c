@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "certs.h"
 #include "daemon.h"
 #include "discovery.h"
 #include "kbrokerd/raft/voters.h"
@@ -426,6 +427,7 @@ static void report(struct kbd_daemon *daemon)
 		kbd_put_u32(&buf, KBD_A_UNREACHED, unreached);
 	if (kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
 		kbd_condition_put(&buf, own_condition(daemon));
+	kbd_certs_put_own(daemon->certs, &buf);
 	/* While the broker is not running, the module's level is unknown, so report level 1. */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -499,6 +501,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	from->unreached = msg->attr[KBD_A_UNREACHED].data ? (s32)kbd_u32(&msg->attr[KBD_A_UNREACHED]) : KBD_NO_BROKER;
 	kbd_condition_read(from->condition, &msg->attr[KBD_A_CONDITION]);
 	from->at_ms = uv_now(&daemon->loop);
+	kbd_certs_heard(daemon->certs, id, msg);
 	kbd_calls_refuse(daemon, call, 0, NULL);
 }
 

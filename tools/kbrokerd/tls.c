@@ -209,8 +209,7 @@ int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
 {
 	int err = !tls->started || kbd_tls_is_outdated(tls, conf) ? read_conf(tls, conf) : 0;
 	bool started = tls->started;
-	char why[KT_WHY_SIZE], until[32];
-	struct tm tm;
+	char why[KT_WHY_SIZE], until[KT_DATE_SIZE];
 
 	tls->started = true;
 	renew_leftover(tls, conf);
@@ -223,7 +222,7 @@ int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
 		return err;
 	tls->again = get_creds(tls, conf, true, why);
 	if (!tls->again && started) {
-		strftime(until, sizeof(until), "%Y-%m-%d %H:%M UTC", gmtime_r(&tls->creds->valid_until, &tm));
+		kt_date(tls->creds->valid_until, until);
 		kbd_log("new connections use a certificate that is valid until %s", until);
 	} else if (tls->again && strcmp(why, tls->said)) {
 		kbd_log("%s: %s", tls->creds ? "cannot renew the certificate" : "cannot use TLS", why);

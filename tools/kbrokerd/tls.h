@@ -19,7 +19,7 @@
  * @issued: when the cluster's authority last issued a certificate, or 0
  * @again: the last try to get or to save a certificate has failed
  * @started: kbd_tls_refresh() was called before
- * @said: the last logged error, to avoid repeats
+ * @said: why that try has failed, or ""
  */
 struct kbd_tls {
 	struct kbd_tls_conf conf;

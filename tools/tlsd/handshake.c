@@ -150,6 +150,30 @@ static const char *certificate_fault(const struct handshake *hs, gnutls_alert_de
 	return hs->is_long ? "the subject of its certificate is too long" : "its certificate is invalid";
 }
 
+static void log_certificate(const struct handshake *hs, gnutls_alert_description_t *alert)
+{
+	char blame[KT_BLAME_SIZE] = "", why[KT_WHY_SIZE];
+	const char *fault = certificate_fault(hs, alert);
+
+	if (*alert == GNUTLS_A_CERTIFICATE_EXPIRED)
+		kt_trust_blame_peer(&hs->creds->trust, hs->session, blame);
+	snprintf(why, sizeof(why), "its certificate %s", blame);
+	log_refusal(hs, *blame ? why : fault);
+}
+
+/* Whether only dates are wrong with the client's chain. A forged one must not raise an alarm. */
+static bool is_genuine(const struct handshake *hs)
+{
+	unsigned int flags = gnutls_certificate_get_verify_flags(hs->creds->gnutls), status;
+	int err;
+
+	gnutls_certificate_set_verify_flags(hs->creds->gnutls,
+					    flags | GNUTLS_VERIFY_DISABLE_TIME_CHECKS);
+	err = gnutls_certificate_verify_peers2(hs->session, &status);
+	gnutls_certificate_set_verify_flags(hs->creds->gnutls, flags);
+	return !err && !status;
+}
+
 /*
  * Send an alert, and give the client time to read it. Closing a socket with unread input would reset the connection and
  * discard the alert.
@@ -182,7 +206,7 @@ static void fail(struct handshake *hs, int err)
 	case GNUTLS_E_CERTIFICATE_REQUIRED:
 	case GNUTLS_E_NO_CERTIFICATE_FOUND:
 		hs->missing |= err != GNUTLS_E_CERTIFICATE_ERROR;
-		log_refusal(hs, certificate_fault(hs, &alert));
+		log_certificate(hs, &alert);
 		refuse(hs, alert);
 		return;
 	case GNUTLS_E_FATAL_ALERT_RECEIVED:
@@ -253,9 +277,11 @@ static int check_client(gnutls_session_t session)
 		hs->missing = hs->listener->client_auth == KBROKER_CLIENT_AUTH_REQUIRED;
 		return hs->missing;
 	}
-	if (gnutls_certificate_verify_peers(session, &purpose, 1, &hs->status) < 0 || hs->status)
+	if (gnutls_certificate_verify_peers(session, &purpose, 1, &hs->status) < 0)
 		return 1;
-	if (take_subject(hs))
+	if (!hs->status || (hs->status & GNUTLS_CERT_EXPIRED && is_genuine(hs)))
+		kt_trust_note_client(&hs->listener->creds->trust, session);
+	if (hs->status || take_subject(hs))
 		return 1;
 	/* With SASL the principal is the SASL user, so the rules do not apply. */
 	if (hs->listener->rules && !hs->listener->sasl)

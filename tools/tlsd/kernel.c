@@ -261,7 +261,8 @@ void kt_kernel_report(struct kt_listener *listener)
 	if (!is_open)
 		kb_put_text(msg, KBROKER_A_LISTENER_MESSAGE, listener->why);
 	if (listener->creds)
-		kb_put_u64(msg, KBROKER_A_LISTENER_VALID_UNTIL_MS, (uint64_t)listener->creds->valid_until * 1000);
+		kb_put_u64(msg, KBROKER_A_LISTENER_VALID_UNTIL_MS,
+			   (uint64_t)listener->valid_until * 1000);
 	err = kb_nl_exchange(&requests, msg, NULL, NULL);
 	nlmsg_free(msg);
 	listener->told = !err;

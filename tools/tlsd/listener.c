@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/bulletin.h"
 #include "common/ktls.h"
 #include "handshake.h"
 #include "hasher.h"
@@ -118,10 +119,13 @@ static void read_files(struct kt_listener *listener, bool again)
 			kt_log("%s: keeping the present certificate: %s", listener->name, why);
 		strcpy(listener->kept, why);
 	} else if (!creds) {
+		strcpy(listener->kept, why);
 		explain(listener, "%s", why);
 	} else {
 		if (listener->creds && memcmp(listener->creds->stamps, creds->stamps, sizeof(creds->stamps)))
 			kt_log("%s: new connections use the new certificate", listener->name);
+		if (listener->creds)
+			kt_trust_inherit(&creds->trust, &listener->creds->trust);
 		kt_creds_put(listener->creds);
 		listener->creds = creds;
 		listener->kept[0] = '\0';
@@ -183,6 +187,43 @@ void kt_listener_refresh(struct kt_listener *listener, bool force)
 		read_files(listener, !force);
 	if (listener->source.fd < 0 && listener->creds)
 		open_listener(listener);
+}
+
+/* A listener with the node's certificate depends on authorities that only kbrokerd knows. */
+static void add_node_issuers(const struct kt_expiries *own, const char *holder,
+			     struct kt_expiries *all)
+{
+	struct kt_expiries node = { 0 };
+	size_t i;
+
+	kt_expiries_read(&node, KT_BULLETIN_NODE);
+	if (own->count && node.count && !strcmp(own->list[0].name, node.list[0].name))
+		for (i = 1; i < node.count; i++)
+			if (node.list[i].kind == KT_EXPIRY_ISSUER)
+				kt_expiries_add(all, holder, &node.list[i]);
+	kt_expiries_free(&node);
+}
+
+void kt_listener_list_expiries(struct kt_listener *listener, struct kt_expiries *all)
+{
+	const struct kt_creds *creds = listener->creds;
+	const struct kt_expiry *first;
+	char holder[KT_HOLDER_SIZE];
+
+	snprintf(holder, sizeof(holder), KT_HOLDER_LISTENER "%s", listener->name);
+	/* Unchanged files are no renewal. */
+	if (listener->kept[0] &&
+	    (!creds || memcmp(creds->stamps, listener->tried, sizeof(creds->stamps))))
+		kt_expiries_add_failure(all, holder, creds, listener->kept);
+	if (!creds)
+		return;
+	kt_trust_list(&creds->trust, true, holder, all);
+	add_node_issuers(&creds->trust.own, holder, all);
+	first = kt_expiries_first(all, holder);
+	if (first && first->until != listener->valid_until) {
+		listener->valid_until = first->until;
+		listener->told = false;
+	}
 }
 
 void kt_listener_free(struct kt_listener *listener)

@@ -27,8 +27,9 @@
  * @rules_text: its rules for principals, or ""
  * @rules: @rules_text compiled; NULL if there are no rules or they are invalid
  * @creds: the loaded credentials; NULL until the files are usable
+ * @valid_until: the earliest end in the chain of @creds, or 0
  * @tried: metadata of @files at the last attempt to load them, to detect changes
- * @kept: why the changed files could not replace @creds, or ""
+ * @kept: why the files could not be loaded at the last attempt, or ""
  * @why: why it is not open, or ""
  */
 struct kt_listener {
@@ -45,6 +46,7 @@ struct kt_listener {
 	char *rules_text;
 	struct kt_rules *rules;
 	struct kt_creds *creds;
+	time_t valid_until;
 	struct kt_stamp tried[3];
 	char kept[KT_WHY_SIZE];
 	char why[KT_WHY_SIZE];
@@ -60,6 +62,8 @@ const char *kt_address_text(const struct sockaddr_storage *address, char *text, 
  * If the new files are unusable, an open listener keeps its credentials. Call this again later to retry.
  */
 void kt_listener_refresh(struct kt_listener *listener, bool force);
+/** kt_listener_list_expiries() - append all that the listener depends on; sets @valid_until */
+void kt_listener_list_expiries(struct kt_listener *listener, struct kt_expiries *all);
 /** kt_listener_free() - close and free a listener whose handshakes have all ended */
 void kt_listener_free(struct kt_listener *listener);
 

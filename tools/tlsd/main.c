@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/bulletin.h"
 #include "common/sandbox.h"
 #include "handshake.h"
 #include "kernel.h"
@@ -46,6 +47,7 @@ static const char usage[] =
 	"  -h, --help     show this text\n";
 
 static bool stopped, renew = true;
+static int bulletin;
 
 static void take_signal(struct kt_source *source)
 {
@@ -142,12 +144,17 @@ static int pause_ms(int64_t next_ms)
 
 static void refresh(struct kt_listener *listeners)
 {
+	struct kt_expiries expiries = { 0 };
 	struct kt_listener *listener;
 
 	for (listener = listeners; listener; listener = listener->next) {
 		kt_listener_refresh(listener, renew);
-		kt_kernel_report(listener);
+		kt_listener_list_expiries(listener, &expiries);
 	}
+	kt_expiries_post(&expiries, bulletin);
+	kt_expiries_free(&expiries);
+	for (listener = listeners; listener; listener = listener->next)
+		kt_kernel_report(listener);
 	renew = false;
 }
 
@@ -230,6 +237,9 @@ int main(int argc, char **argv)
 			return 1;
 	}
 	allow_files();
+	bulletin = kt_bulletin_open(KT_BULLETIN_LISTENERS);
+	if (bulletin < 0)
+		kt_log("cannot publish the dates of the certificates: %s", strerror(-bulletin));
 	if (kt_loop_init() || catch_signals()) {
 		kt_log("cannot start: %s", strerror(errno));
 		return 1;

@@ -7,6 +7,8 @@
 
 #include "clients/listener.h"
 #include "clients/tls.h"
+#include "common/bulletin.h"
+#include "common/expiry.h"
 #include "kbroker.h"
 #include "objects.h"
 
@@ -41,12 +43,29 @@ static void advertised_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 		snprintf(buf, size, "-");
 }
 
+/* The text names the authority if that expires before the listener's own certificate. */
+static void until_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	int64_t until_ms = kb_attr_s64(msg->attrs[KBROKER_A_LISTENER_VALID_UNTIL_MS]);
+	char holder[KT_HOLDER_SIZE] = KT_HOLDER_LISTENER, when[40];
+	struct kt_expiries all = { 0 };
+	const struct kt_expiry *first;
+
+	address_text(msg, holder + strlen(holder), sizeof(holder) - strlen(holder));
+	kt_expiries_read(&all, KT_BULLETIN_LISTENERS);
+	first = kt_expiries_first(&all, holder);
+	kb_human_time(until_ms, when);
+	if (first && first->kind == KT_EXPIRY_ISSUER)
+		snprintf(buf, size, "until %.10s (%.360s)", when, first->name);
+	else
+		snprintf(buf, size, "until %.10s", when);
+	kt_expiries_free(&all);
+}
+
 /* "-", when the certificate expires, or why the listener is not open */
 static void tls_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 {
-	uint64_t until_ms = kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_VALID_UNTIL_MS]);
 	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_STATE]);
-	char when[40];
 
 	if (!msg->attrs[KBROKER_A_LISTENER_CERTIFICATE])
 		snprintf(buf, size, "-");
@@ -55,7 +74,7 @@ static void tls_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 	else if (state == KBROKER_LISTENER_STATE_FAILED)
 		snprintf(buf, size, "closed: %s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_MESSAGE]));
 	else
-		snprintf(buf, size, "until %.10s", kb_human_time((int64_t)until_ms, when));
+		until_text(msg, buf, size);
 }
 
 /* "-", or such as "SCRAM,PLAIN" */

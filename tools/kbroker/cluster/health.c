@@ -5,6 +5,7 @@
 
 #include "cluster/health.h"
 #include "cluster/outlook.h"
+#include "common/bulletin.h"
 
 #define GLANCE_S	1
 /* The controller may change in the meantime. */
@@ -81,6 +82,17 @@ void kb_health_glance(const char *dir, struct kb_health *health)
 	if (!kb_daemon_try_at(dir, GLANCE_S, &buf, &health->answer))
 		open_answer(health);
 	kbd_buf_free(&buf);
+}
+
+void kb_health_read_published(struct kb_health *health)
+{
+	char why[KBD_WHY_SIZE];
+	size_t len;
+
+	kb_health_free(health);
+	health->answer.data = kt_bulletin_read(KT_BULLETIN_HEALTH, &len);
+	if (health->answer.data && !kbd_decode(&health->answer.msg, health->answer.data, len, why))
+		open_answer(health);
 }
 
 void kb_health_free(struct kb_health *health)
@@ -186,7 +198,7 @@ void kb_health_print(const struct kb_health *health)
 	}
 }
 
-static const char *kind_name(uint8_t kind)
+const char *kb_finding_name(uint8_t kind)
 {
 	static const char *const names[] = {
 		[KBD_FOUND_STALLED] = "stalled",
@@ -235,7 +247,7 @@ static void json_findings(struct kb_json *js, const char *key, const struct kb_h
 		if (finding.problem != problems)
 			continue;
 		kb_json_object(js, NULL);
-		kb_json_string(js, "kind", kind_name(finding.kind));
+		kb_json_string(js, "kind", kb_finding_name(finding.kind));
 		if (finding.node >= 0)
 			kb_json_s64(js, "node", finding.node);
 		if (finding.probe[0])

@@ -76,7 +76,12 @@ bool kb_health_try(struct kb_health *health);
 bool kb_health_try_at(uint64_t level, struct kb_health *health);
 /** kb_health_glance() - ask the daemon in @dir for the controller's existing findings; takes a second at most */
 void kb_health_glance(const char *dir, struct kb_health *health);
+/** kb_health_read_published() - replace @health with the report that every user can read */
+void kb_health_read_published(struct kb_health *health);
 void kb_health_free(struct kb_health *health);
+
+/** kb_finding_name() - the word for a finding's kind in JSON and in metrics */
+const char *kb_finding_name(uint8_t kind);
 
 /* Iterators over the report. Set @pos to 0 first. They return false at the end. */
 bool kb_health_next_finding(const struct kb_health *health, size_t *pos, struct kb_finding *finding);

@@ -231,7 +231,7 @@ static int compare_mirrors(const void *a, const void *b)
 
 void kb_mirrors_read(const char *broker, struct kb_mirrors *mirrors)
 {
-	char *path = kb_asprintf(KB_MIRROR_RUN_DIR "/%s", broker);
+	char *path = kb_asprintf(KT_MIRROR_RUN_DIR "/%s", broker);
 	DIR *dir = opendir(path);
 	const struct dirent *ent;
 

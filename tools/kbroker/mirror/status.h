@@ -3,7 +3,7 @@
  * The status of mirrors of both directions: a running mirror publishes it, and "mirror list", "top", the
  * page and the metrics read it.
  *
- * Each mirror replaces the file KB_MIRROR_RUN_DIR/BROKER/NAME.json about once a second, and holds a lock on
+ * Each mirror replaces the file KT_MIRROR_RUN_DIR/BROKER/NAME.json about once a second, and holds a lock on
  * it, so the file of a mirror that died shows as not running. Every user may read it: it must have no secret.
  */
 #ifndef KBROKER_TOOL_MIRROR_STATUS_H
@@ -13,7 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define KB_MIRROR_RUN_DIR	"/run/kbroker-mirror"
+#include "common/expiry.h"
+
 /* A running mirror that has published nothing for this long shows as KB_MIRROR_STALLED. */
 #define KB_MIRROR_STALL_MS	60000
 
@@ -110,6 +111,8 @@ int kb_mirror_status_open(struct kb_mirror_publisher **pub, const char *broker, 
 bool kb_mirror_status_due(const struct kb_mirror_publisher *pub);
 /** kb_mirror_status_publish() - replace the status; @status stays the caller's. Return: 0 or -errno */
 int kb_mirror_status_publish(struct kb_mirror_publisher *pub, const struct kb_mirror_status *status);
+/** kb_mirror_status_expiries() - publish the dates of its certificates. Return: 0 or -errno */
+int kb_mirror_status_expiries(struct kb_mirror_publisher *pub, const struct kt_expiries *all);
 /**
  * kb_mirror_status_close() - give up the mirror's name and stop publishing
  * @forget: remove its status, because its work is over; otherwise it shows as not running

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/bulletin.h"
 #include "json.h"
 #include "kbroker.h"
 #include "mirror/status.h"
@@ -27,6 +28,8 @@
  * @dir: directory of the broker's mirrors
  * @lock: NAME.lock
  * @file: NAME.json, or NULL
+ * @expiry_path: path of NAME.expiry
+ * @expiry: that file, or negative
  * @published_ms: monotonic time of the last status, 0 none
  * @state: its state
  * @since_ms: when that began
@@ -39,6 +42,8 @@ struct kb_mirror_publisher {
 	int dir;
 	int lock;
 	FILE *file;
+	char *expiry_path;
+	int expiry;
 	int64_t published_ms;
 	enum kb_mirror_state state;
 	int64_t since_ms;
@@ -95,7 +100,7 @@ int kb_mirror_status_open(struct kb_mirror_publisher **pub, const char *broker, 
 
 	if (!is_file_name(broker) || !is_file_name(name))
 		return -EINVAL;
-	top = open_dir(AT_FDCWD, KB_MIRROR_RUN_DIR);
+	top = open_dir(AT_FDCWD, KT_MIRROR_RUN_DIR);
 	if (top < 0)
 		return top;
 	dir = open_dir(top, broker);
@@ -109,6 +114,8 @@ int kb_mirror_status_open(struct kb_mirror_publisher **pub, const char *broker, 
 	}
 	*pub = kb_alloc(sizeof(**pub));
 	**pub = (struct kb_mirror_publisher){ .name = kb_strdup(name), .dir = dir, .lock = lock, .rate = -1 };
+	(*pub)->expiry_path = kb_asprintf(KT_MIRROR_RUN_DIR "/%s/%s.expiry", broker, name);
+	(*pub)->expiry = -1;
 	return 0;
 }
 
@@ -183,6 +190,15 @@ int kb_mirror_status_publish(struct kb_mirror_publisher *pub, const struct kb_mi
 	return 0;
 }
 
+int kb_mirror_status_expiries(struct kb_mirror_publisher *pub, const struct kt_expiries *all)
+{
+	if (pub->expiry < 0 && !all->count)
+		return 0;
+	if (pub->expiry < 0)
+		pub->expiry = kt_bulletin_open(pub->expiry_path);
+	return kt_expiries_post(all, pub->expiry);
+}
+
 /* NAME.lock stays: a process that has it open already would lock a file that no other one finds. */
 void kb_mirror_status_close(struct kb_mirror_publisher *pub, bool forget)
 {
@@ -194,6 +210,10 @@ void kb_mirror_status_close(struct kb_mirror_publisher *pub, bool forget)
 		unlinkat(pub->dir, file_name(file, pub->name, "json"), 0);
 	if (pub->file)
 		fclose(pub->file);
+	unlink(pub->expiry_path);
+	free(pub->expiry_path);
+	if (pub->expiry >= 0)
+		close(pub->expiry);
 	close(pub->lock);
 	close(pub->dir);
 	free(pub->name);

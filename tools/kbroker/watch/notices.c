@@ -149,6 +149,45 @@ static bool check_broker(struct kb_watch *watch)
 	return false;
 }
 
+/* ---- listeners and certificates ---- */
+
+static bool is_said(const struct kb_watch *watch, const char *text)
+{
+	size_t i;
+
+	for (i = 0; i < watch->notices.count; i++)
+		if (strstr(watch->notices.list[i].text, text))
+			return true;
+	return false;
+}
+
+static void check_listeners(struct kb_watch *watch)
+{
+	const struct kb_snap_listener *list = watch->now.listeners;
+	size_t i;
+
+	for (i = 0; i < watch->now.listeners_count; i++)
+		if (list[i].closed && !is_said(watch, list[i].address))
+			add(watch, KB_NOTICE_ERROR, kbroker("broker status --check"),
+			    "Listener %s is closed: %s.", list[i].address, list[i].closed);
+}
+
+static void check_expiries(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	int node = now->cluster.member ? now->broker.id : -1;
+	char text[KT_EXPIRY_TEXT_SIZE];
+	enum kt_expiry_state state;
+	size_t i;
+
+	for (i = 0; i < now->expiries.count; i++) {
+		state = kt_expiries_judge(&now->expiries, i, node, text);
+		if (state != KT_VALID)
+			add(watch, state >= KT_EXPIRED ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
+			    kbroker("broker status --check"), "%s", text);
+	}
+}
+
 /* ---- the disk ---- */
 
 static const struct kb_snap_topic *largest_topic(const struct kb_snap *now)
@@ -376,6 +415,8 @@ static void check_health(struct kb_watch *watch)
 		if (found.kind == KBD_FOUND_BROKER_DOWN || found.kind == KBD_FOUND_FEW_REPLICAS ||
 		    (found.kind >= KBD_FOUND_LEADERLESS && found.kind <= KBD_FOUND_BEHIND) ||
 		    (found.kind == KBD_FOUND_BROKER_FULL && found.node == watch->now.broker.id))
+			continue;
+		if (kb_snap_is_of_certificate(&found) && found.node == watch->now.broker.id)
 			continue;
 		add(watch, found.problem ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kbroker("cluster status"), "%s",
 		    found.text);
@@ -712,6 +753,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 
 	if (!check_broker(watch))
 		return;
+	check_expiries(watch);
 	if (watch->now.cluster.member) {
 		check_membership(watch);
 		check_replicas(watch);
@@ -719,6 +761,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_health(watch);
 		check_redundancy(watch);
 	}
+	check_listeners(watch);
 	check_asides(watch);
 	check_broken(watch);
 	check_flaws(watch);

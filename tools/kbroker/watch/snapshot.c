@@ -102,6 +102,17 @@ static void take_aside(const struct kb_nl_msg *msg, void *arg)
 	};
 }
 
+static char *why_closed(const struct kb_nl_msg *msg)
+{
+	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_STATE]);
+
+	if (!msg->attrs[KBROKER_A_LISTENER_CERTIFICATE] || state == KBROKER_LISTENER_STATE_OPEN)
+		return NULL;
+	if (state == KBROKER_LISTENER_STATE_WAITING)
+		return kb_strdup("kbroker-tlsd is not running");
+	return text_of(msg->attrs[KBROKER_A_LISTENER_MESSAGE]);
+}
+
 static void take_listener(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_snap *snap = arg;
@@ -110,6 +121,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	snap->listeners[snap->listeners_count++] = (struct kb_snap_listener){
 		.address = endpoint_of(msg->attrs[KBROKER_A_LISTENER_ADDRESS],
 				       msg->attrs[KBROKER_A_LISTENER_PORT]),
+		.closed = why_closed(msg),
 		.connections = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_CONNECTIONS]),
 		.accepted = kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_ACCEPTED]),
 		.refused = kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_REFUSED]),
@@ -369,6 +381,12 @@ bool kb_snap_is_broken(const struct kb_snap_part *part)
 	       part->state == KBROKER_PARTITION_STATE_REPAIRING;
 }
 
+bool kb_snap_is_of_certificate(const struct kb_finding *finding)
+{
+	return finding->kind == KBD_FOUND_EXPIRING || finding->kind == KBD_FOUND_RENEWAL_REFUSED ||
+	       finding->kind == KBD_FOUND_EXPIRED || finding->kind == KBD_FOUND_TLS_UNUSABLE;
+}
+
 static void sum_topics(struct kb_snap *snap)
 {
 	size_t i;
@@ -503,6 +521,8 @@ static void take_health(struct kb_snap *snap)
 		return;
 	dir = kb_daemon_dir_of(snap->broker.name);
 	kb_health_glance(dir, &snap->health);
+	if (!snap->health.known)
+		kb_health_read_published(&snap->health);
 	free(dir);
 }
 
@@ -530,6 +550,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 	if (!err)
 		err = take_processes(nl, snap);
 	take_health(snap);
+	kt_expiries_collect(&snap->expiries, snap->broker.name);
 	kb_freshness_read(snap->broker.name, &snap->backups);
 	kb_mirrors_read(snap->broker.name, &snap->mirrors);
 	kb_mirrors_add_missing(snap->broker.name, &snap->mirrors);
@@ -578,8 +599,10 @@ void kb_snap_free(struct kb_snap *snap)
 	}
 	for (i = 0; i < snap->asides_count; i++)
 		free(snap->asides[i].topic);
-	for (i = 0; i < snap->listeners_count; i++)
+	for (i = 0; i < snap->listeners_count; i++) {
 		free(snap->listeners[i].address);
+		free(snap->listeners[i].closed);
+	}
 	free(snap->topics);
 	free(snap->parts);
 	free(snap->processes);
@@ -588,6 +611,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->listeners);
 	free(snap->requests);
 	kb_health_free(&snap->health);
+	kt_expiries_free(&snap->expiries);
 	kb_freshness_free(&snap->backups);
 	kb_mirrors_free(&snap->mirrors);
 	kb_groups_free(&snap->groups);

@@ -194,6 +194,7 @@ struct kb_snap_aside {
 /**
  * struct kb_snap_listener - where Kafka clients connect
  * @address: HOST:PORT
+ * @closed: why it is closed, or NULL
  * @connections: open connections
  * @accepted: connections so far
  * @refused: connections refused because of a limit
@@ -201,6 +202,7 @@ struct kb_snap_aside {
  */
 struct kb_snap_listener {
 	char *address;
+	char *closed;
 	uint32_t connections;
 	uint64_t accepted;
 	uint64_t refused;
@@ -309,7 +311,8 @@ struct kb_snap_cluster {
  * @reason: the text for @error
  * @broker: the broker
  * @cluster: its cluster
- * @health: the controller's judgement of it, if this user may ask the daemon
+ * @health: the controller's judgement of it
+ * @expiries: the certificates and revocation lists of this node
  * @disk: its disk
  * @topics: topics, by name
  * @topics_count: number of @topics
@@ -342,6 +345,7 @@ struct kb_snap {
 	struct kb_snap_broker broker;
 	struct kb_snap_cluster cluster;
 	struct kb_health health;
+	struct kt_expiries expiries;
 	struct kb_snap_disk disk;
 	struct kb_snap_topic *topics;
 	size_t topics_count;
@@ -383,6 +387,9 @@ const struct kb_snap_topic *kb_snap_topic(const struct kb_snap *snap, const char
 unsigned int kb_snap_in_sync(const struct kb_snap_part *part);
 /* whether the replica of this broker is offline, failed or being repaired */
 bool kb_snap_is_broken(const struct kb_snap_part *part);
+
+/* whether @finding is about a certificate or a revocation list */
+bool kb_snap_is_of_certificate(const struct kb_finding *finding);
 
 /* the order of processes: by pid and topic */
 int kb_snap_compare_processes(const void *a, const void *b);

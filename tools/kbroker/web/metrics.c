@@ -7,8 +7,9 @@
  * In a cluster each series comes from one broker: about a partition, and about a group's
  * progress in it, from the partition's leader, about a group's members from its coordinator,
  * and about the cluster from the first broker that is alive. So sums over all brokers are
- * right, as are those of histograms, which all brokers have. Only kbroker_controller_known
- * and kbroker_leaderless_partitions come from all, for alerts that work while any broker is left.
+ * right, as are those of histograms, which all brokers have. Only kbroker_controller_known,
+ * kbroker_leaderless_partitions and the findings of probes and about certificates come from all,
+ * for alerts that work while any broker is left.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -201,6 +202,37 @@ static void health_metrics(const struct metrics *m)
 	    number[KBD_HEALTH_FEW_RACKS]);
 }
 
+/* Prometheus refuses a series that occurs twice, as that of two listeners with one error would. */
+static bool is_repeated(const struct kb_health *health, size_t end, const struct kb_finding *found)
+{
+	struct kb_finding other;
+	size_t pos = 0;
+
+	while (kb_health_next_finding(health, &pos, &other) && pos < end)
+		if (other.kind == found->kind && other.node == found->node &&
+		    !strcmp(other.probe, found->probe) && !strcmp(other.error, found->error))
+			return true;
+	return false;
+}
+
+static void probe_metrics(const struct metrics *m)
+{
+	struct kb_finding found;
+	size_t pos = 0;
+
+	family(m, "kbroker_probe_failing", "gauge", "1 for each probe that finds a node sick.");
+	while (kb_health_next_finding(&m->now->health, &pos, &found)) {
+		if (!found.problem || !*found.probe || is_repeated(&m->now->health, pos, &found))
+			continue;
+		fprintf(m->out, "kbroker_probe_failing{node=\"%" PRId32 "\",kind=\"%s\",probe=\"",
+			found.node, kb_finding_name(found.kind));
+		label(m, found.probe);
+		fputs("\",error=\"", m->out);
+		label(m, found.error);
+		fputs("\"} 1\n", m->out);
+	}
+}
+
 static void replica_metrics(const struct metrics *m)
 {
 	size_t i, held = 0, leads = 0, behind = 0, refuse = 0, offline = 0, leaderless = 0;
@@ -239,6 +271,55 @@ static void replica_metrics(const struct metrics *m)
 	    is_informed(m->now));
 	one(m, "kbroker_leaderless_partitions", "gauge", "Partitions without a leader, as far as this broker knows.",
 	    (double)leaderless);
+}
+
+/* ---- certificates ---- */
+
+static void expiry_metrics(const struct metrics *m)
+{
+	const struct kt_expiry *list = m->now->expiries.list;
+	size_t i;
+
+	family(m, "kbroker_certificate_expiry_time_seconds", "gauge",
+	       "When a certificate or revocation list that is in use expires, since the epoch.");
+	for (i = 0; i < m->now->expiries.count; i++) {
+		if (list[i].kind > KT_EXPIRY_REVOCATIONS)
+			continue;
+		fputs("kbroker_certificate_expiry_time_seconds{holder=\"", m->out);
+		label(m, list[i].holder);
+		fputs("\",name=\"", m->out);
+		label(m, list[i].name);
+		fprintf(m->out, "\"} %" PRId64 "\n", list[i].until);
+	}
+}
+
+static void finding_sample(const struct metrics *m, int node, const char *kind, const char *text)
+{
+	fprintf(m->out, "kbroker_certificate_finding{node=\"%d\",kind=\"%s\",text=\"", node, kind);
+	label(m, text);
+	fputs("\"} 1\n", m->out);
+}
+
+/* The findings about this node need no controller. */
+static void certificate_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	int node = now->cluster.member ? now->broker.id : -1;
+	char text[KT_EXPIRY_TEXT_SIZE];
+	enum kt_expiry_state state;
+	struct kb_finding found;
+	size_t pos = 0, i;
+
+	family(m, "kbroker_certificate_finding", "gauge",
+	       "1 for each certificate or revocation list that needs attention.");
+	for (i = 0; i < now->expiries.count; i++) {
+		state = kt_expiries_judge(&now->expiries, i, node, text);
+		if (state != KT_VALID)
+			finding_sample(m, now->broker.id, kt_expiry_state_name(state), text);
+	}
+	while (kb_health_next_finding(&now->health, &pos, &found))
+		if (kb_snap_is_of_certificate(&found) && found.node != node)
+			finding_sample(m, found.node, kb_finding_name(found.kind), found.text);
 }
 
 /* ---- partitions ---- */
@@ -645,6 +726,9 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 			peer_metrics(&m);
 		if (m.speaks)
 			health_metrics(&m);
+		probe_metrics(&m);
+		expiry_metrics(&m);
+		certificate_metrics(&m);
 		replica_metrics(&m);
 		topic_metrics(&m);
 		transaction_metrics(&m);

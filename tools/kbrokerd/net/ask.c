@@ -181,8 +181,10 @@ int kbd_ask_tls(const struct kbd_identity *self, char *const addresses[], unsign
 		const struct kbd_proved *peer = &probes[i].peer;
 
 		if (probes[i].reached)
-			printf("%s %s %lld %s %s\n", addresses[i], modes[peer->tls], (long long)peer->valid_until,
-			       peer->clients_tls ? "tls" : "plaintext", peer->why);
+			printf("%s %s %lld %s %s%s\n", addresses[i], modes[peer->tls],
+			       (long long)peer->valid_until,
+			       peer->clients_tls ? "tls" : "plaintext",
+			       *peer->blame ? "its certificate " : peer->why, peer->blame);
 		else
 			printf("%s unreachable 0 - %s\n", addresses[i], peer->why);
 	}

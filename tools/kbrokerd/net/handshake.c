@@ -47,7 +47,8 @@ struct kbd_handshake {
 /* ---- certificates ---- */
 
 /* Describe a certificate's fault in @fault, such as "has expired", and return the TLS alert for its owner. */
-static gnutls_alert_description_t describe(unsigned int status, const char *host, char fault[KBD_FAULT_SIZE])
+static gnutls_alert_description_t describe(unsigned int status, const char *host, const char *blame,
+					   char fault[KBD_FAULT_SIZE])
 {
 	static const struct {
 		unsigned int status;
@@ -71,6 +72,8 @@ static gnutls_alert_description_t describe(unsigned int status, const char *host
 	while (!(status & faults[i].status))
 		i++;
 	snprintf(fault, KBD_FAULT_SIZE, faults[i].text, kbd_is_name(host) ? "DNS" : "IP", host);
+	if (faults[i].alert == GNUTLS_A_CERTIFICATE_EXPIRED && *blame)
+		strcpy(fault, blame);
 	return faults[i].alert;
 }
 
@@ -101,16 +104,18 @@ static unsigned int verify_chain(const struct kt_creds *creds, gnutls_x509_crt_t
 int kbd_handshake_check_own(const struct kt_creds *creds, const char *host, char fault[KBD_FAULT_SIZE])
 {
 	unsigned int status = GNUTLS_CERT_INVALID, count, i;
+	char blame[KT_BLAME_SIZE] = "";
 	gnutls_x509_crt_t *chain;
 
 	if (!gnutls_certificate_get_x509_crt(creds->gnutls, 0, &chain, &count)) {
 		status = verify_chain(creds, chain, count, host) | verify_chain(creds, chain, count, "");
+		kt_trust_blame(&creds->trust, chain, count, blame);
 		for (i = 0; i < count; i++)
 			gnutls_x509_crt_deinit(chain[i]);
 		gnutls_free(chain);
 	}
 	if (status)
-		describe(status, host, fault);
+		describe(status, host, blame, fault);
 	return status ? -1 : 0;
 }
 
@@ -122,6 +127,8 @@ static int check_peer(gnutls_session_t session)
 
 	if (gnutls_certificate_verify_peers(session, needs, list_needs(hs->host, needs), &hs->status))
 		hs->status = GNUTLS_CERT_INVALID;
+	hs->secured.valid_until = kt_trust_blame_peer(&hs->creds->trust, session,
+						      hs->secured.blame);
 	return hs->status != 0;
 }
 
@@ -156,7 +163,8 @@ static void fail(struct kbd_handshake *hs, int err)
 	char why[KBD_WHY_HANDSHAKE], fault[KBD_FAULT_SIZE];
 
 	if (hs->status) {
-		gnutls_alert_send(hs->session, GNUTLS_AL_FATAL, describe(hs->status, hs->host, fault));
+		gnutls_alert_send(hs->session, GNUTLS_AL_FATAL,
+				  describe(hs->status, hs->host, hs->secured.blame, fault));
 		snprintf(why, sizeof(why), "its certificate %s", fault);
 	} else if (err == GNUTLS_E_FATAL_ALERT_RECEIVED) {
 		snprintf(why, sizeof(why), "it has refused the handshake of TLS, and its log says why: %s",

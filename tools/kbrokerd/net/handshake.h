@@ -17,19 +17,23 @@
 #include "common/creds.h"
 
 /* Buffer sizes for the description of a certificate's fault, and for a handshake's error message */
-#define KBD_FAULT_SIZE		144
+#define KBD_FAULT_SIZE		KT_BLAME_SIZE
 #define KBD_WHY_HANDSHAKE	(KBD_FAULT_SIZE + 32)
 
 /**
  * struct kbd_secured - result of a handshake
  * @binding: bytes that only the two ends of this connection know (RFC 9266)
  * @certificate: the peer's certificate; the callback frees it
+ * @valid_until: the earliest end in its chain
+ * @blame: names the authority which has that end, or is empty; see kt_trust_blame()
  * @cipher: TLS version and cipher
  * @mode: on a client, the server's final byte with its TLS mode
  */
 struct kbd_secured {
 	u8 binding[32];
 	gnutls_x509_crt_t certificate;
+	time_t valid_until;
+	char blame[KT_BLAME_SIZE];
 	char cipher[KBROKER_CONFIG_NAME_MAX + 1];
 	u8 mode;
 };

@@ -298,7 +298,8 @@ static void take_peer(struct kbd_link *link, const struct kbr_proof_side *side)
 static int take_secured(struct kbd_link *link, const struct kbd_secured *secured)
 {
 	link->certificate = secured->certificate;
-	link->peer.valid_until = gnutls_x509_crt_get_expiration_time(link->certificate);
+	link->peer.valid_until = secured->valid_until;
+	strcpy(link->peer.blame, secured->blame);
 	link->peer.tls = secured->mode & MODE_MASK;
 	link->peer.clients_tls = secured->mode & MODE_CLIENTS;
 	memcpy(link->peer.cipher, secured->cipher, sizeof(link->peer.cipher));

@@ -81,7 +81,8 @@ struct kbd_identity {
  * @cipher: TLS version and cipher, or "" without TLS
  * @tls: its enum kbroker_cluster_tls, if this side has connected with TLS
  * @clients_tls: as in struct kbd_identity, if this side has connected with TLS
- * @valid_until: when its certificate expires
+ * @valid_until: when its certificate expires, or an authority above it
+ * @blame: names that authority, or is empty; see kt_trust_blame()
  * @why: why the connection has failed, or why it has no TLS although this side has tried; or ""
  */
 struct kbd_proved {
@@ -93,6 +94,7 @@ struct kbd_proved {
 	u8 tls;
 	bool clients_tls;
 	time_t valid_until;
+	char blame[KT_BLAME_SIZE];
 	char why[KBD_WHY_HANDSHAKE];
 };
 

@@ -43,6 +43,60 @@ groups:
         annotations:
           summary: "{{ $value }} of the daemons that vote are silent or lag behind"
           description: "kbroker cluster status names them, and says how many more may fail."
+      - alert: KbrokerNodeSick
+        expr: max by (job, node, probe) (kbroker_probe_failing)
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.probe }} probe finds node {{ $labels.node }} sick"
+          description: "kbroker cluster status and kbroker_probe_failing have the probe's error."
+      - alert: KbrokerClusterProblems
+        expr: max by (job) (kbroker_cluster_problems) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster has {{ $value }} problems"
+          description: "kbroker cluster status names them, and says what to do."
+      - alert: KbrokerNeedsAttention
+        expr: kbroker_attention{level="error"} > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} shows {{ $value }} errors"
+          description: "kbroker top names them, with the command that says more."
+      - alert: KbrokerCertificateExpiring
+        expr: >-
+          max by (job, node, text)
+          (kbroker_certificate_finding{kind="certificate_expiring"})
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate or revocation list of node {{ $labels.node }} expires soon"
+          description: "{{ $labels.text }}"
+      - alert: KbrokerCertificateInvalid
+        expr: >-
+          max by (job, node, text)
+          (kbroker_certificate_finding{kind=~"certificate_expired|tls_unusable"})
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A certificate or revocation list of node {{ $labels.node }} is not valid"
+          description: "{{ $labels.text }}"
+      - alert: KbrokerRenewalRefused
+        expr: >-
+          max by (job, node, text)
+          (kbroker_certificate_finding{kind="renewal_refused"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Node {{ $labels.node }} cannot use its new certificate"
+          description: "{{ $labels.text }}"
       - alert: KbrokerWritesRefused
         expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m
