@@ -21,6 +21,8 @@ CONFDIR	?= $(if $(filter /usr /usr/local,$(PREFIX)),,$(PREFIX))/etc/kbroker
 PKG_CONFIG ?= pkg-config
 RST2MAN	?= rst2man
 PACKAGES := libnl-3.0 libnl-genl-3.0 zlib liblz4 libzstd nettle jansson
+# The command needs only the header of GnuTLS, and loads the library on demand.
+NEEDED	:= $(PACKAGES) gnutls
 
 CC	?= gcc
 CCACHE	?= $(shell command -v ccache)
@@ -52,9 +54,11 @@ NETLINK_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/
 TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c $(TOP)/tools/kbroker/*/*/*.c)
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
+PROBE_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(wildcard $(TOP)/tools/common/probe/*.c))
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/state/encode tools/kbrokerd/state/election tools/kbrokerd/state/listeners \
 	   tools/common/bulletin tools/common/expiry \
 	   tools/common/hosts tools/common/replace tools/common/secret tools/common/text kmod/base/base64 kmod/base/error)
+MSG_OBJ	+= $(PROBE_OBJ)
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
@@ -70,7 +74,7 @@ LIBRAFT	:= $(shell RAFT='$(RAFT)' PKG_CONFIG='$(PKG_CONFIG)' $(TOP)/tools/build/
 # Naming /usr/include would put it before the compiler's own headers.
 RAFT_CFLAGS := $(addprefix -isystem ,$(filter-out /usr/include,$(firstword $(LIBRAFT))))
 DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c $(TOP)/tools/kbrokerd/*/*.c $(TOP)/tools/common/*.c) $(TOP)/kmod/base/base64.c
-DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
+DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC)) $(PROBE_OBJ)
 DAEMON_LIBS := $(word 2,$(LIBRAFT)) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread -Wl,--wrap=UvWriterSubmit,--wrap=uvSegmentTruncate
 DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
@@ -248,8 +252,8 @@ $(BUILD)/man/%: $(TOP)/tools/man/%.rst
 	@mv $@.tmp $@
 
 packages:
-	@$(PKG_CONFIG) --exists $(PACKAGES) || { \
-		echo "The tools need pkg-config and $(PACKAGES): 'make tools' in $(TOP) installs or names their packages" >&2; \
+	@$(PKG_CONFIG) --exists $(NEEDED) || { \
+		echo "The tools need pkg-config and $(NEEDED): 'make tools' in $(TOP) installs or names their packages" >&2; \
 		exit 1; }
 
 install: all

@@ -227,7 +227,7 @@ static int ask(const struct ks_frame *request, int timeout_ms)
 
 int kb_serve_status(int argc, char **argv)
 {
-	struct ks_frame request = { KS_STATUS };
+	struct ks_frame request = { kb_opt_has("check") ? KS_CHECK : KS_STATUS };
 
 	ks_word(&request, "%s", kb.json ? "status-json" : kb.quiet ? "" : "status");
 	return ask(&request, STATUS_WAIT_MS);

@@ -28,6 +28,7 @@
 #include "outcast.h"
 #include "pid_file.h"
 #include "publish.h"
+#include "probes.h"
 #include "reach.h"
 #include "reserve.h"
 #include "unauthenticated.h"
@@ -854,6 +855,7 @@ static void ticked(uv_timer_t *timer)
 		daemon->reserve_ms = now(daemon);
 		kbd_reserve_take(daemon->conf.dir, !daemon->raft || !kbd_raft_waits_for_room(daemon->raft));
 	}
+	kbd_probes_tick(daemon->probes);
 	kbd_reach_tick(daemon->reach);
 	kbd_checkup_tick(daemon);
 	kbd_controller_tick(daemon->ctl, now(daemon));
@@ -1000,7 +1002,8 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 
 	if (!daemon)
 		abort();
-	err = err ?: kbd_resolver_add(kbd_log) ?: kt_helpers_start(true);
+	err = err ?: kbd_resolver_add(kbd_log) ?: kbd_probes_init(daemon, conf->broker) ?:
+	      kt_helpers_start(true);
 	if (err) {
 		kbd_log("cannot start a second process: %s", strerror(-err));
 		return 1;

@@ -26,6 +26,7 @@ struct kbd_condition;
 struct kbd_unauthenticated;
 struct kbd_kernel_io;
 struct kbd_discovery;
+struct kbd_probes;
 struct kbd_reach;
 
 /* Limit of the addresses ("doors") that a daemon tries in turn to rejoin its cluster */
@@ -67,6 +68,7 @@ struct kbd_report {
  * @raft: the replicated log; NULL until the daemon has joined the cluster
  * @discovery: the members' current addresses
  * @reach: whether the brokers can be reached
+ * @probes: the probes of this node's disk, listeners and links
  * @checkups: requests for the cluster's health that wait for their checks
  * @trouble: why the daemon's log cannot be used (outcast.h), or NULL
  * @diverged: the daemon's log has diverged from the cluster's, or it is a @duplicate
@@ -134,6 +136,7 @@ struct kbd_daemon {
 	struct kbd_raft *raft;
 	struct kbd_discovery *discovery;
 	struct kbd_reach *reach;
+	struct kbd_probes *probes;
 	struct kbd_checkup *checkups;
 	const char *trouble;
 	bool diverged;

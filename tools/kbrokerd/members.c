@@ -22,6 +22,7 @@
 #include "kbrokerd/state/history.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
+#include "probes.h"
 #include "reach.h"
 
 /* Delay before the next attempt after a member's role change has failed */
@@ -391,7 +392,7 @@ static const struct kbd_condition *own_condition(struct kbd_daemon *daemon)
 	static struct kbd_condition own;
 
 	own.count = 0;
-	kbd_reach_condition(daemon->reach, &own);
+	kbd_probes_condition(daemon->probes, &own);
 	return &own;
 }
 
@@ -402,12 +403,13 @@ static void report(struct kbd_daemon *daemon)
 	s32 leader = daemon->raft ? kbd_raft_leader(daemon->raft, &address) : -1;
 	u64 now = uv_now(&daemon->loop), probed = kbd_reach_probed(daemon->reach);
 	s32 unreached = kbd_reach_failing(daemon->reach);
+	bool news = kbd_probes_take_news(daemon->probes);
 	struct kbd_buf buf = { 0 };
 	size_t nest;
 	int level;
 
 	if (leader < 0 || leader == daemon->conf.self.id ||
-	    (leader == daemon->reported_to && probed == daemon->reported_probe &&
+	    (leader == daemon->reported_to && probed == daemon->reported_probe && !news &&
 	     now - daemon->reported_ms < REPORT_MS))
 		return;
 	daemon->reported_to = leader;

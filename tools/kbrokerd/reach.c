@@ -5,6 +5,7 @@
 #include "daemon.h"
 #include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/state.h"
+#include "probes.h"
 #include "reach.h"
 
 /* Retry interval of a failing probe, and the time after which the broker counts as unreachable */
@@ -30,6 +31,7 @@ struct attempt {
  * @id: node.id
  * @epoch: its broker epoch
  * @result: the outcome of the probes so far
+ * @error: why the last attempt has failed
  * @due: kbd_reach_again() waits for the next result
  * @tried_ms: when the last attempt began
  * @failing_ms: when the first of the attempts that have failed in a row began
@@ -41,6 +43,7 @@ struct target {
 	s32 id;
 	s64 epoch;
 	enum kbd_reach_result result;
+	char error[KBD_PROBE_ERROR_MAX + 1];
 	bool due;
 	u64 tried_ms;
 	u64 failing_ms;
@@ -76,13 +79,15 @@ static void abandon(struct target *target)
 	target->attempt = NULL;
 }
 
-static void finish(struct target *target, bool reached, u64 now_ms)
+/* @error is NULL if the broker was reached. */
+static void finish(struct target *target, const char *error, u64 now_ms)
 {
+	snprintf(target->error, sizeof(target->error), "%.*s", KBD_PROBE_ERROR_MAX, error ?: "");
 	abandon(target);
 	target->due = false;
 	if (target->result < KBD_REACH_FAILING)
 		target->failing_ms = target->tried_ms;
-	if (reached)
+	if (!error)
 		target->result = KBD_REACH_YES;
 	else
 		target->result = now_ms - target->failing_ms >= FAILING_MS ? KBD_REACH_NO : KBD_REACH_FAILING;
@@ -93,18 +98,22 @@ static void connected(uv_connect_t *request, int status)
 	struct attempt *attempt = request->data;
 
 	if (attempt->target)
-		finish(attempt->target, !status, uv_now(attempt->tcp.loop));
+		finish(attempt->target, status ? uv_strerror(status) : NULL,
+		       uv_now(attempt->tcp.loop));
 }
 
 static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
 {
 	struct target *target = arg;
+	const char *error = status ? peer->why : NULL;
 
 	target->link = NULL;
 	if (tcp)
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
+	if (!status && peer->id != target->id)
+		error = "another node has its address";
 	if (status != -ECANCELED)
-		finish(target, !status && peer->id == target->id, uv_now(&target->daemon->loop));
+		finish(target, error, uv_now(&target->daemon->loop));
 }
 
 static void attempt_daemon(struct kbd_daemon *daemon, struct target *target, const struct kbd_member *member)
@@ -112,13 +121,14 @@ static void attempt_daemon(struct kbd_daemon *daemon, struct target *target, con
 	struct kbd_raft_member other;
 
 	if (daemon->leads || target->id == daemon->conf.self.id || !kbd_members_find(daemon, target->id, &other)) {
-		finish(target, member->listeners.len, target->tried_ms);
+		finish(target, member->listeners.len ? NULL : "it has no listener",
+		       target->tried_ms);
 		return;
 	}
 	target->link = kbd_link_connect(&daemon->loop, &daemon->conf.self, other.address, KBD_FOR_REQUESTS, linked,
 					target);
 	if (!target->link)
-		finish(target, false, target->tried_ms);
+		finish(target, "there is no route to it", target->tried_ms);
 }
 
 static void attempt(struct kbd_daemon *daemon, struct target *target, const struct kbd_member *member)
@@ -126,11 +136,12 @@ static void attempt(struct kbd_daemon *daemon, struct target *target, const stru
 	u64 now_ms = uv_now(&daemon->loop);
 	struct sockaddr_storage at;
 	struct attempt *new;
+	int err;
 
 	target->tried_ms = now_ms;
 	if (uv_ip4_addr(member->address, member->port, (struct sockaddr_in *)&at) &&
 	    uv_ip6_addr(member->address, member->port, (struct sockaddr_in6 *)&at)) {
-		finish(target, true, now_ms);
+		finish(target, NULL, now_ms);
 		return;
 	}
 	if (daemon->conf.self.tls == KBROKER_CLUSTER_TLS_REQUIRED) {
@@ -143,8 +154,9 @@ static void attempt(struct kbd_daemon *daemon, struct target *target, const stru
 	new->request.data = new;
 	new->target = target;
 	target->attempt = new;
-	if (uv_tcp_connect(&new->request, &new->tcp, (struct sockaddr *)&at, connected))
-		finish(target, false, now_ms);
+	err = uv_tcp_connect(&new->request, &new->tcp, (struct sockaddr *)&at, connected);
+	if (err)
+		finish(target, uv_strerror(err), now_ms);
 }
 
 static bool is_trying(const struct target *target)
@@ -175,7 +187,7 @@ void kbd_reach_tick(struct kbd_reach *reach)
 			};
 		}
 		if (is_trying(target) && now_ms - target->tried_ms >= KBD_REACH_MS)
-			finish(target, false, now_ms);
+			finish(target, uv_strerror(UV_ETIMEDOUT), now_ms);
 		else if (broker && !is_trying(target) &&
 			 (target->due || (target->result != KBD_REACH_YES && now_ms - target->tried_ms >= AGAIN_MS)) &&
 			 begun++ < BEGIN_MAX)
@@ -192,6 +204,7 @@ void kbd_reach_again(struct kbd_reach *reach)
 
 	for (target = reach->target; target < reach->target + KBD_BROKERS_MAX; target++)
 		target->due = target->id != KBD_NO_BROKER;
+	kbd_probes_again(reach->daemon->probes);
 	kbd_reach_tick(reach);
 }
 
@@ -202,7 +215,7 @@ bool kbd_reach_busy(const struct kbd_reach *reach)
 	for (i = 0; i < KBD_BROKERS_MAX; i++)
 		if (reach->target[i].due)
 			return true;
-	return false;
+	return kbd_probes_busy(reach->daemon->probes);
 }
 
 void kbd_reach_probe(struct kbd_reach *reach, u64 probe)
@@ -272,18 +285,9 @@ enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
 
 const char *kbd_reach_error(const struct kbd_reach *reach, s32 id)
 {
-	return kbd_reach_fails(reach, id) ? "cannot connect" : "";
-}
+	const struct kbd_state *state = kbd_controller_state(reach->daemon->ctl);
 
-void kbd_reach_condition(const struct kbd_reach *reach, struct kbd_condition *condition)
-{
-	struct kbd_probe probe = {
-		.kind = KBD_PROBE_PEER, .result = KBD_PROBE_FAILED, .id = kbd_reach_failing(reach),
-		.tries = 1, .error = "cannot connect",
-	};
-
-	if (probe.id != KBD_NO_BROKER)
-		kbd_condition_add(condition, &probe);
+	return kbd_reach_fails(reach, id) ? reach->target[kbd_broker_place(state, id)].error : "";
 }
 
 struct kbd_reach *kbd_reach_new(struct kbd_daemon *daemon)

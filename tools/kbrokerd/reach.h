@@ -16,14 +16,13 @@
 /* Timeout of one connection attempt */
 #define KBD_REACH_MS	2000
 
-struct kbd_condition;
 struct kbd_daemon;
 struct kbd_reach;
 
 struct kbd_reach *kbd_reach_new(struct kbd_daemon *daemon);
 /** kbd_reach_tick() - start the probes that are due, and time out late ones; call this on every daemon */
 void kbd_reach_tick(struct kbd_reach *reach);
-/** kbd_reach_again() - try all brokers again */
+/** kbd_reach_again() - try all brokers again, and repeat this node's probes (probes.h) */
 void kbd_reach_again(struct kbd_reach *reach);
 /** kbd_reach_busy() - whether a probe that kbd_reach_again() requested is still pending */
 bool kbd_reach_busy(const struct kbd_reach *reach);
@@ -39,7 +38,5 @@ bool kbd_reach_fails(const struct kbd_reach *reach, s32 id);
 enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id);
 /** kbd_reach_error() - why the last attempt to reach broker @id has failed, or "" */
 const char *kbd_reach_error(const struct kbd_reach *reach, s32 id);
-/** kbd_reach_condition() - add this node's probes to @condition */
-void kbd_reach_condition(const struct kbd_reach *reach, struct kbd_condition *condition);
 
 #endif /* _KBROKERD_REACH_H */

@@ -6,6 +6,7 @@
 #include "broker_links.h"
 #include "daemon.h"
 #include "discovery.h"
+#include "echo.h"
 #include "kbrokerd/net/resolver.h"
 #include "unauthenticated.h"
 
@@ -38,7 +39,8 @@ static bool is_impostor(struct kbd_daemon *daemon, const struct kbd_proved *peer
 	struct kbd_raft_member member;
 	unsigned int i;
 
-	if (peer->purpose == KBD_FOR_REQUESTS || peer->purpose == KBD_FOR_DISCOVERY)
+	if (peer->purpose == KBD_FOR_REQUESTS || peer->purpose == KBD_FOR_DISCOVERY ||
+	    peer->purpose == KBD_FOR_ECHO)
 		return false;
 	for (i = 0; daemon->raft && kbd_raft_member(daemon->raft, i, &member); i++)
 		if (member.id == peer->id && (peer->purpose == KBD_FOR_BROKER || member.life == peer->life))
@@ -81,6 +83,8 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 		kbd_transport_accepted(daemon->transport, tcp, peer);
 	else if (peer->purpose == KBD_FOR_DISCOVERY)
 		kbd_discovery_answer(daemon->discovery, tcp);
+	else if (peer->purpose == KBD_FOR_ECHO)
+		kbd_echo_answer(daemon, tcp);
 	else
 		kbd_calls_accept(daemon, (uv_stream_t *)tcp, peer);
 }

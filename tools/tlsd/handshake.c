@@ -212,7 +212,9 @@ static void fail(struct handshake *hs, int err)
 	case GNUTLS_E_FATAL_ALERT_RECEIVED:
 		snprintf(why, sizeof(why), "it has refused the handshake: %s",
 			 gnutls_alert_get_name(hs->alert) ?: "an unknown alert");
-		log_refusal(hs, why);
+		/* A probe cancels the handshake once it has seen the certificate. */
+		if (hs->alert != GNUTLS_A_USER_CANCELED)
+			log_refusal(hs, why);
 		end(hs);
 		return;
 	case GNUTLS_E_PREMATURE_TERMINATION:

@@ -238,6 +238,21 @@ void brokers_check(void)
 	each_node(check_node);
 }
 
+static void probe_node(int node)
+{
+	char *results;
+
+	if (!run_captured(AT(node, "broker", "status", "--check"), &results))
+		return;
+	fprintf(stderr, "The broker of node %d has a problem:\n%s", node, results);
+	exit(1);
+}
+
+void brokers_probe(void)
+{
+	each_node(probe_node);
+}
+
 void brokers_advertise(char **addresses)
 {
 	char **listener;

@@ -68,6 +68,7 @@ void disk_unmount(void);
 void brokers_start(void);
 void brokers_stop(void);
 void brokers_check(void);
+void brokers_probe(void);
 void brokers_advertise(char **addresses);
 void brokers_rotate_logs(void);
 void brokers_restart_daemons(void);

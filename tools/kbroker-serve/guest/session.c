@@ -78,8 +78,10 @@ static void answer(const struct ks_frame *request, bool terminal)
 		execute(ks_words(request), terminal);
 	} else if (request->kind == KS_ADVERTISE) {
 		brokers_advertise(ks_words(request));
-	} else if (request->kind == KS_STATUS) {
+	} else if (request->kind == KS_STATUS || request->kind == KS_CHECK) {
 		brokers_check();
+		if (request->kind == KS_CHECK)
+			brokers_probe();
 		fputs(setting(request->body) ?: "", stdout);
 	} else {
 		errx(1, "the running broker is too old for this command; restart it");

@@ -54,6 +54,7 @@ enum ks_kind {
 	/* A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them. */
 	KS_EXEC = 'x',		/* the directory, then the command */
 	KS_STATUS = 's',	/* the name of the setting to print */
+	KS_CHECK = 'c',		/* like KS_STATUS, and the brokers are probed */
 	KS_ADVERTISE = 'a',	/* an address for each node */
 	KS_VARIABLES = 'v',	/* NAME=VALUE... */
 	KS_WINDOW = 'w',	/* struct winsize; the first one asks for a terminal */

@@ -16,6 +16,7 @@
 #include "broker/hidden_files.h"
 #include "broker/modprobe.h"
 #include "broker/start_check.h"
+#include "broker/status.h"
 #include "clients/listener.h"
 #include "clients/tls.h"
 #include "common/hosts.h"
@@ -903,6 +904,8 @@ const struct kb_cmd kb_cmds_broker[] = {
 	{ "stop", NULL, "stop the broker cleanly", stop_opts, cmd_stop },
 	{ "list", NULL, "list the broker of this network namespace, and the mount it keeps busy", list_opts, cmd_list },
 	{ "describe", NULL, "show the broker in detail", describe_opts, cmd_describe },
+	{ "status", NULL, "try the broker's disk and listeners", kb_broker_status_opts,
+	  kb_broker_status },
 	{ "alter", NULL, "change the broker's owner, group, mode and configs", alter_opts, cmd_alter },
 	{ 0 }
 };

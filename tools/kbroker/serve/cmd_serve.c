@@ -45,6 +45,13 @@ static const struct kb_opt exec_opts[] = {
 	{ 0 }
 };
 
+static const struct kb_opt status_opts[] = {
+	{ "check", 0, NULL, "also try the disk and the listeners, and look for failed partitions" },
+	OPT_DATA,
+	OPT_PORT,
+	{ 0 }
+};
+
 static const struct kb_opt which_opts[] = { OPT_DATA, OPT_PORT, { 0 } };
 
 const struct kb_cmd kb_cmds_serve[] = {
@@ -53,7 +60,7 @@ const struct kb_cmd kb_cmds_serve[] = {
 	{ "exec", "[COMMAND...]", "run a command or a shell inside, where the devices are",
 	  exec_opts, kb_serve_exec, true },
 	{ "status", NULL, "print the addresses of a running broker; fail unless it answers",
-	  which_opts, kb_serve_status },
+	  status_opts, kb_serve_status },
 	{ "advertise", "ADDRESS...", "tell clients another HOST:PORT, one for each node",
 	  which_opts, kb_serve_advertise },
 	{ 0 }

@@ -431,6 +431,7 @@ static int server_address(struct kbd_link *link)
 		return -EPROTO;
 	link->peer.purpose = link->in[KBR_PROOF_MAC_SIZE];
 	if (link->peer.purpose != KBD_FOR_REQUESTS && link->peer.purpose != KBD_FOR_RAFT &&
+	    link->peer.purpose != KBD_FOR_ECHO &&
 	    link->peer.purpose != KBD_FOR_DISCOVERY && (link->peer.purpose != KBD_FOR_BROKER || !link->certificate))
 		return -EPROTO;
 	if (check_name(link))

@@ -71,12 +71,6 @@ void kbd_condition_put(struct kbd_buf *buf, const struct kbd_condition *conditio
 
 	for (i = 0; i < condition->count; i++)
 		put_probe(buf, &condition->probe[i]);
-	if (condition->expires) {
-		kbd_put_u64(buf, KBD_CONDITION_EXPIRES, condition->expires);
-		kbd_put_text(buf, KBD_CONDITION_EXPIRING, condition->expiring);
-	}
-	if (*condition->refused)
-		kbd_put_text(buf, KBD_CONDITION_REFUSED, condition->refused);
 	kbd_nest_end(buf, nest);
 }
 
@@ -103,17 +97,11 @@ static void read_probe(struct kbd_condition *condition, const struct kbd_attr *n
 
 void kbd_condition_read(struct kbd_condition *condition, const struct kbd_attr *nest)
 {
-	struct kbd_attr attr, attrs[KBD_CONDITION_END];
+	struct kbd_attr attr;
 	size_t pos = 0;
 
 	condition->count = 0;
 	while (kbd_each(nest->data, nest->len, &pos, &attr))
 		if (attr.type == KBD_CONDITION_PROBE)
 			read_probe(condition, &attr);
-	kbd_open(nest, attrs, KBD_CONDITION_END);
-	condition->expires = kbd_u64(&attrs[KBD_CONDITION_EXPIRES]);
-	snprintf(condition->expiring, sizeof(condition->expiring), "%s",
-		 kbd_text(&attrs[KBD_CONDITION_EXPIRING]));
-	snprintf(condition->refused, sizeof(condition->refused), "%s",
-		 kbd_text(&attrs[KBD_CONDITION_REFUSED]));
 }

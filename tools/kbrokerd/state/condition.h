@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A node's condition: the results of its probes, and the next expiry of its certificates. From
- * level 8 on a daemon's own heartbeat carries it, every second and whenever a result changes. A
- * condition has only measurements, and the controller judges them. It is never replicated.
+ * A node's condition: the results of its probes. From level 8 on a daemon's own heartbeat carries
+ * it, every second and whenever a result changes. A condition has only measurements, and the
+ * controller judges them. It is never replicated.
  */
 #ifndef _KBROKERD_STATE_CONDITION_H
 #define _KBROKERD_STATE_CONDITION_H
@@ -56,24 +56,15 @@ struct kbd_probe {
  * struct kbd_condition - a node's condition
  * @count: number of probes; 0 on a witness, and while the broker does not run
  * @probe: the probes. If a node has more, it leaves out some that succeed
- * @expires: the next expiry of a certificate or revocation list, in seconds since 1970; or 0
- * @expiring: description of the thing that expires then
- * @refused: why the node has refused new certificates, or ""
  */
 struct kbd_condition {
 	unsigned int count;
 	struct kbd_probe probe[KBD_PROBES_MAX];
-	u64 expires;
-	char expiring[KBD_PROBE_ERROR_MAX + 1];
-	char refused[KBD_PROBE_ERROR_MAX + 1];
 };
 
 /** enum kbd_condition_attr - attributes of KBD_A_CONDITION */
 enum kbd_condition_attr {
 	KBD_CONDITION_PROBE = 1,	/* nest of enum kbd_probe_attr, for each probe */
-	KBD_CONDITION_EXPIRES,		/* u64 */
-	KBD_CONDITION_EXPIRING,		/* text */
-	KBD_CONDITION_REFUSED,		/* text */
 	KBD_CONDITION_END
 };
 

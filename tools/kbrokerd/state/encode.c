@@ -423,9 +423,6 @@ static const struct kbd_rule probe_rules[] = {
 
 static const struct kbd_rule condition_rules[] = {
 	[KBD_CONDITION_PROBE]		= NEST("condition probe", probe_rules),
-	[KBD_CONDITION_EXPIRES]		= NUMBER("condition expires", 8),
-	[KBD_CONDITION_EXPIRING]	= TEXT("condition expiring", KBD_PROBE_ERROR_MAX),
-	[KBD_CONDITION_REFUSED]		= TEXT("condition refused", KBD_PROBE_ERROR_MAX),
 };
 
 static const struct kbd_rule goal_rules[] = {
