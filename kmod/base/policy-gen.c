@@ -53,7 +53,7 @@ const struct nla_policy kbroker_listener_route_nl_policy[KBROKER_A_LISTENER_ADVE
 	[KBROKER_A_LISTENER_ADVERTISED_PORT] = { .type = NLA_BE16, },
 };
 
-const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_MOVE_RATE + 1] = {
+const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_BARRED + 1] = {
 	[KBROKER_A_REPLICA_ITEM_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 	[KBROKER_A_REPLICA_ITEM_TOPIC_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_REPLICA_ITEM_PARTITION] = NLA_POLICY_MAX(NLA_BE32, KBROKER_PARTITION_MAX),
@@ -69,6 +69,7 @@ const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_MO
 	[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH] = { .type = NLA_S32, },
 	[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH] = { .type = NLA_S32, },
 	[KBROKER_A_REPLICA_ITEM_MOVE_RATE] = { .type = NLA_U64, },
+	[KBROKER_A_REPLICA_ITEM_BARRED] = { .type = NLA_BE16, },
 };
 
 const struct nla_policy kbroker_broker_record_nl_policy[KBROKER_A_BROKER_DYNAMIC + 1] = {

@@ -15,7 +15,7 @@ extern const struct nla_policy kbroker_entry_nl_policy[KBROKER_A_ENTRY_CREATED +
 extern const struct nla_policy kbroker_group_offset_params_nl_policy[KBROKER_A_GROUP_OFFSET_OFFSET + 1];
 extern const struct nla_policy kbroker_listener_params_nl_policy[KBROKER_A_LISTENER_NAME + 1];
 extern const struct nla_policy kbroker_listener_route_nl_policy[KBROKER_A_LISTENER_ADVERTISED_PORT + 1];
-extern const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_MOVE_RATE + 1];
+extern const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_BARRED + 1];
 extern const struct nla_policy kbroker_broker_record_nl_policy[KBROKER_A_BROKER_DYNAMIC + 1];
 extern const struct nla_policy kbroker_topic_record_nl_policy[KBROKER_A_TOPIC_CONFIG + 1];
 

@@ -160,6 +160,7 @@ enum kbr_broker_state {
  * @reserve: size of the file that holds back space for a full disk (disk_reserve.h); 0 if there is none
  * @repairing: some partitions wait for the repair of their log after a failed sync (upkeep)
  * @found_full: this round of upkeep has found the disk full (upkeep)
+ * @withdrawn: enum kbroker_withdrawn (READ_ONCE)
  * @disk_full: the last round found the disk full: the controller should prefer other leaders
  *	(READ_ONCE)
  * @unsynced_wait: writers that wait for @env.unsynced_bytes or @forwards->bytes to
@@ -275,6 +276,7 @@ struct kbr_broker {
 	u32 reserve;
 	bool repairing;
 	bool found_full;
+	u8 withdrawn;
 	bool disk_full;
 	wait_queue_head_t unsynced_wait;
 	bool throttled;

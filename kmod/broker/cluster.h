@@ -125,6 +125,8 @@ struct kbr_cluster_info {
  * @tls: KBROKER_CLUSTER_TLS_*
  * @has_lacks_topics: @lacks_topics is valid
  * @lacks_topics: see kbr_cluster_lacks_topics()
+ * @has_withdrawn: @withdrawn is valid
+ * @withdrawn: enum kbroker_withdrawn
  */
 struct kbr_cluster_change {
 	bool has_id;
@@ -147,6 +149,8 @@ struct kbr_cluster_change {
 	u8 tls;
 	bool has_lacks_topics;
 	bool lacks_topics;
+	bool has_withdrawn;
+	u8 withdrawn;
 };
 
 /**
@@ -206,6 +210,12 @@ static inline bool kbr_cluster_is_member(const struct kbr_broker *broker)
 {
 	/* pairs with the release in kbr_cluster_create() */
 	return unlikely(smp_load_acquire(&broker->cluster));
+}
+
+/** kbr_cluster_is_outcast() - must @broker serve nobody, since its records may be wrong? */
+static inline bool kbr_cluster_is_outcast(const struct kbr_broker *broker)
+{
+	return unlikely(READ_ONCE(broker->withdrawn) == KBROKER_WITHDRAWN_OUTCAST);
 }
 
 /** kbr_cluster_listen() - record whether kbrokerd is listening for requests; called by upkeep, @now_ms is monotonic */

@@ -429,7 +429,7 @@ static void kbr_replica_begin_progress(struct kbr_partition *part,
 		if (reps->state.replicas.id[i] == me)
 			continue;
 		old = new_role ? NULL : kbr_replica_find(reps, reps->state.replicas.id[i]);
-		*progress++ = old ? *old : (struct kbr_replica_progress) {
+		*progress = old ? *old : (struct kbr_replica_progress) {
 			.id = reps->state.replicas.id[i],
 			.broker_epoch = -1,
 			.end = -1,
@@ -440,6 +440,8 @@ static void kbr_replica_begin_progress(struct kbr_partition *part,
 			.caught_up_ms = now_ms,
 			.mark_end = S64_MAX,
 		};
+		progress->barred = reps->state.barred & BIT(i);
+		progress++;
 	}
 }
 

@@ -47,6 +47,7 @@ bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);
  * @min_isr: the controller's min.insync.replicas; 0: not known, and the topic's config applies
  * @adding: which of @replicas a reassignment adds: bit 0 the first
  * @removing: which of @replicas the reassignment will remove
+ * @barred: which of @replicas the controller would not let into the in-sync set
  * @added_epoch: leader epoch in which a reassignment added this broker's replica; 0 if unknown
  * @unclean_epoch: the last leader epoch whose leader may have lacked committed records; 0: none
  * @move_rate: limit in bytes per second for copying to the replicas in @adding, shared with other partitions; 0: none
@@ -61,6 +62,7 @@ struct kbr_replica_state {
 	u32 min_isr;
 	u16 adding;
 	u16 removing;
+	u16 barred;
 	s32 added_epoch;
 	s32 unclean_epoch;
 	s64 move_rate;
@@ -72,6 +74,7 @@ struct kbr_replica_state {
 /**
  * struct kbr_replica_progress - a leader's view of one follower
  * @id: node.id
+ * @barred: its bit of kbr_replica_state.barred
  * @broker_epoch: broker epoch of its last authenticated Fetch, -1 if it has not fetched
  * @end: its log end, -1 not known
  * @synced: its synced log end, -1 not known
@@ -86,6 +89,7 @@ struct kbr_replica_state {
  */
 struct kbr_replica_progress {
 	s32 id;
+	bool barred;
 	s64 broker_epoch;
 	s64 end;
 	s64 synced;

@@ -104,7 +104,7 @@ static bool kbr_replica_may_join(struct kbr_partition *part,
 	/* Records from before this epoch may be committed, even if a restarted leader's high watermark is lower. */
 	s64 need = max(kbr_partition_hw(part), reps->epoch_start);
 
-	return progress->broker_epoch >= 0 &&
+	return progress->broker_epoch >= 0 && !progress->barred &&
 	       progress->partition_epoch >= reps->state.partition_epoch &&
 	       kbr_replica_has(progress, READ_ONCE(part->topic->config.flush_async)) >= need;
 }

@@ -113,6 +113,33 @@ void kbr_replica_hand_over(struct kbr_partition *part)
 		kbr_replica_resign(part);
 }
 
+void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn)
+{
+	struct kbr_partition *part;
+	struct kbr_topic *topic;
+	unsigned int i;
+
+	WRITE_ONCE(broker->withdrawn, withdrawn);
+	if (!withdrawn)
+		return;
+	for (topic = kbr_topic_next(broker, NULL); topic;
+	     topic = kbr_topic_walk_next(broker, topic)) {
+		int idx = srcu_read_lock(&broker->io);
+
+		for (i = 0; !kbr_topic_gone(topic) && (part = kbr_topic_partition(topic, i)); i++) {
+			if (withdrawn == KBROKER_WITHDRAWN_OUTCAST)
+				kbr_replica_resign(part);
+			else
+				kbr_replica_hand_over(part);
+			kbr_partition_wake(part);
+			cond_resched();
+		}
+		srcu_read_unlock(&broker->io, idx);
+		wake_up_all(&topic->wait);
+	}
+	kbr_server()->reset(broker);
+}
+
 void kbr_replica_check_room(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;

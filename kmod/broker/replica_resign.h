@@ -3,6 +3,9 @@
 #ifndef _KBR_BROKER_REPLICA_RESIGN_H
 #define _KBR_BROKER_REPLICA_RESIGN_H
 
+#include <linux/types.h>
+
+struct kbr_broker;
 struct kbr_partition;
 struct kbr_replica_state;
 
@@ -39,5 +42,7 @@ void kbr_replica_hand_over(struct kbr_partition *part);
  * Context: upkeep, after retention, inside an I/O section.
  */
 void kbr_replica_check_room(struct kbr_partition *part);
+/** kbr_replicas_withdraw() - set kbr_broker.withdrawn and act on it; may sleep, but does no I/O */
+void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn);
 
 #endif /* _KBR_BROKER_REPLICA_RESIGN_H */

@@ -193,6 +193,7 @@ struct kbr_connection_info {
  * @connection_add: serve the socket of a TLS daemon's client, whose reference is
  *	taken over on success (@listener is ignored if the peer is a broker); 0 and *@id, or -errno and @why
  * @connection_close: close one; -ENOENT
+ * @reset: reset all connections, also those whose requests wait for the disk
  * @require_tls: close connections from other brokers that the daemons did not set up with TLS
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
  * @hasher_open: open the TLS daemon's file for password hashing (linux/kbroker_hasher.h); or an ERR_PTR and @why
@@ -213,6 +214,7 @@ struct kbr_server_ops {
 			      const struct kbr_tls_client *client, u64 *id,
 			      struct kbr_refusal *why);
 	int (*connection_close)(struct kbr_broker *broker, u64 id, struct kbr_refusal *why);
+	void (*reset)(struct kbr_broker *broker);
 	void (*require_tls)(struct kbr_broker *broker);
 	void (*user_del)(struct kbr_broker *broker, const char *name, u8 mechanisms);
 	struct file *(*hasher_open)(struct kbr_broker *broker, struct kbr_refusal *why);

@@ -96,7 +96,8 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	err = -EROFS;
 	if (node.group && (mode & FMODE_WRITE))
 		goto out_put;	/* G1 */
-	err = kbr_open_check_access(node.topic, file, mode);
+	err = kbr_cluster_is_outcast(node.topic->broker) ? -ENOTRECOVERABLE :
+	      kbr_open_check_access(node.topic, file, mode);
 	if (err)
 		goto out_put;
 
@@ -259,6 +260,8 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 
 	if (kbr_topic_gone(topic))
 		return kbr_snapshot_eof(open);
+	if (kbr_cluster_is_outcast(topic->broker))
+		return -ENOTRECOVERABLE;
 	ret = kbr_open_lock(&open->reader.lock, nowait);
 	if (ret)
 		return ret;
@@ -312,6 +315,8 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 {
 	ssize_t ret;
 
+	if (kbr_cluster_is_outcast(kbr_open_topic(open)->broker))
+		return -ENOTRECOVERABLE;
 	if (unlikely(open->writer.unsettled)) {
 		ret = kbr_writer_check(open);	/* W5 */
 		if (ret) {

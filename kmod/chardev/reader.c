@@ -899,7 +899,8 @@ bool kbr_reader_ready(struct kbr_open *open)
 	bool ready = false;
 	s64 position;
 
-	if (kbr_topic_gone(kbr_open_topic(open)))
+	if (kbr_topic_gone(kbr_open_topic(open)) ||
+	    kbr_cluster_is_outcast(kbr_open_topic(open)->broker))
 		return true;
 	if (group)
 		return kbr_reader_member_ready(open, &group->member);

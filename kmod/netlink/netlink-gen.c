@@ -189,7 +189,7 @@ static const struct nla_policy kbroker_cluster_get_nl_policy[KBROKER_A_CLUSTER_B
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_VOTERS + 1] = {
+static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_WITHDRAWN + 1] = {
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CLUSTER_CLUSTER_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_CLUSTER_SECRET] = NLA_POLICY_RANGE(NLA_BINARY, KBROKER_SECRET_MIN, KBROKER_SECRET_MAX),
@@ -203,6 +203,7 @@ static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_V
 	[KBROKER_A_CLUSTER_AGREED_LEVEL] = { .type = NLA_BE32, },
 	[KBROKER_A_CLUSTER_TLS] = NLA_POLICY_MAX(NLA_U8, 2),
 	[KBROKER_A_CLUSTER_LACKS_TOPICS] = NLA_POLICY_MAX(NLA_U8, 1),
+	[KBROKER_A_CLUSTER_WITHDRAWN] = NLA_POLICY_MAX(NLA_U8, 2),
 };
 
 static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_ROUTE + 1] = {
@@ -640,7 +641,7 @@ const struct genl_ops kbroker_nl_ops[63] = {
 		.cmd = KBROKER_CMD_CLUSTER_SET,
 		.doit = kbroker_nl_cluster_set_doit,
 		.policy = kbroker_cluster_set_nl_policy,
-		.maxattr = KBROKER_A_CLUSTER_VOTERS,
+		.maxattr = KBROKER_A_CLUSTER_WITHDRAWN,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -92,6 +92,7 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_CONTROLLER_LOST, info.controller_lost) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_AGREED_LEVEL, kbr_cluster_level(broker)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_LACKS_TOPICS, kbr_cluster_lacks_topics(broker)) ?:
+	       nla_put_u8(skb, KBROKER_A_CLUSTER_WITHDRAWN, READ_ONCE(broker->withdrawn)) ?:
 	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_STORED_EPOCH, READ_ONCE(broker->stored_epoch)) ?:
 	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker));
 }
@@ -159,11 +160,14 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 	change->has_lacks_topics = attrs[KBROKER_A_CLUSTER_LACKS_TOPICS];
 	if (change->has_lacks_topics)
 		change->lacks_topics = nla_get_u8(attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
-	if (!change->has_id && !secret && !epoch && !change->has_fenced &&
+	change->has_withdrawn = attrs[KBROKER_A_CLUSTER_WITHDRAWN];
+	if (change->has_withdrawn)
+		change->withdrawn = nla_get_u8(attrs[KBROKER_A_CLUSTER_WITHDRAWN]);
+	if (!change->has_id && !secret && !epoch && !change->has_fenced && !change->has_withdrawn &&
 	    !change->has_controller && !change->has_metadata_offset && !change->rack &&
 	    !change->level && !change->has_tls && !change->has_lacks_topics)
 		return kbr_nl_refuse(info->extack, NULL, -EINVAL,
-				     "the request changes nothing: give cluster-id, secret, broker-epoch, fenced, controller, metadata-offset, rack, agreed-level, tls or lacks-topics");
+				     "the request changes nothing: give an attribute to set");
 	return 0;
 }
 

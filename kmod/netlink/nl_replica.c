@@ -190,6 +190,8 @@ static int kbr_nl_replica_get_item(const struct nlattr *nest, struct kbr_replica
 		item->state.added_epoch = kbr_nl_get_u32(tb[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH]);
 	if (tb[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH])
 		item->state.unclean_epoch = kbr_nl_get_u32(tb[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH]);
+	if (tb[KBROKER_A_REPLICA_ITEM_BARRED])
+		item->state.barred = kbr_nl_get_u16(tb[KBROKER_A_REPLICA_ITEM_BARRED]);
 	if (tb[KBROKER_A_REPLICA_ITEM_MOVE_RATE])
 		item->state.move_rate = kbr_nl_get_u64(tb[KBROKER_A_REPLICA_ITEM_MOVE_RATE]);
 	return 0;

@@ -30,6 +30,7 @@
 #include <net/tcp.h>
 #include <net/tcp_states.h>
 
+#include "broker/cluster.h"
 #include "kbr_timer.h"
 #include "server/server.h"
 
@@ -442,6 +443,8 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 		why = kbr_conn_check_allowed(conn, header->key);
 		if (!why && !kbr_request_may_use_api(req, header->key))
 			why = "it has sent an admin request, but this listener serves only producers and consumers";
+		if (kbr_cluster_is_outcast(conn->server->broker))
+			why = "this node's records may differ from the cluster's";
 		req->handler = kbr_handler_find(header->key);
 		if (why)
 			err = -EACCES;
@@ -472,6 +475,10 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 		return;
 	}
 	kbr_conn_note_request(conn, header);
+	/* The response may be outdated, but it names other brokers. Make the client ask those. */
+	if (unlikely(READ_ONCE(conn->server->broker->withdrawn)))
+		req->last = header->key == KBR_API_METADATA ||
+			    header->key == KBR_API_FIND_COORDINATOR;
 	kbr_request_find_quotas(req);
 	kbr_request_charge_frame(req);
 	kbr_response_begin(&req->reply, header);
@@ -1087,7 +1094,8 @@ unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock
 	/* Keepalive eventually detects a client that vanished without closing. */
 	sock_set_keepalive(sock->sk);
 	xa_lock(&server->conns);
-	id = ++server->conn_last;
+	id = server->conn_last + 1;
+	WRITE_ONCE(server->conn_last, id);
 	xa_unlock(&server->conns);
 	conn->id = id;
 	conn->refused.seed = id;

@@ -698,19 +698,17 @@ static void kbr_server_close_listeners(struct kbr_server *server)
 }
 
 /* Close all sockets without waiting for the works. Each work tears its connection down on its next run. */
-static void kbr_server_kill(struct kbr_server *server)
+static void kbr_server_reset_conns(struct kbr_server *server)
 {
 	struct kbr_conn *conn;
-	unsigned long id = 0;
+	unsigned long id = 0, last = READ_ONCE(server->conn_last);
 
-	lockdep_assert_held(&server->lock);
-	WRITE_ONCE(server->dead, true);
-	kbr_server_close_listeners(server);
 	for (;;) {
 		xa_lock(&server->conns);
-		conn = xa_find_after(&server->conns, &id, ULONG_MAX, XA_PRESENT);
+		conn = xa_find_after(&server->conns, &id, last, XA_PRESENT);
 		if (conn) {
 			kref_get(&conn->ref);
+			set_bit(KBR_CONN_EVICTED, &conn->flags);
 			kbr_conn_kick(conn);
 		}
 		xa_unlock(&server->conns);
@@ -719,6 +717,24 @@ static void kbr_server_kill(struct kbr_server *server)
 		kbr_conn_reset(conn);
 		kbr_conn_put(conn);
 	}
+}
+
+static void kbr_server_kill(struct kbr_server *server)
+{
+	lockdep_assert_held(&server->lock);
+	WRITE_ONCE(server->dead, true);
+	kbr_server_close_listeners(server);
+	kbr_server_reset_conns(server);
+}
+
+static void kbr_server_reset(struct kbr_broker *broker)
+{
+	struct kbr_server *server = kbr_server_get(broker);
+
+	if (!server)
+		return;
+	kbr_server_reset_conns(server);
+	kbr_server_put(server);
 }
 
 static void kbr_server_abort(struct kbr_broker *broker)
@@ -800,6 +816,7 @@ static const struct kbr_server_ops kbr_server_own_ops = {
 	.connection_next = kbr_server_connection_next,
 	.connection_add = kbr_server_connection_add,
 	.connection_close = kbr_server_connection_close,
+	.reset = kbr_server_reset,
 	.require_tls = kbr_server_require_tls,
 	.user_del = kbr_server_user_del,
 	.hasher_open = kbr_server_hasher_open,

@@ -163,7 +163,7 @@ enum kbr_conn_state {
 #define KBR_CONN_GONE		3	/* the TCP connection is closed */
 #define KBR_CONN_EARLY		4	/* over the connection rate quota: close when the throttle time is over */
 #define KBR_CONN_STRANGER	5	/* in kbr_server.strangers; changes with kbr_server.conns' lock */
-#define KBR_CONN_EVICTED	6	/* evicted by a new connection: reset the socket */
+#define KBR_CONN_EVICTED	6	/* evicted, as by a new connection: reset the socket */
 
 /* Progress of the handshake in which another broker proves that it belongs to this cluster */
 enum kbr_conn_proof {

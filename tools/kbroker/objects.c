@@ -43,6 +43,7 @@ static const char *const transaction_states[] = {
 
 static const char *const cluster_states[] = { "standalone", "waiting", "active", "fenced" };
 
+static const char *const withdrawals[] = { "no", "sick", "outcast" };
 static const char *const tls_modes[] = KBD_TLS_MODES;
 
 static const char *const request_kinds[] = {
@@ -362,6 +363,7 @@ const struct kb_attr_def kb_cluster_attrs[] = {
 	{ KBROKER_A_CLUSTER_FORWARD_FAILED, KB_ATTR_U64, "forward_failed" },
 	{ KBROKER_A_CLUSTER_DAEMON, KB_ATTR_U8, "daemon" },
 	{ KBROKER_A_CLUSTER_TLS, KB_ATTR_WORD, "tls", WORDS(tls_modes) },
+	{ KBROKER_A_CLUSTER_WITHDRAWN, KB_ATTR_WORD, "withdrawn", WORDS(withdrawals) },
 	{ KBROKER_A_CLUSTER_DISK_FULL, KB_ATTR_U8, "disk_full" },
 	{ KBROKER_A_CLUSTER_CONTROLLER_LOST, KB_ATTR_U8, "controller_lost" },
 	{ 0 }

@@ -350,6 +350,19 @@ enum kbroker_cluster_tls {
 };
 
 /**
+ * enum kbroker_withdrawn - why a broker sends its clients away
+ * @KBROKER_WITHDRAWN_NO: it does not
+ * @KBROKER_WITHDRAWN_SICK: its disk or its link is sick, so it may not learn
+ *   of new leaders
+ * @KBROKER_WITHDRAWN_OUTCAST: its records may differ from those of the cluster
+ */
+enum kbroker_withdrawn {
+	KBROKER_WITHDRAWN_NO,
+	KBROKER_WITHDRAWN_SICK,
+	KBROKER_WITHDRAWN_OUTCAST,
+};
+
+/**
  * enum kbroker_listener_state - state of a listener
  * @KBROKER_LISTENER_STATE_OPEN: accepts clients
  * @KBROKER_LISTENER_STATE_WAITING: the TLS daemon is not running, or has not
@@ -898,6 +911,7 @@ enum {
 	KBROKER_A_CLUSTER_STORED_EPOCH,
 	KBROKER_A_CLUSTER_LACKS_TOPICS,
 	KBROKER_A_CLUSTER_VOTERS,
+	KBROKER_A_CLUSTER_WITHDRAWN,
 
 	__KBROKER_A_CLUSTER_MAX,
 	KBROKER_A_CLUSTER_MAX = (__KBROKER_A_CLUSTER_MAX - 1)
@@ -990,6 +1004,7 @@ enum {
 	KBROKER_A_REPLICA_ITEM_ADDED_EPOCH,
 	KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH,
 	KBROKER_A_REPLICA_ITEM_MOVE_RATE,
+	KBROKER_A_REPLICA_ITEM_BARRED,
 
 	__KBROKER_A_REPLICA_ITEM_MAX,
 	KBROKER_A_REPLICA_ITEM_MAX = (__KBROKER_A_REPLICA_ITEM_MAX - 1)

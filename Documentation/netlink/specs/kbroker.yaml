@@ -582,6 +582,21 @@ definitions:
         doc: it uses and serves only encrypted connections that its daemon has made
   -
     type: enum
+    name: withdrawn
+    doc: why a broker sends its clients away
+    value-start: 0
+    entries:
+      -
+        name: "no"
+        doc: it does not
+      -
+        name: sick
+        doc: its disk or its link is sick, so it may not learn of new leaders
+      -
+        name: outcast
+        doc: its records may differ from those of the cluster
+  -
+    type: enum
     name: listener-state
     doc: state of a listener
     value-start: 0
@@ -2674,6 +2689,16 @@ attribute-sets:
           big-endian 32-bit numbers. They count only beside controller, and a module
           accepts them from level 5 on. The broker only repeats them to Kafka clients
           (DescribeQuorum). They are never in a reply.
+      -
+        name: withdrawn
+        type: u8
+        enum: withdrawn
+        doc: |
+          "no" after each start. Another value resets all connections, without waiting
+          for the disk. A sick broker steps down where another replica is in sync, and
+          closes a connection after each Metadata or FindCoordinator response. An
+          outcast steps down everywhere and answers no request, and its devices fail
+          with ENOTRECOVERABLE. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -3059,6 +3084,13 @@ attribute-sets:
           Bytes per second that the broker sends, and that it fetches, for replicas
           that are being added and are not in sync. All partitions with this
           attribute share the limit.
+      -
+        name: barred
+        type: u16
+        byte-order: big-endian
+        doc: |
+          Replicas that the leader must not propose for the in-sync set; bit 0 is the
+          first of replicas. A module accepts it from level 8 on.
   -
     name: replica-list
     doc: Several partitions of the cluster.
@@ -4569,6 +4601,7 @@ operations:
             - stored-epoch
             - tls
             - lacks-topics
+            - withdrawn
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -4598,6 +4631,7 @@ operations:
             - agreed-level
             - tls
             - lacks-topics
+            - withdrawn
         reply:
           attributes: [ broker, state, op-id ]
     -

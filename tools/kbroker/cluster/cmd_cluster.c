@@ -51,6 +51,9 @@ static void show_text(const struct kb_nl_msg *msg)
 	kb_field("disk full", "%s", kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]) ? "yes" : "no");
 	if (kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]))
 		kb_field("topics", "some may be missing; the daemon's log says why");
+	if (kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_WITHDRAWN]))
+		kb_field("withdrawn", "%s; 'kbroker cluster status' says why",
+			 kb_attr_word(kb_cluster_attrs, msg, KBROKER_A_CLUSTER_WITHDRAWN));
 	kb_field("TLS", "%s", kb_node_tls_mode(kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS])));
 	kb_field("controller", "%" PRId32, kb_attr_s32(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER]));
 	kb_field("metadata offset", "%" PRIu64,
