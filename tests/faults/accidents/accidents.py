@@ -5,7 +5,7 @@
 # The disk holds the disks of six nodes, and a copy of each.
 # disk: 3072
 # timeout: 1000000
-# allow: kbroker.*
+# allow: kbroker.*|EXT4-fs error.*(planted|Detected aborted journal|Journal has aborted)
 """Runs lists of steps, drawn or kept, and shortens those that break a rule. tests/faults/README.rst has the rules."""
 import faulthandler
 import os
@@ -20,7 +20,7 @@ from story import Story
 from tap import say
 from world import World
 
-STEPS = 14
+STEPS = 16
 # Runs that are spent on shortening one list
 SHRINK_RUNS = 12
 # Simulated seconds after which a list is taken to hang

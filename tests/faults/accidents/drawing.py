@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Draws the steps of a story, each when the one before has been taken."""
+from sickness import HELPERS
 from source import SOURCE, TOPICS
 
 MACHINES = 6
+DAEMON_HELPERS = [name for name in HELPERS if name.startswith("kbrokerd-")]
 # Calls at which a command is killed, with the highest number of the call
 CALLS = {"fsync": 4, "sendmsg": 12, "sendto": 12, "wait4": 4, "clock_nanosleep": 4, "unlink": 2, "poll": 4, "recvfrom": 10, "mount": 1}
 
@@ -66,13 +68,35 @@ def accident(story, rng):
         f"deafen {node}", f"clock 1 {rng.choice((-3000, 86400))}", f"wait 1 {rng.choice((6, 15))}"))
 
 
+def sickness(story, rng):
+    """Yield the steps of one. Half of them are cured before anything else happens."""
+    node = rng.choice(story.world.nodes()).id
+    at = rng.choice(story.world.brokers() or story.world.nodes()).id
+    how = rng.choice(("KILL", "TERM"))
+    step = rng.choice((
+        f"freeze {at}", f"stall {at}", f"slow {at}", f"fail {at}{rng.choice(('', ' abort'))}",
+        f"{rng.choice(('freeze', 'stall'))} {at} {rng.choice((2, 3, 6, 12))}", f"unmount {at}",
+        f"lossy {node} {rng.choice((5, 20, 50))}", f"narrow {node}", f"clone {node}",
+        f"slay {node} {rng.choice(DAEMON_HELPERS)} {how}",
+        *(f"slay {at} kbroker-tlsd {how}",) * 2 * ("tls-clients" in story.traits),
+        *(f"expire {node}", f"expire {node}", f"expire {node} all") *
+        ("certificates" in story.traits)))
+    yield step
+    if step.startswith("clone"):
+        yield from rng.choice(((), (f"stop {node}", "wait 1 15", f"start {node}")))
+    elif story.world.ailments() and rng.random() < 0.5:
+        yield "cure 1"
+
+
 def draw(story, rng, count):
     racks = rng.random() < 0.4
-    yield "init 1" + (" tls" if rng.random() < 0.25 else "") + (" rack=a" if racks else "") + modifiers(rng).replace(" beside", "")
+    tls = rng.choices(("", " tls", " tls-clients"), (5, 2, 3))[0]
+    traits = tls + rng.choice(("", tls and " certificates")) + rng.choice(("", " apart"))
+    yield "init 1" + traits + (" rack=a" if racks else "") + modifiers(rng).replace(" beside", "")
     yield "topic 1 first 2 1"
     if rng.random() < 0.3:
         yield "save 1"
-    for _ in range(rng.randint(1, 3)):
+    for _ in range(rng.choice((1, 2, 2, 3, 3))):
         yield joins(story, rng, racks) + modifiers(rng)
     yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
     theme = rng.choices(("", "backup 1", "mirror 1", "mirror 1 slow"), (8, 5, 5, 2))[0]
@@ -83,6 +107,9 @@ def draw(story, rng, count):
     if rng.random() < 0.3:
         yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():
+        if rng.random() < (0.4 if story.calm else 0.15):
+            yield from sickness(story, rng)
+            continue
         kind = rng.choices(("command", "accident", "mend", "copying"), (5, 4, 0 if story.calm else 3, 11 if theme else 0))[0]
         yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else \
             copying(story, rng) if kind == "copying" else command(story, rng, racks) + modifiers(rng)

@@ -1,21 +1,39 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A Kafka client that writes to all partitions with acks=all, and keeps what was acknowledged."""
 import collections
+import functools
 import itertools
+import ssl
 import struct
 import threading
 
-from cluster_nodes import PORT, metadata
+from cluster_nodes import PORT, metadata_from
 from device_lib import batch
 from listener_client import Connection
 
 PAUSE = 2
 KEYS = 3
+# Records have this size while a link drops large packets.
+LARGE = 3000
 ERRORS = (OSError, EOFError, ValueError, struct.error)
 
 
 def key_of(value):
     return b"%d" % (int(value.rpartition("-")[2]) % KEYS)
+
+
+@functools.lru_cache(maxsize=8)
+def trusting(authority):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=authority)
+    return context
+
+
+def connect(machine, seconds):
+    conn = Connection((machine.address, PORT), timeout=seconds)
+    if authority := machine.authority():
+        conn.socket = trusting(authority).wrap_socket(conn.socket, server_hostname=machine.address)
+    return conn
 
 
 class Load(threading.Thread):
@@ -34,18 +52,20 @@ class Load(threading.Thread):
     def total(self):
         return sum(map(len, self.acked.values()))
 
-    def write_at(self, machine):
+    def write_at(self, machine, seconds):
         """Write to the partitions that this broker claims to lead, and return those that have taken the record."""
-        taken = set()
+        taken, size = set(), LARGE if "narrow" in self.world.ailments() else 0
         try:
-            led = [place for place, (leader, _) in metadata(machine, list(self.topics)).items() if leader == machine.node_id]
-            conn = Connection((machine.address, PORT), timeout=3)
+            conn = connect(machine, seconds)
         except ERRORS:
             return taken
         try:
-            for place in led:
+            told = metadata_from(conn, list(self.topics))
+            conn.socket.settimeout(seconds + 2)
+            for place in (place for place in told if told[place][0] == machine.node_id):
                 value = f"record-{next(self.numbers)}"
-                error, offset, _ = conn.produce(*place, batch((value.encode(),), key=key_of(value)), timeout_ms=1000)
+                data = batch((value.encode().ljust(size),), key=key_of(value))
+                error, offset, _ = conn.produce(*place, data, timeout_ms=seconds * 1000)
                 if not error:
                     self.acked[place].append((offset, value, machine))
                     taken.add(place)
@@ -54,10 +74,12 @@ class Load(threading.Thread):
         conn.close()
         return taken
 
-    def write_all(self):
-        """Return the partitions that have not taken a record."""
+    def write_all(self, brokers=None, seconds=1):
+        """Return the partitions that have not taken a record. Each call makes new connections."""
         with self.lock:
-            return set(self.partitions()).difference(*(self.write_at(each) for each in self.world.brokers() if self.topics))
+            brokers = self.world.brokers() if brokers is None else brokers
+            taken = [self.write_at(each, seconds) for each in brokers if self.topics]
+            return set(self.partitions()).difference(*taken)
 
     def run(self):
         while not self.ended.wait(PAUSE):

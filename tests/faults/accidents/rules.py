@@ -16,7 +16,10 @@ RULES = {
     6: "what cannot be undone is refused before anything has changed",
     7: "nothing that happens at a mirror's source removes other records here",
     8: "workers do each acknowledged job, in the order of its key",
+    9: "a sick node is named, holds nobody up, and returns after its cure",
 }
+# Kafka's request.timeout.ms, in seconds
+REQUEST_SECONDS = 30
 changes = itertools.count(10 ** 9)
 
 
@@ -33,6 +36,12 @@ def problems(status):
     counts = status.get("partitions", {})
     return [{"kind": "broker_down", "node": each["id"]} for each in status["brokers"] if each["state"] != "alive"] + \
         [{"kind": kind} for kind in ("leaderless", "under_replicated") if counts.get(kind)]
+
+
+def findings(status):
+    """Its problems and warnings"""
+    health = (status or {}).get("health", {})
+    return health.get("problems", []) + health.get("warnings", [])
 
 
 def what_fails(story, machine, status):
@@ -52,19 +61,22 @@ def what_fails(story, machine, status):
     done = broker.do("broker", "alter", "--all-brokers", "--config", f"log.retention.ms={next(changes)}")
     if done.status:
         return f"a change of metadata fails: {done.said}"
-    refusing = story.load.write_all()
+    slow = story.world.ailments() & {"slow", "lossy"}
+    refusing = story.load.write_all(seconds=REQUEST_SECONDS if slow else 1)
     return f"these partitions take no record: {sorted(refusing)}" if refusing else None
 
 
 def check_status(story, machine):
     """Brokers hear of a change a moment after the controller, so the fault has to last."""
-    for _ in range(4):
+    for attempt in itertools.count(1):
+        is_last = attempt >= 4 and time.monotonic() >= story.noticed_by
         status = machine.ask("cluster", "status") if machine.pid() and not machine.paused else None
         fault = status and not problems(status) and what_fails(story, machine, status)
         if not fault:
             return status is not None and not problems(status)
+        if is_last:
+            raise Broken(4, fault)
         time.sleep(1)
-    raise Broken(4, fault)
 
 
 def log_of(machine, place, start):

@@ -20,14 +20,22 @@ import time
 
 from advice import Operator
 from backups import BackupSteps
+from certificates import certificate_options
 from load import Load
 from mirrors import MirrorSteps
 from rules import Broken, check_records, check_replicas, check_status, problems
+from sick import SickSteps
 from source import SOURCE
 from workers import WorkerSteps
 from world import Done
 
 BOTH = ("broker", "daemon")
+# The words of "init" that hold for all nodes, and their options. With "certificates" the nodes have
+# the operator's. With "apart" their daemons' directories are not on the disks of the logs.
+TRAITS = {"tls": ("--tls", "--plaintext-clients"), "tls-clients": ("--tls",), "certificates": (),
+          "apart": ()}
+# These steps need no node on their machine.
+ANYWHERE = ("init", "join", "mend", "cure", "wait", "clock")
 # The scrub runs every five seconds.
 SCRUB_SECONDS = 12
 # A change of address that was killed between a listener's deletion and its replacement gives this advice.
@@ -39,7 +47,7 @@ def tracer(modifier, *more):
     return "strace", "-qq", "-o", "/dev/null", *more, "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={count}"
 
 
-class Story(BackupSteps, MirrorSteps, WorkerSteps):
+class Story(BackupSteps, MirrorSteps, SickSteps, WorkerSteps):
     def __init__(self, world):
         self.world, self.load = world, Load(world)
         self.steps, self.told = [], []
@@ -49,7 +57,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         self.forgetful = False  # an accident may have destroyed what the cluster knew of a queue
         self.starts = {}        # partition: the offset before which the operator has deleted its records
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
-        self.common = ()        # options of init and of each join
+        self.traits = ()
         self.tokens = []        # that of the last rescue, and those that rekey has made since
         self.besides, self.tracers = [], []
         self.broken = None      # by a step that has run beside another one
@@ -179,7 +187,10 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         return check
 
     def options(self, machine, words):
-        machine.options = [*self.common, *(f"--{word}" for word in words)]
+        machine.place_daemon("apart" in self.traits)
+        machine.options = [option for trait in self.traits for option in TRAITS[trait]]
+        machine.options += [f"--{word}" for word in words]
+        machine.options += certificate_options(machine) if "certificates" in self.traits else ()
         machine.options += [] if machine.is_witness else ["--dir", machine.dir]
         machine.options += ["--address", machine.address]
 
@@ -202,8 +213,8 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
     # --- the operator's steps ---------------------------------------------------------
 
     def step_init(self, machine, *words):
-        self.common = ("--tls", "--plaintext-clients") if "tls" in words else ()
-        self.options(machine, [word for word in words if word != "tls"])
+        self.traits = [word for word in words if word in TRAITS]
+        self.options(machine, [word for word in words if word not in TRAITS])
         self.command(machine, ["cluster", "init", *machine.options], self.is_member(machine), must=True)
 
     def step_join(self, machine, *words):
@@ -218,7 +229,8 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
 
     def step_leave(self, machine, at=None):
         node, at = machine.node_id, self.world[int(at)] if at else machine
-        controlled = not (self.hampered or self.besides or self.tracers or "crash" in self.local.how) and self.controlled()
+        hampered = self.hampered or self.world.ailments()
+        controlled = not (hampered or self.besides or self.tracers or "crash" in self.local.how) and self.controlled()
         done = self.command(at, ["cluster", "leave", "--id", node], lambda status: all(each["id"] != node for each in status["daemons"]))
         if not done.status and (at is machine or not machine.pid()):
             machine.reset()
@@ -357,7 +369,8 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
 
     def step_fill(self, machine):
         self.hampered = True
-        machine.fill_disk()
+        if not machine.has_sick_disk():
+            machine.fill_disk()
 
     def step_flip(self, machine, which, seed, pattern="*"):
         """Change a byte of a file that the product has written for itself."""
@@ -375,6 +388,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
             at = int(seed) // 97 % len(used)
             file.seek(at)
             file.write(bytes((used[at] ^ 0x20,)))
+        machine.sync()
         self.note(f"byte {at} of {path}")
 
     def step_wipe(self, machine, *which):
@@ -391,7 +405,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
     def step_snapshot(self, machine):
         """Copy the directories of a node that runs."""
         pid = machine.pid()
-        if not pid:
+        if not pid or machine.has_sick_disk():
             return
         with self.load.lock, contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGSTOP)
@@ -468,6 +482,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
     def step_mend(self, _):
         """The accidents end, and the operator follows the messages."""
         for machine in self.world.values():
+            machine.cure()
             machine.unblock()
             machine.free_disk()
         self.calm = self.hampered = False
@@ -477,6 +492,7 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
             self.end_migration()
             for machine in self.world.values():
                 machine.reset()
+        self.end_clone()
 
     # --- the whole ---------------------------------------------------------------------------
 
@@ -496,7 +512,8 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         verb, number, *words = line.split()
         how = dict(word.partition("=")[::2] for word in words if word.partition("=")[0] in ("kill", "crash", "twice", "beside"))
         step = verb, self.world[int(number)], [word for word in words if word.partition("=")[0] not in how], how
-        if not self.migration if int(number) == SOURCE else step[1].options is None and verb not in ("init", "join", "mend", "wait", "clock"):
+        if not self.migration if int(number) == SOURCE else \
+                step[1].options is None and verb not in ANYWHERE:
             return
         if "beside" in how:
             self.besides.append(threading.Thread(target=self.run_beside, args=step, daemon=True))
@@ -508,7 +525,10 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
         if self.broken:
             raise self.broken
         nodes = [each for each in self.world.nodes() if each.pid()]
+        nodes = [each for each in nodes if not each.has_sick_disk()] or nodes
         self.calm = bool(nodes) and check_status(self, nodes[len(self.steps) % len(nodes)]) and len(nodes) == len(self.world.nodes())
+        self.calm = self.calm and not self.world.ailments()
+        self.check_strays()
         self.check_copies()
 
     def end_tracers(self):
@@ -543,6 +563,8 @@ class Story(BackupSteps, MirrorSteps, WorkerSteps):
             check_replicas(self)
 
     def end(self):
+        for machine in self.world.values():
+            machine.resume()
         self.await_besides()
         self.load.stop()
         self.end_work()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The machines of the accident suite: each has a network namespace, and one disk for both directories."""
+"""The machines of the accident suite: each has a network namespace and a disk."""
 import contextlib
 import json
 import os
@@ -7,14 +7,20 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import threading
 import time
 
-from cluster_nodes import ROOT, Node, fill
+from certificates import AUTHORITY, issue
+from cluster_nodes import ROOT, fill
 from network import ip
+from sickness import Patient, kill_helper, mend_link
 
 DISK_MIB = 160
 # An operator interrupts a command that has not ended after so many seconds.
 PATIENCE = 70
+# A stall ends by itself, because the test cannot interrupt its own wait for a disk.
+STALL_SECONDS = 100
+STALLS, BREAKDOWNS = {"freeze", "hang", "slow"}, {"fail", "abort", "unmount"}
 
 
 class Done:
@@ -28,10 +34,13 @@ class Done:
             return None
 
 
-class Machine(Node):
+class Machine(Patient):
     def __init__(self, number):
         super().__init__(number, disk=DISK_MIB)
-        self.daemon_dir = f"{self.disk}/daemon"
+        self.place_daemon(apart=False)
+        self.ailments = set()
+        self.stall_timer, self.stall_lock = None, threading.Lock()
+        self.last_read = {}
         self.saved = f"{ROOT}/saved{number}"
         self.forget()
 
@@ -40,6 +49,28 @@ class Machine(Node):
         self.node_id = self.id
         self.joined = 0         # when it last began to join
         self.paused = None
+
+    def place_daemon(self, apart):
+        self.one_disk = not apart
+        self.daemon_dir = f"{ROOT}/daemon{self.id}" if apart else f"{self.disk}/daemon"
+
+    def daemon_file(self, name):
+        """The text of a file in its daemon's directory, as it was before that disk fell sick"""
+        if not (self.one_disk and self.has_sick_disk()):
+            try:
+                self.last_read[name] = pathlib.Path(self.daemon_dir, name).read_text("latin-1")
+            except OSError:
+                return ""
+        return self.last_read.get(name, "")
+
+    def authority(self):
+        """The certificate that its Kafka clients trust, or None if they use no TLS"""
+        options = self.options or ()
+        if "--tls" not in options or "--plaintext-clients" in options:
+            return None
+        if "--certificate" in options:
+            return pathlib.Path(AUTHORITY).read_text(encoding="ascii")
+        return self.daemon_file("tls-ca.pem")
 
     @property
     def is_witness(self):
@@ -79,7 +110,7 @@ class Machine(Node):
     def pid(self):
         """Of its daemon, or None"""
         with contextlib.suppress(OSError, ValueError):
-            pid = int(pathlib.Path(self.daemon_dir, "pid").read_text(encoding="ascii"))
+            pid = int(self.daemon_file("pid"))
             if self.daemon_dir.encode() in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
                 return pid
         return None
@@ -96,9 +127,55 @@ class Machine(Node):
         self.paused = None
 
     def die(self):
+        """Its disk is well again afterwards."""
+        self.resume()
         self.kill_daemon()
         if self.has_broker():
             self.stop_broker("--crash")
+        if "--tls" in (self.options or ()):
+            kill_helper(self, "kbroker-tlsd")
+        if self.ailments & BREAKDOWNS:
+            self.drive.repair()
+            self.ailments -= BREAKDOWNS
+
+    def has_sick_disk(self):
+        return bool(self.ailments & (STALLS | BREAKDOWNS))
+
+    def spoil_disk(self, how):
+        """@how is the name of a method of sickness.Drive."""
+        self.pid()
+        self.authority()
+        self.ailments.add(how)
+        getattr(self.drive, how)()
+
+    def stall(self, how):
+        self.spoil_disk(how)
+        self.stall_timer = threading.Timer(STALL_SECONDS, self.resume)
+        self.stall_timer.start()
+
+    def resume(self):
+        with self.stall_lock:
+            if self.stall_timer:
+                self.stall_timer.cancel()
+            self.drive.resume()
+            self.ailments -= STALLS
+
+    def cure(self):
+        """Return whether the node had to be stopped for it."""
+        broken = bool(self.ailments & BREAKDOWNS)
+        self.resume()
+        if broken:
+            self.die()
+        if self.ailments & {"lossy", "narrow"}:
+            mend_link(self)
+        if "expired" in self.ailments:
+            issue(self)
+        self.ailments.clear()
+        return broken
+
+    def sync(self):
+        """What the test itself has written must survive a failure of the disk."""
+        subprocess.run(("sync", "--file-system", self.disk), check=True)
 
     def path(self, which):
         return self.dir if which == "broker" else self.daemon_dir
@@ -121,11 +198,13 @@ class Machine(Node):
         finally:
             subprocess.run(("fsfreeze", "--unfreeze", self.disk), check=True)
 
-    def put_back(self, *which):
+    def put_back(self, *which, of=None):
+        saved = (of or self).saved
         for each in which:
-            if os.path.isdir(f"{self.saved}/{each}"):
+            if os.path.isdir(f"{saved}/{each}"):
                 self.wipe(each)
-                subprocess.run(("cp", "-a", f"{self.saved}/{each}", self.path(each)), check=True)
+                subprocess.run(("cp", "-a", f"{saved}/{each}", self.path(each)), check=True)
+        self.sync()
 
     def fill_disk(self):
         with contextlib.suppress(OSError):
@@ -157,6 +236,7 @@ class Machine(Node):
 
     def reset(self):
         self.die()
+        self.cure()
         self.free_disk()
         self.unblock()
         self.wipe("broker", "daemon")
@@ -185,6 +265,9 @@ class World(dict):
 
     def brokers(self):
         return [machine for machine in self.nodes() if machine.has_broker()]
+
+    def ailments(self):
+        return set().union(*(machine.ailments for machine in self.nodes()))
 
     def by_id(self, node_id):
         """A new node can get the id of one that was removed, and that the operator has yet to stop."""

@@ -218,10 +218,14 @@ def metadata(node, names, seconds=None):
     seconds = seconds or (1 if Node.failover else 60)
     conn = Connection((node.address, PORT), timeout=seconds)
     try:
-        conn.send(METADATA, 1, array([string(name) for name in names]))
-        reader = conn.receive()
+        return metadata_from(conn, names)
     finally:
         conn.close()
+
+
+def metadata_from(conn, names):
+    conn.send(METADATA, 1, array([string(name) for name in names]))
+    reader = conn.receive()
     reader.array(lambda: (reader.take("i"), reader.string(), reader.take("i"), reader.string()))
     reader.take("i")
     result = {}

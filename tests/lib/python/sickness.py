@@ -12,6 +12,7 @@ import contextlib
 import fcntl
 import os
 import pathlib
+import shutil
 import signal
 import struct
 import subprocess
@@ -24,7 +25,7 @@ from network import BRIDGE, ip, libc
 from waits import wait_for
 
 FIFREEZE, FITHAW, EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH = 0xC0045877, 0xC0045878, 0x8004587D, 2
-HELPERS = ("kbroker-tlsd", "kbrokerd-names", "kbrokerd-opener")
+HELPERS = ("kbroker-tlsd", "kbrokerd-names", "kbrokerd-opener", "kbrokerd-disk", "kbrokerd-client")
 
 
 def _ioctl(path, request, argument=0):
@@ -48,9 +49,9 @@ def _mount(device, path, options):
 
 
 def _unmount(path):
-    wait_for(lambda: not libc.umount(path.encode()))
+    wait_for(lambda: not libc.umount(path.encode()), 200)
     # "ip netns exec" has copied the mount to other namespaces. They lose it with the directory.
-    os.rmdir(path)
+    shutil.rmtree(path)
 
 
 class Drive:
