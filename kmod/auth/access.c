@@ -323,7 +323,7 @@ static bool kbr_access_lacks_acls(struct kbr_broker *broker)
 /* Wait until the ACLs have arrived. Poll, because the wait only occurs just after a start and no one event ends it. */
 static int kbr_process_wait_acls(const struct kbr_topic *topic)
 {
-	while (kbr_access_lacks_acls(topic->broker)) {
+	while (kbr_cluster_expects_rights(topic->broker) || kbr_access_lacks_acls(topic->broker)) {
 		if (kbr_topic_gone(topic))
 			return -ENXIO;
 		if (signal_pending(current))

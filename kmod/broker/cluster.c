@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "base/digest.h"
 #include "broker/cluster_internal.h"
 #include "broker/replica_resign.h"
@@ -40,6 +41,8 @@ int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16])
 	spin_lock_init(&cluster->lock);
 	atomic64_set(&cluster->epoch, -1);
 	cluster->controller = -1;
+	if (READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
+		cluster->started_ms = kbr_clock_mono_ms();
 	xa_init(&cluster->peers);
 	mutex_init(&cluster->peers_lock);
 	kbr_requests_init(&cluster->requests);
@@ -203,6 +206,29 @@ bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms)
 	return kbr_cluster_alone_ms(broker, now_ms) > KBR_CLUSTER_DESERTED_MS;
 }
 
+bool kbr_cluster_expects_rights(const struct kbr_broker *broker)
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+	s64 now_ms;
+
+	/* The daemon sends the rights before the epoch, which kbr_cluster_apply() releases. */
+	if (!cluster || atomic64_read_acquire(&cluster->epoch) >= 0 || !cluster->started_ms)
+		return false;
+	now_ms = kbr_clock_mono_ms();
+	return now_ms - cluster->started_ms < KBR_CLUSTER_DESERTED_MS ||
+	       !(READ_ONCE(cluster->controller_lost) || kbr_cluster_is_deserted(broker, now_ms));
+}
+
+bool kbr_cluster_is_outdated(const struct kbr_broker *broker)
+{
+	s64 limit_ms = READ_ONCE(broker->config.controller_absence_ms), since;
+
+	if (limit_ms == S64_MAX || !kbr_cluster_is_member(broker))
+		return false;
+	since = READ_ONCE(broker->cluster->confirmed_ms);
+	return !since || kbr_clock_boot_ms() - since > limit_ms;
+}
+
 /* ---- changes from the daemon ---- */
 
 int kbr_cluster_check_epoch(struct kbr_broker *broker, s64 epoch, struct kbr_refusal *why)
@@ -251,19 +277,23 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		memset(cluster->secret, 0, sizeof(cluster->secret));
 		memcpy(cluster->secret, change->secret, change->secret_len);
 		cluster->secret_len = change->secret_len;
+		/* A daemon begins with the secret, and upkeep would notice it seconds later. */
+		WRITE_ONCE(cluster->unheard_ms, 0);
 	}
 	if (change->has_fenced)
 		cluster->fenced = change->fenced;
 	if (change->has_controller) {
 		cluster->controller = change->controller;
-		cluster->controller_lost = change->controller < 0;
+		WRITE_ONCE(cluster->controller_lost, change->controller < 0);
 		cluster->voters = change->voters;
 	} else if (change->epoch >= 0) {
 		/* An epoch implies a controller, even if an old daemon does not send the controller's id. */
-		cluster->controller_lost = false;
+		WRITE_ONCE(cluster->controller_lost, false);
 	}
 	if (change->has_metadata_offset)
 		cluster->metadata_offset = change->metadata_offset;
+	if (change->has_metadata_offset || change->epoch > atomic64_read(&cluster->epoch))
+		WRITE_ONCE(cluster->confirmed_ms, kbr_clock_boot_ms());
 	if (change->rack)
 		strscpy(cluster->rack, change->rack, sizeof(cluster->rack));
 	if (change->level)

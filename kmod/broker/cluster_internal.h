@@ -62,7 +62,9 @@ struct kbr_requests {
  * @level: cluster level that all nodes have agreed on, 0 if not received yet (READ_ONCE)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
- * @unheard_ms: monotonic time since which no daemon has been listening; 0 while one is (READ_ONCE; upkeep writes it)
+ * @unheard_ms: monotonic time since which no daemon listens; 0 while one does (READ_ONCE)
+ * @started_ms: monotonic time of the broker's start; 0 if it has joined since
+ * @confirmed_ms: boot time at which the broker was last known to be up to date, or 0 (READ_ONCE)
  */
 struct kbr_cluster {
 	struct kbr_broker *broker;
@@ -85,6 +87,8 @@ struct kbr_cluster {
 	u8 tls;
 	bool lacks_topics;
 	s64 unheard_ms;
+	s64 started_ms;
+	s64 confirmed_ms;
 };
 
 /* No lock is needed: the structure is published fully initialized and lives as long as the broker. */

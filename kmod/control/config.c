@@ -334,6 +334,16 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "controlled.shutdown.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(controlled_shutdown_ms),
 	  0, INT_MAX, 10000 },
 	/*
+	 * How long a cluster's member serves Kafka clients after the controller last confirmed its
+	 * users and rights. Then it refuses logins, and closes connections at their next request.
+	 * After a start it needs the controller first. Devices and replication go on. With a limit,
+	 * a cluster that loses its majority loses its Kafka clients, too. It needs level 8.
+	 * Default: no limit
+	 * Kafka: has no such config.
+	 */
+	{ "controller.absence.max.ms", NULL, KBR_CONFIG_S64, BROKER(controller_absence_ms),
+	  5000, S64_MAX, S64_MAX, .local = true, .level = 8 },
+	/*
 	 * Replicas of a topic that is created through this broker, if its creator gives no number.
 	 * A standalone broker takes 1 only.
 	 * Unit: replicas

@@ -35,6 +35,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "How long the client of a listener with SASL may use a connection before it has to authenticate again. Current clients do so by themselves; the connections of others are closed at their next request, or after 30 to 40 seconds without one, and so are those that are older than a new limit. 0: no limit." },
 	{ "controlled.shutdown.timeout.ms", KBR_CONFIG_TYPE_INT,
 	  "How long the stop of a cluster's member waits until other brokers lead its partitions. 0: it does not wait." },
+	{ "controller.absence.max.ms", KBR_CONFIG_TYPE_LONG,
+	  "How long a cluster's member serves Kafka clients after the controller last confirmed its users and rights. Then it refuses logins, and closes connections at their next request. After a start it needs the controller first. Devices and replication go on. With a limit, a cluster that loses its majority loses its Kafka clients, too. It needs level 8." },
 	{ "dead.letter.source", KBR_CONFIG_TYPE_STRING,
 	  "The topic whose failed jobs this one holds. A reader needs the right to read both, and only administrators can read while that topic does not exist. The broker sets it for the dead-letter topics that it creates. A cluster needs level 8. A topic lists it only while it is set." },
 	{ "default.replication.factor", KBR_CONFIG_TYPE_INT,

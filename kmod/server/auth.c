@@ -94,6 +94,19 @@ static const char *kbr_conn_tell_stranger(const struct kbr_conn *conn)
 			   "it does not authenticate: set security.protocol=SASL_PLAINTEXT at the client";
 }
 
+/* Probes need only ApiVersions, and other brokers identify themselves with SASL. */
+static bool kbr_conn_needs_rights(const struct kbr_conn *conn, s16 key)
+{
+	return READ_ONCE(conn->peer_id) < 0 && key != KBR_API_API_VERSIONS &&
+	       key != KBR_API_SASL_HANDSHAKE && key != KBR_API_SASL_AUTHENTICATE;
+}
+
+bool kbr_conn_is_early(const struct kbr_conn *conn, s16 key)
+{
+	return kbr_cluster_expects_rights(conn->server->broker) &&
+	       kbr_conn_needs_rights(conn, key) && !kbr_conn_is_stranger(conn);
+}
+
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 {
 	if (conn->proof_state != KBR_CONN_PROVES_NOTHING && !kbr_conn_is_of_node(conn) &&
@@ -109,6 +122,10 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return NULL;
 	if (kbr_conn_is_stranger(conn))
 		return kbr_conn_tell_stranger(conn);
+	if (kbr_conn_is_early(conn, key))
+		return "the controller has not sent the cluster's configs yet";
+	if (kbr_cluster_is_outdated(conn->server->broker) && kbr_conn_needs_rights(conn, key))
+		return "the broker has had no controller for controller.absence.max.ms";
 	if (kbr_access_uses_acls(conn->server->broker) && READ_ONCE(conn->peer_id) < 0 &&
 	    !kbr_entries_known(conn->server->broker))
 		return kbr_entries_check_level(conn->server->broker, NULL) ?

@@ -32,6 +32,7 @@
 
 #include "broker/cluster.h"
 #include "kbr_timer.h"
+#include "kbr_unaligned.h"
 #include "server/server.h"
 
 #define CREATE_TRACE_POINTS
@@ -729,6 +730,12 @@ static int kbr_conn_receive(struct kbr_conn *conn)
 		turn += ret;
 		if (turn >= KBR_CONN_TURN_BYTES)
 			return 1;
+	}
+	/* Poll, because the wait only occurs just after a start and no one event ends it. */
+	if (!conn->auth_raw && kbr_conn_is_early(conn, get_unaligned_be16(conn->frame)) &&
+	    !kbr_conn_peer_finished(conn)) {
+		mod_timer(&conn->timer, jiffies + HZ / 10);
+		return 0;
 	}
 	return kbr_conn_take_frame(conn) ?: 1;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kbrokerd/controller/access.h"
 #include "kbrokerd/state/listeners.h"
 #include "kbrokerd/state/state.h"
 #include "tap.h"
@@ -14,6 +15,10 @@ struct spec {
 	const char *name;
 	const char *host;
 	bool tls;
+	u8 client_auth;
+	u8 sasl;
+	u32 uid;
+	u64 rules;
 };
 
 #define LIST(...)	((const struct spec[]){ __VA_ARGS__, { } })
@@ -34,7 +39,13 @@ static void put_listeners(struct kbd_buf *buf, const struct spec *spec)
 		if (spec->host)
 			kbd_put_text(buf, KBROKER_A_LISTENER_ADVERTISED_HOST, spec->host);
 		if (spec->tls)
-			kbd_put_u8(buf, KBROKER_A_LISTENER_CLIENT_AUTH, 0);
+			kbd_put_u8(buf, KBROKER_A_LISTENER_CLIENT_AUTH, spec->client_auth);
+		if (spec->sasl)
+			kbd_put_u8(buf, KBROKER_A_LISTENER_SASL, spec->sasl);
+		if (spec->uid)
+			kbd_put_u32(buf, KBROKER_A_LISTENER_UID, spec->uid);
+		if (spec->rules)
+			kbd_put_u64(buf, KBD_LISTENER_RULES, spec->rules);
 		kbd_nest_end(buf, nest);
 	}
 }
@@ -150,11 +161,104 @@ static void stored(void)
 	kbd_buf_free(&list);
 }
 
+#define AT(_port, ...)	{ "0.0.0.0", _port, .uid = 1, __VA_ARGS__ }
+#define FIRST(...)	LIST(AT(9092, __VA_ARGS__))
+#define CERTIFIED	.tls = true, .client_auth = KBROKER_CLIENT_AUTH_REQUIRED
+#define OPTIONAL	.tls = true, .client_auth = KBROKER_CLIENT_AUTH_REQUESTED
+
+static void put_config(struct kbd_buf *buf, const char *name, const char *value)
+{
+	size_t nest = kbd_nest(buf, KBD_A_CONFIG);
+
+	kbd_put_text(buf, KBROKER_A_CONFIG_NAME, name);
+	kbd_put_text(buf, KBROKER_A_CONFIG_VALUE, value);
+	kbd_nest_end(buf, nest);
+}
+
+/* Broker 1 has @odd and a config, two others have @usual. @want: words of the finding, or NULL */
+static bool judged(const struct spec *odd, const struct spec *usual, const char *name,
+		   const char *value, const char *want)
+{
+	struct kbd_attr nest, found[KBD_FINDING_END];
+	struct kbd_state *state = kbd_state_new();
+	struct kbd_buf buf = { 0 };
+	bool right = !want;
+	size_t pos = 0;
+	int i;
+
+	kbd_topic_set_config(&state->defaults, "authorizer.class.name", "StandardAuthorizer");
+	kbd_topic_set_config(&state->defaults, "super.users", "User:a;User:b");
+	for (i = 0; i < 3; i++) {
+		kbd_state_add_broker(state, i + 1)->port = 9092;
+		state->brokers.broker[i].fenced = false;
+		put_listeners(&state->member[i]->listeners, i ? usual : odd);
+	}
+	if (name)
+		put_config(&state->member[0]->listeners, name, value);
+	kbd_access_judge(&buf, state);
+	if (kbd_each(buf.data, buf.len, &pos, &nest)) {
+		kbd_open(&nest, found, KBD_FINDING_END);
+		right = want && pos == buf.len && kbd_u32(&found[KBD_FINDING_NODE]) == 1 &&
+			strstr(kbd_text(&found[KBD_FINDING_TEXT]), want);
+	}
+	kbd_buf_free(&buf);
+	kbd_state_free(state);
+	return right;
+}
+
+static void other_logins(void)
+{
+	const struct spec *sasl = FIRST(.sasl = 3);
+
+	expect(judged(sasl, sasl, NULL, NULL, NULL));
+	expect(judged(FIRST(), sasl, NULL, NULL, "broker 1 asks for no password"));
+	expect(judged(FIRST(.sasl = 1), sasl, NULL, NULL, "offers SCRAM-SHA-256,"));
+	expect(judged(FIRST(OPTIONAL), FIRST(CERTIFIED), NULL, NULL, "without one"));
+	expect(judged(FIRST(CERTIFIED, .rules = 7), FIRST(CERTIFIED), NULL, NULL, "rules"));
+	expect(judged(LIST(AT(9092, .sasl = 3), AT(1)), sasl, NULL, NULL, "serves anybody"));
+	/* Encryption, a local listener, a user beside ACLs and an old report do not count. */
+	expect(judged(FIRST(.tls = true), FIRST(), NULL, NULL, NULL));
+	expect(judged(LIST(AT(9092, .sasl = 3), { "127.0.0.1", 1 }), sasl, NULL, NULL, NULL));
+	expect(judged(LIST({ "0.0.0.0", 9092, .uid = 2 }), FIRST(), NULL, NULL, NULL));
+	expect(judged(LIST({ "0.0.0.0", 9092 }), sasl, NULL, NULL, NULL));
+}
+
+static void other_configs(void)
+{
+	const char *require = "listeners.require.authentication";
+
+	expect(judged(FIRST(), FIRST(), require, "true", "serves no clients"));
+	expect(judged(FIRST(OPTIONAL), FIRST(CERTIFIED), require, "true", NULL));
+	expect(judged(FIRST(), FIRST(), "authorizer.class.name", "", "ignores the ACLs"));
+	expect(judged(FIRST(), FIRST(), "allow.everyone.if.no.acl.found", "true", "everyone"));
+	expect(judged(FIRST(), FIRST(), "super.users", "User:a;User:bb", "super.users"));
+	expect(judged(FIRST(), FIRST(), "super.users", "User:b ; User:a;", NULL));
+}
+
+static void older_level(void)
+{
+	struct kbd_buf all = { 0 }, old = { 0 }, copy = { 0 };
+
+	put_listeners(&all, FIRST(CERTIFIED, .rules = 7));
+	put_config(&all, "super.users", "User:a");
+	put_listeners(&old, LIST({ "0.0.0.0", 9092, CERTIFIED }));
+	kbd_listeners_copy(&copy, &all, KBD_RIGHTS_LEVEL);
+	expect(kbd_buf_equal(&copy, &all));
+	kbd_listeners_copy(&copy, &all, KBD_RIGHTS_LEVEL - 1);
+	expect(kbd_buf_equal(&copy, &old));
+	kbd_buf_free(&all);
+	kbd_buf_free(&old);
+	kbd_buf_free(&copy);
+}
+
 const struct tap_case listeners_cases[] = {
 	{ "listeners: those with the same name and protocol belong together", with_names },
 	{ "listeners: without names the port and the network decide", without_names },
 	{ "listeners: no client is sent to one for another machine's own use", own_machine },
 	{ "listeners: clients of a first one are sent to first ones", first_ones },
 	{ "listeners: the state takes a broker's report, and snapshots keep it", stored },
+	{ "listeners: a broker that asks for other credentials is a problem", other_logins },
+	{ "listeners: so is one with other configs for access", other_configs },
+	{ "listeners: a cluster below level 8 gets the report that it knows", older_level },
 	{ }
 };

@@ -61,6 +61,7 @@ static struct daemon {
 	s32 told_controller;
 	struct kbd_set voters;
 	size_t told_voters;
+	unsigned int confirmed;
 	u32 level;
 	bool lacks;
 	bool topic;
@@ -257,6 +258,8 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 		}
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_CONTROLLER)
 			node.told_controller = kbd_u32(&attr);
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_METADATA_OFFSET)
+			node.confirmed++;
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_VOTERS)
 			node.told_voters = attr.len / sizeof(s32);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_INCARNATION)
@@ -1419,7 +1422,35 @@ static void test_controller(void)
 	end();
 }
 
+static unsigned int confirmations(unsigned int ms)
+{
+	node.confirmed = 0;
+	pass(ms);
+	return node.confirmed;
+}
+
+static void test_confirmed(void)
+{
+	begin();
+	expect_eq(confirmations(3000), 0);
+	node.kernel.level = KBD_RIGHTS_LEVEL;
+	node.kernel.incarnation[0] = 2;
+	pass(1000);
+	expect_eq(confirmations(5000), 5);
+	node.deaf = true;
+	pass(200);
+	expect_eq(confirmations(5000), 0);
+	node.deaf = false;
+	expect(confirmations(500));
+	/* A paused controller does not believe itself at once. */
+	node.now += 60000;
+	expect_eq(confirmations(1500), 0);
+	expect(confirmations(1500));
+	end();
+}
+
 const struct tap_case session_cases[] = {
+	{ "session: only fresh answers confirm that the kernel is up to date", test_confirmed },
 	{ "session: what a kernel asks is decided, told and answered", test_topics },
 	{ "session: what was done is done, though its answer was lost", test_again },
 	{ "session: a look that fails says nothing of the broker", test_unsure },

@@ -16,6 +16,7 @@
 #include <linux/kbroker_netlink.h>
 
 #include "daemon.h"
+#include "kbrokerd/state/listeners.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "netlink/client.h"
@@ -701,10 +702,32 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	static const u16 types[] = {
 		KBROKER_A_LISTENER_ID, KBROKER_A_LISTENER_NAME, KBROKER_A_LISTENER_ADDRESS, KBROKER_A_LISTENER_PORT,
 		KBROKER_A_LISTENER_ADVERTISED_HOST, KBROKER_A_LISTENER_ADVERTISED_PORT, KBROKER_A_LISTENER_CLIENT_AUTH,
-		KBROKER_A_LISTENER_SASL,
+		KBROKER_A_LISTENER_SASL, KBROKER_A_LISTENER_UID, KBROKER_A_LISTENER_GID,
+		KBROKER_A_LISTENER_DATA_ONLY,
 	};
+	const char *rules = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_PRINCIPAL_RULES]);
+	struct kbd_buf *buf = arg;
+	size_t nest = buf->len;
 
-	put_some(arg, KBD_A_LISTENER, msg, types, sizeof(types) / sizeof(types[0]));
+	put_some(buf, KBD_A_LISTENER, msg, types, sizeof(types) / sizeof(types[0]));
+	if (*rules && strcmp(rules, "DEFAULT")) {
+		kbd_put_u64(buf, KBD_LISTENER_RULES, kbd_checksum(0, rules, strlen(rules)));
+		kbd_nest_end(buf, nest);
+	}
+}
+
+static void take_access(const struct kb_nl_msg *msg, void *arg)
+{
+	struct nlattr *config[KBROKER_A_CONFIG_MAX + 1], *attr;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_BROKER_CONFIG)
+			continue;
+		kb_attrs_parse(config, KBROKER_A_CONFIG_MAX, attr);
+		if (kbd_config_is_for_access(kb_attr_text(config[KBROKER_A_CONFIG_NAME])))
+			kbd_put_netlink(arg, KBD_A_CONFIG, nla_data(attr), nla_len(attr));
+	}
 }
 
 static void find_listeners(struct kbd_kernel_io *io)
@@ -715,6 +738,9 @@ static void find_listeners(struct kbd_kernel_io *io)
 	if (io->listeners_read || io->err)
 		return;
 	io->listeners_read = !dump(io, KBROKER_CMD_LISTENER_GET, KBROKER_A_LISTENER_BROKER, take_listener, &found);
+	if (found.len &&
+	    dump(io, KBROKER_CMD_BROKER_GET, KBROKER_A_BROKER_NAME, take_access, &found))
+		io->listeners_read = false;
 	if (io->listeners_read) {
 		pthread_mutex_lock(&io->lock);
 		kbd_buf_set(&io->listeners, found.data, found.len);

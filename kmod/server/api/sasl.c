@@ -43,7 +43,10 @@ static void kbr_sasl_note_unknown(const struct kbr_conn *conn)
 {
 	const struct kbr_broker *broker = conn->server->broker;
 
-	if (kbr_entries_check_level(conn->server->broker, NULL))
+	if (kbr_cluster_is_outdated(broker))
+		pr_info_ratelimited("%s: clients cannot authenticate: %s\n", broker->name,
+				    "no controller for controller.absence.max.ms");
+	else if (kbr_entries_check_level(conn->server->broker, NULL))
 		pr_info_ratelimited("%s: clients cannot authenticate: run 'kbroker cluster upgrade' first\n",
 				    broker->name);
 	else
@@ -62,8 +65,9 @@ static enum kbr_request_state kbr_sasl_handshake_start(struct kbr_request *req)
 	unsigned int i;
 
 	if (!kbr_sasl_choose_proof(conn, &mechanism, member, &code)) {
-		/* The users are not known yet. Close instead of failing the login, which clients would not retry. */
-		if (offered && !kbr_entries_known(kbr_request_broker(req))) {
+		/* The users are unknown or outdated. Clients would not retry a failed login. */
+		if (offered && (!kbr_entries_known(kbr_request_broker(req)) ||
+				kbr_cluster_is_outdated(kbr_request_broker(req)))) {
 			kbr_sasl_note_unknown(conn);
 			return KBR_REQUEST_CLOSE;
 		}

@@ -12,6 +12,7 @@
 #include "backup/workers.h"
 #include "device.h"
 #include "mounts.h"
+#include "node/rights.h"
 #include "objects.h"
 
 static const struct kb_opt restore_opts[] = {
@@ -29,6 +30,7 @@ static const struct kb_opt restore_opts[] = {
 	{ "accept-partial", 0, NULL, "exit with 0 also if the backups lack something" },
 	{ "let-expire", 0, NULL, "go on although retention deletes most records of a topic" },
 	{ "dry-run", 'n', NULL, "show what would be restored, and change nothing" },
+	KB_OPT_DAEMON_DIR,
 	KB_OPT_JOBS,
 	KB_OPTS_STORE,
 	{ 0 }
@@ -144,6 +146,13 @@ static int finish_topics(struct kb_restoring *r)
 	return ret;
 }
 
+/* A restore only adds, but a denial, a mapping or a config can take rights away. */
+static bool brings_rights(const struct kb_restoring *r)
+{
+	return r->configs.count || json_array_size(r->manifest.settings[KB_SETTING_ACL]) ||
+	       json_array_size(r->manifest.settings[KB_SETTING_MAPPING]);
+}
+
 static int restore(struct kb_restoring *r)
 {
 	bool change = !kb_opt_has("dry-run");
@@ -154,6 +163,8 @@ static int restore(struct kb_restoring *r)
 	if (ret == KB_OK)
 		ret = change ? kb_restore_broker(r) ?: create_topics(r) ?: kb_restore_records(r) ?: finish_topics(r) :
 		      kb_restore_groups(r, false);
+	if (ret == KB_OK && change && brings_rights(r))
+		kb_rights_confirm(&r->nl);
 	if (ret == KB_OK && (kb.json || !kb.quiet))
 		ret = kb.json ? print_json(r) : print_text(r);
 	for (i = 0; i < r->count; i++)

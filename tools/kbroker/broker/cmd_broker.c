@@ -28,6 +28,7 @@
 #include "mounts.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
+#include "node/rights.h"
 #include "objects.h"
 
 static const struct kb_opt start_opts[] = {
@@ -83,6 +84,7 @@ static const struct kb_opt alter_opts[] = {
 	KB_OPT_CONFIG,
 	KB_OPT_DELETE_CONFIG,
 	{ "all-brokers", 0, NULL, "change the configs for all brokers of the cluster" },
+	KB_OPT_DAEMON_DIR,
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };
@@ -889,6 +891,8 @@ static int cmd_alter(int argc, char **argv)
 	kb_put_configs(msg, kb_opt_has("all-brokers") ? KBROKER_A_BROKER_DEFAULT : KBROKER_A_BROKER_CONFIG);
 	ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 	ret = kb_op_result(&nl, ret, op, NULL, "cannot alter the broker");
+	if (ret == KB_OK && kb_opt_has("all-brokers") && kb_rights_in_configs())
+		kb_rights_confirm(&nl);
 	if (ret == KB_OK && !kb_opt_has("all-brokers"))
 		compare_file(&nl);
 	if (ret == KB_OK)

@@ -9,6 +9,7 @@
 #include "device.h"
 #include "kbroker.h"
 #include "names.h"
+#include "node/rights.h"
 #include "objects.h"
 
 #define OP(name) (1U << KBROKER_ACL_OPERATION_##name)
@@ -27,12 +28,14 @@ static const unsigned int applicable[ARRAY_SIZE(kb_acl_resources)] = {
 static const struct kb_opt add_opts[] = {
 	{ "deny", 0, NULL, "deny the operations; this overrides all ACLs that allow them" },
 	{ "host", 0, "ADDRESS", "only for clients with this IP address (default: all clients)" },
+	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
 
 static const struct kb_opt delete_opts[] = {
 	{ "deny", 0, NULL, "delete only ACLs that deny something" },
 	{ "host", 0, "ADDRESS", "delete only ACLs for clients with this IP address" },
+	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
 
@@ -423,6 +426,8 @@ static int change_all(uint8_t cmd, int argc, char **argv)
 	if (ret != KB_OK)
 		goto out;
 	ret = argc == 1 ? change(&nl, cmd, steps.principal, 0, NULL) : run_steps(&nl, &steps);
+	if (ret == KB_OK)
+		kb_rights_confirm(&nl);
 	kb_nl_close(&nl);
 out:
 	free(steps.list);

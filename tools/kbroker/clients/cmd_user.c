@@ -11,6 +11,7 @@
 #include "clients/password.h"
 #include "kbroker.h"
 #include "names.h"
+#include "node/rights.h"
 #include "objects.h"
 
 #define MECHANISMS "scram-sha-256|scram-sha-512"
@@ -18,11 +19,18 @@
 static const struct kb_opt add_opts[] = {
 	{ "password-file", 0, "FILE", "file with the password, '-' for standard input (default: ask for it)" },
 	{ "mechanism", 0, MECHANISMS, "set the password for this mechanism only (default: for both)" },
+	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
 
 static const struct kb_opt delete_opts[] = {
 	{ "mechanism", 0, MECHANISMS, "delete the password for this mechanism only (default: the user)" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+static const struct kb_opt map_opts[] = {
+	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
 
@@ -166,6 +174,8 @@ static int change(uint8_t command, const char *what, const char *name, int (*put
 	} else {
 		nlmsg_free(msg);
 	}
+	if (ret == KB_OK)
+		kb_rights_confirm(&nl);
 	kb_nl_close(&nl);
 	return ret;
 }
@@ -284,6 +294,8 @@ static int change_mapping(const char *text, const char *user)
 	} else {
 		nlmsg_free(msg);
 	}
+	if (ret == KB_OK)
+		kb_rights_confirm(&nl);
 	kb_nl_close(&nl);
 	free(principal);
 	return ret;
@@ -305,8 +317,10 @@ const struct kb_cmd kb_cmds_user[] = {
 	{ "list", NULL, "list the users", NULL, cmd_list },
 	{ "add", "USER", "create a user, or change its password", add_opts, cmd_add },
 	{ "delete", "USER", "delete a user and close its connections", delete_opts, cmd_delete },
-	{ "map", "PRINCIPAL UNIX-USER", "let the clients of a principal act as a user of this machine", NULL, cmd_map },
-	{ "unmap", "PRINCIPAL", "let them act as the user of their listener again", NULL, cmd_unmap },
+	{ "map", "PRINCIPAL UNIX-USER",
+	  "let the clients of a principal act as a user of this machine", map_opts, cmd_map },
+	{ "unmap", "PRINCIPAL", "let them act as the user of their listener again",
+	  map_opts, cmd_unmap },
 	{ "mappings", NULL, "list the principals that act as Unix users", NULL, cmd_mappings },
 	{ 0 }
 };

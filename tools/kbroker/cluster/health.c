@@ -230,7 +230,6 @@ const char *kb_finding_name(uint8_t kind)
 		[KBD_FOUND_TLS_UNUSABLE] = "tls_unusable",
 		[KBD_FOUND_EXPIRING] = "certificate_expiring",
 		[KBD_FOUND_RENEWAL_REFUSED] = "renewal_refused",
-		[KBD_FOUND_AUTH_DIFFERS] = "authentication_differs",
 		[KBD_FOUND_DIVERGED] = "diverged",
 	};
 

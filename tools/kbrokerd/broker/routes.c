@@ -93,8 +93,10 @@ bool kbd_routes_look(struct kbd_session *session)
 		if (find_missing(session, state, false) != routes->warned)
 			routes->warned = find_missing(session, state, true);
 	}
-	if (state->level < KBD_LISTENERS_LEVEL || session->now_ms < routes->due_ms ||
-	    kbd_buf_equal(&routes->own, &self->listeners))
+	if (state->level < KBD_LISTENERS_LEVEL || session->now_ms < routes->due_ms)
+		return false;
+	kbd_listeners_copy(&routes->report, &routes->own, state->level);
+	if (kbd_buf_equal(&routes->report, &self->listeners))
 		return false;
 	routes->due_ms = session->now_ms + REPORT_MS;
 	return true;

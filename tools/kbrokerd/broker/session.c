@@ -78,6 +78,7 @@ void kbd_session_free(struct kbd_session *session)
 	kbd_state_free(session->told);
 	kbd_buf_free(&session->isrs);
 	kbd_buf_free(&session->routes.own);
+	kbd_buf_free(&session->routes.report);
 	kbd_buf_free(&session->report.topics);
 	free(session->dirty);
 	free(session);
@@ -380,6 +381,7 @@ static void tell_all(struct kbd_session *session)
 	 * access control.
 	 */
 	if (kbd_tell_peers(session, state) || kbd_tell_defaults(session, state) || kbd_tell_entries(session, state) ||
+	    kbd_tell_modes(session, state) ||
 	    kbd_tell_cluster(session, state) || kbd_tell_topics(session, state) || kbd_tell_replicas(session, state))
 		return;
 	session->all = false;
@@ -683,7 +685,7 @@ static void report_listeners(struct kbd_session *session)
 		return;
 	kbd_begin(&buf, KBD_LISTEN);
 	put_self(session, &buf);
-	kbd_put(&buf, KBD_A_LISTENERS, session->routes.own.data, session->routes.own.len);
+	kbd_put(&buf, KBD_A_LISTENERS, session->routes.report.data, session->routes.report.len);
 	ask(session, &buf);
 }
 
@@ -715,6 +717,7 @@ static void ask_heartbeat(struct kbd_session *session)
 	kbd_begin(&buf, KBD_HEARTBEAT);
 	put_self(session, &buf);
 	kbd_history_put(&buf, kbd_controller_state(session->ctl));
+	kbd_rights_beat(session, session->token + 1, &buf);
 	if (session->kernel.full)
 		kbd_put_u32(&buf, KBD_A_ERROR, ENOSPC);
 	else if (keeps_refusing(session))
@@ -928,6 +931,7 @@ void kbd_session_answer(struct kbd_session *session, u64 token, const void *data
 
 	if (kbd_decode(&msg, data, len, why) || msg.kind != KBD_ANSWER)
 		return;
+	kbd_rights_answer(session, token, &msg);
 	/* Count responses to earlier heartbeats too, because they may take longer than the interval. */
 	if (!kbd_u32(&msg.attr[KBD_A_ERROR]))
 		session->heard_ms = session->now_ms;
@@ -978,6 +982,7 @@ static int begin(struct kbd_session *session, const struct kbd_kernel *kernel)
 	if (session->registering)
 		session->ops->forget(session->arg, session->registering);
 	session->kernel = *kernel;
+	session->rights = (struct kbd_rights){ 0 };
 	session->newest = 0;
 	session->led_ms = session->now_ms;
 	session->heard_ms = session->now_ms;
@@ -1042,6 +1047,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 		tell_controller(session);
 		return;
 	}
+	kbd_rights_tick(session);
 	/* Report the listeners before the heartbeat that unfences the broker and so sends clients to it. */
 	report_listeners(session);
 	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS)

@@ -6,6 +6,7 @@
 #ifndef _KBROKERD_BROKER_UPDATES_H
 #define _KBROKERD_BROKER_UPDATES_H
 
+#include "rights.h"
 #include "routes.h"
 #include "session.h"
 
@@ -89,6 +90,7 @@ struct found_report {
  * @ctl: the controller, for the cluster's state
  * @endpoint: the broker's addresses and rack
  * @routes: its listeners
+ * @rights: how up to date its kernel is
  * @moved_ms: earliest time to register a changed address; 0 if the address has never changed
  * @there: the kernel's broker was running at the last check
  * @kernel: the broker's ids at that check
@@ -148,6 +150,7 @@ struct kbd_session {
 	const struct kbd_controller *ctl;
 	struct kbd_endpoint endpoint;
 	struct kbd_routes routes;
+	struct kbd_rights rights;
 	u64 moved_ms;
 	bool there;
 	struct kbd_kernel kernel;

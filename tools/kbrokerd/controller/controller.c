@@ -38,6 +38,7 @@
  * struct session - the controller's session with a broker
  * @id: node.id
  * @heard_ms: time of its last heartbeat
+ * @obeyed: KBD_A_OBEYED of that heartbeat
  * @heard: this controller has had a heartbeat of it
  * @gone: its daemon reported that the broker has stopped
  * @full: its disk is full
@@ -48,6 +49,7 @@
 struct session {
 	s32 id;
 	u64 heard_ms;
+	u64 obeyed;
 	u64 returned_ms;
 	bool heard;
 	bool gone;
@@ -434,6 +436,26 @@ static void put_session(struct kbd_buf *buf, const struct kbd_broker *broker, bo
 	kbd_nest_end(buf, nest);
 }
 
+/* List the brokers whose kernels may lack changes up to @index. */
+static void answer_behind(struct kbd_controller *ctl, u64 call, u64 index)
+{
+	struct kbd_buf buf = { 0 };
+	unsigned int i;
+
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u32(&buf, KBD_A_ERROR, 0);
+	kbd_put_u64(&buf, KBD_A_INDEX, ctl->state->index);
+	for (i = 0; i < ctl->state->brokers.count; i++) {
+		const struct kbd_broker *broker = &ctl->state->brokers.broker[i];
+		const struct session *session = session_find(ctl, broker->id);
+
+		if (!session || session->obeyed < index)
+			put_session(&buf, broker, broker->fenced);
+	}
+	ctl->ops->reply(ctl->arg, call, buf.data, buf.len);
+	kbd_buf_free(&buf);
+}
+
 /* Propose an entry of the controller's own, for which no request waits. */
 static bool propose(struct kbd_controller *ctl, const struct kbd_buf *buf)
 {
@@ -521,6 +543,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	session = session_get(ctl, id, now_ms);
 	session->heard = true;
 	session->heard_ms = now_ms;
+	session->obeyed = kbd_u64(&msg->attr[KBD_A_OBEYED]);
 	session->gone = kbd_u8(&peer[KBROKER_A_PEER_FENCED]);
 	if (session->gone) {
 		fence_silent(ctl, now_ms);
@@ -832,7 +855,10 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		heartbeat(ctl, call, &msg, now_ms);
 		return;
 	case KBD_STATUS:
-		answer_status(ctl, call, msg.attr[KBD_A_LISTENERS].data, now_ms);
+		if (msg.attr[KBD_A_OBEYED].data)
+			answer_behind(ctl, call, kbd_u64(&msg.attr[KBD_A_OBEYED]));
+		else
+			answer_status(ctl, call, msg.attr[KBD_A_LISTENERS].data, now_ms);
 		return;
 	case KBD_TAILS:
 		kbd_contests_hear(&ctl->contests, ctl->state, &msg, now_ms);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "access.h"
 #include "health.h"
 #include "kbrokerd/state/goals.h"
 
@@ -322,6 +323,7 @@ void kbd_health_put(struct kbd_buf *buf, const struct kbd_state *state, const st
 	}
 	for (i = 0; i < state->brokers.count; i++)
 		judge_broker(buf, state, facts, i);
+	kbd_access_judge(buf, state);
 	count_partitions(&tally, state);
 	judge_partitions(buf, state, &tally);
 	judge_votes(buf, facts, voters);

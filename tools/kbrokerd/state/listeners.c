@@ -63,6 +63,7 @@ static bool read_one(const struct kbd_listeners *list, const struct kbd_attr *ne
 	one->host_port = kbd_u16(&attr[KBROKER_A_LISTENER_ADVERTISED_PORT]) ?: one->port;
 	one->local = !one->advertised && is_loopback(&one->ip);
 	one->first = false;
+	one->attrs = *nest;
 	return true;
 }
 
@@ -92,7 +93,7 @@ void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len)
 	list->count = 0;
 	while (list->count < KBD_LISTENERS_MAX && kbd_each(data, len, &pos, &nest)) {
 		one = &list->listener[list->count];
-		if (!read_one(list, &nest, one))
+		if (nest.type != KBD_A_LISTENER || !read_one(list, &nest, one))
 			continue;
 		list->count++;
 		if (one->port == list->port && (IN6_IS_ADDR_UNSPECIFIED(&one->ip) || IN6_ARE_ADDR_EQUAL(&one->ip, &ip)))
@@ -102,6 +103,40 @@ void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len)
 	/* No listener has the registered address, so the broker is behind NAT: assume that it is the first one. */
 	if (!found && list->count && !has_name(list->listener))
 		make_first(list, list->listener);
+}
+
+static bool is_for_access(u16 type)
+{
+	return type == KBROKER_A_LISTENER_UID || type == KBROKER_A_LISTENER_GID ||
+	       type == KBROKER_A_LISTENER_DATA_ONLY || type == KBD_LISTENER_RULES;
+}
+
+void kbd_listeners_copy(struct kbd_buf *to, const struct kbd_buf *from, u32 level)
+{
+	struct kbd_attr one, attr;
+	size_t pos = 0, at, nest;
+
+	if (level >= KBD_RIGHTS_LEVEL) {
+		kbd_buf_set(to, from->data, from->len);
+		return;
+	}
+	to->len = 0;
+	while (kbd_each(from->data, from->len, &pos, &one)) {
+		if (one.type != KBD_A_LISTENER)
+			continue;
+		nest = kbd_nest(to, one.type);
+		for (at = 0; kbd_each(one.data, one.len, &at, &attr);)
+			if (!is_for_access(attr.type))
+				kbd_put(to, attr.type, attr.data, attr.len);
+		kbd_nest_end(to, nest);
+	}
+}
+
+bool kbd_config_is_for_access(const char *name)
+{
+	return !strcmp(name, "authorizer.class.name") || !strcmp(name, "super.users") ||
+	       !strcmp(name, "allow.everyone.if.no.acl.found") ||
+	       !strcmp(name, "listeners.require.authentication");
 }
 
 /* Score the similarity of listeners @a and @b; 0 means that the clients of one must not be sent to the other. */
@@ -150,6 +185,24 @@ static const struct kbd_listener *counterpart(const struct kbd_listeners *own, c
 	/* If @theirs is more similar to another listener of @own, it serves that listener's clients instead. */
 	most_like(own, theirs, &back);
 	return back == score ? theirs : NULL;
+}
+
+const struct kbd_listener *kbd_listeners_twin(const struct kbd_listeners *own,
+					      const struct kbd_listener *mine,
+					      const struct kbd_listeners *peer)
+{
+	const struct kbd_listener *theirs = counterpart(own, mine, peer);
+
+	if (theirs || mine->local)
+		return theirs;
+	for (theirs = peer->listener; theirs < peer->listener + peer->count; theirs++) {
+		if (theirs->local || theirs->first != mine->first || counterpart(peer, theirs, own))
+			continue;
+		if (mine->first || mine->port == theirs->port ||
+		    (has_name(mine) && !strcmp(mine->name, theirs->name)))
+			return theirs;
+	}
+	return NULL;
 }
 
 static bool same_address(const struct kbd_listener *a, const struct kbd_listener *b)

@@ -25,6 +25,7 @@
  * @advertised: @host was configured explicitly
  * @first: this listener has the address that the broker registered with the cluster
  * @local: the listener serves only its own machine: it has a loopback address and is not advertised
+ * @attrs: all of its attributes
  */
 struct kbd_listener {
 	u32 id;
@@ -37,6 +38,7 @@ struct kbd_listener {
 	bool advertised;
 	bool first;
 	bool local;
+	struct kbd_attr attrs;
 };
 
 /**
@@ -62,6 +64,18 @@ struct kbd_listeners {
  * @list: the caller sets the broker's addresses; the listeners' strings point to these addresses or into @data
  */
 void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len);
+/** kbd_listeners_copy() - copy such a value, without what a cluster at @level does not know */
+void kbd_listeners_copy(struct kbd_buf *to, const struct kbd_buf *from, u32 level);
+/** kbd_config_is_for_access() - whether the broker config @name decides what clients may do */
+bool kbd_config_is_for_access(const char *name);
+/**
+ * kbd_listeners_twin() - find the listener of @peer that should let in the same clients as @mine
+ *
+ * Return: NULL if there is none. Unlike a match, a twin may have another protocol.
+ */
+const struct kbd_listener *kbd_listeners_twin(const struct kbd_listeners *own,
+					      const struct kbd_listener *mine,
+					      const struct kbd_listeners *peer);
 /**
  * kbd_listeners_match() - find the listener of @peer to advertise to the clients of @mine, a listener of @own
  *

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+"""Rights that are taken away: brokers that have not heard of it, and listeners that differ."""
+import errno
+import json
+import os
+import re
+import signal
+import subprocess
+
+from cluster_nodes import METADATA, PORT, metadata, run, whole
+from device_lib import Thread, opens_as
+from listener_client import Connection, array, string
+from sasl_lib import served, try_login
+from tap import equal, say
+from waits import comes_true, wait_for
+
+SASL = 9093
+API_VERSIONS = 18
+ALL = "broker alter --all-brokers"
+ACLS = "authorizer.class.name"
+LIMIT = "controller.absence.max.ms"
+DENIED = 29
+
+
+def typed(node, line, daemon=True):
+    argv = ["kbroker", "--netns", node.net, "--broker", node.name, *line.split()]
+    return subprocess.run(argv + ["--daemon-dir", node.daemon_dir] * daemon, input="secret",
+                          capture_output=True, text=True, check=False)
+
+
+def unheard(node, line, daemon=True):
+    """The brokers that a command names. Its status and output stay those of a success."""
+    done = typed(node, line, daemon)
+    if done.returncode or done.stdout:
+        return done
+    return [int(each) for each in re.findall(r"broker (\d+) has not confirmed", done.stderr)]
+
+
+def listen(node):
+    node.run("listener", "add", "--sasl", f"{node.address}:{SASL}")
+
+
+def logs_in(node, user="alice"):
+    return not try_login((node.address, SASL), user, "secret")
+
+
+def is_served(client):
+    try:
+        served(client)
+    except (EOFError, OSError):
+        return False
+    return True
+
+
+def stop(node):
+    node.stop_broker()
+    node.kill_daemon()
+
+
+def missed(nodes):
+    one, _, three = nodes
+    stop(three)
+    one.run("acl", "add", "*", "read", "topic:t", "--deny")
+    one.run("topic", "alter", "private", "--mode", "0600")
+    one.run(*ALL.split(), "--config", f"{ACLS}=StandardAuthorizer")
+    three.start_broker()
+    client = Connection((three.address, PORT))
+    client.send(API_VERSIONS, 0, b"")
+    equal("a broker that waits for its controller answers probes", client.receive().take("h"), 0)
+    client.send(METADATA, 0, array([string("t")]))
+    paths = [f"/dev/{three.name}/{name}/0" for name in ("t", "private")]
+    openers = [Thread(opens_as, 4003, path, os.O_NONBLOCK) for path in paths]
+    equal("root opens its devices", opens_as(0, paths[0]), 0)
+    three.start_daemon()
+    answer = client.receive()
+    answer.array(lambda: (answer.take("i"), answer.string(), answer.take("i")))
+    equal("an early request is judged by the ACLs that it had missed", answer.take("ih")[1], DENIED)
+    equal("N7b: so is an early open()", openers[0].result(), errno.EACCES)
+    equal("and by a mode that it had missed", openers[1].result(), errno.EACCES)
+    one.run(*ALL.split(), "--delete-config", ACLS)
+    whole(nodes, "t")
+
+    stop(three)
+    three.start_broker()
+    say(metadata(three, ["t"], 60) and not opens_as(4003, paths[0], os.O_NONBLOCK),
+        "if no daemon comes, it serves by the rules that it has")
+    three.start_daemon()
+    whole(nodes, "t")
+
+
+def differences(node):
+    health = json.loads(typed(node, "cluster status --json").stdout)["health"]
+    return [each for each in health["problems"] if each["kind"] == "access_differs"]
+
+
+def differ(nodes):
+    one, two, three = nodes
+
+    def is_named(node, words):
+        say(comes_true(lambda: [(each["node"], words in each["text"])
+                                for each in differences(one)] == [(node.id, True)], 10),
+            f"the status says of broker {node.id}: {words}", differences(one))
+
+    listen(one)
+    listen(two)
+    for options, words in (("", "asks for no password"), ("--sasl --data-only", "admin requests"),
+                           ("--sasl --listener-user 4003", "user 4003")):
+        three.run("listener", "add", *options.split(), f"{three.address}:{SASL}")
+        is_named(three, words)
+        equal("which fails its check", typed(one, "cluster status --check").returncode, 1)
+        three.run("listener", "delete", f"{three.address}:{SASL}")
+    listen(three)
+    one.run("broker", "alter", "--config", f"{ACLS}=StandardAuthorizer")
+    is_named(one, "ACLs")
+    one.run("broker", "alter", "--delete-config", ACLS)
+    say(comes_true(lambda: not typed(one, "cluster status --check").returncode),
+        "equal listeners are no problem")
+
+
+def named(nodes):
+    one, two, three = nodes
+    for user in ("alice", "bob", "carol"):
+        typed(one, f"user add {user} --password-file -", daemon=False)
+    done = typed(two, "user delete carol")
+    equal("a command is silent if all have heard", (done.returncode, done.stderr), (0, ""))
+    say(not any(logs_in(node, "carol") for node in nodes), "and ends only then")
+    three.process.send_signal(signal.SIGSTOP)
+    equal("it names a broker that has just fallen silent", unheard(two, "user delete bob"), [3])
+    say(logs_in(three, "bob"), "which does let the user in")
+    for line in ("user add alice --password-file -", "user map alice 4003", "user unmap alice",
+                 "acl add alice read topic:t topic:u --deny", "acl delete alice",
+                 "topic alter t --mode 0600", "topic alter t --owner 4003",
+                 f"{ALL} --config {ACLS}=StandardAuthorizer", f"{ALL} --delete-config {ACLS}",
+                 f"{ALL} --config super.users=User:admin"):
+        equal(f"'{line}' names it", unheard(one, line), [3])
+    equal("also without the daemon's directory", unheard(one, "user map bob 1", daemon=False), [3])
+    for line in ("topic alter t --config retention.ms=-1", f"{ALL} --config log.retention.ms=-1"):
+        equal(f"'{line}' does not", unheard(one, line), [])
+    three.process.send_signal(signal.SIGCONT)
+    whole(nodes, "t")
+
+
+def bounded(nodes):
+    one, two, three = nodes
+    one.run(*ALL.split(), "--config", f"{LIMIT}=5000")
+    steady = Connection((two.address, PORT))
+    old = Connection((three.address, PORT))
+    three.process.send_signal(signal.SIGSTOP)
+    say(not comes_true(lambda: not logs_in(three), 2), "a short absence changes nothing")
+    say(comes_true(lambda: not logs_in(three), 4), "a broker with a stopped daemon ends logins")
+    say(not is_served(old), "and old connections")
+    probe = Connection((three.address, PORT))
+    probe.send(API_VERSIONS, 0, b"")
+    equal("it still answers probes", probe.receive().take("h"), 0)
+    three.process.send_signal(signal.SIGCONT)
+    say(comes_true(lambda: logs_in(three)), "logins return with the daemon")
+
+    stop(three)
+    three.start_broker()
+    listen(three)
+    say(not is_served(Connection((three.address, PORT), timeout=60)), "a restart gains no time")
+    three.start_daemon()
+    whole(nodes, "t")
+    say(is_served(steady), "a broker with a controller has served all along")
+
+    one.kill_daemon()
+    three.kill_daemon()
+    say(comes_true(lambda: not any(logs_in(node) for node in nodes), 8),
+        "without a majority no broker accepts logins, with or without its daemon")
+    equal("replication goes on", typed(two, "produce t", daemon=False).returncode, 0)
+    two.run("broker", "alter", "--config", f"{LIMIT}=3600000")
+    say(logs_in(two), "root can give one broker more time")
+    one.start_daemon()
+    three.start_daemon()
+    wait_for(lambda: all(logs_in(node) for node in nodes))
+
+
+def main(nodes):
+    for name in ("t", "private"):
+        nodes[0].run("topic", "create", name, "--replication-factor", "3", "--mode", "0644")
+    whole(nodes, "t")
+    missed(nodes)
+    differ(nodes)
+    named(nodes)
+    bounded(nodes)
+
+
+run(main, failover=True)

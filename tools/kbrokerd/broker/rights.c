@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Whether the kernel has the cluster's present rights; see rights.h. */
+#include "updates.h"
+
+#define CONFIRM_MS	1000
+/* The answer to a heartbeat of this age says nothing about the present. */
+#define LATE_MS		2000
+
+static void confirm(struct kbd_session *session)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u64(&buf, KBROKER_A_CLUSTER_METADATA_OFFSET, session->rights.obeyed);
+	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
+	kbd_tell(session, KBD_TELL_CLUSTER, &buf);
+}
+
+void kbd_rights_tick(struct kbd_session *session)
+{
+	struct kbd_rights *rights = &session->rights;
+
+	/* A controller that was paused answers its own heartbeats until it finds itself deposed. */
+	if (rights->ticked_ms && session->now_ms - rights->ticked_ms >= LATE_MS)
+		rights->due_ms = session->now_ms + LATE_MS;
+	rights->ticked_ms = session->now_ms;
+	if (session->now_ms - rights->asked_ms >= LATE_MS)
+		rights->token = 0;
+	if (!session->told_epoch || session->unsure || session->ops->busy(session->arg))
+		return;
+	if (session->told_index)
+		rights->obeyed = session->told_index;
+	if (!rights->token || !rights->index || rights->obeyed < rights->index)
+		return;
+	rights->token = 0;
+	rights->due_ms = rights->asked_ms + CONFIRM_MS;
+	confirm(session);
+}
+
+void kbd_rights_beat(struct kbd_session *session, u64 token, struct kbd_buf *buf)
+{
+	struct kbd_rights *rights = &session->rights;
+
+	if (kbd_controller_state(session->ctl)->level >= KBD_RIGHTS_LEVEL)
+		kbd_put_u64(buf, KBD_A_OBEYED, rights->obeyed);
+	if (rights->token || session->now_ms < rights->due_ms ||
+	    session->kernel.level < KBD_RIGHTS_LEVEL)
+		return;
+	rights->token = token;
+	rights->asked_ms = session->now_ms;
+	rights->index = 0;
+}
+
+void kbd_rights_answer(struct kbd_session *session, u64 token, const struct kbd_message *msg)
+{
+	struct kbd_rights *rights = &session->rights;
+
+	/* The answer to a later message will do if that heartbeat was lost. */
+	if (token >= rights->token && !rights->index && !kbd_u32(&msg->attr[KBD_A_ERROR]))
+		rights->index = kbd_u64(&msg->attr[KBD_A_INDEX]);
+}
+
+int kbd_tell_modes(struct kbd_session *session, const struct kbd_state *state)
+{
+	struct kbd_buf buf = { 0 };
+	unsigned int i;
+	int err = 0;
+
+	if (session->told_epoch || session->refusing_ms || session->kernel.level < KBD_RIGHTS_LEVEL)
+		return 0;
+	for (i = 0; !err && i < session->told->topics; i++) {
+		const struct kbd_topic *told = session->told->by_name[i];
+		const struct kbd_topic *topic = kbd_topic_by_id(state, told->id);
+		size_t len;
+
+		if (!topic)
+			continue;
+		kbd_begin(&buf, KBD_ANSWER);
+		kbd_put_text(&buf, KBROKER_A_TOPIC_NAME, told->name);
+		kbd_put(&buf, KBROKER_A_TOPIC_ID, told->id, KBD_UUID_SIZE);
+		len = buf.len;
+		if (topic->uid != KBD_UNSET && topic->uid != told->uid)
+			kbd_put_u32(&buf, KBROKER_A_TOPIC_UID, topic->uid);
+		if (topic->gid != KBD_UNSET && topic->gid != told->gid)
+			kbd_put_u32(&buf, KBROKER_A_TOPIC_GID, topic->gid);
+		if (topic->mode != KBD_UNSET && topic->mode != told->mode)
+			kbd_put_u16(&buf, KBROKER_A_TOPIC_MODE, topic->mode);
+		if (buf.len > len)
+			err = kbd_tell(session, KBD_TELL_TOPIC, &buf);
+	}
+	kbd_buf_free(&buf);
+	return err;
+}

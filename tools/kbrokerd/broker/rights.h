@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether the kernel has the cluster's present rights. The controller is told how far the kernel
+ * has followed it, so that a command can name the brokers that lack its change. The kernel is told
+ * each second that it is up to date, so that it can apply controller.absence.max.ms by itself,
+ * whatever happens to this daemon.
+ */
+#ifndef _KBROKERD_BROKER_RIGHTS_H
+#define _KBROKERD_BROKER_RIGHTS_H
+
+#include "session.h"
+
+/**
+ * struct kbd_rights - the session's state for that; all zero for a new broker
+ * @obeyed: Raft index up to which the kernel has accepted all changes
+ * @token: the heartbeat whose answer is the base of the next confirmation, or 0
+ * @asked_ms: when that heartbeat was sent
+ * @index: the controller's Raft index in its answer; 0 until then
+ * @due_ms: earliest time of the next such heartbeat
+ * @ticked_ms: time of the last kbd_rights_tick()
+ */
+struct kbd_rights {
+	u64 obeyed;
+	u64 token;
+	u64 asked_ms;
+	u64 index;
+	u64 due_ms;
+	u64 ticked_ms;
+};
+
+/** kbd_rights_tick() - note the kernel's progress, and confirm it; call this before new updates */
+void kbd_rights_tick(struct kbd_session *session);
+/** kbd_rights_beat() - complete the heartbeat in @buf, which will be sent with @token */
+void kbd_rights_beat(struct kbd_session *session, u64 token, struct kbd_buf *buf);
+/** kbd_rights_answer() - take note of any answer of the controller */
+void kbd_rights_answer(struct kbd_session *session, u64 token, const struct kbd_message *msg);
+/**
+ * kbd_tell_modes() - send the changed owners and modes of the kernel's topics ahead of its epoch
+ *
+ * Return: as kbd_tell().
+ */
+int kbd_tell_modes(struct kbd_session *session, const struct kbd_state *state);
+
+#endif /* _KBROKERD_BROKER_RIGHTS_H */
