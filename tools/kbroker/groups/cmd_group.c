@@ -25,6 +25,7 @@ static const struct kb_opt describe_opts[] = {
 
 static const struct kb_opt delete_opts[] = {
 	{ "offsets", 0, "TOPIC[:0,2,5-7]", "delete only the committed offsets of this topic; repeatable" },
+	{ "configs", 0, NULL, "also remove the configs, even of a group that is gone" },
 	{ "if-exists", 0, NULL, "succeed if a group does not exist" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
@@ -551,16 +552,23 @@ static int delete_offsets(const char *name, void *context)
 	return handle_offsets(context, name, false);
 }
 
+static bool may_be_gone(struct deleting *d, const char *name)
+{
+	return kb_opt_has("if-exists") ||
+	       (kb_opt_has("configs") && kb_group_has_configs(&d->nl, name));
+}
+
 static int check_group(const char *name, void *context)
 {
 	char *what = kb_asprintf("cannot delete group %s", name);
 	struct deleting *d = context;
+	bool optional = may_be_gone(d, name);
 	struct kb_groups groups;
 	int err, ret = KB_OK;
 
 	kb_queue_await_empty(&d->nl, name);
 	err = kb_groups_load(&d->nl, name, false, &groups);
-	if (err && (err != -ENOENT || !kb_opt_has("if-exists")))
+	if (err && (err != -ENOENT || !optional))
 		ret = kb_nl_refused(&d->nl, err, kb_group_hint(err), "%s", what);
 	else if (groups.count && groups.list[0].members_count)
 		ret = refuse_members(what, name);
@@ -572,14 +580,20 @@ static int check_group(const char *name, void *context)
 static int delete_group(const char *name, void *context)
 {
 	struct deleting *d = context;
+	bool optional = may_be_gone(d, name);
 	uint32_t op = 0;
 	int ret;
 
 	kb_queue_await_empty(&d->nl, name);
 	ret = kb_nl_call(&d->nl, kb_group_request(&d->nl, KBROKER_CMD_GROUP_DEL, 0, name), kb_op_take_id, &op);
-	if (ret == -ENOENT && kb_opt_has("if-exists"))
-		return KB_UNCHANGED;
-	return kb_op_result(&d->nl, ret, op, kb_group_hint(ret), "cannot delete group %s", name);
+	if (ret == -ENOENT && optional)
+		return kb_opt_has("configs") ? kb_group_configs_remove(&d->nl, name) : KB_UNCHANGED;
+	ret = kb_op_result(&d->nl, ret, op, kb_group_hint(ret), "cannot delete group %s", name);
+	if (ret == KB_OK && kb_opt_has("configs"))
+		ret = kb_group_configs_remove(&d->nl, name);
+	else if (ret == KB_OK && kb_group_has_configs(&d->nl, name))
+		kb_note("the configs of group %s stay; --configs removes them", name);
+	return ret == KB_UNCHANGED ? KB_OK : ret;
 }
 
 static int cmd_delete(int argc, char **argv)
@@ -592,6 +606,8 @@ static int cmd_delete(int argc, char **argv)
 	struct deleting d = { 0 };
 	int ret = read_offsets(&d.offsets);
 
+	if (ret == KB_OK && kb_opt_has("configs") && (begun || d.offsets.count))
+		ret = kb_usage("--configs cannot be combined with --offsets or --no-wait");
 	if (ret == KB_OK)
 		ret = kb_nl_open(&d.nl);
 	if (ret == KB_OK)
@@ -618,8 +634,8 @@ const struct kb_cmd kb_cmds_group[] = {
 	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,
 	  cmd_delete },
 	{ "alter", "GROUP", "change the configs of a share group", kb_group_alter_opts, kb_group_alter },
-	{ "configs", "[GROUP]", "list the configs that are set for share groups, or all configs of one", NULL,
-	  kb_group_configs },
+	{ "configs", "[GROUP]", "list the configs that are set for share groups, or all configs of one",
+	  kb_group_configs_opts, kb_group_configs },
 	{ "top", "[GROUP]", "watch the lag and speed of all groups, or of the partitions of one group",
 	  kb_group_top_opts, kb_group_top },
 	{ 0 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "groups/configured.h"
 #include "groups/group_configs.h"
 #include "groups/job_change.h"
 #include "groups/queue.h"
@@ -119,7 +120,11 @@ static int store_paused(struct control *c, bool paused)
 
 	kb_group_config_put(msg, PAUSED, paused ? "true" : NULL);
 	err = kb_nl_call(&c->nl, msg, kb_op_take_id, &op);
-	return kb_op_result(&c->nl, err, op, NULL, "cannot %s group %s", paused ? "pause" : "resume", c->name);
+	err = kb_op_result(&c->nl, err, op, NULL, "cannot %s group %s",
+			   paused ? "pause" : "resume", c->name);
+	if (paused)
+		kb_configured_warn(&c->nl);
+	return err;
 }
 
 int kb_group_pause(int argc, char **argv)

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "changes.h"
+#include "groups/configured.h"
 #include "groups/group_configs.h"
 #include "groups/queue.h"
 #include "groups/retries.h"
@@ -17,6 +19,11 @@ const struct kb_opt kb_group_alter_opts[] = {
 	KB_OPT_CONFIG,
 	KB_OPT_DELETE_CONFIG,
 	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+const struct kb_opt kb_group_configs_opts[] = {
+	{ "orphans", 0, NULL, "list only the names that have configs, but no group" },
 	{ 0 }
 };
 
@@ -48,15 +55,24 @@ static bool get_pair(const struct kb_nl_msg *msg, int type, size_t n, struct pai
 	return false;
 }
 
-static const char *find_cell(const struct kb_nl_msg *msg, int type, const char *name)
+const char *kb_msg_config(const struct kb_nl_msg *msg, int type, const char *name)
 {
 	struct pair pair;
 	size_t i;
 
 	for (i = 0; get_pair(msg, type, i, &pair); i++)
 		if (!strcmp(pair.name, name))
-			return *pair.value ? pair.value : "\"\"";
-	return "-";
+			return pair.value;
+	return NULL;
+}
+
+static const char *find_cell(const struct kb_nl_msg *msg, int type, const char *name)
+{
+	const char *value = kb_msg_config(msg, type, name);
+
+	if (!value)
+		return "-";
+	return *value ? value : "\"\"";
 }
 
 struct nl_msg *kb_group_config_request(struct kb_nl *nl, uint8_t cmd, const char *group)
@@ -105,6 +121,48 @@ static int show_group(struct kb_nl *nl, const char *group, kb_nl_handler show, v
 	int ret = kb_nl_call(nl, kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_GET, group), show, arg);
 
 	return ret ? kb_nl_refused(nl, ret, NULL, "cannot show the configs of group %s", group) : KB_OK;
+}
+
+static void take_any(const struct kb_nl_msg *msg, void *any)
+{
+	*(bool *)any = msg->attrs[KBROKER_A_GROUP_CONFIG_CONFIG];
+}
+
+bool kb_group_has_configs(struct kb_nl *nl, const char *group)
+{
+	struct nl_msg *msg = kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_GET, group);
+	bool any = false;
+
+	kb_nl_call(nl, msg, take_any, &any);
+	return any;
+}
+
+struct resets {
+	struct nl_msg *request;
+	size_t count;
+};
+
+static void put_resets(const struct kb_nl_msg *msg, void *arg)
+{
+	struct resets *resets = arg;
+	struct pair pair;
+
+	for (; get_pair(msg, KBROKER_A_GROUP_CONFIG_CONFIG, resets->count, &pair); resets->count++)
+		kb_group_config_put(resets->request, pair.name, NULL);
+}
+
+int kb_group_configs_remove(struct kb_nl *nl, const char *group)
+{
+	struct resets resets = { kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_SET, group) };
+	int ret = show_group(nl, group, put_resets, &resets);
+	uint32_t op = 0;
+
+	if (ret || !resets.count) {
+		nlmsg_free(resets.request);
+		return ret ?: KB_UNCHANGED;
+	}
+	ret = kb_nl_call(nl, resets.request, kb_op_take_id, &op);
+	return kb_op_result(nl, ret, op, NULL, "group %s is gone, but its configs remain", group);
 }
 
 static void print_set(const struct kb_nl_msg *msg, void *arg)
@@ -271,6 +329,53 @@ static int check_group(const char *group)
 	return kb_usage("the name of a group must have 1 to %d bytes", KBROKER_GROUP_NAME_MAX);
 }
 
+static void print_names(char **names, size_t count)
+{
+	struct kb_json js;
+	size_t i;
+
+	if (!kb.json) {
+		for (i = 0; i < count; i++)
+			puts(kb_disarm(names[i]));
+		return;
+	}
+	kb_json_init(&js, stdout, true);
+	kb_json_array(&js, NULL);
+	for (i = 0; i < count; i++)
+		kb_json_name(&js, NULL, names[i]);
+	kb_json_array_end(&js);
+	kb_json_finish(&js);
+}
+
+static int list_orphans(void)
+{
+	struct kb_configured all;
+	size_t i, count = 0;
+	struct kb_nl nl;
+	char **names;
+	int ret = kb_nl_open(&nl);
+
+	if (ret)
+		return ret;
+	ret = kb_configured_load(&nl, &all);
+	names = kb_alloc((all.count + 1) * sizeof(*names));
+	for (i = 0; i < all.count && ret >= 0; i++) {
+		ret = kb_group_is_gone(&nl, all.list[i].name);
+		if (ret > 0)
+			names[count++] = all.list[i].name;
+	}
+	if (ret < 0) {
+		ret = kb_nl_refused(&nl, ret, NULL, "cannot tell which groups exist");
+	} else {
+		print_names(names, count);
+		ret = kb_out_check();
+	}
+	free(names);
+	kb_configured_free(&all);
+	kb_nl_close(&nl);
+	return ret;
+}
+
 int kb_group_configs(int argc, char **argv)
 {
 	static const char *const heads[] = { "GROUP", "CONFIG", "VALUE" };
@@ -279,6 +384,8 @@ int kb_group_configs(int argc, char **argv)
 	struct kb_nl nl;
 	int ret;
 
+	if (kb_opt_has("orphans"))
+		return argc ? kb_usage("--orphans takes no group") : list_orphans();
 	if (!argc)
 		return kb_list_command(KBROKER_CMD_GROUP_CONFIG_GET, &list, "configs of groups");
 	ret = check_group(argv[0]) ?: kb_nl_open(&nl);
@@ -344,6 +451,7 @@ int kb_group_alter(int argc, char **argv)
 	if (ret == -EINVAL && !strcmp(nl.attr, "config"))
 		hint = "'kbroker group configs GROUP' lists all configs";
 	ret = kb_op_result(&nl, ret, op, hint, "cannot alter group %s", argv[0]);
+	kb_configured_warn(&nl);
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		warn_of_backoff(&nl, argv[0]);
 		if (retry_ms || kb_opt_has("config"))

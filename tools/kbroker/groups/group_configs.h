@@ -8,8 +8,16 @@
 #include "nl.h"
 
 extern const struct kb_opt kb_group_alter_opts[];
+extern const struct kb_opt kb_group_configs_opts[];
 int kb_group_alter(int argc, char **argv);
 int kb_group_configs(int argc, char **argv);
+
+/** kb_msg_config() - the value of the config @name among the attributes of @type, or NULL */
+const char *kb_msg_config(const struct kb_nl_msg *msg, int type, const char *name);
+/** kb_group_has_configs() - is a config set for @group? False if that cannot be read */
+bool kb_group_has_configs(struct kb_nl *nl, const char *group);
+/** kb_group_configs_remove() - reset all configs; KB_OK, KB_UNCHANGED or a reported failure */
+int kb_group_configs_remove(struct kb_nl *nl, const char *group);
 
 /** kb_group_config_request() - begin a request with the command @cmd about the configs of @group */
 struct nl_msg *kb_group_config_request(struct kb_nl *nl, uint8_t cmd, const char *group);

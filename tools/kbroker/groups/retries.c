@@ -8,6 +8,7 @@
 
 #include <linux/kbroker.h>
 
+#include "groups/configured.h"
 #include "groups/group_configs.h"
 #include "groups/retries.h"
 #include "objects.h"
@@ -113,5 +114,7 @@ int kb_retry_for_set(struct kb_nl *nl, const char *group, int64_t ms)
 	msg = kb_group_config_request(nl, KBROKER_CMD_GROUP_CONFIG_SET, group);
 	put_values(msg, values);
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
-	return kb_op_result(nl, err, op, NULL, "cannot set the retries of group %s", group);
+	err = kb_op_result(nl, err, op, NULL, "cannot set the retries of group %s", group);
+	kb_configured_warn(nl);
+	return err;
 }
