@@ -17,6 +17,7 @@
 #include "groups/holding.h"
 #include "groups/queue.h"
 #include "kbroker.h"
+#include "watch/exposed.h"
 #include "watch/watch.h"
 
 /* Topics and groups that are named; the others are counted */
@@ -564,6 +565,40 @@ static void check_queues(struct kb_watch *watch)
 		named += groups->list[i].share && check_queue(watch, &groups->list[i]);
 }
 
+static void check_dead_letters(struct kb_watch *watch, const struct kb_configured *configured)
+{
+	struct kb_exposed found[NAMED_MAX], *at;
+	size_t count = kb_exposed_find(&watch->nl, &watch->now, configured, found, NAMED_MAX);
+
+	for (at = found; at < found + count; at++) {
+		const char *name = at->letters->name, *jobs = at->jobs->name;
+
+		add(watch, KB_NOTICE_WARNING,
+		    at->letters->dead_source || *name == '-' ?
+		    kbroker_about("topic describe %s", name, "topic list") :
+		    kbroker("topic alter %s --config dead.letter.source=%s", name, jobs),
+		    "Dead-letter topic %s is easier to read than its jobs in %s, because of %s.",
+		    name, jobs, at->cause);
+	}
+}
+
+static void check_group_configs(struct kb_watch *watch)
+{
+	struct kb_configured all;
+	char *orphans;
+
+	kb_configured_load(&watch->nl, &all);
+	check_dead_letters(watch, &all);
+	if (all.count >= KB_CONFIGURED_MANY && !watch->now.groups_late) {
+		orphans = kb_configured_orphans(&watch->nl, &all, &watch->now.groups);
+		add(watch, KB_NOTICE_WARNING, kbroker("group configs --orphans"),
+		    "%zu of at most %d groups have configs; %s.", all.count,
+		    KBR_CONFIGURED_GROUPS_MAX, orphans);
+		free(orphans);
+	}
+	kb_configured_free(&all);
+}
+
 /* @named counts the groups that hold a topic for long. */
 static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic, size_t *named)
 {
@@ -770,6 +805,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_syncs(watch, before);
 	check_groups(watch);
 	check_queues(watch);
+	check_group_configs(watch);
 	check_holds(watch);
 	check_transactions(watch);
 	check_processes(watch);

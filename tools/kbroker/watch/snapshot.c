@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "groups/group_configs.h"
 #include "kbroker.h"
 #include "watch/snapshot.h"
 
@@ -129,23 +130,9 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	};
 }
 
-static bool has_hold(const struct kb_nl_msg *msg)
-{
-	struct nlattr *config[KBROKER_A_CONFIG_MAX + 1], *attr;
-	int rem;
-
-	nla_for_each_attr(attr, msg->head, msg->len, rem) {
-		if (nla_type(attr) != KBROKER_A_TOPIC_CONFIG)
-			continue;
-		kb_attrs_parse(config, KBROKER_A_CONFIG_MAX, attr);
-		if (!strcmp(kb_attr_text(config[KBROKER_A_CONFIG_NAME]), KB_CONFIG_HOLD_GROUPS))
-			return true;
-	}
-	return false;
-}
-
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
+	const char *source = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, "dead.letter.source");
 	struct kb_snap *snap = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_TOPIC_STATE]) != KBROKER_TOPIC_STATE_ACTIVE)
@@ -154,7 +141,11 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 	snap->topics[snap->topics_count++] = (struct kb_snap_topic){
 		.name = text_of(msg->attrs[KBROKER_A_TOPIC_NAME]),
 		.internal = msg->attrs[KBROKER_A_TOPIC_INTERNAL],
-		.held = has_hold(msg),
+		.uid = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]),
+		.gid = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_GID]),
+		.mode = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]),
+		.dead_source = source && *source ? kb_strdup(source) : NULL,
+		.held = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_HOLD_GROUPS),
 		.factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]),
 		.open = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
@@ -585,6 +576,7 @@ void kb_snap_free(struct kb_snap *snap)
 
 	for (i = 0; i < snap->topics_count; i++) {
 		free(snap->topics[i].name);
+		free(snap->topics[i].dead_source);
 		free(snap->topics[i].hold.groups);
 		for (kind = 0; kind < KB_KINDS; kind++)
 			kb_latency_free(&snap->topics[i].latency[kind]);

@@ -90,6 +90,10 @@ struct kb_snap_part {
  * struct kb_snap_topic - a topic; its partitions are next to each other
  * @name: its name
  * @internal: one of the broker's own
+ * @uid: its owner
+ * @gid: its group
+ * @mode: its permissions
+ * @dead_source: its config dead.letter.source, or NULL
  * @held: it has the config retention.hold.groups
  * @hold: the groups that its retention waits for
  * @factor: replication factor
@@ -110,6 +114,10 @@ struct kb_snap_part {
 struct kb_snap_topic {
 	char *name;
 	bool internal;
+	uint32_t uid;
+	uint32_t gid;
+	uint16_t mode;
+	char *dead_source;
 	bool held;
 	struct kb_retention hold;
 	uint16_t factor;
