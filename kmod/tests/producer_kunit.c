@@ -277,6 +277,46 @@ static void producer_replaced(struct kunit *test)
 	kbr_producers_all_max = 0;
 }
 
+/* Unverified batches with a producer's id neither fence its transactions nor void its guard. */
+static void producer_foreign_batches(struct kunit *test)
+{
+	struct kbr_batch own = { .producer_id = 7, .attributes = KBR_BATCH_TRANSACTIONAL };
+	struct kbr_batch foreign = { .producer_id = 7, .producer_epoch = S16_MAX };
+	const struct kbr_txn_marker marker = { .producer_id = 7 };
+	struct kbr_producer_table *t = test->priv;
+	struct kbr_producer_hit hit;
+	u64 guard = 0;
+	size_t len;
+	s64 first;
+	void *buf;
+	int round;
+
+	/* A follower sees both batches if its leader has forgotten the producer in between. */
+	for (round = 0; round < 2; round++) {
+		KUNIT_ASSERT_EQ(test, round ? kbr_producer_update(t, &foreign) :
+					      kbr_producer_end(t, &own, &marker, &first), 0);
+		KUNIT_ASSERT_EQ(test, kbr_producer_encode(t, &buf, &len), 0);
+		kbr_producer_table_destroy(t);
+		t = kbr_producer_table_create(&producer_txns);
+		test->priv = t;
+		KUNIT_ASSERT_NOT_NULL(test, t);
+		KUNIT_EXPECT_EQ(test, kbr_producer_decode(t, buf, len), 0);
+		kvfree(buf);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check(t, &foreign, &hit), round ? 1 : -EUNATCH);
+	}
+	for (round = 0; round < 2; round++) {
+		kbr_producer_begin(t);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check(t, &own, &hit), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &own, 1, &guard),
+				round ? 0 : -ENOTCONN);
+		kbr_producer_abort(t);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &foreign), 0);
+	}
+	own.base_sequence = 1;
+	KUNIT_EXPECT_EQ(test, kbr_producer_check_first(t, &own), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, kbr_producer_check_marker(t, &marker), 0);
+}
+
 /* A producer's marker voids its guard, also if the producer is forgotten afterwards. */
 static void producer_forgotten_guard(struct kunit *test)
 {
@@ -371,6 +411,7 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_all),
 	KUNIT_CASE(producer_idle_transactions),
 	KUNIT_CASE(producer_replaced),
+	KUNIT_CASE(producer_foreign_batches),
 	KUNIT_CASE(producer_forgotten_guard),
 	KUNIT_CASE(producer_snapshot),
 	{}

@@ -11,7 +11,7 @@ import socket
 import subprocess
 
 from device_lib import DIR, fails, kbroker, run
-from nlclient import Client, K, NETLINK_GENERIC, SOL_NETLINK, attr, be, u16, u32
+from nlclient import Client, K, NETLINK_GENERIC, SOL_NETLINK, Refused, attr, be, u16, u32
 from tap import equal, say
 
 CLONE_NEWNS, CLONE_NEWUSER, CLONE_NEWNET = 0x20000, 0x10000000, 0x40000000
@@ -51,6 +51,13 @@ def enter_container():
     return clients
 
 
+def declare(client, group):
+    try:
+        client.ask(K["KBROKER_CMD_DAEMON_NEW"], attr(K["KBROKER_A_DAEMON_GROUP"], group))
+    except Refused as error:
+        raise OSError(error.errno, str(error)) from error
+
+
 def listener_state():
     return be(Client().dump(K["KBROKER_CMD_LISTENER_GET"])[0][K["KBROKER_A_LISTENER_STATE"]])
 
@@ -63,12 +70,23 @@ def main():
                  attr(K["KBROKER_A_LISTENER_CERTIFICATE"], "/unused.pem"))
     Client().ask(K["KBROKER_CMD_LISTENER_SET"], u32(K["KBROKER_A_LISTENER_ID"], 1) +
                  attr(K["KBROKER_A_LISTENER_STATE"], bytes([K["KBROKER_LISTENER_STATE_OPEN"]])))
-    if not OLD_KERNEL:
-        equal("the container's root does not count as the TLS daemon", listener_state(), K["KBROKER_LISTENER_STATE_WAITING"])
-    their_daemon.close()
+    waiting, open_ = K["KBROKER_LISTENER_STATE_WAITING"], K["KBROKER_LISTENER_STATE_OPEN"]
+    equal("the container's root does not count as the TLS daemon", listener_state(), waiting)
+    fails("and cannot declare itself one", errno.EPERM, declare, their_daemon, "tls")
+    other = Client()
+    declare(other, "links")
+    equal("another kind of daemon does not help it", listener_state(), waiting)
     trail, daemon = members()
-    equal("the machine's root does", listener_state(), K["KBROKER_LISTENER_STATE_OPEN"])
+    if OLD_KERNEL:
+        declare(daemon, "tls")
+    equal("the machine's root counts", listener_state(), open_)
     daemon.close()
+    equal("until it closes its socket", listener_state(), waiting)
+    daemon = Client()
+    declare(daemon, "tls")
+    equal("a declaration counts on every kernel", listener_state(), open_)
+    daemon.close()
+    equal("and ends with its socket", listener_state(), waiting)
     monitor = subprocess.Popen(("kbroker", "monitor", "--no-state"), stdout=subprocess.PIPE, text=True)
     monitor.stdout.readline()
     subprocess.run(("kbroker", "user", "add", "alice", "--password-file", "-"), input=b"secret\n", stdout=subprocess.DEVNULL, check=True)
