@@ -55,7 +55,9 @@ struct broker {
 
 static void count_failed(const struct kb_nl_msg *msg, void *arg)
 {
-	if (kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_FAILED)
+	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]);
+
+	if (state == KBROKER_PARTITION_STATE_FAILED || state == KBROKER_PARTITION_STATE_REPAIRING)
 		++*(unsigned int *)arg;
 }
 
