@@ -282,8 +282,8 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and TLS with node %d fails: %s", daemon->above_id,
-			 peer->why);
+			 "this node finds no controller, and TLS with node %d fails: %s",
+			 daemon->above_id, peer->why);
 	else
 		return;
 	daemon->refusal_err = ENOTCONN;

@@ -48,10 +48,10 @@ def make_key(name):
         os.chmod(path(f"{name}.key"), 0o600)
 
 
-def authority(name):
+def authority(name, days=30):
     make_key(name)
-    openssl("req", "-x509", "-new", "-key", f"{name}.key", "-subj", f"/CN={name}", "-days", "30", "-config", "config",
-            "-extensions", "ca", "-out", f"{name}.pem")
+    openssl("req", "-x509", "-new", "-key", f"{name}.key", "-subj", f"/CN={name}",
+            "-days", str(days), "-config", "config", "-extensions", "ca", "-out", f"{name}.pem")
 
 
 def validity(days):

@@ -202,8 +202,9 @@ def own_certificates(nodes, producer):
         say(comes_true(lambda: read(f"{nodes[0].daemon_dir}/tls-node.pem") != leftover), "the certificate that listeners may have is still renewed")
     say(comes_true(lambda: [days_left(node.id) for node in nodes] == [30] * 3) and producer.writes(),
         "the nodes change to the operator's authority in three rounds")
-    tls_lib.certificate("node2", "node2", days=60)
-    say(comes_true(lambda: days_left(2) == 60) and producer.writes(), "a certificate that is replaced is used")
+    tls_lib.certificate("node2", "node2", days=20)
+    say(comes_true(lambda: days_left(2) == 20) and producer.writes(),
+        "a certificate that is replaced is used")
 
     write(path("index"), "")
     write(path("revoke"), "[ca]\ndefault_ca = it\n[it]\ndatabase = index\ndefault_md = sha256\ndefault_crl_days = 30\n")

@@ -3,8 +3,9 @@
  * The status of mirrors of both directions: a running mirror publishes it, and "mirror list", "top", the
  * page and the metrics read it.
  *
- * Each mirror replaces the file KT_MIRROR_RUN_DIR/BROKER/NAME.json about once a second, and holds a lock on
- * it, so the file of a mirror that died shows as not running. Every user may read it: it must have no secret.
+ * Each mirror replaces the file KT_MIRROR_RUN_DIR/BROKER/NAME.json about once a second, and holds a
+ * lock on it, so the file of a mirror that died shows as not running. Every user may read it: it
+ * must have no secret.
  */
 #ifndef KBROKER_TOOL_MIRROR_STATUS_H
 #define KBROKER_TOOL_MIRROR_STATUS_H
