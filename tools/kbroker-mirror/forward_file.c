@@ -75,8 +75,11 @@ static char *state_path(const struct kb_forward *fwd, const char *suffix)
 {
 	char *dir = kb_asprintf(KB_MIRROR_STATE_DIR "/%s", kb_broker_name());
 
-	mkdir(KB_MIRROR_STATE_DIR, 0755);
-	mkdir(dir, 0755);
+	/* Every user's "top" looks for the files, so the modes do not depend on the umask. */
+	if (!mkdir(KB_MIRROR_STATE_DIR, 0755))
+		chmod(KB_MIRROR_STATE_DIR, 0755);
+	if (!mkdir(dir, 0755))
+		chmod(dir, 0755);
 	free(dir);
 	return kb_mirror_state_path(fwd->mirror->name, suffix);
 }

@@ -7,6 +7,7 @@
 #include "certs.h"
 #include "common/bulletin.h"
 #include "daemon.h"
+#include "kbrokerd/net/tls_files.h"
 #include "kbrokerd/state/state.h"
 
 /* Limit of the findings about one node */
@@ -184,14 +185,13 @@ bool kbd_certs_cut_off(const struct kbd_certs *certs, char text[256])
 	if (tls->conf.mode == KBROKER_CLUSTER_TLS_OFF)
 		return false;
 	if (!tls->creds) {
-		snprintf(text, 256, "this node finds no controller, and cannot use TLS: %.200s",
-			 tls->said);
+		snprintf(text, 256, KBD_TLS_CUT_OFF "%.200s", tls->said);
 		return true;
 	}
 	first = kt_expiries_first(&tls->creds->trust.own, "");
 	if (!first || first->until >= time(NULL))
 		return false;
-	snprintf(text, 256, "this node finds no controller, and the %.165s expired on %.20s: %s",
-		 first->name, kt_date(first->until, date), "renew it");
+	snprintf(text, 256, KBD_TLS_CUT_OFF "the %.165s expired on %.20s", first->name,
+		 kt_date(first->until, date));
 	return true;
 }

@@ -117,7 +117,8 @@ def all_expire(nodes, monitor):
         node.start_daemon()
     say(comes_true(lambda: refused(one, "no controller.*'CN=node1' in .* expired on", "status")),
         "without a controller, the status names the certificate")
-    say(refused(two, "no controller.*node2.pem expired on", "status"), "also after a restart")
+    say(refused(two, "no controller.*node2.pem expired on.*\n  renew the files", "status"),
+        "also after a restart")
     say(comes_true(lambda: "error: The certificate 'CN=node1'" in monitor.notices()),
         "and so does the page")
     for node in nodes:

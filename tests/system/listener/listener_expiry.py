@@ -87,7 +87,8 @@ def own_certificate(site):
     for days, kind, level, status in (336, "expiring", "warning", 0), (366, "expired", "error", 1):
         with later(days):
             site.shows(f"day {days}: the metrics name it", f"certificate_{kind}: The {name}")
-            say(f"{level}: The {name}" in site.monitor.notices(), "so does the page")
+            say(comes_true(lambda: f"{level}: The {name}" in site.monitor.notices()),
+                "so does the page", site.monitor.notices())
             say(name in kbroker("top", "--json", "-i", "100"), "and top")
             code, said = check()
             say(code == status and name in said, f"the check too, with status {status}", said)

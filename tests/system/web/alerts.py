@@ -26,6 +26,7 @@ def make_work(node, stack):
     def opened(name, mode):
         return stack.enter_context(open(f"/dev/{node.name}/t/{name}", mode, buffering=0))
 
+    os.chmod(os.path.dirname(node.dir), 0o700)
     stack.callback(os.umask, os.umask(0o077))
     node.run("topic", "create", "t", "--partitions", "1", "--replication-factor", "2")
     wait_for(lambda: not cluster_command(node, "reassign", "t/0", "--replicas", "1,2")[0])

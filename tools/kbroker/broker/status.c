@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/status.h"
+#include "common/expiry.h"
 #include "common/probe/probe.h"
 #include "json.h"
 #include "nl.h"
@@ -45,10 +46,12 @@ struct job {
  * struct broker - the broker that is tried
  * @name: its name
  * @dir: its directory
+ * @expiries: its certificates and revocation lists
  */
 struct broker {
 	char name[KBROKER_BROKER_NAME_MAX + 1];
 	char dir[KBROKER_DIR_MAX + 1];
+	struct kt_expiries expiries;
 };
 
 /* ---- trying ---- */
@@ -155,10 +158,15 @@ static const char *const results[] = {
 	[KT_TRY_HIDDEN] = "failed", [KT_TRY_SKIPPED] = "skipped",
 };
 
-static bool is_healthy(const struct job *job)
+static bool is_healthy(const struct job *job, const struct kt_expiries *expiries)
 {
+	char text[KT_EXPIRY_TEXT_SIZE];
 	const struct kt_try *try;
+	size_t i;
 
+	for (i = 0; i < expiries->count; i++)
+		if (kt_expiries_judge(expiries, i, -1, text) >= KT_EXPIRED)
+			return false;
 	for (; job->kind; job++)
 		for (try = job->tries; try < job->tries + job->count; try++)
 			if (try->outcome != KT_TRY_OK && try->outcome != KT_TRY_SKIPPED)
@@ -184,15 +192,39 @@ static int print_table(const struct job *job)
 	return kb_table_print(tab);
 }
 
-static int print_json(const struct job *job, const char *broker)
+/* Print the findings as text if @js is NULL. */
+static int print_expiries(struct kb_json *js, const struct kt_expiries *expiries)
+{
+	char text[KT_EXPIRY_TEXT_SIZE];
+	enum kt_expiry_state state;
+	size_t i;
+
+	for (i = 0; i < expiries->count; i++) {
+		state = kt_expiries_judge(expiries, i, -1, text);
+		if (state == KT_VALID)
+			continue;
+		if (!js) {
+			printf("\n%s: %s\n", state >= KT_EXPIRED ? "problem" : "warning", text);
+			continue;
+		}
+		kb_json_object(js, NULL);
+		kb_json_string(js, "kind", kt_expiry_state_name(state));
+		kb_json_bool(js, "problem", state >= KT_EXPIRED);
+		kb_json_string(js, "text", text);
+		kb_json_object_end(js);
+	}
+	return js ? KB_OK : kb_out_check();
+}
+
+static int print_json(const struct job *job, const struct broker *broker)
 {
 	const struct kt_try *try;
 	struct kb_json js;
 
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
-	kb_json_string(&js, "broker", broker);
-	kb_json_bool(&js, "healthy", is_healthy(job));
+	kb_json_string(&js, "broker", broker->name);
+	kb_json_bool(&js, "healthy", is_healthy(job, &broker->expiries));
 	kb_json_array(&js, "probes");
 	for (; job->kind; job++) {
 		for (try = job->tries; try < job->tries + job->count; try++) {
@@ -205,6 +237,9 @@ static int print_json(const struct job *job, const char *broker)
 			kb_json_object_end(&js);
 		}
 	}
+	kb_json_array_end(&js);
+	kb_json_array(&js, "certificates");
+	print_expiries(&js, &broker->expiries);
 	kb_json_array_end(&js);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
@@ -258,8 +293,15 @@ int kb_broker_status(int argc, char **argv)
 	until_ms = kb_mono_ms() + WAIT_MS;
 	for (job = jobs; job->kind; job++)
 		collect(job, until_ms);
-	ret = kb.json ? print_json(jobs, broker.name) : print_table(jobs);
+	kt_expiries_collect(&broker.expiries, broker.name);
+	if (kb.json)
+		ret = print_json(jobs, &broker);
+	else
+		ret = print_table(jobs) ?: print_expiries(NULL, &broker.expiries);
 	if (geteuid() && jobs[0].tries[0].outcome == KT_TRY_FAILED)
 		kb_remark("the probe of the disk needs the right to write there: run this as root");
-	return ret ?: kb_opt_has("check") && !is_healthy(jobs) ? KB_REFUSED : KB_OK;
+	if (ret == KB_OK && kb_opt_has("check") && !is_healthy(jobs, &broker.expiries))
+		ret = KB_REFUSED;
+	kt_expiries_free(&broker.expiries);
+	return ret;
 }

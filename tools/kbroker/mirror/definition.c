@@ -334,7 +334,9 @@ static void make_parents(const char *path)
 
 	while ((slash = strchr(slash + 1, '/'))) {
 		*slash = '\0';
-		mkdir(copy, 0755);
+		/* Every user's "top" lists the mirrors, whatever the umask. */
+		if (!mkdir(copy, 0755))
+			chmod(copy, 0755);
 		*slash = '/';
 	}
 	free(copy);

@@ -14,6 +14,7 @@
 
 #include "device.h"
 #include "kbrokerd/net/rpc.h"
+#include "kbrokerd/net/tls_files.h"
 #include "node/daemon.h"
 
 /* The daemon ignores the blanks and the byte order mark that editors leave in its files. */
@@ -31,6 +32,7 @@
 	"a majority of the cluster's daemons must be running: check the other nodes; " \
 	"if their addresses have changed, see 'kbroker cluster address'; " \
 	KB_HINT_RESCUE
+#define HINT_RENEW	"renew the files, also on the other nodes; no restart is needed"
 
 char *kb_daemon_dir_of(const char *broker)
 {
@@ -283,11 +285,13 @@ int kb_daemon_try_at(const char *dir, int seconds, const struct kbd_buf *request
 int kb_answer_refused(struct kb_answer *answer, const char *what)
 {
 	uint32_t refused = kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
+	const char *text = kbd_text(&answer->msg.attr[KBD_A_MESSAGE]);
 
 	kb_fail((int)refused,
+		!strncmp(text, KBD_TLS_CUT_OFF, strlen(KBD_TLS_CUT_OFF)) ? HINT_RENEW :
 		refused == ENOTCONN ? HINT_MAJORITY :
 		refused == EPROTO ? "another node, which has the controller, runs an older version: upgrade it first" :
-		NULL, "%s: %s", what, kbd_text(&answer->msg.attr[KBD_A_MESSAGE]));
+		NULL, "%s: %s", what, text);
 	kb_answer_free(answer);
 	return KB_REFUSED;
 }

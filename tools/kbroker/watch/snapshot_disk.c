@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The disk of the broker's directory: its space, and the counters of the block device. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -19,6 +22,17 @@ static bool is_there(const char *dir, unsigned int major, unsigned int minor)
 
 	/* Btrfs gives its subvolumes numbers of their own, which the kernel's mount table does not have. */
 	return !stat(dir, &st) && (!major || st.st_dev == makedev(major, minor));
+}
+
+/* Users may not reach @dir itself, but the closed directory above it is usually on its disk. */
+static char *nearest_reachable(const char *dir)
+{
+	char *path = kb_strdup(dir), *slash;
+	struct stat st;
+
+	while (stat(path, &st) && errno == EACCES && (slash = strrchr(path, '/')))
+		*slash = '\0';
+	return path;
 }
 
 static void read_space(struct kb_snap_disk *disk, const char *dir)
@@ -57,7 +71,7 @@ static void read_counters(struct kb_snap_disk *disk, unsigned int major, unsigne
 void kb_snap_disk(struct kb_snap_disk *disk, const char *device, const char *type, const char *dir)
 {
 	unsigned int major = 0, minor = 0;
-	char name[64];
+	char name[64], *path;
 
 	*disk = (struct kb_snap_disk){
 		.device = kb_strdup(kb_device_name(device, name)),
@@ -66,7 +80,9 @@ void kb_snap_disk(struct kb_snap_disk *disk, const char *device, const char *typ
 	};
 	if (sscanf(device, "%u:%u", &major, &minor) != 2)
 		return;
-	if (is_there(dir, major, minor))
-		read_space(disk, dir);
+	path = major ? nearest_reachable(dir) : kb_strdup(dir);
+	if (is_there(path, major, minor))
+		read_space(disk, path);
+	free(path);
 	read_counters(disk, major, minor);
 }

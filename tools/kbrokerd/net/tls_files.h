@@ -9,6 +9,9 @@
 #define KBD_TLS_NODE		"tls-node.pem"
 #define KBD_TLS_AUTHORITY	"tls-ca.pem"
 
+/* A refusal begins with this text if the node's own certificate cuts it off. */
+#define KBD_TLS_CUT_OFF		"this node finds no controller, and cannot use TLS: "
+
 /* The names of enum kbroker_cluster_tls */
 #define KBD_TLS_MODES		{ "off", "optional", "required" }
 
