@@ -65,8 +65,11 @@ def running():
         os.unlink("small/lock")
         ends("a second start is refused without the lock", start("small"), 1, "already running")
         ends("and leaves the first one reachable", call("status", "--data", "small"), 0, "9092")
+        ends("which is well", call("status", "--check", "--data", "small"), 0, "9092")
         broker.sh("cd /var/lib/kbroker; fallocate -l $(($(stat -fc '%a * %S' .) - 2**23)) ballast")
         say(comes_true(lambda: "--disk-size" in broker.said()), "a full disk is named")
+        broker.sh("cat /dev/zero >/var/lib/kbroker/rest || true")
+        ends("and fails the check", call("status", "--check", "--data", "small"), 1, "disk.*full")
 
 
 def frozen():
