@@ -545,8 +545,28 @@ static void ask_isr(struct kbd_partition *part, s32 id)
 	kbd_partition_change_isr(part, &brokers, &change);
 }
 
+/* No sick replica leads, or is in sync, where healthy ones can do without it. */
+static void expect_relieved(const struct kbd_partition *part)
+{
+	unsigned int healthy = 0, i;
+	u32 flags = 0;
+
+	for (i = 0; i < part->isr.count; i++) {
+		healthy += !broker(part->isr.id[i])->flags && !broker(part->isr.id[i])->stopping;
+		flags |= broker(part->isr.id[i])->flags;
+	}
+	if (healthy)
+		expect(!broker(part->leader)->flags && !(flags & KBD_NODE_IS_FAILED));
+	if (healthy >= 2 && healthy >= part->min_isr && !part->target.count)
+		expect(!(flags & KBD_NODE_IS_SLOW));
+}
+
 static void live(struct kbd_partition *part, unsigned int steps)
 {
+	static const u32 verdicts[8] = {
+		KBD_NODE_IS_SICK, KBD_NODE_IS_SICK | KBD_NODE_IS_SLOW,
+		KBD_NODE_IS_SICK | KBD_NODE_IS_FAILED, KBD_NODE_VERDICT,
+	};
 	s64 epoch = 100;
 
 	epoch_start = 0;
@@ -556,7 +576,7 @@ static void live(struct kbd_partition *part, unsigned int steps)
 		bool alive = !broker(id)->fenced;
 		struct kbd_set target;
 
-		switch (tap_random_below(13)) {
+		switch (tap_random_below(14)) {
 		case 0 ... 2:
 			if (leader != KBD_NO_BROKER && logs[leader].end < LOG_MAX)
 				logs[leader].record[logs[leader].end++] = ++next_record;
@@ -594,9 +614,14 @@ static void live(struct kbd_partition *part, unsigned int steps)
 			if (alive && lose(part, id) == KBD_OK)
 				logs[id].end = 0;
 			break;
+		case 13:
+			broker(id)->flags = verdicts[tap_random_below(8)];
+			break;
 		}
 		kbd_partition_update(part, &brokers);
 		expect_holds(part);
+		expect(!kbd_partition_update(part, &brokers));
+		expect_relieved(part);
 		if (part->leader != KBD_NO_BROKER && part->leader_epoch != leader_epoch)
 			epoch_start = logs[part->leader].end;
 		if (part->leader != KBD_NO_BROKER && !leader_has_all(part)) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The rules for goals and healing, one at a time, on a controller with brokers that the test plays. A second
- * controller starts from a snapshot before each entry, and must come to the same state.
+ * The rules for goals, healing and sick nodes, one at a time, on a controller with brokers that the
+ * test plays. A second controller starts from a snapshot before each entry, and must come to the
+ * same state.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 
 #include "kbrokerd/controller/controller.h"
 #include "kbrokerd/controller/health.h"
+#include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/history.h"
 #include "tap.h"
@@ -33,6 +35,15 @@ struct wish {
 	const struct kbd_set *to;
 };
 
+struct ailments {
+	bool broken;		/* the disk */
+	u64 hung_ms;		/* since when the disk hangs */
+	u32 disk_ms;
+	bool deaf;		/* the listener */
+	bool deaf_unnoticed;	/* until the probes are repeated */
+	u32 cut;		/* a bit for each peer with which large messages fail */
+};
+
 static struct world {
 	struct kbd_controller *ctl;
 	const struct kbd_state *state;
@@ -50,8 +61,10 @@ static struct world {
 		bool walled;
 		s64 epoch;
 	} node[NODES];
+	struct ailments ill[NODES];
 	u64 bytes;		/* of each partition */
 	bool frozen;		/* no replica catches up */
+	bool pushy;		/* leaders ask for barred replicas, too */
 	bool outvoted;
 	unsigned int reports;
 } w;
@@ -114,7 +127,44 @@ static enum kbd_reach_result on_reach(void *arg, s32 id)
 	return w.node[id].walled ? KBD_REACH_NO : KBD_REACH_YES;
 }
 
+static void add_probe(struct kbd_condition *condition, u8 kind, s32 id, bool fails)
+{
+	kbd_condition_add(condition, &(struct kbd_probe) {
+		.kind = kind, .id = id, .result = fails ? KBD_PROBE_FAILED : KBD_PROBE_OK,
+		.tries = 2, .error = "planted"
+	});
+}
+
+static const struct kbd_condition *on_condition(void *arg, s32 id)
+{
+	const struct ailments *ill = &w.ill[id];
+	static struct kbd_condition condition;
+	s32 peer;
+
+	(void)arg;
+	condition.count = 0;
+	add_probe(&condition, KBD_PROBE_DISK, 0, ill->broken);
+	condition.probe[0].latency_us = 1000 * ill->disk_ms;
+	condition.probe[0].waiting_ms = ill->hung_ms ? w.now - ill->hung_ms : 0;
+	add_probe(&condition, KBD_PROBE_LISTENER, 1, ill->deaf);
+	for (peer = 1; peer < NODES; peer++)
+		if (peer != id && w.node[peer].daemon)
+			add_probe(&condition, KBD_PROBE_PEER, peer, !w.node[peer].alive ||
+				  ((ill->cut >> peer | w.ill[peer].cut >> id) & 1));
+	return w.node[id].alive ? &condition : NULL;
+}
+
+static void on_probe(void *arg)
+{
+	s32 id;
+
+	(void)arg;
+	for (id = 1; id < NODES; id++)
+		w.ill[id].deaf |= w.ill[id].deaf_unnoticed;
+}
+
 static const struct kbd_controller_ops ops = {
+	.condition = on_condition, .probe = on_probe,
 	.propose = on_propose, .reply = on_reply, .applied = on_applied, .random = on_random, .log = on_log,
 	.has_daemon = on_has_daemon, .dismiss = on_dismiss, .reach = on_reach,
 };
@@ -212,9 +262,15 @@ static void catch_up(const struct kbd_ref *ref, s32 id)
 	u8 epochs[KBD_REPLICAS_MAX][8] = { 0 };
 	struct kbd_set isr = part->isr;
 	struct kbd_buf buf = { 0 };
+	bool barred;
 	int i;
 
 	if (part->leader == KBD_NO_BROKER || !kbd_set_has(&part->replicas, id) || !kbd_set_add(&isr, id))
+		return;
+	for (i = 0; part->replicas.id[i] != id;)
+		i++;
+	barred = kbd_partition_barred(part, &w.state->brokers) >> i & 1;
+	if (barred && !w.pushy)
 		return;
 	for (i = 0; i < isr.count; i++)
 		epochs[i][7] = w.node[isr.id[i]].epoch;
@@ -226,7 +282,7 @@ static void catch_up(const struct kbd_ref *ref, s32 id)
 	kbd_put_u32(&buf, KBROKER_A_REQUEST_PARTITION_EPOCH, part->partition_epoch);
 	kbd_put_set(&buf, KBROKER_A_REQUEST_ISR, &isr);
 	kbd_put(&buf, KBROKER_A_REQUEST_ISR_EPOCHS, epochs, 8 * isr.count);
-	expect_eq(ask(&buf), 0);
+	expect_eq(ask(&buf), barred ? EHOSTUNREACH : 0);
 }
 
 static void live(s32 id)
@@ -1029,6 +1085,273 @@ static void history(void)
 	end();
 }
 
+/* ---- sick nodes ---- */
+
+static unsigned int in_sync(s32 id)
+{
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+	unsigned int count = 0;
+
+	while ((part = kbd_state_walk(w.state, &walk)))
+		count += kbd_set_has(&part->isr, id);
+	return count;
+}
+
+static void begin_well(int nodes)
+{
+	begin(KBD_LEVEL, nodes);
+	create("t", nodes, 3, NULL);
+	pass(1);
+}
+
+static bool rests(unsigned int seconds)
+{
+	u64 index = w.state->index;
+
+	pass(seconds);
+	return index == w.state->index;
+}
+
+static void cure_all(void)
+{
+	memset(w.ill, 0, sizeof(w.ill));
+}
+
+static void dead_disk(void)
+{
+	begin_well(4);
+	GOAL(KBD_TO_HEAL, .after = 20000);
+	w.ill[1].broken = true;
+	w.pushy = true;
+	expect_eq(FOUND(KBD_FOUND_DISK_FAILED), 1);
+	pass(4);
+	expect(!leaders(1) && !in_sync(1));
+	create("u", 4, 3, NULL);
+	expect_eq(replicas(1), 3);
+	pause_node(1);
+	expect(FOUND(KBD_FOUND_DISK_FAILED) && FOUND(KBD_FOUND_BROKER_DOWN));
+	pass(22);
+	expect(!replicas(1) && FOUND(0) == 1);
+	w.node[1].alive = false;
+	pass(1);
+	kbd_controller_lead(w.ctl, true, w.now);
+	expect(FOUND(KBD_FOUND_DISK_FAILED));
+	cure_all();
+	boot(1, "");
+	pass(15);
+	expect(replicas(1) == 6 && !kbd_goals_flags(w.state, 1) && !FOUND(0));
+	end();
+}
+
+static void hanging_disk(void)
+{
+	int round;
+
+	begin_well(3);
+	for (round = 0; round < 5; round++) {
+		w.ill[1].hung_ms = w.now;
+		expect(rests(4) && !FOUND(0));
+		w.ill[1] = (struct ailments) { .disk_ms = 4000 };
+		expect(rests(2) && !FOUND(0));
+		cure_all();
+		expect(rests(10));
+	}
+	w.ill[1].hung_ms = w.now;
+	pass(6);
+	create("u", 3, 3, NULL);
+	expect(!leaders(1) && !in_sync(1) && FOUND(KBD_FOUND_DISK_FAILED) && rests(60));
+	cure_all();
+	pass(3);
+	expect(!leaders(1) && in_sync(1) == 6 && FOUND(0) == 1 && FOUND(KBD_FOUND_WAS_SICK));
+	pass(28);
+	expect(leaders(1) == 2 && !FOUND(0));
+	end();
+}
+
+static void last_replica(void)
+{
+	const struct kbd_partition *part;
+
+	begin(KBD_LEVEL, 3);
+	part = create("t", 1, 2, "2")->partition;
+	reassign("t", 0, SET(1, 2));
+	pass(1);
+	w.node[2].alive = false;
+	w.ill[1].broken = true;
+	pass(5);
+	expect(part->leader == 1 && (kbd_goals_flags(w.state, 1) & KBD_NODE_IS_FAILED));
+	w.frozen = true;
+	w.node[2].alive = true;
+	pass(1);
+	expect(part->leader == 2 && kbd_set_equal(&part->elr, SET(1)));
+	pause_node(2);
+	expect_eq(part->leader, KBD_NO_BROKER);
+	pass(1);
+	expect_eq(part->leader, 2);
+	end();
+}
+
+static void slow_disk(void)
+{
+	begin_well(3);
+	GOAL(KBD_TO_HEAL, .after = 1000);
+	create("all", 3, 3, "3");
+	create("two", 3, 2, NULL);
+	w.ill[1].disk_ms = 200;
+	expect(rests(30));
+	w.ill[1].disk_ms = 2000;
+	pass(11);
+	expect(!leaders(1) && in_sync(1) == 5 && FOUND(KBD_FOUND_DISK_SLOW) && rests(60));
+	/* The sets need it again while another node is away, or about to be. */
+	pause_node(2);
+	expect_eq(in_sync(1), 8);
+	pass(1);
+	expect_eq(in_sync(1), 5);
+	GOAL(KBD_TO_MAINTAIN, .node = 2);
+	pass(1);
+	expect_eq(in_sync(1), 8);
+	end();
+}
+
+static void slow_move(void)
+{
+	begin_well(4);
+	w.ill[1].disk_ms = 2000;
+	pass(11);
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 1), 0);
+	pass(10);
+	expect(!kbd_member_find(w.state, 1));
+	w.ill[2].disk_ms = 2000;
+	GOAL(KBD_TO_HEAL, .off = true);
+	boot(5, "");
+	pass(11);
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 3), 0);
+	pass(10);
+	expect(!kbd_member_find(w.state, 3) && replicas(2) == 4 && !in_sync(2));
+	end();
+}
+
+/* The disk is slow only under load. */
+static void relapses(void)
+{
+	unsigned int hold;
+
+	begin_well(3);
+	for (hold = 30; hold <= 240; hold *= 2) {
+		w.ill[1].disk_ms = 2000;
+		pass(11);
+		cure_all();
+		kbd_controller_lead(w.ctl, true, w.now);
+		expect(rests(hold - 11) && !in_sync(1));
+		pass(2);
+		expect(in_sync(1) == 3 && !leaders(1));
+	}
+	pass(3700);
+	w.ill[1].deaf = true;
+	pass(6);
+	expect(!leaders(1) && in_sync(1) == 3 && FOUND(KBD_FOUND_LISTENER_FAILED));
+	cure_all();
+	pass(31);
+	expect_eq(leaders(1), 1);
+	end();
+}
+
+static void bad_links(void)
+{
+	int nodes;
+
+	for (nodes = 3; nodes <= 5; nodes++) {
+		begin_well(nodes);
+		w.ill[1].cut = 1 << 2;
+		expect(rests(30) && FOUND(0) == 2 && FOUND(KBD_FOUND_BROKERS_CUT) == 2);
+		w.ill[1].cut = ~0;
+		pass(6);
+		expect(!leaders(1) && !in_sync(1) && in_sync(2) == 3);
+		expect(FOUND(KBD_FOUND_LINK_FAILED) == 1 && !FOUND(KBD_FOUND_BROKERS_CUT));
+		w.ill[2].cut = ~0;
+		expect_eq(rests(6), nodes == 3);
+		expect(!kbd_goals_flags(w.state, 3));
+		end();
+	}
+}
+
+static void most_sick(void)
+{
+	int second;
+	s32 id;
+
+	begin_well(3);
+	w.ill[1].hung_ms = w.now;
+	expect(rests(2));
+	w.ill[2].hung_ms = w.now;
+	expect(rests(60) && FOUND(KBD_FOUND_DISK_FAILED) == 2 && FOUND(KBD_FOUND_MOST_SICK));
+	cure_all();
+	w.ill[1].deaf = true;
+	w.ill[2].deaf_unnoticed = true;
+	expect(rests(60) && FOUND(KBD_FOUND_MOST_SICK));
+	cure_all();
+	for (second = 0; second < 600; second++) {
+		for (id = 1; id <= 3; id++)
+			w.ill[id].disk_ms = 20 + tap_random_below(4000);
+		expect(rests(1));
+	}
+	end();
+}
+
+static void old_level(void)
+{
+	begin(KBD_CONDITION_LEVEL - 1, 3);
+	create("t", 3, 3, NULL);
+	w.ill[1].broken = true;
+	expect(rests(30) && !FOUND(0));
+	end();
+}
+
+static void fall_ill(s32 id)
+{
+	const struct ailments kinds[8] = {
+		{ .broken = true }, { .hung_ms = w.now }, { .disk_ms = 2000 }, { .deaf = true },
+		{ .cut = ~0 },
+	};
+
+	w.ill[id] = kinds[tap_random_below(8)];
+}
+
+/* Nodes 4 and 5 stay well. */
+static void epidemic(void)
+{
+	const struct kbd_partition *part;
+	int life, step;
+	s32 id;
+
+	for (life = 0; life < 10; life++) {
+		tap_context("life %d", life);
+		begin_well(5);
+		GOAL(KBD_TO_HEAL, .after = 15000);
+		for (step = 0; step < 25; step++) {
+			struct kbd_walk walk = { 0 };
+
+			fall_ill(1 + tap_random_below(3));
+			if (!tap_random_below(6))
+				kbd_controller_lead(w.ctl, true, w.now);
+			if (!tap_random_below(6))
+				boot(1 + tap_random_below(3), "");
+			pass(1 + tap_random_below(20));
+			expect(!kbd_goals_flags(w.state, 4) && !kbd_goals_flags(w.state, 5));
+			while ((part = kbd_state_walk(w.state, &walk)))
+				expect(!kbd_partition_check(part, &w.state->brokers) &&
+				       part->isr.count + part->elr.count >= 2);
+		}
+		cure_all();
+		pass(1000);
+		for (id = 1; id <= 5; id++)
+			expect(!kbd_goals_flags(w.state, id) && in_sync(id) == replicas(id));
+		expect(!FOUND(0));
+		end();
+	}
+}
+
 const struct tap_case goals_cases[] = {
 	{ "goals: an upgraded cluster moves nothing until healing is on", upgraded },
 	{ "goals: a rebalance makes a few large moves at a time, and its rate ends with it", rebalance },
@@ -1053,6 +1376,16 @@ const struct tap_case goals_cases[] = {
 	{ "goals: a broker that cannot be reached gets no share and does not lead", unreachable },
 	{ "goals: a broker that keeps pausing does not get its leaderships back", pauses },
 	{ "health: problems, warnings, and how much more may fail", judgement },
+	{ "sick: a dead disk is named, also when its node is fenced, and healed", dead_disk },
+	{ "sick: short freezes move nothing, and a disk that hangs leaves the sets", hanging_disk },
+	{ "sick: a failed disk gives way only to a replica with all records", last_replica },
+	{ "sick: a slow disk leaves the sets that can spare it, and is not healed", slow_disk },
+	{ "sick: moves end although a replica is slow", slow_move },
+	{ "sick: the hold doubles with each relapse, also under a new controller", relapses },
+	{ "sick: large messages that fail are blamed on the node that they share", bad_links },
+	{ "sick: nothing moves if most nodes are sick or overloaded", most_sick },
+	{ "sick: a cluster below level 8 has no verdicts", old_level },
+	{ "sick: random sicknesses spare healthy nodes, and leave no trace", epidemic },
 	{ "history: other entries and damaged snapshots are noticed", history },
 	{ }
 };

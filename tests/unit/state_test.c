@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "kbrokerd/state/state.h"
+#include "kbrokerd/state/goals.h"
 #include "tap.h"
 
 #define NODES	5
@@ -299,6 +299,9 @@ static void expect_touched(const struct kbd_state *before, const struct kbd_stat
 			expect(is->leader_epoch >= was->leader_epoch);
 			if (is->leader != was->leader)
 				expect(is->leader_epoch > was->leader_epoch);
+			if (kbd_partition_barred(is, &now->brokers) !=
+			    kbd_partition_barred(was, &before->brokers))
+				expect(is->partition_epoch > was->partition_epoch);
 			if (is->partition_epoch == was->partition_epoch)
 				expect(kbd_set_equal(&is->isr, &was->isr) &&
 				       kbd_set_equal(&is->elr, &was->elr) &&
@@ -512,6 +515,15 @@ static bool random_deleted(struct world *world, struct kbd_buf *buf)
 	return true;
 }
 
+static void random_verdict(struct world *world, struct kbd_buf *buf)
+{
+	u32 flags = tap_random() & KBD_NODE_VERDICT;
+
+	kbd_begin(buf, KBD_STEP);
+	kbd_put_u64(buf, KBD_A_INDEX, world->state->goals.index);
+	kbd_node_put(buf, 1 + tap_random_below(NODES), flags & KBD_NODE_IS_SICK ? flags : 0);
+}
+
 static void test_life(void)
 {
 	unsigned int life, step, done = 0;
@@ -525,7 +537,9 @@ static void test_life(void)
 		for (step = 0; step < 60; step++) {
 			before = copied(world.state);
 			expect_same(before, world.state);
-			if (tap_random_below(8) || !random_deleted(&world, &buf))
+			if (world.state->level >= KBD_CONDITION_LEVEL && !tap_random_below(5))
+				random_verdict(&world, &buf);
+			else if (tap_random_below(8) || !random_deleted(&world, &buf))
 				random_command(&world, &buf);
 			if (world.state->level >= 2 && tap_random_below(2))
 				join_isr(&world, &buf);

@@ -8,16 +8,23 @@
 #include "daemon.h"
 #include "discovery.h"
 #include "kbrokerd/controller/health.h"
+#include "kbrokerd/controller/verdict.h"
 #include "reach.h"
 
 /* A thorough checkup waits this many election timeouts for the members to store its empty Raft entry. */
 #define WAIT_TIMEOUTS	12
 /* Additional ticks for another daemon to receive the request to probe the brokers, and to report the result */
 #define PROBE_TICKS	10
+/* A checkup waits at most this long for late or slow tries to prove a sickness. */
+#define SUSPICION_MS	7000
+/* A daemon that is silent in Raft still runs if it has sent a heartbeat so much later. */
+#define OUTLIVES_MS	500
+#define HEARD_MS	1500
 
 /**
  * struct kbd_checkup - a KBD_HEALTH request that waits for its checks
  * @next: the next older checkup
+ * @asked: a request waits; otherwise the controller itself wants fresh tries
  * @call: id of the request
  * @index: index of the empty Raft entry that has to be committed, and stored by all members
  * @stalled: errno of the failure to append that entry, or 0
@@ -25,11 +32,20 @@
  */
 struct kbd_checkup {
 	struct kbd_checkup *next;
+	bool asked;
 	u64 call;
 	u64 index;
 	int stalled;
 	u64 since_ms;
 };
+
+static bool still_reports(struct kbd_daemon *daemon, const struct kbd_raft_member *member)
+{
+	const struct kbd_report *from = kbd_members_report(daemon, member->id);
+	u64 age_ms = from ? uv_now(&daemon->loop) - from->at_ms : HEARD_MS;
+
+	return age_ms < HEARD_MS && age_ms + OUTLIVES_MS < member->silent_ms;
+}
 
 static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 {
@@ -47,6 +63,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 			.voter = member.role == KBD_RAFT_VOTER,
 			.leader = member.id == daemon->conf.self.id,
 			.answers = member.answers,
+			.reports = still_reports(daemon, &member),
 			.up = member.up && member.stored >= checkup->index,
 			.silent_ms = member.silent_ms,
 			.lag = kbd_raft_last(daemon->raft) - member.stored,
@@ -58,9 +75,11 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 		s32 id = state->brokers.broker[i].id;
 		const struct kbd_report *from = id == daemon->conf.self.id ? NULL : kbd_members_report(daemon, id);
 
-		facts.unreached[i] = kbd_reach_fails(daemon->reach, id);
+		if (kbd_reach_fails(daemon->reach, id))
+			facts.unreached[i] = kbd_reach_error(daemon->reach, id);
 		facts.cut_from[i] = from ? from->unreached : KBD_NO_BROKER;
 	}
+	facts.thorough = checkup->index;
 	kbd_controller_facts(daemon->ctl, &facts, uv_now(&daemon->loop));
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
@@ -70,10 +89,27 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 	kbd_buf_free(&buf);
 }
 
+static void begin(struct kbd_daemon *daemon, bool asked, u64 call)
+{
+	struct kbd_checkup *checkup = malloc(sizeof(*checkup));
+
+	if (!checkup)
+		abort();
+	*checkup = (struct kbd_checkup) { .next = daemon->checkups, .call = call, .since_ms = uv_now(&daemon->loop) };
+	checkup->asked = asked;
+	checkup->stalled = -kbd_raft_sync(daemon->raft);
+	checkup->index = kbd_raft_last(daemon->raft);
+	daemon->checkups = checkup;
+	kbd_reach_again(daemon->reach);
+}
+
+void kbd_checkup_probe(void *daemon)
+{
+	((struct kbd_daemon *)daemon)->probes_wanted = true;
+}
+
 void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
 {
-	struct kbd_checkup *checkup;
-
 	if (kbd_controller_state(daemon->ctl)->level < KBD_HEALTH_LEVEL) {
 		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
 		return;
@@ -82,14 +118,7 @@ void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 		answer(daemon, &(struct kbd_checkup) { .call = call });
 		return;
 	}
-	checkup = malloc(sizeof(*checkup));
-	if (!checkup)
-		abort();
-	*checkup = (struct kbd_checkup) { .next = daemon->checkups, .call = call, .since_ms = uv_now(&daemon->loop) };
-	checkup->stalled = -kbd_raft_sync(daemon->raft);
-	checkup->index = kbd_raft_last(daemon->raft);
-	daemon->checkups = checkup;
-	kbd_reach_again(daemon->reach);
+	begin(daemon, true, call);
 }
 
 void kbd_checkup_put_probe(struct kbd_daemon *daemon, struct kbd_buf *buf)
@@ -117,6 +146,9 @@ static bool has_ended(struct kbd_daemon *daemon, const struct kbd_checkup *check
 	struct kbd_raft_member member;
 	unsigned int at;
 
+	if (checkup->asked && age_ms < SUSPICION_MS &&
+	    kbd_verdicts_are_open(kbd_controller_verdicts(daemon->ctl, uv_now(&daemon->loop))))
+		return false;
 	if (age_ms >= WAIT_TIMEOUTS * election_ms && age_ms > KBD_REACH_MS + PROBE_TICKS * KBD_TICK_MS)
 		return true;
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
@@ -134,11 +166,17 @@ void kbd_checkup_tick(struct kbd_daemon *daemon)
 {
 	struct kbd_checkup **at = &daemon->checkups, *checkup;
 
+	if (daemon->probes_wanted && kbd_daemon_leads(daemon))
+		begin(daemon, false, 0);
+	daemon->probes_wanted = false;
 	while ((checkup = *at)) {
 		if (!kbd_daemon_leads(daemon) || checkup->stalled == EREMOTE) {
-			kbd_calls_refuse(daemon, checkup->call, EAGAIN, "the controller has changed; try again");
+			if (checkup->asked)
+				kbd_calls_refuse(daemon, checkup->call, EAGAIN,
+						 "the controller has changed; try again");
 		} else if (has_ended(daemon, checkup)) {
-			answer(daemon, checkup);
+			if (checkup->asked)
+				answer(daemon, checkup);
 		} else {
 			at = &checkup->next;
 			continue;

@@ -34,6 +34,8 @@
 #include "unauthenticated.h"
 
 #define BACKLOG		1024
+/* No verdict rests on an older condition. */
+#define CONDITION_MS	3000
 /* Interval of requests to join the cluster */
 #define JOIN_MS		1000
 /* Interval at which the files for TLS and the pid file are checked for changes */
@@ -368,7 +370,19 @@ static enum kbd_reach_result ctl_reach(void *arg, s32 id)
 	return kbd_reach_result(daemon->reach, id);
 }
 
+static const struct kbd_condition *ctl_condition(void *arg, s32 id)
+{
+	struct kbd_daemon *daemon = arg;
+	const struct kbd_report *from = kbd_members_report(daemon, id);
+
+	if (from && now(daemon) - from->at_ms > CONDITION_MS)
+		return NULL;
+	return kbd_members_condition(daemon, id);
+}
+
 static const struct kbd_controller_ops ctl_ops = {
+	.condition = ctl_condition,
+	.probe = kbd_checkup_probe,
 	.reach = ctl_reach,
 	.work = ctl_work,
 	.has_daemon = kbd_members_has,

@@ -69,6 +69,7 @@ struct kbd_report {
  * @discovery: the members' current addresses
  * @reach: whether the brokers can be reached
  * @probes: the probes of this node's disk, listeners and links
+ * @probes_wanted: the controller wants all nodes to repeat their probes
  * @checkups: requests for the cluster's health that wait for their checks
  * @trouble: why the daemon's log cannot be used (outcast.h), or NULL
  * @diverged: the daemon's log has diverged from the cluster's, or it is a @duplicate
@@ -137,6 +138,7 @@ struct kbd_daemon {
 	struct kbd_discovery *discovery;
 	struct kbd_reach *reach;
 	struct kbd_probes *probes;
+	bool probes_wanted;
 	struct kbd_checkup *checkups;
 	const char *trouble;
 	bool diverged;

@@ -29,7 +29,7 @@ int32_t kb_handover_choose(const struct kb_health *health)
 			continue;
 		id = daemon.id;
 		if (!known || !kb_outlook_node(&outlook, (uint32_t)id, node) ||
-		    !(kbd_u32(&node[KBD_NODE_FLAGS]) & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_LEAVING)))
+		    !(kbd_u32(&node[KBD_NODE_FLAGS]) & (KBD_NODE_DEMOTED | KBD_NODE_IS_LEAVING)))
 			break;
 	}
 	kb_outlook_free(&outlook);

@@ -55,13 +55,13 @@ static void add_affected(struct affected *set, const struct kb_nl_msg *msg)
 			 kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_PARTITION]));
 }
 
-/* Another node in maintenance may go down at any time. */
+/* Another node in maintenance may go down at any time, and a sick one takes nothing over. */
 static bool stays_up(const struct kb_outlook *outlook, int32_t id)
 {
 	struct kbd_attr node[KBD_NODE_END];
 
 	return kb_outlook_node(outlook, (uint32_t)id, node) && !node[KBD_NODE_SILENT].data &&
-	       !(kbd_u32(&node[KBD_NODE_FLAGS]) & KBD_NODE_IS_MAINTAINED);
+	       !(kbd_u32(&node[KBD_NODE_FLAGS]) & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_SICK));
 }
 
 static void take_replica(const struct kb_nl_msg *msg, void *arg)

@@ -135,21 +135,25 @@ static void print_node(const struct kbd_attr *node)
 {
 	uint32_t id = kbd_u32(&node[KBD_NODE_ID]), flags = kbd_u32(&node[KBD_NODE_FLAGS]);
 	uint32_t replicas = kbd_u32(&node[KBD_NODE_REPLICAS]);
+	bool failed = flags & KBD_NODE_IS_FAILED;
 	char span[24];
 
 	if (flags & KBD_NODE_IS_MAINTAINED) {
 		printf("node %u is in maintenance; 'kbroker cluster maintenance off --id %u' ends that\n", id, id);
 	} else if (node[KBD_NODE_SILENT].data) {
-		printf("node %u has been silent for %s", id,
+		printf("node %u has %s for %s", id, failed ? "had no working disk" : "been silent",
 		       rough_span((int64_t)kbd_u64(&node[KBD_NODE_SILENT]), span));
 		if (flags & KBD_NODE_IS_REPLACED && replicas)
 			printf(" and is being replaced: %u replica%s left", replicas, KB_PLURAL(replicas));
-		else if (!(flags & KBD_NODE_IS_LEAVING))
+		else if (!(flags & KBD_NODE_IS_LEAVING) && !failed)
 			printf("%s; start it, or if it is gone for good, run 'kbroker cluster leave --id %u'",
 			       replicas ? "" : " and has no replicas", id);
 		putchar('\n');
 	} else if (flags & KBD_NODE_IS_UNREACHED) {
 		printf("node %u cannot be reached, so it gets no replicas and hands over its leaderships\n", id);
+	} else if (flags & KBD_NODE_IS_SICK) {
+		printf("node %u counts as sick, so it hands over its leaderships%s\n", id,
+		       flags & KBD_NODE_IS_SLOW ? " and leaves in-sync sets" : "");
 	} else if (flags & KBD_NODE_IS_NEW) {
 		printf("node %u is getting its share of the replicas\n", id);
 	}
@@ -300,6 +304,7 @@ void kb_outlook_json_node(struct kb_json *js, const struct kb_outlook *outlook, 
 	kb_json_bool(js, "leaving", flags & KBD_NODE_IS_LEAVING);
 	kb_json_bool(js, "replaced", flags & KBD_NODE_IS_REPLACED);
 	kb_json_bool(js, "new", flags & KBD_NODE_IS_NEW);
+	kb_json_bool(js, "sick", flags & KBD_NODE_IS_SICK);
 	kb_json_known(js, "silent_ms", node[KBD_NODE_SILENT].data ? (int64_t)kbd_u64(&node[KBD_NODE_SILENT]) : -1);
 }
 

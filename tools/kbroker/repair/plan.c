@@ -12,11 +12,11 @@
 /* No log loses more offsets at once; such a number comes from a damaged name or checkpoint. */
 #define GAP_MAX		(1LL << 40)
 
-/* A finding names its partition, or one of several as an example. */
+/* A finding that names no partition may concern any. */
 static bool may_lack_leader(const struct kb_finding *found, const struct kb_log *log)
 {
-	char *name = kb_asprintf(" %s/%d ", log->topic, log->partition);
-	bool meant = strstr(found->text, name) || strstr(found->text, "for example");
+	char *name = kb_asprintf("%s/%d", log->topic, log->partition);
+	bool meant = !*found->partition || !strcmp(found->partition, name);
 
 	free(name);
 	return found->kind < KBD_FOUND_LOST_LOG ||

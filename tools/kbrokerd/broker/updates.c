@@ -534,6 +534,7 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 	const struct kbd_partition *part = &topic->partition[number];
 	bool leads = part->leader == chunk->session->kernel.id;
 	size_t nest;
+	u16 barred;
 
 	if (leads != chunk->leads)
 		return 0;
@@ -564,6 +565,9 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS, kbd_partition_minimum(part));
 	if (chunk->session->kernel.level >= 1 && part->target.count)
 		put_reassignment(chunk->session, &chunk->buf, part);
+	barred = kbd_partition_barred(part, &kbd_controller_state(chunk->session->ctl)->brokers);
+	if (barred)
+		kbd_put_u16(&chunk->buf, KBROKER_A_REPLICA_ITEM_BARRED, barred);
 	if (part->unclean_epoch)
 		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH, part->unclean_epoch);
 	kbd_nest_end(&chunk->buf, nest);

@@ -732,6 +732,12 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 	ctl->calls = 0;
 }
 
+const struct kbd_verdicts *kbd_controller_verdicts(struct kbd_controller *ctl, u64 now_ms)
+{
+	kbd_verdicts_observe(&ctl->reconciler.verdicts, ctl->state, ctl->ops, ctl->arg, now_ms);
+	return &ctl->reconciler.verdicts;
+}
+
 void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *facts, u64 now_ms)
 {
 	unsigned int i;
@@ -742,6 +748,7 @@ void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *f
 		facts->full[i] = session->full;
 		facts->refusing[i] = session->refusing;
 	}
+	facts->verdicts = kbd_controller_verdicts(ctl, now_ms);
 	losses_tidy(ctl, now_ms);
 	for (i = 0; i < ctl->losses; i++)
 		if (ctl->loss[i].last)

@@ -19,11 +19,13 @@
 
 #include <linux/types.h>
 
+struct kbd_condition;
 struct kbd_controller;
 struct kbd_health_facts;
 struct kbd_message;
 struct kbd_state;
 struct kbd_touched;
+struct kbd_verdicts;
 
 /** enum kbd_reach_result - whether the controller can connect to an active broker's listener */
 enum kbd_reach_result {
@@ -51,6 +53,8 @@ enum kbd_reach_result {
  * @dismiss: start removing node @id from the Raft group; called repeatedly until the node is gone. Returns false if the
  *	remaining members would have no majority
  * @reach: whether broker @id can be reached. If this callback is NULL, all brokers count as reachable
+ * @condition: the recent condition of node @id, or NULL. Without this callback no broker is sick
+ * @probe: let all nodes repeat their probes now; needed with @condition
  */
 struct kbd_controller_ops {
 	int (*propose)(void *arg, const void *entry, size_t len, u64 token);
@@ -62,6 +66,8 @@ struct kbd_controller_ops {
 	bool (*has_daemon)(void *arg, s32 id);
 	bool (*dismiss)(void *arg, s32 id);
 	enum kbd_reach_result (*reach)(void *arg, s32 id);
+	const struct kbd_condition *(*condition)(void *arg, s32 id);
+	void (*probe)(void *arg);
 };
 
 /**
@@ -147,8 +153,11 @@ unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms);
 void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, size_t len,
 			u64 now_ms);
 
-/** kbd_controller_facts() - fill in the health facts that the controller tracks: full disks and lost logs */
+/** kbd_controller_facts() - fill in the health facts that the controller tracks */
 void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *facts, u64 now_ms);
+
+/** kbd_controller_verdicts() - the brokers' health by their latest conditions; on the controller */
+const struct kbd_verdicts *kbd_controller_verdicts(struct kbd_controller *ctl, u64 now_ms);
 
 /** kbd_controller_differs() - whether the sender of a heartbeat has applied other entries than this daemon */
 bool kbd_controller_differs(const struct kbd_controller *ctl, const struct kbd_message *heartbeat);

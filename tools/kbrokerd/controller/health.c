@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The assessment of a cluster's health; see health.h. */
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "access.h"
+#include "finding.h"
 #include "health.h"
 #include "kbrokerd/state/goals.h"
+#include "sickness.h"
 
 /* The default replication factor of a topic, if the cluster has at least this many brokers */
 #define USUAL_FACTOR	3
+#define PARTITION_SIZE	(KBROKER_TOPIC_NAME_MAX + 16)
 #define START		"kbroker cluster start"
+#define DIVERGED \
+	"Node %d has another history than the cluster. See RESTORED NODES in kbroker-cluster(8)."
+#define UNREACHED \
+	"The controller cannot connect to broker %d at %s port %u: %s. " \
+	"If the broker lacks that listener, stop it first."
 #define LOST_LOG \
-	"Partition %s/%u has lost a log, and no active broker has all of its records. " \
+	"Partition %s has lost a log, and no active broker has all of its records. " \
 	"If no other replica has them, 'kbroker repair' saves the intact ones. " \
 	"See LOST LOGS in kbroker-cluster(8)."
 
@@ -48,25 +55,8 @@ struct tally {
 };
 
 /* Append a finding. @node is KBD_NO_BROKER unless @command has to run on that node. */
-__attribute__((format(printf, 5, 6)))
-static void report(struct kbd_buf *buf, enum kbd_finding_kind kind, s32 node, const char *command, const char *fmt, ...)
-{
-	size_t nest = kbd_nest(buf, KBD_A_FINDING);
-	char text[KBD_FINDING_TEXT_MAX + 1];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
-	kbd_put_u8(buf, KBD_FINDING_KIND, kind);
-	kbd_put_u8(buf, KBD_FINDING_PROBLEM, kind < KBD_FOUND_FIRST_WARNING);
-	if (node != KBD_NO_BROKER)
-		kbd_put_u32(buf, KBD_FINDING_NODE, node);
-	kbd_put_text(buf, KBD_FINDING_TEXT, text);
-	if (command)
-		kbd_put_text(buf, KBD_FINDING_COMMAND, command);
-	kbd_nest_end(buf, nest);
-}
+#define report(buf, kind, node, command, ...) \
+	kbd_finding_put(buf, &(struct kbd_finding) { kind, node, command }, __VA_ARGS__)
 
 /* ---- daemons ---- */
 
@@ -82,7 +72,9 @@ static void put_daemon(struct kbd_buf *buf, const struct kbd_health_daemon *daem
 	kbd_put_u64(buf, KBD_DAEMON_SILENT, daemon->silent_ms);
 	kbd_put_u64(buf, KBD_DAEMON_LAG, daemon->lag);
 	kbd_nest_end(buf, nest);
-	if (!daemon->answers)
+	if (daemon->diverged)
+		report(buf, KBD_FOUND_DIVERGED, daemon->id, NULL, DIVERGED, daemon->id);
+	else if (!daemon->answers && !daemon->reports)
 		report(buf, KBD_FOUND_DAEMON_SILENT, daemon->id, START,
 		       "The daemon of node %d does not answer. Start it. If it runs, check its port, and run 'kbroker cluster status' there. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       daemon->id, daemon->id);
@@ -132,19 +124,61 @@ static bool is_unreached(const struct kbd_state *state, const struct kbd_health_
 	return facts->unreached[at] || (state->brokers.broker[at].flags & KBD_NODE_IS_UNREACHED);
 }
 
-/* Report that broker @at cannot connect to a peer, unless one is down or the peer is already reported unreachable. */
+static bool has_bad_link(const struct kbd_health_facts *facts, unsigned int at)
+{
+	return kbd_chart_evidence(&facts->verdicts->chart[at], KBD_LINK_FAILS, facts->thorough);
+}
+
+/* Report that broker @at does not get through to a peer, unless another finding explains that. */
 static void judge_connections(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts,
 			      unsigned int at)
 {
+	const struct kbd_probe *probe = &facts->verdicts->chart[at].signs.peer;
 	const struct kbd_broker *from = &state->brokers.broker[at];
-	int to = kbd_broker_place(state, facts->cut_from[at]);
+	bool probed = kbd_probe_keeps_failing(probe);
+	int to = kbd_broker_place(state, probed ? probe->id : facts->cut_from[at]);
+	struct kbd_finding finding = { KBD_FOUND_BROKERS_CUT, from->id };
 
 	if (to < 0 || from->fenced || state->brokers.broker[to].fenced || state->brokers.broker[to].stopping ||
-	    is_unreached(state, facts, to))
+	    is_unreached(state, facts, to) || has_bad_link(facts, at) || has_bad_link(facts, to))
 		return;
-	report(buf, KBD_FOUND_BROKERS_CUT, from->id, NULL,
-	       "Broker %d cannot connect to broker %d at %s, so it cannot copy that broker's logs. Check the firewalls and routes of both.",
-	       from->id, facts->cut_from[at], state->member[to]->address);
+	if (probed) {
+		finding.probe = kbd_probe_kind_name(probe->kind);
+		finding.error = probe->error;
+	}
+	kbd_finding_put(buf, &finding,
+			"Broker %d cannot reach broker %d at %s, so it cannot copy its logs: %s.",
+			from->id, state->brokers.broker[to].id, state->member[to]->address,
+			probed ? probe->error : "its connections fail");
+}
+
+static void report_unreached(struct kbd_buf *buf, const struct kbd_state *state,
+			     const struct kbd_health_facts *facts, unsigned int at)
+{
+	struct kbd_finding finding = {
+		KBD_FOUND_BROKER_UNREACHED, state->brokers.broker[at].id, START
+	};
+	const char *error = facts->unreached[at] ?: "an earlier try has failed";
+
+	if (state->level >= KBD_CONDITION_LEVEL) {
+		finding.probe = kbd_probe_kind_name(KBD_PROBE_PEER);
+		finding.error = error;
+	}
+	kbd_finding_put(buf, &finding, UNREACHED, finding.node, state->member[at]->address,
+			state->member[at]->port, error);
+}
+
+/* Whether another finding says why broker @at is fenced, and a start would not help */
+static bool is_explained(const struct kbd_health_facts *facts, unsigned int at)
+{
+	const struct kbd_chart *chart = &facts->verdicts->chart[at];
+	unsigned int i;
+
+	for (i = 0; i < facts->daemons; i++)
+		if (facts->daemon[i].id == chart->id && facts->daemon[i].diverged)
+			return true;
+	return kbd_chart_evidence(chart, KBD_DISK_FAILS, false) ||
+	       kbd_chart_evidence(chart, KBD_DISK_HANGS, false);
 }
 
 static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts,
@@ -157,14 +191,14 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL,
 		       "The rescue waits for broker %d. Run there the command that the rescue has printed. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       id, id);
+	else if (broker->fenced && is_explained(facts, at))
+		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL, "Broker %d is not active.", id);
 	else if (broker->fenced || broker->stopping)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
 		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       id, broker->fenced ? "not active" : "stopping", id);
 	else if (is_unreached(state, facts, at) && !state->recovering)
-		report(buf, KBD_FOUND_BROKER_UNREACHED, id, START,
-		       "The controller cannot connect to broker %d at %s port %u. Check the firewalls of both. If the broker lacks that listener, stop it first.",
-		       id, state->member[at]->address, state->member[at]->port);
+		report_unreached(buf, state, facts, at);
 	judge_connections(buf, state, facts, at);
 	if (!broker->fenced && facts->full[at])
 		report(buf, KBD_FOUND_BROKER_FULL, id, NULL,
@@ -256,40 +290,61 @@ static void count_partitions(struct tally *tally, const struct kbd_state *state)
 	}
 }
 
+/* A finding about one partition; @name is the room for its name */
+static struct kbd_finding about(const struct kbd_state *state, enum kbd_finding_kind kind,
+				const struct kbd_ref *ref, char name[PARTITION_SIZE])
+{
+	snprintf(name, PARTITION_SIZE, "%s/%u", ref->topic->name, ref->partition);
+	return (struct kbd_finding) {
+		kind, KBD_NO_BROKER, .partition = state->level >= KBD_CONDITION_LEVEL ? name : NULL
+	};
+}
+
 /* Report the partitions in @some. @one and @many are the singular and plural predicate of the sentence. */
-static void report_some(struct kbd_buf *buf, enum kbd_finding_kind kind, const struct some *some, const char *command,
+static void report_some(struct kbd_buf *buf, const struct kbd_state *state,
+			enum kbd_finding_kind kind, const struct some *some, const char *command,
 			const char *one, const char *many, const char *advice)
 {
+	struct kbd_finding finding;
+	char name[PARTITION_SIZE];
+
+	if (!some->count)
+		return;
+	finding = about(state, kind, &some->first, name);
+	finding.command = command;
 	if (some->count == 1)
-		report(buf, kind, KBD_NO_BROKER, command, "Partition %s/%u %s.%s", some->first.topic->name,
-		       some->first.partition, one, advice);
-	else if (some->count)
-		report(buf, kind, KBD_NO_BROKER, command, "%u partitions %s, for example %s/%u.%s", some->count, many,
-		       some->first.topic->name, some->first.partition, advice);
+		kbd_finding_put(buf, &finding, "Partition %s %s.%s", name, one, advice);
+	else
+		report(buf, kind, KBD_NO_BROKER, command, "%u partitions %s, for example %s.%s",
+		       some->count, many, name, advice);
 }
 
 static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state, const struct tally *tally)
 {
 	char command[KBD_FINDING_TEXT_MAX + 1] = "";
 
-	report_some(buf, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader", "have no leader",
-		    " Start the brokers that were in sync last.");
+	report_some(buf, state, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
+		    "have no leader", " Start the brokers that were in sync last.");
 	if (tally->orphans.count)
 		snprintf(command, sizeof(command), "kbroker cluster elect --unclean -- %s/%u",
 			 tally->orphans.first.topic->name, tally->orphans.first.partition);
-	report_some(buf, KBD_FOUND_ORPHANS, &tally->orphans, command, "has no replica with all committed records",
-		    "have no replica with all committed records", " An unclean election gives up the missing ones.");
-	report_some(buf, KBD_FOUND_READ_ONLY, &tally->read_only, NULL, "refuses writes with acks=all",
-		    "refuse writes with acks=all", " Too few replicas are in sync.");
-	report_some(buf, KBD_FOUND_BEHIND, &tally->behind, NULL, "has a replica that is not in sync",
-		    "have replicas that are not in sync", "");
+	report_some(buf, state, KBD_FOUND_ORPHANS, &tally->orphans, command,
+		    "has no replica with all committed records",
+		    "have no replica with all committed records",
+		    " An unclean election gives up the missing ones.");
+	report_some(buf, state, KBD_FOUND_READ_ONLY, &tally->read_only, NULL,
+		    "refuses writes with acks=all", "refuse writes with acks=all",
+		    " Too few replicas are in sync.");
+	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
+		    "has a replica that is not in sync", "have replicas that are not in sync", "");
 	if (tally->few_replicas.count)
 		snprintf(command, sizeof(command), "kbroker topic alter --replication-factor %u -- %s",
 			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR),
 			 tally->few_replicas.first.topic->name);
-	report_some(buf, KBD_FOUND_FEW_REPLICAS, &tally->few_replicas, command, "has fewer replicas than usual",
-		    "have fewer replicas than usual", "");
-	report_some(buf, KBD_FOUND_FEW_RACKS, &tally->few_racks, "kbroker cluster rebalance", "could be in more racks",
+	report_some(buf, state, KBD_FOUND_FEW_REPLICAS, &tally->few_replicas, command,
+		    "has fewer replicas than usual", "have fewer replicas than usual", "");
+	report_some(buf, state, KBD_FOUND_FEW_RACKS, &tally->few_racks,
+		    "kbroker cluster rebalance", "could be in more racks",
 		    "could be in more racks", "");
 }
 
@@ -297,6 +352,9 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 
 static void judge_controller(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts)
 {
+	struct kbd_finding lost;
+	char name[PARTITION_SIZE];
+
 	if (facts->stalled)
 		report(buf, KBD_FOUND_STALLED, KBD_NO_BROKER, NULL, "No change of metadata can be committed: %s.",
 		       facts->stalled == ENOSPC ? "the disks of most daemons are full" :
@@ -304,9 +362,10 @@ static void judge_controller(struct kbd_buf *buf, const struct kbd_state *state,
 	if (state->recovering)
 		report(buf, KBD_FOUND_RECOVERING, KBD_NO_BROKER, NULL,
 		       "The cluster is being recovered. No partition has a leader until all brokers have started and reported their logs.");
-	if (facts->lost.topic)
-		report(buf, KBD_FOUND_LOST_LOG, KBD_NO_BROKER, NULL, LOST_LOG,
-		       facts->lost.topic->name, facts->lost.partition);
+	if (!facts->lost.topic)
+		return;
+	lost = about(state, KBD_FOUND_LOST_LOG, &facts->lost, name);
+	kbd_finding_put(buf, &lost, LOST_LOG, name);
 }
 
 void kbd_health_put(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts)
@@ -316,6 +375,7 @@ void kbd_health_put(struct kbd_buf *buf, const struct kbd_state *state, const st
 	size_t nest;
 
 	judge_controller(buf, state, facts);
+	kbd_sickness_put(buf, facts->verdicts, facts->thorough);
 	for (i = 0; i < facts->daemons; i++) {
 		voters += facts->daemon[i].voter;
 		up += facts->daemon[i].voter && facts->daemon[i].up;

@@ -10,6 +10,8 @@
 
 #include "kbrokerd/state/state.h"
 
+struct kbd_verdicts;
+
 /**
  * struct kbd_health_daemon - a member of the Raft group, as the controller sees it
  * @id: node.id
@@ -17,6 +19,8 @@
  * @voter: it votes
  * @leader: it is the controller
  * @answers: the controller hears from it
+ * @reports: it sends heartbeats, which it also does while its disk hangs
+ * @diverged: it has another history than the cluster
  * @up: the member responds and keeps up with the Raft log
  * @silent_ms: how long the controller has not heard from it
  * @lag: number of entries that it lacks
@@ -28,6 +32,8 @@ struct kbd_health_daemon {
 	bool voter;
 	bool leader;
 	bool answers;
+	bool reports;
+	bool diverged;
 	bool up;
 	u64 silent_ms;
 	u64 lag;
@@ -38,20 +44,24 @@ struct kbd_health_daemon {
  * struct kbd_health_facts - health facts that are not in the replicated state
  * @daemons: number of members in @daemon
  * @daemon: the members of the Raft group
+ * @thorough: all probes were repeated for this assessment
+ * @verdicts: the brokers' symptoms
  * @stalled: 0 if entries commit; ENOSPC if most disks are full; otherwise another errno
  * @full: for each broker, in the order of kbd_state.brokers: its disk is full
  * @refusing: for each broker: its kernel keeps refusing the controller's changes
- * @unreached: for each broker: the last connection to its listener has failed
+ * @unreached: for each broker: why the last connection to its listener has failed, or NULL
  * @cut_from: for each broker: another broker to which its node cannot connect, or KBD_NO_BROKER
  * @lost: a partition that has lost a log and has no other complete log; its topic is NULL if there is none
  */
 struct kbd_health_facts {
 	unsigned int daemons;
 	const struct kbd_health_daemon *daemon;
+	bool thorough;
+	const struct kbd_verdicts *verdicts;
 	int stalled;
 	bool full[KBD_BROKERS_MAX];
 	bool refusing[KBD_BROKERS_MAX];
-	bool unreached[KBD_BROKERS_MAX];
+	const char *unreached[KBD_BROKERS_MAX];
 	s32 cut_from[KBD_BROKERS_MAX];
 	struct kbd_ref lost;
 };

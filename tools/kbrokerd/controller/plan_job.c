@@ -26,7 +26,8 @@ static void find_silent(struct kbd_aims *aims, const struct kbd_state *state, s3
 	for (i = 0; i < state->brokers.count; i++) {
 		broker = &state->brokers.broker[i];
 		racks |= !!strcmp(broker->rack, state->brokers.broker[0].rack);
-		if (!broker->fenced || !state->member[i]->replicas.count || broker->id == leaving ||
+		if (!kbd_broker_is_down(broker) || !state->member[i]->replicas.count ||
+		    broker->id == leaving ||
 		    (broker->flags & (KBD_NODE_IS_LEAVING | KBD_NODE_IS_GIVEN_UP)))
 			continue;
 		several = first;
@@ -40,14 +41,14 @@ static void find_silent(struct kbd_aims *aims, const struct kbd_state *state, s3
 static enum kbd_plan_state broker_state(const struct kbd_broker *broker, s32 leaving, bool outage)
 {
 	if (broker->id == leaving || (broker->flags & KBD_NODE_IS_LEAVING))
-		return broker->fenced ? KBD_PLAN_GONE : KBD_PLAN_DRAINING;
+		return kbd_broker_is_down(broker) ? KBD_PLAN_GONE : KBD_PLAN_DRAINING;
 	if (broker->flags & KBD_NODE_IS_GIVEN_UP)
 		return KBD_PLAN_GONE;
 	if ((broker->flags & KBD_NODE_IS_REPLACED) && !(broker->flags & KBD_NODE_IS_MAINTAINED) && !outage)
 		return KBD_PLAN_GONE;
-	if (broker->fenced || broker->stopping)
+	if (kbd_broker_is_down(broker) || broker->stopping)
 		return KBD_PLAN_SILENT;
-	return broker->flags & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_UNREACHED) ? KBD_PLAN_MAINTENANCE : KBD_PLAN_ALIVE;
+	return broker->flags & KBD_NODE_DEMOTED ? KBD_PLAN_MAINTENANCE : KBD_PLAN_ALIVE;
 }
 
 void kbd_aims_find(struct kbd_aims *aims, const struct kbd_state *state, const struct kbd_goal *extra, bool share)
@@ -118,6 +119,8 @@ static void copy_brokers(struct kbd_plan_job *cast, const struct kbd_aims *aims,
 			.rack = broker->rack,
 			.state = aims->state[i],
 			.newcomer = broker->flags & KBD_NODE_IS_NEW,
+			.follows = (broker->flags & KBD_NODE_IS_SICK) &&
+				   aims->state[i] == KBD_PLAN_MAINTENANCE,
 			.disk_size = disk ? disk->size : 0,
 			.disk_free = disk ? disk->free : 0,
 		};

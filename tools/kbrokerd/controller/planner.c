@@ -33,7 +33,8 @@ static bool can_end(const struct draft *d, const struct draft_part *p, const str
 	int i;
 
 	for (i = 0; i < set->count; i++)
-		if (!draft_alive(d, set->at[i]) && !in_sync(d, p, set->at[i]))
+		if (!draft_alive(d, set->at[i]) && !in_sync(d, p, set->at[i]) &&
+		    !d->broker[set->at[i]].follows)
 			return false;
 	return true;
 }

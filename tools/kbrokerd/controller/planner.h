@@ -29,6 +29,7 @@ enum kbd_plan_state {
  * @rack: its rack; brokers with "" or NULL are in one rack
  * @state: its state
  * @newcomer: KBD_PLAN_SHARE moves replicas to this broker
+ * @follows: it is sick, but can catch up with the replicas that it has
  * @disk_size: bytes of its file system; 0 if that is not known, which sets no limit
  * @disk_free: bytes that are free now; the planner subtracts what moves in progress add
  */
@@ -37,6 +38,7 @@ struct kbd_plan_broker {
 	const char *rack;
 	enum kbd_plan_state state;
 	bool newcomer;
+	bool follows;
 	u64 disk_size;
 	u64 disk_free;
 };

@@ -135,6 +135,7 @@ static int load_brokers(struct draft *d)
 		d->broker[b] = (struct draft_broker) {
 			.id = in->id,
 			.state = in->state,
+			.follows = in->follows,
 			.welcome = d->in->wish == KBD_PLAN_EVEN || (d->in->wish == KBD_PLAN_SHARE && in->newcomer),
 			.rack = rack,
 			.room = room_of(in),

@@ -82,6 +82,7 @@ struct draft_part {
  * struct draft_broker - a broker. Its bitmaps have a bit for each element of draft.part
  * @id: node.id
  * @state: its state
+ * @follows: see &struct kbd_plan_broker
  * @welcome: the plan's scope (kbd_plan_input.wish) allows moves whose only purpose is to give this broker its share
  * @rack: index of the first broker in the same rack
  * @replicas: number of its replicas
@@ -100,6 +101,7 @@ struct draft_part {
 struct draft_broker {
 	s32 id;
 	enum kbd_plan_state state;
+	bool follows;
 	bool welcome;
 	int rack;
 	s64 replicas;

@@ -46,7 +46,7 @@ static void count_unmoved(struct share *shares, const struct kbd_state *state, c
 	const struct kbd_set *replicas = part->target.count ? &part->target : &part->replicas;
 	bool elected = part->target.count ||
 		       (trial->input.wish == KBD_PLAN_EVEN && kbd_set_has(&part->isr, replicas->id[0]) &&
-			!(kbd_goals_flags(state, replicas->id[0]) & KBD_NODE_IS_MAINTAINED));
+			!(kbd_goals_flags(state, replicas->id[0]) & KBD_NODE_DEMOTED));
 
 	count(shares, state, replicas, elected ? replicas->id[0] : part->leader, part->bytes, sign);
 }
@@ -88,7 +88,7 @@ static void put_nodes(struct kbd_buf *buf, const struct kbd_reconciler *reconcil
 		kbd_put_u32(buf, KBD_NODE_ID, state->brokers.broker[i].id);
 		kbd_put_u32(buf, KBD_NODE_FLAGS, state->brokers.broker[i].flags);
 		/* During a recovery no broker has replicas yet. */
-		if (reconciler->watch[i].fenced && !state->recovering)
+		if (reconciler->watch[i].down && !state->recovering)
 			kbd_put_u64(buf, KBD_NODE_SILENT, now_ms - reconciler->watch[i].since_ms);
 		kbd_put_u32(buf, KBD_NODE_REPLICAS, now[i].replicas);
 		kbd_put_u32(buf, KBD_NODE_LEADERS, now[i].leaders);
@@ -203,6 +203,9 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u%s cannot move: %s", ref.topic->name, ref.partition,
 			 cast->plan.stucks > 1 ? " and others" : "",
 			 kbd_plan_obstacle_text(cast->plan.stuck[0].obstacle));
+	else if (kbd_goals_flags(state, silent) & KBD_NODE_IS_FAILED)
+		snprintf(text, MESSAGE_SIZE,
+			 "the disk of broker %d has failed: see 'kbroker cluster status'", silent);
 	else if (silent != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
 			 "broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "reconcile.h"
+#include "sickness.h"
 
 #define ROUND_MS	200
 /*
@@ -56,8 +57,9 @@ static void watch_broker(struct kbd_watch *watch, const struct kbd_broker *broke
 		watch->returned_ms[1] = watch->returned_ms[0];
 		watch->returned_ms[0] = now_ms;
 	}
-	if (watch->fenced != broker->fenced) {
-		watch->fenced = broker->fenced;
+	watch->fenced = broker->fenced;
+	if (watch->down != kbd_broker_is_down(broker)) {
+		watch->down = !watch->down;
 		watch->since_ms = now_ms;
 		watch->used_ms = now_ms;
 	}
@@ -89,7 +91,9 @@ static void watch_brokers(struct kbd_reconciler *reconciler, const struct kbd_st
 		if (at < reconciler->watches && old[at].id == broker->id)
 			reconciler->watch[i] = old[at];
 		else
-			reconciler->watch[i] = (struct kbd_watch) { broker->id, broker->fenced, now_ms, now_ms, -1 };
+			reconciler->watch[i] = (struct kbd_watch) {
+				.id = broker->id, .since_ms = now_ms, .used_ms = now_ms, .epoch = -1
+			};
 		watch_broker(&reconciler->watch[i], broker, now_ms);
 		if (state->member[i]->replicas.count || !(broker->flags & KBD_NODE_IS_LEAVING))
 			reconciler->watch[i].used_ms = now_ms;
@@ -133,6 +137,9 @@ static void add_copy(struct kbd_survey *survey, const struct kbd_state *state, s
 
 	out->count++;
 	out->bytes += bytes;
+	/* A copy from a failed disk may never end, and must not keep others from its destination. */
+	if (kbd_goals_flags(state, from) & KBD_NODE_IS_FAILED)
+		return;
 	in->count++;
 	in->bytes += bytes;
 }
@@ -144,7 +151,7 @@ static void note_blocked(struct kbd_survey *survey, const struct kbd_state *stat
 	int i;
 
 	for (i = 0; i < target->count; i++)
-		if (!kbd_broker_may_lead(&state->brokers, target->id[i]))
+		if (!kbd_broker_stores(&state->brokers, target->id[i]))
 			blocker = target->id[i];
 	if (blocker == KBD_NO_BROKER && ref->topic->partition[ref->partition].leader != KBD_NO_BROKER)
 		return;
@@ -167,7 +174,7 @@ static void survey_move(struct kbd_survey *survey, const struct kbd_state *state
 
 		survey->lacking += bytes;
 		if (!kbd_set_has(&part->isr, id) && part->leader != KBD_NO_BROKER &&
-		    kbd_broker_may_lead(&state->brokers, id))
+		    kbd_broker_stores(&state->brokers, id))
 			add_copy(survey, state, part->leader, id, bytes);
 	}
 }
@@ -411,16 +418,44 @@ static bool settle_topics(struct round *round)
 
 static void put_node(struct round *round, s32 id, u32 flags, const char *news)
 {
-	char text[KBD_WHY_SIZE];
+	char text[KBD_FINDING_TEXT_MAX + 32];
 
 	kbd_node_put(&round->step, id, flags);
 	snprintf(text, sizeof(text), "node %d %s", id, news);
 	round->reconciler->ops->log(round->reconciler->arg, text);
 }
 
+static void put_verdict(struct round *round, unsigned int at, u32 verdict)
+{
+	const struct kbd_chart *chart = &round->reconciler->verdicts.chart[at];
+	const struct kbd_broker *broker = &round->state->brokers.broker[at];
+	char news[KBD_FINDING_TEXT_MAX + 1] = "is sick. ";
+	size_t len = strlen(news);
+
+	if (verdict & ~broker->flags)
+		kbd_sickness_describe(chart, news + len, sizeof(news) - len);
+	else
+		snprintf(news, sizeof(news), "%s", verdict ? "is recovering" : "is well again");
+	put_node(round, broker->id, (broker->flags & ~KBD_NODE_VERDICT) | verdict, news);
+}
+
+static bool needs_healing(const struct round *round, unsigned int at)
+{
+	const struct kbd_watch *watch = &round->reconciler->watch[at];
+	const struct kbd_state *state = round->state;
+	u32 flags = state->brokers.broker[at].flags;
+
+	return state->goals.heal && !round->survey.aims.outage && watch->down &&
+	       (watch->fenced || !round->reconciler->verdicts.standstill) &&
+	       !(flags & ~(KBD_NODE_IS_NEW | KBD_NODE_IS_UNREACHED | KBD_NODE_VERDICT)) &&
+	       state->member[at]->replicas.count &&
+	       round->now_ms - watch->since_ms >= state->goals.after_ms;
+}
+
 /* Add changes of the brokers' flags to the step. @balanced: a balancing plan has been completed. */
 static void reconcile_brokers(struct round *round, bool balanced)
 {
+	const struct kbd_verdicts *verdicts = &round->reconciler->verdicts;
 	const struct kbd_aims *aims = &round->survey.aims;
 	const struct kbd_state *state = round->state;
 	unsigned int i;
@@ -429,20 +464,23 @@ static void reconcile_brokers(struct round *round, bool balanced)
 		const struct kbd_broker *broker = &state->brokers.broker[i];
 		const struct kbd_watch *watch = &round->reconciler->watch[i];
 		enum kbd_reach_result reach = reach_of(round->reconciler, broker->id);
+		u32 verdict = kbd_verdicts_decide(verdicts, state, i);
 
 		if (round->now_ms - watch->used_ms >= FAREWELL_MS)
 			put_node(round, broker->id, KBD_NODE_HAS_LEFT, "has no replicas left: removing its broker");
-		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED))
+		else if (verdict != (broker->flags & KBD_NODE_VERDICT))
+			put_verdict(round, i, verdict);
+		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED) &&
+			 (!verdicts->standstill || (broker->flags & KBD_NODE_IS_NEW)))
 			put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
 				 "cannot be reached: giving its leaderships to other brokers");
 		else if (reach == KBD_REACH_YES && (broker->flags & KBD_NODE_IS_UNREACHED))
 			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_UNREACHED, "can be reached");
 		else if (balanced && aims->state[i] == KBD_PLAN_ALIVE && (broker->flags & KBD_NODE_IS_NEW))
 			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_NEW, "has got its share");
-		else if (state->goals.heal && !aims->outage && broker->fenced &&
-			 !(broker->flags & ~(KBD_NODE_IS_NEW | KBD_NODE_IS_UNREACHED)) &&
-			 state->member[i]->replicas.count && round->now_ms - watch->since_ms >= state->goals.after_ms)
-			put_node(round, broker->id, KBD_NODE_IS_REPLACED,
+		else if (needs_healing(round, i))
+			put_node(round, broker->id, KBD_NODE_IS_REPLACED | verdict,
+				 !broker->fenced ? "has had no disk for too long: replacing it" :
 				 "has been silent for too long: making its replicas again on other brokers");
 	}
 }
@@ -556,7 +594,12 @@ void kbd_reconcile_tick(struct kbd_reconciler *reconciler, const struct kbd_stat
 		kbd_plan_job_free(reconciler->trial);
 		reconciler->trial = NULL;
 	}
-	if (!leads || state->level < KBD_GOALS_LEVEL || reconciler->proposed || now_ms < reconciler->round_ms)
+	kbd_verdicts_follow(&reconciler->verdicts, state, now_ms);
+	if (!leads || state->level < KBD_GOALS_LEVEL || now_ms < reconciler->round_ms)
+		return;
+	kbd_verdicts_observe(&reconciler->verdicts, state, reconciler->ops, reconciler->arg,
+			     now_ms);
+	if (reconciler->proposed)
 		return;
 	reconciler->round_ms = now_ms + ROUND_MS;
 	work(reconciler, state, now_ms);
@@ -602,6 +645,7 @@ void kbd_reconcile_lead(struct kbd_reconciler *reconciler)
 {
 	drop_plan(reconciler);
 	kbd_sizes_clear(&reconciler->sizes);
+	reconciler->verdicts.observed_ms = 0;
 	reconciler->sizes_ms = 0;
 	reconciler->proposed = 0;
 	reconciler->lacking = UINT64_MAX;

@@ -9,13 +9,15 @@
 
 #include "controller.h"
 #include "plan_job.h"
+#include "verdict.h"
 
 /**
  * struct kbd_watch - the times of a broker's state changes. Every daemon tracks them, so that the healing delay does
  *	not start again when the controller changes
  * @id: node.id
  * @fenced: its broker is fenced
- * @since_ms: when that last changed
+ * @down: it is fenced, or its disk has failed
+ * @since_ms: when @down last changed
  * @used_ms: when it last had replicas, or was not leaving
  * @epoch: its broker epoch when it was last active, or -1
  * @returned_ms: the last two times at which the broker was unfenced without a restart, latest first; 0 if never
@@ -23,6 +25,7 @@
 struct kbd_watch {
 	s32 id;
 	bool fenced;
+	bool down;
 	u64 since_ms;
 	u64 used_ms;
 	s64 epoch;
@@ -36,6 +39,7 @@ struct kbd_watch {
  * @token: the controller's counter of proposals
  * @watches: number of brokers in @watch
  * @watch: the brokers, in the order of kbd_state.brokers
+ * @verdicts: their health
  * @changed_ms: when a broker was last added or removed
  * @sizes: the brokers' size reports
  * @sizes_ms: until when the brokers are asked for size reports
@@ -62,6 +66,7 @@ struct kbd_reconciler {
 	u64 *token;
 	unsigned int watches;
 	struct kbd_watch watch[KBD_BROKERS_MAX];
+	struct kbd_verdicts verdicts;
 	u64 changed_ms;
 	struct kbd_sizes sizes;
 	u64 sizes_ms;

@@ -117,7 +117,7 @@ s32 kbd_sizes_awaited(const struct kbd_sizes *sizes, const struct kbd_state *sta
 		s32 id = state->brokers.broker[i].id;
 		const struct kbd_disk *disk = kbd_sizes_disk(sizes, id);
 
-		if (kbd_broker_may_lead(&state->brokers, id) &&
+		if (kbd_broker_stores(&state->brokers, id) &&
 		    (!disk || !disk->complete || now_ms - disk->at_ms > RECENT * kbd_sizes_interval(state)))
 			return id;
 	}

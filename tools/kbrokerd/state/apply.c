@@ -403,10 +403,7 @@ static void apply_sessions(struct kbd_applying *apply)
 		    count == KBD_BROKERS_MAX)
 			continue;
 		broker->fenced = !broker->fenced;
-		/* A broker that was down so long that its replicas were moved away returns as a new, empty node. */
-		if (broker->flags & KBD_NODE_IS_REPLACED)
-			broker->flags = (broker->flags & ~(KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP)) |
-					KBD_NODE_IS_NEW;
+		kbd_goals_take_back(broker);
 		changed[count++] = broker->id;
 	}
 	/* Elect leaders only after all flags are set, so that no broker is elected that this command fences. */

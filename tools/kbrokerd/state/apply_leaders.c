@@ -172,6 +172,15 @@ void kbd_apply_preferred(struct kbd_state *state, const struct kbd_ref *ref)
 	elect(&(struct kbd_applying) { .state = state }, ref->topic, ref->partition, false);
 }
 
+static const char *why_not_leader(u32 flags)
+{
+	if (flags & KBD_NODE_IS_MAINTAINED)
+		return "in maintenance";
+	if (flags & KBD_NODE_IS_UNREACHED)
+		return "not reachable";
+	return flags & KBD_NODE_IS_SICK ? "sick, or was so lately" : "not active or not in sync";
+}
+
 /* Refuse the command if the election did not give @part the requested leader. */
 static void check_elected(struct kbd_applying *apply, const struct kbd_partition *part, bool unclean)
 {
@@ -185,10 +194,7 @@ static void check_elected(struct kbd_applying *apply, const struct kbd_partition
 		kbd_refuse(apply, EBUSY, "the partition is being reassigned");
 	else if (!unclean && part->leader != part->replicas.id[0])
 		kbd_refuse(apply, EHOSTUNREACH, "the preferred leader, broker %d, is %s", part->replicas.id[0],
-			   kbd_goals_flags(apply->state, part->replicas.id[0]) & KBD_NODE_IS_MAINTAINED ?
-			   "in maintenance" :
-			   kbd_goals_flags(apply->state, part->replicas.id[0]) & KBD_NODE_IS_UNREACHED ?
-			   "not reachable" : "not active or not in sync");
+			   why_not_leader(kbd_goals_flags(apply->state, part->replicas.id[0])));
 }
 
 void kbd_apply_elect(struct kbd_applying *apply)

@@ -145,6 +145,7 @@ static bool partitions_make(struct kbd_applying *apply, struct kbd_partition *pa
 	u32 i;
 
 	kbd_place_order(brokers, &order);
+	kbd_place_spare(brokers, &order, factor);
 	for (i = 0; i < count; i++) {
 		if (!assignment->data)
 			refusal = kbd_place(brokers, &order, place_start(id), first + i, factor,
@@ -185,8 +186,12 @@ static void partitions_add(struct kbd_applying *apply, struct kbd_topic *topic,
 	kbd_topic_grow(apply->state, topic, first + count);
 	memcpy(&topic->partition[first], part, count * sizeof(*part));
 	kbd_topic_derive(topic, first);
-	for (i = 0; i < count; i++)
+	for (i = 0; i < count; i++) {
+		/* Only the topic's minimum decides which sick replicas a partition can spare. */
+		if (apply->state->level >= KBD_CONDITION_LEVEL)
+			kbd_partition_update(&topic->partition[first + i], &apply->state->brokers);
 		kbd_state_touch(apply->state, topic, first + i, &none);
+	}
 	kbd_touched_topic(apply, topic);
 }
 

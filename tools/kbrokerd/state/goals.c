@@ -63,6 +63,31 @@ static void clear_flags(struct kbd_state *state, u32 flags)
 		state->brokers.broker[i].flags &= ~flags;
 }
 
+/* A leader learns which replicas are barred only with a new partition epoch. */
+static void change_flags(struct kbd_state *state, struct kbd_broker *broker, u32 flags)
+{
+	const struct kbd_brokers before = state->brokers;
+	struct kbd_walk walk = { 0 };
+	struct kbd_partition *part;
+
+	broker->flags = flags;
+	while ((part = kbd_state_walk(state, &walk))) {
+		if (kbd_partition_barred(part, &before) ==
+		    kbd_partition_barred(part, &state->brokers))
+			continue;
+		part->partition_epoch++;
+		kbd_state_touch(state, walk.ref.topic, walk.ref.partition, &part->replicas);
+	}
+}
+
+void kbd_goals_take_back(struct kbd_broker *broker)
+{
+	if (!(broker->flags & KBD_NODE_IS_REPLACED) || kbd_broker_is_down(broker))
+		return;
+	broker->flags &= ~(KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP);
+	broker->flags |= KBD_NODE_IS_NEW;
+}
+
 /* ---- moves ---- */
 
 /* Reassign @next, a copy of a partition. Return: false if that fails, leaves no leader or too small an ISR. */
@@ -83,7 +108,7 @@ bool kbd_goals_can_move(const struct kbd_state *state, const struct kbd_partitio
 	if (!try_move(state, &next, target))
 		return false;
 	for (i = 0; i < next.target.count; i++)
-		if (!kbd_broker_may_lead(&state->brokers, next.target.id[i]))
+		if (!kbd_broker_stores(&state->brokers, next.target.id[i]))
 			return false;
 	return true;
 }
@@ -342,7 +367,7 @@ static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_resu
 		return deny(result, EOPNOTSUPP, "%s", kbd_level_low);
 	if (at < 0)
 		return deny(result, ENOENT, "broker %d does not exist", id);
-	if (!state->brokers.broker[at].fenced)
+	if (!kbd_broker_is_down(&state->brokers.broker[at]))
 		return deny(result, EBUSY, "broker %d is active: to empty it, run 'kbroker cluster leave --id %d'",
 			    id, id);
 	return true;
@@ -458,10 +483,9 @@ static void set_heal(struct kbd_state *state, const struct kbd_goal *goal)
 
 static void set_maintenance(struct kbd_state *state, struct kbd_broker *broker, bool on)
 {
-	broker->flags &= ~KBD_NODE_IS_MAINTAINED;
-	if (on)
-		broker->flags |= KBD_NODE_IS_MAINTAINED;
-	else
+	change_flags(state, broker, on ? broker->flags | KBD_NODE_IS_MAINTAINED :
+					 broker->flags & ~KBD_NODE_IS_MAINTAINED);
+	if (!on)
 		elect(state, broker->id);
 	kbd_apply_broker(state, broker->id);
 }
@@ -535,9 +559,10 @@ static void depart(struct kbd_state *state, s32 id)
 
 static void set_flags(struct kbd_state *state, struct kbd_broker *broker, u32 flags)
 {
-	bool turned = (broker->flags ^ flags) & KBD_NODE_IS_UNREACHED;
+	bool turned = (broker->flags ^ flags) & (KBD_NODE_IS_UNREACHED | KBD_NODE_VERDICT);
 
-	broker->flags = flags;
+	change_flags(state, broker, flags);
+	kbd_goals_take_back(broker);
 	if (turned && !(flags & KBD_NODE_IS_UNREACHED))
 		elect(state, broker->id);
 	if (turned)
@@ -561,7 +586,7 @@ static void step_node(struct kbd_state *state, const struct kbd_attr *nest)
 		forget_departed(&state->goals, departed);
 	else if (broker && (flags & KBD_NODE_HAS_LEFT))
 		depart(state, broker->id);
-	else if (broker && (broker->fenced || !(flags & KBD_NODE_IS_REPLACED)))
+	else if (broker && (kbd_broker_is_down(broker) || !(flags & KBD_NODE_IS_REPLACED)))
 		set_flags(state, broker, flags);
 }
 

@@ -107,6 +107,8 @@ bool kbd_goals_can_settle(const struct kbd_topic *topic, unsigned int factor);
 bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result);
 /** kbd_goals_apply() - carry out KBD_GOAL or KBD_STEP */
 void kbd_goals_apply(struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result);
+/** kbd_goals_take_back() - let a replaced broker that is no longer down return as a new node */
+void kbd_goals_take_back(struct kbd_broker *broker);
 /** kbd_goals_sweep() - clean up after moves that have completed or can never start */
 void kbd_goals_sweep(struct kbd_state *state);
 /** kbd_goals_drop() - drop the goals when a recovery begins; only the healing and maintenance settings stay */
