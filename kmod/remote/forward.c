@@ -242,6 +242,7 @@ static enum kbr_forward_verdict kbr_forward_judge(const struct kbr_forward_batch
 		/* Too few replicas are in sync. Keep retrying if the batch may already be in the log. */
 		return batch->uncertain ? KBR_FORWARD_NOT_NOW : KBR_FORWARD_FINAL;
 	case -ECANCELED:
+	case -EUNATCH:
 	case -EBADMSG:
 	case -EINVAL:
 	case -EMSGSIZE:
@@ -303,6 +304,9 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 		} else {
 			/* The log lacks this batch, and so all later batches: renumbering is safe. */
 			stream->renumber = true;
+			/* Another writer has raised the epoch of this id, so take a new one. */
+			if (err == -EKEYEXPIRED)
+				stream->producer_id = -1;
 		}
 		kbr_forward_again_locked(fw, stream, true);
 		break;

@@ -3,6 +3,7 @@
 """Batches and offsets that another writer sends with a producer's id leave its transactions alone:
 before, during and between them, through a listener and through devices, and at a new leader.
 """
+import errno
 import os
 import struct
 
@@ -37,7 +38,9 @@ def device_takes(node, data):
         with open(fd, "wb", buffering=0) as device:
             device.write(data)
             os.fsync(device)
-    except OSError:
+    except OSError as error:
+        if error.errno == errno.ETIMEDOUT:
+            raise
         return False
     return True
 
@@ -67,6 +70,19 @@ def committed(nodes):
     return [value for _, value in Consumer(nodes).fetch(PART, 0)[0] if value != b"plain"]
 
 
+def forwarder_goes_on(nodes):
+    """A broker forwards device transactions behind the batches that it numbers itself."""
+    node = next(node for node in nodes if node is not leader(nodes))
+
+    def forward():
+        conn = Connection((leader(nodes).address, PORT))
+        end = conn.offset(*PART, -1)[2]
+        device_takes(node, batch([b"plain"], key=b"k"))
+        return struct.unpack_from(">qh", conn.fetch(*PART, end)[2], 43)
+    equal("a broker whose id was used with a high epoch does not try each one below it",
+          (plain(nodes, forward()[0], 200, 0), forward()[1]), (0, 0))
+
+
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--partitions", "1", "--replication-factor", "3")
     owners = [Producer(nodes, f"version {version}", version) for version in (1, 2)]
@@ -75,6 +91,7 @@ def main(nodes):
     say(whole(nodes, "t"), "three replicas")
     say(all(device_takes(node, batch([b"plain"], key=b"k", producer=(node.id, 0, 0)))
             for node in nodes), "all devices take idempotent batches")
+    forwarder_goes_on(nodes)
     for owner, other, epoch in zip(owners, others, (0, 50)):
         equal(f"{owner.name}: a transaction begins after a batch with its id and epoch {epoch}",
               (plain(nodes, owner.who[0], epoch, 0), write(owner), write(owner),
