@@ -1286,7 +1286,10 @@ static void most_sick(void)
 	expect(rests(2));
 	w.ill[2].hung_ms = w.now;
 	expect(rests(60) && FOUND(KBD_FOUND_DISK_FAILED) == 2 && FOUND(KBD_FOUND_MOST_SICK));
+	w.ill[1].hung_ms = 0;
+	expect(rests(2));
 	cure_all();
+	expect(rests(5));
 	w.ill[1].deaf = true;
 	w.ill[2].deaf_unnoticed = true;
 	expect(rests(60) && FOUND(KBD_FOUND_MOST_SICK));

@@ -95,8 +95,10 @@ static void begin(struct kbd_daemon *daemon, bool asked, u64 call)
 
 	if (!checkup)
 		abort();
-	*checkup = (struct kbd_checkup) { .next = daemon->checkups, .call = call, .since_ms = uv_now(&daemon->loop) };
-	checkup->asked = asked;
+	*checkup = (struct kbd_checkup) {
+		.next = daemon->checkups, .asked = asked, .call = call,
+		.since_ms = uv_now(&daemon->loop),
+	};
 	checkup->stalled = -kbd_raft_sync(daemon->raft);
 	checkup->index = kbd_raft_last(daemon->raft);
 	daemon->checkups = checkup;

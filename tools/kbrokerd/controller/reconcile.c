@@ -137,7 +137,7 @@ static void add_copy(struct kbd_survey *survey, const struct kbd_state *state, s
 
 	out->count++;
 	out->bytes += bytes;
-	/* A copy from a failed disk may never end, and must not keep others from its destination. */
+	/* A copy from a failed disk may never end, and must not block its destination. */
 	if (kbd_goals_flags(state, from) & KBD_NODE_IS_FAILED)
 		return;
 	in->count++;

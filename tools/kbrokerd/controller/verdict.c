@@ -18,6 +18,8 @@
 #define LAG_NAMED_MS	3000
 /* Listeners and links are tried rarely, so all nodes try again this long before such a verdict. */
 #define RETRY_MS	3000
+/* Brokers that were sick together get this long to recover together. */
+#define OUTBREAK_MS	3000
 /* A longer time between two observations is a pause of the controller, and proves nothing. */
 #define STEP_MAX_MS	250
 /* A failed disk, or a broker that was restarted, has to work for this long. */
@@ -315,7 +317,7 @@ static void begin_observing(struct kbd_verdicts *verdicts, u64 now_ms)
 void kbd_verdicts_observe(struct kbd_verdicts *verdicts, const struct kbd_state *state,
 			  const struct kbd_controller_ops *ops, void *arg, u64 now_ms)
 {
-	unsigned int sick = 0, i;
+	unsigned int sick = 0, unknown = 0, i;
 	bool retry = false;
 	u32 step_ms;
 
@@ -336,8 +338,11 @@ void kbd_verdicts_observe(struct kbd_verdicts *verdicts, const struct kbd_state 
 			continue;
 		verdicts->running++;
 		sick += looks_sick(&chart->signs);
+		unknown += !chart->signs.known;
 	}
-	verdicts->standstill = 2 * sick > verdicts->running;
+	if (2 * (sick - unknown) > verdicts->running)
+		verdicts->outbreak_ms = now_ms + OUTBREAK_MS;
+	verdicts->standstill = 2 * sick > verdicts->running || now_ms < verdicts->outbreak_ms;
 	if (retry && !verdicts->standstill)
 		ops->probe(arg);
 }
@@ -435,12 +440,9 @@ static bool is_open(const struct kbd_chart *chart)
 	int i;
 
 	for (i = 0; i < KBD_SYMPTOMS; i++)
-		if (lasts(chart, i))
-			return false;
-	for (i = 0; i < KBD_SYMPTOMS; i++)
 		if (signs->has[i] && !kbd_chart_evidence(chart, i, true))
 			return true;
-	return signs->overdue || signs->late_peers ||
+	return (signs->overdue && !lasts(chart, KBD_DISK_LAGS)) || signs->late_peers ||
 	       (signs->peer.kind && !kbd_probe_keeps_failing(&signs->peer));
 }
 

@@ -81,13 +81,15 @@ struct kbd_chart {
  * @count: number of brokers
  * @observed_ms: when the conditions were last read; 0 on a new controller
  * @running: number of brokers that are active, or whose nodes report on them
- * @standstill: most of these look sick, so no verdict grows
+ * @outbreak_ms: until when the standstill lasts, if no further signs prolong it
+ * @standstill: most running brokers look sick or have not reported, so no verdict grows
  * @chart: the brokers, in the order of kbd_state.brokers
  */
 struct kbd_verdicts {
 	unsigned int count;
 	u64 observed_ms;
 	unsigned int running;
+	u64 outbreak_ms;
 	bool standstill;
 	struct kbd_chart chart[KBD_BROKERS_MAX];
 };

@@ -200,7 +200,7 @@ enum kbd_refusal kbd_partition_init(struct kbd_partition *part, const struct kbd
 /**
  * kbd_partition_update() - adapt a partition to the state of the brokers
  *
- * Removes fenced, failed and slow brokers from the ISR, elects a new leader if necessary, and ends a
+ * Removes fenced and sick brokers from the ISR, elects a new leader if necessary, and ends a
  * reassignment whose new replicas are all in sync. Call this for each partition of a
  * broker that has changed, after changes of the partition's configs, and after
  * kbd_partition_forget().
