@@ -77,6 +77,7 @@ DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c $(TOP)/tools/kbrokerd/*/*.c $
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC)) $(PROBE_OBJ)
 DAEMON_LIBS := $(word 2,$(LIBRAFT)) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread -Wl,--wrap=UvWriterSubmit,--wrap=uvSegmentTruncate
+DAEMON_LIBS += -Wl,--wrap=UvWriterInit
 DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp

@@ -188,6 +188,8 @@ const char *kb_errno_hint(int err)
 		return SEE_CLUSTER;
 	case ETIMEDOUT:
 		return "the kernel log may say why; in a cluster, " SEE_CLUSTER;
+	case ENOTRECOVERABLE:
+		return "use another node; 'kbroker cluster status' says what to do with this one";
 	case ENOSPC:
 		return "free space on the broker's disk";
 	default:

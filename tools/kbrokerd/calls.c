@@ -187,6 +187,14 @@ static void answer_scout(struct kbd_daemon *daemon, u64 id, const struct kbd_mes
 		kbd_controller_rpc(daemon->ctl, id, data, len, uv_now(&daemon->loop));
 }
 
+static void answer_outcast(struct kbd_daemon *daemon, u64 id)
+{
+	struct kbd_frames *conn = call_find(daemon, id)->conn;
+
+	kbd_outcast_heard(daemon, conn ? kbd_frames_peer(conn) : 0);
+	kbd_calls_refuse(daemon, id, 0, NULL);
+}
+
 /* Return: false if the request has to wait, because another daemon is about to become the controller. */
 static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len)
 {
@@ -203,6 +211,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 		return kbd_members_hand_over(daemon, id, &msg);
 	else if (msg.kind == KBD_UPGRADE)
 		kbd_members_upgrade(daemon, id);
+	else if (msg.kind == KBD_STATUS && kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ)
+		answer_outcast(daemon, id);
 	else if (msg.kind == KBD_STATUS && msg.attr[KBD_A_INDEX].data)
 		answer_scout(daemon, id, &msg, data, len);
 	else if (msg.kind == KBD_HEALTH)

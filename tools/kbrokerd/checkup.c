@@ -9,6 +9,7 @@
 #include "discovery.h"
 #include "kbrokerd/controller/health.h"
 #include "kbrokerd/controller/verdict.h"
+#include "outcast.h"
 #include "reach.h"
 
 /* A thorough checkup waits this many election timeouts for the members to store its empty Raft entry. */
@@ -67,6 +68,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 			.up = member.up && member.stored >= checkup->index,
 			.silent_ms = member.silent_ms,
 			.lag = kbd_raft_last(daemon->raft) - member.stored,
+			.diverged = kbd_outcast_is_diverged(daemon, member.id),
 			.copy = kbd_discovery_copy(daemon->discovery, member.id),
 		};
 	if (!facts.stalled && kbd_raft_committed(daemon->raft) < checkup->index)

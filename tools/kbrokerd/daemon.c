@@ -26,11 +26,13 @@
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "outcast.h"
+#include "output.h"
 #include "pid_file.h"
 #include "publish.h"
 #include "probes.h"
 #include "reach.h"
 #include "reserve.h"
+#include "retreat.h"
 #include "unauthenticated.h"
 
 #define BACKLOG		1024
@@ -223,7 +225,18 @@ static const char *raft_locate(void *arg, s32 id, u32 life)
 	return kbd_discovery_address(daemon->discovery, id, life);
 }
 
+/* Without a daemon the broker would keep sending its clients to leaders of the past. */
+static void raft_failed(void *arg)
+{
+	struct kbd_daemon *daemon = arg;
+
+	if (daemon->kernel)
+		kbd_kernel_abandon(daemon->kernel);
+	kbd_output_flush();
+}
+
 static const struct kbd_raft_ops raft_ops = {
+	.failed = raft_failed,
 	.apply = raft_apply_entry,
 	.snapshot = raft_snapshot_state,
 	.restore = raft_restore_state,
@@ -432,6 +445,8 @@ static int session_look(void *arg, struct kbd_kernel *kernel)
 	struct kbd_daemon *daemon = arg;
 	int err = kbd_kernel_look(daemon->kernel, kernel);
 
+	if (!err && kbd_retreat_needs_fence(daemon))
+		return -EAGAIN;
 	if (err || kernel->id == daemon->conf.self.id)
 		return err;
 	kbd_log_rarely("the broker has the logs of node %d, but this is node %d: it stays fenced", kernel->id,
@@ -550,6 +565,7 @@ static const struct kbd_session_ops session_ops = {
 	.kept = session_kept,
 	.controller = session_controller,
 	.voters = session_voters,
+	.doubts_link = kbd_retreat_doubts_link,
 };
 
 /* The netlink thread calls this to wake the main loop. */
@@ -876,6 +892,7 @@ static void ticked(uv_timer_t *timer)
 	kbd_discovery_tick(daemon->discovery);
 	kbd_calls_tick(daemon);
 	kbd_members_tick(daemon);
+	kbd_retreat_tick(daemon);
 	kbd_publish_tick(daemon);
 	if (daemon->leads && !daemon->begun && !daemon->stopping)
 		begin_cluster(daemon);
@@ -1034,7 +1051,9 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 	if (lacks)
 		kbd_log("%s", lacks);
 	kbd_log("daemon %d is listening on %s", conf->self.id, conf->listen);
+	kbd_output_start();
 	uv_run(&daemon->loop, UV_RUN_DEFAULT);
+	kbd_output_flush();
 	if (daemon->kernel)
 		kbd_kernel_free(daemon->kernel);
 	return daemon->exit_code;

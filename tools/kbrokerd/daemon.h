@@ -248,6 +248,8 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_hand_over() - handle KBD_HANDOVER on the controller; false: retry on the next controller */
 bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
+/** kbd_members_retreat() - hand the controller's role to a healthy voter; false if none can */
+bool kbd_members_retreat(struct kbd_daemon *daemon);
 /** kbd_members_report() - get the latest report of node @id, or NULL if there is no recent report */
 const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
 /**

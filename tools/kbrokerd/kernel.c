@@ -81,9 +81,11 @@ struct listing {
  * @keyed: incarnation of the broker that was given the secret; only for the netlink thread
  * @absent_ms: earliest time of the next check for the module; only for the netlink thread
  * @listeners_read: @listeners is up to date; only for the netlink thread
+ * @withdrawn: the broker's enum kbroker_withdrawn, or -1 if it has none; only for that thread
  * @lock: protects all that follows
  * @stop: the netlink thread shall end
  * @tls: enum kbroker_cluster_tls that the broker shall have
+ * @withdraw: the value that @withdrawn shall have, or -1
  * @err: result of the last poll of the broker's state
  * @kernel: the broker's state at that poll
  * @listeners: the broker's listeners, as in KBD_A_LISTENERS
@@ -125,9 +127,11 @@ struct kbd_kernel_io {
 	u8 keyed[KBD_UUID_SIZE];
 	u64 absent_ms;
 	bool listeners_read;
+	int withdrawn;
 	pthread_mutex_t lock;
 	bool stop;
 	u8 tls;
+	int withdraw;
 	int err;
 	struct kbd_kernel kernel;
 	struct kbd_buf listeners;
@@ -294,6 +298,31 @@ static int send_request(struct kbd_kernel_io *io, struct nl_msg *msg, kb_nl_hand
 	return err;
 }
 
+static int send_withdrawn(struct kb_nl *nl, const char *broker, u8 withdrawn)
+{
+	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_CLUSTER_SET, 0);
+	struct op none = { 0 };
+	int err;
+
+	kb_put_text(msg, KBROKER_A_CLUSTER_BROKER, broker);
+	kb_put_u8(msg, KBROKER_A_CLUSTER_WITHDRAWN, withdrawn);
+	err = kb_nl_exchange(nl, msg, take_op_id, &none);
+	nlmsg_free(msg);
+	return err;
+}
+
+static void tell_withdrawn(struct kbd_kernel_io *io)
+{
+	int wanted;
+
+	pthread_mutex_lock(&io->lock);
+	wanted = io->err ? -1 : io->withdraw;
+	pthread_mutex_unlock(&io->lock);
+	if (wanted >= 0 && io->withdrawn >= 0 && wanted != io->withdrawn &&
+	    !send_withdrawn(&io->requests, io->broker, wanted))
+		io->withdrawn = wanted;
+}
+
 static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 {
 	struct nl_msg *msg;
@@ -302,6 +331,7 @@ static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 	while (op->state < KBROKER_OP_STATE_DONE && !err) {
 		if (stopping(io))
 			return -EINTR;
+		tell_withdrawn(io);
 		msg = kb_nl_request(&io->requests, KBROKER_CMD_OP_GET, 0);
 		kb_put_u32(msg, KBROKER_A_OP_ID, op->id);
 		err = send_request(io, msg, take_op, op, why);
@@ -345,11 +375,13 @@ static int dump(struct kbd_kernel_io *io, u8 cmd, int broker_attr, kb_nl_handler
 /**
  * struct look - the state of the broker
  * @state: enum kbroker_cluster_state
+ * @withdrawn: enum kbroker_withdrawn, or -1 from an older module
  * @kernel: the broker's ids, epoch and flags
  */
 struct look {
 	u8 state;
 	u8 tls;
+	int withdrawn;
 	struct kbd_kernel kernel;
 };
 
@@ -366,6 +398,8 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 
 	look->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
 	look->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
+	look->withdrawn = msg->attrs[KBROKER_A_CLUSTER_WITHDRAWN] ?
+			  kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_WITHDRAWN]) : -1;
 	look->kernel.id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	look->kernel.level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
 	look->kernel.full = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]);
@@ -514,6 +548,7 @@ static void look_at_broker(struct kbd_kernel_io *io)
 		drop_queue(io);
 	}
 	io->kernel.full = look.kernel.full;
+	io->withdrawn = look.withdrawn;
 	io->err = err;
 	pthread_mutex_unlock(&io->lock);
 	if (changed)
@@ -977,6 +1012,7 @@ static void *talk(void *arg)
 	while (!stopping(io)) {
 		hear_events(io);
 		look_at_broker(io);
+		tell_withdrawn(io);
 		find_listeners(io);
 		tell_queued(io);
 		pthread_mutex_lock(&io->lock);
@@ -1197,6 +1233,7 @@ struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, cons
 	io->wake = wake;
 	io->arg = arg;
 	io->err = -EAGAIN;
+	io->withdraw = -1;
 	io->last = &io->queue;
 	pthread_mutex_init(&io->lock, NULL);
 	io->nudge = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -1216,6 +1253,31 @@ void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls)
 	io->tls = tls;
 	pthread_mutex_unlock(&io->lock);
 	nudge(io);
+}
+
+void kbd_kernel_withdraw(struct kbd_kernel_io *io, u8 withdrawn)
+{
+	pthread_mutex_lock(&io->lock);
+	if (!io->stop && io->withdraw != withdrawn) {
+		io->withdraw = withdrawn;
+		nudge(io);
+	}
+	pthread_mutex_unlock(&io->lock);
+}
+
+void kbd_kernel_abandon(struct kbd_kernel_io *io)
+{
+	struct kb_nl nl = { 0 };
+	bool ours;
+
+	pthread_mutex_lock(&io->lock);
+	ours = !io->err && io->withdraw != KBROKER_WITHDRAWN_OUTCAST;
+	io->stop = true;
+	io->withdraw = -1;
+	pthread_mutex_unlock(&io->lock);
+	if (ours && !kb_nl_connect(&nl))
+		send_withdrawn(&nl, io->broker, KBROKER_WITHDRAWN_SICK);
+	kb_nl_close(&nl);
 }
 
 void kbd_kernel_free(struct kbd_kernel_io *io)

@@ -29,6 +29,10 @@ struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, cons
 void kbd_kernel_free(struct kbd_kernel_io *io);
 /** kbd_kernel_set_tls() - change the TLS mode that was passed to kbd_kernel_new() */
 void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls);
+/** kbd_kernel_withdraw() - set the broker's enum kbroker_withdrawn, ahead of updates that hang */
+void kbd_kernel_withdraw(struct kbd_kernel_io *io, u8 withdrawn);
+/** kbd_kernel_abandon() - withdraw the broker as sick before the process exits; for any thread */
+void kbd_kernel_abandon(struct kbd_kernel_io *io);
 
 /** kbd_kernel_look() - get the broker's state; -ENODEV: not running or not in the cluster; -EAGAIN: not read yet */
 int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel);

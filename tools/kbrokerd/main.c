@@ -30,6 +30,7 @@
 #include "kbrokerd/net/ask_login.h"
 #include "kbrokerd/net/resolver.h"
 #include "kbrokerd/net/tls_files.h"
+#include "output.h"
 #include "pid_file.h"
 #include "priority.h"
 #include "survivor.h"
@@ -75,6 +76,7 @@ void kbd_log(const char *fmt, ...)
 	struct timespec ts;
 	struct tm tm;
 	char stamp[32], line[512];
+	size_t len;
 	va_list ap;
 
 	va_start(ap, fmt);
@@ -87,8 +89,9 @@ void kbd_log(const char *fmt, ...)
 	strcpy(last, line);
 	last_s = ts.tv_sec;
 	gmtime_r(&ts.tv_sec, &tm);
-	strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%S", &tm);
-	fprintf(stderr, "%s.%03ldZ %s\n", stamp, ts.tv_nsec / 1000000, line);
+	len = strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%S", &tm);
+	snprintf(stamp + len, sizeof(stamp) - len, ".%03ldZ", ts.tv_nsec / 1000000);
+	kbd_output_line(stamp, line);
 }
 
 void kbd_log_rarely(const char *fmt, ...)

@@ -24,6 +24,7 @@
 #include "kernel.h"
 #include "probes.h"
 #include "reach.h"
+#include "retreat.h"
 
 /* Delay before the next attempt after a member's role change has failed */
 #define AGAIN_MS	5000
@@ -132,18 +133,31 @@ static bool is_dispensable(struct kbd_daemon *daemon, s32 id)
 	return 2 * up > voters;
 }
 
-/* Start a leadership transfer to the voter with the most log entries. */
-static void step_down(struct kbd_daemon *daemon)
+/* Start a leadership transfer to the voter with the most log entries; @any: even a sick one. */
+static bool transfer(struct kbd_daemon *daemon, bool any)
 {
 	struct kbd_raft_member member, best = { .id = -1 };
 	unsigned int at;
 
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++)
 		if (member.id != daemon->conf.self.id && member.role == KBD_RAFT_VOTER && member.up &&
+		    (any || !kbd_retreat_is_sick(daemon, member.id)) &&
 		    (best.id < 0 || member.stored > best.stored))
 			best = member;
 	if (best.id >= 0 && !kbd_raft_transfer(daemon->raft, best.id))
 		kbd_log("handing the controller's role to daemon %d", best.id);
+	return best.id >= 0;
+}
+
+static void step_down(struct kbd_daemon *daemon)
+{
+	if (!transfer(daemon, false))
+		transfer(daemon, true);
+}
+
+bool kbd_members_retreat(struct kbd_daemon *daemon)
+{
+	return is_dispensable(daemon, daemon->conf.self.id) && transfer(daemon, false);
 }
 
 static void remove_member(struct kbd_change *change)

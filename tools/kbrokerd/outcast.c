@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A daemon whose log cannot be used; see outcast.h. */
+#include <errno.h>
+
 #include "daemon.h"
 #include "files.h"
 #include "marker.h"
@@ -14,6 +16,15 @@
 #define DUPLICATE \
 	"this node is a copy of one that has answered at another address, and stays out of the " \
 	"cluster: see COPIES OF A NODE in kbroker-cluster(8)"
+
+/* Interval at which a daemon with another history says so */
+#define TELL_MS		2000
+
+static bool telling;
+static u64 told_ms;
+/* Raft ids of the last members that have another history */
+static u64 diverged[KBD_REPORTS_MAX];
+static unsigned int n_diverged;
 
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged)
 {
@@ -70,6 +81,72 @@ void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_mes
 	    !kbd_members_find(daemon, kbd_u32(&other[KBD_DAEMON_ID]), &member) &&
 	    kbd_u64(&status->attr[KBD_A_EPOCH]) > kbd_raft_members_index(daemon->raft))
 		kbd_outcast_diverged(daemon, kbd_text(&other[KBD_DAEMON_ADDRESS]));
+}
+
+static void tell_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flags, const void *data,
+			  size_t len)
+{
+	(void)arg;
+	(void)token;
+	(void)flags;
+	(void)data;
+	(void)len;
+	kbd_frames_close(conn);
+}
+
+static void tell_closed(void *arg, struct kbd_frames *conn, int status)
+{
+	(void)arg;
+	(void)conn;
+	(void)status;
+	telling = false;
+}
+
+static void tell_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
+{
+	static const struct kbd_frames_ops ops = { .frame = tell_answered, .closed = tell_closed };
+	struct kbd_frames *conn = status ? NULL : kbd_frames_new((uv_stream_t *)tcp, &ops, arg);
+	struct kbd_buf buf = { 0 };
+
+	(void)peer;
+	telling = conn;
+	if (!conn)
+		return;
+	/* An older controller takes this for an ordinary request for its status. */
+	kbd_begin(&buf, KBD_STATUS);
+	kbd_put_u32(&buf, KBD_A_ERROR, EILSEQ);
+	kbd_frames_send(conn, 1, KBD_FRAME_PASSED, buf.data, buf.len);
+	kbd_buf_free(&buf);
+}
+
+void kbd_outcast_tell(struct kbd_daemon *daemon, const char *address)
+{
+	u64 now_ms = uv_now(&daemon->loop);
+
+	if (!daemon->diverged || daemon->duplicate || telling || now_ms - told_ms < TELL_MS)
+		return;
+	told_ms = now_ms;
+	telling = kbd_link_connect(&daemon->loop, &daemon->conf.self, address, KBD_FOR_REQUESTS,
+				   tell_linked, daemon);
+}
+
+bool kbd_outcast_is_diverged(struct kbd_daemon *daemon, s32 id)
+{
+	struct kbd_raft_member member;
+	unsigned int i;
+
+	if (!kbd_members_find(daemon, id, &member) || member.answers)
+		return false;
+	for (i = 0; i < KBD_REPORTS_MAX; i++)
+		if (diverged[i] == kbd_raft_id(id, member.life))
+			return true;
+	return false;
+}
+
+void kbd_outcast_heard(struct kbd_daemon *daemon, u64 sender)
+{
+	if (sender && !kbd_outcast_is_diverged(daemon, kbd_raft_node(sender)))
+		diverged[n_diverged++ % KBD_REPORTS_MAX] = sender;
 }
 
 void kbd_outcast_recall(struct kbd_daemon *daemon)

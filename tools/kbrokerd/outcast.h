@@ -26,6 +26,12 @@ void kbd_outcast_duplicate(struct kbd_daemon *daemon);
 void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf);
 /** kbd_outcast_compare_members() - mark this log diverged if it lacks a member change that @status has committed */
 void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_message *status);
+/** kbd_outcast_tell() - if this log has diverged, say so to the daemon at @address, which leads */
+void kbd_outcast_tell(struct kbd_daemon *daemon, const char *address);
+/** kbd_outcast_heard() - note that the member with the Raft id @sender has said so */
+void kbd_outcast_heard(struct kbd_daemon *daemon, u64 sender);
+/** kbd_outcast_is_diverged() - whether member @id has said so, and has not joined again since */
+bool kbd_outcast_is_diverged(struct kbd_daemon *daemon, s32 id);
 /** kbd_outcast_recall() - restore the diverged state if an earlier run left the marker file */
 void kbd_outcast_recall(struct kbd_daemon *daemon);
 

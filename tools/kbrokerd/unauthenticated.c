@@ -8,6 +8,7 @@
 #include "discovery.h"
 #include "echo.h"
 #include "kbrokerd/net/resolver.h"
+#include "outcast.h"
 #include "unauthenticated.h"
 
 /* Limits for all connections, for those from non-members' addresses, and for those from one such address */
@@ -73,8 +74,10 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 		return;
 	kbd_discovery_accepted(daemon->discovery, tcp, peer);
 	/* Without a usable Raft log the members are unknown, so note this peer as an address to rejoin through. */
-	if (!daemon->raft && peer->purpose == KBD_FOR_RAFT && kbd_is_address(peer->address))
+	if (!daemon->raft && peer->purpose == KBD_FOR_RAFT && kbd_is_address(peer->address)) {
 		kbd_daemon_add_door(daemon, peer->address);
+		kbd_outcast_tell(daemon, peer->address);
+	}
 	if (!is_welcome(daemon, peer))
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
 	else if (peer->purpose == KBD_FOR_BROKER)

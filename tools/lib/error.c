@@ -37,6 +37,8 @@ const char *kbroker_strerror(int error)
 		return "the leader or coordinator cannot be reached";
 	case ETIMEDOUT:
 		return "no leader or coordinator has answered in time";
+	case ENOTRECOVERABLE:
+		return "this node has another history than its cluster, or is a copy of a node";
 	case ENOLINK:
 		return "fewer replicas are in sync than the topic requires";
 	case EAGAIN:

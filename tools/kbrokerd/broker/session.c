@@ -769,6 +769,18 @@ static void send_isrs(struct kbd_session *session)
 			session->asked[i].token = session->token;
 }
 
+/* A leader alone in the in-sync set has no successor, so it first rules out its own link. */
+static bool must_keep_followers(struct kbd_session *session, const struct kbd_buf *attrs)
+{
+	struct kbd_message msg;
+	char why[KBD_WHY_SIZE];
+	struct kbd_set isr;
+
+	return session->ops->doubts_link && !kbd_decode(&msg, attrs->data, attrs->len, why) &&
+	       kbd_ids(&msg.attr[KBROKER_A_REQUEST_ISR], &isr) && isr.count == 1 &&
+	       isr.id[0] == session->kernel.id && session->ops->doubts_link(session->arg);
+}
+
 void kbd_session_request(struct kbd_session *session, u64 id, const struct kbd_buf *attrs)
 {
 	const struct kbd_state *state = kbd_controller_state(session->ctl);
@@ -796,6 +808,12 @@ void kbd_session_request(struct kbd_session *session, u64 id, const struct kbd_b
 	asked->listed = true;
 	kind = kbd_request_kind(attrs);
 	asked->isr = kind == KBROKER_REQUEST_KIND_ISR;
+	if (asked->isr && must_keep_followers(session, attrs)) {
+		/* The request counts as lost, and no answer has its token. */
+		asked->token = ++session->token;
+		asked->again = true;
+		return;
+	}
 	if (asked->isr && join_isrs(session, asked, attrs))
 		return;
 	if (kind >= KBROKER_REQUEST_KIND_ELECT && kind <= KBROKER_REQUEST_KIND_REASSIGN) {

@@ -84,6 +84,7 @@ enum kbd_tell {
  * @forget: cancel the message with @token; the session gets no callback for it
  * @log: write a line to the daemon's log
  * @controller: node.id of the present controller as far as this daemon knows, or -1
+ * @doubts_link: whether this node's link may be why all its followers lag; may be NULL
  * @voters: add the node.ids of the daemons that vote to an empty set
  * @listeners: if the kernel's listeners, as in KBD_A_LISTENERS, differ from @known, update @known and return true; may
  *   be NULL
@@ -112,6 +113,7 @@ struct kbd_session_ops {
 	void (*voters)(void *arg, struct kbd_set *voters);
 	int (*tails)(void *arg, struct kbd_buf *tails);
 	int (*sizes)(void *arg, struct kbd_buf *sizes);
+	bool (*doubts_link)(void *arg);
 };
 
 /**

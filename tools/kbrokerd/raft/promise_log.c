@@ -70,7 +70,8 @@ static int write_line(const struct kbd_promise_log *promise_log, enum line line,
 	len = snprintf(text, sizeof(text), "%s %s %u %llu %llu", names[line], promise_log->owner, promise_log->life,
 		       term, what);
 	if (line == LINE_VOTED)
-		len += snprintf(text + len, sizeof(text) - len, " %llu", promise_log->inherited);
+		len += snprintf(text + len, sizeof(text) - len, " %llu",
+				promise_log->noting_inherited);
 	memset(text + len, ' ', LINE_SIZE - 1 - len);
 	text[LINE_SIZE - 1] = '\n';
 	errno = EIO;
@@ -265,6 +266,8 @@ static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct 
 	promise_log->made = log;
 	promise_log->held = log.index;
 	promise_log->inherited = log.index;
+	promise_log->noting_inherited = log.index;
+	promise_log->saved = log;
 	/* The entries of the current term stay, but its leader may replace older ones. */
 	last = *n_entries ? (*entries)[*n_entries - 1].term : *snapshot ? (*snapshot)->term : 0;
 	if (last != log.term)
@@ -276,29 +279,82 @@ static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct 
 
 /* ---- votes ---- */
 
+/* Write the term and the vote first, or the file would promise more than the log has. */
+static void write_promises(uv_work_t *work)
+{
+	struct kbd_promise_log *promise_log = work->data;
+	const struct kbd_promise *new = &promise_log->noting;
+	struct kbd_promise *saved = &promise_log->saved;
+	int rv = 0, err = 0;
+
+	if (new->term != saved->term)
+		rv = promise_log->disk.set_term(&promise_log->io, new->term);
+	if (!rv && new->vote != (new->term == saved->term ? saved->vote : 0))
+		rv = promise_log->disk.set_vote(&promise_log->io, new->vote);
+	*saved = *new;
+	if (!rv && promise_log->noting_vote)
+		err = write_line(promise_log, LINE_VOTED, new->term, new->vote);
+	if (!rv && promise_log->covers)
+		err = write_line(promise_log, LINE_STORED, new->term, new->index) ?: err;
+	promise_log->rv = rv;
+	promise_log->err = err;
+}
+
+/* Copy all that write_promises() needs, because it runs in libuv's thread pool. */
+static void prepare_write(struct kbd_promise_log *promise_log)
+{
+	struct kbd_stored *stored;
+
+	promise_log->covers = 0;
+	for (stored = promise_log->first; stored; stored = stored->next)
+		promise_log->covers++;
+	promise_log->noting = promise_log->made;
+	promise_log->noting_inherited = promise_log->inherited;
+	promise_log->noting_vote = promise_log->vote_due;
+	promise_log->vote_due = false;
+	promise_log->work.data = promise_log;
+}
+
+static void note_stored(struct kbd_promise_log *promise_log);
+
+static int note_vote(struct kbd_promise_log *promise_log)
+{
+	promise_log->vote_due = true;
+	if (promise_log->running) {
+		promise_log->backlog.holds = true;
+		note_stored(promise_log);
+		return 0;
+	}
+	prepare_write(promise_log);
+	write_promises(&promise_log->work);
+	written(promise_log, promise_log->err);
+	return promise_log->rv;
+}
+
 static int set_term(struct raft_io *io, raft_term term)
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
-	int rv = promise_log->disk.set_term(io, term);
 
-	if (rv)
-		return rv;
 	promise_log->made = (struct kbd_promise) { .term = term };
 	promise_log->inherited = promise_log->held;
-	written(promise_log, write_line(promise_log, LINE_VOTED, term, 0));
-	return 0;
+	return note_vote(promise_log);
 }
 
 static int set_vote(struct raft_io *io, raft_id id)
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
-	int rv = promise_log->disk.set_vote(io, id);
 
-	if (rv)
-		return rv;
 	promise_log->made.vote = id;
-	written(promise_log, write_line(promise_log, LINE_VOTED, promise_log->made.term, id));
-	return 0;
+	return note_vote(promise_log);
+}
+
+static int send_message(struct raft_io *io, struct raft_io_send *request,
+			const struct raft_message *message, raft_io_send_cb cb)
+{
+	struct kbd_io_call call = { .kind = KBD_IO_SEND, .send = request, .message = *message };
+
+	request->cb = cb;
+	return kbd_backlog_call(&promise_log_of(io)->backlog, &call);
 }
 
 /* ---- entries ---- */
@@ -322,45 +378,34 @@ static struct kbd_stored *take_first(struct kbd_promise_log *promise_log)
 	return stored;
 }
 
-/* This runs in libuv's thread pool. */
-static void write_stored(uv_work_t *work)
-{
-	struct kbd_promise_log *promise_log = work->data;
-
-	promise_log->err = write_line(promise_log, LINE_STORED, promise_log->noting.term, promise_log->noting.index);
-}
-
-static void note_stored(struct kbd_promise_log *promise_log);
-
 static void noted(uv_work_t *work, int status)
 {
 	struct kbd_promise_log *promise_log = work->data;
+	int rv = promise_log->rv;
 
 	(void)status;
-	promise_log->writing = false;
+	if (!rv && !promise_log->vote_due && !promise_log->closed)
+		rv = kbd_backlog_release(&promise_log->backlog);
+	if (rv && !promise_log->closed)
+		promise_log->ops->fail(promise_log->arg, rv);
 	written(promise_log, promise_log->err);
 	while (!promise_log->closed && promise_log->covers--)
 		tell(take_first(promise_log), 0);
+	promise_log->writing = false;
 	if (promise_log->closed)
 		promise_log->disk.close(&promise_log->io, promise_log->closed);
 	else
 		note_stored(promise_log);
 }
 
-/* Record all entries stored so far in one write. Entries that are stored meanwhile wait for the next write. */
+/* Record all promises so far in one job. Those that are made meanwhile wait for the next one. */
 static void note_stored(struct kbd_promise_log *promise_log)
 {
-	struct kbd_stored *stored;
-
-	if (promise_log->writing || !promise_log->first)
+	if (promise_log->writing || (!promise_log->first && !promise_log->vote_due))
 		return;
-	promise_log->covers = 0;
-	for (stored = promise_log->first; stored; stored = stored->next)
-		promise_log->covers++;
-	promise_log->noting = promise_log->made;
-	promise_log->work.data = promise_log;
+	prepare_write(promise_log);
 	promise_log->writing = true;
-	if (uv_queue_work(promise_log->loop, &promise_log->work, write_stored, noted))
+	if (uv_queue_work(promise_log->loop, &promise_log->work, write_promises, noted))
 		abort();
 }
 
@@ -401,7 +446,9 @@ static struct kbd_stored *stored_new(struct kbd_promise_log *promise_log, void *
 	stored->index = index;
 	stored->cuts = promise_log->cuts;
 	stored->append.data = stored;
+	stored->append.cb = entries_stored;
 	stored->put.data = stored;
+	stored->put.cb = snapshot_stored;
 	return stored;
 }
 
@@ -410,10 +457,12 @@ static int append(struct raft_io *io, struct raft_io_append *request, const stru
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
 	struct kbd_stored *stored = stored_new(promise_log, request, promise_log->next + n - 1);
+	struct kbd_io_call call = { .kind = KBD_IO_APPEND, .data = entries, .count = n };
 	int rv;
 
 	stored->appended = cb;
-	rv = promise_log->disk.append(io, &stored->append, entries, n, entries_stored);
+	call.append = &stored->append;
+	rv = kbd_backlog_call(&promise_log->backlog, &call);
 	if (rv)
 		free(stored);
 	else
@@ -424,24 +473,23 @@ static int append(struct raft_io *io, struct raft_io_append *request, const stru
 /* The leader replaces the entries after @last. Withdraw their promise before they are removed. */
 static void cut(struct kbd_promise_log *promise_log, u64 last)
 {
-	const struct kbd_promise *made = &promise_log->made;
-
 	promise_log->cuts++;
 	if (promise_log->held > last)
 		promise_log->held = last;
 	if (promise_log->inherited <= last)
 		return;
 	promise_log->inherited = last;
-	written(promise_log, write_line(promise_log, LINE_VOTED, made->term, made->vote));
+	note_vote(promise_log);
 }
 
 static int truncate_log(struct raft_io *io, raft_index index)
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
+	struct kbd_io_call call = { .kind = KBD_IO_TRUNCATE, .index = index };
 
 	cut(promise_log, index - 1);
 	promise_log->next = index;
-	return promise_log->disk.truncate(io, index);
+	return kbd_backlog_call(&promise_log->backlog, &call);
 }
 
 /* A snapshot without trailing entries comes from the leader and replaces the log: record it like an append. */
@@ -449,15 +497,20 @@ static int put_snapshot(struct raft_io *io, unsigned int trailing, struct raft_i
 			const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {
 	struct kbd_promise_log *promise_log = promise_log_of(io);
+	struct kbd_io_call call = { .kind = KBD_IO_PUT, .data = snapshot, .count = trailing };
 	struct kbd_stored *stored;
 	int rv;
 
-	if (trailing)
-		return promise_log->disk.snapshot_put(io, trailing, request, snapshot, cb);
+	if (trailing) {
+		request->cb = cb;
+		call.put = request;
+		return kbd_backlog_call(&promise_log->backlog, &call);
+	}
 	cut(promise_log, snapshot->index);
 	stored = stored_new(promise_log, request, snapshot->index);
 	stored->put_done = cb;
-	rv = promise_log->disk.snapshot_put(io, trailing, &stored->put, snapshot, snapshot_stored);
+	call.put = &stored->put;
+	rv = kbd_backlog_call(&promise_log->backlog, &call);
 	if (rv)
 		free(stored);
 	else
@@ -472,6 +525,7 @@ static void close_disk(struct raft_io *io, raft_io_close_cb cb)
 	promise_log->closed = cb;
 	while (promise_log->first)
 		tell(take_first(promise_log), RAFT_CANCELED);
+	kbd_backlog_cancel(&promise_log->backlog);
 	if (!promise_log->writing)
 		promise_log->disk.close(io, cb);
 }
@@ -484,6 +538,8 @@ void kbd_promise_log_init(struct kbd_promise_log *promise_log)
 		return;
 	promise_log->last = &promise_log->first;
 	promise_log->disk = *io;
+	promise_log->backlog = (struct kbd_backlog) { .io = io, .real = &promise_log->disk };
+	io->send = send_message;
 	io->load = load;
 	io->set_term = set_term;
 	io->set_vote = set_vote;

@@ -13,6 +13,7 @@
 
 #include <raft/uv.h>
 
+#include "backlog.h"
 #include "promise.h"
 
 struct kbd_stored;
@@ -21,10 +22,12 @@ struct kbd_stored;
  * struct kbd_promise_log_ops - functions that the promise log calls
  * @member: called for each other member in the Raft log, if that log turns out to be an old copy
  * @log: write a line to the daemon's log
+ * @fail: a write that libraft takes for done has failed; does not return
  */
 struct kbd_promise_log_ops {
 	void (*member)(void *arg, const char *address);
 	void (*log)(void *arg, const char *text);
+	void (*fail)(void *arg, int rv);
 };
 
 /**
@@ -53,6 +56,13 @@ struct kbd_promise_log_ops {
  * @noting: the promise that @work writes
  * @covers: number of items from @first on that @work covers
  * @err: result of @work
+ * @rv: libraft's result for the term and the vote in @work
+ * @running: the start is over, so the loop must not wait for the disk any more
+ * @vote_due: the term, the vote or @inherited has changed since @work began
+ * @noting_vote: @work writes these three
+ * @noting_inherited: the value of @inherited for that
+ * @saved: the term and the vote in libraft's files; @work owns it
+ * @backlog: the calls that wait for @vote_due and @noting_vote
  * @closed: the library's function to call when everything is closed, or NULL
  */
 struct kbd_promise_log {
@@ -79,6 +89,13 @@ struct kbd_promise_log {
 	struct kbd_promise noting;
 	unsigned int covers;
 	int err;
+	int rv;
+	bool running;
+	bool vote_due;
+	bool noting_vote;
+	u64 noting_inherited;
+	struct kbd_promise saved;
+	struct kbd_backlog backlog;
 	raft_io_close_cb closed;
 };
 

@@ -35,6 +35,8 @@
  * timeouts. A leader that merely lost its majority would have stepped down after one.
  */
 #define RIVAL_TIMEOUTS	8
+/* A daemon that stands back leaves the others this many election timeouts. */
+#define BACK_TIMEOUTS	6
 /* Retry interval for creating the first segment on a full disk */
 #define PREPARE_MS	2000
 
@@ -60,6 +62,15 @@ struct kbd_raft {
 	/* libraft's message handler, and whether the message being handled has an old term */
 	raft_io_recv_cb receive;
 	bool old_term;
+	/* libraft's timer, and when that last found a vote on its way to the disk */
+	raft_io_tick_cb tick;
+	u64 voting_ms;
+	/* number of running appends, and when the disk was last idle or ended one */
+	unsigned int appends;
+	u64 stored_ms;
+	/* the commit index in the leader's last message */
+	u64 leader_commit;
+	bool stands_back;
 	/* a snapshot that receive_snapshot() holds back; unused if server_address is NULL */
 	struct raft_message early;
 	struct raft_snapshot *last_snapshot;
@@ -236,6 +247,8 @@ static __attribute__((__noreturn__)) void give_up(struct kbd_raft *log, int rv, 
 	snprintf(text, sizeof(text), "the cluster's log has failed, and the daemon stops: %s (%s)",
 		 raft_strerror(rv), details);
 	log->ops->log(log->arg, text);
+	if (log->ops->failed)
+		log->ops->failed(log->arg);
 	_exit(1);
 }
 
@@ -283,6 +296,18 @@ int __wrap_UvWriterSubmit(void *writer, void *request, const void *bufs, unsigne
 	return 0;
 }
 
+int __real_UvWriterInit(void *writer, uv_loop_t *loop, uv_file fd, bool direct, bool async,
+			unsigned int writes, char *errmsg);
+__typeof__(__real_UvWriterInit) __wrap_UvWriterInit;
+
+/* Write in the thread pool: on a frozen file system io_submit() blocks in spite of RWF_NOWAIT. */
+int __wrap_UvWriterInit(void *writer, uv_loop_t *loop, uv_file fd, bool direct, bool async,
+			unsigned int writes, char *errmsg)
+{
+	(void)async;
+	return __real_UvWriterInit(writer, loop, fd, direct, false, writes, errmsg);
+}
+
 /* Exit if truncating fails, or libraft would append new entries after the stale ones. This runs in a worker thread. */
 int __wrap_uvSegmentTruncate(void *uv, void *segment, raft_index index)
 {
@@ -297,6 +322,8 @@ static void appended(struct raft_io_append *request, int status)
 {
 	struct appending *appending = request->data;
 
+	appending->log->appends--;
+	appending->log->stored_ms = uv_now(appending->log->promise_log.loop);
 	appending->done(appending->theirs, must(appending->log, status));
 	free(appending);
 }
@@ -312,6 +339,8 @@ static int append(struct raft_io *io, struct raft_io_append *request, const stru
 		return must(log, RAFT_NOMEM);
 	*appending = (struct appending) { .request.data = appending, .log = log, .theirs = request, .done = done };
 	log->prepared = true;
+	if (!log->appends++)
+		log->stored_ms = uv_now(log->promise_log.loop);
 	rv = log->inner.append(io, &appending->request, entries, n, appended);
 	if (rv)
 		free(appending);
@@ -373,6 +402,11 @@ static int send_message(struct raft_io *io, struct raft_io_send *request, const 
 	struct kbd_raft *log = log_of(io);
 	struct raft_message copy = *message;
 
+	if (log->stands_back && copy.type == RAFT_REQUEST_VOTE && copy.request_vote.pre_vote &&
+	    uv_now(log->promise_log.loop) - log->led_ms < BACK_TIMEOUTS * log->election_ms) {
+		done(request, RAFT_CANCELED);
+		return 0;
+	}
 	copy.server_address = locate(log, copy.server_id, copy.server_address);
 	if (log->old_term && copy.type == RAFT_APPEND_ENTRIES_RESULT)
 		copy.append_entries_result.last_log_index = 0;
@@ -517,6 +551,7 @@ static void receive_entries(struct kbd_raft *log, struct raft_message *message)
 	const struct raft_append_entries *entries = &message->append_entries;
 	unsigned int i;
 
+	log->leader_commit = entries->leader_commit;
 	for (i = 1; i < entries->n_entries; i++) {
 		if (entries->entries[i].type != RAFT_CHANGE)
 			continue;
@@ -605,13 +640,27 @@ static void receive_early(struct kbd_raft *log)
 	free((char *)message.server_address);
 }
 
+/* A candidate's time counts from when its requests leave, or a slow disk would never let them. */
+static void ticked(struct raft_io *io)
+{
+	struct kbd_raft *log = log_of(io);
+	u64 now = uv_now(log->promise_log.loop);
+
+	if (log->promise_log.backlog.holds)
+		log->voting_ms = now;
+	if (raft_state(&log->raft) != RAFT_CANDIDATE || now - log->voting_ms >= log->election_ms)
+		log->tick(io);
+}
+
 static int listen_first(struct raft_io *io, unsigned int ms, raft_io_tick_cb tick,
 			raft_io_recv_cb theirs)
 {
 	struct kbd_raft *log = log_of(io);
 
 	log->receive = theirs;
-	return log->inner.start(io, ms, tick, receive);
+	log->tick = tick;
+	log->promise_log.running = true;
+	return log->inner.start(io, ms, ticked, receive);
 }
 
 static void wrap_io(struct kbd_raft *log)
@@ -828,7 +877,15 @@ static void log_line(void *arg, const char *text)
 	log->ops->log(log->arg, text);
 }
 
+static void write_failed(void *arg, int rv)
+{
+	struct kbd_raft *log = arg;
+
+	give_up(log, rv, log->promise_log.io.errmsg);
+}
+
 static const struct kbd_promise_log_ops promise_log_ops = {
+	.fail = write_failed,
 	.member = old_member,
 	.log = log_line,
 };
@@ -1092,6 +1149,21 @@ int kbd_raft_transfer(struct kbd_raft *log, s32 id)
 bool kbd_raft_waits_for_room(struct kbd_raft *log)
 {
 	return !log->prepared && log->prepare_ms;
+}
+
+u64 kbd_raft_stalled_ms(struct kbd_raft *log)
+{
+	return log->appends ? uv_now(log->promise_log.loop) - log->stored_ms : 0;
+}
+
+bool kbd_raft_is_behind(struct kbd_raft *log)
+{
+	return log->leader_commit > raft_commit_index(&log->raft);
+}
+
+void kbd_raft_stand_back(struct kbd_raft *log, bool back)
+{
+	log->stands_back = back;
 }
 
 u64 kbd_raft_last(struct kbd_raft *log)

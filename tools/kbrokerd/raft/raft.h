@@ -59,6 +59,7 @@ static inline s32 kbd_raft_node(u64 id)
  *   as a member. So this log has diverged after a restore from an old copy, and must not be used any more
  * @locate: the present address of a member, or NULL for the one that the log has; may be NULL
  * @log: write a line to the daemon's log
+ * @failed: the log has failed, and the process exits next; in any thread; may be NULL
  */
 struct kbd_raft_ops {
 	int (*apply)(void *arg, u64 index, const void *entry, size_t len, u64 token);
@@ -70,6 +71,7 @@ struct kbd_raft_ops {
 	void (*superseded)(void *arg, const char *address);
 	const char *(*locate)(void *arg, s32 id, u32 life);
 	void (*log)(void *arg, const char *text);
+	void (*failed)(void *arg);
 };
 
 /**
@@ -132,6 +134,12 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 int kbd_raft_sync(struct kbd_raft *log);
 /** kbd_raft_waits_for_room() - whether the disk has been too full for a log segment ever since the start */
 bool kbd_raft_waits_for_room(struct kbd_raft *log);
+/** kbd_raft_stalled_ms() - for how long writes have waited without any of them ending */
+u64 kbd_raft_stalled_ms(struct kbd_raft *log);
+/** kbd_raft_is_behind() - whether the leader has committed entries that this daemon lacks */
+bool kbd_raft_is_behind(struct kbd_raft *log);
+/** kbd_raft_stand_back() - while @back is set, stand for election only if nobody else wins */
+void kbd_raft_stand_back(struct kbd_raft *log, bool back);
 /** kbd_raft_last() - index of the last entry, committed or not */
 u64 kbd_raft_last(struct kbd_raft *log);
 /** kbd_raft_members_index() - index of the last membership change, or of the first entry */
