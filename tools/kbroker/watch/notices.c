@@ -152,12 +152,13 @@ static bool check_broker(struct kb_watch *watch)
 
 /* ---- listeners and certificates ---- */
 
-static bool is_said(const struct kb_watch *watch, const char *text)
+static bool has_error_about(const struct kb_watch *watch, const char *text)
 {
 	size_t i;
 
 	for (i = 0; i < watch->notices.count; i++)
-		if (strstr(watch->notices.list[i].text, text))
+		if (watch->notices.list[i].level == KB_NOTICE_ERROR &&
+		    strstr(watch->notices.list[i].text, text))
 			return true;
 	return false;
 }
@@ -168,7 +169,7 @@ static void check_listeners(struct kb_watch *watch)
 	size_t i;
 
 	for (i = 0; i < watch->now.listeners_count; i++)
-		if (list[i].closed && !is_said(watch, list[i].address))
+		if (list[i].closed && !has_error_about(watch, list[i].address))
 			add(watch, KB_NOTICE_ERROR, kbroker("broker status --check"),
 			    "Listener %s is closed: %s.", list[i].address, list[i].closed);
 }
