@@ -7,6 +7,7 @@
 #include "certs.h"
 #include "common/bulletin.h"
 #include "daemon.h"
+#include "kbrokerd/controller/finding.h"
 #include "kbrokerd/net/tls_files.h"
 #include "kbrokerd/state/state.h"
 
@@ -91,14 +92,8 @@ static void put_finding(struct kbd_buf *buf, s32 id, enum kt_expiry_state state,
 		[KT_EXPIRED] = KBD_FOUND_EXPIRED,
 		[KT_UNUSABLE] = KBD_FOUND_TLS_UNUSABLE,
 	};
-	size_t nest = kbd_nest(buf, KBD_A_FINDING);
 
-	_Static_assert(KT_EXPIRY_TEXT_SIZE <= KBD_FINDING_TEXT_MAX + 1, "the text fits");
-	kbd_put_u8(buf, KBD_FINDING_KIND, kinds[state]);
-	kbd_put_u8(buf, KBD_FINDING_PROBLEM, state >= KT_EXPIRED);
-	kbd_put_u32(buf, KBD_FINDING_NODE, id);
-	kbd_put_text(buf, KBD_FINDING_TEXT, text);
-	kbd_nest_end(buf, nest);
+	kbd_finding_put(buf, &(struct kbd_finding){ .kind = kinds[state], .node = id }, "%s", text);
 }
 
 void kbd_certs_put_own(struct kbd_certs *certs, struct kbd_buf *buf)
