@@ -83,12 +83,13 @@ def dead_witness(witness, monitor):
 def sick_disk(one, two, monitor):
     two.drive.freeze()
     try:
-        (labels, _), = wait_for(lambda: monitor.series("kbroker_probe_failing"))
-        say((labels["node"], labels["probe"]) == ("2", "disk") and labels["error"],
-            "the metrics name a sick node, the probe and its error", str(labels))
+        labels, = wait_for(lambda: [each for each, _ in monitor.series("kbroker_probe_failing")
+                                    if each["kind"] == "disk_failed"])
+        equal("the metrics name a sick node, the probe and its error",
+              (labels["node"], labels["probe"], labels["error"]),
+              ("2", "disk", "a synced write does not end"))
         for name, text in ("the page", monitor.notices()), ("top", one.run("top", "--json")):
-            say(re.search(f"disk .*(node|broker) 2.*{labels['error']}", text),
-                f"so does {name}", text)
+            say("The disk of node 2 hangs: a synced write in" in text, f"so does {name}", text)
     finally:
         two.drive.resume()
     say(comes_true(lambda: not monitor.series("kbroker_probe_failing")), "until it is well")
