@@ -97,6 +97,9 @@ static void connected(uv_connect_t *request, int status)
 {
 	struct attempt *attempt = request->data;
 
+	/* A broker at a limit of connections accepts, and resets at once. */
+	if (status == UV_ECONNRESET)
+		status = 0;
 	if (attempt->target)
 		finish(attempt->target, status ? uv_strerror(status) : NULL,
 		       uv_now(attempt->tcp.loop));
