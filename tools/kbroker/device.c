@@ -17,6 +17,7 @@
 #include "device.h"
 #include "kbroker.h"
 #include "mounts.h"
+#include "unit.h"
 
 /** kb_topic_name_problem() - the rule that a topic's name breaks, or NULL */
 const char *kb_topic_name_problem(const char *name)
@@ -101,7 +102,7 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev)
 	}
 	err = errno;
 	if (err == ENOENT && !kb_mounted(kb_broker_name(), NULL)) {
-		kb_fail(err, "'kbroker broker start --dir DIR' starts a broker and mounts its devices",
+		kb_fail(err, kb_start_hint(KB_HINT_START),
 			"the devices of broker %s are not mounted on %s", kb_broker_name(), root);
 	} else if (err == ENOENT) {
 		hint = kb_asprintf("'kbroker topic create %s' creates it, 'kbroker topic list' lists all topics",

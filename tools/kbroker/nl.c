@@ -9,6 +9,7 @@
 
 #include "kbroker.h"
 #include "nl.h"
+#include "unit.h"
 
 /* How often a request is repeated while the broker is loading, and for how long */
 #define LOADING_STEP_MS 100
@@ -88,7 +89,7 @@ static const char *default_hint(int err)
 		return geteuid() ? "run this as root (changes need CAP_NET_ADMIN)" : NULL;
 	case ENODEV:
 	case ENONET:
-		return "'kbroker broker start --dir DIR' starts a broker";
+		return kb_start_hint("'kbroker broker start --dir DIR' starts a broker");
 	default:
 		return NULL;
 	}

@@ -3,7 +3,7 @@
  * kbroker-tlsd: accepts the clients of the broker's TLS listeners, makes their handshakes
  * and hands them over to the module. Certificates and private keys stay in this process.
  *
- *	kbroker-tlsd [--daemon]
+ *	kbroker-tlsd [--daemon] [--supervised]
  *
  * The module has the list of listeners. This daemon has no state of its own, so it can be
  * started again at any time; it exits when there are no such listeners any more.
@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "common/bulletin.h"
+#include "common/oom.h"
 #include "common/sandbox.h"
 #include "handshake.h"
 #include "kernel.h"
@@ -30,6 +31,8 @@
 #define RUN_DIR		"/run/kbroker"
 /* Exit status if another daemon is already running in this network namespace */
 #define RUNS		3
+/* Exit status after a signal, with --supervised */
+#define SIGNALLED	4
 /* Interval for checking the certificate files, and for retrying listeners that could not be opened */
 #define REFRESH_MS	10000
 /* Retry delay after a failed request to the kernel */
@@ -38,13 +41,14 @@
 #define IDLE_MS		5000
 
 static const char usage[] =
-	"usage: kbroker-tlsd [--daemon]\n"
+	"usage: kbroker-tlsd [--daemon] [--supervised]\n"
 	"\n"
 	"Accepts the clients of the broker's TLS listeners and makes their handshakes.\n"
 	"'kbroker listener add --tls' starts it.\n"
 	"\n"
-	"      --daemon   go to the background after the start, and log to syslog\n"
-	"  -h, --help     show this text\n";
+	"      --daemon       go to the background after the start, and log to syslog\n"
+	"      --supervised   exit with status 4 after SIGTERM or SIGINT\n"
+	"  -h, --help         show this text\n";
 
 static bool stopped, renew = true;
 static int bulletin;
@@ -72,6 +76,7 @@ static int catch_signals(void)
 	sigaddset(&set, SIGINT);
 	sigaddset(&set, SIGHUP);
 	sigprocmask(SIG_BLOCK, &set, NULL);
+	signal(SIGHUP, SIG_DFL);
 	signals.fd = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	return signals.fd < 0 ? -errno : kt_loop_watch(&signals, false);
 }
@@ -199,10 +204,11 @@ int main(int argc, char **argv)
 {
 	static const struct option options[] = {
 		{ "daemon", no_argument, NULL, 'D' },
+		{ "supervised", no_argument, NULL, 'S' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
 	};
-	bool background = false;
+	bool background = false, supervised = false;
 	int opt, status;
 
 	while ((opt = getopt_long(argc, argv, "h", options, NULL)) >= 0) {
@@ -210,11 +216,12 @@ int main(int argc, char **argv)
 			fputs(usage, stdout);
 			return 0;
 		}
-		if (opt != 'D') {
+		if (opt != 'D' && opt != 'S') {
 			fputs(usage, stderr);
 			return 2;
 		}
-		background = true;
+		background |= opt == 'D';
+		supervised |= opt == 'S';
 	}
 	if (optind < argc) {
 		fputs(usage, stderr);
@@ -227,6 +234,8 @@ int main(int argc, char **argv)
 		fprintf(stderr, "kbroker-tlsd: cannot go to the background: %s\n", strerror(errno));
 		return 1;
 	}
+	/* The command sends SIGHUP as soon as it finds the pid. */
+	signal(SIGHUP, SIG_IGN);
 	status = take_pid_file();
 	if (status)
 		return status;
@@ -240,11 +249,13 @@ int main(int argc, char **argv)
 	bulletin = kt_bulletin_open(KT_BULLETIN_LISTENERS);
 	if (bulletin < 0)
 		kt_log("cannot publish the dates of the certificates: %s", strerror(-bulletin));
+	kt_oom_avoid();
 	if (kt_loop_init() || catch_signals()) {
 		kt_log("cannot start: %s", strerror(errno));
 		return 1;
 	}
 	if (kt_handshakes_init() || confine())
 		return 1;
-	return serve();
+	status = serve();
+	return stopped && supervised ? SIGNALLED : status;
 }

@@ -63,6 +63,8 @@ def install():
         unit(name, re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/{name}.service")))
     for name in "network-online.target", "systemd-journald.socket", "systemd-tmpfiles-setup.service", "systemd-remount-fs.service":
         os.symlink("/dev/null", f"{UNITS}/{name}")
+    # Under emulation, failed starts would follow each other without a pause. See units_boot.py.
+    write(f"{UNITS}/kbroker.service.d/slow.conf", "[Service]\nRestartSec=1h\n")
     write(f"{UNITS}/nothing.target", "[Unit]\nDefaultDependencies=no\n")
 
 
@@ -191,8 +193,10 @@ def main():
                            f"mount --make-rshared / && container=selftest exec {SYSTEMD} --system --unit=nothing.target --log-target=null"),
                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as outer:
         try:
-            wait_for(lambda: os.path.exists("/run/systemd/private"))
+            wait_for(lambda: os.path.exists("/run/systemd/private"), 600)
             init = int(subprocess.check_output(("pgrep", "-P", str(outer.pid))))
+            # The socket exists before systemd answers, and systemctl waits only 25 seconds.
+            wait_for(lambda: inside("systemctl is-active nothing.target")[0], 600)
             node()
             worker()
             backup()
@@ -202,7 +206,7 @@ def main():
         finally:
             inside("kbroker broker stop --now")
             outer.kill()
-            wait_for(lambda: not os.path.exists(f"/proc/{init}"))
+            wait_for(lambda: not os.path.exists(f"/proc/{init}"), 600)
             # With /run/systemd/system the command would ask systemd for its daemons.
             subprocess.run(f"rm -rf /run/systemd {HOME} {NODE} {LOGS}/* {LOGS}/.[!.]*", shell=True, check=False)
             os.chown(LOGS, 0, 0)

@@ -14,6 +14,7 @@
 #include "mounts.h"
 #include "node/rights.h"
 #include "objects.h"
+#include "unit.h"
 
 static const struct kb_opt restore_opts[] = {
 	{ "backup", 0, "ID", "restore from this backup (default: the newest that has the topics)" },
@@ -203,7 +204,7 @@ static int check_devices(struct kb_restoring *r)
 	r->root = kb_device_root();
 	if (kb_mounted(kb_broker_name(), NULL))
 		return KB_OK;
-	return kb_fail(ENOENT, "'kbroker broker start --dir DIR' starts a broker and mounts its devices",
+	return kb_fail(ENOENT, kb_start_hint(KB_HINT_START),
 		       "the devices of broker %s are not mounted on %s", kb_broker_name(), r->root);
 }
 

@@ -15,6 +15,7 @@
 #include "broker/former_mount.h"
 #include "broker/hidden_files.h"
 #include "broker/modprobe.h"
+#include "broker/service.h"
 #include "broker/start_check.h"
 #include "broker/status.h"
 #include "clients/listener.h"
@@ -452,7 +453,8 @@ static int check_last_steps(const char *name, const char *dir, const struct kb_l
 	return ret;
 }
 
-static int start_checked(const char *name, const char *daemon, struct kb_server_file *file)
+static int start_checked(const char *name, const char *daemon, struct kb_server_file *file,
+			 struct kb_attempt *attempt)
 {
 	bool as_member = daemon && !kb_opt_has("listener"), advertised = kb_opt_has("advertised-listener");
 	struct kb_listeners listeners;
@@ -481,8 +483,10 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	ret = kb_listeners_of_start(&listeners);
 	if (ret == KB_OK)
 		ret = start_dir(&dir);
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
 		ret = check_cluster(name, daemon, dir) ?: kb_former_mount_check(dir);
+		attempt->wrong_logs = ret != KB_OK && kb_former_mount_is_there(dir);
+	}
 	if (ret == KB_OK) {
 		ret = check_last_steps(name, dir, &listeners);
 		if (ret != KB_OK && as_member)
@@ -499,6 +503,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	kb_hidden_warn(dir);
 	kb_dir_state_read(dir, &before);
 	ret = request_start(&nl, dir, name, id, &listeners, &op);
+	attempt->op = op;
 	if (ret == KB_OK) {
 		what = kb_asprintf("cannot start broker %s", name);
 		ret = kb_op_finish(&nl, op, what);
@@ -530,22 +535,27 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	return ret;
 }
 
-static int cmd_start(int argc, char **argv)
+static int start_here(struct kb_attempt *attempt)
 {
 	const char *name = start_name();
 	struct kb_server_file file;
 	char *daemon;
 	int ret = check_name(name);
 
-	(void)argc;
-	(void)argv;
 	if (ret != KB_OK)
 		return ret;
 	daemon = kb_daemon_of(name);
-	ret = start_checked(name, daemon, &file);
+	ret = start_checked(name, daemon, &file, attempt);
 	kb_server_file_free(&file);
 	free(daemon);
 	return ret;
+}
+
+static int cmd_start(int argc, char **argv)
+{
+	(void)argc;
+	(void)argv;
+	return kb_service_start(start_here);
 }
 
 /* stop the broker of the namespace that this process is in */
@@ -629,7 +639,7 @@ static int cmd_stop(int argc, char **argv)
 	(void)argv;
 	if (kb_opt_has("all") && kb.broker)
 		return kb_usage("--all and --broker cannot be used together");
-	return kb_opt_has("all") ? stop_all() : stop_one();
+	return kb_service_stop(kb_opt_has("all") ? stop_all : stop_one);
 }
 
 static void broker_row(struct kb_table *tab, const struct kb_nl_msg *msg)

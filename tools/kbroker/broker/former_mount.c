@@ -47,6 +47,17 @@ int kb_former_mount_check(const char *dir)
 	return KB_OK;
 }
 
+bool kb_former_mount_is_there(const char *dir)
+{
+	char former[PATH_MAX], *present = kb_mount_of(dir);
+	bool there;
+
+	free(read_note(dir, former));
+	there = present && !strcmp(present, former);
+	free(present);
+	return there;
+}
+
 /* The root is never absent, and a file system in memory has no records that could come back. */
 static bool can_return(const char *mount)
 {

@@ -6,14 +6,18 @@
 #ifndef KBROKER_TOOL_FORMER_MOUNT_H
 #define KBROKER_TOOL_FORMER_MOUNT_H
 
+#include <stdbool.h>
+
 #define KB_OPT_IGNORE_MOUNT \
 	{ "ignore-mount", 0, NULL, "use the directory even if its former disk is not mounted" }
 
-/* Both functions take an absolute path, and obey --ignore-mount. */
+/* All functions take an absolute path. The first two obey --ignore-mount. */
 
 /** kb_former_mount_check() - KB_REFUSED (reported) if @dir lacks both a broker and its mount */
 int kb_former_mount_check(const char *dir);
 /** kb_former_mount_note() - note the mount point of @dir, in which a broker has started */
 void kb_former_mount_note(const char *dir);
+/** kb_former_mount_is_there() - whether @dir has a disk mounted where it had one before */
+bool kb_former_mount_is_there(const char *dir);
 
 #endif /* KBROKER_TOOL_FORMER_MOUNT_H */

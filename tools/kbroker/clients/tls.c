@@ -12,6 +12,7 @@
 #include "kbroker.h"
 #include "node/daemon.h"
 #include "objects.h"
+#include "unit.h"
 
 /* How long the daemon may take to open a listener, ms */
 #define OPEN_MS		20000
@@ -32,15 +33,6 @@ static int find_daemon(const struct stat *netns)
 	return pid;
 }
 
-/* systemd starts it again if it fails; it knows the network namespace of the machine alone */
-static bool start_unit(const struct stat *netns)
-{
-	struct stat init;
-
-	return !access("/run/systemd/system", F_OK) && !stat("/proc/1/ns/net", &init) &&
-	       init.st_ino == netns->st_ino && !system("systemctl --quiet start " UNIT " 2>/dev/null");
-}
-
 /* Make sure that it is there and looks at the listeners. KB_OK or KB_REFUSED (reported) */
 static int rouse_daemon(void)
 {
@@ -53,7 +45,7 @@ static int rouse_daemon(void)
 	pid = find_daemon(&netns);
 	if (pid && !kill(pid, SIGHUP))
 		return KB_OK;
-	if (start_unit(&netns))
+	if (kb_systemd_is_here() && !system("systemctl --quiet start " UNIT " 2>/dev/null"))
 		return KB_OK;
 	return kb_daemon_run(argv, NULL) ? KB_REFUSED : KB_OK;
 }
@@ -160,14 +152,15 @@ int kb_tls_wait(struct kb_nl *nl, struct kb_tls_verdict *verdict)
 	return ret;
 }
 
-void kb_tls_settle(struct kb_nl *nl)
+bool kb_tls_settle(struct kb_nl *nl)
 {
 	struct look look = { 0 };
 
 	if (look_at(nl, &look) || !look.found)
-		return;
+		return true;
 	if (look.waiting)
 		wait_for_daemon(nl, &look);
 	look.warn = true;
 	look_at(nl, &look);
+	return !look.waiting;
 }

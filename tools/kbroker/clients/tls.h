@@ -26,8 +26,12 @@ struct kb_tls_verdict {
  */
 int kb_tls_wait(struct kb_nl *nl, struct kb_tls_verdict *verdict);
 
-/** kb_tls_settle() - kb_tls_wait() for all TLS listeners of a started broker; warns about each failure */
-void kb_tls_settle(struct kb_nl *nl);
+/**
+ * kb_tls_settle() - kb_tls_wait() for all TLS listeners of a broker; warns about each failure
+ *
+ * Return: false if a listener still waits for the daemon.
+ */
+bool kb_tls_settle(struct kb_nl *nl);
 /** kb_tls_renew() - have the TLS daemon, if it runs, read the certificates now */
 void kb_tls_renew(void);
 

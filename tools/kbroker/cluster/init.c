@@ -411,6 +411,7 @@ static int set_up(struct kb_setup *setup, bool *again)
 	if (ret == KB_OK) {
 		kb_unfinished_end(setup->dir);
 		warn_of_file(setup);
+		kb_node_remark_outside(setup->dir);
 	}
 	/* The daemon keeps trying, or the next command goes on. */
 	if (ret == KB_OK || kb_daemon_pid(setup->dir) || kb_adopt_is_unfinished(setup->dir) ||

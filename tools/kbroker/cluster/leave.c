@@ -142,6 +142,8 @@ static int shut_down(void)
 	if (name[0])
 		kb_running_get(name, &running);
 	ret = running.member ? kb_run_self(stop) : KB_OK;
+	if (ret == KB_OK && name[0] && (running.member || !running.found))
+		ret = kb_node_stop_unit(dir);
 	if (ret == KB_OK && kb_daemon_pid(dir))
 		ret = kb_daemon_stop(dir);
 	if (ret == KB_OK) {

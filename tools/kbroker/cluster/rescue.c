@@ -254,7 +254,7 @@ static int write_order(const struct rescue *rescue)
 static int restart_node(const struct rescue *rescue)
 {
 	const char *dir = rescue->node.dir;
-	bool unit = kb_daemon_pid(dir) && kb_daemon_is_unit(kb_daemon_pid(dir));
+	bool unit = !rescue->begun && kb_daemon_is_unit(kb_daemon_pid(dir));
 	struct kb_restart restart = { 0 };
 	int ret = KB_OK;
 

@@ -154,5 +154,7 @@ bool kb_daemon_is_unit(int pid);
 char *kb_node_config(const char *name);
 int kb_node_start(const char *dir);
 int kb_node_start_daemon(const char *dir, bool was_unit);
+int kb_node_stop_unit(const char *dir);
+void kb_node_remark_outside(const char *dir);
 
 #endif /* KBROKER_TOOL_CLUSTER_SETUP_H */

@@ -10,15 +10,15 @@
 
 #include "broker/config_file.h"
 #include "broker/container.h"
+#include "clients/tls.h"
 #include "cluster/commands.h"
 #include "cluster/unfinished.h"
 #include "kbrokerd/net/rpc.h"
 #include "mounts.h"
+#include "unit.h"
 
 /* The broker of kbroker.service */
 #define SERVICE_BROKER	"kbroker"
-#define UNIT_IN_USE \
-	"exec 2>/dev/null; systemctl -q is-enabled %s || systemctl is-active %s | grep -qE '^(activ|failed)'"
 
 const struct kb_opt kb_cluster_start_opts[] = {
 	{ "config", 0, "FILE", "the broker's configuration file (default: that of kbroker.service, for its broker)" },
@@ -32,6 +32,25 @@ const struct kb_opt kb_cluster_daemon_opts[] = {
 	{ 0 }
 };
 
+/* The units know only one directory. */
+static enum kb_unit_state unit_state(const char *dir, const char *unit)
+{
+	return strcmp(dir, KBD_DIR "/" SERVICE_BROKER) ? KB_UNIT_ABSENT : kb_unit_state(unit);
+}
+
+/* The broker's unit starts that of the daemon, which is then in charge, too. */
+static bool daemon_has_unit(const char *dir)
+{
+	enum kb_unit_state state = unit_state(dir, KB_DAEMON_UNIT);
+
+	return (state == KB_UNIT_UNUSED ? kb_unit_state(KB_BROKER_UNIT) : state) >= KB_UNIT_STOPPED;
+}
+
+static int fail_stranded(const char *dir)
+{
+	return kb_fail(ESTALE, NULL, "the daemon of %s runs, but cannot use its log", dir);
+}
+
 /**
  * kb_daemon_start() - start a daemon in the background
  * @dir: its directory
@@ -44,7 +63,7 @@ int kb_daemon_start(const char *dir)
 	int status = kb_daemon_run(argv, NULL);
 
 	if (status == KBD_EXIT_STRANDED)
-		return kb_fail(ESTALE, NULL, "the daemon of %s runs, but cannot use its log", dir);
+		return fail_stranded(dir);
 	if (status > 0 && status != KBD_EXIT_RUNS)
 		return kb_fail(EIO, NULL, "cannot start the daemon of %s", dir);
 	return status < 0 ? KB_REFUSED : KB_OK;
@@ -78,8 +97,12 @@ static int end_daemon(const char *dir, int *next)
  */
 int kb_daemon_stop(const char *dir)
 {
-	int next, ret = end_daemon(dir, &next);
+	int next, ret;
 
+	if (kb_daemon_is_unit(kb_daemon_pid(dir)) &&
+	    kb_unit_state(KB_DAEMON_UNIT) >= KB_UNIT_STARTING)
+		return kb_unit_stop(KB_DAEMON_UNIT);
+	ret = end_daemon(dir, &next);
 	if (ret == KB_OK && next)
 		ret = kb_fail(EBUSY, "stop the service that starts it",
 			      "the daemon of %s was started again (pid %d)", dir, next);
@@ -90,29 +113,10 @@ int kb_daemon_stop(const char *dir)
 bool kb_daemon_is_unit(int pid)
 {
 	char *cgroup = kb_cgroup_of(pid);
-	bool found = strstr(cgroup, "/kbrokerd.service");
+	bool found = strstr(cgroup, "/" KB_DAEMON_UNIT);
 
 	free(cgroup);
 	return found;
-}
-
-static int restart_unit(const char *unit)
-{
-	char *command = kb_asprintf("systemctl restart %s", unit);
-	int ret = system(command) ? kb_fail(0, NULL, "cannot restart %s", unit) : KB_OK;
-
-	free(command);
-	return ret;
-}
-
-/* Is @unit in charge of the node in @dir? It is if it is enabled, or was started and not stopped, even if it failed. */
-static bool has_unit(const char *dir, const char *unit)
-{
-	char *command = kb_asprintf(UNIT_IN_USE, unit, unit);
-	bool has = !strcmp(dir, KBD_DIR "/" SERVICE_BROKER) && !access("/run/systemd/system", F_OK) && !system(command);
-
-	free(command);
-	return has;
 }
 
 /**
@@ -126,7 +130,7 @@ int kb_daemon_restart(const char *dir)
 	int next, ret;
 
 	if (kb_daemon_is_unit(kb_daemon_pid(dir)))
-		return restart_unit("kbrokerd.service");
+		return kb_unit_restart(KB_DAEMON_UNIT);
 	ret = end_daemon(dir, &next);
 	return ret == KB_OK && !next ? kb_daemon_start(dir) : ret;
 }
@@ -171,8 +175,8 @@ static int start_broker(const char *daemon, bool by_unit)
 	kb_running_get(name, &running);
 	if (running.found)
 		return mount_devices(name);
-	if (by_unit && has_unit(daemon, "kbroker.service"))
-		return restart_unit("kbroker.service");
+	if (by_unit && unit_state(daemon, KB_BROKER_UNIT) >= KB_UNIT_STOPPED)
+		return kb_unit_restart(KB_BROKER_UNIT);
 	file = kb_node_config(name);
 	ret = kb_run_self((const char *const[]){
 		"kbroker", "broker", "start", "--name", name, "--dir", dir, "--daemon-dir", daemon,
@@ -196,9 +200,53 @@ int kb_node_start(const char *dir)
 /** kb_node_start_daemon() - the same for the daemon alone; @was_unit: it has just run as kbrokerd.service */
 int kb_node_start_daemon(const char *dir, bool was_unit)
 {
-	if (kb_daemon_pid(dir))
+	/* After @was_unit, a daemon that runs was started too early, by a retry of the broker. */
+	if (!was_unit && kb_daemon_pid(dir))
 		return KB_OK;
-	return was_unit || has_unit(dir, "kbrokerd.service") ? restart_unit("kbrokerd.service") : kb_daemon_start(dir);
+	if (!was_unit && !daemon_has_unit(dir))
+		return kb_daemon_start(dir);
+	if (kb_unit_restart(KB_DAEMON_UNIT))
+		return KB_REFUSED;
+	return kb_unit_has_status(KB_DAEMON_UNIT) ? fail_stranded(dir) : KB_OK;
+}
+
+/** kb_node_remark_outside() - say so if the daemon of @dir runs outside a unit that is in charge */
+void kb_node_remark_outside(const char *dir)
+{
+	int pid = kb_daemon_pid(dir);
+
+	if (pid && !kb_daemon_is_unit(pid) && daemon_has_unit(dir))
+		kb_remark("the node runs outside its units: see SYSTEMD in kbroker-cluster(8)");
+}
+
+/** kb_node_stop_unit() - stop kbroker.service if it runs, or tries to, for the node in @dir */
+int kb_node_stop_unit(const char *dir)
+{
+	bool runs = unit_state(dir, KB_BROKER_UNIT) >= KB_UNIT_STARTING;
+
+	return runs ? kb_unit_stop(KB_BROKER_UNIT) : KB_OK;
+}
+
+/* A broker that runs already may have lost its kbroker-tlsd. */
+static int start_broker_and_tlsd(const char *daemon)
+{
+	char name[KBROKER_BROKER_NAME_MAX + 1];
+	struct kb_running running = { 0 };
+	struct kb_nl nl;
+	int ret;
+
+	kb_read_key(daemon, "daemon.conf", "broker", name, sizeof(name));
+	if (name[0])
+		kb_running_get(name, &running);
+	ret = start_broker(daemon, kb_command_is_plain());
+	if (!running.found)
+		return ret;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	if (!kb_tls_settle(&nl))
+		ret = kb_fail(ETIMEDOUT, NULL, "cannot start kbroker-tlsd");
+	kb_nl_close(&nl);
+	return ret;
 }
 
 /** kb_cluster_start() - "cluster start" */
@@ -215,14 +263,30 @@ int kb_cluster_start(int argc, char **argv)
 		/* The daemon can vote even if the broker's disk is lost. */
 		if (kb_daemon_pid(dir))
 			kb_note("the daemon of %s is already running", dir);
+		else if (kb_command_is_plain())
+			ret = kb_node_start_daemon(dir, false);
 		else
 			ret = kb_daemon_start(dir);
-		broker = kb_opt_has("no-broker") ? KB_OK : start_broker(dir, false);
+		broker = kb_opt_has("no-broker") ? KB_OK : start_broker_and_tlsd(dir);
 		if (ret == KB_OK)
 			ret = broker;
 	}
+	kb_node_remark_outside(dir);
 	free(dir);
 	return ret;
+}
+
+/*
+ * A broker's unit that keeps trying would start the daemon again, or a standalone broker once the
+ * daemon's directory is removed. A daemon that keeps failing has no pid between its attempts.
+ */
+static int stop_with_retries(const char *dir)
+{
+	if (unit_state(dir, KB_BROKER_UNIT) == KB_UNIT_STARTING && kb_unit_stop(KB_BROKER_UNIT))
+		return KB_REFUSED;
+	if (unit_state(dir, KB_DAEMON_UNIT) == KB_UNIT_STARTING)
+		return kb_unit_stop(KB_DAEMON_UNIT);
+	return kb_daemon_stop(dir);
 }
 
 /** kb_cluster_stop() - "cluster stop" */
@@ -234,7 +298,7 @@ int kb_cluster_stop(int argc, char **argv)
 	(void)argc;
 	(void)argv;
 	if (ret == KB_OK)
-		ret = kb_daemon_stop(dir);
+		ret = stop_with_retries(dir);
 	free(dir);
 	return ret;
 }

@@ -294,7 +294,9 @@ static int restart_daemon(const char *dir)
 /* stop the broker, swap the module, start the broker; @pause_ms: how long it was away */
 static int replace(const struct kb_restart *restart, int64_t *pause_ms)
 {
-	static const char *const stop[] = { "kbroker", "broker", "stop", "--quiet", NULL };
+	/* With --broker, kbroker.service stays active. */
+	const char *const stop[] = { "kbroker", "--quiet", "--broker", restart->name, "broker",
+				     "stop", NULL };
 	int64_t began = kb_mono_ms();
 	struct kb_running running;
 	sigset_t signals, before;

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The broker of kbroker.service; see service.h. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "broker/service.h"
+#include "kbroker.h"
+#include "objects.h"
+#include "unit.h"
+
+/* RestartPreventExitStatus= of kbroker.service */
+#define EXIT_NO_RETRY	4
+#define STEP_US		50000
+
+static void take_state(const struct kb_nl_msg *msg, void *arg)
+{
+	*(int *)arg = kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]);
+}
+
+static int broker_state(void)
+{
+	int state = KBROKER_BROKER_STATE_STOPPED;
+	struct kb_nl nl;
+
+	if (kb_nl_connect(&nl))
+		return state;
+	kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_state, &state);
+	kb_nl_close(&nl);
+	return state;
+}
+
+static bool has_broker(void)
+{
+	return broker_state() < KBROKER_BROKER_STATE_STOPPED;
+}
+
+static void take_error(const struct kb_nl_msg *msg, void *arg)
+{
+	*(uint32_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_OP_ERROR]);
+}
+
+static bool found_damage(uint32_t op)
+{
+	uint32_t error = 0;
+	struct nl_msg *msg;
+	struct kb_nl nl;
+
+	if (!op || kb_nl_connect(&nl))
+		return false;
+	msg = kb_nl_request(&nl, KBROKER_CMD_OP_GET, 0);
+	kb_put_u32(msg, KBROKER_A_OP_ID, op);
+	kb_nl_call(&nl, msg, take_error, &error);
+	kb_nl_close(&nl);
+	return error == EBADMSG;
+}
+
+/* systemd stops a unit that is still starting only with a signal, and the kernel would go on. */
+static int abandon_start(void)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	uint32_t op;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	msg = kb_nl_request(&nl, KBROKER_CMD_BROKER_DEL, 0);
+	nla_put_flag(msg, KBROKER_A_BROKER_NOW);
+	kb_nl_call(&nl, msg, kb_op_take_id, &op);
+	kb_nl_close(&nl);
+	while (has_broker())
+		usleep(STEP_US);
+	return kb_fail(EINTR, NULL, "the start was interrupted, and the broker is stopped again");
+}
+
+/*
+ * systemd repeats a start that fails. It must not do so while somebody repairs or restores the
+ * directory, or runs a broker by hand.
+ */
+static int start_in_unit(int (*start)(struct kb_attempt *attempt))
+{
+	struct kb_attempt attempt = { 0 };
+	int ret;
+
+	kb_signals_catch();
+	ret = start(&attempt);
+	if (attempt.op && kb_interrupted())
+		return abandon_start();
+	if (ret == KB_OK)
+		return ret;
+	if (attempt.wrong_logs || found_damage(attempt.op))
+		kb_remark("systemd does not try again: start the broker when its logs are right");
+	else if (broker_state() == KBROKER_BROKER_STATE_RUNNING)
+		kb_remark("a broker runs outside this unit: 'kbroker broker stop' stops it");
+	else
+		return ret;
+	return EXIT_NO_RETRY;
+}
+
+int kb_service_start(int (*start)(struct kb_attempt *attempt))
+{
+	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
+	struct kb_attempt attempt = { 0 };
+	int ret;
+
+	if (unit == KB_UNIT_CALLER)
+		return start_in_unit(start);
+	if (unit < KB_UNIT_STOPPED)
+		return start(&attempt);
+	if (kb_command_is_plain() && has_broker())
+		return kb_fail(EEXIST, "'kbroker broker list' shows it",
+			       "cannot start the broker: this network namespace has one already");
+	if (kb_command_is_plain())
+		return kb_unit_restart(KB_BROKER_UNIT);
+	ret = start(&attempt);
+	if (ret == KB_OK && attempt.op && unit != KB_UNIT_ACTIVE)
+		kb_remark("the broker runs outside %s, which only a start without options uses",
+			  KB_BROKER_UNIT);
+	return ret;
+}
+
+int kb_service_stop(int (*stop)(void))
+{
+	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
+	int ret;
+
+	if (unit == KB_UNIT_CALLER)
+		return has_broker() || !kb_command_is_plain() ? stop() : KB_OK;
+	if (unit < KB_UNIT_STARTING)
+		return stop();
+	if (!kb_command_is_plain()) {
+		ret = stop();
+		if (ret == KB_OK)
+			kb_remark("%s stays active; 'kbroker broker start' starts its broker again",
+				  KB_BROKER_UNIT);
+		return ret;
+	}
+	if (unit == KB_UNIT_STARTING)
+		return kb_unit_stop(KB_BROKER_UNIT) ?: has_broker() ? stop() : KB_OK;
+	/* The broker comes first, because systemctl shows neither progress nor errors of a stop. */
+	ret = has_broker() ? stop() : KB_OK;
+	return ret != KB_OK && has_broker() ? ret : kb_unit_stop(KB_BROKER_UNIT) ?: ret;
+}

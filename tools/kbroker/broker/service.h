@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The broker has no process that systemd could watch. So "broker start" and "broker stop" keep
+ * the state of kbroker.service true, both when they run in that unit and when a user runs them.
+ */
+#ifndef KBROKER_TOOL_SERVICE_H
+#define KBROKER_TOOL_SERVICE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/**
+ * struct kb_attempt - the outcome of a broker's start
+ * @op: the kernel's operation, or 0 if the start has failed before
+ * @wrong_logs: the directory's disk is mounted, but does not have this node's logs
+ */
+struct kb_attempt {
+	uint32_t op;
+	bool wrong_logs;
+};
+
+/** kb_service_start() - start the unit, or call @start; returns the command's exit status */
+int kb_service_start(int (*start)(struct kb_attempt *attempt));
+/** kb_service_stop() - call @stop, and stop the unit; returns the command's exit status */
+int kb_service_stop(int (*stop)(void));
+
+#endif /* KBROKER_TOOL_SERVICE_H */
