@@ -56,7 +56,7 @@ TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 PROBE_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(wildcard $(TOP)/tools/common/probe/*.c))
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/state/encode tools/kbrokerd/state/election tools/kbrokerd/state/listeners \
-	   tools/common/bulletin tools/common/expiry \
+	   tools/common/bulletin tools/common/expiry tools/common/notify \
 	   tools/common/hosts tools/common/replace tools/common/secret tools/common/text kmod/base/base64 kmod/base/error)
 MSG_OBJ	+= $(PROBE_OBJ)
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
@@ -94,7 +94,7 @@ MIRROR	:= $(shell $(PKG_CONFIG) --exists 'rdkafka >= 2.0' gnutls && echo $(BUILD
 # kbroker-serve is the command with libslirp. tools/build/serve builds it with all that it needs.
 serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o, \
 	$(wildcard $(addprefix $(TOP)/tools/kbroker-serve/,$1 protocol/*.c)))
-SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,notify sandbox)
+SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,sandbox)
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
 all: $(DAEMON) $(TLSD) $(MIRROR) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker

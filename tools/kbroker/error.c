@@ -10,8 +10,16 @@
 
 #include <kbroker/error.h>
 
+#include "first_error.h"
 #include "json.h"
 #include "kbroker.h"
+
+static __thread char first_error[1024];
+
+const char *kb_first_error(void)
+{
+	return first_error;
+}
 
 /** kb_joint() - the character that the user has typed between "kbroker" and the object */
 const char *kb_joint(void)
@@ -45,6 +53,9 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 		free(text);
 		text = whole;
 	}
+	if (!first_error[0] && !strcmp(kind, "error"))
+		snprintf(first_error, sizeof(first_error), "%s%s%s", text, hint ? "; " : "",
+			 hint ?: "");
 	command_name(cmd, sizeof(cmd));
 	/* keep the order of output and errors */
 	fflush(stdout);

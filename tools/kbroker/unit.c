@@ -9,7 +9,7 @@
 #include "kbroker.h"
 #include "unit.h"
 
-#define SHOWN_SIZE	512
+#define SHOWN_SIZE	2048
 
 bool kb_systemd_is_here(void)
 {
@@ -69,12 +69,18 @@ enum kb_unit_state kb_unit_state(const char *unit)
 	return KB_UNIT_UNUSED;
 }
 
+static const char *status_of(const char *unit, char shown[SHOWN_SIZE])
+{
+	show(unit, "StatusText", shown);
+	shown[strcspn(shown, "\n")] = '\0';
+	return strchr(shown, '=') ? strchr(shown, '=') + 1 : "";
+}
+
 bool kb_unit_has_status(const char *unit)
 {
 	char shown[SHOWN_SIZE];
 
-	show(unit, "StatusText", shown);
-	return strlen(shown) > strlen("StatusText=\n");
+	return *status_of(unit, shown);
 }
 
 /* Repeat the last messages of the unit's program, which has the unit's name. */
@@ -97,14 +103,17 @@ static int run_job(const char *job, const char *unit, const char *verb)
 	char *command = kb_asprintf("exec systemctl -q %s %s", job, unit), *hint;
 	time_t began = time(NULL);
 	int status = system(command);
+	char shown[SHOWN_SIZE];
+	const char *cause;
 
 	free(command);
 	if (!status)
 		return KB_OK;
-	if (!kb.json)
+	cause = status_of(unit, shown);
+	if (!*cause && !kb.json)
 		quote_journal(unit, began);
-	hint = kb_asprintf("'systemctl status %s' says why, and whether systemd tries again", unit);
-	kb_fail(0, hint, "cannot %s %s", verb, unit);
+	hint = kb_asprintf("'journalctl -e -u %s' has its log", unit);
+	kb_fail(0, hint, "cannot %s %s%s%s", verb, unit, *cause ? ": " : "", cause);
 	free(hint);
 	return KB_REFUSED;
 }

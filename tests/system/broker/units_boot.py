@@ -5,6 +5,7 @@
 """systemd boots and shuts down a node whose address or disk comes late. Its daemons return after
 signals, and the commands that start and stop it keep it in its units.
 """
+import http.client
 import os
 import re
 import subprocess
@@ -14,7 +15,7 @@ from device_lib import kbroker
 from network import Host, add_bridge, ip
 from systemd_lib import LOG, TOP, UNITS, Machine, need_own_machine, read, write
 from tap import aborted, diag, done_testing, equal, say
-from waits import wait_for
+from waits import comes_true, wait_for
 
 LOGS, NODE, CONF = "/var/lib/kbroker", "/var/lib/kbrokerd/kbroker", "/etc/kbroker/kbroker.conf"
 # The disk is there while this link to its device exists.
@@ -87,6 +88,12 @@ def standalone():
          "! kbroker broker start", state("kbroker", "failed"))
     machine.run(f"cp /run/meta.properties {LOGS}")
     write(CONF, f"log.dirs={LOGS}\nlisteners=PLAINTEXT://10.99.0.77:9092\n")
+    step("the command and systemctl name the cause of a failure",
+         "kbroker broker start 2>&1 | grep 'no address 10.99.0.77'",
+         "systemctl status kbroker | grep 'no address 10.99.0.77'")
+    write(CONF, f"log.dirs={LOGS}\nlisteners=nonsense\n")
+    step("or the wrong line", "! systemctl restart kbroker",
+         f"systemctl status kbroker | grep 'Status:.*{CONF}'")
     step("'broker stop' ends the attempts of a unit", "! kbroker broker start", RETRIES,
          "kbroker broker stop", state("kbroker", "dead"))
     step("a backup has a time limit", has("kbroker-backup", "TimeoutStartUSec", "6h"))
@@ -117,6 +124,22 @@ def signals():
     step("systemctl stops kbroker-tlsd, and 'cluster start' starts its unit",
          "systemctl stop kbroker-tlsd", state("kbroker-tlsd", "dead"), "kbroker cluster start",
          HANDSHAKE, "grep -x -- -900 /proc/$(systemctl show -P MainPID kbroker-tlsd)/oom_score_adj")
+
+
+def metrics():
+    try:
+        token = read("/var/lib/kbroker-web/token").strip()
+        server = http.client.HTTPConnection(one.address, 9308, timeout=60)
+        server.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"})
+        return server.getresponse().read().decode()
+    except OSError as error:
+        return str(error)
+
+
+def monitoring():
+    machine.run("systemctl start kbroker-web")
+    say(comes_true(lambda: "\nkbroker_cluster_voters_up" in metrics(), pause=3),
+        "the manual's kbroker-web.service, which is not root, knows of the voters", read(LOG))
 
 
 def shutdown():
@@ -173,7 +196,7 @@ machine = Machine(one)
 step, soon = machine.step, machine.soon
 device = subprocess.check_output(("findmnt", "-n", "-o", "SOURCE", LOGS), text=True).strip()
 try:
-    for part in install, standalone, commands, signals, shutdown, late, leave:
+    for part in install, standalone, commands, signals, monitoring, shutdown, late, leave:
         part()
 except Exception:
     aborted()

@@ -1,9 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The broker of kbroker.service; see service.h. */
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "broker/service.h"
+#include "common/notify.h"
+#include "first_error.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "unit.h"
@@ -72,6 +77,20 @@ static int abandon_start(void)
 	return kb_fail(EINTR, NULL, "the start was interrupted, and the broker is stopped again");
 }
 
+/* "systemctl status" shows this text between two attempts, but no line of the journal. */
+static void send_cause(void)
+{
+	int fd = kt_notify_connect();
+	char *text;
+
+	if (fd < 0)
+		return;
+	text = kb_asprintf("STATUS=%s", kb_first_error());
+	send(fd, text, strcspn(text, "\n"), MSG_NOSIGNAL);
+	free(text);
+	close(fd);
+}
+
 /*
  * systemd repeats a start that fails. It must not do so while somebody repairs or restores the
  * directory, or runs a broker by hand.
@@ -87,6 +106,7 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 		return abandon_start();
 	if (ret == KB_OK)
 		return ret;
+	send_cause();
 	if (attempt.wrong_logs || found_damage(attempt.op))
 		kb_remark("systemd does not try again: start the broker when its logs are right");
 	else if (broker_state() == KBROKER_BROKER_STATE_RUNNING)

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The cause of the command's failure, which error.c keeps. */
+#ifndef KBROKER_TOOL_FIRST_ERROR_H
+#define KBROKER_TOOL_FIRST_ERROR_H
+
+/** kb_first_error() - the first error that this thread has reported, with its hint; or "" */
+const char *kb_first_error(void);
+
+#endif /* KBROKER_TOOL_FIRST_ERROR_H */
