@@ -6,7 +6,7 @@ import re
 import shlex
 import time
 
-from rules import Broken, problems
+from rules import Broken, probation, problems
 
 ROUNDS = 14
 # The status shows a lost log for so long after its broker's last report.
@@ -83,8 +83,10 @@ class Operator:
         elif problem["kind"] == "broker_unreachable":
             self.do(node, "broker", "stop")
             self.start(node)
-        elif problem["kind"] in ("broker_down", "daemon_silent"):
+        elif problem["kind"] in ("broker_down", "daemon_silent", "listener_failed"):
             self.start(node)
+        elif problem["kind"] == "diverged":
+            self.give_up_history(node)
         elif problem["kind"] == "no_eligible_replica":
             topic, number = problem["command"].split()[-1].split("/")
             self.story.agree(topic, int(number))
@@ -208,5 +210,5 @@ class Operator:
             for problem in left if status else ():
                 self.story.note(f"{machine.id}: {problem.get('text', problem)}")
                 self.mend(machine, problem)
-            time.sleep(4)
+            time.sleep(4 + probation(status) / ROUNDS)
         raise Broken(5, left or "some nodes find no controller, or another one")

@@ -2,6 +2,7 @@
 """What the accident suite checks, apart from the results of single commands."""
 import glob
 import itertools
+import re
 import time
 
 from convergence import divergence
@@ -42,6 +43,12 @@ def findings(status):
     """Its problems and warnings"""
     health = (status or {}).get("health", {})
     return health.get("problems", []) + health.get("warnings", [])
+
+
+def probation(status):
+    """The seconds for which a node that was sick has to be well, which grow with each relapse"""
+    return max((int(re.search(r"(\d+) seconds", each["text"])[1]) for each in findings(status)
+                if each["kind"] == "was_sick"), default=0)
 
 
 def what_fails(story, machine, status):

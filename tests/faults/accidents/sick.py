@@ -9,15 +9,15 @@ import signal
 import time
 
 from certificates import certificate_options, issue
-from rules import Broken, findings, problems
+from rules import Broken, findings, probation, problems
 from sickness import drop_large_packets, helpers, kill_helper, lose_packets
 from waits import comes_true
 
 CLONE = 9
 # Seconds within which the status names a sick node, and the other nodes take over
 DISK_SECONDS, SLOW_SECONDS, NETWORK_SECONDS = 10, 30, 40
-# Seconds within which a node is back after its cure
-BACK_SECONDS = 150
+# Seconds within which a node is back after its cure, apart from its probation
+BACK_SECONDS = 60
 # A stall that is no longer than this must move no leadership.
 SNAPSHOT_SECONDS = 3
 # A node needs up to ten seconds to load a new certificate.
@@ -225,7 +225,11 @@ class SickSteps:
             self.command(machine, ["cluster", "start"])
         if not case or any(not line.startswith("wait") for line in self.steps[case.step:-1]):
             return
-        if not comes_true(lambda: not case.remains(bool(stopped)), BACK_SECONDS, pause=5):
+
+        def is_back():
+            return not case.remains(restarted=bool(stopped))
+        if not comes_true(is_back, BACK_SECONDS, pause=5) and \
+                not comes_true(is_back, probation(case.ask()), pause=10):
             raise Broken(9, f"node {case.machine.node_id} is not back: {case.remains()}")
         self.note("all is back")
 

@@ -229,8 +229,8 @@ class Story(BackupSteps, MirrorSteps, SickSteps, WorkerSteps):
 
     def step_leave(self, machine, at=None):
         node, at = machine.node_id, self.world[int(at)] if at else machine
-        hampered = self.hampered or self.world.ailments()
-        controlled = not (hampered or self.besides or self.tracers or "crash" in self.local.how) and self.controlled()
+        hampered = self.hampered or self.world.ailments() or self.besides or self.tracers
+        controlled = not (hampered or "crash" in self.local.how) and self.controlled()
         done = self.command(at, ["cluster", "leave", "--id", node], lambda status: all(each["id"] != node for each in status["daemons"]))
         if not done.status and (at is machine or not machine.pid()):
             machine.reset()
