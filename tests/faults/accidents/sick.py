@@ -84,13 +84,13 @@ class Case:
         if not comes_true(lambda: self.is_named(as_problem), left(), pause=3):
             raise Broken(9, f"node {self.machine.node_id} is not named: {findings(self.ask())}")
 
-    def remains(self, restarted=False):
+    def remains(self, was_fenced=False):
         """What is not yet as it was"""
         status, node = self.ask(), self.machine.node_id
         if not status or not status.get("daemons"):
             return "there is no controller"
-        # After a restart the controller would do this only within five minutes.
-        if restarted:
+        # For a node that was fenced, the controller would do this only within five minutes.
+        if was_fenced:
             self.machine.do("cluster", "elect")
         return problems(status) or self.news(status) or [
             f"{place} is led by {row['leader']}" for place, row in self.look().items()
@@ -186,14 +186,15 @@ class SickSteps:
             case.check()
 
     def step_slay(self, machine, name, how="KILL"):
-        """A helper process is killed. It must come back, or the node counts as sick."""
+        """A helper process is killed. It must survive or come back, or the node counts as sick."""
         case = self.examine(machine)
         killed = kill_helper(machine, name, signal.Signals[f"SIG{how}"])
-        self.note(f"{len(killed)} processes were killed")
+        self.note(f"{len(killed)} processes got the signal")
         if not killed:
             return
         self.allow(NETWORK_SECONDS)
-        if not comes_true(lambda: set(helpers(machine, name)) - set(killed), 10, pause=2) and case:
+        time.sleep(2)
+        if not comes_true(lambda: helpers(machine, name), 10, pause=2) and case:
             self.case = None    # no cure but the operator's helps
             case.check()
 
@@ -220,6 +221,7 @@ class SickSteps:
     def step_cure(self, _):
         """All sicknesses end. Without a step in between, the cluster needs no further help."""
         case, self.case = self.case, None
+        lossy = "lossy" in self.world.ailments()
         stopped = [machine for machine in list(self.world.values()) if machine.cure()]
         for machine in stopped:
             self.command(machine, ["cluster", "start"])
@@ -227,7 +229,7 @@ class SickSteps:
             return
 
         def is_back():
-            return not case.remains(restarted=bool(stopped))
+            return not case.remains(was_fenced=lossy or bool(stopped))
         if not comes_true(is_back, BACK_SECONDS, pause=5) and \
                 not comes_true(is_back, probation(case.ask()), pause=10):
             raise Broken(9, f"node {case.machine.node_id} is not back: {case.remains()}")
