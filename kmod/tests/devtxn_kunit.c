@@ -293,8 +293,9 @@ static void kbr_dtx_test_guessed(struct kunit *test)
 	kbr_dtx_begin(dt);
 	KUNIT_ASSERT_EQ(test, dt->txn->who.producer_id, who.producer_id);
 	KUNIT_ASSERT_EQ(test, dt->txn->who.producer_epoch, who.producer_epoch + 1);
-	KUNIT_EXPECT_EQ(test, kbr_dtx_write(dt->open[0], "a\nb\n"), -ECANCELED);
-	KUNIT_EXPECT_EQ(test, kbr_devtxn_end(dt->txn, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_dtx_write(dt->open[0], "a\nb\n"), 4);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&part->log), p.last_offset + 3);
+	KUNIT_EXPECT_EQ(test, kbr_devtxn_end(dt->txn, true), 0);
 	kbr_devtxn_close(dt->txn);
 	kbr_dtx_stop(dt);
 }
