@@ -2562,7 +2562,7 @@ attribute-sets:
         name: metadata-offset
         type: u64
         byte-order: big-endian
-        doc: Offset up to which the broker knows the cluster's metadata log.
+        doc: Known end of the cluster's log. Setting it restarts controller.absence.max.ms.
       -
         name: rack
         type: string

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "access.h"
+#include "finding.h"
 #include "kbrokerd/state/listeners.h"
 
 #define PHRASE_SIZE	96
@@ -232,10 +233,10 @@ static bool differ(const struct side *a, const struct side *b, char *text)
 
 void kbd_access_judge(struct kbd_buf *buf, const struct kbd_state *state)
 {
+	struct kbd_finding finding = { .kind = KBD_FOUND_ACCESS_DIFFERS };
 	struct side usual = { 0 }, side;
 	unsigned int votes = 0, i;
 	char text[TEXT_SIZE];
-	size_t nest;
 
 	/*
 	 * Boyer and Moore's vote finds a broker of the majority without comparing all pairs. Among
@@ -250,14 +251,10 @@ void kbd_access_judge(struct kbd_buf *buf, const struct kbd_state *state)
 			usual = side;
 	}
 	for (i = 0; i < state->brokers.count; i++) {
-		if (!read_side(&side, state, i) || side.id == usual.id ||
-		    !differ(&side, &usual, text))
+		if (!read_side(&side, state, i) || side.id == usual.id)
 			continue;
-		nest = kbd_nest(buf, KBD_A_FINDING);
-		kbd_put_u8(buf, KBD_FINDING_KIND, KBD_FOUND_ACCESS_DIFFERS);
-		kbd_put_u8(buf, KBD_FINDING_PROBLEM, 1);
-		kbd_put_u32(buf, KBD_FINDING_NODE, side.id);
-		kbd_put_text(buf, KBD_FINDING_TEXT, text);
-		kbd_nest_end(buf, nest);
+		finding.node = side.id;
+		if (differ(&side, &usual, text))
+			kbd_finding_put(buf, &finding, "%s", text);
 	}
 }
