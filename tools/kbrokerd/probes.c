@@ -10,6 +10,7 @@
 #include "daemon.h"
 #include "echo.h"
 #include "kbrokerd/state/condition.h"
+#include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
 #include "probes.h"
@@ -21,10 +22,12 @@
 #define AGAIN_MS	1000
 /* A try of the disk that takes longer is repeated as soon as a failed one. */
 #define SLOW_US		250000
-/* Of a longer gap between two ticks only so much counts: the whole machine may have been paused. */
+/* Of a longer gap between two ticks only this much counts: the whole machine may have been paused. */
 #define GAP_MAX_MS	500
-/* A failure is logged when so many tries in a row have failed. */
+/* A failure is logged when this many tries in a row have failed. */
 #define LOGGED_TRIES	3
+/* A fault may come and go, so the short pause stays until this many tries have succeeded. */
+#define WARY_TRIES	5
 
 /* A node tries its two neighbours in the order of the brokers, and each of the others in turn. */
 enum { NEXT, PREVIOUS, ROVING, PEERS };
@@ -33,12 +36,14 @@ enum { NEXT, PREVIOUS, ROVING, PEERS };
  * struct pace - when something is tried
  * @running: a try has begun and not ended
  * @wanted: another try is due at once
+ * @overdue: the running try was already noted as failed
  * @began_ms: when the last try began
  * @next_ms: when the next one is due
  */
 struct pace {
 	bool running;
 	bool wanted;
+	bool overdue;
 	u64 began_ms;
 	u64 next_ms;
 };
@@ -47,12 +52,14 @@ struct pace {
  * struct record - the results of a probe
  * @probe: the results without their ages; its kind is 0 if the record is unused
  * @since_ms: when the first try with the present result began
+ * @wary: tries that still have to succeed after a failure
  * @round: the helper's round in which it was last tried
  * @plain_port: the port of a listener without TLS whose last try got a response, or 0
  */
 struct record {
 	struct kbd_probe probe;
 	u64 since_ms;
+	unsigned int wary;
 	u32 round;
 	u16 plain_port;
 };
@@ -160,7 +167,8 @@ static void note(struct kbd_probes *probes, struct record *record, const struct 
 	probe->latency_us = try->latency_us;
 	snprintf(probe->name, sizeof(probe->name), "%.*s", KBD_PROBE_NAME_MAX, try->name);
 	snprintf(probe->error, sizeof(probe->error), "%.*s", KBD_PROBE_ERROR_MAX,
-		 failed ? try->why : "");
+		 failed || try->outcome == KT_TRY_SKIPPED ? try->why : "");
+	record->wary = failed ? WARY_TRIES : record->wary - !!record->wary;
 	record->round = try->round;
 	record->plain_port = try->outcome == KT_TRY_OK ? try->plain_port : 0;
 	if (failed && probe->tries == LOGGED_TRIES)
@@ -221,11 +229,17 @@ static bool hear(struct kbd_probes *probes, struct helper *helper, struct kt_try
 
 /* ---- the disk ---- */
 
-/* A directory that this daemon has never seen is no fault of the disk: it has other mounts. */
+/*
+ * A directory that this daemon has never seen is no fault of the disk, since the daemon may have
+ * other mounts than the broker. But a restart of the daemon must not cure a failed disk.
+ */
 static void note_disk(struct kbd_probes *probes, struct kt_try *try)
 {
+	const struct kbd_daemon *daemon = probes->daemon;
+	u32 flags = kbd_goals_flags(kbd_controller_state(daemon->ctl), daemon->conf.self.id);
+
 	probes->has_seen_dir |= try->outcome != KT_TRY_HIDDEN;
-	if (!probes->has_seen_dir) {
+	if (!probes->has_seen_dir && !(flags & KBD_NODE_IS_FAILED)) {
 		if (!probes->disk.probe.tries)
 			kbd_log("this daemon cannot probe the disk of %s: %s", try->name, try->why);
 		try->outcome = KT_TRY_SKIPPED;
@@ -233,21 +247,33 @@ static void note_disk(struct kbd_probes *probes, struct kt_try *try)
 	note(probes, &probes->disk, &probes->disk_helper.pace, try);
 }
 
+static void end_disk(struct kbd_probes *probes, struct kt_try *end)
+{
+	struct pace *pace = &probes->disk_helper.pace;
+	struct record *disk = &probes->disk;
+
+	if (end->broken && !fails(disk)) {
+		end->outcome = KT_TRY_SKIPPED;
+		strcpy(end->name, disk->probe.name);
+		note(probes, disk, pace, end);
+	}
+	if (*end->why || *disk->probe.error || disk->wary || disk->probe.latency_us > SLOW_US)
+		rest(probes, pace, AGAIN_MS);
+	else
+		rest(probes, pace, DISK_MS);
+}
+
 static void tick_disk(struct kbd_probes *probes)
 {
-	struct helper *helper = &probes->disk_helper;
-	const struct record *disk = &probes->disk;
 	struct kt_try try;
 
-	while (hear(probes, helper, &try)) {
-		if (try.outcome != KT_TRY_END)
-			note_disk(probes, &try);
-		else if (*try.why || fails(disk) || disk->probe.latency_us > SLOW_US)
-			rest(probes, &helper->pace, AGAIN_MS);
+	while (hear(probes, &probes->disk_helper, &try)) {
+		if (try.outcome == KT_TRY_END)
+			end_disk(probes, &try);
 		else
-			rest(probes, &helper->pace, DISK_MS);
+			note_disk(probes, &try);
 	}
-	ask(probes, helper);
+	ask(probes, &probes->disk_helper);
 }
 
 /* ---- the listeners ---- */
@@ -267,10 +293,10 @@ static void note_listener(struct kbd_probes *probes, const struct kt_try *try)
 	note(probes, record, &probes->client_helper.pace, try);
 }
 
-/* Forget the listeners that the last round has not found. Return: whether one of the rest fails. */
+/* Forget the listeners that the last round has not found. Return: whether to try again soon. */
 static bool sweep_listeners(struct kbd_probes *probes)
 {
-	bool failing = false;
+	bool wary = false;
 	struct record *at;
 
 	for (at = probes->listener; at < probes->listener + KT_PROBE_LISTENERS; at++) {
@@ -278,23 +304,41 @@ static bool sweep_listeners(struct kbd_probes *probes)
 			probes->news |= fails(at);
 			memset(at, 0, sizeof(*at));
 		}
-		failing |= fails(at);
+		wary |= at->wary > 0;
 	}
-	return failing;
+	return wary;
+}
+
+/* A probe that cannot try counts as a failing listener, with the id 0. It outlasts only @round. */
+static void note_untried(struct kbd_probes *probes, u32 round, const char *why)
+{
+	struct kt_try try = {
+		.round = round, .name = "any address",
+		.latency_us = (probes->now_ms - probes->client_helper.pace.began_ms) * 1000,
+	};
+
+	kt_try_end(&try, KT_TRY_FAILED, "%s", why);
+	note_listener(probes, &try);
 }
 
 static void tick_listeners(struct kbd_probes *probes)
 {
 	struct helper *helper = &probes->client_helper;
+	struct pace *pace = &helper->pace;
 	struct kt_try try;
 
 	while (hear(probes, helper, &try)) {
-		if (try.outcome != KT_TRY_END)
+		if (try.outcome != KT_TRY_END) {
 			note_listener(probes, &try);
-		else if (sweep_listeners(probes) || *try.why)
-			rest(probes, &helper->pace, AGAIN_MS);
-		else
-			rest(probes, &helper->pace, NETWORK_MS);
+			continue;
+		}
+		if (try.broken)
+			note_untried(probes, helper->round, try.why);
+		rest(probes, pace, sweep_listeners(probes) || *try.why ? AGAIN_MS : NETWORK_MS);
+	}
+	if (pace->running && !pace->overdue && probes->now_ms - pace->began_ms >= KT_ROUND_MS) {
+		pace->overdue = true;
+		note_untried(probes, 0, "the process kbrokerd-client does not answer");
 	}
 	ask(probes, helper);
 }
@@ -359,7 +403,7 @@ static void collect(struct kbd_probes *probes, struct peer *peer)
 	note(probes, &peer->record, &peer->pace, try);
 	kbd_echo_free(peer->echo);
 	peer->echo = NULL;
-	rest(probes, &peer->pace, fails(&peer->record) ? AGAIN_MS : NETWORK_MS);
+	rest(probes, &peer->pace, peer->record.wary ? AGAIN_MS : NETWORK_MS);
 	/* The other paths show at which end the fault is. */
 	if (fails(&peer->record) && peer->record.probe.tries == 1)
 		want_peers(probes);
@@ -374,7 +418,8 @@ static void tick_peers(struct kbd_probes *probes)
 	for (peer = probes->peer; peer < probes->peer + PEERS; peer++)
 		if (peer->echo)
 			collect(probes, peer);
-	if (roving->record.probe.result == KBD_PROBE_OK && is_due(probes, &roving->pace))
+	if (roving->record.probe.result == KBD_PROBE_OK && !roving->record.wary &&
+	    is_due(probes, &roving->pace))
 		probes->turn++;
 	aim(&probes->peer[NEXT], count ? others[0] : NULL);
 	aim(&probes->peer[PREVIOUS], count > 1 ? others[count - 1] : NULL);
@@ -407,7 +452,7 @@ static void forget(struct kbd_probes *probes)
 	probes->news = true;
 }
 
-/* Each start of the broker is probed anew. */
+/* Each start of the broker gets its own results. */
 static void follow_broker(struct kbd_probes *probes)
 {
 	struct kbd_daemon *daemon = probes->daemon;

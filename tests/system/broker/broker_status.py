@@ -12,8 +12,9 @@ import re
 import shutil
 import signal
 import subprocess
+import threading
 
-from clock_lib import later
+from clock_lib import later, simulated
 from cluster_nodes import fill, has_loop_devices
 from device_lib import DIR, kbroker, run, topic
 from listener_client import Connection
@@ -56,6 +57,9 @@ def limits():
         finds(f"{config} is no problem", dict.fromkeys((PLAIN, SASL), "skipped: .*limit"), 0)
         kbroker("broker", "alter", "--delete-config", config)
     equal("the last connection was left to clients", counters("accepted"), before)
+    kbroker("broker", "alter", "--config", "max.connections.per.ip=12")
+    finds("a limit per address that has room leaves out nothing", {}, 0)
+    kbroker("broker", "alter", "--delete-config", "max.connections.per.ip")
     client.close()
 
 
@@ -120,6 +124,10 @@ def disks(drive):
         stall()
         finds(name, {LOGS: "failed: no answer"})
         drive.resume()
+    if simulated():
+        drive.freeze()
+        threading.Timer(6, drive.resume).start()
+        finds("a write that ends, but late", {LOGS: "failed: a synced write took"})
     finds("the disk is well again", {}, 0)
     drive.fail()
     with contextlib.suppress(OSError):

@@ -20,11 +20,11 @@ IDLE_SECONDS = 25
 PROBES = ("kbrokerd-disk", "kbrokerd-client")
 
 
-def problems(node):
+def problems(node, level="problems"):
     done = subprocess.run(("kbroker", "--netns", node.net, "--broker", node.name, "cluster",
                            "status", "--json", "--daemon-dir", node.daemon_dir),
                           capture_output=True, text=True, check=False)
-    return json.loads(done.stdout)["health"]["problems"] if done.stdout else [{}]
+    return json.loads(done.stdout)["health"][level] if done.stdout else [{}]
 
 
 def names(name, asked, node, probe, pattern):
@@ -96,6 +96,39 @@ def disk_and_listener(asked, node):
           [(kind, word) for kind in ("disk", "listener") for word in ("fails", "succeeds")])
 
 
+def unable(asked, node):
+    kill_helper(node, "kbrokerd-client", signal.SIGSTOP)
+    try:
+        names("a probe that does not end", asked, node, "listener", "does not answer")
+    finally:
+        kill_helper(node, "kbrokerd-client", signal.SIGCONT)
+    say(is_well(asked), "it goes on")
+    node.kill_daemon()
+    os.rename(node.dir, f"{node.dir}.old")
+    node.start_daemon()
+    say(comes_true(lambda: any(found.get("kind") == "disk_unprobed" and found["node"] == node.id
+                               for found in problems(asked, "warnings")), pause=2),
+        "a directory that the daemon has never seen is a warning")
+    os.rename(f"{node.dir}.old", node.dir)
+    wait_for(lambda: not any(found.get("probe") for found in problems(asked, "warnings")), pause=2)
+
+
+def restart(nodes, node):
+    def verdicts():
+        return sum(each.daemon_log().count(f"The disk of node {node.id} fails") for each in nodes)
+
+    before = verdicts()
+    os.rename(node.dir, f"{node.dir}.old")
+    wait_for(lambda: verdicts() > before)
+    node.kill_daemon()
+    logged = len(node.daemon_log())
+    node.start_daemon()
+    say(comes_true(lambda: re.search(r"probe of disk \S+ fails", node.daemon_log()[logged:])),
+        "a restart of the daemon does not cure a failed disk")
+    os.rename(f"{node.dir}.old", node.dir)
+    say(is_well(nodes[0]), "its return does")
+
+
 def link(name, asked, node, pattern):
     drop_large_packets(node, 1400)
     names(name, asked, node, "peer", pattern)
@@ -121,7 +154,9 @@ def main(nodes):
     asked, node = nodes[0], nodes[2]
     idle(node)
     limit(asked, node)
+    restart(nodes, nodes[1])
     disk_and_listener(asked, node)
+    unable(asked, node)
     link("a link that drops large packets", asked, node, "a large one did not return")
     for mode in "optional", "required":
         for each in nodes:

@@ -9,7 +9,7 @@
 #include "common/hosts.h"
 #include "internal.h"
 
-/* The probes leave at least so many connections to clients. */
+/* The probes leave at least this many connections to clients. */
 #define SPARE_CONNECTIONS	8
 #define CROWDED			"the broker is near its limit of connections"
 
@@ -39,13 +39,15 @@ struct listener {
  * struct survey - the broker's listeners
  * @count: their number
  * @connections: their open connections
- * @limit: the lower one of max.connections and max.connections.per.ip
+ * @limit: max.connections
+ * @host_limit: max.connections.per.ip
  * @listener: the listeners
  */
 struct survey {
 	unsigned int count;
 	uint64_t connections;
 	uint64_t limit;
+	uint64_t host_limit;
 	struct listener listener[KT_PROBE_LISTENERS];
 };
 
@@ -95,14 +97,13 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 static void take_limit(const struct kb_nl_msg *msg, void *arg)
 {
 	const char *name = kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]);
+	const char *value = kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]);
 	struct survey *survey = arg;
-	uint64_t limit;
 
-	if (strcmp(name, "max.connections") && strcmp(name, "max.connections.per.ip"))
-		return;
-	limit = strtoull(kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]), NULL, 10);
-	if (limit < survey->limit)
-		survey->limit = limit;
+	if (!strcmp(name, "max.connections"))
+		survey->limit = strtoull(value, NULL, 10);
+	else if (!strcmp(name, "max.connections.per.ip"))
+		survey->host_limit = strtoull(value, NULL, 10);
 }
 
 static void take_again(const struct kb_nl_msg *msg, void *arg)
@@ -145,7 +146,8 @@ static void *try_listener(void *arg)
 
 static void try_all(const struct kt_round *round, struct survey *survey)
 {
-	bool crowded = survey->connections + survey->count + SPARE_CONNECTIONS > survey->limit;
+	uint64_t room = survey->count + SPARE_CONNECTIONS;
+	bool crowded = survey->connections + room > survey->limit || room > survey->host_limit;
 	struct listener *at, *end = survey->listener + survey->count;
 
 	for (at = survey->listener; at < end; at++) {
@@ -166,7 +168,7 @@ static void try_all(const struct kt_round *round, struct survey *survey)
 
 int kt_probe_listeners(const struct kt_round *round)
 {
-	struct survey survey = { .limit = UINT64_MAX };
+	struct survey survey = { .limit = UINT64_MAX, .host_limit = UINT64_MAX };
 	struct kb_nl nl;
 	int err = kb_nl_connect(&nl) ?: kt_round_broker(round, &nl, NULL) ?:
 		  kt_round_dump(round, &nl, KBROKER_CMD_CONFIG_GET, take_limit, &survey) ?:

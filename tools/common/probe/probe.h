@@ -13,6 +13,8 @@
 
 /* Timeout of a try over the network */
 #define KT_PROBE_MS		5000
+/* Timeout of a whole round. That of a try comes first, since its error names the step. */
+#define KT_ROUND_MS		(KT_PROBE_MS + 3000)
 /* The most listeners that a broker can have */
 #define KT_PROBE_LISTENERS	64
 /* The client.id of the requests */
@@ -32,6 +34,7 @@ enum kt_outcome {
  * struct kt_try - a try that has ended; one message on the socket
  * @round: number of the round
  * @outcome: its outcome
+ * @broken: with KT_TRY_END: nothing was tried, although the broker may be running
  * @id: the listener's id; 0 for the disk
  * @plain_port: the listener's port if it has no TLS, else 0
  * @latency_us: its duration
@@ -41,6 +44,7 @@ enum kt_outcome {
 struct kt_try {
 	uint32_t round;
 	enum kt_outcome outcome;
+	bool broken;
 	uint32_t id;
 	uint16_t plain_port;
 	uint32_t latency_us;

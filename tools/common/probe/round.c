@@ -93,9 +93,11 @@ void kt_round_run(const struct kt_round *round, int (*probe)(const struct kt_rou
 	struct kt_try end = { .outcome = KT_TRY_END };
 	int err = probe(round);
 
-	if (err == -ENODEV)
-		kt_try_end(&end, KT_TRY_END, "the broker is not running");
-	else if (err)
+	/* These errors mean that there is no broker, no module, or a broker that is loading. */
+	end.broken = err && err != -ENODEV && err != -ENOENT && err != -EAGAIN;
+	if (end.broken)
 		kt_try_end(&end, KT_TRY_END, "cannot ask the kernel: %s", strerror(-err));
+	else if (err)
+		kt_try_end(&end, KT_TRY_END, "the broker is not running");
 	kt_round_report(round, &end);
 }

@@ -14,9 +14,6 @@
 #include "json.h"
 #include "nl.h"
 
-/* The listeners' own timeout comes first, since it names the step. */
-#define WAIT_MS		(KT_PROBE_MS + 3000)
-
 const struct kb_opt kb_broker_status_opts[] = {
 	{ "check", 0, NULL, "end with status 1 if there is a problem" },
 	{ 0 }
@@ -117,8 +114,8 @@ static bool receive(const struct job *job, int64_t until_ms, struct kt_try *try)
 		return kt_try_end(try, KT_TRY_END, "cannot start a process: %s",
 				  strerror(-job->fd));
 	if (poll(&(struct pollfd){ job->fd, POLLIN }, 1, left_ms > 0 ? left_ms : 0) != 1) {
-		try->latency_us = WAIT_MS * 1000;
-		return kt_try_end(try, KT_TRY_END, "no answer within %d s", WAIT_MS / 1000);
+		try->latency_us = KT_ROUND_MS * 1000;
+		return kt_try_end(try, KT_TRY_END, "no answer within %d s", KT_ROUND_MS / 1000);
 	}
 	if (recv(job->fd, try, sizeof(*try), 0) != sizeof(*try))
 		return kt_try_end(try, KT_TRY_END, "the probe's process was killed");
@@ -281,6 +278,7 @@ int kb_broker_status(int argc, char **argv)
 		{ "partitions", probe_partitions, "all" },
 		{ 0 }
 	};
+	struct kt_try *disk = &jobs[0].tries[0];
 	int ret = find_broker(&broker);
 	int64_t until_ms;
 
@@ -290,15 +288,19 @@ int kb_broker_status(int argc, char **argv)
 		return ret;
 	for (job = jobs; job->kind; job++)
 		job->fd = start(job, broker.name);
-	until_ms = kb_mono_ms() + WAIT_MS;
+	until_ms = kb_mono_ms() + KT_ROUND_MS;
 	for (job = jobs; job->kind; job++)
 		collect(job, until_ms);
+	/* A cluster takes such a disk for a hanging one, too. */
+	if (disk->outcome == KT_TRY_OK && disk->latency_us / 1000 >= KT_PROBE_MS)
+		kt_try_end(disk, KT_TRY_FAILED, "a synced write took %u s",
+			   disk->latency_us / 1000000);
 	kt_expiries_collect(&broker.expiries, broker.name);
 	if (kb.json)
 		ret = print_json(jobs, &broker);
 	else
 		ret = print_table(jobs) ?: print_expiries(NULL, &broker.expiries);
-	if (geteuid() && jobs[0].tries[0].outcome == KT_TRY_FAILED)
+	if (geteuid() && disk->outcome == KT_TRY_FAILED)
 		kb_remark("the probe of the disk needs the right to write there: run this as root");
 	if (ret == KB_OK && kb_opt_has("check") && !is_healthy(jobs, &broker.expiries))
 		ret = KB_REFUSED;

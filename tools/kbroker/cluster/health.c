@@ -226,6 +226,7 @@ const char *kb_finding_name(uint8_t kind)
 		[KBD_FOUND_LINK_FAILED] = "link_failed",
 		[KBD_FOUND_MOST_SICK] = "most_nodes_sick",
 		[KBD_FOUND_WAS_SICK] = "was_sick",
+		[KBD_FOUND_DISK_UNPROBED] = "disk_unprobed",
 		[KBD_FOUND_EXPIRED] = "certificate_expired",
 		[KBD_FOUND_TLS_UNUSABLE] = "tls_unusable",
 		[KBD_FOUND_EXPIRING] = "certificate_expiring",

@@ -83,6 +83,20 @@ static void put_symptom(struct kbd_buf *buf, const struct kbd_chart *chart,
 	kbd_finding_put(buf, &finding, "%s%s", text, words[symptom].advice);
 }
 
+static void put_unprobed(struct kbd_buf *buf, const struct kbd_chart *chart)
+{
+	const struct kbd_probe *disk = &chart->disk;
+	const struct kbd_finding finding = {
+		.kind = KBD_FOUND_DISK_UNPROBED, .node = chart->id,
+		.command = "kbroker broker status --check",
+		.probe = kbd_probe_kind_name(KBD_PROBE_DISK), .error = disk->error,
+	};
+
+	if (chart->signs.known && disk->result == KBD_PROBE_OK && *disk->error)
+		kbd_finding_put(buf, &finding, "The daemon of node %d cannot probe %s: %s.",
+				chart->id, disk->name, disk->error);
+}
+
 /* A disk can take the broker or the daemon with it, and is still the thing to look at. */
 static void put_past(struct kbd_buf *buf, const struct kbd_chart *chart)
 {
@@ -117,6 +131,7 @@ static bool put_chart(struct kbd_buf *buf, const struct kbd_chart *chart, bool t
 	}
 	if (!sick)
 		put_past(buf, chart);
+	put_unprobed(buf, chart);
 	return sick;
 }
 

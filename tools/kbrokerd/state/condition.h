@@ -13,7 +13,7 @@
 #define KBD_PROBE_NAME_MAX	127
 #define KBD_PROBE_ERROR_MAX	191
 
-/** enum kbd_probe_kind - what a probe tries */
+/** enum kbd_probe_kind - the kinds of probes */
 enum kbd_probe_kind {
 	KBD_PROBE_DISK = 1,	/* a synced write to a new file in the directory of the logs */
 	KBD_PROBE_LISTENER,	/* a new connection and a request at a listener of this node */
@@ -38,7 +38,7 @@ enum kbd_probe_result {
  *	shows a disk that hangs. The other tries fail at their timeout
  * @latency_us: duration of the last try that has ended
  * @name: the directory, or the address and port that were tried
- * @error: why the last try has failed, without a full stop; or ""
+ * @error: why the last try has failed or, with KBD_PROBE_OK, was left out; or ""
  */
 struct kbd_probe {
 	u8 kind;

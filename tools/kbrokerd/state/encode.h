@@ -331,6 +331,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_WAS_SICK,
 	KBD_FOUND_EXPIRING,
 	KBD_FOUND_RENEWAL_REFUSED,
+	KBD_FOUND_DISK_UNPROBED,
 };
 
 /** enum kbd_finding_attr - attributes of a problem or a warning */
