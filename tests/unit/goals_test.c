@@ -1302,6 +1302,45 @@ static void most_sick(void)
 	end();
 }
 
+static void unrelated(void)
+{
+	begin_well(3);
+	w.ill[2].deaf = true;
+	w.ill[3].deaf = true;
+	expect(rests(30));
+	w.ill[1].broken = true;
+	pass(4);
+	expect(!in_sync(1) && !kbd_goals_flags(w.state, 2));
+	end();
+}
+
+static void busy_topic(void)
+{
+	int nodes;
+
+	for (nodes = 3; nodes < NODES; nodes++) {
+		begin_well(nodes);
+		w.ill[1].disk_ms = 900;
+		w.ill[2].disk_ms = 400;
+		w.ill[3].disk_ms = nodes > 3 ? 300 : 0;
+		expect(rests(60) && !FOUND(0));
+		end();
+	}
+}
+
+static void fitful_disk(void)
+{
+	int second;
+
+	begin_well(3);
+	for (second = 0; second < 120; second++) {
+		w.ill[1].broken = !(second % 3);
+		pass(1);
+		expect(second < 20 || (!leaders(1) && !in_sync(1)));
+	}
+	end();
+}
+
 static void old_level(void)
 {
 	begin(KBD_CONDITION_LEVEL - 1, 3);
@@ -1387,6 +1426,9 @@ const struct tap_case goals_cases[] = {
 	{ "sick: the hold doubles with each relapse, also under a new controller", relapses },
 	{ "sick: large messages that fail are blamed on the node that they share", bad_links },
 	{ "sick: nothing moves if most nodes are sick or overloaded", most_sick },
+	{ "sick: the listeners of most nodes do not excuse a dead disk", unrelated },
+	{ "sick: the disks of a busy topic are not slow", busy_topic },
+	{ "sick: a disk that fails now and then stays out", fitful_disk },
 	{ "sick: a cluster below level 8 has no verdicts", old_level },
 	{ "sick: random sicknesses spare healthy nodes, and leave no trace", epidemic },
 	{ "history: other entries and damaged snapshots are noticed", history },

@@ -168,6 +168,12 @@ static void report_unreached(struct kbd_buf *buf, const struct kbd_state *state,
 			state->member[at]->port, error);
 }
 
+/* A daemon whose log is stuck ends its broker's session by itself. */
+static bool stays_away(const struct kbd_health_daemon *daemon)
+{
+	return daemon->diverged || (daemon->reports && !daemon->up);
+}
+
 /* Whether another finding says why broker @at is fenced, and a start would not help */
 static bool is_explained(const struct kbd_health_facts *facts, unsigned int at)
 {
@@ -175,7 +181,7 @@ static bool is_explained(const struct kbd_health_facts *facts, unsigned int at)
 	unsigned int i;
 
 	for (i = 0; i < facts->daemons; i++)
-		if (facts->daemon[i].id == chart->id && facts->daemon[i].diverged)
+		if (facts->daemon[i].id == chart->id && stays_away(&facts->daemon[i]))
 			return true;
 	return kbd_chart_evidence(chart, KBD_DISK_FAILS, false) ||
 	       kbd_chart_evidence(chart, KBD_DISK_HANGS, false);

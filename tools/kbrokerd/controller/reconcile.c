@@ -446,7 +446,7 @@ static bool needs_healing(const struct round *round, unsigned int at)
 	u32 flags = state->brokers.broker[at].flags;
 
 	return state->goals.heal && !round->survey.aims.outage && watch->down &&
-	       (watch->fenced || !round->reconciler->verdicts.standstill) &&
+	       (watch->fenced || !round->reconciler->verdicts.disks.on) &&
 	       !(flags & ~(KBD_NODE_IS_NEW | KBD_NODE_IS_UNREACHED | KBD_NODE_VERDICT)) &&
 	       state->member[at]->replicas.count &&
 	       round->now_ms - watch->since_ms >= state->goals.after_ms;
@@ -470,8 +470,7 @@ static void reconcile_brokers(struct round *round, bool balanced)
 			put_node(round, broker->id, KBD_NODE_HAS_LEFT, "has no replicas left: removing its broker");
 		else if (verdict != (broker->flags & KBD_NODE_VERDICT))
 			put_verdict(round, i, verdict);
-		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED) &&
-			 (!verdicts->standstill || (broker->flags & KBD_NODE_IS_NEW)))
+		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED))
 			put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
 				 "cannot be reached: giving its leaderships to other brokers");
 		else if (reach == KBD_REACH_YES && (broker->flags & KBD_NODE_IS_UNREACHED))

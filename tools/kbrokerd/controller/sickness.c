@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The words for a sick broker; see sickness.h. */
 #include <stdio.h>
+#include <string.h>
 
 #include "finding.h"
 #include "sickness.h"
 
 #define DISK		"The disk of node %d "
 #define WRITE		"a synced write in %s "
+#define NO_TLSD		"kbroker-tlsd is not running"
 #define WAS_SICK	"Node %d was sick. It leads again when it has been well for %llu seconds."
-#define MOST_SICK	"Most brokers are sick, so nothing moves. Look for a cause that they share."
+#define MOST_SICK	"Most brokers are sick, so nothing moves%s. They may share a cause."
 #define HAD_FAILED	DISK "did not work when its broker was last seen. Check it before a start."
 
 static const struct {
 	enum kbd_finding_kind kind;
 	const char *error;
 	const char *advice;
-	const char *command;
 } words[KBD_SYMPTOMS] = {
 	[KBD_DISK_FAILS] = { KBD_FOUND_DISK_FAILED, NULL,
 			     " Stop the node, repair or replace the disk, and start it again." },
@@ -24,7 +25,7 @@ static const struct {
 	[KBD_DISK_LAGS] = { KBD_FOUND_DISK_SLOW, "synced writes are slow",
 			    " Check the device, and what else uses it." },
 	[KBD_LINK_FAILS] = { KBD_FOUND_LINK_FAILED, NULL, "" },
-	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL, "", "kbroker cluster start" },
+	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL, "" },
 };
 
 static void describe(const struct kbd_chart *chart, enum kbd_symptom symptom,
@@ -73,7 +74,7 @@ static void put_symptom(struct kbd_buf *buf, const struct kbd_chart *chart,
 	const struct kbd_finding finding = {
 		.kind = words[symptom].kind,
 		.node = chart->id,
-		.command = words[symptom].command,
+		.command = strstr(probe->error, NO_TLSD) ? "kbroker cluster start" : NULL,
 		.probe = kbd_probe_kind_name(probe->kind),
 		.error = words[symptom].error ?: probe->error,
 	};
@@ -143,5 +144,6 @@ void kbd_sickness_put(struct kbd_buf *buf, const struct kbd_verdicts *verdicts, 
 	for (i = 0; i < verdicts->count; i++)
 		sick += put_chart(buf, &verdicts->chart[i], thorough);
 	if (sick > 1 && 2 * sick > verdicts->running)
-		kbd_finding_put(buf, &most, MOST_SICK);
+		kbd_finding_put(buf, &most, MOST_SICK,
+				verdicts->disks.on ? "" : " unless a disk fails");
 }

@@ -14,12 +14,14 @@
 #define HANG_MS		5000
 /* A peak of latency fades to about a third in this time. */
 #define FADE_MS		5000
-/* A thorough checkup names a disk that has lagged for so long. */
+/* A thorough checkup names a disk that has lagged for this long. */
 #define LAG_NAMED_MS	3000
 /* Listeners and links are tried rarely, so all nodes try again this long before such a verdict. */
 #define RETRY_MS	3000
 /* Brokers that were sick together get this long to recover together. */
 #define OUTBREAK_MS	3000
+/* A second of failures outweighs this many seconds without. */
+#define FAILURE_WEIGHT	4
 /* A longer time between two observations is a pause of the controller, and proves nothing. */
 #define STEP_MAX_MS	250
 /* A failed disk, or a broker that was restarted, has to work for this long. */
@@ -193,23 +195,28 @@ static int compare_u32(const void *a, const void *b)
 	return (*(const u32 *)a > *(const u32 *)b) - (*(const u32 *)a < *(const u32 *)b);
 }
 
-/* The median latency of the other disks that work. Without any, no disk is far behind. */
-static u32 usual_ms(const struct kbd_verdicts *verdicts, const struct kbd_chart *except)
+/*
+ * Find the latencies of the other disks that work. Without any, no disk is far behind. A busy topic
+ * loads the disks of all its replicas, so a slow disk has to be far behind the busy ones, too.
+ */
+static void compare_disks(const struct kbd_verdicts *verdicts, struct kbd_chart *except)
 {
 	const struct kbd_chart *chart;
 	u32 peak[KBD_BROKERS_MAX];
 	unsigned int count = 0;
 
 	for (chart = verdicts->chart; chart < verdicts->chart + verdicts->count; chart++)
-		if (chart != except && chart->signs.known && chart->disk.result == KBD_PROBE_OK)
+		if (chart != except && chart->signs.known && chart->disk.result == KBD_PROBE_OK &&
+		    !*chart->disk.error)
 			peak[count++] = chart->peak_ms;
 	qsort(peak, count, sizeof(*peak), compare_u32);
-	return count ? peak[(count - 1) / 2] : UINT32_MAX;
+	except->signs.usual_ms = count ? peak[(count - 1) / 2] : UINT32_MAX;
+	except->signs.busy_ms = count ? peak[count > 2 ? count - 2 : count - 1] : UINT32_MAX;
 }
 
-static bool is_far_behind(const struct kbd_chart *chart)
+static bool is_far_behind(const struct kbd_chart *chart, u32 others_ms)
 {
-	return kbd_probe_delay_ms(&chart->disk) / SLOW_FACTOR >= chart->signs.usual_ms;
+	return kbd_probe_delay_ms(&chart->disk) / SLOW_FACTOR >= others_ms;
 }
 
 static void examine_disk(const struct kbd_verdicts *verdicts, struct kbd_chart *chart)
@@ -220,13 +227,14 @@ static void examine_disk(const struct kbd_verdicts *verdicts, struct kbd_chart *
 	signs->has[KBD_DISK_FAILS] = chart->disk.result == KBD_PROBE_FAILED;
 	if (signs->has[KBD_DISK_FAILS] || delay_ms < SLOW_MS)
 		return;
-	signs->usual_ms = usual_ms(verdicts, chart);
+	compare_disks(verdicts, chart);
 	/* A disk that hung has not recovered just because one write has ended at last. */
 	if (chart->flags & KBD_NODE_IS_FAILED)
 		signs->has[KBD_DISK_HANGS] = delay_ms >= HANG_MS;
 	else
 		signs->has[KBD_DISK_HANGS] = chart->disk.waiting_ms >= HANG_MS;
-	signs->has[KBD_DISK_LAGS] = !signs->has[KBD_DISK_HANGS] && is_far_behind(chart);
+	signs->has[KBD_DISK_LAGS] = !signs->has[KBD_DISK_HANGS] &&
+				    is_far_behind(chart, signs->busy_ms);
 }
 
 static void find_signs(struct kbd_verdicts *verdicts, const struct kbd_state *state,
@@ -272,6 +280,21 @@ static bool looks_sick(const struct kbd_signs *signs)
 	       memchr(signs->has, true, sizeof(signs->has));
 }
 
+static bool disk_looks_sick(const struct kbd_chart *chart)
+{
+	return chart->signs.has[KBD_DISK_FAILS] || chart->signs.has[KBD_DISK_LAGS] ||
+	       kbd_probe_delay_ms(&chart->disk) >= OVERDUE_MS;
+}
+
+static void set_standstill(const struct kbd_verdicts *verdicts, struct kbd_standstill *standstill,
+			   unsigned int sick, unsigned int unknown)
+{
+	if (2 * sick > verdicts->running)
+		standstill->until_ms = verdicts->observed_ms + OUTBREAK_MS;
+	standstill->on = 2 * (sick + unknown) > verdicts->running ||
+			 verdicts->observed_ms < standstill->until_ms;
+}
+
 /* Return: whether the verdict on a listener or a link has just come within RETRY_MS. */
 static bool keep_score(struct kbd_chart *chart, const struct kbd_broker *broker, u32 step_ms,
 		       u64 now_ms)
@@ -281,16 +304,18 @@ static bool keep_score(struct kbd_chart *chart, const struct kbd_broker *broker,
 	int i;
 
 	for (i = 0; i < KBD_SYMPTOMS; i++) {
+		/* A healthy disk is slow now and then, but a healthy node never fails. */
+		u32 fall_ms = i == KBD_DISK_LAGS ? step_ms : step_ms / FAILURE_WEIGHT;
 		u32 before = chart->score_ms[i];
 
 		chart->score_ms[i] = signs->has[i] ? MIN(before + step_ms, patience_ms[i]) :
-						     before - MIN(before, step_ms);
+						     before - MIN(before, fall_ms);
 		near |= i >= KBD_LINK_FAILS && before + RETRY_MS < patience_ms[i] &&
 			chart->score_ms[i] + RETRY_MS >= patience_ms[i];
-		if (lasts(chart, i)) {
-			chart->sick_ms = now_ms;
+		if (lasts(chart, i))
 			chart->epoch = broker->epoch;
-		}
+		if (lasts(chart, i) || (signs->has[i] && i != KBD_DISK_LAGS))
+			chart->sick_ms = now_ms;
 	}
 	if (!signs->known || broker->fenced)
 		chart->sick_ms = now_ms;
@@ -317,7 +342,7 @@ static void begin_observing(struct kbd_verdicts *verdicts, u64 now_ms)
 void kbd_verdicts_observe(struct kbd_verdicts *verdicts, const struct kbd_state *state,
 			  const struct kbd_controller_ops *ops, void *arg, u64 now_ms)
 {
-	unsigned int sick = 0, unknown = 0, i;
+	unsigned int sick = 0, disks = 0, unknown = 0, i;
 	bool retry = false;
 	u32 step_ms;
 
@@ -337,13 +362,13 @@ void kbd_verdicts_observe(struct kbd_verdicts *verdicts, const struct kbd_state 
 		if (state->brokers.broker[i].fenced && !chart->signs.known)
 			continue;
 		verdicts->running++;
-		sick += looks_sick(&chart->signs);
+		sick += chart->signs.known && looks_sick(&chart->signs);
+		disks += chart->signs.known && disk_looks_sick(chart);
 		unknown += !chart->signs.known;
 	}
-	if (2 * (sick - unknown) > verdicts->running)
-		verdicts->outbreak_ms = now_ms + OUTBREAK_MS;
-	verdicts->standstill = 2 * sick > verdicts->running || now_ms < verdicts->outbreak_ms;
-	if (retry && !verdicts->standstill)
+	set_standstill(verdicts, &verdicts->disks, disks, unknown);
+	set_standstill(verdicts, &verdicts->nodes, sick, unknown);
+	if (retry && !verdicts->nodes.on)
 		ops->probe(arg);
 }
 
@@ -387,11 +412,14 @@ static u32 earned_flags(const struct kbd_verdicts *verdicts, const struct kbd_ch
 {
 	u32 flags = 0;
 
-	if (lasts(chart, KBD_DISK_FAILS) || (lasts(chart, KBD_DISK_HANGS) && is_far_behind(chart)))
+	if (lasts(chart, KBD_DISK_FAILS) ||
+	    (lasts(chart, KBD_DISK_HANGS) && is_far_behind(chart, chart->signs.usual_ms)))
 		flags |= KBD_NODE_IS_FAILED;
 	/* A disk that keeps failing would hold up the writers each time. */
 	if (flags && chart->eased)
 		flags |= KBD_NODE_IS_SLOW;
+	if (verdicts->nodes.on)
+		return flags ? flags | KBD_NODE_IS_SICK : 0;
 	if (lasts(chart, KBD_DISK_LAGS) && may_relieve(verdicts, chart))
 		flags |= KBD_NODE_IS_SLOW;
 	/* A broker whose own connections work can still follow. */
@@ -408,7 +436,7 @@ u32 kbd_verdicts_decide(const struct kbd_verdicts *verdicts, const struct kbd_st
 	const struct kbd_chart *chart = &verdicts->chart[at];
 	u32 flags = kept_flags(chart, &state->brokers.broker[at], verdicts->observed_ms);
 
-	if (verdicts->standstill || state->recovering)
+	if (verdicts->disks.on || state->recovering)
 		return flags;
 	return flags | earned_flags(verdicts, chart);
 }

@@ -29,6 +29,7 @@ enum kbd_symptom {
  * @late_peers: number of its large messages that are late
  * @has: its symptoms
  * @usual_ms: the median of the other brokers' &kbd_chart.peak_ms
+ * @busy_ms: the second highest of them, or the highest of two
  * @listener: a probe of a listener that fails; its kind is 0 if there is none
  * @peer: its own probe of an active broker that fails; its kind is 0 if there is none
  * @inbound: another broker's probe of it that fails; its kind is 0 if there is none
@@ -40,6 +41,7 @@ struct kbd_signs {
 	unsigned int late_peers;
 	bool has[KBD_SYMPTOMS];
 	u32 usual_ms;
+	u32 busy_ms;
 	struct kbd_probe listener;
 	struct kbd_probe peer;
 	struct kbd_probe inbound;
@@ -57,8 +59,8 @@ struct kbd_signs {
  * @signs: its present signs
  * @disk: the last report on its disk, which outlasts a node that falls silent
  * @peak_ms: the disk's highest latency, which fades within seconds
- * @score_ms: for each symptom, the time with it less the time without, up to its patience
- * @sick_ms: when it last had a lasting symptom, or nothing was known
+ * @score_ms: for each symptom, the time with it, up to its patience; it falls without
+ * @sick_ms: when it last had a failure or a lasting lag, or nothing was known
  * @failed_ms: when its disk last failed or hung, or nothing was known
  */
 struct kbd_chart {
@@ -77,20 +79,30 @@ struct kbd_chart {
 };
 
 /**
+ * struct kbd_standstill - most running brokers look sick, or have not reported
+ * @on: that is so, or was so just now
+ * @until_ms: when it ends, if no further signs prolong it
+ */
+struct kbd_standstill {
+	bool on;
+	u64 until_ms;
+};
+
+/**
  * struct kbd_verdicts - the health of all brokers; all zero at first
  * @count: number of brokers
  * @observed_ms: when the conditions were last read; 0 on a new controller
  * @running: number of brokers that are active, or whose nodes report on them
- * @outbreak_ms: until when the standstill lasts, if no further signs prolong it
- * @standstill: most running brokers look sick or have not reported, so no verdict grows
+ * @disks: most of their disks look sick, so no verdict grows, and no failed disk is healed
+ * @nodes: most of them look sick in some way, so only a failed disk gets a verdict
  * @chart: the brokers, in the order of kbd_state.brokers
  */
 struct kbd_verdicts {
 	unsigned int count;
 	u64 observed_ms;
 	unsigned int running;
-	u64 outbreak_ms;
-	bool standstill;
+	struct kbd_standstill disks;
+	struct kbd_standstill nodes;
 	struct kbd_chart chart[KBD_BROKERS_MAX];
 };
 
