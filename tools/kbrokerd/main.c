@@ -38,7 +38,9 @@
 /* Consecutive identical messages are logged only once in this many seconds. */
 #define AGAIN_S	60
 /* kbd_log_rarely() logs at most this many lines in AGAIN_S seconds. */
-#define RARE_MAX	16
+#define RARE_MAX	48
+/* The share of one format, so that failed handshakes do not hide other messages */
+#define RARE_ALIKE_MAX	16
 
 static const char usage[] =
 	"usage: kbrokerd --dir DIR [--daemon]\n"
@@ -97,9 +99,10 @@ void kbd_log(const char *fmt, ...)
 void kbd_log_rarely(const char *fmt, ...)
 {
 	static char lines[RARE_MAX + 1][384];
+	static const char *formats[RARE_MAX];
 	static unsigned int count;
 	static u64 since_ns;
-	unsigned int i;
+	unsigned int alike = 0, i;
 	va_list ap;
 
 	if (!count || uv_hrtime() - since_ns > AGAIN_S * 1000000000ULL) {
@@ -110,9 +113,11 @@ void kbd_log_rarely(const char *fmt, ...)
 	vsnprintf(lines[count], sizeof(lines[0]), fmt, ap);
 	va_end(ap);
 	for (i = 0; strcmp(lines[i], lines[count]); i++)
-		;
-	if (i == count && count < RARE_MAX)
-		kbd_log("%s", lines[count++]);
+		alike += formats[i] == fmt;
+	if (i < count || count == RARE_MAX || alike == RARE_ALIKE_MAX)
+		return;
+	formats[count] = fmt;
+	kbd_log("%s", lines[count++]);
 }
 
 /* Log a system call that the sandbox refused. This runs in a signal handler, in any thread. */

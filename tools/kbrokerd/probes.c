@@ -22,7 +22,7 @@
 #define AGAIN_MS	1000
 /* A try of the disk that takes longer is repeated as soon as a failed one. */
 #define SLOW_US		250000
-/* Of a longer gap between two ticks only this much counts: the whole machine may have been paused. */
+/* Of a longer gap between two ticks only this much counts: the machine may have been paused. */
 #define GAP_MAX_MS	500
 /* A failure is logged when this many tries in a row have failed. */
 #define LOGGED_TRIES	3
