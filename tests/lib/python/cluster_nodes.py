@@ -173,6 +173,11 @@ class Node(Host):
         with open(f"{self.daemon_dir}/out", encoding="utf-8") as file:
             return file.read()
 
+    def refusals(self):
+        """Return the refusals in the daemon's log. A probe that finds a daemon dead is none."""
+        return [line for line in self.daemon_log().splitlines()
+                if "refused" in line and "the probe of peer" not in line]
+
     def status(self):
         """{("broker"|"daemon", id): [words]} as its daemon knows"""
         tls = ("--tls-conf", f"{self.daemon_dir}/tls.conf") if self.tls else ()

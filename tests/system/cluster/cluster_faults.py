@@ -133,7 +133,7 @@ def main(nodes):
     check_convergence()
     one.run("topic", "delete", "t")
     say(comes_true(lambda: not any("t\t" in node.run("topic", "list") for node in nodes)), "a topic deleted at one is gone at all")
-    equal("no broker complains", [node.id for node in nodes if "refused" in node.daemon_log()], [])
+    equal("no broker complains", [line for node in nodes for line in node.refusals()], [])
 
 
 run(main, failover=True)

@@ -70,7 +70,7 @@ def main(nodes):
 
     one.run("topic", "delete", "many")
     soon(lambda: all("many" not in node.run("topic", "list") for node in nodes), "the topic is deleted everywhere")
-    equal("no broker complains", [node.id for node in nodes if "refused" in node.daemon_log()], [])
+    equal("no broker complains", [line for node in nodes for line in node.refusals()], [])
 
 
 # what takes how long is what a user has
