@@ -79,6 +79,7 @@ bool kbd_routes_look(struct kbd_session *session)
 {
 	const struct kbd_state *state = kbd_controller_state(session->ctl);
 	const struct kbd_member *self = kbd_member_find(state, session->kernel.id);
+	bool registered = self && state->index >= session->registered;
 	struct kbd_routes *routes = &session->routes;
 
 	if (session->ops->listeners && session->ops->listeners(session->arg, &routes->own)) {
@@ -86,7 +87,10 @@ bool kbd_routes_look(struct kbd_session *session)
 		/* Force a round of updates: the routes have changed although the cluster's state has not. */
 		session->told_index = 0;
 	}
-	if (!self || !routes->own.len || state->index < session->registered)
+	if (!registered || routes->own.len || !routes->listed_ms)
+		routes->listed_ms = session->now_ms;
+	/* The list is also empty for a moment at a start, and while a listener is replaced. */
+	if (!registered || (!routes->own.len && session->now_ms - routes->listed_ms < REPORT_MS))
 		return false;
 	if (session->now_ms >= routes->warn_ms) {
 		routes->warn_ms = session->now_ms + WARN_MS;
