@@ -253,15 +253,16 @@ static unsigned int count_racks(const struct kbd_state *state, const u16 *rack, 
 	return racks.count;
 }
 
-static bool is_behind(const struct kbd_partition *part)
+/* A replica that is not in sync, other than one that a move adds; or KBD_NO_BROKER */
+static s32 find_behind(const struct kbd_partition *part)
 {
 	const struct kbd_set *replicas = part->target.count ? &part->from : &part->replicas;
 	int i;
 
 	for (i = 0; i < replicas->count; i++)
 		if (!kbd_set_has(&part->isr, replicas->id[i]))
-			return true;
-	return false;
+			return replicas->id[i];
+	return KBD_NO_BROKER;
 }
 
 static unsigned int least(unsigned int a, unsigned int b)
@@ -287,7 +288,7 @@ static void count_partitions(struct tally *tally, const struct kbd_state *state)
 			add(part->isr.count || part->elr.count ? &tally->leaderless : &tally->orphans, &walk.ref);
 		else if (part->isr.count < needed)
 			add(&tally->read_only, &walk.ref);
-		if (is_behind(part))
+		if (find_behind(part) != KBD_NO_BROKER)
 			add(&tally->behind, &walk.ref);
 		if (replicas->count < least(staying, USUAL_FACTOR) && !kbd_topic_is_internal(walk.ref.topic->name))
 			add(&tally->few_replicas, &walk.ref);
@@ -327,7 +328,8 @@ static void report_some(struct kbd_buf *buf, const struct kbd_state *state,
 
 static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state, const struct tally *tally)
 {
-	char command[KBD_FINDING_TEXT_MAX + 1] = "";
+	char command[KBD_FINDING_TEXT_MAX + 1] = "", advice[KBD_WHY_SIZE] = "";
+	const struct kbd_ref *behind = &tally->behind.first;
 
 	report_some(buf, state, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
 		    "have no leader", " Start the brokers that were in sync last.");
@@ -341,8 +343,12 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 	report_some(buf, state, KBD_FOUND_READ_ONLY, &tally->read_only, NULL,
 		    "refuses writes with acks=all", "refuse writes with acks=all",
 		    " Too few replicas are in sync.");
+	if (tally->behind.count)
+		snprintf(advice, sizeof(advice),
+			 " It lacks broker %d. If that lasts, run 'kbroker broker status' there.",
+			 find_behind(&behind->topic->partition[behind->partition]));
 	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
-		    "has a replica that is not in sync", "have replicas that are not in sync", "");
+		    "has a replica that is not in sync", "have replicas that are not in sync", advice);
 	if (tally->few_replicas.count)
 		snprintf(command, sizeof(command), "kbroker topic alter --replication-factor %u -- %s",
 			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR),

@@ -10,6 +10,7 @@
 #define WRITE		"a synced write in %s "
 #define NO_TLSD		"kbroker-tlsd is not running"
 #define WAS_SICK	"Node %d was sick. It leads again when it has been well for %llu seconds."
+#define UNHEARD		"Node %d was sick, and the results of its probes no longer arrive."
 #define MOST_SICK	"Most brokers are sick, so nothing moves%s. They may share a cause."
 #define HAD_FAILED	DISK "did not work when its broker was last seen. Check it before a start."
 
@@ -24,7 +25,8 @@ static const struct {
 			     " Check the device, and whether the file system is frozen." },
 	[KBD_DISK_LAGS] = { KBD_FOUND_DISK_SLOW, "synced writes are slow",
 			    " Check the device, and what else uses it." },
-	[KBD_LINK_FAILS] = { KBD_FOUND_LINK_FAILED, NULL, "" },
+	[KBD_LINK_FAILS] = { KBD_FOUND_LINK_FAILED, NULL,
+			     " Check its link: firewalls, MTU, packet loss and bandwidth." },
 	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL, "" },
 };
 
@@ -113,6 +115,8 @@ static void put_past(struct kbd_buf *buf, const struct kbd_chart *chart)
 		finding.kind = KBD_FOUND_DISK_FAILED;
 		finding.probe = kbd_probe_kind_name(KBD_PROBE_DISK);
 		kbd_finding_put(buf, &finding, HAD_FAILED, chart->id);
+	} else if (chart->flags) {
+		kbd_finding_put(buf, &finding, UNHEARD, chart->id);
 	}
 }
 
