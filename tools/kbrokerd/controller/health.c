@@ -348,7 +348,8 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 			 " It lacks broker %d. If that lasts, run 'kbroker broker status' there.",
 			 find_behind(&behind->topic->partition[behind->partition]));
 	report_some(buf, state, KBD_FOUND_BEHIND, &tally->behind, NULL,
-		    "has a replica that is not in sync", "have replicas that are not in sync", advice);
+		    "has a replica that is not in sync", "have replicas that are not in sync",
+		    advice);
 	if (tally->few_replicas.count)
 		snprintf(command, sizeof(command), "kbroker topic alter --replication-factor %u -- %s",
 			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR),
