@@ -413,8 +413,11 @@ out:
 
 static int kbr_partition_append_in_turn(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
-	int err;
+	/* A former leader refuses at once, even if its last append still waits for the disk. */
+	int err = kbr_partition_check_leader(part);
 
+	if (err)
+		return err;
 	if (!kbr_turnstile_enter(&part->turnstile)) {
 		p->turn = &part->turnstile.wait;
 		return -EAGAIN;

@@ -115,6 +115,7 @@ void kbr_replica_hand_over(struct kbr_partition *part)
 
 void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn)
 {
+	struct kbr_cluster_info info;
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	unsigned int i;
@@ -122,6 +123,7 @@ void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn)
 	WRITE_ONCE(broker->withdrawn, withdrawn);
 	if (!withdrawn)
 		return;
+	kbr_cluster_describe(broker, &info);
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		int idx = srcu_read_lock(&broker->io);
@@ -129,7 +131,7 @@ void kbr_replicas_withdraw(struct kbr_broker *broker, u8 withdrawn)
 		for (i = 0; !kbr_topic_gone(topic) && (part = kbr_topic_partition(topic, i)); i++) {
 			if (withdrawn == KBROKER_WITHDRAWN_OUTCAST)
 				kbr_replica_resign(part);
-			else
+			else if (!info.controller_lost)
 				kbr_replica_hand_over(part);
 			kbr_partition_wake(part);
 			cond_resched();

@@ -9,6 +9,7 @@
 #include <linux/uaccess.h>
 
 #include "broker/mode.h"
+#include "broker/cluster.h"
 #include "chardev/open.h"
 #include "chardev/words.h"
 #include "share/worker.h"
@@ -201,6 +202,8 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 	/* Finish a partly read line even if the queue is gone, or a script would take half a job for a whole one. */
 	if (kbr_queue_gone(worker->queue) && !open->reader.done)
 		ret = -ENODEV;
+	else if (kbr_cluster_is_outcast(kbr_open_topic(open)->broker) && !open->reader.done)
+		ret = -ENOTRECOVERABLE;
 	else if (!ret && limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		ret = -EDQUOT;
 	if (!ret && worker->read == worker->count)

@@ -230,7 +230,7 @@ static void raft_failed(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
 
-	if (daemon->kernel)
+	if (daemon->kernel && kbd_retreat_has_others())
 		kbd_kernel_abandon(daemon->kernel);
 	kbd_output_flush();
 }

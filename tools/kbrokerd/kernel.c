@@ -298,7 +298,7 @@ static int send_request(struct kbd_kernel_io *io, struct nl_msg *msg, kb_nl_hand
 	return err;
 }
 
-static int send_withdrawn(struct kb_nl *nl, const char *broker, u8 withdrawn)
+static int send_withdrawn(struct kb_nl *nl, const char *broker, u8 withdrawn, bool last)
 {
 	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_CLUSTER_SET, 0);
 	struct op none = { 0 };
@@ -306,6 +306,9 @@ static int send_withdrawn(struct kb_nl *nl, const char *broker, u8 withdrawn)
 
 	kb_put_text(msg, KBROKER_A_CLUSTER_BROKER, broker);
 	kb_put_u8(msg, KBROKER_A_CLUSTER_WITHDRAWN, withdrawn);
+	/* The broker then keeps leading, since the others may be too few to elect a successor. */
+	if (last)
+		kb_put_u32(msg, KBROKER_A_CLUSTER_CONTROLLER, -1);
 	err = kb_nl_exchange(nl, msg, take_op_id, &none);
 	nlmsg_free(msg);
 	return err;
@@ -319,7 +322,7 @@ static void tell_withdrawn(struct kbd_kernel_io *io)
 	wanted = io->err ? -1 : io->withdraw;
 	pthread_mutex_unlock(&io->lock);
 	if (wanted >= 0 && io->withdrawn >= 0 && wanted != io->withdrawn &&
-	    !send_withdrawn(&io->requests, io->broker, wanted))
+	    !send_withdrawn(&io->requests, io->broker, wanted, false))
 		io->withdrawn = wanted;
 }
 
@@ -1276,7 +1279,7 @@ void kbd_kernel_abandon(struct kbd_kernel_io *io)
 	io->withdraw = -1;
 	pthread_mutex_unlock(&io->lock);
 	if (ours && !kb_nl_connect(&nl))
-		send_withdrawn(&nl, io->broker, KBROKER_WITHDRAWN_SICK);
+		send_withdrawn(&nl, io->broker, KBROKER_WITHDRAWN_SICK, true);
 	kb_nl_close(&nl);
 }
 

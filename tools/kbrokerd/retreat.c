@@ -19,6 +19,7 @@
 #define FRESH_MS	3000
 
 static bool withdrawn;
+static _Atomic bool has_others;
 static u64 handed_ms, tried_ms;
 
 static u32 verdict_on(struct kbd_daemon *daemon, s32 id)
@@ -107,12 +108,18 @@ static void withdraw_broker(struct kbd_daemon *daemon, u32 verdict)
 				    "the broker keeps its clients again");
 }
 
+bool kbd_retreat_has_others(void)
+{
+	return has_others;
+}
+
 void kbd_retreat_tick(struct kbd_daemon *daemon)
 {
 	u32 verdict = verdict_on(daemon, daemon->conf.self.id);
 	u64 now_ms = uv_now(&daemon->loop);
 	bool unfit;
 
+	has_others = kbd_controller_state(daemon->ctl)->brokers.count > 1;
 	if (daemon->kernel)
 		withdraw_broker(daemon, verdict);
 	if (!daemon->raft)

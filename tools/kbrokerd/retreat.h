@@ -18,6 +18,8 @@ void kbd_retreat_tick(struct kbd_daemon *daemon);
 bool kbd_retreat_is_sick(struct kbd_daemon *daemon, s32 id);
 /** kbd_retreat_needs_fence() - whether the broker could be elected without learning of it */
 bool kbd_retreat_needs_fence(struct kbd_daemon *daemon);
+/** kbd_retreat_has_others() - whether clients have other brokers to turn to; for any thread */
+bool kbd_retreat_has_others(void);
 /** kbd_retreat_doubts_link() - the callback doubts_link of the session; @arg is the daemon */
 bool kbd_retreat_doubts_link(void *arg);
 

@@ -2695,10 +2695,10 @@ attribute-sets:
         enum: withdrawn
         doc: |
           "no" after each start. Another value resets all connections, without waiting
-          for the disk. A sick broker steps down where another replica is in sync, and
-          closes a connection after each Metadata or FindCoordinator response. An
-          outcast steps down everywhere and answers no request, and its devices fail
-          with ENOTRECOVERABLE. Not in events.
+          for the disk. A sick broker steps down where another replica is in sync, unless
+          controller-lost is set. It closes a connection after each Metadata or
+          FindCoordinator response. An outcast steps down everywhere and answers no
+          request, and its devices fail with ENOTRECOVERABLE. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.

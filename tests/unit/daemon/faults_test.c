@@ -6,6 +6,7 @@
  *	faults_test DIRECTORY
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -32,6 +33,8 @@ static struct kbd_raft *raft;
 static bool leads, applied;
 static uv_loop_t loop;
 static char directory[256];
+static bool promises;
+static _Atomic bool term_hangs;
 
 /* ---- the library's functions for disk and network ---- */
 
@@ -51,6 +54,13 @@ static int append(struct raft_io *self, struct raft_io_append *request, const st
 		return RAFT_IOERR;
 	appended = cb;
 	return real.append(self, request, entries, n, disk == FAILS_LATER ? append_fails : cb);
+}
+
+static int set_term(struct raft_io *self, raft_term term)
+{
+	while (term_hangs)
+		usleep(1000);
+	return real.set_term(self, term);
 }
 
 static int start(struct raft_io *self, unsigned int ms, raft_io_tick_cb tick, raft_io_recv_cb cb)
@@ -80,6 +90,7 @@ int __wrap_raft_uv_init(struct raft_io *self, struct uv_loop_s *uv, const char *
 	real = *self;
 	io->append = append;
 	io->start = start;
+	io->set_term = set_term;
 	io->send = keep_message;
 	return rv;
 }
@@ -114,11 +125,17 @@ static void begin(const char *dir)
 {
 	static const struct kbd_raft_ops ops = { .apply = apply, .lead = lead, .log = log_line };
 	static struct raft_uv_transport transport = { .version = 1 };
-	const struct kbd_raft_options options = { .dir = dir, .address = "127.0.0.1:0", .bootstrap = true };
+	const struct kbd_raft_options options = {
+		.dir = dir, .address = "127.0.0.1:0", .bootstrap = true,
+		.promises = promises ? dir : NULL,
+	};
 	char error[512];
 
 	alarm(DEADLINE_S);
-	if (mkdir(dir, 0700) || uv_loop_init(&loop) || raft_uv_tcp_init(&transport, &loop) ||
+	if (mkdir(dir, 0700) ||
+	    (promises && mknodat(open(dir, O_PATH), "daemon.conf", S_IFREG | 0600, 0)))
+		_exit(2);
+	if (uv_loop_init(&loop) || raft_uv_tcp_init(&transport, &loop) ||
 	    kbd_raft_start(&loop, &transport, &options, &ops, NULL, &raft, error, sizeof(error)))
 		_exit(2);
 }
@@ -288,6 +305,30 @@ static void rejects_old_term(void)
 	}
 }
 
+static void vote_hangs(void)
+{
+	struct raft_message request = {
+		.type = RAFT_REQUEST_VOTE, .server_id = 2, .server_address = "127.0.0.1:1",
+		.request_vote = {
+			.version = 2, .term = 9, .candidate_id = 2, .last_log_index = 9,
+			.last_log_term = 8, .disrupt_leader = true,
+		},
+	};
+
+	await_lead();
+	term_hangs = true;
+	receive(io, &request);
+	while (leads)
+		uv_run(&loop, UV_RUN_ONCE);
+	if (sent.type)
+		_exit(1);
+	term_hangs = false;
+	while (!sent.type)
+		uv_run(&loop, UV_RUN_ONCE);
+	if (sent.type != RAFT_REQUEST_VOTE_RESULT || !sent.request_vote_result.vote_granted)
+		_exit(1);
+}
+
 static const struct {
 	const char *name;
 	void (*run)(void);
@@ -303,6 +344,7 @@ static const struct {
 	{ "a change of the members that is refused is forgotten", change_refused, 0 },
 	{ "one that is refused after its catch-up ends", change_refused_later, 0 },
 	{ "the rejection of an old term claims no entries", rejects_old_term, 0 },
+	{ "a vote waits for the disk, and the loop does not", vote_hangs, 0 },
 };
 
 int main(int argc, char **argv)
@@ -318,6 +360,7 @@ int main(int argc, char **argv)
 	for (i = 0; i < n; i++) {
 		snprintf(directory, sizeof(directory), "%s/%u", argv[1], i);
 		if (!fork()) {
+			promises = cases[i].run == vote_hangs;
 			begin(directory);
 			cases[i].run();
 			_exit(0);

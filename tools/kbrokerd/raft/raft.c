@@ -37,6 +37,8 @@
 #define RIVAL_TIMEOUTS	8
 /* A daemon that stands back leaves the others this many election timeouts. */
 #define BACK_TIMEOUTS	6
+/* With less room in its segments, libraft waits for a full disk and not for one that hangs. */
+#define ROOM_KIB	(2 * KBD_RAFT_ENTRY_MAX / 1024)
 /* Retry interval for creating the first segment on a full disk */
 #define PREPARE_MS	2000
 
@@ -1153,6 +1155,8 @@ bool kbd_raft_waits_for_room(struct kbd_raft *log)
 
 u64 kbd_raft_stalled_ms(struct kbd_raft *log)
 {
+	if (log->promise_log.io.capacity < ROOM_KIB)
+		return 0;
 	return log->appends ? uv_now(log->promise_log.loop) - log->stored_ms : 0;
 }
 

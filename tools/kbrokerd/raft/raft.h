@@ -134,7 +134,7 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 int kbd_raft_sync(struct kbd_raft *log);
 /** kbd_raft_waits_for_room() - whether the disk has been too full for a log segment ever since the start */
 bool kbd_raft_waits_for_room(struct kbd_raft *log);
-/** kbd_raft_stalled_ms() - for how long writes have waited without any of them ending */
+/** kbd_raft_stalled_ms() - for how long no pending write has ended; 0 on a full disk */
 u64 kbd_raft_stalled_ms(struct kbd_raft *log);
 /** kbd_raft_is_behind() - whether the leader has committed entries that this daemon lacks */
 bool kbd_raft_is_behind(struct kbd_raft *log);
