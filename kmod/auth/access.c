@@ -326,6 +326,10 @@ static int kbr_process_wait_acls(const struct kbr_topic *topic)
 	while (kbr_cluster_expects_rights(topic->broker) || kbr_access_lacks_acls(topic->broker)) {
 		if (kbr_topic_gone(topic))
 			return -ENXIO;
+		if (kbr_cluster_is_outcast(topic->broker))
+			return -ENOTRECOVERABLE;
+		if (kbr_cluster_rights_are_late(topic->broker))
+			return -EHOSTDOWN;
 		if (signal_pending(current))
 			return -ERESTARTSYS;
 		schedule_timeout_interruptible(HZ / 10);

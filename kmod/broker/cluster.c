@@ -181,6 +181,11 @@ void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *in
 
 /* ---- presence of the daemon ---- */
 
+/* How long after a start clients wait for the cluster's rights before they are refused, ms */
+#define KBR_CLUSTER_RIGHTS_MS	60000
+/* From this level on, all daemons confirm their contact with the controller. */
+#define KBR_CLUSTER_CONFIRMS	8
+
 void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -219,11 +224,20 @@ bool kbr_cluster_expects_rights(const struct kbr_broker *broker)
 	       !(READ_ONCE(cluster->controller_lost) || kbr_cluster_is_deserted(broker, now_ms));
 }
 
+bool kbr_cluster_rights_are_late(const struct kbr_broker *broker)
+{
+	return kbr_cluster_expects_rights(broker) &&
+	       kbr_clock_mono_ms() - broker->cluster->started_ms > KBR_CLUSTER_RIGHTS_MS;
+}
+
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker)
 {
 	s64 limit_ms = READ_ONCE(broker->config.controller_absence_ms), since;
 
 	if (limit_ms == S64_MAX || !kbr_cluster_is_member(broker))
+		return false;
+	/* An older daemon never confirms that it has a controller. */
+	if (!kbr_cluster_is_waiting(broker) && kbr_cluster_level(broker) < KBR_CLUSTER_CONFIRMS)
 		return false;
 	since = READ_ONCE(broker->cluster->confirmed_ms);
 	return !since || kbr_clock_boot_ms() - since > limit_ms;

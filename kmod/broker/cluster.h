@@ -230,6 +230,8 @@ s64 kbr_cluster_epoch(const struct kbr_broker *broker);
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
 /** kbr_cluster_expects_rights() - may a controller soon bring rights that @broker has missed? */
 bool kbr_cluster_expects_rights(const struct kbr_broker *broker);
+/** kbr_cluster_rights_are_late() - has @broker expected them for too long to let clients wait? */
+bool kbr_cluster_rights_are_late(const struct kbr_broker *broker);
 /** kbr_cluster_is_outdated() - has controller.absence.max.ms passed? Any context */
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker);
 /** kbr_cluster_level() - return the agreed cluster level; 0 if standalone or not yet received since the start */

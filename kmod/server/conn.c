@@ -733,7 +733,7 @@ static int kbr_conn_receive(struct kbr_conn *conn)
 	}
 	/* Poll, because the wait only occurs just after a start and no one event ends it. */
 	if (!conn->auth_raw && kbr_conn_is_early(conn, get_unaligned_be16(conn->frame)) &&
-	    !kbr_conn_peer_finished(conn)) {
+	    !kbr_conn_peer_finished(conn) && !kbr_cluster_rights_are_late(conn->server->broker)) {
 		mod_timer(&conn->timer, jiffies + HZ / 10);
 		return 0;
 	}
