@@ -328,7 +328,7 @@ static void compare_configs(struct kb_pair *pair)
 	for (i = 0; pair->local && i < wanted.count; i++) {
 		const struct kb_config *there = &wanted.list[i];
 		const char *here = kb_configs_value(&pair->local->configs, there->name,
-						    kb_hold_is_config(there->name) ? "" : there->value);
+						    kb_config_is_own(there->name) ? "" : there->value);
 
 		if (strcmp(here, there->value) && (!pair->followed || strcmp(there->name, KB_CONFIG_SUSPENDED)))
 			kb_text_add(&other, "%s=%s for %s", there->name, here, there->value);

@@ -38,6 +38,7 @@ static const struct copied {
 	{ "retention.bytes", -1, INT64_MAX, true },
 	{ "retention.ms", -1, INT64_MAX, true },
 	{ "compression.type" },
+	{ KB_CONFIG_DEAD_SOURCE },
 	{ "delete.retention.ms", 0, INT64_MAX },
 	{ "max.compaction.lag.ms", 1, INT64_MAX },
 	{ "max.message.bytes", 0, KBR_BATCH_BYTES_MAX },
@@ -136,7 +137,7 @@ static char *nearest(const struct copied *config, const char *text, bool *exact)
 	if (!strcmp(config->name, POLICY) && strstr(text, "compact") && strstr(text, "delete"))
 		return kb_strdup("compact,delete");
 	/* Redpanda has this word for no policy, and for no compression. */
-	if (!strcmp(text, "none") && !kb_hold_is_config(config->name))
+	if (!strcmp(text, "none") && !kb_config_is_own(config->name))
 		return kb_strdup(strcmp(config->name, POLICY) ? "uncompressed" : "");
 	return kb_strdup(text);
 }
@@ -207,14 +208,16 @@ int kb_configs_apply(struct kb_nl *nl, struct kb_topic *local, const struct kb_c
 		const char *value = strcmp(there->name, KB_CONFIG_SUSPENDED) ? there->value : "-1";
 
 		if (here ? strcmp(here->value ?: "", value) || (here->is_default && !there->is_default) :
-			   kb_hold_is_config(there->name))
+			   kb_config_is_own(there->name))
 			kb_config_list_put(&change.configs, there->name, value, false);
 	}
 	/* A source that has deleted its hold no longer lists it. */
 	for (i = 0; wanted->count && i < local->configs.count; i++) {
 		const char *name = local->configs.list[i].name;
 
-		if (kb_hold_is_config(name) && !kb_config_list_find(wanted, name))
+		/* A guard that root has set here stays. */
+		if (kb_config_is_own(name) && !kb_config_list_find(wanted, name) &&
+		    strcmp(name, KB_CONFIG_DEAD_SOURCE))
 			kb_config_list_put(&change.configs, name, NULL, false);
 	}
 	if (change.configs.count) {

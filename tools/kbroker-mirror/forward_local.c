@@ -114,7 +114,8 @@ static void read_configs(struct kb_forward *fwd, struct kb_forward_topic *topic,
 	kb_config_list_free(&topic->configs);
 	/* A hold names local groups, and Kafka would refuse it. */
 	for (i = 0; i < configs->count; i++)
-		if (kb_configs_is_copied(configs->list[i].name) && !kb_hold_is_config(configs->list[i].name))
+		if (kb_configs_is_copied(configs->list[i].name) &&
+		    !kb_config_is_own(configs->list[i].name))
 			kb_config_list_put(&topic->configs, configs->list[i].name, configs->list[i].value,
 					   configs->list[i].is_default);
 }

@@ -8,9 +8,10 @@
 #include "kbroker.h"
 #include "objects.h"
 
-bool kb_hold_is_config(const char *name)
+bool kb_config_is_own(const char *name)
 {
-	return !strcmp(name, KB_CONFIG_HOLD_GROUPS) || !strcmp(name, KB_CONFIG_HOLD_MAX);
+	return !strcmp(name, KB_CONFIG_HOLD_GROUPS) || !strcmp(name, KB_CONFIG_HOLD_MAX) ||
+	       !strcmp(name, KB_CONFIG_DEAD_SOURCE);
 }
 
 bool kb_hold_names(const char *groups, const char *group)

@@ -9,6 +9,8 @@
 #include "nl.h"
 
 #define KB_CONFIG_HOLD_GROUPS	"retention.hold.groups"
+#define KB_CONFIG_DEAD_SOURCE	"dead.letter.source"
+#define KB_DEAD_SOURCE_LEVEL	8
 #define KB_CONFIG_HOLD_MAX	"retention.hold.max.ms"
 /* A forwarding mirror commits its positions to the consumer group with this prefix and the mirror's name. */
 #define KB_HOLD_MIRROR		"__mirror:"
@@ -31,8 +33,8 @@ struct kb_retention {
 	char *groups;
 };
 
-/** kb_hold_is_config() - is @name one of the two configs? A topic lists them only while they are set. */
-bool kb_hold_is_config(const char *name);
+/** kb_config_is_own() - is @name a config that Kafka lacks, and topics list only while set? */
+bool kb_config_is_own(const char *name);
 /** kb_hold_names() - does @groups, the value of retention.hold.groups or NULL, name @group? */
 bool kb_hold_names(const char *groups, const char *group);
 /**

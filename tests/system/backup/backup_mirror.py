@@ -13,6 +13,7 @@ from waits import comes_true
 
 here, there = Side("kbroker"), Side("hub", "hub")
 WARNING = "has no size limit"
+GUARD = "dead.letter.source"
 
 
 def configs(topic):
@@ -22,13 +23,18 @@ def configs(topic):
 def main():
     there.create("orders", 1, "retention.bytes=1000000")
     there.write("orders", range(5))
+    there.create("letters", 1, f"{GUARD}=orders")
     here.run("mirror", "--from", TARGET, "--name", "old", "--save")
     mirror = Mirror(here, "old", "run", "old")
     processes.append(mirror.process)
     say(comes_true(lambda: here.ranges("orders") == [(0, 5)]), "a topic is mirrored", mirror.log())
+    say(comes_true(lambda: "letters" in here.run("topic", "list") and
+                   GUARD in here.run("topic", "describe", "letters")), "letters keep their guard")
     mirror.stop()
     then = str(now_ms())
     kbroker("backup", PLACE)
+    kbroker("restore", PLACE, "--prefix", "old-")
+    equal("which follows the jobs to a new name", here.config("old-letters", GUARD), "old-orders")
 
     ends_with("a restore under another name warns of the lost limit", 0, ("restore", PLACE, "orders", "--as", "x"), f"topic x {WARNING}")
     equal("and gives an ordinary topic that removes nothing by size", configs("x"), ["-1", False])

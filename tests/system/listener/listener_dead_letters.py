@@ -107,6 +107,7 @@ def main():
     do("topic delete jobs")
     equal("the letters of a deleted topic are for root",
           (reads(client, LETTERS), len(dead_letters(LETTERS, 1))), ((DENIED, errno.EACCES), 1))
+    equal("and top says so", do("top --json --count 1").count("source, jobs, is gone"), 2)
 
 
 run(main)

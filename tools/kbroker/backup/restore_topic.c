@@ -47,7 +47,33 @@ static int check_limit(const struct kb_restore_target *target, const char *name)
 	return config && config->value ? kb_arg_s64(name, config->value, -1, INT64_MAX, &value) : KB_OK;
 }
 
-int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_target *target)
+static void take_level(const struct kb_nl_msg *msg, void *level)
+{
+	*(uint32_t *)level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
+}
+
+/* Dead letters stay with their @jobs, also if those are restored under another name. */
+static void choose_guard(struct kb_restoring *r, struct kb_restore_target *target, const char *jobs)
+{
+	uint32_t level = KB_DEAD_SOURCE_LEVEL;
+	size_t i;
+
+	if (r->broker_info.clustered)
+		kb_nl_call(&r->nl, kb_request(&r->nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP),
+			   take_level, &level);
+	if (level < KB_DEAD_SOURCE_LEVEL) {
+		kb_warn("topic %s loses its dead.letter.source, which needs cluster level 8",
+			target->name);
+		return;
+	}
+	for (i = 0; i < r->count; i++)
+		if (!strcmp(r->targets[i].saved->topic.name, jobs))
+			break;
+	kb_config_list_put(&target->configs, KB_CONFIG_DEAD_SOURCE,
+			   i < r->count ? r->targets[i].name : jobs, false);
+}
+
+int kb_restore_choose_configs(struct kb_restoring *r, struct kb_restore_target *target)
 {
 	const struct kb_config_list *saved = &target->saved->topic.configs;
 	const char *text;
@@ -60,7 +86,9 @@ int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_ta
 			       "%" PRId32 " replicas need as many brokers, but %d %s running", target->replicas,
 			       r->broker_info.brokers, r->broker_info.brokers == 1 ? "is" : "are");
 	for (i = 0; i < saved->count; i++)
-		if (!is_dropped(r, target, &saved->list[i]))
+		if (!strcmp(saved->list[i].name, KB_CONFIG_DEAD_SOURCE))
+			choose_guard(r, target, saved->list[i].value);
+		else if (!is_dropped(r, target, &saved->list[i]))
 			kb_config_list_put(&target->configs, saved->list[i].name, saved->list[i].value,
 					   saved->list[i].is_default);
 	for (i = 0; (text = kb_opt_nth("config", i)); i++) {
@@ -275,7 +303,7 @@ static void choose_changes(const struct kb_restore_target *target, const struct 
 		if (config->is_default && (!here || !strcmp(here->value, config->value)))
 			continue;
 		/* A cluster below level 7 refuses even the deletion of these configs. */
-		if (!config->value && !here && kb_hold_is_config(config->name))
+		if (!config->value && !here && kb_config_is_own(config->name))
 			continue;
 		kb_config_list_put(changes, config->name, config->value, false);
 		if (config->is_default)

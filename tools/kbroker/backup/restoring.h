@@ -138,7 +138,7 @@ int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target,
 
 /* restore_topic.c */
 /** kb_restore_choose_configs() - choose @target's replication factor and configs from the backup and the options */
-int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_target *target);
+int kb_restore_choose_configs(struct kb_restoring *r, struct kb_restore_target *target);
 /**
  * kb_restore_same_configs() - does the existing topic @there have the access rights and configs planned for @target?
  */

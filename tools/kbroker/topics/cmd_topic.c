@@ -694,7 +694,8 @@ static int cmd_alter(int argc, char **argv)
 		ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
 		ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
 	}
-	if (ret == KB_OK && (kb_opt_has("owner") || kb_opt_has("group") || kb_opt_has("mode")))
+	if (ret == KB_OK && (kb_opt_has("owner") || kb_opt_has("group") || kb_opt_has("mode") ||
+			     kb_config_given(KB_CONFIG_DEAD_SOURCE)))
 		kb_rights_confirm(&nl);
 	if (ret == KB_OK && goal.factor) {
 		ret = kb_goal_run(&goal);

@@ -570,16 +570,33 @@ static void check_dead_letters(struct kb_watch *watch, const struct kb_configure
 {
 	struct kb_exposed found[NAMED_MAX], *at;
 	size_t count = kb_exposed_find(&watch->nl, &watch->now, configured, found, NAMED_MAX);
+	bool early = watch->now.cluster.member && watch->now.cluster.level < KB_DEAD_SOURCE_LEVEL;
 
 	for (at = found; at < found + count; at++) {
 		const char *name = at->letters->name, *jobs = at->jobs->name;
 
 		add(watch, KB_NOTICE_WARNING,
-		    at->letters->dead_source || *name == '-' ?
+		    early ? kbroker("cluster upgrade") : at->letters->dead_source || *name == '-' ?
 		    kbroker_about("topic describe %s", name, "topic list") :
 		    kbroker("topic alter %s --config dead.letter.source=%s", name, jobs),
 		    "Dead-letter topic %s is easier to read than its jobs in %s, because of %s.",
 		    name, jobs, at->cause);
+	}
+}
+
+static void check_dead_sources(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, named = 0;
+
+	for (i = 0; i < now->topics_count; i++) {
+		const char *name = now->topics[i].name, *jobs = now->topics[i].dead_source;
+
+		if (jobs && !kb_snap_topic(now, jobs) && named++ < NAMED_MAX)
+			add(watch, KB_NOTICE_WARNING,
+			    kbroker_about("topic describe %s --configs", name, "topic list"),
+			    "Only administrators can read %s: its dead.letter.source, %s, is gone.",
+			    name, jobs);
 	}
 }
 
@@ -807,6 +824,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_groups(watch);
 	check_queues(watch);
 	check_group_configs(watch);
+	check_dead_sources(watch);
 	check_holds(watch);
 	check_transactions(watch);
 	check_processes(watch);

@@ -132,7 +132,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
-	const char *source = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, "dead.letter.source");
+	const char *source = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_DEAD_SOURCE);
 	struct kb_snap *snap = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_TOPIC_STATE]) != KBROKER_TOPIC_STATE_ACTIVE)

@@ -60,6 +60,22 @@ void kbd_rights_answer(struct kbd_session *session, u64 token, const struct kbd_
 		rights->index = kbd_u64(&msg->attr[KBD_A_INDEX]);
 }
 
+/* This config adds the rights of another topic to those that a reader needs. */
+static void put_guard(struct kbd_buf *buf, const struct kbd_topic *topic,
+		      const struct kbd_topic *told)
+{
+	static const char name[] = "dead.letter.source";
+	const char *jobs = kbd_topic_config(topic, name), *known = kbd_topic_config(told, name);
+	size_t nest;
+
+	if (!jobs || (known && !strcmp(jobs, known)))
+		return;
+	nest = kbd_nest(buf, KBROKER_A_TOPIC_CONFIG);
+	kbd_put_text(buf, KBROKER_A_CONFIG_NAME, name);
+	kbd_put_text(buf, KBROKER_A_CONFIG_VALUE, jobs);
+	kbd_nest_end(buf, nest);
+}
+
 int kbd_tell_modes(struct kbd_session *session, const struct kbd_state *state)
 {
 	struct kbd_buf buf = { 0 };
@@ -85,6 +101,7 @@ int kbd_tell_modes(struct kbd_session *session, const struct kbd_state *state)
 			kbd_put_u32(&buf, KBROKER_A_TOPIC_GID, topic->gid);
 		if (topic->mode != KBD_UNSET && topic->mode != told->mode)
 			kbd_put_u16(&buf, KBROKER_A_TOPIC_MODE, topic->mode);
+		put_guard(&buf, topic, told);
 		if (buf.len > len)
 			err = kbd_tell(session, KBD_TELL_TOPIC, &buf);
 	}
