@@ -83,6 +83,11 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 		warn_of(kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]), true);
 }
 
+static void warn_of_doubt(const char *cause)
+{
+	kb_warn("cannot tell whether the active brokers have the change: %s", cause);
+}
+
 void kb_rights_confirm(struct kb_nl *nl)
 {
 	int64_t level = -1;
@@ -90,16 +95,19 @@ void kb_rights_confirm(struct kb_nl *nl)
 
 	if (kb_opt_known("no-wait") && kb_opt_has("no-wait"))
 		return;
-	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_level, &level);
+	if (kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_level, &level))
+		warn_of_doubt("the broker does not answer");
 	if (level < 0)
 		return;
 	dir = kb_daemon_dir();
 	if (level < KBD_RIGHTS_LEVEL || !confirm_at(dir)) {
 		kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PEER_GET, NLM_F_DUMP), take_peer, NULL);
-		kb_remark("cannot tell whether the active brokers have the change: %s",
-			  level < KBD_RIGHTS_LEVEL ? "that needs 'kbroker cluster upgrade'" :
-			  kb_daemon_pid(dir) ? "the controller does not answer" :
-			  "this node's daemon was not found; give --daemon-dir");
+		if (level < KBD_RIGHTS_LEVEL)
+			kb_remark("cannot tell whether the active brokers have the change: %s",
+				  "that needs 'kbroker cluster upgrade'");
+		else
+			warn_of_doubt(kb_daemon_pid(dir) ? "the controller does not answer" :
+				      "this node's daemon was not found; give --daemon-dir");
 	}
 	free(dir);
 }
