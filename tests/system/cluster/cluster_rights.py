@@ -22,6 +22,14 @@ ALL = "broker alter --all-brokers"
 ACLS = "authorizer.class.name"
 LIMIT = "controller.absence.max.ms"
 DENIED = 29
+IDLE_DAEMON = """
+import sys
+from nlclient import SOL_NETLINK, Client
+NETLINK_NO_ENOBUFS = 5
+daemon = Client("daemon")
+daemon.sock.setsockopt(SOL_NETLINK, NETLINK_NO_ENOBUFS, 1)
+sys.stdin.read()
+"""
 
 
 def typed(node, line, daemon=True):
@@ -61,7 +69,10 @@ def stop(node):
 
 def missed(nodes):
     one, _, three = nodes
+    one.run("topic", "create", "letters", "--partitions", "1", "--mode", "0644")
+    say(comes_true(lambda: not opens_as(4003, f"/dev/{three.name}/letters/0")), "a user reads")
     stop(three)
+    one.run("topic", "alter", "letters", "--config", "dead.letter.source=private")
     one.run("acl", "add", "*", "read", "topic:t", "--deny")
     one.run("topic", "alter", "private", "--mode", "0600")
     one.run(*ALL.split(), "--config", f"{ACLS}=StandardAuthorizer")
@@ -70,7 +81,7 @@ def missed(nodes):
     client.send(API_VERSIONS, 0, b"")
     equal("a broker that waits for its controller answers probes", client.receive().take("h"), 0)
     client.send(METADATA, 0, array([string("t")]))
-    paths = [f"/dev/{three.name}/{name}/0" for name in ("t", "private")]
+    paths = [f"/dev/{three.name}/{name}/0" for name in ("t", "private", "letters")]
     openers = [Thread(opens_as, 4003, path, os.O_NONBLOCK) for path in paths]
     equal("root opens its devices", opens_as(0, paths[0]), 0)
     three.start_daemon()
@@ -79,6 +90,7 @@ def missed(nodes):
     equal("an early request is judged by the ACLs that it had missed", answer.take("ih")[1], DENIED)
     equal("N7b: so is an early open()", openers[0].result(), errno.EACCES)
     equal("and by a mode that it had missed", openers[1].result(), errno.EACCES)
+    equal("and by a guard of dead letters", openers[2].result(), errno.EACCES)
     one.run(*ALL.split(), "--delete-config", ACLS)
     whole(nodes, "t")
 
@@ -86,6 +98,11 @@ def missed(nodes):
     three.start_broker()
     say(metadata(three, ["t"], 60) and not opens_as(4003, paths[0], os.O_NONBLOCK),
         "if no daemon comes, it serves by the rules that it has")
+    with subprocess.Popen(("ip", "netns", "exec", three.net, "python3", "-c", IDLE_DAEMON),
+                          stdin=subprocess.PIPE):
+        say(comes_true(lambda: opens_as(4003, paths[0], os.O_NONBLOCK) == errno.EHOSTDOWN),
+            "N7b: the wait for a daemon that brings nothing ends")
+        say(not is_served(Connection((three.address, PORT))), "and clients are refused then")
     three.start_daemon()
     whole(nodes, "t")
 
