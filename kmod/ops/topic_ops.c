@@ -913,7 +913,10 @@ static int kbr_topic_merge_configs(struct kbr_topic *topic, const struct kbr_top
 	err = kbr_config_set_merge(merged, &topic->config_set, &change->set, &change->del,
 				   kbr_topic_config_known, why);
 	up_read(&broker->topics_sem);
-	if (!err)
+	/* Missed rights arrive before the epoch and the level. The controller checks the level. */
+	if (!err && kbr_cluster_is_waiting(broker))
+		err = kbr_topic_config_apply(config, &broker->config, merged, why);
+	else if (!err)
 		err = kbr_topic_check_configs(broker, merged, config, why);
 	if (err)
 		kbr_config_set_free(merged);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Whether the kernel has the cluster's present rights; see rights.h. */
+#include <string.h>
+
 #include "updates.h"
 
 #define CONFIRM_MS	1000
