@@ -89,14 +89,19 @@ static int spawn(struct helper *helper)
 	_exit(0);
 }
 
-static void ended(struct helper *helper, int status)
+/* Start a helper again after any end, for as long as the daemon runs. */
+static void replace(struct helper *helper)
 {
+	struct pollfd hangup = { .fd = helper->far };
 	static const char anew[KT_HELPER_ANEW];
 
 	helper->pid = 0;
-	if (!WIFSIGNALED(status) || spawn(helper)) {
-		close(helper->far);
-		return;
+	for (;;) {
+		if (poll(&hangup, 1, 0) > 0)
+			return;
+		if (!spawn(helper))
+			break;
+		usleep(PAUSE_US);
 	}
 	/* A daemon that has no requests does not read its socket, so this must not wait. */
 	send(helper->far, anew, sizeof(anew), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -105,18 +110,18 @@ static void ended(struct helper *helper, int status)
 
 static __attribute__((__noreturn__)) void keep_helpers(void)
 {
-	int status, i;
 	pid_t pid;
+	int i;
 
 	detach("kbrokerd-keeper", helpers, count);
 	signal(SIGCHLD, SIG_DFL);
 	for (i = 0; i < count; i++)
 		if (spawn(&helpers[i]))
 			_exit(1);
-	while ((pid = TEMP_FAILURE_RETRY(wait(&status))) > 0)
+	while ((pid = TEMP_FAILURE_RETRY(wait(NULL))) > 0)
 		for (i = 0; i < count; i++)
 			if (helpers[i].pid == pid)
-				ended(&helpers[i], status);
+				replace(&helpers[i]);
 	_exit(0);
 }
 

@@ -15,10 +15,16 @@
 #include "kbroker.h"
 
 static __thread char first_error[1024];
+static __thread int first_errno;
 
 const char *kb_first_error(void)
 {
 	return first_error;
+}
+
+int kb_first_errno(void)
+{
+	return first_errno;
 }
 
 /** kb_joint() - the character that the user has typed between "kbroker" and the object */
@@ -53,9 +59,11 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 		free(text);
 		text = whole;
 	}
-	if (!first_error[0] && !strcmp(kind, "error"))
+	if (!first_error[0] && !strcmp(kind, "error")) {
+		first_errno = err;
 		snprintf(first_error, sizeof(first_error), "%s%s%s", text, hint ? "; " : "",
 			 hint ?: "");
+	}
 	command_name(cmd, sizeof(cmd));
 	/* keep the order of output and errors */
 	fflush(stdout);

@@ -5,5 +5,7 @@
 
 /** kb_first_error() - the first error that this thread has reported, with its hint; or "" */
 const char *kb_first_error(void);
+/** kb_first_errno() - the positive errno of that error, or 0 */
+int kb_first_errno(void);
 
 #endif /* KBROKER_TOOL_FIRST_ERROR_H */

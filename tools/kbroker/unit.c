@@ -123,6 +123,11 @@ int kb_unit_restart(const char *unit)
 	return run_job("restart", unit, "start");
 }
 
+int kb_unit_start(const char *unit)
+{
+	return run_job("--job-mode=ignore-dependencies start", unit, "start");
+}
+
 /* The order of units is ignored, because this command may be a part of another unit's stop. */
 int kb_unit_stop(const char *unit)
 {

@@ -39,10 +39,12 @@ enum kb_unit_state kb_unit_state(const char *unit);
 /** kb_unit_has_status() - whether the unit's program has sent systemd a text about its state */
 bool kb_unit_has_status(const char *unit);
 
-/* These two wait for systemd, and return KB_OK or KB_REFUSED (reported). */
+/* These three wait for systemd, and return KB_OK or KB_REFUSED (reported). */
 
 /** kb_unit_restart() - start a unit now, also if systemd takes it for active */
 int kb_unit_restart(const char *unit);
+/** kb_unit_start() - start a unit, and no other */
+int kb_unit_start(const char *unit);
 /** kb_unit_stop() - stop a unit, and no other */
 int kb_unit_stop(const char *unit);
 

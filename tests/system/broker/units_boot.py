@@ -69,6 +69,8 @@ def standalone():
     soon("the broker starts when the disk has come", ACTIVE, f"mountpoint {LOGS}", RUNS)
     step("systemctl starts it after 'broker stop'", "kbroker broker stop", state("kbroker", "dead"),
          "systemctl start kbroker", RUNS)
+    step("a start by hand after that stop is in the unit, too", "kbroker broker stop",
+         f"kbroker broker start --dir {LOGS}", ACTIVE, RUNS)
     step("after a stop with options, the advised command starts it in its unit",
          "kbroker broker stop --now 2>&1 | grep 'stays active'",
          "kbroker topic list 2>&1 | grep \"'kbroker broker start' starts\"",
@@ -87,6 +89,8 @@ def standalone():
     step("a damaged directory is not tried again", f"cp {meta} /run", f"echo damage >{meta}",
          "! kbroker broker start", state("kbroker", "failed"))
     machine.run(f"cp /run/meta.properties {LOGS}")
+    write(CONF, "log.dirs=/srv/moving\n")
+    step("nor is one that is missing", "! kbroker broker start", state("kbroker", "failed"))
     write(CONF, f"log.dirs={LOGS}\nlisteners=PLAINTEXT://10.99.0.77:9092\n")
     step("the command and systemctl name the cause of a failure",
          "kbroker broker start 2>&1 | grep 'no address 10.99.0.77'",
@@ -95,6 +99,7 @@ def standalone():
     step("or the wrong line", "! systemctl restart kbroker",
          f"systemctl status kbroker | grep 'Status:.*{CONF}'")
     step("'broker stop' ends the attempts of a unit", "! kbroker broker start", RETRIES,
+         "kbroker broker stop --now 2>&1 | grep 'keeps trying'",
          "kbroker broker stop", state("kbroker", "dead"))
     step("a backup has a time limit", has("kbroker-backup", "TimeoutStartUSec", "6h"))
 
@@ -110,6 +115,9 @@ def commands():
     step("with options it starts neither", f"kbroker cluster start --config {CONF}", RUNS,
          state("kbroker", "dead"), state("kbrokerd", "dead"), "kbroker broker stop",
          "kbroker cluster stop")
+    step("a node whose directory is not the unit's starts without that",
+         f"echo log.dirs=/srv >>{CONF}", f"kbroker cluster start 2>&1 | grep 'has log.dirs={LOGS}'",
+         RUNS, f"sed -i '$d' {CONF}", "kbroker broker stop")
     step("'cluster stop' stops only the daemon's unit", "kbroker cluster start",
          "kbroker cluster stop", state("kbrokerd", "dead"), ACTIVE, "kbroker cluster start",
          IN_UNITS)
@@ -121,6 +129,15 @@ def signals():
         machine.run(f"systemctl kill -s {signal} {unit}")
         soon(f"{unit} returns after SIG{signal}", state(unit, "running"),
              "! " + has(unit, "MainPID", old), HANDSHAKE)
+    step("a frozen disk does not delay a stop of the daemon", f"fsfreeze -f {LOGS}", "sleep 3",
+         f"timeout 30 systemctl stop kbrokerd; status=$?; fsfreeze -u {LOGS}",
+         "systemctl start kbrokerd", "exit $status")
+    # This kernel has no installed modules, and cannot load one twice.
+    write("/srv/bin/modinfo", "#!/bin/sh\ncat /sys/module/kbroker/srcversion\n")
+    os.chmod("/srv/bin/modinfo", 0o755)
+    step("an upgrade restarts a kbroker-tlsd that was replaced", "cd /usr/sbin",
+         "cp kbroker-tlsd new", "mv new kbroker-tlsd", "PATH=/srv/bin:$PATH kbroker upgrade",
+         "readlink /proc/$(systemctl show -P MainPID kbroker-tlsd)/exe | grep 'tlsd$'", HANDSHAKE)
     step("systemctl stops kbroker-tlsd, and 'cluster start' starts its unit",
          "systemctl stop kbroker-tlsd", state("kbroker-tlsd", "dead"), "kbroker cluster start",
          HANDSHAKE, "grep -x -- -900 /proc/$(systemctl show -P MainPID kbroker-tlsd)/oom_score_adj")

@@ -481,11 +481,10 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (kb_opt_has("dry-run"))
 		return kb_advertised_check() ?: print_start();
 	ret = kb_listeners_of_start(&listeners);
-	if (ret == KB_OK)
-		ret = start_dir(&dir);
 	if (ret == KB_OK) {
-		ret = check_cluster(name, daemon, dir) ?: kb_former_mount_check(dir);
-		attempt->wrong_logs = ret != KB_OK && kb_former_mount_is_there(dir);
+		ret = start_dir(&dir) ?: check_cluster(name, daemon, dir);
+		ret = ret ?: kb_former_mount_check(dir);
+		attempt->at_logs = ret != KB_OK && !(dir && kb_former_mount_is_absent(dir));
 	}
 	if (ret == KB_OK) {
 		ret = check_last_steps(name, dir, &listeners);
@@ -504,6 +503,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	kb_dir_state_read(dir, &before);
 	ret = request_start(&nl, dir, name, id, &listeners, &op);
 	attempt->op = op;
+	attempt->at_logs = true;
 	if (ret == KB_OK) {
 		what = kb_asprintf("cannot start broker %s", name);
 		ret = kb_op_finish(&nl, op, what);

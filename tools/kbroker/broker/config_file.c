@@ -531,6 +531,25 @@ bool kb_server_file_is_true(const char *path, const char *name)
 	return on;
 }
 
+/** kb_server_file_has_other_dir() - whether the file @path names another directory than @dir */
+bool kb_server_file_has_other_dir(const char *path, const char *dir)
+{
+	struct kb_server_file file = { .path = kb_strdup(path) };
+	char *named, ours[PATH_MAX], theirs[PATH_MAX];
+	const struct kb_property *prop = NULL;
+	const char *next;
+	bool other;
+
+	if (!access(path, R_OK) && read_file(&file) == KB_OK)
+		prop = kb_properties_find(&file.props, "log.dirs") ?:
+		       kb_properties_find(&file.props, "log.dir");
+	named = prop ? kb_file_item(prop->value, &next) : NULL;
+	other = named && strcmp(realpath(named, theirs) ?: named, realpath(dir, ours) ?: dir);
+	free(named);
+	kb_server_file_free(&file);
+	return other;
+}
+
 /**
  * kb_server_file_compare() - say if a change of the running broker is not in its file
  * @file: file

@@ -45,6 +45,7 @@ struct kb_server_file {
 int kb_server_file_load(struct kb_server_file *file, const char *daemon);
 void kb_server_file_compare(const struct kb_server_file *file, const char *name, const char *value);
 bool kb_server_file_is_true(const char *path, const char *name);
+bool kb_server_file_has_other_dir(const char *path, const char *dir);
 void kb_server_file_note(const struct kb_server_file *file, const char *broker);
 int kb_server_file_of(struct kb_server_file *file, const char *broker);
 int kb_server_file_read(struct kb_server_file *file, const char *path);

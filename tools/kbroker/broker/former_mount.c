@@ -26,16 +26,30 @@ static char *read_note(const char *dir, char mount[PATH_MAX])
 	return path;
 }
 
-int kb_former_mount_check(const char *dir)
+static bool is_absent(const char *dir, char former[PATH_MAX])
 {
-	char former[PATH_MAX], *present = kb_mount_of(dir);
+	char *present = kb_mount_of(dir);
 	bool absent;
 
 	free(read_note(dir, former));
 	/* Both are prefixes of @dir. A longer one is a new disk further down. */
 	absent = present && strlen(present) < strlen(former);
 	free(present);
-	if (!absent || kb_opt_has("ignore-mount"))
+	return absent;
+}
+
+bool kb_former_mount_is_absent(const char *dir)
+{
+	char former[PATH_MAX];
+
+	return is_absent(dir, former);
+}
+
+int kb_former_mount_check(const char *dir)
+{
+	char former[PATH_MAX];
+
+	if (!is_absent(dir, former) || kb_opt_has("ignore-mount"))
 		return KB_OK;
 	if (!kb_daemon_has(dir, "meta.properties"))
 		return kb_fail(ENOMEDIUM,
@@ -45,17 +59,6 @@ int kb_former_mount_check(const char *dir)
 	kb_warn("%s is no longer mounted: the broker uses the logs that %s has without it",
 		former, dir);
 	return KB_OK;
-}
-
-bool kb_former_mount_is_there(const char *dir)
-{
-	char former[PATH_MAX], *present = kb_mount_of(dir);
-	bool there;
-
-	free(read_note(dir, former));
-	there = present && !strcmp(present, former);
-	free(present);
-	return there;
 }
 
 /* The root is never absent, and a file system in memory has no records that could come back. */

@@ -17,7 +17,7 @@
 int kb_former_mount_check(const char *dir);
 /** kb_former_mount_note() - note the mount point of @dir, in which a broker has started */
 void kb_former_mount_note(const char *dir);
-/** kb_former_mount_is_there() - whether @dir has a disk mounted where it had one before */
-bool kb_former_mount_is_there(const char *dir);
+/** kb_former_mount_is_absent() - whether the disk that @dir had at its last start is not mounted */
+bool kb_former_mount_is_absent(const char *dir);
 
 #endif /* KBROKER_TOOL_FORMER_MOUNT_H */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The broker of kbroker.service; see service.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -16,6 +17,8 @@
 /* RestartPreventExitStatus= of kbroker.service */
 #define EXIT_NO_RETRY	4
 #define STEP_US		50000
+/* This file exists from a "broker stop" that has stopped the unit until the next start. */
+#define PAUSED		"/run/kbroker/unit-paused"
 
 static void take_state(const struct kb_nl_msg *msg, void *arg)
 {
@@ -34,29 +37,24 @@ static int broker_state(void)
 	return state;
 }
 
-static bool has_broker(void)
+bool kb_has_broker(void)
 {
 	return broker_state() < KBROKER_BROKER_STATE_STOPPED;
 }
 
-static void take_error(const struct kb_nl_msg *msg, void *arg)
+/* Has the start failed for something that an operator may now be repairing, moving or restoring? */
+static bool needs_operator(const struct kb_attempt *attempt)
 {
-	*(uint32_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_OP_ERROR]);
-}
-
-static bool found_damage(uint32_t op)
-{
-	uint32_t error = 0;
-	struct nl_msg *msg;
-	struct kb_nl nl;
-
-	if (!op || kb_nl_connect(&nl))
+	switch (kb_first_errno()) {
+	case ENOMEDIUM:
+	case ENOMEM:
+	case EADDRINUSE:
+	case EADDRNOTAVAIL:
 		return false;
-	msg = kb_nl_request(&nl, KBROKER_CMD_OP_GET, 0);
-	kb_put_u32(msg, KBROKER_A_OP_ID, op);
-	kb_nl_call(&nl, msg, take_error, &error);
-	kb_nl_close(&nl);
-	return error == EBADMSG;
+	default:
+		/* Another broker may just be stopping. */
+		return attempt->at_logs && (attempt->op || !kb_has_broker());
+	}
 }
 
 /* systemd stops a unit that is still starting only with a signal, and the kernel would go on. */
@@ -72,7 +70,7 @@ static int abandon_start(void)
 	nla_put_flag(msg, KBROKER_A_BROKER_NOW);
 	kb_nl_call(&nl, msg, kb_op_take_id, &op);
 	kb_nl_close(&nl);
-	while (has_broker())
+	while (kb_has_broker())
 		usleep(STEP_US);
 	return kb_fail(EINTR, NULL, "the start was interrupted, and the broker is stopped again");
 }
@@ -100,6 +98,8 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 	struct kb_attempt attempt = { 0 };
 	int ret;
 
+	if (!unlink(PAUSED) && broker_state() == KBROKER_BROKER_STATE_RUNNING)
+		return KB_OK;
 	kb_signals_catch();
 	ret = start(&attempt);
 	if (attempt.op && kb_interrupted())
@@ -107,7 +107,7 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 	if (ret == KB_OK)
 		return ret;
 	send_cause();
-	if (attempt.wrong_logs || found_damage(attempt.op))
+	if (needs_operator(&attempt))
 		kb_remark("systemd does not try again: start the broker when its logs are right");
 	else if (broker_state() == KBROKER_BROKER_STATE_RUNNING)
 		kb_remark("a broker runs outside this unit: 'kbroker broker stop' stops it");
@@ -116,26 +116,41 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 	return EXIT_NO_RETRY;
 }
 
+static int pause_unit(void)
+{
+	int fd = open(PAUSED, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		close(fd);
+	return kb_unit_stop(KB_BROKER_UNIT);
+}
+
 int kb_service_start(int (*start)(struct kb_attempt *attempt))
 {
 	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
+	bool paused = unit >= KB_UNIT_UNUSED && !access(PAUSED, F_OK);
 	struct kb_attempt attempt = { 0 };
 	int ret;
 
 	if (unit == KB_UNIT_CALLER)
 		return start_in_unit(start);
-	if (unit < KB_UNIT_STOPPED)
+	if (unit < KB_UNIT_STOPPED && !paused)
 		return start(&attempt);
-	if (kb_command_is_plain() && has_broker())
+	if (kb_command_is_plain() && kb_has_broker())
 		return kb_fail(EEXIST, "'kbroker broker list' shows it",
 			       "cannot start the broker: this network namespace has one already");
 	if (kb_command_is_plain())
 		return kb_unit_restart(KB_BROKER_UNIT);
 	ret = start(&attempt);
-	if (ret == KB_OK && attempt.op && unit != KB_UNIT_ACTIVE)
-		kb_remark("the broker runs outside %s, which only a start without options uses",
-			  KB_BROKER_UNIT);
-	return ret;
+	if (ret != KB_OK || !attempt.op || unit == KB_UNIT_ACTIVE)
+		return ret;
+	/* After a stop and a start by hand, the unit still has to stop the broker at a shutdown. */
+	if (paused && !kb_opt_has("no-wait"))
+		return kb_unit_start(KB_BROKER_UNIT);
+	unlink(PAUSED);
+	kb_remark("the broker runs outside %s, which only a start without options uses",
+		  KB_BROKER_UNIT);
+	return KB_OK;
 }
 
 int kb_service_stop(int (*stop)(void))
@@ -144,19 +159,22 @@ int kb_service_stop(int (*stop)(void))
 	int ret;
 
 	if (unit == KB_UNIT_CALLER)
-		return has_broker() || !kb_command_is_plain() ? stop() : KB_OK;
+		return kb_has_broker() || !kb_command_is_plain() ? stop() : KB_OK;
 	if (unit < KB_UNIT_STARTING)
 		return stop();
 	if (!kb_command_is_plain()) {
 		ret = stop();
-		if (ret == KB_OK)
+		if (unit == KB_UNIT_STARTING)
+			kb_remark("%s keeps trying; a stop without options ends that",
+				  KB_BROKER_UNIT);
+		else if (ret == KB_OK)
 			kb_remark("%s stays active; 'kbroker broker start' starts its broker again",
 				  KB_BROKER_UNIT);
 		return ret;
 	}
 	if (unit == KB_UNIT_STARTING)
-		return kb_unit_stop(KB_BROKER_UNIT) ?: has_broker() ? stop() : KB_OK;
+		return kb_unit_stop(KB_BROKER_UNIT) ?: kb_has_broker() ? stop() : KB_OK;
 	/* The broker comes first, because systemctl shows neither progress nor errors of a stop. */
-	ret = has_broker() ? stop() : KB_OK;
-	return ret != KB_OK && has_broker() ? ret : kb_unit_stop(KB_BROKER_UNIT) ?: ret;
+	ret = kb_has_broker() ? stop() : KB_OK;
+	return ret != KB_OK && kb_has_broker() ? ret : pause_unit() ?: ret;
 }

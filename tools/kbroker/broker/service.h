@@ -12,13 +12,15 @@
 /**
  * struct kb_attempt - the outcome of a broker's start
  * @op: the kernel's operation, or 0 if the start has failed before
- * @wrong_logs: the directory's disk is mounted, but does not have this node's logs
+ * @at_logs: a failure may have its cause in the broker's directory
  */
 struct kb_attempt {
 	uint32_t op;
-	bool wrong_logs;
+	bool at_logs;
 };
 
+/** kb_has_broker() - whether a broker starts, runs or stops in this network namespace */
+bool kb_has_broker(void);
 /** kb_service_start() - start the unit, or call @start; returns the command's exit status */
 int kb_service_start(int (*start)(struct kb_attempt *attempt));
 /** kb_service_stop() - call @stop, and stop the unit; returns the command's exit status */

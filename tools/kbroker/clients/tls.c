@@ -50,10 +50,16 @@ static int rouse_daemon(void)
 	return kb_daemon_run(argv, NULL) ? KB_REFUSED : KB_OK;
 }
 
-void kb_tls_renew(void)
+int kb_tls_pid(void)
 {
 	struct stat netns;
-	int pid = stat("/proc/self/ns/net", &netns) ? 0 : find_daemon(&netns);
+
+	return stat("/proc/self/ns/net", &netns) ? 0 : find_daemon(&netns);
+}
+
+void kb_tls_renew(void)
+{
+	int pid = kb_tls_pid();
 
 	if (pid)
 		kill(pid, SIGHUP);
@@ -163,4 +169,20 @@ bool kb_tls_settle(struct kb_nl *nl)
 	look.warn = true;
 	look_at(nl, &look);
 	return !look.waiting;
+}
+
+int kb_tls_restart(int pid)
+{
+	int64_t end_ms = kb_mono_ms() + OPEN_MS;
+	struct kb_nl nl;
+	bool done;
+
+	kill(pid, SIGTERM);
+	while (kb_tls_pid() == pid && kb_mono_ms() < end_ms)
+		poll(NULL, 0, STEP_MS / 100);
+	if (rouse_daemon() || kb_nl_open(&nl))
+		return KB_REFUSED;
+	done = kb_tls_pid() != pid && kb_tls_settle(&nl);
+	kb_nl_close(&nl);
+	return done ? KB_OK : kb_fail(ETIMEDOUT, NULL, "cannot restart kbroker-tlsd");
 }

@@ -10,6 +10,7 @@
 
 #include "broker/config_file.h"
 #include "broker/container.h"
+#include "broker/service.h"
 #include "clients/tls.h"
 #include "cluster/commands.h"
 #include "cluster/unfinished.h"
@@ -175,8 +176,12 @@ static int start_broker(const char *daemon, bool by_unit)
 	kb_running_get(name, &running);
 	if (running.found)
 		return mount_devices(name);
-	if (by_unit && unit_state(daemon, KB_BROKER_UNIT) >= KB_UNIT_STOPPED)
-		return kb_unit_restart(KB_BROKER_UNIT);
+	if (by_unit && unit_state(daemon, KB_BROKER_UNIT) >= KB_UNIT_STOPPED) {
+		if (!kb_server_file_has_other_dir(KB_SERVICE_FILE, dir))
+			return kb_unit_restart(KB_BROKER_UNIT);
+		kb_remark("%s cannot start this broker until %s has log.dirs=%s", KB_BROKER_UNIT,
+			  KB_SERVICE_FILE, dir);
+	}
 	file = kb_node_config(name);
 	ret = kb_run_self((const char *const[]){
 		"kbroker", "broker", "start", "--name", name, "--dir", dir, "--daemon-dir", daemon,
@@ -282,8 +287,11 @@ int kb_cluster_start(int argc, char **argv)
  */
 static int stop_with_retries(const char *dir)
 {
-	if (unit_state(dir, KB_BROKER_UNIT) == KB_UNIT_STARTING && kb_unit_stop(KB_BROKER_UNIT))
-		return KB_REFUSED;
+	if (unit_state(dir, KB_BROKER_UNIT) == KB_UNIT_STARTING && !kb_has_broker()) {
+		kb_remark("stopping %s, too, which is trying to start", KB_BROKER_UNIT);
+		if (kb_unit_stop(KB_BROKER_UNIT))
+			return KB_REFUSED;
+	}
 	if (unit_state(dir, KB_DAEMON_UNIT) == KB_UNIT_STARTING)
 		return kb_unit_stop(KB_DAEMON_UNIT);
 	return kb_daemon_stop(dir);

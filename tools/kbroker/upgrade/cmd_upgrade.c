@@ -20,6 +20,7 @@
 #include "broker/modprobe.h"
 #include "broker/module_users.h"
 #include "broker/restart.h"
+#include "clients/tls.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
 #include "json.h"
@@ -262,7 +263,7 @@ static int swap_module(void)
 	return ret;
 }
 
-/* ---- the cluster's daemon ---- */
+/* ---- the daemons ---- */
 
 /* Has the program of a process been replaced? */
 static bool is_outdated(int pid)
@@ -287,6 +288,13 @@ static int restart_daemon(const char *dir)
 	if (!pid || !is_outdated(pid))
 		return KB_OK;
 	return kb_daemon_restart(dir);
+}
+
+static int restart_tlsd(void)
+{
+	int pid = kb_tls_pid();
+
+	return pid && is_outdated(pid) ? kb_tls_restart(pid) : KB_OK;
 }
 
 /* ---- the command ---- */
@@ -408,7 +416,7 @@ static int cmd_upgrade(int argc, char **argv)
 			ret = report(&restart, pause_ms);
 	}
 	if (ret == KB_OK)
-		ret = restart_daemon(daemon);
+		ret = restart_daemon(daemon) ?: restart_tlsd();
 	kb_restart_free(&restart);
 	free(daemon);
 	return ret;

@@ -17,6 +17,7 @@
 #include "groups/holding.h"
 #include "groups/queue.h"
 #include "kbroker.h"
+#include "unit.h"
 #include "watch/exposed.h"
 #include "watch/watch.h"
 
@@ -124,6 +125,8 @@ static char *start_command(const struct kb_watch *watch)
 {
 	if (watch->last_member)
 		return kbroker("cluster start");
+	if (kb_start_hint(NULL))
+		return kbroker("broker start");
 	return kbroker_about("broker start --dir %s", watch->last_dir ? watch->last_dir : "/var/lib/kbroker",
 			     "broker start --help");
 }
