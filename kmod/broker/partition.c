@@ -387,6 +387,9 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
 	if (err) {
 		kbr_partition_note_append_error(part, err);
+		/* The disk has refused the broker. Clients would not retry a lack of rights. */
+		if (err == -EPERM || err == -EACCES)
+			err = -EIO;
 		goto out;
 	}
 	p->base_offset = append->base_offset;
