@@ -99,7 +99,7 @@ def draw(story, rng, count):
     for _ in range(rng.choice((1, 2, 2, 3, 3))):
         yield joins(story, rng, racks) + modifiers(rng)
     yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
-    theme = rng.choices(("", "backup 1", "mirror 1", "mirror 1 slow"), (8, 5, 5, 2))[0]
+    theme = rng.choices(("", "backup 1", "mirror 1", "mirror 1 slow"), (12, 5, 5, 2))[0]
     if theme:
         yield theme
     if rng.random() < 0.4:
@@ -107,8 +107,12 @@ def draw(story, rng, count):
     if rng.random() < 0.3:
         yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():
-        if rng.random() < (0.4 if story.calm else 0.15):
-            yield from sickness(story, rng)
+        if rng.random() < (0.25 if theme else 0.5):
+            # Rule 9 needs a healthy cluster.
+            if not story.calm and rng.random() < 0.6:
+                yield "mend 1"
+            if story.world.nodes():
+                yield from sickness(story, rng)
             continue
         kind = rng.choices(("command", "accident", "mend", "copying"), (5, 4, 0 if story.calm else 3, 11 if theme else 0))[0]
         yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else \

@@ -66,10 +66,15 @@ class Case:
             self.story.note(f"{each['kind']}: {each['text']}")
         return bool(found)
 
+    def can_spare(self, row):
+        """One of two replicas is enough beside a dead disk, unless a rescue has kept a minimum."""
+        is_dead = self.machine.has_sick_disk() and "slow" not in self.machine.ailments
+        need = 1 if is_dead and len(row["replicas"]) <= 2 and not self.story.forgetful else 2
+        return len(set(row["isr"]) - {self.machine.node_id}) >= need
+
     def held_up(self):
-        """The partitions that take no record, although they have two healthy replicas in sync"""
-        able = {place for place, row in self.partitions.items()
-                if len(set(row["isr"]) - {self.machine.node_id}) >= 2}
+        """The partitions that take no record, although they could do without the node"""
+        able = {place for place, row in self.partitions.items() if self.can_spare(row)}
         return sorted(able & self.story.load.write_all(self.peers))
 
     def check(self, as_problem=True):
