@@ -97,8 +97,10 @@ static bool done(const struct kb_setup *setup)
 static bool id_is_taken(struct kb_setup *setup)
 {
 	char *lines = NULL;
-	bool taken = setup->member[0] && !kb_opt_has("id") && kb_daemon_has(setup->dir, "daemon.conf") &&
-		     !kb_setup_ask(setup, "secret", &lines) && kb_lines_have(lines, "daemon", setup->id);
+	bool taken = setup->member[0] && !kb_opt_has("id") &&
+		     kb_daemon_has(setup->dir, "daemon.conf") &&
+		     !kb_setup_ask(setup, "secret", &lines) &&
+		     kb_lines_have(lines, "daemon", setup->id);
 
 	free(lines);
 	return taken;

@@ -217,7 +217,8 @@ static void explain(char *text, const struct kbd_reconciler *reconciler, const s
 		snprintf(text, MESSAGE_SIZE,
 			 "without the leaving node's daemon the others would have no majority: start or remove the silent nodes");
 	else if (state->goals.heal && survey->aims.outage)
-		snprintf(text, MESSAGE_SIZE, "healing waits while several nodes are silent: start them, or %s",
+		snprintf(text, MESSAGE_SIZE,
+			 "healing waits while several nodes are out: start or repair them, or %s",
 			 state->level >= KBD_REPLACE_LEVEL ? "replace them with 'kbroker cluster heal --now LIST'" :
 							     "remove them with 'kbroker cluster leave --id N'");
 	else if (cast && cast->cramped)
