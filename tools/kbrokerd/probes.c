@@ -198,16 +198,23 @@ static void stay_silent(const char *line)
 
 static void serve_listeners(const void *broker)
 {
-	if (!kt_sandbox_enter(&(struct kt_sandbox){ .report = stay_silent }))
+	struct kt_sandbox sandbox = { .report = stay_silent };
+
+	if (!kt_sandbox_enter(&sandbox))
 		serve(broker, kt_probe_listeners);
+}
+
+static void send_round(struct helper *helper)
+{
+	helper->round++;
+	send(helper->fd, &helper->round, sizeof(helper->round), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void ask(struct kbd_probes *probes, struct helper *helper)
 {
 	if (!is_due(probes, &helper->pace))
 		return;
-	helper->round++;
-	send(helper->fd, &helper->round, sizeof(helper->round), MSG_DONTWAIT | MSG_NOSIGNAL);
+	send_round(helper);
 	begin(probes, &helper->pace);
 }
 
@@ -219,7 +226,10 @@ static bool hear(struct kbd_probes *probes, struct helper *helper, struct kt_try
 
 		if (len <= 0)
 			break;
-		if (len == KT_HELPER_ANEW)
+		/* The listeners' time runs on, so that a helper that keeps dying is reported. */
+		if (len == KT_HELPER_ANEW && helper != &probes->disk_helper)
+			send_round(helper);
+		else if (len == KT_HELPER_ANEW)
 			rest(probes, &helper->pace, 0);
 		else if (try->round == helper->round)
 			return true;
