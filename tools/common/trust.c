@@ -53,20 +53,24 @@ static time_t end_of(gnutls_x509_crt_t crt)
 	return end < 0 ? NO_END : end;
 }
 
-/* A stranger chooses these bytes, and they reach the log. */
-static const char *subject_of(gnutls_x509_crt_t crt, char text[SUBJECT_SIZE])
+/* Copy and free a name. A stranger chooses these bytes, and they reach the log. */
+static const char *take_name(gnutls_datum_t dn, char text[SUBJECT_SIZE])
 {
-	gnutls_datum_t dn = { 0 };
 	unsigned int i;
 
-	*text = '\0';
-	if (gnutls_x509_crt_get_dn3(crt, &dn, 0))
-		return text;
 	for (i = 0; i < dn.size && i < SUBJECT_SIZE - 1; i++)
 		text[i] = dn.data[i] >= ' ' && dn.data[i] <= '~' ? (char)dn.data[i] : '?';
 	text[i] = '\0';
 	gnutls_free(dn.data);
 	return text;
+}
+
+static const char *subject_of(gnutls_x509_crt_t crt, char text[SUBJECT_SIZE])
+{
+	gnutls_datum_t dn = { 0 };
+
+	*text = '\0';
+	return gnutls_x509_crt_get_dn3(crt, &dn, 0) ? text : take_name(dn, text);
 }
 
 static struct kt_expiry expiry_of(gnutls_x509_crt_t crt, enum kt_expiry_kind kind, const char *path)
@@ -241,10 +245,55 @@ static void add_revocations(struct kt_trust *trust, gnutls_x509_crl_t crl, const
 	}
 }
 
+/* Make the endpoint depend on the newest list of each issuer, known or not. */
+static void require_revocations(struct kt_trust *trust, gnutls_x509_crl_t crl, const char *path)
+{
+	struct kt_expiry item = {
+		.from = gnutls_x509_crl_get_this_update(crl),
+		.until = gnutls_x509_crl_get_next_update(crl),
+		.kind = KT_EXPIRY_REVOCATIONS,
+	};
+	char issuer[SUBJECT_SIZE];
+	gnutls_datum_t dn;
+	size_t i;
+
+	if (item.until < 0 || gnutls_x509_crl_get_issuer_dn3(crl, &dn, 0))
+		return;
+	snprintf(item.name, sizeof(item.name), "revocation list of '%s' in %.200s",
+		 take_name(dn, issuer), path);
+	for (i = 0; i < trust->own.count; i++) {
+		if (strcmp(trust->own.list[i].name, item.name))
+			continue;
+		if (item.until > trust->own.list[i].until)
+			trust->own.list[i] = item;
+		return;
+	}
+	kt_expiries_add(&trust->own, "", &item);
+}
+
+static void each_list(struct kt_trust *trust, const gnutls_datum_t *pem, const char *path,
+		      void (*take)(struct kt_trust *trust, gnutls_x509_crl_t crl, const char *path))
+{
+	gnutls_x509_crl_t *crls;
+	unsigned int count, i;
+
+	if (gnutls_x509_crl_list_import2(&crls, &count, pem, GNUTLS_X509_FMT_PEM, 0) < 0)
+		return;
+	for (i = 0; i < count; i++) {
+		take(trust, crls[i], path);
+		gnutls_x509_crl_deinit(crls[i]);
+	}
+	gnutls_free(crls);
+}
+
+void kt_trust_require_lists(struct kt_trust *trust, const gnutls_datum_t *pem, const char *path)
+{
+	each_list(trust, pem, path, require_revocations);
+}
+
 void kt_trust_add_pem(struct kt_trust *trust, const gnutls_datum_t *pem, const char *path)
 {
 	gnutls_x509_crt_t *crts;
-	gnutls_x509_crl_t *crls;
 	unsigned int count, i;
 
 	if (gnutls_x509_crt_list_import2(&crts, &count, pem, GNUTLS_X509_FMT_PEM, 0) >= 0) {
@@ -252,13 +301,7 @@ void kt_trust_add_pem(struct kt_trust *trust, const gnutls_datum_t *pem, const c
 			kt_trust_add(trust, crts[i], path);
 		gnutls_free(crts);
 	}
-	if (gnutls_x509_crl_list_import2(&crls, &count, pem, GNUTLS_X509_FMT_PEM, 0) < 0)
-		return;
-	for (i = 0; i < count; i++) {
-		add_revocations(trust, crls[i], path);
-		gnutls_x509_crl_deinit(crls[i]);
-	}
-	gnutls_free(crls);
+	each_list(trust, pem, path, add_revocations);
 }
 
 void kt_trust_set_own(struct kt_trust *trust, const gnutls_x509_crt_t *chain, unsigned int count,

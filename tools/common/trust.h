@@ -20,7 +20,7 @@ struct kt_authority;
  * struct kt_trust - the dependencies of an endpoint; all zeros at first
  * @authorities: the authorities that it trusts
  * @count: their number
- * @own: its certificate, and the authorities above it
+ * @own: its certificate, the authorities above it, and the required revocation lists
  */
 struct kt_trust {
 	struct kt_authority *authorities;
@@ -32,6 +32,8 @@ struct kt_trust {
 void kt_trust_add(struct kt_trust *trust, gnutls_x509_crt_t crt, const char *path);
 /** kt_trust_add_pem() - note the authorities and revocation lists in the text of the file @path */
 void kt_trust_add_pem(struct kt_trust *trust, const gnutls_datum_t *pem, const char *path);
+/** kt_trust_require_lists() - note revocation lists whose issuers need not be known */
+void kt_trust_require_lists(struct kt_trust *trust, const gnutls_datum_t *pem, const char *path);
 /** kt_trust_set_own() - note the endpoint's chain, its own certificate first; call this last */
 void kt_trust_set_own(struct kt_trust *trust, const gnutls_x509_crt_t *chain, unsigned int count,
 		      const char *path);

@@ -91,6 +91,11 @@ static void take_authorities(const gnutls_datum_t *pem, const char *place)
 	kt_trust_add_pem(&trust, pem, place);
 }
 
+static void take_lists(const gnutls_datum_t *pem, const char *place)
+{
+	kt_trust_require_lists(&trust, pem, place);
+}
+
 static void take_own(const gnutls_datum_t *pem, const char *place)
 {
 	gnutls_x509_crt_t *chain;
@@ -174,7 +179,7 @@ void kb_certs_note(const rd_kafka_conf_t *conf)
 		read_trust_store();
 		read_pem(conf, "ssl.ca.location", take_authorities);
 		read_pem(conf, "ssl.ca.pem", take_authorities);
-		read_pem(conf, "ssl.crl.location", take_authorities);
+		read_pem(conf, "ssl.crl.location", take_lists);
 		read_pem(conf, "ssl.certificate.location", take_own);
 		read_pem(conf, "ssl.certificate.pem", take_own);
 		read_key_store(conf);

@@ -186,6 +186,23 @@ def mirrors(site):
         kbroker("mirror", "delete", "m")
 
 
+def mirrors_list(site):
+    openssl("ca", "-config", "revoke", "-cert", "middle.pem", "-keyfile", "middle.key", "-gencrl",
+            "-crldays", "130", "-out", "list.pem")
+    write("client", f"security.protocol=SSL\nssl.ca.location={path('ca.pem')}\n"
+          f"ssl.crl.location={path('list.pem')}\n")
+    with subprocess.Popen(("kbroker", "mirror", "--from", f"{HOST}:{PORT + 1}", "--name", "m",
+                           "--client-config", path("client"), "t")) as mirror:
+        try:
+            site.has_loaded("list.pem", 130)
+            with later(120):
+                site.shows("a mirror's revocation list of an issuer that only the server has",
+                           "certificate_expiring: The revocation list of 'CN=middle'.*mirror m")
+        finally:
+            mirror.kill()
+    kbroker("mirror", "delete", "m")
+
+
 def restart(site):
     site.daemon.kill()
     say(comes_true(lambda: "is closed: kbroker-tlsd is not running" in site.monitor.notices()),
@@ -216,6 +233,7 @@ def main():
             revocations(site)
             if shutil.which("kbroker-mirror"):
                 mirrors(site)
+                mirrors_list(site)
             restart(site)
     finally:
         clean_up()
