@@ -69,6 +69,14 @@ enum kb_unit_state kb_unit_state(const char *unit)
 	return KB_UNIT_UNUSED;
 }
 
+bool kb_unit_is_retry(const char *unit)
+{
+	char shown[SHOWN_SIZE];
+
+	show(unit, "NRestarts", shown);
+	return shown[0] && strcmp(shown, "NRestarts=0\n");
+}
+
 static const char *status_of(const char *unit, char shown[SHOWN_SIZE])
 {
 	show(unit, "StatusText", shown);

@@ -71,6 +71,15 @@ def standalone():
          "systemctl start kbroker", RUNS)
     step("a start by hand after that stop is in the unit, too", "kbroker broker stop",
          f"kbroker broker start --dir {LOGS}", ACTIVE, RUNS)
+    step("but not in another directory", "kbroker broker stop", "mkdir /srv/other",
+         "kbroker broker start --dir /srv/other", state("kbroker", "dead"), "kbroker broker stop")
+    write(CONF, f"log.dirs={LOGS}\nlisteners=nonsense\n")
+    step("an empty disk is mounted between two attempts", "! kbroker broker start", RETRIES,
+         f"mount -t tmpfs new {LOGS}")
+    write(CONF, f"log.dirs={LOGS}\n")
+    soon("the attempts end, and leave it empty", state("kbroker", "failed"),
+         f'[ -z "$(ls -A {LOGS})" ]')
+    step("the broker starts with its own disk", f"umount {LOGS}", "kbroker broker start", RUNS)
     step("after a stop with options, the advised command starts it in its unit",
          "kbroker broker stop --now 2>&1 | grep 'stays active'",
          "kbroker topic list 2>&1 | grep \"'kbroker broker start' starts\"",

@@ -484,6 +484,9 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret == KB_OK) {
 		ret = start_dir(&dir) ?: check_cluster(name, daemon, dir);
 		ret = ret ?: kb_former_mount_check(dir);
+		/* Somebody may have mounted a new disk in order to restore the logs. */
+		if (ret == KB_OK && attempt->retry)
+			ret = kb_former_mount_check_logs(dir);
 		attempt->at_logs = ret != KB_OK && !(dir && kb_former_mount_is_absent(dir));
 	}
 	if (ret == KB_OK) {

@@ -61,6 +61,17 @@ int kb_former_mount_check(const char *dir)
 	return KB_OK;
 }
 
+int kb_former_mount_check_logs(const char *dir)
+{
+	char former[PATH_MAX];
+
+	free(read_note(dir, former));
+	if (!former[0] || kb_daemon_has(dir, "meta.properties"))
+		return KB_OK;
+	return kb_fail(ENOENT, "put them back; 'kbroker broker start' would begin without them",
+		       "cannot start the broker: %s no longer has its logs", dir);
+}
+
 /* The root is never absent, and a file system in memory has no records that could come back. */
 static bool can_return(const char *mount)
 {

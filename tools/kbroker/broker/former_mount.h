@@ -19,5 +19,7 @@ int kb_former_mount_check(const char *dir);
 void kb_former_mount_note(const char *dir);
 /** kb_former_mount_is_absent() - whether the disk that @dir had at its last start is not mounted */
 bool kb_former_mount_is_absent(const char *dir);
+/** kb_former_mount_check_logs() - KB_REFUSED (reported) if @dir had a disk, and has no logs now */
+int kb_former_mount_check_logs(const char *dir);
 
 #endif /* KBROKER_TOOL_FORMER_MOUNT_H */

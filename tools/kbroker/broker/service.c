@@ -7,10 +7,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "broker/config_file.h"
 #include "broker/service.h"
 #include "common/notify.h"
+#include "device.h"
 #include "first_error.h"
 #include "kbroker.h"
+#include "node/running.h"
 #include "objects.h"
 #include "unit.h"
 
@@ -95,7 +98,7 @@ static void send_cause(void)
  */
 static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 {
-	struct kb_attempt attempt = { 0 };
+	struct kb_attempt attempt = { .retry = kb_unit_is_retry(KB_BROKER_UNIT) };
 	int ret;
 
 	if (!unlink(PAUSED) && broker_state() == KBROKER_BROKER_STATE_RUNNING)
@@ -125,6 +128,15 @@ static int pause_unit(void)
 	return kb_unit_stop(KB_BROKER_UNIT);
 }
 
+/* Whether the running broker has the directory with which the unit would start it */
+static bool has_units_dir(void)
+{
+	struct kb_running running;
+
+	kb_running_get(kb_opt_get("name") ?: kb_broker_name(), &running);
+	return running.found && !kb_server_file_has_other_dir(KB_SERVICE_FILE, running.dir);
+}
+
 int kb_service_start(int (*start)(struct kb_attempt *attempt))
 {
 	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
@@ -145,7 +157,7 @@ int kb_service_start(int (*start)(struct kb_attempt *attempt))
 	if (ret != KB_OK || !attempt.op || unit == KB_UNIT_ACTIVE)
 		return ret;
 	/* After a stop and a start by hand, the unit still has to stop the broker at a shutdown. */
-	if (paused && !kb_opt_has("no-wait"))
+	if (paused && !kb_opt_has("no-wait") && has_units_dir())
 		return kb_unit_start(KB_BROKER_UNIT);
 	unlink(PAUSED);
 	kb_remark("the broker runs outside %s, which only a start without options uses",

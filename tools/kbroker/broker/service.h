@@ -10,11 +10,13 @@
 #include <stdint.h>
 
 /**
- * struct kb_attempt - the outcome of a broker's start
+ * struct kb_attempt - a broker's start and its outcome
+ * @retry: systemd repeats a start that has failed; set by the caller
  * @op: the kernel's operation, or 0 if the start has failed before
  * @at_logs: a failure may have its cause in the broker's directory
  */
 struct kb_attempt {
+	bool retry;
 	uint32_t op;
 	bool at_logs;
 };
