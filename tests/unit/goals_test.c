@@ -129,10 +129,14 @@ static enum kbd_reach_result on_reach(void *arg, s32 id)
 
 static void add_probe(struct kbd_condition *condition, u8 kind, s32 id, bool fails)
 {
-	kbd_condition_add(condition, &(struct kbd_probe) {
+	struct kbd_probe probe = {
 		.kind = kind, .id = id, .result = fails ? KBD_PROBE_FAILED : KBD_PROBE_OK,
-		.tries = 2, .error = "planted"
-	});
+		.tries = 2,
+	};
+
+	if (fails)
+		strcpy(probe.error, "planted");
+	kbd_condition_add(condition, &probe);
 }
 
 static const struct kbd_condition *on_condition(void *arg, s32 id)
