@@ -33,6 +33,10 @@ own()
 read -r device point < <(findmnt -no SOURCE,TARGET -T "$T_DIR")
 at_end "mount -o remount,$(grep ^errors= "/proc/fs/ext4/${device##*/}/options") $point"
 mount -o remount,errors=continue "$point"
+# The node's own probe would count as a client of its listener.
+if prober=$(pgrep -x kbrokerd-client); then
+	kill -STOP "$prober"
+fi
 before=$(own; traces "$T_DIR")
 # shellcheck disable=SC2154 # selftest_lib.sh sets it
 "${unwatched[@]}" kbroker selftest --json --timeout 10m >"$T_TMP/result" 2>"$T_TMP/errors"
@@ -52,6 +56,7 @@ check_equal "it has tested the file system of the running broker" \
 check_equal "and advises against errors=continue" \
 	"$(result 'd["file_system_advice"]' | grep -c errors=remount-ro)" 1
 check_equal "that broker, its daemon and the machine are as before" "$(own; traces "$T_DIR")" "$before"
+[ -z "$prober" ] || kill -CONT "$prober"
 echo after >&3
 exec 3>&-
 check_equal "its topic of the same name has only its own records" "$(kbroker consume records --exit | xargs)" "before after"
