@@ -14,7 +14,7 @@ import subprocess
 
 from device_lib import DIR, kbroker, run
 from sasl_lib import try_login
-from tap import equal, say, skip_all
+from tap import diag, equal, say, skip_all
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, listen, log_text, logged, make_certificates, path
 from waits import comes_true, wait_for
 
@@ -123,6 +123,7 @@ def main():
         said = log_text() + "".join(map(text, glob.glob("/var/lib/kbrokerd/*/log")))
         say("system call" not in said and "this kernel" not in said, "no system call was refused", said)
     finally:
+        diag(log_text())
         for folder in WITNESS, NODE:
             subprocess.run(("kbroker", "cluster", "stop", "--daemon-dir", folder), capture_output=True, check=False)
             shutil.rmtree(folder, ignore_errors=True)
