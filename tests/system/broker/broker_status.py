@@ -20,7 +20,7 @@ from device_lib import DIR, kbroker, run, topic
 from listener_client import Connection
 from sickness import Drive
 from tap import equal, say, skip_all
-from tls_lib import HOST, Daemon, clean_up, listen, log_text, make_certificates, path
+from tls_lib import HOST, Client, Daemon, clean_up, listen, log_text, make_certificates, path
 from waits import wait_for
 
 DISK = f"{DIR}/disk"
@@ -69,9 +69,13 @@ def listeners():
     daemon = Daemon()
     listen(9095)
     listen(9096, "--client-ca", path("ca.pem"))
+    # The first connection loads the kernel's ciphers, which takes seconds under emulation.
+    first = Client(9095)
+    wait_for(lambda: counters("accepted") == [0, 0, 1, 0])
+    first.close()
     logged = log_text()
     finds("a demand for a login or a certificate is no problem", {}, 0)
-    equal("the probe has reached the kernel where it may", counters("accepted"), [1, 1, 1, 0])
+    equal("the probe has reached the kernel where it may", counters("accepted"), [1, 1, 2, 0])
     equal("the table has a row for each try",
           [line.split("\t")[:3] for line in status().stdout.splitlines()[-6:]],
           [["disk", DIR, "ok"], *(["listener", at, "ok"] for at in (PLAIN, SASL, TLS, MUTUAL)),
