@@ -16,6 +16,7 @@
 
 #include "device.h"
 #include "kbroker.h"
+#include "lib/comeback.h"
 #include "mounts.h"
 #include "unit.h"
 
@@ -115,6 +116,26 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev)
 	free(root);
 	kb_topic_dev_release(dev);
 	return KB_REFUSED;
+}
+
+static bool broker_runs(void)
+{
+	char *root = kb_device_root();
+	bool runs = kbl_broker_runs(root);
+
+	free(root);
+	return runs;
+}
+
+/** kb_topic_dev_await() - kb_topic_dev_find(); with --wait, it first waits until the broker runs */
+int kb_topic_dev_await(const char *topic, struct kb_topic_dev *dev)
+{
+	if (kb_opt_has("wait") && !kb_topic_name_problem(topic) && !broker_runs()) {
+		kb_warn("waiting for topic %s: broker %s does not run", topic, kb_broker_name());
+		while (!broker_runs() && !kb_interrupted())
+			kb_poll(NULL, 0, KBL_COMEBACK_MS);
+	}
+	return kb_topic_dev_find(topic, dev);
 }
 
 void kb_topic_dev_release(struct kb_topic_dev *dev)

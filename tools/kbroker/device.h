@@ -24,6 +24,7 @@ int kb_check_topic(const char *name);
 const char *kb_broker_name(void);
 char *kb_device_root(void);
 int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev);
+int kb_topic_dev_await(const char *topic, struct kb_topic_dev *dev);
 void kb_topic_dev_release(struct kb_topic_dev *dev);
 int kb_partition_open(const struct kb_topic_dev *dev, int32_t partition, int flags, int *fd);
 int kb_batches_open(const char *root, const char *topic, const void *id, int32_t partition);

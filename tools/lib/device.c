@@ -30,15 +30,19 @@ unsigned int kbl_device_major(void)
 	return found;
 }
 
+const char *kbl_mount(const char *mount)
+{
+	if (!mount)
+		mount = getenv("KBROKER_DEVICES");
+	return mount && *mount ? mount : KBL_MOUNT_DEFAULT;
+}
+
 int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format)
 {
 	char path[PATH_MAX];
 	int fd, err;
 
-	if (!mount)
-		mount = getenv("KBROKER_DEVICES");
-	if (!mount || !*mount)
-		mount = KBL_MOUNT_DEFAULT;
+	mount = kbl_mount(mount);
 	/* a name with a slash would be another path, and "." no topic */
 	if (!*topic || strlen(topic) > KBR_TOPIC_NAME_MAX || strchr(topic, '/') ||
 	    !strcmp(topic, ".") || !strcmp(topic, ".."))

@@ -3,6 +3,7 @@
 #ifndef _KB_LIB_LIB_H
 #define _KB_LIB_LIB_H
 
+#include <string.h>
 #include <time.h>
 #include <linux/kbroker.h>
 #include <linux/limits.h>
@@ -79,6 +80,32 @@ static inline bool kbl_message_to_record(const struct kbroker_message *message,
 	rec->headers_count = message->headers_count;
 	return true;
 }
+
+/**
+ * kbl_config_copy() - take over the caller's settings, which lacked their flags before version 0.5
+ * @to: the defaults, which are overwritten
+ * @from: the settings, which begin with their size; may be NULL
+ * @size: bytes of @to
+ *
+ * Return: false if the settings have neither of the two sizes.
+ */
+static inline bool kbl_config_copy(void *to, const void *from, size_t size)
+{
+	size_t has;
+
+	if (!from)
+		return true;
+	has = *(const size_t *)from;
+	/* Some 32-bit machines have padding before the flags. */
+	if (has != size && has != size - sizeof(u64) &&
+	    has != size - sizeof(u64) - (_Alignof(u64) - _Alignof(size_t)))
+		return false;
+	memcpy(to, from, has);
+	return true;
+}
+
+/** kbl_mount() - the directory of the devices: @mount, or the default if that is NULL */
+const char *kbl_mount(const char *mount);
 
 /**
  * kbl_device_open() - open a topic's device file in batch format, with O_NONBLOCK

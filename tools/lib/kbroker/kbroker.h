@@ -11,10 +11,12 @@
 #include <kbroker/batch.h>
 #include <kbroker/consumer.h>
 #include <kbroker/error.h>
+#include <kbroker/flags.h>
 #include <kbroker/member.h>
 #include <kbroker/message.h>
 #include <kbroker/partitioner.h>
 #include <kbroker/producer.h>
+#include <kbroker/state.h>
 #include <kbroker/transaction.h>
 #include <kbroker/worker.h>
 
