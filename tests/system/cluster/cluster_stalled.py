@@ -106,7 +106,13 @@ def stall(nodes, topic, sick, controller, harm, seconds, kind=None):
     began = time.monotonic()
     with ThreadPoolExecutor() as pool:
         early = pool.submit(kcat, sick, topic, led, "early")
-        wait_for(lambda: all(writer.held_until > began and writer.quick > 5 for writer in writers))
+        # A failed disk can be given up so soon that no write is slow.
+        wait_for(lambda: all(sick.id not in isr for _, isr in metadata(well, [topic]).values()))
+        for writer in writers:
+            writer.quick = 0
+        wait_for(lambda: all(writer.quick > 5 for writer in writers))
+    for writer in writers:
+        writer.held_until = max(writer.held_until, began)
     within(f"{topic}: a device writer has a new leader", began, writers[led].held_until, seconds)
     within(f"{topic}: the other leaders go on", began,
            max(writer.held_until for writer in writers if writer is not writers[led]), seconds)
