@@ -286,19 +286,20 @@ static size_t kbr_batch_whole(const u8 *buf, size_t len, bool *most)
 /**
  * kbr_batch_write() - append whole batches
  * @open: the open
+ * @part: the partition, or NULL for the open's next one
  * @from: the user's bytes
  * @write: the write's options; receives where the records went
  *
  * Context: writer lock held. Return: bytes taken (whole batches); -EBADMSG one fails validation; -EMSGSIZE one is over
  * max.message.bytes; -ETIME; -EFAULT; -ENOMEM; kbr_writer_append()'s errors.
  */
-ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write)
+ssize_t kbr_batch_write(struct kbr_open *open, struct kbr_partition *part, struct iov_iter *from,
+			struct kbr_write *write)
 {
 	struct kbr_writer *writer = &open->writer;
 	size_t count = iov_iter_count(from);
 	size_t len = min_t(size_t, count, KBR_WRITE_BYTES_MAX);
-	struct kbr_produce produce = { .mirror = writer->mirror };
-	struct kbr_partition *part;
+	struct kbr_produce produce = { .mirror = writer->mirror, .defer_sync = write->defer_sync };
 	bool most = false;
 	size_t whole = 0;
 	int err;
@@ -329,7 +330,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 		iov_iter_revert(from, len - whole);
 		len = whole;
 	}
-	part = kbr_writer_pick(open);
+	part = part ?: kbr_writer_pick(open);
 	if (!part)
 		return -ENODEV;
 	produce.buf = writer->buf;

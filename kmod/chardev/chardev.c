@@ -329,7 +329,7 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 		ret = kbr_record_write(open, from, write);
 		break;
 	case KBROKER_FORMAT_BATCH:
-		ret = kbr_batch_write(open, from, write);
+		ret = kbr_batch_write(open, NULL, from, write);
 		break;
 	default:
 		ret = kbr_lines_write(open, from, write);

@@ -20,7 +20,8 @@ static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_LINES | KBROKER_FEATURE_RECORD | KBROKER_FEATURE_BATCH |
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
 	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
-	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY | KBROKER_FEATURE_ANSWER;
+	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY | KBROKER_FEATURE_ANSWER |
+	KBROKER_FEATURE_ROUND;
 
 /* Return the open's cursor index for @partition, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
@@ -506,6 +507,8 @@ static fmode_t kbr_ioctl_mode(unsigned int cmd)
 	case KBROKER_IOC_LAST_WRITE:
 	case KBROKER_IOC_TXN_BEGIN:
 	case KBROKER_IOC_TXN_JOIN:
+	case KBROKER_IOC_TXN_FAIL:
+	case KBROKER_IOC_WRITE_ROUND:
 		return FMODE_WRITE;
 	case KBROKER_IOC_SEEK_TIME:
 	case KBROKER_IOC_NEXT:
@@ -562,6 +565,11 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	case KBROKER_IOC_TXN_BEGIN:
 	case KBROKER_IOC_TXN_JOIN:
 		return kbr_ioctl_txn(file, cmd, user);
+	case KBROKER_IOC_TXN_FAIL:
+		kbr_open_fail_txn(open, -ECANCELED);
+		return 0;
+	case KBROKER_IOC_WRITE_ROUND:
+		return kbr_ioctl_write_round(file, user);
 	case KBROKER_IOC_COMMIT:
 	case KBROKER_IOC_SET_MAX_POLL:
 	case KBROKER_IOC_GET_SHARE:

@@ -223,6 +223,8 @@ struct kbr_open {
  * @settled: wait for the acks, but fail with -EAGAIN if the leader or replicas are missing
  * @detached: return before the acks arrive; a later call reports a loss
  * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
+ * @defer_sync: the caller asks for the sync, once it has appended to other partitions, too
+ * @local_only: fail with -EAGAIN rather than forward the write
  * @began: local_clock() before the append
  * @part: the partition that was written to; NULL if nothing was written
  * @last: offset of the last record
@@ -237,6 +239,8 @@ struct kbr_write {
 	bool settled;
 	bool detached;
 	bool final;
+	bool defer_sync;
+	bool local_only;
 	u64 began;
 	struct kbr_partition *part;
 	s64 last;
@@ -439,6 +443,9 @@ int kbr_writer_sync(struct kbr_open *open);
 int kbr_writer_close(struct kbr_open *open);
 s64 kbr_writer_end(struct kbr_open *open, unsigned int index);
 
+/* round.c */
+long kbr_ioctl_write_round(struct file *file, void __user *arg);
+
 /* txn.c */
 long kbr_open_begin_txn(struct kbr_open *open, void __user *arg);
 long kbr_open_join_txn(struct kbr_open *open, s32 fd);
@@ -472,7 +479,8 @@ ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to);
 ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
 int kbr_record_user_size(const struct kbr_record *rec, size_t *size, u32 *headers_len);
 ssize_t kbr_batch_read(struct kbr_open *open, struct iov_iter *to);
-ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
+ssize_t kbr_batch_write(struct kbr_open *open, struct kbr_partition *part, struct iov_iter *from,
+			struct kbr_write *write);
 int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next);
 
 /* member.c: member of a group */

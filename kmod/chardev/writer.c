@@ -158,6 +158,8 @@ static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 	struct kbr_writer *writer = &open->writer;
 	int err;
 
+	if (write->local_only)
+		return -EAGAIN;
 	if (!written->forwarded)
 		written->forwarded = kbr_forwarded_create(NULL, false);
 	if (!written->forwarded)

@@ -121,14 +121,13 @@ static int kbr_devtxn_lock_part(struct kbr_devtxn_part *at, const struct kbr_pro
 }
 
 /* Run @call at the coordinator. After -EAGAIN or -EINTR the call stays pending, and the next write resumes it. */
-static int kbr_devtxn_ask(struct kbr_devtxn_part *at, struct kbr_txn_call *call,
-			  const struct kbr_produce *p, bool nowait)
+static int kbr_devtxn_ask(struct kbr_broker *broker, struct kbr_txn_call *call, bool final,
+			  bool nowait)
 {
-	struct kbr_broker *broker = at->txn->broker;
 	s16 code;
 	int err;
 
-	err = kbr_txn_call_wait(broker, call, p->final ? TASK_KILLABLE : TASK_INTERRUPTIBLE,
+	err = kbr_txn_call_wait(broker, call, final ? TASK_KILLABLE : TASK_INTERRUPTIBLE,
 				nowait ? 0 : KBR_DEVTXN_ASK_MS, &code);
 	if (err == -ETIMEDOUT && nowait)
 		return -EAGAIN;
@@ -137,6 +136,56 @@ static int kbr_devtxn_ask(struct kbr_devtxn_part *at, struct kbr_txn_call *call,
 	if (!err)
 		err = kbr_devtxn_errno(broker, &call->progress, code);
 	kbr_txn_progress_drop(&call->progress);
+	return err;
+}
+
+/**
+ * struct kbr_devtxn_adding - the request to add several partitions
+ * @call: see txn_wait.h
+ * @txn: the transaction
+ * @items: the partitions
+ * @count: entries of @items
+ */
+struct kbr_devtxn_adding {
+	struct kbr_txn_call call;
+	struct kbr_devtxn *txn;
+	struct kbr_txn_item *items;
+	u32 count;
+};
+
+static s16 kbr_devtxn_try_add_parts(struct kbr_broker *broker, struct kbr_txn_call *call)
+{
+	struct kbr_devtxn_adding *add = container_of(call, struct kbr_devtxn_adding, call);
+	s16 code = KBR_KAFKA_INVALID_TXN_STATE;
+	struct kbr_devtxn *txn = add->txn;
+
+	mutex_lock(&txn->lock);
+	/* A commit does not wait for this request, since that holds no partition's lock. */
+	if (txn->step == KBR_DEVTXN_OPEN && !READ_ONCE(txn->err)) {
+		code = kbr_txn_add(broker, &call->progress, &txn->who, add->items, add->count);
+		txn->begun |= !code || call->progress.change;
+	}
+	mutex_unlock(&txn->lock);
+	return code;
+}
+
+int kbr_devtxn_add_parts(struct kbr_devtxn *txn, struct kbr_partition **parts, u32 count)
+{
+	struct kbr_devtxn_adding add = { .call.try = kbr_devtxn_try_add_parts, .txn = txn };
+	int err;
+	u32 i;
+
+	add.items = kvmalloc_array(count, sizeof(*add.items), GFP_KERNEL_ACCOUNT);
+	if (!add.items)
+		return -ENOMEM;
+	mutex_lock(&txn->lock);
+	for (i = 0; i < count; i++)
+		if (parts[i]->topic->broker == txn->broker && !kbr_devtxn_find_part(txn, parts[i]))
+			add.items[add.count++] = kbr_devtxn_item(parts[i]);
+	mutex_unlock(&txn->lock);
+	err = add.count > 1 ? kbr_devtxn_ask(txn->broker, &add.call, false, false) : 0;
+	kbr_txn_progress_drop(&add.call.progress);
+	kvfree(add.items);
 	return err;
 }
 
@@ -191,7 +240,7 @@ int kbr_devtxn_write_begin(struct kbr_devtxn *txn, struct kbr_partition *part,
 	if (READ_ONCE(txn->step) != KBR_DEVTXN_OPEN || READ_ONCE(txn->err))
 		err = -ECANCELED;
 	if (!err && !at->added) {
-		err = kbr_devtxn_ask(at, &at->add, p, nowait);
+		err = kbr_devtxn_ask(txn->broker, &at->add, p->final, nowait);
 		at->added = !err;
 	}
 	if (!err)
@@ -228,7 +277,7 @@ int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
 {
 	struct kbr_devtxn_question question = { .call.try = kbr_devtxn_try_verify, .at = at };
 
-	int err = kbr_devtxn_ask(at, &question.call, p, false);
+	int err = kbr_devtxn_ask(at->txn->broker, &question.call, p->final, false);
 
 	/* After a signal the query still holds its message, so drop it here. */
 	kbr_txn_progress_drop(&question.call.progress);

@@ -36,6 +36,12 @@ struct kbr_devtxn_part {
 };
 
 /**
+ * kbr_devtxn_add_parts() - store in one record that @parts belong to @txn
+ *
+ * This saves kbr_devtxn_write_begin() a wait for the disk in each of them. It has the same errors.
+ */
+int kbr_devtxn_add_parts(struct kbr_devtxn *txn, struct kbr_partition **parts, u32 count);
+/**
  * kbr_devtxn_write_begin() - make the batches in @p part of @txn, and lock the partition for this write
  * @p: as for kbr_partition_produce(); its batches get the producer and their sequences
  * @nowait: do not wait for the coordinator or another write; the first call still starts adding the partition

@@ -125,6 +125,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_MIRROR	(1ull << 10)
 #define KBROKER_FEATURE_BY_KEY	(1ull << 11)
 #define KBROKER_FEATURE_ANSWER	(1ull << 12)
+#define KBROKER_FEATURE_ROUND	(1ull << 13)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
@@ -202,6 +203,43 @@ struct kbroker_result {
  */
 struct kbroker_target {
 	__s32 partition;
+	__u32 flags;
+};
+
+/* The write has failed, but its records may be in the log. */
+#define KBROKER_WRITE_PERHAPS_STORED	(1u << 0)
+
+/**
+ * struct kbroker_write - one write of a round
+ * @iov: in: address of an array of struct iovec, each with one batch
+ * @iov_count: in: entries of that array
+ * @partition: in: the partition
+ * @base_offset: out: offset of the first record, or -1
+ * @result: out: bytes taken, or a negative errno
+ * @flags: in: must be 0; out: KBROKER_WRITE_PERHAPS_STORED
+ */
+struct kbroker_write {
+	__u64 iov;
+	__u32 iov_count;
+	__u32 partition;
+	__s64 base_offset;
+	__s32 result;
+	__u32 flags;
+};
+
+#define KBROKER_ROUND_MAX		1024
+/* Do not wait for a broker that does not run. */
+#define KBROKER_ROUND_NOWAIT		(1u << 0)
+
+/**
+ * struct kbroker_round - KBROKER_IOC_WRITE_ROUND: writes to many partitions that share one sync
+ * @writes: address of an array of struct kbroker_write
+ * @count: entries of that array, 1 to KBROKER_ROUND_MAX
+ * @flags: KBROKER_ROUND_NOWAIT
+ */
+struct kbroker_round {
+	__u64 writes;
+	__u32 count;
 	__u32 flags;
 };
 
@@ -366,5 +404,7 @@ struct kbroker_answer {
 #define KBROKER_IOC_ACK			_IOW(KBROKER_IOC_MAGIC, 20, struct kbroker_ack)
 #define KBROKER_IOC_SET_MIRROR		_IO(KBROKER_IOC_MAGIC, 21)
 #define KBROKER_IOC_ANSWER		_IOW(KBROKER_IOC_MAGIC, 22, struct kbroker_answer)
+#define KBROKER_IOC_WRITE_ROUND		_IOW(KBROKER_IOC_MAGIC, 23, struct kbroker_round)
+#define KBROKER_IOC_TXN_FAIL		_IO(KBROKER_IOC_MAGIC, 24)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * KBROKER_IOC_WRITE_ROUND: writes to many partitions that share one sync, A8 to A13 of the ABI.
+ *
+ * A round appends all its writes, then asks for their syncs, and only then waits. A write that
+ * would have to wait before its append is left to the caller's next round.
+ */
+#include <linux/jiffies.h>
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+#include <linux/string.h>
+#include <linux/uaccess.h>
+#include <linux/uio.h>
+
+#include "broker/replica.h"
+#include "chardev/open.h"
+#include "devtxns/devtxn_write.h"
+#include "kbr_compat.h"
+
+/**
+ * struct kbr_round - one call
+ * @open: the open of "all"
+ * @count: entries of each array
+ * @entries: the copy of the caller's array, which receives the results
+ * @parts: the partition of each entry
+ * @writes: where the records of each entry went
+ * @sync: the acks of the writes, and whether they belong to a transaction
+ */
+struct kbr_round {
+	struct kbr_open *open;
+	u32 count;
+	struct kbroker_write *entries;
+	struct kbr_partition **parts;
+	struct kbr_write *writes;
+	struct kbr_produce sync;
+};
+
+/* Append or forward entry @i. Returns the bytes taken, or an error. Writer lock held. */
+static ssize_t kbr_round_write(struct kbr_round *round, u32 i)
+{
+	const struct kbroker_write *entry = &round->entries[i];
+	struct iovec stack[UIO_FASTIOV], *iov = stack;
+	struct kbr_partition *part = round->parts[i];
+	struct kbr_write *write = &round->writes[i];
+	struct kbr_open *open = round->open;
+	bool limited = kbr_open_has_quotas(open);
+	struct iov_iter from;
+	ssize_t ret;
+
+	if (signal_pending(current) || (limited && kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE)))
+		return -EAGAIN;
+	ret = import_iovec(ITER_SOURCE, u64_to_user_ptr(entry->iov), entry->iov_count,
+			   ARRAY_SIZE(stack), &iov, &from);
+	if (ret < 0)
+		return ret;
+	/* Another leader takes or refuses each batch by itself, which could leave a gap. */
+	if (limited || (part->replicas && kbr_forward_due(part)) ||
+	    ret > READ_ONCE(part->topic->config.log.segment_bytes))
+		iov_iter_truncate(&from, iov_iter_single_seg_count(&from));
+	write->local_only = iov_iter_count(&from) > iov_iter_single_seg_count(&from);
+	write->nowait = true;
+	write->defer_sync = true;
+	write->settled = round->sync.acks == KBR_ACKS_ALL;
+	ret = iov_iter_count(&from) ? kbr_batch_write(open, part, &from, write) : -EINVAL;
+	kfree(iov);
+	if (limited && ret > 0)
+		kbr_open_charge(open, KBR_QUOTA_PRODUCE, ret);
+	return ret == -ERESTARTSYS ? -EAGAIN : ret;
+}
+
+/* Append all entries. After an error none was tried. */
+static int kbr_round_append(struct kbr_round *round)
+{
+	struct kbr_writer *writer = &round->open->writer;
+	struct kbroker_write *entry;
+	int err;
+	u32 i;
+
+	if (mutex_lock_interruptible(&writer->lock))
+		return -ERESTARTSYS;
+	round->sync.acks = writer->acks;
+	round->sync.transactional = writer->txn_member.txn;
+	err = round->open->handle.format == KBROKER_FORMAT_BATCH ? 0 : -EINVAL;
+	if (!err && kbr_writer_check(round->open))
+		err = -EIO;
+	if (!err && writer->txn_member.txn)
+		err = kbr_devtxn_add_parts(writer->txn_member.txn, round->parts, round->count);
+	for (i = 0; !err && i < round->count; i++) {
+		entry = &round->entries[i];
+		entry->result = kbr_round_write(round, i);
+		entry->base_offset = entry->result < 0 ? -1 : writer->last.base_offset;
+		/* A disk that has failed in the append may keep what it has got. */
+		if (entry->result == -EIO)
+			entry->flags = KBROKER_WRITE_PERHAPS_STORED;
+		if (entry->result < 0)
+			kbr_open_fail_txn(round->open, entry->result);
+		cond_resched();
+	}
+	kbr_writer_trim(writer);
+	mutex_unlock(&writer->lock);
+	return err == -EINTR ? -ERESTARTSYS : err;
+}
+
+/* Wait for the acks of entry @i. All entries share a timeout, which runs from @began (jiffies). */
+static void kbr_round_settle(struct kbr_round *round, u32 i, unsigned long began)
+{
+	struct kbroker_write *entry = &round->entries[i];
+	struct kbr_write *write = &round->writes[i];
+	s64 ms = READ_ONCE(write->part->topic->config.delivery_timeout_ms);
+	int err = 0;
+
+	if (write->forwarded && !write->detached) {
+		err = kbr_forwarded_wait(write->part, write->forwarded);
+		if (err != -EINTR)
+			entry->base_offset = write->forwarded->base_offset;
+	} else if (write->settled) {
+		ms = max_t(s64, ms - jiffies_to_msecs(jiffies - began), 0);
+		err = kbr_partition_wait_acks(write->part, write->last, write->failures, ms);
+	}
+	if (err) {
+		if (!write->forwarded || READ_ONCE(write->forwarded->perhaps_stored) || err == -EINTR)
+			entry->flags = KBROKER_WRITE_PERHAPS_STORED;
+		entry->result = err;
+		entry->base_offset = -1;
+		kbr_open_fail_txn(round->open, err);
+	} else {
+		kbr_write_count(write);
+	}
+	kbr_write_end(write);
+}
+
+static int kbr_round_run(struct kbr_round *round)
+{
+	struct kbr_topic *topic = kbr_open_topic(round->open);
+	unsigned long began;
+	int err;
+	u32 i;
+
+	if (kbr_cluster_is_outcast(topic->broker))
+		return -ENOTRECOVERABLE;
+	for (i = 0; i < round->count; i++) {
+		round->parts[i] = kbr_topic_partition(topic, round->entries[i].partition);
+		if (!round->parts[i] || round->entries[i].flags)
+			return -EINVAL;
+	}
+	err = kbr_round_append(round);
+	for (i = 0; i < round->count; i++)
+		if (round->writes[i].part && !round->writes[i].forwarded)
+			kbr_partition_request_sync(round->parts[i], &round->sync);
+	began = jiffies;
+	for (i = 0; i < round->count; i++)
+		if (round->writes[i].part)
+			kbr_round_settle(round, i, began);
+	return err;
+}
+
+static int kbr_round_call(struct file *file, const struct kbroker_round *params)
+{
+	struct kbr_round round = { .open = kbr_open_current(file), .count = params->count };
+	size_t size = array_size(round.count, sizeof(*round.entries));
+	void __user *user = u64_to_user_ptr(params->writes);
+	bool wait = !(params->flags & KBROKER_ROUND_NOWAIT);
+	int err;
+
+	if (!round.count || round.count > KBROKER_ROUND_MAX || params->flags & ~KBROKER_ROUND_NOWAIT)
+		return -EINVAL;
+	if (kbr_open_is_left(round.open) && READ_ONCE(round.open->writer.txn_member.txn))
+		return -ECANCELED;	/* T8a */
+	err = kbr_open_reopen((struct kbr_open **)&file->private_data, wait);
+	if (err)
+		return err;
+	round.open = kbr_open_current(file);
+	round.entries = kvmalloc(size, GFP_KERNEL_ACCOUNT);
+	round.parts = kvmalloc_array(round.count, sizeof(*round.parts), GFP_KERNEL_ACCOUNT);
+	round.writes = kvcalloc(round.count, sizeof(*round.writes), GFP_KERNEL_ACCOUNT);
+	if (!round.entries || !round.parts || !round.writes)
+		err = -ENOMEM;
+	else
+		err = copy_from_user(round.entries, user, size) ? -EFAULT : kbr_round_run(&round);
+	if (!err && copy_to_user(user, round.entries, size))
+		err = -EFAULT;
+	kvfree(round.writes);
+	kvfree(round.parts);
+	kvfree(round.entries);
+	return err;
+}
+
+/** kbr_ioctl_write_round() - KBROKER_IOC_WRITE_ROUND; 0 if each write has got its own result */
+long kbr_ioctl_write_round(struct file *file, void __user *arg)
+{
+	struct kbroker_round params;
+	int err;
+
+	if (kbr_open_current(file)->part)
+		return -ENOTTY;
+	err = copy_from_user(&params, arg, sizeof(params)) ? -EFAULT : kbr_round_call(file, &params);
+	if (err)
+		kbr_open_fail_txn(kbr_open_current(file), err);
+	return err;
+}
