@@ -35,16 +35,17 @@ struct kbr_round {
 	struct kbr_produce sync;
 };
 
-/* Append or forward entry @i. Returns the bytes taken, or an error. Writer lock held. */
-static ssize_t kbr_round_write(struct kbr_round *round, u32 i)
+/* Append or forward entry @i. Returns 0 or an error, and sets its bytes. Writer lock held. */
+static int kbr_round_write(struct kbr_round *round, u32 i)
 {
-	const struct kbroker_write *entry = &round->entries[i];
+	struct kbroker_write *entry = &round->entries[i];
 	struct iovec stack[UIO_FASTIOV], *iov = stack;
 	struct kbr_partition *part = round->parts[i];
 	struct kbr_write *write = &round->writes[i];
 	struct kbr_open *open = round->open;
 	bool limited = kbr_open_has_quotas(open);
 	struct iov_iter from;
+	size_t offered;
 	ssize_t ret;
 
 	if (signal_pending(current) || (limited && kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE)))
@@ -57,15 +58,21 @@ static ssize_t kbr_round_write(struct kbr_round *round, u32 i)
 	if (limited || (part->replicas && kbr_forward_due(part)) ||
 	    ret > READ_ONCE(part->topic->config.log.segment_bytes))
 		iov_iter_truncate(&from, iov_iter_single_seg_count(&from));
-	write->local_only = iov_iter_count(&from) > iov_iter_single_seg_count(&from);
+	offered = iov_iter_count(&from);
+	write->local_only = offered > iov_iter_single_seg_count(&from);
 	write->nowait = true;
 	write->defer_sync = true;
 	write->settled = round->sync.acks == KBR_ACKS_ALL;
-	ret = iov_iter_count(&from) ? kbr_batch_write(open, part, &from, write) : -EINVAL;
+	ret = offered ? kbr_batch_write(open, part, &from, write) : -EINVAL;
 	kfree(iov);
-	if (limited && ret > 0)
+	/* A disk that has failed in the append may keep what it has got. */
+	if (ret > 0 || ret == -EIO)
+		entry->bytes = offered - iov_iter_count(&from);
+	if (ret < 0)
+		return ret == -ERESTARTSYS ? -EAGAIN : ret;
+	if (limited)
 		kbr_open_charge(open, KBR_QUOTA_PRODUCE, ret);
-	return ret == -ERESTARTSYS ? -EAGAIN : ret;
+	return 0;
 }
 
 /* Append all entries. After an error none was tried. */
@@ -87,13 +94,11 @@ static int kbr_round_append(struct kbr_round *round)
 		err = kbr_devtxn_add_parts(writer->txn_member.txn, round->parts, round->count);
 	for (i = 0; !err && i < round->count; i++) {
 		entry = &round->entries[i];
-		entry->result = kbr_round_write(round, i);
-		entry->base_offset = entry->result < 0 ? -1 : writer->last.base_offset;
-		/* A disk that has failed in the append may keep what it has got. */
-		if (entry->result == -EIO)
-			entry->flags = KBROKER_WRITE_PERHAPS_STORED;
-		if (entry->result < 0)
-			kbr_open_fail_txn(round->open, entry->result);
+		entry->bytes = 0;
+		entry->error = -kbr_round_write(round, i);
+		entry->base_offset = entry->error ? -1 : writer->last.base_offset;
+		if (entry->error)
+			kbr_open_fail_txn(round->open, -entry->error);
 		cond_resched();
 	}
 	kbr_writer_trim(writer);
@@ -118,9 +123,9 @@ static void kbr_round_settle(struct kbr_round *round, u32 i, unsigned long began
 		err = kbr_partition_wait_acks(write->part, write->last, write->failures, ms);
 	}
 	if (err) {
-		if (!write->forwarded || READ_ONCE(write->forwarded->perhaps_stored) || err == -EINTR)
-			entry->flags = KBROKER_WRITE_PERHAPS_STORED;
-		entry->result = err;
+		if (write->forwarded && err != -EINTR && !write->forwarded->perhaps_stored)
+			entry->bytes = 0;
+		entry->error = -err;
 		entry->base_offset = -1;
 		kbr_open_fail_txn(round->open, err);
 	} else {
@@ -140,7 +145,7 @@ static int kbr_round_run(struct kbr_round *round)
 		return -ENOTRECOVERABLE;
 	for (i = 0; i < round->count; i++) {
 		round->parts[i] = kbr_topic_partition(topic, round->entries[i].partition);
-		if (!round->parts[i] || round->entries[i].flags)
+		if (!round->parts[i])
 			return -EINVAL;
 	}
 	err = kbr_round_append(round);

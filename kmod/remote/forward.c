@@ -174,7 +174,7 @@ static void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_b
 	struct kbr_forwarded *forwarded = batch->forwarded;
 
 	if (!err || batch->sent || batch->uncertain)
-		WRITE_ONCE(forwarded->perhaps_stored, true);
+		forwarded->perhaps_stored = true;
 	kbr_forward_unsend_locked(batch);
 	list_del(&batch->node);
 	WRITE_ONCE(stream->queued, stream->queued - 1);

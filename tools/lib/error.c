@@ -24,6 +24,12 @@ static const char *kbl_device_rules_text(void)
 	return text;
 }
 
+int kbroker_perhaps_stored(int error)
+{
+	error = abs(error);
+	return error == ETIMEDOUT || error == EREMOTE || error == ENODEV || error == EIO;
+}
+
 const char *kbroker_strerror(int error)
 {
 	switch (abs(error)) {

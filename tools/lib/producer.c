@@ -18,6 +18,7 @@
 #include "codec/record_build.h"
 #include "lib.h"
 #include "producer.h"
+#include "round.h"
 
 static u64 kbl_producer_random(struct kbroker_producer *p)
 {
@@ -31,9 +32,9 @@ static u64 kbl_producer_random(struct kbroker_producer *p)
 /* Another sticky partition than this one, if there is another */
 static void kbl_producer_unstick(struct kbroker_producer *p)
 {
-	if (p->partitions_count > 1)
-		p->sticky = (p->sticky + 1 + kbl_producer_random(p) % (p->partitions_count - 1)) %
-			    p->partitions_count;
+	if (p->era.partitions > 1)
+		p->sticky = (p->sticky + 1 + kbl_producer_random(p) % (p->era.partitions - 1)) %
+			    p->era.partitions;
 }
 
 void kbl_pbatch_free(struct kbl_pbatch *b)
@@ -95,10 +96,45 @@ void kbl_producer_seal(struct kbroker_producer *p, struct kbl_pbatch *b)
 	else
 		p->open_tail = b->prev;
 	b->prev = NULL;
-	p->partitions[b->partition].open = NULL;
+	p->filling[b->partition] = NULL;
 	if (p->sticky == b->partition)
 		kbl_producer_unstick(p);
 	kbl_queue_push(&p->ready, b);
+}
+
+static void kbl_producer_seal_all(struct kbroker_producer *p)
+{
+	while (p->open)
+		kbl_producer_seal(p, p->open);
+	kbl_event_signal(&p->work);
+}
+
+noinline void kbl_producer_follow(struct kbroker_producer *p)
+{
+	struct kbl_pbatch **filling;
+	struct kbroker_info info;
+
+	p->asked = kbl_tick_ms();
+	if (p->pinned || kbl_outlet_info(&p->outlet, &info))
+		return;
+	__atomic_store_n(&p->features, (u32)info.features, __ATOMIC_RELAXED);
+	if (info.partitions <= p->era.partitions)
+		return;
+	filling = calloc(info.partitions, sizeof(*filling));
+	if (!filling)
+		return;
+	kbl_producer_seal_all(p);
+	free(p->filling);
+	p->filling = filling;
+	__atomic_store_n(&p->era.partitions, info.partitions, __ATOMIC_RELAXED);
+}
+
+static bool kbl_producer_has(struct kbroker_producer *p, u32 partition)
+{
+	if (likely(partition < p->era.partitions))
+		return true;
+	kbl_producer_follow(p);
+	return partition < p->era.partitions;
 }
 
 static struct kbl_pbatch *kbl_producer_open_batch(struct kbroker_producer *p, u32 partition,
@@ -112,7 +148,8 @@ static struct kbl_pbatch *kbl_producer_open_batch(struct kbroker_producer *p, u3
 	b->number = p->created++;
 	b->deadline = kbl_monotonic_ms() + p->config.linger_ms;
 	b->opened = kbl_now_ms();
-	b->sent = 0;
+	b->era = p->era;
+	b->perhaps_stored = false;
 	b->error = 0;
 	b->offset = -1;
 	b->next = NULL;
@@ -122,7 +159,7 @@ static struct kbl_pbatch *kbl_producer_open_batch(struct kbroker_producer *p, u3
 	else
 		p->open = b;
 	p->open_tail = b;
-	p->partitions[partition].open = b;
+	p->filling[partition] = b;
 	/* the thread may have been waiting for nothing, or for a later deadline */
 	if (p->open == b)
 		kbl_event_signal(&p->work);
@@ -143,18 +180,18 @@ static int kbl_producer_choose(struct kbroker_producer *p, const struct kbroker_
 	if (kbl_producer_sticks(p, message)) {
 		*partition = p->sticky;
 	} else if (message->partition != KBROKER_PARTITION_ANY) {
-		if (message->partition < 0 || (u32)message->partition >= p->partitions_count)
+		if (!kbl_producer_has(p, (u32)message->partition))
 			return -ERANGE;
 		*partition = message->partition;
 	} else if (p->config.partitioner == KBROKER_PARTITIONER_ROUND_ROBIN) {
 		*partition = p->turn;
-		p->turn = p->turn + 1 == p->partitions_count ? 0 : p->turn + 1;
+		p->turn = p->turn + 1 == p->era.partitions ? 0 : p->turn + 1;
 	} else {
 		/* the hash reads all of it */
 		if (message->key_len > S32_MAX)
 			return -EINVAL;
 		*partition = kbroker_partition_of(p->config.partitioner, message->key,
-						  message->key_len, p->partitions_count);
+						  message->key_len, p->era.partitions);
 	}
 	return 0;
 }
@@ -259,7 +296,7 @@ static int kbl_producer_add_new(struct kbroker_producer *p, u32 partition, struc
 			b->prev->next = NULL;
 		else
 			p->open = NULL;
-		p->partitions[partition].open = NULL;
+		p->filling[partition] = NULL;
 		kbl_producer_recycle(p, b);
 	}
 	return err;
@@ -307,7 +344,7 @@ static noinline int kbl_producer_add(struct kbroker_producer *p,
 		return -EINVAL;
 	rec.timestamp = timestamp;
 	for (;;) {
-		b = p->partitions[partition].open;
+		b = p->filling[partition];
 		if (!b)
 			return kbl_producer_add_new(p, partition, &rec, now, opaque);
 		if (now && rec.timestamp < b->opened)
@@ -335,10 +372,13 @@ int kbroker_producer_send(struct kbroker_producer *p, const struct kbroker_messa
 	kbl_lock(&p->lock);
 	if (unlikely(p->error || p->closing || p->waiting_bytes >= p->config.buffer_bytes))
 		err = kbl_producer_check(p);
+	/* Ask after each rest, and then once in a tick. The thread asks if no clock is read here. */
+	if (unlikely(!p->open || (now && timestamp > p->asked)))
+		kbl_producer_follow(p);
 	if (likely(!err))
 		err = kbl_producer_choose(p, message, &partition);
 	if (likely(!err)) {
-		b = p->partitions[partition].open;
+		b = p->filling[partition];
 		/* the clock of ticks may be behind the one that the batch began with */
 		if (likely(b) && now && timestamp < b->opened)
 			timestamp = b->opened;
@@ -347,7 +387,7 @@ int kbroker_producer_send(struct kbroker_producer *p, const struct kbroker_messa
 	}
 	kbl_unlock(&p->lock);
 	if (unlikely(err))
-		kbl_transaction_fail(p);
+		kbl_outlet_fail_transaction(&p->outlet);
 	return err;
 }
 
@@ -374,9 +414,7 @@ int kbroker_producer_flush(struct kbroker_producer *p, int timeout_ms)
 
 	kbl_lock(&p->lock);
 	target = p->created;
-	while (p->open)
-		kbl_producer_seal(p, p->open);
-	kbl_event_signal(&p->work);
+	kbl_producer_seal_all(p);
 	while (!err && kbl_producer_oldest(p) < target)
 		if (!kbl_event_wait(&p->done, &p->lock, end))
 			err = -ETIMEDOUT;
@@ -391,9 +429,30 @@ void kbroker_producer_set_gapless(struct kbroker_producer *p)
 	p->gapless = true;
 }
 
+void kbroker_producer_resume(struct kbroker_producer *p)
+{
+	kbl_lock(&p->lock);
+	kbl_producer_seal_all(p);
+	p->era.resumes++;
+	kbl_unlock(&p->lock);
+}
+
+void kbroker_producer_stop_waiting(struct kbroker_producer *p)
+{
+	__atomic_store_n(&p->impatient, true, __ATOMIC_RELAXED);
+}
+
+void kbroker_producer_abandon(struct kbroker_producer *p)
+{
+	/* A thread of the parent may have held any lock at the fork. */
+	if (p->outlet.fd >= 0)
+		close(p->outlet.fd);
+	p->outlet.fd = -1;
+}
+
 uint32_t kbroker_producer_partitions(const struct kbroker_producer *p)
 {
-	return p->partitions_count;
+	return __atomic_load_n(&p->era.partitions, __ATOMIC_RELAXED);
 }
 
 void kbroker_producer_stats(struct kbroker_producer *p, struct kbroker_producer_stats *stats)
@@ -406,18 +465,14 @@ void kbroker_producer_stats(struct kbroker_producer *p, struct kbroker_producer_
 static void kbl_producer_free(struct kbroker_producer *p)
 {
 	struct kbl_pbatch *b;
-	u32 i;
 
-	for (i = 0; p->partitions && i < p->partitions_count; i++)
-		if (p->partitions[i].fd >= 0)
-			close(p->partitions[i].fd);
+	kbl_outlet_close(&p->outlet);
 	while ((b = p->free)) {
 		p->free = b->next;
 		kbl_pbatch_free(b);
 	}
-	if (p->transaction >= 0)
-		close(p->transaction);
-	free(p->partitions);
+	kbl_round_free(p->round);
+	free(p->filling);
 	free(p->topic);
 	free(p->mount);
 	free(p);
@@ -444,18 +499,20 @@ int kbroker_producer_close(struct kbroker_producer *p)
 static int kbl_producer_ask(struct kbroker_producer *p)
 {
 	struct kbroker_info info;
-	int fd, err;
+	int err;
 
-	fd = kbl_device_open(p->mount, p->topic, -1, O_WRONLY);
-	if (fd < 0)
-		return fd;
-	err = kbl_device_info(fd, &info);
-	close(fd);
+	p->outlet.topic = (struct kbl_comeback){ .mount = p->mount, .topic = p->topic };
+	p->outlet.acks = p->config.acks;
+	p->outlet.waits = p->config.flags & KBROKER_OPEN_WAIT;
+	err = kbl_outlet_open(&p->outlet, true);
+	if (!err)
+		err = kbl_outlet_info(&p->outlet, &info);
 	if (err)
 		return err;
 	if (!info.partitions || info.batch_bytes_max <= KBR_BATCH_HEADER_LEN)
 		return -EPROTO;
-	p->partitions_count = info.partitions;
+	p->era.partitions = info.partitions;
+	p->features = (u32)info.features;
 	p->batch_bytes_max = info.batch_bytes_max < KBR_BATCH_BYTES_MAX ? info.batch_bytes_max :
 			     KBR_BATCH_BYTES_MAX;
 	p->batch_bytes = p->config.batch_bytes < p->batch_bytes_max ? p->config.batch_bytes :
@@ -467,7 +524,6 @@ static int kbl_producer_init(struct kbroker_producer *p, const char *topic)
 {
 	struct kbl_pbatch *b;
 	int err;
-	u32 i;
 
 	p->topic = strdup(topic);
 	if (p->config.mount)
@@ -478,14 +534,13 @@ static int kbl_producer_init(struct kbroker_producer *p, const char *topic)
 	err = kbl_producer_ask(p);
 	if (err)
 		return err;
-	p->partitions = calloc(p->partitions_count, sizeof(*p->partitions));
-	if (!p->partitions)
+	p->filling = calloc(p->era.partitions, sizeof(*p->filling));
+	p->round = kbl_round_new();
+	if (!p->filling || !p->round)
 		return -ENOMEM;
-	for (i = 0; i < p->partitions_count; i++)
-		p->partitions[i].fd = -1;
 	p->sending = U64_MAX;
 	p->random = ((u64)kbl_now_ms() * 0x9e3779b97f4a7c15ull ^ (u64)getpid() << 32) | 1;
-	p->sticky = kbl_producer_random(p) % p->partitions_count;
+	p->sticky = kbl_producer_random(p) % p->era.partitions;
 
 	/* an impossible codec or level is refused here, not with the first record */
 	b = kbl_producer_get_batch(p, p->batch_bytes, &err);
@@ -510,7 +565,8 @@ static int kbl_producer_start(struct kbroker_producer *p)
 
 static bool kbl_producer_config_ok(const struct kbroker_producer_config *c)
 {
-	return c->size == sizeof(*c) && c->acks >= -1 && c->acks <= 1 &&
+	return !(c->flags & ~(uint64_t)(KBROKER_OPEN_WAIT | KBROKER_OPEN_FOLLOW)) &&
+	       c->acks >= -1 && c->acks <= 1 &&
 	       kbroker_codec_name(c->codec) && kbroker_partitioner_name(c->partitioner) &&
 	       c->linger_ms >= 0 && c->batch_bytes > KBR_BATCH_HEADER_LEN &&
 	       c->batch_bytes <= KBR_BATCH_BYTES_MAX && c->buffer_bytes;
@@ -530,8 +586,10 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 	p = calloc(1, sizeof(*p));
 	if (!p)
 		return -ENOMEM;
-	p->config = *config;
-	p->transaction = -1;
+	p->config = own;
+	p->outlet.fd = -1;
+	/* The callback of a program that was built before there were flags may index an array. */
+	p->pinned = own.delivered && config->size < sizeof(own);
 
 	err = kbl_producer_init(p, topic);
 	if (!err)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /*
  * The producer's structures, shared by producer.c, which takes records from the callers,
- * and sender.c, which writes them.
+ * and sender.c and round.c, which write them.
  *
  * One lock protects everything that does not belong to the thread. A batch is in exactly
  * one place: open (one per partition, also on the list of open batches, oldest first),
@@ -17,6 +17,26 @@
 #include <kbroker/producer.h>
 
 #include "lock.h"
+#include "outlet.h"
+
+struct kbl_round;
+
+/**
+ * struct kbl_era - the state in which a producer has begun a batch
+ * @partitions: the number of partitions
+ * @resumes: the calls of kbroker_producer_resume() so far
+ *
+ * All batches of an era have their results before one of the next era is written.
+ */
+struct kbl_era {
+	u32 partitions;
+	u32 resumes;
+};
+
+static inline bool kbl_era_same(struct kbl_era a, struct kbl_era b)
+{
+	return a.partitions == b.partitions && a.resumes == b.resumes;
+}
 
 /**
  * struct kbl_pbatch - a batch of a producer
@@ -30,8 +50,12 @@
  * @opened: when it was begun, by the wall clock in ms
  * @size: capacity in bytes; only batches of the producer's usual size are reused
  * @partition: the destination partition
+ * @era: its era
  * @offset: offset of its first record, or -1 if unknown; only the sender thread uses this and the next members
- * @sent: bytes written
+ * @behind: the next batch of its partition in the round
+ * @data: the finished batch
+ * @len: bytes of @data
+ * @perhaps_stored: it has failed, but may be in the log
  * @error: 0, or why the batch is not known to be committed
  */
 struct kbl_pbatch {
@@ -45,8 +69,12 @@ struct kbl_pbatch {
 	s64 opened;
 	size_t size;
 	u32 partition;
+	struct kbl_era era;
 	s64 offset;
-	size_t sent;
+	struct kbl_pbatch *behind;
+	const void *data;
+	size_t len;
+	bool perhaps_stored;
 	int error;
 };
 
@@ -57,43 +85,25 @@ struct kbl_queue {
 };
 
 /**
- * struct kbl_ppartition - a partition of a producer
- * @open: the batch that records are added to
- * @fd: its device, or -1 until it is needed; only the sender thread uses this and the next members
- * @joined: @fd has joined the producer's transaction
- * @refused: in the sender's current round of writes, a batch timed out waiting for the partition
- * @unconfirmed: records were written in this round, and are not yet known to be committed
- * @error: after kbroker_producer_set_gapless(), the error of its first batch that failed
- * @end: offset after its last unconfirmed record
- * @touched: next partition with unconfirmed records
- */
-struct kbl_ppartition {
-	struct kbl_pbatch *open;
-	int fd;
-	bool joined;
-	bool refused;
-	bool unconfirmed;
-	int error;
-	s64 end;
-	struct kbl_ppartition *touched;
-};
-
-/**
  * struct kbroker_producer - see <kbroker/producer.h>
  * @config: settings
  * @topic: name
  * @mount: where the devices are, or NULL
- * @partitions: the topic's partitions
- * @partitions_count: their number
  * @batch_bytes: bytes of an ordinary batch
  * @batch_bytes_max: max.message.bytes
  * @thread: the sender
- * @transaction: an open device that has joined the producer's transaction, or -1; it changes
- *	while the thread has nothing to do, and so do the partitions' @joined
+ * @outlet: the device
+ * @round: the state of round.c
+ * @features: KBROKER_FEATURE_* of the module (atomic)
+ * @impatient: kbroker_producer_stop_waiting() was called (atomic)
+ * @pinned: the producer ignores partitions that are added
  * @gapless: a partition gets no records after one has failed; set before the first record
  * @lock: protects the following members
  * @work: signalled when the sender thread has something to do
  * @done: signalled after deliveries, to wake callers that wait for buffer space or for a flush
+ * @era: the present era
+ * @asked: kbl_tick_ms() when the device was last asked for the number of partitions
+ * @filling: the open batch of each partition, or NULL
  * @open: head of the list of open batches, the oldest first
  * @open_tail: its end
  * @ready: batches to be sent
@@ -114,17 +124,22 @@ struct kbroker_producer {
 	struct kbroker_producer_config config;
 	char *topic;
 	char *mount;
-	struct kbl_ppartition *partitions;
-	u32 partitions_count;
 	size_t batch_bytes;
 	size_t batch_bytes_max;
 	pthread_t thread;
-	int transaction;
+	struct kbl_outlet outlet;
+	struct kbl_round *round;
+	u32 features;
+	bool impatient;
+	bool pinned;
 	bool gapless;
 
 	struct kbl_lock lock;
 	struct kbl_event work;
 	struct kbl_event done;
+	struct kbl_era era;
+	s64 asked;
+	struct kbl_pbatch **filling;
 	struct kbl_pbatch *open;
 	struct kbl_pbatch *open_tail;
 	struct kbl_queue ready;
@@ -152,6 +167,8 @@ static inline void kbl_queue_push(struct kbl_queue *queue, struct kbl_pbatch *b)
 	queue->tail = b;
 }
 
+/** kbl_producer_follow() - begin a new era if partitions were added; call with the lock */
+void kbl_producer_follow(struct kbroker_producer *p);
 /** kbl_producer_seal() - close an open batch to new records; call with the lock */
 void kbl_producer_seal(struct kbroker_producer *p, struct kbl_pbatch *b);
 /** kbl_producer_recycle() - keep a finished batch for reuse, or free it; call with the lock */
@@ -160,10 +177,5 @@ void kbl_producer_recycle(struct kbroker_producer *p, struct kbl_pbatch *b);
 void kbl_pbatch_free(struct kbl_pbatch *b);
 /** kbl_sender_run() - the sender thread; exits once the producer is closing and all batches are sent */
 void *kbl_sender_run(void *producer);
-
-/**
- * kbl_transaction_fail() - prevent the commit of the producer's transaction, if there is one, after a record has failed
- */
-void kbl_transaction_fail(const struct kbroker_producer *p);
 
 #endif /* _KB_LIB_PRODUCER_H */

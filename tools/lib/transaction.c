@@ -1,104 +1,98 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /*
- * Transactions of producers. A producer that has joined one has an open device that stands
- * for it. The devices that the sender opens join the transaction of that one, so the
- * transaction's descriptor belongs to the caller alone, and its last close() aborts.
+ * Transactions of producers. The producer's device joins the transaction, so the transaction's
+ * descriptor belongs to the caller alone, and its last close() aborts.
  */
 #include <errno.h>
-#include <fcntl.h>
+#include <poll.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #include <kbroker/transaction.h>
 
 #include "lib.h"
 #include "producer.h"
 
-/* All devices leave, once the sender has nothing to do. Call with the lock. */
-static void kbl_transaction_leave(struct kbroker_producer *p)
+/* Call with @out->busy. */
+static void kbl_transaction_set(struct kbl_outlet *out, bool in_transaction)
 {
-	__s32 none = -1;
-	u32 i;
-
-	for (i = 0; i < p->partitions_count; i++)
-		if (p->partitions[i].joined) {
-			ioctl(p->partitions[i].fd, KBROKER_IOC_TXN_JOIN, &none);
-			p->partitions[i].joined = false;
-		}
-	if (p->transaction >= 0)
-		close(p->transaction);
-	p->transaction = -1;
+	kbl_lock(&out->fd_lock);
+	out->in_transaction = in_transaction;
+	kbl_unlock(&out->fd_lock);
 }
 
-/* @fd, an open device or -1, stands for the transaction from now on */
-static void kbl_transaction_set(struct kbroker_producer *p, int fd)
+static void kbl_transaction_leave(struct kbl_outlet *out)
 {
-	kbl_lock(&p->lock);
-	kbl_transaction_leave(p);
-	p->transaction = fd;
-	kbl_unlock(&p->lock);
+	kbl_lock(&out->busy);
+	kbl_transaction_set(out, false);
+	/* If this fails, the next write tries again. */
+	kbl_outlet_leave(out);
+	kbl_unlock(&out->busy);
 }
 
-/*
- * The devices abort the transaction after a write that fails. They don't know of a record that did
- * not get as far as that, so here is a write for it: no record is so short.
- */
-void kbl_transaction_fail(const struct kbroker_producer *p)
+/* Closes the device of a broker that stops, and gives that a moment. Returns 0 or -EINTR. */
+static int kbl_transaction_let_go(struct kbl_outlet *out)
 {
-	__u32 format = KBROKER_FORMAT_RECORD;
-	ssize_t ret;
+	kbl_outlet_close(out);
+	return poll(NULL, 0, KBL_COMEBACK_MS) ? -EINTR : 0;
+}
 
-	if (p->transaction < 0)
-		return;
-	ioctl(p->transaction, KBROKER_IOC_SET_FORMAT, &format);
-	do {
-		ret = write(p->transaction, "", 1);
-	} while (ret < 0 && errno == EINTR);
+static int kbl_transaction_ask(struct kbl_outlet *out, unsigned long cmd, void *arg)
+{
+	int ret;
+
+	for (;;) {
+		ret = kbl_outlet_open(out, true);
+		if (ret)
+			return ret;
+		ret = ioctl(out->fd, cmd, arg);
+		if (ret >= 0)
+			return ret;
+		ret = -errno;
+		if (ret == -EBUSY && out->joined)
+			ret = kbl_outlet_leave(out);
+		else if (ret == -ENODEV && out->waits)
+			ret = kbl_transaction_let_go(out);
+		if (ret && (ret != -EINTR || out->waits))
+			return ret;
+	}
+}
+
+/* Flushes, and begins or joins a transaction with the ioctl @cmd. Returns its result. */
+static int kbl_transaction_enter(struct kbroker_producer *p, unsigned long cmd, void *arg)
+{
+	struct kbl_outlet *out = &p->outlet;
+	int ret = kbroker_producer_flush(p, -1);
+
+	if (ret)
+		return ret;
+	kbl_lock(&out->busy);
+	ret = kbl_transaction_ask(out, cmd, arg);
+	if (ret >= 0) {
+		out->joined = true;
+		kbl_transaction_set(out, true);
+	}
+	kbl_unlock(&out->busy);
+	return ret;
 }
 
 int kbroker_producer_begin(struct kbroker_producer *p, uint32_t timeout_ms)
 {
 	struct kbroker_txn txn = { .timeout_ms = timeout_ms };
-	int fd, transaction, err;
 
-	err = kbroker_producer_flush(p, -1);
-	if (err)
-		return err;
-	fd = kbl_device_open(p->mount, p->topic, -1, O_WRONLY);
-	if (fd < 0)
-		return fd;
-	do {
-		transaction = ioctl(fd, KBROKER_IOC_TXN_BEGIN, &txn);
-	} while (transaction < 0 && errno == EINTR);
-	if (transaction < 0) {
-		err = -errno;
-		close(fd);
-		return err;
-	}
-	kbl_transaction_set(p, fd);
-	return transaction;
+	return kbl_transaction_enter(p, KBROKER_IOC_TXN_BEGIN, &txn);
 }
 
 int kbroker_producer_join(struct kbroker_producer *p, int transaction)
 {
 	__s32 number = transaction;
-	int fd = -1, err;
+	int err;
 
+	if (transaction >= 0)
+		return kbl_transaction_enter(p, KBROKER_IOC_TXN_JOIN, &number);
 	err = kbroker_producer_flush(p, -1);
-	if (err)
-		return err;
-	if (transaction >= 0) {
-		fd = kbl_device_open(p->mount, p->topic, -1, O_WRONLY);
-		if (fd < 0)
-			return fd;
-		if (ioctl(fd, KBROKER_IOC_TXN_JOIN, &number)) {
-			err = -errno;
-			close(fd);
-			return err;
-		}
-	}
-	kbl_transaction_set(p, fd);
-	return 0;
+	if (!err)
+		kbl_transaction_leave(&p->outlet);
+	return err;
 }
 
 int kbroker_producer_commit(struct kbroker_producer *p, int transaction)
@@ -111,6 +105,19 @@ int kbroker_producer_commit(struct kbroker_producer *p, int transaction)
 	if (ioctl(transaction, KBROKER_IOC_TXN_COMMIT))
 		err = -errno;
 	if (p)
-		kbl_transaction_set(p, -1);
+		kbl_transaction_leave(&p->outlet);
+	return err;
+}
+
+int kbroker_producer_abort(struct kbroker_producer *p, int transaction)
+{
+	int err = ioctl(transaction, KBROKER_IOC_TXN_ABORT) ? -errno : 0;
+
+	if (p && p->outlet.in_transaction) {
+		/* The waiting records fail now, as the caller wants. */
+		kbroker_producer_flush(p, -1);
+		kbl_transaction_leave(&p->outlet);
+		kbroker_producer_resume(p);
+	}
 	return err;
 }

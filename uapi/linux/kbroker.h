@@ -206,25 +206,22 @@ struct kbroker_target {
 	__u32 flags;
 };
 
-/* The write has failed, but its records may be in the log. */
-#define KBROKER_WRITE_PERHAPS_STORED	(1u << 0)
-
 /**
  * struct kbroker_write - one write of a round
  * @iov: in: address of an array of struct iovec, each with one batch
  * @iov_count: in: entries of that array
  * @partition: in: the partition
  * @base_offset: out: offset of the first record, or -1
- * @result: out: bytes taken, or a negative errno
- * @flags: in: must be 0; out: KBROKER_WRITE_PERHAPS_STORED
+ * @bytes: out: so many bytes are stored or, after an error, perhaps stored; the rest is not stored
+ * @error: out: 0, or an errno
  */
 struct kbroker_write {
 	__u64 iov;
 	__u32 iov_count;
 	__u32 partition;
 	__s64 base_offset;
-	__s32 result;
-	__u32 flags;
+	__u32 bytes;
+	__s32 error;
 };
 
 #define KBROKER_ROUND_MAX		1024

@@ -18,6 +18,17 @@ extern "C" {
  */
 const char *kbroker_strerror(int error);
 
+/**
+ * kbroker_perhaps_stored() - can a write or a commit take effect although it has failed?
+ * @error: its errno, of either sign
+ *
+ * This goes by the errno alone. &struct kbroker_delivery has the answer for one record, and can
+ * often rule out what the errno leaves open.
+ *
+ * Return: 1 if the records are perhaps stored; 0 if they are not stored.
+ */
+int kbroker_perhaps_stored(int error);
+
 #ifdef __cplusplus
 }
 #endif

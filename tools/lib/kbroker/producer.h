@@ -20,6 +20,7 @@
 #define _KBROKER_PRODUCER_H
 
 #include <kbroker/batch.h>
+#include <kbroker/flags.h>
 #include <kbroker/message.h>
 #include <kbroker/partitioner.h>
 
@@ -32,20 +33,20 @@ struct kbroker_producer;
 /**
  * struct kbroker_delivery - the result for one record
  * @opaque: the argument of kbroker_producer_send()
- * @error: 0, or a negative errno if the record was not acknowledged. It may be stored
- *	nevertheless, as after -ETIMEDOUT, -EREMOTE, -ENODEV or -EIO.
- *	Sending it again can store it twice.
+ * @error: 0, or a negative errno if the record was not acknowledged.
  *	-EAGAIN: for two minutes, whatever delivery.timeout.ms says,
- *	the partition, or one that was written just before it, had no leader, too few
- *	replicas in sync or no room
+ *	the partition had no leader, too few replicas in sync or no room
  * @partition: its partition
  * @offset: its offset, -1 if unknown
+ * @perhaps_stored: after an error, 0 if the record is not stored; 1 if it is perhaps stored, so
+ *	that sending it again can store it twice
  */
 struct kbroker_delivery {
 	void *opaque;
 	int error;
 	int32_t partition;
 	int64_t offset;
+	int perhaps_stored;
 };
 
 /**
@@ -65,6 +66,8 @@ struct kbroker_delivery {
  *	partition; must not call kbroker_producer_flush() or kbroker_producer_close().
  *	May be NULL.
  * @arg: first argument of @delivered
+ * @flags: KBROKER_OPEN_WAIT: records wait through a stop or an upgrade of the broker, however long
+ *	it takes, and so does kbroker_producer_open()
  */
 struct kbroker_producer_config {
 	size_t size;
@@ -78,6 +81,7 @@ struct kbroker_producer_config {
 	size_t buffer_bytes;
 	void (*delivered)(void *arg, const struct kbroker_delivery *delivery);
 	void *arg;
+	uint64_t flags;
 };
 
 #define KBROKER_PRODUCER_CONFIG_INIT {					\
@@ -96,7 +100,8 @@ struct kbroker_producer_config {
  * @config: settings; NULL for the defaults
  *
  * Return: 0; -EINVAL for invalid settings; -ENOMEM; or an error of open(2) for the
- * topic's devices, such as -ENOENT if the topic does not exist, -EACCES or -EROFS.
+ * topic's devices, such as -ENOENT if the topic does not exist, -EACCES or -EROFS;
+ * -EINTR if a signal has ended the wait of KBROKER_OPEN_WAIT.
  */
 int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 			  const struct kbroker_producer_config *config);
@@ -106,9 +111,18 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
  * @producer: the producer
  *
  * Once a record has failed, all later records for its partition fail with the same error.
+ * If partitions are added then, keys move, so all records fail.
  * By default they are written, and the failed records may be missing between them.
  */
 void kbroker_producer_set_gapless(struct kbroker_producer *producer);
+
+/**
+ * kbroker_producer_resume() - let a gapless producer write again after a failure
+ * @producer: the producer
+ *
+ * This holds for the records that are sent after the call. It does not wait.
+ */
+void kbroker_producer_resume(struct kbroker_producer *producer);
 
 /**
  * kbroker_producer_send() - produce one record, which is copied
@@ -127,6 +141,20 @@ int kbroker_producer_send(struct kbroker_producer *producer, const struct kbroke
 			  void *opaque);
 
 /**
+ * kbroker_producer_send_at() - produce a job that queues deliver no earlier than a given time
+ * @producer: the producer
+ * @message: the record, which gets the header KBROKER_HEADER_DELIVER_AT
+ * @due_ms: the time, in ms since 1970
+ * @opaque: passed to the @delivered callback
+ *
+ * The topic's retention and the group's share.delay.max.ms must allow that time.
+ *
+ * Return: like kbroker_producer_send(); -EOPNOTSUPP if the module is older than 0.4.
+ */
+int kbroker_producer_send_at(struct kbroker_producer *producer,
+			     const struct kbroker_message *message, int64_t due_ms, void *opaque);
+
+/**
  * kbroker_producer_flush() - send all waiting records, and wait for their results
  * @producer: the producer
  * @timeout_ms: how long to wait, -1 for ever
@@ -143,7 +171,27 @@ int kbroker_producer_flush(struct kbroker_producer *producer, int timeout_ms);
  */
 int kbroker_producer_close(struct kbroker_producer *producer);
 
-/** kbroker_producer_partitions() - number of partitions of the topic */
+/**
+ * kbroker_producer_stop_waiting() - end the waits of KBROKER_OPEN_WAIT for records, for good
+ * @producer: the producer
+ *
+ * While the broker is away, records now fail with -ENODEV, and are not stored. So a program can
+ * end during a stop. Any thread or signal handler may call this.
+ */
+void kbroker_producer_stop_waiting(struct kbroker_producer *producer);
+
+/**
+ * kbroker_producer_abandon() - in a child of fork(), close the device of the parent's producer
+ * @producer: the producer, which the child must not use or close; the parent is not affected
+ */
+void kbroker_producer_abandon(struct kbroker_producer *producer);
+
+/**
+ * kbroker_producer_partitions() - number of partitions that the producer writes to
+ * @producer: the producer
+ *
+ * The number grows with the first record that is sent after partitions were added to the topic.
+ */
 uint32_t kbroker_producer_partitions(const struct kbroker_producer *producer);
 
 /**

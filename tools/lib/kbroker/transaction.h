@@ -39,6 +39,7 @@ extern "C" {
  * transaction.max.timeout.ms; -EOPNOTSUPP if not all brokers of the cluster support
  * transactions; -ENOTTY if the module does not; -ENFILE if too many are open; or an error of
  * the devices. Without a @delivered callback also the error of an earlier record.
+ * With KBROKER_OPEN_WAIT it waits for the broker, until a signal (-EINTR).
  */
 int kbroker_producer_begin(struct kbroker_producer *producer, uint32_t timeout_ms);
 
@@ -68,6 +69,19 @@ int kbroker_producer_join(struct kbroker_producer *producer, int transaction);
  * not answer: it may have been committed.
  */
 int kbroker_producer_commit(struct kbroker_producer *producer, int transaction);
+
+/**
+ * kbroker_producer_abort() - abort a transaction, whoever else has its descriptor
+ * @producer: a producer in the transaction, or NULL. Its waiting records fail, and it leaves the
+ *	transaction in any case. Only a callback hears of those failures. A gapless one resumes.
+ * @transaction: its descriptor, which the caller must still close
+ *
+ * Call it for each producer of the transaction.
+ *
+ * Return: 0 once it is aborted; -EALREADY if it was committed; -ENODEV or -ETIMEDOUT if a commit
+ * has failed with that error, and may still take effect.
+ */
+int kbroker_producer_abort(struct kbroker_producer *producer, int transaction);
 
 #ifdef __cplusplus
 }
