@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "codec/batch.h"
@@ -29,7 +30,7 @@ struct fake_partition {
 
 struct fake_open {
 	bool used;
-	int partition;		/* -1: all */
+	int partition;		/* of "all": its last target, or -1 */
 	int format;
 	int64_t position;
 	struct kbroker_result result;
@@ -77,6 +78,13 @@ void fake_set_write_again(int times)
 {
 	pthread_mutex_lock(&fake_lock);
 	fake.write_again = times;
+	pthread_mutex_unlock(&fake_lock);
+}
+
+void fake_set_partitions(uint32_t partitions)
+{
+	pthread_mutex_lock(&fake_lock);
+	fake.partitions = partitions;
 	pthread_mutex_unlock(&fake_lock);
 }
 
@@ -163,6 +171,58 @@ static ssize_t fake_append(struct fake_open *o, const void *buf, size_t len)
 	return len;
 }
 
+static ssize_t fake_write(struct fake_open *o, const void *buf, size_t len)
+{
+	int err = fake.write_error;
+
+	fake_counts.writes++;
+	if (fake.write_again) {
+		fake.write_again--;
+		return fake_fail(EAGAIN);
+	}
+	if (err && !fake.write_error_after--) {
+		fake.write_error_after = 0;
+		fake.write_error = 0;
+		return fake_fail(err);
+	}
+	expect_eq(o->format, KBROKER_FORMAT_BATCH);
+	return fake_append(o, buf, len);
+}
+
+/* One write of a round. It ends short before a batch that would fail. */
+static void fake_write_in_round(struct fake_open *o, struct kbroker_write *w)
+{
+	const struct iovec *iov = (const struct iovec *)(uintptr_t)w->iov;
+	struct fake_partition *p = &fake_partitions[w->partition];
+	uint32_t i = 0;
+
+	o->partition = (int)w->partition;
+	w->base_offset = p->log_end;
+	w->bytes = 0;
+	do {
+		if (fake_write(o, iov[i].iov_base, iov[i].iov_len) < 0) {
+			w->error = errno;
+			return;
+		}
+		w->bytes += iov[i].iov_len;
+	} while (++i < w->iov_count && (!fake.write_error || fake.write_error_after));
+	w->error = fake.sync_error;
+	fake.sync_error = 0;
+	if (!w->error)
+		p->high_watermark = p->log_end;
+}
+
+static int fake_write_round(struct fake_open *o, const struct kbroker_round *round)
+{
+	uint32_t i;
+
+	if (fake.gone)
+		return fake_fail(ENODEV);
+	for (i = 0; i < round->count; i++)
+		fake_write_in_round(o, (struct kbroker_write *)(uintptr_t)round->writes + i);
+	return 0;
+}
+
 ssize_t __wrap_write(int fd, const void *buf, size_t len)
 {
 	struct fake_open *o;
@@ -174,18 +234,7 @@ ssize_t __wrap_write(int fd, const void *buf, size_t len)
 		pthread_mutex_unlock(&fake_lock);
 		return __real_write(fd, buf, len);
 	}
-	fake_counts.writes++;
-	if (fake.write_again) {
-		fake.write_again--;
-		ret = fake_fail(EAGAIN);
-	} else if (fake.write_error && !fake.write_error_after--) {
-		fake.write_error_after = 0;
-		ret = fake_fail(fake.write_error);
-		fake.write_error = 0;
-	} else {
-		expect_eq(o->format, KBROKER_FORMAT_BATCH);
-		ret = fake_append(o, buf, len);
-	}
+	ret = fake_write(o, buf, len);
 	pthread_mutex_unlock(&fake_lock);
 	return ret;
 }
@@ -315,6 +364,7 @@ static int fake_ioctl(struct fake_open *o, unsigned long cmd, void *arg)
 		expect_eq(info->size, sizeof(*info));
 		info->partitions = fake.partitions;
 		info->batch_bytes_max = fake.batch_bytes_max;
+		info->features = fake.old_module ? 0 : KBROKER_FEATURE_ROUND | KBROKER_FEATURE_ANSWER;
 		return sizeof(*info);
 	case KBROKER_IOC_GET_POSITION:
 		position->partition = o->partition;
@@ -331,6 +381,11 @@ static int fake_ioctl(struct fake_open *o, unsigned long cmd, void *arg)
 		next->partition = fake_at(o, &at, &batch) ? o->partition : -1;
 		next->size = next->partition < 0 ? 0 : batch.size;
 		return 0;
+	case KBROKER_IOC_SET_TARGET:
+		o->partition = ((struct kbroker_target *)arg)->partition;
+		return 0;
+	case KBROKER_IOC_WRITE_ROUND:
+		return fake.old_module ? fake_fail(ENOTTY) : fake_write_round(o, arg);
 	case KBROKER_IOC_LAST_WRITE:
 		*(struct kbroker_result *)arg = o->result;
 		return 0;

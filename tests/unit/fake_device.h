@@ -19,11 +19,12 @@
  * @partitions: partitions of the topic
  * @batch_bytes_max: max.message.bytes
  * @commit_on_sync: records are committed by fsync(), not by write()
+ * @old_module: the module has neither rounds nor jobs for later
  * @async: nothing is ever synced, yet everything is committed
  * @write_error: errno that the next write fails with, once
  * @write_error_after: so many writes succeed before that
  * @write_again: so many writes are EAGAIN first
- * @sync_error: errno that the next fsync() fails with, once
+ * @sync_error: errno that the next fsync() or write of a round fails with, once
  * @overtaken: the next read is EPIPE, and begins at @log_start
  * @log_start: where it begins then
  * @gone: the topic was deleted
@@ -32,6 +33,7 @@ struct fake_settings {
 	uint32_t partitions;
 	uint64_t batch_bytes_max;
 	bool commit_on_sync;
+	bool old_module;
 	bool async;
 	int write_error;
 	int write_error_after;
@@ -61,6 +63,8 @@ extern struct fake_counts fake_counts;
 const uint8_t *fake_log(uint32_t partition, size_t *len);
 /* Sets fake.write_again while devices are in use */
 void fake_set_write_again(int times);
+/* Sets fake.partitions while devices are in use */
+void fake_set_partitions(uint32_t partitions);
 /* Flips a bit in it */
 void fake_damage(uint32_t partition, size_t at);
 

@@ -223,6 +223,7 @@ static void test_reader(void)
 struct delivered {
 	unsigned int count;
 	unsigned int failed;
+	unsigned int perhaps;
 	int error;
 	int64_t offsets[4096];
 	int32_t partitions[4096];
@@ -236,6 +237,7 @@ static void note_delivery(void *arg, const struct kbroker_delivery *d)
 	all->count++;
 	if (d->error) {
 		all->failed++;
+		all->perhaps += d->perhaps_stored;
 		all->error = d->error;
 	}
 	if (expect(i < sizeof(all->offsets) / sizeof(all->offsets[0]))) {
@@ -373,7 +375,7 @@ static void send_some(struct kbroker_producer *producer, int count)
 }
 
 /* Errors of writes and syncs reach exactly the records concerned */
-static void test_produce_errors(void)
+static void produce_errors(bool old_module)
 {
 	struct kbroker_producer_config config = producer_defaults;
 	static struct delivered all;
@@ -381,12 +383,14 @@ static void test_produce_errors(void)
 
 	tap_context("write fails");
 	fake_reset(1);
+	fake.old_module = old_module;
 	producer = open_producer(&config, &all);
 	fake.write_error = ENOSPC;
 	send_some(producer, 10);
 	expect_eq(kbroker_producer_flush(producer, -1), 0);
 	expect_eq(all.failed, 10);
 	expect_eq(all.error, -ENOSPC);
+	expect_eq(all.perhaps, 0);
 	expect_eq(all.offsets[3], -1);
 	send_some(producer, 10);
 	expect_eq(kbroker_producer_flush(producer, -1), 0);
@@ -410,8 +414,9 @@ static void test_produce_errors(void)
 	expect_eq(kbroker_producer_close(producer), 0);
 	fake.commit_on_sync = false;
 
-	tap_context("others have its offsets by now");
+	tap_context("a batch has its result before the next write of its partition");
 	fake_reset(1);
+	fake.old_module = old_module;
 	producer = open_producer(&config, &all);
 	fake_set_write_again(INT_MAX);
 	send_some(producer, 1);
@@ -426,10 +431,12 @@ static void test_produce_errors(void)
 	fake_set_write_again(0);
 	expect_eq(kbroker_producer_flush(producer, -1), 0);
 	expect_eq(all.count, 3);
-	expect_eq(all.failed, 2);
+	expect_eq(all.failed, 1);
+	expect_eq(all.offsets[0], 1);
 	expect_eq(kbroker_producer_close(producer), 0);
 
 	fake_reset(1);
+	fake.old_module = old_module;
 	config.batch_bytes = 10000;
 	producer = open_producer(&config, &all);
 	all.count = 20;
@@ -442,6 +449,7 @@ static void test_produce_errors(void)
 	expect_eq(kbroker_producer_flush(producer, -1), 0);
 	expect_eq(all.failed, 20);
 	expect_eq(all.error, -ETIMEDOUT);
+	expect_eq(all.perhaps, 10);
 
 	tap_context("no room at first");
 	fake.write_again = 3;
@@ -462,6 +470,7 @@ static void test_produce_errors(void)
 
 	tap_context("without a callback");
 	fake_reset(1);
+	fake.old_module = old_module;
 	config.delivered = NULL;
 	producer = open_producer(&config, NULL);
 	fake.write_error = EIO;
@@ -469,8 +478,100 @@ static void test_produce_errors(void)
 	expect_eq(kbroker_producer_flush(producer, -1), -EIO);
 	expect_eq(kbroker_producer_flush(producer, -1), 0);
 	fake.write_error = ENODEV;
+	fake.gone = true;
 	send_some(producer, 1);
 	expect_eq(kbroker_producer_close(producer), -ENODEV);
+}
+
+static void send_to(struct kbroker_producer *producer, int32_t partition, size_t number)
+{
+	struct kbroker_message m = text_message(NULL, "value");
+
+	m.partition = partition;
+	expect_eq(kbroker_producer_send(producer, &m, (void *)number), 0);
+}
+
+static void produce_gapless(void)
+{
+	struct kbroker_producer_config config = producer_defaults;
+	struct kbroker_producer *producer;
+	static struct delivered all;
+
+	tap_context("gapless");
+	fake_reset(2);
+	config.linger_ms = 1000000;
+	producer = open_producer(&config, &all);
+	kbroker_producer_set_gapless(producer);
+	fake.sync_error = ETIMEDOUT;
+	send_to(producer, 0, 0);
+	expect_eq(kbroker_producer_flush(producer, -1), 0);
+	send_to(producer, 0, 1);
+	send_to(producer, 1, 2);
+	/* The key of the failed record may now belong to the new partition. */
+	fake_set_partitions(3);
+	send_to(producer, 2, 3);
+	kbroker_producer_resume(producer);
+	send_to(producer, 2, 4);
+	send_to(producer, 0, 5);
+	expect_eq(kbroker_producer_close(producer), 0);
+	expect(all.failed == 3 && all.perhaps == 1);
+	expect(all.offsets[0] == -1 && all.offsets[1] == -1 && all.offsets[3] == -1);
+	expect(all.offsets[2] == 0 && all.offsets[4] == 0 && all.offsets[5] == 1);
+}
+
+static void produce_growing(bool old_program)
+{
+	struct kbroker_producer_config config = producer_defaults;
+	struct kbroker_message m = text_message("key1", "value");
+	uint32_t count = old_program ? 1 : 7;
+	struct kbroker_producer *producer;
+	static struct delivered all;
+
+	tap_context("added partitions, old program: %d", old_program);
+	fake_reset(1);
+	if (old_program)
+		config.size = offsetof(struct kbroker_producer_config, flags);
+	producer = open_producer(&config, &all);
+	fake_set_partitions(7);
+	expect_eq(kbroker_producer_send(producer, &m, NULL), 0);
+	expect_eq(kbroker_producer_partitions(producer), count);
+	expect_eq(kbroker_producer_close(producer), 0);
+	expect_eq(all.partitions[0], kbroker_partition_of(config.partitioner, "key1", 4, count));
+}
+
+static void produce_for_later(bool old_module)
+{
+	static const char header[] = KBROKER_HEADER_DELIVER_AT "\0101234";
+	struct kbroker_producer_config config = producer_defaults;
+	struct kbroker_message m = text_message(NULL, "job");
+	struct kbroker_producer *producer;
+	const uint8_t *log;
+	size_t len;
+
+	tap_context("a job for later, old module: %d", old_module);
+	fake_reset(1);
+	fake.old_module = old_module;
+	producer = open_producer(&config, NULL);
+	expect_eq(kbroker_producer_send_at(producer, &m, -1, NULL), -EINVAL);
+	expect_eq(kbroker_producer_send_at(producer, &m, 1234, NULL), old_module ? -EOPNOTSUPP : 0);
+	expect_eq(kbroker_producer_close(producer), 0);
+	log = fake_log(0, &len);
+	expect(old_module ? !len : !memcmp(log + len - strlen(header), header, strlen(header)));
+}
+
+static void test_produce_errors(void)
+{
+	produce_errors(false);
+	produce_errors(true);
+	produce_gapless();
+}
+
+static void test_produce_versions(void)
+{
+	produce_growing(false);
+	produce_growing(true);
+	produce_for_later(false);
+	produce_for_later(true);
 }
 
 static void test_produce_limits(void)
@@ -805,6 +906,7 @@ const struct tap_case library_cases[] = {
 	{ "library: reader: offsets, control batches, damage", test_reader },
 	{ "library: produce with every codec and partitioner, consume it all", test_produce },
 	{ "library: producer errors", test_produce_errors },
+	{ "library: producers of old and new programs and modules", test_produce_versions },
 	{ "library: producer limits", test_produce_limits },
 	{ "library: many threads", test_threads },
 	{ "library: timestamps", test_stamps },

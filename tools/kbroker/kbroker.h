@@ -233,6 +233,7 @@ int64_t kb_mono_ns(void);
 /* signals.c: the first SIGINT or SIGTERM asks the command to finish, the second kills it */
 struct pollfd;
 void kb_signals_catch(void);
+void kb_signals_tell(void (*tell)(void *arg), void *arg);
 int kb_wait_input(int fd, int timeout_ms);
 int kb_poll(struct pollfd *fds, unsigned int n, int timeout_ms);
 bool kb_interrupted(void);

@@ -16,9 +16,22 @@
 
 static volatile sig_atomic_t caught;
 
+static void (*_Atomic listener)(void *arg);
+static void *_Atomic listener_arg;
+
 static void on_signal(int sig)
 {
 	caught = sig;
+	if (listener)
+		listener(listener_arg);
+}
+
+/** kb_signals_tell() - have the handler of the caught signals call @tell(@arg); NULL ends that */
+void kb_signals_tell(void (*tell)(void *arg), void *arg)
+{
+	listener = NULL;
+	listener_arg = arg;
+	listener = tell;
 }
 
 void kb_signals_catch(void)

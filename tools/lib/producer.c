@@ -575,13 +575,11 @@ static bool kbl_producer_config_ok(const struct kbroker_producer_config *c)
 int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 			  const struct kbroker_producer_config *config)
 {
-	static const struct kbroker_producer_config defaults = KBROKER_PRODUCER_CONFIG_INIT;
+	struct kbroker_producer_config own = KBROKER_PRODUCER_CONFIG_INIT;
 	struct kbroker_producer *p;
 	int err;
 
-	if (!config)
-		config = &defaults;
-	if (!kbl_producer_config_ok(config))
+	if (!kbl_config_copy(&own, config, sizeof(own)) || !kbl_producer_config_ok(&own))
 		return -EINVAL;
 	p = calloc(1, sizeof(*p));
 	if (!p)
@@ -589,7 +587,7 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 	p->config = own;
 	p->outlet.fd = -1;
 	/* The callback of a program that was built before there were flags may index an array. */
-	p->pinned = own.delivered && config->size < sizeof(own);
+	p->pinned = own.delivered && own.size < sizeof(own);
 
 	err = kbl_producer_init(p, topic);
 	if (!err)

@@ -329,6 +329,7 @@ IOCTL(NEXT, struct kbroker_next, 0)
 IOCTL(LAST_WRITE, struct kbroker_result, 0)
 IOCTL(SET_TARGET, struct kbroker_target, ask_number("partition", "0"), FLAGS)
 IOCTL(COMMIT, int, 0)
+IOCTL(TXN_FAIL, int, 0)
 IOCTL(SET_MAX_POLL, __u64, ask_number("ms", "1000"))
 IOCTL(GET_SHARE, struct kbroker_share, (uintptr_t)buffer_end - 64, ask_number("room", "16"), FLAGS)
 IOCTL(SET_ISOLATION, __u32, ask_number("isolation", "0"))
@@ -358,6 +359,27 @@ static void run_ANSWER(const void *unused)
 	};
 
 	call(fd_of_step(), KBROKER_IOC_ANSWER, &answer);
+}
+
+/* Each write has the same batches, for two partitions in turn. */
+static void run_WRITE_ROUND(const void *unused)
+{
+	struct kbr_str batches = build_batches(false, 0);
+	struct kbroker_write writes[4];
+	struct iovec iov[12];
+	u32 count = ask_range("writes", "2", 0, COUNT_OF(writes));
+	u32 buffers = ask_range("buffers", "1", 0, COUNT_OF(iov));
+	u32 first = ask_number("partition", "0");
+
+	for (u32 i = 0; i < COUNT_OF(iov); i++)
+		iov[i] = (struct iovec) { (void *)batches.at, batches.len > 0 ? batches.len : 0 };
+	for (u32 i = 0; i < count; i++)
+		writes[i] = (struct kbroker_write) {
+			.iov = (uintptr_t)iov, .iov_count = buffers, .partition = first + i % 2,
+		};
+	rules_count(count * buffers * iov[0].iov_len);
+	call(fd_of_step(), KBROKER_IOC_WRITE_ROUND,
+	     &(struct kbroker_round) { (uintptr_t)writes, count, FLAGS });
 }
 
 static void run_SET_MIRROR(const void *unused)

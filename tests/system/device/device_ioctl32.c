@@ -13,6 +13,7 @@
 
 #define O_RDONLY 0
 #define O_RDWR 2
+#define EBADMSG 74
 
 _Static_assert(sizeof(void *) == 4, "this is a 32-bit program");
 
@@ -153,6 +154,20 @@ static void test_node(const char *path)
 	call(__NR_close, fd, 0, 0);
 }
 
+/* The result shows that the kernel has found the bytes through a 32-bit struct iovec. */
+static void test_round(long fd)
+{
+	static const char no_batch[100];
+	__u32 iov[] = { (unsigned long)no_batch, sizeof(no_batch), -1, -1 };
+	struct kbroker_write write = { .iov = (unsigned long)iov, .iov_count = 1 };
+	struct kbroker_round round = { .writes = (unsigned long)&write, .count = 1 };
+	__u32 format = KBROKER_FORMAT_BATCH;
+
+	say_equal(ioctl(fd, KBROKER_IOC_SET_FORMAT, &format), 0, "SET_FORMAT: batches");
+	say_equal(ioctl(fd, KBROKER_IOC_WRITE_ROUND, &round), 0, "WRITE_ROUND");
+	say_equal(write.error, EBADMSG, "WRITE_ROUND: error");
+}
+
 static void test_all(const char *path)
 {
 	struct kbroker_target target = { .partition = 2 };
@@ -163,6 +178,7 @@ static void test_all(const char *path)
 	say_equal(call(__NR_write, fd, (long)"there\n", 6), 6, "a line goes");
 	say_equal(ioctl(fd, KBROKER_IOC_LAST_WRITE, &result), 0, "to the target");
 	say_equal(result.partition, 2, "LAST_WRITE: partition");
+	test_round(fd);
 	call(__NR_close, fd, 0, 0);
 }
 

@@ -17,6 +17,7 @@
 #include "kbroker.h"
 #include "mount_table.h"
 #include "mounts.h"
+#include "outlet.h"
 
 /**
  * struct search - a search for users
@@ -93,7 +94,7 @@ static bool is_transaction(const char *link)
 	return readlink(link, target, sizeof(target)) == sizeof(name) - 1 && !memcmp(target, name, sizeof(name) - 1);
 }
 
-/* whether a process has opened a file for writing */
+/* whether a process has opened a file for writing, which it keeps when the broker stops */
 static bool can_write(int pid, const char *fd)
 {
 	unsigned int flags = 0;
@@ -106,7 +107,7 @@ static bool can_write(int pid, const char *fd)
 		;
 	if (file)
 		fclose(file);
-	return (flags & O_ACCMODE) != O_RDONLY;
+	return (flags & O_ACCMODE) != O_RDONLY && !(flags & KBL_OUTLET_LETS_GO);
 }
 
 static void take_devices(const struct search *search, int pid)

@@ -11,7 +11,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <kbroker/kbroker.h>
-#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -44,8 +43,19 @@ static const struct kb_opt produce_opts[] = {
 	{ "tee", 'T', NULL, "copy the accepted records to standard output" },
 	{ "transaction", 't', NULL, "make all records readable at once at the end, or none of them" },
 	KB_TRANSACTION_TIMEOUT_OPT,
+	{ "wait", 0, NULL, "wait through a stop or an upgrade of the broker" },
 	{ 0 }
 };
+
+/* The topic can get more partitions while the command runs. */
+static struct range *range_of(struct produce *p, uint32_t partition)
+{
+	if (partition >= p->ranges_count)
+		p->ranges = kb_realloc(p->ranges, (partition + 1) * sizeof(*p->ranges));
+	while (partition >= p->ranges_count)
+		p->ranges[p->ranges_count++] = (struct range){ 0 };
+	return &p->ranges[partition];
+}
 
 /* called by the producer's thread for each record */
 static void delivered(void *arg, const struct kbroker_delivery *d)
@@ -55,6 +65,7 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 
 	if (d->error) {
 		atomic_fetch_add_explicit(&p->failed, 1, memory_order_relaxed);
+		atomic_fetch_add_explicit(&p->perhaps, d->perhaps_stored, memory_order_relaxed);
 		/* The results of different partitions do not come in the order of the input. */
 		if (!p->error || (int32_t)((uintptr_t)d->opaque - p->error_tag) < 0) {
 			p->error_partition = d->partition;
@@ -64,9 +75,7 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 		return;
 	}
 	atomic_fetch_add_explicit(&p->safe, 1, memory_order_relaxed);
-	if (d->partition < 0 || (uint32_t)d->partition >= p->info.partitions)
-		return;
-	range = &p->ranges[d->partition];
+	range = range_of(p, (uint32_t)d->partition);
 	if (!range->records++)
 		range->first = d->offset;
 	range->last = d->offset;
@@ -150,13 +159,12 @@ static int read_options(struct produce *p)
 static int open_topic(struct produce *p, const char *topic)
 {
 	struct kbroker_producer_config conf = KBROKER_PRODUCER_CONFIG_INIT;
-	sigset_t block, old;
 	char *root;
 	int ret, fd;
 
 	ret = kb_producer_config(&conf);
 	if (ret == KB_OK)
-		ret = kb_topic_dev_find(topic, &p->dev);
+		ret = kb_topic_dev_await(topic, &p->dev);
 	if (ret == KB_OK)
 		ret = kb_partition_open(&p->dev, -1, O_WRONLY, &fd);
 	if (ret != KB_OK)
@@ -169,16 +177,12 @@ static int open_topic(struct produce *p, const char *topic)
 		return kb_fail(ENOENT, NULL,
 			       "partition %" PRId32 " does not exist: topic %s has %" PRIu32 " partitions",
 			       p->message.partition, topic, p->info.partitions);
-	p->ranges = kb_alloc(p->info.partitions * sizeof(*p->ranges));
 	root = kb_device_root();
 	conf.mount = root;
 	conf.delivered = delivered;
 	conf.arg = p;
-	/* this thread handles the signals, not the producer's */
-	sigfillset(&block);
-	pthread_sigmask(SIG_SETMASK, &block, &old);
+	conf.flags = kb_opt_has("wait") ? KBROKER_OPEN_WAIT : 0;
 	ret = kbroker_producer_open(&p->producer, topic, &conf);
-	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	free(root);
 	if (ret)
 		return kb_fail_errno(-ret, "cannot produce to topic %s", topic);
@@ -237,7 +241,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case ENODEV:
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
-		return "the transaction was open for too long (see --timeout), or an administrator aborted it";
+		return "the transaction was open for too long (see --timeout), or an administrator aborted it, or the broker has stopped";
 	case ENOLINK:
 		*config = "min.insync.replicas";
 		return "fewer replicas are in sync than the topic requires";
@@ -272,10 +276,23 @@ static uint64_t first_failed(const struct produce *p)
 	return p->accepted - (uint32_t)(p->accepted - p->error_tag);
 }
 
+/* Says how many of the failed records are not stored, and how many perhaps. */
+static char *fates(const struct produce *p)
+{
+	uint64_t perhaps = p->joined ? 0 : p->perhaps, lost = p->failed - perhaps;
+
+	if (!perhaps)
+		return kb_asprintf("%" PRIu64 " records were not stored", lost);
+	if (!lost)
+		return kb_asprintf("%" PRIu64 " records were perhaps stored", perhaps);
+	return kb_asprintf("%" PRIu64 " records were perhaps stored and %" PRIu64 " not stored",
+			   perhaps, lost);
+}
+
 static int report_failed(const struct produce *p, const char *done)
 {
 	const char *config, *why = why_failed(p, p->error, &config);
-	char *hint = NULL, *value = NULL, *limit = kb_strdup("");
+	char *hint = NULL, *value = NULL, *limit = kb_strdup(""), *fate = fates(p);
 	uint64_t earlier = first_failed(p) - 1;
 	char line[40] = "", later[64] = "";
 	int ret;
@@ -303,10 +320,11 @@ static int report_failed(const struct produce *p, const char *done)
 	if (p->aborted)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
-		ret = kb_fail(p->error, hint, "%" PRIu64 " records were not produced to topic %s, from record %" PRIu64
+		ret = kb_fail(p->error, hint, "%s in topic %s, from record %" PRIu64
 			      " on, the first in partition %d%s: %s%s; %" PRIu64 " earlier records%s were %s",
-			      (uint64_t)p->failed, p->dev.topic, earlier + 1, p->error_partition, line, why, limit,
+			      fate, p->dev.topic, earlier + 1, p->error_partition, line, why, limit,
 			      earlier, later, done);
+	free(fate);
 	free(limit);
 	free(value);
 	free(hint);
@@ -435,13 +453,14 @@ static void print_json(const struct produce *p, int64_t ms)
 	kb_json_u64(&js, "accepted", p->accepted);
 	kb_json_u64(&js, "safe", p->safe);
 	kb_json_u64(&js, "failed", p->failed);
+	kb_json_u64(&js, "perhaps_stored", p->perhaps);
 	if (p->error)
 		kb_json_u64(&js, "first_failed", first_failed(p));
 	kb_json_u64(&js, "bytes", p->bytes);
 	kb_json_s64(&js, "ms", ms);
 	kb_json_bool(&js, "interrupted", kb_interrupted());
 	kb_json_array(&js, "partitions");
-	for (i = 0; i < p->info.partitions; i++) {
+	for (i = 0; i < p->ranges_count; i++) {
 		if (!p->ranges[i].records)
 			continue;
 		kb_json_object(&js, NULL);
@@ -466,15 +485,13 @@ static int end_transaction(struct produce *p, int ret)
 	close(p->transaction);
 	if (good && !err)
 		return KB_OK;
-	p->aborted = err != ENODEV && err != ETIMEDOUT;
-	if (p->aborted) {
-		p->safe = 0;
-		memset(p->ranges, 0, p->info.partitions * sizeof(*p->ranges));
-	}
+	p->aborted = !kbroker_perhaps_stored(err);
+	p->perhaps = p->aborted ? 0 : p->safe;
+	p->safe = 0;
+	p->ranges_count = 0;
 	if (!good)
 		return ret;
-	return kb_fail(err, err == ECANCELED ? "--timeout allows more time" : NULL,
-		       "the transaction was not committed: %s", kb_transaction_lost(err));
+	return kb_transaction_failed(err, err == ECANCELED ? "--timeout allows more time" : NULL);
 }
 
 /* report the result to the user; returns the exit status */
@@ -507,6 +524,11 @@ static int report(const struct produce *p, int ret, int64_t ms)
 	return ret;
 }
 
+static void stop_waiting(void *producer)
+{
+	kbroker_producer_stop_waiting(producer);
+}
+
 static int cmd_produce(int argc, char **argv)
 {
 	int64_t began = kb_mono_ms();
@@ -525,8 +547,10 @@ static int cmd_produce(int argc, char **argv)
 	if (p.tee)
 		/* finish the accepted records even if nobody reads the copy */
 		signal(SIGPIPE, SIG_IGN);
+	kb_signals_tell(stop_waiting, p.producer);
 	kb_signals_catch();
 	ret = send_all(&p, argc - 1, argv + 1);
+	kb_signals_tell(NULL, NULL);
 	if (p.transaction >= 0)
 		ret = end_transaction(&p, ret);
 	closed = kbroker_producer_close(p.producer);

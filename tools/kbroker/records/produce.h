@@ -66,6 +66,7 @@ struct schedule {
  * @input_done: bytes read
  * @safe: records acknowledged
  * @failed: records that failed
+ * @perhaps: those of them that are perhaps stored, or all records if the commit has no answer
  * @error: errno of the failed record that comes first in the input
  * @error_partition: its partition
  * @error_tag: its number and line, see kb_produce_tag()
@@ -73,6 +74,7 @@ struct schedule {
  * @newest: the latest one, or -1
  * @wrapped: the JSON input names a partition that the topic lacks
  * @ranges: the acknowledged offsets of each partition, written by the producer's thread
+ * @ranges_count: entries of @ranges
  */
 struct produce {
 	struct kb_topic_dev dev;
@@ -99,6 +101,7 @@ struct produce {
 	uint64_t input_done;
 	atomic_uint_fast64_t safe;
 	atomic_uint_fast64_t failed;
+	atomic_uint_fast64_t perhaps;
 	atomic_int error;
 	atomic_int error_partition;
 	atomic_uintptr_t error_tag;
@@ -106,6 +109,7 @@ struct produce {
 	int64_t newest;
 	bool wrapped;
 	struct range *ranges;
+	uint32_t ranges_count;
 };
 
 /*

@@ -14,6 +14,7 @@
 int kb_transaction_timeout(uint32_t *ms);
 int kb_transaction_refused(int err, uint32_t timeout_ms);
 const char *kb_transaction_lost(int err);
+int kb_transaction_failed(int err, const char *hint);
 int kb_transaction_run(int argc, char **argv);
 
 #endif /* KBROKER_TOOL_TRANSACTION_H */

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <kbroker/error.h>
 #include <inttypes.h>
 #include <linux/kbroker.h>
 #include <signal.h>
@@ -68,10 +69,21 @@ const char *kb_transaction_lost(int err)
 		return "a program that writes to it has not ended its last line";
 	case ENODEV:
 	case ETIMEDOUT:
-		return "the broker has stopped or does not answer, so it may have been committed";
+		return "the broker has stopped or does not answer";
 	default:
 		return kb_errno_cause(err);
 	}
+}
+
+/** kb_transaction_failed() - report a commit that has failed with @err; returns the exit status */
+int kb_transaction_failed(int err, const char *hint)
+{
+	if (!kbroker_perhaps_stored(err))
+		return kb_fail(err, hint, "the transaction was not committed: %s",
+			       kb_transaction_lost(err));
+	return kb_fail(err, "look for its records before you repeat it",
+		       "the transaction may have been committed, so its records are perhaps stored: %s",
+		       kb_transaction_lost(err));
 }
 
 /* Any device that may be written to will do: the transaction can have any topic. */
@@ -154,8 +166,7 @@ int kb_transaction_run(int argc, char **argv)
 	status = run(argv, transaction);
 	if (!status) {
 		if (ioctl(transaction, KBROKER_IOC_TXN_COMMIT))
-			status = kb_fail(errno, NULL, "the transaction was not committed: %s",
-					 kb_transaction_lost(errno));
+			status = kb_transaction_failed(errno, NULL);
 	} else {
 		ioctl(transaction, KBROKER_IOC_TXN_ABORT);
 		if (status > 0 && !kb.quiet)

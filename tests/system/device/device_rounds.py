@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+"""KBROKER_IOC_WRITE_ROUND and KBROKER_IOC_TXN_FAIL on one broker."""
+import errno
+import fcntl
+import os
+import struct
+
+from device_lib import (BATCH, DEV, DIR, Thread, batch, fails, kbroker, lines_of, open_, run, topic,
+                        txn_begin, txn_commit, txn_join)
+from round_lib import NOWAIT, TXN_FAIL, WRITE_ROUND, write_round
+from tap import equal
+
+A, B, BAD = batch([b"a"]), batch([b"b"]), batch([b"c"], crc=1)
+SIZE = len(A)
+ONE = [(0, [A])]
+
+
+def writer(name):
+    return open_(f"{DEV}/{name}/all", os.O_WRONLY, BATCH)
+
+
+def results():
+    nodes, fd = topic("t", 3), writer("t")
+    equal("A8: each write has its result", write_round(fd, [(2, [A, B]), (1, [A, BAD]), (0, [B])]),
+          [(0, 2 * SIZE, None), (-1, 0, "EBADMSG"), (0, SIZE, None)])
+    equal("A9: and is stored or not", [lines_of(node) for node in nodes], [b"b\n", b"", b"a\nb\n"])
+    equal("A9: the offsets go on", write_round(fd, [(2, [A])]), [(2, SIZE, None)])
+    equal("A8: a write without a batch", write_round(fd, [(0, [])]), [(-1, 0, "EINVAL")])
+    for name, writes, flags in (("no writes", [], 0), ("too many", ONE * 1025, 0),
+                                ("no such partition", [*ONE, (3, [A])], 0), ("a flag", ONE, 2)):
+        fails(f"A12: {name}", errno.EINVAL, write_round, fd, writes, flags)
+    fails("A12: no array", errno.EFAULT, fcntl.ioctl, fd, WRITE_ROUND, struct.pack("=QII", 0, 1, 0))
+    fails("A12: lines", errno.EINVAL, write_round, open_(f"{DEV}/t/all", os.O_WRONLY), ONE)
+    fails("A12: a partition", errno.ENOTTY, write_round, open_(nodes[0], os.O_WRONLY, BATCH), ONE)
+    fails("I3: a reader", errno.EBADF, write_round, open_(f"{DEV}/t/all", os.O_RDONLY, BATCH), ONE)
+    equal("A12: those calls have stored nothing", lines_of(nodes[0]), b"b\n")
+    topic("small", 1, "segment.bytes=1048576")
+    large = batch([bytes(60000)])
+    equal("A10: more than a segment", write_round(writer("small"), [(0, [large] * 20)]),
+          [(0, len(large), None)])
+
+
+def transactions():
+    nodes, fd = topic("x", 2), writer("x")
+    txn = txn_begin(fd)
+    write_round(fd, [(0, [A]), (1, [BAD])])
+    fails("A13: a failed write aborts", errno.ECANCELED, txn_commit, txn)
+    txn = txn_begin(fd)
+    write_round(fd, ONE)
+    fcntl.ioctl(fd, TXN_FAIL)
+    fails("T8b: so does KBROKER_IOC_TXN_FAIL", errno.ECANCELED, txn_commit, txn)
+    txn = txn_begin(fd)
+    for _ in range(2):
+        write_round(fd, [(0, [A, B]), (1, [B])])
+    equal("A13: nothing is readable before the commit", lines_of(f"{DEV}/x/all"), b"")
+    txn_commit(txn)
+    equal("A13: and all after it", [lines_of(node) for node in nodes], [b"a\nb\n" * 2, b"b\n" * 2])
+    txn_join(fd, -1)
+
+
+def stopped():
+    topic("s")
+    fd, joined = writer("s"), writer("s")
+    txn_begin(joined)
+    kbroker("broker", "stop")
+    fails("A12: KBROKER_ROUND_NOWAIT", errno.ENODEV, write_round, fd, ONE, NOWAIT)
+    fails("T8a: a stop has ended the transaction", errno.ECANCELED, write_round, joined, ONE)
+    equal("T5: leaving it does not wait", Thread(txn_join, joined, -1).result(), None)
+    waiting = Thread(write_round, fd, ONE)
+    waiting.sleeps()
+    kbroker("broker", "start", "--dir", DIR)
+    equal("A12: a round waits for the broker", waiting.result(), [(0, SIZE, None)])
+    kbroker("topic", "delete", "s", "--yes")
+    fails("P12: a deleted topic", errno.ENODEV, write_round, fd, ONE)
+
+
+def main():
+    results()
+    transactions()
+    stopped()
+
+
+run(main)
