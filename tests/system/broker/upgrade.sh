@@ -112,6 +112,16 @@ check "programs that open a device for each record do not hinder it" kbroker upg
 touch "$T_TMP/written"
 
 new_build
+last_is() { [ "$(tail -n 1 $node.now)" = "$1" ]; }
+{ echo before; until [ -e "$T_TMP/upgraded" ]; do sleep 0.1; done; echo after; } | kbroker produce t --wait &
+producer=$!
+comes_true 60 last_is before || bail "the producer does not write"
+check "nor does a producer that waits" kbroker upgrade
+touch "$T_TMP/upgraded"
+check "which goes on" wait $producer
+check "with the new module" last_is after
+
+new_build
 check "the broker stops" kbroker broker stop
 check "without a broker" kbroker upgrade
 check_equal "the module is replaced as well" "$(cat $loaded)" "$(modinfo -F srcversion kbroker)"

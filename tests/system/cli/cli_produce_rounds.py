@@ -56,7 +56,7 @@ def many_partitions():
                               input="\n".join(keyed(2000)), text=True, capture_output=True, check=False)
         say(not done.returncode, f"{name}: 128 descriptors are enough", done.stderr)
     equal("each record is there once", stored("wide"), 8001)
-    kbroker("topic", "delete", "wide", "--yes")
+    kbroker("topic", "delete", "wide")
 
 
 def added_partitions():
@@ -116,7 +116,7 @@ def waits():
     equal("records wait beyond all timeouts", busy.end(), (0, 41, 0, 0))
     equal("a command can begin during the stop", late.end(), (0, 1, 0, 0))
     equal("each record is there once", stored("w"), 44)
-    kbroker("topic", "delete", "w", "--yes")
+    kbroker("topic", "delete", "w")
     topic("w", 4)
     equal("another topic of that name gets nothing", idle.send(["x"]).end(), (1, 1, 1, 0))
 

@@ -72,7 +72,7 @@ def stopped():
     waiting.sleeps()
     kbroker("broker", "start", "--dir", DIR)
     equal("A12: a round waits for the broker", waiting.result(), [(0, SIZE, None)])
-    kbroker("topic", "delete", "s", "--yes")
+    kbroker("topic", "delete", "s")
     fails("P12: a deleted topic", errno.ENODEV, write_round, fd, ONE)
 
 
