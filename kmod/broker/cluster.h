@@ -51,6 +51,8 @@
 #define KBR_CLUSTER_OWED	5
 /* From this level on, brokers adjust groups and transactions to logs that have lost records. */
 #define KBR_CLUSTER_LOSSES	8
+/* From this level on, leaders show workers their figures, isolate jobs, and delay revoked ones. */
+#define KBR_CLUSTER_WORKERS	8
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */

@@ -127,6 +127,9 @@ struct kbr_replica_progress {
  * @no_room_for: size of the last append that failed because the disk was full, or had an error; 0: none (READ_ONCE)
  * @unsynced_end: leader: the log end at @unsynced_ms; if syncing up to it takes too long, the disk counts as hung
  * @unsynced_ms: monotonic time at which @unsynced_end was sampled
+ * @drain_until: monotonic time until which queues deliver no jobs in @drain_epoch (READ_ONCE)
+ * @hold_until: the same for the writes of this broker's devices (READ_ONCE)
+ * @drain_epoch: the leader epoch that the controller is about to end (READ_ONCE)
  * @forward: device writes for another leader; NULL: there were none (remote/forward.c)
  * @remote: device reads from a leader on another broker; NULL: there were none (remote/read.c)
  */
@@ -152,6 +155,9 @@ struct kbr_replicas {
 	u32 no_room_for;
 	s64 unsynced_end;
 	s64 unsynced_ms;
+	s64 drain_until;
+	s64 hold_until;
+	s32 drain_epoch;
 	struct kbr_forward_stream *forward;
 	struct kbr_remote *remote;
 };

@@ -8,6 +8,7 @@
 #include <linux/slab.h>
 #include <linux/uaccess.h>
 
+#include "auth/access.h"
 #include "broker/mode.h"
 #include "broker/cluster.h"
 #include "chardev/open.h"
@@ -38,10 +39,20 @@ static bool kbr_open_is_admin(const struct kbr_open *open, const struct cred *cr
 	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(kbr_open_topic(open)->broker->uid));
 }
 
-/* Check and apply an answer, which came as an ioctl or in words. */
-static int kbr_jobs_answer(struct kbr_open *open, s32 partition, struct kbr_share_ack *ack, bool begun)
+/* J16, J20: whoever can both add and accept jobs may also cancel one. */
+static bool kbr_jobs_may_change(struct kbr_open *open, const struct kbr_share_ack *ack)
 {
-	bool delays = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_LATER;
+	return kbr_open_is_admin(open, current_cred()) ||
+	       (ack->type == KBR_SHARE_CANCEL && ack->first == ack->last &&
+		!kbr_process_use_topic(current_cred(), kbr_open_topic(open), KBR_MAY_PRODUCE));
+}
+
+/* Check and apply an answer, which came as an ioctl or in words. */
+static int kbr_jobs_answer(struct kbr_open *open, s32 partition, struct kbr_share_ack *ack,
+			   size_t begun)
+{
+	bool delays = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_LATER ||
+		      ack->type == KBR_SHARE_REVOKE;
 	bool fails = ack->type == KBR_SHARE_RELEASE || ack->type == KBR_SHARE_REJECT;
 	struct kbr_worker *worker = &open->queue->worker;
 	bool full = open->queue->explicit && worker->count == worker->room;
@@ -50,7 +61,7 @@ static int kbr_jobs_answer(struct kbr_open *open, s32 partition, struct kbr_shar
 
 	if (ack->delay_ms > (delays ? KBROKER_ACK_DELAY_MS_MAX : 0) || (ack->reason.len && !fails))
 		return -EINVAL;
-	if (kbr_share_ack_is_admin(ack->type) && !kbr_open_is_admin(open, current_cred()))
+	if (kbr_share_ack_is_admin(ack->type) && !kbr_jobs_may_change(open, ack))
 		return -EACCES;
 	/* Cut a long reason between two characters of UTF-8. */
 	if (ack->reason.len > KBROKER_REASON_MAX) {
@@ -240,7 +251,11 @@ static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
 			return -EAGAIN;
 		if (signal_pending(current))
 			return -ERESTARTSYS;
-		if (slept)
+		/* A worker that may take no job must not use up the wake-up of one that may. */
+		if (slept && READ_ONCE(open->queue->worker.alone))
+			ret = wait_event_interruptible(queue->jobs, kbr_queue_gone(queue) ||
+						       atomic_read(&queue->news) != seen);
+		else if (slept)
 			ret = wait_event_interruptible_exclusive(queue->jobs, atomic_read(&queue->news) != seen ||
 								 kbr_queue_gone(queue));
 		else
@@ -350,7 +365,19 @@ static long kbr_jobs_ack(struct kbr_open *open, void __user *arg, size_t size)
 	ack.reason = (struct kbr_str) { reason, min_t(u32, user.reason_len, sizeof(reason)) };
 	if (copy_from_user(reason, u64_to_user_ptr(user.reason), ack.reason.len))
 		return -EFAULT;
-	return kbr_jobs_answer(open, user.ack.partition, &ack, false);
+	return kbr_jobs_answer(open, user.ack.partition, &ack, 0);
+}
+
+static long kbr_jobs_get_queue(struct kbr_open *open, struct kbroker_queue __user *arg)
+{
+	struct kbroker_queue *out = kzalloc(sizeof(*out), GFP_KERNEL_ACCOUNT);
+	int err = out ? get_user(out->partition, &arg->partition) : -ENOMEM;
+
+	err = err ?: kbr_queue_look(open->queue->worker.queue, out);
+	if (!err && copy_to_user(arg, out, sizeof(*out)))
+		err = -EFAULT;
+	kfree(out);
+	return err;
 }
 
 static long kbr_jobs_ioctl_locked(struct file *file, unsigned int cmd, void __user *arg)
@@ -387,6 +414,8 @@ static long kbr_jobs_ioctl(struct file *file, unsigned int cmd, unsigned long ar
 
 	if (cmd == KBROKER_IOC_GET_INFO)
 		return kbr_open_ioctl(file, cmd, arg);
+	if (cmd == KBROKER_IOC_GET_QUEUE)
+		return kbr_jobs_get_queue(open, (void __user *)arg);
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	ret = kbr_jobs_ioctl_locked(file, cmd, (void __user *)arg);
@@ -450,7 +479,9 @@ int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct 
 	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
 	if (!queue)
 		return -ENOMEM;
-	err = kbr_worker_open(&queue->worker, node->topic, &name, kbr_open_is_admin(open, file->f_cred));
+	err = file->f_flags & O_EXCL ? kbr_worker_find_group(node->topic, &name) : 0;
+	err = err ?: kbr_worker_open(&queue->worker, node->topic, &name,
+				     kbr_open_is_admin(open, file->f_cred));
 	if (err) {
 		kfree(queue);
 		return err == -ENODEV ? -ENXIO : err;

@@ -434,7 +434,12 @@ static const struct nla_policy kbroker_daemon_new_nl_policy[KBROKER_A_DAEMON_GRO
 	[KBROKER_A_DAEMON_GROUP] = { .type = NLA_NUL_STRING, .len = 15, },
 };
 
-const struct genl_ops kbroker_nl_ops[63] = {
+static const struct nla_policy kbroker_cluster_drain_nl_policy[KBROKER_A_CLUSTER_DRAIN + 1] = {
+	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_CLUSTER_DRAIN] = { .type = NLA_BINARY, },
+};
+
+const struct genl_ops kbroker_nl_ops[64] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -921,6 +926,13 @@ const struct genl_ops kbroker_nl_ops[63] = {
 		.doit = kbroker_nl_daemon_new_doit,
 		.policy = kbroker_daemon_new_nl_policy,
 		.maxattr = KBROKER_A_DAEMON_GROUP,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_CLUSTER_DRAIN,
+		.doit = kbroker_nl_cluster_drain_doit,
+		.policy = kbroker_cluster_drain_nl_policy,
+		.maxattr = KBROKER_A_CLUSTER_DRAIN,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

@@ -9,6 +9,7 @@
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
 #include "remote/forward.h"
+#include "share/queue.h"
 
 static_assert((int)KBR_CLUSTER_STANDALONE == (int)KBROKER_CLUSTER_STATE_STANDALONE);
 static_assert((int)KBR_CLUSTER_WAITING == (int)KBROKER_CLUSTER_STATE_WAITING);
@@ -86,6 +87,10 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	      nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 	if (err || info.state == KBR_CLUSTER_STANDALONE)
 		return err;
+	if (READ_ONCE(broker->shares->used) &&
+	    kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_DRAIN_MS,
+			   READ_ONCE(broker->config.share_drain_ms)))
+		return -EMSGSIZE;
 	return nla_put_u8(skb, KBROKER_A_CLUSTER_DAEMON,
 			  kbr_event_has_daemon(broker->knet, KBR_DAEMON_CONTROLLER)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_DISK_FULL, READ_ONCE(broker->disk_full)) ?:
@@ -193,6 +198,25 @@ int kbroker_nl_cluster_set_doit(struct sk_buff *skb, struct genl_info *info)
 wipe:
 	memzero_explicit(&change, sizeof(change));
 	return err;
+}
+
+static int kbr_nl_cluster_fill_drained(struct sk_buff *skb, void *broker)
+{
+	return nla_put_u8(skb, KBROKER_A_CLUSTER_DRAINED, !kbr_shares_busy(broker));
+}
+
+/** kbroker_nl_cluster_drain_doit() - withhold the jobs of partitions whose leaders will change */
+int kbroker_nl_cluster_drain_doit(struct sk_buff *skb, struct genl_info *info)
+{
+	const struct nlattr *list = info->attrs[KBROKER_A_CLUSTER_DRAIN];
+	const struct kbr_drain_item *items = nla_data(list);
+	u32 i;
+
+	if (nla_len(list) % sizeof(*items))
+		return kbr_nl_refuse(info->extack, list, -EINVAL, "each partition needs 28 bytes");
+	for (i = 0; i < nla_len(list) / sizeof(*items); i++)
+		kbr_shares_withhold(kbr_nl_broker(info), &items[i]);
+	return kbr_nl_reply(info, kbr_nl_cluster_fill_drained, kbr_nl_broker(info));
 }
 
 /* ---- peers ---- */

@@ -192,6 +192,11 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 	},
 	[KBROKER_CMD_CLUSTER_GET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_CLUSTER_SET] = { .broker = KBROKER_A_CLUSTER_BROKER },
+	[KBROKER_CMD_CLUSTER_DRAIN] = {
+		.broker = KBROKER_A_CLUSTER_BROKER,
+		.needed = KBROKER_A_CLUSTER_DRAIN,
+		.missing = "the request needs a list of partitions (drain)",
+	},
 	[KBROKER_CMD_DAEMON_NEW] = {
 		.needed = KBROKER_A_DAEMON_GROUP,
 		.missing = "the request needs the name of a multicast group",

@@ -28,7 +28,7 @@
 static s64 kbr_share_part_end(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
 	if (sp->paused || sp->unpinned || queue->config.paused || !kbr_share_part_live(queue, sp) ||
-	    sp->stalled || READ_ONCE(queue->topic->broker->draining))
+	    sp->stalled || kbr_share_draining(sp->part, queue->now))
 		return 0;
 	return queue->config.committed ? kbr_partition_stable(sp->part) : kbr_partition_hw(sp->part);
 }
@@ -345,21 +345,25 @@ static bool kbr_share_part_examine(struct kbr_queue *queue, struct kbr_share_par
 				   const struct kbr_share_batch *batch)
 {
 	const struct kbr_record *rec = batch->rec.offset == offset ? &batch->rec : NULL;
-	s64 time = rec ? kbr_share_record_time(rec) : 0, due = KBR_SHARE_NEVER, delay;
+	s64 time = rec ? kbr_share_record_time(rec) : 0, due = KBR_SHARE_NEVER, delay = 0;
 	struct kbr_share_table *t = &sp->table;
-	const struct kbr_share_job *job;
+	struct kbr_share_job *job = kbr_share_table_job(t, offset);
+	bool unread, capped = false;
 	u64 key = KBR_JOB_KEYLESS;
-	bool unread;
 
 	if (rec && rec->key && t->ordered)
 		key = siphash(rec->key, rec->key_len, &(siphash_key_t) { { sp->token } }) | KBR_JOB_KEYED;
-	if (time)
+	if (time) {
 		kbr_share_part_follow_clock(queue, sp);
-	delay = time ? min(time - kbr_clock_now_ms(), queue->config.delay_max_ms) : 0;
+		delay = time - kbr_clock_now_ms();
+		capped = delay > queue->config.delay_max_ms;
+		/* A job waits only once for a time that is beyond the limit. */
+		if (capped)
+			delay = job && job->recheck ? 0 : queue->config.delay_max_ms;
+	}
 	/* Both clocks are rounded down to ms, so one more keeps the job from being early. */
 	if (delay > 0)
 		due = kbr_clock_mono_ms() + delay + 1;
-	job = kbr_share_table_job(t, offset);
 	unread = job && job->state == KBR_JOB_UNREAD;
 	if (!job && !key && delay <= 0) {
 		/* Offsets without a record are plain as well, and are skipped at their turn. */
@@ -370,6 +374,8 @@ static bool kbr_share_part_examine(struct kbr_queue *queue, struct kbr_share_par
 		kbr_share_part_reserve(queue, sp, min_t(s64, offset - t->next, t->limit) + 1);
 	if (!kbr_share_table_examine(t, offset, key, due))
 		return false;
+	if (capped && delay && (unread || !job))
+		kbr_share_table_job(t, offset)->recheck = true;
 	if (unread || t->urgent || (!job && kbr_share_table_job(t, offset)->state != KBR_JOB_AVAILABLE))
 		kbr_share_part_changed(queue, sp, true);
 	return true;
@@ -479,6 +485,8 @@ static bool kbr_share_fetch_acquire(struct kbr_share_fetching *f, s64 offset, s6
 	struct kbr_share_range *range;
 	u16 deliveries;
 
+	if (kbr_share_draining(f->sp->part, queue->now))
+		return false;
 	for (; (offset = kbr_share_table_peek(&f->sp->table, offset, &deliveries)) < end; offset++) {
 		if (!kbr_share_fetch_admits(f, deliveries))
 			return false;
@@ -628,6 +636,9 @@ int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struc
 
 /* ---- delivery to workers ---- */
 
+/* In the attempt of an encoded job: it has to run alone. */
+#define KBR_JOB_ALONE	(KBR_SHARE_DELIVERIES_MAX + 1)
+
 /* The fixed part of an encoded job. The record's headers, key and value follow, each with a length prefix. */
 struct kbr_job_head {
 	__be32 partition;
@@ -678,7 +689,8 @@ bool kbr_job_get(struct kbr_wire_reader *r, struct kbr_job *job)
 	r->at += sizeof(*head);
 	job->partition = be32_to_cpu(head->partition);
 	job->leader_epoch = be32_to_cpu(head->leader_epoch);
-	job->attempt = be16_to_cpu(head->attempt);
+	job->attempt = be16_to_cpu(head->attempt) & ~KBR_JOB_ALONE;
+	job->alone = be16_to_cpu(head->attempt) & KBR_JOB_ALONE;
 	rec->offset = be64_to_cpu(head->offset);
 	rec->timestamp = be64_to_cpu(head->timestamp);
 	rec->headers_count = be32_to_cpu(head->headers_count);
@@ -695,6 +707,14 @@ static size_t kbr_job_bytes(const struct kbr_record *rec)
 		     rec->headers_count * sizeof(struct kbroker_header), KBROKER_JOB_ALIGN);
 }
 
+/* J11a: the job at @offset may kill its workers, or may have died with a job that does. */
+static bool kbr_share_part_isolates(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset)
+{
+	const struct kbr_share_job *job = kbr_share_table_job(&sp->table, offset);
+
+	return !job->answered && job->deliveries + 2 >= queue->config.rules.delivery_limit;
+}
+
 static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *sp, u32 id,
 			       const struct kbr_share_take *take, struct kbr_wire_writer *w)
 {
@@ -703,8 +723,8 @@ static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *s
 	s64 offset = KBR_SHARE_NEVER;
 	struct kbr_share_actor by;
 	u32 taken = 0, steps = 0;
+	u16 deliveries, attempt;
 	int err = -EAGAIN;
-	u16 deliveries;
 
 	kbr_share_part_trim(queue, sp);
 	while (taken < take->jobs_max && steps++ < KBR_SHARE_STEPS_MAX && !fatal_signal_pending(current)) {
@@ -734,7 +754,14 @@ static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *s
 		bytes += kbr_job_bytes(&batch->rec);
 		if (taken && bytes > take->bytes_max)
 			break;
-		err = kbr_job_put(w, sp->part->index, batch, deliveries + 1);
+		attempt = deliveries + (deliveries < KBR_SHARE_DELIVERIES_MAX);
+		if (deliveries && take->company && kbr_share_part_isolates(queue, sp, offset)) {
+			attempt |= KBR_JOB_ALONE;
+			err = -EBUSY;
+			if (take->company == KBR_TAKE_BUSY)
+				break;
+		}
+		err = kbr_job_put(w, sp->part->index, batch, attempt);
 		if (err == -EFBIG && !taken) {
 			kbr_share_part_give_up(queue, sp, offset, batch, KBR_SHARE_RELEASE, "too large to forward");
 			err = -EAGAIN;

@@ -2,6 +2,9 @@
 /*
  * A stop takes the jobs of this broker's partitions from all holders, and those of all partitions from this broker's
  * workers. While kbr_broker.draining is set, neither are handed out (J21), so a planned stop can wait for them.
+ *
+ * Any other planned change of a leader waits at the controller, which has the leader withhold the
+ * jobs of those partitions. That expires by itself, so a lost controller leaves no queue stuck.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -10,6 +13,21 @@
 #include "share/worker.h"
 
 #define KBR_SHARES_DRAIN_POLL_MS	20
+#define KBR_SHARES_WITHHOLD_MS		3000
+
+void kbr_shares_withhold(struct kbr_broker *broker, const struct kbr_drain_item *item)
+{
+	struct kbr_topic *topic = kbr_topic_lookup_id(broker, item->topic_id);
+	s64 until = kbr_clock_mono_ms() + KBR_SHARES_WITHHOLD_MS;
+	struct kbr_partition *part;
+
+	part = topic ? kbr_topic_partition(topic, be32_to_cpu(item->partition)) : NULL;
+	if (part && part->replicas) {
+		WRITE_ONCE(part->replicas->drain_epoch, be32_to_cpu(item->leader_epoch));
+		WRITE_ONCE(part->replicas->drain_until, until);
+	}
+	kbr_topic_put(topic);
+}
 
 static bool kbr_queue_busy(struct kbr_queue *queue)
 {
@@ -18,17 +36,21 @@ static bool kbr_queue_busy(struct kbr_queue *queue)
 	unsigned long i;
 
 	list_for_each_entry(worker, &queue->workers, node)
-		if (READ_ONCE(worker->count))
+		if (READ_ONCE(queue->topic->broker->draining) &&
+		    /* pairs with the release in kbr_worker_take() */
+		    (smp_load_acquire(&worker->asking) || READ_ONCE(worker->count)))
 			return true;
 	/* The next leader would repeat a job whose acceptance is not stored when it takes over. */
 	xa_for_each(&queue->parts, i, sp)
-		if (sp->table.in[KBR_JOB_ACQUIRED] || ((sp->dirty || sp->sent) && !sp->store_err))
+		if (kbr_share_draining(sp->part, queue->now) &&
+		    (sp->table.in[KBR_JOB_ACQUIRED] || ((sp->dirty || sp->sent) && !sp->stalled)))
 			return true;
 	return false;
 }
 
-static bool kbr_shares_busy(struct kbr_shares *shares)
+bool kbr_shares_busy(struct kbr_broker *broker)
 {
+	struct kbr_shares *shares = broker->shares;
 	struct kbr_queue *queue = NULL, *next;
 
 	/* A queue that has ended has no successor in the table, so it counts as busy and the caller looks again. */
@@ -53,10 +75,9 @@ void kbr_shares_drain(struct kbr_broker *broker)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(READ_ONCE(broker->config.share_drain_ms));
 
-	/* The first pause lets the reads that are under way get their jobs. */
 	while (time_before(jiffies, until)) {
 		msleep(KBR_SHARES_DRAIN_POLL_MS);
-		if (kbr_broker_state(broker) != KBR_BROKER_RUNNING || !kbr_shares_busy(broker->shares))
+		if (kbr_broker_state(broker) != KBR_BROKER_RUNNING || !kbr_shares_busy(broker))
 			return;
 	}
 	pr_info("%s: group.share.drain.timeout.ms is over; jobs that are still held will be delivered again\n",

@@ -235,6 +235,9 @@ static int kbr_share_part_withdraw(struct kbr_queue *queue, struct kbr_share_par
 	/* Cancelling the empty range behind the job enters all offsets before that range. */
 	if (gap > 0 && kbr_share_table_cancel(&sp->table, end, end, false) == -ENOBUFS)
 		return -ENOBUFS;
+	if (ack->delay_ms)
+		return kbr_share_table_postpone(&sp->table, ack->first, end,
+						queue->now + ack->delay_ms);
 	return kbr_share_table_revoke(&sp->table, ack->first, end);
 }
 

@@ -5,6 +5,7 @@
  * The arguments of KBR_SHARE_OP_LOOK are "jobs" (bool) and the coordinator's entry. The response is the completed
  * entry, or with "jobs" any number of struct kbr_group_job_view_entry.
  */
+#include <linux/kbroker.h>
 #include <linux/srcu.h>
 
 #include "base/clock.h"
@@ -14,6 +15,8 @@
 
 /* Show a coordinator error only after this many failures; a few are normal while the coordinator moves. */
 #define KBR_LOOK_FAILURES	5
+/* The token of a worker's question, which matches any claim. Those of claims are odd. */
+#define KBR_LOOK_ANY_TOKEN	2
 
 static void kbr_look_count(struct kbr_group_queue_view_entry *entry, s64 start, s64 next, const u32 *in,
 			   const struct kbr_share_totals *totals)
@@ -80,8 +83,11 @@ static void kbr_look_live(struct kbr_topic *topic, struct kbr_group_queue_view_e
 	if (sp && sp->store_err && sp->store_err != -ENOENT && sp->backoff.failures >= KBR_LOOK_FAILURES)
 		KBR_FIGURE(entry, STATE_ERROR) = -sp->store_err;
 	/* After an offset reset this leader's job table is stale, and its token differs from the coordinator's. */
-	if (sp && sp->token == entry->token && kbr_share_part_live(queue, sp)) {
+	if (sp && (sp->token == entry->token || entry->token == KBR_LOOK_ANY_TOKEN) &&
+	    kbr_share_part_live(queue, sp)) {
 		const struct kbr_share_table *t = &sp->table;
+		s64 ready;
+		u16 deliveries;
 
 		kbr_share_part_trim(queue, sp);
 		kbr_look_count(entry, kbr_share_table_start(t), t->next, t->in, &t->totals);
@@ -89,6 +95,14 @@ static void kbr_look_live(struct kbr_topic *topic, struct kbr_group_queue_view_e
 		if (!jobs && t->in[KBR_JOB_BLOCKED] && kbr_share_table_waiting(t) > t->waiting_max)
 			KBR_FIGURE(entry, BUSY_JOBS) = kbr_share_table_busiest(t, &KBR_FIGURE(entry, BUSY_OFFSET));
 		KBR_FIGURE(entry, LOG_ERROR) = -sp->read_err ?: -1;
+		ready = kbr_share_table_peek(t, 0, &deliveries);
+		if (queue->config.committed && ready < t->next &&
+		    ready >= kbr_partition_stable(sp->part))
+			KBR_FIGURE(entry, LOG_ERROR) = EINPROGRESS;
+		if (!t->spares && t->next < kbr_partition_hw(sp->part))
+			KBR_FIGURE(entry, STATE_ERROR) = ENOMEM;
+		if (entry->token == KBR_LOOK_ANY_TOKEN)
+			entry->flags = queue->flags;
 		entry->stuck.at = kstrdup(sp->stuck, GFP_KERNEL);
 		entry->stuck.len = entry->stuck.at ? strlen(entry->stuck.at) : 0;
 		if (jobs)
@@ -126,9 +140,9 @@ static s64 kbr_look_first(struct kbr_partition *part, const struct kbr_share_con
 }
 
 /* Both the leader and the broker of a worker withhold jobs during their planned stop (J21). */
-static void kbr_look_draining(const struct kbr_topic *topic, struct kbr_group_queue_view_entry *entry)
+static void kbr_look_draining(struct kbr_partition *part, struct kbr_group_queue_view_entry *entry)
 {
-	if (READ_ONCE(topic->broker->draining) && KBR_FIGURE(entry, LOG_ERROR) <= 0)
+	if (kbr_share_draining(part, kbr_clock_mono_ms()) && KBR_FIGURE(entry, LOG_ERROR) <= 0)
 		KBR_FIGURE(entry, LOG_ERROR) = ESHUTDOWN;
 }
 
@@ -188,7 +202,7 @@ static int kbr_look_answer(struct kbr_topic *topic, struct kbr_group_queue_view_
 			KBR_FIGURE(entry, WAITING) = -1;
 			KBR_FIGURE(entry, LOG_ERROR) = EIO;
 		}
-		kbr_look_draining(topic, entry);
+		kbr_look_draining(part, entry);
 		kbr_group_put_queue(w, entry);
 	}
 	kfree(entry->stuck.at);
@@ -255,7 +269,7 @@ static int kbr_look_copy(struct kbr_look *look, bool jobs, struct kbr_wire_reade
 		kbr_group_get_queue(r, entry);
 		if (r->bad)
 			return -EPROTO;
-		kbr_look_draining(look->topic, entry);
+		kbr_look_draining(look->part, entry);
 		kbr_group_put_queue(w, entry);
 		return 1;
 	}
@@ -324,4 +338,44 @@ int kbr_share_look(struct kbr_broker *broker, struct kbr_wire_reader *r, u32 cou
 	}
 	kvfree(looks);
 	return ret < 0 ? ret : w->err ?: total;
+}
+
+int kbr_queue_look(struct kbr_queue *queue, struct kbroker_queue *out)
+{
+	struct kbr_look look = { .entry = {
+		.group = queue->group, .topic = { queue->topic->name, strlen(queue->topic->name) },
+		.partition = out->partition, .token = KBR_LOOK_ANY_TOKEN, .extended = true,
+		.flags = KBR_SHARE_QUEUE,
+	} };
+	struct kbr_wire_writer w;
+	struct kbr_wire_reader r;
+	int err;
+
+	kbr_queue_lock(queue);
+	out->flags = (queue->config.ordered ? KBROKER_QUEUE_ORDERED : 0) |
+		     (queue->config.paused ? KBROKER_QUEUE_PAUSED : 0);
+	kbr_queue_unlock(queue);
+	memset(out->figures, -1, sizeof(out->figures));
+	if (kbr_queue_gone(queue))
+		return -ENODEV;
+	if (!kbr_topic_partition(queue->topic, out->partition))
+		return out->partition == -1 ? 0 : -EINVAL;
+	if (!kbr_queue_level(queue, KBR_CLUSTER_WORKERS))
+		return -EOPNOTSUPP;
+	kbr_share_look_stored(&look.entry, &(struct kbr_str) {});
+	kbr_wire_writer_init(&w, KBR_GROUP_PAGE_MAX, false);
+	look.err = kbr_look_ask(queue->topic->broker, &look, false);
+	err = min(kbr_look_finish(&look, false, &w), 0) ?: w.err;
+	if (!err) {
+		kbr_wire_reader_init(&r, w.buf, w.len, false);
+		kbr_group_get_queue(&r, &look.entry);
+		memcpy(out->figures + KBR_FIGURE_FIRST, look.entry.figures,
+		       sizeof(look.entry.figures));
+		snprintf(out->dead_error, sizeof(out->dead_error), "%.*s", look.entry.stuck.len,
+			 look.entry.stuck.at);
+	}
+	kbr_wire_writer_free(&w);
+	kbr_share_call_put(look.call);
+	kbr_topic_put(look.topic);
+	return err;
 }

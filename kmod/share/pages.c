@@ -116,6 +116,7 @@ void kbr_share_table_put(struct kbr_share_table *t, struct kbr_wire_writer *w, c
 void kbr_share_table_get(struct kbr_share_table *t, const struct kbr_share_summary *sum, s64 now, s64 wall_ms)
 {
 	struct kbr_str paged = sum->paged, runs = sum->runs;
+	struct kbr_share_job *job;
 	struct kbr_share_run run;
 	s64 longest;
 	u32 i;
@@ -129,7 +130,10 @@ void kbr_share_table_get(struct kbr_share_table *t, const struct kbr_share_summa
 		longest = run.deliveries ? KBROKER_ACK_DELAY_MS_MAX : KBR_SHARE_DELAY_MS_MAX;
 		if (run.state == KBR_JOB_DELAYED)
 			run.due = min(max(run.due, now + wall_ms), now + wall_ms + longest) - wall_ms;
-		for (i = 0; i < run.count; i++)
-			kbr_share_table_add(t, run.first + i, run.state, run.due)->deliveries = run.deliveries;
+		for (i = 0; i < run.count; i++) {
+			job = kbr_share_table_add(t, run.first + i, run.state, run.due);
+			job->deliveries = run.deliveries;
+			job->recheck = run.state == KBR_JOB_DELAYED && !run.deliveries;
+		}
 	}
 }

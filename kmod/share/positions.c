@@ -7,6 +7,7 @@
  */
 #include <linux/slab.h>
 
+#include "codec/kafka_error.h"
 #include "control/config_set.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
@@ -61,14 +62,14 @@ int kbr_share_serve_positions(struct kbr_share_served *call)
 		kbr_group_put(group);
 	}
 	kbr_topic_put(topic);
-	return code ? -EAGAIN : 0;
+	return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? -ENOENT : code ? -EAGAIN : 0;
 }
 
 /* ---- at the leader ---- */
 
-static int kbr_positions_send(struct kbr_positions *positions, struct kbr_topic *topic, const char *name)
+static int kbr_positions_send(struct kbr_positions *positions, struct kbr_topic *topic,
+			      struct kbr_str group)
 {
-	const struct kbr_str group = { .at = name, .len = strlen(name) };
 	struct kbr_share_call *call;
 	s32 id;
 
@@ -79,6 +80,16 @@ static int kbr_positions_send(struct kbr_positions *positions, struct kbr_topic 
 		return -ENOMEM;
 	positions->call[positions->count++] = call;
 	return kbr_groups_coordinator(topic->broker, &group, &id) ?: kbr_share_call_send(topic->broker, id, call);
+}
+
+int kbr_positions_probe(struct kbr_topic *topic, const struct kbr_str *group)
+{
+	struct kbr_positions positions = {};
+	int err = kbr_positions_send(&positions, topic, *group) ? -EAGAIN :
+		  kbr_share_call_wait(positions.call[0]);
+
+	kbr_positions_drop(&positions);
+	return err;
 }
 
 int kbr_positions_ask(struct kbr_positions *positions, struct kbr_topic *topic)
@@ -92,8 +103,11 @@ int kbr_positions_ask(struct kbr_positions *positions, struct kbr_topic *topic)
 	names = kstrdup(kbr_config_set_get(&topic->config_set, KBR_HOLD_GROUPS), GFP_KERNEL);
 	up_read(&topic->broker->topics_sem);
 	err = names && *names ? 0 : -ENOENT;
-	for (rest = names; !err && rest;)
-		err = kbr_positions_send(positions, topic, strsep(&rest, ","));
+	for (rest = names; !err && rest;) {
+		const char *name = strsep(&rest, ",");
+
+		err = kbr_positions_send(positions, topic, (struct kbr_str) { name, strlen(name) });
+	}
 	kfree(names);
 	for (i = 0; !err && i < positions->count; i++)
 		err = kbr_share_call_wait(positions->call[i]);

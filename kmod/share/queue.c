@@ -18,15 +18,21 @@ struct kbr_queue_key {
 	const struct kbr_str *group;
 };
 
-bool kbr_shares_charge(struct kbr_broker *broker, u16 payer, ssize_t bytes)
+bool kbr_shares_allow(struct kbr_broker *broker, u16 payer, ssize_t bytes)
 {
 	struct kbr_shares *shares = broker->shares;
 	s64 max = READ_ONCE(broker->config.group_memory_max), free = max - atomic64_read(&shares->bytes);
 
-	if (bytes > 0 && (bytes > free || !kbr_client_memory_allows(&shares->holdings, payer, bytes, free, max)))
+	return bytes <= free &&
+	       kbr_client_memory_allows(&shares->holdings, payer, bytes, free, max);
+}
+
+bool kbr_shares_charge(struct kbr_broker *broker, u16 payer, ssize_t bytes)
+{
+	if (bytes > 0 && !kbr_shares_allow(broker, payer, bytes))
 		return false;
-	atomic64_add(bytes, &shares->bytes);
-	kbr_client_memory_add(&shares->holdings, payer, bytes);
+	atomic64_add(bytes, &broker->shares->bytes);
+	kbr_client_memory_add(&broker->shares->holdings, payer, bytes);
 	return true;
 }
 
@@ -422,6 +428,7 @@ static bool kbr_queue_publish(struct kbr_queue *queue)
 		return false;
 	kref_get(&queue->ref);
 	queue->now = kbr_clock_mono_ms();
+	WRITE_ONCE(shares->used, true);
 	add_wait_queue(&queue->topic->wait, &queue->watch);
 	kbr_queue_kick(queue);
 	return true;

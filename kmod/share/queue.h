@@ -12,6 +12,7 @@
  * dead.c	writes dead letters
  * worker.c	open devices, whichever broker leads (worker.h)
  * guest.c	the workers of other brokers, at a leader
+ * drain.c	lets planned stops and changes of leaders wait for held jobs
  * call.c	calls between brokers (call.h)
  * look.c	the view for administrators (look.h)
  */
@@ -25,7 +26,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
-#include "broker/partition.h"
+#include "broker/replica.h"
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
 #include "groups/share/config.h"
@@ -39,6 +40,7 @@
 #define KBR_QUEUE_PATIENCE_MS	30000
 
 struct kbr_dead_letters;
+struct kbroker_queue;
 
 /**
  * struct kbr_shares - the queues of a broker
@@ -49,6 +51,7 @@ struct kbr_dead_letters;
  * @calls: number of pending calls
  * @closed: the broker is stopping, so queues store their state and end (READ_ONCE)
  * @stopped: new calls are refused (READ_ONCE)
+ * @used: the broker has had a queue (READ_ONCE)
  * @idle: woken when a queue or the last call has ended
  * @bytes: memory of all queues, limited by group.memory.max.bytes
  * @holdings: @bytes, broken down by client
@@ -62,6 +65,7 @@ struct kbr_shares {
 	atomic_t calls;
 	bool closed;
 	bool stopped;
+	bool used;
 	wait_queue_head_t idle;
 	atomic64_t bytes;
 	struct kbr_client_memory holdings;
@@ -231,6 +235,7 @@ struct kbr_queue_report {
  * @full: the coordinator's last response was that its disk is full
  * @peers: &struct kbr_queue_peer by node.id
  * @hungry: at least one other broker may be waiting for jobs from this broker (READ_ONCE)
+ * @entries: the entries of all partitions' job tables, with the spare ones
  * @changes: counts the changes of all partitions' job tables
  * @create_at: when the topic for dead letters may be requested again; 0: it was not requested (@work)
  * @create_op: the operation of the last such request (@work)
@@ -267,6 +272,7 @@ struct kbr_queue {
 	bool full;
 	struct xarray peers;
 	bool hungry;
+	size_t entries;
 	u64 changes;
 	s64 create_at;
 	u32 create_op;
@@ -281,23 +287,33 @@ struct kbr_queue {
 	char name[];
 };
 
+/* Whether a job would run beside others in its worker (J11a) */
+enum kbr_take_company {
+	KBR_TAKE_SINGLE,	/* the worker never holds more than one */
+	KBR_TAKE_IDLE,		/* it holds none now */
+	KBR_TAKE_BUSY,
+};
+
 /**
  * struct kbr_share_take - a worker's request for jobs
  * @jobs_max: at least 1
  * @bytes_max: limit for the total size in the record format; the first job may be larger
  * @lock_ms: how long the worker may hold the jobs; 0 for no limit
+ * @company: enum kbr_take_company
  */
 struct kbr_share_take {
 	u32 jobs_max;
 	u32 bytes_max;
 	u32 lock_ms;
+	u8 company;
 };
 
-/** struct kbr_job - a record for a worker */
+/** struct kbr_job - a record for a worker, which may have to run it @alone */
 struct kbr_job {
 	s32 partition;
 	s32 leader_epoch;
 	u16 attempt;
+	bool alone;
 	struct kbr_record rec;
 };
 
@@ -313,6 +329,24 @@ static inline bool kbr_queue_gone(const struct kbr_queue *queue)
 	return kbr_topic_gone(queue->topic) || READ_ONCE(queue->topic->broker->shares->closed);
 }
 
+/** kbr_share_draining() - true while a planned stop or change of the leader withholds jobs (J21) */
+static inline bool kbr_share_draining(const struct kbr_partition *part, s64 now)
+{
+	const struct kbr_replicas *reps = part->replicas;
+
+	return READ_ONCE(part->topic->broker->draining) ||
+	       (reps && now < READ_ONCE(reps->drain_until) &&
+		READ_ONCE(reps->drain_epoch) == READ_ONCE(reps->state.leader_epoch));
+}
+
+/** kbr_queue_level() - true if all brokers know what the cluster level @level brings */
+static inline bool kbr_queue_level(const struct kbr_queue *queue, u32 level)
+{
+	const struct kbr_broker *broker = queue->topic->broker;
+
+	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= level;
+}
+
 static inline struct kbr_share_actor kbr_queue_actor(const struct kbr_queue *queue, u32 holder, u32 lock_ms)
 {
 	return (struct kbr_share_actor) { &queue->config.rules, queue->now, holder, lock_ms };
@@ -325,6 +359,8 @@ void kbr_shares_close(struct kbr_broker *broker);
 void kbr_shares_free(struct kbr_broker *broker);
 /** kbr_shares_moved() - notify the topic's queues that the leader of @part may have changed */
 void kbr_shares_moved(struct kbr_partition *part);
+/** kbr_shares_allow() - true if @payer could be charged @bytes more */
+bool kbr_shares_allow(struct kbr_broker *broker, u16 payer, ssize_t bytes);
 /** kbr_shares_charge() - charge @bytes to @payer, or uncharge if negative; false if a memory limit is exceeded */
 bool kbr_shares_charge(struct kbr_broker *broker, u16 payer, ssize_t bytes);
 /** kbr_share_leader() - node.id of the leader of @part, or -1 if there is no leader */
@@ -410,7 +446,8 @@ bool kbr_queue_ready(struct kbr_queue *queue);
 /**
  * kbr_queue_take() - acquire jobs of one partition for holder @id, and write them to @w
  *
- * Drops the lock while reading. Return: the number of jobs; -EAGAIN if the caller should retry; -ENOMEM.
+ * Drops the lock while reading. Return: the number of jobs; -EAGAIN if the caller should retry; -ENOMEM;
+ * -EBUSY if the next job has to run alone, and the worker holds others.
  */
 int kbr_queue_take(struct kbr_queue *queue, u32 id, const struct kbr_share_take *take, struct kbr_wire_writer *w);
 /** kbr_job_get() - decode a job written by kbr_queue_take(); this and the kbr_share_batch_*() calls need no lock */
@@ -443,11 +480,26 @@ void kbr_guests_expire(struct kbr_queue *queue, s64 now);
 void kbr_guests_wake(struct kbr_queue *queue);
 int kbr_share_serve_guest(struct kbr_share_served *call);
 
-/* drain.c */
+/* drain.c. These functions need no lock. */
+
+/** struct kbr_drain_item - a partition in the netlink attribute "drain" */
+struct kbr_drain_item {
+	u8 topic_id[16];
+	__be32 partition;
+	__be32 leader_epoch;
+	__be32 writes;
+};
+
+/** kbr_shares_withhold() - deliver no jobs of @item for a few seconds */
+void kbr_shares_withhold(struct kbr_broker *broker, const struct kbr_drain_item *item);
+/** kbr_shares_busy() - true if the planned stop, or a planned change, would repeat a job now */
+bool kbr_shares_busy(struct kbr_broker *broker);
 /** kbr_shares_drain() - wait a limited time until a stop would take no job from its holder; takes the queues' locks */
 void kbr_shares_drain(struct kbr_broker *broker);
 
 /* look.c */
+/** kbr_queue_look() - complete @out, which is zeroed but for its partition (J26); takes the lock */
+int kbr_queue_look(struct kbr_queue *queue, struct kbroker_queue *out);
 int kbr_share_serve_look(struct kbr_share_served *call);
 
 #endif /* _KBR_SHARE_QUEUE_H */

@@ -27,6 +27,8 @@
 #define KBR_SHARE_SKEW_MS	5000
 /* The least step of the wall clock that moves the times of jobs, ms */
 #define KBR_SHARE_CLOCK_STEP_MS	100
+/* For each of its entries, a queue whose jobs wait leaves this many bytes to others (J24a). */
+#define KBR_SHARE_LEAVE_BYTES	16
 
 /* ---- at the coordinator ---- */
 
@@ -224,12 +226,17 @@ bool kbr_share_part_reserve(struct kbr_queue *queue, struct kbr_share_part *sp, 
 
 	/* The spare entry makes the table look full only at its limits. */
 	while (sp->table.spares <= more) {
+		if (sp->loaded && (more > 1 || kbr_share_table_waiting(&sp->table)) &&
+		    !kbr_shares_allow(queue->topic->broker, queue->payer,
+				      queue->entries * KBR_SHARE_LEAVE_BYTES))
+			return false;
 		job = kmalloc(sizeof(*job), GFP_KERNEL_ACCOUNT);
 		if (!job || !kbr_shares_charge(queue->topic->broker, queue->payer, sizeof(*job))) {
 			kfree(job);
 			return false;
 		}
 		kbr_share_table_give(&sp->table, job);
+		queue->entries++;
 		cond_resched();
 	}
 	return true;
@@ -243,6 +250,7 @@ void kbr_share_part_shrink(struct kbr_queue *queue, struct kbr_share_part *sp, u
 
 	for (; t->spares > keep; bytes += sizeof(struct kbr_share_job)) {
 		kfree(kbr_share_table_take(t));
+		queue->entries--;
 		cond_resched();
 	}
 	while ((reason = t->stale)) {

@@ -248,6 +248,7 @@ static void kbr_share_job_set(struct kbr_share_table *t, struct kbr_share_job *j
 		job->reason = NULL;
 	}
 	job->holder = 0;
+	job->recheck &= state == KBR_JOB_UNREAD;
 	kbr_share_job_move(t, job, state, due);
 	if (job->offset < t->boundary)
 		list_move_tail(&job->change, &t->changed);
@@ -450,6 +451,7 @@ static void kbr_share_job_delay(struct kbr_share_table *t, struct kbr_share_job 
 static void kbr_share_job_release(struct kbr_share_table *t, struct kbr_share_job *job, u32 delay_ms,
 				  const struct kbr_share_actor *by)
 {
+	job->answered = true;
 	if (job->deliveries >= by->rules->delivery_limit)
 		kbr_share_job_give_up(t, job, KBR_JOB_EXHAUSTED, by);
 	else
@@ -546,9 +548,12 @@ bool kbr_share_table_release(struct kbr_share_table *t, const struct kbr_share_a
 	struct kbr_share_job *job;
 	struct hlist_node *next;
 
-	hlist_for_each_entry_safe(job, next, &t->held, link)
-		if (job->holder == by->holder)
-			kbr_share_job_release(t, job, 0, by);
+	hlist_for_each_entry_safe(job, next, &t->held, link) {
+		if (job->holder != by->holder)
+			continue;
+		kbr_share_job_release(t, job, 0, by);
+		job->answered = false;
+	}
 	return acquired != t->in[KBR_JOB_ACQUIRED];
 }
 
@@ -568,8 +573,12 @@ bool kbr_share_table_expire(struct kbr_share_table *t, const struct kbr_share_ac
 		}
 	}
 	while ((job = kbr_share_job_of(rb_first(&t->delayed), turn)) && job->due <= by->now &&
-	       ended++ < KBR_SHARE_EXPIRE_MAX)
-		kbr_share_job_set(t, job, KBR_JOB_AVAILABLE, KBR_SHARE_NEVER);
+	       ended++ < KBR_SHARE_EXPIRE_MAX) {
+		kbr_share_job_set(t, job, job->recheck ? KBR_JOB_UNREAD : KBR_JOB_AVAILABLE,
+				  KBR_SHARE_NEVER);
+		if (job->recheck)
+			kbr_share_job_rekey(t, job, KBR_JOB_UNEXAMINED);
+	}
 	t->due = job ? min(job->due, t->lock_due) : t->lock_due;
 	return ended || acquired != t->in[KBR_JOB_ACQUIRED];
 }
@@ -647,6 +656,21 @@ int kbr_share_table_revoke(struct kbr_share_table *t, s64 first, s64 end)
 			kbr_share_job_delay(t, job, 0, 0);
 		else
 			continue;
+		err = 0;
+	}
+	return err;
+}
+
+int kbr_share_table_postpone(struct kbr_share_table *t, s64 first, s64 end, s64 due)
+{
+	struct kbr_share_job *job = kbr_share_table_find(t, first);
+	int err = kbr_share_table_revoke(t, first, end);
+
+	for (; job && job->offset < end; job = kbr_share_job_next(job)) {
+		if (kbr_share_job_dying(job))
+			continue;
+		kbr_share_job_set(t, job, KBR_JOB_DELAYED, due);
+		job->recheck = !job->deliveries;
 		err = 0;
 	}
 	return err;

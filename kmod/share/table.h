@@ -46,6 +46,8 @@ struct kbr_share_reason {
  * @deliveries: number of deliveries so far
  * @state: enum kbr_job_state
  * @returned: a delivery was taken back since the load, so a delay is a worker's pause and not the record's time
+ * @recheck: the delay may end before the record's time, so the job is examined again after it
+ * @answered: its last failure is known not to be the end of its holder
  */
 struct kbr_share_job {
 	struct rb_node node;
@@ -62,7 +64,9 @@ struct kbr_share_job {
 	u32 holder;
 	u16 deliveries;
 	u8 state;
-	bool returned;
+	bool returned:1;
+	bool recheck:1;
+	bool answered:1;
 };
 
 /**
@@ -249,6 +253,8 @@ void kbr_share_table_clear(struct kbr_share_table *t);
 int kbr_share_table_cancel(struct kbr_share_table *t, s64 first, s64 end, bool counted);
 /** kbr_share_table_revoke() - make the held and delayed jobs from @first up to @end available; 0, -EALREADY if none */
 int kbr_share_table_revoke(struct kbr_share_table *t, s64 first, s64 end);
+/** kbr_share_table_postpone() - revoke these jobs, and let them wait until @due; 0, -EALREADY */
+int kbr_share_table_postpone(struct kbr_share_table *t, s64 first, s64 end, s64 due);
 /** kbr_share_table_stored() - the last kbr_share_table_put() is on disk, so its finished jobs free their keys */
 void kbr_share_table_stored(struct kbr_share_table *t);
 /** kbr_share_table_busiest() - the most unfinished jobs of one key, the first of which is at @offset; walks all keys */

@@ -4,6 +4,7 @@
  * leader, a proxy called a "guest" holds the worker's jobs. If a call to that leader fails, it is unknown which jobs
  * the guest holds. The worker then closes the guest, which releases its jobs, and opens a new guest.
  */
+#include <linux/ctype.h>
 #include <linux/delay.h>
 #include <linux/kbroker.h>
 #include <linux/sched/signal.h>
@@ -11,6 +12,7 @@
 
 #include "broker/cluster.h"
 #include "groups/share/store.h"
+#include "share/positions.h"
 #include "share/worker.h"
 
 /* The longest pause when polling a leader that is still loading or storing its state, ms */
@@ -248,6 +250,22 @@ static void kbr_worker_pin(struct kbr_worker *worker)
 	worker->lost = false;
 }
 
+int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
+	int err = kbr_worker_await_groups(topic, until);
+	unsigned int tries = 0;
+
+	while (!err) {
+		err = kbr_positions_probe(topic, group);
+		if (!err || err == -ENOENT)
+			break;
+		err = signal_pending(current) ? -ERESTARTSYS : kbr_topic_gone(topic) ? -ENODEV :
+		      kbr_worker_pause(tries++, until) ? 0 : -ETIMEDOUT;
+	}
+	return err;
+}
+
 int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group, bool admin)
 {
 	struct kbr_share_who who = { .node = READ_ONCE(topic->broker->id), .pid = task_tgid_nr(current) };
@@ -383,6 +401,11 @@ static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
 	memmove(worker->held + at, worker->held + at + n, (worker->count - at - n) * sizeof(*worker->held));
 	WRITE_ONCE(worker->count, worker->count - n);
 	WRITE_ONCE(worker->read, worker->read - n);
+	if (unlikely(worker->alone) && !worker->count) {
+		WRITE_ONCE(worker->alone, false);
+		atomic_inc(&worker->queue->news);
+		wake_up(&worker->queue->jobs);
+	}
 }
 
 static void kbr_worker_accept_locked(struct kbr_worker *worker)
@@ -423,6 +446,8 @@ static int kbr_worker_administer(struct kbr_worker *worker, s32 partition, const
 
 	if (!part)
 		return -EINVAL;
+	if (ack->delay_ms && !kbr_queue_level(worker->queue, KBR_CLUSTER_WORKERS))
+		return -EOPNOTSUPP;
 	job.leader = kbr_share_leader(part);
 	if (job.leader < 0 || (!kbr_worker_id(worker, job.leader) && kbr_worker_visit(worker, job.leader)))
 		return -EAGAIN;
@@ -440,9 +465,18 @@ static void kbr_worker_trim(struct kbr_worker *worker)
 		kbr_wire_writer_free(&worker->buf);
 }
 
-int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack, bool begun)
+/* Is the value of @rec only white space from byte @at on? A file's last newline makes such a rest. */
+static bool kbr_job_rest_is_blank(const struct kbr_record *rec, size_t at)
 {
-	u32 known = worker->read + begun, i = known - 1;
+	while (at < rec->value_len && isascii(rec->value[at]) && isspace(rec->value[at]))
+		at++;
+	return at >= rec->value_len;
+}
+
+int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack,
+		   size_t begun)
+{
+	u32 known = worker->read + !!begun, i = known - 1;
 	int err;
 
 	if (kbr_queue_gone(worker->queue))
@@ -460,7 +494,8 @@ int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ac
 				break;
 	if (i >= known)
 		return -ENOENT;
-	if (i == worker->read && ack->type == KBR_SHARE_ACCEPT)
+	if (i == worker->read && ack->type == KBR_SHARE_ACCEPT &&
+	    !kbr_job_rest_is_blank(&worker->next.rec, begun))
 		return -EBUSY;
 	ack->first = worker->held[i].offset;
 	ack->last = ack->first;
@@ -521,6 +556,8 @@ bool kbr_worker_ready(struct kbr_worker *worker)
 {
 	bool ready;
 
+	if (READ_ONCE(worker->alone))
+		return false;
 	kbr_queue_lock(worker->queue);
 	ready = kbr_worker_pick_locked(worker, 0) >= 0;
 	kbr_queue_unlock(worker->queue);
@@ -553,6 +590,8 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 			kbr_put_s32(&call->body, take->jobs_max);
 			kbr_put_s32(&call->body, take->bytes_max);
 			kbr_put_s32(&call->body, take->lock_ms);
+			if (kbr_queue_level(worker->queue, KBR_CLUSTER_WORKERS))
+				kbr_put_s8(&call->body, take->company);
 		}
 		err = kbr_worker_ask(worker, leader, call);
 		/* Copy the jobs in the reader's context, so that its cgroup is charged for the memory. */
@@ -565,6 +604,8 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 		kbr_worker_leave(worker, leader);
 		return -ENOMEM;
 	}
+	if (err == -EBUSY && take->company == KBR_TAKE_BUSY)
+		return err;
 	return err == -EAGAIN || (err == -ESTALE && !new) ? -EAGAIN : !!worker->buf.len;
 }
 
@@ -591,6 +632,7 @@ static bool kbr_worker_hold(struct kbr_worker *worker, s32 leader)
 		worker->held[count++].attempt = job.attempt;
 	} while (kbr_wire_reader_left(&r));
 	WRITE_ONCE(worker->count, count);
+	WRITE_ONCE(worker->alone, job.alone);
 	return true;
 }
 
@@ -610,9 +652,11 @@ static int kbr_worker_take_locked(struct kbr_worker *worker, const struct kbr_sh
 		return kbr_queue_take(queue, worker->holder->id, take, &worker->buf);
 	peer = xa_load(&queue->peers, leader);
 	hints = peer->hints;
+	worker->asking = true;
 	kbr_queue_unlock(queue);
 	ret = kbr_worker_take_there(worker, leader, take);
 	kbr_queue_lock(queue);
+	worker->asking = ret > 0;
 	if (!ret && !fatal_signal_pending(current))
 		peer->drained = hints;
 	return ret ?: -EAGAIN;
@@ -625,11 +669,15 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 		.jobs_max = bytes ? room : 1,
 		.bytes_max = min_t(size_t, bytes, KBR_WORKER_BYTES_MAX),
 		.lock_ms = worker->lock_ms,
+		.company = room < worker->room ? KBR_TAKE_BUSY :
+			   room > 1 ? KBR_TAKE_IDLE : KBR_TAKE_SINGLE,
 	};
 	int ret;
 
 	if (!room)
 		return -ENOBUFS;
+	if (unlikely(worker->alone) && !accept)
+		return -EAGAIN;
 	for (;; cond_resched()) {
 		worker->buf.len = 0;
 		kbr_queue_lock(worker->queue);
@@ -642,9 +690,17 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 		if (signal_pending(current))
 			return -ERESTARTSYS;
 	}
+	if (unlikely(ret == -EBUSY)) {
+		WRITE_ONCE(worker->alone, true);
+		kbr_worker_pass(worker);
+		return -EAGAIN;
+	}
 	if (ret <= 0)
 		return ret ?: -EAGAIN;
-	if (kbr_worker_hold(worker, worker->turn))
+	ret = kbr_worker_hold(worker, worker->turn);
+	/* pairs with kbr_queue_busy(), which reads @count after this */
+	smp_store_release(&worker->asking, false);
+	if (ret)
 		return 0;
 	kbr_worker_leave(worker, worker->turn);
 	return -EPROTO;

@@ -40,6 +40,8 @@ struct kbr_worker_job {
  * @turn: node.id of the leader that gave the last job
  * @lock_ms: how long the worker may hold a job; 0 for no limit
  * @lost: an acknowledgement may have been lost since the last kbr_worker_sync()
+ * @asking: another leader may have delivered jobs that @count lacks; set with the queue's lock
+ * @alone: a job has to run alone, so the worker takes none while it holds any (READ_ONCE)
  * @rewinds: a job's record stays in @buf until the job is acknowledged, so that it can be read again
  * @held: the acquired jobs, oldest first
  * @room: capacity of @held (READ_ONCE)
@@ -57,6 +59,8 @@ struct kbr_worker {
 	s32 turn;
 	u32 lock_ms;
 	bool lost;
+	bool asking;
+	bool alone;
 	bool rewinds;
 	struct kbr_worker_job *held;
 	u32 room;
@@ -67,6 +71,8 @@ struct kbr_worker {
 	struct kbr_job next;
 };
 
+/** kbr_worker_find_group() - 0 if @group exists; -ENOENT; -ETIMEDOUT, -ERESTARTSYS, -ENODEV */
+int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group);
 /**
  * kbr_worker_open() - make the calling process a worker; @worker is zeroed
  * @admin: the process may create topics
@@ -97,9 +103,10 @@ void kbr_worker_accept(struct kbr_worker *worker);
 /**
  * kbr_worker_ack() - apply @ack, which the caller has validated (J8, J16, J20)
  * @partition: the partition of the jobs; -1 selects the last job that was read, and sets the offsets of @ack
- * @begun: the first job that was not read to its end counts as read
+ * @begun: bytes that were read of the next job's line; with any, that job counts as read
  */
-int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack, bool begun);
+int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack,
+		   size_t begun);
 /** kbr_worker_sync() - wait until the worker's acknowledgements are on disk (J12) */
 int kbr_worker_sync(struct kbr_worker *worker);
 

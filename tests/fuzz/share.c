@@ -75,10 +75,10 @@ static void finish_all(struct kbr_share_table *t)
 	u16 deliveries;
 	s64 offset;
 
-	while ((offset = kbr_share_table_unexamined(t)) < t->next)
-		kbr_share_table_examine(t, offset, KBR_JOB_KEYLESS, KBR_SHARE_NEVER);
 	while (t->due <= by.now)
 		kbr_share_table_expire(t, &by);
+	while ((offset = kbr_share_table_unexamined(t)) < t->next)
+		kbr_share_table_examine(t, offset, KBR_JOB_KEYLESS, KBR_SHARE_NEVER);
 	while ((offset = kbr_share_table_peek(t, 0, &deliveries)) != KBR_SHARE_NEVER)
 		kbr_share_table_acquire(t, offset, &by);
 	kbr_share_table_release(t, &by);

@@ -8,6 +8,7 @@ static void become(struct cell *job, u8 state)
 {
 	job->state = state;
 	job->holder = 0;
+	job->recheck = false;
 	job->due = KBR_SHARE_NEVER;
 }
 
@@ -294,10 +295,12 @@ bool model_expire(struct model *m, const struct kbr_share_actor *by)
 	model_for_each(job, m) {
 		if (job->due > by->now || is_dying(job))
 			continue;
+		job->unexamined |= job->recheck;
+		job->keyed &= !job->recheck;
 		if (job->state == KBR_JOB_ACQUIRED)
 			fail(m, job, 0, by);
 		else
-			become(job, KBR_JOB_AVAILABLE);
+			become(job, job->recheck ? KBR_JOB_UNREAD : KBR_JOB_AVAILABLE);
 		any = true;
 	}
 	return any;

@@ -26,6 +26,7 @@
  * @holder: likewise
  * @deliveries: likewise
  * @unexamined: the record has to be read
+ * @recheck: it has to be read again after the delay
  * @keyed: the job is known to be ordered by @key
  * @unstored: MODEL_UNSENT and MODEL_SENT, if a job that was ordered is finished and that is not stored
  */
@@ -39,6 +40,7 @@ struct cell {
 	u32 holder;
 	u16 deliveries;
 	bool unexamined;
+	bool recheck;
 	bool keyed;
 	u8 unstored;
 };

@@ -394,6 +394,7 @@ static void step_reload(struct twins *w)
 			cell->offset, cell->key, cell->delay, cell->gone, job->count ? job->state : KBR_JOB_FINISHED,
 			.due = due > w->by.now ? due : w->by.now, .deliveries = job->deliveries,
 			.unexamined = job->count && (m->ordered || job->state == KBR_JOB_UNREAD),
+			.recheck = job->count && job->state == KBR_JOB_DELAYED && !job->deliveries,
 		};
 	}
 	m->next = view->sum.next;

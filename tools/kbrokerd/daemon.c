@@ -516,6 +516,13 @@ static int session_found(void *arg, struct kbd_buf *found)
 	return kbd_kernel_found(daemon->kernel, found);
 }
 
+static void session_drain(void *arg, const struct kbd_message *answer)
+{
+	struct kbd_daemon *daemon = arg;
+
+	kbd_kernel_drain(daemon->kernel, answer);
+}
+
 static int session_tails(void *arg, struct kbd_buf *tails)
 {
 	struct kbd_daemon *daemon = arg;
@@ -554,6 +561,7 @@ static const struct kbd_session_ops session_ops = {
 	.listeners = session_listeners,
 	.found = session_found,
 	.tails = session_tails,
+	.drain = session_drain,
 	.sizes = session_sizes,
 	.known = session_known,
 	.requests = session_requests,
@@ -951,6 +959,7 @@ static int init(struct kbd_daemon *daemon)
 		.balance_ms = KBD_BALANCE_MS,
 		.balance_delay_ms = KBD_BALANCE_DELAY_MS,
 		.log_wait_ms = daemon->conf.log_wait_ms ?: KBD_LOG_WAIT_MS,
+		.listen_ms = 3 * KBD_HEARTBEAT_MS,
 	};
 	static const int signals[] = { SIGTERM, SIGINT };
 	char dir[256];

@@ -104,6 +104,7 @@ struct listing {
  * @tails: the log ends; empty until they are read
  * @want_sizes: the main thread wants the sizes of the disk and the logs
  * @sizes: the sizes; empty until they are read
+ * @drain: the attributes of the controller's last request to drain; empty once it is passed on
  * @want_open: the main thread wants the kernel's open requests
  * @listed: @open is complete
  * @open: open requests
@@ -150,6 +151,7 @@ struct kbd_kernel_io {
 	struct kbd_buf tails;
 	bool want_sizes;
 	struct kbd_buf sizes;
+	struct kbd_buf drain;
 	bool want_open;
 	bool listed;
 	struct open *open;
@@ -326,6 +328,60 @@ static void tell_withdrawn(struct kbd_kernel_io *io)
 		io->withdrawn = wanted;
 }
 
+/* Allocate a request that names the broker, with room for @size bytes of other attributes. */
+static struct nl_msg *broker_request(struct kbd_kernel_io *io, u8 cmd, int flags, int broker_attr, size_t size)
+{
+	struct nl_msg *msg = kb_nl_request_sized(&io->requests, cmd, flags, BROKER_ATTR_SIZE + size);
+
+	kb_put_text(msg, broker_attr, io->broker);
+	return msg;
+}
+
+static void take_drained(const struct kb_nl_msg *msg, void *arg)
+{
+	*(bool *)arg = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DRAINED]);
+}
+
+static bool send_drain(struct kbd_kernel_io *io, const struct kbd_attr *list)
+{
+	char why[KB_NL_REASON_SIZE];
+	bool drained = false;
+	struct nl_msg *msg;
+
+	msg = broker_request(io, KBROKER_CMD_CLUSTER_DRAIN, 0, KBROKER_A_CLUSTER_BROKER,
+			     nla_total_size(list->len));
+	kb_put_bytes(msg, KBROKER_A_CLUSTER_DRAIN, list->data, list->len);
+	send_request(io, msg, take_drained, &drained, why);
+	return drained;
+}
+
+static void tell_drain(struct kbd_kernel_io *io)
+{
+	struct kbd_buf asked;
+	struct kbd_attr attr;
+	bool drained = true;
+	u64 version = 0;
+	size_t pos = 0;
+
+	pthread_mutex_lock(&io->lock);
+	asked = io->drain;
+	io->drain = (struct kbd_buf){ 0 };
+	pthread_mutex_unlock(&io->lock);
+	while (!io->err && kbd_each(asked.data, asked.len, &pos, &attr)) {
+		if (attr.type == KBD_A_DRAIN)
+			drained &= send_drain(io, &attr);
+		else if (attr.type == KBD_A_DRAIN_VERSION)
+			version = kbd_u64(&attr);
+	}
+	kbd_buf_free(&asked);
+	if (!version || !drained)
+		return;
+	pthread_mutex_lock(&io->lock);
+	io->kernel.drained = version;
+	pthread_mutex_unlock(&io->lock);
+	io->wake(io->arg);
+}
+
 static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 {
 	struct nl_msg *msg;
@@ -335,6 +391,7 @@ static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 		if (stopping(io))
 			return -EINTR;
 		tell_withdrawn(io);
+		tell_drain(io);
 		msg = kb_nl_request(&io->requests, KBROKER_CMD_OP_GET, 0);
 		kb_put_u32(msg, KBROKER_A_OP_ID, op->id);
 		err = send_request(io, msg, take_op, op, why);
@@ -346,15 +403,6 @@ static int wait_op(struct kbd_kernel_io *io, struct op *op, char *why)
 		snprintf(why, KB_NL_REASON_SIZE, "%s", *op->why ? op->why : strerror(-err));
 	}
 	return err;
-}
-
-/* Allocate a request that names the broker, with room for @size bytes of other attributes. */
-static struct nl_msg *broker_request(struct kbd_kernel_io *io, u8 cmd, int flags, int broker_attr, size_t size)
-{
-	struct nl_msg *msg = kb_nl_request_sized(&io->requests, cmd, flags, BROKER_ATTR_SIZE + size);
-
-	kb_put_text(msg, broker_attr, io->broker);
-	return msg;
 }
 
 /* Send a request and free it, and wait for the operation whose id is in @op_attr of the answer. */
@@ -406,6 +454,8 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 	look->kernel.id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	look->kernel.level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
 	look->kernel.full = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]);
+	look->kernel.queues = msg->attrs[KBROKER_A_CLUSTER_DRAIN_MS];
+	look->kernel.drain_ms = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_DRAIN_MS]);
 	look->kernel.clean = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CLEAN]);
 	look->kernel.previous = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_PREVIOUS_EPOCH]);
 	epoch = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_BROKER_EPOCH]);
@@ -551,6 +601,8 @@ static void look_at_broker(struct kbd_kernel_io *io)
 		drop_queue(io);
 	}
 	io->kernel.full = look.kernel.full;
+	io->kernel.queues = look.kernel.queues;
+	io->kernel.drain_ms = look.kernel.drain_ms;
 	io->withdrawn = look.withdrawn;
 	io->err = err;
 	pthread_mutex_unlock(&io->lock);
@@ -1018,6 +1070,7 @@ static void *talk(void *arg)
 		tell_withdrawn(io);
 		find_listeners(io);
 		tell_queued(io);
+		tell_drain(io);
 		pthread_mutex_lock(&io->lock);
 		known = io->want_known && !io->err;
 		kept = io->want_kept && !io->err;
@@ -1149,6 +1202,14 @@ int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails)
 int kbd_kernel_sizes(struct kbd_kernel_io *io, struct kbd_buf *sizes)
 {
 	return fetch(io, &io->sizes, &io->want_sizes, sizes);
+}
+
+void kbd_kernel_drain(struct kbd_kernel_io *io, const struct kbd_message *answer)
+{
+	pthread_mutex_lock(&io->lock);
+	kbd_buf_set(&io->drain, answer->body, answer->len);
+	pthread_mutex_unlock(&io->lock);
+	nudge(io);
 }
 
 void kbd_kernel_requests(struct kbd_kernel_io *io)
@@ -1298,6 +1359,7 @@ void kbd_kernel_free(struct kbd_kernel_io *io)
 	kbd_buf_free(&io->found);
 	kbd_buf_free(&io->tails);
 	kbd_buf_free(&io->sizes);
+	kbd_buf_free(&io->drain);
 	kb_nl_close(&io->requests);
 	kb_nl_close(&io->events);
 	kb_nl_close(&io->presence);

@@ -312,6 +312,25 @@ struct kbroker_worker_mode {
 	__u32 flags;
 };
 
+#define KBROKER_QUEUE_ORDERED		(1u << 0)
+#define KBROKER_QUEUE_PAUSED		(1u << 1)
+#define KBROKER_QUEUE_FIGURES		48
+#define KBROKER_QUEUE_ERROR_SIZE	1024
+
+/**
+ * struct kbroker_queue - KBROKER_IOC_GET_QUEUE: the state of a worker's queue
+ * @partition: in: the partition whose leader is asked, or -1 to get only @flags
+ * @flags: KBROKER_QUEUE_ORDERED for share.order.by.key, KBROKER_QUEUE_PAUSED for share.paused
+ * @figures: the numbers that netlink shows, indexed by KBROKER_A_QUEUE_*; -1 if absent
+ * @dead_error: why dead letters cannot be written, or an empty string
+ */
+struct kbroker_queue {
+	__s32 partition;
+	__u32 flags;
+	__s64 figures[KBROKER_QUEUE_FIGURES];
+	char dead_error[KBROKER_QUEUE_ERROR_SIZE];
+};
+
 /**
  * enum kbroker_ack_type - the outcome of a job; the first four values are Kafka's
  * @KBROKER_ACK_ACCEPT: the job is done
@@ -350,7 +369,7 @@ enum kbroker_ack_type {
  * @partition: the job's partition; -1 selects the most recently read job that the worker holds
  * @type: enum kbroker_ack_type
  * @delay_ms: for a release, the delay before the retry, up to KBROKER_ACK_DELAY_MS_MAX, or 0 for the
- *	group's backoff; for KBROKER_ACK_LATER, the delay; must be 0 for other types
+ *	group's backoff; for KBROKER_ACK_LATER and _REVOKE, the delay; must be 0 for other types
  * @flags: must be 0
  */
 struct kbroker_ack {
@@ -403,5 +422,6 @@ struct kbroker_answer {
 #define KBROKER_IOC_ANSWER		_IOW(KBROKER_IOC_MAGIC, 22, struct kbroker_answer)
 #define KBROKER_IOC_WRITE_ROUND		_IOW(KBROKER_IOC_MAGIC, 23, struct kbroker_round)
 #define KBROKER_IOC_TXN_FAIL		_IO(KBROKER_IOC_MAGIC, 24)
+#define KBROKER_IOC_GET_QUEUE		_IOWR(KBROKER_IOC_MAGIC, 26, struct kbroker_queue)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

@@ -2348,14 +2348,18 @@ attribute-sets:
         name: state-error
         type: u64
         byte-order: big-endian
-        doc: Errno with which the leader last failed to load or store the state, if any.
+        doc: >-
+          Errno with which the leader last failed to load or store the state, if any. It is also
+          ENOMEM while there is no memory for the next job.
       -
         name: log-error
         type: u64
         byte-order: big-endian
         doc: >-
           Errno with which the leader last failed to read a job, if any. Otherwise it is ESHUTDOWN while
-          a planned stop of the leader, or of the broker that was asked, withholds the jobs.
+          a planned stop of the leader, or of the broker that was asked, or a planned change
+          of the leader withholds the jobs, and EINPROGRESS while the next retry lies behind an
+          open transaction.
       -
         name: paused
         type: u64
@@ -2699,6 +2703,27 @@ attribute-sets:
           controller-lost is set. It closes a connection after each Metadata or
           FindCoordinator response. An outcast steps down everywhere and answers no
           request, and its devices fail with ENOTRECOVERABLE. Not in events.
+      -
+        name: drain-ms
+        type: u32
+        byte-order: big-endian
+        doc: |
+          group.share.drain.timeout.ms, if a queue was used at this broker since its
+          start. Not in events.
+      -
+        name: drain
+        type: binary
+        doc: |
+          Partitions that are about to get another leader epoch. Each has 28 bytes: the
+          topic's id, and three big-endian 32-bit numbers. These are the partition, its
+          present leader epoch, and 1 to hold back the writes of devices as well, or else 0.
+      -
+        name: drained
+        type: u8
+        doc: |
+          1 if no job of a partition that is being drained is held, and all
+          acknowledgements of those partitions are stored. Where writes are held back, the
+          earlier ones must have ended, too.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4602,6 +4627,7 @@ operations:
             - tls
             - lacks-topics
             - withdrawn
+            - drain-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -5311,6 +5337,19 @@ operations:
       do:
         request:
           attributes: [ group ]
+    -
+      name: cluster-drain
+      doc: |
+        Prepare a planned change of leaders. For the next three seconds, queues deliver
+        no jobs of the named partitions in the named leader epochs. The daemon repeats
+        the request until the change is made. Unknown partitions are ignored.
+      attribute-set: cluster
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker, drain ]
+        reply:
+          attributes: [ drained ]
 
 mcast-groups:
   list:

@@ -333,6 +333,7 @@ IOCTL(TXN_FAIL, int, 0)
 IOCTL(SET_MAX_POLL, __u64, ask_number("ms", "1000"))
 IOCTL(GET_SHARE, struct kbroker_share, (uintptr_t)buffer_end - 64, ask_number("room", "16"), FLAGS)
 IOCTL(SET_ISOLATION, __u32, ask_number("isolation", "0"))
+IOCTL(GET_QUEUE, struct kbroker_queue, ask_number("partition", "0"))
 IOCTL(SET_WORKER, struct kbroker_worker_mode, ask_number("jobs", "4"), FLAGS)
 IOCTL(ACK, struct kbroker_ack, JOB, ask_number("type", "1"), ask_number("delay_ms", "0"), FLAGS)
 IOCTL(TXN_JOIN, __s32, ask_choice("what", "transaction none open") == 1 ? -1 :

@@ -46,3 +46,13 @@ def answer(worker, kind, first, last=None, partition=0, delay_ms=0, reason=b"", 
 def reason_of(letter):
     """The reason in a dead letter of queue_lib.dead_letters()"""
     return letter["about"].get("reason")
+
+
+def look(worker, partition=0):
+    """KBROKER_IOC_GET_QUEUE: the flags, some figures by name, and the error of dead letters"""
+    state = bytearray(struct.pack("=i", partition).ljust(1416, b"\0"))
+    fcntl.ioctl(worker.fd, ioc(3, 26, len(state)), state)
+    _, flags, *figures, text = struct.unpack("=iI48q1024s", state)
+    places = {"waiting": 11, "working": 14, "state_error": 26, "log_error": 27}
+    return {"flags": flags, "dead_error": text.rstrip(b"\0").decode(),
+            **{name: figures[place] for name, place in places.items()}}

@@ -12,13 +12,15 @@ from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, REDRIVE, RELEASE, Worker, numbe
 from queue_view_lib import described, jobs_of, shows
 from tap import equal, say
 from waits import wait_for
-from words_lib import SKIP, answer
+from words_lib import LATER, SKIP, answer
 from work_lib import ends, output, says
 
 SMALL = "offsets.topic.num.partitions=2"
 BEGAN = now_ms() - HOUR_MS
-# Job 1 is for later, 4 and 5 wait for a retry, a worker holds 8, and nobody has taken 11.
+# Job 1 is for later, 4 waits for a retry, 5 is put off,
+# a worker holds 8, and nobody has taken 11.
 UNFINISHED = [1, 4, 5, 8, 11]
+DUE = [8, 11]
 SCATTERED = [offset for offset in range(6000) if offset % 3 == 1]
 
 
@@ -43,7 +45,9 @@ def save():
         worker.sync()
     with Worker("few", "g", 10, EXPLICIT) as worker:
         for job in worker.gather(10):
-            if job.offset != 8:
+            if job.offset == 5:
+                worker.ack(LATER, job, HOUR_MS)
+            elif job.offset != 8:
                 worker.ack(*((RELEASE, job, HOUR_MS) if job.offset in UNFINISHED else (ACCEPT, job)))
         worker.sync()
         write(f"{DEV}/few/0", RECORD, record(b"11", timestamp=BEGAN + 11))
@@ -64,10 +68,11 @@ def whole():
     for turn in ("the next run", "a further one"):
         ends_with(f"{turn} succeeds", 0, ("restore", PLACE))
         equal("and leaves only the unfinished jobs", (unfinished("few"), unfinished("many", "wide")), (UNFINISHED, SCATTERED))
-    shows("skipped jobs are not counted", "wide", dropped=0, accepted=0, waiting=len(SCATTERED))
-    equal("workers get them, and a job for later waits again", [job.offset for job in remaining("few", "g")], UNFINISHED[1:])
+    shows("skipped jobs are not counted", "wide", dropped=0, accepted=0, delayed=len(SCATTERED))
+    equal("workers get them, but times and pauses hold",
+          [job.offset for job in remaining("few", "g")], DUE)
     ends_with("a restore after that", 0, ("restore", PLACE, "few"))
-    equal("brings none back", unfinished("few"), [1])
+    equal("brings none back", unfinished("few"), [1, 4, 5])
 
 
 def parts():
@@ -106,7 +111,7 @@ def begin_restore(name):
 
 def early_workers():
     topic("awaited")
-    old = work("awaited", "--count", "4")
+    old = work("awaited", "--count", "2")
     says(old, "topic awaited")
     kbroker("topic", "delete", "awaited")
     says(old, "waiting for topic awaited")
@@ -115,7 +120,7 @@ def early_workers():
     say(says(old, "its restore is unfinished"), "kbroker work does not reopen a topic that is being restored")
     ends("nor does it begin with one", work("awaited", "--idle", "300ms"), 1, "its restore is unfinished", "restore of topic awaited is unfinished")
     restore("awaited")
-    equal("after the restore it gets only the unfinished jobs", output(old).split(), [str(offset) for offset in UNFINISHED[1:]])
+    equal("after the restore it gets only the unfinished jobs", output(old).split(), [str(offset) for offset in DUE])
     begin_restore("opened")
     with Worker("opened", "g"):
         ends_with("another worker makes the restore fail", 1, ("restore", PLACE, "few", "--as", "opened"), "stop its workers and run this again")
@@ -124,16 +129,21 @@ def early_workers():
 
 
 def manifests_of_others():
-    def with_member(value):
+    def with_member(value, member="finished"):
         def change(lines):
             line, = (line for line in lines if line.get("type") == "queue" and line["topic"] == "few")
-            line.pop("finished", None)
-            line.update({"finished": value} if value else {})
+            line.pop(member, None)
+            line.update({member: value} if value else {})
         edit_manifest(manifests()[-1], change)
     for value in ([1], [1, 0], [-1, 2], [1, 2 ** 63 - 1], "1,2"):
         with_member(value)
         ends_with(f"the ranges {value} are refused", 1, ("restore", PLACE, "few", "--as", "bad"), "is not valid")
     with_member(None)
+    for value in ([1, 1], [1, 0, 1], [1, 1, -1], [1, 1, 2 ** 63 - 1], "1,2,3"):
+        with_member(value, "pauses")
+        ends_with(f"the pauses {value} are refused", 1, ("restore", PLACE, "few", "--as", "bad"),
+                  "is not valid")
+    with_member(None, "pauses")
     restore("old")
     equal("without ranges, as from 0.3.0, all jobs from the oldest on come again", unfinished("old"), list(range(1, 12)))
 

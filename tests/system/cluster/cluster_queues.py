@@ -225,6 +225,9 @@ def main(nodes):
     remote(one, three, "a node without a replica")
     dead(nodes)
     words(nodes)
+    # The next parts hold their jobs until the leaders have changed.
+    for node in nodes:
+        node.run("broker", "alter", "--config", "group.share.drain.timeout.ms=0")
     order(nodes)
     moves(nodes)
     planned_stop(nodes)

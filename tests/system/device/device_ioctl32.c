@@ -218,12 +218,14 @@ static void test_worker(const char *path)
 		.reason_len = 3,
 	};
 	long fd = call(__NR_open, (long)path, O_RDONLY, 0);
+	static struct kbroker_queue queue;
 	char buf[64];
 
 	say_equal(ioctl(fd, KBROKER_IOC_SET_WORKER, &mode), 0, "SET_WORKER");
 	say_equal(call(__NR_read, fd, (long)buf, sizeof(buf)), 6, "a job comes");
 	say_equal(ioctl(fd, KBROKER_IOC_ANSWER, &answer), 0, "ANSWER");
 	say_equal(call(__NR_read, fd, (long)buf, sizeof(buf)), 6, "the job comes again");
+	say_equal(ioctl(fd, KBROKER_IOC_GET_QUEUE, &queue), 0, "GET_QUEUE");
 	say_equal(ioctl(fd, KBROKER_IOC_ACK, &ack), 0, "ACK");
 	call(__NR_close, fd, 0, 0);
 }

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "backup/finished.h"
+#include "backup/pauses.h"
 #include "backup/settings.h"
 #include "backup/values.h"
 #include "groups/backlog.h"
@@ -14,7 +15,8 @@
 #define TEXT_MAX	1040000
 
 /* Append the gaps between the runs of @backlog, from offset @start on, to @lengths. Returns false if not all fit. */
-static bool put_gaps(json_t *lengths, const struct kb_backlog *backlog, int64_t start)
+static bool put_gaps(json_t *lengths, const struct kb_backlog *backlog, int64_t start,
+		     size_t *room)
 {
 	int64_t written = start, first = start, end;
 	size_t i, bytes = 0;
@@ -25,7 +27,7 @@ static bool put_gaps(json_t *lengths, const struct kb_backlog *backlog, int64_t 
 		end = jobs ? MIN(jobs->offset, backlog->next) : backlog->next;
 		if (end > first) {
 			bytes += (size_t)snprintf(NULL, 0, "%" PRId64 ",%" PRId64 ",", first - written, end - first);
-			if (bytes > TEXT_MAX)
+			if (bytes > *room)
 				return false;
 			json_array_append_new(lengths, json_integer(first - written));
 			json_array_append_new(lengths, json_integer(end - first));
@@ -34,6 +36,7 @@ static bool put_gaps(json_t *lengths, const struct kb_backlog *backlog, int64_t 
 		if (jobs)
 			first = jobs->offset + jobs->count;
 	}
+	*room -= bytes;
 	return true;
 }
 
@@ -43,13 +46,16 @@ int kb_finished_save(struct kb_nl *nl, json_t *queue)
 	json_t *lengths = json_array();
 	struct kb_backlog backlog;
 	int err = kb_backlog_load(nl, group, topic, (int32_t)kb_value_member(queue, "partition"), &backlog);
+	size_t room = TEXT_MAX;
 	int64_t start;
 
 	if (!err && backlog.next >= 0) {
 		/* The start has to be of the same moment as the list. */
 		start = backlog.count ? MIN(backlog.runs->offset, backlog.next) : backlog.next;
 		json_object_set_new(queue, "offset", json_integer(start));
-		err = put_gaps(lengths, &backlog, start) ? 0 : -E2BIG;
+		if (!put_gaps(lengths, &backlog, start, &room) ||
+		    !kb_pauses_save(queue, topic, &backlog, room))
+			err = -E2BIG;
 	}
 	if (json_array_size(lengths))
 		json_object_set(queue, KB_FINISHED, lengths);
@@ -72,7 +78,7 @@ bool kb_finished_valid(const json_t *queue)
 	for (i = 0; i < json_array_size(lengths); i++, at += length)
 		if (!kb_value_number(json_array_get(lengths, i), i % 2, INT64_MAX - at, &length))
 			return false;
-	return true;
+	return kb_pauses_valid(queue);
 }
 
 void kb_finished_ranges(const json_t *queue, int64_t end, struct kb_job_change *change)

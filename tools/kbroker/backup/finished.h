@@ -14,7 +14,7 @@
 #define KB_FINISHED	"finished"
 
 /**
- * kb_finished_save() - add the finished jobs to the valid setting @queue, and bring its offset up to date
+ * kb_finished_save() - add finished jobs and pauses to the valid setting @queue; update its offset
  *
  * Return: 0, also if the broker cannot list jobs; -E2BIG if only the first ones fit; or the kernel's negative errno.
  */

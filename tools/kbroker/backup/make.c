@@ -120,7 +120,7 @@ static void take_finished(struct kb_nl *nl, struct kb_manifest *manifest)
 		if (!err)
 			continue;
 		key = kb_setting_key(KB_SETTING_QUEUE, queue);
-		kb_saving_lacks(&manifest->lacks, "which jobs are finished in the queue %s%s: %s", key,
+		kb_saving_lacks(&manifest->lacks, "which jobs are finished or put off in the queue %s%s: %s", key,
 				err == -E2BIG ? "" : " and the following ones",
 				err == -E2BIG ? "not all ranges fit" : kb_nl_reason(nl, err, reason));
 		free(key);

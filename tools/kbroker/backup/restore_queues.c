@@ -2,12 +2,13 @@
 /*
  * Restoring which jobs of a queue are finished. The queue has its start offset by now, so all jobs from there on are
  * unfinished, and the finished ranges are skipped in ascending order. An interruption therefore loses no job, and the
- * next run skips the same ranges again.
+ * next run skips the same ranges again. The pauses follow in the same way.
  */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "backup/finished.h"
+#include "backup/pauses.h"
 #include "backup/restoring.h"
 #include "backup/values.h"
 #include "groups/queue.h"
@@ -31,7 +32,9 @@ static bool is_restored(const json_t *saved, const struct kb_restore_target *tar
 	return at->committed == start || at->committed <= at->start;
 }
 
-static int skip(struct kb_restoring *r, struct kb_job_change *change)
+/* @verb and @harm say what the queue has done with the jobs, and what it does without @change. */
+static int apply(struct kb_restoring *r, struct kb_job_change *change, const char *verb,
+		 const char *harm)
 {
 	int err = kb_job_change_run(change), ret = KB_OK;
 	char *group = kb_disarm(kb_strdup(change->group));
@@ -42,12 +45,12 @@ static int skip(struct kb_restoring *r, struct kb_job_change *change)
 			err = -ENOBUFS;
 	/* Another run would not get past these errors. */
 	if (err == -ENOBUFS || err == -EOPNOTSUPP || err == -EINVAL)
-		kb_restore_lacks(r, "which jobs queue %s has finished in topic %s, so it repeats some: %s", group,
-				 change->topic, kb_job_change_cause(err));
+		kb_restore_lacks(r, "which jobs queue %s has %s in topic %s, so it %s: %s", group,
+				 verb, change->topic, harm, kb_job_change_cause(err));
 	else if (err)
 		ret = kb_fail(-err, "run this again, or add '--without offsets'",
-			      "cannot restore which jobs queue %s has finished in topic %s: %s", group, change->topic,
-			      kb_job_change_cause(err));
+			      "cannot restore which jobs queue %s has %s in topic %s: %s", group,
+			      verb, change->topic, kb_job_change_cause(err));
 	free(group);
 	return ret;
 }
@@ -64,19 +67,30 @@ static int restore_topic(struct kb_restoring *r, const json_t *queues, size_t *a
 	struct kb_job_change change = { .type = KBROKER_ACK_SKIP, .timeout_ms = KB_JOB_CHANGE_MS };
 	const struct kb_restore_target *target = kb_restore_target_of(r, first);
 	char *name = kb_setting_text(first, "group");
+	struct kb_job_change pauses;
 	struct kb_groups groups;
 	int ret = kb_queue_load(&r->nl, name, &groups);
 
 	change.topic = target->name;
 	change.group = name;
+	pauses = change;
+	pauses.type = KBROKER_ACK_REVOKE;
 	for (saved = first; ret == KB_OK && same_member(first, saved, "group") && same_member(first, saved, "topic");
-	     saved = json_array_get(queues, ++*at))
-		if (is_restored(saved, target, groups.list))
-			kb_finished_ranges(saved, target->ends[kb_value_member(saved, "partition")], &change);
+	     saved = json_array_get(queues, ++*at)) {
+		int64_t end = target->ends[kb_value_member(saved, "partition")];
+
+		if (!is_restored(saved, target, groups.list))
+			continue;
+		kb_finished_ranges(saved, end, &change);
+		kb_pauses_ranges(saved, end, &pauses);
+	}
 	if (ret == KB_OK && change.count)
-		ret = skip(r, &change);
+		ret = apply(r, &change, "finished", "repeats some");
+	if (ret == KB_OK && pauses.count)
+		ret = apply(r, &pauses, "put off", "runs some early");
 	kb_groups_free(&groups);
 	free(change.ranges);
+	free(pauses.ranges);
 	free(name);
 	return ret;
 }
@@ -88,7 +102,8 @@ int kb_restore_queues(struct kb_restoring *r)
 	size_t i;
 
 	json_array_foreach(r->manifest.settings[KB_SETTING_QUEUE], i, saved)
-		if (json_object_get(saved, KB_FINISHED) && kb_restore_target_of(r, saved))
+		if ((json_object_get(saved, KB_FINISHED) || json_object_get(saved, KB_PAUSES)) &&
+		    kb_restore_target_of(r, saved))
 			json_array_append(queues, saved);
 	for (i = 0; i < json_array_size(queues) && ret == KB_OK;)
 		ret = restore_topic(r, queues, &i);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "backup/finished.h"
+#include "backup/pauses.h"
 #include "backup/restoring.h"
 #include "groups/groups.h"
 #include "objects.h"
@@ -212,6 +213,7 @@ static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_
 			continue;
 		setting = json_copy(saved);
 		json_object_del(setting, KB_FINISHED);
+		json_object_del(setting, KB_PAUSES);
 		json_object_set_new(setting, "topic", json_string(target->name));
 		if (json_integer_value(json_object_get(saved, "offset")) > target->ends[partition])
 			json_object_set_new(setting, "offset", json_integer(target->ends[partition]));

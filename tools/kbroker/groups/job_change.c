@@ -2,6 +2,8 @@
 /* Changes ranges of jobs; see job_change.h. */
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include <kbroker/kbroker.h>
 
@@ -19,13 +21,29 @@ void kb_job_change_add(struct kb_job_change *change, int32_t partition, int64_t 
 	change->ranges[change->count++] = (struct kb_job_range){ partition, first, last, -EALREADY };
 }
 
+static int postpone(struct kbroker_worker *worker, const struct kb_job_range *range)
+{
+	int64_t delay_ms = MIN(MAX(range->due_ms - kb_now_ms(), 1), KBROKER_ACK_DELAY_MS_MAX);
+	const struct kbroker_answer answer = {
+		.ack = { range->first, range->partition, KBROKER_ACK_REVOKE, (uint32_t)delay_ms },
+		.last = range->last,
+	};
+
+	if (!ioctl(kbroker_worker_fd(worker), KBROKER_IOC_ANSWER, &answer))
+		return 0;
+	/* Older modules refuse the delay, or the ioctl. */
+	return errno == EINVAL || errno == ENOTTY ? -EOPNOTSUPP : -errno;
+}
+
 static int change_range(struct kbroker_worker *worker, const struct kb_job_change *change, struct kb_job_range *range)
 {
 	int64_t give_up = kb_mono_ms() + change->timeout_ms;
 	int err;
 
 	for (;;) {
-		err = kbroker_worker_change(worker, range->partition, range->first, range->last, change->type);
+		err = range->due_ms ? postpone(worker, range) :
+		      kbroker_worker_change(worker, range->partition, range->first, range->last,
+					    change->type);
 		if (err != -EAGAIN || kb_mono_ms() >= give_up)
 			break;
 		if (kb_poll(NULL, 0, AGAIN_MS))

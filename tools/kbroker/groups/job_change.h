@@ -15,12 +15,14 @@
  * struct kb_job_range - the jobs of @partition from offset @first to @last
  * @err: result: 0; -EALREADY if no job was to be changed; -ERANGE if the partition ends before @first; -ENOBUFS if
  *	too many jobs before @first would have to wait
+ * @due_ms: the time until which revoked jobs wait, or 0
  */
 struct kb_job_range {
 	int32_t partition;
 	int64_t first;
 	int64_t last;
 	int err;
+	int64_t due_ms;
 };
 
 /**

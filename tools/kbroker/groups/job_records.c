@@ -45,6 +45,26 @@ void kb_job_records_close(struct kb_job_records *records)
 	kbroker_consumer_close(records->consumer);
 }
 
+int64_t kb_job_time(const struct kbroker_message *record)
+{
+	struct kbroker_message_header header;
+	const char *digits;
+	int64_t time = 0;
+	size_t pos = 0, i;
+
+	while (kbroker_header_next(record, &pos, &header) == 1) {
+		if (header.key_len != strlen(KBROKER_HEADER_DELIVER_AT) ||
+		    memcmp(header.key, KBROKER_HEADER_DELIVER_AT, header.key_len))
+			continue;
+		digits = header.value;
+		for (i = 0, time = 0; i < header.value_len && digits[i] >= '0' && digits[i] <= '9'; i++)
+			time = MIN(time, INT64_MAX / 100) * 10 + (digits[i] - '0');
+		if (i < header.value_len)
+			time = 0;
+	}
+	return time;
+}
+
 const char *kb_job_bytes_text(const void *bytes, size_t len, char text[KB_JOB_TEXT_SIZE])
 {
 	size_t shown = MIN(len, KB_JOB_TEXT_SIZE - sizeof("...")), i;

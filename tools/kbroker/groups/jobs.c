@@ -115,27 +115,6 @@ static bool follows_key(struct listing *l, const struct kbroker_message *record)
 	return true;
 }
 
-/* Return the time in the last header KBROKER_HEADER_DELIVER_AT; 0 if there is none, or it is malformed. */
-static int64_t time_of(const struct kbroker_message *record)
-{
-	struct kbroker_message_header header;
-	const char *digits;
-	int64_t time = 0;
-	size_t pos = 0, i;
-
-	while (kbroker_header_next(record, &pos, &header) == 1) {
-		if (header.key_len != strlen(KBROKER_HEADER_DELIVER_AT) ||
-		    memcmp(header.key, KBROKER_HEADER_DELIVER_AT, header.key_len))
-			continue;
-		digits = header.value;
-		for (i = 0, time = 0; i < header.value_len && digits[i] >= '0' && digits[i] <= '9'; i++)
-			time = MIN(time, INT64_MAX / 100) * 10 + (digits[i] - '0');
-		if (i < header.value_len)
-			time = 0;
-	}
-	return time;
-}
-
 static bool is_of(const struct kb_job *held, const struct kb_group_offset *at)
 {
 	return held->partition == at->partition && !strcmp(held->topic, at->topic);
@@ -161,7 +140,7 @@ static void examine(struct listing *l, const struct kb_backlog_run *run, struct 
 	int64_t now = kb_now_ms(), due_ms = run->due_ms;
 
 	if (run->state == KBROKER_JOB_STATE_UNREAD && job->record)
-		due_ms = MIN(time_of(job->record), now + l->delay_max_ms);
+		due_ms = MIN(kb_job_time(job->record), now + l->delay_max_ms);
 	job->holder = find_holder(l, job->offset);
 	job->attempts = job->holder ? job->holder->attempt : run->attempts;
 	if (job->holder)

@@ -6,6 +6,7 @@
 
 #include "device.h"
 #include "groups/queue.h"
+#include "queue_state.h"
 
 /* How long a coordinator may take to learn that the last worker has gone, and how often it is asked */
 #define LEAVING_MS	5000
@@ -26,39 +27,18 @@ const struct kb_queue_count kb_queue_counts[] = {
 	{ 0 }
 };
 
-/* Explain the limit that keeps the group from new jobs, or return NULL. Busy workers reach limits without trouble. */
-static char *limit_of(const struct kb_queue *queue)
+static char *problem_of(const struct kb_group *group, const struct kb_queue *queue,
+			const char *dead_error)
 {
-	/* Below cluster level 7, delayed jobs count against the record locks. */
-	int64_t failed = KB_QUEUE(queue, FAILED) + (KB_QUEUE(queue, WAITING_ROOM) < 0 ? KB_QUEUE(queue, DELAYED) : 0);
+	char text[KBL_QUEUE_PROBLEM_SIZE];
 
-	if (!KB_QUEUE(queue, ROOM) && failed > KB_QUEUE(queue, WORKING))
-		return kb_strdup("jobs that have failed fill share.partition.max.record.locks, so new ones wait");
-	if (KB_QUEUE(queue, WAITING_ROOM))
+	if (!*dead_error && KB_QUEUE(queue, FAILED) > 0 && !group->members_count)
+		dead_error = "dead letters are written only while the group has workers; start one";
+	if (!kbl_queue_problem(queue->figures, dead_error, text))
 		return NULL;
-	if (KB_QUEUE(queue, BLOCKED) > KB_QUEUE(queue, DELAYED))
-		return kb_strdup("jobs that wait for their keys fill share.partition.max.waiting, so new ones wait");
-	if (KB_QUEUE(queue, DELAYED) > 0)
-		return kb_strdup("delayed jobs fill share.partition.max.waiting, so new ones wait");
-	return NULL;
-}
-
-static char *problem_of(const struct kb_group *group, const struct kb_queue *queue, const struct nlattr *dead_error)
-{
 	if (KB_QUEUE(queue, LEADER_ERROR) > 0)
-		return kb_strdup("no leader answers for the partition, so its figures are the stored ones");
-	if (KB_QUEUE(queue, STATE_ERROR) == ENOMEM)
-		return kb_strdup("the state of its jobs cannot be stored; raise group.memory.max.bytes");
-	if (KB_QUEUE(queue, STATE_ERROR) > 0)
-		return kb_asprintf("the group's coordinator does not store the state of its jobs: %s",
-				   kb_errno_cause((int)KB_QUEUE(queue, STATE_ERROR)));
-	if (KB_QUEUE(queue, LOG_ERROR) > 0 && KB_QUEUE(queue, LOG_ERROR) != ESHUTDOWN)
-		return kb_asprintf("the next job cannot be read: %s", kb_errno_cause((int)KB_QUEUE(queue, LOG_ERROR)));
-	if (dead_error)
-		return kb_strdup(kb_attr_text(dead_error));
-	if (KB_QUEUE(queue, FAILED) > 0 && !group->members_count)
-		return kb_strdup("dead letters are written only while the group has workers; start one");
-	return KB_QUEUE(queue, NEXT_OFFSET) < KB_QUEUE(queue, HIGH_WATERMARK) ? limit_of(queue) : NULL;
+		return kb_asprintf("%s, so its figures are the stored ones", text);
+	return kb_strdup(text);
 }
 
 static void take_queue(const struct kb_nl_msg *msg, void *arg)
@@ -77,7 +57,8 @@ static void take_queue(const struct kb_nl_msg *msg, void *arg)
 		KB_QUEUE(queue, BEHIND_MS) = KB_QUEUE(queue, OLDEST_MS);
 	if (msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC])
 		queue->dead_topic = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC]));
-	queue->problem = problem_of(group, queue, msg->attrs[KBROKER_A_QUEUE_DEAD_ERROR]);
+	queue->problem = problem_of(group, queue,
+				    kb_attr_text(msg->attrs[KBROKER_A_QUEUE_DEAD_ERROR]));
 	lag = KB_QUEUE(queue, WAITING);
 	if (lag >= 0)
 		lag += KB_QUEUE(queue, WORKING) + KB_QUEUE(queue, DELAYED) + KB_QUEUE(queue, FAILED);

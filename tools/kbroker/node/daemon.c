@@ -193,7 +193,7 @@ static int malformed(char *why)
 	return -EPROTO;
 }
 
-static int exchange(int fd, const struct kbd_buf *request, struct kb_answer *answer, char *why)
+static int exchange_once(int fd, const struct kbd_buf *request, struct kb_answer *answer, char *why)
 {
 	unsigned char head[KBD_FRAME_HEADER] = { 0 };
 	size_t len = request->len + KBD_FRAME_HEADER - 4;
@@ -221,6 +221,23 @@ static int exchange(int fd, const struct kbd_buf *request, struct kb_answer *ans
 		err = kbd_decode(&answer->msg, answer->data, len, why);
 	if (!err && answer->msg.kind != KBD_ANSWER)
 		err = malformed(why);
+	return err;
+}
+
+/* A change of leaders may wait for running jobs longer than any request does. */
+static int exchange(int fd, const struct kbd_buf *request, struct kb_answer *answer, char *why)
+{
+	enum kbd_kind kind = request->data[1];
+	bool moves = kind == KBD_ELECT || kind == KBD_REASSIGN || kind == KBD_GOAL, said = false;
+	int err;
+
+	while (!(err = exchange_once(fd, request, answer, why)) && moves &&
+	       kbd_u32(&answer->msg.attr[KBD_A_ERROR]) == EALREADY) {
+		if (!said)
+			kb_remark("%s", kbd_text(&answer->msg.attr[KBD_A_MESSAGE]));
+		said = true;
+		kb_answer_free(answer);
+	}
 	return err;
 }
 

@@ -710,6 +710,16 @@ static bool keeps_refusing(struct kbd_session *session)
 	       (session->unsure || (session->resent && session->ops->busy(session->arg)));
 }
 
+static void put_drain(struct kbd_session *session, struct kbd_buf *buf)
+{
+	if (kbd_controller_state(session->ctl)->level < KBD_DRAIN_LEVEL)
+		return;
+	if (session->kernel.queues)
+		kbd_put_u32(buf, KBD_A_DRAIN_MS, session->kernel.drain_ms);
+	if (session->kernel.drained)
+		kbd_put_u64(buf, KBD_A_DRAIN_VERSION, session->kernel.drained);
+}
+
 static void ask_heartbeat(struct kbd_session *session)
 {
 	struct kbd_buf buf = { 0 };
@@ -718,6 +728,7 @@ static void ask_heartbeat(struct kbd_session *session)
 	put_self(session, &buf);
 	kbd_history_put(&buf, kbd_controller_state(session->ctl));
 	kbd_rights_beat(session, session->token + 1, &buf);
+	put_drain(session, &buf);
 	if (session->kernel.full)
 		kbd_put_u32(&buf, KBD_A_ERROR, ENOSPC);
 	else if (keeps_refusing(session))
@@ -950,6 +961,8 @@ void kbd_session_answer(struct kbd_session *session, u64 token, const void *data
 	if (kbd_decode(&msg, data, len, why) || msg.kind != KBD_ANSWER)
 		return;
 	kbd_rights_answer(session, token, &msg);
+	if (msg.attr[KBD_A_DRAIN].data && session->ops->drain)
+		session->ops->drain(session->arg, &msg);
 	/* Count responses to earlier heartbeats too, because they may take longer than the interval. */
 	if (!kbd_u32(&msg.attr[KBD_A_ERROR]))
 		session->heard_ms = session->now_ms;
@@ -1057,6 +1070,12 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	    begin(session, &kernel))
 		return;
 	session->kernel.full = kernel.full;
+	session->kernel.queues = kernel.queues;
+	session->kernel.drain_ms = kernel.drain_ms;
+	/* Workers are idle until the controller learns of this, so the heartbeat is due now. */
+	if (kernel.drained != session->kernel.drained)
+		session->asked_ms = 0;
+	session->kernel.drained = kernel.drained;
 	if (is_halted(session) || is_too_old(session) || has_left(session))
 		return;
 	if (session->epoch < 0) {

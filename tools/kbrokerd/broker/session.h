@@ -29,6 +29,9 @@ struct kbd_session;
  *	it is registered again, its present epoch
  * @level: highest cluster feature level that the module supports; 0 for the first release
  * @full: its disk has no room for new records
+ * @queues: it has had a queue since its start
+ * @drain_ms: with @queues, how long a planned change of a leader waits for jobs
+ * @drained: the last version of the controller's lists (drain.h) whose partitions were drained
  */
 struct kbd_kernel {
 	s32 id;
@@ -39,6 +42,9 @@ struct kbd_kernel {
 	s64 previous;
 	u32 level;
 	bool full;
+	bool queues;
+	u32 drain_ms;
+	u64 drained;
 };
 
 /**
@@ -85,6 +91,7 @@ enum kbd_tell {
  * @log: write a line to the daemon's log
  * @controller: node.id of the present controller as far as this daemon knows, or -1
  * @doubts_link: whether this node's link may be why all its followers lag; may be NULL
+ * @drain: pass the KBD_A_DRAIN of a heartbeat's answer to the kernel (cluster-drain); may be NULL
  * @voters: add the node.ids of the daemons that vote to an empty set
  * @listeners: if the kernel's listeners, as in KBD_A_LISTENERS, differ from @known, update @known and return true; may
  *   be NULL
@@ -114,6 +121,7 @@ struct kbd_session_ops {
 	int (*tails)(void *arg, struct kbd_buf *tails);
 	int (*sizes)(void *arg, struct kbd_buf *sizes);
 	bool (*doubts_link)(void *arg);
+	void (*drain)(void *arg, const struct kbd_message *answer);
 };
 
 /**

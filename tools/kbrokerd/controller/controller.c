@@ -11,6 +11,7 @@
 
 #include "compare.h"
 #include "controller.h"
+#include "drain.h"
 #include "health.h"
 #include "kbrokerd/state/history.h"
 #include "reconcile.h"
@@ -103,6 +104,7 @@ struct loss {
  * @loss: logs that were reported as lost
  * @contests: partitions whose logs are being compared, while this daemon leads
  * @reconciler: moves replicas to reach the operator's goals, such as draining a broker
+ * @drains: the planned changes of leaders that wait for running jobs
  * @token: the last token that was assigned to an entry
  * @ticked_ms: when kbd_controller_tick() or a heartbeat last set the time
  * @balance_ms: when preferred leaders are next elected
@@ -122,6 +124,7 @@ struct kbd_controller {
 	struct loss loss[LOSSES_MAX];
 	struct kbd_contests contests;
 	struct kbd_reconciler reconciler;
+	struct kbd_drains drains;
 	u64 token;
 	u64 ticked_ms;
 	u64 balance_ms;
@@ -148,6 +151,8 @@ struct kbd_controller *kbd_controller_new(const struct kbd_controller_ops *ops, 
 	ctl->reconciler.ops = ops;
 	ctl->reconciler.arg = arg;
 	ctl->reconciler.token = &ctl->token;
+	ctl->reconciler.drains = &ctl->drains;
+	ctl->drains = (struct kbd_drains) { .ops = ops, .arg = arg, .token = &ctl->token };
 	return ctl;
 }
 
@@ -156,6 +161,7 @@ void kbd_controller_free(struct kbd_controller *ctl)
 	if (!ctl)
 		return;
 	kbd_contests_clear(&ctl->contests);
+	kbd_drains_reset(&ctl->drains, 0);
 	kbd_reconcile_free(&ctl->reconciler);
 	kbd_state_free(ctl->state);
 	free(ctl);
@@ -180,8 +186,9 @@ static void say(struct kbd_controller *ctl, const char *fmt, ...)
 
 /* ---- answers ---- */
 
-/* Send a response. With @sizes it also asks the broker to report its log and disk sizes. */
-static void answer_with(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text, bool sizes)
+/* Send a response, with the further attributes @more if that is not NULL. */
+static void answer_with(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text,
+			const struct kbd_buf *more)
 {
 	struct kbd_buf buf = { 0 };
 
@@ -189,8 +196,8 @@ static void answer_with(struct kbd_controller *ctl, u64 call, int err, s64 epoch
 	kbd_put_u32(&buf, KBD_A_ERROR, err);
 	if (err)
 		kbd_put_text(&buf, KBD_A_MESSAGE, text);
-	if (sizes)
-		kbd_nest(&buf, KBD_A_PROGRESS);
+	if (more && more->len)
+		kbd_put_raw(&buf, more->data, more->len);
 	if (epoch >= 0)
 		kbd_put_u64(&buf, KBD_A_EPOCH, epoch);
 	kbd_put_u64(&buf, KBD_A_INDEX, ctl->state->index);
@@ -200,7 +207,7 @@ static void answer_with(struct kbd_controller *ctl, u64 call, int err, s64 epoch
 
 static void answer(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text)
 {
-	answer_with(ctl, call, err, epoch, text, false);
+	answer_with(ctl, call, err, epoch, text, NULL);
 }
 
 /* ---- lost logs ---- */
@@ -459,7 +466,7 @@ static void answer_behind(struct kbd_controller *ctl, u64 call, u64 index)
 /* Propose an entry of the controller's own, for which no request waits. */
 static bool propose(struct kbd_controller *ctl, const struct kbd_buf *buf)
 {
-	return !ctl->ops->propose(ctl->arg, buf->data, buf->len, ++ctl->token);
+	return !kbd_drains_propose(&ctl->drains, ctl->state, buf, ++ctl->token);
 }
 
 static void unfence(struct kbd_controller *ctl, const struct kbd_broker *broker,
@@ -529,6 +536,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 {
 	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
 	const struct kbd_broker *broker;
+	struct kbd_buf orders = { 0 };
 	struct session *session;
 	s32 id;
 
@@ -559,7 +567,12 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	if (broker->fenced &&
 	    kbd_u64(&msg->attr[KBD_A_INDEX]) >= kbd_member_find(ctl->state, id)->registered)
 		unfence(ctl, broker, session);
-	answer_with(ctl, call, 0, broker->epoch, NULL, now_ms < ctl->reconciler.sizes_ms);
+	/* This asks the broker to report the sizes of its logs and its disk. */
+	if (now_ms < ctl->reconciler.sizes_ms)
+		kbd_nest(&orders, KBD_A_PROGRESS);
+	kbd_drains_hear(&ctl->drains, ctl->state, id, msg, &orders);
+	answer_with(ctl, call, 0, broker->epoch, NULL, &orders);
+	kbd_buf_free(&orders);
 }
 
 /*
@@ -669,6 +682,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 		ctl->losses = 0;
 	if (ctl->leads && touched->lost != KBD_NO_BROKER)
 		note_loss(ctl, &touched->refs.ref[0], touched->lost, false, now_ms);
+	kbd_drains_applied(&ctl->drains, token);
 	if (token)
 		answer_applied(ctl, token, &result);
 	/* When a recovery begins or ends, all topics are replaced, so report everything as changed. */
@@ -716,6 +730,8 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 
 	ctl->leads = leads;
 	ctl->sessions = 0;
+	kbd_drains_reset(&ctl->drains, leads ? now_ms + ctl->options.listen_ms : 0);
+	ctl->drains.now_ms = now_ms;
 	kbd_reconcile_lead(&ctl->reconciler);
 	kbd_contests_clear(&ctl->contests);
 	ctl->losses = 0;
@@ -771,15 +787,29 @@ void kbd_controller_silent(struct kbd_controller *ctl, s32 id, u64 silent_ms, u6
 		session->heard_ms = now_ms - (silent_ms < most ? silent_ms : most);
 }
 
+/* Answer the requests that wait for jobs before their senders give up. The command asks again. */
+static void answer_waiting(struct kbd_controller *ctl)
+{
+	static const struct kbd_result waiting = {
+		EALREADY, -1, "the change waits for running jobs, and is made when they have ended"
+	};
+	u64 token;
+
+	while ((token = kbd_drains_overdue(&ctl->drains)))
+		answer_applied(ctl, token, &waiting);
+}
+
 unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms)
 {
 	take_time(ctl, now_ms);
+	kbd_drains_tick(&ctl->drains, ctl->state, now_ms);
+	answer_waiting(ctl);
 	kbd_reconcile_tick(&ctl->reconciler, ctl->state, ctl->leads, now_ms);
 	if (!ctl->leads)
 		return TICK_MS;
 	fence_silent(ctl, now_ms);
 	appoint(ctl, now_ms);
-	if (ctl->options.balance_ms && now_ms >= ctl->balance_ms)
+	if (ctl->options.balance_ms && now_ms >= ctl->balance_ms && !ctl->drains.first)
 		ctl->balance_ms = now_ms + (balance(ctl, now_ms) ? BALANCE_MORE_MS :
 								   ctl->options.balance_ms);
 	return TICK_MS;
@@ -821,7 +851,7 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 	}
 	ctl->call[ctl->calls].token = ++ctl->token;
 	ctl->call[ctl->calls++].call = call;
-	err = ctl->ops->propose(ctl->arg, buf.data, buf.len, ctl->token);
+	err = kbd_drains_propose(&ctl->drains, ctl->state, &buf, ctl->token);
 	if (err) {
 		ctl->calls--;
 		answer(ctl, call, EAGAIN, -1,

@@ -77,12 +77,14 @@ struct kbd_controller_ops {
  *	(leader.imbalance.check.interval.seconds); 0: never
  * @balance_delay_ms: how long a broker must be active before it is preferred again
  * @log_wait_ms: how long an election after an outage waits for the logs of other replicas
+ * @listen_ms: how long a new controller needs to learn whether any broker has queues
  */
 struct kbd_controller_options {
 	u64 session_ms;
 	u64 balance_ms;
 	u64 balance_delay_ms;
 	u64 log_wait_ms;
+	u64 listen_ms;
 };
 
 #define KBD_SESSION_MS		500

@@ -308,7 +308,8 @@ static void propose_step(struct round *round)
 	struct kbd_reconciler *reconciler = round->reconciler;
 
 	kbd_put_u64(&round->step, KBD_A_INDEX, round->state->goals.index);
-	if (reconciler->ops->propose(reconciler->arg, round->step.data, round->step.len, ++*reconciler->token))
+	if (kbd_drains_propose(reconciler->drains, round->state, &round->step,
+			       ++*reconciler->token))
 		reconciler->skipped = true;
 	else
 		reconciler->proposed++;
@@ -439,6 +440,39 @@ static void put_verdict(struct round *round, unsigned int at, u32 verdict)
 	put_node(round, broker->id, (broker->flags & ~KBD_NODE_VERDICT) | verdict, news);
 }
 
+static void put_unreached(struct round *round, const struct kbd_broker *broker)
+{
+	put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
+		 "cannot be reached: giving its leaderships to other brokers");
+}
+
+/* Bad news gets a step of its own, which waits for no jobs. Steps that do wait are made anew. */
+static void demote_at_once(struct kbd_reconciler *reconciler, const struct kbd_state *state)
+{
+	struct round round = { .reconciler = reconciler, .state = state };
+	unsigned int i;
+
+	if (reconciler->proposed != kbd_drains_steps(reconciler->drains, false))
+		return;
+	kbd_begin(&round.step, KBD_STEP);
+	for (i = 0; i < state->brokers.count; i++) {
+		const struct kbd_broker *broker = &state->brokers.broker[i];
+		u32 verdict = kbd_verdicts_decide(&reconciler->verdicts, state, i);
+
+		if (verdict & ~broker->flags)
+			put_verdict(&round, i, verdict);
+		else if (reach_of(reconciler, broker->id) == KBD_REACH_NO &&
+			 !(broker->flags & KBD_NODE_IS_UNREACHED))
+			put_unreached(&round, broker);
+	}
+	if (round.step.len > KBD_HEADER_SIZE) {
+		reconciler->proposed -= kbd_drains_steps(reconciler->drains, true);
+		drop_plan(reconciler);
+		propose_step(&round);
+	}
+	kbd_buf_free(&round.step);
+}
+
 static bool needs_healing(const struct round *round, unsigned int at)
 {
 	const struct kbd_watch *watch = &round->reconciler->watch[at];
@@ -471,8 +505,7 @@ static void reconcile_brokers(struct round *round, bool balanced)
 		else if (verdict != (broker->flags & KBD_NODE_VERDICT))
 			put_verdict(round, i, verdict);
 		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED))
-			put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
-				 "cannot be reached: giving its leaderships to other brokers");
+			put_unreached(round, broker);
 		else if (reach == KBD_REACH_YES && (broker->flags & KBD_NODE_IS_UNREACHED))
 			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_UNREACHED, "can be reached");
 		else if (balanced && aims->state[i] == KBD_PLAN_ALIVE && (broker->flags & KBD_NODE_IS_NEW))
@@ -598,6 +631,8 @@ void kbd_reconcile_tick(struct kbd_reconciler *reconciler, const struct kbd_stat
 		return;
 	kbd_verdicts_observe(&reconciler->verdicts, state, reconciler->ops, reconciler->arg,
 			     now_ms);
+	if (kbd_drains_needed(reconciler->drains, state))
+		demote_at_once(reconciler, state);
 	if (reconciler->proposed)
 		return;
 	reconciler->round_ms = now_ms + ROUND_MS;

@@ -8,6 +8,7 @@
 #define _KBROKERD_CONTROLLER_RECONCILE_H
 
 #include "controller.h"
+#include "drain.h"
 #include "plan_job.h"
 #include "verdict.h"
 
@@ -37,6 +38,7 @@ struct kbd_watch {
  * @ops: the controller's operations
  * @arg: their first argument
  * @token: the controller's counter of proposals
+ * @drains: the controller's changes that wait for running jobs
  * @watches: number of brokers in @watch
  * @watch: the brokers, in the order of kbd_state.brokers
  * @verdicts: their health
@@ -64,6 +66,7 @@ struct kbd_reconciler {
 	const struct kbd_controller_ops *ops;
 	void *arg;
 	u64 *token;
+	struct kbd_drains *drains;
 	unsigned int watches;
 	struct kbd_watch watch[KBD_BROKERS_MAX];
 	struct kbd_verdicts verdicts;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "apply.h"
+#include "forecast.h"
 #include "goals.h"
 #include "recover.h"
 
@@ -124,6 +125,34 @@ void kbd_apply_isrs(struct kbd_applying *apply)
 	/* Report success even if some changes were refused: their leader learns that from the partition state. */
 	apply->result->err = 0;
 	*apply->result->text = '\0';
+}
+
+bool kbd_isr_moves_leader(const struct kbd_state *state, const struct kbd_attr *nest,
+			  struct kbd_ref *ref)
+{
+	struct kbd_result result;
+	struct kbd_applying apply = { .state = (struct kbd_state *)state, .result = &result };
+	struct kbd_attr item[KBROKER_A_REQUEST_MAX + 1];
+	const struct kbd_broker *leader;
+	struct kbd_isr_change change;
+	struct kbd_partition next;
+
+	kbd_open(nest, item, KBROKER_A_REQUEST_MAX + 1);
+	ref->topic = kbd_request_topic(&apply, item);
+	ref->partition = kbd_u32(&item[KBROKER_A_REQUEST_PARTITION]);
+	if (!ref->topic || ref->partition >= ref->topic->partitions ||
+	    !isr_change_read(&apply, item, &change))
+		return false;
+	next = ref->topic->partition[ref->partition];
+	leader = kbd_broker_find(&apply.state->brokers, next.leader);
+	/* A leader that resigns cannot wait, nor can writers that need the new replica. */
+	if (!leader || !kbd_set_has(&change.isr, leader->id) ||
+	    next.isr.count < kbd_partition_minimum(&next))
+		return false;
+	change.leader = leader->id;
+	change.broker_epoch = leader->epoch;
+	kbd_partition_change_isr(&next, &state->brokers, &change);
+	return next.leader != leader->id;
 }
 
 /* ---- leaders and replicas ---- */

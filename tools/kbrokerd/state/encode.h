@@ -39,6 +39,7 @@
 #define KBD_REPLACE_LEVEL 7
 #define KBD_CONDITION_LEVEL 8
 #define KBD_RIGHTS_LEVEL 8
+#define KBD_DRAIN_LEVEL	8
 /* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
 #define KBD_SAFE_MOVES_LEVEL 7
 #define KBD_HEADER_SIZE	4
@@ -192,6 +193,10 @@ enum kbd_attr_type {
 	 */
 	KBD_A_OBEYED,
 	KBD_A_CONFIG,			/* in KBD_A_LISTENERS: nest config, set for this broker */
+	KBD_A_DRAIN_MS,			/* u32, in a broker's heartbeat: drain-ms of cluster-get */
+	KBD_A_DRAIN,			/* in the answer, any number: drain of cluster-drain */
+	/* u64: in that answer the version of these lists; in a heartbeat, one that is drained */
+	KBD_A_DRAIN_VERSION,
 	KBD_A_END
 };
 
