@@ -430,7 +430,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How long ``kbroker broker stop`` waits until workers and share consumers have finished the
 	 * jobs that the stop would take from them. Meanwhile no such job is delivered. 0: it does not
-	 * wait. Above a minute, raise ``TimeoutStopSec=`` of ``kbroker.service`` as well.
+	 * wait. Above a minute, raise ``TimeoutStopSec=`` of ``kbroker.service`` as well. A planned
+	 * change of a leader waits as long for the jobs of its partition.
 	 * Kafka: has no such config.
 	 */
 	{ "group.share.drain.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_drain_ms),

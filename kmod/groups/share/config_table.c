@@ -47,8 +47,9 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 */
 	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, SHARE(reset), .words = { "latest", "earliest" } },
 	/*
-	 * The longest that the header ``__kbroker.deliver.at`` can delay a job, from when the group comes
-	 * to it. With 0 the header is ignored. A cluster needs level 7 for this.
+	 * A job whose header ``__kbroker.deliver.at`` names a time further away than this waits
+	 * only this long, from when the group comes to it, unless its time is within the limit by
+	 * then. With 0 the header is ignored. A cluster needs level 7 for this.
 	 * Kafka: has no such config, and ignores the header.
 	 */
 	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, SHARE(delay_max_ms),
