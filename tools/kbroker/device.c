@@ -91,8 +91,7 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev)
 	struct stat st;
 	int err;
 
-	dev->topic = topic;
-	dev->dir = NULL;
+	*dev = (struct kb_topic_dev){ .topic = topic };
 	if (kb_check_topic(topic))
 		return KB_USAGE;
 	root = kb_device_root();
@@ -350,6 +349,17 @@ int kb_topic_ended(const struct kb_topic_dev *dev)
 {
 	return kb_fail(ENODEV, "'kbroker broker list' shows whether it runs",
 		       "stopped reading topic %s: its broker has stopped, or the topic was deleted", dev->topic);
+}
+
+/** kb_topic_tell_away() - for --wait: say when the topic goes away, and when it is back */
+void kb_topic_tell_away(struct kb_topic_dev *dev, bool away)
+{
+	if (away && !dev->away)
+		kb_warn("waiting for topic %s: its broker has stopped, or it was deleted",
+			dev->topic);
+	else if (!away && dev->away)
+		kb_remark("topic %s is back", dev->topic);
+	dev->away = away;
 }
 
 /** kb_partition_offline() - report a partition whose log the broker could not open; the command goes on without it */

@@ -3,6 +3,7 @@
 #ifndef KBROKER_TOOL_DEVICE_H
 #define KBROKER_TOOL_DEVICE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include <linux/kbroker.h>
@@ -13,10 +14,12 @@
  * struct kb_topic_dev - a topic's device directory
  * @topic: its name
  * @dir: "/dev/kbroker/<topic>"
+ * @away: the user was told that the command waits for the broker
  */
 struct kb_topic_dev {
 	const char *topic;
 	char *dir;
+	bool away;
 };
 
 const char *kb_topic_name_problem(const char *name);
@@ -32,6 +35,7 @@ int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd);
 int kb_check_queue(const char *group);
 int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err);
 int kb_topic_ended(const struct kb_topic_dev *dev);
+void kb_topic_tell_away(struct kb_topic_dev *dev, bool away);
 void kb_partition_offline(const struct kb_topic_dev *dev, int32_t partition);
 int kb_device_info(const struct kb_topic_dev *dev, int fd, struct kbroker_info *info);
 int kb_offset_of_time(const struct kb_topic_dev *dev, int32_t partition, int64_t time, int64_t *offset);

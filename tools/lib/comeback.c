@@ -9,6 +9,9 @@
 #include "comeback.h"
 #include "lib.h"
 
+#ifndef KBROKER_INFO_PAUSED
+#define KBROKER_INFO_PAUSED	(1u << 0)
+#endif
 #define KBL_FS_MAGIC	0x6b62726b
 /* A refusal counts after this time: a broker that starts may not know its cluster's state yet. */
 #define KBL_REFUSAL_MS	3000
@@ -24,7 +27,27 @@ bool kbl_device_ended(int fd)
 {
 	struct pollfd device = { .fd = fd };
 
-	return poll(&device, 1, 0) > 0 && (device.revents & POLLHUP);
+	return poll(&device, 1, 0) > 0 && (device.revents & (POLLHUP | POLLERR));
+}
+
+bool kbl_device_paused(int fd)
+{
+	struct kbroker_info info;
+
+	return !kbl_device_info(fd, &info) && (info.flags & KBROKER_INFO_PAUSED);
+}
+
+int64_t kbl_device_resume(int fd, int64_t offset)
+{
+	off_t reached = lseek(fd, offset, SEEK_SET);
+	struct kbroker_position at;
+
+	if (reached < 0)
+		return -errno;
+	if (reached >= offset)
+		return reached;
+	/* The high watermark of a broker that has just started can be behind. */
+	return kbl_device_position(fd, -1, &at) ?: at.log_end < offset ? reached : offset;
 }
 
 int kbl_comeback_match(struct kbl_comeback *cb, int fd)
@@ -56,10 +79,6 @@ int kbl_comeback_open(struct kbl_comeback *cb, const char *node, int flags, uint
 static bool kbl_comeback_is_absence(const struct kbl_comeback *cb, int err)
 {
 	switch (-err) {
-	case ENOENT:
-	case ENODEV:
-	case ENXIO:
-		return !kbl_broker_runs(cb->mount);
 	case EAGAIN:
 	case EHOSTDOWN:
 	case EHOSTUNREACH:
@@ -67,7 +86,7 @@ static bool kbl_comeback_is_absence(const struct kbl_comeback *cb, int err)
 	case ETIMEDOUT:
 		return true;
 	default:
-		return false;
+		return kbl_is_gone(err) && !kbl_broker_runs(cb->mount);
 	}
 }
 
@@ -84,7 +103,7 @@ int kbl_comeback_judge(struct kbl_comeback *cb, int ret)
 	cb->refused_at = cb->refused_at ?: now;
 	if (now - cb->refused_at < KBL_REFUSAL_MS)
 		return -EAGAIN;
-	return cb->known && (ret == -ENOENT || ret == -ENXIO) ? -ENODEV : ret;
+	return cb->known && kbl_is_gone(ret) ? -ENODEV : ret;
 }
 
 int kbl_comeback_try(struct kbl_comeback *cb, int flags)

@@ -3,6 +3,7 @@
 #ifndef _KB_LIB_COMEBACK_H
 #define _KB_LIB_COMEBACK_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -26,11 +27,30 @@ struct kbl_comeback {
 	int64_t refused_at;
 };
 
+/** kbl_is_gone() - whether an open has failed with @err for lack of the topic or its broker */
+static inline bool kbl_is_gone(int err)
+{
+	return err == -ENOENT || err == -ENODEV || err == -ENXIO;
+}
+
 /** kbl_broker_runs() - whether @mount, or the default for NULL, shows a running broker */
 bool kbl_broker_runs(const char *mount);
 
-/** kbl_device_ended() - whether the topic or the broker of the device @fd is gone */
+/** kbl_device_ended() - whether the topic or the broker of the device @fd is gone, or overdue */
 bool kbl_device_ended(int fd);
+
+/** kbl_device_paused() - whether the device @fd waits for a broker that is restarting */
+bool kbl_device_paused(int fd);
+
+/**
+ * kbl_device_resume() - move a partition's device, in the batch format, to where its forerunner was
+ * @fd: the device
+ * @offset: the next offset to read
+ *
+ * Return: the offset to go on with, or a negative errno. It is higher if retention has removed
+ * records meanwhile, and lower if the log has lost its end.
+ */
+int64_t kbl_device_resume(int fd, int64_t offset);
 
 /** kbl_comeback_match() - 0 if the device @fd is of the same topic as the first; else -ENODEV */
 int kbl_comeback_match(struct kbl_comeback *cb, int fd);

@@ -74,6 +74,22 @@ int kbl_device_open(const char *mount, const char *topic, int partition, int fla
 	return fd;
 }
 
+bool kbl_queue_node(char node[KBL_QUEUE_NODE_MAX], const char *group)
+{
+	return *group && !strchr(group, '/') &&
+	       snprintf(node, KBL_QUEUE_NODE_MAX, "+%s", group) < (int)KBL_QUEUE_NODE_MAX;
+}
+
+void kbl_close(int *fd)
+{
+	int was = *fd;
+
+	/* In this order, a child that another thread forks never sees a number that is free. */
+	*fd = -1;
+	if (was >= 0)
+		close(was);
+}
+
 int kbl_device_info(int fd, struct kbroker_info *info)
 {
 	memset(info, 0, sizeof(*info));

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 #include <linux/kbroker.h>
+#include <linux/kbroker_netlink.h>
 #include <linux/limits.h>
 #include <linux/types.h>
 
@@ -124,6 +125,14 @@ int kbl_device_open(const char *mount, const char *topic, int partition, int fla
  * A signal makes it return -EINTR.
  */
 int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format);
+
+#define KBL_QUEUE_NODE_MAX	(KBROKER_GROUP_NAME_MAX + sizeof("+"))
+
+/** kbl_queue_node() - write the name of @group's queue to @node; false if it can have none */
+bool kbl_queue_node(char node[KBL_QUEUE_NODE_MAX], const char *group);
+
+/** kbl_close() - close *@fd unless it is negative, and set it to -1 */
+void kbl_close(int *fd);
 
 /** kbl_device_info() - KBROKER_IOC_GET_INFO; 0 or a negative errno */
 int kbl_device_info(int fd, struct kbroker_info *info);

@@ -10,7 +10,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -19,14 +18,18 @@
 
 #include "base/limits.h"
 #include "lib.h"
+#include "link.h"
 #include "member.h"
 #include "reader.h"
 #include "records.h"
+#include "state.h"
 
 #define KBL_MEMBER_BUF	65536
 /* Single records in a row after which it reads batches: at first, at most */
 #define KBL_MEMBER_SINGLES_MIN	64u
 #define KBL_MEMBER_SINGLES_MAX	65536u
+/* How long partitions may take to reach a member */
+#define KBL_MEMBER_SHARE_MS	5000
 
 /**
  * struct kbroker_member - see <kbroker/member.h>
@@ -38,9 +41,14 @@
  * @singles: records that were read one by one, without a wait or a commit
  * @singles_max: at this count the member switches to batches
  * @no_page: stands in for the page
- * @fd: the open device
+ * @mapped: @progress is the page of @fd
+ * @fd: the open device; -1 while the broker is away
  * @buf: the read buffer
  * @headers: the headers of a single record, as messages have them
+ * @group: name of the group
+ * @max_poll_ms: the setting
+ * @short_since: when it was first seen to be alone here without all partitions, or 0
+ * @link: the link to the broker
  */
 struct kbroker_member {
 	struct kbroker_reader reader;
@@ -51,9 +59,14 @@ struct kbroker_member {
 	u32 singles;
 	u32 singles_max;
 	struct kbroker_progress no_page;
+	bool mapped;
 	int fd;
 	struct kbl_buffer buf;
 	struct kbl_buffer headers;
+	char *group;
+	__u64 max_poll_ms;
+	s64 short_since;
+	struct kbl_link link;
 };
 
 static int kbl_member_set_format(struct kbroker_member *m, __u32 format)
@@ -64,21 +77,90 @@ static int kbl_member_set_format(struct kbroker_member *m, __u32 format)
 	return 0;
 }
 
-int kbl_member_adopt(struct kbroker_member **member, int fd)
+static inline void kbl_member_recall(struct kbroker_member *m)
+{
+	struct kbroker_progress *progress = __atomic_load_n(&m->progress, __ATOMIC_RELAXED);
+
+	__atomic_store_n(&progress->recalled, 1, __ATOMIC_RELAXED);
+}
+
+static int kbl_member_join(struct kbroker_member *m)
+{
+	struct kbroker_group join = { .name = (uintptr_t)m->group, .len = strlen(m->group) };
+	int fd;
+
+	do {
+		fd = kbl_comeback_open(&m->link.topic, "all", O_RDONLY, KBROKER_FORMAT_BATCH);
+	} while (fd == -EINTR && !m->link.waits);
+	if (fd < 0)
+		return fd;
+	m->fd = fd;
+	if (ioctl(fd, KBROKER_IOC_JOIN_GROUP, &join) ||
+	    (m->max_poll_ms && ioctl(fd, KBROKER_IOC_SET_MAX_POLL, &m->max_poll_ms)))
+		return -errno;
+	return 0;
+}
+
+static int kbl_member_attach(void *reader)
+{
+	struct kbroker_member *m = reader;
+	int err = m->fd < 0 ? kbl_member_join(m) : kbl_comeback_match(&m->link.topic, m->fd);
+
+	m->short_since = 0;
+	m->singles = 0;
+	return err ?: kbl_member_set_format(m, KBROKER_FORMAT_RECORD) ?:
+	       kbl_link_add_device(&m->link, m->fd, 0);
+}
+
+static void kbl_member_detach(void *reader)
+{
+	struct kbroker_member *m = reader;
+
+	kbl_link_close_device(&m->link, &m->fd);
+	if (!m->mapped)
+		return;
+	/* The page keeps the module loaded. It is used without the lock, so another replaces it. */
+	(void)mmap(m->progress, sizeof(*m->progress), PROT_READ | PROT_WRITE,
+		   MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
+	m->mapped = false;
+	kbl_member_recall(m);
+}
+
+static int kbl_member_device(void *reader)
+{
+	const struct kbroker_member *m = reader;
+
+	return m->fd;
+}
+
+static const struct kbl_link_ops kbl_member_ops = {
+	.attach = kbl_member_attach,
+	.detach = kbl_member_detach,
+	.device = kbl_member_device,
+};
+
+int kbl_member_adopt(struct kbroker_member **member, int fd, const char *topic, const char *group,
+		     const struct kbroker_member_config *config)
 {
 	struct kbroker_member *m = calloc(1, sizeof(*m));
 	int err;
 
 	if (!m) {
-		close(fd);
+		kbl_close(&fd);
 		return -ENOMEM;
 	}
 	m->fd = fd;
 	m->progress = &m->no_page;
 	m->singles_max = KBL_MEMBER_SINGLES_MIN;
-	err = kbl_member_set_format(m, KBROKER_FORMAT_RECORD);
+	m->group = strdup(group);
+	m->max_poll_ms = config->max_poll_ms;
+	m->link.ops = &kbl_member_ops;
+	m->link.reader = m;
+	m->link.waits = config->flags & KBROKER_OPEN_WAIT;
+	err = kbl_link_init(&m->link, config->mount, topic, false) ?:
+	      kbl_buffer_reserve(&m->buf, KBL_MEMBER_BUF);
 	if (!err)
-		err = kbl_buffer_reserve(&m->buf, KBL_MEMBER_BUF);
+		err = m->group ? kbl_link_open(&m->link) : -ENOMEM;
 	if (err)
 		kbroker_member_close(m);
 	else
@@ -89,43 +171,115 @@ int kbl_member_adopt(struct kbroker_member **member, int fd)
 int kbroker_member_open(struct kbroker_member **member, const char *topic, const char *group,
 			const struct kbroker_member_config *config)
 {
-	static const struct kbroker_member_config defaults = KBROKER_MEMBER_CONFIG_INIT;
-	struct kbroker_group join = { .name = (uintptr_t)group, .len = strlen(group) };
-	int fd, err;
-	__u64 ms;
+	struct kbroker_member_config settings = KBROKER_MEMBER_CONFIG_INIT;
 
-	if (!config)
-		config = &defaults;
-	if (config->size != sizeof(*config))
+	if (!kbl_config_copy(&settings, config, sizeof(settings)) ||
+	    (settings.flags & ~(u64)KBROKER_OPEN_WAIT))
 		return -EINVAL;
-	fd = kbl_device_open(config->mount, topic, -1, O_RDONLY);
-	if (fd < 0)
-		return fd;
-	ms = config->max_poll_ms;
-	if (ioctl(fd, KBROKER_IOC_JOIN_GROUP, &join) || (ms && ioctl(fd, KBROKER_IOC_SET_MAX_POLL, &ms))) {
-		err = -errno;
-		close(fd);
-		return err;
-	}
-	return kbl_member_adopt(member, fd);
+	return kbl_member_adopt(member, -1, topic, group, &settings);
+}
+
+void kbroker_member_abandon(struct kbroker_member *m)
+{
+	kbl_link_abandon(&m->link);
+	kbl_close(&m->fd);
+	if (m->progress != &m->no_page)
+		munmap(m->progress, sizeof(*m->progress));
+	m->progress = &m->no_page;
 }
 
 void kbroker_member_close(struct kbroker_member *m)
 {
 	if (!m)
 		return;
-	close(m->fd);
-	if (m->progress != &m->no_page)
-		munmap(m->progress, sizeof(*m->progress));
+	kbl_link_release(&m->link);
+	kbroker_member_abandon(m);
 	kbl_reader_release(&m->reader);
 	free(m->buf.bytes);
 	free(m->headers.bytes);
+	free(m->group);
 	free(m);
+}
+
+void kbroker_member_stop(struct kbroker_member *m)
+{
+	kbl_link_stop(&m->link);
+	kbl_member_recall(m);
 }
 
 int kbroker_member_fd(const struct kbroker_member *m)
 {
-	return m->fd;
+	return kbl_link_fd(&m->link);
+}
+
+int kbl_member_ioctl(struct kbroker_member *m, unsigned long request, void *arg)
+{
+	int err;
+
+	kbl_link_lock(&m->link);
+	err = m->link.away ?: ioctl(m->fd, request, arg) ? -errno : 0;
+	if (err == -ENODEV && kbl_link_lose(&m->link))
+		err = m->link.away;
+	kbl_link_unlock(&m->link);
+	return err;
+}
+
+int kbl_member_await(struct kbroker_member *m)
+{
+	int err;
+
+	kbl_link_lock(&m->link);
+	err = kbl_link_await(&m->link);
+	kbl_link_unlock(&m->link);
+	return err;
+}
+
+int kbl_member_presence(struct kbroker_member *m)
+{
+	const struct kbl_why why = { 0 };
+
+	return kbl_state_of_link(&m->link, &why);
+}
+
+/*
+ * In a cluster, a member gets its partitions a moment after it has joined. Those that do not come
+ * belong to Kafka's clients or to the members at other brokers, which @share does not count.
+ */
+static bool kbl_member_expects(struct kbroker_member *m, const struct kbroker_share *share)
+{
+	bool is_short = share->members <= 1 && share->count < share->room;
+	s64 now = kbl_monotonic_ms();
+
+	m->short_since = is_short ? m->short_since ?: now : 0;
+	return is_short && now < m->short_since + KBL_MEMBER_SHARE_MS;
+}
+
+static int kbl_member_state(void *reader, int fd, const struct kbl_why *why)
+{
+	struct kbroker_share share;
+	struct kbroker_info info;
+	int state = kbl_device_info(fd, &info);
+	u32 *list, i;
+
+	if (state)
+		return state;
+	list = calloc(info.partitions, sizeof(*list));
+	if (!list)
+		return -ENOMEM;
+	share = (struct kbroker_share){ .partitions = (uintptr_t)list, .room = info.partitions };
+	if (ioctl(fd, KBROKER_IOC_GET_SHARE, &share))
+		state = -errno;
+	else if (kbl_member_expects(reader, &share))
+		state = kbl_state_tell(why, KBROKER_STATE_BUSY, "the member waits for partitions");
+	for (i = 0; i < share.count && i < share.room && !state; i++)
+		state = kbl_state_of_partition(fd, list[i], why);
+	free(list);
+	return state;
+}
+
+int kbroker_member_state(struct kbroker_member *m, char *text, size_t size)
+{
+	return kbl_state_find(&m->link, kbl_member_state, text, size);
 }
 
 /* The records below @offset are consumed. The broker may look at any time. */
@@ -160,28 +314,33 @@ static void kbl_member_back_off(struct kbroker_member *m)
 
 int kbroker_member_commit(struct kbroker_member *m)
 {
+	int err;
+
 	if (m->walking)
 		kbl_member_back_off(m);
 	m->singles = 0;
-	return ioctl(m->fd, KBROKER_IOC_COMMIT) ? -errno : 0;
+	err = kbl_member_ioctl(m, KBROKER_IOC_COMMIT, NULL);
+	return err == -EAGAIN && m->link.waits ? -ESTALE : err;
 }
 
 /* false: there is no page, as with a module before version 0.3 */
 static bool kbl_member_map(struct kbroker_member *m)
 {
-	void *page;
+	void *page = m->progress == &m->no_page ? NULL : m->progress;
 	int fd;
 
-	if (m->progress != &m->no_page)
+	if (m->mapped)
 		return true;
 	fd = ioctl(m->fd, KBROKER_IOC_OPEN_PROGRESS);
 	if (fd < 0)
 		return false;
-	page = mmap(NULL, sizeof(*m->progress), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	page = mmap(page, sizeof(*m->progress), PROT_READ | PROT_WRITE,
+		    MAP_SHARED | (page ? MAP_FIXED : 0), fd, 0);
 	close(fd);
 	if (page == MAP_FAILED)
 		return false;
-	m->progress = page;
+	__atomic_store_n(&m->progress, page, __ATOMIC_RELAXED);
+	m->mapped = true;
 	return true;
 }
 
@@ -260,31 +419,47 @@ static int kbl_member_read(struct kbroker_member *m, struct kbroker_message *mes
 	}
 }
 
-/* A record that is not like the one before it, or none is loaded. */
-static noinline int kbl_member_poll_other(struct kbroker_member *m, struct kbroker_message *message, int timeout_ms)
+/* kbl_member_read() with patience */
+static int kbl_member_wait(struct kbroker_member *m, struct kbroker_message *message, int left)
 {
-	struct pollfd poll_fd = { .fd = m->fd, .events = POLLIN };
-	int left = timeout_ms, ret;
-	s64 end;
+	s64 end = left > 0 ? kbl_monotonic_ms() + left : 0;
+	int ret;
 
-	if (m->walking && kbl_member_is_recalled(m))
-		kbl_member_back_off(m);
-	if (m->walking && kbl_member_walk(m, message))
-		return 1;
-	end = timeout_ms > 0 ? kbl_monotonic_ms() + timeout_ms : 0;
 	for (;;) {
-		ret = kbl_member_read(m, message);
-		if (ret || !left)
+		ret = kbl_link_tend(&m->link) ?: kbl_member_read(m, message);
+		if (ret == -ENODEV && kbl_link_lose(&m->link))
+			ret = m->link.away;
+		if (ret && ret != -EAGAIN)
 			return ret;
-		ret = poll(&poll_fd, 1, left);
-		if (ret < 0)
-			return -errno;
-		if (timeout_ms > 0) {
+		if (!left)
+			return 0;
+		ret = kbl_link_sleep(&m->link, left);
+		if (ret)
+			return ret;
+		if (left > 0) {
 			s64 now = kbl_monotonic_ms();
 
 			left = end > now ? (int)(end - now) : 0;
 		}
 	}
+}
+
+/* A record that is not like the one before it, or none is loaded. */
+static noinline int kbl_member_poll_other(struct kbroker_member *m, struct kbroker_message *message, int timeout_ms)
+{
+	int ret;
+
+	if (m->walking && kbl_member_is_recalled(m))
+		kbl_member_back_off(m);
+	if (m->walking && kbl_member_walk(m, message))
+		return 1;
+	kbl_link_lock(&m->link);
+	ret = kbl_member_wait(m, message, timeout_ms);
+	kbl_link_unlock(&m->link);
+	/* The read may have cleared the recall of a stop. */
+	if (kbl_link_is_stopped(&m->link))
+		kbl_member_recall(m);
+	return ret;
 }
 
 int kbroker_member_poll(struct kbroker_member *m, struct kbroker_message *message, int timeout_ms)

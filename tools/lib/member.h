@@ -9,9 +9,22 @@
  * kbl_member_adopt() - kbroker_member_open() for a device that has joined a group
  * @member: result
  * @fd: the device, with O_NONBLOCK; it is the member's from now on, and is closed after an error
+ * @topic: name of its topic
+ * @group: name of its group
+ * @config: the settings with which it joins again
  *
  * Return: 0; -ENOMEM; or an error of the device.
  */
-int kbl_member_adopt(struct kbroker_member **member, int fd);
+int kbl_member_adopt(struct kbroker_member **member, int fd, const char *topic, const char *group,
+		     const struct kbroker_member_config *config);
+
+/** kbl_member_ioctl() - ioctl(2) on the member's device; 0 or -errno; -EAGAIN while it has none */
+int kbl_member_ioctl(struct kbroker_member *member, unsigned long request, void *arg);
+
+/** kbl_member_await() - wait until the member has its device again; 0 or a negative errno */
+int kbl_member_await(struct kbroker_member *member);
+
+/** kbl_member_presence() - the first step of kbroker_member_state(), which never waits */
+int kbl_member_presence(struct kbroker_member *member);
 
 #endif /* _KB_LIB_MEMBER_H */

@@ -77,6 +77,23 @@ def locked(name):
     worker.close()
 
 
+def lost(name):
+    put(name, b"a", b"b")
+    worker = Library(name, name, 8, 500)
+    worker.take()
+    with Worker(name, name) as other:
+        other.gather(2)
+        equal("a job that was read ahead is not begun after its lock_ms", worker.take(0), 0)
+        other.sync()
+    worker.close()
+    put(name, b"c", b"d")
+    worker = Library(name, name, 8)
+    worker.take()
+    kbroker("group", "purge", name, "--yes")
+    equal("nor after a purge", worker.take(0), 0)
+    worker.close()
+
+
 def answers(name):
     put(name, *numbered(5))
     worker = Library(name, name)
@@ -90,4 +107,4 @@ def answers(name):
     equal("the other jobs come, and have lost no attempt", list(map(brief, remaining(name, name))), [(b"0", 1), (b"2", 1)])
 
 
-run_parts(single, ahead, locked, answers)
+run_parts(single, ahead, locked, lost, answers)

@@ -6,6 +6,9 @@
  * turn, a few batches at a time. At the end of all partitions it waits in epoll.
  * Records of one partition are printed in order. With --history, a partition is read from
  * the backups whenever its next offset is below the log's start.
+ *
+ * With --wait, the link's thread closes the devices when the broker stops. The command holds the
+ * link's lock except while it waits or prints, which takes as long as the output's reader likes.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +17,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/batches.h"
@@ -21,6 +25,8 @@
 #include "base/limits.h"
 #include "device.h"
 #include "kbroker.h"
+#include "lib/lib.h"
+#include "lib/link.h"
 #include "records/filter.h"
 #include "records/held.h"
 #include "records/latest.h"
@@ -35,10 +41,11 @@
 /**
  * struct source - one partition being read
  * @partition: its number
- * @fd: device, -1 once it is done and with --backup
+ * @fd: device, -1 once it is done, while the broker is away, and with --backup
  * @next: next offset to print; records below it are skipped
  * @stop: with --exit the end of the partition when the command started, else INT64_MAX
  * @first_end: end of the partition when it was opened
+ * @placed: its start was found
  * @ready: there may be something to read
  * @in_past: the log may lack @next, so the history is asked first
  * @done: it was read to its end
@@ -49,6 +56,7 @@ struct source {
 	int64_t next;
 	int64_t stop;
 	int64_t first_end;
+	bool placed;
 	bool ready;
 	bool in_past;
 	bool done;
@@ -63,7 +71,7 @@ struct source {
  * @partitions: partitions that the topic had at the last check
  * @all: also read partitions that are added later
  * @open: sources that are not done
- * @epfd: epoll instance
+ * @link: has the epoll instance, and waits for the broker
  * @start: where to start
  * @until: stop at records of this time (ms) or later; INT64_MAX none
  * @lost: how often retention removed records before they were read
@@ -87,7 +95,7 @@ struct consume {
 	uint32_t partitions;
 	uint32_t open;
 	bool all;
-	int epfd;
+	struct kbl_link link;
 	struct kb_start start;
 	int64_t until;
 	uint64_t lost;
@@ -118,6 +126,7 @@ static const struct kb_opt consume_opts[] = {
 	{ "count", 'c', "N", "stop after N records were printed" },
 	{ "exit", 'e', NULL, "stop after the records that existed when the command started" },
 	{ "timeout-ms", 0, "MS", "stop after this time without a record" },
+	{ "wait", 0, NULL, "wait while the broker is stopped or upgraded, instead of failing" },
 	{ "format", 'f', "FORMAT", "format of a record, as for kcat: %s %S %R %k %K %h %t %p %o %T" },
 	{ "key-separator", 'K', "TEXT", "print the key and this text before each value" },
 	{ "delimiter", 'D', "TEXT", "print this text after each value (default: \\n)" },
@@ -131,10 +140,8 @@ static void finish_source(struct consume *c, struct source *src)
 {
 	if (src->done)
 		return;
-	if (src->fd >= 0)
-		close(src->fd);
+	kbl_link_close_device(&c->link, &src->fd);
 	src->done = true;
-	src->fd = -1;
 	src->ready = false;
 	c->open--;
 }
@@ -180,11 +187,23 @@ static int read_options(struct consume *c)
 		if (ret != KB_OK)
 			return ret;
 	}
+	/* A partition may never get the later record that would end it. */
+	if (c->until <= kbl_now_ms())
+		kb_opt_set("exit", NULL);
 	return kb_filter_init(&c->filter) ?: kb_latest_init(&c->latest) ?: kb_printer_init(&c->printer);
 }
 
-static int seek_failed(const struct consume *c, const struct source *src, int err)
+/* With --wait, the end of a device is no error. Returns true if the devices are closed for that. */
+static bool is_away(struct consume *c, const struct source *src)
 {
+	return c->link.away ||
+	       (c->link.waits && kbl_device_ended(src->fd) && kbl_link_lose(&c->link));
+}
+
+static int seek_failed(struct consume *c, const struct source *src, int err)
+{
+	if (is_away(c, src))
+		return KB_OK;
 	return kb_fail_errno(err, "cannot find the first record to read in partition %" PRId32 " of topic %s",
 			     src->partition, c->dev.topic);
 }
@@ -215,7 +234,11 @@ static int seek_source(struct consume *c, struct source *src)
 	struct kbroker_position pos = { .partition = -1 };
 	struct kbroker_seek_time time = { .timestamp = c->start.value, .partition = -1 };
 	off_t reached = 0;
+	int err = c->only_latest ? kb_latest_catch_up(&c->dev, src->partition) : 0;
 
+	if (err && !is_away(c, src))
+		return kb_fail_errno(-err, "cannot tell the latest values of partition %s/%" PRId32,
+				     c->dev.topic, src->partition);
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
 		return errno == EIO ? leave_out(c, src) : seek_failed(c, src, errno);
 	src->first_end = pos.high_watermark;
@@ -259,34 +282,138 @@ static int seek_source(struct consume *c, struct source *src)
 	return KB_OK;
 }
 
+/* 0 or a negative errno */
+static int open_device(struct consume *c, struct source *src)
+{
+	char node[16];
+	int fd;
+
+	snprintf(node, sizeof(node), "%" PRId32, src->partition);
+	fd = kbl_comeback_open(&c->link.topic, node, O_RDONLY, KBROKER_FORMAT_BATCH);
+	if (fd < 0)
+		return fd;
+	src->fd = fd;
+	src->ready = true;
+	return kbl_link_add_device(&c->link, fd, src - c->sources);
+}
+
+static int open_failed(const struct consume *c, int err)
+{
+	if (kbl_is_gone(err))
+		return kb_topic_ended(&c->dev);
+	return kb_fail_errno(-err, "cannot open the partitions of topic %s", c->dev.topic);
+}
+
+/* Opens a source and finds its start. If the broker goes meanwhile, this is repeated later. */
+static int place_source(struct consume *c, struct source *src)
+{
+	int ret = open_device(c, src);
+
+	if (ret)
+		return kbl_is_gone(ret) && kbl_link_lose(&c->link) ? KB_OK : open_failed(c, ret);
+	ret = seek_source(c, src);
+	if (ret != KB_OK || is_away(c, src))
+		return ret;
+	src->placed = true;
+	if (src->next >= src->stop)
+		finish_source(c, src);
+	return KB_OK;
+}
+
 static int open_source(struct consume *c, int32_t partition)
 {
-	struct epoll_event ev = { .events = EPOLLIN };
-	__u32 format = KBROKER_FORMAT_BATCH;
-	struct source *src = &c->sources[c->count];
-	int ret;
+	struct source *src = &c->sources[c->count++];
 
-	*src = (struct source) { .partition = partition };
-	ret = kb_partition_open(&c->dev, partition, O_RDONLY | O_NONBLOCK, &src->fd);
-	if (ret != KB_OK)
-		return ret;
-	ev.data.u32 = c->count;
-	c->count++;
+	*src = (struct source) { partition, -1 };
 	c->open++;
-	src->ready = true;
-	if (ioctl(src->fd, KBROKER_IOC_SET_FORMAT, &format))
-		return kb_fail_errno(errno, "cannot read batches of partition %" PRId32 " of topic %s",
-				     partition, c->dev.topic);
-	ret = seek_source(c, src);
-	if (ret != KB_OK)
-		return ret;
-	if (src->next >= src->stop) {
-		finish_source(c, src);
-		return KB_OK;
+	return c->link.away ? KB_OK : place_source(c, src);
+}
+
+/* The log cannot go on at the source's next offset, but only at @reached. */
+static void move_source(struct consume *c, struct source *src, int64_t reached)
+{
+	/* --offset may name a record that is still to come. */
+	if (reached < src->next && src->next == c->start.value && reached >= src->first_end)
+		return;
+	if (reached >= src->next && c->past) {
+		src->in_past = true;
+		return;
 	}
-	if (epoll_ctl(c->epfd, EPOLL_CTL_ADD, src->fd, &ev))
-		return kb_fail(errno, NULL, "cannot wait for records: %s", strerror(errno));
-	return KB_OK;
+	c->lost++;
+	if (reached >= src->next) {
+		kb_warn("partition %" PRId32 ": retention removed records from offset %" PRId64
+			" on before they were read", src->partition, src->next);
+	} else {
+		kb_warn("partition %" PRId32 " has lost its end; going back to offset %" PRId64,
+			src->partition, reached);
+		if (src->stop != INT64_MAX)
+			src->stop = reached;
+	}
+	src->next = reached;
+}
+
+/* Opens a source again after a stop of the broker; 0 or a negative errno. */
+static int resume_source(struct consume *c, struct source *src)
+{
+	int64_t reached = open_device(c, src) ?: kbl_device_resume(src->fd, src->next);
+
+	if (reached >= 0 && reached != src->next)
+		move_source(c, src, reached);
+	return reached < 0 ? (int)reached : 0;
+}
+
+static int attach(void *reader)
+{
+	struct consume *c = reader;
+	int fd = kbl_comeback_open(&c->link.topic, "all", O_RDONLY, KBROKER_FORMAT_BATCH), err = 0;
+	uint32_t i;
+
+	if (fd < 0)
+		return fd;
+	close(fd);
+	for (i = 0; i < c->count && !err; i++)
+		if (c->sources[i].placed && !c->sources[i].done)
+			err = resume_source(c, &c->sources[i]);
+	return err;
+}
+
+static void detach(void *reader)
+{
+	struct consume *c = reader;
+	uint32_t i;
+
+	for (i = 0; i < c->count; i++)
+		kbl_link_close_device(&c->link, &c->sources[i].fd);
+}
+
+static int any_device(void *reader)
+{
+	const struct consume *c = reader;
+	uint32_t i;
+
+	for (i = 0; i < c->count; i++)
+		if (c->sources[i].fd >= 0)
+			return c->sources[i].fd;
+	return -1;
+}
+
+static const struct kbl_link_ops link_ops = { attach, detach, any_device };
+
+/* Opens the devices again if the broker is back. */
+static int come_back(struct consume *c)
+{
+	int err, ret = KB_OK;
+	uint32_t i;
+
+	kb_topic_tell_away(&c->dev, true);
+	err = kbl_link_tend(&c->link);
+	if (err)
+		return err == -EAGAIN || err == -EINTR ? KB_OK : open_failed(c, err);
+	kb_topic_tell_away(&c->dev, false);
+	for (i = 0; i < c->count && ret == KB_OK && !c->link.away; i++)
+		if (!c->sources[i].placed)
+			ret = place_source(c, &c->sources[i]);
+	return ret;
 }
 
 /* With --backup a partition has no device, and ends with its history. */
@@ -359,8 +486,11 @@ static int take_record(struct consume *c, const struct source *src, const struct
 	c->news += chosen || rec->offset < src->first_end;
 	if (c->only_latest)
 		return has_key ? kb_latest_put(&c->latest, rec, chosen) : KB_OK;
-	if (chosen)
+	if (chosen) {
+		kbl_link_unlock(&c->link);
 		kb_printer_print(&c->printer, rec);
+		kbl_link_lock(&c->link);
+	}
 	return KB_OK;
 }
 
@@ -433,7 +563,7 @@ static int print_batches(struct consume *c, struct source *src, const char *data
 			return damaged(c, src, "malformed batch");
 		if (batch.base_offset >= end || (!pos && was_overtaken(c, src, batch.base_offset)))
 			break;
-		if (c->past && kb_interrupted())
+		if (c->past && (kb_interrupted() || c->link.away))
 			break;
 		ret = c->past && kb_batch_is_hole(&batch) ? print_hole(c, src, &batch) :
 		      print_batch(c, src, &batch, data + pos);
@@ -456,14 +586,18 @@ static int print_hole(struct consume *c, struct source *src, const struct kbr_ba
 	       c->printer.left > 0 && !ferror(stdout) && !kb_interrupted()) {
 		ret = kb_past_fill(c->past, src->partition, src->fd, hole, src->next, &piece) ?:
 		      print_batches(c, src, piece.data, piece.len, piece.end);
+		if (is_away(c, src))
+			break;
 		src->next = piece.end;
 	}
 	src->in_past = in_past;
 	return ret;
 }
 
-static int read_failed(const struct consume *c, const struct source *src, int err)
+static int read_failed(struct consume *c, const struct source *src, int err)
 {
+	if (is_away(c, src))
+		return KB_OK;
 	return kb_fail_errno(err, "cannot read partition %" PRId32 " of topic %s", src->partition, c->dev.topic);
 }
 
@@ -512,16 +646,27 @@ static int read_past(struct consume *c, struct source *src)
 		return KB_OK;
 	}
 	ret = kb_past_read(c->past, src->partition, src->fd, src->next, &piece);
-	if (ret != KB_OK || kb_interrupted())
+	if (ret != KB_OK || kb_interrupted() || is_away(c, src))
 		return ret;
 	if (piece.end == src->next) {
 		src->in_past = false;
 		return lseek(src->fd, src->next, SEEK_SET) < 0 ? read_failed(c, src, errno) : KB_OK;
 	}
 	ret = print_batches(c, src, piece.data, piece.len, piece.end);
-	if (src->next < piece.end)
+	if (src->next < piece.end && !c->link.away)
 		src->next = piece.end;
 	return ret;
+}
+
+/* The device has moved by itself: retention was faster, or the log has lost its end. */
+static int follow_device(struct consume *c, struct source *src)
+{
+	struct kbroker_position pos = { .partition = -1 };
+
+	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
+		return errno == EINTR ? KB_OK : read_failed(c, src, errno);
+	move_source(c, src, pos.position);
+	return KB_OK;
 }
 
 /* one read of one partition */
@@ -532,8 +677,8 @@ static int read_source(struct consume *c, struct source *src)
 
 	if (n > 0)
 		return print_batches(c, src, c->buf, (size_t)n, INT64_MAX);
-	if (!n)
-		return kb_topic_ended(&c->dev);
+	if (!n || err == ENODEV)
+		return kbl_link_lose(&c->link) ? KB_OK : kb_topic_ended(&c->dev);
 	switch (err) {
 	case EAGAIN:
 		reached_end(c, src);
@@ -543,13 +688,7 @@ static int read_source(struct consume *c, struct source *src)
 	case EMSGSIZE:
 		return grow_buffer(c, src);
 	case EPIPE:
-		src->in_past = c->past;
-		if (src->in_past)
-			return KB_OK;
-		c->lost++;
-		kb_warn("partition %" PRId32 ": retention removed records from offset %" PRId64
-			" on before they were read", src->partition, src->next);
-		return KB_OK;
+		return follow_device(c, src);
 	case EBADMSG:
 		return damaged(c, src, "the broker cannot read past it");
 	default:
@@ -564,10 +703,8 @@ static int open_new_sources(struct consume *c)
 	uint32_t i;
 	int ret = KB_OK;
 
-	for (i = 0; i < c->count && c->sources[i].fd < 0; i++)
-		;
-	if (!c->all || kb_opt_has("exit") || i == c->count ||
-	    ioctl(c->sources[i].fd, KBROKER_IOC_GET_INFO, &info) < 0 || info.partitions <= c->partitions)
+	if (!c->all || kb_opt_has("exit") || ioctl(any_device(c), KBROKER_IOC_GET_INFO, &info) ||
+	    info.partitions <= c->partitions)
 		return KB_OK;
 	c->sources = kb_realloc(c->sources, info.partitions * sizeof(*c->sources));
 	c->start.kind = KB_START_BEGINNING;
@@ -583,15 +720,16 @@ static bool wait_sources(struct consume *c, int timeout_ms, int *ret)
 	struct epoll_event ev[EVENTS_MAX];
 	int n, i;
 
-	n = kb_wait_input(c->epfd, timeout_ms);
+	n = kb_wait_input(c->link.epoll, timeout_ms);
 	if (n > 0)
-		n = epoll_wait(c->epfd, ev, EVENTS_MAX, 0);
+		n = epoll_wait(c->link.epoll, ev, EVENTS_MAX, 0);
 	if (n < 0 && errno == EPIPE)
 		return false;
 	if (n < 0 && errno != EINTR)
 		*ret = kb_fail(errno, NULL, "cannot wait for records: %s", strerror(errno));
 	for (i = 0; i < n; i++)
-		c->sources[ev[i].data.u32].ready = true;
+		if (ev[i].data.u32 != KBL_LINK_TIMER)
+			c->sources[ev[i].data.u32].ready = true;
 	return *ret == KB_OK;
 }
 
@@ -604,7 +742,7 @@ static bool read_sources(struct consume *c, int *ret)
 	for (i = 0; i < c->count && c->printer.left > 0 && *ret == KB_OK; i++) {
 		struct source *src = &c->sources[i];
 
-		if (src->done || !src->ready)
+		if (src->done || !src->ready || c->link.away)
 			continue;
 		any = true;
 		*ret = src->in_past ? read_past(c, src) : read_source(c, src);
@@ -612,10 +750,27 @@ static bool read_sources(struct consume *c, int *ret)
 	return any;
 }
 
+/*
+ * Writes out what was printed, and waits for more. Returns false if the command shall end.
+ * The time since *@quiet counts for @timeout_ms, unless the broker is away.
+ */
+static bool rest(struct consume *c, int64_t timeout_ms, int64_t *quiet, int *ret)
+{
+	bool away = timeout_ms >= 0 && (c->link.away || kbl_device_paused(any_device(c))), more;
+	int64_t wait = timeout_ms < 0 || away ? LOOK_MS : *quiet + timeout_ms - kb_mono_ms();
+
+	kbl_link_unlock(&c->link);
+	more = !fflush(stdout) && wait > 0 && wait_sources(c, MIN(wait, LOOK_MS), ret);
+	kbl_link_lock(&c->link);
+	if (away)
+		*quiet = kb_mono_ms();
+	return more;
+}
+
 /* @timeout_ms: stop after this time without a record; -1 never */
 static int consume(struct consume *c, int64_t timeout_ms)
 {
-	int64_t quiet = kb_mono_ms(), look = quiet + LOOK_MS, wait;
+	int64_t quiet = kb_mono_ms(), look = quiet + LOOK_MS;
 	struct kb_progress pr;
 	int ret = KB_OK;
 
@@ -625,7 +780,11 @@ static int consume(struct consume *c, int64_t timeout_ms)
 		uint64_t before = c->news;
 		bool any;
 
-		if (kb_mono_ms() >= look) {
+		if (c->link.away) {
+			ret = come_back(c);
+			quiet = kb_mono_ms();
+		}
+		if (ret == KB_OK && kb_mono_ms() >= look) {
 			ret = open_new_sources(c);
 			if (ret != KB_OK)
 				break;
@@ -637,13 +796,12 @@ static int consume(struct consume *c, int64_t timeout_ms)
 			break;
 		if (c->news != before)
 			quiet = kb_mono_ms();
-		if (any)
+		if (any || !c->open || rest(c, timeout_ms, &quiet, &ret))
 			continue;
-		/* nothing left to read: write out what was printed before waiting */
-		if (fflush(stdout))
-			break;
-		wait = timeout_ms < 0 ? LOOK_MS : quiet + timeout_ms - kb_mono_ms();
-		if (wait <= 0 || !wait_sources(c, wait < LOOK_MS ? (int)wait : LOOK_MS, &ret))
+		/* Partitions may have been added since the last look. */
+		before = c->count;
+		ret = ret ?: open_new_sources(c);
+		if (ret != KB_OK || c->count == before)
 			break;
 	}
 	kb_progress_end(&pr);
@@ -670,14 +828,14 @@ static int warn_held(struct consume *c)
 	uint32_t i;
 
 	for (i = 0; i < c->count && !kb_opt_has("exit"); i++)
-		if (c->sources[i].fd >= 0)
+		if (!c->sources[i].done && !kb_opt_has("backup"))
 			kb_held_count(&c->held, c->dev.topic, c->sources[i].partition, NULL);
 	return kb_held_warn(&c->held, c->dev.topic);
 }
 
 static int find_topic(struct consume *c, const char *topic)
 {
-	int ret = kb_opt_has("backup") ? kb_check_topic(topic) : kb_topic_dev_find(topic, &c->dev);
+	int ret = kb_opt_has("backup") ? kb_check_topic(topic) : kb_topic_dev_await(topic, &c->dev);
 
 	c->dev.topic = topic;
 	if (!kb_opt_has("history"))
@@ -687,11 +845,27 @@ static int find_topic(struct consume *c, const char *topic)
 	return ret ?: kb_past_open(topic, &c->past);
 }
 
+/* Reads and prints the topic, with the link set up. */
+static int run(struct consume *c, int64_t timeout_ms)
+{
+	int ret;
+
+	kbl_link_lock(&c->link);
+	ret = open_sources(c) ?: consume(c, timeout_ms);
+	kbl_link_unlock(&c->link);
+	if (ret == KB_OK && c->only_latest)
+		ret = print_latest(c);
+	ret = ret ?: kb_out_check();
+	if (ret == KB_OK && (c->printer.left > 0 || c->only_latest) && !kb_interrupted())
+		ret = warn_held(c);
+	return ret;
+}
+
 static int cmd_consume(int argc, char **argv)
 {
-	struct consume c = { .epfd = -1, .buf_size = READ_BYTES };
+	struct consume c = { .link = { &link_ops, &c }, .buf_size = READ_BYTES };
 	int64_t timeout_ms = -1, began = kb_mono_ms();
-	uint32_t i;
+	char *root;
 	int ret;
 
 	(void)argc;
@@ -706,23 +880,15 @@ static int cmd_consume(int argc, char **argv)
 		goto out;
 	kb_signals_catch();
 	c.buf = kb_alloc(c.buf_size);
-	c.epfd = epoll_create1(EPOLL_CLOEXEC);
-	ret = c.epfd < 0 ? kb_fail(errno, NULL, "cannot wait for records: %s", strerror(errno)) : open_sources(&c);
-	if (ret == KB_OK)
-		ret = consume(&c, timeout_ms);
-	if (ret == KB_OK && c.only_latest)
-		ret = print_latest(&c);
-	if (ret == KB_OK)
-		ret = kb_out_check();
-	if (ret == KB_OK && (c.printer.left > 0 || c.only_latest) && !kb_interrupted())
-		ret = warn_held(&c);
+	c.link.waits = kb_opt_has("wait");
+	root = kb_device_root();
+	ret = -kbl_link_init(&c.link, root, c.dev.topic, true);
+	free(root);
+	ret = ret ? kb_fail_errno(ret, "cannot wait for records") : run(&c, timeout_ms);
 	kb_printer_summary(&c.printer, kb_mono_ms() - began);
+	kbl_link_release(&c.link);
+	detach(&c);
 out:
-	for (i = 0; i < c.count; i++)
-		if (c.sources[i].fd >= 0)
-			close(c.sources[i].fd);
-	if (c.epfd >= 0)
-		close(c.epfd);
 	kb_past_close(c.past);
 	free(c.sources);
 	free(c.buf);

@@ -31,7 +31,7 @@
  * @dev: the topic
  * @group: name of the group
  * @member: the command as a member of the group
- * @fd: its device
+ * @fd: the descriptor to wait for
  * @start: where a group without committed offsets starts, NULL for the device's default
  * @printer: prints the records
  * @stop: with --exit the ends of the partitions when the command started, else NULL
@@ -62,11 +62,19 @@ struct group_consume {
 
 static int join(struct group_consume *g)
 {
-	int ret = kb_group_open(&g->dev, g->group, &g->fd);
+	struct kbroker_member_config config = KBROKER_MEMBER_CONFIG_INIT;
+	int fd, ret = kb_group_open(&g->dev, g->group, &fd);
+	char *root;
 
 	if (ret != KB_OK)
 		return ret;
-	ret = kbl_member_adopt(&g->member, g->fd);
+	root = kb_device_root();
+	config.mount = root;
+	config.flags = kb_opt_has("wait") ? KBROKER_OPEN_WAIT : 0;
+	ret = kbl_member_adopt(&g->member, fd, g->dev.topic, g->group, &config);
+	free(root);
+	if (!ret)
+		g->fd = kbroker_member_fd(g->member);
 	return ret ? kb_fail_errno(-ret, "cannot read single records of topic %s", g->dev.topic) : KB_OK;
 }
 
@@ -112,29 +120,42 @@ static int prepare(struct group_consume *g)
 	return ret;
 }
 
+/* An ioctl that waits for the broker with --wait; 0 or a negative errno */
+static int ask(struct group_consume *g, unsigned long request, void *arg)
+{
+	int err;
+
+	while ((err = kbl_member_ioctl(g->member, request, arg)) == -EAGAIN) {
+		err = kbl_member_await(g->member);
+		if (err)
+			break;
+	}
+	return err;
+}
+
 /* for --exit: remember the ends of the partitions */
 static int note_ends(struct group_consume *g)
 {
-	struct kbroker_info info;
+	struct kbroker_info info = { .size = sizeof(info) };
+	int err = ask(g, KBROKER_IOC_GET_INFO, &info);
 	uint32_t i;
-	int ret;
 
-	ret = kb_device_info(&g->dev, g->fd, &info);
-	if (ret != KB_OK)
-		return ret;
+	if (err)
+		return kb_fail_errno(-err, "cannot find the end of topic %s", g->dev.topic);
 	g->partitions = info.partitions;
 	g->stop = kb_alloc(info.partitions * sizeof(*g->stop));
 	for (i = 0; i < info.partitions; i++) {
 		struct kbroker_position pos = { .partition = (int32_t)i };
 
-		if (!ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos)) {
+		err = ask(g, KBROKER_IOC_GET_POSITION, &pos);
+		if (!err) {
 			g->stop[i] = pos.high_watermark;
 			kb_held_count(&g->held, g->dev.topic, (int32_t)i, &pos);
-		} else if (errno == EIO) {
+		} else if (err == -EIO) {
 			kb_partition_offline(&g->dev, (int32_t)i);
 			g->offline = true;
 		} else {
-			return kb_fail_errno(errno, "cannot find the end of partition %" PRIu32 " of topic %s",
+			return kb_fail_errno(-err, "cannot find the end of partition %" PRIu32 " of topic %s",
 					     i, g->dev.topic);
 		}
 	}
@@ -195,18 +216,19 @@ static bool has_read_all(const struct group_consume *g, int32_t except)
 {
 	uint32_t *list = kb_alloc(g->partitions * sizeof(*list)), i;
 	struct kbroker_share share = { .partitions = (uintptr_t)list, .room = g->partitions };
-	bool done = ioctl(g->fd, KBROKER_IOC_GET_SHARE, &share) || share.members > 1 || share.count >= g->partitions;
+	bool done = !kbl_member_ioctl(g->member, KBROKER_IOC_GET_SHARE, &share) &&
+		    (share.members > 1 || share.count >= g->partitions);
 
 	for (i = 0; i < share.count && i < share.room && done; i++) {
 		struct kbroker_position pos = { .partition = (int32_t)list[i] };
 
 		if ((int32_t)list[i] == except || list[i] >= g->partitions || (g->offline && !g->stop[list[i]]))
 			continue;
-		done = !ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos) &&
+		done = !kbl_member_ioctl(g->member, KBROKER_IOC_GET_POSITION, &pos) &&
 		       MAX(pos.position, pos.log_start) >= MIN(g->stop[list[i]], pos.high_watermark);
 	}
 	free(list);
-	return done;
+	return done && !kbl_member_presence(g->member);
 }
 
 static bool reached_ends(const struct group_consume *g, const struct kbroker_message *last)
@@ -252,6 +274,7 @@ static enum step read_one(struct group_consume *g)
 	ret = kbroker_member_poll(g->member, &message, 0);
 	if (ret <= 0)
 		return read_failed(g, -ret);
+	kb_topic_tell_away(&g->dev, false);
 	if (print_record(g, &message, &more) != KB_OK)
 		return STEP_FAILED;
 	return more && !reached_ends(g, &message) ? STEP_RECORD : STEP_END;
@@ -262,7 +285,7 @@ static bool has_record(const struct group_consume *g)
 {
 	struct kbroker_next next;
 
-	return !ioctl(g->fd, KBROKER_IOC_NEXT, &next) && next.partition >= 0;
+	return !kbl_member_ioctl(g->member, KBROKER_IOC_NEXT, &next) && next.partition >= 0;
 }
 
 /* With --exit, nothing can be read now, and nothing was since @idle_ms. */
@@ -282,6 +305,25 @@ static enum step wait_for_due(struct group_consume *g, int64_t idle_ms, int64_t 
 	return STEP_FAILED;
 }
 
+/* Nothing can be read now, and nothing was since *@idle_ms, unless that is 0. */
+static enum step rest(struct group_consume *g, int64_t *idle_ms, int64_t timeout_ms)
+{
+	bool cares = g->stop || timeout_ms >= 0 || kb_opt_has("wait");
+	bool away = cares && kbl_member_presence(g->member);
+	int ready;
+
+	if (kb_opt_has("wait"))
+		kb_topic_tell_away(&g->dev, away);
+	/* The time without a broker does not count. */
+	*idle_ms = away ? 0 : *idle_ms ?: kb_mono_ms();
+	if (!away && g->stop && !has_record(g))
+		return wait_for_due(g, *idle_ms, timeout_ms);
+	ready = kb_wait_input(g->fd, away ? DUE_STEP_MS : (int)timeout_ms);
+	if (!ready && (away || kbl_member_presence(g->member)))
+		return STEP_RECORD;
+	return ready > 0 ? STEP_RECORD : STEP_END;
+}
+
 /* @timeout_ms: stop after this time without a record; -1 never */
 static int consume(struct group_consume *g, int64_t timeout_ms)
 {
@@ -294,15 +336,10 @@ static int consume(struct group_consume *g, int64_t timeout_ms)
 	while (step == STEP_RECORD && !kb_interrupted()) {
 		step = read_one(g);
 		kb_progress_update(&pr, 0, 0, "%" PRIu64 " records", g->printer.printed);
-		if (step != STEP_WAIT) {
+		if (step == STEP_WAIT)
+			step = rest(g, &idle_ms, timeout_ms);
+		else
 			idle_ms = 0;
-			continue;
-		}
-		idle_ms = idle_ms ?: kb_mono_ms();
-		if (g->stop && !has_record(g))
-			step = wait_for_due(g, idle_ms, timeout_ms);
-		else if (kb_wait_input(g->fd, (int)timeout_ms) > 0)
-			step = STEP_RECORD;
 	}
 	kb_progress_end(&pr);
 	return step == STEP_FAILED ? KB_REFUSED : KB_OK;
@@ -315,8 +352,11 @@ static int commit(struct group_consume *g)
 
 	if (kb_out_check() != KB_OK)
 		return KB_REFUSED;
+	/* A broker that stops writes what was counted. The commit would wait for its return. */
+	if (kb_interrupted() && kbl_member_presence(g->member))
+		return KB_OK;
 	err = -kbroker_member_commit(g->member);
-	if (!err || err == ENODEV)
+	if (!err || err == ENODEV || (err == ESTALE && kb_opt_has("wait")))
 		return KB_OK;
 	return kb_fail(err, "the group may get the last printed records again",
 		       "cannot commit the offsets of group %s: %s", g->group, kb_errno_cause(err));
@@ -328,7 +368,7 @@ static int warn_held(struct group_consume *g)
 	struct kbroker_info info = { .size = sizeof(info) };
 	uint32_t i;
 
-	if (!g->stop && !ioctl(g->fd, KBROKER_IOC_GET_INFO, &info))
+	if (!g->stop && !kbl_member_ioctl(g->member, KBROKER_IOC_GET_INFO, &info))
 		for (i = 0; i < info.partitions; i++)
 			kb_held_count(&g->held, g->dev.topic, (int32_t)i, NULL);
 	return kb_held_warn(&g->held, g->dev.topic);
@@ -371,7 +411,7 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 
 	ret = read_options(&g);
 	if (ret == KB_OK)
-		ret = kb_topic_dev_find(topic, &g.dev);
+		ret = kb_topic_dev_await(topic, &g.dev);
 	if (ret == KB_OK)
 		ret = prepare(&g);
 	if (ret == KB_OK) {

@@ -3,6 +3,7 @@
 #ifndef KBROKER_TOOL_LATEST_H
 #define KBROKER_TOOL_LATEST_H
 
+#include "device.h"
 #include "records/printer.h"
 
 /**
@@ -22,6 +23,15 @@ struct kb_latest {
 /** kb_latest_init() - read the options into a zeroed @latest; KB_OK or KB_USAGE (reported) */
 int kb_latest_init(struct kb_latest *latest);
 void kb_latest_release(struct kb_latest *latest);
+
+/**
+ * kb_latest_catch_up() - wait until this broker has all that a partition's leader has committed
+ * @dev: the topic
+ * @partition: the partition
+ *
+ * Return: 0 or a negative errno.
+ */
+int kb_latest_catch_up(const struct kb_topic_dev *dev, int32_t partition);
 
 /**
  * kb_latest_put() - replace the record of a key by a copy of a later one

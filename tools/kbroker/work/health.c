@@ -27,6 +27,7 @@
  * @stuck_count: how many are stuck
  * @stuck_unfinished: as @unfinished, for the partitions that are stuck
  * @withheld: a planned stop keeps waiting jobs from this worker
+ * @in_transaction: an open transaction holds the next retry of a partition
  * @available: a partition has a job that a worker could take now
  * @oldest_ms: the age of the oldest unfinished job
  * @behind_ms: the same without the delayed jobs
@@ -41,6 +42,7 @@ struct summary {
 	size_t stuck_count;
 	bool stuck_unfinished;
 	bool withheld;
+	bool in_transaction;
 	bool available;
 	int64_t oldest_ms;
 	int64_t behind_ms;
@@ -63,7 +65,9 @@ static struct summary summarize(const struct kb_look *look, const char *topic)
 		sum.unfinished |= !!at->lag;
 		sum.withheld |= KB_QUEUE(at->queue, LOG_ERROR) == ESHUTDOWN && KB_QUEUE(at->queue, WAITING);
 		sum.available |= KB_QUEUE(at->queue, ROOM) > 0 &&
+				 KB_QUEUE(at->queue, LOG_ERROR) != EINPROGRESS &&
 				 KB_QUEUE(at->queue, WAITING) > MAX(KB_QUEUE(at->queue, BLOCKED), 0);
+		sum.in_transaction |= KB_QUEUE(at->queue, LOG_ERROR) == EINPROGRESS;
 		sum.drops |= !at->queue->dead_topic;
 		sum.oldest_ms = MAX(sum.oldest_ms, at->lag > 0 ? at->lag_ms : 0);
 		sum.behind_ms = MAX(sum.behind_ms, at->lag > 0 ? KB_QUEUE(at->queue, BEHIND_MS) : 0);
@@ -156,7 +160,8 @@ static void tell_topic(struct kb_health *health, const struct kb_look *look, int
 	const struct summary sum = summarize(look, topic);
 
 	told->blocked = look->paused && sum.unfinished ? "is paused" : sum.stuck_unfinished ? "is stuck" :
-			sum.withheld ? "waits for a broker that is stopping" : NULL;
+			sum.withheld ? "waits for a broker that is stopping" :
+			sum.in_transaction ? "waits for an open transaction" : NULL;
 	told->available = sum.available;
 	if (!sum.partitions)
 		return;

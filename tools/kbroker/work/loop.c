@@ -323,6 +323,15 @@ static int64_t idle_end(const struct work *w)
 	return MAX(MAX(w->active, w->queues->opened_at) + w->options->idle_ms, w->recheck);
 }
 
+/* A worker whose broker restarts is not idle, so its time begins again. */
+static bool sits_out(struct work *w)
+{
+	if (!kb_work_queues_paused(w->queues))
+		return false;
+	w->active = kb_mono_ms() + RECHECK_MS;
+	return true;
+}
+
 /*
  * --idle has passed. A queue also looks empty while its leader changes, so the broker is asked whether it is.
  * Returns false if the worker goes on.
@@ -334,8 +343,10 @@ static bool ends_idle(struct work *w)
 	int64_t now;
 
 	if (!status) {
+		if (sits_out(w))
+			return false;
 		kb_health_look_idle(&w->health);
-		if (signals_caught)
+		if (signals_caught || sits_out(w))
 			return false;
 		status = kb_health_check_idle(&w->health, &topic);
 	}
@@ -395,7 +406,7 @@ static void wait_event(struct work *w, int64_t until)
 		ppoll(fds, QUEUES + w->queues->count, &timeout, &before);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	for (i = 0; i < w->queues->count; i++)
-		if (fds[QUEUES + i].revents & POLLHUP)
+		if (fds[QUEUES + i].revents & (POLLHUP | POLLERR))
 			kb_work_queues_lose(w->queues, i);
 	/* Each further command would die of SIGPIPE. */
 	if (fds[OUTPUT].revents) {

@@ -6,12 +6,10 @@
 #include <unistd.h>
 
 #include "kbroker.h"
-#include "lib/worker.h"
+#include "lib/comeback.h"
 #include "objects.h"
 #include "transfer/catalog.h"
 #include "work/queues.h"
-
-#define REOPEN_MS	200
 
 int kb_work_queues_add(struct kb_work_queues *queues, const char *topic)
 {
@@ -95,7 +93,7 @@ void kb_work_queues_lose(struct kb_work_queues *queues, int index)
 	queue->worker = NULL;
 	queue->losses++;
 	queue->error = 0;
-	queue->retry_at = kb_mono_ms() + REOPEN_MS;
+	queue->retry_at = kb_mono_ms() + KBL_COMEBACK_MS;
 	if (!queues->ending)
 		kb_warn("waiting for topic %s: its broker has stopped, or it was deleted", queue->dev.topic);
 }
@@ -109,7 +107,7 @@ static void reopen_queue(struct kb_work_queues *queues, struct kb_work_queue *qu
 		kb_remark("topic %s is back", queue->dev.topic);
 		return;
 	}
-	queue->retry_at = kb_mono_ms() + REOPEN_MS;
+	queue->retry_at = kb_mono_ms() + KBL_COMEBACK_MS;
 	if (queue->restoring || err == ENOENT || err == ENODEV || err == ENXIO || err == EINTR || err == queue->error)
 		return;
 	kb_queue_refused(&queue->dev, queues->group, err);
@@ -148,7 +146,22 @@ void kb_work_queues_return_ahead(struct kb_work_queues *queues)
 
 	for (i = 0; i < queues->count; i++)
 		if (queues->list[i].worker)
-			kbl_worker_return_ahead(queues->list[i].worker);
+			kbroker_worker_return_ahead(queues->list[i].worker);
+}
+
+static bool is_paused(const struct kb_work_queue *queue)
+{
+	return queue->worker && kbl_device_paused(kbroker_worker_fd(queue->worker));
+}
+
+bool kb_work_queues_paused(const struct kb_work_queues *queues)
+{
+	int i;
+
+	for (i = 0; i < queues->count; i++)
+		if (is_paused(&queues->list[i]))
+			return true;
+	return false;
 }
 
 int kb_work_queues_check(const struct kb_work_queues *queues)
@@ -167,7 +180,7 @@ int kb_work_queues_check(const struct kb_work_queues *queues)
 
 static int commit_queue(struct kb_work_queue *queue)
 {
-	int err = kbroker_worker_commit(queue->worker);
+	int err = is_paused(queue) ? 0 : kbroker_worker_commit(queue->worker);
 
 	/* A broker that stops writes the acknowledgements itself. */
 	if (!err || err == -ENODEV)

@@ -62,6 +62,8 @@ int kb_work_queues_take(struct kb_work_queues *queues, struct kb_delivery *job, 
 void kb_work_queues_return_ahead(struct kb_work_queues *queues);
 /* Closes a queue whose topic or broker is gone. */
 void kb_work_queues_lose(struct kb_work_queues *queues, int index);
+/* Whether the broker is restarting */
+bool kb_work_queues_paused(const struct kb_work_queues *queues);
 /* Refuses if a topic is away. */
 int kb_work_queues_check(const struct kb_work_queues *queues);
 /* With @commit, this first waits until the acknowledgements are on disk. */

@@ -17,7 +17,9 @@
 #ifndef _KBROKER_CONSUMER_H
 #define _KBROKER_CONSUMER_H
 
+#include <kbroker/flags.h>
 #include <kbroker/message.h>
+#include <kbroker/state.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -39,11 +41,13 @@ struct kbroker_position;
  * @size: sizeof(struct kbroker_consumer_config)
  * @mount: directory of the broker's devices; NULL for $KBROKER_DEVICES or "/dev/kbroker"
  * @read_bytes: size of a read from one partition; grows for a larger batch
+ * @flags: KBROKER_OPEN_WAIT and KBROKER_OPEN_FOLLOW
  */
 struct kbroker_consumer_config {
 	size_t size;
 	const char *mount;
 	size_t read_bytes;
+	uint64_t flags;
 };
 
 #define KBROKER_CONSUMER_CONFIG_INIT {					\
@@ -64,7 +68,7 @@ int kbroker_consumer_open(struct kbroker_consumer **consumer, const char *topic,
 /** kbroker_consumer_close() - close a consumer, which may be NULL */
 void kbroker_consumer_close(struct kbroker_consumer *consumer);
 
-/** kbroker_consumer_partitions() - number of partitions of the topic */
+/** kbroker_consumer_partitions() - number of partitions; it grows only with KBROKER_OPEN_FOLLOW */
 uint32_t kbroker_consumer_partitions(const struct kbroker_consumer *consumer);
 
 /**
@@ -74,6 +78,7 @@ uint32_t kbroker_consumer_partitions(const struct kbroker_consumer *consumer);
  * @offset: where to start: an offset, KBROKER_OFFSET_BEGIN or KBROKER_OFFSET_END
  *
  * A partition that is already being read continues at @offset.
+ * With KBROKER_OPEN_WAIT, the call waits while the broker is away (-EINTR).
  *
  * Return: 0; -ERANGE if the partition does not exist; -ENOMEM; or an error of the
  * device.
@@ -103,8 +108,11 @@ int kbroker_consumer_assign_time(struct kbroker_consumer *consumer, int32_t part
  * An error applies only to message->partition, and is reported once:
  * -EPIPE: retention has removed the next records; the consumer continues after them.
  * -EBADMSG, -EFBIG: the batch at message->offset is damaged.
- * -ENODEV: the topic was deleted.
+ * -ENODEV: the topic was deleted, or the broker has stopped.
  * After each error but -EPIPE, the partition is not read until it is assigned again.
+ *
+ * With KBROKER_OPEN_WAIT, a topic that cannot be opened again gives -ENODEV or an error of open(2),
+ * with message->partition -1. -EPIPE also reports a log that has come back without its end.
  *
  * Return: 1; 0 if no record arrived in time; -EINTR after a signal, and -EINVAL if
  * no partition is left to read, both with message->partition -1; or one of the above.
@@ -131,6 +139,34 @@ int kbroker_consumer_fd(const struct kbroker_consumer *consumer);
  */
 int kbroker_consumer_position(struct kbroker_consumer *consumer, int32_t partition,
 			      struct kbroker_position *position);
+
+/**
+ * kbroker_consumer_state() - find out why the consumer gets nothing
+ * @consumer: the consumer
+ * @why: gets the explanation, which is empty for KBROKER_STATE_IDLE
+ * @size: bytes of @why; may be 0
+ *
+ * The call asks the leaders of the partitions that this broker lacks, and waits for one that is
+ * down for up to delivery.timeout.ms.
+ *
+ * Return: an enum kbroker_state; -EINTR; -ENODEV; -ENOMEM.
+ */
+int kbroker_consumer_state(struct kbroker_consumer *consumer, char *why, size_t size);
+
+/**
+ * kbroker_consumer_stop() - end the consumer's loop, from a signal handler or from any thread
+ *
+ * kbroker_consumer_poll() stops waiting, and returns -ECANCELED from then on. It may first return
+ * the rest of a batch that it has begun.
+ */
+void kbroker_consumer_stop(struct kbroker_consumer *consumer);
+
+/**
+ * kbroker_consumer_abandon() - in a child after fork(), close the inherited descriptors
+ *
+ * This has no effect on the parent, and frees no memory. The child must not use @consumer again.
+ */
+void kbroker_consumer_abandon(struct kbroker_consumer *consumer);
 
 #ifdef __cplusplus
 }

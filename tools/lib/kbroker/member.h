@@ -17,7 +17,9 @@
 #ifndef _KBROKER_MEMBER_H
 #define _KBROKER_MEMBER_H
 
+#include <kbroker/flags.h>
 #include <kbroker/message.h>
+#include <kbroker/state.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -31,11 +33,13 @@ struct kbroker_member;
  * @mount: directory of the broker's devices; NULL for $KBROKER_DEVICES or "/dev/kbroker"
  * @max_poll_ms: longest time between two calls of kbroker_member_poll(), after which
  *	other members get its partitions; 0 for no limit
+ * @flags: KBROKER_OPEN_WAIT
  */
 struct kbroker_member_config {
 	size_t size;
 	const char *mount;
 	uint32_t max_poll_ms;
+	uint64_t flags;
 };
 
 #define KBROKER_MEMBER_CONFIG_INIT { .size = sizeof(struct kbroker_member_config) }
@@ -77,12 +81,41 @@ int kbroker_member_poll(struct kbroker_member *member, struct kbroker_message *m
  * The broker also stores the consumed offsets every auto.commit.interval.ms, and when the member leaves.
  *
  * Return: 0; -ESTALE like kbroker_member_poll(); -ENOSPC, -EIO, -ETIMEDOUT or -ENODEV
- * if it could not be written.
+ * if it could not be written. With KBROKER_OPEN_WAIT it is -ESTALE while the broker is away, and
+ * the group gets the last record again.
  */
 int kbroker_member_commit(struct kbroker_member *member);
 
 /** kbroker_member_fd() - descriptor for poll(2), readable when there may be new records */
 int kbroker_member_fd(const struct kbroker_member *member);
+
+/**
+ * kbroker_member_state() - find out why the member gets nothing
+ * @member: the member
+ * @why: gets the explanation, which is empty for KBROKER_STATE_IDLE
+ * @size: bytes of @why; may be 0
+ *
+ * The call asks the leaders of the partitions that this broker lacks, and waits for one that is
+ * down for up to delivery.timeout.ms.
+ *
+ * Return: an enum kbroker_state; -EINTR; -ENODEV; -ENOMEM.
+ */
+int kbroker_member_state(struct kbroker_member *member, char *why, size_t size);
+
+/**
+ * kbroker_member_stop() - end the member's loop, from a signal handler or from any thread
+ *
+ * kbroker_member_poll() stops waiting, and returns -ECANCELED from then on. Call
+ * kbroker_member_commit() afterwards, or the group gets the last record again.
+ */
+void kbroker_member_stop(struct kbroker_member *member);
+
+/**
+ * kbroker_member_abandon() - in a child after fork(), close the inherited descriptors
+ *
+ * This has no effect on the parent, and frees no memory. The child must not use @member again.
+ */
+void kbroker_member_abandon(struct kbroker_member *member);
 
 #ifdef __cplusplus
 }

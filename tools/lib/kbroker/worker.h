@@ -19,7 +19,9 @@
 
 #include <linux/kbroker.h>
 
+#include <kbroker/flags.h>
 #include <kbroker/message.h>
+#include <kbroker/state.h>
 
 #ifdef __cplusplus
 extern "C" {
@@ -33,12 +35,14 @@ struct kbroker_worker;
  * @mount: directory of the broker's devices; NULL for $KBROKER_DEVICES or "/dev/kbroker"
  * @jobs: how many jobs the worker may hold, 1 to KBROKER_WORKER_JOBS_MAX; it reads ahead up to this many
  * @lock_ms: a job is released this long after it was read or renewed; 0 for no limit
+ * @flags: KBROKER_OPEN_WAIT and KBROKER_OPEN_ORDERED
  */
 struct kbroker_worker_config {
 	size_t size;
 	const char *mount;
 	uint32_t jobs;
 	uint32_t lock_ms;
+	uint64_t flags;
 };
 
 #define KBROKER_WORKER_CONFIG_INIT { .size = sizeof(struct kbroker_worker_config), .jobs = 1 }
@@ -52,6 +56,7 @@ struct kbroker_worker_config {
  *
  * Return: 0; -EINVAL; -ENOMEM; -EBUSY if @group is a consumer group; -EOPNOTSUPP if the cluster
  * needs an upgrade first; -ETIMEDOUT or -EINTR while it waits for the coordinator; or an error of open(2).
+ * With KBROKER_OPEN_ORDERED: -EBADE if order is off; -EOPNOTSUPP if the module cannot tell.
  */
 int kbroker_worker_open(struct kbroker_worker **worker, const char *topic, const char *group,
 			const struct kbroker_worker_config *config);
@@ -64,12 +69,18 @@ void kbroker_worker_close(struct kbroker_worker *worker);
  * @job: result; the memory that it points to is valid until the next call of this function
  * @timeout_ms: how long to wait for a job; 0 does not wait, -1 waits for ever
  *
+ * A job that was read ahead is renewed first, and skipped if the worker has lost it.
+ *
  * Return: the number of this attempt at the job, from 1 on; 0 if no job arrived in time; or an error:
  * -ENOBUFS: the worker holds all the jobs that it may, and must acknowledge one first.
  * -ENODEV: the topic was deleted, or the broker has stopped.
+ * -EBADE: KBROKER_OPEN_ORDERED is set, but order is off, so the next job was given back.
  * -EINTR: a signal arrived. -ENOMEM: out of memory.
  */
 int kbroker_worker_take(struct kbroker_worker *worker, struct kbroker_message *job, int timeout_ms);
+
+/** kbroker_worker_return_ahead() - give back the jobs that were read ahead, without an attempt */
+void kbroker_worker_return_ahead(struct kbroker_worker *worker);
 
 /**
  * kbroker_worker_ack() - acknowledge a job
@@ -124,6 +135,7 @@ int kbroker_worker_change(struct kbroker_worker *worker, int32_t partition, int6
  * kbroker_worker_commit() - wait until the worker's acknowledgements are on disk
  *
  * The broker also writes them within 100 ms, and when the worker leaves.
+ * Another thread may make this call while the worker is in use.
  *
  * Return: 0; -ESTALE if acknowledgements since the last call may have been lost; -ETIMEDOUT,
  * -EINTR or -ENODEV.
@@ -137,6 +149,58 @@ int kbroker_worker_commit(struct kbroker_worker *worker);
  * until it returns none before you wait.
  */
 int kbroker_worker_fd(const struct kbroker_worker *worker);
+
+/**
+ * kbroker_worker_ordered() - whether the worker's group has share.order.by.key
+ *
+ * Return: 1 or 0; -EAGAIN while the broker is away; -EOPNOTSUPP if the module cannot tell; -ENODEV.
+ */
+int kbroker_worker_ordered(struct kbroker_worker *worker);
+
+/**
+ * kbroker_worker_state() - find out why the worker gets nothing
+ * @worker: the worker
+ * @why: gets the explanation, which is empty for KBROKER_STATE_IDLE
+ * @size: bytes of @why; may be 0
+ *
+ * The call needs no special rights. It asks the leaders of all partitions, which can take seconds,
+ * so another thread may make it while the worker is in use. KBROKER_STATE_STUCK is reported also
+ * while other jobs go on, but not by a module before version 0.5 or a cluster below level 8.
+ *
+ * Return: an enum kbroker_state; -EINTR; -ENODEV; -ENOMEM.
+ */
+int kbroker_worker_state(struct kbroker_worker *worker, char *why, size_t size);
+
+/**
+ * kbroker_worker_stop() - end the worker's loop, from a signal handler or from any thread
+ *
+ * kbroker_worker_take() stops waiting, gives back the jobs that it has read ahead, and returns
+ * -ECANCELED from then on. The jobs that were taken can still be acknowledged.
+ */
+void kbroker_worker_stop(struct kbroker_worker *worker);
+
+/**
+ * kbroker_worker_abandon() - in a child after fork(), close the inherited descriptors
+ *
+ * This has no effect on the parent, and frees no memory. The child must not use @worker again.
+ */
+void kbroker_worker_abandon(struct kbroker_worker *worker);
+
+/**
+ * kbroker_job_cancel() - cancel one job of a queue, and wait until that is on disk
+ * @mount: as in struct kbroker_worker_config
+ * @topic: name of the topic, which the caller must be allowed to read and to write
+ * @group: name of the group
+ * @partition: the job's partition
+ * @offset: the job's offset
+ *
+ * A worker that has begun the job is not interrupted, but its answer fails.
+ *
+ * Return: 0; -EALREADY if the job is finished; -ENOENT if the topic or the group does not exist;
+ * -ETIMEDOUT; -EINTR; or an error of kbroker_worker_open() or kbroker_worker_change().
+ */
+int kbroker_job_cancel(const char *mount, const char *topic, const char *group, int32_t partition,
+		       int64_t offset);
 
 #ifdef __cplusplus
 }

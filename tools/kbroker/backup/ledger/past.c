@@ -18,6 +18,7 @@
 #include "backup/ledger/ledger.h"
 #include "backup/ledger/past.h"
 #include "backup/source.h"
+#include "lib/comeback.h"
 
 #define RELOADS_MAX	2
 
@@ -541,6 +542,8 @@ static bool retry(struct kb_past *past, const struct reader *r, int err, int rel
 {
 	*ret = KB_OK;
 	if (!err || kb_interrupted())
+		return false;
+	if (kb_opt_has("wait") && kbl_device_ended(r->fd))
 		return false;
 	if ((err != -ENODATA && err != -ENOENT && err != -EBADMSG) || reloads == RELOADS_MAX) {
 		*ret = kb_fail(err, *past->hint ? past->hint : NULL,

@@ -4,7 +4,7 @@
  *
  * @fd is the partition's device in the batch format, whose position the functions move; with
  * --backup it is -1. They return KB_OK, KB_USAGE or KB_REFUSED (reported), and KB_OK without a
- * result after Ctrl-C.
+ * result after Ctrl-C, or with --wait after the end of @fd.
  */
 #ifndef KBROKER_TOOL_BACKUP_LEDGER_PAST_H
 #define KBROKER_TOOL_BACKUP_LEDGER_PAST_H
