@@ -119,8 +119,11 @@ enum kbr_broker_state {
  * @ops_wq: ordered workqueue for the admin operations, such as start, topic changes and stop
  * @work_wq: workqueue for @upkeep, log recovery, the scrub (a background check for damage) and log repair
  * @stop: work item that stops the broker
- * @drain: work item that waits for held jobs before a planned stop
+ * @drain: work item that waits for held jobs and for the writes of devices before a planned stop
  * @draining: a planned stop has begun, so queues hand out no job that it would take back (READ_ONCE)
+ * @writes_held: a planned stop waits for the writes of devices, so new ones wait (READ_ONCE)
+ * @return_ms: the stop is a pause of at most this time; 0: it is a plain stop (admin mutex)
+ * @series: kbr_pause.series at its start
  * @stop_op: the operation of @stop, or NULL; while @state is RUNNING, the stop waits for @drain, or for the controller
  *	to answer its request to leave (admin mutex)
  * @crash: the stop simulates a crash (admin mutex, then @stop)
@@ -242,6 +245,9 @@ struct kbr_broker {
 	struct work_struct stop;
 	struct work_struct drain;
 	bool draining;
+	bool writes_held;
+	u32 return_ms;
+	unsigned long series;
 	struct kbr_op *stop_op;
 	bool crash;
 	struct work_struct release;

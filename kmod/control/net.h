@@ -9,13 +9,31 @@
 #include <linux/kref.h>
 #include <linux/mutex.h>
 #include <linux/types.h>
+#include <linux/workqueue.h>
 #include <linux/xarray.h>
 #include <net/net_namespace.h>
 
 #include "base/client_memory.h"
+#include "base/limits.h"
 
 struct kbr_broker;
 struct kbr_op;
+
+/**
+ * struct kbr_pause - the restart of a namespace's broker (broker/pause.h)
+ * @name: the broker that has promised to return; "" if there is no pause
+ * @node: in the module's list of pauses, while @name is set
+ * @timer: runs when the broker is late; valid while @name is set
+ * @state: enum kbr_pause_state
+ * @series: counts the plain stops
+ */
+struct kbr_pause {
+	char name[KBR_BROKER_NAME_MAX + 1];
+	struct list_head node;
+	struct delayed_work timer;
+	int state;
+	unsigned long series;
+};
 
 /**
  * struct kbr_net - per network namespace
@@ -26,6 +44,7 @@ struct kbr_op;
  *	broker/ and ops/, never by front ends
  * @dead: the namespace ends: no broker starts any more (@admin)
  * @broker: the broker, or NULL (@admin; readers: kbr_broker_get_in())
+ * @pause: whether a stopped broker will return (@admin; readers: kbr_broker_pause())
  * @ops: running and recently ended operations by id (xarray's lock)
  * @ops_count: entries of @ops (xarray's lock)
  * @ops_ended: number of entries in @ops that have ended (xarray's lock)
@@ -43,6 +62,7 @@ struct kbr_net {
 	struct mutex admin;
 	bool dead;
 	struct kbr_broker *broker;
+	struct kbr_pause pause;
 	struct xarray ops;
 	unsigned int ops_count;
 	unsigned int ops_ended;

@@ -42,10 +42,11 @@ static const struct nla_policy kbroker_broker_get_nl_policy[KBROKER_A_BROKER_NAM
 	[KBROKER_A_BROKER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_broker_del_nl_policy[KBROKER_A_BROKER_CRASH + 1] = {
+static const struct nla_policy kbroker_broker_del_nl_policy[KBROKER_A_BROKER_RETURN_MS + 1] = {
 	[KBROKER_A_BROKER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_BROKER_NOW] = { .type = NLA_FLAG, },
 	[KBROKER_A_BROKER_CRASH] = { .type = NLA_FLAG, },
+	[KBROKER_A_BROKER_RETURN_MS] = { .type = NLA_BE32, },
 };
 
 static const struct nla_policy kbroker_topic_new_nl_policy[KBROKER_A_TOPIC_UNDELETED + 1] = {
@@ -471,7 +472,7 @@ const struct genl_ops kbroker_nl_ops[64] = {
 		.cmd = KBROKER_CMD_BROKER_DEL,
 		.doit = kbroker_nl_broker_del_doit,
 		.policy = kbroker_broker_del_nl_policy,
-		.maxattr = KBROKER_A_BROKER_CRASH,
+		.maxattr = KBROKER_A_BROKER_RETURN_MS,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -297,19 +297,29 @@ free:
 
 int kbroker_nl_broker_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct kbr_broker *broker = kbr_nl_broker(info);
+	const struct nlattr *within = info->attrs[KBROKER_A_BROKER_RETURN_MS];
+	const struct nlattr *name = info->attrs[KBROKER_A_BROKER_NAME];
+	u32 return_ms = within ? kbr_nl_get_u32(within) : 0;
+	struct kbr_net *knet = kbr_nl_net(info);
 	enum kbr_stop how = KBR_STOP_LEAVE;
 	struct kbr_nl_answer answer;
+	struct kbr_broker *broker;
 	int err;
 
+	err = kbr_nl_find_broker(knet, name, info->extack, &broker);
+	if (err == -ENODEV)
+		kbr_broker_stop_again(knet, name ? nla_data(name) : "", return_ms);
+	if (err)
+		return err;
 	if (info->attrs[KBROKER_A_BROKER_CRASH])
 		how = KBR_STOP_CRASH;
 	else if (info->attrs[KBROKER_A_BROKER_NOW])
 		how = KBR_STOP_NOW;
 	err = kbr_nl_answer_begin(&answer, info, KBROKER_A_BROKER_NAME, broker->name);
+	kbr_broker_put(broker);
 	if (err)
 		return err;
-	err = kbr_broker_stop(broker->knet, how, &answer.op_id, &answer.why);
+	err = kbr_broker_stop(knet, how, return_ms, &answer.op_id, &answer.why);
 	return kbr_nl_answer_end(&answer, info, err, NULL, 0, KBROKER_A_BROKER_OP_ID);
 }
 

@@ -21,7 +21,6 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.broker = KBROKER_A_BROKER_NAME,
 	},
 	[KBROKER_CMD_BROKER_GET] = { .broker = KBROKER_A_BROKER_NAME },
-	[KBROKER_CMD_BROKER_DEL] = { .broker = KBROKER_A_BROKER_NAME },
 	[KBROKER_CMD_TOPIC_NEW] = {
 		.multi = BIT_ULL(KBROKER_A_TOPIC_CONFIG),
 		.broker = KBROKER_A_TOPIC_BROKER,

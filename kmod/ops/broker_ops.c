@@ -18,6 +18,7 @@
 #include "broker/controller_request.h"
 #include "broker/devnode.h"
 #include "broker/mode.h"
+#include "broker/pause.h"
 #include "broker/server_ops.h"
 #include "broker/topic.h"
 #include "control/config_set.h"
@@ -55,10 +56,11 @@ static int kbr_broker_start_run(struct kbr_task *task)
 	if (!err) {
 		mutex_lock(&broker->knet->admin);
 		/* A stop, or the end of the namespace, may have come meanwhile. */
-		if (READ_ONCE(broker->state) == KBR_BROKER_STARTING)
+		if (READ_ONCE(broker->state) == KBR_BROKER_STARTING) {
 			smp_store_release(&broker->state, KBR_BROKER_RUNNING);	/* for kbr_broker_state() */
+			kbr_pause_end(broker->knet, KBR_PAUSE_BACK);
+		}
 		mutex_unlock(&broker->knet->admin);
-		kbr_broker_wake_waiters();
 		kbr_upkeep_start(broker);
 		kbr_cleaner_kick(broker);
 		kbr_server()->open(broker);
@@ -176,6 +178,9 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	err = kbr_broker_publish(broker, why);
 	if (err)
 		goto unpin;
+	if (strcmp(knet->pause.name, broker->name))
+		kbr_pause_end(knet, KBR_PAUSE_NONE);
+	broker->series = knet->pause.series;
 	knet->broker = broker;		/* with the first reference */
 	err = kbr_broker_queue_locked(broker, task, KBR_OP_BROKER_START, broker->name, op_id);
 	if (err)
@@ -242,6 +247,10 @@ int kbr_broker_start(struct kbr_net *knet, struct kbr_broker_params *params, u32
 static void kbr_broker_begin_stop(struct kbr_broker *broker)
 {
 	lockdep_assert_held(&broker->knet->admin);
+	if (broker->return_ms && !broker->net_gone)
+		kbr_pause_begin(broker->knet, broker->name, broker->return_ms);
+	else
+		kbr_pause_end(broker->knet, KBR_PAUSE_NONE);
 	WRITE_ONCE(broker->state, KBR_BROKER_STOPPING);
 	WRITE_ONCE(broker->give_up, true);
 	kbr_broker_get(broker);
@@ -333,7 +342,19 @@ static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, 
 	return 0;
 }
 
-int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 *op_id,
+void kbr_broker_stop_again(struct kbr_net *knet, const char *name, u32 return_ms)
+{
+	mutex_lock(&knet->admin);
+	if (!knet->broker && knet->pause.name[0] && (!name[0] || !strcmp(name, knet->pause.name))) {
+		if (return_ms)
+			kbr_pause_begin(knet, knet->pause.name, return_ms);
+		else
+			kbr_pause_end(knet, KBR_PAUSE_NONE);
+	}
+	mutex_unlock(&knet->admin);
+}
+
+int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 return_ms, u32 *op_id,
 		    struct kbr_refusal *why)
 {
 	struct kbr_broker *broker;
@@ -341,8 +362,13 @@ int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 *op_id,
 
 	mutex_lock(&knet->admin);
 	broker = knet->broker;
+	/* A plain stop overrules a restart that is under way, but not the other way round. */
+	if (!return_ms && knet->pause.name[0])
+		kbr_pause_end(knet, KBR_PAUSE_NONE);
 	if (broker) {
 		kbr_broker_get(broker);
+		if (!return_ms || !broker->stop_op)
+			WRITE_ONCE(broker->return_ms, return_ms);
 		if (how == KBR_STOP_CRASH && READ_ONCE(broker->state) <= KBR_BROKER_RUNNING)
 			broker->crash = true;
 		err = kbr_broker_stop_locked(broker, how, op_id, why);
@@ -360,6 +386,7 @@ void kbr_broker_net_exit(struct kbr_net *knet)
 
 	mutex_lock(&knet->admin);
 	knet->dead = true;
+	kbr_pause_end(knet, KBR_PAUSE_NONE);
 	broker = knet->broker;
 	knet->broker = NULL;
 	if (broker) {

@@ -28,11 +28,17 @@ enum kbr_stop {
 
 /**
  * kbr_broker_stop() - stop the broker of @knet; open devices do not prevent this
+ * @return_ms: the broker will run again within this time (broker/pause.h); 0: a plain stop
  *
  * Return: 0; -ENOENT no broker is running; -EALREADY the broker is already stopping.
  */
-int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 *op_id,
+int kbr_broker_stop(struct kbr_net *knet, enum kbr_stop how, u32 return_ms, u32 *op_id,
 		    struct kbr_refusal *why);
+/**
+ * kbr_broker_stop_again() - renew the pause of a broker that has stopped, or end it with 0
+ * @name: the broker's name, or "" for any
+ */
+void kbr_broker_stop_again(struct kbr_net *knet, const char *name, u32 return_ms);
 /** struct kbr_broker_change - the changes that "broker alter" requests; unset members change nothing */
 struct kbr_broker_change {
 	struct kbr_owner owner;

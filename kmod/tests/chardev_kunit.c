@@ -437,7 +437,7 @@ static long kbr_chardev_test_stop_during(struct kunit *test, struct kbr_chardev_
 	KUNIT_ASSERT_NOT_NULL(test, async);
 	KUNIT_ASSERT_EQ(test, kbr_async_start(async, &write, 6), -EIOCBQUEUED);
 
-	KUNIT_EXPECT_EQ(test, kbr_broker_stop(ct->tb->knet, KBR_STOP_NOW, &op, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_stop(ct->tb->knet, KBR_STOP_NOW, 0, &op, NULL), 0);
 	for (ms = 0; ms < KBR_TEST_PATIENCE_MS && !kbr_topic_gone(ct->topic); ms += 20)
 		msleep(20);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(write.part, write.last, write.failures), 0);

@@ -1042,6 +1042,13 @@ attribute-sets:
           A config that a Kafka client has set for this broker. It overrides what
           broker-new or broker-set has given, until broker-set sets or resets the
           config. In a reply, config includes these; in the metadata log it does not.
+      -
+        name: return-ms
+        type: u32
+        byte-order: big-endian
+        doc: |
+          The stop is the first half of a restart: the broker will run again within
+          this many milliseconds after it has ceased to serve. 0 is a plain stop.
   -
     name: broker-record
     subset-of: broker
@@ -4038,14 +4045,21 @@ operations:
         Stop the broker, even if its devices are open. Their readers get end of
         file. Writers that opened them only for writing wait for the next start,
         for at most delivery.timeout.ms; the others get ENODEV. Unless now or crash is given, the broker
-        first waits for the jobs that workers hold, for at most group.share.drain.timeout.ms. In a cluster it then
+        first waits for the jobs that workers hold, for at most group.share.drain.timeout.ms,
+        and for the writes of devices that are under way. In a cluster it then
         waits until the controller has moved its leaderships to other brokers, for at most
         controlled.shutdown.timeout.ms.
+
+        With return-ms, the stop is only a pause for the devices, which the next broker-new of
+        the same name ends. A broker-del without return-ms turns the pause into a plain stop, even
+        if it fails with EALREADY or ENODEV because the broker is stopping or has stopped. One with
+        return-ms gives a broker that has stopped for a pause that much time anew, and fails with
+        ENODEV.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ name, now, crash ]
+          attributes: [ name, now, crash, return-ms ]
         reply:
           attributes: [ name, op-id ]
     -
