@@ -23,6 +23,12 @@ enum kbr_pause_state kbr_broker_pause(const struct kbr_broker *broker)
 	return READ_ONCE(pause->series) == broker->series ? state : KBR_PAUSE_NONE;
 }
 
+bool kbr_broker_has_paused(const struct kbr_broker *broker)
+{
+	return kbr_broker_state(broker) != KBR_BROKER_RUNNING &&
+	       kbr_broker_pause(broker) != KBR_PAUSE_NONE;
+}
+
 bool kbr_pause_expects(const char *name)
 {
 	const struct kbr_pause *pause;

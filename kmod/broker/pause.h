@@ -28,6 +28,8 @@ enum kbr_pause_state {
  * The state changes before a broker ceases to be RUNNING, and after the next one has become so.
  */
 enum kbr_pause_state kbr_broker_pause(const struct kbr_broker *broker);
+/** kbr_broker_has_paused() - has @broker ceased to run, with no plain stop then or since? */
+bool kbr_broker_has_paused(const struct kbr_broker *broker);
 /** kbr_pause_expects() - is a broker named @name KBR_PAUSE_AWAY in any namespace? Does not sleep */
 bool kbr_pause_expects(const char *name);
 /**

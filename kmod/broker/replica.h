@@ -130,6 +130,8 @@ struct kbr_replica_progress {
  * @drain_until: monotonic time until which queues deliver no jobs in @drain_epoch (READ_ONCE)
  * @hold_until: the same for the writes of this broker's devices (READ_ONCE)
  * @drain_epoch: the leader epoch that the controller is about to end (READ_ONCE)
+ * @appending: writes of devices that are being appended or forwarded right now
+ * @device_end: where the records end that devices have appended here (also READ_ONCE)
  * @forward: device writes for another leader; NULL: there were none (remote/forward.c)
  * @remote: device reads from a leader on another broker; NULL: there were none (remote/read.c)
  */
@@ -158,6 +160,8 @@ struct kbr_replicas {
 	s64 drain_until;
 	s64 hold_until;
 	s32 drain_epoch;
+	atomic_t appending;
+	s64 device_end;
 	struct kbr_forward_stream *forward;
 	struct kbr_remote *remote;
 };

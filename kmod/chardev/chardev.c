@@ -20,9 +20,11 @@
 #include "auth/access.h"
 #include "broker/broker.h"
 #include "broker/devnode.h"
+#include "broker/pause.h"
 #include "broker/replica.h"
 #include "chardev/chardev.h"
 #include "chardev/open.h"
+#include "fs/kbrokerfs.h"
 #include "kbr_compat.h"
 
 #define KBR_CHARDEV_MINORS	(MINORMASK + 1)
@@ -71,20 +73,14 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct
 	return err;
 }
 
-static int kbr_chardev_open(struct inode *inode, struct file *file)
+/* Takes over the references of @node. */
+static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct kbr_devnode node)
 {
 	fmode_t mode = file->f_mode & (FMODE_READ | FMODE_WRITE);
 	bool ours = inode->i_sb->s_type->owner == THIS_MODULE;
 	struct kbr_open *open;
-	struct kbr_devnode node;
 	int err;
 
-	/* N7c: access mode 3 would need none of the topic's permissions. */
-	if (!mode)
-		return -EINVAL;
-	err = kbr_devnode_lookup(iminor(inode), &node);
-	if (err)
-		return err;
 	err = -ENXIO;
 	if (kbr_topic_gone(node.topic))
 		goto out_put;
@@ -138,6 +134,32 @@ out_put:
 	if (node.group)
 		kbr_devnode_put_group(node.group);
 	kbr_topic_put(node.topic);	/* the handle has its own reference */
+	return err;
+}
+
+static int kbr_chardev_open(struct inode *inode, struct file *file)
+{
+	struct kbr_devnode node;
+	struct kbr_topic *topic;
+	bool again;
+	int err;
+
+	/* N7c: access mode 3 would need none of the topic's permissions. */
+	if (!(file->f_mode & (FMODE_READ | FMODE_WRITE)))
+		return -EINVAL;
+	if (inode->i_sb->s_type->owner != THIS_MODULE)
+		return kbr_devnode_lookup(iminor(inode), &node) ?:
+		       kbr_chardev_open_node(inode, file, node);
+	/* N13: an open that a restart interrupts begins anew. */
+	do {
+		topic = kbr_fs_await_topic(inode);
+		if (IS_ERR(topic))
+			return PTR_ERR(topic);
+		err = kbr_fs_get_node(file->f_path.dentry, topic, &node) ?:
+		      kbr_chardev_open_node(inode, file, node);
+		again = err && kbr_broker_has_paused(topic->broker);
+		kbr_topic_put(topic);
+	} while (again);
 	return err;
 }
 

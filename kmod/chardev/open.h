@@ -430,6 +430,8 @@ void kbr_writer_trim(struct kbr_writer *writer);
 bool kbr_writer_can_commit(struct kbr_open *open);
 size_t kbr_writer_batch_max(const struct kbr_open *open);
 struct kbr_partition *kbr_writer_pick(struct kbr_open *open);
+int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
+			     struct kbr_produce *produce, struct kbr_write *write);
 int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 			  struct kbr_produce *produce, struct kbr_write *write);
 int kbr_writer_append_one(struct kbr_open *open, void *buf, size_t size, struct kbr_write *write);
@@ -464,6 +466,8 @@ int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 static inline int kbr_writer_append(struct kbr_open *open, struct kbr_partition *part,
 				    struct kbr_produce *produce, struct kbr_write *write)
 {
+	if (unlikely(part->replicas))
+		return kbr_writer_append_member(open, part, produce, write);
 	if (unlikely(open->writer.txn_member.txn))
 		return kbr_writer_append_txn(open, part, produce, write);
 	return kbr_writer_append_now(open, part, produce, write);

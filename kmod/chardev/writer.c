@@ -193,6 +193,8 @@ bool kbr_writer_can_commit(struct kbr_open *open)
 	struct kbr_partition *part;
 	unsigned int i;
 
+	if (READ_ONCE(kbr_open_topic(open)->broker->writes_held))
+		return false;
 	if (READ_ONCE(writer->acks) != KBR_ACKS_ALL)
 		return true;
 	if (open->part)
@@ -262,6 +264,43 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 		.log_append_time = produce->log_append_time,
 	};
 	return 0;
+}
+
+/* W9c: a planned stop holds the write back. After -ENODEV the caller can repeat it (P12). */
+static int kbr_writer_wait_for_stop(struct kbr_open *open, const struct kbr_write *write)
+{
+	struct kbr_topic *topic = kbr_open_topic(open);
+	wait_queue_head_t *wait = &topic->broker->unsynced_wait;
+
+	if (write->at_once || (write->nowait && !write->settled))
+		return -EAGAIN;
+	if (write->final ? wait_event_killable(*wait, kbr_topic_gone(topic)) :
+			   wait_event_interruptible(*wait, kbr_topic_gone(topic)))
+		return -ERESTARTSYS;
+	return open->writer.txn_member.txn ? -ECANCELED : -ENODEV;
+}
+
+/** kbr_writer_append_member() - kbr_writer_append() in a cluster; see ops/write_drain.c */
+int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
+			     struct kbr_produce *produce, struct kbr_write *write)
+{
+	struct kbr_replicas *reps = part->replicas;
+	int err;
+
+	atomic_inc(&reps->appending);
+	smp_mb__after_atomic();	/* pairs with the barrier in kbr_writes_drain() */
+	/* The line that release() stores cannot wait. */
+	if (READ_ONCE(part->topic->broker->writes_held) && !(write->final && write->detached)) {
+		atomic_dec(&reps->appending);
+		return kbr_writer_wait_for_stop(open, write);
+	}
+	err = open->writer.txn_member.txn ? kbr_writer_append_txn(open, part, produce, write) :
+					    kbr_writer_append_now(open, part, produce, write);
+	spin_lock(&reps->lock);
+	WRITE_ONCE(reps->device_end, kbr_log_end(&part->log));
+	spin_unlock(&reps->lock);
+	atomic_dec_return_release(&reps->appending);
+	return err;
 }
 
 /**

@@ -7,6 +7,10 @@
  * A mount only knows the broker's name, so the broker and the mount can come and go independently. An inode below the
  * root holds a reference on its topic. After the topic was deleted, a lookup finds a new topic of that name, and
  * permission() refuses to open old paths and bind mounts, whose device numbers may belong to another topic by then.
+ *
+ * After a restart (N13), an inode that is still in use, as in a bind mount, stands for the successor
+ * of its topic. A path walk waits for the broker in permission(), where it holds no lock. A lookup
+ * holds its directory's lock, so it returns -ESTALE instead, and the VFS walks the path again.
  */
 #include <linux/fs.h>
 #include <linux/fs_context.h>
@@ -21,6 +25,7 @@
 #include "broker/devnode.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
+#include "broker/pause.h"
 #include "broker/topic.h"
 #include "fs/kbrokerfs.h"
 #include "kbr_compat.h"
@@ -42,6 +47,69 @@ static struct kbr_broker *kbr_fs_broker(const struct inode *inode)
 static struct kbr_topic *kbr_fs_topic(const struct inode *inode)
 {
 	return inode->i_private;
+}
+
+/* As kbr_fs_broker(), but return ERR_PTR(-ESTALE) while the broker restarts. */
+static struct kbr_broker *kbr_fs_try_broker(const struct inode *inode)
+{
+	struct kbr_broker *broker = kbr_fs_broker(inode);
+
+	if (broker)
+		return broker;
+	/* It may have returned just now. */
+	return kbr_pause_expects(inode->i_sb->s_fs_info) ? ERR_PTR(-ESTALE) : kbr_fs_broker(inode);
+}
+
+/* As kbr_fs_await_topic(), but return ERR_PTR(-ESTALE) instead of waiting. */
+static struct kbr_topic *kbr_fs_try_topic(const struct inode *inode)
+{
+	struct kbr_topic *topic = kbr_fs_topic(inode);
+	bool gone = kbr_topic_gone(topic);
+
+	if (likely(!kbr_broker_has_paused(topic->broker))) {
+		if (gone)
+			return ERR_PTR(-ENXIO);
+		kbr_topic_get(topic);
+		return topic;
+	}
+	if (kbr_broker_pause(topic->broker) == KBR_PAUSE_LATE)
+		return ERR_PTR(-ENXIO);
+	topic = kbr_topic_successor(topic);
+	return IS_ERR(topic) ? ERR_PTR(-ENXIO) : topic ?: ERR_PTR(-ESTALE);
+}
+
+/* Wait while the broker of @inode's mount restarts. Returns 0 or -ERESTARTSYS. */
+static int kbr_fs_wait(const struct inode *inode)
+{
+	return wait_event_interruptible(*kbr_broker_wait_queue(),
+					!kbr_pause_expects(inode->i_sb->s_fs_info));
+}
+
+struct kbr_topic *kbr_fs_await_topic(const struct inode *inode)
+{
+	struct kbr_topic *topic;
+
+	while ((topic = kbr_fs_try_topic(inode)) == ERR_PTR(-ESTALE))
+		if (kbr_fs_wait(inode))
+			return ERR_PTR(-ERESTARTSYS);
+	return topic;
+}
+
+/* Repeat @list after a restart. The directory is unlocked meanwhile, as a mount needs its lock. */
+static int kbr_fs_iterate(struct file *file, struct dir_context *ctx,
+			  int (*list)(struct file *file, struct dir_context *ctx))
+{
+	struct inode *dir = file_inode(file);
+	int err = 0;
+
+	if (!dir_emit_dots(file, ctx))
+		return 0;
+	while (!err && list(file, ctx) == -ESTALE) {
+		inode_unlock_shared(dir);
+		err = kbr_fs_wait(dir);
+		inode_lock_shared(dir);
+	}
+	return err;
 }
 
 static const struct inode_operations kbr_fs_group_iops, kbr_fs_queue_iops;
@@ -71,14 +139,10 @@ static unsigned long kbr_fs_node_ino(u32 minor)
 }
 
 /* N6: copy the topic's current owner and mode into @inode, for stat() and the VFS's permission checks. */
-static void kbr_fs_refresh(struct inode *inode)
+static void kbr_fs_refresh(struct inode *inode, const struct kbr_topic *topic)
 {
-	struct kbr_topic *topic = kbr_fs_topic(inode);
-	umode_t mode;
+	umode_t mode = topic->internal ? 0400 : READ_ONCE(topic->mode) & 0666;
 
-	if (!topic)
-		return;
-	mode = topic->internal ? 0400 : READ_ONCE(topic->mode) & 0666;
 	if (kbr_fs_is_read_only(inode))
 		mode &= 0444;
 	WRITE_ONCE(inode->i_uid, topic->internal ? GLOBAL_ROOT_UID : READ_ONCE(topic->uid));
@@ -98,28 +162,51 @@ static void kbr_fs_refresh_root(struct inode *inode)
 		kbr_broker_put(broker);
 }
 
+static int kbr_fs_dir_permission(struct mnt_idmap *idmap, struct inode *dir, int mask)
+{
+	/* Who asks for MAY_WRITE may hold the directory's lock. */
+	bool walks = (mask & (MAY_EXEC | MAY_WRITE)) == MAY_EXEC;
+	struct kbr_broker *broker;
+
+	/* A path walk under RCU holds the inode, but not the name of its broker. */
+	if (mask & MAY_NOT_BLOCK)
+		return -ECHILD;
+	if (walks && kbr_pause_expects(dir->i_sb->s_fs_info)) {
+		/* The name may belong to a broker of another network namespace by now. */
+		broker = kbr_fs_broker(dir);
+		if (!broker && kbr_fs_wait(dir))
+			return -ERESTARTSYS;
+		kbr_broker_put(broker);
+	}
+	return generic_permission(idmap, dir, mask);
+}
+
 static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int mask)
 {
-	struct kbr_topic *topic = kbr_fs_topic(inode);
-	int err;
+	struct kbr_topic *topic;
+	int err = -EROFS;
 
-	/* A path walk under RCU holds the inode, but not its topic. */
-	if (topic && (mask & MAY_NOT_BLOCK))
+	if (S_ISDIR(READ_ONCE(inode->i_mode)))
+		return kbr_fs_dir_permission(idmap, inode, mask);
+	if (mask & MAY_NOT_BLOCK)
 		return -ECHILD;
 	/* N10: the node's device number may belong to another topic by now. */
-	if (!S_ISDIR(READ_ONCE(inode->i_mode)) && kbr_topic_gone(topic))
-		return -ENXIO;
+	topic = kbr_fs_await_topic(inode);
+	if (IS_ERR(topic))
+		return PTR_ERR(topic);
 	/* J18: a worker writes only answers, for which it needs no permission beyond reading. */
 	if (inode->i_op == &kbr_fs_queue_iops && (mask & MAY_READ))
 		mask &= ~MAY_WRITE;
 	if (kbr_fs_is_read_only(inode) && (mask & MAY_WRITE))
-		return -EROFS;
-	kbr_fs_refresh(inode);
+		goto out;
+	kbr_fs_refresh(inode, topic);
 	err = generic_permission(idmap, inode, mask);
 	/* N7a: audit the refusal here, because the device's open() is never called. */
-	if (err && (mask & MAY_OPEN) && S_ISCHR(READ_ONCE(inode->i_mode)))
+	if (err && (mask & MAY_OPEN))
 		kbr_audit_note_open(topic, (mask & MAY_READ ? KBR_MAY_CONSUME : 0) |
 					   (mask & MAY_WRITE ? KBR_MAY_PRODUCE : 0));
+out:
+	kbr_topic_put(topic);
 	return err;
 }
 
@@ -142,13 +229,52 @@ static s64 kbr_fs_parse_node(const struct dentry *dentry)
 	return index;
 }
 
+static struct kbr_devnode_group *kbr_fs_create_group(const struct dentry *dentry,
+						     struct kbr_topic *topic)
+{
+	const char *name = dentry->d_name.name;
+
+	return kbr_devnode_create_group(topic, name + 1, dentry->d_name.len - 1, name[0] == '+');
+}
+
+/* The minor number of the partition, or of "all", that @dentry names; or -ENOENT */
+static int kbr_fs_minor(const struct dentry *dentry, struct kbr_topic *topic)
+{
+	s64 index = kbr_fs_parse_node(dentry);
+	struct kbr_partition *part = index < 0 ? NULL : kbr_topic_partition(topic, index);
+
+	if (index == -1)
+		return topic->all_minor;
+	return part ? (int)part->minor : -ENOENT;
+}
+
+int kbr_fs_get_node(const struct dentry *dentry, struct kbr_topic *topic, struct kbr_devnode *node)
+{
+	const struct inode *inode = d_inode(dentry);
+	struct kbr_devnode_group *group;
+	int minor;
+
+	if (likely(topic == kbr_fs_topic(inode)))
+		return kbr_devnode_lookup(iminor(inode), node);
+	if (!kbr_fs_is_group(inode)) {
+		minor = kbr_fs_minor(dentry, topic);
+		return minor < 0 ? -ENXIO : kbr_devnode_lookup(minor, node);
+	}
+	group = kbr_fs_create_group(dentry, topic);
+	if (IS_ERR(group))
+		return PTR_ERR(group);
+	kbr_topic_get(topic);
+	*node = (struct kbr_devnode) { .topic = topic, .partition = -1, .group = group };
+	return 0;
+}
+
 /* N12: the time of the last record of partition @index, or of any partition if that is negative */
 static struct timespec64 kbr_fs_mtime(struct kbr_topic *topic, s64 index)
 {
-	u32 end = index < 0 ? kbr_topic_partitions(topic) : index + 1, i;
+	u32 end = topic ? kbr_topic_partitions(topic) : 0, i;
 	s64 ms = 0;
 
-	for (i = max(index, 0LL); i < end; i++)
+	for (i = max(index, 0LL); i < end && (index < 0 || i == index); i++)
 		ms = max(ms, kbr_partition_newest_ms(kbr_topic_partition(topic, i)));
 	return (struct timespec64) { ms / MSEC_PER_SEC, ms % MSEC_PER_SEC * NSEC_PER_MSEC };
 }
@@ -157,16 +283,20 @@ static int kbr_fs_getattr(struct mnt_idmap *idmap, const struct path *path, stru
 			  u32 request_mask, unsigned int query_flags)
 {
 	struct inode *inode = d_inode(path->dentry);
+	struct kbr_topic *topic = kbr_fs_topic(inode) ? kbr_fs_try_topic(inode) : NULL;
 
-	if (kbr_fs_topic(inode))
-		kbr_fs_refresh(inode);
-	else
+	if (!topic)
 		kbr_fs_refresh_root(inode);
+	else if (IS_ERR(topic))
+		topic = NULL;
+	else
+		kbr_fs_refresh(inode, topic);
 	generic_fillattr(idmap, request_mask, inode, stat);
 	if (S_ISCHR(READ_ONCE(inode->i_mode))) {
 		stat->blksize = KBR_FS_BLKSIZE;
-		stat->mtime = kbr_fs_mtime(kbr_fs_topic(inode), kbr_fs_parse_node(path->dentry));
+		stat->mtime = kbr_fs_mtime(topic, kbr_fs_parse_node(path->dentry));
 	}
+	kbr_topic_put(topic);
 	return 0;
 }
 
@@ -200,7 +330,7 @@ static struct inode *kbr_fs_topic_inode(struct super_block *sb, struct kbr_topic
 		return ERR_PTR(-ENOMEM);
 	}
 	inode->i_private = topic;
-	kbr_fs_refresh(inode);
+	kbr_fs_refresh(inode, topic);
 	return inode;
 }
 
@@ -223,9 +353,9 @@ static const struct inode_operations kbr_fs_queue_iops = {
 };
 
 /* Look up "@group" or "+group", which exist for any user who may consume. The minor lives as long as the inode. */
-static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dentry)
+static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dentry,
+					  struct kbr_topic *topic)
 {
-	struct kbr_topic *topic = kbr_fs_topic(dir);
 	size_t len = dentry->d_name.len - 1;
 	struct kbr_devnode_group *group;
 	struct inode *inode;
@@ -240,7 +370,7 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 		kbr_audit_note_open(topic, KBR_MAY_CONSUME);
 		return ERR_PTR(err);
 	}
-	group = kbr_devnode_create_group(topic, dentry->d_name.name + 1, len, dentry->d_name.name[0] == '+');
+	group = kbr_fs_create_group(dentry, topic);
 	if (IS_ERR(group))
 		return ERR_CAST(group);
 	kbr_topic_get(topic);
@@ -251,33 +381,19 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 	}
 	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), group->minor));
 	inode->i_op = group->queue ? &kbr_fs_queue_iops : &kbr_fs_group_iops;
-	kbr_fs_refresh(inode);
+	kbr_fs_refresh(inode, topic);
 	return d_splice_alias(inode, dentry);
 }
 
-static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *dentry,
-					      unsigned int flags)
+static struct dentry *kbr_fs_node_lookup(struct inode *dir, struct dentry *dentry,
+					 struct kbr_topic *topic)
 {
-	struct kbr_topic *topic = kbr_fs_topic(dir);
 	unsigned long now = strchr(dentry->d_name.name, '.') ? KBR_DEVNODE_NOW_INO : 0;
-	s64 index = kbr_fs_parse_node(dentry);
-	struct kbr_partition *part;
+	int minor = kbr_fs_minor(dentry, topic);
 	struct inode *inode;
-	u32 minor;
 
-	if (kbr_topic_gone(topic))
-		return ERR_PTR(-ENOENT);
-	if (dentry->d_name.name[0] == '@' || dentry->d_name.name[0] == '+')
-		return kbr_fs_group_lookup(dir, dentry);
-	if (index < -1)
-		return ERR_PTR(-ENOENT);
-	minor = topic->all_minor;
-	if (index >= 0) {
-		part = kbr_topic_partition(topic, index);
-		if (!part)
-			return ERR_PTR(-ENOENT);
-		minor = part->minor;
-	}
+	if (minor < 0)
+		return ERR_PTR(minor);
 	kbr_topic_get(topic);
 	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor) | now);
 	if (IS_ERR(inode))
@@ -287,24 +403,34 @@ static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *
 	return d_splice_alias(inode, dentry);
 }
 
-/* List a topic's nodes. Directory position 2 is "all", and position n + 3 is partition n. */
-static int kbr_fs_topic_iterate(struct file *file, struct dir_context *ctx)
+static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *dentry,
+					      unsigned int flags)
 {
-	struct kbr_topic *topic = kbr_fs_topic(file_inode(file));
+	struct kbr_topic *topic = kbr_fs_try_topic(dir);
+
+	if (IS_ERR(topic))
+		return ERR_PTR(PTR_ERR(topic) == -ESTALE ? -ESTALE : -ENOENT);
+	if (dentry->d_name.name[0] == '@' || dentry->d_name.name[0] == '+')
+		dentry = kbr_fs_group_lookup(dir, dentry, topic);
+	else
+		dentry = kbr_fs_node_lookup(dir, dentry, topic);
+	kbr_topic_put(topic);
+	return dentry;
+}
+
+/* List a topic's nodes. Directory position 2 is "all", and position n + 3 is partition n. */
+static int kbr_fs_topic_list(struct file *file, struct dir_context *ctx)
+{
+	struct kbr_topic *topic = kbr_fs_try_topic(file_inode(file));
 	struct kbr_partition *part;
 	char name[16];
 	int len;
 
-	if (!dir_emit_dots(file, ctx))
-		return 0;
-	if (kbr_topic_gone(topic))
-		return 0;
-	if (ctx->pos == 2) {
-		if (!dir_emit(ctx, "all", 3, kbr_fs_node_ino(topic->all_minor), DT_CHR))
-			return 0;
+	if (IS_ERR(topic))
+		return PTR_ERR(topic);
+	if (ctx->pos == 2 && dir_emit(ctx, "all", 3, kbr_fs_node_ino(topic->all_minor), DT_CHR))
 		ctx->pos++;
-	}
-	while (ctx->pos - 3 < KBR_TOPIC_PARTITIONS_MAX) {
+	while (ctx->pos > 2 && ctx->pos - 3 < KBR_TOPIC_PARTITIONS_MAX) {
 		part = kbr_topic_partition(topic, ctx->pos - 3);
 		if (!part)
 			break;
@@ -313,7 +439,13 @@ static int kbr_fs_topic_iterate(struct file *file, struct dir_context *ctx)
 			break;
 		ctx->pos++;
 	}
+	kbr_topic_put(topic);
 	return 0;
+}
+
+static int kbr_fs_topic_iterate(struct file *file, struct dir_context *ctx)
+{
+	return kbr_fs_iterate(file, ctx, kbr_fs_topic_list);
 }
 
 static const struct inode_operations kbr_fs_topic_iops = {
@@ -337,15 +469,17 @@ static struct dentry *kbr_fs_root_lookup(struct inode *dir, struct dentry *dentr
 	struct kbr_broker *broker;
 	struct kbr_topic *topic;
 	struct inode *inode;
+	bool paused;
 
-	broker = kbr_fs_broker(dir);
-	if (!broker)
-		return ERR_PTR(-ENOENT);
+	broker = kbr_fs_try_broker(dir);
+	if (IS_ERR_OR_NULL(broker))
+		return ERR_PTR(broker ? -ESTALE : -ENOENT);
 	topic = kbr_topic_lookup(broker, dentry->d_name.name);
+	paused = kbr_broker_has_paused(broker);
 	kbr_broker_put(broker);
 	/* N4: return an error instead of a negative dentry, so that open(O_CREAT) fails too. */
 	if (!topic)
-		return ERR_PTR(-ENOENT);
+		return ERR_PTR(paused ? -ESTALE : -ENOENT);
 	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFDIR | 0555, kbr_fs_topic_ino(topic));
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);
@@ -379,18 +513,16 @@ static int kbr_fs_root_release(struct inode *inode, struct file *file)
 }
 
 /* List the topics by name, continuing after the last call; positions 0 and 1 are "." and "..". */
-static int kbr_fs_root_iterate(struct file *file, struct dir_context *ctx)
+static int kbr_fs_root_list(struct file *file, struct dir_context *ctx)
 {
 	struct kbr_fs_list *list = file->private_data;
 	struct kbr_broker *broker;
 	struct kbr_topic *topic;
-	bool more;
+	bool more, cut;
 
-	if (!dir_emit_dots(file, ctx))
-		return 0;
-	broker = kbr_fs_broker(file_inode(file));
-	if (!broker)
-		return 0;
+	broker = kbr_fs_try_broker(file_inode(file));
+	if (IS_ERR_OR_NULL(broker))
+		return PTR_ERR_OR_ZERO(broker);
 	if (list->pos != ctx->pos) {
 		/* rewinddir() or seekdir(): count from the first one again. */
 		list->pos = 2;
@@ -398,8 +530,12 @@ static int kbr_fs_root_iterate(struct file *file, struct dir_context *ctx)
 	}
 	for (;;) {
 		topic = kbr_topic_next(broker, list->after);
-		if (!topic)
+		/* A broker that stops drops its topics one by one. */
+		cut = kbr_broker_has_paused(broker);
+		if (!topic || cut) {
+			kbr_topic_put(topic);
 			break;
+		}
 		more = list->pos < ctx->pos ||
 		       dir_emit(ctx, topic->name, strlen(topic->name), kbr_fs_topic_ino(topic),
 				DT_DIR);
@@ -414,7 +550,12 @@ static int kbr_fs_root_iterate(struct file *file, struct dir_context *ctx)
 		cond_resched();
 	}
 	kbr_broker_put(broker);
-	return 0;
+	return cut ? -ESTALE : 0;
+}
+
+static int kbr_fs_root_iterate(struct file *file, struct dir_context *ctx)
+{
+	return kbr_fs_iterate(file, ctx, kbr_fs_root_list);
 }
 
 static const struct inode_operations kbr_fs_root_iops = {

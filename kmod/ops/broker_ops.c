@@ -35,6 +35,7 @@
 #include "ops/losses.h"
 #include "ops/topic_ops.h"
 #include "ops/upkeep.h"
+#include "ops/write_drain.h"
 #include "share/queue.h"
 
 /* How long a reboot waits for all brokers to stop */
@@ -144,10 +145,6 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	lockdep_assert_held(&knet->admin);
 	if (knet->dead)
 		return -ENODEV;
-	if (knet->broker)
-		return kbr_refuse(why, -EEXIST, 0,
-				  "broker %s is %s in this network namespace, which can have only one broker",
-				  knet->broker->name, kbr_broker_state_name(knet->broker->state));
 	task = kzalloc(sizeof(*task), GFP_KERNEL);
 	if (!task)
 		return -ENOMEM;
@@ -166,6 +163,11 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	if (err)
 		goto put;
 	err = kbr_broker_keep_listeners(broker, params->listeners, params->listeners_count, why);
+	/* This comes last, so that a restart can have its settings checked before it stops. */
+	if (!err && knet->broker)
+		err = kbr_refuse(why, -EEXIST, 0,
+				 "broker %s is %s in this network namespace, which can have only one broker",
+				 knet->broker->name, kbr_broker_state_name(knet->broker->state));
 	if (err)
 		goto put;
 	err = -ENODEV;
@@ -295,7 +297,11 @@ static void kbr_broker_drain_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, drain);
 
-	kbr_shares_drain(broker);
+	if (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues))
+		kbr_shares_drain(broker);
+	/* The jobs come first, because they may write. */
+	if (kbr_cluster_is_member(broker))
+		kbr_writes_drain(broker);
 	mutex_lock(&broker->knet->admin);
 	if (READ_ONCE(broker->state) == KBR_BROKER_RUNNING && !kbr_broker_begin_leave(broker))
 		kbr_broker_begin_stop(broker);
@@ -319,7 +325,7 @@ static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, 
 			return 0;
 		}
 		return kbr_refuse(why, -EALREADY, 0,
-				  "broker %s is already stopping; it is waiting for held jobs, or until other brokers lead its partitions",
+				  "broker %s is already stopping; it is waiting for held jobs or writes, or until other brokers lead its partitions",
 				  broker->name);
 	}
 	op = kbr_op_create(broker->knet, KBR_OP_BROKER_STOP, broker->name);
@@ -333,10 +339,11 @@ static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, 
 	}
 	kbr_op_start(op);
 	WRITE_ONCE(broker->draining, READ_ONCE(broker->config.share_drain_ms) > 0);
-	if (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues)) {
+	if (kbr_cluster_is_member(broker) ||
+	    (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues))) {
 		kbr_broker_get(broker);
 		queue_work(broker->work_wq, &broker->drain);
-	} else if (!kbr_broker_begin_leave(broker)) {
+	} else {
 		kbr_broker_begin_stop(broker);
 	}
 	return 0;

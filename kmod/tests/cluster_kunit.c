@@ -1064,6 +1064,7 @@ static void kbr_leave_test_asked(struct kunit *test)
 	u32 op = 0, again = 0;
 
 	KUNIT_ASSERT_EQ(test, kbr_broker_stop(tb->knet, KBR_STOP_LEAVE, 0, &op, &tb->why), 0);
+	flush_work(&broker->drain);
 	request = kbr_cluster_test_request(tb);
 	KUNIT_EXPECT_EQ(test, (int)request->kind, (int)KBR_REQUEST_LEAVE);
 	KUNIT_EXPECT_EQ(test, (int)READ_ONCE(broker->state), (int)KBR_BROKER_RUNNING);
@@ -1084,6 +1085,7 @@ static void kbr_leave_test_now(struct kunit *test)
 	u32 op = 0, again = 0;
 
 	KUNIT_ASSERT_EQ(test, kbr_broker_stop(tb->knet, KBR_STOP_LEAVE, 0, &op, &tb->why), 0);
+	flush_work(&tb->knet->broker->drain);
 	KUNIT_EXPECT_EQ(test, kbr_broker_stop(tb->knet, KBR_STOP_NOW, 0, &again, &tb->why), 0);
 	KUNIT_EXPECT_EQ(test, again, op);
 	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, 0, op), 0);
@@ -1112,6 +1114,7 @@ static void kbr_leave_test_net_exit(struct kunit *test)
 	create = kbr_op_lookup(tb->knet, kbr_test_begin(tb, NULL, 1));
 	KUNIT_ASSERT_NOT_NULL(test, create);
 	KUNIT_ASSERT_EQ(test, kbr_broker_stop(tb->knet, KBR_STOP_LEAVE, 0, &op, &tb->why), 0);
+	flush_work(&tb->knet->broker->drain);
 	stop = kbr_op_lookup(tb->knet, op);
 	KUNIT_ASSERT_NOT_NULL(test, stop);
 	kbr_net_destroy(tb->knet);

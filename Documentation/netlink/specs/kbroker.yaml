@@ -3980,7 +3980,8 @@ operations:
       doc: |
         Start a broker in this network namespace. The reply has the id of an
         operation. EEXIST means that a broker is already running here or that
-        its name is in use, EAGAIN that the machine is hibernating.
+        its name is in use, EAGAIN that the machine is hibernating. Configs and
+        listeners are checked before, so EEXIST also says that they are well-formed.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
