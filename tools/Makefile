@@ -16,6 +16,7 @@ MANDIR	?= $(PREFIX)/share/man
 COMPDIR	?= $(PREFIX)/share/bash-completion/completions
 UNITDIR	?= $(PREFIX)/lib/systemd/system
 MODPROBEDIR ?= $(PREFIX)/lib/modprobe.d
+TMPFILESDIR ?= $(PREFIX)/lib/tmpfiles.d
 CONFDIR	?= $(if $(filter /usr /usr/local,$(PREFIX)),,$(PREFIX))/etc/kbroker
 
 PKG_CONFIG ?= pkg-config
@@ -272,6 +273,7 @@ install: all
 	install -D -m 0644 -t $(DESTDIR)$(INCDIR)/linux $(wildcard $(TOP)/uapi/linux/*.h)
 	install -D -m 0644 $(BUILD)/completion/kbroker $(DESTDIR)$(COMPDIR)/kbroker
 	install -D -m 0644 $(TOP)/tools/systemd/modprobe.conf $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
+	install -D -m 0644 $(TOP)/tools/tmpfiles.conf $(DESTDIR)$(TMPFILESDIR)/kbroker.conf
 	install -d $(DESTDIR)$(UNITDIR)
 	for unit in $(UNITS); do \
 		sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@CONFDIR@|$(CONFDIR)|' $(TOP)/tools/systemd/$$unit >$(DESTDIR)$(UNITDIR)/$$unit || exit 1; \
@@ -292,7 +294,7 @@ uninstall:
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/linux/%,$(notdir $(wildcard $(TOP)/uapi/linux/*.h)))
 	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(UNITS))
-	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
+	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf $(DESTDIR)$(TMPFILESDIR)/kbroker.conf
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || rm -f $(DESTDIR)/var/lib/kbroker-minors
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \

@@ -272,7 +272,7 @@ static int kbr_writer_wait_for_stop(struct kbr_open *open, const struct kbr_writ
 	struct kbr_topic *topic = kbr_open_topic(open);
 	wait_queue_head_t *wait = &topic->broker->unsynced_wait;
 
-	if (write->at_once || (write->nowait && !write->settled))
+	if (write->at_once || write->defer_sync || (write->nowait && !write->settled))
 		return -EAGAIN;
 	if (write->final ? wait_event_killable(*wait, kbr_topic_gone(topic)) :
 			   wait_event_interruptible(*wait, kbr_topic_gone(topic)))

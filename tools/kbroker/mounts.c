@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "kbroker.h"
+#include "mount_guard.h"
 #include "mount_table.h"
 #include "mounts.h"
 
@@ -129,8 +130,10 @@ int kb_mount_check(const char *broker, const char *target)
 static int mount_on(const char *broker, const char *target)
 {
 	char *hidden = find_file(target);
-	int err = mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL) ? errno : 0;
+	int err;
 
+	kb_mount_guard(broker, target);
+	err = mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL) ? errno : 0;
 	if (!err && hidden)
 		kb_warn("the devices hide %s and all else that was written below %s while they were not mounted; it is in no topic. Stop the broker, move these files away, and restart the programs that write to them",
 			hidden, target);
@@ -188,12 +191,14 @@ int kb_unmount_all(const char *broker)
 	int err;
 
 	while (kb_mounts_each(first_of, &found) > 0) {
-		if (!umount2(found.target, UMOUNT_NOFOLLOW))
-			continue;
-		if (errno == EBUSY && !umount2(found.target, MNT_DETACH | UMOUNT_NOFOLLOW))
-			continue;
-		err = errno;
-		return kb_fail(err, NULL, "cannot unmount %s: %s", found.target, strerror(err));
+		if (umount2(found.target, UMOUNT_NOFOLLOW) &&
+		    (errno != EBUSY || umount2(found.target, MNT_DETACH | UMOUNT_NOFOLLOW))) {
+			err = errno;
+			return kb_fail(err, NULL, "cannot unmount %s: %s", found.target,
+				       strerror(err));
+		}
+		/* An older version of this command, or mount(8), has not done so. */
+		kb_mount_guard(broker, found.target);
 	}
 	return KB_OK;
 }

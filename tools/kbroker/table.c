@@ -10,7 +10,7 @@
 
 const struct kb_object kb_objects[] = {
 	{ "serve", "run a broker as an ordinary process, without root", kb_cmds_serve },
-	{ "broker", "start, stop, show and alter brokers", kb_cmds_broker },
+	{ "broker", "start, stop, restart, show and alter brokers", kb_cmds_broker },
 	{ "listener", "manage the addresses where the broker accepts Kafka clients", kb_cmds_listener },
 	{ "connection", "show and close connections of Kafka clients", kb_cmds_connection },
 	{ "user", "manage the users that Kafka clients can authenticate as", kb_cmds_user },

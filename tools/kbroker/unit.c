@@ -77,6 +77,19 @@ bool kb_unit_is_retry(const char *unit)
 	return shown[0] && strcmp(shown, "NRestarts=0\n");
 }
 
+bool kb_unit_restarts(const char *unit)
+{
+	char *command = kb_asprintf("SYSTEMD_COLORS=0 systemctl list-jobs --no-legend %s", unit);
+	FILE *out = popen(command, "re");
+	char type[32];
+	bool found = out && fscanf(out, "%*u %*s %31s", type) == 1 && !strcmp(type, "restart");
+
+	if (out)
+		pclose(out);
+	free(command);
+	return found;
+}
+
 static const char *status_of(const char *unit, char shown[SHOWN_SIZE])
 {
 	show(unit, "StatusText", shown);

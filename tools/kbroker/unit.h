@@ -38,6 +38,8 @@ const char *kb_start_hint(const char *by_hand);
 enum kb_unit_state kb_unit_state(const char *unit);
 /** kb_unit_is_retry() - whether systemd has repeated the unit's start by itself */
 bool kb_unit_is_retry(const char *unit);
+/** kb_unit_restarts() - whether systemd is stopping the unit in order to start it again */
+bool kb_unit_restarts(const char *unit);
 /** kb_unit_has_status() - whether the unit's program has sent systemd a text about its state */
 bool kb_unit_has_status(const char *unit);
 

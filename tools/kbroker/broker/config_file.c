@@ -489,6 +489,20 @@ void kb_server_file_note(const struct kb_server_file *file, const char *broker)
 	free(path);
 }
 
+/** kb_server_file_warn_if_newer() - warn if the file of @broker has changed since it was read */
+void kb_server_file_warn_if_newer(const char *broker)
+{
+	char *link = kb_asprintf(RUN_DIR "/%s.conf", broker), *path = realpath(link, NULL);
+	struct stat read, now;
+
+	if (path && !lstat(link, &read) && !stat(path, &now) &&
+	    (now.st_ctime - read.st_ctime ?: now.st_ctim.tv_nsec - read.st_ctim.tv_nsec) > 0)
+		kb_warn("%s has changed, but was not read; 'kbroker broker restart --config %s' reads it",
+			path, path);
+	free(path);
+	free(link);
+}
+
 /**
  * kb_server_file_of() - read the file with which a running broker was started
  * @file: result, to be freed

@@ -47,6 +47,7 @@ void kb_server_file_compare(const struct kb_server_file *file, const char *name,
 bool kb_server_file_is_true(const char *path, const char *name);
 bool kb_server_file_has_other_dir(const char *path, const char *dir);
 void kb_server_file_note(const struct kb_server_file *file, const char *broker);
+void kb_server_file_warn_if_newer(const char *broker);
 int kb_server_file_of(struct kb_server_file *file, const char *broker);
 int kb_server_file_read(struct kb_server_file *file, const char *path);
 void kb_server_file_free(struct kb_server_file *file);

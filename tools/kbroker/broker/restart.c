@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/base64.h"
+#include "broker/pausing.h"
 #include "broker/restart.h"
 #include "clients/tls.h"
 #include "kbroker.h"
@@ -54,16 +56,20 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	restart->listeners[restart->listener_count++].len = len;
 }
 
+static void add_mount(struct kb_restart *restart, const char *target)
+{
+	restart->mounts = kb_realloc(restart->mounts, (restart->mount_count + 1) * sizeof(char *));
+	restart->mounts[restart->mount_count++] = kb_strdup(target);
+}
+
 static int take_mount(const char *source, const char *target, void *arg)
 {
 	struct kb_restart *restart = arg;
 	struct stat st;
 
 	/* inode 1 is the root: a bind mount of less must not become one of all topics */
-	if (!strcmp(source, restart->name) && !stat(target, &st) && st.st_ino == 1) {
-		restart->mounts = kb_realloc(restart->mounts, (restart->mount_count + 1) * sizeof(*restart->mounts));
-		restart->mounts[restart->mount_count++] = kb_strdup(target);
-	}
+	if (!strcmp(source, restart->name) && !stat(target, &st) && st.st_ino == 1)
+		add_mount(restart, target);
 	return 0;
 }
 
@@ -92,6 +98,104 @@ int kb_restart_prepare(struct kb_restart *restart)
 	return ret;
 }
 
+static void print_listener(FILE *out, const void *data, size_t len)
+{
+	char *text = kb_alloc(KBR_BASE64_LEN(len) + 1);
+
+	kbr_base64_print(data, len, text);
+	fprintf(out, "listener=%s\n", text);
+	free(text);
+}
+
+/** kb_restart_text() - @restart as lines KEY=VALUE, to be freed */
+char *kb_restart_text(const struct kb_restart *restart)
+{
+	size_t size, i;
+	char *text;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		abort();
+	fprintf(out, "name=%s\ndir=%s\n", restart->name, restart->dir);
+	for (i = 0; i < restart->listener_count; i++)
+		print_listener(out, restart->listeners[i].data, restart->listeners[i].len);
+	for (i = 0; i < restart->mount_count; i++)
+		fprintf(out, "mount=%s\n", restart->mounts[i]);
+	if (fclose(out))
+		abort();
+	return text;
+}
+
+static bool parse_listener(struct kb_restart *broker, const char *text)
+{
+	size_t len = strlen(text) * 6 / 8, at = broker->listener_count++;
+
+	broker->listeners = kb_realloc(broker->listeners, broker->listener_count * sizeof(*broker->listeners));
+	broker->listeners[at].data = kb_alloc(len + 1);
+	broker->listeners[at].len = len;
+	return kbr_base64_parse(text, broker->listeners[at].data, len);
+}
+
+/** kb_restart_parse() - fill the empty @restart from such lines; false if they are damaged */
+bool kb_restart_parse(struct kb_restart *restart, FILE *in)
+{
+	char *line = NULL;
+	bool good = true;
+	size_t room = 0;
+
+	while (good && getline(&line, &room, in) > 0) {
+		line[strcspn(line, "\n")] = '\0';
+		if (!strncmp(line, "name=", 5))
+			snprintf(restart->name, sizeof(restart->name), "%s", line + 5);
+		else if (!strncmp(line, "dir=", 4))
+			snprintf(restart->dir, sizeof(restart->dir), "%s", line + 4);
+		else if (!strncmp(line, "listener=", 9))
+			good = parse_listener(restart, line + 9);
+		else if (!strncmp(line, "mount=", 6))
+			add_mount(restart, line + 6);
+	}
+	free(line);
+	return good && restart->name[0] && restart->dir[0];
+}
+
+/** kb_restart_block_signals() - let neither a key nor a lost connection leave the broker stopped */
+void kb_restart_block_signals(sigset_t *before)
+{
+	sigset_t signals;
+
+	signal(SIGPIPE, SIG_IGN);
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGQUIT);
+	sigaddset(&signals, SIGTSTP);
+	sigprocmask(SIG_BLOCK, &signals, before);
+}
+
+/** kb_restart_put_listeners() - add the listeners of @restart to the start request @msg */
+void kb_restart_put_listeners(const struct kb_restart *restart, struct nl_msg *msg)
+{
+	struct nlattr *nest;
+	size_t i;
+
+	for (i = 0; i < restart->listener_count; i++) {
+		nest = kb_put_nest(msg, KBROKER_A_BROKER_LISTENER);
+		kb_put_attrs(msg, restart->listeners[i].data, restart->listeners[i].len);
+		nla_nest_end(msg, nest);
+	}
+}
+
+/** kb_restart_mount() - make the mounts of @restart that are missing; as kb_mount() */
+int kb_restart_mount(const struct kb_restart *restart)
+{
+	int ret = KB_OK;
+
+	for (size_t i = 0; i < restart->mount_count && ret == KB_OK; i++)
+		ret = kb_mount(restart->name, restart->mounts[i]);
+	return ret;
+}
+
 /**
  * kb_restart_start() - start the broker as it ran
  * @restart: from kb_restart_prepare()
@@ -101,11 +205,9 @@ int kb_restart_prepare(struct kb_restart *restart)
 int kb_restart_start(const struct kb_restart *restart)
 {
 	struct nl_msg *msg;
-	struct nlattr *nest;
 	uint32_t op = 0;
 	struct kb_nl nl;
 	char *what;
-	size_t i;
 	int ret;
 
 	if (!restart->name[0])
@@ -116,17 +218,14 @@ int kb_restart_start(const struct kb_restart *restart)
 	msg = kb_nl_request(&nl, KBROKER_CMD_BROKER_NEW, 0);
 	kb_put_text(msg, KBROKER_A_BROKER_NAME, restart->name);
 	kb_put_text(msg, KBROKER_A_BROKER_DIR, restart->dir);
-	for (i = 0; i < restart->listener_count; i++) {
-		nest = kb_put_nest(msg, KBROKER_A_BROKER_LISTENER);
-		kb_put_attrs(msg, restart->listeners[i].data, restart->listeners[i].len);
-		nla_nest_end(msg, nest);
-	}
+	kb_restart_put_listeners(restart, msg);
 	ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 	ret = ret ? kb_nl_refused(&nl, ret, NULL, "%s", what) : kb_op_finish(&nl, op, what);
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
+		kb_pause_forget();
 		kb_tls_settle(&nl);
-	for (i = 0; i < restart->mount_count && ret == KB_OK; i++)
-		ret = kb_mount(restart->name, restart->mounts[i]);
+		ret = kb_restart_mount(restart);
+	}
 	free(what);
 	kb_nl_close(&nl);
 	return ret;

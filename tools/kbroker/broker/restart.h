@@ -4,6 +4,9 @@
 #define KBROKER_TOOL_RESTART_H
 
 #include <limits.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
 
 #include "nl.h"
 
@@ -37,6 +40,11 @@ struct kb_restart {
 };
 
 int kb_restart_prepare(struct kb_restart *restart);
+char *kb_restart_text(const struct kb_restart *restart);
+bool kb_restart_parse(struct kb_restart *restart, FILE *in);
+void kb_restart_block_signals(sigset_t *before);
+void kb_restart_put_listeners(const struct kb_restart *restart, struct nl_msg *msg);
+int kb_restart_mount(const struct kb_restart *restart);
 int kb_restart_start(const struct kb_restart *restart);
 void kb_restart_free(struct kb_restart *restart);
 

@@ -8,6 +8,8 @@
 #include <unistd.h>
 
 #include "broker/config_file.h"
+#include "broker/modprobe.h"
+#include "broker/pausing.h"
 #include "broker/service.h"
 #include "common/notify.h"
 #include "device.h"
@@ -28,7 +30,7 @@ static void take_state(const struct kb_nl_msg *msg, void *arg)
 	*(int *)arg = kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]);
 }
 
-static int broker_state(void)
+int kb_broker_state(void)
 {
 	int state = KBROKER_BROKER_STATE_STOPPED;
 	struct kb_nl nl;
@@ -40,9 +42,22 @@ static int broker_state(void)
 	return state;
 }
 
+static void take_name(const struct kb_nl_msg *msg, void *arg)
+{
+	char *name = arg;
+
+	snprintf(name, KBROKER_BROKER_NAME_MAX + 1, "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_NAME]));
+}
+
+int kb_running_name(struct kb_nl *nl, char name[KBROKER_BROKER_NAME_MAX + 1])
+{
+	name[0] = '\0';
+	return kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_name, name);
+}
+
 bool kb_has_broker(void)
 {
-	return broker_state() < KBROKER_BROKER_STATE_STOPPED;
+	return kb_broker_state() < KBROKER_BROKER_STATE_STOPPED;
 }
 
 /* Has the start failed for something that an operator may now be repairing, moving or restoring? */
@@ -101,7 +116,7 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 	struct kb_attempt attempt = { .retry = kb_unit_is_retry(KB_BROKER_UNIT) };
 	int ret;
 
-	if (!unlink(PAUSED) && broker_state() == KBROKER_BROKER_STATE_RUNNING)
+	if (!unlink(PAUSED) && kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
 		return KB_OK;
 	kb_signals_catch();
 	ret = start(&attempt);
@@ -112,7 +127,7 @@ static int start_in_unit(int (*start)(struct kb_attempt *attempt))
 	send_cause();
 	if (needs_operator(&attempt))
 		kb_remark("systemd does not try again: start the broker when its logs are right");
-	else if (broker_state() == KBROKER_BROKER_STATE_RUNNING)
+	else if (kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
 		kb_remark("a broker runs outside this unit: 'kbroker broker stop' stops it");
 	else
 		return ret;
@@ -165,28 +180,35 @@ int kb_service_start(int (*start)(struct kb_attempt *attempt))
 	return KB_OK;
 }
 
-int kb_service_stop(int (*stop)(void))
+static bool needs_stop(void)
+{
+	return kb_has_broker() || (kb_pause_is_noted() && kb_module_loaded());
+}
+
+int kb_service_stop(int (*stop)(int64_t return_ms), int64_t return_ms)
 {
 	enum kb_unit_state unit = kb_unit_state(KB_BROKER_UNIT);
 	int ret;
 
+	if (unit == KB_UNIT_CALLER && !return_ms && kb_unit_restarts(KB_BROKER_UNIT))
+		return_ms = KB_PAUSE_MS;
 	if (unit == KB_UNIT_CALLER)
-		return kb_has_broker() || !kb_command_is_plain() ? stop() : KB_OK;
+		return needs_stop() || !kb_command_is_plain() ? stop(return_ms) : KB_OK;
 	if (unit < KB_UNIT_STARTING)
-		return stop();
+		return stop(return_ms);
 	if (!kb_command_is_plain()) {
-		ret = stop();
+		ret = stop(return_ms);
 		if (unit == KB_UNIT_STARTING)
 			kb_remark("%s keeps trying; a stop without options ends that",
 				  KB_BROKER_UNIT);
-		else if (ret == KB_OK)
+		else if (ret == KB_OK && !return_ms)
 			kb_remark("%s stays active; 'kbroker broker start' starts its broker again",
 				  KB_BROKER_UNIT);
 		return ret;
 	}
 	if (unit == KB_UNIT_STARTING)
-		return kb_unit_stop(KB_BROKER_UNIT) ?: kb_has_broker() ? stop() : KB_OK;
+		return kb_unit_stop(KB_BROKER_UNIT) ?: needs_stop() ? stop(return_ms) : KB_OK;
 	/* The broker comes first, because systemctl shows neither progress nor errors of a stop. */
-	ret = kb_has_broker() ? stop() : KB_OK;
+	ret = needs_stop() ? stop(return_ms) : KB_OK;
 	return ret != KB_OK && kb_has_broker() ? ret : pause_unit() ?: ret;
 }

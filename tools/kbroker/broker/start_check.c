@@ -71,7 +71,17 @@ static bool requires_authentication(const char *dir)
 	return required && !cluster[0];
 }
 
-int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners)
+static bool has_port(const struct kb_restart *broker, uint16_t port)
+{
+	for (size_t i = 0; broker && i < broker->listener_count; i++)
+		if (kb_attr_u16(nla_find(broker->listeners[i].data, (int)broker->listeners[i].len,
+					 KBROKER_A_LISTENER_PORT)) == port)
+			return true;
+	return false;
+}
+
+int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners,
+			     const struct kb_restart *former)
 {
 	bool required = requires_authentication(dir);
 	char at[KBROKER_ADDRESS_MAX + 16];
@@ -91,7 +101,7 @@ int kb_start_check_listeners(const char *name, const char *dir, const struct kb_
 				       name, at);
 		/* Other errors may apply only to this process. */
 		err = is_taken(listeners, i) ? EADDRINUSE : -try_bind(end);
-		if (err == EADDRINUSE)
+		if (err == EADDRINUSE && (is_taken(listeners, i) || !has_port(former, end->port)))
 			return kb_fail(err, "choose another port; 'ss -ltnp' shows the programs that listen",
 				       "cannot start broker %s: address %s is already in use", name, at);
 		if (err == EADDRNOTAVAIL)
@@ -99,6 +109,18 @@ int kb_start_check_listeners(const char *name, const char *dir, const struct kb_
 				       name, at);
 	}
 	return KB_OK;
+}
+
+int kb_start_check_restart(const struct kb_restart *former, int64_t id,
+			   const struct kb_listeners *listeners)
+{
+	char stored[16];
+
+	kb_read_key(former->dir, "meta.properties", "node.id", stored, sizeof(stored));
+	if (id >= 0 && stored[0] && id != atoi(stored))
+		return kb_fail(EINVAL, NULL, "cannot restart broker %s: its node.id must stay %s",
+			       former->name, stored);
+	return kb_start_check_listeners(former->name, former->dir, listeners, former);
 }
 
 void kb_dir_state_read(const char *dir, struct kb_dir_state *state)

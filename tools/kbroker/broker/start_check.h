@@ -6,6 +6,7 @@
 #ifndef KBROKER_TOOL_START_CHECK_H
 #define KBROKER_TOOL_START_CHECK_H
 
+#include "broker/restart.h"
 #include "clients/listener.h"
 
 /**
@@ -20,10 +21,15 @@ struct kb_dir_state {
 
 /**
  * kb_start_check_listeners() - check, before the broker @name starts in @dir, that it could open its @listeners
+ * @former: a broker that gives up its ports before, or NULL
  *
  * Return: KB_OK, or KB_REFUSED after printing the reason.
  */
-int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners);
+int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners,
+			     const struct kb_restart *former);
+/** kb_start_check_restart() - the same for a restart of @former, with the node.id @id or -1 */
+int kb_start_check_restart(const struct kb_restart *former, int64_t id,
+			   const struct kb_listeners *listeners);
 /** kb_dir_state_read() - the present state of @dir */
 void kb_dir_state_read(const char *dir, struct kb_dir_state *state);
 /** kb_dir_state_report() - after a failed start, report how @dir differs from @before, if it does */

@@ -17,7 +17,6 @@
 #include "cluster/adopt.h"
 #include "device.h"
 #include "kbrokerd/raft/opener.h"
-#include "mounts.h"
 #include "objects.h"
 
 /* How long a new daemon may take to create the cluster */
@@ -153,8 +152,7 @@ static void take_state(const struct kb_nl_msg *msg, void *arg)
 /* A command that was interrupted may have begun to start or to stop it. */
 static int start_broker(struct kb_nl *nl, const struct kb_restart *broker)
 {
-	int state, ret = KB_OK;
-	size_t i;
+	int state;
 
 	for (;; nanosleep(&step, NULL)) {
 		state = KBROKER_BROKER_STATE_STOPPED;
@@ -165,9 +163,7 @@ static int start_broker(struct kb_nl *nl, const struct kb_restart *broker)
 			break;
 	}
 	kb_tls_settle(nl);
-	for (i = 0; ret == KB_OK && i < broker->mount_count; i++)
-		ret = kb_mount(broker->name, broker->mounts[i]);
-	return ret;
+	return kb_restart_mount(broker);
 }
 
 /* ---- the steps ---- */

@@ -19,7 +19,7 @@
 #include "broker/container.h"
 #include "broker/modprobe.h"
 #include "broker/module_users.h"
-#include "broker/restart.h"
+#include "broker/pausing.h"
 #include "clients/tls.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
@@ -307,18 +307,10 @@ static int replace(const struct kb_restart *restart, int64_t *pause_ms)
 				     "stop", NULL };
 	int64_t began = kb_mono_ms();
 	struct kb_running running;
-	sigset_t signals, before;
+	sigset_t before;
 	int ret = KB_OK, started;
 
-	/* Neither a key nor the end of a connection shall leave the broker stopped. */
-	signal(SIGPIPE, SIG_IGN);
-	sigemptyset(&signals);
-	sigaddset(&signals, SIGINT);
-	sigaddset(&signals, SIGTERM);
-	sigaddset(&signals, SIGHUP);
-	sigaddset(&signals, SIGQUIT);
-	sigaddset(&signals, SIGTSTP);
-	sigprocmask(SIG_BLOCK, &signals, &before);
+	kb_restart_block_signals(&before);
 	if (restart->name[0])
 		ret = kb_run_self(stop);
 	if (ret == KB_OK)
@@ -368,6 +360,9 @@ static int check(const struct kb_restart *restart)
 {
 	int ret = check_brokers(restart);
 
+	if (ret == KB_OK && !restart->name[0] && kb_pause_is_noted())
+		ret = kb_fail(EBUSY, "run 'kbroker broker restart' or 'kbroker broker stop' first",
+			      "cannot replace the module: the broker's restart is not complete");
 	if (ret == KB_OK)
 		ret = check_mounts();
 	if (ret == KB_OK)

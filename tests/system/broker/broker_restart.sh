@@ -1,0 +1,79 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+# allow: failed to start in
+# "kbroker broker restart" keeps what the broker had, checks new settings before it stops anything,
+# and completes a restart that was interrupted or has failed.
+. "$(dirname "$0")/../lib.sh"
+
+conf=$T_TMP/server.properties
+ports() { json 'sorted(x["port"] for x in d)' kbroker listener list --json; }
+began() { json 'd["started_ms"]' kbroker broker describe --json; }
+kept() {
+	ports
+	kbroker broker describe | grep -E '^ *(access|config|directory)'
+	grep ' - kbroker ' /proc/self/mountinfo
+}
+# refused NAME REGEX LINE: a file with this line does not stop the broker.
+refused() {
+	local since
+
+	since=$(began)
+	echo "$3" >"$conf"
+	check_fails "$1 is refused" "$2" kbroker broker restart --config "$conf"
+	check_equal "before the stop" "$(began)" "$since"
+}
+
+check_fails "there is nothing to restart" "none is running" kbroker broker restart
+broker_start --listener 127.0.0.1:9092 --owner daemon --mode 0640 --config num.partitions=2
+kbroker listener add 127.0.0.1:9093 >/dev/null
+topic_create t
+before=$(kept) since=$(began)
+check "the broker restarts" kbroker broker restart
+check "it has started anew" test "$(began)" -gt "$since"
+check_equal "with its listeners, owner, configs and mount" "$(kept)" "$before"
+check_fails "another name is refused" "has broker kbroker" kbroker --broker other broker restart
+check_fails "so is another user" "as root" setpriv --reuid 1 kbroker broker restart
+
+refused "a word for a number" "properties:1" num.partitions=many
+refused "a number out of range" "properties:1" num.partitions=0
+refused "another directory" "another directory" log.dirs=/run
+refused "another id" "must stay 1" node.id=7
+refused "a foreign address" "no address" listeners=PLAINTEXT://192.0.2.1:9092
+echo num.partitions=2 >"$conf"
+check "a file without listeners is read" kbroker broker restart --config "$conf"
+check_equal "and the listeners stay" "$(kept)" "$before"
+sleep 1
+echo listeners=PLAINTEXT://127.0.0.1:9093 >>"$conf"
+check "a changed file gives a warning" grep -q "was not read" <(kbroker broker restart 2>&1)
+check "one with listeners is read" kbroker broker restart --config "$conf" --config num.partitions=3
+check_equal "they replace the others" "$(ports)" "[9093]"
+check "the config is set" grep -q num.partitions=3 <(kept)
+
+before=$(kept)
+echo job >/dev/kbroker/t/0
+exec 3<>/dev/kbroker/t/+workers
+read -r _ <&3
+kbroker broker restart 3<&- &
+wait_for 60 sh -c 'kbroker op list | grep -q "broker-stop.*running"'
+check_fails "a second restart is refused" "another 'kbroker broker restart'" kbroker broker restart
+kill -KILL $!
+wait $! 2>/dev/null
+check "a restart that was killed is repeated" kbroker broker restart
+exec 3<&-
+check_equal "nothing is missing then" "$(kept)" "$before"
+
+check "the first half" kbroker broker stop --return-within 10m
+mv "$T_DIR" "$T_DIR.away"
+check_fails "a start that fails says what to do" "repeat the command" kbroker broker restart
+mv "$T_DIR.away" "$T_DIR"
+check "the next attempt starts it" kbroker broker restart
+check_equal "as it ran" "$(kept)" "$before"
+
+kbroker broker stop --return-within 10m
+check "a plain stop ends a pause" kbroker broker stop
+check_fails "it unmounts" "not a mountpoint" mountpoint /dev/kbroker
+check_fails "no restart is left" "none is running" kbroker broker restart
+check "the module can be unloaded" wait_for 60 rmmod kbroker
+check "and loaded" insmod "$KBROKER_MODULES/kbroker.ko"
+done_testing

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The pause of a broker that restarts; see pausing.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broker/pausing.h"
+#include "node/daemon.h"
+#include "objects.h"
+
+#define RUN_DIR		"/run/kbroker"
+#define LOCK_FILE	RUN_DIR "/restart.lock"
+#define PAUSE_MS_MAX	(24 * 3600 * 1000)
+
+int kb_pause_opt(int64_t *ms)
+{
+	return kb_arg_span("--return-within", kb_opt_get("return-within"), 1, PAUSE_MS_MAX, ms);
+}
+
+/* No broker has this name, so the request fails in any case; an older module cannot parse it. */
+bool kb_pause_is_known(struct kb_nl *nl)
+{
+	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_DEL, 0);
+	uint32_t op;
+
+	kb_put_text(msg, KBROKER_A_BROKER_NAME, "/");
+	kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, KB_PAUSE_MS);
+	return kb_nl_call(nl, msg, kb_op_take_id, &op) != -EINVAL;
+}
+
+bool kb_pause_put(struct kb_nl *nl, struct nl_msg *msg, int64_t ms)
+{
+	if (!kb_pause_is_known(nl))
+		return false;
+	kb_put_u32(msg, KBROKER_A_BROKER_RETURN_MS, (uint32_t)ms);
+	return true;
+}
+
+/* Unlike its inode number, a network namespace's cookie is never used again. */
+static uint64_t netns_cookie(void)
+{
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	uint64_t cookie = 0;
+	socklen_t len = sizeof(cookie);
+
+	if (fd >= 0) {
+		getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len);
+		close(fd);
+	}
+	return cookie;
+}
+
+static const char *note_path(void)
+{
+	static char path[64];
+
+	snprintf(path, sizeof(path), RUN_DIR "/restart-%" PRIu64, netns_cookie());
+	return path;
+}
+
+int kb_pause_note(const struct kb_restart *restart)
+{
+	const char *name = note_path() + sizeof(RUN_DIR);
+	char *text = kb_restart_text(restart), *draft = kb_asprintf("%s.new", name);
+	int ret;
+
+	mkdir(RUN_DIR, 0755);
+	ret = kb_daemon_file_write(RUN_DIR, draft, text) ?:
+	      kb_daemon_file_rename(RUN_DIR, draft, name);
+	free(draft);
+	free(text);
+	return ret;
+}
+
+bool kb_pause_recall(struct kb_restart *restart)
+{
+	FILE *in = fopen(note_path(), "re");
+	bool good;
+
+	memset(restart, 0, sizeof(*restart));
+	if (!in)
+		return false;
+	good = kb_restart_parse(restart, in);
+	fclose(in);
+	return good;
+}
+
+bool kb_pause_is_noted(void)
+{
+	return !access(note_path(), F_OK);
+}
+
+void kb_pause_forget(void)
+{
+	unlink(note_path());
+}
+
+/* Each network namespace has a byte of the file. */
+int kb_pause_lock(void)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_start = (off_t)netns_cookie(), .l_len = 1 };
+	int fd;
+
+	mkdir(RUN_DIR, 0755);
+	fd = open(LOCK_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0 && errno == EACCES)
+		return kb_fail(EPERM, "run this as root", "cannot restart the broker");
+	if (fd < 0)
+		return kb_fail_errno(errno, "cannot open %s", LOCK_FILE);
+	if (fcntl(fd, F_SETLK, &lock))
+		return kb_fail(EBUSY, "wait until it has ended",
+			       "another 'kbroker broker restart' is running");
+	return KB_OK;
+}
