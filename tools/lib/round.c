@@ -17,6 +17,7 @@
 
 /* How long partitions may refuse writes for want of room, a leader or replicas in sync, ms */
 #define KBL_ROUND_PATIENCE_MS	120000
+#define KBL_ROUND_LONG_CALL_MS	30000
 /* The most bytes of a write with several batches; the device keeps a buffer of this size */
 #define KBL_ROUND_WRITE_BYTES	(2u << 20)
 /* The most batches of one write, and of one call */
@@ -44,7 +45,7 @@ struct kbl_lane {
  * @era: the era of the batches
  * @lanes: one for each partition of @era
  * @error: in a gapless producer, an error that holds for all partitions
- * @since: when the round began, last wrote a batch, or last found the broker away; monotonic ms
+ * @since: when the round began, last wrote a batch, or ended a long call; monotonic ms
  * @writes: the writes of one call
  * @iov: their batches
  */
@@ -210,14 +211,18 @@ static bool kbl_round_note(struct kbroker_producer *p, const struct kbroker_writ
 /* Makes one call with @count writes, through a stop of the broker if the producer waits. */
 static int kbl_round_call(struct kbroker_producer *p, u32 count)
 {
+	s64 began = kbl_monotonic_ms(), took;
 	int err;
 
 	while ((err = kbl_outlet_write(&p->outlet, p->round->writes, count)) == -EAGAIN) {
 		if (__atomic_load_n(&p->impatient, __ATOMIC_RELAXED))
 			return -ENODEV;
 		poll(NULL, 0, KBL_COMEBACK_MS);
-		p->round->since = kbl_monotonic_ms();
 	}
+	/* A long call has waited for the broker, whose partitions get their own time after that. */
+	took = kbl_monotonic_ms() - began;
+	if (took > KBL_ROUND_LONG_CALL_MS)
+		p->round->since = began + took;
 	return err;
 }
 

@@ -52,8 +52,9 @@ def many_partitions():
         diag(f"{count} flushes")
         equal(f"{name}: all records are stored", got, (0, 2000, 0, 0))
         say(0 < count <= most, f"{name}: 200 partitions take at most {most} flushes")
-        done = subprocess.run(("prlimit", "--nofile=128", "kbroker", "produce", "wide", "-K:", *options),
-                              input="\n".join(keyed(2000)), text=True, capture_output=True, check=False)
+        done = subprocess.run(
+            ("prlimit", "--nofile=128", "kbroker", "produce", "wide", "-K:", *options),
+            input="\n".join(keyed(2000)), text=True, capture_output=True, check=False)
         say(not done.returncode, f"{name}: 128 descriptors are enough", done.stderr)
     equal("each record is there once", stored("wide"), 8001)
     kbroker("topic", "delete", "wide")
@@ -96,6 +97,19 @@ def stops():
     equal("the topic has what was acknowledged", stored("t"), 83)
 
 
+def restarts():
+    topic("r", 4)
+    commands = {"plain": running("r"), "--wait": running("r", "--wait")}
+    kbroker("broker", "stop", "--return-within", "60s")
+    for command in commands.values():
+        command.send(keyed(40))
+    time.sleep(2)
+    start()
+    for name, command in commands.items():
+        equal(f"{name}: a restart is a pause", command.end(), (0, 41, 0, 0))
+    equal("each record is there once", stored("r"), 82)
+
+
 def module_is_free():
     with open("/sys/module/kbroker/refcnt", encoding="ascii") as count:
         return not int(count.read())
@@ -125,6 +139,7 @@ def main():
     many_partitions()
     added_partitions()
     stops()
+    restarts()
     waits()
 
 

@@ -6,7 +6,6 @@ import ctypes
 import errno
 import json
 import os
-import resource
 import select
 import shutil
 import signal
@@ -221,13 +220,16 @@ def library():
     txn = lib.kbroker_producer_begin(producers[0], 0)
     equal("another one joins", lib.kbroker_producer_join(producers[1], txn), 0)
     equal("a record", send(producers[0], 0), 0)
-    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (3, limits[1]))
-    equal("no descriptor for the other partition", send(producers[1], 1), -errno.EMFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+    equal("one for a partition that does not exist", send(producers[1], 2), -errno.ERANGE)
     equal("the transaction is not committed", lib.kbroker_producer_commit(producers[0], txn), -errno.ECANCELED)
     os.close(txn)
     equal("nothing is read", [lines_of(node) for node in nodes], [b"", b""])
+    txn = lib.kbroker_producer_begin(producers[0], 0)
+    send(producers[0], 0)
+    equal("an abort", lib.kbroker_producer_abort(producers[0], txn), 0)
+    equal("takes the producer out", send(producers[0], 0), 0)
+    equal("and lets readers go on while the descriptor is open", lines_of(nodes[0]), b"x\n")
+    os.close(txn)
     for producer in producers:
         lib.kbroker_producer_close(producer)
 
