@@ -12,6 +12,7 @@
 #include "control/config_set.h"
 #include "groups/group_internal.h"
 #include "ops/acl_ops.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/server_test.h"
 
 /* A fixture whose rebalances begin at once, with a topic */
@@ -696,7 +697,8 @@ static s16 kbr_gapi_describe_modern(struct kbr_test_server *ts)
 	kbr_put_tags(&tr->body);
 	kbr_test_ask(tr);
 	all = tr->reply;
-	KUNIT_EXPECT_EQ(ts->test, kbr_message_check(&all, tr->req.header.api->response, 1), 0);
+	KUNIT_EXPECT_EQ(ts->test,
+			kbr_message_check(&all, kbr_response_schema(tr->req.header.api), 1), 0);
 	kbr_get_s32(&tr->reply);
 	KUNIT_EXPECT_EQ(ts->test, kbr_get_count(&tr->reply), 1);
 	code = kbr_get_s16(&tr->reply);

@@ -7,6 +7,7 @@
 #include <linux/string.h>
 
 #include "codec/kafka_error.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/server_test.h"
 
 #define KBR_METADATA_TEST_IDS	10
@@ -73,7 +74,7 @@ static struct kbr_test_request *kbr_metadata_test_ask(struct kbr_test_server *ts
 
 static void kbr_metadata_test_read(struct kbr_test_request *tr, struct kbr_metadata_test_topic *topic)
 {
-	const struct kbr_field *partition = tr->req.header.api->response;
+	const struct kbr_field *partition = kbr_response_schema(tr->req.header.api);
 	s16 version = tr->req.header.version;
 	struct kbr_wire_reader *r = &tr->reply;
 	struct kbr_str name;

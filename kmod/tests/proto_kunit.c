@@ -9,6 +9,7 @@
 #include <linux/string.h>
 
 #include "codec/proto/proto.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/proto_vectors.h"
 #include "tests/lib/vector_bytes.h"
 
@@ -24,7 +25,8 @@ static int proto_check(struct kunit *test, const struct kbr_proto_vector *v, con
 	KUNIT_ASSERT_NOT_NULL(test, exact);
 	memcpy(exact, bytes, len);
 	kbr_wire_reader_init(&r, exact, len, v->version >= api->flexible);
-	ret = kbr_message_check(&r, v->response ? api->response : api->request, v->version);
+	ret = kbr_message_check(&r, v->response ? kbr_response_schema(api) : api->request,
+				v->version);
 	kunit_kfree(test, exact);
 	return ret;
 }

@@ -11,6 +11,7 @@
 #include "codec/kafka_error.h"
 #include "control/config_set.h"
 #include "ops/acl_ops.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/server_test.h"
 
 /**
@@ -267,7 +268,8 @@ static s16 kbr_versions_ask(struct kbr_versions_test *vt, const struct kbr_api *
 	kbr_versions_put_struct(vt, &tr->body, api->request, api->key, version);
 	kbr_test_ask(tr);
 	r = tr->reply;
-	code = tr->req.slices_count ? 0 : kbr_versions_find_error(&r, api->response, version);
+	code = tr->req.slices_count ? 0 :
+	       kbr_versions_find_error(&r, kbr_response_schema(api), version);
 	/* Its answer has no error: the broker closes the connection of a client. */
 	if (api->key == KBR_API_SHARE_CALLS && tr->req.refused)
 		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;

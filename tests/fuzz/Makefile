@@ -30,7 +30,8 @@ FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(TOP)/tools/lib/reader.c $(TOP)/tools/lib/message.c \
-	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c $(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c
+	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c $(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c \
+	$(TOP)/kmod/tests/lib/proto_responses.c
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 
 MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmod/ops/entry_ops.o kmod/broker/entry.o \
@@ -93,7 +94,8 @@ $(BUILD)/corpus: $(BUILD)/gen-corpus $(wildcard $(TOP)/tests/fuzz/corpus/*/*)
 
 $(BUILD)/gen-corpus: $(BUILD)/tests/fuzz/gen/corpus.o $(addprefix $(BUILD)/,tests/unit/message.o \
 		kmod/codec/journal.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o \
-		kmod/codec/wire.o kmod/codec/varint.o kmod/codec/share_state.o kmod/codec/proto/group_record.o kmod/codec/proto/txn_record.o kmod/codec/proto/devgroup_wire.o kmod/codec/proto/group_wire.o kmod/codec/proto/proto.o kmod/codec/proto/proto_schema.o)
+		kmod/codec/wire.o kmod/codec/varint.o kmod/codec/share_state.o kmod/codec/proto/group_record.o kmod/codec/proto/txn_record.o kmod/codec/proto/devgroup_wire.o kmod/codec/proto/group_wire.o kmod/codec/proto/proto.o kmod/codec/proto/proto_schema.o \
+		kmod/tests/lib/proto_responses.o)
 	@$(CLANG) -fsanitize=address,undefined -o $@ $^
 
 $(BUILD)/%.o: $(TOP)/%.c

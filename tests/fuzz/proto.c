@@ -11,6 +11,7 @@
 
 #include "codec/proto/proto.h"
 #include "fuzz.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/unit/message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -30,7 +31,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			    header.version <= header.api->max));
 	if (ret)
 		return 0;
-	fields = data[0] & 1 ? header.api->response : header.api->request;
+	fields = data[0] & 1 ? kbr_response_schema(header.api) : header.api->request;
 
 	ret = kbr_message_check(&body, fields, header.version);
 	/* The listener's own check differs only by the limits of arrays. */

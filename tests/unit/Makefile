@@ -28,7 +28,7 @@ UNIT_LIBS := $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lsnappy -lpthread
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
-	$(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c \
+	$(TOP)/kmod/share/table.c $(TOP)/kmod/share/pages.c $(TOP)/kmod/tests/lib/proto_responses.c \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
 	$(wildcard $(patsubst %,$(TOP)/tools/kbrokerd/%/*.c,state controller broker)) $(TOP)/tools/kbrokerd/raft/voters.c \
 	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
@@ -104,7 +104,8 @@ $(BUILD)/gcc/check-acls: $(addprefix $(BUILD)/gcc/,tests/unit/gen/acls.o kmod/co
 		kmod/codec/varint.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o)
 	@gcc -fsanitize=address,undefined -o $@ $^
 
-$(BUILD)/gcc/gen-schemas: $(addprefix $(BUILD)/gcc/,tests/unit/gen/schemas.o kmod/codec/proto/proto_schema.o)
+$(BUILD)/gcc/gen-schemas: $(addprefix $(BUILD)/gcc/,tests/unit/gen/schemas.o kmod/codec/proto/proto_schema.o \
+		kmod/tests/lib/proto_responses.o)
 	@gcc -fsanitize=address,undefined -o $@ $^
 
 $(BUILD)/gcc/gen-cleaned: $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/unit/gen/cleaned.c \

@@ -10,6 +10,7 @@
 #include "codec/proto/proto.h"
 #include "message.h"
 #include "tap.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/proto_vectors.h"
 #include "tests/lib/vector_bytes.h"
 #include "unit.h"
@@ -193,7 +194,7 @@ static int proto_check(const u8 *bytes, size_t len, const struct kbr_api *api, b
 	int ret;
 
 	kbr_wire_reader_init(&r, exact, len, version >= api->flexible);
-	ret = kbr_message_check(&r, response ? api->response : api->request, version);
+	ret = kbr_message_check(&r, response ? kbr_response_schema(api) : api->request, version);
 	free(exact);
 	return ret;
 }
@@ -215,7 +216,7 @@ static void proto_round(const u8 *bytes, size_t len, const struct kbr_api *api, 
 	exact = unit_exact(bytes, len);
 	kbr_wire_reader_init(&r, exact, len, version >= api->flexible);
 	kbr_wire_writer_init(&w, SIZE_MAX, version >= api->flexible);
-	expect(message_copy(&w, &r, response ? api->response : api->request, version));
+	expect(message_copy(&w, &r, response ? kbr_response_schema(api) : api->request, version));
 	expect_eq(kbr_wire_reader_left(&r), 0);
 	expect_bytes(w.buf, w.len, bytes, len);
 	kbr_wire_writer_free(&w);
@@ -270,12 +271,14 @@ static void proto_each(void (*run)(const u8 *bytes, size_t len, const struct kbr
 
 		for (version = api->serve_min; version <= api->max; version++) {
 			for (response = 0; response < 2; response++) {
+				const struct kbr_field *fields =
+					response ? kbr_response_schema(api) : api->request;
+
 				tap_context("%s %s %d", api->name,
 					    response ? "response" : "request", version);
 				for (n = 0; n < times; n++) {
 					kbr_wire_writer_init(&w, SIZE_MAX, version >= api->flexible);
-					message_write(&w, response ? api->response : api->request,
-						      version, tap_random_below);
+					message_write(&w, fields, version, tap_random_below);
 					expect_eq(w.err, 0);
 					run(w.buf, w.len, api, response, version);
 					kbr_wire_writer_free(&w);
@@ -290,11 +293,50 @@ static void test_proto_round(void)
 	proto_each(proto_round, 8);
 }
 
+/* The module sets throttle_time_ms without the schema, which must agree about its place. */
+static void proto_throttle(const u8 *bytes, size_t len, const struct kbr_api *api, bool response,
+			   s16 version)
+{
+	struct kbr_request_header header = { .api = api, .key = api->key, .version = version };
+	const struct kbr_field *field = kbr_response_schema(api);
+	struct kbr_wire_writer got, want;
+	struct kbr_wire_reader r;
+
+	if (!response)
+		return;
+	kbr_wire_writer_init(&got, SIZE_MAX, false);
+	kbr_response_begin(&got, &header);
+	kbr_put_raw(&got, bytes, len);
+	kbr_wire_writer_init(&want, SIZE_MAX, false);
+	kbr_put_raw(&want, got.buf, got.len);
+
+	kbr_wire_reader_init(&r, bytes, len, got.flexible);
+	while (field->name && strcmp(field->name, "throttle_time_ms"))
+		kbr_field_skip(&r, field++, version);
+	/* ApiVersions has the field, but always reports 0. */
+	if (field->name && version >= field->min && api->key != KBR_API_API_VERSIONS)
+		kbr_wire_writer_patch_s32(&want, want.len - kbr_wire_reader_left(&r), 0x12345678);
+
+	kbr_response_set_throttle(&got, &header, 0x12345678);
+	expect_bytes(got.buf, got.len, want.buf, want.len);
+	kbr_wire_writer_free(&got);
+	kbr_wire_writer_free(&want);
+}
+
+static void test_proto_throttle_all(void)
+{
+	static const u8 refusal[] = { 0, 35, 0, 0, 0, 0 };
+
+	proto_each(proto_throttle, 4);
+	/* ApiVersions also answers versions that it does not know. */
+	proto_throttle(refusal, sizeof(refusal), kbr_api_find(KBR_API_API_VERSIONS), true, 1000);
+}
+
 /* Whatever is found in a damaged message: what passes can be read, nothing else is */
 static void proto_damage(const u8 *bytes, size_t len, const struct kbr_api *api, bool response,
 			 s16 version)
 {
-	const struct kbr_field *fields = response ? api->response : api->request;
+	const struct kbr_field *fields = response ? kbr_response_schema(api) : api->request;
 	u8 *exact = unit_exact(bytes, len);
 	struct kbr_wire_reader r;
 	struct kbr_wire_writer w;
@@ -407,6 +449,7 @@ const struct tap_case proto_cases[] = {
 	{ "proto: heads of requests", test_proto_heads },
 	{ "proto: heads of responses", test_proto_responses },
 	{ "proto: the throttle time of a Produce", test_proto_throttle },
+	{ "proto: the throttle time of every API and version", test_proto_throttle_all },
 	{ "proto: messages of kafka-python, whole and cut", test_proto_vectors },
 	{ "proto: every API and version, whole and cut", test_proto_round },
 	{ "proto: damaged messages are read within their bounds", test_proto_damage },

@@ -4,7 +4,6 @@
  * its schema. The schemas are in proto_schema.c.
  */
 #include <linux/errno.h>
-#include <linux/string.h>
 
 #include "codec/proto/proto.h"
 
@@ -221,21 +220,21 @@ void kbr_response_begin(struct kbr_wire_writer *w, const struct kbr_request_head
 
 void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_request_header *header, u32 ms)
 {
-	const struct kbr_field *field = header->api->response;
 	unsigned int tags = header->version >= header->api->flexible;
 	size_t at = 2 * sizeof(__be32) + tags;
 	struct kbr_wire_reader r;
 
 	if (w->err || w->len < at)
 		return;
-	/* throttle_time_ms is the first field, or follows an error code or the results of a Produce. */
-	if (header->key == KBR_API_PRODUCE || field->type == KBR_FIELD_S16) {
+	if (header->version < header->api->throttle || header->version > header->api->max)
+		return;
+	/* throttle_time_ms is the second field in these two responses, and the first in others. */
+	if (header->key == KBR_API_PRODUCE || header->key == KBR_API_OFFSET_DELETE) {
 		kbr_wire_reader_init(&r, w->buf + at, w->len - at, tags);
-		kbr_field_skip(&r, field++, header->version);
+		kbr_field_skip(&r, &header->api->response[0], header->version);
 		at = r.at - w->buf;
 	}
-	if (field->name && !strcmp(field->name, "throttle_time_ms") && header->version >= field->min)
-		kbr_wire_writer_patch_s32(w, at, ms);
+	kbr_wire_writer_patch_s32(w, at, ms);
 }
 
 void kbr_response_end(struct kbr_wire_writer *w, size_t elsewhere)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
 /*
  * Kafka's requests: the supported APIs and versions, the headers, and a schema
- * of each message.
+ * of each message that a broker receives.
  *
  * A request body is checked against its schema as a whole before its handler
  * runs, so a malformed request changes nothing. Handlers then read the fields
@@ -157,9 +157,10 @@ struct kbr_field {
  * @serve_min: first version that is really served; older ones close the
  *	connection
  * @flexible: first flexible version
+ * @throttle: first version whose response tells the client how long it is throttled
  * @name: as Kafka writes it
  * @request: fields of the request body
- * @response: fields of the response body
+ * @response: fields of the response body; NULL unless brokers send this request to each other
  */
 struct kbr_api {
 	s16 key;
@@ -167,6 +168,7 @@ struct kbr_api {
 	s16 max;
 	s16 serve_min;
 	s16 flexible;
+	s16 throttle;
 	const char *name;
 	const struct kbr_field *request;
 	const struct kbr_field *response;

@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/server_test.h"
 
 static void kbr_test_conn_work(struct work_struct *work)
@@ -120,7 +121,7 @@ static void kbr_test_check_reply(const struct kbr_test_request *tr)
 
 	if (tr->req.slices_count)
 		return;
-	for (field = header->api->response; field->type != KBR_FIELD_END; field++)
+	for (field = kbr_response_schema(header->api); field->type != KBR_FIELD_END; field++)
 		kbr_field_skip(&r, field, header->version);
 	kbr_get_tags(&r);
 	KUNIT_EXPECT_FALSE_MSG(tr->ts->test, r.bad, "%s %d", header->api->name, header->version);

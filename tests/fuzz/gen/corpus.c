@@ -19,6 +19,7 @@
 #include "codec/share_state.h"
 #include "tests/lib/codec_packed.h"
 #include "tests/lib/codec_vectors.h"
+#include "tests/lib/proto_responses.h"
 #include "tests/lib/proto_vectors.h"
 #include "tests/unit/message.h"
 
@@ -70,7 +71,7 @@ static void save_message(const char *top, int number, const struct kbr_api *api,
 	w.flexible = version >= api->flexible;
 	kbr_put_tags(&w);
 	if (!body)
-		message_write(&w, response ? api->response : api->request, version,
+		message_write(&w, response ? kbr_response_schema(api) : api->request, version,
 			      corpus_random);
 	memcpy(buf, w.buf, w.len);
 	len = w.len;

@@ -16,6 +16,7 @@ LIBS	:= $(shell pkg-config --libs zlib liblz4 libzstd nettle)
 SOURCES	:= $(filter-out %/replay.c %/mutate.c,$(wildcard $(HERE)/*.c)) \
 	$(addprefix $(TOP)/kmod/codec/,wire.c varint.c crc32c.c proto/proto.c proto/proto_schema.c auth/peer_auth.c \
 		share_state.c compress/pack.c compress/snappy_encode.c) \
+	$(TOP)/kmod/tests/lib/proto_responses.c \
 	$(addprefix $(TOP)/tools/lib/kernel-compat/,crc32c_user.c pack_user.c unpack_user.c)
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 

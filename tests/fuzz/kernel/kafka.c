@@ -15,6 +15,7 @@
 
 #include "codec/proto/proto.h"
 #include "machine.h"
+#include "tests/lib/proto_responses.h"
 
 #define FRAME_MAX	(10 << 20)
 #define ELEMENTS_MAX	300000
@@ -459,10 +460,10 @@ static void take_frame(struct connection *connection, const u8 *frame, size_t le
 	response.r.flexible = asked.version >= asked.api->flexible;
 	if (asked.api->key != KBR_API_API_VERSIONS)
 		kbr_get_tags(&response.r);
-	if (kbr_message_check(&response.r, asked.api->response, asked.version))
+	if (kbr_message_check(&response.r, kbr_response_schema(asked.api), asked.version))
 		finding("response: that to %s %d does not have its schema", asked.api->name, asked.version);
 	trace("  %u <- %s", response.slot, asked.api->name);
-	take_struct(&response, asked.api->response, -1);
+	take_struct(&response, kbr_response_schema(asked.api), -1);
 	trace("\n");
 	if (kbr_wire_reader_left(&response.r))
 		finding("response: that to %s %d has bytes behind its end", asked.api->name, asked.version);

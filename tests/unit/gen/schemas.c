@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "codec/proto/proto.h"
+#include "tests/lib/proto_responses.h"
 
 static const char *const types[] = {
 	[KBR_FIELD_BOOL] = "BOOLEAN", [KBR_FIELD_S8] = "INT8", [KBR_FIELD_S16] = "INT16",
@@ -45,7 +46,7 @@ int main(void)
 			printf("%d %d request ", kbr_apis[i].key, version);
 			print_fields(kbr_apis[i].request, version);
 			printf("\n%d %d response ", kbr_apis[i].key, version);
-			print_fields(kbr_apis[i].response, version);
+			print_fields(kbr_response_schema(&kbr_apis[i]), version);
 			printf("\n");
 		}
 	}
