@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Sets of partitions; see group_parts.h. */
+#include <linux/bsearch.h>
 #include <linux/overflow.h>
 #include <linux/sort.h>
 #include <linux/string.h>
@@ -53,20 +54,7 @@ void kbr_group_parts_sort(struct kbr_group_parts *set)
 struct kbr_group_part *kbr_group_parts_find(const struct kbr_group_parts *set,
 					    const struct kbr_group_part *part)
 {
-	u32 low = 0, high = set->count, middle;
-	int diff;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		diff = kbr_group_part_cmp(part, &set->at[middle]);
-		if (!diff)
-			return &set->at[middle];
-		if (diff < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return NULL;
+	return bsearch(part, set->at, set->count, sizeof(*part), kbr_group_part_cmp_sort);
 }
 
 bool kbr_group_parts_meet(const struct kbr_group_parts *a, const struct kbr_group_parts *b)

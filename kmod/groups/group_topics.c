@@ -3,6 +3,7 @@
  * Topics that the members of a consumer group subscribe to, by name or by regular expressions, and the target
  * assignments that the group's assignor computes from these subscriptions.
  */
+#include <linux/bsearch.h>
 #include <linux/mm.h>
 #include <linux/overflow.h>
 #include <linux/sizes.h>
@@ -100,20 +101,8 @@ bool kbr_consumer_names_same(const struct kbr_consumer_names *a, const struct kb
 
 bool kbr_consumer_names_have(const struct kbr_consumer_names *names, const struct kbr_str *name)
 {
-	u32 low = 0, high = names ? names->count : 0, middle;
-	int diff;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		diff = kbr_str_cmp(name, &names->at[middle]);
-		if (!diff)
-			return true;
-		if (diff < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return false;
+	return names &&
+	       bsearch(name, names->at, names->count, sizeof(*name), kbr_consumer_name_cmp);
 }
 
 /* ---- regular expressions ---- */
