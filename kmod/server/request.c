@@ -109,6 +109,31 @@ struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_st
 	return NULL;
 }
 
+void kbr_request_answer_topics(struct kbr_request *req, unsigned int what,
+			       kbr_partition_answer answer, void *ctx)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_wire_reader *r = &req->body;
+	s32 topics = kbr_get_count(r), count;
+	struct kbr_topic *topic;
+	struct kbr_str name;
+	int err;
+
+	kbr_put_count(w, topics);
+	kbr_request_for_each(req, topics) {
+		name = kbr_get_string(r);
+		topic = kbr_request_topic(req, &name, what, &err);
+		count = kbr_get_count(r);
+		kbr_put_str(w, &name);
+		kbr_put_count(w, count);
+		kbr_request_for_each(req, count)
+			answer(req, topic, err, ctx);
+		kbr_topic_put(topic);
+		kbr_get_tags(r);
+		kbr_put_tags(w);
+	}
+}
+
 void kbr_get_topic_key(struct kbr_request *req, struct kbr_wire_reader *r, s16 since,
 		       struct kbr_topic_key *key)
 {

@@ -226,6 +226,18 @@ void kbr_request_park(struct kbr_request *req, struct kbr_waiter_entry *entries,
 struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_str *name,
 				    unsigned int what, int *err);
 
+/* Reads one partition of a request and answers it. @topic and @err are from kbr_request_topic(). */
+typedef void (*kbr_partition_answer)(struct kbr_request *req, struct kbr_topic *topic, int err,
+				     void *ctx);
+/**
+ * kbr_request_answer_topics() - read an array of named topics, and call @answer for each partition
+ * @what: the permission that the client needs; see kbr_request_topic()
+ *
+ * The reply gets an array with the same topics.
+ */
+void kbr_request_answer_topics(struct kbr_request *req, unsigned int what,
+			       kbr_partition_answer answer, void *ctx);
+
 /**
  * struct kbr_topic_key - a topic as a request identifies it: by name, or in newer versions by id
  * @name: the topic's name, unless @by_id

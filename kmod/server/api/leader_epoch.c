@@ -10,7 +10,8 @@
 #include "broker/replica.h"
 #include "server/request.h"
 
-static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic *topic, int err)
+static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
+				       void *ctx)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
@@ -44,28 +45,11 @@ static enum kbr_request_state kbr_leader_epoch_start(struct kbr_request *req)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
-	struct kbr_topic *topic;
-	struct kbr_str name;
-	s32 topics, count;
-	int err;
 
 	if (req->header.version >= 3)
 		kbr_get_s32(r);	/* replica_id, ignored as in ListOffsets */
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
-	topics = kbr_get_count(r);
-	kbr_put_count(w, topics);
-	kbr_request_for_each(req, topics) {
-		name = kbr_get_string(r);
-		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
-		count = kbr_get_count(r);
-		kbr_put_str(w, &name);
-		kbr_put_count(w, count);
-		kbr_request_for_each(req, count)
-			kbr_leader_epoch_partition(req, topic, err);
-		kbr_topic_put(topic);
-		kbr_get_tags(r);
-		kbr_put_tags(w);
-	}
+	kbr_request_answer_topics(req, KBR_MAY_LOOK, kbr_leader_epoch_partition, NULL);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;
 }

@@ -163,9 +163,10 @@ static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition 
 }
 
 static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
-				       struct kbr_list_offsets *list)
+				       void *ctx)
 {
 	struct kbr_found_offset found = KBR_FOUND_NOTHING;
+	struct kbr_list_offsets *list = ctx;
 	struct kbr_partition *part = NULL;
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
@@ -218,10 +219,6 @@ static void kbr_list_offsets_answer(struct kbr_request *req, struct kbr_list_off
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
-	struct kbr_topic *topic;
-	struct kbr_str name;
-	s32 topics, count;
-	int err;
 
 	*r = list->body;
 	w->len = list->reply_at;
@@ -231,20 +228,7 @@ static void kbr_list_offsets_answer(struct kbr_request *req, struct kbr_list_off
 		kbr_put_s32(w, 0);	/* throttle_time_ms */
 	}
 	xa_init(&list->searched);
-	topics = kbr_get_count(r);
-	kbr_put_count(w, topics);
-	kbr_request_for_each(req, topics) {
-		name = kbr_get_string(r);
-		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
-		count = kbr_get_count(r);
-		kbr_put_str(w, &name);
-		kbr_put_count(w, count);
-		kbr_request_for_each(req, count)
-			kbr_list_offsets_partition(req, topic, err, list);
-		kbr_topic_put(topic);
-		kbr_get_tags(r);
-		kbr_put_tags(w);
-	}
+	kbr_request_answer_topics(req, KBR_MAY_LOOK, kbr_list_offsets_partition, list);
 	kbr_put_tags(w);
 	xa_destroy(&list->searched);
 }

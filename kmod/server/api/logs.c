@@ -162,7 +162,8 @@ static void kbr_producers_put(struct kbr_request *req, const void *producers, si
 	kbr_wire_writer_patch_count(w, at, (s32)count);
 }
 
-static void kbr_producers_partition(struct kbr_request *req, struct kbr_topic *topic, int err)
+static void kbr_producers_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
+				    void *ctx)
 {
 	s32 index = kbr_get_s32(&req->body);
 	struct kbr_wire_writer *w = &req->reply;
@@ -185,27 +186,10 @@ static void kbr_producers_partition(struct kbr_request *req, struct kbr_topic *t
 
 static enum kbr_request_state kbr_describe_producers_start(struct kbr_request *req)
 {
-	struct kbr_wire_reader *r = &req->body;
 	struct kbr_wire_writer *w = &req->reply;
-	s32 topics = kbr_get_count(r), count;
-	struct kbr_topic *topic;
-	struct kbr_str name;
-	int err;
 
 	kbr_put_s32(w, 0);		/* throttle */
-	kbr_put_count(w, topics);
-	kbr_request_for_each(req, topics) {
-		name = kbr_get_string(r);
-		topic = kbr_request_topic(req, &name, KBR_MAY_CONSUME, &err);
-		count = kbr_get_count(r);
-		kbr_put_str(w, &name);
-		kbr_put_count(w, count);
-		kbr_request_for_each(req, count)
-			kbr_producers_partition(req, topic, err);
-		kbr_topic_put(topic);
-		kbr_get_tags(r);
-		kbr_put_tags(w);
-	}
+	kbr_request_answer_topics(req, KBR_MAY_CONSUME, kbr_producers_partition, NULL);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;
 }
