@@ -156,7 +156,8 @@ enum kbr_group_state kbr_consumer_state(const struct kbr_group *group)
 	return KBR_GROUP_STABLE;
 }
 
-void kbr_consumer_set_state_locked(struct kbr_group *group)
+/* Update the group's state and generation after a change. */
+static void kbr_consumer_set_state_locked(struct kbr_group *group)
 {
 	const struct kbr_consumer *consumer = group->consumer;
 	enum kbr_group_state state;

@@ -310,8 +310,6 @@ bool kbr_consumer_may_go_on_locked(struct kbr_group *group, struct kbr_group_mem
 s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now);
 /** kbr_consumer_state() - compute the group's state from the states of its members */
 enum kbr_group_state kbr_consumer_state(const struct kbr_group *group);
-/** kbr_consumer_set_state_locked() - update the group's state and generation after a change */
-void kbr_consumer_set_state_locked(struct kbr_group *group);
 
 /**
  * kbr_consumer_leave_taken() - remove from @wanted the partitions that other members own or are still revoking

@@ -515,9 +515,14 @@ static s16 kbr_group_append_code(int err)
 	}
 }
 
-bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *offsets,
-			     unsigned int count, struct kbr_group_producer *producer,
-			     struct kbr_group_wait *wait)
+/*
+ * Append the @offsets that have no error code. @producer is NULL outside of a transaction.
+ * Returns true if there is nothing to wait for and all codes are final; see kbr_group_commit_txn()
+ * for the exception.
+ */
+static bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *offsets,
+				    unsigned int count, struct kbr_group_producer *producer,
+				    struct kbr_group_wait *wait)
 {
 	LIST_HEAD(entries);
 	s16 code;
@@ -547,8 +552,9 @@ bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *o
 	return true;
 }
 
-void kbr_group_check_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
-			     unsigned int count, s64 now_ms)
+/* Set an error code in each invalid offset. This does not take the group's lock. */
+static void kbr_group_check_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
+				    unsigned int count, s64 now_ms)
 {
 	unsigned int i;
 

@@ -39,21 +39,8 @@ bool kbr_group_commit_again(struct kbr_group_wait *wait, struct kbr_group_offset
 			    unsigned int count);
 /** kbr_group_wait_fate() - result of the awaited append: 0 if still pending, 1 if on disk and applied, or an error */
 int kbr_group_wait_fate(struct kbr_group_wait *wait);
-/** kbr_group_check_offsets() - set an error code in each invalid offset; does not take the group's lock */
-void kbr_group_check_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
-			     unsigned int count, s64 now_ms);
 /** kbr_group_set_codes() - set @code in all @offsets that have no error yet */
 void kbr_group_set_codes(struct kbr_group_offset *offsets, unsigned int count, s16 code);
-/**
- * kbr_group_commit_locked() - append the @offsets that have no error code
- * @producer: the producer of a transactional commit, or NULL
- *
- * Return: true if there is nothing to wait for and all codes are final; see kbr_group_commit_txn() for the
- * exception.
- */
-bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *offsets,
-			     unsigned int count, struct kbr_group_producer *producer,
-			     struct kbr_group_wait *wait);
 /** kbr_group_commit_device() - like kbr_group_commit(), for readers of /dev files; skips the membership check */
 bool kbr_group_commit_device(struct kbr_group *group, struct kbr_group_offset *offsets,
 			     unsigned int count, s64 now_ms, struct kbr_group_wait *wait);

@@ -195,7 +195,6 @@ int kbr_nl_config_set_fill(struct sk_buff *skb, int type, const struct kbr_confi
 /* nl_broker.c, nl_topic.c, nl_partition.c, nl_op.c: attributes of an object */
 int kbr_nl_broker_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_topic_fill(struct sk_buff *skb, void *obj);
-int kbr_nl_partition_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_partition_fill_state(struct sk_buff *skb, struct kbr_partition *part);
 int kbr_nl_op_fill(struct sk_buff *skb, void *obj);
 

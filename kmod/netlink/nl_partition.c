@@ -111,7 +111,7 @@ static int kbr_nl_partition_fill_append_error(struct sk_buff *skb, struct kbr_pa
 	return 0;
 }
 
-int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
+static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_partition *part = obj;
 	struct kbr_partition_info info;

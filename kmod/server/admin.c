@@ -436,7 +436,8 @@ static bool kbr_admin_is_of_cluster(const struct kbr_request *req)
 	}
 }
 
-bool kbr_admin_may(const struct kbr_request *req, const struct kbr_topic *topic)
+/* May the client perform this request's operation on @topic? */
+static bool kbr_admin_may(const struct kbr_request *req, const struct kbr_topic *topic)
 {
 	const struct kbr_client client = kbr_request_client(req);
 

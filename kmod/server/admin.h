@@ -163,8 +163,6 @@ void kbr_admin_put_endpoints(struct kbr_request *req);
 void kbr_features_put(struct kbr_request *req);
 /** kbr_admin_owner() - the owner for topics that this client creates: the Unix user and group that it acts as */
 struct kbr_owner kbr_admin_owner(const struct kbr_request *req);
-/** kbr_admin_may() - may the client perform this request's operation on @topic? */
-bool kbr_admin_may(const struct kbr_request *req, const struct kbr_topic *topic);
 /** kbr_admin_may_see() - may the client see @topic or, in DescribeConfigs, the topic's configs? */
 bool kbr_admin_may_see(const struct kbr_request *req, const struct kbr_topic *topic);
 /** kbr_admin_may_miss() - may this client know that there is no topic @name? */

@@ -217,7 +217,8 @@ int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_i
 	return err;
 }
 
-int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16])
+/* Write and sync the log's partition.metadata file. */
+static int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16])
 {
 	return kbr_log_put_metadata(log->env->dir, log->name, topic_id, true);
 }

@@ -62,8 +62,6 @@ int kbr_log_roll_locked(struct kbr_log *log);
 int kbr_log_note_epoch_locked(struct kbr_log *log, s32 epoch, s64 start);
 /** kbr_log_set_epochs_locked() - replace the log's leader epoch history by @cache, which was derived from it */
 int kbr_log_set_epochs_locked(struct kbr_log *log, struct kbr_epoch_cache *cache);
-/** kbr_log_write_metadata() - write the log's partition.metadata file, without syncing it */
-int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16]);
 /** kbr_log_put_metadata() - write partition.metadata in directory @name */
 int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_id[16], bool sync);
 /** kbr_log_check_metadata() - check that partition.metadata names @topic_id, else -EBADMSG; writes a missing file */
@@ -231,8 +229,6 @@ int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 struct kbr_segment *kbr_log_segment_get(struct kbr_log *log, s64 offset, s64 *next);
 
 /* log_retention.c */
-/** kbr_log_drop_locked() - move segments @from..@to - 1 from the segment list to @log->doomed */
-int kbr_log_drop_locked(struct kbr_log *log, unsigned int from, unsigned int to, s64 now_ms);
 /**
  * kbr_log_unlink_segment() - remove a segment's files, with @suffix appended to their names
  *

@@ -25,7 +25,8 @@ static const char * const kbr_log_suffixes[] = {
 	KBR_SUFFIX_COMMITTED, KBR_SUFFIX_SNAPSHOT,
 };
 
-int kbr_log_drop_locked(struct kbr_log *log, unsigned int from, unsigned int to, s64 now_ms)
+/* Move segments @from..@to - 1 from the segment list to @log->doomed. */
+static int kbr_log_drop_locked(struct kbr_log *log, unsigned int from, unsigned int to, s64 now_ms)
 {
 	struct kbr_segment_list *old = kbr_log_list_locked(log), *list;
 	unsigned int i;
