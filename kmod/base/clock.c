@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Wall-clock time that tests can replace; see clock.h. Timers do not use it. */
-#include <linux/module.h>
+#include <linux/ktime.h>
 #include <linux/timekeeping.h>
 
 #include "base/clock.h"

@@ -8,7 +8,6 @@
  */
 #include <linux/errno.h>
 #include <linux/kernel.h>
-#include <linux/module.h>
 
 #include "base/error.h"
 

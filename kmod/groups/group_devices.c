@@ -9,7 +9,6 @@
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
-#include "groups/group_offsets.h"
 #include "groups/group_topics.h"
 #include "groups/group_truncation.h"
 

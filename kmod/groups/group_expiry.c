@@ -18,7 +18,6 @@
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
-#include "groups/group_event.h"
 #include "groups/group_expiry.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"

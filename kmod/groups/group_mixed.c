@@ -18,7 +18,6 @@
 #include "groups/group_consumer.h"
 #include "groups/group_devices.h"
 #include "groups/group_internal.h"
-#include "groups/group_log.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"

@@ -15,7 +15,6 @@
 #include "groups/group_classic.h"
 #include "groups/group_internal.h"
 #include "groups/group_lead.h"
-#include "groups/group_log.h"
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"

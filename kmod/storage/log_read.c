@@ -13,7 +13,6 @@
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
-#include <linux/module.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 

@@ -10,13 +10,10 @@
 #include <linux/err.h>
 #include <linux/kernel.h>
 #include <linux/mm.h>
-#include <linux/module.h>
-#include <linux/random.h>
 #include <linux/slab.h>
 #include <linux/wait_bit.h>
 
 #include "base/clock.h"
-#include "base/limits.h"
 #include "storage/log_internal.h"
 
 /* The snapshot is last, because it describes the records before the segment; see kbr_log_unlink_empty(). */

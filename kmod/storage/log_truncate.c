@@ -11,7 +11,6 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
-#include "base/limits.h"
 #include "kbr_hex.h"
 #include "storage/log_internal.h"
 
