@@ -61,7 +61,7 @@ static bool kbr_words_take_time(const char **next, u64 *ms)
 	u32 place = USEC_PER_SEC;
 	size_t len, i;
 
-	if (at == *next)
+	if (!isdigit((*next)[**next == '.']))
 		return false;
 	if (*at == '.')
 		for (at++; isdigit(*at); at++)
@@ -77,6 +77,15 @@ static bool kbr_words_take_time(const char **next, u64 *ms)
 		}
 	}
 	return false;
+}
+
+/* Whether @at begins with a number or a signed time, which must not pass for a reason. */
+static bool kbr_words_like_time(const char *at)
+{
+	const char *rest = at + (*at == '+' || *at == '-');
+	u64 ms = 0;
+
+	return isdigit(*at) || kbr_words_take_time(&rest, &ms);
 }
 
 /* If the next word is a job's name, move @next to the word after it. */
@@ -105,11 +114,12 @@ int kbr_words_parse(const char *text, size_t len, s32 *partition, struct kbr_sha
 		if (++ack->type == ARRAY_SIZE(kbr_words_verbs))
 			return -EINVAL;
 	kbr_words_take_job(&at, partition, &ack->first);
-	if (ack->type == KBR_SHARE_LATER || (ack->type == KBR_SHARE_RELEASE && isdigit(*at))) {
-		if (!kbr_words_take_time(&at, &ms))
-			return -EINVAL;
-		while (kbr_words_take_time(&at, &ms))
-			;
+	if (ack->type == KBR_SHARE_LATER ||
+	    (ack->type == KBR_SHARE_RELEASE && kbr_words_like_time(at))) {
+		do {
+			if (!kbr_words_take_time(&at, &ms))
+				return -EINVAL;
+		} while (kbr_words_like_time(at));
 		/* A delay of 0 would select the group's backoff. */
 		ack->delay_ms = ms ?: 1;
 	}

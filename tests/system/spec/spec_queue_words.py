@@ -91,7 +91,8 @@ def wording(q):
         worker.read()
         bad = ("", "ok", "accepted", "accept it", "accept 0:", "accept 0:0x", "accept\0", "accept\naccept", "accept\nretry", "renew 5m", "later",
                "later 5", "later soon", "later 5m because", "later -5m", "later 8d", "later 1w1ms", f"later {2 ** 64}s", "retry 5", "retry 5x",
-               "retry 5 months", "retry 503 Service Unavailable")
+               "retry 5 months", "retry 503 Service Unavailable", "retry 1h30", "retry 1 hour 30",
+               "retry 1d 2months", "retry +5m", "retry 1h -5m", "retry .5w 4d")
         equal("J19 other text is EINVAL", [text for text in bad if worker.say(text) != "EINVAL"], [])
         equal("J19 and changes nothing", worker.job(), (0, 0, 1))
         equal("J19 case, blanks and pieces do not matter",
@@ -105,12 +106,12 @@ def wording(q):
 
 
 def times(q):
-    long = ("retry 5m", "retry 1H30M down", "retry 1 hour 30 min", "retry 0.5d -- 503", "later 7d", "later 1w", "later 90000ms", "later 0 s 2 hrs")
+    long = ("retry 5m", "retry 1H30M -1 or 503", "retry 1 hour 30 min", "retry 0.5d -- 503", "later 7d", "later 1w", "later 90000ms", "later 0 s 2 hrs")
     put(q, *numbered(len(long) + 1))
     with Talker(q, q) as worker:
         equal("J19 times have units", [(worker.read(), worker.say(text)) for text in long], [(b"%d\n" % n, 0) for n in range(len(long))])
         worker.read()
-        for text, least, attempt in ("later 0.1s 100ms", 0.2, 1), ("retry 0.002m", 0.12, 2), ("later 0s", 0, 2):
+        for text, least, attempt in ("later 0.1s 100ms", 0.2, 1), ("retry .002m", 0.12, 2), ("later 0s", 0, 2):
             began = time.monotonic()
             got = worker.say(text), worker.read(), worker.job()[2]
             equal(f"J19 after '{text}' the job waits, and has attempt {attempt}", (*got, time.monotonic() - began > least - 0.01),
