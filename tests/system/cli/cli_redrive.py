@@ -101,6 +101,20 @@ def gone(name):
           [f"kbroker work: created group NEW; 3 jobs wait in topic dlq.{name}.{name}", "abc"])
 
 
+def partly_gone(name):
+    put(name, b"a", b"b", b"c")
+    reject(name, name, 3)
+    kbroker("partition", "delete-records", name, "0", "--offset", "1")
+    for title, options, want in (
+            ("a letter whose record is gone fails the run", [], (1, (2, 0, 1), True, [b"b", b"c"])),
+            ("and the next one, which repeats no job", [], (1, (0, 0, 1), True, [])),
+            ("--skip-gone gives it up", ["--skip-gone"], (0, (0, 0, 1), True, [])),
+            ("also for later runs", [], (0, (0, 0, 0), False, []))):
+        done = command(name, *options)
+        jobs = values_of(remaining(name, name))
+        equal(title, (done.returncode, counts(done), "no longer has" in done.stderr, jobs), want)
+
+
 def full(name):
     configure(name, "share.partition.max.waiting=3")
     put(name, *numbered(10))
@@ -177,4 +191,4 @@ def names(name):
     equal("the longest name works", (redrive(group), redrive(group)), ((1, 0, 0), (0, 0, 0)))
 
 
-run_parts(usual, common, chosen, gone, full, names)
+run_parts(usual, common, chosen, gone, partly_gone, full, names)

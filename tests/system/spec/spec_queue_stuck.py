@@ -157,7 +157,7 @@ def damaged(q):
     say(logged(f"{q}-0: no replica can read offsets 1 to 5; share group {q} "), "the kernel's log names them")
     remaining(q, "bare")
     shows("without dead letters they count as dropped", "bare", dropped=5, stuck_partitions=0)
-    equal("a redrive passes their letters", redrive(q), (0, 0, 5, 0))
+    equal("a redrive fails for their letters", redrive(q), (1, 0, 5, 0))
 
 
 def damaged_header(q):

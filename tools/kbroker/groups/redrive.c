@@ -5,7 +5,7 @@
  * No record is written: the job at the offset that a letter names becomes unfinished, for this group
  * alone. The bookmarks, the committed offsets of a consumer group on the dead-letter topic, say how far
  * the command has come. They move only when the jobs are on disk, so a crash repeats and loses none.
- * A bookmark stays at the first letter that was not chosen; redriven.h has the letters behind it.
+ * A bookmark stays at the first letter that is left; redriven.h has the letters behind it.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -41,6 +41,7 @@ const struct kb_opt kb_group_redrive_opts[] = {
 	{ "reason", 0, "TEXT", "only the letters whose reason contains this text; repeat it to allow several" },
 	{ "since", 0, "TIME", "only the jobs that failed at this time or later" },
 	{ "until", 0, "TIME", "only the jobs that failed before this time" },
+	{ "skip-gone", 0, NULL, "give up the letters whose records are gone, instead of failing" },
 	{ "dry-run", 'n', NULL, "count the dead letters without changing anything" },
 	{ "verbose", 'v', NULL, "list the chosen letters with their times, keys and reasons" },
 	{ "timeout", 0, "TIME", "give up when the queue takes no job for this time (default: 30s)" },
@@ -93,6 +94,7 @@ struct source {
  * @timeout_ms: --timeout
  * @choice: which letters are redriven
  * @damaged: chosen letters that were left because their records cannot be read
+ * @gone: chosen letters that were left because their records are gone
  * @root: directory of the devices
  * @nl: connection
  * @js: the output, with --json
@@ -103,6 +105,7 @@ struct redrive {
 	int64_t timeout_ms;
 	struct kb_letter_choice choice;
 	int64_t damaged;
+	int64_t gone;
 	char *root;
 	struct kb_nl nl;
 	struct kb_json js;
@@ -281,7 +284,7 @@ static void leave_letter(struct box *box, struct place *place)
 static int redrive_letter(struct redrive *r, struct box *box, struct place *place, const struct kb_letter *letter)
 {
 	int found = kb_interrupted() ? -EINTR : kb_letter_has_source(letter, r->source.reader), err;
-	bool out_of_turn = place->stays && r->source.worker;
+	bool out_of_turn = place->stays && r->source.worker, skip = kb_opt_has("skip-gone");
 
 	if (kb_opt_has("verbose"))
 		print_letter(r, letter);
@@ -291,7 +294,7 @@ static int redrive_letter(struct redrive *r, struct box *box, struct place *plac
 		leave_letter(box, place);
 		return KB_OK;
 	}
-	if (out_of_turn && kb_redriven_prepare(&place->notes))
+	if (out_of_turn && (found || skip) && kb_redriven_prepare(&place->notes))
 		return KB_REFUSED;
 	if (found < 0)
 		return refused(r, &letter->job, -found);
@@ -304,8 +307,12 @@ static int redrive_letter(struct redrive *r, struct box *box, struct place *plac
 		box->gone++;
 	else
 		return refused(r, &letter->job, err);
-	if (out_of_turn)
+	if (err == ERANGE && !skip) {
+		r->gone++;
+		place->stays = true;
+	} else if (out_of_turn) {
 		kb_offset_set_add(&place->notes.new, letter->record.offset, letter->record.offset);
+	}
 	return KB_OK;
 }
 
@@ -506,6 +513,10 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 		return kb_fail(EBADMSG, "run the command at another node, or work on the dead-letter topic as a queue",
 			       "left %" PRId64 " dead letter%s whose original record is damaged", r->damaged,
 			       r->damaged == 1 ? "" : "s");
+	if (ret == KB_OK && r->gone && !kb_opt_has("dry-run"))
+		return kb_fail(ERANGE, "--skip-gone gives such letters up, also for later runs",
+			       "left %" PRId64 " dead letter%s whose original record is gone",
+			       r->gone, r->gone == 1 ? "" : "s");
 	return ret;
 }
 
