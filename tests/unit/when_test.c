@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Points in time, as people and their tools write them. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -11,6 +12,8 @@
 /* Thursday, 2026-12-24 05:53:54 UTC; 06:53:54 in the time zone of the tests */
 #define NOW		1798091634000LL
 #define HOUR		3600000LL
+#define DAY		(24 * HOUR)
+#define TODAY		(NOW - 7 * HOUR + 366000)
 
 /* "MEZ" in winter, "MESZ" in summer, as in Central Europe */
 static void set_zone(void)
@@ -47,6 +50,18 @@ static void test_forms(void)
 		{ "in 5 minutes", NOW + 300000 },
 		{ "yesterday 06:53:54", NOW - 24 * HOUR },
 		{ "7am", NOW + 366000 },
+		/* people */
+		{ "Monday 09:00", TODAY - 3 * DAY + 9 * HOUR },
+		{ "Thursday 09:00", TODAY + 9 * HOUR },
+		{ "friday", TODAY - 6 * DAY },
+		{ "last Thursday", TODAY - 7 * DAY },
+		{ "next Thursday at noon", TODAY + 7 * DAY + 12 * HOUR },
+		{ "midnight", TODAY },
+		{ "today utc", TODAY + HOUR },
+		{ "09:00 GMT-3:30", TODAY + 27 * HOUR / 2 },
+		{ "20261230", TODAY + 6 * DAY },
+		{ "202612240653", NOW - 54000 },
+		{ " 2 Hours Ago\r", NOW - 2 * HOUR },
 		/* Python: time.time(), ctime(), str() and isoformat() of a datetime, logging */
 		{ "1798091634.2509987", NOW + 250 },
 		{ "Thu Dec 24 06:53:54 2026", NOW },
@@ -98,6 +113,15 @@ static void test_ahead(void)
 		{ "Thu 05:53:54", NOW + 167 * HOUR },
 		{ "Dec 31 06:53:54", NOW + 7 * 24 * HOUR },
 		{ "Jan 2 06:53:54", NOW + 9 * 24 * HOUR },
+		{ "tomorrow at 9am", TODAY + 33 * HOUR },
+		{ "monday", TODAY + 4 * DAY },
+		{ "thursday", TODAY + 7 * DAY },
+		{ "noon", TODAY + 12 * HOUR },
+		{ "midnight", TODAY + DAY },
+		{ "09:00 UTC+2", TODAY + 8 * HOUR },
+		/* The clock skips the first of these, and repeats the second. */
+		{ "2027-03-28 02:30", TODAY + 94 * DAY + 5 * HOUR / 2 },
+		{ "2027-10-31 02:30", TODAY + 311 * DAY + 3 * HOUR / 2 },
 		{ "Wed Dec 23 06:53:54 2026", NOW - 24 * HOUR },
 	};
 	struct kb_when when;
@@ -123,6 +147,23 @@ static void test_refused(void)
 		{ "99999999999999999999", "too large" },
 		{ "1969-12-31", "before 1970" },
 		{ "2026-12-24 06:53:54 EST", "'EST' is not the time zone" },
+		{ "-9999w", "before 1970" },
+		{ "Mon 2026-12-24", "24 December 2026 is a Thursday, not a Monday" },
+		{ "tomorrow Monday 09:00", "is a Friday" },
+		{ "2026-03-29 02:30", "skips 02:30" },
+		{ "2026-10-25 02:30", "repeats 02:30" },
+		{ "12:00+02:00 UTC", "two different zones" },
+		{ "12:00 MEZ +0500", "two different zones" },
+		{ "Monday midnight", "begin or end" },
+		{ "2026", "whole date" },
+		{ "0900", "whole date" },
+		{ "20260231", "whole date" },
+		{ "30122026", "whole date" },
+		{ "12:00 +10 hours", "is not a time" },
+		{ "12:00 UTC EST", "is not a time" },
+		{ "09:00-13:00", "is not a time" },
+		{ "Mon Tue 09:00", "is not a time" },
+		{ "Jan 2 at 2030", "is not a time" },
 		{ "2026-02-31", "is not a time" },
 		{ "2026-13-01", "is not a time" },
 		{ "2026-12-24T25:00", "is not a time" },
@@ -159,6 +200,7 @@ static void test_spans(void)
 	static const struct { const char *text; int64_t ms; } spans[] = {
 		{ "500ms", 500 }, { "90s", 90000 }, { "1.5h", 5400000 }, { "1h 30min", 5400000 },
 		{ "2 days", 48 * HOUR }, { "1w", 168 * HOUR },
+		{ "0.0005h", 1800 }, { ".5s", 500 }, { "1H\r", HOUR }, { "1h30", -1 }, { "1M", -1 },
 		{ "7", -1 }, { "", -1 }, { "h", -1 }, { "5 parsecs", -1 },
 	};
 	size_t i;
@@ -173,10 +215,86 @@ static void test_spans(void)
 	}
 }
 
+#define PICK(a)	((a)[tap_random_below(COUNT(a))])
+
+/* Choose a zone, and a time from 2001 to 2036. One zone changes its clock at midnight. */
+static int64_t random_time(void)
+{
+	static const char *const zones[] = {
+		"UTC0", "IST-5:30", "MEZ-1MESZ,M3.5.0,M10.5.0/3", "PST8PDT,M3.2.0,M11.1.0",
+		"LHST-10:30LHDT-11,M10.1.0,M4.1.0", "CST5CDT,M3.2.0/0,M11.1.0/1",
+	};
+
+	setenv("TZ", PICK(zones), 1);
+	tzset();
+	return (1000000000 + (int64_t)tap_random_below(1100000000)) * 1000;
+}
+
+static char *print(char text[100], const char *format, int64_t ms)
+{
+	time_t sec = ms / 1000;
+	struct tm tm;
+
+	strftime(text, 100, format, localtime_r(&sec, &tm));
+	return text;
+}
+
+static void read_printed(void)
+{
+	static const char *const formats[] = {
+		"%a %b %e %T %Z %Y", "%FT%T%z", "%a, %d %b %Y %T %z", "%F %T %z %Z", "%F %T %Z %z",
+		"%Y%m%dT%H%M%S%z", "%A, %B %d, %Y at %I:%M:%S %p UTC%z", "%d/%b/%Y:%T %z",
+	};
+	static const char *const extras[] = {
+		"%A", "%b", "%d", "%Y", "%R", "noon", "tomorrow", "ago", "hours", "soon", "at",
+		"next", "+2h", "+07:15", "UTC+7", "[and more]",
+	};
+	int64_t ms = random_time();
+	char text[100], extra[100], both[200];
+	struct kb_when when;
+
+	tap_context("%s in %s", print(text, PICK(formats), ms), getenv("TZ"));
+	expect(kb_when_read(text, NOW, &when));
+	expect_eq(when.ms, ms);
+	print(extra, PICK(extras), ms + DAY * (2 + tap_random_below(4)));
+	snprintf(both, sizeof(both), "%s %s", text, extra);
+	tap_context("%s in %s", both, getenv("TZ"));
+	expect(!kb_when_read(both, NOW, &when));
+}
+
+static void read_weekday(void)
+{
+	int64_t ms = random_time(), distance = tap_random_below(5 * DAY);
+	char text[100], again[100], after[100];
+	struct kb_when when;
+
+	tap_context("%s at %lld in %s", print(text, "%A %T", ms), (long long)ms, getenv("TZ"));
+	if (kb_when_read(text, ms + distance, &when))
+		expect_eq(when.ms, ms);
+	else
+		expect(strstr(when.why, "repeats") &&
+		       strcmp(print(again, "%z", ms - HOUR), print(after, "%z", ms + HOUR)));
+	expect(kb_when_read_ahead(text, ms - distance, &when));
+	expect(when.ms <= ms && when.ms >= ms - HOUR);
+	expect(!strcmp(print(again, "%A %T", when.ms), text));
+}
+
+static void test_printed(void)
+{
+	tap_for_seeds(5000, read_printed);
+}
+
+static void test_weekdays(void)
+{
+	tap_for_seeds(5000, read_weekday);
+}
+
 const struct tap_case when_cases[] = {
 	{ "times in the forms of date, journalctl, Python and others", test_forms },
 	{ "a time for later that lacks its day or year is the next such time", test_ahead },
 	{ "implausible and malformed times are refused with a reason", test_refused },
+	{ "a whole time is read back in any zone, and refused with one part more", test_printed },
+	{ "a weekday is the nearest one in any zone", test_weekdays },
 	{ "durations", test_spans },
 	{ 0 }
 };

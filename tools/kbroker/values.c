@@ -95,6 +95,12 @@ int kb_arg_s64(const char *what, const char *text, int64_t min, int64_t max, int
 	return parse_number(what, text, min, max, val);
 }
 
+static int refuse_span(const char *dashes, const char *what, const char *text)
+{
+	return kb_usage("%s%s: '%s' is not a duration like 500ms, 30s, 10m, 1h30m or 2d", dashes,
+			what, text);
+}
+
 /**
  * kb_opt_ms() - read a duration option: a number of milliseconds, or with a unit
  * @name: long name
@@ -109,8 +115,10 @@ int kb_opt_ms(const char *name, int64_t min, int64_t max, int64_t *ms)
 	const char *text = kb_opt_get(name);
 	int64_t span;
 
-	if (!text || !kb_when_read_span(text, &span))
+	if (!text || !text[strspn(text, "-0123456789")])
 		return kb_opt_s64(name, min, max, ms);
+	if (!kb_when_read_span(text, &span))
+		return refuse_span("--", name, text);
 	if (span < min || span > max)
 		return kb_usage("--%s: %s is outside the range %" PRId64 "..%" PRId64 " ms", name, text, min, max);
 	*ms = span;
@@ -137,7 +145,7 @@ int kb_arg_span(const char *what, const char *text, int64_t min, int64_t max, in
 	if (!text[strspn(text, "0123456789.")] && atof(text) > 0)
 		return kb_usage("%s: %s needs a unit, as in %ss or %sm", what, text, text, text);
 	if (strcmp(text, "0") && !kb_when_read_span(text, &span))
-		return kb_usage("%s: '%s' is not a duration like 500ms, 30s, 10m, 1h30m or 2d", what, text);
+		return refuse_span("", what, text);
 	if (span < min || span > max)
 		return kb_usage("%s: %s is outside the range from %s to %s", what, text, kb_human_span(min, least),
 				kb_human_span(max, most));
@@ -183,9 +191,13 @@ const char *kb_config_plain(const char *name, const char *text, char buf[24])
 int kb_parse_time(const char *what, const char *text, int64_t *ms)
 {
 	struct kb_when when;
+	char time[40];
 
 	if (!kb_when_read(text, kb_now_ms(), &when))
 		return kb_usage("%s: %s", what, when.why);
+	if (when.doubtful)
+		kb_warn("%s: %s counts ms since 1970, so it means %s", what, text,
+			kb_human_time(when.ms, time));
 	*ms = when.ms;
 	return KB_OK;
 }
@@ -239,10 +251,11 @@ int kb_parse_start(const char *option, const char *text, struct kb_start *start)
 		return KB_OK;
 	}
 	/* text that is not a number may be a time without the @ */
-	if (strspn(text, "0123456789") != strlen(text) && kb_when_read(text, kb_now_ms(), &when)) {
+	if (text[strspn(text, "0123456789 \t\r\n")] &&
+	    (kb_when_read(text, kb_now_ms(), &when) || !when.unknown)) {
 		start->kind = KB_START_TIME;
-		start->value = when.ms;
-		return KB_OK;
+		snprintf(what, sizeof(what), "--%s", option);
+		return kb_parse_time(what, text, &start->value);
 	}
 	return kb_usage("--%s: '%s' is not earliest, latest, N, -N or @TIME", option, text);
 }

@@ -9,10 +9,14 @@
 /**
  * struct kb_when - a point in time that was read
  * @ms: ms since 1970
+ * @doubtful: it was a number of ms before 1980, which is seldom what the user means
+ * @unknown: the text was refused because it has no known form
  * @why: why the text was refused: the end of a sentence that begins with the option's name
  */
 struct kb_when {
 	int64_t ms;
+	bool doubtful;
+	bool unknown;
 	char why[200];
 };
 
