@@ -45,6 +45,17 @@ def header(name):
     produce("a time that has passed brings a warning", name, ["--at", "yesterday"], 0, "has passed")
 
 
+def by_hand(name):
+    key, at = HEADER.decode(), now() + HOUR_MS
+    for value, words in ((at, ""), (0, ""), (at + 0.5, "not a whole number"), ("", "at once"),
+                         ("09:00", "at once"), (at // 1000, "too small"), (at * 1000, "too large")):
+        produce(f"a header of '{value}' brings {'a' if words else 'no'} warning", name,
+                ["-H", f"{key}={value}"], 0, words)
+    produce("only the last header counts", name, ["-H", f"{key}=x", "-H", f"{key}={at}"])
+    produce("each record of JSON input is checked", name, ["--input", "json"], 0, "'soon' is not",
+            json.dumps([{"value": "x", "headers": [key, value]} for value in (str(at), "soon")]))
+
+
 def stream(name):
     with subprocess.Popen(["kbroker", "produce", name, "--delay", "1h"], stdin=subprocess.PIPE, bufsize=0) as producer:
         producer.stdin.write(b"first\n")
@@ -80,4 +91,4 @@ def refusals(name):
     produce("a delay beyond the default of groups brings a remark", name, ["--delay", "2w"], 0, "share.delay.max.ms")
 
 
-run_parts(header, stream, delivered, refusals)
+run_parts(header, by_hand, stream, delivered, refusals)

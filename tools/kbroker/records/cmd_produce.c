@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "kbroker.h"
-#include "records/json_record.h"
 #include "records/produce.h"
 #include "records/producer_opts.h"
 #include "records/record.h"
@@ -130,6 +129,8 @@ static int read_options(struct produce *p)
 		ret = kb_unescape("--key-separator", sep, &p->key_sep, &p->key_sep_len);
 	if (ret == KB_OK && sep && !p->key_sep_len)
 		ret = kb_usage("--key-separator must not be empty");
+	if (ret == KB_OK && sep)
+		p->keyed_lines = !delim && !memchr(p->key_sep, '\r', p->key_sep_len);
 	if (ret == KB_OK && sep && key)
 		ret = kb_usage("--key and --key-separator cannot be used together");
 	if (ret == KB_OK && p->json && (sep || delim))
@@ -331,31 +332,6 @@ static int report_failed(const struct produce *p, const char *done)
 	return ret;
 }
 
-/* pass one record to the library; KB_OK or KB_REFUSED (reported) */
-static int send_record(struct produce *p, const char *text, size_t len)
-{
-	struct kbroker_message m = p->message;
-	const char *sep = NULL;
-
-	if (!p->accepted && !kb_opt_has("input") && kb_looks_like_dump(text, len))
-		kb_remark("this dump is stored as text; --input json restores its records, --input text hides this");
-	m.value = text;
-	m.value_len = len;
-	if (p->key_sep)
-		sep = memmem(text, len, p->key_sep, p->key_sep_len);
-	if (sep) {
-		m.key = text;
-		m.key_len = (size_t)(sep - text);
-		m.value = sep + p->key_sep_len;
-		m.value_len = len - m.key_len - p->key_sep_len;
-		if (p->null && !m.key_len)
-			m.key = NULL;
-	}
-	if (p->null && !m.value_len)
-		m.value = NULL;
-	return kb_schedule_record(p, m.timestamp) ?: kb_produce_send(p, &m, 0, text, len);
-}
-
 /* all records of one open file; also KB_OK when a signal or a failed write ends it */
 static int send_file(struct produce *p, int fd, const char *name, size_t delim_len, struct kb_progress *pr)
 {
@@ -376,7 +352,7 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 		else if (got == KB_INPUT_TOO_LONG)
 			ret = kb_produce_too_long(p, delim_len ? " of the input" : "");
 		else if (got == KB_INPUT_RECORD)
-			ret = send_record(p, text, len);
+			ret = kb_produce_text(p, text, len);
 		if (got != KB_INPUT_RECORD || ret != KB_OK)
 			break;
 		p->input_done += p->in.taken;

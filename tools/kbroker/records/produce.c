@@ -35,6 +35,8 @@ int kb_produce_send(struct produce *p, const struct kbroker_message *m, uintptr_
 		return kb_produce_too_long(p, "");
 	if (ret)
 		return kb_fail_errno(-ret, "cannot produce record %" PRIu64, p->accepted + 1);
+	if (m->headers_count)
+		kb_schedule_check_header(p, m);
 	p->accepted++;
 	p->bytes += m->key_len + m->value_len;
 	p->left--;

@@ -30,6 +30,7 @@ struct range {
  * @life_ms: how long the topic keeps a job; -1 for ever, or if that is not known
  * @held: the topic's retention waits for some groups
  * @restamped: the topic replaces the timestamps of records
+ * @warned: the command has warned of a header with a wrong time
  */
 struct schedule {
 	char *digits;
@@ -38,6 +39,7 @@ struct schedule {
 	int64_t life_ms;
 	bool held;
 	bool restamped;
+	bool warned;
 };
 
 /**
@@ -53,6 +55,8 @@ struct schedule {
  * @key_sep_len: its length
  * @delim: --delimiter, unescaped
  * @delim_len: its length
+ * @keyed_lines: the input is lines of text with keys
+ * @told: the marks in the input that the user was told of, see produce_text.c
  * @message: template of every record
  * @headers: encoded headers of @message
  * @schedule: --delay and --at
@@ -88,6 +92,8 @@ struct produce {
 	size_t key_sep_len;
 	char *delim;
 	size_t delim_len;
+	bool keyed_lines;
+	unsigned int told;
 	struct kbroker_message message;
 	char *headers;
 	struct schedule schedule;
@@ -131,6 +137,10 @@ char *kb_produce_config(const struct produce *p, const char *name);
 int kb_schedule_read(struct produce *p);
 int kb_schedule_check(struct produce *p);
 int kb_schedule_record(struct produce *p, int64_t timestamp);
+void kb_schedule_check_header(struct produce *p, const struct kbroker_message *m);
+
+/* produce_text.c */
+int kb_produce_text(struct produce *p, const char *text, size_t len);
 
 /* produce_json.c */
 int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progress *pr);

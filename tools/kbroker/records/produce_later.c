@@ -61,7 +61,7 @@ static int read_at(const char *text, int64_t now, int64_t *due)
 		return kb_usage("--at: %s is a duration; give it to --delay", text);
 	if (!kb_when_read_ahead(text, now, &when))
 		return kb_usage("--at: %s", when.why);
-	if (when.ms < DUE_MIN && !text[strspn(text, "0123456789")])
+	if (when.doubtful || (when.ms < DUE_MIN && !text[strspn(text, "0123456789")]))
 		return kb_usage("--at: %s is too small for ms since 1970; write a time like 09:00 or 2027-01-31", text);
 	if (when.ms <= now - LATE_MS)
 		kb_warn("--at: %s has passed, so queues deliver the records at once", kb_human_time(when.ms, time));
@@ -117,6 +117,47 @@ int kb_schedule_record(struct produce *p, int64_t timestamp)
 	if (timestamp < 0 || s->restamped)
 		timestamp = now;
 	return s->life_ms >= 0 && s->due - timestamp >= s->life_ms ? refuse_beyond(p, timestamp) : KB_OK;
+}
+
+/* Why queues would not take @text for the time that its writer means, or NULL */
+static const char *header_fault(const char *text, size_t len)
+{
+	int64_t n, ms;
+
+	if (!len || strspn(text, "0123456789") != len)
+		return "is not a whole number, so queues deliver the record at once";
+	n = strtoll(text, NULL, 10);
+	if (n && n < DUE_MIN)
+		return "is too small, so queues deliver the record at once";
+	if (n > DUE_MAX && kb_when_guess(n, &ms))
+		return "is too large, so queues delay the record for as long as they may";
+	return NULL;
+}
+
+/** kb_schedule_check_header() - warn once of a due time that the user has written wrongly */
+void kb_schedule_check_header(struct produce *p, const struct kbroker_message *m)
+{
+	struct kbroker_message_header header, last = { 0 };
+	const char *fault;
+	size_t pos = 0;
+	char *text;
+
+	/* Only records of JSON input differ in their headers. */
+	if (p->schedule.warned || (p->accepted && !p->json))
+		return;
+	while (kbroker_header_next(m, &pos, &header) > 0)
+		if (header.key_len == strlen(KBROKER_HEADER_DELIVER_AT) &&
+		    !memcmp(header.key, KBROKER_HEADER_DELIVER_AT, header.key_len))
+			last = header;
+	if (!last.key)
+		return;
+	text = kb_asprintf("%.*s", (int)last.value_len, (const char *)last.value ?: "");
+	fault = header_fault(text, last.value_len);
+	if (fault)
+		kb_warn("header %s: '%.40s' %s; give it ms since 1970, or use --at or --delay",
+			KBROKER_HEADER_DELIVER_AT, kb_disarm(text), fault);
+	p->schedule.warned = fault;
+	free(text);
 }
 
 static void take_level(const struct kb_nl_msg *msg, void *arg)

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The text input of "kbroker produce": splitting a record into key and value.
+ *
+ * Spreadsheets and Windows add marks to text. A byte order mark would send a key to another
+ * partition, and a carriage return would turn a tombstone into a value.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "records/json_record.h"
+#include "records/produce.h"
+
+#define UTF8_MARK	"\xef\xbb\xbf"
+
+enum { TOLD_DROPPED = 1, TOLD_MARK = 2, TOLD_RETURN = 4 };
+
+static bool is_news(struct produce *p, unsigned int what)
+{
+	bool news = !(p->told & what);
+
+	p->told |= what;
+	return news;
+}
+
+static bool begins(const char *text, size_t len, const char *mark)
+{
+	return len >= strlen(mark) && !memcmp(text, mark, strlen(mark));
+}
+
+/* Any line can have a byte order mark, because files are concatenated. */
+static int drop_marks(struct produce *p, struct kbroker_message *m)
+{
+	const char *line = m->value;
+	size_t len = m->value_len;
+
+	if (p->in.count == 1 && (begins(line, len, "\xff\xfe") || begins(line, len, "\xfe\xff")))
+		return kb_fail(EILSEQ, "save it as UTF-8; --delimiter '\\n' takes any bytes",
+			       "cannot split keys from input in UTF-16");
+	if (begins(line, len, UTF8_MARK)) {
+		line += strlen(UTF8_MARK);
+		len -= strlen(UTF8_MARK);
+	}
+	while (len && line[len - 1] == '\r')
+		len--;
+	if (len != m->value_len && is_news(p, TOLD_DROPPED))
+		kb_remark("byte order marks and trailing CRs are left out; -D '\\n' keeps them");
+	if (p->in.count == 1 && memchr(line, '\r', len) && is_news(p, TOLD_RETURN))
+		kb_warn("the first record contains a CR; if that ends a line, set --delimiter");
+	m->value = line;
+	m->value_len = len;
+	return KB_OK;
+}
+
+static void split_key(struct produce *p, struct kbroker_message *m)
+{
+	const char *text = m->value, *sep = memmem(text, m->value_len, p->key_sep, p->key_sep_len);
+
+	if (!sep)
+		return;
+	m->key_len = (size_t)(sep - text);
+	m->key = m->key_len || !p->null ? text : NULL;
+	m->value = sep + p->key_sep_len;
+	m->value_len -= m->key_len + p->key_sep_len;
+	if (begins(text, m->key_len, UTF8_MARK) && is_news(p, TOLD_MARK))
+		kb_warn("a key begins with a byte order mark, which makes it another key");
+}
+
+/** kb_produce_text() - pass one record of the input to the library */
+int kb_produce_text(struct produce *p, const char *text, size_t len)
+{
+	struct kbroker_message m = p->message;
+
+	if (!p->accepted && !kb_opt_has("input") && kb_looks_like_dump(text, len))
+		kb_remark("this dump is stored as text; --input json restores its records, --input text hides this");
+	m.value = text;
+	m.value_len = len;
+	if (p->keyed_lines && p->in.delim_len) {
+		if (drop_marks(p, &m))
+			return KB_REFUSED;
+		/* Marks alone behind the last newline are no record. */
+		if (!m.value_len && p->in.taken == len)
+			return KB_OK;
+	}
+	if (p->key_sep)
+		split_key(p, &m);
+	if (p->null && m.value_len == 1 && begins(m.value, 1, "\r") && is_news(p, TOLD_RETURN))
+		kb_warn("a value is a CR, not null; if lines end with CR LF, set --delimiter");
+	if (p->null && !m.value_len)
+		m.value = NULL;
+	return kb_schedule_record(p, m.timestamp) ?: kb_produce_send(p, &m, 0, text, len);
+}
