@@ -11,6 +11,8 @@ from queue_lib import put, put_jobs
 from tap import equal, say
 from waits import comes_true
 
+BRIEF = "--config", "delivery.timeout.ms=8000"
+
 
 def latest(node):
     done = subprocess.run(("kbroker", "--netns", node.net, "--broker", node.name, "consume", "t",
@@ -21,8 +23,8 @@ def latest(node):
 
 def main(nodes):
     one, two, three = nodes
-    one.run("topic", "create", "t", "--replication-factor", "3")
-    one.run("topic", "create", "far", "--replication-factor", "1")
+    one.run("topic", "create", "t", "--replication-factor", "3", *BRIEF)
+    one.run("topic", "create", "far", "--replication-factor", "1", *BRIEF)
     place(nodes, "t", *nodes)
     place(nodes, "far", three)
     put_jobs("t", (b"old", b"k"), dev=dev(one))

@@ -89,7 +89,7 @@ def lost(name):
     put(name, b"c", b"d")
     worker = Library(name, name, 8)
     worker.take()
-    kbroker("group", "purge", name, "--yes")
+    kbroker("group", "purge", name)
     equal("nor after a purge", worker.take(0), 0)
     worker.close()
 

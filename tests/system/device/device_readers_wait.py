@@ -3,6 +3,7 @@
 # clock: simulated
 """The readers of libkbroker and "kbroker consume" wait through a stop or an upgrade on request."""
 import errno
+import os
 import select
 import shutil
 import subprocess
@@ -23,6 +24,16 @@ def stop():
 
 def start():
     kbroker("broker", "start", "--dir", DIR)
+
+
+def upgrade():
+    """The user-mode machine has no installed module, and its KASAN trips over a reload."""
+    if os.path.exists(f"/lib/modules/{os.uname().release}/modules.dep"):
+        kbroker("upgrade", "--reload")
+        return
+    kbroker("broker", "stop")
+    wait_for(module_is_free, 10)
+    start()
 
 
 def module_is_free():
@@ -56,7 +67,7 @@ def library(name):
     fds = [each.call("fd") for each in readers]
     equal("and then reads", [each.finish() for each in readers], [b"a"] * 3)
     equal("a missing topic is refused", Reader("member", "missing", WAIT).error, -errno.ENOENT)
-    kbroker("upgrade", "--reload")
+    upgrade()
     equal("busy readers outlast an upgrade", [each.finish() for each in readers], [b"b"] * 3)
     stop()
     equal("a stop is no error", [each.take(5000) for each in readers], [0] * 3)
@@ -140,7 +151,7 @@ def consume(name):
         "consume --wait says that it waits for the first start")
     start()
     wait_for(lambda: all(select.select([each.stdout], [], [], 0)[0] for each in processes))
-    kbroker("upgrade", "--reload")
+    upgrade()
     put(name, b"new")
     stop()
     results = [Thread(result, each) for each in processes]
