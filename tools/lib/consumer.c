@@ -83,6 +83,16 @@ uint32_t kbroker_consumer_partitions(const struct kbroker_consumer *c)
 	return c->partitions_count;
 }
 
+int kbroker_consumer_away(struct kbroker_consumer *c)
+{
+	return kbl_link_is_away(&c->link);
+}
+
+int kbroker_consumer_rejoin(struct kbroker_consumer *c)
+{
+	return kbl_link_rejoin(&c->link);
+}
+
 int kbroker_consumer_fd(const struct kbroker_consumer *c)
 {
 	return c->link.epoll;

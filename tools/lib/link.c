@@ -139,6 +139,26 @@ int kbl_link_tend(struct kbl_link *link)
 	return link->away && kbl_monotonic_ms() >= link->due ? kbl_link_attach(link) : link->away;
 }
 
+bool kbl_link_is_away(struct kbl_link *link)
+{
+	bool away;
+
+	kbl_link_lock(link);
+	away = link->away == -EAGAIN;
+	kbl_link_unlock(link);
+	return away;
+}
+
+int kbl_link_rejoin(struct kbl_link *link)
+{
+	int err;
+
+	kbl_link_lock(link);
+	err = kbl_link_tend(link);
+	kbl_link_unlock(link);
+	return err;
+}
+
 int kbl_link_await(struct kbl_link *link)
 {
 	int err = 0;

@@ -97,6 +97,10 @@ static inline bool kbl_link_is_stopped(const struct kbl_link *link)
 int kbl_link_init(struct kbl_link *link, const char *mount, const char *topic, bool several);
 /** kbl_link_open() - attach the reader for the first time */
 int kbl_link_open(struct kbl_link *link);
+/** kbl_link_is_away() - whether the reader waits for its broker; call without the lock */
+bool kbl_link_is_away(struct kbl_link *link);
+/** kbl_link_rejoin() - kbl_link_tend() for a caller without the lock */
+int kbl_link_rejoin(struct kbl_link *link);
 /** kbl_link_release() - end the thread and free the link; the reader closes its devices then */
 void kbl_link_release(struct kbl_link *link);
 /** kbl_link_abandon() - only close the link's descriptors, as after fork() */

@@ -207,6 +207,16 @@ void kbroker_member_stop(struct kbroker_member *m)
 	kbl_member_recall(m);
 }
 
+int kbroker_member_away(struct kbroker_member *m)
+{
+	return kbl_link_is_away(&m->link);
+}
+
+int kbroker_member_rejoin(struct kbroker_member *m)
+{
+	return kbl_link_rejoin(&m->link);
+}
+
 int kbroker_member_fd(const struct kbroker_member *m)
 {
 	return kbl_link_fd(&m->link);

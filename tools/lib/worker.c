@@ -488,6 +488,26 @@ int kbroker_worker_commit(struct kbroker_worker *w)
 
 /* ---- the state ---- */
 
+int kbroker_worker_away(struct kbroker_worker *w)
+{
+	return kbl_link_is_away(&w->link);
+}
+
+int kbroker_worker_rejoin(struct kbroker_worker *w)
+{
+	return kbl_link_rejoin(&w->link);
+}
+
+int kbroker_worker_paused(struct kbroker_worker *w)
+{
+	bool paused;
+
+	kbl_link_lock(&w->link);
+	paused = !w->link.away && kbl_device_paused(w->fd);
+	kbl_link_unlock(&w->link);
+	return paused;
+}
+
 int kbroker_worker_fd(const struct kbroker_worker *w)
 {
 	return kbl_link_fd(&w->link);

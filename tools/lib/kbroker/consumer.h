@@ -128,6 +128,19 @@ int kbroker_consumer_poll(struct kbroker_consumer *consumer, struct kbroker_mess
  */
 int kbroker_consumer_fd(const struct kbroker_consumer *consumer);
 
+/** kbroker_consumer_away() - 1 if it waits for a stopped broker, otherwise 0 */
+int kbroker_consumer_away(struct kbroker_consumer *consumer);
+
+/**
+ * kbroker_consumer_rejoin() - try to open the devices again after a stop
+ *
+ * kbroker_consumer_poll() does that itself, and may then wait whatever its timeout is. An event
+ * loop avoids that by making this call in another thread while the consumer is away.
+ *
+ * Return: 0; -EAGAIN if the broker is still away; or an error of kbroker_consumer_poll().
+ */
+int kbroker_consumer_rejoin(struct kbroker_consumer *consumer);
+
 /**
  * kbroker_consumer_position() - get the position and the offsets of a partition
  * @consumer: the consumer

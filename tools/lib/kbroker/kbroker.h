@@ -16,6 +16,8 @@
 #include <kbroker/message.h>
 #include <kbroker/partitioner.h>
 #include <kbroker/producer.h>
+#include <kbroker/receipt.h>
+#include <kbroker/sigterm.h>
 #include <kbroker/state.h>
 #include <kbroker/transaction.h>
 #include <kbroker/worker.h>

@@ -89,6 +89,19 @@ int kbroker_member_commit(struct kbroker_member *member);
 /** kbroker_member_fd() - descriptor for poll(2), readable when there may be new records */
 int kbroker_member_fd(const struct kbroker_member *member);
 
+/** kbroker_member_away() - 1 if it waits for a stopped broker, otherwise 0 */
+int kbroker_member_away(struct kbroker_member *member);
+
+/**
+ * kbroker_member_rejoin() - try to open the devices again after a stop
+ *
+ * kbroker_member_poll() does that itself, and may then wait whatever its timeout is. An event
+ * loop avoids that by making this call in another thread while the member is away.
+ *
+ * Return: 0; -EAGAIN if the broker is still away; or an error of kbroker_member_poll().
+ */
+int kbroker_member_rejoin(struct kbroker_member *member);
+
 /**
  * kbroker_member_state() - find out why the member gets nothing
  * @member: the member

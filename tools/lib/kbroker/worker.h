@@ -150,6 +150,22 @@ int kbroker_worker_commit(struct kbroker_worker *worker);
  */
 int kbroker_worker_fd(const struct kbroker_worker *worker);
 
+/** kbroker_worker_away() - 1 if it waits for a stopped broker, otherwise 0 */
+int kbroker_worker_away(struct kbroker_worker *worker);
+
+/**
+ * kbroker_worker_rejoin() - try to open the devices again after a stop
+ *
+ * kbroker_worker_take() does that itself, and may then wait whatever its timeout is. An event
+ * loop avoids that by making this call in another thread while the worker is away.
+ *
+ * Return: 0; -EAGAIN if the broker is still away; or an error of kbroker_worker_take().
+ */
+int kbroker_worker_rejoin(struct kbroker_worker *worker);
+
+/** kbroker_worker_paused() - 1 if an answer would wait for a restart, else 0; for any thread */
+int kbroker_worker_paused(struct kbroker_worker *worker);
+
 /**
  * kbroker_worker_ordered() - whether the worker's group has share.order.by.key
  *
