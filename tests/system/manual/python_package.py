@@ -13,57 +13,23 @@ import re
 import shutil
 import signal
 import subprocess
-import sys
-import tempfile
 import textwrap
 import threading
 import time
 
-from device_lib import DEV, DIR, kbroker as command, records_of, run, topic
+from device_lib import DEV, DIR, kbroker as command, records_of, topic
+from package_lib import LONG, TOP, kbroker, put, python, raises, run_parts, stored
 from queue_lib import dead_letters
+from tap import equal, say
+from waits import comes_true
 from words_lib import reason_of
 
-TOP = os.path.abspath(f"{__file__}/../../../..")
-SITE = tempfile.mkdtemp()
-shutil.copytree(f"{TOP}/tools/python/kbroker", f"{SITE}/kbroker")
-sys.path.insert(0, SITE)
-import kbroker  # noqa: E402
-from kbroker import Consumer, Member, Producer, Transaction, Worker, _library  # noqa: E402
-from tap import equal, say  # noqa: E402
-from waits import comes_true  # noqa: E402
-
-LONG = 60
+from kbroker import Consumer, Member, Producer, Transaction, Worker, _library
 
 
 def read(path):
     with open(path, encoding="utf-8") as file:
         return file.read()
-
-
-@contextlib.contextmanager
-def raises(name, kind, words=""):
-    try:
-        yield
-    except BaseException as error:
-        say(isinstance(error, kind) and words in str(error), name, repr(error))
-    else:
-        say(False, name, "nothing was raised")
-
-
-def put(name, *values):
-    with Producer(name) as producer:
-        for value in values:
-            producer.send(value)
-
-
-def stored(name, partition=0):
-    return [record["value"] for record in records_of(f"{DEV}/{name}/{partition}")]
-
-
-def python(program, **environment):
-    done = subprocess.run((sys.executable, "-c", textwrap.dedent(program)), env={**os.environ, "PYTHONPATH": SITE, **environment},
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=3 * LONG, check=False)
-    return done.stdout
 
 
 def declarations():
@@ -82,7 +48,7 @@ def declarations():
         source = "#include <kbroker/kbroker.h>\n" + "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
         done = subprocess.run(("gcc", "-fsyntax-only", f"-I{TOP}/tools/lib", f"-I{TOP}/uapi", "-xc", "-"), input=source,
                               stderr=subprocess.PIPE, text=True, check=False)
-        say(len(structures) == 6 and not done.returncode, "the compiler confirms the structures and constants", done.stderr)
+        say(len(structures) == 8 and not done.returncode, "the compiler confirms the structures and constants", done.stderr)
     else:
         say(True, "the compiler confirms the structures and constants # SKIP there is no gcc")
 
@@ -96,23 +62,31 @@ def declarations():
 
     def prototype(name):
         result, arguments = re.search(rf"^(\w[\w *]*?){name}\(([^)]*)\);", headers, re.M).groups()
-        return tuple(types[part.strip()] for part in (result, *(re.sub(r"\w+$", "", each) for each in arguments.split(","))))
+        kinds = [re.sub(r"\w+$", "", each) for each in arguments.split(",") if each != "void"]
+        return tuple(types[part.strip()] for part in (result, *kinds))
 
-    equal("the functions have the headers' prototypes", [name for name, ours in _library.FUNCTIONS.items() if ours != prototype(name)], [])
+    # Two classes describe struct kbroker_message.
+    same = {ctypes.POINTER(kind): types[f"{name} *"] for kind, name in structures.items()}
+    equal("the functions have the headers' prototypes",
+          [name for name, ours in _library.FUNCTIONS.items()
+           if tuple(same.get(kind, kind) for kind in ours) != prototype(name)], [])
 
 
 def examples():
     page = read(f"{TOP}/Documentation/python.rst")
-    for line in re.findall(r"^  kbroker (topic create .*)$", page, re.M):
+    for line in re.findall(r"^  kbroker ((?:topic create|group alter) .*)$", page, re.M):
         command(*line.split())
     output = io.StringIO()
     with contextlib.redirect_stdout(output):
         for block in re.findall(r"^\.\. code-block:: python\n((?:\n|  .*\n)+)", page, re.M):
             # A slow machine may need more than the page's second.
             exec(textwrap.dedent(block).replace("idle=1", "idle=3"), {})
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
     equal("the examples of the page", output.getvalue().splitlines(),
-          ["b'alice' two coffees [('till', b'3')]", "b'alice' one tea []", "billing two coffees", "billing one tea",
-           "cat.jpg is retried: the disk is busy", "resizing cat.jpg", "booking 4.50", "booking 2.00"])
+          ["stored at offset 0", "b'alice' two coffees [('till', b'3')]", "b'alice' one tea []", "billing two coffees", "billing one tea",
+           "cat.jpg is retried: the disk is busy", "resizing cat.jpg",
+           "cancelled: True", "serving two coffees", "serving one tea", "serving one cake",
+           "booking 7.00", "booking 4.50", "booking 2.00"])
     say(comes_true(lambda: os.path.exists(f"{DEV}/dlq.jobs.thumbnails/0") and stored("dlq.jobs.thumbnails") == [b"notes.txt"]),
         "the rejected job is a dead letter")
     equal("the page lists all exceptions", set(re.findall(r"^``(\w+)`` +[A-Zl]", page.split("\nErrors\n")[1], re.M)),
@@ -447,14 +421,5 @@ def errors():
         Producer("e")
 
 
-def main():
-    try:
-        for part in (declarations, examples, records, groups, transactions, queues, tasks, jobs_of_tasks, cancellations,
-                     interruptions, handlers, processes, errors):
-            if asyncio.iscoroutine(result := part()):
-                asyncio.run(result)
-    finally:
-        shutil.rmtree(SITE)
-
-
-run(main)
+run_parts(declarations, examples, records, groups, transactions, queues, tasks, jobs_of_tasks,
+          cancellations, interruptions, handlers, processes, errors)

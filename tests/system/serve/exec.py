@@ -3,15 +3,20 @@
 import fcntl
 import os
 import pty
+import re
 import select
 import signal
 import struct
 import termios
+import textwrap
+from pathlib import Path
 
 from serve_clients import kcat
-from serve_lib import AS_USER, MIB, PATIENCE, UID, Broker, call, directory, ends, run, spawn
+from serve_lib import AS_USER, MIB, PATIENCE, UID, Broker, call, directory, ends, run, spawn, write
 from tap import equal, say, skip
 from waits import comes_true
+
+PAGE = (Path(__file__).resolve().parents[3] / "Documentation/python.rst").read_text()
 
 
 def begin(script):
@@ -95,6 +100,15 @@ def users(broker):
     equal("root is let in", broker.exec("true", program=["kbroker-serve"]), (0, "", ""))
 
 
+def python_tests():
+    """The test and the command of python.rst, as they stand there."""
+    section = PAGE.split("\nTesting an application\n")[1]
+    program, command = map(textwrap.dedent, re.findall(r"::\n((?:\n|  .*\n)+)", section)[:2])
+    write(directory("app") / "test_orders.py", program)
+    ends("the manual's test of a Python application passes",
+         call("-c", command, program=(*AS_USER, "sh"), cwd="app"), 0, r"Ran 1 test.*\s+OK")
+
+
 def main():
     broker = Broker("--data", directory("data"), "--topic", "t")
     pipes(broker)
@@ -108,6 +122,7 @@ def main():
     with Broker("--data", "data"):
         process = begin("trap '' TERM; exec 3</dev/kbroker/t/all 4>/var/lib/kbroker/held")
     say(process.wait(PATIENCE), "a command with open files does not hold up a clean stop")
+    python_tests()
 
 
 run(main)

@@ -10,15 +10,25 @@
 
 Durations are in seconds. A method whose name has an "a" in front, such as aflush(), is the same for asyncio.
 """
-from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker, PartitionsLost, RecordsLost,
-                      RecordTooLarge, TopicGone, TopicNotFound, TransactionAborted, Unavailable)
-from ._producer import Producer, Transaction
-from ._readers import Consumer, Job, Member, Record, Worker
+from ._cancel import acancel, cancel
+from ._consumer import Consumer
+from ._errors import (AccessDenied, Error, JobLost, JobUnanswered, LibraryNotFound, NoBroker,
+                      NotOrdered, PartitionsLost, RecordTooLarge, RecordsLost, Stuck, TopicGone,
+                      TopicNotFound, TransactionAborted, Unavailable)
+from ._job import Job
+from ._member import Member
+from ._producer import Producer
+from ._reader import Record
+from ._receipt import Receipt
+from ._transaction import Transaction
+from ._worker import Worker
 
 __version__ = "0.5.0"
-__all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered", "LibraryNotFound", "Member", "NoBroker",
-           "PartitionsLost", "Producer", "Record", "RecordTooLarge", "RecordsLost", "TopicGone", "TopicNotFound",
-           "Transaction", "TransactionAborted", "Unavailable", "Worker"]
+__all__ = ["AccessDenied", "Consumer", "Error", "Job", "JobLost", "JobUnanswered",
+           "LibraryNotFound", "Member", "NoBroker", "NotOrdered", "PartitionsLost", "Producer",
+           "Receipt", "Record", "RecordTooLarge", "RecordsLost", "Stuck", "TopicGone",
+           "TopicNotFound", "Transaction", "TransactionAborted", "Unavailable", "Worker", "acancel",
+           "cancel"]
 
 # Tracebacks show the public names.
 for _exception in (Error, *Error.__subclasses__()):

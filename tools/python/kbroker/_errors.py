@@ -1,9 +1,23 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 """The exceptions."""
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ._receipt import Receipt
 
 
 class Error(OSError):
-    """The broker or the library has refused a call. errno has the number of the cause."""
+    """The broker or the library has refused a call. errno has the number of the cause.
+
+    failed: the receipts of the records that have failed, in the order in which they were sent.
+    perhaps_stored: repeating the write or the transaction can store a record twice.
+    """
+
+    failed: Sequence[Receipt] = ()
+    perhaps_stored: bool = False
 
 
 class LibraryNotFound(Error):
@@ -52,3 +66,11 @@ class JobLost(Error):
 
 class JobUnanswered(Error):
     """The program has asked for another job without answering an earlier one."""
+
+
+class NotOrdered(Error):
+    """The worker requires order by key, and its group does not have share.order.by.key."""
+
+
+class Stuck(Error):
+    """A loop with idle cannot end, since there may be records or jobs that it cannot get."""

@@ -1,59 +1,28 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
-"""Producers and their transactions."""
+"""Producers."""
 from __future__ import annotations
 
-import collections
-import contextlib
 import ctypes
+import datetime
 import errno
 import os
 import sys
-import threading
-from collections.abc import Iterable, Mapping
-from typing import Literal, Union
+import time
+import weakref
+from typing import TYPE_CHECKING, Literal
 
-from . import _errors, _library, _waiting
-from ._client import Causes, Client, Closed, failure
-from ._library import library, milliseconds, number, string
+from . import _errors, _exit, _library, _waiting
+from ._client import Client
+from ._encoding import Data, Delay, Headers, encode
+from ._library import milliseconds, number, string
+from ._outbox import Outbox
+from ._receipt import Content, Receipt, Target
 
-Data = Union[bytes, bytearray, memoryview, str, None]
-Headers = Union[Mapping[str, Data], Iterable[tuple[str, Data]]]
+if TYPE_CHECKING:
+    from ._transaction import Transaction
 
 # A record takes at most so many bytes of a batch beside its key, value and headers.
 _RECORD_OVERHEAD = 36
-_CAUSES: Causes = {
-    errno.EMSGSIZE: (_errors.RecordTooLarge, "a record is larger than the topic's max.message.bytes allows"),
-    errno.ERANGE: (_errors.Error, "the topic has no such partition"),
-    errno.ENOKEY: (_errors.Error, "a compacted topic refuses a record without a key"),
-}
-
-
-def _bytes(name: str, data: Data) -> bytes | None:
-    if data is None or isinstance(data, bytes):
-        return data
-    if isinstance(data, str):
-        return data.encode()
-    if isinstance(data, (bytearray, memoryview)):
-        return bytes(data)
-    raise TypeError(f"{name} must be bytes, str or None, not {type(data).__name__}")
-
-
-def _span(data: bytes | None) -> tuple[int | None, int]:
-    """The address and the length of bytes, which the caller keeps alive."""
-    return (None, 0) if data is None else (ctypes.cast(ctypes.c_char_p(data), ctypes.c_void_p).value, len(data))
-
-
-def _encode_header(name: str, data: Data) -> bytes:
-    if not isinstance(name, str):
-        raise TypeError(f"the name of a header must be str, not {type(name).__name__}")
-    key, value = name.encode(errors="surrogateescape"), _bytes(f"the header {name!r}", data)
-    header = _library.Header(*_span(key), *_span(value))
-    size = library().kbroker_header_encode(None, 0, header)
-    if size < 0:
-        raise _errors.RecordTooLarge(errno.EMSGSIZE, "a header is larger than any topic allows")
-    encoded = ctypes.create_string_buffer(size)
-    library().kbroker_header_encode(encoded, size, header)
-    return encoded.raw
 
 
 class Producer(Client):
@@ -65,217 +34,149 @@ class Producer(Client):
     linger: how long a record may wait for its batch to fill.
     batch_bytes: the size of a full batch. A larger record gets a batch of its own.
     buffer_bytes: send() flushes after so many bytes, which limits the memory.
+    gapless: after a failed record its partition stores none, until the failure was raised.
+    wait: wait for a broker that is stopped or upgraded, however long that takes.
     devices: the broker's directory, if it is not $KBROKER_DEVICES or /dev/kbroker.
     """
+
+    _KIND = "producer"
 
     def __init__(self, topic: str, *, acks: Literal["all", 1, 0] = "all",
                  compression: Literal["none", "gzip", "snappy", "lz4", "zstd"] = "none",
                  partitioner: Literal["murmur2", "crc32", "sticky", "round-robin"] = "murmur2", linger: float = 0.005,
                  batch_bytes: int = 256 << 10, buffer_bytes: int = 32 << 20,
+                 gapless: bool = False, wait: bool = False,
                  devices: str | os.PathLike[str] | None = None) -> None:
         super().__init__(topic, devices)
         if acks not in ("all", 1, 0):
             raise ValueError(f"acks must be 'all', 1 or 0, not {acks!r}")
+        target = Target(topic, self._devices)
+        self._outbox = outbox = Outbox(target)
         # The library's own wait for room cannot be interrupted, so its buffer has no limit.
         config = _library.ProducerConfig(
             size=ctypes.sizeof(_library.ProducerConfig), mount=self._mount, acks=-1 if acks == "all" else acks,
             codec=self._lib.kbroker_codec_find(string("compression", compression)), level=_library.LEVEL_DEFAULT,
             partitioner=self._lib.kbroker_partitioner_find(string("partitioner", partitioner)),
             linger_ms=milliseconds("linger", linger or None), batch_bytes=number("batch_bytes", batch_bytes, 62, 100 << 20),
-            buffer_bytes=sys.maxsize)
+            buffer_bytes=sys.maxsize, flags=_library.OPEN_WAIT if wait else 0,
+            delivered=ctypes.cast(self._lib.kbroker_receipt_fill, ctypes.c_void_p),
+            arg=ctypes.addressof(outbox.failures))
         if config.codec < 0:
             raise ValueError(f"compression must be 'none', 'gzip', 'snappy', 'lz4' or 'zstd', not {compression!r}")
         if config.partitioner < 0:
             raise ValueError(f"partitioner must be 'murmur2', 'crc32', 'sticky' or 'round-robin', not {partitioner!r}")
         self._buffer_bytes = number("buffer_bytes", buffer_bytes, 1, sys.maxsize)
         self._sent_bytes = self._flushed_bytes = 0
-        # The library reports a failed record once. The result waits here, in case the flush was interrupted.
-        self._failed: collections.deque[int] = collections.deque(maxlen=1)
+        self._gapless = gapless
         self._transaction: Transaction | None = None
-        self._action = action = f"produce to {topic!r}"
-
-        def free(pointer: ctypes.c_void_p) -> None:
-            result = library().kbroker_producer_close(pointer)
-            if result < 0:
-                raise failure(result, action, _CAUSES)
-
-        self._open(self._lib.kbroker_producer_open, (config,), free, action,
+        self._open((config,), target.action,
                    {errno.EROFS: (_errors.Error, "the topic is read-only")})
+        outbox.handle = self._handle
+        _exit.watch(outbox)
+        weakref.finalize(self, outbox.finish).atexit = False
+        if gapless:
+            with self._handle as pointer:
+                self._lib.kbroker_producer_set_gapless(pointer)
 
-    def send(self, value: Data, *, key: Data = None, headers: Headers = (), partition: int | None = None,
-             timestamp: int | None = None) -> None:
+    def send(self, value: Data, *, key: Data = None, headers: Headers = (),
+             partition: int | None = None, timestamp: int | None = None, delay: Delay = None,
+             at: datetime.datetime | None = None) -> Receipt:
         """Add a record to its batch. Text is encoded as UTF-8, and timestamp is in ms since 1970.
 
-        An exception means that this record was not sent. Its cause can be the failure of an earlier record.
-        """
-        if self._sent_bytes - self._flushed_bytes >= self._buffer_bytes:
-            self.flush()
-        self._send(value, key, headers, partition, timestamp)
+        A queue delivers the record only after the delay, or at that time.
 
-    async def asend(self, value: Data, *, key: Data = None, headers: Headers = (), partition: int | None = None,
-                    timestamp: int | None = None) -> None:
+        An exception means that this record was not sent. If the cause is that earlier records have
+        failed, the exception has their receipts in its attribute "failed".
+        """
+        content = encode(value, key, headers, partition, timestamp, delay, at)
+        if self._must_flush():
+            self.flush()
+        return self._add(content)
+
+    async def asend(self, value: Data, *, key: Data = None, headers: Headers = (),
+                    partition: int | None = None, timestamp: int | None = None, delay: Delay = None,
+                    at: datetime.datetime | None = None) -> Receipt:
         """send() for asyncio"""
-        if self._sent_bytes - self._flushed_bytes >= self._buffer_bytes:
+        content = encode(value, key, headers, partition, timestamp, delay, at)
+        if self._must_flush():
             await self.aflush()
-        self._send(value, key, headers, partition, timestamp)
+        return self._add(content)
+
+    def resend(self, receipt: Receipt) -> Receipt:
+        """Send the record of a receipt again, with its headers and the time when it is due.
+
+        This does not raise the failures of other records; the next send() or flush() does.
+        """
+        return self._add(receipt._content)
 
     def flush(self) -> None:
         """Wait until all records that were sent are stored, and raise an exception if one has failed."""
-        _waiting.call(self._drain)
+        self._handle.check()
+        _waiting.call(self._flush)
         self._raise_failed()
 
     async def aflush(self) -> None:
         """flush() for asyncio"""
-        await _waiting.acall(self._drain)
+        self._handle.check()
+        await _waiting.acall(self._flush)
         self._raise_failed()
 
-    def _send(self, value: Data, key: Data, headers: Headers, partition: int | None, timestamp: int | None) -> None:
-        value, key = _bytes("value", value), _bytes("key", key)
-        parts = [_encode_header(name, data) for name, data in (headers.items() if isinstance(headers, Mapping) else headers)]
-        encoded = b"".join(parts) or None
-        message = _library.Message(
-            *_span(key), *_span(value), *_span(encoded), len(parts),
-            _library.PARTITION_ANY if partition is None else number("partition", partition, 0, 2**31 - 1), -1,
-            _library.TIME_NOW if timestamp is None else number("timestamp", timestamp, -1, 2**63 - 1), -1)
+    def _must_flush(self) -> bool:
+        """Whether send() has to flush first. It raises the failures that need no flush."""
+        outbox = self._outbox
+        if self._transaction and self._is_leaving():
+            return True
+        if outbox.failures.value != outbox.failures_seen:
+            if self._gapless:
+                # The exception must name all records behind the gap.
+                return True
+            if outbox.failed():
+                # The library may be halfway through the receipts of a batch.
+                outbox.drain(_waiting.PAUSE)
+            self._raise_failed()
+        return self._sent_bytes - self._flushed_bytes >= self._buffer_bytes
+
+    def _add(self, content: Content) -> Receipt:
         transaction = self._transaction
         if transaction and not transaction._active:
-            raise RuntimeError(f"cannot {self._action} while a transaction of this producer begins or ends")
-        self._raise_failed()
-        with self._handle as pointer:
-            result = self._lib.kbroker_producer_send(pointer, message, None)
-        if result < 0:
-            raise failure(result, self._action, _CAUSES)
-        self._sent_bytes += _RECORD_OVERHEAD + message.key_len + message.value_len + message.headers_len
+            raise RuntimeError(f"cannot produce to {self.topic!r} while a transaction of this "
+                               "producer begins or ends")
+        receipt = self._outbox.add(content, transaction._outcome if transaction else None)
+        self._sent_bytes += (_RECORD_OVERHEAD + len(content[0] or b"") + len(content[1] or b"")
+                             + sum(map(len, content[2])))
+        return receipt.wait() if _exit.passed else receipt
+
+    def _is_leaving(self) -> bool:
+        """Whether a transaction is still ending after its block was interrupted."""
+        transaction = self._transaction
+        return bool(transaction and transaction._left and not self._handle.inherited)
+
+    def _flush(self) -> None:
+        while self._is_leaving():
+            time.sleep(_waiting.PAUSE)
+        self._drain()
 
     def _drain(self) -> None:
         sent = self._sent_bytes
-        with self._handle as pointer:
-            result = self._lib.kbroker_producer_flush(pointer, -1)
+        self._outbox.drain()
         self._flushed_bytes = max(self._flushed_bytes, sent)
-        if result < 0:
-            self._failed.append(result)
 
     def _raise_failed(self) -> None:
-        try:
-            result = self._failed.pop()
-        except IndexError:
-            return
-        raise failure(result, self._action, _CAUSES)
+        if error := self._outbox.take_failure():
+            raise error
 
-    def _close(self) -> None:
-        if self._handle.inherited:
-            return
-        # Freeing flushes too, but is left to any other thread that is inside a call.
-        with contextlib.suppress(Closed):
-            self._drain()
+    def _close(self, cause: BaseException | None) -> None:
+        self._flush()
         self._handle.close()
+        # Another thread may have sent meanwhile.
+        self._drain()
+
+    def _end(self, cause: BaseException | None) -> None:
+        self._outbox.closing = True
+        super()._end(cause)
         self._raise_failed()
 
-
-class Transaction:
-    """A "with" block in which the records of these producers are stored all or not at all.
-
-    The end of the block commits, and an exception in the block aborts. If the commit raises
-    Unavailable or TopicGone, it may still take effect. The broker aborts the transaction if it is
-    still open timeout seconds after its first write; the default is one minute.
-    """
-
-    def __init__(self, producer: Producer, *others: Producer, timeout: float | None = None) -> None:
-        self._producers = list(dict.fromkeys((producer, *others)))
-        self._timeout_ms = milliseconds("timeout", timeout)
-        # After an interruption, the abort must wait for the begin.
-        self._lock = threading.Lock()
-        self._wanted = self._active = False
-        self._fd = -1
-
-    def __enter__(self) -> None:
-        self._claim()
-        try:
-            while not self._active:
-                self._raise_failed()
-                _waiting.call(self._begin)
-        except BaseException as error:
-            _waiting.call(self._abort, error)
-            raise
-
-    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        _waiting.call(self._commit if error is None else self._abort, error)
-
-    async def __aenter__(self) -> None:
-        self._claim()
-        try:
-            while not self._active:
-                self._raise_failed()
-                await _waiting.acall(self._begin)
-        except BaseException as error:
-            await _waiting.acall(self._abort, error)
-            raise
-
-    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        await _waiting.acall(self._commit if error is None else self._abort, error)
-
-    def _claim(self) -> None:
-        for producer in self._producers:
-            if producer._transaction:
-                raise RuntimeError(f"the producer of {producer.topic!r} is in a transaction already")
-        for producer in self._producers:
-            producer._transaction = self
-        self._wanted = True
-
-    def _drain(self) -> None:
-        for producer in self._producers:
-            with contextlib.suppress(Closed):
-                producer._drain()
-
-    def _raise_failed(self) -> None:
-        for producer in self._producers:
-            producer._raise_failed()
-
-    def _begin(self) -> None:
-        with self._lock:
-            if not self._wanted:
-                return
-            self._drain()
-            # The caller raises the failure of an earlier record. If it was interrupted, the producer's next call does.
-            if any(producer._failed for producer in self._producers):
-                return
-            for producer in self._producers:
-                with producer._handle as pointer:
-                    if self._fd < 0:
-                        result = self._fd = library().kbroker_producer_begin(pointer, self._timeout_ms)
-                    else:
-                        result = library().kbroker_producer_join(pointer, self._fd)
-                if result < 0:
-                    raise failure(result, f"begin a transaction on {producer.topic!r}", {
-                        errno.EINVAL: (_errors.Error, "the timeout exceeds the broker's transaction.max.timeout.ms"),
-                        errno.EXDEV: (_errors.Error, "the producers belong to different brokers")})
-            self._active = True
-
-    def _commit(self) -> None:
-        try:
-            self._active = False
-            self._drain()
-            self._raise_failed()
-            result = -errno.EINTR
-            while result == -errno.EINTR:
-                result = library().kbroker_producer_commit(None, self._fd)
-            if result < 0:
-                raise failure(result, "commit the transaction", {})
-        finally:
-            self._abort()
-
-    def _abort(self) -> None:
-        """End the transaction, which aborts it unless it was committed, and take the producers out of it."""
-        with self._lock:
-            self._wanted = self._active = False
-            fd, self._fd = self._fd, -1
-            if fd >= 0:
-                os.close(fd)
-            for producer in self._producers:
-                if fd >= 0:
-                    # Records that still wait belong to the transaction. They fail now, and leaving fails once for them.
-                    with contextlib.suppress(Closed), producer._handle as pointer:
-                        while library().kbroker_producer_join(pointer, -1) < 0:
-                            pass
-                    producer._failed.clear()
-                producer._transaction = None
+    async def _aend(self, cause: BaseException | None) -> None:
+        self._outbox.closing = True
+        await super()._aend(cause)
+        self._raise_failed()

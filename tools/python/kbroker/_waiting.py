@@ -7,89 +7,177 @@ themselves, which halves the start of other programs.
 from __future__ import annotations
 
 import contextlib
+import ctypes
+import math
 import os
 import queue
 import select
+import sys
 import threading
-from collections.abc import Callable
+import time
+from collections.abc import Callable, Iterable
+from typing import Generic, TypeVar
+
+from ._handle import Closed, Handle, descriptor
+
+Result = TypeVar("Result")
+Wake = Callable[[], object]
 
 # A "with" block that is interrupted waits so many seconds for its cleanup, which then continues in the background.
 GRACE = 2.0
+# A wait for another thread of the package looks again after so many seconds.
+PAUSE = 0.02
+# All threads of the package have this name.
+THREAD = "kbroker"
 
 
 def _patience(cause: BaseException | None) -> float | None:
     return None if cause is None or isinstance(cause, (Exception, SystemExit, GeneratorExit)) else GRACE
 
 
-def _start(work: Callable[[], None], done: Callable[[Exception | None], object]) -> None:
-    def run() -> None:
-        try:
-            work()
-        except Exception as error:
-            done(error)
-        else:
-            done(None)
+def deadline(seconds: float | None) -> float:
+    return math.inf if seconds is None else time.monotonic() + seconds
 
+
+def other_threads() -> list[threading.Thread]:
+    """The threads of the program, without the calling one."""
+    return [thread for thread in threading.enumerate() if thread.name != THREAD
+            and thread is not threading.current_thread() and (thread.daemon or thread.is_alive())]
+
+
+def start(work: Callable[[], object]) -> None:
     try:
-        threading.Thread(target=run, name="kbroker", daemon=True).start()
+        threading.Thread(target=work, name=THREAD, daemon=True).start()
     except RuntimeError:
         # An interpreter that is exiting starts no threads.
-        run()
+        work()
 
 
-def call(work: Callable[[], None], cause: BaseException | None = None) -> None:
-    """Run work() and raise its exception. cause is the exception that it cleans up after."""
-    results: queue.SimpleQueue[Exception | None] = queue.SimpleQueue()
-    _start(work, results.put)
+def until(begin: Callable[[Wake], None], seconds: float | None = None) -> bool:
+    """Give begin() a function for any thread to call, and return whether that happens in time."""
+    woken: queue.SimpleQueue[bool] = queue.SimpleQueue()
+    begin(lambda: woken.put(True))
     try:
-        error = results.get(timeout=_patience(cause))
+        return woken.get(timeout=seconds and min(max(seconds, 0), 2**31))
     except queue.Empty:
-        return
-    if error:
-        raise error
+        return False
 
 
-async def acall(work: Callable[[], None], cause: BaseException | None = None) -> None:
-    """call() for asyncio"""
+async def auntil(begin: Callable[[Wake], None], seconds: float | None = None) -> bool:
+    """until() for asyncio"""
     import asyncio
 
     loop = asyncio.get_running_loop()
-    result: asyncio.Future[Exception | None] = loop.create_future()
+    woken: asyncio.Future[None] = loop.create_future()
 
-    def done(error: Exception | None) -> None:
+    def wake() -> None:
         # The loop may have ended meanwhile.
         with contextlib.suppress(RuntimeError):
-            loop.call_soon_threadsafe(result.set_result, error)
+            loop.call_soon_threadsafe(woken.set_result, None)
 
-    _start(work, done)
-    await asyncio.wait([result], timeout=_patience(cause))
-    error = result.result() if result.done() else None
-    if error:
-        raise error
+    begin(wake)
+    await asyncio.wait([woken], timeout=seconds)
+    return woken.done()
 
 
-def readable(fd: int, seconds: float) -> None:
+class Call(Generic[Result]):
+    """A function that runs in a thread."""
+
+    _value: Result
+
+    def __init__(self, work: Callable[[], Result]) -> None:
+        self._work = work
+        self._error: Exception | None = None
+        self.done = False
+
+    def begin(self, wake: Wake) -> None:
+        def run() -> None:
+            try:
+                self._value = self._work()
+            except Exception as error:
+                self._error = error
+            del self._work
+            self.done = True
+            wake()
+
+        start(run)
+
+    def result(self) -> Result:
+        if self._error:
+            raise self._error
+        return self._value
+
+
+def call(work: Callable[[], Result]) -> Result:
+    """Run work(), and return its result or raise its exception."""
+    running = Call(work)
+    until(running.begin)
+    return running.result()
+
+
+async def acall(work: Callable[[], Result]) -> Result:
+    """call() for asyncio"""
+    running = Call(work)
+    await auntil(running.begin)
+    return running.result()
+
+
+def clean_up(work: Callable[[], None], cause: BaseException | None) -> None:
+    """call() at the end of a block. cause is the block's exception."""
+    running = Call(work)
+    if until(running.begin, _patience(cause)):
+        running.result()
+
+
+async def aclean_up(work: Callable[[], None], cause: BaseException | None) -> None:
+    """clean_up() for asyncio"""
+    running = Call(work)
+    if await auntil(running.begin, _patience(cause)):
+        running.result()
+
+
+class Bell:
+    """A descriptor that any thread or signal handler can make readable."""
+
+    def __init__(self, name: str) -> None:
+        # Python 3.9 has no os.eventfd().
+        fd = ctypes.CDLL(None, use_errno=True).eventfd(0, os.O_CLOEXEC | os.O_NONBLOCK)
+        if fd < 0:
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        self.handle: Handle[int] = descriptor(fd, name)
+
+    def ring(self) -> None:
+        if not self.handle.inherited:
+            with contextlib.suppress(Closed), self.handle as fd:
+                os.write(fd, bytes(ctypes.c_uint64(1)))
+
+    def clear(self) -> None:
+        with contextlib.suppress(BlockingIOError), self.handle as fd:
+            os.read(fd, 8)
+
+
+def readable(fds: Iterable[int], seconds: float) -> None:
     """Wait until a descriptor is readable, or the time is over."""
     poll = select.poll()
-    poll.register(fd, select.POLLIN)
+    for fd in fds:
+        poll.register(fd, select.POLLIN)
     poll.poll(seconds * 1000)
 
 
-async def areadable(fd: int, seconds: float) -> None:
+async def areadable(fds: Iterable[int], seconds: float) -> None:
     """readable() for asyncio"""
     import asyncio
 
     loop, ready = asyncio.get_running_loop(), asyncio.Event()
-    # The loop watches a copy, since other tasks may wait for the same descriptor or close it.
-    copy = os.dup(fd)
-    timer = loop.call_later(seconds, ready.set)
-    try:
-        loop.add_reader(copy, ready.set)
+    with contextlib.ExitStack() as stack:
+        stack.callback(loop.call_later(seconds, ready.set).cancel)
+        for fd in fds:
+            # The loop watches a copy, since other tasks may wait for the descriptor or close it.
+            copy = os.dup(fd)
+            stack.callback(descriptor(copy, "the reader").close)
+            stack.callback(loop.remove_reader, copy)
+            loop.add_reader(copy, ready.set)
         await ready.wait()
-    finally:
-        timer.cancel()
-        loop.remove_reader(copy)
-        os.close(copy)
 
 
 async def turn(seconds: float = 0) -> None:
@@ -97,3 +185,20 @@ async def turn(seconds: float = 0) -> None:
     import asyncio
 
     await asyncio.sleep(seconds)
+
+
+def has_other_tasks() -> bool:
+    """Whether this thread runs an event loop with other tasks than the calling one."""
+    try:
+        return len(sys.modules["asyncio"].all_tasks()) > 1
+    except (KeyError, RuntimeError):
+        return False
+
+
+def later(seconds: float, work: Callable[[], None]) -> bool:
+    """Have this thread's event loop call work(), and return whether there is such a loop."""
+    try:
+        sys.modules["asyncio"].get_running_loop().call_later(seconds, work)
+    except (KeyError, RuntimeError):
+        return False
+    return True

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+"""The Python package while its broker restarts, or is stopped."""
+import asyncio
+import signal
+import threading
+import time
+
+from device_lib import DIR, kbroker as command, topic
+from package_lib import LONG, end_of, kbroker, put, raises, run_parts, start, stored
+from tap import equal, say
+
+from kbroker import Consumer, Member, Producer, Transaction, Worker
+
+START = "broker", "start", "--dir", DIR
+
+
+def away(seconds, *options):
+    command("broker", "stop", *options)
+    timer = threading.Timer(seconds, command, START)
+    timer.start()
+    return timer
+
+
+def short_stop():
+    topic("short", 8)
+    with Producer("short") as producer:
+        timer = away(2)
+        try:
+            for n in range(40):
+                producer.send(str(n), partition=n % 8)
+                time.sleep(0.1)
+        finally:
+            timer.join()
+    equal("a producer outlasts a short stop", sum(len(stored("short", n)) for n in range(8)), 40)
+
+
+async def outlast(name, seconds, stop, **options):
+    async def read(reader):
+        values = []
+        async with reader:
+            async for record in reader:
+                values.append(int(record.text))
+                if isinstance(record, kbroker.Job):
+                    record.accept()
+        return sorted(values)
+
+    async def tick():
+        while True:
+            before = time.monotonic()
+            await asyncio.sleep(0.2)
+            ticks.append(time.monotonic() - before)
+
+    topic(name, 2)
+    ticks = []
+    readers = asyncio.gather(*(read(kind(name, *group, idle=5, **options)) for kind, *group in
+                               ((Consumer,), (Member, f"{name}-m"), (Worker, f"{name}-w"))))
+    async with Producer(name, **options) as producer:
+        ticker = asyncio.create_task(tick())
+        await producer.send("0", partition=0)
+        await asyncio.sleep(1)
+        timer = await asyncio.to_thread(away, seconds, *stop)
+        receipts = asyncio.gather(*(producer.send(str(n), partition=n % 2) for n in range(1, 9)))
+        async with await Producer.aopen(name, **options) as second:
+            await second.send("9")
+        await receipts
+        async with Transaction(producer):
+            producer.send("10")
+    equal(f"{name}: each reader gets each record once", await readers, [list(range(11))] * 3)
+    say(max(ticks) < 0.5, f"{name}: the event loop is not held up", max(ticks))
+    ticker.cancel()
+    timer.join()
+
+
+async def restart():
+    await outlast("restart", 20, ("--return-within", "60s"))
+
+
+async def long_stop():
+    await outlast("stop", 150, (), wait=True)
+
+
+async def unfinished():
+    async def finish(job):
+        async with job:
+            pass
+
+    topic("u")
+    put("u", "held", "read ahead")
+    with Worker("u", "u", jobs=2) as worker, Producer("u") as producer:
+        job = worker.poll(LONG)
+        timer, begin = away(20, "--now", "--return-within", "60s"), time.monotonic()
+        both = asyncio.gather(finish(job), worker.apoll(LONG))
+        await asyncio.sleep(1)
+        say(time.monotonic() - begin < 2, "jobs in hand do not hold up the event loop")
+        with (await both)[1] as job:
+            equal("they outlast the restart", job.text, "read ahead")
+        timer.join()
+        with raises("a restart aborts a transaction", kbroker.Error, "stored"):
+            with Transaction(producer):
+                producer.send("aborted").wait()
+                command("broker", "restart")
+        producer.send("next")
+        with worker.poll(2 * LONG) as job:
+            equal("its producer goes on", job.text, "next")
+
+
+def no_return():
+    topic("n")
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    process = start("""
+        import kbroker
+        producer = kbroker.Producer("n", wait=True)
+        producer.send(input("open\\n"))
+        """)
+    process.stdout.readline()
+    with Producer("n") as producer, Consumer("n", idle=1) as consumer:
+        command("broker", "stop", "--return-within", "5s")
+        print("last", file=process.stdin, flush=True)
+        with raises("a loop fails if the broker does not return", kbroker.TopicGone):
+            list(consumer)
+        with raises("and so does a record", kbroker.TopicGone, "1 record is not stored"):
+            producer.send("x").wait()
+    process.send_signal(signal.SIGINT)
+    output, status = end_of(process)
+    say(status == 1 and "1 record is" in output, "Ctrl-C ends the flush at the exit", output)
+
+
+run_parts(short_stop, restart, long_stop, unfinished, no_return)
