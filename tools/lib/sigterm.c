@@ -17,7 +17,7 @@ static struct {
 	bool arrived;
 } kbl_sigterm;
 
-static void kbl_sigterm_kill_in(uint32_t seconds)
+void kbroker_sigterm_kill_in(uint32_t seconds)
 {
 	/* A time of zero would switch the timer off. */
 	const struct itimerspec when = { .it_value = { .tv_sec = seconds, .tv_nsec = 1 } };
@@ -32,7 +32,7 @@ static void kbl_sigterm_handle(int number __attribute__((unused)))
 	if (kbl_sigterm.pid != getpid()) {
 		kbroker_sigterm_deliver();
 	} else if (!__atomic_test_and_set(&kbl_sigterm.arrived, __ATOMIC_RELAXED)) {
-		kbl_sigterm_kill_in(kbl_sigterm.seconds);
+		kbroker_sigterm_kill_in(kbl_sigterm.seconds);
 		sem_post(&kbl_sigterm.wake);
 	}
 	errno = saved;
@@ -58,10 +58,9 @@ int kbroker_sigterm_defer(uint32_t seconds)
 	return 0;
 }
 
-void kbroker_sigterm_wait(uint32_t seconds)
+void kbroker_sigterm_wait(void)
 {
 	TEMP_FAILURE_RETRY(sem_wait(&kbl_sigterm.wake));
-	kbl_sigterm_kill_in(seconds);
 }
 
 void kbroker_sigterm_deliver(void)

@@ -14,7 +14,7 @@ extern "C" {
 
 /**
  * kbroker_sigterm_defer() - let SIGTERM wake kbroker_sigterm_wait() before it ends the process
- * @seconds: the process is killed if no thread has returned from that call so long after the signal
+ * @seconds: the process is killed so long after the signal
  *
  * Call it once in a process. It does not apply to the children of fork().
  *
@@ -22,11 +22,11 @@ extern "C" {
  */
 int kbroker_sigterm_defer(uint32_t seconds);
 
-/**
- * kbroker_sigterm_wait() - wait for the SIGTERM that was deferred
- * @seconds: the process is killed so long after the call has returned
- */
-void kbroker_sigterm_wait(uint32_t seconds);
+/** kbroker_sigterm_wait() - wait for the SIGTERM that was deferred */
+void kbroker_sigterm_wait(void);
+
+/** kbroker_sigterm_kill_in() - after that wait, replace the time that the process has left */
+void kbroker_sigterm_kill_in(uint32_t seconds);
 
 /** kbroker_sigterm_deliver() - end the process by SIGTERM */
 void kbroker_sigterm_deliver(void);

@@ -96,7 +96,8 @@ def _settle_all(end: float) -> None:
 
 
 def _await_sigterm() -> None:
-    library().kbroker_sigterm_wait(_FINISH + _BEGIN)
+    library().kbroker_sigterm_wait()
+    library().kbroker_sigterm_kill_in(_FINISH + _BEGIN)
     try:
         _settle_all(time.monotonic() + _FINISH)
     finally:

@@ -152,7 +152,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "kbroker_worker_close": (None, c_void_p),
     "kbroker_job_cancel": (c_int, c_char_p, c_char_p, c_char_p, c_int32, c_int64),
     "kbroker_sigterm_defer": (c_int, c_uint32),
-    "kbroker_sigterm_wait": (None, c_uint32),
+    "kbroker_sigterm_wait": (None,),
+    "kbroker_sigterm_kill_in": (None, c_uint32),
     "kbroker_sigterm_deliver": (None,),
 }
 

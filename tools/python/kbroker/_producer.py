@@ -58,7 +58,8 @@ class Producer(Client):
             codec=self._lib.kbroker_codec_find(string("compression", compression)), level=_library.LEVEL_DEFAULT,
             partitioner=self._lib.kbroker_partitioner_find(string("partitioner", partitioner)),
             linger_ms=milliseconds("linger", linger or None), batch_bytes=number("batch_bytes", batch_bytes, 62, 100 << 20),
-            buffer_bytes=sys.maxsize, flags=_library.OPEN_WAIT if wait else 0,
+            buffer_bytes=sys.maxsize,
+            flags=_library.OPEN_FOLLOW | (_library.OPEN_WAIT if wait else 0),
             delivered=ctypes.cast(self._lib.kbroker_receipt_fill, ctypes.c_void_p),
             arg=ctypes.addressof(outbox.failures))
         if config.codec < 0:
