@@ -29,25 +29,34 @@ static void kbr_handle_count_locked(const struct kbr_handle *handle, int by)
 
 int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition, fmode_t mode)
 {
-	int err;
-
 	handle->uid = kbr_user_charged(current_fsuid());
-	err = kbr_user_limit_take(&topic->opens, handle->uid, KBR_TOPIC_OPENS_MAX);
-	if (err)
-		return err == -EUSERS ? -ENFILE : err;
-	handle->topic = topic;
+	handle->topic = NULL;
 	handle->partition = partition;
 	handle->mode = mode;
 	/* Store the pid in the initial namespace, which is also valid if the opener is a kernel thread. */
 	handle->pid = task_tgid_nr(current);
 	get_task_comm(handle->comm, current);
-	err = xa_alloc_cyclic(&topic->handles, &handle->id, handle, XA_LIMIT(0, S32_MAX),
+	return kbr_handle_move(handle, topic);
+}
+
+int kbr_handle_move(struct kbr_handle *handle, struct kbr_topic *topic)
+{
+	int err = kbr_user_limit_take(&topic->opens, handle->uid, KBR_TOPIC_OPENS_MAX);
+	u32 id;
+
+	if (err)
+		return err == -EUSERS ? -ENFILE : err;
+	err = xa_alloc_cyclic(&topic->handles, &id, NULL, XA_LIMIT(0, S32_MAX),
 			      &topic->handle_last, GFP_KERNEL);
 	if (err < 0) {
 		kbr_user_limit_put(&topic->opens, handle->uid);
-		handle->topic = NULL;
 		return err;
 	}
+	if (handle->topic)
+		kbr_handle_del(handle);
+	handle->topic = topic;
+	handle->id = id;
+	xa_store(&topic->handles, id, handle, GFP_KERNEL);
 	kbr_topic_get(topic);
 	atomic_inc(&topic->broker->handles);
 	spin_lock(&topic->handles_lock);

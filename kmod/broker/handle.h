@@ -66,6 +66,8 @@ struct kbr_handle {
  */
 int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition,
 		   fmode_t mode);
+/** kbr_handle_move() - register @handle with @topic instead; returns as kbr_handle_add() */
+int kbr_handle_move(struct kbr_handle *handle, struct kbr_topic *topic);
 void kbr_handle_del(struct kbr_handle *handle);
 
 /** kbr_handle_set_member() - attach a group member to @handle; @member must live until kbr_handle_del() */

@@ -4,8 +4,8 @@
  * and a timer for delivery.timeout.ms.
  *
  * The wake-up and the timeout may race. The first to set KBR_ASYNC_DONE completes the request, and the last to drop its
- * reference frees the struct. Until then the request holds the file, which keeps the open, the topic and the partition
- * alive.
+ * reference frees the struct. Until then the request holds the file and has entered the open, which keeps
+ * the topic and the partition alive.
  */
 #include <linux/slab.h>
 #include <linux/wait.h>
@@ -50,6 +50,7 @@ void kbr_async_acked(struct kbr_async *async)
 
 	kbr_write_count(&async->write);
 	list_del_init(&async->wait.entry);
+	kbr_open_exit(async->open);
 	if (cancel_delayed_work(&async->work))
 		kbr_async_put(async);
 	kbr_async_put(async);
@@ -88,6 +89,7 @@ static void kbr_async_work(struct work_struct *work)
 		} else {
 			kbr_write_count(&async->write);
 		}
+		kbr_open_exit(async->open);
 		iocb->ki_complete(iocb, ret);
 	}
 	kbr_async_put(async);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The character devices: device numbers, open, close and the other file
- * operations. Only this file, splice.c, queue.c, quota.c and reopen.c wait.
+ * operations. Only this file, splice.c, queue.c, quota.c and pause.c wait.
  *
  * Documentation/ABI/testing/dev-kbroker is the contract; comments cite its
  * sentences by number. The formats are in lines.c, record.c and batch.c.
@@ -35,21 +35,31 @@ static unsigned int kbr_chardev_major;
 module_param_named(major, kbr_chardev_major, uint, 0444);
 MODULE_PARM_DESC(major, "major number of the devices; 0, the default, takes any free one");
 
-/* Return the address of the file's open, which reopen.c may replace. */
-static struct kbr_open **kbr_chardev_slot(struct file *file)
+/** kbr_open_detach() - end what a move or the last close must not leave behind at the broker */
+void kbr_open_detach(struct kbr_open *open)
 {
-	return (struct kbr_open **)&file->private_data;
+	if (open->readable.queue)
+		kbr_relay_set(open, &open->readable, NULL);
+	if (open->writable.queue)
+		kbr_relay_set(open, &open->writable, NULL);
+	kbr_open_end_quota(open);
+	kbr_reader_forget_remote(open);
 }
 
 void kbr_open_free(struct kbr_open *open)
 {
+	kbr_open_detach(open);
+	kbr_jobs_free(open->queue);
+	if (kbr_open_topic(open))
+		kbr_handle_del(&open->handle);
+	kbr_member_free(open->joined);
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);
 	kfree(open);
 }
 
 /* N7, N8: the VFS has checked the node's mode; check the topic's permissions here. */
-static int kbr_open_check_access(const struct kbr_topic *topic, const struct file *file, fmode_t mode)
+int kbr_open_check_access(const struct kbr_topic *topic, const struct cred *cred, fmode_t mode)
 {
 	unsigned int what = 0;
 
@@ -57,7 +67,7 @@ static int kbr_open_check_access(const struct kbr_topic *topic, const struct fil
 		what |= KBR_MAY_CONSUME;
 	if (mode & FMODE_WRITE)
 		what |= KBR_MAY_PRODUCE;
-	return kbr_process_use_topic(file->f_cred, topic, what);
+	return kbr_process_use_topic(cred, topic, what);
 }
 
 static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct file *file)
@@ -67,6 +77,8 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct
 
 	if (!kbr_process_may_group(file->f_cred, node->topic->broker, &name))
 		return -EACCES;
+	if (!kbr_cluster_is_member(node->topic->broker))
+		kbr_reopen_wait_claims();
 	err = node->group->queue ? kbr_jobs_open(open, node->group, file) : kbr_member_join(open, node->group, &name);
 	if (!err)
 		node->group = NULL;	/* the open owns the reference now */
@@ -93,7 +105,7 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 	if (node.group && (mode & FMODE_WRITE))
 		goto out_put;	/* G1 */
 	err = kbr_cluster_is_outcast(node.topic->broker) ? -ENOTRECOVERABLE :
-	      kbr_open_check_access(node.topic, file, mode);
+	      kbr_open_check_access(node.topic, file->f_cred, mode);
 	if (err)
 		goto out_put;
 
@@ -105,21 +117,16 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 		open->part = kbr_topic_partition(node.topic, node.partition);
 	kbr_open_init_writer(open);
 	kbr_open_init_quota(open);
-	if (kbr_open_init_reader(open)) {
-		kbr_open_free(open);
-		goto out_put;
-	}
-	err = kbr_handle_add(&open->handle, node.topic, node.partition, mode);
-	if (err) {
-		kbr_open_free(open);
-		goto out_put;
-	}
-	if (node.group)
+	init_waitqueue_head(&open->wait);
+	spin_lock_init(&open->relay_lock);
+	err = kbr_open_init_reader(open) ?:
+	      kbr_handle_add(&open->handle, node.topic, node.partition, mode);
+	if (!err && node.group)
 		err = kbr_open_join(open, &node, file);
-	else if (ours && (inode->i_ino & KBR_DEVNODE_NOW_INO))
+	else if (!err && ours && (inode->i_ino & KBR_DEVNODE_NOW_INO))
 		err = kbr_snapshot_open(open);
+	err = err ?: kbr_reopen_add(open, file->f_cred);
 	if (err) {
-		kbr_handle_del(&open->handle);
 		kbr_open_free(open);
 		goto out_put;
 	}
@@ -127,7 +134,7 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 	/* P5: the open keeps its own position, which lseek() moves; f_pos is not used. */
 	file->f_mode &= ~(FMODE_PREAD | FMODE_PWRITE);
 	file->f_mode |= FMODE_STREAM;
-	if (!open->queue)
+	if (!open->handle.worker)
 		file->f_mode |= FMODE_NOWAIT;
 	err = 0;
 out_put:
@@ -170,7 +177,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
  */
 static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 {
-	struct kbr_open *open = kbr_open_current(file);
+	struct kbr_open *open = file->private_data;
 	int err;
 
 	if ((current->flags & PF_EXITING) && (current->exit_code & 0x7f)) {
@@ -180,15 +187,12 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 	}
 	if (!(file->f_mode & FMODE_WRITE) || file_count(file) > 1 || !READ_ONCE(open->writer.pending))
 		return 0;
-	if (!kbr_topic_gone(kbr_open_topic(open))) {
+	kbr_open_enter(open);
+	/* The line remains only if the broker has begun to stop; retry after its restart. */
+	do {
 		err = kbr_writer_close(open);
-		/* The line remains only if the broker has begun to stop; retry after its restart. */
-		if (!READ_ONCE(open->writer.pending))
-			return err;
-	}
-	kbr_open_reopen(kbr_chardev_slot(file), true);
-	open = kbr_open_current(file);
-	err = kbr_writer_close(open);
+	} while (READ_ONCE(open->writer.pending) && !kbr_open_await(open, KBR_WAIT_STOP));
+	kbr_open_exit(open);
 	/* After a failure, release() must not store the line. */
 	WRITE_ONCE(open->writer.pending, 0);
 	return err;
@@ -196,7 +200,7 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 
 static int kbr_chardev_release(struct inode *inode, struct file *file)
 {
-	struct kbr_open *open = kbr_open_current(file), *former;
+	struct kbr_open *open = kbr_open_enter(file->private_data);
 	struct kbr_write write = { .final = true, .detached = true };
 	int err;
 
@@ -213,15 +217,8 @@ static int kbr_chardev_release(struct inode *inode, struct file *file)
 					    kbr_open_topic(open)->name, err);
 		kbr_write_end(&write);
 	}
-	for (; open; open = former) {
-		former = open->former;
-		kbr_open_end_quota(open);
-		kbr_reader_forget_remote(open);
-		kbr_handle_del(&open->handle);
-		if (kbr_open_group(open))
-			kbr_member_leave(open);
-		kbr_open_free(open);
-	}
+	kbr_open_exit(open);
+	kbr_reopen_close(open);
 	return 0;
 }
 
@@ -265,6 +262,18 @@ static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
 	return ret;
 }
 
+/* P12, S2: the result of a read that has come to the end of its snapshot, topic or broker */
+static noinline int kbr_open_read_end(struct kbr_open *open, bool again)
+{
+	int err = kbr_open_await(open, KBR_WAIT_NEVER);
+
+	if (!err || err == -ENODATA || (open->reader.ends && kbr_snapshot_is_read(open)))
+		return kbr_snapshot_eof(open);
+	if (!again)
+		WRITE_ONCE(open->reopen.read, true);
+	return err;
+}
+
 /**
  * kbr_open_try_read() - read without waiting for records
  * @open: the open
@@ -281,7 +290,7 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 	ssize_t ret;
 
 	if (kbr_topic_gone(topic))
-		return kbr_snapshot_eof(open);
+		return kbr_open_read_end(open, again);
 	if (kbr_cluster_is_outcast(topic->broker))
 		return -ENOTRECOVERABLE;
 	ret = kbr_open_lock(&open->reader.lock, nowait);
@@ -299,17 +308,33 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 	mutex_unlock(&open->reader.lock);
 	if (likely(ret > 0))
 		return ret;
-	if (ret == -ENODATA || (ret == -ENODEV && kbr_topic_gone(topic)) ||
+	if (ret == -ENODATA || (ret == -ENODEV && kbr_open_is_left(open)) ||
 	    (!ret && unlikely(open->reader.ends) && kbr_snapshot_is_read(open)))
-		return kbr_snapshot_eof(open);
+		return kbr_open_read_end(open, again);
 	if (ret == -EINTR)
 		return -ERESTARTSYS;
 	return ret ?: -EAGAIN;
 }
 
+/** kbr_open_wait_records() - wait until a read is worth trying; 0, or as kbr_open_await() */
+int kbr_open_wait_records(struct kbr_open *open)
+{
+	int err = kbr_open_await(open, KBR_WAIT_READ);
+
+	if (err && err != -ENODATA)
+		return err;
+	if (kbr_open_has_quotas(open) && kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false))
+		return -ERESTARTSYS;
+	/* F4: a ready batch may hold no record for this reader, so the caller may never sleep. */
+	if (signal_pending(current))
+		return -ERESTARTSYS;
+	cond_resched();
+	return wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open));
+}
+
 static ssize_t kbr_chardev_read_iter(struct kiocb *iocb, struct iov_iter *to)
 {
-	struct kbr_open *open = kbr_open_current(iocb->ki_filp);
+	struct kbr_open *open = iocb->ki_filp->private_data;
 	bool nowait = iocb->ki_flags & IOCB_NOWAIT;
 	bool nonblock = nowait || (iocb->ki_filp->f_flags & O_NONBLOCK);
 	bool again = false;
@@ -317,19 +342,17 @@ static ssize_t kbr_chardev_read_iter(struct kiocb *iocb, struct iov_iter *to)
 
 	if (!iov_iter_count(to))
 		return 0;
+	kbr_open_enter(open);
 	for (;; again = true) {
 		ret = kbr_open_try_read(open, to, nowait, again);
 		if (ret != -EAGAIN || nonblock)
-			return ret;
-		if (kbr_open_has_quotas(open) && kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false))
-			return -ERESTARTSYS;
-		/* F4: a ready batch may hold no record for this reader, so the loop can repeat without sleeping. */
-		if (signal_pending(current))
-			return -ERESTARTSYS;
-		cond_resched();
-		if (wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open)))
-			return -ERESTARTSYS;
+			break;
+		ret = kbr_open_wait_records(open);
+		if (ret)
+			break;
 	}
+	kbr_open_exit(open);
+	return ret;
 }
 
 static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
@@ -343,7 +366,8 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 		ret = kbr_writer_check(open);	/* W5 */
 		if (ret) {
 			kbr_open_fail_txn(open, ret);
-			return ret;
+			/* After -ENODEV the write would be repeated, and the loss forgotten. */
+			return ret == -ENODEV ? -EIO : ret;
 		}
 	}
 	switch (open->handle.format) {
@@ -364,132 +388,127 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 	return ret;
 }
 
-/* W14: an io_uring or aio write returns at once and completes when its acks arrive. O_DSYNC writes use a thread. */
-static ssize_t kbr_open_write_async(struct kbr_open *open, struct kiocb *iocb,
-				    struct iov_iter *from, bool nowait, bool nonblock)
+/* P12, S3: wait for the broker before a write is repeated. */
+static noinline int kbr_open_await_write(struct kbr_open *open, struct kiocb *iocb)
 {
-	struct kbr_write write = { .nowait = nowait || nonblock, .at_once = nowait, .settled = nonblock };
-	struct kbr_async *async;
+	struct file *file = iocb->ki_filp;
+
+	if (READ_ONCE(open->writer.txn_member.txn)) {
+		kbr_open_fail_txn(open, -ECANCELED);
+		return -ECANCELED;	/* T8a */
+	}
+	if ((iocb->ki_flags & IOCB_NOWAIT) || (!is_sync_kiocb(iocb) && (file->f_flags & O_NONBLOCK)))
+		return kbr_open_await_running(open, KBR_WAIT_NEVER);
+	return kbr_open_await_running(open, kbr_file_patience(file, KBR_WAIT_NEVER));
+}
+
+/* The part of a write up to its append, which is repeated if the broker stops before that. */
+static ssize_t kbr_open_write_now(struct kbr_open *open, struct kiocb *iocb, struct iov_iter *from,
+				  struct kbr_write *write)
+{
+	size_t count = iov_iter_count(from);
 	ssize_t ret;
 
-	async = kbr_async_alloc(open, iocb);
+	do {
+		/* Q4: splice() has waited already, before it took the bytes from its pipe. */
+		if (kbr_open_has_quotas(open) && !(iov_iter_is_bvec(from) && is_sync_kiocb(iocb))) {
+			ret = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, write->nowait);
+			if (ret)
+				return ret;
+		}
+		if (likely(!kbr_topic_gone(kbr_open_topic(open)))) {
+			ret = kbr_open_lock(&open->writer.lock, write->at_once);
+			if (ret)
+				return ret;
+			ret = kbr_open_write(open, from, write);
+			mutex_unlock(&open->writer.lock);
+			if (likely(ret != -ENODEV) || !kbr_open_is_left(open))
+				return ret;
+			iov_iter_revert(from, count - iov_iter_count(from));
+		}
+		ret = kbr_open_await_write(open, iocb);
+	} while (!ret);
+	return ret;
+}
+
+/* W14: an io_uring or aio write returns at once and completes when its acks arrive. O_DSYNC writes use a thread. */
+static ssize_t kbr_open_write_async(struct kbr_open *open, struct kiocb *iocb,
+				    struct iov_iter *from, struct kbr_write *write)
+{
+	struct kbr_async *async = kbr_async_alloc(open, iocb);
+	ssize_t ret;
+
 	if (!async) {
 		kbr_open_fail_txn(open, -ENOMEM);
 		return -ENOMEM;
 	}
-	ret = kbr_open_lock(&open->writer.lock, nowait);
-	if (ret)
-		goto out_free;
-	ret = kbr_open_write(open, from, &write);
-	mutex_unlock(&open->writer.lock);
-	if (ret > 0 && write.part && !write.detached &&
-	    (write.forwarded || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL))
-		return kbr_async_start(async, &write, ret);
+	write->settled = iocb->ki_filp->f_flags & O_NONBLOCK;
+	ret = kbr_open_write_now(open, iocb, from, write);
+	if (ret > 0 && write->part && !write->detached &&
+	    (write->forwarded || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL))
+		return kbr_async_start(async, write, ret);
 	if (ret > 0)
-		kbr_write_count(&write);
-	kbr_write_end(&write);
-out_free:
+		kbr_write_count(write);
+	kbr_write_end(write);
 	kbr_async_put(async);
 	return ret;
 }
 
-static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
+static ssize_t kbr_open_write_iter(struct kbr_open *open, struct kiocb *iocb, struct iov_iter *from)
 {
 	bool nonblock = iocb->ki_filp->f_flags & O_NONBLOCK;
 	bool nowait = iocb->ki_flags & IOCB_NOWAIT;
-	bool patient = !nowait && (is_sync_kiocb(iocb) ? kbr_file_is_patient(iocb->ki_filp) : !nonblock);
-	size_t count = iov_iter_count(from);
-	struct kbr_write write = { };
-	struct kbr_open *open;
+	struct kbr_write write = { .nowait = nonblock || nowait, .at_once = nowait };
 	ssize_t ret;
 	int err;
 
-	if (!count)
-		return 0;
-again:
-	open = kbr_open_current(iocb->ki_filp);
-	if (unlikely(kbr_topic_gone(kbr_open_topic(open)))) {
-		if (READ_ONCE(open->writer.txn_member.txn)) {
-			kbr_open_fail_txn(open, -ECANCELED);
-			return -ECANCELED;	/* T8a */
-		}
-		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), patient);
-		if (err)
-			return err;
-		open = kbr_open_current(iocb->ki_filp);
-	}
-	/* Q4: splice() has waited already, before it took the bytes from its pipe. */
-	if (kbr_open_has_quotas(open) && !(iov_iter_is_bvec(from) && is_sync_kiocb(iocb))) {
-		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, nonblock || nowait);
-		if (err)
-			return err;
-		if (kbr_topic_gone(kbr_open_topic(open)))
-			goto again;
-	}
-	/* After a broker restart, block: a poller still watches the old broker, and would not be woken to retry. */
-	if (unlikely(open->former))
-		nonblock = false;
 	if (!is_sync_kiocb(iocb) && (!nonblock || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL)) {
 		if (!(iocb->ki_flags & IOCB_DSYNC))
-			return kbr_open_write_async(open, iocb, from, nowait, nonblock);
+			return kbr_open_write_async(open, iocb, from, &write);
 		if (nowait)
-			return -EAGAIN;
+			return kbr_open_await_running(open, KBR_WAIT_NEVER) ?: -EAGAIN;
 	}
 	/* W5: like a regular file, O_NONBLOCK waits for the disk, since some runtimes set the flag unasked. */
-	write.nowait = nonblock || nowait;
-	write.at_once = nowait;
 	write.settled = nonblock && !nowait && READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
 	write.detached = write.nowait && !write.settled;
-	ret = kbr_open_lock(&open->writer.lock, nowait);
-	if (ret)
-		return ret;
-	ret = kbr_open_write(open, from, &write);
-	mutex_unlock(&open->writer.lock);
-	if (unlikely(ret == -ENODEV) && (patient || !write.nowait) && kbr_open_is_left(open)) {
-		/* The broker stopped before the append, so repeat the write after its restart. */
-		iov_iter_revert(from, count - iov_iter_count(from));
-		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), true);
-		if (err)
-			return err;
-		goto again;
-	}
+	ret = kbr_open_write_now(open, iocb, from, &write);
 	if (ret <= 0)
 		return ret;
 	err = kbr_writer_settle(open, &write, iocb->ki_flags & IOCB_DSYNC);
 	kbr_write_end(&write);
-	if (err) {
-		kbr_writer_drop_pending(kbr_open_current(iocb->ki_filp), &write);
-		return err;
-	}
+	if (err)
+		kbr_writer_drop_pending(open, &write);
+	return err ?: ret;
+}
+
+static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
+{
+	struct kbr_open *open = kbr_open_enter(iocb->ki_filp->private_data);
+	ssize_t ret = iov_iter_count(from) ? kbr_open_write_iter(open, iocb, from) : 0;
+
+	/* A queued write exits the open when it completes. */
+	if (ret != -EIOCBQUEUED)
+		kbr_open_exit(open);
 	return ret;
 }
 
-static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int datasync)
+static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 {
-	struct kbr_open *open = kbr_open_current(file);
 	struct kbr_writer *writer = &open->writer;
 	struct kbr_write write = { };
-	int err, lost;
+	int err = 0, lost;
 
-	if (kbr_open_group(open))
-		return kbr_member_commit(open);
-	if (!(file->f_mode & FMODE_WRITE))
-		return 0;
-	if (kbr_topic_gone(kbr_open_topic(open))) {
-reopen:
-		err = kbr_open_reopen(kbr_chardev_slot(file), kbr_file_is_patient(file));
+	do {
+		if (err || kbr_topic_gone(kbr_open_topic(open)))
+			err = kbr_open_await_running(open, patience);
 		if (err)
 			return err;
-		open = kbr_open_current(file);
-		writer = &open->writer;
-	}
-	if (mutex_lock_interruptible(&writer->lock))
-		return -ERESTARTSYS;
-	lost = kbr_writer_check(open);
-	err = kbr_lines_finish(open, &write);	/* L4 */
-	mutex_unlock(&writer->lock);
-	if (unlikely(err == -ENODEV) && !lost && kbr_open_is_left(open))
-		goto reopen;	/* The broker stopped before the append. */
+		if (mutex_lock_interruptible(&writer->lock))
+			return -ERESTARTSYS;
+		lost = kbr_writer_check(open);
+		err = kbr_lines_finish(open, &write);	/* L4 */
+		mutex_unlock(&writer->lock);
+	} while (unlikely(err == -ENODEV) && !lost && kbr_open_is_left(open));
 	kbr_write_end(&write);
 	if (!err)
 		err = kbr_writer_sync(open);
@@ -497,40 +516,54 @@ reopen:
 	return lost ?: err;
 }
 
+static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int datasync)
+{
+	struct kbr_open *open = file->private_data;
+	int err;
+
+	if (!(file->f_mode & FMODE_WRITE))
+		return kbr_open_group(open) ? kbr_open_ioctl(file, KBROKER_IOC_COMMIT, 0) : 0;
+	err = kbr_open_sync(kbr_open_enter(open), kbr_file_patience(file, KBR_WAIT_RESTART));
+	kbr_open_exit(open);
+	return err;
+}
+
 /* Q5: remove from @mask the events that the caller's quotas forbid now. */
 static __poll_t kbr_open_limit_poll(struct kbr_open *open, __poll_t mask)
 {
 	if ((mask & EPOLLIN) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		mask &= ~(EPOLLIN | EPOLLRDNORM);
-	if (!(open->handle.mode & FMODE_WRITE))
-		return mask;
-	if (kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE))
-		return mask & ~(EPOLLOUT | EPOLLWRNORM);
-	/* The caller may have got EAGAIN, and epoll gets no wake-up from a restarted broker; so use a timer. */
-	if (open->former && !(mask & EPOLLOUT))
-		kbr_open_remind(open, 0);
+	if ((open->handle.mode & FMODE_WRITE) && kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE))
+		mask &= ~(EPOLLOUT | EPOLLWRNORM);
 	return mask;
+}
+
+/* W13, S2: adjust the events @mask of an open whose topic or broker has ended, or is about to. */
+static noinline __poll_t kbr_open_poll_end(struct kbr_open *open, __poll_t mask)
+{
+	bool read = open->reader.ends && kbr_snapshot_is_read(open);
+
+	if (kbr_topic_gone(kbr_open_topic(open)))
+		mask |= open->handle.mode & FMODE_WRITE ? EPOLLHUP | EPOLLERR : EPOLLHUP;
+	return kbr_open_poll_left(open, mask, read ? EPOLLIN | EPOLLRDNORM : 0);
 }
 
 static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 {
-	struct kbr_broker *broker;
-	struct kbr_open *open;
+	struct kbr_open *open = kbr_open_enter(file->private_data);
+	struct kbr_broker *broker = kbr_open_topic(open)->broker;
 	__poll_t mask = 0;
 
-	/* If the broker has restarted, poll the new instance. */
-	kbr_open_reopen(kbr_chardev_slot(file), false);
-	open = kbr_open_current(file);
-	broker = kbr_open_topic(open)->broker;
+	kbr_poll_wait(file, &open->wait, wait);
 	if (file->f_mode & FMODE_READ) {
-		kbr_poll_wait(file, kbr_open_wait_queue(open), wait);
+		kbr_relay_poll(open, &open->readable, kbr_open_wait_queue(open));
 		kbr_member_look(open);
 		kbr_reader_look(open);
 		if (kbr_reader_ready(open))
 			mask |= EPOLLIN | EPOLLRDNORM;
 	}
 	if (file->f_mode & FMODE_WRITE) {
-		kbr_poll_wait(file, &broker->unsynced_wait, wait);
+		kbr_relay_poll(open, &open->writable, &broker->unsynced_wait);
 		if (kbr_broker_has_room(broker) && kbr_forward_has_room(broker) &&
 		    kbr_writer_can_commit(open))
 			mask |= EPOLLOUT | EPOLLWRNORM;
@@ -540,11 +573,9 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 	/* G24: the member may still have unprocessed records from its last read, whatever its quota is. */
 	if (kbr_open_group(open) && READ_ONCE(kbr_open_group(open)->member.lent))
 		mask |= EPOLLIN | EPOLLRDNORM;
-	if (kbr_topic_gone(kbr_open_topic(open))) {
-		mask |= EPOLLHUP;
-		if (file->f_mode & FMODE_WRITE)
-			mask |= EPOLLERR;
-	}
+	if (kbr_open_is_left(open))
+		mask = kbr_open_poll_end(open, mask);
+	kbr_open_exit(open);
 	return mask;
 }
 
@@ -596,20 +627,12 @@ static loff_t kbr_open_seek_all(struct kbr_open *open, int whence)
 	return 0;
 }
 
-static loff_t kbr_chardev_llseek(struct file *file, loff_t offset, int whence)
+static loff_t kbr_open_seek(struct kbr_open *open, loff_t offset, int whence)
 {
-	struct kbr_open *open = kbr_open_current(file);
-	loff_t ret;
+	loff_t ret = kbr_open_await(open, KBR_WAIT_RESTART);
 
-	/* P5a: many programs seek before they append, and give up if that fails. */
-	if (!(file->f_mode & FMODE_READ) && whence <= SEEK_END)
-		return offset ? -ESPIPE : 0;
-	if (whence == SEEK_CUR || kbr_open_group(open) || open->reader.ends)
-		return -ESPIPE;
-	if (whence != SEEK_SET && whence != SEEK_END)
-		return -EINVAL;
-	if (!open->part && offset)
-		return -EINVAL;
+	if (ret && ret != -ENODATA)
+		return ret;
 	if (open->part) {
 		ret = kbr_open_seek_target(open, offset, whence);
 		if (ret < 0)
@@ -627,6 +650,30 @@ static loff_t kbr_chardev_llseek(struct file *file, loff_t offset, int whence)
 	}
 	mutex_unlock(&open->reader.lock);
 	return ret;
+}
+
+static loff_t kbr_chardev_llseek(struct file *file, loff_t offset, int whence)
+{
+	struct kbr_open *open = file->private_data;
+	loff_t ret;
+	long err;
+
+	/* P5a: many programs seek before they append, and give up if that fails. */
+	if (!(file->f_mode & FMODE_READ) && whence <= SEEK_END)
+		return offset ? -ESPIPE : 0;
+	if (whence == SEEK_CUR || kbr_open_group(open) || open->reader.ends)
+		return -ESPIPE;
+	if (whence != SEEK_SET && whence != SEEK_END)
+		return -EINVAL;
+	if (open->handle.partition < 0 && offset)
+		return -EINVAL;
+	kbr_open_enter(open);
+	do {
+		ret = kbr_open_seek(open, offset, whence);
+		err = min(ret, 0LL);
+	} while (err && kbr_open_again(open, &err));
+	kbr_open_exit(open);
+	return err ?: ret;
 }
 
 static const struct file_operations kbr_chardev_fops = {
@@ -647,7 +694,7 @@ static const struct file_operations kbr_chardev_fops = {
 
 struct kbr_open *kbr_open_of(struct file *file)
 {
-	return file->f_op == &kbr_chardev_fops ? READ_ONCE(*kbr_chardev_slot(file)) : NULL;
+	return file->f_op == &kbr_chardev_fops ? file->private_data : NULL;
 }
 
 /* N9: register the configured major number, or any free number if that fails. */
@@ -678,9 +725,12 @@ int kbr_chardev_init(void)
 	err = kbr_devtxns_init();
 	if (err)
 		goto out_async;
-	err = kbr_chardev_take_major(&devt);
+	err = kbr_reopen_init();
 	if (err)
 		goto out_txns;
+	err = kbr_chardev_take_major(&devt);
+	if (err)
+		goto out_reopen;
 	kbr_devnode_devt = devt;
 	cdev_init(&kbr_chardev, &kbr_chardev_fops);
 	kbr_chardev.owner = THIS_MODULE;
@@ -691,6 +741,8 @@ int kbr_chardev_init(void)
 
 out_region:
 	unregister_chrdev_region(devt, KBR_CHARDEV_MINORS);
+out_reopen:
+	kbr_reopen_exit();
 out_txns:
 	kbr_devtxns_exit();
 out_async:
@@ -702,6 +754,7 @@ void kbr_chardev_exit(void)
 {
 	cdev_del(&kbr_chardev);
 	unregister_chrdev_region(kbr_devnode_devt, KBR_CHARDEV_MINORS);
+	kbr_reopen_exit();
 	kbr_devtxns_exit();
 	kbr_async_exit();
 }

@@ -21,7 +21,7 @@ static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
 	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
 	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY | KBROKER_FEATURE_ANSWER |
-	KBROKER_FEATURE_ROUND;
+	KBROKER_FEATURE_ROUND | KBROKER_FEATURE_PAUSE;
 
 /* Return the open's cursor index for @partition, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
@@ -141,6 +141,7 @@ static long kbr_ioctl_get_info(struct kbr_open *open, void __user *arg)
 		.partition = open->handle.partition,
 		.partitions = kbr_topic_partitions(topic),
 		.acks = READ_ONCE(open->writer.acks),
+		.flags = kbr_open_await(open, KBR_WAIT_NEVER) == -EAGAIN ? KBROKER_INFO_PAUSED : 0,
 		.batch_bytes_max = kbr_writer_batch_max(open),
 		.lost = READ_ONCE(open->handle.lost),
 		.features = kbr_ioctl_features,
@@ -168,12 +169,10 @@ static s64 kbr_ioctl_remote_position(struct kbr_open *open, unsigned int index,
 /* Find where the file's last write to partition @index ended. It counts across a restart, unless it may be lost. */
 static int kbr_ioctl_written_end(struct kbr_open *open, unsigned int index, s64 *end)
 {
-	for (*end = -1; open && *end < 0; open = open->writer.crashed ? NULL : open->former) {
-		if (mutex_lock_interruptible(&open->writer.lock))
-			return -ERESTARTSYS;
-		*end = kbr_writer_end(open, index);
-		mutex_unlock(&open->writer.lock);
-	}
+	if (mutex_lock_interruptible(&open->writer.lock))
+		return -ERESTARTSYS;
+	*end = kbr_writer_end(open, index);
+	mutex_unlock(&open->writer.lock);
 	return 0;
 }
 
@@ -394,7 +393,7 @@ static long kbr_ioctl_last_write(struct kbr_open *open, void __user *arg)
 /* G2: join a group by name, which also allows names that a path cannot hold. */
 static long kbr_ioctl_join_group(struct file *file, void __user *arg)
 {
-	struct kbr_open *open = kbr_open_current(file);
+	struct kbr_open *open = file->private_data;
 	struct kbroker_group group;
 	struct kbr_str name;
 	long ret;
@@ -481,20 +480,17 @@ static long kbr_ioctl_group(struct kbr_open *open, unsigned int cmd, void __user
 
 static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 {
-	struct kbr_open *open;
-	s32 fd;
-	int err;
+	struct kbr_open *open = file->private_data;
+	s32 fd = 0;
+	int err = 0;
 
-	/* P12: switch to the restarted broker, if there is one. */
-	err = kbr_open_reopen((struct kbr_open **)&file->private_data, kbr_file_is_patient(file));
-	if (err)
-		return err;
-	open = kbr_open_current(file);
-	if (cmd == KBROKER_IOC_TXN_BEGIN)
-		return kbr_open_begin_txn(open, arg);
-	if (get_user(fd, (s32 __user *)arg))
+	if (cmd == KBROKER_IOC_TXN_JOIN && get_user(fd, (s32 __user *)arg))
 		return -EFAULT;
-	return kbr_open_join_txn(open, fd);
+	if (fd != -1)
+		err = kbr_open_await_running(open, kbr_file_patience(file, KBR_WAIT_RESTART));
+	if (cmd == KBROKER_IOC_TXN_BEGIN)
+		return err ?: kbr_open_begin_txn(open, arg);
+	return err ?: kbr_open_join_txn(open, fd);
 }
 
 /* I3: return the access mode that ioctl @cmd requires, or 0. */
@@ -520,17 +516,11 @@ static fmode_t kbr_ioctl_mode(unsigned int cmd)
 	}
 }
 
-/** kbr_open_ioctl() - ioctl(2) on a device; returns as the ABI says, or -ENOTTY for an unknown @cmd */
-long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
+static long kbr_ioctl_once(struct file *file, unsigned int cmd, void __user *user)
 {
-	struct kbr_open *open = kbr_open_current(file);
-	fmode_t mode = kbr_ioctl_mode(cmd);
-	void __user *user = (void __user *)arg;
+	struct kbr_open *open = file->private_data;
 	u32 number;
-	int err;
 
-	if (mode && !(file->f_mode & mode))
-		return -EBADF;
 	switch (cmd) {
 	case KBROKER_IOC_SET_FORMAT:
 		if (get_user(number, (u32 __user *)user))
@@ -551,9 +541,7 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	case KBROKER_IOC_GET_INFO:
 		return kbr_ioctl_get_info(open, user);
 	case KBROKER_IOC_GET_POSITION:
-		/* P13: a writer whose broker has restarted gets the offsets of the new instance. */
-		err = kbr_open_reopen((struct kbr_open **)&file->private_data, false);
-		return err && err != -ENODEV ? err : kbr_ioctl_get_position(kbr_open_current(file), user);
+		return kbr_ioctl_get_position(open, user);
 	case KBROKER_IOC_SEEK_TIME:
 		return kbr_ioctl_seek_time(open, user);
 	case KBROKER_IOC_NEXT:
@@ -569,7 +557,7 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 		kbr_open_fail_txn(open, -ECANCELED);
 		return 0;
 	case KBROKER_IOC_WRITE_ROUND:
-		return kbr_ioctl_write_round(file, user);
+		return kbr_ioctl_write_round(open, user);
 	case KBROKER_IOC_COMMIT:
 	case KBROKER_IOC_SET_MAX_POLL:
 	case KBROKER_IOC_GET_SHARE:
@@ -578,4 +566,34 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	default:
 		return -ENOTTY;
 	}
+}
+
+/* S3: does @cmd wait for a broker that restarts? */
+static bool kbr_ioctl_waits(const struct file *file, unsigned int cmd)
+{
+	return cmd == KBROKER_IOC_GET_POSITION || cmd == KBROKER_IOC_SEEK_TIME ||
+	       cmd == KBROKER_IOC_JOIN_GROUP || cmd == KBROKER_IOC_COMMIT ||
+	       cmd == KBROKER_IOC_TXN_BEGIN ||
+	       (cmd == KBROKER_IOC_NEXT && !(file->f_flags & O_NONBLOCK));
+}
+
+/** kbr_open_ioctl() - ioctl(2) on a device; returns as the ABI says, or -ENOTTY for an unknown @cmd */
+long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
+{
+	struct kbr_open *open = file->private_data;
+	fmode_t mode = kbr_ioctl_mode(cmd);
+	long ret = 0;
+
+	if (mode && !(file->f_mode & mode))
+		return -EBADF;
+	kbr_open_enter(open);
+	if (kbr_open_is_left(open) && kbr_ioctl_waits(file, cmd))
+		ret = kbr_open_await_return(open, KBR_WAIT_RESTART);
+	if (!ret || ret == -ENODATA) {
+		do {
+			ret = kbr_ioctl_once(file, cmd, (void __user *)arg);
+		} while (ret < 0 && kbr_ioctl_waits(file, cmd) && kbr_open_again(open, &ret));
+	}
+	kbr_open_exit(open);
+	return ret;
 }

@@ -9,8 +9,31 @@
 #include <linux/module.h>
 #include <linux/slab.h>
 
+#include "auth/access.h"
 #include "chardev/open.h"
 #include "devgroups/devgroup_offsets.h"
+
+/* Make a member for @open in @topic. Returns it, or an ERR_PTR() as kbr_member_join(). */
+static struct kbr_open_group *kbr_member_create(struct kbr_open *open, struct kbr_topic *topic,
+						const struct kbr_str *name)
+{
+	struct kbr_open_group *group;
+	int err;
+
+	group = kzalloc(struct_size(group, text, name->len), GFP_KERNEL_ACCOUNT);
+	if (!group)
+		return ERR_PTR(-ENOMEM);
+	memcpy(group->text, name->at, name->len);
+	group->name = (struct kbr_str) { .at = group->text, .len = name->len };
+	kbr_devgroup_member_init(&group->member);
+	group->member.pid = open->handle.pid;
+	memcpy(group->member.comm, open->handle.comm, sizeof(group->member.comm));
+	err = kbr_devgroup_join(&group->member, topic, name);
+	if (!err)
+		return group;
+	kfree(group);
+	return ERR_PTR(err);
+}
 
 /**
  * kbr_member_join() - make an open a member of a group
@@ -23,25 +46,17 @@
  */
 int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const struct kbr_str *name)
 {
-	struct kbr_open_group *group = kzalloc(sizeof(*group), GFP_KERNEL_ACCOUNT);
-	int err;
+	struct kbr_open_group *group = kbr_member_create(open, kbr_open_topic(open), name);
 
-	if (!group)
-		return -ENOMEM;
-	kbr_devgroup_member_init(&group->member);
-	group->node = node;
-	err = kbr_devgroup_join(&group->member, kbr_open_topic(open), name);
-	if (err) {
-		kfree(group);
-		return err;
-	}
+	if (IS_ERR(group))
+		return PTR_ERR(group);
 	mutex_lock(&open->reader.lock);
 	if (kbr_open_group(open) || kbr_reader_cursors(open)) {
 		mutex_unlock(&open->reader.lock);
-		kbr_devgroup_leave(&group->member);
-		kfree(group);
+		kbr_member_free(group);
 		return -EBUSY;	/* G2: the open has read, seeked or joined meanwhile */
 	}
+	group->node = node;
 	smp_store_release(&open->joined, group);	/* pairs with the acquire in kbr_open_group() */
 	kbr_devgroup_enter(&group->member, KBR_DEVGROUP_LOOK);
 	/* If memory runs out here, the first read tries again and reports the error. */
@@ -53,17 +68,69 @@ int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const
 	return 0;
 }
 
-/** kbr_member_leave() - leave the group at the last close, after the handle was removed */
-void kbr_member_leave(struct kbr_open *open)
+/** kbr_member_free() - make @group, which may be NULL and which no handle lists, leave */
+void kbr_member_free(struct kbr_open_group *group)
 {
-	struct kbr_open_group *group = kbr_open_group(open);
-
+	if (!group)
+		return;
 	kbr_devgroup_leave(&group->member);
 	if (group->progress)
 		put_page(group->progress);
 	if (group->node)
 		kbr_devnode_put_group(group->node);
 	kfree(group);
+}
+
+/** kbr_member_prepare() - join the group again after a restart; -EACCES, or as kbr_member_join() */
+int kbr_member_prepare(struct kbr_open *open, struct kbr_topic *topic)
+{
+	struct kbr_open_group *group = open->joined;
+
+	if (!kbr_process_may_group(open->reopen.cred, topic->broker, &group->name))
+		return -EACCES;
+	group = kbr_member_create(open, topic, &group->name);
+	if (!IS_ERR(group))
+		open->reopen.group = group;
+	return PTR_ERR_OR_ZERO(group);
+}
+
+/** kbr_member_claim() - S7: get the uncounted records back; false if it is worth trying again */
+bool kbr_member_claim(struct kbr_open *open)
+{
+	struct kbr_cursors *cursors;
+	bool done = true;
+	unsigned int i;
+
+	if (!mutex_trylock(&open->reader.lock))
+		return false;
+	cursors = kbr_reader_cursors(open);
+	for (i = 0; cursors && i < cursors->count; i++) {
+		struct kbr_devgroup_part *old = cursors->parts[i];
+
+		if (cursors->pos[i].offset <= kbr_reopen_intact(old->part, open->reopen.topic))
+			done &= kbr_devgroup_inherit(&open->reopen.group->member,
+						     &open->joined->member, old);
+	}
+	mutex_unlock(&open->reader.lock);
+	return done;
+}
+
+/** kbr_member_move() - exchange the open's member with the prepared one; reader lock held */
+void kbr_member_move(struct kbr_open *open)
+{
+	struct kbr_open_group *group = open->reopen.group, *old = open->joined;
+	struct kbr_devgroup_member *member = &group->member;
+
+	kbr_reader_move_member(open, open->reader.done ? member->begun : NULL);
+	swap(group->node, old->node);
+	swap(group->progress, old->progress);
+	WRITE_ONCE(open->joined, group);
+	open->reopen.group = old;
+	kbr_handle_set_member(&open->handle, member, &member->wait);
+	kbr_devgroup_changed_again(member);
+	if (!kbr_member_enter(open, open->reopen.read ? KBR_DEVGROUP_READ : KBR_DEVGROUP_LOOK))
+		kbr_member_exit(open);
+	kbr_devgroup_succeed(member, &old->member);
 }
 
 /**

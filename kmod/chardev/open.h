@@ -6,6 +6,9 @@
  * uses the other. No lock is held while waiting for records or acks, but one may be held while asking a leader for a
  * timestamp or an end offset. User memory is copied under a lock, so both locks are taken interruptibly. Take
  * reader.lock before writer.lock, and both before the locks of the broker layer.
+ *
+ * After a restart of the broker, reopen.c replaces the open's topic, partition, member and worker.
+ * So a call may use them only between kbr_open_enter() and kbr_open_exit().
  */
 #ifndef _KBR_CHARDEV_OPEN_H
 #define _KBR_CHARDEV_OPEN_H
@@ -115,6 +118,7 @@ struct kbr_reader {
 /**
  * struct kbr_written - the writes of an open to one partition
  * @end: one past the last record written, or 0
+ * @former_end: @end before the broker's restart, or 0
  * @failures: kbr_produce.failures of the first unsettled write, or else of the last write
  * @unsettled: a write returned before its records were committed
  * @forwarded: the outcome of all writes that were forwarded to the leader; NULL if there were none
@@ -123,6 +127,7 @@ struct kbr_reader {
  */
 struct kbr_written {
 	s64 end;
+	s64 former_end;
 	u32 failures;
 	bool unsettled;
 	struct kbr_forwarded *forwarded;
@@ -146,7 +151,6 @@ struct kbr_written {
  * @written_count: number of entries in @written
  * @unsettled: an entry of @written may have uncommitted records, or @lost is set
  * @lost: writes that did not wait for their acks may have been lost when the broker died
- * @crashed: like @lost, but stays set after the loss was reported
  * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
  * @last: the result for KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
@@ -169,7 +173,6 @@ struct kbr_writer {
 	unsigned int written_count;
 	bool unsettled;
 	bool lost;
-	bool crashed;
 	bool mirror;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
@@ -181,11 +184,59 @@ struct kbr_writer {
  * @member: the membership in the group, whose members are open /dev files
  * @node: the group's node, a reference; NULL if the open joined through "all"
  * @progress: the page with the member's &struct kbroker_progress, a reference, or NULL (reader lock)
+ * @name: the group's name, in @text
+ * @text: the bytes of @name
  */
 struct kbr_open_group {
 	struct kbr_devgroup_member member;
 	struct kbr_devnode_group *node;
 	struct page *progress;
+	struct kbr_str name;
+	char text[];
+};
+
+/**
+ * struct kbr_relay - passes the wake-ups of one of the broker's wait queues on to kbr_open.wait
+ * @entry: in @queue, or empty after a wake-up that has found no poller
+ * @queue: that wait queue, or NULL (READ_ONCE)
+ *
+ * epoll joins a wait queue only once, so it has to be one that outlives the broker.
+ */
+struct kbr_relay {
+	wait_queue_entry_t entry;
+	wait_queue_head_t *queue;
+};
+
+/**
+ * struct kbr_reopen - an open's move to the next instance of its broker; see reopen.c
+ * @ref: the file and each run of @work hold a reference on the open
+ * @id: the open's index in the table of all opens
+ * @closed: the file was closed (the table's lock)
+ * @refused: the open never moves (READ_ONCE)
+ * @read: a read() has met the pause, so the earlier records count as processed (WRITE_ONCE)
+ * @err: why the last try has failed, or 0 (READ_ONCE)
+ * @cred: the opener's credentials
+ * @memcg: the opener's memory cgroup
+ * @work: makes the move; only it uses the following members
+ * @tries: how often the present step was tried
+ * @topic: the topic for which the move is prepared, a reference; or NULL
+ * @group: the open's member in @topic, or NULL
+ * @queue: the open's worker in @topic, or NULL
+ */
+struct kbr_reopen {
+	refcount_t ref;
+	u32 id;
+	bool closed;
+	bool refused;
+	bool read;
+	int err;
+	const struct cred *cred;
+	struct mem_cgroup *memcg;
+	struct delayed_work work;
+	unsigned int tries;
+	struct kbr_topic *topic;
+	struct kbr_open_group *group;
+	struct kbr_open_queue *queue;
 };
 
 /**
@@ -196,7 +247,12 @@ struct kbr_open_group {
  * @queue: NULL unless the device reads as a member of a share group; see queue.c
  * @reader: reading side
  * @writer: writing side
- * @former: the file's struct kbr_open from before the broker's restart, or NULL; see reopen.c
+ * @calls: the calls that use the open now; negative while reopen.c moves it
+ * @wait: pollers, and calls that wait for the broker's return
+ * @relay_lock: serializes changes of @readable and @writable
+ * @readable: wakes @wait when there may be something to read
+ * @writable: wakes @wait when there may be room to write
+ * @reopen: the move to the restarted broker
  * @cgroup: cached quotas of the last caller's cgroup; see quota.c
  * @remind: wakes poll() for a caller that waits for a quota
  * @remind_tick: when @remind is due, in the time unit of quota.c (READ_ONCE)
@@ -210,7 +266,12 @@ struct kbr_open {
 	struct kbr_open_queue *queue;
 	struct kbr_reader reader;
 	struct kbr_writer writer;
-	struct kbr_open *former;
+	atomic_t calls;
+	wait_queue_head_t wait;
+	spinlock_t relay_lock;	/* outer to the locks of all wait queues */
+	struct kbr_relay readable;
+	struct kbr_relay writable;
+	struct kbr_reopen reopen;
 	struct kbr_cgroup_hint cgroup;
 	struct delayed_work remind;
 	u64 remind_tick;
@@ -276,12 +337,6 @@ static inline struct kbr_cursors *kbr_reader_cursors(struct kbr_open *open)
 					 lockdep_is_held(&open->reader.lock));
 }
 
-/* Return @file's per-open state. After a broker restart, another thread may replace that state; see reopen.c. */
-static inline struct kbr_open *kbr_open_current(const struct file *file)
-{
-	return smp_load_acquire(&file->private_data);	/* pairs with kbr_reopen_move() */
-}
-
 /* poll_wait() with a barrier before the caller checks its condition, which not every kernel's version has. */
 static inline void kbr_poll_wait(struct file *file, wait_queue_head_t *queue, poll_table *wait)
 {
@@ -340,7 +395,9 @@ static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, 
 
 /* queue.c */
 int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file);
-wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open);
+void kbr_jobs_free(struct kbr_open_queue *queue);
+int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic);
+void kbr_jobs_move(struct kbr_open *open);
 
 /* Return the wait queue that is woken when the open may have records to read. */
 static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
@@ -353,10 +410,13 @@ static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 }
 
 /* chardev.c */
+int kbr_open_check_access(const struct kbr_topic *topic, const struct cred *cred, fmode_t mode);
+void kbr_open_detach(struct kbr_open *open);
 void kbr_open_free(struct kbr_open *open);
 /** kbr_open_of() - the per-open state of a kbroker device @file, or NULL for other files; lives as long as @file */
 struct kbr_open *kbr_open_of(struct file *file);
 ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again);
+int kbr_open_wait_records(struct kbr_open *open);
 
 /* splice.c */
 ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_info *pipe,
@@ -369,7 +429,6 @@ void kbr_open_init_quota(struct kbr_open *open);
 void kbr_open_end_quota(struct kbr_open *open);
 u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t bytes);
 bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind);
-void kbr_open_remind(struct kbr_open *open, u32 ms);
 int kbr_open_wait_quota(struct kbr_open *open, enum kbr_quota_kind kind, bool nonblock);
 
 /** kbr_open_has_quotas() - true if any cgroup has a quota at this broker; otherwise callers skip quota.c */
@@ -383,6 +442,8 @@ int kbr_open_init_reader(struct kbr_open *open);
 void kbr_open_destroy_reader(struct kbr_open *open);
 int kbr_reader_grow(struct kbr_open *open);
 int kbr_reader_adopt(struct kbr_open *open);
+void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old);
+void kbr_reader_move_member(struct kbr_open *open, struct kbr_devgroup_part *begun);
 void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset);
 void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset);
 bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset);
@@ -446,7 +507,7 @@ int kbr_writer_close(struct kbr_open *open);
 s64 kbr_writer_end(struct kbr_open *open, unsigned int index);
 
 /* round.c */
-long kbr_ioctl_write_round(struct file *file, void __user *arg);
+long kbr_ioctl_write_round(struct kbr_open *open, void __user *arg);
 
 /* txn.c */
 long kbr_open_begin_txn(struct kbr_open *open, void __user *arg);
@@ -489,7 +550,10 @@ int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next);
 
 /* member.c: member of a group */
 int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const struct kbr_str *name);
-void kbr_member_leave(struct kbr_open *open);
+void kbr_member_free(struct kbr_open_group *group);
+int kbr_member_prepare(struct kbr_open *open, struct kbr_topic *topic);
+bool kbr_member_claim(struct kbr_open *open);
+void kbr_member_move(struct kbr_open *open);
 int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
 void kbr_member_exit(struct kbr_open *open);
 void kbr_member_look(struct kbr_open *open);
@@ -497,9 +561,87 @@ int kbr_member_commit(struct kbr_open *open);
 int kbr_member_open_progress(struct kbr_open *open);
 
 /* reopen.c */
-bool kbr_file_is_patient(const struct file *file);
-bool kbr_open_is_left(const struct kbr_open *open);
-int kbr_open_reopen(struct kbr_open **slot, bool wait);
+int kbr_reopen_init(void);
+void kbr_reopen_exit(void);
+int kbr_reopen_add(struct kbr_open *open, const struct cred *cred);
+void kbr_reopen_close(struct kbr_open *open);
+struct kbr_topic *kbr_reopen_find(const struct kbr_open *open);
+s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic);
+int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic);
+void kbr_reopen_wait_claims(void);
+
+/**
+ * enum kbr_patience - how a call waits for a broker that does not run
+ * @KBR_WAIT_NEVER: not at all
+ * @KBR_WAIT_RESTART: through a restart, and then up to delivery.timeout.ms for the open's move
+ * @KBR_WAIT_STOP: an open that only writes also waits that long after a plain stop
+ * @KBR_WAIT_READ: through a restart, and then for the move without a limit
+ */
+enum kbr_patience { KBR_WAIT_NEVER, KBR_WAIT_RESTART, KBR_WAIT_STOP, KBR_WAIT_READ };
+
+/* pause.c */
+void kbr_open_wait_moved(struct kbr_open *open);
+enum kbr_patience kbr_file_patience(const struct file *file, enum kbr_patience least);
+int kbr_open_await_return(struct kbr_open *open, enum kbr_patience patience);
+bool kbr_open_again(struct kbr_open *open, long *ret);
+void kbr_relay_set(struct kbr_open *open, struct kbr_relay *relay, wait_queue_head_t *queue);
+__poll_t kbr_open_poll_left(struct kbr_open *open, __poll_t mask, __poll_t paused);
+
+/** kbr_open_enter() - keep @open at its present broker until kbr_open_exit(); returns @open */
+static inline struct kbr_open *kbr_open_enter(struct kbr_open *open)
+{
+	if (unlikely(atomic_add_negative(1, &open->calls)))
+		kbr_open_wait_moved(open);
+	return open;
+}
+
+/** kbr_open_exit() - undo kbr_open_enter(); any context */
+static inline void kbr_open_exit(struct kbr_open *open)
+{
+	smp_mb__before_atomic();	/* pairs with the cmpxchg in kbr_reopen_step() */
+	atomic_dec(&open->calls);
+}
+
+/** kbr_open_is_left() - true if the topic was deleted or the broker has begun to stop */
+static inline bool kbr_open_is_left(const struct kbr_open *open)
+{
+	const struct kbr_topic *topic = kbr_open_topic(open);
+
+	return unlikely(READ_ONCE(topic->state) >= KBR_TOPIC_DELETING ||
+			READ_ONCE(topic->broker->dead) ||
+			kbr_broker_state(topic->broker) != KBR_BROKER_RUNNING);
+}
+
+/**
+ * kbr_open_await() - if the open's broker does not run, wait until the open has moved to the next
+ * @open: the open
+ * @patience: how long to wait
+ *
+ * Context: the caller has entered the open once, and holds no lock. The wait exits the open.
+ * Return: 0; -ENODATA P12 applies; -EAGAIN with KBR_WAIT_NEVER; -ERESTARTSYS; -ENODEV the time is
+ * over; an error of open() that keeps the open from moving.
+ */
+static inline int kbr_open_await(struct kbr_open *open, enum kbr_patience patience)
+{
+	return kbr_open_is_left(open) ? kbr_open_await_return(open, patience) : 0;
+}
+
+/** kbr_open_await_running() - kbr_open_await() for a call that P12 fails with -ENODEV */
+static inline int kbr_open_await_running(struct kbr_open *open, enum kbr_patience patience)
+{
+	int err = kbr_open_await(open, patience);
+
+	return err == -ENODATA ? -ENODEV : err;
+}
+
+/** kbr_relay_poll() - in poll(), make sure that @queue wakes the pollers of @open, if it has any */
+static inline void kbr_relay_poll(struct kbr_open *open, struct kbr_relay *relay,
+				  wait_queue_head_t *queue)
+{
+	if (!list_empty(&open->wait.head) &&
+	    (READ_ONCE(relay->queue) != queue || list_empty(&relay->entry.entry)))
+		kbr_relay_set(open, relay, queue);
+}
 
 /* async.c */
 int kbr_async_init(void);

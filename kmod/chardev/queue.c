@@ -34,15 +34,15 @@ struct kbr_open_queue {
 	char answer[];
 };
 
-static bool kbr_open_is_admin(const struct kbr_open *open, const struct cred *cred)
+static bool kbr_jobs_is_admin(const struct kbr_topic *topic, const struct cred *cred)
 {
-	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(kbr_open_topic(open)->broker->uid));
+	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(topic->broker->uid));
 }
 
 /* J16, J20: whoever can both add and accept jobs may also cancel one. */
 static bool kbr_jobs_may_change(struct kbr_open *open, const struct kbr_share_ack *ack)
 {
-	return kbr_open_is_admin(open, current_cred()) ||
+	return kbr_jobs_is_admin(kbr_open_topic(open), current_cred()) ||
 	       (ack->type == KBR_SHARE_CANCEL && ack->first == ack->last &&
 		!kbr_process_use_topic(current_cred(), kbr_open_topic(open), KBR_MAY_PRODUCE));
 }
@@ -85,6 +85,7 @@ static int kbr_jobs_finish_answer(struct kbr_open *open)
 	u32 len = queue->pending;
 	struct kbr_share_ack ack;
 	s32 partition;
+	int err;
 
 	if (!len)
 		return 0;
@@ -96,12 +97,15 @@ static int kbr_jobs_finish_answer(struct kbr_open *open)
 	if (queue->worker.count > 1 && ack.reason.len &&
 	    memchr(queue->answer, '\n', ack.reason.at + ack.reason.len - queue->answer))
 		return -EINVAL;
-	return kbr_jobs_answer(open, partition, &ack, open->reader.done);
+	err = kbr_jobs_answer(open, partition, &ack, open->reader.done);
+	/* Keep the answer for the restarted broker. */
+	if (err == -ENODEV)
+		WRITE_ONCE(queue->pending, len);
+	return err;
 }
 
-static ssize_t kbr_jobs_write_iter(struct kiocb *iocb, struct iov_iter *from)
+static ssize_t kbr_jobs_write(struct kbr_open *open, struct iov_iter *from)
 {
-	struct kbr_open *open = iocb->ki_filp->private_data;
 	struct kbr_open_queue *queue = open->queue;
 	size_t count = iov_iter_count(from), kept;
 	int err = -EFAULT;
@@ -122,6 +126,10 @@ static ssize_t kbr_jobs_write_iter(struct kiocb *iocb, struct iov_iter *from)
 	}
 	WRITE_ONCE(queue->pending, queue->pending + kept);
 	err = last == '\n' ? kbr_jobs_finish_answer(open) : 0;
+	if (err == -ENODEV) {
+		WRITE_ONCE(queue->pending, queue->pending - kept);
+		iov_iter_revert(from, count);
+	}
 	/* A read ends an unfinished answer, so a worker that polls first must get to its read. */
 	if (queue->pending)
 		wake_up(&queue->worker.queue->jobs);
@@ -130,17 +138,34 @@ out:
 	return err ?: count;
 }
 
+static ssize_t kbr_jobs_write_iter(struct kiocb *iocb, struct iov_iter *from)
+{
+	struct kbr_open *open = kbr_open_enter(iocb->ki_filp->private_data);
+	long ret;
+
+	do {
+		ret = kbr_jobs_write(open, from);
+	} while (ret < 0 && kbr_open_again(open, &ret));
+	if (ret == -ENODEV && !mutex_lock_killable(&open->reader.lock)) {
+		WRITE_ONCE(open->queue->pending, 0);
+		mutex_unlock(&open->reader.lock);
+	}
+	kbr_open_exit(open);
+	return ret;
+}
+
 /* J18: Python opens only seekable files for update, and shells seek back over the lines that they have read ahead. */
 static loff_t kbr_jobs_llseek(struct file *file, loff_t offset, int whence)
 {
 	struct kbr_open *open = file->private_data;
-	struct kbr_worker *worker = &open->queue->worker;
+	struct kbr_worker *worker;
 	loff_t at = 0;
 
-	if (!worker->rewinds || whence != SEEK_CUR || offset > 0)
+	if (!(file->f_mode & FMODE_WRITE) || whence != SEEK_CUR || offset > 0)
 		return -ESPIPE;
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
+	worker = &open->queue->worker;
 	if (worker->count && worker->room == 1 && open->handle.format == KBROKER_FORMAT_LINES)
 		at = worker->read ? worker->next.rec.value_len + 1 : open->reader.done;
 	at += offset;
@@ -155,11 +180,12 @@ static loff_t kbr_jobs_llseek(struct file *file, loff_t offset, int whence)
 static void kbr_jobs_show_fdinfo(struct seq_file *m, struct file *file)
 {
 	struct kbr_open *open = file->private_data;
-	const struct kbr_worker *worker = &open->queue->worker;
 	const struct kbr_worker_job *job;
+	const struct kbr_worker *worker;
 
 	if (mutex_lock_killable(&open->reader.lock))
 		return;
+	worker = &open->queue->worker;
 	for (job = worker->held; job < worker->held + worker->count; job++)
 		seq_printf(m, "job:\t%d:%lld\nattempt:\t%u\n", job->partition, job->offset, job->attempt);
 	mutex_unlock(&open->reader.lock);
@@ -199,7 +225,7 @@ static ssize_t kbr_jobs_copy_records(struct kbr_worker *worker, struct iov_iter 
 	return done ?: ret;
 }
 
-/* Return: as kbr_open_try_read(); -EDQUOT the caller must wait for its quota. */
+/* Return: as kbr_open_try_read(); -EDQUOT the caller must wait for its quota; -ENODEV. */
 static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 {
 	struct kbr_worker *worker = &open->queue->worker;
@@ -226,13 +252,11 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 	mutex_unlock(&open->reader.lock);
 	if (limited && ret > 0)
 		kbr_open_charge(open, KBR_QUOTA_FETCH, ret);
-	return ret == -ENODEV ? 0 : ret;
+	return ret;
 }
 
-static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
+static ssize_t kbr_jobs_read(struct kbr_open *open, struct iov_iter *to, bool nonblock)
 {
-	bool nonblock = (iocb->ki_flags & IOCB_NOWAIT) || (iocb->ki_filp->f_flags & O_NONBLOCK);
-	struct kbr_open *open = iocb->ki_filp->private_data;
 	struct kbr_queue *queue = open->queue->worker.queue;
 	bool slept = false;
 	ssize_t ret = 0;
@@ -264,25 +288,50 @@ static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
 	return ret;
 }
 
-static __poll_t kbr_jobs_poll(struct file *file, poll_table *wait)
+static ssize_t kbr_jobs_read_iter(struct kiocb *iocb, struct iov_iter *to)
 {
-	__poll_t writable = file->f_mode & FMODE_WRITE ? EPOLLOUT | EPOLLWRNORM : 0;
-	struct kbr_open *open = file->private_data;
-	struct kbr_worker *worker = &open->queue->worker;
-	u32 count;
+	bool nonblock = (iocb->ki_flags & IOCB_NOWAIT) || (iocb->ki_filp->f_flags & O_NONBLOCK);
+	struct kbr_open *open = kbr_open_enter(iocb->ki_filp->private_data);
+	ssize_t ret;
 
-	kbr_poll_wait(file, &worker->queue->jobs, wait);
-	if (kbr_queue_gone(worker->queue))
-		return EPOLLIN | EPOLLRDNORM | EPOLLHUP | writable;
+	while (unlikely((ret = kbr_jobs_read(open, to, nonblock)) == -ENODEV) &&
+	       kbr_open_is_left(open)) {
+		WRITE_ONCE(open->reopen.read, true);
+		ret = kbr_open_await_return(open, nonblock ? KBR_WAIT_NEVER : KBR_WAIT_READ);
+		if (ret)
+			break;
+	}
+	kbr_open_exit(open);
+	return ret == -ENODATA ? 0 : ret;
+}
+
+static bool kbr_jobs_readable(struct kbr_open *open)
+{
+	struct kbr_worker *worker = &open->queue->worker;
+	u32 count = READ_ONCE(worker->count);
+
 	if (READ_ONCE(open->queue->pending))
-		return EPOLLIN | EPOLLRDNORM | writable;
-	count = READ_ONCE(worker->count);
+		return true;
 	if (READ_ONCE(worker->read) == count &&
 	    ((READ_ONCE(open->queue->explicit) && count == READ_ONCE(worker->room)) || !kbr_worker_ready(worker)))
-		return writable;
-	if (kbr_open_has_quotas(open) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
-		return writable;
-	return EPOLLIN | EPOLLRDNORM | writable;
+		return false;
+	return !kbr_open_has_quotas(open) || !kbr_open_poll_quota(open, KBR_QUOTA_FETCH);
+}
+
+static __poll_t kbr_jobs_poll(struct file *file, poll_table *wait)
+{
+	__poll_t mask = file->f_mode & FMODE_WRITE ? EPOLLOUT | EPOLLWRNORM : 0;
+	struct kbr_open *open = kbr_open_enter(file->private_data);
+	struct kbr_queue *queue = open->queue->worker.queue;
+
+	kbr_poll_wait(file, &open->wait, wait);
+	kbr_relay_poll(open, &open->readable, &queue->jobs);
+	if (kbr_queue_gone(queue))
+		mask = kbr_open_poll_left(open, mask | EPOLLIN | EPOLLRDNORM | EPOLLHUP, mask);
+	else if (kbr_jobs_readable(open))
+		mask |= EPOLLIN | EPOLLRDNORM;
+	kbr_open_exit(open);
+	return mask;
 }
 
 static long kbr_jobs_set_format(struct kbr_open *open, u32 __user *arg)
@@ -407,7 +456,7 @@ static long kbr_jobs_ioctl_locked(struct file *file, unsigned int cmd, void __us
 	}
 }
 
-static long kbr_jobs_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
+static long kbr_jobs_ioctl_once(struct file *file, unsigned int cmd, unsigned long arg)
 {
 	struct kbr_open *open = file->private_data;
 	long ret;
@@ -423,6 +472,18 @@ static long kbr_jobs_ioctl(struct file *file, unsigned int cmd, unsigned long ar
 	return ret;
 }
 
+static long kbr_jobs_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
+{
+	struct kbr_open *open = kbr_open_enter(file->private_data);
+	long ret;
+
+	do {
+		ret = kbr_jobs_ioctl_once(file, cmd, arg);
+	} while (ret < 0 && cmd != KBROKER_IOC_GET_QUEUE && kbr_open_again(open, &ret));
+	kbr_open_exit(open);
+	return ret;
+}
+
 static int kbr_jobs_fsync(struct file *file, loff_t start, loff_t end, int datasync)
 {
 	return kbr_jobs_ioctl(file, KBROKER_IOC_COMMIT, 0);
@@ -433,13 +494,9 @@ static int kbr_jobs_release(struct inode *inode, struct file *file)
 	struct kbr_open *open = file->private_data;
 
 	/* If the answer fails, the close releases the job. */
-	kbr_jobs_finish_answer(open);
-	kbr_open_end_quota(open);
-	kbr_worker_close(&open->queue->worker);
-	kbr_devnode_put_group(open->queue->node);
-	kfree(open->queue);
-	kbr_handle_del(&open->handle);
-	kbr_open_free(open);
+	kbr_jobs_finish_answer(kbr_open_enter(open));
+	kbr_open_exit(open);
+	kbr_reopen_close(open);
 	return 0;
 }
 
@@ -456,9 +513,81 @@ static const struct file_operations kbr_jobs_fops = {
 	.compat_ioctl	= compat_ptr_ioctl,
 };
 
-wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open)
+/* Make a worker for @open in @topic. Returns it, or an ERR_PTR() as kbr_jobs_open(). */
+static struct kbr_open_queue *kbr_jobs_create(struct kbr_open *open, struct kbr_topic *topic,
+					      const struct kbr_str *name, bool words)
 {
-	return &open->queue->worker.queue->jobs;
+	struct kbr_open_queue *queue;
+	int err;
+
+	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
+	if (!queue)
+		return ERR_PTR(-ENOMEM);
+	err = kbr_worker_open(&queue->worker, topic, name, &open->handle,
+			      kbr_jobs_is_admin(topic, current_cred()));
+	if (err) {
+		kfree(queue);
+		return ERR_PTR(err == -ENODEV ? -ENXIO : err);
+	}
+	queue->explicit = words;
+	queue->worker.rewinds = words;
+	return queue;
+}
+
+/** kbr_jobs_free() - close the worker @queue, which may be NULL */
+void kbr_jobs_free(struct kbr_open_queue *queue)
+{
+	if (!queue)
+		return;
+	kbr_worker_close(&queue->worker);
+	if (queue->node)
+		kbr_devnode_put_group(queue->node);
+	kfree(queue);
+}
+
+/** kbr_jobs_prepare() - S8: open the queue again after a restart; -EACCES, or as kbr_jobs_open() */
+int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic)
+{
+	struct kbr_worker *old = &open->queue->worker;
+	struct kbr_open_queue *queue;
+	u32 i;
+
+	if (!kbr_process_may_group(open->reopen.cred, topic->broker, &old->queue->group))
+		return -EACCES;
+	queue = kbr_jobs_create(open, topic, &old->queue->group, old->rewinds);
+	if (IS_ERR(queue))
+		return PTR_ERR(queue);
+	open->reopen.queue = queue;
+	/* No call changes the held jobs of a queue that is gone, so this needs no lock. */
+	for (i = 0; i < old->count; i++) {
+		struct kbr_worker_job *job = &old->held[i];
+		struct kbr_partition *part = kbr_open_partition(open, job->partition);
+
+		if (!job->holder || kbr_cluster_is_member(topic->broker) || !part ||
+		    job->offset >= kbr_reopen_intact(part, topic) ||
+		    !kbr_share_holder_reclaim(queue->worker.holder, job->partition, job->offset,
+					      job->attempt, data_race(old->lock_ms)))
+			job->holder = 0;
+		else
+			job->holder = queue->worker.holder->id;
+	}
+	return 0;
+}
+
+/** kbr_jobs_move() - exchange the open's worker with the prepared one; reader lock held */
+void kbr_jobs_move(struct kbr_open *open)
+{
+	struct kbr_open_queue *queue = open->reopen.queue, *old = open->queue;
+
+	kbr_worker_succeed(&queue->worker, &old->worker, open->reader.done);
+	swap(queue->node, old->node);
+	queue->explicit = old->explicit;
+	queue->pending = old->pending;
+	memcpy(queue->answer, old->answer, old->pending);
+	WRITE_ONCE(open->queue, queue);
+	open->reopen.queue = old;
+	if (open->reopen.read && !queue->explicit)
+		kbr_worker_accept(&queue->worker);
 }
 
 /**
@@ -472,23 +601,15 @@ wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open)
 int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file)
 {
 	const struct kbr_str name = { .at = node->name, .len = node->len };
-	bool words = file->f_mode & FMODE_WRITE;
+	int err = file->f_flags & O_EXCL ? kbr_worker_find_group(node->topic, &name) : 0;
 	struct kbr_open_queue *queue;
-	int err;
 
-	queue = kzalloc(struct_size(queue, answer, words ? KBR_JOBS_ANSWER_MAX + 1 : 0), GFP_KERNEL_ACCOUNT);
-	if (!queue)
-		return -ENOMEM;
-	err = file->f_flags & O_EXCL ? kbr_worker_find_group(node->topic, &name) : 0;
-	err = err ?: kbr_worker_open(&queue->worker, node->topic, &name,
-				     kbr_open_is_admin(open, file->f_cred));
-	if (err) {
-		kfree(queue);
+	if (err)
 		return err == -ENODEV ? -ENXIO : err;
-	}
+	queue = kbr_jobs_create(open, node->topic, &name, file->f_mode & FMODE_WRITE);
+	if (IS_ERR(queue))
+		return PTR_ERR(queue);
 	queue->node = node;
-	queue->explicit = words;
-	queue->worker.rewinds = words;
 	open->queue = queue;
 	WRITE_ONCE(open->handle.worker, true);
 	/* No module reference changes hands, because both file_operations belong to this module. */

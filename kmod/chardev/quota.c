@@ -5,7 +5,6 @@
  * A throttled caller gets no wake-up when quotas change, its topic is deleted or it moves to another cgroup. It checks
  * again after KBR_OPEN_LOOK_MS at the latest.
  */
-#include <linux/hash.h>
 #include <linux/math64.h>
 #include <linux/sched/signal.h>
 
@@ -14,9 +13,8 @@
 
 /* The longest time between two quota checks of a throttled caller, ms */
 #define KBR_OPEN_LOOK_MS	1000u
-/* The shortest time between two wake-ups of poll(), which also disturb the wait queue's other users, ms */
+/* The shortest time between two wake-ups of poll(), ms */
 #define KBR_OPEN_REMIND_MS	100u
-#define KBR_OPEN_WOKEN_BITS	6
 
 /* Convert jiffies to ticks of KBR_OPEN_REMIND_MS; the wake-ups of poll() are aligned to these ticks. */
 static u64 kbr_open_tick(u64 at_jiffies)
@@ -24,37 +22,11 @@ static u64 kbr_open_tick(u64 at_jiffies)
 	return div_u64(at_jiffies, msecs_to_jiffies(KBR_OPEN_REMIND_MS));
 }
 
-/* Wake @queue at most once per tick, however many opens have a reminder due on it. */
-static void kbr_open_wake_once(wait_queue_head_t *queue)
-{
-	static struct { const void *queue; u64 tick; } woken[1 << KBR_OPEN_WOKEN_BITS];
-	static DEFINE_SPINLOCK(lock);
-	u32 i = hash_ptr(queue, KBR_OPEN_WOKEN_BITS);
-	u64 tick = kbr_open_tick(get_jiffies_64());
-	bool done;
-
-	spin_lock(&lock);
-	done = woken[i].queue == queue && woken[i].tick == tick;
-	woken[i].queue = queue;
-	woken[i].tick = tick;
-	spin_unlock(&lock);
-	if (!done)
-		wake_up_all(queue);
-}
-
-/*
- * Wake a throttled poll() through its ordinary wait queues. A separate queue for quotas would not work: epoll joins
- * queues only once, perhaps before a quota exists, and io_uring joins at most two.
- */
 static void kbr_open_remind_work(struct work_struct *work)
 {
 	struct kbr_open *open = container_of(to_delayed_work(work), struct kbr_open, remind);
 
-	if (open->handle.mode & FMODE_READ)
-		kbr_open_wake_once(open->queue ? kbr_jobs_wait_queue(open) : kbr_open_wait_queue(open));
-	/* epoll may have joined the queue of the broker before its restart. */
-	for (; open && (open->handle.mode & FMODE_WRITE); open = open->former)
-		kbr_open_wake_once(&kbr_open_topic(open)->broker->unsynced_wait);
+	wake_up_all(&open->wait);
 }
 
 /** kbr_open_init_quota() - prepare a new open */
@@ -64,11 +36,13 @@ void kbr_open_init_quota(struct kbr_open *open)
 	INIT_DELAYED_WORK(&open->remind, kbr_open_remind_work);
 }
 
-/** kbr_open_end_quota() - cancel the reminder at the last close, while the opens still hold their topics */
+/** kbr_open_end_quota() - cancel the reminder, and forget the broker's quotas */
 void kbr_open_end_quota(struct kbr_open *open)
 {
 	if (open->cgroup.generation)
 		cancel_delayed_work_sync(&open->remind);
+	open->cgroup.generation = 0;
+	open->remind_tick = 0;
 }
 
 /**
@@ -87,18 +61,8 @@ u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t byte
 	return kbr_topic_gone(topic) ? 0 : ms;
 }
 
-/** kbr_open_poll_quota() - true if the caller is throttled, and then poll() gets a later wake-up; any lock */
-bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind)
-{
-	u32 ms = kbr_open_charge(open, kind, 0);
-
-	if (ms)
-		kbr_open_remind(open, ms);
-	return ms;
-}
-
-/** kbr_open_remind() - wake poll() in about @ms, unless that is planned for sooner; after kbr_open_charge() */
-void kbr_open_remind(struct kbr_open *open, u32 ms)
+/* Wake poll() in about @ms, unless that is planned for sooner. */
+static void kbr_open_remind(struct kbr_open *open, u32 ms)
 {
 	u64 now = get_jiffies_64(), planned = READ_ONCE(open->remind_tick);
 	u64 tick = kbr_open_tick(now + msecs_to_jiffies(min(ms, KBR_OPEN_LOOK_MS - KBR_OPEN_REMIND_MS))) + 1;
@@ -107,6 +71,16 @@ void kbr_open_remind(struct kbr_open *open, u32 ms)
 		return;
 	WRITE_ONCE(open->remind_tick, tick);
 	mod_delayed_work(system_dfl_wq, &open->remind, tick * msecs_to_jiffies(KBR_OPEN_REMIND_MS) - now);
+}
+
+/** kbr_open_poll_quota() - true if the caller is throttled, and then poll() gets a later wake-up; any lock */
+bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind)
+{
+	u32 ms = kbr_open_charge(open, kind, 0);
+
+	if (ms)
+		kbr_open_remind(open, ms);
+	return ms;
 }
 
 /**

@@ -103,7 +103,6 @@ void kbr_open_destroy_reader(struct kbr_open *open)
 	kbr_reader_free_buf(reader);
 	kvfree(rcu_dereference_protected(reader->cursors, 1));
 	kvfree(reader->ends);
-	xa_destroy(&reader->wants);
 	mutex_destroy(&reader->lock);
 }
 
@@ -153,6 +152,15 @@ static int kbr_cursors_find(const struct kbr_cursors *cursors, const struct kbr_
 	return -1;
 }
 
+/* Give up the loaded batches. Finish a partly read line, or it would merge with the next line. */
+static void kbr_reader_let_go(struct kbr_open *open)
+{
+	if (open->reader.done)
+		open->reader.orphan = true;
+	else
+		kbr_reader_drop(open);
+}
+
 /* Carry the positions and loaded batches of the partitions that the member keeps over to the new @cursors. */
 static void kbr_reader_keep(struct kbr_open *open, struct kbr_cursors *cursors)
 {
@@ -171,13 +179,8 @@ static void kbr_reader_keep(struct kbr_open *open, struct kbr_cursors *cursors)
 		if (i == reader->current_index)
 			current_index = to;
 	}
-	if (loaded && !reader->orphan && current_index < 0) {
-		/* Finish a partly read line anyway, or it would merge with the next line. */
-		if (reader->done)
-			reader->orphan = true;
-		else
-			kbr_reader_drop(open);
-	}
+	if (loaded && !reader->orphan && current_index < 0)
+		kbr_reader_let_go(open);
 	reader->current_index = max(current_index, 0);
 }
 
@@ -310,6 +313,61 @@ void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset)
 	*kbr_cursor_pos(open, index) = (struct kbr_log_pos) {
 		.offset = max(offset, 0LL),
 	};
+}
+
+/** kbr_reader_move() - S6: carry the positions over from the topic @old; reader lock held */
+void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old)
+{
+	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_reader *reader = &open->reader;
+	unsigned int i;
+	s64 end, at;
+
+	for (i = 0; cursors && i < cursors->count; i++) {
+		end = kbr_reopen_intact(kbr_topic_partition(old, open->part ? open->part->index : i),
+					kbr_open_topic(open));
+		at = cursors->pos[i].offset;
+		if (at > end && !kbr_snapshot_excludes(reader, i, cursors->positions[i])) {
+			at = cursors->positions[i];
+			if (i == reader->current_index && !reader->orphan) {
+				at = reader->done ? reader->rec.offset + 1 : at;
+				kbr_reader_let_go(open);
+			}
+			WRITE_ONCE(open->handle.lost, open->handle.lost + max(at - end, 0LL));
+			reader->overtaken |= at > end && open->handle.format != KBROKER_FORMAT_LINES;
+			at = min(at, end);
+			kbr_reader_set_position(open, i, at);
+		}
+		cursors->pos[i] = (struct kbr_log_pos) { .offset = max(at, 0LL) };
+	}
+}
+
+/**
+ * kbr_reader_move_member() - remove a member's cursors after a restart; the next read makes new ones
+ * @open: the open, with its reader lock held
+ * @begun: the new group's partition that has the partly read line and keeps its cursor, or NULL
+ */
+void kbr_reader_move_member(struct kbr_open *open, struct kbr_devgroup_part *begun)
+{
+	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_reader *reader = &open->reader;
+	unsigned int from = reader->current_index;
+
+	if (!cursors)
+		return;
+	spin_lock(&kbr_open_topic(open)->handles_lock);
+	open->handle.positions_count = 0;
+	spin_unlock(&kbr_open_topic(open)->handles_lock);
+	if (begun) {
+		cursors->parts[0] = begun;
+		cursors->moves[0] = begun->moves;
+		cursors->positions[0] = cursors->positions[from];
+		cursors->pos[0] = (struct kbr_log_pos) { .offset = cursors->pos[from].offset };
+	} else {
+		kbr_reader_let_go(open);
+	}
+	cursors->count = !!begun;
+	reader->current_index = 0;
 }
 
 /**
@@ -492,7 +550,7 @@ void kbr_reader_look(struct kbr_open *open)
 	mutex_unlock(&open->reader.lock);
 }
 
-/** kbr_reader_forget_remote() - free the remote reads at the last close, while the handle still holds the topic */
+/** kbr_reader_forget_remote() - free the remote reads, while their topic still exists */
 void kbr_reader_forget_remote(struct kbr_open *open)
 {
 	struct kbr_remote_want *want;
@@ -502,6 +560,7 @@ void kbr_reader_forget_remote(struct kbr_open *open)
 		kbr_remote_cancel(want);
 		kfree(want);
 	}
+	xa_destroy(&open->reader.wants);
 }
 
 /*
@@ -874,7 +933,7 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 
 	rcu_read_lock();
 	cursors = rcu_dereference(open->reader.cursors);
-	ready = !cursors || kbr_devgroup_ready(member);
+	ready = !cursors || kbr_devgroup_ready(member) || data_race(open->reader.orphan);
 	for (index = 0; !ready && index < cursors->count; index++) {
 		sp = cursors->parts[index];
 		ready = kbr_reader_part_ready(open, sp->part,
@@ -896,7 +955,7 @@ bool kbr_reader_ready(struct kbr_open *open)
 	unsigned int index, count, known = 0;
 	struct kbr_cursors *cursors;
 	struct kbr_partition *part;
-	bool ready = false;
+	bool ready = data_race(open->reader.orphan | open->reader.overtaken);
 	s64 position;
 
 	if (kbr_topic_gone(kbr_open_topic(open)) ||

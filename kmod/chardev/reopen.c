@@ -1,219 +1,349 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Lets a program that has a device open for writing continue after a restart of the broker: P12 of the ABI.
+ * Moves open devices to their broker's next instance: P12 and S1 to S10 of the ABI.
  *
- * After its restart the broker is a new object with new topics. So the file gets a new
- * struct kbr_open, which takes over the writer's settings and its unfinished line. Calls
- * in progress still use the old one, which is therefore kept until the last close.
+ * After its restart the broker is a new object with new topics. Whenever a broker starts or stops,
+ * the work of each open runs. It acts with the opener's credentials, in three steps:
+ *
+ * 1. It checks the opener's rights, and joins the group or the queue. In a cluster that waits for
+ *    other brokers, which neither poll() nor a call with O_NONBLOCK could do.
+ * 2. A member or a worker claims what it held at the stop. None of them goes on before the others
+ *    have made their claims, or it would get their records.
+ * 3. At a moment without calls, it replaces the open's pointers. It never waits for that moment, so
+ *    a call that hangs in a page fault holds up only its own open.
  */
-#include <linux/fs.h>
-#include <linux/module.h>
-#include <linux/sched/signal.h>
-#include <linux/slab.h>
+#include <linux/cred.h>
+#include <linux/delay.h>
+#include <linux/memcontrol.h>
+#include <linux/sched/mm.h>
 
 #include "broker/broker.h"
+#include "broker/pause.h"
+#include "broker/replica.h"
 #include "chardev/open.h"
 
-static bool kbr_reopen_wait = true;
+/* How long members and workers wait for each other's claims, ms */
+#define KBR_REOPEN_CLAIM_MS	2000
+/* The pauses before the work tries again: at first, and after an error or a long wait, ms */
+#define KBR_REOPEN_SOON_MS	10
+#define KBR_REOPEN_LATER_MS	500
+/* This mark in kbr_reopen_opens says that the open may still have a claim to make. */
+#define KBR_REOPEN_CLAIMS	XA_MARK_1
 
-static int kbr_reopen_set_wait(const char *value, const struct kernel_param *param)
+static void kbr_reopen_scan(struct work_struct *work);
+
+static DEFINE_XARRAY_ALLOC(kbr_reopen_opens);
+static DECLARE_WORK(kbr_reopen_scan_work, kbr_reopen_scan);
+static struct workqueue_struct *kbr_reopen_wq;
+
+/** kbr_reopen_find() - get the topic in which @open goes on; returns as kbr_topic_successor() */
+struct kbr_topic *kbr_reopen_find(const struct kbr_open *open)
 {
-	int err = param_set_bool(value, param);
+	const struct kbr_topic *old = kbr_open_topic(open);
 
-	kbr_broker_wake_waiters();
-	return err;
-}
-
-static const struct kernel_param_ops kbr_reopen_param_ops = {
-	.set = kbr_reopen_set_wait,
-	.get = param_get_bool,
-};
-
-module_param_cb(writers_wait, &kbr_reopen_param_ops, &kbr_reopen_wait, 0644);
-MODULE_PARM_DESC(writers_wait,
-		 "open writers wait for a stopped broker to return; N ends such waits, to unload the module");
-
-/* Find topic @old in the restarted @broker. Returns a reference, or ERR_PTR(-ENODEV). */
-static struct kbr_topic *kbr_reopen_match(struct kbr_broker *broker, const struct kbr_topic *old)
-{
-	struct kbr_topic *topic = NULL;
-
-	if (broker->knet == old->broker->knet &&
-	    !memcmp(broker->directory_id, old->broker->directory_id, sizeof(broker->directory_id)))
-		topic = kbr_topic_lookup(broker, old->name);
-	if (topic && !memcmp(topic->id, old->id, sizeof(topic->id)))
-		return topic;
-	kbr_topic_put(topic);
-	return ERR_PTR(-ENODEV);
-}
-
-/* Get topic @old after a restart. NULL: its broker is not back yet; -ENODEV: the topic or broker is gone for good. */
-static struct kbr_topic *kbr_reopen_find(const struct kbr_topic *old)
-{
-	struct kbr_broker *broker;
-	struct kbr_topic *topic;
-
-	if (READ_ONCE(old->state) >= KBR_TOPIC_DELETING)
+	if (READ_ONCE(open->reopen.refused) ||
+	    ((open->handle.mode & FMODE_READ) && kbr_broker_pause(old->broker) == KBR_PAUSE_NONE))
 		return ERR_PTR(-ENODEV);
-	broker = kbr_broker_lookup(old->broker->name);
-	if (!broker)
-		return READ_ONCE(kbr_reopen_wait) ? NULL : ERR_PTR(-ENODEV);
-	topic = kbr_reopen_match(broker, old);
-	kbr_broker_put(broker);
-	return topic;
-}
-
-/* Like kbr_reopen_find(), but wait up to delivery.timeout.ms for the broker to return. */
-static struct kbr_topic *kbr_reopen_await(const struct kbr_topic *old)
-{
-	long left = msecs_to_jiffies(min_t(s64, READ_ONCE(old->config.delivery_timeout_ms), INT_MAX));
-	DEFINE_WAIT_FUNC(wait, woken_wake_function);
-	struct kbr_topic *topic;
-
-	add_wait_queue(kbr_broker_wait_queue(), &wait);
-	while (!(topic = kbr_reopen_find(old)) && left) {
-		if (signal_pending(current)) {
-			topic = ERR_PTR(-ERESTARTSYS);
-			break;
-		}
-		left = wait_woken(&wait, TASK_INTERRUPTIBLE, left);
-	}
-	remove_wait_queue(kbr_broker_wait_queue(), &wait);
-	return topic;
-}
-
-/* Were all writes through @old that did not wait for acks committed before its broker stopped? */
-static bool kbr_reopen_all_committed(struct kbr_open *old)
-{
-	const struct kbr_written *written;
-	unsigned int i;
-
-	for (i = 0; i < old->writer.written_count; i++) {
-		written = &old->writer.written[i];
-		if (written->forwarded && kbr_forwarded_fate(written->forwarded) <= 0)
-			return false;
-		if (written->unsettled &&
-		    kbr_partition_acked(kbr_open_partition(old, i), written->end - 1, written->failures) <= 0)
-			return false;
-	}
-	return true;
-}
-
-/* Move the writer's settings and unfinished line to @open. Of earlier writes, only a possible loss carries over. */
-static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
-{
-	struct kbr_writer *writer = &open->writer, *from = &old->writer;
-
-	open->handle.format = old->handle.format;
-	writer->acks = from->acks;
-	writer->target = from->target;
-	writer->mirror = from->mirror;
-	writer->last = from->last;
-	swap(writer->stage, from->stage);
-	swap(writer->stage_size, from->stage_size);
-	writer->pending = from->pending;
-	writer->pending_seq = from->pending_seq;
-	writer->pending_tgid = from->pending_tgid;
-	writer->killed_tgid = from->killed_tgid;
-	from->pending = 0;
-	/* The transaction has ended, but the program must leave it explicitly before it can write again. */
-	kbr_devtxn_move(&from->txn_member, &writer->txn_member);
-	/* W5: with flush.policy=async, committed records are certain to be on disk only after a clean stop. */
-	writer->lost = from->lost || (from->unsettled && (!kbr_open_topic(open)->broker->clean ||
-							  !kbr_reopen_all_committed(old)));
-	writer->unsettled = writer->lost;
-	writer->crashed = writer->lost;
-}
-
-static struct kbr_open *kbr_reopen_open(const struct kbr_open *old, struct kbr_topic *topic)
-{
-	struct kbr_open *open = kzalloc(sizeof(*open), GFP_KERNEL_ACCOUNT);
-	int err;
-
-	if (!open)
-		return ERR_PTR(-ENOMEM);
-	if (old->part)
-		open->part = kbr_topic_partition(topic, old->part->index);
-	kbr_open_init_writer(open);
-	kbr_open_init_quota(open);
-	err = kbr_open_init_reader(open);
-	if (!err)
-		err = kbr_handle_add(&open->handle, topic, old->handle.partition,
-				     old->handle.mode);
-	if (!err)
-		return open;
-	kbr_open_destroy_reader(open);
-	kbr_open_destroy_writer(open);
-	kfree(open);
-	return ERR_PTR(err);
-}
-
-/* Replace @slot's open by a new one of @topic, unless another thread was faster. */
-static int kbr_reopen_move(struct kbr_open **slot, struct kbr_open *old, struct kbr_topic *topic)
-{
-	struct kbr_open *open;
-	int err = 0;
-
-	if (mutex_lock_interruptible(&old->writer.lock))
-		return -ERESTARTSYS;
-	if (READ_ONCE(*slot) != old)
-		goto out;
-	open = kbr_reopen_open(old, topic);
-	err = PTR_ERR_OR_ZERO(open);
-	if (!err) {
-		kbr_reopen_take_over(open, old);
-		open->former = old;
-		smp_store_release(slot, open);	/* pairs with kbr_open_current() */
-	}
-out:
-	mutex_unlock(&old->writer.lock);
-	return err;
-}
-
-/*
- * Do calls on @file wait for a broker that restarts?
- *
- * The runtimes of some languages set O_NONBLOCK on every file, so the flag alone does not say that the
- * program can handle the error.
- */
-bool kbr_file_is_patient(const struct file *file)
-{
-	const struct kbr_open *open = kbr_open_current(file);
-
-	return !(file->f_flags & O_NONBLOCK) || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
-}
-
-/** kbr_open_is_left() - true if the topic was deleted or the broker is stopping, so writes fail with ENODEV */
-bool kbr_open_is_left(const struct kbr_open *open)
-{
-	const struct kbr_topic *topic = kbr_open_topic(open);
-
-	return kbr_topic_gone(topic) || READ_ONCE(topic->broker->state) != KBR_BROKER_RUNNING;
+	return kbr_topic_successor(old);
 }
 
 /**
- * kbr_open_reopen() - switch a file to its broker's new instance after a restart
- * @slot: the file's open, which is replaced
- * @wait: wait until the broker runs, for delivery.timeout.ms at most
+ * kbr_reopen_intact() - find the offset up to which a partition has kept its records in a restart
+ * @old: the partition before the restart
+ * @topic: its topic after the restart
  *
- * For opens that only write: readers see the end of the file.
- *
- * Return: 0; -ENODEV the topic or its broker is gone; -ERESTARTSYS; as kbr_handle_add().
+ * Return: that offset; S64_MAX if missing records may come back from another broker or a repair.
  */
-int kbr_open_reopen(struct kbr_open **slot, bool wait)
+s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic)
 {
-	struct kbr_open *old = READ_ONCE(*slot);
-	struct kbr_topic *topic;
+	struct kbr_partition *part = kbr_topic_partition(topic, old->index);
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+	s32 found;
+	s64 end;
+
+	if (old->replicas && (!kbr_replica_get(old, &state, &role) || state.replicas.count != 1 ||
+			      state.replicas.id[0] != old->topic->broker->id))
+		return S64_MAX;
+	if (READ_ONCE(topic->config.mirror) || kbr_partition_is_lost(part) ||
+	    kbr_partition_epoch_end(part, kbr_partition_leader_epoch(old), &found, &end))
+		return S64_MAX;
+	return end < 0 ? kbr_log_end(&part->log) : end;
+}
+
+/* W5: of the writes before the restart, only their ends and a possible loss carry over. */
+static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
+{
+	struct kbr_writer *writer = &open->writer;
+	bool kept = kbr_open_topic(open)->broker->clean;
+	struct kbr_written *written;
+	unsigned int i;
+
+	for (i = 0; i < writer->written_count; i++) {
+		written = &writer->written[i];
+		if (written->forwarded)
+			kept &= kbr_forwarded_fate(written->forwarded) > 0;
+		if (written->unsettled)
+			kept &= kbr_partition_acked(open->part ?: kbr_topic_partition(old, i),
+						    written->end - 1, written->failures) > 0;
+	}
+	writer->lost |= writer->unsettled && !kept;
+	writer->unsettled = writer->lost;
+	for (i = 0; i < writer->written_count; i++) {
+		written = &writer->written[i];
+		kbr_forwarded_put(written->forwarded);
+		*written = (struct kbr_written) {
+			.former_end = writer->lost ? 0 : written->end ?: written->former_end,
+		};
+	}
+}
+
+/** kbr_reopen_move() - step 3: make @open, which no call uses, an open of @topic; 0 or an error */
+int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic)
+{
+	struct kbr_topic *old = kbr_open_topic(open);
 	int err;
 
-	if (!kbr_open_is_left(old))
-		return 0;
-	if (old->handle.mode & FMODE_READ)
-		return -ENODEV;
-	topic = wait ? kbr_reopen_await(kbr_open_topic(old)) : kbr_reopen_find(kbr_open_topic(old));
-	if (IS_ERR_OR_NULL(topic))
-		return topic ? PTR_ERR(topic) : -ENODEV;
-	err = kbr_reopen_move(slot, old, topic);
-	kbr_topic_put(topic);
+	kbr_topic_get(old);
+	err = kbr_handle_move(&open->handle, topic);
+	if (err)
+		goto out;
+	mutex_lock(&open->reader.lock);
+	kbr_open_detach(open);
+	kbr_reopen_move_writer(open, old);
+	if (open->part)
+		open->part = kbr_topic_partition(topic, open->part->index);
+	if (open->reader.part)
+		open->reader.part = kbr_topic_partition(topic, open->reader.part->index);
+	if (open->queue)
+		kbr_jobs_move(open);
+	else if (open->joined)
+		kbr_member_move(open);
+	else
+		kbr_reader_move(open, old);
+	open->reopen.read = false;
+	mutex_unlock(&open->reader.lock);
+out:
+	kbr_topic_put(old);
 	return err;
+}
+
+/* Give up the results of step 1 or, after step 3, the member or worker that they have replaced. */
+static void kbr_reopen_drop(struct kbr_reopen *reopen)
+{
+	kbr_member_free(reopen->group);
+	kbr_jobs_free(reopen->queue);
+	kbr_topic_put(reopen->topic);
+	reopen->group = NULL;
+	reopen->queue = NULL;
+	reopen->topic = NULL;
+}
+
+/* Step 1. Returns 0, -EAGAIN, -EACCES if the open must end, or another error of open(). */
+static int kbr_reopen_prepare(struct kbr_open *open, struct kbr_topic *topic)
+{
+	struct kbr_reopen *reopen = &open->reopen;
+	int err;
+
+	/* A call that began before the stop can still change what the open holds. */
+	if (atomic_read_acquire(&open->calls))
+		return -EAGAIN;
+	/* The broker has started with an older copy of its directory. */
+	if (kbr_topic_partitions(topic) < kbr_topic_partitions(kbr_open_topic(open)))
+		return -EACCES;
+	err = kbr_open_check_access(topic, reopen->cred, open->handle.mode);
+	if (!err && open->queue)
+		err = kbr_jobs_prepare(open, topic);
+	else if (!err && open->joined)
+		err = kbr_member_prepare(open, topic);
+	if (err)
+		return err == -ENODEV || err == -ENXIO || err == -ETIMEDOUT ? -EAGAIN : err;
+	kbr_topic_get(topic);
+	reopen->topic = topic;
+	reopen->tries = 0;
+	return 0;
+}
+
+static bool kbr_reopen_claims_pending(void)
+{
+	flush_work(&kbr_reopen_scan_work);
+	return xa_marked(&kbr_reopen_opens, KBR_REOPEN_CLAIMS);
+}
+
+/** kbr_reopen_wait_claims() - let paused members and workers go before a new one */
+void kbr_reopen_wait_claims(void)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(KBR_REOPEN_CLAIM_MS);
+
+	while (kbr_reopen_claims_pending() && time_before(jiffies, until))
+		msleep(KBR_REOPEN_SOON_MS);
+}
+
+static bool kbr_reopen_is_early(const struct kbr_reopen *reopen)
+{
+	return reopen->tries < KBR_REOPEN_CLAIM_MS / KBR_REOPEN_SOON_MS;
+}
+
+/* Do the steps that remain for a move to @topic. Returns as kbr_reopen_prepare(). */
+static int kbr_reopen_step(struct kbr_open *open, struct kbr_topic *topic)
+{
+	struct kbr_reopen *reopen = &open->reopen;
+	int err = reopen->topic ? 0 : kbr_reopen_prepare(open, topic);
+
+	if (err)
+		return err;
+	if (reopen->group || reopen->queue) {
+		bool claimed = !reopen->group || kbr_member_claim(open);
+
+		if (claimed)
+			xa_clear_mark(&kbr_reopen_opens, reopen->id, KBR_REOPEN_CLAIMS);
+		if (kbr_reopen_is_early(reopen) && (!claimed || kbr_reopen_claims_pending()))
+			return -EAGAIN;
+	}
+	if (atomic_cmpxchg(&open->calls, 0, -INT_MAX))
+		return -EAGAIN;
+	err = kbr_reopen_move(open, topic);
+	atomic_add_return_release(INT_MAX, &open->calls);
+	return err;
+}
+
+/* Run the work of @open in @ms, unless its file was closed. The caller holds the table's lock. */
+static void kbr_reopen_queue_locked(struct kbr_open *open, unsigned int ms)
+{
+	struct kbr_reopen *reopen = &open->reopen;
+
+	if (reopen->closed)
+		return;
+	refcount_inc(&reopen->ref);
+	if (!queue_delayed_work(kbr_reopen_wq, &reopen->work, msecs_to_jiffies(ms)))
+		refcount_dec(&reopen->ref);
+}
+
+static void kbr_reopen_put(struct kbr_open *open)
+{
+	struct kbr_reopen *reopen = &open->reopen;
+
+	if (!refcount_dec_and_test(&reopen->ref))
+		return;
+	xa_erase(&kbr_reopen_opens, reopen->id);
+	kbr_reopen_drop(reopen);
+	put_cred(reopen->cred);
+	mem_cgroup_put(reopen->memcg);
+	kbr_open_free(open);
+}
+
+/* Try to move @open, and tell its calls. Returns the ms until the next try, or 0 for none. */
+static unsigned int kbr_reopen_try(struct kbr_open *open)
+{
+	struct kbr_topic *topic = kbr_reopen_find(open);
+	struct kbr_reopen *reopen = &open->reopen;
+	int err = 0;
+
+	if (topic != reopen->topic)
+		kbr_reopen_drop(reopen);
+	if (!IS_ERR_OR_NULL(topic)) {
+		err = kbr_reopen_step(open, topic);
+		kbr_topic_put(topic);
+	}
+	/* A reader that may have seen the end of the file never goes on. */
+	if (err == -EACCES || (IS_ERR(topic) && (open->handle.mode & FMODE_READ))) {
+		WRITE_ONCE(reopen->refused, true);
+		err = 0;
+	}
+	WRITE_ONCE(reopen->err, err == -EAGAIN ? 0 : err);
+	wake_up_all(&open->wait);
+	reopen->tries = err ? reopen->tries + 1 : 0;
+	if (err != -EAGAIN)
+		kbr_reopen_drop(reopen);
+	else if (kbr_reopen_is_early(reopen))
+		return KBR_REOPEN_SOON_MS;
+	return err ? KBR_REOPEN_LATER_MS : 0;
+}
+
+static void kbr_reopen_work(struct work_struct *work)
+{
+	struct kbr_open *open = container_of(to_delayed_work(work), struct kbr_open, reopen.work);
+	struct mem_cgroup *memcg = set_active_memcg(open->reopen.memcg);
+	const struct cred *cred = override_creds(open->reopen.cred);
+	unsigned int ms = kbr_open_is_left(open) ? kbr_reopen_try(open) : 0;
+
+	revert_creds(cred);
+	set_active_memcg(memcg);
+	xa_lock(&kbr_reopen_opens);
+	if (ms != KBR_REOPEN_SOON_MS && !work_pending(work))
+		__xa_clear_mark(&kbr_reopen_opens, open->reopen.id, KBR_REOPEN_CLAIMS);
+	if (ms)
+		kbr_reopen_queue_locked(open, ms);
+	xa_unlock(&kbr_reopen_opens);
+	kbr_reopen_put(open);
+}
+
+static void kbr_reopen_scan(struct work_struct *work)
+{
+	struct kbr_open *open;
+	unsigned long id;
+
+	xa_lock(&kbr_reopen_opens);
+	xa_for_each(&kbr_reopen_opens, id, open) {
+		if (READ_ONCE(open->queue) || READ_ONCE(open->joined))
+			__xa_set_mark(&kbr_reopen_opens, id, KBR_REOPEN_CLAIMS);
+		kbr_reopen_queue_locked(open, 0);
+		cond_resched_lock(&kbr_reopen_opens.xa_lock);
+	}
+	xa_unlock(&kbr_reopen_opens);
+}
+
+/** kbr_reopen_add() - let the new @open, which has no calls yet, outlast restarts; 0 or -ENOMEM */
+int kbr_reopen_add(struct kbr_open *open, const struct cred *cred)
+{
+	struct kbr_reopen *reopen = &open->reopen;
+
+	if (xa_alloc(&kbr_reopen_opens, &reopen->id, NULL, xa_limit_32b, GFP_KERNEL))
+		return -ENOMEM;
+	refcount_set(&reopen->ref, 1);
+	INIT_DELAYED_WORK(&reopen->work, kbr_reopen_work);
+	reopen->cred = get_cred(cred);
+	reopen->memcg = get_mem_cgroup_from_mm(current->mm);
+	xa_lock(&kbr_reopen_opens);
+	__xa_store(&kbr_reopen_opens, reopen->id, open, GFP_NOWAIT);
+	if (kbr_open_is_left(open))
+		kbr_reopen_queue_locked(open, 0);
+	xa_unlock(&kbr_reopen_opens);
+	return 0;
+}
+
+/** kbr_reopen_close() - free @open at its last close, or leave that to its work if it is running */
+void kbr_reopen_close(struct kbr_open *open)
+{
+	xa_lock(&kbr_reopen_opens);
+	open->reopen.closed = true;
+	xa_unlock(&kbr_reopen_opens);
+	if (cancel_delayed_work(&open->reopen.work))
+		refcount_dec(&open->reopen.ref);
+	kbr_reopen_put(open);
+}
+
+static int kbr_reopen_wake(wait_queue_entry_t *entry, unsigned int mode, int sync, void *key)
+{
+	/* The works of kbr_reopen_wq wait for the scan, so it must not queue up behind them. */
+	schedule_work(&kbr_reopen_scan_work);
+	return 0;
+}
+
+static wait_queue_entry_t kbr_reopen_watch = { .func = kbr_reopen_wake };
+
+int kbr_reopen_init(void)
+{
+	kbr_reopen_wq = alloc_workqueue("kbr-reopen", WQ_UNBOUND, WQ_MAX_ACTIVE);
+	if (!kbr_reopen_wq)
+		return -ENOMEM;
+	add_wait_queue(kbr_broker_wait_queue(), &kbr_reopen_watch);
+	return 0;
+}
+
+void kbr_reopen_exit(void)
+{
+	remove_wait_queue(kbr_broker_wait_queue(), &kbr_reopen_watch);
+	flush_work(&kbr_reopen_scan_work);
+	destroy_workqueue(kbr_reopen_wq);
 }

@@ -159,9 +159,9 @@ static int kbr_round_run(struct kbr_round *round)
 	return err;
 }
 
-static int kbr_round_call(struct file *file, const struct kbroker_round *params)
+static int kbr_round_call(struct kbr_open *open, const struct kbroker_round *params)
 {
-	struct kbr_round round = { .open = kbr_open_current(file), .count = params->count };
+	struct kbr_round round = { .open = open, .count = params->count };
 	size_t size = array_size(round.count, sizeof(*round.entries));
 	void __user *user = u64_to_user_ptr(params->writes);
 	bool wait = !(params->flags & KBROKER_ROUND_NOWAIT);
@@ -171,10 +171,9 @@ static int kbr_round_call(struct file *file, const struct kbroker_round *params)
 		return -EINVAL;
 	if (kbr_open_is_left(round.open) && READ_ONCE(round.open->writer.txn_member.txn))
 		return -ECANCELED;	/* T8a */
-	err = kbr_open_reopen((struct kbr_open **)&file->private_data, wait);
+	err = kbr_open_await_running(round.open, wait ? KBR_WAIT_STOP : KBR_WAIT_NEVER);
 	if (err)
-		return err;
-	round.open = kbr_open_current(file);
+		return err == -EAGAIN ? -ENODEV : err;
 	round.entries = kvmalloc(size, GFP_KERNEL_ACCOUNT);
 	round.parts = kvmalloc_array(round.count, sizeof(*round.parts), GFP_KERNEL_ACCOUNT);
 	round.writes = kvcalloc(round.count, sizeof(*round.writes), GFP_KERNEL_ACCOUNT);
@@ -191,15 +190,15 @@ static int kbr_round_call(struct file *file, const struct kbroker_round *params)
 }
 
 /** kbr_ioctl_write_round() - KBROKER_IOC_WRITE_ROUND; 0 if each write has got its own result */
-long kbr_ioctl_write_round(struct file *file, void __user *arg)
+long kbr_ioctl_write_round(struct kbr_open *open, void __user *arg)
 {
 	struct kbroker_round params;
 	int err;
 
-	if (kbr_open_current(file)->part)
+	if (open->part)
 		return -ENOTTY;
-	err = copy_from_user(&params, arg, sizeof(params)) ? -EFAULT : kbr_round_call(file, &params);
+	err = copy_from_user(&params, arg, sizeof(params)) ? -EFAULT : kbr_round_call(open, &params);
 	if (err)
-		kbr_open_fail_txn(kbr_open_current(file), err);
+		kbr_open_fail_txn(open, err);
 	return err;
 }

@@ -96,9 +96,8 @@ static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
 	int err;
 
 	pipe_unlock(pipe);
-	err = kbr_open_has_quotas(open) ? kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false) : 0;
-	if (!err)
-		err = wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open));
+	err = kbr_open_wait_records(kbr_open_enter(open));
+	kbr_open_exit(open);
 	pipe_lock(pipe);
 	return err;
 }
@@ -219,7 +218,8 @@ static ssize_t kbr_splice_try(struct kbr_open *open, struct pipe_inode_info *pip
 	len = min_t(size_t, len, (size_t)count * PAGE_SIZE);
 	iov_iter_bvec(&to, ITER_DEST, pages, count, len);
 	pipe_unlock(pipe);
-	ret = kbr_open_try_read(open, &to, nowait, again);
+	ret = kbr_open_try_read(kbr_open_enter(open), &to, nowait, again);
+	kbr_open_exit(open);
 	pipe_lock(pipe);
 	ret = kbr_splice_hand_over(pipe, pages, count, ret > 0 ? ret : 0) ?: ret;
 out:
@@ -242,8 +242,8 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 			     size_t len, unsigned int flags)
 {
 	bool nonblock = (flags & SPLICE_F_NONBLOCK) || (file->f_flags & O_NONBLOCK);
-	struct kbr_open *open = kbr_open_current(file);
-	bool again = false;
+	struct kbr_open *open = file->private_data;
+	bool again = false, ready;
 	ssize_t ret;
 	int err;
 
@@ -253,17 +253,16 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 	if (!len)
 		return 0;
 	for (;; again = true) {
+		ready = kbr_reader_ready(kbr_open_enter(open));
+		kbr_open_exit(open);
 		/* A member's read counts its previous records as processed, so try even if none is ready. */
-		if (kbr_reader_ready(open) || (!again && kbr_open_group(open))) {
+		if (ready || (!again && kbr_open_group(open))) {
 			ret = kbr_splice_try(open, pipe, len, nonblock, again);
 			if (ret != -EAGAIN)
 				return ret;
 		}
 		if (nonblock)
 			return -EAGAIN;
-		if (signal_pending(current))
-			return -ERESTARTSYS;
-		cond_resched();
 		err = kbr_splice_wait(open, pipe) ?: kbr_splice_check_readers(pipe);
 		if (err)
 			return err;
@@ -414,15 +413,17 @@ static ssize_t kbr_splice_write_taken(struct file *file, loff_t *ppos,
 ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, loff_t *ppos,
 			      size_t len, unsigned int flags)
 {
-	struct kbr_open *open = kbr_open_current(file);
+	struct kbr_open *open = file->private_data;
 	struct kbr_splice_taken taken = { .turn.end = &pipe->rd_wait };
 	/* Never block in __splice_from_pipe(): its wait would free the emptied buffers that another splice needs. */
 	struct splice_desc sd = { .total_len = len, .flags = flags | SPLICE_F_NONBLOCK, .u.data = &taken };
 	ssize_t ret = 0;
 
+	kbr_open_enter(open);
 	if (kbr_open_has_quotas(open))
 		ret = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE,
 					  (file->f_flags & O_NONBLOCK) || (flags & SPLICE_F_NONBLOCK));
+	kbr_open_exit(open);
 	if (ret)
 		return ret;
 	do {
@@ -440,7 +441,7 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 		ret = kbr_splice_write_taken(file, ppos, &taken);
 		if (!kbr_splice_settle(pipe, &taken, taken.bytes - (ret > 0 ? ret : 0))) {
 			ret = -EIO;
-			kbr_open_fail_txn(kbr_open_current(file), ret);
+			kbr_open_fail_txn(open, ret);
 		}
 		kbr_splice_end_turn(&taken.turn);
 	}

@@ -567,7 +567,7 @@ int kbr_writer_sync(struct kbr_open *open)
  * @open: the open; the caller is the last to use it
  *
  * If the append fails, the line is dropped, unless the broker stops: then it stays for
- * kbr_open_reopen(). If only the wait fails, the line may be stored nevertheless.
+ * the next start. If only the wait fails, the line may be stored nevertheless.
  *
  * Context: no lock held; only a fatal signal ends the wait.
  * Return: 0; kbr_writer_append()'s and kbr_writer_settle()'s errors.
@@ -598,7 +598,7 @@ s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
 {
 	const struct kbr_writer *writer = &open->writer;
 
-	if (index >= writer->written_count || !writer->written[index].end)
+	if (index >= writer->written_count)
 		return -1;
-	return writer->written[index].end;
+	return writer->written[index].end ?: writer->written[index].former_end ?: -1;
 }

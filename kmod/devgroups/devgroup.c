@@ -464,7 +464,7 @@ static void kbr_devgroup_poll_work(struct work_struct *work)
 	mutex_lock(&dg->lock);
 	spin_lock(&member->lock);
 	kbr_devgroup_recall_locked(member);
-	limit = msecs_to_jiffies(READ_ONCE(member->poll_ms));
+	limit = dg->ended ? 0 : msecs_to_jiffies(READ_ONCE(member->poll_ms));
 	end = member->read_at + limit;
 	if (!limit || member->stale || (!member->busy && list_empty(&member->given) && !member->begun)) {
 		/* No deadline applies. The member's next read queues this work again. */
@@ -520,6 +520,56 @@ void kbr_devgroup_remove(struct kbr_devgroup_member *member)
 	WRITE_ONCE(dg->members_count, dg->members_count - 1);
 	mutex_unlock(&dg->lock);
 	cancel_delayed_work_sync(&member->poll_work);
+}
+
+bool kbr_devgroup_inherit(struct kbr_devgroup_member *member, struct kbr_devgroup_member *former,
+			  struct kbr_devgroup_part *old)
+{
+	struct kbr_devgroup *dg = member->dg;
+	struct kbr_devgroup_part *sp;
+	bool offered;
+
+	if (!kbr_devgroup_owns(former, old) || (list_empty(&old->given) && former->begun != old))
+		return true;
+	mutex_lock(&dg->lock);
+	sp = old->part->index < dg->count ? dg->parts[old->part->index] : NULL;
+	offered = sp && kbr_devgroup_offers(dg, sp);
+	/* The position is another one after a crash or a reset, or if others have read on. */
+	if (!offered || READ_ONCE(sp->counted) < old->counted || READ_ONCE(sp->counted) > old->next)
+		goto out;
+	sp->target = member;
+	if (sp->owner != member)
+		kbr_devgroup_move(sp);
+	if (sp->owner == member && list_empty(&sp->given)) {
+		spin_lock(&member->lock);
+		if (!list_empty(&old->given))
+			kbr_devgroup_give(member, sp, old->next);
+		if (former->begun == old)
+			member->begun = sp;
+		if (former->loan.sp == old) {
+			member->loan = former->loan;
+			member->loan.sp = sp;
+			WRITE_ONCE(member->lent, sp);
+		}
+		spin_unlock(&member->lock);
+	}
+out:
+	mutex_unlock(&dg->lock);
+	return offered;
+}
+
+void kbr_devgroup_succeed(struct kbr_devgroup_member *member, struct kbr_devgroup_member *former)
+{
+	mutex_lock(&member->dg->lock);
+	member->generation += data_race(former->generation);
+	spin_lock(&member->lock);
+	WRITE_ONCE(member->stale, former->stale);
+	member->read_at = jiffies;
+	spin_unlock(&member->lock);
+	member->away = former->stale;
+	kbr_devgroup_balance(member->dg);
+	mutex_unlock(&member->dg->lock);
+	kbr_devgroup_set_poll(member, former->poll_ms);
 }
 
 /* Reads */

@@ -100,12 +100,14 @@ struct kbr_devgroup_part {
 /**
  * struct kbr_devgroup_loan - a read whose consumer reports each consumed record in a shared page (devgroup_progress.h)
  * @page: the shared page in which the member reports its position
+ * @sp: the partition until the loan is taken back, also after the end of the device group
  * @counted: offset up to which records were counted; initially the start of the read
  * @end: end offset of the read
  * @recalled: the broker has set the flag in @page that asks the member to call read() again
  */
 struct kbr_devgroup_loan {
 	struct kbroker_progress *page;
+	struct kbr_devgroup_part *sp;
 	s64 counted;
 	s64 end;
 	bool recalled;
@@ -241,6 +243,18 @@ void kbr_devgroup_member_init(struct kbr_devgroup_member *member);
 void kbr_devgroup_add(struct kbr_devgroup *dg, struct kbr_devgroup_member *member);
 /** kbr_devgroup_remove() - remove @member; its unconfirmed records are redelivered. Sleeps to cancel its work. */
 void kbr_devgroup_remove(struct kbr_devgroup_member *member);
+/**
+ * kbr_devgroup_inherit() - give @member the uncounted records that it had before a restart
+ * @member: a member that has not read yet
+ * @former: the member that it was, in a device group that has ended
+ * @old: a partition of that device group
+ *
+ * Return: false if the devices of this broker do not have the partition, or not yet.
+ */
+bool kbr_devgroup_inherit(struct kbr_devgroup_member *member, struct kbr_devgroup_member *former,
+			  struct kbr_devgroup_part *old);
+/** kbr_devgroup_succeed() - give @member the poll interval and the unreported news of @former */
+void kbr_devgroup_succeed(struct kbr_devgroup_member *member, struct kbr_devgroup_member *former);
 
 /**
  * kbr_devgroup_enter() - begin a read; no partition of @member moves until kbr_devgroup_exit()

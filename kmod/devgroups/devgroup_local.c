@@ -498,8 +498,6 @@ int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic
 	struct kbr_devgroup *dg;
 	int err;
 
-	member->pid = task_tgid_nr(current);
-	get_task_comm(member->comm, current);
 	mutex_lock(&outbox->locals_lock);
 	if (outbox->closed) {
 		mutex_unlock(&outbox->locals_lock);

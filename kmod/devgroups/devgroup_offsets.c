@@ -524,8 +524,6 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	kbr_group_put(group);
 	if (!dg)
 		return -ENOMEM;
-	member->pid = task_tgid_nr(current);
-	get_task_comm(member->comm, current);
 	mutex_lock(&dg->commit_lock);
 	err = kbr_devgroup_mixed_join(dg, 1);
 	if (!err) {

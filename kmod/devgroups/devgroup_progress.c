@@ -20,6 +20,7 @@ void kbr_devgroup_lend(struct kbr_devgroup_member *member, struct kbroker_progre
 	spin_lock(&member->lock);
 	ended = READ_ONCE(member->dg->ended);
 	member->loan = (struct kbr_devgroup_loan) { .page = page, .counted = offset, .end = end };
+	member->loan.sp = sp;
 	WRITE_ONCE(member->lent, ended ? NULL : sp);
 	WRITE_ONCE(page->consumed, offset);
 	WRITE_ONCE(page->partition, sp->part->index);
@@ -57,6 +58,7 @@ void kbr_devgroup_take_back_locked(struct kbr_devgroup_member *member)
 		return;
 	kbr_devgroup_recall_locked(member);
 	WRITE_ONCE(member->lent, NULL);
+	member->loan.sp = NULL;
 	if (member->loan.counted == member->loan.end)
 		return;
 	/* Rewind, and make the reader reposition as if the partition had been revoked and assigned again. */

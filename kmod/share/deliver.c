@@ -799,3 +799,45 @@ found:
 	queue->turn = i;
 	return kbr_share_part_take(queue, sp, id, take, w);
 }
+
+/* Enter and examine the records up to @offset. Returns false if that job cannot be acquired. */
+static bool kbr_share_part_reach(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset)
+{
+	struct kbr_share_batch *own = NULL, *batch = NULL;
+	struct kbr_share_table *t = &sp->table;
+	s64 at, gap = offset + 1 - t->next;
+	u16 deliveries;
+
+	/* Cancelling the empty range behind the job enters all offsets before that range. */
+	if (gap > 0 && gap <= t->waiting_max + t->limit && kbr_share_part_reserve(queue, sp, gap))
+		kbr_share_table_cancel(t, offset + 1, offset + 1, false);
+	while (!IS_ERR(batch) && offset < t->next && (at = kbr_share_table_unexamined(t)) <= offset) {
+		batch = kbr_share_part_seek(queue, sp, at, &own);
+		if (!IS_ERR_OR_NULL(batch) && !kbr_share_part_examine(queue, sp, at, batch))
+			break;
+		cond_resched();
+	}
+	kbr_share_batch_free(own);
+	return !IS_ERR(batch) && kbr_share_table_peek(t, offset, &deliveries) == offset;
+}
+
+bool kbr_share_holder_reclaim(struct kbr_share_holder *holder, s32 partition, s64 offset,
+			      u16 attempt, u32 lock_ms)
+{
+	struct kbr_queue *queue = holder->queue;
+	struct kbr_share_actor by;
+	struct kbr_share_part *sp;
+	bool available;
+
+	kbr_queue_lock(queue);
+	sp = kbr_share_part_find(queue, partition);
+	available = !IS_ERR(sp) && kbr_share_part_reach(queue, sp, offset);
+	if (available) {
+		by = kbr_queue_actor(queue, holder->id, lock_ms);
+		kbr_share_table_acquire(&sp->table, offset, &by);
+		kbr_share_table_job(&sp->table, offset)->deliveries = attempt;
+		kbr_queue_arm(queue, sp->table.due);
+	}
+	kbr_queue_unlock(queue);
+	return available;
+}

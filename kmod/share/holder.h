@@ -78,6 +78,9 @@ void kbr_share_holder_release(struct kbr_share_holder *holder);
  * -ENOMEM from reading the log.
  */
 int kbr_share_holder_fetch(struct kbr_share_holder *holder, s32 partition, struct kbr_share_fetch *fetch);
+/** kbr_share_holder_reclaim() - go on with a delivery from before a restart; false if it is over */
+bool kbr_share_holder_reclaim(struct kbr_share_holder *holder, s32 partition, s64 offset,
+			      u16 attempt, u32 lock_ms);
 /**
  * kbr_share_holder_ack() - apply all of @acks or none; kbr_share_holder_stored() reports when they are on disk
  *

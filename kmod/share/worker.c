@@ -81,6 +81,7 @@ static void kbr_worker_leave_all_locked(struct kbr_worker *worker)
 	unsigned long leader;
 	void *id;
 
+	worker->holder->lost |= xa_marked(&worker->guests, XA_MARK_0);
 	xa_for_each(&worker->guests, leader, id) {
 		kbr_worker_leave_locked(worker, leader);
 		/* The leader may no longer notify this broker of new jobs, so make the other workers ask it again. */
@@ -266,12 +267,12 @@ int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group)
 	return err;
 }
 
-int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group, bool admin)
+int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group,
+		    const struct kbr_handle *opener, bool admin)
 {
-	struct kbr_share_who who = { .node = READ_ONCE(topic->broker->id), .pid = task_tgid_nr(current) };
+	struct kbr_share_who who = { .node = READ_ONCE(topic->broker->id), .pid = opener->pid };
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
 	u8 flags = admin ? KBR_SHARE_MAY_CREATE : 0;
-	char comm[TASK_COMM_LEN];
 	struct kbr_queue *queue;
 	u64 ticket;
 	int err;
@@ -279,7 +280,7 @@ int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const st
 	err = kbr_worker_await_groups(topic, until);
 	if (err)
 		return err;
-	strscpy(who.name, get_task_comm(comm, current), sizeof(who.name));
+	strscpy(who.name, opener->comm, sizeof(who.name));
 	/* Keep the lock until the report is due, so that no partition begins with a share consumer's defaults. */
 	queue = kbr_queue_enter(topic, group, kbr_holder_of_current());
 	if (IS_ERR(queue))
@@ -346,6 +347,26 @@ void kbr_worker_close(struct kbr_worker *worker)
 	kvfree(worker->held);
 }
 
+void kbr_worker_succeed(struct kbr_worker *worker, struct kbr_worker *old, bool begun)
+{
+	u32 count = old->count;
+
+	/* A lost job that was read stays, so that its answer cannot apply to another job. */
+	while (count > old->read + begun && !old->held[count - 1].holder)
+		count--;
+	swap(worker->held, old->held);
+	swap(worker->buf, old->buf);
+	worker->rest = old->rest;
+	worker->next = old->next;
+	worker->room = old->room;
+	worker->read = old->read;
+	worker->alone = old->alone && count;
+	worker->lock_ms = old->lock_ms;
+	worker->lost = old->lost || old->holder->lost || xa_marked(&old->guests, XA_MARK_0);
+	WRITE_ONCE(old->count, 0);
+	WRITE_ONCE(worker->count, count);
+}
+
 int kbr_worker_resize(struct kbr_worker *worker, u32 jobs)
 {
 	struct kbr_worker_job *held;
@@ -370,6 +391,8 @@ static int kbr_worker_apply_locked(struct kbr_worker *worker, const struct kbr_w
 	struct kbr_share_call *call;
 	int err;
 
+	if (unlikely(READ_ONCE(worker->queue->ended)))
+		return -ENODEV;
 	if (!job->holder || job->holder != kbr_worker_id(worker, job->leader))
 		return -ESTALE;
 	if (job->leader == kbr_worker_node(worker)) {
@@ -417,12 +440,17 @@ static void kbr_worker_accept_locked(struct kbr_worker *worker)
 	/* Accept runs of consecutive offsets. All these jobs come from one kbr_worker_take(), so from one partition. */
 	for (i = 0; i < worker->read; i += n) {
 		job = &worker->held[i];
-		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset; n++)
+		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset &&
+		     job[n].holder == job->holder; n++)
 			;
 		ack.first = job->offset;
 		ack.last = job[n - 1].offset;
-		if (kbr_worker_apply_locked(worker, job, &ack))
-			worker->lost = true;
+		if (!kbr_worker_apply_locked(worker, job, &ack))
+			continue;
+		/* The restarted broker may still take the acceptance. */
+		if (kbr_queue_gone(worker->queue))
+			break;
+		worker->lost = true;
 	}
 	if (i)
 		kbr_worker_forget(worker, 0, i);
@@ -502,6 +530,8 @@ int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ac
 	kbr_queue_lock(worker->queue);
 	err = kbr_worker_apply_locked(worker, &worker->held[i], ack);
 	kbr_queue_unlock(worker->queue);
+	if (err && kbr_queue_gone(worker->queue))
+		return -ENODEV;
 	/* A leader that has not learnt of the cluster's new level yet refuses the type, and leaves the job as it is. */
 	if (err == -EOPNOTSUPP || (!err && ack->type == KBR_SHARE_RENEW))
 		return err;

@@ -9,6 +9,7 @@
 #ifndef _KBR_SHARE_WORKER_H
 #define _KBR_SHARE_WORKER_H
 
+#include "broker/handle.h"
 #include "share/queue.h"
 
 /* Bytes of the jobs of one kbr_worker_take(); a single job may have more */
@@ -74,12 +75,19 @@ struct kbr_worker {
 /** kbr_worker_find_group() - 0 if @group exists; -ENOENT; -ETIMEDOUT, -ERESTARTSYS, -ENODEV */
 int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group);
 /**
- * kbr_worker_open() - make the calling process a worker; @worker is zeroed
+ * kbr_worker_open() - make a worker with the caller's credentials; @worker is zeroed
+ * @opener: names the worker's process
  * @admin: the process may create topics
  *
  * Return: 0; -ERESTARTSYS; -ENODEV; the errors of J2.
  */
-int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group, bool admin);
+int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const struct kbr_str *group,
+		    const struct kbr_handle *opener, bool admin);
+/**
+ * kbr_worker_succeed() - give the new @worker the jobs and settings that @old had before a restart
+ * @begun: the first unread job was read in part
+ */
+void kbr_worker_succeed(struct kbr_worker *worker, struct kbr_worker *old, bool begun);
 /** kbr_worker_close() - release the worker's jobs, without waiting for other brokers */
 void kbr_worker_close(struct kbr_worker *worker);
 /** kbr_worker_resize() - let the worker hold up to @jobs jobs; 0, -EBUSY if it holds jobs now, -ENOMEM */

@@ -51,8 +51,7 @@ static struct kbr_open *kbr_chardev_test_open(struct kunit *test, struct kbr_top
 static void kbr_chardev_test_close(struct kbr_open *open)
 {
 	kbr_handle_del(&open->handle);
-	if (kbr_open_group(open))
-		kbr_member_leave(open);
+	kbr_member_free(open->joined);
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);
 }
@@ -475,11 +474,23 @@ static void kbr_chardev_test_stop_fails(struct kunit *test)
 	kbr_chardev_test_end(ct);
 }
 
+static int kbr_chardev_test_reopen(struct kbr_open *open)
+{
+	struct kbr_topic *topic = kbr_reopen_find(open);
+	int err;
+
+	if (IS_ERR_OR_NULL(topic))
+		return -ENODEV;
+	err = kbr_reopen_move(open, topic);
+	kbr_topic_put(topic);
+	return err;
+}
+
 /* W5: a clean stop does not bring back what was lost before. */
 static void kbr_chardev_test_restart_lost(struct kunit *test)
 {
 	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
-	struct kbr_open *slot = ct->open;
+	struct kbr_open *open = ct->open;
 
 	ct->open->handle.mode = FMODE_WRITE;
 	kbr_ram_fail(ct->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/");
@@ -488,14 +499,12 @@ static void kbr_chardev_test_restart_lost(struct kunit *test)
 	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(ct->open->part, KBR_PARTITION_LEADER));
 	kbr_test_stop(ct->tb);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_open_reopen(&slot, true), 0);
-	KUNIT_EXPECT_TRUE(test, kbr_open_topic(slot)->broker->clean);
-	mutex_lock(&slot->writer.lock);
-	KUNIT_EXPECT_EQ(test, kbr_writer_check(slot), -EIO);
-	KUNIT_EXPECT_EQ(test, kbr_writer_check(slot), 0);
-	mutex_unlock(&slot->writer.lock);
-	kbr_chardev_test_close(slot);
-	kfree(slot);
+	KUNIT_ASSERT_EQ(test, kbr_chardev_test_reopen(open), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_open_topic(open)->broker->clean);
+	mutex_lock(&open->writer.lock);
+	KUNIT_EXPECT_EQ(test, kbr_writer_check(open), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_writer_check(open), 0);
+	mutex_unlock(&open->writer.lock);
 	kbr_chardev_test_end(ct);
 }
 
@@ -503,27 +512,20 @@ static void kbr_chardev_test_restart_lost(struct kunit *test)
 static void kbr_chardev_test_restart(struct kunit *test)
 {
 	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
-	struct kbr_open *first = ct->open, *second;
-	struct kbr_open *slot = first;
+	struct kbr_open *open = ct->open;
 	struct kbr_topic *topic;
 	char value[16];
 
-	first->handle.mode = FMODE_WRITE;
-	first->writer.acks = KBR_ACKS_LEADER;
+	open->handle.mode = FMODE_WRITE;
+	open->writer.acks = KBR_ACKS_LEADER;
 	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "one\nbeg", false), 7);
-	KUNIT_EXPECT_EQ(test, kbr_open_reopen(&slot, true), 0);
-	KUNIT_EXPECT_PTR_EQ(test, slot, first);
 	kbr_test_stop(ct->tb);
-	KUNIT_EXPECT_EQ(test, kbr_open_reopen(&slot, false), -ENODEV);
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_reopen(open), -ENODEV);
 	/* as a close() that meets the stop */
-	KUNIT_EXPECT_EQ(test, kbr_writer_close(first), -ENODEV);
+	KUNIT_EXPECT_EQ(test, kbr_writer_close(open), -ENODEV);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_open_reopen(&slot, true), 0);
-	second = slot;
-	KUNIT_ASSERT_PTR_NE(test, second, first);
-	KUNIT_EXPECT_PTR_EQ(test, second->former, first);
-	KUNIT_EXPECT_EQ(test, second->writer.acks, KBR_ACKS_LEADER);
-	ct->open = second;
+	KUNIT_ASSERT_EQ(test, kbr_chardev_test_reopen(open), 0);
+	KUNIT_EXPECT_EQ(test, open->writer.acks, KBR_ACKS_LEADER);
 	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "un\n", false), 3);
 	topic = kbr_test_topic(ct->tb, "t");
 	KUNIT_ASSERT_EQ(test, kbr_partition_sync(kbr_topic_partition(topic, 0), 2, 0), 0);
@@ -533,13 +535,10 @@ static void kbr_chardev_test_restart(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_test_delete(ct->tb, "t"), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(ct->tb, "t", 1, NULL, NULL), 0);
-	KUNIT_EXPECT_EQ(test, kbr_open_reopen(&slot, true), -ENODEV);
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_reopen(open), -ENODEV);
 	kbr_test_stop(ct->tb);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
-	KUNIT_EXPECT_EQ(test, kbr_open_reopen(&slot, true), -ENODEV);
-	kbr_chardev_test_close(second);
-	kfree(second);
-	ct->open = first;
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_reopen(open), -ENODEV);
 	kbr_chardev_test_end(ct);
 }
 

@@ -451,21 +451,23 @@ static void kbr_dtx_commit_work(struct work_struct *work)
 /* Do readers of committed records get the one at @offset? */
 static bool kbr_dtx_is_read(struct kbr_dtx_test *dt, unsigned int index, s64 offset)
 {
-	struct kbr_open open = { .part = kbr_topic_partition(dt->topic, index) };
+	struct kbr_open *open = kunit_kzalloc(dt->test, sizeof(*open), GFP_KERNEL);
 	char value[16] = "";
 	struct kvec vec = { .iov_base = value, .iov_len = sizeof(value) };
 	struct iov_iter to;
 	ssize_t ret;
 
-	KUNIT_ASSERT_EQ(dt->test, kbr_open_init_reader(&open), 0);
-	KUNIT_ASSERT_EQ(dt->test, kbr_handle_add(&open.handle, dt->topic, index, FMODE_READ), 0);
-	mutex_lock(&open.reader.lock);
-	kbr_reader_seek(&open, 0, offset);
-	mutex_unlock(&open.reader.lock);
+	KUNIT_ASSERT_NOT_NULL(dt->test, open);
+	open->part = kbr_topic_partition(dt->topic, index);
+	KUNIT_ASSERT_EQ(dt->test, kbr_open_init_reader(open), 0);
+	KUNIT_ASSERT_EQ(dt->test, kbr_handle_add(&open->handle, dt->topic, index, FMODE_READ), 0);
+	mutex_lock(&open->reader.lock);
+	kbr_reader_seek(open, 0, offset);
+	mutex_unlock(&open->reader.lock);
 	iov_iter_kvec(&to, ITER_DEST, &vec, 1, sizeof(value));
-	ret = kbr_open_try_read(&open, &to, false, false);
-	kbr_handle_del(&open.handle);
-	kbr_open_destroy_reader(&open);
+	ret = kbr_open_try_read(open, &to, false, false);
+	kbr_handle_del(&open->handle);
+	kbr_open_destroy_reader(open);
 	return ret > 0;
 }
 

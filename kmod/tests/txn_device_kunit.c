@@ -67,8 +67,7 @@ static struct kbr_txd_test *kbr_txd_begin(struct kunit *test, bool group)
 static void kbr_txd_end(struct kbr_txd_test *tt)
 {
 	kbr_handle_del(&tt->open->handle);
-	if (kbr_open_group(tt->open))
-		kbr_member_leave(tt->open);
+	kbr_member_free(tt->open->joined);
 	kbr_open_destroy_reader(tt->open);
 	kbr_open_destroy_writer(tt->open);
 	kbr_topic_put(tt->topic);

@@ -93,7 +93,7 @@ struct kbroker_header {
  * @partition: partition, or -1 for "all"
  * @partitions: partitions of the topic
  * @acks: 0, 1 or -1 (all)
- * @flags: 0
+ * @flags: KBROKER_INFO_*
  * @batch_bytes_max: max.message.bytes of the topic
  * @lost: records that retention deleted before this reader read them
  * @features: KBROKER_FEATURE_* of this module
@@ -112,6 +112,9 @@ struct kbroker_info {
 	__u8 topic_id[16];
 };
 
+/* The broker is restarting, and the open will go on afterwards. */
+#define KBROKER_INFO_PAUSED	(1u << 0)
+
 #define KBROKER_FEATURE_LINES	(1ull << 0)
 #define KBROKER_FEATURE_RECORD	(1ull << 1)
 #define KBROKER_FEATURE_BATCH	(1ull << 2)
@@ -126,6 +129,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_BY_KEY	(1ull << 11)
 #define KBROKER_FEATURE_ANSWER	(1ull << 12)
 #define KBROKER_FEATURE_ROUND	(1ull << 13)
+#define KBROKER_FEATURE_PAUSE	(1ull << 14)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
