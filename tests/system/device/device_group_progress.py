@@ -149,4 +149,5 @@ def main():
     stop()
 
 
-run(main)
+if __name__ == "__main__":
+    run(main)
