@@ -77,12 +77,12 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct
 
 	if (!kbr_process_may_group(file->f_cred, node->topic->broker, &name))
 		return -EACCES;
-	if (!kbr_cluster_is_member(node->topic->broker))
-		kbr_reopen_wait_claims();
 	err = node->group->queue ? kbr_jobs_open(open, node->group, file) : kbr_member_join(open, node->group, &name);
-	if (!err)
-		node->group = NULL;	/* the open owns the reference now */
-	return err;
+	if (err)
+		return err;
+	node->group = NULL;	/* the open owns the reference now */
+	kbr_reopen_wait_claims(open);
+	return 0;
 }
 
 /* Takes over the references of @node. */
@@ -180,7 +180,7 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 	struct kbr_open *open = file->private_data;
 	int err;
 
-	if ((current->flags & PF_EXITING) && (current->exit_code & 0x7f)) {
+	if (kbr_caller_was_killed()) {
 		WRITE_ONCE(open->writer.killed_tgid, task_tgid_nr(current));
 		kbr_open_fail_txn(open, -EINTR);
 		return 0;
@@ -300,6 +300,8 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 		ret = kbr_member_enter(open, again ? KBR_DEVGROUP_AGAIN : KBR_DEVGROUP_READ);
 		if (!ret) {
 			ret = kbr_open_read(open, to);
+			if (ret > 0)
+				open->joined->uncounted = false;
 			kbr_member_exit(open);
 		}
 	} else {
@@ -422,9 +424,11 @@ static ssize_t kbr_open_write_now(struct kbr_open *open, struct kiocb *iocb, str
 				return ret;
 			ret = kbr_open_write(open, from, write);
 			mutex_unlock(&open->writer.lock);
-			if (likely(ret != -ENODEV) || !kbr_open_is_left(open))
+			if (likely(ret >= 0))
 				return ret;
 			iov_iter_revert(from, count - iov_iter_count(from));
+			if (ret != -ENODEV || !kbr_open_is_left(open))
+				return ret;
 		}
 		ret = kbr_open_await_write(open, iocb);
 	} while (!ret);
@@ -472,6 +476,13 @@ static ssize_t kbr_open_write_iter(struct kbr_open *open, struct kiocb *iocb, st
 	write.settled = nonblock && !nowait && READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
 	write.detached = write.nowait && !write.settled;
 	ret = kbr_open_write_now(open, iocb, from, &write);
+	/* S9: a broker that has just returned may know no leaders yet. */
+	if (unlikely(ret == -EAGAIN) && write.settled &&
+	    kbr_clock_mono_ms() < open->writer.patient_until &&
+	    !kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE)) {
+		write = (struct kbr_write) { };
+		ret = kbr_open_write_now(open, iocb, from, &write);
+	}
 	if (ret <= 0)
 		return ret;
 	err = kbr_writer_settle(open, &write, iocb->ki_flags & IOCB_DSYNC);

@@ -415,6 +415,8 @@ static long kbr_ioctl_join_group(struct file *file, void __user *arg)
 	ret = kbr_process_may_group(file->f_cred, kbr_open_topic(open)->broker, &name) ?
 	      kbr_member_join(open, NULL, &name) : -EACCES;
 	kfree(name.at);
+	if (!ret)
+		kbr_reopen_wait_claims(open);
 	return ret;
 }
 

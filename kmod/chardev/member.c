@@ -115,12 +115,26 @@ bool kbr_member_claim(struct kbr_open *open)
 	return done;
 }
 
+/* Count the partitions with uncounted records. @member neither reads nor has a poll interval. */
+static unsigned int kbr_member_given(const struct kbr_devgroup_member *member)
+{
+	const struct list_head *at;
+	unsigned int count = 0;
+
+	list_for_each(at, &member->given)
+		count++;
+	return count;
+}
+
 /** kbr_member_move() - exchange the open's member with the prepared one; reader lock held */
 void kbr_member_move(struct kbr_open *open)
 {
 	struct kbr_open_group *group = open->reopen.group, *old = open->joined;
 	struct kbr_devgroup_member *member = &group->member;
 
+	group->uncounted = old->uncounted ||
+			   kbr_member_given(member) < kbr_member_given(&old->member) ||
+			   (open->handle.read_any && !kbr_open_topic(open)->broker->clean);
 	kbr_reader_move_member(open, open->reader.done ? member->begun : NULL);
 	swap(group->node, old->node);
 	swap(group->progress, old->progress);
@@ -203,6 +217,10 @@ int kbr_member_commit(struct kbr_open *open)
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	news = kbr_devgroup_enter(member, KBR_DEVGROUP_READ);
+	if (open->joined->uncounted && !(news & KBR_DEVGROUP_ENDED)) {
+		open->joined->uncounted = false;
+		news |= KBR_DEVGROUP_STALE;
+	}
 	if ((news & KBR_DEVGROUP_CHANGED) && kbr_reader_adopt(open))
 		kbr_devgroup_changed_again(member);
 	kbr_member_exit(open);

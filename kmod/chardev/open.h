@@ -16,6 +16,7 @@
 #include <linux/fs.h>
 #include <linux/mutex.h>
 #include <linux/rcupdate.h>
+#include <linux/sched.h>
 #include <linux/sched/clock.h>
 #include <linux/types.h>
 #include <linux/uio.h>
@@ -151,6 +152,7 @@ struct kbr_written {
  * @written_count: number of entries in @written
  * @unsettled: an entry of @written may have uncommitted records, or @lost is set
  * @lost: writes that did not wait for their acks may have been lost when the broker died
+ * @patient_until: kbr_clock_mono_ms() until which O_NONBLOCK is ignored after a restart (S9)
  * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
  * @last: the result for KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
@@ -173,6 +175,7 @@ struct kbr_writer {
 	unsigned int written_count;
 	bool unsettled;
 	bool lost;
+	s64 patient_until;
 	bool mirror;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
@@ -184,6 +187,7 @@ struct kbr_writer {
  * @member: the membership in the group, whose members are open /dev files
  * @node: the group's node, a reference; NULL if the open joined through "all"
  * @progress: the page with the member's &struct kbroker_progress, a reference, or NULL (reader lock)
+ * @uncounted: a restart has taken records that the next commit was to count (reader lock)
  * @name: the group's name, in @text
  * @text: the bytes of @name
  */
@@ -191,6 +195,7 @@ struct kbr_open_group {
 	struct kbr_devgroup_member member;
 	struct kbr_devnode_group *node;
 	struct page *progress;
+	bool uncounted;
 	struct kbr_str name;
 	char text[];
 };
@@ -335,6 +340,12 @@ static inline struct kbr_cursors *kbr_reader_cursors(struct kbr_open *open)
 {
 	return rcu_dereference_protected(open->reader.cursors,
 					 lockdep_is_held(&open->reader.lock));
+}
+
+/* For flush(): does the caller close its files because a signal has killed it? */
+static inline bool kbr_caller_was_killed(void)
+{
+	return (current->flags & PF_EXITING) && (current->exit_code & 0x7f);
 }
 
 /* poll_wait() with a barrier before the caller checks its condition, which not every kernel's version has. */
@@ -568,7 +579,7 @@ void kbr_reopen_close(struct kbr_open *open);
 struct kbr_topic *kbr_reopen_find(const struct kbr_open *open);
 s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic);
 int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic);
-void kbr_reopen_wait_claims(void);
+void kbr_reopen_wait_claims(const struct kbr_open *open);
 
 /**
  * enum kbr_patience - how a call waits for a broker that does not run

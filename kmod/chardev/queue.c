@@ -489,6 +489,17 @@ static int kbr_jobs_fsync(struct file *file, loff_t start, loff_t end, int datas
 	return kbr_jobs_ioctl(file, KBROKER_IOC_COMMIT, 0);
 }
 
+/* S3: the last close ends an unfinished answer, so it waits for a broker that restarts. */
+static int kbr_jobs_flush(struct file *file, fl_owner_t id)
+{
+	struct kbr_open *open = kbr_open_enter(file->private_data);
+
+	if (file_count(file) == 1 && READ_ONCE(open->queue->pending) && !kbr_caller_was_killed())
+		kbr_open_await(open, KBR_WAIT_RESTART);
+	kbr_open_exit(open);
+	return 0;
+}
+
 static int kbr_jobs_release(struct inode *inode, struct file *file)
 {
 	struct kbr_open *open = file->private_data;
@@ -502,6 +513,7 @@ static int kbr_jobs_release(struct inode *inode, struct file *file)
 
 static const struct file_operations kbr_jobs_fops = {
 	.owner		= THIS_MODULE,
+	.flush		= kbr_jobs_flush,
 	.release	= kbr_jobs_release,
 	.read_iter	= kbr_jobs_read_iter,
 	.write_iter	= kbr_jobs_write_iter,
@@ -561,10 +573,12 @@ int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic)
 	/* No call changes the held jobs of a queue that is gone, so this needs no lock. */
 	for (i = 0; i < old->count; i++) {
 		struct kbr_worker_job *job = &old->held[i];
-		struct kbr_partition *part = kbr_open_partition(open, job->partition);
+		struct kbr_share_part *sp = xa_load(&old->queue->parts, job->partition);
 
-		if (!job->holder || kbr_cluster_is_member(topic->broker) || !part ||
-		    job->offset >= kbr_reopen_intact(part, topic) ||
+		/* Unread jobs can be dropped only from the end, so none may follow a lost one. */
+		if (!job->holder || (i > READ_ONCE(old->read) && !job[-1].holder) || !sp ||
+		    xa_load(&sp->last_holders, job->offset) != xa_mk_value(old->holder->id) ||
+		    job->offset >= kbr_reopen_intact(sp->part, topic) ||
 		    !kbr_share_holder_reclaim(queue->worker.holder, job->partition, job->offset,
 					      job->attempt, data_race(old->lock_ms)))
 			job->holder = 0;

@@ -3,7 +3,7 @@
  * Moves open devices to their broker's next instance: P12 and S1 to S10 of the ABI.
  *
  * After its restart the broker is a new object with new topics. Whenever a broker starts or stops,
- * the work of each open runs. It acts with the opener's credentials, in three steps:
+ * each open without a broker runs its work. That takes three steps, with the opener's credentials:
  *
  * 1. It checks the opener's rights, and joins the group or the queue. In a cluster that waits for
  *    other brokers, which neither poll() nor a call with O_NONBLOCK could do.
@@ -18,6 +18,7 @@
 #include <linux/sched/mm.h>
 
 #include "broker/broker.h"
+#include "broker/cluster.h"
 #include "broker/pause.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
@@ -27,6 +28,8 @@
 /* The pauses before the work tries again: at first, and after an error or a long wait, ms */
 #define KBR_REOPEN_SOON_MS	10
 #define KBR_REOPEN_LATER_MS	500
+/* How long writes with O_NONBLOCK wait for leaders after a move, ms */
+#define KBR_REOPEN_PATIENT_MS	30000
 /* This mark in kbr_reopen_opens says that the open may still have a claim to make. */
 #define KBR_REOPEN_CLAIMS	XA_MARK_1
 
@@ -89,6 +92,7 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 	}
 	writer->lost |= writer->unsettled && !kept;
 	writer->unsettled = writer->lost;
+	writer->patient_until = kbr_clock_mono_ms() + KBR_REOPEN_PATIENT_MS;
 	for (i = 0; i < writer->written_count; i++) {
 		written = &writer->written[i];
 		kbr_forwarded_put(written->forwarded);
@@ -170,11 +174,13 @@ static bool kbr_reopen_claims_pending(void)
 	return xa_marked(&kbr_reopen_opens, KBR_REOPEN_CLAIMS);
 }
 
-/** kbr_reopen_wait_claims() - let paused members and workers go before a new one */
-void kbr_reopen_wait_claims(void)
+/** kbr_reopen_wait_claims() - let paused members and workers go before the new one @open */
+void kbr_reopen_wait_claims(const struct kbr_open *open)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_REOPEN_CLAIM_MS);
 
+	if (kbr_cluster_is_member(kbr_open_topic(open)->broker))
+		return;
 	while (kbr_reopen_claims_pending() && time_before(jiffies, until))
 		msleep(KBR_REOPEN_SOON_MS);
 }
@@ -282,12 +288,17 @@ static void kbr_reopen_scan(struct work_struct *work)
 {
 	struct kbr_open *open;
 	unsigned long id;
+	bool left;
 
 	xa_lock(&kbr_reopen_opens);
 	xa_for_each(&kbr_reopen_opens, id, open) {
-		if (READ_ONCE(open->queue) || READ_ONCE(open->joined))
+		/* This is kbr_open_enter(), without the wait for an open that is moving. */
+		left = atomic_add_negative(1, &open->calls) || kbr_open_is_left(open);
+		kbr_open_exit(open);
+		if (left && (READ_ONCE(open->queue) || READ_ONCE(open->joined)))
 			__xa_set_mark(&kbr_reopen_opens, id, KBR_REOPEN_CLAIMS);
-		kbr_reopen_queue_locked(open, 0);
+		if (left)
+			kbr_reopen_queue_locked(open, 0);
 		cond_resched_lock(&kbr_reopen_opens.xa_lock);
 	}
 	xa_unlock(&kbr_reopen_opens);

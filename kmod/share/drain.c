@@ -33,19 +33,21 @@ static bool kbr_queue_busy(struct kbr_queue *queue)
 {
 	struct kbr_worker *worker;
 	struct kbr_share_part *sp;
+	bool busy = false;
 	unsigned long i;
 
 	list_for_each_entry(worker, &queue->workers, node)
 		if (READ_ONCE(queue->topic->broker->draining) &&
 		    /* pairs with the release in kbr_worker_take() */
-		    (smp_load_acquire(&worker->asking) || READ_ONCE(worker->count)))
-			return true;
+		    (smp_load_acquire(&worker->asking) || READ_ONCE(worker->count) ||
+		     !kbr_worker_settle(worker)))
+			busy = true;
 	/* The next leader would repeat a job whose acceptance is not stored when it takes over. */
 	xa_for_each(&queue->parts, i, sp)
 		if (kbr_share_draining(sp->part, queue->now) &&
 		    (sp->table.in[KBR_JOB_ACQUIRED] || ((sp->dirty || sp->sent) && !sp->stalled)))
 			return true;
-	return false;
+	return busy;
 }
 
 bool kbr_shares_busy(struct kbr_broker *broker)

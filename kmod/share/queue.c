@@ -58,6 +58,7 @@ static void kbr_queue_release(struct kref *ref)
 
 	xa_for_each(&queue->parts, i, sp) {
 		bytes += sizeof(*sp);
+		xa_destroy(&sp->last_holders);
 		kfree(sp);
 	}
 	xa_for_each(&queue->peers, i, peer)
@@ -212,6 +213,7 @@ static bool kbr_queue_add_part(struct kbr_queue *queue, struct kbr_partition *pa
 	sp = kzalloc(sizeof(*sp), GFP_KERNEL_ACCOUNT);
 	if (sp && !xa_insert(&queue->parts, part->index, sp, GFP_KERNEL_ACCOUNT)) {
 		sp->part = part;
+		xa_init(&sp->last_holders);
 		return true;
 	}
 	kfree(sp);
@@ -252,6 +254,15 @@ static bool kbr_queue_survey(struct kbr_queue *queue)
 	return whole;
 }
 
+/* S8: note who may claim each job after a restart. Without memory the job is delivered again. */
+static void kbr_share_part_note_holders(struct kbr_share_part *sp)
+{
+	const struct kbr_share_job *job;
+
+	hlist_for_each_entry(job, &sp->table.held, link)
+		xa_store(&sp->last_holders, job->offset, xa_mk_value(job->holder), GFP_KERNEL);
+}
+
 /* Tear down the queue; only the queue's work does so. Open local consumers keep the struct alive until they close. */
 static void kbr_queue_end(struct kbr_queue *queue)
 {
@@ -263,6 +274,8 @@ static void kbr_queue_end(struct kbr_queue *queue)
 	remove_wait_queue(&queue->topic->wait, &queue->watch);
 	timer_shutdown_sync(&queue->timer);
 	xa_for_each(&queue->parts, i, sp) {
+		if (!sp->part->replicas && !list_empty(&queue->workers))
+			kbr_share_part_note_holders(sp);
 		kbr_share_part_unload(queue, sp);
 		kbr_dead_letters_free(queue, sp);
 	}

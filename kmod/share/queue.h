@@ -101,6 +101,7 @@ struct kbr_share_batch {
  * @part: the partition
  * @dead: state of the dead letter writer, or NULL; only the queue's work changes the pointer
  * @stuck: why dead letters cannot be written, or NULL
+ * @last_holders: after the stop for a restart, the id of the holder of each held offset
  * @token: identifies this leader's claim, its right to store the partition's state at the coordinator; 0 if there is no
  *	claim, and then all later members are zero
  * @origin: the leader epoch for which @token was made
@@ -129,6 +130,7 @@ struct kbr_share_part {
 	struct kbr_partition *part;
 	struct kbr_dead_letters *dead;
 	const char *stuck;
+	struct xarray last_holders;
 	u64 token;
 	struct kbr_share_origin origin;
 	u64 seq;

@@ -179,6 +179,37 @@ static int kbr_worker_sync_there(struct kbr_worker *worker)
 	return pending;
 }
 
+static void kbr_worker_settled(struct kbr_share_call *call)
+{
+	s32 leader = upper_32_bits(call->token);
+	struct kbr_worker *worker;
+
+	list_for_each_entry(worker, &call->queue->workers, node) {
+		if (worker->holder->id != lower_32_bits(call->token))
+			continue;
+		worker->syncing = false;
+		if (call->err == -EINPROGRESS)
+			return;
+		worker->holder->lost |= !!call->err;
+		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
+	}
+}
+
+/* The caller holds the queue's lock. The worker holds no job, and gets none because of a stop. */
+bool kbr_worker_settle(struct kbr_worker *worker)
+{
+	struct kbr_share_call *call;
+	unsigned long leader = 0;
+
+	if (!worker->syncing && xa_find(&worker->guests, &leader, S32_MAX, XA_MARK_0)) {
+		call = kbr_worker_call(worker, leader, KBR_SHARE_OP_SYNC);
+		if (call)
+			call->token = (u64)leader << 32 | worker->holder->id;
+		worker->syncing = !kbr_queue_send(worker->queue, leader, call, kbr_worker_settled);
+	}
+	return !worker->syncing;
+}
+
 /* ---- open and close ---- */
 
 /* Wait until the cluster's level is known and the groups are loaded. */

@@ -41,6 +41,7 @@ struct kbr_worker_job {
  * @turn: node.id of the leader that gave the last job
  * @lock_ms: how long the worker may hold a job; 0 for no limit
  * @lost: an acknowledgement may have been lost since the last kbr_worker_sync()
+ * @syncing: kbr_worker_settle() waits for a leader's response (the queue's lock)
  * @asking: another leader may have delivered jobs that @count lacks; set with the queue's lock
  * @alone: a job has to run alone, so the worker takes none while it holds any (READ_ONCE)
  * @rewinds: a job's record stays in @buf until the job is acknowledged, so that it can be read again
@@ -60,6 +61,7 @@ struct kbr_worker {
 	s32 turn;
 	u32 lock_ms;
 	bool lost;
+	bool syncing;
 	bool asking;
 	bool alone;
 	bool rewinds;
@@ -115,6 +117,8 @@ void kbr_worker_accept(struct kbr_worker *worker);
  */
 int kbr_worker_ack(struct kbr_worker *worker, s32 partition, struct kbr_share_ack *ack,
 		   size_t begun);
+/** kbr_worker_settle() - have other leaders confirm the acknowledgements; true if done */
+bool kbr_worker_settle(struct kbr_worker *worker);
 /** kbr_worker_sync() - wait until the worker's acknowledgements are on disk (J12) */
 int kbr_worker_sync(struct kbr_worker *worker);
 

@@ -6,7 +6,7 @@ import select
 import signal
 import time
 
-from cluster_nodes import Node, run, whole
+from cluster_nodes import Node, leader_of, run, whole
 from device_lib import Thread, open_
 from pause_lib import NONBLOCK, Follower, events, numbers_of, open_as, paused, resumed, waiting
 from queue_lib import ACCEPT, EXPLICIT, Worker, outcome, put
@@ -76,6 +76,20 @@ def held(node):
     os.close(member)
 
 
+def planned(nodes):
+    """The node does not lead, so the acceptance is another broker's to store."""
+    node = next(node for node in nodes if node.id != leader_of(nodes, "witness", 0))
+    writer = open_(f"/dev/{node.name}/witness/0", os.O_WRONLY | os.O_NONBLOCK)
+    with Worker("witness", "planned", 1, EXPLICIT, dev=f"/dev/{node.name}") as worker:
+        worker.ack(ACCEPT, worker.take())
+        leave(node)
+        write = waiting(os.write, writer, b"patient\n")
+        node.start_broker()
+        equal("S8 a planned restart leaves no acknowledgement in doubt", outcome(worker.sync), 0)
+    equal("S9 a write with O_NONBLOCK waits for the leader", write.result(), 8)
+    os.close(writer)
+
+
 def rights(other, node):
     path = f"/dev/{node.name}/witness"
     reader, writer = open_as(1000, f"{path}/0", NONBLOCK), open_as(1000, f"{path}/0", os.O_WRONLY)
@@ -102,6 +116,8 @@ def main(nodes):
     nodes[0].run("topic", "create", "witness", "--replication-factor", "3", "--mode", "0666")
     rolling(nodes)
     held(nodes[1])
+    whole(nodes, "witness")
+    planned(nodes)
     whole(nodes, "witness")
     rights(nodes[0], nodes[2])
 

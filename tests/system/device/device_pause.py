@@ -42,6 +42,10 @@ def restart(*how):
         pass
 
 
+def shell(command):
+    return subprocess.check_output(command, shell=True, text=True).strip()
+
+
 def close(*fds):
     for fd in fds:
         os.close(fd)
@@ -221,6 +225,23 @@ def workers(name):
     kbroker("broker", "alter", "--config", "group.share.drain.timeout.ms=60000")
 
 
+def expired(name):
+    put(name, b"closed", b"slow")
+    slow, talker = Worker(name, name, 1, EXPLICIT), open_(f"{DEV}/{name}/+{name}", os.O_RDWR)
+    set_max_poll(slow.fd, 1000)
+    os.read(talker, 99)
+    slow.take()
+    set_max_poll(slow.fd, 0)
+    other = Worker(name, name)
+    wait_for(other.events)
+    os.write(talker, b"accept")
+    with pause("--now"):
+        closing = waiting(os.close, talker)
+    fails("S8 a job that was lost before stays lost", errno.ESTALE, slow.ack, ACCEPT)
+    equal("S3 close() waits with its answer", (closing.result(), values_of(remaining(name, name))),
+          (None, [b"slow"]))
+
+
 def lost_end(name):
     path = f"{DEV}/{name}/0"
     put(name, b"kept")
@@ -245,6 +266,8 @@ def lost_end(name):
     fails("S6 a lost end is reported", errno.EPIPE, os.read, records, 99)
     equal("S6 and its offsets are read again", parse_record(os.read(records, 99))["value"], b"new")
     equal("S6 a line is finished first", (drain(lines), info(lines)["lost"]), (b"st\nnew\n", 1))
+    equal("S7 a commit says once that it has not counted", [outcome(commit, member) for _ in "12"],
+          ["ESTALE", 0])
     equal("S7 a member misses nothing", drain(member), b"kept\nnew\n")
     equal("S8 an answer does not accept the new job at its offset",
           [outcome(worker.ack, ACCEPT, job) for job in jobs], [0, "ESTALE"])
@@ -305,8 +328,8 @@ def hanging(name):
     """A read hangs in a page fault, because its buffer is a file of a frozen file system."""
     image, point, freeze, thaw = f"{DIR}.image", f"{DIR}.frozen", 0xC0045877, 0xC0045878
     subprocess.run(("modprobe", "-q", "loop"), check=False)
-    subprocess.run(f"truncate -s 8M {image} && mkfs.ext4 -q {image} && mkdir {point} && "
-                   f"mount -o loop {image} {point} && truncate -s 4 {point}/buffer", shell=True, check=True)
+    loop = shell(f"truncate -s 8M {image} && mkfs.ext4 -q {image} && losetup --show -f {image}")
+    shell(f"mkdir {point} && mount {loop} {point} && truncate -s 4 {point}/buffer")
     put(name, b"one", b"two")
     stuck, other = open_(f"{DEV}/{name}/0"), open_(f"{DEV}/{name}/0")
     with open(f"{point}/buffer", "r+b") as file:
@@ -324,7 +347,7 @@ def hanging(name):
                 fcntl.ioctl(file, thaw)
         equal("S10 which goes on afterwards", (child.returncode, file.read(), os.read(stuck, 9)),
               (0, b"one\n", b"two\n"))
-    subprocess.run(f"umount {point} && rm -r {point} {image}", shell=True, check=True)
+    shell(f"umount {point} && losetup -d {loop} && rm -r {point} {image}")
     close(stuck, other)
 
 
@@ -366,4 +389,5 @@ def busy(_):
 
 
 if __name__ == "__main__":
-    run_parts(readers, writers, uring, members, progress, workers, lost_end, late, hanging, busy, rights)
+    run_parts(readers, writers, uring, members, progress, workers, expired, lost_end, late,
+              hanging, busy, rights)
