@@ -16,11 +16,22 @@
 /* A refusal counts after this time: a broker that starts may not know its cluster's state yet. */
 #define KBL_REFUSAL_MS	3000
 
-bool kbl_broker_runs(const char *mount)
+/* 1 if the broker of @mount runs, 0 if it does not, and -1 if that is no broker's mount */
+static int kbl_mount_state(const char *mount)
 {
 	struct statfs fs;
 
-	return !statfs(kbl_mount(mount), &fs) && fs.f_type == KBL_FS_MAGIC && fs.f_files;
+	return statfs(kbl_mount(mount), &fs) || fs.f_type != KBL_FS_MAGIC ? -1 : !!fs.f_files;
+}
+
+bool kbl_broker_runs(const char *mount)
+{
+	return kbl_mount_state(mount) > 0;
+}
+
+int kbl_comeback_ready(const struct kbl_comeback *cb)
+{
+	return kbl_mount_state(cb->mount) ? 0 : -EAGAIN;
 }
 
 bool kbl_device_ended(int fd)
@@ -108,7 +119,8 @@ int kbl_comeback_judge(struct kbl_comeback *cb, int ret)
 
 int kbl_comeback_try(struct kbl_comeback *cb, int flags)
 {
-	return kbl_comeback_judge(cb, kbl_comeback_open(cb, "all", flags, KBROKER_FORMAT_BATCH));
+	return kbl_comeback_judge(cb, kbl_comeback_ready(cb) ?:
+				      kbl_comeback_open(cb, "all", flags, KBROKER_FORMAT_BATCH));
 }
 
 int kbl_comeback_wait(struct kbl_comeback *cb, int flags)

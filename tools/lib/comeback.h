@@ -52,6 +52,9 @@ bool kbl_device_paused(int fd);
  */
 int64_t kbl_device_resume(int fd, int64_t offset);
 
+/** kbl_comeback_ready() - -EAGAIN if an open might wait in the kernel for a restart; else 0 */
+int kbl_comeback_ready(const struct kbl_comeback *cb);
+
 /** kbl_comeback_match() - 0 if the device @fd is of the same topic as the first; else -ENODEV */
 int kbl_comeback_match(struct kbl_comeback *cb, int fd);
 

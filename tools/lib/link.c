@@ -123,9 +123,9 @@ static int kbl_link_attach(struct kbl_link *link)
 
 	kbl_link_set_due(link, 0);
 	link->away = 0;
-	err = link->ops->attach(link->reader);
 	if (!link->waits)
-		return err;
+		return link->ops->attach(link->reader);
+	err = kbl_comeback_ready(&link->topic) ?: link->ops->attach(link->reader);
 	err = kbl_comeback_judge(&link->topic, err);
 	if (err)
 		kbl_link_detach(link, err == -EINTR ? -EAGAIN : err);

@@ -21,7 +21,10 @@ def until(name):
     time.sleep(2)
     done = call("consume", name, "--until", "-1s")
     equal("a past --until needs no later record", (done.returncode, done.stdout), (0, "a\n"))
-    equal("a future one waits", call("consume", name, "--until", "2200-01-01").returncode, 124)
+    equal("nor does kcat's form", call("consume", name, "-o", "e@-1s").stdout, "a\n")
+    end = int(time.time()) + 10
+    done = call("consume", name, "--until", f"{end}000")
+    equal("a future one ends when it has passed", (done.returncode, time.time() > end), (0, True))
 
 
 def added(name):

@@ -10,6 +10,7 @@
 #include "codec/batch.h"
 #include "device.h"
 #include "kbroker.h"
+#include "lib/comeback.h"
 
 #define STALL_MS	60000
 
@@ -56,6 +57,9 @@ ssize_t kb_source_read(int fd, struct kb_buffer *buffer, size_t used, size_t roo
 		/* Batches from another broker are under way. Asking for the position would go there, too. */
 		if (poll(&pfd, 1, 20) > 0 && kb_mono_ms() < deadline && !kb_interrupted())
 			continue;
+		/* A restart of the broker is no stall. */
+		if (kbl_device_paused(fd))
+			before = -1;
 		n = kb_source_position(fd, &at);
 		if (n || at.position >= end)
 			return n;

@@ -175,6 +175,8 @@ static int read_options(struct consume *c)
 			return kb_usage("--from-beginning and --offset cannot be used together");
 	}
 	for (i = 0; (text = kb_opt_nth("offset", i)); i++) {
+		if (!i && !strncmp(text, "e@", 2))
+			c->start.kind = KB_START_BEGINNING;
 		ret = parse_offset(c, text);
 		if (ret != KB_OK)
 			return ret;
@@ -714,6 +716,28 @@ static int open_new_sources(struct consume *c)
 	return ret;
 }
 
+/* Once --until has passed, with a moment for records under way, the command goes on as --exit. */
+static int pass_until(struct consume *c)
+{
+	struct source *src;
+
+	if (kbl_now_ms() - LOOK_MS < c->until || kb_opt_has("exit") || c->link.away)
+		return KB_OK;
+	for (src = c->sources; src < c->sources + c->count; src++) {
+		struct kbroker_position pos = { .partition = -1 };
+
+		if (src->done || src->stop != INT64_MAX)
+			continue;
+		if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
+			return errno == EINTR ? KB_OK : read_failed(c, src, errno);
+		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
+		src->stop = pos.high_watermark;
+		src->ready = true;
+	}
+	kb_opt_set("exit", NULL);
+	return KB_OK;
+}
+
 /* wait until a partition has records; false once there is no more to wait for */
 static bool wait_sources(struct consume *c, int timeout_ms, int *ret)
 {
@@ -785,7 +809,7 @@ static int consume(struct consume *c, int64_t timeout_ms)
 			quiet = kb_mono_ms();
 		}
 		if (ret == KB_OK && kb_mono_ms() >= look) {
-			ret = open_new_sources(c);
+			ret = open_new_sources(c) ?: pass_until(c);
 			if (ret != KB_OK)
 				break;
 			look = kb_mono_ms() + LOOK_MS;
