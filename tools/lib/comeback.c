@@ -9,9 +9,6 @@
 #include "comeback.h"
 #include "lib.h"
 
-#ifndef KBROKER_INFO_PAUSED
-#define KBROKER_INFO_PAUSED	(1u << 0)
-#endif
 #define KBL_FS_MAGIC	0x6b62726b
 /* A refusal counts after this time: a broker that starts may not know its cluster's state yet. */
 #define KBL_REFUSAL_MS	3000
