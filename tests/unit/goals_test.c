@@ -59,6 +59,7 @@ static struct world {
 		bool full;
 		bool wiped;
 		bool walled;
+		u64 drained;
 		s64 epoch;
 	} node[NODES];
 	struct ailments ill[NODES];
@@ -66,6 +67,8 @@ static struct world {
 	bool frozen;		/* no replica catches up */
 	bool pushy;		/* leaders ask for barred replicas, too */
 	bool outvoted;
+	u32 drain_ms;		/* 0: no broker has queues */
+	bool working;		/* jobs are held everywhere */
 	unsigned int reports;
 } w;
 
@@ -296,8 +299,14 @@ static void live(s32 id)
 
 	begin_as(&buf, KBD_HEARTBEAT, id);
 	kbd_put_u64(&buf, KBD_A_INDEX, w.state->index);
+	if (w.drain_ms) {
+		kbd_put_u32(&buf, KBD_A_DRAIN_MS, w.drain_ms);
+		kbd_put_u64(&buf, KBD_A_DRAIN_VERSION, w.node[id].drained);
+	}
 	if (ask(&buf))
 		return;
+	if (!w.working)
+		w.node[id].drained = kbd_u64(&w.answer.attr[KBD_A_DRAIN_VERSION]);
 	if (w.answer.attr[KBD_A_PROGRESS].data)
 		report(id);
 	while (!w.frozen && kbd_state_walk(w.state, &walk))
@@ -1122,6 +1131,59 @@ static void cure_all(void)
 	memset(w.ill, 0, sizeof(w.ill));
 }
 
+static void begin_working(u32 drain_ms)
+{
+	begin_well(4);
+	w.drain_ms = drain_ms;
+	w.working = true;
+	pass(1);
+}
+
+static void drained_return(void)
+{
+	begin_working(3600000);
+	pause_node(1);
+	expect(!leaders(1));
+	pass(700);
+	expect(!leaders(1));
+	w.working = false;
+	pass(2);
+	expect_eq(leaders(1), 1);
+	end();
+}
+
+static void drained_in_order(void)
+{
+	begin_working(10000);
+	GOAL(KBD_TO_MAINTAIN, .node = 1);
+	GOAL(KBD_TO_MAINTAIN, .node = 1, .off = true);
+	expect(rests(9));
+	pass(4);
+	expect(!leaders(1) && rests(7));
+	pass(5);
+	expect(leaders(1) == 1 && !kbd_goals_flags(w.state, 1));
+	end();
+}
+
+static void drained_leave(void)
+{
+	begin_working(3600000);
+	GOAL(KBD_TO_LEAVE, .node = 1);
+	expect(rests(100));
+	w.ill[2].broken = true;
+	pass(4);
+	expect(!leaders(2) && leaders(1));
+	cure_all();
+	boot(2, "");
+	kbd_controller_lead(w.ctl, true, w.now);
+	pass(20);
+	expect(leaders(1));
+	w.working = false;
+	pass(100);
+	expect(!kbd_member_find(w.state, 1));
+	end();
+}
+
 static void dead_disk(void)
 {
 	begin_well(4);
@@ -1421,6 +1483,9 @@ const struct tap_case goals_cases[] = {
 	{ "goals: a rebalance that full disks have stopped says so", cramped },
 	{ "goals: a broker that cannot be reached gets no share and does not lead", unreachable },
 	{ "goals: a broker that keeps pausing does not get its leaderships back", pauses },
+	{ "drain: the return to the preferred leader waits, and a fence does not", drained_return },
+	{ "drain: commands wait for a limited time, and keep their order", drained_in_order },
+	{ "drain: a leave waits, and a verdict overtakes it", drained_leave },
 	{ "health: problems, warnings, and how much more may fail", judgement },
 	{ "sick: a dead disk is named, also when its node is fenced, and healed", dead_disk },
 	{ "sick: short freezes move nothing, and a disk that hangs leaves the sets", hanging_disk },
