@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
+#include "share/drain.h"
 
 /** kbr_open_init_writer() - prepare the writing side of a new open */
 void kbr_open_init_writer(struct kbr_open *open)
@@ -193,7 +194,8 @@ bool kbr_writer_can_commit(struct kbr_open *open)
 	struct kbr_partition *part;
 	unsigned int i;
 
-	if (READ_ONCE(kbr_open_topic(open)->broker->writes_held))
+	if (READ_ONCE(kbr_open_topic(open)->broker->writes_held) ||
+	    kbr_drain_holds_any(kbr_open_topic(open)))
 		return false;
 	if (READ_ONCE(writer->acks) != KBR_ACKS_ALL)
 		return true;
@@ -266,17 +268,27 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	return 0;
 }
 
-/* W9c: a planned stop holds the write back. After -ENODEV the caller can repeat it (P12). */
-static int kbr_writer_wait_for_stop(struct kbr_open *open, const struct kbr_write *write)
+/* W9c, J21a: does a planned stop, or a planned change of the leader, hold writes back? */
+static bool kbr_writer_held(const struct kbr_partition *part)
+{
+	return READ_ONCE(part->topic->broker->writes_held) || kbr_drain_holds(part->replicas);
+}
+
+/* Wait for the end of that. After -ENODEV the caller can repeat the write (P12). */
+static int kbr_writer_wait_held(struct kbr_open *open, const struct kbr_partition *part,
+				const struct kbr_write *write)
 {
 	struct kbr_topic *topic = kbr_open_topic(open);
 	wait_queue_head_t *wait = &topic->broker->unsynced_wait;
 
 	if (write->at_once || write->defer_sync || (write->nowait && !write->settled))
 		return -EAGAIN;
-	if (write->final ? wait_event_killable(*wait, kbr_topic_gone(topic)) :
-			   wait_event_interruptible(*wait, kbr_topic_gone(topic)))
+	if (write->final ?
+	    wait_event_killable(*wait, kbr_topic_gone(topic) || !kbr_writer_held(part)) :
+	    wait_event_interruptible(*wait, kbr_topic_gone(topic) || !kbr_writer_held(part)))
 		return -ERESTARTSYS;
+	if (!kbr_topic_gone(topic))
+		return 0;
 	return open->writer.txn_member.txn ? -ECANCELED : -ENODEV;
 }
 
@@ -287,12 +299,16 @@ int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
 	struct kbr_replicas *reps = part->replicas;
 	int err;
 
-	atomic_inc(&reps->appending);
-	smp_mb__after_atomic();	/* pairs with the barrier in kbr_writes_drain() */
-	/* The line that release() stores cannot wait. */
-	if (READ_ONCE(part->topic->broker->writes_held) && !(write->final && write->detached)) {
+	for (;;) {
+		atomic_inc(&reps->appending);
+		smp_mb__after_atomic();	/* pairs with kbr_writes_drain(), kbr_shares_withhold() */
+		/* The line that release() stores cannot wait. */
+		if (!kbr_writer_held(part) || (write->final && write->detached))
+			break;
 		atomic_dec(&reps->appending);
-		return kbr_writer_wait_for_stop(open, write);
+		err = kbr_writer_wait_held(open, part, write);
+		if (err)
+			return err;
 	}
 	err = open->writer.txn_member.txn ? kbr_writer_append_txn(open, part, produce, write) :
 					    kbr_writer_append_now(open, part, produce, write);

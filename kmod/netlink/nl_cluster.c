@@ -8,6 +8,7 @@
 #include "ops/broker_start.h"
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
+#include "ops/write_drain.h"
 #include "remote/forward.h"
 #include "share/queue.h"
 
@@ -200,9 +201,33 @@ wipe:
 	return err;
 }
 
-static int kbr_nl_cluster_fill_drained(struct sk_buff *skb, void *broker)
+/* A partition in KBROKER_A_CLUSTER_DRAIN */
+struct kbr_drain_item {
+	u8 topic_id[16];
+	__be32 partition;
+	__be32 leader_epoch;
+	__be32 writes;
+};
+
+/* Returns true if @item still waits for writes. */
+static bool kbr_nl_cluster_drain_one(struct kbr_broker *broker, const struct kbr_drain_item *item)
 {
-	return nla_put_u8(skb, KBROKER_A_CLUSTER_DRAINED, !kbr_shares_busy(broker));
+	struct kbr_topic *topic = kbr_topic_lookup_id(broker, item->topic_id);
+	struct kbr_partition *part;
+	bool busy = false;
+
+	part = topic ? kbr_topic_partition(topic, be32_to_cpu(item->partition)) : NULL;
+	if (part && part->replicas) {
+		kbr_shares_withhold(part, be32_to_cpu(item->leader_epoch), !!item->writes);
+		busy = item->writes && kbr_writes_busy_in(part);
+	}
+	kbr_topic_put(topic);
+	return busy;
+}
+
+static int kbr_nl_cluster_fill_drained(struct sk_buff *skb, void *busy)
+{
+	return nla_put_u8(skb, KBROKER_A_CLUSTER_DRAINED, !*(bool *)busy);
 }
 
 /** kbroker_nl_cluster_drain_doit() - withhold the jobs of partitions whose leaders will change */
@@ -210,13 +235,17 @@ int kbroker_nl_cluster_drain_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *list = info->attrs[KBROKER_A_CLUSTER_DRAIN];
 	const struct kbr_drain_item *items = nla_data(list);
+	bool busy = false, jobs = false;
 	u32 i;
 
 	if (nla_len(list) % sizeof(*items))
 		return kbr_nl_refuse(info->extack, list, -EINVAL, "each partition needs 28 bytes");
-	for (i = 0; i < nla_len(list) / sizeof(*items); i++)
-		kbr_shares_withhold(kbr_nl_broker(info), &items[i]);
-	return kbr_nl_reply(info, kbr_nl_cluster_fill_drained, kbr_nl_broker(info));
+	for (i = 0; i < nla_len(list) / sizeof(*items); i++) {
+		busy |= kbr_nl_cluster_drain_one(kbr_nl_broker(info), &items[i]);
+		jobs |= !items[i].writes;
+	}
+	busy |= jobs && kbr_shares_busy(kbr_nl_broker(info));
+	return kbr_nl_reply(info, kbr_nl_cluster_fill_drained, &busy);
 }
 
 /* ---- peers ---- */

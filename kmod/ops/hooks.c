@@ -13,6 +13,7 @@
 #include "ops/topic_ops.h"
 #include "remote/forward.h"
 #include "remote/read.h"
+#include "share/drain.h"
 #include "share/queue.h"
 #include "txn/txn.h"
 
@@ -26,6 +27,7 @@ static void kbr_hook_leader_changed(struct kbr_partition *part)
 	kbr_groups_moved(part);
 	kbr_txns_moved(part);
 	kbr_shares_moved(part);
+	kbr_drain_expire(part);
 	kbr_losses_check(part);
 }
 

@@ -26,6 +26,7 @@
 #include "ops/losses.h"
 #include "ops/scrub.h"
 #include "ops/upkeep.h"
+#include "share/drain.h"
 #include "share/positions.h"
 #include "txn/txn.h"
 
@@ -142,6 +143,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		kbr_replica_check_followers(part, kbr_clock_mono_ms());
 	}
 out:
+	kbr_drain_expire(part);
 	srcu_read_unlock(&broker->io, idx);
 }
 

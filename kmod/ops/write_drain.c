@@ -19,7 +19,7 @@
 #define KBR_WRITES_DRAIN_MS	10000
 #define KBR_WRITES_POLL_MS	10
 
-static bool kbr_writes_busy_in(struct kbr_partition *part)
+bool kbr_writes_busy_in(struct kbr_partition *part)
 {
 	struct kbr_replicas *reps = part->replicas;
 

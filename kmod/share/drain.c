@@ -10,23 +10,55 @@
 
 #include <linux/delay.h>
 
+#include "share/drain.h"
 #include "share/worker.h"
 
 #define KBR_SHARES_DRAIN_POLL_MS	20
 #define KBR_SHARES_WITHHOLD_MS		3000
 
-void kbr_shares_withhold(struct kbr_broker *broker, const struct kbr_drain_item *item)
+void kbr_shares_withhold(struct kbr_partition *part, s32 leader_epoch, bool writes)
 {
-	struct kbr_topic *topic = kbr_topic_lookup_id(broker, item->topic_id);
 	s64 until = kbr_clock_mono_ms() + KBR_SHARES_WITHHOLD_MS;
-	struct kbr_partition *part;
+	struct kbr_replicas *reps = part->replicas;
 
-	part = topic ? kbr_topic_partition(topic, be32_to_cpu(item->partition)) : NULL;
-	if (part && part->replicas) {
-		WRITE_ONCE(part->replicas->drain_epoch, be32_to_cpu(item->leader_epoch));
-		WRITE_ONCE(part->replicas->drain_until, until);
+	spin_lock(&reps->lock);
+	if (leader_epoch == reps->state.leader_epoch) {
+		WRITE_ONCE(reps->drain_epoch, leader_epoch);
+		WRITE_ONCE(reps->drain_until, until);
+		if (writes) {
+			WRITE_ONCE(part->topic->broker->shares->hold_until, until);
+			WRITE_ONCE(reps->hold_until, until);
+		}
 	}
-	kbr_topic_put(topic);
+	spin_unlock(&reps->lock);
+	smp_mb();	/* pairs with the one in kbr_writer_append_member() */
+}
+
+bool kbr_drain_holds_any(struct kbr_topic *topic)
+{
+	s64 until = READ_ONCE(topic->broker->shares->hold_until);
+	struct kbr_partition *part;
+	u32 i;
+
+	if (likely(!until) || kbr_clock_mono_ms() >= until)
+		return false;
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
+		if (part->replicas && kbr_drain_holds(part->replicas))
+			return true;
+	return false;
+}
+
+void kbr_drain_expire(struct kbr_partition *part)
+{
+	struct kbr_replicas *reps = part->replicas;
+
+	if (!reps || !READ_ONCE(reps->hold_until))
+		return;
+	spin_lock(&reps->lock);
+	if (!kbr_drain_holds(reps))
+		WRITE_ONCE(reps->hold_until, 0);
+	spin_unlock(&reps->lock);
+	wake_up_all(&part->topic->broker->unsynced_wait);
 }
 
 static bool kbr_queue_busy(struct kbr_queue *queue)

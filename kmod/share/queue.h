@@ -52,6 +52,7 @@ struct kbroker_queue;
  * @closed: the broker is stopping, so queues store their state and end (READ_ONCE)
  * @stopped: new calls are refused (READ_ONCE)
  * @used: the broker has had a queue (READ_ONCE)
+ * @hold_until: the latest kbr_replicas.hold_until (READ_ONCE)
  * @idle: woken when a queue or the last call has ended
  * @bytes: memory of all queues, limited by group.memory.max.bytes
  * @holdings: @bytes, broken down by client
@@ -66,6 +67,7 @@ struct kbr_shares {
 	bool closed;
 	bool stopped;
 	bool used;
+	s64 hold_until;
 	wait_queue_head_t idle;
 	atomic64_t bytes;
 	struct kbr_client_memory holdings;
@@ -483,17 +485,8 @@ void kbr_guests_wake(struct kbr_queue *queue);
 int kbr_share_serve_guest(struct kbr_share_served *call);
 
 /* drain.c. These functions need no lock. */
-
-/** struct kbr_drain_item - a partition in the netlink attribute "drain" */
-struct kbr_drain_item {
-	u8 topic_id[16];
-	__be32 partition;
-	__be32 leader_epoch;
-	__be32 writes;
-};
-
-/** kbr_shares_withhold() - deliver no jobs of @item for a few seconds */
-void kbr_shares_withhold(struct kbr_broker *broker, const struct kbr_drain_item *item);
+/** kbr_shares_withhold() - hold back the jobs of @part for a few seconds, and perhaps @writes */
+void kbr_shares_withhold(struct kbr_partition *part, s32 leader_epoch, bool writes);
 /** kbr_shares_busy() - true if the planned stop, or a planned change, would repeat a job now */
 bool kbr_shares_busy(struct kbr_broker *broker);
 /** kbr_shares_drain() - wait a limited time until a stop would take no job from its holder; takes the queues' locks */

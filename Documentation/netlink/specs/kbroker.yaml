@@ -2730,7 +2730,7 @@ attribute-sets:
         doc: |
           1 if no job of a partition that is being drained is held, and all
           acknowledgements of those partitions are stored. Where writes are held back, the
-          earlier ones must have ended, too.
+          earlier ones must have ended. If that is everywhere, jobs no longer count.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
