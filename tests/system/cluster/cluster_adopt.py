@@ -7,7 +7,6 @@ join, and have it too when the first one is gone.
 """
 import json
 import os
-import pty
 import shutil
 import subprocess
 import threading
@@ -100,22 +99,13 @@ def followed():
         return file.read().split()
 
 
-def init(node, answer):
-    terminal, stdin = pty.openpty()
-    os.write(terminal, answer)
-    return node.set_up("init", stdin=stdin)
-
-
 def adopt(one):
     """The arguments with which others join"""
     reader = os.open(f"/dev/{one.name}/jobs/0", os.O_RDONLY)
+    equal("a program reads a device", os.read(reader, 2), b"a\n")
     status, said = one.set_up("init")
-    say(status and f"(pid {os.getpid()}) reads topic jobs" in said and "--yes" in said, "init names a reader, and refuses")
-    say(init(one, b"\n")[0], "at a terminal it asks, and the default is no")
-    say(os.read(reader, 2) == b"a\n" and not os.path.exists(one.daemon_dir), "nothing has changed")
-    status, said = init(one, b" Yes\n")
-    equal("after a yes the broker becomes a cluster", status, 0)
-    equal("the reader gets an end of file", os.read(reader, 2), b"")
+    equal("the broker becomes a cluster", status, 0)
+    equal("the reader goes on", os.read(reader, 2), b"b\n")
     os.close(reader)
     return said[said.rindex("join "):].split()
 

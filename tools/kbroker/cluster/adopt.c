@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "broker/modprobe.h"
+#include "broker/pausing.h"
 #include "clients/tls.h"
 #include "cluster/adopt.h"
 #include "device.h"
@@ -61,6 +62,7 @@ static void take_reader(const struct kb_nl_msg *msg, void *arg)
 		kb_disarm(comm), pid, kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
 }
 
+/* An older module ends its readers at a restart. */
 static int check_readers(struct kb_nl *nl)
 {
 	struct readers readers = { 0 };
@@ -130,17 +132,20 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 		setup->login = "its broker has users, or asks for certificates";
 	memcpy(daemon.address, setup->address, sizeof(daemon.address));
 	return kb_setup_check_login(setup) ?: kb_setup_try_listener(&daemon) ?: kb_adopt_check_configs(nl, adoption) ?:
-	       check_readers(nl);
+	       (kb_pause_is_known(nl) ? KB_OK : check_readers(nl));
 }
 
 /* ---- the broker ---- */
 
-/* Its devices stay mounted, so that no program creates a file in the place of one. */
+/* Its devices stay mounted, and their programs wait. */
 static int stop_broker(struct kb_nl *nl)
 {
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_BROKER_DEL, 0);
 	uint32_t op = 0;
-	int err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_BROKER_DEL, 0), kb_op_take_id, &op);
+	int err;
 
+	kb_pause_put(nl, msg, KB_PAUSE_MS);
+	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
 	return kb_op_result(nl, err, op, NULL, "cannot stop the broker");
 }
 

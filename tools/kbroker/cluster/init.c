@@ -45,7 +45,7 @@
 	KB_OPT_DAEMON_DIR
 
 const struct kb_opt kb_cluster_init_opts[] = {
-	{ "yes", 'y', NULL, "restart a broker with topics without asking, even if programs read its devices" },
+	{ "yes", 'y', NULL, "do not ask before a rescue, or before an old module ends readers" },
 	{ "rescue", 0, "LIST", "make the cluster of the logs of these brokers, when no daemon's log is left" },
 	SETUP_OPTS,
 	{ 0 }
