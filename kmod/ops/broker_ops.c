@@ -393,7 +393,8 @@ void kbr_broker_net_exit(struct kbr_net *knet)
 
 	mutex_lock(&knet->admin);
 	knet->dead = true;
-	kbr_pause_end(knet, KBR_PAUSE_NONE);
+	if (knet->broker || knet->pause.name[0])
+		kbr_pause_end(knet, KBR_PAUSE_NONE);
 	broker = knet->broker;
 	knet->broker = NULL;
 	if (broker) {

@@ -11,22 +11,14 @@
 
 #include "mount_guard.h"
 
-#define WALK	(FTW_PHYS | FTW_MOUNT)
-
-static int is_file(const char *path, const struct stat *st, int type, struct FTW *ftw)
-{
-	(void)path;
-	(void)st;
-	(void)ftw;
-	return type != FTW_D;
-}
+#define OPEN_FLAGS	(O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
 
 static int make_immutable(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
-	int fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), flags = 0;
+	bool own_file = S_ISREG(st->st_mode) && st->st_nlink == 1;
+	int fd = type == FTW_D || own_file ? open(path, OPEN_FLAGS) : -1, flags = 0;
 	struct stat opened;
 
-	(void)type;
 	(void)ftw;
 	if (fd < 0)
 		return 0;
@@ -47,6 +39,13 @@ void kb_mount_guard(const char *broker, const char *target)
 	if (strncmp(target, "/dev/", 5) || strcmp(target + 5, broker))
 		return;
 	/* A sticky directory is there for everybody, as /dev/shm is. */
-	if (!stat(target, &st) && !(st.st_mode & S_ISVTX) && !nftw(target, is_file, 16, WALK))
-		nftw(target, make_immutable, 16, WALK);
+	if (!stat(target, &st) && !(st.st_mode & S_ISVTX))
+		nftw(target, make_immutable, 16, FTW_PHYS | FTW_MOUNT);
+}
+
+bool kb_mount_is_unguarded(const char *target)
+{
+	struct stat st;
+
+	return !stat(target, &st) && S_ISDIR(st.st_mode) && !access(target, W_OK);
 }

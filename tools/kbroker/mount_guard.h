@@ -7,12 +7,16 @@
 #ifndef KBROKER_TOOL_MOUNT_GUARD_H
 #define KBROKER_TOOL_MOUNT_GUARD_H
 
+#include <stdbool.h>
+
 /**
  * kb_mount_guard() - let nobody create a file below a mount point, if its file system can do that
  *
  * This applies only if @target is /dev/@broker: whoever has chosen another one may want to remove
- * it. Nor does it apply while there are files, which must be moved away.
+ * it. Files that a program has left there become immutable, too.
  */
 void kb_mount_guard(const char *broker, const char *target);
+/** kb_mount_is_unguarded() - whether a file could be created in @target */
+bool kb_mount_is_unguarded(const char *target);
 
 #endif /* KBROKER_TOOL_MOUNT_GUARD_H */

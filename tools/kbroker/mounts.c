@@ -135,7 +135,7 @@ static int mount_on(const char *broker, const char *target)
 	kb_mount_guard(broker, target);
 	err = mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL) ? errno : 0;
 	if (!err && hidden)
-		kb_warn("the devices hide %s and all else that was written below %s while they were not mounted; it is in no topic. Stop the broker, move these files away, and restart the programs that write to them",
+		kb_warn("the devices hide %s and all else that was written below %s while they were not mounted; it is in no topic. Stop the broker, run 'chattr -R -i' on that directory, move these files away, and restart the programs that write to them",
 			hidden, target);
 	free(hidden);
 	return err ? refuse_mount(err, broker, target) : KB_OK;
@@ -199,6 +199,9 @@ int kb_unmount_all(const char *broker)
 		}
 		/* An older version of this command, or mount(8), has not done so. */
 		kb_mount_guard(broker, found.target);
+		if (kb_mount_is_unguarded(found.target))
+			kb_note("programs can now create ordinary files in %s; see --mount in kbroker-broker(8)",
+				found.target);
 	}
 	return KB_OK;
 }

@@ -19,24 +19,27 @@ refused() {
 	local since
 
 	since=$(began)
+	sleep 1
 	echo "$3" >"$conf"
 	check_fails "$1 is refused" "$2" kbroker broker restart --config "$conf"
 	check_equal "before the stop" "$(began)" "$since"
 }
 
+json_begin
 check_fails "there is nothing to restart" "none is running" kbroker broker restart
 broker_start --listener 127.0.0.1:9092 --owner daemon --mode 0640 --config num.partitions=2
 kbroker listener add 127.0.0.1:9093 >/dev/null
 topic_create t
 before=$(kept) since=$(began)
+sleep 1
 check "the broker restarts" kbroker broker restart
 check "it has started anew" test "$(began)" -gt "$since"
 check_equal "with its listeners, owner, configs and mount" "$(kept)" "$before"
 check_fails "another name is refused" "has broker kbroker" kbroker --broker other broker restart
 check_fails "so is another user" "as root" setpriv --reuid 1 kbroker broker restart
 
-refused "a word for a number" "properties:1" num.partitions=many
-refused "a number out of range" "properties:1" num.partitions=0
+refused "a word for a number" "line 1" num.partitions=many
+refused "a number out of range" "line 1" num.partitions=0
 refused "another directory" "another directory" log.dirs=/run
 refused "another id" "must stay 1" node.id=7
 refused "a foreign address" "no address" listeners=PLAINTEXT://192.0.2.1:9092
@@ -65,8 +68,13 @@ check_equal "nothing is missing then" "$(kept)" "$before"
 
 check "the first half" kbroker broker stop --return-within 10m
 mv "$T_DIR" "$T_DIR.away"
+mkdir "$T_DIR"
+check_fails "no empty broker starts in the place of its disk" "mount its disk" \
+	kbroker broker restart
+mv -T "$T_DIR.away" "$T_DIR"
+mount -o bind,ro "$T_DIR" "$T_DIR"
 check_fails "a start that fails says what to do" "repeat the command" kbroker broker restart
-mv "$T_DIR.away" "$T_DIR"
+umount "$T_DIR"
 check "the next attempt starts it" kbroker broker restart
 check_equal "as it ran" "$(kept)" "$before"
 

@@ -30,16 +30,16 @@ guarded "no file can be created after a stop"
 check_fails "nothing is mounted then" "not a mountpoint" mountpoint $at
 
 forget
-mkdir -p $at/t
+mkdir -p $at/t && echo stray >$at/t/0
 broker_start --name guarded
 broker_stop
-guarded "nor in a directory that a program has left"
+guarded "a file that a program has left takes no more lines"
 
 forget
 if command -v systemd-tmpfiles >/dev/null; then
 	sed "s,/dev/kbroker,$at," "$(dirname "$0")/../../../tools/tmpfiles.conf" |
 		systemd-tmpfiles --prefix=/dev --create --boot -
-	guarded "nor at boot"
+	guarded "no file can be created at boot"
 fi
 
 broker_start --mount /dev/chosen

@@ -55,7 +55,7 @@ def waits(box):
         kbroker("broker", "restart")
         for name, thread, wanted in calls:
             equal(f"{name} goes on after restart {turn}", outcome(thread), wanted)
-    equal("all lines are in the topic", len(lines_of(f"{DEV}/t/0")), 8)
+    equal("all lines are in the topic", lines_of(f"{DEV}/t/0"), b"x\n" * 8)
     kbroker("topic", "alter", "t", "--mode", "0600")
     equal("a bind mount shows the present mode", os.stat(f"{box}/node").st_mode & 0o777, 0o600)
     os.close(root)

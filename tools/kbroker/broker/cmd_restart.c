@@ -75,11 +75,17 @@ static int stop(void *arg)
 	return KB_OK;
 }
 
-/* The open devices belong to the topics of the present directory. */
+/* The open devices belong to the topics of the present directory, and so do users and ACLs. */
 static int check_dir(const struct kb_restart *broker)
 {
+	char id[sizeof(broker->dir_id)];
 	const char *text;
 
+	kb_read_key(broker->dir, "meta.properties", "directory.id", id, sizeof(id));
+	if (strcmp(id, broker->dir_id))
+		return kb_fail(ENOMEDIUM, "mount its disk there, or move the directory back",
+			       "cannot restart broker %s: %s does not have its meta.properties",
+			       broker->name, broker->dir);
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
 		if (kb_config_is_file(text) && kb_server_file_has_other_dir(text, broker->dir))
 			return kb_fail(EXDEV, "to change the directory, stop the broker and start it",
@@ -138,13 +144,14 @@ static int restart(struct job *job)
 			       "cannot restart broker %s: this network namespace has broker %s",
 			       kb.broker, name);
 	kb_restart_block_signals(&before);
-	if (kb_opt_has("config"))
-		ret = check_dir(&job->broker) ?: restart_with_settings(job);
-	else
+	ret = check_dir(&job->broker);
+	if (ret == KB_OK && kb_opt_has("config"))
+		ret = restart_with_settings(job);
+	else if (ret == KB_OK)
 		ret = stop(job) ?: kb_restart_start(&job->broker);
 	if (ret == KB_OK)
 		kb_server_file_warn_if_newer(name);
-	else if (job->stopped && kb_pause_is_noted())
+	else if (!kb_has_broker() && kb_pause_is_noted())
 		kb_remark("the broker is stopped: remove the cause and repeat the command, or end the wait of its devices with 'kbroker broker stop'");
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	return ret;

@@ -16,9 +16,12 @@
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_restart *restart = arg;
+	char id[40];
 
 	snprintf(restart->name, sizeof(restart->name), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_NAME]));
 	snprintf(restart->dir, sizeof(restart->dir), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
+	snprintf(restart->dir_id, sizeof(restart->dir_id), "%s",
+		 kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], id));
 	restart->uid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_UID]);
 	restart->gid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_GID]);
 }
@@ -116,7 +119,7 @@ char *kb_restart_text(const struct kb_restart *restart)
 
 	if (!out)
 		abort();
-	fprintf(out, "name=%s\ndir=%s\n", restart->name, restart->dir);
+	fprintf(out, "name=%s\ndir=%s\ndir.id=%s\n", restart->name, restart->dir, restart->dir_id);
 	for (i = 0; i < restart->listener_count; i++)
 		print_listener(out, restart->listeners[i].data, restart->listeners[i].len);
 	for (i = 0; i < restart->mount_count; i++)
@@ -149,6 +152,8 @@ bool kb_restart_parse(struct kb_restart *restart, FILE *in)
 			snprintf(restart->name, sizeof(restart->name), "%s", line + 5);
 		else if (!strncmp(line, "dir=", 4))
 			snprintf(restart->dir, sizeof(restart->dir), "%s", line + 4);
+		else if (!strncmp(line, "dir.id=", 7))
+			snprintf(restart->dir_id, sizeof(restart->dir_id), "%s", line + 7);
 		else if (!strncmp(line, "listener=", 9))
 			good = parse_listener(restart, line + 9);
 		else if (!strncmp(line, "mount=", 6))

@@ -14,6 +14,7 @@
  * struct kb_restart - the parameters for restarting a running broker
  * @name: its name, "" if no broker was running
  * @dir: directory of its logs
+ * @dir_id: the directory.id of that
  * @uid: its owner
  * @gid: its group
  * @listeners: one for each listener: its attributes as netlink encodes them
@@ -27,6 +28,7 @@
 struct kb_restart {
 	char name[KBROKER_BROKER_NAME_MAX + 1];
 	char dir[PATH_MAX];
+	char dir_id[40];
 	uint32_t uid;
 	uint32_t gid;
 	struct {
