@@ -3,7 +3,9 @@
 # clock: simulated
 """The Python package while its broker restarts, or is stopped."""
 import asyncio
+import contextlib
 import signal
+import sys
 import threading
 import time
 
@@ -106,6 +108,34 @@ async def unfinished():
             equal("its producer goes on", job.text, "next")
 
 
+async def while_stopped():
+    async def work(job):
+        async with job:
+            await asyncio.sleep(LONG)
+
+    topic("w")
+    put("w", "record")
+    with Worker("w", "w-jobs", wait=True) as worker:
+        task = asyncio.create_task(work(worker.poll(LONG)))
+        await asyncio.sleep(0)
+        timer = away(10, "--now", "--return-within", "60s")
+        task.cancel()
+        say(await worker.apoll(LONG), "a job that times out during a restart comes again")
+        timer.join()
+    signal.signal(signal.SIGALRM, lambda *_: signal.raise_signal(signal.SIGTERM))
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+    with Member("w", "w", wait=True) as member, Producer("w", wait=True) as producer:
+        member.poll(LONG)
+        timer = away(20)
+        member.commit()
+        signal.alarm(2)
+        with contextlib.suppress(SystemExit), producer, Transaction(producer):
+            pass
+        say(timer.is_alive(), "sys.exit() at a signal ends the wait for the broker")
+        equal("a member whose commit meets a stop goes on", member.poll(LONG).text, "record")
+        timer.join()
+
+
 def no_return():
     topic("n")
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -127,4 +157,4 @@ def no_return():
     say(status == 1 and "1 record is" in output, "Ctrl-C ends the flush at the exit", output)
 
 
-run_parts(short_stop, restart, long_stop, unfinished, no_return)
+run_parts(short_stop, restart, long_stop, unfinished, while_stopped, no_return)

@@ -52,6 +52,8 @@ async def receipts():
             raise KeyError
         with raises("a receipt knows of an abort", kbroker.TransactionAborted, "not stored"):
             aborted.wait()
+        with raises("its record is not sent again alone", ValueError, "whole transaction"):
+            producer.resend(aborted)
 
 
 async def own_failures():
@@ -92,6 +94,18 @@ def gaps():
                     producer.resend(receipt)
         equal(f"{name}: they can be sent again", stored(name) if gapless else sorted(stored(name)),
               values[:100] + values[101:])
+
+
+def resending():
+    topic("again", 1, "cleanup.policy=compact")
+    with Producer("again", gapless=True) as producer:
+        receipt = producer.send("no key")
+        with raises("a gapless producer's receipt fails", kbroker.Error, "without a key"):
+            receipt.wait()
+        command("topic", "alter", "again", "--config", "cleanup.policy=delete")
+        producer.resend(receipt).wait()
+        producer.resend(receipt).wait()
+    equal("its record can be sent again, once", stored("again"), [b"no key"])
 
 
 def many_partitions():
@@ -169,4 +183,5 @@ async def cancelled_commit():
     equal("the next transaction or record waits for its end", stored("c").count(b"next"), 2)
 
 
-run_parts(receipts, own_failures, gaps, many_partitions, added_partitions, later, cancelled_commit)
+run_parts(receipts, own_failures, gaps, resending, many_partitions, added_partitions, later,
+          cancelled_commit)

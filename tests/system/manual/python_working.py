@@ -87,8 +87,12 @@ def lost_jobs():
         equal("a job that another worker has done is not begun", slow.poll(1), None)
     put("purged", *"1234")
     with Worker("purged", "purged", jobs=8) as worker:
-        worker.poll(LONG).accept()
+        queued, begun = worker.poll(LONG), False
         command("group", "purge", "purged")
+        time.sleep(1)
+        with contextlib.suppress(kbroker.JobLost), queued:
+            begun = True
+        say(not begun, "nor one that was lost while it waited for a thread")
         equal("nor is one that was purged", worker.poll(1), None)
 
 
@@ -115,7 +119,10 @@ async def idleness():
     bystander = asyncio.create_task(asyncio.sleep(LONG))
     with Worker("batch", "batch", jobs=8, idle=1) as worker:
         equal("a loop that only collects jobs ends", len([job async for job in worker]), 3)
-    say(bystander.cancel(), "although there is another task")
+    say(not bystander.done(), "although there is another task")
+    put("keys", "9", key="k")
+    with Worker("keys", "keys", jobs=8, idle=1) as worker:
+        equal("with order by key it ends, too", len(list(worker)), 1)
 
 
 async def stops():

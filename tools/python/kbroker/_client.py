@@ -39,6 +39,13 @@ def failure(result: int, action: str, causes: Causes, note: str = "") -> _errors
     return kind(-result, f"cannot {action}: {text}" + (note and f"; {note}"))
 
 
+def warn(text: str) -> None:
+    # Most programs never need this module, which is slow to import.
+    import logging
+
+    logging.getLogger("kbroker").warning(text)
+
+
 def directory(devices: str | os.PathLike[str] | None) -> str:
     return os.path.abspath(devices or os.environ.get("KBROKER_DEVICES") or "/dev/kbroker")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import time
 from traceback import format_exception_only
 from typing import TYPE_CHECKING
 
@@ -16,6 +17,9 @@ from ._reader import Record
 if TYPE_CHECKING:
     from ._worker import Worker
 
+# A job that has waited for more seconds, as in a pool's queue, is renewed before its block begins.
+_FRESH = 0.01
+
 
 @dataclasses.dataclass
 class Job(Record):
@@ -23,11 +27,13 @@ class Job(Record):
 
     The end of a "with" block accepts the job, and an exception has it retried and is the reason, unless the block has answered it.
     If the program is interrupted, as by Ctrl-C, the job comes again without losing an attempt.
+    The block does not begin, but raises JobLost, if the worker has lost the job meanwhile.
     """
     attempt: int
     _worker: Worker = dataclasses.field(repr=False, compare=False)
     _answered: bool = dataclasses.field(default=False, repr=False, compare=False)
     _entered: bool = dataclasses.field(default=False, repr=False, compare=False)
+    _confirmed: float = dataclasses.field(default_factory=time.monotonic, repr=False, compare=False)
 
     def accept(self) -> None:
         """The job is done."""
@@ -51,6 +57,7 @@ class Job(Record):
     def renew(self) -> None:
         """The job needs longer, so the time of the worker's lock begins again. This is no answer."""
         self._worker._answer(self, "renew", _library.ACK_RENEW)
+        self._confirmed = time.monotonic()
 
     async def aaccept(self) -> None:
         """accept() for asyncio"""
@@ -86,7 +93,12 @@ class Job(Record):
             elif not self._worker._is_held_up():
                 self._worker._answer(self, "give back", _library.ACK_RETURN)
 
+    def _has_waited(self) -> bool:
+        return not self._answered and time.monotonic() - self._confirmed > _FRESH
+
     def __enter__(self) -> Job:
+        if self._has_waited():
+            self.renew()
         self._entered = True
         return self
 
@@ -103,6 +115,8 @@ class Job(Record):
             self._give_up(format_exception_only(type(error), error)[-1].strip())
 
     async def __aenter__(self) -> Job:
+        if self._has_waited():
+            await self.arenew()
         return self.__enter__()
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:

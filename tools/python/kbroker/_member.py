@@ -7,7 +7,7 @@ import errno
 import os
 
 from . import _errors, _library, _waiting
-from ._client import Causes, failure
+from ._client import Causes, failure, warn
 from ._library import group_name, milliseconds
 from ._reader import READ_CAUSES, Reader, Record
 
@@ -30,6 +30,7 @@ class Member(Reader[Record]):
                  wait: bool = False, devices: str | os.PathLike[str] | None = None) -> None:
         super().__init__(topic, idle, wait, devices)
         self.group = group
+        self._max_poll = max_poll
         self._action = f"consume from {topic!r} in the group {group!r}"
         config = _library.MemberConfig(
             ctypes.sizeof(_library.MemberConfig), self._mount,
@@ -38,7 +39,10 @@ class Member(Reader[Record]):
                    {errno.EBUSY: (_errors.Error, "the group is a queue, or has Kafka clients of the classic protocol")})
 
     def commit(self) -> None:
-        """Count all records that were returned as consumed, and wait until that is on disk."""
+        """Count all records that were returned as consumed, and wait until that is on disk.
+
+        With wait=True, a stop of the broker gives only a warning, and the last record comes again.
+        """
         self._check_caller()
         _waiting.call(self._store)
 
@@ -48,7 +52,11 @@ class Member(Reader[Record]):
 
     def _store(self) -> None:
         result = self._locked_for_long(self._lib.kbroker_member_commit)
-        if result < 0:
+        if result == -errno.ESTALE and self._rejoins and (
+                not self._max_poll or self._locked(self._lib.kbroker_member_away)):
+            warn(f"the broker has stopped before a commit of the group {self.group!r}, so its last "
+                 "record comes again")
+        elif result < 0:
             raise failure(result, f"commit for the group {self.group!r}", self._CAUSES)
 
     def _wind_up(self) -> None:

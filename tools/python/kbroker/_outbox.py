@@ -95,14 +95,24 @@ class Outbox:
         return [each for each in self._receipts.copy()
                 if each._slot.state > RECEIPT_STORED and each not in awaited and each.done]
 
+    def _tell(self, function: Callable[[ctypes.c_void_p], None]) -> None:
+        if not self.handle.inherited:
+            with contextlib.suppress(Closed), self.handle as pointer:
+                function(pointer)
+
+    def resume(self) -> None:
+        self._tell(library().kbroker_producer_resume)
+
+    def stop_waiting(self) -> None:
+        self._tell(library().kbroker_producer_stop_waiting)
+
     def take_failure(self) -> _errors.Error | None:
         """The exception for failed(), once. A gapless producer then writes again."""
         if self.failures.value == self.failures_seen or self.handle.inherited:
             return None
         self.failures_seen = self.failures.value
         failed = [receipt for receipt in self.failed() if self.drop(receipt)]
-        with contextlib.suppress(Closed), self.handle as pointer:
-            library().kbroker_producer_resume(pointer)
+        self.resume()
         return failure_of(failed) if failed else None
 
     @contextlib.contextmanager
@@ -151,8 +161,7 @@ class Outbox:
                 pending = self._left_of(pending)
         finally:
             if pending:
-                with contextlib.suppress(Closed), self.handle as pointer:
-                    library().kbroker_producer_stop_waiting(pointer)
+                self.stop_waiting()
                 pending = self._left_of(pending)
             failed = [each for each in self._receipts.copy()
                       if each._slot.state > RECEIPT_STORED and each.done and self.drop(each)]

@@ -7,6 +7,7 @@ import datetime
 import errno
 import os
 import sys
+import threading
 import time
 import weakref
 from typing import TYPE_CHECKING, Literal
@@ -14,6 +15,7 @@ from typing import TYPE_CHECKING, Literal
 from . import _errors, _exit, _library, _waiting
 from ._client import Client
 from ._encoding import Data, Delay, Headers, encode
+from ._interrupts import is_interrupt
 from ._library import milliseconds, number, string
 from ._outbox import Outbox
 from ._receipt import Content, Receipt, Target
@@ -68,7 +70,8 @@ class Producer(Client):
             raise ValueError(f"partitioner must be 'murmur2', 'crc32', 'sticky' or 'round-robin', not {partitioner!r}")
         self._buffer_bytes = number("buffer_bytes", buffer_bytes, 1, sys.maxsize)
         self._sent_bytes = self._flushed_bytes = 0
-        self._gapless = gapless
+        self._gapless, self._waits = gapless, wait
+        self._resending = threading.RLock()
         self._transaction: Transaction | None = None
         self._open((config,), target.action,
                    {errno.EROFS: (_errors.Error, "the topic is read-only")})
@@ -106,9 +109,22 @@ class Producer(Client):
     def resend(self, receipt: Receipt) -> Receipt:
         """Send the record of a receipt again, with its headers and the time when it is due.
 
-        This does not raise the failures of other records; the next send() or flush() does.
+        This does not raise the failures of other records; the next send() or flush() does. Two
+        threads can learn of one failure, so a second call only returns the result of the first.
         """
-        return self._add(receipt._content)
+        if receipt._outcome:
+            raise ValueError("a record of a transaction cannot be sent again alone; "
+                             "repeat the whole transaction")
+        with self._resending:
+            receipt._again = receipt._again or self._add(receipt._content)
+            return receipt._again
+
+    def stop_waiting(self) -> None:
+        """Let records fail from now on, rather than wait for a broker that is away.
+
+        Signal handlers and other threads can call this.
+        """
+        self._outbox.stop_waiting()
 
     def flush(self) -> None:
         """Wait until all records that were sent are stored, and raise an exception if one has failed."""
@@ -166,6 +182,11 @@ class Producer(Client):
         if error := self._outbox.take_failure():
             raise error
 
+    def _heed(self, cause: BaseException | None) -> None:
+        """A program that exits at a signal must not wait for its broker without a limit."""
+        if self._waits and isinstance(cause, SystemExit) and is_interrupt(cause):
+            self.stop_waiting()
+
     def _close(self, cause: BaseException | None) -> None:
         self._flush()
         self._handle.close()
@@ -174,10 +195,12 @@ class Producer(Client):
 
     def _end(self, cause: BaseException | None) -> None:
         self._outbox.closing = True
+        self._heed(cause)
         super()._end(cause)
         self._raise_failed()
 
     async def _aend(self, cause: BaseException | None) -> None:
         self._outbox.closing = True
+        self._heed(cause)
         await super()._aend(cause)
         self._raise_failed()

@@ -22,6 +22,7 @@ CAUSES: Causes = {
     errno.EMSGSIZE: (_errors.RecordTooLarge,
                      "a record is larger than the topic's max.message.bytes allows"),
     errno.ERANGE: (_errors.Error, "the topic has no such partition"),
+    errno.ETIME: (_errors.Error, "the topic's retention would remove the job before it is due"),
     errno.ENOKEY: (_errors.Error, "a compacted topic refuses a record without a key"),
 }
 
@@ -48,7 +49,7 @@ class Receipt:
     In a transaction they do not wait for the commit, and an abort gives the receipt an error.
     """
 
-    __slots__ = ("_target", "_content", "_slot", "_outcome", "_outbox")
+    __slots__ = ("_target", "_content", "_slot", "_outcome", "_outbox", "_again")
 
     def __init__(self, target: Target, content: Content, slot: _library.Receipt,
                  outcome: Outcome | None, outbox: Outbox | None) -> None:
@@ -57,6 +58,7 @@ class Receipt:
         self._slot = slot
         self._outcome = outcome
         self._outbox = outbox
+        self._again: Receipt | None = None
 
     @property
     def value(self) -> bytes | None:
@@ -147,8 +149,8 @@ class Receipt:
                                        "the record is still on its way, and perhaps stored")
             late.perhaps_stored = True
             raise late
-        if self._outbox:
-            self._outbox.drop(self)
+        if self._outbox and self._outbox.drop(self) and self._slot.error:
+            self._outbox.resume()
         if error := self.error:
             raise error
         return self
@@ -176,6 +178,8 @@ def failure_of(failed: list[Receipt]) -> _errors.Error:
     perhaps = sum(receipt.perhaps_stored for receipt in failed)
     counts = (len(failed) - perhaps, "not"), (perhaps, "perhaps")
     note = ", and ".join(f"{records_are(count)} {word} stored" for count, word in counts if count)
+    if failed[0]._outcome:
+        note = f"the transaction's records are {'perhaps' if perhaps else 'not'} stored"
     error = failure(failed[0]._result, failed[0]._target.action, CAUSES, note)
     error.failed, error.perhaps_stored = failed, perhaps > 0
     return error

@@ -82,6 +82,8 @@ class Transaction:
         elif error is None:
             self._commit()
         else:
+            for producer in self._producers:
+                producer._heed(error)
             self._abort()
 
     def _claim(self) -> bool:

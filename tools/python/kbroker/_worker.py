@@ -11,7 +11,7 @@ import weakref
 from collections.abc import Callable
 
 from . import _errors, _library, _waiting
-from ._client import TOO_OLD, Causes, failure
+from ._client import TOO_OLD, Causes, failure, warn
 from ._handle import Closed
 from ._interrupts import is_cancellation, is_interrupt
 from ._job import Job
@@ -22,6 +22,8 @@ from ._reader import READ_CAUSES, Reader
 _WATCH = 5.0
 # An answer that waits for a restart looks again after so many seconds.
 _RESUME = 0.1
+# A loop with idle waits so many seconds for an ordered job that is in no "with" block.
+_BY_HAND = 60.0
 
 
 class Worker(Reader[Job]):
@@ -136,11 +138,13 @@ class Worker(Reader[Job]):
         if not self._held or state != _library.STATE_BUSY:
             return super()._is_idle(state)
         # A program that collects jobs until its loop ends would wait for itself.
-        jobs = self._in_hand()
-        if not jobs or not (_waiting.other_threads() or _waiting.has_other_tasks()):
+        jobs, threads, tasks = self._in_hand(), _waiting.other_threads(), _waiting.has_other_tasks()
+        if any(job._entered for job in jobs):
+            return not (threads or tasks)
+        if not tasks and all(thread.daemon for thread in threads):
             return True
-        running = any(job._entered for job in jobs)
-        return not running and self._ask(self._lib.kbroker_worker_ordered) == 0
+        return (all(time.monotonic() - job._confirmed > _BY_HAND for job in jobs)
+                or self._ask(self._lib.kbroker_worker_ordered) == 0)
 
     def _cancelled(self, job: Job) -> None:
         """The job has failed if the worker goes on, and was interrupted if the worker ends, too."""
@@ -172,7 +176,7 @@ class Worker(Reader[Job]):
             self._decide()
         if time.monotonic() - self._health.asked >= _WATCH or self._health.answered:
             self._watch()
-        return super()._try()
+        return None if self._undecided and not self._handle.closed else super()._try()
 
     def _watch(self) -> None:
         health = self._health
@@ -184,10 +188,7 @@ class Worker(Reader[Job]):
         if self._on_stuck:
             self._on_stuck(health.stuck)
         else:
-            import logging
-
-            logging.getLogger("kbroker").warning("the queue %r of %r is stuck: %s", self.group,
-                                                 self.topic, health.stuck)
+            warn(f"the queue {self.group!r} of {self.topic!r} is stuck: {health.stuck}")
 
     def _take(self, pointer: ctypes.c_void_p) -> Job | None:
         # The library confirms a job that it has read ahead, which waits during a restart.
