@@ -137,7 +137,7 @@ def added_partitions():
 
 
 async def later():
-    topic("later")
+    topic("later", 1, f"retention.ms={40 * 86400000}")
     with Producer("later") as producer, Worker("later", "later") as worker:
         begin = time.time()
         producer.send("30", at=datetime.datetime.fromtimestamp(begin + 30))
@@ -160,7 +160,9 @@ async def later():
                 producer.send("x", **options)
         with warnings.catch_warnings(record=True) as said:
             producer.send("x", delay=datetime.timedelta(days=30))
-        equal("a long delay gives a warning", [each.filename for each in said], [__file__])
+            with raises("a job beyond the retention is refused", kbroker.Error, "retention"):
+                producer.send("x", delay=datetime.timedelta(days=50))
+        equal("a long delay gives a warning", {each.filename for each in said}, {__file__})
 
 
 async def cancelled_commit():

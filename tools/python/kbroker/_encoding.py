@@ -67,9 +67,9 @@ def _due(delay: Delay, at: datetime.datetime | None) -> int:
         if not 0 <= delay <= 50 * 365 * _DAY:
             raise ValueError(f"delay must be from 0 seconds to 50 years, not {delay} seconds")
         due = now + delay
-    if due >= now + 7 * _DAY:
-        warnings.warn("a job for 7 days ahead or more runs early or is removed, unless the group's "
-                      "share.delay.max.ms and the topic's retention are raised", stacklevel=4)
+    if due > now + 7 * _DAY:
+        warnings.warn("a job for more than 7 days ahead runs early, unless its group's "
+                      "share.delay.max.ms is raised", stacklevel=4)
     return math.ceil(due * 1000)
 
 

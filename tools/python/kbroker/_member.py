@@ -52,8 +52,7 @@ class Member(Reader[Record]):
 
     def _store(self) -> None:
         result = self._locked_for_long(self._lib.kbroker_member_commit)
-        if result == -errno.ESTALE and self._rejoins and (
-                not self._max_poll or self._locked(self._lib.kbroker_member_away)):
+        if result == -errno.ESTALE and self._rejoins and (not self._max_poll or self._is_away()):
             warn(f"the broker has stopped before a commit of the group {self.group!r}, so its last "
                  "record comes again")
         elif result < 0:

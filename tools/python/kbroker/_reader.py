@@ -168,8 +168,11 @@ class Reader(Client, Generic[Item]):
             return None
         return self._locked(self._take)
 
+    def _is_away(self) -> bool:
+        return self._locked(self._function("away")) != 0
+
     async def _atry(self) -> Item | None:
-        if self._rejoins and not self._slow_callers and self._locked(self._function("away")):
+        if self._rejoins and not self._slow_callers and self._is_away():
             # The library would otherwise wait for the group's coordinator in this thread.
             result = await _waiting.acall(lambda: self._locked_for_long(self._function("rejoin")))
             if result == -errno.EAGAIN:

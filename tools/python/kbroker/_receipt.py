@@ -22,7 +22,6 @@ CAUSES: Causes = {
     errno.EMSGSIZE: (_errors.RecordTooLarge,
                      "a record is larger than the topic's max.message.bytes allows"),
     errno.ERANGE: (_errors.Error, "the topic has no such partition"),
-    errno.ETIME: (_errors.Error, "the topic's retention would remove the job before it is due"),
     errno.ENOKEY: (_errors.Error, "a compacted topic refuses a record without a key"),
 }
 
