@@ -74,7 +74,8 @@ def failed(one, two):
     waiting = Thread(write_round, fd, [(0, [A])])
     wait_for(lambda: position(fd, 0)["log_end"] > end)
     lead((one, two), 2, (1, 2))
-    equal("C8: EREMOTE after the append is perhaps stored", waiting.result(), [(-1, SIZE, "EREMOTE")])
+    equal("C8: EREMOTE after the append is perhaps stored", waiting.result(),
+          [(-1, SIZE, "EREMOTE")])
 
 
 def main(one, two, three):
