@@ -157,6 +157,19 @@ static long kbr_ioctl_get_info(struct kbr_open *open, void __user *arg)
 	return copy_to_user(arg, &info, info.size) ? -EFAULT : 0;
 }
 
+/* I5 */
+static long kbr_ioctl_get_retention(struct kbr_open *open, void __user *arg)
+{
+	const struct kbr_log_config *config = &kbr_open_topic(open)->config.log;
+	s64 held_ms = READ_ONCE(config->hold) ? READ_ONCE(config->hold_ms) : 0;
+	struct kbroker_retention kept = { .ms = -1, .append_time = READ_ONCE(config->append_time) };
+	s64 ms = READ_ONCE(config->retention_ms);
+
+	if (READ_ONCE(config->retain) && ms >= 0 && held_ms >= 0)
+		kept.ms = max(ms, held_ms);
+	return copy_to_user(arg, &kept, sizeof(kept)) ? -EFAULT : 0;
+}
+
 /* Return the position in a partition that is read at its leader; before the first read, that is the log start. */
 static s64 kbr_ioctl_remote_position(struct kbr_open *open, unsigned int index,
 				     const struct kbr_remote_bounds *bounds)
@@ -542,6 +555,8 @@ static long kbr_ioctl_once(struct file *file, unsigned int cmd, void __user *use
 		return kbr_ioctl_set_mirror(open);
 	case KBROKER_IOC_GET_INFO:
 		return kbr_ioctl_get_info(open, user);
+	case KBROKER_IOC_GET_RETENTION:
+		return kbr_ioctl_get_retention(open, user);
 	case KBROKER_IOC_GET_POSITION:
 		return kbr_ioctl_get_position(open, user);
 	case KBROKER_IOC_SEEK_TIME:

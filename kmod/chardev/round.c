@@ -167,7 +167,8 @@ static int kbr_round_call(struct kbr_open *open, const struct kbroker_round *par
 	bool wait = !(params->flags & KBROKER_ROUND_NOWAIT);
 	int err;
 
-	if (!round.count || round.count > KBROKER_ROUND_MAX || params->flags & ~KBROKER_ROUND_NOWAIT)
+	if (!round.count || round.count > KBROKER_ROUND_MAX ||
+	    params->flags & ~KBROKER_ROUND_NOWAIT)
 		return -EINVAL;
 	if (kbr_open_is_left(round.open) && READ_ONCE(round.open->writer.txn_member.txn))
 		return -ECANCELED;	/* T8a */
@@ -197,7 +198,8 @@ long kbr_ioctl_write_round(struct kbr_open *open, void __user *arg)
 
 	if (open->part)
 		return -ENOTTY;
-	err = copy_from_user(&params, arg, sizeof(params)) ? -EFAULT : kbr_round_call(open, &params);
+	err = copy_from_user(&params, arg, sizeof(params)) ? -EFAULT :
+	      kbr_round_call(open, &params);
 	if (err)
 		kbr_open_fail_txn(open, err);
 	return err;

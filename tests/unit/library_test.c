@@ -499,6 +499,7 @@ static void produce_gapless(void)
 
 	tap_context("gapless");
 	fake_reset(2);
+	config.flags = KBROKER_OPEN_FOLLOW;
 	config.linger_ms = 1000000;
 	producer = open_producer(&config, &all);
 	kbroker_producer_set_gapless(producer);
@@ -529,6 +530,7 @@ static void produce_growing(bool old_program)
 
 	tap_context("added partitions, old program: %d", old_program);
 	fake_reset(1);
+	config.flags = KBROKER_OPEN_FOLLOW;
 	if (old_program)
 		config.size = offsetof(struct kbroker_producer_config, flags);
 	producer = open_producer(&config, &all);

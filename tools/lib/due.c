@@ -15,6 +15,17 @@ static int kbl_due_refuse(struct kbroker_producer *p, int err)
 	return err;
 }
 
+/* Could retention delete a record with @timestamp before a future time @due_ms? */
+static bool kbl_due_is_too_late(struct kbroker_producer *p, s64 timestamp, s64 due_ms)
+{
+	struct kbroker_retention retention = kbl_outlet_retention(&p->outlet);
+	s64 now = kbl_now_ms();
+
+	if (timestamp < 0 || retention.append_time)
+		timestamp = now;
+	return retention.ms >= 0 && due_ms > now && due_ms - timestamp >= retention.ms;
+}
+
 int kbroker_producer_send_at(struct kbroker_producer *p, const struct kbroker_message *message,
 			     int64_t due_ms, void *opaque)
 {
@@ -34,6 +45,8 @@ int kbroker_producer_send_at(struct kbroker_producer *p, const struct kbroker_me
 	/* Queues obey the header since the version that brought this feature. */
 	if (!(__atomic_load_n(&p->features, __ATOMIC_RELAXED) & KBROKER_FEATURE_ANSWER))
 		return kbl_due_refuse(p, -EOPNOTSUPP);
+	if (kbl_due_is_too_late(p, job.timestamp, due_ms))
+		return kbl_due_refuse(p, -EOVERFLOW);
 	headers = malloc(job.headers_len + size);
 	if (!headers)
 		return kbl_due_refuse(p, -ENOMEM);

@@ -25,6 +25,19 @@ int kbl_outlet_info(struct kbl_outlet *out, struct kbroker_info *info)
 	return err;
 }
 
+struct kbroker_retention kbl_outlet_retention(struct kbl_outlet *out)
+{
+	struct kbroker_retention retention;
+
+	kbl_lock(&out->fd_lock);
+	/* An older module does not tell. */
+	if (out->fd >= 0 && ioctl(out->fd, KBROKER_IOC_GET_RETENTION, &out->retention))
+		out->retention.ms = -1;
+	retention = out->retention;
+	kbl_unlock(&out->fd_lock);
+	return retention;
+}
+
 void kbl_outlet_fail_transaction(struct kbl_outlet *out)
 {
 	kbl_lock(&out->fd_lock);
@@ -60,6 +73,8 @@ int kbl_outlet_open(struct kbl_outlet *out, bool block)
 
 	if (out->fd >= 0 && !(out->waits && kbl_device_ended(out->fd)))
 		return 0;
+	/* Jobs that are sent while the broker is away go by its last answer. */
+	kbl_outlet_retention(out);
 	kbl_outlet_close(out);
 	if (!out->waits)
 		fd = kbl_device_open(out->topic.mount, out->topic.topic, -1, O_WRONLY);
@@ -165,10 +180,8 @@ int kbl_outlet_write(struct kbl_outlet *out, struct kbroker_write *writes, __u32
 		err = kbl_outlet_leave(out);
 	if (!err)
 		err = kbl_outlet_write_round(out, writes, count);
-	if (err != -ENODEV || !out->waits)
-		return err;
-	kbl_outlet_close(out);
-	return -EAGAIN;
+	/* The device stays open through a restart. After a stop, the next call closes it. */
+	return err == -ENODEV && out->waits ? -EAGAIN : err;
 }
 
 void kbl_outlet_wait(struct kbl_outlet *out, __u32 partition)

@@ -24,6 +24,7 @@
  * @busy: held to write, and to change the following members; its holder may wait for long
  * @fd_lock: also held to change @fd and @in_transaction; its holder never waits for the broker
  * @fd: the device, or -1 while the broker is away
+ * @retention: the last answer of the device; only @fd_lock guards it
  * @has_rounds: the module has KBROKER_IOC_WRITE_ROUND
  * @in_transaction: the producer's records belong to a transaction
  * @joined: @fd has joined a transaction
@@ -37,6 +38,7 @@ struct kbl_outlet {
 	struct kbl_lock busy;
 	struct kbl_lock fd_lock;
 	int fd;
+	struct kbroker_retention retention;
 	bool has_rounds;
 	bool in_transaction;
 	bool joined;
@@ -44,6 +46,8 @@ struct kbl_outlet {
 
 /** kbl_outlet_info() - KBROKER_IOC_GET_INFO; 0 or a negative errno */
 int kbl_outlet_info(struct kbl_outlet *out, struct kbroker_info *info);
+/** kbl_outlet_retention() - KBROKER_IOC_GET_RETENTION, or its last answer without a device */
+struct kbroker_retention kbl_outlet_retention(struct kbl_outlet *out);
 /** kbl_outlet_fail_transaction() - prevent the commit of the transaction, if there is one */
 void kbl_outlet_fail_transaction(struct kbl_outlet *out);
 

@@ -586,8 +586,8 @@ int kbroker_producer_open(struct kbroker_producer **producer, const char *topic,
 		return -ENOMEM;
 	p->config = own;
 	p->outlet.fd = -1;
-	/* The callback of a program that was built before there were flags may index an array. */
-	p->pinned = own.delivered && own.size < sizeof(own);
+	/* A callback may use the partition as the index of an array that does not grow. */
+	p->pinned = own.delivered && !(own.flags & KBROKER_OPEN_FOLLOW);
 
 	err = kbl_producer_init(p, topic);
 	if (!err)

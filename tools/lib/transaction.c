@@ -29,13 +29,6 @@ static void kbl_transaction_leave(struct kbl_outlet *out)
 	kbl_unlock(&out->busy);
 }
 
-/* Closes the device of a broker that stops, and gives that a moment. Returns 0 or -EINTR. */
-static int kbl_transaction_let_go(struct kbl_outlet *out)
-{
-	kbl_outlet_close(out);
-	return poll(NULL, 0, KBL_COMEBACK_MS) ? -EINTR : 0;
-}
-
 static int kbl_transaction_ask(struct kbl_outlet *out, unsigned long cmd, void *arg)
 {
 	int ret;
@@ -51,7 +44,7 @@ static int kbl_transaction_ask(struct kbl_outlet *out, unsigned long cmd, void *
 		if (ret == -EBUSY && out->joined)
 			ret = kbl_outlet_leave(out);
 		else if (ret == -ENODEV && out->waits)
-			ret = kbl_transaction_let_go(out);
+			ret = poll(NULL, 0, KBL_COMEBACK_MS) ? -EINTR : 0;
 		if (ret && (ret != -EINTR || out->waits))
 			return ret;
 	}

@@ -245,6 +245,18 @@ struct kbroker_round {
 };
 
 /**
+ * struct kbroker_retention - KBROKER_IOC_GET_RETENTION: how long the topic can keep a job
+ * @ms: the time from a record's timestamp on, or -1 without a limit
+ * @append_time: 1 if the topic replaces timestamps by the time of the append, else 0
+ * @flags: 0
+ */
+struct kbroker_retention {
+	__s64 ms;
+	__u32 append_time;
+	__u32 flags;
+};
+
+/**
  * struct kbroker_group - KBROKER_IOC_JOIN_GROUP: make this open file of "all" a member of a group
  * @name: pointer to the name of the group, in user memory
  * @len: length of the name in bytes, 1 to 249
@@ -426,6 +438,7 @@ struct kbroker_answer {
 #define KBROKER_IOC_ANSWER		_IOW(KBROKER_IOC_MAGIC, 22, struct kbroker_answer)
 #define KBROKER_IOC_WRITE_ROUND		_IOW(KBROKER_IOC_MAGIC, 23, struct kbroker_round)
 #define KBROKER_IOC_TXN_FAIL		_IO(KBROKER_IOC_MAGIC, 24)
+#define KBROKER_IOC_GET_RETENTION	_IOR(KBROKER_IOC_MAGIC, 25, struct kbroker_retention)
 #define KBROKER_IOC_GET_QUEUE		_IOWR(KBROKER_IOC_MAGIC, 26, struct kbroker_queue)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

@@ -100,14 +100,17 @@ def stops():
 def restarts():
     topic("r", 4)
     commands = {"plain": running("r"), "--wait": running("r", "--wait")}
-    kbroker("broker", "stop", "--return-within", "60s")
-    for command in commands.values():
+    interrupted = running("r", "--wait")
+    kbroker("broker", "stop", "--return-within", "1h")
+    for command in (*commands.values(), interrupted):
         command.send(keyed(40))
     time.sleep(2)
+    interrupted.process.send_signal(signal.SIGTERM)
+    equal("--wait: a signal ends the wait for a restart", interrupted.end(), (1, 1, 40, 0))
     start()
     for name, command in commands.items():
         equal(f"{name}: a restart is a pause", command.end(), (0, 41, 0, 0))
-    equal("each record is there once", stored("r"), 82)
+    equal("each record is there once", stored("r"), 83)
 
 
 def module_is_free():

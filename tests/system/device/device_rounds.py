@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""KBROKER_IOC_WRITE_ROUND and KBROKER_IOC_TXN_FAIL on one broker."""
+"""The ioctls of libkbroker's producer on one broker: WRITE_ROUND, TXN_FAIL and GET_RETENTION."""
+import ctypes
 import errno
 import fcntl
 import os
+import shutil
 import struct
+import time
 
 from device_lib import (BATCH, DEV, DIR, Thread, batch, fails, kbroker, lines_of, open_, run, topic,
                         txn_begin, txn_commit, txn_join)
+from library_lib import Message
 from round_lib import NOWAIT, TXN_FAIL, WRITE_ROUND, write_round
 from tap import equal
 
@@ -60,6 +64,24 @@ def transactions():
     txn_join(fd, -1)
 
 
+def jobs_for_later():
+    lib = ctypes.CDLL(os.path.join(os.path.dirname(shutil.which("kbroker")), "libkbroker.so.0"))
+    producer, job = ctypes.c_void_p(), Message(partition=-1, timestamp=-1 << 63)
+
+    def send(hours):
+        due = ctypes.c_int64(int(time.time() + hours * 3600) * 1000)
+        return lib.kbroker_producer_send_at(producer, ctypes.byref(job), due, None)
+
+    topic("later", 1, "retention.ms=7200000")
+    lib.kbroker_producer_open(ctypes.byref(producer), b"later", None)
+    equal("I5: a job beyond the retention is refused", (send(1), send(3)), (0, -errno.EOVERFLOW))
+    kbroker("topic", "alter", "later", "--config", "retention.hold.groups=g",
+            "--config", "retention.hold.max.ms=14400000")
+    equal("I5: a hold allows more", (send(3), send(5)), (0, -errno.EOVERFLOW))
+    kbroker("topic", "alter", "later", "--config", "retention.ms=-1")
+    equal("I5: no limit", (send(9999), lib.kbroker_producer_close(producer)), (0, 0))
+
+
 def stopped():
     topic("s")
     fd, joined = writer("s"), writer("s")
@@ -79,6 +101,7 @@ def stopped():
 def main():
     results()
     transactions()
+    jobs_for_later()
     stopped()
 
 

@@ -182,7 +182,7 @@ static int open_topic(struct produce *p, const char *topic)
 	conf.mount = root;
 	conf.delivered = delivered;
 	conf.arg = p;
-	conf.flags = kb_opt_has("wait") ? KBROKER_OPEN_WAIT : 0;
+	conf.flags = KBROKER_OPEN_FOLLOW | (kb_opt_has("wait") ? KBROKER_OPEN_WAIT : 0);
 	ret = kbroker_producer_open(&p->producer, topic, &conf);
 	free(root);
 	if (ret)

@@ -19,6 +19,8 @@
  * KBROKER_OPEN_FOLLOW - a consumer of KBROKER_PARTITION_ALL also reads added partitions
  *
  * It looks for them once a second, and reads them from their start.
+ *
+ * A producer always writes to added partitions, unless it has a callback and lacks this flag.
  */
 #define KBROKER_OPEN_FOLLOW	(1u << 1)
 

@@ -67,7 +67,8 @@ struct kbroker_delivery {
  *	May be NULL.
  * @arg: first argument of @delivered
  * @flags: KBROKER_OPEN_WAIT: records wait through a stop or an upgrade of the broker, however long
- *	it takes, and so does kbroker_producer_open()
+ *	it takes, and so does kbroker_producer_open(). KBROKER_OPEN_FOLLOW: use added
+ *	partitions although there is a callback.
  */
 struct kbroker_producer_config {
 	size_t size;
@@ -147,9 +148,10 @@ int kbroker_producer_send(struct kbroker_producer *producer, const struct kbroke
  * @due_ms: the time, in ms since 1970
  * @opaque: passed to the @delivered callback
  *
- * The topic's retention and the group's share.delay.max.ms must allow that time.
+ * A group delivers the job early if its share.delay.max.ms is shorter.
  *
- * Return: like kbroker_producer_send(); -EOPNOTSUPP if the module is older than 0.4.
+ * Return: like kbroker_producer_send(); -EOPNOTSUPP if the module is older than 0.4;
+ * -EOVERFLOW if the topic's retention could delete the job first (a module of 0.4 does not tell).
  */
 int kbroker_producer_send_at(struct kbroker_producer *producer,
 			     const struct kbroker_message *message, int64_t due_ms, void *opaque);
@@ -191,6 +193,7 @@ void kbroker_producer_abandon(struct kbroker_producer *producer);
  * @producer: the producer
  *
  * The number grows with the first record that is sent after partitions were added to the topic.
+ * With a @delivered callback, that needs KBROKER_OPEN_FOLLOW.
  */
 uint32_t kbroker_producer_partitions(const struct kbroker_producer *producer);
 
