@@ -46,7 +46,7 @@ int kbroker_producer_send_at(struct kbroker_producer *p, const struct kbroker_me
 	if (!(__atomic_load_n(&p->features, __ATOMIC_RELAXED) & KBROKER_FEATURE_ANSWER))
 		return kbl_due_refuse(p, -EOPNOTSUPP);
 	if (kbl_due_is_too_late(p, job.timestamp, due_ms))
-		return kbl_due_refuse(p, -EOVERFLOW);
+		return kbl_due_refuse(p, -ETIME);
 	headers = malloc(job.headers_len + size);
 	if (!headers)
 		return kbl_due_refuse(p, -ENOMEM);

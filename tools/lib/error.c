@@ -51,8 +51,6 @@ const char *kbroker_strerror(int error)
 		return "the partition has had no leader, too few replicas in sync, or no room for too long";
 	case EBADE:
 		return "the group does not order its jobs by key (share.order.by.key)";
-	case EOVERFLOW:
-		return "the topic's retention could delete the job before it is due";
 	case ENOSPC:
 		return "the disk is full";
 	default:

@@ -74,10 +74,10 @@ def jobs_for_later():
 
     topic("later", 1, "retention.ms=7200000")
     lib.kbroker_producer_open(ctypes.byref(producer), b"later", None)
-    equal("I5: a job beyond the retention is refused", (send(1), send(3)), (0, -errno.EOVERFLOW))
+    equal("I5: a job beyond the retention is refused", (send(1), send(3)), (0, -errno.ETIME))
     kbroker("topic", "alter", "later", "--config", "retention.hold.groups=g",
             "--config", "retention.hold.max.ms=14400000")
-    equal("I5: a hold allows more", (send(3), send(5)), (0, -errno.EOVERFLOW))
+    equal("I5: a hold allows more", (send(3), send(5)), (0, -errno.ETIME))
     kbroker("topic", "alter", "later", "--config", "retention.ms=-1")
     equal("I5: no limit", (send(9999), lib.kbroker_producer_close(producer)), (0, 0))
 
