@@ -14,6 +14,8 @@ CASES = (
     ("clean lines", "-K ,", b"a,1\nb,\n", 0, CLEAN, []),
     ("a mark and CR LF", "-K ,", SAVED, 0, CLEAN, ["left out"]),
     ("joined files, the last one empty", "-K ,", SAVED * 2 + MARK, 0, CLEAN * 2, ["left out"]),
+    ("a value that ends with CR", "-K ,", b"a,1\nb,2\r\n", 0, [(b"a", b"1"), (b"b", b"2\r")], []),
+    ("--quiet", "-q -K ,", SAVED, 0, CLEAN, ["left out"]),
     ("UTF-16", "-K ,", "a,1\r\n".encode("utf-16"), 1, [], ["UTF-16", "UTF-8"]),
     ("CR alone", "-K ,", b"a,1\rb,", 0, [(b"a", b"1\rb,")], ["contains a CR"]),
     ("a delimiter", "-K , -D \\n", SAVED, 0, [(MARK + b"a", b"1\r"), (b"b", b"\r")],

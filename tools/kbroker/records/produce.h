@@ -56,6 +56,7 @@ struct schedule {
  * @delim: --delimiter, unescaped
  * @delim_len: its length
  * @keyed_lines: the input is lines of text with keys
+ * @crlf: the first of these lines has ended with CR LF
  * @told: the marks in the input that the user was told of, see produce_text.c
  * @message: template of every record
  * @headers: encoded headers of @message
@@ -93,6 +94,7 @@ struct produce {
 	char *delim;
 	size_t delim_len;
 	bool keyed_lines;
+	bool crlf;
 	unsigned int told;
 	struct kbroker_message message;
 	char *headers;

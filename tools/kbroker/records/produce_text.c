@@ -41,10 +41,12 @@ static int drop_marks(struct produce *p, struct kbroker_message *m)
 		line += strlen(UTF8_MARK);
 		len -= strlen(UTF8_MARK);
 	}
-	while (len && line[len - 1] == '\r')
-		len--;
+	if (len && line[len - 1] == '\r') {
+		p->crlf |= p->in.count == 1;
+		len -= p->crlf;
+	}
 	if (len != m->value_len && is_news(p, TOLD_DROPPED))
-		kb_remark("byte order marks and trailing CRs are left out; -D '\\n' keeps them");
+		kb_warn("byte order marks and trailing CRs are left out; -D '\\n' keeps them");
 	if (p->in.count == 1 && memchr(line, '\r', len) && is_news(p, TOLD_RETURN))
 		kb_warn("the first record contains a CR; if that ends a line, set --delimiter");
 	m->value = line;
