@@ -15,6 +15,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 from device_lib import RECORD, commit, open_, parse_record, record, set_format, txn_abort, txn_begin, txn_commit, txn_join
 from ledger import ACKED, DOUBT, REFUSED
+from package_lib import kbroker
 from txn_lib import Device
 
 PARTITIONS = 3
@@ -213,6 +214,53 @@ def device_reader(stage, topic):
     return seen
 
 
+def lasting_reader(stage, topic):
+    """Keeps its open and its epoll set through restarts. Only a plain stop may end the file."""
+    seen = {partition: [] for partition in range(PARTITIONS)}
+    while stage.going():
+        stops, counts = stage.stops[0], [0] * PARTITIONS
+        with attempt() as keep, select.epoll() as events:
+            fd = keep(open_(stage.path(topic, "all"), os.O_RDONLY | os.O_NONBLOCK, RECORD))
+            events.register(fd, select.EPOLLIN | select.EPOLLET)
+            while stage.going():
+                try:
+                    data = os.read(fd, 4096)
+                except BlockingIOError:
+                    events.poll(1)
+                    continue
+                if not data:
+                    assert stops % 2 or stops != stage.stops[0], "a restart has ended the file"
+                    break
+                got = parse_record(data)
+                known, at = seen[got["partition"]], counts[got["partition"]]
+                if at == len(known):
+                    known.append(got["value"])
+                    stage.step()
+                assert known[at] == got["value"], f"{got} in the place of {known[at]}"
+                counts[got["partition"]] += 1
+    return seen
+
+
+def library_writer(stage):
+    """Writes rounds through libkbroker. A record that is called "not stored" must be absent."""
+    account, fresh = [], values(stage)
+    with kbroker.Producer("log", devices=f"/dev/{stage.node().name}", wait=True) as producer:
+        while stage.going():
+            receipts = []
+            with contextlib.suppress(kbroker.Error):
+                for value in itertools.islice(fresh, stage.rng.randint(1, 6)):
+                    receipts.append(producer.send(value, partition=stage.rng.randrange(PARTITIONS)))
+            for receipt in receipts:
+                fate = ACKED
+                try:
+                    receipt.wait()
+                    stage.step()
+                except kbroker.Error as error:
+                    fate = DOUBT if error.perhaps_stored else REFUSED
+                account.append((fate, [(receipt.partition, receipt.value)]))
+    return account
+
+
 def blocking_read(fd, polls):
     if polls:
         select.select([fd], [], [])
@@ -324,4 +372,5 @@ CAST = {"writer1": (device_writer, "log", PARTITIONS, 200), "writer2": (device_w
         "txn1": (device_transactions,), "txn2": (device_transactions,), "txn-producer": (client_transactions,),
         "reader": (device_reader, "log"), "txn-reader": (device_reader, "txn"), "txn-consumer": (client_reader, "txn"),
         "member1": (device_member, "devices"), "member2": (device_member, "devices"), "mixed": (device_member, "mixed"),
-        "classic1": (client_member, "classic"), "classic2": (client_member, "classic"), "sleeper": (sleeper,)}
+        "classic1": (client_member, "classic"), "classic2": (client_member, "classic"), "sleeper": (sleeper,),
+        "lasting": (lasting_reader, "log"), "library": (library_writer,)}

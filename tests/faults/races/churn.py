@@ -158,21 +158,32 @@ def opens(stage):
 
 
 def outages(stage):
-    """Stops a broker, or cuts a node off. The next outage waits until most of the others have made progress."""
+    """Restarts a broker, and then stops one or cuts a node off.
+
+    The next outage waits until most of the others have made progress.
+    """
     while stage.going():
         steps, pause = list(stage.steps), time.monotonic() + stage.rng.uniform(2, 6)
         while not stage.over[0] and (time.monotonic() < pause or len(stage.behind(steps)) > len(steps) // 3):
             time.sleep(0.2)
         if not stage.going():
             break
+        # The next restart can come while opens are still resuming.
+        for _ in range(stage.rng.randint(1, 3)):
+            node = stage.node()
+            node.stop_broker("--return-within", "1h", *stage.rng.choice(((), ("--now",))))
+            node.start_broker()
+            time.sleep(stage.rng.choice((0, 0.5, 3)))
         node = stage.node()
         if len(stage.nodes) > 1 and stage.rng.randrange(2):
             node.link("down")
             time.sleep(stage.rng.uniform(1, 4))
             node.link("up")
         else:
+            stage.stops[0] += 1
             node.stop_broker(*stage.rng.choice(((), ("--now",))))
             node.start_broker()
+            stage.stops[0] += 1
         stage.step()
 
 

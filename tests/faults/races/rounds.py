@@ -64,6 +64,8 @@ class Stage:
         self.servers = ",".join(f"{node.address}:{PORT}" for node in nodes)
         self.steps = memoryview(mmap.mmap(-1, 8 * len(cast))).cast("q")
         self.over, self.unloaded = mmap.mmap(-1, 1), mmap.mmap(-1, 1)
+        # This counts the beginnings and the ends of plain stops.
+        self.stops = memoryview(mmap.mmap(-1, 8)).cast("q")
         self.running, self.index, self.name, self.rng = {}, None, "last", random.Random(seed)
 
     def going(self):
@@ -167,7 +169,8 @@ def check(stage, found):
         return [found[name] for name, part in stage.cast.items() if part[:len(role)] == role]
 
     stage.wait(lambda: unsettled(stage.nodes), "not settled")
-    accounts = {"log": of(actors.device_writer, "log") + of(actors.client_writer),
+    accounts = {"log": of(actors.device_writer, "log") + of(actors.client_writer) +
+                of(actors.library_writer),
                 "txn": of(actors.device_transactions) + of(actors.client_transactions)}
     wrong = workers.check(stage, of(workers.device_worker) + of(workers.steward) + of(workers.share_consumer))
     for node in stage.nodes:
@@ -177,7 +180,8 @@ def check(stage, found):
         here = ledger.trimmed(found["short"], logs["short"], KEPT) + ledger.newest(found["keyed"], keyed, len(stage.nodes) > 1)
         for topic in accounts:
             here += ledger.exact(accounts[topic], logs[topic])
-            for seen in of(actors.device_reader, topic) + of(actors.client_reader, topic):
+            for seen in of(actors.device_reader, topic) + of(actors.client_reader, topic) + \
+                    of(actors.lasting_reader, topic):
                 here += ledger.followed(seen, logs[topic])
         wrong += [f"broker {node.id}: {line}" for line in here]
     for member, group in (actors.device_member, "devices"), (actors.device_member, "mixed"), (actors.client_member, "classic"):

@@ -74,16 +74,31 @@ static bool stop(unsigned int broker, const char *how)
 	return false;
 }
 
-static void run_restart(const void *unused)
+/* @return_ms is the default of the time for which the opens pause; 0 makes a plain stop. */
+static void run_leave(const void *return_ms)
 {
 	static const char *const ways[] = { "now=1", "crash=1", "" };
-	unsigned int broker = ask_choice("on", "a b") && clustered;
-	s64 away = ask_range("away_ms", "0", 0, 60000);
+	const char *way = ways[ask_choice("how", "now crash gently")];
+	s64 ms = ask_range("return_ms", return_ms, 0, 120000);
+	char how[64];
 
-	stop(broker, ways[ask_choice("how", "now crash gently")]);
-	settle(away * 1000);
-	if (start(broker))
-		step->op->served = true;
+	sprintf(how, "%s return-ms=%lld", way, ms);
+	step->op->served |= stop(ask_choice("on", "a b") && clustered, ms ? how : way);
+}
+
+static void run_return(const void *unused)
+{
+	step->op->served |= start(ask_choice("on", "a b") && clustered);
+}
+
+static void run_restart(const void *return_ms)
+{
+	bool served = step->op->served;
+
+	run_leave(return_ms);
+	step->op->served = served;
+	settle(ask_range("away_ms", "0", 0, 60000) * 1000);
+	run_return(NULL);
 }
 
 static void run_disk(const void *unused)
@@ -119,7 +134,10 @@ static void run_audit(const void *unused)
 void brokers_init(void)
 {
 	op_add("audit", run_audit, NULL, 1);
-	op_add("restart", run_restart, NULL, 25);
+	op_add("restart", run_restart, "0", 20);
+	op_add("restart-paused", run_restart, "60000", 25);
+	op_add("leave", run_leave, "60000", 4);
+	op_add("return", run_return, NULL, 4);
 	op_add("disk", run_disk, NULL, 6);
 	mkdir(ROOT, 0755);
 	for (unsigned int i = 0; i < BROKERS; i++) {
