@@ -34,7 +34,7 @@
  * @fd: its device; -1 if it is not assigned, or the broker is away
  * @number: the partition
  * @assigned: the consumer reads it
- * @error: what the next read reports, since the partition has changed while the broker was away
+ * @error: the error for the next read, if the partition has changed while the broker was away
  * @ready: a read may give something
  * @position: offset that is given out next; of the current partition
  *	kbl_consumer_note() brings it up to date
