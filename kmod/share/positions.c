@@ -58,6 +58,8 @@ int kbr_share_serve_positions(struct kbr_share_served *call)
 		/* A share group's states in memory may be ahead of the disk, so the response waits for it. */
 		if (group->share)
 			code = kbr_share_log_finish_locked(group, 0, call->wait);
+		if (!code && group->share && !kbr_share_entry_find(group, topic->id, 0))
+			code = KBR_KAFKA_GROUP_ID_NOT_FOUND;
 		kbr_group_unlock(group);
 		kbr_group_put(group);
 	}

@@ -24,7 +24,7 @@ void kbr_positions_drop(struct kbr_positions *positions);
 /** kbr_share_common_end() - the offset up to which the log of @part matches the one that a state was written for */
 s64 kbr_share_common_end(struct kbr_partition *part, const struct kbr_share_origin *origin);
 int kbr_share_serve_positions(struct kbr_share_served *call);
-/** kbr_positions_probe() - 0 if @group exists, -ENOENT if not, or the error of the call */
+/** kbr_positions_probe() - 0; -ENOENT @group is missing or another topic's queue; a call's error */
 int kbr_positions_probe(struct kbr_topic *topic, const struct kbr_str *group);
 
 #endif /* _KBR_SHARE_POSITIONS_H */

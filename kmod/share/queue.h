@@ -293,7 +293,7 @@ struct kbr_queue {
 
 /* Whether a job would run beside others in its worker (J11a) */
 enum kbr_take_company {
-	KBR_TAKE_SINGLE,	/* the worker never holds more than one */
+	KBR_TAKE_SINGLE,	/* the worker never holds more, or insists on more */
 	KBR_TAKE_IDLE,		/* it holds none now */
 	KBR_TAKE_BUSY,
 };

@@ -146,6 +146,9 @@ void kbr_workers_renew(struct kbr_queue *queue)
 			kbr_worker_leave_all_locked(worker);
 		return;
 	}
+	list_for_each_entry(worker, &queue->workers, node)
+		if (READ_ONCE(worker->alone) && !kbr_worker_alone(worker))
+			kbr_queue_wake(queue);
 	xa_for_each(&queue->peers, leader, peer) {
 		call = peer->leads && queue->report.workers ? kbr_queue_call(queue, KBR_SHARE_OP_RENEW) : NULL;
 		if (!call)
@@ -392,6 +395,7 @@ void kbr_worker_succeed(struct kbr_worker *worker, struct kbr_worker *old, bool 
 	worker->room = old->room;
 	worker->read = old->read;
 	worker->alone = old->alone && count;
+	worker->alone_at = old->alone_at;
 	worker->lock_ms = old->lock_ms;
 	worker->lost = old->lost || old->holder->lost || xa_marked(&old->guests, XA_MARK_0);
 	WRITE_ONCE(old->count, 0);
@@ -455,6 +459,8 @@ static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
 	memmove(worker->held + at, worker->held + at + n, (worker->count - at - n) * sizeof(*worker->held));
 	WRITE_ONCE(worker->count, worker->count - n);
 	WRITE_ONCE(worker->read, worker->read - n);
+	if (kbr_worker_alone(worker))
+		WRITE_ONCE(worker->alone_at, jiffies);
 	if (unlikely(worker->alone) && !worker->count) {
 		WRITE_ONCE(worker->alone, false);
 		atomic_inc(&worker->queue->news);
@@ -617,7 +623,7 @@ bool kbr_worker_ready(struct kbr_worker *worker)
 {
 	bool ready;
 
-	if (READ_ONCE(worker->alone))
+	if (kbr_worker_alone(worker))
 		return false;
 	kbr_queue_lock(worker->queue);
 	ready = kbr_worker_pick_locked(worker, 0) >= 0;
@@ -670,6 +676,12 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 	return err == -EAGAIN || (err == -ESTALE && !new) ? -EAGAIN : !!worker->buf.len;
 }
 
+static void kbr_worker_isolate(struct kbr_worker *worker)
+{
+	WRITE_ONCE(worker->alone_at, jiffies);
+	WRITE_ONCE(worker->alone, true);
+}
+
 /* Add the jobs that @leader has put into the buffer to @worker->held. Returns false if they are malformed. */
 static bool kbr_worker_hold(struct kbr_worker *worker, s32 leader)
 {
@@ -693,7 +705,8 @@ static bool kbr_worker_hold(struct kbr_worker *worker, s32 leader)
 		worker->held[count++].attempt = job.attempt;
 	} while (kbr_wire_reader_left(&r));
 	WRITE_ONCE(worker->count, count);
-	WRITE_ONCE(worker->alone, job.alone);
+	if (job.alone)
+		kbr_worker_isolate(worker);
 	return true;
 }
 
@@ -730,14 +743,15 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 		.jobs_max = bytes ? room : 1,
 		.bytes_max = min_t(size_t, bytes, KBR_WORKER_BYTES_MAX),
 		.lock_ms = worker->lock_ms,
-		.company = room < worker->room ? KBR_TAKE_BUSY :
+		.company = worker->alone && !accept ? KBR_TAKE_SINGLE :
+			   room < worker->room ? KBR_TAKE_BUSY :
 			   room > 1 ? KBR_TAKE_IDLE : KBR_TAKE_SINGLE,
 	};
 	int ret;
 
 	if (!room)
 		return -ENOBUFS;
-	if (unlikely(worker->alone) && !accept)
+	if (kbr_worker_alone(worker) && !accept)
 		return -EAGAIN;
 	for (;; cond_resched()) {
 		worker->buf.len = 0;
@@ -752,7 +766,7 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 			return -ERESTARTSYS;
 	}
 	if (unlikely(ret == -EBUSY)) {
-		WRITE_ONCE(worker->alone, true);
+		kbr_worker_isolate(worker);
 		kbr_worker_pass(worker);
 		return -EAGAIN;
 	}

@@ -14,6 +14,8 @@
 
 /* Bytes of the jobs of one kbr_worker_take(); a single job may have more */
 #define KBR_WORKER_BYTES_MAX	(256u << 10)
+/* A worker that answers nothing for this long may be waiting for a full batch, and gets it. */
+#define KBR_WORKER_ALONE_S	60
 
 /**
  * struct kbr_worker_job - a job that a worker holds
@@ -43,7 +45,8 @@ struct kbr_worker_job {
  * @lost: an acknowledgement may have been lost since the last kbr_worker_sync()
  * @syncing: kbr_worker_settle() waits for a leader's response (the queue's lock)
  * @asking: another leader may have delivered jobs that @count lacks; set with the queue's lock
- * @alone: a job has to run alone, so the worker takes none while it holds any (READ_ONCE)
+ * @alone: a job has to run alone, and the worker has held jobs ever since (READ_ONCE)
+ * @alone_at: the jiffies at which @alone was set, or a job was last answered since (READ_ONCE)
  * @rewinds: a job's record stays in @buf until the job is acknowledged, so that it can be read again
  * @held: the acquired jobs, oldest first
  * @room: capacity of @held (READ_ONCE)
@@ -64,6 +67,7 @@ struct kbr_worker {
 	bool syncing;
 	bool asking;
 	bool alone;
+	unsigned long alone_at;
 	bool rewinds;
 	struct kbr_worker_job *held;
 	u32 room;
@@ -74,7 +78,7 @@ struct kbr_worker {
 	struct kbr_job next;
 };
 
-/** kbr_worker_find_group() - 0 if @group exists; -ENOENT; -ETIMEDOUT, -ERESTARTSYS, -ENODEV */
+/** kbr_worker_find_group() - kbr_positions_probe(), repeated until the coordinator answers */
 int kbr_worker_find_group(struct kbr_topic *topic, const struct kbr_str *group);
 /**
  * kbr_worker_open() - make a worker with the caller's credentials; @worker is zeroed
@@ -94,6 +98,13 @@ void kbr_worker_succeed(struct kbr_worker *worker, struct kbr_worker *old, bool 
 void kbr_worker_close(struct kbr_worker *worker);
 /** kbr_worker_resize() - let the worker hold up to @jobs jobs; 0, -EBUSY if it holds jobs now, -ENOMEM */
 int kbr_worker_resize(struct kbr_worker *worker, u32 jobs);
+/** kbr_worker_alone() - true while @worker gets no job, because one has to run alone (J11a) */
+static inline bool kbr_worker_alone(const struct kbr_worker *worker)
+{
+	return unlikely(READ_ONCE(worker->alone)) &&
+	       jiffies - READ_ONCE(worker->alone_at) < KBR_WORKER_ALONE_S * HZ;
+}
+
 /** kbr_worker_ready() - true if any leader may have a job */
 bool kbr_worker_ready(struct kbr_worker *worker);
 /** kbr_worker_pass() - after an exclusive wait, pass the wake-up on to another worker if jobs may remain */

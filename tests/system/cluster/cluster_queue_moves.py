@@ -5,6 +5,7 @@
 import collections
 import errno
 import os
+import subprocess
 import time
 
 from cluster_nodes import Node, leader_of, run, whole
@@ -116,7 +117,7 @@ def under_load(nodes):
 
 
 def busy_writer(nodes):
-    one, two, _ = nodes
+    one, two, three = nodes
     one.run("topic", "create", "w", "--replication-factor", "3")
     failed, rounds = [], [(1, 2, 3), (2, 1, 3)] * 2
 
@@ -124,6 +125,9 @@ def busy_writer(nodes):
         with open(f"{dev(node)}/w/0", "wb", buffering=0) as device:
             while rounds:
                 failed.append(outcome(device.write, b"record\n"))
+    # With this delay, a write is under way at every moment.
+    link = ("dev", f"kbv{three.id}", "root")
+    subprocess.run(("tc", "qdisc", "add", *link, "netem", "delay", "20ms"), check=True)
     writers = [Thread(write, node) for node in (one, two)]
     while rounds:
         cluster(one, "reassign", "w/0", "--replicas", ",".join(map(str, rounds[-1])))
@@ -132,6 +136,7 @@ def busy_writer(nodes):
         rounds.pop()
     equal("the writes at a leader outlast its move",
           ([writer.result() for writer in writers], set(failed)), ([None, None], {0}))
+    subprocess.run(("tc", "qdisc", "del", *link), check=True)
 
 
 def held_long(nodes):
@@ -172,9 +177,10 @@ def held_long(nodes):
 
 def main(nodes):
     set_timeout(nodes, 3600000)
-    under_load(nodes)
-    busy_writer(nodes)
-    held_long(nodes)
+    for part in under_load, busy_writer, held_long:
+        began = time.monotonic()
+        part(nodes)
+        print(f"# {part.__name__}: {time.monotonic() - began:.1f} s", flush=True)
 
 
 if __name__ == "__main__":

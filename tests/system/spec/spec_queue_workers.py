@@ -116,6 +116,15 @@ def alone(q):
               (b"fails", 2))
 
 
+def collector(q):
+    configure(q, NO_PAUSE, "share.delivery.count.limit=2")
+    put(q, *numbered(4))
+    Worker(q, q, 4, EXPLICIT).gather(4)
+    with Worker(q, q, 4, EXPLICIT) as worker:
+        equal("J11a a worker that answers only whole batches gets one",
+              [worker.jobs(seconds=wait)[0].value for wait in (9, 90, 9, 9)], numbered(4))
+
+
 def blank_rest(q):
     put_jobs(q, (b"{}\n", None), (b"{}\r\n\r\n", None), (b"{}\n\nmore\n", None))
     with Talker(q, q) as worker:
@@ -130,6 +139,9 @@ def cancel(q):
     def join():
         os.close(os.open(f"{DEV}/{q}/+{q}", os.O_RDONLY | os.O_EXCL))
     equal("J2 O_EXCL creates no group", [outcome(join), outcome(join)], ["ENOENT"] * 2)
+    topic("unrelated")
+    Worker("unrelated", q).close()
+    equal("J2 and adds no topic to one", outcome(join), "ENOENT")
     with Worker(q, q) as worker:
         equal("J2 but joins one", outcome(join), 0)
         for mode, wanted in ("0644", "EACCES"), ("0666", 0):
@@ -169,9 +181,9 @@ def memory(q):
         equal("J24a the worker learns the cause", look(worker)["state_error"], errno.ENOMEM)
         say("raise group.memory.max.bytes" in kbroker("group", "describe", q),
             "J24a and so does the operator")
-        kbroker("group", "purge", q, "--yes")
+        kbroker("group", "purge", q)
         put(q, b"now")
         equal("J24a a purge frees the queue", worker.take().value, b"now")
 
 
-run_parts(raised_cap, wrong_clock, killer, alone, blank_rest, cancel, state, memory)
+run_parts(raised_cap, wrong_clock, killer, alone, collector, blank_rest, cancel, state, memory)
