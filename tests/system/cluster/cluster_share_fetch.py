@@ -36,6 +36,7 @@ def main(nodes):
     jobs = a.take(6)
     equal("the leader delivers jobs, and takes acknowledgements", (offsets(jobs), a.finish([jobs[0], jobs[2]])), (list(range(6)), 0))
 
+    first.run("broker", "alter", "--config", "group.share.drain.timeout.ms=0")
     a.send_fetch(wait_ms=600000)
     first.run("cluster", "reassign", "t/0", "--replicas", f"{second.id},{third.id},{first.id}", "--daemon-dir", first.daemon_dir)
     first.run("cluster", "elect", "t/0", "--daemon-dir", first.daemon_dir)

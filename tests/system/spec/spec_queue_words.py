@@ -163,10 +163,11 @@ def ranges(q):
         equal("J20 a range can lie ahead", answer(admin, SKIP, 4, 6), 0)
         equal("J20 ranges without jobs are refused", [answer(admin, CANCEL, *each) for each in ((0, 1), (8, 9), (3, 2), (-1, 2), (2, 2, 1), (2, 2, -1))],
               ["EALREADY", "ERANGE"] + ["EINVAL"] * 4)
+        kbroker("topic", "alter", q, "--mode", "0644")
         os.seteuid(1000)
         refused = {answer(admin, kind, 2) for kind in (CANCEL, SKIP, REVOKE)}
         os.seteuid(0)
-        equal("J20 other users may not do that", refused, {"EACCES"})
+        equal("J20 users who only read may not do that", refused, {"EACCES"})
     equal("J20 the other jobs come", values_of(remaining(q, q)), [b"2", b"3", b"7"])
 
 
