@@ -4,8 +4,8 @@
  * and a timer for delivery.timeout.ms.
  *
  * The wake-up and the timeout may race. The first to set KBR_ASYNC_DONE completes the request, and the last to drop its
- * reference frees the struct. Until then the request holds the file and has entered the open, which keeps
- * the topic and the partition alive.
+ * reference frees the struct. Until then the request holds the file and has entered the open,
+ * which keeps the topic and the partition alive.
  */
 #include <linux/slab.h>
 #include <linux/wait.h>

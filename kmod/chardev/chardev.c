@@ -399,7 +399,8 @@ static noinline int kbr_open_await_write(struct kbr_open *open, struct kiocb *io
 		kbr_open_fail_txn(open, -ECANCELED);
 		return -ECANCELED;	/* T8a */
 	}
-	if ((iocb->ki_flags & IOCB_NOWAIT) || (!is_sync_kiocb(iocb) && (file->f_flags & O_NONBLOCK)))
+	if ((iocb->ki_flags & IOCB_NOWAIT) ||
+	    (!is_sync_kiocb(iocb) && (file->f_flags & O_NONBLOCK)))
 		return kbr_open_await_running(open, KBR_WAIT_NEVER);
 	return kbr_open_await_running(open, kbr_file_patience(file, KBR_WAIT_NEVER));
 }

@@ -320,12 +320,11 @@ void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
 	struct kbr_reader *reader = &open->reader;
-	unsigned int i;
+	unsigned int i, first = max(open->handle.partition, 0);
 	s64 end, at;
 
 	for (i = 0; cursors && i < cursors->count; i++) {
-		end = kbr_reopen_intact(kbr_topic_partition(old, open->part ? open->part->index : i),
-					kbr_open_topic(open));
+		end = kbr_reopen_intact(kbr_topic_partition(old, first + i), kbr_open_topic(open));
 		at = cursors->pos[i].offset;
 		if (at > end && !kbr_snapshot_excludes(reader, i, cursors->positions[i])) {
 			at = cursors->positions[i];
@@ -334,7 +333,8 @@ void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old)
 				kbr_reader_let_go(open);
 			}
 			WRITE_ONCE(open->handle.lost, open->handle.lost + max(at - end, 0LL));
-			reader->overtaken |= at > end && open->handle.format != KBROKER_FORMAT_LINES;
+			if (at > end && open->handle.format != KBROKER_FORMAT_LINES)
+				reader->overtaken = true;
 			at = min(at, end);
 			kbr_reader_set_position(open, i, at);
 		}
@@ -343,7 +343,7 @@ void kbr_reader_move(struct kbr_open *open, struct kbr_topic *old)
 }
 
 /**
- * kbr_reader_move_member() - remove a member's cursors after a restart; the next read makes new ones
+ * kbr_reader_move_member() - drop a member's cursors after a restart; the next read makes new ones
  * @open: the open, with its reader lock held
  * @begun: the new group's partition that has the partly read line and keeps its cursor, or NULL
  */

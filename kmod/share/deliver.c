@@ -811,7 +811,8 @@ static bool kbr_share_part_reach(struct kbr_queue *queue, struct kbr_share_part 
 	/* Cancelling the empty range behind the job enters all offsets before that range. */
 	if (gap > 0 && gap <= t->waiting_max + t->limit && kbr_share_part_reserve(queue, sp, gap))
 		kbr_share_table_cancel(t, offset + 1, offset + 1, false);
-	while (!IS_ERR(batch) && offset < t->next && (at = kbr_share_table_unexamined(t)) <= offset) {
+	while (!IS_ERR(batch) && offset < t->next &&
+	       (at = kbr_share_table_unexamined(t)) <= offset) {
 		batch = kbr_share_part_seek(queue, sp, at, &own);
 		if (!IS_ERR_OR_NULL(batch) && !kbr_share_part_examine(queue, sp, at, batch))
 			break;

@@ -49,9 +49,11 @@ def rolling(nodes):
         left.remove(node)
     equal("S1 no write fails in a rolling restart", [each.result() for each in writing], [None] * 3)
     for name, times in ("all", 3), ("+queue", 1):
-        say(comes_true(lambda name=name, times=times: numbers_of(*kinds[name]) == sorted(written * times)),
+        wanted = sorted(written * times)
+        say(comes_true(lambda name=name, wanted=wanted: numbers_of(*kinds[name]) == wanted),
             f"S1 {name} gets each record once", numbers_of(*kinds[name]))
-    say(comes_true(lambda: set(numbers_of(*kinds["@group"])) == set(written)), "S7 the group misses none")
+    say(comes_true(lambda: set(numbers_of(*kinds["@group"])) == set(written)),
+        "S7 the group misses none")
     followers = [each for followers in kinds.values() for each in followers]
     say(all(each.thread.is_alive() for each in followers), "S1 no reader has ended")
     nodes[0].run("topic", "delete", "t")
@@ -106,7 +108,8 @@ def rights(other, node):
     equal("S9 close() does not wait for that", Thread(os.close, member).result(), None)
     poll = waiting(select.select, [reader], [], [])
     node.start_daemon()
-    equal("S5 an ACL from the pause ends the reader", (poll.result()[0], os.read(reader, 9)), ([reader], b""))
+    equal("S5 an ACL from the pause ends the reader",
+          (poll.result()[0], os.read(reader, 9)), ([reader], b""))
     equal("S5 but not the writer", write.result(), 6)
     os.close(reader)
     os.close(writer)

@@ -8,6 +8,7 @@ import errno
 import fcntl
 import mmap
 import os
+import pathlib
 import select
 import shutil
 import struct
@@ -69,6 +70,28 @@ def through_uring(opcode, fd, data):
     return memory.raw[:result]
 
 
+def partitions_in_memory():
+    cache = pathlib.Path("/sys/kernel/slab/kbr_partition")
+    (cache / "shrink").write_text("1", encoding="ascii")
+    return int((cache / "objects").read_text(encoding="ascii").split()[0])
+
+
+def bounded(name):
+    if os.path.islink("/sys/kernel/slab/kbr_partition"):
+        skip("S1 memory", "this kernel merges its slab caches")
+        return
+    fds = [open_(f"{DEV}/{name}/{node}") for node in ("all", "@idle", "+idler")]
+    fds.append(open_(f"{DEV}/{name}/0", os.O_WRONLY))
+    before = partitions_in_memory()
+    for _ in range(10):
+        restart()
+        os.write(fds[-1], b"line\n")
+    # A file's inode keeps the topic in which it was opened.
+    say(comes_true(lambda: partitions_in_memory() <= before + 1),
+        "S1 opens do not collect stopped brokers", before, partitions_in_memory())
+    close(*fds)
+
+
 def readers(name):
     path = f"{DEV}/{name}/0"
     put(name, b"first", b"second")
@@ -83,9 +106,11 @@ def readers(name):
     splice = waiting(os.splice, spliced, into, 99)
     with pause():
         equal("S2 a paused reader has nothing to read",
-              [(outcome(os.read, fd, 9), events(fd), paused(fd), next_(fd)[0]) for fd in (half, now)],
+              [(outcome(os.read, fd, 9), events(fd), paused(fd), next_(fd)[0])
+               for fd in (half, now)],
               [("EAGAIN", 0, True, -1)] * 2)
-        equal("S2 a finished snapshot ends", (events(ended), os.read(ended, 9)), (select.POLLIN, b""))
+        equal("S2 a finished snapshot ends",
+              (events(ended), os.read(ended, 9)), (select.POLLIN, b""))
         set_format(fresh, RECORD)
         calls = [waiting(os.lseek, sought, 1, os.SEEK_SET), waiting(os.write, both, b"rd\n"),
                  waiting(lambda: seek_time(fresh, 0)[0]), waiting(lambda: next_(records)[1]),
@@ -105,7 +130,8 @@ def readers(name):
     kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", DIR)
     restart()
-    equal("P12 a plain stop ends readers for good", (os.read(sought, 9), outcome(os.write, both, b"\n")),
+    equal("P12 a plain stop ends readers for good",
+          (os.read(sought, 9), outcome(os.write, both, b"\n")),
           (b"", "ENODEV"))
     close(half, now, ended, records, batches, both, spliced, sought, fresh, out, into)
 
@@ -125,7 +151,8 @@ def writers(name):
             calls = [waiting(epoll.poll), waiting(os.close, closing), waiting(os.fsync, hasty)]
         equal("S3 epoll, close() and fsync() wait", [call.result() for call in calls],
               [[(hasty, select.EPOLLOUT)], None, None])
-    equal("S1 the transaction is aborted", (outcome(os.write, joined, b"\n"), outcome(txn_commit, txn)),
+    equal("S1 the transaction is aborted",
+          (outcome(os.write, joined, b"\n"), outcome(txn_commit, txn)),
           ("ECANCELED", "ECANCELED"))
     txn_join(joined, -1)
     os.write(joined, b"plain\n")
@@ -208,7 +235,8 @@ def workers(name):
     os.write(talker, b"acc")
     take = waiting(idle.take)
     with pause():
-        equal("S2 a worker gets no job", (outcome(os.read, plain.fd, 99), plain.events()), ("EAGAIN", 0))
+        equal("S2 a worker gets no job",
+              (outcome(os.read, plain.fd, 99), plain.events()), ("EAGAIN", 0))
         calls = [waiting(os.write, talker, b"ept\n"), waiting(ahead.ack, ACCEPT, jobs[1])]
     equal("S8 answers wait, and apply", [call.result() for call in calls], [4, None])
     restart()
@@ -272,7 +300,8 @@ def lost_end(name):
     equal("S8 an answer does not accept the new job at its offset",
           [outcome(worker.ack, ACCEPT, job) for job in jobs], [0, "ESTALE"])
     equal("S8 which is delivered", values_of(remaining(name, name)), [b"new"])
-    equal("S1 the writer learns of its loss, once", [outcome(os.fsync, writer) for _ in "12"], ["EIO", 0])
+    equal("S1 the writer learns of its loss, once",
+          [outcome(os.fsync, writer) for _ in "12"], ["EIO", 0])
     close(lines, records, member, writer)
 
 
@@ -299,7 +328,8 @@ def late(name):
 def rights(name):
     kbroker("topic", "alter", name, "--mode", "0666")
     kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")
-    fds = [open_as(1000, f"{DEV}/{name}/{node}", os.O_RDONLY) for node in ("0", "@no", "+nor", "@yes")]
+    fds = [open_as(1000, f"{DEV}/{name}/{node}", os.O_RDONLY)
+           for node in ("0", "@no", "+nor", "@yes")]
     writer = open_as(1000, f"{DEV}/{name}/0", os.O_WRONLY)
     kbroker("acl", "add", "*", "read", "group:no*", "--deny")
     restart()
@@ -309,7 +339,8 @@ def rights(name):
     kbroker("topic", "alter", name, "--mode", "0602")
     restart()
     os.write(writer, b"secret\n")
-    equal("S5 so is the mode, for the opener and not the caller", {os.read(fd, 9) for fd in fds}, {b""})
+    equal("S5 so is the mode, for the opener and not the caller",
+          {os.read(fd, 9) for fd in fds}, {b""})
     kbroker("topic", "alter", name, "--mode", "0600")
     kbroker("broker", "stop")
     kbroker("broker", "start", "--dir", DIR)
@@ -335,10 +366,12 @@ def hanging(name):
     with open(f"{point}/buffer", "r+b") as file:
         fcntl.ioctl(file, freeze)
         code = f"import mmap, os; os.readv(0, [mmap.mmap({file.fileno()}, 4)])"
-        with subprocess.Popen(("python3", "-c", code), stdin=stuck, pass_fds=[file.fileno()]) as child:
+        with subprocess.Popen(("python3", "-c", code), stdin=stuck,
+                              pass_fds=[file.fileno()]) as child:
             try:
-                wait_for(lambda: outcome(os.preadv, stuck, [(ctypes.c_char * 1).from_address(8)], -1,
-                                         os.RWF_NOWAIT) == "EAGAIN")
+                # This read takes nothing, and is EFAULT until the child holds the open's lock.
+                bad = (ctypes.c_char * 1).from_address(8)
+                wait_for(lambda: outcome(os.preadv, stuck, [bad], -1, os.RWF_NOWAIT) == "EAGAIN")
                 restart()
                 restart()
                 equal("S10 a call that hangs holds up only its open",
@@ -353,7 +386,8 @@ def hanging(name):
 
 def busy(_):
     topic("busy3", 3)
-    kinds = {node: [Follower(open_(f"{DEV}/busy3/{node}"), trigger) for trigger in (None, 0, select.EPOLLET)]
+    kinds = {node: [Follower(open_(f"{DEV}/busy3/{node}"), trigger)
+                    for trigger in (None, 0, select.EPOLLET)]
              for node in ("all", "@busy", "+jobs")}
     writer, written, restarts = open_(f"{DEV}/busy3/all", os.O_WRONLY), [], []
 
@@ -363,7 +397,8 @@ def busy(_):
             written.append(len(written))
             time.sleep(0.005)
 
-    with subprocess.Popen(("unshare", "--mount", "cat", f"{DEV}/busy3/all"), stdout=subprocess.PIPE) as cat:
+    with subprocess.Popen(("unshare", "--mount", "cat", f"{DEV}/busy3/all"),
+                          stdout=subprocess.PIPE) as cat:
         writing = Thread(write)
         first = cat.stdout.readline()
         for how in [(), ("--now",)] * 4:
@@ -389,5 +424,5 @@ def busy(_):
 
 
 if __name__ == "__main__":
-    run_parts(readers, writers, uring, members, progress, workers, expired, lost_end, late,
-              hanging, busy, rights)
+    run_parts(bounded, readers, writers, uring, members, progress, workers, expired, lost_end,
+              late, hanging, busy, rights)
