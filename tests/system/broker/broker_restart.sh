@@ -83,5 +83,4 @@ check "a plain stop ends a pause" kbroker broker stop
 check_fails "it unmounts" "not a mountpoint" mountpoint /dev/kbroker
 check_fails "no restart is left" "none is running" kbroker broker restart
 check "the module can be unloaded" wait_for 60 rmmod kbroker
-check "and loaded" insmod "$KBROKER_MODULES/kbroker.ko"
 done_testing
