@@ -67,7 +67,7 @@ struct kbr_topic *kbr_topic_successor(const struct kbr_topic *old)
 static void kbr_pause_set(struct kbr_pause *pause, enum kbr_pause_state state)
 {
 	smp_store_release(&pause->state, state);	/* after the series and the start */
-	smp_wmb();	/* whoever sees the broker stop, sees this state */
+	smp_wmb();	/* this state is visible before the stop is */
 	kbr_broker_wake_waiters();
 }
 

@@ -157,7 +157,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	if (inode->i_sb->s_type->owner != THIS_MODULE)
 		return kbr_devnode_lookup(iminor(inode), &node) ?:
 		       kbr_chardev_open_node(inode, file, node);
-	/* N13: an open that a restart interrupts begins anew. */
+	/* N13: an open that a restart interrupts begins again. */
 	do {
 		topic = kbr_fs_await_topic(inode);
 		if (IS_ERR(topic))
@@ -428,6 +428,10 @@ static ssize_t kbr_open_write_now(struct kbr_open *open, struct kiocb *iocb, str
 			if (likely(ret >= 0))
 				return ret;
 			iov_iter_revert(from, count - iov_iter_count(from));
+			if (write->held)
+				ret = kbr_writer_wait_held(open, write);
+			if (!ret)
+				continue;
 			if (ret != -ENODEV || !kbr_open_is_left(open))
 				return ret;
 		}
@@ -509,6 +513,7 @@ static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 	struct kbr_writer *writer = &open->writer;
 	struct kbr_write write = { };
 	int err = 0, lost;
+	bool held;
 
 	do {
 		if (err || kbr_topic_gone(kbr_open_topic(open)))
@@ -520,7 +525,10 @@ static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 		lost = kbr_writer_check(open);
 		err = kbr_lines_finish(open, &write);	/* L4 */
 		mutex_unlock(&writer->lock);
-	} while (unlikely(err == -ENODEV) && !lost && kbr_open_is_left(open));
+		held = write.held && !lost;
+		if (held)
+			err = kbr_writer_wait_held(open, &write);
+	} while (err ? err == -ENODEV && !lost && kbr_open_is_left(open) : held);
 	kbr_write_end(&write);
 	if (!err)
 		err = kbr_writer_sync(open);

@@ -291,6 +291,7 @@ struct kbr_open {
  * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
  * @defer_sync: the caller asks for the sync, once it has appended to other partitions, too
  * @local_only: fail with -EAGAIN rather than forward the write
+ * @held: after -EAGAIN, the partition whose writes are held back; see kbr_writer_wait_held()
  * @began: local_clock() before the append
  * @part: the partition that was written to; NULL if nothing was written
  * @last: offset of the last record
@@ -307,6 +308,7 @@ struct kbr_write {
 	bool final;
 	bool defer_sync;
 	bool local_only;
+	struct kbr_partition *held;
 	u64 began;
 	struct kbr_partition *part;
 	s64 last;
@@ -502,6 +504,7 @@ void kbr_writer_trim(struct kbr_writer *writer);
 bool kbr_writer_can_commit(struct kbr_open *open);
 size_t kbr_writer_batch_max(const struct kbr_open *open);
 struct kbr_partition *kbr_writer_pick(struct kbr_open *open);
+int kbr_writer_wait_held(struct kbr_open *open, struct kbr_write *write);
 int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
 			     struct kbr_produce *produce, struct kbr_write *write);
 int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,

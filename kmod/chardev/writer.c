@@ -274,22 +274,21 @@ static bool kbr_writer_held(const struct kbr_partition *part)
 	return READ_ONCE(part->topic->broker->writes_held) || kbr_drain_holds(part->replicas);
 }
 
-/* Wait for the end of that. After -ENODEV the caller can repeat the write (P12). */
-static int kbr_writer_wait_held(struct kbr_open *open, const struct kbr_partition *part,
-				const struct kbr_write *write)
+/** kbr_writer_wait_held() - wait for the end of that; after 0 or -ENODEV (P12), repeat @write */
+int kbr_writer_wait_held(struct kbr_open *open, struct kbr_write *write)
 {
+	const struct kbr_partition *part = write->held;
 	struct kbr_topic *topic = kbr_open_topic(open);
 	wait_queue_head_t *wait = &topic->broker->unsynced_wait;
 
-	if (write->at_once || write->defer_sync || (write->nowait && !write->settled))
+	write->held = NULL;
+	if (write->at_once || (write->nowait && !write->settled))
 		return -EAGAIN;
 	if (write->final ?
 	    wait_event_killable(*wait, kbr_topic_gone(topic) || !kbr_writer_held(part)) :
 	    wait_event_interruptible(*wait, kbr_topic_gone(topic) || !kbr_writer_held(part)))
 		return -ERESTARTSYS;
-	if (!kbr_topic_gone(topic))
-		return 0;
-	return open->writer.txn_member.txn ? -ECANCELED : -ENODEV;
+	return kbr_topic_gone(topic) ? -ENODEV : 0;
 }
 
 /** kbr_writer_append_member() - kbr_writer_append() in a cluster; see ops/write_drain.c */
@@ -306,7 +305,9 @@ int kbr_writer_append_member(struct kbr_open *open, struct kbr_partition *part,
 		if (!kbr_writer_held(part) || (write->final && write->detached))
 			break;
 		atomic_dec(&reps->appending);
-		err = kbr_writer_wait_held(open, part, write);
+		write->held = part;
+		/* Only the last close() may wait with the writer's lock. */
+		err = write->final ? kbr_writer_wait_held(open, write) : -EAGAIN;
 		if (err)
 			return err;
 	}

@@ -8,7 +8,7 @@
  * root holds a reference on its topic. After the topic was deleted, a lookup finds a new topic of that name, and
  * permission() refuses to open old paths and bind mounts, whose device numbers may belong to another topic by then.
  *
- * After a restart (N13), an inode that is still in use, as in a bind mount, stands for the successor
+ * After a restart (N13), an inode that is in use, as in a bind mount, stands for the successor
  * of its topic. A path walk waits for the broker in permission(), where it holds no lock. A lookup
  * holds its directory's lock, so it returns -ESTALE instead, and the VFS walks the path again.
  */
@@ -164,7 +164,7 @@ static void kbr_fs_refresh_root(struct inode *inode)
 
 static int kbr_fs_dir_permission(struct mnt_idmap *idmap, struct inode *dir, int mask)
 {
-	/* Who asks for MAY_WRITE may hold the directory's lock. */
+	/* A caller that asks for MAY_WRITE may hold the directory's lock. */
 	bool walks = (mask & (MAY_EXEC | MAY_WRITE)) == MAY_EXEC;
 	struct kbr_broker *broker;
 

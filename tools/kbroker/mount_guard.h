@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * While the devices are not mounted, a logger would create an ordinary file in the place of one, and
- * go on writing to it beneath the next mount. So the mount point is made immutable, which binds
+ * While the devices are not mounted, a logger would create an ordinary file in the place of one,
+ * and go on writing to it beneath the next mount. So the mount point is made immutable, which binds
  * root, too. Unlike a second mount, that does not look like a broker to mountpoint(1).
  */
 #ifndef KBROKER_TOOL_MOUNT_GUARD_H
@@ -12,7 +12,7 @@
 /**
  * kb_mount_guard() - let nobody create a file below a mount point, if its file system can do that
  *
- * This applies only if @target is /dev/@broker: whoever has chosen another one may want to remove
+ * This applies only if @target is /dev/@broker: a user who chooses another one may want to remove
  * it. Files that a program has left there become immutable, too.
  */
 void kb_mount_guard(const char *broker, const char *target);

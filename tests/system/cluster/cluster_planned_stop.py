@@ -31,6 +31,11 @@ def write_by_aio(fd, data):
         raise OSError(-result, "aio")
 
 
+def write_by_fsync(fd, data):
+    os.write(fd, data.rstrip())
+    os.fsync(fd)
+
+
 class Writer(threading.Thread):
     def __init__(self, node, partition, write=os.write):
         super().__init__(daemon=True)
@@ -82,12 +87,13 @@ def cut_off(node):
 
 def main(nodes):
     one = nodes[0]
-    one.run("topic", "create", "t", "--partitions", "4", "--replication-factor", "3")
-    for partition in range(4):
+    one.run("topic", "create", "t", "--partitions", "5", "--replication-factor", "3")
+    for partition in range(5):
         whole(nodes, "t", partition)
     shape(one, "delay", "30ms")
     libc.syscall(IO_SETUP, 4, ctypes.byref(context))
-    writers = [Writer(one, partition) for partition in range(3)] + [Writer(one, 3, write_by_aio)]
+    writers = [Writer(one, partition) for partition in range(3)]
+    writers += [Writer(one, 3, write_by_aio), Writer(one, 4, write_by_fsync)]
     none_fails("they write", writers)
     one.run("broker", "stop")
     one.start_broker()

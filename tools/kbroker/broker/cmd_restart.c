@@ -88,7 +88,7 @@ static int check_dir(const struct kb_restart *broker)
 			       broker->name, broker->dir);
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
 		if (kb_config_is_file(text) && kb_server_file_has_other_dir(text, broker->dir))
-			return kb_fail(EXDEV, "to change the directory, stop the broker and start it",
+			return kb_fail(EXDEV, "for that, stop the broker and start it",
 				       "cannot restart broker %s: %s names another directory than %s",
 				       broker->name, text, broker->dir);
 	return KB_OK;

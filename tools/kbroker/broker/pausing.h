@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A pause is a stop after which the broker returns, so its devices wait and stay mounted. The kernel
+ * A pause is a stop after which the broker returns, so its devices stay and wait. The kernel
  * forgets a stopped broker's listeners. A note in /run has them until the next start or plain stop,
  * so that "broker restart" can complete a restart that was interrupted or has failed.
  */

@@ -15,7 +15,7 @@
  * struct replicas - the replicas of a broker
  * @id: its node.id
  * @all: their number
- * @behind: those that have no leader or are not in sync, or whose state is not known yet
+ * @behind: how many have no leader, are not in sync, or have no known state yet
  */
 struct replicas {
 	uint32_t id;
@@ -62,7 +62,8 @@ static int give_up(const char *name, const struct kb_running *running, const str
 	if (!running->found)
 		return kb_fail(ENODEV, NULL, "broker %s was stopped after its restart", name);
 	if (running->state != KBROKER_CLUSTER_STATE_ACTIVE)
-		return kb_fail(err, HINT, "broker %s runs, but is not back in its cluster yet", name);
+		return kb_fail(err, HINT, "broker %s runs, but is not back in its cluster yet",
+			       name);
 	return kb_fail(err, HINT, "broker %s runs, but %u of its %u replicas are not in sync yet",
 		       name, found->behind, found->all);
 }

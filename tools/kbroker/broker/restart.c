@@ -133,7 +133,8 @@ static bool parse_listener(struct kb_restart *broker, const char *text)
 {
 	size_t len = strlen(text) * 6 / 8, at = broker->listener_count++;
 
-	broker->listeners = kb_realloc(broker->listeners, broker->listener_count * sizeof(*broker->listeners));
+	broker->listeners = kb_realloc(broker->listeners,
+				       broker->listener_count * sizeof(*broker->listeners));
 	broker->listeners[at].data = kb_alloc(len + 1);
 	broker->listeners[at].len = len;
 	return kbr_base64_parse(text, broker->listeners[at].data, len);

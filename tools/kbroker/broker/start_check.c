@@ -80,8 +80,8 @@ static bool has_port(const struct kb_restart *broker, uint16_t port)
 	return false;
 }
 
-int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners,
-			     const struct kb_restart *former)
+int kb_start_check_listeners(const char *name, const char *dir,
+			     const struct kb_listeners *listeners, const struct kb_restart *former)
 {
 	bool required = requires_authentication(dir);
 	char at[KBROKER_ADDRESS_MAX + 16];

@@ -25,8 +25,8 @@ struct kb_dir_state {
  *
  * Return: KB_OK, or KB_REFUSED after printing the reason.
  */
-int kb_start_check_listeners(const char *name, const char *dir, const struct kb_listeners *listeners,
-			     const struct kb_restart *former);
+int kb_start_check_listeners(const char *name, const char *dir,
+			     const struct kb_listeners *listeners, const struct kb_restart *former);
 /** kb_start_check_restart() - the same for a restart of @former, with the node.id @id or -1 */
 int kb_start_check_restart(const struct kb_restart *former, int64_t id,
 			   const struct kb_listeners *listeners);

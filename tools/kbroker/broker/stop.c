@@ -17,7 +17,7 @@ const struct kb_opt kb_broker_stop_opts[] = {
 	{ "all", 'a', NULL, "stop the brokers of all network namespaces" },
 	KB_OPT_NOW,
 	{ "crash", 0, NULL, "stop as in a crash, without syncing anything" },
-	{ "return-within", 0, "TIME", "let the devices stay, and wait that long for the next start" },
+	{ "return-within", 0, "TIME", "let the devices wait that long for the next start" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };

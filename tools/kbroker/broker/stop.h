@@ -24,7 +24,7 @@ struct kb_stop {
 extern const struct kb_opt kb_broker_stop_opts[];
 int kb_broker_stop(int argc, char **argv);
 /**
- * kb_stop_for_pause() - note @broker, and stop it for a pause; it may be stopping or stopped already
+ * kb_stop_for_pause() - note @broker, and stop it for a pause; its stop may have begun already
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
