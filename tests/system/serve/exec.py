@@ -109,9 +109,17 @@ def python_tests():
          call("-c", command, program=(*AS_USER, "sh"), cwd="app"), 0, r"Ran 1 test.*\s+OK")
 
 
+def restart(broker):
+    script = "exec 3</dev/kbroker/t/all && kbroker broker restart && head -n 1 <&3"
+    equal("a reader outlasts a restart inside", broker.sh(script), "inside\n")
+    kcat("-Pt", "t", given="again\n")
+    equal("and so does the listener", broker.sh("tail -n 1 /dev/kbroker/t/all.now"), "again\n")
+
+
 def main():
     broker = Broker("--data", directory("data"), "--topic", "t")
     pipes(broker)
+    restart(broker)
     signals(broker)
     terminal()
     users(broker)
