@@ -39,7 +39,7 @@ static bool kbr_jobs_is_admin(const struct kbr_topic *topic, const struct cred *
 	return kbr_access_is_root(cred) || uid_eq(cred->fsuid, READ_ONCE(topic->broker->uid));
 }
 
-/* J16, J20: whoever can both add and accept jobs may also cancel one. */
+/* J16, J20: a process that can both add and accept jobs may also cancel one. */
 static bool kbr_jobs_may_change(struct kbr_open *open, const struct kbr_share_ack *ack)
 {
 	return kbr_jobs_is_admin(kbr_open_topic(open), current_cred()) ||

@@ -450,8 +450,8 @@ bool kbr_queue_ready(struct kbr_queue *queue);
 /**
  * kbr_queue_take() - acquire jobs of one partition for holder @id, and write them to @w
  *
- * Drops the lock while reading. Return: the number of jobs; -EAGAIN if the caller should retry; -ENOMEM;
- * -EBUSY if the next job has to run alone, and the worker holds others.
+ * Drops the lock while reading. Return: the number of jobs; -EAGAIN if the caller should retry;
+ * -ENOMEM; -EBUSY if the next job has to run alone, and the worker holds others.
  */
 int kbr_queue_take(struct kbr_queue *queue, u32 id, const struct kbr_share_take *take, struct kbr_wire_writer *w);
 /** kbr_job_get() - decode a job written by kbr_queue_take(); this and the kbr_share_batch_*() calls need no lock */

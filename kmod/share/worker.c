@@ -530,7 +530,7 @@ static void kbr_worker_trim(struct kbr_worker *worker)
 		kbr_wire_writer_free(&worker->buf);
 }
 
-/* Is the value of @rec only white space from byte @at on? A file's last newline makes such a rest. */
+/* Is the value of @rec only white space from byte @at on? Most files end with a newline. */
 static bool kbr_job_rest_is_blank(const struct kbr_record *rec, size_t at)
 {
 	while (at < rec->value_len && isascii(rec->value[at]) && isspace(rec->value[at]))

@@ -120,7 +120,8 @@ def early_workers():
     say(says(old, "its restore is unfinished"), "kbroker work does not reopen a topic that is being restored")
     ends("nor does it begin with one", work("awaited", "--idle", "300ms"), 1, "its restore is unfinished", "restore of topic awaited is unfinished")
     restore("awaited")
-    equal("after the restore it gets only the unfinished jobs", output(old).split(), [str(offset) for offset in DUE])
+    equal("after the restore it gets only the unfinished jobs", output(old).split(),
+          [str(offset) for offset in DUE])
     begin_restore("opened")
     with Worker("opened", "g"):
         ends_with("another worker makes the restore fail", 1, ("restore", PLACE, "few", "--as", "opened"), "stop its workers and run this again")

@@ -358,7 +358,8 @@ void kbd_drains_tick(struct kbd_drains *all, const struct kbd_state *state, u64 
 		/* The entry may be applied, and @drain freed, before the proposal returns. */
 		kbd_copy(&entry, drain->entry.data, drain->entry.len);
 		drain->proposed = true;
-		if (all->ops->propose(all->arg, entry.data, entry.len, drain->token) && all->first) {
+		if (all->ops->propose(all->arg, entry.data, entry.len, drain->token) &&
+		    all->first) {
 			drain->proposed = false;
 			drain->again_ms = now_ms + AGAIN_MS;
 			drain->items = 0;

@@ -15,7 +15,7 @@
 #include "kbrokerd/state/state.h"
 
 /**
- * struct kbd_drain_report - what a broker's last heartbeat has said
+ * struct kbd_drain_report - the queues of a broker, by its last heartbeat
  * @id: node.id
  * @queues: it has had a queue
  * @timeout_ms: its group.share.drain.timeout.ms, with @queues

@@ -446,7 +446,7 @@ static void put_unreached(struct round *round, const struct kbd_broker *broker)
 		 "cannot be reached: giving its leaderships to other brokers");
 }
 
-/* Bad news gets a step of its own, which waits for no jobs. Steps that do wait are made anew. */
+/* Bad news gets a step of its own, which waits for no jobs. Steps that do wait are made again. */
 static void demote_at_once(struct kbd_reconciler *reconciler, const struct kbd_state *state)
 {
 	struct round round = { .reconciler = reconciler, .state = state };

@@ -114,7 +114,8 @@ int kbroker_worker_answer(struct kbroker_worker *worker, const struct kbroker_me
 
 /**
  * kbroker_worker_change() - cancel, skip or revoke a range of jobs, also those that other workers hold
- * @worker: a worker of the group; the caller must be root or the broker's owner
+ * @worker: a worker of the group; the caller must be root or the broker's owner, but the right
+ *	to write the topic is enough to cancel one job
  * @partition: the partition of the jobs
  * @first: the first offset
  * @last: the last offset; INT64_MAX for all jobs that the partition has now
