@@ -29,7 +29,7 @@
  * @head: the first batch, or NULL
  * @tail: the last one
  * @next: the next lane that has batches
- * @singly: so many batches are written one by one, to find the one that the broker refuses
+ * @singly: this many batches are written one by one, to find the one that the broker refuses
  * @error: in a gapless producer, the error of the partition's first batch that has failed
  */
 struct kbl_lane {

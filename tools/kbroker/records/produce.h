@@ -71,7 +71,7 @@ struct schedule {
  * @input_done: bytes read
  * @safe: records acknowledged
  * @failed: records that failed
- * @perhaps: those of them that are perhaps stored, or all records if the commit has no answer
+ * @perhaps: failed records that are perhaps stored, or all records if the commit has no answer
  * @error: errno of the failed record that comes first in the input
  * @error_partition: its partition
  * @error_tag: its number and line, see kb_produce_tag()

@@ -71,7 +71,7 @@ int kbroker_producer_join(struct kbroker_producer *producer, int transaction);
 int kbroker_producer_commit(struct kbroker_producer *producer, int transaction);
 
 /**
- * kbroker_producer_abort() - abort a transaction, whoever else has its descriptor
+ * kbroker_producer_abort() - abort a transaction, even if other processes have its descriptor
  * @producer: a producer in the transaction, or NULL. Its waiting records fail, and it leaves the
  *	transaction in any case. Only a callback hears of those failures. A gapless one resumes.
  * @transaction: its descriptor, which the caller must still close
