@@ -29,12 +29,26 @@ static void kbl_transaction_leave(struct kbl_outlet *out)
 	kbl_unlock(&out->busy);
 }
 
-static int kbl_transaction_ask(struct kbl_outlet *out, unsigned long cmd, void *arg)
+/* Waits a moment for a broker that is away. */
+static int kbl_transaction_wait(const struct kbroker_producer *p)
 {
+	if (__atomic_load_n(&p->impatient, __ATOMIC_RELAXED))
+		return -ENODEV;
+	return poll(NULL, 0, KBL_COMEBACK_MS) ? -EINTR : 0;
+}
+
+static int kbl_transaction_ask(struct kbroker_producer *p, unsigned long cmd, void *arg)
+{
+	struct kbl_outlet *out = &p->outlet;
 	int ret;
 
 	for (;;) {
-		ret = kbl_outlet_open(out, true);
+		ret = kbl_outlet_open(out, false);
+		if (ret == -EAGAIN) {
+			ret = kbl_transaction_wait(p);
+			if (!ret)
+				continue;
+		}
 		if (ret)
 			return ret;
 		ret = ioctl(out->fd, cmd, arg);
@@ -44,7 +58,7 @@ static int kbl_transaction_ask(struct kbl_outlet *out, unsigned long cmd, void *
 		if (ret == -EBUSY && out->joined)
 			ret = kbl_outlet_leave(out);
 		else if (ret == -ENODEV && out->waits)
-			ret = poll(NULL, 0, KBL_COMEBACK_MS) ? -EINTR : 0;
+			ret = kbl_transaction_wait(p);
 		if (ret && (ret != -EINTR || out->waits))
 			return ret;
 	}
@@ -59,7 +73,7 @@ static int kbl_transaction_enter(struct kbroker_producer *p, unsigned long cmd, 
 	if (ret)
 		return ret;
 	kbl_lock(&out->busy);
-	ret = kbl_transaction_ask(out, cmd, arg);
+	ret = kbl_transaction_ask(p, cmd, arg);
 	if (ret >= 0) {
 		out->joined = true;
 		kbl_transaction_set(out, true);

@@ -23,7 +23,8 @@ def main(nodes):
     consumer = kbroker.Consumer("t", start=0, **options)
     three.kill_daemon()
     three.stop_broker("--now")
-    for reader in kbroker.Worker("t", "w", **options), kbroker.Member("t", "m", **options), consumer:
+    worker, member = kbroker.Worker("t", "w", **options), kbroker.Member("t", "m", **options)
+    for reader in worker, member, consumer:
         name, count = type(reader).__name__, 0
         with reader, raises(f"a {name} is not idle without a leader", kbroker.Stuck) as caught:
             for record in reader:
@@ -36,5 +37,5 @@ def main(nodes):
     three.start_daemon()
 
 
-Node.configs = ("offsets.topic.num.partitions=1",)
+Node.configs = ("offsets.topic.num.partitions=1", "delivery.timeout.ms=15000")
 run(main, failover=True)

@@ -86,7 +86,8 @@ def statuses():
             producer = kbroker.Producer("keyed", linger=600)
             producer.send("no key")
         """
-    for name, ending in (("at the exit", "fail()"), ("in a dropped producer", "fail(); producer = 0"),
+    for name, ending in (("at the exit", "fail()"),
+                         ("in a dropped producer", "fail(); producer = 0"),
                          ("in a child", "child = multiprocessing.get_context('fork').Process("
                           "target=fail); child.start(); child.join(); sys.exit(child.exitcode)")):
         equal(f"a record that fails {name} gives a message and status 1",

@@ -146,7 +146,8 @@ async def later():
         past = producer.send("0", at=datetime.datetime(1960, 1, 1))
         one, two, three = (producer.send("cancelled", delay=15) for _ in range(3))
         say(one.cancel("later") and await two.acancel("later")
-            and kbroker.cancel("later", "later", three.partition, three.offset), "jobs are cancelled")
+            and kbroker.cancel("later", "later", three.partition, three.offset),
+            "jobs are cancelled")
         for seconds in 0, 10, 20, 30:
             with worker.poll(LONG) as job:
                 equal(f"a job runs after {seconds} s", (job.text, (time.time() - begin) // 5 * 5),

@@ -73,7 +73,7 @@ def interrupts():
     for program, attempt in ((ctrl_c, 1), (ctrl_c_by_hand, 1), (exit_in_handler, 1),
                              (ctrl_c_in_task, 1), (exit_in_job, 2), (timeout_of_task, 2)):
         name = program.__name__
-        equal(f"{name}: the next attempt is number {attempt}", attempt_after(name, program), attempt)
+        equal(f"{name}: the next attempt is {attempt}", attempt_after(name, program), attempt)
 
 
 def lost_jobs():
@@ -110,7 +110,7 @@ async def idleness():
     with Worker("keys", "keys", jobs=8, idle=1) as worker:
         put("keys", *"12345", key="k")
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            equal("a worker is not idle while threads work", "".join(pool.map(work, worker)), "12345")
+            equal("no worker is idle while threads work", "".join(pool.map(work, worker)), "12345")
         put("keys", *"678", key="k")
         tasks = [asyncio.create_task(awork(job)) async for job in worker]
         equal("or tasks", "".join(await asyncio.gather(*tasks)), "678")
@@ -177,8 +177,8 @@ def stuck():
         with kbroker.Worker("blocked", "blocked") as worker:
             worker.poll().reject()
             worker.poll(40)
-        with kbroker.Worker("blocked", "blocked", on_stuck=lambda why: print("told", why)) as worker:
-            worker.poll(40)
+        with kbroker.Worker("blocked", "blocked", on_stuck=lambda why: print("told", why)) as told:
+            told.poll(40)
         try:
             list(kbroker.Worker("blocked", "blocked", idle=1, on_stuck=len))
         except kbroker.Stuck as error:

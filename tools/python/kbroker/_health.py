@@ -14,13 +14,14 @@ PATIENCE = 10.0
 
 
 class Report(NamedTuple):
-    """state is a STATE_* or a negative errno, and asked is the monotonic time of the question."""
+    """state is a STATE_* or a negative errno. The times are monotonic."""
     state: int
     why: str
     asked: float
+    answered: float
 
 
-_UNKNOWN = Report(_library.STATE_BUSY, "", -math.inf)
+_UNKNOWN = Report(_library.STATE_BUSY, "", -math.inf, -math.inf)
 
 
 class Health:
@@ -48,7 +49,7 @@ class Health:
     def ask(self, question: Callable[[], tuple[int, str]]) -> None:
         if not self._call:
             asked = self.asked = time.monotonic()
-            call = self._call = _waiting.Call(lambda: Report(*question(), asked))
+            call = self._call = _waiting.Call(lambda: Report(*question(), asked, time.monotonic()))
             call.begin(self._wake)
 
     def forget(self) -> None:
@@ -64,5 +65,5 @@ class Health:
         self.report = report = call.result()
         stuck = report.state == _library.STATE_STUCK
         self._stuck_since = min(self._stuck_since, report.asked) if stuck else math.inf
-        self.stuck = report.why if report.asked - self._stuck_since >= PATIENCE else None
+        self.stuck = report.why if report.answered - self._stuck_since >= PATIENCE else None
         return True

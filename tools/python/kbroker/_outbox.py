@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import ctypes
+import errno
 import math
 import threading
 import time
@@ -20,6 +21,10 @@ from ._receipt import CAUSES, Content, Outcome, Receipt, Target, failure_of, rec
 _SWEEP = 128
 # A wait in the main thread lets signal handlers run after so many seconds.
 _SLICE = 0.2
+_REFUSALS = {
+    **CAUSES,
+    errno.ETIME: (_errors.Error, "the topic's retention would remove the job before it is due"),
+}
 
 
 class Outbox:
@@ -55,7 +60,7 @@ class Outbox:
             with self.handle as pointer:
                 result = self._submit(pointer, message, due, slot)
             if result < 0:
-                raise failure(result, self._target.action, CAUSES, "the record is not stored")
+                raise failure(result, self._target.action, _REFUSALS, "the record is not stored")
         except BaseException:
             if slot.state == RECEIPT_UNSENT:
                 self.drop(receipt)

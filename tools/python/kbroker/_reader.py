@@ -188,7 +188,7 @@ class Reader(Client, Generic[Item]):
         if now < end:
             return end - now
         health.update()
-        state, _, asked = health.report
+        state, asked = health.report.state, health.report.asked
         if asked >= end:
             if self._is_idle(state):
                 return 0
