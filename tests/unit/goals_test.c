@@ -1184,6 +1184,54 @@ static void drained_leave(void)
 	end();
 }
 
+/* Broker 1 leads, and asks to add broker 2, which ends the move to that one. */
+static const struct kbd_partition *begin_arrival(void)
+{
+	const struct kbd_topic *topic;
+	struct kbd_buf buf = { 0 };
+	u8 epochs[2][8] = { 0 };
+	size_t nest;
+
+	begin(KBD_LEVEL, 3);
+	topic = create("t", 1, 1, NULL);
+	reassign("t", 0, SET(1));
+	pass(1);
+	reassign("t", 0, SET(2));
+	w.frozen = true;
+	w.working = true;
+	w.drain_ms = 3600000;
+	pass(1);
+	epochs[0][7] = w.node[1].epoch;
+	epochs[1][7] = w.node[2].epoch;
+	begin_as(&buf, KBD_ISR, 1);
+	nest = kbd_nest(&buf, KBD_A_ISR);
+	kbd_put(&buf, KBROKER_A_REQUEST_TOPIC_ID, topic->id, KBD_UUID_SIZE);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_LEADER_EPOCH, topic->partition->leader_epoch);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_PARTITION_EPOCH, topic->partition->partition_epoch);
+	kbd_put_set(&buf, KBROKER_A_REQUEST_ISR, SET(1, 2));
+	kbd_put(&buf, KBROKER_A_REQUEST_ISR_EPOCHS, epochs, sizeof(epochs));
+	kbd_nest_end(&buf, nest);
+	ask(&buf);
+	pass(20);
+	expect_eq(topic->partition->leader, 1);
+	return topic->partition;
+}
+
+static void drained_arrival(void)
+{
+	const struct kbd_partition *part = begin_arrival();
+	s32 epoch = part->partition_epoch;
+
+	w.node[2].alive = false;
+	pass(2);
+	expect(part->leader == 1 && part->partition_epoch > epoch);
+	end();
+	part = begin_arrival();
+	pass(45);
+	expect_eq(part->leader, 2);
+	end();
+}
+
 static void dead_disk(void)
 {
 	begin_well(4);
@@ -1486,6 +1534,7 @@ const struct tap_case goals_cases[] = {
 	{ "drain: the return to the preferred leader waits, and a fence does not", drained_return },
 	{ "drain: commands wait for a limited time, and keep their order", drained_in_order },
 	{ "drain: a leave waits, and a verdict overtakes it", drained_leave },
+	{ "drain: a new replica waits a minute, and its death frees the leader", drained_arrival },
 	{ "health: problems, warnings, and how much more may fail", judgement },
 	{ "sick: a dead disk is named, also when its node is fenced, and healed", dead_disk },
 	{ "sick: short freezes move nothing, and a disk that hangs leaves the sets", hanging_disk },

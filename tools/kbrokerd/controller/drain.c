@@ -13,6 +13,8 @@
 #define INTERIM_MS	45000
 /* How long an entry waits for the writes of devices */
 #define WRITES_MS	1500
+/* While its request waits, a leader cannot drop a follower that lags. This bounds the wait. */
+#define ISR_MS_MAX	60000
 /* The most partitions in one attribute, and in one answer */
 #define LIST_MAX	1024
 #define ANSWER_MAX	(128 * LIST_MAX)
@@ -159,6 +161,8 @@ static bool awaits_leader(const struct kbd_drains *all, const struct kbd_state *
 			continue;
 		/* A leader without queues may get its first one at any moment. */
 		timeout_ms = report->queues ? report->timeout_ms : longest;
+		if (drain->kind == KBD_ISR && timeout_ms > ISR_MS_MAX)
+			timeout_ms = ISR_MS_MAX;
 		if (drain->writes_ms && timeout_ms)
 			timeout_ms = WRITES_MS;
 		if (all->now_ms < all->listen_ms ||
@@ -325,6 +329,9 @@ static bool is_ready(struct kbd_drains *all, const struct kbd_state *state, stru
 		return false;
 	if (!drain->index)
 		drain->since_ms = all->now_ms;
+	/* The leader's writers wait for the new replica, so its failure must end this wait. */
+	if (drain->kind == KBD_ISR && drain->index != state->index)
+		survey(all, state, drain);
 	if (awaits_leader(all, state, drain, &late) ||
 	    (drain->index != state->index && survey(all, state, drain) &&
 	     awaits_leader(all, state, drain, &late)))

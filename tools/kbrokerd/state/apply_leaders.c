@@ -136,6 +136,7 @@ bool kbd_isr_moves_leader(const struct kbd_state *state, const struct kbd_attr *
 	const struct kbd_broker *leader;
 	struct kbd_isr_change change;
 	struct kbd_partition next;
+	int i;
 
 	kbd_open(nest, item, KBROKER_A_REQUEST_MAX + 1);
 	ref->topic = kbd_request_topic(&apply, item);
@@ -149,6 +150,9 @@ bool kbd_isr_moves_leader(const struct kbd_state *state, const struct kbd_attr *
 	if (!leader || !kbd_set_has(&change.isr, leader->id) ||
 	    next.isr.count < kbd_partition_minimum(&next))
 		return false;
+	for (i = 0; i < change.isr.count; i++)
+		if (kbd_goals_flags(state, change.isr.id[i]) & KBD_NODE_IS_SICK)
+			return false;
 	change.leader = leader->id;
 	change.broker_epoch = leader->epoch;
 	kbd_partition_change_isr(&next, &state->brokers, &change);
