@@ -49,7 +49,7 @@ class RecordTooLarge(Error):
 
 
 class RecordsLost(Error):
-    """Retention has removed records before they were read. The reader continues after them."""
+    """Retention has removed unread records, or the log has lost its end. The reader continues."""
 
 
 class PartitionsLost(Error):

@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from . import _errors, _exit, _library, _waiting
-from ._client import failure
+from ._client import Causes, failure
 from ._handle import Closed, Handle
 from ._library import RECEIPT_PENDING, RECEIPT_STORED, RECEIPT_UNSENT, library
 from ._receipt import CAUSES, Content, Outcome, Receipt, Target, failure_of, records_are
@@ -21,7 +21,7 @@ from ._receipt import CAUSES, Content, Outcome, Receipt, Target, failure_of, rec
 _SWEEP = 128
 # A wait in the main thread lets signal handlers run after so many seconds.
 _SLICE = 0.2
-_REFUSALS = {
+_REFUSALS: Causes = {
     **CAUSES,
     errno.ETIME: (_errors.Error, "the topic's retention would remove the job before it is due"),
 }
