@@ -522,6 +522,7 @@ static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 			return err;
 		if (mutex_lock_interruptible(&writer->lock))
 			return -ERESTARTSYS;
+		writer->unsettled |= writer->lost;	/* S6: also a loss of acknowledged writes */
 		lost = kbr_writer_check(open);
 		err = kbr_lines_finish(open, &write);	/* L4 */
 		mutex_unlock(&writer->lock);

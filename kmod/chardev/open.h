@@ -150,8 +150,8 @@ struct kbr_written {
  * @target: partition that "all" writes to; -1 for round-robin
  * @written: one entry per partition for "all"; a single entry for a partition node
  * @written_count: number of entries in @written
- * @unsettled: an entry of @written may have uncommitted records, or @lost is set
- * @lost: writes that did not wait for their acks may have been lost when the broker died
+ * @unsettled: an entry of @written may have uncommitted records, or write() must report @lost
+ * @lost: writes that were not synced may have been lost when the broker died
  * @patient_until: kbr_clock_mono_ms() until which O_NONBLOCK is ignored after a restart (S9)
  * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
  * @last: the result for KBROKER_IOC_LAST_WRITE

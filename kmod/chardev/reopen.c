@@ -80,18 +80,21 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 	struct kbr_writer *writer = &open->writer;
 	bool kept = kbr_open_topic(open)->broker->clean;
 	struct kbr_written *written;
+	struct kbr_partition *part;
 	unsigned int i;
 
 	for (i = 0; i < writer->written_count; i++) {
 		written = &writer->written[i];
+		part = open->part ?: kbr_topic_partition(old, i);
+		writer->lost |= (written->end ?: written->former_end) >
+				kbr_reopen_intact(part, kbr_open_topic(open));
 		if (written->forwarded)
 			kept &= kbr_forwarded_fate(written->forwarded) > 0;
 		if (written->unsettled)
-			kept &= kbr_partition_acked(open->part ?: kbr_topic_partition(old, i),
-						    written->end - 1, written->failures) > 0;
+			kept &= kbr_partition_acked(part, written->end - 1, written->failures) > 0;
 	}
 	writer->lost |= writer->unsettled && !kept;
-	writer->unsettled = writer->lost;
+	writer->unsettled &= writer->lost;
 	writer->patient_until = kbr_clock_mono_ms() + KBR_REOPEN_PATIENT_MS;
 	for (i = 0; i < writer->written_count; i++) {
 		written = &writer->written[i];

@@ -273,6 +273,7 @@ def expired(name):
 def lost_end(name):
     path = f"{DEV}/{name}/0"
     put(name, b"kept")
+    topic("unsynced", 1, "flush.policy=async")
     lines, records = open_(path, NONBLOCK), open_(path, os.O_RDONLY, RECORD)
     member, worker = open_(f"{DEV}/{name}/@lost", NONBLOCK), Worker(name, name, 2, EXPLICIT)
     with pause():
@@ -280,6 +281,8 @@ def lost_end(name):
     writer = open_(path, os.O_WRONLY)
     set_acks(writer, 1)
     os.write(writer, b"lost\n")
+    acked = open_(f"{DEV}/unsynced/0", os.O_WRONLY)
+    os.write(acked, b"lost\n")
     jobs = worker.gather(2)
     resumed(lines, member)
     for fd, size in (lines, 7), (records, 99), (records, 99), (member, 99):
@@ -302,7 +305,10 @@ def lost_end(name):
     equal("S8 which is delivered", values_of(remaining(name, name)), [b"new"])
     equal("S1 the writer learns of its loss, once",
           [outcome(os.fsync, writer) for _ in "12"], ["EIO", 0])
-    close(lines, records, member, writer)
+    equal("S6 fsync() reports the loss of a write that was acknowledged",
+          [position(acked)["written_end"], os.write(acked, b"\n"), outcome(os.fsync, acked),
+           outcome(os.fsync, acked)], [-1, 1, "EIO", 0])
+    close(lines, records, member, writer, acked)
 
 
 def late(name):
