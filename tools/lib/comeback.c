@@ -45,19 +45,6 @@ bool kbl_device_paused(int fd)
 	return !kbl_device_info(fd, &info) && (info.flags & KBROKER_INFO_PAUSED);
 }
 
-int64_t kbl_device_resume(int fd, int64_t offset)
-{
-	off_t reached = lseek(fd, offset, SEEK_SET);
-	struct kbroker_position at;
-
-	if (reached < 0)
-		return -errno;
-	if (reached >= offset)
-		return reached;
-	/* The high watermark of a broker that has just started can be behind. */
-	return kbl_device_position(fd, -1, &at) ?: at.log_end < offset ? reached : offset;
-}
-
 int kbl_comeback_match(struct kbl_comeback *cb, int fd)
 {
 	struct kbroker_info info;

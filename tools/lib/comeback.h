@@ -42,16 +42,6 @@ bool kbl_device_ended(int fd);
 /** kbl_device_paused() - whether the device @fd waits for a broker that is restarting */
 bool kbl_device_paused(int fd);
 
-/**
- * kbl_device_resume() - move a partition's device, in the batch format, to where its forerunner was
- * @fd: the device
- * @offset: the next offset to read
- *
- * Return: the offset to go on with, or a negative errno. It is higher if retention has removed
- * records meanwhile, and lower if the log has lost its end.
- */
-int64_t kbl_device_resume(int fd, int64_t offset);
-
 /** kbl_comeback_ready() - -EAGAIN if an open might wait in the kernel for a restart; else 0 */
 int kbl_comeback_ready(const struct kbl_comeback *cb);
 

@@ -23,6 +23,7 @@
 #include "lib.h"
 #include "link.h"
 #include "reader.h"
+#include "resume.h"
 #include "state.h"
 
 #define KBL_CONSUMER_EVENTS	64
@@ -38,6 +39,7 @@
  * @ready: a read may give something
  * @position: offset that is given out next; of the current partition
  *	kbl_consumer_note() brings it up to date
+ * @mark: tells whether the log is the same after a stop
  */
 struct kbl_cpartition {
 	int fd;
@@ -46,6 +48,7 @@ struct kbl_cpartition {
 	int error;
 	bool ready;
 	s64 position;
+	struct kbl_mark mark;
 };
 
 /**
@@ -197,7 +200,7 @@ static int kbl_consumer_resume(struct kbroker_consumer *c, struct kbl_cpartition
 {
 	s64 reached = kbl_consumer_open_partition(c, part);
 
-	reached = reached ?: kbl_device_resume(part->fd, part->position);
+	reached = reached ?: kbl_resume(part->fd, part->position, &part->mark);
 	/* A partition that is offline does not hold up the others. */
 	if (reached < 0 && reached != -EIO)
 		return reached;
@@ -337,6 +340,8 @@ static int kbl_consumer_assign_one(struct kbroker_consumer *c, struct kbl_cparti
 	part->error = 0;
 	if (!err)
 		err = timed ? kbl_consumer_seek_time(part, where) : kbl_consumer_seek(part, where);
+	if (!err && c->link.waits)
+		err = kbl_resume_mark(part->fd, part->position, &part->mark);
 	if (err)
 		kbl_consumer_unassign(c, part);
 	return err;
@@ -545,6 +550,7 @@ static int kbl_consumer_error(struct kbroker_consumer *c, struct kbl_cpartition 
 		/* retention was faster: what is left begins there */
 		part->position = position.position;
 		message->offset = position.position;
+		part->mark.set &= part->mark.offset < part->position;
 	}
 	if (err != -EPIPE)
 		kbl_consumer_unassign(c, part);
@@ -620,8 +626,11 @@ static int kbl_consumer_poll_locked(struct kbroker_consumer *c, struct kbroker_m
 		if (c->current) {
 			message->partition = c->current_number;
 			ret = kbl_reader_next_other(&c->reader, message);
-			if (ret > 0)
+			if (ret > 0) {
+				c->current->mark = (struct kbl_mark){ true, message->offset,
+								      message->timestamp };
 				return 1;
+			}
 			kbl_consumer_note(c);
 			if (ret < 0)
 				return kbl_consumer_error(c, c->current, message, ret);

@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
 """The readers of libkbroker and "kbroker consume" wait through a stop or an upgrade on request."""
+import ctypes
 import errno
 import os
 import select
 import shutil
+import signal
 import subprocess
 import time
 
@@ -117,6 +119,34 @@ def overtaken(name):
     close(consumer)
 
 
+def snapshot(name):
+    put(name, b"kept")
+    stop()
+    subprocess.run(("cp", "-a", DIR, f"{DIR}.old"), check=True)
+    start()
+    time.sleep(1)
+    put(name, b"lost", b"lost")
+    read, skipped = Reader("consumer", name, WAIT), Reader("consumer", name, WAIT)
+    skipped.call("assign", 0, ctypes.c_int64(-1))
+    process = command("consume", name, "--wait", "--from-beginning", "--timeout-ms", "30000")
+    for _ in range(3):
+        read.take()
+        process.stdout.readline()
+    process.send_signal(signal.SIGSTOP)
+    stop()
+    shutil.rmtree(DIR)
+    os.rename(f"{DIR}.old", DIR)
+    time.sleep(1)
+    start()
+    put(name, *numbered(4))
+    process.send_signal(signal.SIGCONT)
+    for what, consumer in ("read", read), ("skipped", skipped):
+        equal(f"new records at offsets that were {what} are reported and read",
+              [consumer.take(5000) for _ in range(6)], [-errno.EPIPE, *numbered(4), 0])
+    equal("consume prints them, too", result(process), (0, numbered(4)))
+    close(read, skipped)
+
+
 def answers(name):
     put(name, b"a", b"b", b"c")
     worker = Reader("worker", name, WAIT, jobs=3)
@@ -171,4 +201,4 @@ def consume(name):
     shutil.rmtree(PLACE)
 
 
-run_parts(library, batches, overtaken, answers, consume)
+run_parts(snapshot, library, batches, overtaken, answers, consume)

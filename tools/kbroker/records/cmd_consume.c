@@ -27,6 +27,7 @@
 #include "kbroker.h"
 #include "lib/lib.h"
 #include "lib/link.h"
+#include "lib/resume.h"
 #include "records/filter.h"
 #include "records/held.h"
 #include "records/latest.h"
@@ -45,6 +46,7 @@
  * @next: next offset to print; records below it are skipped
  * @stop: with --exit the end of the partition when the command started, else INT64_MAX
  * @first_end: end of the partition when it was opened
+ * @mark: tells whether the log is the same after a stop
  * @placed: its start was found
  * @ready: there may be something to read
  * @in_past: the log may lack @next, so the history is asked first
@@ -56,6 +58,7 @@ struct source {
 	int64_t next;
 	int64_t stop;
 	int64_t first_end;
+	struct kbl_mark mark;
 	bool placed;
 	bool ready;
 	bool in_past;
@@ -281,7 +284,8 @@ static int seek_source(struct consume *c, struct source *src)
 	if (reached < 0)
 		return seek_failed(c, src, errno);
 	src->next = reached;
-	return KB_OK;
+	err = c->link.waits ? kbl_resume_mark(src->fd, reached, &src->mark) : 0;
+	return err ? seek_failed(c, src, -err) : KB_OK;
 }
 
 /* 0 or a negative errno */
@@ -348,6 +352,7 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 	} else {
 		kb_warn("partition %" PRId32 " has lost its end; going back to offset %" PRId64,
 			src->partition, reached);
+		src->mark.set &= src->mark.offset < reached;
 		if (src->stop != INT64_MAX)
 			src->stop = reached;
 	}
@@ -357,7 +362,7 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 /* Opens a source again after a stop of the broker; 0 or a negative errno. */
 static int resume_source(struct consume *c, struct source *src)
 {
-	int64_t reached = open_device(c, src) ?: kbl_device_resume(src->fd, src->next);
+	int64_t reached = open_device(c, src) ?: kbl_resume(src->fd, src->next, &src->mark);
 
 	if (reached >= 0 && reached != src->next)
 		move_source(c, src, reached);
@@ -520,6 +525,7 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 			break;
 		}
 		src->next = rec.offset + 1;
+		src->mark = (struct kbl_mark){ true, rec.offset, rec.timestamp };
 		taken = take_record(c, src, &rec);
 		if (taken != KB_OK || c->printer.left <= 0 || ferror(stdout))
 			break;
