@@ -107,6 +107,9 @@ bool kbr_member_claim(struct kbr_open *open)
 	for (i = 0; cursors && i < cursors->count; i++) {
 		struct kbr_devgroup_part *old = cursors->parts[i];
 
+		/* In a cluster, the last position may not have reached the coordinator. */
+		if (old->grant && !old->returned && open->handle.read_any)
+			open->joined->uncounted = true;
 		if (cursors->pos[i].offset <= kbr_reopen_intact(old->part, open->reopen.topic))
 			done &= kbr_devgroup_inherit(&open->reopen.group->member,
 						     &open->joined->member, old);

@@ -722,6 +722,14 @@ ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 	return ret == -EREMOTE ? 0 : ret;
 }
 
+/* E3: was the log truncated, so that the snapshot's remaining records will never come? */
+static bool kbr_reader_is_cut(const struct kbr_reader *reader, unsigned int index,
+			      struct kbr_partition *part)
+{
+	return unlikely(reader->ends) && kbr_replica_leads(part) &&
+	       kbr_log_end(&part->log) < reader->ends[index];
+}
+
 /* Load batches of one partition from its position on. Returns 1, 0 if there are none, or -errno. */
 static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 {
@@ -739,8 +747,7 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
 		return kbr_reader_load_remote(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
-	/* E3: the log was truncated, so the snapshot's remaining records will never come. */
-	if (!ret && unlikely(reader->ends) && kbr_replica_leads(part) && kbr_log_end(&part->log) < reader->ends[index])
+	if (!ret && kbr_reader_is_cut(reader, index, part))
 		return -EIO;
 	if (ret <= 0)
 		return ret;
@@ -974,7 +981,8 @@ bool kbr_reader_ready(struct kbr_open *open)
 			break;
 		position = index < known ? READ_ONCE(cursors->positions[index]) : -1;
 		ready = !kbr_snapshot_excludes(&open->reader, index, position) &&
-			kbr_reader_part_ready(open, part, position);
+			(kbr_reader_part_ready(open, part, position) ||
+			 kbr_reader_is_cut(&open->reader, index, part));
 	}
 	rcu_read_unlock();
 	return ready || (unlikely(open->reader.ends) && kbr_snapshot_is_read(open));

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
 """Open devices outlast the restarts of a cluster's nodes: S1 to S9 of the ABI text."""
 import os
 import select
@@ -92,6 +93,24 @@ def planned(nodes):
     os.close(writer)
 
 
+def commits(nodes):
+    node = next(node for node in nodes if node.id != leader_of(nodes, "__consumer_offsets", 0))
+    member = open_(f"/dev/{node.name}/witness/@commits")
+    os.read(member, 4)
+    leave(node)
+    node.start_broker()
+    equal("S7 a commit counts what was read before a planned restart", outcome(os.fsync, member), 0)
+    whole(nodes, "witness")
+    equal("S7 and the member goes on from there", os.read(member, 4), b"two\n")
+    node.link("down")
+    call = waiting(os.fsync, member)
+    leave(node, "--now")
+    node.link("up")
+    node.start_broker()
+    equal("S7 a commit that has not reached the coordinator fails", call.result(300), "ESTALE")
+    os.close(member)
+
+
 def rights(other, node):
     path = f"/dev/{node.name}/witness"
     reader, writer = open_as(1000, f"{path}/0", NONBLOCK), open_as(1000, f"{path}/0", os.O_WRONLY)
@@ -121,6 +140,8 @@ def main(nodes):
     held(nodes[1])
     whole(nodes, "witness")
     planned(nodes)
+    whole(nodes, "witness")
+    commits(nodes)
     whole(nodes, "witness")
     rights(nodes[0], nodes[2])
 

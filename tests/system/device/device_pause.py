@@ -287,10 +287,14 @@ def lost_end(name):
     resumed(lines, member)
     for fd, size in (lines, 7), (records, 99), (records, 99), (member, 99):
         os.read(fd, size)
+    now = open_(path + ".now")
+    os.read(now, 5)
     with pause("--crash"):
+        read = waiting(os.read, now, 9)
         shutil.rmtree(DIR)
         os.rename(DIR + ".old", DIR)
         os.unlink(f"{DIR}/.kafka_cleanshutdown")
+    equal("E3 a snapshot that has lost its end fails", read.result(), "EIO")
     put(name, b"new")
     restart("--now")
     resumed(lines, member)
@@ -308,7 +312,7 @@ def lost_end(name):
     equal("S6 fsync() reports the loss of a write that was acknowledged",
           [position(acked)["written_end"], os.write(acked, b"\n"), outcome(os.fsync, acked),
            outcome(os.fsync, acked)], [-1, 1, "EIO", 0])
-    close(lines, records, member, writer, acked)
+    close(lines, records, member, writer, acked, now)
 
 
 def late(name):
