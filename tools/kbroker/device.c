@@ -104,6 +104,9 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev)
 	if (err == ENOENT && !kb_mounted(kb_broker_name(), NULL)) {
 		kb_fail(err, kb_start_hint(KB_HINT_START),
 			"the devices of broker %s are not mounted on %s", kb_broker_name(), root);
+	} else if (err == ENOENT && !kbl_broker_runs(root)) {
+		kb_fail(err, kb_start_hint(KB_HINT_START), "broker %s is not running",
+			kb_broker_name());
 	} else if (err == ENOENT) {
 		hint = kb_asprintf("'kbroker topic create %s' creates it, 'kbroker topic list' lists all topics",
 				   topic);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "kbroker.h"
+#include "pause_note.h"
 #include "unit.h"
 
 #define SHOWN_SIZE	2048
@@ -31,6 +32,8 @@ bool kb_command_is_plain(void)
 
 const char *kb_start_hint(const char *by_hand)
 {
+	if (kb_pause_is_noted())
+		return KB_HINT_PAUSED;
 	if (kb.broker || kb_unit_state(KB_BROKER_UNIT) < KB_UNIT_STOPPED)
 		return by_hand;
 	return "'kbroker broker start' starts the broker of " KB_BROKER_UNIT;

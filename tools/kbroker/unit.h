@@ -32,7 +32,7 @@ enum kb_unit_state {
 bool kb_systemd_is_here(void);
 /** kb_command_is_plain() - whether the command has no option that a unit would ignore */
 bool kb_command_is_plain(void);
-/** kb_start_hint() - a hint on starting the broker: @by_hand, unless its unit is in charge */
+/** kb_start_hint() - a hint on starting the broker: @by_hand, unless a unit or restart does it */
 const char *kb_start_hint(const char *by_hand);
 
 enum kb_unit_state kb_unit_state(const char *unit);

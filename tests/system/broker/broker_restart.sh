@@ -78,6 +78,12 @@ umount "$T_DIR"
 check "the next attempt starts it" kbroker broker restart
 check_equal "as it ran" "$(kept)" "$before"
 
+kbroker broker stop --return-within 1s
+check_fails "a late broker is not taken for a missing topic" "is not running" kbroker consume t
+check_fails "commands name the way on" "'kbroker broker restart'" kbroker topic list
+check "a start says that listeners are gone" \
+	grep -q "0 instead of 1" <<<"$(kbroker broker start --dir "$T_DIR" 2>&1)"
+
 kbroker broker stop --return-within 10m
 check "a plain stop ends a pause" kbroker broker stop
 check_fails "it unmounts" "not a mountpoint" mountpoint /dev/kbroker

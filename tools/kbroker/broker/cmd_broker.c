@@ -18,6 +18,7 @@
 #include "node/daemon.h"
 #include "node/rights.h"
 #include "objects.h"
+#include "pause_note.h"
 
 static const struct kb_opt list_opts[] = {
 	{ "all", 'a', NULL, "list the brokers of all network namespaces" },
@@ -146,6 +147,8 @@ static int cmd_list(int argc, char **argv)
 		return KB_REFUSED;
 	ret = kb_list_print(&nl, kb_nl_request(&nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), &brokers);
 	ret = ret ? kb_nl_refused(&nl, ret, NULL, "cannot list the brokers") : kb_out_check();
+	if (kb_pause_is_noted() && !kb_has_broker())
+		kb_remark(KB_HINT_PAUSED);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -127,7 +127,7 @@ static int restart_with_settings(struct job *job)
 	if (ret == KB_OK)
 		return kb_restart_mount(&job->broker);
 	if (!job->stopped && kb_has_broker())
-		kb_remark("the broker was not restarted");
+		kb_remark("the broker was not stopped, and runs as before");
 	else if (job->stopped && kb_pause_is_noted() && !kb_restart_start(&job->broker))
 		kb_remark("broker %s runs again, with the listeners that it had", job->broker.name);
 	return ret;

@@ -2,10 +2,8 @@
 /* The pause of a broker that restarts; see pausing.h. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,8 +11,7 @@
 #include "node/daemon.h"
 #include "objects.h"
 
-#define RUN_DIR		"/run/kbroker"
-#define LOCK_FILE	RUN_DIR "/restart.lock"
+#define LOCK_FILE	KB_PAUSE_DIR "/restart.lock"
 #define PAUSE_MS_MAX	(24 * 3600 * 1000)
 
 int kb_pause_opt(int64_t *ms)
@@ -41,37 +38,15 @@ bool kb_pause_put(struct kb_nl *nl, struct nl_msg *msg, int64_t ms)
 	return true;
 }
 
-/* Unlike its inode number, a network namespace's cookie is never used again. */
-static uint64_t netns_cookie(void)
-{
-	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	uint64_t cookie = 0;
-	socklen_t len = sizeof(cookie);
-
-	if (fd >= 0) {
-		getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &len);
-		close(fd);
-	}
-	return cookie;
-}
-
-static const char *note_path(void)
-{
-	static char path[64];
-
-	snprintf(path, sizeof(path), RUN_DIR "/restart-%" PRIu64, netns_cookie());
-	return path;
-}
-
 int kb_pause_note(const struct kb_restart *restart)
 {
-	const char *name = note_path() + sizeof(RUN_DIR);
+	const char *name = kb_pause_path() + sizeof(KB_PAUSE_DIR);
 	char *text = kb_restart_text(restart), *draft = kb_asprintf("%s.new", name);
 	int ret;
 
-	mkdir(RUN_DIR, 0755);
-	ret = kb_daemon_file_write(RUN_DIR, draft, text) ?:
-	      kb_daemon_file_rename(RUN_DIR, draft, name);
+	mkdir(KB_PAUSE_DIR, 0755);
+	ret = kb_daemon_file_write(KB_PAUSE_DIR, draft, text) ?:
+	      kb_daemon_file_rename(KB_PAUSE_DIR, draft, name);
 	free(draft);
 	free(text);
 	return ret;
@@ -79,7 +54,7 @@ int kb_pause_note(const struct kb_restart *restart)
 
 bool kb_pause_recall(struct kb_restart *restart)
 {
-	FILE *in = fopen(note_path(), "re");
+	FILE *in = fopen(kb_pause_path(), "re");
 	bool good;
 
 	memset(restart, 0, sizeof(*restart));
@@ -90,23 +65,18 @@ bool kb_pause_recall(struct kb_restart *restart)
 	return good;
 }
 
-bool kb_pause_is_noted(void)
-{
-	return !access(note_path(), F_OK);
-}
-
 void kb_pause_forget(void)
 {
-	unlink(note_path());
+	unlink(kb_pause_path());
 }
 
 /* Each network namespace has a byte of the file. */
 int kb_pause_lock(void)
 {
-	struct flock lock = { .l_type = F_WRLCK, .l_start = (off_t)netns_cookie(), .l_len = 1 };
+	struct flock lock = { .l_type = F_WRLCK, .l_start = (off_t)kb_netns_cookie(), .l_len = 1 };
 	int fd;
 
-	mkdir(RUN_DIR, 0755);
+	mkdir(KB_PAUSE_DIR, 0755);
 	fd = open(LOCK_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0 && errno == EACCES)
 		return kb_fail(EPERM, "run this as root", "cannot restart the broker");

@@ -8,6 +8,7 @@
 #define KBROKER_TOOL_PAUSING_H
 
 #include "broker/restart.h"
+#include "pause_note.h"
 
 /* How long the devices wait by default; this is also the default of delivery.timeout.ms. */
 #define KB_PAUSE_MS	120000
@@ -23,7 +24,6 @@ bool kb_pause_put(struct kb_nl *nl, struct nl_msg *msg, int64_t ms);
 int kb_pause_note(const struct kb_restart *restart);
 /** kb_pause_recall() - read the note into @restart, which must be freed; false if there is none */
 bool kb_pause_recall(struct kb_restart *restart);
-bool kb_pause_is_noted(void);
 void kb_pause_forget(void);
 /** kb_pause_lock() - keep other restarts out until this process ends; as kb_pause_note() */
 int kb_pause_lock(void);

@@ -419,6 +419,17 @@ static void warn_of_failed(struct kb_nl *nl)
 	kb_remark("if a log is damaged, stop the broker and run 'kbroker repair DIR'");
 }
 
+/* A start that ends a pause opens only its own @listeners. */
+static void remark_lost_listeners(const struct kb_listeners *listeners)
+{
+	struct kb_restart former;
+
+	if (kb_pause_recall(&former) && former.listener_count > listeners->count)
+		kb_remark("the broker has fewer listeners than before its pause: %zu instead of %zu; 'kbroker listener add' adds one",
+			  listeners->count, former.listener_count);
+	kb_restart_free(&former);
+}
+
 /* The last steps of a start must not fail after the first ones have written to @dir. */
 static int check_last_steps(const char *name, const char *dir, const struct kb_listeners *listeners)
 {
@@ -516,6 +527,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	}
 	if (ret == KB_OK) {
 		kb_former_mount_note(dir);
+		if (!attempt->former)
+			remark_lost_listeners(&listeners);
 		kb_pause_forget();
 		if (file->path || !attempt->former)
 			kb_server_file_note(file, name);

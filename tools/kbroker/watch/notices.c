@@ -17,6 +17,7 @@
 #include "groups/holding.h"
 #include "groups/queue.h"
 #include "kbroker.h"
+#include "pause_note.h"
 #include "unit.h"
 #include "watch/exposed.h"
 #include "watch/watch.h"
@@ -123,6 +124,8 @@ static const char *plural(size_t n)
 
 static char *start_command(const struct kb_watch *watch)
 {
+	if (kb_pause_is_noted())
+		return kbroker("broker restart");
 	if (watch->last_member)
 		return kbroker("cluster start");
 	if (kb_start_hint(NULL))

@@ -51,7 +51,8 @@ def directory(devices: str | os.PathLike[str] | None) -> str:
 
 
 def missing(topic: str, devices: str) -> tuple[type[_errors.Error], str]:
-    if os.path.ismount(os.path.realpath(devices)):
+    # A mount whose broker does not run has no files.
+    if os.path.ismount(os.path.realpath(devices)) and os.statvfs(devices).f_files:
         return _errors.TopicNotFound, f"there is no such topic; 'kbroker topic create {topic}' creates it"
     return _errors.NoBroker, (f"no broker has its devices in {devices}; 'kbroker broker start --dir DIR' starts one. "
                               "A broker on another machine, also a virtual one, needs a Kafka client")
