@@ -22,7 +22,7 @@ extern "C" {
 #endif
 
 /**
- * enum kbroker_receipt_state - what has become of a record
+ * enum kbroker_receipt_state - the state of a record
  * @KBROKER_RECEIPT_UNSENT: the producer has not taken it
  * @KBROKER_RECEIPT_PENDING: it has no result yet
  * @KBROKER_RECEIPT_STORED: it was acknowledged
