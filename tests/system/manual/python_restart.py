@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
+# timeout: 600
 """The Python package while its broker restarts, or is stopped."""
 import asyncio
 import contextlib
@@ -136,6 +137,45 @@ async def while_stopped():
         timer.join()
 
 
+def long_job():
+    topic("l")
+    put("l", "job")
+    with Worker("l", "l", wait=True) as worker:
+        with worker.poll(LONG):
+            timer = away(2, "--now")
+        say(worker.poll(LONG), "a worker that waits outlasts the stop that takes its job")
+        timer.join()
+
+
+def long_pause():
+    topic("p")
+    process = start("""
+        import kbroker, multiprocessing
+        def send(values):
+            global producer
+            producer = producer or kbroker.Producer("p")
+            list(map(producer.send, values))
+        producer = None
+        with multiprocessing.get_context("fork").Pool(1) as pool:
+            pool.apply(send, [""])
+            pool.apply(send, [input("open\\n")])
+        """)
+    process.stdout.readline()
+    timer = away(80, "--return-within", "2m")
+    print("ab", file=process.stdin, flush=True)
+    signal.signal(signal.SIGALRM, signal.default_int_handler)
+    signal.alarm(2)
+    with contextlib.suppress(KeyboardInterrupt):
+        Member("p", "p")
+    say(timer.is_alive(), "a signal ends an open that waits")
+    equal("a pool that ends during a restart waits for it", (end_of(process), stored("p")),
+          (("kbroker: waiting for the broker until 2 records are stored in 'p'\n", 0),
+           [b"a", b"b"]))
+    timer.join()
+    with Member("p", "p") as member:
+        say(member.poll(LONG), "the open that was given up holds no partition")
+
+
 def no_return():
     topic("n")
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -154,7 +194,8 @@ def no_return():
             producer.send("x").wait()
     process.send_signal(signal.SIGINT)
     output, status = end_of(process)
-    say(status == 1 and "1 record is" in output, "Ctrl-C ends the flush at the exit", output)
+    say(status == 1 and "1 record is not stored" in output, "Ctrl-C ends the flush at the exit", output)
 
 
-run_parts(short_stop, restart, long_stop, unfinished, while_stopped, no_return)
+run_parts(short_stop, restart, long_stop, unfinished, while_stopped, long_job, long_pause,
+          no_return)

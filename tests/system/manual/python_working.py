@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
+# timeout: 600
 """The Python package's workers: interrupts, lost jobs, order, and when a loop ends."""
 import asyncio
 import concurrent.futures

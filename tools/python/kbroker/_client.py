@@ -26,7 +26,8 @@ _CAUSES: Causes = {
     errno.ENXIO: _GONE,
     errno.EACCES: (_errors.AccessDenied, "the topic's mode or the ACLs do not allow it to this user"),
     errno.EPERM: (_errors.AccessDenied, None),
-    errno.ECANCELED: (_errors.TransactionAborted, "the transaction was aborted, as after a failed record or its timeout"),
+    errno.ECANCELED: (_errors.TransactionAborted, "the transaction was aborted, as after a failed "
+                      "record, its timeout, or a stop or restart of the broker"),
     **dict.fromkeys((errno.EAGAIN, errno.EHOSTDOWN, errno.EHOSTUNREACH, errno.ENOLINK, errno.EREMOTE, errno.ETIMEDOUT),
                     (_errors.Unavailable, None)),
 }
@@ -81,6 +82,22 @@ class Client(abc.ABC):
         return getattr(self._lib, f"kbroker_{self._KIND}_{name}")  # type: ignore[no-any-return]
 
     def _open(self, arguments: tuple[object, ...], action: str, causes: Causes) -> None:
+        unwanted = False
+
+        def connect() -> None:
+            self._connect(arguments, action, causes)
+            if unwanted:
+                self._handle.close()
+
+        try:
+            _waiting.call(connect)
+        except BaseException:
+            unwanted = True
+            if hasattr(self, "_handle"):
+                self._handle.close()
+            raise
+
+    def _connect(self, arguments: tuple[object, ...], action: str, causes: Causes) -> None:
         pointer = ctypes.c_void_p()
         result = repeat(self._function("open"), ctypes.byref(pointer), self._topic, *arguments)
         if result < 0:

@@ -18,8 +18,8 @@ from typing import Protocol
 from . import _waiting
 from ._library import library
 
-# After SIGTERM, a child has so many seconds to begin its flush, and to finish it.
-_BEGIN, _FINISH = 5, 60
+# After SIGTERM, a child is killed if its interpreter runs no other thread for this many seconds.
+_BEGIN, _STALL = 5, 60
 
 
 class Unfinished(Protocol):
@@ -51,6 +51,10 @@ def forget(outbox: Unfinished) -> None:
 def report(text: str) -> None:
     """Print a failure that no call can raise any more. The process will end with status 1."""
     _failed.add(os.getpid())
+    remark(text)
+
+
+def remark(text: str) -> None:
     with contextlib.suppress(OSError):
         os.write(2, f"kbroker: {text}\n".encode(errors="backslashreplace"))
 
@@ -90,16 +94,19 @@ def _guard_child() -> None:
         threading.Thread(target=_await_sigterm, name=_waiting.THREAD, daemon=True).start()
 
 
-def _settle_all(end: float) -> None:
+def _settle_all() -> None:
     for outbox in _unfinished.copy():
-        outbox.settle(end)
+        outbox.settle(math.inf)
 
 
 def _await_sigterm() -> None:
     library().kbroker_sigterm_wait()
-    library().kbroker_sigterm_kill_in(_FINISH + _BEGIN)
     try:
-        _settle_all(time.monotonic() + _FINISH)
+        flush = _waiting.Call(_settle_all)
+        flush.begin(library().kbroker_sigterm_deliver)
+        while not flush.done:
+            library().kbroker_sigterm_kill_in(_STALL)
+            time.sleep(1)
     finally:
         library().kbroker_sigterm_deliver()
 
@@ -115,7 +122,7 @@ def _end_child() -> None:
     # The program's threads may still send.
     while others := [thread for thread in _waiting.other_threads() if not thread.daemon]:
         others[0].join()
-    _settle_all(math.inf)
+    _settle_all()
     if os.getpid() in _failed:
         for stream in sys.stdout, sys.stderr:
             with contextlib.suppress(AttributeError, OSError, ValueError):

@@ -9,6 +9,7 @@ from traceback import format_exception_only
 from typing import TYPE_CHECKING
 
 from . import _errors, _library
+from ._client import warn
 from ._handle import Closed
 from ._interrupts import is_cancellation, is_interrupt
 from ._library import milliseconds
@@ -106,7 +107,13 @@ class Job(Record):
         if self._answered:
             return
         if error is None:
-            self.accept()
+            try:
+                self.accept()
+            except _errors.JobLost as lost:
+                # A worker that waits for its broker must outlast the stop that took its job.
+                if not self._worker._rejoins:
+                    raise
+                warn(f"{lost.strerror}; the job may run again")
         elif is_cancellation(error):
             self._worker._cancelled(self)
         elif is_interrupt(error):

@@ -21,6 +21,8 @@ from ._receipt import CAUSES, Content, Outcome, Receipt, Target, failure_of, rec
 _SWEEP = 128
 # A wait in the main thread lets signal handlers run after so many seconds.
 _SLICE = 0.2
+# A flush that the program has not asked for is announced after this many seconds.
+_QUIET = 10
 _REFUSALS: Causes = {
     **CAUSES,
     errno.ETIME: (_errors.Error, "the topic's retention would remove the job before it is due"),
@@ -160,9 +162,13 @@ class Outbox:
         if self.closing:
             # The program has given up its own wait.
             end = min(end, _waiting.deadline(_waiting.GRACE))
-        pending = self._pending()
+        pending, quiet = self._pending(), _waiting.deadline(_QUIET)
         try:
             while pending and time.monotonic() < end:
+                if time.monotonic() >= quiet:
+                    quiet = math.inf
+                    _exit.remark(f"waiting for the broker until {records_are(len(pending))} "
+                                 f"stored in {self._target.topic!r}")
                 pending = self._left_of(pending)
         finally:
             if pending:

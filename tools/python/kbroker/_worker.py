@@ -234,5 +234,6 @@ class Worker(Reader[Job]):
         self._ready()
         result = self._locked(send)
         if result < 0:
-            lost = (_errors.JobLost, "its lock has expired, its partition has a new leader, or it was cancelled or revoked")
+            lost = (_errors.JobLost, "its lock has expired, its partition has a new leader, the "
+                                     "broker has stopped, or it was cancelled or revoked")
             raise failure(result, action, {errno.ESTALE: lost, errno.ENOENT: lost, errno.EOPNOTSUPP: TOO_OLD})
