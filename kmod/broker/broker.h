@@ -184,6 +184,7 @@ enum kbr_broker_state {
  * @acls: access control lists
  * @lost_records: acknowledged records that were lost to failed syncs
  * @handles: open devices
+ * @writers: devices that are open for writing
  * @handles_changes: counts opens and closes, for dumps of open devices
  * @started_ms: wall clock of the start
  * @listeners: listener settings from the start request, kept until the listeners are created
@@ -303,6 +304,7 @@ struct kbr_broker {
 	struct kbr_acls *acls;
 	atomic64_t lost_records;
 	atomic_t handles;
+	atomic_t writers;
 	atomic_t handles_changes;
 	s64 started_ms;
 	struct kbr_listener_params *listeners;

@@ -23,8 +23,10 @@ static void kbr_handle_count_locked(const struct kbr_handle *handle, int by)
 		counts = &kbr_topic_partition(handle->topic, handle->partition)->handles;
 	if (handle->mode & FMODE_READ)
 		counts->readers += by;
-	if (handle->mode & FMODE_WRITE)
+	if (handle->mode & FMODE_WRITE) {
 		counts->writers += by;
+		atomic_add(by, &handle->topic->broker->writers);
+	}
 }
 
 int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition, fmode_t mode)

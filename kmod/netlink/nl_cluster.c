@@ -88,7 +88,7 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	      nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 	if (err || info.state == KBR_CLUSTER_STANDALONE)
 		return err;
-	if (READ_ONCE(broker->shares->used) &&
+	if ((READ_ONCE(broker->shares->used) || atomic_read(&broker->writers)) &&
 	    kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_DRAIN_MS,
 			   READ_ONCE(broker->config.share_drain_ms)))
 		return -EMSGSIZE;

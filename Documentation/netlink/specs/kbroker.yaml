@@ -2716,7 +2716,7 @@ attribute-sets:
         byte-order: big-endian
         doc: |
           group.share.drain.timeout.ms, if a queue was used at this broker since its
-          start. Not in events.
+          start, or a device is open for writing. Not in events.
       -
         name: drain
         type: binary

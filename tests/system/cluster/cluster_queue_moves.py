@@ -129,12 +129,13 @@ def busy_writer(nodes):
     link = ("dev", f"kbv{three.id}", "root")
     subprocess.run(("tc", "qdisc", "add", *link, "netem", "delay", "20ms"), check=True)
     writers = [Thread(write, node) for node in (one, two)]
+    wait_for(lambda: len(failed) > 50)
     while rounds:
         cluster(one, "reassign", "w/0", "--replicas", ",".join(map(str, rounds[-1])))
         cluster(one, "elect", "w/0")
         whole(nodes, "w")
         rounds.pop()
-    equal("the writes at a leader outlast its move",
+    equal("the writes at a leader outlast its move, also without queues",
           ([writer.result() for writer in writers], set(failed)), ([None, None], {0}))
     subprocess.run(("tc", "qdisc", "del", *link), check=True)
 
@@ -177,7 +178,7 @@ def held_long(nodes):
 
 def main(nodes):
     set_timeout(nodes, 3600000)
-    for part in under_load, busy_writer, held_long:
+    for part in busy_writer, under_load, held_long:
         began = time.monotonic()
         part(nodes)
         print(f"# {part.__name__}: {time.monotonic() - began:.1f} s", flush=True)

@@ -29,7 +29,7 @@ struct kbd_session;
  *	it is registered again, its present epoch
  * @level: highest cluster feature level that the module supports; 0 for the first release
  * @full: its disk has no room for new records
- * @queues: it has had a queue since its start
+ * @queues: it has had a queue since its start, or has a device open for writing
  * @drain_ms: with @queues, how long a planned change of a leader waits for jobs
  * @drained: the last version of the controller's lists (drain.h) whose partitions were drained
  */

@@ -17,7 +17,7 @@
 /**
  * struct kbd_drain_report - the queues of a broker, by its last heartbeat
  * @id: node.id
- * @queues: it has had a queue
+ * @queues: it has had a queue, or has a device open for writing
  * @timeout_ms: its group.share.drain.timeout.ms, with @queues
  * @drained: the last kbd_drains.version whose partitions it has drained
  */
