@@ -216,7 +216,7 @@ struct kbroker_target {
  * @iov_count: in: entries of that array
  * @partition: in: the partition
  * @base_offset: out: offset of the first record, or -1
- * @bytes: out: so many bytes are stored or, after an error, perhaps stored; the rest is not stored
+ * @bytes: out: bytes that are stored or, after an error, perhaps stored; the rest is not stored
  * @error: out: 0, or an errno
  */
 struct kbroker_write {

@@ -240,6 +240,8 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case EIO:
 		return "the disk failed, or the partition has stopped; the kernel log says which";
 	case ENODEV:
+		if (kb_interrupted() && kb_opt_has("wait"))
+			return "a signal has ended the wait for the broker";
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
 		return "the transaction was open for too long (see --timeout), or an administrator aborted it, or the broker has stopped";
@@ -281,13 +283,14 @@ static uint64_t first_failed(const struct produce *p)
 static char *fates(const struct produce *p)
 {
 	uint64_t perhaps = p->joined ? 0 : p->perhaps, lost = p->failed - perhaps;
+	const char *were = (perhaps ?: lost) == 1 ? "record was" : "records were";
 
 	if (!perhaps)
-		return kb_asprintf("%" PRIu64 " records were not stored", lost);
+		return kb_asprintf("%" PRIu64 " %s not stored", lost, were);
 	if (!lost)
-		return kb_asprintf("%" PRIu64 " records were perhaps stored", perhaps);
-	return kb_asprintf("%" PRIu64 " records were perhaps stored and %" PRIu64 " not stored",
-			   perhaps, lost);
+		return kb_asprintf("%" PRIu64 " %s perhaps stored", perhaps, were);
+	return kb_asprintf("%" PRIu64 " %s perhaps stored and %" PRIu64 " not stored", perhaps, were,
+			   lost);
 }
 
 static int report_failed(const struct produce *p, const char *done)
@@ -322,9 +325,10 @@ static int report_failed(const struct produce *p, const char *done)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
 		ret = kb_fail(p->error, hint, "%s in topic %s, from record %" PRIu64
-			      " on, the first in partition %d%s: %s%s; %" PRIu64 " earlier records%s were %s",
+			      " on, the first in partition %d%s: %s%s; %" PRIu64 " earlier records%s were %s"
+			      "; any input after record %" PRIu64 " was left out",
 			      fate, p->dev.topic, earlier + 1, p->error_partition, line, why, limit,
-			      earlier, later, done);
+			      earlier, later, done, p->accepted);
 	free(fate);
 	free(limit);
 	free(value);
