@@ -295,6 +295,8 @@ uninstall:
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/linux/%,$(notdir $(wildcard $(TOP)/uapi/linux/*.h)))
 	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(UNITS))
 	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf $(DESTDIR)$(TMPFILESDIR)/kbroker.conf
+	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
+		{ chattr -i $(DESTDIR)/dev/kbroker && rmdir $(DESTDIR)/dev/kbroker; } 2>/dev/null || true
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || rm -f $(DESTDIR)/var/lib/kbroker-minors
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
