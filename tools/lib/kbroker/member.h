@@ -83,6 +83,7 @@ int kbroker_member_poll(struct kbroker_member *member, struct kbroker_message *m
  * Return: 0; -ESTALE like kbroker_member_poll(); -ENOSPC, -EIO, -ETIMEDOUT or -ENODEV
  * if it could not be written. With KBROKER_OPEN_WAIT it is -ESTALE while the broker is away, and
  * the group gets the last record again.
+ * It is also -ESTALE once after a restart of the broker that makes records come again.
  */
 int kbroker_member_commit(struct kbroker_member *member);
 
