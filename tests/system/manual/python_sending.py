@@ -102,6 +102,8 @@ def resending():
         receipt = producer.send("no key")
         with raises("a gapless producer's receipt fails", kbroker.Error, "without a key"):
             receipt.wait()
+        with raises("and fails again", kbroker.Error, "without a key"):
+            producer.resend(receipt).wait()
         command("topic", "alter", "again", "--config", "cleanup.policy=delete")
         producer.resend(receipt).wait()
         producer.resend(receipt).wait()

@@ -110,14 +110,20 @@ class Producer(Client):
         """Send the record of a receipt again, with its headers and the time when it is due.
 
         This does not raise the failures of other records; the next send() or flush() does. Two
-        threads can learn of one failure, so a second call only returns the result of the first.
+        threads can learn of one failure, so a second call only returns the receipt of the first,
+        unless that has failed, too.
         """
         if receipt._outcome:
             raise ValueError("a record of a transaction cannot be sent again alone; "
                              "repeat the whole transaction")
         with self._resending:
-            receipt._again = receipt._again or self._add(receipt._content)
-            return receipt._again
+            last = receipt
+            while last._again:
+                last = last._again
+            if last is not receipt and last._outbox is self._outbox and not last.error:
+                return last
+            last._again = self._add(receipt._content)
+            return last._again
 
     def stop_waiting(self) -> None:
         """Let records fail from now on, rather than wait for a broker that is away.
