@@ -24,7 +24,9 @@ class Member(Reader[Record]):
     """
 
     _KIND = "member"
-    _CAUSES: Causes = {**READ_CAUSES, errno.ESTALE: (_errors.PartitionsLost, "max_poll has passed, and the partitions have moved")}
+    _CAUSES: Causes = {**READ_CAUSES, errno.ESTALE: (
+        _errors.PartitionsLost,
+        "max_poll has passed or the broker was away, and the partitions have moved")}
 
     def __init__(self, topic: str, group: str, *, max_poll: float | None = None, idle: float | None = None,
                  wait: bool = False, devices: str | os.PathLike[str] | None = None) -> None:
@@ -41,7 +43,8 @@ class Member(Reader[Record]):
     def commit(self) -> None:
         """Count all records that were returned as consumed, and wait until that is on disk.
 
-        With wait=True, a stop of the broker gives only a warning, and the last record comes again.
+        If a restart, or a stop that the member waits for, prevents this, it logs a warning, and
+        the last record comes again.
         """
         self._check_caller()
         _waiting.call(self._store)
@@ -52,8 +55,8 @@ class Member(Reader[Record]):
 
     def _store(self) -> None:
         result = self._locked_for_long(self._lib.kbroker_member_commit)
-        if result == -errno.ESTALE and self._rejoins and (not self._max_poll or self._is_away()):
-            warn(f"the broker has stopped before a commit of the group {self.group!r}, so its last "
+        if result == -errno.ESTALE and (not self._max_poll or self._is_away()):
+            warn(f"the broker was away before a commit of the group {self.group!r}, so its last "
                  "record comes again")
         elif result < 0:
             raise failure(result, f"commit for the group {self.group!r}", self._CAUSES)
