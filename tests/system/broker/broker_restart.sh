@@ -43,14 +43,18 @@ refused "a number out of range" "line 1" num.partitions=0
 refused "another directory" "another directory" log.dirs=/run
 refused "another id" "must stay 1" node.id=7
 refused "a foreign address" "no address" listeners=PLAINTEXT://192.0.2.1:9092
-echo num.partitions=2 >"$conf"
-check "a file without listeners is read" kbroker broker restart --config "$conf"
+check "a single config is taken" kbroker broker restart --config num.partitions=2
 check_equal "and the listeners stay" "$(kept)" "$before"
+echo num.partitions=2 >"$conf"
+check "a file without listeners gives a remark" \
+	grep -q "0 instead of 2" <<<"$(kbroker broker restart --config "$conf" 2>&1)"
+check_equal "and closes them" "$(ports)" "[]"
+kbroker listener add 127.0.0.1:9093 >/dev/null 2>&1
 sleep 1
 echo listeners=PLAINTEXT://127.0.0.1:9093 >>"$conf"
-check "a changed file gives a warning" grep -q "was not read" <(kbroker broker restart 2>&1)
+check "a changed file gives a warning" grep -q "was not read" <<<"$(kbroker broker restart 2>&1)"
 check "one with listeners is read" kbroker broker restart --config "$conf" --config num.partitions=3
-check_equal "they replace the others" "$(ports)" "[9093]"
+check_equal "it may name a port that is open" "$(ports)" "[9093]"
 check "the config is set" grep -q num.partitions=3 <(kept)
 
 before=$(kept)

@@ -24,6 +24,7 @@
 #include "mounts.h"
 #include "node/daemon.h"
 #include "node/node_tls.h"
+#include "node/running.h"
 #include "objects.h"
 
 const struct kb_opt kb_broker_start_opts[] = {
@@ -325,7 +326,19 @@ static int request_start(struct kb_nl *nl, const char *dir, int64_t id,
 /* Does a restart keep the listeners that the broker had? */
 static bool keeps_listeners(const struct kb_attempt *attempt, const struct kb_server_file *file)
 {
-	return attempt->former && !file->listeners_line;
+	return attempt->former && !file->path;
+}
+
+/* Without its daemon's directory, a member would lose the listener that the other nodes use. */
+static int check_member_listens(const char *name, const struct kb_listeners *listeners)
+{
+	struct kb_running running;
+
+	kb_running_get(name, &running);
+	if (listeners->count || !running.member)
+		return KB_OK;
+	return kb_fail(ENOENT, "give --daemon-dir, or name the listeners in the file",
+		       "cannot restart broker %s: it would have no listener for its cluster", name);
 }
 
 /* The kernel checks the settings before it refuses a second broker, so a restart asks twice. */
@@ -478,6 +491,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (kb_opt_has("dry-run"))
 		return kb_advertised_check() ?: print_start();
 	ret = kb_listeners_of_start(&listeners);
+	if (ret == KB_OK && attempt->former && file->path)
+		ret = check_member_listens(name, &listeners);
 	if (ret == KB_OK) {
 		ret = start_dir(&dir) ?: check_cluster(name, daemon, dir);
 		ret = ret ?: kb_former_mount_check(dir);
@@ -527,7 +542,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	}
 	if (ret == KB_OK) {
 		kb_former_mount_note(dir);
-		if (!attempt->former)
+		if (!keeps_listeners(attempt, file))
 			remark_lost_listeners(&listeners);
 		kb_pause_forget();
 		if (file->path || !attempt->former)
