@@ -580,6 +580,7 @@ int kbr_jobs_prepare(struct kbr_open *open, struct kbr_topic *topic)
 		    xa_load(&sp->last_holders, job->offset) != xa_mk_value(old->holder->id) ||
 		    job->offset >= kbr_reopen_intact(sp->part, topic) ||
 		    !kbr_share_holder_reclaim(queue->worker.holder, job->partition, job->offset,
+					      /* The old broker has stopped. */
 					      job->attempt, data_race(old->lock_ms)))
 			job->holder = 0;
 		else

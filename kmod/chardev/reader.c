@@ -940,6 +940,7 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 
 	rcu_read_lock();
 	cursors = rcu_dereference(open->reader.cursors);
+	/* This is only a hint: read() checks again under the lock. */
 	ready = !cursors || kbr_devgroup_ready(member) || data_race(open->reader.orphan);
 	for (index = 0; !ready && index < cursors->count; index++) {
 		sp = cursors->parts[index];
@@ -962,6 +963,7 @@ bool kbr_reader_ready(struct kbr_open *open)
 	unsigned int index, count, known = 0;
 	struct kbr_cursors *cursors;
 	struct kbr_partition *part;
+	/* This is only a hint: read() checks again under the lock. */
 	bool ready = data_race(open->reader.orphan | open->reader.overtaken);
 	s64 position;
 

@@ -561,6 +561,7 @@ out:
 void kbr_devgroup_succeed(struct kbr_devgroup_member *member, struct kbr_devgroup_member *former)
 {
 	mutex_lock(&member->dg->lock);
+	/* The broker of @former has stopped, so its lock is not needed. */
 	member->generation += data_race(former->generation);
 	spin_lock(&member->lock);
 	WRITE_ONCE(member->stale, former->stale);
