@@ -44,6 +44,9 @@ static int kbl_transaction_ask(struct kbroker_producer *p, unsigned long cmd, vo
 
 	for (;;) {
 		ret = kbl_outlet_open(out, false);
+		/* The ioctl would wait through a restart, where nothing could end that wait. */
+		if (!ret && out->waits && kbl_device_paused(out->fd))
+			ret = -EAGAIN;
 		if (ret == -EAGAIN) {
 			ret = kbl_transaction_wait(p);
 			if (!ret)
