@@ -52,3 +52,5 @@ address = os.environ.get("ADDRESS", "127.0.0.1"), int(os.environ.get("PORT", 800
 with kbroker.Producer("orders", wait=True) as orders, Server(address, Hook) as server:
     signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())
     server.serve_forever()
+    # While the broker is away, the last requests get 503 instead of holding up the end.
+    orders.stop_waiting()
