@@ -658,17 +658,27 @@ static int kbl_consumer_poll_locked(struct kbroker_consumer *c, struct kbroker_m
 	}
 }
 
-/* A record that is not like the one before it, or none is loaded. */
-static noinline int kbl_consumer_poll_other(struct kbroker_consumer *c,
-					    struct kbroker_message *message, int timeout_ms)
+static noinline int kbl_consumer_poll_slow(struct kbroker_consumer *c,
+					   struct kbroker_message *message, int timeout_ms)
 {
 	int ret;
 
-	kbl_reader_count_back(&c->reader);
 	kbl_link_lock(&c->link);
 	ret = kbl_consumer_poll_locked(c, message, timeout_ms);
 	kbl_link_unlock(&c->link);
 	return ret;
+}
+
+/* A record that is not like the one before it, or none is loaded. */
+static noinline int kbl_consumer_poll_other(struct kbroker_consumer *c,
+					    struct kbroker_message *message, int timeout_ms)
+{
+	kbl_reader_count_back(&c->reader);
+	/* The lock, the mark and a stop matter only between batches. The reader keeps an error. */
+	message->partition = c->current_number;
+	if (kbl_reader_is_in_batch(&c->reader) && kbl_reader_next_other(&c->reader, message) > 0)
+		return 1;
+	return kbl_consumer_poll_slow(c, message, timeout_ms);
 }
 
 int kbroker_consumer_poll(struct kbroker_consumer *c, struct kbroker_message *message, int timeout_ms)

@@ -87,4 +87,10 @@ static inline void kbl_reader_count_back(struct kbroker_reader *reader)
 	reader->quick++;
 }
 
+/** kbl_reader_is_in_batch() - whether the current batch has more records */
+static inline bool kbl_reader_is_in_batch(const struct kbroker_reader *reader)
+{
+	return reader->quick || reader->it.head.left;
+}
+
 #endif /* _KB_LIB_READER_H */
