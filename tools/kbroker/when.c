@@ -183,6 +183,7 @@ static const char *const near_days[] = { "yesterday", "today", "tomorrow" };
 static const char *const weekdays[] = {
 	"Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"
 };
+
 static const char *const months[] = {
 	"January", "February", "March", "April", "May", "June", "July", "August", "September",
 	"October", "November", "December"
@@ -579,7 +580,7 @@ static bool read_date(const char *text, int64_t now, bool ahead, struct kb_when 
 	if (!take_parts(text, &d, when))
 		return false;
 	dated = d.tm.tm_mday >= 0;
-	if (dated + (d.near >= 0) + (d.step != 0) > 1 || !complete(&d, now, &guessed))
+	if (dated + (d.near < 0 ? 0 : 1) + !!d.step > 1 || !complete(&d, now, &guessed))
 		return false;
 	if (d.midnight && (dated || d.near >= 0 || d.tm.tm_wday >= 0))
 		return refuse(when, "midnight can begin or end that day; write 00:00 or 23:59");

@@ -99,7 +99,7 @@ static inline bool kbl_config_copy(void *to, const void *from, size_t size)
 	has = *(const size_t *)from;
 	/* Some 32-bit machines have padding before the flags. */
 	if (has != size && has != size - sizeof(u64) &&
-	    has != size - sizeof(u64) - (_Alignof(u64) - _Alignof(size_t)))
+	    has != size - sizeof(u64) - (__alignof__(struct { u64 flags; }) - sizeof(size_t)))
 		return false;
 	memcpy(to, from, has);
 	return true;

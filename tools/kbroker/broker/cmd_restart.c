@@ -152,7 +152,8 @@ static int restart(struct job *job)
 	if (ret == KB_OK)
 		kb_server_file_warn_if_newer(name);
 	else if (!kb_has_broker() && kb_pause_is_noted())
-		kb_remark("the broker is stopped: remove the cause and repeat the command, or end the wait of its devices with 'kbroker broker stop'");
+		kb_remark("the broker is stopped: remove the cause and repeat the command, %s",
+			  "or end the wait of its devices with 'kbroker broker stop'");
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	return ret;
 }

@@ -438,8 +438,9 @@ static void remark_lost_listeners(const struct kb_listeners *listeners)
 	struct kb_restart former;
 
 	if (kb_pause_recall(&former) && former.listener_count > listeners->count)
-		kb_remark("the broker has fewer listeners than before its pause: %zu instead of %zu; 'kbroker listener add' adds one",
-			  listeners->count, former.listener_count);
+		kb_remark("the broker has fewer listeners than before its pause: %zu instead of %zu; %s",
+			  listeners->count, former.listener_count,
+			  "'kbroker listener add' adds one");
 	kb_restart_free(&former);
 }
 

@@ -89,7 +89,8 @@ const char *kb_job_change_cause(int err)
 {
 	switch (-err) {
 	case EACCES:
-		return "only root and the broker's owner may change jobs, and they must be able to read the topic; a user who may read and write it can cancel single jobs";
+		return
+			"only root and the broker's owner may change jobs, and they must be able to read the topic; a user who may read and write it can cancel single jobs";
 	case EAGAIN:
 	case ESTALE:
 		return "a partition has no leader that is ready";
