@@ -89,8 +89,7 @@ const char *kb_job_change_cause(int err)
 {
 	switch (-err) {
 	case EACCES:
-		return
-			"only root and the broker's owner may change jobs, and they must be able to read the topic; a user who may read and write it can cancel single jobs";
+		return "only root and the broker's owner may change jobs that they can read; writers can cancel one";
 	case EAGAIN:
 	case ESTALE:
 		return "a partition has no leader that is ready";

@@ -244,8 +244,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 			return "a signal has ended the wait for the broker";
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
-		return
-			"the transaction was open for too long (see --timeout), or an administrator aborted it, or the broker has stopped";
+		return "the transaction was open for too long (see --timeout), or an administrator or a stop ended it";
 	case ENOLINK:
 		*config = "min.insync.replicas";
 		return "fewer replicas are in sync than the topic requires";
