@@ -301,7 +301,7 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 		if (!ret) {
 			ret = kbr_open_read(open, to);
 			if (ret > 0)
-				open->joined->uncounted = false;
+				WRITE_ONCE(open->joined->member.uncounted, false);
 			kbr_member_exit(open);
 		}
 	} else {

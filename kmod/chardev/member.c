@@ -11,6 +11,7 @@
 
 #include "auth/access.h"
 #include "chardev/open.h"
+#include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 
 /* Make a member for @open in @topic. Returns it, or an ERR_PTR() as kbr_member_join(). */
@@ -107,9 +108,6 @@ bool kbr_member_claim(struct kbr_open *open)
 	for (i = 0; cursors && i < cursors->count; i++) {
 		struct kbr_devgroup_part *old = cursors->parts[i];
 
-		/* In a cluster, the last position may not have reached the coordinator. */
-		if (old->grant && !old->returned && open->handle.read_any)
-			open->joined->uncounted = true;
 		if (cursors->pos[i].offset <= kbr_reopen_intact(old->part, open->reopen.topic))
 			done &= kbr_devgroup_inherit(&open->reopen.group->member,
 						     &open->joined->member, old);
@@ -135,9 +133,10 @@ void kbr_member_move(struct kbr_open *open)
 	struct kbr_open_group *group = open->reopen.group, *old = open->joined;
 	struct kbr_devgroup_member *member = &group->member;
 
-	group->uncounted = old->uncounted ||
-			   kbr_member_given(member) < kbr_member_given(&old->member) ||
-			   (open->handle.read_any && !kbr_open_topic(open)->broker->clean);
+	if (READ_ONCE(old->member.uncounted) || !kbr_open_topic(open)->broker->clean ||
+	    kbr_member_given(member) < kbr_member_given(&old->member) ||
+	    kbr_devgroup_local_unstored(old->member.dg))
+		WRITE_ONCE(member->uncounted, true);
 	kbr_reader_move_member(open, open->reader.done ? member->begun : NULL);
 	swap(group->node, old->node);
 	swap(group->progress, old->progress);
@@ -214,23 +213,30 @@ int kbr_member_commit(struct kbr_open *open)
 {
 	struct kbr_devgroup_member *member = &kbr_open_group(open)->member;
 	unsigned int news;
+	bool has_read;
+	int err;
 
 	if (kbr_topic_gone(kbr_open_topic(open)))
 		return -ENODEV;
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	news = kbr_devgroup_enter(member, KBR_DEVGROUP_READ);
-	if (open->joined->uncounted && !(news & KBR_DEVGROUP_ENDED)) {
-		open->joined->uncounted = false;
+	has_read = open->handle.read_any;
+	if (has_read && READ_ONCE(member->uncounted))
 		news |= KBR_DEVGROUP_STALE;
-	}
 	if ((news & KBR_DEVGROUP_CHANGED) && kbr_reader_adopt(open))
 		kbr_devgroup_changed_again(member);
 	kbr_member_exit(open);
 	mutex_unlock(&open->reader.lock);
 	if (news & KBR_DEVGROUP_ENDED)
 		return -ENODEV;
-	return news & KBR_DEVGROUP_STALE ? -ESTALE : kbr_devgroup_commit(member->dg);
+	err = news & KBR_DEVGROUP_STALE ? -ESTALE : kbr_devgroup_commit(member->dg);
+	/* C11: the coordinator's answer may have revoked the partitions. */
+	if (!err && has_read && READ_ONCE(member->uncounted))
+		err = -ESTALE;
+	if (err == -ESTALE)
+		WRITE_ONCE(member->uncounted, false);
+	return err;
 }
 
 /*

@@ -187,7 +187,6 @@ struct kbr_writer {
  * @member: the membership in the group, whose members are open /dev files
  * @node: the group's node, a reference; NULL if the open joined through "all"
  * @progress: the page with the member's &struct kbroker_progress, a reference, or NULL (reader lock)
- * @uncounted: a restart has taken records that the next commit was to count (reader lock)
  * @name: the group's name, in @text
  * @text: the bytes of @name
  */
@@ -195,7 +194,6 @@ struct kbr_open_group {
 	struct kbr_devgroup_member member;
 	struct kbr_devnode_group *node;
 	struct page *progress;
-	bool uncounted;
 	struct kbr_str name;
 	char text[];
 };

@@ -61,7 +61,8 @@ struct kbr_devgroup_local;
  * @given: in the owner's @given list while records were read (given) but do not count as consumed yet
  * @next: offset of the next record to be given (the owner, inside a read)
  * @counted: offset up to which records were consumed, -1 if not started (owner's lock; READ_ONCE)
- * @stored: the last position that is known to be on disk (commit_lock)
+ * @stored: the last position that is known to be on disk (commit_lock); at a node, or
+ *	one that was given up (kbr_devgroup.lock)
  * @share: whether devices or Kafka clients have the partition (changed under commit_lock and kbr_devgroup.lock)
  * @dirty: in kbr_devgroup.dirty
  * @flags: KBR_DEVGROUP_PART_*
@@ -70,6 +71,9 @@ struct kbr_devgroup_local;
  * @wanted: in a cluster, the coordinator wants the partition back
  * @let_go: at a node, the node has released the partition
  * @returned: at a node: the coordinator has acknowledged @let_go, so the node's reports (STATE) omit the partition
+ * @revoked: at a node, the coordinator has ended @grant, and ignores its positions
+ * @told: at a node, the last position that it has asked to have stored
+ * @told_in: at a node, the sequence of the first STATE with @told
  * @seen: sequence of the last STATE that listed the partition (coordinator) or reported its release (node)
  * @reader: at the coordinator, the index of the node's member that reads the partition, or -1
  */
@@ -91,6 +95,9 @@ struct kbr_devgroup_part {
 	bool wanted;
 	bool let_go;
 	bool returned;
+	bool revoked;
+	s64 told;
+	u64 told_in;
 	u64 seen;
 	s32 reader;
 };
@@ -127,6 +134,7 @@ struct kbr_devgroup_loan {
  * @wanted: one of the member's partitions must move as soon as possible
  * @changed: the member has gained or lost partitions since it last checked
  * @stale: the member exceeded its poll interval and lost its partitions, and no read has reported that yet
+ * @uncounted: a position that the next commit was to store may be lost (READ_ONCE)
  * @away: the member gets no partitions, because it is stale, is leaving or has no weight (kbr_devgroup.lock)
  * @notify: the member must be woken (kbr_devgroup.lock)
  * @proxy: the member represents a node at the coordinator
@@ -155,6 +163,7 @@ struct kbr_devgroup_member {
 	bool wanted;
 	bool changed;
 	bool stale;
+	bool uncounted;
 	bool away;
 	bool notify;
 	bool proxy;

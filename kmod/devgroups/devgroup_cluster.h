@@ -13,6 +13,9 @@
  * and a node's report about a partition counts only with the number of the current grant. So a node that was
  * presumed dead cannot commit offsets for partitions that other nodes now own.
  *
+ * A node with members releases a partition only when its position is on disk, so that the
+ * coordinator's memory never has the only copy. If a grant ends earlier, their next commits fail.
+ *
  * A new coordinator asks every node for its partitions. It makes new grants only when all nodes have answered, or
  * after KBR_DEVGROUP_GATHER_MS; until then members continue to read. A node leaves when it reports that it has no
  * members, when its broker restarts, or when its connection or session has ended and it does not answer within

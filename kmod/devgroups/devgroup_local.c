@@ -82,6 +82,31 @@ static void kbr_local_work(struct work_struct *work)
 	kbr_devgroup_put(dg);
 }
 
+static bool kbr_local_part_unstored(const struct kbr_devgroup_part *sp)
+{
+	return READ_ONCE(sp->counted) > sp->stored;
+}
+
+static bool kbr_local_unstored_locked(const struct kbr_devgroup *dg)
+{
+	unsigned int i;
+
+	for (i = 0; i < dg->count; i++)
+		if (kbr_local_part_unstored(dg->parts[i]))
+			return true;
+	return false;
+}
+
+bool kbr_devgroup_local_unstored(struct kbr_devgroup *dg)
+{
+	bool unstored;
+
+	mutex_lock(&dg->lock);
+	unstored = dg->local && kbr_local_unstored_locked(dg);
+	mutex_unlock(&dg->lock);
+	return unstored;
+}
+
 /* ---- messages to the coordinator ---- */
 
 static struct kbr_devgroup_local *kbr_local_by(struct kbr_devgroup_update *update)
@@ -108,7 +133,7 @@ static void kbr_local_put_readers(struct kbr_devgroup *dg, struct kbr_wire_write
 	kbr_wire_writer_patch_count(w, at, count);
 }
 
-static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer *w)
+static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer *w, u64 synced)
 {
 	size_t at = kbr_put_open_count(w);
 	struct kbr_devgroup_item item;
@@ -129,6 +154,10 @@ static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer 
 			.offset = READ_ONCE(sp->counted),
 			.reader = -1,
 		};
+		if (synced && item.offset != sp->told) {
+			sp->told = item.offset;
+			sp->told_in = synced;
+		}
 		/* A stopping broker sends no list of readers, so there is no index to refer to. */
 		if (!dg->ended && sp->owner && !sp->owner->away && sp->owner->index < KBR_DEVGROUP_READERS_MAX)
 			item.reader = sp->owner->index;
@@ -173,13 +202,14 @@ static bool kbr_local_write(struct kbr_devgroup_update *update, struct kbr_wire_
 	local->weight = kbr_local_weight(dg);
 	local->gone = !local->weight;
 	message.members = local->weight;
-	message.synced = local->sync > local->stored ? message.sequence : 0;
+	if (local->sync > local->stored || kbr_local_unstored_locked(dg))
+		message.synced = message.sequence;
 	kbr_devgroup_put_head(w, &message);
 	if (local->weight)
 		kbr_local_put_readers(dg, w);
 	else
 		kbr_put_count(w, 0);
-	kbr_local_put_items(dg, w);
+	kbr_local_put_items(dg, w, message.synced);
 	mutex_unlock(&dg->lock);
 	return true;
 }
@@ -266,6 +296,16 @@ static const struct kbr_devgroup_update_ops kbr_local_update_ops = {
 	.put = kbr_local_update_put,
 };
 
+/* Stop waiting for the position of @sp to be stored. Any member here may have counted it. */
+static void kbr_local_give_up(struct kbr_devgroup_part *sp)
+{
+	struct kbr_devgroup_member *member;
+
+	sp->stored = READ_ONCE(sp->counted);
+	list_for_each_entry(member, &sp->dg->members, node)
+		WRITE_ONCE(member->uncounted, true);
+}
+
 /* After a rebalance, give back the partitions without an owner that no member here will get. */
 static void kbr_local_settled(struct kbr_devgroup *dg)
 {
@@ -280,10 +320,15 @@ static void kbr_local_settled(struct kbr_devgroup *dg)
 	for (i = 0; i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
+		if (sp->revoked && kbr_local_part_unstored(sp))
+			kbr_local_give_up(sp);
 		if (!sp->grant || sp->let_go || sp->owner || (!sp->wanted && weight))
 			continue;
-		sp->let_go = true;
-		tell = true;
+		/* No commit relies on it if all members have left, or get ESTALE anyway. */
+		if (!weight && !dg->ended)
+			sp->stored = READ_ONCE(sp->counted);
+		sp->let_go = !kbr_local_part_unstored(sp);
+		tell |= sp->let_go || sp->told != READ_ONCE(sp->counted);
 	}
 	if (tell)
 		kbr_local_tell(local);
@@ -318,31 +363,41 @@ static void kbr_local_commit_work(struct work_struct *work)
 static void kbr_local_revoke(struct kbr_devgroup_part *sp)
 {
 	sp->wanted = true;
+	sp->revoked = true;
 	if (sp->let_go)
 		sp->grant = 0;
 }
 
-static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgroup_item *item)
+static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgroup_item *item,
+			    u64 synced)
 {
 	if (sp->grant == item->grant) {
+		if (synced >= sp->told_in && !sp->let_go)
+			sp->stored = sp->told;
+		sp->revoked = false;
 		sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
 		return;
 	}
 	if (sp->grant && !sp->let_go) {
 		/* The node must first release its older assignment of @sp; the coordinator then resends this one. */
-		sp->wanted = true;
+		kbr_local_revoke(sp);
 		return;
 	}
+	if (kbr_local_part_unstored(sp))
+		kbr_local_give_up(sp);
 	sp->grant = item->grant;
 	sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
 	sp->let_go = false;
 	sp->returned = false;
+	sp->revoked = false;
 	sp->seen = 0;
+	sp->told = item->offset;
+	sp->stored = item->offset;
 	WRITE_ONCE(sp->counted, item->offset);
 }
 
 /* Apply the partition grants in @r. The list is complete, so a partition that is missing from it is revoked. */
-static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r)
+static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r, u64 synced)
 {
 	struct kbr_devgroup_item item = { };
 	unsigned int i = 0;
@@ -354,7 +409,7 @@ static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r)
 			if (dg->parts[i]->grant)
 				kbr_local_revoke(dg->parts[i]);
 		if (i < dg->count)
-			kbr_local_grant(dg->parts[i++], &item);
+			kbr_local_grant(dg->parts[i++], &item, synced);
 	}
 	for (; i < dg->count; i++)
 		if (dg->parts[i]->grant)
@@ -390,7 +445,7 @@ static s16 kbr_local_hear(struct kbr_devgroup_local *local, s32 from,
 	if (!tell) {
 		kbr_get_count(r);	/* skip the empty list of readers */
 		kbr_devgroup_grow(dg);
-		kbr_local_take(dg, r);
+		kbr_local_take(dg, r, message->synced);
 		WRITE_ONCE(local->stored, max(local->stored, message->synced));
 		WRITE_ONCE(local->welcome, true);
 		WRITE_ONCE(local->err, 0);
@@ -544,7 +599,7 @@ int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
 {
 	s64 timeout_ms = READ_ONCE(dg->topic->config.delivery_timeout_ms);
 	struct kbr_devgroup_local *local = dg->local;
-	bool nothing;
+	bool nothing, stored;
 	long left;
 	u64 sync;
 
@@ -562,7 +617,11 @@ int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
 					   msecs_to_jiffies(min_t(s64, timeout_ms, INT_MAX)));
 	if (left < 0)
 		return -EINTR;
-	if (READ_ONCE(local->stored) >= sync)
+	/* The lock waits until the rest of the answer is applied, which may revoke partitions. */
+	mutex_lock(&dg->lock);
+	stored = local->stored >= sync;
+	mutex_unlock(&dg->lock);
+	if (stored)
 		return 0;
 	return left ? -ENODEV : -ETIMEDOUT;
 }
@@ -586,21 +645,32 @@ void kbr_devgroup_locals_moved(struct kbr_broker *broker)
 	mutex_unlock(&outbox->locals_lock);
 }
 
-/* Release all partitions at once when the broker stops. Later reads are not committed. */
-static void kbr_local_end(struct kbr_devgroup *dg)
+/* Report the last positions of a broker that stops. Later reads are not committed. */
+static void kbr_local_end(struct kbr_devgroup *dg, bool release)
 {
 	unsigned int i;
 
 	mutex_lock(&dg->lock);
 	kbr_devgroup_end_locked(dg);
-	for (i = 0; i < dg->count; i++)
+	for (i = 0; release && i < dg->count; i++)
 		dg->parts[i]->let_go = dg->parts[i]->grant;
 	wake_up_all(&dg->local->wait);
 	mutex_unlock(&dg->lock);
 	kbr_local_tell(dg->local);
 }
 
-void kbr_devgroup_locals_stop(struct kbr_broker *broker)
+/* Is there no more to wait for after kbr_local_end()? */
+static bool kbr_local_has_ended(struct kbr_devgroup_local *local, bool release)
+{
+	if (READ_ONCE(local->leader) < 0)
+		return true;
+	if (!release)
+		return !kbr_devgroup_local_unstored(local->dg);
+	return kbr_devgroup_is_idle(kbr_local_broker(local), &local->update) &&
+	       !READ_ONCE(local->refused);
+}
+
+static void kbr_locals_end(struct kbr_broker *broker, bool release)
 {
 	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
 	unsigned long end = jiffies + msecs_to_jiffies(KBR_DEVGROUP_FAREWELL_MS);
@@ -611,7 +681,7 @@ void kbr_devgroup_locals_stop(struct kbr_broker *broker)
 	/* A device that joined from now on would wait in vain for its coordinator. */
 	outbox->closed = true;
 	list_for_each_entry(local, &outbox->locals, node)
-		kbr_local_end(local->dg);
+		kbr_local_end(local->dg, release);
 	mutex_unlock(&outbox->locals_lock);
 	if (broker->net_gone)
 		return;
@@ -619,12 +689,18 @@ void kbr_devgroup_locals_stop(struct kbr_broker *broker)
 		idle = true;
 		mutex_lock(&outbox->locals_lock);
 		list_for_each_entry(local, &outbox->locals, node)
-			idle &= READ_ONCE(local->leader) < 0 ||
-				(kbr_devgroup_is_idle(broker, &local->update) && !READ_ONCE(local->refused));
+			idle &= kbr_local_has_ended(local, release);
 		mutex_unlock(&outbox->locals_lock);
 		if (!idle)
 			schedule_timeout_uninterruptible(1);
 	} while (!idle && time_before(jiffies, end));
+}
+
+void kbr_devgroup_locals_stop(struct kbr_broker *broker)
+{
+	/* Have the positions stored first, and then release the partitions. */
+	kbr_locals_end(broker, false);
+	kbr_locals_end(broker, true);
 }
 
 void kbr_devgroup_locals_free(struct kbr_broker *broker)

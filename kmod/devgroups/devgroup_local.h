@@ -13,6 +13,8 @@ int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic
 			    const struct kbr_str *name);
 void kbr_devgroup_local_leave(struct kbr_devgroup_member *member);
 int kbr_devgroup_local_commit(struct kbr_devgroup *dg);
+/** kbr_devgroup_local_unstored() - is @dg a local group with positions that may not be on disk? */
+bool kbr_devgroup_local_unstored(struct kbr_devgroup *dg);
 /** kbr_devgroup_local_free() - free a local group after its last reference was dropped */
 void kbr_devgroup_local_free(struct kbr_devgroup *dg);
 /** kbr_devgroup_locals_moved() - look up the coordinators again after a leadership change */

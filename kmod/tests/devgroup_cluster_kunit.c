@@ -791,8 +791,10 @@ static void kbr_sf_test_model(struct kunit *test)
  * @part: the partition of __consumer_offsets
  * @state: what is told of it
  * @member: a device
+ * @stored: the STATE that node 2 has on disk
  */
 struct kbr_sf_local {
+	u64 stored;
 	struct kbr_sf_test st;
 	struct kbr_partition *part;
 	struct kbr_replica_state state;
@@ -876,7 +878,7 @@ static s16 kbr_sf_grant(struct kbr_sf_local *mt, u8 kind, u64 sequence,
 	u32 i, count = 0;
 	size_t at;
 
-	kbr_sf_put_head(&mt->st, kind, sequence, 0, 0, mt->state.leader_epoch);
+	kbr_sf_put_head(&mt->st, kind, sequence, mt->stored, 0, mt->state.leader_epoch);
 	kbr_put_count(&mt->st.w, 0);
 	at = kbr_put_open_count(&mt->st.w);
 	for (i = 0; node && i < KBR_SF_PARTS; i++) {
@@ -936,6 +938,11 @@ static void kbr_sf_test_local(struct kunit *test)
 	KUNIT_EXPECT_FALSE(test, said.let_go[2]);
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_exit(&mt->member, NULL);
+	/* The coordinator could still lose the position, so the node waits until that is stored. */
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
+	KUNIT_EXPECT_FALSE(test, said.let_go[2]);
+	mt->stored = said.sequence;
+	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 4, &had), 0);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0) && said.let_go[2]));
 	KUNIT_EXPECT_EQ(test, said.counted[2], 4);
 	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS - 2));
@@ -948,7 +955,7 @@ static void kbr_sf_test_local(struct kunit *test)
 	had.grant[3] = (u64)mt->state.leader_epoch << 32 | 1;
 	had.counted[3] = 9;
 	had.grant[5] = 0;
-	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 4, &had), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 5, &had), 0);
 	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS - 2));
 	KUNIT_EXPECT_EQ(test, mt->member.dg->parts[3]->next, 9);
 	KUNIT_EXPECT_FALSE(test, kbr_devgroup_owns(&mt->member, mt->member.dg->parts[5]));
@@ -957,7 +964,7 @@ static void kbr_sf_test_local(struct kunit *test)
 	kbr_devgroup_local_leave(&mt->member);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0) && !said.members));
 	KUNIT_EXPECT_EQ(test, kbr_sf_has(&said), 0U);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 5, NULL) ==
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 6, NULL) ==
 					     KBR_KAFKA_UNKNOWN_MEMBER_ID));
 	kbr_sf_finish(&mt->st);
 }

@@ -111,6 +111,22 @@ def commits(nodes):
     os.close(member)
 
 
+def cut_off(nodes):
+    node = next(node for node in nodes if node.id != leader_of(nodes, "__consumer_offsets", 0))
+    other = next(each for each in nodes if each is not node)
+    member = open_(f"/dev/{node.name}/witness/@cut")
+    os.read(member, 4)
+    heir = open_(f"/dev/{other.name}/witness/@cut")
+    node.link("down")
+    equal("C11 the records of a node that is cut off come again", os.read(heir, 4), b"one\n")
+    call = waiting(os.fsync, member)
+    node.link("up")
+    equal("C11 so its member's commit fails", call.result(300), "ESTALE")
+    equal("C11 once", outcome(os.fsync, member), 0)
+    os.close(member)
+    os.close(heir)
+
+
 def rights(other, node):
     path = f"/dev/{node.name}/witness"
     reader, writer = open_as(1000, f"{path}/0", NONBLOCK), open_as(1000, f"{path}/0", os.O_WRONLY)
@@ -142,6 +158,8 @@ def main(nodes):
     planned(nodes)
     whole(nodes, "witness")
     commits(nodes)
+    whole(nodes, "witness")
+    cut_off(nodes)
     whole(nodes, "witness")
     rights(nodes[0], nodes[2])
 
