@@ -550,7 +550,9 @@ static int kbl_consumer_error(struct kbroker_consumer *c, struct kbl_cpartition 
 		/* retention was faster: what is left begins there */
 		part->position = position.position;
 		message->offset = position.position;
-		part->mark.set &= part->mark.offset < part->position;
+		/* A mark that cannot be renewed costs repeated records, but loses none. */
+		if (c->link.waits)
+			kbl_resume_mark(part->fd, part->position, &part->mark);
 	}
 	if (err != -EPIPE)
 		kbl_consumer_unassign(c, part);
@@ -627,8 +629,7 @@ static int kbl_consumer_poll_locked(struct kbroker_consumer *c, struct kbroker_m
 			message->partition = c->current_number;
 			ret = kbl_reader_next_other(&c->reader, message);
 			if (ret > 0) {
-				c->current->mark = (struct kbl_mark){ true, message->offset,
-								      message->timestamp };
+				c->current->mark = kbl_mark_of(&c->reader.it.batch);
 				return 1;
 			}
 			kbl_consumer_note(c);

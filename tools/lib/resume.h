@@ -7,20 +7,25 @@
 #ifndef _KB_LIB_RESUME_H
 #define _KB_LIB_RESUME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
+#include "codec/batch.h"
+
 /**
- * struct kbl_mark - a record by which a reader knows its log: one of the last batch that it passed
- * @set: there is such a record
- * @offset: its offset
- * @timestamp: its timestamp
+ * struct kbl_mark - the last batch with records that begins before a reader's position
+ * @end: the offset after the batch; 0 if there is none, or it is unknown
+ * @crc: its checksum, which covers the records, their timestamps and their producer
  */
 struct kbl_mark {
-	bool set;
-	int64_t offset;
-	int64_t timestamp;
+	int64_t end;
+	uint32_t crc;
 };
+
+/** kbl_mark_of() - the mark of a reader that has got a record of @batch */
+static inline struct kbl_mark kbl_mark_of(const struct kbr_batch *batch)
+{
+	return (struct kbl_mark){ kbr_batch_last_offset(batch) + 1, batch->crc };
+}
 
 /** kbl_resume_mark() - set @mark for a reader that begins at @offset of @fd; 0 or -errno */
 int kbl_resume_mark(int fd, int64_t offset, struct kbl_mark *mark);
@@ -29,11 +34,11 @@ int kbl_resume_mark(int fd, int64_t offset, struct kbl_mark *mark);
  * kbl_resume() - move a new device to where its forerunner was
  * @fd: the device
  * @offset: the next offset to read
- * @mark: the reader's mark, which is replaced if the reader has to go back
+ * @mark: the reader's mark
  *
  * Return: the offset to go on with, or a negative errno. It is higher if retention has removed
- * records. If the log has lost its end, it is that of the first record not older than @mark.
+ * records. It is the log's start if @mark does not match, because any record may be new then.
  */
-int64_t kbl_resume(int fd, int64_t offset, struct kbl_mark *mark);
+int64_t kbl_resume(int fd, int64_t offset, const struct kbl_mark *mark);
 
 #endif /* _KB_LIB_RESUME_H */

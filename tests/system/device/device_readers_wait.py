@@ -119,32 +119,52 @@ def overtaken(name):
     close(consumer)
 
 
-def snapshot(name):
+def produce(name, values, *options):
+    """All records have the same timestamp."""
+    subprocess.run(("kbroker", "produce", name, "--timestamp", "2100-01-01", *options),
+                   input=b"\n".join(values) + b"\n", check=True)
+
+
+def snapshot(name, before=(), after=(), first=2):
+    """@before and @after are options of the producers. @first records precede a new marker."""
+    kbroker("topic", "alter", name, "--config", f"message.timestamp.after.max.ms={2**62}")
     put(name, b"kept")
     stop()
     subprocess.run(("cp", "-a", DIR, f"{DIR}.old"), check=True)
     start()
-    time.sleep(1)
-    put(name, b"lost", b"lost")
+    produce(name, [b"lost"] * 2, *before)
     read, skipped = Reader("consumer", name, WAIT), Reader("consumer", name, WAIT)
-    skipped.call("assign", 0, ctypes.c_int64(-1))
     process = command("consume", name, "--wait", "--from-beginning", "--timeout-ms", "30000")
     for _ in range(3):
         read.take()
         process.stdout.readline()
+    skipped.call("assign", 0, ctypes.c_int64(-1))
+    stop()
+    start()
+    equal(f"{name}: the same log is no news", [read.take(3000), skipped.take(3000)], [0, 0])
     process.send_signal(signal.SIGSTOP)
     stop()
     shutil.rmtree(DIR)
     os.rename(f"{DIR}.old", DIR)
-    time.sleep(1)
     start()
-    put(name, *numbered(4))
+    produce(name, numbered(4)[:first], *after)
+    produce(name, numbered(4)[first:])
     process.send_signal(signal.SIGCONT)
     for what, consumer in ("read", read), ("skipped", skipped):
-        equal(f"new records at offsets that were {what} are reported and read",
-              [consumer.take(5000) for _ in range(6)], [-errno.EPIPE, *numbered(4), 0])
-    equal("consume prints them, too", result(process), (0, numbered(4)))
+        equal(f"{name}: new records at offsets that were {what} are reported and read",
+              [consumer.take(5000) for _ in range(7)], [-errno.EPIPE, b"kept", *numbered(4), 0])
+    equal(f"{name}: consume prints them, too", result(process), (0, [b"kept", *numbered(4)]))
     close(read, skipped)
+
+
+def old_marker(name):
+    """The offset before the readers' position had no record."""
+    snapshot(name, before=["--transaction"])
+
+
+def new_marker(name):
+    """The offset of the readers' last record has no record now."""
+    snapshot(name, after=["--transaction"], first=1)
 
 
 def answers(name):
@@ -201,4 +221,4 @@ def consume(name):
     shutil.rmtree(PLACE)
 
 
-run_parts(snapshot, library, batches, overtaken, answers, consume)
+run_parts(snapshot, old_marker, new_marker, library, batches, overtaken, answers, consume)

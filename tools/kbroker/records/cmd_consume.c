@@ -233,6 +233,14 @@ static int seek_past(struct consume *c, struct source *src)
 			    &src->next);
 }
 
+static int mark_source(struct consume *c, struct source *src)
+{
+	bool wanted = c->link.waits && src->fd >= 0;
+	int err = wanted ? kbl_resume_mark(src->fd, src->next, &src->mark) : 0;
+
+	return err ? seek_failed(c, src, -err) : KB_OK;
+}
+
 /* set the position of a newly opened device */
 static int seek_source(struct consume *c, struct source *src)
 {
@@ -251,7 +259,7 @@ static int seek_source(struct consume *c, struct source *src)
 	if (kb_opt_has("exit"))
 		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
 	if (c->past)
-		return seek_past(c, src);
+		return seek_past(c, src) ?: mark_source(c, src);
 	switch (c->start.kind) {
 	case KB_START_BEGINNING:
 		reached = lseek(src->fd, 0, SEEK_SET);
@@ -284,8 +292,7 @@ static int seek_source(struct consume *c, struct source *src)
 	if (reached < 0)
 		return seek_failed(c, src, errno);
 	src->next = reached;
-	err = c->link.waits ? kbl_resume_mark(src->fd, reached, &src->mark) : 0;
-	return err ? seek_failed(c, src, -err) : KB_OK;
+	return mark_source(c, src);
 }
 
 /* 0 or a negative errno */
@@ -338,8 +345,11 @@ static int open_source(struct consume *c, int32_t partition)
 /* The log cannot go on at the source's next offset, but only at @reached. */
 static void move_source(struct consume *c, struct source *src, int64_t reached)
 {
+	struct kbroker_position pos;
+
 	/* --offset may name a record that is still to come. */
-	if (reached < src->next && src->next == c->start.value && reached >= src->first_end)
+	if (reached < src->next && c->start.kind == KB_START_OFFSET &&
+	    src->next == c->start.value && src->next > src->first_end)
 		return;
 	if (reached >= src->next && c->past) {
 		src->in_past = true;
@@ -350,11 +360,14 @@ static void move_source(struct consume *c, struct source *src, int64_t reached)
 		kb_warn("partition %" PRId32 ": retention removed records from offset %" PRId64
 			" on before they were read", src->partition, src->next);
 	} else {
-		kb_warn("partition %" PRId32 " has lost its end; going back to offset %" PRId64,
-			src->partition, reached);
-		src->mark.set &= src->mark.offset < reached;
-		if (src->stop != INT64_MAX)
-			src->stop = reached;
+		kb_warn("partition %" PRId32 " has lost its end, or was replaced or compacted; "
+			"going back to offset %" PRId64, src->partition, reached);
+		/* A mark that cannot be renewed costs repeated records, but loses none. */
+		if (c->link.waits)
+			kbl_resume_mark(src->fd, reached, &src->mark);
+		if (src->stop != INT64_MAX && !kbl_device_position(src->fd, -1, &pos) &&
+		    pos.high_watermark < src->stop)
+			src->stop = pos.high_watermark;
 	}
 	src->next = reached;
 }
@@ -525,7 +538,7 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 			break;
 		}
 		src->next = rec.offset + 1;
-		src->mark = (struct kbl_mark){ true, rec.offset, rec.timestamp };
+		src->mark = kbl_mark_of(batch);
 		taken = take_record(c, src, &rec);
 		if (taken != KB_OK || c->printer.left <= 0 || ferror(stdout))
 			break;

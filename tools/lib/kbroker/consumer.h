@@ -112,7 +112,8 @@ int kbroker_consumer_assign_time(struct kbroker_consumer *consumer, int32_t part
  * After each error but -EPIPE, the partition is not read until it is assigned again.
  *
  * With KBROKER_OPEN_WAIT, a topic that cannot be opened again gives -ENODEV or an error of open(2),
- * with message->partition -1. -EPIPE also reports a log that has come back without its end.
+ * with message->partition -1. -EPIPE also reports a log that has come back without the last
+ * batch that the consumer had passed. The consumer then goes back to message->offset.
  *
  * Return: 1; 0 if no record arrived in time; -EINTR after a signal, and -EINVAL if
  * no partition is left to read, both with message->partition -1; or one of the above.

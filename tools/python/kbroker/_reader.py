@@ -26,7 +26,8 @@ _LOOK_UP = 1.0
 _ASK_AGAIN = 0.25
 READ_CAUSES: Causes = {
     errno.EPIPE: (_errors.RecordsLost, "retention has removed records before they were read, or "
-                                       "the log has lost its end while the broker was away"),
+                                       "the log has lost its end, or was replaced or compacted, "
+                                       "while the broker was away"),
     errno.EBADMSG: (_errors.Error, "a batch is damaged"),
     errno.EFBIG: (_errors.Error, "a batch is damaged, or too large to unpack"),
 }
