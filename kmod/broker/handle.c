@@ -29,36 +29,24 @@ static void kbr_handle_count_locked(const struct kbr_handle *handle, int by)
 	}
 }
 
-int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition, fmode_t mode)
+/* Take a place for @uid among the opens of @topic, and store @entry there. NULL reserves it. */
+static int kbr_handle_insert(struct kbr_topic *topic, kuid_t uid, u32 *id, struct kbr_handle *entry)
 {
-	handle->uid = kbr_user_charged(current_fsuid());
-	handle->topic = NULL;
-	handle->partition = partition;
-	handle->mode = mode;
-	/* Store the pid in the initial namespace, which is also valid if the opener is a kernel thread. */
-	handle->pid = task_tgid_nr(current);
-	get_task_comm(handle->comm, current);
-	return kbr_handle_move(handle, topic);
-}
-
-int kbr_handle_move(struct kbr_handle *handle, struct kbr_topic *topic)
-{
-	int err = kbr_user_limit_take(&topic->opens, handle->uid, KBR_TOPIC_OPENS_MAX);
-	u32 id;
+	int err = kbr_user_limit_take(&topic->opens, uid, KBR_TOPIC_OPENS_MAX);
 
 	if (err)
 		return err == -EUSERS ? -ENFILE : err;
-	err = xa_alloc_cyclic(&topic->handles, &id, NULL, XA_LIMIT(0, S32_MAX),
+	err = xa_alloc_cyclic(&topic->handles, id, entry, XA_LIMIT(0, S32_MAX),
 			      &topic->handle_last, GFP_KERNEL);
-	if (err < 0) {
-		kbr_user_limit_put(&topic->opens, handle->uid);
-		return err;
-	}
-	if (handle->topic)
-		kbr_handle_del(handle);
-	handle->topic = topic;
-	handle->id = id;
-	xa_store(&topic->handles, id, handle, GFP_KERNEL);
+	if (err < 0)
+		kbr_user_limit_put(&topic->opens, uid);
+	return min(err, 0);
+}
+
+static void kbr_handle_count(struct kbr_handle *handle)
+{
+	struct kbr_topic *topic = handle->topic;
+
 	kbr_topic_get(topic);
 	atomic_inc(&topic->broker->handles);
 	spin_lock(&topic->handles_lock);
@@ -66,10 +54,42 @@ int kbr_handle_move(struct kbr_handle *handle, struct kbr_topic *topic)
 	/* Increment under the lock, so that a dump that sees the new counts also sees that they changed. */
 	atomic_inc(&topic->broker->handles_changes);
 	spin_unlock(&topic->handles_lock);
+}
+
+int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition, fmode_t mode)
+{
+	int err;
+
+	handle->uid = kbr_user_charged(current_fsuid());
+	handle->topic = topic;
+	handle->partition = partition;
+	handle->mode = mode;
+	/* Store the pid in the initial namespace, which is also valid if the opener is a kernel thread. */
+	handle->pid = task_tgid_nr(current);
+	get_task_comm(handle->comm, current);
+	err = kbr_handle_insert(topic, handle->uid, &handle->id, handle);
+	if (err)
+		handle->topic = NULL;
+	else
+		kbr_handle_count(handle);
+	return err;
+}
+
+int kbr_handle_move(struct kbr_handle *handle, struct kbr_topic *topic)
+{
+	u32 id;
+	int err = kbr_handle_insert(topic, handle->uid, &id, NULL);
+
+	if (err)
+		return err;
+	kbr_handle_del(handle);
+	handle->topic = topic;
+	handle->id = id;
+	xa_store(&topic->handles, id, handle, GFP_KERNEL);
+	kbr_handle_count(handle);
 	return 0;
 }
 
-/** kbr_handle_del() - unregister @handle and drop its topic reference, which may be the last. May sleep. */
 void kbr_handle_del(struct kbr_handle *handle)
 {
 	struct kbr_topic *topic = handle->topic;

@@ -34,6 +34,8 @@ bool kbr_pause_expects(const char *name)
 	const struct kbr_pause *pause;
 	bool found = false;
 
+	if (list_empty_careful(&kbr_pauses))
+		return false;
 	spin_lock(&kbr_pauses_lock);
 	list_for_each_entry(pause, &kbr_pauses, node)
 		found |= READ_ONCE(pause->state) == KBR_PAUSE_AWAY && !strcmp(pause->name, name);

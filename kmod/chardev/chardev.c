@@ -125,11 +125,11 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 		err = kbr_open_join(open, &node, file);
 	else if (!err && ours && (inode->i_ino & KBR_DEVNODE_NOW_INO))
 		err = kbr_snapshot_open(open);
-	err = err ?: kbr_reopen_add(open, file->f_cred);
 	if (err) {
 		kbr_open_free(open);
 		goto out_put;
 	}
+	kbr_reopen_add(open, file->f_cred);
 	file->private_data = open;
 	/* P5: the open keeps its own position, which lseek() moves; f_pos is not used. */
 	file->f_mode &= ~(FMODE_PREAD | FMODE_PWRITE);

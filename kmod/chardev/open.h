@@ -213,8 +213,8 @@ struct kbr_relay {
 /**
  * struct kbr_reopen - an open's move to the next instance of its broker; see reopen.c
  * @ref: the file and each run of @work hold a reference on the open
- * @id: the open's index in the table of all opens
- * @closed: the file was closed (the table's lock)
+ * @node: in the list of all opens, until the file is closed (kbr_reopen_lock)
+ * @claims: the open may still have a claim to make (kbr_reopen_lock)
  * @refused: the open never moves (READ_ONCE)
  * @read: a read() has met the pause, so the earlier records count as processed (WRITE_ONCE)
  * @err: why the last try has failed, or 0 (READ_ONCE)
@@ -228,8 +228,8 @@ struct kbr_relay {
  */
 struct kbr_reopen {
 	refcount_t ref;
-	u32 id;
-	bool closed;
+	struct list_head node;
+	bool claims;
 	bool refused;
 	bool read;
 	int err;
@@ -575,7 +575,7 @@ int kbr_member_open_progress(struct kbr_open *open);
 /* reopen.c */
 int kbr_reopen_init(void);
 void kbr_reopen_exit(void);
-int kbr_reopen_add(struct kbr_open *open, const struct cred *cred);
+void kbr_reopen_add(struct kbr_open *open, const struct cred *cred);
 void kbr_reopen_close(struct kbr_open *open);
 struct kbr_topic *kbr_reopen_find(const struct kbr_open *open);
 s64 kbr_reopen_intact(struct kbr_partition *old, struct kbr_topic *topic);

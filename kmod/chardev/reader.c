@@ -556,6 +556,8 @@ void kbr_reader_forget_remote(struct kbr_open *open)
 	struct kbr_remote_want *want;
 	unsigned long number;
 
+	if (xa_empty(&open->reader.wants))
+		return;
 	xa_for_each(&open->reader.wants, number, want) {
 		kbr_remote_cancel(want);
 		kfree(want);

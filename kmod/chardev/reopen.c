@@ -30,12 +30,13 @@
 #define KBR_REOPEN_LATER_MS	500
 /* How long writes with O_NONBLOCK wait for leaders after a move, ms */
 #define KBR_REOPEN_PATIENT_MS	30000
-/* This mark in kbr_reopen_opens says that the open may still have a claim to make. */
-#define KBR_REOPEN_CLAIMS	XA_MARK_1
 
 static void kbr_reopen_scan(struct work_struct *work);
 
-static DEFINE_XARRAY_ALLOC(kbr_reopen_opens);
+/* The lock protects the list of all opens, and the number of those that may have claims to make. */
+static DEFINE_SPINLOCK(kbr_reopen_lock);
+static LIST_HEAD(kbr_reopen_opens);
+static unsigned int kbr_reopen_claimants;
 static DECLARE_WORK(kbr_reopen_scan_work, kbr_reopen_scan);
 static struct workqueue_struct *kbr_reopen_wq;
 
@@ -171,10 +172,16 @@ static int kbr_reopen_prepare(struct kbr_open *open, struct kbr_topic *topic)
 	return 0;
 }
 
+static void kbr_reopen_set_claims_locked(struct kbr_reopen *reopen, bool claims)
+{
+	WRITE_ONCE(kbr_reopen_claimants, kbr_reopen_claimants + claims - reopen->claims);
+	reopen->claims = claims;
+}
+
 static bool kbr_reopen_claims_pending(void)
 {
 	flush_work(&kbr_reopen_scan_work);
-	return xa_marked(&kbr_reopen_opens, KBR_REOPEN_CLAIMS);
+	return READ_ONCE(kbr_reopen_claimants);
 }
 
 /** kbr_reopen_wait_claims() - let paused members and workers go before the new one @open */
@@ -204,8 +211,11 @@ static int kbr_reopen_step(struct kbr_open *open, struct kbr_topic *topic)
 	if (reopen->group || reopen->queue) {
 		bool claimed = !reopen->group || kbr_member_claim(open);
 
-		if (claimed)
-			xa_clear_mark(&kbr_reopen_opens, reopen->id, KBR_REOPEN_CLAIMS);
+		if (claimed) {
+			spin_lock(&kbr_reopen_lock);
+			kbr_reopen_set_claims_locked(reopen, false);
+			spin_unlock(&kbr_reopen_lock);
+		}
 		if (kbr_reopen_is_early(reopen) && (!claimed || kbr_reopen_claims_pending()))
 			return -EAGAIN;
 	}
@@ -216,12 +226,12 @@ static int kbr_reopen_step(struct kbr_open *open, struct kbr_topic *topic)
 	return err;
 }
 
-/* Run the work of @open in @ms, unless its file was closed. The caller holds the table's lock. */
+/* Run the work of @open in @ms, unless its file was closed. */
 static void kbr_reopen_queue_locked(struct kbr_open *open, unsigned int ms)
 {
 	struct kbr_reopen *reopen = &open->reopen;
 
-	if (reopen->closed)
+	if (list_empty(&reopen->node))
 		return;
 	refcount_inc(&reopen->ref);
 	if (!queue_delayed_work(kbr_reopen_wq, &reopen->work, msecs_to_jiffies(ms)))
@@ -234,14 +244,13 @@ static void kbr_reopen_put(struct kbr_open *open)
 
 	if (!refcount_dec_and_test(&reopen->ref))
 		return;
-	xa_erase(&kbr_reopen_opens, reopen->id);
 	kbr_reopen_drop(reopen);
 	put_cred(reopen->cred);
 	mem_cgroup_put(reopen->memcg);
 	kbr_open_free(open);
 }
 
-/* Try to move @open, and tell its calls. Returns the ms until the next try, or 0 for none. */
+/* Try to move @open, and wake its calls. Returns the ms until the next try, or 0 for none. */
 static unsigned int kbr_reopen_try(struct kbr_open *open)
 {
 	struct kbr_topic *topic = kbr_reopen_find(open);
@@ -278,61 +287,61 @@ static void kbr_reopen_work(struct work_struct *work)
 
 	revert_creds(cred);
 	set_active_memcg(memcg);
-	xa_lock(&kbr_reopen_opens);
+	spin_lock(&kbr_reopen_lock);
 	if (ms != KBR_REOPEN_SOON_MS && !work_pending(work))
-		__xa_clear_mark(&kbr_reopen_opens, open->reopen.id, KBR_REOPEN_CLAIMS);
+		kbr_reopen_set_claims_locked(&open->reopen, false);
 	if (ms)
 		kbr_reopen_queue_locked(open, ms);
-	xa_unlock(&kbr_reopen_opens);
+	spin_unlock(&kbr_reopen_lock);
 	kbr_reopen_put(open);
 }
 
 static void kbr_reopen_scan(struct work_struct *work)
 {
 	struct kbr_open *open;
-	unsigned long id;
+	LIST_HEAD(unseen);
 	bool left;
 
-	xa_lock(&kbr_reopen_opens);
-	xa_for_each(&kbr_reopen_opens, id, open) {
+	spin_lock(&kbr_reopen_lock);
+	list_splice_init(&kbr_reopen_opens, &unseen);
+	while ((open = list_first_entry_or_null(&unseen, struct kbr_open, reopen.node))) {
+		list_move_tail(&open->reopen.node, &kbr_reopen_opens);
 		/* This is kbr_open_enter(), without the wait for an open that is moving. */
 		left = atomic_add_negative(1, &open->calls) || kbr_open_is_left(open);
 		kbr_open_exit(open);
 		if (left && (READ_ONCE(open->queue) || READ_ONCE(open->joined)))
-			__xa_set_mark(&kbr_reopen_opens, id, KBR_REOPEN_CLAIMS);
+			kbr_reopen_set_claims_locked(&open->reopen, true);
 		if (left)
 			kbr_reopen_queue_locked(open, 0);
-		cond_resched_lock(&kbr_reopen_opens.xa_lock);
+		cond_resched_lock(&kbr_reopen_lock);
 	}
-	xa_unlock(&kbr_reopen_opens);
+	spin_unlock(&kbr_reopen_lock);
 }
 
-/** kbr_reopen_add() - let the new @open, which has no calls yet, outlast restarts; 0 or -ENOMEM */
-int kbr_reopen_add(struct kbr_open *open, const struct cred *cred)
+/** kbr_reopen_add() - let the new @open, which has no calls yet, outlast restarts */
+void kbr_reopen_add(struct kbr_open *open, const struct cred *cred)
 {
 	struct kbr_reopen *reopen = &open->reopen;
 
-	if (xa_alloc(&kbr_reopen_opens, &reopen->id, NULL, xa_limit_32b, GFP_KERNEL))
-		return -ENOMEM;
 	refcount_set(&reopen->ref, 1);
 	INIT_DELAYED_WORK(&reopen->work, kbr_reopen_work);
 	reopen->cred = get_cred(cred);
 	reopen->memcg = get_mem_cgroup_from_mm(current->mm);
-	xa_lock(&kbr_reopen_opens);
-	__xa_store(&kbr_reopen_opens, reopen->id, open, GFP_NOWAIT);
+	spin_lock(&kbr_reopen_lock);
+	list_add_tail(&reopen->node, &kbr_reopen_opens);
 	if (kbr_open_is_left(open))
 		kbr_reopen_queue_locked(open, 0);
-	xa_unlock(&kbr_reopen_opens);
-	return 0;
+	spin_unlock(&kbr_reopen_lock);
 }
 
 /** kbr_reopen_close() - free @open at its last close, or leave that to its work if it is running */
 void kbr_reopen_close(struct kbr_open *open)
 {
-	xa_lock(&kbr_reopen_opens);
-	open->reopen.closed = true;
-	xa_unlock(&kbr_reopen_opens);
-	if (cancel_delayed_work(&open->reopen.work))
+	spin_lock(&kbr_reopen_lock);
+	list_del_init(&open->reopen.node);
+	kbr_reopen_set_claims_locked(&open->reopen, false);
+	spin_unlock(&kbr_reopen_lock);
+	if (delayed_work_pending(&open->reopen.work) && cancel_delayed_work(&open->reopen.work))
 		refcount_dec(&open->reopen.ref);
 	kbr_reopen_put(open);
 }
