@@ -1,18 +1,29 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The tables and the plot of the loads of field.py. The tables for the manual are in its markup."""
+"""The tables and the plot of the rows of field.py. The table of ratios has the manual's markup."""
 import statistics
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import bars
 from bench_lib import print_table
-from field import FIELD_LOADS, RATE, FieldLoad
+from field import ALONE, REPLICATED, ROWS
 from loads import Figures
+from rows import Row
 
-NAMES = ("kbroker", "kbroker, async", "Kafka", "Kafka, synced", "NATS", "NATS, synced")
+# The figures of one round, by the names of the contenders. A run that has failed has none.
+Round = dict[str, Figures]
+
 # The heading of a figure, and its unit
-COLUMNS = {"p50_us": ("median ms", 1000), "p99_us": ("99 % ms", 1000), "delivery_p99_us": ("99 % read", 1000), "cpu_us": ("CPU µs", 1),
-           "client_us": ("client µs", 1), "compiling": ("JIT %", 0.01), "bytes_per_byte": ("bytes/byte", 1), "writes_per_record": ("writes/rec", 1),
-           "flushes_per_record": ("flushes/rec", 1), "sent_mib": ("MiB", 1), "seconds": ("s", 1)}
+COLUMNS = {"records_per_second": ("records/s", 1), "p50_us": ("median ms", 1000),
+           "p99_us": ("99 % ms", 1000), "cpu_us": ("CPU µs", 1), "process_us": ("process µs", 1),
+           "client_us": ("client µs", 1), "compiling": ("JIT %", 0.01),
+           "bytes_per_byte": ("bytes/byte", 1), "writes_per_record": ("writes/rec", 1),
+           "flushes_per_record": ("flushes/rec", 1), "seconds": ("s", 1)}
+FULL_FIGURES = ("records_per_second", "cpu_us")
+PACED_FIGURES = ("cpu_us", "p50_us", "p99_us", "bytes_per_byte")
+# The rows of the plot
+PLOTTED = ("full-1", "full-100", "full-1000", "tls", "fetch", "paced-1", "paced-1000")
+PLOTTED_COSTS = {"cpu_us": "processor µs a record", "p50_us": "median, ms",
+                 "p99_us": "99th percentile, ms"}
 
 
 def print_markup(rows: Sequence[Sequence[str]]) -> None:
@@ -21,75 +32,76 @@ def print_markup(rows: Sequence[Sequence[str]]) -> None:
         print(f"   {'; '.join([*row, *[''] * (len(rows[0]) - len(row))])}".rstrip())
 
 
+def describe(run: Figures) -> str:
+    return ", ".join(f"{bars.number(run[figure] / unit)} {heading}"
+                     for figure, (heading, unit) in COLUMNS.items() if figure in run)
+
+
+def values(rounds: list[Round], figure: str) -> dict[str, list[float]]:
+    """By contender, in the figure's unit"""
+    names = dict.fromkeys(name for each in rounds for name in each)
+    found = {name: [each[name][figure] / COLUMNS[figure][1] for each in rounds
+                    if figure in each.get(name, {})] for name in names}
+    return {name: figures for name, figures in found.items() if figures}
+
+
+def medians(rounds: list[Round], figure: str) -> dict[str, float]:
+    return {name: statistics.median(found) for name, found in values(rounds, figure).items()}
+
+
+def label(row: Row, rounds: list[Round], name: str) -> str:
+    """A server that falls behind the rate has a backlog rather than a latency."""
+    return name + " (behind)" * (medians(rounds, "records_per_second")[name] < 0.95 * row.rate)
+
+
+def ratio_lines(row: Row, rounds: list[Round]) -> Iterator[list[str]]:
+    """A ratio is taken within each round, so a slow minute of the host meets both of its sides."""
+    ours, *others = dict.fromkeys(name for each in rounds for name in each)
+    for other in others:
+        for figure in PACED_FIGURES if row.rate else FULL_FIGURES:
+            ratios = [each[ours][figure] / each[other][figure] for each in rounds
+                      if figure in each.get(ours, {}) and each.get(other, {}).get(figure)]
+            if ratios:
+                found = medians(rounds, figure)
+                yield [row.name, COLUMNS[figure][0],
+                       *(f"{label(row, rounds, name)}: {bars.number(found[name])}"
+                         for name in (ours, other)),
+                       f"{statistics.median(ratios):.2f} ({min(ratios):.2f}-{max(ratios):.2f})"]
+
+
 class Field:
-    """The rounds by the names of load and contender"""
+    """The rounds by the names of their rows"""
 
-    def __init__(self, rounds: dict[str, dict[str, list[Figures]]]) -> None:
-        self.rounds = rounds
-        self.loads = [load for load in FIELD_LOADS if any(rounds.get(load.name, {}).values())]
-
-    def median(self, load: str, name: str, figure: str) -> float | None:
-        found = [each[figure] for each in self.rounds.get(load, {}).get(name, []) if figure in each]
-        return statistics.median(found) if found else None
-
-    def medians(self, load: FieldLoad, figure: str, unit: float = 1) -> dict[str, float]:
-        return {name: found / unit for name in NAMES if (found := self.median(load.name, name, figure)) is not None}
-
-    def behind(self, load: FieldLoad, name: str) -> str:
-        """A server that falls behind the rate has a backlog rather than a latency."""
-        return " (behind)" * (load.rate == RATE and self.medians(load, "records_per_second")[name] < 0.95 * RATE)
+    def __init__(self, rounds: dict[str, list[Round]]) -> None:
+        self.rows = {row: rounds[row.name] for row in ROWS if rounds.get(row.name)}
 
     def print_all(self) -> None:
-        lines = [["load", "server", "records/s", "spread", *(heading for heading, _ in COLUMNS.values())]]
-        for load in self.loads:
-            for name, rate in self.medians(load, "records_per_second").items():
-                rates = [each["records_per_second"] for each in self.rounds[load.name][name]]
-                cells = (self.medians(load, figure, unit).get(name) for figure, (_, unit) in COLUMNS.items())
-                lines.append([load.name, name, bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}",
+        lines = [["load", "contender", "rounds", "spread", *(head for head, _ in COLUMNS.values())]]
+        for row, rounds in self.rows.items():
+            for name, rates in values(rounds, "records_per_second").items():
+                cells = (medians(rounds, figure).get(name) for figure in COLUMNS)
+                lines.append([row.name, label(row, rounds, name), str(len(rates)),
+                              f"{(max(rates) - min(rates)) / statistics.median(rates):.0%}",
                               *("" if cell is None else bars.number(cell) for cell in cells)])
         print_table(lines)
 
-    def print_figures(self) -> None:
-        paced = [load for load in self.loads if load.rate]
-        sections = (
-            ("**Records a second**", [load for load in self.loads if load.rate != RATE], {"records_per_second": 1}),
-            ("**Acknowledgement:** median and 99th percentile, ms", paced, {"p50_us": 1000, "p99_us": 1000}),
-            ("**Disk:** bytes for a byte, writes and flushes for a record", [load for load in paced if not load.backlog],
-             {"bytes_per_byte": 1, "writes_per_record": 1, "flushes_per_record": 1}))
-        names = [name for name in NAMES if any(self.rounds[load.name].get(name) for load in self.loads)]
-        rows = [["What", *names]]
-        for heading, loads, figures in sections:
-            rows += [[heading]] * bool(loads)
-            for load in loads:
-                found = [self.medians(load, figure, unit) for figure, unit in figures.items()]
-                rows.append(["the producer beside the backlog" if load.backlog and loads is paced else load.title,
-                             *(", ".join(bars.number(of[name]) for of in found) + self.behind(load, name) * ("p50_us" in figures)
-                               if name in found[0] else "" for name in names)])
-        print_markup(rows)
-
     def print_ratios(self) -> None:
-        def ratio(ours: float | None, other: float | None) -> str:
-            return f"{ours / other:.2f}" if ours and other else "not measured"
-
-        def to_kafka(*loads: str) -> str:
-            return ", ".join(ratio(*(self.median(load, name, "records_per_second") for name in ("kbroker", "Kafka"))) for load in loads)
-
-        def to_one(figure: str, *loads: str) -> str:
-            return ", ".join(ratio(self.median(load, "kbroker", figure), self.median("paced-1", "kbroker", figure)) for load in loads)
-
-        print_markup([
-            ("Durable kbroker", "Ratio"),
-            ("records a second against Kafka's default: 1, 100 and 1,000 partitions", to_kafka("full-1", "full-100", "full-1000")),
-            (f"median acknowledgement at {RATE:,} a second: 100 and 1,000 partitions against one", to_one("p50_us", "paced-100", "paced-1000")),
-            ("its 99th percentile, 1,000 partitions against one", to_one("p99_us", "paced-1000")),
-            ("bytes written for each byte at that rate, 1,000 partitions", ratio(self.median("paced-1000", "kbroker", "bytes_per_byte"), 1)),
-            ("records a second with zstd against Kafka's default", to_kafka("zstd")),
-            ("cold backlog against Kafka", to_kafka("backlog")),
-            ("three replicas with 100 partitions against Kafka's default", to_kafka("replicas"))])
+        lines = [line for row, rounds in self.rows.items() for line in ratio_lines(row, rounds)]
+        if ALONE in self.rows and REPLICATED in self.rows:
+            lines += ratio_lines(REPLICATED, [
+                {"kbroker": three.get("kbroker", {}), "one broker": one.get("kbroker", {})}
+                for three, one in zip(self.rows[REPLICATED], self.rows[ALONE])])
+        if lines:
+            print_markup([["Load", "Figure", "Of", "Against", "Ratio (least-greatest)"], *lines])
 
     def groups(self) -> dict[str, dict[str, float]]:
         """For bars.draw()"""
-        groups = {load.title: self.medians(load, "records_per_second") for load in self.loads if load.rate != RATE}
-        for load in (load for load in self.loads if load.rate == RATE):
-            groups[f"{load.title}: median ms"] = {name + self.behind(load, name): ms for name, ms in self.medians(load, "p50_us", 1000).items()}
-        return groups
+        rates, costs = {}, {}
+        for row, rounds in (item for item in self.rows.items() if item[0].name in PLOTTED):
+            if not row.rate:
+                rates[f"{row.title}: records a second"] = medians(rounds, "records_per_second")
+                continue
+            for figure, words in PLOTTED_COSTS.items():
+                costs[f"{row.title.split(', ')[0]}: {words}"] = {
+                    label(row, rounds, name): at for name, at in medians(rounds, figure).items()}
+        return {title: found for title, found in (rates | costs).items() if found}

@@ -3,8 +3,6 @@
 import dataclasses
 import json
 import mmap
-import os
-import time
 
 from bench_lib import BUILD, call
 from servers import Floor, Nats, Server, host_disk_counters
@@ -17,6 +15,11 @@ RATE = 500
 BYTES_MAX = 256 << 20
 
 Figures = dict[str, float]
+
+
+def first_round(output: str) -> Figures:
+    """The figures in the JSON of kbroker bench compare"""
+    return dict(json.loads(output)["results"][0]["rounds"][0])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,8 +56,9 @@ class Load:
                    "duration": f"{seconds * 1000:.0f}ms", "max-bytes": self.max_bytes, "rounds": 1}
         options |= {"rate": self.rate} if self.rate else {}
         options |= {"batch-size": 65536, "in-flight": 5} if self.bulk else {}
-        found = json.loads(call([CLIENT, "--json", "bench", "compare", server.target(self.durable), *["--consume"] * self.consume,
-                                 *(f"--{name}={value}" for name, value in options.items())]))["results"][0]["rounds"][0]
+        found = first_round(call([CLIENT, "--json", "bench", "compare", server.target(self.durable),
+                                  *["--consume"] * self.consume,
+                                  *(f"--{name}={value}" for name, value in options.items())]))
         return {"cpu_us": found.pop("machine_us_per_record") - found.pop("own_us_per_record"), **found}
 
 
@@ -66,21 +70,6 @@ def all_loads(replicas: int) -> list[Load]:
 def touch_free_memory(size: int) -> None:
     """A virtual host may hand its free pages back, which slows the page cache of the peers and not that of the machine."""
     mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
-
-
-def busy_seconds() -> float:
-    with open("/proc/stat", encoding="ascii") as stat:
-        user, nice, system, _, _, irq, softirq = map(int, stat.readline().split()[1:8])
-    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
-
-
-def settle(seconds: float) -> None:
-    """Wait until the host is nearly idle, but no longer than that."""
-    for _ in range(int(seconds * 10)):
-        before = busy_seconds()
-        time.sleep(0.1)
-        if busy_seconds() - before < 0.035:
-            return
 
 
 def flushes_per_record(server: Server, replicas: int) -> float:

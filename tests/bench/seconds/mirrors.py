@@ -6,8 +6,8 @@ import subprocess
 import time
 
 from bench_lib import call
-from loads import busy_seconds
-from servers import CACHE, DATA, GUEST, HOST, JAVA, LOGS, PATIENCE, Kafka, Machine, Processes
+from servers import CACHE, DATA, GUEST, JAVA, LOGS, PATIENCE, Kafka, Machine, Processes
+from usage import busy_seconds
 
 MIRROR_JARS = f"{CACHE}/mirrormaker"
 TOPIC, PARTITIONS, TARGET = "orders", 4, f"{GUEST}:9092"
@@ -16,13 +16,10 @@ RECORDS = 6_000_000
 
 
 class Source(Kafka):
-    address = HOST
-
     def __init__(self) -> None:
-        super().__init__(1)
-        for path in self.configs.values():
-            with open(path, "a", encoding="ascii") as file:
-                file.write(f"num.partitions={PARTITIONS}\n")
+        super().__init__()
+        with open(self.config, "a", encoding="ascii") as file:
+            file.write(f"num.partitions={PARTITIONS}\n")
 
     def fill(self, scale: float) -> int:
         """Returns the number of records."""

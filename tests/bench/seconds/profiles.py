@@ -22,7 +22,7 @@ def profile(machine: Machine, title: str, unit: str, measure: Callable[[], Figur
     symbols = sorted((int(line.split()[0], 16), line.split()[2]) for line in machine.run("cat /proc/kallsyms").splitlines())
     with subprocess.Popen(["perf", "record", "-qaBN", "-F", "1999", "-e", "cpu-clock", "-k", "realtime", "-o", f"{DATA}/perf"]) as perf:
         try:
-            time.sleep(1)
+            time.sleep(0.3)
             run = measure()
         finally:
             perf.send_signal(signal.SIGINT)

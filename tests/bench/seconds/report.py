@@ -8,6 +8,7 @@ from typing import Any
 import bars
 import queues
 from bench_lib import print_table
+from field import RATE
 from field_report import Field, print_markup
 from serve import SERVE_MIB, Served, Tapped
 
@@ -16,11 +17,10 @@ TITLES = {"broker": "Small requests, one broker", "cluster": "Small requests, th
 MACHINES = {"uml": "a user-mode Linux", "kvm": "a virtual machine", "tcg": "an emulated machine, whose times mean nothing"}
 UNFAIR = (
     "Unfair to kbroker: it runs in {machine}, and the peers run on the host. Its requests pass two TCP stacks and its "
-    "writes two file systems, and its processor time includes both. The floor shows what that costs. A user-mode kernel "
-    "encrypts without the processor's instructions for AES.",
-    "Unfair to Kafka: its many threads share the processors with the client, and in a cluster with two more JVMs. The flushes of "
-    "a single partition cannot overlap, and few run it with flush.messages=1.",
-    "NATS has no partitions: it keeps all subjects in one stream. Its client is the benchmark's own, and lighter than Kafka's.",
+    "writes two file systems, and its processor time includes both. "
+    "The floor shows what that costs.",
+    "Unfair to Kafka: its many threads share the processors with the client. With small durable "
+    "requests it has flush.messages=1, which few use, and its flushes cannot overlap.",
     "Unfair to both: the machine's memory has huge pages, and its disk is a file that the host has allocated already. The memory "
     "of a peer is that of its process, with Kafka's heap of 1 GiB; "
     "kbroker's leaves out the kernel that it runs in, but that of kbroker serve includes it.",
@@ -169,20 +169,14 @@ def show_serve(results: dict[str, Any], rows: list[dict[str, Any]]) -> None:
     print_markup(lines)
 
 
-def show_field(field: Field, results: dict[str, Any], folder: str, where: str) -> None:
-    """The plot is that of the README, so it ends with the small durable requests."""
-    print("\nKeyed records of 1 KiB\n")
+def show_field(field: Field, folder: str, where: str) -> None:
+    """The plot is that of the README."""
+    print("\nRecords of 1 KiB. kbroker syncs before it acknowledges, and Kafka does not.\n")
     field.print_all()
-    if not results["peers"]:
-        return
-    field.print_figures()
     field.print_ratios()
-    groups = field.groups()
-    for row in results["loads"].values():
-        if row["part"] in TITLES and row["durable"] and row["connections"] == 16:
-            groups[f"100 bytes, 16 connections{', three replicas' * (row['replicas'] > 1)}"] = {
-                name + ", synced" * (name in results["peers"]): rate for name, rate in medians(row, "records_per_second").items()}
-    draw(f"{folder}/speed.svg", "Records of 1 KiB a second (more is better), and ms to their acknowledgement", where, groups)
+    draw(f"{folder}/speed.svg",
+         f"At full speed (more is better), and at {RATE:,} records a second (less is better)",
+         where, field.groups())
 
 
 def combine(old: Any, new: Any) -> Any:
@@ -195,8 +189,8 @@ def combine(old: Any, new: Any) -> Any:
 def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
     where = f"kbroker runs in {machine}, the peers on its host with {results['host']}."
-    if (field := Field(results["field"])).loads:
-        show_field(field, results, folder, where)
+    if (field := Field(results["field"])).rows:
+        show_field(field, folder, where)
     where = f"One partition. {where}"
     for part, title in TITLES.items():
         rows = [row for row in results["loads"].values() if row["part"] == part]
@@ -224,9 +218,12 @@ def show(results: dict[str, Any], folder: str) -> None:
         one, two = (statistics.median(rates[count]) for count in "12")
         print(f"Two writers to two {kind} have {two / one:.2f} times the speed of one, which writes {one / 1e6:,.0f} MB a second.")
     versions = "".join(f" {name} is {version}." for name, version in results["peers"].items())
-    for words in (f"The host has {results['host']}.{versions} Each figure is the median of its rounds; with keyed records, NATS "
-                  "and the synced Kafka have only one. CPU is the host's processor time for a record, without that of the client. "
-                  "JIT is the share of one processor that Kafka's compilers still take.",
+    commits = " and ".join(dict.fromkeys(results["commits"]))
+    for words in (f"The host has {results['host']}. kbroker is {commits}.{versions} "
+                  "Each figure is the median of its rounds. CPU is the host's processor time for a "
+                  "record, without that of the client, and 'process' is the part of it in the "
+                  "broker's own processes. JIT is the share of one processor that Kafka's "
+                  "compilers still take.",
                   *(each.format(machine=machine) for each in UNFAIR if versions),
                   *results["warnings"], f"{os.path.relpath(folder)} has the plots."):
         print("\n" + textwrap.fill(words, 110))

@@ -6,11 +6,12 @@ import os
 import socket
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from bench_lib import BUILD, call
 from loads import Figures, Load
 from servers import DATA, LOGS, PATIENCE, Kbroker, Server
+from usage import family, processor_seconds
 
 LAUNCHER = f"{BUILD}/tools/kbroker-serve"
 IMAGES = f"{BUILD}/serve-packages/kbroker-serve-*-oci.tar"
@@ -52,24 +53,6 @@ class Tapped(Kbroker):
     name = "kbroker, tap"
 
 
-def stat_of(pid: int) -> list[str]:
-    """The fields that follow the name"""
-    with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
-        return file.read().rpartition(")")[2].split()
-
-
-def family(server: Server) -> Iterator[int]:
-    """Its processes and all their descendants"""
-    parents = {}
-    for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            parents[pid] = int(stat_of(pid)[1])
-    generation = [process.pid for process in server.processes]
-    while generation:
-        yield from generation
-        generation = [pid for pid, parent in parents.items() if parent in generation]
-
-
 def memory_mib(server: Server) -> float:
     """A memfd counts once, with all pages that it has, whether or not they are mapped."""
     kib, memfds = 0, {}
@@ -85,13 +68,6 @@ def memory_mib(server: Server) -> float:
     if isinstance(server, Served) and not memfds:
         raise SystemExit(f"the memory of the kernel of {server.name} cannot be found")
     return (kib + sum(memfds.values())) / 1024
-
-
-def processor_seconds(server: Server) -> float:
-    """The clock is that of clock_getcpuclockid(). Children that have ended count, too."""
-    return sum(time.clock_gettime(~pid << 3 | 2) +
-               sum(map(int, stat_of(pid)[13:15])) / os.sysconf("SC_CLK_TCK")
-               for pid in family(server))
 
 
 def idle(servers: Sequence[Server], seconds: float) -> list[Figures]:

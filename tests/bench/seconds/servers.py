@@ -3,6 +3,7 @@
 
 All of it needs a network namespace and a mount namespace of its own.
 """
+import base64
 import glob
 import os
 import shutil
@@ -49,14 +50,6 @@ def host_disk_counters() -> DiskCounters:
 def parse_disk_counters(stat: str) -> DiskCounters:
     fields = list(map(int, stat.split()))
     return DiskCounters(fields[6] * 512, fields[4], fields[15])
-
-
-def forget(*paths: str) -> None:
-    """Take these files out of the host's page cache."""
-    os.sync()
-    for path in paths:
-        with open(path, "rb") as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def make_disk(kept: str | None, size: int) -> None:
@@ -144,15 +137,19 @@ class Machine(Processes):
             link.settimeout(PATIENCE)
             self.link = link.makefile("rw")
 
-    def run(self, line: str) -> str:
+    def run(self, line: str, shown: str = "") -> str:
         """Call a function of the script "guest", and return what it prints."""
         print(line, file=self.link, flush=True)
         output = ""
         while (answer := self.link.readline()) and not answer.startswith("end "):
             output += answer
         if answer != "end 0\n":
-            raise SystemExit(f"{output}'{line}' has failed in the machine: see {LOGS}")
+            raise SystemExit(f"{output}'{shown or line}' has failed in the machine: see {LOGS}")
         return output
+
+    def shell(self, script: str) -> str:
+        """Run any commands of bash, and return what they print."""
+        return self.run(f"shell {base64.b64encode(script.encode()).decode()}", script)
 
     def __exit__(self, error: object = None, *_: object) -> None:
         self.link.close()
@@ -175,10 +172,6 @@ class Server(Processes):
     def tls_target(self) -> str:
         raise NotImplementedError
 
-    def forget_files(self) -> None:
-        """Its next reads come from the disk."""
-        raise NotImplementedError
-
     def wait_until_deleted(self, topic: str) -> None:
         """For a server that removes the files of a topic in the background"""
 
@@ -198,7 +191,11 @@ class Kbroker(Server):
     def __init__(self, machine: Machine, nodes: int) -> None:
         super().__init__()
         self.machine, self.nodes, self.has_tls = machine, nodes, False
-        self.kib_before = int(machine.run("kernel_kib"))
+        self.kib_before = 0
+
+    def tare(self) -> None:
+        """memory_kib() counts from now on."""
+        self.kib_before = int(self.machine.run("kernel_kib"))
 
     def start(self) -> None:
         self.machine.run("broker" if self.nodes == 1 else "cluster")
@@ -211,10 +208,6 @@ class Kbroker(Server):
             self.machine.run(f"kbroker listener add --tls {GUEST}:9093 --certificate {CERTIFICATE} --key {KEY}")
             self.has_tls = True
         return f"{GUEST}:9093"
-
-    def forget_files(self) -> None:
-        self.machine.run("forget_files")
-        forget(DISK)
 
     def wait_until_deleted(self, topic: str) -> None:
         self.machine.run(f"wait_until_deleted {topic}")
@@ -241,61 +234,53 @@ class Floor(Server):
 
 
 class Kafka(Server):
-    """The first node is the only controller."""
-    name, address = "Kafka", "127.0.0.1"
+    """One node. Three JVMs would lack processors on a small host, and lose for that reason."""
+    name, address, port = "Kafka", HOST, 19092
     # These are the options of Kafka's own start script.
     OPTIONS = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15")
 
-    def __init__(self, nodes: int) -> None:
+    def __init__(self) -> None:
         super().__init__()
-        self.configs = {19092 + node: f"{DATA}/kafka-{node}-of-{nodes}.properties" for node in range(nodes)}
-        for node, (port, path) in enumerate(self.configs.items()):
-            settings = {
-                "node.id": node, "process.roles": "broker" if node else "broker,controller", "log.dirs": f"{path}.logs",
-                "listeners": f"PLAINTEXT://{self.address}:{port}" + ",CONTROLLER://127.0.0.1:19091" * (not node) +
-                             ",SSL://127.0.0.1:19090" * (nodes == 1),
-                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
-                "ssl.keystore.type": "PEM", "ssl.keystore.location": f"{KEY}.both",
-                "controller.listener.names": "CONTROLLER", "controller.quorum.voters": "0@127.0.0.1:19091",
-                # The kernel sizes the buffers, as it does for kbroker.
-                "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
-                "socket.listen.backlog.size": 1024,
-                # A follower that hears of a new topic before its leader would sleep through the run.
-                "replica.fetch.backoff.ms": 10,
-                # The files of one run must be gone before the next.
-                "log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 100,
-                # Share groups are measured on one broker, and get their partition at once.
-                "offsets.topic.replication.factor": 1, "share.coordinator.state.topic.replication.factor": 1,
-                "share.coordinator.state.topic.min.isr": 1, "group.share.assignment.interval.ms": 0,
-            }
-            shutil.rmtree(f"{path}.logs", ignore_errors=True)
-            with open(path, "w", encoding="utf-8") as file:
-                file.writelines(f"{key}={value}\n" for key, value in settings.items())
-            call([JAVA, "-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*", "kafka.tools.StorageTool", "format", "-t",
-                  "YmVuY2htYXJrLXBlZXItMQ", "-c", path], stderr=subprocess.STDOUT)
+        self.config, self.logs = f"{DATA}/kafka.properties", f"{DATA}/kafka"
+        settings = {
+            "node.id": 0, "process.roles": "broker,controller", "log.dirs": self.logs,
+            "listeners": f"PLAINTEXT://{self.target(False)},CONTROLLER://127.0.0.1:19091,"
+                         f"SSL://{self.tls_target()}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": f"{KEY}.both",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": "0@127.0.0.1:19091",
+            # The kernel sizes the buffers, as it does for kbroker.
+            "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
+            "socket.listen.backlog.size": 1024,
+            # The files of one run must be gone before the next.
+            "log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 100,
+            # Share groups are measured on one broker, and get their partition at once.
+            "offsets.topic.replication.factor": 1,
+            "share.coordinator.state.topic.replication.factor": 1,
+            "share.coordinator.state.topic.min.isr": 1, "group.share.assignment.interval.ms": 0,
+        }
+        shutil.rmtree(self.logs, ignore_errors=True)
+        with open(self.config, "w", encoding="utf-8") as file:
+            file.writelines(f"{key}={value}\n" for key, value in settings.items())
+        call([JAVA, "-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*", "kafka.tools.StorageTool",
+              "format", "-t", "YmVuY2htYXJrLXBlZXItMQ", "-c", self.config],
+             stderr=subprocess.STDOUT)
 
     def start(self) -> None:
-        for port, path in self.configs.items():
-            self.spawn(f"kafka-{port}", [JAVA, *self.OPTIONS, "-cp", f"{JARS}/*", "kafka.Kafka", path])
-        for port in self.configs:
-            self.wait_until(lambda: socket.create_connection((self.address, port)).close())
+        self.spawn("kafka", [JAVA, *self.OPTIONS, "-cp", f"{JARS}/*", "kafka.Kafka", self.config])
+        self.wait_until(lambda: socket.create_connection((self.address, self.port)).close())
 
     def target(self, durable: bool) -> str:
-        return f"{self.address}:19092"
+        return f"{self.address}:{self.port}"
 
     def tls_target(self) -> str:
         return "127.0.0.1:19090"
 
-    def files(self, pattern: str) -> list[str]:
-        return [found for path in self.configs.values() for found in glob.glob(f"{glob.escape(path)}.logs/{pattern}")]
-
-    def forget_files(self) -> None:
-        forget(*self.files("field*/*.log"))
-
     def wait_until_deleted(self, topic: str) -> None:
         end = time.monotonic() + PATIENCE
-        while self.files(f"{topic}-*"):
+        while glob.glob(f"{topic}-*", root_dir=self.logs):
             if time.monotonic() > end:
                 raise SystemExit(f"Kafka does not delete the topic {topic}: see {LOGS}")
             time.sleep(0.1)

@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Create and delete topics on kbroker and on Kafka, with the same requests."""
+import contextlib
+import itertools
+import socket
+import struct
+from collections.abc import Iterator
+
+from servers import PATIENCE, Server
+
+CREATE_TOPICS, DELETE_TOPICS, VERSION = 19, 20, 3
+NUMBERS = itertools.count()
+
+
+def string(text: str) -> bytes:
+    return struct.pack(">h", len(text)) + text.encode()
+
+
+def ask(server: Server, key: int, name: str, rest: bytes) -> None:
+    """Both requests begin with a list of topics, and both responses with a list of errors."""
+    request = struct.pack(">hhihi", key, VERSION, 0, 0, 1) + string(name) + rest
+    host, port = server.target(False).split(":")
+    with socket.create_connection((host, int(port)), PATIENCE) as link, link.makefile("rb") as file:
+        link.sendall(struct.pack(">i", len(request)) + request)
+        response = file.read(int.from_bytes(file.read(4), "big"))
+    error = response.partition(string(name))[2]
+    if not error.startswith(bytes(2)):
+        verb = "create" if key == CREATE_TOPICS else "delete"
+        raise SystemExit(f"{server.name} does not {verb} the topic {name}: {error!r}")
+
+
+@contextlib.contextmanager
+def topic(server: Server, partitions: int, replicas: int = 1) -> Iterator[str]:
+    """Yield the name of a new topic. It has the server's defaults, so only kbroker syncs it."""
+    name, timeout = f"field{next(NUMBERS)}", struct.pack(">i", PATIENCE * 1000)
+    configs = {"file.delete.delay.ms": 0, "min.insync.replicas": min(replicas, 2)}
+    pairs = b"".join(string(key) + string(str(value)) for key, value in configs.items())
+    ask(server, CREATE_TOPICS, name,
+        struct.pack(">ihii", partitions, replicas, 0, len(configs)) + pairs + timeout + b"\0")
+    try:
+        yield name
+    finally:
+        ask(server, DELETE_TOPICS, name, timeout)
+        server.wait_until_deleted(name)

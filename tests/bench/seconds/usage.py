@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The processor time of the host and of its servers."""
+import contextlib
+import glob
+import os
+import time
+from collections.abc import Iterator
+
+from servers import Kbroker, Server
+
+TICKS = os.sysconf("SC_CLK_TCK")
+
+
+def busy_seconds() -> float:
+    """A clock of the host's work. The kernel measures idle time, but only samples the rest."""
+    with open("/proc/stat", encoding="ascii") as stat:
+        idle, waiting, _, _, stolen = map(int, stat.readline().split()[4:9])
+    return time.monotonic() * (os.cpu_count() or 1) - (idle + waiting + stolen) / TICKS
+
+
+def settle(seconds: float) -> None:
+    """Wait until the host is nearly idle, but no longer than that."""
+    for _ in range(int(seconds * 10)):
+        before = busy_seconds()
+        time.sleep(0.1)
+        if busy_seconds() - before < 0.035:
+            return
+
+
+def stat_of(pid: int) -> list[str]:
+    """The fields that follow the name"""
+    with open(f"/proc/{pid}/stat", encoding="utf-8") as file:
+        return file.read().rpartition(")")[2].split()
+
+
+def family(server: Server) -> Iterator[int]:
+    """Its processes, or those of its machine, and all their descendants"""
+    parents = {}
+    for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            parents[pid] = int(stat_of(pid)[1])
+    owner = server.machine if isinstance(server, Kbroker) else server
+    generation = [process.pid for process in owner.processes]
+    while generation:
+        yield from generation
+        generation = [pid for pid, parent in parents.items() if parent in generation]
+
+
+def processor_seconds(server: Server) -> float:
+    """The clock is that of clock_getcpuclockid(). Children that have ended count, too."""
+    total = 0.0
+    for pid in family(server):
+        with contextlib.suppress(OSError):
+            total += time.clock_gettime(~pid << 3 | 2) + sum(map(int, stat_of(pid)[13:15])) / TICKS
+    return total
+
+
+def compiler_seconds(server: Server) -> float:
+    """The processor time of its JVMs' compilers, which shows how far from warm they are"""
+    ticks = 0
+    for process in server.processes:
+        for path in glob.glob(f"/proc/{process.pid}/task/*/stat"):
+            with contextlib.suppress(OSError), open(path, encoding="utf-8") as stat:
+                name, _, rest = stat.read().rpartition(")")
+                ticks += sum(map(int, rest.split()[11:13])) * (" CompilerThre" in name)
+    return ticks / TICKS
