@@ -28,14 +28,18 @@ void kbr_user_limit_init(struct kbr_user_limit *limit)
 int kbr_user_limit_take(struct kbr_user_limit *limit, kuid_t uid, unsigned int max)
 {
 	unsigned long id = __kuid_val(uid), mine, users;
+	unsigned int shared = max - max / KBR_USER_LIMIT_RESERVE;
 	int err = -EUSERS;
 
 	xa_lock(&limit->users);
 	mine = xa_to_value(xa_load(&limit->users, id));
-	users = limit->count - xa_to_value(xa_load(&limit->users, __kuid_val(GLOBAL_ROOT_UID)));
+	/* Root's places do not count against the others, which matters only near the limit. */
+	users = limit->count;
+	if (users >= shared)
+		users -= xa_to_value(xa_load(&limit->users, __kuid_val(GLOBAL_ROOT_UID)));
 	if (limit->count < max &&
 	    (uid_eq(uid, GLOBAL_ROOT_UID) ||
-	     (mine < max / KBR_USER_LIMIT_PARTS && users < max - max / KBR_USER_LIMIT_RESERVE)))
+	     (mine < max / KBR_USER_LIMIT_PARTS && users < shared)))
 		err = xa_err(__xa_store(&limit->users, id, xa_mk_value(mine + 1), GFP_ATOMIC));
 	if (!err)
 		WRITE_ONCE(limit->count, limit->count + 1);
