@@ -199,7 +199,7 @@ static const char *ask(struct quotas *quotas)
 	struct kb_source *source = quotas->access->source;
 	struct kbr_wire_writer request;
 	struct kbr_wire_reader body;
-	struct kb_address address;
+	struct kb_address address = { 0 };
 	uint8_t *reply;
 	int32_t count;
 	int16_t code;

@@ -124,7 +124,7 @@ size_t kb_topic_ids_ask(rd_kafka_t *client, const rd_kafka_metadata_t *meta, jso
 	char cluster_id[KB_CLUSTER_ID_SIZE];
 	struct kbr_wire_writer request;
 	struct kbr_wire_reader body;
-	struct kb_address address;
+	struct kb_address address = { 0 };
 	int i = meta->broker_cnt - 1;
 	size_t bytes = 0;
 	uint8_t *reply;

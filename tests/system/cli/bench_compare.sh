@@ -52,7 +52,7 @@ done
 check "no topic is left after failures" comes_true 60 no_topic
 
 check_fails "nothing listens" "cannot connect to 127.0.0.1:9: Connection refused" compare 127.0.0.1:9
-check_fails "a listener with SASL" "needs a listener without TLS and SASL" compare 127.0.0.1:9095
+check_fails "a listener with SASL" "needs a listener without SASL" compare 127.0.0.1:9095
 check_fails "a topic in place of a target" "'orders' is neither 'devices' nor HOST:PORT" compare orders
 check_fails "options that exclude each other" "not for --consume" compare devices --consume --rate 5
 done_testing

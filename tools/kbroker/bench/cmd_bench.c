@@ -21,8 +21,9 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "bench/compare.h"
+#include "bench/commands.h"
 #include "bench/histogram.h"
+#include "bench/payload.h"
 #include "bench/plot.h"
 #include "device.h"
 #include "json.h"
@@ -402,5 +403,7 @@ const struct kb_cmd kb_cmds_bench[] = {
 	{ "consume", "TOPIC", "measure how fast the records of a topic can be read", consume_opts, bench_consume },
 	{ "compare", "TARGET...", "run the same loads on the devices and on Kafka addresses", kb_bench_compare_opts,
 	  kb_bench_compare },
+	{ "disk", "DIR", "measure how fast a plain file is written and synced", kb_bench_disk_opts,
+	  kb_bench_disk },
 	{ 0 }
 };

@@ -7,7 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "bench/target.h"
+#include "bench/library.h"
 #include "device.h"
 #include "objects.h"
 
@@ -39,12 +39,39 @@ static int change_topic(const struct kb_load *load, bool create)
 	return ret;
 }
 
+static void take_topic(const struct kb_nl_msg *msg, void *arg)
+{
+	struct kb_load *found = arg;
+
+	found->partitions = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]);
+	found->replicas = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
+}
+
+/* If the topic exists, @found gets its partitions and replicas. */
+static bool find_topic(const char *name, struct kb_load *found)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	int err;
+
+	if (kb_nl_connect(&nl))
+		return false;
+	msg = kb_request(&nl, KBROKER_CMD_TOPIC_GET, 0);
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, name);
+	err = kb_nl_call(&nl, msg, take_topic, found);
+	kb_nl_close(&nl);
+	return !err;
+}
+
 static int devices_create(struct kb_target *target, const struct kb_load *load)
 {
+	struct kb_load found = { 0 };
 	sigset_t ending, old;
 	int ret;
 
-	(void)target;
+	if (load->keep && find_topic(load->topic, &found))
+		return kb_target_check_topic(target, load, found.partitions, found.replicas);
+	target->created = true;
 	/* A signal would end only the wait, and the topic would come later. */
 	sigemptyset(&ending);
 	sigaddset(&ending, SIGINT);
@@ -118,4 +145,5 @@ const struct kb_target_ops kb_target_devices = {
 	.remove = devices_remove,
 	.open = devices_open,
 	.call = devices_call,
+	.keyed = kb_library_run,
 };

@@ -67,9 +67,26 @@ int kb_kafka_connect(const struct kb_address *address, int *fd)
 	return KB_OK;
 }
 
+int kb_kafka_open(const struct kb_address *address, int *fd, struct kb_stream_tls **tls)
+{
+	*fd = -1;
+	*tls = NULL;
+	if (kb_kafka_connect(address, fd))
+		return KB_REFUSED;
+	return address->tls ? kb_stream_secure(*fd, address->host, tls) : KB_OK;
+}
+
 void kb_kafka_begin(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version)
 {
-	kbr_wire_writer_init(w, REQUEST_MAX, false);
+	w->buf = NULL;
+	kb_kafka_restart(w, key, version);
+}
+
+void kb_kafka_restart(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version)
+{
+	if (!w->buf)
+		kbr_wire_writer_init(w, REQUEST_MAX, false);
+	w->len = 0;
 	kbr_put_s32(w, 0);
 	kbr_put_s16(w, (int16_t)key);
 	kbr_put_s16(w, version);
@@ -99,23 +116,26 @@ size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *
 }
 
 /* 0 or a negative errno; -EPROTO for what is not Kafka's protocol */
-static int transfer(int fd, uint8_t *bytes, size_t len, bool out)
+static int transfer(int fd, struct kb_stream_tls *tls, uint8_t *bytes, size_t len, bool out)
 {
 	ssize_t n;
 
 	for (; len; bytes += n, len -= (size_t)n) {
 		/* A signal does not end the wait: the topic has to be deleted. */
-		n = TEMP_FAILURE_RETRY(out ? send(fd, bytes, len, MSG_NOSIGNAL) : recv(fd, bytes, len, 0));
+		n = TEMP_FAILURE_RETRY(out ? kb_stream_send(fd, tls, bytes, len) :
+					     kb_stream_receive(fd, tls, bytes, len));
 		if (n <= 0)
 			return !n || errno == ECONNRESET ? -EPROTO : errno == EAGAIN ? -ETIMEDOUT : -errno;
 	}
 	return 0;
 }
 
-static int exchange(int fd, const struct kbr_wire_writer *request, uint8_t **reply, struct kbr_wire_reader *body)
+static int exchange(int fd, struct kb_stream_tls *tls, const struct kbr_wire_writer *request,
+		    uint8_t **reply, struct kbr_wire_reader *body)
 {
 	uint32_t size, head;
-	int err = transfer(fd, request->buf, request->len, true) ?: transfer(fd, (uint8_t *)&head, 4, false);
+	int err = transfer(fd, tls, request->buf, request->len, true) ?:
+		  transfer(fd, tls, (uint8_t *)&head, 4, false);
 
 	if (err)
 		return err;
@@ -123,7 +143,7 @@ static int exchange(int fd, const struct kbr_wire_writer *request, uint8_t **rep
 	if (size > REPLY_MAX)
 		return -EPROTO;
 	*reply = memcpy(kb_alloc(4 + size), &head, 4);
-	err = transfer(fd, *reply + 4, size, false);
+	err = transfer(fd, tls, *reply + 4, size, false);
 	kb_kafka_frame(*reply, 4 + size, body);
 	return err ?: body->bad ? -EPROTO : 0;
 }
@@ -132,14 +152,14 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 		 struct kbr_wire_reader *body)
 {
 	char text[sizeof(address->host) + 8];
+	struct kb_stream_tls *tls;
 	int fd, err = 1;
 
 	*reply = NULL;
 	kb_kafka_end(request);
-	if (kb_kafka_connect(address, &fd) == KB_OK) {
-		err = exchange(fd, request, reply, body);
-		close(fd);
-	}
+	if (kb_kafka_open(address, &fd, &tls) == KB_OK)
+		err = exchange(fd, tls, request, reply, body);
+	kb_stream_close(fd, tls);
 	kbr_wire_writer_free(request);
 	if (!err)
 		return KB_OK;
@@ -147,7 +167,9 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 	*reply = NULL;
 	kb_host_port(text, sizeof(text), address->host, address->port);
 	if (err == -EPROTO)
-		return kb_fail(err, "this command needs a listener without TLS and SASL",
+		return kb_fail(err, address->tls ?
+			       "this command needs a listener without SASL and client certificates" :
+			       "this command needs a listener without SASL; for TLS, write SSL://",
 			       "%s does not answer in Kafka's protocol", text);
 	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));
 }
@@ -160,7 +182,7 @@ uint8_t *kb_kafka_try(const struct kb_address *address, int seconds,
 
 	kb_kafka_end(request);
 	if (!reach(address, seconds, seconds, &fd) && fd >= 0) {
-		err = exchange(fd, request, &reply, body);
+		err = exchange(fd, NULL, request, &reply, body);
 		close(fd);
 	}
 	kbr_wire_writer_free(request);

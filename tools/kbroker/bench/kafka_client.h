@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Requests in Kafka's protocol to a PLAINTEXT listener, in versions without tagged fields. */
+/* Requests in Kafka's protocol to a listener without SASL, in versions without tagged fields. */
 #ifndef KBROKER_TOOL_KAFKA_CLIENT_H
 #define KBROKER_TOOL_KAFKA_CLIENT_H
 
 #include <linux/kbroker_netlink.h>
 
+#include "bench/stream.h"
 #include "codec/proto/proto.h"
 #include "kbroker.h"
 
@@ -15,17 +16,23 @@
  * struct kb_address - where a broker listens
  * @host: name or address
  * @port: port
+ * @tls: the listener has TLS, for which kb_stream_trust() must have been called
  */
 struct kb_address {
 	char host[KBROKER_HOST_MAX + 1];
 	uint16_t port;
+	bool tls;
 };
 
 /* Connects to a broker. Returns KB_OK or KB_REFUSED (reported). */
 int kb_kafka_connect(const struct kb_address *address, int *fd);
+/* The same with the handshake, if @address has TLS. kb_stream_close() is due either way. */
+int kb_kafka_open(const struct kb_address *address, int *fd, struct kb_stream_tls **tls);
 
 /* Initialize @w with the header of a request. */
 void kb_kafka_begin(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version);
+/** kb_kafka_restart() - the same, but keep the memory of @w, which is in use or all zeros */
+void kb_kafka_restart(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version);
 /** kb_kafka_end() - finish the request in @w by filling in its length prefix */
 void kb_kafka_end(struct kbr_wire_writer *w);
 
@@ -47,7 +54,7 @@ size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *
  */
 int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *request, uint8_t **reply,
 		 struct kbr_wire_reader *body);
-/** kb_kafka_try() - the same without a message, and with waits of @seconds; returns the reply */
+/** kb_kafka_try() - the same without TLS and messages, with waits of @seconds; returns the reply */
 uint8_t *kb_kafka_try(const struct kb_address *address, int seconds,
 		      struct kbr_wire_writer *request, struct kbr_wire_reader *body);
 

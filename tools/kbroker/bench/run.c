@@ -4,27 +4,23 @@
  * that they take little of the processors, which they may share with the broker.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "bench/run.h"
-#include "codec/batch.h"
 
-#define NS		1000000000
 #define PATIENCE_S	60
 #define REPLY_MAX	(64u << 20)
 /* How often a thread that waits looks whether the run was stopped, ns */
 #define LOOK_NS		200000000
-#define SETTLE_MS	100
 
 /**
  * struct lane - a client and its requests
@@ -96,33 +92,13 @@ struct worker {
 	struct kb_histogram latency;
 };
 
-int kb_client_fail(struct kb_client *client, const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(client->failure, sizeof(client->failure), fmt, ap);
-	va_end(ap);
-	return -1;
-}
-
-void kb_client_count(struct kb_client *client, const uint8_t *batches, size_t len)
-{
-	struct kbr_batch batch;
-
-	for (; !kbr_batch_decode(&batch, batches, len) && batch.size <= len; batches += batch.size, len -= batch.size) {
-		client->records += (uint32_t)batch.records_count;
-		client->offset = kbr_batch_last_offset(&batch) + 1;
-	}
-}
-
 /* Returns the time at which the worker's request number @n is due. At a fixed rate the clients take turns. */
 static double due_of(const struct worker *w, uint64_t n)
 {
 	const struct kb_load *load = w->pass->load;
 	uint64_t turn = n / w->count * (uint64_t)load->clients + w->first + n % w->count;
 
-	return (double)w->pass->begin + (double)turn * load->batch_records * NS / (double)load->rate;
+	return (double)w->pass->begin + (double)turn * load->batch_records * KB_NS / (double)load->rate;
 }
 
 /* Returns the time at which the worker's next request is due, or -1 if the worker has no more. */
@@ -154,7 +130,7 @@ static void count_overdue(struct worker *w)
 
 static struct timespec timespec_of(int64_t ns)
 {
-	return (struct timespec){ ns / NS, ns % NS };
+	return (struct timespec){ ns / KB_NS, ns % KB_NS };
 }
 
 static struct lane *call_all(struct worker *w)
@@ -186,8 +162,8 @@ static int send_some(struct worker *w, struct lane *lane)
 
 	while (lane->unsent) {
 		size_t left = (lane->unsent - 1) % client->request_len + 1;
-		ssize_t sent = send(client->fd, client->request + client->request_len - left, left,
-				    MSG_DONTWAIT | MSG_NOSIGNAL);
+		ssize_t sent = kb_stream_send(client->fd, client->tls,
+					      client->request + client->request_len - left, left);
 
 		if (sent < 0 && errno == EAGAIN)
 			break;
@@ -215,7 +191,8 @@ static int receive_some(struct worker *w, struct lane *lane)
 		lane->in_size = lane->in_size ? lane->in_size * 4 : 16384;
 		lane->in = kb_realloc(lane->in, lane->in_size);
 	}
-	got = recv(client->fd, lane->in + lane->in_len, lane->in_size - lane->in_len, MSG_DONTWAIT);
+	got = kb_stream_receive(client->fd, client->tls, lane->in + lane->in_len,
+				lane->in_size - lane->in_len);
 	if (got < 0)
 		return errno == EAGAIN ? 0 : kb_client_fail(client, "cannot receive: %m");
 	if (!got)
@@ -234,7 +211,7 @@ static int receive_some(struct worker *w, struct lane *lane)
 		kb_histogram_count(&w->latency, (uint64_t)(w->last - lane->began[n % depth]), 1);
 		w->idle[w->done++ % (w->count * depth)] = lane;
 	}
-	return 0;
+	return kb_stream_pending(client->tls) ? receive_some(w, lane) : 0;
 }
 
 /* Wait for up to @ns, and serve the sockets; the lane that has failed, or NULL. */
@@ -279,7 +256,7 @@ static struct lane *send_all(struct worker *w)
 			lane->unsent += lane->client.request_len;
 			if (!send_some(w, lane))
 				lane = NULL;
-		} else if (w->begun != w->done && now - w->last > (int64_t)PATIENCE_S * NS) {
+		} else if (w->begun != w->done && now - w->last > (int64_t)PATIENCE_S * KB_NS) {
 			lane = w->lanes;
 			kb_client_fail(&lane->client, "no reply has come for %d seconds", PATIENCE_S);
 		} else {
@@ -323,7 +300,8 @@ static int start_worker(struct worker *w)
 			return errno;
 		for (i = 0; i < w->count; i++) {
 			event.data.ptr = &w->lanes[i];
-			if (epoll_ctl(w->epoll, EPOLL_CTL_ADD, w->lanes[i].client.fd, &event))
+			if (fcntl(w->lanes[i].client.fd, F_SETFL, O_NONBLOCK) ||
+			    epoll_ctl(w->epoll, EPOLL_CTL_ADD, w->lanes[i].client.fd, &event))
 				return errno;
 		}
 	}
@@ -335,42 +313,6 @@ static int start_worker(struct worker *w)
 	return err;
 }
 
-static int64_t own_ns(void)
-{
-	struct timespec ts;
-
-	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &ts);
-	return (int64_t)ts.tv_sec * NS + ts.tv_nsec;
-}
-
-/* A clock of the processors' busy time. The kernel measures idle time, but only samples the rest. */
-static int64_t machine_ns(void)
-{
-	long long idle = 0, waiting = 0, stolen = 0;
-	FILE *stat = fopen("/proc/stat", "re");
-
-	if (stat) {
-		if (fscanf(stat, "cpu %*d %*d %*d %lld %lld %*d %*d %lld", &idle, &waiting, &stolen) != 3)
-			idle = 0;
-		fclose(stat);
-	}
-	if (!idle)
-		return own_ns();
-	return kb_mono_ns() * sysconf(_SC_NPROCESSORS_ONLN) - (idle + waiting + stolen) * (NS / sysconf(_SC_CLK_TCK));
-}
-
-void kb_bench_settle(int64_t ms)
-{
-	int64_t busy;
-
-	for (; ms >= SETTLE_MS && !kb_interrupted(); ms -= SETTLE_MS) {
-		busy = machine_ns();
-		usleep(SETTLE_MS * 1000);
-		if (machine_ns() - busy < SETTLE_MS * 1000000 / 4)
-			break;
-	}
-}
-
 static uint64_t records_of(const struct lane *lanes, size_t count)
 {
 	uint64_t records = 0;
@@ -380,16 +322,16 @@ static uint64_t records_of(const struct lane *lanes, size_t count)
 	return records;
 }
 
-/* Run one part in @parts of the load. */
-static int run_pass(struct kb_target *target, const struct kb_load *load, struct lane *lanes, int parts,
-		    struct kb_run *run)
+/* Run the load for @ms, or until it has produced @bytes. */
+static int run_pass(struct kb_target *target, const struct kb_load *load, struct lane *lanes,
+		    int64_t ms, int64_t bytes, struct kb_run *run)
 {
 	struct pass pass = { target->ops, load, PTHREAD_RWLOCK_INITIALIZER, .requests = UINT64_MAX };
 	size_t clients = (size_t)load->clients, started, i;
 	size_t count = target->ops->call || load->threads > load->clients ? clients : (size_t)load->threads;
 	struct worker *workers = kb_alloc(count * sizeof(*workers));
 	uint64_t before = records_of(lanes, clients);
-	int64_t own, machine;
+	int64_t last = 0;
 	int err = 0;
 
 	pthread_rwlock_wrlock(&pass.gate);
@@ -402,29 +344,27 @@ static int run_pass(struct kb_target *target, const struct kb_load *load, struct
 	}
 	started = i - !!err;
 	if (!load->consume)
-		pass.requests = (uint64_t)(load->max_bytes / parts / load->clients) / load->batch_len ?: 1;
+		pass.requests = (uint64_t)(bytes / load->clients) / load->batch_len ?: 1;
 	if (err)
 		pass.requests = 0;
-	*run = (struct kb_run){ 0 };
-	machine = machine_ns();
-	own = own_ns();
-	pass.begin = kb_mono_ns();
-	pass.end = pass.begin + load->duration_ms * 1000000 / parts;
+	pass.begin = kb_run_begin(run);
+	pass.end = pass.begin + ms * KB_NS_PER_MS;
 	pthread_rwlock_unlock(&pass.gate);
 	for (i = 0; i < started; i++) {
 		pthread_join(workers[i].thread, NULL);
 		kb_histogram_add(&run->latency, &workers[i].latency);
-		if (workers[i].last - pass.begin > run->ns)
-			run->ns = workers[i].last - pass.begin;
+		run->requests += workers[i].begun;
+		if (workers[i].last > last)
+			last = workers[i].last;
 	}
-	run->own_ns = own_ns() - own;
-	run->machine_ns = machine_ns() - machine;
-	if (run->machine_ns < run->own_ns)
-		run->machine_ns = run->own_ns;
+	kb_run_end(run);
+	if (last > pass.begin)
+		run->ns = last - pass.begin;
+	run->produced = load->consume ? 0 : records_of(lanes, clients);
 	run->records = records_of(lanes, clients) - before;
 	/* At a fixed rate, the last request stands for the time until the next would be due. */
-	if (load->rate && (double)run->ns < (double)run->records * NS / (double)load->rate)
-		run->ns = (int64_t)((double)run->records * NS / (double)load->rate);
+	if (load->rate && (double)run->ns < (double)run->records * KB_NS / (double)load->rate)
+		run->ns = (int64_t)((double)run->records * KB_NS / (double)load->rate);
 	for (i = 0; i < started + !!err; i++) {
 		if (workers[i].epoll >= 0)
 			close(workers[i].epoll);
@@ -449,13 +389,16 @@ int kb_bench_run(struct kb_target *target, const struct kb_load *load, struct kb
 		lanes[n].began = kb_alloc((size_t)load->in_flight * sizeof(*lanes[n].began));
 		ret = target->ops->open(target, &lanes[n].client);
 	}
-	if (ret == KB_OK)
-		ret = run_pass(target, load, lanes, 5, run);
-	if (ret == KB_OK)
-		ret = run_pass(target, load, lanes, 1, run);
+	if (ret == KB_OK && load->lead_in_ms)
+		ret = run_pass(target, load, lanes, load->lead_in_ms,
+			       load->max_bytes / KB_LEAD_IN_PARTS, run);
+	if (ret == KB_OK) {
+		kb_load_mark(load, "begin");
+		ret = run_pass(target, load, lanes, load->duration_ms, load->max_bytes, run);
+		kb_load_mark(load, "end");
+	}
 	while (n--) {
-		if (lanes[n].client.fd >= 0)
-			close(lanes[n].client.fd);
+		kb_stream_close(lanes[n].client.fd, lanes[n].client.tls);
 		free(lanes[n].client.request);
 		free(lanes[n].began);
 		free(lanes[n].in);
