@@ -16,7 +16,7 @@ plain=127.0.0.1:9092 tls=SSL://127.0.0.1:9093
 compare() { kbroker bench compare --rounds 1 --flush sync --size 1k --max-bytes 2M "$@"; }
 # result EXPRESSION OPTION...: r is the first result
 result() { json "(lambda r: $1)(d['results'][0])" compare --json --ca "$cert" "${@:2}"; }
-stored() { kbroker consume "$1" --offset beginning --exit --format "$2\n"; }
+stored() { kbroker consume "$1" --offset earliest --exit --format "$2\n"; }
 has_records() { [ -n "$(stored "$1" %p)" ]; }
 
 n=0
@@ -31,7 +31,7 @@ for target in $plain $tls devices; do
 	check_equal "a rate is kept on an existing topic, and the lead-in is not measured" \
 		"$(result '(r["flush"], round(r["records"], -2), round(r["produced"], -2))' \
 		   "${load[@]}" --rate 200 --lead-in 500ms --duration 1s)" "('kept', 200, 300)"
-	check_fails "a topic of another shape" "exists with --partitions 20 --replication-factor 1" \
+	check_fails "another shape" "exists with --partitions 20 --replication-factor 1" \
 		compare "$target" --keyed --topic t$n
 	check_fails "a record that is too large" "cannot produce: .*(long|large|LARGE)" \
 		compare "$target" --keyed --size 2M
@@ -56,7 +56,7 @@ intrude() { echo stranger >/dev/kbroker/shared/0; }
 disturbed late stall >"$T_TMP/late"
 check_equal "a latency counts from when the record was due" \
 	"$(json 'round(d["results"][0]["max_us"] / 1e6)' <"$T_TMP/late")" 3
-check_fails "records of others spoil a run" "has got .* records, but" disturbed shared intrude
+check_fails "records of others spoil a run" "got .* records, but" disturbed shared intrude
 
 check_fails "an unknown authority" "from an unknown authority" compare $tls --keyed
 check_fails "another host" "is for another host" compare SSL://127.0.0.2:9094 --ca "$cert"

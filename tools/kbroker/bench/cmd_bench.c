@@ -399,6 +399,8 @@ static int bench_consume(int argc, char **argv)
 }
 
 const struct kb_cmd kb_cmds_bench[] = {
+	{ "report", "[FILE]", "measure this machine's broker, and write a report to pass on",
+	  kb_bench_report_opts, kb_bench_report },
 	{ "produce", "TOPIC", "measure how fast a topic takes records", produce_opts, bench_produce },
 	{ "consume", "TOPIC", "measure how fast the records of a topic can be read", consume_opts, bench_consume },
 	{ "compare", "TARGET...", "run the same loads on the devices and on Kafka addresses", kb_bench_compare_opts,

@@ -9,7 +9,7 @@
 #include "bench/rounds.h"
 
 const struct kb_opt kb_bench_disk_opts[] = {
-	{ "way", 0, "buffered|write-back|direct|sync", "write only in this way (default: in each)" },
+	{ "way", 0, "buffered|write-back|direct|sync", "write only in this way (default: each)" },
 	{ "duration", 0, "TIME", "how long a run writes before its sync (default: 2s)" },
 	{ "max-bytes", 0, "BYTES", "the most that a run writes (default: 256M)" },
 	{ "rounds", 0, "N", "how often each run is made (default: 3)" },
@@ -55,7 +55,8 @@ static int print_json(const struct kb_rounds *ways)
 
 		if (!ways[way].count)
 			continue;
-		if (!ways[best].count || bytes_per_second(ways + way) > bytes_per_second(ways + best))
+		if (!ways[best].count ||
+		    bytes_per_second(ways + way) > bytes_per_second(ways + best))
 			best = way;
 		kb_json_object(&js, NULL);
 		kb_json_string(&js, "way", kb_disk_ways[way]);

@@ -13,4 +13,8 @@ int kb_bench_compare(int argc, char **argv);
 extern const struct kb_opt kb_bench_disk_opts[];
 int kb_bench_disk(int argc, char **argv);
 
+/* report.c */
+extern const struct kb_opt kb_bench_report_opts[];
+int kb_bench_report(int argc, char **argv);
+
 #endif /* KBROKER_TOOL_BENCH_COMMANDS_H */

@@ -171,6 +171,7 @@ int kb_disk_run(const char *dir, enum kb_disk_way way, int64_t ms, int64_t bytes
 	free(w.chunk);
 	free(w.path);
 	if (w.error)
-		return kb_fail(w.error, NULL, "cannot write a file in %s: %s", dir, strerror(w.error));
+		return kb_fail(w.error, NULL, "cannot write a file in %s: %s", dir,
+			       strerror(w.error));
 	return kb_interrupted() ? KB_REFUSED : KB_OK;
 }

@@ -168,7 +168,7 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 	kb_host_port(text, sizeof(text), address->host, address->port);
 	if (err == -EPROTO)
 		return kb_fail(err, address->tls ?
-			       "this command needs a listener without SASL and client certificates" :
+			       "this command needs a listener without SASL or client certificates" :
 			       "this command needs a listener without SASL; for TLS, write SSL://",
 			       "%s does not answer in Kafka's protocol", text);
 	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));

@@ -205,7 +205,8 @@ static int send_some(struct keyed *k, struct connection *c)
 	ssize_t sent;
 
 	for (; c->out_at < c->out.len; c->out_at += (size_t)sent) {
-		sent = kb_stream_send(c->fd, c->tls, c->out.buf + c->out_at, c->out.len - c->out_at);
+		sent = kb_stream_send(c->fd, c->tls, c->out.buf + c->out_at,
+				      c->out.len - c->out_at);
 		if (sent <= 0)
 			return check_socket(k, sent);
 	}
@@ -307,8 +308,8 @@ static int drive(struct keyed *k)
 			k->moved = now;
 		if (now - k->moved > (int64_t)PATIENCE_S * KB_NS)
 			return kb_fail(ETIMEDOUT, NULL, "%s: no record has been %s for %d seconds",
-				       k->target->name, k->acked < k->sent ? "acknowledged" : "read",
-				       PATIENCE_S);
+				       k->target->name,
+				       k->acked < k->sent ? "acknowledged" : "read", PATIENCE_S);
 		for (i = 0; i < k->count; i++) {
 			struct connection *c = &k->connections[i];
 
@@ -403,7 +404,7 @@ static int check_stored(struct keyed *k)
 	if (stored == (int64_t)k->acked)
 		return KB_OK;
 	return kb_fail(0, stored > (int64_t)k->acked ? "use a topic without other producers" : NULL,
-		       "%s: topic %s has got %" PRId64 " records, but %" PRIu64 " were acknowledged",
+		       "%s: topic %s got %" PRId64 " records, but %" PRIu64 " were acknowledged",
 		       k->target->name, k->load->topic, stored, k->acked);
 }
 
@@ -422,7 +423,8 @@ int kb_keyed_run(struct kb_target *target, const struct kb_load *load, struct kb
 	run->produced = k.acked;
 	for (c = k.connections; c < k.connections + k.count; c++) {
 		if (ret == KB_OK && load->rate && !c->consumes)
-			kb_run_count_unsent(run, MAX(due_of(c, c->sent), k.from), k.to, c->interval);
+			kb_run_count_unsent(run, MAX(due_of(c, c->sent), k.from), k.to,
+					    c->interval);
 		kb_stream_close(c->fd, c->tls);
 		kbr_wire_writer_free(&c->out);
 		free(c->requests);

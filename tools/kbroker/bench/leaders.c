@@ -166,7 +166,8 @@ int kb_leaders_wait(struct kb_target *target, const struct kb_load *load)
 			return kb_fail(ETIMEDOUT, NULL,
 				       "%s: topic %s is not ready after %d seconds: %s",
 				       target->name, load->topic, (int)(ms / 1000),
-				       leaders->ready == load->partitions ? kb_kafka_error(code, name) :
+				       leaders->ready == load->partitions ?
+				       kb_kafka_error(code, name) :
 				       "a partition lacks its leader or a replica in sync");
 		usleep(AGAIN_US);
 	}

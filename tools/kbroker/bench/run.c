@@ -98,7 +98,8 @@ static double due_of(const struct worker *w, uint64_t n)
 	const struct kb_load *load = w->pass->load;
 	uint64_t turn = n / w->count * (uint64_t)load->clients + w->first + n % w->count;
 
-	return (double)w->pass->begin + (double)turn * load->batch_records * KB_NS / (double)load->rate;
+	return (double)w->pass->begin +
+	       (double)turn * load->batch_records * KB_NS / (double)load->rate;
 }
 
 /* Returns the time at which the worker's next request is due, or -1 if the worker has no more. */

@@ -182,7 +182,8 @@ static int take_partition(struct kb_spread *s, struct kbr_wire_reader *r, uint64
 		if (batch.base_offset != *offset)
 			return kb_fail(0, NULL,
 				       "%s: partition %d has sent offset %" PRId64 " for %" PRId64,
-				       s->target->name, partition, (int64_t)batch.base_offset, *offset);
+				       s->target->name, partition, (int64_t)batch.base_offset,
+				       *offset);
 		*offset = kbr_batch_last_offset(&batch) + 1;
 		*records += (uint32_t)batch.records_count;
 		data.at += batch.size;

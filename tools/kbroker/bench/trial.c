@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "bench/payload.h"
+#include "bench/pipe.h"
 #include "bench/run.h"
 #include "bench/trial.h"
 
@@ -43,6 +44,8 @@ static int run_load(struct kb_target *target, struct kb_load *load, struct kb_ru
 	load->batch_records = batch.records;
 	if (load->keyed)
 		ret = target->ops->keyed(target, load, run);
+	else if (load->pipe)
+		ret = kb_pipe_run(load, run);
 	else if (load->consume)
 		ret = fill(target, load, run) ?: kb_bench_run(target, load, run);
 	else
@@ -58,8 +61,8 @@ int kb_trial(struct kb_target *target, struct kb_load *load, struct kb_run *run)
 	int ret;
 
 	if (!load->keep)
-		snprintf(load->topic, sizeof(load->topic), KB_BENCH_TOPIC_PREFIX "%" PRIx64 "-%d-%u",
-			 kb_now_ms(), getpid(), ++trials);
+		snprintf(load->topic, sizeof(load->topic), "%s%" PRIx64 "-%d-%u",
+			 KB_BENCH_TOPIC_PREFIX, kb_now_ms(), getpid(), ++trials);
 	ret = target->ops->create(target, load);
 	if (ret != KB_OK)
 		return ret;
@@ -68,7 +71,8 @@ int kb_trial(struct kb_target *target, struct kb_load *load, struct kb_run *run)
 	ret = run_load(target, load, run);
 	if ((!load->keep && target->ops->remove(target, load)) || ret || kb_interrupted())
 		return KB_REFUSED;
-	if (!run->records)
-		return kb_fail(0, "try a longer --duration", "%s: no record was read", target->name);
+	if (load->consume && !run->records)
+		return kb_fail(0, "try a longer --duration", "%s: no record was read",
+			       target->name);
 	return KB_OK;
 }
