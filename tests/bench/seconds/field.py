@@ -6,6 +6,7 @@ import os
 
 from clients import JavaClient, run_light
 from loads import Figures, touch_free_memory
+from local import LOCAL_ROWS
 from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
 from servers import CERTIFICATE, JARS, Kafka, Server
 from topics import topic
@@ -114,6 +115,7 @@ ROWS = [
     Row("fetch", "a consumer of cached records", fetchers),
     Row("java", "Java's producer, 100 partitions", java_producers),
     Row("tls", "TLS, 100 partitions", Keyed(tls=True).with_kafka),
+    *LOCAL_ROWS,
     ALONE,
     Row("replicas-full", "three replicas, 100 partitions", Keyed(replicas=3).with_one_replica, 3),
     REPLICATED,

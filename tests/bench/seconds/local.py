@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Local writers: programs in kbroker's machine that write keyed lines as fast as they can."""
+import functools
+import json
+import os
+import subprocess
+import sys
+
+from bench_lib import TOP, call
+from loads import Figures
+from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
+from servers import DATA, Server
+from topics import topic
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+# Debian's confluent-kafka belongs to this interpreter.
+PYTHON = "/usr/bin/python3"
+PYTHON_PARTITIONS = 100
+
+
+def write(stage: Stage, server: Server, how: str, partitions: int, preload: str,
+          seconds: float) -> Figures:
+    with topic(server, partitions) as name:
+        output = stage.kbroker.machine.run(
+            f"env PYTHONPATH={TOP}/tools/python LD_PRELOAD={preload} {PYTHON} -B "
+            f"{HERE}/local_writers.py {how} {server.target(False)} {name} {seconds} "
+            f"{VALUE_BYTES} {RUN_BYTES}")
+    return dict(json.loads(output.splitlines()[-1]))
+
+
+def against_floor(how: str, partitions: int, stage: Stage) -> list[Contender]:
+    run = functools.partial(write, stage, stage.kbroker, how, partitions, "")
+    return [Contender(stage.kbroker.name, stage.kbroker, run), disk_floor(stage)]
+
+
+def cheap_clock(stage: Stage) -> str:
+    """Return the library that a user-mode kernel needs for that, or an empty string."""
+    if "User Mode Linux" not in stage.kbroker.machine.run("cat /proc/cpuinfo"):
+        return ""
+    call(["cc", "-O2", "-shared", "-fPIC", "-o", f"{DATA}/clock.so", f"{HERE}/cheap_clock.c"])
+    return f"{DATA}/clock.so"
+
+
+def pythons(stage: Stage) -> list[Contender]:
+    ways: list[tuple[str, Server, str]] = [(stage.kbroker.name, stage.kbroker, "package")]
+    if subprocess.run([PYTHON, "-c", "import confluent_kafka"], capture_output=True,
+                      check=False).returncode:
+        print("confluent-kafka is left out: it needs python3-confluent-kafka", file=sys.stderr)
+    else:
+        ways += [(f"confluent-kafka to {each.name}", each, "confluent") for each in stage.brokers]
+    preload = cheap_clock(stage)
+    return [Contender(name, server,
+                      functools.partial(write, stage, server, how, PYTHON_PARTITIONS, preload))
+            for name, server, how in ways]
+
+
+LOCAL_ROWS = [
+    *(Row(f"produce-{count}", f"kbroker produce, {count:,} partition{'s' * (count > 1)}",
+          functools.partial(against_floor, "produce", count)) for count in (1, 100, 1000)),
+    Row("pipe", "a pipe into 0.pipe", functools.partial(against_floor, "pipe", 1)),
+    Row("cat", "cat of a file", functools.partial(against_floor, "cat", 1)),
+    Row("python", f"Python, {PYTHON_PARTITIONS} partitions", pythons),
+]
