@@ -32,9 +32,9 @@ for target in $plain $tls devices; do
 		"$(result '(r["flush"], round(r["records"], -2), round(r["produced"], -2))' \
 		   "${load[@]}" --rate 200 --lead-in 500ms --duration 1s)" "('kept', 200, 300)"
 	check_fails "another shape" "exists with --partitions 20 --replication-factor 1" \
-		compare "$target" --keyed --topic t$n
+		compare "$target" --ca "$cert" --keyed --topic t$n
 	check_fails "a record that is too large" "cannot produce: .*(long|large|LARGE)" \
-		compare "$target" --keyed --size 2M
+		compare "$target" --ca "$cert" --keyed --size 2M
 done
 check_equal "only the kept topics are left" "$(json 'len(d)' kbroker topic list --json)" 3
 check_equal "--marks" "$(compare $plain --keyed --marks 2>&1 >/dev/null | xargs)" "begin end"

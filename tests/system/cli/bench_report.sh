@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# clock: simulated
+# clock: real, because the readers run for a time without a pause
 # "bench report" measures each path, tells nothing private, and leaves the broker as it was.
 . "$(dirname "$0")/../lib.sh"
 

@@ -22,7 +22,7 @@ def main(nodes: list[Node]) -> None:
     say(all(60 < stored.count(str(n)) < 140 for n in range(7)), "each partition has its share")
 
     report = json.loads(one.run("bench", "report", "-", *small, "--yes", "--quiet",
-                                "--partitions", "1", "--duration", "20ms"))
+                                "--partitions", "1", "--duration", "1ms"))
     equal("a report measures all loads", {row["state"] for row in report["results"]}, {"measured"})
 
 
