@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Sends responses to the socket: parts of a buffer are copied, and the batches
- * between them are sent from the page cache without a copy. Pages that are not
- * cached are first read by the connection's work, without a lock. conn.c
+ * between them are sent from the page cache without a copy, unless they are small. Pages that are
+ * not cached are first read by the connection's work, without a lock. conn.c
  * decides which response is next.
  */
 #include <linux/bvec.h>
@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
+#include "base/buffer_cache.h"
 #include "kbr_socket.h"
 #include "server/server.h"
 
@@ -17,6 +18,9 @@
 #define KBR_SEND_PAGES		31
 /* Most bytes of a log file that one step reads into the page cache, or copies through a bounce buffer */
 #define KBR_SEND_PIECE		(256u << 10)
+/* Slices up to the first size are copied into a buffer of the second, to share a socket call. */
+#define KBR_SEND_SMALL		(8u << 10)
+#define KBR_SEND_GATHER		(64u << 10)
 
 /* Account for the result @ret of a socket send, and return it. */
 static int kbr_conn_sent(struct kbr_conn *conn, int ret)
@@ -91,39 +95,90 @@ static int kbr_conn_send_file(struct kbr_conn *conn, struct kbr_file *file, loff
 	return kbr_conn_sent(conn, ret);
 }
 
+/* The position in the reply's buffer that slice @i follows; behind the last slice, its end */
+static size_t kbr_reply_until(const struct kbr_request *req, unsigned int i)
+{
+	return i < req->slices_count ? req->slices[i].at : req->reply.len;
+}
+
+/* Is slice @i small, and does it fit into @room with the reply's bytes from @at to the next one? */
+static bool kbr_reply_gathers(const struct kbr_request *req, unsigned int i, size_t at, size_t room)
+{
+	return i < req->slices_count && req->slices[i].slice.len <= KBR_SEND_SMALL &&
+	       kbr_reply_until(req, i + 1) - at + req->slices[i].slice.len <= room;
+}
+
+/* Send the next small slices and the bytes around them with one call, through @buf. */
+static int kbr_conn_send_gathered(struct kbr_conn *conn, struct kbr_request *req, u8 *buf,
+				  bool more)
+{
+	size_t at = conn->sent, len = 0, part;
+	const struct kbr_log_slice *slice;
+	unsigned int i;
+
+	for (i = conn->slice; ; i++) {
+		part = kbr_reply_until(req, i) - at;
+		memcpy(buf + len, req->reply.buf + at, part);
+		at += part;
+		len += part;
+		if (!kbr_reply_gathers(req, i, at, KBR_SEND_GATHER - len))
+			return kbr_conn_send_bytes(conn, buf, len, more || i < req->slices_count);
+		slice = &req->slices[i].slice;
+		if (kbr_file_read(slice->file, buf + len, slice->len, slice->pos) != slice->len)
+			return -EIO;
+		len += slice->len;
+	}
+}
+
 /* Send the next piece of the reply. Return: the bytes sent, 0 if nothing is left, or -errno. */
 static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bool more)
 {
-	const struct kbr_reply_slice *slice = NULL;
-	size_t until = req->reply.len;
-	bool last;
+	struct kbr_buffer_cache __percpu *cache = conn->server->broker->buffer_cache;
+	size_t until = kbr_reply_until(req, conn->slice);
+	unsigned int left = req->slices_count - conn->slice;
+	const struct kbr_log_slice *slice;
+	u8 *buf = NULL;
 	int ret;
 
-	if (conn->slice < req->slices_count) {
-		slice = &req->slices[conn->slice];
-		until = slice->at;
-	}
-	if (conn->sent < until) {
-		ret = kbr_conn_send_bytes(conn, req->reply.buf + conn->sent, until - conn->sent,
-					  more || slice);
-		if (ret > 0)
-			conn->sent += ret;
+	if (!conn->slice_sent && kbr_reply_gathers(req, conn->slice, conn->sent, KBR_SEND_GATHER))
+		buf = kbr_buffer_cache_alloc(cache, KBR_SEND_GATHER);
+	if (buf) {
+		ret = kbr_conn_send_gathered(conn, req, buf, more);
+		kbr_buffer_cache_free(cache, buf, KBR_SEND_GATHER);
 		return ret;
 	}
-	if (!slice)
+	if (conn->sent < until)
+		return kbr_conn_send_bytes(conn, req->reply.buf + conn->sent, until - conn->sent,
+					   more || left);
+	if (!left)
 		return 0;
-	last = conn->slice + 1 == req->slices_count && slice->at == req->reply.len;
-	ret = kbr_conn_send_file(conn, slice->slice.file, slice->slice.pos + conn->slice_sent,
-				 slice->slice.len - conn->slice_sent, more || !last);
-	if (ret <= 0)
-		return ret;
-	conn->slice_sent += ret;
-	if (conn->slice_sent == slice->slice.len) {
-		kbr_file_read_ahead(slice->slice.file, slice->slice.pos + slice->slice.len, slice->ahead);
+	slice = &req->slices[conn->slice].slice;
+	return kbr_conn_send_file(conn, slice->file, slice->pos + conn->slice_sent,
+				  slice->len - conn->slice_sent,
+				  more || left > 1 || until < req->reply.len);
+}
+
+/* Move the connection's place in the reply by the @len bytes that the socket has taken. */
+static void kbr_conn_advance(struct kbr_conn *conn, const struct kbr_request *req, size_t len)
+{
+	const struct kbr_log_slice *slice;
+	size_t part;
+
+	for (;;) {
+		part = min_t(size_t, len, kbr_reply_until(req, conn->slice) - conn->sent);
+		conn->sent += part;
+		if (part == len)
+			return;
+		slice = &req->slices[conn->slice].slice;
+		conn->slice_sent += len - part;
+		if (conn->slice_sent < slice->len)
+			return;
+		len = conn->slice_sent - slice->len;
+		kbr_file_read_ahead(slice->file, slice->pos + slice->len,
+				    req->slices[conn->slice].ahead);
 		conn->slice++;
 		conn->slice_sent = 0;
 	}
-	return ret;
 }
 
 int kbr_conn_send_reply(struct kbr_conn *conn, struct kbr_request *req, bool more)
@@ -132,6 +187,8 @@ int kbr_conn_send_reply(struct kbr_conn *conn, struct kbr_request *req, bool mor
 
 	do {
 		ret = kbr_conn_send_some(conn, req, more);
+		if (ret > 0)
+			kbr_conn_advance(conn, req, ret);
 		cond_resched();
 	} while (ret > 0);
 	return ret;
