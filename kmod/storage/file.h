@@ -29,6 +29,7 @@ struct kbr_file;
 #define KBR_FILE_PRIVATE	0x10	/* with CREATE: only its owner may read it */
 #define KBR_FILE_RECORDS	0x20	/* holds user records, so it may not use root's reserved blocks */
 #define KBR_FILE_ACTIVE		0x40	/* will be written to, so readers must not block it */
+#define KBR_FILE_DIRECT		0x80	/* is hardly read, so writes may bypass the page cache */
 
 /**
  * struct kbr_dirent - one entry given to a kbr_dir_list() callback

@@ -204,6 +204,8 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	file->filp = args.filp;
 	file->cred = flags & KBR_FILE_RECORDS ? args.dir->records_cred : args.dir->cred;
 	file->active = flags & KBR_FILE_ACTIVE;
+	file->direct = (flags & KBR_FILE_DIRECT) && args.dir->group != KBR_VFS_GROUP_NONE &&
+		       (args.filp->f_mode & FMODE_CAN_ODIRECT);
 	file->wb_err = args.filp->f_wb_err;
 	*out = &file->file;
 	return 0;
@@ -548,6 +550,43 @@ static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len
 	return true;
 }
 
+/* Like kernel_write(), but past the page cache. Returns 0 if that is not possible. */
+static ssize_t kbr_vfs_write_direct(struct kbr_vfs_io *io)
+{
+	unsigned int i, count = io->len >> PAGE_SHIFT;
+	bool mapped = is_vmalloc_addr(io->buf);
+	struct file *filp = io->file->filp;
+	struct iov_iter from;
+	struct bio_vec *vecs;
+	struct kiocb iocb;
+	ssize_t ret;
+
+	if (!io->file->direct || !PAGE_ALIGNED((unsigned long)io->buf | io->len | io->pos))
+		return 0;
+	vecs = kcalloc(count, sizeof(*vecs), GFP_KERNEL | __GFP_NOWARN);
+	if (!vecs)
+		return 0;
+	for (i = 0; i < count; i++) {
+		void *at = io->buf + i * PAGE_SIZE;
+
+		vecs[i].bv_page = mapped ? vmalloc_to_page(at) : virt_to_page(at);
+		vecs[i].bv_len = PAGE_SIZE;
+	}
+	if (mapped)
+		flush_kernel_vmap_range(io->buf, io->len);
+	iov_iter_bvec(&from, ITER_SOURCE, vecs, count, io->len);
+	init_sync_kiocb(&iocb, filp);
+	iocb.ki_pos = io->pos;
+	iocb.ki_flags |= IOCB_DIRECT;
+	file_start_write(filp);
+	ret = filp->f_op->write_iter(&iocb, &from);
+	file_end_write(filp);
+	kfree(vecs);
+	if (ret > 0)
+		io->pos += ret;
+	return ret == -EINVAL ? 0 : ret;
+}
+
 static int kbr_vfs_write_fn(void *arg)
 {
 	struct kbr_vfs_io *io = arg;
@@ -558,7 +597,8 @@ static int kbr_vfs_write_fn(void *arg)
 	old_memcg = set_active_memcg(io->file->file.dir->memcg);
 	old = override_creds(io->file->file.privileged ? kbr_vfs_dir(io->file->file.dir)->cred : io->file->cred);
 	do {
-		ret = kernel_write(io->file->filp, io->buf, io->len, &io->pos);
+		ret = kbr_vfs_write_direct(io) ?:
+		      kernel_write(io->file->filp, io->buf, io->len, &io->pos);
 		if (ret <= 0)
 			break;
 		io->buf += ret;

@@ -62,6 +62,7 @@ struct kbr_vfs_dir {
  * @filp: the file
  * @cred: credentials for writes: the directory's @cred or @records_cred
  * @locked: locked against other programs
+ * @direct: writes of whole pages bypass the page cache
  * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
  * @shortened: a write began behind its end (READ_ONCE())
  * @wb_err: the write-back errors that kbr_file_has_failed() ignores (READ_ONCE())
@@ -72,6 +73,7 @@ struct kbr_vfs_file {
 	struct file *filp;
 	const struct cred *cred;
 	bool locked;
+	bool direct;
 	bool active;
 	bool shortened;
 	errseq_t wb_err;

@@ -27,6 +27,8 @@
 #define KBR_JOURNAL_GROWTH_MIN	(256U << 10)
 #define KBR_JOURNAL_GROWTH_MAX	(2U << 20)
 #define KBR_JOURNAL_SMALL_ROUND	(512U << 10)
+/* Each time a lap has grown by this part of its limit, some logs of the one before are flushed. */
+#define KBR_JOURNAL_STEPS	256
 
 static void kbr_journal_work(struct work_struct *work);
 static void kbr_journal_tick(struct work_struct *work);
@@ -80,6 +82,36 @@ static void kbr_journal_turn_locked(struct kbr_journal *journal)
 	kbr_journal_kick_locked(journal);
 }
 
+/*
+ * Have the previous lap's next members flushed, so that all are after @steps such calls. Writers
+ * would wait behind the write-back of a whole lap.
+ */
+static void kbr_journal_flush_locked(struct kbr_journal *journal, unsigned int steps)
+{
+	unsigned int i = !journal->active, count = DIV_ROUND_UP(journal->unasked, steps);
+	struct list_head *members = &journal->lap[i].members;
+	struct kbr_journal_member *member;
+
+	lockdep_assert_held(&journal->lock);
+	journal->unasked -= count;
+	while (count-- && !list_empty(members) && journal->env->syncer) {
+		member = list_first_entry(members, struct kbr_journal_member, node[i]);
+		kbr_syncer_request(journal->env->flusher, member->flush, 0);
+		list_rotate_left(members);
+	}
+}
+
+/* @lap has grown by @size bytes. The flusher gets its second half to finish the lap before. */
+static void kbr_journal_pace_locked(struct kbr_journal *journal, struct kbr_journal_lap *lap,
+				    u32 size)
+{
+	u32 step = max(lap->limit / KBR_JOURNAL_STEPS, size), half = lap->limit / 2;
+
+	if (lap->end % step < size)
+		kbr_journal_flush_locked(journal, 1 + (half - min(lap->end, half)) / step);
+}
+
+/* End the active lap, and have the members of both laps flushed at once. */
 static void kbr_journal_end_lap_locked(struct kbr_journal *journal)
 {
 	struct kbr_journal_member *member;
@@ -87,9 +119,26 @@ static void kbr_journal_end_lap_locked(struct kbr_journal *journal)
 
 	lockdep_assert_held(&journal->lock);
 	WRITE_ONCE(journal->open, false);
+	kbr_journal_flush_locked(journal, 1);
 	if (journal->env->syncer)
 		list_for_each_entry(member, &journal->lap[i].members, node[i])
 			kbr_syncer_request(journal->env->flusher, member->flush, 0);
+	kbr_journal_turn_locked(journal);
+}
+
+/* End a full lap between two rounds. If the next one can begin, its rounds pace the flushes. */
+static void kbr_journal_next_lap_locked(struct kbr_journal *journal)
+{
+	struct list_head *node;
+
+	if (!journal->spare) {
+		kbr_journal_end_lap_locked(journal);
+		return;
+	}
+	journal->unasked = 0;
+	list_for_each(node, &journal->lap[journal->active].members)
+		journal->unasked++;
+	WRITE_ONCE(journal->open, false);
 	kbr_journal_turn_locked(journal);
 }
 
@@ -152,7 +201,8 @@ static int kbr_journal_make_file(struct kbr_journal *journal, unsigned int i, u6
 	struct kbr_file *file;
 	int err;
 
-	err = kbr_file_open(dir, kbr_journal_name(i), KBR_FILE_CREATE | KBR_FILE_RECORDS, &file);
+	err = kbr_file_open(dir, kbr_journal_name(i),
+			    KBR_FILE_CREATE | KBR_FILE_RECORDS | KBR_FILE_DIRECT, &file);
 	if (err)
 		return err;
 	kbr_file_close(lap->file);
@@ -318,6 +368,7 @@ bool kbr_journal_checkpoint(struct kbr_journal *journal)
 	bool markers;
 
 	spin_lock(&journal->lock);
+	kbr_journal_flush_locked(journal, 1);
 	if (journal->open && journal->spare && journal->lap[journal->active].end > KBR_JOURNAL_BLOCK)
 		kbr_journal_end_lap_locked(journal);
 	else if (journal->counter)
@@ -417,7 +468,7 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 	spin_lock(&journal->lock);
 	if (!kbr_journal_has_room_locked(journal, len) && journal->open && !journal->len &&
 	    journal->lap[journal->active].end > KBR_JOURNAL_BLOCK)
-		kbr_journal_end_lap_locked(journal);
+		kbr_journal_next_lap_locked(journal);
 	if (kbr_journal_has_room_locked(journal, len)) {
 		i = journal->active;
 		if (list_empty(&member->node[i]))
@@ -479,6 +530,7 @@ int kbr_journal_commit(struct kbr_journal *journal)
 		journal->last.len = 0;
 		WRITE_ONCE(journal->committed, jiffies);
 		lap->end += size;
+		kbr_journal_pace_locked(journal, lap, size);
 		kbr_journal_turn_locked(journal);
 	}
 	spin_unlock(&journal->lock);
@@ -496,6 +548,7 @@ static int kbr_journal_idle_collect(struct kbr_sync_target *target, struct kbr_f
 	u32 len = kbr_journal_used(journal);
 
 	spin_lock(&journal->lock);
+	kbr_journal_flush_locked(journal, 1);
 	if (begins && journal->open && !kbr_journal_has_room_locked(journal, len))
 		kbr_journal_end_lap_locked(journal);
 	begins = begins && kbr_journal_has_room_locked(journal, len);

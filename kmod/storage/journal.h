@@ -70,6 +70,7 @@ struct kbr_journal_lap {
  * @lap: the state of the two journal files; a lap is one pass of writes through a file
  * @active: index in @lap of the file that receives rounds (writes of entries), or received the last one
  * @previous: position at which the previous lap ended
+ * @unasked: the flusher has not been asked for at most this many of that lap's first members
  * @len: bytes of the round in @buf; 0 if no round is being built
  * @open: the active lap takes rounds (READ_ONCE)
  * @spare: the other file is ready for the next lap
@@ -102,6 +103,7 @@ struct kbr_journal {
 	struct kbr_journal_lap lap[2];
 	unsigned int active;
 	u32 previous;
+	unsigned int unasked;
 	u32 len;
 	bool open;
 	bool spare;
