@@ -7,13 +7,13 @@ import subprocess
 import time
 from typing import IO
 
-from bench_lib import OUT, TOP, call
-from loads import CLIENT, Figures, first_round
+from bench_lib import BUILD, OUT, TOP, call
+from loads import Figures, first_round
 from rows import RUN_BYTES, VALUE_BYTES, Stage
 from servers import JARS, JAVA, LOGS, Kafka, Server
 from usage import busy_seconds, compiler_seconds, processor_seconds
 
-SOURCES = f"{TOP}/tests/bench/seconds/client"
+LIGHT, SOURCES = f"{BUILD}/tools/kbroker", f"{TOP}/tests/bench/seconds/client"
 LEAD_IN_SECONDS = 2
 
 
@@ -51,7 +51,7 @@ class Meter:
 
 def run_light(stage: Stage, server: Server, seconds: float, *words: str) -> Figures:
     """Run "kbroker bench compare" with these further words. Both brokers keep their defaults."""
-    argv = [CLIENT, "--json", "bench", "compare", "--rounds=1", "--marks", f"--size={VALUE_BYTES}",
+    argv = [LIGHT, "--json", "bench", "compare", "--rounds=1", "--marks", f"--size={VALUE_BYTES}",
             f"--flush={'async' if isinstance(server, Kafka) else 'sync'}",
             f"--lead-in={lead_in_ms(seconds)}ms", f"--duration={seconds * 1000:.0f}ms", *words]
     with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as light:
