@@ -52,11 +52,11 @@ disturbed()
 	wait $!
 }
 stall() { kill -STOP $! && sleep 3 && kill -CONT $!; }
-intrude() { echo stranger >/dev/kbroker/shared/0; }
+intrude() { echo stranger >/dev/kbroker/mixed/0; }
 disturbed late stall >"$T_TMP/late"
 check_equal "a latency counts from when the record was due" \
 	"$(json 'round(d["results"][0]["max_us"] / 1e6)' <"$T_TMP/late")" 3
-check_fails "records of others spoil a run" "got .* records, but" disturbed shared intrude
+check_fails "records of others spoil a run" "got .* records, but" disturbed mixed intrude
 
 check_fails "an unknown authority" "from an unknown authority" compare $tls --keyed
 check_fails "another host" "is for another host" compare SSL://127.0.0.2:9094 --ca "$cert"

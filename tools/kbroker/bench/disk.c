@@ -112,7 +112,7 @@ static void write_bulk(struct writing *w, int64_t ms, struct kb_run *run)
 	/* Direct writes that extend a file would take turns. */
 	if (w->way == KB_DISK_DIRECT && fallocate(w->fd, 0, 0, w->bytes) && errno != EOPNOTSUPP)
 		w->error = errno;
-	/* What the file system still owes for earlier work is not part of the time. */
+	/* Earlier work of the file system is not part of the time. */
 	sync_file(w);
 	w->end = kb_run_begin(run) + ms * KB_NS_PER_MS;
 	while (w->way == KB_DISK_DIRECT && count < ARRAY_SIZE(threads) &&

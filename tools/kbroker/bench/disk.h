@@ -5,7 +5,7 @@
 
 #include "bench/meter.h"
 
-/* A run counts a record for so many bytes, or for each write of KB_DISK_SYNC. */
+/* A run counts a record for this many bytes, or for each write of KB_DISK_SYNC. */
 #define KB_DISK_RECORD_BYTES 1024
 
 /**

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What a reader of measurements has to know about the machine. Strangers get to see these facts, so
+ * The facts about a machine that explain its measurements. Strangers get to see them, so
  * none may have a host's name, an address, a path, a label or a serial number.
  */
 #ifndef KBROKER_TOOL_BENCH_FACTS_H

@@ -22,7 +22,7 @@
 #define UNREAD_BYTES	(50 << 20)
 #define REPLY_MAX	(64u << 20)
 
-/** struct request - a Produce with so many @records that @began at that time */
+/** struct request - a Produce with this many @records that @began at that time */
 struct request {
 	int64_t began;
 	uint32_t records;

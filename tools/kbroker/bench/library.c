@@ -12,7 +12,7 @@
 #include "bench/payload.h"
 
 #define POOL_BYTES	(256u << 10)
-/* At full speed, the clock is read for one in so many records. */
+/* At full speed, the clock is read for one in this many records. */
 #define SAMPLE_EVERY	64
 #define TICK_US		1000
 #define LOOK_MS		100

@@ -16,22 +16,24 @@ static int64_t own_ns(void)
 	return (int64_t)ts.tv_sec * KB_NS + ts.tv_nsec;
 }
 
-/* The processors' busy time. The kernel measures idle time, but only samples the rest. */
+/*
+ * The processors' busy time. The kernel measures idle time, but only samples the rest. Stolen time
+ * is not subtracted, because the idle time already includes a host's delay in waking a processor.
+ */
 static int64_t machine_ns(void)
 {
-	long long idle = 0, waiting = 0, stolen = 0;
+	long long idle = 0, waiting = 0;
 	FILE *stat = fopen("/proc/stat", "re");
 
 	if (stat) {
-		if (fscanf(stat, "cpu %*d %*d %*d %lld %lld %*d %*d %lld",
-			   &idle, &waiting, &stolen) != 3)
+		if (fscanf(stat, "cpu %*d %*d %*d %lld %lld", &idle, &waiting) != 2)
 			idle = 0;
 		fclose(stat);
 	}
 	if (!idle)
 		return own_ns();
 	return kb_mono_ns() * sysconf(_SC_NPROCESSORS_ONLN) -
-	       (idle + waiting + stolen) * (KB_NS / sysconf(_SC_CLK_TCK));
+	       (idle + waiting) * (KB_NS / sysconf(_SC_CLK_TCK));
 }
 
 void kb_bench_settle(int64_t ms)

@@ -46,7 +46,7 @@ const struct kb_opt kb_bench_report_opts[] = {
  * struct survey - the command
  * @report: its results
  * @broker: the broker
- * @common: what all loads share, and the most partitions
+ * @common: the parameters of all loads, and the most partitions
  * @rounds: for each row
  * @targets: by enum kb_report_path; the listener has no name if there is none
  * @address: of the listener that was found, or ""

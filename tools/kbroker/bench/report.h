@@ -12,8 +12,8 @@ enum kb_report_path { KB_REPORT_DISK, KB_REPORT_DEVICES, KB_REPORT_LISTENER, KB_
 
 /**
  * struct kb_report_row - a measurement
- * @path: what takes the records
- * @title: what it does
+ * @path: the way of the records
+ * @title: its name in the report
  * @way: how the disk is written
  * @load: the load on the other paths
  * @failed: a run has failed, so it gets no further one

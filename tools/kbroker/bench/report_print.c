@@ -10,6 +10,7 @@ static const char legend[] =
 	"A record has 1 KiB, and counts when it is synced. The figures are medians of the rounds.\n"
 	"The disk's rows are a plain file beside the logs. Readers get records from memory.\n"
 	"A 'tailed' load has keyed records, and a consumer that follows all partitions.\n"
+	"Each run has a new topic, so short runs over many partitions show their first syncs.\n"
 	"  SPREAD     the fastest round minus the slowest, in per cent of the median\n"
 	"  OF-DISK    the rate divided by the disk's best; for one writer, by that of its syncs\n"
 	"  *-MS       the time until the answer; at a fixed rate, from when the record was due\n"

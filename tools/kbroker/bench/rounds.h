@@ -37,7 +37,7 @@ struct kb_rounds {
 void kb_rounds_add(struct kb_rounds *rounds, const struct kb_run *run);
 /** kb_rounds_median() - the median of a figure; NAN if no round has it */
 double kb_rounds_median(const struct kb_rounds *rounds, enum kb_figure figure);
-/** kb_rounds_cell() - add a cell with a median times @scale, with so many @decimals */
+/** kb_rounds_cell() - add a cell with a median times @scale, with this many @decimals */
 void kb_rounds_cell(struct kb_table *tab, const struct kb_rounds *rounds, enum kb_figure figure,
 		    double scale, int decimals);
 /** kb_rounds_spread() - add a cell with the range of the rates, in per cent of their median */

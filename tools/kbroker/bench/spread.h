@@ -54,7 +54,7 @@ int kb_spread_produced(const struct kb_spread *s, struct kbr_wire_reader *r);
 void kb_spread_fetch(struct kb_spread *s, struct kbr_wire_writer *w);
 /** kb_spread_fetched() - check its reply, and add to @records; KB_OK or KB_REFUSED (reported) */
 int kb_spread_fetched(struct kb_spread *s, struct kbr_wire_reader *r, uint64_t *records);
-/** kb_spread_leave() - end the session, of which a broker has only so many; returns the same */
+/** kb_spread_leave() - end the session, since a broker limits their number; returns the same */
 int kb_spread_leave(struct kb_spread *s);
 
 #endif /* KBROKER_TOOL_BENCH_SPREAD_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What all kinds of targets share; see target.h. */
+/* Functions for all kinds of targets; see target.h. */
 #include <inttypes.h>
 #include <stdarg.h>
 
