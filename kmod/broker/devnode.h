@@ -17,6 +17,8 @@
  * ordinary node, and is recognized by this bit in its inode number.
  */
 #define KBR_DEVNODE_NOW_INO	(1ul << 30)
+/* This bit marks a ".pipe" node in the same way. Its writes do not wait for their acks. */
+#define KBR_DEVNODE_PIPE_INO	(1ul << 29)
 
 struct kbr_dir;
 struct kbr_topic;

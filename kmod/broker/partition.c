@@ -408,7 +408,7 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 		kbr_partition_wake_readers(part);
 	}
 	if (!p->defer_sync)
-		kbr_partition_want_sync(part, p->acks, async);
+		kbr_partition_want_sync(part, p->lazy ? KBR_ACKS_LEADER : p->acks, async);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
@@ -549,6 +549,8 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		.mirror = p->mirror,
 		.from_zero = p->from_zero,
 		.known_only = p->known_only,
+		.cuts = p->chained ? &part->sync_failures : NULL,
+		.cuts_seen = p->failures,
 		.txn_owner = p->txn_owner,
 		.txn_guard = p->txn_guard,
 		.marker = p->marker,

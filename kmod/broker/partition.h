@@ -150,6 +150,8 @@ struct kbr_produce_txn {
  * @takes_turn: for work items: return -EAGAIN if too many others are appending (kbr_partition.turnstile is full)
  * @defer_sync: the caller will call kbr_partition_request_sync(), so that its appends to several partitions share a
  *	sync
+ * @lazy: nobody waits for the acks yet, so the sync may wait for further appends
+ * @chained: fail with -EIO if the log may have lost an earlier append, whose @failures are given
  * @final: the append is for a device's last close(): it ignores signals and does not wait for room
  * @transactional: batches may be parts of transactions
  * @from_zero: the first batch of a transaction must have sequence 0 (transaction.version 2)
@@ -178,6 +180,8 @@ struct kbr_produce {
 	bool nowait;
 	bool takes_turn;
 	bool defer_sync;
+	bool lazy;
+	bool chained;
 	bool final;
 	bool transactional;
 	bool from_zero;

@@ -116,6 +116,7 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 	if (node.partition >= 0)
 		open->part = kbr_topic_partition(node.topic, node.partition);
 	kbr_open_init_writer(open);
+	open->writer.pipe = ours && (inode->i_ino & KBR_DEVNODE_PIPE_INO);
 	kbr_open_init_quota(open);
 	init_waitqueue_head(&open->wait);
 	spin_lock_init(&open->relay_lock);
@@ -170,6 +171,39 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	return err;
 }
 
+static int kbr_open_close_line(struct kbr_open *open)
+{
+	int err;
+
+	/* The line remains only if the broker has begun to stop; retry after its restart. */
+	do {
+		err = kbr_writer_close(open);
+	} while (READ_ONCE(open->writer.pending) && !kbr_open_await(open, KBR_WAIT_STOP));
+	/* After a failure, release() must not store the line. */
+	WRITE_ONCE(open->writer.pending, 0);
+	return err;
+}
+
+/*
+ * D2: each close() of a pipe waits, because the last one is often that of a shell, which ignores
+ * its result. @err is the result of storing the unfinished line.
+ */
+static int kbr_open_close_pipe(struct kbr_open *open, int err)
+{
+	const struct kbr_topic *topic = kbr_open_topic(open);
+	int known = READ_ONCE(open->writer.broken), ret;
+
+	kbr_writer_fail(&open->writer, err);
+	ret = kbr_writer_sync(open, false);
+	err = known ?: err ?: ret;
+	if (err)
+		kbr_open_fail_txn(open, err);
+	if (err && err != -EINTR && !xchg(&open->writer.logged, true))
+		pr_warn_ratelimited("%s: %s: a .pipe device was closed after a failure (%d); its last records may be missing\n",
+				    topic->broker->name, topic->name, err);
+	return err;
+}
+
 /*
  * Runs at each close(). L6: a process that a signal killed only records its pid, without the lock, which another
  * process may hold while it sleeps; the writer's next user drops the unfinished line. L5: the last close makes the
@@ -178,6 +212,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 {
 	struct kbr_open *open = file->private_data;
+	bool line = file_count(file) <= 1 && READ_ONCE(open->writer.pending);
 	int err;
 
 	if (kbr_caller_was_killed()) {
@@ -185,16 +220,13 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 		kbr_open_fail_txn(open, -EINTR);
 		return 0;
 	}
-	if (!(file->f_mode & FMODE_WRITE) || file_count(file) > 1 || !READ_ONCE(open->writer.pending))
+	if (!(file->f_mode & FMODE_WRITE) || !(line || open->writer.pipe))
 		return 0;
 	kbr_open_enter(open);
-	/* The line remains only if the broker has begun to stop; retry after its restart. */
-	do {
-		err = kbr_writer_close(open);
-	} while (READ_ONCE(open->writer.pending) && !kbr_open_await(open, KBR_WAIT_STOP));
+	err = line ? kbr_open_close_line(open) : 0;
+	if (open->writer.pipe)
+		err = kbr_open_close_pipe(open, err);
 	kbr_open_exit(open);
-	/* After a failure, release() must not store the line. */
-	WRITE_ONCE(open->writer.pending, 0);
 	return err;
 }
 
@@ -372,6 +404,7 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 			return ret == -ENODEV ? -EIO : ret;
 		}
 	}
+	write->detached |= open->writer.pipe;
 	switch (open->handle.format) {
 	case KBROKER_FORMAT_RECORD:
 		ret = kbr_record_write(open, from, write);
@@ -497,11 +530,31 @@ static ssize_t kbr_open_write_iter(struct kbr_open *open, struct kiocb *iocb, st
 	return err ?: ret;
 }
 
+/* D3, D5: write batch after batch. If one fails after the first, the next call reports that. */
+static ssize_t kbr_open_write_pipe(struct kbr_open *open, struct kiocb *iocb, struct iov_iter *from)
+{
+	ssize_t ret, done = 0;
+
+	do {
+		ret = READ_ONCE(open->writer.broken) ?: kbr_open_write_iter(open, iocb, from);
+		if (ret < 0) {
+			kbr_open_fail_txn(open, kbr_writer_fail(&open->writer, ret));
+			break;
+		}
+		done += ret;
+		cond_resched();
+	} while (iov_iter_count(from) && !signal_pending(current));
+	return done ?: ret;
+}
+
 static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
 {
 	struct kbr_open *open = kbr_open_enter(iocb->ki_filp->private_data);
-	ssize_t ret = iov_iter_count(from) ? kbr_open_write_iter(open, iocb, from) : 0;
+	ssize_t ret = 0;
 
+	if (iov_iter_count(from))
+		ret = open->writer.pipe ? kbr_open_write_pipe(open, iocb, from) :
+					  kbr_open_write_iter(open, iocb, from);
 	/* A queued write exits the open when it completes. */
 	if (ret != -EIOCBQUEUED)
 		kbr_open_exit(open);
@@ -511,7 +564,7 @@ static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
 static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 {
 	struct kbr_writer *writer = &open->writer;
-	struct kbr_write write = { };
+	struct kbr_write write = { .detached = true };
 	int err = 0, lost;
 	bool held;
 
@@ -532,7 +585,7 @@ static int kbr_open_sync(struct kbr_open *open, enum kbr_patience patience)
 	} while (err ? err == -ENODEV && !lost && kbr_open_is_left(open) : held);
 	kbr_write_end(&write);
 	if (!err)
-		err = kbr_writer_sync(open);
+		err = kbr_writer_sync(open, true);
 	/* A loss is reported only once, so it takes precedence over errors that restart the call. */
 	return lost ?: err;
 }
@@ -546,7 +599,7 @@ static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int da
 		return kbr_open_group(open) ? kbr_open_ioctl(file, KBROKER_IOC_COMMIT, 0) : 0;
 	err = kbr_open_sync(kbr_open_enter(open), kbr_file_patience(file, KBR_WAIT_RESTART));
 	kbr_open_exit(open);
-	return err;
+	return kbr_writer_fail(&open->writer, READ_ONCE(open->writer.broken) ?: err);
 }
 
 /* Q5: remove from @mask the events that the caller's quotas forbid now. */

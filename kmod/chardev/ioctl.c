@@ -39,7 +39,8 @@ static long kbr_ioctl_set_format(struct kbr_open *open, u32 format)
 	struct kbr_writer *writer = &open->writer;
 	long ret = 0;
 
-	if (format > KBROKER_FORMAT_BATCH || (format == KBROKER_FORMAT_BATCH && reader->ends))
+	if (format > KBROKER_FORMAT_BATCH ||
+	    (format == KBROKER_FORMAT_BATCH && (reader->ends || writer->pipe)))
 		return -EINVAL;
 	if (mutex_lock_interruptible(&reader->lock))
 		return -ERESTARTSYS;

@@ -154,6 +154,10 @@ struct kbr_written {
  * @lost: writes that were not synced may have been lost when the broker died
  * @patient_until: kbr_clock_mono_ms() until which O_NONBLOCK is ignored after a restart (S9)
  * @mirror: the device writes to a mirror topic, which keeps the source's offsets (M2)
+ * @pipe: the device is a ".pipe" node (D1)
+ * @broken: the first failure of such a device, or 0 (D3; READ_ONCE)
+ * @logged: a close() has logged that failure (xchg)
+ * @ahead: the bytes that it has written since it last waited, as D6 counts them (READ_ONCE)
  * @last: the result for KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
  * @txn_member: membership in a transaction; see txn.c
@@ -177,6 +181,10 @@ struct kbr_writer {
 	bool lost;
 	s64 patient_until;
 	bool mirror;
+	bool pipe;
+	int broken;
+	int logged;
+	size_t ahead;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
 	struct kbr_devtxn_member txn_member;
@@ -511,10 +519,11 @@ int kbr_writer_append_one(struct kbr_open *open, void *buf, size_t size, struct 
 int kbr_writer_append_built(struct kbr_open *open, struct kbr_batch_builder *bld,
 			    struct kbr_write *write);
 int kbr_writer_check_room(struct kbr_open *open, const void *buf, size_t len);
+int kbr_writer_fail(struct kbr_writer *writer, int err);
 int kbr_writer_check(struct kbr_open *open);
 void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *write);
 int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync);
-int kbr_writer_sync(struct kbr_open *open);
+int kbr_writer_sync(struct kbr_open *open, bool durable);
 int kbr_writer_close(struct kbr_open *open);
 s64 kbr_writer_end(struct kbr_open *open, unsigned int index);
 

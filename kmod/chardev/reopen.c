@@ -96,6 +96,8 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 	}
 	writer->lost |= writer->unsettled && !kept;
 	writer->unsettled &= writer->lost;
+	if (writer->lost)
+		kbr_writer_fail(writer, -EIO);
 	writer->patient_until = kbr_clock_mono_ms() + KBR_REOPEN_PATIENT_MS;
 	for (i = 0; i < writer->written_count; i++) {
 		written = &writer->written[i];

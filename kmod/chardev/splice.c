@@ -440,7 +440,7 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 	if (taken.bytes) {
 		ret = kbr_splice_write_taken(file, ppos, &taken);
 		if (!kbr_splice_settle(pipe, &taken, taken.bytes - (ret > 0 ? ret : 0))) {
-			ret = -EIO;
+			ret = kbr_writer_fail(&open->writer, -EIO);
 			kbr_open_fail_txn(open, ret);
 		}
 		kbr_splice_end_turn(&taken.turn);

@@ -14,6 +14,11 @@
 #include "chardev/open.h"
 #include "share/drain.h"
 
+/* D6: a pipe's longer backlog would delay other writers' syncs, and planned changes of leader. */
+#define KBR_PIPE_AHEAD_BYTES	(8u << 20)
+/* Each forwarded batch is a request, so it counts as at least this many bytes. */
+#define KBR_PIPE_FORWARD_BYTES	(32u << 10)
+
 /** kbr_open_init_writer() - prepare the writing side of a new open */
 void kbr_open_init_writer(struct kbr_open *open)
 {
@@ -150,6 +155,12 @@ static struct kbr_written *kbr_writer_note(struct kbr_open *open, struct kbr_par
 	return &written[index];
 }
 
+/* Is a forwarded write still under way, or is its failure still to be reported? */
+static bool kbr_written_is_forwarding(const struct kbr_written *written)
+{
+	return written->forwarded && kbr_forwarded_fate(written->forwarded) <= 0;
+}
+
 /* Forward the write to the leader of @part. Arguments and return values are those of kbr_writer_append(). */
 static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 			      struct kbr_produce *produce, struct kbr_write *write,
@@ -161,14 +172,21 @@ static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 
 	if (write->local_only)
 		return -EAGAIN;
-	if (!written->forwarded)
+	/* D4: the next leader may lack the records that were appended here. */
+	if (produce->chained && kbr_partition_acked(part, written->end - 1, written->failures) <= 0)
+		return -EREMOTE;
+	if (!written->forwarded) {
 		written->forwarded = kbr_forwarded_create(NULL, false);
-	if (!written->forwarded)
-		return -ENOMEM;
+		if (!written->forwarded)
+			return -ENOMEM;
+		written->forwarded->chained = writer->pipe;
+	}
 	err = kbr_forward_submit(part, produce, detached, written->forwarded, &write->forwarded);
 	if (err)
 		return err == -EINTR ? -ERESTARTSYS : err;
 	write->part = part;
+	WRITE_ONCE(writer->ahead,
+		   writer->ahead + max_t(size_t, produce->len, KBR_PIPE_FORWARD_BYTES));
 	writer->unsettled |= detached;
 	write->detached = detached;
 	kbr_forwarded_get(write->forwarded);
@@ -226,17 +244,23 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 {
 	struct kbr_writer *writer = &open->writer;
 	struct kbr_written *written;
-	int err;
+	int err = READ_ONCE(writer->broken);
 
+	if (unlikely(err))
+		return err;
 	written = kbr_writer_note(open, part);
 	if (!written)
 		return -ENOMEM;
 	produce->acks = writer->acks;
 	produce->nowait = write->nowait;
 	produce->final = write->final;
+	produce->lazy = writer->pipe && write->detached;
+	produce->chained = writer->pipe && written->unsettled;
+	produce->failures = written->failures;
 	if (unlikely(part->replicas) && write->settled && !kbr_replica_can_commit(part))
 		return -EAGAIN;
-	if (unlikely(part->replicas) && kbr_forward_due(part))
+	if (unlikely(part->replicas) &&
+	    (kbr_forward_due(part) || (writer->pipe && kbr_written_is_forwarding(written))))
 		return kbr_writer_forward(open, part, produce, write, written);
 	write->began = local_clock();
 	err = kbr_partition_produce(part, produce);
@@ -252,6 +276,7 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	if (!written->unsettled)
 		written->failures = produce->failures;
 	if (write->detached || writer->acks != KBR_ACKS_ALL) {
+		WRITE_ONCE(writer->ahead, writer->ahead + produce->len);
 		written->unsettled = true;
 		writer->unsettled = true;
 	}
@@ -428,9 +453,20 @@ void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *writ
 	mutex_unlock(&writer->lock);
 }
 
+/** kbr_writer_fail() - D3: keep @err, which may be 0, if it ends a pipe; returns @err. Any lock */
+int kbr_writer_fail(struct kbr_writer *writer, int err)
+{
+	/* Callers take -ENODEV as a reason to wait for the broker, and to try again. */
+	if (err && writer->pipe && err != -EAGAIN && err != -EINTR && err != -ERESTARTSYS)
+		cmpxchg(&writer->broken, 0, err == -ENODEV ? -EIO : err);
+	return err;
+}
+
 /* Return an error if records of a write that did not wait were lost. The loss is reported only once. */
 static int kbr_written_check(struct kbr_written *written, struct kbr_partition *part)
 {
+	/* Look at the high watermark first: after a loss, other records can raise it. */
+	bool committed = kbr_partition_hw(part) >= written->end;
 	int err = 0;
 
 	if (unlikely(written->forwarded))
@@ -440,18 +476,17 @@ static int kbr_written_check(struct kbr_written *written, struct kbr_partition *
 	if (kbr_partition_lost(part, written->end - 1, written->failures)) {
 		written->end = 0;
 		err = -EIO;
-	} else if (kbr_partition_hw(part) < written->end) {
+	} else if (!committed) {
 		return err;
 	}
 	written->unsettled = false;
 	return err;
 }
 
-/* Is the outcome of a write that did not wait for its acks still unknown? */
+/* Is the outcome of a write that did not wait for its acks still unknown, or not yet reported? */
 static bool kbr_written_is_open(const struct kbr_written *written)
 {
-	return written->unsettled ||
-	       (written->forwarded && !kbr_forwarded_fate(written->forwarded));
+	return written->unsettled || kbr_written_is_forwarding(written);
 }
 
 /** kbr_writer_check() - report once the loss of writes that did not wait: -EIO or a forwarding error; lock held */
@@ -468,11 +503,15 @@ int kbr_writer_check(struct kbr_open *open)
 		err = -EIO;
 	writer->lost = false;
 	for (i = 0; i < writer->written_count; i++) {
+		if (!kbr_written_is_open(&writer->written[i]))
+			continue;
 		err = kbr_written_check(&writer->written[i], kbr_open_partition(open, i)) ?: err;
 		unsettled |= kbr_written_is_open(&writer->written[i]);
 	}
 	writer->unsettled = unsettled;
-	return err;
+	if (!unsettled)
+		WRITE_ONCE(writer->ahead, 0);
+	return kbr_writer_fail(writer, err);
 }
 
 /**
@@ -494,6 +533,9 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 		return 0;
 	if (write->detached) {
 		kbr_write_count(write);
+		if (open->writer.pipe && !write->at_once &&
+		    (dsync || READ_ONCE(open->writer.ahead) >= KBR_PIPE_AHEAD_BYTES))
+			return kbr_writer_sync(open, dsync);	/* D6 */
 		return 0;
 	}
 	/* The leader's acknowledgement already gives the durability that the topic is configured for. */
@@ -513,8 +555,8 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 	return err;
 }
 
-/* Do fsync's work for one partition. The lock is not held while waiting. */
-static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
+/* Do kbr_writer_sync() for one partition. The lock is not held while waiting. */
+static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index, bool durable)
 {
 	struct kbr_partition *part = kbr_open_partition(open, index);
 	struct kbr_writer *writer = &open->writer;
@@ -524,13 +566,13 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	s64 end;
 	int err;
 
-	if (mutex_lock_interruptible(&writer->lock))
-		return -ERESTARTSYS;
+	if (mutex_lock_killable(&writer->lock))
+		return -EINTR;
 	written = &writer->written[index];
-	end = written->end;
+	err = kbr_writer_fail(writer, kbr_written_check(written, part));
+	end = durable || written->unsettled ? written->end : 0;
 	failures = written->failures;
 	forwarded = written->forwarded;
-	err = kbr_written_check(written, part);
 	mutex_unlock(&writer->lock);
 	/* @forwarded is safe to use without the lock, because it lives as long as the open. */
 	if (forwarded) {
@@ -540,7 +582,8 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	}
 	if (err || !end)
 		return err;
-	err = kbr_partition_sync(part, end, failures);
+	if (durable || !READ_ONCE(part->topic->config.flush_async))
+		err = kbr_partition_sync(part, end, failures);
 	/* In a cluster, synced records are committed only once the other replicas have them too. */
 	if (!err && unlikely(part->replicas))
 		err = kbr_partition_wait_acks(part, end - 1, failures,
@@ -548,6 +591,7 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	if (err == -EREMOTE && kbr_partition_lost(part, end - 1, failures))
 		err = -EIO;
 	if (err == -EIO && !mutex_lock_killable(&writer->lock)) {
+		kbr_writer_fail(writer, err);
 		/* Report the loss only once: forget the lost records. */
 		written = &writer->written[index];
 		if (written->end == end) {
@@ -560,23 +604,31 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 }
 
 /*
- * Wait until everything written through the open is committed, and on stable storage.
+ * Wait until everything written through the open is committed and, if @durable, synced.
  *
  * Context: no lock held. Return: 0, or the first error of any partition. The loss of records is reported only once, so
  * after a signal the remaining partitions are left unchecked.
  */
-int kbr_writer_sync(struct kbr_open *open)
+int kbr_writer_sync(struct kbr_open *open, bool durable)
 {
-	unsigned int i, count = READ_ONCE(open->writer.written_count);
-	int err = 0, ret;
+	struct kbr_writer *writer = &open->writer;
+	unsigned int i, count = READ_ONCE(writer->written_count);
+	int err = 0, ret = 0;
 
-	for (i = 0; i < count; i++) {
-		ret = kbr_writer_sync_one(open, i);
+	/* A pipe that has timed out does not wait again, for each partition and at each close(). */
+	for (i = 0; i < count && ret != -EINTR && READ_ONCE(writer->broken) != -ETIMEDOUT; i++) {
+		ret = kbr_writer_fail(writer, kbr_writer_sync_one(open, i, durable));
 		err = err ?: ret;
-		if (ret == -ERESTARTSYS || ret == -EINTR)
+		if (ret == -ETIMEDOUT && writer->pipe)
 			break;
 	}
-	return err;
+	err = err ?: mutex_lock_killable(&writer->lock);
+	if (err)
+		return err;
+	err = kbr_writer_check(open);
+	WRITE_ONCE(writer->ahead, 0);
+	mutex_unlock(&writer->lock);
+	return READ_ONCE(writer->broken) ?: err;
 }
 
 /**

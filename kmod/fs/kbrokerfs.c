@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The file system that shows a broker's devices: <topic>/<partition>, <topic>/all, these two with ".now",
- * <topic>/@<group> and <topic>/+<group>. An inode is created by a lookup and freed after its last use. The files are
+ * The file system that shows a broker's devices: <topic>/<partition>, <topic>/all, these two with ".now"
+ * and ".pipe", <topic>/@<group> and <topic>/+<group>.
+ * An inode is created by a lookup and freed after its last use. The files are
  * ordinary device nodes, which the character device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
  *
  * A mount only knows the broker's name, so the broker and the mount can come and go independently. An inode below the
@@ -210,7 +211,17 @@ out:
 	return err;
 }
 
-/* Parse a node name, with or without ".now". Returns the partition (canonical decimal), -1 for "all", or -ENOENT. */
+/* Return the bit of the inode number that stands for the suffix of a node's name, or 0. */
+static unsigned long kbr_fs_suffix_ino(const struct dentry *dentry)
+{
+	const char *suffix = strchrnul(dentry->d_name.name, '.');
+
+	if (!strcmp(suffix, ".now"))
+		return KBR_DEVNODE_NOW_INO;
+	return strcmp(suffix, ".pipe") ? 0 : KBR_DEVNODE_PIPE_INO;
+}
+
+/* Parse a node's name. Returns the partition (canonical decimal), -1 for "all", or -ENOENT. */
 static s64 kbr_fs_parse_node(const struct dentry *dentry)
 {
 	const char *suffix = strchrnul(dentry->d_name.name, '.');
@@ -218,7 +229,7 @@ static s64 kbr_fs_parse_node(const struct dentry *dentry)
 	char name[12] = "";
 	u32 index;
 
-	if (len >= sizeof(name) || (*suffix && strcmp(suffix, ".now")))
+	if (len >= sizeof(name) || (*suffix && !kbr_fs_suffix_ino(dentry)))
 		return -ENOENT;
 	memcpy(name, dentry->d_name.name, len);
 	if (!strcmp(name, "all"))
@@ -388,14 +399,14 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 static struct dentry *kbr_fs_node_lookup(struct inode *dir, struct dentry *dentry,
 					 struct kbr_topic *topic)
 {
-	unsigned long now = strchr(dentry->d_name.name, '.') ? KBR_DEVNODE_NOW_INO : 0;
+	unsigned long suffix = kbr_fs_suffix_ino(dentry);
 	int minor = kbr_fs_minor(dentry, topic);
 	struct inode *inode;
 
 	if (minor < 0)
 		return ERR_PTR(minor);
 	kbr_topic_get(topic);
-	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor) | now);
+	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor) | suffix);
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);
 	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), minor));

@@ -102,7 +102,8 @@ int kbr_forwarded_take_error(struct kbr_broker *broker, struct kbr_forwarded *fo
 		return 0;
 	spin_lock(&fw->lock);
 	err = forwarded->err;
-	WRITE_ONCE(forwarded->err, 0);
+	if (!forwarded->chained)
+		WRITE_ONCE(forwarded->err, 0);
 	spin_unlock(&fw->lock);
 	return err;
 }
@@ -113,6 +114,12 @@ static void kbr_forwarded_tell(struct kbr_forwarded *forwarded, int err)
 		WRITE_ONCE(forwarded->err, err);
 	/* pairs with the acquire in kbr_forwarded_fate() */
 	smp_store_release(&forwarded->ended, forwarded->ended + 1);
+}
+
+/* Would the batches of the write @forwarded follow a gap that its writer does not accept? */
+static bool kbr_forwarded_is_cancelled(const struct kbr_forwarded *forwarded)
+{
+	return forwarded->account && forwarded->account->chained && forwarded->account->err;
 }
 
 /* ---- batches ---- */
@@ -157,6 +164,18 @@ static void kbr_forward_free_batches(struct list_head *dead)
 	}
 }
 
+static void kbr_forward_arm_locked(struct kbr_broker *broker, ktime_t deadline)
+{
+	struct kbr_forwards *fw = broker->forwards;
+	s64 ms;
+
+	if (!ktime_before(deadline, fw->expiry))
+		return;
+	fw->expiry = deadline;
+	ms = max_t(s64, ktime_ms_delta(deadline, ktime_get()), 0);
+	mod_delayed_work(broker->work_wq, &fw->work, msecs_to_jiffies(min_t(s64, ms, INT_MAX)) + 1);
+}
+
 /* Mark @batch as no longer in flight, because its response has arrived or will be ignored. */
 static void kbr_forward_unsend_locked(struct kbr_forward_batch *batch)
 {
@@ -164,6 +183,8 @@ static void kbr_forward_unsend_locked(struct kbr_forward_batch *batch)
 		return;
 	batch->sent = NULL;
 	batch->stream->in_flight--;
+	if (kbr_forwarded_is_cancelled(batch->forwarded))
+		kbr_forward_arm_locked(kbr_forward_broker(batch->stream), 0);
 }
 
 /* Complete @batch with @err: remove it from its stream and notify its writer. */
@@ -189,6 +210,9 @@ static void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_b
 	if (forwarded->txn)
 		kbr_forwarded_tell(forwarded->txn, err);
 	kbr_forwarded_tell(forwarded, err);
+	/* The unsent batches expire now. The leader refuses the others for their sequence. */
+	if (kbr_forwarded_is_cancelled(forwarded))
+		kbr_forward_arm_locked(fw->broker, 0);
 	if (wq_has_sleeper(&stream->part->wait))
 		kbr_partition_wake(stream->part);
 	kbr_forward_put_locked(fw, batch, dead);
@@ -439,7 +463,7 @@ static struct kbr_forward_batch *kbr_forward_pick_locked(struct kbr_forward_stre
 	if (stream->renumber)
 		kbr_forward_renumber_locked(stream);
 	list_for_each_entry(batch, &stream->queue, node) {
-		if (batch->sent)
+		if (batch->sent || kbr_forwarded_is_cancelled(batch->forwarded))
 			continue;
 		if (batch->txn_id && stream->in_flight)
 			break;
@@ -760,18 +784,6 @@ static int kbr_forward_split(struct kbr_forward_stream *stream, const struct kbr
 	return 0;
 }
 
-static void kbr_forward_arm_locked(struct kbr_broker *broker, ktime_t deadline)
-{
-	struct kbr_forwards *fw = broker->forwards;
-	s64 ms;
-
-	if (!ktime_before(deadline, fw->expiry))
-		return;
-	fw->expiry = deadline;
-	ms = max_t(s64, ktime_ms_delta(deadline, ktime_get()), 0);
-	mod_delayed_work(broker->work_wq, &fw->work, msecs_to_jiffies(min_t(s64, ms, INT_MAX)) + 1);
-}
-
 /* Check whether @p can be queued now. The last close() must not wait, so its writes have a separate budget. */
 static int kbr_forward_check_room_locked(struct kbr_forward_stream *stream,
 					 const struct kbr_produce *p)
@@ -801,7 +813,8 @@ static int kbr_forward_queue(struct kbr_forward_stream *stream, const struct kbr
 	timeout = READ_ONCE(stream->part->topic->config.delivery_timeout_ms);
 	deadline = ktime_add_ms(ktime_get(), min_t(s64, timeout, INT_MAX));
 	spin_lock(&fw->lock);
-	err = kbr_forward_check_room_locked(stream, p);
+	err = kbr_forwarded_is_cancelled(forwarded) ? forwarded->account->err :
+	      kbr_forward_check_room_locked(stream, p);
 	if (err)
 		goto out;
 	if (!stream->queued) {
@@ -891,7 +904,8 @@ static ktime_t kbr_forward_expire_locked(struct kbr_forwards *fw, ktime_t now,
 
 	list_for_each_entry_safe(stream, next_stream, &fw->streams, node) {
 		list_for_each_entry_safe(batch, next, &stream->queue, node) {
-			if (ktime_before(now, batch->deadline)) {
+			if (ktime_before(now, batch->deadline) &&
+			    (batch->sent || !kbr_forwarded_is_cancelled(batch->forwarded))) {
 				first = min(first, batch->deadline);
 				continue;
 			}

@@ -95,6 +95,7 @@ struct kbr_forwards {
  * @account: the combined outcome of all writes of the open file, which also counts these batches; or NULL
  * @txn: the combined outcome of all writes of the transaction, which also counts these batches; or NULL
  * @detached: the writer does not wait for this write, so its error is recorded in @account
+ * @chained: for an account: @err is never cleared, and no batch is sent after it
  * @perhaps_stored: a completed batch of the write is in a log, or may be
  *
  * kbr_forwards.lock guards all members. A lockless reader must first load @ended with acquire.
@@ -110,6 +111,7 @@ struct kbr_forwarded {
 	struct kbr_forwarded *account;
 	struct kbr_forwarded *txn;
 	bool detached;
+	bool chained;
 	bool perhaps_stored;
 };
 

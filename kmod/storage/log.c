@@ -657,6 +657,8 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 	/* A repair may have truncated the log since the follower checked its end, which would leave a hole. */
 	if (append->as_follower && append->follows != log->end)
 		return -ERANGE;
+	if (append->cuts && READ_ONCE(*append->cuts) != append->cuts_seen)
+		return -EIO;
 	a->end = log->end;
 	a->max_timestamp = -1;
 	for (i = a->first; i < append->batches; i++) {

@@ -612,6 +612,8 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
  * @privileged: the broker's reserve pays for this append, so it may use the blocks that the file system keeps for root
  * @follows: for a follower: the log end offset from which the batches continue
+ * @cuts: NULL, or a counter that the caller raises before each truncation of the log
+ * @cuts_seen: the append fails with -EIO unless *@cuts still has this value
  * @txn_owner: see kbr_producer_check_txn()
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
@@ -636,6 +638,8 @@ struct kbr_append {
 	bool syncs;
 	bool privileged;
 	s64 follows;
+	const u32 *cuts;
+	u32 cuts_seen;
 	u64 txn_owner;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;

@@ -108,7 +108,7 @@ static int kbr_chardev_test_finish(struct kbr_chardev_test *ct)
 	mutex_lock(&ct->open->writer.lock);
 	err = kbr_lines_finish(ct->open, &write);
 	mutex_unlock(&ct->open->writer.lock);
-	return err ?: kbr_writer_sync(ct->open);
+	return err ?: kbr_writer_sync(ct->open, true);
 }
 
 static ssize_t kbr_chardev_test_read(struct kbr_chardev_test *ct, struct kbr_open *open,
@@ -333,15 +333,34 @@ static void kbr_chardev_test_loss(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "lost\n", true), 5);
 	open->writer.target = 1;
 	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "kept\n", true), 5);
-	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open, true), -EIO);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(kbr_topic_partition(ct->topic, 1)), 1);
 	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(first, KBR_PARTITION_LEADER));
-	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open), 0);
+	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open, true), 0);
 	mutex_lock(&open->writer.lock);
 	KUNIT_EXPECT_EQ(test, kbr_writer_check(open), 0);
 	KUNIT_EXPECT_EQ(test, kbr_writer_end(open, 0), -1);
 	KUNIT_EXPECT_EQ(test, kbr_writer_end(open, 1), 1);
 	mutex_unlock(&open->writer.lock);
+	kbr_chardev_test_end(ct);
+}
+
+/* D4: a pipe's write leaves no gap, even if a sync fails between its check and its append. */
+static void kbr_chardev_test_pipe_gap(struct kunit *test)
+{
+	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
+	struct kbr_open *open = ct->open;
+
+	open->writer.pipe = true;
+	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ct->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/"));
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "lost\n", true), 5);
+	KUNIT_EXPECT_EQ(test, kbr_partition_sync(open->part, 1, 0), -EIO);
+	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(open->part, KBR_PARTITION_LEADER));
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "later\n", true), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open, false), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_writer_sync(open, true), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "later\n", true), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&open->part->log), 0);
 	kbr_chardev_test_end(ct);
 }
 
@@ -662,6 +681,7 @@ static struct kunit_case kbr_chardev_cases[] = {
 	KUNIT_CASE(kbr_chardev_test_killed),
 	KUNIT_CASE(kbr_chardev_test_overtaken),
 	KUNIT_CASE(kbr_chardev_test_loss),
+	KUNIT_CASE(kbr_chardev_test_pipe_gap),
 	KUNIT_CASE(kbr_chardev_test_dropped),
 	KUNIT_CASE(kbr_chardev_test_async_deadline),
 	KUNIT_CASE(kbr_chardev_test_stop_stores),

@@ -62,12 +62,16 @@ class Broker:
         run("kbroker", "topic", "create", phase, "--partitions", str(PARTITIONS), *config)
 
     def writer(self, phase, partition):
-        fd = os.open(f"/dev/kbroker/{phase}/{partition}", os.O_WRONLY)
+        """The writers of the last partition use its .pipe node, where close() acknowledges."""
+        suffix = ".pipe" if partition == PARTITIONS - 1 else ""
+        fd = os.open(f"/dev/kbroker/{phase}/{partition}{suffix}", os.O_WRONLY)
 
         def write(data, number):
             done = os.write(fd, data)
             if done != len(data):
                 raise RuntimeError(f"wrote {done} of {len(data)}")
+            if suffix:
+                os.close(os.dup(fd))
             where, records, base, _ = struct.unpack("=iIqq", fcntl.ioctl(fd, IOC_LAST_WRITE, bytes(24)))
             if where != partition or records != number:
                 raise RuntimeError(f"{records} records in {where} instead of {number} in {partition}")

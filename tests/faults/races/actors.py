@@ -66,6 +66,26 @@ def device_writer(stage, topic, partitions, padding):
     return account
 
 
+def pipe_writer(stage):
+    """Return an account for each open of a .pipe node."""
+    accounts, fresh = [], values(stage)
+    while stage.going():
+        partition, written, safe = stage.rng.randrange(PARTITIONS), [], 0
+        # EIO: a stop or a new leader may have lost earlier writes.
+        with attempt(errno.EIO):
+            with open(stage.path("log", f"{partition}.pipe"), "wb", buffering=0) as device:
+                for value in itertools.islice(fresh, stage.rng.randint(1, 12)):
+                    written.append((partition, value))
+                    device.write(value + b"\n")
+                    if not stage.rng.randrange(8):
+                        os.fsync(device)
+                        safe = len(written)
+            safe = len(written)
+            stage.step()
+        accounts.append([(ACKED if at < safe else DOUBT, [one]) for at, one in enumerate(written)])
+    return accounts
+
+
 def keyed_writer(stage):
     writes, fresh = [], values(stage, 2000)
     while stage.going():
@@ -373,4 +393,4 @@ CAST = {"writer1": (device_writer, "log", PARTITIONS, 200), "writer2": (device_w
         "reader": (device_reader, "log"), "txn-reader": (device_reader, "txn"), "txn-consumer": (client_reader, "txn"),
         "member1": (device_member, "devices"), "member2": (device_member, "devices"), "mixed": (device_member, "mixed"),
         "classic1": (client_member, "classic"), "classic2": (client_member, "classic"), "sleeper": (sleeper,),
-        "lasting": (lasting_reader, "log"), "library": (library_writer,)}
+        "lasting": (lasting_reader, "log"), "library": (library_writer,), "pipe": (pipe_writer,)}

@@ -37,6 +37,14 @@ def exact(accounts, log):
     return wrong + [f"invented: {record}" for record in place]
 
 
+def gapless(accounts, log):
+    """The log has a beginning of each account."""
+    there = {(partition, value) for partition, values in log.items() for value in values}
+    return [f"gap: {first}" for account in accounts
+            for (_, first), (_, second) in zip(account, account[1:])
+            if first[0] not in there and second[0] in there]
+
+
 def trimmed(account, log, kept):
     """The same for the one writer of a partition whose beginning retention has removed, but for @kept bytes"""
     left = set(log[0])
@@ -78,6 +86,7 @@ def unnoticed():
         ("torn", "abxc"), ("invented", "abcz"))]
     planted += [(None, trimmed(account, {0: ["c"]}, 1)), ("lost", trimmed(account, {0: ["a", "b"]}, 1)),
                 ("lost", trimmed(account, {0: ["c"]}, 1000)),
+                (None, gapless([account], {0: ["a"]})), ("gap", gapless([account], {0: ["c"]})),
                 ("stale", newest([(ACKED, "k", "a"), (ACKED, "k", None)], [("k", "a")], True)),
                 ("stale", newest([(DOUBT, "k", "a"), (ACKED, "k", "b")], [("k", "a")], False)),
                 ("diverged", followed({0: ["b"]}, {0: ["a", "b"]})), ("undelivered", delivered({"a"}, {0: ["a", "b"]}))]

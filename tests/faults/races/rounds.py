@@ -170,7 +170,7 @@ def check(stage, found):
 
     stage.wait(lambda: unsettled(stage.nodes), "not settled")
     accounts = {"log": of(actors.device_writer, "log") + of(actors.client_writer) +
-                of(actors.library_writer),
+                of(actors.library_writer) + found["pipe"],
                 "txn": of(actors.device_transactions) + of(actors.client_transactions)}
     wrong = workers.check(stage, of(workers.device_worker) + of(workers.steward) + of(workers.share_consumer))
     for node in stage.nodes:
@@ -178,6 +178,7 @@ def check(stage, found):
                 for topic in ("log", "txn", "short")}
         keyed = stored(node, "keyed", 0)
         here = ledger.trimmed(found["short"], logs["short"], KEPT) + ledger.newest(found["keyed"], keyed, len(stage.nodes) > 1)
+        here += ledger.gapless(found["pipe"], logs["log"])
         for topic in accounts:
             here += ledger.exact(accounts[topic], logs[topic])
             for seen in of(actors.device_reader, topic) + of(actors.client_reader, topic) + \

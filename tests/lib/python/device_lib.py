@@ -70,6 +70,13 @@ def topic(name, partitions=1, *configs):
     return [f"{DEV}/{name}/{i}" for i in range(partitions)] if partitions > 1 else f"{DEV}/{name}/0"
 
 
+def flushes():
+    """Count the flushes of the broker's disk so far."""
+    disk = os.stat(DIR).st_dev
+    with open(f"/sys/dev/block/{os.major(disk)}:{os.minor(disk)}/stat", encoding="ascii") as stat:
+        return int(stat.read().split()[15])
+
+
 def batches_in(path):
     """The batches of a segment, without the zeros that are preallocated behind them."""
     with open(path, "rb") as stream:

@@ -4,12 +4,11 @@
 """The producer of libkbroker, as "kbroker produce" uses it: its partitions share one descriptor and
 their syncs, it follows added partitions, and it outlasts a stop of the broker.
 """
-import os
 import signal
 import subprocess
 import time
 
-from device_lib import DEV, DIR, kbroker, lines_of, records_of, run, topic
+from device_lib import DEV, DIR, flushes, kbroker, lines_of, records_of, run, topic
 from round_lib import Command
 from tap import diag, equal, say
 from waits import comes_true, wait_for
@@ -21,12 +20,6 @@ def keyed(count, value="v"):
 
 def stored(name):
     return lines_of(f"{DEV}/{name}/all").count(b"\n")
-
-
-def flushes():
-    disk = os.stat(DIR).st_dev
-    with open(f"/sys/dev/block/{os.major(disk)}:{os.minor(disk)}/stat", encoding="ascii") as stat:
-        return int(stat.read().split()[15])
 
 
 def start():

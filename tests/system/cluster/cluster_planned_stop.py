@@ -36,6 +36,12 @@ def write_by_fsync(fd, data):
     os.fsync(fd)
 
 
+def write_slowly(fd, data):
+    """Keep a few writes to a .pipe node under way."""
+    os.write(fd, data)
+    time.sleep(0.05)
+
+
 class Writer(threading.Thread):
     def __init__(self, node, partition, write=os.write):
         super().__init__(daemon=True)
@@ -87,13 +93,14 @@ def cut_off(node):
 
 def main(nodes):
     one = nodes[0]
-    one.run("topic", "create", "t", "--partitions", "5", "--replication-factor", "3")
-    for partition in range(5):
+    one.run("topic", "create", "t", "--partitions", "8", "--replication-factor", "3")
+    for partition in range(8):
         whole(nodes, "t", partition)
     shape(one, "delay", "30ms")
     libc.syscall(IO_SETUP, 4, ctypes.byref(context))
     writers = [Writer(one, partition) for partition in range(3)]
     writers += [Writer(one, 3, write_by_aio), Writer(one, 4, write_by_fsync)]
+    writers += [Writer(one, f"{partition}.pipe", write_slowly) for partition in range(5, 8)]
     none_fails("they write", writers)
     one.run("broker", "stop")
     one.start_broker()
@@ -106,7 +113,7 @@ def main(nodes):
     for writer in writers:
         writer.ended = True
         writer.join()
-        with open(f"{writer.path}.now", "rb") as device:
+        with open(writer.path.removesuffix(".pipe") + ".now", "rb") as device:
             equal("each record is there once", list(map(int, device)), list(range(writer.count)))
     libc.syscall(IO_DESTROY, context)
     cut_off(one)
