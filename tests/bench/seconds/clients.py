@@ -11,7 +11,7 @@ from bench_lib import BUILD, OUT, TOP, call
 from loads import Figures, first_round
 from rows import RUN_BYTES, VALUE_BYTES, Stage
 from servers import JARS, JAVA, LOGS, Kafka, Server
-from usage import busy_seconds, compiler_seconds, processor_seconds
+from usage import compiler_seconds, processor_seconds, stolen_seconds
 
 LIGHT, SOURCES = f"{BUILD}/tools/kbroker", f"{TOP}/tests/bench/seconds/client"
 LEAD_IN_SECONDS = 2
@@ -24,39 +24,39 @@ def lead_in_ms(seconds: float) -> int:
 class Meter:
     """It reads the clocks when a client prints "begin", and again when it prints "end"."""
 
-    def __init__(self, stage: Stage, server: Server, marks: IO[str]) -> None:
+    def __init__(self, server: Server, marks: IO[str]) -> None:
         self.server, self.messages = server, ""
         self.readings: list[tuple[float, ...]] = []
         while len(self.readings) < 2 and (line := marks.readline()):
-            if line not in ("begin\n", "end\n"):
+            if line in ("begin\n", "end\n"):
+                self.readings.append((time.time(), processor_seconds(server),
+                                      compiler_seconds(server), stolen_seconds()))
+            else:
                 self.messages += line
-                continue
-            now, busy = time.time(), busy_seconds()
-            others = sum(processor_seconds(each) for each in stage.servers if each is not server)
-            self.readings.append((now, busy - others, processor_seconds(server),
-                                  compiler_seconds(server)))
 
     def add_to(self, found: Figures) -> Figures:
-        """A broker is charged all that the host does, except for the client, the other servers,
-        and Java's compilers, which would fall silent in a broker that runs for hours.
+        """Java's compilers do not count, because they fall silent in a broker that runs for hours.
+
+        The host's busy time would be no measure: it includes the idle servers, and a virtual host
+        counts some time both as idle and as stolen.
         """
         first, last = self.readings
-        seconds, host, process, compilers = (max(new - old, 0) for old, new in zip(first, last))
-        to_us, client = 1e6 / seconds / found["records_per_second"], found.pop("own_us_per_record")
+        seconds, broker, compilers, stolen = (max(new - old, 0) for old, new in zip(first, last))
         if isinstance(self.server, Kafka):
             found["compiling"] = compilers / seconds
-        return found | {"cpu_us": max((host - compilers) * to_us - client, 0), "client_us": client,
-                        "process_us": (process - compilers) * to_us, "ended": last[0]}
+        records = seconds * found["records_per_second"]
+        return found | {"cpu_us": max(broker - compilers, 0) * 1e6 / records,
+                        "stolen": stolen / seconds, "ended": last[0]}
 
 
-def run_light(stage: Stage, server: Server, seconds: float, *words: str) -> Figures:
+def run_light(server: Server, seconds: float, *words: str) -> Figures:
     """Run "kbroker bench compare" with these further words. Both brokers keep their defaults."""
     argv = [LIGHT, "--json", "bench", "compare", "--rounds=1", "--marks", f"--size={VALUE_BYTES}",
             f"--flush={'async' if isinstance(server, Kafka) else 'sync'}",
             f"--lead-in={lead_in_ms(seconds)}ms", f"--duration={seconds * 1000:.0f}ms", *words]
     with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as light:
         assert light.stdout and light.stderr
-        meter = Meter(stage, server, light.stderr)
+        meter = Meter(server, light.stderr)
         messages, output = meter.messages + light.stderr.read(), light.stdout.read()
     if light.returncode:
         raise SystemExit(messages.strip() or f"the client has ended with {light.returncode}")
@@ -81,7 +81,6 @@ class JavaClient:
                f"-XX:CompilerDirectivesFile={SOURCES}/compilers")
 
     def __init__(self, stage: Stage) -> None:
-        self.stage = stage
         with open(f"{LOGS}/client", "ab") as log:
             self.process = stage.stack.enter_context(subprocess.Popen(
                 [JAVA, *self.OPTIONS, "-cp", compile_client(), "Client"],
@@ -92,7 +91,7 @@ class JavaClient:
         assert self.process.stdin and self.process.stdout
         print(server.target(False), topic, lead_in_ms(seconds), round(seconds * 1000), RUN_BYTES,
               file=self.process.stdin, flush=True)
-        meter = Meter(self.stage, server, self.process.stdout)
+        meter = Meter(server, self.process.stdout)
         if not (answer := self.process.stdout.readline()):
             raise SystemExit(f"Kafka's client has failed: see {LOGS}")
         return meter.add_to(json.loads(answer))

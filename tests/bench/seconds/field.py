@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The rows with which brokers are usually compared: keyed records of 1 KiB over the network."""
+import contextlib
 import dataclasses
 import functools
 import os
+from collections.abc import Iterator
 
 from clients import JavaClient, run_light
 from loads import Figures, touch_free_memory
@@ -10,6 +12,7 @@ from local import LOCAL_ROWS
 from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
 from servers import CERTIFICATE, JARS, Kafka, Server
 from topics import topic
+from usage import settle
 
 KEY_BYTES = 16
 # Records a second of the rows with a fixed rate
@@ -32,34 +35,42 @@ class Keyed:
     replicas: int = 1
     tls: bool = False
 
-    def run(self, stage: Stage, server: Server, name: str, seconds: float) -> Figures:
+    def run(self, server: Server, name: str, seconds: float) -> Figures:
         words = ([f"SSL://{server.tls_target()}", f"--ca={CERTIFICATE}"] if self.tls else
                  [server.target(False)])
         words += [f"--rate={self.rate}"] * bool(self.rate)
         prepare_cache(server, seconds, self.rate)
-        return run_light(stage, server, seconds, *words, "--keyed", "--tail", f"--topic={name}",
+        return run_light(server, seconds, *words, "--keyed", "--tail", f"--topic={name}",
                          f"--partitions={self.partitions}", f"--replication-factor={self.replicas}",
                          f"--max-bytes={RUN_BYTES // self.replicas}")
 
-    def run_paced(self, stage: Stage, server: Server, name: str, seconds: float) -> Figures:
+    @contextlib.contextmanager
+    def used_topic(self, server: Server) -> Iterator[str]:
+        """Kafka syncs several files for each new partition, some of them after its first record."""
+        with topic(server, self.partitions, self.replicas) as name:
+            dataclasses.replace(self, rate=0).run(server, name, 0.1)
+            settle(self.partitions / 200)
+            yield name
+
+    def run_paced(self, server: Server, name: str, seconds: float) -> Figures:
         """The disk's counters cover the lead-in, the measurement and the write-back of both."""
         before = server.disk_counters()
-        found = self.run(stage, server, name, seconds)
+        found = self.run(server, name, seconds)
         size, writes, flushes = ((new - old) / found["produced"]
                                  for old, new in zip(before, server.disk_counters()))
         return found | {"bytes_per_byte": size / (KEY_BYTES + VALUE_BYTES),
                         "writes_per_record": writes, "flushes_per_record": flushes}
 
-    def run_full(self, stage: Stage, server: Server, seconds: float) -> Figures:
-        """The disk has no room for several such runs, so only the lead-in has used the topic."""
-        with topic(server, self.partitions, self.replicas) as name:
-            return self.run(stage, server, name, seconds)
+    def run_full(self, server: Server, seconds: float) -> Figures:
+        """The disk has no room for several such runs, so each has a topic of its own."""
+        with self.used_topic(server) as name:
+            return self.run(server, name, seconds)
 
     def contender(self, stage: Stage, server: Server, suffix: str = "") -> Contender:
-        run = functools.partial(self.run_full, stage, server)
+        run = functools.partial(self.run_full, server)
         if self.rate:
-            name = stage.stack.enter_context(topic(server, self.partitions, self.replicas))
-            run = functools.partial(self.run_paced, stage, server, name)
+            name = stage.stack.enter_context(self.used_topic(server))
+            run = functools.partial(self.run_paced, server, name)
         return Contender(server.name + suffix, server, run)
 
     def with_kafka(self, stage: Stage) -> list[Contender]:
@@ -78,7 +89,7 @@ class Keyed:
 
 def fetchers(stage: Stage) -> list[Contender]:
     def run(server: Server, seconds: float) -> Figures:
-        return run_light(stage, server, seconds, server.target(False), "--consume",
+        return run_light(server, seconds, server.target(False), "--consume",
                          f"--max-bytes={FETCH_BYTES}")
 
     return [Contender(each.name, each, functools.partial(run, each)) for each in stage.brokers]
@@ -86,7 +97,7 @@ def fetchers(stage: Stage) -> list[Contender]:
 
 def java_producers(stage: Stage) -> list[Contender]:
     def run(server: Server, seconds: float) -> Figures:
-        with topic(server, 100) as name:
+        with Keyed().used_topic(server) as name:
             prepare_cache(server, seconds)
             return client.run(server, name, seconds)
 
@@ -110,8 +121,8 @@ REPLICATED = Row("replicas-paced", f"three replicas, {REPLICAS_RATE:,} a second"
 ROWS = [
     Row("full-1", "1 partition", Keyed(1).with_floors),
     Row("full-100", "100 partitions", Keyed(100).with_kafka),
-    Row("full-1000", "1,000 partitions", Keyed(1000).with_kafka),
     *map(paced, (1, 100, 1000)),
+    Row("full-1000", "1,000 partitions", Keyed(1000).with_kafka),
     Row("fetch", "a consumer of cached records", fetchers),
     Row("java", "Java's producer, 100 partitions", java_producers),
     Row("tls", "TLS, 100 partitions", Keyed(tls=True).with_kafka),

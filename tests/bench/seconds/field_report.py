@@ -14,8 +14,9 @@ Round = dict[str, Figures]
 
 # The heading of a figure, and its unit
 COLUMNS = {"records_per_second": ("records/s", 1), "p50_us": ("median ms", 1000),
-           "p99_us": ("99 % ms", 1000), "cpu_us": ("CPU µs", 1), "process_us": ("process µs", 1),
-           "client_us": ("client µs", 1), "compiling": ("JIT %", 0.01),
+           "p99_us": ("99 % ms", 1000), "cpu_us": ("CPU µs", 1),
+           "own_us_per_record": ("client µs", 1), "compiling": ("JIT %", 0.01),
+           "stolen": ("stolen %", 0.01),
            "bytes_per_byte": ("bytes/byte", 1), "writes_per_record": ("writes/rec", 1),
            "flushes_per_record": ("flushes/rec", 1), "seconds": ("s", 1)}
 FULL_FIGURES = ("records_per_second", "cpu_us")

@@ -220,10 +220,10 @@ def show(results: dict[str, Any], folder: str) -> None:
     versions = "".join(f" {name} is {version}." for name, version in results["peers"].items())
     commits = " and ".join(dict.fromkeys(results["commits"]))
     for words in (f"The host has {results['host']}. kbroker is {commits}.{versions} "
-                  "Each figure is the median of its rounds. CPU is the host's processor time for a "
-                  "record, without that of the client, and 'process' is the part of it in the "
-                  "broker's own processes. JIT is the share of one processor that Kafka's "
-                  "compilers still take.",
+                  "Each figure is the median of its rounds. CPU is the broker's processor time for "
+                  "a record; with small requests it is the host's, without the client's. JIT is "
+                  "the share of one processor that Kafka's compilers still take, and 'stolen' is "
+                  "the share that a virtual host has lost to its neighbours.",
                   *(each.format(machine=machine) for each in UNFAIR if versions),
                   *results["warnings"], f"{os.path.relpath(folder)} has the plots."):
         print("\n" + textwrap.fill(words, 110))

@@ -6,24 +6,32 @@ import os
 import time
 from collections.abc import Iterator
 
-from servers import Kbroker, Server
+from servers import Kbroker, Server, host_disk_counters
 
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
-def busy_seconds() -> float:
-    """A clock of the host's work. The kernel measures idle time, but only samples the rest."""
+def host_seconds() -> list[float]:
     with open("/proc/stat", encoding="ascii") as stat:
-        idle, waiting, _, _, stolen = map(int, stat.readline().split()[4:9])
-    return time.monotonic() * (os.cpu_count() or 1) - (idle + waiting + stolen) / TICKS
+        return [int(ticks) / TICKS for ticks in stat.readline().split()[1:9]]
+
+
+def busy_seconds() -> float:
+    user, nice, system, _, _, irq, softirq, _ = host_seconds()
+    return user + nice + system + irq + softirq
+
+
+def stolen_seconds() -> float:
+    """How long the processors of a virtual host have waited for real ones"""
+    return host_seconds()[-1]
 
 
 def settle(seconds: float) -> None:
-    """Wait until the host is nearly idle, but no longer than that."""
+    """Wait until the host's processors and disks are nearly idle, but no longer than that."""
     for _ in range(int(seconds * 10)):
-        before = busy_seconds()
+        busy, writes = busy_seconds(), host_disk_counters().writes
         time.sleep(0.1)
-        if busy_seconds() - before < 0.035:
+        if busy_seconds() - busy < 0.035 and host_disk_counters().writes - writes < 5:
             return
 
 
