@@ -615,6 +615,19 @@ static int kbr_vfs_write_fn(void *arg)
 	return ret < 0 ? ret : -EIO;
 }
 
+/*
+ * For a new mtime, ext4 would put the inode's block into its next commit, which with many logs
+ * takes more bytes than their records. So an append sets the time in memory first. It reaches the
+ * disk with the new size.
+ */
+static void kbr_vfs_stamp_append(struct kbr_vfs_file *file, loff_t end)
+{
+	struct inode *inode = file_inode(file->filp);
+
+	if (kbr_vfs_dir(file->file.dir)->group == KBR_VFS_GROUP_EXT4 && end > i_size_read(inode))
+		kbr_inode_init_times(inode);
+}
+
 static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
@@ -630,6 +643,7 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	WRITE_ONCE(file->active, true);
 	if (unlikely(pos > i_size_read(file_inode(file->filp))))
 		WRITE_ONCE(file->shortened, true);
+	kbr_vfs_stamp_append(file, pos + len);
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
 	err = kbr_vfs_write_fn(&io);

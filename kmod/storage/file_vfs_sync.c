@@ -30,6 +30,8 @@
 /* Where ext4's superblock is on its device, and where it has the inode number of an internal journal */
 #define KBR_EXT4_SB_POS		1024
 #define KBR_EXT4_SB_JOURNAL	0xe0
+/* A sync tells Linux that a file is clean if it has counted as dirty for this long. */
+#define KBR_VFS_DIRTY_AGE	(2 * HZ)
 
 /*
  * The mount options of ext4 and XFS that keep all data and the journal on one device, and do not change how a
@@ -175,6 +177,20 @@ static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 	sb_end_write(sb);
 }
 
+/*
+ * Linux writes a file back 30 seconds after its first write, whatever was synced since. Writers
+ * would wait while it does so for all busy logs at once. Doing its work here restarts that time.
+ * The sync that follows reports any error.
+ */
+static void kbr_vfs_reset_age(struct kbr_vfs_file *file)
+{
+	struct inode *inode = file_inode(file->filp);
+
+	if (kbr_vfs_dir(file->file.dir)->group != KBR_VFS_GROUP_NONE && !file->direct &&
+	    time_is_before_jiffies(data_race(inode->dirtied_when) + KBR_VFS_DIRTY_AGE))
+		mapping_set_error(inode->i_mapping, write_inode_now(inode, 0));
+}
+
 int kbr_vfs_sync(struct kbr_file *f)
 {
 	struct kbr_vfs_dir *dir = kbr_vfs_dir(f->dir);
@@ -183,6 +199,7 @@ int kbr_vfs_sync(struct kbr_file *f)
 	int err;
 
 	kbr_vfs_stamp(file);
+	kbr_vfs_reset_age(file);
 	err = vfs_fsync(file->filp, 1);
 	/* Before Linux 7.3, ext4's fsync can flush only the device of an external journal. */
 	if (!err && dir->ext4 && !dir->journal)
@@ -237,6 +254,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 	for (i = 0; i < n; i++) {
 		filp = kbr_vfs_file(files[i])->filp;
 		kbr_vfs_stamp(kbr_vfs_file(files[i]));
+		kbr_vfs_reset_age(kbr_vfs_file(files[i]));
 		errs[i] = filemap_fdatawrite(filp->f_mapping);
 	}
 	for (i = 0; i < n; i++) {

@@ -9,16 +9,19 @@
 #include <linux/buffer_head.h>
 #include <linux/bvec.h>
 #include <linux/cred.h>
+#include <linux/delay.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/jbd2.h>
 #include <linux/namei.h>
 #include <linux/pagemap.h>
+#include <linux/part_stat.h>
 #include <linux/prandom.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
+#include <linux/vmalloc.h>
 
 #include "kbr_compat.h"
 #include "storage/file.h"
@@ -471,6 +474,95 @@ static void vfs_backlog(struct kunit *test)
 	kbr_dir_put(dir);
 }
 
+static struct kbr_file *vfs_make_on_ext4(struct kunit *test, unsigned int flags)
+{
+	struct kbr_dir *dir = vfs_open_ext4();
+	struct kbr_file *file;
+
+	if (!dir)
+		kunit_skip(test, VFS_DISK " is not on ext4");
+	KUNIT_ASSERT_EQ(test, kbr_file_open(dir, "e", KBR_FILE_CREATE | flags, &file), 0);
+	return file;
+}
+
+static void vfs_drop_on_ext4(struct kunit *test, struct kbr_file *file)
+{
+	struct kbr_dir *dir = file->dir;
+
+	kbr_file_close(file);
+	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(dir, "e"), 0);
+	kbr_dir_put(dir);
+}
+
+/* Whole pages of either kind of memory bypass the cache, and other writes mix with them. */
+static void vfs_direct(struct kunit *test)
+{
+	struct kbr_file *file = vfs_make_on_ext4(test, KBR_FILE_DIRECT);
+	struct address_space *mapping = kbr_vfs_file(file)->filp->f_mapping;
+	size_t len = round_down(VFS_BYTES, PAGE_SIZE);
+	struct vfs_env *env = test->priv;
+	u8 *mapped = vmalloc(len);
+
+	KUNIT_ASSERT_NOT_NULL(test, mapped);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, env->buf, len, 0), 0);
+	KUNIT_EXPECT_EQ(test, mapping->nrpages, 0UL);
+	vfs_expect_content(test, file, len);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "dirty", 5, PAGE_SIZE), 0);
+	get_random_bytes(env->buf, len);
+	memcpy(mapped, env->buf, len);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, mapped, len, 0), 0);
+	KUNIT_EXPECT_EQ(test, mapping->nrpages, 0UL);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, env->buf + len, VFS_BYTES - len, len), 0);
+	vfs_expect_stored(test, file);
+	vfree(mapped);
+	vfs_drop_on_ext4(test, file);
+}
+
+/* Commit the file system's journal, and return the sectors that its disk has written so far. */
+static unsigned long vfs_commit(struct kunit *test, struct kbr_dir *dir)
+{
+	KUNIT_EXPECT_EQ(test, kbr_dir_sync_many(dir, (const char *[]) { "", "" }, 2), 0);
+	return part_stat_read(kbr_vfs_dir(dir)->path.dentry->d_sb->s_bdev, sectors[STAT_WRITE]);
+}
+
+/* An append sets the mtime, but leaves nothing to commit unless the clock ticks within it. */
+static void vfs_append_time(struct kunit *test)
+{
+	struct kbr_file *file = vfs_make_on_ext4(test, 0);
+	unsigned int i, free = 0;
+	unsigned long sectors;
+	s64 ms;
+
+	for (i = 0; i < 10; i++) {
+		ms = kbr_file_mtime_ms(file);
+		sectors = vfs_commit(test, file->dir);
+		msleep(30);
+		KUNIT_EXPECT_EQ(test, kbr_file_write(file, "x", 1, i), 0);
+		KUNIT_EXPECT_GT(test, kbr_file_mtime_ms(file), ms);
+		free += vfs_commit(test, file->dir) == sectors;
+	}
+	KUNIT_EXPECT_GT(test, free, 0U);
+	vfs_drop_on_ext4(test, file);
+}
+
+/* After either kind of sync, Linux counts a file's age from the next write. */
+static void vfs_dirty_age(struct kunit *test)
+{
+	struct kbr_file *file = vfs_make_on_ext4(test, 0), *files[] = { file, file };
+	struct inode *inode = file_inode(kbr_vfs_file(file)->filp);
+	unsigned long began = jiffies;
+	int n, errs[2];
+
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "x", 1, 0), 0);
+	for (n = 1; n <= 2; n++) {
+		inode->dirtied_when = began - 10 * HZ;
+		KUNIT_EXPECT_EQ(test, kbr_file_sync_many(file->dir, files, errs, n), 0);
+		KUNIT_EXPECT_EQ(test, kbr_file_write(file, "x", 1, n), 0);
+		KUNIT_EXPECT_TRUE(test, time_after_eq(inode->dirtied_when, began));
+	}
+	vfs_drop_on_ext4(test, file);
+}
+
 /* Errnos with another meaning above are not let through. */
 static void vfs_errnos(struct kunit *test)
 {
@@ -491,6 +583,9 @@ static struct kunit_case vfs_tests[] = {
 	KUNIT_CASE(vfs_overwrites),
 	KUNIT_CASE(vfs_remembered_page),
 	KUNIT_CASE(vfs_backlog),
+	KUNIT_CASE(vfs_direct),
+	KUNIT_CASE(vfs_append_time),
+	KUNIT_CASE(vfs_dirty_age),
 	KUNIT_CASE(vfs_errnos),
 	{}
 };

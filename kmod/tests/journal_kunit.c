@@ -241,6 +241,60 @@ static void journal_test_laps(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
 }
 
+/* Let the flusher end what it was asked for, and count the resting logs that need the journal. */
+static unsigned int journal_unflushed(struct journal_test *jt)
+{
+	unsigned int p, count = 0;
+
+	for (p = 0; p < JOURNAL_PARTS; p++) {
+		kbr_log_wait_syncs(&journal_part(jt, p)->log);
+		count += p && !kbr_log_is_flushed(&journal_part(jt, p)->log);
+	}
+	return count;
+}
+
+/* Fill a lap that has entries of all logs, and write the first round of the next one. */
+static void journal_fill_lap(struct journal_test *jt)
+{
+	unsigned int p;
+	u64 lap;
+
+	journal_enter(jt, 0);
+	lap = journal_lap(jt);
+	for (p = 1; p < JOURNAL_PARTS; p++)
+		journal_enter(jt, p);
+	for (p = 0; p < 64 && journal_lap(jt) == lap; p++)
+		journal_write(jt, 0, 1);
+	KUNIT_ASSERT_EQ(jt->tb->test, journal_lap(jt), lap + 1);
+}
+
+/* A full lap's logs are flushed a few at a time: by the middle of the next, or in a pause. */
+static void journal_test_paced(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_log_env *env = &jt->broker->env;
+	unsigned int i, left = JOURNAL_PARTS - 1;
+
+	journal_fill_lap(jt);
+	for (i = 0; i < 31; i++) {
+		KUNIT_EXPECT_LE(test, left - journal_unflushed(jt), 1U);
+		left = journal_unflushed(jt);
+		journal_write(jt, 0, 1);
+	}
+	KUNIT_EXPECT_EQ(test, left, 0U);
+
+	journal_fill_lap(jt);
+	KUNIT_EXPECT_GT(test, journal_unflushed(jt), 0U);
+	kbr_syncer_request(env->journal_syncer, &env->journal.sync, 0);
+	kbr_syncer_flush(env->journal_syncer, &env->journal.sync);
+	KUNIT_EXPECT_EQ(test, journal_unflushed(jt), 0U);
+
+	journal_fill_lap(jt);
+	journal_write(jt, 0, 5);
+	KUNIT_EXPECT_GT(test, journal_unflushed(jt), 0U);
+	journal_crash_and_check(jt);
+}
+
 /* A large append goes to its segment, with the small ones before it; the next small one goes on from there. */
 static void journal_test_large(struct kunit *test)
 {
@@ -629,6 +683,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_one_sync),
 	KUNIT_CASE(journal_test_life),
 	KUNIT_CASE(journal_test_laps),
+	KUNIT_CASE(journal_test_paced),
 	KUNIT_CASE(journal_test_large),
 	KUNIT_CASE(journal_test_cut),
 	KUNIT_CASE(journal_test_removed),
