@@ -18,7 +18,6 @@
 /* Records that were due in the measured time are still sent for so long after it. */
 #define GRACE_NS	KB_NS
 #define PATIENCE_S	60
-/* At full speed, the producers wait while the consumer is so far behind. */
 #define UNREAD_BYTES	(50 << 20)
 #define REPLY_MAX	(64u << 20)
 
@@ -195,8 +194,7 @@ static int receive_some(struct keyed *k, struct connection *c)
 		c->in_len -= at;
 		if (at)
 			memmove(c->in, c->in + at, c->in_len);
-		/* TLS gives only one of its records at a time. */
-	} while (c->tls && (c->in_len || kb_stream_pending(c->tls)));
+	} while (c->in_len || kb_stream_pending(c->tls));
 	return KB_OK;
 }
 
@@ -213,6 +211,19 @@ static int send_some(struct keyed *k, struct connection *c)
 	return KB_OK;
 }
 
+/*
+ * At full speed, the producers wait for a consumer that lags. Unread records have cost time, but do
+ * not count, so they must stay a small part of a short run, too.
+ */
+static bool consumer_lags(const struct keyed *k)
+{
+	uint64_t in_flight = k->producers * (uint64_t)k->load->in_flight * k->load->batch_records;
+	uint64_t unread = k->acked - done(k);
+
+	return unread > MAX(in_flight, k->acked / 10) ||
+	       unread > kb_load_records_in(k->load, UNREAD_BYTES);
+}
+
 /* When @c may begin its next request; INT64_MAX if it waits for the broker, or has no more. */
 static int64_t ready_at(const struct keyed *k, const struct connection *c, int64_t now)
 {
@@ -226,9 +237,7 @@ static int64_t ready_at(const struct keyed *k, const struct connection *c, int64
 		return INT64_MAX;
 	if (load->rate)
 		return due_of(c, c->sent) < k->to && now - GRACE_NS < k->to ? c->next : INT64_MAX;
-	if (k->phase == DRAINING || k->acked - done(k) > kb_load_records_in(load, UNREAD_BYTES))
-		return INT64_MAX;
-	return now;
+	return k->phase == DRAINING || consumer_lags(k) ? INT64_MAX : now;
 }
 
 static void begin_request(struct keyed *k, struct connection *c, int64_t now)
