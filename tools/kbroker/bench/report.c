@@ -234,6 +234,7 @@ static void announce(const struct survey *s)
 	kb_remark("each takes up to %s in %s, for a file or a topic %s* that it removes",
 		  kb_human_bytes((uint64_t)room_needed(&s->common), size), s->broker.dir,
 		  KB_BENCH_TOPIC_PREFIX);
+	kb_remark("mirrors, backups and consumers that take all topics will copy these, too");
 	if (s->broker.member)
 		kb_remark("the topics also load the other nodes, whose free space is not checked");
 	if (!listener)
