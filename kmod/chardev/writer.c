@@ -259,8 +259,9 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	produce->failures = written->failures;
 	if (unlikely(part->replicas) && write->settled && !kbr_replica_can_commit(part))
 		return -EAGAIN;
-	if (unlikely(part->replicas) &&
-	    (kbr_forward_due(part) || (writer->pipe && kbr_written_is_forwarding(written))))
+	/* D4: a pipe's write takes the same way as its uncommitted predecessors. */
+	if (unlikely(part->replicas) && ((!produce->chained && kbr_forward_due(part)) ||
+					 (writer->pipe && kbr_written_is_forwarding(written))))
 		return kbr_writer_forward(open, part, produce, write, written);
 	write->began = local_clock();
 	err = kbr_partition_produce(part, produce);
