@@ -123,7 +123,7 @@ ROWS = [
     Row("full-100", "100 partitions", Keyed(100).with_kafka),
     *map(paced, (1, 100, 1000)),
     Row("full-1000", "1,000 partitions", Keyed(1000).with_kafka),
-    Row("fetch", "a consumer of cached records", fetchers),
+    Row("fetch", "bulk fetch", fetchers),
     Row("java", "Java's producer, 100 partitions", java_producers),
     Row("tls", "TLS, 100 partitions", Keyed(tls=True).with_kafka),
     *LOCAL_ROWS,

@@ -8,6 +8,7 @@ from bench_lib import print_table
 from field import ALONE, REPLICATED, ROWS
 from loads import Figures
 from rows import Row
+from usage import WARM
 
 # The figures of one round, by the names of the contenders. A run that has failed has none.
 Round = dict[str, Figures]
@@ -23,6 +24,7 @@ FULL_FIGURES = ("records_per_second", "cpu_us")
 PACED_FIGURES = ("cpu_us", "p50_us", "p99_us", "bytes_per_byte")
 # The rows of the plot
 PLOTTED = ("full-1", "full-100", "full-1000", "tls", "fetch", "paced-1", "paced-1000")
+PLOTTED_RATES = {"records_per_second": "records a second"}
 PLOTTED_COSTS = {"cpu_us": "processor µs a record", "p50_us": "median, ms",
                  "p99_us": "99th percentile, ms"}
 
@@ -51,8 +53,10 @@ def medians(rounds: list[Round], figure: str) -> dict[str, float]:
 
 
 def label(row: Row, rounds: list[Round], name: str) -> str:
-    """A server that falls behind the rate has a backlog rather than a latency."""
-    return name + " (behind)" * (medians(rounds, "records_per_second")[name] < 0.95 * row.rate)
+    """Mark a server that has a backlog rather than a latency, and a Kafka that still compiles."""
+    is_behind = medians(rounds, "records_per_second")[name] < 0.95 * row.rate
+    is_warming = medians(rounds, "compiling").get(name, 0) > 100 * WARM
+    return name + " (behind)" * is_behind + " (warming)" * is_warming
 
 
 def ratio_lines(row: Row, rounds: list[Round]) -> Iterator[list[str]]:
@@ -97,12 +101,10 @@ class Field:
 
     def groups(self) -> dict[str, dict[str, float]]:
         """For bars.draw()"""
-        rates, costs = {}, {}
-        for row, rounds in (item for item in self.rows.items() if item[0].name in PLOTTED):
-            if not row.rate:
-                rates[f"{row.title}: records a second"] = medians(rounds, "records_per_second")
-                continue
-            for figure, words in PLOTTED_COSTS.items():
-                costs[f"{row.title.split(', ')[0]}: {words}"] = {
+        groups = {}
+        for row in (row for name in PLOTTED for row in self.rows if row.name == name):
+            rounds = self.rows[row]
+            for figure, words in (PLOTTED_COSTS if row.rate else PLOTTED_RATES).items():
+                groups[f"{row.title.split(', ')[0]}: {words}"] = {
                     label(row, rounds, name): at for name, at in medians(rounds, figure).items()}
-        return {title: found for title, found in (rates | costs).items() if found}
+        return {title: found for title, found in groups.items() if found}

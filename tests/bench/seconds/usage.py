@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from servers import Kbroker, Server, host_disk_counters
 
 TICKS = os.sysconf("SC_CLK_TCK")
+# Kafka is warm when its compilers take less than this share of a processor.
+WARM = 0.1
 
 
 def host_seconds() -> list[float]:
