@@ -34,8 +34,8 @@ static int print_table(const struct kb_rounds *ways)
 		kb_rounds_cell(tab, &ways[way], KB_FIGURE_RATE,
 			       way == KB_DISK_SYNC ? NAN : KB_DISK_RECORD_BYTES / 1048576.0, 1);
 		kb_rounds_spread(tab, &ways[way]);
-		kb_rounds_cell(tab, &ways[way], KB_FIGURE_P50, 1e-3, 3);
-		kb_rounds_cell(tab, &ways[way], KB_FIGURE_P99, 1e-3, 3);
+		kb_rounds_cell(tab, &ways[way], KB_FIGURE_P50, 0.001, 3);
+		kb_rounds_cell(tab, &ways[way], KB_FIGURE_P99, 0.001, 3);
 	}
 	return kb_table_print(tab);
 }

@@ -178,7 +178,7 @@ static int print_table(const struct comparison *c)
 		kb_rounds_cell(tab, &result->rounds, KB_FIGURE_RATE, 1, 0);
 		kb_rounds_spread(tab, &result->rounds);
 		for (figure = KB_FIGURE_P50; figure <= KB_FIGURE_P999; figure++)
-			kb_rounds_cell(tab, &result->rounds, figure, 1e-3, 3);
+			kb_rounds_cell(tab, &result->rounds, figure, 0.001, 3);
 		kb_rounds_cell(tab, &result->rounds, KB_FIGURE_MACHINE, 1, 2);
 		if (c->common.keyed)
 			kb_rounds_cell(tab, &result->rounds, KB_FIGURE_OWN, 1, 2);

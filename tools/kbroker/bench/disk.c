@@ -40,8 +40,8 @@ struct writing {
 	char *path;
 	uint32_t *chunk;
 	int64_t end;
-	_Atomic int64_t next;
-	_Atomic int64_t written;
+	atomic_int_fast64_t next;
+	atomic_int_fast64_t written;
 	atomic_int error;
 };
 

@@ -89,8 +89,8 @@ static int print_text(const struct kb_report *report)
 			kb_table_cell(tab, "%s", state_of(row));
 		kb_rounds_spread(tab, &row->rounds);
 		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_RATE, 1 / floor_of(report, row), 2);
-		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_P50, 1e-3, 3);
-		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_P99, 1e-3, 3);
+		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_P50, 0.001, 3);
+		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_P99, 0.001, 3);
 		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_MACHINE, 1, 2);
 		kb_rounds_cell(tab, &row->rounds, KB_FIGURE_OWN, 1, 2);
 	}

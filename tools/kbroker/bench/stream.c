@@ -11,7 +11,7 @@
 #include "kbroker.h"
 #include "loader.h"
 
-#define MEMBER(name)	typeof(gnutls_##name)(*name)
+#define MEMBER(name)	typeof(gnutls_##name)(*(name))
 #define CALL(name)	{ "gnutls_" #name, offsetof(struct gnutls_calls, name) }
 
 static struct gnutls_calls {
