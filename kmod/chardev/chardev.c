@@ -199,8 +199,9 @@ static int kbr_open_close_pipe(struct kbr_open *open, int err)
 	if (err)
 		kbr_open_fail_txn(open, err);
 	if (err && err != -EINTR && !xchg(&open->writer.logged, true))
-		pr_warn_ratelimited("%s: %s: a .pipe device was closed after a failure (%d); its last records may be missing\n",
-				    topic->broker->name, topic->name, err);
+		pr_warn_ratelimited("%s: %s: process %d closed a .pipe device after a failure (%pe); its last records may be missing\n",
+				    topic->broker->name, topic->name, task_tgid_nr(current),
+				    ERR_PTR(err));
 	return err;
 }
 

@@ -14,8 +14,11 @@
 #include "chardev/open.h"
 #include "share/drain.h"
 
-/* D6: a pipe's longer backlog would delay other writers' syncs, and planned changes of leader. */
-#define KBR_PIPE_AHEAD_BYTES	(8u << 20)
+/* D6: a pipe's backlog delays other writers' syncs, and in a cluster planned changes of leader. */
+#define KBR_PIPE_AHEAD_BYTES	(32u << 20)
+#define KBR_PIPE_CLUSTER_BYTES	(8u << 20)
+/* A pipe starts a sync after this many bytes, so that the disk works while it writes. */
+#define KBR_PIPE_SYNC_BYTES	(2u << 20)
 /* Each forwarded batch is a request, so it counts as at least this many bytes. */
 #define KBR_PIPE_FORWARD_BYTES	(32u << 10)
 
@@ -246,15 +249,17 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	struct kbr_written *written;
 	int err = READ_ONCE(writer->broken);
 
+	/* Callers take -ENODEV as a reason to wait for the broker, and to try again. */
 	if (unlikely(err))
-		return err;
+		return err == -ENODEV ? -EIO : err;
 	written = kbr_writer_note(open, part);
 	if (!written)
 		return -ENOMEM;
 	produce->acks = writer->acks;
 	produce->nowait = write->nowait;
 	produce->final = write->final;
-	produce->lazy = writer->pipe && write->detached;
+	produce->lazy = writer->pipe && write->detached &&
+			writer->ahead % KBR_PIPE_SYNC_BYTES + produce->len < KBR_PIPE_SYNC_BYTES;
 	produce->chained = writer->pipe && written->unsettled;
 	produce->failures = written->failures;
 	if (unlikely(part->replicas) && write->settled && !kbr_replica_can_commit(part))
@@ -457,9 +462,8 @@ void kbr_writer_drop_pending(struct kbr_open *open, const struct kbr_write *writ
 /** kbr_writer_fail() - D3: keep @err, which may be 0, if it ends a pipe; returns @err. Any lock */
 int kbr_writer_fail(struct kbr_writer *writer, int err)
 {
-	/* Callers take -ENODEV as a reason to wait for the broker, and to try again. */
 	if (err && writer->pipe && err != -EAGAIN && err != -EINTR && err != -ERESTARTSYS)
-		cmpxchg(&writer->broken, 0, err == -ENODEV ? -EIO : err);
+		cmpxchg(&writer->broken, 0, err);
 	return err;
 }
 
@@ -533,9 +537,11 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 	if (!write->part)
 		return 0;
 	if (write->detached) {
+		size_t most = write->part->replicas ? KBR_PIPE_CLUSTER_BYTES : KBR_PIPE_AHEAD_BYTES;
+
 		kbr_write_count(write);
 		if (open->writer.pipe && !write->at_once &&
-		    (dsync || READ_ONCE(open->writer.ahead) >= KBR_PIPE_AHEAD_BYTES))
+		    (dsync || READ_ONCE(open->writer.ahead) >= most))
 			return kbr_writer_sync(open, dsync);	/* D6 */
 		return 0;
 	}

@@ -89,7 +89,7 @@ def failures():
         fails("D3: and each close()", errno.EMSGSIZE, os.close, each)
     equal("D4: nothing follows the failure", lines_of(node), LINE * 9 + b"a\n")
     equal("D3: the kernel logs it once",
-          subprocess.check_output("dmesg").count(b"small: a .pipe device was closed"), 1)
+          subprocess.check_output("dmesg").count(b"small: process %d closed" % os.getpid()), 1)
 
 
 def transactions():
