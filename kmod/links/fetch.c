@@ -6,6 +6,9 @@
  *
  * A request lists only the partitions that have changed since the previous request. A partition that the leader
  * refuses is removed from the session for a while, because its error would make every Fetch return at once.
+ *
+ * After a few records, the next Fetch waits for their sync. One request then reports that sync and
+ * gets all that the leader has appended meanwhile.
  */
 #include <linux/mm.h>
 
@@ -28,6 +31,11 @@
 #define KBR_LINK_PARTS_BYTES	(KBR_REQUEST_BYTES_MAX / 2)
 /* Up to this many truncations are batched, so that the checkpoint files are saved at most once for all of them. */
 #define KBR_LINK_CUTS_MAX	256
+/* After a response of up to SYNC_BYTES, the next Fetch waits up to SYNC_MS for its sync. */
+#define KBR_LINK_SYNC_BYTES	(256U << 10)
+#define KBR_LINK_SYNC_MS	5
+/* No Fetch waits for this long after records with flush.policy=async, which wait for no disk. */
+#define KBR_LINK_EAGER_MS	1000
 
 /**
  * struct kbr_link_cuts - a batch of logs that a Fetch response requires to be truncated or restarted
@@ -283,6 +291,8 @@ static int kbr_link_append(struct kbr_link *link, struct kbr_link_part *lp,
 	if (err)
 		return err;
 	link->stats.bytes += len;
+	if (len && READ_ONCE(lp->part->topic->config.flush_async))
+		kbr_backoff_wait(&link->eager, KBR_LINK_EAGER_MS);
 	kbr_replica_throttle_take(lp->part, READ_ONCE(link->fetcher->broker->id), false, len);
 	/* Records that do not advance the log are an error, because a retry would get the same bytes. */
 	return len && len == fetched->records.len && kbr_log_end(&lp->part->log) == end ? -EBADMSG : 0;
@@ -498,6 +508,7 @@ static void kbr_link_take_topics(struct kbr_link *link, struct kbr_wire_reader *
 int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len)
 {
 	s32 oldest = link->correlation - (s32)link->in_flight + 1;
+	u64 before = link->stats.bytes;
 	struct kbr_fetched_head head;
 	struct kbr_wire_reader r;
 
@@ -525,6 +536,9 @@ int kbr_link_take_fetch(struct kbr_link *link, void *buf, size_t len)
 		link->session_epoch = 0;
 	}
 	kbr_link_take_topics(link, &r, head.correlation);
+	if (link->stats.bytes != before && len <= KBR_LINK_SYNC_BYTES &&
+	    !kbr_backoff_holds(&link->eager))
+		kbr_backoff_wait(&link->syncing, KBR_LINK_SYNC_MS);
 	return 0;
 }
 
@@ -537,7 +551,7 @@ static bool kbr_link_fetch_held(const struct kbr_link *link)
 				   link->in_flight >= KBR_LINK_FETCHES_MAX);
 }
 
-/* Return the jiffies until a paused partition may be fetched again, or -1 if no timer is needed. */
+/* Return the jiffies until a delayed Fetch or a paused partition is due, or -1 for no timer. */
 static long kbr_link_fetch_retry(struct kbr_link *link)
 {
 	struct kbr_link_part *lp;
@@ -546,6 +560,8 @@ static long kbr_link_fetch_retry(struct kbr_link *link)
 	/* No Fetch can be sent now, so no timer is needed: connecting or the next response runs the work. */
 	if (link->state != KBR_LINK_READY || kbr_link_fetch_held(link))
 		return -1;
+	if (!link->in_flight && link->syncing.waits)
+		return kbr_backoff_sooner(&link->syncing, -1);
 	mutex_lock(&link->lock);
 	list_for_each_entry(lp, &link->waiting, waiting)
 		first = kbr_backoff_sooner(&lp->backoff, first);
@@ -558,6 +574,9 @@ static bool kbr_link_fetch(struct kbr_link *link)
 {
 	kbr_fetcher_spread(link);
 	if (!link->in_flight) {
+		if (!test_bit(KBR_LINK_NEWS, &link->flags) && kbr_backoff_holds(&link->syncing))
+			return false;
+		kbr_backoff_reset(&link->syncing);
 		clear_bit(KBR_LINK_NEWS, &link->flags);
 		/* Clear the bit before reading link->news; kbr_fetcher_synced() writes in the opposite order. */
 		smp_mb__after_atomic();
@@ -566,6 +585,7 @@ static bool kbr_link_fetch(struct kbr_link *link)
 	if (kbr_link_fetch_held(link) || (!test_and_clear_bit(KBR_LINK_NEWS, &link->flags) &&
 					  kbr_link_fetch_retry(link)))
 		return false;
+	kbr_backoff_reset(&link->syncing);
 	/* A Fetch is waiting at the leader for records. A second request makes the leader respond to the first. */
 	return kbr_link_put_fetch(link, false);
 }

@@ -228,6 +228,8 @@ struct kbr_spread {
  * @session_epoch: session epoch for the next Fetch; 0 makes it a full Fetch, which lists all partitions
  * @opening: a full Fetch is in flight, whose response will carry the session id
  * @looked: time of the last periodic check of @parts, ms (kbr_clock_mono_ms())
+ * @syncing: the next Fetch waits until then for the sync of the last response's records
+ * @eager: until then no Fetch waits for a sync, since records with flush.policy=async have come
  * @moved: time of the last progress on the connection, for timeouts (ktime_get())
  * @backoff: when the link may reconnect
  * @stats: statistics for netlink
@@ -286,6 +288,8 @@ struct kbr_link {
 	s32 session_epoch;
 	bool opening;
 	s64 looked;
+	struct kbr_backoff syncing;
+	struct kbr_backoff eager;
 	ktime_t moved;
 	struct kbr_backoff backoff;
 	struct kbr_peer_stats stats;

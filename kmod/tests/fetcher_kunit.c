@@ -995,6 +995,47 @@ static void kbr_lnk_test_retry_beside(struct kunit *test)
 	kbr_lnk_end(lt);
 }
 
+/* Answer the Fetch in flight with one record. Return whether the next Fetch follows at once. */
+static bool kbr_lnk_goes_on(struct kbr_lnk_test *lt)
+{
+	size_t at = kbr_lnk_batch(lt, kbr_log_end(&lt->part->log), 1, 5);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+
+	lt->link->out.len = 0;
+	answer.records = lt->buf + at;
+	answer.len = lt->len - at;
+	KUNIT_EXPECT_EQ(lt->test, kbr_lnk_take(lt, &answer), 0);
+	return kbr_fetch_ops.put(lt->link);
+}
+
+/* The next Fetch waits for the sync, but not for a hung disk, nor beside an async topic. */
+static void kbr_lnk_test_waits_for_sync(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	static s64 now = 5000000;
+
+	kbr_clock_set_fake(&now);
+	kbr_lnk_ask(lt);
+	KUNIT_EXPECT_FALSE(test, kbr_lnk_goes_on(lt));
+	set_bit(KBR_LINK_NEWS, &lt->link->flags);
+	KUNIT_EXPECT_TRUE(test, kbr_fetch_ops.put(lt->link));
+
+	KUNIT_EXPECT_FALSE(test, kbr_lnk_goes_on(lt));
+	KUNIT_EXPECT_GT(test, kbr_fetch_ops.next_retry(lt->link), 0L);
+	WRITE_ONCE(now, now + 5);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_ops.next_retry(lt->link), 0L);
+	KUNIT_EXPECT_TRUE(test, kbr_fetch_ops.put(lt->link));
+
+	WRITE_ONCE(lt->topic->config.flush_async, true);
+	KUNIT_EXPECT_TRUE(test, kbr_lnk_goes_on(lt));
+	WRITE_ONCE(lt->topic->config.flush_async, false);
+	KUNIT_EXPECT_TRUE(test, kbr_lnk_goes_on(lt));
+	WRITE_ONCE(now, now + MSEC_PER_SEC);
+	KUNIT_EXPECT_FALSE(test, kbr_lnk_goes_on(lt));
+	kbr_clock_set_fake(NULL);
+	kbr_lnk_end(lt);
+}
+
 /*
  * A Fetch looks only at partitions with news, however many there are, and names those that
  * are followed no more: the session goes on without them.
@@ -1653,6 +1694,7 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_throttled),
 	KUNIT_CASE(kbr_lnk_test_retry),
 	KUNIT_CASE(kbr_lnk_test_retry_beside),
+	KUNIT_CASE(kbr_lnk_test_waits_for_sync),
 	KUNIT_CASE(kbr_lnk_test_news),
 	KUNIT_CASE(kbr_lnk_test_left_out),
 	KUNIT_CASE(kbr_lnk_test_mutations),
