@@ -126,7 +126,7 @@ int nats_ask(const struct kb_target *target, const char *verb, const char *strea
 static int nats_create(struct kb_target *target, const struct kb_load *load)
 {
 	struct kb_address *address = target->data;
-	char request[200], reply[NATS_REPLY_MAX];
+	char request[512], reply[NATS_REPLY_MAX];
 	const char *leader;
 
 	snprintf(request, sizeof(request),
