@@ -23,9 +23,10 @@ check_fails "a broker in use needs consent" "the broker has topics" report
 check "--dry-run tells the plan" grep -q "17 runs .* 127.0.0.1:9092" <(report --dry-run 2>&1)
 check_fails "too little room" "more than half of the free space" report --yes --max-bytes 500G
 check_fails "a file that exists" "cannot create .*exists" report --yes "$T_TMP/start"
+check_fails "replicas without a cluster" "in no cluster" report --yes --replication-factor 3
 check_equal "these have written no report" "$(ls)" ""
 
-report --yes >../shown
+report --yes . >../shown
 check_equal "a report succeeds" $? 0
 diag "$(cat ../shown)"
 check "its file has what was shown" cmp ../shown kbroker-bench-*.txt
@@ -34,17 +35,20 @@ check_equal "each load has a rate" \
 check "it names the kernel" grep -qF "$(uname -r)" ../shown
 check "and the file system" grep -q "filesystem *$(findmnt -no FSTYPE -T "$T_DIR")" ../shown
 
-report --yes --json --replication-factor 2 failed.json >/dev/null 2>&1
+kbroker broker alter --config authorizer.class.name=StandardAuthorizer
+report --yes --json failed.json >/dev/null 2>../errors
 check_equal "loads that fail give status 1" $? 1
 check_equal "and the report has the others" \
 	"$(json '*sorted({r["path"] + ":" + r["state"] for r in d["results"]})' <failed.json)" \
-	"devices:failed disk:measured listener:failed"
+	"devices:measured disk:measured listener:failed"
+check_equal "their error is told once" "$(grep -c "cannot create topic" ../errors)" 1
 check_equal "neither report has a name, an address or a path" \
 	"$(grep -E "private|127\.0|:9092|$T_DIR" ./*)" ""
 check "nothing is left in the broker" comes_true 60 is_clean
 
 kbroker bench report "${small[@]}" --duration 10s --yes ended.txt &
 wait_for 60 has_topic
+check "there is no empty file meanwhile" test ! -e ended.txt
 kill $!
 wait $!
 check_equal "a signal ends the command" $? 1
@@ -66,4 +70,15 @@ check_equal "the fastest way is the floor" \
 	"$(json 'd["bytes_per_second"] == max(way["bytes_per_second"] for way in d["ways"])' \
 	   kbroker bench disk "$T_DIR" --json --rounds 2 --max-bytes 1M)" True
 check_fails "no directory" "cannot write a file in nowhere: No such" kbroker bench disk nowhere
+check_fails "no disk" "it is not on a disk" kbroker bench disk /dev/kbroker
+
+kbroker broker alter --config delivery.timeout.ms=1000
+kbroker bench report "${small[@]}" --duration 10s --yes - 2>../errors &
+wait_for 60 has_topic
+kill -STOP $!
+broker_stop
+kill -CONT $!
+wait $!
+diag "$(cat ../errors)"
+check "a stop of the broker ends the command" grep -q "the broker has stopped" ../errors
 done_testing

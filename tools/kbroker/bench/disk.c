@@ -50,7 +50,9 @@ int64_t kb_disk_spare(const char *dir)
 {
 	struct statfs fs;
 
-	return statfs(dir, &fs) ? -errno : (int64_t)fs.f_bavail * fs.f_frsize / 2;
+	if (statfs(dir, &fs))
+		return -errno;
+	return fs.f_blocks ? (int64_t)fs.f_bavail * fs.f_frsize / 2 : -ENOTBLK;
 }
 
 /* A file without a name cannot be left behind, but other file systems may not sync it. */
@@ -172,6 +174,6 @@ int kb_disk_run(const char *dir, enum kb_disk_way way, int64_t ms, int64_t bytes
 	free(w.path);
 	if (w.error)
 		return kb_fail(w.error, NULL, "cannot write a file in %s: %s", dir,
-			       strerror(w.error));
+			       w.error == ENOTBLK ? "it is not on a disk" : strerror(w.error));
 	return kb_interrupted() ? KB_REFUSED : KB_OK;
 }

@@ -110,7 +110,7 @@ static int kafka_create(struct kb_target *target, const struct kb_load *load)
 	int ret;
 
 	target->data = cluster;
-	if (load->keep && kb_leaders_ask(target, load))
+	if (kb_leaders_ask(target, load->keep ? load : NULL))
 		return KB_REFUSED;
 	if (load->keep && cluster->partitions)
 		return kb_leaders_wait(target, load);
@@ -209,7 +209,8 @@ int kb_target_kafka(struct kb_target *target)
 		cluster->bootstrap.tls = skip(&text, "SSL://") || skip(&text, "TLS://");
 	if (!kb_listener_split(text, cluster->bootstrap.host, &cluster->bootstrap.port) ||
 	    !cluster->bootstrap.host[0] || !cluster->bootstrap.port)
-		return kb_usage("'%s' is neither 'devices' nor HOST:PORT", target->name);
+		return kb_usage("'%s' is %s HOST:PORT", target->name,
+				kb_opt_known("listener") ? "not" : "neither 'devices' nor");
 	if (cluster->bootstrap.tls && kb_stream_trust(kb_opt_get("ca")))
 		return KB_REFUSED;
 	return kb_leaders_ask(target, NULL);

@@ -430,6 +430,10 @@ int kb_keyed_run(struct kb_target *target, const struct kb_load *load, struct kb
 		ret = drive(&k);
 	}
 	run->produced = k.acked;
+	/* A broker that catches up after the lead-in is not faster than the rate. */
+	if (load->rate)
+		run->ns = MAX(run->ns,
+			      (int64_t)((double)run->records * KB_NS / (double)load->rate));
 	for (c = k.connections; c < k.connections + k.count; c++) {
 		if (ret == KB_OK && load->rate && !c->consumes)
 			kb_run_count_unsent(run, MAX(due_of(c, c->sent), k.from), k.to,

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -49,6 +50,7 @@ const struct kb_opt kb_bench_report_opts[] = {
  * @common: the parameters of all loads, and the most partitions
  * @rounds: for each row
  * @targets: by enum kb_report_path; the listener has no name if there is none
+ * @works: a run on that path has succeeded
  * @address: of the listener that was found, or ""
  */
 struct survey {
@@ -57,6 +59,7 @@ struct survey {
 	struct kb_load common;
 	int64_t rounds;
 	struct kb_target targets[KB_REPORT_PATHS];
+	bool works[KB_REPORT_PATHS];
 	char address[KBROKER_ADDRESS_MAX + 16];
 };
 
@@ -160,6 +163,8 @@ static int find_broker(struct survey *s)
 	if (err)
 		return KB_REFUSED;
 	kb_running_get(kb_broker_name(), &s->broker);
+	if (s->common.replicas > 1 && !s->broker.member)
+		return kb_fail(EINVAL, NULL, "--replication-factor: this broker is in no cluster");
 	if (access(s->broker.dir, W_OK))
 		return kb_fail(errno, "run this command as root, where the broker was started",
 			       "cannot write in the broker's directory %s: %s", s->broker.dir,
@@ -228,9 +233,9 @@ static void announce(const struct survey *s)
 	int64_t runs = (int64_t)s->report.count * s->rounds;
 	char size[16], span[24];
 
-	kb_remark("%" PRId64 " runs of up to %s will load the disk, the devices%s%s",
+	kb_remark("%" PRId64 " runs of up to %s will load the disk%s%s",
 		  runs, kb_human_span(s->common.duration_ms, span),
-		  listener ? " and the listener " : "", listener ?: "");
+		  listener ? ", the devices and the listener " : " and the devices", listener ?: "");
 	kb_remark("each takes up to %s in %s, for a file or a topic %s* that it removes",
 		  kb_human_bytes((uint64_t)room_needed(&s->common), size), s->broker.dir,
 		  KB_BENCH_TOPIC_PREFIX);
@@ -268,7 +273,22 @@ static void describe(struct survey *s)
 		     kb_human_bytes((uint64_t)s->common.max_bytes, size));
 }
 
-static void run_row(struct survey *s, struct kb_report_row *row)
+/* If the first load of a path fails, the others would only repeat its error. */
+static int give_up(struct survey *s, struct kb_report_row *failed)
+{
+	struct kb_report_row *row;
+	struct kb_running now;
+
+	failed->rounds.count = 0;
+	for (row = s->report.rows; row < s->report.rows + s->report.count; row++)
+		row->failed |= row->path == failed->path && !s->works[row->path];
+	kb_running_get(kb_broker_name(), &now);
+	if (!now.found && !kb_interrupted())
+		return kb_fail(ENODEV, NULL, "the broker has stopped; there is no report");
+	return KB_OK;
+}
+
+static int run_row(struct survey *s, struct kb_report_row *row)
 {
 	struct kb_load *load = &row->load;
 	struct kb_run run;
@@ -281,9 +301,11 @@ static void run_row(struct survey *s, struct kb_report_row *row)
 		row->failed = kb_trial(&s->targets[row->path], load, &run);
 	}
 	if (row->failed)
-		row->rounds.count = 0;
-	else if (run.records)
+		return give_up(s, row);
+	s->works[row->path] = true;
+	if (run.records)
 		kb_rounds_add(&row->rounds, &run);
+	return KB_OK;
 }
 
 /* Every other round runs backwards, so that no row always meets the remains of the same one. */
@@ -298,8 +320,8 @@ static int measure(struct survey *s)
 	for (n = 0; n < runs && await_room(s, ROOM_WAIT_MS) == KB_OK; n++) {
 		row = &s->report.rows[n / count % 2 ? count - 1 - n % count : n % count];
 		kb_progress_update(&progress, n, runs, "%s", row->title);
-		if (!row->failed)
-			run_row(s, row);
+		if (!row->failed && run_row(s, row))
+			break;
 	}
 	kb_progress_end(&progress);
 	if (kb_interrupted())
@@ -324,32 +346,40 @@ static int save(const struct kb_report *report, int fd)
 	return ret;
 }
 
-/* The file is created first, so that a wrong @path does not waste the measurement. */
-static int measure_into(struct survey *s, const char *path)
+/* Without a @report, this only checks that the file can be created. */
+static int write_file(const struct kb_report *report, const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666), ret;
-	bool measured;
 
 	if (fd < 0)
 		return kb_fail(errno, NULL, "cannot create %s: %s", path, strerror(errno));
-	measured = measure(s) == KB_OK;
-	ret = measured ? save(&s->report, fd) : KB_REFUSED;
+	ret = report ? save(report, fd) : KB_OK;
 	if (close(fd) && ret == KB_OK)
 		ret = kb_fail(errno, NULL, "cannot write %s: %s", path, strerror(errno));
-	if (ret != KB_OK)
+	if (ret != KB_OK || !report)
 		unlink(path);
-	if (measured && kb_report_print(&s->report))
-		return KB_REFUSED;
-	if (ret == KB_OK)
-		kb_remark("the report is in %s", path);
 	return ret;
+}
+
+static int measure_into(struct survey *s, const char *path)
+{
+	int ret;
+
+	if (write_file(NULL, path) || measure(s))
+		return KB_REFUSED;
+	ret = write_file(&s->report, path);
+	if (kb_report_print(&s->report) || ret)
+		return KB_REFUSED;
+	kb_remark("the report is in %s", path);
+	return KB_OK;
 }
 
 static int carry_out(struct survey *s, const char *path)
 {
 	time_t now = time(NULL);
 	size_t failed = 0, i;
-	char name[64];
+	char name[64], *inside = NULL;
+	struct stat st;
 	int ret;
 
 	if (s->broker.topics && !kb_opt_has("yes") && !kb_confirm("The broker has topics. Go on?"))
@@ -357,11 +387,14 @@ static int carry_out(struct survey *s, const char *path)
 			       "the broker has topics, whose clients the loads would slow");
 	strftime(name, sizeof(name), "kbroker-bench-%Y%m%d-%H%M%S", localtime(&now));
 	strcat(name, kb.json ? ".json" : ".txt");
+	if (path && !stat(path, &st) && S_ISDIR(st.st_mode))
+		inside = kb_asprintf("%s/%s", path, name);
 	kb_trial_prepare();
 	if (path && !strcmp(path, "-"))
 		ret = measure(s) ?: kb_report_print(&s->report);
 	else
-		ret = measure_into(s, path ?: name);
+		ret = measure_into(s, inside ?: path ?: name);
+	free(inside);
 	for (i = 0; i < s->report.count; i++)
 		failed += s->report.rows[i].failed;
 	return ret ?: failed ? kb_fail(0, NULL, "%zu of the loads failed", failed) : KB_OK;
