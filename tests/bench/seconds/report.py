@@ -171,7 +171,8 @@ def show_serve(results: dict[str, Any], rows: list[dict[str, Any]]) -> None:
 
 def show_field(field: Field, folder: str, where: str) -> None:
     """The plot is that of the README."""
-    print("\nRecords of 1 KiB. kbroker syncs before it acknowledges, and Kafka does not.\n")
+    print("\nRecords of 1 KiB, or jobs of 100 bytes in a queue. "
+          "kbroker syncs before it acknowledges, and Kafka does not.\n")
     field.print_all()
     field.print_ratios()
     draw(f"{folder}/speed.svg",
