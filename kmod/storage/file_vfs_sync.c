@@ -180,15 +180,19 @@ static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 /*
  * Linux writes a file back 30 seconds after its first write, whatever was synced since. Writers
  * would wait while it does so for all busy logs at once. Doing its work here restarts that time.
- * The sync that follows reports any error.
+ * The sync that follows reports an error, or writes the pages that a lack of memory left dirty.
  */
 static void kbr_vfs_reset_age(struct kbr_vfs_file *file)
 {
 	struct inode *inode = file_inode(file->filp);
+	int err;
 
-	if (kbr_vfs_dir(file->file.dir)->group != KBR_VFS_GROUP_NONE && !file->direct &&
-	    time_is_before_jiffies(data_race(inode->dirtied_when) + KBR_VFS_DIRTY_AGE))
-		mapping_set_error(inode->i_mapping, write_inode_now(inode, 0));
+	if (kbr_vfs_dir(file->file.dir)->group == KBR_VFS_GROUP_NONE || file->direct ||
+	    time_is_after_jiffies(data_race(inode->dirtied_when) + KBR_VFS_DIRTY_AGE))
+		return;
+	err = write_inode_now(inode, 0);
+	if (err != -ENOMEM)
+		mapping_set_error(inode->i_mapping, err);
 }
 
 int kbr_vfs_sync(struct kbr_file *f)
