@@ -9,12 +9,15 @@
  * to the syncer of segments, which serves the writers.
  */
 #include <linux/err.h>
+#include <linux/hash.h>
 #include <linux/slab.h>
 
 #include "storage/log_internal.h"
 
 /* Markers whose removal is synced with one call */
 #define KBR_LOG_LEAVE_LOGS	32
+/* A busy log is flushed after this many bytes, since writers would wait behind a larger flush. */
+#define KBR_LOG_FLUSH_BYTES	(2U << 20)
 
 char *kbr_log_marker_path(const char *name, u64 token)
 {
@@ -134,6 +137,14 @@ static void kbr_log_journal_confirm(struct kbr_log *log, const struct kbr_log_jo
 	kbr_journal_add_receipt(&log->env->journal, &receipt);
 }
 
+/* Is a flush of @seg due behind @entry? Logs that grow alike get there at different times. */
+static bool kbr_log_flush_is_due(const struct kbr_segment *seg,
+				 const struct kbr_journal_entry *entry)
+{
+	return seg->synced - seg->flushed > KBR_LOG_FLUSH_BYTES / 2 &&
+	       (seg->synced + hash_64(entry->token, 32)) % KBR_LOG_FLUSH_BYTES < entry->len;
+}
+
 static void kbr_log_journal_done(struct kbr_sync_target *target, int err)
 {
 	struct kbr_log_journal *lj = kbr_log_journal_of(target);
@@ -143,9 +154,13 @@ static void kbr_log_journal_done(struct kbr_sync_target *target, int err)
 
 	write_seqlock(&log->tail);
 	if (lj->added && !err && kbr_log_journal_is_valid(log, lj->entry.token)) {
-		list_for_each_entry(seg, &log->dirty, dirty)
-			if (seg->base == lj->entry.base)
-				bytes = kbr_segment_raise_synced(log, seg, pos);
+		list_for_each_entry(seg, &log->dirty, dirty) {
+			if (seg->base != lj->entry.base)
+				continue;
+			bytes = kbr_segment_raise_synced(log, seg, pos);
+			if (kbr_log_flush_is_due(seg, &lj->entry))
+				kbr_log_request_flush(log);
+		}
 		kbr_log_publish_synced(log, lj->end, lj->entry.base, pos);
 		lj->handed_over = false;
 	}

@@ -295,6 +295,27 @@ static void journal_test_paced(struct kunit *test)
 	journal_crash_and_check(jt);
 }
 
+/* A log that has a lap to itself is flushed long before that ends. */
+static void journal_test_busy(struct kunit *test)
+{
+	char *value = kunit_kzalloc(test, SZ_32K + 1, GFP_KERNEL);
+	struct journal_test *jt = test->priv;
+	struct kbr_partition *part = journal_part(jt, 0);
+	unsigned int i, flushes = 0;
+
+	KUNIT_ASSERT_NOT_NULL(test, value);
+	memset(value, 'x', SZ_32K);
+	jt->broker->env.journal.file_max = KBR_JOURNAL_FILE_MAX;
+	journal_enter(jt, 0);
+	for (i = 0; i < 100; i++) {
+		KUNIT_ASSERT_GE(test, kbr_test_produce(part, value, KBR_ACKS_ALL), 0LL);
+		kbr_log_wait_syncs(&part->log);
+		flushes += kbr_log_is_flushed(&part->log);
+	}
+	KUNIT_EXPECT_EQ(test, journal_lap(jt), 0ULL);
+	KUNIT_EXPECT_TRUE(test, flushes == 1 || flushes == 2);
+}
+
 /* A large append goes to its segment, with the small ones before it; the next small one goes on from there. */
 static void journal_test_large(struct kunit *test)
 {
@@ -684,6 +705,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_life),
 	KUNIT_CASE(journal_test_laps),
 	KUNIT_CASE(journal_test_paced),
+	KUNIT_CASE(journal_test_busy),
 	KUNIT_CASE(journal_test_large),
 	KUNIT_CASE(journal_test_cut),
 	KUNIT_CASE(journal_test_removed),

@@ -221,11 +221,11 @@ static s64 kbr_test_append(struct kbr_partition *part, struct kbr_produce *p, co
 	struct kbr_batch batch;
 	int err = -ENOMEM;
 
-	p->buf = kmalloc(KBR_TEST_BUF, GFP_KERNEL);
+	p->buf = kmalloc(KBR_TEST_BUF + rec.value_len, GFP_KERNEL);
 	if (!p->buf)
 		return err;
 	/* message.timestamp.before.max.ms has no bound by default: any time will do */
-	kbr_batch_builder_init(&bld, p->buf, KBR_TEST_BUF);
+	kbr_batch_builder_init(&bld, p->buf, KBR_TEST_BUF + rec.value_len);
 	err = kbr_batch_builder_add(&bld, &rec);
 	if (!err)
 		p->len = kbr_batch_builder_finish(&bld);
