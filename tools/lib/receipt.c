@@ -36,6 +36,19 @@ int kbroker_producer_submit(struct kbroker_producer *producer,
 	return err;
 }
 
+int kbroker_producer_submit_pair(struct kbroker_producer *producer, const char *key, size_t key_len,
+				 const char *value, size_t value_len,
+				 struct kbroker_receipt *receipt)
+{
+	struct kbroker_message message = KBROKER_MESSAGE_INIT;
+
+	message.key = key;
+	message.key_len = key_len;
+	message.value = value;
+	message.value_len = value_len;
+	return kbroker_producer_submit(producer, &message, -1, receipt);
+}
+
 int kbroker_receipt_poll(const struct kbroker_receipt *receipt)
 {
 	return __atomic_load_n(&receipt->state, __ATOMIC_ACQUIRE);

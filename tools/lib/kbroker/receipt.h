@@ -71,6 +71,15 @@ int kbroker_producer_submit(struct kbroker_producer *producer,
 			    const struct kbroker_message *message, int64_t due_ms,
 			    struct kbroker_receipt *receipt);
 
+/**
+ * kbroker_producer_submit_pair() - kbroker_producer_submit() for only a key and a value
+ *
+ * An interpreter passes these arguments faster than it builds a message.
+ */
+int kbroker_producer_submit_pair(struct kbroker_producer *producer, const char *key, size_t key_len,
+				 const char *value, size_t value_len,
+				 struct kbroker_receipt *receipt);
+
 /** kbroker_receipt_poll() - read the state of a receipt that may still be pending */
 int kbroker_receipt_poll(const struct kbroker_receipt *receipt);
 

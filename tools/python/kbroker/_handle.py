@@ -6,7 +6,9 @@ transactions after the parent's death.
 """
 from __future__ import annotations
 
+import contextlib
 import ctypes
+import mmap
 import os
 from collections.abc import Callable
 from typing import Generic, TypeVar
@@ -15,6 +17,21 @@ Resource = TypeVar("Resource", ctypes.c_void_p, int)
 
 # Each handle that is not yet freed has the function that closes it in a child.
 _live: dict[object, Callable[[], object]] = {}
+
+# This page has the id of the process, or 0. The kernel clears it in a child, also after a fork()
+# that bypasses Python. So a call needs no getpid().
+_MADV_WIPEONFORK = 18
+_page = mmap.mmap(-1, mmap.PAGESIZE, mmap.MAP_PRIVATE)
+_known_pid = memoryview(_page).cast("i")
+
+
+def _note_pid() -> int:
+    pid = os.getpid()
+    with contextlib.suppress(OSError):
+        if not _known_pid[0]:
+            _page.madvise(_MADV_WIPEONFORK)
+            _known_pid[0] = pid
+    return pid
 
 
 class Closed(ValueError):
@@ -32,14 +49,14 @@ class Handle(Generic[Resource]):
         self._resource: Resource = resource
         self._free: Callable[[Resource], object] = free
         self._name = name
-        self._pid = os.getpid()
+        self._pid = _note_pid()
         self._users: list[None] = []
         self.closed = False
         _live[self] = lambda: abandon(resource)
 
     @property
     def inherited(self) -> bool:
-        return self._pid != os.getpid()
+        return self._pid != (_known_pid[0] or os.getpid())
 
     def check(self) -> None:
         """Raise an exception if it cannot be used."""
@@ -47,7 +64,7 @@ class Handle(Generic[Resource]):
             pass
 
     def __enter__(self) -> Resource:
-        if self._pid != os.getpid():
+        if self._pid != _known_pid[0] and self.inherited:
             raise RuntimeError(f"{self._name} was opened before fork(); "
                                "open another one in this process")
         self._users.append(None)
@@ -75,6 +92,8 @@ def descriptor(fd: int, name: str) -> Handle[int]:
 
 
 def _abandon_all() -> None:
+    # Some emulators ignore the advice.
+    _known_pid[0] = 0
     while _live:
         _live.popitem()[1]()
 

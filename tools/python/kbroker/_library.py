@@ -108,6 +108,8 @@ FUNCTIONS: dict[str, tuple[Any, ...]] = {
     "kbroker_producer_stop_waiting": (None, c_void_p),
     "kbroker_producer_resume": (None, c_void_p),
     "kbroker_producer_submit": (c_int, c_void_p, POINTER(Outgoing), c_int64, POINTER(Receipt)),
+    "kbroker_producer_submit_pair": (c_int, c_void_p, c_char_p, c_size_t, c_char_p, c_size_t,
+                                     POINTER(Receipt)),
     "kbroker_producer_flush": (c_int, c_void_p, c_int),
     "kbroker_producer_close": (c_int, c_void_p),
     "kbroker_producer_begin": (c_int, c_void_p, c_uint32),

@@ -14,7 +14,8 @@ from collections.abc import Callable, Iterator
 from . import _errors, _exit, _library, _waiting
 from ._client import Causes, failure
 from ._handle import Closed, Handle
-from ._library import RECEIPT_PENDING, RECEIPT_STORED, RECEIPT_UNSENT, library
+from ._library import (PARTITION_ANY, RECEIPT_PENDING, RECEIPT_STORED, RECEIPT_UNSENT, TIME_NOW,
+                       library)
 from ._receipt import CAUSES, Content, Outcome, Receipt, Target, failure_of, records_are
 
 # Receipts of stored records are dropped after at least so many more were sent.
@@ -29,6 +30,13 @@ _REFUSALS: Causes = {
 }
 
 
+def _message(content: Content) -> _library.Outgoing:
+    value, key, headers, partition, timestamp, _ = content
+    encoded = b"".join(headers)
+    return _library.Outgoing(key, len(key or b""), value, len(value or b""), encoded or None,
+                             len(encoded), len(headers), partition, -1, timestamp, -1)
+
+
 class Outbox:
     """It keeps each receipt alive while the library may write to it, so it outlives its producer.
 
@@ -40,6 +48,7 @@ class Outbox:
     def __init__(self, target: Target) -> None:
         self._target = target
         self._submit = library().kbroker_producer_submit
+        self._submit_pair = library().kbroker_producer_submit_pair
         self._receipts: dict[Receipt, bool] = {}
         self._sweep_at = 0
         # The library counts failed records. While the two differ, there may be one to report.
@@ -52,15 +61,16 @@ class Outbox:
 
     def add(self, content: Content, outcome: Outcome | None) -> Receipt:
         value, key, headers, partition, timestamp, due = content
-        encoded = b"".join(headers)
-        message = _library.Outgoing(key, len(key or b""), value, len(value or b""), encoded or None,
-                                    len(encoded), len(headers), partition, -1, timestamp, -1)
         slot = _library.Receipt()
         receipt = Receipt(self._target, content, slot, outcome, self)
         try:
             self._receipts[receipt] = True
             with self.handle as pointer:
-                result = self._submit(pointer, message, due, slot)
+                if headers or partition != PARTITION_ANY or timestamp != TIME_NOW or due >= 0:
+                    result = self._submit(pointer, _message(content), due, slot)
+                else:
+                    result = self._submit_pair(pointer, key, len(key or b""), value,
+                                               len(value or b""), slot)
             if result < 0:
                 raise failure(result, self._target.action, _REFUSALS, "the record is not stored")
         except BaseException:
@@ -83,18 +93,21 @@ class Outbox:
     def _pending(self) -> list[Receipt]:
         return [each for each in self._receipts.copy() if each._slot.state == RECEIPT_PENDING]
 
-    def drain(self, seconds: float | None = None) -> None:
-        """Wait until all records have a result. Signals do not end the wait."""
+    def drain(self, seconds: float | None = None) -> bool:
+        """Wait until all records have a result, and say if they do. Signals do not end the wait."""
         try:
             with self.handle as pointer:
-                library().kbroker_producer_flush(
+                done = not library().kbroker_producer_flush(
                     pointer, -1 if seconds is None else round(seconds * 1000))
         except Closed:
             # The thread that frees the producer flushes it.
             end = _waiting.deadline(seconds)
             while self._pending() and time.monotonic() < end:
                 time.sleep(_waiting.PAUSE)
-        self._sweep()
+            done = not self._pending()
+        if done:
+            self._sweep()
+        return done
 
     def failed(self) -> list[Receipt]:
         """The failed records for which nobody waits, in the order in which they were sent."""

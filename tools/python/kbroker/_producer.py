@@ -135,7 +135,9 @@ class Producer(Client):
     def flush(self) -> None:
         """Wait until all records that were sent are stored, and raise an exception if one has failed."""
         self._handle.check()
-        _waiting.call(self._flush)
+        # Most flushes are too short to need a thread.
+        if self._is_leaving() or not self._drain(_waiting.PAUSE):
+            _waiting.call(self._flush)
         self._raise_failed()
 
     async def aflush(self) -> None:
@@ -166,7 +168,7 @@ class Producer(Client):
                                "producer begins or ends")
         receipt = self._outbox.add(content, transaction._outcome if transaction else None)
         self._sent_bytes += (_RECORD_OVERHEAD + len(content[0] or b"") + len(content[1] or b"")
-                             + sum(map(len, content[2])))
+                             + (sum(map(len, content[2])) if content[2] else 0))
         return receipt.wait() if _exit.passed else receipt
 
     def _is_leaving(self) -> bool:
@@ -179,10 +181,11 @@ class Producer(Client):
             time.sleep(_waiting.PAUSE)
         self._drain()
 
-    def _drain(self) -> None:
+    def _drain(self, seconds: float | None = None) -> bool:
         sent = self._sent_bytes
-        self._outbox.drain()
-        self._flushed_bytes = max(self._flushed_bytes, sent)
+        if done := self._outbox.drain(seconds):
+            self._flushed_bytes = max(self._flushed_bytes, sent)
+        return done
 
     def _raise_failed(self) -> None:
         if error := self._outbox.take_failure():

@@ -110,7 +110,9 @@ class Receipt:
         if self.done:
             return self._conclude()
         with self._sender().awaiting(self) as start:
-            _waiting.until(start, timeout)
+            # Most waits are too short to need a thread.
+            if timeout is not None or not self._sender().drain(_waiting.PAUSE):
+                _waiting.until(start, timeout)
             return self._conclude()
 
     def __await__(self) -> Generator[Any, None, Receipt]:
