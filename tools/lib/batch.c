@@ -86,7 +86,7 @@ int kbroker_batch_add(struct kbroker_batch *batch, const struct kbroker_message 
 
 	if (!kbl_message_to_record(message, &rec))
 		return -EINVAL;
-	rec.timestamp = message->timestamp == KBROKER_TIME_NOW ? kbl_now_ms() : message->timestamp;
+	rec.timestamp = message->timestamp <= KBROKER_TIME_SAME ? kbl_now_ms() : message->timestamp;
 	err = kbr_batch_builder_add(&batch->builder, &rec);
 	return err == -ENOSPC && !batch->builder.count ? -EMSGSIZE : err;
 }
@@ -101,22 +101,28 @@ size_t kbroker_batch_length(const struct kbroker_batch *batch)
 	return batch->builder.len;
 }
 
-/* The compressed batch in batch->packed: its size; 0 if it would not be smaller; -ENOMEM */
-static ssize_t kbl_batch_pack(struct kbroker_batch *batch)
+int kbl_batch_grow(struct kbroker_batch *batch, size_t size)
+{
+	u8 *buf = realloc(batch->buf, size);
+
+	if (!buf)
+		return -ENOMEM;
+	batch->buf = buf;
+	batch->size = size;
+	batch->builder.buf = buf;
+	batch->builder.size = size;
+	return 0;
+}
+
+ssize_t kbl_batch_pack(const struct kbroker_batch *batch, struct kbl_packer *packer, int codec,
+		       u8 *to)
 {
 	const struct kbr_batch_builder *bld = &batch->builder;
 	size_t len = bld->len - KBR_BATCH_HEADER_LEN;
 	struct kbr_batch header;
 	ssize_t packed;
 
-	if (!batch->packed) {
-		batch->packed = malloc(KBR_BATCH_HEADER_LEN +
-				       kbl_pack_bound(batch->packer, batch->size));
-		if (!batch->packed)
-			return -ENOMEM;
-	}
-	packed = kbl_pack(batch->packer, batch->buf + KBR_BATCH_HEADER_LEN, len,
-			  batch->packed + KBR_BATCH_HEADER_LEN);
+	packed = kbl_pack(packer, batch->buf + KBR_BATCH_HEADER_LEN, len, to + KBR_BATCH_HEADER_LEN);
 	if (packed < 0)
 		return packed;
 	if ((size_t)packed >= len)
@@ -124,7 +130,7 @@ static ssize_t kbl_batch_pack(struct kbroker_batch *batch)
 	header = (struct kbr_batch){
 		.size = KBR_BATCH_HEADER_LEN + packed,
 		.leader_epoch = -1,
-		.attributes = (u16)batch->codec,
+		.attributes = (u16)codec,
 		.last_offset_delta = bld->count - 1,
 		.base_timestamp = bld->base_timestamp,
 		.max_timestamp = bld->max_timestamp,
@@ -133,8 +139,8 @@ static ssize_t kbl_batch_pack(struct kbroker_batch *batch)
 		.base_sequence = -1,
 		.records_count = bld->count,
 	};
-	kbr_batch_encode_header(&header, batch->packed);
-	kbr_batch_seal(batch->packed, header.size);
+	kbr_batch_encode_header(&header, to);
+	kbr_batch_seal(to, header.size);
 	return header.size;
 }
 
@@ -144,8 +150,14 @@ int kbroker_batch_finish(struct kbroker_batch *batch, const void **data, size_t 
 
 	if (!batch->builder.count)
 		return -EINVAL;
-	if (batch->packer)
-		packed = kbl_batch_pack(batch);
+	if (batch->packer) {
+		if (!batch->packed)
+			batch->packed = malloc(KBR_BATCH_HEADER_LEN +
+					       kbl_pack_bound(batch->packer, batch->size));
+		if (!batch->packed)
+			return -ENOMEM;
+		packed = kbl_batch_pack(batch, batch->packer, batch->codec, batch->packed);
+	}
 	if (packed < 0)
 		return (int)packed;
 	if (packed) {

@@ -65,6 +65,21 @@ struct kbroker_batch {
 	u8 *packed;
 };
 
+/** kbl_batch_grow() - enlarge a batch without a codec to @size bytes; 0 or -ENOMEM */
+int kbl_batch_grow(struct kbroker_batch *batch, size_t size);
+
+/**
+ * kbl_batch_pack() - make a compressed copy of a batch
+ * @batch: the batch
+ * @packer: a compressor
+ * @codec: its codec
+ * @to: has room for a header and kbl_pack_bound() bytes
+ *
+ * Return: the size of the copy; 0 if it would not be smaller; -ENOMEM.
+ */
+ssize_t kbl_batch_pack(const struct kbroker_batch *batch, struct kbl_packer *packer, int codec,
+		       u8 *to);
+
 /* Converts @message to the codec's record, except for the timestamp. Returns false if a length is too large. */
 static inline bool kbl_message_to_record(const struct kbroker_message *message,
 					 struct kbr_record *rec)

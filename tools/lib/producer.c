@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>
+#include <linux/minmax.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,11 @@
 #include "lib.h"
 #include "producer.h"
 #include "round.h"
+
+/* The least memory with which a batch begins */
+#define KBL_BATCH_BYTES_FIRST	1024
+/* Batches are kept for reuse while their memory is at most so many times what has ever waited. */
+#define KBL_BATCH_SLACK		3
 
 static u64 kbl_producer_random(struct kbroker_producer *p)
 {
@@ -46,43 +52,53 @@ void kbl_pbatch_free(struct kbl_pbatch *b)
 	free(b);
 }
 
-/*
- * As many are kept as may wait: they were needed once, and memory that goes
- * back to the system and comes again costs more than filling it does.
- */
+/* Memory that goes back to the system and comes again costs more than filling it does. */
 void kbl_producer_recycle(struct kbroker_producer *p, struct kbl_pbatch *b)
 {
-	if (p->free_count > p->config.buffer_bytes / p->batch_bytes || b->size != p->batch_bytes) {
+	if (b->batch->size > p->batch_bytes ||
+	    p->held_bytes / KBL_BATCH_SLACK > p->peak_bytes + p->batch_bytes) {
+		p->held_bytes -= b->batch->size;
 		kbl_pbatch_free(b);
 		return;
 	}
 	kbroker_batch_reset(b->batch);
 	b->next = p->free;
 	p->free = b;
-	p->free_count++;
 }
 
-static struct kbl_pbatch *kbl_producer_get_batch(struct kbroker_producer *p, size_t size, int *err)
+/* The more partitions there are, the smaller a batch begins. */
+static struct kbl_pbatch *kbl_producer_get_batch(struct kbroker_producer *p, size_t need)
 {
 	struct kbl_pbatch *b = p->free;
+	size_t size;
 
-	if (b && size == p->batch_bytes) {
+	if (b && need <= p->batch_bytes) {
 		p->free = b->next;
-		p->free_count--;
 		return b;
 	}
+	size = max_t(size_t, p->batch_bytes / p->era.partitions, KBL_BATCH_BYTES_FIRST);
+	size = min(size, p->batch_bytes);
+	size = max(size, need);
 	b = calloc(1, sizeof(*b));
-	if (!b) {
-		*err = -ENOMEM;
-		return NULL;
-	}
-	b->size = size;
-	*err = kbroker_batch_new(&b->batch, size, p->config.codec, p->config.level);
-	if (*err) {
+	if (!b || kbroker_batch_new(&b->batch, size, KBROKER_CODEC_NONE, KBROKER_LEVEL_DEFAULT)) {
 		free(b);
 		return NULL;
 	}
+	p->held_bytes += size;
 	return b;
+}
+
+/* Doubles the memory of @batch. Returns 0, -ENOMEM, or -ENOSPC if it has its full size. */
+static int kbl_producer_grow_batch(struct kbroker_producer *p, struct kbroker_batch *batch)
+{
+	size_t before = batch->size;
+	int err;
+
+	if (before >= p->batch_bytes)
+		return -ENOSPC;
+	err = kbl_batch_grow(batch, min(2 * before, p->batch_bytes));
+	p->held_bytes += batch->size - before;
+	return err;
 }
 
 void kbl_producer_seal(struct kbroker_producer *p, struct kbl_pbatch *b)
@@ -138,16 +154,19 @@ static bool kbl_producer_has(struct kbroker_producer *p, u32 partition)
 }
 
 static struct kbl_pbatch *kbl_producer_open_batch(struct kbroker_producer *p, u32 partition,
-						  size_t size, int *err)
+						  size_t need, bool same_time)
 {
-	struct kbl_pbatch *b = kbl_producer_get_batch(p, size, err);
+	struct kbl_pbatch *b = kbl_producer_get_batch(p, need);
 
 	if (!b)
 		return NULL;
 	b->partition = partition;
 	b->number = p->created++;
-	b->deadline = kbl_monotonic_ms() + p->config.linger_ms;
-	b->opened = kbl_now_ms();
+	/* All open batches are due together, so that they share a sync. */
+	if (!p->open)
+		p->deadline = kbl_monotonic_ms() + p->config.linger_ms;
+	if (!p->open || !same_time)
+		p->time = kbl_now_ms();
 	b->era = p->era;
 	b->perhaps_stored = false;
 	b->error = 0;
@@ -225,7 +244,11 @@ static int kbl_pbatch_add(struct kbroker_producer *p, struct kbl_pbatch *b,
 		if (err)
 			return err;
 	}
-	err = kbr_batch_builder_add(builder, rec);
+	while ((err = kbr_batch_builder_add(builder, rec)) == -ENOSPC) {
+		err = kbl_producer_grow_batch(p, b->batch);
+		if (err)
+			break;
+	}
 	if (err)
 		return err;
 	p->waiting_bytes += builder->len - before;
@@ -273,7 +296,7 @@ static __always_inline bool kbl_pbatch_add_alike(struct kbroker_producer *p, str
 
 /* The batch that was open is full, or there was none: begin another one */
 static int kbl_producer_add_new(struct kbroker_producer *p, u32 partition, struct kbr_record *rec,
-				bool now, void *opaque)
+				s64 wanted, void *opaque)
 {
 	size_t need = KBR_BATCH_HEADER_LEN + kbr_record_size(rec, 0, 0);
 	struct kbl_pbatch *b;
@@ -281,13 +304,11 @@ static int kbl_producer_add_new(struct kbroker_producer *p, u32 partition, struc
 
 	if (need > p->batch_bytes_max)
 		return -EMSGSIZE;
-	if (need < p->batch_bytes)
-		need = p->batch_bytes;
-	b = kbl_producer_open_batch(p, partition, need, &err);
+	b = kbl_producer_open_batch(p, partition, need, wanted == KBROKER_TIME_SAME);
 	if (!b)
-		return err;
-	if (now)
-		rec->timestamp = b->opened;
+		return -ENOMEM;
+	if (wanted <= KBROKER_TIME_SAME)
+		rec->timestamp = p->time;
 	err = kbl_pbatch_add(p, b, rec, opaque);
 	/* one that holds nothing must not be sent */
 	if (err) {
@@ -335,7 +356,6 @@ static noinline int kbl_producer_add(struct kbroker_producer *p,
 				     const struct kbroker_message *message, s64 timestamp,
 				     u32 partition, void *opaque)
 {
-	const bool now = message->timestamp == KBROKER_TIME_NOW;
 	struct kbl_pbatch *b;
 	struct kbr_record rec;
 	int err;
@@ -346,9 +366,7 @@ static noinline int kbl_producer_add(struct kbroker_producer *p,
 	for (;;) {
 		b = p->filling[partition];
 		if (!b)
-			return kbl_producer_add_new(p, partition, &rec, now, opaque);
-		if (now && rec.timestamp < b->opened)
-			rec.timestamp = b->opened;
+			return kbl_producer_add_new(p, partition, &rec, message->timestamp, opaque);
 		err = kbl_pbatch_add(p, b, &rec, opaque);
 		if (err != -ENOSPC)
 			return err;
@@ -380,8 +398,10 @@ int kbroker_producer_send(struct kbroker_producer *p, const struct kbroker_messa
 	if (likely(!err)) {
 		b = p->filling[partition];
 		/* the clock of ticks may be behind the one that the batch began with */
-		if (likely(b) && now && timestamp < b->opened)
-			timestamp = b->opened;
+		if (now && timestamp > p->time)
+			p->time = timestamp;
+		if (now || timestamp == KBROKER_TIME_SAME)
+			timestamp = p->time;
 		if (unlikely(!b || !kbl_pbatch_add_alike(p, b, message, timestamp, opaque)))
 			err = kbl_producer_add(p, message, timestamp, partition, opaque);
 	}
@@ -522,7 +542,6 @@ static int kbl_producer_ask(struct kbroker_producer *p)
 
 static int kbl_producer_init(struct kbroker_producer *p, const char *topic)
 {
-	struct kbl_pbatch *b;
 	int err;
 
 	p->topic = strdup(topic);
@@ -535,19 +554,12 @@ static int kbl_producer_init(struct kbroker_producer *p, const char *topic)
 	if (err)
 		return err;
 	p->filling = calloc(p->era.partitions, sizeof(*p->filling));
-	p->round = kbl_round_new();
-	if (!p->filling || !p->round)
+	if (!p->filling)
 		return -ENOMEM;
 	p->sending = U64_MAX;
 	p->random = ((u64)kbl_now_ms() * 0x9e3779b97f4a7c15ull ^ (u64)getpid() << 32) | 1;
 	p->sticky = kbl_producer_random(p) % p->era.partitions;
-
-	/* an impossible codec or level is refused here, not with the first record */
-	b = kbl_producer_get_batch(p, p->batch_bytes, &err);
-	if (!b)
-		return err;
-	kbl_producer_recycle(p, b);
-	return 0;
+	return kbl_round_new(p);
 }
 
 static int kbl_producer_start(struct kbroker_producer *p)

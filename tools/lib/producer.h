@@ -42,13 +42,10 @@ static inline bool kbl_era_same(struct kbl_era a, struct kbl_era b)
  * struct kbl_pbatch - a batch of a producer
  * @next: next in its list
  * @prev: previous in the list of open ones
- * @batch: the records
+ * @batch: the records; its memory grows as it fills
  * @opaques: the caller's opaque pointer for each record; NULL without a callback
  * @opaques_max: capacity of @opaques
  * @number: sequence number of the batch, from 0; a flush uses it to wait for earlier batches
- * @deadline: when it must be sent, monotonic ms
- * @opened: when it was begun, by the wall clock in ms
- * @size: capacity in bytes; only batches of the producer's usual size are reused
  * @partition: the destination partition
  * @era: its era
  * @offset: offset of its first record, or -1 if unknown; only the sender thread uses this and the next members
@@ -65,9 +62,6 @@ struct kbl_pbatch {
 	void **opaques;
 	size_t opaques_max;
 	u64 number;
-	s64 deadline;
-	s64 opened;
-	size_t size;
 	u32 partition;
 	struct kbl_era era;
 	s64 offset;
@@ -103,15 +97,18 @@ struct kbl_queue {
  * @done: signalled after deliveries, to wake callers that wait for buffer space or for a flush
  * @era: the present era
  * @asked: kbl_tick_ms() when the device was last asked for the number of partitions
+ * @time: the latest reading of the wall clock, ms
+ * @deadline: when the open batches must be sent, monotonic ms
  * @filling: the open batch of each partition, or NULL
  * @open: head of the list of open batches, the oldest first
  * @open_tail: its end
  * @ready: batches to be sent
  * @free: batches to be used again
- * @free_count: how many
+ * @held_bytes: the memory of all batches
  * @created: batches begun so far
  * @sending: lowest sequence number among the batches that the sender thread holds, or U64_MAX
  * @waiting_bytes: bytes of all batches that were not delivered
+ * @peak_bytes: the most that @waiting_bytes has been
  * @blocked: callers that wait for room
  * @sticky: partition of records without a key
  * @turn: next partition of round-robin
@@ -139,15 +136,18 @@ struct kbroker_producer {
 	struct kbl_event done;
 	struct kbl_era era;
 	s64 asked;
+	s64 time;
+	s64 deadline;
 	struct kbl_pbatch **filling;
 	struct kbl_pbatch *open;
 	struct kbl_pbatch *open_tail;
 	struct kbl_queue ready;
 	struct kbl_pbatch *free;
-	unsigned int free_count;
+	size_t held_bytes;
 	u64 created;
 	u64 sending;
 	size_t waiting_bytes;
+	size_t peak_bytes;
 	unsigned int blocked;
 	u32 sticky;
 	u32 turn;

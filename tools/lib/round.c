@@ -12,7 +12,9 @@
 #include <stdlib.h>
 #include <sys/uio.h>
 
+#include "codec/batch.h"
 #include "lib.h"
+#include "pack.h"
 #include "round.h"
 
 /* How long partitions may refuse writes for want of room, a leader or replicas in sync, ms */
@@ -46,6 +48,9 @@ struct kbl_lane {
  * @lanes: one for each partition of @era
  * @error: in a gapless producer, an error that holds for all partitions
  * @since: when the round began, last wrote a batch, or ended a long call; monotonic ms
+ * @packer: the compressor, or NULL
+ * @packed: its output
+ * @packed_size: bytes of @packed
  * @writes: the writes of one call
  * @iov: their batches
  */
@@ -54,20 +59,59 @@ struct kbl_round {
 	struct kbl_lane *lanes;
 	int error;
 	s64 since;
+	struct kbl_packer *packer;
+	u8 *packed;
+	size_t packed_size;
 	struct kbroker_write writes[KBROKER_ROUND_MAX];
 	struct iovec iov[KBL_ROUND_BATCHES];
 };
 
-struct kbl_round *kbl_round_new(void)
+int kbl_round_new(struct kbroker_producer *p)
 {
-	return calloc(1, sizeof(struct kbl_round));
+	p->round = calloc(1, sizeof(*p->round));
+	if (!p->round)
+		return -ENOMEM;
+	if (p->config.codec == KBROKER_CODEC_NONE)
+		return 0;
+	return kbl_packer_new(&p->round->packer, p->config.codec, p->config.level);
 }
 
 void kbl_round_free(struct kbl_round *round)
 {
-	if (round)
-		free(round->lanes);
+	if (!round)
+		return;
+	kbl_packer_free(round->packer);
+	free(round->packed);
+	free(round->lanes);
 	free(round);
+}
+
+/* Compresses @batch within its own memory. Returns as kbl_batch_pack(). */
+static ssize_t kbl_round_pack(struct kbl_round *round, struct kbroker_batch *batch, int codec)
+{
+	size_t size = KBR_BATCH_HEADER_LEN + kbl_pack_bound(round->packer, batch->size);
+	ssize_t len;
+
+	if (size > round->packed_size) {
+		free(round->packed);
+		round->packed = malloc(size);
+		round->packed_size = round->packed ? size : 0;
+	}
+	len = round->packed ? kbl_batch_pack(batch, round->packer, codec, round->packed) : -ENOMEM;
+	if (len > 0)
+		memcpy(batch->buf, round->packed, len);
+	return len;
+}
+
+static int kbl_round_finish(struct kbroker_producer *p, struct kbl_pbatch *b)
+{
+	ssize_t len = p->round->packer ? kbl_round_pack(p->round, b->batch, p->config.codec) : 0;
+
+	if (len <= 0)
+		return len ?: kbroker_batch_finish(b->batch, &b->data, &b->len);
+	b->data = b->batch->buf;
+	b->len = len;
+	return 0;
 }
 
 /* Makes new lanes if @era is a new one. Returns an error if no batch may be written. */
@@ -101,7 +145,7 @@ static struct kbl_lane *kbl_round_sort(struct kbroker_producer *p, struct kbl_pb
 		if (err)
 			continue;
 		lane = &p->round->lanes[b->partition];
-		b->error = lane->error ?: kbroker_batch_finish(b->batch, &b->data, &b->len);
+		b->error = lane->error ?: kbl_round_finish(p, b);
 		if (p->gapless)
 			lane->error = b->error;
 		if (b->error)

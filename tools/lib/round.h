@@ -5,8 +5,8 @@
 
 #include "producer.h"
 
-/** kbl_round_new() - the state that a producer keeps between its rounds, or NULL */
-struct kbl_round *kbl_round_new(void);
+/** kbl_round_new() - make the state that a producer keeps between rounds; 0, -EINVAL or -ENOMEM */
+int kbl_round_new(struct kbroker_producer *p);
 /** kbl_round_free() - free that state, which may be NULL */
 void kbl_round_free(struct kbl_round *round);
 /** kbl_round_write() - write @batches, which are of one era, and give each its final result */

@@ -47,7 +47,7 @@ static struct kbl_pbatch *kbl_sender_take(struct kbroker_producer *p, s64 now)
 	struct kbl_pbatch *round, *b;
 
 	/* A caller that waits for buffer space cannot fill the open batches, so send them now. */
-	while (p->open && (p->closing || p->blocked || p->open->deadline <= now))
+	while (p->open && (p->closing || p->blocked || p->deadline <= now))
 		kbl_producer_seal(p, p->open);
 	round = p->ready.head;
 	if (!round)
@@ -71,6 +71,8 @@ static void kbl_sender_finish(struct kbroker_producer *p, struct kbl_pbatch *rou
 {
 	struct kbl_pbatch *b;
 
+	if (p->peak_bytes < p->waiting_bytes)
+		p->peak_bytes = p->waiting_bytes;
 	while ((b = round)) {
 		u32 count = kbroker_batch_count(b->batch);
 
@@ -112,8 +114,8 @@ static void kbl_sender_wait(struct kbroker_producer *p, s64 watch)
 {
 	s64 until = p->open || p->outlet.waits ? watch : -1;
 
-	if (p->open && p->open->deadline < until)
-		until = p->open->deadline;
+	if (p->open && p->deadline < until)
+		until = p->deadline;
 	kbl_event_wait(&p->work, &p->lock, until);
 }
 

@@ -128,7 +128,7 @@ enum kb_input_result kb_input_next(struct kb_input *in, int timeout_ms, const ch
 	enum kb_input_result ret;
 	const char *at;
 
-	for (;;) {
+	for (in->fresh = false;; in->fresh = true) {
 		at = find_delim(in);
 		if (at)
 			return hand_out(in, (size_t)(at - (in->buf + in->start)), in->delim_len, rec, len);

@@ -28,6 +28,7 @@ enum kb_input_result {
  * @room: bytes allocated
  * @searched: position up to which the input was already searched for a delimiter
  * @eof: the end of the file was read
+ * @fresh: the record handed out last is the first one since a read
  * @taken: bytes of the record handed out last, delimiter included
  * @count: records handed out
  * @error: errno of a failed read
@@ -43,6 +44,7 @@ struct kb_input {
 	size_t room;
 	size_t searched;
 	bool eof;
+	bool fresh;
 	size_t taken;
 	uint64_t count;
 	int error;

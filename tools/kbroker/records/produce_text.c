@@ -90,5 +90,8 @@ int kb_produce_text(struct produce *p, const char *text, size_t len)
 		kb_warn("a value is a CR, not null; if lines end with CR LF, set --delimiter");
 	if (p->null && !m.value_len)
 		m.value = NULL;
+	/* The output of --tee can hold up the records of one read. */
+	if (m.timestamp == KBROKER_TIME_NOW && !p->in.fresh && !p->tee)
+		m.timestamp = KBROKER_TIME_SAME;
 	return kb_schedule_record(p, m.timestamp) ?: kb_produce_send(p, &m, 0, text, len);
 }

@@ -20,6 +20,13 @@ extern "C" {
  * last tick, but never an earlier one than the first.
  */
 #define KBROKER_TIME_NOW	INT64_MIN
+/**
+ * KBROKER_TIME_SAME - for producing: the record has come together with the one before it
+ *
+ * This is KBROKER_TIME_NOW, but a producer does not read the clock again while its batches fill.
+ * It needs version 0.5 of the library.
+ */
+#define KBROKER_TIME_SAME	(INT64_MIN + 1)
 
 /**
  * struct kbroker_message - one record
