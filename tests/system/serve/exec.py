@@ -38,6 +38,9 @@ def pipes(broker):
     broker.sh("kbroker produce t", given="inside\n")
     kcat("-Pt", "t", given="host\n")
     equal("the devices are there", broker.sh("cat /dev/kbroker/t/all.now"), "inside\nhost\n")
+    equal("the kernel uses the processor's AES, if there is one",
+          "gcm-aesni" in broker.sh("cat /proc/crypto"),
+          "aes" in Path("/proc/cpuinfo").read_text().split())
     equal("only the chosen variables are passed on",
           broker.exec("-e", "A", "-e", "B=2", "sh", "-c", "echo $A,$B,$C,$TERM,$HOME",
                       env={"A": "1", "C": "3"})[1], "1,2,,xterm,/root\n")
