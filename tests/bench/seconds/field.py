@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from clients import JavaClient, run_light
 from loads import Figures, touch_free_memory
 from local import LOCAL_ROWS
+from queues import QUEUE_ROWS
 from rows import RUN_BYTES, VALUE_BYTES, Contender, Row, Stage, disk_floor
 from servers import CERTIFICATE, JARS, Kafka, Server
 from topics import topic
@@ -130,4 +131,5 @@ ROWS = [
     ALONE,
     Row("replicas-full", "three replicas, 100 partitions", Keyed(replicas=3).with_one_replica, 3),
     REPLICATED,
+    *QUEUE_ROWS,
 ]

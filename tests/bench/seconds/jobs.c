@@ -37,6 +37,7 @@ static const struct how {
 	{ "takeover", jobs_take_over },
 	{ "kafka", jobs_by_kafka },
 	{ "kafka-synced", jobs_by_kafka, .sync_state = true },
+	{ "kafka-replicated", jobs_by_kafka, .replicas = 3 },
 	{ "nats", jobs_by_nats },
 	{ "nats-replicated", jobs_by_nats, .replicas = 3 },
 };

@@ -136,8 +136,9 @@ static void drive(struct jobs_run *run, const struct protocol *protocol)
 	free(workers);
 }
 
-/* ---- Kafka's protocol, with a single broker ---- */
+/* ---- Kafka's protocol ---- */
 
+/* The target's address, and later that of the group's coordinator */
 static struct kb_address broker;
 static uint8_t topic_id[16];
 
@@ -196,12 +197,22 @@ static void find_coordinator(const char *group)
 {
 	struct kbr_wire_writer out;
 	struct kbr_wire_reader r;
+	struct kbr_str host;
 	uint8_t *reply;
 
 	kb_kafka_begin(&out, KBR_API_FIND_COORDINATOR, 1);
 	kbr_put_string(&out, group);
 	kbr_put_s8(&out, 0);
 	must_ok(kb_kafka_ask(&broker, &out, &reply, &r));
+	kbr_get_s32(&r);
+	if (!kbr_get_s16(&r)) {
+		kbr_get_nullable_string(&r);
+		kbr_get_s32(&r);
+		host = kbr_get_string(&r);
+		broker.port = kbr_get_s32(&r);
+		if (r.bad || kbr_str_copy(&host, broker.host, sizeof(broker.host)))
+			errx(1, "cannot find the coordinator: the reply is malformed");
+	}
 	free(reply);
 }
 
@@ -242,6 +253,7 @@ static bool heartbeat(const char *topic, const char *member)
 static void kafka_join(struct jobs_run *run, struct worker *w)
 {
 	int64_t give_up = kb_mono_ms() + 4 * KB_KAFKA_TIMEOUT_MS;
+	struct kb_client at_leader = { &run->load };
 	static int members;
 
 	/* the form of a UUID */
@@ -255,7 +267,9 @@ static void kafka_join(struct jobs_run *run, struct worker *w)
 	/* The topic exists from the first assignment on. */
 	if (members == 1 && run->sync_state)
 		set_config(RESOURCE_TOPIC, "__share_group_state", "flush.messages", "1");
-	must_ok(kb_kafka_connect(&broker, &w->fd));
+	must_ok(run->target.ops->open(&run->target, &at_leader));
+	free(at_leader.request);
+	w->fd = at_leader.fd;
 }
 
 static void kafka_ask(struct jobs_run *run, struct worker *w)
@@ -361,7 +375,7 @@ static void nats_join(struct jobs_run *run, struct worker *w)
 
 static void nats_pull(struct jobs_run *run, struct worker *w)
 {
-	char count[16], pull[160];
+	char count[16], pull[512];
 	int len = sprintf(count, "%u", run->load.batch_records);
 
 	len = sprintf(pull, "PUB $JS.API.CONSUMER.MSG.NEXT.%s.c %s %d\r\n%s\r\n", run->load.topic, w->name, len, count);

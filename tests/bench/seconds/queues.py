@@ -6,11 +6,13 @@ import json
 
 from bench_lib import BUILD, call
 from loads import Figures
+from rows import Contender, Row, Stage
 from servers import Kafka, Kbroker, Machine, Nats, Server
 
 JOBS_CLIENT = f"{BUILD}/tools/tests/kbroker-jobs"
 # Workers, and the jobs that each takes at a time. Together they stay below the limit of 2,000 unfinished jobs.
 SHAPES = ((1, 1), (64, 1), (1, 500), (64, 25))
+CLUSTER_SHAPE = SHAPES[-1]
 JOBS_MAX = 3_000_000
 # The first requests of all workers come at once, so a run with few of them would underrate a server.
 TURNS_MIN = 20
@@ -71,3 +73,22 @@ def ways_of(server: Server, stack: contextlib.ExitStack) -> list[Way]:
 
 def takeover(machine: Machine, seconds: float) -> Figures:
     return dict(json.loads(machine.run(f"{JOBS_CLIENT} takeover devices 1 1 {int(seconds * KILLS_A_SECOND) + 1} 1")))
+
+
+def cluster_contender(way: Way) -> Contender:
+    def run(seconds: float) -> Figures:
+        found = way.run(*CLUSTER_SHAPE, seconds)
+        return found | {"records_per_second": found["jobs_per_second"]}
+
+    return Contender(way.name, way.server, run)
+
+
+def cluster_contenders(stage: Stage) -> list[Contender]:
+    ways = [Way(Kbroker.name, stage.kbroker, "kafka-replicated")]
+    ways += [Way(NATS_DURABLE, server, "nats-replicated")
+             for server in stage.servers if isinstance(server, Nats)]
+    return list(map(cluster_contender, ways))
+
+
+QUEUE_ROWS = [Row("replicas-queue", f"three replicas, a queue: {shape_name(*CLUSTER_SHAPE)}",
+                  cluster_contenders, nodes=3)]
