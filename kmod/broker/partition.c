@@ -552,6 +552,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		.known_only = p->known_only,
 		.cuts = p->chained ? &part->sync_failures : NULL,
 		.cuts_seen = p->failures,
+		.follows = p->chained ? p->base_offset : 0,
 		.txn_owner = p->txn_owner,
 		.txn_guard = p->txn_guard,
 		.marker = p->marker,

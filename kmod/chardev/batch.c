@@ -298,7 +298,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct kbr_partition *part, struc
 {
 	struct kbr_writer *writer = &open->writer;
 	size_t count = iov_iter_count(from);
-	size_t len = min_t(size_t, count, KBR_WRITE_BYTES_MAX);
+	size_t len = min_t(size_t, count, write->step ?: KBR_WRITE_BYTES_MAX);
 	struct kbr_produce produce = { .mirror = writer->mirror, .defer_sync = write->defer_sync };
 	bool most = false;
 	size_t whole = 0;
@@ -315,7 +315,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct kbr_partition *part, struc
 	if (len < count && !whole)
 		return -EBADMSG;
 	if (len < count && whole > len) {
-		/* A single batch exceeds KBR_WRITE_BYTES_MAX, so copy the rest of it. */
+		/* A single batch exceeds that limit, so copy the rest of it. */
 		if (!writer->mirror && whole > kbr_writer_batch_max(open))
 			return -EMSGSIZE;
 		if (whole > count)

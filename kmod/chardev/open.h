@@ -297,6 +297,7 @@ struct kbr_open {
  * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
  * @defer_sync: the caller asks for the sync, once it has appended to other partitions, too
  * @local_only: fail with -EAGAIN rather than forward the write
+ * @step: the most bytes of batches for one append, which continues the one before it; or 0
  * @held: after -EAGAIN, the partition whose writes are held back; see kbr_writer_wait_held()
  * @began: local_clock() before the append
  * @part: the partition that was written to; NULL if nothing was written
@@ -314,6 +315,7 @@ struct kbr_write {
 	bool final;
 	bool defer_sync;
 	bool local_only;
+	u32 step;
 	struct kbr_partition *held;
 	u64 began;
 	struct kbr_partition *part;

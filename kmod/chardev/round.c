@@ -17,6 +17,9 @@
 #include "devtxns/devtxn_write.h"
 #include "kbr_compat.h"
 
+/* A10: the disk can write one step while the next is appended, and the buffer stays small. */
+#define KBR_ROUND_STEP_BYTES	(1u << 20)
+
 /**
  * struct kbr_round - one call
  * @open: the open of "all"
@@ -34,6 +37,29 @@ struct kbr_round {
 	struct kbr_write *writes;
 	struct kbr_produce sync;
 };
+
+/* Append @from for entry @i, until a step fails or another writer comes between two of them. */
+static int kbr_round_steps(struct kbr_round *round, u32 i, struct iov_iter *from)
+{
+	struct kbroker_write *entry = &round->entries[i];
+	struct kbr_write *write = &round->writes[i];
+	size_t offered = iov_iter_count(from);
+	ssize_t ret;
+
+	do {
+		ret = kbr_batch_write(round->open, round->parts[i], from, write);
+		/* A disk that has failed in the append may keep what it has got. */
+		if (ret < 0 && ret != -EIO)
+			return entry->bytes ? 0 : ret;
+		if (!entry->bytes)
+			entry->base_offset = round->open->writer.last.base_offset;
+		entry->bytes = offered - iov_iter_count(from);
+		if (ret < 0)
+			return ret;
+		cond_resched();
+	} while (iov_iter_count(from) && write->local_only && !signal_pending(current));
+	return 0;
+}
 
 /* Append or forward entry @i. Returns 0 or an error, and sets its bytes. Writer lock held. */
 static int kbr_round_write(struct kbr_round *round, u32 i)
@@ -56,22 +82,21 @@ static int kbr_round_write(struct kbr_round *round, u32 i)
 		return ret;
 	/* Another leader takes or refuses each batch by itself, which could leave a gap. */
 	if (limited || (part->replicas && kbr_forward_due(part)) ||
-	    ret > READ_ONCE(part->topic->config.log.segment_bytes))
+	    min_t(size_t, ret, KBR_ROUND_STEP_BYTES) >
+	    READ_ONCE(part->topic->config.log.segment_bytes))
 		iov_iter_truncate(&from, iov_iter_single_seg_count(&from));
 	offered = iov_iter_count(&from);
 	write->local_only = offered > iov_iter_single_seg_count(&from);
 	write->nowait = true;
 	write->defer_sync = true;
 	write->settled = round->sync.acks == KBR_ACKS_ALL;
-	ret = offered ? kbr_batch_write(open, part, &from, write) : -EINVAL;
+	write->step = KBR_ROUND_STEP_BYTES;
+	ret = offered ? kbr_round_steps(round, i, &from) : -EINVAL;
 	kfree(iov);
-	/* A disk that has failed in the append may keep what it has got. */
-	if (ret > 0 || ret == -EIO)
-		entry->bytes = offered - iov_iter_count(&from);
 	if (ret < 0)
 		return ret == -ERESTARTSYS ? -EAGAIN : ret;
 	if (limited)
-		kbr_open_charge(open, KBR_QUOTA_PRODUCE, ret);
+		kbr_open_charge(open, KBR_QUOTA_PRODUCE, entry->bytes);
 	return 0;
 }
 
@@ -96,9 +121,10 @@ static int kbr_round_append(struct kbr_round *round)
 		entry = &round->entries[i];
 		entry->bytes = 0;
 		entry->error = -kbr_round_write(round, i);
-		entry->base_offset = entry->error ? -1 : writer->last.base_offset;
-		if (entry->error)
+		if (entry->error) {
+			entry->base_offset = -1;
 			kbr_open_fail_txn(round->open, -entry->error);
+		}
 		cond_resched();
 	}
 	kbr_writer_trim(writer);
@@ -154,7 +180,7 @@ static int kbr_round_run(struct kbr_round *round)
 			kbr_partition_request_sync(round->parts[i], &round->sync);
 	began = jiffies;
 	for (i = 0; i < round->count; i++)
-		if (round->writes[i].part)
+		if (round->writes[i].part && !round->entries[i].error)
 			kbr_round_settle(round, i, began);
 	return err;
 }

@@ -262,6 +262,11 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 			writer->ahead % KBR_PIPE_SYNC_BYTES + produce->len < KBR_PIPE_SYNC_BYTES;
 	produce->chained = writer->pipe && written->unsettled;
 	produce->failures = written->failures;
+	if (unlikely(write->step) && write->part) {
+		produce->chained = true;
+		produce->failures = write->failures;
+		produce->base_offset = write->last + 1;
+	}
 	if (unlikely(part->replicas) && write->settled && !kbr_replica_can_commit(part))
 		return -EAGAIN;
 	/* D4: a pipe's write takes the same way as its uncommitted predecessors. */

@@ -625,7 +625,7 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 		}
 		if (!err && unlikely(append->known_only) && kbr_producer_check_first(log->producers, batch))
 			err = -ESRCH;
-		if (err == 1 && i == a->first) {
+		if (err == 1 && i == a->first && !append->follows) {
 			if (!i) {
 				append->base_offset = hit.base_offset;
 				if (append->log_append_time >= 0)
@@ -655,7 +655,7 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 	if (unlikely(log->epoch < 0) && !append->as_follower)
 		return -EREMOTE;
 	/* A repair may have truncated the log since the follower checked its end, which would leave a hole. */
-	if (append->as_follower && append->follows != log->end)
+	if ((append->as_follower || append->follows) && append->follows != log->end)
 		return -ERANGE;
 	if (append->cuts && READ_ONCE(*append->cuts) != append->cuts_seen)
 		return -EIO;

@@ -3,8 +3,8 @@
  * Writing the batches that are due.
  *
  * One call of the device has one write for each partition, so all of them share a sync. A write
- * succeeds or fails as a whole, and the partition's next one follows only after its result. So
- * no batch can overtake one that fails or has to wait.
+ * stores its batches without a gap, and the partition's next one follows only after its result.
+ * So no batch can overtake one that fails or has to wait.
  */
 #include <errno.h>
 #include <poll.h>
@@ -20,8 +20,8 @@
 /* How long partitions may refuse writes for want of room, a leader or replicas in sync, ms */
 #define KBL_ROUND_PATIENCE_MS	120000
 #define KBL_ROUND_LONG_CALL_MS	30000
-/* The most bytes of a write with several batches; the device keeps a buffer of this size */
-#define KBL_ROUND_WRITE_BYTES	(2u << 20)
+/* The most bytes of a write with several batches; other writers' syncs may wait for them */
+#define KBL_ROUND_WRITE_BYTES	(8u << 20)
 /* The most batches of one write, and of one call */
 #define KBL_ROUND_WRITE_BATCHES	256u
 #define KBL_ROUND_BATCHES	4096u
