@@ -714,8 +714,10 @@ static void test_stamps(void)
 	fake_reset(1);
 	producer = open_producer(&config, NULL);
 	clock_gettime(CLOCK_REALTIME, &before);
-	for (i = 0; i < 1000; i++)
+	for (i = 0; i < 1000; i++) {
+		m.timestamp = i % 3 == 2 ? KBROKER_TIME_NOW : KBROKER_TIME_SAME;
 		expect_eq(kbroker_producer_send(producer, &m, NULL), 0);
+	}
 	expect_eq(kbroker_producer_close(producer), 0);
 	clock_gettime(CLOCK_REALTIME, &after);
 	from = before.tv_sec * 1000 + before.tv_nsec / 1000000;
@@ -726,6 +728,7 @@ static void test_stamps(void)
 	for (i = 0; i < 1000; i++) {
 		expect_eq(kbroker_consumer_poll(consumer, &m, 1000), 1);
 		expect(m.timestamp >= from && m.timestamp <= to);
+		from = m.timestamp;
 	}
 	kbroker_consumer_close(consumer);
 }

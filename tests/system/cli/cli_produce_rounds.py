@@ -6,6 +6,7 @@ their syncs, it follows added partitions, and it outlasts a stop of the broker.
 """
 import signal
 import subprocess
+import tempfile
 import time
 
 from device_lib import DEV, DIR, flushes, kbroker, lines_of, records_of, run, topic
@@ -51,6 +52,26 @@ def many_partitions():
         say(not done.returncode, f"{name}: 128 descriptors are enough", done.stderr)
     equal("each record is there once", stored("wide"), 8001)
     kbroker("topic", "delete", "wide")
+
+
+def bulk():
+    count = 16_000
+    with tempfile.NamedTemporaryFile("w") as file:
+        file.write("\n".join(keyed(count, "v" * 1024)))
+        file.flush()
+        for partitions, options in (1, ()), (200, ()), (200, ("--compression", "gzip")):
+            name = " ".join((f"16 MB for {partitions} partitions", *options))
+            topic("bulk", partitions)
+            before = flushes()
+            done = subprocess.run(("prlimit", f"--data={56 << 20}", "kbroker", "produce", "bulk",
+                                   "-K:", "--linger-ms", "5000", *options, "-l", file.name),
+                                  text=True, capture_output=True, check=False)
+            taken = flushes() - before
+            diag(f"{taken} flushes")
+            say(not done.returncode, f"{name}: 56 MiB of memory are enough", done.stderr)
+            say(0 < taken <= 50, f"{name}: they take at most 50 flushes")
+            equal(f"{name}: all records are stored", stored("bulk"), count)
+            kbroker("topic", "delete", "bulk", "--now")
 
 
 def added_partitions():
@@ -133,6 +154,7 @@ def waits():
 
 def main():
     many_partitions()
+    bulk()
     added_partitions()
     stops()
     restarts()

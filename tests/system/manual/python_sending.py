@@ -13,9 +13,9 @@ import threading
 import time
 import warnings
 
-from device_lib import DIR, kbroker as command, topic
+from device_lib import DIR, flushes, kbroker as command, topic
 from package_lib import LONG, kbroker, put, python, raises, run_parts, stored
-from tap import equal, say
+from tap import diag, equal, say
 
 from kbroker import Consumer, Producer, Transaction, Worker
 
@@ -121,6 +121,32 @@ def many_partitions():
         """)
     equal("a topic may have more partitions than a process has descriptors",
           (output, sum(len(stored("wide", n)) for n in range(120))), ("", 2000))
+    with Producer("wide", linger=5) as producer:
+        for name, block in ("plain", contextlib.nullcontext()), ("atomic", Transaction(producer)):
+            with block:
+                before = flushes()
+                for n in range(4000):
+                    producer.send(bytes(1024), key=str(n))
+                producer.flush()
+                taken = flushes() - before
+            diag(f"{taken} flushes")
+            say(0 < taken <= 50, f"4 MB of {name} records for them take at most 50 flushes")
+
+
+def foreign_fork():
+    topic("forked")
+    output = python("""
+        import ctypes, kbroker, os
+        with kbroker.Producer("forked") as producer:
+            if not ctypes.PyDLL(None).fork():
+                try:
+                    producer.send("lost")
+                except RuntimeError as error:
+                    print(error, flush=True)
+                os._exit(0)
+            os.wait()
+        """)
+    say("before fork()" in output, "a fork() that bypasses Python is noticed", output)
 
 
 def added_partitions():
@@ -189,4 +215,4 @@ async def cancelled_commit():
 
 
 run_parts(receipts, own_failures, gaps, resending, many_partitions, added_partitions, later,
-          cancelled_commit)
+          cancelled_commit, foreign_fork)
