@@ -40,10 +40,34 @@ def results():
     fails("A12: a partition", errno.ENOTTY, write_round, open_(nodes[0], os.O_WRONLY, BATCH), ONE)
     fails("I3: a reader", errno.EBADF, write_round, open_(f"{DEV}/t/all", os.O_RDONLY, BATCH), ONE)
     equal("A12: those calls have stored nothing", lines_of(nodes[0]), b"b\n")
-    topic("small", 1, "segment.bytes=1048576")
+    topic("small", 1, "segment.bytes=500000")
     large = batch([bytes(60000)])
     equal("A10: more than a segment", write_round(writer("small"), [(0, [large] * 20)]),
           [(0, len(large), None)])
+
+
+def steps():
+    def write_all(letter):
+        """Return the offsets that the results name."""
+        own, left, offsets = writer("steps"), [batch([letter * 200_000])] * 24, []
+        while left:
+            (offset, size, error), = write_round(own, [(1, left)])
+            assert not error, error
+            count = size // len(large)
+            offsets += range(offset, offset + count)
+            del left[:count]
+        return offsets
+
+    nodes, fd, large = topic("steps", 2), writer("steps"), batch([bytes(200_000)])
+    equal("A10: a large write is whole", write_round(fd, [(0, [large] * 25)]),
+          [(0, 25 * len(large), None)])
+    equal("A10: a step that is refused ends it", write_round(fd, [(0, [*[large] * 7, BAD, A])]),
+          [(25, 5 * len(large), None)])
+    equal("A9: the rest is not stored", write_round(fd, ONE), [(30, SIZE, None)])
+    threads = {letter: Thread(write_all, letter) for letter in (b"a", b"b", b"c")}
+    told = {offset: letter for letter, thread in threads.items() for offset in thread.result()}
+    equal("A9: the offsets are right beside other writers", told,
+          {offset: line[:1] for offset, line in enumerate(lines_of(nodes[1]).splitlines())})
 
 
 def transactions():
@@ -100,6 +124,7 @@ def stopped():
 
 def main():
     results()
+    steps()
     transactions()
     jobs_for_later()
     stopped()
