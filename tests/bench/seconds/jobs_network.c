@@ -446,7 +446,7 @@ void jobs_by_nats(struct jobs_run *run)
 {
 	static const struct protocol nats = { nats_join, nats_pull, nats_take_jobs };
 	const char *config = "{\"durable_name\": \"c\", \"ack_policy\": \"explicit\", \"max_ack_pending\": 2000}";
-	char name[64], request[512], reply[NATS_REPLY_MAX];
+	char name[sizeof(run->load.topic) + 2], request[512], reply[NATS_REPLY_MAX];
 
 	snprintf(name, sizeof(name), "%s.c", run->load.topic);
 	snprintf(request, sizeof(request), "{\"stream_name\": \"%s\", \"config\": %s}", run->load.topic, config);
