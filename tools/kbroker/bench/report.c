@@ -235,7 +235,8 @@ static void announce(const struct survey *s)
 
 	kb_remark("%" PRId64 " runs of up to %s will load the disk%s%s",
 		  runs, kb_human_span(s->common.duration_ms, span),
-		  listener ? ", the devices and the listener " : " and the devices", listener ?: "");
+		  listener ? ", the devices and the listener " : " and the devices",
+		  listener ?: "");
 	kb_remark("each takes up to %s in %s, for a file or a topic %s* that it removes",
 		  kb_human_bytes((uint64_t)room_needed(&s->common), size), s->broker.dir,
 		  KB_BENCH_TOPIC_PREFIX);
