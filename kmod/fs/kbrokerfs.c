@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The file system that shows a broker's devices: <topic>/<partition>, <topic>/all, these two with ".now"
- * and ".pipe", <topic>/@<group> and <topic>/+<group>.
+ * The file system that shows a broker's devices: <topic>/<partition>, <topic>/all, these two with
+ * ".now" and ".pipe", <topic>/@<group> and <topic>/+<group>.
  * An inode is created by a lookup and freed after its last use. The files are
  * ordinary device nodes, which the character device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
  *
