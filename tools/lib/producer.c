@@ -23,7 +23,7 @@
 
 /* The least memory with which a batch begins */
 #define KBL_BATCH_BYTES_FIRST	1024
-/* Batches are kept for reuse while their memory is at most so many times what has ever waited. */
+/* Batches are kept for reuse while their memory is at most this multiple of the peak backlog. */
 #define KBL_BATCH_SLACK		3
 
 static u64 kbl_producer_random(struct kbroker_producer *p)

@@ -48,6 +48,7 @@ struct kbl_lane {
  * @lanes: one for each partition of @era
  * @error: in a gapless producer, an error that holds for all partitions
  * @since: when the round began, last wrote a batch, or ended a long call; monotonic ms
+ * @now: when the last call has ended; monotonic ms
  * @packer: the compressor, or NULL
  * @packed: its output
  * @packed_size: bytes of @packed
@@ -59,6 +60,7 @@ struct kbl_round {
 	struct kbl_lane *lanes;
 	int error;
 	s64 since;
+	s64 now;
 	struct kbl_packer *packer;
 	u8 *packed;
 	size_t packed_size;
@@ -226,7 +228,7 @@ static bool kbl_round_note(struct kbroker_producer *p, const struct kbroker_writ
 	size_t bytes = 0;
 
 	if (kbl_round_may_repeat(p, w)) {
-		if (kbl_monotonic_ms() < p->round->since + KBL_ROUND_PATIENCE_MS)
+		if (p->round->now < p->round->since + KBL_ROUND_PATIENCE_MS)
 			return false;
 		kbl_lane_fail(p, lane, -w->error);
 		return true;
@@ -246,7 +248,7 @@ static bool kbl_round_note(struct kbroker_producer *p, const struct kbroker_writ
 		bytes += b->len;
 	} while (lane->head && bytes < w->bytes);
 	if (!w->error)
-		p->round->since = kbl_monotonic_ms();
+		p->round->since = p->round->now;
 	else if (p->gapless)
 		kbl_lane_fail(p, lane, -w->error);
 	return true;
@@ -255,7 +257,7 @@ static bool kbl_round_note(struct kbroker_producer *p, const struct kbroker_writ
 /* Makes one call with @count writes, through a stop of the broker if the producer waits. */
 static int kbl_round_call(struct kbroker_producer *p, u32 count)
 {
-	s64 began = kbl_monotonic_ms(), took;
+	s64 began = kbl_monotonic_ms();
 	int err;
 
 	while ((err = kbl_outlet_write(&p->outlet, p->round->writes, count)) == -EAGAIN) {
@@ -264,9 +266,9 @@ static int kbl_round_call(struct kbroker_producer *p, u32 count)
 		poll(NULL, 0, KBL_COMEBACK_MS);
 	}
 	/* A long call has waited for the broker, whose partitions get their own time after that. */
-	took = kbl_monotonic_ms() - began;
-	if (took > KBL_ROUND_LONG_CALL_MS)
-		p->round->since = began + took;
+	p->round->now = kbl_monotonic_ms();
+	if (p->round->now - began > KBL_ROUND_LONG_CALL_MS)
+		p->round->since = p->round->now;
 	return err;
 }
 
