@@ -611,7 +611,7 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * @atomic: the caller cannot sleep; -EAGAIN unless the lock is free, and the append is a copy into the cache
  * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
  * @privileged: the broker's reserve pays for this append, so it may use the blocks that the file system keeps for root
- * @follows: for a follower: the log end offset from which the batches continue
+ * @follows: the log must end at this offset, else -ERANGE; a leader gives 0 for any
  * @cuts: NULL, or a counter that the caller raises before each truncation of the log
  * @cuts_seen: the append fails with -EIO unless *@cuts still has this value
  * @txn_owner: see kbr_producer_check_txn()

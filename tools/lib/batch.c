@@ -122,7 +122,8 @@ ssize_t kbl_batch_pack(const struct kbroker_batch *batch, struct kbl_packer *pac
 	struct kbr_batch header;
 	ssize_t packed;
 
-	packed = kbl_pack(packer, batch->buf + KBR_BATCH_HEADER_LEN, len, to + KBR_BATCH_HEADER_LEN);
+	packed = kbl_pack(packer, batch->buf + KBR_BATCH_HEADER_LEN, len,
+			  to + KBR_BATCH_HEADER_LEN);
 	if (packed < 0)
 		return packed;
 	if ((size_t)packed >= len)

@@ -397,7 +397,7 @@ int kbroker_producer_send(struct kbroker_producer *p, const struct kbroker_messa
 		err = kbl_producer_choose(p, message, &partition);
 	if (likely(!err)) {
 		b = p->filling[partition];
-		/* the clock of ticks may be behind the one that the batch began with */
+		/* the clock of ticks may be behind the one that a batch began with */
 		if (now && timestamp > p->time)
 			p->time = timestamp;
 		if (now || timestamp == KBROKER_TIME_SAME)

@@ -34,7 +34,7 @@ def against_floor(how: str, partitions: int, stage: Stage) -> list[Contender]:
 
 
 def cheap_clock(stage: Stage) -> str:
-    """Return the library that a user-mode kernel needs for that, or an empty string."""
+    """Return the library that makes a user-mode kernel's clock cheap, or an empty string."""
     if "User Mode Linux" not in stage.kbroker.machine.run("cat /proc/cpuinfo"):
         return ""
     call(["cc", "-O2", "-shared", "-fPIC", "-o", f"{DATA}/clock.so", f"{HERE}/cheap_clock.c"])

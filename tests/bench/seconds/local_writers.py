@@ -22,13 +22,15 @@ LEAD_IN = 0.1
 KEYS = [b"%016d" % number for number in range(1 << 15)]
 VALUE = base64.b64encode(os.urandom(SIZE))[:SIZE]
 LINES = f"/dev/shm/lines-{SIZE}"
+# The records that Python has sent, and those that the topic had before the measurement
+sent = before = 0
 
 # A writer gets seconds, and how often it may write all keys.
 Writer = Callable[[float, int], None]
 
 
 def finish(program: subprocess.Popen[bytes], seconds: float) -> None:
-    """End the program after that time, but not before it has stored something."""
+    """End the program after that time. A short run lasts until something is stored."""
     def stop() -> None:
         while program.returncode is None and seconds < 1 and stored() == before:
             time.sleep(0.05)
@@ -88,7 +90,7 @@ def package() -> Writer:
 
 def confluent() -> Writer:
     """It has its defaults, but reports only failures, which is its fastest way to notice them."""
-    failures = []
+    failures: list[object] = []
     producer = importlib.import_module("confluent_kafka").Producer({
         "bootstrap.servers": BROKER, "acks": "all", "delivery.report.only.error": True,
         "on_delivery": lambda error, _: failures.append(error)})
@@ -127,7 +129,6 @@ if not os.path.exists(LINES):
 commands: dict[str, Writer] = {"produce": produce, "cat": cat, "pipe": pipe}
 writer = commands.get(HOW) or {"package": package, "confluent": confluent}[HOW]()
 most = MOST_BYTES / os.path.getsize(LINES)
-sent = before = 0
 writer(SECONDS * LEAD_IN, int(most * LEAD_IN))
 before, flushed, began = stored(), flushes(), time.time()
 writer(SECONDS, int(most * (1 - LEAD_IN)))

@@ -262,6 +262,8 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case EINVAL:
 		return "the topic does not accept such records";
 	case ETIME:
+		if (!p->json && p->message.timestamp == KBROKER_TIME_NOW)
+			return "the broker's clock differs too much from when they were read";
 		if (is_too_old(p)) {
 			*config = "message.timestamp.before.max.ms";
 			return "their timestamp is older than the topic allows";
