@@ -42,6 +42,7 @@
  * @op: the operation that reports the progress, or NULL
  * @done: logs that were closed
  * @err: the first error
+ * @unsynced: a log had records that could not be synced
  * @count: entries of @log
  * @log: logs that are still open; their topics stay in the broker's table meanwhile
  */
@@ -50,6 +51,7 @@ struct kbr_stop_logs {
 	struct kbr_op *op;
 	u32 done;
 	int err;
+	bool unsynced;
 	unsigned int count;
 	struct kbr_log *log[KBR_CHECKPOINT_LOGS_MAX];
 };
@@ -70,6 +72,9 @@ static void kbr_stop_close_logs(struct kbr_stop_logs *logs)
 		pr_err("%s: %s-%u: failed to close the log cleanly (%d); the next start recovers it\n",
 		       logs->broker->name, part->topic->name, part->index, errs[i]);
 		logs->err = logs->err ?: errs[i];
+		/* A damaged log has been reported, and its repair needs this stop. */
+		if (errs[i] != -EBADMSG && kbr_log_synced(logs->log[i]) < kbr_log_end(logs->log[i]))
+			logs->unsynced = true;
 	}
 	logs->done += logs->count;
 	logs->count = 0;
@@ -142,7 +147,7 @@ static void kbr_stop_drop_topics(struct kbr_broker *broker)
  * Set @dead so that no new I/O begins, wake all sleepers, wait for the running I/O sections, and close the logs. The
  * clean shutdown marker is written last, because it promises that everything else is on disk.
  */
-void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op)
+int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op)
 {
 	struct kbr_stop_logs logs = { .broker = broker, .op = op };
 	struct kbr_topic *topic;
@@ -189,6 +194,7 @@ void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *
 	if (broker->lock_file)
 		kbr_file_close(broker->lock_file);
 	broker->lock_file = NULL;
+	return logs.unsynced ? -EIO : 0;
 }
 
 /* If a file of rights was damaged since the start, the memory has the last good copy. */
@@ -205,6 +211,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, stop);
 	struct kbr_op *op = broker->stop_op;
 	bool clean = !broker->crash;
+	int err = 0;
 
 	if (op)
 		kbr_op_start(op);
@@ -232,7 +239,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 			kbr_stop_keep_rights(broker, ".users", kbr_users_rewrite);
 			kbr_stop_keep_rights(broker, ".entries", kbr_entries_rewrite);
 		}
-		kbr_broker_take_down(broker, clean, op);
+		err = kbr_broker_take_down(broker, clean, op);
 		kbr_broker_set_state(broker, KBR_BROKER_STOPPED);
 		pr_info("%s: %s\n", broker->name, clean ? "stopped" : "stopped without a final sync");
 		kbr_broker_unpublish(broker);
@@ -240,6 +247,6 @@ void kbr_broker_stop_work(struct work_struct *work)
 		module_put(THIS_MODULE);
 	}
 	if (op)
-		kbr_op_end(op, 0);
+		kbr_op_end(op, err);
 	kbr_broker_put(broker);
 }

@@ -11,7 +11,12 @@ struct work_struct;
 
 /** kbr_broker_stop_work() - the work function of kbr_broker.stop, which runs the whole stop on the ordered queue */
 void kbr_broker_stop_work(struct work_struct *work);
-/** kbr_broker_take_down() - close all logs; if @clean, also write the checkpoints and the clean shutdown marker */
-void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op);
+/**
+ * kbr_broker_take_down() - close all logs
+ * @clean: sync them, and write the checkpoints and the clean shutdown marker
+ *
+ * Return: 0, or -EIO if records could not be synced. The logs are closed in either case.
+ */
+int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op);
 
 #endif /* _KBR_OPS_BROKER_STOP_H */

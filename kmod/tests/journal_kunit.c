@@ -414,11 +414,28 @@ static void journal_test_stop_unrepaired(struct kunit *test)
 	journal_enter(jt, 0);
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
 	journal_drop(jt);
-	kbr_test_stop(jt->tb);
+	KUNIT_EXPECT_EQ(test, kbr_test_stop(jt->tb), 0);
 	KUNIT_EXPECT_EQ(test, journal_version(jt), 3);
 	kbr_ram_heal(jt->tb->dir);
 	journal_start(jt);
 	journal_crash_and_check(jt);
+}
+
+/* A stop fails if a record is neither in the journal nor in its segment. */
+static void journal_test_stop_unsynced(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	kbr_topic_put(jt->topic);
+	KUNIT_EXPECT_EQ(test, kbr_test_create(jt->tb, "a", 1, "flush.policy", "async"), 0);
+	jt->topic = kbr_test_topic(jt->tb, "a");
+	cancel_delayed_work_sync(&jt->broker->upkeep);
+	journal_write(jt, 0, 1);
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "a-0/");
+	journal_drop(jt);
+	KUNIT_EXPECT_EQ(test, kbr_test_stop(jt->tb), -EIO);
+	kbr_ram_heal(jt->tb->dir);
+	journal_start(jt);
 }
 
 /* No writer notices that the journal cannot be synced or written, and it is used again later. */
@@ -711,6 +728,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_removed),
 	KUNIT_CASE(journal_test_failed_flush),
 	KUNIT_CASE(journal_test_stop_unrepaired),
+	KUNIT_CASE(journal_test_stop_unsynced),
 	KUNIT_CASE(journal_test_failed_round),
 	KUNIT_CASE(journal_test_no_space),
 	KUNIT_CASE(journal_test_interrupted),

@@ -112,14 +112,19 @@ int kbr_test_start(struct kbr_test_broker *tb)
 	return kbr_test_wait_op(tb, err, id);
 }
 
-void kbr_test_stop(struct kbr_test_broker *tb)
+int kbr_test_stop(struct kbr_test_broker *tb)
 {
 	u32 id = 0;
 	int err;
 
 	err = kbr_broker_stop(tb->knet, KBR_STOP_NOW, 0, &id, NULL);
-	if (err != -ENOENT)
-		KUNIT_EXPECT_EQ(tb->test, kbr_test_wait_op(tb, err, id), 0);
+	if (err == -ENOENT)
+		return 0;
+	KUNIT_EXPECT_EQ(tb->test, err, 0);
+	err = kbr_test_wait_op(tb, err, id);
+	/* Many tests stop a broker whose disk has failed. */
+	KUNIT_EXPECT_TRUE(tb->test, !err || err == -EIO);
+	return err;
 }
 
 void kbr_test_set_disk(struct kbr_test_broker *tb, struct kbr_dir *dir)

@@ -61,7 +61,7 @@ void kbr_test_cleanup(struct kunit *test);
 /** kbr_test_start() - start and wait; the operation's or the request's error */
 int kbr_test_start(struct kbr_test_broker *tb);
 /** kbr_test_stop() - stop, if it runs, and wait */
-void kbr_test_stop(struct kbr_test_broker *tb);
+int kbr_test_stop(struct kbr_test_broker *tb);
 /** kbr_test_crash() - lose power: stop what runs, go on with what the disk kept */
 void kbr_test_crash(struct kbr_test_broker *tb, u64 seed);
 /** kbr_test_set_disk() - go on with @dir; nothing runs */

@@ -101,7 +101,7 @@ static int stop_one(int64_t return_ms)
 	char name[KBROKER_BROKER_NAME_MAX + 1];
 	struct kb_restart noted;
 	struct kb_nl nl;
-	bool paused;
+	bool paused, ran;
 	int ret;
 
 	if (return_ms)
@@ -116,9 +116,11 @@ static int stop_one(int64_t return_ms)
 	/* This tells a restart that is under way not to start the broker. */
 	if (paused)
 		kb_pause_forget();
+	/* A broker also stops if its last sync fails. */
+	ran = kb_has_broker();
 	ret = request_stop(&nl, &how, paused);
-	if (ret == KB_OK && waits() && name[0]) {
-		ret = kb_unmount_all(name);
+	if ((ret == KB_OK || (ran && !kb_has_broker())) && waits() && name[0]) {
+		ret = kb_unmount_all(name) ?: ret;
 		kb_note("broker %s has stopped", name);
 	}
 	kb_nl_close(&nl);
