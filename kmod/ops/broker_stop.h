@@ -13,7 +13,9 @@ struct work_struct;
 void kbr_broker_stop_work(struct work_struct *work);
 /**
  * kbr_broker_take_down() - close all logs
+ * @broker: their broker
  * @clean: sync them, and write the checkpoints and the clean shutdown marker
+ * @op: gets the progress; may be NULL
  *
  * Return: 0, or -EIO if records could not be synced. The logs are closed in either case.
  */

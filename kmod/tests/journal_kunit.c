@@ -414,7 +414,7 @@ static void journal_test_stop_unrepaired(struct kunit *test)
 	journal_enter(jt, 0);
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
 	journal_drop(jt);
-	KUNIT_EXPECT_EQ(test, kbr_test_stop(jt->tb), 0);
+	kbr_test_stop(jt->tb);
 	KUNIT_EXPECT_EQ(test, journal_version(jt), 3);
 	kbr_ram_heal(jt->tb->dir);
 	journal_start(jt);
@@ -433,7 +433,7 @@ static void journal_test_stop_unsynced(struct kunit *test)
 	journal_write(jt, 0, 1);
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "a-0/");
 	journal_drop(jt);
-	KUNIT_EXPECT_EQ(test, kbr_test_stop(jt->tb), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_test_try_stop(jt->tb), -EIO);
 	kbr_ram_heal(jt->tb->dir);
 	journal_start(jt);
 }

@@ -63,7 +63,7 @@ void kbr_test_exit(struct kbr_test_broker *tb)
 	kbr_ram_heal(tb->dir);
 	kbr_ram_set_sync_delay(tb->dir, 0);
 	kbr_ram_hold_syncs(tb->dir, false);
-	kbr_test_stop(tb);
+	kbr_test_try_stop(tb);
 	kbr_net_destroy(tb->knet);
 	kbr_config_set_free(&tb->configs);
 	kbr_test_drop_disk(tb);
@@ -112,7 +112,7 @@ int kbr_test_start(struct kbr_test_broker *tb)
 	return kbr_test_wait_op(tb, err, id);
 }
 
-int kbr_test_stop(struct kbr_test_broker *tb)
+int kbr_test_try_stop(struct kbr_test_broker *tb)
 {
 	u32 id = 0;
 	int err;
@@ -122,9 +122,13 @@ int kbr_test_stop(struct kbr_test_broker *tb)
 		return 0;
 	KUNIT_EXPECT_EQ(tb->test, err, 0);
 	err = kbr_test_wait_op(tb, err, id);
-	/* Many tests stop a broker whose disk has failed. */
 	KUNIT_EXPECT_TRUE(tb->test, !err || err == -EIO);
 	return err;
+}
+
+void kbr_test_stop(struct kbr_test_broker *tb)
+{
+	KUNIT_EXPECT_EQ(tb->test, kbr_test_try_stop(tb), 0);
 }
 
 void kbr_test_set_disk(struct kbr_test_broker *tb, struct kbr_dir *dir)
@@ -138,7 +142,7 @@ void kbr_test_crash(struct kbr_test_broker *tb, u64 seed)
 	struct kbr_dir *after = kbr_ram_crash(tb->dir, seed);
 
 	kbr_ram_heal(tb->dir);
-	kbr_test_stop(tb);
+	kbr_test_try_stop(tb);
 	kbr_test_set_disk(tb, after);
 }
 

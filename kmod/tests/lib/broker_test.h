@@ -61,7 +61,9 @@ void kbr_test_cleanup(struct kunit *test);
 /** kbr_test_start() - start and wait; the operation's or the request's error */
 int kbr_test_start(struct kbr_test_broker *tb);
 /** kbr_test_stop() - stop, if it runs, and wait */
-int kbr_test_stop(struct kbr_test_broker *tb);
+void kbr_test_stop(struct kbr_test_broker *tb);
+/** kbr_test_try_stop() - likewise, for a disk that may have failed; 0 or -EIO */
+int kbr_test_try_stop(struct kbr_test_broker *tb);
 /** kbr_test_crash() - lose power: stop what runs, go on with what the disk kept */
 void kbr_test_crash(struct kbr_test_broker *tb, u64 seed);
 /** kbr_test_set_disk() - go on with @dir; nothing runs */

@@ -301,7 +301,7 @@ static void sim_node_bury(struct sim *s, struct sim_node *node)
 	node->fails = 0;
 	sim_node_heal(node);
 	sim_node_leave(s, node);
-	kbr_test_stop(node->tb);
+	kbr_test_try_stop(node->tb);
 	kbr_test_set_disk(node->tb, node->image);
 	node->image = NULL;
 }
@@ -346,7 +346,7 @@ void sim_node_stop(struct sim *s, unsigned int i)
 	sim_node_heal(&s->node[i]);
 	sim_node_leave(s, &s->node[i]);
 	kbr_clock_set_error(s->node[i].clock_error);
-	kbr_test_stop(s->node[i].tb);
+	kbr_test_try_stop(s->node[i].tb);
 	kbr_clock_set_error(0);
 }
 

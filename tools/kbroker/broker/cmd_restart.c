@@ -37,11 +37,13 @@ const struct kb_opt kb_broker_restart_opts[] = {
  * @broker: how the broker ran
  * @how: how it stops
  * @stopped: it has stopped, and is to be started
+ * @failed: the stop has reported an error
  */
 struct job {
 	struct kb_restart broker;
 	struct kb_stop how;
 	bool stopped;
+	bool failed;
 };
 
 /* Only a running broker shows all its listeners. Otherwise an earlier restart has noted them. */
@@ -66,7 +68,9 @@ static int stop(void *arg)
 {
 	struct job *job = arg;
 
-	if (kb_stop_for_pause(&job->broker, &job->how))
+	/* A broker also stops if its last sync fails, and the start then recovers its logs. */
+	job->failed = kb_stop_for_pause(&job->broker, &job->how) != KB_OK;
+	if (job->failed && (kb_has_broker() || !kb_pause_is_noted()))
 		return KB_REFUSED;
 	if (!kb_pause_is_noted())
 		return kb_fail(ECANCELED, NULL, "another command has stopped or started broker %s",
@@ -195,5 +199,5 @@ int kb_broker_restart(int argc, char **argv)
 	if (ret == KB_OK)
 		kb_note("broker %s has restarted", name);
 	kb_restart_free(&job.broker);
-	return ret;
+	return ret == KB_OK && job.failed ? KB_REFUSED : ret;
 }
