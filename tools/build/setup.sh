@@ -53,7 +53,7 @@ expand()
 	serve) echo "$(expand demo) kcat python" ;;
 	launcher) echo source-7.3 tools daemon launcher ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker kcat nats" ;;
+	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker interop nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
