@@ -176,7 +176,7 @@ def show_field(field: Field, folder: str, where: str) -> None:
     field.print_all()
     field.print_ratios()
     draw(f"{folder}/speed.svg",
-         f"At full speed (more is better), and at {RATE:,} records a second (less is better)",
+         f"Full speed (more is better), and {RATE:,} records a second (less is better)",
          where, field.groups())
 
 
