@@ -460,7 +460,7 @@ static long kbr_chardev_test_stop_during(struct kunit *test, struct kbr_chardev_
 		msleep(20);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(write.part, write.last, write.failures), 0);
 	kbr_ram_hold_syncs(ct->tb->dir, false);
-	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(ct->tb, 0, op), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(ct->tb, 0, op), err);
 	for (ms = 0; ms < KBR_TEST_PATIENCE_MS && !READ_ONCE(req.completions); ms += 20)
 		msleep(20);
 	KUNIT_EXPECT_EQ(test, req.completions, 1);
