@@ -185,10 +185,12 @@ static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 static void kbr_vfs_reset_age(struct kbr_vfs_file *file)
 {
 	struct inode *inode = file_inode(file->filp);
+	/* A stale time only moves the work to another sync. */
+	unsigned long dirtied = data_race(inode->dirtied_when);
 	int err;
 
 	if (kbr_vfs_dir(file->file.dir)->group == KBR_VFS_GROUP_NONE || file->direct ||
-	    time_is_after_jiffies(data_race(inode->dirtied_when) + KBR_VFS_DIRTY_AGE))
+	    time_is_after_jiffies(dirtied + KBR_VFS_DIRTY_AGE))
 		return;
 	err = write_inode_now(inode, 0);
 	if (err != -ENOMEM)
