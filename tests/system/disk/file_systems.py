@@ -141,6 +141,15 @@ def write_until_refused(path, name, acknowledged):
             acknowledged.append(line)
 
 
+def stop_on_dead_disk():
+    """The stop fails if records are unsynced, which depends on what the writers had reached."""
+    try:
+        t.kbroker("broker", "stop")
+    except RuntimeError as failure:
+        if "did not stop cleanly: Input/output error" not in str(failure):
+            raise
+
+
 def check_load(name, top, loop, device):
     """The file system gives up while writers are busy. Mounted again, it has all that was acknowledged."""
     paths, acknowledged = t.topic("load", WRITERS), []
@@ -149,7 +158,7 @@ def check_load(name, top, loop, device):
     give_up(name, top, loop)
     for writer in writers:
         writer.result()
-    t.kbroker("broker", "stop")
+    stop_on_dead_disk()
     command("umount", top)
     command("mount", device, top)
     t.kbroker("broker", "start", "--dir", f"{top}/dir")
@@ -184,7 +193,7 @@ def check_file_system(name, mebibytes, make):
         undo.callback(command, "umount", top)
         os.mkdir(f"{top}/dir")
         t.kbroker("broker", "start", "--dir", f"{top}/dir")
-        undo.callback(t.kbroker, "broker", "stop")
+        undo.callback(stop_on_dead_disk)
         check_flushes(name, os.path.basename(loop))
         check_load(name, top, loop, device)
         check_shutdown(name, top, loop)
