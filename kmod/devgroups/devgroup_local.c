@@ -659,7 +659,7 @@ static void kbr_local_end(struct kbr_devgroup *dg, bool release)
 	kbr_local_tell(dg->local);
 }
 
-/* Is there no more to wait for after kbr_local_end()? */
+/* Has kbr_local_end() left nothing to wait for? */
 static bool kbr_local_has_ended(struct kbr_devgroup_local *local, bool release)
 {
 	if (READ_ONCE(local->leader) < 0)

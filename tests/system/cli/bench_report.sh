@@ -41,7 +41,7 @@ check_equal "loads that fail give status 1" $? 1
 check_equal "and the report has the others" \
 	"$(json '*sorted({r["path"] + ":" + r["state"] for r in d["results"]})' <failed.json)" \
 	"devices:measured disk:measured listener:failed"
-check_equal "their error is told once" "$(grep -c "cannot create topic" ../errors)" 1
+check_equal "the command reports their error once" "$(grep -c "cannot create topic" ../errors)" 1
 check_equal "neither report has a name, an address or a path" \
 	"$(grep -E "private|127\.0|:9092|$T_DIR" ./*)" ""
 check "nothing is left in the broker" comes_true 60 is_clean

@@ -224,7 +224,7 @@ static bool consumer_lags(const struct keyed *k)
 	       unread > kb_load_records_in(k->load, UNREAD_BYTES);
 }
 
-/* When @c may begin its next request; INT64_MAX if it waits for the broker, or has no more. */
+/* When @c may begin its next request; INT64_MAX if it waits for the broker, or is done. */
 static int64_t ready_at(const struct keyed *k, const struct connection *c, int64_t now)
 {
 	const struct kb_load *load = k->load;
