@@ -59,6 +59,12 @@ void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who);
 bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id);
 /** kbr_txn_request_owner() - the owner of batches sent with @id, for kbr_producer_check_txn() */
 u64 kbr_txn_request_owner(const struct kbr_str *id);
+/**
+ * kbr_txn_request_relay() - the coordinator's answer @code, as Produce or TxnOffsetCommit gives it
+ * @abortable: first version of the request that knows TRANSACTION_ABORTABLE
+ * @retry: an error that all clients retry, which stands for all passing failures
+ */
+s16 kbr_txn_request_relay(const struct kbr_request *req, s16 code, s16 abortable, s16 retry);
 /** kbr_txn_request_alloc() - allocate the request's state and store it in @req->priv; NULL without memory */
 struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,
 					      const struct kbr_txn_request_calls *calls);

@@ -164,6 +164,7 @@ enum kbr_txn_mark_step {
  * @deadline: when the open transaction times out (monotonic). For an internal id that keeps a deleted topic's
  *	markers, the earliest time to discard them
  * @doomed: the open transaction has lost records, and cannot be committed
+ * @conn: the newest connection that has added partitions to the open transaction; 0 if unknown
  * @work: completes @change, writes markers
  * @later: runs @work again, after a failure
  * @later_ms: the current delay of @later
@@ -193,6 +194,7 @@ struct kbr_txn {
 	u32 record_bytes;
 	s64 deadline;
 	bool doomed;
+	unsigned long conn;
 	struct work_struct work;
 	struct delayed_work later;
 	unsigned int later_ms;
