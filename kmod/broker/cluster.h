@@ -53,6 +53,8 @@
 #define KBR_CLUSTER_LOSSES	8
 /* From this level on, leaders show workers their figures, isolate jobs, and delay revoked ones. */
 #define KBR_CLUSTER_WORKERS	8
+/* The level from which the controller can check a request without carrying it out */
+#define KBR_CLUSTER_VALIDATES	8
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */

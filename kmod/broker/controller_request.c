@@ -146,7 +146,7 @@ static void kbr_cluster_request_end(struct kbr_cluster_request *request, int err
 }
 
 int kbr_cluster_request_answer(struct kbr_broker *broker, u64 id, int error, const char *message,
-			       struct kbr_refusal *why)
+			       u16 factor, struct kbr_refusal *why)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 	struct kbr_cluster_request *request = NULL;
@@ -163,6 +163,8 @@ int kbr_cluster_request_answer(struct kbr_broker *broker, u64 id, int error, con
 		return kbr_refuse(why, -ENOENT, KBROKER_A_REQUEST_ID,
 				  "request %llu is not open: it was answered or has timed out",
 				  (unsigned long long)id);
+	if (request->op)
+		request->op->factor = factor;
 	kbr_cluster_request_end(request, error, message);
 	return 0;
 }

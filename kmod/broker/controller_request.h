@@ -104,6 +104,7 @@ struct kbr_topic_wish {
  * @broker: its broker; a reference
  * @id: unique while the broker runs, rising, never 0
  * @kind: type of the request
+ * @validate: the controller only checks the request
  * @opened_ms: monotonic time at which it was opened
  * @deadline_ms: monotonic time at which it expires; S64_MAX: never
  * @node: in kbr_requests.timed
@@ -120,6 +121,7 @@ struct kbr_cluster_request {
 	struct kbr_broker *broker;
 	u64 id;
 	enum kbr_cluster_request_kind kind;
+	bool validate;
 	s64 opened_ms;
 	s64 deadline_ms;
 	struct list_head node;
@@ -152,10 +154,11 @@ void kbr_cluster_isr_drop(struct kbr_partition *part);
  * kbr_cluster_request_answer() - complete request @id with the controller's response
  * @error: 0 done, or a negative errno
  * @message: why it was refused, or NULL
+ * @factor: see &kbr_op.factor
  * Return: 0; -ENOENT it is not open any more; -EINVAL standalone.
  */
 int kbr_cluster_request_answer(struct kbr_broker *broker, u64 id, int error, const char *message,
-			       struct kbr_refusal *why);
+			       u16 factor, struct kbr_refusal *why);
 /** kbr_cluster_request_lookup() - return a reference to the open controller request with @id, or NULL */
 struct kbr_cluster_request *kbr_cluster_request_lookup(struct kbr_broker *broker, u64 id);
 /** kbr_cluster_request_next() - return a reference to the open request with the smallest id above @after, or NULL */

@@ -77,6 +77,8 @@ struct kbr_handle_counts {
  * @ref: kref; the table, each partition's user and each open device hold one. Every request changes it, so it is kept
  *	off the cache lines that each append reads
  * @has_all_minor: @all_minor was allocated
+ * @added_from: the first of the partitions that were added last (READ_ONCE)
+ * @added_ms: monotonic time at which they were added; 0 if the start has found them (READ_ONCE)
  */
 struct kbr_topic {
 	struct rb_node node;
@@ -106,6 +108,8 @@ struct kbr_topic {
 	atomic_t next_partition;
 	struct kref ref;
 	bool has_all_minor;
+	u32 added_from;
+	s64 added_ms;
 };
 
 /**
@@ -141,7 +145,8 @@ struct kbr_topic_params {
 	const __be32 *assignment;	/* in a cluster: see struct kbr_topic_wish; may be NULL */
 	size_t assignment_len;		/* bytes */
 	struct kbr_owner owner;
-	struct kbr_config_set configs;	/* taken over on success */
+	struct kbr_config_set configs;	/* taken over if a creation starts */
+	bool validate_only;		/* check the request, but create nothing */
 };
 
 struct kbr_topic_change {
@@ -153,6 +158,7 @@ struct kbr_topic_change {
 	size_t assignment_len;
 	struct kbr_config_set set;
 	struct kbr_config_set del;
+	bool validate_only;
 };
 
 /** kbr_topic_name_check() - 0, or -EINVAL with the rule that @name breaks */

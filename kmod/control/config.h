@@ -21,8 +21,9 @@
 #define KBR_DEAD_SOURCE		"dead.letter.source"
 #define KBR_DEAD_SOURCE_LEVEL	8
 
-/* Maximum number of partition:broker pairs in a list of throttled replicas */
+/* A longer list of throttled replicas counts as "*". Below this cluster level brokers refuse it. */
 #define KBR_THROTTLED_MAX	16
+#define KBR_THROTTLED_LEVEL	8
 /* First entry of the list "none", which throttles no replica */
 #define KBR_THROTTLED_NOBODY	U64_MAX
 

@@ -72,6 +72,13 @@ struct kbr_config_value {
 };
 
 /**
+ * kbr_throttled_parse() - parse the @len bytes of "PARTITION:BROKER,..." at @text
+ * @list: gets as many pairs as fit; may be NULL
+ *
+ * Return: the number of pairs, or 0 if the text is no such list.
+ */
+int kbr_throttled_parse(const char *text, size_t len, struct kbr_throttled *list);
+/**
  * kbr_config_parse() - parse and validate @text
  * @name: the config's name for error messages
  * @factor: multiplier from the unit of @name to that of @def, such as 60000 from minutes to ms

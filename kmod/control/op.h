@@ -41,6 +41,7 @@ enum kbr_op_kind {
 	KBR_OP_ACL_DELETE,
 	KBR_OP_MAPPING_ALTER,
 	KBR_OP_GROUP_ALTER,
+	KBR_OP_VALIDATE,
 };
 
 /**
@@ -52,6 +53,7 @@ enum kbr_op_kind {
  * @state: see enum kbr_op_state
  * @error: 0 or a negative errno once it has ended
  * @holder: the Kafka client that is charged for the operation until it ends, or KBR_HOLDER_NONE
+ * @factor: once a new topic is validated, the replication factor that it would get; otherwise 0
  * @done: progress, in units of @total (0: unknown)
  * @total: see @done
  * @wait: woken at its end
@@ -66,6 +68,7 @@ struct kbr_op {
 	enum kbr_op_state state;
 	int error;
 	u16 holder;
+	u16 factor;
 	u32 done;
 	u32 total;
 	wait_queue_head_t wait;

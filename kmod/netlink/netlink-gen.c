@@ -240,6 +240,7 @@ static const struct nla_policy kbroker_request_set_nl_policy[KBROKER_A_REQUEST_M
 	[KBROKER_A_REQUEST_ID] = { .type = NLA_U64, },
 	[KBROKER_A_REQUEST_ERROR] = { .type = NLA_BE32, },
 	[KBROKER_A_REQUEST_MESSAGE] = { .type = NLA_NUL_STRING, .len = 255, },
+	[KBROKER_A_REQUEST_REPLICATION_FACTOR] = { .type = NLA_BE16, },
 };
 
 static const struct nla_policy kbroker_replica_get_nl_policy[KBROKER_A_REPLICA_PARTITION + 1] = {

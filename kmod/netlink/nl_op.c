@@ -20,6 +20,7 @@ static_assert((int)KBR_OP_GROUP_RESET == (int)KBROKER_OP_KIND_GROUP_RESET);
 static_assert((int)KBR_OP_GROUP_DELETE == (int)KBROKER_OP_KIND_GROUP_DELETE);
 static_assert((int)KBR_OP_GROUP_FORGET == (int)KBROKER_OP_KIND_GROUP_FORGET);
 static_assert((int)KBR_OP_GROUP_ALTER == (int)KBROKER_OP_KIND_GROUP_ALTER);
+static_assert((int)KBR_OP_VALIDATE == (int)KBROKER_OP_KIND_VALIDATE);
 static_assert((int)KBR_OP_REPLICA_SET == (int)KBROKER_OP_KIND_REPLICA_SET);
 static_assert((int)KBR_OP_CLUSTER_JOIN == (int)KBROKER_OP_KIND_CLUSTER_JOIN);
 static_assert((int)KBR_OP_TOPIC_UNDELETE == (int)KBROKER_OP_KIND_TOPIC_UNDELETE);

@@ -124,6 +124,8 @@ static int kbr_nl_request_fill(struct sk_buff *skb, void *obj)
 
 	err = kbr_nl_request_fill_hint(skb, request) ?:
 	      kbr_nl_put_u64(skb, KBROKER_A_REQUEST_AGE_MS, age_ms);
+	if (!err && request->validate)
+		err = nla_put_u8(skb, KBROKER_A_REQUEST_VALIDATE, 1);
 	if (err)
 		return err;
 	switch (request->kind) {
@@ -236,6 +238,7 @@ static int kbr_nl_request_fill_answered(struct sk_buff *skb, void *obj)
 
 int kbroker_nl_request_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	const struct nlattr *factor = info->attrs[KBROKER_A_REQUEST_REPLICATION_FACTOR];
 	const struct nlattr *message = info->attrs[KBROKER_A_REQUEST_MESSAGE];
 	const struct nlattr *error = info->attrs[KBROKER_A_REQUEST_ERROR];
 	u32 code = error ? kbr_nl_get_u32(error) : 0;
@@ -252,7 +255,8 @@ int kbroker_nl_request_set_doit(struct sk_buff *skb, struct genl_info *info)
 				     "%u is not an error number (use 0 for success)", code);
 	err = kbr_cluster_request_answer(kbr_nl_broker(info),
 					 kbr_nl_get_u64(info->attrs[KBROKER_A_REQUEST_ID]),
-					 -(int)code, message ? nla_data(message) : NULL, &why);
+					 -(int)code, message ? nla_data(message) : NULL,
+					 factor ? kbr_nl_get_u16(factor) : 0, &why);
 	if (err)
 		return kbr_nl_refused(info, err, &why, NULL, 0);
 	return kbr_nl_reply(info, kbr_nl_request_fill_answered, info);

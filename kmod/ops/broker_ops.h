@@ -48,6 +48,7 @@ struct kbr_broker_change {
 	struct kbr_config_set default_del;
 	bool dynamic;			/* @set and @del come from a Kafka client */
 	bool decided;			/* the change comes from the controller; otherwise a member asks it */
+	bool validate_only;		/* only check the change; that may need no operation */
 };
 
 /** kbr_broker_change_free() - free the config sets in @change */

@@ -88,6 +88,9 @@ int kbr_entries_rewrite(struct kbr_broker *broker);
 const char *kbr_entries_next(struct kbr_broker *broker, const char *name);
 unsigned int kbr_entries_count(struct kbr_broker *broker);
 
+/** kbr_entries_check_room() - return -E2BIG if a standalone broker has no room for @list */
+int kbr_entries_check_room(struct kbr_broker *broker, const struct kbr_entry_list *list,
+			   struct kbr_refusal *why);
 /**
  * kbr_entries_store() - durably change the metadata entries (such as quotas) in a standalone broker's file .entries
  *

@@ -65,6 +65,7 @@ struct kbr_admin_calls {
  * @error_at: position of the top-level error code in the reply
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
+ * @old_cluster: some brokers may refuse a long list of throttled replicas
  * @nowait: the client wants the changes started, but does not wait for them to finish
  * @expired: the request's timeout has passed
  * @name: the current item's topic or resource name
@@ -72,6 +73,7 @@ struct kbr_admin_calls {
  * @topic_id: UUID of that topic, or zeroes if unknown
  * @partitions: partition count of a topic to create, or -1 if unknown
  * @replication_factor: replication factor of a topic to create, or -1 if unknown
+ * @configs: configs of a topic to create
  * @type: the current item's resource type
  * @partition: the current item's partition
  * @key: buffer for a config name
@@ -89,6 +91,7 @@ struct kbr_admin {
 	size_t error_at;
 	bool validate_only;
 	bool same_factor;
+	bool old_cluster;
 	bool nowait;
 	bool expired;
 	struct kbr_str name;
@@ -96,6 +99,7 @@ struct kbr_admin {
 	u8 topic_id[16];
 	s32 partitions;
 	s16 replication_factor;
+	struct kbr_config_set configs;
 	s8 type;
 	s32 partition;
 	char key[KBR_CONFIG_NAME_MAX + 1];
@@ -189,6 +193,8 @@ void kbr_admin_warn_configs(const struct kbr_request *req, const char *topic, co
  * Return: the config's name, or NULL past the end.
  */
 const char *kbr_admin_describe_self(struct kbr_request *req, unsigned int index, char *value);
+/** kbr_admin_count_throttled() - the pairs in @value if @admin->key throttles replicas, else 0 */
+int kbr_admin_count_throttled(const struct kbr_admin *admin, const struct kbr_str *value);
 /** kbr_admin_put_config() - check one config of a request and add it to @set; 0, or a Kafka error and @why */
 s16 kbr_admin_put_config(struct kbr_admin *admin, struct kbr_config_set *set,
 			 const struct kbr_str *name, const struct kbr_str *value,

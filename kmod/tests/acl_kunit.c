@@ -812,7 +812,8 @@ static void kbr_acl_test_cluster(struct kunit *test)
 		request = kbr_cluster_request_next(broker, 0);
 		KUNIT_ASSERT_NOT_NULL(test, request);
 		KUNIT_EXPECT_EQ(test, request->entries.count, 2U);
-		KUNIT_EXPECT_EQ(test, kbr_cluster_request_answer(broker, request->id, -ESTALE, "changed", &why), 0);
+		KUNIT_EXPECT_EQ(test, kbr_cluster_request_answer(broker, request->id, -ESTALE,
+								 "changed", 0, &why), 0);
 		kbr_cluster_request_put(request);
 		kbr_acl_test_expect(tr, codes);
 		/* The daemon has begun to send all anew. */

@@ -103,7 +103,7 @@ static unsigned int kbr_test_requests(struct kbr_test_broker *tb)
 static int kbr_test_answer(struct kbr_test_broker *tb, u64 id, int err, const char *message)
 {
 	struct kbr_broker *broker = kbr_test_get(tb);
-	int ret = kbr_cluster_request_answer(broker, id, err, message, &tb->why);
+	int ret = kbr_cluster_request_answer(broker, id, err, message, 0, &tb->why);
 
 	kbr_broker_put(broker);
 	return ret;

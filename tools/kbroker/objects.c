@@ -25,7 +25,7 @@ static const char *const op_kinds[] = {
 	"broker-start", "broker-stop", "broker-alter", "topic-create", "topic-delete", "topic-alter",
 	"delete-records", "group-reset", "group-delete", "group-forget", "cluster-join", "replica-set",
 	"topic-undelete", "topic-purge", "user-set", "user-delete", "quota-alter",
-	"acl-set", "acl-delete", "mapping-alter", "group-alter",
+	"acl-set", "acl-delete", "mapping-alter", "group-alter", "validate",
 };
 
 static const char *const op_states[] = { "pending", "running", "done", "failed" };

@@ -128,6 +128,8 @@ enum kbroker_partition_state {
  * @KBROKER_OP_KIND_ACL_DELETE: delete ACLs
  * @KBROKER_OP_KIND_MAPPING_ALTER: map a principal to a Unix user, or end that
  * @KBROKER_OP_KIND_GROUP_ALTER: change the configs of a share group
+ * @KBROKER_OP_KIND_VALIDATE: let the controller check a Kafka client's change
+ *   without making it
  */
 enum kbroker_op_kind {
 	KBROKER_OP_KIND_BROKER_START,
@@ -151,6 +153,7 @@ enum kbroker_op_kind {
 	KBROKER_OP_KIND_ACL_DELETE,
 	KBROKER_OP_KIND_MAPPING_ALTER,
 	KBROKER_OP_KIND_GROUP_ALTER,
+	KBROKER_OP_KIND_VALIDATE,
 };
 
 /**
@@ -1051,6 +1054,7 @@ enum {
 	KBROKER_A_REQUEST_NOW,
 	KBROKER_A_REQUEST_ENTRY,
 	KBROKER_A_REQUEST_ENTRIES,
+	KBROKER_A_REQUEST_VALIDATE,
 
 	__KBROKER_A_REQUEST_MAX,
 	KBROKER_A_REQUEST_MAX = (__KBROKER_A_REQUEST_MAX - 1)

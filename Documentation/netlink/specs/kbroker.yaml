@@ -343,6 +343,9 @@ definitions:
       -
         name: group-alter
         doc: change the configs of a share group
+      -
+        name: validate
+        doc: let the controller check a Kafka client's change without making it
   -
     type: enum
     name: op-state
@@ -3221,7 +3224,9 @@ attribute-sets:
         name: replication-factor
         type: u16
         byte-order: big-endian
-        doc: Requested number of replicas; 0 stands for the configured default.
+        doc: |
+          Requested number of replicas; 0 stands for the configured default. In
+          request-set, the number that a validated new topic would get.
       -
         name: assignment
         type: binary
@@ -3305,6 +3310,12 @@ attribute-sets:
         doc: |
           Index of the entry-set that the broker had got when it made the request.
           The controller refuses to change entries that have changed since.
+      -
+        name: validate
+        type: u8
+        doc: |
+          1 if the controller must answer as it would otherwise, but change nothing.
+          A broker asks for that only from level 8 of the cluster on.
   -
     name: entry
     doc: |
@@ -4806,6 +4817,7 @@ operations:
             - now
             - entry
             - entries
+            - validate
             - age-ms
       dump:
         pre: kbroker-nl-request-dump-start
@@ -4818,7 +4830,7 @@ operations:
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, id, error, message ]
+          attributes: [ broker, id, error, message, replication-factor ]
         reply:
           attributes: [ broker, id ]
     -
