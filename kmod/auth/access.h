@@ -34,6 +34,7 @@ struct kbr_identity {
  * @user: the principal without "User:", for the audit trail
  * @peer: the client's address, for the audit trail
  * @mapped: the principal is mapped to a Unix user (mapping.h), so a topic's mode counts even with ACLs on
+ * @needs_acls: the client never gets the rights of @cred, even if ACLs have just been turned off
  * @trusted: the client is a broker of the cluster, which has already checked the client that it acts for
  * @quiet: do not audit a refusal, because the client did not explicitly ask for this access
  */
@@ -44,6 +45,7 @@ struct kbr_client {
 	const char *user;
 	const struct sockaddr_storage *peer;
 	bool mapped;
+	bool needs_acls;
 	bool trusted;
 	bool quiet;
 };

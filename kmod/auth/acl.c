@@ -67,6 +67,9 @@ static void kbr_acls_audit_configs(struct kbr_broker *broker)
 	static const char *const names[] = {
 		"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found",
 		"listeners.require.authentication",
+		"sasl.oauthbearer.expected.audience", "sasl.oauthbearer.expected.issuer",
+		"sasl.oauthbearer.jwks.endpoint.ca.file", "sasl.oauthbearer.jwks.endpoint.url",
+		"sasl.oauthbearer.principal.prefix", "sasl.oauthbearer.sub.claim.name",
 	};
 	char **known = broker->acls->configs;
 	const char *text;

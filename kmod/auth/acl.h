@@ -17,7 +17,7 @@
 struct kbr_broker;
 
 /* Number of broker configs that affect access rights */
-#define KBR_ACL_CONFIGS	4
+#define KBR_ACL_CONFIGS	10
 
 /**
  * struct kbr_acls - the ACLs of a broker

@@ -28,7 +28,7 @@ static int kbr_plain_find_params(struct kbr_broker *broker, struct kbr_plain *pl
 	return 0;
 }
 
-struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *hasher,
+struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_login_queue *hasher,
 				  const struct kbr_str *text, const struct sockaddr_storage *peer,
 				  struct kbr_waiter *waiter)
 {
@@ -52,7 +52,10 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
 		job->password_len = password.len;
 		memcpy(job->password, password.at, password.len);
 		plain->hasher = hasher;
-		err = kbr_hash_start(hasher, &plain->hash, job, peer, waiter);
+		plain->login.job = job;
+		plain->login.job_size = sizeof(*job);
+		plain->login.result = &plain->result;
+		err = kbr_login_start(hasher, &plain->login, peer, waiter);
 	}
 	if (!err)
 		return plain;
@@ -62,13 +65,13 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
 
 int kbr_plain_finish(struct kbr_plain *plain, u8 mechanisms)
 {
-	int err = kbr_hash_result(plain->hasher, &plain->hash), match = -EACCES;
+	int err = kbr_login_result(plain->hasher, &plain->login), match = -EACCES;
 	u8 kinds = mechanisms & KBR_SCRAM_ALL ?: KBR_SCRAM_ALL;
 	struct kbr_credential given;
 	unsigned int kind;
 
 	for (kind = 0; !err && kind < KBR_SCRAM_KINDS; kind++) {
-		err = kbr_scram_derive(&given, kind, plain->hash.result.salted[kind]);
+		err = kbr_scram_derive(&given, kind, plain->result.salted[kind]);
 		if (!err && !crypto_memneq(given.stored_key, plain->credentials[kind].stored_key,
 					   kbr_scram_size(kind)) && kinds & BIT(kind))
 			match = kind;
@@ -81,6 +84,6 @@ void kbr_plain_free(struct kbr_plain *plain)
 {
 	if (!plain)
 		return;
-	kbr_hash_end(plain->hasher, &plain->hash);
+	kbr_login_end(plain->hasher, &plain->login);
 	kfree_sensitive(plain);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The broker's side of SASL PLAIN: a client sends a password, which is checked against the user's stored SCRAM
- * credentials. The TLS daemon computes the slow hashes (hasher.h).
+ * credentials. The TLS daemon computes the slow hashes (login_queue.h).
  *
  * Every password is hashed for both SCRAM-SHA-256 and SCRAM-SHA-512, with the highest iteration count of any user. So
  * the time that a login takes does not reveal whether the user exists.
@@ -9,19 +9,23 @@
 #ifndef _KBR_AUTH_PLAIN_H
 #define _KBR_AUTH_PLAIN_H
 
-#include "auth/hasher.h"
+#include <linux/kbroker_hasher.h>
+
+#include "auth/login_queue.h"
 #include "auth/user.h"
 
 /**
  * struct kbr_plain - a login that waits for its hashes
- * @hasher: the hasher that has the job
- * @hash: the queued job
+ * @hasher: the queue that has the job
+ * @login: the queued job
+ * @result: the hashes
  * @credentials: the credentials that the password must match, by mechanism
  * @user: the claimed user name
  */
 struct kbr_plain {
-	struct kbr_hasher *hasher;
-	struct kbr_hash hash;
+	struct kbr_login_queue *hasher;
+	struct kbr_login login;
+	struct kbroker_hash_result result;
 	struct kbr_credential credentials[KBR_SCRAM_KINDS];
 	char user[KBR_USER_NAME_MAX + 1];
 };
@@ -33,10 +37,10 @@ struct kbr_plain {
  * @peer: the client's address
  * @waiter: kicked when the hashes are ready or have failed
  *
- * Return: the login, for kbr_plain_free(); -EPROTO, see kbr_plain_parse(); -EUSERS, see kbr_hash_start();
+ * Return: the login, for kbr_plain_free(); -EPROTO, see kbr_plain_parse(); -EUSERS, see kbr_login_start();
  * -ENOMEM; the error of the kernel's crypto.
  */
-struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *hasher,
+struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_login_queue *hasher,
 				  const struct kbr_str *text, const struct sockaddr_storage *peer,
 				  struct kbr_waiter *waiter);
 /**
@@ -45,7 +49,7 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
  *	a password for another one may be stale.
  *
  * Return: the enum kbr_scram_kind that matched; -EACCES wrong password or unknown user; -EINPROGRESS; -EPIPE, -EUSERS
- * see struct kbr_hash; an error of the kernel's crypto API.
+ * see struct kbr_login; an error of the kernel's crypto API.
  */
 int kbr_plain_finish(struct kbr_plain *plain, u8 mechanisms);
 /** kbr_plain_free() - cancel and free a login in any state; @plain may be NULL */

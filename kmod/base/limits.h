@@ -129,10 +129,10 @@
 #define KBR_AUTH_MS_MAX		30000
 /* Unauthenticated connections. At the limit, a new connection closes an existing one. */
 #define KBR_STRANGERS_MAX	4096
-/* Passwords that wait for the TLS daemon to hash them: in total, per address, and the longest wait in ms */
-#define KBR_HASHES_MAX		1024
-#define KBR_HASHES_HOST_MAX	256
-#define KBR_HASH_MS_MAX		10000
+/* Logins that wait for one daemon: in total, per address, and the longest wait in ms */
+#define KBR_LOGINS_MAX		1024
+#define KBR_LOGINS_HOST_MAX	256
+#define KBR_LOGIN_MS_MAX		10000
 /* Requests of one connection that are taken and not yet answered */
 #define KBR_CONN_REQUESTS_MAX	64
 /* Bytes that one connection's frames and replies hold before no more is read from it */

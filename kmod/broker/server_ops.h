@@ -196,7 +196,8 @@ struct kbr_connection_info {
  * @reset: reset all connections, also those whose requests wait for the disk
  * @require_tls: close connections from other brokers that the daemons did not set up with TLS
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
- * @hasher_open: open the TLS daemon's file for password hashing (linux/kbroker_hasher.h); or an ERR_PTR and @why
+ * @login_queue_open: open the file for the daemon that serves @mechanism, the flag of PLAIN or
+ *	OAUTHBEARER; or an ERR_PTR and @why
  */
 struct kbr_server_ops {
 	int (*listener_add)(struct kbr_broker *broker, const struct kbr_listener_params *params,
@@ -217,7 +218,8 @@ struct kbr_server_ops {
 	void (*reset)(struct kbr_broker *broker);
 	void (*require_tls)(struct kbr_broker *broker);
 	void (*user_del)(struct kbr_broker *broker, const char *name, u8 mechanisms);
-	struct file *(*hasher_open)(struct kbr_broker *broker, struct kbr_refusal *why);
+	struct file *(*login_queue_open)(struct kbr_broker *broker, u8 mechanism,
+					 struct kbr_refusal *why);
 };
 
 /** kbr_server_register() - register @ops at module load, before any broker can start; NULL at unload */

@@ -110,6 +110,15 @@ struct kbr_group_default {
 	u32 max;
 };
 
+/* The numbers among the configs sasl.oauthbearer.*, which only kbroker-tokend uses */
+struct kbr_token_config {
+	u32 skew_seconds;
+	s64 refresh_ms;
+	s64 backoff_ms;
+	s64 backoff_max_ms;
+	s64 max_age_ms;
+};
+
 /**
  * struct kbr_broker_config - every config of a broker, effective values
  * @topic: defaults for topics (log.* names)
@@ -136,6 +145,7 @@ struct kbr_group_default {
  * @acl_enabled: authorizer.class.name is set: ACLs apply to network clients
  * @acl_allow_unnamed: allow.everyone.if.no.acl.found
  * @require_authentication: listeners.require.authentication
+ * @tokens: sasl.oauthbearer.*
  * @connections_max: max.connections
  * @connections_per_ip_max: max.connections.per.ip
  * @connections_idle_ms: connections.max.idle.ms
@@ -206,6 +216,7 @@ struct kbr_broker_config {
 	bool acl_enabled;
 	bool acl_allow_unnamed;
 	bool require_authentication;
+	struct kbr_token_config tokens;
 	u32 connections_max;
 	u32 connections_per_ip_max;
 	s64 connections_idle_ms;

@@ -24,7 +24,7 @@ enum kbr_config_type {
 	KBR_CONFIG_PRINCIPALS,	/* like User:a;User:b; it has no field, see kbr_config_set_get() */
 	KBR_CONFIG_LABEL,	/* any text, kept only in the set; stored as bool, true if not empty */
 	KBR_CONFIG_GROUPS,	/* names of groups with commas between them; stored like KBR_CONFIG_LABEL */
-	KBR_CONFIG_TEXT,	/* parsed by the code that defines the row; @words has the default */
+	KBR_CONFIG_TEXT,	/* parsed by the code that uses it; @words has the default */
 };
 
 /* Bits of a parsed cleanup.policy; they are stored as kbr_log_config.retain and kbr_log_config.compact */

@@ -126,7 +126,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_KEY] = { .type = NLA_NUL_STRING, .len = KBROKER_TLS_PATH_MAX, },
 	[KBROKER_A_LISTENER_CLIENT_CA] = { .type = NLA_NUL_STRING, .len = KBROKER_TLS_PATH_MAX, },
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NLA_POLICY_MAX(NLA_U8, 2),
-	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x7),
+	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0xf),
 	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
 	[KBROKER_A_LISTENER_DATA_ONLY] = { .type = NLA_FLAG, },
 	[KBROKER_A_LISTENER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_LISTENER_NAME_MAX, },
@@ -319,7 +319,7 @@ static const struct nla_policy kbroker_user_get_nl_policy[KBROKER_A_USER_SECRETS
 static const struct nla_policy kbroker_user_del_nl_policy[KBROKER_A_USER_MECHANISM + 1] = {
 	[KBROKER_A_USER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_USER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_USER_NAME_MAX, },
-	[KBROKER_A_USER_MECHANISM] = NLA_POLICY_MASK(NLA_U8, 0x7),
+	[KBROKER_A_USER_MECHANISM] = NLA_POLICY_MASK(NLA_U8, 0xf),
 };
 
 static const struct nla_policy kbroker_quota_set_nl_policy[KBROKER_A_QUOTA_CONTROLLER_MUTATION_RATE + 1] = {
@@ -441,7 +441,11 @@ static const struct nla_policy kbroker_cluster_drain_nl_policy[KBROKER_A_CLUSTER
 	[KBROKER_A_CLUSTER_DRAIN] = { .type = NLA_BINARY, },
 };
 
-const struct genl_ops kbroker_nl_ops[64] = {
+static const struct nla_policy kbroker_verifier_new_nl_policy[KBROKER_A_HASHER_BROKER + 1] = {
+	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[65] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -935,6 +939,13 @@ const struct genl_ops kbroker_nl_ops[64] = {
 		.doit = kbroker_nl_cluster_drain_doit,
 		.policy = kbroker_cluster_drain_nl_policy,
 		.maxattr = KBROKER_A_CLUSTER_DRAIN,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_VERIFIER_NEW,
+		.doit = kbroker_nl_verifier_new_doit,
+		.policy = kbroker_verifier_new_nl_policy,
+		.maxattr = KBROKER_A_HASHER_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

@@ -85,6 +85,7 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u64(skb, KBROKER_A_LISTENER_REFUSED, info->refused) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_LISTENER_MALFORMED, info->malformed) ||
 	    (params->sasl && nla_put_u8(skb, KBROKER_A_LISTENER_SASL, params->sasl)) ||
+	    (uid_valid(params->uid) && nla_put_flag(skb, KBROKER_A_LISTENER_UID_GIVEN)) ||
 	    (params->data_only && nla_put_flag(skb, KBROKER_A_LISTENER_DATA_ONLY)) ||
 	    (params->name[0] && nla_put_string(skb, KBROKER_A_LISTENER_NAME, params->name)) ||
 	    kbr_nl_listener_put_tls(skb, listener))
@@ -227,6 +228,7 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 		return kbr_nl_refuse(extack, name, -EINVAL, "a listener's name consists of A-Z, 0-9, '_' and '-'");
 	if (sasl)
 		params->sasl = nla_get_u8(sasl);
+	params->sasl &= ~KBROKER_SASL_MECHANISM_OAUTHBEARER;	/* not served yet */
 	if (sasl && !params->sasl)
 		return kbr_nl_refuse(extack, sasl, -EINVAL, "no mechanism is given");
 	if ((params->sasl & KBROKER_SASL_MECHANISM_PLAIN) && !attrs[KBROKER_A_LISTENER_CERTIFICATE])

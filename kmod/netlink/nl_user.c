@@ -179,7 +179,7 @@ int kbroker_nl_user_del_doit(struct sk_buff *skb, struct genl_info *info)
 	if (mechanism && !nla_get_u8(mechanism))
 		return kbr_nl_refuse(info->extack, mechanism, -EINVAL, "no mechanism is given");
 	if (mechanism && (nla_get_u8(mechanism) & ~KBR_SCRAM_ALL))
-		return kbr_nl_refuse(info->extack, mechanism, -EINVAL, "PLAIN has no passwords of its own");
+		return kbr_nl_refuse(info->extack, mechanism, -EINVAL, "only SCRAM has passwords");
 	change = kzalloc(sizeof(*change), GFP_KERNEL);
 	if (!change)
 		return -ENOMEM;

@@ -10,6 +10,8 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
+#include <linux/kbroker_verifier.h>
+
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "control/event.h"
@@ -119,7 +121,8 @@ static void kbr_server_release(struct kref *ref)
 	struct kbr_server *server = container_of(ref, struct kbr_server, ref);
 
 	WARN_ON_ONCE(atomic64_read(&server->bytes));
-	kbr_hasher_put(server->hasher);
+	kbr_login_queue_put(server->hasher);
+	kbr_login_queue_put(server->verifier);
 	kbr_broker_put(server->broker);
 	mutex_destroy(&server->lock);
 	xa_destroy(&server->conns);
@@ -250,19 +253,21 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 
 	if (!server)
 		return NULL;
-	server->hasher = kbr_hasher_alloc();
-	if (!server->hasher) {
-		kfree(server);
-		return NULL;
-	}
+	server->hasher = kbr_login_queue_alloc(sizeof(struct kbroker_hash_job),
+					       sizeof(struct kbroker_hash_result));
+	server->verifier = kbr_login_queue_alloc(KBROKER_TOKEN_JOB_SIZE,
+						 sizeof(struct kbroker_token_result));
 	/*
 	 * A work sleeps while it reads uncached records, so allow as many workers as possible; otherwise clients of a
 	 * slow disk would block the others. There is no rescuer, because it would sleep in one work while many others
 	 * wait.
 	 */
-	server->wq = alloc_workqueue("kbr-server/%s", WQ_UNBOUND, WQ_MAX_ACTIVE, broker->name);
+	if (server->hasher && server->verifier)
+		server->wq = alloc_workqueue("kbr-server/%s", WQ_UNBOUND, WQ_MAX_ACTIVE,
+					     broker->name);
 	if (!server->wq) {
-		kbr_hasher_put(server->hasher);
+		kbr_login_queue_put(server->hasher);
+		kbr_login_queue_put(server->verifier);
 		kfree(server);
 		return NULL;
 	}
@@ -648,8 +653,10 @@ static void kbr_server_user_del(struct kbr_broker *broker, const char *name, u8 
 	kbr_server_close_if(broker, kbr_server_is_user, &(struct kbr_server_user){ name, mechanisms });
 }
 
-static struct file *kbr_server_hasher_open(struct kbr_broker *broker, struct kbr_refusal *why)
+static struct file *kbr_server_login_queue_open(struct kbr_broker *broker, u8 mechanism,
+						struct kbr_refusal *why)
 {
+	bool plain = mechanism == KBROKER_SASL_MECHANISM_PLAIN;
 	struct kbr_server *server = kbr_server_get(broker);
 	struct file *file = ERR_PTR(-ENOENT);
 	struct kbr_listener *listener;
@@ -660,14 +667,16 @@ static struct file *kbr_server_hasher_open(struct kbr_broker *broker, struct kbr
 		list_for_each_entry(listener, &server->listeners, node)
 			offered |= listener->params.sasl;
 		mutex_unlock(&server->lock);
-		if (offered & KBROKER_SASL_MECHANISM_PLAIN)
-			file = kbr_hasher_open(server->hasher);
+		if (offered & mechanism)
+			file = kbr_login_queue_open(plain ? server->hasher : server->verifier);
 		kbr_server_put(server);
 	}
 	if (PTR_ERR(file) == -ENOENT)
-		kbr_refuse(why, -ENOENT, 0, "no listener offers PLAIN");
+		kbr_refuse(why, -ENOENT, 0, "no listener offers %s",
+			   plain ? "PLAIN" : "OAUTHBEARER");
 	else if (PTR_ERR(file) == -EBUSY)
-		kbr_refuse(why, -EBUSY, 0, "another process hashes the passwords of this broker");
+		kbr_refuse(why, -EBUSY, 0, "another process %s of this broker",
+			   plain ? "hashes the passwords" : "verifies the tokens");
 	return file;
 }
 
@@ -789,7 +798,8 @@ static void kbr_server_stop(struct kbr_broker *broker, bool answer)
 	cancel_delayed_work_sync(&server->sweep);
 	/* Waits for works that have just torn their connection down. */
 	destroy_workqueue(server->wq);
-	kbr_hasher_stop(server->hasher);
+	kbr_login_queue_stop(server->hasher);
+	kbr_login_queue_stop(server->verifier);
 	kbr_fetch_sessions_forget(server);
 	mutex_lock(&server->lock);
 	list_for_each_entry_safe(listener, next, &server->listeners, node) {
@@ -819,7 +829,7 @@ static const struct kbr_server_ops kbr_server_own_ops = {
 	.reset = kbr_server_reset,
 	.require_tls = kbr_server_require_tls,
 	.user_del = kbr_server_user_del,
-	.hasher_open = kbr_server_hasher_open,
+	.login_queue_open = kbr_server_login_queue_open,
 };
 
 void __init kbr_server_init(void)

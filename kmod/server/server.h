@@ -81,6 +81,7 @@ struct kbr_strangers {
  * @tls: the server has or had a TLS listener or connection (READ_ONCE; written under @lock)
  * @sasl: the server has or had a SASL listener (READ_ONCE; written under @lock)
  * @hasher: queue of PLAIN passwords for the TLS daemon to hash; a reference
+ * @verifier: queue of OAUTHBEARER messages for kbroker-tokend; a reference
  * @share_sessions: sessions of share consumers
  * @fetch_cache: fetch sessions; NULL until the first is created (READ_ONCE)
  */
@@ -105,7 +106,8 @@ struct kbr_server {
 	unsigned long tls_at;
 	bool tls;
 	bool sasl;
-	struct kbr_hasher *hasher;
+	struct kbr_login_queue *hasher;
+	struct kbr_login_queue *verifier;
 	struct kbr_client_memory holdings;
 	struct kbr_strangers strangers;
 	struct kbr_share_sessions share_sessions;
@@ -173,15 +175,17 @@ enum kbr_conn_proof {
 	KBR_CONN_PROVED,
 };
 
-/* The SASL mechanisms are those of enum kbr_scram_kind, then PLAIN. BIT(mechanism) is its KBROKER_SASL_MECHANISM_*. */
+/* The SASL mechanisms continue enum kbr_scram_kind. BIT() of one is its KBROKER_SASL_MECHANISM_*. */
 #define KBR_SASL_PLAIN		KBR_SCRAM_KINDS
-#define KBR_SASL_MECHANISMS	(KBR_SASL_PLAIN + 1)
+#define KBR_SASL_OAUTHBEARER	(KBR_SASL_PLAIN + 1)
+#define KBR_SASL_MECHANISMS	(KBR_SASL_OAUTHBEARER + 1)
 
 /* Progress of a client's SASL exchange. If &kbr_conn.user is set, the exchange is a re-authentication. */
 enum kbr_conn_auth {
 	KBR_CONN_AUTH_NONE,
 	KBR_CONN_AUTH_CHOSE,	/* SaslHandshake named a mechanism */
 	KBR_CONN_AUTH_BEGAN,	/* waiting for the final SCRAM message */
+	KBR_CONN_AUTH_REFUSED,	/* the token was refused; waiting for the client to confirm that */
 	KBR_CONN_AUTH_CHANGED,	/* re-authenticated with another user or mechanism; will be closed */
 };
 
@@ -448,6 +452,10 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 /* auth.c */
 /** kbr_conn_is_stranger() - does the client still have to authenticate? */
 bool kbr_conn_is_stranger(const struct kbr_conn *conn);
+/** kbr_conn_has_token() - has the client logged in with OAUTHBEARER? */
+bool kbr_conn_has_token(const struct kbr_conn *conn);
+/** kbr_conn_check_tokens() - return NULL if the listener may serve tokens now, else the reason */
+const char *kbr_conn_check_tokens(const struct kbr_conn *conn);
 /** kbr_conn_is_late() - has the client missed its deadline to (re-)authenticate? Context: kbr_server.conns' lock */
 bool kbr_conn_is_late(const struct kbr_conn *conn);
 /** kbr_conn_frame_is_secret() - might the received part of @conn->frame contain a password? */
@@ -486,6 +494,8 @@ s16 kbr_auth_step(struct kbr_conn *conn, const struct kbr_str *bytes, const char
  */
 s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
 		    const struct kbr_credential *proved);
+/** kbr_auth_accept_token() - like kbr_auth_accept(), for a token that lasts @lifetime_ms */
+s16 kbr_auth_accept_token(struct kbr_conn *conn, const char *name, u64 lifetime_ms);
 /** kbr_auth_rest() - free the state of a finished SASL exchange, after its answer was copied to the response */
 void kbr_auth_rest(struct kbr_conn *conn);
 /** kbr_auth_drop() - free all authentication state of a connection that is torn down */

@@ -450,9 +450,8 @@ static void kbr_auth_test_ignore(struct work_struct *work)
 static DECLARE_WORK(kbr_auth_test_work, kbr_auth_test_ignore);
 static struct kbr_waiter kbr_auth_test_waiter = { .work = &kbr_auth_test_work };
 
-static int kbr_auth_test_queue(struct kbr_hasher *hasher, struct kbr_hash *hash, u32 host)
+static int kbr_auth_test_queue(struct kbr_login_queue *hasher, struct kbr_login *hash, u32 host)
 {
-	struct kbroker_hash_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
 	struct sockaddr_storage peer = { .ss_family = AF_INET6 };
 	struct in6_addr *address = &((struct sockaddr_in6 *)&peer)->sin6_addr;
 
@@ -460,40 +459,43 @@ static int kbr_auth_test_queue(struct kbr_hasher *hasher, struct kbr_hash *hash,
 	address->s6_addr32[0] = htonl(0x20010db8);
 	address->s6_addr32[1] = htonl(host);
 	address->s6_addr32[3] = htonl(get_random_u32());
-	return job ? kbr_hash_start(hasher, hash, job, &peer, &kbr_auth_test_waiter) : -ENOMEM;
+	hash->job_size = sizeof(u64);
+	hash->job = kzalloc(hash->job_size, GFP_KERNEL);
+	return hash->job ? kbr_login_start(hasher, hash, &peer, &kbr_auth_test_waiter) : -ENOMEM;
 }
 
 /* Only so many passwords wait for the daemon, and some networks cannot take all places. */
 static void kbr_auth_test_hasher(struct kunit *test)
 {
-	struct kbr_hash *hashes = kunit_kcalloc(test, KBR_HASHES_MAX + 1, sizeof(*hashes), GFP_KERNEL);
-	struct kbr_hash *spare = &hashes[KBR_HASHES_MAX];
-	struct kbr_hasher *hasher = kbr_hasher_alloc();
+	struct kbr_login *hashes = kunit_kcalloc(test, KBR_LOGINS_MAX + 1, sizeof(*hashes), GFP_KERNEL);
+	struct kbr_login *spare = &hashes[KBR_LOGINS_MAX];
+	struct kbr_login_queue *hasher = kbr_login_queue_alloc(sizeof(u64), sizeof(u64));
 	unsigned int i;
 
 	KUNIT_ASSERT_TRUE(test, hashes && hasher);
 	kbr_auth_test_waiter.wq = system_long_wq;
-	for (i = 0; i < KBR_HASHES_MAX; i++) {
-		KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &hashes[i], i / KBR_HASHES_HOST_MAX), 0);
-		if (i == KBR_HASHES_HOST_MAX - 1)
+	for (i = 0; i < KBR_LOGINS_MAX; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &hashes[i], i / KBR_LOGINS_HOST_MAX), 0);
+		if (i == KBR_LOGINS_HOST_MAX - 1)
 			KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 0), -EUSERS);
 	}
 	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 99), 0);
-	KUNIT_EXPECT_EQ(test, hashes[KBR_HASHES_MAX - 1].err, -EUSERS);
+	KUNIT_EXPECT_EQ(test, hashes[KBR_LOGINS_MAX - 1].err, -EUSERS);
 	/* behind the first one of each other network */
 	KUNIT_EXPECT_PTR_EQ(test, spare->node.next, &hashes[1].node);
 	flush_work(&kbr_auth_test_work);
-	for (i = 0; i <= KBR_HASHES_MAX; i++)
-		kbr_hash_end(hasher, &hashes[i]);
-	kbr_hasher_put(hasher);
+	for (i = 0; i <= KBR_LOGINS_MAX; i++)
+		kbr_login_end(hasher, &hashes[i]);
+	kbr_login_queue_put(hasher);
 }
 
 /* A network that always has one password waiting gets every other turn, not all of them. */
 static void kbr_auth_test_turns(struct kunit *test)
 {
-	struct kbr_hash *many = kunit_kcalloc(test, 20, sizeof(*many), GFP_KERNEL), *steady = many + 10;
-	struct kbr_hasher *hasher = kbr_hasher_alloc();
+	struct kbr_login *many = kunit_kcalloc(test, 20, sizeof(*many), GFP_KERNEL), *steady = many + 10;
+	struct kbr_login_queue *hasher = kbr_login_queue_alloc(sizeof(u64), sizeof(u64));
 	unsigned int i, sent = 0;
+	size_t size;
 
 	KUNIT_ASSERT_TRUE(test, many && hasher);
 	for (i = 0; i < 10; i++)
@@ -501,13 +503,13 @@ static void kbr_auth_test_turns(struct kunit *test)
 	for (i = 0; i < 10; i++) {
 		if (!sent || !steady[sent - 1].job)
 			KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &steady[sent++], 2), 0);
-		kfree(kbr_hasher_take(hasher));
+		kfree(kbr_login_queue_take(hasher, &size));
 	}
 	KUNIT_EXPECT_EQ(test, sent, 5U);
 	KUNIT_EXPECT_TRUE(test, !many[4].job && many[5].job);
 	for (i = 0; i < 10 + sent; i++)
-		kbr_hash_end(hasher, &many[i]);
-	kbr_hasher_put(hasher);
+		kbr_login_end(hasher, &many[i]);
+	kbr_login_queue_put(hasher);
 }
 
 /* ---- AlterUserScramCredentials, DescribeUserScramCredentials ---- */

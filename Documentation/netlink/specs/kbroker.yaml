@@ -673,6 +673,9 @@ definitions:
       -
         name: plain
         doc: PLAIN, which sends the password and needs TLS
+      -
+        name: oauthbearer
+        doc: OAUTHBEARER, which sends a token for kbroker-tokend to verify
   -
     type: enum
     name: acl-resource
@@ -1728,10 +1731,11 @@ attribute-sets:
         enum-as-flags: true
         doc: |
           Mechanisms with which clients can authenticate. A listener with this attribute
-          serves nobody else. PLAIN needs certificate.
+          serves nobody else. PLAIN needs certificate. Clients of OAUTHBEARER are disconnected
+          unless the listener has uid or the broker uses ACLs.
         checks:
           min: 1
-          max: 7
+          max: 15
       -
         name: principal-rules
         type: string
@@ -1755,6 +1759,10 @@ attribute-sets:
           listener sent to the other brokers' listeners of the same name.
         checks:
           max-len: listener-name-max
+      -
+        name: uid-given
+        type: flag
+        doc: The listener was added with uid, so its user does not follow the broker's owner.
   -
     name: listener-params
     subset-of: listener
@@ -3795,7 +3803,7 @@ attribute-sets:
           max-len: digest-max
   -
     name: hasher
-    doc: The file through which the TLS daemon hashes the passwords that clients send with PLAIN.
+    doc: The file through which a daemon hashes the passwords of clients, or verifies their tokens.
     attributes:
       -
         name: broker
@@ -4377,6 +4385,7 @@ operations:
             - principal-rules
             - data-only
             - name
+            - uid-given
     -
       name: listener-get
       doc: Show one listener, or all listeners in the order of their ids.
@@ -5377,6 +5386,18 @@ operations:
           attributes: [ broker, drain ]
         reply:
           attributes: [ drained ]
+    -
+      name: verifier-new
+      doc: |
+        Open the file that linux/kbroker_verifier.h describes. Sent by kbroker-tokend.
+        Refused while the file is open (EBUSY), and if no listener offers OAUTHBEARER (ENOENT).
+      attribute-set: hasher
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker ]
+        reply:
+          attributes: [ broker, fd ]
 
 mcast-groups:
   list:

@@ -271,7 +271,7 @@ static enum kbr_request_state kbr_sasl_plain_start(struct kbr_request *req, cons
 	struct kbr_conn *conn = req->conn;
 	struct kbr_plain *plain;
 
-	kbr_request_park(req, NULL, KBR_HASH_MS_MAX);
+	kbr_request_park(req, NULL, KBR_LOGIN_MS_MAX);
 	plain = kbr_plain_begin(conn->server->broker, conn->server->hasher, bytes, &conn->peer,
 				&req->waiter);
 	kbr_request_drop_frame(req);

@@ -206,7 +206,7 @@ def away(daemon):
 
 def has_file(daemon):
     folder = f"/proc/{daemon.process.pid}/fd"
-    return any("kbroker-hasher" in str(errno_of(os.readlink, f"{folder}/{name}")) for name in os.listdir(folder))
+    return any("kbroker-logins" in str(errno_of(os.readlink, f"{folder}/{name}")) for name in os.listdir(folder))
 
 
 def restart(daemon):
