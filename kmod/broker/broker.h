@@ -44,6 +44,7 @@ struct kbr_calls;
 struct kbr_cluster;
 struct kbr_fetcher;
 struct kbr_forwards;
+struct kbr_group_configs;
 struct kbr_groups;
 struct kbr_listener_params;
 struct mem_cgroup;
@@ -52,7 +53,6 @@ struct kbr_op;
 struct kbr_producer_ids;
 struct kbr_remotes;
 struct kbr_server;
-struct kbr_share_configs;
 struct kbr_shares;
 struct kbr_devgroup_outbox;
 struct kbr_start;
@@ -176,7 +176,7 @@ enum kbr_broker_state {
  * @devgroup_outbox: messages to other brokers about consumer groups whose members are open /dev files
  * @calls: requests to other brokers whose responses a local caller waits for
  * @shares: the queues of share groups that are in use here (share/queue.h)
- * @share_configs: the configs of share groups (groups/share/config.h)
+ * @group_configs: the configs of groups (groups/group_config.h)
  * @users: users that clients can authenticate as
  * @mappings: principals that act as Unix users (auth/mapping.h)
  * @entries: users, ACLs, quotas and the like as stored name-value pairs (ops/entry_ops.h)
@@ -296,7 +296,7 @@ struct kbr_broker {
 	struct kbr_devgroup_outbox *devgroup_outbox;
 	struct kbr_calls *calls;
 	struct kbr_shares *shares;
-	struct kbr_share_configs *share_configs;
+	struct kbr_group_configs *group_configs;
 	struct kbr_users *users;
 	struct kbr_mappings *mappings;
 	struct kbr_entries *entries;

@@ -386,7 +386,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * How often members with ``group.protocol=consumer`` send a heartbeat, whose answer tells
 	 * them their partitions. It must be below ``group.consumer.session.timeout.ms``.
 	 */
-	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_heartbeat_ms),
+	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_heartbeat_ms.value),
 	  1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
 	/*
 	 * How many members a group with ``group.protocol=consumer`` can have, if ``group.max.size``
@@ -396,7 +396,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
 	  1, INT_MAX, INT_MAX, .level = 5 },
 	/* A member with ``group.protocol=consumer`` that sends no heartbeat for this long is removed. */
-	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_session_ms),
+	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_session_ms.value),
 	  1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
 	/*
 	 * How long an empty group that gets a member waits for more before it assigns partitions.
@@ -886,11 +886,11 @@ int kbr_broker_config_check_together(const struct kbr_broker_config *config, str
 		return kbr_refuse(why, -EINVAL, 0,
 				  "config group.share.heartbeat.interval.ms (%u) must be below group.share.session.timeout.ms (%u)",
 				  config->share_heartbeat_ms.value, config->share_session_ms.value);
-	if (config->consumer_heartbeat_ms < config->consumer_session_ms)
+	if (config->consumer_heartbeat_ms.value < config->consumer_session_ms.value)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
 			  "config group.consumer.heartbeat.interval.ms (%u) must be below group.consumer.session.timeout.ms (%u)",
-			  config->consumer_heartbeat_ms, config->consumer_session_ms);
+			  config->consumer_heartbeat_ms.value, config->consumer_session_ms.value);
 }
 
 static const struct kbr_config_def *kbr_topic_config_find(const char *name)
@@ -946,7 +946,7 @@ void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_br
 		kbr_config_load(&kbr_broker_configs[i], from, &value);
 		kbr_config_store(&kbr_broker_configs[i], to, &value);
 	}
-	smp_store_release(&to->version, to->version + 1);	/* pairs with kbr_share_configs_version() */
+	smp_store_release(&to->version, to->version + 1);	/* pairs with kbr_group_configs_version() */
 }
 
 int kbr_topic_config_known(const char *name, struct kbr_refusal *why)

@@ -99,7 +99,7 @@ struct kbr_topic_config {
 };
 
 /**
- * struct kbr_group_default - a config that each share group can set for itself
+ * struct kbr_group_default - a config that each group can set for itself
  * @value: default for groups that do not set it
  * @min: lowest value that a group can set
  * @max: highest value that a group can set
@@ -170,7 +170,7 @@ struct kbr_token_config {
  * @consumer_heartbeat_ms: group.consumer.heartbeat.interval.ms
  * @consumer_session_ms: group.consumer.session.timeout.ms
  * @consumer_size_max: group.consumer.max.size
- * @share_deliveries: group.share.delivery.count.limit; kbr_share_config_get() applies this and the next four
+ * @share_deliveries: group.share.delivery.count.limit; kbr_group_config_get() applies this and the next four
  * @share_heartbeat_ms: group.share.heartbeat.interval.ms
  * @share_jobs: group.share.partition.max.record.locks
  * @share_lock_ms: group.share.record.lock.duration.ms
@@ -238,8 +238,8 @@ struct kbr_broker_config {
 	u32 group_session_ms_max;
 	u32 group_delay_ms;
 	u32 consumer_assignors;
-	u32 consumer_heartbeat_ms;
-	u32 consumer_session_ms;
+	struct kbr_group_default consumer_heartbeat_ms;
+	struct kbr_group_default consumer_session_ms;
 	u32 consumer_size_max;
 	struct kbr_group_default share_deliveries;
 	struct kbr_group_default share_heartbeat_ms;

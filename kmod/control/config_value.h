@@ -36,7 +36,7 @@ enum kbr_config_type {
  * @name: the config's name
  * @broker: name of the broker-wide default of a topic's or a group's config, NULL none
  * @type: how it is stored
- * @offset: offset of the field in struct kbr_topic_config, kbr_broker_config or kbr_share_config
+ * @offset: offset of the field in struct kbr_topic_config, kbr_broker_config or kbr_group_config
  * @min: smallest value
  * @max: largest value
  * @initial: default

@@ -752,7 +752,7 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 
 static void kbr_consumer_alive(const struct kbr_group *group, struct kbr_group_member *member, s64 now)
 {
-	member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms);
+	member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms.value);
 	kbr_group_member_alive(member, now);
 }
 
@@ -886,7 +886,7 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	struct kbr_consumer_answer answer = {
 		.member_id = beat->member_id,
 		.epoch = beat->epoch,
-		.heartbeat_ms = READ_ONCE(group->groups->broker->config.consumer_heartbeat_ms),
+		.heartbeat_ms = READ_ONCE(group->groups->broker->config.consumer_heartbeat_ms.value),
 	};
 	LIST_HEAD(found);
 	bool waits;

@@ -191,6 +191,7 @@ struct kbr_consumer {
  * @may_read: checks whether the client may read @topic; called for topics that match @regex
  * @access: version that changes whenever the results of @may_read may have changed
  * @ctx: for @may_read
+ * @session_ms: the group's session timeout, which kbr_consumer_beat() fills in
  */
 struct kbr_consumer_beat {
 	struct kbr_str member_id;
@@ -209,6 +210,7 @@ struct kbr_consumer_beat {
 	bool (*may_read)(void *ctx, const struct kbr_topic *topic);
 	u32 access;
 	void *ctx;
+	s32 session_ms;
 };
 
 /**
@@ -244,6 +246,9 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 		       struct kbr_group_wait *wait, kbr_consumer_tell tell, void *ctx);
 /** kbr_consumer_beat_again() - 1 if the held response may be sent, 0 to keep waiting, negative if the write failed */
 int kbr_consumer_beat_again(struct kbr_group_wait *wait);
+
+/** kbr_consumer_session_ms() - the session timeout of @group's members that use this protocol */
+s32 kbr_consumer_session_ms(const struct kbr_group *group);
 
 /* The following functions need the group's lock. */
 

@@ -5,6 +5,7 @@
  * group.c		the broker's table of groups, lifetimes, timers
  * group_member.c	members of all protocols
  * group_memory.c	the memory that groups may use
+ * group_config.c	the configs of groups, with their table in group_config_table.c
  * group_classic.c	Kafka's classic protocol: members, generations
  * group_consumer.c	the consumer group protocol; group_consumer.h lists its files
  * group_offsets.c	committed offsets

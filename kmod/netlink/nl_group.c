@@ -12,7 +12,7 @@
 #include <net/sock.h>
 
 #include "codec/dead_letter.h"
-#include "groups/share/config.h"
+#include "groups/group_config.h"
 #include "groups/share/store.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
@@ -538,9 +538,9 @@ static int kbr_nl_queue_fill(struct sk_buff *skb, void *obj)
 	const struct kbr_group_queue_view_entry *entry = &show->queue;
 	int i, err = kbr_nl_queue_put_names(skb, show);
 	char topic[KBR_TOPIC_NAME_MAX + 1];
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 
-	kbr_share_config_get(show->broker, &entry->group, entry->flags, &config);
+	kbr_group_config_get(show->broker, &entry->group, entry->flags, &config);
 	if (!config.dead_topic[0] && !kbr_str_copy(&entry->topic, topic, sizeof(topic)))
 		kbr_dead_letter_topic(config.dead_topic, topic, &entry->group);
 	if (!err && config.rules.dead_letters)

@@ -9,7 +9,7 @@
 #include "broker/broker.h"
 #include "devgroups/devgroup_outbox.h"
 #include "groups/group.h"
-#include "groups/share/config.h"
+#include "groups/group_config.h"
 #include "metadata/producer_id.h"
 #include "ops/broker_parts.h"
 #include "ops/entry_ops.h"
@@ -30,7 +30,7 @@ struct kbr_broker_parts {
 	struct kbr_mappings mappings;
 	struct kbr_entries entries;
 	struct kbr_quotas quotas;
-	struct kbr_share_configs share_configs;
+	struct kbr_group_configs group_configs;
 	struct kbr_acls acls;
 };
 
@@ -50,7 +50,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	broker->mappings = &parts->mappings;
 	broker->entries = &parts->entries;
 	broker->quotas = &parts->quotas;
-	broker->share_configs = &parts->share_configs;
+	broker->group_configs = &parts->group_configs;
 	broker->acls = &parts->acls;
 	kbr_producer_ids_init(broker);
 	kbr_forward_init(broker);
@@ -61,7 +61,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	kbr_users_init(broker);
 	kbr_mappings_init(broker);
 	kbr_entries_init(broker);
-	kbr_share_configs_init(broker);
+	kbr_group_configs_init(broker);
 	kbr_quotas_init(broker);
 	return kbr_acls_init(broker);
 }
@@ -76,7 +76,7 @@ void kbr_broker_parts_free(struct kbr_broker *broker)
 	kbr_shares_free(broker);
 	kbr_quotas_free(broker);
 	kbr_entries_free(broker);
-	kbr_share_configs_free(broker);
+	kbr_group_configs_free(broker);
 	kbr_mappings_free(broker);
 	kbr_users_free(broker);
 	kbr_acls_free(broker);

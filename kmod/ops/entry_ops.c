@@ -13,7 +13,7 @@
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "codec/crc32c.h"
-#include "groups/share/config.h"
+#include "groups/group_config.h"
 #include "ops/acl_ops.h"
 #include "ops/entry_ops.h"
 #include "ops/user_ops.h"
@@ -58,7 +58,7 @@ static const struct {
 	{ KBR_MAPPING_ENTRY, kbr_mapping_set_entry },
 	{ KBR_QUOTA_ENTRY, kbr_quota_set_entry },
 	{ KBR_ACL_ENTRY, kbr_acl_set_entry, kbr_acl_take_entries },
-	{ KBR_GROUP_ENTRY, kbr_share_config_set_entry },
+	{ KBR_GROUP_ENTRY, kbr_group_config_set_entry },
 };
 
 void kbr_entries_init(struct kbr_broker *broker)
@@ -269,7 +269,7 @@ static int kbr_entries_set_locked(struct kbr_broker *broker, const struct kbr_en
 		entries->sending = false;
 		entries->index = change->index;
 		smp_store_release(&entries->complete, true);	/* pairs with kbr_entries_known() */
-		kbr_share_configs_complete(broker);
+		kbr_group_configs_complete(broker);
 		kbr_audit_loaded(broker);
 	}
 	return err;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Changes the configs of a share group; see group_config_ops.h. */
+/* Changes the configs of a group; see group_config_ops.h. */
 #include <linux/slab.h>
 #include <linux/string.h>
 
@@ -58,20 +58,14 @@ static int kbr_group_config_check_step(struct kbr_broker *broker, const struct k
 				       const struct kbr_config_set *to, bool admin, struct kbr_refusal *why)
 {
 	const char *guarded = kbr_group_config_find_guarded(to, from) ?: kbr_group_config_find_guarded(from, to);
-	struct kbr_share_config config;
 
 	if (guarded && !admin)
 		return kbr_refuse(why, -EACCES, 0, "a change of %s needs the right to alter the cluster", guarded);
-	if (to->count && !from->count && READ_ONCE(broker->share_configs->count) >= KBR_CONFIGURED_GROUPS_MAX)
+	if (to->count && !from->count && READ_ONCE(broker->group_configs->count) >= KBR_CONFIGURED_GROUPS_MAX)
 		return kbr_refuse(why, -E2BIG, 0,
 				  "at most %d groups can have configs; 'kbroker group configs' lists them",
 				  KBR_CONFIGURED_GROUPS_MAX);
-	if (kbr_config_set_get(to, "share.heartbeat.interval.ms") &&
-	    !kbr_share_config_apply(&config, &broker->config, to, 0))
-		return kbr_refuse(why, -EINVAL, 0,
-				  "config share.heartbeat.interval.ms must be below share.session.timeout.ms (%u)",
-				  config.session_ms);
-	return 0;
+	return kbr_group_config_check_together(&broker->config, to, why);
 }
 
 /* Merge the change with the group's current configs into one entry. */
@@ -84,9 +78,9 @@ static int kbr_group_config_build(struct kbr_broker *broker, void *arg, struct k
 	unsigned int i, len = 0;
 	int err;
 
-	err = kbr_share_config_copy(broker, &todo->group, &from) ?:
+	err = kbr_group_config_copy(broker, &todo->group, &from) ?:
 	      kbr_config_set_merge(&to, &from, &change->set, change->replace ? &from : &change->del,
-				   kbr_share_config_known, why) ?:
+				   kbr_group_config_known, why) ?:
 	      kbr_group_config_check_step(broker, &from, &to, change->admin, why);
 	for (i = 0; !err && i < to.count; i++) {
 		len += snprintf(todo->value + len, sizeof(todo->value) - len, "%s%s=%s", i ? " " : "",
@@ -112,13 +106,13 @@ int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name
 	struct kbr_entry_list trial = {};
 	int err;
 
-	err = kbr_share_config_check_group(name, why) ?: kbr_share_config_check(&change->set, &broker->config, why) ?:
+	err = kbr_group_config_check_group(name, why) ?: kbr_group_config_check(&change->set, &broker->config, why) ?:
 	      kbr_entries_check(broker, why);
 	if (err)
 		return err;
 	/* An older broker would reject the entry, and then receive no users or ACLs either. */
 	if (kbr_cluster_is_member(broker) &&
-	    kbr_cluster_level(broker) < max_t(u32, KBR_CLUSTER_SHARE_GROUPS, kbr_share_config_level(&change->set)))
+	    kbr_cluster_level(broker) < max_t(u32, KBR_CLUSTER_SHARE_GROUPS, kbr_group_config_level(&change->set)))
 		return kbr_entries_refuse_level(why);
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Changes the configs of a share group (groups/share/config.h). */
+/* Changes the configs of a group (groups/group_config.h). */
 #ifndef _KBR_OPS_GROUP_CONFIG_OPS_H
 #define _KBR_OPS_GROUP_CONFIG_OPS_H
 
-#include "groups/share/config_table.h"
+#include "groups/group_config_table.h"
 
 /**
  * struct kbr_group_config_change - a request to change a group's configs

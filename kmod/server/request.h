@@ -218,7 +218,7 @@ void kbr_request_park(struct kbr_request *req, struct kbr_waiter_entry *entries,
 /* request.c */
 /**
  * kbr_request_topic() - look up the topic @name, and check that the client has the permission @what
- * @what: KBR_MAY_CONSUME, KBR_MAY_PRODUCE, KBR_MAY_LOOK
+ * @what: KBR_MAY_CONSUME, KBR_MAY_PRODUCE, KBR_MAY_LOOK; 0 if the caller has authorized the client
  * @err: out: 0; -ENOENT for a missing topic; -EACCES; -EROFS for producing to an internal topic
  *
  * Return: a reference, NULL if @err is set.

@@ -128,7 +128,7 @@ static s64 kbr_look_age(struct kbr_partition *part, s64 offset, const struct kbr
 }
 
 /* Return the offset at which a group without a stored start offset would begin now. */
-static s64 kbr_look_first(struct kbr_partition *part, const struct kbr_share_config *config)
+static s64 kbr_look_first(struct kbr_partition *part, const struct kbr_group_config *config)
 {
 	s64 since = max(kbr_clock_now_ms() - config->reset_ms, 0LL), offset, found;
 
@@ -151,10 +151,10 @@ static bool kbr_look_log(struct kbr_partition *part, struct kbr_group_queue_view
 {
 	s64 idle = KBR_FIGURE(entry, WAITING) + KBR_FIGURE(entry, DELAYED) + KBR_FIGURE(entry, FAILED);
 	s64 next = KBR_FIGURE(entry, NEXT_OFFSET), count, locked, from;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	struct kbr_partition_lag lag;
 
-	kbr_share_config_get(part->topic->broker, &entry->group, entry->flags, &config);
+	kbr_group_config_get(part->topic->broker, &entry->group, entry->flags, &config);
 	KBR_FIGURE(entry, PAUSED) = config.paused;
 	from = next < 0 ? kbr_look_first(part, &config) : next;
 	if (config.committed ? kbr_partition_get_readable_lag(part, from, &lag) :

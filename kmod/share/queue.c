@@ -83,8 +83,8 @@ bool kbr_queue_configure(struct kbr_queue *queue)
 	unsigned long i;
 	bool known;
 
-	queue->config_version = kbr_share_configs_version(queue->topic->broker);
-	known = kbr_share_config_get(queue->topic->broker, &queue->group, queue->flags, &queue->config);
+	queue->config_version = kbr_group_configs_version(queue->topic->broker);
+	known = kbr_group_config_get(queue->topic->broker, &queue->group, queue->flags, &queue->config);
 	xa_for_each(&queue->parts, i, sp)
 		kbr_share_part_configure(queue, sp);
 	return known;
@@ -94,7 +94,7 @@ void kbr_queue_lock(struct kbr_queue *queue)
 {
 	mutex_lock(&queue->lock);
 	queue->now = kbr_clock_mono_ms();
-	if (unlikely(queue->config_version != kbr_share_configs_version(queue->topic->broker))) {
+	if (unlikely(queue->config_version != kbr_group_configs_version(queue->topic->broker))) {
 		kbr_queue_configure(queue);
 		queue->tick_at = 0;
 		kbr_queue_arm(queue, 0);

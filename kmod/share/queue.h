@@ -29,7 +29,7 @@
 #include "broker/replica.h"
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "groups/share/config.h"
+#include "groups/group_config.h"
 #include "share/call.h"
 #include "share/holder.h"
 #include "share/table.h"
@@ -228,7 +228,7 @@ struct kbr_queue_report {
  * @end_at: when the queue ends even with unstored changes; KBR_SHARE_NEVER while the queue is in use
  * @flags: KBR_SHARE_*, as the coordinator has them
  * @config: the group's configs
- * @config_version: kbr_share_configs_version() when @config was read
+ * @config_version: kbr_group_configs_version() when @config was read
  * @parts: &struct kbr_share_part by number; they stay until the queue is freed
  * @layout: kbr_queue_layout() when @parts and @peers were made (READ_ONCE)
  * @turn: the partition that delivered last, for round-robin
@@ -264,7 +264,7 @@ struct kbr_queue {
 	bool ended;
 	s64 end_at;
 	u8 flags;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	u32 config_version;
 	struct xarray parts;
 	u32 layout;

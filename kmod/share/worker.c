@@ -266,11 +266,11 @@ static void kbr_worker_pin(struct kbr_worker *worker)
 {
 	unsigned long until = jiffies + msecs_to_jiffies(KBR_WORKER_LOAD_MS), leader;
 	struct kbr_queue *queue = worker->queue;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	struct kbr_queue_peer *peer;
 	unsigned int tries = 0;
 
-	kbr_share_config_get(queue->topic->broker, &queue->group, KBR_SHARE_QUEUE, &config);
+	kbr_group_config_get(queue->topic->broker, &queue->group, KBR_SHARE_QUEUE, &config);
 	xa_for_each(&queue->peers, leader, peer) {
 		if (!peer->leads || config.reset == KBR_SHARE_EARLIEST)
 			continue;

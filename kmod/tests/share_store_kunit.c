@@ -4,8 +4,8 @@
 #include <linux/sched.h>
 
 #include "codec/share_state.h"
+#include "groups/group_config.h"
 #include "groups/group_offsets.h"
-#include "groups/share/config.h"
 #include "groups/share/group.h"
 #include "groups/share/log.h"
 #include "groups/share/pages.h"

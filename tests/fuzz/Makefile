@@ -38,7 +38,7 @@ MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmo
 	kmod/base/refusal.o kmod/chardev/words.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
 # Headers that module/kernel.h and module/broker.h replace
 REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h broker/disk_reserve.h \
-	groups/share/config.h ops/acl_ops.h ops/user_ops.h storage/checkpoint.h \
+	groups/group_config.h ops/acl_ops.h ops/user_ops.h storage/checkpoint.h \
 	$(patsubst %,linux/%.h,cred ctype init_task math64 mm mutex random rbtree rwsem spinlock time64 uio user_namespace))
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o

@@ -127,7 +127,7 @@ enum kbroker_partition_state {
  * @KBROKER_OP_KIND_ACL_SET: create an ACL
  * @KBROKER_OP_KIND_ACL_DELETE: delete ACLs
  * @KBROKER_OP_KIND_MAPPING_ALTER: map a principal to a Unix user, or end that
- * @KBROKER_OP_KIND_GROUP_ALTER: change the configs of a share group
+ * @KBROKER_OP_KIND_GROUP_ALTER: change the configs of a group
  * @KBROKER_OP_KIND_VALIDATE: let the controller check a Kafka client's change
  *   without making it
  */

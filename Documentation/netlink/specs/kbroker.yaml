@@ -342,7 +342,7 @@ definitions:
         doc: map a principal to a Unix user, or end that
       -
         name: group-alter
-        doc: change the configs of a share group
+        doc: change the configs of a group
       -
         name: validate
         doc: let the controller check a Kafka client's change without making it
@@ -3935,7 +3935,7 @@ attribute-sets:
         doc: Number of other records of this kind that are not reported, if any.
   -
     name: group-config
-    doc: The configs of a share group, which need not exist.
+    doc: The configs of a group, which need not exist.
     attributes:
       -
         name: broker
@@ -5324,7 +5324,7 @@ operations:
             - node
     -
       name: group-config-get
-      doc: Show all configs of a share group. The dump shows those that are set, of all groups.
+      doc: Show all configs of a group. The dump shows those that are set, of all groups.
       attribute-set: group-config
       do:
         request:
@@ -5338,7 +5338,7 @@ operations:
           attributes: [ broker, group, config ]
     -
       name: group-config-set
-      doc: Set or reset configs of a share group. In a cluster they apply to all brokers.
+      doc: Set or reset configs of a group. In a cluster they apply to all brokers.
       attribute-set: group-config
       flags: [ admin-perm ]
       do:

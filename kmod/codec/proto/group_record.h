@@ -114,7 +114,7 @@ struct kbr_share_joined {
 /**
  * struct kbr_share_value - the record value of a share group's partition; a group's own record has only @flags and
  *	@payer, and a page only @flags and its runs in @state
- * @flags: KBR_SHARE_* (groups/share/config.h)
+ * @flags: KBR_SHARE_* (groups/group_config.h)
  * @payer: the client that is charged for the group's memory (kbr_holder_id()), 0 none
  * @joined: the position from which the leader chooses the start offset
  * @leader_epoch: epoch of the partition leader that has claimed the state, -1 none

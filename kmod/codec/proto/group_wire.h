@@ -200,7 +200,7 @@ struct kbr_group_offset_view_entry {
  * @group: the group
  * @topic: of the partition
  * @partition: its number
- * @flags: KBR_SHARE_* (groups/share/config.h)
+ * @flags: KBR_SHARE_* (groups/group_config.h)
  * @extended: the wire has all @figures, not only the first KBR_FIGURES_BASIC
  * @token: number with which the partition's leader has claimed the share state at the coordinator
  * @stuck: why dead letters cannot be written, at most KBR_GROUP_STUCK_MAX bytes; or empty

@@ -95,6 +95,8 @@ enum kbr_api_key {
 #define KBR_TAG_PRODUCE_CURRENT_LEADER	0
 #define KBR_TAG_FETCH_DIVERGING_EPOCH	0
 #define KBR_TAG_FETCH_CURRENT_LEADER	1
+/* Tagged field of a Fetch request: the replica's id and broker epoch */
+#define KBR_TAG_FETCH_REPLICA_STATE	1
 /* Tags from 10000 on are private, and other software skips them. This one is the follower's synced offset. */
 #define KBR_TAG_FETCH_SYNCED		10000
 /* The topic id of a partition, in Fetch and in other requests; see kbr_put_identity() */

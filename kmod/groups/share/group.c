@@ -6,10 +6,10 @@
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "codec/share_state.h"
+#include "groups/group_config.h"
 #include "groups/group_event.h"
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
-#include "groups/share/config.h"
 #include "groups/share/log.h"
 #include "groups/share/store.h"
 

@@ -11,10 +11,10 @@
 
 #include "base/tree.h"
 #include "codec/share_state.h"
+#include "groups/group_config.h"
 #include "groups/group_log.h"
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
-#include "groups/share/config.h"
 #include "groups/share/log.h"
 
 /* Upper bound for the size of a record's key and value, without the group name and the state */

@@ -3,10 +3,10 @@
  * The heartbeats of share consumers. Members share partitions, so none has to give one up before
  * another gets it: each heartbeat takes its member straight to the group's epoch.
  */
+#include "groups/group_config.h"
 #include "groups/group_memory.h"
 #include "groups/group_topics.h"
 #include "groups/share/assignor.h"
-#include "groups/share/config.h"
 #include "groups/share/log.h"
 #include "groups/share/member.h"
 
@@ -100,7 +100,7 @@ static s16 kbr_share_member_do_beat(struct kbr_group *group, const struct kbr_co
 				    struct kbr_consumer_answer *answer)
 {
 	struct kbr_share_member *member = NULL;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	s16 code;
 
 	kbr_share_group_tick_locked(group, now);
@@ -113,7 +113,7 @@ static s16 kbr_share_member_do_beat(struct kbr_group *group, const struct kbr_co
 		kbr_share_group_dismiss_locked(group, member);
 		return code;
 	}
-	kbr_share_config_get(group->groups->broker, &group->name, group->share->self.value.flags, &config);
+	kbr_group_config_get(group->groups->broker, &group->name, group->share->self.value.flags, &config);
 	member->deadline = now + config.session_ms;
 	if (member->topics != atomic_read(&group->groups->topics))
 		kbr_share_member_add_topics(group, member);

@@ -13,8 +13,8 @@
 #include "broker/cluster.h"
 #include "control/config_set.h"
 #include "control/config_text.h"
-#include "groups/share/config.h"
-#include "groups/share/config_table.h"
+#include "groups/group_config.h"
+#include "groups/group_config_table.h"
 #include "groups/share/group.h"
 #include "ops/broker_ops.h"
 #include "ops/entry_ops.h"
@@ -85,7 +85,7 @@ static s16 kbr_group_configs_check(struct kbr_request *req, const struct kbr_str
 	const struct kbr_client client = kbr_request_client(req);
 
 	if (kbr_client_may_group(&client, name, operation))
-		return kbr_share_config_check_group(name, why) ? KBR_KAFKA_INVALID_REQUEST : 0;
+		return kbr_group_config_check_group(name, why) ? KBR_KAFKA_INVALID_REQUEST : 0;
 	kbr_client_refuse(&client, "only the broker's owner may change the configs of a group", why);
 	return KBR_KAFKA_GROUP_AUTHORIZATION;
 }
@@ -98,7 +98,7 @@ static s16 kbr_group_configs_read(struct kbr_request *req, const struct kbr_str 
 
 	return kbr_group_configs_check(req, name, KBR_ACL_DESCRIBE_CONFIGS, why) ?:
 	       kbr_group_configs_code(kbr_entries_known(broker) ? 0 : kbr_entries_check(broker, why)) ?:
-	       kbr_group_configs_code(kbr_share_config_copy(broker, name, set));
+	       kbr_group_configs_code(kbr_group_config_copy(broker, name, set));
 }
 
 /* Return the KBR_SHARE_* flags of group @name if @broker coordinates it, else 0. */
@@ -148,7 +148,7 @@ static s16 kbr_group_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 					  "configs of a group can only be set or deleted");
 		/* Deleting a config that does not exist succeeds, as in Kafka. */
 		else if (!kbr_str_copy(&name, admin->key, sizeof(admin->key)) &&
-			 !kbr_share_config_known(admin->key, NULL))
+			 !kbr_group_config_known(admin->key, NULL))
 			code = kbr_admin_put_config(admin, &change.del, &name, &name, why);
 	}
 	kbr_get_tags(&req->body);
@@ -184,7 +184,7 @@ struct kbr_configs_view {
 	struct kbr_broker_config defaults;
 	struct kbr_broker_config statics;
 	struct kbr_config_set nothing;
-	struct kbr_share_config group;
+	struct kbr_group_config group;
 	bool nullable;
 	bool read_only;
 	bool synonyms;
@@ -340,9 +340,9 @@ static s32 kbr_configs_put_group(struct kbr_request *req, struct kbr_configs_vie
 	unsigned int i;
 	s32 found = 0;
 
-	kbr_share_config_apply(&view->group, &broker->config, set, kbr_group_configs_flags(broker, name));
+	kbr_group_config_apply(&view->group, &broker->config, set, kbr_group_configs_flags(broker, name));
 	down_read(&broker->topics_sem);
-	for (i = 0; (def = kbr_share_config_describe(&view->group, set, i, view->level[0].value)); i++) {
+	for (i = 0; (def = kbr_group_config_describe(&view->group, set, i, view->level[0].value)); i++) {
 		bool is_set = kbr_config_set_get(set, def->name);
 
 		if (!kbr_configs_wanted(keys, count, def->name))
@@ -865,7 +865,7 @@ static s32 kbr_configs_list_groups(struct kbr_request *req)
 	char name[KBR_GROUP_NAME_MAX + 1] = "";
 	s32 count;
 
-	for (count = 0; kbr_share_config_next(kbr_request_broker(req), name); count++)
+	for (count = 0; kbr_group_config_next(kbr_request_broker(req), name); count++)
 		kbr_configs_put_resource(&req->reply, name, KBR_RESOURCE_GROUP);
 	return count;
 }

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
-#include "groups/share/config.h"
+#include "groups/group_config.h"
 #include "groups/share/store.h"
 #include "server/admin.h"
 #include "server/server.h"
@@ -61,7 +61,7 @@ struct kbr_share_request {
 	bool urgent;
 	bool hints;
 	struct kbr_waiter_entry *entries;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	struct kbr_share_range ranges[KBR_SHARE_FETCH_RANGES];
 };
 
@@ -481,7 +481,7 @@ static s16 kbr_share_request_enter(struct kbr_request *req)
 		return kbr_share_request_invalid(sr, "a request that renews locks cannot fetch or wait");
 	if (!sr->fetches && sr->epoch == KBR_SHARE_EPOCH_OPEN)
 		return KBR_KAFKA_INVALID_SHARE_SESSION_EPOCH;
-	kbr_share_config_get(client.broker, &group, 0, &sr->config);
+	kbr_group_config_get(client.broker, &group, 0, &sr->config);
 	return kbr_share_session_enter(req, &group, &member, sr->epoch, &sr->session);
 }
 

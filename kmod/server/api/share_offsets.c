@@ -8,8 +8,8 @@
 
 #include "base/error.h"
 #include "broker/mode.h"
+#include "groups/group_config.h"
 #include "groups/group_offsets.h"
-#include "groups/share/config.h"
 #include "groups/share/log.h"
 #include "server/share_lag.h"
 

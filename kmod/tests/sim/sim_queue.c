@@ -141,7 +141,7 @@ static void sim_queue_configure(struct sim *s, unsigned int i)
 		 "share.delivery.count.limit=1000 share.record.lock.duration.ms=1000 share.retry.backoff.max.ms=100",
 		 queues->locks, queues->waiting, queues->latest ? "latest" : "earliest", ordered ? "true" : "false",
 		 queues->paused ? "true" : "false");
-	sim_expect(s, !kbr_share_config_set_entry(s->node[i].broker, name, configs), "the group's configs are refused",
+	sim_expect(s, !kbr_group_config_set_entry(s->node[i].broker, name, configs), "the group's configs are refused",
 		   i, 0, 0);
 }
 
@@ -172,7 +172,7 @@ void sim_queue_node_start(struct sim *s, unsigned int i)
 	sim_coord_take_over(s, i, &broker->groups->coord);
 	broker->shares->wq = s->wq;
 	sim_queue_configure(s, i);
-	kbr_share_configs_complete(broker);
+	kbr_group_configs_complete(broker);
 	for (n = 0; n < SIM_PARTS * SIM_WORKERS; n++) {
 		s->queues->worker[i][n].at = i;
 		s->queues->worker[i][n].part = n % SIM_PARTS;

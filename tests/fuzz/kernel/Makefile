@@ -30,7 +30,7 @@ $(BUILD)/fuzzer: $(BUILD)/tests/fuzz/kernel/mutate.o $(OBJECTS)
 	@$(CLANG) -fsanitize=undefined -o $@ $^ $(LIBS) "$$($(CLANG) -print-runtime-dir)/libclang_rt.fuzzer-x86_64.a" -lstdc++ -lm
 
 $(BUILD)/tables.h: $(HERE)/tables $(TOP)/Documentation/netlink/specs/kbroker.yaml $(TOP)/uapi/linux/kbroker.h \
-		$(TOP)/kmod/control/config.c $(TOP)/kmod/groups/share/config_table.c
+		$(TOP)/kmod/control/config.c $(TOP)/kmod/groups/group_config_table.c
 	@mkdir -p $(BUILD)
 	@$< $(TOP) >$@.new
 	@mv $@.new $@

@@ -61,10 +61,10 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_acl_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_user_set_entry(struct kbr_broker *broker, char *name, char *value);
 
-/* groups/share/config.h: tests/fuzz/kernel has the configs of groups; here their entries are refused */
+/* groups/group_config.h: tests/fuzz/kernel has the configs of groups; here their entries are refused */
 #define KBR_GROUP_ENTRY				"group"
-#define kbr_share_configs_complete(broker)	((void)0)
-static inline int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value)
+#define kbr_group_configs_complete(broker)	((void)0)
+static inline int kbr_group_config_set_entry(struct kbr_broker *broker, char *name, char *value)
 {
 	return -EBADMSG;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The configs that are set for share groups, as text; config_table.c interprets them. */
+/* The configs that are set for groups, as text; group_config_table.c interprets them. */
 #include <linux/slab.h>
 #include <linux/string.h>
 
@@ -7,11 +7,11 @@
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "control/config_set.h"
-#include "groups/share/config_table.h"
+#include "groups/group_config_table.h"
 
 /**
  * struct kbr_configured_group - a group with configs, which need not exist
- * @node: in kbr_share_configs.groups
+ * @node: in kbr_group_configs.groups
  * @set: its configs, all valid
  * @name: points to @text
  * @text: the group's name
@@ -35,13 +35,13 @@ static bool kbr_configured_less(struct rb_node *node, const struct rb_node *othe
 	return kbr_configured_order(&kbr_configured(node)->name, other) < 0;
 }
 
-static struct kbr_configured_group *kbr_configured_find(struct kbr_share_configs *all, const struct kbr_str *name)
+static struct kbr_configured_group *kbr_configured_find(struct kbr_group_configs *all, const struct kbr_str *name)
 {
 	lockdep_assert_held(&all->lock);
 	return kbr_configured(rb_find(name, &all->groups, kbr_configured_order));
 }
 
-static const struct kbr_config_set *kbr_configured_set(struct kbr_share_configs *all, const struct kbr_str *name)
+static const struct kbr_config_set *kbr_configured_set(struct kbr_group_configs *all, const struct kbr_str *name)
 {
 	const struct kbr_configured_group *group = kbr_configured_find(all, name);
 	static const struct kbr_config_set none;
@@ -56,17 +56,17 @@ static void kbr_configured_free(struct kbr_configured_group *group)
 	kfree(group);
 }
 
-void kbr_share_configs_init(struct kbr_broker *broker)
+void kbr_group_configs_init(struct kbr_broker *broker)
 {
-	mutex_init(&broker->share_configs->lock);
-	broker->share_configs->groups = RB_ROOT;
+	mutex_init(&broker->group_configs->lock);
+	broker->group_configs->groups = RB_ROOT;
 }
 
-void kbr_share_configs_free(struct kbr_broker *broker)
+void kbr_group_configs_free(struct kbr_broker *broker)
 {
 	struct kbr_configured_group *group, *next;
 
-	rbtree_postorder_for_each_entry_safe(group, next, &broker->share_configs->groups, node)
+	rbtree_postorder_for_each_entry_safe(group, next, &broker->group_configs->groups, node)
 		kbr_configured_free(group);
 }
 
@@ -80,17 +80,17 @@ static int kbr_configured_parse(struct kbr_config_set *set, char *text)
 
 		err = value ? kbr_config_set_put(set, name, value) : -EINVAL;
 	}
-	return err ?: kbr_share_config_check(set, NULL, NULL);
+	return err ?: kbr_group_config_check(set, NULL, NULL);
 }
 
-int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value)
+int kbr_group_config_set_entry(struct kbr_broker *broker, char *name, char *value)
 {
 	const struct kbr_str key = { .at = name, .len = strlen(name) };
-	struct kbr_share_configs *all = broker->share_configs;
+	struct kbr_group_configs *all = broker->group_configs;
 	struct kbr_configured_group *old, *group = NULL;
 	int err;
 
-	if (kbr_share_config_check_group(&key, NULL))
+	if (kbr_group_config_check_group(&key, NULL))
 		return -EBADMSG;
 	if (value) {
 		group = kzalloc(struct_size(group, text, key.len + 1), GFP_KERNEL_ACCOUNT);
@@ -115,9 +115,9 @@ int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *valu
 	return 0;
 }
 
-void kbr_share_configs_complete(struct kbr_broker *broker)
+void kbr_group_configs_complete(struct kbr_broker *broker)
 {
-	struct kbr_share_configs *all = broker->share_configs;
+	struct kbr_group_configs *all = broker->group_configs;
 
 	mutex_lock(&all->lock);
 	WRITE_ONCE(all->version, all->version + !all->complete);
@@ -130,28 +130,28 @@ bool kbr_share_extended(const struct kbr_broker *broker)
 	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_SHARE_EXTENDED;
 }
 
-u32 kbr_share_configs_version(const struct kbr_broker *broker)
+u32 kbr_group_configs_version(const struct kbr_broker *broker)
 {
 	/* pairs with the release in kbr_broker_config_publish() */
-	return smp_load_acquire(&broker->config.version) + READ_ONCE(broker->share_configs->version);
+	return smp_load_acquire(&broker->config.version) + READ_ONCE(broker->group_configs->version);
 }
 
-bool kbr_share_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
-			  struct kbr_share_config *config)
+bool kbr_group_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
+			  struct kbr_group_config *config)
 {
-	struct kbr_share_configs *all = broker->share_configs;
+	struct kbr_group_configs *all = broker->group_configs;
 	bool complete;
 
 	mutex_lock(&all->lock);
-	kbr_share_config_apply(config, &broker->config, kbr_configured_set(all, name), flags);
+	kbr_group_config_apply(config, &broker->config, kbr_configured_set(all, name), flags);
 	complete = all->complete;
 	mutex_unlock(&all->lock);
 	return complete || !kbr_cluster_is_member(broker);
 }
 
-int kbr_share_config_copy(struct kbr_broker *broker, const struct kbr_str *name, struct kbr_config_set *set)
+int kbr_group_config_copy(struct kbr_broker *broker, const struct kbr_str *name, struct kbr_config_set *set)
 {
-	struct kbr_share_configs *all = broker->share_configs;
+	struct kbr_group_configs *all = broker->group_configs;
 	int err;
 
 	mutex_lock(&all->lock);
@@ -160,10 +160,10 @@ int kbr_share_config_copy(struct kbr_broker *broker, const struct kbr_str *name,
 	return err;
 }
 
-bool kbr_share_config_next(struct kbr_broker *broker, char name[KBR_GROUP_NAME_MAX + 1])
+bool kbr_group_config_next(struct kbr_broker *broker, char name[KBR_GROUP_NAME_MAX + 1])
 {
 	const struct kbr_str key = { .at = name, .len = strlen(name) };
-	struct kbr_share_configs *all = broker->share_configs;
+	struct kbr_group_configs *all = broker->group_configs;
 	const struct kbr_configured_group *next;
 
 	mutex_lock(&all->lock);

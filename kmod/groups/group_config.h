@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The configs of share groups. They are entries of the metadata (broker/entry.h), so every broker
+ * The configs of groups. They are entries of the metadata (broker/entry.h), so every broker
  * knows them, and they can be set before their group exists. An entry looks like this:
  *
  *	group thumbnails	share.delivery.count.limit=3 share.retry.backoff.ms=500
  */
-#ifndef _KBR_GROUPS_SHARE_CONFIG_H
-#define _KBR_GROUPS_SHARE_CONFIG_H
+#ifndef _KBR_GROUPS_GROUP_CONFIG_H
+#define _KBR_GROUPS_GROUP_CONFIG_H
 
 #include <linux/bits.h>
 #include <linux/mutex.h>
@@ -33,7 +33,9 @@ struct kbr_config_set;
 enum kbr_share_reset { KBR_SHARE_LATEST, KBR_SHARE_EARLIEST, KBR_SHARE_BY_DURATION };
 
 /**
- * struct kbr_share_config - the effective configs of a share group
+ * struct kbr_group_config - the effective configs of a group
+ * @consumer_session_ms: consumer.session.timeout.ms
+ * @consumer_heartbeat_ms: consumer.heartbeat.interval.ms; all other fields are for share groups
  * @rules: rules for records whose processing failed; rules.dead_letters is errors.deadletterqueue.enable
  * @lock_ms: share.record.lock.duration.ms, for Kafka's clients
  * @jobs_max: share.partition.max.record.locks, at most KBR_SHARE_JOBS_MAX
@@ -52,7 +54,9 @@ enum kbr_share_reset { KBR_SHARE_LATEST, KBR_SHARE_EARLIEST, KBR_SHARE_BY_DURATI
  * @dead_owner: @dead_create is only the limited right of the topic's owner
  * @dead_topic: errors.deadletterqueue.topic.name; "": dlq.TOPIC.GROUP
  */
-struct kbr_share_config {
+struct kbr_group_config {
+	u32 consumer_session_ms;
+	u32 consumer_heartbeat_ms;
 	struct kbr_share_rules rules;
 	u32 lock_ms;
 	u32 jobs_max;
@@ -73,27 +77,27 @@ struct kbr_share_config {
 };
 
 /**
- * kbr_share_config_get() - the configs of the group @name, which has the KBR_SHARE_* @flags
+ * kbr_group_config_get() - the configs of the group @name, which has the KBR_SHARE_* @flags
  *
  * Context: process; any mutex of groups/ or share/ may be held.
  * Return: false if the controller has not sent all group configs yet; @config may then have only the defaults.
  */
-bool kbr_share_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
-			  struct kbr_share_config *config);
+bool kbr_group_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
+			  struct kbr_group_config *config);
 /** kbr_share_extended() - is @broker standalone, or has its cluster reached KBR_CLUSTER_SHARE_EXTENDED? */
 bool kbr_share_extended(const struct kbr_broker *broker);
-/** kbr_share_configs_version() - a counter that changes whenever kbr_share_config_get() may change; lockless */
-u32 kbr_share_configs_version(const struct kbr_broker *broker);
+/** kbr_group_configs_version() - a counter that changes whenever kbr_group_config_get() may change; lockless */
+u32 kbr_group_configs_version(const struct kbr_broker *broker);
 
 /**
- * struct kbr_share_configs - the groups that have configs of their own
+ * struct kbr_group_configs - the groups that have configs of their own
  * @lock: guards the other fields; @count and @version are also read without it
  * @groups: tree of the groups, by name
  * @count: entries of @groups
  * @version: counts changes
  * @complete: the cluster's controller has sent the configs of all groups
  */
-struct kbr_share_configs {
+struct kbr_group_configs {
 	struct mutex lock;
 	struct rb_root groups;
 	unsigned int count;
@@ -101,15 +105,15 @@ struct kbr_share_configs {
 	bool complete;
 };
 
-void kbr_share_configs_init(struct kbr_broker *broker);
-void kbr_share_configs_free(struct kbr_broker *broker);
-/** kbr_share_config_set_entry() - set group @name's configs to @value, or delete them if NULL; 0, -EBADMSG, -ENOMEM */
-int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value);
-/** kbr_share_configs_complete() - note that @broker has received all config entries of its cluster */
-void kbr_share_configs_complete(struct kbr_broker *broker);
-/** kbr_share_config_copy() - overwrite @set with the configs that are set for group @name; 0, -ENOMEM */
-int kbr_share_config_copy(struct kbr_broker *broker, const struct kbr_str *name, struct kbr_config_set *set);
-/** kbr_share_config_next() - advance @name (initially "") to the next group that has configs; false at the end */
-bool kbr_share_config_next(struct kbr_broker *broker, char name[KBR_GROUP_NAME_MAX + 1]);
+void kbr_group_configs_init(struct kbr_broker *broker);
+void kbr_group_configs_free(struct kbr_broker *broker);
+/** kbr_group_config_set_entry() - set group @name's configs to @value, or delete them if NULL; 0, -EBADMSG, -ENOMEM */
+int kbr_group_config_set_entry(struct kbr_broker *broker, char *name, char *value);
+/** kbr_group_configs_complete() - note that @broker has received all config entries of its cluster */
+void kbr_group_configs_complete(struct kbr_broker *broker);
+/** kbr_group_config_copy() - overwrite @set with the configs that are set for group @name; 0, -ENOMEM */
+int kbr_group_config_copy(struct kbr_broker *broker, const struct kbr_str *name, struct kbr_config_set *set);
+/** kbr_group_config_next() - advance @name (initially "") to the next group that has configs; false at the end */
+bool kbr_group_config_next(struct kbr_broker *broker, char name[KBR_GROUP_NAME_MAX + 1]);
 
-#endif /* _KBR_GROUPS_SHARE_CONFIG_H */
+#endif /* _KBR_GROUPS_GROUP_CONFIG_H */

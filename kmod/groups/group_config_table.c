@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The table of a share group's configs; see config_table.h. */
+/* The table of a group's configs; see group_config_table.h. */
 #include <linux/ctype.h>
 #include <linux/kbroker.h>
 #include <linux/string.h>
 
 #include "broker/topic.h"
 #include "control/config_set.h"
-#include "groups/share/config_table.h"
+#include "groups/group_config_table.h"
 
-#define SHARE(field)		offsetof(struct kbr_share_config, field)
+#define GROUP(field)		offsetof(struct kbr_group_config, field)
 #define KBR_QUEUE_BACKOFF_MS	1000
 
 /* Like the tables in control/config.c. "Default:" and "Values:" replace what the row would say. */
@@ -18,93 +18,93 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics, or by its owner
 	 * Kafka: a config of the cluster.
 	 */
-	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, SHARE(dead_create) },
+	{ "errors.deadletterqueue.auto.create.topics.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_create) },
 	/*
 	 * Whether a dead letter has the key, value and headers of its job. Without them, it only
 	 * says which record has failed.
 	 * Default: ``true`` for queues, otherwise ``false``
 	 * Kafka: never copies the headers.
 	 */
-	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, SHARE(dead_copy) },
+	{ "errors.deadletterqueue.copy.record.enable", NULL, KBR_CONFIG_BOOL, GROUP(dead_copy) },
 	/*
 	 * Whether a job that is rejected, or has failed too often, becomes a dead letter. If not,
 	 * the job is dropped.
 	 * Default: ``true`` for queues and for groups that name a dead-letter topic
 	 * Kafka: has no such config.
 	 */
-	{ "errors.deadletterqueue.enable", NULL, KBR_CONFIG_BOOL, SHARE(rules.dead_letters) },
+	{ "errors.deadletterqueue.enable", NULL, KBR_CONFIG_BOOL, GROUP(rules.dead_letters) },
 	/*
 	 * The topic for dead letters. If this is empty, they go to ``dlq.TOPIC.GROUP``.
 	 * Values: empty, or the name of a topic that does not begin with ``__``
 	 * Kafka: writes no dead letters without it.
 	 */
-	{ "errors.deadletterqueue.topic.name", NULL, KBR_CONFIG_TEXT, SHARE(dead_topic), .words = { "" } },
+	{ "errors.deadletterqueue.topic.name", NULL, KBR_CONFIG_TEXT, GROUP(dead_topic), .words = { "" } },
 	/*
 	 * Where the group begins in a topic that is new to it: at the end, at the start, or with
 	 * the records of a certain age.
 	 * Default: ``earliest`` for queues, otherwise ``latest``
 	 * Values: ``latest``, ``earliest``, or an ISO 8601 duration as in ``by_duration:P1DT12H``
 	 */
-	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, SHARE(reset), .words = { "latest", "earliest" } },
+	{ "share.auto.offset.reset", NULL, KBR_CONFIG_TEXT, GROUP(reset), .words = { "latest", "earliest" } },
 	/*
 	 * A job whose header ``__kbroker.deliver.at`` names a time further away than this waits
 	 * only this long, from when the group comes to it, unless its time is within the limit by
 	 * then. With 0 the header is ignored. A cluster needs level 7 for this.
 	 * Kafka: has no such config, and ignores the header.
 	 */
-	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, SHARE(delay_max_ms),
+	{ "share.delay.max.ms", NULL, KBR_CONFIG_S64, GROUP(delay_max_ms),
 	  0, KBR_SHARE_DELAY_MS_MAX, KBROKER_ACK_DELAY_MS_MAX, .level = 7 },
 	/*
 	 * How often a job is delivered before the group gives it up.
 	 * Kafka: 2 to 25.
 	 */
 	{ "share.delivery.count.limit", "group.share.delivery.count.limit", KBR_CONFIG_U32,
-	  SHARE(rules.delivery_limit), 1, 1000 },
+	  GROUP(rules.delivery_limit), 1, 1000 },
 	/* How often Kafka's share consumers send a heartbeat. It must be below ``share.session.timeout.ms``. */
 	{ "share.heartbeat.interval.ms", "group.share.heartbeat.interval.ms", KBR_CONFIG_U32,
-	  SHARE(heartbeat_ms), 1, INT_MAX },
+	  GROUP(heartbeat_ms), 1, INT_MAX },
 	/*
 	 * With ``read_committed``, the records of a transaction become jobs only when it commits.
 	 * Default: ``read_committed`` for queues, otherwise ``read_uncommitted``
 	 */
-	{ "share.isolation.level", NULL, KBR_CONFIG_WORD, SHARE(committed),
+	{ "share.isolation.level", NULL, KBR_CONFIG_WORD, GROUP(committed),
 	  .words = { "read_uncommitted", "read_committed" } },
 	/*
 	 * Whether a job is delivered only after all earlier jobs with its key in the partition are
 	 * finished. Jobs without a key are not ordered. A cluster needs level 7 for this.
 	 * Kafka: has no such config.
 	 */
-	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, SHARE(ordered), .level = 7 },
+	{ "share.order.by.key", NULL, KBR_CONFIG_BOOL, GROUP(ordered), .level = 7 },
 	/*
 	 * How many jobs of a partition can be held by workers, or wait for their dead letters.
 	 * Kafka: also counts the finished jobs between them.
 	 */
 	{ "share.partition.max.record.locks", "group.share.partition.max.record.locks", KBR_CONFIG_U32,
-	  SHARE(jobs_max), 1, KBR_SHARE_JOBS_MAX },
+	  GROUP(jobs_max), 1, KBR_SHARE_JOBS_MAX },
 	/*
 	 * How many jobs of a partition can wait for their time, their key or a retry. Beyond this limit
 	 * the group reads no further in the partition. A cluster needs level 7 for this.
 	 * Unit: jobs
 	 * Kafka: has no such config.
 	 */
-	{ "share.partition.max.waiting", NULL, KBR_CONFIG_U32, SHARE(waiting_max),
+	{ "share.partition.max.waiting", NULL, KBR_CONFIG_U32, GROUP(waiting_max),
 	  1, KBR_SHARE_WAITING_MAX, KBR_SHARE_WAITING_MAX, .level = 7 },
 	/*
 	 * Whether the group delivers no jobs. Workers can still finish the jobs that they hold. A change
 	 * needs the right to alter the cluster, and a cluster needs level 7 for it.
 	 * Kafka: has no such config.
 	 */
-	{ "share.paused", NULL, KBR_CONFIG_BOOL, SHARE(paused), .level = 7 },
+	{ "share.paused", NULL, KBR_CONFIG_BOOL, GROUP(paused), .level = 7 },
 	/* How long one of Kafka's share consumers may hold a job. It does not apply to devices. */
 	{ "share.record.lock.duration.ms", "group.share.record.lock.duration.ms", KBR_CONFIG_U32,
-	  SHARE(lock_ms), 1, 3600000 },
+	  GROUP(lock_ms), 1, 3600000 },
 	/* Whether Kafka's share consumers may renew the locks of their jobs. */
-	{ "share.renew.acknowledge.enable", NULL, KBR_CONFIG_BOOL, SHARE(renew), .initial = 1 },
+	{ "share.renew.acknowledge.enable", NULL, KBR_CONFIG_BOOL, GROUP(renew), .initial = 1 },
 	/*
 	 * The longest pause before a failed job is delivered again.
 	 * Kafka: has no such config.
 	 */
-	{ "share.retry.backoff.max.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_max_ms),
+	{ "share.retry.backoff.max.ms", NULL, KBR_CONFIG_U32, GROUP(rules.backoff_max_ms),
 	  0, KBROKER_ACK_DELAY_MS_MAX, 60000 },
 	/*
 	 * The pause after a job's second failure. It doubles with each further one. The first retry
@@ -112,56 +112,56 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * Default: 1000 (1 second) for queues, otherwise 0
 	 * Kafka: has no such config, and retries at once.
 	 */
-	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_ms), 0, KBROKER_ACK_DELAY_MS_MAX },
+	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, GROUP(rules.backoff_ms), 0, KBROKER_ACK_DELAY_MS_MAX },
 	/* One of Kafka's share consumers that sends no heartbeat for this long is removed. */
 	{ "share.session.timeout.ms", "group.share.session.timeout.ms", KBR_CONFIG_U32,
-	  SHARE(session_ms), 1, INT_MAX },
+	  GROUP(session_ms), 1, INT_MAX },
 };
 
-static const struct kbr_group_default *kbr_share_config_bounds(const struct kbr_config_def *def,
+static const struct kbr_group_default *kbr_group_config_bounds(const struct kbr_config_def *def,
 							       const struct kbr_broker_config *broker)
 {
 	switch (def->offset) {
-	case SHARE(rules.delivery_limit):
+	case GROUP(rules.delivery_limit):
 		return &broker->share_deliveries;
-	case SHARE(heartbeat_ms):
+	case GROUP(heartbeat_ms):
 		return &broker->share_heartbeat_ms;
-	case SHARE(jobs_max):
+	case GROUP(jobs_max):
 		return &broker->share_jobs;
-	case SHARE(lock_ms):
+	case GROUP(lock_ms):
 		return &broker->share_lock_ms;
-	case SHARE(session_ms):
+	case GROUP(session_ms):
 		return &broker->share_session_ms;
 	}
 	return NULL;
 }
 
-static const struct kbr_config_def *kbr_share_config_find(const char *name, struct kbr_refusal *why)
+static const struct kbr_config_def *kbr_group_config_find(const char *name, struct kbr_refusal *why)
 {
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(kbr_group_configs); i++)
 		if (!strcmp(kbr_group_configs[i].name, name))
 			return &kbr_group_configs[i];
-	kbr_refuse(why, -EINVAL, 0, "%s is not a config of a share group", name);
+	kbr_refuse(why, -EINVAL, 0, "%s is not a config of a group", name);
 	return NULL;
 }
 
-int kbr_share_config_known(const char *name, struct kbr_refusal *why)
+int kbr_group_config_known(const char *name, struct kbr_refusal *why)
 {
-	return kbr_share_config_find(name, why) ? 0 : -EINVAL;
+	return kbr_group_config_find(name, why) ? 0 : -EINVAL;
 }
 
-u32 kbr_share_config_level(const struct kbr_config_set *set)
+u32 kbr_group_config_level(const struct kbr_config_set *set)
 {
 	u32 level = 0, i;
 
 	for (i = 0; i < set->count; i++)
-		level = max_t(u32, level, kbr_share_config_find(set->entries[i].name, NULL)->level);
+		level = max_t(u32, level, kbr_group_config_find(set->entries[i].name, NULL)->level);
 	return level;
 }
 
-int kbr_share_config_check_group(const struct kbr_str *name, struct kbr_refusal *why)
+int kbr_group_config_check_group(const struct kbr_str *name, struct kbr_refusal *why)
 {
 	bool valid = name->len > 0 && name->len <= KBR_GROUP_NAME_MAX;
 	s32 i;
@@ -216,13 +216,13 @@ static s64 kbr_duration_parse(const char *text)
 	return *text || text == parts ? -1 : ms;
 }
 
-static int kbr_share_config_parse_text(const struct kbr_config_def *def, const char *text,
-				       struct kbr_share_config *config, struct kbr_refusal *why)
+static int kbr_group_config_parse_text(const struct kbr_config_def *def, const char *text,
+				       struct kbr_group_config *config, struct kbr_refusal *why)
 {
 	size_t prefix = str_has_prefix(text, "by_duration:");
 	int word = match_string(def->words, KBR_WORDS_MAX, text);
 
-	if (def->offset == SHARE(dead_topic)) {
+	if (def->offset == GROUP(dead_topic)) {
 		strscpy(config->dead_topic, text, sizeof(config->dead_topic));
 		if (str_has_prefix(text, "__"))
 			return kbr_refuse(why, -EINVAL, 0,
@@ -238,23 +238,23 @@ static int kbr_share_config_parse_text(const struct kbr_config_def *def, const c
 			  def->name, text);
 }
 
-int kbr_share_config_check(const struct kbr_config_set *set, const struct kbr_broker_config *bounds,
+int kbr_group_config_check(const struct kbr_config_set *set, const struct kbr_broker_config *bounds,
 			   struct kbr_refusal *why)
 {
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	struct kbr_config_value value;
 	unsigned int i;
 
 	for (i = 0; i < set->count; i++) {
-		const struct kbr_config_def *def = kbr_share_config_find(set->entries[i].name, why);
+		const struct kbr_config_def *def = kbr_group_config_find(set->entries[i].name, why);
 		const char *text = set->entries[i].value;
 		const struct kbr_group_default *range;
 		bool low;
 
-		if (!def || (def->type == KBR_CONFIG_TEXT ? kbr_share_config_parse_text(def, text, &config, why) :
+		if (!def || (def->type == KBR_CONFIG_TEXT ? kbr_group_config_parse_text(def, text, &config, why) :
 			     kbr_config_parse(def, def->name, 1, text, &value, why)))
 			return -EINVAL;
-		range = bounds ? kbr_share_config_bounds(def, bounds) : NULL;
+		range = bounds ? kbr_group_config_bounds(def, bounds) : NULL;
 		if (!range)
 			continue;
 		low = value.number < READ_ONCE(range->min);
@@ -267,7 +267,7 @@ int kbr_share_config_check(const struct kbr_config_set *set, const struct kbr_br
 	return 0;
 }
 
-static void kbr_share_config_default(struct kbr_share_config *config, const struct kbr_broker_config *broker,
+static void kbr_group_config_default(struct kbr_group_config *config, const struct kbr_broker_config *broker,
 				     u8 flags)
 {
 	struct kbr_config_value value;
@@ -275,7 +275,7 @@ static void kbr_share_config_default(struct kbr_share_config *config, const stru
 
 	memset(config, 0, sizeof(*config));
 	for (i = 0; i < ARRAY_SIZE(kbr_group_configs); i++) {
-		const struct kbr_group_default *range = kbr_share_config_bounds(&kbr_group_configs[i], broker);
+		const struct kbr_group_default *range = kbr_group_config_bounds(&kbr_group_configs[i], broker);
 
 		value.number = range ? READ_ONCE(range->value) : kbr_group_configs[i].initial;
 		kbr_config_store(&kbr_group_configs[i], config, &value);
@@ -290,19 +290,20 @@ static void kbr_share_config_default(struct kbr_share_config *config, const stru
 	}
 }
 
-bool kbr_share_config_apply(struct kbr_share_config *config, const struct kbr_broker_config *broker,
-			    const struct kbr_config_set *set, u8 flags)
+static void kbr_group_config_fill(struct kbr_group_config *config,
+				  const struct kbr_broker_config *broker,
+				  const struct kbr_config_set *set, u8 flags)
 {
 	struct kbr_config_value value;
 	unsigned int i;
 
-	kbr_share_config_default(config, broker, flags);
+	kbr_group_config_default(config, broker, flags);
 	for (i = 0; i < set->count; i++) {
-		const struct kbr_config_def *def = kbr_share_config_find(set->entries[i].name, NULL);
-		const struct kbr_group_default *range = kbr_share_config_bounds(def, broker);
+		const struct kbr_config_def *def = kbr_group_config_find(set->entries[i].name, NULL);
+		const struct kbr_group_default *range = kbr_group_config_bounds(def, broker);
 
 		if (def->type == KBR_CONFIG_TEXT) {
-			kbr_share_config_parse_text(def, set->entries[i].value, config, NULL);
+			kbr_group_config_parse_text(def, set->entries[i].value, config, NULL);
 			continue;
 		}
 		kbr_config_parse(def, def->name, 1, set->entries[i].value, &value, NULL);
@@ -316,13 +317,36 @@ bool kbr_share_config_apply(struct kbr_share_config *config, const struct kbr_br
 	config->dead_owner = (flags & KBR_SHARE_OPENERS) == KBR_SHARE_OWNER && !config->dead_topic[0] &&
 			     !kbr_config_set_get(set, "errors.deadletterqueue.auto.create.topics.enable");
 	config->dead_create |= config->dead_owner;
-	if (config->heartbeat_ms < config->session_ms)
-		return true;
-	config->heartbeat_ms = DIV_ROUND_UP(config->session_ms, 3);
-	return false;
 }
 
-const struct kbr_config_def *kbr_share_config_describe(const struct kbr_share_config *config,
+void kbr_group_config_apply(struct kbr_group_config *config, const struct kbr_broker_config *broker,
+			    const struct kbr_config_set *set, u8 flags)
+{
+	kbr_group_config_fill(config, broker, set, flags);
+	if (config->heartbeat_ms >= config->session_ms)
+		config->heartbeat_ms = DIV_ROUND_UP(config->session_ms, 3);
+}
+
+static int kbr_group_config_check_beat(const struct kbr_config_set *set, const char *name,
+				       u32 heartbeat_ms, u32 session_ms, struct kbr_refusal *why)
+{
+	if (heartbeat_ms < session_ms || !kbr_config_set_get(set, name))
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0, "config %s must be below %.*s.session.timeout.ms (%u)",
+			  name, (int)strcspn(name, "."), name, session_ms);
+}
+
+int kbr_group_config_check_together(const struct kbr_broker_config *broker,
+				    const struct kbr_config_set *set, struct kbr_refusal *why)
+{
+	struct kbr_group_config config;
+
+	kbr_group_config_fill(&config, broker, set, 0);
+	return kbr_group_config_check_beat(set, "share.heartbeat.interval.ms",
+					   config.heartbeat_ms, config.session_ms, why);
+}
+
+const struct kbr_config_def *kbr_group_config_describe(const struct kbr_group_config *config,
 						       const struct kbr_config_set *set, unsigned int index,
 						       char *value)
 {
@@ -333,7 +357,7 @@ const struct kbr_config_def *kbr_share_config_describe(const struct kbr_share_co
 	def = &kbr_group_configs[index];
 	if (def->type == KBR_CONFIG_TEXT)
 		strscpy(value, kbr_config_set_get(set, def->name) ?:
-			       def->words[def->offset == SHARE(reset) ? config->reset : 0], KBR_CONFIG_VALUE_MAX + 1);
+			       def->words[def->offset == GROUP(reset) ? config->reset : 0], KBR_CONFIG_VALUE_MAX + 1);
 	else
 		kbr_config_print(def, config, value);
 	return def;

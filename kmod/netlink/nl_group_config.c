@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Netlink commands that show and change the configs of share groups. */
+/* Netlink commands that show and change the configs of groups. */
 #include <linux/slab.h>
 
 #include "control/config_set.h"
@@ -8,14 +8,14 @@
 #include "ops/group_config_ops.h"
 
 /**
- * struct kbr_nl_share_config - a group for kbr_nl_share_config_fill()
+ * struct kbr_nl_group_config - a group for kbr_nl_group_config_fill()
  * @broker: the broker
  * @set: the configs that are set
  * @queue: the effective values if the group is a device queue; empty in a dump
  * @kafka: the effective values if the group is one of Kafka clients; empty in a dump
  * @name: the group's name
  */
-struct kbr_nl_share_config {
+struct kbr_nl_group_config {
 	struct kbr_broker *broker;
 	struct kbr_config_set set;
 	struct kbr_config_set queue;
@@ -23,9 +23,9 @@ struct kbr_nl_share_config {
 	char name[KBR_GROUP_NAME_MAX + 1];
 };
 
-static int kbr_nl_share_config_fill(struct sk_buff *skb, void *obj)
+static int kbr_nl_group_config_fill(struct sk_buff *skb, void *obj)
 {
-	const struct kbr_nl_share_config *group = obj;
+	const struct kbr_nl_group_config *group = obj;
 
 	return nla_put_string(skb, KBROKER_A_GROUP_CONFIG_BROKER, group->broker->name) ?:
 	       nla_put_string(skb, KBROKER_A_GROUP_CONFIG_GROUP, group->name) ?:
@@ -34,29 +34,29 @@ static int kbr_nl_share_config_fill(struct sk_buff *skb, void *obj)
 	       kbr_nl_config_set_fill(skb, KBROKER_A_GROUP_CONFIG_KAFKA, &group->kafka);
 }
 
-static int kbr_nl_share_config_load(struct kbr_nl_share_config *group)
+static int kbr_nl_group_config_load(struct kbr_nl_group_config *group)
 {
 	const struct kbr_str name = { .at = group->name, .len = strlen(group->name) };
 
-	return kbr_share_config_copy(group->broker, &name, &group->set);
+	return kbr_group_config_copy(group->broker, &name, &group->set);
 }
 
-static int kbr_nl_share_config_resolve(const struct kbr_nl_share_config *group, u8 flags, struct kbr_config_set *all)
+static int kbr_nl_group_config_resolve(const struct kbr_nl_group_config *group, u8 flags, struct kbr_config_set *all)
 {
 	char *value = kmalloc(KBR_CONFIG_VALUE_MAX + 1, GFP_KERNEL);
 	const struct kbr_config_def *def;
-	struct kbr_share_config config;
+	struct kbr_group_config config;
 	int err = value ? 0 : -ENOMEM;
 
-	kbr_share_config_apply(&config, &group->broker->config, &group->set, flags);
-	while (!err && (def = kbr_share_config_describe(&config, &group->set, all->count, value)))
+	kbr_group_config_apply(&config, &group->broker->config, &group->set, flags);
+	while (!err && (def = kbr_group_config_describe(&config, &group->set, all->count, value)))
 		err = kbr_config_set_put(all, def->name, value);
 	kfree(value);
 	return err;
 }
 
 /* Refuse while the entries are still arriving, unless the cluster level is too low to have any. */
-static int kbr_nl_share_config_check(struct kbr_broker *broker, struct netlink_ext_ack *extack)
+static int kbr_nl_group_config_check(struct kbr_broker *broker, struct netlink_ext_ack *extack)
 {
 	if (kbr_entries_known(broker) || kbr_entries_check_level(broker, NULL))
 		return 0;
@@ -66,14 +66,14 @@ static int kbr_nl_share_config_check(struct kbr_broker *broker, struct netlink_e
 
 int kbroker_nl_group_config_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct kbr_nl_share_config group = { .broker = kbr_nl_broker(info) };
+	struct kbr_nl_group_config group = { .broker = kbr_nl_broker(info) };
 	int err;
 
 	nla_strscpy(group.name, info->attrs[KBROKER_A_GROUP_CONFIG_GROUP], sizeof(group.name));
-	err = kbr_nl_share_config_check(group.broker, info->extack) ?: kbr_nl_share_config_load(&group) ?:
-	      kbr_nl_share_config_resolve(&group, KBR_SHARE_QUEUE | KBR_SHARE_MAY_CREATE, &group.queue) ?:
-	      kbr_nl_share_config_resolve(&group, 0, &group.kafka) ?:
-	      kbr_nl_reply(info, kbr_nl_share_config_fill, &group);
+	err = kbr_nl_group_config_check(group.broker, info->extack) ?: kbr_nl_group_config_load(&group) ?:
+	      kbr_nl_group_config_resolve(&group, KBR_SHARE_QUEUE | KBR_SHARE_MAY_CREATE, &group.queue) ?:
+	      kbr_nl_group_config_resolve(&group, 0, &group.kafka) ?:
+	      kbr_nl_reply(info, kbr_nl_group_config_fill, &group);
 	kbr_config_set_free(&group.set);
 	kbr_config_set_free(&group.queue);
 	kbr_config_set_free(&group.kafka);
@@ -84,16 +84,16 @@ int kbroker_nl_group_config_get_doit(struct sk_buff *skb, struct genl_info *info
 int kbroker_nl_group_config_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
-	struct kbr_nl_share_config group = { .broker = dump->broker };
+	struct kbr_nl_group_config group = { .broker = dump->broker };
 	int err = kbr_nl_dump_begin(cb, dump);
 
 	BUILD_BUG_ON(sizeof(dump->topic) < sizeof(group.name));
 	if (err || !dump->broker)
 		return err;
 	strscpy(group.name, dump->topic, sizeof(group.name));
-	err = kbr_nl_share_config_check(dump->broker, cb->extack);
-	while (!err && kbr_share_config_next(dump->broker, group.name)) {
-		err = kbr_nl_share_config_load(&group) ?: kbr_nl_dump_put(skb, cb, kbr_nl_share_config_fill, &group);
+	err = kbr_nl_group_config_check(dump->broker, cb->extack);
+	while (!err && kbr_group_config_next(dump->broker, group.name)) {
+		err = kbr_nl_group_config_load(&group) ?: kbr_nl_dump_put(skb, cb, kbr_nl_group_config_fill, &group);
 		kbr_config_set_free(&group.set);
 		if (!err)
 			strscpy(dump->topic, group.name, sizeof(dump->topic));
