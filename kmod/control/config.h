@@ -59,6 +59,7 @@ struct kbr_unused_config {
 	bool errors_deadletterqueue_group_enable;
 	s64 local_retention_bytes;
 	s64 local_retention_ms;
+	u32 max_decompressed_message_bytes;
 	bool message_downconversion_enable;
 	bool preallocate;
 	s64 remote_copy_lag_bytes;
