@@ -139,6 +139,7 @@ struct kbr_token_config {
  * @leader_throttle_rate: leader.replication.throttled.rate: bytes a second to all followers
  *	that are not in sync
  * @follower_throttle_rate: follower.replication.throttled.rate: bytes a second from all leaders
+ * @log_dirs_rate: replica.alter.log.dirs.io.max.bytes.per.second, which has no effect
  * @replica_nearest: replica.selector.class: consumers are sent to a replica of their rack
  * @recovery_threads: num.recovery.threads.per.data.dir
  * @scrub_bytes_per_s: log.scrub.bytes.per.second; 0 off
@@ -210,6 +211,7 @@ struct kbr_broker_config {
 	s64 replica_lag_time_max_ms;
 	s64 leader_throttle_rate;
 	s64 follower_throttle_rate;
+	s64 log_dirs_rate;
 	bool replica_nearest;
 	u32 recovery_threads;
 	u64 scrub_bytes_per_s;
