@@ -31,6 +31,25 @@ u64 kbr_txn_request_owner(const struct kbr_str *id)
 	return id->len < 0 || kbr_txn_is_own(id) ? 0 : kbr_client_hash(id->at, id->len) | 1;
 }
 
+s16 kbr_txn_request_relay(const struct kbr_request *req, s16 code, s16 abortable, s16 retry)
+{
+	switch (code) {
+	case KBR_TXN_WAIT:
+	case KBR_KAFKA_NONE:
+	case KBR_KAFKA_INVALID_REQUEST:
+	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
+		return code;
+	case KBR_KAFKA_PRODUCER_FENCED:
+		return KBR_KAFKA_INVALID_PRODUCER_EPOCH;
+	case KBR_KAFKA_POLICY_VIOLATION:
+	case KBR_KAFKA_TRANSACTION_ABORTABLE:
+		return req->header.version < abortable ? KBR_KAFKA_INVALID_TXN_STATE :
+							 KBR_KAFKA_TRANSACTION_ABORTABLE;
+	default:
+		return retry;
+	}
+}
+
 struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,
 					      const struct kbr_txn_request_calls *calls)
 {

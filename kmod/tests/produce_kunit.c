@@ -126,7 +126,7 @@ static const struct kbr_prod_test_case kbr_prod_test_table[] = {
 	{ "null", KBR_PROD_NULL, "t", 0, 8, 87 },
 	{ "no bytes", KBR_PROD_EMPTY, "t", 0, 8, 87 },
 	{ "control batch", KBR_PROD_CONTROL, "t", 0, 8, 87 },
-	{ "transactional", KBR_PROD_TXN, "t", 0, 8, 48 },
+	{ "transactional", KBR_PROD_TXN, "t", 0, 8, 53 },
 	{ "transactional by damage", KBR_PROD_TXN_CRC, "t", 0, 8, 2 },
 	{ "zstd too early", KBR_PROD_ZSTD, "t", 0, 6, 76 },
 	{ "not zstd", KBR_PROD_ZSTD, "t", 0, 7, 87 },

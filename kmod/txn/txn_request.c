@@ -49,6 +49,8 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 	int err = txns ? kbr_txns_ready(broker, create) : -ENODEV;
 	s16 code;
 
+	if (!id->len)
+		return KBR_KAFKA_INVALID_REQUEST;
 	if (err == -EAGAIN)
 		return kbr_txn_wait_for(progress, &txns->coord.wait);
 	if (err == -ENOENT && kbr_coord_is_unused(&txns->coord))
@@ -440,6 +442,8 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 	struct kbr_txn *txn;
 	s16 code;
 
+	if (!who->id.len)
+		return KBR_KAFKA_INVALID_REQUEST;
 	txn = kbr_txn_find(broker, &who->id, &code);
 	if (!txn)
 		return code == KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND ?

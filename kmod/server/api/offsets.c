@@ -18,6 +18,8 @@
 #define KBR_COMMIT_MISSING	9
 /* First version of OffsetCommit that members of the consumer group protocol may use */
 #define KBR_COMMIT_EPOCHS	9
+/* First version of TxnOffsetCommit that knows TRANSACTION_ABORTABLE */
+#define KBR_COMMIT_ABORTABLE	4
 /* First version of TxnOffsetCommit that adds the group's partition to the transaction */
 #define KBR_COMMIT_ADDS		5
 /* Most verifications with the transaction's coordinator for one TxnOffsetCommit */
@@ -253,11 +255,26 @@ const struct kbr_handler kbr_handle_offset_commit = {
 
 /* ---- TxnOffsetCommit ---- */
 
-/* Clients before version 2 do not retry after COORDINATOR_LOAD_IN_PROGRESS, so use an error that they do retry. */
-static s16 kbr_txn_commit_code(const struct kbr_request *req, s16 code)
+static void kbr_txn_commit_answer(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
-	return code == KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS && req->header.version < 2 ?
-	       KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : code;
+	switch (code) {
+	case KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+		/* Clients before version 2 do not retry this error. */
+		if (req->header.version < 2)
+			code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		break;
+	case KBR_KAFKA_ILLEGAL_GENERATION:
+	case KBR_KAFKA_GROUP_ID_NOT_FOUND:
+	case KBR_KAFKA_INVALID_PRODUCER_EPOCH:
+	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
+	case KBR_KAFKA_INVALID_TXN_STATE:
+	case KBR_KAFKA_TRANSACTION_ABORTABLE:
+		/* An unknown or forbidden topic keeps its own error. */
+		kbr_group_set_codes(greq->offsets, greq->offsets_count, code);
+		code = 0;
+		break;
+	}
+	kbr_commit_answer(req, greq, code);
 }
 
 /* Read the fields of a TxnOffsetCommit that precede the topics. */
@@ -313,20 +330,8 @@ static s16 kbr_txn_commit_verify(struct kbr_request *req, struct kbr_txn_commit 
 	};
 	s16 code = kbr_txn_commit_ask(req, txn, &item);
 
-	switch (code) {
-	case KBR_KAFKA_NONE:
-	case KBR_TXN_WAIT:
-	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
-		return code;
-	case KBR_KAFKA_PRODUCER_FENCED:
-		return KBR_KAFKA_INVALID_PRODUCER_EPOCH;
-	case KBR_KAFKA_POLICY_VIOLATION:
-	case KBR_KAFKA_TRANSACTION_ABORTABLE:
-		return req->header.version < 4 ? KBR_KAFKA_INVALID_TXN_STATE :
-						 KBR_KAFKA_TRANSACTION_ABORTABLE;
-	default:
-		return KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-	}
+	return kbr_txn_request_relay(req, code, KBR_COMMIT_ABORTABLE,
+				     KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 }
 
 /* Commit the offsets, after verifying the transaction if necessary. Return: true if the response is written. */
@@ -353,7 +358,7 @@ static bool kbr_txn_commit_try(struct kbr_request *req, struct kbr_group_request
 			code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} while (txn->asking && !code);
 	if (answered)
-		kbr_commit_answer(req, greq, kbr_txn_commit_code(req, code));
+		kbr_txn_commit_answer(req, greq, code);
 	/* The commit is appended and will become durable even if the client disconnects. */
 	req->settled = true;
 	req->ordered = true;
@@ -380,7 +385,7 @@ static bool kbr_txn_commit_begin(struct kbr_request *req, struct kbr_group_reque
 						    KBR_KAFKA_ILLEGAL_GENERATION, &code);
 	if (!code)
 		return kbr_txn_commit_try(req, greq);
-	kbr_commit_answer(req, greq, kbr_txn_commit_code(req, code));
+	kbr_txn_commit_answer(req, greq, code);
 	return true;
 }
 

@@ -103,7 +103,7 @@ struct kbr_produce_added {
  * @asking: the partition must be verified with the transaction's coordinator before the append
  * @asked: number of verifications for the current batch
  * @progress: state of the call to the coordinator
- * @abortable: the coordinator has refused the partition, and the producer should abort the transaction
+ * @txn_code: the Kafka error with which the coordinator has refused the current batch, or 0
  * @adding: partitions that @progress adds to the transaction, a reference, or NULL
  * @added: result of the last finished addition
  * @failed: a partition was refused
@@ -136,7 +136,7 @@ struct kbr_produce_state {
 	bool asking;
 	unsigned int asked;
 	struct kbr_txn_progress progress;
-	bool abortable;
+	s16 txn_code;
 	struct kbr_txn_set *adding;
 	struct kbr_produce_added added;
 	bool failed;
@@ -189,6 +189,14 @@ static size_t kbr_produce_hint(struct kbr_request *req, struct kbr_partition *pa
 	return sizeof(hint);
 }
 
+/* File systems have errnos that Kafka has no code for, and producers drop a batch at those. */
+static s16 kbr_produce_code(int err)
+{
+	s16 code = kbr_error_to_kafka(err);
+
+	return code == KBR_KAFKA_UNKNOWN ? KBR_KAFKA_STORAGE_ERROR : code;
+}
+
 /* Write one partition's result. Return: the position of its error code, for kbr_produce_correct(). */
 static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produce_state *state,
 				 const struct kbr_produce_result *result,
@@ -201,10 +209,7 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 
 	kbr_put_s32(w, state->index);
 	at = w->len;
-	if (unlikely(state->abortable) && req->header.version >= KBR_PRODUCE_ABORTABLE)
-		kbr_put_s16(w, KBR_KAFKA_TRANSACTION_ABORTABLE);
-	else
-		kbr_put_s16(w, kbr_error_to_kafka(result->err));
+	kbr_put_s16(w, state->txn_code ?: kbr_produce_code(result->err));
 	kbr_put_s64(w, good ? p->base_offset : -1);
 	kbr_put_s64(w, good ? p->log_append_time : -1);
 	if (req->header.version >= 5)
@@ -313,7 +318,7 @@ static int kbr_produce_check(const struct kbr_request *req, const struct kbr_pro
 		return -EINVAL;
 	if (batch.attributes & KBR_BATCH_TRANSACTIONAL && !p->transactional) {
 		*why = "a batch of a transaction needs a transactional id in the request";
-		return kbr_batch_check_crc(p->buf, batch.size) ? 0 : -EUNATCH;
+		return kbr_batch_check_crc(p->buf, batch.size) ? 0 : -EKEYREJECTED;
 	}
 	if (kbr_batch_codec(&batch) == KBR_CODEC_ZSTD && req->header.version < 7) {
 		*why = "zstd compression needs Produce version 7 or later";
@@ -490,24 +495,19 @@ static int kbr_produce_verify(struct kbr_request *req, const struct kbr_partitio
 		.topic = { .at = part->topic->name, .len = strlen(part->topic->name) },
 		.partition = part->index,
 	};
+	/* Clients of all versions retry NOT_ENOUGH_REPLICAS. */
+	const s16 retry = kbr_error_to_kafka(-ENOLINK);
+	s16 code = kbr_produce_ask(req, &who, &item);
 
-	switch (kbr_produce_ask(req, &who, &item)) {
-	case KBR_KAFKA_NONE:
-		return 0;
-	case KBR_TXN_WAIT:
+	code = kbr_txn_request_relay(req, code, KBR_PRODUCE_ABORTABLE, retry);
+	if (code == KBR_TXN_WAIT)
 		return -EAGAIN;
-	case KBR_KAFKA_PRODUCER_FENCED:
-		return -EKEYEXPIRED;
-	case KBR_KAFKA_POLICY_VIOLATION:
-	case KBR_KAFKA_TRANSACTION_ABORTABLE:
-		state->abortable = true;
-		return -EUNATCH;
-	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
-		return -EUNATCH;
-	default:
-		/* This maps to NOT_ENOUGH_REPLICAS, which clients of all versions retry. */
-		return -ENOLINK;
-	}
+	if (!code || code == retry)
+		return kbr_error_from_kafka(code);
+	/* A broker that forwards a device's write would retry a code that has no errno. */
+	if (!kbr_txn_is_own(&who.id))
+		state->txn_code = code;
+	return -EUNATCH;
 }
 
 /* Append the batch, after verifying its transaction with the coordinator if the partition demands that. */
@@ -653,7 +653,7 @@ static void kbr_produce_end_asking(struct kbr_produce_state *state)
 {
 	state->asking = false;
 	state->asked = 0;
-	state->abortable = false;
+	state->txn_code = 0;
 	kbr_txn_progress_drop(&state->progress);
 	kbr_txn_set_put(state->adding);
 	state->adding = NULL;

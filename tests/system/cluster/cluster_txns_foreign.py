@@ -53,7 +53,7 @@ def others_are_refused(title, nodes, owner, other):
     number, epoch = other.who = owner.who
     other.sequences = dict(owner.sequences)
     equal(f"{title}: a batch under another transactional id is refused",
-          other.produce(PART, b"k", [b"foreign"], 60)[0], INVALID_TXN_STATE)
+          other.produce(PART, b"k", [b"foreign"], 60)[0], INVALID_PRODUCER_ID_MAPPING)
     place = struct.pack(">iqi", 0, 99, -1) + string("")
     body = string(other.name) + owner.head() + array([string("t") + array([place])])
     equal(f"{title}: so are offsets",

@@ -126,7 +126,7 @@ def idempotent(c):
     equal("partitions fail on their own", {part: result[0] for part, result in c.receive_produce().items()},
           {("d4", 0): 0, ("d4", 1): 0, ("d4", 2): 3, ("nowhere", 0): 3})
     equal("acks that there are not", c.produce("d4", 0, batch(), acks=2)[0], 21)
-    equal("a transactional batch", c.produce("d4", 0, batch(attributes=0x10, producer=(number, 1, 1)))[0], 48)
+    equal("a transactional batch", c.produce("d4", 0, batch(attributes=0x10, producer=(number, 1, 1)))[0], 53)
 
 
 def no_acks():
