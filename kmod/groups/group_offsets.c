@@ -571,7 +571,6 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 {
 	struct kbr_partition *left = NULL;
 	s64 now = kbr_clock_mono_ms();
-	unsigned int i;
 	bool done;
 	s16 code;
 
@@ -583,10 +582,6 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 	if (!code)
 		kbr_consumer_check_offsets_locked(group, id, offsets, count);
 	kbr_group_set_codes(offsets, count, code);
-	/* Producers treat STALE_MEMBER_EPOCH as an unknown, fatal error, so send the classic equivalent. */
-	for (i = 0; producer && i < count; i++)
-		if (offsets[i].code == KBR_KAFKA_STALE_MEMBER_EPOCH)
-			offsets[i].code = KBR_KAFKA_ILLEGAL_GENERATION;
 	done = kbr_group_commit_locked(group, offsets, count, producer, wait);
 	if (producer && wait->err == -EOWNERDEAD) {
 		left = kbr_group_log_part(group);

@@ -306,7 +306,7 @@ static void kbr_cgt_test_mixed(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
-/* A transaction that names a wrong member epoch gets an error that producers can abort from. */
+/* A transaction that names a wrong member epoch is refused. */
 static void kbr_cgt_test_txn_epoch(struct kunit *test)
 {
 	struct kbr_group_offset offset = { .topic = kbr_gt_str("t"), .metadata.at = "" };
@@ -320,7 +320,7 @@ static void kbr_cgt_test_txn_epoch(struct kunit *test)
 	id.member_id = kbr_gt_str(c.id);
 	id.generation = c.epoch + 1;
 	KUNIT_EXPECT_TRUE(test, kbr_group_commit_txn(gt->group, &id, &producer, &offset, 1, gt->now, &wait));
-	KUNIT_EXPECT_EQ(test, offset.code, KBR_KAFKA_ILLEGAL_GENERATION);
+	KUNIT_EXPECT_EQ(test, offset.code, KBR_KAFKA_STALE_MEMBER_EPOCH);
 	kbr_gt_end(gt);
 }
 

@@ -490,7 +490,7 @@ static const struct kbr_field write_txn_markers_response[] = {
 	END
 };
 
-/* TxnOffsetCommit 0-5 */
+/* TxnOffsetCommit 0-6 */
 
 static const struct kbr_field txn_offset_commit_request[] = {
 	FIELD("transactional_id", STRING),
@@ -501,7 +501,8 @@ static const struct kbr_field txn_offset_commit_request[] = {
 	FIELD_SINCE("member_id", STRING, 3),
 	NULLABLE_SINCE("group_instance_id", STRING, 3),
 	ARRAY("topics", MOST(NAMES),
-	      OF(FIELD("name", STRING),
+	      OF(TOPIC_NAME_BEFORE(6),
+		 TOPIC_ID_SINCE(6),
 		 ARRAY("partitions", MOST(PARTS),
 		       OF(FIELD("partition", S32),
 			  FIELD("offset", S64),
@@ -1025,7 +1026,7 @@ const struct kbr_api kbr_apis[] = {
 	API(END_TXN, "EndTxn", 0, 0, 5, 3, 0, end_txn_request, NULL),
 	API(WRITE_TXN_MARKERS, "WriteTxnMarkers", 1, 1, 2, 1, NEVER,
 	    write_txn_markers_request, write_txn_markers_response),
-	API(TXN_OFFSET_COMMIT, "TxnOffsetCommit", 0, 0, 5, 3, 0, txn_offset_commit_request, NULL),
+	API(TXN_OFFSET_COMMIT, "TxnOffsetCommit", 0, 0, 6, 3, 0, txn_offset_commit_request, NULL),
 	API(DESCRIBE_ACLS, "DescribeAcls", 1, 1, 3, 2, 0, acl_filter, NULL),
 	API(CREATE_ACLS, "CreateAcls", 1, 1, 3, 2, 0, create_acls_request, NULL),
 	API(DELETE_ACLS, "DeleteAcls", 1, 1, 3, 2, 0, delete_acls_request, NULL),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * OffsetCommit 2-10, TxnOffsetCommit 0-5 and OffsetDelete 0. A client that may
+ * OffsetCommit 2-10, TxnOffsetCommit 0-6 and OffsetDelete 0. A client that may
  * consume from a topic may also commit offsets of it.
  */
 #include <linux/slab.h>
@@ -22,6 +22,8 @@
 #define KBR_COMMIT_ABORTABLE	4
 /* First version of TxnOffsetCommit that adds the group's partition to the transaction */
 #define KBR_COMMIT_ADDS		5
+/* First version of TxnOffsetCommit with topic ids, GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH */
+#define KBR_TXN_COMMIT_BY_ID	6
 /* Most verifications with the transaction's coordinator for one TxnOffsetCommit */
 #define KBR_COMMIT_VERIFY_MAX	3
 /* Smallest encoded size of a partition in OffsetCommit and in OffsetDelete */
@@ -49,8 +51,10 @@ static void kbr_offsets_get(struct kbr_request *req, struct kbr_wire_reader *r,
 static void kbr_offsets_get_key(struct kbr_request *req, struct kbr_wire_reader *r,
 				struct kbr_topic_key *key)
 {
-	kbr_get_topic_key(req, r,
-			  req->header.key == KBR_API_OFFSET_COMMIT ? KBR_COMMIT_BY_ID : S16_MAX, key);
+	s16 api = req->header.key;
+
+	kbr_get_topic_key(req, r, api == KBR_API_OFFSET_COMMIT ? KBR_COMMIT_BY_ID :
+			  api == KBR_API_TXN_OFFSET_COMMIT ? KBR_TXN_COMMIT_BY_ID : S16_MAX, key);
 }
 
 /* Groups store offsets by topic name, so point @name at a copy of the name of @topic that lives as long as @req. */
@@ -134,6 +138,15 @@ static s16 kbr_offsets_read(struct kbr_request *req, struct kbr_group_request *g
 	return topics > 0 ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
+/* Older producers treat STALE_MEMBER_EPOCH as a fatal error, so they get the classic equivalent. */
+static s16 kbr_offsets_code(const struct kbr_request *req, s16 code)
+{
+	if (code == KBR_KAFKA_STALE_MEMBER_EPOCH && req->header.key == KBR_API_TXN_OFFSET_COMMIT &&
+	    req->header.version < KBR_TXN_COMMIT_BY_ID)
+		return KBR_KAFKA_ILLEGAL_GENERATION;
+	return code;
+}
+
 /* Write the result of each partition: @code if that is nonzero, else the partition's own error. */
 static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
@@ -153,7 +166,7 @@ static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_request *g
 		kbr_request_for_each(req, parts) {
 			kbr_offsets_get(req, r, &skipped);
 			kbr_put_s32(w, skipped.partition);
-			kbr_put_s16(w, code ?: (offset++)->code);
+			kbr_put_s16(w, code ?: kbr_offsets_code(req, (offset++)->code));
 			kbr_put_tags(w);
 		}
 		kbr_get_tags(r);
@@ -382,7 +395,9 @@ static bool kbr_txn_commit_begin(struct kbr_request *req, struct kbr_group_reque
 		code = KBR_KAFKA_TRANSACTIONAL_ID;
 	if (!code)
 		txn->group = kbr_group_request_find(req, &name, txn->member.generation < 0,
-						    KBR_KAFKA_ILLEGAL_GENERATION, &code);
+						    req->header.version < KBR_TXN_COMMIT_BY_ID ?
+						    KBR_KAFKA_ILLEGAL_GENERATION :
+						    KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (!code)
 		return kbr_txn_commit_try(req, greq);
 	kbr_txn_commit_answer(req, greq, code);

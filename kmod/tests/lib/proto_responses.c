@@ -241,14 +241,6 @@ static const struct kbr_field add_partitions_to_txn_request_topic[] = {
 	END
 };
 
-static const struct kbr_field txn_response_topic[] = {
-	FIELD("name", STRING),
-	ARRAY("partitions",
-	      OF(FIELD("partition", S32),
-		 FIELD("error", S16))),
-	END
-};
-
 static const struct kbr_field txn_response[] = {
 	FIELD("throttle_time_ms", S32),
 	FIELD("error", S16),
@@ -265,7 +257,12 @@ static const struct kbr_field end_txn_response[] = {
 
 static const struct kbr_field txn_offset_commit_response[] = {
 	FIELD("throttle_time_ms", S32),
-	ARRAY("topics", AS(txn_response_topic)),
+	ARRAY("topics",
+	      OF(TOPIC_NAME_BEFORE(6),
+		 TOPIC_ID_SINCE(6),
+		 ARRAY("partitions",
+		       OF(FIELD("partition", S32),
+			  FIELD("error", S16))))),
 	END
 };
 
