@@ -4,6 +4,7 @@
 #include <linux/slab.h>
 
 #include "base/client_memory.h"
+#include "server/server.h"
 #include "server/txn_request.h"
 #include "txn/txn_own.h"
 
@@ -58,6 +59,7 @@ struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,
 	if (!tr)
 		return NULL;
 	tr->calls = calls;
+	tr->progress.conn = req->conn->id;
 	tr->deadline = ktime_add_ms(ktime_get(), KBR_TXN_REQUEST_MS);
 	req->priv = tr;
 	req->pinned = sizeof(*tr);

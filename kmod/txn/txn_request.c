@@ -252,6 +252,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_progress *progress, const struct k
 	bool open = next.state == KBR_TXN_ONGOING;
 	s16 code = 0;
 
+	txn->conn = open ? max(txn->conn, progress->conn) : progress->conn;
 	if (!kbr_txn_has_room(progress))
 		return KBR_TXN_WAIT;
 	if (kbr_txns_owe(txn->txns, next.producer.id, items, count))
@@ -337,6 +338,13 @@ static s16 kbr_txn_end_locked(struct kbr_txn_progress *progress, const struct kb
 		return code;
 	switch (kbr_txn_end_in(next.state, commit)) {
 	case KBR_TXN_END_BEGIN:
+		/*
+		 * The request may be meant for an earlier transaction, which had the same epoch.
+		 * It can only be that late on a connection that its producer has replaced.
+		 */
+		progress->overtaken = progress->conn && progress->conn < txn->conn;
+		if (progress->overtaken)
+			return KBR_KAFKA_NOT_COORDINATOR;
 		if (commit && txn->doomed)
 			return kbr_txn_abort_first(progress, true);
 		next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;

@@ -283,6 +283,9 @@ static s16 kbr_end_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 
 static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *tr, s16 code)
 {
+	/* Close the connection, so that a client that still uses it retries on a newer one. */
+	if (tr->progress.overtaken)
+		req->last = true;
 	kbr_txn_request_put_code(req, code, KBR_TXN_FENCED);
 	if (req->header.version >= KBR_END_RAISES) {
 		kbr_put_s64(&req->reply, code ? -1 : tr->next.id);
