@@ -11,11 +11,22 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.abspath(f"{HERE}/../../..")
 BUILD = os.environ.get("KBROKER_BUILD", os.path.join(TOP, "build"))
 sys.path.append(os.path.join(TOP, "tests/lib/python"))
+from waits import comes_true  # noqa: E402
 
 
 def free_port():
     with socket.create_server(("127.0.0.1", 0)) as s:
         return s.getsockname()[1]
+
+
+def send_order(share: str, verb: str, *words: object) -> None:
+    """Have a cluster's machine do something to its brokers, and wait for it; see cluster-guest."""
+    path = os.path.join(share, "order")
+    with open(path + ".new", "w", encoding="ascii") as file:
+        print(verb, *words, file=file)
+    os.rename(path + ".new", path)
+    if not comes_true(lambda: not os.path.exists(path), 180):
+        raise RuntimeError(f"the machine does not {verb} {words}")
 
 
 class Machine:
@@ -71,6 +82,9 @@ class Cluster(Machine):
 
     def __init__(self, share, *configs):
         super().__init__("uml", share, *configs)
+
+    def order(self, verb: str, *words: object) -> None:
+        send_order(self.share, verb, *words)
 
     def plan(self, options):
         ports = set()

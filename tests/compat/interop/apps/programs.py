@@ -14,7 +14,7 @@ import urllib.request
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))
 from lib import BOOTSTRAP, UNIQUE, eventually, run  # noqa: E402,F401
-from machine import free_port  # noqa: E402,F401
+from machine import free_port, send_order  # noqa: E402,F401
 from tap import equal, results, say, skip_all  # noqa: E402
 from waits import comes_true, wait_for  # noqa: E402
 
@@ -169,14 +169,9 @@ def restart_broker():
     return True
 
 
-def order(verb, *brokers):
+def order(verb, *words):
     """Have the cluster's machine do something to brokers; see tests/compat/interop/cluster-guest."""
-    path = os.path.join(os.environ["KBROKER_INTEROP_MACHINE"], "order")
-    with open(path + ".new", "w", encoding="ascii") as file:
-        print(verb, *brokers, file=file)
-    os.rename(path + ".new", path)
-    if not comes_true(lambda: not os.path.exists(path), 180):
-        raise RuntimeError(f"the machine does not {verb} brokers {brokers}")
+    send_order(os.environ["KBROKER_INTEROP_MACHINE"], verb, *words)
 
 
 class Worker:
