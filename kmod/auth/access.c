@@ -74,10 +74,15 @@ static bool kbr_client_asks_cluster(const struct kbr_client *client,
 			       strlen(KBR_CLUSTER_NAME));
 }
 
+static bool kbr_client_uses_acls(const struct kbr_client *client)
+{
+	return client->needs_acls || kbr_access_uses_acls(client->broker);
+}
+
 void kbr_client_refuse(const struct kbr_client *client, const char *without,
 		       struct kbr_refusal *why)
 {
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		kbr_refuse(why, -EACCES, 0, "%s", without);
 	else if (!client->identity)
 		kbr_refuse(why, -ENOMEM, 0, "the broker has no memory to look into its ACLs");
@@ -98,7 +103,7 @@ bool kbr_client_may_admin(const struct kbr_client *client, enum kbr_acl_operatio
 {
 	if (client->trusted)
 		return true;
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		return kbr_client_is_owner(client) ||
 		       kbr_client_fails(client, operation, KBR_ACL_CLUSTER, KBR_CLUSTER_NAME,
 					strlen(KBR_CLUSTER_NAME));
@@ -112,7 +117,7 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 	quiet.quiet = true;
 	if (kbr_client_may_admin(&quiet, KBR_ACL_CREATE))
 		return true;
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		return kbr_client_fails_topic(client, KBR_ACL_CREATE, name);
 	return kbr_client_asks(client, KBR_ACL_CREATE, KBR_ACL_TOPIC, name, strlen(name));
 }
@@ -171,7 +176,7 @@ static int kbr_client_check(const void *who, const struct kbr_topic *topic, unsi
 	/* Another broker of the cluster forwards requests for its device users, and has checked their rights. */
 	if (client->trusted && (!topic->internal || !(what & KBR_MAY_PRODUCE)))
 		return 0;
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		return kbr_client_check_mode(client, topic, what);
 	if (topic->internal && (what & KBR_MAY_PRODUCE))
 		return -EROFS;
@@ -192,7 +197,7 @@ int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic
 bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *name,
 			 enum kbr_acl_operation operation)
 {
-	return client->trusted || !kbr_access_uses_acls(client->broker) ||
+	return client->trusted || !kbr_client_uses_acls(client) ||
 	       kbr_client_asks(client, operation, KBR_ACL_TOPIC, name->at, max(name->len, 0));
 }
 
@@ -223,7 +228,7 @@ bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_top
 {
 	if (client->trusted)
 		return true;
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		return kbr_client_owns(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
 	return kbr_client_decide(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name),
 				 kbr_client_mode_grants(client, topic, operation));
@@ -232,7 +237,7 @@ bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_top
 bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic *topic,
 			enum kbr_acl_operation operation)
 {
-	if (client->trusted || kbr_access_uses_acls(client->broker))
+	if (client->trusted || kbr_client_uses_acls(client))
 		return kbr_client_may_change(client, topic, operation);
 	return kbr_client_mode_shows(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
 }
@@ -244,7 +249,7 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 {
 	if (client->trusted)
 		return true;
-	if (!kbr_access_uses_acls(client->broker))
+	if (!kbr_client_uses_acls(client))
 		return (operation != KBR_ACL_DELETE && operation != KBR_ACL_ALTER_CONFIGS) ||
 		       kbr_client_is_owner(client) ||
 		       kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
@@ -254,7 +259,7 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *name,
 			enum kbr_acl_operation operation)
 {
-	return client->trusted || !kbr_access_uses_acls(client->broker) ||
+	return client->trusted || !kbr_client_uses_acls(client) ||
 	       kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));
 }
 
@@ -264,7 +269,7 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 	struct kbr_acl_query query = { .operation = KBR_ACL_WRITE, .resource = KBR_ACL_TOPIC };
 	struct kbr_client quiet = *client;
 
-	if (client->trusted || client->mapped || !kbr_access_uses_acls(client->broker))
+	if (client->trusted || client->mapped || !kbr_client_uses_acls(client))
 		return true;
 	if (!client->identity)
 		return false;

@@ -322,7 +322,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * How long the client of a listener with SASL may use a connection before it has to
 	 * authenticate again. Current clients do so by themselves; the connections of others are
 	 * closed at their next request, or after 30 to 40 seconds without one, and so are those that
-	 * are older than a new limit. 0: no limit.
+	 * are older than a new limit. 0: no limit. A session with a token also ends with that
+	 * token.
 	 */
 	{ "connections.max.reauth.ms", NULL, KBR_CONFIG_S64, BROKER(connections_reauth_ms),
 	  0, S64_MAX, 0 },
@@ -682,6 +683,75 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: the time limit of all requests that the broker sends.
 	 */
 	{ "request.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(request_timeout_ms), 1, INT_MAX, 30000 },
+	/*
+	 * How far the clock of the tokens' provider may differ from the broker's.
+	 * Unit: seconds
+	 */
+	{ "sasl.oauthbearer.clock.skew.seconds", NULL, KBR_CONFIG_U32,
+	  BROKER(tokens.skew_seconds), 0, INT_MAX, 30, .local = true, .level = 8 },
+	/*
+	 * A token must have one of these names in its claim ``aud``. OAUTHBEARER needs this
+	 * config.
+	 * Values: names with commas between them
+	 */
+	{ "sasl.oauthbearer.expected.audience", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 8 },
+	/*
+	 * A token's claim ``iss`` must be exactly this text. OAUTHBEARER needs this config.
+	 * Values: a text
+	 */
+	{ "sasl.oauthbearer.expected.issuer", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 8 },
+	/*
+	 * The authorities that may issue the certificate of the server with the provider's keys.
+	 * Empty: those of the system.
+	 * Values: the full path of a PEM file
+	 * Kafka: has no such config.
+	 */
+	{ "sasl.oauthbearer.jwks.endpoint.ca.file", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 8 },
+	/* How often ``kbroker-tokend`` fetches the provider's keys again. */
+	{ "sasl.oauthbearer.jwks.endpoint.refresh.ms", NULL, KBR_CONFIG_S64,
+	  BROKER(tokens.refresh_ms), 1, S64_MAX, KBR_HOUR_MS, .local = true, .level = 8 },
+	/* The longest pause between attempts to fetch the provider's keys. */
+	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", NULL, KBR_CONFIG_S64,
+	  BROKER(tokens.backoff_max_ms), 0, INT_MAX, 10000, .local = true, .level = 8 },
+	/* The pause after a failure to fetch the provider's keys. It doubles each time. */
+	{ "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", NULL, KBR_CONFIG_S64,
+	  BROKER(tokens.backoff_ms), 0, INT_MAX, 100, .local = true, .level = 8 },
+	/*
+	 * Where the provider publishes the keys that verify its tokens. OAUTHBEARER needs this
+	 * config.
+	 * Values: a URL with ``https:`` or ``file:``
+	 * Kafka: also accepts ``http:``.
+	 */
+	{ "sasl.oauthbearer.jwks.endpoint.url", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 8 },
+	/*
+	 * How long after their last fetch the provider's keys are used. Until then, logins go on
+	 * while the provider is down.
+	 * Kafka: has no such config.
+	 */
+	{ "sasl.oauthbearer.jwks.max.age.ms", NULL, KBR_CONFIG_S64,
+	  BROKER(tokens.max_age_ms), 1, S64_MAX, 24 * KBR_HOUR_MS, .local = true, .level = 8 },
+	/*
+	 * The text between ``User:`` and a token's subject in its principal. If it is empty, a
+	 * subject gets the rights of the user or certificate with the same name, even those of a
+	 * super user.
+	 * Default: ``oauth:``
+	 * Values: a text
+	 * Kafka: has no prefix.
+	 */
+	{ "sasl.oauthbearer.principal.prefix", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "oauth:" }, .local = true, .level = 8 },
+	/*
+	 * The claim that names a token's subject. Choose one that users cannot change at the
+	 * provider.
+	 * Default: ``sub``
+	 * Values: the name of a claim
+	 */
+	{ "sasl.oauthbearer.sub.claim.name", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "sub" }, .local = true, .level = 8 },
 	/*
 	 * The largest request that the broker accepts; a connection that announces a larger one is
 	 * closed.
@@ -1108,7 +1178,8 @@ const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 		def = &kbr_broker_configs[index];
 		name = def->name;
 		kbr_config_print(def, config, value);
-		if (def->type == KBR_CONFIG_PRINCIPALS && kbr_config_set_get(set, name))
+		if ((def->type == KBR_CONFIG_PRINCIPALS || def->type == KBR_CONFIG_TEXT) &&
+		    kbr_config_set_get(set, name))
 			strscpy(value, kbr_config_set_get(set, name), KBR_CONFIG_VALUE_MAX + 1);
 	} else {
 		index -= ARRAY_SIZE(kbr_broker_configs);

@@ -9,7 +9,7 @@
 
 #include "control/config_set.h"
 
-/* This exceeds the number of configs, so that an unknown name is reported as such and not as a full set. */
+/* This exceeds the number of configs with an effect, so an unknown name is reported as such. */
 #define KBR_CONFIGS_MAX		128
 
 /* Return the index of @name, or the index at which to insert it. */

@@ -237,6 +237,7 @@ int kbr_config_parse(const struct kbr_config_def *def, const char *name, s64 fac
 		*value = 0;
 		return kbr_config_parse_principals(name, text, why);
 	case KBR_CONFIG_LABEL:
+	case KBR_CONFIG_TEXT:
 		*value = !!*text;
 		return 0;
 	case KBR_CONFIG_GROUPS:
@@ -359,7 +360,8 @@ void kbr_config_print(const struct kbr_config_def *def, const void *config, char
 		value[0] = '\0';
 	else if (def->type == KBR_CONFIG_THROTTLED)
 		kbr_config_print_throttled(&loaded.throttled, value, KBR_CONFIG_VALUE_MAX + 1);
-	else if (def->type == KBR_CONFIG_WORD || def->type == KBR_CONFIG_CHOICE)
+	else if (def->type == KBR_CONFIG_WORD || def->type == KBR_CONFIG_CHOICE ||
+		 def->type == KBR_CONFIG_TEXT)
 		strscpy(value, def->words[number], KBR_CONFIG_VALUE_MAX + 1);
 	else if (def->type == KBR_CONFIG_RATIO)
 		kbr_config_print_ratio(number, value, KBR_CONFIG_VALUE_MAX + 1);

@@ -228,7 +228,6 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 		return kbr_nl_refuse(extack, name, -EINVAL, "a listener's name consists of A-Z, 0-9, '_' and '-'");
 	if (sasl)
 		params->sasl = nla_get_u8(sasl);
-	params->sasl &= ~KBROKER_SASL_MECHANISM_OAUTHBEARER;	/* not served yet */
 	if (sasl && !params->sasl)
 		return kbr_nl_refuse(extack, sasl, -EINVAL, "no mechanism is given");
 	if ((params->sasl & KBROKER_SASL_MECHANISM_PLAIN) && !attrs[KBROKER_A_LISTENER_CERTIFICATE])

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * SASL authentication of clients, and the requests that are allowed before it. The handlers are in api/sasl.c, the
- * mechanisms in auth/scram.c and auth/plain.c.
+ * mechanisms in auth/scram.c, auth/plain.c and auth/token.c.
  *
  * An unauthenticated connection holds at most one small request and one exchange, and is closed after KBR_AUTH_MS_MAX.
  * A client whose session has expired has the same time to re-authenticate.
@@ -22,6 +22,7 @@
 
 static_assert(KBR_BASE64_LEN(18) == KBR_SCRAM_NONCE_LEN);
 static_assert(BIT(KBR_SASL_PLAIN) == KBROKER_SASL_MECHANISM_PLAIN);
+static_assert(BIT(KBR_SASL_OAUTHBEARER) == KBROKER_SASL_MECHANISM_OAUTHBEARER);
 
 /* Cap on the session lifetime, so that its end fits in a ktime_t, ms */
 #define KBR_AUTH_SESSION_MS_MAX	(1LL << 42)
@@ -52,11 +53,32 @@ bool kbr_conn_frame_is_secret(const struct kbr_conn *conn)
 	       conn->auth != KBR_CONN_AUTH_NONE || kbr_conn_is_stranger(conn);
 }
 
+bool kbr_conn_has_token(const struct kbr_conn *conn)
+{
+	/* Pairs with the release in kbr_auth_set_user(). */
+	return smp_load_acquire(&conn->user) && conn->user_mechanism == KBR_SASL_OAUTHBEARER;
+}
+
+/* Otherwise everybody who has an account at the provider would act as the broker's owner. */
+const char *kbr_conn_check_tokens(const struct kbr_conn *conn)
+{
+	if (uid_valid(conn->listener->params.uid) || kbr_access_uses_acls(conn->server->broker))
+		return NULL;
+	return "OAUTHBEARER needs ACLs, or a listener with a user of its own";
+}
+
+/* Have ACLs been turned off since the client logged in with a token? */
+static bool kbr_conn_lost_acls(const struct kbr_conn *conn)
+{
+	return kbr_conn_has_token(conn) && kbr_conn_check_tokens(conn);
+}
+
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms)
 {
-	const char *user = smp_load_acquire(&conn->user);	/* pairs with kbr_auth_accept() */
+	const char *user = smp_load_acquire(&conn->user);	/* pairs with kbr_auth_set_user() */
 
-	return user && (BIT(READ_ONCE(conn->user_kind)) & mechanisms) && !strcmp(user, name);
+	return user && !kbr_conn_has_token(conn) &&
+	       (BIT(READ_ONCE(conn->user_kind)) & mechanisms) && !strcmp(user, name);
 }
 
 /*
@@ -68,7 +90,7 @@ static bool kbr_conn_has_expired(const struct kbr_conn *conn, s64 grace_ms)
 	s64 ms = READ_ONCE(conn->server->broker->config.connections_reauth_ms);
 	ktime_t until, then;
 
-	/* Pairs with the release in kbr_auth_accept(). */
+	/* Pairs with the release in kbr_auth_set_user(). */
 	if (!smp_load_acquire(&conn->user))
 		return false;
 	until = READ_ONCE(conn->user_until);
@@ -82,6 +104,8 @@ bool kbr_conn_is_late(const struct kbr_conn *conn)
 {
 	if (kbr_conn_is_stranger(conn))
 		return time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
+	if (kbr_conn_lost_acls(conn))
+		return true;
 	/* A client re-authenticates only before its next request, so spare it while it waits for a response. */
 	return kbr_conn_has_expired(conn, KBR_AUTH_MS_MAX) && !kbr_conn_waits_for_us(conn);
 }
@@ -112,10 +136,15 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 	if (conn->proof_state != KBR_CONN_PROVES_NOTHING && !kbr_conn_is_of_node(conn) &&
 	    kbr_cluster_tls(conn->server->broker) == KBROKER_CLUSTER_TLS_REQUIRED)
 		return "this broker requires TLS from other brokers";
+	if (kbr_conn_lost_acls(conn))
+		return kbr_conn_check_tokens(conn);
+	if (conn->auth == KBR_CONN_AUTH_REFUSED && key != KBR_API_SASL_AUTHENTICATE)
+		return "it has sent another request after its token was refused";
 	if (key == KBR_API_SASL_HANDSHAKE || key == KBR_API_SASL_AUTHENTICATE)
 		return NULL;
 	if (kbr_conn_has_expired(conn, 0))
-		return "it has not authenticated again within connections.max.reauth.ms";
+		return kbr_conn_has_token(conn) ? "it has not sent a new token in time" :
+		       "it has not authenticated again within connections.max.reauth.ms";
 	if (conn->user && conn->auth != KBR_CONN_AUTH_NONE)
 		return "it has sent another request while it was authenticating again";
 	if (key == KBR_API_API_VERSIONS)
@@ -143,6 +172,8 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 
 const char *kbr_auth_mechanism_name(unsigned int mechanism)
 {
+	if (mechanism == KBR_SASL_OAUTHBEARER)
+		return "OAUTHBEARER";
 	return mechanism == KBR_SASL_PLAIN ? "PLAIN" : kbr_scram_kind_name(mechanism);
 }
 
@@ -224,6 +255,8 @@ struct kbr_client kbr_request_client(const struct kbr_request *req)
 		.user = kbr_conn_user(req->conn),
 		.peer = &req->conn->peer,
 		.mapped = req->conn->mapped,
+		.needs_acls = kbr_conn_has_token(req->conn) &&
+			      !uid_valid(req->conn->listener->params.uid),
 		.trusted = req->conn->peer_id >= 0,
 		.quiet = req->quiet,
 	};
@@ -262,11 +295,8 @@ static bool kbr_auth_is_current(struct kbr_conn *conn, enum kbr_scram_kind kind,
 }
 
 /* A re-authentication fails unless it uses the same user and SASL mechanism as the first login. */
-s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
-		    const struct kbr_credential *proved)
+static s16 kbr_auth_set_user(struct kbr_conn *conn, const char *name)
 {
-	s64 ms = min_t(s64, READ_ONCE(conn->server->broker->config.connections_reauth_ms),
-		       KBR_AUTH_SESSION_MS_MAX);
 	const char *user;
 
 	if (conn->user && (strcmp(conn->user, name) || conn->user_mechanism != conn->mechanism)) {
@@ -278,7 +308,6 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		if (!user)
 			return KBR_KAFKA_UNKNOWN;
 		conn->user_mechanism = conn->mechanism;
-		conn->user_kind = kind;
 		kfree(conn->identity);
 		conn->identity = NULL;
 		conn->mapped_by = 0;
@@ -287,8 +316,37 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		smp_store_release(&conn->user, user);
 		kbr_quota_release(conn->server->broker, &conn->quotas);
 	}
+	return KBR_KAFKA_NONE;
+}
+
+/* Begin a session that lasts @ms (0: for ever), but no longer than connections.max.reauth.ms. */
+static s16 kbr_auth_begin_session(struct kbr_conn *conn, u64 ms)
+{
+	u64 most = READ_ONCE(conn->server->broker->config.connections_reauth_ms);
+
+	ms = min_not_zero(ms, most);
+	ms = min_t(u64, ms, KBR_AUTH_SESSION_MS_MAX);
+	WRITE_ONCE(conn->user_at, ktime_get());
+	WRITE_ONCE(conn->user_until, ms ? ktime_add_ms(conn->user_at, ms) : KTIME_MAX);
+	conn->auth = KBR_CONN_AUTH_NONE;
+	return KBR_KAFKA_NONE;
+}
+
+s16 kbr_auth_accept_token(struct kbr_conn *conn, const char *name, u64 lifetime_ms)
+{
+	return kbr_auth_set_user(conn, name) ?: kbr_auth_begin_session(conn, lifetime_ms);
+}
+
+s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
+		    const struct kbr_credential *proved)
+{
+	s16 code;
+
 	/* With PLAIN, a re-authentication may match a different credential than the last one. */
 	WRITE_ONCE(conn->user_kind, kind);
+	code = kbr_auth_set_user(conn, name);
+	if (code)
+		return code;
 	/*
 	 * If the user was deleted meanwhile, the closing of its connections may have missed this one. Expire the
 	 * session, so that requests which the client has already sent are not served either.
@@ -297,10 +355,7 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		WRITE_ONCE(conn->user_until, 0);
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	}
-	WRITE_ONCE(conn->user_at, ktime_get());
-	WRITE_ONCE(conn->user_until, ms ? ktime_add_ms(conn->user_at, ms) : KTIME_MAX);
-	conn->auth = KBR_CONN_AUTH_NONE;
-	return KBR_KAFKA_NONE;
+	return kbr_auth_begin_session(conn, 0);
 }
 
 /* Handle the SCRAM client-final message. */

@@ -30,6 +30,7 @@
 #include <net/tcp.h>
 #include <net/tcp_states.h>
 
+#include "auth/token.h"
 #include "broker/cluster.h"
 #include "kbr_timer.h"
 #include "kbr_unaligned.h"
@@ -352,6 +353,10 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 			state = KBR_REQUEST_CLOSE;
 	}
 	req->state = state;
+	/* A client must not wait for records beyond the end of its token. */
+	if (state == KBR_REQUEST_PARKED && !req->settled && kbr_conn_has_token(conn) &&
+	    (req->header.key == KBR_API_FETCH || req->header.key == KBR_API_SHARE_FETCH))
+		req->deadline = min(req->deadline, conn->user_until);
 	if (unlikely(test_bit(KBR_CONN_STRANGER, &conn->flags)) && !kbr_conn_is_stranger(conn))
 		kbr_strangers_del(conn);
 	trace_kbroker_request_handle(req, req->reply.len + req->slices_bytes);
@@ -618,6 +623,17 @@ static bool kbr_conn_may_receive(struct kbr_conn *conn)
 	return true;
 }
 
+/* Is memory too short to give a partly received frame @room bytes, which are charged already? */
+static bool kbr_conn_cannot_grow(const struct kbr_conn *conn, size_t room)
+{
+	u64 max = kbr_server_bytes_max(conn->server), used = kbr_conn_server_bytes(conn) - room;
+
+	/* The large tokens of strangers must leave room for the clients that have logged in. */
+	if (kbr_conn_is_stranger(conn))
+		return conn->frame_len > KBR_AUTH_FRAME_MAX && used >= max / 4;
+	return conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 && used >= 2 * max;
+}
+
 /* Allocate or enlarge the buffer of the frame being received. */
 static int kbr_conn_grow_frame(struct kbr_conn *conn)
 {
@@ -630,9 +646,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 		room = conn->frame_len;
 	/* Charge before allocating, because many connections may grow their buffers at the same time. */
 	kbr_conn_charge(conn, room);
-	/* A partly received large request fails if twice queued.max.request.bytes is already in use. */
-	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
-	    kbr_conn_server_bytes(conn) - room >= 2 * kbr_server_bytes_max(conn->server) &&
+	if (conn->frame_room && kbr_conn_cannot_grow(conn, room) &&
 	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
 		err = -ENOBUFS;
 	else
@@ -665,7 +679,8 @@ static bool kbr_conn_wears_keys(struct kbr_conn *conn)
 /* Receive the next frame's size field. Return: 1 if it is complete and valid, 0 to stop for now, or -errno. */
 static int kbr_conn_receive_head(struct kbr_conn *conn)
 {
-	s32 len;
+	bool token = conn->auth == KBR_CONN_AUTH_CHOSE && conn->mechanism == KBR_SASL_OAUTHBEARER;
+	s32 len, strangers_max = KBR_AUTH_FRAME_MAX + (token ? KBROKER_TOKEN_MESSAGE_MAX : 0);
 	int ret;
 
 	if (!conn->head_len && !kbr_conn_may_receive(conn))
@@ -684,9 +699,11 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 	len = be32_to_cpu(conn->head);
 	if (len < (conn->auth_raw ? 1 : KBR_FRAME_MIN) ||
 	    len > READ_ONCE(conn->server->broker->config.request_bytes_max) ||
-	    (len > KBR_AUTH_FRAME_MAX && kbr_conn_is_stranger(conn))) {
+	    (len > strangers_max && kbr_conn_is_stranger(conn))) {
 		if (!conn->tls && len >> 16 == KBR_TLS_HANDSHAKE)
 			kbr_conn_refuse(conn, "the client uses TLS, but this listener does not");
+		else if (token && len > 0)
+			kbr_conn_refuse(conn, "its token is too long");
 		else
 			kbr_conn_refuse(conn, "invalid request size %d", len);
 		return 0;

@@ -9,6 +9,7 @@
 #include <linux/string.h>
 
 #include "auth/scram.h"
+#include "auth/token.h"
 #include "base/digest.h"
 #include "codec/kafka_error.h"
 #include "ops/entry_ops.h"
@@ -512,6 +513,66 @@ static void kbr_auth_test_turns(struct kunit *test)
 	kbr_login_queue_put(hasher);
 }
 
+/* A client with a token is not the user of that name, and never acts as the broker's owner. */
+static void kbr_auth_test_token_session(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	struct kbr_test_request *tr = kbr_test_request(ts, KBR_API_METADATA, 1);
+	struct kbr_conn *conn = &ts->conn;
+	struct kbr_client client;
+
+	ts->listener.params.sasl = KBROKER_SASL_MECHANISM_OAUTHBEARER;
+	ts->listener.params.uid = GLOBAL_ROOT_UID;
+	conn->mechanism = KBR_SASL_OAUTHBEARER;
+	KUNIT_EXPECT_EQ(test, kbr_auth_accept_token(conn, "user", U64_MAX), 0);
+	KUNIT_EXPECT_NULL(test, kbr_conn_check_allowed(conn, KBR_API_METADATA));
+	KUNIT_EXPECT_FALSE(test, kbr_conn_is_user(conn, "user", KBR_SCRAM_ALL));
+	client = kbr_request_client(&tr->req);
+	KUNIT_EXPECT_TRUE(test, kbr_client_may_admin(&client, KBR_ACL_ALTER));
+
+	/* This is what a running request sees when ACLs are turned off. */
+	ts->listener.params.uid = INVALID_UID;
+	client = kbr_request_client(&tr->req);
+	KUNIT_EXPECT_FALSE(test, kbr_client_may_admin(&client, KBR_ACL_ALTER));
+	KUNIT_EXPECT_FALSE(test, kbr_client_may_create(&client, "t"));
+	KUNIT_EXPECT_NOT_NULL(test, kbr_conn_check_allowed(conn, KBR_API_METADATA));
+	KUNIT_EXPECT_TRUE(test, kbr_conn_is_late(conn));
+	kbr_test_release(tr);
+	kbr_auth_test_disconnect(ts);
+	kbr_test_server_end(ts);
+}
+
+/* The verdict for a client that has left is not given to the next one. */
+static void kbr_auth_test_token_gone(struct kunit *test)
+{
+	struct kbroker_token_result result = { 1, KBROKER_TOKEN_ACCEPTED, 0, 1000, "user" };
+	struct kbr_login_queue *queue = kbr_login_queue_alloc(0, sizeof(result));
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	struct kbr_str text = { .at = "abc", .len = 3 };
+	struct kbr_token *token = NULL;
+	size_t size, i;
+
+	KUNIT_ASSERT_NOT_NULL(test, queue);
+	kbr_auth_test_waiter.wq = system_long_wq;
+	for (i = 0; i < 2; i++) {
+		kbr_token_free(token);
+		token = kbr_token_begin(ts->server.broker, queue, &text, &ts->conn.peer,
+					&kbr_auth_test_waiter);
+		KUNIT_ASSERT_FALSE(test, IS_ERR(token));
+		kvfree(kbr_login_queue_take(queue, &size));
+		KUNIT_EXPECT_EQ(test, size, sizeof(struct kbroker_token_job) + 3);
+	}
+	KUNIT_EXPECT_EQ(test, kbr_login_queue_deliver(queue, &result), -ENOENT);
+	KUNIT_EXPECT_EQ(test, kbr_token_finish(token), -EINPROGRESS);
+	result.id++;
+	KUNIT_EXPECT_EQ(test, kbr_login_queue_deliver(queue, &result), 0);
+	KUNIT_EXPECT_EQ(test, kbr_token_finish(token), 0);
+	flush_work(&kbr_auth_test_work);
+	kbr_token_free(token);
+	kbr_login_queue_put(queue);
+	kbr_test_server_end(ts);
+}
+
 /* ---- AlterUserScramCredentials, DescribeUserScramCredentials ---- */
 
 static void kbr_auth_test_put_password(struct kbr_test_request *tr, const char *name, s8 kind,
@@ -631,6 +692,8 @@ static struct kunit_case kbr_auth_test_cases[] = {
 	KUNIT_CASE(kbr_auth_test_requests),
 	KUNIT_CASE(kbr_auth_test_hasher),
 	KUNIT_CASE(kbr_auth_test_turns),
+	KUNIT_CASE(kbr_auth_test_token_session),
+	KUNIT_CASE(kbr_auth_test_token_gone),
 	KUNIT_CASE(kbr_auth_test_api),
 	KUNIT_CASE(kbr_auth_test_wiped),
 	{}

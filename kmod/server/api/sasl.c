@@ -2,7 +2,7 @@
 /*
  * SaslHandshake and SaslAuthenticate. A broker of the cluster uses them to prove that it knows
  * the cluster's secret (codec/auth/peer_auth.h), and the client of a listener with SASL to prove that it
- * knows a user's password (auth.c).
+ * knows a user's password or has a token (auth.c).
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -12,6 +12,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/token.h"
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
@@ -26,6 +27,8 @@
 #define KBR_SASL_FAILED \
 	"Authentication failed during authentication due to invalid credentials with SASL mechanism "
 #define KBR_SASL_CHANGED	"a connection must authenticate again with the same user and mechanism"
+/* The answer to a refused token (RFC 7628, section 3.2.2) */
+#define KBR_SASL_BAD_TOKEN	"{\"status\":\"invalid_token\"}"
 
 static bool kbr_sasl_choose_proof(struct kbr_conn *conn, const struct kbr_str *mechanism, bool member,
 				  s16 *code)
@@ -221,6 +224,8 @@ static void kbr_sasl_put_answer(struct kbr_request *req, s16 code, const char *a
 		kbr_put_string(w, "SaslHandshake must come first");
 	else if (conn->auth == KBR_CONN_AUTH_CHANGED)
 		kbr_put_string(w, KBR_SASL_CHANGED);
+	else if (code && conn->auth == KBR_CONN_AUTH_REFUSED)
+		kbr_put_string(w, KBR_SASL_BAD_TOKEN);
 	else
 		kbr_put_string(w, code ? message : NULL);
 	kbr_put_bytes(w, answer, strlen(answer));
@@ -235,6 +240,7 @@ static enum kbr_request_state kbr_sasl_fail(struct kbr_request *req)
 	if (req->conn->auth_raw)
 		return KBR_REQUEST_CLOSE;
 	req->refused = req->conn->auth == KBR_CONN_AUTH_CHANGED ? KBR_SASL_CHANGED :
+		       req->conn->auth == KBR_CONN_AUTH_REFUSED ? "its token was refused" :
 		       "authentication failed: the user does not exist, or the password is wrong";
 	return KBR_REQUEST_DONE;
 }
@@ -252,16 +258,24 @@ static enum kbr_request_state kbr_sasl_answer(struct kbr_request *req, s16 code,
 	return KBR_REQUEST_PARKED;
 }
 
-/* The password could not be checked and may be right. Just close: clients reconnect, but never retry a failed login. */
-static enum kbr_request_state kbr_sasl_give_up(struct kbr_request *req, int err)
+/* Put an error of a queue of logins into words. */
+static const char *kbr_sasl_explain(const struct kbr_conn *conn, int err)
+{
+	if (err == -EPIPE || err == -EINPROGRESS)
+		return conn->mechanism == KBR_SASL_PLAIN ? "kbroker-tlsd does not answer" :
+							   "kbroker-tokend does not answer";
+	return err == -EUSERS ? "too many others are waiting" : "out of memory";
+}
+
+/* The login may be right. Just close: clients reconnect, but never retry a failed login. */
+static enum kbr_request_state kbr_sasl_give_up(struct kbr_request *req, const char *why)
 {
 	const struct kbr_conn *conn = req->conn;
 
-	pr_info_ratelimited("%s: closing connection %lu from %pISpc: its password cannot be checked: %s\n",
+	pr_info_ratelimited("%s: closing connection %lu from %pISpc: its %s cannot be checked: %*pE\n",
 			    conn->server->broker->name, conn->id, &conn->peer,
-			    err == -EUSERS ? "too many others are waiting" :
-			    err == -EPIPE || err == -EINPROGRESS ? "kbroker-tlsd does not answer" :
-			    "out of memory");
+			    conn->mechanism == KBR_SASL_PLAIN ? "password" : "token",
+			    (int)strlen(why), why);
 	return KBR_REQUEST_CLOSE;
 }
 
@@ -280,14 +294,18 @@ static enum kbr_request_state kbr_sasl_plain_start(struct kbr_request *req, cons
 		return kbr_sasl_answer(req, KBR_KAFKA_SASL_AUTHENTICATION_FAILED, NULL, true);
 	}
 	if (IS_ERR(plain))
-		return kbr_sasl_give_up(req, PTR_ERR(plain));
+		return kbr_sasl_give_up(req, kbr_sasl_explain(conn, PTR_ERR(plain)));
 	req->priv = plain;
 	return KBR_REQUEST_PARKED;
 }
 
 static void kbr_sasl_drop(struct kbr_request *req)
 {
-	kbr_plain_free(req->priv);
+	/* No SaslHandshake is read while the login waits, so the mechanism is still the same. */
+	if (req->conn->mechanism == KBR_SASL_OAUTHBEARER)
+		kbr_token_free(req->priv);
+	else
+		kbr_plain_free(req->priv);
 	req->priv = NULL;
 }
 
@@ -302,11 +320,73 @@ static enum kbr_request_state kbr_sasl_plain_resume(struct kbr_request *req, boo
 	if (kind >= 0)
 		code = kbr_auth_accept(req->conn, plain->user, kind, &plain->credentials[kind]);
 	else if (kind != -EACCES)
-		return kbr_sasl_give_up(req, kind);
+		return kbr_sasl_give_up(req, kbr_sasl_explain(req->conn, kind));
 	if (code == KBR_KAFKA_SASL_AUTHENTICATION_FAILED)
 		kbr_audit_note_login(kbr_request_broker(req), plain->user, &req->conn->peer, "PLAIN");
 	kbr_sasl_drop(req);
 	return kbr_sasl_answer(req, code, NULL, !expired);
+}
+
+/* Tell the client that its token is bad. The failure follows when it has confirmed that. */
+static enum kbr_request_state kbr_sasl_oauth_refuse(struct kbr_request *req, const char *user,
+						    const char *why)
+{
+	struct kbr_conn *conn = req->conn;
+
+	pr_info_ratelimited("%s: the token of connection %lu from %pISpc is refused: %*pE\n",
+			    conn->server->broker->name, conn->id, &conn->peer,
+			    (int)strlen(why), why);
+	kbr_audit_note_login(conn->server->broker, user, &conn->peer, "OAUTHBEARER");
+	conn->auth = KBR_CONN_AUTH_REFUSED;
+	return kbr_sasl_answer(req, KBR_KAFKA_NONE, KBR_SASL_BAD_TOKEN, false);
+}
+
+/* Start an OAUTHBEARER login. The request is parked while kbroker-tokend verifies the token. */
+static enum kbr_request_state kbr_sasl_oauth_start(struct kbr_request *req,
+						   const struct kbr_str *bytes)
+{
+	struct kbr_conn *conn = req->conn;
+	const char *why = kbr_conn_check_tokens(conn);
+	struct kbr_token *token;
+
+	if (why)
+		return kbr_sasl_give_up(req, why);
+	kbr_request_park(req, NULL, KBR_LOGIN_MS_MAX);
+	token = kbr_token_begin(conn->server->broker, conn->server->verifier, bytes, &conn->peer,
+				&req->waiter);
+	kbr_request_drop_frame(req);
+	if (PTR_ERR(token) == -EMSGSIZE)
+		return kbr_sasl_oauth_refuse(req, NULL, "it is too long");
+	if (IS_ERR(token))
+		return kbr_sasl_give_up(req, kbr_sasl_explain(conn, PTR_ERR(token)));
+	req->priv = token;
+	req->pinned = sizeof(*token) + token->login.job_size;
+	return KBR_REQUEST_PARKED;
+}
+
+static enum kbr_request_state kbr_sasl_oauth_resume(struct kbr_request *req, bool expired)
+{
+	struct kbr_token *token = req->priv;
+	const struct kbroker_token_result *result = &token->result;
+	struct kbr_conn *conn = req->conn;
+	int err = kbr_token_finish(token);
+	s16 code;
+
+	if (err == -EINPROGRESS && !expired)
+		return KBR_REQUEST_PARKED;
+	if (err == -EACCES)
+		return kbr_sasl_oauth_refuse(req, result->name, result->reason);
+	if (err == -ENOKEY)
+		return kbr_sasl_give_up(req, result->reason);
+	if (err)
+		return kbr_sasl_give_up(req, kbr_sasl_explain(conn, err));
+	code = kbr_auth_accept_token(conn, result->name, result->lifetime_ms);
+	if (code == KBR_KAFKA_UNKNOWN)
+		return kbr_sasl_give_up(req, kbr_sasl_explain(conn, -ENOMEM));
+	if (code)
+		kbr_audit_note_login(conn->server->broker, result->name, &conn->peer,
+				     "OAUTHBEARER");
+	return kbr_sasl_answer(req, code, NULL, false);
 }
 
 static enum kbr_request_state kbr_sasl_authenticate_user(struct kbr_request *req,
@@ -318,6 +398,10 @@ static enum kbr_request_state kbr_sasl_authenticate_user(struct kbr_request *req
 
 	if (conn->auth == KBR_CONN_AUTH_CHOSE && conn->mechanism == KBR_SASL_PLAIN)
 		return kbr_sasl_plain_start(req, bytes);
+	if (conn->auth == KBR_CONN_AUTH_CHOSE && conn->mechanism == KBR_SASL_OAUTHBEARER)
+		return kbr_sasl_oauth_start(req, bytes);
+	if (conn->auth == KBR_CONN_AUTH_REFUSED)
+		return kbr_sasl_answer(req, KBR_KAFKA_SASL_AUTHENTICATION_FAILED, NULL, true);
 	code = kbr_auth_step(conn, bytes, &answer);
 	return kbr_sasl_answer(req, code, answer, true);
 }
@@ -339,9 +423,11 @@ static enum kbr_request_state kbr_sasl_token_start(struct kbr_request *req)
 	return kbr_sasl_authenticate_user(req, &bytes);
 }
 
-/* The request was parked either for the hashes of a PLAIN password, or to delay the response to a failed login. */
+/* The request was parked either for a daemon, or to delay the response to a failed login. */
 static enum kbr_request_state kbr_sasl_resume(struct kbr_request *req, bool expired)
 {
+	if (req->priv && req->conn->mechanism == KBR_SASL_OAUTHBEARER)
+		return kbr_sasl_oauth_resume(req, expired);
 	if (req->priv)
 		return kbr_sasl_plain_resume(req, expired);
 	return expired ? kbr_sasl_fail(req) : KBR_REQUEST_PARKED;

@@ -43,7 +43,7 @@ static bool start(unsigned int broker)
 		"config.name:2=num.partitions config.value=2 "
 		"config.name:3=group.initial.rebalance.delay.ms config.value:3=0 "
 		"config.name:4=log.cleaner.dedupe.buffer.size config.value:4=1048576 "
-		"listener=3 listener.address=" ADDRESS " listener.port:0=%u listener.port:1=%u listener.sasl:1=3 "
+		"listener=3 listener.address=" ADDRESS " listener.port:0=%u listener.port:1=%u listener.sasl:1=11 "
 		"listener.port:2=%u listener.data-only:2=1 listener.uid:2=%u listener.gid:2=%u",
 		slot, name, broker + 1, path_of("disk", broker), broker + 1, PORT_PLAIN, PORT_SASL, PORT_DATA, NOBODY,
 		NOBODY);

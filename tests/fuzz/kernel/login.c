@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Logins, which need answers that no mutation would guess: SCRAM, PLAIN, and the proof of a cluster's broker.
+ * Logins, which need answers that no mutation would guess: SCRAM, PLAIN, OAUTHBEARER, and the proof
+ * of a cluster's broker. A token is simply the user's name.
  * The module never salts a password itself, so here the salted password is simply the password's hash.
  */
 #include <fcntl.h>
 #include <linux/kbroker_hasher.h>
+#include <linux/kbroker_verifier.h>
 #include <nettle/base64.h>
 #include <nettle/hmac.h>
 #include <nettle/nettle-meta.h>
@@ -17,11 +19,13 @@
 
 #define TEXT_MAX	600
 
-enum mechanism { SCRAM_256, SCRAM_512, PLAIN, CLUSTER };
+enum mechanism { SCRAM_256, SCRAM_512, PLAIN, CLUSTER, OAUTHBEARER };
 
-static const char *const mechanisms[] = { "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", KBR_PROOF_MECHANISM };
+static const char *const mechanisms[] = {
+	"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", KBR_PROOF_MECHANISM, "OAUTHBEARER",
+};
 static const struct nettle_hash *const hashes[] = { &nettle_sha256, &nettle_sha512 };
-static int hasher;
+static int hasher, verifier;
 
 static void digest(const struct nettle_hash *hash, const void *bytes, size_t len, u8 *out)
 {
@@ -132,9 +136,15 @@ static void log_in_broker(void)
 	exchange(2, code, sizeof(code));
 }
 
+static void log_in_oauth(const char *user)
+{
+	if (exchange(1, user, strlen(user)).len > 0)
+		exchange(2, "\1", 1);
+}
+
 static void run_login(const void *unused)
 {
-	enum mechanism mechanism = ask_choice("with", "scram-256 scram-512 plain cluster");
+	enum mechanism mechanism = ask_choice("with", "scram-256 scram-512 plain cluster oauth");
 	const char *user = ask_text("user", "alice"), *password = ask_text("password", "secret");
 	char text[3 * TEXT_MAX + 4];
 	bool again = ask_number("again", "0");
@@ -149,6 +159,8 @@ static void run_login(const void *unused)
 	settle(500);
 	if (mechanism == CLUSTER)
 		log_in_broker();
+	else if (mechanism == OAUTHBEARER)
+		log_in_oauth(user);
 	else if (mechanism == PLAIN)
 		exchange(1, text, sprintf(text, "%.*s%c%.*s%c%.*s", TEXT_MAX, ask_text("as", ""), 0, TEXT_MAX, user, 0,
 					  TEXT_MAX, password));
@@ -156,43 +168,91 @@ static void run_login(const void *unused)
 		log_in_scram(hashes[mechanism], user, password);
 }
 
-/* ---- the TLS daemon's part in PLAIN ---- */
+/* ---- the daemons' parts in PLAIN and OAUTHBEARER ---- */
 
-static unsigned int hasher_way;
+enum way { WAY_ANSWER, WAY_WAIT, WAY_SWALLOW, WAY_TWICE, WAY_SHORT, WAY_CLOSE };
 
-static void run_hasher(const void *unused)
+static enum way hasher_way, verifier_way;
+static struct kbroker_token_result verdict;
+
+static void replace_file(int *file, int fd)
 {
-	hasher_way = ask_choice("way", "answer wait swallow twice short close");
-	if (hasher_way == 5) {
-		login_end();
+	if (*file)
+		close(*file);
+	*file = fd;
+}
+
+static void become_daemon(const char *name, int *file, enum way *way)
+{
+	*way = ask_choice("way", "answer wait swallow twice short close");
+	if (*way == WAY_CLOSE) {
+		replace_file(file, 0);
 		return;
 	}
-	perform("hasher-new %u", OWN_SLOT);
+	perform("%s-new %u", name, OWN_SLOT);
 	step->op->served |= !netlink_error;
 }
 
-void login_take_hasher(int fd)
+static void run_hasher(const void *unused)
 {
-	if (fcntl(fd, F_SETFL, O_NONBLOCK))
-		return;
-	login_end();
-	hasher = fd;
+	become_daemon("hasher", &hasher, &hasher_way);
 }
 
-bool login_pump(void)
+static void run_verifier(const void *unused)
+{
+	verdict.verdict = ask_number("verdict", "2");
+	verdict.flags = ask_number("result_flags", "0");
+	verdict.lifetime_ms = ask_number("lifetime_ms", "60000");
+	memset(verdict.reason, ask_number("reason_byte", "0"), sizeof(verdict.reason));
+	become_daemon("verifier", &verifier, &verifier_way);
+}
+
+void login_take_file(int fd, bool tokens)
+{
+	if (!fcntl(fd, F_SETFL, O_NONBLOCK))
+		replace_file(tokens ? &verifier : &hasher, fd);
+}
+
+static void deliver(int file, enum way way, const void *result, size_t size)
+{
+	for (unsigned int i = way == WAY_SWALLOW; i <= (way == WAY_TWICE); i++)
+		if (write(file, result, size - (way == WAY_SHORT)) < 0)
+			trace("  a login's result: %m\n");
+}
+
+static bool pump_hasher(void)
 {
 	struct kbroker_hash_result result = {};
 	struct kbroker_hash_job job;
 
-	if (!hasher || hasher_way == 1 || read(hasher, &job, sizeof(job)) != sizeof(job))
+	if (!hasher || hasher_way == WAY_WAIT || read(hasher, &job, sizeof(job)) != sizeof(job))
 		return false;
 	result.id = job.id;
 	for (unsigned int i = 0; i < COUNT_OF(hashes); i++)
 		digest(hashes[i], job.password, job.password_len, result.salted[i]);
-	for (unsigned int i = hasher_way == 2; i <= (hasher_way == 3); i++)
-		if (write(hasher, &result, hasher_way == 4 ? sizeof(result) - 1 : sizeof(result)) < 0)
-			trace("  the hasher: %m\n");
+	deliver(hasher, hasher_way, &result, sizeof(result));
 	return true;
+}
+
+static bool pump_verifier(void)
+{
+	static union {
+		struct kbroker_token_job job;
+		char bytes[KBROKER_TOKEN_JOB_SIZE];
+	} got;
+
+	memset(got.job.message, 0, sizeof(verdict.name));
+	if (!verifier || verifier_way == WAY_WAIT || read(verifier, &got, sizeof(got)) <= 0)
+		return false;
+	verdict.id = got.job.id;
+	memcpy(verdict.name, got.job.message, sizeof(verdict.name));
+	deliver(verifier, verifier_way, &verdict, sizeof(verdict));
+	return true;
+}
+
+bool login_pump(void)
+{
+	return pump_hasher() || pump_verifier();
 }
 
 void login_init(void)
@@ -200,11 +260,11 @@ void login_init(void)
 	op_add("password", run_password, NULL, 6);
 	op_add("login", run_login, NULL, 16);
 	op_add("hasher", run_hasher, NULL, 4);
+	op_add("verifier", run_verifier, NULL, 4);
 }
 
 void login_end(void)
 {
-	if (hasher)
-		close(hasher);
-	hasher = 0;
+	replace_file(&hasher, 0);
+	replace_file(&verifier, 0);
 }

@@ -75,7 +75,7 @@ struct kbr_str build_share_call(void);
 /* login.c */
 void login_init(void);
 void login_end(void);
-void login_take_hasher(int fd);
+void login_take_file(int fd, bool tokens);
 bool login_pump(void);
 
 /* device.c */

@@ -199,8 +199,9 @@ static void run_command(const void *data)
 	size_t len = put_all(buffer, NLMSG_HDRLEN + GENL_HDRLEN, command->request, NULL);
 	/* A dump that is left after so many reads stays open until the next command. */
 	s64 reads = ask_range("reads", "1000", 0, 1000);
+	bool tokens = command->number == KBROKER_CMD_VERIFIER_NEW;
 	/* The file that the command opens has the lowest free number, whether or not the reply is read. */
-	int file = command->number == KBROKER_CMD_HASHER_NEW ? dup(wait.fd) : -1;
+	int file = tokens || command->number == KBROKER_CMD_HASHER_NEW ? dup(wait.fd) : -1;
 	ssize_t got;
 	u32 sent;
 
@@ -208,7 +209,7 @@ static void run_command(const void *data)
 		close(file);
 	sent = send_message(wait.fd, buffer, len, family, command->number, command->dump ? NLM_F_DUMP : NLM_F_ACK);
 	if (file >= 0)
-		login_take_hasher(file);
+		login_take_file(file, tokens);
 	netlink_each = NULL;
 	netlink_error = ETIME;
 	while (sent && reads) {

@@ -234,7 +234,8 @@ static const struct {
 	{ "*:@(partition_limit|endpoint_type)", "1", NULL },
 	{ "*:dirs.path", ROOT "/disk-a", NULL },
 	{ "DescribeQuorum:topics.name", "__cluster_metadata", TOPICS },
-	{ "*:mechanism", "SCRAM-SHA-256", "SCRAM-SHA-512 PLAIN KBROKER-CLUSTER GSSAPI" },
+	{ "*:mechanism", "SCRAM-SHA-256",
+	  "SCRAM-SHA-512 PLAIN OAUTHBEARER KBROKER-CLUSTER GSSAPI" },
 	{ "*:auth_bytes", NULL, "n,,n=alice,r=n \\x00alice\\x00secret $token" },
 	{ "*:client_software_*", "a-1.0", NULL },
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Clients that authenticate with SCRAM (RFC 5802) or PLAIN (RFC 4616)."""
+"""Clients that authenticate with SCRAM (RFC 5802), PLAIN (RFC 4616) or OAUTHBEARER (RFC 7628)."""
 import base64
 import hashlib
 import hmac
@@ -60,6 +60,38 @@ def authenticate(client, user, password, mechanism="SCRAM-SHA-256", meanwhile=No
         say_it(f"\0{user}\0{password}")
         return
     exchange(user, password, "sha256" if mechanism == "SCRAM-SHA-256" else "sha512", say_it, meanwhile)
+
+
+def send_bearer(client, message):
+    """Begins a login with OAUTHBEARER, and returns the client."""
+    code, offered = handshake(client, "OAUTHBEARER")
+    if code:
+        raise Failed(f"{code} {offered}")
+    client.send(AUTHENTICATE, 1, blob(message))
+    return client
+
+
+def bearer_verdict(client):
+    """Ends that login. Returns "accepted", "refused", "closed", or any other error."""
+    challenge = None
+    try:
+        if not (challenge := hear(client)):
+            return "accepted"
+        client.send(AUTHENTICATE, 1, blob(b"\1"))
+        return f"no failure, but {hear(client)!r}"
+    except Failed as error:
+        proper = challenge == '{"status":"invalid_token"}' and str(error) == f"58 {challenge}"
+        return "refused" if proper and client.closed() else str(error)
+    except (EOFError, ConnectionError):
+        return "closed"
+
+
+def is_served(client):
+    try:
+        served(client)
+        return True
+    except (EOFError, ConnectionError):
+        return False
 
 
 def served(client):
