@@ -385,10 +385,17 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  .words = { "uniform,range", "uniform", "range,uniform", "range" }, .level = 5 },
 	/*
 	 * How often members with ``group.protocol=consumer`` send a heartbeat, whose answer tells
-	 * them their partitions. It must be below ``group.consumer.session.timeout.ms``.
+	 * them their partitions. It must be below ``group.consumer.session.timeout.ms``. A group
+	 * can set its own ``consumer.heartbeat.interval.ms``.
 	 */
-	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_heartbeat_ms.value),
-	  1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
+	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_heartbeat_ms.value), 1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
+	/* The highest ``consumer.heartbeat.interval.ms`` that a group can set. */
+	{ "group.consumer.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_heartbeat_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
+	/* The highest ``consumer.session.timeout.ms`` that a group can set. */
+	{ "group.consumer.max.session.timeout.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_session_ms.max), 1, INT_MAX, KBR_HOUR_MS, .level = 8 },
 	/*
 	 * How many members a group with ``group.protocol=consumer`` can have, if ``group.max.size``
 	 * is not lower. A value above 5000 counts as 5000.
@@ -396,9 +403,18 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 */
 	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
 	  1, INT_MAX, INT_MAX, .level = 5 },
-	/* A member with ``group.protocol=consumer`` that sends no heartbeat for this long is removed. */
-	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_session_ms.value),
-	  1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
+	/* The lowest ``consumer.heartbeat.interval.ms`` that a group can set. */
+	{ "group.consumer.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_heartbeat_ms.min), 1, INT_MAX, 10, .level = 8 },
+	/* The lowest ``consumer.session.timeout.ms`` that a group can set. */
+	{ "group.consumer.min.session.timeout.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_session_ms.min), 1, INT_MAX, 100, .level = 8 },
+	/*
+	 * A member with ``group.protocol=consumer`` that sends no heartbeat for this long is
+	 * removed. A group can set its own ``consumer.session.timeout.ms``.
+	 */
+	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32,
+	  BROKER(consumer_session_ms.value), 1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
 	/*
 	 * How long an empty group that gets a member waits for more before it assigns partitions.
 	 * Each new member starts the time again.

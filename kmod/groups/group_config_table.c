@@ -14,6 +14,19 @@
 /* Like the tables in control/config.c. "Default:" and "Values:" replace what the row would say. */
 static const struct kbr_config_def kbr_group_configs[] = {
 	/*
+	 * How often members with ``group.protocol=consumer`` send a heartbeat. It must be below
+	 * ``consumer.session.timeout.ms``. A cluster needs level 8 for this.
+	 */
+	{ "consumer.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms", KBR_CONFIG_U32,
+	  GROUP(consumer_heartbeat_ms), 1, INT_MAX, .level = 8 },
+	/*
+	 * A member with ``group.protocol=consumer`` that sends no heartbeat for this long is
+	 * removed. Members of the classic protocol choose their own ``session.timeout.ms``. A
+	 * cluster needs level 8 for this.
+	 */
+	{ "consumer.session.timeout.ms", "group.consumer.session.timeout.ms", KBR_CONFIG_U32,
+	  GROUP(consumer_session_ms), 1, INT_MAX, .level = 8 },
+	/*
 	 * Whether a missing dead-letter topic is created.
 	 * Default: ``true`` for a topic whose queue was opened by a process that may create topics, or by its owner
 	 * Kafka: a config of the cluster.
@@ -122,6 +135,10 @@ static const struct kbr_group_default *kbr_group_config_bounds(const struct kbr_
 							       const struct kbr_broker_config *broker)
 {
 	switch (def->offset) {
+	case GROUP(consumer_heartbeat_ms):
+		return &broker->consumer_heartbeat_ms;
+	case GROUP(consumer_session_ms):
+		return &broker->consumer_session_ms;
 	case GROUP(rules.delivery_limit):
 		return &broker->share_deliveries;
 	case GROUP(heartbeat_ms):
@@ -259,9 +276,11 @@ int kbr_group_config_check(const struct kbr_config_set *set, const struct kbr_br
 			continue;
 		low = value.number < READ_ONCE(range->min);
 		if (low || value.number > READ_ONCE(range->max))
-			return kbr_refuse(why, -EINVAL, 0, "config %s must be at %s %u, the broker's group.share.%s%s",
+			return kbr_refuse(why, -EINVAL, 0,
+					  "config %s must be at %s %u, the broker's group.%.*s.%s%s",
 					  def->name, low ? "least" : "most",
 					  low ? READ_ONCE(range->min) : READ_ONCE(range->max),
+					  (int)strcspn(def->name, "."), def->name,
 					  low ? "min" : "max", strchr(def->name, '.'));
 	}
 	return 0;
@@ -325,6 +344,8 @@ void kbr_group_config_apply(struct kbr_group_config *config, const struct kbr_br
 	kbr_group_config_fill(config, broker, set, flags);
 	if (config->heartbeat_ms >= config->session_ms)
 		config->heartbeat_ms = DIV_ROUND_UP(config->session_ms, 3);
+	if (config->consumer_heartbeat_ms >= config->consumer_session_ms)
+		config->consumer_heartbeat_ms = DIV_ROUND_UP(config->consumer_session_ms, 3);
 }
 
 static int kbr_group_config_check_beat(const struct kbr_config_set *set, const char *name,
@@ -343,7 +364,10 @@ int kbr_group_config_check_together(const struct kbr_broker_config *broker,
 
 	kbr_group_config_fill(&config, broker, set, 0);
 	return kbr_group_config_check_beat(set, "share.heartbeat.interval.ms",
-					   config.heartbeat_ms, config.session_ms, why);
+					   config.heartbeat_ms, config.session_ms, why) ?:
+	       kbr_group_config_check_beat(set, "consumer.heartbeat.interval.ms",
+					   config.consumer_heartbeat_ms, config.consumer_session_ms,
+					   why);
 }
 
 const struct kbr_config_def *kbr_group_config_describe(const struct kbr_group_config *config,

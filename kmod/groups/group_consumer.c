@@ -19,6 +19,7 @@
 
 #include "broker/cluster.h"
 #include "groups/group_classic.h"
+#include "groups/group_config.h"
 #include "groups/group_consumer.h"
 #include "groups/group_devices.h"
 #include "groups/group_event.h"
@@ -351,6 +352,23 @@ void kbr_consumer_gone_locked(struct kbr_group *group, struct kbr_group_member *
 
 /* ---- time-outs ---- */
 
+s32 kbr_consumer_session_ms(const struct kbr_group *group)
+{
+	struct kbr_group_config config;
+
+	kbr_group_config_get(group->groups->broker, &group->name, 0, &config);
+	return config.consumer_session_ms;
+}
+
+/* The timeout may have risen since the last heartbeat, or arrived after the group was loaded. */
+static void kbr_consumer_extend(const struct kbr_group *group, struct kbr_group_member *member)
+{
+	s32 more = max(kbr_consumer_session_ms(group) - member->session_timeout_ms, 0);
+
+	member->session_timeout_ms += more;
+	member->deadline += more;
+}
+
 static s64 kbr_consumer_deadline(const struct kbr_group_member *member)
 {
 	const struct kbr_consumer_member *ext = member->consumer;
@@ -370,6 +388,9 @@ s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now)
 	if (group->state == KBR_GROUP_DEAD)
 		return KBR_GROUP_NEVER;
 	list_for_each_entry_safe(member, next, &group->members, node) {
+		if (member->deadline <= now && !member->consumer->classic &&
+		    !member->consumer->devices)
+			kbr_consumer_extend(group, member);
 		if (kbr_consumer_deadline(member) <= now) {
 			kbr_group_member_remove(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID);
 			gone = true;
@@ -750,9 +771,9 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 	return 0;
 }
 
-static void kbr_consumer_alive(const struct kbr_group *group, struct kbr_group_member *member, s64 now)
+static void kbr_consumer_alive(struct kbr_group_member *member, s32 session_ms, s64 now)
 {
-	member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms.value);
+	member->session_timeout_ms = session_ms;
 	kbr_group_member_alive(member, now);
 }
 
@@ -777,7 +798,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	ext->epoch = KBR_CONSUMER_AWAY;
 	kbr_consumer_mark_locked(group, &ext->current_slot);
 	kbr_devsets_wake_locked(group);
-	kbr_consumer_alive(group, member, now);
+	kbr_consumer_alive(member, beat->session_ms, now);
 	return kbr_consumer_flush_locked(group) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
@@ -817,7 +838,7 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	/* The client missed the response with its current epoch, so send the assignment again. */
 	if (beat->epoch != ext->epoch)
 		ext->told = false;
-	kbr_consumer_alive(group, member, now);
+	kbr_consumer_alive(member, beat->session_ms, now);
 	/* Force a new group to epoch 1, because epoch 0 in a heartbeat means "join". */
 	changed = !group->consumer->epoch;
 	code = kbr_consumer_update(group, member, beat, &changed);
@@ -886,11 +907,14 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	struct kbr_consumer_answer answer = {
 		.member_id = beat->member_id,
 		.epoch = beat->epoch,
-		.heartbeat_ms = READ_ONCE(group->groups->broker->config.consumer_heartbeat_ms.value),
 	};
+	struct kbr_group_config config;
 	LIST_HEAD(found);
 	bool waits;
 
+	kbr_group_config_get(group->groups->broker, &group->name, 0, &config);
+	answer.heartbeat_ms = config.consumer_heartbeat_ms;
+	beat->session_ms = config.consumer_session_ms;
 	/* Match regular expressions before taking the group's lock, because matching is slow. */
 	if (beat->epoch >= 0)
 		answer.code = kbr_consumer_resolve(group, beat, now, &found, &answer.why);

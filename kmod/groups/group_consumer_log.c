@@ -594,7 +594,7 @@ void kbr_consumer_loaded_locked(struct kbr_group *group, s64 now)
 		struct kbr_consumer_member *ext = member->consumer;
 
 		if (!ext->classic)
-			member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms.value);
+			member->session_timeout_ms = kbr_consumer_session_ms(group);
 		kbr_devset_loaded_locked(member);
 		kbr_group_member_alive(member, now);
 		if (ext->state == KBR_CONSUMER_REVOKING && !ext->classic)

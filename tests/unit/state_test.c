@@ -1483,6 +1483,8 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("cleanup.policy", ""), 5);
 	expect_eq(kbd_config_level("log.cleanup.policy", ""), 5);
 	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
+	expect_eq(kbd_config_level("group.consumer.max.session.timeout.ms", "5"), 8);
+	expect_eq(kbd_config_level("group.consumer.min.heartbeat.interval.ms", "5"), 8);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
 	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
 	expect_eq(kbd_config_level("dead.letter.source", "jobs"), 8);

@@ -197,12 +197,12 @@ static void print_group(struct kb_nl *nl, const struct kb_group *group, bool hid
 	kb_field("generation", "%" PRId32, group->generation);
 	kb_field("since", "%s", kb_human_time(group->state_ms, text));
 	kb_group_sum(group, &lag);
-	if (group->share) {
+	if (group->share || kb_group_has_configs(nl, group->name))
 		kb_group_configs_print(nl, group->name);
+	if (group->share)
 		kb_queue_print_sums(group);
-	} else {
+	else
 		print_lag(&lag);
-	}
 	if (kb_opt_has("members") && group->shown)
 		print_members(group);
 	if (offsets && group->share)
@@ -296,10 +296,10 @@ static void json_group(struct kb_nl *nl, struct kb_json *js, const struct kb_gro
 	kb_json_s64(js, "lag_ms", lag.ms);
 	kb_json_u64(js, "unread_partitions", lag.unread);
 	kb_json_u64(js, "unknown_partitions", lag.unknown);
-	if (group->share) {
+	if (group->share || kb_group_has_configs(nl, group->name))
 		kb_group_configs_json(nl, js, group->name);
+	if (group->share)
 		kb_queue_json_sums(js, group);
-	}
 	json_offsets(js, group);
 	if (group->share && !hidden)
 		kb_queue_json_jobs(js, group, SIZE_MAX);
@@ -633,7 +633,7 @@ const struct kb_cmd kb_cmds_group[] = {
 	  kb_group_redrive },
 	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,
 	  cmd_delete },
-	{ "alter", "GROUP", "change the configs of a share group", kb_group_alter_opts, kb_group_alter },
+	{ "alter", "GROUP", "change the configs of a group", kb_group_alter_opts, kb_group_alter },
 	{ "configs", "[GROUP]",
 	  "list the configs that are set for share groups, or all configs of one",
 	  kb_group_configs_opts, kb_group_configs },

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The configs of share groups; see group_configs.h. */
+/* The configs of groups; see group_configs.h. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -406,16 +406,36 @@ static void warn_of_backoff(struct kb_nl *nl, const char *group)
 			PRId64 " ms", first, most);
 }
 
+/* Configs named consumer.* are for the consumer group protocol, and all others for share groups. */
+static void warn_of_kind(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct kb_group *group = arg;
+	struct pair pair;
+	bool consumers;
+	size_t i;
+
+	for (i = 0; get_pair(msg, KBROKER_A_GROUP_CONFIG_CONFIG, i, &pair); i++) {
+		consumers = !strncmp(pair.name, "consumer.", strlen("consumer."));
+		if (strcmp(group->kind, consumers ? "consumer" : "share"))
+			kb_warn("%s has no effect on a %s group: it is for %s", pair.name,
+				group->kind,
+				consumers ? "members with group.protocol=consumer" : "share groups");
+	}
+}
+
 /* A mistyped name would leave the real group without the configs, unnoticed. */
 static void tell_of_group(struct kb_nl *nl, const char *name, int64_t retry_ms)
 {
-	const struct kb_group *group = NULL;
 	struct kb_groups groups;
 	int err = kb_groups_load(nl, name, false, &groups);
+	struct kb_group *group = err ? NULL : kb_group_find(&groups, name);
 	size_t i;
 
 	if (err == -ENOENT)
 		kb_remark("group %s does not exist yet; the configs wait for it", name);
+	if (group && group->members_count)
+		show_group(nl, name, warn_of_kind, group);
+	group = NULL;
 	groups.hidden = true;
 	if (!err && retry_ms && !kb_queues_load(nl, name, &groups))
 		group = kb_group_find(&groups, name);

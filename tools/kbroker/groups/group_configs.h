@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The configs of share groups: "group alter" and "group configs". */
+/* The configs of groups: "group alter" and "group configs". */
 #ifndef KBROKER_TOOL_GROUP_CONFIGS_H
 #define KBROKER_TOOL_GROUP_CONFIGS_H
 

@@ -594,6 +594,8 @@ u8 kbd_config_level(const char *name, const char *value)
 		return KBD_RIGHTS_LEVEL;
 	if (!strcmp(name, "dead.letter.source"))
 		return 8;
+	if (!strncmp(name, "group.consumer.m", 16) && strcmp(name, "group.consumer.max.size"))
+		return 8;
 	if (!strcmp(name, "num.replica.fetchers") || !strncmp(name, "retention.hold.", 15))
 		return 7;
 	if (!strncmp(name, "group.share.", 12) || !strcmp(name, "mirror.source"))
