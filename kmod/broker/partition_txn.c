@@ -207,7 +207,8 @@ int kbr_partition_aborted(struct kbr_partition *part, s64 from, const struct kbr
 			  struct kbr_aborted_list *list)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	int err = -ENODATA, idx;
+	/* If the log is closed, the next mapping tells a move of the replica from a deletion. */
+	int err = -ESTALE, idx;
 
 	list->count = 0;
 	if (likely(!READ_ONCE(part->log.aborted)))

@@ -172,5 +172,6 @@ int kbr_share_serve_guest(struct kbr_share_served *call)
 		return PTR_ERR(queue) == -ENOMEM ? -ENOMEM : -ESTALE;
 	err = kbr_guest_serve(queue, call);
 	kbr_queue_exit(queue);
-	return err;
+	/* The caller would take this broker's stop for the end of its own queue. */
+	return err == -ENODEV ? -ESTALE : err;
 }

@@ -419,6 +419,8 @@ static s16 kbr_consumer_put_group_locked(struct kbr_request *req, struct kbr_gro
 	struct kbr_group_info info;
 
 	kbr_group_info_locked(group, &info);
+	if (info.state == KBR_GROUP_DEAD)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (info.kind != (shares ? KBR_GROUP_SHARE : KBR_GROUP_CONSUMER))
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	if (kbr_access_uses_acls(kbr_request_broker(req))) {

@@ -194,6 +194,7 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_request
 	struct kbr_group *group;
 	struct kbr_str name;
 	const char *why;
+	size_t code_at;
 	s32 count;
 	s16 code;
 
@@ -212,12 +213,16 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_request
 			code = missing ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_NONE;
 			why = "the group is not a classic group";
 		}
+		code_at = w->len;
 		kbr_put_s16(w, code);
 		if (missing)
 			kbr_put_string(w, code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? why : NULL);
 		kbr_put_str(w, &name);
 		if (group) {
 			kbr_describe_put_group(req, group);
+			/* The group has moved or the broker stops; to clients, Dead means deleted. */
+			if (READ_ONCE(group->state) == KBR_GROUP_DEAD)
+				kbr_wire_writer_patch_s16(w, code_at, KBR_KAFKA_NOT_COORDINATOR);
 			kbr_group_put(group);
 		} else {
 			kbr_describe_put_nothing(req, code && code != KBR_KAFKA_GROUP_ID_NOT_FOUND ?

@@ -84,7 +84,9 @@ static s16 kbr_move_check(struct kbr_request *req, bool here, struct kbr_topic *
 	if (!here)
 		return KBR_KAFKA_LOG_DIR_NOT_FOUND;
 	part = topic && index >= 0 ? kbr_topic_partition(topic, index) : NULL;
-	return part && kbr_partition_opened(part) ? KBR_KAFKA_NONE : KBR_KAFKA_UNKNOWN_TOPIC;
+	if (!part)
+		return KBR_KAFKA_UNKNOWN_TOPIC;
+	return kbr_partition_opened(part) ? KBR_KAFKA_NONE : KBR_KAFKA_REPLICA_NOT_AVAILABLE;
 }
 
 static void kbr_move_put_topic(struct kbr_request *req, bool here)

@@ -93,9 +93,15 @@ static noinline enum kbr_request_state kbr_share_reply_end(struct kbr_request *r
 	return KBR_REQUEST_DONE;
 }
 
-static void kbr_share_reply_error(struct kbr_wire_writer *w, int err)
+static void kbr_share_reply_error(struct kbr_request *req, int err)
 {
-	kbr_put_s16(w, kbr_error_to_kafka(err == -ENODEV ? -EIDRM : err));
+	bool stops = kbr_broker_state(kbr_request_broker(req)) != KBR_BROKER_RUNNING;
+	struct kbr_wire_writer *w = &req->reply;
+
+	/* A queue also ends when the broker stops, but then the next leader has its jobs. */
+	if (err == -ENODEV)
+		err = stops ? -EREMOTE : -EIDRM;
+	kbr_put_s16(w, kbr_error_to_kafka(err));
 	kbr_put_string(w, err == -ENOMEM ? "the broker has no memory for the group; see group.memory.max.bytes" : NULL);
 }
 
@@ -160,8 +166,8 @@ static bool kbr_share_reply_part(struct kbr_request *req, const struct kbr_sessi
 		return false;
 	kbr_put_s32(w, sp->index);
 	if (sr->fetches)
-		kbr_share_reply_error(w, ret);
-	kbr_share_reply_error(w, ack_err);
+		kbr_share_reply_error(req, ret);
+	kbr_share_reply_error(req, ack_err);
 	kbr_share_reply_leader(req, st, sp->index, ret == -EREMOTE || ack_err == -EREMOTE);
 	if (sr->fetches) {
 		kbr_put_bytes_length(w, ret > 0 ? fetch.slice.len : 0);

@@ -8,8 +8,9 @@ from device_lib import kbroker, topic
 from listener_client import HOST, Connection
 from queue_lib import HOUR_MS, Worker, brief, configure, numbered, put, remaining, run_parts
 from sasl_lib import authenticate
-from share_client import (ACCEPT, BATCH_OPTIMIZED, CLOSE, GAP, INVALID_REQUEST, INVALID_STATE, NO_ROOM, NO_SESSION, OPEN, REJECT,
-                          RELEASE, RENEW, UNKNOWN_ID, WRONG_EPOCH, ShareConsumer, acks_of, consumers, counts, offsets)
+from share_client import (ACCEPT, BATCH_OPTIMIZED, CLOSE, GAP, INVALID_REQUEST, INVALID_STATE, NO_ROOM, NO_SESSION,
+                          NOT_LEADER, OPEN, REJECT, RELEASE, RENEW, UNKNOWN_ID, WRONG_EPOCH,
+                          ShareConsumer, acks_of, consumers, counts, offsets)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -206,7 +207,9 @@ def ends(q):
     equal("a new topic of that name has another id", (errors(a.fetch()), counts(b.take(1))), ({(q, 0): UNKNOWN_ID}, [(0, 1)]))
     park(b)
     kbroker("broker", "stop", "--now")
-    equal("a broker that stops answers a fetch", b.answer().jobs, [])
+    answer = b.answer()
+    equal("a broker that stops sends a fetch to the next leader",
+          (answer.jobs, errors(answer)), ([], {(q, 0): NOT_LEADER}))
 
 
 run_parts(bounds, sessions, acks, modes, locks, devices, quotas, rights, ends)
