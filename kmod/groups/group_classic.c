@@ -247,8 +247,11 @@ static void kbr_group_become_empty(struct kbr_group *group)
 	kbr_group_clear_protocol(group);
 	group->kind = KBR_GROUP_NONE;
 	kbr_group_set_state_locked(group, KBR_GROUP_EMPTY);
-	/* If the append fails, a restart loads the old members, which then time out. */
-	if (group->record >= 0 || group->offsets_count || group->storing)
+	/*
+	 * A group exists from its first generation with members on. If the append fails, a restart
+	 * loads the old members, which then time out.
+	 */
+	if (group->record >= 0 || group->offsets_count || group->generation > 1)
 		kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL);
 	group->storing = 0;
 }

@@ -305,6 +305,13 @@ void kbr_group_apply_record_locked(struct kbr_group *group, s64 record, u32 byte
 	kbr_group_live(group, (s64)bytes - group->record_bytes);
 	group->record = bytes ? record : -1;
 	group->record_bytes = bytes;
+	/* A deleted group stays in the table for a while, but its successor starts afresh. */
+	if (!bytes && group->kind == KBR_GROUP_NONE && !group->promised_count &&
+	    list_empty(&group->pending)) {
+		group->generation = 0;
+		kbr_group_mem_free(group->protocol_type.at);
+		group->protocol_type = (struct kbr_str) { .len = -1 };
+	}
 }
 
 static void kbr_group_pending_free(struct kbr_group *group, struct kbr_group_pending *pending,
@@ -677,7 +684,7 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 	struct kbr_group_doomed doomed = {};
 	struct kbr_group_offset found;
 	unsigned int i;
-	bool done;
+	bool done, known;
 
 	doomed.sorted = kvmalloc_array(count, sizeof(*doomed.sorted), GFP_KERNEL);
 	if (!doomed.sorted) {
@@ -690,7 +697,7 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 	sort(doomed.sorted, doomed.count, sizeof(*doomed.sorted), kbr_group_doomed_cmp, NULL);
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
-	kbr_group_each_subscribed_locked(group, kbr_group_doomed_spare, &doomed);
+	known = kbr_group_each_subscribed_locked(group, kbr_group_doomed_spare, &doomed);
 	kvfree(doomed.sorted);
 	for (i = 0; i < count; i++) {
 		struct kbr_group_offset *offset = &offsets[i];
@@ -702,6 +709,8 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 		else if (group->kind == KBR_GROUP_DEVICE ||
 			 (group->members_count && !kbr_str_equal(&group->protocol_type, "consumer")))
 			offset->code = KBR_KAFKA_NON_EMPTY_GROUP;
+		else if (group->members_count && !known)
+			offset->code = KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
 		else if (!kbr_group_offset_locked(group, &offset->topic, offset->partition, &found))
 			/* A missing offset is no error, but an unknown partition is. */
 			offset->code = kbr_group_check_offset(group, offset);
