@@ -81,7 +81,7 @@ int kbr_request_use_topic(const struct kbr_request *req, const struct kbr_topic 
 static struct kbr_topic *kbr_request_check_topic(struct kbr_request *req, struct kbr_topic *topic,
 						 unsigned int what, int *err)
 {
-	*err = kbr_request_use_topic(req, topic, what);
+	*err = what ? kbr_request_use_topic(req, topic, what) : 0;
 	if (!*err)
 		return topic;
 	kbr_topic_put(topic);
@@ -104,7 +104,7 @@ struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_st
 	client = kbr_request_client(req);
 	if ((what & KBR_MAY_PRODUCE) && kbr_topic_name_internal(text))
 		*err = -EROFS;
-	else if (!kbr_client_may_miss(&client, name, kbr_access_operation(what)))
+	else if (what && !kbr_client_may_miss(&client, name, kbr_access_operation(what)))
 		*err = -EACCES;
 	return NULL;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeConfigs 1-4, AlterConfigs 0-2, IncrementalAlterConfigs 0-1 and ListConfigResources 0-1, for topics, share
+ * DescribeConfigs 1-4, AlterConfigs 0-2, IncrementalAlterConfigs 0-1 and ListConfigResources 0-1, for topics,
  * groups and this broker.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
@@ -69,6 +69,37 @@ static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
 	return KBR_KAFKA_INVALID_REQUEST;
 }
 
+/* Refuse the resource's changes, which are next in the body, if one is ambiguous or incomplete. */
+static s16 kbr_configs_check_changes(const struct kbr_request *req, struct kbr_admin *admin,
+				     struct kbr_refusal *why)
+{
+	bool replace = req->header.key == KBR_API_ALTER_CONFIGS;
+	struct kbr_wire_reader r = req->body;
+	struct kbr_config_set seen = {};
+	const char *fault = NULL;
+	s32 count;
+
+	for (count = kbr_get_count(&r); count > 0 && !fault; count--) {
+		struct kbr_str name = kbr_get_string(&r);
+		s8 action = replace ? KBR_ALTER_SET : kbr_get_s8(&r);
+		struct kbr_str value = kbr_get_nullable_string(&r);
+
+		kbr_get_tags(&r);
+		if (kbr_str_copy(&name, admin->key, sizeof(admin->key)))
+			continue;
+		if (value.len < 0 && action != KBR_ALTER_DELETE)
+			fault = "needs a value";
+		else if (kbr_config_set_get(&seen, admin->key))
+			fault = "is named more than once";
+		else if (kbr_config_set_put(&seen, admin->key, ""))
+			break;
+	}
+	kbr_config_set_free(&seen);
+	if (!fault)
+		return 0;
+	return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0, "config %s %s", admin->key, fault);
+}
+
 /* ---- groups as resources ---- */
 
 /* Map an error of kbr_group_config_alter(), or of the operation that it started, to a Kafka error code. */
@@ -129,7 +160,8 @@ static s16 kbr_group_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 		.admin = kbr_client_may_admin(&quiet, KBR_ACL_ALTER),
 		.validate_only = admin->validate_only,
 	};
-	s16 code = kbr_group_configs_check(req, &admin->name, KBR_ACL_ALTER_CONFIGS, why);
+	s16 code = kbr_configs_check_changes(req, admin, why) ?:
+		   kbr_group_configs_check(req, &admin->name, KBR_ACL_ALTER_CONFIGS, why);
 	s32 count;
 
 	for (count = kbr_get_count(&req->body); count > 0; count--) {
@@ -751,7 +783,8 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 	admin->code = admin->type == KBR_RESOURCE_GROUP ? kbr_group_configs_code : NULL;
 	if (admin->type == KBR_RESOURCE_GROUP)
 		return kbr_group_configs_begin(req, admin, op_id, why);
-	code = kbr_alter_find(req, admin, &topic, why);
+	code = kbr_configs_check_changes(req, admin, why) ?:
+	       kbr_alter_find(req, admin, &topic, why);
 	for (count = kbr_get_count(&req->body); count > 0; count--) {
 		change = kbr_configs_get_change(req, admin, topic, &set, &del,
 						code ? NULL : why);

@@ -993,14 +993,12 @@ static int kbr_fetch_parse_rack(struct kbr_request *req)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_fetch_state *state = req->priv;
-	struct kbr_wire_reader *r = &req->body;
+	struct kbr_str rack = kbr_get_string(&req->body);
 	char text[KBROKER_RACK_MAX + 1];
-	struct kbr_str rack;
 
-	if (req->header.version < 11 || kbr_fetch_is_replica(req) ||
-	    !READ_ONCE(broker->config.replica_nearest) || !kbr_cluster_is_member(broker))
+	if (kbr_fetch_is_replica(req) || !READ_ONCE(broker->config.replica_nearest) ||
+	    !kbr_cluster_is_member(broker))
 		return 0;
-	rack = kbr_get_string(r);
 	/* A rack that is too long to copy cannot match any broker's rack. */
 	if (!rack.len || kbr_str_copy(&rack, text, sizeof(text)))
 		return 0;
@@ -1008,18 +1006,25 @@ static int kbr_fetch_parse_rack(struct kbr_request *req)
 	return state->rack ? 0 : -ENOMEM;
 }
 
-/* A follower may fetch over several connections ("links"). Read this link's index and the number of links. */
-static void kbr_fetch_parse_link(struct kbr_wire_reader *r, struct kbr_fetch_parts *parts)
+static void kbr_fetch_parse_tags(struct kbr_request *req)
 {
+	struct kbr_fetch_state *state = req->priv;
 	struct kbr_wire_reader field;
-	u32 count;
+	u32 count, tag;
 
-	kbr_get_string(r);	/* rack */
-	for (count = kbr_get_tag_count(r); count; count--) {
-		if (kbr_get_tag(r, &field) != KBR_TAG_FETCH_LINK)
-			continue;
-		parts->link = (u8)kbr_get_s8(&field) % KBR_FETCH_LINKS_MAX;
-		parts->links = kbr_get_s8(&field);
+	for (count = kbr_get_tag_count(&req->body); count; count--) {
+		tag = kbr_get_tag(&req->body, &field);
+		/* Our followers use an older version, so this replica is none of them. */
+		if (tag == KBR_TAG_FETCH_REPLICA_STATE &&
+		    req->header.version >= KBR_FETCH_NO_REPLICA) {
+			state->replica = kbr_get_s32(&field);
+			state->refused = kbr_fetch_is_replica(req);
+		}
+		/* A follower may fetch over several connections ("links"). */
+		if (tag == KBR_TAG_FETCH_LINK && state->want_session && kbr_fetch_is_replica(req)) {
+			state->own.link = (u8)kbr_get_s8(&field) % KBR_FETCH_LINKS_MAX;
+			state->own.links = kbr_get_s8(&field);
+		}
 	}
 }
 
@@ -1166,10 +1171,10 @@ static int kbr_fetch_parse(struct kbr_request *req)
 	err = kbr_fetch_parse_topics(req);
 	if (!err && req->header.version >= 7)
 		err = kbr_fetch_parse_forgotten(req);
-	if (!err)
+	if (!err && req->header.version >= 11)
 		err = kbr_fetch_parse_rack(req);
-	if (!err && state->want_session && kbr_fetch_is_replica(req) && r->flexible)
-		kbr_fetch_parse_link(r, &state->own);
+	if (!err)
+		kbr_fetch_parse_tags(req);
 	if (err == -EBADF) {
 		/* The session cannot grow any more. The error makes the client send a full request. */
 		state->err = err;

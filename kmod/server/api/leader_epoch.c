@@ -43,13 +43,16 @@ static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic
 
 static enum kbr_request_state kbr_leader_epoch_start(struct kbr_request *req)
 {
+	const struct kbr_client quiet = kbr_request_quiet_client(req);
+	bool all = kbr_access_uses_acls(quiet.broker) &&
+		   kbr_client_may_admin(&quiet, KBR_ACL_CLUSTER_ACTION);
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
 
 	if (req->header.version >= 3)
 		kbr_get_s32(r);	/* replica_id, ignored as in ListOffsets */
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
-	kbr_request_answer_topics(req, KBR_MAY_LOOK, kbr_leader_epoch_partition, NULL);
+	kbr_request_answer_topics(req, all ? 0 : KBR_MAY_LOOK, kbr_leader_epoch_partition, NULL);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;
 }

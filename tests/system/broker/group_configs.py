@@ -93,7 +93,7 @@ def requests():
               {text: client.alter(group, SET, RESET, f"by_duration:{text}", validate=True) for text in texts}, dict.fromkeys(texts, code))
     equal("a validation changes nothing", client.config(group, RESET), ("latest", DEFAULT))
     equal("no lists, no null, no empty name", [client.alter(group, APPEND, RESET, "latest"), client.alter(group, SET, RESET),
-                                               client.alter((GROUP, ""), SET, RESET, "latest")], [INVALID_CONFIG, INVALID_CONFIG, INVALID_REQUEST])
+                                               client.alter((GROUP, ""), SET, RESET, "latest")], [INVALID_CONFIG, INVALID_REQUEST, INVALID_REQUEST])
     equal("a client deletes configs", ([client.alter(group, DELETE, name) for name in (LIMIT, "none")], listed()["k"]), ([0, 0], {BACKOFF: "11"}))
     equal("AlterConfigs replaces all", (client.replace(group, {RESET: "by_duration:P1D"}), listed()["k"]), (0, {RESET: "by_duration:P1D"}))
     equal("ListConfigResources", client.resources([GROUP]), (0, [("g", GROUP), ("k", GROUP)]))
