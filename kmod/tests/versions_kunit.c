@@ -35,6 +35,7 @@ static const struct {
 } kbr_versions_numbers[] = {
 	{ "acks", -1 },
 	{ "replica_id", -1 },
+	{ "node_id", -1 },
 	{ "member_epoch", -1 },
 	{ "generation", -1 },
 	{ "session_epoch", -1 },

@@ -332,11 +332,13 @@ static const struct kbr_field sasl_authenticate_response[] = {
 	END
 };
 
-/* ApiVersions 0-4 */
+/* ApiVersions 0-5 */
 
 static const struct kbr_field api_versions_request[] = {
 	FIELD_SINCE("client_software_name", STRING, 3),
 	FIELD_SINCE("client_software_version", STRING, 3),
+	NULLABLE_SINCE("cluster_id", STRING, 5),
+	FIELD_SINCE("node_id", S32, 5),
 	END
 };
 
@@ -579,7 +581,7 @@ static const struct kbr_field create_partitions_request[] = {
 	END
 };
 
-/* DeleteGroups 0-2 */
+/* DeleteGroups 0-3 */
 
 static const struct kbr_field delete_groups_request[] = {
 	LIST("groups", STRING, MOST(NAMES)),
@@ -590,7 +592,8 @@ static const struct kbr_field delete_groups_response[] = {
 	FIELD("throttle_time_ms", S32),
 	ARRAY("results",
 	      OF(FIELD("group", STRING),
-		 FIELD("error", S16))),
+		 FIELD("error", S16),
+		 NULLABLE_SINCE("message", STRING, 3))),
 	END
 };
 
@@ -675,7 +678,7 @@ static const struct kbr_field alter_log_dirs_request[] = {
 	END
 };
 
-/* DescribeLogDirs 1-4 */
+/* DescribeLogDirs 1-5 */
 
 static const struct kbr_field describe_log_dirs_request[] = {
 	NULLABLE_ARRAY("topics", 0, MOST(NAMES), AS(named_partitions)),
@@ -1011,7 +1014,7 @@ const struct kbr_api kbr_apis[] = {
 	API(LIST_GROUPS, "ListGroups", 0, 0, 5, 3, 1, list_groups_request, NULL),
 	API(SASL_HANDSHAKE, "SaslHandshake", 0, 0, 1, NEVER, NEVER,
 	    sasl_handshake_request, sasl_handshake_response),
-	API(API_VERSIONS, "ApiVersions", 0, 0, 4, 3, NEVER,
+	API(API_VERSIONS, "ApiVersions", 0, 0, 5, 3, NEVER,
 	    api_versions_request, api_versions_response),
 	API(CREATE_TOPICS, "CreateTopics", 2, 2, 7, 5, 0, create_topics_request, NULL),
 	API(DELETE_TOPICS, "DeleteTopics", 1, 1, 6, 4, 0, delete_topics_request, NULL),
@@ -1034,11 +1037,11 @@ const struct kbr_api kbr_apis[] = {
 	API(ALTER_CONFIGS, "AlterConfigs", 0, 0, 2, 2, 0, alter_configs_request, NULL),
 	API(ALTER_REPLICA_LOG_DIRS, "AlterReplicaLogDirs", 1, 1, 2, 2, 0,
 	    alter_log_dirs_request, NULL),
-	API(DESCRIBE_LOG_DIRS, "DescribeLogDirs", 1, 1, 4, 2, 0, describe_log_dirs_request, NULL),
+	API(DESCRIBE_LOG_DIRS, "DescribeLogDirs", 1, 1, 5, 2, 0, describe_log_dirs_request, NULL),
 	API(SASL_AUTHENTICATE, "SaslAuthenticate", 0, 0, 2, 2, NEVER,
 	    sasl_authenticate_request, sasl_authenticate_response),
 	API(CREATE_PARTITIONS, "CreatePartitions", 0, 0, 3, 2, 0, create_partitions_request, NULL),
-	API(DELETE_GROUPS, "DeleteGroups", 0, 0, 2, 2, 0,
+	API(DELETE_GROUPS, "DeleteGroups", 0, 0, 3, 2, 0,
 	    delete_groups_request, delete_groups_response),
 	API(ELECT_LEADERS, "ElectLeaders", 0, 0, 2, 2, 0, elect_leaders_request, NULL),
 	API(INCREMENTAL_ALTER_CONFIGS, "IncrementalAlterConfigs", 0, 0, 1, 1, 0,

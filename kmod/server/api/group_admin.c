@@ -387,6 +387,8 @@ static void kbr_delete_put(struct kbr_request *req, struct kbr_group_request *gr
 	kbr_group_wait_drop(&greq->wait);
 	kbr_put_str(&req->reply, &greq->name);
 	kbr_put_s16(&req->reply, code);
+	if (req->header.version >= 3)
+		kbr_put_string(&req->reply, NULL);	/* clients have a message for each code */
 	kbr_put_tags(&req->reply);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeLogDirs 1-4, AlterReplicaLogDirs 1-2 and DescribeProducers 0: the disk usage of this broker's logs, and the
+ * DescribeLogDirs 1-5, AlterReplicaLogDirs 1-2 and DescribeProducers 0: the disk usage of this broker's logs, and the
  * idempotent producers of each partition.
  */
 #include <linux/mm.h>
@@ -49,6 +49,8 @@ static void kbr_log_dirs_put_dir(struct kbr_request *req)
 		kbr_put_s64(w, known ? total : -1);
 		kbr_put_s64(w, known ? usable : -1);
 	}
+	if (req->header.version >= 5)
+		kbr_put_bool(w, false);	/* is_cordoned */
 	kbr_put_tags(w);
 }
 

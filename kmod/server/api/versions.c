@@ -8,10 +8,13 @@
 #include "broker/cluster.h"
 #include "groups/group_consumer.h"
 #include "groups/share/store.h"
+#include "server/admin.h"
 #include "server/group_request.h"
 
 /* First version with features */
 #define KBR_VERSIONS_FEATURES		3
+/* First version in which a client names the cluster and the node that it expects */
+#define KBR_VERSIONS_NODE		5
 
 /* Apply Kafka's rule for a client's software name and version, which also keeps out terminal control characters. */
 static bool kbr_software_valid(const struct kbr_str *text)
@@ -34,6 +37,26 @@ static s16 kbr_api_versions_take_software(struct kbr_request *req)
 	if (!kbr_software_valid(&name) || !kbr_software_valid(&version))
 		return KBR_KAFKA_INVALID_REQUEST;
 	kbr_request_set_software(req, &name, &version);
+	return 0;
+}
+
+/* If the address now leads to another node, send the client to its bootstrap servers (KIP-1242). */
+static s16 kbr_api_versions_check_node(struct kbr_request *req)
+{
+	struct kbr_str cluster = kbr_get_nullable_string(&req->body);
+	struct kbr_broker *broker = kbr_request_broker(req);
+	s32 node = kbr_get_s32(&req->body);
+	char id[KBR_UUID_TEXT_LEN + 1];
+	struct kbr_cluster_info info;
+
+	if (cluster.len < 0 && node == -1)
+		return 0;
+	if (cluster.len < 0 || node == -1)
+		return KBR_KAFKA_INVALID_REQUEST;
+	kbr_cluster_describe(broker, &info);
+	kbr_admin_cluster_id(req, &info, id);
+	if (node != broker->id || !kbr_str_equal(&cluster, id))
+		return KBR_KAFKA_REBOOTSTRAP_REQUIRED;
 	return 0;
 }
 
@@ -61,6 +84,8 @@ static enum kbr_request_state kbr_api_versions_start(struct kbr_request *req)
 
 	if (version >= 3)
 		code = kbr_api_versions_take_software(req);
+	if (version >= KBR_VERSIONS_NODE && !code)
+		code = kbr_api_versions_check_node(req);
 	kbr_put_s16(w, code);
 	for (i = 0; !code && i < kbr_apis_count; i++)
 		count += kbr_api_is_served(req, &kbr_apis[i]);

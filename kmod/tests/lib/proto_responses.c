@@ -410,7 +410,8 @@ static const struct kbr_field describe_log_dirs_response[] = {
 				   FIELD("offset_lag", S64),
 				   FIELD("is_future_key", BOOL))))),
 		 FIELD_SINCE("total_bytes", S64, 4),
-		 FIELD_SINCE("usable_bytes", S64, 4))),
+		 FIELD_SINCE("usable_bytes", S64, 4),
+		 FIELD_SINCE("is_cordoned", BOOL, 5))),
 	END
 };
 

@@ -148,7 +148,7 @@ def lies():
     sock = connect()
     sock.sendall(frame(API_VERSIONS, 77, correlation=5))
     equal("a version of ApiVersions from the future is told which there are", reply(sock),
-          (5, struct.pack(">hihhh", 35, 1, 18, 0, 4)))
+          (5, struct.pack(">hihhh", 35, 1, 18, 0, 5)))
     sock.sendall(frame(API_VERSIONS, 0, correlation=6))
     correlation, body = reply(sock)
     equal("and the connection goes on", (correlation, body[:2]), (6, b"\0\0"))
