@@ -1006,7 +1006,8 @@ static int kbr_fetch_parse_rack(struct kbr_request *req)
 	return state->rack ? 0 : -ENOMEM;
 }
 
-static void kbr_fetch_parse_tags(struct kbr_request *req)
+/* Read the tagged fields at the end of the request, which only followers send. */
+static void kbr_fetch_parse_follower(struct kbr_request *req)
 {
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_wire_reader field;
@@ -1174,7 +1175,7 @@ static int kbr_fetch_parse(struct kbr_request *req)
 	if (!err && req->header.version >= 11)
 		err = kbr_fetch_parse_rack(req);
 	if (!err)
-		kbr_fetch_parse_tags(req);
+		kbr_fetch_parse_follower(req);
 	if (err == -EBADF) {
 		/* The session cannot grow any more. The error makes the client send a full request. */
 		state->err = err;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeGroups 0-6, ListGroups 0-5 and DeleteGroups 0-2: requests about
+ * DescribeGroups 0-6, ListGroups 0-5 and DeleteGroups 0-3: requests about
  * consumer groups from clients that need not be members.
  */
 #include <linux/mm.h>
 
 #include "base/clock.h"
 #include "devgroups/devgroup_offsets.h"
+#include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 #include "server/group_request.h"
 
@@ -220,7 +221,7 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_request
 		kbr_put_str(w, &name);
 		if (group) {
 			kbr_describe_put_group(req, group);
-			/* The group has moved or the broker stops; to clients, Dead means deleted. */
+			/* Clients would take a group that has just moved for a deleted one. */
 			if (READ_ONCE(group->state) == KBR_GROUP_DEAD)
 				kbr_wire_writer_patch_s16(w, code_at, KBR_KAFKA_NOT_COORDINATOR);
 			kbr_group_put(group);

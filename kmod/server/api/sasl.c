@@ -222,6 +222,8 @@ static void kbr_sasl_put_answer(struct kbr_request *req, s16 code, const char *a
 	kbr_put_s16(w, code);
 	if (code == KBR_KAFKA_ILLEGAL_SASL_STATE)
 		kbr_put_string(w, "SaslHandshake must come first");
+	else if (code && conn->scram && strstr(conn->scram->first, ",tokenauth=true"))
+		kbr_put_string(w, "this broker does not support delegation tokens");
 	else if (conn->auth == KBR_CONN_AUTH_CHANGED)
 		kbr_put_string(w, KBR_SASL_CHANGED);
 	else if (code && conn->auth == KBR_CONN_AUTH_REFUSED)

@@ -237,6 +237,8 @@ static const struct {
 	{ "*:mechanism", "SCRAM-SHA-256",
 	  "SCRAM-SHA-512 PLAIN OAUTHBEARER KBROKER-CLUSTER GSSAPI" },
 	{ "*:auth_bytes", NULL, "n,,n=alice,r=n \\x00alice\\x00secret $token" },
+	{ "ApiVersions:cluster_id", "null", "$cluster_id x" },
+	{ "ApiVersions:node_id", "-1", "1 2" },
 	{ "*:client_software_*", "a-1.0", NULL },
 
 	/* between brokers */

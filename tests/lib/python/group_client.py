@@ -194,7 +194,7 @@ class Groups(Connection):
         _, error = reader.take("xih")
         compact_string(reader)
         compact_string(reader)
-        epoch, _, present = reader.take("iib")
+        epoch, self.heartbeat_ms, present = reader.take("iib")
         if present > 0:
             assigned = dict(take_structs(reader, lambda: (
                 reader.bytes(16), take_array(reader, lambda: reader.take("i")))))

@@ -62,6 +62,7 @@ def fill_settings():
     kbroker("group", "reset-offsets", "billing", "--topic", "timed", "--to-offset", "9")
     kbroker("group", "reset-offsets", ODD_GROUP, "--topic", "late", "--to-offset", "5")
     kbroker("group", "alter", "workers", "--config", "share.delivery.count.limit=7")
+    kbroker("group", "alter", "readers", "--config", "consumer.session.timeout.ms=2min")
     kbroker("work", "jobs", "--group", "workers", "--count", "2", "--", "true")
 
 

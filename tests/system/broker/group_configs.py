@@ -174,6 +174,10 @@ def level():
     netlink.ask(K["KBROKER_CMD_ENTRY_SET"], attr(K["KBROKER_A_ENTRY_LIST_RESTART"], b"\1") + s64(K["KBROKER_A_ENTRY_LIST_INDEX"], 1))
     refused("cluster upgrade", "group", "alter", "g", "--config", f"{LIMIT}=2")
     refused("cluster upgrade", "broker", "alter", "--all-brokers", "--config", f"group.{LIMIT}=2")
+    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 7))
+    refused("cluster upgrade", "group", "alter", "g", "--config=consumer.session.timeout.ms=9000")
+    refused("cluster upgrade", "broker", "alter", "--all-brokers",
+            "--config=group.consumer.max.session.timeout.ms=9000")
     kbroker("broker", "stop", "--now")
 
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""The configs of share groups in a cluster: set at any broker, known to all of them, also after one was away."""
+"""The configs of groups in a cluster: set at any broker, known to all of them, also after one was away."""
 import json
 
 from cluster_nodes import run
 from config_client import GROUP, SET, Configs
 from tap import equal, say
-from waits import comes_true
+from waits import comes_true, wait_for
 
 LIMIT, RESET = "share.delivery.count.limit", "share.auto.offset.reset"
 
@@ -14,6 +14,25 @@ LIMIT, RESET = "share.delivery.count.limit", "share.auto.offset.reset"
 def all_have(nodes, wanted):
     return comes_true(lambda: all({row["group"]: row["configs"] for row in json.loads(node.run("group", "configs", "--json"))} == wanted
                                   for node in nodes))
+
+
+def told_interval(nodes, group):
+    """The heartbeat interval that the group's coordinator gives a new member, and that node"""
+    for node in nodes:
+        client = Configs((node.address, 9092))
+        if not client.find(group)[0] and not client.consumer_heartbeat(group, "m", 0, ["t"], {})[0]:
+            return client.heartbeat_ms, node
+    return None
+
+
+def consumers(nodes):
+    nodes[0].run("group", "alter", "d", "--config", "consumer.heartbeat.interval.ms=700")
+    interval, coordinator = wait_for(lambda: told_interval(nodes, "d"))
+    equal("the coordinator of a consumer group obeys its config", interval, 700)
+    coordinator.stop_broker()
+    others = [node for node in nodes if node is not coordinator]
+    equal("and so does the next one", wait_for(lambda: told_interval(others, "d"))[0], 700)
+    coordinator.start_broker()
 
 
 def main(nodes):
@@ -36,6 +55,7 @@ def main(nodes):
     one.run("broker", "alter", "--all-brokers", "--config", "group.share.max.delivery.count.limit=4")
     say(comes_true(lambda: all(json.loads(node.run("group", "configs", "c", "--json"))["as_queue"][LIMIT] == "4" for node in nodes)),
         "a bound for all brokers limits them")
+    consumers(nodes)
 
 
 run(main)

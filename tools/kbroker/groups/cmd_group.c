@@ -635,7 +635,7 @@ const struct kb_cmd kb_cmds_group[] = {
 	  cmd_delete },
 	{ "alter", "GROUP", "change the configs of a group", kb_group_alter_opts, kb_group_alter },
 	{ "configs", "[GROUP]",
-	  "list the configs that are set for share groups, or all configs of one",
+	  "list the configs that are set for groups, or all configs of one",
 	  kb_group_configs_opts, kb_group_configs },
 	{ "top", "[GROUP]", "watch the lag and speed of all groups, or of the partitions of one group",
 	  kb_group_top_opts, kb_group_top },

@@ -419,7 +419,7 @@ static void warn_of_kind(const struct kb_nl_msg *msg, void *arg)
 		if (strcmp(group->kind, consumers ? "consumer" : "share"))
 			kb_warn("%s has no effect on a %s group: it is for %s", pair.name,
 				group->kind,
-				consumers ? "members with group.protocol=consumer" : "share groups");
+				consumers ? "group.protocol=consumer" : "share groups");
 	}
 }
 

@@ -54,6 +54,17 @@ def start(programs, config):
         not programs.ended("counts")
 
 
+def streams_group(programs):
+    """kbroker has no streams groups."""
+    config = programs.settings("streams.properties", UNIQUE=UNIQUE + "-refused")
+    with open(config, "a", encoding="ascii") as file:
+        file.write("group.protocol=streams\n")
+    programs.java("refused", "Counts", config, UNIQUE)
+    say(comes_true(lambda: programs.ended("refused"), 120) and
+        "does not support the STREAMS group protocol" in programs.log("refused"),
+        "with group.protocol=streams an application ends, and says why")
+
+
 def main():
     admin = AdminClient(CLIENT)
     for future in admin.create_topics([NewTopic(name + UNIQUE, 1, 1) for name in ("words", "orders", "prices", "counts")],
@@ -87,6 +98,7 @@ def main():
             produce("words", (None, "rose"))
             say(comes_true(results.have("rose: total 5", "rose: daily 5"), 120), "it goes on after a restart of the broker")
         results.consumer.close()
+        streams_group(programs)
 
 
 skip_unless(KAFKA, "Maven could not fetch Kafka Streams")
