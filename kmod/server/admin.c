@@ -491,7 +491,7 @@ s32 kbr_admin_cluster_operations(const struct kbr_request *req)
 		for (i = 0; i < ARRAY_SIZE(all); i++)
 			may |= kbr_client_may_admin(&client, all[i]) ? BIT(all[i]) : 0;
 	} else if (kbr_client_may_admin(&client, KBR_ACL_ALTER)) {
-		may |= KBR_OPERATION_CREATE | KBR_OPERATION_ALTER |
+		may |= KBR_OPERATION_CREATE | KBR_OPERATION_ALTER | BIT(KBR_ACL_CLUSTER_ACTION) |
 		       KBR_OPERATION_DESCRIBE_CONFIGS | KBR_OPERATION_ALTER_CONFIGS;
 	}
 	return may;

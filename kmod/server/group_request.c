@@ -184,6 +184,21 @@ static enum kbr_acl_operation kbr_group_request_operation(const struct kbr_reque
 	}
 }
 
+s32 kbr_group_request_operations(const struct kbr_request *req, const struct kbr_str *name)
+{
+	static const u8 all[] = {
+		KBR_ACL_READ, KBR_ACL_DESCRIBE, KBR_ACL_DELETE,
+		KBR_ACL_DESCRIBE_CONFIGS, KBR_ACL_ALTER_CONFIGS,
+	};
+	const struct kbr_client client = kbr_request_quiet_client(req);
+	unsigned int i;
+	s32 may = 0;
+
+	for (i = 0; i < ARRAY_SIZE(all); i++)
+		may |= kbr_client_may_group(&client, name, all[i]) ? BIT(all[i]) : 0;
+	return may;
+}
+
 struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct kbr_str *name,
 					 bool create, s16 missing, s16 *code)
 {

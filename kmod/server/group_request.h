@@ -134,14 +134,7 @@ static inline bool kbr_group_request_may(const struct kbr_request *req, const st
 }
 
 /** kbr_group_request_operations() - the client's authorized operations on the group @name, as KBR_OPERATION_* bits */
-static inline s32 kbr_group_request_operations(const struct kbr_request *req, const struct kbr_str *name)
-{
-	const struct kbr_client client = kbr_request_quiet_client(req);
-
-	return (kbr_client_may_group(&client, name, KBR_ACL_READ) ? KBR_OPERATION_READ : 0) |
-	       (kbr_client_may_group(&client, name, KBR_ACL_DESCRIBE) ? KBR_OPERATION_DESCRIBE : 0) |
-	       (kbr_client_may_group(&client, name, KBR_ACL_DELETE) ? KBR_OPERATION_DELETE : 0);
-}
+s32 kbr_group_request_operations(const struct kbr_request *req, const struct kbr_str *name);
 
 /** kbr_group_request_throttle() - write a throttle_time_ms of 0 if the request's version is at least @since */
 static inline void kbr_group_request_throttle(struct kbr_request *req, s16 since)

@@ -555,7 +555,7 @@ static void kbr_gapi_describe(struct kbr_test_server *ts, s16 version, const cha
 		kbr_get_tags(r);
 	}
 	if (version >= 3)
-		KUNIT_EXPECT_EQ(test, kbr_get_s32(r), missing ? S32_MIN : 0x148);
+		KUNIT_EXPECT_EQ(test, kbr_get_s32(r), missing ? S32_MIN : 0xd48);
 	kbr_get_tags(r);
 	kbr_test_expect_end(tr);
 }

@@ -25,8 +25,10 @@
 /* Kafka's config resource types */
 #define KBR_RESOURCE_TOPIC	2
 #define KBR_RESOURCE_BROKER	4
+#define KBR_RESOURCE_LOGGER	8
+#define KBR_RESOURCE_METRICS	16
 #define KBR_RESOURCE_GROUP	32
-/* Mask of all resource types in Kafka, including loggers (8) and client metrics (16); each type is one bit */
+/* Mask of all resource types in Kafka; each type is one bit */
 #define KBR_RESOURCES_KNOWN	62
 
 /* Operations of IncrementalAlterConfigs */
@@ -62,8 +64,14 @@ static s16 kbr_configs_check_broker(const struct kbr_request *req, const struct 
 	return KBR_KAFKA_CLUSTER_AUTHORIZATION;
 }
 
-static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
+static s16 kbr_configs_bad_type(const struct kbr_request *req, s8 type, struct kbr_refusal *why)
 {
+	static const struct kbr_str all = { .at = "" };
+
+	/* Loggers and client metrics need the rights for a broker's configs. */
+	if ((type == KBR_RESOURCE_LOGGER || type == KBR_RESOURCE_METRICS) &&
+	    kbr_configs_check_broker(req, &all, why))
+		return KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	kbr_refuse(why, -EINVAL, 0, "resource type %d has no configs; use topic (2), broker (4) or group (32)",
 		   type);
 	return KBR_KAFKA_INVALID_REQUEST;
@@ -451,7 +459,7 @@ static s16 kbr_describe_find(struct kbr_request *req, s8 type, const struct kbr_
 	if (type == KBR_RESOURCE_BROKER)
 		return kbr_configs_check_broker(req, name, why);
 	if (type != KBR_RESOURCE_TOPIC)
-		return kbr_configs_bad_type(type, why);
+		return kbr_configs_bad_type(req, type, why);
 	if (kbr_str_copy(name, text, sizeof(text)) || kbr_topic_name_check(text, why))
 		return KBR_KAFKA_INVALID_TOPIC;
 	*topic = kbr_topic_lookup(kbr_request_broker(req), text);
@@ -656,6 +664,19 @@ static bool kbr_configs_is_known(struct kbr_admin *admin, const struct kbr_topic
 			 kbr_broker_config_known(admin->key, NULL));
 }
 
+/* Is @name one of the read-only configs with the broker's identity and addresses? */
+static bool kbr_configs_is_of_self(struct kbr_request *req, struct kbr_admin *admin,
+				   const struct kbr_str *name)
+{
+	const char *own;
+	unsigned int i;
+
+	for (i = 0; (own = kbr_admin_describe_self(req, i, admin->value)); i++)
+		if (kbr_str_equal(name, own))
+			return true;
+	return false;
+}
+
 static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *admin,
 				  struct kbr_topic *topic, struct kbr_config_set *set,
 				  struct kbr_config_set *del, struct kbr_refusal *why)
@@ -682,6 +703,9 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	if (action == KBR_ALTER_DELETE)
 		return kbr_configs_is_known(admin, topic, &name) ?
 			kbr_admin_put_config(admin, del, &name, &unset, why) : 0;
+	if (why && !topic && kbr_configs_is_of_self(req, admin, &name))
+		return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0, "config %s is read-only",
+				  admin->key);
 	if (action == KBR_ALTER_SET) {
 		code = kbr_admin_put_config(admin, set, &name, &value, why);
 		if (!code && !topic && !kbr_configs_has(req, admin, &value) &&
@@ -763,7 +787,7 @@ static s16 kbr_alter_find(struct kbr_request *req, struct kbr_admin *admin,
 	if (admin->type == KBR_RESOURCE_BROKER)
 		return kbr_configs_check_broker(req, &admin->name, why);
 	if (admin->type != KBR_RESOURCE_TOPIC)
-		return kbr_configs_bad_type(admin->type, why);
+		return kbr_configs_bad_type(req, admin->type, why);
 	*topic = kbr_admin_find(req, admin, &code, why);
 	return code;
 }

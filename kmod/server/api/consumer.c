@@ -325,7 +325,7 @@ static void kbr_consumer_put_member(struct kbr_request *req, const struct kbr_gr
 	if (ext->regex.len)
 		kbr_put_str(w, &ext->regex);
 	else
-		kbr_put_string(w, NULL);
+		kbr_put_string(w, "");
 	kbr_consumer_put_named(req, &ext->assigned);
 	kbr_consumer_put_named(req, &ext->target);
 	if (req->header.version >= KBR_DESCRIBE_TYPES)

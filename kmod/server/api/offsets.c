@@ -446,13 +446,14 @@ static void kbr_offset_delete_answer(struct kbr_request *req, struct kbr_group_r
 static bool kbr_offset_delete_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body);
+	s16 missing = name.len ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_INVALID_GROUP_ID;
 	struct kbr_group *group = NULL;
 	bool answered = true;
 	s16 code;
 
 	code = kbr_offsets_read(req, greq, KBR_DELETE_BYTES_MIN, -1);
 	if (!code)
-		group = kbr_group_request_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
+		group = kbr_group_request_find(req, &name, false, missing, &code);
 	if (group) {
 		answered = kbr_group_delete_offsets(group, greq->offsets, greq->offsets_count,
 						    kbr_clock_now_ms(), &greq->wait);

@@ -305,7 +305,7 @@ def looks(a, b, g):
     equal("of one that is not there", (lambda d: (d["error"], d["state"], d["members"]))(b.describe(g + "x")), (0, "Dead", {}))
     equal("several", [d["state"] for d in b.describe_all([g, g + "x"])], ["Stable", "Dead"])
     operations = b.describe(g, operations=True)["operations"]
-    equal("what may be done with it", operations & 0x148, 0x148)
+    equal("what may be done with it", operations, 0xd48)
     for version in range(3):
         error, groups = b.groups(version)
         equal(f"ListGroups version {version}", (error, groups.get(g)), (0, "consumer"))
@@ -403,7 +403,7 @@ def rights(g):
     equal("groups are deleted by the broker's owner", other.delete(g), {g: 30})
     equal("offsets by whoever may consume", other.delete_offsets(g, {TOPIC: [0], SECOND: [0]}), (0, {(TOPIC, 0): 0, (SECOND, 0): 29}))
     equal("or the owner", c.delete_offsets(g, {SECOND: [0]}), (0, {(SECOND, 0): 0}))
-    equal("who sees what may be done", other.describe(g, operations=True)["operations"] & 0x148, 0x108)
+    equal("who sees what may be done", other.describe(g, operations=True)["operations"], 0x508)
     other.close()
     c.close()
 

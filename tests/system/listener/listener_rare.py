@@ -4,7 +4,7 @@
 import struct
 
 from config_client import (ALTER_CONFIGS, BROKER, DEFAULT, DELETE, GROUP, INCREMENTAL_ALTER_CONFIGS,
-                           INVALID_REQUEST, SET, TOPIC, Configs)
+                           INVALID_REQUEST, LOGGER, SET, TOPIC, Configs)
 from device_lib import DIR, kbroker, run, topic
 from flexible_lib import ask, nullable, receive, send, structs
 from group_client import DELETE_GROUPS, subscription
@@ -17,7 +17,7 @@ from waits import wait_for
 
 FETCH, LEADER_EPOCH, DESCRIBE_LOG_DIRS, DESCRIBE_CLUSTER = 1, 23, 35, 60
 UNKNOWN_TOPIC, TOPIC_DENIED, CLUSTER_DENIED = 3, 29, 31
-NO_GROUP, SUBSCRIBED, REBOOTSTRAP = 69, 86, 129
+INVALID_GROUP_ID, NO_GROUP, SUBSCRIBED, REBOOTSTRAP = 24, 69, 86, 129
 
 
 def nodes(c):
@@ -83,6 +83,15 @@ def repeated_configs(c):
               (codes, c.config(resource, name)[1]), ([INVALID_REQUEST] * 4, DEFAULT))
 
 
+def refusals(c):
+    equal("node.id is read-only", c.alter((BROKER, "1"), SET, "node.id", "2"), INVALID_REQUEST)
+    equal("OffsetDelete needs a group id", c.delete_offsets("", {"t": [0]})[0], INVALID_GROUP_ID)
+    kbroker("listener", "add", f"{HOST}:9093", "--listener-user", "nobody")
+    equal("loggers are refused, to others for lack of the right",
+          [each.alter((LOGGER, "1"), SET, "root", "INFO") for each in (c, Configs((HOST, 9093)))],
+          [INVALID_REQUEST, CLUSTER_DENIED])
+
+
 def replicas(c):
     def fetch(version, replica):
         partition = struct.pack(">iiqiqi", 0, -1, 0, -1, -1, 1000)
@@ -134,7 +143,7 @@ def main():
     topic("t")
     wait_for(lambda: not Configs().find("g")[0])
     for part in (nodes, log_dirs, deleted_groups, subscriptions, repeated_configs, replicas,
-                 delegation_token, cluster_action):
+                 refusals, delegation_token, cluster_action):
         try:
             part(Configs())
         except (EOFError, OSError) as error:
