@@ -83,9 +83,16 @@ DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c)) \
-	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,bulletin expiry trust) \
+	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,bulletin expiry log service trust) \
 	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls oom sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
+
+# kbroker-tokend links libjose, whose licence rules out all code that is GPL-2.0-only.
+TOKEND_NEEDS := jose jansson libcurl libseccomp libnl-3.0 libnl-genl-3.0
+TOKEND_SRC := $(wildcard $(TOP)/tools/tokend/*.c) \
+	   $(patsubst %,$(TOP)/tools/common/%.c,bulletin log oom replace sandbox service text)
+TOKEND_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(TOKEND_SRC))
+TOKEND	:= $(shell $(PKG_CONFIG) --exists $(TOKEND_NEEDS) && echo $(BUILD)/kbroker-tokend)
 
 # kbroker-mirror is the command with librdkafka and GnuTLS
 MIRROR_OBJ := $(patsubst $(TOP)/tools/kbroker-mirror/%.c,$(BUILD)/mirror-obj/%.o,$(wildcard $(TOP)/tools/kbroker-mirror/*.c))
@@ -98,7 +105,8 @@ serve_objects = $(patsubst $(TOP)/tools/kbroker-serve/%.c,$(BUILD)/serve-obj/%.o
 SERVE_OBJ := $(call serve_objects,*.c) $(patsubst %,$(BUILD)/daemon/tools/common/%.o,sandbox)
 GUEST_OBJ := $(call serve_objects,guest/*.c)
 
-all: $(DAEMON) $(TLSD) $(MIRROR) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
+all: $(DAEMON) $(TLSD) $(TOKEND) $(MIRROR) $(BUILD)/kbroker \
+	$(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
 $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
@@ -135,6 +143,10 @@ $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls libpcre2-8 libseccomp) -lpthread
+
+$(BUILD)/kbroker-tokend: $(TOKEND_OBJ) $(NETLINK_OBJ)
+	@echo "  LD      $(notdir $@)"
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs $(TOKEND_NEEDS)) -lpthread
 
 $(BUILD)/kbroker-mirror: $(MIRROR_OBJ) $(filter-out %/mirror/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
@@ -262,6 +274,7 @@ install: all
 	install -D -m 0755 $(BUILD)/kbroker $(DESTDIR)$(SBINDIR)/kbroker
 	$(if $(DAEMON),install -D -m 0755 $(BUILD)/kbrokerd $(DESTDIR)$(SBINDIR)/kbrokerd)
 	$(if $(TLSD),install -D -m 0755 $(BUILD)/kbroker-tlsd $(DESTDIR)$(SBINDIR)/kbroker-tlsd)
+	$(if $(TOKEND),install -D -m 0755 $(TOKEND) $(DESTDIR)$(SBINDIR)/kbroker-tokend)
 	$(if $(MIRROR),install -D -m 0755 $(BUILD)/kbroker-mirror $(DESTDIR)$(SBINDIR)/kbroker-mirror)
 	install -D -m 0644 $(BUILD)/libkbroker.a $(DESTDIR)$(LIBDIR)/libkbroker.a
 	install -D -m 0755 $(BUILD)/libkbroker.so.0 $(DESTDIR)$(LIBDIR)/libkbroker.so.0
@@ -288,7 +301,8 @@ install: all
 uninstall:
 	@! dpkg-query -S $(DESTDIR)$(SBINDIR)/kbroker >/dev/null 2>&1 || { \
 		echo "$(SBINDIR)/kbroker belongs to a package: 'apt purge kbroker' removes it" >&2; exit 1; }
-	rm -f $(DESTDIR)$(SBINDIR)/kbroker $(DESTDIR)$(SBINDIR)/kbrokerd $(DESTDIR)$(SBINDIR)/kbroker-tlsd $(DESTDIR)$(SBINDIR)/kbroker-mirror
+	rm -f $(DESTDIR)$(SBINDIR)/kbroker $(DESTDIR)$(SBINDIR)/kbrokerd
+	rm -f $(addprefix $(DESTDIR)$(SBINDIR)/kbroker-,tlsd tokend mirror)
 	rm -f $(DESTDIR)$(LIBDIR)/libkbroker.a $(DESTDIR)$(LIBDIR)/libkbroker.so $(DESTDIR)$(LIBDIR)/libkbroker.so.0
 	rm -f $(DESTDIR)$(LIBDIR)/pkgconfig/libkbroker.pc $(DESTDIR)$(COMPDIR)/kbroker
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
@@ -297,7 +311,8 @@ uninstall:
 	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf $(DESTDIR)$(TMPFILESDIR)/kbroker.conf
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		{ chattr -i $(DESTDIR)/dev/kbroker && rmdir $(DESTDIR)/dev/kbroker; } 2>/dev/null || true
-	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || rm -f $(DESTDIR)/var/lib/kbroker-minors
+	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || \
+		rm -rf $(DESTDIR)/var/lib/kbroker-minors $(DESTDIR)/var/lib/kbroker-tokend
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf
@@ -311,5 +326,5 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all serve packages install uninstall check clean FORCE
--include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d)
+-include $(SERVE_OBJ:.o=.d) $(GUEST_OBJ:.o=.d) $(TOKEND_OBJ:.o=.d)
 -include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d) $(MIRROR_OBJ:.o=.d)

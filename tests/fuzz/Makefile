@@ -19,7 +19,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 MODULE	:= users entries mapping words
 # The parsers of these are in the command, and their first inputs in corpus/
 COMMAND	:= json s3xml s3ini manifest ledger
-TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
+TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
@@ -47,6 +47,8 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 	backup/manifest_write backup/settings backup/finished backup/values backup/store/digest output device \
 	backup/ledger/text backup/ledger/extent transfer/catalog) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
+TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
+	$(BUILD)/tests/fuzz/tokend/token.o
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
 
@@ -67,7 +69,10 @@ $(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) -
 # The files of their parsers also have requests to the kernel, which they never make.
 $(BUILD)/manifest $(BUILD)/ledger: FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
 $(BUILD)/manifest $(BUILD)/ledger: $(BUILD)/kmod/base/base64.o
-$(TARGETS:%=$(BUILD)/%): $(OBJECTS)
+$(BUILD)/token: $(TOKEN_ALL)
+$(BUILD)/token: FUZZ_LIBS = $(shell $(PKG_CONFIG) --libs jose)
+$(filter-out %/token,$(TARGETS:%=$(BUILD)/%)): $(OBJECTS)
+$(TARGETS:%=$(BUILD)/%):
 	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
 
 $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)/tests/fuzz/module/broker.h \
@@ -106,4 +111,5 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all list check fuzz clean
+-include $(TOKEN_ALL:.o=.d)
 -include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d) $(COMMAND_ALL:.o=.d)

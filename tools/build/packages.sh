@@ -14,7 +14,7 @@ packages_for()
 	build-*)    echo make gcc libc6-dev 'libelf1t64|libelf1' kmod pahole perl xz-utils ;;	# and headers
 	tools)      echo make gcc libc6-dev 'pkgconf|pkg-config' libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev zlib1g-dev
 		    # Any flavour has the headers, but the librdkafka-dev of Debian 13 insists on the first.
-		    echo 'libcurl4-openssl-dev|libcurl4-gnutls-dev'
+		    echo 'libcurl4-openssl-dev|libcurl4-gnutls-dev' libjose-dev
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
@@ -34,7 +34,8 @@ packages_for()
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
-		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
+		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
+		    echo libjose-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
 		    echo python3-pip python3-setuptools python3-wheel ;;
 	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client python3-yaml logrotate procps util-linux strace xfsprogs btrfs-progs ;;
@@ -68,6 +69,7 @@ packages_for()
 		    command -v mvn >/dev/null || echo maven ;;
 	mirrormaker) packages_for kafka ;;
 	kafka-peer) echo openssl "$(packages_for kafka)" ;;
+	keycloak)   echo curl openssl python3-pip "$(packages_for kafka)" ;;
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql
 		    echo python3-confluent-kafka python3-pip ;;

@@ -24,6 +24,7 @@
 #	mirrormaker	run MirrorMaker 2
 #	kafka-peer, nats	run the peers of "make bench"
 #	apps		run programs beside Kafka, such as Kafka Connect
+#	keycloak	run Keycloak, and clients that get tokens from it
 #	s3		run a server of S3
 #	s3-servers	run two further ones
 #	web		click through the page of "kbroker web" in a browser
@@ -69,13 +70,15 @@ expand()
 		[ "$(kb_sample_kernel)" != uml ] || echo source-7.3 launcher serve-packages
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks web" ;;
-	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats containers" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
+		    "mirrormaker nats containers keycloak" ;;
 	*)     echo "$1" ;;
 	esac
 }
 
 # Libraries that the tools are built with, and programs that the tests run in a machine
 cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
+		 libjose-dev
 		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
@@ -267,6 +270,19 @@ fetch_jars()
 	mv "$dir.new" "$dir"
 }
 
+# fetch_pip DIR PACKAGE...: the tests are skipped where pip can't fetch them.
+fetch_pip()
+{
+	[ ! -d "$1" ] || return 0
+	kb_say "setup: fetching $2 into the cache"
+	rm -rf "$1.new"
+	/usr/bin/python3 -m pip install -q --target "$1.new" "${@:2}" &>>"$apt_log" </dev/null || {
+		kb_say "setup: pip can't fetch $2: see $apt_log"
+		return 0
+	}
+	mv "$1.new" "$1"
+}
+
 # Programs beside Kafka; the test of each is skipped where it can't be fetched.
 fetch_apps()
 {
@@ -276,15 +292,7 @@ fetch_apps()
 	fetch_jars "$dir/kafka" "$KB_TOP/tests/compat/interop/apps/pom.xml"
 	fetch_jars "$dir/debezium" "$KB_TOP/tests/compat/interop/apps/debezium/pom.xml"
 	fetch_jars "$dir/flink" "$KB_TOP/tests/compat/interop/apps/flink/pom.xml"
-	if [ ! -d "$dir/python" ]; then
-		kb_say "setup: fetching aiokafka into the cache"
-		rm -rf "$dir/python.new"
-		if /usr/bin/python3 -m pip install -q --target "$dir/python.new" aiokafka==0.14.0 cramjam >>"$apt_log" 2>&1 </dev/null; then
-			mv "$dir/python.new" "$dir/python"
-		else
-			kb_say "setup: pip can't fetch aiokafka: see $apt_log"
-		fi
-	fi
+	fetch_pip "$dir/python" aiokafka==0.14.0 cramjam
 }
 
 # librdkafka with its tests is inside a package for Node.js.
@@ -325,6 +333,10 @@ fetch()
 		;;
 	kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/compat/kafka/pom.xml" ;;
 	apps) fetch_apps ;;
+	keycloak)
+		fetch_jars "$KB_CACHE/keycloak" "$KB_TOP/tests/compat/keycloak/pom.xml"
+		fetch_pip "$KB_CACHE/keycloak/python" confluent-kafka==2.16.2
+		;;
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;

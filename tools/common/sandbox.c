@@ -170,6 +170,19 @@ static const struct rule writing_rules[] = {
 	{ "openat", { HAS(2, O_ACCMODE, O_RDWR) } },
 };
 
+/* The C library needs these for DNS and for sorting addresses, and libcurl to wait for it. */
+static const struct rule resolving_rules[] = {
+	{ "socket", { IS(0, AF_INET), TYPE_IS(SOCK_DGRAM), IS(2, 0) } },
+	{ "socket", { IS(0, AF_INET6), TYPE_IS(SOCK_DGRAM), IS(2, 0) } },
+	{ "socket", { IS(0, AF_NETLINK), TYPE_IS(SOCK_RAW), IS(2, NETLINK_ROUTE) } },
+	{ "setsockopt", { IS(1, IPPROTO_IP), IS(2, IP_RECVERR) } },
+	{ "setsockopt", { IS(1, IPPROTO_IPV6), IS(2, IPV6_RECVERR) } },
+	{ "ioctl", { IS(1, FIONREAD) } },
+	{ "sendmmsg" },
+	{ "socketpair" },
+	{ "pipe" },
+};
+
 static void (*report)(const char *line);
 
 /* SIGSYS handler: report the refused system call, only once if its number is below 1024, and return ENOSYS. */
@@ -233,13 +246,16 @@ static int limit_calls(const struct kt_sandbox *sandbox)
 	report = sandbox->report;
 	if (sigaction(SIGSYS, &action, NULL))
 		return -errno;
-	filter = seccomp_init(SCMP_ACT_TRAP);
+	filter = seccomp_init(sandbox->resolves ? SCMP_ACT_ERRNO(ENOSYS) : SCMP_ACT_TRAP);
 	if (!filter)
 		return -ENOMEM;
 	err = seccomp_attr_set(filter, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_KILL_PROCESS) ?:
-	      add_calls(filter, SCMP_ACT_ERRNO(ENOSYS), absent_calls) ?:
 	      add_rules(filter, common_rules, COUNT(common_rules)) ?: add_rules(filter, &own_signals, 1) ?:
 	      add_calls(filter, SCMP_ACT_ALLOW, common_calls);
+	if (!err && sandbox->resolves)
+		err = add_rules(filter, resolving_rules, COUNT(resolving_rules));
+	else if (!err)
+		err = add_calls(filter, SCMP_ACT_ERRNO(ENOSYS), absent_calls);
 	if (!err && sandbox->writes)
 		err = add_rules(filter, writing_rules, COUNT(writing_rules)) ?:
 		      add_calls(filter, SCMP_ACT_ALLOW, writing_calls);

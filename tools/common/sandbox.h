@@ -8,6 +8,7 @@
 #define KBROKER_COMMON_SANDBOX_H
 
 #include <linux/capability.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define KT_CAP(name)	(1U << CAP_##name)
@@ -16,12 +17,15 @@
  * struct kt_sandbox - the rights that a daemon keeps
  * @capabilities: KT_CAP() mask of the capabilities to keep
  * @writes: NULL-terminated list of writable directories; NULL if the daemon writes no files
+ * @resolves: it looks up host names, and must keep no capability. Refused calls then fail without a
+ *	report, because the C library tries services such as nscd before it uses DNS.
  * @report: logs a refused system call; called in a signal handler
  * @lacks: set by kt_sandbox_enter(): a warning about the restrictions that this kernel lacks, or NULL
  */
 struct kt_sandbox {
 	uint32_t capabilities;
 	const char *const *writes;
+	bool resolves;
 	void (*report)(const char *line);
 	const char *lacks;
 };

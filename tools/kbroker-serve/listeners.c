@@ -18,6 +18,7 @@
 #include "kbroker.h"
 #include "listeners.h"
 #include "objects.h"
+#include "tokens.h"
 
 #define REQUIRE		"listeners.require.authentication="
 #define WEB_DISTANCE	216
@@ -177,19 +178,43 @@ static int read_file(struct kb_server_file *file, const struct simple *simple)
 	return kb_check_configs();
 }
 
-/* Inside, no listener is on loopback. So the launcher applies this one config, and returns it. */
-static bool queue_configs(void)
+/* Inside, no listener is on loopback. So the launcher applies this one config. */
+static bool requires_authentication(void)
 {
 	bool required = false;
 	const char *text;
 
-	ks_control_set("config", REQUIRE "false");
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
 		if (!strncmp(text, REQUIRE, strlen(REQUIRE)))
 			required = strcasecmp(text + strlen(REQUIRE), "false");
-		else if (!kb_config_is_file(text))
-			ks_control_set("config", "%s", text);
 	return required;
+}
+
+static bool takes_tokens(const struct kb_listeners *all)
+{
+	for (const struct kb_endpoint *end = all->list; end < all->list + all->count; end++)
+		if (end->sasl && kb_mechanisms_of(end) & KBROKER_SASL_MECHANISM_OAUTHBEARER)
+			return true;
+	return false;
+}
+
+static int queue_configs(const struct ks_plan *plan, bool tokens)
+{
+	const char *text;
+
+	ks_control_set("config", REQUIRE "false");
+	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
+		if (!strncmp(text, REQUIRE, strlen(REQUIRE)) || kb_config_is_file(text))
+			continue;
+		if (!tokens)
+			ks_control_set("config", "%s", text);
+		else if (ks_tokens_queue_config(text))
+			return KB_REFUSED;
+	}
+	if (!tokens)
+		return KB_OK;
+	ks_control_set("tokens", "1");
+	return ks_tokens_check_reach(plan->outbound);
 }
 
 /* The defaults of the limits of memory are meant for a machine with 2 GiB. */
@@ -226,7 +251,9 @@ static int take_options(struct ks_listener *listener)
 {
 	static const char *const files[] = { "certificate", "key", "client-ca" };
 	static const char *const words[] = { "client-auth", "principal-rules" };
-	static const char *const mechanisms[] = { "scram-sha-256", "scram-sha-512", "plain" };
+	static const char *const mechanisms[] = {
+		"scram-sha-256", "scram-sha-512", "plain", "oauthbearer"
+	};
 	const struct kb_endpoint *end = &listener->end;
 	const char *value;
 
@@ -339,7 +366,8 @@ int ks_listeners_read(struct ks_plan *plan)
 		return KB_USAGE;
 	switch_command(&start);
 	ret = read_file(&file, &simple) ?: kb_listeners_of_start(&all) ?:
-	      take_listeners(plan, &all, &simple, queue_configs());
+	      queue_configs(plan, takes_tokens(&all)) ?:
+	      take_listeners(plan, &all, &simple, requires_authentication());
 	queue_limits(plan);
 	kb.cmd = serve;
 	kb_server_file_free(&file);

@@ -245,6 +245,7 @@ extern const struct kb_cmd kb_cmds_broker[];
 extern const struct kb_cmd kb_cmds_listener[];
 extern const struct kb_cmd kb_cmds_connection[];
 extern const struct kb_cmd kb_cmds_user[];
+extern const struct kb_cmd kb_cmds_oauth[];
 extern const struct kb_cmd kb_cmds_quota[];
 extern const struct kb_cmd kb_cmds_acl[];
 extern const struct kb_cmd kb_cmds_topic[];

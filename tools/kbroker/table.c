@@ -14,6 +14,7 @@ const struct kb_object kb_objects[] = {
 	{ "listener", "manage the addresses where the broker accepts Kafka clients", kb_cmds_listener },
 	{ "connection", "show and close connections of Kafka clients", kb_cmds_connection },
 	{ "user", "manage the users that Kafka clients can authenticate as", kb_cmds_user },
+	{ "oauth", "check the tokens of single sign-on", kb_cmds_oauth },
 	{ "quota", "limit what Kafka clients and cgroups may use", kb_cmds_quota },
 	{ "acl", "manage what Kafka clients may do", kb_cmds_acl },
 	{ "topic", "create, delete, show and alter topics", kb_cmds_topic },

@@ -6,7 +6,7 @@
 #ifndef KBROKER_TLSD_HASHER_H
 #define KBROKER_TLSD_HASHER_H
 
-#include "log.h"
+#include "common/log.h"
 
 /**
  * kt_hasher_start() - open the broker's exclusive password file and start the hashing threads, unless they run

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 
 #include "common/creds.h"
-#include "log.h"
+#include "common/log.h"
 #include "loop.h"
 #include "principal.h"
 

@@ -10,7 +10,7 @@
 #ifndef KBROKER_TLSD_PRINCIPAL_H
 #define KBROKER_TLSD_PRINCIPAL_H
 
-#include "log.h"
+#include "common/log.h"
 
 struct kt_rules;
 

@@ -43,9 +43,9 @@ class Machine:
         write(f"{UNITS}/service.d/log.conf", f"[Service]\nStandardOutput=append:{LOG}\n")
         for name in STOCK:
             shutil.copy(f"/lib/systemd/system/{name}", UNITS)
-        for name in "kbroker", "kbrokerd", "kbroker-tlsd":
+        for name in "kbroker", "kbrokerd", "kbroker-tlsd", "kbroker-tokend":
             shutil.copy(shutil.which(name), "/usr/sbin")
-        for name in "kbroker", "kbrokerd", "kbroker-tlsd", "kbroker-backup":
+        for name in "kbroker", "kbrokerd", "kbroker-tlsd", "kbroker-tokend", "kbroker-backup":
             text = read(f"{TOP}/tools/systemd/{name}.service").replace("@SBINDIR@", "/usr/sbin")
             write(f"{UNITS}/{name}.service", text.replace("@CONFDIR@", "/etc/kbroker"))
 

@@ -106,7 +106,7 @@ def main():
         titles = sections(lines or [])
         for cmd in obj["commands"]:
             check_command(obj, cmd, titles)
-    pages.discard("tlsd")  # a daemon
+    pages -= {"tlsd", "tokend"}  # daemons
     check("no page is left over", not pages, f"pages of no object: {sorted(pages)}")
     return plan()
 

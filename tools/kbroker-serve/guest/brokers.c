@@ -5,10 +5,12 @@
  * in a cluster also daemonN, and the file memberN once it has joined.
  */
 #include <err.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -180,6 +182,9 @@ static void prepare(void)
 	close(fd);
 	if (setting("format"))
 		make_dirs(DISK "/node1");
+	/* The provider's last keys outlast a stop, unless the disk has no room for them. */
+	if (setting("tokens") && (!mkdir(DISK "/tokend", 0755) || errno == EEXIST))
+		mount_at(DISK "/tokend", "/var/lib/kbroker-tokend", NULL, MS_BIND, NULL);
 	/* Commands find each daemon where they look by default. */
 	for (int node = 1; nodes > 1 && node <= nodes; node++)
 		if (symlink(TEXT(DISK "/daemon%d", node), TEXT("/var/lib/kbrokerd/%s", NAME(node))))
@@ -304,6 +309,8 @@ static void restart_daemons(int node)
 	run_captured(AT(node, "listener", "list", "--json"), &list);
 	if (strstr(list, "\"certificate\""))
 		run_captured(ARGV("kbroker-tlsd", "--daemon"), NULL);
+	if (strcasestr(list, "oauthbearer"))
+		run_captured(ARGV("kbroker-tokend", "--daemon"), NULL);
 }
 
 void brokers_restart_daemons(void)

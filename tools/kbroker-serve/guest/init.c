@@ -119,7 +119,8 @@ static void reap(int signals)
 			stopped(status);
 		else if (child.si_pid == restarter)
 			restarter = 0;
-		else if (status && (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd")))
+		else if (status && (!strcmp(name, "kbrokerd") || !strcmp(name, "kbroker-tlsd") ||
+				    !strcmp(name, "kbroker-tokend")))
 			daemon_has_died = true;
 	}
 	if (daemon_has_died && restarter <= 0 && !stopper) {

@@ -57,6 +57,8 @@ static bool pass_system_log(void)
 	/* kbroker-tlsd has one level for all messages. This one means that a renewal has failed. */
 	if (strstr(line, "keeping the present certificate"))
 		pass_warning(strstr(line, "kbroker-tlsd") ?: line);
+	if (strstr(line, "nobody can log in") || strstr(line, "go on with the last keys"))
+		pass_warning(strstr(line, "kbroker-tokend") ?: line);
 	return true;
 }
 

@@ -382,6 +382,8 @@ int kb_daemon_run(char *const argv[], char **out)
 		kb_fail(err,
 			err != ENOENT ? NULL : !strcmp(argv[0], "kbrokerd") ?
 			"install it: building kbrokerd needs libraft 0.22.1" :
+			!strcmp(argv[0], "kbroker-tokend") ?
+			"run 'make install' again: it needs the headers of libjose and libcurl" :
 			"run 'make install' again: it needs GnuTLS, PCRE2 and libseccomp with their headers",
 			"cannot run %s: %s", argv[0], strerror(err));
 		return -1;

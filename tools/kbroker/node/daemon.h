@@ -60,7 +60,7 @@ int kb_answer_refused(struct kb_answer *answer, const char *what);
 void kb_answer_free(struct kb_answer *answer);
 
 /**
- * kb_daemon_run() - run kbrokerd or kbroker-tlsd
+ * kb_daemon_run() - run kbrokerd, kbroker-tlsd or kbroker-tokend
  * @argv: its arguments, beginning with its name
  * @out: gets its output and errors, to be freed; NULL: the user sees them
  *

@@ -21,6 +21,7 @@
 #include "broker/module_users.h"
 #include "broker/pausing.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "cluster/replica.h"
 #include "cluster/setup.h"
 #include "json.h"
@@ -297,6 +298,13 @@ static int restart_tlsd(void)
 	return pid && is_outdated(pid) ? kb_tls_restart(pid) : KB_OK;
 }
 
+static int restart_tokend(void)
+{
+	int pid = kb_tokend_pid();
+
+	return pid && is_outdated(pid) ? kb_tokend_restart(pid) : KB_OK;
+}
+
 /* ---- the command ---- */
 
 /* stop the broker, swap the module, start the broker; @pause_ms: how long it was away */
@@ -411,7 +419,7 @@ static int cmd_upgrade(int argc, char **argv)
 			ret = report(&restart, pause_ms);
 	}
 	if (ret == KB_OK)
-		ret = restart_daemon(daemon) ?: restart_tlsd();
+		ret = restart_daemon(daemon) ?: restart_tlsd() ?: restart_tokend();
 	kb_restart_free(&restart);
 	free(daemon);
 	return ret;

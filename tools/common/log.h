@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* The daemon's messages: to standard error, or to the system's log when it runs in the background. */
-#ifndef KBROKER_TLSD_LOG_H
-#define KBROKER_TLSD_LOG_H
+/* A daemon's messages go to standard error, or to the system's log if it runs in the background. */
+#ifndef KBROKER_COMMON_LOG_H
+#define KBROKER_COMMON_LOG_H
 
 #include <stdint.h>
 
-#include "common/why.h"
+#include "why.h"
 
 /** kt_log_to_syslog() - send all later messages to syslog */
 void kt_log_to_syslog(void);
@@ -18,4 +18,4 @@ void kt_log_client(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /** kt_now_ms() - read the monotonic clock */
 int64_t kt_now_ms(void);
 
-#endif /* KBROKER_TLSD_LOG_H */
+#endif /* KBROKER_COMMON_LOG_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The daemon's messages; see log.h. */
+/* A daemon's messages; see log.h. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -16,11 +16,13 @@
 #define CLIENT_MAX	20
 #define CLIENT_MS	10000
 
+#define PROGRAM		program_invocation_short_name
+
 static bool in_background;
 
 void kt_log_to_syslog(void)
 {
-	openlog("kbroker-tlsd", LOG_PID | LOG_NDELAY, LOG_DAEMON);
+	openlog(PROGRAM, LOG_PID | LOG_NDELAY, LOG_DAEMON);
 	in_background = true;
 }
 
@@ -32,7 +34,7 @@ static void put(const char *fmt, va_list ap)
 	if (in_background)
 		syslog(LOG_NOTICE, "%s", line);
 	else
-		fprintf(stderr, "kbroker-tlsd: %s\n", line);
+		fprintf(stderr, "%s: %s\n", PROGRAM, line);
 }
 
 void kt_log(const char *fmt, ...)
@@ -52,12 +54,13 @@ void kt_log_in_handler(const char *line)
 	int fd, len;
 
 	if (!in_background) {
-		len = snprintf(text, sizeof(text), "kbroker-tlsd: %.200s\n", line);
+		len = snprintf(text, sizeof(text), "%.20s: %.200s\n", PROGRAM, line);
 		while (write(STDERR_FILENO, text, (size_t)len) < 0 && errno == EINTR)
 			;
 		return;
 	}
-	len = snprintf(text, sizeof(text), "<%d>kbroker-tlsd[%d]: %.200s", LOG_DAEMON | LOG_ERR, (int)getpid(), line);
+	len = snprintf(text, sizeof(text), "<%d>%.20s[%d]: %.200s", LOG_DAEMON | LOG_ERR, PROGRAM,
+		       (int)getpid(), line);
 	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return;

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The last keys on disk; see saved.h. */
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "common/replace.h"
+#include "jwks.h"
+#include "saved.h"
+
+#define PATH_FORMAT	KT_SAVED_DIR "/%s.json"
+#define PATH_SIZE	(sizeof(PATH_FORMAT) + KBROKER_BROKER_NAME_MAX)
+
+int64_t kt_wall_ms(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+void kt_saved_write(const struct kt_settings *settings, json_t *keys)
+{
+	json_auto_t *saved = json_pack("{s:s, s:s, s:I, s:O}", "url", settings->origin.url,
+				       "ca_file", settings->origin.ca_file,
+				       "fetched_ms", (json_int_t)kt_wall_ms(), "keys", keys);
+	char path[PATH_SIZE];
+	FILE *file;
+	int err;
+
+	snprintf(path, sizeof(path), PATH_FORMAT, settings->broker);
+	file = kt_replace_begin(path, 0644);
+	err = kt_replace_end(file, path, file && !json_dumpf(saved, file, 0), KT_SYNC_ALL);
+	if (!err)
+		return;
+	kt_log("cannot save the keys in %s: %s", path, strerror(err));
+	/* The old file may have a key that the provider has withdrawn. */
+	unlink(path);
+}
+
+json_t *kt_saved_read(const struct kt_settings *settings, int64_t *fetched_ms)
+{
+	int64_t now_ms = kt_wall_ms(), then_ms;
+	json_auto_t *saved = NULL;
+	char path[PATH_SIZE];
+
+	snprintf(path, sizeof(path), PATH_FORMAT, settings->broker);
+	saved = json_load_file(path, 0, NULL);
+	then_ms = json_integer_value(json_object_get(saved, "fetched_ms"));
+	if (strcmp(kt_json_text(saved, "url"), settings->origin.url) ||
+	    strcmp(kt_json_text(saved, "ca_file"), settings->origin.ca_file) ||
+	    then_ms <= now_ms - settings->max_age_ms ||
+	    then_ms > now_ms + settings->skew_seconds * 1000)
+		return NULL;
+	*fetched_ms = then_ms;
+	return kt_jwks_keys(saved);
+}
