@@ -349,7 +349,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * A standalone broker takes 1 only.
 	 * Unit: replicas
 	 * Kafka: 1 where it is not set; here a new topic of a cluster then gets 3, or fewer if
-	 * fewer brokers are alive.
+	 * the cluster has fewer brokers.
 	 */
 	{ "default.replication.factor", NULL, KBR_CONFIG_U32, BROKER(default_replication_factor),
 	  1, 32767, 1 },

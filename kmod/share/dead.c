@@ -88,7 +88,7 @@ static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
 }
 
 /* Create the dead letter topic, configured to keep every letter forever, whatever the broker's defaults are. */
-static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part *sp, bool again)
+static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
 	static const char * const configs[][2] = {
 		{ "cleanup.policy", "delete" }, { "retention.ms", "-1" }, { "retention.bytes", "-1" },
@@ -101,23 +101,13 @@ static void kbr_dead_topic_create(struct kbr_queue *queue, struct kbr_share_part
 	struct kbr_topic_params params = {
 		.name = sp->dead->name,
 		.partitions = 1,
-		.replication_factor = READ_ONCE(source->replication_factor),
+		.replication_factor = clamp_t(u32, kbr_cluster_peers(source->broker), 1,
+					      READ_ONCE(source->replication_factor)),
 		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
 			   kbr_dead_topic_mode(source) },
 	};
-	__be32 nodes[1 + KBROKER_REPLICAS_MAX];
-	enum kbroker_replica_role role;
-	struct kbr_replica_state state;
 	int err = 0, i;
 
-	/* The controller chooses only brokers that are up. If those may be too few, name the replicas of the jobs. */
-	if (kbr_replica_get(sp->part, &state, &role) && (again || state.isr.count < params.replication_factor)) {
-		nodes[0] = cpu_to_be32(state.replicas.count);
-		for (i = 0; i < state.replicas.count; i++)
-			nodes[1 + i] = cpu_to_be32(state.replicas.id[i]);
-		params.assignment = nodes;
-		params.assignment_len = (1 + i) * sizeof(*nodes);
-	}
 	if (!sp->part->replicas || kbr_cluster_level(source->broker) >= KBR_DEAD_SOURCE_LEVEL)
 		err = kbr_config_set_put(&params.configs, KBR_DEAD_SOURCE, source->name);
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
@@ -163,7 +153,7 @@ static int kbr_dead_topic_request(struct kbr_queue *queue, struct kbr_share_part
 		kbr_op_put(op);
 	if (now >= queue->create_at && (!owner || kbr_dead_topic_allowed(queue, now))) {
 		queue->create_at = now + KBR_DEAD_CREATE_MS;
-		kbr_dead_topic_create(queue, sp, again);
+		kbr_dead_topic_create(queue, sp);
 	}
 	return again || queue->refusal.text[0] ? -ENOENT : -EAGAIN;
 }

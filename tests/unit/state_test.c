@@ -849,7 +849,7 @@ static void test_refusals(void)
 	make_topic(&buf, KBROKER_REQUEST_KIND_TOPIC_NEW, "more", 1, 4);
 	run(&world, &buf);
 	kbd_buf_free(&buf);
-	expect_refused(&world, ENOLINK, "replication factor 4 is larger than the number of active brokers, 3");
+	expect_refused(&world, ENOLINK, "replication factor 4 is larger than the number of brokers, 3");
 	move(&world, KBD_REASSIGN, "logs", 0, &nobody);
 	expect_refused(&world, EHOSTUNREACH, "broker 9 does not exist");
 	move(&world, KBD_ELECT, "logs", 7, NULL);
@@ -871,6 +871,69 @@ static void test_refusals(void)
 	move(&world, KBD_ELECT, "logs", 0, NULL);
 	expect_refused(&world, EHOSTUNREACH, "no active broker has a replica with all");
 	end(&world);
+}
+
+/* Ask for partitions as a broker's session does. */
+static struct kbd_topic *place(struct world *world, const char *name, u32 partitions, u16 factor)
+{
+	struct kbd_topic *topic = kbd_topic_find(world->state, name);
+	struct kbd_buf buf = { 0 };
+
+	make_topic(&buf, topic ? KBROKER_REQUEST_KIND_TOPIC_SET : KBROKER_REQUEST_KIND_TOPIC_NEW,
+		   name, partitions, factor);
+	if (topic)
+		kbd_put(&buf, KBROKER_A_REQUEST_TOPIC_ID, topic->id, KBD_UUID_SIZE);
+	kbd_assign_inactive(world->state, &buf);
+	run(world, &buf);
+	kbd_buf_free(&buf);
+	return world->result.err ? NULL : kbd_topic_find(world->state, name);
+}
+
+static void place_inactive(u32 level)
+{
+	unsigned int preferred = 0, i;
+	struct kbd_topic *topic;
+	struct world world;
+
+	begin_at(&world, level);
+	for (i = 1; i <= 5; i++)
+		start(&world, i, 0, -1);
+	for (i = 3; i <= 5; i++)
+		fence(&world, i);
+	for (i = 0; i < 2; i++) {
+		struct kbd_brokers *brokers = i ? &world.other->brokers : &world.state->brokers;
+
+		kbd_broker_find(brokers, 4)->flags = KBD_NODE_IS_REPLACED;
+		kbd_broker_find(brokers, 5)->flags = KBD_NODE_IS_LEAVING;
+	}
+	expect(!place(&world, "five", 1, 5) && world.result.err == ENOLINK);
+	expect(place(&world, "four", 1, 4));
+	topic = place(&world, "two", 1, 2);
+	expect(topic && topic->partition[0].isr.count == 2 && !topic->partition[0].flags);
+	expect(place(&world, "logs", 3, 0));
+	topic = place(&world, "logs", 6, 0);
+	for (i = 0; topic && i < 6; i++) {
+		const struct kbd_partition *part = &topic->partition[i];
+
+		expect(part->replicas.count == 3 && kbd_set_has(&part->replicas, 3));
+		expect(part->isr.count == 2 && !kbd_set_has(&part->isr, 3) && part->min_isr == 2);
+		expect_eq(part->flags, level < KBD_FILL_LEVEL ? KBD_PART_PINNED : 0);
+		preferred += part->replicas.id[0] == 3;
+	}
+	expect_eq(preferred, 2);
+	fence(&world, 1);
+	fence(&world, 2);
+	expect(!place(&world, "none", 1, 1) && world.result.err == ENOLINK);
+	start(&world, 3, 0, -1);
+	for (i = 0; topic && i < 6; i++)
+		expect_eq(topic->partition[i].leader, KBD_NO_BROKER);
+	end(&world);
+}
+
+static void test_place_inactive(void)
+{
+	place_inactive(KBD_FILL_LEVEL - 1);
+	place_inactive(KBD_LEVEL);
 }
 
 /* ---- deleted topics ---- */
@@ -1697,6 +1760,7 @@ const struct tap_case state_cases[] = {
 	{ "state: another directory holds nothing", test_directory },
 	{ "state: reassignments are told of until they end", test_moves },
 	{ "state: a refusal says what is missing", test_refusals },
+	{ "state: inactive brokers get new replicas, but do not lead them", test_place_inactive },
 	{ "state: random commands on two machines", test_life },
 	{ "state: level 0 is what the first release did", test_released },
 	{ "state: leader epochs of a name never repeat", test_floor },

@@ -36,8 +36,12 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 {
 	struct asking *asking = arg;
 
-	asking->broker_info->brokers += kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]) != asking->id &&
-				 !kb_attr_u8(msg->attrs[KBROKER_A_PEER_FENCED]);
+	if (kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]) == asking->id)
+		return;
+	if (kb_attr_u8(msg->attrs[KBROKER_A_PEER_FENCED]))
+		asking->broker_info->fenced++;
+	else
+		asking->broker_info->brokers++;
 }
 
 static void take_config(const struct kb_nl_msg *msg, void *configs)

@@ -13,6 +13,7 @@
  * @dir: its directory
  * @clustered: it is a node of a cluster
  * @brokers: the running brokers of that cluster, or 1
+ * @fenced: its other brokers
  * @configs: its configs
  */
 struct kb_broker_info {
@@ -20,6 +21,7 @@ struct kb_broker_info {
 	char *dir;
 	bool clustered;
 	int brokers;
+	int fenced;
 	struct kb_config_list configs;
 };
 

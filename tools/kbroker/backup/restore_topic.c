@@ -16,6 +16,19 @@ static const char *const held[][2] = {
 	{ "cleanup.policy", "delete" }, { "retention.ms", "-1" }, { "retention.bytes", "-1" },
 };
 
+/* Can @saved get @replicas, and be written now? Brokers that are down copy it later. */
+static bool can_place(const struct kb_restoring *r, const struct kb_saved_topic *saved,
+		      int32_t replicas)
+{
+	const struct kb_config *minimum = kb_config_list_find(&saved->topic.configs, MIN_INSYNC);
+	int running = r->broker_info.brokers;
+
+	if (replicas <= running)
+		return true;
+	return replicas <= running + r->broker_info.fenced && running > replicas / 2 &&
+	       (!minimum || running >= atoi(minimum->value));
+}
+
 static int32_t choose_replicas(const struct kb_restoring *r, const struct kb_saved_topic *saved)
 {
 	int32_t replicas = saved->topic.replication_factor;
@@ -24,7 +37,7 @@ static int32_t choose_replicas(const struct kb_restoring *r, const struct kb_sav
 		return r->replicas;
 	if (r->broker_info.clustered && !r->manifest.clustered)
 		return 0;
-	return replicas < r->broker_info.brokers ? replicas : r->broker_info.brokers;
+	return can_place(r, saved, replicas) ? replicas : r->broker_info.brokers;
 }
 
 /* Does the config mean nothing here? Lists of throttled replicas name the old brokers. */
@@ -81,7 +94,7 @@ int kb_restore_choose_configs(struct kb_restoring *r, struct kb_restore_target *
 	size_t i;
 
 	target->replicas = choose_replicas(r, target->saved);
-	if (target->replicas > r->broker_info.brokers)
+	if (!can_place(r, target->saved, target->replicas))
 		return kb_fail(EINVAL, "leave out --replication-factor, or start more brokers",
 			       "%" PRId32 " replicas need as many brokers, but %d %s running", target->replicas,
 			       r->broker_info.brokers, r->broker_info.brokers == 1 ? "is" : "are");

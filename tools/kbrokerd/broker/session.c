@@ -839,6 +839,7 @@ void kbd_session_request(struct kbd_session *session, u64 id, const struct kbd_b
 		kbd_copy(&buf, attrs->data, attrs->len);
 		if (kind == KBROKER_REQUEST_KIND_TOPIC_NEW)
 			kbd_request_put_topic_id(session->kernel.incarnation, id, &buf);
+		kbd_assign_inactive(state, &buf);
 		put_self(session, &buf);
 	}
 	if (kbd_request_is_too_new(state, &buf)) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The commands that create, alter, delete and undelete topics. Like apply.c, they must be deterministic. */
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,6 +139,7 @@ static bool partitions_make(struct kbd_applying *apply, struct kbd_partition *pa
 {
 	const struct kbd_attr *assignment = &apply->msg->attr[KBROKER_A_REQUEST_ASSIGNMENT];
 	const struct kbd_brokers *brokers = &apply->state->brokers;
+	bool fills = apply->state->level >= KBD_FILL_LEVEL;
 	enum kbd_refusal refusal;
 	struct kbd_set replicas;
 	struct kbd_order order;
@@ -146,6 +148,8 @@ static bool partitions_make(struct kbd_applying *apply, struct kbd_partition *pa
 
 	kbd_place_order(brokers, &order);
 	kbd_place_spare(brokers, &order, factor);
+	if (fills)
+		kbd_place_fill(brokers, &order, place_start(id), factor);
 	for (i = 0; i < count; i++) {
 		if (!assignment->data)
 			refusal = kbd_place(brokers, &order, place_start(id), first + i, factor,
@@ -154,8 +158,8 @@ static bool partitions_make(struct kbd_applying *apply, struct kbd_partition *pa
 			refusal = assignment_next(assignment, &pos, &replicas) ? KBD_OK : KBD_INVALID;
 		if (refusal == KBD_TOO_FEW) {
 			kbd_refuse(apply, ENOLINK,
-				   "replication factor %u is larger than the number of active brokers, %u",
-				   factor, usable(brokers));
+				   "replication factor %u is larger than the number of %sbrokers, %u",
+				   factor, fills && order.count ? "" : "active ", order.count);
 			return false;
 		}
 		if (refusal == KBD_OK && !kbd_all_known(apply, &replicas, &part[i].replicas))
@@ -195,11 +199,57 @@ static void partitions_add(struct kbd_applying *apply, struct kbd_topic *topic,
 	kbd_touched_topic(apply, topic);
 }
 
-static unsigned int default_factor(const struct kbd_brokers *brokers)
+/* The replication factor of the new topic @name, which asks for @factor or with 0 for none */
+static unsigned int new_factor(const struct kbd_state *state, const char *name, unsigned int factor,
+			       bool fills)
 {
-	unsigned int count = usable(brokers);
+	unsigned int staying = kbd_goals_staying(state, KBD_NO_BROKER);
+	unsigned int count = fills ? staying : usable(&state->brokers);
 
-	return count < 3 ? count : 3;
+	if (!factor)
+		return count < 3 ? count : 3;
+	/* The kernel that chose an internal topic's factor also counted leaving brokers. */
+	if (kbd_topic_is_internal(name) && staying < state->brokers.count && factor > staying)
+		return staying;
+	return factor;
+}
+
+void kbd_assign_inactive(const struct kbd_state *state, struct kbd_buf *request)
+{
+	u32 words[KBROKER_ASSIGNMENT_MAX / sizeof(u32)], used = 0, first, count, i;
+	const struct kbd_topic *topic;
+	struct kbd_set replicas;
+	struct kbd_message msg;
+	struct kbd_order order;
+	char why[KBD_WHY_SIZE];
+	unsigned int factor;
+	const char *name;
+	const u8 *id;
+
+	if (state->level >= KBD_FILL_LEVEL || kbd_decode(&msg, request->data, request->len, why))
+		return;
+	id = msg.attr[KBROKER_A_REQUEST_TOPIC_ID].data;
+	if (!id || msg.attr[KBROKER_A_REQUEST_ASSIGNMENT].data)
+		return;
+	name = kbd_text(&msg.attr[KBROKER_A_REQUEST_TOPIC]);
+	count = kbd_u32(&msg.attr[KBROKER_A_REQUEST_PARTITIONS]);
+	factor = kbd_u16(&msg.attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
+	topic = kbd_topic_by_id(state, id);
+	first = topic ? topic->partitions : 0;
+	factor = topic ? topic->factor : new_factor(state, name, factor, true);
+	kbd_place_order(&state->brokers, &order);
+	if (count <= first || order.count >= factor ||
+	    count - first > sizeof(words) / sizeof(*words) / (1 + factor))
+		return;
+	kbd_place_fill(&state->brokers, &order, place_start(id), factor);
+	for (; first < count; first++) {
+		if (kbd_place(&state->brokers, &order, place_start(id), first, factor, &replicas))
+			return;
+		words[used++] = htobe32(factor);
+		for (i = 0; i < factor; i++)
+			words[used++] = htobe32(replicas.id[i]);
+	}
+	kbd_put(request, KBROKER_A_REQUEST_ASSIGNMENT, words, used * sizeof(*words));
 }
 
 /* Number of partitions in an assignment; 0 if there is none */
@@ -240,7 +290,6 @@ void kbd_apply_topic_new(struct kbd_applying *apply)
 	unsigned int factor = kbd_u16(&attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
 	u32 count = kbd_u32(&attr[KBROKER_A_REQUEST_PARTITIONS]);
 	u32 assigned = assignment_count(&attr[KBROKER_A_REQUEST_ASSIGNMENT], &factor);
-	unsigned int staying = kbd_goals_staying(apply->state, KBD_NO_BROKER);
 	int configs = kbd_configs_check(apply);
 	struct kbd_partition *part;
 	struct kbd_topic *topic;
@@ -265,11 +314,7 @@ void kbd_apply_topic_new(struct kbd_applying *apply)
 		count = assigned;
 	if (!count)
 		count = 1;
-	if (!factor)
-		factor = default_factor(&apply->state->brokers);
-	/* Cap an internal topic's replication factor: the kernel that chose it also counted leaving brokers. */
-	if (kbd_topic_is_internal(name) && staying < apply->state->brokers.count && factor > staying)
-		factor = staying;
+	factor = new_factor(apply->state, name, factor, apply->state->level >= KBD_FILL_LEVEL);
 	if (!room_for(apply, count, 0))
 		return;
 	part = calloc(count, sizeof(*part));

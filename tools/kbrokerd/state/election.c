@@ -907,6 +907,47 @@ void kbd_place_spare(const struct kbd_brokers *brokers, struct kbd_order *order,
 	kbd_order_drop(brokers, order, KBD_NODE_IS_SICK, replication_factor);
 }
 
+/* How well broker @at would complete @order, 0 for not at all. Its return matters most. */
+static unsigned int kbd_order_rate(const struct kbd_brokers *brokers, const struct kbd_order *order,
+				   unsigned int at)
+{
+	const u32 gone = KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP | KBD_NODE_IS_FAILED;
+	const struct kbd_broker *broker = &brokers->broker[at];
+	bool new_rack = true;
+	unsigned int i;
+
+	if (broker->flags & KBD_NODE_IS_LEAVING)
+		return 0;
+	for (i = 0; i < order->count; i++) {
+		if (order->at[i] == at)
+			return 0;
+		if (!strcmp(brokers->broker[order->at[i]].rack, broker->rack))
+			new_rack = false;
+	}
+	return (broker->flags & gone ? 1 : 3) + new_rack;
+}
+
+void kbd_place_fill(const struct kbd_brokers *brokers, struct kbd_order *order, unsigned int start,
+		    unsigned int replication_factor)
+{
+	while (order->count && order->count < replication_factor) {
+		unsigned int best = 0, i;
+
+		for (i = 0; i < brokers->count; i++) {
+			unsigned int at = (start + i) % brokers->count;
+			unsigned int rate = kbd_order_rate(brokers, order, at);
+
+			if (rate <= best)
+				continue;
+			best = rate;
+			order->at[order->count] = at;
+		}
+		if (!best)
+			return;
+		order->count++;
+	}
+}
+
 enum kbd_refusal kbd_place(const struct kbd_brokers *brokers, const struct kbd_order *order,
 			   unsigned int start, unsigned int index, unsigned int replication_factor,
 			   struct kbd_set *replicas)

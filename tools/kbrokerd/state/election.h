@@ -402,11 +402,20 @@ struct kbd_order {
 	u16 at[KBD_BROKERS_MAX];
 };
 
-/** kbd_place_order() - compute the broker order that kbd_place() uses for all partitions of a topic */
+/** kbd_place_order() - list the active brokers that are not leaving, for kbd_place() */
 void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order);
 /** kbd_place_spare() - take sick brokers out of @order, as long as @replication_factor remain */
 void kbd_place_spare(const struct kbd_brokers *brokers, struct kbd_order *order,
 		     unsigned int replication_factor);
+/**
+ * kbd_place_fill() - add fenced and stopping brokers to @order, until it has @replication_factor
+ * @start: as for kbd_place()
+ *
+ * Each partition then has all brokers of @order, so an active one leads it. An empty @order stays
+ * empty, and leaving brokers are never added.
+ */
+void kbd_place_fill(const struct kbd_brokers *brokers, struct kbd_order *order, unsigned int start,
+		    unsigned int replication_factor);
 
 /**
  * kbd_place() - choose the replicas of partition @index of a topic
@@ -415,7 +424,7 @@ void kbd_place_spare(const struct kbd_brokers *brokers, struct kbd_order *order,
  * @replicas: set to the result
  *
  * Successive partitions get successive brokers as leaders. Their followers are in other
- * racks as far as possible. Fenced, stopping and leaving brokers are not used.
+ * racks as far as possible.
  *
  * Return: KBD_OK or KBD_TOO_FEW.
  */

@@ -40,6 +40,8 @@
 #define KBD_CONDITION_LEVEL 8
 #define KBD_RIGHTS_LEVEL 8
 #define KBD_DRAIN_LEVEL	8
+/* From this level on new partitions get replicas on inactive brokers, if too few are active. */
+#define KBD_FILL_LEVEL	8
 /* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
 #define KBD_SAFE_MOVES_LEVEL 7
 #define KBD_HEADER_SIZE	4

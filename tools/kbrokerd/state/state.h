@@ -343,6 +343,13 @@ void kbd_refs_add(struct kbd_refs *refs, struct kbd_topic *topic, u32 partition)
 void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg,
 	       struct kbd_result *result);
 
+/**
+ * kbd_assign_inactive() - add an assignment to a @request whose partitions need inactive brokers
+ *
+ * Below KBD_FILL_LEVEL the controller chooses only active ones, but takes any that are named.
+ */
+void kbd_assign_inactive(const struct kbd_state *state, struct kbd_buf *request);
+
 /* Parts of commands, for goals.c. Update the partitions after a change of a broker, or of a topic's configs: */
 void kbd_apply_broker(struct kbd_state *state, s32 id);
 void kbd_apply_configs(struct kbd_state *state, struct kbd_topic *topic);
