@@ -104,6 +104,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * Which replicas obey the broker's ``follower.replication.throttled.rate`` while they
 	 * fetch what they lack. A pair names a partition and the follower's node id.
+	 * If a Kafka client sets a list of more than 1023 characters, it is stored as ``*``.
 	 * Kafka: the default is an empty list, which throttles no replica; here it is taken for
 	 * ``none``. There is no broker-wide default.
 	 */
@@ -118,6 +119,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * Which replicas obey the broker's ``leader.replication.throttled.rate`` while they send
 	 * followers what these lack. A pair names a partition and the leader's node id.
+	 * If a Kafka client sets a list of more than 1023 characters, it is stored as ``*``.
 	 * Kafka: the default is an empty list, which throttles no replica; here it is taken for
 	 * ``none``. There is no broker-wide default.
 	 */
@@ -1074,6 +1076,15 @@ int kbr_broker_config_check_memory(const char *name, const char *text, struct kb
 			  name, (long long)most);
 }
 
+/* The cluster level from which all brokers accept @text for @def */
+static u32 kbr_config_level(const struct kbr_config_def *def, const char *text)
+{
+	if (def->type == KBR_CONFIG_THROTTLED &&
+	    kbr_throttled_parse(text, strlen(text), NULL) > KBR_THROTTLED_MAX)
+		return KBR_THROTTLED_LEVEL;
+	return def->type == KBR_CONFIG_POLICY && !*text ? KBR_NO_POLICY_LEVEL : def->level;
+}
+
 int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why)
 {
 	const struct kbr_config_def *def;
@@ -1086,12 +1097,22 @@ int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct k
 		def = kbr_topic_config_find(entry->name) ?: kbr_broker_config_find(entry->name, &of_topics);
 		if (!def)
 			continue;
-		if (level < (def->type == KBR_CONFIG_POLICY && !*entry->value ? KBR_NO_POLICY_LEVEL : def->level))
+		if (level < kbr_config_level(def, entry->value))
 			return kbr_refuse(why, -EOPNOTSUPP, 0,
 					  "older brokers would refuse %s=%.20s: run 'kbroker cluster upgrade' once all nodes have this version",
 					  entry->name, entry->value);
 	}
 	return 0;
+}
+
+/* Print a config. Lists and texts read back as they were set, which is @text unless it is NULL. */
+static void kbr_config_show(const struct kbr_config_def *def, const void *config, const char *text,
+			    char *value)
+{
+	if (text && def->type >= KBR_CONFIG_POLICY)
+		strscpy(value, text, KBR_CONFIG_VALUE_MAX + 1);
+	else
+		kbr_config_print(def, config, value);
 }
 
 const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
@@ -1104,10 +1125,8 @@ const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 	if (index >= ARRAY_SIZE(kbr_topic_configs))
 		return NULL;
 	def = &kbr_topic_configs[index];
-	kbr_config_print(def, config, value);
+	kbr_config_show(def, config, kbr_config_set_get(set, def->name), value);
 	*is_default = !kbr_config_set_get(set, def->name);
-	if ((def->type == KBR_CONFIG_LABEL || def->type == KBR_CONFIG_GROUPS) && !*is_default)
-		strscpy(value, kbr_config_set_get(set, def->name), KBR_CONFIG_VALUE_MAX + 1);
 	return def->broker || !*is_default ? def->name : "";
 }
 
@@ -1193,17 +1212,15 @@ const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 	if (index < ARRAY_SIZE(kbr_broker_configs)) {
 		def = &kbr_broker_configs[index];
 		name = def->name;
-		kbr_config_print(def, config, value);
-		if ((def->type == KBR_CONFIG_PRINCIPALS || def->type == KBR_CONFIG_TEXT) &&
-		    kbr_config_set_get(set, name))
-			strscpy(value, kbr_config_set_get(set, name), KBR_CONFIG_VALUE_MAX + 1);
+		kbr_config_show(def, config, kbr_config_set_get(set, name), value);
 	} else {
 		index -= ARRAY_SIZE(kbr_broker_configs);
 		if (index >= ARRAY_SIZE(kbr_topic_configs))
 			return NULL;
 		def = &kbr_topic_configs[index];
 		name = def->broker;
-		kbr_config_print(def, &config->topic, value);
+		kbr_config_show(def, &config->topic, name ? kbr_config_set_get(set, name) : NULL,
+				value);
 	}
 	*is_default = !name || !kbr_broker_config_is_set(set, name);
 	return name;

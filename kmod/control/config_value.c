@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The value of one config: from text to a field of a structure, and back. */
+#include <linux/ctype.h>
 #include <linux/kernel.h>
 #include <linux/string.h>
 
@@ -124,53 +125,61 @@ static void kbr_config_print_ratio(u32 ratio, char *value, size_t size)
 		value[--len] = '\0';
 }
 
-/* Parse a number up to @max that is followed by @end or the end of the text. Return the rest, or NULL on error. */
-static const char *kbr_config_get_number(const char *text, char end, s64 max, s64 *number)
+/* Read a number up to @max at *@at, with the spaces around it. Return: -1 if there is none. */
+static s64 kbr_config_get_number(const char **at, const char *end, s64 max)
 {
-	size_t digits = strspn(text, "0123456789");
+	s64 number = -1;
 
-	*number = 0;
-	if (!digits || (text[digits] && text[digits] != end))
-		return NULL;
-	while (digits--) {
-		*number = *number * 10 + (*text++ - '0');
-		if (*number > max)
-			return NULL;
+	while (*at < end && isspace(**at))
+		++*at;
+	for (; *at < end && isdigit(**at) && number <= max; ++*at)
+		number = (number < 0 ? 0 : number * 10) + **at - '0';
+	while (*at < end && isspace(**at))
+		++*at;
+	return number > max ? -1 : number;
+}
+
+int kbr_throttled_parse(const char *text, size_t len, struct kbr_throttled *list)
+{
+	const char *end = text + len;
+	s64 part, broker;
+	int count;
+
+	for (count = 0; !count || text < end; count++) {
+		if (count && *text++ != ',')
+			return 0;
+		part = kbr_config_get_number(&text, end, KBR_TOPIC_PARTITIONS_MAX - 1);
+		/* Older versions refuse spaces around the colon, as Kafka does. */
+		if (part < 0 || end - text < 2 || *text != ':' || !isdigit(text[-1]) ||
+		    !isdigit(text[1]))
+			return 0;
+		text++;
+		broker = kbr_config_get_number(&text, end, S32_MAX);
+		if (broker < 0)
+			return 0;
+		if (list && count < KBR_THROTTLED_MAX)
+			list->pair[count] = kbr_throttled_pair(part, broker);
 	}
-	return text;
+	return count;
 }
 
 static int kbr_config_parse_throttled(const char *name, const char *text,
 				      struct kbr_throttled *list, struct kbr_refusal *why)
 {
-	const char *at = text;
-	unsigned int count;
-	s64 part, broker;
+	int count;
 
 	memset(list, 0, sizeof(*list));
-	if (!strcmp(text, "*"))
-		return 0;
+	count = kbr_throttled_parse(text, strlen(text), list);
 	/* Kafka's tools set an empty value to mean "none". */
-	if (!*text || !strcmp(text, "none")) {
+	if (!*text || !strcmp(text, "none"))
 		list->pair[0] = KBR_THROTTLED_NOBODY;
-		return 0;
-	}
-	for (count = 0; count < KBR_THROTTLED_MAX; count++) {
-		at = kbr_config_get_number(at, ':', KBR_TOPIC_PARTITIONS_MAX - 1, &part);
-		if (at && *at == ':')
-			at = kbr_config_get_number(at + 1, ',', S32_MAX, &broker);
-		else
-			at = NULL;
-		if (!at)
-			return kbr_refuse(why, -EINVAL, 0,
-					  "config %s must be *, none or PARTITION:BROKER,..., not \"%.40s\"",
-					  name, text);
-		list->pair[count] = kbr_throttled_pair(part, broker);
-		if (!*at++)
-			return 0;
-	}
-	return kbr_refuse(why, -EINVAL, 0, "config %s must not name more than %d replicas", name,
-			  KBR_THROTTLED_MAX);
+	else if (count > KBR_THROTTLED_MAX)
+		memset(list, 0, sizeof(*list));
+	else if (!count && strcmp(text, "*"))
+		return kbr_refuse(why, -EINVAL, 0,
+				  "config %s must be *, none or PARTITION:BROKER,..., not \"%.40s\"",
+				  name, text);
+	return 0;
 }
 
 /* Print the list in the syntax that kbr_config_parse_throttled() accepts. */

@@ -19,6 +19,7 @@ enum kbr_config_type {
 	KBR_CONFIG_WORD,	/* one of two @words; stored as bool, true for the second */
 	KBR_CONFIG_CHOICE,	/* one of @words; stored as its u32 index */
 	KBR_CONFIG_RATIO,	/* 0 to 1, stored as u32 in KBR_RATIO_UNIT */
+	/* The types from here on are shown as they were set. */
 	KBR_CONFIG_POLICY,	/* a list of delete and compact; a mask of the bits below */
 	KBR_CONFIG_THROTTLED,	/* *, none or PARTITION:BROKER,... */
 	KBR_CONFIG_PRINCIPALS,	/* like User:a;User:b; it has no field, see kbr_config_set_get() */

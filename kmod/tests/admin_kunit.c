@@ -538,7 +538,7 @@ static void kbr_admin_test_configs(struct kunit *test)
 	/* a list: a word more, a word less */
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, topic, "t", 2, "cleanup.policy", "compact",
 						   false), 0);
-	kbr_admin_test_expect(ts, topic, "t", "cleanup.policy", "compact,delete", 1);
+	kbr_admin_test_expect(ts, topic, "t", "cleanup.policy", "delete,compact", 1);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, topic, "t", 3, "cleanup.policy", "compact",
 						   false), 0);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, topic, "t", 2, "cleanup.policy", "delete",

@@ -122,7 +122,9 @@ static const struct kbr_config_case {
 	  "0:1,0:2,0:3,0:4,0:5,0:6,0:7,0:8,1:1,1:2,1:3,1:4,1:5,1:6,1:7,1:8", 0, NULL },
 	{ "leader.replication.throttled.replicas",
 	  "0:1,0:2,0:3,0:4,0:5,0:6,0:7,0:8,1:1,1:2,1:3,1:4,1:5,1:6,1:7,1:8,1:9",
-	  -EINVAL, "more than 16 replicas" },
+	  0, NULL },
+	{ "leader.replication.throttled.replicas", "0 :1", -EINVAL, "PARTITION:BROKER" },
+	{ "leader.replication.throttled.replicas", "0: 1", -EINVAL, "PARTITION:BROKER" },
 	{ "leader.replication.throttled.replicas", "0", -EINVAL, "PARTITION:BROKER" },
 	{ "leader.replication.throttled.replicas", "0:", -EINVAL, "PARTITION:BROKER" },
 	{ "leader.replication.throttled.replicas", "0:1,", -EINVAL, "PARTITION:BROKER" },
@@ -196,7 +198,8 @@ static void kbr_config_test_shown(struct kunit *test)
 		{ "unclean.leader.election.enable", " True ", "true", "true" },
 		{ "remote.log.copy.disable", "TRUE", "true", "true" },
 		{ "leader.replication.throttled.replicas", " 0:1 , 1:2", "0:1,1:2", "0:1,1:2" },
-		{ "leader.replication.throttled.replicas", " ", "", "none" },
+		{ "leader.replication.throttled.replicas", " ", "", "" },
+		{ "cleanup.policy", "delete, compact", "delete,compact", "delete,compact" },
 		{ "compression.type", "zstd", "zstd", "zstd" },
 		{ "compression.gzip.level", "-1", "-1", "-1" },
 		{ "min.cleanable.dirty.ratio", ".25", ".25", "0.25" },
@@ -240,7 +243,10 @@ static void kbr_config_test_throttled(struct kunit *test)
 {
 	char *value = kunit_kzalloc(test, KBR_CONFIG_VALUE_MAX + 1, GFP_KERNEL);
 	struct kbr_broker_config *broker = kunit_kzalloc(test, sizeof(*broker), GFP_KERNEL);
-	static const char * const texts[] = { "3:7,4:0", "none", "*" };
+	static const char * const texts[] = {
+		"3:7,4:0", "none", "*",
+		"0:1,1:1,2:1,3:1,4:1,5:1,6:1,7:1,8:1,9:1,10:1,11:1,12:1,13:1,14:1,15:1,16:1",
+	};
 	struct kbr_topic_config *config, *now;
 	struct kbr_config_set set = {};
 	struct kbr_refusal why = {};
@@ -263,7 +269,7 @@ static void kbr_config_test_throttled(struct kunit *test)
 				KUNIT_EXPECT_STREQ(test, value, texts[i]);
 		KUNIT_EXPECT_EQ(test, kbr_throttled_has(&now->follower_throttled, 3, 7), i != 1);
 		KUNIT_EXPECT_EQ(test, kbr_throttled_has(&now->follower_throttled, 4, 0), i != 1);
-		KUNIT_EXPECT_EQ(test, kbr_throttled_has(&now->follower_throttled, 3, 0), i == 2);
+		KUNIT_EXPECT_EQ(test, kbr_throttled_has(&now->follower_throttled, 3, 0), i >= 2);
 		KUNIT_EXPECT_TRUE(test, kbr_throttled_has(&now->leader_throttled, 3, 0));
 	}
 	kbr_config_set_free(&set);

@@ -622,6 +622,12 @@ static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *ad
 		kbr_refuse(why, -EINVAL, 0, "config %s is not a list; set or delete it instead", admin->key);
 		return KBR_KAFKA_INVALID_CONFIG;
 	}
+	/* A list of throttled replicas that cannot grow becomes "*", and stays that. */
+	if (append && kbr_admin_count_throttled(admin, value) &&
+	    (admin->value[0] == '*' || strlen(admin->value) + value->len >= KBR_CONFIG_VALUE_MAX)) {
+		strscpy(admin->value, "*", sizeof(admin->value));
+		return 0;
+	}
 	if (value->len >= 0 && value->len <= KBR_CONFIG_VALUE_MAX) {
 		words = kmemdup_nul(value->at, value->len, GFP_KERNEL);
 		if (!words)

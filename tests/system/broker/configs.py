@@ -130,7 +130,18 @@ def lists():
     name = "leader.replication.throttled.replicas"
     steps = ((APPEND, "0:1"), (APPEND, "0:2,0:3,0:1"), (SUBTRACT, "0:1,0:3"), (SUBTRACT, "0:2"), (APPEND, "0:4"))
     equal("throttled replicas are a list", [(client.alter(it, step, name, value), client.config(it, name)[0]) for step, value in steps],
-          [(0, value) for value in ("0:1", "0:1,0:2,0:3", "0:2", "none", "0:4")])
+          [(0, value) for value in ("0:1", "0:1,0:2,0:3", "0:2", "", "0:4")])
+    some, many = (",".join(f"{number}:1" for number in range(count)) for count in (40, 3000))
+    steps = ((SET, some), (APPEND, many), (APPEND, "0:2"), (SET, "0:1"), (SET, many))
+    equal("that list can have any length",
+          [(client.alter(it, step, name, value), client.config(it, name)[0])
+           for step, value in steps], [(0, value) for value in (some, "*", "*", "0:1", "*")])
+    equal("a long one is checked, too", client.alter(it, SET, name, many + ",x"), INVALID_CONFIG)
+    for resource, name in (it, "cleanup.policy"), (ME, "log.cleanup.policy"):
+        client.alter(resource, SET, name, "delete,compact")
+        equal(f"{name} keeps its order", (client.config(resource, name)[0],
+              client.config(it, "cleanup.policy")[0]), ("delete,compact",) * 2)
+        client.alter(resource, DELETE, name)
     equal("a number is none", client.alter(it, APPEND, "retention.ms", "1"), INVALID_CONFIG)
     kbroker("broker", "alter", "--config", "log.retention.check.interval.ms=10")
     kept = topic("kept", 1, "retention.ms=1", "segment.ms=1", "cleanup.policy=")

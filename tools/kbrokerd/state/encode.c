@@ -585,6 +585,16 @@ static const struct {
 	{ "unclean.leader.election.enable", NULL },
 };
 
+/* Whether @list has more pairs of throttled replicas than modules below level 8 accept */
+static bool is_long_list(const char *list)
+{
+	unsigned int pairs = 0;
+
+	for (; *list; list++)
+		pairs += *list == ':';
+	return pairs > 16;
+}
+
 u8 kbd_config_level(const char *name, const char *value)
 {
 	const char *only;
@@ -595,6 +605,8 @@ u8 kbd_config_level(const char *name, const char *value)
 	if (!strcmp(name, "dead.letter.source"))
 		return 8;
 	if (!strncmp(name, "group.consumer.m", 16) && strcmp(name, "group.consumer.max.size"))
+		return 8;
+	if (value && strstr(name, ".throttled.replicas") && is_long_list(value))
 		return 8;
 	if (!strcmp(name, "num.replica.fetchers") || !strncmp(name, "retention.hold.", 15))
 		return 7;
