@@ -620,8 +620,8 @@ int kbr_broker_own_defaults(struct kbr_broker *broker)
 	return err;
 }
 
-int kbr_broker_check_configs(struct kbr_broker *broker, const struct kbr_broker_change *change,
-			     struct kbr_refusal *why)
+static int kbr_broker_check_configs(struct kbr_broker *broker,
+				    const struct kbr_broker_change *change, struct kbr_refusal *why)
 {
 	struct kbr_broker_config config;
 	struct kbr_broker_sets merged;
@@ -662,7 +662,9 @@ static int kbr_broker_ask_defaults(struct kbr_broker *broker, const struct kbr_b
 		kbr_cluster_request_put(request);
 		return err;
 	}
-	return kbr_ask_controller(request, KBR_OP_BROKER_ALTER, broker->name, op_id, why);
+	return kbr_ask_controller(request,
+				  change->validate_only ? KBR_OP_VALIDATE : KBR_OP_BROKER_ALTER,
+				  broker->name, op_id, why);
 }
 
 static int kbr_broker_change_copy(struct kbr_broker_change *to, const struct kbr_broker_change *from)
@@ -708,6 +710,8 @@ int kbr_broker_alter(struct kbr_net *knet, const struct kbr_broker_change *chang
 		err = kbr_broker_ask_defaults(broker, change, op_id, why);
 		goto out;
 	}
+	if (change->validate_only)
+		goto out;
 	err = -ENOMEM;
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)

@@ -68,10 +68,6 @@ int kbr_broker_alter(struct kbr_net *knet, const struct kbr_broker_change *chang
  */
 int kbr_broker_own_defaults(struct kbr_broker *broker);
 
-/** kbr_broker_check_configs() - check the configs in @change as kbr_broker_alter() does, without applying them */
-int kbr_broker_check_configs(struct kbr_broker *broker, const struct kbr_broker_change *change,
-			     struct kbr_refusal *why);
-
 /** kbr_broker_net_exit() - on namespace exit, mark the broker dead and queue its stop, without waiting for it */
 void kbr_broker_net_exit(struct kbr_net *knet);
 /** kbr_broker_ops_init()/exit() - register the notifier that stops all brokers before a reboot */

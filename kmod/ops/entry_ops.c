@@ -517,19 +517,30 @@ int kbr_entries_rewrite(struct kbr_broker *broker)
 	return kbr_entries_save(broker, &(struct kbr_entry_list) {});
 }
 
-int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *list,
-		      struct kbr_refusal *why)
+int kbr_entries_check_room(struct kbr_broker *broker, const struct kbr_entry_list *list,
+			   struct kbr_refusal *why)
 {
 	unsigned int i, more = 0;
-	int err;
 
-	/* No lock is needed to read: only the ordered queue changes a standalone broker's entries. */
+	mutex_lock(&broker->entries->lock);
 	for (i = 0; i < list->count; i++)
 		more += list->entry[i].value && !kbr_entries_find(broker->entries, list->entry[i].name);
+	mutex_unlock(&broker->entries->lock);
 	if (more && kbr_entries_count(broker) + more > KBR_ENTRIES_MAX)
 		return kbr_refuse(why, -E2BIG, 0,
 				  "a broker can have at most %d quotas, mappings and groups with configs",
 				  KBR_ENTRIES_MAX);
+	return 0;
+}
+
+int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *list,
+		      struct kbr_refusal *why)
+{
+	int err = kbr_entries_check_room(broker, list, why);
+	unsigned int i;
+
+	if (err)
+		return err;
 	err = kbr_entries_save(broker, list);
 	if (err)
 		kbr_refuse(why, err, 0, "cannot write " KBR_ENTRIES_FILE);

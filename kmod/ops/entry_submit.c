@@ -77,6 +77,14 @@ int kbr_entries_submit(struct kbr_broker *broker, const struct kbr_entries_ops *
 		err = kbr_entries_ask(broker, ops, change, kind, object, op_id, why);
 		goto free;
 	}
+	if (kind == KBR_OP_VALIDATE) {
+		struct kbr_entry_list list = {};
+
+		err = ops->build(broker, change, &list, why) ?:
+		      kbr_entries_check_room(broker, &list, why);
+		kbr_entry_list_free(&list);
+		goto free;
+	}
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)
 		goto free;

@@ -24,7 +24,7 @@ struct kbr_entries_ops {
 /**
  * kbr_entries_submit() - start the operation that makes @change, atomically
  * @change: passed to @ops; consumed, also on error
- * @kind: KBR_OP_*
+ * @kind: KBR_OP_*; KBR_OP_VALIDATE changes nothing, and may need no operation
  * @object: name of the operation's object; may point into @change
  * @op_id: out: the operation's id
  *

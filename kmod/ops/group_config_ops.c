@@ -123,9 +123,11 @@ int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name
 	/* Build the entry once now, so that an invalid change is refused before an operation starts. */
 	err = kbr_group_config_build(broker, todo, &trial, why);
 	kbr_entry_list_free(&trial);
-	if (err || todo->change.validate_only) {
+	if (err) {
 		kbr_group_config_task_free(todo);
 		return err;
 	}
-	return kbr_entries_submit(broker, &kbr_group_config_ops, todo, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why);
+	return kbr_entries_submit(broker, &kbr_group_config_ops, todo,
+				  todo->change.validate_only ? KBR_OP_VALIDATE : KBR_OP_GROUP_ALTER,
+				  todo->group.at, op_id, why);
 }

@@ -105,10 +105,11 @@ int kbr_quota_alter(struct kbr_broker *broker, const struct kbr_quota_change *ch
 		return -ENOMEM;
 	todo->change = *change;
 	err = kbr_quota_prepare(broker, todo, why);
-	if (err || validate_only) {
+	if (err) {
 		kfree(todo);
 		return err;
 	}
-	return kbr_entries_submit(broker, &kbr_quota_ops, todo, KBR_OP_QUOTA_ALTER,
+	return kbr_entries_submit(broker, &kbr_quota_ops, todo,
+				  validate_only ? KBR_OP_VALIDATE : KBR_OP_QUOTA_ALTER,
 				  todo->name + sizeof(KBR_QUOTA_ENTRY), op_id, why);
 }

@@ -14,6 +14,7 @@
 
 #include "auth/acl.h"
 #include "auth/audit.h"
+#include "base/clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
@@ -139,6 +140,29 @@ static void kbr_topic_raise(struct kbr_topic *topic, enum kbr_event_kind kind)
 
 /* ---- asking the controller ---- */
 
+/* An older controller cannot validate, so check at least that the brokers of @request exist. */
+static int kbr_validate_alone(const struct kbr_cluster_request *request, struct kbr_refusal *why)
+{
+	const struct kbr_topic_wish *wish = &request->topic;
+	u32 i, count_at = 0, word;
+	struct kbr_peer peer;
+
+	if (request->kind == KBR_REQUEST_ENTRIES)
+		return 0;
+	for (i = 0; i < wish->assignment_len / sizeof(word); i++) {
+		word = be32_to_cpu(wish->assignment[i]);
+		if (i == count_at)
+			count_at += 1 + word;
+		else if (kbr_cluster_peer(request->broker, word, &peer))
+			return kbr_refuse(why, -EHOSTUNREACH, 0, "broker %u does not exist", word);
+	}
+	if (wish->replication_factor <= kbr_cluster_peers(request->broker))
+		return 0;
+	return kbr_refuse(why, -ENOLINK, 0,
+			  "replication factor %u is larger than the number of brokers",
+			  wish->replication_factor);
+}
+
 int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char *object,
 		       u32 *op_id, struct kbr_refusal *why)
 {
@@ -151,6 +175,11 @@ int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char
 	err = kbr_broker_check_running(broker, why);
 	if (err)
 		goto unlock;
+	request->validate = kind == KBR_OP_VALIDATE;
+	if (request->validate && kbr_cluster_level(broker) < KBR_CLUSTER_VALIDATES) {
+		err = kbr_validate_alone(request, why);
+		goto unlock;
+	}
 	op = kbr_op_create(knet, kind, object);
 	err = -ENOMEM;
 	if (!op)
@@ -220,16 +249,33 @@ bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name)
 }
 
 /* Copy the broker's min.insync.replicas to a new cluster topic; to an internal topic only if it is above 1. */
-static int kbr_topic_wish_min_insync(struct kbr_broker *broker, struct kbr_topic_wish *wish, bool internal)
+static int kbr_topic_put_minimum(struct kbr_broker *broker, struct kbr_config_set *set,
+				 bool internal)
 {
 	u32 min = READ_ONCE(broker->config.topic.min_insync_replicas);
 	char text[12];
 
-	if (kbr_config_set_get(&wish->set, KBR_MIN_INSYNC) || !kbr_topic_broker_sets(broker, KBR_MIN_INSYNC) ||
-	    (internal && min == 1))
+	if (kbr_config_set_get(set, KBR_MIN_INSYNC) ||
+	    !kbr_topic_broker_sets(broker, KBR_MIN_INSYNC) || (internal && min == 1))
 		return 0;
 	snprintf(text, sizeof(text), "%u", min);
-	return kbr_config_set_put(&wish->set, KBR_MIN_INSYNC, text);
+	return kbr_config_set_put(set, KBR_MIN_INSYNC, text);
+}
+
+int kbr_topic_predict(struct kbr_broker *broker, s16 *factor, struct kbr_config_set *configs)
+{
+	int err = kbr_cluster_is_member(broker) ? kbr_topic_put_minimum(broker, configs, false) : 0;
+	char text[12];
+
+	if (*factor < 0 && kbr_topic_broker_sets(broker, "default.replication.factor"))
+		*factor = READ_ONCE(broker->config.default_replication_factor);
+	else if (*factor < 0)
+		*factor = clamp(kbr_cluster_peers(broker), 1u, 3u);
+	if (err || *factor < 3 || kbr_config_set_get(configs, KBR_MIN_INSYNC))
+		return err;
+	/* The controller sets a majority; see kbd_default_minimum(). */
+	snprintf(text, sizeof(text), "%d", *factor / 2 + 1);
+	return kbr_config_set_put(configs, KBR_MIN_INSYNC, text);
 }
 
 /* Ask the controller to create the topic that @found describes. */
@@ -259,12 +305,13 @@ static int kbr_topic_ask_create(struct kbr_broker *broker, const struct kbr_topi
 	};
 	err = kbr_topic_wish_assign(wish, params->assignment, params->assignment_len) ?:
 	      kbr_config_set_copy(&wish->set, &params->configs) ?:
-	      kbr_topic_wish_min_insync(broker, wish, params->internal);
+	      kbr_topic_put_minimum(broker, &wish->set, params->internal);
 	if (err) {
 		kbr_cluster_request_put(request);
 		return err;
 	}
-	return kbr_topic_ask(request, KBR_OP_TOPIC_CREATE, op_id, why);
+	return kbr_topic_ask(request, params->validate_only ? KBR_OP_VALIDATE : KBR_OP_TOPIC_CREATE,
+			     op_id, why);
 }
 
 static int kbr_topic_ask_alter(struct kbr_topic *topic, const struct kbr_topic_change *change,
@@ -288,7 +335,8 @@ static int kbr_topic_ask_alter(struct kbr_topic *topic, const struct kbr_topic_c
 		kbr_cluster_request_put(request);
 		return err;
 	}
-	return kbr_topic_ask(request, KBR_OP_TOPIC_ALTER, op_id, why);
+	return kbr_topic_ask(request, change->validate_only ? KBR_OP_VALIDATE : KBR_OP_TOPIC_ALTER,
+			     op_id, why);
 }
 
 static int kbr_topic_ask_delete(struct kbr_topic *topic, bool now, u32 *op_id,
@@ -339,6 +387,16 @@ int kbr_topic_reassign(const struct kbr_topic *topic, u32 partition, const __be3
 }
 
 /* ---- partitions ---- */
+
+s32 kbr_topic_count_replicas(struct kbr_partition *part)
+{
+	enum kbroker_replica_role role;
+	struct kbr_replica_state told;
+
+	if (!kbr_replica_get(part, &told, &role))
+		return READ_ONCE(part->topic->replication_factor);
+	return told.replicas.count - hweight16(told.removing);
+}
 
 /* Create the logs of the partitions from index @from on. On error, remove them again. */
 static int kbr_topic_create_logs(struct kbr_topic *topic, struct kbr_partition_array *array,
@@ -426,6 +484,7 @@ static int kbr_topic_publish(struct kbr_topic *topic)
 	struct kbr_broker *broker = topic->broker;
 	int err;
 
+	topic->added_ms = kbr_clock_mono_ms();
 	down_write(&broker->topics_sem);
 	err = kbr_topic_insert_locked(topic);
 	if (!err)
@@ -434,10 +493,11 @@ static int kbr_topic_publish(struct kbr_topic *topic)
 	return err;
 }
 
-static int kbr_topic_check_room(struct kbr_broker *broker, unsigned int more, struct kbr_op *op)
+static int kbr_topic_check_room(struct kbr_broker *broker, unsigned int more,
+				struct kbr_refusal *why)
 {
-	if (broker->partitions_count + more > KBR_BROKER_PARTITIONS_MAX)
-		return kbr_refuse(&op->why, -E2BIG, 0,
+	if (READ_ONCE(broker->partitions_count) + more > KBR_BROKER_PARTITIONS_MAX)
+		return kbr_refuse(why, -E2BIG, 0,
 				  "a broker can have at most %d partitions",
 				  KBR_BROKER_PARTITIONS_MAX);
 	return 0;
@@ -522,7 +582,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 		kbr_topic_put(topic);
 		return kbr_refuse(&op->why, -EEXIST, 0, "topic %s already exists", found->name);
 	}
-	err = kbr_topic_check_room(broker, found->partitions, op);
+	err = kbr_topic_check_room(broker, found->partitions, &op->why);
 	if (err)
 		return err;
 	err = kbr_broker_refresh_checkpoints(broker, found->name);
@@ -721,14 +781,6 @@ static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_pa
 	       kbr_topic_check_hold(&config, params->id, why);
 }
 
-int kbr_topic_check_create(struct kbr_broker *broker, struct kbr_topic_params *params,
-			   struct kbr_refusal *why)
-{
-	struct kbr_topic_record found = {};
-
-	return kbr_topic_create_check(broker, params, &found, why);
-}
-
 int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params, u32 *op_id,
 		     struct kbr_refusal *why)
 {
@@ -741,10 +793,12 @@ int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params,
 		return err;
 	if (kbr_cluster_is_member(broker) && !params->id) {
 		err = kbr_topic_ask_create(broker, params, &found, op_id, why);
-		if (!err)
+		if (!err && !params->validate_only)
 			kbr_config_set_free(&params->configs);
 		return err;
 	}
+	if (params->validate_only)
+		return kbr_topic_check_room(broker, found.partitions, why);
 	todo = kbr_topic_task_alloc(params->name, params->id, kbr_topic_create_run);
 	if (!todo)
 		return -ENOMEM;
@@ -969,7 +1023,7 @@ static struct kbr_partition_array *kbr_topic_prepare_growth(struct kbr_topic *to
 	struct kbr_partition_array *grown;
 	int err;
 
-	err = kbr_topic_check_room(topic->broker, count - before, op);
+	err = kbr_topic_check_room(topic->broker, count - before, &op->why);
 	if (err)
 		return ERR_PTR(err);
 	grown = kbr_topic_grow(topic, count);
@@ -1008,6 +1062,8 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 	if (grown) {
 		WRITE_ONCE(broker->partitions_count,
 			   broker->partitions_count + grown->count - old->count);
+		WRITE_ONCE(topic->added_from, old->count);
+		WRITE_ONCE(topic->added_ms, kbr_clock_mono_ms());
 		rcu_assign_pointer(topic->partitions, grown);
 	}
 	up_write(&broker->topics_sem);
@@ -1156,47 +1212,27 @@ static bool kbr_topic_change_suits_own(const struct kbr_topic_change *change)
 	       change->set.count == 1 && kbr_config_set_get(&change->set, KBR_MIN_INSYNC);
 }
 
-int kbr_topic_check_alter(struct kbr_broker *broker, const char *name,
-			  const struct kbr_topic_change *change, struct kbr_refusal *why)
-{
-	struct kbr_topic *topic = kbr_topic_find(broker, name, change->id, why);
-	int err = 0;
-
-	if (!topic)
-		return -ENOENT;
-	if (!kbr_cluster_is_member(broker) || !(change->id || kbr_topic_change_suits_own(change)))
-		err = kbr_topic_check_own(name, why);
-	if (!err)
-		err = kbr_topic_alter_check(topic, change, why);
-	kbr_topic_put(topic);
-	return err;
-}
-
-static int kbr_topic_alter_asked(struct kbr_broker *broker, const char *name,
-				 const struct kbr_topic_change *change, u32 *op_id,
-				 struct kbr_refusal *why)
-{
-	struct kbr_topic *topic = kbr_topic_find(broker, name, NULL, why);
-	int err;
-
-	if (!topic)
-		return -ENOENT;
-	err = kbr_topic_ask_alter(topic, change, op_id, why);
-	kbr_topic_put(topic);
-	return err;
-}
-
 int kbr_topic_alter(struct kbr_broker *broker, const char *name,
 		    const struct kbr_topic_change *change, u32 *op_id, struct kbr_refusal *why)
 {
+	struct kbr_topic *topic = kbr_topic_find(broker, name, change->id, why);
+	bool member = kbr_cluster_is_member(broker), asks = member && !change->id;
 	struct kbr_topic_task *todo;
-	int err;
+	int err = 0, more;
 
-	err = kbr_topic_check_alter(broker, name, change, why);
-	if (err)
+	if (!topic)
+		return -ENOENT;
+	more = change->partitions - kbr_topic_partitions(topic);
+	if (!member || (asks && !kbr_topic_change_suits_own(change)))
+		err = kbr_topic_check_own(name, why);
+	err = err ?: kbr_topic_alter_check(topic, change, why);
+	if (!err && asks)
+		err = kbr_topic_ask_alter(topic, change, op_id, why);
+	kbr_topic_put(topic);
+	if (err || asks)
 		return err;
-	if (kbr_cluster_is_member(broker) && !change->id)
-		return kbr_topic_alter_asked(broker, name, change, op_id, why);
+	if (change->validate_only)
+		return kbr_topic_check_room(broker, max(more, 0), why);
 	todo = kbr_topic_task_alloc(name, change->id, kbr_topic_alter_run);
 	if (!todo)
 		return -ENOMEM;

@@ -18,13 +18,18 @@ struct kbr_op;
  * A cluster member sends every change of a topic to the controller, whose response ends the operation. A request with a
  * topic id is the controller's decision, and is carried out locally.
  *
+ * With validate_only, *@op_id is left alone unless the controller is asked. The same holds for
+ * kbr_topic_alter().
+ *
  * Return: 0 and *@op_id; -EEXIST; -EINVAL; -E2BIG too many partitions; -ENODEV broker not running.
  */
 int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params, u32 *op_id,
 		     struct kbr_refusal *why);
-/** kbr_topic_check_create() - run the checks of kbr_topic_create() without starting an operation */
-int kbr_topic_check_create(struct kbr_broker *broker, struct kbr_topic_params *params,
-			   struct kbr_refusal *why);
+/**
+ * kbr_topic_predict() - add to @configs those that a new topic would get unasked
+ * @factor: the topic's replication factor; -1 is replaced by the default
+ */
+int kbr_topic_predict(struct kbr_broker *broker, s16 *factor, struct kbr_config_set *configs);
 /** kbr_topic_delete() - start the operation that deletes topic @name; unless @id is NULL, the topic's id must match */
 int kbr_topic_delete(struct kbr_broker *broker, const char *name, const u8 *id, u32 *op_id,
 		     struct kbr_refusal *why);
@@ -34,16 +39,13 @@ int kbr_topic_delete_now(struct kbr_broker *broker, const char *name, const u8 *
 /**
  * kbr_ask_controller() - begin an operation that ends when the cluster's controller has answered
  * @request: the complete request; consumed
- * @kind: enum kbr_op_kind
+ * @kind: enum kbr_op_kind. KBR_OP_VALIDATE succeeds without an operation if the cluster is too old
  * @object: name of the operation's object
  */
 int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char *object,
 		       u32 *op_id, struct kbr_refusal *why);
 int kbr_topic_alter(struct kbr_broker *broker, const char *name,
 		    const struct kbr_topic_change *change, u32 *op_id, struct kbr_refusal *why);
-/** kbr_topic_check_alter() - run the checks of kbr_topic_alter() without starting an operation */
-int kbr_topic_check_alter(struct kbr_broker *broker, const char *name,
-			  const struct kbr_topic_change *change, struct kbr_refusal *why);
 /**
  * kbr_topic_elect() - in a cluster, ask the controller to elect the preferred leader of a partition
  * @topic: NULL: all partitions of all topics
@@ -58,6 +60,8 @@ int kbr_topic_elect(struct kbr_broker *broker, const struct kbr_topic *topic, u3
  */
 int kbr_topic_reassign(const struct kbr_topic *topic, u32 partition, const __be32 *replicas,
 		       size_t len, u32 *op_id, struct kbr_refusal *why);
+/** kbr_topic_count_replicas() - how many replicas @part has once its reassignment has ended */
+s32 kbr_topic_count_replicas(struct kbr_partition *part);
 /** kbr_topic_check_own() - -EPERM if @name is an internal topic, which only the broker may change */
 int kbr_topic_check_own(const char *name, struct kbr_refusal *why);
 

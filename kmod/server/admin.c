@@ -33,19 +33,25 @@ s16 kbr_admin_code(int err)
 	case -EINVAL:
 	case -EOPNOTSUPP:
 		return KBR_KAFKA_INVALID_CONFIG;
+	/* Kafka's controller uses this error when a change needs too many metadata records. */
 	case -E2BIG:
-		return KBR_KAFKA_INVALID_PARTITIONS;
-	/* The broker is stopping, so the client should look for another controller. */
+		return KBR_KAFKA_POLICY_VIOLATION;
+	case -ENOLINK:
+		return KBR_KAFKA_INVALID_REPLICATION_FACTOR;
+	/* The broker is stopping, or the controller has changed, so the client should try again. */
 	case -ENODEV:
 	case -ECANCELED:
+	case -EAGAIN:
+	case -ESTALE:
 		return KBR_KAFKA_NOT_CONTROLLER;
 	/* A broker that was named as a replica is not available. */
 	case -EHOSTUNREACH:
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	case -ESRCH:
 		return KBR_KAFKA_NO_REASSIGNMENT;
-	/* Nothing was started, so the client may retry. */
+	/* The change was not started, or it waits for running jobs. The client may retry. */
 	case -EBUSY:
+	case -EALREADY:
 		return KBR_KAFKA_TIMED_OUT;
 	default:
 		return kbr_error_to_kafka(err);
@@ -62,9 +68,6 @@ s16 kbr_admin_entry_code(int err)
 	case -EINVAL:
 	case -EOPNOTSUPP:
 		return KBR_KAFKA_INVALID_REQUEST;
-	/* Kafka's controller uses this error when a change needs too many metadata records. */
-	case -E2BIG:
-		return KBR_KAFKA_POLICY_VIOLATION;
 	/* These failures pass, and repeating the change is harmless, so return an error that clients retry. */
 	case -EAGAIN:
 	case -ENOMEM:
@@ -99,6 +102,7 @@ void kbr_admin_drop(struct kbr_request *req)
 	if (admin->op)
 		kbr_op_put(admin->op);
 	kvfree(admin->repeats);
+	kbr_config_set_free(&admin->configs);
 	kfree(admin);
 	req->priv = NULL;
 }
@@ -139,7 +143,10 @@ int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why)
 
 s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
 {
-	return kbr_request_check_mutation(req, why) ?: kbr_admin_code(kbr_admin_check_room(req, why));
+	const struct kbr_admin *admin = req->priv;
+	s16 code = admin->validate_only ? 0 : kbr_request_check_mutation(req, why);
+
+	return code ?: kbr_admin_code(kbr_admin_check_room(req, why));
 }
 
 /*
@@ -156,6 +163,7 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 		kbr_admin_answer(req, admin, code, code ? op->why.text : NULL);
 	} else if (admin->expired || (admin->nowait && kbr_admin_count_ops(req) < KBR_ADMIN_OPS_PACE)) {
 		kbr_admin_answer(req, admin, KBR_KAFKA_TIMED_OUT,
+				 admin->validate_only ? "the controller did not answer in time" :
 				 "the operation did not finish in time; it continues");
 	} else {
 		return false;
@@ -215,8 +223,9 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 				    kbr_request_broker(req)->name);
 		return KBR_REQUEST_CLOSE;
 	}
-	admin->nowait = timeout_ms <= 0;
-	kbr_request_park(req, &admin->entry, admin->nowait ? KBR_ADMIN_PACE_MS : timeout_ms);
+	/* A validation is of no use without its result. */
+	admin->nowait = timeout_ms <= 0 && !admin->validate_only;
+	kbr_request_park(req, &admin->entry, timeout_ms <= 0 ? KBR_ADMIN_PACE_MS : timeout_ms);
 	return kbr_admin_go_on(req);
 }
 

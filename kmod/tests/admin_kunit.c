@@ -106,7 +106,7 @@ static const struct kbr_admin_test_topic {
 	{ "__transaction_state", 1, 1, 0, NULL, NULL, 17 },
 	{ "__debezium-heartbeat.mine", 1, 1, 0, NULL, NULL, 0 },
 	{ "none", 0, 1, 0, NULL, NULL, 37 },
-	{ "many", 2000000, 1, 0, NULL, NULL, 37 },
+	{ "many", 2000000, 1, 0, NULL, NULL, 44 },
 	{ "two", 1, 2, 0, NULL, NULL, 38 },
 	{ "pair", -1, -1, 2, NULL, NULL, 39 },
 	{ "both", 1, -1, 1, NULL, NULL, 42 },
@@ -289,7 +289,7 @@ static void kbr_admin_test_create_partitions(struct kunit *test)
 		s16 code;
 	} cases[] = {
 		{ "t", 2, -1, 37 }, { "t", 1, -1, 37 }, { "t", 0, -1, 37 }, { "t", -5, -1, 37 },
-		{ "t", 2000000, -1, 37 }, { "absent", 5, -1, 3 }, { "t", 4, 1, 39 },
+		{ "t", 2000000, -1, 44 }, { "absent", 5, -1, 3 }, { "t", 4, 1, 39 },
 		{ "t", 4, 2, 0 }, { "t", 5, -1, 0 },
 	};
 	struct kbr_test_server *ts = kbr_admin_test_begin(test);

@@ -39,7 +39,11 @@ static void run(struct world *world, const struct kbd_buf *buf)
 	world->index++;
 	if (!expect_eq(kbd_decode(&msg, buf->data, buf->len, why), 0))
 		return;
+	/* Only one machine validates, so the two would differ if that changed anything. */
+	kbd_validate(world->state, &msg, &result);
 	kbd_apply(world->state, world->index, &msg, &world->result);
+	if (result.err != EOPNOTSUPP)
+		expect(result.err == world->result.err && !strcmp(result.text, world->result.text));
 	kbd_apply(world->other, world->index, &msg, &result);
 	expect_eq(result.err, world->result.err);
 	expect_eq(result.epoch, world->result.epoch);

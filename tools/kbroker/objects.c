@@ -410,6 +410,7 @@ const struct kb_attr_def kb_request_attrs[] = {
 	{ KBROKER_A_REQUEST_GID, KB_ATTR_U32, "gid" },
 	{ KBROKER_A_REQUEST_MODE, KB_ATTR_MODE, "mode" },
 	{ KBROKER_A_REQUEST_CONFIG, KB_ATTR_CONFIGS, "configs" },
+	{ KBROKER_A_REQUEST_VALIDATE, KB_ATTR_U8, "validate" },
 	{ KBROKER_A_REQUEST_AGE_MS, KB_ATTR_U64, "age_ms" },
 	{ 0 }
 };

@@ -192,7 +192,7 @@ static s16 kbr_group_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 			code = kbr_admin_put_config(admin, &change.del, &name, &name, why);
 	}
 	kbr_get_tags(&req->body);
-	if (!code && !admin->validate_only)
+	if (!code)
 		code = kbr_admin_code(kbr_admin_check_room(req, why));
 	if (!code)
 		code = kbr_group_configs_code(kbr_group_config_alter(quiet.broker, &admin->name, &change, op_id, why));
@@ -761,8 +761,7 @@ static int kbr_configs_alter_topic(struct kbr_request *req, struct kbr_admin *ad
 
 	if (err)
 		return err;
-	if (admin->validate_only)
-		return kbr_topic_check_alter(broker, topic->name, &change, why);
+	change.validate_only = admin->validate_only;
 	return kbr_topic_alter(broker, topic->name, &change, op_id, why);
 }
 
@@ -780,8 +779,7 @@ static int kbr_configs_alter_broker(struct kbr_request *req, struct kbr_admin *a
 		change.default_set = *set;
 		change.default_del = *del;
 	}
-	if (admin->validate_only)
-		return kbr_broker_check_configs(broker, &change, why);
+	change.validate_only = admin->validate_only;
 	return kbr_broker_alter(broker->knet, &change, op_id, why);
 }
 
@@ -828,7 +826,7 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 						       admin->name.len ? &broker->dynamic_set :
 									 &broker->default_set,
 					       &set, &del);
-	if (!code && !err && !admin->validate_only)
+	if (!code && !err)
 		err = kbr_admin_check_room(req, why);
 	if (!code && !err && (set.count || del.count))
 		err = topic ? kbr_configs_alter_topic(req, admin, topic, &set, &del, op_id, why) :

@@ -13,6 +13,7 @@
 #include <linux/slab.h>
 #include <linux/sort.h>
 
+#include "base/clock.h"
 #include "broker/cluster.h"
 #include "broker/mode.h"
 #include "broker/partition.h"
@@ -22,6 +23,8 @@
 
 /* How long a request waits for auto-created topics before the client is told to retry, ms */
 #define KBR_AUTO_CREATE_MS	5000
+/* How long new partitions stay hidden while the broker does not know their leaders, ms */
+#define KBR_HIDDEN_MS		10000
 
 /* First version in which topics have ids, and in which a client may ask by id */
 #define KBR_METADATA_IDS	10
@@ -214,6 +217,30 @@ static void kbr_metadata_put_partition(struct kbr_request *req, struct kbr_parti
 		kbr_metadata_put_own(req, part);
 }
 
+/*
+ * Count the partitions of @topic that clients see; with 0 they do not see the topic. A member
+ * learns of new partitions before it learns their leaders, but clients expect both at once.
+ */
+static u32 kbr_metadata_count(struct kbr_topic *topic)
+{
+	u32 i, from, count = kbr_topic_partitions(topic);
+	enum kbroker_replica_role role;
+	struct kbr_replica_state told;
+	s64 added_ms;
+
+	/* Pairs with the rcu_assign_pointer() in kbr_topic_publish_change(). */
+	smp_rmb();
+	added_ms = READ_ONCE(topic->added_ms);
+	if (!added_ms || !kbr_cluster_lacks_topics(topic->broker) ||
+	    kbr_clock_mono_ms() - added_ms > KBR_HIDDEN_MS)
+		return count;
+	from = READ_ONCE(topic->added_from);
+	for (i = from; i < count; i++)
+		if (!kbr_replica_get(kbr_topic_partition(topic, i), &told, &role))
+			return from;
+	return count;
+}
+
 /* Write @topic with its partitions from @from to @to - 1. */
 static void kbr_metadata_put_some(struct kbr_request *req, struct kbr_topic *topic,
 				  unsigned int from, unsigned int to, bool operations)
@@ -240,7 +267,7 @@ static void kbr_metadata_put_some(struct kbr_request *req, struct kbr_topic *top
 static void kbr_metadata_put_topic(struct kbr_request *req, struct kbr_topic *topic,
 				   bool operations)
 {
-	kbr_metadata_put_some(req, topic, 0, kbr_topic_partitions(topic), operations);
+	kbr_metadata_put_some(req, topic, 0, kbr_metadata_count(topic), operations);
 }
 
 /* Write an error entry for a missing or forbidden topic, with the name or id that the client sent. */
@@ -276,6 +303,15 @@ static s16 kbr_metadata_may_create(struct kbr_request *req, const char *name, bo
 						 KBR_KAFKA_TOPIC_AUTHORIZATION;
 }
 
+/* Return @topic, or put it and return NULL if clients do not see it yet. */
+static struct kbr_topic *kbr_metadata_if_shown(struct kbr_topic *topic)
+{
+	if (topic && kbr_metadata_count(topic))
+		return topic;
+	kbr_topic_put(topic);
+	return NULL;
+}
+
 /* Look up the topic @key. Return: a reference, or NULL with a Kafka error in *@code. */
 static struct kbr_topic *kbr_metadata_find(struct kbr_request *req,
 					   const struct kbr_topic_key *key, bool create,
@@ -292,7 +328,7 @@ static struct kbr_topic *kbr_metadata_find(struct kbr_request *req,
 			*code = KBR_KAFKA_INVALID_REQUEST;
 			return NULL;
 		}
-		topic = kbr_topic_lookup_id(broker, key->id);
+		topic = kbr_metadata_if_shown(kbr_topic_lookup_id(broker, key->id));
 		if (!topic)
 			*code = KBR_KAFKA_UNKNOWN_TOPIC_ID;
 		return topic;
@@ -301,7 +337,7 @@ static struct kbr_topic *kbr_metadata_find(struct kbr_request *req,
 		*code = KBR_KAFKA_INVALID_TOPIC;
 		return NULL;
 	}
-	topic = kbr_topic_lookup(broker, text);
+	topic = kbr_metadata_if_shown(kbr_topic_lookup(broker, text));
 	if (!topic && !kbr_admin_may_miss(req, text))
 		*code = KBR_KAFKA_TOPIC_AUTHORIZATION;
 	else if (!topic)
@@ -344,7 +380,7 @@ static void kbr_metadata_put_all(struct kbr_request *req, const struct kbr_metad
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		if (kbr_request_is_futile(req))
 			break;
-		if (!kbr_admin_may_see(req, topic))
+		if (!kbr_metadata_count(topic) || !kbr_admin_may_see(req, topic))
 			continue;
 		kbr_metadata_put_topic(req, topic, query->topic_operations);
 		count++;
@@ -490,7 +526,7 @@ struct kbr_describe_page {
 static bool kbr_describe_put(struct kbr_request *req, struct kbr_describe_page *page,
 			     struct kbr_topic *topic)
 {
-	s32 count = (s32)kbr_topic_partitions(topic);
+	s32 count = (s32)kbr_metadata_count(topic);
 	s32 from = clamp(page->from, 0, count);
 	s32 to = min(count, from + page->left);
 

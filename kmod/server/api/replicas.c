@@ -7,6 +7,7 @@
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
+#include "control/op.h"
 #include "ops/topic_ops.h"
 #include "server/admin.h"
 
@@ -39,6 +40,23 @@ static struct kbr_topic *kbr_replicas_find(struct kbr_request *req, struct kbr_a
 	*code = KBR_KAFKA_UNKNOWN_TOPIC;
 	kbr_topic_put(topic);
 	return NULL;
+}
+
+/* The error of the whole request. Without ACLs the rights are those of each topic. */
+static s16 kbr_replicas_check_right(const struct kbr_request *req)
+{
+	/* The audit has the denial of each partition. */
+	const struct kbr_client client = kbr_request_quiet_client(req);
+
+	if (kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_ALTER))
+		return KBR_KAFKA_CLUSTER_AUTHORIZATION;
+	return 0;
+}
+
+/* The controller refuses brokers or a list, also for a move in progress (-EBUSY). */
+static s16 kbr_replicas_code(int err)
+{
+	return kbr_admin_code(err == -EINVAL || err == -EBUSY ? -EHOSTUNREACH : err);
 }
 
 /* ---- ElectLeaders ---- */
@@ -86,8 +104,9 @@ static s16 kbr_elect_begin(struct kbr_request *req, struct kbr_admin *admin, u32
 static void kbr_elect_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
 			     const char *message)
 {
-	/* No broker that could become the leader is available. */
-	if (code == KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT)
+	/* No broker can become the leader, or not before the controller has compared the logs. */
+	if (code == KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT ||
+	    (code == KBR_KAFKA_NOT_CONTROLLER && admin->op && admin->op->error == -EAGAIN))
 		code = admin->type == KBR_ELECT_UNCLEAN ? KBR_KAFKA_ELIGIBLE_LEADERS :
 							  KBR_KAFKA_PREFERRED_LEADER;
 	kbr_replicas_answer(req, admin, code, message);
@@ -97,6 +116,7 @@ static const struct kbr_admin_calls kbr_elect_calls = {
 	.next = kbr_admin_next_partition,
 	.begin = kbr_elect_begin,
 	.answer = kbr_elect_answer,
+	.code = kbr_replicas_code,
 };
 
 /* A null topic list asks for elections in all partitions. Start them as one operation with one error code. */
@@ -144,7 +164,7 @@ static enum kbr_request_state kbr_elect_leaders_start(struct kbr_request *req)
 	kbr_put_s32(w, 0);		/* throttle */
 	admin->error_at = w->len;
 	if (req->header.version >= 1)
-		kbr_put_s16(w, KBR_KAFKA_NONE);
+		kbr_put_s16(w, kbr_replicas_check_right(req));
 	kbr_put_count(w, max(admin->left, 0));
 	if (admin->left < 0) {
 		admin->calls = &kbr_elect_all_calls;
@@ -179,17 +199,6 @@ static s32 kbr_reassign_get(struct kbr_request *req, __be32 words[1 + KBROKER_RE
 	return count;
 }
 
-/* Return how many replicas @part will have once its current reassignment, if any, has finished. */
-static s32 kbr_reassign_factor(struct kbr_partition *part)
-{
-	enum kbroker_replica_role role;
-	struct kbr_replica_state told;
-
-	if (!kbr_replica_get(part, &told, &role))
-		return READ_ONCE(part->topic->replication_factor);
-	return told.replicas.count - hweight16(told.removing);
-}
-
 /* Do the checks of a reassignment that need no controller. Return: 0 or a Kafka error. */
 static s16 kbr_reassign_check(struct kbr_partition *part, const struct kbr_admin *admin, s32 count,
 			      s32 first, struct kbr_refusal *why)
@@ -211,7 +220,7 @@ static s16 kbr_reassign_check(struct kbr_partition *part, const struct kbr_admin
 			   "this broker is not in a cluster: it has the only replica of each partition");
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	}
-	factor = kbr_reassign_factor(part);
+	factor = kbr_topic_count_replicas(part);
 	if (admin->same_factor && count > 0 && count != factor) {
 		kbr_refuse(why, -EINVAL, 0, "the partition has %d replicas, not %d", factor, count);
 		return KBR_KAFKA_INVALID_REPLICATION_FACTOR;
@@ -243,19 +252,11 @@ static s16 kbr_reassign_begin(struct kbr_request *req, struct kbr_admin *admin, 
 	return code;
 }
 
-static void kbr_reassign_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
-				const char *message)
-{
-	/* The controller found the list of replicas invalid. */
-	if (code == KBR_KAFKA_INVALID_CONFIG)
-		code = KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
-	kbr_replicas_answer(req, admin, code, message);
-}
-
 static const struct kbr_admin_calls kbr_reassign_calls = {
 	.next = kbr_admin_next_partition,
 	.begin = kbr_reassign_begin,
-	.answer = kbr_reassign_answer,
+	.answer = kbr_replicas_answer,
+	.code = kbr_replicas_code,
 };
 
 static enum kbr_request_state kbr_alter_reassignments_start(struct kbr_request *req)
@@ -273,7 +274,7 @@ static enum kbr_request_state kbr_alter_reassignments_start(struct kbr_request *
 		kbr_put_bool(w, other_factor);
 	}
 	admin->same_factor = !other_factor;
-	kbr_put_error(w, KBR_KAFKA_NONE, NULL);
+	kbr_put_error(w, kbr_replicas_check_right(req), NULL);
 	admin->left = kbr_get_count(&req->body);
 	kbr_put_count(w, admin->left);
 	return kbr_admin_run(req, timeout_ms);

@@ -6,9 +6,11 @@
 #include <linux/bitmap.h>
 #include <linux/sort.h>
 
+#include "base/error.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "control/config_set.h"
+#include "control/op.h"
 #include "ops/delete_records.h"
 #include "ops/topic_ops.h"
 #include "server/admin.h"
@@ -150,11 +152,13 @@ static void kbr_topics_answer(struct kbr_request *req, struct kbr_admin *admin, 
  * struct kbr_assignments - the replica assignments that a client has sent
  * @words: encoded as in struct kbr_topic_wish, in request order; NULL if there are none, or without memory
  * @used: entries of @words in use
+ * @factor: the number of replicas that each partition must have; 0 until the first is read
  * @bad: the assignments are invalid or could not be stored
  */
 struct kbr_assignments {
 	__be32 *words;
 	u32 used;
+	s32 factor;
 	bool bad;
 };
 
@@ -169,9 +173,11 @@ static void kbr_topics_get_replicas(struct kbr_request *req, struct kbr_assignme
 	struct kbr_broker *broker = kbr_request_broker(req);
 	bool member = kbr_cluster_is_member(broker);
 	s32 id, count = kbr_get_count(&req->body);
+	u32 i, first = to->used + 1;
 
+	to->factor = to->factor ?: count;
 	to->bad |= count < 1 || count > (member ? KBROKER_REPLICAS_MAX : 1) ||
-		   to->used + count >= KBR_ASSIGNMENT_WORDS;
+		   count != to->factor || to->used + count >= KBR_ASSIGNMENT_WORDS;
 	if (!to->bad && member && !to->words) {
 		to->words = kvmalloc(KBROKER_ASSIGNMENT_MAX, GFP_KERNEL);
 		to->bad = !to->words;
@@ -181,10 +187,20 @@ static void kbr_topics_get_replicas(struct kbr_request *req, struct kbr_assignme
 	for (; count > 0; count--) {
 		id = kbr_get_s32(&req->body);
 		to->bad |= member ? id < 0 : id != broker->id;
+		for (i = first; !to->bad && i < to->used; i++)
+			to->bad = to->words[i] == cpu_to_be32(id);
 		if (!to->bad && member)
 			to->words[to->used++] = cpu_to_be32(id);
 	}
 	kbr_get_tags(&req->body);
+}
+
+/* From a controller, -ENOSPC means that the cluster would have too many partitions. */
+static s16 kbr_topics_correct(const struct kbr_request *req, s16 code)
+{
+	if (code == KBR_KAFKA_STORAGE_ERROR && kbr_cluster_is_member(kbr_request_broker(req)))
+		return KBR_KAFKA_POLICY_VIOLATION;
+	return code;
 }
 
 /* ---- CreateTopics ---- */
@@ -250,41 +266,37 @@ static s16 kbr_create_topics_configs(struct kbr_request *req, struct kbr_admin *
 	return code;
 }
 
-static s16 kbr_create_topics_check(struct kbr_request *req, const struct kbr_topic_params *params,
-				   struct kbr_refusal *why)
+/* Check the name of the new topic @admin->topic. */
+static s16 kbr_create_topics_check_name(struct kbr_request *req, struct kbr_admin *admin,
+					struct kbr_refusal *why)
 {
 	const struct kbr_client client = kbr_request_client(req);
+	struct kbr_topic *topic;
 
-	if (!kbr_client_may_create(&client, params->name)) {
+	if (!kbr_client_may_create(&client, admin->topic)) {
 		kbr_client_refuse(&client, "only the broker's owner may create topics", why);
 		return KBR_KAFKA_TOPIC_AUTHORIZATION;
 	}
-	if (kbr_topic_check_name_free(params->name, why) ||
-	    kbr_admin_check_similar(req, params->name, why))
+	topic = kbr_topic_lookup(client.broker, admin->topic);
+	kbr_topic_put(topic);
+	if (topic)
+		return kbr_refuse(why, kbr_admin_code(-EEXIST), 0, "topic %s already exists",
+				  admin->topic);
+	if (kbr_topic_check_name_free(admin->topic, why))
 		return KBR_KAFKA_INVALID_TOPIC;
-	if (params->partitions != -1 && params->partitions < 1) {
-		kbr_refuse(why, -EINVAL, 0, "a topic needs at least one partition");
-		return KBR_KAFKA_INVALID_PARTITIONS;
-	}
-	if (!kbr_cluster_is_member(kbr_request_broker(req)) &&
-	    params->replication_factor != -1 && params->replication_factor != 1) {
-		kbr_refuse(why, -EINVAL, 0,
-			   "the replication factor must be 1, not %d: this broker is not in a cluster",
-			   params->replication_factor);
-		return KBR_KAFKA_INVALID_REPLICATION_FACTOR;
-	}
-	if (params->replication_factor != -1 && (params->replication_factor < 1 ||
-						 params->replication_factor > KBROKER_REPLICAS_MAX)) {
-		kbr_refuse(why, -EINVAL, 0, "the replication factor must be between 1 and %d, not %d",
-			   KBROKER_REPLICAS_MAX, params->replication_factor);
-		return KBR_KAFKA_INVALID_REPLICATION_FACTOR;
-	}
-	return 0;
+	return kbr_admin_check_similar(req, admin->topic, why);
 }
 
+/* Check the numbers of partitions and replicas, or take them from the assignments. */
 static s16 kbr_create_topics_assigned(struct kbr_topic_params *params, s32 assigned,
 				      const struct kbr_assignments *to, struct kbr_refusal *why)
 {
+	if (!assigned && (!params->replication_factor || params->replication_factor < -1))
+		return kbr_refuse(why, KBR_KAFKA_INVALID_REPLICATION_FACTOR, 0,
+				  "a partition needs at least one replica");
+	if (!assigned && (!params->partitions || params->partitions < -1))
+		return kbr_refuse(why, KBR_KAFKA_INVALID_PARTITIONS, 0,
+				  "a topic needs at least one partition");
 	if (!assigned)
 		return 0;
 	if (params->partitions != -1 || params->replication_factor != -1) {
@@ -294,10 +306,11 @@ static s16 kbr_create_topics_assigned(struct kbr_topic_params *params, s32 assig
 	}
 	if (to->bad) {
 		kbr_refuse(why, -EINVAL, 0,
-			   "assign each partition once, beginning with 0, to brokers of the cluster");
+			   "assign each partition once, beginning with 0, to equally many different brokers of the cluster");
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	}
 	params->partitions = assigned;
+	params->replication_factor = to->factor;
 	params->assignment = to->words;
 	params->assignment_len = to->used * sizeof(*to->words);
 	return 0;
@@ -310,8 +323,10 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 	struct kbr_topic_params params = {
 		.name = admin->topic,
 		.owner = kbr_admin_owner(req),
+		.validate_only = admin->validate_only,
 	};
 	struct kbr_assignments to = {};
+	struct kbr_topic_config config;
 	s16 code, bad_config;
 	s32 assigned;
 	int err;
@@ -322,25 +337,24 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 	assigned = kbr_create_topics_assignments(req, &to);
 	bad_config = kbr_create_topics_configs(req, admin, &params.configs, code ? NULL : why);
 	kbr_get_tags(&req->body);
+	/* The order of the checks is Kafka's: programs rely on being told that a topic exists. */
+	code = code ?: kbr_create_topics_check_name(req, admin, why) ?: bad_config;
+	if (!code && kbr_topic_config_apply(&config, &broker->config, &params.configs, why))
+		code = KBR_KAFKA_INVALID_CONFIG;
+	code = code ?: kbr_create_topics_assigned(&params, assigned, &to, why) ?:
+	       kbr_admin_check_mutation(req, why);
 	/* As in Kafka, -1 selects the broker's default even for clients older than version 4. */
-	if (!code)
-		code = kbr_create_topics_check(req, &params, why);
-	if (!code)
-		code = kbr_create_topics_assigned(&params, assigned, &to, why);
-	if (!code)
-		code = bad_config;
 	admin->partitions = params.partitions > 0 ? params.partitions :
 						    (s32)READ_ONCE(broker->config.num_partitions);
-	admin->replication_factor = params.replication_factor > 0 ? params.replication_factor :
-				    READ_ONCE(broker->config.default_replication_factor);
-	if (!code && !admin->validate_only)
-		code = kbr_admin_check_mutation(req, why);
+	admin->replication_factor = params.replication_factor;
 	if (!code && !admin->validate_only)
 		kbr_admin_warn_configs(req, admin->topic, &params.configs);
+	kbr_config_set_free(&admin->configs);
 	if (!code) {
-		err = admin->validate_only ? kbr_topic_check_create(broker, &params, why) :
-					     kbr_topic_create(broker, &params, op_id, why);
-		code = kbr_admin_code(err);
+		err = kbr_config_set_copy(&admin->configs, &params.configs) ?:
+		      kbr_topic_create(broker, &params, op_id, why);
+		code = err == -EINVAL && why->attr == KBROKER_A_TOPIC_REPLICATION_FACTOR ?
+		       KBR_KAFKA_INVALID_REPLICATION_FACTOR : kbr_admin_code(err);
 	}
 	if (!code && !admin->validate_only)
 		kbr_request_charge_mutation(req, admin->partitions);
@@ -349,7 +363,7 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 	return code;
 }
 
-/* Return the KBR_SOURCE_* that the @index-th topic config inherits from if the topic does not set it. */
+/* Put into @value what the @index-th topic config inherits. Return: its KBR_SOURCE_*. */
 static s8 kbr_topic_config_source(const struct kbr_broker *broker, unsigned int index, char *value)
 {
 	bool is_default;
@@ -364,13 +378,14 @@ static s8 kbr_topic_config_source(const struct kbr_broker *broker, unsigned int 
 	return is_default ? KBR_SOURCE_DEFAULT : KBR_SOURCE_CLUSTER;
 }
 
-/* Write the configs of a newly created topic. */
+/* Write the configs of a new topic that sets those in @set. */
 static void kbr_create_topics_put_configs(struct kbr_request *req, struct kbr_admin *admin,
-					  struct kbr_topic *topic)
+					  const struct kbr_config_set *set)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_wire_writer *w = &req->reply;
 	size_t at = kbr_put_open_count(w);
+	struct kbr_topic_config config;
 	const char *name;
 	bool is_default;
 	unsigned int i;
@@ -378,18 +393,20 @@ static void kbr_create_topics_put_configs(struct kbr_request *req, struct kbr_ad
 	s8 source;
 
 	down_read(&broker->topics_sem);
+	kbr_topic_config_apply(&config, &broker->config, set, NULL);
 	for (i = 0; ; i++) {
-		source = kbr_topic_config_source(broker, i, admin->value);
-		name = kbr_topic_config_describe(&topic->config, &topic->config_set, i, admin->value, &is_default);
+		name = kbr_topic_config_describe(&config, set, i, admin->value, &is_default);
 		if (!name)
 			break;
 		if (!*name)
 			continue;
 		count++;
+		source = is_default ? kbr_topic_config_source(broker, i, admin->value) :
+				      KBR_SOURCE_TOPIC;
 		kbr_put_string(w, name);
 		kbr_put_string(w, admin->value);
 		kbr_put_bool(w, false);		/* read only */
-		kbr_put_s8(w, is_default ? source : KBR_SOURCE_TOPIC);
+		kbr_put_s8(w, source);
 		kbr_put_bool(w, false);		/* sensitive */
 		kbr_put_tags(w);
 	}
@@ -404,10 +421,13 @@ static void kbr_create_topics_put_created(struct kbr_request *req, struct kbr_ad
 	const struct kbr_client client = kbr_request_quiet_client(req);
 	struct kbr_wire_writer *w = &req->reply;
 
-	if (kbr_client_may_see(&client, topic, KBR_ACL_DESCRIBE_CONFIGS)) {
-		kbr_put_s32(w, (s32)kbr_topic_partitions(topic));
-		kbr_put_s16(w, (s16)READ_ONCE(topic->replication_factor));
-		kbr_create_topics_put_configs(req, admin, topic);
+	if (topic ? kbr_client_may_see(&client, topic, KBR_ACL_DESCRIBE_CONFIGS) :
+		    kbr_client_may_miss(&client, &admin->name, KBR_ACL_DESCRIBE_CONFIGS)) {
+		kbr_put_s32(w, topic ? (s32)kbr_topic_partitions(topic) : admin->partitions);
+		kbr_put_s16(w, topic ? READ_ONCE(topic->replication_factor) :
+				       admin->replication_factor);
+		kbr_create_topics_put_configs(req, admin,
+					      topic ? &topic->config_set : &admin->configs);
 		kbr_put_tags(w);
 		return;
 	}
@@ -427,6 +447,7 @@ static void kbr_create_topics_answer(struct kbr_request *req, struct kbr_admin *
 	static const u8 no_id[16];
 	struct kbr_topic *topic = NULL;
 
+	code = kbr_topics_correct(req, code);
 	if (version < 5) {
 		kbr_topics_answer(req, admin, code, message);
 		return;
@@ -434,15 +455,20 @@ static void kbr_create_topics_answer(struct kbr_request *req, struct kbr_admin *
 	/* In a cluster, the topic may be created on the controller before this broker learns of it. */
 	if (!code && !admin->validate_only)
 		topic = kbr_topic_lookup(kbr_request_broker(req), admin->topic);
+	if (!code && admin->op && admin->op->factor)
+		admin->replication_factor = admin->op->factor;
+	if (!code && !topic && kbr_topic_predict(kbr_request_broker(req),
+						 &admin->replication_factor, &admin->configs))
+		code = KBR_KAFKA_UNKNOWN;
 	kbr_put_str(w, &admin->name);
 	if (version >= 7)
 		kbr_put_uuid(w, topic ? topic->id : no_id);
 	kbr_put_error(w, code, message);
-	if (topic) {
+	if (!code) {
 		kbr_create_topics_put_created(req, admin, topic);
 	} else {
-		kbr_put_s32(w, code ? -1 : admin->partitions);
-		kbr_put_s16(w, code ? -1 : admin->replication_factor);
+		kbr_put_s32(w, -1);
+		kbr_put_s16(w, -1);
 		kbr_put_count(w, 0);
 		kbr_put_tags(w);
 	}
@@ -543,6 +569,8 @@ static void kbr_delete_topics_answer(struct kbr_request *req, struct kbr_admin *
 	struct kbr_wire_writer *w = &req->reply;
 	s16 version = req->header.version;
 
+	if (code == KBR_KAFKA_UNKNOWN_TOPIC && admin->name.len < 0)
+		code = KBR_KAFKA_UNKNOWN_TOPIC_ID;
 	/* A client that sent the topic's id learns the name only if the topic was deleted. */
 	if (version >= KBR_DELETE_BY_ID && admin->name.len < 0 && !code)
 		kbr_put_string(w, admin->topic);
@@ -579,9 +607,11 @@ const struct kbr_handler kbr_handle_delete_topics = {
 
 /* ---- CreatePartitions ---- */
 
+/* @assigned is the number of assignments in @to, or -1 if the controller chooses. */
 static s16 kbr_create_partitions_check(struct kbr_topic *topic, s32 count, s32 assigned,
-				       struct kbr_refusal *why)
+				       const struct kbr_assignments *to, struct kbr_refusal *why)
 {
+	s32 factor = kbr_topic_count_replicas(kbr_topic_partition(topic, 0));
 	s32 before = (s32)kbr_topic_partitions(topic);
 
 	if (count <= before) {
@@ -590,10 +620,10 @@ static s16 kbr_create_partitions_check(struct kbr_topic *topic, s32 count, s32 a
 			   topic->name, before);
 		return KBR_KAFKA_INVALID_PARTITIONS;
 	}
-	if (assigned && assigned != count - before) {
+	if (assigned > 0 && (to->bad || assigned != count - before || to->factor != factor)) {
 		kbr_refuse(why, -EINVAL, 0,
-			   "assign each of the %d new partitions once, to brokers of the cluster",
-			   count - before);
+			   "assign each of the %d new partitions to %d different brokers of the cluster",
+			   count - before, factor);
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	}
 	return 0;
@@ -603,21 +633,18 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 				       u32 *op_id, struct kbr_refusal *why)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
-	struct kbr_topic_change change = {};
+	struct kbr_topic_change change = { .validate_only = admin->validate_only };
 	struct kbr_topic *topic;
 	struct kbr_assignments to = {};
-	s32 i, count, assigned = 0;
+	s32 i, count;
 	u32 before;
 	s16 code;
-	int err;
 
 	code = kbr_admin_get_topic(req, admin, why);
 	change.partitions = kbr_get_s32(&req->body);
 	count = kbr_get_nullable_count(&req->body);
-	for (i = 0; i < count; i++) {
+	for (i = 0; i < count; i++)
 		kbr_topics_get_replicas(req, &to);
-		assigned++;
-	}
 	kbr_get_tags(&req->body);
 	if (code) {
 		code = KBR_KAFKA_UNKNOWN_TOPIC;
@@ -629,16 +656,9 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 	change.assignment = to.words;
 	change.assignment_len = to.used * sizeof(*to.words);
 	before = kbr_topic_partitions(topic);
-	code = kbr_create_partitions_check(topic, change.partitions, to.bad ? -1 : assigned, why);
-	if (!code && !admin->validate_only)
-		code = kbr_admin_check_mutation(req, why);
-	if (!code) {
-		err = admin->validate_only ?
-			kbr_topic_check_alter(broker, topic->name, &change, why) :
-			kbr_topic_alter(broker, topic->name, &change, op_id, why);
-		/* -EINVAL means that another request has changed the partition count meanwhile. */
-		code = err == -EINVAL ? KBR_KAFKA_INVALID_PARTITIONS : kbr_admin_code(err);
-	}
+	code = kbr_create_partitions_check(topic, change.partitions, count, &to, why) ?:
+	       kbr_admin_check_mutation(req, why) ?:
+	       kbr_admin_code(kbr_topic_alter(broker, topic->name, &change, op_id, why));
 	if (!code && !admin->validate_only)
 		kbr_request_charge_mutation(req, change.partitions - before);
 	kbr_topic_put(topic);
@@ -647,10 +667,19 @@ free:
 	return code;
 }
 
+static void kbr_create_partitions_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
+					 const char *message)
+{
+	/* Another request has changed the partition count meanwhile. */
+	if (code == KBR_KAFKA_INVALID_CONFIG)
+		code = KBR_KAFKA_INVALID_PARTITIONS;
+	kbr_topics_answer(req, admin, kbr_topics_correct(req, code), message);
+}
+
 static const struct kbr_admin_calls kbr_create_partitions_calls = {
 	.next = kbr_topics_next,
 	.begin = kbr_create_partitions_begin,
-	.answer = kbr_topics_answer,
+	.answer = kbr_create_partitions_answer,
 };
 
 static enum kbr_request_state kbr_create_partitions_start(struct kbr_request *req)
@@ -670,6 +699,15 @@ const struct kbr_handler kbr_handle_create_partitions = {
 
 /* ---- DeleteRecords ---- */
 
+/* Does @topic only compact? Other brokers pass on the command, which may delete even then. */
+static bool kbr_delete_records_is_barred(struct kbr_request *req, const struct kbr_topic *topic)
+{
+	s64 epoch;
+
+	return READ_ONCE(topic->config.log.compact) && !READ_ONCE(topic->config.log.retain) &&
+	       kbr_request_peer(req, &epoch) < 0;
+}
+
 static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *admin, u32 *op_id,
 				    struct kbr_refusal *why)
 {
@@ -688,8 +726,12 @@ static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *a
 	part = err || admin->partition < 0 ? NULL : kbr_topic_partition(topic, admin->partition);
 	if (!part)
 		err = -ENOENT;
+	else if (topic->internal)
+		code = KBR_KAFKA_INVALID_TOPIC;
 	else if (kbr_topic_deletes_elsewhere(part))
 		err = -EREMOTE;
+	else if (kbr_delete_records_is_barred(req, topic))
+		code = KBR_KAFKA_POLICY_VIOLATION;
 	else if (offset < -1 || offset > kbr_partition_synced_hw(part))
 		err = -ERANGE;
 	else
@@ -697,7 +739,7 @@ static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *a
 		      kbr_topic_delete_records(kbr_request_broker(req), topic->name,
 					       admin->partition, offset, op_id, why);
 	kbr_topic_put(topic);
-	return kbr_admin_code(err);
+	return code ?: kbr_admin_code(err);
 }
 
 /* Return the log start offset of the partition being processed, or -1 if the partition does not exist. */
@@ -717,6 +759,9 @@ static s64 kbr_delete_records_start(struct kbr_request *req, struct kbr_admin *a
 static void kbr_delete_records_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
 				      const char *message)
 {
+	/* This request is for the leader, so the client must look for another leader. */
+	if (code == KBR_KAFKA_NOT_CONTROLLER)
+		code = kbr_error_to_kafka(-EREMOTE);
 	kbr_put_s32(&req->reply, admin->partition);
 	kbr_put_s64(&req->reply, code ? -1 : kbr_delete_records_start(req, admin));
 	kbr_put_s16(&req->reply, code);

@@ -394,6 +394,20 @@ def cluster(count=3, witness=False, disk=0, kind=None, **more):
     return nodes
 
 
+def upgrade(nodes):
+    """Raise the cluster's level, which is refused until all daemons have reported theirs."""
+    def raised():
+        try:
+            nodes[0].run("cluster", "upgrade", "--daemon-dir", nodes[0].daemon_dir)
+        except RuntimeError:
+            return False
+        return True
+    wait_for(raised)
+    # A kernel knows all earlier decisions when its own change is answered.
+    for node in nodes:
+        node.run("broker", "alter", "--all-brokers", "--delete-config", "num.partitions")
+
+
 def has_loop_devices():
     done = subprocess.run(("modprobe", "loop"), stderr=subprocess.DEVNULL, check=False)
     return not done.returncode or os.path.exists("/dev/loop-control")

@@ -299,6 +299,8 @@ static void tell_answer(struct kbd_session *session, struct asked *asked)
 	kbd_put_u32(&buf, KBROKER_A_REQUEST_ERROR, asked->err);
 	if (asked->err)
 		kbd_put_text(&buf, KBROKER_A_REQUEST_MESSAGE, asked->text);
+	else if (asked->factor)
+		kbd_put_u16(&buf, KBROKER_A_REQUEST_REPLICATION_FACTOR, asked->factor);
 	/* If the kernel refuses the response, the request has already ended, so that is harmless. */
 	asked->told = !kbd_tell(session, KBD_TELL_ANSWER, &buf);
 }
@@ -949,6 +951,7 @@ static void answered_request(struct asked *asked, const struct kbd_message *msg)
 		return;
 	}
 	asked->answered = true;
+	asked->factor = kbd_u64(&msg->attr[KBD_A_EPOCH]);
 	asked->index = asked->err ? 0 : kbd_u64(&msg->attr[KBD_A_INDEX]);
 	snprintf(asked->text, sizeof(asked->text), "%s", kbd_text(&msg->attr[KBD_A_MESSAGE]));
 }

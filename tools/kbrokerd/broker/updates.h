@@ -31,6 +31,7 @@
  * @index: the kernel must know the state up to this index of the Raft log before the answer
  * @err: errno, or 0 if the request was carried out
  * @text: the reason for @err
+ * @factor: the replication factor of a validated new topic, or 0
  * @topic: UUID of the partition's topic, for a batched in-sync set change
  * @partition: its number
  * @partition_epoch: the partition epoch that the kernel knew; the request ends with the next one
@@ -48,6 +49,7 @@ struct asked {
 	u64 index;
 	int err;
 	char text[KBD_WHY_SIZE];
+	u16 factor;
 	u8 topic[KBD_UUID_SIZE];
 	u32 partition;
 	s32 partition_epoch;

@@ -824,16 +824,22 @@ static bool too_new(const struct kbd_controller *ctl, const struct kbd_message *
 	return msg->level > ctl->state->level;
 }
 
-/* Append a request to the log. A new topic gets its UUID here if the request has none. */
+/* Append a request to the log, or only validate it. A new topic without a UUID gets one here. */
 static void command(struct kbd_controller *ctl, u64 call, const struct kbd_message *msg,
 		    const void *data, size_t len)
 {
 	u8 uuid[KBD_UUID_SIZE];
+	struct kbd_result result;
 	struct kbd_buf buf = { 0 };
 	int err;
 
 	if (too_new(ctl, msg)) {
 		answer(ctl, call, EOPNOTSUPP, -1, kbd_level_low);
+		return;
+	}
+	if (kbd_u8(&msg->attr[KBROKER_A_REQUEST_VALIDATE])) {
+		kbd_validate(ctl->state, msg, &result);
+		answer(ctl, call, result.err, result.epoch, result.text);
 		return;
 	}
 	if (ctl->calls == CALLS_MAX) {

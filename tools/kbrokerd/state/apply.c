@@ -523,7 +523,8 @@ static void apply_broker_set(struct kbd_applying *apply)
 	if (configs > (int)(KBD_CONFIGS_MAX - defaults->configs))
 		return kbd_refuse(apply, EINVAL, "a cluster can have at most %d configs for all brokers",
 				  KBD_CONFIGS_MAX);
-	kbd_configs_set(apply, defaults);
+	if (!apply->dry)
+		kbd_configs_set(apply, defaults);
 }
 
 /*
@@ -555,6 +556,8 @@ static void apply_entries(struct kbd_applying *apply)
 	if (named > KBD_ENTRIES_MAX - entries->count)
 		return kbd_refuse(apply, E2BIG, "the cluster has %u users, ACLs and quotas, and can have at most %d",
 				  entries->count, KBD_ENTRIES_MAX);
+	if (apply->dry)
+		return;
 	for (pos = 0; kbd_each(apply->msg->body, apply->msg->len, &pos, &attr);) {
 		if (attr.type != KBROKER_A_REQUEST_ENTRY)
 			continue;
@@ -615,6 +618,22 @@ static void apply_request(struct kbd_applying *apply)
 	if (kind == KBROKER_REQUEST_KIND_LEAVE)
 		return apply_leave(apply, broker);
 	kbd_refuse(apply, EINVAL, "unknown request kind %u", kind);
+}
+
+void kbd_validate(struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result)
+{
+	struct kbd_applying apply = { .state = state, .msg = msg, .result = result, .dry = true };
+
+	*result = (struct kbd_result) { .epoch = -1 };
+	switch (kbd_u8(&msg->attr[KBROKER_A_REQUEST_KIND])) {
+	case KBROKER_REQUEST_KIND_TOPIC_NEW:
+	case KBROKER_REQUEST_KIND_TOPIC_SET:
+	case KBROKER_REQUEST_KIND_BROKER_SET:
+	case KBROKER_REQUEST_KIND_ENTRIES:
+		return apply_request(&apply);
+	default:
+		kbd_refuse(&apply, EOPNOTSUPP, "this kind of request cannot be validated");
+	}
 }
 
 void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg,

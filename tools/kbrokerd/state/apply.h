@@ -10,11 +10,13 @@
  * @state: the state that it changes
  * @msg: the command
  * @result: its result
+ * @dry: stop after the checks, and leave @state as it is
  */
 struct kbd_applying {
 	struct kbd_state *state;
 	const struct kbd_message *msg;
 	struct kbd_result *result;
+	bool dry;
 };
 
 /* apply.c */

@@ -320,7 +320,9 @@ void kbd_apply_topic_new(struct kbd_applying *apply)
 	part = calloc(count, sizeof(*part));
 	if (!part)
 		abort();
-	if (partitions_make(apply, part, 0, count, factor, id)) {
+	if (apply->dry)
+		apply->result->epoch = factor;
+	if (partitions_make(apply, part, 0, count, factor, id) && !apply->dry) {
 		topic = kbd_state_add_topic(apply->state, name, id);
 		topic->factor = factor;
 		owner_set(apply, topic);
@@ -358,10 +360,11 @@ void kbd_apply_topic_set(struct kbd_applying *apply)
 		part = calloc(count - had, sizeof(*part));
 		if (!part)
 			abort();
-		if (!partitions_make(apply, part, had, count - had, topic->factor, topic->id)) {
-			free(part);
-			return;
-		}
+		partitions_make(apply, part, had, count - had, topic->factor, topic->id);
+	}
+	if (apply->result->err || apply->dry) {
+		free(part);
+		return;
 	}
 	owner_set(apply, topic);
 	kbd_configs_set(apply, topic);

@@ -493,6 +493,7 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBROKER_A_REQUEST_ENTRY]	= { .name = "entry", .form = FORM_NEST, RULES(entry_rules),
 					    .level = KBD_ENTRIES_LEVEL },
 	[KBROKER_A_REQUEST_ENTRIES]	= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries", 8),
+	[KBROKER_A_REQUEST_VALIDATE]	= NEW_NUMBER(8, "validate", 1),
 	[KBD_A_CLUSTER]			= NEST("cluster", cluster_rules),
 	[KBD_A_PEER]			= NEST("peer", peer_rules),
 	[KBD_A_TOPIC]			= NEST("topic", topic_rules),

@@ -344,6 +344,13 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 	       struct kbd_result *result);
 
 /**
+ * kbd_validate() - find the result that the KBD_REQUEST @msg would have, and change nothing
+ * @result: its @epoch is the replication factor, if @msg would create a topic
+ */
+void kbd_validate(struct kbd_state *state, const struct kbd_message *msg,
+		  struct kbd_result *result);
+
+/**
  * kbd_assign_inactive() - add an assignment to a @request whose partitions need inactive brokers
  *
  * Below KBD_FILL_LEVEL the controller chooses only active ones, but takes any that are named.

@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
+"""Kafka's administrative requests in a cluster, before and after its upgrade: validating and doing
+give the same answer, and refusals have Kafka's codes."""
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from admin_client import Admin
+from cluster_nodes import PORT, metadata, metadata_from, run, upgrade
+from config_client import BROKER, GROUP, SET, TOPIC
+from tap import equal, say
+from waits import comes_true, wait_for
+
+THROTTLED = "leader.replication.throttled.replicas"
+PAIRS = ",".join(f"{number}:1" for number in range(18))
+# The arguments of a creation, and its (error, partitions, factor) or only its error
+CREATIONS = {
+    "defaults": ({}, (0, 1, 3)),
+    "configs": ({"shape": (2, 3), "configs": [("min.insync.replicas", "1"),
+                                              ("cleanup.policy", "delete,compact")]}, (0, 2, 3)),
+    "two": ({"assigned": [[1, 2], [2, 3]]}, (0, 2, 2)),
+    "five": ({"shape": (1, 5)}, 38),
+    "hundred": ({"shape": (1, 100)}, 38),
+    "huge": ({"shape": (10001, 1)}, 44),
+    "stranger": ({"assigned": [[1, 2], [1, 77]]}, 39),
+    "uneven": ({"assigned": [[1], [1, 2]]}, 39),
+    "twice": ({"assigned": [[1, 1]]}, 39),
+}
+
+
+def validations(node, client, stage):
+    for name, (arguments, wanted) in CREATIONS.items():
+        tried, done = (client.create(f"{stage}-{name}", validate=only, **arguments)
+                       for only in (True, False))
+        equal(f"{stage}: CreateTopics {name}: {client.message}", done.error or done[:3], wanted)
+        equal("its validation has said the same", tried, done)
+    name = f"{stage}-two"
+    equal("that a topic exists is told first", client.create(name, (0, 100)).error, 36)
+    for assigned, wanted in ([[1]], 39), ([[1, 77]], 39), ([[2, 2]], 39), ([[3, 1]], 0):
+        equal(f"CreatePartitions on {assigned}",
+              [client.grow(name, 3, assigned, only) for only in (True, False)], [wanted] * 2)
+    changes = (((TOPIC, name), "retention.ms"), ((BROKER, ""), "log.retention.ms"),
+               ((BROKER, str(node.id)), "log.retention.ms"),
+               ((GROUP, "g"), "share.record.lock.duration.ms"))
+    before = [client.config(*change) for change in changes]
+    equal("configs and quotas are validated",
+          [client.alter(resource, SET, key, "20000", True) for resource, key in changes] +
+          [client.limit("alice", True)], [0] * 5)
+    equal("a long list of throttled replicas is taken",
+          (client.alter((TOPIC, name), SET, THROTTLED, PAIRS),
+           client.config((TOPIC, name), THROTTLED)[0]), (0, "*" if stage == "old" else PAIRS))
+    equal("the validations have changed nothing",
+          ([client.config(*change) for change in changes],
+           json.loads(node.run("quota", "list", "--json"))), (before, []))
+
+
+def watch_leaders(node, count):
+    """The leaders that a node names until it has one for each of @count new partitions"""
+    conn, seen, leaders = Admin((node.address, PORT)), set(), []
+    while len(leaders) < count or -1 in leaders:
+        leaders = [leader for leader, _ in metadata_from(conn, ["wide"]).values()]
+        seen.update(leaders)
+        time.sleep(0.001)
+    return seen
+
+
+def new_partitions(one, client):
+    one.run("broker", "alter", "--config", "auto.create.topics.enable=false")
+    with ThreadPoolExecutor() as pool:
+        pool.submit(client.create, "wide", (30, 3))
+        equal("a new topic appears with its leaders", watch_leaders(one, 30), {1, 2, 3})
+    with ThreadPoolExecutor() as pool:
+        pool.submit(client.grow, "wide", 60)
+        equal("so do added partitions", watch_leaders(one, 60), {1, 2, 3})
+
+
+def refusals(nodes, client):
+    one, two, three = nodes
+    client.create("keys", assigned=[[2]], configs=[("cleanup.policy", "compact")])
+    equal("DeleteRecords spares a compacted topic", client.delete_records("keys"), 44)
+    wait_for(lambda: metadata(one, ["keys"]))
+    one.run("partition", "delete-records", "keys/0", "--before", "end")
+    three.stop_broker()
+    wait_for(lambda: two.alive() == {1, 2})
+    equal("a partition needs an active broker",
+          [client.create("down", assigned=[[3]], validate=only).error for only in (True, False)],
+          [39, 39])
+    equal("moves", [client.reassign("keys", ids) for ids in ([1, 1], [77], [3])],
+          [(0, 39), (0, 39), (0, 0)])
+    equal("the preferred leader of a moving partition", client.elect("keys"), (0, 80))
+    three.start_broker()
+    say(comes_true(lambda: metadata(two, ["keys"]) == {("keys", 0): (3, [3])}), "the move ends")
+    two.run("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")
+    equal("without the right, elections and moves are refused as a whole",
+          [client.elect("keys"), client.reassign("keys", [1])], [(31, 31)] * 2)
+    two.run("broker", "alter", "--delete-config", "authorizer.class.name")
+
+
+def main(nodes):
+    client = Admin((nodes[1].address, PORT))
+    validations(nodes[1], client, "old")
+    upgrade(nodes)
+    validations(nodes[1], client, "new")
+    new_partitions(nodes[0], client)
+    refusals(nodes, client)
+
+
+run(main, level=7)
