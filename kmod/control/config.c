@@ -137,6 +137,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_max), 1, S64_MAX, S64_MAX },
+	/* Unused: a compressed batch can always expand to 32 MiB, and never to more */
+	{ "max.decompressed.message.bytes", "max.decompressed.message.bytes", KBR_CONFIG_U32,
+	  UNUSED(max_decompressed_message_bytes), 1, INT_MAX - 8, INT_MAX - 8, .level = 8 },
 	/*
 	 * The largest batch of records that the topic accepts, in the size that it has after
 	 * compression.
@@ -191,7 +194,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "preallocate", "log.preallocate", KBR_CONFIG_BOOL, UNUSED(preallocate) },
 	/* Unused: for tiered storage, which cannot be enabled */
 	{ "remote.copy.lag.bytes", "log.remote.copy.lag.bytes", KBR_CONFIG_S64,
-	  UNUSED(remote_copy_lag_bytes), -1, S64_MAX, 0 },
+	  UNUSED(remote_copy_lag_bytes), -1, S64_MAX, -1 },
 	/* Unused: for tiered storage, which cannot be enabled */
 	{ "remote.copy.lag.ms", "log.remote.copy.lag.ms", KBR_CONFIG_S64,
 	  UNUSED(remote_copy_lag_ms), -1, S64_MAX, 0 },

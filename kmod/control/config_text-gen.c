@@ -237,6 +237,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "How many TCP connections the broker serves at a time; more are closed at once. In a cluster, the addresses of the other brokers share a reserve of 16 more for each broker." },
 	{ "max.connections.per.ip", KBR_CONFIG_TYPE_INT,
 	  "How many TCP connections one address can have at a time; more are closed at once." },
+	{ "max.decompressed.message.bytes", KBR_CONFIG_TYPE_INT,
+	  "Accepted, but without effect: a compressed batch can always expand to 32 MiB, and never to more" },
 	{ "max.incremental.fetch.session.cache.slots", KBR_CONFIG_TYPE_INT,
 	  "How many consumers can have a fetch session, which saves them naming all their partitions in every request." },
 	{ "max.message.bytes", KBR_CONFIG_TYPE_INT,

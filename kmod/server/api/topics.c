@@ -5,6 +5,7 @@
  */
 #include <linux/bitmap.h>
 #include <linux/sort.h>
+#include <linux/uuid.h>
 
 #include "base/error.h"
 #include "broker/cluster.h"
@@ -444,8 +445,8 @@ static void kbr_create_topics_answer(struct kbr_request *req, struct kbr_admin *
 {
 	struct kbr_wire_writer *w = &req->reply;
 	s16 version = req->header.version;
-	static const u8 no_id[16];
 	struct kbr_topic *topic = NULL;
+	u8 id[16] = {};
 
 	code = kbr_topics_correct(req, code);
 	if (version < 5) {
@@ -460,9 +461,11 @@ static void kbr_create_topics_answer(struct kbr_request *req, struct kbr_admin *
 	if (!code && !topic && kbr_topic_predict(kbr_request_broker(req),
 						 &admin->replication_factor, &admin->configs))
 		code = KBR_KAFKA_UNKNOWN;
+	if (!code && admin->validate_only)
+		generate_random_uuid(id);
 	kbr_put_str(w, &admin->name);
 	if (version >= 7)
-		kbr_put_uuid(w, topic ? topic->id : no_id);
+		kbr_put_uuid(w, topic ? topic->id : id);
 	kbr_put_error(w, code, message);
 	if (!code) {
 		kbr_create_topics_put_created(req, admin, topic);

@@ -34,7 +34,7 @@ static struct topic {
 struct request {
 	s64 id, kind, partition, partitions, replicas;
 	unsigned int isr, target;
-	bool now;
+	bool now, validate;
 	char topic[TEXT_MAX], as[TEXT_MAX], rest[4 * TEXT_MAX];
 };
 
@@ -327,6 +327,7 @@ static void note_request(unsigned int slot)
 		.isr = set_of(recall(slot, "nl.isr"), 0),
 		.target = set_of(recall(slot, "nl.assignment"), 1),
 		.now = recall_number(slot, "nl.now"),
+		.validate = recall_number(slot, "nl.validate"),
 	};
 	quoted(request->topic, recall(slot, "nl.topic"));
 	quoted(request->as, recall(slot, "nl.as"));
@@ -357,7 +358,7 @@ bool controller_pump(void)
 		netlink_each = note_request;
 		perform("request-get-all %u", OWN_SLOT + broker);
 		for (unsigned int i = 0; i < requests_count; i++) {
-			int error = grant(&requests[i], broker);
+			int error = requests[i].validate ? 0 : grant(&requests[i], broker);
 
 			settle(500);
 			perform("request-set %u id=%lld error=%d", OWN_SLOT + broker, requests[i].id, -error);

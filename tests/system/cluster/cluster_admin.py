@@ -81,7 +81,7 @@ def refusals(nodes, client):
     client.create("keys", assigned=[[2]], configs=[("cleanup.policy", "compact")])
     equal("DeleteRecords spares a compacted topic", client.delete_records("keys"), 44)
     wait_for(lambda: metadata(one, ["keys"]))
-    one.run("partition", "delete-records", "keys/0", "--before", "end")
+    one.run("partition", "delete-records", "keys", "0", "--offset", "end")
     three.stop_broker()
     wait_for(lambda: two.alive() == {1, 2})
     equal("a partition needs an active broker",

@@ -48,6 +48,9 @@ static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_tar
 		return config->is_default || target->replicas != target->saved->topic.replication_factor;
 	if (!strcmp(config->name, KB_CONFIG_MIRROR))
 		return !*config->value || strcmp(target->name, target->saved->topic.name) || r->until != KB_UNTIL_NONE;
+	/* It has no effect, and older versions had another default. */
+	if (!strcmp(config->name, "remote.copy.lag.bytes"))
+		return config->is_default;
 	return strstr(config->name, ".throttled.replicas");
 }
 
