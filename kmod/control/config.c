@@ -659,6 +659,12 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "queued.max.request.bytes", NULL, KBR_CONFIG_U64, BROKER(request_bytes_queued_max),
 	  1 << 20, 1LL << 40, 256 << 20, .memory = 4 },
 	/*
+	 * Has no effect, since a broker has one directory. ``kafka-reassign-partitions`` sets it.
+	 * Unit: bytes a second
+	 */
+	{ "replica.alter.log.dirs.io.max.bytes.per.second", NULL, KBR_CONFIG_S64,
+	  BROKER(log_dirs_rate), 0, S64_MAX, S64_MAX, .level = 8 },
+	/*
 	 * The longest pause before a follower asks again after an error. The first is 20 ms, each
 	 * further one twice as long.
 	 * Kafka: always pauses for this long.

@@ -293,6 +293,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "Accepted, but without effect: for tiered storage, which cannot be enabled" },
 	{ "remote.storage.enable", KBR_CONFIG_TYPE_BOOLEAN,
 	  "Accepted, but without effect: for tiered storage, which cannot be enabled" },
+	{ "replica.alter.log.dirs.io.max.bytes.per.second", KBR_CONFIG_TYPE_LONG,
+	  "Has no effect, since a broker has one directory. kafka-reassign-partitions sets it." },
 	{ "replica.fetch.backoff.ms", KBR_CONFIG_TYPE_INT,
 	  "The longest pause before a follower asks again after an error. The first is 20 ms, each further one twice as long." },
 	{ "replica.fetch.max.bytes", KBR_CONFIG_TYPE_INT,

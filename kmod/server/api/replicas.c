@@ -119,17 +119,32 @@ static const struct kbr_admin_calls kbr_elect_calls = {
 	.code = kbr_replicas_code,
 };
 
-/* A null topic list asks for elections in all partitions. Start them as one operation with one error code. */
+/* List @part as failed if it needs an election. kbr_elect_all_answer() corrects that. */
+static bool kbr_elect_all_put(struct kbr_request *req, struct kbr_partition *part)
+{
+	struct kbr_admin *admin = req->priv;
+
+	if (kbr_elect_is_done(part, KBR_ELECT_PREFERRED))
+		return false;
+	admin->partition = part->index;
+	kbr_replicas_answer(req, admin, KBR_KAFKA_PREFERRED_LEADER, NULL);
+	return true;
+}
+
+/* A null topic list asks for elections in all partitions. Start them as one operation. */
 static s16 kbr_elect_all_begin(struct kbr_request *req, struct kbr_admin *admin, u32 *op_id,
 			       struct kbr_refusal *why)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
+	size_t at = kbr_put_open_count(&req->reply);
 
+	kbr_wire_writer_patch_count(&req->reply, at, 0);
 	if (!kbr_request_may_admin(req, KBR_ACL_ALTER))
 		return KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	/* An unclean election loses records: its partitions must be named. */
 	if (admin->type == KBR_ELECT_UNCLEAN)
 		return KBR_KAFKA_INVALID_REQUEST;
+	kbr_wire_writer_patch_count(&req->reply, at, kbr_admin_each_topic(req, kbr_elect_all_put));
 	if (!kbr_cluster_is_member(broker))
 		return KBR_KAFKA_NONE;
 	return kbr_admin_code(kbr_admin_check_room(req, why) ?: kbr_topic_elect(broker, NULL, 0, false, op_id, why));
@@ -138,8 +153,37 @@ static s16 kbr_elect_all_begin(struct kbr_request *req, struct kbr_admin *admin,
 static void kbr_elect_all_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
 				 const char *message)
 {
+	size_t at = admin->error_at + (req->header.version >= 1 ? sizeof(code) : 0);
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_partition *part;
+	struct kbr_wire_reader r;
+	struct kbr_topic *topic;
+	s32 topics, count, index;
+
+	if (w->err)
+		return;
 	if (req->header.version >= 1)
-		kbr_wire_writer_patch_s16(&req->reply, admin->error_at, code);
+		kbr_wire_writer_patch_s16(w, admin->error_at, code);
+	/* Read the list in the response, and clear the error where the election has succeeded. */
+	kbr_wire_reader_init(&r, w->buf + at, w->len - at, w->flexible);
+	topics = kbr_get_count(&r);
+	kbr_request_for_each(req, topics) {
+		struct kbr_str name = kbr_get_string(&r);
+
+		kbr_str_copy(&name, admin->topic, sizeof(admin->topic));
+		topic = kbr_topic_lookup(kbr_request_broker(req), admin->topic);
+		for (count = kbr_get_count(&r); count > 0; count--) {
+			index = kbr_get_s32(&r);
+			part = topic ? kbr_topic_partition(topic, index) : NULL;
+			if (part && kbr_elect_is_done(part, KBR_ELECT_PREFERRED))
+				kbr_wire_writer_patch_s16(w, r.at - w->buf, KBR_KAFKA_NONE);
+			kbr_get_s16(&r);
+			kbr_get_nullable_string(&r);
+			kbr_get_tags(&r);
+		}
+		kbr_get_tags(&r);
+		kbr_topic_put(topic);
+	}
 }
 
 static const struct kbr_admin_calls kbr_elect_all_calls = {
@@ -160,15 +204,18 @@ static enum kbr_request_state kbr_elect_leaders_start(struct kbr_request *req)
 		admin->type = kbr_get_s8(r);
 	timeout = *r;
 	kbr_field_skip(&timeout, &field[1], req->header.version);
+	admin->body = *r;
 	admin->left = kbr_get_nullable_count(r);
 	kbr_put_s32(w, 0);		/* throttle */
 	admin->error_at = w->len;
 	if (req->header.version >= 1)
 		kbr_put_s16(w, kbr_replicas_check_right(req));
-	kbr_put_count(w, max(admin->left, 0));
 	if (admin->left < 0) {
 		admin->calls = &kbr_elect_all_calls;
 		admin->left = 1;
+		*r = admin->body;
+	} else {
+		kbr_put_count(w, admin->left);
 	}
 	return kbr_admin_run(req, kbr_get_s32(&timeout));
 }

@@ -43,6 +43,12 @@ class Admin(Configs):
         error, _ = r.take("ihB")[1], r.string()
         return error, r.take("Bih")[2]
 
+    def elect_all(self):
+        """{topic: [(partition, error, message)]}"""
+        r = ask(self, ELECT_LEADERS, 2, b"\0\0" + TIMEOUT)
+        r.take("ih")
+        return dict(r.structs(lambda: (r.string(), r.structs(lambda: (*r.take("ih"), r.string())))))
+
     def reassign(self, name, ids):
         """(error of the request, error of the partition)"""
         topic = compact(name) + structs([FIRST + numbers(ids)])

@@ -90,6 +90,11 @@ def refusals(nodes, client):
     equal("moves", [client.reassign("keys", ids) for ids in ([1, 1], [77], [3])],
           [(0, 39), (0, 39), (0, 0)])
     equal("the preferred leader of a moving partition", client.elect("keys"), (0, 80))
+    client.reassign("new-two", [2, 1])
+    elected = client.elect_all()
+    equal("an election for all partitions lists those that needed one",
+          (elected.get("keys"), elected.get("new-two")),
+          ([(0, 80, None)], [(0, 0, None), (2, 80, None)]))
     three.start_broker()
     say(comes_true(lambda: metadata(two, ["keys"]) == {("keys", 0): (3, [3])}), "the move ends")
     two.run("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")

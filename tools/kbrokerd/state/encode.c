@@ -607,7 +607,7 @@ u8 kbd_config_level(const char *name, const char *value)
 		return 8;
 	if (!strncmp(name, "group.consumer.m", 16) && strcmp(name, "group.consumer.max.size"))
 		return 8;
-	if (!strcmp(name, "max.decompressed.message.bytes"))
+	if (!strcmp(name, "max.decompressed.message.bytes") || !strncmp(name, "replica.alter.", 14))
 		return 8;
 	if (value && strstr(name, ".throttled.replicas") && is_long_list(value))
 		return 8;
