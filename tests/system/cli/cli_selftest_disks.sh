@@ -50,7 +50,7 @@ warning()
 
 fit() { verdict "$1 is fit" "flushed its disks in each of 36 syncs"; warning "$1" ""; }
 unfit() { verdict "$1 is unfit" "did not flush the write cache of $2 in"; warning "$1" "$2"; }
-# dropping DISK COMMAND...: meanwhile the flushes of that loop device do not reach its file
+# dropping DISK COMMAND...: meanwhile that disk drops its flushes, and reports no write cache
 dropping() { cache "$1" through; "${@:2}"; cache "$1" back; }
 
 addpart "$a" 1 2048 800000
@@ -59,7 +59,9 @@ ext4 "${a}p1"
 use -o noinit_itable "${a}p1"
 fit "ext4 in a partition"
 echo 0 >"/sys/block/$A/queue/iostats"
-dropping "$A" verdict "without iostats a missing flush cannot be told" "could not be measured on the disk $A, because its queue/iostats is off"
+# The disk below would give it away whenever Linux writes the loop device's file back by itself.
+dropping "$A" dropping vda verdict "without iostats a missing flush cannot be told" \
+	"could not be measured on the disk $A, because its queue/iostats is off"
 echo 1 >"/sys/block/$A/queue/iostats"
 umount "$mnt"
 tune2fs -o nobarrier "${a}p1" >/dev/null
