@@ -243,7 +243,7 @@ int kb_arg_principal(const char *text, char **principal)
 
 	if (type == 4 && text[4] == ':' && !strncasecmp(text, "user", 4))
 		name = text + 5;
-	else if (type && text[type] == ':')
+	else if (type && text[type] == ':' && strncmp(text, "oauth:", 6))
 		return kb_usage("PRINCIPAL: there are only users, not '%.*s'; a user of this name is User:%s",
 				(int)type, text, text);
 	if (!*name)

@@ -61,7 +61,9 @@ static const char *const formats[] = { "lines", "record", "batch" };
 
 static const char *const client_auths[] = { "none", "requested", "required" };
 
-static const char *const mechanisms[] = { "SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN" };
+static const char *const mechanisms[] = {
+	"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARER",
+};
 
 static const char *const listener_states[] = { "open", "waiting", "failed" };
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* Findings about certificates; see certs.h. */
+/* Findings about certificates and the keys for tokens; see certs.h. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "certs.h"
 #include "common/bulletin.h"
+#include "common/token_health.h"
 #include "daemon.h"
+#include "kbrokerd/controller/access.h"
 #include "kbrokerd/controller/finding.h"
 #include "kbrokerd/net/tls_files.h"
 #include "kbrokerd/state/state.h"
@@ -96,6 +98,22 @@ static void put_finding(struct kbd_buf *buf, s32 id, enum kt_expiry_state state,
 	kbd_finding_put(buf, &(struct kbd_finding){ .kind = kinds[state], .node = id }, "%s", text);
 }
 
+static void put_tokens(struct kbd_buf *buf, const struct kbd_state *state, s32 id)
+{
+	struct kbd_finding finding = { .kind = KBD_FOUND_TOKENS_UNUSABLE, .node = id };
+	struct kt_token_health health;
+	bool unguarded;
+
+	if (!kbd_access_offers_tokens(state, id, &unguarded))
+		return;
+	kt_token_health_read(&health, unguarded ? KT_TOKENS_NEED_RIGHTS : NULL);
+	if (health.trouble == KT_TOKENS_STALE)
+		finding.kind = KBD_FOUND_TOKEN_KEYS_STALE;
+	if (health.trouble)
+		kbd_finding_put(buf, &finding, "%s at broker %d: %s.",
+				kt_token_health_effect(&health), id, health.why);
+}
+
 void kbd_certs_put_own(struct kbd_certs *certs, struct kbd_buf *buf)
 {
 	const struct kbd_conf *conf = &certs->daemon->conf;
@@ -106,6 +124,7 @@ void kbd_certs_put_own(struct kbd_certs *certs, struct kbd_buf *buf)
 
 	if (kbd_controller_state(certs->daemon->ctl)->level < KBD_CONDITION_LEVEL)
 		return;
+	put_tokens(buf, kbd_controller_state(certs->daemon->ctl), conf->self.id);
 	list_own(&certs->daemon->tls, &all);
 	if (*conf->broker)
 		kt_expiries_collect(&all, conf->broker);

@@ -43,7 +43,7 @@ struct kbroker_token_job {
 #define KBROKER_TOKEN_JOB_SIZE	(sizeof(struct kbroker_token_job) + KBROKER_TOKEN_MESSAGE_MAX)
 
 /**
- * enum kbroker_token_verdict - what the daemon has found
+ * enum kbroker_token_verdict - the daemon's decision on a token
  * @KBROKER_TOKEN_UNDECIDED: the token may be good, but the daemon lacks keys or configs. The
  *	connection is closed without an answer, so that the client tries again.
  * @KBROKER_TOKEN_REFUSED: the login fails, and the client is told "invalid_token"

@@ -33,6 +33,18 @@ tests:
             exp_annotations:
               summary: The disk probe finds node 2 sick
               description: kbroker cluster status and kbroker_probe_failing have the probe's error.
+  - name: tokens
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_token_trouble{instance="a"}', values: 0x20}
+      - {series: 'kbroker_token_trouble{instance="b"}', values: 1x20}
+      - {series: 'kbroker_token_trouble{instance="c"}', values: 2x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KbrokerTokenKeysStale"}', value: 1}
+          - {labels: '{alertname="KbrokerTokensUnusable"}', value: 1}
   - name: certificates, one of which two brokers report
     interval: 1m
     input_series:

@@ -10,6 +10,7 @@
 #include "broker/start.h"
 #include "broker/status.h"
 #include "broker/stop.h"
+#include "clients/oauth_setup.h"
 #include "configs.h"
 #include "device.h"
 #include "kbroker.h"
@@ -311,6 +312,8 @@ static int cmd_alter(int argc, char **argv)
 		kb_keyless_warn(&nl, NULL);
 	if (ret == KB_OK)
 		kb_configs_warn_broker(&nl, NULL);
+	if (ret == KB_OK && !kb_opt_has("no-wait"))
+		kb_oauth_warn(&nl);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -47,6 +47,7 @@ static const char *const own[] = {
 };
 
 #define BY_USERS	"'kbroker user' manages the users that clients can authenticate as"
+#define BY_TOKEND	"kbroker-tokend(8) checks tokens, and has no such setting"
 #define NO_TOKENS	"there are no delegation tokens"
 #define BY_KERNEL	"the kernel manages threads, queues and buffers"
 #define NO_JMX		"there is no JMX; 'kbroker monitor' reports changes"
@@ -84,6 +85,8 @@ static const struct {
 	{ "ssl.endpoint.identification.algorithm", "clients have this setting" },
 	{ "ssl.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "sasl.mechanism.inter.broker.protocol", KB_BY_DAEMON },
+	{ "sasl.oauthbearer.*", BY_TOKEND },
+	{ "sasl.server.callback.*", BY_USERS "; " BY_TOKEND },
 	{ "sasl.*", BY_USERS },
 	{ "security.inter.broker.protocol", "'kbroker cluster tls' sets whether brokers use TLS with each other" },
 	{ "security.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
@@ -168,6 +171,11 @@ static const struct known *find_known(const char *name)
 	return NULL;
 }
 
+bool kb_file_is_config(const char *name)
+{
+	return find_known(name);
+}
+
 bool kb_file_matches(const char *pattern, const char *name)
 {
 	size_t len = strcspn(pattern, "*");
@@ -186,17 +194,24 @@ bool kb_file_is_of_listeners(const char *name)
 	return false;
 }
 
-/* refuse a value that a script or a template was to fill in */
-int kb_file_check_text(const char *value)
+/* whether a script or a template was to fill in @value */
+bool kb_file_has_placeholder(const char *value)
 {
 	const char *at;
 
 	for (at = value; *at; at++)
 		if ((at[0] == '$' && (at[1] == '{' || at[1] == '(' || isupper((unsigned char)at[1]))) ||
 		    !strncmp(at, "{{", 2) || !strncmp(at, "%{", 2) || !strncmp(at, "<%", 2))
-			return kb_fail(EINVAL, "kbroker replaces no variables: write the value itself",
-				       "'%s' has a placeholder", value);
-	return KB_OK;
+			return true;
+	return false;
+}
+
+int kb_file_check_text(const char *value)
+{
+	if (!kb_file_has_placeholder(value))
+		return KB_OK;
+	return kb_fail(EINVAL, "kbroker replaces no variables: write the value itself",
+		       "'%s' has a placeholder", value);
 }
 
 /* report @prop, which is the setting @name, or that for one listener */
@@ -227,11 +242,17 @@ void kb_file_ignore_as(struct kb_server_file *file, const struct kb_property *pr
 	free(why);
 }
 
+static bool may_be_empty(const char *name)
+{
+	return !strcmp(name, "log.cleanup.policy") ||
+	       !strcmp(name, "sasl.oauthbearer.principal.prefix");
+}
+
 static int check_value(const struct known *config, const char *value)
 {
 	const char *digits = value + (value[0] == '-');
 
-	if (!value[0] && strcmp(config->name, "log.cleanup.policy"))
+	if (!value[0] && !may_be_empty(config->name))
 		return kb_fail(EINVAL, NULL, "%s has no value", config->name);
 	if (config->type == KB_CONFIG_NUMBER && (!digits[0] || digits[strspn(digits, "0123456789")]))
 		return kb_fail(EINVAL, strchr(value, '#') ? "a comment needs a line of its own" : NULL,
@@ -280,6 +301,18 @@ static int take_config(struct kb_server_file *file, const struct kb_property *pr
 	if (kb_file_check_text(value))
 		return KB_REFUSED;
 	kb_opt_set("config", kb_asprintf("%s=%s", prop->name, value));
+	return KB_OK;
+}
+
+/* A useless value does not stop the start, because the other mechanisms work without it. */
+static int take_token_config(struct kb_server_file *file, const struct kb_property *prop)
+{
+	struct kb_property config = { kb_file_token_config(prop->name), prop->value, prop->line };
+	const char *flaw = kb_file_token_flaw(file, config.name);
+
+	if (!flaw && (prop->value[0] || may_be_empty(config.name)))
+		return take_config(file, &config, find_known(config.name));
+	kb_file_ignore(file, prop, flaw ?: "it is empty");
 	return KB_OK;
 }
 
@@ -345,6 +378,8 @@ static int take(struct kb_server_file *file, const struct kb_property *prop)
 		return KB_OK;
 	}
 	kb_file_where(file, prop->line);
+	if (kb_file_token_config(prop->name))
+		return take_token_config(file, prop);
 	if (config)
 		return take_config(file, prop, config);
 	if (!strcmp(prop->name, "log.dirs") || !strcmp(prop->name, "log.dir"))
@@ -451,6 +486,8 @@ int kb_server_file_load(struct kb_server_file *file, const char *daemon)
 	if (!file->path)
 		file->path = kb_strdup(path);
 	ret = read_file(file);
+	if (ret == KB_OK)
+		kb_file_judge_tokens(file);
 	for (i = 0; ret == KB_OK && i < file->props.count; i++)
 		ret = take(file, &file->props.list[i]);
 	if (ret == KB_OK)

@@ -23,6 +23,7 @@
  * @first_name: "NAME=" of the file's listener on the port that the cluster assigns to this broker, or ""
  * @first_public: address that the file advertises for that listener, or ""
  * @sasl: the file configures SASL for that listener
+ * @tokens: the file enables OAUTHBEARER, and has what that needs
  * @advertises: the command line has an address to advertise
  * @shared_auth: a TLS listener has no client certificate settings of its own, so the file's general ones apply
  * @own_authority: a TLS listener requests client certificates with its own settings
@@ -37,6 +38,7 @@ struct kb_server_file {
 	char first_name[KBROKER_LISTENER_NAME_MAX + 2];
 	char first_public[KBROKER_HOST_MAX + 16];
 	bool sasl;
+	bool tokens;
 	bool advertises;
 	bool shared_auth;
 	bool own_authority;

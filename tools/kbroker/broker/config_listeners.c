@@ -155,19 +155,13 @@ static const char *lacks_for_tls(const struct kb_server_file *file, const struct
 	return keys->value[0] == '-' ? "ssl.keystore.certificate.chain must be the path of a file" : NULL;
 }
 
-/* which mechanisms sasl.enabled.mechanisms has, as kbroker_sasl_mechanism; all without it */
+/* the usable mechanisms of sasl.enabled.mechanisms, as kbroker_sasl_mechanism */
 static unsigned int enabled_mechanisms(const struct kb_server_file *file, const struct listener *of)
 {
 	const struct kb_property *prop = setting(file, of, "sasl.enabled.mechanisms");
-	const char *next = prop ? prop->value : "";
-	unsigned int set = prop ? 0 : KB_MECHANISMS_ALL;
-	char *item;
+	unsigned int set = prop ? kb_file_mechanisms(prop->value) : KB_MECHANISMS_DEFAULT;
 
-	while ((item = kb_file_item(next, &next))) {
-		set |= kb_mechanism_parse(item);
-		free(item);
-	}
-	return set;
+	return file->tokens ? set : set & ~KBROKER_SASL_MECHANISM_OAUTHBEARER;
 }
 
 /* why a listener with the protocol @as cannot be had; NULL: it can */
@@ -180,7 +174,7 @@ static const char *lacks_for(const struct kb_server_file *file, const struct lis
 	if (strcasecmp(as, "PLAINTEXT") && strcasecmp(as, "SSL"))
 		return "the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL";
 	if (sasl && !enabled_mechanisms(file, of))
-		return "sasl.enabled.mechanisms has none of SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN";
+		return "sasl.enabled.mechanisms needs SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, or OAUTHBEARER with its configs";
 	if (sasl && enabled_mechanisms(file, of) == KBROKER_SASL_MECHANISM_PLAIN && strcasecmp(as, "SSL"))
 		return "PLAIN sends the password, so it needs SASL_SSL";
 	return strcasecmp(as, "SSL") ? NULL : lacks_for_tls(file, of);
@@ -318,7 +312,7 @@ static void take_mechanisms(struct kb_server_file *file, const struct listener *
 {
 	unsigned int set = enabled_mechanisms(file, of);
 
-	if (kb_opt_has("sasl-mechanism") || (set == KB_MECHANISMS_ALL && !of->name))
+	if (kb_opt_has("sasl-mechanism") || (set == KB_MECHANISMS_DEFAULT && !of->name))
 		return;
 	if (set & KBROKER_SASL_MECHANISM_SCRAM_SHA_256)
 		set_option(of, "sasl-mechanism", "scram-sha-256");
@@ -326,6 +320,8 @@ static void take_mechanisms(struct kb_server_file *file, const struct listener *
 		set_option(of, "sasl-mechanism", "scram-sha-512");
 	if (set & KBROKER_SASL_MECHANISM_PLAIN)
 		set_option(of, "sasl-mechanism", "plain");
+	if (set & KBROKER_SASL_MECHANISM_OAUTHBEARER)
+		set_option(of, "sasl-mechanism", "oauthbearer");
 }
 
 static bool has_tls(const char *as)
@@ -732,7 +728,7 @@ static int check_dependent(struct kb_server_file *file, const struct kb_property
 {
 	if (!strcmp(prop->name, "data.only.listener.names"))
 		return take_data_only(file, prop);
-	if (kb_file_matches(OWN "*", prop->name))
+	if (kb_file_matches(OWN "*", prop->name) && !kb_file_token_config(prop->name))
 		return check_own(file, prop);
 	/* take_principal_rules() has seen to that one */
 	if (!kb_file_is_of_listeners(prop->name) || !strcmp(prop->name, "ssl.principal.mapping.rules"))

@@ -9,6 +9,7 @@
 #include "broker/pausing.h"
 #include "broker/restart.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "kbroker.h"
 #include "mounts.h"
 #include "objects.h"
@@ -37,7 +38,8 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	};
 	struct kb_restart *restart = arg;
 	/* By default, clients act as the broker's owner, who may differ after the restart. */
-	bool owner = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]) == restart->uid &&
+	bool owner = !msg->attrs[KBROKER_A_LISTENER_UID_GIVEN] &&
+		     kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]) == restart->uid &&
 		     kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_GID]) == restart->gid;
 	const struct nlattr *attr;
 	size_t len = 0, i;
@@ -230,6 +232,7 @@ int kb_restart_start(const struct kb_restart *restart)
 	if (ret == KB_OK) {
 		kb_pause_forget();
 		kb_tls_settle(&nl);
+		kb_tokend_start();
 		ret = kb_restart_mount(restart);
 	}
 	free(what);

@@ -15,7 +15,9 @@
 #include "broker/start.h"
 #include "broker/start_check.h"
 #include "clients/listener.h"
+#include "clients/oauth_setup.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "common/hosts.h"
 #include "configs.h"
 #include "device.h"
@@ -234,6 +236,10 @@ static void listen_as_member(const char *daemon, bool advertised, const struct k
 	if (atoi(data_only))
 		kb_opt_set("data-only-listener", listener);
 	kb_read_key(daemon, "daemon.conf", "broker.user", user, sizeof(user));
+	/* Older versions also wrote 0 for a listener without a user. Tokens need a real choice. */
+	if (!strcmp(user, "0") &&
+	    (file->tokens || (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_OAUTHBEARER)))
+		return;
 	if (user[0] && !kb_opt_has("listener-user"))
 		kb_opt_set("listener-user", user);
 }
@@ -534,6 +540,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		kb_dir_state_report(dir, &before);
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		kb_tls_settle(&nl);
+		kb_tokend_start();
+		kb_oauth_warn(&nl);
 		kb_listeners_warn(&nl, &listeners);
 		/* A cluster copies them from other replicas. */
 		if (!daemon) {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broker/status.h"
+#include "clients/oauth_setup.h"
 #include "common/expiry.h"
 #include "common/probe/probe.h"
 #include "json.h"
@@ -79,6 +80,27 @@ static int probe_partitions(const struct kt_round *round)
 		kt_try_end(&try, KT_TRY_FAILED,
 			   "%u %s failed; 'kbroker partition list' shows which", failed,
 			   failed == 1 ? "has" : "have");
+	kt_round_report(round, &try);
+	return 0;
+}
+
+static int probe_tokens(const struct kt_round *round)
+{
+	struct kt_try try = { .name = "all" };
+	int64_t began_ns = kb_mono_ns();
+	struct kt_token_health health;
+	struct kb_nl nl;
+	int err = kb_nl_connect(&nl);
+	bool offered = !err && kb_oauth_health(&nl, &health);
+
+	kb_nl_close(&nl);
+	if (!offered)
+		return err;
+	try.latency_us = (kb_mono_ns() - began_ns) / 1000;
+	if (health.trouble == KT_TOKENS_STALE)
+		kt_try_end(&try, KT_TRY_OK, "old keys are in use: %s", health.why);
+	else if (health.trouble)
+		kt_try_end(&try, KT_TRY_FAILED, "%s", health.why);
 	kt_round_report(round, &try);
 	return 0;
 }
@@ -276,6 +298,7 @@ int kb_broker_status(int argc, char **argv)
 		{ "disk", kt_probe_disk, broker.dir },
 		{ "listener", kt_probe_listeners, "all" },
 		{ "partitions", probe_partitions, "all" },
+		{ "tokens", probe_tokens, "all" },
 		{ 0 }
 	};
 	struct kt_try *disk = &jobs[0].tries[0];

@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "clients/listener.h"
+#include "clients/oauth_setup.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "common/bulletin.h"
 #include "common/expiry.h"
 #include "kbroker.h"
@@ -80,14 +82,14 @@ static void tls_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 /* "-", or such as "SCRAM,PLAIN" */
 static void sasl_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 {
-	static const char *const scrams[] = { "", "SCRAM-SHA-256", "SCRAM-SHA-512", "SCRAM" };
+	static const char *const scrams[] = { "", ",SCRAM-SHA-256", ",SCRAM-SHA-512", ",SCRAM" };
 	uint8_t sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
-	const char *scram = scrams[sasl % ARRAY_SIZE(scrams)];
+	char list[40];
 
-	if (sasl & KBROKER_SASL_MECHANISM_PLAIN)
-		snprintf(buf, size, "%s%sPLAIN", scram, scram[0] ? "," : "");
-	else
-		snprintf(buf, size, "%s", scram[0] ? scram : "-");
+	snprintf(list, sizeof(list), "%s%s%s", scrams[sasl % ARRAY_SIZE(scrams)],
+		 sasl & KBROKER_SASL_MECHANISM_PLAIN ? ",PLAIN" : "",
+		 sasl & KBROKER_SASL_MECHANISM_OAUTHBEARER ? ",OAUTHBEARER" : "");
+	snprintf(buf, size, "%s", list[0] ? list + 1 : "-");
 }
 
 static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
@@ -215,11 +217,14 @@ static int delete_all(struct kb_nl *nl, const uint32_t *ids, size_t count)
 static int add_all(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
 	uint32_t ids[KB_LISTENERS_MAX] = { 0 };
-	int ret = KB_OK;
+	bool tokens = kb_takes_tokens(&listeners->list[0]);
+	int ret = tokens ? kb_oauth_check_new(nl, kb_opt_has("listener-user")) : KB_OK;
 	size_t i;
 
 	for (i = 0; i < listeners->count && ret == KB_OK; i++)
 		ret = add_one(nl, listeners, i, &ids[i]);
+	if (ret == KB_OK && tokens)
+		ret = kb_tokend_start();
 	for (i = 0; i < listeners->count && ret == KB_OK; i++)
 		ret = show_one(nl, ids[i]);
 	if (ret != KB_OK)

@@ -172,6 +172,8 @@ uint8_t kb_mechanism_parse(const char *name)
 		return KBROKER_SASL_MECHANISM_SCRAM_SHA_256;
 	if (!strcasecmp(name, "scram-sha-512"))
 		return KBROKER_SASL_MECHANISM_SCRAM_SHA_512;
+	if (!strcasecmp(name, "oauthbearer"))
+		return KBROKER_SASL_MECHANISM_OAUTHBEARER;
 	return strcasecmp(name, "plain") ? 0 : KBROKER_SASL_MECHANISM_PLAIN;
 }
 
@@ -237,8 +239,13 @@ uint8_t kb_mechanisms_of(const struct kb_endpoint *end)
 
 	for (i = 0; (text = nth_own(i)); i++)
 		set |= kb_mechanism_parse(own_value(text, end->port, "sasl-mechanism") ?: "");
-	set = set ?: kb_mechanisms_given() ?: KB_MECHANISMS_ALL;
+	set = set ?: kb_mechanisms_given() ?: KB_MECHANISMS_DEFAULT;
 	return end->tls ? set : set & ~KBROKER_SASL_MECHANISM_PLAIN;
+}
+
+bool kb_takes_tokens(const struct kb_endpoint *end)
+{
+	return end->sasl && (kb_mechanisms_of(end) & KBROKER_SASL_MECHANISM_OAUTHBEARER);
 }
 
 /** kb_listener_split() - whether @text is [HOST][:PORT]; @port keeps its value if it has none */
@@ -684,6 +691,19 @@ static const char *audience(const struct kb_listeners *listeners)
 	return who;
 }
 
+static void warn_of_bare_tokens(const struct kb_listeners *listeners)
+{
+	const struct kb_endpoint *end;
+
+	for (end = listeners->list; end < listeners->list + listeners->count; end++) {
+		if (!kb_takes_tokens(end) || end->tls || kb_is_loopback(end->address))
+			continue;
+		kb_warn("port %u takes tokens without TLS: whoever reads one on its way can log in with it",
+			end->port);
+		return;
+	}
+}
+
 /**
  * kb_listeners_warn() - warn if listeners serve no clients, or give access that file modes deny
  * @nl: connection
@@ -698,6 +718,7 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	char user[32];
 	bool acls;
 
+	warn_of_bare_tokens(listeners);
 	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
 		return;
 	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &access) ||

@@ -21,8 +21,9 @@
 	  "how the subject of a client's certificate becomes its principal, as in Kafka's ssl.principal.mapping.rules" }
 
 /* Option of listeners whose clients must authenticate */
-#define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain", \
-	"how clients of a listener with SASL authenticate; repeatable (default: all, plain only with TLS)" }
+#define KB_OPT_SASL_MECHANISM \
+	{ "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain|oauthbearer", \
+	  "how SASL clients authenticate; repeatable (default: SCRAM, and plain with TLS)" }
 
 /* This option sets one of the options above for a single listener. */
 #define KB_OPT_LISTENER_OPTION { "listener-option", 0, "PORT:OPTION=VALUE", \
@@ -32,7 +33,7 @@
 #define KB_PORT_DEFAULT 9092
 #define KB_PORT_TLS 9093
 
-#define KB_MECHANISMS_ALL \
+#define KB_MECHANISMS_DEFAULT \
 	(KBROKER_SASL_MECHANISM_SCRAM_SHA_256 | KBROKER_SASL_MECHANISM_SCRAM_SHA_512 | KBROKER_SASL_MECHANISM_PLAIN)
 
 #define KB_LISTENERS_MAX 64
@@ -86,6 +87,7 @@ int kb_listeners_check_ports(const struct kb_listeners *listeners);
 int kb_listeners_of_start(struct kb_listeners *listeners);
 const char *kb_tls_option(const struct kb_endpoint *end, const char *option);
 uint8_t kb_mechanisms_of(const struct kb_endpoint *end);
+bool kb_takes_tokens(const struct kb_endpoint *end);
 bool kb_authenticates(const struct kb_endpoint *end);
 bool kb_listeners_have_tls(void);
 bool kb_is_loopback(const char *address);

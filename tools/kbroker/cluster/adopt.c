@@ -15,6 +15,7 @@
 #include "broker/modprobe.h"
 #include "broker/pausing.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "cluster/adopt.h"
 #include "device.h"
 #include "kbrokerd/raft/opener.h"
@@ -168,6 +169,7 @@ static int start_broker(struct kb_nl *nl, const struct kb_restart *broker)
 			break;
 	}
 	kb_tls_settle(nl);
+	kb_tokend_start();
 	return kb_restart_mount(broker);
 }
 

@@ -231,6 +231,8 @@ const char *kb_finding_name(uint8_t kind)
 		[KBD_FOUND_TLS_UNUSABLE] = "tls_unusable",
 		[KBD_FOUND_EXPIRING] = "certificate_expiring",
 		[KBD_FOUND_RENEWAL_REFUSED] = "renewal_refused",
+		[KBD_FOUND_TOKENS_UNUSABLE] = "tokens_unusable",
+		[KBD_FOUND_TOKEN_KEYS_STALE] = "token_keys_stale",
 		[KBD_FOUND_DIVERGED] = "diverged",
 	};
 

@@ -9,6 +9,7 @@
 #include "clients/listener.h"
 #include "cluster/setup.h"
 #include "device.h"
+#include "node/running.h"
 #include "objects.h"
 
 /**
@@ -19,6 +20,7 @@
  * @in_the_way: id of a listener on the port whose TLS is not the node's, or 0
  * @port: its port
  * @uid: user that its clients act as
+ * @uid_given: that user was chosen for it
  * @id: its id
  * @sasl: it serves only clients that authenticate
  * @data_only: it serves only producers and consumers
@@ -32,6 +34,7 @@ struct listening {
 	uint32_t in_the_way;
 	uint16_t port;
 	uint32_t uid;
+	bool uid_given;
 	uint32_t id;
 	bool sasl;
 	bool data_only;
@@ -68,11 +71,26 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	at->found = port == at->setup->port;
 	at->port = port;
 	at->uid = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]);
+	at->uid_given = msg->attrs[KBROKER_A_LISTENER_UID_GIVEN];
 	at->id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
 	at->sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
 	at->data_only = msg->attrs[KBROKER_A_LISTENER_DATA_ONLY];
 	at->host_port = kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]);
 	snprintf(at->host, sizeof(at->host), "%s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_HOST]));
+}
+
+/* The broker's owner must not turn into a chosen user, with whom tokens would need no ACLs. */
+static void take_user(struct kb_setup *setup, const struct listening *at)
+{
+	struct kb_running running;
+
+	kb_running_get(kb_broker_name(), &running);
+	if (!at->uid_given && at->uid == running.uid)
+		setup->user[0] = '\0';
+	else if (!at->uid)
+		snprintf(setup->user, sizeof(setup->user), "root");
+	else
+		snprintf(setup->user, sizeof(setup->user), "%" PRIu32, at->uid);
 }
 
 /** kb_setup_has_listener() - whether the running broker listens at the address and port of @setup */
@@ -198,7 +216,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 	setup->data_only = at.data_only;
 	setup->port = at.port;
 	setup->host_port = at.host_port;
-	snprintf(setup->user, sizeof(setup->user), "%" PRIu32, at.uid);
+	take_user(setup, &at);
 	snprintf(setup->host, sizeof(setup->host), "%s", at.host);
 	return KB_OK;
 }

@@ -6,6 +6,7 @@
 
 #include "broker/restart.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "cluster/setup.h"
 #include "objects.h"
 
@@ -123,6 +124,7 @@ int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const c
 			ret = move(&nl, &broker, n, &to);
 	}
 	kb_tls_settle(&nl);
+	kb_tokend_start();
 	kb_restart_free(&broker);
 	kb_nl_close(&nl);
 	return ret;

@@ -12,6 +12,7 @@
 #include "broker/container.h"
 #include "broker/service.h"
 #include "clients/tls.h"
+#include "clients/tokend.h"
 #include "cluster/commands.h"
 #include "cluster/unfinished.h"
 #include "kbrokerd/net/rpc.h"
@@ -232,8 +233,8 @@ int kb_node_stop_unit(const char *dir)
 	return runs ? kb_unit_stop(KB_BROKER_UNIT) : KB_OK;
 }
 
-/* A broker that runs already may have lost its kbroker-tlsd. */
-static int start_broker_and_tlsd(const char *daemon)
+/* A broker that runs already may have lost its kbroker-tlsd or kbroker-tokend. */
+static int start_broker_and_daemons(const char *daemon)
 {
 	char name[KBROKER_BROKER_NAME_MAX + 1];
 	struct kb_running running = { 0 };
@@ -251,7 +252,7 @@ static int start_broker_and_tlsd(const char *daemon)
 	if (!kb_tls_settle(&nl))
 		ret = kb_fail(ETIMEDOUT, NULL, "cannot start kbroker-tlsd");
 	kb_nl_close(&nl);
-	return ret;
+	return kb_tokend_start() ?: ret;
 }
 
 /** kb_cluster_start() - "cluster start" */
@@ -272,7 +273,7 @@ int kb_cluster_start(int argc, char **argv)
 			ret = kb_node_start_daemon(dir, false);
 		else
 			ret = kb_daemon_start(dir);
-		broker = kb_opt_has("no-broker") ? KB_OK : start_broker_and_tlsd(dir);
+		broker = kb_opt_has("no-broker") ? KB_OK : start_broker_and_daemons(dir);
 		if (ret == KB_OK)
 			ret = broker;
 	}

@@ -26,6 +26,7 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_running *running = arg;
 
+	running->uid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_UID]);
 	running->topics = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_TOPICS]);
 	snprintf(running->dir, sizeof(running->dir), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
 }

@@ -20,6 +20,7 @@
  * @knows_tls: its module has TLS between brokers
  * @tls: enum kbroker_cluster_tls
  * @agreed_level: its cluster's feature level, or 0 if it is unknown
+ * @uid: its owner
  * @topics: number of its topics
  * @dir: directory of its logs
  */
@@ -33,6 +34,7 @@ struct kb_running {
 	bool knows_tls;
 	uint8_t tls;
 	uint16_t agreed_level;
+	uint32_t uid;
 	uint32_t topics;
 	char dir[PATH_MAX];
 };

@@ -180,6 +180,15 @@ static void check_listeners(struct kb_watch *watch)
 			    "Listener %s is closed: %s.", list[i].address, list[i].closed);
 }
 
+static void check_tokens(struct kb_watch *watch)
+{
+	const struct kt_token_health *tokens = &watch->now.tokens;
+
+	if (tokens->trouble)
+		add(watch, tokens->trouble == KT_TOKENS_STALE ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
+		    kbroker("oauth check"), "%s: %s.", kt_token_health_effect(tokens), tokens->why);
+}
+
 static void check_expiries(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
@@ -424,7 +433,9 @@ static void check_health(struct kb_watch *watch)
 		    (found.kind >= KBD_FOUND_LEADERLESS && found.kind <= KBD_FOUND_BEHIND) ||
 		    (found.kind == KBD_FOUND_BROKER_FULL && found.node == watch->now.broker.id))
 			continue;
-		if (kb_snap_is_of_certificate(&found) && found.node == watch->now.broker.id)
+		if ((kb_snap_is_of_certificate(&found) || found.kind == KBD_FOUND_TOKENS_UNUSABLE ||
+		     found.kind == KBD_FOUND_TOKEN_KEYS_STALE) &&
+		    found.node == watch->now.broker.id)
 			continue;
 		add(watch, found.problem ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kbroker("cluster status"), "%s",
 		    found.text);
@@ -821,6 +832,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_redundancy(watch);
 	}
 	check_listeners(watch);
+	check_tokens(watch);
 	check_asides(watch);
 	check_broken(watch);
 	check_flaws(watch);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "clients/oauth_setup.h"
 #include "groups/group_configs.h"
 #include "kbroker.h"
 #include "watch/snapshot.h"
@@ -540,6 +541,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 		err = take_partitions(nl, snap);
 	if (!err)
 		err = take_processes(nl, snap);
+	snap->offers_tokens = !err && kb_oauth_health(nl, &snap->tokens);
 	take_health(snap);
 	kt_expiries_collect(&snap->expiries, snap->broker.name);
 	kb_freshness_read(snap->broker.name, &snap->backups);

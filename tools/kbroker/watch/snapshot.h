@@ -12,6 +12,7 @@
 
 #include "backup/freshness.h"
 #include "cluster/health.h"
+#include "common/token_health.h"
 #include "groups/groups.h"
 #include "hold.h"
 #include "mirror/status.h"
@@ -320,6 +321,8 @@ struct kb_snap_cluster {
  * @broker: the broker
  * @cluster: its cluster
  * @health: the controller's judgement of it
+ * @offers_tokens: a listener has OAUTHBEARER
+ * @tokens: whether that works
  * @expiries: the certificates and revocation lists of this node
  * @disk: its disk
  * @topics: topics, by name
@@ -353,6 +356,8 @@ struct kb_snap {
 	struct kb_snap_broker broker;
 	struct kb_snap_cluster cluster;
 	struct kb_health health;
+	bool offers_tokens;
+	struct kt_token_health tokens;
 	struct kt_expiries expiries;
 	struct kb_snap_disk disk;
 	struct kb_snap_topic *topics;

@@ -142,6 +142,30 @@ static void listener_metrics(const struct metrics *m)
 			offsetof(struct kb_snap_listener, malformed));
 }
 
+static void token_metrics(const struct metrics *m)
+{
+	const struct kt_tokens_state *state = &m->now->tokens.daemon;
+
+	family(m, "kbroker_token_trouble", "gauge",
+	       "1 if tokens are checked with old keys, 2 if clients cannot log in with tokens.");
+	fprintf(m->out, "kbroker_token_trouble %d\n", m->now->tokens.trouble);
+	if (!m->now->offers_tokens)
+		return;
+	family(m, "kbroker_tokens_total", "counter", "Tokens that kbroker-tokend has checked.");
+	fprintf(m->out, "kbroker_tokens_total{verdict=\"accepted\"} %" PRIu64 "\n"
+		"kbroker_tokens_total{verdict=\"refused\"} %" PRIu64 "\n"
+		"kbroker_tokens_total{verdict=\"undecided\"} %" PRIu64 "\n",
+		state->accepted, state->refused, state->undecided);
+	family(m, "kbroker_token_keys", "gauge", "Keys for tokens; with 0, no token is accepted.");
+	fprintf(m->out, "kbroker_token_keys %" PRIu32 "\n", state->keys);
+	if (!state->keys)
+		return;
+	family(m, "kbroker_token_keys_expiry_time_seconds", "gauge",
+	       "When the keys become too old unless they are fetched again, since the epoch.");
+	fprintf(m->out, "kbroker_token_keys_expiry_time_seconds %" PRId64 "\n",
+		state->valid_until_ms / 1000);
+}
+
 /* ---- the cluster ---- */
 
 /* Without its daemon or the controller a broker does not know what has become of the others. */
@@ -722,6 +746,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 	if (watch->now.broker.name && watch->now.broker.state == KBROKER_BROKER_STATE_RUNNING) {
 		disk_metrics(&m);
 		listener_metrics(&m);
+		token_metrics(&m);
 		if (m.speaks)
 			peer_metrics(&m);
 		if (m.speaks)

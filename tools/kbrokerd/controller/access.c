@@ -13,6 +13,19 @@
 #define ALIGN_CONFIGS \
 	"Delete the config from single brokers and their files, and set it with --all-brokers."
 
+/* The configs that decide whose tokens are accepted, and under which name */
+static const struct {
+	const char *name;
+	const char *unset;
+} token_configs[] = {
+	{ "sasl.oauthbearer.expected.issuer", "" },
+	{ "sasl.oauthbearer.expected.audience", "" },
+	{ "sasl.oauthbearer.sub.claim.name", "sub" },
+	{ "sasl.oauthbearer.principal.prefix", "oauth:" },
+};
+
+#define TOKEN_CONFIGS	(sizeof(token_configs) / sizeof(token_configs[0]))
+
 /**
  * struct side - one of two brokers that are compared
  * @id: node.id
@@ -21,6 +34,7 @@
  * @acls: it uses ACLs
  * @everyone: allow.everyone.if.no.acl.found
  * @supers: super.users
+ * @tokens: its values of token_configs
  */
 struct side {
 	s32 id;
@@ -29,13 +43,14 @@ struct side {
 	bool acls;
 	bool everyone;
 	const char *supers;
+	const char *tokens[TOKEN_CONFIGS];
 };
 
 /* The aspects of a listener, the gravest first */
 enum aspect { LOGIN, MECHANISMS, PRINCIPALS, REQUESTS, USER, ASPECTS };
 
 static const char *config_of(const struct kbd_state *state, const struct kbd_member *member,
-			     const char *name)
+			     const char *name, const char *unset)
 {
 	struct kbd_attr nest, config[KBROKER_A_CONFIG_MAX + 1];
 	size_t pos = 0;
@@ -47,7 +62,7 @@ static const char *config_of(const struct kbd_state *state, const struct kbd_mem
 		if (!strcmp(kbd_text(&config[KBROKER_A_CONFIG_NAME]), name))
 			return kbd_text(&config[KBROKER_A_CONFIG_VALUE]);
 	}
-	return kbd_topic_config(&state->defaults, name) ?: "";
+	return kbd_topic_config(&state->defaults, name) ?: unset;
 }
 
 /* Return: false if broker @at is not active, or has not reported at this level yet. */
@@ -64,10 +79,15 @@ static bool read_side(struct side *side, const struct kbd_state *state, unsigned
 	kbd_listeners_read(&side->list, of->listeners.data, of->listeners.len);
 	if (state->brokers.broker[at].fenced || !side->list.count)
 		return false;
-	side->required = !strcmp(config_of(state, of, "listeners.require.authentication"), "true");
-	side->acls = *config_of(state, of, "authorizer.class.name");
-	side->everyone = !strcmp(config_of(state, of, "allow.everyone.if.no.acl.found"), "true");
-	side->supers = config_of(state, of, "super.users");
+	side->required = !strcmp(config_of(state, of, "listeners.require.authentication", ""),
+				 "true");
+	side->acls = *config_of(state, of, "authorizer.class.name", "");
+	side->everyone = !strcmp(config_of(state, of, "allow.everyone.if.no.acl.found", ""),
+				 "true");
+	side->supers = config_of(state, of, "super.users", "");
+	for (size_t i = 0; i < TOKEN_CONFIGS; i++)
+		side->tokens[i] = config_of(state, of, token_configs[i].name,
+					    token_configs[i].unset);
 	kbd_open(&side->list.listener[0].attrs, attr, KBROKER_A_LISTENER_MAX + 1);
 	return attr[KBROKER_A_LISTENER_UID].data;
 }
@@ -109,10 +129,11 @@ static void describe(const struct side *side, const struct kbd_listener *one,
 	kbd_open(&one->attrs, attr, KBD_LISTENER_RULES + 1);
 	sasl = kbd_u8(&attr[KBROKER_A_LISTENER_SASL]);
 	if (sasl)
-		snprintf(phrase[MECHANISMS], PHRASE_SIZE, "offers%s%s%s",
+		snprintf(phrase[MECHANISMS], PHRASE_SIZE, "offers%s%s%s%s",
 			 sasl & KBROKER_SASL_MECHANISM_SCRAM_SHA_256 ? " SCRAM-SHA-256" : "",
 			 sasl & KBROKER_SASL_MECHANISM_SCRAM_SHA_512 ? " SCRAM-SHA-512" : "",
-			 sasl & KBROKER_SASL_MECHANISM_PLAIN ? " PLAIN" : "");
+			 sasl & KBROKER_SASL_MECHANISM_PLAIN ? " PLAIN" : "",
+			 sasl & KBROKER_SASL_MECHANISM_OAUTHBEARER ? " OAUTHBEARER" : "");
 	else if (login != anybody && attr[KBD_LISTENER_RULES].data)
 		snprintf(phrase[PRINCIPALS], PHRASE_SIZE, "has principal rules with checksum %llx",
 			 kbd_u64(&attr[KBD_LISTENER_RULES]));
@@ -175,6 +196,28 @@ static bool is_more_open(const struct side *a, const struct side *b, char *text)
 	return true;
 }
 
+bool kbd_access_offers_tokens(const struct kbd_state *state, s32 id, bool *unguarded)
+{
+	struct kbd_attr attr[KBROKER_A_LISTENER_MAX + 1];
+	unsigned int at = 0;
+	bool offers = false;
+	struct side side;
+
+	*unguarded = false;
+	while (at < state->brokers.count && state->brokers.broker[at].id != id)
+		at++;
+	if (at == state->brokers.count || !read_side(&side, state, at))
+		return false;
+	for (size_t i = 0; i < side.list.count; i++) {
+		kbd_open(&side.list.listener[i].attrs, attr, KBROKER_A_LISTENER_MAX + 1);
+		if (!(kbd_u8(&attr[KBROKER_A_LISTENER_SASL]) & KBROKER_SASL_MECHANISM_OAUTHBEARER))
+			continue;
+		offers = true;
+		*unguarded |= !side.acls && !attr[KBROKER_A_LISTENER_UID_GIVEN].data;
+	}
+	return offers;
+}
+
 /* ---- configs ---- */
 
 /* Find the next principal of a list. Return: its length, or 0 at the end. */
@@ -208,6 +251,13 @@ static bool configs_differ(const struct side *a, const struct side *b, char *tex
 {
 	const char *what;
 
+	for (size_t i = 0; i < TOKEN_CONFIGS; i++) {
+		if (!strcmp(a->tokens[i], b->tokens[i]))
+			continue;
+		snprintf(text, TEXT_SIZE, "Broker %d has another %s than broker %d. %s", a->id,
+			 token_configs[i].name, b->id, ALIGN_CONFIGS);
+		return true;
+	}
 	if (!a->acls && !b->acls)
 		return false;
 	if (a->acls != b->acls)

@@ -10,5 +10,10 @@
 
 /** kbd_access_judge() - append a KBD_A_FINDING for each active broker that differs from most */
 void kbd_access_judge(struct kbd_buf *buf, const struct kbd_state *state);
+/**
+ * kbd_access_offers_tokens() - is broker @id active, and has it a listener with OAUTHBEARER?
+ * @unguarded: out: such a listener has no user of its own, and the broker uses no ACLs
+ */
+bool kbd_access_offers_tokens(const struct kbd_state *state, s32 id, bool *unguarded);
 
 #endif /* _KBROKERD_CONTROLLER_ACCESS_H */

@@ -53,7 +53,8 @@ static const char *exchange(int fd, gnutls_session_t tls)
 		else if (n != GNUTLS_E_AGAIN)
 			return NULL;
 	}
-	return memmem(answer, len, "SCRAM-", 6) || memmem(answer, len, "PLAIN", 5) ? "sasl" : "open";
+	return memmem(answer, len, "SCRAM-", 6) || memmem(answer, len, "PLAIN", 5) ||
+	       memmem(answer, len, "OAUTHBEARER", 11) ? "sasl" : "open";
 }
 
 static const char *exchange_tls(int fd)

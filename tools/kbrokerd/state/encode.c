@@ -328,6 +328,7 @@ static const struct kbd_rule listener_rules[] = {
 	[KBROKER_A_LISTENER_UID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener uid", 4),
 	[KBROKER_A_LISTENER_GID]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "listener gid", 4),
 	[KBROKER_A_LISTENER_DATA_ONLY]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "data-only", 0),
+	[KBROKER_A_LISTENER_UID_GIVEN]	= NEW_NUMBER(KBD_RIGHTS_LEVEL, "uid-given", 0),
 	[KBD_LISTENER_RULES]		= NEW_NUMBER(KBD_RIGHTS_LEVEL, "principal-rules", 8),
 };
 
@@ -603,7 +604,7 @@ u8 kbd_config_level(const char *name, const char *value)
 
 	if (!strcmp(name, "controller.absence.max.ms"))
 		return KBD_RIGHTS_LEVEL;
-	if (!strcmp(name, "dead.letter.source"))
+	if (!strcmp(name, "dead.letter.source") || !strncmp(name, "sasl.oauthbearer.", 17))
 		return 8;
 	if (!strncmp(name, "group.consumer.m", 16) && strcmp(name, "group.consumer.max.size"))
 		return 8;

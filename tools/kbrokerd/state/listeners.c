@@ -108,7 +108,8 @@ void kbd_listeners_read(struct kbd_listeners *list, const u8 *data, size_t len)
 static bool is_for_access(u16 type)
 {
 	return type == KBROKER_A_LISTENER_UID || type == KBROKER_A_LISTENER_GID ||
-	       type == KBROKER_A_LISTENER_DATA_ONLY || type == KBD_LISTENER_RULES;
+	       type == KBROKER_A_LISTENER_DATA_ONLY || type == KBD_LISTENER_RULES ||
+	       type == KBROKER_A_LISTENER_UID_GIVEN;
 }
 
 void kbd_listeners_copy(struct kbd_buf *to, const struct kbd_buf *from, u32 level)
@@ -136,7 +137,8 @@ bool kbd_config_is_for_access(const char *name)
 {
 	return !strcmp(name, "authorizer.class.name") || !strcmp(name, "super.users") ||
 	       !strcmp(name, "allow.everyone.if.no.acl.found") ||
-	       !strcmp(name, "listeners.require.authentication");
+	       !strcmp(name, "listeners.require.authentication") ||
+	       !strncmp(name, "sasl.oauthbearer.", 17);
 }
 
 /* Score the similarity of listeners @a and @b; 0 means that the clients of one must not be sent to the other. */

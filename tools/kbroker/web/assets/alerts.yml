@@ -97,6 +97,22 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} cannot use its new certificate"
           description: "{{ $labels.text }}"
+      - alert: KbrokerTokenKeysStale
+        expr: kbroker_token_trouble == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the keys for tokens"
+          description: kbroker broker status has the reason.
+      - alert: KbrokerTokensUnusable
+        expr: kbroker_token_trouble == 2
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Clients cannot log in with tokens at {{ $labels.instance }}"
+          description: kbroker broker status has the reason.
       - alert: KbrokerWritesRefused
         expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/* Whether clients can log in with tokens at the broker of this network namespace. */
+#ifndef KBROKER_COMMON_TOKEN_HEALTH_H
+#define KBROKER_COMMON_TOKEN_HEALTH_H
+
+#include <stdio.h>
+
+#include "tokens.h"
+
+#define KT_TOKENS_NEED_RIGHTS "ACLs (authorizer.class.name=StandardAuthorizer) or --listener-user"
+
+enum kt_token_trouble {
+	KT_TOKENS_FINE,
+	KT_TOKENS_STALE,	/* the last fetch has failed, but older keys are still valid */
+	KT_TOKENS_UNUSABLE,
+};
+
+/**
+ * struct kt_token_health - the state of a broker that offers OAUTHBEARER
+ * @trouble: the verdict
+ * @why: its reason, or ""
+ * @daemon: the state of kbroker-tokend
+ */
+struct kt_token_health {
+	enum kt_token_trouble trouble;
+	char why[KT_PROBLEM_SIZE];
+	struct kt_tokens_state daemon;
+};
+
+/** kt_token_health_read() - judge this broker, whose set-up lacks @needs unless that is NULL */
+static inline void kt_token_health_read(struct kt_token_health *health, const char *needs)
+{
+	bool runs = kt_tokens_read(&health->daemon);
+
+	if (needs)
+		snprintf(health->why, sizeof(health->why), "OAUTHBEARER needs %s", needs);
+	else
+		snprintf(health->why, sizeof(health->why), "%s",
+			 runs ? health->daemon.problem : "kbroker-tokend is not running");
+	if (!health->why[0])
+		health->trouble = KT_TOKENS_FINE;
+	else if (health->daemon.keys && !needs)
+		health->trouble = KT_TOKENS_STALE;
+	else
+		health->trouble = KT_TOKENS_UNUSABLE;
+}
+
+/** kt_token_health_effect() - what the trouble means, as the beginning of a sentence */
+static inline const char *kt_token_health_effect(const struct kt_token_health *health)
+{
+	return health->trouble == KT_TOKENS_STALE ? "Tokens are checked with old keys" :
+						    "Clients cannot log in with tokens";
+}
+
+#endif /* KBROKER_COMMON_TOKEN_HEALTH_H */

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The settings for OAUTHBEARER in a broker's configuration file. Kafka's files often have them
+ * for single listeners, whereas a broker here has one provider for all.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/config_listeners.h"
+#include "clients/listener.h"
+#include "clients/oauth_setup.h"
+#include "configs.h"
+#include "kbroker.h"
+
+/** kb_file_token_config() - the config sasl.oauthbearer.* that a setting stands for, or NULL */
+const char *kb_file_token_config(const char *name)
+{
+	const char *config = strstr(name, "sasl.oauthbearer."), *later;
+
+	/* A listener may be called SASL, and the mechanism's name may follow that. */
+	while (config && (later = strstr(config + 1, "sasl.oauthbearer.")))
+		config = later;
+	if (!config || (config != name && !kb_file_matches("listener.name.*", name)))
+		return NULL;
+	return kb_file_is_config(config) ? config : NULL;
+}
+
+/* The next setting behind @prop (NULL: the first) that counts for the config @name, or NULL */
+static const struct kb_property *next_for(const struct kb_server_file *file, const char *name,
+					  const struct kb_property *prop)
+{
+	for (size_t i = prop ? prop - file->props.list + 1 : 0; i < file->props.count; i++) {
+		prop = &file->props.list[i];
+		if (!strcmp(kb_file_token_config(prop->name) ?: prop->name, name) &&
+		    prop == kb_properties_find(&file->props, prop->name))
+			return prop;
+	}
+	return NULL;
+}
+
+/** kb_file_token_flaw() - why the file's value of the config @name is of no use; NULL if it is */
+const char *kb_file_token_flaw(const struct kb_server_file *file, const char *name)
+{
+	const struct kb_property *first = next_for(file, name, NULL), *other = first;
+
+	while ((other = next_for(file, name, other)))
+		if (strcmp(first->value, other->value))
+			return "another line has another value, but all listeners share one";
+	return first && kb_file_has_placeholder(first->value) ? "it has a placeholder" : NULL;
+}
+
+static bool is_set(void *file, const char *name)
+{
+	const struct kb_property *prop = next_for(file, name, NULL);
+	const char *given = kb_config_given(name);
+
+	return given ? strchr(given, '=')[1] : prop && prop->value[0];
+}
+
+static const char *find_needs(struct kb_server_file *file)
+{
+	const char *name;
+
+	for (size_t i = 0; i < file->props.count; i++) {
+		name = kb_file_token_config(file->props.list[i].name);
+		if (name && !kb_config_given(name) && kb_file_token_flaw(file, name))
+			return name;
+	}
+	/* The cluster may have the other configs. The broker accepts no token until it has them. */
+	if (file->daemon)
+		return NULL;
+	return kb_oauth_needs(is_set, file,
+			      kb_opt_known("listener-user") && kb_opt_has("listener-user"));
+}
+
+/** kb_file_mechanisms() - the KBROKER_SASL_MECHANISM_* in a value of sasl.enabled.mechanisms */
+unsigned int kb_file_mechanisms(const char *list)
+{
+	unsigned int set = 0;
+	char *item;
+
+	while ((item = kb_file_item(list, &list))) {
+		set |= kb_mechanism_parse(item);
+		free(item);
+	}
+	return set;
+}
+
+/** kb_file_judge_tokens() - set @file->tokens, or warn that OAUTHBEARER is skipped */
+void kb_file_judge_tokens(struct kb_server_file *file)
+{
+	const struct kb_property *prop;
+	const char *needs;
+
+	for (size_t i = 0; i < file->props.count; i++) {
+		prop = &file->props.list[i];
+		if (!strstr(prop->name, "sasl.enabled.mechanisms") ||
+		    prop != kb_properties_find(&file->props, prop->name) ||
+		    !(kb_file_mechanisms(prop->value) & KBROKER_SASL_MECHANISM_OAUTHBEARER))
+			continue;
+		needs = find_needs(file);
+		file->tokens = !needs;
+		kb_file_where(file, prop->line);
+		if (needs && !kb_opt_has("sasl-mechanism"))
+			kb_warn("OAUTHBEARER is skipped: it needs %s among these settings", needs);
+	}
+}
