@@ -529,8 +529,8 @@ static int kbr_broker_merge_configs(struct kbr_broker *broker,
 }
 
 /* Put the new defaults into effect for all topics. */
-static void kbr_broker_reconfigure_topics(struct kbr_broker *broker,
-					  const struct kbr_broker_config *config)
+static noinline_for_stack void kbr_broker_reconfigure_topics(struct kbr_broker *broker,
+							     const struct kbr_broker_config *config)
 {
 	struct kbr_topic_config effective;
 	struct kbr_topic *topic;

@@ -172,14 +172,15 @@ KUNIT_ARRAY_PARAM(kbr_config, kbr_config_cases, kbr_config_case_desc);
 static void kbr_config_test_topic(struct kunit *test)
 {
 	const struct kbr_config_case *c = test->param_value;
-	struct kbr_broker_config broker;
+	struct kbr_broker_config *broker = kunit_kzalloc(test, sizeof(*broker), GFP_KERNEL);
 	struct kbr_topic_config config;
 	struct kbr_config_set set = {};
 	struct kbr_refusal why = {};
 
-	kbr_broker_config_default(&broker);
+	KUNIT_ASSERT_NOT_NULL(test, broker);
+	kbr_broker_config_default(broker);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&set, c->name, c->value), 0);
-	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, &broker, &set, &why), c->err);
+	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, broker, &set, &why), c->err);
 	if (c->says)
 		KUNIT_EXPECT_TRUE_MSG(test, strstr(why.text, c->says), "it says: %s", why.text);
 	kbr_config_set_free(&set);
@@ -277,7 +278,7 @@ static void kbr_config_test_throttled(struct kunit *test)
 
 static void kbr_config_test_inherit(struct kunit *test)
 {
-	struct kbr_broker_config broker;
+	struct kbr_broker_config *broker = kunit_kzalloc(test, sizeof(*broker), GFP_KERNEL);
 	struct kbr_topic_config config;
 	struct kbr_config_set set = {}, own = {};
 	char *value = kunit_kzalloc(test, KBR_CONFIG_VALUE_MAX + 1, GFP_KERNEL);
@@ -285,20 +286,21 @@ static void kbr_config_test_inherit(struct kunit *test)
 	const char *name;
 	unsigned int i;
 
+	KUNIT_ASSERT_NOT_NULL(test, broker);
 	KUNIT_ASSERT_NOT_NULL(test, value);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&set, "log.retention.hours", "2"), 0);
-	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(&broker, &set, NULL), 0);
-	KUNIT_EXPECT_EQ(test, broker.topic.log.retention_ms, 7200000);
+	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(broker, &set, NULL), 0);
+	KUNIT_EXPECT_EQ(test, broker->topic.log.retention_ms, 7200000);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&set, "log.retention.minutes", "5"), 0);
-	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(&broker, &set, NULL), 0);
-	KUNIT_EXPECT_EQ(test, broker.topic.log.retention_ms, 300000);
+	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(broker, &set, NULL), 0);
+	KUNIT_EXPECT_EQ(test, broker->topic.log.retention_ms, 300000);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&set, "log.retention.ms", "77"), 0);
-	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(&broker, &set, NULL), 0);
-	KUNIT_EXPECT_EQ(test, broker.topic.log.retention_ms, 77);
-	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, &broker, &own, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_config_apply(broker, &set, NULL), 0);
+	KUNIT_EXPECT_EQ(test, broker->topic.log.retention_ms, 77);
+	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, broker, &own, NULL), 0);
 	KUNIT_EXPECT_EQ(test, config.log.retention_ms, 77);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&own, "retention.ms", "-1"), 0);
-	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, &broker, &own, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_topic_config_apply(&config, broker, &own, NULL), 0);
 	KUNIT_EXPECT_EQ(test, config.log.retention_ms, -1);
 	for (i = 0; (name = kbr_topic_config_describe(&config, &own, i, value, &is_default)); i++) {
 		if (strcmp(name, "retention.ms"))
