@@ -45,7 +45,7 @@ static inline void kt_token_health_read(struct kt_token_health *health, const ch
 		health->trouble = KT_TOKENS_UNUSABLE;
 }
 
-/** kt_token_health_effect() - what the trouble means, as the beginning of a sentence */
+/** kt_token_health_effect() - the effect of the trouble, as the beginning of a sentence */
 static inline const char *kt_token_health_effect(const struct kt_token_health *health)
 {
 	return health->trouble == KT_TOKENS_STALE ? "Tokens are checked with old keys" :

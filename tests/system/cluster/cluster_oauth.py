@@ -54,6 +54,7 @@ def main(nodes):
           [create(session(node), f"t{node.id}") for node in nodes], [0] * 3)
     equal("but only as the ACLs allow",
           [create(session(node, BOB), "t") for node in nodes], [DENIED] * 3)
+    two.run("acl", "add", "ANONYMOUS", "describe", "topic:t1")
     say(whole(nodes, "t1"), "the brokers replicate without tokens")
     leader = {node.id: node for node in nodes}[leader_of(nodes, "t1", 0)]
     equal("the subject writes", [produced(session(leader, each), "t1") for each in (ALICE, BOB)],

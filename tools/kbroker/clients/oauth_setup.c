@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What a listener with OAUTHBEARER needs; see oauth_setup.h. */
+/* Checks the set-up of OAUTHBEARER; see oauth_setup.h. */
 #include <errno.h>
 #include <stdlib.h>
 

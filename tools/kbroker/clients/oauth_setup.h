@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What a listener with OAUTHBEARER needs before anybody can log in with a token. */
+/* Checks that the listeners with OAUTHBEARER have the configs and rights that they need. */
 #ifndef KBROKER_TOOL_OAUTH_SETUP_H
 #define KBROKER_TOOL_OAUTH_SETUP_H
 
