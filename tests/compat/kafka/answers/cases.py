@@ -10,10 +10,10 @@ import time
 
 from device_lib import batch
 from messages import NO_UUID
+from routes import TRANSACTION
 from waits import wait_for
 
 TOPIC, BROKER = 2, 4
-TRANSACTION = 1
 # Not yet: the topic has no leader, the coordinator is loading, the last transaction is ending.
 AGAIN = (3, 5, 6, 14, 15, 16, 51, 100)
 STARTED_MS = int(time.time() * 1000)
@@ -38,6 +38,12 @@ def error_codes(value):
     return [code for inner in value for code in error_codes(inner)] if isinstance(value, list) else []
 
 
+def assigned(*partitions):
+    """Values of CreateTopics that put each partition on these brokers"""
+    return {"NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
+        {"PartitionIndex": index, "BrokerIds": ids} for index, ids in enumerate(partitions)]}
+
+
 def build(field, values, outer=""):
     """The value of a field of a request"""
     for name in f"{outer}.{field.name}", field.name.removeprefix("V3AndBelow"):
@@ -59,10 +65,8 @@ def build(field, values, outer=""):
 class Broker:
     """Prepares what a request needs. Each method returns values for the fields of that request."""
 
-    def __init__(self, connection):
-        self.connection = connection
-        for kind in 0, TRANSACTION:
-            self.must("FindCoordinator", 3, {"Key": "known", "KeyType": kind})
+    def __init__(self, routes):
+        self.routes = routes
         self.known = self.topic("known") | {"groupId": "known", "transactionalId": "known"}
         self.must("Produce", 9, self.known | {"TransactionalId": None, "Acks": -1, "Records": RECORDS})
         self.must("OffsetCommit", 8, self.known | COMMIT | self.stable("known"))
@@ -72,19 +76,28 @@ class Broker:
         self.must("AlterClientQuotas", 1, QUOTA | {"EntityName": "known"})
         self.must("AlterUserScramCredentials", 0, SCRAM | {"Deletions": [], "Name": "known"})
         wait_for(lambda: self.must("DescribeUserScramCredentials", 0, {"Users": None})["Results"])
+        # A node of Kafka refuses its first producer while it fetches ids.
+        wait_for(lambda: not any(node.ask("InitProducerId", 1, {"TransactionalId": None})
+                                 ["ErrorCode"] for node in routes.live.values()))
         self.written = self.topic("written")
 
     def request(self, api, version, values):
-        return build(self.connection.protocol.message(api + "Request", version), values)
+        return build(self.routes.protocol.message(api + "Request", version), values)
 
     def must(self, api, version, values, allowed=(0,)):
         def attempt():
-            response = self.connection.ask(api, version, self.request(api, version, values))
+            response = self.routes.to(api).ask(api, version, self.request(api, version, values))
             codes = set(error_codes(response)) - set(allowed)
             if isinstance(response, str) or codes - set(AGAIN):
-                raise RuntimeError(f"{api} at port {self.connection.port}: {response}")
+                raise RuntimeError(f"{api} at port {self.routes.to(api).port}: {response}")
             return not codes and response
         return wait_for(attempt)
+
+    def wait_for_coordinators(self):
+        """Wait until those that have moved have loaded their state."""
+        for api in "DescribeGroups", "DescribeTransactions":
+            self.must(api, 0, self.known)
+        self.started("moved")
 
     def nothing(self, _):
         return {}
@@ -95,10 +108,17 @@ class Broker:
     def unused(self, name):
         return {key: name for key in ("topicName", "groupId", "transactionalId", "ResourceName", "EntityName")} | {"TopicId": NO_UUID}
 
-    def topic(self, name):
-        created = self.must("CreateTopics", 7, CREATE | {"topicName": name})["Topics"][0]
+    def topic(self, name, config=None):
+        values = CREATE | assigned(self.routes.members) | (config or {}) | {"topicName": name}
+        created = self.must("CreateTopics", 7, values)["Topics"][0]
         self.must("ListOffsets", 1, {"topicName": name, "ReplicaId": -1, "Timestamp": -1})
+        request = {"Topics": [{"Name": name}], "AllowAutoTopicCreation": False}
+        wait_for(lambda: not any(any(error_codes(node.ask("Metadata", 9, request)))
+                                 for node in self.routes.live.values()))
         return {"topicName": name, "ResourceName": name, "TopicId": created["TopicId"]}
+
+    def in_place(self, _):
+        return {"Replicas": self.routes.members}
 
     def filled(self, name):
         values = self.topic(name)
@@ -201,7 +221,7 @@ CASES = {
     "ListOffsets": [(Broker.nothing, {"ReplicaId": -1, "IsolationLevel": 1, "Timestamp": timestamp}) for timestamp in (-1, -2)],
     "OffsetForLeaderEpoch": [(Broker.nothing, {"ReplicaId": -1})],
     "ElectLeaders": [(Broker.nothing, {"ElectionType": 1})],
-    "AlterPartitionReassignments": [(Broker.nothing, {"Replicas": [1]})],
+    "AlterPartitionReassignments": [(Broker.in_place, {})],
     "AlterReplicaLogDirs": [(Broker.nothing, {"Path": "/nowhere"})],
     "UpdateFeatures": [(Broker.nothing, {"Feature": "transaction.version", "MaxVersionLevel": 2})],
     "Produce": [(Broker.writable, {"TransactionalId": None, "Acks": -1, "Records": RECORDS})],
