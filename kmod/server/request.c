@@ -104,6 +104,8 @@ struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_st
 	client = kbr_request_client(req);
 	if ((what & KBR_MAY_PRODUCE) && kbr_topic_name_internal(text))
 		*err = -EROFS;
+	else if (req->header.key == KBR_API_DESCRIBE_PRODUCERS && kbr_topic_name_check(text, NULL))
+		*err = -EROFS;	/* INVALID_TOPIC_EXCEPTION, as in Kafka */
 	else if (what && !kbr_client_may_miss(&client, name, kbr_access_operation(what)))
 		*err = -EACCES;
 	return NULL;

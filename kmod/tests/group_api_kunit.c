@@ -630,9 +630,10 @@ static void kbr_gapi_delete(struct kbr_test_server *ts, s16 version, s16 first, 
 	kbr_test_expect_end(tr);
 }
 
-static void kbr_gapi_delete_offsets(struct kbr_test_server *ts, const char *group, s16 error)
+static void kbr_gapi_delete_offsets(struct kbr_test_server *ts, const char *group, s16 code)
 {
 	struct kbr_test_request *tr = kbr_test_request(ts, KBR_API_OFFSET_DELETE, 0);
+	s16 error = code == KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC ? 0 : code;
 	struct kunit *test = ts->test;
 
 	kbr_put_string(&tr->body, group);
@@ -647,7 +648,7 @@ static void kbr_gapi_delete_offsets(struct kbr_test_server *ts, const char *grou
 	if (!error) {
 		KUNIT_EXPECT_EQ(test, kbr_test_read_topic(tr, "t"), 1);
 		KUNIT_EXPECT_EQ(test, kbr_get_s32(&tr->reply), 2);
-		KUNIT_EXPECT_EQ(test, kbr_get_s16(&tr->reply), 0);
+		KUNIT_EXPECT_EQ(test, kbr_get_s16(&tr->reply), code);
 	}
 	kbr_test_expect_end(tr);
 }
@@ -667,7 +668,8 @@ static void kbr_gapi_test_delete_offsets(struct kunit *test)
 	tr = kbr_gapi_sync_request(ts, 3, "members", 1, got.id, "share");
 	kbr_test_ask(tr);
 	kbr_gapi_sync_expect(tr, 0, "share");
-	kbr_gapi_delete_offsets(ts, "members", 0);
+	/* The member's metadata is no subscription, so it may read any topic. */
+	kbr_gapi_delete_offsets(ts, "members", KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
 	broker = kbr_test_get(ts->tb);
 	group = kbr_group_find(broker, &name, false, &code);
 	kbr_broker_put(broker);

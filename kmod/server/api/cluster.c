@@ -9,6 +9,9 @@
 
 /* endpoint_type for brokers; the other type, controllers, is refused */
 #define KBR_ENDPOINT_BROKERS	1
+#define KBR_ENDPOINT_CONTROLLERS	2
+/* The error for any other type */
+#define KBR_KAFKA_UNSUPPORTED_ENDPOINT	115
 
 /* First DescribeQuorum versions with timestamps, and with error messages, directory ids and endpoints */
 #define KBR_QUORUM_TIMES	1
@@ -34,8 +37,10 @@ static enum kbr_request_state kbr_describe_cluster_start(struct kbr_request *req
 	kbr_put_s32(w, 0);		/* throttle */
 	if (endpoints == KBR_ENDPOINT_BROKERS)
 		kbr_put_error(w, KBR_KAFKA_NONE, NULL);
-	else
+	else if (endpoints == KBR_ENDPOINT_CONTROLLERS)
 		kbr_put_error(w, KBR_KAFKA_MISMATCHED_ENDPOINT, KBR_NO_CONTROLLER);
+	else
+		kbr_put_error(w, KBR_KAFKA_UNSUPPORTED_ENDPOINT, "the endpoint type is unknown");
 	if (version >= 1)
 		kbr_put_s8(w, KBR_ENDPOINT_BROKERS);
 	kbr_put_string(w, id);

@@ -132,10 +132,6 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 		*why = "the cluster's level is too low: run \"kbroker cluster upgrade\"";
 		return KBR_KAFKA_UNSUPPORTED_VERSION;
 	}
-	if (beat->assignor.len >= 0 && !kbr_beat_knows_assignor(kbr_request_broker(req), &beat->assignor)) {
-		*why = "the broker has the assignors uniform and range, unless group.consumer.assignors leaves one out";
-		return KBR_KAFKA_UNSUPPORTED_ASSIGNOR;
-	}
 	if (!group->len)
 		*why = "the group id is empty";
 	else if (!beat->member_id.len && (!join || req->header.version >= KBR_BEAT_OWN_ID))
@@ -157,7 +153,14 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 		*why = "only a static member can leave for a time";
 	else if (beat->epoch < KBR_CONSUMER_AWAY)
 		*why = "the member epoch is not valid";
-	return *why ? KBR_KAFKA_INVALID_REQUEST : 0;
+	if (*why)
+		return KBR_KAFKA_INVALID_REQUEST;
+	if (beat->assignor.len >= 0 &&
+	    !kbr_beat_knows_assignor(kbr_request_broker(req), &beat->assignor)) {
+		*why = "the broker has the assignors uniform and range, unless group.consumer.assignors leaves one out";
+		return KBR_KAFKA_UNSUPPORTED_ASSIGNOR;
+	}
+	return 0;
 }
 
 static bool kbr_beat_may_read(void *ctx, const struct kbr_topic *topic)

@@ -61,7 +61,7 @@ static s16 kbr_quotas_get_filter(struct kbr_wire_reader *r, struct kbr_quotas_fi
 			continue;
 		if (part == KBR_QUOTA_PARTS) {
 			kbr_refuse(why, -EINVAL, 0, "entity type \"%.*s\" is unknown", min(type.len, 40), type.at);
-			code = KBR_KAFKA_UNSUPPORTED_VERSION;
+			code = type.len ? KBR_KAFKA_UNSUPPORTED_VERSION : KBR_KAFKA_INVALID_REQUEST;
 		} else if (match > KBR_QUOTAS_ANY ||
 		    (match == KBR_QUOTAS_NAME ? name.len < 0 : name.len >= 0)) {
 			kbr_refuse(why, -EINVAL, 0, "it is unclear how \"%.*s\" must match", type.len, type.at);

@@ -35,9 +35,9 @@ public class Schemas {
             int version = Integer.parseInt(part[1]);
             Schema[] schemas = part[2].equals("request") ? api.messageType.requestSchemas() : api.messageType.responseSchemas();
             // Kafka no longer has the oldest versions.
-            if (version >= schemas.length || schemas[version] == null)
+            if (version < schemas.length && schemas[version] == null)
                 continue;
-            String wanted = print(schemas[version]);
+            String wanted = version < schemas.length ? print(schemas[version]) : "no such version";
             if (!wanted.equals(part[3])) {
                 System.out.println(api + " " + version + " " + part[2] + "\n  Kafka " + wanted + "\n  ours  " + part[3]);
                 different++;

@@ -85,6 +85,11 @@ def repeated_configs(c):
 
 def refusals(c):
     equal("node.id is read-only", c.alter((BROKER, "1"), SET, "node.id", "2"), INVALID_REQUEST)
+    equal("topics have no default resource", c.alter((TOPIC, ""), SET, "retention.ms", "1"),
+          INVALID_REQUEST)
+    equal("DescribeCluster tells an unknown endpoint type from that of controllers",
+          [ask(c, DESCRIBE_CLUSTER, 1, bytes([0, kind])).take("4xh") for kind in range(3)],
+          [115, 0, 114])
     equal("OffsetDelete needs a group id", c.delete_offsets("", {"t": [0]})[0], INVALID_GROUP_ID)
     kbroker("listener", "add", f"{HOST}:9093", "--listener-user", "nobody")
     equal("loggers are refused, to others for lack of the right",
