@@ -138,6 +138,10 @@ def trouble(monitor):
     wait_for(lambda: monitor.value("kbroker_token_trouble") == 2)
     code, out = outcome("broker", "status", "--check")
     say(code == 1 and "kbroker-tokend is not running" in out, "a dead daemon is a problem", out)
+    kbroker("broker", "alter", "--config", "allow.everyone.if.no.acl.found=true")
+    out = kbroker(*ADD, f"{HOST}:9097")
+    say("cannot log in with tokens" in out and path("keys") in out and "everybody with a" in out,
+        "a new listener has warnings of missing keys and of open ACLs", out)
 
 
 def main():

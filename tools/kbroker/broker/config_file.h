@@ -54,4 +54,7 @@ int kb_server_file_of(struct kb_server_file *file, const char *broker);
 int kb_server_file_read(struct kb_server_file *file, const char *path);
 void kb_server_file_free(struct kb_server_file *file);
 
+#define KB_NEEDS_USER_NAME	"a name for broker.user in the node's daemon.conf, or no such line"
+bool kb_member_user_is_unclear(const char *daemon);
+
 #endif /* KBROKER_TOOL_CONFIG_FILE_H */

@@ -11,6 +11,7 @@
 #include "clients/oauth_setup.h"
 #include "configs.h"
 #include "kbroker.h"
+#include "node/daemon.h"
 
 /** kb_file_token_config() - the config sasl.oauthbearer.* that a setting stands for, or NULL */
 const char *kb_file_token_config(const char *name)
@@ -38,38 +39,86 @@ static const struct kb_property *next_for(const struct kb_server_file *file, con
 	return NULL;
 }
 
+/* The module's ranges: a period is at least 1, and the other numbers fit in 31 bits. */
+static bool is_bad_number(const char *name, const char *value)
+{
+	bool period = strstr(name, ".refresh.ms") || strstr(name, ".age.ms");
+	unsigned long long number = strtoull(value, NULL, 10);
+
+	if (!value[0] || (!strstr(name, ".ms") && !strstr(name, ".seconds")))
+		return false;
+	return value[strspn(value, "0123456789")] || number < period ||
+	       number > (period ? INT64_MAX : INT32_MAX);
+}
+
+/* "kbroker serve" brings its own module. */
+static bool module_is_old(void)
+{
+	return kb_opt_known("no-mount") && kb_oauth_module_is_old();
+}
+
 /** kb_file_token_flaw() - why the file's value of the config @name is of no use; NULL if it is */
 const char *kb_file_token_flaw(const struct kb_server_file *file, const char *name)
 {
 	const struct kb_property *first = next_for(file, name, NULL), *other = first;
 
+	if (module_is_old())
+		return "the loaded module is too old; 'kbroker upgrade' replaces it";
 	while ((other = next_for(file, name, other)))
 		if (strcmp(first->value, other->value))
 			return "another line has another value, but all listeners share one";
+	if (first && is_bad_number(name, first->value))
+		return "it is not a whole number in the range of kbroker-configs(7)";
 	return first && kb_file_has_placeholder(first->value) ? "it has a placeholder" : NULL;
 }
 
-static bool is_set(void *file, const char *name)
+static char *value_of(void *file, const char *name)
 {
 	const struct kb_property *prop = next_for(file, name, NULL);
 	const char *given = kb_config_given(name);
 
-	return given ? strchr(given, '=')[1] : prop && prop->value[0];
+	return kb_strdup(given ? strchr(given, '=') + 1 : prop ? prop->value : "");
+}
+
+/**
+ * kb_member_user_is_unclear() - might the user of a member's listeners be nobody's choice?
+ * @daemon: the directory of the node's daemon
+ *
+ * For a listener without a user, versions up to 0.4.0 wrote the number of the broker's owner.
+ */
+bool kb_member_user_is_unclear(const char *daemon)
+{
+	char user[64];
+
+	kb_read_key(daemon, "daemon.conf", "broker.user", user, sizeof(user));
+	return user[0] && !user[strspn(user, "0123456789")] && !kb_opt_has("listener-user");
+}
+
+/* Such a class may refuse tokens that kbroker-tokend accepts. */
+static bool is_own_validator(const struct kb_property *prop)
+{
+	return (strstr(prop->name, "oauthbearer.sasl.server.callback.handler.class") ||
+		strstr(prop->name, "sasl.oauthbearer.jwt.validator.class")) &&
+	       prop->value[0] && !kb_file_matches("org.apache.kafka.*", prop->value);
 }
 
 static const char *find_needs(struct kb_server_file *file)
 {
 	const char *name;
 
+	if (module_is_old())
+		return "a newer module, which 'kbroker upgrade' loads";
 	for (size_t i = 0; i < file->props.count; i++) {
+		if (is_own_validator(&file->props.list[i]))
+			return "a file without a validator class of its own, which cannot run here";
 		name = kb_file_token_config(file->props.list[i].name);
 		if (name && !kb_config_given(name) && kb_file_token_flaw(file, name))
 			return name;
 	}
 	/* The cluster may have the other configs. The broker accepts no token until it has them. */
 	if (file->daemon)
-		return NULL;
-	return kb_oauth_needs(is_set, file,
+		return kb_member_user_is_unclear(file->daemon) ? KB_NEEDS_USER_NAME : NULL;
+	return kb_oauth_needs(value_of, file,
 			      kb_opt_known("listener-user") && kb_opt_has("listener-user"));
 }
 
@@ -102,6 +151,6 @@ void kb_file_judge_tokens(struct kb_server_file *file)
 		file->tokens = !needs;
 		kb_file_where(file, prop->line);
 		if (needs && !kb_opt_has("sasl-mechanism"))
-			kb_warn("OAUTHBEARER is skipped: it needs %s among these settings", needs);
+			kb_warn("OAUTHBEARER is skipped: it needs %s", needs);
 	}
 }

@@ -236,10 +236,6 @@ static void listen_as_member(const char *daemon, bool advertised, const struct k
 	if (atoi(data_only))
 		kb_opt_set("data-only-listener", listener);
 	kb_read_key(daemon, "daemon.conf", "broker.user", user, sizeof(user));
-	/* Older versions also wrote 0 for a listener without a user. Tokens need a real choice. */
-	if (!strcmp(user, "0") &&
-	    (file->tokens || (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_OAUTHBEARER)))
-		return;
 	if (user[0] && !kb_opt_has("listener-user"))
 		kb_opt_set("listener-user", user);
 }
@@ -471,6 +467,16 @@ static int check_last_steps(const char *name, const char *dir, const struct kb_l
 	return ret;
 }
 
+static bool asks_for_tokens(void)
+{
+	const char *text;
+
+	for (size_t i = 0; (text = kb_opt_nth("listener-option", i)); i++)
+		if (strcasestr(text, ":sasl-mechanism=oauthbearer"))
+			return true;
+	return kb_mechanisms_given() & KBROKER_SASL_MECHANISM_OAUTHBEARER;
+}
+
 static int start_checked(const char *name, const char *daemon, struct kb_server_file *file,
 			 struct kb_attempt *attempt)
 {
@@ -491,6 +497,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		ret = kb_check_configs();
 	if (ret != KB_OK)
 		return ret;
+	if (as_member && asks_for_tokens() && kb_member_user_is_unclear(daemon))
+		return kb_fail(EINVAL, NULL, "OAUTHBEARER needs " KB_NEEDS_USER_NAME);
 	if (as_member && !keeps_listeners(attempt, file))
 		listen_as_member(daemon, advertised, file);
 	if (!kb_opt_has("certificate") && kb_listeners_have_tls() && kb_node_has_certificate(daemon))
@@ -541,7 +549,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		kb_tls_settle(&nl);
 		kb_tokend_start();
-		kb_oauth_warn(&nl);
+		kb_oauth_warn_new(&nl);
 		kb_listeners_warn(&nl, &listeners);
 		/* A cluster copies them from other replicas. */
 		if (!daemon) {
@@ -549,6 +557,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 			kb_start_warn_of_strays(dir);
 		}
 	}
+	if (ret == KB_OK && kb_opt_has("no-wait") && asks_for_tokens())
+		kb_remark("for logins with tokens, run 'kbroker-tokend --daemon' after the start");
 	if (ret == KB_OK) {
 		kb_former_mount_note(dir);
 		if (!keeps_listeners(attempt, file))

@@ -101,6 +101,8 @@ static int probe_tokens(const struct kt_round *round)
 		kt_try_end(&try, KT_TRY_OK, "old keys are in use: %s", health.why);
 	else if (health.trouble)
 		kt_try_end(&try, KT_TRY_FAILED, "%s", health.why);
+	else if (!health.daemon.keys)
+		kt_try_end(&try, KT_TRY_SKIPPED, "kbroker-tokend is fetching its first keys");
 	kt_round_report(round, &try);
 	return 0;
 }

@@ -254,6 +254,8 @@ static int cmd_add(int argc, char **argv)
 	ret = add_all(&nl, &listeners);
 	if (ret == KB_OK)
 		kb_listeners_warn(&nl, &listeners);
+	if (ret == KB_OK && kb_takes_tokens(&listeners.list[0]))
+		kb_oauth_warn_new(&nl);
 	kb_nl_close(&nl);
 	return ret;
 }

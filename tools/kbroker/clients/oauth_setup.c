@@ -1,54 +1,72 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Checks the set-up of OAUTHBEARER; see oauth_setup.h. */
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "clients/oauth_setup.h"
 #include "kbroker.h"
 #include "objects.h"
 
 #define AUTHORIZER	"authorizer.class.name"
+#define URL		"sasl.oauthbearer.jwks.endpoint.url"
+/* A command waits this long for the outcome of the daemon's first fetch. */
+#define FETCH_MS	2000
 
-static const char *const required[] = {
-	"sasl.oauthbearer.jwks.endpoint.url",
-	"sasl.oauthbearer.expected.issuer",
-	"sasl.oauthbearer.expected.audience",
-};
-
-const char *kb_oauth_needs(bool (*is_set)(void *arg, const char *name), void *arg, bool has_user)
+/* Is @value, which is freed, set, and does it begin with @prefix? */
+static bool begins(char *value, const char *prefix)
 {
+	bool found = value && value[0] && !strncasecmp(value, prefix, strlen(prefix));
+
+	free(value);
+	return found;
+}
+
+const char *kb_oauth_needs(char *(*get)(void *arg, const char *name), void *arg, bool has_user)
+{
+	static const char *const required[] = {
+		URL, "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.expected.audience",
+	};
+
 	for (size_t i = 0; i < ARRAY_SIZE(required); i++)
-		if (!is_set(arg, required[i]))
+		if (!begins(get(arg, required[i]), ""))
 			return required[i];
-	return has_user || is_set(arg, AUTHORIZER) ? NULL : KT_TOKENS_NEED_RIGHTS;
+	if (!begins(get(arg, URL), "https://") && !begins(get(arg, URL), "file:"))
+		return URL " with https:// or file:///";
+	return has_user || begins(get(arg, AUTHORIZER), "") ? NULL : KT_TOKENS_NEED_RIGHTS;
 }
 
-static bool broker_knows(struct kb_nl *nl, const char *name)
+static char *of_broker(void *nl, const char *name)
 {
-	char *value = kb_config_value(nl, NULL, name);
-	bool known = value;
-
-	free(value);
-	return known;
+	return kb_config_value(nl, NULL, name);
 }
 
-static bool broker_has(void *nl, const char *name)
+bool kb_oauth_module_is_old(void)
 {
-	char *value = kb_config_value(nl, NULL, name);
-	bool set = value && value[0];
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	int err;
 
-	free(value);
-	return set;
+	if (access("/sys/module/kbroker", F_OK) || kb_nl_connect(&nl))
+		return false;
+	/* No broker has this name, so no file is opened. */
+	msg = kb_nl_request(&nl, KBROKER_CMD_VERIFIER_NEW, 0);
+	kb_put_text(msg, KBROKER_A_HASHER_BROKER, "/");
+	err = kb_nl_call(&nl, msg, NULL, NULL);
+	kb_nl_close(&nl);
+	return err == -EOPNOTSUPP;
 }
 
 int kb_oauth_check_new(struct kb_nl *nl, bool has_user)
 {
-	const char *needs = kb_oauth_needs(broker_has, nl, has_user);
+	const char *needs = kb_oauth_needs(of_broker, nl, has_user);
 
-	/* If no broker is running, the kernel says so. */
-	if (!needs || !broker_knows(nl, AUTHORIZER))
+	/* If no broker is running, the request for the listener says so. */
+	if (!needs || kb_check_broker(nl))
 		return KB_OK;
-	if (!broker_knows(nl, required[0]))
+	if (kb_oauth_module_is_old())
 		return kb_fail(EOPNOTSUPP, "'kbroker upgrade' loads the installed one",
 			       "the loaded module is too old for OAUTHBEARER");
 	return kb_fail(EINVAL, "'kbroker broker alter --config NAME=VALUE' sets a config",
@@ -82,7 +100,7 @@ static bool is_offered(struct kb_nl *nl, const char **needs)
 
 	if (kb_nl_call(nl, msg, count_offer, &offers) || !offers.count)
 		return false;
-	*needs = kb_oauth_needs(broker_has, nl, offers.with_user == offers.count);
+	*needs = kb_oauth_needs(of_broker, nl, offers.with_user == offers.count);
 	return true;
 }
 
@@ -103,4 +121,19 @@ void kb_oauth_warn(struct kb_nl *nl)
 
 	if (is_offered(nl, &needs) && needs)
 		kb_warn("clients cannot log in with tokens: OAUTHBEARER needs %s", needs);
+}
+
+void kb_oauth_warn_new(struct kb_nl *nl)
+{
+	int64_t end_ms = kb_mono_ms() + FETCH_MS;
+	struct kt_token_health health;
+
+	while (kb_oauth_health(nl, &health) && !health.trouble && !health.daemon.keys &&
+	       kb_mono_ms() < end_ms)
+		poll(NULL, 0, FETCH_MS / 100);
+	if (health.trouble == KT_TOKENS_UNUSABLE)
+		kb_warn("clients cannot log in with tokens: %s", health.why);
+	if (health.daemon.pid && begins(of_broker(nl, AUTHORIZER), "") &&
+	    begins(of_broker(nl, "allow.everyone.if.no.acl.found"), "true"))
+		kb_warn("allow.everyone.if.no.acl.found now applies to everybody with a token");
 }

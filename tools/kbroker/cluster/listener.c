@@ -83,14 +83,13 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 static void take_user(struct kb_setup *setup, const struct listening *at)
 {
 	struct kb_running running;
+	char number[32];
 
 	kb_running_get(kb_broker_name(), &running);
 	if (!at->uid_given && at->uid == running.uid)
 		setup->user[0] = '\0';
-	else if (!at->uid)
-		snprintf(setup->user, sizeof(setup->user), "root");
 	else
-		snprintf(setup->user, sizeof(setup->user), "%" PRIu32, at->uid);
+		snprintf(setup->user, sizeof(setup->user), "%s", kb_user_name(at->uid, number));
 }
 
 /** kb_setup_has_listener() - whether the running broker listens at the address and port of @setup */
