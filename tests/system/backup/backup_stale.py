@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A node whose daemon hangs or has died does not pass off its old topics for the cluster's."""
+import json
 import shutil
 import signal
 import subprocess
@@ -18,7 +19,7 @@ def main(nodes):
     ends_with("a cluster without topics is backed up", 0, (*there, "backup", PLACE))
     third.process.send_signal(signal.SIGSTOP)
     wait_for(lambda: first.alive() == {1, 2})
-    first.run("topic", "create", "t", "--partitions", "1", "--replication-factor", "2")
+    first.run("topic", "create", "t", "--partitions", "1", "--replication-factor", "3")
     write(f"/dev/{first.name}/t/0", LINES, b"a\n")
     ends_with("a backup fails if the daemon hangs", 1, (*there, "backup", PLACE), "out of touch")
 
@@ -30,6 +31,10 @@ def main(nodes):
           (process.returncode, call("log", "dump", PLACE, "-f", "%s").stdout), (0, "a"))
 
     third.kill_daemon()
+    wait_for(lambda: first.alive() == {1, 2})
+    first.run("restore", PLACE, "t", "--as", "copy")
+    equal("another node restores a topic with all three replicas",
+          json.loads(first.run("topic", "describe", "copy", "--json"))[0]["replication_factor"], 3)
     commands = [("backup", PLACE), ("restore", PLACE, "--prefix", "x", "--dry-run")]
     commands += [("mirror", "promote")] if shutil.which("kbroker-mirror") else []
     processes = [subprocess.Popen(("kbroker", *there, *command), stdout=subprocess.PIPE,

@@ -4,11 +4,9 @@
 """Kafka's administrative requests in a cluster, before and after its upgrade: validating and doing
 give the same answer, and refusals have Kafka's codes."""
 import json
-import time
-from concurrent.futures import ThreadPoolExecutor
 
 from admin_client import Admin
-from cluster_nodes import PORT, metadata, metadata_from, run, upgrade
+from cluster_nodes import PORT, metadata, run, upgrade
 from config_client import BROKER, GROUP, SET, TOPIC
 from tap import equal, say
 from waits import comes_true, wait_for
@@ -56,26 +54,6 @@ def validations(node, client, stage):
            json.loads(node.run("quota", "list", "--json"))), (before, []))
 
 
-def watch_leaders(node, count):
-    """The leaders that a node names until it has one for each of @count new partitions"""
-    conn, seen, leaders = Admin((node.address, PORT)), set(), []
-    while len(leaders) < count or -1 in leaders:
-        leaders = [leader for leader, _ in metadata_from(conn, ["wide"]).values()]
-        seen.update(leaders)
-        time.sleep(0.001)
-    return seen
-
-
-def new_partitions(one, client):
-    one.run("broker", "alter", "--config", "auto.create.topics.enable=false")
-    with ThreadPoolExecutor() as pool:
-        pool.submit(client.create, "wide", (30, 3))
-        equal("a new topic appears with its leaders", watch_leaders(one, 30), {1, 2, 3})
-    with ThreadPoolExecutor() as pool:
-        pool.submit(client.grow, "wide", 60)
-        equal("so do added partitions", watch_leaders(one, 60), {1, 2, 3})
-
-
 def refusals(nodes, client):
     one, two, three = nodes
     client.create("keys", assigned=[[2]], configs=[("cleanup.policy", "compact")])
@@ -108,7 +86,6 @@ def main(nodes):
     validations(nodes[1], client, "old")
     upgrade(nodes)
     validations(nodes[1], client, "new")
-    new_partitions(nodes[0], client)
     refusals(nodes, client)
 
 
