@@ -330,10 +330,8 @@ static void compare_configs(struct kb_pair *pair)
 		const char *here = kb_configs_value(&pair->local->configs, there->name,
 						    kb_config_is_own(there->name) ? "" : there->value);
 
-		/* The wanted policy has this order, whichever the source has. */
-		if (!strcmp(here, "delete,compact"))
-			here = "compact,delete";
-		if (strcmp(here, there->value) && (!pair->followed || strcmp(there->name, KB_CONFIG_SUSPENDED)))
+		if (!kb_config_same(here, there->value) &&
+		    (!pair->followed || strcmp(there->name, KB_CONFIG_SUSPENDED)))
 			kb_text_add(&other, "%s=%s for %s", there->name, here, there->value);
 	}
 	if (other)

@@ -135,7 +135,8 @@ static char *nearest(const struct copied *config, const char *text, bool *exact)
 	if (!strcmp(config->name, RATIO))
 		return nearest_ratio(text, exact);
 	if (!strcmp(config->name, POLICY) && strstr(text, "compact") && strstr(text, "delete"))
-		return kb_strdup("compact,delete");
+		return kb_strdup(strstr(text, "compact") < strstr(text, "delete") ?
+				 "compact,delete" : "delete,compact");
 	/* Redpanda has this word for no policy, and for no compression. */
 	if (!strcmp(text, "none") && !kb_config_is_own(config->name))
 		return kb_strdup(strcmp(config->name, POLICY) ? "uncompressed" : "");
@@ -207,7 +208,8 @@ int kb_configs_apply(struct kb_nl *nl, struct kb_topic *local, const struct kb_c
 		const struct kb_config *here = kb_config_list_find(&local->configs, there->name);
 		const char *value = strcmp(there->name, KB_CONFIG_SUSPENDED) ? there->value : "-1";
 
-		if (here ? strcmp(here->value ?: "", value) || (here->is_default && !there->is_default) :
+		if (here ? !kb_config_same(here->value ?: "", value) ||
+			   (here->is_default && !there->is_default) :
 			   kb_config_is_own(there->name))
 			kb_config_list_put(&change.configs, there->name, value, false);
 	}

@@ -8,6 +8,16 @@
 #include "kbroker.h"
 #include "objects.h"
 
+static bool has_both_policies(const char *value)
+{
+	return !strcmp(value, "compact,delete") || !strcmp(value, "delete,compact");
+}
+
+bool kb_config_same(const char *a, const char *b)
+{
+	return !strcmp(a, b) || (has_both_policies(a) && has_both_policies(b));
+}
+
 bool kb_config_is_own(const char *name)
 {
 	return !strcmp(name, KB_CONFIG_HOLD_GROUPS) || !strcmp(name, KB_CONFIG_HOLD_MAX) ||

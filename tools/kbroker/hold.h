@@ -35,6 +35,8 @@ struct kb_retention {
 
 /** kb_config_is_own() - is @name a config that Kafka lacks, and topics list only while set? */
 bool kb_config_is_own(const char *name);
+/** kb_config_same() - are two values equal, apart from the order of a cleanup.policy? */
+bool kb_config_same(const char *a, const char *b);
 /** kb_hold_names() - does @groups, the value of retention.hold.groups or NULL, name @group? */
 bool kb_hold_names(const char *groups, const char *group);
 /**

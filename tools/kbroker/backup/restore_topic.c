@@ -126,7 +126,7 @@ bool kb_restore_same_configs(const struct kb_restore_target *target, const struc
 		const struct kb_config *wanted = &target->configs.list[i];
 		const struct kb_config *has = kb_config_list_find(&there->configs, wanted->name);
 
-		if (wanted->value && has && strcmp(wanted->value, has->value))
+		if (wanted->value && has && !kb_config_same(wanted->value, has->value))
 			return false;
 	}
 	return there->partitions == target->saved->topic.partitions && there->mode == target->saved->topic.mode &&
