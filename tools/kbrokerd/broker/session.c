@@ -951,7 +951,7 @@ static void answered_request(struct asked *asked, const struct kbd_message *msg)
 		return;
 	}
 	asked->answered = true;
-	asked->factor = kbd_u64(&msg->attr[KBD_A_EPOCH]);
+	asked->factor = kbd_u16(&msg->attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
 	asked->index = asked->err ? 0 : kbd_u64(&msg->attr[KBD_A_INDEX]);
 	snprintf(asked->text, sizeof(asked->text), "%s", kbd_text(&msg->attr[KBD_A_MESSAGE]));
 }

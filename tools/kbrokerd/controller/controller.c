@@ -791,7 +791,8 @@ void kbd_controller_silent(struct kbd_controller *ctl, s32 id, u64 silent_ms, u6
 static void answer_waiting(struct kbd_controller *ctl)
 {
 	static const struct kbd_result waiting = {
-		EALREADY, -1, "the change waits for running jobs, and is made when they have ended"
+		.err = EALREADY, .epoch = -1,
+		.text = "the change waits for running jobs, and is made when they have ended"
 	};
 	u64 token;
 
@@ -839,7 +840,9 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 	}
 	if (kbd_u8(&msg->attr[KBROKER_A_REQUEST_VALIDATE])) {
 		kbd_validate(ctl->state, msg, &result);
-		answer(ctl, call, result.err, result.epoch, result.text);
+		kbd_put_u16(&buf, KBROKER_A_REQUEST_REPLICATION_FACTOR, result.factor);
+		answer_with(ctl, call, result.err, -1, result.text, &buf);
+		kbd_buf_free(&buf);
 		return;
 	}
 	if (ctl->calls == CALLS_MAX) {

@@ -321,7 +321,7 @@ void kbd_apply_topic_new(struct kbd_applying *apply)
 	if (!part)
 		abort();
 	if (apply->dry)
-		apply->result->epoch = factor;
+		apply->result->factor = factor;
 	if (partitions_make(apply, part, 0, count, factor, id) && !apply->dry) {
 		topic = kbd_state_add_topic(apply->state, name, id);
 		topic->factor = factor;

@@ -256,11 +256,13 @@ struct kbd_state {
  * @err: errno, or 0
  * @epoch: the broker's epoch, after KBD_REGISTER; the cluster's level, after KBD_UPGRADE
  * @text: the reason for @err
+ * @factor: the replication factor of a topic whose creation was validated; otherwise 0
  */
 struct kbd_result {
 	int err;
 	s64 epoch;
 	char text[KBD_WHY_SIZE];
+	u16 factor;
 };
 
 struct kbd_state *kbd_state_new(void);
@@ -343,10 +345,7 @@ void kbd_refs_add(struct kbd_refs *refs, struct kbd_topic *topic, u32 partition)
 void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg,
 	       struct kbd_result *result);
 
-/**
- * kbd_validate() - find the result that the KBD_REQUEST @msg would have, and change nothing
- * @result: its @epoch is the replication factor, if @msg would create a topic
- */
+/** kbd_validate() - find the result that the KBD_REQUEST @msg would have, and change nothing */
 void kbd_validate(struct kbd_state *state, const struct kbd_message *msg,
 		  struct kbd_result *result);
 
