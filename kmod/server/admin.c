@@ -160,6 +160,10 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 
 	if (kbr_op_ended(op)) {
 		code = op->error ? to_code(op->error) : 0;
+		/* Clients retry after this error, and drop its message. */
+		if (code == KBR_KAFKA_NOT_CONTROLLER && op->error == -EAGAIN)
+			pr_info_ratelimited("%s: a client must repeat its change: %s\n",
+					    kbr_request_broker(req)->name, op->why.text);
 		kbr_admin_answer(req, admin, code, code ? op->why.text : NULL);
 	} else if (admin->expired || (admin->nowait && kbr_admin_count_ops(req) < KBR_ADMIN_OPS_PACE)) {
 		kbr_admin_answer(req, admin, KBR_KAFKA_TIMED_OUT,
