@@ -82,12 +82,12 @@ static bool add(const char *path, const char *inside)
 	return true;
 }
 
-int ks_copies_add(const char *path, const char **inside)
+int ks_copies_add(const char *path, bool secret, const char **inside)
 {
 	/* A renewal may lead a link elsewhere, so the path is not resolved. */
 	char *full = kb_full_path(path);
 
-	*inside = kb_asprintf(KS_COPIES "%s", full);
+	*inside = kb_asprintf("%s%s", secret ? KS_COPIES : "/run/public", full);
 	if (!add(full, *inside))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
 	return KB_OK;

@@ -259,7 +259,7 @@ static int take_options(struct ks_listener *listener)
 
 	for (size_t i = 0; end->tls && i < ARRAY_SIZE(files); i++) {
 		value = kb_tls_option(end, files[i]);
-		if (value && ks_copies_add(value, &value))
+		if (value && ks_copies_add(value, true, &value))
 			return KB_REFUSED;
 		if (value)
 			ks_word(&listener->options, "--%s=%s", files[i], value);

@@ -24,7 +24,7 @@ int ks_tokens_queue_config(const char *text)
 			   after(text, CA_FILE "=") ?: "";
 	const char *inside = "";
 
-	if (*path && ks_copies_add(path, &inside))
+	if (*path && ks_copies_add(path, false, &inside))
 		return KB_REFUSED;
 	ks_control_set("config", "%.*s%s", (int)(strlen(text) - strlen(path)), text, inside);
 	return KB_OK;

@@ -8,9 +8,8 @@
 
 #include <linux/kbroker_verifier.h>
 
-#include "common/log.h"
-#include "common/sandbox.h"
 #include "common/text.h"
+#include "confine.h"
 #include "explain.h"
 #include "fetch.h"
 #include "jwks.h"
@@ -117,22 +116,23 @@ static bool decide(const struct kt_message *message, const struct kt_settings *s
 	}
 	keys = kt_fetch(&settings->origin, &cancelled, problem) ?:
 	       kt_saved_read(settings, &fetched_ms);
+	if (!*problem && !kt_jwks_usable(keys))
+		snprintf(problem, sizeof(problem), KT_NO_KEYS);
 	kt_token_check(message, settings, keys, kt_wall_ms(), verdict);
 	if (verdict->lacks_key && *problem) {
 		*verdict = (struct kt_verdict){ .reason = problem };
 		return false;
 	}
-	print("warning", keys ? "using the saved keys: " : "", problem);
+	print("warning", kt_jwks_usable(keys) ? "using the saved keys: " : "", problem);
 	return true;
 }
 
 int kt_explain(char **configs)
 {
-	struct kt_sandbox sandbox = { .resolves = true, .report = kt_log_in_handler };
 	struct kt_message message = { 0 };
 	struct kt_settings settings;
 	struct kt_verdict verdict;
-	int status = kt_fetch_init() ? kt_sandbox_enter(&sandbox) : -ENOMEM;
+	int status = kt_fetch_init() ? kt_confine(false) : -ENOMEM;
 	bool decided;
 
 	if (status)

@@ -46,7 +46,7 @@ static __attribute__((format(printf, 2, 3))) bool fail(struct fetch *fetch, cons
 
 static const char *file_error(int err)
 {
-	return err == EACCES ? "it and its directories must belong to root, or be open to all" :
+	return err == EACCES ? "all users must be able to read the file and to reach it" :
 	       strerror(err);
 }
 
@@ -64,6 +64,14 @@ static bool read_file(struct fetch *fetch, const char *path)
 	if (n < 0)
 		return fail(fetch, "%s", strerror(err));
 	return fetch->len <= KT_JWKS_MAX || fail(fetch, TOO_LARGE);
+}
+
+/* access() would answer for root. */
+static bool is_readable(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+	return fd >= 0 && !close(fd);
 }
 
 static size_t take_data(char *data, size_t one, size_t len, void *arg)
@@ -113,7 +121,7 @@ static bool download(struct fetch *fetch, atomic_bool *cancelled)
 	CURLcode code;
 	CURL *curl;
 
-	if (*ca_file && access(ca_file, R_OK))
+	if (*ca_file && !is_readable(ca_file))
 		return fail(fetch, "cannot read %s: %s", ca_file, file_error(errno));
 	curl = curl_easy_init();
 	if (!curl)

@@ -9,6 +9,7 @@
 /* Largest key set, in bytes */
 #define KT_JWKS_MAX	(1 << 20)
 #define KT_ALGORITHMS	"RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384 and ES512"
+#define KT_NO_KEYS	"the provider has no key for any of " KT_ALGORITHMS
 
 /** kt_json_text() - the member @name of @object if it is a string, else "" */
 static inline const char *kt_json_text(const json_t *object, const char *name)

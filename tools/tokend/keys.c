@@ -97,7 +97,7 @@ static int64_t time_left_ms(void)
 	int64_t wall_ms = kt_wall_ms() - ring.fetched_ms;
 	int64_t mono_ms = kt_now_ms() - ring.fetched_mono_ms;
 
-	return ring.keys ? settings.max_age_ms - MAX(wall_ms, mono_ms) : 0;
+	return ring.usable ? settings.max_age_ms - MAX(wall_ms, mono_ms) : 0;
 }
 
 /* ---- fetches ---- */
@@ -124,17 +124,22 @@ static void note_failure(const char *problem)
 	snprintf(ring.problem, sizeof(ring.problem), "%s", problem);
 }
 
-static void note_success(json_t *keys)
+static void note_keys(json_t *keys)
 {
-	if (ring.backoff_ms || !json_equal(keys, ring.keys))
-		kt_log("got the keys from %s: %u for signatures", settings.origin.url,
-		       kt_jwks_usable(keys));
+	bool changed = ring.backoff_ms || !json_equal(keys, ring.keys);
+
 	set_keys(keys, kt_wall_ms());
+	/* An empty set withdraws all keys, but refuses nobody: the provider may be starting. */
+	if (!ring.usable) {
+		note_failure(KT_NO_KEYS);
+		return;
+	}
+	if (changed)
+		kt_log("got the keys from %s: %u for signatures", settings.origin.url, ring.usable);
 	ring.number = fetch.number;
 	ring.tried_ms = kt_now_ms();
 	ring.backoff_ms = 0;
-	snprintf(ring.problem, sizeof(ring.problem), "%s",
-		 ring.usable ? "" : "the provider has no key for any of " KT_ALGORITHMS);
+	ring.problem[0] = '\0';
 }
 
 static void begin_fetch(void)
@@ -155,7 +160,7 @@ static void end_fetch(void)
 	if (fetch.cancelled)
 		json_decref(fetch.keys);
 	else if (fetch.keys)
-		note_success(fetch.keys);
+		note_keys(fetch.keys);
 	else
 		note_failure(fetch.problem);
 }

@@ -71,7 +71,7 @@ void kt_logins_take(struct kt_logins *logins, const struct kbroker_token_job *jo
 	struct kt_verdict verdict;
 
 	check(logins, job, &verdict);
-	if (!verdict.lacks_key || kt_keys_are_failing() || !let_wait(logins, job))
+	if (!verdict.wants_keys || kt_keys_are_failing() || !let_wait(logins, job))
 		answer(logins, job->id, &verdict);
 }
 
@@ -85,7 +85,7 @@ static void resume(struct kt_logins *logins, struct kt_waiting *slot, bool news)
 	if (!over && !news)
 		return;
 	check(logins, slot->job, &verdict);
-	if (!over && verdict.lacks_key)
+	if (!over && verdict.wants_keys)
 		return;
 	verdict.lacks_key &= !fetched;
 	answer(logins, slot->job->id, &verdict);

@@ -12,17 +12,15 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/sandbox.h"
 #include "common/service.h"
+#include "confine.h"
 #include "explain.h"
 #include "kernel.h"
 #include "keys.h"
 #include "logins.h"
-#include "saved.h"
 
 /* The configs are read at this interval, even without an event. */
 #define LOOK_MS		10000
@@ -114,30 +112,13 @@ static int serve(int fetches, int bulletin)
 	return err == -ESHUTDOWN ? 0 : err;
 }
 
-static int confine(void)
-{
-	static const char *const writes[] = { KT_SAVED_DIR, NULL };
-	struct kt_sandbox sandbox = { .resolves = true, .report = kt_log_in_handler };
-	int err;
-
-	umask(022);
-	if (!mkdir(KT_SAVED_DIR, 0755) || errno == EEXIST)
-		sandbox.writes = writes;
-	else
-		kt_log("cannot create " KT_SAVED_DIR ": %s", strerror(errno));
-	err = kt_sandbox_enter(&sandbox);
-	if (sandbox.lacks)
-		kt_log("%s", sandbox.lacks);
-	return err;
-}
-
 static int run(void)
 {
 	int fetches = kt_keys_init(), bulletin = kt_bulletin_open(KT_BULLETIN_TOKENS);
 
 	if (fetches < 0 || bulletin < 0)
 		return bulletin < 0 ? bulletin : -ENOMEM;
-	return kt_kernel_watch(&events) ?: confine() ?: serve(fetches, bulletin);
+	return kt_kernel_watch(&events) ?: kt_confine(true) ?: serve(fetches, bulletin);
 }
 
 int main(int argc, char **argv)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The last keys on disk; see saved.h. */
+#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -9,8 +11,13 @@
 #include "jwks.h"
 #include "saved.h"
 
-#define PATH_FORMAT	KT_SAVED_DIR "/%s.json"
+/* The daemon writes as nobody. The outer directory keeps that user's other processes out. */
+#define OUTER_DIR	"/var/lib/kbroker-tokend"
+#define KEYS_DIR	OUTER_DIR "/keys"
+#define PATH_FORMAT	"%s.json"
 #define PATH_SIZE	(sizeof(PATH_FORMAT) + KBROKER_BROKER_NAME_MAX)
+
+static bool entered;
 
 int64_t kt_wall_ms(void)
 {
@@ -18,6 +25,20 @@ int64_t kt_wall_ms(void)
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+static bool make_dir(const char *path, mode_t mode)
+{
+	return (!mkdir(path, mode) || errno == EEXIST) && !chmod(path, mode);
+}
+
+bool kt_saved_enter(bool create)
+{
+	if (create && !(make_dir(OUTER_DIR, 0700) && make_dir(KEYS_DIR, 0777)))
+		kt_log("cannot save keys in " KEYS_DIR ": %s", strerror(errno));
+	else
+		entered = !chdir(KEYS_DIR);
+	return entered;
 }
 
 void kt_saved_write(const struct kt_settings *settings, json_t *keys)
@@ -29,12 +50,14 @@ void kt_saved_write(const struct kt_settings *settings, json_t *keys)
 	FILE *file;
 	int err;
 
+	if (!entered)
+		return;
 	snprintf(path, sizeof(path), PATH_FORMAT, settings->broker);
 	file = kt_replace_begin(path, 0644);
 	err = kt_replace_end(file, path, file && !json_dumpf(saved, file, 0), KT_SYNC_ALL);
 	if (!err)
 		return;
-	kt_log("cannot save the keys in %s: %s", path, strerror(err));
+	kt_log("cannot save the keys in " KEYS_DIR "/%s: %s", path, strerror(err));
 	/* The old file may have a key that the provider has withdrawn. */
 	unlink(path);
 }
@@ -46,9 +69,9 @@ json_t *kt_saved_read(const struct kt_settings *settings, int64_t *fetched_ms)
 	char path[PATH_SIZE];
 
 	snprintf(path, sizeof(path), PATH_FORMAT, settings->broker);
-	saved = json_load_file(path, 0, NULL);
+	saved = entered ? json_load_file(path, 0, NULL) : NULL;
 	then_ms = json_integer_value(json_object_get(saved, "fetched_ms"));
-	if (strcmp(kt_json_text(saved, "url"), settings->origin.url) ||
+	if (!saved || strcmp(kt_json_text(saved, "url"), settings->origin.url) ||
 	    strcmp(kt_json_text(saved, "ca_file"), settings->origin.ca_file) ||
 	    then_ms <= now_ms - settings->max_age_ms ||
 	    then_ms > now_ms + settings->skew_seconds * 1000)

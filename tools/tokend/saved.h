@@ -7,11 +7,11 @@
 
 #include "settings.h"
 
-#define KT_SAVED_DIR	"/var/lib/kbroker-tokend"
-
 /** kt_wall_ms() - the time since the epoch */
 int64_t kt_wall_ms(void);
 
+/** kt_saved_enter() - change into the directory of the keys, as only root can; true on success */
+bool kt_saved_enter(bool create);
 /** kt_saved_write() - save keys that have just been fetched; a failure is logged */
 void kt_saved_write(const struct kt_settings *settings, json_t *keys);
 /** kt_saved_read() - the saved keys if they have this origin and are not too old, else NULL */

@@ -131,9 +131,13 @@ void kt_token_check(const struct kt_message *message, const struct kt_settings *
 	else if (!header || !claims)
 		kt_refuse(verdict, MALFORMED, "its %s is not a well-formed JSON object in %s",
 			  header ? "payload" : "header", "base64url");
-	else if (check_header(header, verdict) && check_signature(jws, header, keys, verdict))
-		kt_claims_name(claims, settings, message->authzid, verdict);
+	if (verdict->reason || !check_header(header, verdict))
+		return;
+	/* Some providers give a new key the id of the old one. */
+	if (!check_signature(jws, header, keys, verdict))
+		verdict->wants_keys = true;
+	else if (!kt_claims_name(claims, settings, message->authzid, verdict))
+		return;
 	/* No key can make up for wrong claims, so they are refused without a fetch. */
-	if (!verdict->reason || verdict->lacks_key)
-		kt_claims_check(claims, settings, now_ms, verdict);
+	kt_claims_check(claims, settings, now_ms, verdict);
 }

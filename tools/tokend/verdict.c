@@ -11,6 +11,7 @@ bool kt_refuse(struct kt_verdict *verdict, const char *reason, const char *fmt, 
 	va_list ap;
 
 	verdict->reason = reason;
+	verdict->wants_keys = false;
 	verdict->lacks_key = false;
 	va_start(ap, fmt);
 	vsnprintf(verdict->detail, sizeof(verdict->detail), fmt, ap);

@@ -12,7 +12,8 @@
 /**
  * struct kt_verdict - the result of the checks
  * @reason: why the token is not accepted, or NULL if it is. It quotes nothing of the token.
- * @lacks_key: a newer key set might change that
+ * @wants_keys: a newer key set might change that
+ * @lacks_key: its key is unknown, so only a newer key set can justify a refusal
  * @detail: the values behind @reason, or "". They come from the token, and must not be logged.
  * @name: the principal without "User:" if the signature is good, else ""
  * @expires_ms: the expiry of an accepted token, since the epoch
@@ -20,6 +21,7 @@
  */
 struct kt_verdict {
 	const char *reason;
+	bool wants_keys;
 	bool lacks_key;
 	char detail[1024];
 	char name[KBROKER_USER_NAME_MAX + 1];

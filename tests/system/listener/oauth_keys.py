@@ -17,7 +17,7 @@ from tap import equal, say
 from token_lib import CONFIG, Key, Provider, key_set, message, write_keys
 from waits import comes_true, wait_for
 
-SAVED, WORK = Path("/var/lib/kbroker-tokend/kbroker.json"), tempfile.mkdtemp()
+SAVED, WORK = Path("/var/lib/kbroker-tokend/keys/kbroker.json"), tempfile.mkdtemp()
 KEYS = [Key(f"key{n}") for n in range(3)]
 ONE, TWO, THREE = (key.token() for key in KEYS)
 UNKNOWN = KEYS[0].token(header={"kid": "unknown"})
@@ -125,16 +125,35 @@ def outage():
 def file():
     alter("jwks.endpoint.url=" + write_keys(f"{WORK}/keys", KEYS[1]))
     equal("a file replaces the provider", verdicts(ONE, TWO), ["refused", "accepted"])
+    heir = Key(KEYS[1].kid)
+    write_keys(f"{WORK}/keys", heir)
+    token = heir.token()
+    equal("a new key with the old id works at its first use", verdicts(token), ["accepted"])
     write_keys(f"{WORK}/keys")
-    say(comes_true(lambda: verdicts(TWO) == ["refused"], 60, 5), "an empty set withdraws all keys")
+    say(comes_true(lambda: verdicts(token) == ["closed"], 60, 5), "an empty set withdraws all keys")
+
+
+def rights():
+    url = write_keys(f"{WORK}/private", KEYS[0])
+    os.chmod(f"{WORK}/private", 0o660)
+    alter(f"jwks.endpoint.url={url}")
+    equal("the daemon cannot read root's files", verdicts(ONE), ["closed"])
+    say("all users must be able" in explained(ONE), "the check names that cause")
+    for name, script in ("signal it", f"kill -0 {daemon()}"), ("plant keys", f": >{SAVED}"):
+        done = subprocess.run(script, shell=True, user=65534, capture_output=True, check=False)
+        say(done.returncode, f"other processes of nobody cannot {name}")
+    os.chmod(f"{WORK}/private", 0o644)
+    kbroker("listener", "delete", "127.0.0.1:9092")
+    say("good, but cannot log in" in explained(ONE), "the check also judges the broker's set-up")
 
 
 def main():
+    os.chmod(WORK, 0o755)
     SAVED.unlink(missing_ok=True)
     kbroker("broker", "alter", *provider.options())
     kbroker("listener", "add", "--sasl", "--sasl-mechanism=oauthbearer", "--listener-user=nobody",
             "127.0.0.1:9092")
-    for part in messages, rotation, stall, outage, file:
+    for part in messages, rotation, stall, outage, file, rights:
         part()
     shutil.rmtree(WORK)
 

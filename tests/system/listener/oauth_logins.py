@@ -147,6 +147,7 @@ def trouble(monitor):
 def main():
     try:
         make_certificates()
+        os.chmod(path(""), 0o755)
         configs = options(write_keys(path("keys"), KEY))
         set_up(configs)
         rights()

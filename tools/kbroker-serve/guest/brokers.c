@@ -183,7 +183,7 @@ static void prepare(void)
 	if (setting("format"))
 		make_dirs(DISK "/node1");
 	/* The provider's last keys outlast a stop, unless the disk has no room for them. */
-	if (setting("tokens") && (!mkdir(DISK "/tokend", 0755) || errno == EEXIST))
+	if (setting("tokens") && (!mkdir(DISK "/tokend", 0700) || errno == EEXIST))
 		mount_at(DISK "/tokend", "/var/lib/kbroker-tokend", NULL, MS_BIND, NULL);
 	/* Commands find each daemon where they look by default. */
 	for (int node = 1; nodes > 1 && node <= nodes; node++)

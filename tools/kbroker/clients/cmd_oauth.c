@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/tokens.h"
+#include "clients/oauth_setup.h"
 #include "json.h"
 #include "kbroker.h"
 #include "node/daemon.h"
@@ -106,16 +106,23 @@ static void print_findings(const struct findings *found)
 	}
 }
 
-/* A good token does not help while the daemon is away, or fails where this command did not. */
-static void warn_of_daemon(const struct findings *found)
+/* A good token does not help while the set-up is incomplete, or the daemon fails. */
+static int check_broker(const struct findings *found)
 {
-	struct kt_tokens_state state;
+	struct kt_token_health health;
+	struct kb_nl nl;
+	bool offered;
 
-	if (!kt_tokens_read(&state))
-		kb_warn("nobody can log in with a token: %s",
-			"no listener has OAUTHBEARER, or kbroker-tokend is not running");
-	else if (state.problem[0] && !found->warning)
-		kb_warn("kbroker-tokend has a problem: %s", state.problem);
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	offered = kb_oauth_health(&nl, &health);
+	kb_nl_close(&nl);
+	if (!offered || health.trouble == KT_TOKENS_UNUSABLE)
+		return kb_fail(EINVAL, NULL, "the token is good, but cannot log in: %s",
+			       offered ? health.why : "no listener has OAUTHBEARER");
+	if (health.trouble && !found->warning)
+		kb_warn("kbroker-tokend has a problem: %s", health.why);
+	return KB_OK;
 }
 
 static int oauth_check(int argc, char **argv)
@@ -135,7 +142,7 @@ static int oauth_check(int argc, char **argv)
 		if (strcmp(found.verdict, "accepted"))
 			ret = KB_REFUSED;
 		else if (!kb_opt_has("config"))
-			warn_of_daemon(&found);
+			ret = check_broker(&found);
 	}
 	free(output);
 	return ret;
