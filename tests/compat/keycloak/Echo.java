@@ -14,7 +14,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Echo PROPERTIES: produces each line of the input, and consumes it. It then prints the line, and
- * how often the producer has authenticated again and has lost a connection.
+ * how often the producer has authenticated again and has opened a connection.
  */
 public class Echo {
     static long metric(KafkaProducer<?, ?> producer, String name) {
@@ -39,7 +39,7 @@ public class Echo {
                 consumer.commitSync();
                 System.out.printf("%s %d %d%n", line,
                                   metric(producer, "successful-reauthentication-total"),
-                                  metric(producer, "connection-close-total"));
+                                  metric(producer, "connection-creation-total"));
             }
         }
     }

@@ -19,5 +19,5 @@ for line in map(str.strip, sys.stdin):
         pass
     consumer.commit(asynchronous=False)
     changes = "\n".join(record.getMessage() for record in kept.buffer)
-    print(line, changes.count("UP -> REAUTH"), changes.count("-> DOWN"), flush=True)
+    print(line, changes.count("UP -> REAUTH"), changes.count("-> CONNECT"), flush=True)
 consumer.close()

@@ -110,23 +110,25 @@ class Client:
         path = write(name, f"{settings}bootstrap.servers=localhost:{PORT}\ngroup.id=billing\n"
                      "auto.offset.reset=earliest\n")
         self.name, self.process = name, start(f"{command} {path}")
-        self.records = self.logins = self.losses = 0
+        self.records = self.logins = self.opened = 0
 
     def echo(self):
         self.records += 1
         print(f"{self.name}-{self.records}", file=self.process.stdin, flush=True)
         if not select.select([self.process.stdout], [], [], PATIENCE)[0]:
             raise RuntimeError(f"{self.name} does not get its record")
-        self.logins, self.losses = map(int, self.process.stdout.readline().split()[1:])
+        self.logins, self.opened = map(int, self.process.stdout.readline().split()[1:])
         return self.logins
 
 
 def outlast(clients, name):
     """Passes records until each client has authenticated twice more."""
-    before = [(client, client.echo(), client.losses) for client in clients]
+    before = [(client, client.echo(), client.opened) for client in clients]
     wait_for(lambda: min(client.echo() - logins for client, logins, _ in before) >= 2, PATIENCE, .5)
-    for client, _, losses in before:
-        equal(f"{client.name} keeps its connection {name}", client.losses, losses)
+    for client, _, opened in before:
+        # The broker closes the idle connection of the bootstrap, so losses would prove nothing.
+        say(client.opened == opened > 0, f"{client.name} needs no new connection {name}",
+            opened, client.opened)
 
 
 def sessions(first):
