@@ -67,7 +67,7 @@ packages_for()
 	kafka)      # whoever has Java and Maven from elsewhere keeps them
 		    command -v javac >/dev/null || echo default-jdk-headless
 		    command -v mvn >/dev/null || echo maven ;;
-	mirrormaker) packages_for kafka ;;
+	mirrormaker|kafka-upstream) packages_for kafka ;;
 	kafka-peer) echo openssl "$(packages_for kafka)" ;;
 	keycloak)   echo curl openssl python3-pip "$(packages_for kafka)" ;;
 	apps)       packages_for kafka

@@ -21,6 +21,7 @@
 #	instructions	count those of the main paths
 #	checks		static checks
 #	kafka		run classes of Apache Kafka
+#	kafka-upstream	run its own tests
 #	mirrormaker	run MirrorMaker 2
 #	kafka-peer, nats	run the peers of "make bench"
 #	apps		run programs beside Kafka, such as Kafka Connect
@@ -71,7 +72,7 @@ expand()
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks web" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
-		    "mirrormaker nats containers keycloak" ;;
+		    "mirrormaker nats containers keycloak kafka-upstream" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -332,6 +333,7 @@ fetch()
 		fetch_promtool
 		;;
 	kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/compat/kafka/pom.xml" ;;
+	kafka-upstream) fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/compat/kafka/upstream/pom.xml" ;;
 	apps) fetch_apps ;;
 	keycloak)
 		fetch_jars "$KB_CACHE/keycloak" "$KB_TOP/tests/compat/keycloak/pom.xml"
