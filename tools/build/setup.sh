@@ -70,7 +70,7 @@ expand()
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples
 		[ "$(kb_sample_kernel)" != uml ] || echo source-7.3 launcher serve-packages
 		;;
-	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks web" ;;
+	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka kafka-peer model disks web" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
 		    "mirrormaker nats containers keycloak kafka-upstream" ;;
 	*)     echo "$1" ;;
