@@ -85,7 +85,8 @@ static void kbr_gapi_join_read(struct kbr_test_request *tr, struct kbr_gapi_join
 	got->generation = kbr_get_s32(r);
 	if (version >= 7) {
 		text = kbr_get_nullable_string(r);
-		KUNIT_EXPECT_TRUE(test, got->error || kbr_str_equal(&text, "consumer"));
+		KUNIT_EXPECT_TRUE(test,
+				  got->error ? text.len < 0 : kbr_str_equal(&text, "consumer"));
 	}
 	kbr_get_string(r);
 	text = kbr_get_string(r);

@@ -314,6 +314,7 @@ static void kbr_consumer_put_member(struct kbr_request *req, const struct kbr_gr
 {
 	const struct kbr_consumer_member *ext = member->consumer;
 	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_group_parts held = {};
 	u32 i;
 
 	kbr_put_str(w, &member->id);
@@ -329,7 +330,12 @@ static void kbr_consumer_put_member(struct kbr_request *req, const struct kbr_gr
 		kbr_put_str(w, &ext->regex);
 	else
 		kbr_put_string(w, "");
-	kbr_consumer_put_named(req, &ext->assigned);
+	/* A member consumes a partition until it has revoked it. */
+	if (!kbr_group_parts_add(NULL, &held, &ext->assigned) ||
+	    !kbr_group_parts_add(NULL, &held, &ext->revoking))
+		w->err = -ENOMEM;
+	kbr_consumer_put_named(req, &held);
+	kbr_group_parts_free(&held);
 	kbr_consumer_put_named(req, &ext->target);
 	if (req->header.version >= KBR_DESCRIBE_TYPES)
 		kbr_put_s8(w, ext->classic ? KBR_MEMBER_CLASSIC : KBR_MEMBER_CONSUMER);
@@ -385,6 +391,7 @@ static u32 kbr_consumer_note_group(struct kbr_group *group, struct kbr_group_par
 			count += kbr_consumer_note_topics(&sharer->assigned, topics);
 	list_for_each_entry(member, &group->members, node) {
 		count += kbr_consumer_note_topics(&member->consumer->assigned, topics);
+		count += kbr_consumer_note_topics(&member->consumer->revoking, topics);
 		count += kbr_consumer_note_topics(&member->consumer->target, topics);
 		cond_resched();
 	}
@@ -503,7 +510,9 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 	kbr_put_count(w, count);
 	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
-		group = kbr_group_request_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
+		group = kbr_group_request_find(req, &name, false,
+					       name.len ? KBR_KAFKA_GROUP_ID_NOT_FOUND :
+							  KBR_KAFKA_INVALID_GROUP_ID, &code);
 		if (group) {
 			code = kbr_consumer_put_group(req, group);
 			kbr_group_put(group);

@@ -84,7 +84,7 @@ static void kbr_join_tell(void *ctx, const struct kbr_group_answer *answer)
 	struct kbr_group_info info = {};
 	bool skip = answer->skip && version >= KBR_JOIN_SKIP;
 
-	if (answer->group)
+	if (answer->group && !answer->code)
 		kbr_group_info_locked(answer->group, &info);
 	kbr_group_request_throttle(req, 2);
 	kbr_put_s16(w, answer->code);

@@ -108,6 +108,8 @@ static s32 kbr_metadata_topic_operations(const struct kbr_request *req,
 		return may;
 	}
 	may |= KBR_OPERATION_DESCRIBE_CONFIGS;
+	if (kbr_client_may_create(&client, topic->name))
+		may |= KBR_OPERATION_CREATE;
 	if (kbr_client_may_change(&client, topic, KBR_ACL_ALTER))
 		may |= KBR_OPERATION_DELETE | KBR_OPERATION_ALTER | KBR_OPERATION_ALTER_CONFIGS;
 	return may;

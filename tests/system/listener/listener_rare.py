@@ -71,6 +71,17 @@ def subscriptions(c):
         equal("and after the member has left", c.delete_offsets(name, {"t": [0]})[1]["t", 0], 0)
 
 
+def revocation(c):
+    topic("two", 2)
+    _, epoch, owned = c.consumer_heartbeat("modern", "a", 0, ["two"], {})
+    c.consumer_heartbeat("modern", "b", 0, ["two"], {})
+    c.consumer_heartbeat("modern", "a", epoch, ["two"], owned)
+    members = c.consumer_describe("modern")["members"]
+    equal("a member is described with the partition that it has yet to revoke",
+          [(len(one["has"]), len(one["target"])) for one in members], [(2, 1), (0, 1)])
+    equal("a description needs a group id", c.consumer_describe("")["error"], INVALID_GROUP_ID)
+
+
 def repeated_configs(c):
     for resource, name in (((TOPIC, "t"), "retention.ms"), ((BROKER, "1"), "log.retention.ms"),
                            ((GROUP, "g"), "share.retry.backoff.ms")):
@@ -148,7 +159,7 @@ def main():
     topic("t")
     wait_for(lambda: not Configs().find("g")[0])
     for part in (nodes, log_dirs, deleted_groups, subscriptions, repeated_configs, replicas,
-                 refusals, delegation_token, cluster_action):
+                 revocation, refusals, delegation_token, cluster_action):
         try:
             part(Configs())
         except (EOFError, OSError) as error:
