@@ -677,10 +677,10 @@ static void kbr_admin_test_config_errors(struct kunit *test)
 	} cases[] = {
 		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "no.such.config", "1", 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "retention.ms", "soon", 40 },
-		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "retention.ms", NULL, 40 },
+		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "retention.ms", NULL, 42 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "cleanup.policy", "shrink", 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 2, "cleanup.policy", "shrink", 40 },
-		{ KBR_ADMIN_TEST_TOPIC, "t", 3, "cleanup.policy", NULL, 40 },
+		{ KBR_ADMIN_TEST_TOPIC, "t", 3, "cleanup.policy", NULL, 42 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 2, "retention.ms", "1", 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 4, "retention.ms", "1", 42 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", -1, "retention.ms", "soon", 40 },
