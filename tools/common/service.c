@@ -17,8 +17,6 @@
 #include "service.h"
 
 #define RUN_DIR		"/run/kbroker"
-/* Exit status if another daemon is already running in this network namespace */
-#define RUNS		3
 /* Exit status after a signal, with --supervised */
 #define SIGNALLED	4
 
@@ -72,7 +70,7 @@ static void catch_signals(struct kt_service *service)
 }
 
 /* Lock a pid file, so that only one daemon runs per network namespace. */
-static void take_pid_file(const char *name)
+static int take_pid_file(const char *name)
 {
 	char path[64];
 	struct stat ns;
@@ -86,14 +84,16 @@ static void take_pid_file(const char *name)
 	if (fd < 0)
 		err(1, "cannot open %s", path);
 	if (flock(fd, LOCK_EX | LOCK_NB))
-		errx(RUNS, "the daemon of this network namespace is already running");
-	if (ftruncate(fd, 0) || dprintf(fd, "%d\n", (int)getpid()) < 0)
+		errx(KT_RUNS, "the daemon of this network namespace is already running");
+	if (ftruncate(fd, 0))
 		err(1, "cannot write %s", path);
+	return fd;
 }
 
 void kt_service_start(struct kt_service *service, int argc, char **argv)
 {
 	bool background = read_options(service, argc, argv);
+	int pid_file = take_pid_file(service->name);
 
 	/* Keep secrets out of core dumps, and away from debuggers of other users. */
 	prctl(PR_SET_DUMPABLE, 0);
@@ -102,7 +102,8 @@ void kt_service_start(struct kt_service *service, int argc, char **argv)
 		err(1, "cannot go to the background");
 	/* The command sends SIGHUP as soon as it finds the pid. */
 	catch_signals(service);
-	take_pid_file(service->name);
+	if (dprintf(pid_file, "%d\n", (int)getpid()) < 0)
+		err(1, "cannot write the pid file");
 	if (background) {
 		kt_log_to_syslog();
 		if (!freopen("/dev/null", "r+", stderr) || dup2(STDERR_FILENO, STDIN_FILENO) < 0 ||

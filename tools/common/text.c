@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,4 +74,21 @@ char *kt_text_trim(char *text, size_t len, size_t size)
 	while (len && isspace((unsigned char)text[len - 1]))
 		text[--len] = '\0';
 	return text + strspn(text, " \t\r\n");
+}
+
+char *kt_text_unescape(char *text)
+{
+	unsigned char byte;
+	char *out = text;
+
+	for (const char *at = text; *at; at++) {
+		*out++ = *at;
+		if (*at == '%' && strspn(at + 1, "0123456789abcdefABCDEF") >= 2 &&
+		    sscanf(at + 1, "%2hhx", &byte) == 1 && byte) {
+			out[-1] = (char)byte;
+			at += 2;
+		}
+	}
+	*out = '\0';
+	return text;
 }

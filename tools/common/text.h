@@ -20,4 +20,7 @@ size_t kt_text_decode(char *text, size_t len, size_t size);
 /** kt_text_trim() - like kt_text_decode(), but return the text without surrounding white space */
 char *kt_text_trim(char *text, size_t len, size_t size);
 
+/** kt_text_unescape() - decode each %XX of a URL's path in place, except %00; returns @text */
+char *kt_text_unescape(char *text);
+
 #endif /* KBROKER_COMMON_TEXT_H */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "common/text.h"
 #include "configs.h"
 #include "control.h"
 #include "copies.h"
@@ -20,11 +21,10 @@ static const char *after(const char *text, const char *start)
 
 int ks_tokens_queue_config(const char *text)
 {
-	const char *path = after(text, URL "=file://") ?: after(text, URL "=file:") ?:
-			   after(text, CA_FILE "=") ?: "";
-	const char *inside = "";
+	const char *keys = after(text, URL "=file://") ?: after(text, URL "=file:");
+	const char *path = keys ?: after(text, CA_FILE "=") ?: "", *inside = "";
 
-	if (*path && ks_copies_add(path, false, &inside))
+	if (*path && ks_copies_add(keys ? kt_text_unescape(kb_strdup(keys)) : path, false, &inside))
 		return KB_REFUSED;
 	ks_control_set("config", "%.*s%s", (int)(strlen(text) - strlen(path)), text, inside);
 	return KB_OK;

@@ -50,11 +50,14 @@ static const char *file_error(int err)
 	       strerror(err);
 }
 
-static bool read_file(struct fetch *fetch, const char *path)
+static bool read_file(struct fetch *fetch, const char *escaped)
 {
-	int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), err;
+	char path[KT_VALUE_SIZE];
+	int fd, err;
 	ssize_t n;
 
+	snprintf(path, sizeof(path), "%s", escaped);
+	fd = open(kt_text_unescape(path), O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	if (fd < 0)
 		return fail(fetch, "%s", file_error(errno));
 	while ((n = read(fd, fetch->text + fetch->len, KT_JWKS_MAX + 1 - fetch->len)) > 0)

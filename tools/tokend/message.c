@@ -56,6 +56,11 @@ static const char *take_pair(struct rest pair, struct kt_message *message)
 		return "the client's token is not of the scheme Bearer";
 	while (skip(&pair, " "))
 		;
+	if (skip(&pair, "Bearer "))
+		return "the client's token begins with the word Bearer, which is no part of it";
+	/* A token from a file often has a line break. */
+	while (pair.end > pair.at && isspace((unsigned char)pair.end[-1]))
+		pair.end--;
 	message->token = pair.at;
 	message->token_len = (size_t)(pair.end - pair.at);
 	return NULL;

@@ -67,15 +67,21 @@ json_t *kt_saved_read(const struct kt_settings *settings, int64_t *fetched_ms)
 	int64_t now_ms = kt_wall_ms(), then_ms;
 	json_auto_t *saved = NULL;
 	char path[PATH_SIZE];
+	static bool warned;
 
 	snprintf(path, sizeof(path), PATH_FORMAT, settings->broker);
 	saved = entered ? json_load_file(path, 0, NULL) : NULL;
 	then_ms = json_integer_value(json_object_get(saved, "fetched_ms"));
 	if (!saved || strcmp(kt_json_text(saved, "url"), settings->origin.url) ||
 	    strcmp(kt_json_text(saved, "ca_file"), settings->origin.ca_file) ||
-	    then_ms <= now_ms - settings->max_age_ms ||
-	    then_ms > now_ms + settings->skew_seconds * 1000)
+	    then_ms <= now_ms - settings->max_age_ms)
 		return NULL;
+	if (then_ms > now_ms + settings->skew_seconds * 1000) {
+		if (!warned)
+			kt_log("saved keys from the future are ignored: check the clock");
+		warned = true;
+		return NULL;
+	}
 	*fetched_ms = then_ms;
 	return kt_jwks_keys(saved);
 }

@@ -49,7 +49,7 @@ def messages():
     auth, odd = f"auth=Bearer {ONE}\1", KEYS[0].token("a,b=c")
     for wanted, texts in {
             "accepted": [f"n,a=alice,\1{auth}\1", f"y,,\1host=x\1{auth}logicalCluster=a b\1\1",
-                         f"n,a=a=2Cb=3Dc,\1auth=bearer  {odd}\1\1"],
+                         f"n,a=a=2Cb=3Dc,\1auth=bearer  {odd}\r\n\1\1"],
             "refused": ["", ONE, "n,,\1\1", f"n,a=root,\1{auth}\1", f"n,a=alice\0,\1{auth}\1",
                         f"n,a={'a' * 300},\1{auth}\1", f"p=tls-unique,,\1{auth}\1",
                         f"n,,\1{auth}", f"n,,\1{auth}\1x", f"n,,\1{auth}{auth}\1",
@@ -122,6 +122,14 @@ def outage():
     say(comes_true(lambda: verdicts(ONE) == ["accepted"], 60, 1), "logins return with the provider")
 
 
+def hang():
+    second = subprocess.run(("kbroker-tokend", "--daemon"), capture_output=True, check=False)
+    equal("a second daemon ends with its own status", second.returncode, 3)
+    os.kill(daemon(), signal.SIGSTOP)
+    kbroker("broker", "restart")
+    equal("a restart replaces a daemon that hangs", verdicts(ONE), ["accepted"])
+
+
 def file():
     alter("jwks.endpoint.url=" + write_keys(f"{WORK}/keys", KEYS[1]))
     equal("a file replaces the provider", verdicts(ONE, TWO), ["refused", "accepted"])
@@ -153,7 +161,7 @@ def main():
     kbroker("broker", "alter", *provider.options())
     kbroker("listener", "add", "--sasl", "--sasl-mechanism=oauthbearer", "--listener-user=nobody",
             "127.0.0.1:9092")
-    for part in messages, rotation, stall, outage, file, rights:
+    for part in messages, rotation, stall, outage, hang, file, rights:
         part()
     shutil.rmtree(WORK)
 

@@ -23,8 +23,11 @@ def from_file():
         say(gets(NEW, "accepted"), "the broker follows that file")
         ends("the check runs inside", broker.exec("kbroker", "oauth", "check", given=OLD.token()),
              1, "the provider has 'new'")
-        broker.sh("kill -9 $(pidof kbroker-tokend)")
-        say(gets(NEW, "accepted"), "a killed daemon returns")
+        broker.sh("""printf '#!/bin/sh\\nkill -9 $$' >/tmp/dies; chmod +x /tmp/dies
+            mount --bind /tmp/dies $(type -P kbroker-tokend); kill -9 $(pidof kbroker-tokend)""")
+        broker.says("kbroker-tokend does not return yet")
+        broker.sh("umount -l $(type -P kbroker-tokend)")
+        say(gets(NEW, "accepted"), "a killed daemon returns, also if its first start is killed")
 
 
 def from_provider():

@@ -163,8 +163,8 @@ def settings():
         undecided(url, "must begin with https", url=url)
     undecided("a missing file", "No such file", url=URL + "x")
     undecided("an endless file", "larger than", url="file:/dev/zero")
-    Path("wide").write_text(key_set(EC), encoding="utf-16")
-    accepted("keys in UTF-16", GOOD, url=f"file://{HERE}/wide")
+    Path("wide 100%").write_text(key_set(EC), encoding="utf-16")
+    accepted("keys in UTF-16, at a URL with escapes", GOOD, url=f"file://{HERE}/wide%20100%25")
 
 
 def serve_names(server):

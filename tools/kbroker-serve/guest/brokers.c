@@ -23,6 +23,7 @@
 /* A cluster that still has a problem after this time is opened with a warning. */
 #define SETTLE_SECONDS	30
 #define RESTART_SECONDS	10
+#define ALREADY_RUNS	3
 #define DAEMON_LOG_MAX	(4 << 20)
 
 /* Runs @step for all nodes at once, each in its network namespace. */
@@ -295,6 +296,17 @@ void brokers_rotate_logs(void)
 	}
 }
 
+/* Process 1 does not learn of a daemon that dies before it has gone to the background. */
+static void start_daemon(char *name)
+{
+	int status;
+
+	while ((status = run_captured(ARGV(name, "--daemon"), NULL)) && status != ALREADY_RUNS) {
+		warnx("warning: %s does not return yet: status %d", name, status);
+		sleep(RESTART_SECONDS);
+	}
+}
+
 /* Each of them ends at once if it runs already. */
 static void restart_daemons(int node)
 {
@@ -308,9 +320,9 @@ static void restart_daemons(int node)
 	}
 	run_captured(AT(node, "listener", "list", "--json"), &list);
 	if (strstr(list, "\"certificate\""))
-		run_captured(ARGV("kbroker-tlsd", "--daemon"), NULL);
+		start_daemon("kbroker-tlsd");
 	if (strcasestr(list, "oauthbearer"))
-		run_captured(ARGV("kbroker-tokend", "--daemon"), NULL);
+		start_daemon("kbroker-tokend");
 }
 
 void brokers_restart_daemons(void)

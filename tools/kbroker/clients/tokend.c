@@ -14,6 +14,7 @@
 #include "unit.h"
 
 #define START_MS	20000
+#define END_MS		5000
 /* A start fails while the daemon of a stopped broker is still there, so it is repeated. */
 #define REPEAT_MS	1000
 #define STEP_MS		10
@@ -54,18 +55,17 @@ static bool launch(char **said)
 	return kb_daemon_run(argv, said) >= 0;
 }
 
-/* Launches daemons until another one than @old takes tokens. */
-static int replace(int old)
+static int start(void)
 {
 	int64_t end_ms = kb_mono_ms() + START_MS, launch_ms = 0;
-	int pid, ret = KB_OK;
+	int ret = KB_OK;
 	char *said = NULL;
 
-	while (ret == KB_OK && (!(pid = kb_tokend_pid()) || pid == old)) {
+	while (ret == KB_OK && !kb_tokend_pid()) {
 		if (kb_mono_ms() >= end_ms || kb_interrupted()) {
 			ret = kb_fail(ETIMEDOUT, said && *said ? strtok(said, "\n") :
 				      "run it by hand to see why", "cannot start kbroker-tokend");
-		} else if (!pid && kb_mono_ms() >= launch_ms) {
+		} else if (kb_mono_ms() >= launch_ms) {
 			ret = launch(&said) ? KB_OK : KB_REFUSED;
 			launch_ms = kb_mono_ms() + REPEAT_MS;
 		}
@@ -75,22 +75,48 @@ static int replace(int old)
 	return ret;
 }
 
+/* In another pid namespace, the daemon's number is that of a stranger. */
+static void signal_daemon(int pid, int signal)
+{
+	char *path = kb_asprintf("/proc/%d/comm", pid), name[16];
+	FILE *file = fopen(path, "re");
+
+	if (file && fgets(name, sizeof(name), file) && !strcmp(name, "kbroker-tokend\n"))
+		kill(pid, signal);
+	if (file)
+		fclose(file);
+	free(path);
+}
+
+static bool ends(int pid)
+{
+	int64_t end_ms = kb_mono_ms() + END_MS;
+
+	while (kb_tokend_pid() == pid && kb_mono_ms() < end_ms)
+		poll(NULL, 0, STEP_MS);
+	return kb_tokend_pid() != pid;
+}
+
+/* Waits for the end of a daemon, and kills it if it hangs. It has nothing to lose. */
+static int await_end(int pid)
+{
+	if (!pid || ends(pid))
+		return KB_OK;
+	signal_daemon(pid, SIGKILL);
+	if (ends(pid))
+		return KB_OK;
+	return kb_fail(ETIMEDOUT, NULL, "the old kbroker-tokend, process %d, does not end", pid);
+}
+
 int kb_tokend_start(void)
 {
 	int old = kb_tokend_pid();
 
-	return is_lacking() ? replace(old) : KB_OK;
+	return is_lacking() ? await_end(old) ?: start() : KB_OK;
 }
 
 int kb_tokend_restart(int pid)
 {
-	int64_t end_ms = kb_mono_ms() + START_MS;
-
-	kill(pid, SIGTERM);
-	while (kb_tokend_pid() == pid) {
-		if (kb_mono_ms() >= end_ms)
-			return kb_fail(ETIMEDOUT, NULL, "cannot stop kbroker-tokend");
-		poll(NULL, 0, STEP_MS);
-	}
-	return kb_tokend_start();
+	signal_daemon(pid, SIGTERM);
+	return await_end(pid) ?: kb_tokend_start();
 }
