@@ -73,6 +73,17 @@ static bool kbr_conn_lost_acls(const struct kbr_conn *conn)
 	return kbr_conn_has_token(conn) && kbr_conn_check_tokens(conn);
 }
 
+/* Has a step of the wall clock, or a suspension, taken the time past the end of the token? */
+static bool kbr_conn_token_is_overtaken(const struct kbr_conn *conn)
+{
+	ktime_t step;
+
+	if (!kbr_conn_has_token(conn))
+		return false;
+	step = ktime_mono_to_real(0) - READ_ONCE(conn->wall_offset);
+	return step > 0 && ktime_after(ktime_get() + step, READ_ONCE(conn->user_until));
+}
+
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms)
 {
 	const char *user = smp_load_acquire(&conn->user);	/* pairs with kbr_auth_set_user() */
@@ -104,7 +115,7 @@ bool kbr_conn_is_late(const struct kbr_conn *conn)
 {
 	if (kbr_conn_is_stranger(conn))
 		return time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
-	if (kbr_conn_lost_acls(conn))
+	if (kbr_conn_lost_acls(conn) || kbr_conn_token_is_overtaken(conn))
 		return true;
 	/* A client re-authenticates only before its next request, so spare it while it waits for a response. */
 	return kbr_conn_has_expired(conn, KBR_AUTH_MS_MAX) && !kbr_conn_waits_for_us(conn);
@@ -142,7 +153,7 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return "it has sent another request after its token was refused";
 	if (key == KBR_API_SASL_HANDSHAKE || key == KBR_API_SASL_AUTHENTICATE)
 		return NULL;
-	if (kbr_conn_has_expired(conn, 0))
+	if (kbr_conn_has_expired(conn, 0) || kbr_conn_token_is_overtaken(conn))
 		return kbr_conn_has_token(conn) ? "it has not sent a new token in time" :
 		       "it has not authenticated again within connections.max.reauth.ms";
 	if (conn->user && conn->auth != KBR_CONN_AUTH_NONE)
@@ -334,6 +345,7 @@ static s16 kbr_auth_begin_session(struct kbr_conn *conn, u64 ms)
 
 s16 kbr_auth_accept_token(struct kbr_conn *conn, const char *name, u64 lifetime_ms)
 {
+	WRITE_ONCE(conn->wall_offset, ktime_mono_to_real(0));
 	return kbr_auth_set_user(conn, name) ?: kbr_auth_begin_session(conn, lifetime_ms);
 }
 

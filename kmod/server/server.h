@@ -273,6 +273,7 @@ struct kbr_permits {
  * @user_mechanism: SASL mechanism with which @user authenticated
  * @user_at: time of the last authentication (ktime_get(); READ_ONCE elsewhere)
  * @user_until: re-authentication deadline announced to the client, or KTIME_MAX (READ_ONCE elsewhere)
+ * @wall_offset: wall clock minus ktime_get() at the last login with a token (READ_ONCE elsewhere)
  * @peer_id: node.id if the client is another broker, else -1 (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
  * @permits: cached topic permissions
@@ -345,6 +346,7 @@ struct kbr_conn {
 	u8 user_mechanism;
 	ktime_t user_at;
 	ktime_t user_until;
+	ktime_t wall_offset;
 	s32 peer_id;
 	s64 peer_epoch;
 	struct kbr_permits permits;

@@ -8,6 +8,7 @@ import select
 import struct
 import subprocess
 
+from clock_lib import later
 from device_lib import kbroker, run, topic
 from listener_client import Connection, blob, string
 from nlclient import Client as Netlink, K, Refused, attr, be, parse, u32
@@ -123,6 +124,17 @@ def sessions(daemon):
     say(0 < waiting.lifetime <= 60000, "connections.max.reauth.ms shortens a session")
     say(daemon.version != version, "the daemon hears of changed configs")
     equal("a bad token ends a good session", daemon.login(waiting, verdict=REFUSED), "refused")
+    kbroker("broker", "alter", "--delete-config", "connections.max.reauth.ms")
+
+
+def clock(daemon):
+    busy, waiting, lasting = (Connection(ADDRESS) for _ in range(3))
+    for client, days in (busy, 1), (waiting, 1), (lasting, 3):
+        daemon.login(client, ms=days * 86400000)
+    waiting.send_fetch({"t": {0: 0}}, wait_ms=600000)
+    with later(2):
+        equal("a step of the clock ends the sessions whose tokens it passes",
+              (is_served(busy), waiting.closed(), is_served(lasting)), (False, True, True))
 
 
 def memory(daemon):
@@ -166,7 +178,7 @@ def main():
                   attr(K["KBROKER_A_LISTENER_PORT"], struct.pack(">H", ADDRESS[1])) +
                   attr(K["KBROKER_A_LISTENER_SASL"], b"\x08") + u32(K["KBROKER_A_LISTENER_UID"], 0))
     daemon = Daemon()
-    for test in verdicts, sessions, memory, ends:
+    for test in verdicts, sessions, clock, memory, ends:
         test(daemon)
     say(SECRET.decode() not in kernel_log(), "the log has no token")
 
