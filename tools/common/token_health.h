@@ -4,10 +4,13 @@
 #define KBROKER_COMMON_TOKEN_HEALTH_H
 
 #include <stdio.h>
+#include <time.h>
 
 #include "tokens.h"
 
 #define KT_TOKENS_NEED_RIGHTS "ACLs (authorizer.class.name=StandardAuthorizer) or --listener-user"
+/* A daemon that has not posted its state for this many seconds hangs. */
+#define KT_TOKENS_SILENT_S	25
 
 enum kt_token_trouble {
 	KT_TOKENS_FINE,
@@ -31,18 +34,26 @@ struct kt_token_health {
 static inline void kt_token_health_read(struct kt_token_health *health, const char *needs)
 {
 	bool runs = kt_tokens_read(&health->daemon);
+	struct timespec now;
 
-	if (needs)
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	health->trouble = KT_TOKENS_UNUSABLE;
+	if (needs) {
 		snprintf(health->why, sizeof(health->why), "OAUTHBEARER needs %s", needs);
-	else
-		snprintf(health->why, sizeof(health->why), "%s",
-			 runs ? health->daemon.problem : "kbroker-tokend is not running");
-	if (!health->why[0])
-		health->trouble = KT_TOKENS_FINE;
-	else if (health->daemon.keys && !needs)
-		health->trouble = KT_TOKENS_STALE;
-	else
-		health->trouble = KT_TOKENS_UNUSABLE;
+	} else if (!runs) {
+		snprintf(health->why, sizeof(health->why), "kbroker-tokend is not running; %s",
+			 "start its unit, or run 'kbroker-tokend --daemon'");
+	} else if (now.tv_sec - health->daemon.posted_ms / 1000 > KT_TOKENS_SILENT_S) {
+		snprintf(health->why, sizeof(health->why),
+			 "kbroker-tokend hangs; kill process %d, and start the daemon again",
+			 health->daemon.pid);
+	} else {
+		snprintf(health->why, sizeof(health->why), "%s", health->daemon.problem);
+		if (!health->why[0])
+			health->trouble = KT_TOKENS_FINE;
+		else if (health->daemon.keys)
+			health->trouble = KT_TOKENS_STALE;
+	}
 }
 
 /** kt_token_health_effect() - the effect of the trouble, as the beginning of a sentence */

@@ -15,6 +15,7 @@
  * struct kt_tokens_state - the state of kbroker-tokend
  * @pid: its process id
  * @keys: number of keys that tokens are checked with; with 0, nobody can log in
+ * @posted_ms: the time of this state on CLOCK_MONOTONIC; it is posted at least every ten seconds
  * @fetched_ms: when the keys were last fetched, since the epoch; 0 if never
  * @valid_until_ms: when they become too old, since the epoch
  * @accepted: number of accepted tokens since the daemon's start
@@ -25,6 +26,7 @@
 struct kt_tokens_state {
 	int32_t pid;
 	uint32_t keys;
+	int64_t posted_ms;
 	int64_t fetched_ms;
 	int64_t valid_until_ms;
 	uint64_t accepted;

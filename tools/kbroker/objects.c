@@ -221,6 +221,7 @@ const struct kb_attr_def kb_listener_attrs[] = {
 	{ KBROKER_A_LISTENER_VALID_UNTIL_MS, KB_ATTR_U64, "valid_until_ms" },
 	{ KBROKER_A_LISTENER_SASL, KB_ATTR_BITS, "sasl", WORDS(mechanisms) },
 	{ KBROKER_A_LISTENER_DATA_ONLY, KB_ATTR_FLAG, "data_only" },
+	{ KBROKER_A_LISTENER_UID_GIVEN, KB_ATTR_FLAG, "uid_given" },
 	{ KBROKER_A_LISTENER_NAME, KB_ATTR_TEXT, "name" },
 	{ 0 }
 };

@@ -79,6 +79,7 @@ static int catch_up(int bulletin)
 	keys_ms = kt_keys_run();
 	logins_ms = kt_logins_resume(&logins);
 	kt_keys_describe(&logins.state);
+	logins.state.posted_ms = kt_now_ms();
 	kt_bulletin_post(bulletin, &logins.state, sizeof(logins.state), 0);
 	pause_ms = MIN(look_ms, MIN(keys_ms, logins_ms)) - kt_now_ms();
 	return (int)MAX(pause_ms, 0);

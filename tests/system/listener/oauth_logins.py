@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
 """Logins with tokens at a standalone broker: the set-up, rights, restarts and the status."""
 import json
 import os
@@ -133,11 +134,18 @@ def trouble(monitor):
     wait_for(lambda: monitor.value("kbroker_token_trouble") == 1)
     say("ok: old keys" in status() and "warning: Tokens are checked with old" in monitor.notices(),
         "a failed fetch is a warning", status())
-    with open(pid_file().replace("tlsd", "tokend"), encoding="ascii") as pid:
-        os.kill(int(pid.read()), signal.SIGKILL)
-    wait_for(lambda: monitor.value("kbroker_token_trouble") == 2)
+    with open(pid_file().replace("tlsd", "tokend"), encoding="ascii") as file:
+        pid = int(file.read())
+    os.kill(pid, signal.SIGSTOP)
+    wait_for(lambda: monitor.value("kbroker_token_trouble") == 2, pause=10)
+    say("failed: kbroker-tokend hangs" in status(), "a hanging daemon is a problem")
+    os.kill(pid, signal.SIGKILL)
+    wait_for(lambda: "hangs" not in status())
     code, out = outcome("broker", "status", "--check")
-    say(code == 1 and "kbroker-tokend is not running" in out, "a dead daemon is a problem", out)
+    say(code == 1 and "kbroker-tokend is not running" in out, "and so is a dead one", out)
+    code, out = outcome(*ADD, f"{HOST}:9093")
+    say(code == 1 and "in use by listener" in out and "not running" not in status(),
+        "a repeated command adds no twin, but starts the daemon", out)
     kbroker("broker", "alter", "--config", "allow.everyone.if.no.acl.found=true")
     out = kbroker(*ADD, f"{HOST}:9097")
     say("cannot log in with tokens" in out and path("keys") in out and "everybody with a" in out,

@@ -232,34 +232,6 @@ static int add_all(struct kb_nl *nl, const struct kb_listeners *listeners)
 	return ret;
 }
 
-static int cmd_add(int argc, char **argv)
-{
-	struct kb_listeners listeners = { 0 };
-	int ret = kb_listeners_check();
-	struct kb_nl nl;
-
-	(void)argc;
-	if (ret == KB_OK)
-		ret = kb_listeners_add(&listeners, argv[0], 0);
-	if (ret == KB_OK && kb_opt_has("certificate") && !listeners.list[0].tls)
-		ret = kb_usage("--certificate needs --tls");
-	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !listeners.list[0].sasl)
-		ret = kb_usage("--sasl-mechanism needs --sasl");
-	if (ret == KB_OK && (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_PLAIN) && !listeners.list[0].tls)
-		ret = kb_usage("--sasl-mechanism plain sends the password, so it needs --tls");
-	if (ret != KB_OK)
-		return ret;
-	if (kb_nl_open(&nl))
-		return KB_REFUSED;
-	ret = add_all(&nl, &listeners);
-	if (ret == KB_OK)
-		kb_listeners_warn(&nl, &listeners);
-	if (ret == KB_OK && kb_takes_tokens(&listeners.list[0]))
-		kb_oauth_warn_new(&nl);
-	kb_nl_close(&nl);
-	return ret;
-}
-
 /**
  * struct search - the listeners that a name or an address stands for
  * @name: their name, or "" for any
@@ -298,6 +270,56 @@ static void take_match(const struct kb_nl_msg *msg, void *arg)
 		found |= search->at.list[i].port == port && same_address(search->at.list[i].address, address);
 	if (found && search->count < ARRAY_SIZE(search->ids))
 		search->ids[search->count++] = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+}
+
+static void take_live_match(const struct kb_nl_msg *msg, void *arg)
+{
+	if (kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_STATE]) != KBROKER_LISTENER_STATE_FAILED)
+		take_match(msg, arg);
+}
+
+/* A command that was killed may have left a listener that waits for its daemons. */
+static int refuse_twin(struct kb_nl *nl, const struct kb_listeners *listeners, const char *text)
+{
+	struct search search = { .at = *listeners };
+
+	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_live_match,
+		   &search);
+	if (!search.count || !listeners->list[0].port)
+		return KB_OK;
+	kb_tls_settle(nl);
+	kb_tokend_start();
+	return kb_fail(EADDRINUSE, "choose another port, or run 'kbroker listener delete' first",
+		       "cannot listen on %s: address %s is already in use by listener %" PRIu32,
+		       text, text, search.ids[0]);
+}
+
+static int cmd_add(int argc, char **argv)
+{
+	struct kb_listeners listeners = { 0 };
+	int ret = kb_listeners_check();
+	struct kb_nl nl;
+
+	(void)argc;
+	if (ret == KB_OK)
+		ret = kb_listeners_add(&listeners, argv[0], 0);
+	if (ret == KB_OK && kb_opt_has("certificate") && !listeners.list[0].tls)
+		ret = kb_usage("--certificate needs --tls");
+	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !listeners.list[0].sasl)
+		ret = kb_usage("--sasl-mechanism needs --sasl");
+	if (ret == KB_OK && (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_PLAIN) && !listeners.list[0].tls)
+		ret = kb_usage("--sasl-mechanism plain sends the password, so it needs --tls");
+	if (ret != KB_OK)
+		return ret;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = refuse_twin(&nl, &listeners, argv[0]) ?: add_all(&nl, &listeners);
+	if (ret == KB_OK)
+		kb_listeners_warn(&nl, &listeners);
+	if (ret == KB_OK && kb_takes_tokens(&listeners.list[0]))
+		kb_oauth_warn_new(&nl);
+	kb_nl_close(&nl);
+	return ret;
 }
 
 static int delete_matches(const char *text)
