@@ -207,10 +207,10 @@ int kb_configs_apply(struct kb_nl *nl, struct kb_topic *local, const struct kb_c
 		const struct kb_config *there = &wanted->list[i];
 		const struct kb_config *here = kb_config_list_find(&local->configs, there->name);
 		const char *value = strcmp(there->name, KB_CONFIG_SUSPENDED) ? there->value : "-1";
+		bool same = here && kb_config_same(here->value ?: "", value) &&
+			    (!here->is_default || there->is_default);
 
-		if (here ? !kb_config_same(here->value ?: "", value) ||
-			   (here->is_default && !there->is_default) :
-			   kb_config_is_own(there->name))
+		if (!same && (here || kb_config_is_own(there->name)))
 			kb_config_list_put(&change.configs, there->name, value, false);
 	}
 	/* A source that has deleted its hold no longer lists it. */
