@@ -17,6 +17,7 @@
 #include "control/config_set.h"
 #include "control/config_value.h"
 #include "control/op.h"
+#include "ops/broker_ops.h"
 #include "server/admin.h"
 #include "server/server.h"
 
@@ -134,6 +135,11 @@ static unsigned int kbr_admin_count_ops(const struct kbr_request *req)
 
 int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why)
 {
+	const struct kbr_admin *admin = req->priv;
+
+	if (admin->behind)
+		return kbr_refuse(why, -EBUSY, 0,
+				  "the change was not started: the controller does not answer");
 	if (kbr_admin_count_ops(req) < KBR_ADMIN_OPS_MAX &&
 	    READ_ONCE(kbr_request_broker(req)->knet->ops_held_all) < KBR_ADMIN_OPS_ALL_MAX)
 		return 0;
@@ -158,7 +164,12 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 	struct kbr_op *op = admin->op;
 	s16 code;
 
-	if (kbr_op_ended(op)) {
+	if (admin->catching_up) {
+		if (!kbr_op_ended(op) && !admin->expired)
+			return false;
+		admin->behind &= !kbr_op_ended(op) || op->error;
+		admin->catching_up = false;
+	} else if (kbr_op_ended(op)) {
 		code = op->error ? to_code(op->error) : 0;
 		/* Clients retry after this error, and drop its message. */
 		if (code == KBR_KAFKA_NOT_CONTROLLER && op->error == -EAGAIN)
@@ -178,25 +189,55 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 	return true;
 }
 
+/* Wait for the operation @op_id. Return: false if it is gone. */
+static bool kbr_admin_await(struct kbr_request *req, struct kbr_admin *admin, u32 op_id)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+
+	admin->op = kbr_op_lookup(broker->knet, op_id);
+	if (!admin->op)
+		return false;
+	kbr_op_charge(admin->op, kbr_request_holder(req));
+	kbr_audit_note_request(broker, admin->op, kbr_conn_user(req->conn), &req->conn->peer);
+	kbr_waiter_add_head(&req->waiter, &admin->op->wait);
+	return true;
+}
+
+/*
+ * The client may just have made a change through another broker. An empty validation ends when this
+ * one knows of it. ACLs and quotas depend on that, since deleting an unknown one succeeds.
+ */
+static void kbr_admin_catch_up(struct kbr_request *req, struct kbr_admin *admin)
+{
+	static const struct kbr_broker_change nothing = { .validate_only = true };
+	bool must = admin->calls->code == kbr_admin_entry_code;
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_cluster_info info;
+	u32 op_id = 0;
+	int err;
+
+	kbr_cluster_describe(broker, &info);
+	if (info.controller < 0 && !(must && info.controller_lost))
+		return;
+	err = kbr_admin_check_room(req, NULL) ?:
+	      kbr_broker_alter(broker->knet, &nothing, &op_id, NULL);
+	admin->behind = must && (err || op_id);
+	admin->catching_up = !err && op_id && kbr_admin_await(req, admin, op_id);
+}
+
 /*
  * Start the request's next item (such as a topic). Return: true if an operation runs, false if the result is written.
  */
 static bool kbr_admin_begin(struct kbr_request *req, struct kbr_admin *admin)
 {
-	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_refusal why = {};
 	u32 op_id = 0;
 	s16 code;
 
 	code = admin->calls->begin(req, admin, &op_id, &why);
 	if (!code && op_id) {
-		admin->op = kbr_op_lookup(broker->knet, op_id);
-		if (admin->op) {
-			kbr_op_charge(admin->op, kbr_request_holder(req));
-			kbr_audit_note_request(broker, admin->op, kbr_conn_user(req->conn), &req->conn->peer);
-			kbr_waiter_add_head(&req->waiter, &admin->op->wait);
+		if (kbr_admin_await(req, admin, op_id))
 			return true;
-		}
 		/* The operation is gone because the network namespace is being torn down. */
 		code = KBR_KAFKA_NOT_CONTROLLER;
 	}
@@ -230,6 +271,8 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 	/* A validation is of no use without its result. */
 	admin->nowait = timeout_ms <= 0 && !admin->validate_only;
 	kbr_request_park(req, &admin->entry, timeout_ms <= 0 ? KBR_ADMIN_PACE_MS : timeout_ms);
+	if (!admin->local && !admin->nowait)
+		kbr_admin_catch_up(req, admin);
 	return kbr_admin_go_on(req);
 }
 

@@ -66,6 +66,9 @@ struct kbr_admin_calls {
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
  * @old_cluster: some brokers may refuse a long list of throttled replicas
+ * @local: the request needs no controller, so the broker does not catch up with it first
+ * @catching_up: @op belongs to no item, and ends when the broker knows all earlier decisions
+ * @behind: the broker has failed to catch up, and the request must not go on without that
  * @nowait: the client wants the changes started, but does not wait for them to finish
  * @expired: the request's timeout has passed
  * @name: the current item's topic or resource name
@@ -92,6 +95,9 @@ struct kbr_admin {
 	bool validate_only;
 	bool same_factor;
 	bool old_cluster;
+	bool local;
+	bool catching_up;
+	bool behind;
 	bool nowait;
 	bool expired;
 	struct kbr_str name;

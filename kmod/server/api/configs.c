@@ -870,6 +870,9 @@ static enum kbr_request_state kbr_alter_configs_start(struct kbr_request *req)
 	kbr_put_s32(&req->reply, 0);	/* throttle */
 	admin->left = kbr_get_count(&req->body);
 	kbr_put_count(&req->reply, admin->left);
+	/* Clients send the configs of one broker in a request of their own. */
+	r = req->body;
+	admin->local = kbr_get_s8(&r) == KBR_RESOURCE_BROKER && kbr_get_string(&r).len;
 	return kbr_admin_run(req, KBR_ALTER_TIMEOUT_MS);
 }
 

@@ -490,6 +490,7 @@ static enum kbr_request_state kbr_metadata_start(struct kbr_request *req)
 	admin = kbr_admin_alloc(req, &kbr_metadata_calls);
 	if (!admin)
 		return KBR_REQUEST_CLOSE;
+	admin->local = true;
 	admin->body = req->body;
 	admin->left = kbr_get_nullable_count(&req->body);
 	return kbr_metadata_end(req, kbr_admin_run(req, KBR_AUTO_CREATE_MS));

@@ -783,6 +783,7 @@ static enum kbr_request_state kbr_delete_records_start_request(struct kbr_reques
 
 	if (!admin)
 		return KBR_REQUEST_CLOSE;
+	admin->local = true;
 	/* Kafka deletes the records even with a timeout of 0, so raise a short timeout to leave time for that. */
 	return kbr_topics_run(req, admin,
 			      max(kbr_topics_timeout(req, NULL), KBR_DELETE_RECORDS_MS_MIN));

@@ -64,8 +64,8 @@ class Admin(Configs):
         r.string()
         return r.take("Biqh")[3]
 
-    def limit(self, user, validate=False):
-        """Give @user a quota; the error"""
+    def limit(self, user, validate=False, remove=False):
+        """Set or remove a quota of @user; the error"""
         entry = (structs([compact("user") + compact(user)]) +
-                 structs([compact("producer_byte_rate") + struct.pack(">d?", 1e6, False)]))
+                 structs([compact("producer_byte_rate") + struct.pack(">d?", 1e6, remove)]))
         return ask(self, ALTER_QUOTAS, 1, structs([entry]) + bytes([validate])).take("iBh")[2]

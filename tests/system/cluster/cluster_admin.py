@@ -4,6 +4,8 @@
 """Kafka's administrative requests in a cluster, before and after its upgrade: validating and doing
 give the same answer, and refusals have Kafka's codes."""
 import json
+import signal
+from concurrent.futures import ThreadPoolExecutor
 
 from admin_client import Admin
 from cluster_nodes import PORT, metadata, run, upgrade
@@ -81,12 +83,27 @@ def refusals(nodes, client):
     two.run("broker", "alter", "--delete-config", "authorizer.class.name")
 
 
+def lagging(slow, client, other):
+    """A broker gets requests about changes of which it has not heard yet."""
+    first, second = (Admin((slow.address, PORT)) for _ in range(2))
+    slow.process.send_signal(signal.SIGSTOP)
+    equal("another broker makes changes", [client.create("a").error, client.limit("bob")], [0, 0])
+    with ThreadPoolExecutor() as pool:
+        calls = [pool.submit(first.grow, "a", 2), pool.submit(second.limit, "bob", remove=True)]
+        wait_for(lambda: all(call.done() for call in calls) or
+                 slow.run("request", "list").count("broker-set") == 2)
+        slow.process.send_signal(signal.SIGCONT)
+    equal("a broker that lags knows the topic", [call.result() for call in calls], [0, 0])
+    say(comes_true(lambda: "bob" not in other.run("quota", "list")), "and removes the quota")
+
+
 def main(nodes):
     client = Admin((nodes[1].address, PORT))
     validations(nodes[1], client, "old")
     upgrade(nodes)
     validations(nodes[1], client, "new")
     refusals(nodes, client)
+    lagging(nodes[2], client, nodes[1])
 
 
 run(main, level=7)
