@@ -285,7 +285,7 @@ static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *
 {
 	/* Close the connection, so that a client that still uses it retries on a newer one. */
 	if (tr->progress.overtaken)
-		req->last = true;
+		req->refused = "late EndTxn: the transaction uses a newer connection";
 	kbr_txn_request_put_code(req, code, KBR_TXN_FENCED);
 	if (req->header.version >= KBR_END_RAISES) {
 		kbr_put_s64(&req->reply, code ? -1 : tr->next.id);
