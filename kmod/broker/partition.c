@@ -195,6 +195,7 @@ static void kbr_partition_rules(struct kbr_partition *part, const struct kbr_pro
 	*rules = (struct kbr_batch_rules) {
 		.batch_bytes_max = READ_ONCE(config->batch_bytes_max),
 		.segment_bytes_max = READ_ONCE(config->segment_bytes),
+		.packed_record_max = READ_ONCE(part->topic->config.packed_record_max),
 		.append_time = READ_ONCE(config->append_time),
 		.key_required = READ_ONCE(config->compact),
 		.internal = p->internal,

@@ -125,6 +125,7 @@ int kbr_batch_check_crc(const void *buf, size_t size);
  * struct kbr_batch_rules - the rules that kbr_batch_validate() applies to a client's batch
  * @batch_bytes_max: max.message.bytes of the topic
  * @segment_bytes_max: segment.bytes of the topic
+ * @packed_record_max: max.decompressed.message.bytes of the topic (0: no limit)
  * @append_time: message.timestamp.type=LogAppendTime (create-time rules off)
  * @key_required: a compacted topic: null keys are refused
  * @now_ms: current time
@@ -138,6 +139,7 @@ int kbr_batch_check_crc(const void *buf, size_t size);
 struct kbr_batch_rules {
 	u32 batch_bytes_max;
 	u32 segment_bytes_max;
+	u32 packed_record_max;
 	bool append_time;
 	bool key_required;
 	bool internal;
@@ -174,6 +176,7 @@ enum kbr_batch_fault {
 	KBR_FAULT_TIMESTAMP,		/* out of the allowed range, or type bit set */
 	KBR_FAULT_PRODUCER,		/* producer id without a sequence, or the reverse */
 	KBR_FAULT_TRANSACTION,		/* transactional batch without a transactional id or producer id */
+	KBR_FAULT_RECORD_SIZE,		/* > max.decompressed.message.bytes */
 	KBR_FAULT_COUNT_MAX
 };
 

@@ -41,6 +41,7 @@ static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
 	[KBR_FAULT_TIMESTAMP] = "a record's timestamp is outside the range that the topic allows",
 	[KBR_FAULT_PRODUCER] = "the batch's producer id, epoch and sequence do not match",
 	[KBR_FAULT_TRANSACTION] = "a transactional batch needs a transactional id and a producer id",
+	[KBR_FAULT_RECORD_SIZE] = "a record is larger than max.decompressed.message.bytes",
 };
 
 /** kbr_batch_fault_text() - the sentence for @fault */
@@ -366,6 +367,21 @@ static noinline enum kbr_batch_fault kbr_batch_walk_sparse(const u8 *p, size_t l
 	return ret || verdict->max_timestamp < -1 ? KBR_FAULT_RECORD : KBR_FAULT_NONE;
 }
 
+/* Check the sizes of valid records in a pass of their own, since few topics have such a limit. */
+static enum kbr_batch_fault kbr_batch_check_sizes(const u8 *p, size_t len, u32 max)
+{
+	const u8 *end = p + len;
+	u32 raw, size;
+
+	while ((size_t)(end - p) > max && kbr_varint_read(&p, end, &raw)) {
+		size = kbr_varint_unzigzag(raw);
+		if (size > max)
+			return KBR_FAULT_RECORD_SIZE;
+		p += size;
+	}
+	return KBR_FAULT_NONE;
+}
+
 int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules *rules,
 		       struct kbr_batch_verdict *verdict)
 {
@@ -389,6 +405,9 @@ int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules
 	}
 	verdict->fault = unlikely(rules->mirror) ? kbr_batch_walk_sparse(unpacked.data, unpacked.len, verdict) :
 						   kbr_batch_walk(unpacked.data, unpacked.len, rules, verdict);
+	if (kbr_batch_codec(&verdict->batch) != KBR_CODEC_NONE && !verdict->fault)
+		verdict->fault = kbr_batch_check_sizes(unpacked.data, unpacked.len,
+						       rules->packed_record_max ?: U32_MAX);
 	kbr_unpacked_release(&unpacked);
 	return kbr_batch_fault_errno(verdict->fault);
 }

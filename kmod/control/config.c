@@ -137,9 +137,13 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_max), 1, S64_MAX, S64_MAX },
-	/* Unused: a compressed batch can always expand to 32 MiB, and never to more */
+	/*
+	 * The largest record that the topic accepts in a compressed batch, in the size that it has
+	 * before compression. A whole batch never expands to more than 32 MiB.
+	 * Kafka: also fails to compact or search larger records that it has stored.
+	 */
 	{ "max.decompressed.message.bytes", "max.decompressed.message.bytes", KBR_CONFIG_U32,
-	  UNUSED(max_decompressed_message_bytes), 1, INT_MAX - 8, INT_MAX - 8, .level = 8 },
+	  TOPIC(packed_record_max), 1, INT_MAX - 8, INT_MAX - 8, .level = 8 },
 	/*
 	 * The largest batch of records that the topic accepts, in the size that it has after
 	 * compression.

@@ -59,7 +59,6 @@ struct kbr_unused_config {
 	bool errors_deadletterqueue_group_enable;
 	s64 local_retention_bytes;
 	s64 local_retention_ms;
-	u32 max_decompressed_message_bytes;
 	bool message_downconversion_enable;
 	bool preallocate;
 	s64 remote_copy_lag_bytes;
@@ -74,6 +73,7 @@ struct kbr_unused_config {
  * @log: the configs that storage/ uses
  * @flush_async: flush.policy=async: acknowledge a write before it is on disk
  * @min_insync_replicas: min.insync.replicas
+ * @packed_record_max: max.decompressed.message.bytes
  * @delivery_timeout_ms: delivery.timeout.ms: how long write() waits for its acks
  * @flush_messages: flush.messages
  * @flush_ms: flush.ms
@@ -88,6 +88,7 @@ struct kbr_topic_config {
 	struct kbr_log_config log;
 	bool flush_async;
 	u32 min_insync_replicas;
+	u32 packed_record_max;
 	s64 delivery_timeout_ms;
 	s64 flush_messages;
 	s64 flush_ms;

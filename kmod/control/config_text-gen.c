@@ -238,7 +238,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "max.connections.per.ip", KBR_CONFIG_TYPE_INT,
 	  "How many TCP connections one address can have at a time; more are closed at once." },
 	{ "max.decompressed.message.bytes", KBR_CONFIG_TYPE_INT,
-	  "Accepted, but without effect: a compressed batch can always expand to 32 MiB, and never to more" },
+	  "The largest record that the topic accepts in a compressed batch, in the size that it has before compression. A whole batch never expands to more than 32 MiB." },
 	{ "max.incremental.fetch.session.cache.slots", KBR_CONFIG_TYPE_INT,
 	  "How many consumers can have a fetch session, which saves them naming all their partitions in every request." },
 	{ "max.message.bytes", KBR_CONFIG_TYPE_INT,

@@ -25,6 +25,8 @@
 static const char two_records[] =
 	"1c 00 00 00 02 6b 04 7631 02 02 68 04 6162"	/* length 14 */
 	"1c 00 0a 02 02 6c 04 7632 02 02 68 04 6162";
+/* The first of them as one literal of snappy */
+static const char packed_record[] = "0f 38 1c 00 00 00 02 6b 04 7631 02 02 68 04 6162";
 
 /**
  * struct fault_case - one thing that is wrong
@@ -89,6 +91,8 @@ CHANGE(time_overflow, wire->base_timestamp = cpu_to_be64(S64_MAX))
 TUNE(small_batches, rules->batch_bytes_max = 90)
 TUNE(exact_batches, rules->batch_bytes_max = 61 + 30; rules->segment_bytes_max = 61 + 30)
 TUNE(small_segments, rules->segment_bytes_max = 90)
+TUNE(small_records, rules->packed_record_max = 13)
+TUNE(exact_records, rules->packed_record_max = 14)
 TUNE(keys, rules->key_required = true)
 TUNE(before, rules->before_max_ms = 1000)
 TUNE(append_time, rules->append_time = true; rules->before_max_ms = 1000)
@@ -122,6 +126,10 @@ static const struct fault_case fault_cases[] = {
 	  KBR_FAULT_TOO_LARGE, -EMSGSIZE, -1 },
 	{ "exactly max.message.bytes", two_records, 2, 0, NULL, false, tune_exact_batches,
 	  KBR_FAULT_NONE, 0, -1 },
+	{ "over max.decompressed.message.bytes", packed_record, 1, KBR_CODEC_SNAPPY, NULL, false,
+	  tune_small_records, KBR_FAULT_RECORD_SIZE, -EINVAL, -1 },
+	{ "exactly max.decompressed.message.bytes", packed_record, 1, KBR_CODEC_SNAPPY, NULL, false,
+	  tune_exact_records, KBR_FAULT_NONE, 0, -1 },
 	{ "over segment.bytes", two_records, 2, 0, NULL, false, tune_small_segments, KBR_FAULT_SEGMENT,
 	  -EFBIG, -1 },
 	{ "unknown attribute", two_records, 2, 0x0080, NULL, false, NULL, KBR_FAULT_ATTRIBUTES,

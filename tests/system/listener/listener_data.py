@@ -129,6 +129,21 @@ def idempotent(c):
     equal("a transactional batch", c.produce("d4", 0, batch(attributes=0x10, producer=(number, 1, 1)))[0], 53)
 
 
+def record_limit(c):
+    def packed(*sizes):
+        values = [bytes(size) for size in sizes]
+        return batch(values, records=gzip_(batch_records(values)), attributes=1)
+
+    # Each of these records has seven bytes besides its value.
+    topic("limited", 1, "max.decompressed.message.bytes=1007")
+    equal("max.decompressed.message.bytes limits each record of a compressed batch",
+          [c.produce("limited", 0, packed(*sizes))[0]
+           for sizes in ((1000, 1000, 1000), (1001,), (1000, 1, 1001))], [0, 87, 87])
+    equal("but not those of another batch", c.produce("limited", 0, batch([bytes(2000)]))[0], 0)
+    kbroker("topic", "alter", "limited", "--config", "max.decompressed.message.bytes=1008")
+    equal("the limit can be raised", c.produce("limited", 0, packed(1001))[:2], (0, 4))
+
+
 def no_acks():
     c = Connection()
     c.send_produce({"d4": {1: batch((b"quiet",))}}, acks=0)
@@ -219,6 +234,7 @@ def main():
     frees(c)
     wakes(c)
     idempotent(c)
+    record_limit(c)
     no_acks()
     session(c)
     bulk(c)
