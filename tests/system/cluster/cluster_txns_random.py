@@ -551,6 +551,9 @@ def check(nodes, history, writers, readers):
     found = history.wrong({reader.name: reader.logs for reader in last}, {reader.name: reader.logs for reader in readers}, starts)
     say(not found, f"{sum(len(log) for reader in readers + last for log in reader.logs.values())} records were read: "
         "those of the committed transactions, in order", "\n".join(found[:30]))
+    # Retention was switched off midway, so nothing else gives the replicas the same start.
+    nodes[0].run("partition", "delete-records", "expiring", "0",
+                 "--offset", str(starts[("expiring", 0)]))
     shown = history.shown([log for reader in readers + last for log in reader.logs.values()])
     for writer in (writer for writer in writers if isinstance(writer, ClientWriter)):
         newest = max((txn.number for txn in writer.with_offset if txn in shown), default=-1)
