@@ -81,7 +81,9 @@ static bool kbr_conn_token_is_overtaken(const struct kbr_conn *conn)
 	if (!kbr_conn_has_token(conn))
 		return false;
 	step = ktime_mono_to_real(0) - READ_ONCE(conn->wall_offset);
-	return step > 0 && ktime_after(ktime_get() + step, READ_ONCE(conn->user_until));
+	/* Small corrections must not cost a client the time to authenticate again. */
+	return step > ktime_set(5, 0) &&
+	       ktime_after(ktime_get() + step, READ_ONCE(conn->user_until));
 }
 
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms)

@@ -24,6 +24,7 @@ enum mechanism { SCRAM_256, SCRAM_512, PLAIN, CLUSTER, OAUTHBEARER };
 static const char *const mechanisms[] = {
 	"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", KBR_PROOF_MECHANISM, "OAUTHBEARER",
 };
+
 static const struct nettle_hash *const hashes[] = { &nettle_sha256, &nettle_sha512 };
 static int hasher, verifier;
 
@@ -215,8 +216,10 @@ void login_take_file(int fd, bool tokens)
 
 static void deliver(int file, enum way way, const void *result, size_t size)
 {
-	for (unsigned int i = way == WAY_SWALLOW; i <= (way == WAY_TWICE); i++)
-		if (write(file, result, size - (way == WAY_SHORT)) < 0)
+	unsigned int times = way == WAY_TWICE ? 2 : way != WAY_SWALLOW;
+
+	while (times--)
+		if (write(file, result, way == WAY_SHORT ? size - 1 : size) < 0)
 			trace("  a login's result: %m\n");
 }
 

@@ -174,7 +174,7 @@ static const char *lacks_for(const struct kb_server_file *file, const struct lis
 	if (strcasecmp(as, "PLAINTEXT") && strcasecmp(as, "SSL"))
 		return "the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL";
 	if (sasl && !enabled_mechanisms(file, of))
-		return "sasl.enabled.mechanisms needs SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, or OAUTHBEARER with its configs";
+		return "sasl.enabled.mechanisms has no SCRAM, no PLAIN and no usable OAUTHBEARER";
 	if (sasl && enabled_mechanisms(file, of) == KBROKER_SASL_MECHANISM_PLAIN && strcasecmp(as, "SSL"))
 		return "PLAIN sends the password, so it needs SASL_SSL";
 	return strcasecmp(as, "SSL") ? NULL : lacks_for_tls(file, of);
