@@ -36,6 +36,8 @@ enum { KBR_ALTER_SET, KBR_ALTER_DELETE, KBR_ALTER_APPEND, KBR_ALTER_SUBTRACT };
 
 /* Timeout for a change, because these requests have no timeout field, ms */
 #define KBR_ALTER_TIMEOUT_MS	30000
+/* Most changes of one resource: more than Kafka has configs, so that a tool can reset all */
+#define KBR_ALTER_CONFIGS_MAX	512
 
 /* Is @name this broker's id, or empty, which stands for the cluster-wide defaults? */
 static bool kbr_configs_is_ours(const struct kbr_request *req, const struct kbr_str *name)
@@ -84,10 +86,13 @@ static s16 kbr_configs_check_changes(const struct kbr_request *req, struct kbr_a
 	bool replace = req->header.key == KBR_API_ALTER_CONFIGS;
 	struct kbr_wire_reader r = req->body;
 	struct kbr_config_set seen = {};
+	s32 count = kbr_get_count(&r);
 	const char *fault = NULL;
-	s32 count;
 
-	for (count = kbr_get_count(&r); count > 0 && !fault; count--) {
+	if (count > KBR_ALTER_CONFIGS_MAX)
+		return kbr_refuse(why, KBR_KAFKA_INVALID_CONFIG, 0,
+				  "too many configs in one request");
+	for (; count > 0 && !fault; count--) {
 		struct kbr_str name = kbr_get_string(&r);
 		s8 action = replace ? KBR_ALTER_SET : kbr_get_s8(&r);
 		struct kbr_str value = kbr_get_nullable_string(&r);
@@ -709,7 +714,7 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	if (action == KBR_ALTER_DELETE)
 		return kbr_configs_is_known(admin, topic, &name) ?
 			kbr_admin_put_config(admin, del, &name, &unset, why) : 0;
-	if (why && !topic && kbr_configs_is_of_self(req, admin, &name))
+	if (!topic && kbr_configs_is_of_self(req, admin, &name))
 		return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0, "config %s is read-only",
 				  admin->key);
 	if (action == KBR_ALTER_SET) {
@@ -802,10 +807,12 @@ static s16 kbr_alter_find(struct kbr_request *req, struct kbr_admin *admin,
 static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *admin, u32 *op_id,
 				   struct kbr_refusal *why)
 {
+	const struct kbr_field *configs = &req->header.api->request[0].fields[2];
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_config_set set = {}, del = {};
 	struct kbr_topic *topic = NULL;
-	s16 code, change;
+	struct kbr_wire_reader end;
+	s16 code;
 	s32 count;
 	int err = 0;
 
@@ -816,13 +823,14 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 		return kbr_group_configs_begin(req, admin, op_id, why);
 	code = kbr_configs_check_changes(req, admin, why) ?:
 	       kbr_alter_find(req, admin, &topic, why);
-	for (count = kbr_get_count(&req->body); count > 0; count--) {
-		change = kbr_configs_get_change(req, admin, topic, &set, &del,
-						code ? NULL : why);
-		if (!code)
-			code = change;
+	/* The first refusal ends the work on this resource; its other configs are skipped. */
+	end = req->body;
+	kbr_field_skip(&end, configs, req->header.version);
+	for (count = kbr_get_count(&req->body); count > 0 && !code; count--) {
+		code = kbr_configs_get_change(req, admin, topic, &set, &del, why);
 		cond_resched();
 	}
+	req->body = end;
 	kbr_get_tags(&req->body);
 	if (!code && req->header.key == KBR_API_ALTER_CONFIGS)
 		err = kbr_configs_reset_others(broker, topic ? &topic->config_set :
