@@ -163,6 +163,24 @@ static void kbr_op_prune(struct kbr_net *knet)
 	} while (victim);
 }
 
+/* Only its Kafka client, which has a reference, needs an ended validation. It displaces nothing. */
+static void kbr_op_forget(struct kbr_op *op)
+{
+	struct kbr_net *knet = op->knet;
+	bool listed;
+
+	xa_lock(&knet->ops);
+	listed = __xa_erase(&knet->ops, op->id);
+	/* If kbr_op_prune() was faster, it has taken @op for one that was counted as ended. */
+	if (listed)
+		WRITE_ONCE(knet->ops_count, knet->ops_count - 1);
+	else
+		knet->ops_ended++;
+	xa_unlock(&knet->ops);
+	if (listed)
+		kbr_op_put(op);
+}
+
 void kbr_op_end(struct kbr_op *op, int error)
 {
 	op->error = error;
@@ -171,7 +189,10 @@ void kbr_op_end(struct kbr_op *op, int error)
 	kbr_op_discharge(op);
 	kbr_op_raise(op);
 	wake_up_all(&op->wait);
-	kbr_op_prune(op->knet);
+	if (op->kind == KBR_OP_VALIDATE && op->holder != KBR_HOLDER_NONE)
+		kbr_op_forget(op);
+	else
+		kbr_op_prune(op->knet);
 	kbr_op_put(op);
 }
 

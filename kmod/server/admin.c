@@ -210,7 +210,8 @@ static bool kbr_admin_await(struct kbr_request *req, struct kbr_admin *admin, u3
 static void kbr_admin_catch_up(struct kbr_request *req, struct kbr_admin *admin)
 {
 	static const struct kbr_broker_change nothing = { .validate_only = true };
-	bool must = admin->calls->code == kbr_admin_entry_code;
+	const struct kbr_client client = kbr_request_quiet_client(req);
+	bool must = admin->calls->right && kbr_client_may_admin(&client, admin->calls->right);
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_cluster_info info;
 	u32 op_id = 0;
@@ -218,6 +219,9 @@ static void kbr_admin_catch_up(struct kbr_request *req, struct kbr_admin *admin)
 
 	kbr_cluster_describe(broker, &info);
 	if (info.controller < 0 && !(must && info.controller_lost))
+		return;
+	/* The client may have no right at all, so it must not use up the room of administrators. */
+	if (!must && READ_ONCE(broker->knet->ops_held_all) >= KBR_ADMIN_OPS_PACE)
 		return;
 	err = kbr_admin_check_room(req, NULL) ?:
 	      kbr_broker_alter(broker->knet, &nothing, &op_id, NULL);

@@ -42,6 +42,8 @@ struct kbr_admin;
  *	operation will give the result
  * @answer: appends the item's result to the reply; NULL if the API writes its whole response at the end
  * @code: maps the errno of a finished operation to a Kafka error; NULL for kbr_admin_code()
+ * @right: if the broker must first catch up with its controller, the right on the cluster that the
+ *	request needs; otherwise 0
  */
 struct kbr_admin_calls {
 	bool (*next)(struct kbr_request *req, struct kbr_admin *admin);
@@ -50,6 +52,7 @@ struct kbr_admin_calls {
 	void (*answer)(struct kbr_request *req, struct kbr_admin *admin, s16 code,
 		       const char *message);
 	s16 (*code)(int err);
+	enum kbr_acl_operation right;
 };
 
 /**

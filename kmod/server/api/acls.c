@@ -283,6 +283,7 @@ static const struct kbr_admin_calls kbr_change_acls_calls = {
 	.begin = kbr_change_acls_begin,
 	.answer = kbr_change_acls_answer,
 	.code = kbr_admin_entry_code,
+	.right = KBR_ACL_ALTER,
 };
 
 static enum kbr_request_state kbr_change_acls_start(struct kbr_request *req)

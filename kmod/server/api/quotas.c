@@ -297,6 +297,7 @@ static const struct kbr_admin_calls kbr_alter_quotas_calls = {
 	.begin = kbr_alter_quotas_begin,
 	.answer = kbr_alter_quotas_answer,
 	.code = kbr_admin_entry_code,
+	.right = KBR_ACL_ALTER_CONFIGS,
 };
 
 static enum kbr_request_state kbr_alter_quotas_start(struct kbr_request *req)
