@@ -13,12 +13,14 @@
 #define NOBODY	65534
 
 /*
- * The real user stays root, so that other processes of nobody cannot signal this one. The filter of
- * system calls then bars the way back.
+ * If the filter of system calls will bar the way back, the real user stays root. Other processes of
+ * nobody then cannot signal this one.
  */
 static int act_as_nobody(void)
 {
-	if (setgroups(0, NULL) || setgid(NOBODY) || seteuid(NOBODY))
+	uid_t real = prctl(PR_GET_SECCOMP) < 0 ? NOBODY : getuid();
+
+	if (setgroups(0, NULL) || setgid(NOBODY) || setresuid(real, NOBODY, real))
 		return -errno;
 	/* A change of the user resets this. */
 	prctl(PR_SET_DUMPABLE, 0);

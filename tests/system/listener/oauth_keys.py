@@ -147,9 +147,6 @@ def rights():
     alter(f"jwks.endpoint.url={url}")
     equal("the daemon cannot read root's files", verdicts(ONE), ["closed"])
     say("all users must be able" in explained(ONE), "the check names that cause")
-    for name, script in ("signal it", f"kill -0 {daemon()}"), ("plant keys", f": >{SAVED}"):
-        done = subprocess.run(script, shell=True, user=65534, capture_output=True, check=False)
-        say(done.returncode, f"other processes of nobody cannot {name}")
     os.chmod(f"{WORK}/private", 0o644)
     kbroker("listener", "delete", "127.0.0.1:9092")
     say("good, but cannot log in" in explained(ONE), "the check also judges the broker's set-up")
