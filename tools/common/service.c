@@ -17,6 +17,8 @@
 #include "service.h"
 
 #define RUN_DIR		"/run/kbroker"
+/* Exit status without --daemon if another daemon is already running in this network namespace */
+#define RUNS		3
 /* Exit status after a signal, with --supervised */
 #define SIGNALLED	4
 
@@ -70,7 +72,7 @@ static void catch_signals(struct kt_service *service)
 }
 
 /* Lock a pid file, so that only one daemon runs per network namespace. */
-static int take_pid_file(const char *name)
+static int take_pid_file(const char *name, int if_running)
 {
 	char path[64];
 	struct stat ns;
@@ -84,7 +86,7 @@ static int take_pid_file(const char *name)
 	if (fd < 0)
 		err(1, "cannot open %s", path);
 	if (flock(fd, LOCK_EX | LOCK_NB))
-		errx(KT_RUNS, "the daemon of this network namespace is already running");
+		errx(if_running, "the daemon of this network namespace is already running");
 	if (ftruncate(fd, 0))
 		err(1, "cannot write %s", path);
 	return fd;
@@ -93,7 +95,7 @@ static int take_pid_file(const char *name)
 void kt_service_start(struct kt_service *service, int argc, char **argv)
 {
 	bool background = read_options(service, argc, argv);
-	int pid_file = take_pid_file(service->name);
+	int pid_file = take_pid_file(service->name, background ? 0 : RUNS);
 
 	/* Keep secrets out of core dumps, and away from debuggers of other users. */
 	prctl(PR_SET_DUMPABLE, 0);

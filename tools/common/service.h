@@ -5,9 +5,6 @@
 
 #include <stdbool.h>
 
-/* Exit status if another daemon is already running in this network namespace */
-#define KT_RUNS	3
-
 /**
  * struct kt_service - such a daemon
  * @name: its name without "kbroker-"

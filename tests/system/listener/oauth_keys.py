@@ -124,7 +124,7 @@ def outage():
 
 def hang():
     second = subprocess.run(("kbroker-tokend", "--daemon"), capture_output=True, check=False)
-    equal("a second daemon ends with its own status", second.returncode, 3)
+    equal("a second daemon is no error with --daemon", second.returncode, 0)
     os.kill(daemon(), signal.SIGSTOP)
     kbroker("broker", "restart")
     equal("a restart replaces a daemon that hangs", verdicts(ONE), ["accepted"])

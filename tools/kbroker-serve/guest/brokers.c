@@ -23,7 +23,6 @@
 /* A cluster that still has a problem after this time is opened with a warning. */
 #define SETTLE_SECONDS	30
 #define RESTART_SECONDS	10
-#define ALREADY_RUNS	3
 #define DAEMON_LOG_MAX	(4 << 20)
 
 /* Runs @step for all nodes at once, each in its network namespace. */
@@ -301,7 +300,7 @@ static void start_daemon(char *name)
 {
 	int status;
 
-	while ((status = run_captured(ARGV(name, "--daemon"), NULL)) && status != ALREADY_RUNS) {
+	while ((status = run_captured(ARGV(name, "--daemon"), NULL))) {
 		warnx("warning: %s does not return yet: status %d", name, status);
 		sleep(RESTART_SECONDS);
 	}

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "clients/tls.h"
-#include "common/service.h"
 #include "kbroker.h"
 #include "node/daemon.h"
 #include "objects.h"
@@ -39,7 +38,7 @@ static int rouse_daemon(void)
 {
 	char *const argv[] = { "kbroker-tlsd", "--daemon", NULL };
 	struct stat netns;
-	int pid, status;
+	int pid;
 
 	if (stat("/proc/self/ns/net", &netns))
 		return kb_fail(errno, NULL, "cannot read /proc/self/ns/net: %s", strerror(errno));
@@ -48,8 +47,7 @@ static int rouse_daemon(void)
 		return KB_OK;
 	if (kb_systemd_is_here() && !system("systemctl --quiet start " UNIT " 2>/dev/null"))
 		return KB_OK;
-	status = kb_daemon_run(argv, NULL);
-	return status && status != KT_RUNS ? KB_REFUSED : KB_OK;
+	return kb_daemon_run(argv, NULL) ? KB_REFUSED : KB_OK;
 }
 
 int kb_tls_pid(void)
