@@ -87,7 +87,7 @@ static const struct proto_head proto_heads[] = {
 	/* nothing that is served: the rest is not looked at */
 	{ "0007 0000 00000003", -EOPNOTSUPP, 7, 0, 3, NULL, 0 },
 	{ "8000 0000 00000003", -EOPNOTSUPP, -32768, 0, 3, NULL, 0 },
-	{ "0012 0005 00000004", -EPROTONOSUPPORT, 18, 5, 4, NULL, 0 },
+	{ "0012 0006 00000004", -EPROTONOSUPPORT, 18, 6, 4, NULL, 0 },
 	{ "0012 ffff 00000004", -EPROTONOSUPPORT, 18, -1, 4, NULL, 0 },
 	/* told, but not served */
 	{ "0000 0002 00000004 ffff", -EPROTONOSUPPORT, 0, 2, 4, NULL, 2 },
@@ -160,7 +160,7 @@ static void test_proto_responses(void)
 	kbr_wire_writer_free(&w);
 
 	/* a version that is not served: the body of version 0 */
-	header.version = 5;
+	header.version = 6;
 	kbr_wire_writer_init(&w, SIZE_MAX, false);
 	kbr_response_begin(&w, &header);
 	kbr_put_s16(&w, 35);
