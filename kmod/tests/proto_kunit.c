@@ -74,7 +74,7 @@ static void proto_test_heads(struct kunit *test)
 	name = kbr_get_string(&r);
 	KUNIT_EXPECT_TRUE(test, kbr_str_equal(&name, "librdkafka"));
 
-	bytes[3] = 5;
+	bytes[3] = 6;
 	kbr_wire_reader_init(&r, bytes, len, false);
 	KUNIT_ASSERT_EQ(test, kbr_request_decode_header(&r, &header), -EPROTONOSUPPORT);
 	kbr_wire_writer_init(&w, 64, false);
