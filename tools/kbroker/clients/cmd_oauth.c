@@ -138,7 +138,7 @@ static int oauth_check(int argc, char **argv)
 	if (ret == KB_OK) {
 		print_findings(&found);
 		if (found.warning)
-			kb_warn("%s", found.warning);
+			kb_warn("this check had no fresh keys: %s", found.warning);
 		if (strcmp(found.verdict, "accepted"))
 			ret = KB_REFUSED;
 		else if (!kb_opt_has("config"))
