@@ -40,7 +40,7 @@ def inside(command):
 
 def step(name, command):
     good, said = inside(command)
-    say(good, name, said + ("" if good else read(f"{HOME}/log")))
+    say(good, name, ("" if good else read(f"{HOME}/log")) + said)
 
 
 def block(word):
