@@ -45,7 +45,7 @@ DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbroker/,error json properties records/format \
 	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml backup/manifest backup/manifest_read \
 	backup/manifest_write backup/settings backup/finished backup/values backup/store/digest output device \
-	backup/ledger/text backup/ledger/extent transfer/catalog) netlink/attrs)
+	backup/ledger/text backup/ledger/extent backup/pauses transfer/catalog) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
 	$(BUILD)/tests/fuzz/tokend/token.o

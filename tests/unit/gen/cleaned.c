@@ -13,7 +13,7 @@
 
 #include "codec/clean.h"
 #include "codec/record.h"
-#include "unit.h"
+#include "../unit.h"
 
 #define KEYS		8
 #define RETENTION	86400000

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "unit.h"
+#include "../unit.h"
 
 /* Enough for two blocks where a form has blocks, yet short when compressed */
 static const size_t packed_lens[UNIT_FORMS] = {
