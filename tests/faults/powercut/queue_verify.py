@@ -88,7 +88,13 @@ def check(state: State, patience: int = 60) -> tuple[list[str], bool]:
 
 
 def empty(topics: str) -> None:
-    """As if nothing of their logs had reached the disk"""
+    """As if nothing of their logs had reached the disk.
+
+    A start and a clean stop come first, since the journal would tell the broker of the loss.
+    """
+    device.kbroker("broker", "start", "--dir", BROKER)
+    device.kbroker("broker", "stop")
+    os.unlink(f"{BROKER}/.kafka_cleanshutdown")
     for path in glob.glob(f"{BROKER}/{topics}-*/*.log"):
         os.truncate(path, 0)
     for path in glob.glob(f"{BROKER}/re*-offset-checkpoint"):
