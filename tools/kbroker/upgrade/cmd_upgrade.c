@@ -194,7 +194,7 @@ static int check_replicas(const char *name)
 		ret = kb_nl_refused(&nl, ret, NULL, "cannot read the state of the replicas");
 	else if (behind)
 		ret = kb_fail(EBUSY,
-			      "wait until 'kbroker cluster status' ends with '0 under-replicated', or use --force",
+			      "wait until 'kbroker cluster status' says '0 under-replicated', or use --force",
 			      "%u partitions of the cluster have replicas that are not in sync", behind);
 	kb_nl_close(&nl);
 	return ret;
