@@ -38,7 +38,7 @@ check "a user is added" bash -c 'echo unreported6 | kbroker user add alice --pas
 
 check "the report is written" kbroker report "$report"
 for wanted in '^orders' '^alice' '127.0.0.1.*9093' '--config num.partitions=2' 'line 14: basic.auth.user.info has no effect' \
-	"^$T_DIR\$" ' orders-0$' '^cluster.id='; do
+	"^$T_DIR\$" ' orders-0$' '^cluster.id=' 'kbroker broker status'; do
 	check "it has $wanted" grep -e "$wanted" "$report"
 done
 check_equal "but no record or password" "$(grep unreported "$report")" ""

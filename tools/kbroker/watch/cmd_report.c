@@ -41,6 +41,7 @@ static const char *const commands[] = {
 	"kbroker module",
 	"grep -s . /sys/module/kbroker/parameters/*",
 	"kbroker broker describe",
+	"kbroker broker status",
 	"kbroker listener list",
 	"kbroker connection list",
 	"kbroker topic list",
