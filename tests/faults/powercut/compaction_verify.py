@@ -11,6 +11,7 @@ import contextlib
 import glob
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -113,6 +114,8 @@ def unsynced_segment():
     """As if a new segment had been renamed before its records were on the disk"""
     for path in files("*.log.swap"):
         os.truncate(path, 0)
+        # Without this file the broker would notice the gap itself, and stop the partition.
+        pathlib.Path(path).with_name("foreign-gaps").touch()
     return bool(files("*.log.swap"))
 
 
