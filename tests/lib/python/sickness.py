@@ -119,7 +119,9 @@ class Drive:
     def repair(self):
         """Check the file system and mount it again. Stop its users first."""
         self.unmount()
-        done = subprocess.run(("e2fsck", "-p", self.device), capture_output=True, check=False)
+        # An abort writes the superblock past the journal, which can break the list of orphans.
+        # "e2fsck -p" leaves that to an operator.
+        done = subprocess.run(("e2fsck", "-y", self.device), capture_output=True, check=False)
         assert done.returncode <= 1, done
         self.failed = False
         self.mount()
