@@ -294,6 +294,9 @@ def run_cluster(version, name, rolling=False):
         topics = [line.split()[1] for line in wanted if line.startswith("topic ")]
         # ACLs hide "secret" from the client that asks
         parts = [(topic, 0) for topic in topics if topic != "secret"] + [("orders", 1), ("orders", 2)]
+        # After a power cut the old sessions must expire first, and 0.4.0's sample has 60 s.
+        for node in nodes:
+            wait_for(lambda node=node: "state\tactive" in node.run("cluster", "show"), 120)
         if not say(comes_true(lambda: nodes[0].alive() == {1, 2, 3}),
                    f"{name}: the nodes find each other") or \
                 not say(all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: all replicas are in sync"):
