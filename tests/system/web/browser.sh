@@ -14,8 +14,6 @@ find_browser()
 # until it writes "ready" there. $port then leads to its PORT. The file "end" stops it when this shell exits.
 start_machine()
 {
-	local i
-
 	rm -rf "${out:?}"
 	mkdir -p "$out"
 	port=$(python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1])')
@@ -23,8 +21,7 @@ start_machine()
 	machine=$!
 	trap 'touch "$out/end"; wait $machine' EXIT
 
-	for ((i = 0; i < 3000; i++)); do
-		[ ! -e "$out/ready" ] && kill -0 $machine 2>/dev/null || break
+	while [ ! -e "$out/ready" ] && kill -0 $machine 2>/dev/null; do
 		sleep 0.1
 	done
 	[ -e "$out/ready" ]
