@@ -92,8 +92,8 @@ def node():
          f"kbroker cluster address localhost && {in_unit} && kbroker cluster status | grep localhost:9094")
     witness = f"--daemon-dir {HOME}/witness"
     lose = f"$(kbroker cluster token) --witness --address 127.0.0.1 --daemon-port 9095 {witness} && " \
-        "timeout 60 sh -c 'until kbroker cluster status | grep -e 9095.*voter -e 9095.*controller; " \
-        "do sleep 0.1; done' && " \
+        "timeout 60 sh -c 'until kbroker cluster status | " \
+        "grep -e 9095.*voter -e 9095.*controller; do sleep 0.1; done' && " \
         f"kbroker cluster stop {witness} && rm -r {HOME}/witness"
     step("a rescued node stays in its units", f"{lose} && kbroker cluster rescue --yes && {in_unit} && "
          f"openssl s_client -connect 127.0.0.1:9093 -CAfile {NODE}/kbroker/tls-ca.pem -verify_return_error -brief")
