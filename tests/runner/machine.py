@@ -15,9 +15,6 @@ BOOT = 600
 # The machine stops a test at its timeout. The host stops the machine so many seconds later.
 GRACE = 120
 MARK = "kbroker-selftest: "
-# The user-mode kernel flushes its TLB without the lock that lockdep wants held when it frees a
-# ring of Linux AIO, which the daemon's Raft library has.
-KNOWN = re.compile(r"WARNING: suspicious RCU usage(.*\n){3}.*lib/maple_tree\.c:")
 
 
 def read(path: Path) -> str:
@@ -51,7 +48,7 @@ def fail(outcome: Outcome, reason: str, lines: list[str]) -> None:
 
 
 def check_log(outcome: Outcome, log: str, complaints: str, allow: str) -> None:
-    lines = KNOWN.sub("", log).splitlines()
+    lines = log.splitlines()
     for at, line in enumerate(lines):
         if re.search(complaints, line) and not (allow and re.search(allow, line)):
             fail(outcome, "the kernel complains", lines[at:at + 120])

@@ -40,24 +40,27 @@ kb_needs()
 . "$KB_TOP/tools/build/stock.sh"
 
 # kb_source: the kernel source that the user-mode kernel, checkpatch and the netlink
-# generator come from; unpacked on first use, and when the package changes. Three
-# quarters of it, drivers and processors that none of them has, are left out.
+# generator come from; unpacked on first use, and when the package or the patch changes.
+# Three quarters of it, drivers and processors that none of them has, are left out.
 kb_source()
 {
 	local package=$KB_CACHE/linux-source-6.12 dir=$KB_CACHE/src/linux-source-6.12 tar version
+	local patch=$KB_TOP/tools/vm/uml/patches/tlb.patch
 
 	[ -e "$package/version" ] || "$KB_TOP/tools/build/setup.sh" source-6.12 >&2 || exit
 	tar=$package/usr/src/linux-source-6.12.tar.xz version=$(<"$package/version")
+	version+=" $(sha256sum <"$patch" | cut -c1-16)"
 	mkdir -p "$KB_CACHE/src"
 	(
 		flock 9
 		[ "$(cat "$dir/.kbroker-version" 2>/dev/null)" = "$version" ] && exit 0
-		kb_say "unpacking linux-source-6.12 $version"
+		kb_say "unpacking linux-source-6.12 ${version% *}"
 		rm -rf "$dir"
 		tar -C "$KB_CACHE/src" -I 'xz -T0' --exclude='*/drivers/[!bcnt]*/*.[ch]' --exclude='*/drivers/net/*/*.[ch]' \
 			--exclude='*/sound/*.[ch]' --exclude='*/arch/[!ux]*/*.[chS]' --exclude='*/Documentation/*.rst' \
 			--exclude='*/devicetree/*' --exclude='*.dts*' --exclude='*/tools/testing/*' --exclude='*/tools/perf/*' \
-			-xf "$tar" && echo "$version" >"$dir/.kbroker-version"
-	) 9>"$KB_CACHE/src/.lock" || kb_die "cannot unpack $tar"
+			-xf "$tar" && patch -s -d "$dir" -p1 <"$patch" >&2 &&
+			echo "$version" >"$dir/.kbroker-version"
+	) 9>"$KB_CACHE/src/.lock" || kb_die "cannot unpack and patch $tar"
 	printf '%s\n' "$dir"
 }
