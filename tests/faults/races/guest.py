@@ -41,9 +41,7 @@ def complaint():
         if COMPLAINT.search(line):
             time.sleep(2)   # the rest of the report
             lines += kernel_said()
-            # The user-mode kernel flushes its TLB without the lock that lockdep wants held when a ring of AIO is freed.
-            if not ("suspicious RCU usage" in line and "lib/maple_tree.c:" in "".join(lines[at:at + 6])):
-                return lines[at:at + 200]
+            return lines[at:at + 200]
     return []
 
 
