@@ -425,6 +425,8 @@ static int refresh_tls(struct kbd_daemon *daemon)
 	struct kbd_identity *self = &daemon->conf.self;
 
 	daemon->tls_ms = now(daemon);
+	if (self->creds != daemon->tls.creds || self->tls != daemon->tls.conf.mode)
+		kbd_backoff_forget(&daemon->backoff, NULL);
 	self->creds = daemon->tls.creds;
 	if (self->tls == daemon->tls.conf.mode)
 		return err;
@@ -982,6 +984,7 @@ static int init(struct kbd_daemon *daemon)
 	}
 	signal(SIGPIPE, SIG_IGN);
 	allow_files();
+	daemon->conf.self.backoff = &daemon->backoff;
 	daemon->conf.self.note = kbd_log_rarely;
 	if (*daemon->conf.broker)
 		daemon->links = kbd_broker_links_new(daemon);

@@ -79,6 +79,7 @@ struct kbd_report {
  * @session: the session of the kernel's broker; NULL on a witness
  * @kernel: the connection to the kernel
  * @tls: settings and certificate for TLS with other nodes
+ * @backoff: the daemons with which TLS has failed
  * @tls_ms: when @tls was last refreshed
  * @certs: findings about certificates
  * @bulletin: descriptor of the published health report (publish.h), or negative
@@ -148,6 +149,7 @@ struct kbd_daemon {
 	struct kbd_session *session;
 	struct kbd_kernel_io *kernel;
 	struct kbd_tls tls;
+	struct kbd_backoff backoff;
 	u64 tls_ms;
 	struct kbd_certs *certs;
 	int bulletin;

@@ -19,6 +19,8 @@
 #define BUF_SIZE	256
 /* Polling interval while a host name is resolved for the first time */
 #define RESOLVE_MS	10
+/* A try that is held back fails after this time, so that a caller who repeats it cannot spin. */
+#define HELD_MS		10
 /* Bits of the byte that the server sends after the TLS handshake: enum kbroker_cluster_tls, and clients_tls */
 #define MODE_MASK	0x03
 #define MODE_CLIENTS	0x04
@@ -31,6 +33,7 @@
  * @connecting: request to connect, on the client
  * @address: the server's "HOST:PORT", on the client
  * @looks: how often the resolver was polled for the server's IP address
+ * @held: the error to report instead of connecting, during a pause of backoff.h; or 0
  * @host: the other side's name or IP address
  * @handshake: the TLS handshake while it runs
  * @certificate: the peer's certificate, once the connection has TLS
@@ -58,6 +61,7 @@ struct kbd_link {
 	uv_connect_t connecting;
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
 	unsigned int looks;
+	int held;
 	char host[KBD_DAEMON_ADDRESS_MAX + 1];
 	struct kbd_handshake *handshake;
 	gnutls_x509_crt_t certificate;
@@ -109,6 +113,11 @@ int kbd_tcp_fd(const uv_tcp_t *tcp)
 	return fd;
 }
 
+static bool may_be_plain(const struct kbd_link *link)
+{
+	return link->self->tls != KBROKER_CLUSTER_TLS_REQUIRED && link->purpose != KBD_FOR_BROKER;
+}
+
 /* ---- closing ---- */
 
 /* Record and log why the connection fails because of TLS. Returns the error for end(). */
@@ -139,6 +148,19 @@ static void tcp_closed(uv_handle_t *tcp)
 	uv_close((uv_handle_t *)&link->timer, timer_closed);
 }
 
+static void update_backoff(const struct kbd_link *link, int status)
+{
+	struct kbd_backoff *backoff = link->self->backoff;
+
+	if (!backoff || link->held || status == -ECANCELED)
+		return;
+	if (link->purpose)
+		kbd_backoff_end(backoff, link->address, may_be_plain(link), status, link->peer.why,
+				uv_now(link->timer.loop));
+	else if (!status)
+		kbd_backoff_forget(backoff, link->peer.address);
+}
+
 static void end(struct kbd_link *link, int status)
 {
 	kbd_link_done done = link->done;
@@ -152,11 +174,12 @@ static void end(struct kbd_link *link, int status)
 	if (link->handshake)
 		kbd_handshake_cancel(link->handshake);
 	link->handshake = NULL;
+	if (status && status != -EKEYREJECTED)
+		snprintf(link->peer.why, sizeof(link->peer.why), "%s",
+			 status == -EACCES ? "it has a different cluster id or secret" :
+			 status == -ENXIO ? "its name cannot be resolved" : uv_strerror(status));
+	update_backoff(link, status);
 	if (status) {
-		if (status != -EKEYREJECTED)
-			snprintf(link->peer.why, sizeof(link->peer.why), "%s",
-				 status == -EACCES ? "it has a different cluster id or secret" :
-				 status == -ENXIO ? "its name cannot be resolved" : uv_strerror(status));
 		done(link->arg, NULL, &link->peer, status);
 		uv_close((uv_handle_t *)tcp, tcp_closed);
 		return;
@@ -349,11 +372,6 @@ static int client_answer(struct kbd_link *link)
 	memcpy(out + FINISH_SIZE, link->self->address, len);
 	link->have = 0;
 	return send_out(link, FINISH_SIZE + len) ?: expect(link, 1, client_welcome);
-}
-
-static bool may_be_plain(const struct kbd_link *link)
-{
-	return link->self->tls != KBROKER_CLUSTER_TLS_REQUIRED && link->purpose != KBD_FOR_BROKER;
 }
 
 static int say_hello(struct kbd_link *link)
@@ -553,6 +571,30 @@ static void dial_name(uv_timer_t *timer)
 		too_late(timer);
 }
 
+static void end_held(uv_timer_t *timer)
+{
+	struct kbd_link *link = timer->data;
+
+	end(link, link->held);
+}
+
+/* Return: true if it is too early for another try. The link then fails as the last try did. */
+static bool hold(struct kbd_link *link)
+{
+	const struct kbd_failure *failure;
+
+	if (!link->self->backoff)
+		return false;
+	failure = kbd_backoff_begin(link->self->backoff, link->address, may_be_plain(link),
+				    uv_now(link->timer.loop));
+	if (!failure)
+		return false;
+	link->held = failure->status;
+	strcpy(link->peer.why, failure->why);
+	uv_timer_start(&link->timer, end_held, HELD_MS, 0);
+	return true;
+}
+
 static struct kbd_link *link_new(uv_loop_t *loop, const struct kbd_identity *self,
 				 kbd_link_done done, void *arg)
 {
@@ -598,6 +640,8 @@ struct kbd_link *kbd_link_connect(uv_loop_t *loop, const struct kbd_identity *se
 	link->purpose = purpose;
 	link->peer.purpose = purpose;
 	strcpy(link->address, address);
+	if (hold(link))
+		return link;
 	if (!kbd_is_name(kbd_host(address, link->host)))
 		return dial(link) ? give_up(link) : link;
 	uv_timer_start(&link->timer, dial_name, 0, RESOLVE_MS);

@@ -30,6 +30,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
+#include "backoff.h"
 #include "common/hosts.h"
 #include "handshake.h"
 #include "kbrokerd/state/encode.h"
@@ -58,6 +59,7 @@ enum kbd_purpose {
  * @tls: enum kbroker_cluster_tls
  * @clients_tls: Kafka clients use TLS at the listener that this node's broker registered with the cluster
  * @creds: its certificate and the authorities that it trusts, or NULL
+ * @backoff: spaces out its tries after TLS has failed; may be NULL
  * @note: logs why TLS has failed with another daemon; may be NULL
  */
 struct kbd_identity {
@@ -69,6 +71,7 @@ struct kbd_identity {
 	u8 tls;
 	bool clients_tls;
 	struct kt_creds *creds;
+	struct kbd_backoff *backoff;
 	void (*note)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 };
 

@@ -97,16 +97,14 @@ static void waited(uv_timer_t *timer)
 /*
  * The address may now belong to another daemon, or to the same node with a new directory; neither is the member that
  * libraft wants. libraft would retry at once and endlessly, so delay the failure by the connection timeout.
- * The same holds for a refused certificate, where each try costs both sides a handshake.
  */
 static void attempted(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
 {
 	struct attempt *attempt = arg;
 
 	attempt->link = NULL;
-	if (status ? status == -EKEYREJECTED : kbd_raft_id(peer->id, peer->life) != attempt->id) {
-		if (tcp)
-			drop(tcp);
+	if (!status && kbd_raft_id(peer->id, peer->life) != attempt->id) {
+		drop(tcp);
 		uv_timer_start(&attempt->timer, waited, KBD_LINK_MS, 0);
 		return;
 	}
