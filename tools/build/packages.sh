@@ -19,8 +19,8 @@ packages_for()
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps
-		    echo busybox-static iproute2 ;;
-	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
+		    echo busybox-static iproute2 patch ;;
+	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf libsodium23 binutils python3-docutils ;;
 	serve-packages) echo dpkg-dev ca-certificates ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
@@ -37,7 +37,7 @@ packages_for()
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev
 		    echo libjose-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
-		    echo python3-pip python3-setuptools python3-wheel ;;
+		    echo python3-pip python3-setuptools python3-wheel patch ;;
 	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client python3-yaml logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
