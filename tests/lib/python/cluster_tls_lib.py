@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from pathlib import Path
 
 from cluster_nodes import Node
 from network import in_namespace
@@ -56,6 +57,23 @@ def sockets(node):
 def all_encrypted(nodes, dead=0):
     """@dead: sockets that a node may keep after a failure has ended their connection; the kernel counts them as encrypted"""
     return comes_true(lambda: all(encrypted and -dead <= plain <= 0 for encrypted, plain in map(sockets, nodes)))
+
+
+def connections_made(node):
+    table = inside(node, Path("/proc/thread-self/net/snmp").read_text)
+    names, values = (line.split() for line in table.splitlines() if line.startswith("Tcp:"))
+    return int(values[names.index("ActiveOpens")])
+
+
+def backs_off(node, reason):
+    """A daemon that is refused tries hardest while a command waits for the controller."""
+    def once():
+        before = connections_made(node)
+        told = refused(node, reason, "elect")
+        made = connections_made(node) - before
+        print(f"# {made} connections")
+        return told and made <= 8
+    return comes_true(once)
 
 
 def logs(node, pattern):

@@ -12,11 +12,14 @@ import socket
 import ssl
 import subprocess
 import time
+from pathlib import Path
 
 import tls_lib
 from clock_lib import DAY, later, simulated
 from cluster_nodes import PORT, Producer, check_readback, leader_of, run, whole
-from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
+from cluster_tls_lib import (
+    all_are, all_encrypted, backs_off, cluster_command, inside, logs, refused, set_tls, shown,
+    sockets)
 from listener_client import Connection, string
 from tap import equal, say
 from tls_lib import openssl, path
@@ -239,6 +242,19 @@ def impostor(nodes):
     node.start_daemon()
 
 
+def other_secret(node):
+    """With the operator's certificates the handshake succeeds, and only the proof fails."""
+    secret = Path(node.daemon_dir, "secret")
+    good = secret.read_bytes()
+    node.kill_daemon()
+    secret.write_bytes(b"77" * 32 + b"\n")
+    node.start_daemon()
+    say(backs_off(node, "another token"), "a node with another secret makes few handshakes")
+    node.kill_daemon()
+    secret.write_bytes(good)
+    node.start_daemon()
+
+
 def settings(nodes):
     node = nodes[2]
     name = f"{node.daemon_dir}/tls.conf"
@@ -272,6 +288,7 @@ def main(nodes):
         strangers(nodes, producer)
         settings(nodes)
         impostor(nodes)
+        other_secret(nodes[2])
         for mode in ("optional", "off"):
             for node in nodes:
                 set_tls(node, mode)

@@ -8,11 +8,10 @@ import shlex
 import shutil
 import ssl
 import subprocess
-from pathlib import Path
 
 from cluster_nodes import PORT, ROOT, run
 from cluster_tls_lib import (
-    TypedNode, all_are, all_encrypted, cluster_command, inside, refused, shown)
+    TypedNode, all_are, all_encrypted, backs_off, cluster_command, refused, shown)
 from device_lib import batch
 from listener_client import Connection
 from sasl_lib import authenticate
@@ -57,21 +56,6 @@ def trusts(node, trusted):
         return False
 
 
-def connections_made(node):
-    table = inside(node, Path("/proc/thread-self/net/snmp").read_text)
-    names, values = (line.split() for line in table.splitlines() if line.startswith("Tcp:"))
-    return int(values[names.index("ActiveOpens")])
-
-
-def backs_off(node):
-    """A daemon tries hardest while a command waits for the controller."""
-    before = connections_made(node)
-    told = refused(node, "TLS with node . fails: its certificate was not issued", "elect")
-    made = connections_made(node) - before
-    print(f"# {made} connections")
-    return told and made <= 8
-
-
 def rekey(nodes, trusted, join):
     """The procedure of security.rst"""
     one, two, witness = nodes
@@ -90,7 +74,7 @@ def rekey(nodes, trusted, join):
     say(not trusts(one, leaked), "the old one has not issued the broker's certificate")
     say(comes_true(lambda: [row["tls"] for row in shown(one).values()] == ["required", "required", "unreachable"]),
         "a node with the old token is refused")
-    say(comes_true(lambda: backs_off(witness)), "it says why, and makes few handshakes")
+    say(backs_off(witness, "its certificate was not issued"), "it says why, and makes few handshakes")
     witness.kill_daemon()
     say(not cluster_command(witness, *again)[0] and not cluster_command(witness, "start")[0] and all_are(nodes, "required"),
         "until it has the new one")

@@ -8,7 +8,7 @@
 
 /* The first pause is short, because a daemon that stops during a handshake also seems to refuse. */
 #define PAUSE_FIRST_MS	125
-#define PAUSE_MAX_MS	8000
+#define PAUSE_MAX_MS	4000
 
 static struct kbd_failure *find(struct kbd_backoff *backoff, const char *address, bool plain)
 {
@@ -49,12 +49,13 @@ void kbd_backoff_end(struct kbd_backoff *backoff, const char *address, bool plai
 		     const char *why, u64 now_ms)
 {
 	struct kbd_failure *failure = find(backoff, address, plain);
+	bool refused = status == -EKEYREJECTED || status == -EACCES;
 
-	if (!failure && status == -EKEYREJECTED)
+	if (!failure && refused)
 		failure = add(backoff, address, plain);
 	if (!failure)
 		return;
-	if (status != -EKEYREJECTED && status != -ETIMEDOUT) {
+	if (!refused && status != -ETIMEDOUT) {
 		memset(failure, 0, sizeof(*failure));
 		return;
 	}

@@ -53,7 +53,7 @@ const struct kbd_failure *kbd_backoff_begin(struct kbd_backoff *backoff, const c
 
 /**
  * kbd_backoff_end() - record the outcome of a try
- * @status: -EKEYREJECTED starts the backoff, -ETIMEDOUT continues one, and anything else ends it
+ * @status: -EKEYREJECTED and -EACCES start a backoff, -ETIMEDOUT continues one, all else ends it
  */
 void kbd_backoff_end(struct kbd_backoff *backoff, const char *address, bool plain, int status,
 		     const char *why, u64 now_ms);

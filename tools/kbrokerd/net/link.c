@@ -35,6 +35,7 @@
  * @looks: how often the resolver was polled for the server's IP address
  * @held: the error to report instead of connecting, during a pause of backoff.h; or 0
  * @host: the other side's name or IP address
+ * @shook: a TLS handshake was begun
  * @handshake: the TLS handshake while it runs
  * @certificate: the peer's certificate, once the connection has TLS
  * @key: HMAC key for proving the secret
@@ -63,6 +64,7 @@ struct kbd_link {
 	unsigned int looks;
 	int held;
 	char host[KBD_DAEMON_ADDRESS_MAX + 1];
+	bool shook;
 	struct kbd_handshake *handshake;
 	gnutls_x509_crt_t certificate;
 	u8 key[32];
@@ -151,11 +153,13 @@ static void tcp_closed(uv_handle_t *tcp)
 static void update_backoff(const struct kbd_link *link, int status)
 {
 	struct kbd_backoff *backoff = link->self->backoff;
+	/* A failure of the network costs no handshake, and must not delay the recovery. */
+	int cause = link->shook || status == -EKEYREJECTED ? status : 0;
 
 	if (!backoff || link->held || status == -ECANCELED)
 		return;
 	if (link->purpose)
-		kbd_backoff_end(backoff, link->address, may_be_plain(link), status, link->peer.why,
+		kbd_backoff_end(backoff, link->address, may_be_plain(link), cause, link->peer.why,
 				uv_now(link->timer.loop));
 	else if (!status)
 		kbd_backoff_forget(backoff, link->peer.address);
@@ -332,6 +336,7 @@ static int take_secured(struct kbd_link *link, const struct kbd_secured *secured
 /* Start the TLS handshake. @host is the server's name on a client, and NULL on the server. */
 static int shake(struct kbd_link *link, const char *host, kbd_handshake_done done)
 {
+	link->shook = true;
 	link->handshake = kbd_handshake_start(link->timer.loop, kbd_tcp_fd(link->tcp), link->self->creds, host,
 					      link->self->tls | (link->self->clients_tls ? MODE_CLIENTS : 0), done,
 					      link);
@@ -621,6 +626,7 @@ static struct kbd_link *link_new(uv_loop_t *loop, const struct kbd_identity *sel
 /* Free a link that the caller does not have yet; @done is not called. */
 static struct kbd_link *give_up(struct kbd_link *link)
 {
+	update_backoff(link, -ENOTCONN);
 	link->done = NULL;
 	uv_close((uv_handle_t *)link->tcp, tcp_closed);
 	return NULL;
