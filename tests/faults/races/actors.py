@@ -350,11 +350,21 @@ def client_reader(stage, topic, needed=None):
     return seen
 
 
+def commit_since(stage, fd, outages):
+    """ESTALE is right only for a member that has lived through an outage (C11, S7)."""
+    try:
+        commit(fd)
+    except OSError as error:
+        if error.errno != errno.ESTALE or (stage.outages[0] == outages and not outages % 2):
+            raise
+
+
 def device_member(stage, group, got=None, needed=None):
     """Comes and goes. With @needed it is the last member, which adds to @got for as long as needed()."""
     got = set() if got is None else got
     while (needed or stage.going)():
         with attempt() as keep:
+            outages = stage.outages[0]
             fd = keep(os.open(stage.path("log", "@" + group), os.O_RDONLY | os.O_NONBLOCK))
             set_format(fd, RECORD)
             leave = time.monotonic() + 2 * stage.rng.random()
@@ -363,7 +373,7 @@ def device_member(stage, group, got=None, needed=None):
                     got.add(taken["value"])
             if not needed:
                 if stage.rng.randrange(2):
-                    commit(fd)
+                    commit_since(stage, fd, outages)
                 stage.step()
     return got
 

@@ -168,6 +168,7 @@ def outages(stage):
             time.sleep(0.2)
         if not stage.going():
             break
+        stage.outages[0] += 1
         # The next restart can come while opens are still resuming.
         for _ in range(stage.rng.randint(1, 3)):
             node = stage.node()
@@ -184,6 +185,7 @@ def outages(stage):
             node.stop_broker(*stage.rng.choice(((), ("--now",))))
             node.start_broker()
             stage.stops[0] += 1
+        stage.outages[0] += 1
         stage.step()
 
 

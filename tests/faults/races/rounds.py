@@ -66,6 +66,8 @@ class Stage:
         self.over, self.unloaded = mmap.mmap(-1, 1), mmap.mmap(-1, 1)
         # This counts the beginnings and the ends of plain stops.
         self.stops = memoryview(mmap.mmap(-1, 8)).cast("q")
+        # This counts those of outages of any kind, so it is odd during one.
+        self.outages = memoryview(mmap.mmap(-1, 8)).cast("q")
         self.running, self.index, self.name, self.rng = {}, None, "last", random.Random(seed)
 
     def going(self):
