@@ -49,3 +49,13 @@ kb_cross()
 	export CC="$triplet-gcc --sysroot=$root" AR=$triplet-ar RAFT=$root/usr QEMU_LD_PREFIX=$root
 	export PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/$triplet/pkgconfig:$root/usr/share/pkgconfig
 }
+
+# kb_emulated_x86 MODEL: QEMU's -cpu for that model. In QEMU 7, CMPXCHG16B can copy an operand of
+# an earlier instruction into EFLAGS, and the kernel then dies of a double fault in its allocator.
+kb_emulated_x86()
+{
+	case $(qemu-system-x86_64 --version) in
+	*"version "[1-7].*) echo "$1,cx16=off" ;;
+	*) echo "$1" ;;
+	esac
+}

@@ -58,7 +58,8 @@ deb_boot()
 		done
 		[ -s "$tmp/vmlinuz" ] && [ -s "$tmp/initrd.img" ] || break
 		# An emulated machine on a busy host takes its time.
-		timeout 3000 qemu-system-x86_64 -m 1536 -nodefaults -display none -no-reboot -accel "${KBROKER_ACCEL:-tcg}" -cpu max \
+		timeout 3000 qemu-system-x86_64 -m 1536 -nodefaults -display none -no-reboot \
+			-accel "${KBROKER_ACCEL:-tcg}" -cpu "$(kb_emulated_x86 max)" \
 			-kernel "$tmp/vmlinuz" -initrd "$tmp/initrd.img" \
 			-append "root=/dev/vda rw console=ttyS0 loglevel=4 panic=-1 rcupdate.rcu_cpu_stall_timeout=60 watchdog_thresh=60 systemd.mask=serial-getty@ttyS0.service" \
 			-drive "file=$image,if=virtio,format=raw,cache=unsafe" -device virtio-rng-pci -serial "file:$log.new" </dev/null >&2
