@@ -38,10 +38,10 @@ def own_certificates(nodes):
 
 
 def wrong_clock(nodes, producer, days, text):
+    before = len(nodes[2].daemon_log())
     with later(days):
         say(comes_true(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
         say(producer.writes(), "old connections go on")
-        before = len(nodes[2].daemon_log())
         # Daemons talk only to the controller. Without one, each asks all others for their votes.
         for node in nodes[:2]:
             node.kill_daemon()
@@ -49,7 +49,9 @@ def wrong_clock(nodes, producer, days, text):
             node.start_daemon()
         say(comes_true(lambda: any(text in node.daemon_log() for node in nodes[:2])),
             "a daemon that needs a new connection logs the same")
-        say(comes_true(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
+        # Both rounds cause the same line, which a daemon repeats only after a minute.
+        alert = re.compile("has refused the handshake.*: Certificate is expired")
+        say(comes_true(lambda: alert.search(nodes[2].daemon_log(), before), 120),
             "the other end logs the alert")
     say(all_are(nodes, "required"), "with the right clock all nodes are reached again")
 
