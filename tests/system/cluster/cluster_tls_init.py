@@ -74,7 +74,8 @@ def rekey(nodes, trusted, join):
     say(not trusts(one, leaked), "the old one has not issued the broker's certificate")
     say(comes_true(lambda: [row["tls"] for row in shown(one).values()] == ["required", "required", "unreachable"]),
         "a node with the old token is refused")
-    say(backs_off(witness, "its certificate was not issued"), "it says why, and makes few handshakes")
+    say(backs_off(witness, "its certificate was not issued"),
+        "it says why, and makes few handshakes")
     witness.kill_daemon()
     say(not cluster_command(witness, *again)[0] and not cluster_command(witness, "start")[0] and all_are(nodes, "required"),
         "until it has the new one")
