@@ -87,7 +87,7 @@ TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tls
 	   $(patsubst %,$(BUILD)/daemon/tools/common/%.o,creds formats ktls oom sandbox text)
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
-# kbroker-tokend links libjose, whose licence rules out all code that is GPL-2.0-only.
+# kbroker-tokend needs libjose and libcurl
 TOKEND_NEEDS := jose jansson libcurl libseccomp libnl-3.0 libnl-genl-3.0
 TOKEND_SRC := $(wildcard $(TOP)/tools/tokend/*.c) \
 	   $(patsubst %,$(TOP)/tools/common/%.c,bulletin log oom replace sandbox service text)

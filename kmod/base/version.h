@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The version of the module, shown by modinfo and over netlink. */
 #ifndef _KBR_BASE_VERSION_H
 #define _KBR_BASE_VERSION_H

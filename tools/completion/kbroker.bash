@@ -1,4 +1,4 @@
-# SPDX-License-Identifier: GPL-2.0-only
+# SPDX-License-Identifier: GPL-2.0-or-later
 # bash completion for kbroker(8), which prints the possible words itself
 
 _kbroker()

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Copying the source's ACLs, and naming the users that are missing; see access.h. Nothing is ever removed. */
 #include <arpa/inet.h>
 #include <errno.h>

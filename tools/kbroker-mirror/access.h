@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker mirror --acls": adding the source's ACLs (access.c) and quotas (access_quotas.c) to the local ones. */
 #ifndef KBROKER_MIRROR_ACCESS_H
 #define KBROKER_MIRROR_ACCESS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Copying the source's quotas; see access.h. librdkafka has no request for them. So this file sends one itself if the
  * source needs no TLS and no login, and otherwise reads what Kafka's own tool has printed.

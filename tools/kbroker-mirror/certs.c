@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The dates of a mirror's certificates; see certs.h. librdkafka reports files that are unusable. */
 #include <gnutls/pkcs12.h>
 #include <pthread.h>

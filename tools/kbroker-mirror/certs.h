@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The dates of a mirror's certificates. librdkafka reads them once for each client. */
 #ifndef KBROKER_MIRROR_CERTS_H
 #define KBROKER_MIRROR_CERTS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker mirror --check" and "--acls": compare a following mirror with its source, and print the result. */
 #include <errno.h>
 #include <inttypes.h>

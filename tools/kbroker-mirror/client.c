@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The client of the other Kafka, from the settings that its users have: librdkafka's, or those of
  * Java's clients, which are translated. No message here shows a secret.

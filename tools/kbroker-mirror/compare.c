@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Comparing which topics both sides have, where their logs begin and end, and their configs; see compare.h. */
 #include <inttypes.h>
 #include <stdlib.h>

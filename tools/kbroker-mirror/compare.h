@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Comparing the topics of a following mirror with the source's, for --check and "promote". It changes nothing.
  * compare.c has the topics and the ends of their logs, compare_records.c the records, and estimate.c the size of what

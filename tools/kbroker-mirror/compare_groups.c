@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Comparing the offsets of both sides' groups; see compare.h. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The configs that a mirror copies; see configs.h. */
 #include <inttypes.h>
 #include <stdlib.h>

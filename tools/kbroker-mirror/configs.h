@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A mirror copies the configs that decide which records a topic accepts and keeps. Each side keeps its own configs
  * for disks and replicas.

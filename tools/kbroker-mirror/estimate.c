@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The room that the offsets which are not copied yet will take, from samples of each partition; see compare.h. */
 #include <inttypes.h>
 #include <stdlib.h>

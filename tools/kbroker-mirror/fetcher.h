@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The client that fetches a mirror's committed records. It is in no group, and never resets an offset. */
 #ifndef KBROKER_MIRROR_FETCHER_H
 #define KBROKER_MIRROR_FETCHER_H

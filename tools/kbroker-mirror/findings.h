@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The result of comparing a mirror with its source, for --check, --acls and "promote". */
 #ifndef KBROKER_MIRROR_FINDINGS_H
 #define KBROKER_MIRROR_FINDINGS_H

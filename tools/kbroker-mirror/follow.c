@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A following mirror (--from). The main thread copies records and publishes the status. A second one surveys the source
  * and copies the offsets of its groups, so that a slow answer holds up no record.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The state of a following mirror. follow.c runs it, follow_topic.c keeps the local topics like the source's,
  * follow_configs.c their configs, follow_check.c compares the logs of each partition, and follow_part.c copies its

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Is the source's log the one that was copied? Each time a partition begins, it fetches its last local record first,
  * and compares it. If compaction may have removed that record at the source, it steps back until both sides have a

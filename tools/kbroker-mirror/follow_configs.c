@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The configs of a mirror's topic. It gets the values that are in effect at the source, which may be defaults of its
  * brokers. A new value can remove records, so it waits until the source's topic is known to be the same one.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Copying one partition. The end of the local log is its only position: after any failure, and whenever the source
  * may have changed, it begins again there, with the check of follow_check.c.

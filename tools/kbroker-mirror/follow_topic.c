@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The topics of a following mirror. A local topic belongs to it while its config mirror.source has the mirror's name;
  * the mirror changes no other one, and deletes none.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The forwarder's main thread; see forward.h. */
 #include <errno.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A forwarder keeps two things on the local disk: the list of its losses, and a copy of its positions. The copy only
  * serves to show the lag and to warn of retention until the target is reached. It never decides what is sent.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A topic whose retention.hold.groups names the mirror keeps the records that are not forwarded. The broker knows only
  * groups, so the mirror commits the positions that the target has confirmed to a local consumer group. Like the local

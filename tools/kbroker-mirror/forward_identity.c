@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Is the target's topic the one that got the records? Its id tells. Without an id, or with a new
  * one as after a restore, the forwarder reads back a record that it has sent: the sample. A sample

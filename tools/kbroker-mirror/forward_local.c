@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The local side of a forwarder: which topics there are, how far behind it is, and what retention threatens. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The positions at the target. Each source has a compacted topic of its own there, so that it reads nothing of
  * other sources and never waits for their transactions. Its partition 0 has these records, with JSON as values:

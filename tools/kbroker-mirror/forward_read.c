@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reading a local partition from the position that is forwarded next: committed records, and of these only
  * those on disk. So a power cut takes back nothing that the target has, also with flush.policy=async.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Requests of a forwarder to its target. The functions give up the forwarder's lock while they wait.
  *

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The topics of a forwarder at its target: creating them, and seeing that they keep what they get.
  *

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The identity of a mirror's source; see identity.h. The file NAME.source has its cluster id, and
  * the notes have a hash of that, so either file may be lost.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The identity of a mirror's source. An address can come to point at another cluster, for example when clients are
  * migrated by moving the source's host name. So a mirror keeps the first cluster id that it saw while it has

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The local side of a following mirror, for its process and for "promote". Nothing here prints. */
 #ifndef KBROKER_MIRROR_LOCAL_H
 #define KBROKER_MIRROR_LOCAL_H

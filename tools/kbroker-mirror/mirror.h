@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The two directions of a mirror, and the client of the other Kafka that both use. */
 #ifndef KBROKER_MIRROR_H
 #define KBROKER_MIRROR_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Numbers that outlast a mirror's process; see notes.h. Each note is a line with a key in
  * hexadecimal and its number. An empty first line announces the last one, "# CHECKSUM". Versions

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Notes are per-partition numbers that a following mirror keeps in local files. The mirror's position is not a
  * note, so losing the notes neither loses nor duplicates records.

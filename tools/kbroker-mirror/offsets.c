@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Copying the offsets of groups. An offset is lowered to the end of the mirror, and a group with members here is left
  * alone.

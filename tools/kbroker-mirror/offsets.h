@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Copying the offsets of the source's groups. */
 #ifndef KBROKER_MIRROR_OFFSETS_H
 #define KBROKER_MIRROR_OFFSETS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The entries of kbroker-mirror, which the command's main() reaches through cmd_mirror.c. */
 #include <signal.h>
 #include <sys/prctl.h>

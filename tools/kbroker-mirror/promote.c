@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Comparing both sides, and promoting; see promote.h. */
 #include <errno.h>
 #include <glob.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * "kbroker mirror promote": turn mirrored topics into ordinary topics. promote_wait.c waits until everything is copied.
  * promote.c then compares both sides, and changes the topics only if they do not differ.

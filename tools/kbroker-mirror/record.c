@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The records of both sides in one form; see record.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The records of both sides of a following mirror in one form, so that they can be stored and compared. */
 #ifndef KBROKER_MIRROR_RECORD_H
 #define KBROKER_MIRROR_RECORD_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reading ranges of the source's partitions; see scan.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reading ranges of the source's partitions, whole or by samples, and many partitions at a time. */
 #ifndef KBROKER_MIRROR_SCAN_H
 #define KBROKER_MIRROR_SCAN_H

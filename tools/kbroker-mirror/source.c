@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Questions to the source of a mirror; see source.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Blocking queries to a mirror's source: its topics, their end offsets and configs, and its groups. */
 #ifndef KBROKER_MIRROR_SOURCE_H
 #define KBROKER_MIRROR_SOURCE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Formats messages with strings from the remote cluster so that they are safe to print. */
 #include <stdlib.h>
 

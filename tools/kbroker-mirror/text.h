@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Formatting of text that quotes the remote side, made safe for terminals. The caller frees the results. */
 #ifndef KBROKER_MIRROR_TEXT_H
 #define KBROKER_MIRROR_TEXT_H

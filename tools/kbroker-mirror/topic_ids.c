@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Asking for topic ids; see topic_ids.h. librdkafka 2.0 does not know them, so this file sends the
  * request itself, which it can only without TLS and a login.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The ids of the other side's topics, which change when a topic is deleted and created again. */
 #ifndef KBROKER_MIRROR_TOPIC_IDS_H
 #define KBROKER_MIRROR_TOPIC_IDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Counting the bytes of clients; see traffic.h. The callbacks run in librdkafka's threads. */
 #include <pthread.h>
 #include <sys/param.h>

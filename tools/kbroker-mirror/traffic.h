@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The bytes of the requests and responses of a following mirror's clients, for --rate. */
 #ifndef KBROKER_MIRROR_TRAFFIC_H
 #define KBROKER_MIRROR_TRAFFIC_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The addresses of a broker that is ready; see announce.h. */
 #include <argz.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* How the user, a command and systemd learn that the broker is ready. */
 #ifndef KBROKER_SERVE_ANNOUNCE_H
 #define KBROKER_SERVE_ANNOUNCE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker serve exec", "status" and "advertise": the host's side of a session. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* seccomp and Landlock for the kernel and the network; see confine.h. */
 #include <err.h>
 #include <errno.h>

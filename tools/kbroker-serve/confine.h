@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Confines the two processes that read what clients send. They keep no capability, and seccomp
  * lets them open no file and no socket, unless an option needs that. Landlock limits the files.

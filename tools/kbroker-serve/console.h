@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The kernel's messages. All go to DATA/kernel.log, and the last ones explain a crash. */
 #ifndef KBROKER_SERVE_CONSOLE_H
 #define KBROKER_SERVE_CONSOLE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The queue of frames for the guest; see control.h. */
 #include <stdarg.h>
 #include <stdlib.h>

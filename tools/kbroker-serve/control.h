@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The queue of frames for the guest. The launcher never waits until the guest reads them. */
 #ifndef KBROKER_SERVE_CONTROL_H
 #define KBROKER_SERVE_CONTROL_H

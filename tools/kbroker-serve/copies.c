@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Copies of the host's files; see copies.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The few files of the host of which the guest gets copies, such as certificates. */
 #ifndef KBROKER_SERVE_COPIES_H
 #define KBROKER_SERVE_COPIES_H

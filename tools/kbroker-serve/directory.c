@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The data directory; see directory.h. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker serve": starts the machine, watches it, runs the user's command, and stops it. */
 #include <errno.h>
 #include <inttypes.h>

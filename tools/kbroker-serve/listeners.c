@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Listeners and configs; see listeners.h. They are read as options of "kbroker broker start", so
  * that a configuration file means the same here as with a loaded module.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The listeners and the configs, from the options and the configuration file. */
 #ifndef KBROKER_SERVE_LISTENERS_H
 #define KBROKER_SERVE_LISTENERS_H

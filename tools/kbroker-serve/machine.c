@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Starting and ending the kernel and the network; see machine.h. */
 #include <argz.h>
 #include <err.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The processes of the user-mode kernel and of its network. Both die with the launcher. */
 #ifndef KBROKER_SERVE_MACHINE_H
 #define KBROKER_SERVE_MACHINE_H

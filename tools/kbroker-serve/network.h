@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The process that carries TCP connections between the host's sockets and the guest's card. */
 #ifndef KBROKER_SERVE_NETWORK_H
 #define KBROKER_SERVE_NETWORK_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The options of "kbroker serve", except those of listeners; see plan.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The plan of one start of "kbroker serve". It lasts as long as the process, and is not freed.
  *

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The host's ports; see ports.h. */
 #include <errno.h>
 #include <netdb.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The host's sockets into the guest. They are bound early, and listen once it is ready. */
 #ifndef KBROKER_SERVE_PORTS_H
 #define KBROKER_SERVE_PORTS_H

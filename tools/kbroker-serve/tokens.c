@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The configs of OAUTHBEARER; see tokens.h. */
 #include <errno.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The configs of OAUTHBEARER, which name files and addresses as the host sees them. */
 #ifndef KBROKER_SERVE_TOKENS_H
 #define KBROKER_SERVE_TOKENS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Options and arguments that several commands take; see objects.h. */
 #include <errno.h>
 #include <grp.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Commands that change several objects, with one request for each. */
 #ifndef KBROKER_TOOL_CHANGES_H
 #define KBROKER_TOOL_CHANGES_H

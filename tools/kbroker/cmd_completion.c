@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker completion": the shell's script passes the words typed so far to
  * "completion words", which prints what may follow. It uses the command table, the

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Help, printed from the command table. */
 #ifndef KBROKER_TOOL_CMD_HELP_H
 #define KBROKER_TOOL_CMD_HELP_H

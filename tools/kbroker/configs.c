@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The effective configs of a broker or a topic, where each value comes from, and which have no effect. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The configs that a command sets, and warnings about configs that have less effect than their names suggest. */
 #ifndef KBROKER_TOOL_CONFIGS_H
 #define KBROKER_TOOL_CONFIGS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The device files of a topic; see device.h. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The device files of topics: finding and opening them, with errors explained to the user. */
 #ifndef KBROKER_TOOL_DEVICE_H
 #define KBROKER_TOOL_DEVICE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Errors, warnings and notes for the user. With --json each is an object on a line
  * of standard error.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The cause of the command's failure, which error.c keeps. */
 #ifndef KBROKER_TOOL_FIRST_ERROR_H
 #define KBROKER_TOOL_FIRST_ERROR_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The retention of a topic, and the configs by which it waits for groups. */
 #ifndef KBROKER_TOOL_HOLD_H
 #define KBROKER_TOOL_HOLD_H

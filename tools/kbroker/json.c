@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Writing JSON; see json.h. Write errors stay in the FILE. */
 #include <inttypes.h>
 #include <math.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Compacted topics with records without a key; see keyless.h. Compaction keeps these, so nothing is
  * lost if the sample of a topic's oldest records misses them.

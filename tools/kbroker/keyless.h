@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Warns when compaction is turned on for a topic whose records have no keys, such as plain lines. */
 #ifndef KBROKER_TOOL_KEYLESS_H
 #define KBROKER_TOOL_KEYLESS_H

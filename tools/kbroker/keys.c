@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Keys on a terminal, and the wait between two updates; see keys.h. */
 #include <poll.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Keyboard input for commands that refresh their display, and the wait between two updates. */
 #ifndef KBROKER_TOOL_KEYS_H
 #define KBROKER_TOOL_KEYS_H

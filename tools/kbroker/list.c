@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Lists of objects, as a table or as JSON; see objects.h. */
 #include <errno.h>
 

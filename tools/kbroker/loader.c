@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Loading a library, or running another program; see loader.h. */
 #include <dlfcn.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Libraries that are loaded with dlopen() on demand. Each depends on a dozen others, so linking them would slow
  * the start of every command. Where much code needs a library, another program has that code.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Keeps ordinary files out of the devices' mount point; see mount_guard.h. */
 #include <fcntl.h>
 #include <ftw.h>

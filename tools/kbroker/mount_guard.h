@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * While the devices are not mounted, a logger would create an ordinary file in the place of one,
  * and go on writing to it beneath the next mount. So the mount point is made immutable, which binds

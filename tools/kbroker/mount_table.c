@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The mounts that a process sees; see mount_table.h. */
 #include <stdlib.h>
 #include <string.h>

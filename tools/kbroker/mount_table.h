@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The mounts that a process sees, from /proc/PID/mountinfo. */
 #ifndef KBROKER_TOOL_MOUNT_TABLE_H
 #define KBROKER_TOOL_MOUNT_TABLE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Mounting the module's file system; see mounts.h. */
 #include <errno.h>
 #include <ftw.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Mounting the module's file system, which has the devices. */
 #ifndef KBROKER_TOOL_MOUNTS_H
 #define KBROKER_TOOL_MOUNTS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Names that cannot match what was meant; see names.h. */
 #include <ctype.h>
 #include <stdlib.h>

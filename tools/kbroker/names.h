@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Warnings about names in ACLs, users, mappings and quotas. The broker compares them byte for byte, so
  * a pattern, a list or another spelling matches no client. Such names are valid, and are stored as typed.

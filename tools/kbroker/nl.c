@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Requests to the kernel as a command makes them; see nl.h. */
 #include <errno.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Netlink requests for commands. These wrappers of netlink/client.h report errors to the user, and wait while a
  * broker is loading.

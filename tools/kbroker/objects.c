@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Tables of the attributes of the kernel's objects, and printing them; see objects.h. */
 #include <errno.h>
 #include <grp.h>

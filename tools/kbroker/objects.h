@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The kernel's objects (brokers, topics, partitions, operations, open devices)
  * as JSON and as lines of text. A table for each kind of object lists its

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Parsing options as GNU programs do (--name value, --name=value, -n value, -nvalue,
  * bundled flags, "--", options and arguments in any order), except that long names

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Finds the note of a restart; see pause_note.h. */
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The file that exists while a restart is not complete; broker/pausing.h explains it. */
 #ifndef KBROKER_TOOL_PAUSE_NOTE_H
 #define KBROKER_TOOL_PAUSE_NOTE_H

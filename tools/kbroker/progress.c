@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Clocks, and a progress line on standard error. The line appears only on a
  * terminal, after half a second, and is updated at most ten times a second.

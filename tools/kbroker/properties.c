@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reads files in the format of Java's properties as people save them: with any line ends,
  * with a byte order mark, in UTF-8 or UTF-16.

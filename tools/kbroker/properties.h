@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Files in the format of Java's properties, such as Kafka's server.properties. */
 #ifndef KBROKER_TOOL_PROPERTIES_H
 #define KBROKER_TOOL_PROPERTIES_H

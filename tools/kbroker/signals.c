@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * SIGINT, SIGTERM and SIGHUP ask a long command to finish; the same signal a
  * second time ends the process at once.

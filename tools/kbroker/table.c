@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The table of objects, the options that all commands take, and searches in them.
  * The table of an object's commands is in cmd_<object>.c.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The units of systemd that run the broker and its daemon. */
 #ifndef KBROKER_TOOL_UNIT_H
 #define KBROKER_TOOL_UNIT_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The values of options: numbers, sizes, durations, points in time and offsets. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reading points in time: the forms of date(1), journalctl(1), log files, Python and
  * other languages, and numbers since 1970. Each part of a text is used, or the text is refused.

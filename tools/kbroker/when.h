@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Points in time and durations, in the forms in which people and their tools write them. */
 #ifndef KBROKER_TOOL_WHEN_H
 #define KBROKER_TOOL_WHEN_H

@@ -1,4 +1,4 @@
-# SPDX-License-Identifier: GPL-2.0-only
+# SPDX-License-Identifier: GPL-2.0-or-later
 #
 # Reads linux/kbroker_netlink.h and writes kb_attr_name(), which names the
 # attributes of each command as the specification does. So the names can't

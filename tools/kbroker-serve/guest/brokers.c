@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Starts and stops the brokers with the kbroker command, as an operator would. Node 1 is the broker
  * "kbroker", and each other node N is "kbrokerN". On the disk, node N has the directory nodeN, and

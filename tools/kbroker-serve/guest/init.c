@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The main loop of process 1. Child processes make the start and the stop, so that the loop can
  * pass their output on. The launcher kills the kernel when it gets KS_EXIT.

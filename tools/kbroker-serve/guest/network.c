@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The guest's network. Node 1 lives in the first network namespace. Each other node N has the
  * namespace "kbrokerN", and a bridge joins them all to the card.

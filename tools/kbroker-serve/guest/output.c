@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The user gets standard error, the kernel's warnings, and the status of process 1. */
 #include <err.h>
 #include <errno.h>

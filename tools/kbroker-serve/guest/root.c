@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The guest's files. Its root is a layer in memory over the image, or over the host's root. All
  * programs and libraries of the image lie in KS_PREFIX, so they run in both.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The process that serves one "kbroker serve exec", "status" or "advertise". */
 #include <err.h>
 #include <errno.h>

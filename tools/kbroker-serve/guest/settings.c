@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The frames in which the launcher has described the start. */
 #include <stdlib.h>
 #include <string.h>

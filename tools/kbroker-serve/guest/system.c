@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Running programs, and small operations on files. */
 #include <err.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The process that keeps "kbroker web" running. */
 #include <err.h>
 #include <fcntl.h>

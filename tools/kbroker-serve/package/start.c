@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The program kbroker-serve of the tar file and the image. It is static, and runs lib/launcher with
  * the bundled ld.so, wherever these lie. A script needs a shell, which changes the environment.

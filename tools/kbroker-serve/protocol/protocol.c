@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Sending and receiving frames; see protocol.h. */
 #include <argz.h>
 #include <errno.h>

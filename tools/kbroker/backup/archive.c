@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The backups in a store; see archive.h. */
 #include <errno.h>
 #include <fnmatch.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The backups in a store: the keys of their manifests and objects, and reading them with checks. */
 #ifndef KBROKER_TOOL_BACKUP_ARCHIVE_H
 #define KBROKER_TOOL_BACKUP_ARCHIVE_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The records in a buffer of whole batches. */
 #ifndef KBROKER_TOOL_BACKUP_BATCHES_H
 #define KBROKER_TOOL_BACKUP_BATCHES_H

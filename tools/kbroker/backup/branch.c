@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The branches of backups; see branch.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A copy of a broker has the original's id, and so has a broker that was put back to an earlier
  * state. A backup whose logs do not continue those of its predecessor therefore begins a branch,

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The broker of a backup or a restore; see broker_info.h. */
 #include <errno.h>
 #include <stdlib.h>

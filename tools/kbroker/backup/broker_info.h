@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The broker that a backup reads from, or that a restore writes to. */
 #ifndef KBROKER_TOOL_BACKUP_BROKER_INFO_H
 #define KBROKER_TOOL_BACKUP_BROKER_INFO_H

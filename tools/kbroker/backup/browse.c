@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The objects of a backup one after the other; see browse.h. */
 #include <errno.h>
 #include <inttypes.h>

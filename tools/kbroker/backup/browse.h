@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Iterating over the objects of a backup, for "kbroker log dump". */
 #ifndef KBROKER_TOOL_BACKUP_BROWSE_H
 #define KBROKER_TOOL_BACKUP_BROWSE_H

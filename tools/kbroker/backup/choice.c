@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The topics that a command line chooses; see choice.h. */
 #include "backup/choice.h"
 #include "kbroker.h"

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The topics that a command line chooses. */
 #ifndef KBROKER_TOOL_BACKUP_CHOICE_H
 #define KBROKER_TOOL_BACKUP_CHOICE_H

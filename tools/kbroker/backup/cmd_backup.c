@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker backup": its rows of the command table; see make.c, list.c, verify.c and prune.c. */
 #include "backup/choice.h"
 #include "backup/commands.h"

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker restore". The ACLs come before the records, which they protect. The offsets of the groups come
  * before the last step of the topics, so a topic that is writable lacks nothing.

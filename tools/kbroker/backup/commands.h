@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of "kbroker backup"; their command table is in cmd_backup.c. */
 #ifndef KBROKER_TOOL_BACKUP_COMMANDS_H
 #define KBROKER_TOOL_BACKUP_COMMANDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Marks of damage; see damage.h. A mark is an empty object whose key is "damaged/" and that of the object. */
 #include <stdlib.h>
 #include <string.h>

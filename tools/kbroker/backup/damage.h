@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The marks that a verify leaves on missing and damaged objects, so that the next backup writes them again. */
 #ifndef KBROKER_TOOL_BACKUP_DAMAGE_H
 #define KBROKER_TOOL_BACKUP_DAMAGE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The finished jobs of a queue in a manifest; see finished.h. */
 #include <errno.h>
 #include <inttypes.h>

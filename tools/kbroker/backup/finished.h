@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The jobs of a queue that are finished although they lie behind an unfinished one. A queue's setting has them as the
  * member "finished": lengths of unfinished and of finished ranges in turn, from the setting's offset on.

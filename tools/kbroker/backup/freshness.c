@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The age of backups; see freshness.h. Each place has a file DIR/BROKER/CHECKSUM.json. */
 #include <errno.h>
 #include <glob.h>

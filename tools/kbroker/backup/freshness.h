@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * This machine's notes of its regular backup destinations: the time of the last complete backup,
  * for "kbroker top", and the facts by which place.h recognizes a destination.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The choice of a backup; see history.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Choosing the backup for a command that names none. */
 #ifndef KBROKER_TOOL_BACKUP_HISTORY_H
 #define KBROKER_TOOL_BACKUP_HISTORY_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Locks of a store; see lock.h. A lock's key is "locks/KIND.BOOT-ID.PID-NAMESPACE.PID". A reader's has the kind of a
  * backup, which every version respects, and ends with ".read". A token's key has "held." before the kind.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The store's lock keeps a prune from removing objects that another command has written or relies on. Any number
  * of backups, restores and verifies can run at a time, or one prune. Each command writes its lock and then lists

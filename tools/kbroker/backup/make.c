@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker backup PLACE". The offsets of the groups are read before the ends of the logs, so that no
  * group is ahead of its records. The manifest is written last: until then, there is no new backup.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The manifest of a backup, in memory and as text. README.rst describes the format. */
 #ifndef KBROKER_TOOL_BACKUP_MANIFEST_H
 #define KBROKER_TOOL_BACKUP_MANIFEST_H

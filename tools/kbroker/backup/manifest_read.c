@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The parser of manifests. What it accepts needs no further checks: lengths, ranges and order hold. */
 #include <errno.h>
 #include <stdlib.h>

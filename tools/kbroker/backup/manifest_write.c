@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A manifest as text: one JSON object a line, and last their checksum. */
 #include <inttypes.h>
 #include <stdlib.h>

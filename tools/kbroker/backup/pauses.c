@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The pauses of a queue's jobs in a manifest; see pauses.h. */
 #include <inttypes.h>
 #include <sys/param.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The jobs of a queue that wait after a retry or a "later". A queue's setting has them as the
  * member "pauses"; README.rst has its form.

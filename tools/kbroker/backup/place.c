@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Recognizing the place of regular backups; see place.h. */
 #include <errno.h>
 #include <libgen.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Recognizing the place of regular backups. A place that has lost everything looks like a new one,
  * so this machine notes its last backup there (freshness.h). The functions take the place as the

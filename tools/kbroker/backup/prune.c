@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker backup prune". It removes manifests, and then sweeps: it removes the objects that no backup needs. So an
  * interruption leaves no backup with holes. A sweep reads all backups that stay before anything is removed, which is

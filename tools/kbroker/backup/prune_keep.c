@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Which backups a prune keeps. A series is the backups of one broker or cluster with the same
  * choice of topics, branch and machine.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The file that one prune leaves for the next: its checksum, and one JSON object. It is only a cache. */
 #include <errno.h>
 #include <stdlib.h>

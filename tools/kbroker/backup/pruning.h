@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Pruning old backups. The functions return KB_OK, KB_USAGE or KB_REFUSED (reported). */
 #ifndef KBROKER_TOOL_BACKUP_PRUNING_H
 #define KBROKER_TOOL_BACKUP_PRUNING_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* This file restores the broker's configs, and refuses a restore that would give clients more access. */
 #include <errno.h>
 #include <fnmatch.h>

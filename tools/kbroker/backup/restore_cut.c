@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The ends of the restored partitions: where --until cuts them, and whether an existing topic ends alike. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The plan of a restore: which backup, which topics under which names, and what is left to do of each. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Restoring which jobs of a queue are finished. The queue has its start offset by now, so all jobs from there on are
  * unfinished, and the finished ranges are skipped in ascending order. An interruption therefore loses no job, and the

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Restoring ACLs, users, quotas and groups. A setting that the broker has already is never changed, except for the
  * state of a queue in an unfinished topic.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The state at the time of --until. The last backup before that time has the topics, their settings and their log
  * starts, which a later accident has not touched. The next backup adds the records that came in between, and

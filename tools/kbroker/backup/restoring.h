@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A restore keeps no state of its own: until its last step each topic is a mirror whose mirror.source
  * names the backup, and the end of each log says where the restore resumes.

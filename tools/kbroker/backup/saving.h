@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A backup that is being made. Unless they say otherwise, the functions return KB_OK or KB_REFUSED (reported). */
 #ifndef KBROKER_TOOL_BACKUP_SAVING_H
 #define KBROKER_TOOL_BACKUP_SAVING_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The branch of a new backup (branch.h). There are two candidates: that of the newest backup, and
  * that of this machine's last one. The logs must continue the last backup of the branch, its tip.

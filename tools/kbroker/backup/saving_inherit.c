@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Taking over the runs of a partition from the previous backup, and replacing those that the store has lost. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A partial backup: what it lacks is named, and is as in the previous backup. */
 #include <errno.h>
 #include <inttypes.h>

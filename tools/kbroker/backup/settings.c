@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Settings between netlink and JSON, by one table for each kind; see settings.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Everything in a backup that is not a topic: users, ACLs, offsets and the like. A setting is a JSON object
  * whose members are the attributes of the kernel's message about it.

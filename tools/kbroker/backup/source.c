@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reading a partition from its device; see source.h. */
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Reading the committed batches of a partition from its device. Nothing here prints, and the
  * functions return a negative errno if they fail.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The runs of a partition as a tree; see tree.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A backed-up partition is a tree of runs. A run is a stored object: either consecutive batches, or a list (an
  * index object) that names KB_LIST_RUNS other runs.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Values of a manifest; see values.h. */
 #include <grp.h>
 #include <nettle/base16.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The values of a manifest that JSON has no type for: bytes, names that need not be UTF-8, and Unix ids. */
 #ifndef KBROKER_TOOL_BACKUP_VALUES_H
 #define KBROKER_TOOL_BACKUP_VALUES_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker backup verify": reads each object once, however many backups have it, and marks those that are lost. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Threads with a progress line; see workers.h. */
 #include <errno.h>
 #include <signal.h>

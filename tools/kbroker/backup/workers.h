@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The threads that copy objects, and the progress line that the main thread shows meanwhile. */
 #ifndef KBROKER_TOOL_BACKUP_WORKERS_H
 #define KBROKER_TOOL_BACKUP_WORKERS_H

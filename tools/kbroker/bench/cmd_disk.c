@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker bench disk": the ways of writing a file take turns, and the fastest is the floor. */
 #include <errno.h>
 #include <math.h>

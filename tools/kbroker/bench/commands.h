@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of "kbroker bench" that have files of their own. */
 #ifndef KBROKER_TOOL_BENCH_COMMANDS_H
 #define KBROKER_TOOL_BENCH_COMMANDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker bench compare": the same loads on several targets. These take turns within each round,
  * so that what else happens on the machine meets all of them.

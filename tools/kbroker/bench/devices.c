@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The devices as a target of "bench compare": a request is one write() or read() in batch format. */
 #include <errno.h>
 #include <fcntl.h>

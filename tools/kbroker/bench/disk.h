@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The disk's floor: how fast a plain file is written and synced, without a broker. */
 #ifndef KBROKER_TOOL_BENCH_DISK_H
 #define KBROKER_TOOL_BENCH_DISK_H

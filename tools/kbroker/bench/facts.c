@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The description of a machine; see facts.h. */
 #include <fnmatch.h>
 #include <glob.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The facts about a machine that explain its measurements. Strangers get to see them, so
  * none may have a host's name, an address, a path, a label or a serial number.

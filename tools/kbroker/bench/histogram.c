@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Histograms of times; see histogram.h. */
 #include "bench/histogram.h"
 

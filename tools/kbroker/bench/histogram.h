@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A histogram of latencies that the command measures itself, with 64 buckets per power of two. */
 #ifndef KBROKER_TOOL_HISTOGRAM_H
 #define KBROKER_TOOL_HISTOGRAM_H

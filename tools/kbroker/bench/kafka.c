@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A Kafka address as a target of "bench compare". */
 #include <errno.h>
 #include <inttypes.h>

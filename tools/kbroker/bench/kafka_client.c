@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Requests in Kafka's protocol; see kafka_client.h. */
 #include <errno.h>
 #include <netdb.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Requests in Kafka's protocol to a listener without SASL, in versions without tagged fields. */
 #ifndef KBROKER_TOOL_KAFKA_CLIENT_H
 #define KBROKER_TOOL_KAFKA_CLIENT_H

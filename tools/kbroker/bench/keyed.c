@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The connections and the timing of a keyed load; see keyed.h. */
 #include <errno.h>
 #include <fcntl.h>

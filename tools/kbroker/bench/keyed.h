@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A keyed load on a Kafka address. One thread sends the requests that producers with random keys
  * and their consumer would, but from prepared batches, so that it leaves the processors to the

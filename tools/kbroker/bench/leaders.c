@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The leaders of a topic; see leaders.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Finding the controller of a cluster, and the leaders of a load's partitions. */
 #ifndef KBROKER_TOOL_BENCH_LEADERS_H
 #define KBROKER_TOOL_BENCH_LEADERS_H

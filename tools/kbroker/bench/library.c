@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A keyed load through libkbroker; see library.h. */
 #include <errno.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A keyed load on the devices: one producer of libkbroker, and one of its consumers. */
 #ifndef KBROKER_TOOL_BENCH_LIBRARY_H
 #define KBROKER_TOOL_BENCH_LIBRARY_H

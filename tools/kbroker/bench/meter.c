@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The clocks of a run; see meter.h. */
 #include <time.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The measurements of a run, and the clocks that take them. */
 #ifndef KBROKER_TOOL_BENCH_METER_H
 #define KBROKER_TOOL_BENCH_METER_H

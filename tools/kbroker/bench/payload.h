@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The records that the benchmarks produce. */
 #ifndef KBROKER_TOOL_BENCH_PAYLOAD_H
 #define KBROKER_TOOL_BENCH_PAYLOAD_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Lines through the name for pipes; see pipe.h. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The load of a program that writes lines to a partition's name for pipes. */
 #ifndef KBROKER_TOOL_BENCH_PIPE_H
 #define KBROKER_TOOL_BENCH_PIPE_H

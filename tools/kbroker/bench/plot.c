@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The latencies of a "bench produce" as an SVG picture: how long the fastest half, 90 per cent,
  * 99 per cent and so on of the records took at most. Both axes are logarithmic, since the rare

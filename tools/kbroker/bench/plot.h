@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The latencies of a "bench produce" as a picture. */
 #ifndef KBROKER_TOOL_BENCH_PLOT_H
 #define KBROKER_TOOL_BENCH_PLOT_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker bench report": a fixed list of loads on this machine's disk, devices and listener. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The results of "kbroker bench report", which report.c measures and report_print.c prints. */
 #ifndef KBROKER_TOOL_BENCH_REPORT_H
 #define KBROKER_TOOL_BENCH_REPORT_H

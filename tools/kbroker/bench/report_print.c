@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The text and the JSON of "kbroker bench report"; see report.h. */
 #include <math.h>
 

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The figures of rounds; see rounds.h. */
 #include <math.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The figures of the rounds of one measurement. */
 #ifndef KBROKER_TOOL_BENCH_ROUNDS_H
 #define KBROKER_TOOL_BENCH_ROUNDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The clients of a run; see run.h. They send the same prepared request again and again, so
  * that they take little of the processors, which they may share with the broker.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* One run of "bench compare": the clients of a load send their requests to a target, and time them. */
 #ifndef KBROKER_TOOL_BENCH_RUN_H
 #define KBROKER_TOOL_BENCH_RUN_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Requests over many partitions; see spread.h. Their cost does not depend on idle partitions. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Requests over all partitions of one leader: Produce, and the Fetches of a session. */
 #ifndef KBROKER_TOOL_BENCH_SPREAD_H
 #define KBROKER_TOOL_BENCH_SPREAD_H

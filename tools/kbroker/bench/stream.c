@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Sockets with or without TLS; see stream.h. */
 #include <arpa/inet.h>
 #include <errno.h>

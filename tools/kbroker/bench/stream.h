@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A client's socket, with or without TLS. GnuTLS is loaded on demand. */
 #ifndef KBROKER_TOOL_BENCH_STREAM_H
 #define KBROKER_TOOL_BENCH_STREAM_H

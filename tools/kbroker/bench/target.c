@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Functions for all kinds of targets; see target.h. */
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The interface of a "bench compare" target: the devices, or a cluster that speaks Kafka's protocol. */
 #ifndef KBROKER_TOOL_BENCH_TARGET_H
 #define KBROKER_TOOL_BENCH_TARGET_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A run with its topic; see trial.h. */
 #include <inttypes.h>
 #include <sys/resource.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* One run of a load on a target, from the creation of its topic to the deletion. */
 #ifndef KBROKER_TOOL_BENCH_TRIAL_H
 #define KBROKER_TOOL_BENCH_TRIAL_H

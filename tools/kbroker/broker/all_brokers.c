@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The brokers of all network namespaces; see all_brokers.h. */
 #include <dirent.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The brokers of all network namespaces. Each of them keeps the module from being unloaded. */
 #ifndef KBROKER_TOOL_ALL_BROKERS_H
 #define KBROKER_TOOL_ALL_BROKERS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker broker": its table of commands, and those that show and change the broker. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker module": whether the module is loaded, and what keeps it from being
  * unloaded: brokers, mounts and open devices.

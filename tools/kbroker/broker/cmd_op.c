@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker op": the kernel's operations, running and recent. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker broker restart": stop the broker for a pause, and start it as it ran, or with new
  * settings. An active kbroker.service stays active, so the units that require it go on, too.

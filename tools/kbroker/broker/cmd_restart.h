@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker broker restart" */
 #ifndef KBROKER_TOOL_CMD_RESTART_H
 #define KBROKER_TOOL_CMD_RESTART_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker version": the versions of the command and of the loaded module. */
 #include "broker/modprobe.h"
 #include "json.h"

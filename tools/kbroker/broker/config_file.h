@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Configuration files of brokers: "broker start --config FILE". */
 #ifndef KBROKER_TOOL_CONFIG_FILE_H
 #define KBROKER_TOOL_CONFIG_FILE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The listeners of a broker's configuration file, with their settings for TLS and SASL. */
 #include <arpa/inet.h>
 #include <ctype.h>

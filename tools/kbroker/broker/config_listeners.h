@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Functions shared by the files config_*.c, which read a broker's configuration file. */
 #ifndef KBROKER_TOOL_CONFIG_LISTENERS_H
 #define KBROKER_TOOL_CONFIG_LISTENERS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The settings for OAUTHBEARER in a broker's configuration file. Kafka's files often have them
  * for single listeners, whereas a broker here has one provider for all.

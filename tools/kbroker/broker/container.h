@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The container or the service that a process belongs to, according to its cgroup. */
 #ifndef KBROKER_TOOL_CONTAINER_H
 #define KBROKER_TOOL_CONTAINER_H

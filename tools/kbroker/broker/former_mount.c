@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The mount point that a broker's directory had at its last start; see former_mount.h. */
 #include <errno.h>
 #include <limits.h>

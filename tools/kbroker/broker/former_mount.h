@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The directory of a disk that is not mounted looks like that of a new broker. So each start notes
  * the directory's mount point outside that disk, and the next one compares.

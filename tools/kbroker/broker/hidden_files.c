@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The hidden files of a broker's directory; see hidden_files.h. */
 #include <errno.h>
 #include <stdlib.h>

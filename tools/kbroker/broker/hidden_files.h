@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The hidden files of a broker's directory, which a shell's patterns leave out of a copy. */
 #ifndef KBROKER_TOOL_HIDDEN_FILES_H
 #define KBROKER_TOOL_HIDDEN_FILES_H

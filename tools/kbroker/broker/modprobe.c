@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Loading the module, and what to do if that fails; see modprobe.h. */
 #include <errno.h>
 #include <fcntl.h>

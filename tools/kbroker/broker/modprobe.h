@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Loading the module, and reading its attributes in /sys. */
 #ifndef KBROKER_TOOL_MODPROBE_H
 #define KBROKER_TOOL_MODPROBE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Finding the module's users; see module_users.h. Mounts and devices are found in /proc and /sys, which works
  * whatever state the module is in.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The users that keep the module from being unloaded: brokers, mounts and open devices. */
 #ifndef KBROKER_TOOL_MODULE_USERS_H
 #define KBROKER_TOOL_MODULE_USERS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The pause of a broker that restarts; see pausing.h. */
 #include <errno.h>
 #include <fcntl.h>

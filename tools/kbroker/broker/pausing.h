@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A pause is a stop after which the broker returns, so its devices stay and wait. The kernel
  * forgets a stopped broker's listeners. A note in /run has them until the next start or plain stop,

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The return of a restarted broker to its cluster; see rejoin.h. */
 #include <arpa/inet.h>
 #include <errno.h>

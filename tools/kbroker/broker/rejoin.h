@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The wait until a restarted member of a cluster serves, and the next one may stop. */
 #ifndef KBROKER_TOOL_REJOIN_H
 #define KBROKER_TOOL_REJOIN_H

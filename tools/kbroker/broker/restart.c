@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Starting a broker again as it ran; see restart.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Restarting a broker with the same directory, listeners and mounts. */
 #ifndef KBROKER_TOOL_RESTART_H
 #define KBROKER_TOOL_RESTART_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The broker has no process that systemd could watch. So "broker start" and "broker stop" keep
  * the state of kbroker.service true, both when they run in that unit and when a user runs them.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker broker start", which also serves a restart with new settings. */
 #ifndef KBROKER_TOOL_START_H
 #define KBROKER_TOOL_START_H

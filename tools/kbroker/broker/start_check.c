@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Checks before a broker's start, and the report of a failed one; see start_check.h. */
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Starting a broker writes to its directory before listening and mounting. So the command first checks
  * whether these steps would fail. If the start fails anyway, the command reports what was written.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker broker status"; each probe has its own process, which may hang with the disk. */
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker broker status": tries what the broker's clients need. */
 #ifndef KBROKER_TOOL_BROKER_STATUS_H
 #define KBROKER_TOOL_BROKER_STATUS_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker broker stop", which also is the first half of a restart. */
 #ifndef KBROKER_TOOL_STOP_H
 #define KBROKER_TOOL_STOP_H

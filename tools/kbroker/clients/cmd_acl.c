@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker acl": what Kafka clients may do, with Kafka's access control lists. */
 #include <ctype.h>
 #include <errno.h>

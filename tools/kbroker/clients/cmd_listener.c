@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker listener": the addresses where the broker accepts Kafka clients. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* kbroker oauth check. kbroker-tokend does the work; see tools/tokend/explain.h. */
 #include <errno.h>
 #include <string.h>

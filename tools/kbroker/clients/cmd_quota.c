@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker quota": limits of what Kafka clients, and the processes of cgroups, may use. */
 #include <ctype.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker user": the users that Kafka clients can authenticate as, and the Unix users that they act as. */
 #include <errno.h>
 #include <grp.h>

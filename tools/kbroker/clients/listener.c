@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Listeners on the command line: parsing their addresses, adding them to
  * requests, and a warning if one gives access that file modes deny.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Listeners on the command line: "broker start --listener" and "listener add". */
 #ifndef KBROKER_TOOL_LISTENER_H
 #define KBROKER_TOOL_LISTENER_H

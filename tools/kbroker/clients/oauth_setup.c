@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Checks the set-up of OAUTHBEARER; see oauth_setup.h. */
 #include <errno.h>
 #include <poll.h>

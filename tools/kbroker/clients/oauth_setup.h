@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks that the listeners with OAUTHBEARER have the configs and rights that they need. */
 #ifndef KBROKER_TOOL_OAUTH_SETUP_H
 #define KBROKER_TOOL_OAUTH_SETUP_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* User passwords: reading them, and deriving the credentials that the broker stores. */
 #ifndef KBROKER_TOOL_PASSWORD_H
 #define KBROKER_TOOL_PASSWORD_H

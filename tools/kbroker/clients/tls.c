@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The listeners with TLS; see tls.h. */
 #include <errno.h>
 #include <poll.h>

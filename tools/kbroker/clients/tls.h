@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The listeners with TLS, which kbroker-tlsd opens. */
 #ifndef KBROKER_TOOL_TLS_H
 #define KBROKER_TOOL_TLS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Starts kbroker-tokend; see tokend.h. */
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Starts kbroker-tokend, which checks the tokens of OAUTHBEARER. */
 #ifndef KBROKER_TOOL_TOKEND_H
 #define KBROKER_TOOL_TOKEND_H

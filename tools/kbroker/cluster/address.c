@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Addresses of a cluster's nodes: this node's, and that of the node to join through. */
 #include <arpa/inet.h>
 #include <ctype.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The steps of an adoption; see adopt.h. The cluster's id in the broker's meta.properties decides:
  * before it is written an interrupted adoption is undone, afterwards it is completed.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * "kbroker cluster init" on a standalone broker that has topics, users or the like: the new cluster
  * adopts them. tools/kbrokerd/README.rst has the steps.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The configs of a broker that a cluster adopts; see adopt.h. Nodes that join must treat its records
  * and clients as it did, so its configs become those of all brokers. A node's own configs override

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The directory of a broker that a cluster adopts; see adopt.h. The broker has just run with these
  * files, so it has checked or written them.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The file with which the next "cluster init" completes or undoes an adoption; see adopt.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reads Kafka's reassignment files; see assignment.h. */
 #include <errno.h>
 #include <jansson.h>

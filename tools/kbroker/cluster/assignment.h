@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The JSON files of Kafka's kafka-reassign-partitions.sh. */
 #ifndef KBROKER_TOOL_ASSIGNMENT_H
 #define KBROKER_TOOL_ASSIGNMENT_H

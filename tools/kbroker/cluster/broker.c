@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The broker of a cluster's node: checks whether a running broker, or one whose
  * logs exist, can become a member; and starts and stops it.

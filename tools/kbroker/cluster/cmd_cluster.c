@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker cluster": the table of its commands, and the short ones among them.
  * "show" and "set" are about the broker's membership as the kernel knows it. "set"

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker peer": the other brokers of the cluster, as the kernel knows them.
  * "set" and "delete" change by hand what kbrokerd maintains, for tests and for

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker replica": leaders and replicas of the cluster's partitions, as this
  * broker knows them. "set" changes by hand what kbrokerd maintains, for tests and

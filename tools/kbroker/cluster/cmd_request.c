@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker request": the broker's requests to its cluster's controller. "answer"
  * does by hand what kbrokerd does, for tests and for repairs.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The commands of "kbroker cluster" that have files of their own, for the table in cmd_cluster.c. */
 #ifndef KBROKER_TOOL_CLUSTER_COMMANDS_H
 #define KBROKER_TOOL_CLUSTER_COMMANDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Creating, filling and removing the daemon's directory; kbrokerd(8) describes it. */
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker cluster init --rescue": make a cluster of the brokers' logs when no daemon's log is left. The new daemon
  * gets the order of a rescue (kbrokerd/survivor.h), but has no old log to begin with.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Goals from the command line, and their requests; see goal.h. */
 #include <errno.h>
 #include <stdlib.h>

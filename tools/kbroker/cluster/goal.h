@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A goal is a state that the operator asks of the cluster. The daemons store it and the controller works
  * towards it, so a command only sets the goal and watches the progress.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Waits for a goal, and shows the progress: as a bar on a terminal, and otherwise as lines for a log. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Moving the controller's role to another voter. */
 #ifndef KBROKER_TOOL_HANDOVER_H
 #define KBROKER_TOOL_HANDOVER_H

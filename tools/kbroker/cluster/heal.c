@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster heal": show or set whether the cluster moves replicas by itself. */
 #include <errno.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Asks the controller for its judgement of the cluster, and prints it; see health.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The controller's health report for the cluster (kbrokerd/controller/health.h), as returned for KBD_HEALTH. */
 #ifndef KBROKER_TOOL_HEALTH_H
 #define KBROKER_TOOL_HEALTH_H

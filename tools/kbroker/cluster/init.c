@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster init" and "join": make this machine a node of a cluster. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster leave": drain a node, and remove it from its cluster. */
 #include <errno.h>
 #include <limits.h>

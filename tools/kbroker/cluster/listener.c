@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The listener through which the cluster reaches a node's broker. */
 #include <errno.h>
 #include <inttypes.h>

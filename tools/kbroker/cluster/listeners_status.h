@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The listeners of all brokers in "kbroker cluster status", and which of them some brokers lack. */
 #ifndef KBROKER_TOOL_LISTENERS_STATUS_H
 #define KBROKER_TOOL_LISTENERS_STATUS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Keeps a new node from serving clients without a password by mistake. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster maintenance": prepare a node for being down, and say which partitions need it. */
 #include <errno.h>
 

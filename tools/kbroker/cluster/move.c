@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster reassign" and "elect": move partitions to other brokers, and elect leaders. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The moves that a cluster has yet to make, or would make: the controller's answer to KBD_PROGRESS or KBD_PLAN. */
 #ifndef KBROKER_TOOL_OUTLOOK_H
 #define KBROKER_TOOL_OUTLOOK_H

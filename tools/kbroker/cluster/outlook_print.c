@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Plans, progress and the state of healing, as text and as JSON. */
 #include <inttypes.h>
 

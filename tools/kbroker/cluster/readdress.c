@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker cluster address": give this node a new address, and tell its daemon those of others. The command changes
  * only this node's files and listeners, so it needs no majority. The daemons then find each other

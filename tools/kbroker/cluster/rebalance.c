@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster rebalance": even out the brokers or make the moves of a file; show or cancel that. */
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Own topics of the broker with too few replicas; see redundancy.h. */
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The broker creates its internal topics with a replica on each of up to three brokers that the cluster has at
  * that time. These topics get more replicas later only while healing is on. "top" and "cluster status" share the

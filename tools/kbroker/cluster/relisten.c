@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Moves the listeners of a broker that runs to its node's new address. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Partitions and lists of brokers on the command line; see replica.h. */
 #include <inttypes.h>
 #include <string.h>

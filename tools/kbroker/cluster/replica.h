@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Partitions and lists of brokers on the command line, and as text. */
 #ifndef KBROKER_TOOL_REPLICA_H
 #define KBROKER_TOOL_REPLICA_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker cluster rescue": make a cluster of the nodes that are left after the loss of the majority. The
  * command decides and leaves an order, which the daemon carries out at its next start (kbrokerd/survivor.h).

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Shared by the commands that make this machine a node of a cluster, restart it
  * and remove it: the daemon's directory, the broker and the token.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster start" and "stop": start this node's daemon and broker, stop its daemon. */
 #include <errno.h>
 #include <limits.h>

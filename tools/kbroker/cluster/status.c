@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster status": brokers and daemons as the controller knows them. */
 #include <errno.h>
 #include <inttypes.h>

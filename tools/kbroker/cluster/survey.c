@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Surveying the surviving nodes of a cluster; see survey.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The surviving nodes and partitions of a cluster, as "kbrokerd --survey" finds them before a rescue. */
 #ifndef KBROKER_TOOL_CLUSTER_SURVEY_H
 #define KBROKER_TOOL_CLUSTER_SURVEY_H

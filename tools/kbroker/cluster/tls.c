@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker cluster tls": show which nodes use TLS with each other, and change it for this one. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The token that a node needs to join a cluster: the cluster's id and secret as
  * text. "kbroker cluster token" prints it, and "kbroker cluster rekey" replaces its secret.

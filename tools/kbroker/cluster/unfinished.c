@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* An "init" or a "join" that has not finished; see unfinished.h. */
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An "init" or a "join" that has not finished. The command keeps a locked file in the daemon's directory until its
  * last step. If it is interrupted before the daemon is a member, the next command starts from scratch. After that

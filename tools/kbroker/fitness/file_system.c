@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Judges a file system by its type, and finds the disks below it. */
 #include <dirent.h>
 #include <errno.h>

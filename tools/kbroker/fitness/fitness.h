@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Checks whether a file system keeps synced records through a power cut. Its type and its disks can rule that out.
  * Otherwise the answer depends on whether syncs flush the disks' caches, which is measured: options, defaults in a

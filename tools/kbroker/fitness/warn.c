@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The warning of "kbroker broker start". A child process does the work, so that a disk that hangs cannot hold it up. */
 #include <fcntl.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The unfinished jobs of a queue in one partition; see backlog.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The unfinished jobs of a queue in one partition, as its coordinator has stored them. Reading them changes nothing. */
 #ifndef KBROKER_TOOL_BACKLOG_H
 #define KBROKER_TOOL_BACKLOG_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker group": list, describe and delete consumer groups. */
 #include <errno.h>
 #include <inttypes.h>

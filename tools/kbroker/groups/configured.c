@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The groups that have configs, and the orphans among them; see configured.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The groups that have configs. Their number is limited, and configs outlast their group: an orphan
  * is a name that has configs, but no group.

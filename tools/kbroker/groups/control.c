@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The commands that change a queue while its workers run: "kbroker group pause", "resume", "purge", "cancel" and
  * "release". Each first looks the group up, because an open of its device would create it.

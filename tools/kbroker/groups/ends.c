@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The partitions in which a group has no position. The kernel lists none of them with the group, but
  * a sum without them is too small: all partitions of the group's topics count.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The configs of groups; see group_configs.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The configs of groups: "group alter" and "group configs". */
 #ifndef KBROKER_TOOL_GROUP_CONFIGS_H
 #define KBROKER_TOOL_GROUP_CONFIGS_H

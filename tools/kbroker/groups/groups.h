@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Consumer groups with their members and offsets, read from the kernel for
  * "group describe", "group top" and others.

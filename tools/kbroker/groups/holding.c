@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* How long groups keep the records of a topic; see holding.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* How long the groups of retention.hold.groups keep the records of a topic, for "top" and "topic describe". */
 #ifndef KBROKER_TOOL_HOLDING_H
 #define KBROKER_TOOL_HOLDING_H

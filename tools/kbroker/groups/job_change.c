@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Changes ranges of jobs; see job_change.h. */
 #include <errno.h>
 #include <stdlib.h>

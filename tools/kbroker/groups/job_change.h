@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Cancelling, skipping and revoking ranges of jobs, through a worker that takes none. */
 #ifndef KBROKER_TOOL_JOB_CHANGE_H
 #define KBROKER_TOOL_JOB_CHANGE_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The records of a queue's jobs; see job_records.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The records of a queue's jobs, read from the partitions' devices so that no job is taken. */
 #ifndef KBROKER_TOOL_JOB_RECORDS_H
 #define KBROKER_TOOL_JOB_RECORDS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker group jobs": list the unfinished jobs of a queue without taking any.
  *

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The choice of dead letters; see letter_choice.h. */
 #include <ctype.h>
 #include <stdlib.h>

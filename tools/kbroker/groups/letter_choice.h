@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The choice of dead letters by the options of "kbroker group redrive". */
 #ifndef KBROKER_TOOL_LETTER_CHOICE_H
 #define KBROKER_TOOL_LETTER_CHOICE_H

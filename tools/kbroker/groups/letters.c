@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Dead letters and their sources; see letters.h. */
 #include <errno.h>
 #include <stdio.h>

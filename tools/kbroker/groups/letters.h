@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reading dead letters, and finding their original records. */
 #ifndef KBROKER_TOOL_LETTERS_H
 #define KBROKER_TOOL_LETTERS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A set of offsets or partitions; see offset_set.h. */
 #include <ctype.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A set of offsets or partitions, and its text, such as "5,7-9". */
 #ifndef KBROKER_TOOL_OFFSET_SET_H
 #define KBROKER_TOOL_OFFSET_SET_H

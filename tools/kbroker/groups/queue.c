@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The jobs of share groups, read from the kernel; see queue.h. */
 #include <errno.h>
 #include <stdlib.h>

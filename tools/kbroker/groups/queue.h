@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The jobs of share groups. Their partitions are among the offsets of groups.h: the position is the start
  * offset, and the lag counts all unfinished jobs.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The jobs of share groups as text and as JSON; see queue.h. */
 #include <inttypes.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The notes on letters that were redriven out of turn; see redriven.h. */
 #include <errno.h>
 #include <inttypes.h>

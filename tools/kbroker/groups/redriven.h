@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The notes of "kbroker group redrive" on letters that it has redriven beyond its bookmark, which stays at the first
  * letter that was not chosen.

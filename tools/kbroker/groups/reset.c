@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker group reset-offsets": set the offsets from which a group continues,
  * or from which a new group starts. This file computes the offsets; the kernel

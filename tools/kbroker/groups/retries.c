@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The option --retry-for; see retries.h. J9 of the ABI has the pauses that are added up here. */
 #include <errno.h>
 #include <inttypes.h>

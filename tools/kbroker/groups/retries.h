@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The option --retry-for, which turns a time into a share group's delivery limit and back-off. */
 #ifndef KBROKER_TOOL_RETRIES_H
 #define KBROKER_TOOL_RETRIES_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker group top": the lag and speed of groups, refreshed until q or Ctrl-C.
  * A terminal shows them in place; a pipe gets a table each time, and with --json

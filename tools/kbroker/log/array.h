@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Arrays that grow at their end. */
 #ifndef KBROKER_TOOL_LOG_ARRAY_H
 #define KBROKER_TOOL_LOG_ARRAY_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The check of one log, for "kbroker log check" and "kbroker repair". */
 #ifndef KBROKER_TOOL_LOG_CHECK_H
 #define KBROKER_TOOL_LOG_CHECK_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker log check": print the findings about a partition's directory, or about a broker's. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker log": its rows of the command table; see dump.c, cmd_check.c and compare.c. */
 #include "backup/browse.h"
 #include "kbroker.h"

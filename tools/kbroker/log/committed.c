@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Which batches of a segment are committed; see committed.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Determines which batches of a segment are committed. A marker may be in any later segment, so the first
  * transactional batch triggers a scan of the whole directory.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker log compare": compare the records of two partition directories: their
  * offsets, timestamps, keys, values and headers, but not how they are batched.

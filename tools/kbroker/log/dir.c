@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reading the files of a partition directory; see dir.h. */
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Reading the files of a partition directory without the broker: segments, batches,
  * indexes and small files. It uses the module's codec and never writes. Segments

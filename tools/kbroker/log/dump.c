@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker log dump": print the files of a partition directory, batch by batch.
  * Damaged parts are marked and do not stop the rest from being printed; check.c

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker log dump" of journal.0 or journal.1: the file's lap, with its rounds and their entries. */
 #include <dirent.h>
 #include <errno.h>

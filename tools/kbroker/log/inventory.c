@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Compares the directories of a broker with its other files; see inventory.h. */
 #include <dirent.h>
 #include <errno.h>

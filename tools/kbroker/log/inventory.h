@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Compares the directories of a broker with its metadata log, checkpoints and deleted topics. */
 #ifndef KBROKER_TOOL_LOG_INVENTORY_H
 #define KBROKER_TOOL_LOG_INVENTORY_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* An index of a broker's journal; see journal.h. */
 #include <errno.h>
 #include <fcntl.h>

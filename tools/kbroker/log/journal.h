@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An index of a broker's journal. The bytes of the entries stay in the files, which a running
  * broker may overwrite at any time.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The files that identify a broker's directory and a log; see meta.h. */
 #include <ctype.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The contents of a metadata log; see metadata.h and Documentation/disk-format.rst. */
 #include <endian.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The topics and the broker's settings, as the metadata log has them. */
 #ifndef KBROKER_TOOL_LOG_METADATA_H
 #define KBROKER_TOOL_LOG_METADATA_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A broker's checkpoint files; see offsets.h. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A broker's checkpoint files, which have an offset for each log. */
 #ifndef KBROKER_TOOL_LOG_OFFSETS_H
 #define KBROKER_TOOL_LOG_OFFSETS_H

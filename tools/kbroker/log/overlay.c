@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Shows a segment as the next start would restore it; see overlay.h. */
 #include <errno.h>
 #include <fcntl.h>

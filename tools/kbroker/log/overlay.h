@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Shows a segment as the next start would restore it: the journal's entries are laid over the
  * bytes that are read from its file.

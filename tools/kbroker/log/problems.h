@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The findings of a check, for people and as JSON. */
 #ifndef KBROKER_TOOL_LOG_PROBLEMS_H
 #define KBROKER_TOOL_LOG_PROBLEMS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Checks a standalone broker's hidden files; see rights.h. */
 #include <errno.h>
 #include <regex.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Checks the hidden files with a standalone broker's ACLs, users and other entries. */
 #ifndef KBROKER_TOOL_LOG_RIGHTS_H
 #define KBROKER_TOOL_LOG_RIGHTS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Finds the intact batches in a damaged segment; see salvage.h. */
 #include <endian.h>
 #include <string.h>

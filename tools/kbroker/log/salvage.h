@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Finds the intact batches in a damaged segment. */
 #ifndef KBROKER_TOOL_LOG_SALVAGE_H
 #define KBROKER_TOOL_LOG_SALVAGE_H

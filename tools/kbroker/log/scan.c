@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reads a log beyond its damage; see scan.h. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Reads a log beyond its damage. The result is the list of flaws that "kbroker log check" reports
  * and "kbroker repair" removes, and the caller sees the batches as a repair leaves them.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The journal's batches of a log, found by their offsets instead of their places in segments. */
 #ifndef KBROKER_TOOL_LOG_SPARES_H
 #define KBROKER_TOOL_LOG_SPARES_H

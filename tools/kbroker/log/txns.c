@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The transactions of a log; see txns.h. */
 #include <search.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Follows the transactions of a log batch by batch, to tell which of them were aborted. */
 #ifndef KBROKER_TOOL_LOG_TXNS_H
 #define KBROKER_TOOL_LOG_TXNS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* kbroker mirror: copy topics from or to another Kafka. */
 #include <errno.h>
 #include <glob.h>

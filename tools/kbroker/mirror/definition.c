@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The definition of a mirror. A saved one is a file of properties whose names are those of the
  * options, so both pass the same checks. It holds no secrets: these stay in the client's settings.

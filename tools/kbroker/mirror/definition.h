@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The definition of a mirror: its topics and its peer, from the command line or from a saved file. */
 #ifndef KBROKER_TOOL_MIRROR_DEFINITION_H
 #define KBROKER_TOOL_MIRROR_DEFINITION_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The mirror operations that need librdkafka. The program kbroker-mirror is the kbroker command linked with
  * tools/kbroker-mirror/ instead of exec.c. In kbroker, exec.c runs kbroker-mirror with the same command line.

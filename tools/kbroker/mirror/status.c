@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Reading the status of mirrors; see status.h. Nothing in a file is trusted: sizes, types and ranges are checked. */
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The status of mirrors of both directions: a running mirror publishes it, and "mirror list", "top", the
  * page and the metrics read it.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The status of mirrors as JSON and as tables; see status.h. What is not known is null, or a dash. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* This node's kbrokerd: its directory, its program, and requests to it. */
 #ifndef KBROKER_TOOL_NODE_DAEMON_H
 #define KBROKER_TOOL_NODE_DAEMON_H

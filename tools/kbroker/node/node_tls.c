@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A node's settings for TLS; see node_tls.h. */
 #include <errno.h>
 #include <stdlib.h>

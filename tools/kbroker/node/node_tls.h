@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A cluster node's TLS mode and certificate, stored in tls.conf in its daemon's directory. */
 #ifndef KBROKER_TOOL_NODE_NODE_TLS_H
 #define KBROKER_TOOL_NODE_NODE_TLS_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The brokers that lack a change of rights; see rights.h. */
 #include <stdlib.h>
 #include <string.h>

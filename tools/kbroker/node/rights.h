@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The last step of each command that changes rights: it finds the brokers that lack the change. */
 #ifndef KBROKER_TOOL_NODE_RIGHTS_H
 #define KBROKER_TOOL_NODE_RIGHTS_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The broker that runs on this node, and the cluster that it belongs to. */
 #ifndef KBROKER_TOOL_NODE_RUNNING_H
 #define KBROKER_TOOL_NODE_RUNNING_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker produce": split the input into records and pass them to libkbroker,
  * which batches, compresses and writes them.

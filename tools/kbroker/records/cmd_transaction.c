@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker transaction": show transactional ids, abort their transactions. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker consume --group": read a topic as a member of a consumer group,
  * through the device /dev/kbroker/TOPIC/@GROUP.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The choice of records by key and headers; see filter.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The choice of records by --key and --header of "kbroker consume". */
 #ifndef KBROKER_TOOL_FILTER_H
 #define KBROKER_TOOL_FILTER_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Records that "consume" did not get, because they lie behind an open transaction or damage. */
 #ifndef KBROKER_TOOL_HELD_H
 #define KBROKER_TOOL_HELD_H

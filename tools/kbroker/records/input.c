@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Splitting input into records; see input.h. A record is copied only if it crosses
  * the end of the buffer.

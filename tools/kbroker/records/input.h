@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Splitting input into records at a delimiter, with a timeout. */
 #ifndef KBROKER_TOOL_INPUT_H
 #define KBROKER_TOOL_INPUT_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Reading records from JSON: the reverse of kb_rec_json(), which also accepts the output of "kcat -J". */
 #ifndef KBROKER_TOOL_JSON_RECORD_H
 #define KBROKER_TOOL_JSON_RECORD_H

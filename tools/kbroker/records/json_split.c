@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Splitting JSON into objects; see json_split.h. This only follows strings and brackets. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The latest record of each key, for "kbroker consume --latest". */
 #ifndef KBROKER_TOOL_LATEST_H
 #define KBROKER_TOOL_LATEST_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Printing records for "kbroker consume"; see printer.h. */
 #include <inttypes.h>
 #include <stdlib.h>

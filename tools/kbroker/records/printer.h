@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Printing records in the format that the options of "kbroker consume" choose. */
 #ifndef KBROKER_TOOL_PRINTER_H
 #define KBROKER_TOOL_PRINTER_H

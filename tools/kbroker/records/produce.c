@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Passing the records of "kbroker produce" to libkbroker. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The state of "kbroker produce", for the readers of its input. */
 #ifndef KBROKER_TOOL_PRODUCE_H
 #define KBROKER_TOOL_PRODUCE_H

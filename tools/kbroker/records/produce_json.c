@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker produce --input json": the options replace what a record says, but their headers are added. */
 #include <errno.h>
 #include <inttypes.h>

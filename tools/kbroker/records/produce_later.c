@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker produce --delay" and "--at": the header that makes a record a job for later. */
 #include <errno.h>
 #include <stdlib.h>

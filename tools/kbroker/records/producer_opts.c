@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Producer options; see producer_opts.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The producer options of "produce" and "bench produce". */
 #ifndef KBROKER_TOOL_PRODUCER_OPTS_H
 #define KBROKER_TOOL_PRODUCER_OPTS_H

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A record as the commands handle it, and printing it in kcat's formats or as JSON. */
 #ifndef KBROKER_TOOL_RECORD_H
 #define KBROKER_TOOL_RECORD_H

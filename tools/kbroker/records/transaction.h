@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Transactions that the command begins or joins; see transaction_run.c. */
 #ifndef KBROKER_TOOL_TRANSACTION_H
 #define KBROKER_TOOL_TRANSACTION_H

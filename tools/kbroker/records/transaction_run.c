@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker transaction run": a command whose "kbroker produce" all belong to one
  * transaction. They inherit its descriptor and find its number in the environment.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Walking the records of a batch; see walk.h. */
 #include <errno.h>
 #include <stdlib.h>

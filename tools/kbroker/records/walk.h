@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Walking the records of a batch, for "consume" and the "log" commands. */
 #ifndef KBROKER_TOOL_RECORDS_WALK_H
 #define KBROKER_TOOL_RECORDS_WALK_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The losses that a repair gives up only if --accept-loss names them. */
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Sets aside what a repair takes out of a log, or does not put into it. */
 #include <inttypes.h>
 #include <stdlib.h>

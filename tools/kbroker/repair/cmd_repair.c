@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker repair": finds and locks the directory, shows the plan, asks, and carries it out. */
 #include <errno.h>
 #include <fcntl.h>

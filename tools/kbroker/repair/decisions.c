@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Finds a transaction among the coordinator's records. For devices and in transaction.version 2 its
  * producer epoch names it. Older clients keep their epoch, so their transaction is found by the

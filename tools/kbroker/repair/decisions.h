@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The outcomes of a log's transactions, as far as __transaction_state still has them. */
 #ifndef KBROKER_TOOL_REPAIR_DECISIONS_H
 #define KBROKER_TOOL_REPAIR_DECISIONS_H

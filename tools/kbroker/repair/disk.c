@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Changes to a broker's directory; see disk.h. */
 #include <errno.h>
 #include <fcntl.h>

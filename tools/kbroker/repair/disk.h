@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Changes to a broker's directory. Each is atomic, and durable when it returns. The first failure
  * is reported, and all later calls do nothing, so no step runs without those before it.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Ends the transactions whose markers may have been in a gap. Otherwise the producer's next marker
  * would decide for them, too. The outcome comes from the log's other files (witness.h), or from the

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Finds out how far the logs with an unknown end had come at least. These hints prove no loss by
  * themselves: a client can commit any offset, and a crash can leave a snapshot beyond the end.

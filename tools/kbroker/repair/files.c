@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Repairs the files of a broker's directory that belong to no single log. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Checks each log, and decides what a repair does with it. */
 #include <dirent.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * "kbroker repair" first makes a plan from the findings of log/check.h and log/inventory.h, without
  * writing anything. It then carries that out in an order in which the evidence of each damage goes

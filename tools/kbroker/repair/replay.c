@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Writes the journal's entries to a log's segments, as a start does. No byte changes its place. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Carries out the plan for a log. A segment with a flaw in its middle is replaced by a copy, and
  * one with junk at its end is cut. Offsets between or behind the segments get new ones.

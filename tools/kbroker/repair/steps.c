@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Collects and prints the plan of a repair. */
 #include <stdlib.h>
 #include <sys/param.h>

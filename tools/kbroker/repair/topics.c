@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The records that a repair appends to a damaged metadata log. A lost record may have taken rights
  * away or raised the retention, so each one in doubt is replaced by the most careful settings.

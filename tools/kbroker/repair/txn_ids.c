@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A coordinator that has lost records would give out producer epochs again, which the partitions
  * refuse. So a repair deletes each transactional id that has a later epoch in a log. Its next

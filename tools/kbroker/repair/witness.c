@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The evidence about transactions in a log's gaps; see witness.h. */
 #include <dirent.h>
 #include <errno.h>

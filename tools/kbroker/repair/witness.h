@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The evidence that a log's other files have about transactions in its gaps. */
 #ifndef KBROKER_TOOL_REPAIR_WITNESS_H
 #define KBROKER_TOOL_REPAIR_WITNESS_H

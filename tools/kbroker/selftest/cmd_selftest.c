@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker selftest": its options, what it needs, and its verdict. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The test's directory and mounts, and cleaning up. */
 #include <dirent.h>
 #include <errno.h>

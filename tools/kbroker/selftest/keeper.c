@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The test's processes and deadlines; see selftest.h. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Watching the kernel's log and its taint. */
 #include <errno.h>
 #include <fcntl.h>

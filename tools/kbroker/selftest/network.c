@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The nodes' network namespaces, and a pair of veth devices between each two of them. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Node operations for the test's steps: run commands, and list a node's partitions. */
 #include <errno.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Writing and comparing records. Partition and offset determine the value of each, so that nothing has to be
  * remembered. The kernel computes the checksums of lines, and libkbroker those of batches; each verifies the other's.

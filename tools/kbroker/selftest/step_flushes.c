@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The step that counts the disks' flushes in each way in which the broker syncs: the segment of one partition, those
  * of two together, and the journal.

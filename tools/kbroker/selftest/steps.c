@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The table of steps, and those of a standalone broker. Together they should reach all of kmod/compat. */
 #include <errno.h>
 #include <fcntl.h>

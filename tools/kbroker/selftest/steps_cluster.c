@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The steps of a cluster. They write daemon.conf themselves, since "cluster init" has no option for its timeouts. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker serve": its commands and their options. */
 #include "clients/listener.h"
 #include "kbroker.h"

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* program.h for the command, which does without libslirp. */
 #include "kbroker.h"
 #include "loader.h"

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The commands of "kbroker serve". The program kbroker-serve is the kbroker command linked with
  * tools/kbroker-serve/ instead of exec.c. In kbroker, exec.c runs it with the same command line.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker partition": show partitions and who has them open, delete old records. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker topic": create, delete, bring back, show and alter topics. */
 #include <errno.h>
 #include <inttypes.h>

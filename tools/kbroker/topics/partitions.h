@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Partitions as "topic describe" and the partition commands show them. */
 #ifndef KBROKER_TOOL_PARTITIONS_H
 #define KBROKER_TOOL_PARTITIONS_H

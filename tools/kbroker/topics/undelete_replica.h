@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker topic undelete --partition": the records of a replica that was moved away become a new topic. */
 #ifndef KBROKER_TOOL_UNDELETE_REPLICA_H
 #define KBROKER_TOOL_UNDELETE_REPLICA_H

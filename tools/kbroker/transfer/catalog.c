@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The broker's topics with their configs; see catalog.h. */
 #include <fnmatch.h>
 #include <inttypes.h>

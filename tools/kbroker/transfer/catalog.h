@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The broker's topics with their configs, as mirrors, backups and restores read and change them.
  * The functions wait for their operation, report what fails, and return KB_OK or KB_REFUSED.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Catching up with the controller; see catch_up.h. The broker's state is only the last word of its
  * daemon, which may have died or hung since. So an empty change is sent through the cluster's log.

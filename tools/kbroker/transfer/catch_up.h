@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Making sure that a node of a cluster knows the cluster's present topics, leaders and settings. */
 #ifndef KBROKER_TOOL_CATCH_UP_H
 #define KBROKER_TOOL_CATCH_UP_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Batches as a mirror takes them; see mirror_batch.h. */
 #include <errno.h>
 #include <stdlib.h>

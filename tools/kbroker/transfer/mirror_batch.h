@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Batches for mirror topics. They carry their own offsets, may have offsets without a record, and
  * belong to no producer and no transaction.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Writing batches to a partition of a mirror; see sink.h. */
 #include <errno.h>
 #include <fcntl.h>

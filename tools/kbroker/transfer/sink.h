@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Writing batches to a partition of a mirror, at the offsets that they name (M1 to M9 of the device
  * ABI). Mirrors and restores use it, at any node of a cluster.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker monitor": print the whole state, a marker, then a line for each change.
  * The command subscribes to events before it reads the state, so that it misses

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * "kbroker top": what the broker does, refreshed until q or Ctrl-C. Without a terminal, and
  * with --batch or --json, it prints once and ends.

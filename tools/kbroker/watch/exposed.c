@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Compares the rights of dead-letter topics with those of their jobs; see exposed.h. */
 #include <stdlib.h>
 #include <string.h>

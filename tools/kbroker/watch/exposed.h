@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Finds the dead-letter topics that are easier to read than their jobs. */
 #ifndef KBROKER_TOOL_EXPOSED_H
 #define KBROKER_TOOL_EXPOSED_H

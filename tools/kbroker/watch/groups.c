@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reading consumer groups without waiting for them. Each group is known to one broker of the
  * cluster, and the kernel waits for those brokers, which takes half a minute when one has just

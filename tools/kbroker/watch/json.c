@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A watched broker as JSON: "top --json", and what the web page is drawn from. Names are
  * added but never changed. What is not known is null.

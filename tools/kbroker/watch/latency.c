@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Histograms of how long requests took; see latency.h. */
 #include <stdlib.h>
 #include <string.h>

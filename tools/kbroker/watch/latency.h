@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Request latencies: the kernel's histograms, the differences between two readings, and quantiles. */
 #ifndef KBROKER_TOOL_LATENCY_H
 #define KBROKER_TOOL_LATENCY_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Notices about problems. Each suggests a command, which fixes the problem if there is only one way
  * to do so, and shows more if there is a choice.

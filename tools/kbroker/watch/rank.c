@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Choosing what is shown of a long list; see rank.h. */
 #include <stdlib.h>
 

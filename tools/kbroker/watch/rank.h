@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Choosing the most important entries of a long list for display. */
 #ifndef KBROKER_TOOL_RANK_H
 #define KBROKER_TOOL_RANK_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The state of the broker at one moment; see snapshot.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The state of the broker at one moment, read over netlink: what "top", the web page and
  * the metrics show. It holds what this user may see: only root sees processes and members.

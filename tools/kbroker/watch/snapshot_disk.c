@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The disk of the broker's directory: its space, and the counters of the block device. */
 #include <errno.h>
 #include <inttypes.h>

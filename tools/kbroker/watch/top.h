@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* "kbroker top": the watched broker as text. */
 #ifndef KBROKER_TOOL_TOP_H
 #define KBROKER_TOOL_TOP_H

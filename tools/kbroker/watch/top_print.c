@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The watched broker as text; see top.h. Tables have the busiest entries first. */
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Snapshots one after the other, and the rates between them; see watch.h. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Watching the broker: snapshots one after the other, the rates between them, and notices about problems.
  * "top", the web page and the metrics are three views of this.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Text that fits into a terminal; see wrap.h. Widths are counted in bytes, which are never fewer than the columns. */
 #include <stdbool.h>
 #include <stdlib.h>

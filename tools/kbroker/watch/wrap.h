@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Text that fits into a terminal. A width of SIZE_MAX leaves each text on one line. */
 #ifndef KBROKER_TOOL_WRAP_H
 #define KBROKER_TOOL_WRAP_H

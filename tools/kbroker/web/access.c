@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Access control of the web server; see web.h. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker web": where it listens and what it says at its start. server.c does the rest. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* libmicrohttpd, loaded when it is needed. */
 #ifndef KBROKER_TOOL_WEB_LIBRARY_H
 #define KBROKER_TOOL_WEB_LIBRARY_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A watched broker as Prometheus reads it. Names and labels are those of the exporters that
  * people use with Kafka, so that their dashboards and alerts work; what only kbroker has

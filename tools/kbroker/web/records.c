@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The last records of a topic, for the web page: read from its devices with this process's rights. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The web server. Each connection has a thread of its own, so that a disk that hangs holds up
  * only those who read records from it. All threads share one watched broker, which is looked

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * "kbroker web": a page that shows what the broker does, and its metrics for Prometheus.
  *

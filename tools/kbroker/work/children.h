@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The processes of "kbroker work". Each command has a session of its own: a terminal's Ctrl-C does not
  * reach it, and all that it has started can be found (family.h). None outlives the worker.

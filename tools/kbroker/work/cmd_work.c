@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The command line of "kbroker work", which runs a command for each job of a queue. */
 #include <sys/param.h>
 

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Finding and signalling the processes of a command; see family.h. */
 #include <dirent.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The family of a command: the processes of its session, and of each session that a child of one of them has begun.
  * Linux can signal a process group but not a session, so the family is looked up in /proc.

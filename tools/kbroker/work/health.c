@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The remarks and warnings of "kbroker work" about its queues; see health.h. */
 #include <errno.h>
 #include <inttypes.h>

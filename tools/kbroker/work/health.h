@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Messages of "kbroker work" about its queues: that the group is new, paused or stuck, that it has no dead letters, and
  * that retention threatens its jobs. The worker looks now and then, and says each thing once while it lasts.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* A job as the command of "kbroker work" sees it: standard input and the environment. */
 #ifndef KBROKER_TOOL_WORK_JOB_H
 #define KBROKER_TOOL_WORK_JOB_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The thread that asks the broker about the queues of "kbroker work"; see look.h. It prints nothing. */
 #include <errno.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * A look of "kbroker work" at its group and its topics. In a cluster the answers can take many seconds, while the
  * worker has to start and end commands, so a thread asks for them.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The loop of "kbroker work"; see loop.h. A job that can be delivered again is given back only when the whole family of
  * its command has ended, so that two attempts never run side by side.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The loop of "kbroker work", which starts a command for each job, and ends commands in time. */
 #ifndef KBROKER_TOOL_WORK_LOOP_H
 #define KBROKER_TOOL_WORK_LOOP_H

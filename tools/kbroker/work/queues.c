@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Opening the queues of "kbroker work", and taking their jobs; see queues.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The queues of "kbroker work": one group on one or more topics. For each topic, one open of /dev/kbroker/TOPIC/+GROUP
  * holds the jobs of all commands. It is closed as soon as the broker stops, also while commands run, because an open

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The answer for a job whose command has ended; see verdict.h. */
 #include <errno.h>
 #include <inttypes.h>

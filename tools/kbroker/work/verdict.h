@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The answer for a job whose command has ended, and how "kbroker work" tells the queue and the user. */
 #ifndef KBROKER_TOOL_WORK_VERDICT_H
 #define KBROKER_TOOL_WORK_VERDICT_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Taking the records of a backup into the history. An object counts only when it was read back
  * under its key there. A partition continues the extent whose last batch it has, or begins another.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The age of the history. Producers choose timestamps and clocks can be wrong, so the ledger has a
  * clock of its own, which one backup moves by at most a step. Records stay for a step longer than

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Linking extents by their records; see chain.h. */
 #include <errno.h>
 #include <nettle/sha2.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The extents that lead up to a log. The same topic and offsets can stand for other records after
  * a loss, and a restored topic has the same records under another id. So an extent precedes a log,

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Extents, and finding their objects; see extent.h. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * An extent is a range of one log's offsets of which a place has all committed records. A partition
  * has several if records were never saved, if its log lost records and used their offsets again, or

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The files of the ledger: two equal copies of each of its last two generations. */
 #include <errno.h>
 #include <fnmatch.h>

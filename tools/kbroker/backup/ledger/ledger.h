@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The ledger names the extents of a place's history. README.rst describes it. */
 #ifndef KBROKER_TOOL_BACKUP_LEDGER_LEDGER_H
 #define KBROKER_TOOL_BACKUP_LEDGER_LEDGER_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * Reading the past of a topic; see past.h. Its extents are those of the ledger, and the partitions
  * of all backups that are not in the ledger, so a place without one has a past too.

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A prune's part in the history. Backups let records expire, and it removes their objects. */
 #include <errno.h>
 #include <fnmatch.h>

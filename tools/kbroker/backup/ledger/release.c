@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The broker's retention knows only groups, so a history commits its ends as a consumer group. */
 #include <errno.h>
 #include <stdlib.h>

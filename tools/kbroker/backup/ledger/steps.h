@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The steps that the commands of "kbroker backup" take for a place's history. They do nothing in a
  * place without one, and return KB_OK, KB_USAGE or KB_REFUSED (reported).

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * A ledger can be older than its objects, if it was put back from a copy or a backup was
  * interrupted. So an object is garbage only if the ledger accounts for its offsets: they have

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The ledger as text. README.rst describes the format. */
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A verify's part in the history: it reads the objects, and marks those that are lost. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* A store that encrypts and authenticates the objects of another one, with libsodium. README.rst has the format. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Checksums and their text; see digest.h. */
 #include <nettle/base16.h>
 #include <nettle/sha2.h>

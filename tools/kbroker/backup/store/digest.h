@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The checksums of objects and of requests to S3, and their text. */
 #ifndef KBROKER_TOOL_BACKUP_STORE_DIGEST_H
 #define KBROKER_TOOL_BACKUP_STORE_DIGEST_H

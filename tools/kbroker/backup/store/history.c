@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The keys below KB_KEY_HISTORY, as a store of their own. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The settings of an S3 store; see s3_config.h. Each setting comes from the first source that
  * has it, but the three parts of the credentials always from one source.

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* The location and the credentials of an S3 bucket, from its URL, files and the environment. */
 #ifndef KBROKER_TOOL_BACKUP_STORE_S3_CONFIG_H
 #define KBROKER_TOOL_BACKUP_STORE_S3_CONFIG_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Requests to S3; see s3_http.h. Each handle of libcurl keeps its connection for the next request. */
 #include "have_curl.h"
 #ifdef KB_HAVE_CURL

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Signed requests to an S3 bucket, through libcurl. Several threads can send requests at a time. */
 #ifndef KBROKER_TOOL_BACKUP_STORE_S3_HTTP_H
 #define KBROKER_TOOL_BACKUP_STORE_S3_HTTP_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Files with the settings of S3; see s3_text.h. */
 #include <ctype.h>
 #include <string.h>

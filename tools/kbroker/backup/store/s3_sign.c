@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* Signature Version 4 of AWS. Several versions of libcurl sign a "+" in a query wrongly, as in the token of a page. */
 #include <nettle/hmac.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* SPDX-License-Identifier: GPL-2.0-only */
+/* SPDX-License-Identifier: GPL-2.0-or-later */
 /* Parsers for the S3 store: a server's XML, and settings files. Nothing here does I/O. */
 #ifndef KBROKER_TOOL_BACKUP_STORE_S3_TEXT_H
 #define KBROKER_TOOL_BACKUP_STORE_S3_TEXT_H

@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The XML of S3's listings and errors; see s3_text.h. The parser allocates nothing and knows
  * no document types. It takes a document only if each element is closed.

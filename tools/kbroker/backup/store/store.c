@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 /* The choice of a store by its location, and the causes of failures. */
 #include <ctype.h>
 #include <stdarg.h>

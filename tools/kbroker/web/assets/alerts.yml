@@ -1,4 +1,4 @@
-# SPDX-License-Identifier: GPL-2.0-only
+# SPDX-License-Identifier: GPL-2.0-or-later
 # Alert rules for Prometheus, for one broker or a cluster: name this file in rule_files.
 groups:
   - name: kbroker

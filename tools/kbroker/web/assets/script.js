@@ -1,4 +1,4 @@
-// SPDX-License-Identifier: GPL-2.0-only
+// SPDX-License-Identifier: GPL-2.0-or-later
 // Draws what /state, /topic, /group and /records say. Names and records are set as text, never as HTML.
 "use strict";
 
