@@ -38,7 +38,6 @@ class Row:
     when: str
     needs: list[str]
     command: list[str]
-    watches: list[str] = dataclasses.field(default_factory=list)
     reads: list[str] = dataclasses.field(default_factory=list)
     within: list[str] = dataclasses.field(default_factory=list)
 
@@ -66,7 +65,7 @@ def read_rows(host: Host, kernel: str) -> dict[str, Row]:
         words = shlex.split(line, comments=True)
         if not words:
             continue
-        if rows and words[0] in ("command:", "watches:", "reads:", "within:"):
+        if rows and words[0] in ("command:", "reads:", "within:"):
             getattr(rows[-1], words[0][:-1]).extend(words[1:])
         elif len(words) < 3 or words[1] not in (*TIERS, "build", "folder"):
             raise Mistake(f"tests/suites:{number}: a row has a name, a tier, builds and a command")

@@ -4,7 +4,7 @@ import dataclasses
 import difflib
 import os
 from argparse import Namespace
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 from . import TIERS, TOP, Mistake
@@ -18,10 +18,8 @@ def within(tier: str, limit: str) -> bool:
 
 
 class Chooser:
-    def __init__(self, host: Host, rows: dict[str, Row], tests: list[Test],
-                 changed: Callable[[Job], bool]):
-        """changed() returns whether the files that a job watches have changed."""
-        self.host, self.tests, self.changed = host, tests, changed
+    def __init__(self, host: Host, rows: dict[str, Row], tests: list[Test]):
+        self.host, self.tests = host, tests
         self.rows = {name: row for name, row in rows.items() if row.when != "folder"}
 
     def job(self, test: Test, machine: Machine, tier: str) -> TestJob:
@@ -30,7 +28,7 @@ class Chooser:
         if not set(needs) <= set(self.rows):
             raise Mistake(f"no machine here can run tests on {machine.kernel}")
         name = f"{test.path.removeprefix('tests/')}@{machine.label()}"
-        return TestJob(name, tier, needs, [], test, machine)
+        return TestJob(name, tier, needs, test, machine)
 
     def by_head(self, test: Test) -> Iterator[TestJob]:
         """Yields all runs that a test's head asks for, beginning with the usual one."""
@@ -44,21 +42,13 @@ class Chooser:
             if quick or test.clock == "simulated":
                 yield self.job(test, Machine("uml", test.clock or "simulated"), tier)
             if test.clock != "simulated":
-                yield self.job(test, Machine("uml", leaks=True), late)
-        for kernel in test.kernels:
+                yield self.job(test, Machine("uml", leaks=True), "long" if quick else tier)
+        for nth, kernel in enumerate(each for each in test.kernels if each != "uml"):
             if kernel == "6.1" and self.host.first != kernel:
                 # This host may have no user-mode kernel, so its own kernel cannot wait.
                 yield self.job(test, Machine(self.host.first), tier)
-            elif kernel != "uml":
-                job = self.job(test, Machine(kernel), late)
-                if kernel == "6.1" and quick:
-                    job.watches = [*test.folder.watches, test.path]
-                yield job
-
-    def due(self, job: Job, tier: str) -> bool:
-        """A job comes one tier earlier while the files that it watches are changed."""
-        ahead = TIERS.index(job.when) - TIERS.index(tier)
-        return ahead <= 0 or (ahead == 1 and self.changed(job))
+            else:
+                yield self.job(test, Machine(kernel), "long" if nth else late)
 
     def of_test(self, test: Test, options: Namespace, tier: str | None,
                 environment: tuple[str, ...]) -> list[TestJob]:
@@ -67,7 +57,7 @@ class Chooser:
             return []
         if not options.on:
             jobs = list(self.by_head(test))
-            return [job for job in jobs if self.due(job, tier)] if tier else jobs[:1]
+            return [job for job in jobs if within(job.when, tier)] if tier else jobs[:1]
         clock, fits = "real", True
         if options.on == "uml":
             usual = "simulated" if within(test.tier, "all") and not options.leaks else "real"
@@ -93,7 +83,7 @@ class Chooser:
         if options.on or options.named:
             return jobs
         for row in self.rows.values():
-            if row.when in TIERS and self.due(CommandJob.of(row), tier):
+            if row.when in TIERS and within(row.when, tier):
                 for job in self.of_row(row):
                     paths = [job.test.path] if isinstance(job, TestJob) else ["tests", *row.command]
                     if any(Path(path).is_relative_to(folder) for path in paths):
@@ -148,6 +138,8 @@ class Chooser:
             jobs += found
         once: dict[str, Job] = {}
         for job in jobs:
-            once.setdefault(job.name, job)
+            first = once.setdefault(job.name, job)
+            if first.when != job.when and within(job.when, first.when):
+                once[job.name] = job
         return [job for job in once.values()
                 if not (isinstance(job, CommandJob) and set(job.row.within) & set(once))]

@@ -18,8 +18,8 @@ from .jobs import CommandJob, Job, TestJob
 SHARED, MANUAL, NOTES = "shared", "manual", "notes"
 # The first pattern that matches a path gives its part.
 PARTS = [(re.compile(pattern), part) for pattern, part in (
-    (r"tests/(suites|runner/recorded)$|tests/.*README\.rst$|\.ci/", NOTES),
-    (r"Documentation/(?!netlink/)|README\.md$", MANUAL),
+    (r"tests/(suites|runner/recorded)$|(tests|kmod|tools|uapi)/.*README\.rst$|\.ci/", NOTES),
+    (r"Documentation/(?!netlink/)|README\.md$|tools/man/", MANUAL),
     (r"kmod/tests/(sim/|\w+_kunit\.c$)", "tests/kunit"),
     (r"tests/(system|faults|compat|unit|static)/[\w-]+(?=/)(?<!unit/include)(?<!unit/gen)", None),
     (r"tests/(static|unit|kunit|fuzz|bench|faults)(?=/)", None))]
@@ -84,7 +84,7 @@ class Tree:
         found = {self.part(folder)}
         for name in PATH.findall(text):
             found.add(self.part(os.path.normpath(f"{folder}/{name}" if name[0] == "." else name)))
-        if re.search(r"Documentation(?!/netlink/)|README\.md", text):
+        if re.search(r"Documentation(?!/netlink/)|README\.md|/man\b", text):
             found.add(MANUAL)
         modules = IMPORT.findall(text)
         for test in self.tests:

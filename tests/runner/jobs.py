@@ -29,7 +29,6 @@ class Job:
     name: str
     when: str       # its tier, or "build"
     needs: list[str]
-    watches: list[str]
 
     def emulates(self) -> bool:
         """Returns whether it runs virtual machines, or a user-mode kernel with two processors."""
@@ -51,7 +50,7 @@ class CommandJob(Job):
 
     @classmethod
     def of(cls, row: Row) -> "CommandJob":
-        return cls(row.name, row.when, row.needs, row.watches, row)
+        return cls(row.name, row.when, row.needs, row)
 
     def emulates(self) -> bool:
         command = self.row.command

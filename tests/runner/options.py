@@ -47,5 +47,5 @@ def parse(argv: list[str]) -> argparse.Namespace:
     add("--list", action="store_true", help="only list the tests, with their tiers and seconds")
     add("--verbose", action="store_true", help="show what the tests print")
     add("--record", action="store_true",
-        help="only copy the results of this tree to tests/runner/recorded")
+        help="only copy the durations of this tree to tests/runner/recorded")
     return parser.parse_intermixed_args(argv)

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Prints results, and adds them up."""
+import contextlib
 import os
+import re
 import time
 from pathlib import Path
 
 from . import BUILD
 from .counts import Count
 from .jobs import Job, Outcome
+
+# kb_progress in tools/build/common.sh prints these lines.
+PROGRESS = re.compile(r"^building .*: \d+ files in \d+ s$", re.MULTILINE)
 
 
 def log_of(job: Job) -> Path:
@@ -28,6 +33,20 @@ class Report:
         self.not_run = 0
         self.cpu = 0.0
         self.start = time.monotonic()
+        self.started_at = time.time()
+        self.shown: set[str] = set()
+
+    def progress(self, running: list[Job]) -> None:
+        """Prints the latest line of progress of each build, once."""
+        for log in (log_of(job) for job in running if job.when == "build"):
+            with contextlib.suppress(OSError):
+                # A build that has only just started still has the log of an earlier run.
+                if log.stat().st_mtime < self.started_at:
+                    continue
+                lines = PROGRESS.findall(log.read_text(encoding="utf-8", errors="replace"))
+                if lines and lines[-1] not in self.shown:
+                    self.shown.add(lines[-1])
+                    print(lines[-1], flush=True)
 
     def add(self, result: Count) -> None:
         self.total.passed += result.passed

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Keeps results in build/results, and what every clone needs of them in tests/runner/recorded."""
+"""Keeps results in build/results, and their durations in tests/runner/recorded."""
 import dataclasses
 import json
 import os
@@ -14,8 +14,8 @@ from .jobs import CommandJob, Job, Outcome
 
 RECORDED = TOP / "tests/runner/recorded"
 HEAD = """# SPDX-License-Identifier: GPL-2.0-only
-# "tests/run --record" writes this file. A line has a job, the seconds that it took beside others,
-# and the hash that the files which it watches had when it passed.
+# "tests/run --record" writes this file. A line has a job, and the seconds that it took beside
+# others. The longest jobs start first; the file has no effect on which jobs run.
 """
 # These variables change no result.
 NEUTRAL = ("KBROKER_BUILD", "KBROKER_CACHE", "KBROKER_JOBS")
@@ -41,7 +41,7 @@ class Results:
         self.settings = sorted(f"{name}={value}" for name, value in os.environ.items()
                                if name.startswith("KBROKER_") and name not in NEUTRAL)
         lines = RECORDED.read_text(encoding="utf-8-sig").splitlines() if RECORDED.exists() else []
-        self.recorded = {words[0]: words[1:] for words in map(str.split, lines)
+        self.recorded = {words[0]: int(words[1]) for words in map(str.split, lines)
                          if len(words) > 1 and words[1].isdecimal()}
 
     def path(self, job: Job, suffix: str) -> Path:
@@ -77,20 +77,8 @@ class Results:
 
     def seconds(self, job: Job) -> int:
         """Returns the job's last duration, or 0."""
-        return int(load(BUILD / "results" / job.name / "seconds") or
-                   self.recorded.get(job.name, ["0"])[0])
-
-    def watched(self, job: Job) -> list[str]:
-        return [self.tree.digest(self.tree.matching(job.watches))] if job.watches else []
-
-    def changed(self, job: Job) -> bool:
-        return bool(job.watches) and self.recorded.get(job.name, [])[1:] != self.watched(job)
+        return int(load(BUILD / "results" / job.name / "seconds") or self.recorded.get(job.name, 0))
 
     def record(self, jobs: list[Job]) -> None:
-        lines = []
-        for job in jobs:
-            proven = job.watches and self.passed(job) and not self.failed(job)
-            watched = self.watched(job) if proven else self.recorded.get(job.name, [])[1:]
-            if self.seconds(job):
-                lines.append(" ".join((job.name, str(self.seconds(job)), *watched)) + "\n")
+        lines = [f"{job.name} {self.seconds(job)}\n" for job in jobs if self.seconds(job)]
         save(RECORDED, HEAD + "".join(sorted(lines)))

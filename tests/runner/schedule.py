@@ -148,7 +148,8 @@ class Schedule:
                 while self.waiting or self.running:
                     while len(self.running) < self.options.jobs and (batch := self.take()):
                         self.running[pool.submit(self.execute, batch)] = batch
-                    for future in wait(self.running, return_when=FIRST_COMPLETED).done:
+                    self.report.progress([job for job, *_ in self.running.values()])
+                    for future in wait(self.running, 1, FIRST_COMPLETED).done:
                         batch, outcomes = self.running.pop(future), future.result()
                         for job, outcome in zip(batch, outcomes):
                             self.finish(job, outcome)

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# tier: release
 """Consumer groups in a cluster: the coordinator of a group leads its partition of
 __consumer_offsets. If that broker dies, stops or loses the leadership, another one takes over the
 group with all committed offsets. Any node can show and change the group.
