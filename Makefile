@@ -49,8 +49,8 @@ modules:
 	@case $(KERNEL) in running|kcsan) ;; uml*) tools/build/setup.sh uml ;; *) tools/build/setup.sh build-$(KERNEL) ;; esac
 	@tools/build/module $(KERNEL)
 
-tools: setup-tools setup-daemon
-	@$(MAKE) --no-print-directory -C tools BUILD=$(KBROKER_BUILD)/tools
+tools:
+	@tools/build/tools
 
 # systemd notices new units by itself, but not changed ones.
 reload_units = @[ -n "$(DESTDIR)" ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload

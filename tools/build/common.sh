@@ -36,6 +36,36 @@ kb_needs()
 	done
 }
 
+# kb_progress WHAT: a filter for the output of make. It drops the line that each step prints, and
+# reports on standard error every 20 seconds how many files have been compiled.
+kb_progress()
+{
+	local line files=0 start=$SECONDS shown=$SECONDS step='^  (LD|AR|MODPOST|BTF|CHECK|MAN) '
+
+	while IFS= read -r line || [ -n "$line" ]; do
+		if [[ $line = '  CC '* ]]; then
+			files=$((files + 1))
+		elif [[ ! $line =~ $step ]]; then
+			printf '%s\n' "$line"
+		fi
+		if ((SECONDS - shown >= ${KB_PROGRESS_SECONDS:-20})); then
+			shown=$SECONDS
+			kb_say "building $1: $files files in $((SECONDS - start)) s"
+		fi
+	done
+}
+
+# kb_make_tools DIR [MAKE ARGUMENT]...: runs tools/Makefile on all processors, one make at a time
+# for each DIR. All clones share one compiler cache.
+kb_make_tools()
+(
+	set -o pipefail
+	export CCACHE_DIR=${CCACHE_DIR:-$KB_CACHE/ccache} CCACHE_BASEDIR=$KB_TOP CCACHE_NOHASHDIR=1
+	mkdir -p "$1"
+	flock "$1" make -s -j"$KB_JOBS" -C "$KB_TOP/tools" BUILD="$1" "${@:2}" |
+		kb_progress "the tools"
+)
+
 . "$KB_TOP/tools/build/arch.sh"
 . "$KB_TOP/tools/build/stock.sh"
 

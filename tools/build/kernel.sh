@@ -53,7 +53,8 @@ kb_build_kernel()
 	exec 9>"$out.lock"
 	flock 9
 	if [ "$(cat "$out/.kbroker-key" 2>/dev/null)" != "$key" ]; then
-		kb_say "building the kernel $name (a few minutes, once): $out/build.log"
+		kb_say "building the kernel $name once, which takes up to 15 minutes on two cores"
+		kb_say "its log is $out/build.log"
 		rm -rf "$out"
 		mkdir -p "$out"
 		printf '%s\n' "$config" >"$out/fragment"
@@ -69,7 +70,8 @@ kb_build_kernel()
 			kb_die "options the kernel did not take: $dropped"
 		fi
 		# shellcheck disable=SC2086
-		"${kmake[@]}" $flags -j"$KB_JOBS" all >>"$out/build.log" 2>&1 ||
+		"${kmake[@]}" $flags -j"$KB_JOBS" all 2>&1 | tee -a "$out/build.log" |
+			kb_progress "the kernel $name" >/dev/null ||
 			{ grep -E 'error|Error' "$out/build.log" | tail -20 >&2; kb_die "the kernel did not build"; }
 		echo "$key" >"$out/.kbroker-key"
 	fi

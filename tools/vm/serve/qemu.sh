@@ -18,7 +18,7 @@ build()
 	mkdir -p "${stamp%/*}"
 	touch "$stamp.new"
 	"$KB_TOP/tools/build/module" "$kernel"
-	make -s -C "$KB_TOP" tools >"$KB_BUILD/tools.log" 2>&1 || { tail -20 "$KB_BUILD/tools.log" >&2; fail "the tools do not build"; }
+	"$KB_TOP/tools/build/tools" || fail "the tools do not build"
 	mv "$stamp.new" "$stamp"
 }
 
