@@ -1554,6 +1554,8 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("group.consumer.min.heartbeat.interval.ms", "5"), 8);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
 	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
+	expect_eq(kbd_config_level("delete.records.compacted.enable", "true"), 9);
+	expect_eq(kbd_config_level("transaction.strict.end.enable", NULL), 9);
 	expect_eq(kbd_config_level("dead.letter.source", "jobs"), 8);
 	expect_eq(kbd_config_level("retention.hold.groups", "g"), 7);
 	expect_eq(kbd_config_level("retention.hold.max.ms", NULL), 7);

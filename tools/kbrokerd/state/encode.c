@@ -602,6 +602,9 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
+	if (!strcmp(name, "delete.records.compacted.enable") ||
+	    !strcmp(name, "transaction.strict.end.enable"))
+		return 9;
 	if (!strcmp(name, "controller.absence.max.ms"))
 		return KBD_RIGHTS_LEVEL;
 	if (!strcmp(name, "dead.letter.source") || !strncmp(name, "sasl.oauthbearer.", 17))
