@@ -363,6 +363,15 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "default.replication.factor", NULL, KBR_CONFIG_U32, BROKER(default_replication_factor),
 	  1, 32767, 1 },
 	/*
+	 * Whether Kafka clients may use DeleteRecords on topics with ``cleanup.policy=compact``,
+	 * which can remove the current value of a key. If ``false``, they get POLICY_VIOLATION.
+	 * The value at the partition's leader applies. ``kbroker partition delete-records`` does
+	 * not need this config.
+	 * Kafka: has no such config, and always refuses.
+	 */
+	{ "delete.records.compacted.enable", NULL, KBR_CONFIG_BOOL, BROKER(delete_compacted),
+	  .level = 9 },
+	/*
 	 * How long the records of a deleted topic stay on disk, so that ``kbroker topic undelete``
 	 * can bring it back, and those of a replica that moved to another broker. They are not kept
 	 * longer than the topic's ``retention.ms``, unless it is only compacted, and are removed
@@ -811,6 +820,16 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 */
 	{ "transaction.state.log.num.partitions", NULL, KBR_CONFIG_U32, BROKER(txn_partitions),
 	  1, KBR_TOPIC_PARTITIONS_MAX, 50 },
+	/*
+	 * Whether the coordinator refuses every EndTxn of the old transaction protocol that arrives
+	 * on an older connection than its transaction has used. This keeps a delayed EndTxn from
+	 * ending the next transaction, but it fails some commits of clients with a connection pool,
+	 * such as kafka-go. If ``false``, the check applies only to the Java client, to librdkafka,
+	 * and to connections that the client has closed.
+	 * Kafka: has no such check.
+	 */
+	{ "transaction.strict.end.enable", NULL, KBR_CONFIG_BOOL, BROKER(txn_strict_end),
+	  .level = 9 },
 	/*
 	 * How long the broker remembers a transactional id that nobody uses. Its producer then gets
 	 * another producer id.

@@ -126,6 +126,7 @@ struct kbr_token_config {
  * @topic: defaults for topics (log.* names)
  * @num_partitions: num.partitions
  * @default_replication_factor: default.replication.factor
+ * @delete_compacted: delete.records.compacted.enable
  * @deleted_retention_ms: deleted.topic.retention.ms; -1 unlimited
  * @retention_check_ms: log.retention.check.interval.ms
  * @cleaner_backoff_ms: log.cleaner.backoff.ms
@@ -188,6 +189,7 @@ struct kbr_token_config {
  * @txn_timeout_ms_max: transaction.max.timeout.ms
  * @txn_id_expiration_ms: transactional.id.expiration.ms
  * @txn_memory_max: transaction.memory.max.bytes: memory limit for all transactional ids
+ * @txn_strict_end: transaction.strict.end.enable
  * @auto_commit_ms: auto.commit.interval.ms: how often devices of a group commit
  * @request_timeout_ms: request.timeout.ms: how long a cluster's controller may take
  * @controlled_shutdown_ms: controlled.shutdown.timeout.ms: how long a stop waits for the controller to move leaderships
@@ -199,6 +201,7 @@ struct kbr_broker_config {
 	struct kbr_topic_config topic;
 	u32 num_partitions;
 	u32 default_replication_factor;
+	bool delete_compacted;
 	s64 deleted_retention_ms;
 	s64 retention_check_ms;
 	s64 cleaner_backoff_ms;
@@ -260,6 +263,7 @@ struct kbr_broker_config {
 	u32 txn_timeout_ms_max;
 	s64 txn_id_expiration_ms;
 	u64 txn_memory_max;
+	bool txn_strict_end;
 	u32 auto_commit_ms;
 	u32 request_timeout_ms;
 	u32 controlled_shutdown_ms;

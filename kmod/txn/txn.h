@@ -140,7 +140,8 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @err: out: why @change failed, as errno
  * @open_only: in: kbr_txn_init() is refused unless it aborts a transaction
  * @holder: in: the client that kbr_txn_init() charges for the id's memory (base/client_memory.h)
- * @conn: in: the id of the client's connection, which is higher for a newer one; 0 without one
+ * @conn: in: the id of the client's connection, which is higher for a newer one; 0 without one,
+ *	or if kbr_txn_end() is to accept any connection
  * @overtaken: out: kbr_txn_end() was refused, because the transaction uses a newer connection
  * @was_open: kbr_txn_init() has found an open transaction
  * @refusal: the error to return once @change, which only confirms that this broker is the coordinator, is committed

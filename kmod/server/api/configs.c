@@ -79,20 +79,18 @@ static s16 kbr_configs_bad_type(const struct kbr_request *req, s8 type, struct k
 	return KBR_KAFKA_INVALID_REQUEST;
 }
 
-/* Refuse the resource's changes, which are next in the body, if one is ambiguous or incomplete. */
+/* Refuse the resource's changes, which are next in the body, if one lacks its value. */
 static s16 kbr_configs_check_changes(const struct kbr_request *req, struct kbr_admin *admin,
 				     struct kbr_refusal *why)
 {
 	bool replace = req->header.key == KBR_API_ALTER_CONFIGS;
 	struct kbr_wire_reader r = req->body;
-	struct kbr_config_set seen = {};
 	s32 count = kbr_get_count(&r);
-	const char *fault = NULL;
 
 	if (count > KBR_ALTER_CONFIGS_MAX)
 		return kbr_refuse(why, KBR_KAFKA_INVALID_CONFIG, 0,
 				  "too many configs in one request");
-	for (; count > 0 && !fault; count--) {
+	for (; count > 0; count--) {
 		struct kbr_str name = kbr_get_string(&r);
 		s8 action = replace ? KBR_ALTER_SET : kbr_get_s8(&r);
 		struct kbr_str value = kbr_get_nullable_string(&r);
@@ -101,16 +99,10 @@ static s16 kbr_configs_check_changes(const struct kbr_request *req, struct kbr_a
 		if (kbr_str_copy(&name, admin->key, sizeof(admin->key)))
 			continue;
 		if (value.len < 0 && action != KBR_ALTER_DELETE)
-			fault = "needs a value";
-		else if (kbr_config_set_get(&seen, admin->key))
-			fault = "is named more than once";
-		else if (kbr_config_set_put(&seen, admin->key, ""))
-			break;
+			return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0,
+					  "config %s needs a value", admin->key);
 	}
-	kbr_config_set_free(&seen);
-	if (!fault)
-		return 0;
-	return kbr_refuse(why, KBR_KAFKA_INVALID_REQUEST, 0, "config %s %s", admin->key, fault);
+	return 0;
 }
 
 /* ---- groups as resources ---- */
@@ -195,6 +187,9 @@ static s16 kbr_group_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 		else if (!kbr_str_copy(&name, admin->key, sizeof(admin->key)) &&
 			 !kbr_group_config_known(admin->key, NULL))
 			code = kbr_admin_put_config(admin, &change.del, &name, &name, why);
+		/* A deletion overrides a value that the request has set before. */
+		if (action == KBR_ALTER_DELETE && kbr_str_equal(&name, admin->key))
+			kbr_config_set_del(&change.set, admin->key);
 	}
 	kbr_get_tags(&req->body);
 	if (!code)
@@ -614,12 +609,17 @@ static bool kbr_configs_list_change(char *list, const char *word, size_t n, bool
 	return true;
 }
 
-/* Append the words of @value to the list config @admin->key, or subtract them. The result is in @admin->value. */
+/*
+ * Append the words of @value to the list config @admin->key, or subtract them. @set has the earlier
+ * changes of the request. The result is in @admin->value.
+ */
 static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *admin,
-				   struct kbr_topic *topic, const struct kbr_str *value,
-				   bool append, struct kbr_refusal *why)
+				   struct kbr_topic *topic, const struct kbr_config_set *set,
+				   const struct kbr_str *value, bool append,
+				   struct kbr_refusal *why)
 {
 	const struct kbr_config_text *text = kbr_config_text_find(admin->key);
+	const char *earlier = kbr_config_set_get(set, admin->key);
 	char *words, *rest, *word;
 	bool fits = true;
 
@@ -627,6 +627,8 @@ static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *ad
 		kbr_refuse(why, -EINVAL, 0, "config %s is not a list; set or delete it instead", admin->key);
 		return KBR_KAFKA_INVALID_CONFIG;
 	}
+	if (earlier)
+		strscpy(admin->value, earlier, sizeof(admin->value));
 	/* A list of throttled replicas that cannot grow becomes "*", and stays that. */
 	if (append && kbr_admin_count_throttled(admin, value) &&
 	    (admin->value[0] == '*' || strlen(admin->value) + value->len >= KBR_CONFIG_VALUE_MAX)) {
@@ -711,6 +713,9 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 		kbr_refuse(why, -EINVAL, 0, "unknown config operation %d", action);
 		return KBR_KAFKA_INVALID_REQUEST;
 	}
+	/* If a request both sets and deletes a config, the later change wins. */
+	if (kbr_str_equal(&name, admin->key))
+		kbr_config_set_del(action == KBR_ALTER_DELETE ? set : del, admin->key);
 	if (action == KBR_ALTER_DELETE)
 		return kbr_configs_is_known(admin, topic, &name) ?
 			kbr_admin_put_config(admin, del, &name, &unset, why) : 0;
@@ -726,7 +731,8 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	}
 	if (kbr_str_copy(&name, admin->key, sizeof(admin->key)))
 		return KBR_KAFKA_INVALID_CONFIG;
-	code = kbr_configs_change_list(req, admin, topic, &value, action == KBR_ALTER_APPEND, why);
+	code = kbr_configs_change_list(req, admin, topic, set, &value, action == KBR_ALTER_APPEND,
+				       why);
 	return code ?: kbr_admin_code(kbr_config_set_put(set, admin->key, admin->value));
 }
 

@@ -3,7 +3,10 @@
  * CreateTopics, DeleteTopics, CreatePartitions and DeleteRecords. Each topic or partition that a request lists (an
  * "item") starts an asynchronous operation; see admin.h.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/bitmap.h>
+#include <linux/printk.h>
 #include <linux/sort.h>
 #include <linux/uuid.h>
 
@@ -153,7 +156,7 @@ static void kbr_topics_answer(struct kbr_request *req, struct kbr_admin *admin, 
  * struct kbr_assignments - the replica assignments that a client has sent
  * @words: encoded as in struct kbr_topic_wish, in request order; NULL if there are none, or without memory
  * @used: entries of @words in use
- * @factor: the number of replicas that each partition must have; 0 until the first is read
+ * @factor: a new topic's replication factor, which the controller takes from the last partition
  * @bad: the assignments are invalid or could not be stored
  */
 struct kbr_assignments {
@@ -176,9 +179,8 @@ static void kbr_topics_get_replicas(struct kbr_request *req, struct kbr_assignme
 	s32 id, count = kbr_get_count(&req->body);
 	u32 i, first = to->used + 1;
 
-	to->factor = to->factor ?: count;
 	to->bad |= count < 1 || count > (member ? KBROKER_REPLICAS_MAX : 1) ||
-		   count != to->factor || to->used + count >= KBR_ASSIGNMENT_WORDS;
+		   to->used + count >= KBR_ASSIGNMENT_WORDS;
 	if (!to->bad && member && !to->words) {
 		to->words = kvmalloc(KBROKER_ASSIGNMENT_MAX, GFP_KERNEL);
 		to->bad = !to->words;
@@ -243,8 +245,11 @@ static s32 kbr_create_topics_assignments(struct kbr_request *req, struct kbr_ass
 		if (!to->bad)
 			at[partition] = begin;
 	}
-	if (!to->bad && to->words)
+	to->factor = 1;
+	if (!to->bad && to->words) {
+		to->factor = be32_to_cpu(to->words[at[count - 1]]);
 		kbr_create_topics_sort(to, at, count);
+	}
 	kvfree(at);
 	bitmap_free(seen);
 	return count;
@@ -307,7 +312,7 @@ static s16 kbr_create_topics_assigned(struct kbr_topic_params *params, s32 assig
 	}
 	if (to->bad) {
 		kbr_refuse(why, -EINVAL, 0,
-			   "assign each partition once, beginning with 0, to equally many different brokers of the cluster");
+			   "assign each partition once, beginning with 0, to different brokers of the cluster");
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	}
 	params->partitions = assigned;
@@ -614,7 +619,6 @@ const struct kbr_handler kbr_handle_delete_topics = {
 static s16 kbr_create_partitions_check(struct kbr_topic *topic, s32 count, s32 assigned,
 				       const struct kbr_assignments *to, struct kbr_refusal *why)
 {
-	s32 factor = kbr_topic_count_replicas(kbr_topic_partition(topic, 0));
 	s32 before = (s32)kbr_topic_partitions(topic);
 
 	if (count <= before) {
@@ -623,10 +627,10 @@ static s16 kbr_create_partitions_check(struct kbr_topic *topic, s32 count, s32 a
 			   topic->name, before);
 		return KBR_KAFKA_INVALID_PARTITIONS;
 	}
-	if (assigned > 0 && (to->bad || assigned != count - before || to->factor != factor)) {
+	if (assigned > 0 && (to->bad || assigned != count - before)) {
 		kbr_refuse(why, -EINVAL, 0,
-			   "assign each of the %d new partitions to %d different brokers of the cluster",
-			   count - before, factor);
+			   "assign each of the %d new partitions to different brokers of the cluster",
+			   count - before);
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	}
 	return 0;
@@ -702,13 +706,18 @@ const struct kbr_handler kbr_handle_create_partitions = {
 
 /* ---- DeleteRecords ---- */
 
-/* Does @topic only compact? Other brokers pass on the command, which may delete even then. */
+/* Compacted topics are protected from clients. Other brokers only forward the kbroker command. */
 static bool kbr_delete_records_is_barred(struct kbr_request *req, const struct kbr_topic *topic)
 {
 	s64 epoch;
 
-	return READ_ONCE(topic->config.log.compact) && !READ_ONCE(topic->config.log.retain) &&
-	       kbr_request_peer(req, &epoch) < 0;
+	if (!READ_ONCE(topic->config.log.compact) || READ_ONCE(topic->config.log.retain) ||
+	    READ_ONCE(topic->broker->config.delete_compacted) || kbr_request_peer(req, &epoch) >= 0)
+		return false;
+	/* The response has no field for a message. */
+	pr_warn_ratelimited("%s: DeleteRecords refused for compacted topic %s; delete.records.compacted.enable=true permits it\n",
+			    topic->broker->name, topic->name);
+	return true;
 }
 
 static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *admin, u32 *op_id,

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "groups/group_lead.h"
 #include "server/group_request.h"
+#include "server/server.h"
 #include "server/txn_request.h"
 
 /* First version of these three APIs that knows PRODUCER_FENCED */
@@ -272,12 +273,27 @@ const struct kbr_handler kbr_handle_add_offsets_to_txn = {
 
 /* ---- EndTxn ---- */
 
+/*
+ * May an EndTxn on @conn be refused as late if its transaction has used a newer connection? A
+ * client with a connection pool sends valid requests in that way. So the client must have given up
+ * the connection, or be a library that keeps only one connection to its coordinator.
+ */
+static bool kbr_end_txn_is_checked(const struct kbr_conn *conn)
+{
+	return READ_ONCE(conn->server->broker->config.txn_strict_end) ||
+	       test_bit(KBR_CONN_FINISHED, &conn->flags) || test_bit(KBR_CONN_GONE, &conn->flags) ||
+	       !strcmp(conn->software_name, "apache-kafka-java") ||
+	       !strcmp(conn->software_name, "librdkafka") ||
+	       strstarts(conn->software_name, "confluent-kafka-");
+}
+
 static s16 kbr_end_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 
 	if (req->header.version >= KBR_END_RAISES)
 		return kbr_txn_raise_end(broker, &tr->progress, &tr->who, tr->commit, &tr->next);
+	tr->progress.conn = kbr_end_txn_is_checked(req->conn) ? req->conn->id : 0;
 	return kbr_txn_end(broker, &tr->progress, &tr->who, tr->commit);
 }
 

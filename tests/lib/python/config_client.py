@@ -52,6 +52,11 @@ class Configs(Groups):
         """IncrementalAlterConfigs; its error"""
         return self.change(INCREMENTAL_ALTER_CONFIGS, resource, [string(name) + bytes([operation]) + string(value)], validate)
 
+    def alter_each(self, resource, name, *changes):
+        """IncrementalAlterConfigs with several (operation, value) for one config; its error"""
+        items = [string(name) + bytes([operation]) + string(value) for operation, value in changes]
+        return self.change(INCREMENTAL_ALTER_CONFIGS, resource, items, False)
+
     def resources(self, types, version=1):
         """(error, [(name, type)]); version 0 has no types"""
         self.send(LIST_CONFIG_RESOURCES, version, b"\0" + (compact_array([bytes([t]) for t in types]) if version else b"") + b"\0")

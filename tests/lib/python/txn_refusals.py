@@ -3,13 +3,16 @@
 
 The same checks run on a standalone broker and in a cluster.
 """
+import socket
 import struct
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from flexible_lib import ask
 from listener_client import Connection, array, string
 from tap import equal, say
-from txn_client import ADD_OFFSETS, COMMIT_OFFSETS, END_TXN, GROUP, Consumer, Producer
+from txn_client import (ADD_OFFSETS, API_VERSIONS, COMMIT_OFFSETS, END_TXN, GROUP, Consumer,
+                        Producer, compact)
 from waits import wait_for
 
 NOT_COORDINATOR, INVALID_REQUEST, OLD_EPOCH, NO_MAPPING, FENCED = 16, 42, 47, 49, 90
@@ -93,21 +96,52 @@ def leave_connection(producer: Producer) -> Connection:
     return producer.conns.pop(producer.broker_of(producer.coordinator))
 
 
-def check_late_end(nodes: Sequence[Any], partition: Partition) -> None:
-    """The partition must be empty."""
-    producer = started(nodes, "late", 1)
+def send_late_ends(producer: Producer, partition: Partition, software: str,
+                   close: bool = False) -> bytes:
+    """Return the values that were committed."""
     for commit, (first, second, third) in (True, b"abc"), (False, b"def"):
         errors = [write(producer, partition, bytes([first]))]
         old = leave_connection(producer)
         errors += [producer.end(commit), write(producer, partition, bytes([second]))]
+        ask(old, API_VERSIONS, 3, compact(software) + compact("1"))
+        # With the cork, the request and the end of the stream arrive in one segment.
+        old.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, close)
         old.send(END_TXN, 1, producer.head() + struct.pack(">?", commit))
+        if close:
+            old.socket.shutdown(socket.SHUT_WR)
         error = old.receive().take("ih")[1]
         say(error == NOT_COORDINATOR and old.closed(),
-            f"a late {'commit' if commit else 'abort'} is refused, and its connection is closed")
+            f"{software}: a late {'commit' if commit else 'abort'} is refused, and disconnected")
         old.close()
         producer.added.clear()
         errors += [write(producer, partition, bytes([third])), producer.end(not commit)]
         equal("the producer notices nothing", set(errors), {0})
+    return b"aef"
+
+
+def write_on_newer(producer: Producer, partition: Partition, value: bytes) -> Connection:
+    """Write over a new connection, which is returned, and go back to the old one."""
+    old = leave_connection(producer)
+    equal("a transaction begins on a newer connection", write(producer, partition, value), 0)
+    new = leave_connection(producer)
+    producer.conns[producer.broker_of(producer.coordinator)] = old
+    return new
+
+
+def check_late_end(nodes: Sequence[Any], partition: Partition,
+                   alter: Callable[[str], object]) -> None:
+    """The partition must be empty."""
+    producer = started(nodes, "late", 1)
+    for commit, value in (True, b"p"), (False, b"q"):
+        new = write_on_newer(producer, partition, value)
+        equal("a client with a pool ends it on the older one, without a retry",
+              producer.end(commit, 0), 0)
+        new.close()
+    committed = b"p" + send_late_ends(producer, partition, "closing", close=True)
+    for software in "apache-kafka-java", "librdkafka", "confluent-kafka-python":
+        committed += send_late_ends(producer, partition, software)
+    alter("transaction.strict.end.enable=true")
+    committed += send_late_ends(producer, partition, "other")
 
     old = leave_connection(producer)
     errors = [producer.init(LONG_MS)]
@@ -116,18 +150,15 @@ def check_late_end(nodes: Sequence[Any], partition: Partition) -> None:
     errors += [write(producer, partition, b"g"), producer.end(True, 0)]
     equal("InitProducerId may use a newer connection than the transaction", set(errors), {0})
 
-    old = leave_connection(producer)
-    errors = [write(producer, partition, b"h")]
-    leave_connection(producer).close()
-    producer.conns[producer.broker_of(producer.coordinator)] = old
+    write_on_newer(producer, partition, b"h").close()
     equal("a client that returns to an older connection commits when it retries",
-          {*errors, producer.end(True)}, {0})
+          producer.end(True), 0)
 
     consumer = Consumer(nodes)
 
     def values() -> bytes:
         return b"".join(value for _, value in consumer.fetch(partition, 0)[0])
     wait_for(lambda: b"h" in values())
-    equal("readers get the committed transactions, and each one whole", values(), b"aefgh")
+    equal("readers get the committed transactions, and each one whole", values(), committed + b"gh")
     consumer.close()
     producer.close()

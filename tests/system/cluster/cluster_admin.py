@@ -5,15 +5,17 @@
 give the same answer, and refusals have Kafka's codes."""
 import json
 import signal
+import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from admin_client import Admin
 from cluster_nodes import PORT, metadata, run, upgrade
-from config_client import BROKER, GROUP, SET, TOPIC
+from config_client import BROKER, DELETE, GROUP, SET, TOPIC
 from tap import equal, say
 from waits import comes_true, wait_for
 
 THROTTLED = "leader.replication.throttled.replicas"
+PERMIT, STRICT = "delete.records.compacted.enable", "transaction.strict.end.enable"
 PAIRS = ",".join(f"{number}:1" for number in range(18))
 # The arguments of a creation, and its (error, partitions, factor) or only its error
 CREATIONS = {
@@ -25,7 +27,8 @@ CREATIONS = {
     "hundred": ({"shape": (1, 100)}, 38),
     "huge": ({"shape": (10001, 1)}, 44),
     "stranger": ({"assigned": [[1, 2], [1, 77]]}, 39),
-    "uneven": ({"assigned": [[1], [1, 2]]}, 39),
+    "uneven": ({"assigned": [[1], [1, 2]]}, (0, 2, 2)),
+    "fewer": ({"assigned": [[1, 2, 3], [2]]}, (0, 2, 1)),
     "twice": ({"assigned": [[1, 1]]}, 39),
 }
 
@@ -38,9 +41,22 @@ def validations(node, client, stage):
         equal("its validation has said the same", tried, done)
     name = f"{stage}-two"
     equal("that a topic exists is told first", client.create(name, (0, 100)).error, 36)
-    for assigned, wanted in ([[1]], 39), ([[1, 77]], 39), ([[2, 2]], 39), ([[3, 1]], 0):
+    for assigned, wanted in ([[1, 77]], 39), ([[2, 2]], 39), ([[3, 1]], 0):
         equal(f"CreatePartitions on {assigned}",
               [client.grow(name, 3, assigned, only) for only in (True, False)], [wanted] * 2)
+    uneven = f"{stage}-uneven"
+    equal("a new partition can have another number of replicas",
+          [client.grow(uneven, 3, [[1, 2, 3]], only) for only in (True, False)], [0, 0])
+    say(comes_true(lambda: [sorted(isr) for _, isr in metadata(node, [uneven]).values()] ==
+                   [[1], [1, 2], [1, 2, 3]]), "each partition has its replicas")
+    retention = (TOPIC, uneven), "retention.ms"
+    equal("the later of two changes of a config wins",
+          (client.alter_each(*retention, (DELETE, None), (SET, "5000")),
+           client.config(*retention)[0]), (0, "5000"))
+    for key in PERMIT, STRICT:
+        equal(f"{key} can be set for one broker, and after the upgrade for all",
+              [client.alter((BROKER, who), SET, key, "true", True) for who in (str(node.id), "")],
+              [0, 40 if stage == "old" else 0])
     changes = (((TOPIC, name), "retention.ms"), ((BROKER, ""), "log.retention.ms"),
                ((BROKER, str(node.id)), "log.retention.ms"),
                ((GROUP, "g"), "share.record.lock.duration.ms"))
@@ -62,6 +78,10 @@ def refusals(nodes, client):
     equal("DeleteRecords spares a compacted topic", client.delete_records("keys"), 44)
     wait_for(lambda: metadata(one, ["keys"]))
     one.run("partition", "delete-records", "keys", "0", "--offset", "end")
+    say(f"topic keys; {PERMIT}=true".encode() in subprocess.check_output("dmesg"),
+        "the kernel's log names the config that permits it")
+    client.alter((BROKER, ""), SET, PERMIT, "true")
+    equal("with that config DeleteRecords succeeds", client.delete_records("keys"), 0)
     three.stop_broker()
     wait_for(lambda: two.alive() == {1, 2})
     equal("a partition needs an active broker",

@@ -12,11 +12,15 @@ Node.configs = ("transaction.state.log.num.partitions=1", "offsets.topic.num.par
 
 
 def main(nodes: list[Node]) -> None:
+    def alter(config: str) -> None:
+        for node in nodes:
+            node.run("broker", "alter", "--config", config)
+
     nodes[0].run("topic", "create", "t", "--partitions", "3", "--replication-factor", "3")
     say(all(whole(nodes, *each) for each in PARTITIONS), "a topic has three replicas")
     equal("each broker leads a partition",
           {leader_of(nodes, *each) for each in PARTITIONS}, {node.id for node in nodes})
-    check_late_end(nodes, PARTITIONS[0])
+    check_late_end(nodes, PARTITIONS[0], alter)
     check_refusals(nodes, PARTITIONS)
     check_expiry(nodes, PARTITIONS,
                  lambda text: nodes[0].run("broker", "alter", "--all-brokers", "--config", text))

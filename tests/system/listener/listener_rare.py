@@ -3,8 +3,8 @@
 """The newest versions of requests, and rare cases of groups, configs and rights."""
 import struct
 
-from config_client import (ALTER_CONFIGS, BROKER, DEFAULT, DELETE, GROUP, INCREMENTAL_ALTER_CONFIGS,
-                           INVALID_REQUEST, LOGGER, SET, TOPIC, Configs)
+from config_client import (ALTER_CONFIGS, APPEND, BROKER, DEFAULT, DELETE, GROUP, INVALID_REQUEST,
+                           LOGGER, SET, SUBTRACT, TOPIC, Configs)
 from device_lib import DIR, kbroker, run, topic
 from flexible_lib import ask, nullable, receive, send, structs
 from group_client import DELETE_GROUPS, subscription
@@ -85,13 +85,25 @@ def revocation(c):
 def repeated_configs(c):
     for resource, name in (((TOPIC, "t"), "retention.ms"), ((BROKER, "1"), "log.retention.ms"),
                            ((GROUP, "g"), "share.retry.backoff.ms")):
-        key, value = string(name), string("5000")
-        put, reset = key + bytes([SET]) + value, key + bytes([DELETE]) + string(None)
-        codes = [c.change(INCREMENTAL_ALTER_CONFIGS, resource, items, False)
-                 for items in ([put, put], [reset, put], [key + bytes([SET]) + string(None)])]
-        codes.append(c.change(ALTER_CONFIGS, resource, 2 * [key + value], False))
-        equal(f"{name} twice, or without a value, changes nothing",
-              (codes, c.config(resource, name)[1]), ([INVALID_REQUEST] * 4, DEFAULT))
+        for first in (SET, "4000"), (DELETE, None):
+            equal(f"{name} is named twice, and gets the later value",
+                  (c.alter_each(resource, name, first, (SET, "5000")), c.config(resource, name)[0]),
+                  (0, "5000"))
+        items = [string(name) + string(value) for value in ("6000", "7000")]
+        equal("also with AlterConfigs",
+              (c.change(ALTER_CONFIGS, resource, items, False), c.config(resource, name)[0]),
+              (0, "7000"))
+        equal("a later deletion wins",
+              (c.alter_each(resource, name, (SET, "5000"), (DELETE, None)),
+               c.config(resource, name)[1]), (0, DEFAULT))
+        equal("a request without a value changes nothing",
+              (c.alter_each(resource, name, (SET, "5000"), (SET, None)),
+               c.config(resource, name)[1]), (INVALID_REQUEST, DEFAULT))
+    topic("lists")
+    policy = (TOPIC, "lists"), "cleanup.policy"
+    equal("two changes of a list both take effect",
+          (c.alter_each(*policy, (APPEND, "compact"), (SUBTRACT, "delete")), c.config(*policy)[0]),
+          (0, "compact"))
 
 
 def refusals(c):

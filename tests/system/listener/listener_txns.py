@@ -76,7 +76,7 @@ def main() -> None:
     topic("t")
     node = SimpleNamespace(address=HOST)
     node.id = leader_of([node], "t", 0)
-    check_late_end([node], ("t", 0))
+    check_late_end([node], ("t", 0), alter)
     check_refusals([node], [("t", 0)])
     check_expiry([node], [("t", 0)], alter)
     check_topic_ids(started([node], "ids", 2))
