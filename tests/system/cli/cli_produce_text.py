@@ -10,16 +10,24 @@ from tap import equal, say
 MARK = b"\xef\xbb\xbf"
 SAVED = MARK + b"a,1\r\nb,\r\n"
 CLEAN = [(b"a", b"1"), (b"b", None)]
+BINARY = bytes(range(256)).replace(b"\n", b"")
 CASES = (
     ("clean lines", "-K ,", b"a,1\nb,\n", 0, CLEAN, []),
-    ("a mark and CR LF", "-K ,", SAVED, 0, CLEAN, ["left out"]),
+    ("a mark and CR LF", "-K ,", SAVED, 0, CLEAN, ["left out", "--keep-bytes"]),
     ("joined files, the last one empty", "-K ,", SAVED * 2 + MARK, 0, CLEAN * 2, ["left out"]),
     ("a value that ends with CR", "-K ,", b"a,1\nb,2\r\n", 0, [(b"a", b"1"), (b"b", b"2\r")], []),
     ("--quiet", "-q -K ,", SAVED, 0, CLEAN, ["left out"]),
-    ("UTF-16", "-K ,", "a,1\r\n".encode("utf-16"), 1, [], ["UTF-16", "UTF-8"]),
+    ("UTF-16", "-K ,", "a,1\r\n".encode("utf-16"), 1, [], ["UTF-16", "UTF-8", "--keep-bytes"]),
     ("CR alone", "-K ,", b"a,1\rb,", 0, [(b"a", b"1\rb,")], ["contains a CR"]),
     ("a delimiter", "-K , -D \\n", SAVED, 0, [(MARK + b"a", b"1\r"), (b"b", b"\r")],
      ["another key", "not null"]),
+    ("--keep-bytes", "-K , --keep-bytes", SAVED + MARK, 0,
+     [(MARK + b"a", b"1\r"), (b"b", b"\r"), (None, MARK)], []),
+    ("a binary key that looks like UTF-16", "-K , --keep-bytes", b"\xff\xfe," + BINARY + b"\n", 0,
+     [(b"\xff\xfe", BINARY)], []),
+    ("--keep-bytes with the lines of a file", "-K , --keep-bytes -l -", b"\xfe\xff,1\r\n", 0,
+     [(b"\xfe\xff", b"1\r")], []),
+    ("--keep-bytes with JSON", "--input json --keep-bytes", b"", 2, [], ["used together"]),
     ("a file as one record", "-K , -", b"a,1\r", 0, [(b"a", b"1\r")], []),
     ("no keys", "", SAVED, 0, [(None, MARK + b"a,1\r"), (None, b"b,\r")], []),
 )

@@ -30,6 +30,7 @@ static const struct kb_opt produce_opts[] = {
 	{ "key-separator", 'K', "TEXT", "text between key and value; without this option records have no keys" },
 	{ "key", 'k', "KEY", "use this key for all records" },
 	{ "delimiter", 'D', "TEXT", "text that ends a record (default: \\n)" },
+	{ "keep-bytes", 0, NULL, "with -K: keep every byte, including CRs and byte order marks" },
 	{ "header", 'H', "NAME=VALUE", "add a header to all records; repeatable" },
 	{ "partition", 'p', "N", "produce to this partition" },
 	{ "timestamp", 0, "TIME", "timestamp of all records (default: now)" },
@@ -121,6 +122,7 @@ static int read_options(struct produce *p)
 	p->json = kb_opt_has("input") && !strcmp(kb_opt_get("input"), "json");
 	p->null = kb_opt_has("null");
 	p->tee = kb_opt_has("tee");
+	p->keep_bytes = kb_opt_has("keep-bytes");
 	p->left = INT64_MAX;
 	ret = kb_unescape("--delimiter", delim ? delim : "\\n", &p->delim, &p->delim_len);
 	if (ret == KB_OK && !p->delim_len)
@@ -129,12 +131,14 @@ static int read_options(struct produce *p)
 		ret = kb_unescape("--key-separator", sep, &p->key_sep, &p->key_sep_len);
 	if (ret == KB_OK && sep && !p->key_sep_len)
 		ret = kb_usage("--key-separator must not be empty");
-	if (ret == KB_OK && sep)
+	if (ret == KB_OK && sep && !p->keep_bytes)
 		p->keyed_lines = !delim && !memchr(p->key_sep, '\r', p->key_sep_len);
 	if (ret == KB_OK && sep && key)
 		ret = kb_usage("--key and --key-separator cannot be used together");
 	if (ret == KB_OK && p->json && (sep || delim))
 		ret = kb_usage("--input json and %s cannot be used together", sep ? "--key-separator" : "--delimiter");
+	if (ret == KB_OK && p->json && p->keep_bytes)
+		ret = kb_usage("--input json and --keep-bytes cannot be used together");
 	if (ret == KB_OK && p->tee && kb.json)
 		ret = kb_usage("--tee and --json cannot be used together: both write to standard output");
 	if (ret == KB_OK)

@@ -55,6 +55,7 @@ struct schedule {
  * @key_sep_len: its length
  * @delim: --delimiter, unescaped
  * @delim_len: its length
+ * @keep_bytes: --keep-bytes; CRs and byte order marks are data, and cause no warning
  * @keyed_lines: the input is lines of text with keys
  * @crlf: the first of these lines has ended with CR LF
  * @told: the marks in the input that the user was told of, see produce_text.c
@@ -93,6 +94,7 @@ struct produce {
 	size_t key_sep_len;
 	char *delim;
 	size_t delim_len;
+	bool keep_bytes;
 	bool keyed_lines;
 	bool crlf;
 	unsigned int told;

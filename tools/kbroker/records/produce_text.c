@@ -17,7 +17,7 @@ enum { TOLD_DROPPED = 1, TOLD_MARK = 2, TOLD_RETURN = 4 };
 
 static bool is_news(struct produce *p, unsigned int what)
 {
-	bool news = !(p->told & what);
+	bool news = !p->keep_bytes && !(p->told & what);
 
 	p->told |= what;
 	return news;
@@ -35,7 +35,7 @@ static int drop_marks(struct produce *p, struct kbroker_message *m)
 	size_t len = m->value_len;
 
 	if (p->in.count == 1 && (begins(line, len, "\xff\xfe") || begins(line, len, "\xfe\xff")))
-		return kb_fail(EILSEQ, "save it as UTF-8; --delimiter '\\n' takes any bytes",
+		return kb_fail(EILSEQ, "save it as UTF-8, or add --keep-bytes if the keys are binary",
 			       "cannot split keys from input in UTF-16");
 	if (begins(line, len, UTF8_MARK)) {
 		line += strlen(UTF8_MARK);
@@ -46,7 +46,7 @@ static int drop_marks(struct produce *p, struct kbroker_message *m)
 		len -= p->crlf;
 	}
 	if (len != m->value_len && is_news(p, TOLD_DROPPED))
-		kb_warn("byte order marks and trailing CRs are left out; -D '\\n' keeps them");
+		kb_warn("byte order marks and trailing CRs are left out; --keep-bytes keeps them");
 	if (p->in.count == 1 && memchr(line, '\r', len) && is_news(p, TOLD_RETURN))
 		kb_warn("the first record contains a CR; if that ends a line, set --delimiter");
 	m->value = line;
