@@ -135,6 +135,37 @@ static void test_ahead(void)
 	}
 }
 
+static void test_clock_changes(void)
+{
+	static const char east[] = "MEZ-1MESZ,M3.5.0,M10.5.0/3", west[] = "EST5EDT,M3.2.0,M11.1.0";
+	/* These are the first occurrences of the repeated times below. */
+	const int64_t oct = 1792888200000, nov = 1793511000000;
+	const struct { const char *zone, *text; int64_t now, ms; bool skipped, repeated; } all[] = {
+		{ east, "2026-03-29 02:30", NOW, 1774747800000, true, false },
+		{ west, "2026-03-08 02:30", NOW, 1772955000000, true, false },
+		{ east, "2026-10-25 02:30", NOW, oct + HOUR, false, true },
+		{ east, "2026-10-25 02:30", oct, oct, false, true },
+		{ east, "02:30", oct + HOUR - 1, oct, false, true },
+		{ east, "02:30", oct + HOUR, oct + HOUR, false, true },
+		{ west, "2026-11-01 01:30", NOW, nov, false, true },
+		{ west, "2026-11-01 01:30", nov + HOUR, nov + HOUR, false, true },
+		{ east, "2026-10-25 02:30 MESZ", NOW, oct, false, false },
+		{ east, "2026-10-25 03:00", NOW, oct + 3 * HOUR / 2, false, false },
+	};
+	struct kb_when when;
+	size_t i;
+
+	for (i = 0; i < COUNT(all); i++) {
+		setenv("TZ", all[i].zone, 1);
+		tzset();
+		tap_context("%s at %lld", all[i].text, (long long)all[i].now);
+		expect(kb_when_read(all[i].text, all[i].now, &when));
+		expect_eq(when.ms, all[i].ms);
+		expect_eq(when.skipped, all[i].skipped);
+		expect_eq(when.repeated, all[i].repeated);
+	}
+}
+
 static void test_refused(void)
 {
 	/* what the message has to say */
@@ -150,8 +181,6 @@ static void test_refused(void)
 		{ "-9999w", "before 1970" },
 		{ "Mon 2026-12-24", "24 December 2026 is a Thursday, not a Monday" },
 		{ "tomorrow Monday 09:00", "is a Friday" },
-		{ "2026-03-29 02:30", "skips 02:30" },
-		{ "2026-10-25 02:30", "repeats 02:30" },
 		{ "12:00+02:00 UTC", "two different zones" },
 		{ "12:00 MEZ +0500", "two different zones" },
 		{ "Monday midnight", "begin or end" },
@@ -269,10 +298,12 @@ static void read_weekday(void)
 	struct kb_when when;
 
 	tap_context("%s at %lld in %s", print(text, "%A %T", ms), (long long)ms, getenv("TZ"));
-	if (kb_when_read(text, ms + distance, &when))
+	expect(kb_when_read(text, ms + distance, &when));
+	expect(!strcmp(print(again, "%A %T", when.ms), text));
+	if (!when.repeated)
 		expect_eq(when.ms, ms);
 	else
-		expect(strstr(when.why, "repeats") &&
+		expect(llabs(when.ms - ms) <= HOUR &&
 		       strcmp(print(again, "%z", ms - HOUR), print(after, "%z", ms + HOUR)));
 	expect(kb_when_read_ahead(text, ms - distance, &when));
 	expect(when.ms <= ms && when.ms >= ms - HOUR);
@@ -292,6 +323,7 @@ static void test_weekdays(void)
 const struct tap_case when_cases[] = {
 	{ "times in the forms of date, journalctl, Python and others", test_forms },
 	{ "a time for later that lacks its day or year is the next such time", test_ahead },
+	{ "a local time that the clock skips or repeats is accepted", test_clock_changes },
 	{ "implausible and malformed times are refused with a reason", test_refused },
 	{ "a whole time is read back in any zone, and refused with one part more", test_printed },
 	{ "a weekday is the nearest one in any zone", test_weekdays },

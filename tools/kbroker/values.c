@@ -198,6 +198,9 @@ int kb_parse_time(const char *what, const char *text, int64_t *ms)
 	if (when.doubtful)
 		kb_warn("%s: %s counts ms since 1970, so it means %s", what, text,
 			kb_human_time(when.ms, time));
+	if (when.skipped || when.repeated)
+		kb_warn("%s: the local clock %s '%s'; using %s", what,
+			when.skipped ? "skips" : "repeats", text, kb_human_time(when.ms, time));
 	*ms = when.ms;
 	return KB_OK;
 }

@@ -21,6 +21,7 @@
 #define DIGITS		"0123456789"
 #define BILLION		1000000000
 #define MINUTE_MS	60000
+#define HOUR_MS		3600000
 #define DAY_MS		86400000LL
 /* numbers must be between the beginnings of these years */
 #define MS_1980		315532800000LL
@@ -550,7 +551,18 @@ static void find_day(struct date *d, int64_t now, bool ahead)
 		d->tm.tm_mday += step;
 }
 
-/* A daily "--at 02:30" must also work on the days on which the clock is changed. */
+/*
+ * A time that a script has just read from the clock means that moment. Otherwise the choice is that
+ * of date(1), so that both commands agree. The choice of mktime() depends on its previous call.
+ */
+static int64_t choose_repeated(int64_t first, int64_t last, int64_t now)
+{
+	if (now >= first && now < last + HOUR_MS)
+		return now < last ? first : last;
+	return local_offset(last) < 0 ? first : last;
+}
+
+/* A daily script must also work on the days on which the clock is changed. */
 static bool choose_moment(const struct date *d, int64_t now, bool ahead, struct kb_when *when)
 {
 	struct date local = *d;
@@ -560,11 +572,13 @@ static bool choose_moment(const struct date *d, int64_t now, bool ahead, struct 
 	local.zoned = false;
 	if (d->zoned && d->tm.tm_isdst >= 0 && date_ms(&local) != first)
 		return refuse(when, "the time has two different zones");
-	if (!ahead && !d->timeless && !d->midnight && (!exists || first != last))
-		return refuse(when, "the local clock %s %02d:%02d on that day; %s",
-			      exists ? "repeats" : "skips", d->tm.tm_hour, d->tm.tm_min,
-			      "add an offset like +01:00");
 	when->ms = ahead && first <= now - MINUTE_MS ? last : first;
+	if (ahead || d->timeless || d->midnight)
+		return true;
+	when->skipped = !exists;
+	when->repeated = first != last;
+	if (when->repeated)
+		when->ms = choose_repeated(first, last, now);
 	return true;
 }
 

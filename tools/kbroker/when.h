@@ -10,12 +10,16 @@
  * struct kb_when - a point in time that was read
  * @ms: ms since 1970
  * @doubtful: it was a number of ms before 1980, which is seldom what the user means
+ * @skipped: it is a local time that the clock skips when daylight saving time begins
+ * @repeated: it is a local time that the clock shows twice, and @ms is one of the two
  * @unknown: the text was refused because it has no known form
  * @why: why the text was refused: the end of a sentence that begins with the option's name
  */
 struct kb_when {
 	int64_t ms;
 	bool doubtful;
+	bool skipped;
+	bool repeated;
 	bool unknown;
 	char why[200];
 };
