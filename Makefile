@@ -29,6 +29,7 @@ help:
 	@echo "make deb            Debian packages, into build/deb"
 	@echo "make serve-packages kbroker-serve, into build/serve-packages; or only one of them:"
 	@echo "                    make serve-deb, make serve-tar, make serve-image"
+	@echo "make sources        the sources that a publisher of the packages must offer"
 	@echo "make docs           the manual as HTML, into build/docs"
 	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 	@echo ""
@@ -72,7 +73,7 @@ deb: setup-deb
 
 serve-packages: serve-deb serve-tar serve-image
 
-serve-deb serve-tar serve-image: serve-build
+serve-deb serve-tar serve-image sources: serve-build
 	@tools/build/$@
 
 docs: setup-docs
@@ -181,6 +182,6 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/transactions
 
 .PHONY: run-tier serve-build
-.PHONY: serve-packages serve-deb serve-tar serve-image
+.PHONY: serve-packages serve-deb serve-tar serve-image sources
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

@@ -23,11 +23,15 @@ packages_for()
 	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	launcher)   echo libslirp-dev patchelf libsodium23 binutils python3-docutils ;;
 	serve-packages) echo dpkg-dev ca-certificates ;;
+	offline)    packages_for source-7.3; packages_for tools; packages_for libraft-build
+		    packages_for launcher; packages_for serve-packages ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	foreign)    echo qemu-user python3 xz-utils ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
 	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev libgmp-dev debian-archive-keyring ;;
+	libraft-build) echo make autoconf automake libtool 'pkgconf|pkg-config' xz-utils
+		    packages_for daemon ;;
 	install)    echo kmod python3-docutils "$(packages_for tools)"
 		    # Without apt they are named when the module is built: it may be meant for another kernel.
 		    ! kb_has_apt || running_headers ;;

@@ -8,16 +8,11 @@ built=$KB_BUILD/serve
 launcher=$KB_BUILD/tools/kbroker-serve
 out=$KB_BUILD/serve-packages
 
-# begin_package: sets "version" by the rule of tools/build/deb, and "work" to an empty directory
-begin_package()
+# begin_work: sets "version" by the rule of tools/build/deb, and "work" to an empty directory
+begin_work()
 {
 	local now changes
 
-	[ -e "$built/root.img" ] || kb_die "there is nothing to pack: run 'make serve-build'"
-	"$KB_TOP/tools/build/setup.sh" serve-packages
-	# No build may replace the files meanwhile.
-	exec 9<"$built/.lock"
-	flock --shared 9
 	umask 022
 	now=$(date +%s)
 	if changes=$(git -C "$KB_TOP" status --porcelain 2>/dev/null) && [ -z "$changes" ]; then
@@ -31,6 +26,19 @@ begin_package()
 	trap 'rm -rf "$work"' EXIT
 }
 
+# begin_package: the same for a package of the built files
+begin_package()
+{
+	[ -e "$built/root.img" ] || kb_die "there is nothing to pack: run 'make serve-build'"
+	"$KB_TOP/tools/build/setup.sh" serve-packages
+	# The builder's own bundle may have private authorities.
+	authorities=(/usr/share/ca-certificates/mozilla/*.crt)
+	# No build may replace the files meanwhile.
+	exec 9<"$built/.lock"
+	flock --shared 9
+	begin_work
+}
+
 # end_package FILE PREFIX SUFFIX: the file takes the place of other versions, and is named
 end_package()
 {
@@ -40,6 +48,7 @@ end_package()
 }
 
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
+launcher_libraries() { ldd "$launcher" | grep -oP '/\S*(?= \()'; }
 
 # plain_tar ARGUMENT...: tar without the builder's user, times and order
 plain_tar()
@@ -61,7 +70,7 @@ add_portable()
 	local lib=$1/lib libraries
 
 	add_machine "$lib"
-	mapfile -t libraries < <(ldd "$launcher" | grep -oP '/\S*(?= \()')
+	mapfile -t libraries < <(launcher_libraries)
 	install -m 755 -t "$lib" "${libraries[@]}"
 	mv "$lib/ld-linux-x86-64.so.2" "$lib/kbroker-serve"
 	install -s -m 755 "$launcher" "$lib/launcher"

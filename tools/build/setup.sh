@@ -13,8 +13,10 @@
 #	source-6.12, source-7.3	the source of that kernel
 #	launcher	build "kbroker serve" with its kernel
 #	serve-packages	pack it
+#	offline		build and pack it later from a source pack, without a network
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
 #	daemon		compile kbrokerd, and libraft for it
+#	libraft-build	compile libraft from its source
 #	install		build the module for this machine's own kernels, and manual pages
 #	deb, debootstrap	build Debian packages; install them in a fresh Debian
 #	unit, fuzz	compile the codec in user space; with clang and libFuzzer
@@ -39,6 +41,8 @@
 # Kernels and their headers are unpacked into the cache rather than installed: a test must
 # not add a boot entry. The machine's apt sources are never touched. The exit status is 4
 # if this machine cannot have a kernel; check, check-all, release and all go on without it.
+# A source that is gone is an error. Documentation/sources.rst describes the pinned versions, and
+# the variables KBROKER_SOURCES and KBROKER_MIRRORS.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 . "$KB_TOP/tools/build/packages.sh"
@@ -80,7 +84,7 @@ expand()
 # Libraries that the tools are built with, and programs that the tests run in a machine
 cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
 		 libjose-dev
-		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
+		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
 		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
@@ -121,23 +125,17 @@ fetch_vm()
 	esac
 }
 
-# Debian 12 and Ubuntu 24.04 have an older libraft: that of Debian 12's backports serves both.
+# An installation can do without libraft, unless it was given as a file. The tests cannot.
 fetch_libraft()
 {
-	local dir=$KB_CACHE/libraft
+	local status
 
 	! "$KB_TOP/tools/build/libraft" >/dev/null || return 0
-	if kb_has_apt && (
-		kb_say "setup: unpacking libraft into the cache"
-		[[ $(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p') = 0.22.1-* ]] ||
-			archive "$(kb_host_arch)" bookworm-backports
-		unpack "$dir" libraft0 libraft-dev
-	); then
-		publish "$dir"
-	else
-		kb_say "setup: going on without kbrokerd, which clusters need. It is built with libraft.a of libraft 0.22.1:" \
-			"see Documentation/install.rst"
-	fi
+	attempt unpack_libraft
+	[ "$status" != 0 ] || return 0
+	[ "$status" = 4 ] || [ -z "$suites${KBROKER_SOURCES:-}" ] || exit "$status"
+	kb_say "setup: going on without kbrokerd, which clusters need." \
+		"It is built with libraft.a of libraft 0.22.1: see Documentation/install.rst"
 }
 
 # Debian has herd7 from release 14 on, so it comes with that release's libraries. The litmus tests are
@@ -325,8 +323,8 @@ fetch()
 	build-*) fetch_build "${1#build-}" ;;
 	vm-*) fetch_vm "${1#vm-}" ;;
 	cross-*) fetch_cross "${1#cross-}" ;;
-	uml|source-6.12) fetch_source 6.12 bookworm ;;
-	source-7.3) fetch_source 7.3 trixie-backports ;;
+	uml|source-6.12) fetch_source 6.12 ;;
+	source-7.3) fetch_source 7.3 ;;
 	kafkajs) fetch_npm kafkajs kafkajs 2.2.4 ;;
 	web)
 		fetch_npm playwright playwright-core 1.60.0
@@ -357,10 +355,7 @@ try_fetch()
 {
 	local status
 
-	set +e
-	(set -e; fetch "$1")
-	status=$?
-	set -e
+	attempt fetch "$1"
 	[ $status = 0 ] || { [ $status = 4 ] && [ -n "$suites" ]; } || exit $status
 }
 
