@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: real, because the producers never sleep
 # timeout: 900
 """Transactions in a cluster whose coordinators and leaders die: readers of committed records see each
 committed transaction in all of its partitions, and nothing of an aborted one. The offsets that a group
