@@ -114,8 +114,7 @@ $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 
 # The command's functions without its main(), for tests/unit/tools
 $(BUILD)/command.a: $(filter-out %/main.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ)
-	@rm -f $@
-	@$(AR) qcs $@ $^
+	@$(AR) qcs $@.$$$$ $^ && mv $@.$$$$ $@
 
 $(BUILD)/tests/%: $(TOP)/tests/unit/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
