@@ -35,7 +35,7 @@ static int drop_marks(struct produce *p, struct kbroker_message *m)
 	size_t len = m->value_len;
 
 	if (p->in.count == 1 && (begins(line, len, "\xff\xfe") || begins(line, len, "\xfe\xff")))
-		return kb_fail(EILSEQ, "save it as UTF-8, or add --keep-bytes if the keys are binary",
+		return kb_fail(EILSEQ, "save it as UTF-8, or add --keep-bytes for binary keys",
 			       "cannot split keys from input in UTF-16");
 	if (begins(line, len, UTF8_MARK)) {
 		line += strlen(UTF8_MARK);
