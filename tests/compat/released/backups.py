@@ -14,6 +14,7 @@ from device_lib import DIR, kbroker
 from opened import hour_later, of_kind, released_command, unpack
 import pending
 from queue_lib import remaining, values_of
+from queue_view_lib import shows
 from tap import equal, say
 
 # The kinds of lines that a restore brings back
@@ -53,6 +54,8 @@ def verified(ask, key):
 def restore(name, wanted, *options):
     fresh_broker("log.retention.ms=-1", "offsets.topic.num.partitions=3")
     kbroker("restore", PLACE, *options)
+    # A restore drops the lists of throttled replicas, because they name the old brokers.
+    wanted = [re.sub(r'"[a-z.]*throttled\.replicas": "[^"]*", ', "", line) for line in wanted]
     lost, new = differences(restorable(wanted), restorable(content(kbroker, RESTORED)))
     say(not lost and not new, name, "".join([f"missing: {line}\n" for line in lost[:10]] + [f"new: {line}\n" for line in new[:10]]))
 
@@ -66,12 +69,16 @@ def needs_key():
               ("backup", "verify", PLACE, *key_option("5a" * 32, "/run/other.key")), "key")
 
 
-def queues_go_on(wanted):
+def queues_go_on(version, wanted):
+    # From 0.5.0 on, a backup also has the time until which a job was put off.
+    oldest = [b"delayed", b"due"] if int(version) < 5 else [b"due"]
     jobs = values_of(remaining("jobs", "thumbnails"))
-    equal("its queue goes on with the oldest unfinished job", jobs[:2], [b"delayed", b"due"])
+    equal("its queue goes on with the oldest unfinished job", jobs[:len(oldest)], oldest)
+    if b"delayed" not in oldest:
+        shows("the job that was delayed by a day stays so", "thumbnails", kbroker, delayed=1)
     # Only the versions that have jobs for later also save which jobs are finished.
     for times in of_kind(wanted, "due"):
-        equal("and repeats no finished one", jobs[2:], [b"held", b"retried", b"waiting"])
+        equal("and repeats no finished one", jobs[len(oldest):], [b"held", b"retried", b"waiting"])
         pending.timed("restored", kbroker, "/dev/kbroker", times)
         pending.paused("restored", kbroker, "/dev/kbroker")
 
@@ -100,7 +107,7 @@ def test(version, fixture, wanted):
     equal("also for the released command", verified(released_command(version), key), [True] * 3)
 
     restore("the second backup restores everything", wanted, *key, "--backup", listed[1].split()[0])
-    queues_go_on(wanted)
+    queues_go_on(version, wanted)
     kbroker("backup", "prune", PLACE, *key, "--keep", "1")
     equal("a prune leaves the third one",
           [line.split()[0] for line in backups(kbroker, PLACE, *key)], [third["id"]])

@@ -74,6 +74,12 @@ def group_configs(ask):
                   for group in json.loads(ask("group", "configs", "--json")))
 
 
+def broker_configs(ask):
+    """Return a line for each config of the broker, wherever its value comes from."""
+    described = json.loads(ask("broker", "describe", "--configs", "--json"))
+    return [f"config {row['name']}={row['value']}" for row in described["all_configs"]]
+
+
 def content(ask, kinds=ALL_KINDS):
     """All lines. @ask: runs the command with these arguments and returns what it prints; @kinds: which of ALL_KINDS"""
     broker = json.loads(ask("broker", "describe", "--json"))

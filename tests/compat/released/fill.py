@@ -3,7 +3,8 @@
 the directory of a broker, or those of a cluster of three with its daemons; stop it or cut
 the power; and pack the directories into OUT, with a text of what is in them. The broker that is
 stopped also leaves its backups, plain and encrypted. "fill.py OUT mirrors stopped" packs two
-brokers and the files of the mirrors between them. Run by tests/compat/released/make.
+brokers and the files of the mirrors between them, and "fill.py OUT history stopped" a broker with
+the histories of its topics. Run by tests/compat/released/make.
 """
 import fcntl
 import glob
@@ -19,6 +20,8 @@ from backups import options_of
 import cluster_nodes
 from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
 from device_lib import DIR, batch, kbroker, set_acks
+import histories
+from hold_lib import options as config_options
 import holds
 import journal
 import mirrors
@@ -41,6 +44,9 @@ CONFIGS = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647", "offse
 PLACES = {"backups": [],
           "backups-encrypted": [f"key {bytes(range(32)).hex()}", "without orders",
                                 "without compacted", f"without {holds.TOPIC}"]}
+# A cluster needs level 8 to have these for all brokers.
+SHARED = ("controller.absence.max.ms=7200000", "group.consumer.max.session.timeout.ms=1800000",
+          "sasl.oauthbearer.expected.audience=orders,billing")
 DAY_MS = 86400000
 HEADER = f"""# SPDX-License-Identifier: GPL-2.0-only
 # What is in the archive of this name, as tests/compat/released/content.py shows it. Records with
@@ -73,13 +79,17 @@ class Filler:
         self.ask("topic", "create", name, "--partitions", str(partitions),
                  *(word for config in configs for word in ("--config", config)))
 
+    def save(self, path, text):
+        """Write a file that the command can read."""
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(text)
+
     def produce(self, topic, lines, *options):
-        with open("/run/lines", "w", encoding="utf-8") as file:
-            file.write("".join(line + "\n" for line in lines))
+        self.save("/run/lines", "".join(line + "\n" for line in lines))
         self.ask("produce", topic, "/run/lines", "--lines", *options)
 
-    def write(self, topic, text, acks=-1):
-        fd = os.open(f"{self.devices}/{topic}/0", os.O_WRONLY)
+    def write(self, topic, text, acks=-1, partition=0):
+        fd = os.open(f"{self.devices}/{topic}/{partition}", os.O_WRONLY)
         set_acks(fd, acks)
         os.write(fd, text.encode())
         os.close(fd)
@@ -225,8 +235,7 @@ class Filler:
 
     def security(self, everywhere):
         """A user, a mapping, quotas, and ACLs that protect one topic. @everywhere: options for a config of all brokers"""
-        with open("/run/password", "w", encoding="utf-8") as file:
-            file.write(PASSWORD)
+        self.save("/run/password", PASSWORD)
         self.topic("secret", 1)
         self.ask("user", "add", "alice", "--password-file", "/run/password")
         self.ask("user", "map", "User:carol", "nobody")
@@ -237,6 +246,15 @@ class Filler:
         self.ask("broker", "alter", *everywhere, "--config", "authorizer.class.name=StandardAuthorizer",
                  "--config", "allow.everyone.if.no.acl.found=true")
 
+    def configs(self, everywhere):
+        """Set the configs of topics, groups and brokers that came with level 8."""
+        pairs = ",".join(f"{partition}:{node}" for partition in range(6) for node in (1, 2, 3))
+        self.ask("topic", "alter", "changed", "--config", "max.decompressed.message.bytes=70000",
+                 "--config", f"leader.replication.throttled.replicas={pairs}")
+        self.ask("group", "alter", "billing", "--config", "consumer.session.timeout.ms=50000")
+        self.ask("broker", "alter", *everywhere, *config_options(*SHARED))
+        self.extra += [f"config {config}" for config in SHARED]
+
     def fill(self, *everywhere):
         self.topics()
         self.groups()
@@ -246,6 +264,7 @@ class Filler:
         self.queues()
         pending.fill(self, DISK)
         holds.fill(self)
+        self.configs(everywhere)
         self.security(everywhere)
         self.extra.append(f"clock {int(time.time())}")
 
@@ -277,11 +296,11 @@ def boot(journaled):
         raise RuntimeError(f"not only in a journal: {wrong}")
 
 
-def pack(out, name, directory, wanted):
+def pack(out, name, directory, wanted, scratch=DISK):
     with open(f"{out}/{name}.txt", "w", encoding="utf-8") as file:
         file.write(HEADER + "".join(line + "\n" for line in wanted))
     # The daemons prepare files for later entries: only a copy has holes there.
-    copy = f"{DISK}/copy-{name}"
+    copy = f"{scratch}/copy-{name}"
     subprocess.run(("cp", "-a", "--sparse=always", directory, copy), check=True)
     subprocess.run(f"tar -C {copy} -cS --numeric-owner --sort=name --exclude=socket --exclude=pid --exclude=out . | "
                    f"xz -9e >{out}/{name}.tar.xz", shell=True, check=True)
@@ -373,9 +392,15 @@ def fill_mirrors(out, _):
     mirrors.fill(lambda directory, lines: pack(out, "mirrors", directory, lines))
 
 
+def fill_history(out, _):
+    histories.fill(lambda directory, lines: pack(out, "history", directory, lines))
+
+
 def main():
     out, kind, end = sys.argv[1:]
-    {"alone": fill_alone, "cluster": fill_cluster, "mirrors": fill_mirrors}[kind](out, end)
+    {"alone": fill_alone, "cluster": fill_cluster, "mirrors": fill_mirrors,
+     "history": fill_history}[kind](out, end)
 
 
-main()
+if __name__ == "__main__":
+    main()

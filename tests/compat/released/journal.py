@@ -2,13 +2,13 @@
 """Acknowledged records that a power cut leaves only in the journal. fill() has a released version
 write them, and check() proves that no other file has them, so that only a replay can find them.
 """
-import os
 import pathlib
 
-from device_lib import kbroker, set_acks
+from device_lib import kbroker
 from tap import equal
 
 TOPIC = "journaled"
+FILES = {"journal.0", "journal.1"}
 # A broker creates its journal after 32 small syncs, and a log joins it with its second one.
 WRITES, LAST = 60, 10
 
@@ -18,14 +18,11 @@ def fill(filler, brokers):
     # Neither a checkpoint nor the kernel is to write the segments before the power cut.
     for ask in brokers:
         ask("broker", "alter", "--config", "log.flush.offset.checkpoint.interval.ms=3600000")
-    pathlib.Path("/proc/sys/vm/dirty_writeback_centisecs").write_text("0", encoding="ascii")
+    filler.save("/proc/sys/vm/dirty_writeback_centisecs", "0")
     filler.topic(TOPIC, 2)
     values = [f"{TOPIC}:{number:03}" for number in range(WRITES)]
     for number, value in enumerate(values):
-        fd = os.open(f"{filler.devices}/{TOPIC}/{number % 2}", os.O_WRONLY)
-        set_acks(fd, -1)
-        os.write(fd, f"{value}\n".encode())
-        os.close(fd)
+        filler.write(TOPIC, f"{value}\n", partition=number % 2)
     return values[-LAST:]
 
 
@@ -38,7 +35,7 @@ def misplaced(directory, values):
             if value.encode() in data:
                 places[value].add(path.name)
     return {value: names for value, names in places.items()
-            if not names or names - {"journal.0", "journal.1"}}
+            if not names or names - FILES}
 
 
 def check(name, directory, values, wanted):

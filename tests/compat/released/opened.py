@@ -12,7 +12,8 @@ import time
 
 from adopt_lib import Machine
 import cluster_nodes
-from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences, level
+from content import (FAR_FUTURE_MS, OPEN, PASSWORD, alone, broker_configs, connect, content,
+                     coordinator, differences, level)
 import device_lib
 from device_lib import DIR, batch, kbroker
 import holds
@@ -32,11 +33,12 @@ SASL_PORT = 9093
 USED = ("producer", "transaction", "clock", "level", "journal", "due")
 
 
-def unpack(version, name, directory):
-    """Everything into an empty directory; the lines that must be found"""
+def unpack(version, name, directory, *options):
+    """Everything into an empty directory; the lines that must be found. @options: for tar"""
     shutil.rmtree(directory, ignore_errors=True)
     os.makedirs(directory)
-    subprocess.run(("tar", "-C", directory, "-xJf", f"{HERE}/{version}/{name}.tar.xz"), check=True)
+    subprocess.run(("tar", "-C", directory, *options, "-xJf", f"{HERE}/{version}/{name}.tar.xz"),
+                   check=True)
     with open(f"{HERE}/{version}/{name}.txt", encoding="utf-8") as file:
         wanted = [line for line in file.read().splitlines() if not line.startswith("#")]
     for values in of_kind(wanted, "journal"):
@@ -74,6 +76,8 @@ def compare(name, wanted, ask, seconds=0):
 
     def look():
         found = [line for line in content(ask, kinds) if line.split(" ", 1)[0] in kinds]
+        if "config" in kinds:
+            found += set(broker_configs(ask)).intersection(wanted)
         lost[:], new[:] = differences(wanted, found)
         return not lost and not new
     if not say(comes_true(look, seconds), name):
