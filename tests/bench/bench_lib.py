@@ -37,6 +37,11 @@ def build(kernel: str, share: str) -> str:
     """Build the module, the tools, the counter and the clients; return the directory with the clients."""
     call(["tools/build/module", kernel])
     call(["make", "-s", "-C", "tools", f"BUILD={BUILD}/tools"])
+    return build_clients(share)
+
+
+def build_clients(share: str) -> str:
+    """Build the counter and the clients, and return the clients' directory."""
     share = os.path.join(OUT, share)
     shutil.rmtree(share, ignore_errors=True)
     os.makedirs(os.path.join(share, "bin"))

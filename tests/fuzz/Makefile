@@ -3,6 +3,7 @@
 # libFuzzer over every parser of outside bytes, with clang's sanitizers.
 #	make check			some seconds
 #	make fuzz SECONDS=3600		so long for each target
+#	make links			only show that the targets compile and link, without clang
 
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
 KBROKER_BUILD ?= $(TOP)/build
@@ -21,9 +22,10 @@ MODULE	:= users entries mapping words
 COMMAND	:= json s3xml s3ini manifest ledger
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf token
 
-FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
+INSTRUMENT := -O1 -g -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all
+ENGINE	:= -fsanitize=fuzzer,address,undefined
+FUZZ_CFLAGS := $(INSTRUMENT) -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
-	-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib -I$(TOP) -I$(TOP)/tests/unit/include
 FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
 
@@ -50,7 +52,13 @@ COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
 	$(BUILD)/tests/fuzz/tokend/token.o
 
-all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
+all: targets $(BUILD)/corpus
+targets: $(TARGETS:%=$(BUILD)/%)
+
+# These programs cannot run, because they lack libFuzzer's main().
+links:
+	@$(MAKE) targets BUILD=$(BUILD)-links CLANG=gcc \
+		INSTRUMENT='-O0 -fdata-sections' ENGINE=-Wl,--defsym=main=LLVMFuzzerTestOneInput
 
 list:
 	@printf '%s\n' $(TARGETS)
@@ -73,7 +81,7 @@ $(BUILD)/token: $(TOKEN_ALL)
 $(BUILD)/token: FUZZ_LIBS = $(shell $(PKG_CONFIG) --libs jose)
 $(filter-out %/token,$(TARGETS:%=$(BUILD)/%)): $(OBJECTS)
 $(TARGETS:%=$(BUILD)/%):
-	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
+	@$(CLANG) $(ENGINE) -o $@ $^ $(FUZZ_LIBS)
 
 $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)/tests/fuzz/module/broker.h \
 	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
@@ -108,8 +116,8 @@ $(BUILD)/%.o: $(TOP)/%.c
 	@$(CCACHE) $(CLANG) $(FUZZ_CFLAGS) -MT $@ -c -o $@ $<
 
 clean:
-	rm -rf $(BUILD)
+	rm -rf $(BUILD) $(BUILD)-links
 
-.PHONY: all list check fuzz clean
+.PHONY: all targets links list check fuzz clean
 -include $(TOKEN_ALL:.o=.d)
 -include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d) $(COMMAND_ALL:.o=.d)
