@@ -45,9 +45,9 @@ class Machine:
             shutil.copy(f"/lib/systemd/system/{name}", UNITS)
         for name in "kbroker", "kbrokerd", "kbroker-tlsd", "kbroker-tokend":
             shutil.copy(shutil.which(name), "/usr/sbin")
-        for name in "kbroker", "kbrokerd", "kbroker-tlsd", "kbroker-tokend", "kbroker-backup":
-            text = read(f"{TOP}/tools/systemd/{name}.service").replace("@SBINDIR@", "/usr/sbin")
-            write(f"{UNITS}/{name}.service", text.replace("@CONFDIR@", "/etc/kbroker"))
+        for path in *TOP.glob("tools/systemd/*.service"), *TOP.glob("tools/systemd/*.timer"):
+            text = read(path).replace("@SBINDIR@", "/usr/sbin")
+            write(f"{UNITS}/{path.name}", text.replace("@CONFDIR@", "/etc/kbroker"))
 
     def boot(self):
         """Return when systemd has tried to start all units that are enabled."""

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: check
-"""The commands of Documentation/backup.rst, as a reader types them. The selftest "units" has those of the timer."""
+"""The commands of Documentation/backup.rst, as a reader types them.
+The selftest units_services has those of the timer.
+"""
 import os
 import re
 import shutil
