@@ -71,6 +71,9 @@ uninstall:
 deb: setup-deb
 	@tools/build/deb
 
+# The packages and sources of a changed tree get one version, which is the time of this call.
+serve-deb serve-tar serve-image sources: export KB_MAKE_TIME := $(shell date +%s)
+
 serve-packages: serve-deb serve-tar serve-image
 
 serve-deb serve-tar serve-image sources: serve-build

@@ -163,6 +163,22 @@ newest_image()
 	echo "$kver" >"$2/version"
 }
 
+# takes_patches DEB: succeeds if the patches of the user-mode kernel apply to the source in DEB
+takes_patches()
+(
+	shopt -s nullglob
+	patches=("$KB_TOP"/tools/vm/uml/patches/*.patch) trial=$1.trial
+
+	[ ${#patches[@]} -gt 0 ] || exit 0
+	trap 'rm -rf "$trial"' EXIT
+	mkdir -p "$trial"
+	# tar misses the files that a patch adds, and patch reports all others.
+	dpkg-deb --fsys-tarfile "$1" | tar -xO --wildcards '*/linux-source-*.tar.xz' |
+		tar -x -I 'xz -T0' -C "$trial" --strip-components=1 --wildcards \
+			-T <(sed -n 's|^+++ b/|*/|p' "${patches[@]}" | sort -u) 2>/dev/null || true
+	cat "${patches[@]}" | patch -s -f -d "$trial" -p1 >&2
+)
+
 # newest_source SERIES DIR
 newest_source()
 {
@@ -173,6 +189,9 @@ newest_source()
 	available "linux-source-$1" || kb_die "Debian's $suite no longer has the source of Linux $1"
 	download "$2" "linux-source-$1"
 	version_of "linux-source-$1" >"$2/version"
+	[[ $1 = 6.12 || $(<"$2/version") = "$(pinned_version "source-$1")" ]] ||
+		takes_patches "$2"/*.deb ||
+		kb_die "kbroker's patches do not apply to Linux $(<"$2/version")"
 }
 
 # newest_libraft ARCH|native DIR: Debian 12 and Ubuntu 24.04 have an older libraft, and that of

@@ -14,7 +14,7 @@ begin_work()
 	local now changes
 
 	umask 022
-	now=$(date +%s)
+	now=${KB_MAKE_TIME:-$(date +%s)}
 	if changes=$(git -C "$KB_TOP" status --porcelain 2>/dev/null) && [ -z "$changes" ]; then
 		now=$(git -C "$KB_TOP" log -1 --format=%ct)
 	fi
