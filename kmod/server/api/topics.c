@@ -156,7 +156,7 @@ static void kbr_topics_answer(struct kbr_request *req, struct kbr_admin *admin, 
  * struct kbr_assignments - the replica assignments that a client has sent
  * @words: encoded as in struct kbr_topic_wish, in request order; NULL if there are none, or without memory
  * @used: entries of @words in use
- * @factor: a new topic's replication factor, which the controller takes from the last partition
+ * @factor: the replicas of a new topic's last partition; the controller's answer overrides it
  * @bad: the assignments are invalid or could not be stored
  */
 struct kbr_assignments {

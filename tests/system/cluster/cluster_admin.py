@@ -28,13 +28,13 @@ CREATIONS = {
     "huge": ({"shape": (10001, 1)}, 44),
     "stranger": ({"assigned": [[1, 2], [1, 77]]}, 39),
     "uneven": ({"assigned": [[1], [1, 2]]}, (0, 2, 2)),
-    "fewer": ({"assigned": [[1, 2, 3], [2]]}, (0, 2, 1)),
     "twice": ({"assigned": [[1, 1]]}, 39),
 }
 
 
 def validations(node, client, stage):
-    for name, (arguments, wanted) in CREATIONS.items():
+    fewer = {"assigned": [[1, 2, 3], [2]]}, (0, 2, 1 if stage == "old" else 3)
+    for name, (arguments, wanted) in (CREATIONS | {"fewer": fewer}).items():
         tried, done = (client.create(f"{stage}-{name}", validate=only, **arguments)
                        for only in (True, False))
         equal(f"{stage}: CreateTopics {name}: {client.message}", done.error or done[:3], wanted)

@@ -252,8 +252,12 @@ void kbd_assign_inactive(const struct kbd_state *state, struct kbd_buf *request)
 	kbd_put(request, KBROKER_A_REQUEST_ASSIGNMENT, words, used * sizeof(*words));
 }
 
+/* From this level on, unequal partitions give a topic their largest factor, not their last one. */
+#define LARGEST_FACTOR_LEVEL	9
+
 /* Number of partitions in an assignment; 0 if there is none */
-static u32 assignment_count(const struct kbd_attr *assignment, unsigned int *factor)
+static u32 assignment_count(const struct kbd_state *state, const struct kbd_attr *assignment,
+			    unsigned int *factor)
 {
 	struct kbd_set replicas;
 	size_t pos = 0;
@@ -262,7 +266,8 @@ static u32 assignment_count(const struct kbd_attr *assignment, unsigned int *fac
 	if (!assignment->data)
 		return 0;
 	while (pos < assignment->len && assignment_next(assignment, &pos, &replicas)) {
-		*factor = replicas.count;
+		if (!count || replicas.count > *factor || state->level < LARGEST_FACTOR_LEVEL)
+			*factor = replicas.count;
 		count++;
 	}
 	return count;
@@ -289,7 +294,7 @@ void kbd_apply_topic_new(struct kbd_applying *apply)
 	const u8 *id = attr[KBROKER_A_REQUEST_TOPIC_ID].data;
 	unsigned int factor = kbd_u16(&attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
 	u32 count = kbd_u32(&attr[KBROKER_A_REQUEST_PARTITIONS]);
-	u32 assigned = assignment_count(&attr[KBROKER_A_REQUEST_ASSIGNMENT], &factor);
+	u32 assigned = assignment_count(apply->state, &attr[KBROKER_A_REQUEST_ASSIGNMENT], &factor);
 	int configs = kbd_configs_check(apply);
 	struct kbd_partition *part;
 	struct kbd_topic *topic;
