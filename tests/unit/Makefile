@@ -34,6 +34,8 @@ SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)
+# These programs run elsewhere, but are built with the tests so that they keep compiling.
+all: $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/gen-packed cleaned schemas acls)
 
 # One stream of TAP, in which each compiler is a test with tests of its own
 check: all
