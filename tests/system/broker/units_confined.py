@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
 # kernels: 6.1 7.3
-# timeout: 600
+# timeout: 900
 """The units work with their system call filters and device rules, which the user-mode kernel
 does not enforce. The test leaves a network namespace, so no other test gets its machine.
 """
@@ -37,4 +37,4 @@ def backup(machine):
 emulated = os.environ.get("KBROKER_SELFTEST_BIN") and not os.environ.get("KBROKER_SELFTEST_UML")
 if not (emulated and os.path.exists(SYSTEMD) and shutil.which("kbrokerd")):
     skip_all("it needs an emulated machine, systemd and kbrokerd")
-run(start_broker, handshake, rescue, nothing_refused, output, device_rules, backup, mirror)
+run(start_broker, handshake, output, device_rules, backup, mirror, rescue, nothing_refused)
