@@ -59,7 +59,8 @@ def files_with(data, values):
     """Return the names of the journals and segments that have any value. This mounts the disk."""
     files = f"{DISK}/node?/journal.? {DISK}/node?/{journal.TOPIC}-?/*.log"
     with Broker("--data", data, "--no-broker") as idle:
-        paths = idle.sh(f"grep -lF -e {' -e '.join(values)} {files}").split()
+        # With -F, the grep of BusyBox misses text that follows a zero byte.
+        paths = idle.sh(f"grep -l -e {' -e '.join(values)} {files}").split()
     return {os.path.basename(path) for path in paths}
 
 
