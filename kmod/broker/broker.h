@@ -28,6 +28,7 @@
 #include "base/latency.h"
 #include "base/limits.h"
 #include "base/refusal.h"
+#include "broker/shortage.h"
 #include "broker/trash.h"
 #include "control/config.h"
 #include "control/net.h"
@@ -131,6 +132,9 @@ enum kbr_broker_state {
  * @upkeep: periodic work: retention, checkpoints, file cache, scrub; only it writes the members marked "(upkeep)"
  * @held: deletes what the groups of retention.hold.groups have finished; apart from @upkeep, as it waits for brokers
  * @losses: adjusts transactions and groups to logs that have lost records (ops/losses.c)
+ * @own_files: restores removed files, on @ops_wq (ops/own_files.c)
+ * @own_files_seen: a bit for each of these files that has existed (@ops_wq)
+ * @own_files_lost: the last attempt to restore them has failed (@ops_wq)
  * @checkpoint: writes the checkpoint files; separate from @upkeep, because that takes long with many partitions
  * @checkpoint_lock: held while the checkpoint files are written; nests only inside operations
  * @checkpoints_due: a checkpointed offset has changed
@@ -162,6 +166,8 @@ enum kbr_broker_state {
  * @compacts: a log was compacted, so the cleaner checkpoint is written, too (READ_ONCE, WRITE_ONCE)
  * @reserve: size of the file that holds back space for a full disk (disk_reserve.h); 0 if there is none
  * @repairing: some partitions wait for the repair of their log after a failed sync (upkeep)
+ * @small_reserve: see &kbr_broker_params
+ * @lacked_space: an append has got -ENOSPC since the last round of upkeep (READ_ONCE)
  * @found_full: this round of upkeep has found the disk full (upkeep)
  * @withdrawn: enum kbroker_withdrawn (READ_ONCE)
  * @disk_full: the last round found the disk full: the controller should prefer other leaders
@@ -183,6 +189,7 @@ enum kbr_broker_state {
  * @quotas: how much clients may use (auth/quota.h)
  * @acls: access control lists
  * @lost_records: acknowledged records that were lost to failed syncs
+ * @shortages: the memory limits that clients have reached
  * @handles: open devices
  * @writers: devices that are open for writing
  * @handles_changes: counts opens and closes, for dumps of open devices
@@ -255,6 +262,9 @@ struct kbr_broker {
 	struct delayed_work upkeep;
 	struct work_struct held;
 	struct work_struct losses;
+	struct work_struct own_files;
+	u32 own_files_seen;
+	bool own_files_lost;
 	struct work_struct checkpoint;
 	struct mutex checkpoint_lock;
 	atomic_t checkpoints_due;
@@ -282,6 +292,8 @@ struct kbr_broker {
 	bool compacts;
 	u32 reserve;
 	bool repairing;
+	bool small_reserve;
+	bool lacked_space;
 	bool found_full;
 	u8 withdrawn;
 	bool disk_full;
@@ -303,6 +315,7 @@ struct kbr_broker {
 	struct kbr_quotas *quotas;
 	struct kbr_acls *acls;
 	atomic64_t lost_records;
+	struct kbr_shortage shortages[KBR_SHORTAGE_KINDS];
 	atomic_t handles;
 	atomic_t writers;
 	atomic_t handles_changes;
@@ -333,6 +346,7 @@ struct kbr_broker {
  * @default_uid: the request named no owner, so a stored owner takes precedence over @uid
  * @default_gid: the same for @gid
  * @default_mode: the same for @mode
+ * @small_reserve: the reserve has no part for groups, which is costly on the RAM disks of tests
  * @configs: broker configs; on success the broker takes ownership, and this member is zeroed
  * @listeners: where it listens; copied
  * @listeners_count: entries of @listeners
@@ -348,6 +362,7 @@ struct kbr_broker_params {
 	bool default_uid;
 	bool default_gid;
 	bool default_mode;
+	bool small_reserve;
 	struct kbr_config_set configs;
 	const struct kbr_listener_params *listeners;
 	unsigned int listeners_count;

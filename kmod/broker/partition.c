@@ -359,6 +359,8 @@ void kbr_partition_note_append_error(struct kbr_partition *part, int err)
 	case EUNATCH:
 		return;
 	}
+	if (err == -ENOSPC)
+		WRITE_ONCE(part->topic->broker->lacked_space, true);
 	WRITE_ONCE(part->append_error_ms, kbr_clock_mono_ms());
 	/* Pairs with the acquire in kbr_nl_partition_fill_append_error(). */
 	smp_store_release(&part->append_error, err);
@@ -379,7 +381,7 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	/* Pairs with the release in kbr_partition_sync_failed(); before the append. */
 	p->failures = smp_load_acquire(&part->sync_failures);
 	/* Starting the write-back can wait for the disk, so only a writer that will wait for it anyway does that. */
-	append->syncs = !async && p->acks == KBR_ACKS_ALL && !p->lazy &&
+	append->syncs = !async && (p->acks == KBR_ACKS_ALL || p->durable) && !p->lazy &&
 			(!p->nowait || p->defer_sync);
 	err = kbr_log_append(&part->log, append, !p->final);
 	if (unlikely(err == -ENOSPC))
@@ -551,6 +553,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		.mirror = p->mirror,
 		.from_zero = p->from_zero,
 		.known_only = p->known_only,
+		.origin = p->origin.end ? &p->origin : NULL,
 		.cuts = p->chained ? &part->sync_failures : NULL,
 		.cuts_seen = p->failures,
 		.follows = p->chained ? p->base_offset : 0,
@@ -695,6 +698,17 @@ static int kbr_partition_fate(const struct kbr_partition *part, s64 offset, u32 
 int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failures)
 {
 	return kbr_partition_fate(part, offset, failures, kbr_partition_hw(part));
+}
+
+int kbr_partition_durable(const struct kbr_partition *part, s64 offset, u32 failures)
+{
+	/*
+	 * Without followers the sync commits the record, and the writer's next read must find it.
+	 * A former leader may have to truncate any record that is not committed.
+	 */
+	if (!kbr_partition_has_followers(part) || kbr_partition_state(part) != KBR_PARTITION_LEADER)
+		return kbr_partition_acked(part, offset, failures);
+	return kbr_partition_fate(part, offset, failures, kbr_log_synced(&part->log));
 }
 
 static int kbr_partition_wait_result(long left, int fate)

@@ -150,6 +150,7 @@ struct kbr_produce_txn {
  * @takes_turn: for work items: return -EAGAIN if too many others are appending (kbr_partition.turnstile is full)
  * @defer_sync: the caller will call kbr_partition_request_sync(), so that its appends to several partitions share a
  *	sync
+ * @durable: with @defer_sync, the writer waits for the leader's sync although @acks is 1
  * @lazy: nobody waits for the acks yet, so the sync may wait for further appends
  * @chained: fail with -EIO if the log may have lost an earlier append, whose @failures are given
  * @final: the append is for a device's last close(): it ignores signals and does not wait for room
@@ -157,6 +158,7 @@ struct kbr_produce_txn {
  * @from_zero: the first batch of a transaction must have sequence 0 (transaction.version 2)
  * @known_only: a producer that the partition does not know must begin with sequence 0; else -ESRCH
  * @mirror: the write copies another topic to a mirror topic: the batches keep their offsets and times (M3 to M5)
+ * @origin: in/out: for one batch that a former leader sends again, where it was appended
  * @txn: the device transaction, for batches that are forwarded to another broker; else NULL
  * @txn_owner: see kbr_producer_check_txn()
  * @txn_guard: in/out: 0 at first; see kbr_partition_produce()
@@ -180,6 +182,7 @@ struct kbr_produce {
 	bool nowait;
 	bool takes_turn;
 	bool defer_sync;
+	bool durable;
 	bool lazy;
 	bool chained;
 	bool final;
@@ -187,6 +190,7 @@ struct kbr_produce {
 	bool from_zero;
 	bool known_only;
 	bool mirror;
+	struct kbr_origin origin;
 	const struct kbr_produce_txn *txn;
 	u64 txn_owner;
 	u64 txn_guard;
@@ -254,6 +258,8 @@ void kbr_partition_sync_markers(struct kbr_partition *part);
  * leader (the records may still be committed); -ENODEV deleted or stopped.
  */
 int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failures);
+/** kbr_partition_durable() - like kbr_partition_acked(), but the leader's own sync is enough */
+int kbr_partition_durable(const struct kbr_partition *part, s64 offset, u32 failures);
 
 /**
  * kbr_partition_wait_acks() - wait until @offset is committed

@@ -37,8 +37,7 @@ static void kbr_prod_test_good(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, got.base_offset, 3 * (version - 3));
 		KUNIT_EXPECT_EQ(test, got.append_time, -1);
 		KUNIT_EXPECT_EQ(test, got.start, 0);
-		if (version & 1)
-			KUNIT_EXPECT_EQ(test, kbr_partition_hw(part), got.base_offset + 3);
+		KUNIT_EXPECT_EQ(test, kbr_partition_hw(part), got.base_offset + 3);
 	}
 	KUNIT_EXPECT_EQ(test, kbr_test_read(part, 0, value, sizeof(value)), 0);
 	KUNIT_EXPECT_STREQ(test, value, "v");
@@ -396,17 +395,70 @@ static void kbr_prod_test_expect_end(struct kbr_test_request *tr, s64 end)
 	kbr_test_release(tr);
 }
 
-/* ListOffsets waits for the sync of what acks=1 has acknowledged, and never shows what is not synced. */
-static void kbr_prod_test_listed(struct kunit *test)
+/* acks=1 waits for the sync, also for a repeated batch, and requests in flight share it. */
+static void kbr_prod_test_leader_acks(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_prod_test_begin(test, NULL, NULL);
-	struct kbr_test_request *late, *patient;
+	struct kbr_syncer_stats before, after;
+	struct kbr_test_request *tr[8];
+	struct kbr_test_produced got;
+	struct kbr_test_batch batch;
+	unsigned int i;
+
+	kbr_log_env_get_stats(&ts->server.broker->env, &before);
+	kbr_ram_hold_syncs(ts->tb->dir, true);
+	for (i = 0; i < ARRAY_SIZE(tr); i++) {
+		kbr_test_batch(&batch, "v", 1);
+		kbr_test_batch_from(&batch, 4711, 0, i / 2);
+		tr[i] = kbr_test_produce_begin(ts, 8, KBR_ACKS_LEADER, KBR_TEST_LONG_MS, 1);
+		kbr_test_produce_topic(tr[i], "t", 1);
+		kbr_test_produce_partition(tr[i], 0, &batch);
+		KUNIT_EXPECT_EQ(test, kbr_test_send(tr[i]), KBR_REQUEST_PARKED);
+		KUNIT_EXPECT_TRUE(test, tr[i]->req.settled);
+	}
+	kbr_ram_hold_syncs(ts->tb->dir, false);
+	for (i = 0; i < ARRAY_SIZE(tr); i++) {
+		KUNIT_EXPECT_EQ(test, kbr_prod_test_result(tr[i], &got), 0);
+		KUNIT_EXPECT_EQ(test, got.base_offset, i / 2);
+	}
+	kbr_log_env_get_stats(&ts->server.broker->env, &after);
+	/* The first batch may go alone, and upkeep may come in between. */
+	KUNIT_EXPECT_LE(test, after.rounds - before.rounds, 3ULL);
+	kbr_test_server_end(ts);
+}
+
+/* acks=1 learns of a failed sync, and does not wait for one with flush.policy=async. */
+static void kbr_prod_test_leader_acks_disk(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_prod_test_begin(test, NULL, NULL);
 	struct kbr_test_produced got;
 	struct kbr_test_batch batch;
 
-	kbr_ram_hold_syncs(ts->tb->dir, true);
 	kbr_test_batch(&batch, "v", 1);
+	kbr_ram_fail(ts->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/");
 	kbr_test_produce_one(ts, 8, KBR_ACKS_LEADER, &batch, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 56);
+	kbr_test_server_end(ts);
+
+	ts = kbr_prod_test_begin(test, "flush.policy", "async");
+	kbr_ram_hold_syncs(ts->tb->dir, true);
+	kbr_test_produce_one(ts, 8, KBR_ACKS_LEADER, &batch, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 0);
+	kbr_ram_hold_syncs(ts->tb->dir, false);
+	kbr_test_server_end(ts);
+}
+
+/* ListOffsets waits for the sync of a device's write with acks 1, and shows only synced records. */
+static void kbr_prod_test_listed(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_prod_test_begin(test, NULL, NULL);
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, "t");
+	struct kbr_partition *part = kbr_topic_partition(topic, 0);
+	struct kbr_test_request *late, *patient;
+
+	kbr_ram_hold_syncs(ts->tb->dir, true);
+	KUNIT_EXPECT_EQ(test, kbr_test_produce(part, "v", KBR_ACKS_LEADER), 0);
+	kbr_topic_put(topic);
 	/* its client leaves */
 	kbr_test_release(kbr_prod_test_ask_end(ts));
 	late = kbr_prod_test_ask_end(ts);
@@ -652,6 +704,8 @@ static struct kunit_case kbr_prod_test_cases[] = {
 	KUNIT_CASE(kbr_prod_test_no_acks),
 	KUNIT_CASE(kbr_prod_test_idempotent),
 	KUNIT_CASE(kbr_prod_test_timeout),
+	KUNIT_CASE(kbr_prod_test_leader_acks),
+	KUNIT_CASE(kbr_prod_test_leader_acks_disk),
 	KUNIT_CASE(kbr_prod_test_listed),
 	KUNIT_CASE(kbr_prod_test_late_errors),
 	KUNIT_CASE(kbr_prod_test_late_many),

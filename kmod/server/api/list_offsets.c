@@ -4,9 +4,9 @@
  * least the given timestamp. With read_committed, the last offset is the last stable offset. There is no tiered
  * storage, so all offsets are local.
  *
- * Without followers, clients expect to find a record as soon as it is acknowledged with
- * acks=1. If a partition has such records that are not synced yet, the response is discarded,
- * and written again after their sync.
+ * Without followers, clients expect to find a record as soon as its write has returned, which with
+ * acks=0, or acks 1 on a device, is before its sync. If a partition has such records, the response
+ * is discarded, and written again after their sync.
  */
 #include <linux/slab.h>
 #include <linux/xarray.h>

@@ -7,7 +7,7 @@
  * A request waits for two things. Before it appends a batch, it waits until the broker is below log.unsynced.bytes.max,
  * and for its turn at the partition. Later requests wait, too, or batches would be reordered. Afterwards it waits for
  * its acks, one partition after the other, since the response needs all of them anyway. Meanwhile later requests
- * continue, and share the next sync.
+ * continue, and share the next sync. With flush.policy=sync, acks=1 waits for the leader's sync.
  *
  * A transaction's first batch in a partition also waits for the transaction's coordinator. From version 12 on, the
  * coordinator adds the partition to the transaction, together with the request's following partitions, so that they
@@ -41,7 +41,7 @@
 #define KBR_PRODUCE_ADD_MAX	256
 /* First version that names topics by their ids */
 #define KBR_PRODUCE_BY_ID	13
-/* Timeout for a request whose timeout_ms is 0, ms */
+/* Timeout for a request whose timeout_ms is 0, and the shortest one with acks=1, ms */
 #define KBR_PRODUCE_DEFAULT_MS	5000
 /* Initial capacity of kbr_produce_state.pending */
 #define KBR_PRODUCE_PENDING	2
@@ -54,7 +54,7 @@
 #define KBR_PRODUCE_RATIO	2048ull
 
 /**
- * struct kbr_produce_pending - one batch that was appended and is not committed yet
+ * struct kbr_produce_pending - one batch that was appended and is not acknowledged yet
  * @topic: a reference, unless the entry before has the same topic
  * @part: its partition
  * @last_offset: offset of the batch's last record
@@ -109,7 +109,7 @@ struct kbr_produce_added {
  * @failed: a partition was refused
  * @hints: the response names the current leader of a partition
  * @entry: wait queue entry
- * @pending: appended batches that wait for their commit (acks=all)
+ * @pending: appended batches that wait for their commit (acks=all) or their sync (acks=1)
  * @pending_done: index of the first entry of @pending whose outcome is unknown
  * @pending_synced: number of entries of @pending for which a sync was requested
  * @pending_count: entries of @pending in use
@@ -205,12 +205,14 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 	const struct kbr_produce *p = &state->produce;
 	struct kbr_wire_writer *w = &req->reply;
 	bool good = !result->err;
+	bool full = result->err == -ENOSPC && req->conn->peer_id >= 0;
+	int err = good && p->origin.found ? -EALREADY : result->err;
 	size_t at;
 
 	kbr_put_s32(w, state->index);
 	at = w->len;
-	kbr_put_s16(w, state->txn_code ?: kbr_produce_code(result->err));
-	kbr_put_s64(w, good ? p->base_offset : -1);
+	kbr_put_s16(w, state->txn_code ?: kbr_produce_code(err));
+	kbr_put_s64(w, good ? p->base_offset : full ? KBR_FORWARD_FULL : -1);
 	kbr_put_s64(w, good ? p->log_append_time : -1);
 	if (req->header.version >= 5)
 		kbr_put_s64(w, good ? kbr_log_start(&part->log) : -1);
@@ -346,7 +348,7 @@ static int kbr_produce_reserve(struct kbr_request *req, struct kbr_produce_state
 	unsigned int room = max_t(unsigned int, 2 * state->pending_room, KBR_PRODUCE_PENDING);
 	struct kbr_produce_pending *more;
 
-	if (state->acks != KBR_ACKS_ALL || state->pending_count < state->pending_room)
+	if (!state->produce.defer_sync || state->pending_count < state->pending_room)
 		return 0;
 	more = kvmalloc_array(room, sizeof(*more), GFP_KERNEL);
 	if (!more)
@@ -588,7 +590,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 	if (result.err) {
 		state->failed = true;
 		kbr_refused_add(&req->conn->refused, &state->key, state->index);
-	} else if (state->acks == KBR_ACKS_ALL) {
+	} else if (p->defer_sync) {
 		if (!state->pending_count || state->pending[state->pending_count - 1].topic != state->topic)
 			kbr_topic_get(state->topic);
 		state->pending[state->pending_count++] = (struct kbr_produce_pending) {
@@ -662,6 +664,8 @@ static void kbr_produce_end_asking(struct kbr_produce_state *state)
 static void kbr_produce_next_partition(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
+	bool durable = state->acks == KBR_ACKS_LEADER && state->topic &&
+		       !READ_ONCE(state->topic->config.flush_async);
 	struct kbr_str records;
 
 	state->partitions--;
@@ -676,7 +680,8 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.len = max(records.len, 0),
 		.acks = state->acks,
 		.nowait = true,
-		.defer_sync = state->acks == KBR_ACKS_ALL,
+		.defer_sync = state->acks == KBR_ACKS_ALL || durable,
+		.durable = durable,
 		.transactional = state->transactional_id.len >= 0,
 		.txn_owner = kbr_txn_request_owner(&state->transactional_id),
 		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
@@ -687,6 +692,8 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		 */
 		.known_only = req->conn->peer_id < 0 && kbr_refused_has(&req->conn->refused, &state->key, state->index),
 	};
+	if (req->conn->peer_id >= 0)
+		kbr_forward_take_origin(&state->produce);
 }
 
 static bool kbr_produce_expired(const struct kbr_produce_state *state)
@@ -762,26 +769,38 @@ static void kbr_produce_note_lost(struct kbr_request *req, const struct kbr_prod
 	kbr_refused_add(&req->conn->refused, &key, pending->part->index);
 }
 
-/* Wait for the commit of each pending batch in turn. Return: true when done, false if the request is parked. */
+/* Return 1 if @pending can be acknowledged, 0 if it must wait, or an error. */
+static int kbr_produce_fate(const struct kbr_produce_state *state,
+			    const struct kbr_produce_pending *pending)
+{
+	s64 last = pending->last_offset;
+
+	if (state->acks == KBR_ACKS_LEADER)
+		return kbr_partition_durable(pending->part, last, pending->failures);
+	return kbr_partition_stored(pending->part, last, pending->failures,
+				    state->transactional_id.len >= 0);
+}
+
+/* Wait for each pending batch in turn. Return: true when done, false if the request is parked. */
 static bool kbr_produce_settle(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
 	ktime_t now = ktime_get();
 	bool expired = ktime_compare(now, state->deadline) >= 0;
-	bool in_txn = state->transactional_id.len >= 0;
 
 	for (; state->pending_done < state->pending_count; state->pending_done++) {
 		struct kbr_produce_pending *pending = &state->pending[state->pending_done];
-		int fate = kbr_partition_stored(pending->part, pending->last_offset,
-						pending->failures, in_txn);
+		int fate = kbr_produce_fate(state, pending);
+		s64 last = pending->last_offset;
 
 		if (!fate && !expired) {
 			kbr_produce_park(req);
-			kbr_waiter_add_partition(&req->waiter, pending->part,
-						 pending->last_offset);
+			if (state->acks == KBR_ACKS_LEADER)
+				kbr_waiter_add_sync(&req->waiter, pending->part, last);
+			else
+				kbr_waiter_add_partition(&req->waiter, pending->part, last);
 			/* Check again, in case the commit happened before the waiter was added. */
-			fate = kbr_partition_stored(pending->part, pending->last_offset,
-						    pending->failures, in_txn);
+			fate = kbr_produce_fate(state, pending);
 			if (!fate)
 				return false;
 			kbr_waiter_drop(&req->waiter);
@@ -833,6 +852,9 @@ static enum kbr_request_state kbr_produce_start(struct kbr_request *req)
 	state->transactional_id = kbr_get_nullable_string(&req->body);
 	state->acks = kbr_get_s16(&req->body);
 	timeout_ms = kbr_get_s32(&req->body);
+	/* Kafka ignores the timeout with acks=1, so clients may send one that no disk can meet. */
+	if (state->acks == KBR_ACKS_LEADER)
+		timeout_ms = max(timeout_ms, KBR_PRODUCE_DEFAULT_MS);
 	state->deadline = ktime_add_ms(req->received, timeout_ms > 0 ? timeout_ms : KBR_PRODUCE_DEFAULT_MS);
 	if (state->acks != KBR_ACKS_NONE && state->acks != KBR_ACKS_LEADER &&
 	    state->acks != KBR_ACKS_ALL)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Where the power-cut tests write and read: kbroker's devices, or plain files.
+"""Where the power-cut tests write and read: kbroker's devices and listener, or plain files.
 
 The plain files test the tests, since it is known when they lose data. Every record has its writer,
 its place in its batch and a checksum of its own, so that a reader can tell lost, altered, torn and
@@ -12,6 +12,9 @@ import struct
 import subprocess
 import time
 import zlib
+
+from device_lib import batch
+from listener_client import Connection, listen
 
 PARTITIONS = 3
 # PowerPC has three bits for the direction.
@@ -42,7 +45,7 @@ def run(*argv):
 
 
 class Broker:
-    """Topics of kbroker, through its devices."""
+    """Topics of kbroker, through its devices and its listener."""
 
     def __init__(self, directory):
         self.directory = os.path.join(directory, "broker")
@@ -77,6 +80,21 @@ class Broker:
                 raise RuntimeError(f"{records} records in {where} instead of {number} in {partition}")
             return base
         write.close = lambda: os.close(fd)
+        return write
+
+    def listen(self):
+        listen()
+
+    def client(self, phase, partition):
+        """Like writer(), but as a Kafka client with acks=1."""
+        connection = Connection()
+
+        def write(data, _):
+            error, base, _ = connection.produce(phase, partition, batch(data.splitlines()), acks=1)
+            if error:
+                raise RuntimeError(f"Produce failed with error {error}")
+            return base
+        write.close = connection.close
         return write
 
     def read(self, phase, partition):
@@ -151,6 +169,11 @@ class PlainFiles:
             return -1
         write.close = lambda: os.close(fd)
         return write
+
+    client = writer
+
+    def listen(self):
+        pass
 
     def read(self, phase, partition):
         try:

@@ -4,7 +4,8 @@
 
 There are three phases: "durable", as users get it; "lazy", where records are acknowledged before
 they are synced; and "nobarrier", on a file system that does not flush. The last two are controls:
-if the checker finds no losses there, it would find none anywhere.
+if the checker finds no losses there, it would find none anywhere. Every fourth writer is a Kafka
+client with acks=1, and the others use the devices.
 
 Each acknowledgement is written, with O_DIRECT, to the part of the same device behind the file
 system, so that acknowledgements and writes have one order.
@@ -56,7 +57,7 @@ def phase(where, acks, name, writers, target, seed):
         rng = random.Random(f"{seed} {name} {writer}")
         partition = writer % store.PARTITIONS
         try:
-            write = where.writer(name, partition)
+            write = (where.client if writer % 4 == 3 else where.writer)(name, partition)
             seq = 0
             while not stop.is_set():
                 number = rng.choice((1, 1, 1, 2, 5))
@@ -90,6 +91,7 @@ def main():
     where = getattr(store, kind)(MOUNT)
     acks = Acknowledgements(area, size)
     where.start()
+    where.listen()
     for name in ("durable", "lazy", "nobarrier"):
         where.create(name, name == "lazy")
     phase(where, acks, "durable", 8, target, seed)
