@@ -21,6 +21,7 @@
 
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
+#include "broker/disk_reserve.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "broker/topic.h"
@@ -584,10 +585,15 @@ void kbr_broker_stale_checkpoints(struct kbr_broker *broker, const char *topic)
 
 int kbr_broker_refresh_checkpoints(struct kbr_broker *broker, const char *topic)
 {
+	int err;
+
 	if (!READ_ONCE(broker->checkpoints_unknown) &&
 	    !test_bit(kbr_offsets_stale_bit(topic), broker->checkpoints_stale))
 		return 0;
-	return kbr_broker_save_offsets(broker);
+	do {
+		err = kbr_broker_save_offsets(broker);
+	} while (kbr_reserve_retry(broker, topic, err));
+	return err;
 }
 
 /* ---- the highest leader epoch ---- */

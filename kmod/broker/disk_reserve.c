@@ -37,14 +37,12 @@ static void kbr_reserve_grow(struct kbr_file *file, u32 size)
 
 void kbr_reserve_make(struct kbr_broker *broker)
 {
-	struct kbr_topic *groups = kbr_topic_lookup(broker, KBR_OFFSETS_TOPIC);
-	u32 wanted = KBR_RESERVE_BYTES + (groups ? KBR_RESERVE_GROUP_BYTES : 0);
+	u32 wanted = KBR_RESERVE_BYTES + (broker->small_reserve ? 0 : KBR_RESERVE_GROUP_BYTES);
 	struct kbr_file *file;
 	u64 total, avail;
 	loff_t size = 0;
 	bool room;
 
-	kbr_topic_put(groups);
 	if (READ_ONCE(broker->reserve) >= wanted)
 		return;
 	mutex_lock(&broker->trash.emptying);
@@ -59,6 +57,12 @@ void kbr_reserve_make(struct kbr_broker *broker)
 	mutex_unlock(&broker->trash.emptying);
 }
 
+/* Some file systems only release the space once the truncation is on disk. */
+static bool kbr_reserve_shrink(struct kbr_file *file, u32 size)
+{
+	return kbr_file_size(file) > size && !kbr_file_truncate(file, size) && !kbr_file_sync(file);
+}
+
 /* Free up to @bytes of the reserve, but leave at least @keep. Returns false if nothing was freed. */
 static bool kbr_reserve_free(struct kbr_broker *broker, u32 bytes, u32 keep)
 {
@@ -70,8 +74,7 @@ static bool kbr_reserve_free(struct kbr_broker *broker, u32 bytes, u32 keep)
 	size = READ_ONCE(broker->reserve);
 	if (size > keep && !kbr_file_open(broker->dir, KBR_RESERVE_FILE, 0, &file)) {
 		size -= min(bytes, size - keep);
-		/* Some file systems only release the space once the truncation is on disk. */
-		freed = !kbr_file_truncate(file, size) && !kbr_file_sync(file);
+		freed = kbr_reserve_shrink(file, size);
 		kbr_file_close(file);
 		WRITE_ONCE(broker->reserve, size);
 	}
@@ -82,6 +85,12 @@ static bool kbr_reserve_free(struct kbr_broker *broker, u32 bytes, u32 keep)
 bool kbr_reserve_lend(struct kbr_broker *broker, u32 bytes)
 {
 	return kbr_reserve_free(broker, bytes, KBR_RESERVE_BYTES);
+}
+
+bool kbr_reserve_retry(struct kbr_broker *broker, const char *topic, int err)
+{
+	return err == -ENOSPC && !strcmp(topic, KBR_OFFSETS_TOPIC) &&
+	       kbr_reserve_lend(broker, SZ_64K);
 }
 
 int kbr_reserve_append(struct kbr_partition *part, struct kbr_append *append)
@@ -105,6 +114,18 @@ void kbr_reserve_ease_stop(struct kbr_broker *broker)
 	if (READ_ONCE(broker->reserve) && !kbr_dir_stat_space(broker->dir, &total, &avail) &&
 	    avail < KBR_RESERVE_BYTES_MIN)
 		kbr_reserve_free(broker, KBR_RESERVE_BYTES - KBR_RESERVE_BYTES_MIN, KBR_RESERVE_BYTES_MIN);
+}
+
+bool kbr_reserve_ease_replay(struct kbr_broker *broker)
+{
+	struct kbr_file *file;
+	bool freed;
+
+	if (kbr_file_open(broker->dir, KBR_RESERVE_FILE, 0, &file))
+		return false;
+	freed = kbr_reserve_shrink(file, KBR_RESERVE_BYTES_MIN);
+	kbr_file_close(file);
+	return freed;
 }
 
 bool kbr_reserve_spend(struct kbr_broker *broker)

@@ -13,6 +13,7 @@
 
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
+#include "broker/disk_reserve.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
@@ -86,14 +87,24 @@ void kbr_partition_raise(struct kbr_partition *part)
 	kbr_event_raise(broker->knet, &event);
 }
 
-int kbr_partition_create(struct kbr_partition *part)
+static int kbr_partition_make_log(struct kbr_partition *part)
 {
 	struct kbr_topic *topic = part->topic;
 	char name[KBR_PARTITION_NAME_SIZE];
 	int err;
 
 	kbr_partition_name(part, name);
-	err = kbr_log_make(&part->log, &topic->broker->env, name, topic->id, &topic->config.log, 0);
+	do {
+		err = kbr_log_make(&part->log, &topic->broker->env, name, topic->id,
+				   &topic->config.log, 0);
+	} while (kbr_reserve_retry(topic->broker, topic->name, err));
+	return err;
+}
+
+int kbr_partition_create(struct kbr_partition *part)
+{
+	int err = kbr_partition_make_log(part);
+
 	if (err)
 		return err;
 	err = kbr_log_set_epoch(&part->log, 0);
@@ -343,22 +354,19 @@ void kbr_partition_set_role(struct kbr_partition *part, enum kbr_partition_state
 int kbr_partition_join(struct kbr_partition *part)
 {
 	struct kbr_topic *topic = part->topic;
-	char name[KBR_PARTITION_NAME_SIZE];
 	int err;
 
 	/* The checkpoint files may still have an earlier replica's recovery point, which is wrong for the new log. */
 	err = kbr_broker_refresh_checkpoints(topic->broker, topic->name);
 	if (err)
 		return err;
-	kbr_partition_name(part, name);
-	err = kbr_log_make(&part->log, &topic->broker->env, name, topic->id, &topic->config.log, 0);
+	err = kbr_partition_make_log(part);
 	/*
 	 * The directory of an earlier replica is still there: moving it away failed when that
 	 * replica left.
 	 */
 	if (err == -EEXIST && !kbr_trash_clear_way(part))
-		err = kbr_log_make(&part->log, &topic->broker->env, name, topic->id,
-				   &topic->config.log, 0);
+		err = kbr_partition_make_log(part);
 	if (err)
 		return err;
 	kbr_log_stop_leading(&part->log);

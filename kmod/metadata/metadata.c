@@ -12,6 +12,7 @@
 #include <linux/printk.h>
 #include <linux/random.h>
 #include <linux/rbtree.h>
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
 
@@ -26,11 +27,12 @@
 #include "metadata/metadata_record.h"
 #include "metadata/producer_id.h"
 #include "storage/checkpoint.h"
+#include "storage/log_gaps.h"
 
 #define KBR_METADATA_DIR	KBR_METADATA_TOPIC "-0"
 #define KBR_METADATA_STRAY	KBR_METADATA_DIR ".%016llx-stray"
-/* A member's copy of its own record. The daemon can restore everything else in the log. */
-#define KBR_METADATA_COPY	"broker-configs"
+/* The remains of a damaged log have this name while the broker writes a new one. */
+#define KBR_METADATA_REMAINS	KBR_METADATA_DIR ".0000000000000000-stray"
 /* Size of the batch buffer, which holds the largest value or many small ones */
 #define KBR_METADATA_BATCH	(256u << 10)
 /* The log is not compacted for fewer obsolete bytes than this. */
@@ -45,6 +47,7 @@
  * @bytes: size of all values since the log start
  * @check_at: check for obsolete records once @bytes reaches this
  * @doubt: the log was replaced, or may have a record that failed to sync; it must be rewritten
+ * @damaged: the log's files were damaged while it was open, and are not restored yet
  */
 struct kbr_metadata {
 	struct kbr_log log;
@@ -54,6 +57,7 @@ struct kbr_metadata {
 	u64 bytes;
 	u64 check_at;
 	bool doubt;
+	bool damaged;
 };
 
 static const u8 kbr_metadata_topic_id[16] = { [15] = 1 };	/* Kafka's id of that topic */
@@ -357,7 +361,9 @@ static int kbr_metadata_load(struct kbr_metadata_replay *replay, s64 synced)
 	struct kbr_log *log = replay->broker->metadata_log;
 	int err = kbr_metadata_replay(replay);
 
-	if (!err && synced && (kbr_log_end(log) < synced || !replay->has_own))
+	/* A log that begins above 0 was rewritten, and a rewrite ends with the broker's record. */
+	if (!err && (kbr_log_end(log) < synced ||
+		     ((synced || kbr_log_start(log)) && !replay->has_own)))
 		err = kbr_refuse(replay->why, -EBADMSG, 0, "%s is damaged: it has lost its end",
 				 KBR_METADATA_DIR);
 	if (err && !replay->why->text[0])
@@ -500,13 +506,49 @@ static int kbr_metadata_add(struct kbr_metadata *meta, struct kbr_batch_builder 
 
 static int kbr_metadata_rewrite(struct kbr_broker *broker);
 
+static bool kbr_metadata_is_corrupt(struct kbr_broker *broker)
+{
+	struct kbr_metadata_replay replay = { .broker = broker, .topics = RB_ROOT };
+	int err = kbr_metadata_replay(&replay);
+
+	kbr_metadata_replay_free(&replay);
+	return err == -EBADMSG;
+}
+
+int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
+{
+	struct kbr_metadata *meta = broker->metadata;
+	int err;
+
+	if (!meta->damaged && kbr_dir_is_exposed(broker->dir))
+		meta->damaged = kbr_log_lacks_bytes(&meta->log) ||
+				(thorough && !READ_ONCE(meta->log.stopped) &&
+				 kbr_metadata_is_corrupt(broker));
+	if (!meta->damaged)
+		return 0;
+	/* If the name is taken, an earlier attempt has saved the remains. */
+	err = kbr_dir_rename(broker->dir, KBR_METADATA_DIR, KBR_METADATA_REMAINS);
+	if (!err || err == -ENOENT || err == -ENOTEMPTY || err == -EEXIST)
+		err = kbr_log_recreate(&meta->log, kbr_metadata_topic_id) ?:
+		      kbr_metadata_rewrite(broker);
+	if (err)
+		return err;
+	meta->damaged = false;
+	meta->doubt = false;
+	kbr_metadata_seal(broker);
+	kbr_log_discard_unopened(broker->dir, KBR_METADATA_REMAINS);
+	pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
+		broker->name, KBR_METADATA_DIR);
+	return 0;
+}
+
 /* Before an append, repair a stopped log, and rewrite one that may still hold the record of a failed operation. */
 static int kbr_metadata_ready(struct kbr_broker *broker)
 {
 	struct kbr_metadata *meta = broker->metadata;
-	int err = 0;
+	int err = kbr_metadata_restore(broker, false);
 
-	if (READ_ONCE(meta->log.stopped))
+	if (!err && READ_ONCE(meta->log.stopped))
 		err = kbr_metadata_repair(broker);
 	if (!err && meta->doubt) {
 		err = kbr_metadata_rewrite(broker);
@@ -550,9 +592,13 @@ int kbr_metadata_put_topic(struct kbr_broker *broker, const struct kbr_topic_rec
 	if (err)
 		return err;
 	kbr_metadata_encode_topic(&value, topic);
-	err = kbr_metadata_put(broker, &value, false);
-	/* A new topic needs no seal, because its directories show that it exists. */
 	old = kbr_topic_lookup(broker, topic->name);
+	/* A change may be the shorter retention that makes room on a full disk. */
+	do {
+		err = kbr_metadata_put(broker, &value, false);
+	} while (old ? err == -ENOSPC && kbr_reserve_lend(broker, SZ_16K) :
+		       kbr_reserve_retry(broker, topic->name, err));
+	/* A new topic needs no seal, because its directories show that it exists. */
 	if (!err && old)
 		kbr_metadata_seal(broker);
 	kbr_topic_put(old);

@@ -34,6 +34,7 @@
 #include "ops/entry_ops.h"
 #include "ops/losses.h"
 #include "ops/topic_ops.h"
+#include "ops/own_files.h"
 #include "ops/upkeep.h"
 #include "ops/write_drain.h"
 #include "share/queue.h"
@@ -126,6 +127,7 @@ static struct kbr_broker *kbr_broker_create(struct kbr_net *knet,
 	INIT_DELAYED_WORK(&broker->cleaner, kbr_cleaner_work);
 	INIT_WORK(&broker->held, kbr_upkeep_held_work);
 	INIT_WORK(&broker->losses, kbr_losses_work);
+	INIT_WORK(&broker->own_files, kbr_own_files_work);
 	INIT_WORK(&broker->checkpoint, kbr_upkeep_checkpoint_work);
 	if (!kbr_broker_parts_alloc(broker))
 		return broker;
@@ -154,6 +156,7 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	broker = kbr_broker_create(knet, params);
 	if (!broker)
 		goto free;
+	broker->small_reserve = params->small_reserve;
 	err = kbr_broker_config_apply(&broker->config, &params->configs, why) ?:
 	      kbr_broker_config_check_together(&broker->config, why);
 	if (err)

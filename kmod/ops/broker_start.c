@@ -31,6 +31,7 @@
 #include "ops/broker_stop.h"
 #include "ops/broker_stray.h"
 #include "ops/entry_ops.h"
+#include "ops/own_files.h"
 #include "ops/start_check.h"
 #include "storage/log_gaps.h"
 #include "txn/txn.h"
@@ -337,6 +338,8 @@ static int kbr_start_open_partitions(struct kbr_broker *broker)
 	if (!workers)
 		return -ENOMEM;
 	kbr_op_progress(start->op, 0, start->count);
+	/* One sync covers the files of all logs. If it fails, each log syncs its own. */
+	broker->env.presynced = !start->clean && !kbr_dir_sync_all(broker->dir);
 	for (i = 0; i < threads; i++) {
 		workers[i].broker = broker;
 		INIT_WORK(&workers[i].work, kbr_start_worker);
@@ -344,6 +347,10 @@ static int kbr_start_open_partitions(struct kbr_broker *broker)
 	}
 	for (i = 0; i < threads; i++)
 		flush_work(&workers[i].work);
+	/* This sync covers only rebuilt files, which the next start could rebuild again. */
+	if (broker->env.presynced)
+		kbr_dir_sync_all(broker->dir);
+	broker->env.presynced = false;
 	kfree(workers);
 	return READ_ONCE(broker->give_up) ? -ECANCELED : 0;
 }
@@ -406,8 +413,8 @@ static int kbr_start_replay_journal(struct kbr_broker *broker, struct kbr_journa
 			break;
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	}
-	/* The disk is full: free the reserve file, which may be enough for the replay, and retry. */
-	if (report.err == -ENOSPC && kbr_reserve_yield(broker))
+	/* The disk is full: shrink the reserve, which may be enough for the replay, and retry. */
+	if (report.err == -ENOSPC && kbr_reserve_ease_replay(broker))
 		err = kbr_journal_replay(&broker->env.journal, known, &report);
 	if (report.err)
 		pr_err("%s: cannot replay the journal (%d); %s, and start again\n", broker->name,
@@ -501,6 +508,8 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		synced = kbr_offset_table_find(start->hws, KBR_METADATA_TOPIC, 0);
 	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start, synced,
 				&kbr_start_visitor, why);
+	if (!err && !fresh)
+		err = kbr_start_check_topics(broker, why);
 	if (!err)
 		err = kbr_start_find_trash(broker) ?: kbr_start_replay_journal(broker, &journal);
 	if (!err)
@@ -590,6 +599,8 @@ int kbr_broker_bring_up(struct kbr_broker *broker, struct kbr_op *op, struct kbr
 	broker->start = start;
 	err = kbr_start_steps(broker, why);
 	if (!err) {
+		/* This call notes which files the broker has. */
+		kbr_own_files_restore(broker, false);
 		kbr_start_report(broker);
 	} else {
 		kbr_txns_stop(broker);

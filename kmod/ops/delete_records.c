@@ -161,7 +161,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	s64 hw = kbr_partition_hw(part);
 	int err;
 
-	/* The request may cover records that were acknowledged with acks=1 but are not committed yet. */
+	/* The request may cover records whose writer did not wait for their sync. */
 	if ((offset < 0 || offset > hw) && kbr_partition_synced_hw(part) > hw)
 		kbr_delete_sync(part);
 	err = kbr_delete_check_here(part, offset, kbr_partition_hw(part), why);

@@ -4,6 +4,7 @@
 
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
+#include "broker/disk_reserve.h"
 #include "broker/partition_life.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
@@ -102,7 +103,9 @@ static int kbr_replica_make_logs(struct kbr_task *task, struct kbr_replica_task 
 		}
 		cond_resched();
 	}
-	err = *last ? kbr_broker_save_logs(broker) : 0;
+	do {
+		err = *last ? kbr_broker_save_logs(broker) : 0;
+	} while (kbr_reserve_retry(broker, last, err));
 	if (!err)
 		return 0;
 	for (i = 0; i < todo->count; i++)

@@ -36,6 +36,8 @@
 #define KBR_UPKEEP_FILE_IDLE_MS	60000
 /* The positions of groups can move back, so they are used for this long only, ms */
 #define KBR_UPKEEP_POSITIONS_MS	500
+/* A disk with fewer free bytes counts as full for retention. */
+#define KBR_UPKEEP_FREE_MIN	(4u << 20)
 
 int kbr_upkeep_retain(struct kbr_partition *part, s64 finished, s64 now_ms, bool at_once)
 {
@@ -104,7 +106,7 @@ void kbr_upkeep_held_work(struct work_struct *work)
 }
 
 /* Do the periodic work for one partition. */
-static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool retain)
+static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool retain, bool full)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
@@ -126,7 +128,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		goto out;
 	if (unlikely(READ_ONCE(part->returned)))
 		kbr_partition_abort_left(part);
-	/* Sync the records that no writer waits for (acks=1, flush.policy=async), so that none stays unsynced long. */
+	/* Sync the records that no writer waits for, so that none stays unsynced long. */
 	if (kbr_log_synced(&part->log) < kbr_log_end(&part->log)) {
 		if (READ_ONCE(part->topic->config.flush_async))
 			kbr_log_request_flush(&part->log);
@@ -134,10 +136,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 			kbr_log_request_sync(&part->log, 0);
 	}
 	if (retain)
-		kbr_upkeep_retain(part, 0, now_ms, false);
-	/* On a full disk, remove the segments below the log start now. With the time 0 nothing else expires. */
-	if (unlikely(READ_ONCE(broker->disk_full)))
-		kbr_upkeep_retain(part, 0, 0, true);
+		kbr_upkeep_retain(part, 0, now_ms, full);
 	if (part->replicas) {
 		kbr_replica_check_room(part);
 		kbr_replica_check_followers(part, kbr_clock_mono_ms());
@@ -147,19 +146,35 @@ out:
 	srcu_read_unlock(&broker->io, idx);
 }
 
+static bool kbr_upkeep_check_full(struct kbr_broker *broker)
+{
+	u64 total, avail;
+
+	/* Only a refused append shows an exceeded quota, or a lack of inodes. */
+	if (READ_ONCE(broker->lacked_space) || READ_ONCE(broker->disk_full)) {
+		WRITE_ONCE(broker->lacked_space, false);
+		return true;
+	}
+	return !kbr_dir_stat_space(broker->dir, &total, &avail) && total &&
+	       avail < KBR_UPKEEP_FREE_MIN;
+}
+
 static void kbr_upkeep_partitions(struct kbr_broker *broker, s64 now_ms, bool retain)
 {
+	bool full = kbr_upkeep_check_full(broker);
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	bool held = false;
 	unsigned int i;
 
+	/* On a full disk, retention runs in each round, and removes its files at once. */
+	retain |= full;
 	broker->repairing = false;
 	broker->found_full = false;
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic)) {
 		for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
-			kbr_upkeep_partition(part, now_ms, retain);
+			kbr_upkeep_partition(part, now_ms, retain, full);
 			kbr_losses_check(part);
 			cond_resched();
 		}
@@ -245,6 +260,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_broker_room_made(broker);
 	kbr_upkeep_checkpoints(broker, now_ms);
 	kbr_journal_watch(&broker->env.journal);
+	queue_work(broker->ops_wq, &broker->own_files);
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);
 	kbr_buffer_cache_drain(broker->buffer_cache);
 	kbr_spares_drain();

@@ -1219,7 +1219,7 @@ static void kbr_replica_test_full_disk(struct kunit *test)
 {
 	struct kbr_rep_test rt;
 
-	kbr_rep_begin(test, &rt, NULL, NULL);
+	kbr_rep_begin(test, &rt, "retention.ms", "-1");
 	KUNIT_ASSERT_EQ(test, kbr_rep_apply(&rt), 0);
 	KUNIT_EXPECT_EQ(test, kbr_rep_produce(&rt, KBR_ACKS_LEADER, NULL), 0);
 	kbr_ram_set_space(rt.tb->dir, 1);

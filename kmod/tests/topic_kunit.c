@@ -234,7 +234,7 @@ static void kbr_topic_test_no_space(struct kunit *test)
 
 	kbr_ram_set_space(tb->dir, 8 << 20);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "retention.ms", "-1"), 0);
 	topic = kbr_test_topic(tb, "t");
 	part = kbr_topic_partition(topic, 0);
 	memset(value, 'v', sizeof(value) - 1);
@@ -270,7 +270,7 @@ static void kbr_topic_test_stop_full(struct kunit *test)
 	zeroes = kunit_kzalloc(test, 4096, GFP_KERNEL);
 	kbr_ram_set_space(tb->dir, 8 << 20);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "retention.ms", "-1"), 0);
 	topic = kbr_test_topic(tb, "t");
 	for (i = 0; i < 10; i++)
 		KUNIT_EXPECT_EQ(test, kbr_test_produce(kbr_topic_partition(topic, 0), "x", KBR_ACKS_ALL), i);
@@ -358,7 +358,7 @@ static void kbr_topic_test_delete_full(struct kunit *test)
 
 	kbr_ram_set_space(tb->dir, 8 << 20);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "retention.ms", "-1"), 0);
 	topic = kbr_test_topic(tb, "t");
 	part = kbr_topic_partition(topic, 0);
 	memset(value, 'v', sizeof(value) - 1);

@@ -265,9 +265,9 @@ static void kbr_trash_test_full(struct kunit *test)
 
 	kbr_ram_set_space(tb->dir, 8 << 20);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "first", 1, NULL, NULL), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "second", 1, NULL, NULL), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "first", 1, "retention.ms", "-1"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "second", 1, "retention.ms", "-1"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "retention.ms", "-1"), 0);
 	KUNIT_EXPECT_EQ(test, kbr_trash_test_fill(tb, "first", 1000), 1000);
 	KUNIT_EXPECT_EQ(test, kbr_trash_test_fill(tb, "second", 1000), 1000);
 	KUNIT_EXPECT_EQ(test, kbr_test_delete(tb, "first"), 0);

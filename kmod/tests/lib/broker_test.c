@@ -100,6 +100,7 @@ int kbr_test_start(struct kbr_test_broker *tb)
 		.uid = GLOBAL_ROOT_UID,
 		.gid = GLOBAL_ROOT_GID,
 		.mode = 0660,
+		.small_reserve = true,
 	};
 	u32 id = 0;
 	int err;

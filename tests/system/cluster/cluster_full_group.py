@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
 # clock: simulated
-"""The first group of a node whose disk is full gets an error, and works once there is room."""
+"""On a full disk without a reserve, a node's first group gets an error until there is room."""
+import os
 import subprocess
 
 from cluster_nodes import run
@@ -20,6 +21,8 @@ def main(nodes):
         return subprocess.run(("timeout", "60", "head", "-n", "1", f"/dev/{one.name}/t/@g"),
                               capture_output=True, text=True, check=False)
 
+    os.unlink(f"{one.dir}/.reserve")
+    os.sync()
     one.fill_disk()
     for which in "first", "second":
         done = read()

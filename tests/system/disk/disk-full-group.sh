@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# The first group and the first transaction on a full disk: the broker cannot create its own topics.
+# The first group and the first transaction on a full disk without a reserve: the broker cannot
+# create its own topics.
 . "$(dirname "$0")/../lib.sh"
 
 small_disk /run/full 48M
@@ -9,6 +10,7 @@ kbroker broker start --dir /run/full/dir || bail "the broker does not start"
 at_end "kbroker broker stop"
 topic_create t
 echo a >/dev/kbroker/t/0
+rm /run/full/dir/.reserve
 cat /dev/zero >/run/full/filler 2>/dev/null
 sync
 cat /dev/zero >>/run/full/filler 2>/dev/null

@@ -36,7 +36,7 @@ def work(worker, count):
 def with_reserve():
     put("t", *numbered(JOBS))
     Worker("t", "g").close()
-    say(comes_true(lambda: os.path.getsize(RESERVE) == 5 * MIB), "a broker with groups has a larger reserve")
+    say(comes_true(lambda: os.path.getsize(RESERVE) == 5 * MIB), "the reserve includes the groups")
     # This takes the blocks that ext4 keeps for root, too.
     fill(f"{DISK}/filler")
     with Worker("t", "g") as worker:
