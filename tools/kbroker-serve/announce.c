@@ -114,13 +114,26 @@ static void queue_status(const struct ks_plan *plan, const char *token, bool by_
 	free(text);
 }
 
-static void print_banner(const struct ks_plan *plan, const char *token, bool by_port)
+/* "status" repeats the other lines, but this one would be outdated there. */
+static void print_disk(const struct ks_frame *ready)
+{
+	char **words = ks_words(ready), used[16], total[16];
+
+	if (words[0] && words[1] && words[2])
+		printf("  Disk            %s of %s used\n", kb_human_bytes(atoll(words[1]), used),
+		       kb_human_bytes(atoll(words[2]), total));
+	free(words);
+}
+
+static void print_banner(const struct ks_plan *plan, const struct ks_frame *ready,
+			 const char *token, bool by_port)
 {
 	bool is_open = false;
 
 	printf("%s.%s\n\n", plan->listener_count ? "kbroker is running" : "The disk is mounted",
 	       kb.out_tty ? " Ctrl-C stops it." : "");
 	print_text(stdout, plan, token, by_port);
+	print_disk(ready);
 	for (size_t i = 0; i < plan->listener_count; i++)
 		is_open |= !plan->listeners[i].authenticates;
 	if (!is_open)
@@ -128,8 +141,10 @@ static void print_banner(const struct ks_plan *plan, const char *token, bool by_
 	puts("\nEvery user of this machine can produce and consume there, without a password.");
 }
 
-void ks_announce(const struct ks_plan *plan, const char *token, bool by_port, bool print)
+void ks_announce(const struct ks_plan *plan, const struct ks_frame *ready, bool by_port,
+		 bool print)
 {
+	const char *token = kb_disarm(ready->body);
 	int systemd = kt_notify_connect();
 
 	queue_status(plan, token, by_port, true);
@@ -143,7 +158,7 @@ void ks_announce(const struct ks_plan *plan, const char *token, bool by_port, bo
 	if (print && kb.json)
 		print_json(stdout, plan, token);
 	else if (print && !kb.quiet)
-		print_banner(plan, token, by_port);
+		print_banner(plan, ready, token, by_port);
 	fflush(stdout);
 	if (systemd >= 0) {
 		ks_write_all(systemd, "READY=1", 7);

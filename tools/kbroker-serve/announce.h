@@ -5,14 +5,17 @@
 
 #include "plan.h"
 
+struct ks_frame;
+
 /**
  * ks_announce() - print the addresses, give them to the guest for "status", and notify systemd
  * @plan: the options
- * @token: the web page's token
+ * @ready: the guest's KS_READY
  * @by_port: "exec" finds the broker by its port
  * @print: standard output is not that of a command
  */
-void ks_announce(const struct ks_plan *plan, const char *token, bool by_port, bool print);
+void ks_announce(const struct ks_plan *plan, const struct ks_frame *ready, bool by_port,
+		 bool print);
 
 /** ks_announce_in_environment() - set the variables with which a command finds the broker */
 void ks_announce_in_environment(const struct ks_plan *plan);

@@ -228,7 +228,7 @@ static int catch_signals(void)
 
 /* ---- the guest ---- */
 
-static void ready(struct launcher *l, const char *token)
+static void ready(struct launcher *l, const struct ks_frame *frame)
 {
 	if (l->signalled_ms) {
 		l->phase = RUNNING;
@@ -244,7 +244,7 @@ static void ready(struct launcher *l, const char *token)
 	ks_control_flush(l->machine.control);
 	eventfd_write(l->machine.opened, 1);
 	ks_directory_link(&l->plan, &l->dir);
-	ks_announce(&l->plan, token, l->dir.link, !l->argv);
+	ks_announce(&l->plan, frame, l->dir.link, !l->argv);
 	if (l->argv)
 		start_command(l);
 }
@@ -288,7 +288,7 @@ static void take_frame(struct launcher *l)
 	if (frame.kind == KS_ERRORS)
 		print_errors(frame.body);
 	else if (frame.kind == KS_READY && l->phase == STARTING)
-		ready(l, kb_disarm(frame.body));
+		ready(l, &frame);
 	else if (frame.kind == KS_EXIT)
 		exited(l, frame.body[0]);
 	free(frame.body);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A start with the defaults and with options, and the starts that are refused."""
 import json
+import re
 import shutil
 import signal
 import socket
@@ -22,6 +23,8 @@ def defaults():
     data, url = HOME / ".local/share/kbroker/serve", first.says(r"http://localhost:9308/#\S+")[0]
     say("localhost:9092" in first.said() and str(data) in first.said() and
         "warning" not in first.said(), "a start prints its addresses, and no warning", first.said())
+    say(re.search(r"Disk +[0-9.]+ MiB of 7\.[0-9] GiB used", first.said()),
+        "and the disk's size and use", first.said())
     equal("it listens only on loopback", listening(), {"127.0.0.1:9092", "127.0.0.1:9308"})
     kcat("-Pt", "orders", given="pizza\n")
     equal("a producer creates a topic", kcat("-Ceqt", "orders"), "pizza\n")

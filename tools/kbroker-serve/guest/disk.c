@@ -97,6 +97,17 @@ void disk_warn_if_full(void)
 	has_warned = left < (has_warned ? 2 : 1) * NEARLY_FULL;
 }
 
+/* Appends the used and the total bytes to @frame. */
+void disk_describe(struct ks_frame *frame)
+{
+	struct statvfs fs;
+
+	if (statvfs(DISK, &fs))
+		err(1, "cannot get the disk's size");
+	ks_word(frame, "%" PRIu64, (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize);
+	ks_word(frame, "%" PRIu64, (uint64_t)fs.f_blocks * fs.f_frsize);
+}
+
 /* Gives the host the space that was freed shortly before a crash. */
 void disk_trim(void)
 {

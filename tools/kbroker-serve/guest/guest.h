@@ -60,6 +60,7 @@ void network_enter(int node);
 void disk_mount(void);
 void disk_check_contents(void);
 void disk_warn_if_full(void);
+void disk_describe(struct ks_frame *frame);
 void disk_trim(void);
 void disk_limit(int64_t room);
 void disk_unmount(void);

@@ -71,6 +71,7 @@ static void tidy(void)
 
 static void started(int status)
 {
+	struct ks_frame frame = { KS_READY };
 	char token[512];
 
 	if (status)
@@ -78,7 +79,10 @@ static void started(int status)
 	starter = 0;
 	output_flush();
 	read_line(WEB_TOKEN, token, sizeof(token));
-	ks_send(control, KS_READY, token, strlen(token));
+	ks_word(&frame, "%s", token);
+	disk_describe(&frame);
+	ks_send(control, frame.kind, frame.body, frame.len);
+	free(frame.body);
 	in_child(tidy);
 }
 

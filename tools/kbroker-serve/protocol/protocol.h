@@ -49,7 +49,7 @@ enum ks_kind {
 	KS_ROOM = 'R',		/* the bytes by which the disk's file may grow */
 	KS_STOP = 'Q',
 	/* The guest answers with KS_ERRORS and KS_EXIT, and with this. */
-	KS_READY = 'Y',		/* the web page's token */
+	KS_READY = 'Y',		/* the web page's token; the disk's used and total bytes */
 
 	/* A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them. */
 	KS_EXEC = 'x',		/* the directory, then the command */
