@@ -15,8 +15,12 @@
 #include "kbroker.h"
 #include "objects.h"
 
+/* Without a terminal, a start reports its progress this often. */
+#define START_REPORT_MS	10000
+
 /**
  * struct progress - state of an operation
+ * @is_start: it starts a broker
  * @ended: it is done, or has failed
  * @error: errno it failed with
  * @done: units done
@@ -24,6 +28,7 @@
  * @message: why it failed, or what it is doing
  */
 struct progress {
+	bool is_start;
 	bool ended;
 	int error;
 	uint32_t done;
@@ -36,6 +41,7 @@ static void take_progress(const struct kb_nl_msg *msg, void *arg)
 	const char *state = kb_attr_word(kb_op_attrs, msg, KBROKER_A_OP_STATE);
 	struct progress *p = arg;
 
+	p->is_start = kb_attr_u8(msg->attrs[KBROKER_A_OP_KIND]) == KBROKER_OP_KIND_BROKER_START;
 	p->ended = !strcmp(state, "done") || !strcmp(state, "failed");
 	p->error = (int)kb_attr_u32(msg->attrs[KBROKER_A_OP_ERROR]);
 	if (!strcmp(state, "failed") && !p->error)
@@ -75,6 +81,21 @@ static int failed(const struct progress *p, const char *what)
 	return kb_fail(p->error, hint, "%s: %s", what, p->message[0] ? p->message : kb_errno_cause(p->error));
 }
 
+/* A start can take minutes after a crash, so a service's log gets its progress, too. */
+static void show_start(struct kb_progress *pr, const struct progress *p, int64_t *reported_ms)
+{
+	char text[64] = "reading the topics and the journal";
+
+	if (p->total)
+		snprintf(text, sizeof(text), "%" PRIu32 " of %" PRIu32 " partitions are open",
+			 p->done, p->total);
+	kb_progress_update(pr, p->done, p->total, "%s", text);
+	if (pr->on || kb.json || kb_mono_ms() - *reported_ms < START_REPORT_MS)
+		return;
+	*reported_ms = kb_mono_ms();
+	kb_remark("the broker is still starting: %s", text);
+}
+
 /**
  * kb_op_wait() - wait until an operation has ended
  * @nl: connection
@@ -85,6 +106,7 @@ static int failed(const struct progress *p, const char *what)
  */
 int kb_op_wait(struct kb_nl *nl, uint32_t id, const char *what)
 {
+	int64_t reported_ms = kb_mono_ms();
 	struct kb_nl events;
 	struct kb_progress pr;
 	struct progress p = { 0 };
@@ -100,7 +122,10 @@ int kb_op_wait(struct kb_nl *nl, uint32_t id, const char *what)
 		ret = look(nl, id, &p);
 		if (ret || p.ended)
 			break;
-		kb_progress_update(&pr, p.done, p.total, "%s", p.message);
+		if (p.is_start)
+			show_start(&pr, &p, &reported_ms);
+		else
+			kb_progress_update(&pr, p.done, p.total, "%s", p.message);
 		ret = kb_poll(&pfd, 1, 500);
 		if (kb_interrupted())
 			break;

@@ -134,7 +134,7 @@ static void join(int node)
 static void start_member(int node)
 {
 	if (is_member(node))
-		must_run_silently(AT(node, "cluster", "start"));
+		must_run(AT(node, "cluster", "start"));
 	else
 		join(node);
 	must_run(with_configs(AT(node, "broker", "alter")));
