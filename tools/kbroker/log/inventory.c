@@ -248,15 +248,24 @@ static bool is_of(const struct kb_log *log, const struct kb_metadata_entry *topi
 	return !log->has_id || same >= sizeof(log->id) / 2;
 }
 
+/* Has @log ever had a record? A new log has only the empty segment 0. */
 static bool has_records(const struct kb_log *log)
 {
-	size_t len = 0;
-	char *path = kb_asprintf("%s/%020d.log", log->path, 0), *text = kb_file_read(path, 0, &len);
-	bool has = !text && (errno != ENOENT || kb_file_exists(log->path, KB_EPOCH_FILE));
+	bool has = false, begins = false;
+	DIR *dir = opendir(log->path);
+	struct dirent *ent;
+	struct stat st;
 
-	free(text);
-	free(path);
-	return has;
+	if (!dir)
+		return errno != ENOENT;
+	while (!has && (ent = readdir(dir))) {
+		if (strspn(ent->d_name, "0123456789") != 20 || strcmp(ent->d_name + 20, ".log"))
+			continue;
+		begins = strspn(ent->d_name, "0") == 20;
+		has = !begins || fstatat(dirfd(dir), ent->d_name, &st, 0) || st.st_size;
+	}
+	closedir(dir);
+	return has || (!begins && kb_file_exists(log->path, KB_EPOCH_FILE));
 }
 
 /* Does @log have the id of a topic with another name? */

@@ -291,6 +291,7 @@ static void doubt(struct kb_metadata *metadata, int64_t end, char *name)
 void kb_metadata_read(const struct kb_log *log, struct kb_metadata *metadata)
 {
 	struct kb_scan scan = { .log = log, .batch = take_batch, .arg = metadata };
+	bool rewritten;
 	size_t i;
 
 	*kb_push(metadata->entries, metadata->count) =
@@ -301,7 +302,9 @@ void kb_metadata_read(const struct kb_log *log, struct kb_metadata *metadata)
 	for (i = 0; i < scan.count; i++)
 		if (kb_scan_is_loss(&scan, &scan.flaws[i]))
 			doubt(metadata, scan.flaws[i].end, subject_of(&scan, i));
-	if (scan.open_end)
+	/* A log that begins above 0 was rewritten, and a rewrite ends with the broker's record. */
+	rewritten = log->offset[KB_LOG_STARTS] || (scan.dir.segments_count && scan.dir.segments[0]);
+	if (scan.open_end || (rewritten && !metadata->entries[0].type))
 		doubt(metadata, INT64_MAX, NULL);
 	kb_scan_release(&scan);
 }
