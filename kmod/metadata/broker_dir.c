@@ -21,7 +21,6 @@
 #include "storage/checkpoint.h"
 #include "storage/file.h"
 
-#define KBR_META_PROPERTIES	"meta.properties"
 #define KBR_META_BYTES_MAX	(64u << 10)
 /*
  * Versions of meta.properties: Kafka's, and the one that kbroker writes while a journal exists.
@@ -151,6 +150,11 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 	return err;
 }
 
+int kbr_broker_dir_rewrite(struct kbr_broker *broker)
+{
+	return kbr_meta_update(broker, 0, 0, NULL);
+}
+
 int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists, u32 id)
 {
 	s32 version = exists ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION;
@@ -209,6 +213,13 @@ static int kbr_dir_look(void *arg, const struct kbr_dirent *ent)
 	else if (ent->is_dir && dash && isdigit(dash[1]))
 		content->partitions = true;
 	return 0;
+}
+
+bool kbr_broker_dir_has_partitions(struct kbr_broker *broker)
+{
+	struct kbr_dir_content content = { };
+
+	return !kbr_dir_list(broker->dir, "", kbr_dir_look, &content) && content.partitions;
 }
 
 /*

@@ -8,6 +8,8 @@
 
 #include <linux/types.h>
 
+#define KBR_META_PROPERTIES	"meta.properties"
+
 struct kbr_broker;
 struct kbr_journal_start;
 struct kbr_refusal;
@@ -22,6 +24,10 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why);
  * kbr_broker_dir_check_hidden() - refuse to start if the directory's files of ACLs, users or quotas have gone missing
  */
 int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_broker_dir_has_partitions() - is any directory named like a topic's partition? */
+bool kbr_broker_dir_has_partitions(struct kbr_broker *broker);
+/** kbr_broker_dir_rewrite() - write meta.properties again */
+int kbr_broker_dir_rewrite(struct kbr_broker *broker);
 /** kbr_broker_dir_join() - record durably that the directory belongs to cluster @id */
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
 /**

@@ -12,6 +12,9 @@
 #include "broker/broker.h"
 #include "broker/topic.h"
 
+/* A member's copy of its own record. The daemon can restore everything else in the log. */
+#define KBR_METADATA_COPY	"broker-configs"
+
 /**
  * struct kbr_metadata_broker - the stored settings of the broker
  * @uid: owner, in the initial user namespace
@@ -84,6 +87,13 @@ void kbr_metadata_copy_broker(struct kbr_broker *broker, const struct kbr_metada
 void kbr_metadata_seal(struct kbr_broker *broker);
 /** kbr_metadata_compact() - if most records are obsolete, append the current state and delete the older records */
 void kbr_metadata_compact(struct kbr_broker *broker);
+/**
+ * kbr_metadata_restore() - write the log again from memory if a segment is missing or too short
+ * @thorough: also read the log, to find other damage
+ *
+ * Context: operations only. Return: 0, or the error that has left the log damaged.
+ */
+int kbr_metadata_restore(struct kbr_broker *broker, bool thorough);
 /** kbr_metadata_close() - close the log cleanly, or with @abandon without touching the disk */
 int kbr_metadata_close(struct kbr_broker *broker, bool abandon);
 

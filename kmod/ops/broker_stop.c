@@ -10,8 +10,6 @@
 #include <linux/printk.h>
 #include <linux/srcu.h>
 
-#include "auth/acl.h"
-#include "auth/user.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
@@ -29,11 +27,10 @@
 #include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "ops/broker_stop.h"
-#include "ops/entry_ops.h"
+#include "ops/own_files.h"
 #include "remote/call.h"
 #include "remote/forward.h"
 #include "share/queue.h"
-#include "storage/checkpoint.h"
 #include "txn/txn.h"
 
 /**
@@ -160,6 +157,7 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 	cancel_delayed_work_sync(&broker->cleaner);
 	cancel_work_sync(&broker->held);
 	cancel_work_sync(&broker->losses);
+	cancel_work(&broker->own_files);	/* It cannot be running: this is its queue. */
 	cancel_work_sync(&broker->checkpoint);
 	kbr_trash_stop(broker);
 	if (clean) {
@@ -197,21 +195,12 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 	return logs.unsynced ? -EIO : 0;
 }
 
-/* If a file of rights was damaged since the start, the memory has the last good copy. */
-static void kbr_stop_keep_rights(struct kbr_broker *broker, const char *path,
-				 int (*rewrite)(struct kbr_broker *broker))
-{
-	if (kbr_checkpoint_private_check(broker->dir, path, true) && !rewrite(broker))
-		pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
-			broker->name, path);
-}
-
 void kbr_broker_stop_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, stop);
 	struct kbr_op *op = broker->stop_op;
 	bool clean = !broker->crash;
-	int err = 0;
+	int err = 0, lost = 0;
 
 	if (op)
 		kbr_op_start(op);
@@ -234,12 +223,13 @@ void kbr_broker_stop_work(struct work_struct *work)
 		kbr_txns_stop(broker);
 		kbr_groups_stop(broker);
 		kbr_server()->stop(broker, clean && !broker->net_gone);
-		if (clean && !kbr_cluster_is_member(broker)) {
-			kbr_stop_keep_rights(broker, ".acls", kbr_acls_rewrite);
-			kbr_stop_keep_rights(broker, ".users", kbr_users_rewrite);
-			kbr_stop_keep_rights(broker, ".entries", kbr_entries_rewrite);
-		}
+		if (clean)
+			lost = kbr_own_files_restore(broker, true);
 		err = kbr_broker_take_down(broker, clean, op);
+		/* With -ENOENT the whole directory is gone, so there is nothing to repair. */
+		if (op && !err && lost && lost != -ENOENT)
+			err = kbr_refuse(&op->why, -EBADMSG, 0,
+					 "it has stopped, but could not restore its damaged files");
 		kbr_broker_set_state(broker, KBR_BROKER_STOPPED);
 		pr_info("%s: %s\n", broker->name, clean ? "stopped" : "stopped without a final sync");
 		kbr_broker_unpublish(broker);

@@ -11,6 +11,7 @@
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
+#include "metadata/broker_dir.h"
 #include "ops/broker_start.h"
 #include "ops/start_check.h"
 #include "storage/checkpoint.h"
@@ -91,6 +92,16 @@ void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_r
 		kbr_partition_damaged(part, first, kbr_log_start(log));
 	else if (topic->replication_factor == 1)
 		kbr_partition_note_loss(part, beheaded ? first : missing);
+}
+
+int kbr_start_check_topics(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	/* The log also says whether ACLs apply. A node gets that from its cluster. */
+	if (kbr_log_size(broker->metadata_log) || kbr_cluster_is_member(broker) ||
+	    !kbr_broker_dir_has_partitions(broker))
+		return 0;
+	return kbr_refuse(why, -EBADMSG, 0, "%s-0 is damaged: it is empty, but partitions exist",
+			  KBR_METADATA_TOPIC);
 }
 
 int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why)

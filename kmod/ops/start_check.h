@@ -16,5 +16,7 @@ int kbr_start_read_table(struct kbr_broker *broker, const char *path,
 void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_report *report);
 /** kbr_start_check_rights() - refuse files of users, ACLs and mappings that have changed */
 int kbr_start_check_rights(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_start_check_topics() - refuse a standalone broker that has lost its whole metadata log */
+int kbr_start_check_topics(struct kbr_broker *broker, struct kbr_refusal *why);
 
 #endif /* _KBR_OPS_START_CHECK_H */

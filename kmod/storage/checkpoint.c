@@ -203,6 +203,19 @@ int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool str
 	return 0;
 }
 
+void kbr_checkpoint_private_touch(struct kbr_dir *dir, const char *path)
+{
+	struct kbr_file *file;
+	char mark[32], first;
+
+	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
+	if (kbr_file_open(dir, mark, 0, &file))
+		return;
+	if (kbr_file_read(file, &first, 1, 0) == 1 && !kbr_file_write(file, &first, 1, 0))
+		kbr_file_sync(file);
+	kbr_file_close(file);
+}
+
 /* ---- many files ---- */
 
 /* Does @new have content to write, and no error so far? */

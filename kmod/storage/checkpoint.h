@@ -40,6 +40,12 @@ int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const 
  * Return: 0; -EBADMSG the file is damaged or outdated; -ENOENT it is lost; errors of the disk.
  */
 int kbr_checkpoint_private_check(struct kbr_dir *dir, const char *path, bool strict);
+/**
+ * kbr_checkpoint_private_touch() - renew the modification time of the ".required" file of @path
+ *
+ * A job that deletes old files would otherwise remove both, and leave no sign of the loss.
+ */
+void kbr_checkpoint_private_touch(struct kbr_dir *dir, const char *path);
 
 /* Room for the name of a log's file */
 #define KBR_REPLACEMENT_NAME	32

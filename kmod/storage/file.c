@@ -111,6 +111,11 @@ bool kbr_file_has_failed(struct kbr_file *file)
 	return file->ops->has_failed && file->ops->has_failed(file);
 }
 
+bool kbr_file_is_clean(struct kbr_file *file)
+{
+	return file->ops->is_clean && file->ops->is_clean(file) && !kbr_file_has_failed(file);
+}
+
 int kbr_file_verify(struct kbr_file *file, loff_t from, loff_t to)
 {
 	return file->ops->verify ? file->ops->verify(file, from, to) : 0;
@@ -159,6 +164,28 @@ int kbr_dir_sync(struct kbr_dir *dir, const char *path)
 int kbr_dir_sync_many(struct kbr_dir *dir, const char *const *paths, unsigned int n)
 {
 	return n ? dir->ops->sync_dirs(dir, paths, n) : 0;
+}
+
+int kbr_dir_sync_all(struct kbr_dir *dir)
+{
+	return dir->ops->sync_all ? dir->ops->sync_all(dir) : -EOPNOTSUPP;
+}
+
+bool kbr_dir_is_exposed(struct kbr_dir *dir)
+{
+	return dir->ops->verify;
+}
+
+loff_t kbr_dir_file_size(struct kbr_dir *dir, const char *path)
+{
+	struct kbr_file *file;
+	loff_t ret = kbr_file_open(dir, path, KBR_FILE_RDONLY, &file);
+
+	if (ret)
+		return ret;
+	ret = kbr_file_size(file);
+	kbr_file_close(file);
+	return ret;
 }
 
 int kbr_dir_stat_space(struct kbr_dir *dir, u64 *total, u64 *avail)

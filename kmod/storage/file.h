@@ -49,6 +49,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
  *
  * @get_pages, @read_ahead, @write_cached, @start_sync and @has_failed may be NULL if there is no page cache.
  * So may @verify if no other program can reach the files.
+ * @sync_all and @is_clean may both be NULL.
  * All others may sleep. They return 0, a byte count or a negative errno. A write either completes or fails,
  * because short writes are retried; after a failure the bytes from @pos on are undefined.
  */
@@ -70,6 +71,7 @@ struct kbr_file_ops {
 	int (*sync)(struct kbr_file *file);
 	int (*sync_many)(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
 	bool (*has_failed)(struct kbr_file *file);
+	bool (*is_clean)(struct kbr_file *file);
 	int (*verify)(struct kbr_file *file, loff_t from, loff_t to);
 	int (*invalidate)(struct kbr_file *file, loff_t from);
 	int (*lock)(struct kbr_file *file);
@@ -80,6 +82,7 @@ struct kbr_file_ops {
 	int (*list)(struct kbr_dir *dir, const char *path, kbr_dir_actor actor, void *arg);
 	int (*sync_dir)(struct kbr_dir *dir, const char *path);
 	int (*sync_dirs)(struct kbr_dir *dir, const char *const *paths, unsigned int n);
+	int (*sync_all)(struct kbr_dir *dir);
 	int (*stat_space)(struct kbr_dir *dir, u64 *total, u64 *avail);
 	void (*put)(struct kbr_dir *dir);
 };
@@ -114,6 +117,8 @@ void kbr_dir_put(struct kbr_dir *dir);
 
 /** kbr_dir_device() - the device number and type name of the directory's file system; 0 for the RAM disk */
 dev_t kbr_dir_device(struct kbr_dir *dir, const char **fstype);
+/** kbr_dir_is_frozen() - does the file system block all writers, as after fsfreeze(8)? */
+bool kbr_dir_is_frozen(struct kbr_dir *dir);
 /**
  * kbr_dir_overwrite_helps() - is a small overwrite cheaper than a small append on this file system?
  *
@@ -177,6 +182,8 @@ int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, 
  * truncated after that report.
  */
 bool kbr_file_has_failed(struct kbr_file *file);
+/** kbr_file_is_clean() - after kbr_dir_sync_all(): has the file no dirty page and no new error? */
+bool kbr_file_is_clean(struct kbr_file *file);
 /**
  * kbr_file_verify() - after a sync: would a start find what was appended to the file?
  * @from: the sync was for the bytes from here on; the call does not sleep if there are none
@@ -204,6 +211,17 @@ int kbr_dir_list(struct kbr_dir *dir, const char *path, kbr_dir_actor actor, voi
 int kbr_dir_sync(struct kbr_dir *dir, const char *path);
 /** kbr_dir_sync_many() - kbr_dir_sync() for @n directories, sharing a device flush as kbr_file_sync_many() does */
 int kbr_dir_sync_many(struct kbr_dir *dir, const char *const *paths, unsigned int n);
+/**
+ * kbr_dir_sync_all() - sync the directory's whole file system, as syncfs(2) does
+ *
+ * The errors of single files are not reported here, but by kbr_file_is_clean().
+ * Return: 0; -EOPNOTSUPP if the files must be synced one by one; an I/O error.
+ */
+int kbr_dir_sync_all(struct kbr_dir *dir);
+/** kbr_dir_is_exposed() - can other programs reach the files? */
+bool kbr_dir_is_exposed(struct kbr_dir *dir);
+/** kbr_dir_file_size() - return the size of the file that has the name @path now, or -errno */
+loff_t kbr_dir_file_size(struct kbr_dir *dir, const char *path);
 int kbr_dir_stat_space(struct kbr_dir *dir, u64 *total, u64 *avail);
 
 #endif /* _KBR_STORAGE_FILE_H */

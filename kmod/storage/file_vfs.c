@@ -714,6 +714,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.sync = kbr_vfs_sync,
 	.sync_many = kbr_vfs_sync_many,
 	.has_failed = kbr_vfs_has_failed,
+	.is_clean = kbr_vfs_is_clean,
 	.verify = kbr_vfs_verify,
 	.invalidate = kbr_vfs_invalidate,
 	.lock = kbr_vfs_lock,
@@ -724,6 +725,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.list = kbr_vfs_list,
 	.sync_dir = kbr_vfs_sync_dir,
 	.sync_dirs = kbr_vfs_sync_dirs,
+	.sync_all = kbr_vfs_sync_all,
 	.stat_space = kbr_vfs_stat_space,
 	.put = kbr_vfs_put,
 };
@@ -838,4 +840,12 @@ dev_t kbr_dir_device(struct kbr_dir *d, const char **fstype)
 	sb = kbr_vfs_dir(d)->path.dentry->d_sb;
 	*fstype = sb->s_type->name;
 	return sb->s_dev;
+}
+
+bool kbr_dir_is_frozen(struct kbr_dir *d)
+{
+	if (d->ops != &kbr_vfs_ops)
+		return false;
+	/* A freeze holds s_umount while it waits for the disk, so do not take that lock. */
+	return data_race(kbr_vfs_dir(d)->path.dentry->d_sb->s_writers.frozen) != SB_UNFROZEN;
 }

@@ -106,6 +106,8 @@ void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len);
 int kbr_vfs_sync(struct kbr_file *f);
 int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, unsigned int n);
 int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int n);
+int kbr_vfs_sync_all(struct kbr_dir *d);
+bool kbr_vfs_is_clean(struct kbr_file *f);
 int kbr_vfs_verify(struct kbr_file *f, loff_t from, loff_t to);
 int kbr_vfs_invalidate(struct kbr_file *f, loff_t from);
 

@@ -291,6 +291,28 @@ int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int 
 	return err;
 }
 
+int kbr_vfs_sync_all(struct kbr_dir *d)
+{
+	struct kbr_vfs_dir *dir = kbr_vfs_dir(d);
+	struct super_block *sb = dir->path.dentry->d_sb;
+	int err;
+
+	if (dir->group == KBR_VFS_GROUP_NONE)
+		return -EOPNOTSUPP;
+	down_read(&sb->s_umount);
+	err = sync_filesystem(sb);
+	up_read(&sb->s_umount);
+	return kbr_vfs_err(err ?: kbr_vfs_sync_fs(dir));
+}
+
+bool kbr_vfs_is_clean(struct kbr_file *f)
+{
+	struct address_space *mapping = kbr_vfs_file(f)->filp->f_mapping;
+
+	return !mapping_tagged(mapping, PAGECACHE_TAG_DIRTY) &&
+	       !mapping_tagged(mapping, PAGECACHE_TAG_WRITEBACK);
+}
+
 /*
  * If ext4 cannot allocate blocks, it drops the pages and tells only the thread that writes them
  * back. Later syncs succeed, and a hole is left. Other file systems may store zeros as holes.

@@ -256,7 +256,8 @@ int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16])
 		kvfree(buf);
 	}
 	if (err == -ENOENT)
-		err = kbr_log_write_metadata(log, topic_id);
+		err = kbr_log_put_metadata(log->env->dir, log->name, topic_id,
+					   !log->env->presynced);
 	/* On a full disk the log must open, so that it can be shortened. The next start retries. */
 	return err == -ENOSPC ? 0 : err;
 }
@@ -645,6 +646,30 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 	return append->duplicate;
 }
 
+/*
+ * Returns 1 if the log has the batch at its origin, 0 if not, or an error. A leader uses each
+ * offset only once in an epoch, so these two numbers identify the batch.
+ */
+static noinline int kbr_append_find_origin(struct kbr_log *log, struct kbr_append *append)
+{
+	struct kbr_origin *origin = append->origin;
+	s64 last = origin->end - 1;
+	s32 epoch = kbr_log_epoch_at(log, last);
+
+	if (log->epoch < origin->epoch)
+		return -EREMOTE;
+	if (last >= log->end)
+		return 0;
+	if (last < kbr_log_start(log) || epoch < 0)
+		return -ERANGE;
+	if (epoch != origin->epoch)
+		return 0;
+	append->base_offset = last - append->verdicts->batch.last_offset_delta;
+	append->last_offset = last;
+	origin->found = true;
+	return 1;
+}
+
 /* Assign offsets and the epoch on a leader; on a follower, check the offsets in the batches. */
 static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 {
@@ -938,6 +963,8 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 		mutex_lock(&log->lock);
 	}
 	err = READ_ONCE(log->stopped);
+	if (!err && unlikely(append->origin))
+		err = kbr_append_find_origin(log, append);
 	if (!err && unlikely(a.txns) && (append->as_follower || append->marker))
 		err = kbr_append_expect_txns(log, &a);
 	else if (!err && a.producers)

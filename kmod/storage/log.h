@@ -131,6 +131,7 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @topic_id: returns the id of the topic of a log that uses the journal
  * @find_topic_id: gets the id of the topic whose log is in directory @name; false if there is none
  * @is_sole: is such a log the only replica of its partition? Called without locks
+ * @presynced: a start is opening the logs between two calls of kbr_dir_sync_all()
  * @jumps: wall-clock jumps, which must not age records; the broker records them
  */
 struct kbr_log_env {
@@ -153,6 +154,7 @@ struct kbr_log_env {
 	const u8 *(*topic_id)(struct kbr_log *log);
 	bool (*find_topic_id)(struct kbr_log_env *env, const char *name, u8 id[16]);
 	bool (*is_sole)(struct kbr_log *log);
+	bool presynced;
 	struct kbr_clock_jumps jumps;
 	struct kbr_journal journal;
 };
@@ -596,6 +598,18 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
 }
 
 /**
+ * struct kbr_origin - the place at which an earlier leader has appended a batch
+ * @end: the offset after its last record; 0 if the batch is new
+ * @epoch: the leader epoch of that append
+ * @found: out: the log has the batch at this place, so nothing was appended
+ */
+struct kbr_origin {
+	s64 end;
+	s32 epoch;
+	bool found;
+};
+
+/**
  * struct kbr_append - one append: in and out
  * @buf: one or more whole batches back to back, in kernel memory; they were
  *	validated (kbr_batch_validate()) and are stamped in place: offset,
@@ -612,6 +626,7 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
  * @privileged: the broker's reserve pays for this append, so it may use the blocks that the file system keeps for root
  * @follows: the log must end at this offset, else -ERANGE; a leader gives 0 for any
+ * @origin: NULL, or where the one batch may already be; -ERANGE if that place has been deleted
  * @cuts: NULL, or a counter that the caller raises before each truncation of the log
  * @cuts_seen: the append fails with -EIO unless *@cuts still has this value
  * @txn_owner: see kbr_producer_check_txn()
@@ -638,6 +653,7 @@ struct kbr_append {
 	bool syncs;
 	bool privileged;
 	s64 follows;
+	struct kbr_origin *origin;
 	const u32 *cuts;
 	u32 cuts_seen;
 	u64 txn_owner;

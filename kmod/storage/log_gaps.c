@@ -39,6 +39,39 @@ bool kbr_log_lacks_segment(struct kbr_log *log, s64 offset, struct kbr_log_damag
 	return gone;
 }
 
+bool kbr_log_lacks_bytes(struct kbr_log *log)
+{
+	const struct kbr_segment_list *list;
+	bool lacks = READ_ONCE(log->stopped) == -EBADMSG;
+	unsigned int i;
+
+	mutex_lock(&log->lock);
+	list = kbr_log_list_locked(log);
+	for (i = 0; i < list->count && !lacks; i++) {
+		char *path = kbr_segment_path(log, list->seg[i]->base, KBR_SUFFIX_LOG);
+		loff_t size = path ? kbr_dir_file_size(log->env->dir, path) : -ENOMEM;
+
+		lacks = size < 0 ? size == -ENOENT : size < data_race(list->seg[i]->flushed);
+		kfree(path);
+	}
+	mutex_unlock(&log->lock);
+	return lacks;
+}
+
+int kbr_log_recreate(struct kbr_log *log, const u8 topic_id[16])
+{
+	int err = kbr_dir_mkdir(log->env->dir, log->name);
+
+	if (!err || err == -EEXIST)
+		err = kbr_log_put_metadata(log->env->dir, log->name, topic_id, true);
+	if (err)
+		return err;
+	kbr_log_wait_syncs(log);
+	WRITE_ONCE(log->stopped, 0);
+	return kbr_log_restart(log, kbr_log_end(log)) ?: kbr_log_set_epoch(log, log->epoch + 1) ?:
+	       kbr_dir_sync(log->env->dir, log->name);
+}
+
 int kbr_log_find_gap(struct kbr_log *log, struct kbr_log_damage *gap)
 {
 	/* No other thread knows the log yet. */

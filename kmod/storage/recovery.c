@@ -591,13 +591,19 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 	return err;
 }
 
+/* Sync a file that recovery has not changed, unless the start has synced it with all others. */
+static int kbr_recovery_sync_found(struct kbr_log *log, struct kbr_file *file)
+{
+	return log->env->presynced && kbr_file_is_clean(file) ? 0 : kbr_file_sync(file);
+}
+
 /*
  * A sync that failed earlier in this boot has left clean pages that are not on disk, and no later sync reports
  * that. Write the dirty pages and drop the cache, so that reads show the disk.
  */
-static int kbr_recovery_disbelieve_cache(struct kbr_file *file, u32 pos)
+static int kbr_recovery_disbelieve_cache(struct kbr_log *log, struct kbr_file *file, u32 pos)
 {
-	return kbr_file_sync(file) ?: kbr_file_invalidate(file, pos);
+	return kbr_recovery_sync_found(log, file) ?: kbr_file_invalidate(file, pos);
 }
 
 /* One segment after a crash. 1: it is good to its end; 0: the log ends in it; or an error. */
@@ -627,7 +633,7 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 			rec->report->rebuilt_indexes++;
 	}
 	if (!err && !damaged && pos < seg->size)
-		err = kbr_recovery_disbelieve_cache(files->log, pos);
+		err = kbr_recovery_disbelieve_cache(rec->log, files->log, pos);
 	if (!err && !damaged)
 		err = kbr_recovery_check(rec, seg, files->log, offset_end, &pos);
 	kbr_files_put(files);
@@ -689,8 +695,11 @@ static int kbr_recovery_unclean(struct kbr_recovery *rec)
 	}
 	if (err < 0)
 		return err;
-	/* nothing above the recovery point: nothing to make durable */
-	if (rec->log->stopped || (!rec->report->scanned_bytes && rec->report->cut_offset < 0))
+	if (rec->log->stopped)
+		return 0;
+	/* Without a cut, only indexes have changed. A checkpoint syncs them before they count. */
+	if (rec->report->cut_offset < 0 &&
+	    (rec->log->env->presynced || !rec->report->scanned_bytes))
 		return 0;
 	return kbr_recovery_sync(rec, first, list->count);
 }
@@ -928,7 +937,7 @@ static int kbr_recovery_disbelieve_snapshot(struct kbr_log *log, const char *pat
 	err = kbr_file_open(log->env->dir, path, 0, &file);
 	if (err)
 		return err;
-	kbr_file_sync(file);
+	kbr_recovery_sync_found(log, file);
 	err = kbr_file_invalidate(file, 0);
 	kbr_file_close(file);
 	return err;

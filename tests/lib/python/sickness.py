@@ -51,7 +51,8 @@ def _mount(device, path, options):
 def _unmount(path):
     wait_for(lambda: not libc.umount(path.encode()), 200)
     # "ip netns exec" has copied the mount to other namespaces. They lose it with the directory.
-    shutil.rmtree(path)
+    # The broker may restore some of its files meanwhile.
+    shutil.rmtree(path, onerror=lambda *_: subprocess.run(("rm", "-rf", path), check=True))
 
 
 class Drive:
