@@ -66,6 +66,9 @@
 #define KBR_BROKER_UNSYNCED_BYTES_MAX	(256u << 20)
 /* Device writes that wait for leaders on other brokers, bytes */
 #define KBR_FORWARD_BYTES_MAX	(64u << 20)
+/* A leader's copies of uncommitted device writes, and the least that one batch counts as, bytes */
+#define KBR_COPIES_BYTES_MAX	(256u << 20)
+#define KBR_COPY_BYTES_MIN	(2u << 10)
 /*
  * A device that is closed in the middle of a line still appends that line, without waiting. Such lines may take this
  * many bytes beyond KBR_FORWARD_BYTES_MAX while they wait for a leader, and beyond log.unsynced.bytes.max on disk.

@@ -55,6 +55,8 @@
 #define KBR_CLUSTER_WORKERS	8
 /* The level from which the controller can check a request without carrying it out */
 #define KBR_CLUSTER_VALIDATES	8
+/* From this level on, leaders recognise a batch that a former leader sends again. */
+#define KBR_CLUSTER_RESENDS	9
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */
@@ -196,6 +198,7 @@ struct kbr_route {
  * @bytes: record bytes received from the peer
  * @error: errno that the connection last ended with, positive, 0 none
  * @followed: partitions that this broker fetches from the peer
+ * @late_ms: the total of kbr_cluster_peer_late(); links do not report it
  */
 struct kbr_peer_stats {
 	bool connected;
@@ -203,6 +206,7 @@ struct kbr_peer_stats {
 	u64 bytes;
 	int error;
 	u32 followed;
+	u64 late_ms;
 };
 
 struct kbr_cluster;
@@ -286,6 +290,8 @@ int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
 int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *why);
 /** kbr_cluster_peer_report() - store the statistics of the fetcher's link number @link to peer @id */
 void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int link, const struct kbr_peer_stats *stats);
+/** kbr_cluster_peer_late() - count a time in which commits have waited for follower @id */
+void kbr_cluster_peer_late(struct kbr_broker *broker, s32 id, s64 from_ms, s64 until_ms);
 /** kbr_cluster_peer_stats() - sum up the last reported statistics of all links to peer @id; zeros if none */
 void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_stats *stats);
 

@@ -122,7 +122,8 @@ struct kbr_reader {
  * @former_end: @end before the broker's restart, or 0
  * @failures: kbr_produce.failures of the first unsettled write, or else of the last write
  * @unsettled: a write returned before its records were committed
- * @forwarded: the outcome of all writes that were forwarded to the leader; NULL if there were none
+ * @kept: the write that ends at @end has a copy, so @forwarded has its outcome
+ * @forwarded: the outcome of all writes that were forwarded, or have a copy; or NULL
  *
  * The members other than @forwarded concern only local appends.
  */
@@ -131,6 +132,7 @@ struct kbr_written {
 	s64 former_end;
 	u32 failures;
 	bool unsettled;
+	bool kept;
 	struct kbr_forwarded *forwarded;
 };
 
@@ -159,7 +161,7 @@ struct kbr_written {
  * @logged: a close() has logged that failure (xchg)
  * @ahead: the bytes that it has written since it last waited, as D6 counts them (READ_ONCE)
  * @last: the result for KBROKER_IOC_LAST_WRITE
- * @last_forwarded: the outcome of the last write, with its offset, if it was forwarded; otherwise NULL
+ * @last_forwarded: the outcome of the last write, if it was forwarded or has a copy; otherwise NULL
  * @txn_member: membership in a transaction; see txn.c
  */
 struct kbr_writer {
@@ -297,13 +299,15 @@ struct kbr_open {
  * @final: the write comes from the file's last close, so it ignores signals and does not wait for room
  * @defer_sync: the caller asks for the sync, once it has appended to other partitions, too
  * @local_only: fail with -EAGAIN rather than forward the write
+ * @probe: this is the first write of a pipe, and waits briefly for another leader's answer (D1a)
+ * @appended: this broker has appended the records as their leader
  * @step: the most bytes of batches for one append, which continues the one before it; or 0
  * @held: after -EAGAIN, the partition whose writes are held back; see kbr_writer_wait_held()
  * @began: local_clock() before the append
  * @part: the partition that was written to; NULL if nothing was written
  * @last: offset of the last record
  * @failures: kbr_produce.failures of the append
- * @forwarded: the outcome if the write was forwarded to the leader, or NULL; a reference, see kbr_write_end()
+ * @forwarded: the outcome if the write was forwarded or has a copy, or NULL; see kbr_write_end()
  * @pending_seq: kbr_writer.pending_seq after this write, if @left_pending is set
  * @left_pending: the write ended with an unfinished line
  */
@@ -315,6 +319,8 @@ struct kbr_write {
 	bool final;
 	bool defer_sync;
 	bool local_only;
+	bool probe;
+	bool appended;
 	u32 step;
 	struct kbr_partition *held;
 	u64 began;
@@ -329,7 +335,7 @@ struct kbr_write {
 /* Record an acknowledged write's latency. The partition leader records that of a forwarded write. Any context. */
 static inline void kbr_write_count(const struct kbr_write *write)
 {
-	if (write->part && !write->forwarded)
+	if (write->appended)
 		kbr_latency_add(&write->part->topic->latency[KBR_API_PRODUCE],
 				local_clock() - write->began);
 }

@@ -142,8 +142,9 @@ static void kbr_round_settle(struct kbr_round *round, u32 i, unsigned long began
 
 	if (write->forwarded && !write->detached) {
 		err = kbr_forwarded_wait(write->part, write->forwarded);
-		if (err != -EINTR)
-			entry->base_offset = write->forwarded->base_offset;
+		if (!err)
+			entry->base_offset = write->forwarded->scattered ? -1 :
+					     write->forwarded->base_offset;
 	} else if (write->settled) {
 		ms = max_t(s64, ms - jiffies_to_msecs(jiffies - began), 0);
 		err = kbr_partition_wait_acks(write->part, write->last, write->failures, ms);
@@ -157,7 +158,6 @@ static void kbr_round_settle(struct kbr_round *round, u32 i, unsigned long began
 	} else {
 		kbr_write_count(write);
 	}
-	kbr_write_end(write);
 }
 
 static int kbr_round_run(struct kbr_round *round)
@@ -176,12 +176,14 @@ static int kbr_round_run(struct kbr_round *round)
 	}
 	err = kbr_round_append(round);
 	for (i = 0; i < round->count; i++)
-		if (round->writes[i].part && !round->writes[i].forwarded)
+		if (round->writes[i].appended)
 			kbr_partition_request_sync(round->parts[i], &round->sync);
 	began = jiffies;
-	for (i = 0; i < round->count; i++)
+	for (i = 0; i < round->count; i++) {
 		if (round->writes[i].part && !round->entries[i].error)
 			kbr_round_settle(round, i, began);
+		kbr_write_end(&round->writes[i]);
+	}
 	return err;
 }
 

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
+#include "remote/forward_keep.h"
 #include "share/drain.h"
 
 /* D6: a pipe's backlog delays other writers' syncs, and in a cluster planned changes of leader. */
@@ -21,6 +22,8 @@
 #define KBR_PIPE_SYNC_BYTES	(2u << 20)
 /* Each forwarded batch is a request, so it counts as at least this many bytes. */
 #define KBR_PIPE_FORWARD_BYTES	(32u << 10)
+/* D1a: the longest time for which a pipe's first write waits for another leader, jiffies */
+#define KBR_PIPE_PROBE_WAIT	HZ
 
 /** kbr_open_init_writer() - prepare the writing side of a new open */
 void kbr_open_init_writer(struct kbr_open *open)
@@ -164,6 +167,26 @@ static bool kbr_written_is_forwarding(const struct kbr_written *written)
 	return written->forwarded && kbr_forwarded_fate(written->forwarded) <= 0;
 }
 
+/* Return @written->forwarded, and create it if necessary; NULL on -ENOMEM. */
+static struct kbr_forwarded *kbr_written_account(struct kbr_written *written,
+						 const struct kbr_writer *writer)
+{
+	if (!written->forwarded) {
+		written->forwarded = kbr_forwarded_create(NULL, false);
+		if (written->forwarded)
+			written->forwarded->chained = writer->pipe;
+	}
+	return written->forwarded;
+}
+
+static void kbr_writer_set_last(struct kbr_writer *writer, struct kbr_forwarded *forwarded)
+{
+	if (forwarded)
+		kbr_forwarded_get(forwarded);
+	kbr_forwarded_put(writer->last_forwarded);
+	writer->last_forwarded = forwarded;
+}
+
 /* Forward the write to the leader of @part. Arguments and return values are those of kbr_writer_append(). */
 static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 			      struct kbr_produce *produce, struct kbr_write *write,
@@ -178,12 +201,8 @@ static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 	/* D4: the next leader may lack the records that were appended here. */
 	if (produce->chained && kbr_partition_acked(part, written->end - 1, written->failures) <= 0)
 		return -EREMOTE;
-	if (!written->forwarded) {
-		written->forwarded = kbr_forwarded_create(NULL, false);
-		if (!written->forwarded)
-			return -ENOMEM;
-		written->forwarded->chained = writer->pipe;
-	}
+	if (!kbr_written_account(written, writer))
+		return -ENOMEM;
 	err = kbr_forward_submit(part, produce, detached, written->forwarded, &write->forwarded);
 	if (err)
 		return err == -EINTR ? -ERESTARTSYS : err;
@@ -192,9 +211,8 @@ static int kbr_writer_forward(struct kbr_open *open, struct kbr_partition *part,
 		   writer->ahead + max_t(size_t, produce->len, KBR_PIPE_FORWARD_BYTES));
 	writer->unsettled |= detached;
 	write->detached = detached;
-	kbr_forwarded_get(write->forwarded);
-	kbr_forwarded_put(writer->last_forwarded);
-	writer->last_forwarded = write->forwarded;
+	write->probe = writer->pipe && !write->nowait && writer->last.partition < 0;
+	kbr_writer_set_last(writer, write->forwarded);
 	writer->last = (struct kbroker_result) {
 		.partition = part->index,
 		.records = write->forwarded->records,
@@ -232,6 +250,60 @@ bool kbr_writer_can_commit(struct kbr_open *open)
 	return false;
 }
 
+/* After an append has failed with -EIO, does a new leadership follow? @cuts was read before it. */
+static bool kbr_writer_expects_leader(const struct kbr_partition *part, u32 cuts)
+{
+	if (cuts != READ_ONCE(part->sync_failures))
+		return true;
+	return kbr_forward_can_fail_over(part) &&
+	       (kbr_partition_state(part) != KBR_PARTITION_LEADER ||
+		READ_ONCE(part->replicas->no_room_for));
+}
+
+/*
+ * In a cluster, append @produce if this broker leads, and keep a copy for the next leader (C8).
+ * Returns -EREMOTE if the write must be forwarded, and otherwise as kbr_partition_produce().
+ */
+static int kbr_writer_lead(struct kbr_writer *writer, struct kbr_partition *part,
+			   struct kbr_produce *produce, struct kbr_write *write,
+			   struct kbr_written *written)
+{
+	/* Pairs with the release in kbr_partition_cutting(); before kbr_forward_due(). */
+	u32 cuts = smp_load_acquire(&part->sync_failures);
+	bool chained = produce->chained, keep;
+	int err;
+
+	if (write->settled && !kbr_replica_can_commit(part))
+		return -EAGAIN;
+	if (!chained && kbr_forward_due(part))
+		return -EREMOTE;
+	/* D4: a pipe's write takes the same way as its uncommitted predecessors. */
+	if (writer->pipe && kbr_written_is_forwarding(written) &&
+	    !READ_ONCE(written->forwarded->end))
+		return -EREMOTE;
+	/* A copy would leave a gap behind uncommitted records that have none. */
+	keep = write->forwarded || (!write->appended && !written->unsettled &&
+				    kbr_forward_may_keep(part, produce));
+	if (!keep)
+		return kbr_partition_produce(part, produce);
+	if (!kbr_written_account(written, writer))
+		return -ENOMEM;
+	/* If the log is cut while the append waits, the copies of earlier writes must go first. */
+	if (!chained)
+		produce->failures = cuts;
+	produce->chained = true;
+	err = kbr_partition_produce(part, produce);
+	produce->chained = chained;
+	if (!err)
+		write->forwarded = kbr_forward_keep(part, produce, write->detached,
+						    written->forwarded, write->forwarded);
+	if (err != -EIO || !kbr_writer_expects_leader(part, cuts))
+		return err;
+	/* The batches are validated, and the failed append may have stamped them. */
+	produce->trusted = true;
+	return -EREMOTE;
+}
+
 /**
  * kbr_writer_append_now() - append what @produce holds to @part
  * @open: the open
@@ -267,15 +339,9 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 		produce->failures = write->failures;
 		produce->base_offset = write->last + 1;
 	}
-	if (unlikely(part->replicas) && write->settled && !kbr_replica_can_commit(part))
-		return -EAGAIN;
-	/* D4: a pipe's write takes the same way as its uncommitted predecessors. */
-	if (unlikely(part->replicas) && ((!produce->chained && kbr_forward_due(part)) ||
-					 (writer->pipe && kbr_written_is_forwarding(written))))
-		return kbr_writer_forward(open, part, produce, write, written);
 	write->began = local_clock();
-	err = kbr_partition_produce(part, produce);
-	/* This broker has just lost the leadership. */
+	err = unlikely(part->replicas) ? kbr_writer_lead(writer, part, produce, write, written) :
+					 kbr_partition_produce(part, produce);
 	if (unlikely(err == -EREMOTE))
 		return kbr_writer_forward(open, part, produce, write, written);
 	if (err)
@@ -286,15 +352,18 @@ int kbr_writer_append_now(struct kbr_open *open, struct kbr_partition *part,
 	written->end = produce->last_offset + 1;
 	if (!written->unsettled)
 		written->failures = produce->failures;
+	written->kept = write->forwarded;
 	if (write->detached || writer->acks != KBR_ACKS_ALL) {
-		WRITE_ONCE(writer->ahead, writer->ahead + produce->len);
-		written->unsettled = true;
+		size_t least = written->kept ? KBR_COPY_BYTES_MIN : 0;
+
+		WRITE_ONCE(writer->ahead, writer->ahead + max(produce->len, least));
+		written->unsettled = !written->kept;
 		writer->unsettled = true;
 	}
-	if (unlikely(writer->last_forwarded)) {
-		kbr_forwarded_put(writer->last_forwarded);
-		writer->last_forwarded = NULL;
-	}
+	/* The outcome has the offset of a write's first step, and @writer->last is the latest. */
+	if (unlikely(part->replicas || writer->last_forwarded))
+		kbr_writer_set_last(writer, write->appended ? NULL : write->forwarded);
+	write->appended = true;
 	writer->last = (struct kbroker_result) {
 		.partition = part->index,
 		.records = produce->records,
@@ -524,6 +593,22 @@ int kbr_writer_check(struct kbr_open *open)
 	return kbr_writer_fail(writer, err);
 }
 
+/* C6: once another broker leads, a commit has the durability that the topic is configured for. */
+static int kbr_writer_sync_kept(struct kbr_partition *part, struct kbr_forwarded *forwarded)
+{
+	int err = kbr_forwarded_sync(part, forwarded);
+
+	return err == -EREMOTE ? 0 : err;
+}
+
+/* D1a: many programs write once and ignore close(), so give the leader a moment to refuse. */
+static int kbr_writer_probe(const struct kbr_write *write)
+{
+	wait_event_interruptible_timeout(write->part->wait, kbr_forwarded_fate(write->forwarded),
+					 KBR_PIPE_PROBE_WAIT);
+	return min(kbr_forwarded_fate(write->forwarded), 0);
+}
+
 /**
  * kbr_writer_settle() - wait for the acks, and the sync, that a write requires
  * @open: the open
@@ -548,11 +633,16 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 		if (open->writer.pipe && !write->at_once &&
 		    (dsync || READ_ONCE(open->writer.ahead) >= most))
 			return kbr_writer_sync(open, dsync);	/* D6 */
-		return 0;
+		return unlikely(write->probe) ? kbr_writer_probe(write) : 0;
 	}
-	/* The leader's acknowledgement already gives the durability that the topic is configured for. */
-	if (unlikely(write->forwarded))
-		return kbr_forwarded_wait(write->part, write->forwarded);
+	if (unlikely(write->forwarded)) {
+		err = kbr_forwarded_wait(write->part, write->forwarded);
+		if (!err && dsync)
+			err = kbr_writer_sync_kept(write->part, write->forwarded);
+		if (!err)
+			kbr_write_count(write);
+		return err;
+	}
 	/* Fast path: with flush.policy=async the records are usually committed already. */
 	if (all && kbr_partition_hw(write->part) > write->last &&
 	    !kbr_partition_lost(write->part, write->last, write->failures))
@@ -570,6 +660,7 @@ int kbr_writer_settle(struct kbr_open *open, struct kbr_write *write, bool dsync
 /* Do kbr_writer_sync() for one partition. The lock is not held while waiting. */
 static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index, bool durable)
 {
+	static const struct kbr_produce waited = { .acks = KBR_ACKS_ALL };
 	struct kbr_partition *part = kbr_open_partition(open, index);
 	struct kbr_writer *writer = &open->writer;
 	struct kbr_forwarded *forwarded;
@@ -582,15 +673,23 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index, bool d
 		return -EINTR;
 	written = &writer->written[index];
 	err = kbr_writer_fail(writer, kbr_written_check(written, part));
-	end = durable || written->unsettled ? written->end : 0;
+	/* W3: after a write has timed out, only the log can tell whether it is committed. */
+	if (written->kept && READ_ONCE(written->forwarded->unsure))
+		written->kept = false;
+	end = (durable && !written->kept) || written->unsettled ? written->end : 0;
 	failures = written->failures;
 	forwarded = written->forwarded;
 	mutex_unlock(&writer->lock);
 	/* @forwarded is safe to use without the lock, because it lives as long as the open. */
 	if (forwarded) {
+		/* A pipe's appends have asked only for a lazy sync. */
+		if (READ_ONCE(forwarded->end) && !kbr_forwarded_fate(forwarded))
+			kbr_partition_request_sync(part, &waited);
 		if (kbr_forwarded_wait(part, forwarded) == -EINTR)
 			return -EINTR;
 		err = err ?: kbr_forwarded_take_error(part->topic->broker, forwarded);
+		if (!err && durable)
+			err = kbr_writer_sync_kept(part, forwarded);
 	}
 	if (err || !end)
 		return err;

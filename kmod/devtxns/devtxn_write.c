@@ -6,7 +6,7 @@
 #include "broker/broker.h"
 #include "codec/kafka_error.h"
 #include "devtxns/devtxn_write.h"
-#include "remote/forward.h"
+#include "remote/forward_keep.h"
 #include "txn/txn_set.h"
 
 /* How long the coordinator may take, ms */
@@ -337,6 +337,7 @@ static int kbr_devtxn_settle_part(struct kbr_devtxn_part *at)
 	/* The decision must not be on disk before the records are. */
 	if (!err && end && READ_ONCE(at->part->topic->config.flush_async))
 		err = kbr_partition_sync(at->part, end, failures);
+	err = err ?: kbr_forwarded_sync(at->part, at->forward.account);
 	/* A deleted topic has lost the records, so the commit must fail. */
 	return err ?: kbr_topic_gone(at->part->topic) ? -ENODEV : 0;
 }

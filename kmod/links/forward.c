@@ -79,6 +79,8 @@ static bool kbr_link_get_produced(struct kbr_wire_reader *r, struct kbr_link_pro
 	produced->err = kbr_error_from_kafka(kbr_get_s16(r));
 	produced->base_offset = kbr_get_s64(r);
 	produced->log_append_time = kbr_get_s64(r);
+	if (produced->err == -EIO && produced->base_offset == KBR_FORWARD_FULL)
+		produced->err = -ENOSPC;
 	return !r->bad;
 }
 

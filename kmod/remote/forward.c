@@ -14,6 +14,7 @@
 #include "metadata/producer_id.h"
 #include "remote/forward.h"
 #include "remote/forward_internal.h"
+#include "remote/forward_keep.h"
 #include "remote/forward_local.h"
 
 /* The most batches in flight per stream; a leader remembers this many batches per producer to detect duplicates */
@@ -49,6 +50,19 @@ struct kbr_forwarded *kbr_forwarded_create(struct kbr_forwarded *account, bool d
 	forwarded->account = account;
 	if (account)
 		kbr_forwarded_get(account);
+	return forwarded;
+}
+
+/* Allocate the outcome of the write @p. Returns a reference, or NULL. */
+struct kbr_forwarded *kbr_forwarded_begin(const struct kbr_produce *p,
+					  struct kbr_forwarded *account, bool detached)
+{
+	struct kbr_forwarded *forwarded = kbr_forwarded_create(account, detached);
+
+	if (forwarded && p->txn) {
+		forwarded->txn = p->txn->account;
+		kbr_forwarded_get(forwarded->txn);
+	}
 	return forwarded;
 }
 
@@ -116,15 +130,21 @@ static void kbr_forwarded_tell(struct kbr_forwarded *forwarded, int err)
 	smp_store_release(&forwarded->ended, forwarded->ended + 1);
 }
 
+static bool kbr_forwarded_is_piped(const struct kbr_forwarded *forwarded)
+{
+	return forwarded->account && forwarded->account->chained;
+}
+
 /* Would the batches of the write @forwarded follow a gap that its writer does not accept? */
 static bool kbr_forwarded_is_cancelled(const struct kbr_forwarded *forwarded)
 {
-	return forwarded->account && forwarded->account->chained && forwarded->account->err;
+	return (forwarded->chained && forwarded->err) ||
+	       (kbr_forwarded_is_piped(forwarded) && forwarded->account->err);
 }
 
 /* ---- batches ---- */
 
-/* Batches count in one of two accounts, so that closed devices take no room from open ones. */
+/* Batches count in one of three accounts, so that one kind takes no room from the others. */
 static void kbr_forward_charge_locked(struct kbr_forwards *fw,
 				      const struct kbr_forward_batch *batch, bool add)
 {
@@ -132,6 +152,10 @@ static void kbr_forward_charge_locked(struct kbr_forwards *fw,
 	size_t size = sizeof(*batch) + batch->size;
 
 	lockdep_assert_held(&fw->lock);
+	if (batch->appended) {
+		account = &fw->copied_bytes;
+		size = max_t(size_t, size, KBR_COPY_BYTES_MIN);
+	}
 	WRITE_ONCE(*account, add ? *account + size : *account - size);
 }
 
@@ -146,11 +170,11 @@ static void kbr_forward_put_locked(struct kbr_forwards *fw, struct kbr_forward_b
 		return;
 	list_add(&batch->node, dead);
 	kbr_forward_charge_locked(fw, batch, false);
-	if (wq_has_sleeper(&broker->unsynced_wait))
+	if (!batch->appended && wq_has_sleeper(&broker->unsynced_wait))
 		wake_up_all(&broker->unsynced_wait);
 }
 
-static void kbr_forward_free_batches(struct list_head *dead)
+void kbr_forward_free_batches(struct list_head *dead)
 {
 	struct kbr_forward_batch *batch, *next;
 
@@ -187,15 +211,63 @@ static void kbr_forward_unsend_locked(struct kbr_forward_batch *batch)
 		kbr_forward_arm_locked(kbr_forward_broker(batch->stream), 0);
 }
 
-/* Complete @batch with @err: remove it from its stream and notify its writer. */
-static void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch,
-				   int err, struct list_head *dead)
+/* May some broker's log have @batch? */
+static bool kbr_forward_may_be_stored(const struct kbr_forward_batch *batch)
 {
-	struct kbr_forward_stream *stream = batch->stream;
+	return batch->sent || batch->uncertain || batch->appended;
+}
+
+/* Set kbr_forwarded.end in each outcome that counts @batch. */
+void kbr_forward_note_end_locked(const struct kbr_forward_batch *batch, s64 end)
+{
+	struct kbr_forwarded *write = batch->forwarded;
+	struct kbr_forwarded *all[] = { write, write->account, write->txn };
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(all); i++) {
+		if (!all[i])
+			continue;
+		WRITE_ONCE(all[i]->end, end);
+		all[i]->failures = batch->failures;
+	}
+}
+
+/* Count a new batch, and start its delivery.timeout.ms. */
+void kbr_forward_admit_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch)
+{
+	s64 timeout = READ_ONCE(batch->stream->part->topic->config.delivery_timeout_ms);
 	struct kbr_forwarded *forwarded = batch->forwarded;
 
-	if (!err || batch->sent || batch->uncertain)
-		forwarded->perhaps_stored = true;
+	batch->deadline = ktime_add_ms(ktime_get(), min_t(s64, timeout, INT_MAX));
+	kbr_forward_arm_locked(fw->broker, batch->deadline);
+	kbr_forward_charge_locked(fw, batch, true);
+	if (forwarded->account)
+		WRITE_ONCE(forwarded->account->taken, forwarded->account->taken + 1);
+	if (forwarded->txn)
+		WRITE_ONCE(forwarded->txn->taken, forwarded->txn->taken + 1);
+}
+
+/* Move @batch to the end of its stream's queue. */
+void kbr_forward_enqueue_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch)
+{
+	struct kbr_forward_stream *stream = batch->stream;
+
+	if (!stream->queued) {
+		list_add_tail(&stream->node, &fw->streams);
+		stream->full = false;
+		if (ktime_ms_delta(ktime_get(), stream->acked) > KBR_FORWARD_REST_MS)
+			stream->proven = false;
+	}
+	kbr_forward_note_end_locked(batch, 0);
+	list_move_tail(&batch->node, &stream->queue);
+	WRITE_ONCE(stream->queued, stream->queued + 1);
+}
+
+static void kbr_forward_dequeue_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch,
+				       int err)
+{
+	struct kbr_forward_stream *stream = batch->stream;
+
 	kbr_forward_unsend_locked(batch);
 	list_del(&batch->node);
 	WRITE_ONCE(stream->queued, stream->queued - 1);
@@ -205,6 +277,29 @@ static void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_b
 		fw->counters.failed++;
 	else
 		fw->counters.batches++;
+}
+
+/*
+ * Complete @batch with @err: remove it from its stream and notify its writer. One commit completes
+ * many kept batches, so the caller wakes their writers.
+ */
+void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch, int err,
+			    struct list_head *dead)
+{
+	struct kbr_forward_stream *stream = batch->stream;
+	struct kbr_forwarded *forwarded = batch->forwarded;
+	bool wake = !batch->kept || err;
+
+	if (!err || kbr_forward_may_be_stored(batch))
+		forwarded->perhaps_stored = true;
+	if (batch->kept)
+		kbr_forward_unkeep_locked(batch);
+	else
+		kbr_forward_dequeue_locked(fw, batch, err);
+	if (err && batch->appended)
+		WRITE_ONCE(forwarded->account->unsure, true);
+	if (err && kbr_forwarded_is_piped(forwarded))
+		kbr_forward_note_end_locked(batch, 0);
 	if (forwarded->account)
 		kbr_forwarded_tell(forwarded->account, forwarded->detached ? err : 0);
 	if (forwarded->txn)
@@ -213,7 +308,7 @@ static void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_b
 	/* The unsent batches expire now. The leader refuses the others for their sequence. */
 	if (kbr_forwarded_is_cancelled(forwarded))
 		kbr_forward_arm_locked(fw->broker, 0);
-	if (wq_has_sleeper(&stream->part->wait))
+	if (wake && wq_has_sleeper(&stream->part->wait))
 		kbr_partition_wake(stream->part);
 	kbr_forward_put_locked(fw, batch, dead);
 }
@@ -223,6 +318,8 @@ static void kbr_forward_end_all_locked(struct kbr_forwards *fw, struct kbr_forwa
 {
 	struct kbr_forward_batch *batch, *next;
 
+	kbr_forward_settle_locked(stream, dead);
+	kbr_forward_resend_locked(stream);
 	list_for_each_entry_safe(batch, next, &stream->queue, node)
 		kbr_forward_end_locked(fw, batch, err, dead);
 }
@@ -262,11 +359,16 @@ static enum kbr_forward_verdict kbr_forward_judge(const struct kbr_forward_batch
 		return batch->own ? KBR_FORWARD_FINAL : KBR_FORWARD_SEQUENCE;
 	case -EAGAIN:
 	case -ENOMEM:
+		return KBR_FORWARD_NOT_NOW;
 	case -ENOSPC:
+		/* A pipe does not wait for room, because many programs ignore a late failure. */
+		if (batch->stream->full && kbr_forwarded_is_piped(batch->forwarded) &&
+		    !kbr_forward_may_be_stored(batch))
+			return KBR_FORWARD_FINAL;
 		return KBR_FORWARD_NOT_NOW;
 	case -ENOLINK:
 		/* Too few replicas are in sync. Keep retrying if the batch may already be in the log. */
-		return batch->uncertain ? KBR_FORWARD_NOT_NOW : KBR_FORWARD_FINAL;
+		return kbr_forward_may_be_stored(batch) ? KBR_FORWARD_NOT_NOW : KBR_FORWARD_FINAL;
 	case -ECANCELED:
 	case -EUNATCH:
 	case -EBADMSG:
@@ -295,7 +397,7 @@ static bool kbr_forward_is_head(const struct kbr_forward_batch *batch)
 	return first == batch;
 }
 
-/* @batch was refused for good. If it was the last to be numbered, let the next batch reuse its sequence numbers. */
+/* @batch ends without using its sequence numbers. If they were the last, reuse them. */
 static void kbr_forward_unnumber_locked(const struct kbr_forward_batch *batch)
 {
 	struct kbr_forward_stream *stream = batch->stream;
@@ -314,10 +416,18 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 	/* The transaction has ended meanwhile. */
 	if (batch->txn_id && (err == -EUNATCH || err == -EKEYEXPIRED))
 		err = -ECANCELED;
+	if (!err || err == -ENOSPC)
+		stream->full = err && !kbr_forward_can_fail_over(stream->part);
 	switch (kbr_forward_judge(batch, err)) {
 	case KBR_FORWARD_DONE:
 		/* A success behind a failed batch must not enable pipelining again. */
 		stream->proven = !stream->again;
+		/* The leader has the batch at its origin, and has ignored the producer id. */
+		if (err && batch->appended) {
+			stream->proven = false;
+			batch->uncertain = false;
+			kbr_forward_unnumber_locked(batch);
+		}
 		stream->acked = ktime_get();
 		stream->pause_ms = 0;
 		kbr_forward_end_locked(fw, batch, 0, dead);
@@ -345,7 +455,9 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 	case KBR_FORWARD_FINAL:
 		stream->proven = false;
 		kbr_forward_unnumber_locked(batch);
-		kbr_forward_end_locked(fw, batch, batch->uncertain ? -ETIMEDOUT : err, dead);
+		if (kbr_forward_may_be_stored(batch))
+			err = -ETIMEDOUT;
+		kbr_forward_end_locked(fw, batch, err, dead);
 		break;
 	}
 }
@@ -364,6 +476,20 @@ static struct kbr_forward_sent *kbr_forward_pop_locked(struct kbr_forward_route 
 	return sent;
 }
 
+/* Record where the leader has appended @batch. */
+static void kbr_forward_place_locked(const struct kbr_forward_batch *batch, s64 base_offset,
+				     s64 log_append_time)
+{
+	struct kbr_forwarded *forwarded = batch->forwarded;
+
+	if (!batch->before) {
+		forwarded->base_offset = base_offset;
+		forwarded->log_append_time = log_append_time;
+	} else if (batch->appended && base_offset != forwarded->base_offset + batch->before) {
+		forwarded->scattered = true;
+	}
+}
+
 void kbr_forward_answer(struct kbr_broker *broker, struct kbr_forward_route *route, int err,
 			s64 base_offset, s64 log_append_time)
 {
@@ -378,10 +504,8 @@ void kbr_forward_answer(struct kbr_broker *broker, struct kbr_forward_route *rou
 		batch = sent->batch;
 		/* Ignore the response if the batch has completed, or was redirected to another leader. */
 		if (batch->sent == sent) {
-			if (!err && batch->forwarded->base_offset < 0) {
-				batch->forwarded->base_offset = base_offset;
-				batch->forwarded->log_append_time = log_append_time;
-			}
+			if (!err)
+				kbr_forward_place_locked(batch, base_offset, log_append_time);
 			kbr_forward_answer_locked(fw, batch, err, &dead);
 		}
 		kbr_forward_put_locked(fw, batch, &dead);
@@ -613,7 +737,7 @@ long kbr_forward_next_retry(struct kbr_broker *broker, s32 leader)
 /* ---- leaders ---- */
 
 /* Wake the link to @leader, or the local append work if this broker leads. The caller must hold no locks. */
-static void kbr_forward_kick(struct kbr_forward_stream *stream, s32 leader)
+void kbr_forward_kick(struct kbr_forward_stream *stream, s32 leader)
 {
 	struct kbr_broker *broker = kbr_forward_broker(stream);
 	const struct kbr_fetcher_ops *fetcher = kbr_fetcher();
@@ -640,6 +764,17 @@ static s32 kbr_forward_leader(const struct kbr_partition *part)
 	return leader;
 }
 
+bool kbr_forward_can_fail_over(const struct kbr_partition *part)
+{
+	struct kbr_replicas *reps = part->replicas;
+	bool can;
+
+	spin_lock(&reps->lock);
+	can = reps->state.isr.count > 1;
+	spin_unlock(&reps->lock);
+	return can;
+}
+
 void kbr_forward_moved(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -648,12 +783,15 @@ void kbr_forward_moved(struct kbr_partition *part)
 	struct kbr_forward_batch *batch;
 	bool wanted = false;
 	s32 leader = -1;
+	LIST_HEAD(dead);
 
 	spin_lock(&fw->lock);
 	stream = part->replicas->forward;
 	if (stream && !stream->retired) {
 		leader = kbr_forward_leader(part);
+		kbr_forward_settle_locked(stream, &dead);
 		wanted = stream->queued;
+		stream->full = false;
 		WRITE_ONCE(stream->leader, leader);
 		/* Resend the batches in flight without waiting for the old leader, which may be dead. */
 		list_for_each_entry(batch, &stream->queue, node) {
@@ -668,6 +806,7 @@ void kbr_forward_moved(struct kbr_partition *part)
 		kbr_backoff_reset(&stream->backoff);
 	}
 	spin_unlock(&fw->lock);
+	kbr_forward_free_batches(&dead);
 	if (wanted)
 		kbr_forward_kick(stream, leader);
 	/* Wake the writers that wait for a leader. */
@@ -694,7 +833,7 @@ bool kbr_forward_has_room(const struct kbr_broker *broker)
 /* ---- writing ---- */
 
 /* Return the stream of @part, and create it if necessary; NULL on -ENOMEM. */
-static struct kbr_forward_stream *kbr_forward_stream(struct kbr_partition *part)
+struct kbr_forward_stream *kbr_forward_stream(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_forwards *fw = broker->forwards;
@@ -711,6 +850,7 @@ static struct kbr_forward_stream *kbr_forward_stream(struct kbr_partition *part)
 	INIT_LIST_HEAD(&made->queue);
 	made->part = part;
 	made->producer_id = -1;
+	kbr_forward_init_kept(made);
 	INIT_DELAYED_WORK(&made->local, kbr_forward_local_work);
 	kbr_forward_route_init(&made->route, READ_ONCE(broker->id));
 	kbr_waiter_init(&made->waiter, broker->work_wq, &made->local.work, &made->entry);
@@ -728,19 +868,47 @@ static struct kbr_forward_stream *kbr_forward_stream(struct kbr_partition *part)
 	return stream;
 }
 
+/* Set the offset and the leader epoch with which @batch is sent. @header is that of its source. */
+static void kbr_forward_stamp(struct kbr_forward_batch *batch, const struct kbr_batch *header,
+			      bool mirror)
+{
+	s32 origin = KBR_FORWARD_ORIGIN - header->leader_epoch;
+
+	if (mirror)
+		kbr_batch_stamp(batch->buf, header->base_offset, KBR_FORWARD_MIRROR);
+	/* With the writer's own producer id it may have been a duplicate, which has no origin. */
+	else if (batch->appended && (!batch->own || batch->txn_id))
+		kbr_batch_stamp(batch->buf, header->base_offset, origin);
+	else
+		kbr_batch_stamp(batch->buf, 0, -1);
+}
+
+void kbr_forward_take_origin(struct kbr_produce *p)
+{
+	struct kbr_batch batch;
+
+	if (kbr_batch_decode(&batch, p->buf, p->len) || batch.leader_epoch > KBR_FORWARD_ORIGIN)
+		return;
+	p->origin.end = kbr_batch_last_offset(&batch) + 1;
+	p->origin.epoch = KBR_FORWARD_ORIGIN - batch.leader_epoch;
+	kbr_batch_stamp(p->buf, 0, -1);
+}
+
 /* Copy one batch of a write into a new &struct kbr_forward_batch. Returns NULL on -ENOMEM. */
 static struct kbr_forward_batch *kbr_forward_copy(struct kbr_forward_stream *stream,
 						  struct kbr_forwarded *forwarded,
 						  const void *buf, const struct kbr_batch *header,
-						  const struct kbr_produce *p)
+						  const struct kbr_produce *p, bool appended)
 {
-	struct kbr_forward_batch *batch = kzalloc(sizeof(*batch), GFP_KERNEL_ACCOUNT);
+	/* An appended write can do without its copy, which is therefore not worth an OOM kill. */
+	gfp_t gfp = GFP_KERNEL_ACCOUNT | (appended ? __GFP_RETRY_MAYFAIL | __GFP_NOWARN : 0);
+	struct kbr_forward_batch *batch = kzalloc(sizeof(*batch), gfp);
 	const struct kbr_produce_txn *txn = p->txn;
 	size_t id_size = txn ? strlen(txn->id) + 1 : 0;
 
 	if (!batch)
 		return NULL;
-	batch->buf = kvmalloc(header->size + id_size, GFP_KERNEL_ACCOUNT);
+	batch->buf = kvmalloc(header->size + id_size, gfp);
 	if (!batch->buf) {
 		kfree(batch);
 		return NULL;
@@ -748,13 +916,15 @@ static struct kbr_forward_batch *kbr_forward_copy(struct kbr_forward_stream *str
 	memcpy(batch->buf, buf, header->size);
 	if (txn)
 		batch->txn_id = memcpy(batch->buf + header->size, txn->id, id_size);
-	/* Reset the offset and leader epoch, which a failed local append may have stamped into the batch. */
-	kbr_batch_stamp(batch->buf, p->mirror ? header->base_offset : 0, p->mirror ? KBR_FORWARD_MIRROR : -1);
 	batch->ref = 1;
 	batch->stream = stream;
 	batch->size = header->size;
 	batch->records = (u32)header->last_offset_delta + 1;
 	batch->own = header->producer_id >= 0 || p->mirror;
+	batch->final = p->final;
+	batch->appended = appended;
+	kbr_forward_stamp(batch, header, p->mirror);
+	batch->before = forwarded->records;
 	batch->forwarded = forwarded;
 	kbr_forwarded_get(forwarded);
 	kbr_topic_get(stream->part->topic);
@@ -762,8 +932,8 @@ static struct kbr_forward_batch *kbr_forward_copy(struct kbr_forward_stream *str
 }
 
 /* Copy each batch of @p, which is already validated, onto the list @batches. */
-static int kbr_forward_split(struct kbr_forward_stream *stream, const struct kbr_produce *p,
-			     struct kbr_forwarded *forwarded, struct list_head *batches)
+int kbr_forward_split(struct kbr_forward_stream *stream, const struct kbr_produce *p, bool appended,
+		      struct kbr_forwarded *forwarded, struct list_head *batches)
 {
 	struct kbr_forward_batch *batch;
 	struct kbr_batch header;
@@ -774,7 +944,7 @@ static int kbr_forward_split(struct kbr_forward_stream *stream, const struct kbr
 		err = kbr_batch_decode(&header, p->buf + at, p->len - at);
 		if (err)
 			return err;
-		batch = kbr_forward_copy(stream, forwarded, p->buf + at, &header, p);
+		batch = kbr_forward_copy(stream, forwarded, p->buf + at, &header, p, appended);
 		if (!batch)
 			return -ENOMEM;
 		list_add_tail(&batch->node, batches);
@@ -805,35 +975,24 @@ static int kbr_forward_queue(struct kbr_forward_stream *stream, const struct kbr
 {
 	struct kbr_broker *broker = kbr_forward_broker(stream);
 	struct kbr_forwards *fw = broker->forwards;
-	struct kbr_forward_batch *batch;
-	ktime_t deadline;
-	s64 timeout;
+	struct kbr_forward_batch *batch, *next;
 	int err;
 
-	timeout = READ_ONCE(stream->part->topic->config.delivery_timeout_ms);
-	deadline = ktime_add_ms(ktime_get(), min_t(s64, timeout, INT_MAX));
 	spin_lock(&fw->lock);
-	err = kbr_forwarded_is_cancelled(forwarded) ? forwarded->account->err :
-	      kbr_forward_check_room_locked(stream, p);
+	if (kbr_forwarded_is_cancelled(forwarded))
+		err = forwarded->account->err;
+	else if (stream->queued && stream->full && kbr_forwarded_is_piped(forwarded))
+		err = -ENOSPC;
+	else
+		err = kbr_forward_check_room_locked(stream, p);
 	if (err)
 		goto out;
-	if (!stream->queued) {
-		list_add_tail(&stream->node, &fw->streams);
-		if (ktime_ms_delta(ktime_get(), stream->acked) > KBR_FORWARD_REST_MS)
-			stream->proven = false;
+	/* The kept batches are older, so they go first. */
+	kbr_forward_resend_locked(stream);
+	list_for_each_entry_safe(batch, next, batches, node) {
+		kbr_forward_admit_locked(fw, batch);
+		kbr_forward_enqueue_locked(fw, batch);
 	}
-	list_for_each_entry(batch, batches, node) {
-		batch->deadline = deadline;
-		batch->final = p->final;
-		kbr_forward_charge_locked(fw, batch, true);
-		WRITE_ONCE(stream->queued, stream->queued + 1);
-		if (forwarded->account)
-			WRITE_ONCE(forwarded->account->taken, forwarded->account->taken + 1);
-		if (forwarded->txn)
-			WRITE_ONCE(forwarded->txn->taken, forwarded->txn->taken + 1);
-	}
-	list_splice_tail_init(batches, &stream->queue);
-	kbr_forward_arm_locked(broker, deadline);
 out:
 	spin_unlock(&fw->lock);
 	return err;
@@ -870,16 +1029,12 @@ int kbr_forward_submit(struct kbr_partition *part, struct kbr_produce *p, bool d
 	if (err)
 		return err;
 	stream = kbr_forward_stream(part);
-	ours = kbr_forwarded_create(account, detached);
+	ours = kbr_forwarded_begin(p, account, detached);
 	if (!stream || !ours) {
 		kbr_forwarded_put(ours);
 		return -ENOMEM;
 	}
-	if (p->txn) {
-		ours->txn = p->txn->account;
-		kbr_forwarded_get(ours->txn);
-	}
-	err = kbr_forward_split(stream, p, ours, &batches);
+	err = kbr_forward_split(stream, p, false, ours, &batches);
 	if (!err)
 		err = kbr_forward_queue_wait(stream, p, ours, &batches);
 	if (err) {
@@ -894,25 +1049,40 @@ int kbr_forward_submit(struct kbr_partition *part, struct kbr_produce *p, bool d
 
 /* ---- timeouts and shutdown ---- */
 
-/* Fail the batches whose deadline has passed. Returns the next deadline, or KTIME_MAX. */
+/* Fail the @batches whose deadline has passed, and lower @first to the next deadline. */
+static void kbr_forward_expire_list(struct kbr_forwards *fw, struct list_head *batches, ktime_t now,
+				    ktime_t *first, struct list_head *dead)
+{
+	struct kbr_forward_batch *batch, *next;
+	int err;
+
+	list_for_each_entry_safe(batch, next, batches, node) {
+		if (ktime_before(now, batch->deadline) &&
+		    (batch->sent || !kbr_forwarded_is_cancelled(batch->forwarded))) {
+			*first = min(*first, batch->deadline);
+			continue;
+		}
+		batch->stream->proven = false;
+		err = batch->stream->full ? -ENOSPC : -EREMOTE;
+		if (kbr_forward_may_be_stored(batch))
+			err = -ETIMEDOUT;
+		kbr_forward_end_locked(fw, batch, err, dead);
+	}
+}
+
+/* Fail all batches whose deadline has passed. Returns the next deadline, or KTIME_MAX. */
 static ktime_t kbr_forward_expire_locked(struct kbr_forwards *fw, ktime_t now,
 					 struct list_head *dead)
 {
-	struct kbr_forward_stream *stream, *next_stream;
-	struct kbr_forward_batch *batch, *next;
+	struct kbr_forward_stream *stream, *next;
 	ktime_t first = KTIME_MAX;
 
-	list_for_each_entry_safe(stream, next_stream, &fw->streams, node) {
-		list_for_each_entry_safe(batch, next, &stream->queue, node) {
-			if (ktime_before(now, batch->deadline) &&
-			    (batch->sent || !kbr_forwarded_is_cancelled(batch->forwarded))) {
-				first = min(first, batch->deadline);
-				continue;
-			}
-			stream->proven = false;
-			kbr_forward_end_locked(fw, batch, batch->sent || batch->uncertain ?
-					       -ETIMEDOUT : -EREMOTE, dead);
-		}
+	list_for_each_entry_safe(stream, next, &fw->streams, node)
+		kbr_forward_expire_list(fw, &stream->queue, now, &first, dead);
+	list_for_each_entry_safe(stream, next, &fw->keeping, keeping) {
+		kbr_forward_expire_list(fw, &stream->kept, now, &first, dead);
+		/* Another batch may be the first now. */
+		queue_work(fw->broker->work_wq, &stream->commit);
 	}
 	return first;
 }
@@ -940,6 +1110,7 @@ void kbr_forward_init(struct kbr_broker *broker)
 	fw->broker = broker;
 	spin_lock_init(&fw->lock);
 	INIT_LIST_HEAD(&fw->streams);
+	INIT_LIST_HEAD(&fw->keeping);
 	fw->expiry = KTIME_MAX;
 	INIT_DELAYED_WORK(&fw->work, kbr_forward_work);
 }
@@ -952,6 +1123,8 @@ void kbr_forward_stop(struct kbr_broker *broker)
 
 	spin_lock(&fw->lock);
 	fw->stopped = true;
+	list_for_each_entry_safe(stream, next, &fw->keeping, keeping)
+		kbr_forward_end_all_locked(fw, stream, -ENODEV, &dead);
 	list_for_each_entry_safe(stream, next, &fw->streams, node)
 		kbr_forward_end_all_locked(fw, stream, -ENODEV, &dead);
 	spin_unlock(&fw->lock);
@@ -980,6 +1153,7 @@ void kbr_forward_retire(struct kbr_partition *part)
 	kbr_forward_free_batches(&dead);
 	if (!stream)
 		return;
+	cancel_work_sync(&stream->commit);
 	/* Run the work a last time: it sees that the topic is gone, and leaves the partition's wait queue. */
 	mod_delayed_work(broker->work_wq, &stream->local, 0);
 	flush_delayed_work(&stream->local);

@@ -22,6 +22,9 @@
  * Batches of a mirror get no producer id: their offsets keep them from being appended twice. They
  * are sent with the leader epoch KBR_FORWARD_MIRROR, which counts only on a broker's connection.
  *
+ * A stream also has copies of the batches that this broker has appended as the leader; see
+ * forward_keep.h.
+ *
  * A batch ends with success, with an error that a retry cannot change, with
  * delivery.timeout.ms, or with the end of the topic or the broker.
  */
@@ -38,6 +41,10 @@
 #include "codec/batch.h"
 
 #define KBR_FORWARD_MIRROR	(-2)
+/* A batch that was appended in leader epoch E is sent with this value minus E, and its offset. */
+#define KBR_FORWARD_ORIGIN	(-3)
+/* Kafka has one error for all disk faults. With this base offset, it means a full disk. */
+#define KBR_FORWARD_FULL	(-2)
 
 struct kbr_broker;
 struct kbr_forward_batch;
@@ -64,7 +71,9 @@ struct kbr_forward_counters {
  * @broker: the owner
  * @lock: guards all streams, batches and routes; only wait queue locks nest inside
  * @streams: the per-partition queues (struct kbr_forward_stream) that have batches
- * @bytes: memory of all batches, except those counted in @closed_bytes
+ * @keeping: the streams that have batches in kbr_forward_stream.kept
+ * @bytes: memory of all batches, except those counted in @copied_bytes and @closed_bytes
+ * @copied_bytes: memory of the batches that this broker has appended as the leader
  * @closed_bytes: memory of the batches with a last, unterminated line that a device flushed when it was closed
  * @stopped: the broker is stopping, so new writes are refused
  * @expiry: when @work runs next (ktime_get()); KTIME_MAX if never
@@ -75,7 +84,9 @@ struct kbr_forwards {
 	struct kbr_broker *broker;
 	spinlock_t lock;
 	struct list_head streams;
+	struct list_head keeping;
 	size_t bytes;
+	size_t copied_bytes;
 	size_t closed_bytes;
 	bool stopped;
 	ktime_t expiry;
@@ -92,10 +103,15 @@ struct kbr_forwards {
  * @base_offset: offset of the write's first record; -1 if unknown
  * @log_append_time: the timestamp that the leader assigned, or -1
  * @records: number of records in the write
+ * @end: the offset after the latest batch, if it was appended here; 0 once a batch is queued for a
+ *	leader, or a chained account has failed (READ_ONCE)
+ * @failures: kbr_produce.failures of that append
  * @account: the combined outcome of all writes of the open file, which also counts these batches; or NULL
  * @txn: the combined outcome of all writes of the transaction, which also counts these batches; or NULL
  * @detached: the writer does not wait for this write, so its error is recorded in @account
- * @chained: for an account: @err is never cleared, and no batch is sent after it
+ * @chained: @err is never cleared, and no batch is sent after it
+ * @unsure: for an account: a batch that was appended here has failed since the latest such append
+ * @scattered: the batches were sent again, and their offsets are no longer consecutive
  * @perhaps_stored: a completed batch of the write is in a log, or may be
  *
  * kbr_forwards.lock guards all members. A lockless reader must first load @ended with acquire.
@@ -108,10 +124,14 @@ struct kbr_forwarded {
 	s64 base_offset;
 	s64 log_append_time;
 	u32 records;
+	s64 end;
+	u32 failures;
 	struct kbr_forwarded *account;
 	struct kbr_forwarded *txn;
 	bool detached;
 	bool chained;
+	bool unsure;
+	bool scattered;
 	bool perhaps_stored;
 };
 
@@ -130,6 +150,7 @@ struct kbr_forwarded {
  * @last_offset: after a local append: offset of the last record
  * @log_append_time: after a local append: kbr_produce.log_append_time
  * @failures: after a local append: kbr_produce.failures
+ * @found: after a local append: kbr_origin.found
  */
 struct kbr_forward_sent {
 	struct list_head node;
@@ -145,6 +166,7 @@ struct kbr_forward_sent {
 	s64 last_offset;
 	s64 log_append_time;
 	u32 failures;
+	bool found;
 };
 
 /**
@@ -180,6 +202,11 @@ static inline bool kbr_forward_is_mirror(const void *buf, size_t len)
 	return !kbr_batch_decode(&batch, buf, len) && batch.leader_epoch == KBR_FORWARD_MIRROR;
 }
 
+/** kbr_forward_take_origin() - move the origin of a forwarded batch from its header to @p */
+void kbr_forward_take_origin(struct kbr_produce *p);
+/** kbr_forward_can_fail_over() - does @part have an in-sync replica besides its leader? */
+bool kbr_forward_can_fail_over(const struct kbr_partition *part);
+
 /**
  * kbr_forward_due() - must a write to @part be forwarded? Only for brokers in a cluster
  *
@@ -201,6 +228,7 @@ bool kbr_forward_has_room(const struct kbr_broker *broker);
  * Waits interruptibly for a leader and for memory, unless @p forbids waiting. On failure no batch is queued.
  *
  * Return: 0; -EINTR; -EAGAIN; -ENOBUFS no room for a final write; -EREMOTE no leader within delivery.timeout.ms;
+ * -ENOSPC @account is chained, and the leader's disk is full;
  * -ENODEV gone; -EROFS; -ENOMEM; -EBADMSG and others as kbr_batch_validate().
  */
 int kbr_forward_submit(struct kbr_partition *part, struct kbr_produce *p, bool detached,

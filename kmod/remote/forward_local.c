@@ -31,6 +31,7 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 		return -ENOMEM;
 	memcpy(p.buf, sent->header, sizeof(sent->header));
 	memcpy(p.buf + sizeof(sent->header), sent->records, sent->size - sizeof(sent->header));
+	kbr_forward_take_origin(&p);
 	err = kbr_partition_produce(stream->part, &p);
 	/* The log has no open transaction for this producer. Ask the coordinator whether it has ended meanwhile. */
 	if (err == -ENOTCONN) {
@@ -47,6 +48,7 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 	sent->last_offset = p.last_offset;
 	sent->log_append_time = p.log_append_time;
 	sent->failures = p.failures;
+	sent->found = p.origin.found;
 	return 0;
 }
 
@@ -85,6 +87,8 @@ void kbr_forward_local_work(struct work_struct *work)
 			fate = kbr_forward_acked(stream, sent);
 			if (!fate)
 				return;
+			if (fate > 0 && sent->found)
+				fate = -EALREADY;
 			kbr_forward_answer(broker, route, min(fate, 0), sent->base_offset,
 					   sent->log_append_time);
 		}
