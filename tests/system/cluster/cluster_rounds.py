@@ -47,6 +47,7 @@ def forwarded(one, two):
     time.sleep(10)
     lead((one, two), 1, (1, 2))
     equal("the command waits for the replicas", command.end(), (0, 200, 0, 0))
+    equal("and says so once", command.said.count("partition 0 has 1 of 2 replicas in sync"), 1)
     equal("it has the offsets", command.summary["partitions"],
           [{"partition": 0, "records": 200, "first_offset": 4, "last_offset": 203}])
     equal("and has kept the order", lines_of(f"/dev/{one.name}/t/0").split()[4:],
@@ -74,7 +75,7 @@ def failed(one, two):
     waiting = Thread(write_round, fd, [(0, [A])])
     wait_for(lambda: position(fd, 0)["log_end"] > end)
     lead((one, two), 2, (1, 2))
-    equal("C8: EREMOTE after the append is perhaps stored", waiting.result(),
+    equal("below level 9, EREMOTE after the append is perhaps stored", waiting.result(),
           [(-1, SIZE, "EREMOTE")])
 
 

@@ -183,6 +183,7 @@ static int open_topic(struct produce *p, const char *topic)
 			       "partition %" PRId32 " does not exist: topic %s has %" PRIu32 " partitions",
 			       p->message.partition, topic, p->info.partitions);
 	root = kb_device_root();
+	p->linger_ms = conf.linger_ms;
 	conf.mount = root;
 	conf.delivered = delivered;
 	conf.arg = p;
@@ -408,6 +409,7 @@ static void measure_input(struct produce *p, int argc, char **argv)
 
 static int send_all(struct produce *p, int files, char **paths)
 {
+	struct kb_produce_watch *watch;
 	struct kb_progress pr;
 	int ret = KB_OK, i;
 
@@ -417,6 +419,7 @@ static int send_all(struct produce *p, int files, char **paths)
 		kb_note("Type one record per line. Ctrl-D ends the input.");
 		pr.on = false;
 	}
+	watch = kb_produce_watch(p, pr.on);
 	if (!files)
 		ret = send_file(p, STDIN_FILENO, "standard input", p->delim_len, &pr);
 	for (i = 0; i < files && ret == KB_OK && !kb_interrupted() && !atomic_load(&p->error); i++)
@@ -424,6 +427,7 @@ static int send_all(struct produce *p, int files, char **paths)
 	/* wait for the acknowledgments, in steps that show progress */
 	while (p->producer && kbroker_producer_flush(p->producer, 200) == -ETIMEDOUT)
 		kb_produce_progress(p, &pr);
+	kb_produce_unwatch(watch);
 	kb_progress_end(&pr);
 	return ret;
 }

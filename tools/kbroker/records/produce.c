@@ -37,11 +37,11 @@ int kb_produce_send(struct produce *p, const struct kbroker_message *m, uintptr_
 		return kb_fail_errno(-ret, "cannot produce record %" PRIu64, p->accepted + 1);
 	if (m->headers_count)
 		kb_schedule_check_header(p, m);
-	p->accepted++;
+	__atomic_store_n(&p->accepted, p->accepted + 1, __ATOMIC_RELAXED);
 	p->bytes += m->key_len + m->value_len;
 	p->left--;
-	if (p->tee && (fwrite_unlocked(text, 1, len, stdout) != len ||
-		       fwrite_unlocked(p->delim, 1, p->delim_len, stdout) != p->delim_len))
+	if (p->tee && (fwrite(text, 1, len, stdout) != len ||
+		       fwrite(p->delim, 1, p->delim_len, stdout) != p->delim_len))
 		return kb_out_check();
 	return KB_OK;
 }

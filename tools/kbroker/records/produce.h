@@ -66,7 +66,7 @@ struct schedule {
  * @null: --null
  * @tee: --tee
  * @left: records still to be read (--count)
- * @accepted: records passed to the library
+ * @accepted: records passed to the library (produce_wait.c reads it atomically)
  * @bytes: bytes of their keys and values
  * @input_size: size of the input in bytes, 0 unless all of it is regular files
  * @input_done: bytes read
@@ -81,6 +81,7 @@ struct schedule {
  * @wrapped: the JSON input names a partition that the topic lacks
  * @ranges: the acknowledged offsets of each partition, written by the producer's thread
  * @ranges_count: entries of @ranges
+ * @linger_ms: how long a record may wait for its batch to fill
  */
 struct produce {
 	struct kb_topic_dev dev;
@@ -120,6 +121,7 @@ struct produce {
 	bool wrapped;
 	struct range *ranges;
 	uint32_t ranges_count;
+	int linger_ms;
 };
 
 /*
@@ -142,6 +144,10 @@ int kb_schedule_read(struct produce *p);
 int kb_schedule_check(struct produce *p);
 int kb_schedule_record(struct produce *p, int64_t timestamp);
 void kb_schedule_check_header(struct produce *p, const struct kbroker_message *m);
+
+/* produce_wait.c */
+struct kb_produce_watch *kb_produce_watch(const struct produce *p, bool progress);
+void kb_produce_unwatch(struct kb_produce_watch *watch);
 
 /* produce_text.c */
 int kb_produce_text(struct produce *p, const char *text, size_t len);
