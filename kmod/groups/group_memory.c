@@ -19,6 +19,11 @@ static s64 kbr_groups_free_bytes(const struct kbr_groups *groups)
 	return kbr_groups_max(groups) - atomic64_read(&groups->bytes);
 }
 
+static bool kbr_group_note_shortage(const struct kbr_group *group)
+{
+	return kbr_shortage_note(group->groups->broker, KBR_SHORT_OF_GROUP_MEMORY);
+}
+
 /* ---- offsets ---- */
 
 void kbr_group_account(struct kbr_group *group, ssize_t bytes)
@@ -37,7 +42,7 @@ bool kbr_group_charge(struct kbr_group *group, ssize_t bytes)
 	if (bytes <= 0 || kbr_groups_free_bytes(group->groups) >= 0)
 		return true;
 	kbr_group_account(group, -bytes);
-	return false;
+	return kbr_group_note_shortage(group);
 }
 
 static s64 kbr_groups_offsets_max(const struct kbr_groups *groups)
@@ -59,12 +64,15 @@ bool kbr_group_holder_may_grow(const struct kbr_group *group)
 
 	return kbr_client_memory_allows(&groups->offset_holdings, group->holder, 0,
 					min(kbr_groups_offsets_room(groups), kbr_groups_free_bytes(groups)),
-					kbr_groups_offsets_max(groups));
+					kbr_groups_offsets_max(groups)) ||
+	       kbr_group_note_shortage(group);
 }
 
 bool kbr_group_offset_fits(const struct kbr_group *group)
 {
-	return kbr_groups_offsets_room(group->groups) > 0 && kbr_group_holder_may_grow(group);
+	if (kbr_groups_offsets_room(group->groups) <= 0)
+		return kbr_group_note_shortage(group);
+	return kbr_group_holder_may_grow(group);
 }
 
 /* Per-client limits keep 1/8 of the offset memory free. Transactions may use that reserve until only 1/16 is left. */
@@ -94,10 +102,12 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 
 	/* Loaded members passed the per-client checks when they joined, so check only the total. */
 	if (group->loading)
-		return free >= 0;
+		return free >= 0 || kbr_group_note_shortage(group);
 	free = min(free, max - atomic64_read(&groups->member_bytes));
-	return free >= 0 &&
-	       kbr_client_memory_allows(&groups->member_holdings, READ_ONCE(group->holder), 0, free, max);
+	if (free >= 0 && kbr_client_memory_allows(&groups->member_holdings,
+						  READ_ONCE(group->holder), 0, free, max))
+		return true;
+	return kbr_group_note_shortage(group);
 }
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
@@ -105,7 +115,7 @@ bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
 	/* Refuse a size that cannot fit before charging it, so that other groups never see the limit exceeded. */
 	if (bytes > 0 && !group->loading &&
 	    bytes > kbr_groups_max(group->groups) / 2 - atomic64_read(&group->groups->member_bytes))
-		return false;
+		return kbr_group_note_shortage(group);
 	kbr_group_member_account(group, bytes);
 	if (bytes <= 0 || kbr_group_members_fit(group))
 		return true;

@@ -59,6 +59,7 @@ out:
 static int kbr_nl_broker_fill_syncs(struct sk_buff *skb, struct kbr_broker *broker)
 {
 	struct kbr_syncer_stats stats = { };
+	bool frozen = false;
 	s64 unsynced = 0;
 	int idx;
 
@@ -67,13 +68,36 @@ static int kbr_nl_broker_fill_syncs(struct sk_buff *skb, struct kbr_broker *brok
 	if (smp_load_acquire(&broker->env_ready) && !READ_ONCE(broker->dead)) {
 		kbr_log_env_get_stats(&broker->env, &stats);
 		unsynced = percpu_counter_sum_positive(&broker->env.unsynced_bytes);
+		frozen = broker->dir && kbr_dir_is_frozen(broker->dir);
 	}
 	srcu_read_unlock(&broker->io, idx);
 	return kbr_nl_put_u64(skb, KBROKER_A_BROKER_UNSYNCED_BYTES, unsynced) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ROUNDS, stats.rounds) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_WRITERS, stats.waiters) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_USECS, stats.usecs) ||
-	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ERRORS, stats.errors);
+	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ERRORS, stats.errors) ||
+	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_AGE_MS, ktime_to_ms(stats.age_ns)) ||
+	       (frozen && nla_put_flag(skb, KBROKER_A_BROKER_FROZEN));
+}
+
+static int kbr_nl_broker_fill_shortages(struct sk_buff *skb, struct kbr_broker *broker)
+{
+	enum kbr_shortage_kind kind;
+	struct nlattr *nest;
+	s64 age_ms;
+
+	for (kind = 0; kind < KBR_SHORTAGE_KINDS; kind++) {
+		age_ms = kbr_shortage_age_ms(broker, kind);
+		if (age_ms < 0)
+			continue;
+		nest = nla_nest_start(skb, KBROKER_A_BROKER_SHORTAGE);
+		if (!nest ||
+		    nla_put_string(skb, KBROKER_A_SHORTAGE_CONFIG, kbr_shortage_config(kind)) ||
+		    kbr_nl_put_u64(skb, KBROKER_A_SHORTAGE_AGE_MS, age_ms))
+			return -EMSGSIZE;
+		nla_nest_end(skb, nest);
+	}
+	return 0;
 }
 
 /** kbr_nl_broker_fill() - attributes of a struct kbr_broker; sleeps for its topics_sem */
@@ -101,7 +125,7 @@ int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 		if (nla_put_string(skb, KBROKER_A_BROKER_CLUSTER_ID, text))
 			return -EMSGSIZE;
 	}
-	if (kbr_nl_broker_fill_syncs(skb, broker) ||
+	if (kbr_nl_broker_fill_syncs(skb, broker) || kbr_nl_broker_fill_shortages(skb, broker) ||
 	    kbr_nl_broker_fill_device(skb, broker, KBROKER_A_BROKER_DEVICE, KBROKER_A_BROKER_FS_TYPE))
 		return -EMSGSIZE;
 

@@ -232,7 +232,7 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	    kbr_conn_is_modest(conn, 0))
 		return true;
 	kbr_server_sweep_soon(conn->server);
-	return false;
+	return kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
 }
 
 /* Is the broker too short of memory to start receiving the next frame of @conn? */
@@ -647,10 +647,12 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	/* Charge before allocating, because many connections may grow their buffers at the same time. */
 	kbr_conn_charge(conn, room);
 	if (conn->frame_room && kbr_conn_cannot_grow(conn, room) &&
-	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
+	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room)) {
+		kbr_shortage_note(conn->server->broker, KBR_SHORT_OF_REQUEST_MEMORY);
 		err = -ENOBUFS;
-	else
+	} else {
 		frame = kbr_buffer_cache_alloc(conn->server->broker->buffer_cache, room);
+	}
 	if (!frame) {
 		kbr_conn_charge(conn, -(s64)room);
 		return err;

@@ -217,7 +217,8 @@ bool kbr_listener_make_room(struct kbr_listener *listener, struct socket *sock)
 	if (per_host < INT_MAX && kbr_listener_count_host(server, sock) >= per_host)
 		return false;
 	return kbr_strangers_make_room(server, max) || count < max ||
-	       kbr_listener_has_reserve(listener, sock, count - max);
+	       kbr_listener_has_reserve(listener, sock, count - max) ||
+	       kbr_shortage_note(server->broker, KBR_SHORT_OF_CONNECTIONS);
 }
 
 static void kbr_listener_accept(struct work_struct *work)

@@ -255,6 +255,8 @@ static struct kbr_share_session *kbr_share_session_lookup(struct kbr_request *re
 	if (session)
 		kref_get(&session->ref);
 	spin_unlock(&table->lock);
+	if (fresh && !session)
+		kbr_shortage_note(kbr_request_broker(req), KBR_SHORT_OF_SHARE_SESSIONS);
 	if (fresh)
 		kref_put(&fresh->ref, kbr_share_session_free);
 	return session;

@@ -30,7 +30,7 @@ bool kbr_shares_allow(struct kbr_broker *broker, u16 payer, ssize_t bytes)
 bool kbr_shares_charge(struct kbr_broker *broker, u16 payer, ssize_t bytes)
 {
 	if (bytes > 0 && !kbr_shares_allow(broker, payer, bytes))
-		return false;
+		return kbr_shortage_note(broker, KBR_SHORT_OF_GROUP_MEMORY);
 	atomic64_add(bytes, &broker->shares->bytes);
 	kbr_client_memory_add(&broker->shares->holdings, payer, bytes);
 	return true;

@@ -509,6 +509,7 @@ void kbr_syncer_add_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *st
 	stats->waiters += syncer->stats.waiters;
 	stats->errors += syncer->stats.errors;
 	stats->usecs += syncer->stats.usecs;
+	stats->age_ns = max(stats->age_ns, kbr_syncer_serving_locked(syncer));
 	spin_unlock_irq(&syncer->lock);
 }
 

@@ -73,6 +73,7 @@ struct kbr_sync_ops {
  * @waiters: writers served
  * @errors: targets whose sync failed
  * @usecs: time spent in syncing
+ * @age_ns: age of the oldest running round that writers wait for, or 0
  */
 struct kbr_syncer_stats {
 	u64 rounds;
@@ -80,6 +81,7 @@ struct kbr_syncer_stats {
 	u64 waiters;
 	u64 errors;
 	u64 usecs;
+	s64 age_ns;
 };
 
 /**

@@ -89,7 +89,8 @@ static bool kbr_txns_have_memory(const struct kbr_txns *txns, u16 holder, s64 by
 bool kbr_txn_has_memory_locked(const struct kbr_txn *txn, size_t bytes)
 {
 	return kbr_txns_have_memory(txn->txns, txn->holder, bytes,
-				    READ_ONCE(txn->txns->broker->config.txn_memory_max));
+				    READ_ONCE(txn->txns->broker->config.txn_memory_max)) ||
+	       kbr_shortage_note(txn->txns->broker, KBR_SHORT_OF_TXN_MEMORY);
 }
 
 bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t len)

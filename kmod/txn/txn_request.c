@@ -62,8 +62,10 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 		return code;
 	if (!create)
 		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
-	if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len))
+	if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len)) {
+		kbr_shortage_note(txns->broker, KBR_SHORT_OF_TXN_MEMORY);
 		return kbr_txn_code(progress, -ENOBUFS);
+	}
 	progress->txn = kbr_txn_get_or_create(txns, id);
 	return progress->txn ? 0 : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }

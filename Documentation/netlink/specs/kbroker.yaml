@@ -859,6 +859,19 @@ attribute-sets:
           A running broker. A caller without CAP_NET_ADMIN in the initial user
           namespace only sees the broker of its own network namespace.
   -
+    name: shortage
+    doc: A memory limit at which the broker refuses requests.
+    attributes:
+      -
+        name: config
+        type: string
+        doc: Name of the broker config that sets the limit.
+      -
+        name: age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Milliseconds since a client last reached the limit, or its own share of it.
+  -
     name: broker
     doc: A broker.
     attributes:
@@ -1055,6 +1068,21 @@ attribute-sets:
         doc: |
           The stop is the first half of a restart: the broker will run again within
           this many milliseconds after it has ceased to serve. 0 is a plain stop.
+      -
+        name: sync-age-ms
+        type: u64
+        byte-order: big-endian
+        doc: Age of the oldest running sync that writers wait for, in milliseconds; else 0.
+      -
+        name: frozen
+        type: flag
+        doc: The file system of the broker's directory is frozen, so all writes wait.
+      -
+        name: shortage
+        type: nest
+        nested-attributes: shortage
+        multi-attr: true
+        doc: A limit that was reached since the broker's start.
   -
     name: broker-record
     subset-of: broker
@@ -2872,6 +2900,13 @@ attribute-sets:
         doc: |
           What the clients of one listener are told instead of advertised-host and advertised-port,
           in peer-new. It needs all three attributes. A peer has at most 64.
+      -
+        name: late-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Total milliseconds for which this broker has waited for the peer to receive records as an
+          in-sync follower. Only waits of at least 200 ms count, and overlapping ones count once.
   -
     name: follower
     doc: A follower of a partition, as its leader knows it.
@@ -4054,6 +4089,9 @@ operations:
             - sync-writers
             - sync-usecs
             - sync-errors
+            - sync-age-ms
+            - frozen
+            - shortage
             - default
       dump:
         pre: kbroker-nl-dump-start
@@ -4286,6 +4324,9 @@ operations:
           - sync-writers
           - sync-usecs
           - sync-errors
+          - sync-age-ms
+          - frozen
+          - shortage
     -
       name: topic-ntf
       doc: A topic was created, changed or deleted.
@@ -4763,6 +4804,7 @@ operations:
             - bytes
             - error
             - followed
+            - late-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

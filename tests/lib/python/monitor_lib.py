@@ -18,18 +18,25 @@ AS_DYNAMIC_USER = ("unshare", "--mount", "sh", "-ec", """
     """, "-")
 
 
+def kinds(document):
+    """The sorted (kind, node) of the findings in the JSON of a status, of top or of the page"""
+    return sorted((each.get("kind", ""), each.get("node"))
+                  for each in json.loads(document).get("attention", ()))
+
+
 class Monitor:
     """A running server for the broker of @node, or for the test's own broker."""
 
-    def __init__(self, node=None):
+    def __init__(self, node=None, port=9308, root=False):
         # The source tree may be closed to other users.
         if not os.path.exists(COMMAND):
             shutil.copy(shutil.which("kbroker"), COMMAND)
         inside = ("ip", "netns", "exec", node.net) if node else ()
         self.host = node.address if node else "127.0.0.1"
-        self.as_user = *inside, *AS_DYNAMIC_USER
+        self.port = port
+        self.as_user = inside if root else (*inside, *AS_DYNAMIC_USER)
         self.process = subprocess.Popen(
-            (*self.as_user, COMMAND, "web", "--json", "--listen", f"{self.host}:9308"),
+            (*self.as_user, COMMAND, "web", "--json", "--listen", f"{self.host}:{port}"),
             stdout=subprocess.PIPE, text=True)
         self.token = json.loads(self.process.stdout.readline())["token"]
 
@@ -41,7 +48,7 @@ class Monitor:
         self.process.wait()
 
     def get(self, url):
-        connection = http.client.HTTPConnection(self.host, 9308, timeout=60)
+        connection = http.client.HTTPConnection(self.host, self.port, timeout=60)
         try:
             connection.request("GET", url, headers={"Authorization": f"Bearer {self.token}"})
             return connection.getresponse().read().decode()
@@ -56,6 +63,12 @@ class Monitor:
 
     def value(self, name):
         return next((value for _, value in self.series(name)), None)
+
+    def kinds(self):
+        """Like kinds(), from the metrics"""
+        return sorted((labels["kind"], int(labels["node"]) if "node" in labels else None)
+                      for labels, count in self.series("kbroker_findings")
+                      for _ in range(int(count)))
 
     def notices(self):
         """The page's lines, each as "LEVEL: TEXT" """

@@ -6,6 +6,7 @@ import signal
 import time
 from pathlib import Path
 
+from serve_clients import connect
 from serve_lib import PATIENCE, WORK, Broker, call, ends, run, sh, signal_all, spawn, write
 from tap import equal, say
 from waits import comes_true, wait_for
@@ -60,12 +61,25 @@ def wrong_nodes():
     ends("nor a single broker of a cluster", start("two"), 1, "says 1.*more nodes")
 
 
+def limit(broker):
+    def is_named():
+        for _ in range(10):
+            client.producer_id(os.urandom(500).hex())
+        return f"reached the limit {config}" in broker.said()
+
+    config, client = "transaction.memory.max.bytes", connect()
+    broker.sh(f"kbroker broker alter --config {config}=65536")
+    say(comes_true(is_named), "a memory limit that refuses clients is named")
+    client.close()
+
+
 def running():
     with Broker("--data", "small", "--disk-size", "256M") as broker:
         os.unlink("small/lock")
         ends("a second start is refused without the lock", start("small"), 1, "already running")
         ends("and leaves the first one reachable", call("status", "--data", "small"), 0, "9092")
         ends("which is well", call("status", "--check", "--data", "small"), 0, "9092")
+        limit(broker)
         broker.sh("cd /var/lib/kbroker; fallocate -l $(($(stat -fc '%a * %S' .) - 2**23)) ballast")
         say(comes_true(lambda: "--disk-size" in broker.said()), "a full disk is named")
         broker.sh("cat /dev/zero >/var/lib/kbroker/rest || true")

@@ -54,7 +54,7 @@ async function desktop() {
   say(true, "the token opens the page");
   // some seconds of history
   await page.waitForFunction(() => document.querySelector(".line").getAttribute("d").split("L").length > 4);
-  const notice = page.locator("#notices li.error", { hasText: "Broker 3" });
+  const notice = page.locator("#notices li.error", { hasText: /^Broker 3 / });
   say(await notice.count() === 1 && (await notice.locator("code").textContent()) === "kbroker cluster start",
     "the dead broker needs attention", await page.locator("#notices").innerText());
   say(await page.getByRole("heading", { name: "attention" }).count() === 1, "what needs attention has a heading");

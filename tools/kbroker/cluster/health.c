@@ -182,20 +182,10 @@ static void print_margin(uint32_t count, const char *what, const char *or_else)
 
 void kb_health_print(const struct kb_health *health)
 {
-	struct kb_finding finding;
-	size_t pos = 0;
-
 	printf("voters that are up: %" PRIu32 " of %" PRIu32 "; ", health->number[KBD_HEALTH_VOTERS_UP],
 	       health->number[KBD_HEALTH_VOTERS]);
 	print_margin(health->number[KBD_HEALTH_VOTERS_MAY_FAIL], "voter", "without losing the controller");
 	print_margin(health->number[KBD_HEALTH_BROKERS_MAY_FAIL], "broker", "without a partition refusing writes");
-	while (kb_health_next_finding(health, &pos, &finding)) {
-		printf("\n%s: %s\n", finding.problem ? "problem" : "warning", finding.text);
-		if (finding.command[0] && finding.node >= 0)
-			printf("  on node %" PRId32 ": %s\n", finding.node, finding.command);
-		else if (finding.command[0])
-			printf("  %s\n", finding.command);
-	}
 }
 
 const char *kb_finding_name(uint8_t kind)
@@ -234,6 +224,7 @@ const char *kb_finding_name(uint8_t kind)
 		[KBD_FOUND_TOKENS_UNUSABLE] = "tokens_unusable",
 		[KBD_FOUND_TOKEN_KEYS_STALE] = "token_keys_stale",
 		[KBD_FOUND_DIVERGED] = "diverged",
+		[KBD_FOUND_REPLICATION_SLOW] = "replication_slow",
 	};
 
 	return kind < ARRAY_SIZE(names) && names[kind] ? names[kind] : "unknown";

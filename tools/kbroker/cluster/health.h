@@ -93,7 +93,7 @@ bool kb_health_daemon(const struct kb_health *health, int32_t id, struct kb_heal
  */
 bool kb_health_needs(const struct kb_health *health, int32_t id, bool removed);
 
-/** kb_health_print() - print how many more failures the cluster tolerates, and the findings */
+/** kb_health_print() - print how many more failures the cluster tolerates */
 void kb_health_print(const struct kb_health *health);
 /** kb_health_json() - write the report as the JSON object "health" */
 void kb_health_json(struct kb_json *js, const struct kb_health *health);

@@ -72,6 +72,18 @@ int kb_status_add_listeners(struct kb_answer *status)
 	return kb_daemon_ask(&buf, status, "cannot show the cluster");
 }
 
+/** kb_status_glance() - ask the daemon in @dir quietly, for a second; a failure leaves no data */
+void kb_status_glance(const char *dir, struct kb_answer *status)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_STATUS);
+	kbd_put(&buf, KBD_A_LISTENERS, "", 0);
+	if (kb_daemon_try_at(dir, 1, &buf, status))
+		kb_answer_free(status);
+	kbd_buf_free(&buf);
+}
+
 /** kb_status_print_listeners() - print a table of them, unless each broker has only its first one */
 void kb_status_print_listeners(const struct kbd_message *status)
 {
@@ -116,7 +128,8 @@ void kb_status_json_listeners(struct kb_json *js, const struct kbd_message *stat
 	kb_json_array_end(js);
 }
 
-static void warn(struct kb_json *js, uint32_t lacker, uint32_t owner, const struct kbd_listener *one)
+static void warn(struct kb_notices *all, uint32_t lacker, uint32_t owner,
+		 const struct kbd_listener *one)
 {
 	char *text = kb_asprintf("broker %u has no listener like %s of broker %u, whose clients may not reach it",
 				 lacker, one->name, owner);
@@ -125,20 +138,14 @@ static void warn(struct kb_json *js, uint32_t lacker, uint32_t owner, const stru
 				    one->protocol, one->port,
 				    strstr(one->protocol, "SSL") ? " --certificate FILE" : "");
 
-	if (js) {
-		kb_json_object(js, NULL);
-		kb_json_string(js, "text", text);
-		kb_json_string(js, "command", command);
-		kb_json_object_end(js);
-	} else {
-		printf("\nwarning: %s\n  on node %" PRIu32 ": %s\n", text, lacker, command);
-	}
-	free(command);
-	free(text);
+	kb_notices_put(all, &(struct kb_notice){
+		KB_NOTICE_WARNING, text, command, KB_KIND_LISTENER_MISSING, lacker, .on_node = true,
+	});
 }
 
 /* One warning for each name, however many brokers have it */
-static void warn_of(struct kb_json *js, const struct kbd_message *status, const struct broker *lacker)
+static void warn_of(struct kb_notices *all, const struct kbd_message *status,
+		    const struct broker *lacker)
 {
 	const struct kbd_listener *one = NULL;
 	const char *said[KBD_LISTENERS_MAX];
@@ -151,15 +158,15 @@ static void warn_of(struct kb_json *js, const struct kbd_message *status, const 
 		if (i < count || owner.id == lacker->id || !kbd_listeners_lack(&owner.list, one, &lacker->list))
 			continue;
 		said[count++] = one->name;
-		warn(js, lacker->id, owner.id, one);
+		warn(all, lacker->id, owner.id, one);
 	}
 }
 
-/** kb_status_warn_listeners() - add a warning to @js, or print it if that is NULL, for each missing listener */
-void kb_status_warn_listeners(struct kb_json *js, const struct kbd_message *status)
+/** kb_status_warn_listeners() - add a warning to @all for each missing listener */
+void kb_status_warn_listeners(struct kb_notices *all, const struct kbd_message *status)
 {
 	struct broker lacker = { 0 };
 
 	while (next_broker(status, &lacker))
-		warn_of(js, status, &lacker);
+		warn_of(all, status, &lacker);
 }

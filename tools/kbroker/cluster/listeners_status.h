@@ -5,10 +5,12 @@
 
 #include "json.h"
 #include "node/daemon.h"
+#include "watch/notice_list.h"
 
 int kb_status_add_listeners(struct kb_answer *status);
+void kb_status_glance(const char *dir, struct kb_answer *status);
 void kb_status_print_listeners(const struct kbd_message *status);
 void kb_status_json_listeners(struct kb_json *js, const struct kbd_message *status);
-void kb_status_warn_listeners(struct kb_json *js, const struct kbd_message *status);
+void kb_status_warn_listeners(struct kb_notices *all, const struct kbd_message *status);
 
 #endif /* KBROKER_TOOL_LISTENERS_STATUS_H */

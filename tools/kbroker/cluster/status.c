@@ -9,11 +9,11 @@
 #include "cluster/health.h"
 #include "cluster/listeners_status.h"
 #include "cluster/outlook.h"
-#include "cluster/redundancy.h"
 #include "cluster/replica.h"
 #include "device.h"
 #include "json.h"
 #include "objects.h"
+#include "watch/watch.h"
 
 const struct kb_opt kb_cluster_status_opts[] = {
 	{ "check", 0, NULL, "end with status 0 only if the cluster has no problem" },
@@ -31,7 +31,6 @@ const struct kb_opt kb_cluster_status_opts[] = {
  * @leads: leaderships of each broker, likewise
  * @id: brokers
  * @brokers: how many
- * @own: replicas of the broker's own topics
  */
 struct count {
 	bool known;
@@ -42,7 +41,6 @@ struct count {
 	unsigned int leads[KBD_BROKERS_MAX];
 	uint32_t id[KBD_BROKERS_MAX];
 	unsigned int brokers;
-	struct kb_redundancy own;
 };
 
 static void take_replica(const struct kb_nl_msg *msg, void *arg)
@@ -57,8 +55,6 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 		return;
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &replicas);
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_ISR], &isr);
-	kb_redundancy_note_partition(&count->own, kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]), replicas.count,
-				     kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_MIN_INSYNC_REPLICAS]));
 	count->partitions++;
 	count->leaderless += leader < 0;
 	count->behind += msg->attrs[KBROKER_A_REPLICA_ISR] && isr.count < replicas.count;
@@ -270,21 +266,6 @@ static void print_lost(const struct kbd_message *msg)
 		       "LOST LOGS in kbroker-cluster(8): 'kbroker repair' saves what is intact.\n");
 }
 
-static void print_warnings(const struct count *count)
-{
-	char *text, *remedy;
-	size_t i;
-
-	for (i = 0; i < KB_OWN_TOPICS; i++) {
-		text = kb_redundancy_warning(&count->own, i, &remedy);
-		if (!text)
-			continue;
-		printf("\nwarning: %s\n  kbroker %s\n", text, remedy);
-		free(remedy);
-		free(text);
-	}
-}
-
 /* ---- JSON ---- */
 
 static void json_brokers(struct kb_json *js, const struct kbd_message *msg, const struct count *count,
@@ -382,31 +363,25 @@ static void json_lost(struct kb_json *js, const struct kbd_message *msg)
 	kb_json_array_end(js);
 }
 
-static void json_warnings(struct kb_json *js, const struct kbd_message *msg, const struct count *count)
+static void json_warnings(struct kb_json *js, const struct kb_notices *all)
 {
-	char *text, *remedy, *command;
 	size_t i;
 
 	kb_json_array(js, "warnings");
-	kb_status_warn_listeners(js, msg);
-	for (i = 0; i < KB_OWN_TOPICS; i++) {
-		text = kb_redundancy_warning(&count->own, i, &remedy);
-		if (!text)
+	for (i = 0; i < all->count; i++) {
+		if (!kb_notice_is(&all->list[i], KB_KIND_LISTENER_MISSING) &&
+		    !kb_notice_is(&all->list[i], KB_KIND_INTERNAL_TOPIC))
 			continue;
-		command = kb_asprintf("kbroker %s", remedy);
 		kb_json_object(js, NULL);
-		kb_json_string(js, "text", text);
-		kb_json_string(js, "command", command);
+		kb_json_string(js, "text", all->list[i].text);
+		kb_json_string(js, "command", all->list[i].command);
 		kb_json_object_end(js);
-		free(command);
-		free(remedy);
-		free(text);
 	}
 	kb_json_array_end(js);
 }
 
 static void show_json(const struct kbd_message *msg, const struct count *count, const struct kb_outlook *outlook,
-		      const struct kb_health *health)
+		      const struct kb_health *health, const struct kb_notices *notices)
 {
 	struct kb_json js;
 
@@ -432,26 +407,11 @@ static void show_json(const struct kbd_message *msg, const struct count *count, 
 		kb_json_u64(&js, "leaderless", count->leaderless);
 		kb_json_u64(&js, "under_replicated", count->behind);
 		kb_json_object_end(&js);
-		json_warnings(&js, msg, count);
+		json_warnings(&js, notices);
 	}
+	kb_notices_json(&js, notices);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
-}
-
-/* @fenced: those without a session, else the others */
-static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *own, bool fenced)
-{
-	struct member member;
-	struct kbd_attr attr;
-	size_t pos = 0;
-
-	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
-		if (attr.type != KBD_A_BROKER)
-			continue;
-		open_member(&attr, &member);
-		if (!!kbd_u8(&member.peer[KBROKER_A_PEER_FENCED]) == fenced)
-			kb_redundancy_note_broker(own, (int32_t)kbd_u32(&member.peer[KBROKER_A_PEER_ID]));
-	}
 }
 
 static int ask_status(struct kb_answer *answer)
@@ -463,7 +423,7 @@ static int ask_status(struct kb_answer *answer)
 }
 
 /* --check */
-static int judge(const struct kb_health *health)
+static int judge(const struct kb_health *health, size_t problems)
 {
 	char *dir = kb_daemon_dir(), id[16];
 	struct kb_health_daemon self;
@@ -476,9 +436,9 @@ static int judge(const struct kb_health *health)
 	if (!kb_health_daemon(health, atoi(id), &self))
 		return kb_fail(EIDRM, "'kbroker cluster leave' stops it",
 			       "this node is no longer a member of the cluster");
-	if (health->problems)
-		return kb_fail(EAGAIN, NULL, "the cluster has %" PRIu32 " problem%s", health->problems,
-			       KB_PLURAL(health->problems));
+	if (problems)
+		return kb_fail(EAGAIN, NULL, "the cluster has %zu problem%s", problems,
+			       KB_PLURAL(problems));
 	return KB_OK;
 }
 
@@ -487,6 +447,7 @@ int kb_cluster_status(int argc, char **argv)
 	struct count *count = kb_alloc(sizeof(*count));
 	struct kb_outlook outlook = { 0 };
 	struct kb_health health = { 0 };
+	struct kb_watch watch = { 0 };
 	struct kb_answer answer;
 	struct member member;
 	struct kbd_attr attr;
@@ -514,13 +475,13 @@ int kb_cluster_status(int argc, char **argv)
 		open_member(&attr, &member);
 		count->id[count->brokers++] = kbd_u32(&member.peer[KBROKER_A_PEER_ID]);
 	}
-	note_brokers(&answer.msg, &count->own, false);
-	note_brokers(&answer.msg, &count->own, true);
 	count->known = kb_replicas_each(take_replica, count);
-	count->own.level = (uint32_t)kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
-	has_outlook = count->own.level >= KBD_GOALS_LEVEL && !kb_outlook_try(&outlook);
+	has_outlook = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_GOALS_LEVEL &&
+		      !kb_outlook_try(&outlook);
+	kb_watch_judge_cluster(&watch, &health, &answer);
 	if (kb.json) {
-		show_json(&answer.msg, count, has_outlook ? &outlook : NULL, &health);
+		show_json(&answer.msg, count, has_outlook ? &outlook : NULL, &health,
+			  &watch.notices);
 	} else {
 		print_brokers(&answer.msg, count);
 		printf("\n");
@@ -539,17 +500,15 @@ int kb_cluster_status(int argc, char **argv)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		if (health.known)
 			kb_health_print(&health);
+		kb_notices_print(&watch.notices);
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
-		kb_status_warn_listeners(NULL, &answer.msg);
-		print_warnings(count);
 	}
 	ret = kb_out_check();
 	if (ret == KB_OK && kb_opt_has("check"))
-		ret = judge(&health);
-	kb_health_free(&health);
+		ret = judge(&health, kb_notices_problems(&watch.notices, -1));
 	kb_outlook_free(&outlook);
-	kb_answer_free(&answer);
+	kb_watch_free(&watch);
 	free(count);
 	return ret;
 }

@@ -149,7 +149,7 @@ static int cmd_top(int argc, char **argv)
 {
 	bool once = kb_opt_has("batch") || kb.json || !kb.out_tty;
 	int64_t interval = INTERVAL_MS, count = once ? 1 : INT64_MAX;
-	struct kb_watch watch = { 0 };
+	struct kb_watch watch = { .probes.mode = once ? KB_PROBING_ONCE : KB_PROBING_LIVE };
 	struct screen screen = { .part = KB_TOP_ALL, .watch = &watch };
 	int ret;
 

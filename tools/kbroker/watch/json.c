@@ -65,23 +65,6 @@ static void broker_json(struct kb_json *js, const struct kb_snap *now)
 	kb_json_object_end(js);
 }
 
-static void notices_json(struct kb_json *js, const struct kb_notices *notices)
-{
-	size_t i;
-
-	kb_json_array(js, "attention");
-	for (i = 0; i < notices->count; i++) {
-		const struct kb_notice *notice = &notices->list[i];
-
-		kb_json_object(js, NULL);
-		kb_json_string(js, "level", notice->level == KB_NOTICE_ERROR ? "error" : "warning");
-		kb_json_name(js, "text", notice->text);
-		kb_json_name(js, "command", notice->command);
-		kb_json_object_end(js);
-	}
-	kb_json_array_end(js);
-}
-
 static void moment_json(struct kb_json *js, const char *key, const struct kb_moment *moment)
 {
 	kb_json_object(js, key);
@@ -428,7 +411,7 @@ void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struc
 	kb_json_string(js, "version", KB_VERSION);
 	rate_json(js, "seconds", watch->seconds ? watch->seconds : -1);
 	broker_json(js, now);
-	notices_json(js, &watch->notices);
+	kb_notices_json(js, &watch->notices);
 	if (watch->seconds)
 		moment_json(js, "totals", &last);
 	else

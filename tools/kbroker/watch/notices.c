@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * Notices about problems. Each suggests a command, which fixes the problem if there is only one way
+ * The judge of health. Each finding suggests a command, which fixes it if there is only one way
  * to do so, and shows more if there is a choice.
  *
  * People paste these commands into a root shell, so no name may add words to them: group
@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/listeners_status.h"
 #include "cluster/redundancy.h"
 #include "codec/dead_letter.h"
 #include "groups/holding.h"
@@ -35,34 +36,41 @@
 /* A failed append is an error for so long, and then a warning */
 #define APPEND_ERROR_MS		(5 * 60000LL)
 #define APPEND_WARNING_MS	(24 * 3600 * 1000LL)
+/* The same times for a memory limit that was reached */
+#define LIMIT_ERROR_MS		(5 * 60000LL)
+#define LIMIT_WARNING_MS	(3600 * 1000LL)
 /* Free space of a disk, in per cent */
 #define FREE_WARNING	10
 #define FREE_ERROR	3
+/* A disk with fewer free bytes is full. */
+#define FREE_MIN	(1 << 20)
 
 #define KERNEL_LOG	"journalctl -k -g kbroker:"
 
-static void add(struct kb_watch *watch, enum kb_notice_level level, char *command, const char *fmt, ...)
-	kb_printf(4, 5);
+static void put(struct kb_watch *watch, int32_t node, const char *kind, enum kb_notice_level level,
+		char *command, const char *fmt, ...) kb_printf(6, 7);
 
-/* takes @command, which is malloc()ed */
-static void add(struct kb_watch *watch, enum kb_notice_level level, char *command, const char *fmt, ...)
+/* Add a finding about @node, or about no single node if that is -1. The list frees @command. */
+static void put(struct kb_watch *watch, int32_t node, const char *kind, enum kb_notice_level level,
+		char *command, const char *fmt, ...)
 {
-	struct kb_notices *all = &watch->notices;
-	struct kb_notice notice = { .level = level, .command = command };
-	size_t at = all->count;
+	struct kb_notice notice = { level, NULL, command, kind, node };
 	va_list ap;
 
 	va_start(ap, fmt);
 	if (vasprintf(&notice.text, fmt, ap) < 0)
 		abort();
 	va_end(ap);
-	all->list = kb_realloc(all->list, (all->count + 1) * sizeof(*all->list));
-	/* errors first */
-	for (; at && all->list[at - 1].level < level; at--)
-		all->list[at] = all->list[at - 1];
-	all->list[at] = notice;
-	all->count++;
+	kb_notices_put(&watch->notices, &notice);
 }
+
+static int32_t own_node(const struct kb_watch *watch)
+{
+	return watch->now.broker.name ? watch->now.broker.id : -1;
+}
+
+/* Add a finding about this node. */
+#define add(watch, ...) ({ struct kb_watch *w = (watch); put(w, own_node(w), __VA_ARGS__); })
 
 /* @text as one word of a shell; NULL if it has characters that a terminal or a shell may take amiss */
 static char *shell_word(const char *text)
@@ -99,6 +107,11 @@ static char *kbroker(const char *fmt, ...)
 	free(netns);
 	free(broker);
 	return whole;
+}
+
+char *kb_notice_command(const char *words)
+{
+	return kbroker("%s", words);
 }
 
 /* @fmt has one %s for @name; @instead is for a name that can't be on a command line */
@@ -140,52 +153,60 @@ static bool check_broker(struct kb_watch *watch)
 	const struct kb_snap *now = &watch->now;
 
 	if (now->error == -ENOENT)
-		add(watch, KB_NOTICE_ERROR, start_command(watch), "The kbroker module is not loaded.");
+		add(watch, "broker_down", KB_NOTICE_PROBLEM, start_command(watch),
+		    "The kbroker module is not loaded.");
 	else if (now->error)
-		add(watch, KB_NOTICE_ERROR, kbroker("broker list"), "Cannot read the broker's state: %s.", now->reason);
+		add(watch, "broker_unreadable", KB_NOTICE_PROBLEM, kbroker("broker list"),
+		    "Cannot read the broker's state: %s.", now->reason);
 	else if (!now->broker.name)
-		add(watch, KB_NOTICE_ERROR, start_command(watch), "No broker is running.");
+		add(watch, "broker_down", KB_NOTICE_PROBLEM, start_command(watch),
+		    "No broker is running.");
 	else if (now->broker.state == KBROKER_BROKER_STATE_STARTING)
-		add(watch, KB_NOTICE_WARNING, kbroker("op list"), "Broker %s is starting.", now->broker.name);
+		add(watch, "broker_starting", KB_NOTICE_WARNING, kbroker("op list"),
+		    "Broker %s is starting.", now->broker.name);
 	else if (now->broker.state == KBROKER_BROKER_STATE_STOPPING)
-		add(watch, KB_NOTICE_WARNING, kbroker("op list"), "Broker %s is stopping.", now->broker.name);
+		add(watch, "broker_stopping", KB_NOTICE_WARNING, kbroker("op list"),
+		    "Broker %s is stopping.", now->broker.name);
 	else if (now->broker.state != KBROKER_BROKER_STATE_RUNNING)
-		add(watch, KB_NOTICE_ERROR, kb_strdup(KERNEL_LOG), "Broker %s does not run.", now->broker.name);
+		add(watch, "broker_down", KB_NOTICE_PROBLEM, kb_strdup(KERNEL_LOG),
+		    "Broker %s does not run.", now->broker.name);
 	else
 		return true;
 	return false;
 }
 
-/* ---- listeners and certificates ---- */
-
-static bool has_error_about(const struct kb_watch *watch, const char *text)
+static void check_shortages(struct kb_watch *watch)
 {
+	const struct kb_snap_broker *broker = &watch->now.broker;
+	char span[24];
 	size_t i;
 
-	for (i = 0; i < watch->notices.count; i++)
-		if (watch->notices.list[i].level == KB_NOTICE_ERROR &&
-		    strstr(watch->notices.list[i].text, text))
-			return true;
-	return false;
+	for (i = 0; i < broker->shortages_count; i++) {
+		const struct kb_snap_shortage *one = &broker->shortages[i];
+
+		if (one->age_ms > LIMIT_WARNING_MS)
+			continue;
+		kb_notices_put(&watch->notices, &(struct kb_notice){
+			one->age_ms > LIMIT_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
+			kb_asprintf("Clients reached the limit %s %s ago. %s", one->config,
+				    kb_human_span(one->age_ms, span),
+				    "Requests for more are refused: raise it, or reduce its use."),
+			kbroker("broker describe --configs"), "limit_reached", broker->id,
+			.config = one->config,
+		});
+	}
 }
 
-static void check_listeners(struct kb_watch *watch)
-{
-	const struct kb_snap_listener *list = watch->now.listeners;
-	size_t i;
-
-	for (i = 0; i < watch->now.listeners_count; i++)
-		if (list[i].closed && !has_error_about(watch, list[i].address))
-			add(watch, KB_NOTICE_ERROR, kbroker("broker status --check"),
-			    "Listener %s is closed: %s.", list[i].address, list[i].closed);
-}
+/* ---- tokens and certificates ---- */
 
 static void check_tokens(struct kb_watch *watch)
 {
 	const struct kt_token_health *tokens = &watch->now.tokens;
+	bool stale = tokens->trouble == KT_TOKENS_STALE;
 
 	if (tokens->trouble)
-		add(watch, tokens->trouble == KT_TOKENS_STALE ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
+		add(watch, stale ? "token_keys_stale" : "tokens_unusable",
+		    stale ? KB_NOTICE_WARNING : KB_NOTICE_PROBLEM,
 		    kbroker("oauth check"), "%s: %s.", kt_token_health_effect(tokens), tokens->why);
 }
 
@@ -200,7 +221,8 @@ static void check_expiries(struct kb_watch *watch)
 	for (i = 0; i < now->expiries.count; i++) {
 		state = kt_expiries_judge(&now->expiries, i, node, text);
 		if (state != KT_VALID)
-			add(watch, state >= KT_EXPIRED ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
+			add(watch, kt_expiry_state_name(state),
+			    state >= KT_EXPIRED ? KB_NOTICE_PROBLEM : KB_NOTICE_WARNING,
 			    kbroker("broker status --check"), "%s", text);
 	}
 }
@@ -218,24 +240,36 @@ static const struct kb_snap_topic *largest_topic(const struct kb_snap *now)
 	return largest;
 }
 
+static bool is_full(const struct kb_watch *watch)
+{
+	const struct kb_tries *tries = &watch->probes.of[KB_PROBE_DISK].done;
+	const struct kb_snap *now = &watch->now;
+
+	return now->cluster.disk_full || (now->disk.sized && now->disk.free < FREE_MIN) ||
+	       (tries->count && tries->list[0].outcome == KT_TRY_FULL);
+}
+
 static void check_space(struct kb_watch *watch)
 {
 	const struct kb_snap_disk *disk = &watch->now.disk;
 	const struct kb_snap_topic *largest = largest_topic(&watch->now);
-	bool full = watch->now.cluster.disk_full;
+	bool full = is_full(watch);
+	const char *kind = full ? "disk_full" : "disk_low";
 	char free_text[16], size[16];
 	enum kb_notice_level level;
 
 	if (!full && (!disk->sized || disk->free >= disk->size / 100 * FREE_WARNING))
 		return;
-	level = full || disk->free < disk->size / 100 * FREE_ERROR ? KB_NOTICE_ERROR : KB_NOTICE_WARNING;
+	level = full ? KB_NOTICE_PROBLEM :
+		disk->free < disk->size / 100 * FREE_ERROR ? KB_NOTICE_ERROR : KB_NOTICE_WARNING;
 	kb_human_bytes(disk->free, free_text);
 	if (largest && largest->bytes > disk->size / 10)
-		add(watch, level, kbroker_about("topic describe %s --configs", largest->name, "topic list"),
+		add(watch, kind, level,
+		    kbroker_about("topic describe %s --configs", largest->name, "topic list"),
 		    "%s has %s left, and topic %s takes %s. Lower its retention.ms or retention.bytes.",
 		    disk->device, free_text, largest->name, kb_human_bytes(largest->bytes, size));
 	else
-		add(watch, level, kbroker("topic list --deleted"),
+		add(watch, kind, level, kbroker("topic list --deleted"),
 		    "%s has %s left. This command shows what deleted topics still take.", disk->device, free_text);
 }
 
@@ -245,7 +279,8 @@ static void check_syncs(struct kb_watch *watch, const struct kb_snap *before)
 	bool new = before->broker.name && broker->sync_errors > before->broker.sync_errors;
 
 	if (broker->sync_errors)
-		add(watch, new ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+		add(watch, "sync_failed", new ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
+		    kb_strdup(KERNEL_LOG),
 		    "%" PRIu64 " sync%s of %s failed since the broker was started: the disk may be failing.",
 		    broker->sync_errors, plural(broker->sync_errors), watch->now.disk.device);
 }
@@ -262,9 +297,19 @@ static char *log_check_command(const struct kb_snap *now, const struct kb_snap_p
 	return command;
 }
 
+/* A new partition is offline until its log is open, which must not fail a check. */
+static enum kb_notice_level level_of_broken(const struct kb_snap_part *parts, size_t count)
+{
+	while (count--)
+		if (kb_snap_has_failed(&parts[count]))
+			return KB_NOTICE_PROBLEM;
+	return KB_NOTICE_ERROR;
+}
+
 static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic)
 {
 	const struct kb_snap_part *part = &watch->now.parts[topic->first];
+	enum kb_notice_level level = level_of_broken(part, topic->count);
 	char *command, more[64] = "";
 
 	while (!kb_snap_is_broken(part))
@@ -272,17 +317,19 @@ static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic
 	if (topic->broken > 1)
 		snprintf(more, sizeof(more), ", and so are %zu more of its partitions", topic->broken - 1);
 	if (part->state == KBROKER_PARTITION_STATE_REPAIRING) {
-		add(watch, KB_NOTICE_ERROR, kb_strdup(KERNEL_LOG),
+		add(watch, "partition_failed", level, kb_strdup(KERNEL_LOG),
 		    "%s/%" PRId32 " is being repaired after a failed sync of the disk%s.", topic->name, part->index,
 		    more);
 		return;
 	}
 	command = log_check_command(&watch->now, part);
 	if (part->damaged >= 0)
-		add(watch, KB_NOTICE_ERROR, command, "%s/%" PRId32 " is damaged from offset %" PRId64 " on%s.",
+		add(watch, "partition_failed", level, command,
+		    "%s/%" PRId32 " is damaged from offset %" PRId64 " on%s.",
 		    topic->name, part->index, part->damaged, more);
 	else
-		add(watch, KB_NOTICE_ERROR, command, "%s/%" PRId32 " is offline%s%s%s.", topic->name, part->index,
+		add(watch, "partition_failed", level, command,
+		    "%s/%" PRId32 " is offline%s%s%s.", topic->name, part->index,
 		    part->error ? ": " : "", part->error ? strerror((int)part->error) : "", more);
 }
 
@@ -295,7 +342,8 @@ static void check_broken(struct kb_watch *watch)
 		if (now->topics[i].broken && topics++ < NAMED_MAX)
 			say_broken(watch, &now->topics[i]);
 	if (topics > NAMED_MAX)
-		add(watch, KB_NOTICE_ERROR, kbroker("partition list"),
+		add(watch, "partition_failed", level_of_broken(now->parts, now->parts_count),
+		    kbroker("partition list"),
 		    "%zu more topics have partitions that cannot be used.", topics - NAMED_MAX);
 }
 
@@ -313,17 +361,17 @@ static void check_flaws(struct kb_watch *watch)
 		    flawed++ >= NAMED_MAX)
 			continue;
 		if (part->damaged >= 0)
-			add(watch, KB_NOTICE_ERROR, log_check_command(now, part),
+			add(watch, "log_damaged", KB_NOTICE_ERROR, log_check_command(now, part),
 			    "%s/%" PRId32 " is damaged at offset %" PRId64 ", but takes records.",
 			    topic, part->index, part->damaged);
 		else
-			add(watch, KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+			add(watch, "records_lost", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
 			    "%s/%" PRId32 " has lost records at offset %" PRId64
 			    ", which may have been acknowledged.",
 			    topic, part->index, part->lost_from);
 	}
 	if (flawed > NAMED_MAX)
-		add(watch, KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+		add(watch, "log_damaged", KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
 		    "%zu partitions in all are damaged or have lost records.", flawed);
 }
 
@@ -349,7 +397,7 @@ static void check_appends(struct kb_watch *watch)
 	if (failed > 1)
 		snprintf(more, sizeof(more), " Appends failed in %zu partitions.", failed);
 	full = last->append_error == ENOSPC;
-	add(watch,
+	add(watch, "append_failed",
 	    last->append_error_age_ms > APPEND_ERROR_MS ? KB_NOTICE_WARNING : KB_NOTICE_ERROR,
 	    kb_strdup(full ? "df -h --output=target,avail,iavail" : "journalctl -e -k"),
 	    "An append to %s/%" PRId32 " failed %s ago: %s.%s", now->topics[last->topic].name,
@@ -365,13 +413,13 @@ static void check_membership(struct kb_watch *watch)
 	const struct kb_snap_cluster *cluster = &watch->now.cluster;
 
 	if (!cluster->daemon)
-		add(watch, KB_NOTICE_ERROR, kbroker("cluster start"),
+		add(watch, "daemon_silent", KB_NOTICE_PROBLEM, kbroker("cluster start"),
 		    "The daemon of this node, kbrokerd, does not run: its broker cannot lead partitions.");
 	else if (cluster->state != KBROKER_CLUSTER_STATE_ACTIVE)
-		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		add(watch, "broker_down", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "This broker has no session with the controller: it cannot lead partitions.");
 	else if (cluster->controller_lost)
-		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		put(watch, -1, "no_controller", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "The daemon of this node finds no controller: the node is cut off, or most of the cluster's daemons are missing. If they are lost for good, see 'kbroker cluster rescue'.");
 }
 
@@ -387,11 +435,13 @@ static void check_peers(struct kb_watch *watch)
 			continue;
 		/* the command is for another machine, where the broker may have another name */
 		if (peer->fenced)
-			add(watch, KB_NOTICE_ERROR, kb_strdup("kbroker cluster start"),
+			put(watch, peer->id, "broker_down", KB_NOTICE_PROBLEM,
+			    kb_strdup("kbroker cluster start"),
 			    "Broker %" PRId32 " (%s) does not respond; %zu of %zu replicas %s behind. Run this there.",
 			    peer->id, peer->address, peer->behind, peer->replicas, peer->behind == 1 ? "is" : "are");
 		else if (peer->behind)
-			add(watch, KB_NOTICE_WARNING, kbroker("cluster status"),
+			put(watch, peer->id, "under_replicated", KB_NOTICE_WARNING,
+			    kbroker("cluster status"),
 			    "Broker %" PRId32 " (%s) is behind: %zu of its %zu replicas %s not in sync.", peer->id,
 			    peer->address, peer->behind, peer->replicas, peer->behind == 1 ? "is" : "are");
 	}
@@ -412,34 +462,40 @@ static void check_replicas(struct kb_watch *watch)
 			refusing = refuse++ ? refusing : part;
 	}
 	if (leaderless)
-		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		put(watch, -1, "leaderless", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "%zu partition%s no leader, for example %s/%" PRId32 ": nobody can write to or read from it.",
 		    without, without == 1 ? " has" : "s have", now->topics[leaderless->topic].name, leaderless->index);
 	if (refusing)
-		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		put(watch, -1, "read_only", KB_NOTICE_PROBLEM, kbroker("cluster status"),
 		    "%zu partition%s writes with acks=all, for example %s/%" PRId32
 		    ": fewer replicas are in sync than min.insync.replicas requires.",
 		    refuse, refuse == 1 ? " refuses" : "s refuse", now->topics[refusing->topic].name, refusing->index);
 }
 
-/* Other lines say what this broker knows by itself. A topic with few replicas may be what its owner wants. */
-static void check_health(struct kb_watch *watch)
+static void merge_controller(struct kb_watch *watch)
 {
+	struct kb_notices all = { 0 };
 	struct kb_finding found;
 	size_t pos = 0;
 
 	while (kb_health_next_finding(&watch->now.health, &pos, &found)) {
-		if (found.kind == KBD_FOUND_BROKER_DOWN || found.kind == KBD_FOUND_FEW_REPLICAS ||
-		    (found.kind >= KBD_FOUND_LEADERLESS && found.kind <= KBD_FOUND_BEHIND) ||
-		    (found.kind == KBD_FOUND_BROKER_FULL && found.node == watch->now.broker.id))
-			continue;
-		if ((kb_snap_is_of_certificate(&found) || found.kind == KBD_FOUND_TOKENS_UNUSABLE ||
-		     found.kind == KBD_FOUND_TOKEN_KEYS_STALE) &&
-		    found.node == watch->now.broker.id)
-			continue;
-		add(watch, found.problem ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kbroker("cluster status"), "%s",
-		    found.text);
+		bool remedy = *found.command;
+
+		kb_notices_put(&all, &(struct kb_notice){
+			.level = found.problem ? KB_NOTICE_PROBLEM : KB_NOTICE_WARNING,
+			.text = kb_strdup(found.text),
+			.command = remedy ? kb_strdup(found.command) : kbroker("cluster status"),
+			.kind = kb_finding_name(found.kind),
+			.node = found.node,
+			.on_node = remedy && found.node >= 0,
+			.no_remedy = !remedy,
+			.probe = *found.probe ? found.probe : NULL,
+			.error = *found.error ? found.error : NULL,
+		});
 	}
+	if (watch->now.members.data)
+		kb_status_warn_listeners(&all, &watch->now.members.msg);
+	kb_notices_merge(&watch->notices, &all);
 }
 
 static void check_asides(struct kb_watch *watch)
@@ -451,7 +507,7 @@ static void check_asides(struct kb_watch *watch)
 		const struct kb_snap_aside *aside = &now->asides[i];
 		char *word = shell_word(aside->topic);
 
-		add(watch, KB_NOTICE_WARNING,
+		add(watch, "records_set_aside", KB_NOTICE_WARNING,
 		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
 				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
 		    "Partition %s/%" PRIu32
@@ -460,7 +516,7 @@ static void check_asides(struct kb_watch *watch)
 		free(word);
 	}
 	if (now->asides_count > NAMED_MAX)
-		add(watch, KB_NOTICE_WARNING, kbroker("topic list --deleted"),
+		add(watch, "records_set_aside", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
 		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
 }
 
@@ -483,7 +539,8 @@ static void check_redundancy(struct kb_watch *watch)
 		text = kb_redundancy_warning(&found, i, &remedy);
 		if (!text)
 			continue;
-		add(watch, KB_NOTICE_WARNING, kbroker("%s", remedy), "%s", text);
+		put(watch, -1, KB_KIND_INTERNAL_TOPIC, KB_NOTICE_WARNING, kbroker("%s", remedy),
+		    "%s", text);
 		free(remedy);
 		free(text);
 	}
@@ -535,11 +592,13 @@ static void check_groups(struct kb_watch *watch)
 		if (!is_behind(now, i) || behind++ >= NAMED_MAX)
 			continue;
 		kb_human_span(behind_ms(now, i), span);
-		add(watch, KB_NOTICE_WARNING, kbroker_about("group describe %s", group->name, "group list"),
+		put(watch, -1, "group_lag", KB_NOTICE_WARNING,
+		    kbroker_about("group describe %s", group->name, "group list"),
 		    behind_format(group), group->name, span, now->lags[i].records);
 	}
 	if (behind > NAMED_MAX)
-		add(watch, KB_NOTICE_WARNING, kbroker("group top"), "%zu more groups are behind.", behind - NAMED_MAX);
+		put(watch, -1, "group_lag", KB_NOTICE_WARNING, kbroker("group top"),
+		    "%zu more groups are behind.", behind - NAMED_MAX);
 }
 
 /* Returns whether there was anything to say. A loss is news until the queue has got ahead of retention. */
@@ -561,15 +620,18 @@ static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
 	if (count > 1)
 		snprintf(more, sizeof(more), " and %zu more partition%s", count - 1, plural(count - 1));
 	if (stuck)
-		add(watch, KB_NOTICE_ERROR, kbroker_about("group describe %s", group->name, "group list"),
+		put(watch, -1, "queue_stuck", KB_NOTICE_ERROR,
+		    kbroker_about("group describe %s", group->name, "group list"),
 		    "Queue %s is stuck in %s/%" PRId32 "%s: %s.", group->name, stuck->topic, stuck->partition, more,
 		    stuck->queue->problem);
 	if (losing)
-		add(watch, KB_NOTICE_WARNING, kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
+		put(watch, -1, "jobs_lost", KB_NOTICE_WARNING,
+		    kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
 		    "Queue %s lost %" PRId64 " job%s that retention deleted.", group->name, KB_QUEUE(&sum, LOST),
 		    plural((size_t)KB_QUEUE(&sum, LOST)));
 	if (KB_QUEUE(&sum, PAUSED))
-		add(watch, KB_NOTICE_WARNING, kbroker_about("group resume %s", group->name, "group list"),
+		put(watch, -1, "queue_paused", KB_NOTICE_WARNING,
+		    kbroker_about("group resume %s", group->name, "group list"),
 		    "Queue %s is paused; %" PRId64 " waiting.", group->name, KB_QUEUE(&sum, WAITING));
 	return stuck || losing || KB_QUEUE(&sum, PAUSED);
 }
@@ -592,7 +654,7 @@ static void check_dead_letters(struct kb_watch *watch, const struct kb_configure
 	for (at = found; at < found + count; at++) {
 		const char *name = at->letters->name, *jobs = at->jobs->name;
 
-		add(watch, KB_NOTICE_WARNING,
+		put(watch, -1, "dead_letters_exposed", KB_NOTICE_WARNING,
 		    early ? kbroker("cluster upgrade") : at->letters->dead_source || *name == '-' ?
 		    kbroker_about("topic describe %s", name, "topic list") :
 		    kbroker("topic alter %s --config dead.letter.source=%s", name, jobs),
@@ -610,7 +672,7 @@ static void check_dead_sources(struct kb_watch *watch)
 		const char *name = now->topics[i].name, *jobs = now->topics[i].dead_source;
 
 		if (jobs && !kb_snap_topic(now, jobs) && named++ < NAMED_MAX)
-			add(watch, KB_NOTICE_WARNING,
+			put(watch, -1, "dead_letter_source_gone", KB_NOTICE_WARNING,
 			    kbroker_about("topic describe %s --configs", name, "topic list"),
 			    "Only administrators can read %s: its dead.letter.source, %s, is gone.",
 			    name, jobs);
@@ -626,7 +688,8 @@ static void check_group_configs(struct kb_watch *watch)
 	check_dead_letters(watch, &all);
 	if (all.count >= KB_CONFIGURED_MANY && !watch->now.groups_late) {
 		orphans = kb_configured_orphans(&watch->nl, &all, &watch->now.groups);
-		add(watch, KB_NOTICE_WARNING, kbroker("group configs --orphans"),
+		put(watch, -1, "many_group_configs", KB_NOTICE_WARNING,
+		    kbroker("group configs --orphans"),
 		    "%zu of at most %d groups have configs; %s.", all.count,
 		    KBR_CONFIGURED_GROUPS_MAX, orphans);
 		free(orphans);
@@ -658,7 +721,8 @@ static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic
 			continue;
 		kb_holding_find(&held, name, group, &holding);
 		if ((holding.is_long || holding.is_ending) && (*named)++ < NAMED_MAX)
-			add(watch, holding.is_ending ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
+			add(watch, "retention_held",
+			    holding.is_ending ? KB_NOTICE_ERROR : KB_NOTICE_WARNING,
 			    kbroker_about("topic describe %s", topic->name, "topic list"),
 			    "Topic %s is held by %s %s: %s.", topic->name, holding.kind, holding.name, holding.text);
 	}
@@ -676,7 +740,8 @@ static void check_holds(struct kb_watch *watch)
 		if (now->topics[i].hold.groups)
 			check_hold(watch, &now->topics[i], &named);
 	if (named > NAMED_MAX)
-		add(watch, KB_NOTICE_WARNING, kbroker("group top"), "Groups hold topics for long in %zu more cases.",
+		add(watch, "retention_held", KB_NOTICE_WARNING, kbroker("group top"),
+		    "Groups hold topics for long in %zu more cases.",
 		    named - NAMED_MAX);
 }
 
@@ -702,7 +767,7 @@ static void check_transactions(struct kb_watch *watch)
 	if (late > 1)
 		snprintf(more, sizeof(more), ", and others in %zu more partitions", late - 1);
 	place = kb_asprintf("partition describe %s %" PRId32, now->topics[oldest->topic].name, oldest->index);
-	add(watch, KB_NOTICE_WARNING, kbroker("%s", place),
+	add(watch, "transaction_open", KB_NOTICE_WARNING, kbroker("%s", place),
 	    "A transaction in %s/%" PRId32 " has been open for %s%s: readers wait for its end.",
 	    now->topics[oldest->topic].name, oldest->index,
 	    kb_human_span(now->at_ms - oldest->txn_ms, span), more);
@@ -719,7 +784,7 @@ static void check_processes(struct kb_watch *watch)
 
 		/* A mirror reports its own losses. */
 		if (process->lost && strcmp(process->name, "kbroker-mirror") && named++ < NAMED_MAX)
-			add(watch, KB_NOTICE_WARNING,
+			add(watch, "records_missed", KB_NOTICE_WARNING,
 			    kbroker_about("topic describe %s --configs", process->topic, "topic list"),
 			    "%s (process %" PRIu32 ") missed %" PRIu64 " record%s of topic %s that retention deleted.",
 			    process->name, process->pid, process->lost, plural(process->lost), process->topic);
@@ -732,23 +797,34 @@ static void check_backups(struct kb_watch *watch)
 	size_t i;
 
 	if (watch->now.backups.damaged)
-		add(watch, KB_NOTICE_WARNING, kb_strdup("systemctl start kbroker-backup"),
+		add(watch, "backup_unknown", KB_NOTICE_WARNING,
+		    kb_strdup("systemctl start kbroker-backup"),
 		    "%s is damaged, so the age of its backups is unknown until the next one.",
 		    watch->now.backups.damaged);
+	for (i = 0; i < watch->now.backups.lossy_count; i++) {
+		const struct kb_fresh_place *note = &watch->now.backups.lossy[i];
+
+		add(watch, "history_gap", KB_NOTICE_ERROR,
+		    kbroker_about("backup list %s --history", note->place, "backup --help"),
+		    "The history in %s has lost records. 'kbroker backup acknowledge' accepts that."
+		    " If the place is gone, remove %s.", note->place, note->path);
+	}
 	for (i = 0; i < watch->now.backups.count; i++) {
 		const struct kb_fresh_place *place = &watch->now.backups.list[i];
 
 		if (place->lost_ms && llabs(watch->now.at_ms - place->lost_ms) < place->limit_ms)
-			add(watch, KB_NOTICE_WARNING, kb_strdup("journalctl -e -u kbroker-backup"),
+			add(watch, "backup_lost", KB_NOTICE_WARNING,
+			    kb_strdup("journalctl -e -u kbroker-backup"),
 			    "%s has lost earlier backups, or is another disk.", place->place);
 		if (!kb_fresh_is_overdue(place, watch->now.at_ms))
 			continue;
 		if (place->since_ms > watch->now.at_ms)
-			add(watch, KB_NOTICE_WARNING, kb_strdup("timedatectl"),
+			add(watch, "backup_unknown", KB_NOTICE_WARNING, kb_strdup("timedatectl"),
 			    "The last backup to %s is dated in the future. Check the clock, and make another.",
 			    place->place);
 		else
-			add(watch, KB_NOTICE_WARNING, kb_strdup("journalctl -e -u kbroker-backup"),
+			add(watch, "backup_overdue", KB_NOTICE_WARNING,
+			    kb_strdup("journalctl -e -u kbroker-backup"),
 			    "%s has got no whole backup for %s. If it is no longer in use, remove %s.", place->place,
 			    kb_human_span(watch->now.at_ms - place->since_ms, span), place->path);
 	}
@@ -765,20 +841,22 @@ static void check_mirror_link(struct kb_watch *watch, const struct kb_mirror_sta
 	free(word);
 	kb_human_span(watch->now.at_ms > mirror->since_ms ? watch->now.at_ms - mirror->since_ms : 0, span);
 	if (mirror->state == KB_MIRROR_ENDED)
-		add(watch, KB_NOTICE_ERROR, log,
+		add(watch, "mirror_down", KB_NOTICE_ERROR, log,
 		    "Mirror %s has not run for %s. Start it, or forget it with 'kbroker mirror delete'.", mirror->name,
 		    span);
 	else if (mirror->state == KB_MIRROR_STALLED)
-		add(watch, KB_NOTICE_ERROR, log, "Mirror %s hangs: it has reported nothing for %s.", mirror->name,
+		add(watch, "mirror_down", KB_NOTICE_ERROR, log,
+		    "Mirror %s hangs: it has reported nothing for %s.", mirror->name,
 		    span);
 	else if (mirror->state == KB_MIRROR_DOWN)
-		add(watch, KB_NOTICE_WARNING, log, "The link of mirror %s %s %s has been down for %s%s%s.",
+		add(watch, "mirror_disconnected", KB_NOTICE_WARNING, log,
+		    "The link of mirror %s %s %s has been down for %s%s%s.",
 		    mirror->name, kb_mirror_direction_name(mirror->direction), mirror->peer, span,
 		    mirror->error ? ": " : "", mirror->error ?: "");
 	else
 		free(log);
 	if (mirror->state == KB_MIRROR_UP && sum->lag > 0 && sum->lag_ms >= LAG_MS)
-		add(watch, KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
+		add(watch, "mirror_lag", KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
 		    "Mirror %s is %s behind: %" PRId64 " records.",
 		    mirror->name, kb_human_span(sum->lag_ms, span), sum->lag);
 }
@@ -803,35 +881,38 @@ static void check_mirror(struct kb_watch *watch, const struct kb_mirror_status *
 			snprintf(more, sizeof(more), " and %zu more partition%s", sum.stopped - 1,
 				 plural(sum.stopped - 1));
 		name = kb_mirror_part_name(stopped);
-		add(watch, KB_NOTICE_ERROR, kbroker("mirror list --partitions"), "Mirror %s has stopped %s%s: %s.",
+		add(watch, "mirror_stopped", KB_NOTICE_ERROR, kbroker("mirror list --partitions"),
+		    "Mirror %s has stopped %s%s: %s.",
 		    mirror->name, name, more, stopped->stopped);
 		free(name);
 	}
 	if (risk)
-		add(watch, KB_NOTICE_ERROR, kbroker_about("topic describe %s --configs", risk->topic, "topic list"),
+		add(watch, "mirror_at_risk", KB_NOTICE_ERROR,
+		    kbroker_about("topic describe %s --configs", risk->topic, "topic list"),
 		    "Retention will soon remove %" PRId64 " record%s that mirror %s has not copied, such as in %s.",
 		    sum.at_risk, plural((size_t)sum.at_risk), mirror->name, risk->topic);
 	if (lost)
-		add(watch, KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
+		add(watch, "mirror_lost", KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
 		    "Mirror %s lost %" PRId64 " record%s that the source removed too early, such as in %s.",
 		    mirror->name, sum.lost, plural((size_t)sum.lost), lost->topic);
 }
 
-void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
+static void check_node(struct kb_watch *watch, const struct kb_snap *before)
 {
 	size_t i;
 
-	if (!check_broker(watch))
-		return;
 	check_expiries(watch);
 	if (watch->now.cluster.member) {
 		check_membership(watch);
-		check_replicas(watch);
-		check_peers(watch);
-		check_health(watch);
+		/* The controller knows these better, if it answers. */
+		if (!watch->now.health.known) {
+			check_replicas(watch);
+			check_peers(watch);
+		}
 		check_redundancy(watch);
 	}
-	check_listeners(watch);
+	kb_notices_find_service(watch);
+	check_shortages(watch);
 	check_tokens(watch);
 	check_asides(watch);
 	check_broken(watch);
@@ -851,14 +932,10 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_mirror(watch, &watch->now.mirrors.list[i]);
 }
 
-void kb_notices_free(struct kb_notices *notices)
+void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 {
-	size_t i;
-
-	for (i = 0; i < notices->count; i++) {
-		free(notices->list[i].text);
-		free(notices->list[i].command);
-	}
-	free(notices->list);
-	*notices = (struct kb_notices){ 0 };
+	/* The controller knows whether a node should have a broker: a witness has none. */
+	if (watch->now.members.data ? kb_snap_is_running(&watch->now) : check_broker(watch))
+		check_node(watch, before);
+	merge_controller(watch);
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "clients/oauth_setup.h"
+#include "cluster/listeners_status.h"
 #include "groups/group_configs.h"
 #include "kbroker.h"
 #include "watch/snapshot.h"
@@ -33,6 +34,24 @@ static char *endpoint_of(const struct nlattr *host, const struct nlattr *port)
 
 /* ---- taking answers ---- */
 
+static void take_shortages(struct kb_snap_broker *broker, const struct kb_nl_msg *msg)
+{
+	struct nlattr *attr, *in[KBROKER_A_SHORTAGE_MAX + 1];
+	struct kb_snap_shortage *one;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_BROKER_SHORTAGE ||
+		    nla_parse_nested(in, KBROKER_A_SHORTAGE_MAX, attr, NULL))
+			continue;
+		broker->shortages = grow(broker->shortages, broker->shortages_count, sizeof(*one));
+		one = &broker->shortages[broker->shortages_count++];
+		snprintf(one->config, sizeof(one->config), "%s",
+			 kb_attr_text(in[KBROKER_A_SHORTAGE_CONFIG]));
+		one->age_ms = kb_attr_s64(in[KBROKER_A_SHORTAGE_AGE_MS]);
+	}
+}
+
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_snap *snap = arg;
@@ -52,8 +71,11 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 		.sync_writers = kb_attr_u64(msg->attrs[KBROKER_A_BROKER_SYNC_WRITERS]),
 		.sync_us = kb_attr_u64(msg->attrs[KBROKER_A_BROKER_SYNC_USECS]),
 		.sync_errors = kb_attr_u64(msg->attrs[KBROKER_A_BROKER_SYNC_ERRORS]),
+		.sync_age_ms = kb_attr_u64(msg->attrs[KBROKER_A_BROKER_SYNC_AGE_MS]),
+		.frozen = msg->attrs[KBROKER_A_BROKER_FROZEN],
 		.sync_rate = KB_NO_RATE, .sync_ms = KB_NO_RATE,
 	};
+	take_shortages(broker, msg);
 	kb_snap_disk(&snap->disk, kb_attr_text(msg->attrs[KBROKER_A_BROKER_DEVICE]),
 		     kb_attr_text(msg->attrs[KBROKER_A_BROKER_FS_TYPE]), broker->dir);
 }
@@ -121,6 +143,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 
 	snap->listeners = grow(snap->listeners, snap->listeners_count, sizeof(*snap->listeners));
 	snap->listeners[snap->listeners_count++] = (struct kb_snap_listener){
+		.id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]),
 		.address = endpoint_of(msg->attrs[KBROKER_A_LISTENER_ADDRESS],
 				       msg->attrs[KBROKER_A_LISTENER_PORT]),
 		.closed = why_closed(msg),
@@ -367,16 +390,25 @@ unsigned int kb_snap_in_sync(const struct kb_snap_part *part)
 	return (unsigned int)__builtin_popcount(part->isr);
 }
 
-bool kb_snap_is_broken(const struct kb_snap_part *part)
+bool kb_snap_has_failed(const struct kb_snap_part *part)
 {
-	return part->state == KBROKER_PARTITION_STATE_OFFLINE || part->state == KBROKER_PARTITION_STATE_FAILED ||
+	return part->state == KBROKER_PARTITION_STATE_FAILED ||
 	       part->state == KBROKER_PARTITION_STATE_REPAIRING;
 }
 
-bool kb_snap_is_of_certificate(const struct kb_finding *finding)
+bool kb_snap_is_broken(const struct kb_snap_part *part)
 {
-	return finding->kind == KBD_FOUND_EXPIRING || finding->kind == KBD_FOUND_RENEWAL_REFUSED ||
-	       finding->kind == KBD_FOUND_EXPIRED || finding->kind == KBD_FOUND_TLS_UNUSABLE;
+	return part->state == KBROKER_PARTITION_STATE_OFFLINE || kb_snap_has_failed(part);
+}
+
+bool kb_snap_is_running(const struct kb_snap *snap)
+{
+	return snap->broker.name && snap->broker.state == KBROKER_BROKER_STATE_RUNNING;
+}
+
+bool kb_snap_is_probed(const struct kb_snap *snap)
+{
+	return snap->health.known && snap->cluster.level >= KBD_CONDITION_LEVEL;
 }
 
 static void sum_topics(struct kb_snap *snap)
@@ -505,7 +537,7 @@ static int take_asides(struct kb_nl *nl, struct kb_snap *snap)
 }
 
 /* A daemon without a controller would only keep the page waiting. */
-static void take_health(struct kb_snap *snap)
+void kb_snap_ask_controller(struct kb_snap *snap)
 {
 	char *dir;
 
@@ -513,7 +545,9 @@ static void take_health(struct kb_snap *snap)
 		return;
 	dir = kb_daemon_dir_of(snap->broker.name);
 	kb_health_glance(dir, &snap->health);
-	if (!snap->health.known)
+	if (snap->health.known)
+		kb_status_glance(dir, &snap->members);
+	else
 		kb_health_read_published(&snap->health);
 	free(dir);
 }
@@ -542,7 +576,6 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 	if (!err)
 		err = take_processes(nl, snap);
 	snap->offers_tokens = !err && kb_oauth_health(nl, &snap->tokens);
-	take_health(snap);
 	kt_expiries_collect(&snap->expiries, snap->broker.name);
 	kb_freshness_read(snap->broker.name, &snap->backups);
 	kb_mirrors_read(snap->broker.name, &snap->mirrors);
@@ -552,6 +585,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 
 void kb_snap_take(struct kb_nl *nl, struct kb_snap *snap)
 {
+	int64_t began_ns = kb_mono_ns();
 	int err;
 
 	*snap = (struct kb_snap){ .at_ms = kb_now_ms(), .mono_ms = kb_mono_ms() };
@@ -570,6 +604,7 @@ void kb_snap_take(struct kb_nl *nl, struct kb_snap *snap)
 	}
 	sum_topics(snap);
 	sum_peers(snap);
+	snap->took_us = (kb_mono_ns() - began_ns) / 1000;
 }
 
 void kb_snap_free(struct kb_snap *snap)
@@ -605,6 +640,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->listeners);
 	free(snap->requests);
 	kb_health_free(&snap->health);
+	kb_answer_free(&snap->members);
 	kt_expiries_free(&snap->expiries);
 	kb_freshness_free(&snap->backups);
 	kb_mirrors_free(&snap->mirrors);
@@ -613,6 +649,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->group_rates);
 	free(snap->broker.name);
 	free(snap->broker.dir);
+	free(snap->broker.shortages);
 	free(snap->disk.device);
 	free(snap->disk.type);
 	*snap = (struct kb_snap){ 0 };

@@ -202,6 +202,7 @@ struct kb_snap_aside {
 
 /**
  * struct kb_snap_listener - where Kafka clients connect
+ * @id: its number
  * @address: HOST:PORT
  * @closed: why it is closed, or NULL
  * @connections: open connections
@@ -210,6 +211,7 @@ struct kb_snap_aside {
  * @malformed: connections that sent a malformed request
  */
 struct kb_snap_listener {
+	uint32_t id;
 	char *address;
 	char *closed;
 	uint32_t connections;
@@ -261,6 +263,16 @@ struct kb_snap_disk {
 };
 
 /**
+ * struct kb_snap_shortage - a memory limit that clients have reached
+ * @config: the config that sets it
+ * @age_ms: time since it was last reached
+ */
+struct kb_snap_shortage {
+	char config[KBROKER_CONFIG_NAME_MAX + 1];
+	int64_t age_ms;
+};
+
+/**
  * struct kb_snap_broker - the broker of this network namespace
  * @name: its name; NULL: there is none
  * @id: node.id
@@ -273,6 +285,10 @@ struct kb_snap_disk {
  * @sync_writers: writers that waited for them
  * @sync_us: time that they took
  * @sync_errors: logs whose sync failed
+ * @sync_age_ms: age of the running sync that writers wait for
+ * @frozen: its file system is frozen
+ * @shortages: the limits that were reached since the start
+ * @shortages_count: number of @shortages
  * @sync_rate: syncs per second
  * @sync_ms: average time of a recent sync in ms, KB_NO_RATE without one
  */
@@ -288,6 +304,10 @@ struct kb_snap_broker {
 	uint64_t sync_writers;
 	uint64_t sync_us;
 	uint64_t sync_errors;
+	uint64_t sync_age_ms;
+	bool frozen;
+	struct kb_snap_shortage *shortages;
+	size_t shortages_count;
 	double sync_rate;
 	double sync_ms;
 };
@@ -316,11 +336,13 @@ struct kb_snap_cluster {
  * struct kb_snap - a complete snapshot
  * @at_ms: when it was taken, since the epoch
  * @mono_ms: the same by the monotonic clock
+ * @took_us: the time that it took
  * @error: negative errno if the kernel could not be asked; the rest is empty then
  * @reason: the text for @error
  * @broker: the broker
  * @cluster: its cluster
  * @health: the controller's judgement of it
+ * @members: the controller's answer to KBD_STATUS, if this user may ask for it
  * @offers_tokens: a listener has OAUTHBEARER
  * @tokens: whether that works
  * @expiries: the certificates and revocation lists of this node
@@ -351,11 +373,13 @@ struct kb_snap_cluster {
 struct kb_snap {
 	int64_t at_ms;
 	int64_t mono_ms;
+	int64_t took_us;
 	int error;
 	char reason[KB_NL_REASON_SIZE];
 	struct kb_snap_broker broker;
 	struct kb_snap_cluster cluster;
 	struct kb_health health;
+	struct kb_answer members;
 	bool offers_tokens;
 	struct kt_token_health tokens;
 	struct kt_expiries expiries;
@@ -387,9 +411,11 @@ struct kb_snap {
 /**
  * kb_snap_take() - read the state
  * @nl: connection, which is opened when it is not; a failure closes it
- * @snap: result, without groups and rates; release it with kb_snap_free()
+ * @snap: result, without groups, rates and @snap->health; release it with kb_snap_free()
  */
 void kb_snap_take(struct kb_nl *nl, struct kb_snap *snap);
+/** kb_snap_ask_controller() - add the controller's existing findings and its list of members */
+void kb_snap_ask_controller(struct kb_snap *snap);
 /** kb_snap_put_groups() - move @groups into @snap, which frees them later, and compute each group's lag */
 void kb_snap_put_groups(struct kb_snap *snap, const struct kb_groups *groups);
 void kb_snap_free(struct kb_snap *snap);
@@ -400,9 +426,12 @@ const struct kb_snap_topic *kb_snap_topic(const struct kb_snap *snap, const char
 unsigned int kb_snap_in_sync(const struct kb_snap_part *part);
 /* whether the replica of this broker is offline, failed or being repaired */
 bool kb_snap_is_broken(const struct kb_snap_part *part);
+/* whether it has failed or is being repaired */
+bool kb_snap_has_failed(const struct kb_snap_part *part);
 
-/* whether @finding is about a certificate or a revocation list */
-bool kb_snap_is_of_certificate(const struct kb_finding *finding);
+bool kb_snap_is_running(const struct kb_snap *snap);
+/* whether the controller's findings include the results of the daemons' probes */
+bool kb_snap_is_probed(const struct kb_snap *snap);
 
 /* the order of processes: by pid and topic */
 int kb_snap_compare_processes(const void *a, const void *b);

@@ -456,9 +456,11 @@ static void print_figures(const struct kb_watch *watch, size_t columns)
 
 static void print_notice(const struct kb_notice *notice, size_t columns)
 {
-	char *text = kb_disarm(kb_strdup(notice->text)), *command = kb_disarm(kb_strdup(notice->command));
-	bool error = notice->level == KB_NOTICE_ERROR;
-	const char *level = error ? "error" : "warning";
+	char *text = kb_disarm(kb_asprintf(notice->on_node ? "%s On node %d:" : "%s", notice->text,
+					   notice->node));
+	char *command = kb_disarm(kb_strdup(notice->command));
+	bool error = notice->level >= KB_NOTICE_ERROR;
+	const char *level = kb_notice_level_name(notice);
 
 	printf("%s%s%s ", kb_color(error ? KB_RED : KB_YELLOW), level, kb_color(KB_RESET));
 	kb_wrap_text(text, strlen(level) + 1, 2, columns);
@@ -519,7 +521,7 @@ static void print_hidden(const struct page *page, enum kb_top_part view)
 	bool any = false;
 
 	for (i = page->notices; i < notices->count; i++)
-		errors += notices->list[i].level == KB_NOTICE_ERROR;
+		errors += notices->list[i].level >= KB_NOTICE_ERROR;
 	kb_draft_begin(&draft);
 	list_hidden(errors, "error", "errors", hint, &any);
 	list_hidden(notices->count - page->notices - errors, "warning", "warnings", hint, &any);

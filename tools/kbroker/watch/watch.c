@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "device.h"
 #include "kbroker.h"
 #include "watch/watch.h"
 
@@ -185,14 +186,38 @@ static void remember_broker(struct kb_watch *watch)
 	watch->last_member = now->cluster.member;
 }
 
+/* Add the parts of a look that may be late. */
+static void complete(struct kb_watch *watch, struct kb_snap *before)
+{
+	kb_probes_run(&watch->probes, &watch->now);
+	if (kb_snap_is_running(&watch->now))
+		kb_watch_groups(watch, before);
+}
+
+void kb_watch_judge_cluster(struct kb_watch *watch, const struct kb_health *health,
+			    const struct kb_answer *members)
+{
+	struct kb_snap *now = &watch->now, none = { 0 };
+
+	kb_snap_take(&watch->nl, now);
+	/* A witness may share its machine with an unrelated broker. */
+	if (!now->cluster.member || strcmp(now->broker.name, kb_broker_name()))
+		kb_snap_free(now);
+	now->health = *health;
+	now->members = *members;
+	watch->probes.mode = KB_PROBING_ONCE;
+	complete(watch, &none);
+	kb_notices_find(watch, &none);
+}
+
 void kb_watch_look(struct kb_watch *watch)
 {
 	struct kb_snap before = watch->now;
 	int64_t passed;
 
 	kb_snap_take(&watch->nl, &watch->now);
-	if (watch->now.broker.name && watch->now.broker.state == KBROKER_BROKER_STATE_RUNNING)
-		kb_watch_groups(watch, &before);
+	kb_snap_ask_controller(&watch->now);
+	complete(watch, &before);
 	time_topics(&watch->now, &before, KB_PRODUCE);
 	time_topics(&watch->now, &before, KB_FETCH);
 	passed = watch->now.mono_ms - before.mono_ms;
@@ -216,6 +241,7 @@ void kb_watch_free(struct kb_watch *watch)
 {
 	kb_snap_free(&watch->now);
 	kb_notices_free(&watch->notices);
+	kb_probes_end(&watch->probes);
 	kb_watch_leave_groups(watch);
 	kb_nl_close(&watch->nl);
 	free(watch->last_dir);

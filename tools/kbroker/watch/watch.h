@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * Watching the broker: snapshots one after the other, the rates between them, and notices about problems.
- * "top", the web page and the metrics are three views of this.
+ * The status commands, "top", the web page and the metrics are views of this.
  */
 #ifndef KBROKER_TOOL_WATCH_H
 #define KBROKER_TOOL_WATCH_H
 
 #include "json.h"
+#include "watch/notice_list.h"
+#include "watch/probes.h"
 #include "watch/snapshot.h"
 
 /* Number of samples kept for the graph of the last minutes */
@@ -28,29 +30,6 @@ struct kb_moment {
 	int64_t lag;
 };
 
-enum kb_notice_level {
-	KB_NOTICE_WARNING,
-	KB_NOTICE_ERROR,
-};
-
-/**
- * struct kb_notice - something that needs attention
- * @level: how urgent it is
- * @text: the problem, in one sentence
- * @command: the command that fixes it, or shows more if there is a choice
- */
-struct kb_notice {
-	enum kb_notice_level level;
-	char *text;
-	char *command;
-};
-
-/** struct kb_notices - notices, errors first */
-struct kb_notices {
-	struct kb_notice *list;
-	size_t count;
-};
-
 /**
  * struct kb_watch - a broker being watched; all zeros before the first look
  * @nl: connection
@@ -62,6 +41,7 @@ struct kb_notices {
  * @last_dir: directory of the broker that ran last, NULL none
  * @last_member: it was in a cluster
  * @job: the read of the consumer groups that is in progress, or NULL
+ * @probes: the probes of the disk and the listeners; set their mode before the first look
  */
 struct kb_watch {
 	struct kb_nl nl;
@@ -73,10 +53,18 @@ struct kb_watch {
 	char *last_dir;
 	bool last_member;
 	struct kb_groups_job *job;
+	struct kb_probes probes;
 };
 
 /** kb_watch_look() - take a new snapshot; rates are computed against the previous snapshot */
 void kb_watch_look(struct kb_watch *watch);
+/**
+ * kb_watch_judge_cluster() - take a single look, with answers that the controller has just given
+ *
+ * The watch frees @health and @members. The node need not have a broker.
+ */
+void kb_watch_judge_cluster(struct kb_watch *watch, const struct kb_health *health,
+			    const struct kb_answer *members);
 void kb_watch_free(struct kb_watch *watch);
 /* Returns the latest sample of the total rates and lag, or zeros before the first sample. */
 struct kb_moment kb_watch_last(const struct kb_watch *watch);
@@ -87,7 +75,11 @@ void kb_watch_leave_groups(struct kb_watch *watch);
 
 /* notices.c: @before is the previous snapshot, which is empty on the first call */
 void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before);
-void kb_notices_free(struct kb_notices *notices);
+/* Returns "kbroker @words" with the options that select the watched broker; the caller frees it. */
+char *kb_notice_command(const char *words);
+
+/* notices_service.c */
+void kb_notices_find_service(struct kb_watch *watch);
 
 /**
  * struct kb_view - the filter and the limit for long lists in the JSON document

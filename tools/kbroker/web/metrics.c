@@ -77,7 +77,7 @@ static void broker_metrics(const struct metrics *m, const struct kb_watch *watch
 	one(m, "kbroker_up", "gauge", "1 if the broker is running.", broker->name && !m->now->error &&
 	    broker->state == KBROKER_BROKER_STATE_RUNNING);
 	for (i = 0; i < watch->notices.count; i++)
-		errors += watch->notices.list[i].level == KB_NOTICE_ERROR;
+		errors += watch->notices.list[i].level >= KB_NOTICE_ERROR;
 	family(m, "kbroker_attention", "gauge", "Number of things that need attention: see kbroker top.");
 	fprintf(m->out, "kbroker_attention{level=\"error\"} %zu\nkbroker_attention{level=\"warning\"} %zu\n", errors,
 		watch->notices.count - errors);
@@ -226,33 +226,75 @@ static void health_metrics(const struct metrics *m)
 	    number[KBD_HEALTH_FEW_RACKS]);
 }
 
-/* Prometheus refuses a series that occurs twice, as that of two listeners with one error would. */
-static bool is_repeated(const struct kb_health *health, size_t end, const struct kb_finding *found)
+static bool same_text(const char *a, const char *b)
 {
-	struct kb_finding other;
-	size_t pos = 0;
-
-	while (kb_health_next_finding(health, &pos, &other) && pos < end)
-		if (other.kind == found->kind && other.node == found->node &&
-		    !strcmp(other.probe, found->probe) && !strcmp(other.error, found->error))
-			return true;
-	return false;
+	return !strcmp(a ?: "", b ?: "");
 }
 
-static void probe_metrics(const struct metrics *m)
+static bool same_finding(const struct kb_notice *a, const struct kb_notice *b)
 {
-	struct kb_finding found;
-	size_t pos = 0;
+	return kb_notice_is(a, b->kind) && a->node == b->node && same_text(a->config, b->config) &&
+	       same_text(kb_notice_level_name(a), kb_notice_level_name(b));
+}
+
+static bool same_failure(const struct kb_notice *a, const struct kb_notice *b)
+{
+	return same_finding(a, b) && same_text(a->probe, b->probe) && same_text(a->error, b->error);
+}
+
+/* Prometheus refuses a repeated series, so only its first finding gets a count other than 0. */
+static size_t count_series(const struct kb_notices *all, size_t at,
+			   bool (*same)(const struct kb_notice *, const struct kb_notice *))
+{
+	size_t count = 0, i;
+
+	for (i = 0; i < all->count; i++) {
+		if (!same(&all->list[i], &all->list[at]))
+			continue;
+		if (i < at)
+			return 0;
+		count++;
+	}
+	return count;
+}
+
+static void finding_metrics(const struct metrics *m, const struct kb_notices *all)
+{
+	size_t i;
+
+	family(m, "kbroker_findings", "gauge", "Number of health findings of each kind.");
+	for (i = 0; i < all->count; i++) {
+		const struct kb_notice *found = &all->list[i];
+		size_t count = count_series(all, i, same_finding);
+
+		if (!count)
+			continue;
+		fprintf(m->out, "kbroker_findings{kind=\"%s\",level=\"%s\"", found->kind,
+			kb_notice_level_name(found));
+		if (found->node >= 0)
+			fprintf(m->out, ",node=\"%" PRId32 "\"", found->node);
+		if (found->config)
+			fprintf(m->out, ",config=\"%s\"", found->config);
+		fprintf(m->out, "} %zu\n", count);
+	}
+}
+
+static void probe_metrics(const struct metrics *m, const struct kb_notices *all)
+{
+	size_t i;
 
 	family(m, "kbroker_probe_failing", "gauge", "1 for each probe that finds a node sick.");
-	while (kb_health_next_finding(&m->now->health, &pos, &found)) {
-		if (!found.problem || !*found.probe || is_repeated(&m->now->health, pos, &found))
+	for (i = 0; i < all->count; i++) {
+		const struct kb_notice *found = &all->list[i];
+
+		if (found->level != KB_NOTICE_PROBLEM || !found->probe ||
+		    !count_series(all, i, same_failure))
 			continue;
 		fprintf(m->out, "kbroker_probe_failing{node=\"%" PRId32 "\",kind=\"%s\",probe=\"",
-			found.node, kb_finding_name(found.kind));
-		label(m, found.probe);
+			found->node, found->kind);
+		label(m, found->probe);
 		fputs("\",error=\"", m->out);
-		label(m, found.error);
+		label(m, found->error ?: "");
 		fputs("\"} 1\n", m->out);
 	}
 }
@@ -324,26 +366,15 @@ static void finding_sample(const struct metrics *m, int node, const char *kind, 
 	fputs("\"} 1\n", m->out);
 }
 
-/* The findings about this node need no controller. */
-static void certificate_metrics(const struct metrics *m)
+static void certificate_metrics(const struct metrics *m, const struct kb_notices *all)
 {
-	const struct kb_snap *now = m->now;
-	int node = now->cluster.member ? now->broker.id : -1;
-	char text[KT_EXPIRY_TEXT_SIZE];
-	enum kt_expiry_state state;
-	struct kb_finding found;
-	size_t pos = 0, i;
+	size_t i;
 
 	family(m, "kbroker_certificate_finding", "gauge",
 	       "1 for each certificate or revocation list that needs attention.");
-	for (i = 0; i < now->expiries.count; i++) {
-		state = kt_expiries_judge(&now->expiries, i, node, text);
-		if (state != KT_VALID)
-			finding_sample(m, now->broker.id, kt_expiry_state_name(state), text);
-	}
-	while (kb_health_next_finding(&now->health, &pos, &found))
-		if (kb_snap_is_of_certificate(&found) && found.node != node)
-			finding_sample(m, found.node, kb_finding_name(found.kind), found.text);
+	for (i = 0; i < all->count; i++)
+		if (kb_notice_is_of_certificate(&all->list[i]))
+			finding_sample(m, all->list[i].node, all->list[i].kind, all->list[i].text);
 }
 
 /* ---- partitions ---- */
@@ -743,6 +774,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 	struct metrics m = { .out = out, .open = open, .now = &watch->now, .speaks = speaks(&watch->now) };
 
 	broker_metrics(&m, watch);
+	finding_metrics(&m, &watch->notices);
 	if (watch->now.broker.name && watch->now.broker.state == KBROKER_BROKER_STATE_RUNNING) {
 		disk_metrics(&m);
 		listener_metrics(&m);
@@ -751,9 +783,9 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 			peer_metrics(&m);
 		if (m.speaks)
 			health_metrics(&m);
-		probe_metrics(&m);
+		probe_metrics(&m, &watch->notices);
 		expiry_metrics(&m);
-		certificate_metrics(&m);
+		certificate_metrics(&m, &watch->notices);
 		replica_metrics(&m);
 		topic_metrics(&m);
 		transaction_metrics(&m);

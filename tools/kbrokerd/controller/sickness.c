@@ -8,16 +8,19 @@
 
 #define DISK		"The disk of node %d "
 #define WRITE		"a synced write in %s "
-#define NO_TLSD		"kbroker-tlsd is not running"
 #define WAS_SICK	"Node %d was sick. It leads again when it has been well for %llu seconds."
 #define UNHEARD		"Node %d was sick, and the results of its probes no longer arrive."
 #define MOST_SICK	"Most brokers are sick, so nothing moves%s. They may share a cause."
 #define HAD_FAILED	DISK "did not work when its broker was last seen. Check it before a start."
+#define DELAYED		"Replication %s node %d is slow: commits on node %d waited for node %d " \
+			"during %u of the last %u seconds. Check packet loss, bandwidth and load."
 
+/* Tokens and keys have no entry, because each node reports that finding itself (certs.c). */
 static const struct {
 	enum kbd_finding_kind kind;
 	const char *error;
 	const char *advice;
+	const char *command;
 } words[KBD_SYMPTOMS] = {
 	[KBD_DISK_FAILS] = { KBD_FOUND_DISK_FAILED, NULL,
 			     " Stop the node, repair or replace the disk, and start it again." },
@@ -27,7 +30,8 @@ static const struct {
 			    " Check the device, and what else uses it." },
 	[KBD_LINK_FAILS] = { KBD_FOUND_LINK_FAILED, NULL,
 			     " Check its link: firewalls, MTU, packet loss and bandwidth." },
-	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL, "" },
+	[KBD_LISTENER_FAILS] = { KBD_FOUND_LISTENER_FAILED, NULL,
+				 " If a daemon has ended, start it.", "kbroker cluster start" },
 };
 
 static void describe(const struct kbd_chart *chart, enum kbd_symptom symptom,
@@ -51,6 +55,10 @@ static void describe(const struct kbd_chart *chart, enum kbd_symptom symptom,
 		snprintf(text, size,
 			 "Large messages fail between node %d and the others, such as to %s: %s.",
 			 chart->id, probe->name, probe->error);
+		break;
+	case KBD_TOKENS_FAIL:
+	case KBD_KEYS_MISSING:
+		snprintf(text, size, "Node %d cannot check tokens: %s.", chart->id, probe->error);
 		break;
 	default:
 		snprintf(text, size, "The listener of node %d at %s fails: %s.", chart->id,
@@ -76,7 +84,7 @@ static void put_symptom(struct kbd_buf *buf, const struct kbd_chart *chart,
 	const struct kbd_finding finding = {
 		.kind = words[symptom].kind,
 		.node = chart->id,
-		.command = strstr(probe->error, NO_TLSD) ? "kbroker cluster start" : NULL,
+		.command = words[symptom].command,
 		.probe = kbd_probe_kind_name(probe->kind),
 		.error = words[symptom].error ?: probe->error,
 	};
@@ -98,6 +106,19 @@ static void put_unprobed(struct kbd_buf *buf, const struct kbd_chart *chart)
 	if (chart->signs.known && disk->result == KBD_PROBE_OK && *disk->error)
 		kbd_finding_put(buf, &finding, "The daemon of node %d cannot probe %s: %s.",
 				chart->id, disk->name, disk->error);
+}
+
+static void put_delay(struct kbd_buf *buf, const struct kbd_chart *chart)
+{
+	const struct kbd_finding finding = { KBD_FOUND_REPLICATION_SLOW, chart->id };
+	const struct kbd_signs *signs = &chart->signs;
+
+	/* A node that was relieved for its disk or link has a finding that explains the delay. */
+	if (!signs->delay.ms || (chart->flags & (KBD_NODE_IS_FAILED | KBD_NODE_IS_SLOW)))
+		return;
+	kbd_finding_put(buf, &finding, DELAYED, signs->delay.leader == chart->id ? "from" : "to",
+			chart->id, signs->delay.leader, signs->delay.follower,
+			signs->delay.ms / 1000, KBD_DELAY_SECONDS);
 }
 
 /* A disk can take the broker or the daemon with it, and is still the thing to look at. */
@@ -131,12 +152,14 @@ static bool put_chart(struct kbd_buf *buf, const struct kbd_chart *chart, bool t
 		probe = kbd_chart_evidence(chart, i, thorough);
 		if (!probe)
 			continue;
-		put_symptom(buf, chart, i, probe);
+		if (words[i].kind)
+			put_symptom(buf, chart, i, probe);
 		sick = true;
 	}
 	if (!sick)
 		put_past(buf, chart);
 	put_unprobed(buf, chart);
+	put_delay(buf, chart);
 	return sick;
 }
 

@@ -381,7 +381,8 @@ function drawNotices(notices) {
     button.type = "button";
     button.addEventListener("click", () => copy(button, code));
     line.append(code, button);
-    item.append(node("p", "", notice.text), line);
+    const place = notice.on_node ? ` On node ${notice.node}:` : "";
+    item.append(node("p", "", notice.text + place), line);
     return item;
   }));
 }
