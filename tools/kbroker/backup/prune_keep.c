@@ -202,6 +202,7 @@ static void judge_series(struct judging *j, const struct kb_head *newest)
 /*
  * If the broker has backups of this machine, another machine's may be those of a copy with other
  * rules. They are this machine's to prune once it has continued them, and the other has stopped.
+ * A cluster's backups name no machine, and any node prunes them.
  */
 static bool is_foreign(const struct judging *j, const struct kb_head *newest)
 {
@@ -209,7 +210,7 @@ static bool is_foreign(const struct judging *j, const struct kb_head *newest)
 	const char *machine = j->keep->machine;
 	bool here = false, continued = false;
 
-	if (!machine || !strcmp(newest->machine, machine))
+	if (!machine || !*newest->machine || !strcmp(newest->machine, machine))
 		return false;
 	for (head = j->heads; head < j->heads + j->count; head++)
 		if (same_machine(head, newest))
