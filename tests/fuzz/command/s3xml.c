@@ -6,9 +6,10 @@
 #include "backup/store/s3_text.h"
 #include "tests/fuzz/fuzz.h"
 
-static int visit(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int visit(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
-	FUZZ_HOLDS(*key && strlen(key) < KB_S3_TEXT_SIZE && size <= INT64_MAX && modified_ms >= 0);
+	FUZZ_HOLDS(*key && strlen(key) < KB_S3_TEXT_SIZE && size <= INT64_MAX);
+	FUZZ_HOLDS(about.modified_ms >= 0);
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 """Shared by the tests of a place's history."""
 import glob
 import os
+import shutil
 
 from backup_lib import PLACE, as_json, call, write
 from device_lib import DEV, LINES, kbroker
@@ -23,6 +24,10 @@ def trim(name, offset, partition=0, command=kbroker):
     command("partition", "delete-records", name, str(partition), "--offset", str(offset))
 
 
+def notices():
+    return " ".join(each["text"] for each in as_json("top", "--interval", "100")["attention"])
+
+
 class Place:
     """A place with the backups of one topic"""
 
@@ -38,6 +43,15 @@ class Place:
 
     def prune(self, *more):
         return kbroker("backup", "prune", self.path, "--keep", "1", *self.options, *more)
+
+    def acknowledge(self):
+        return kbroker("backup", "acknowledge", self.path, *self.options)
+
+    def forget_damage(self):
+        """Remove a verify's marks, so that the next one reports only what it finds itself."""
+        for folder in "damaged", "losses":
+            shutil.rmtree(f"{self.path}/_history/{folder}", ignore_errors=True)
+        self.acknowledge()
 
     def files(self, pattern="records/*/*/*.log"):
         return sorted(glob.glob(f"{self.path}/_history/{pattern}"))

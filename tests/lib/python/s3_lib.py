@@ -136,6 +136,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, body, headers = fault if isinstance(fault, tuple) else self.forward(body or None)
         if fault == "lost":
             return self.reset()
+        if isinstance(fault, dict):
+            headers = fault
         if callable(fault):
             body = fault(body)
         self.send_response_only(status)
@@ -156,7 +158,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Proxy(http.server.ThreadingHTTPServer):
-    """fault(method, path) decides each request: None; a word of Handler.serve(); a response; or a function that changes the body."""
+    """fault(method, path) decides each request: None; a word of Handler.serve(); a response; or a function that changes the body.
+    A dictionary adds headers to the response."""
 
     request_queue_size = 64
 

@@ -7,17 +7,13 @@ import shutil
 import subprocess
 import time
 
-from backup_lib import PLACE, as_json, call, ends_with, flip, fresh_broker, objects
+from backup_lib import PLACE, call, ends_with, flip, fresh_broker, objects
 from device_lib import kbroker, run, topic
-from history_lib import YEAR, Place, add, numbered, trim
+from history_lib import YEAR, Place, add, notices, numbered, trim
 from hold_lib import GROUPS, MAX, OFTEN, SHORT, age, checked, options, reaches, starts
 from tap import equal, say
 
 DAY = 86400
-
-
-def notices():
-    return " ".join(each["text"] for each in as_json("top", "--interval", "100")["attention"])
 
 
 def hold():
@@ -112,6 +108,7 @@ def damage():
     for _ in range(3):
         place.save()
         found.append(call(*verify, "--share", "33%").returncode)
+        place.forget_damage()
     equal("one of three shares has it", sorted(found), [0, 0, 1])
     for path in place.files("state/*"):
         os.unlink(path)

@@ -173,6 +173,7 @@ def verifies():
         add("alone", numbered(0, 12))
         place.save()
         said += call("backup", "verify", place.path, "--share", "33%").stderr
+        place.forget_damage()
     equal("the shares of a growing history have each object once",
           [said.count(f"history lacks offsets {n} to {n} ") for n in range(4)], [1] * 4)
     shutil.rmtree(f"{place.path}/_history")

@@ -149,7 +149,8 @@ static void list_object(const void *node, VISIT order, void *arg)
 
 		listing->keys++;
 		work.bytes += strlen(key);
-		listing->ret = listing->visit(listing->arg, key, object->len, 0);
+		listing->ret = listing->visit(listing->arg, key, object->len,
+					      (struct kb_listed) { 0 });
 	}
 }
 

@@ -47,9 +47,9 @@ static int print_config(const char *url)
 	return ret;
 }
 
-static int print_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int print_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
-	fprintf(arg, "%s %" PRIu64 " %" PRId64 "\n", key, size, modified_ms);
+	fprintf(arg, "%s %" PRIu64 " %" PRId64 "\n", key, size, about.modified_ms);
 	return 0;
 }
 

@@ -110,23 +110,23 @@ static void add_id(struct kb_archive *archive, char *id, uint64_t size)
 	archive->sizes[at] = size;
 }
 
-static int take_id(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_id(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const char *rest = after_manifest(key), *name = key + strlen(KB_KEY_MANIFESTS);
 
-	(void)modified_ms;
+	(void)about;
 	if (rest && !*rest)
 		add_id(arg, kb_asprintf("%.*s", (int)kb_backup_id_length(name), name), size);
 	return 0;
 }
 
-static int take_receipt(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_receipt(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const char *id = key + strlen(RECEIPTS);
 	struct kb_archive *archive = arg;
 
 	(void)size;
-	(void)modified_ms;
+	(void)about;
 	if (!*id || id[kb_backup_id_length(id)])
 		return 0;
 	archive->missing = kb_realloc(archive->missing, (archive->missing_count + 1) * sizeof(id));
@@ -186,17 +186,17 @@ int kb_archive_refresh(struct kb_archive *archive)
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
-static int stop_at_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int stop_at_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	(void)arg;
 	(void)size;
-	(void)modified_ms;
+	(void)about;
 	return !!after_run(key);
 }
 
-static int stop_at_kept(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int stop_at_kept(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
-	return stop_at_object(arg, key + strlen(KB_KEY_HISTORY), size, modified_ms);
+	return stop_at_object(arg, key + strlen(KB_KEY_HISTORY), size, about);
 }
 
 bool kb_store_has_history(struct kb_store *store)
@@ -402,6 +402,9 @@ int kb_object_read(struct kb_store *store, const char *key, const struct kb_run 
 	err = store->ops->get(store, key, buf, run->bytes, &len);
 	if (err == -ENOENT)
 		return kb_store_fail(err, "%s/%s is missing", store->location, key);
+	if (kb_run_is_archived(store, err))
+		return kb_store_fail(err, "offsets %" PRId64 " to %" PRId64 ": %s", run->first,
+				     run->end - 1, kb_store_error());
 	if (err == -EFBIG || (!err && len != run->bytes))
 		return kb_store_fail(-EBADMSG, "%s/%s is damaged: it has %zu bytes instead of %" PRIu32,
 				     store->location,
@@ -436,6 +439,11 @@ bool kb_run_is_lost(const struct kb_store *store, int err)
 	return err == -ENOENT || err == -EBADMSG || (!store->remote && (err == -EIO || err == -EUCLEAN));
 }
 
+bool kb_run_is_archived(const struct kb_store *store, int err)
+{
+	return store->remote && err == -ENOMEDIUM;
+}
+
 static void name_of(const char *key, struct kb_stored *stored)
 {
 	uint8_t digest[KB_DIGEST_LEN];
@@ -444,18 +452,18 @@ static void name_of(const char *key, struct kb_stored *stored)
 	memcpy(stored->name, digest, sizeof(stored->name));
 }
 
-static int take_stored(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_stored(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct kb_inventory *inventory = arg;
 	struct kb_stored *stored;
 
-	(void)modified_ms;
 	if (!kb_key_is_run(key))
 		return 0;
 	if (inventory->count % 4096 == 0)
 		inventory->list = kb_realloc(inventory->list, (inventory->count + 4096) * sizeof(*stored));
 	stored = &inventory->list[inventory->count++];
 	*stored = (struct kb_stored) { .bytes = size < UINT32_MAX ? size : UINT32_MAX };
+	stored->archived = about.archived;
 	name_of(key, stored);
 	return 0;
 }

@@ -81,6 +81,8 @@ int kb_object_read(struct kb_store *store, const char *key, const struct kb_run 
 int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *run, struct kb_buffer *buffer);
 /** kb_run_is_lost() - does @err from kb_run_read() mean that this object is missing or damaged for good? */
 bool kb_run_is_lost(const struct kb_store *store, int err);
+/** kb_run_is_archived() - does @err mean that the object must be restored in its bucket first? */
+bool kb_run_is_archived(const struct kb_store *store, int err);
 
 char *kb_run_key(const struct kb_saved_topic *topic, int32_t partition, const struct kb_run *run,
 		 char key[KB_KEY_SIZE]);
@@ -94,11 +96,13 @@ bool kb_key_is_unfinished(const char *key);
  * @name: the beginning of its key's SHA-256
  * @bytes: its size
  * @mark: for the caller; 0 at first
+ * @archived: as in struct kb_listed
  */
 struct kb_stored {
 	uint8_t name[16];
 	uint32_t bytes;
-	uint32_t mark;
+	uint8_t mark;
+	bool archived;
 };
 
 /** struct kb_inventory - all objects in the store; free @list */

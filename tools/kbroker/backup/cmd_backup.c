@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* "kbroker backup": its rows of the command table; see make.c, list.c, verify.c and prune.c. */
+/* "kbroker backup": its rows of the command table. Each command has a file of its own. */
 #include "backup/choice.h"
 #include "backup/commands.h"
 #include "backup/store/store.h"
@@ -54,10 +54,17 @@ static const struct kb_opt prune_opts[] = {
 	{ 0 }
 };
 
+static const struct kb_opt acknowledge_opts[] = {
+	KB_OPTS_STORE,
+	{ 0 }
+};
+
 const struct kb_cmd kb_cmds_backup[] = {
 	{ NULL, "PLACE", "back up the running broker or cluster to a directory or to S3", make_opts, kb_backup_make },
 	{ "list", "PLACE", "list the backups, or the topics of one", list_opts, kb_backup_list },
 	{ "verify", "PLACE", "check that the backups are whole", verify_opts, kb_backup_verify },
 	{ "prune", "PLACE", "remove old backups, and objects that no backup needs", prune_opts, kb_backup_prune },
+	{ "acknowledge", "PLACE", "accept the known losses of the history", acknowledge_opts,
+	  kb_backup_acknowledge },
 	{ 0 }
 };

@@ -6,7 +6,9 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "backup/ledger/original.h"
 #include "backup/lock.h"
 #include "backup/restoring.h"
 #include "backup/workers.h"
@@ -132,9 +134,38 @@ static bool is_ready(const struct kb_restore_target *target)
 	return kb_target_unfinished(target) && !target->incomplete;
 }
 
+/* A restore needs no right to write to the place. */
+static int note_originals(struct kb_restoring *r)
+{
+	struct kb_store *history = kb_store_open_history(r->archive.store);
+	struct kb_catalog catalog;
+	int ret = kb_catalog_load(&r->nl, &catalog), err = 0;
+	size_t i;
+
+	for (i = 0; i < r->count && ret == KB_OK && !err; i++) {
+		const struct kb_restore_target *target = &r->targets[i];
+		const struct kb_topic *topic = kb_catalog_find(&catalog, target->name);
+		struct kb_original original = {
+			.backup = atoll(r->manifest.id),
+			.ends = target->ends,
+			.count = target->saved->topic.partitions,
+		};
+
+		memcpy(original.id, target->saved->topic.id, sizeof(original.id));
+		if (topic && is_ready(target))
+			err = kb_original_save(history, topic->id, &original);
+	}
+	if (err)
+		kb_warn("topics that are restored without records do not get their history: %s",
+			kb_store_error());
+	kb_catalog_free(&catalog);
+	history->ops->close(history);
+	return ret;
+}
+
 static int finish_topics(struct kb_restoring *r)
 {
-	int ret = KB_OK;
+	int ret = kb_store_has_history(r->archive.store) ? note_originals(r) : KB_OK;
 	size_t i;
 
 	for (i = 0; i < r->count && ret == KB_OK; i++)

@@ -10,6 +10,7 @@ int kb_backup_make(int argc, char **argv);
 int kb_backup_list(int argc, char **argv);
 int kb_backup_verify(int argc, char **argv);
 int kb_backup_prune(int argc, char **argv);
+int kb_backup_acknowledge(int argc, char **argv);
 
 /** kb_backup_json() - write the "backup list" fields of a backup into an open JSON object */
 void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest);

@@ -49,10 +49,10 @@ void kb_keys_free(struct kb_keys *keys)
 	keys->list = NULL;
 }
 
-static int take_mark(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_mark(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	(void)size;
-	(void)modified_ms;
+	(void)about;
 	if (kb_key_is_run(key + strlen(PREFIX)))
 		kb_keys_add(arg, key + strlen(PREFIX));
 	return 0;

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The age of backups; see freshness.h. Each place has a file DIR/BROKER/CHECKSUM.json. */
+/*
+ * The age of backups; see freshness.h. Each place has a file DIR/BROKER/CHECKSUM.json, and one that
+ * ends in .losses while its history has unacknowledged losses.
+ */
 #include <errno.h>
 #include <glob.h>
 #include <stdlib.h>
@@ -89,20 +92,27 @@ static int write_place(const char *dir, const char *path, const json_t *content)
 	return err;
 }
 
+static char *path_of(const char *place, const char *suffix)
+{
+	char hex[KB_DIGEST_TEXT_SIZE];
+	uint8_t digest[KB_DIGEST_LEN];
+	size_t len = strlen(place);
+
+	while (len > 1 && place[len - 1] == '/')
+		len--;
+	kb_digest(place, len, digest);
+	return kb_asprintf(DIR "/%s/%s.%s", kb_broker_name(), kb_hex_print(digest, 8, hex), suffix);
+}
+
 int kb_fresh_place_load(const char *place, struct kb_fresh_place *note)
 {
-	char *path, hex[KB_DIGEST_TEXT_SIZE];
-	uint8_t digest[KB_DIGEST_LEN];
-	size_t len;
+	char *path;
 	int err;
 
 	/* A URL with credentials is refused later, and must not be shown. */
 	if (strstr(place, "://") && strpbrk(place, "@?"))
 		place = "a URL with credentials";
-	for (len = strlen(place); len > 1 && place[len - 1] == '/'; len--)
-		;
-	kb_digest(place, len, digest);
-	path = kb_asprintf(DIR "/%s/%s.json", kb_broker_name(), kb_hex_print(digest, 8, hex));
+	path = path_of(place, "json");
 	err = read_place(path, note);
 	if (err) {
 		note->place = kb_strdup(place);
@@ -140,6 +150,45 @@ void kb_fresh_place_free(struct kb_fresh_place *note)
 	free(note->mount);
 }
 
+void kb_fresh_set_lossy(const char *place, bool lossy)
+{
+	char *whole = realpath(place, NULL) ?: kb_strdup(place), *path = path_of(whole, "losses");
+	json_t *content = json_pack("{s:o}", "place", kb_value_from_text(whole));
+	char *dir = kb_asprintf(DIR "/%s", kb_broker_name());
+	int err = 0;
+
+	if (lossy)
+		err = write_place(dir, path, content);
+	else if (!access(path, F_OK) && unlink(path) && errno != ENOENT)
+		err = errno;
+	if (err)
+		kb_warn("cannot update %s: %s; 'kbroker top' may be wrong about the history", path,
+			strerror(err));
+	json_decref(content);
+	free(dir);
+	free(path);
+	free(whole);
+}
+
+/* A damaged note still shows that there are losses. */
+static void read_lossy(const char *broker, struct kb_freshness *all)
+{
+	char *pattern = kb_asprintf(DIR "/%s/*.losses", broker);
+	glob_t files = { 0 };
+
+	glob(pattern, 0, NULL, &files);
+	all->lossy = kb_alloc(files.gl_pathc * sizeof(*all->lossy));
+	for (; all->lossy_count < files.gl_pathc; all->lossy_count++) {
+		struct kb_fresh_place *note = &all->lossy[all->lossy_count];
+
+		if (read_place(files.gl_pathv[all->lossy_count], note))
+			note->place = kb_strdup("PLACE");
+		kb_disarm(note->place);
+	}
+	globfree(&files);
+	free(pattern);
+}
+
 static int compare_ages(const void *a, const void *b)
 {
 	const struct kb_fresh_place *left = a, *right = b;
@@ -168,6 +217,7 @@ void kb_freshness_read(const char *broker, struct kb_freshness *all)
 		all->count++;
 	}
 	qsort(all->list, all->count, sizeof(*all->list), compare_ages);
+	read_lossy(broker, all);
 	globfree(&files);
 	free(pattern);
 }
@@ -176,6 +226,9 @@ void kb_freshness_free(struct kb_freshness *all)
 {
 	while (all->count--)
 		kb_fresh_place_free(&all->list[all->count]);
+	while (all->lossy_count--)
+		kb_fresh_place_free(&all->lossy[all->lossy_count]);
+	free(all->lossy);
 	free(all->damaged);
 	free(all->list);
 	*all = (struct kb_freshness) { 0 };

@@ -38,11 +38,16 @@ struct kb_fresh_place {
  * @list: the destinations
  * @count: number of @list
  * @damaged: the path of a note that cannot be read, or NULL
+ * @lossy: the destinations, watched or not, whose history has unacknowledged losses. Only their
+ *	path and place are set
+ * @lossy_count: number of @lossy
  */
 struct kb_freshness {
 	struct kb_fresh_place *list;
 	size_t count;
 	char *damaged;
+	struct kb_fresh_place *lossy;
+	size_t lossy_count;
 };
 
 /* A time in the future comes from a wrong clock and says nothing about the age, so the distance counts either way. */
@@ -60,6 +65,8 @@ int kb_fresh_place_load(const char *place, struct kb_fresh_place *note);
 /** kb_fresh_place_save() - write a note, or warn */
 void kb_fresh_place_save(const struct kb_fresh_place *note);
 void kb_fresh_place_free(struct kb_fresh_place *note);
+/** kb_fresh_set_lossy() - note whether the history in @place has unacknowledged losses, or warn */
+void kb_fresh_set_lossy(const char *place, bool lossy);
 /** kb_freshness_read() - the backup destinations of a broker, the one with the oldest backup first */
 void kb_freshness_read(const char *broker, struct kb_freshness *all);
 void kb_freshness_free(struct kb_freshness *all);

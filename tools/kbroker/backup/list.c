@@ -204,6 +204,7 @@ int kb_backup_list(int argc, char **argv)
 		return ret;
 	kb_json_init(&js, stdout, true);
 	ret = id ? list_contents(&archive, id, &js) : list_backups(&archive, &js);
+	ret = kb_ledger_warn_of_losses(&archive) ?: ret;
 	kb_archive_close(&archive);
 	return ret;
 }

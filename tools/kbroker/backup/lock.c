@@ -166,17 +166,17 @@ static bool is_prune(const char *key)
 	return !strncmp(key, PREFIX "prune.", strlen(PREFIX "prune."));
 }
 
-static int take_lock(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_lock(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct survey *survey = arg;
 
 	if (!strcmp(key, survey->lock->key)) {
-		survey->now = modified_ms;
+		survey->now = about.modified_ms;
 	} else if (!size && (is_prune(key) || !strncmp(key, PREFIX "backup.", strlen(PREFIX "backup.")))) {
 		survey->keys = kb_realloc(survey->keys, (survey->count + 1) * sizeof(*survey->keys));
 		survey->times = kb_realloc(survey->times, (survey->count + 1) * sizeof(*survey->times));
 		survey->keys[survey->count] = kb_strdup(key);
-		survey->times[survey->count++] = modified_ms;
+		survey->times[survey->count++] = about.modified_ms;
 	}
 	return 0;
 }

@@ -17,6 +17,7 @@
 #include "backup/choice.h"
 #include "backup/commands.h"
 #include "backup/finished.h"
+#include "backup/lasting.h"
 #include "backup/ledger/steps.h"
 #include "backup/lock.h"
 #include "backup/place.h"
@@ -288,6 +289,7 @@ static int find_previous(struct kb_saving *saving, size_t i, bool again)
 			return kb_archive_refuse(err);
 		if (again && saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
 			kb_saving_keep_offsets(saving, &old);
+		saving->follows |= kb_manifests_alike(&old, &saving->manifest);
 		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
 		kb_manifest_free(&old);
 	}
@@ -309,12 +311,18 @@ static int settle_previous(struct kb_saving *saving)
 
 static int survey_objects(struct kb_saving *saving)
 {
+	size_t archived = 0, i;
 	int err;
 
 	saving->has_inventory = !saving->full && count_inherited(saving) <= INVENTORY_MAX;
 	err = kb_damage_load(saving->archive.store, &saving->damaged);
 	if (!err && saving->has_inventory)
 		err = kb_inventory_load(saving->archive.store, &saving->inventory);
+	for (i = 0; i < saving->inventory.count; i++)
+		archived += saving->inventory.list[i].archived;
+	if (archived)
+		kb_warn("the bucket has archived objects, which a restore cannot read: %zu",
+			archived);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -431,6 +439,7 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_brok
 	}
 	ret = ret ?: drop_deleted(nl, saving) ?: publish(saving, lock);
 	ret = ret ?: kb_ledger_update(nl, saving, lock);
+	kb_store_warn_expiry(saving->archive.store);
 	kb_lock_release(lock);
 	return ret ?: print_result(&saving->manifest);
 }
@@ -488,7 +497,7 @@ int kb_backup_make(int argc, char **argv)
 	if (ret == KB_OK && (warn_ms || kb_opt_has("no-create")))
 		kb_place_watch(argv[0], warn_ms);
 	ret = ret ?: read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_broker_info_load(&nl, &broker_info) ?:
-	      check_place(argv[0], &broker_info) ?:
+	      check_place(argv[0], &broker_info) ?: kb_check_lasting(argv[0]) ?:
 	      kb_archive_open(argv[0], kb_opt_has("no-create") ? KB_NEEDS_PLACE : KB_NEEDS_NOTHING, &saving.archive);
 	if (ret == KB_OK) {
 		warn_of_disk(&saving.archive, &broker_info);

@@ -222,12 +222,12 @@ static int mark_partition(const struct kb_tree *tree, void *p)
 	return mark_runs(tree, &tree->saved->parts[tree->index], p);
 }
 
-static int take_garbage(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_garbage(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct pruning *p = arg;
 	const struct kb_stored *stored = kb_inventory_find(&p->inventory, key);
 
-	(void)modified_ms;
+	(void)about;
 	if (stored && (stored->mark || kb_keys_overlap(&p->unread, key))) {
 		p->state.stored += size;
 	} else if (stored || kb_key_is_unfinished(key)) {

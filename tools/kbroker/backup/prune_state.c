@@ -12,9 +12,9 @@
 #define BYTES_MAX	(64 << 20)
 #define TEXT_MAX	(1 << 18)
 
-static int take_size(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_size(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
-	(void)modified_ms;
+	(void)about;
 	if (!strcmp(key, KEY))
 		*(uint64_t *)arg = size;
 	return 0;

@@ -33,6 +33,7 @@ struct kb_saving_topic {
  * @manifest: the result
  * @topics: one for each topic of @manifest
  * @own_last: the id of this machine's last backup in the place, if it has noted one; or ""
+ * @follows: the place has an earlier backup with the same origin and choice of topics
  * @lacks_offsets: some groups had no coordinator
  * @hanging_ms: the age from which an open transaction counts as hanging
  * @published: the manifest is in the place
@@ -48,6 +49,7 @@ struct kb_saving {
 	struct kb_manifest manifest;
 	struct kb_saving_topic *topics;
 	char own_last[KB_BACKUP_ID_SIZE];
+	bool follows;
 	bool lacks_offsets;
 	int64_t hanging_ms;
 	bool published;

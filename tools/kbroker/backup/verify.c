@@ -42,7 +42,8 @@ struct object {
  * @count: entries in @list
  * @next: the first that no thread has taken
  * @objects: the backup's objects in the share
- * @faults: how many of @objects are missing or damaged
+ * @faults: how many of @objects are missing, damaged or archived
+ * @archived: an archived object was found
  */
 struct verifying {
 	struct kb_archive archive;
@@ -58,6 +59,7 @@ struct verifying {
 	atomic_size_t next;
 	size_t objects;
 	atomic_size_t faults;
+	atomic_bool archived;
 };
 
 static void add_object(struct verifying *v, const struct object *object)
@@ -116,12 +118,13 @@ static int check(struct verifying *v, const struct object *object, const char *k
 		return 0;
 	if (stored && stored->mark == DAMAGED)
 		return kb_store_fail(-EBADMSG, "%s/%s is damaged", store->location, key);
-	if (!object->run.level && stored && stored->bytes == object->run.bytes && (stored->mark == WHOLE || v->quick))
+	if (!object->run.level && stored && stored->bytes == object->run.bytes &&
+	    (stored->mark == WHOLE || (v->quick && !stored->archived)))
 		return 0;
 	err = kb_run_read(store, key, &object->run, buffer);
 	v->workers.done += object->run.bytes;
 	v->workers.bytes += object->run.bytes;
-	if (stored && err != -ENOENT)
+	if (stored && err != -ENOENT && !kb_run_is_archived(store, err))
 		stored->mark = err ? DAMAGED : WHOLE;
 	return err;
 }
@@ -153,6 +156,15 @@ static void work(void *arg)
 		const struct kb_tree *tree = &object->tree;
 
 		err = check(v, object, kb_run_key(tree->saved, tree->index, &object->run, key), &buffer);
+		if (kb_run_is_archived(v->archive.store, err)) {
+			v->faults++;
+			v->archived = true;
+			kb_workers_say(&v->workers,
+				       kb_fail(err, NULL, "backup %s, %s partition %" PRId32 ": %s",
+					       v->manifest.id, tree->saved->topic.name, tree->index,
+					       kb_store_error()));
+			continue;
+		}
 		if (kb_run_is_lost(v->archive.store, err)) {
 			v->faults++;
 			kb_workers_say(&v->workers, kb_fail(err, NULL, "backup %s lacks offsets %" PRId64 " to %" PRId64
@@ -202,7 +214,9 @@ static void print_verdict(const struct verifying *v, const char *id, bool readab
 	} else if (!readable) {
 		printf("backup %s: its manifest cannot be read\n", id);
 	} else if (v->faults) {
-		printf("backup %s: missing or damaged objects: %zu of %zu\n", id, (size_t)v->faults, v->objects);
+		printf("backup %s: %s objects: %zu of %zu\n", id,
+		       v->archived ? "unreadable" : "missing or damaged", (size_t)v->faults,
+		       v->objects);
 	} else if (!kb.quiet) {
 		printf("backup %s: %s, %zu object%s\n", id, v->share ? "the share is whole" :
 		       kb_manifest_is_partial(&v->manifest) ? "partial but undamaged" : "whole", v->objects,
@@ -284,6 +298,7 @@ int kb_backup_verify(int argc, char **argv)
 		ret = verify(&v);
 		if (!kb_opt_has("backup") && !kb_interrupted())
 			ret = kb_ledger_verify(&v.archive, v.jobs, v.share) ?: ret;
+		kb_store_warn_expiry(v.archive.store);
 	}
 	kb_lock_release(lock);
 	kb_keys_free(&v.damaged);

@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "backup/batches.h"
-#include "backup/ledger/ledger.h"
+#include "backup/ledger/losses.h"
 #include "kbroker.h"
 
 /* A result beside 0 and the errors of the store: the backup's object is missing or damaged. */
@@ -65,8 +65,8 @@ static int put_object(struct kb_store *store, const char *key, const struct kb_r
 }
 
 /* A good object in the history is never replaced, because the backup's may be damaged. */
-static int keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
-		       struct kb_buffer *buffer)
+int kb_ledger_keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
+			  struct kb_buffer *buffer)
 {
 	struct kb_store *place = ledger->place, *store = ledger->store;
 	char to[sizeof(KB_KEY_HISTORY) + KB_KEY_SIZE];
@@ -147,7 +147,7 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 		ret = read_original(ledger, key, &run, &src->buffer) ?:
 		      keep_rest(extent, part->runs[count - 1].end, &run, &src->buffer);
 	else
-		ret = keep_object(ledger, key, &run, &src->buffer);
+		ret = kb_ledger_keep_object(ledger, key, &run, &src->buffer);
 	if (ret)
 		return ret;
 	part->count = count;
@@ -356,8 +356,9 @@ void kb_added_free(struct kb_added *added)
 
 /* ---- damage ---- */
 
-static int heal_object(const struct kb_ledger *ledger, const char *key, struct kb_buffer *buffer)
+static int heal_object(struct kb_losses *losses, const char *key, struct kb_buffer *buffer)
 {
+	const struct kb_ledger *ledger = losses->ledger;
 	struct kb_run named = { 0 }, run = { 0 };
 	char own[KB_KEY_SIZE];
 	int ret = 0;
@@ -373,19 +374,22 @@ static int heal_object(const struct kb_ledger *ledger, const char *key, struct k
 		kb_cursor_release(&cursor);
 	}
 	if (!ret && kb_runs_equal(&run, &named))
-		ret = keep_object(ledger, key, &run, buffer);
+		ret = kb_ledger_keep_object(ledger, key, &run, buffer);
+	if (kb_runs_equal(&run, &named) && (ret == LOST || kb_run_is_archived(ledger->store, ret)))
+		ret = kb_losses_add(losses,
+				    kb_loss_of(ledger->extents.list[i - 1], run.first, run.end));
 	return ret < 0 ? ret : kb_damage_clear(ledger->store, key);
 }
 
-int kb_ledger_heal(const struct kb_ledger *ledger)
+int kb_ledger_heal(struct kb_losses *losses)
 {
 	struct kb_buffer buffer = { 0 };
 	struct kb_keys damaged = { 0 };
-	int err = kb_damage_load(ledger->store, &damaged);
+	int err = kb_damage_load(losses->ledger->store, &damaged);
 	size_t i;
 
 	for (i = 0; i < damaged.count && !err; i++)
-		err = heal_object(ledger, damaged.list[i], &buffer);
+		err = heal_object(losses, damaged.list[i], &buffer);
 	kb_keys_free(&damaged);
 	free(buffer.data);
 	return err ? kb_archive_refuse(err) : KB_OK;

@@ -11,6 +11,7 @@
 #include "backup/batches.h"
 #include "backup/ledger/chain.h"
 #include "backup/source.h"
+#include "device.h"
 #include "kbroker.h"
 
 #define READ_BYTES	(64 << 10)
@@ -80,8 +81,11 @@ static int sample_extent(const struct kb_extent *extent, int64_t offset, struct 
 	return err;
 }
 
-/* Returns -EPIPE if retention has moved the log's start meanwhile. */
-static int sample_log(int fd, struct kb_buffer *buffer, struct seam *seam)
+/*
+ * A log that starts at 0 has no predecessor, and is read only with @always. Returns -EPIPE if
+ * retention has moved the log's start meanwhile.
+ */
+static int sample_log(int fd, bool always, struct kb_buffer *buffer, struct seam *seam)
 {
 	struct kbroker_position at;
 	int err = kb_source_position(fd, &at);
@@ -90,7 +94,7 @@ static int sample_log(int fd, struct kb_buffer *buffer, struct seam *seam)
 	if (err || lseek(fd, at.log_start, SEEK_SET) < 0)
 		return err ?: -errno;
 	*seam = (struct seam) { NULL, seam->id, at.log_start, at.high_watermark, { NO_RECORD } };
-	while (!err && seam->start && seam->start < seam->end) {
+	while (!err && (always || seam->start) && seam->start < seam->end) {
 		n = kb_source_read(fd, buffer, 0, READ_BYTES, seam->end);
 		if (!n)
 			break;
@@ -136,6 +140,154 @@ static int compare(const struct seam *seam, const struct kb_extent *extent,
 	return memcmp(own.digest, other.digest, KB_DIGEST_LEN) ? DIFFERENT : SAME;
 }
 
+static struct seam seam_of(const struct kb_extent *extent)
+{
+	return (struct seam) {
+		extent, extent->saved.topic.id, extent->part.start, extent->part.end,
+	};
+}
+
+/* ---- restored topics ---- */
+
+/* Looks for an older topic in @extents that has the first record of @seam. */
+static int match(struct kb_descent *descent, const struct seam *seam,
+		 const struct kb_extents *extents, struct kb_buffer *buffer)
+{
+	int verdict;
+	size_t i;
+
+	for (i = 0; i < extents->count && !descent->restored; i++) {
+		const struct kb_extent *other = extents->list[i];
+
+		if (kb_extent_has_id(other, seam->id) || other->part.start > seam->start ||
+		    other->part.end <= seam->start ||
+		    (seam->extent && other->first_backup > seam->extent->first_backup))
+			continue;
+		verdict = compare(seam, other, buffer);
+		if (verdict < 0 && !kb_run_is_lost(other->store, verdict) &&
+		    !kb_run_is_archived(other->store, verdict))
+			return verdict;
+		descent->restored = verdict == SAME;
+		memcpy(descent->original.id, other->saved.topic.id, sizeof(descent->original.id));
+	}
+	return 0;
+}
+
+/* A log that is gone or cannot be read proves nothing. */
+static int match_partition(struct kb_descent *descent, const struct kb_extents *extents,
+			   struct kb_buffer *buffer)
+{
+	const struct kb_extent *any = extents->list[0], *oldest = NULL;
+	struct seam seam = { .id = descent->id };
+	int fd, err;
+	char *root;
+	size_t i;
+
+	for (i = 0; i < extents->count; i++)
+		if (kb_extent_has_id(extents->list[i], descent->id))
+			oldest = extents->list[i];
+	if (oldest) {
+		seam = seam_of(oldest);
+		return match(descent, &seam, extents, buffer);
+	}
+	root = kb_device_root();
+	fd = kb_batches_open(root, any->saved.topic.name, descent->id, any->index);
+	free(root);
+	if (fd < 0)
+		return 0;
+	err = sample_log(fd, true, buffer, &seam) ? 0 : match(descent, &seam, extents, buffer);
+	close(fd);
+	return err;
+}
+
+/* There is no note if the restore could not write to the place, or was made by version 0.5.0. */
+static int trace(const struct kb_kin *kin, struct kb_descent *descent,
+		 struct kb_buffer *buffer)
+{
+	int err = kb_original_load(kin->ledger->store, descent->id, &descent->original);
+	struct kb_extents extents;
+	int32_t p;
+
+	descent->restored = !err;
+	if (err != -ENOENT)
+		return err;
+	descent->original.backup = INT64_MAX;
+	for (p = 0, err = 0; p < KBROKER_TOPIC_PARTITIONS_MAX && !err && !descent->restored; p++) {
+		extents = kb_extents_find(&kin->ledger->extents, kin->name, p);
+		if (extents.count)
+			err = match_partition(descent, &extents, buffer);
+	}
+	return err;
+}
+
+static int find_descent(struct kb_kin *kin, const void *id, struct kb_buffer *buffer,
+			struct kb_descent *descent)
+{
+	size_t i;
+	int err;
+
+	for (i = 0; i < kin->count; i++) {
+		*descent = kin->list[i];
+		if (!memcmp(descent->id, id, sizeof(descent->id)))
+			return 0;
+	}
+	memcpy(descent->id, id, sizeof(descent->id));
+	err = trace(kin, descent, buffer);
+	if (err)
+		return err;
+	kin->list = kb_realloc(kin->list, (kin->count + 1) * sizeof(*descent));
+	kin->list[kin->count++] = *descent;
+	return 0;
+}
+
+bool kb_kin_has_original(const struct kb_kin *kin, const struct kb_extent *extent)
+{
+	size_t i;
+
+	for (i = 0; i < kin->count; i++)
+		if (kin->list[i].restored &&
+		    kb_extent_has_id(extent, kin->list[i].original.id))
+			return true;
+	return false;
+}
+
+void kb_kin_free(struct kb_kin *kin)
+{
+	while (kin->count)
+		free(kin->list[--kin->count].original.ends);
+	free(kin->list);
+	kin->list = NULL;
+}
+
+/* The original may have gone on with other records, so @link ends where the restore did. */
+static int link_original(struct kb_chain *chain, const struct kb_extents *extents,
+			 const struct seam *seam, const struct kb_original *original,
+			 struct kb_buffer *buffer, struct kb_link *link)
+{
+	int verdict;
+	size_t i;
+
+	for (i = 0; i < extents->count && !link->extent; i++) {
+		const struct kb_extent *extent = extents->list[i];
+
+		if (!kb_extent_has_id(extent, original->id) ||
+		    extent->first_backup > original->backup)
+			continue;
+		chain->known = true;
+		if (extent->part.start >= seam->start || extent->part.start > link->end)
+			continue;
+		verdict = MIN(link->end, extent->part.end) > seam->start ?
+			  compare(seam, extent, buffer) : UNKNOWN;
+		if (verdict < 0)
+			return verdict;
+		chain->rival = verdict == DIFFERENT ? extent : NULL;
+		link->extent = verdict == DIFFERENT ? NULL : extent;
+	}
+	return 0;
+}
+
+/* ---- the chain ---- */
+
 /* Without a common record, only the newest older extent of the same topic can be the one. */
 static int find_predecessor(struct kb_chain *chain, const struct kb_extents *extents,
 			    const struct seam *seam, struct kb_buffer *buffer,
@@ -165,43 +317,81 @@ static int find_predecessor(struct kb_chain *chain, const struct kb_extents *ext
 	return 0;
 }
 
-int kb_chain_to_extent(struct kb_chain *chain, const struct kb_extents *extents,
-		       const struct kb_extent *last, struct kb_buffer *buffer)
+/* A quiet partition can pass through several restores without a new record. */
+static int find_link(struct kb_chain *chain, struct kb_kin *kin, int32_t index,
+		     const struct seam *seam, struct kb_buffer *buffer, struct kb_link *link)
 {
-	int err = 0;
+	struct kb_extents all = kb_extents_find(&kin->ledger->extents, kin->name, index);
+	int err = find_predecessor(chain, &all, seam, buffer, &link->extent);
+	struct kb_descent descent;
+	size_t foreign = 0, i;
+	uint8_t id[16];
 
-	chain->end = chain->end ?: last->part.end;
-	chain->start = chain->end;
-	while (!err && last) {
-		struct seam seam = { last, last->saved.topic.id, last->part.start, last->part.end };
+	link->end = INT64_MAX;
+	for (i = 0; i < all.count; i++) {
+		const struct kb_extent *extent = all.list[i];
 
-		chain->links = kb_realloc(chain->links, (chain->count + 1) * sizeof(*chain->links));
-		chain->links[chain->count++] =
-			(struct kb_link) { last, MIN(seam.end, chain->start) };
-		chain->start = seam.start;
-		err = find_predecessor(chain, extents, &seam, buffer, &last);
+		/* Once records of the topic itself have expired, so have those of its original. */
+		if (!kb_extent_has_id(extent, seam->id))
+			foreign++;
+		else if (extent->store != kin->ledger->place &&
+			 extent->part.start > extent->base)
+			return err;
+	}
+	memcpy(id, seam->id, sizeof(id));
+	while (!err && !link->extent && !chain->rival && foreign--) {
+		err = find_descent(kin, id, buffer, &descent);
+		if (err || !descent.restored)
+			break;
+		link->end = MIN(link->end, kb_original_end(&descent.original, index));
+		err = link_original(chain, &all, seam, &descent.original, buffer, link);
+		memcpy(id, descent.original.id, sizeof(id));
 	}
 	return err;
 }
 
-int kb_chain_to_log(struct kb_chain *chain, const struct kb_extents *extents, int fd,
+static int follow(struct kb_chain *chain, struct kb_kin *kin, struct kb_link link,
+		  struct kb_buffer *buffer)
+{
+	int err = 0;
+
+	chain->start = chain->end;
+	while (!err && link.extent) {
+		struct seam seam = seam_of(link.extent);
+
+		link.end = MIN(link.end, MIN(seam.end, chain->start));
+		chain->links = kb_realloc(chain->links, (chain->count + 1) * sizeof(*chain->links));
+		chain->links[chain->count++] = link;
+		chain->start = seam.start;
+		err = find_link(chain, kin, link.extent->index, &seam, buffer, &link);
+	}
+	return err;
+}
+
+int kb_chain_to_extent(struct kb_chain *chain, struct kb_kin *kin,
+		       const struct kb_extent *last, struct kb_buffer *buffer)
+{
+	chain->end = last->part.end;
+	return follow(chain, kin, (struct kb_link) { last, chain->end }, buffer);
+}
+
+int kb_chain_to_log(struct kb_chain *chain, struct kb_kin *kin, int32_t index, int fd,
 		    struct kb_buffer *buffer)
 {
 	struct kbroker_info info = { .size = sizeof(info) };
 	struct seam seam = { .id = info.topic_id };
-	const struct kb_extent *last;
+	struct kb_link link;
 	int err;
 
 	do {
 		err = ioctl(fd, KBROKER_IOC_GET_INFO, &info) ? -errno : 0;
-		err = err ?: sample_log(fd, buffer, &seam);
+		err = err ?: sample_log(fd, false, buffer, &seam);
 	} while (err == -EPIPE && !kb_interrupted());
 	if (err)
 		return kb_store_fail(err, "its log cannot be read: %s", kb_errno_cause(err));
-	chain->start = seam.start;
 	chain->end = seam.start;
-	err = find_predecessor(chain, extents, &seam, buffer, &last);
-	return err || !last ? err : kb_chain_to_extent(chain, extents, last, buffer);
+	return find_link(chain, kin, index, &seam, buffer, &link) ?:
+	       follow(chain, kin, link, buffer);
 }
 
 void kb_chain_free(struct kb_chain *chain)

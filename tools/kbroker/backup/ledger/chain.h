@@ -2,14 +2,40 @@
 /*
  * The extents that lead up to a log. The same topic and offsets can stand for other records after
  * a loss, and a restored topic has the same records under another id. So an extent precedes a log,
- * or another extent, if it has the record with which that begins.
+ * or another extent, if it has the record with which that begins. A partition without such a
+ * record follows the original of its topic, which a restore's note or another partition shows.
  *
  * The functions return 0 or a negative errno, and leave the cause in kb_store_error().
  */
 #ifndef KBROKER_TOOL_BACKUP_LEDGER_CHAIN_H
 #define KBROKER_TOOL_BACKUP_LEDGER_CHAIN_H
 
-#include "backup/ledger/extent.h"
+#include "backup/ledger/original.h"
+
+/** struct kb_descent - the @original of the topic @id, if it was @restored */
+struct kb_descent {
+	uint8_t id[16];
+	bool restored;
+	struct kb_original original;
+};
+
+/**
+ * struct kb_kin - the topics of one name; set the first two members to start
+ * @ledger: has their extents
+ * @name: the name
+ * @list: the topics whose descent was looked up
+ * @count: number of @list
+ */
+struct kb_kin {
+	const struct kb_ledger *ledger;
+	const char *name;
+	struct kb_descent *list;
+	size_t count;
+};
+
+/** kb_kin_has_original() - is @extent of a topic that was found to be another's original? */
+bool kb_kin_has_original(const struct kb_kin *kin, const struct kb_extent *extent);
+void kb_kin_free(struct kb_kin *kin);
 
 /** struct kb_link - @extent supplies the offsets from its start up to @end; a gap can follow */
 struct kb_link {
@@ -35,11 +61,11 @@ struct kb_chain {
 	const struct kb_extent *rival;
 };
 
-/** kb_chain_to_log() - link @extents to the device @fd, whose position it moves */
-int kb_chain_to_log(struct kb_chain *chain, const struct kb_extents *extents, int fd,
+/** kb_chain_to_log() - link partition @index to its device @fd, whose position it moves */
+int kb_chain_to_log(struct kb_chain *chain, struct kb_kin *kin, int32_t index, int fd,
 		    struct kb_buffer *buffer);
-/** kb_chain_to_extent() - link @extents to @last, which becomes the first link */
-int kb_chain_to_extent(struct kb_chain *chain, const struct kb_extents *extents,
+/** kb_chain_to_extent() - link a partition to @last, which becomes the first link */
+int kb_chain_to_extent(struct kb_chain *chain, struct kb_kin *kin,
 		       const struct kb_extent *last, struct kb_buffer *buffer);
 void kb_chain_free(struct kb_chain *chain);
 

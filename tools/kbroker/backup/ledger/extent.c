@@ -83,6 +83,16 @@ struct kb_extents kb_extents_find(const struct kb_extents *all, const char *topi
 	return (struct kb_extents) { high > low ? all->list + low : NULL, high - low };
 }
 
+const struct kb_extent *kb_extents_find_id(const struct kb_extents *all, const void *id)
+{
+	size_t i;
+
+	for (i = 0; i < all->count; i++)
+		if (kb_extent_has_id(all->list[i], id))
+			return all->list[i];
+	return NULL;
+}
+
 void kb_extents_free(struct kb_extents *all)
 {
 	while (all->count)
@@ -160,12 +170,12 @@ struct rebuilding {
 };
 
 /* A name has neither times nor a count of records, so the run gets their bounds. */
-static int take_name(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_name(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct rebuilding *r = arg;
 	struct kb_run run;
 
-	(void)modified_ms;
+	(void)about;
 	if (!kb_key_parse_object(key, size, &run))
 		return 0;
 	run.oldest = r->list->oldest;

@@ -68,6 +68,8 @@ void kb_extents_add(struct kb_extents *all, struct kb_extent *extent);
 void kb_extents_sort(struct kb_extents *all);
 /** kb_extents_find() - the part of the sorted @all that has one partition; not to be freed */
 struct kb_extents kb_extents_find(const struct kb_extents *all, const char *topic, int32_t index);
+/** kb_extents_find_id() - the first extent of the topic @id, or NULL */
+const struct kb_extent *kb_extents_find_id(const struct kb_extents *all, const void *id);
 void kb_extents_free(struct kb_extents *all);
 
 /**

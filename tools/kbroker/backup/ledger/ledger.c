@@ -29,13 +29,13 @@ struct files {
 };
 
 /* Sorts the newest first. */
-static int take_file(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_file(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct file file = { .generation = atoll(key + strlen(KB_KEY_STATE)), .size = size };
 	struct files *files = arg;
 	size_t at = files->count;
 
-	(void)modified_ms;
+	(void)about;
 	if (fnmatch(KB_KEY_STATE "[1-9]*-????????.[ab]", key, FNM_PATHNAME) ||
 	    strlen(key) >= sizeof(file.key) || file.generation > INT64_C(1) << 50)
 		return 0;
@@ -94,23 +94,23 @@ static int check_file(struct kb_store *store, const struct file *file)
 	return err;
 }
 
-static int refuse_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int refuse_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct kb_store *store = arg;
 
 	(void)size;
-	(void)modified_ms;
+	(void)about;
 	if (!kb_key_is_run(key))
 		return 0;
 	return kb_store_fail(-ENOENT, "%s has records, but no ledger", store->location);
 }
 
-static int refuse_sign(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int refuse_sign(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct kb_store *store = arg;
 
 	(void)size;
-	(void)modified_ms;
+	(void)about;
 	if (strcmp(key, KB_KEY_HAS_HISTORY))
 		return 0;
 	return kb_store_fail(-ENOENT, "%s is missing or empty", store->location);

@@ -13,6 +13,8 @@
 /* This key of the place has the span, and shows a history even if all of that is lost. */
 #define KB_KEY_HAS_HISTORY	KB_KEY_STATE "history"
 
+struct kb_losses;
+
 /**
  * struct kb_ledger - the history of a place
  * @place: the store of the backups
@@ -102,8 +104,15 @@ struct kb_added {
 int kb_ledger_add(struct kb_ledger *ledger, const struct kb_manifest *manifest, int jobs,
 		  struct kb_added *added);
 void kb_added_free(struct kb_added *added);
-/** kb_ledger_heal() - replace the objects that a verify has marked, if the backups have them */
-int kb_ledger_heal(const struct kb_ledger *ledger);
+/** kb_ledger_heal() - replace the objects that a verify has marked, or record their loss */
+int kb_ledger_heal(struct kb_losses *losses);
+/**
+ * kb_ledger_keep_object() - take an object from the backups, unless the history has it undamaged
+ *
+ * Return: unlike the others, 0, an error of the store, or 1 if the backups lack it too.
+ */
+int kb_ledger_keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
+			  struct kb_buffer *buffer);
 
 /**
  * struct kb_strays - the result of kb_ledger_take_strays(); zero it to start

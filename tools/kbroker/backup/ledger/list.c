@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* "kbroker backup list --history" */
+/* "kbroker backup list --history", and the losses that a plain list shows. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -24,7 +24,7 @@ static const char *id_of(const struct kb_extent *extent, char id[24])
 	return id;
 }
 
-static int print_json(const struct kb_ledger *ledger)
+static int print_json(const struct kb_ledger *ledger, const struct kb_losses *losses)
 {
 	struct kb_json js;
 	char id[24];
@@ -51,12 +51,13 @@ static int print_json(const struct kb_ledger *ledger)
 		kb_json_object_end(&js);
 	}
 	kb_json_array_end(&js);
+	kb_losses_print(losses, &js);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
 	return KB_OK;
 }
 
-static int print_table(const struct kb_ledger *ledger)
+static int print_table(const struct kb_ledger *ledger, const struct kb_losses *losses)
 {
 	static const char *const heads[] = {
 		"TOPIC", "PARTITION", "START", "END", "SIZE", "BACKUPS", "TOPIC-ID"
@@ -69,6 +70,7 @@ static int print_table(const struct kb_ledger *ledger)
 	kb_field("kept for", "%s", kb_human_span(ledger->span_ms, text));
 	if (ledger->hold)
 		kb_field("hold", KB_HOLD_BACKUP "%s", ledger->hold);
+	kb_losses_print(losses, NULL);
 	putchar('\n');
 	for (i = 0; i < ledger->extents.count; i++) {
 		const struct kb_extent *extent = ledger->extents.list[i];
@@ -88,6 +90,36 @@ static int print_table(const struct kb_ledger *ledger)
 	return kb_table_print(tab);
 }
 
+int kb_ledger_warn_of_losses(const struct kb_archive *archive)
+{
+	struct kb_ledger ledger = { archive->store, kb_store_open_history(archive->store) };
+	struct kb_losses losses = { 0 };
+	int err = kb_losses_load(&losses, &ledger), ret = err ? kb_archive_refuse(err) : KB_OK;
+
+	/* The ledger is needed only for the names of topics. */
+	if (!err && kb_losses_count(&losses, KB_LOSS_OPEN)) {
+		kb_ledger_free(&ledger);
+		ret = kb_ledger_load(archive, &ledger);
+		kb_losses_warn(&losses);
+	}
+	kb_losses_free(&losses);
+	kb_ledger_free(&ledger);
+	return ret;
+}
+
+static int print_history(const struct kb_ledger *ledger)
+{
+	struct kb_losses losses = { 0 };
+	int ret = kb_losses_load(&losses, ledger);
+
+	if (ret)
+		ret = kb_archive_refuse(ret);
+	else
+		ret = kb.json ? print_json(ledger, &losses) : print_table(ledger, &losses);
+	kb_losses_free(&losses);
+	return ret;
+}
+
 int kb_ledger_list(const char *place)
 {
 	struct kb_archive archive;
@@ -103,7 +135,7 @@ int kb_ledger_list(const char *place)
 	if (ret == KB_OK && !ledger.span_ms)
 		ret = kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",
 			      "%s keeps no history", archive.store->location);
-	ret = ret ?: kb.json ? print_json(&ledger) : print_table(&ledger);
+	ret = ret ?: print_history(&ledger);
 	kb_ledger_free(&ledger);
 	kb_archive_close(&archive);
 	return ret;

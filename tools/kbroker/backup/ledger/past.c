@@ -15,7 +15,7 @@
 
 #include "backup/batches.h"
 #include "backup/ledger/chain.h"
-#include "backup/ledger/ledger.h"
+#include "backup/ledger/losses.h"
 #include "backup/ledger/past.h"
 #include "backup/source.h"
 #include "lib/comeback.h"
@@ -45,7 +45,9 @@ struct reader {
  * @id: with --backup, the id that the topic had in it
  * @archive: the place
  * @ledger: its ledger, to which the extents of other backups are added
- * @unread: the number of the oldest of those backups whose manifest is lost, or 0
+ * @losses: its known losses
+ * @kin: the topics of this name
+ * @unread: the number of the oldest other backup whose manifest is lost, or 0
  * @readers: by partition
  * @count: number of @readers
  * @buffer: one object
@@ -60,6 +62,8 @@ struct kb_past {
 	uint8_t id[16];
 	struct kb_archive archive;
 	struct kb_ledger ledger;
+	struct kb_losses losses;
+	struct kb_kin kin;
 	int64_t unread;
 	struct reader *readers;
 	int32_t count;
@@ -115,7 +119,9 @@ static int load(struct kb_past *past)
 		kb_manifest_free(&manifest);
 	}
 	kb_extents_sort(&past->ledger.extents);
-	return KB_OK;
+	past->kin = (struct kb_kin) { &past->ledger, past->topic };
+	err = kb_losses_load(&past->losses, &past->ledger);
+	return err && !kb_interrupted() ? kb_archive_refuse(err) : KB_OK;
 }
 
 static void unlink_reader(struct reader *r)
@@ -131,6 +137,8 @@ static void unload(struct kb_past *past)
 
 	for (i = 0; i < past->count; i++)
 		unlink_reader(&past->readers[i]);
+	kb_kin_free(&past->kin);
+	kb_losses_free(&past->losses);
 	kb_ledger_free(&past->ledger);
 	past->unread = 0;
 }
@@ -207,14 +215,13 @@ int64_t kb_past_end(const struct kb_past *past, int32_t partition)
 static int link_reader(struct kb_past *past, struct reader *r)
 {
 	const struct kb_extent *last = past->backup ? last_extent(past, r->index) : NULL;
-	struct kb_extents all = extents_of(past, r->index);
 	int err;
 
 	unlink_reader(r);
 	if (past->backup && !last)
 		return kb_store_fail(-ENODATA, "no backup has it");
-	err = last ? kb_chain_to_extent(&r->chain, &all, last, &past->buffer) :
-	      kb_chain_to_log(&r->chain, &all, r->fd, &past->buffer);
+	err = last ? kb_chain_to_extent(&r->chain, &past->kin, last, &past->buffer) :
+	      kb_chain_to_log(&r->chain, &past->kin, r->index, r->fd, &past->buffer);
 	r->linked = !err;
 	return err;
 }
@@ -243,6 +250,34 @@ static void hint_offset(struct kb_past *past, const struct reader *r, int64_t of
 		 offset);
 }
 
+static bool has_id(const struct reader *r, const struct kb_extent *extent)
+{
+	struct kbroker_info info = { .size = sizeof(info) };
+	size_t i;
+
+	for (i = 0; i < r->chain.count; i++)
+		if (kb_extent_has_id(extent, r->chain.links[i].extent->saved.topic.id))
+			return true;
+	return !ioctl(r->fd, KBROKER_IOC_GET_INFO, &info) &&
+	       kb_extent_has_id(extent, info.topic_id);
+}
+
+/* Were the first records deleted before they were saved, and is that unacknowledged? */
+static bool has_lost_start(const struct kb_past *past, const struct reader *r)
+{
+	struct kb_extents all = extents_of(past, r->index);
+	size_t i;
+
+	for (i = 0; i < all.count; i++) {
+		struct kb_loss gap = kb_loss_of(all.list[i], 0, r->chain.start);
+
+		if (kb_losses_state(&past->losses, gap) == KB_LOSS_OPEN &&
+		    all.list[i]->base == gap.end && has_id(r, all.list[i]))
+			return true;
+	}
+	return false;
+}
+
 /* Fails if there may be older records than the chain has. */
 static int check_start(struct kb_past *past, const struct reader *r)
 {
@@ -261,6 +296,9 @@ static int check_start(struct kb_past *past, const struct reader *r)
 	else if (chain->start && !chain->known)
 		err = kb_store_fail(-ENODATA, "%s has no backup of this topic, or it is compacted",
 				    past->archive.store->location);
+	else if (has_lost_start(past, r))
+		err = kb_store_fail(-ENODATA, "offsets 0 to %" PRId64 " were never saved",
+				    chain->start - 1);
 	if (err)
 		hint_offset(past, r, chain->start);
 	return err;
@@ -282,13 +320,16 @@ static int read_object(struct kb_past *past, const struct reader *r, const struc
 	int err = kb_tree_read_object(tree, run, &past->buffer);
 	char *cause;
 
-	if (!kb_run_is_lost(tree->store, err))
+	if (kb_run_is_archived(tree->store, err))
+		cause = kb_strdup(kb_store_error());
+	else if (kb_run_is_lost(tree->store, err))
+		cause = kb_asprintf("offsets %" PRId64 " to %" PRId64 " are lost: %s", run->first,
+				    run->end - 1, kb_store_error());
+	else
 		return err;
-	cause = kb_strdup(kb_store_error());
 	if (tree->store == other.store || kb_tree_read_object(&other, run, &past->buffer)) {
 		hint_offset(past, r, run->end);
-		kb_store_fail(err, "offsets %" PRId64 " to %" PRId64 " are lost: %s", run->first,
-			      run->end - 1, cause);
+		kb_store_fail(err, "%s", cause);
 	} else {
 		err = 0;
 	}
@@ -412,25 +453,14 @@ static int search_time(struct kb_past *past, struct reader *r, int64_t ms, int64
 	return ret ? MIN(ret, 0) : kb_store_fail(-ENODATA, "retention has overtaken the search");
 }
 
-static bool has_id(const struct reader *r, const struct kb_extent *extent)
-{
-	struct kbroker_info info = { .size = sizeof(info) };
-	size_t i;
-
-	for (i = 0; i < r->chain.count; i++)
-		if (kb_extent_has_id(extent, r->chain.links[i].extent->saved.topic.id))
-			return true;
-	return !ioctl(r->fd, KBROKER_IOC_GET_INFO, &info) &&
-	       kb_extent_has_id(extent, info.topic_id);
-}
-
 static void warn_of_namesake(struct kb_past *past, const struct reader *r)
 {
 	struct kb_extents all = extents_of(past, r->index);
 	size_t i;
 
 	for (i = 0; i < all.count && !past->warned && !past->backup; i++) {
-		past->warned = all.list[i]->part.count && !has_id(r, all.list[i]);
+		past->warned = all.list[i]->part.count && !has_id(r, all.list[i]) &&
+			       !kb_kin_has_original(&past->kin, all.list[i]);
 		if (past->warned)
 			kb_warn("the place has another topic %s too; '--backup %" PRId64
 				"' reads that one", past->topic, all.list[i]->last_backup);

@@ -5,10 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/freshness.h"
+#include "backup/ledger/original.h"
 #include "backup/ledger/steps.h"
 
 /**
  * struct sweeping - the search for garbage
+ * @ledger: the history
  * @ends: the whole history is removed
  * @inventory: its objects; those that stay are marked
  * @unread: lists that are lost; all objects in their ranges stay
@@ -17,6 +20,7 @@
  * @bytes: its size
  */
 struct sweeping {
+	const struct kb_ledger *ledger;
 	bool ends;
 	struct kb_inventory inventory;
 	struct kb_keys unread;
@@ -104,15 +108,15 @@ static int mark_runs(struct sweeping *s, const struct kb_tree *tree,
 	return err;
 }
 
-static int take_garbage(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_garbage(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct sweeping *s = arg;
 	const struct kb_stored *stored = kb_inventory_find(&s->inventory, key);
 	char *whole;
 
-	(void)modified_ms;
 	if (stored ? stored->mark || kb_keys_overlap(&s->unread, key) :
-	    !s->ends && fnmatch("*.????????????????.part", key, 0))
+	    !s->ends && fnmatch("*.????????????????.part", key, 0) &&
+	    !kb_original_is_unused(s->ledger, key, about.modified_ms))
 		return 0;
 	whole = kb_asprintf(KB_KEY_HISTORY "%s", key);
 	kb_keys_add(s->garbage, whole);
@@ -128,6 +132,7 @@ static int find_garbage(struct sweeping *s, const struct kb_ledger *ledger)
 	int err = kb_inventory_load(store, &s->inventory);
 	size_t i;
 
+	s->ledger = ledger;
 	for (i = 0; i < s->strays.waiting.count; i++)
 		mark_key(s, s->strays.waiting.list[i]);
 	for (i = 0; i < ledger->extents.count && !err; i++) {
@@ -136,7 +141,9 @@ static int find_garbage(struct sweeping *s, const struct kb_ledger *ledger)
 		err = mark_runs(s, &tree, &ledger->extents.list[i]->part);
 	}
 	err = err ?: store->ops->list(store, KB_KEY_STATE, take_garbage, s) ?:
-	      store->ops->list(store, KB_KEY_RECORDS, take_garbage, s);
+	      store->ops->list(store, KB_KEY_RECORDS, take_garbage, s) ?:
+	      store->ops->list(store, KB_KEY_LOSSES, take_garbage, s) ?:
+	      store->ops->list(store, KB_KEY_RESTORES, take_garbage, s);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -213,6 +220,8 @@ int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, stru
 		kb_keys_add(garbage, KB_KEY_HAS_HISTORY);
 		ledger.store = kb_store_open_history(archive->store);
 		ret = find_garbage(&s, &ledger);
+		if (ret == KB_OK && lock)
+			kb_fresh_set_lossy(archive->store->location, false);
 	} else {
 		ret = kb_ledger_read_span(&span_ms) ?: kb_ledger_load(archive, &ledger) ?:
 		      sweep(&s, archive, &ledger, span_ms, lock);

@@ -32,14 +32,24 @@ int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own)
 	return ret;
 }
 
-/* Offsets are committed by a topic's name, and a new topic of that name has saved nothing. */
-static bool is_waiting(const struct kb_topic *topic, const struct kb_catalog *catalog,
-		       const char *group)
+bool kb_ledger_holds(const struct kb_ledger *ledger, const struct kb_topic *topic)
 {
 	const struct kb_config *held = kb_config_list_find(&topic->configs, KB_CONFIG_HOLD_GROUPS);
+	char group[sizeof(KB_HOLD_BACKUP) + KB_HOLD_NAME_MAX];
+
+	if (!held || !ledger->hold)
+		return false;
+	snprintf(group, sizeof(group), KB_HOLD_BACKUP "%s", ledger->hold);
+	return kb_hold_names(held->value, group);
+}
+
+/* Offsets are committed by a topic's name, and a new topic of that name has saved nothing. */
+static bool is_waiting(const struct kb_topic *topic, const struct kb_catalog *catalog,
+		       const struct kb_ledger *ledger)
+{
 	const struct kb_topic *now = kb_catalog_find(catalog, topic->name);
 
-	return held && kb_hold_names(held->value, group) && now &&
+	return kb_ledger_holds(ledger, topic) && now &&
 	       !memcmp(now->id, topic->id, sizeof(now->id));
 }
 
@@ -66,6 +76,17 @@ static void drop_outdated(const char *root, const struct kb_saved_topic *saved, 
 	}
 }
 
+/* The log may have the last copy of records that the history has lost. */
+static void drop_lossy(const struct kb_losses *losses, const struct kb_saved_topic *saved,
+		       int64_t *ends)
+{
+	int32_t p;
+
+	for (p = 0; p < saved->topic.partitions; p++)
+		if (kb_losses_end(losses, saved->topic.id, p) > saved->parts[p].start)
+			ends[p] = -1;
+}
+
 static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *topic,
 		  const int64_t *ends)
 {
@@ -87,10 +108,10 @@ static int commit(struct kb_nl *nl, const char *group, const struct kb_topic *to
 	return ret;
 }
 
-int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving *saving,
-		      const struct kb_added *added)
+int kb_ledger_release(struct kb_nl *nl, const struct kb_losses *losses,
+		      const struct kb_saving *saving, const struct kb_added *added)
 {
-	char *group = kb_asprintf(KB_HOLD_BACKUP "%s", hold);
+	char *group = kb_asprintf(KB_HOLD_BACKUP "%s", losses->ledger->hold);
 	const struct kb_manifest *manifest = &saving->manifest;
 	struct kb_buffer buffer = { 0 };
 	struct kb_catalog catalog;
@@ -99,8 +120,9 @@ int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving
 	size_t i;
 
 	for (i = 0; i < manifest->count && ret == KB_OK; i++) {
-		if (!is_waiting(&manifest->topics[i].topic, &catalog, group))
+		if (!is_waiting(&manifest->topics[i].topic, &catalog, losses->ledger))
 			continue;
+		drop_lossy(losses, &manifest->topics[i], added->ends[i]);
 		drop_outdated(saving->root, &manifest->topics[i], added->ends[i], &buffer);
 		ret = commit(nl, group, &manifest->topics[i].topic, added->ends[i]);
 		any = true;

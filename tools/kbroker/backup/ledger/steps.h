@@ -6,7 +6,7 @@
 #ifndef KBROKER_TOOL_BACKUP_LEDGER_STEPS_H
 #define KBROKER_TOOL_BACKUP_LEDGER_STEPS_H
 
-#include "backup/ledger/ledger.h"
+#include "backup/ledger/losses.h"
 #include "backup/lock.h"
 #include "backup/pruning.h"
 #include "backup/saving.h"
@@ -19,12 +19,23 @@ int kb_ledger_check_options(void);
 /** kb_ledger_update() - add the backup that was just published, and let retention go on */
 int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock *lock);
 
+/** kb_ledger_find_gaps() - record the gaps in the held topics of a backup that was just added */
+int kb_ledger_find_gaps(struct kb_losses *losses, const struct kb_saving *saving);
+
+/* lifecycle.c */
+/** kb_ledger_survey() - look for missing objects, if a lifecycle rule applies or did last time */
+int kb_ledger_survey(struct kb_losses *losses);
+/** kb_ledger_check_expiry() - fail if the bucket has announced an expiry within the span */
+int kb_ledger_check_expiry(const struct kb_ledger *ledger);
+
 /* release.c */
+/** kb_ledger_holds() - does the retention of @topic wait for this history? */
+bool kb_ledger_holds(const struct kb_ledger *ledger, const struct kb_topic *topic);
 /** kb_ledger_check_hold() - refuse to take or, with @own, to leave a hold that is in use */
 int kb_ledger_check_hold(struct kb_nl *nl, const char *hold, bool own);
-/** kb_ledger_release() - commit the ends in @added for the topics that wait for @hold */
-int kb_ledger_release(struct kb_nl *nl, const char *hold, const struct kb_saving *saving,
-		      const struct kb_added *added);
+/** kb_ledger_release() - commit the ends in @added for the topics that wait for the hold */
+int kb_ledger_release(struct kb_nl *nl, const struct kb_losses *losses,
+		      const struct kb_saving *saving, const struct kb_added *added);
 
 /* prune.c */
 /** kb_ledger_check_prune() - check a prune's --keep-history */
@@ -44,5 +55,7 @@ int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, stru
 int kb_ledger_verify(const struct kb_archive *archive, int jobs, double share);
 /** kb_ledger_list() - "kbroker backup list --history"; fails in a place without history */
 int kb_ledger_list(const char *place);
+/** kb_ledger_warn_of_losses() - name the history's unacknowledged losses */
+int kb_ledger_warn_of_losses(const struct kb_archive *archive);
 
 #endif /* KBROKER_TOOL_BACKUP_LEDGER_STEPS_H */

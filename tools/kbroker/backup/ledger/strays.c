@@ -94,12 +94,12 @@ static bool is_covered(const struct folder *folder, const struct kb_run *run, bo
 	return false;
 }
 
-static int take_key(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int take_key(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	struct folder *folder;
 	struct kb_run run;
 
-	(void)modified_ms;
+	(void)about;
 	if (!kb_key_parse_object(key, size, &run))
 		return 0;
 	folder = folder_of(arg, key);
@@ -194,13 +194,11 @@ static int take_run(struct search *s, struct folder *folder, const struct kb_tre
 /* Keys have only the ids of topics. Returns NULL if the next backup may bring the name. */
 static char *find_name(const struct search *s, const void *id, const char *id_text)
 {
-	const struct kb_extents *all = &s->ledger->extents;
+	const struct kb_extent *known = kb_extents_find_id(&s->ledger->extents, id);
 	const struct kb_archive *archive = s->archive;
-	size_t i;
 
-	for (i = 0; i < all->count; i++)
-		if (kb_extent_has_id(all->list[i], id))
-			return kb_strdup(all->list[i]->saved.topic.name);
+	if (known)
+		return kb_strdup(known->saved.topic.name);
 	if (archive->count && !kb_ledger_has_backup(s->ledger, archive->ids[archive->count - 1]))
 		return NULL;
 	return kb_asprintf("unknown-%s", id_text);

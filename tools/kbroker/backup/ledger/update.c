@@ -22,6 +22,7 @@
  * @lock: its lock
  * @span_ms: --keep-history, or 0
  * @ledger: the history
+ * @losses: its known losses
  * @added: the result for this backup
  * @changed: this round has changed @ledger
  */
@@ -31,6 +32,7 @@ struct updating {
 	struct kb_lock *lock;
 	int64_t span_ms;
 	struct kb_ledger ledger;
+	struct kb_losses losses;
 	struct kb_added added;
 	bool changed;
 };
@@ -149,6 +151,23 @@ static int add_backups(struct updating *u)
 	return ret;
 }
 
+static int load_losses(struct updating *u)
+{
+	int err = kb_losses_load(&u->losses, &u->ledger);
+
+	return err ? kb_archive_refuse(err) : KB_OK;
+}
+
+/* This precedes the saving of the ledger, so that an interruption hides nothing. */
+static int find_losses(struct updating *u)
+{
+	int err = kb_losses_review(&u->losses, KB_REVIEW_HEAL);
+
+	if (err)
+		return kb_archive_refuse(err);
+	return kb_ledger_find_gaps(&u->losses, u->saving) ?: kb_ledger_survey(&u->losses);
+}
+
 static int run_round(struct updating *u)
 {
 	struct kb_archive *archive = &u->saving->archive;
@@ -159,9 +178,11 @@ static int run_round(struct updating *u)
 	ret = kb_ledger_load(archive, &u->ledger);
 	if (ret != KB_OK || (!u->ledger.span_ms && !u->span_ms))
 		return ret;
-	ret = apply_options(u) ?: kb_archive_refresh(archive) ?: kb_ledger_heal(&u->ledger) ?:
-	      add_backups(u);
-	return ret != KB_OK || !u->changed ? ret : kb_ledger_expire(&u->ledger) ?: save(u);
+	ret = apply_options(u) ?: kb_archive_refresh(archive) ?: load_losses(u) ?:
+	      kb_ledger_heal(&u->losses) ?: add_backups(u);
+	if (ret != KB_OK || !u->changed)
+		return ret;
+	return kb_ledger_expire(&u->ledger) ?: find_losses(u) ?: save(u);
 }
 
 static int finish(struct updating *u)
@@ -170,6 +191,8 @@ static int finish(struct updating *u)
 	int err = kb_lock_check(u->lock);
 	char span[24];
 
+	kb_losses_warn(&u->losses);
+	kb_losses_publish(&u->losses);
 	if (err)
 		return kb_archive_refuse(err);
 	if (u->changed || !u->added.ends)
@@ -178,14 +201,19 @@ static int finish(struct updating *u)
 	if (u->span_ms && u->span_ms < u->ledger.span_ms)
 		kb_warn("the place keeps its history for %s; only a prune shortens that",
 			kb_human_span(u->ledger.span_ms, span));
+	if (kb_ledger_check_expiry(&u->ledger))
+		return KB_REFUSED;
 	if (u->ledger.hold && u->ledger.home != home_of(u->ledger.place))
 		kb_warn("the place was moved or copied, so it releases nothing without '--hold %s'",
 			u->ledger.hold);
-	else if (u->ledger.hold && kb_ledger_release(u->nl, u->ledger.hold, u->saving, &u->added))
+	else if (u->ledger.hold && kb_ledger_release(u->nl, &u->losses, u->saving, &u->added))
 		return KB_REFUSED;
 	if (u->added.lost)
 		return kb_fail(EBADMSG, "the next backup writes these records again",
 			       "the history lacks records of backup %s", own->id);
+	if (kb_losses_count(&u->losses, KB_LOSS_NEW))
+		return kb_fail(ENODATA, KB_HINT_LOSSES,
+			       "backup %s was saved, but the history has a new gap", own->id);
 	return KB_OK;
 }
 
@@ -200,6 +228,7 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 		kb_remark("backup %s was made, but is not in the history", saving->manifest.id);
 	else if (u.ledger.span_ms)
 		ret = finish(&u);
+	kb_losses_free(&u.losses);
 	kb_added_free(&u.added);
 	kb_ledger_free(&u.ledger);
 	return ret;

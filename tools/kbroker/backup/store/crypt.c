@@ -88,11 +88,12 @@ static const char *name_of(const char *key)
 	return begins(key, KB_KEY_HISTORY) ? key + strlen(KB_KEY_HISTORY) : key;
 }
 
-/* Locks and marks of damage are empty. */
+/* Only the names of locks and marks count. */
 static bool is_encrypted(const char *key)
 {
 	key = name_of(key);
-	return begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_RECORDS) || begins(key, KB_KEY_STATE);
+	return begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_RECORDS) ||
+	       begins(key, KB_KEY_STATE) || begins(key, KB_KEY_RESTORES);
 }
 
 static int crypt_put(struct kb_store *store, const char *key, const void *data, size_t len)
@@ -158,12 +159,12 @@ struct listing {
 	void *arg;
 };
 
-static int visit_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int visit_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct listing *listing = arg;
 
 	return listing->visit(listing->arg, key, is_encrypted(key) && size >= OVERHEAD ? size - OVERHEAD : size,
-			      modified_ms);
+			      about);
 }
 
 static int crypt_list(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg)
@@ -281,6 +282,7 @@ int kb_store_open_encrypted(const char *location, bool create, const char *key_f
 	s->store.ops = &crypt_ops;
 	s->store.location = s->inner->location;
 	s->store.remote = s->inner->remote;
+	s->store.expiry = s->inner->expiry;
 	*store = &s->store;
 	return KB_OK;
 }

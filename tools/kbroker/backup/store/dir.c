@@ -202,7 +202,9 @@ static int visit_entry(struct kb_store *store, int dir, const char *prefix, cons
 		return errno == ENOENT ? 0 : fail(store, -errno, "list", prefix);
 	key = kb_asprintf("%s%s%s", prefix, name, S_ISDIR(st.st_mode) ? "/" : "");
 	if (S_ISREG(st.st_mode)) {
-		err = visit(arg, key, st.st_size, st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000);
+		int64_t modified_ms = st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000;
+
+		err = visit(arg, key, st.st_size, (struct kb_listed) { modified_ms });
 	} else if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX) {
 		fd = enter(dir, name, false);
 		if (fd >= 0)

@@ -39,11 +39,11 @@ static int history_get(struct kb_store *store, const char *key, void *buf, size_
 	return err;
 }
 
-static int visit_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int visit_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct listing *listing = arg;
 
-	return listing->visit(listing->arg, key + strlen(KB_KEY_HISTORY), size, modified_ms);
+	return listing->visit(listing->arg, key + strlen(KB_KEY_HISTORY), size, about);
 }
 
 static int history_list(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg)

@@ -35,12 +35,14 @@
  * @conf: its settings
  * @http: its connections
  * @reached: the server has sent a listing; constant after the store was opened
+ * @expiry: the lifetimes that the responses have announced
  */
 struct s3 {
 	struct kb_store store;
 	struct kb_s3_config conf;
 	struct kb_s3_http *http;
 	bool reached;
+	struct kb_expiry expiry;
 };
 
 /**
@@ -110,6 +112,9 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 				     conf->bucket);
 	if (CODE_IS(e, "NoSuchKey") && !c->token && strcmp(c->request.method, "PUT"))
 		return kb_store_fail(-ENOENT, "there is no such object");
+	if (CODE_IS(e, "InvalidObjectState"))
+		return kb_store_fail(-ENOMEDIUM, "s3://%s%s is archived; restore it in S3 first",
+				     conf->bucket, c->request.target);
 	if (CODE_IS(e, "RequestTimeTooSkewed") || (r->status == 403 && llabs(ahead_s) > SKEW_S_MAX))
 		return fail_clock(conf, ahead_s);
 	if (region[0] && strcmp(region, conf->region) && r->status != 403)
@@ -241,6 +246,21 @@ static bool is_key(const char *key)
 	}
 }
 
+/* Locks, receipts and caches may expire. */
+static void note_lifetime(struct kb_expiry *expiry, const char *key, int64_t ms)
+{
+	atomic_int_least64_t *least = &expiry->backups_ms;
+	int_least64_t old = 0;
+
+	if (!strncmp(key, KB_KEY_HISTORY, strlen(KB_KEY_HISTORY)))
+		least = &expiry->history_ms;
+	else if (strncmp(key, KB_KEY_RECORDS, strlen(KB_KEY_RECORDS)) &&
+		 strncmp(key, KB_KEY_MANIFESTS, strlen(KB_KEY_MANIFESTS)))
+		return;
+	while (ms && (!old || ms < old) && !atomic_compare_exchange_weak(least, &old, ms))
+		;
+}
+
 static int call_object(struct call *c, struct kb_store *store, const char *key)
 {
 	char *target;
@@ -252,6 +272,7 @@ static int call_object(struct call *c, struct kb_store *store, const char *key)
 	target = kb_asprintf("/%s%s", c->s3->conf.prefix, key);
 	c->request.target = target;
 	ret = call(c);
+	note_lifetime(&c->s3->expiry, key, c->response.lifetime_s * 1000);
 	free(target);
 	return ret;
 }
@@ -337,14 +358,14 @@ struct listing {
 	void *arg;
 };
 
-static int visit_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+static int visit_object(void *arg, const char *key, uint64_t size, struct kb_listed about)
 {
 	const struct listing *l = arg;
 
 	if (strncmp(key, l->prefix, strlen(l->prefix)))
 		return kb_store_fail(-EPROTO, "the server lists objects that are not under %s", l->prefix);
 	/* Other programs may have left objects here, such as the marks of folders. */
-	return is_key(key + l->hidden) ? l->visit(l->arg, key + l->hidden, size, modified_ms) : 0;
+	return is_key(key + l->hidden) ? l->visit(l->arg, key + l->hidden, size, about) : 0;
 }
 
 static int s3_list(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg)
@@ -409,6 +430,7 @@ int kb_store_open_s3(const char *url, struct kb_store **store)
 	if (ret == KB_OK) {
 		s3->store.ops = &s3_ops;
 		s3->store.remote = true;
+		s3->store.expiry = &s3->expiry;
 		s3->store.location = kb_asprintf("s3://%s/%s", conf->bucket, conf->prefix);
 		s3->store.location[strlen(s3->store.location) - 1] = '\0';
 		ret = make_contact(s3);

@@ -304,6 +304,21 @@ static const char *header(CURL *handle, const char *name)
 	return curl.easy_header(handle, name, 0, CURLH_HEADER, -1, &found) ? "" : found->value;
 }
 
+/* The header has the form: expiry-date="Fri, 21 Dec 2012 00:00:00 GMT", rule-id="NAME" */
+static int64_t read_lifetime(CURL *handle, time_t now)
+{
+	time_t written = curl.getdate(header(handle, "last-modified"), NULL), expires;
+	const char *field = strstr(header(handle, "x-amz-expiration"), "expiry-date=");
+	char date[64];
+
+	if (!field || sscanf(field, "expiry-date=\"%63[^\"]", date) != 1)
+		return 0;
+	expires = curl.getdate(date, NULL);
+	if (written <= 0)
+		written = now;
+	return expires < 0 ? 0 : expires > written ? expires - written : 1;
+}
+
 static void read_headers(CURL *handle, struct kb_s3_response *r)
 {
 	const char *version = header(handle, "x-amz-version-id");
@@ -316,6 +331,7 @@ static void read_headers(CURL *handle, struct kb_s3_response *r)
 	r->versioned = *version && strcmp(version, "null");
 	r->retry_after_s = wait;
 	r->date = date > 0 ? date : 0;
+	r->lifetime_s = read_lifetime(handle, r->date ?: time(NULL));
 	if (strlen(region) < sizeof(r->region) && !region[strspn(region, KB_S3_KEY_CHARACTERS)])
 		strcpy(r->region, region);
 }
@@ -360,7 +376,11 @@ static CURLcode perform(struct kb_s3_http *http, struct attempt *a)
 	if (code == CURLE_OPERATION_TIMEDOUT && !curl.easy_getinfo(a->handle, CURLINFO_REQUEST_SIZE, &sent) && !sent)
 		code = CURLE_COULDNT_CONNECT;
 	read_headers(a->handle, a->response);
-	return_handle(http, a->handle);
+	/* After a failed name lookup, libcurl 7.88 refuses options even if the handle is reset. */
+	if (code)
+		curl.easy_cleanup(a->handle);
+	else
+		return_handle(http, a->handle);
 	curl.slist_free_all(headers);
 	free(url);
 	return code;

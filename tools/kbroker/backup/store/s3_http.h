@@ -56,6 +56,7 @@ enum kb_s3_outcome {
  * @region: the bucket's region, if a header names it
  * @versioned: the bucket keeps versions of the object
  * @date: the server's time in seconds, or 0
+ * @lifetime_s: the age at which a lifecycle rule deletes the object, or 0
  * @retry_after_s: how long the server wants the client to wait, or 0
  * @cause: why there is no response
  */
@@ -67,6 +68,7 @@ struct kb_s3_response {
 	char region[64];
 	bool versioned;
 	int64_t date;
+	int64_t lifetime_s;
 	int64_t retry_after_s;
 	char cause[256];
 };

@@ -189,7 +189,7 @@ static int64_t parse_time(const char *text)
  * @xml: its parser
  * @key: the key of the current object
  * @size: its size, or -1
- * @modified_ms: its time, or -1
+ * @about: its details; the time is -1 if it is unknown
  * @truncated: 1 if more pages follow, 0 if none does, -1 if that is unknown
  * @token: see kb_s3_page_check(); may be NULL
  */
@@ -197,7 +197,7 @@ struct page {
 	struct xml xml;
 	char key[KB_S3_TEXT_SIZE];
 	int64_t size;
-	int64_t modified_ms;
+	struct kb_listed about;
 	int truncated;
 	char *token;
 };
@@ -211,7 +211,7 @@ static bool next_object(struct page *p)
 
 	p->key[0] = '\0';
 	p->size = -1;
-	p->modified_ms = -1;
+	p->about = (struct kb_listed) { -1 };
 	while (next_element(x)) {
 		if (strncmp(x->path, root, strlen(root)) || (*name && *name != '/'))
 			return fail(x, "it is another kind of document");
@@ -220,7 +220,10 @@ static bool next_object(struct page *p)
 		else if (!strcmp(name, "/Contents/Size"))
 			p->size = parse_size(x->text);
 		else if (!strcmp(name, "/Contents/LastModified"))
-			p->modified_ms = parse_time(x->text);
+			p->about.modified_ms = parse_time(x->text);
+		else if (!strcmp(name, "/Contents/StorageClass"))
+			p->about.archived = !strcmp(x->text, "GLACIER") ||
+					    !strcmp(x->text, "DEEP_ARCHIVE");
 		else if (!strcmp(name, "/IsTruncated"))
 			p->truncated = !strcmp(x->text, "true") ? 1 : !strcmp(x->text, "false") ? 0 : -1;
 		else if (!strcmp(name, "/NextContinuationToken") && p->token)
@@ -228,7 +231,7 @@ static bool next_object(struct page *p)
 		else if (!strcmp(name, "/CommonPrefixes/Prefix"))
 			return fail(x, "it has folders in place of their objects");
 		else if (!strcmp(name, "/Contents"))
-			return (p->key[0] && p->size >= 0 && p->modified_ms >= 0) ||
+			return (p->key[0] && p->size >= 0 && p->about.modified_ms >= 0) ||
 			       fail(x, "an object lacks its key, its size or its time");
 	}
 	return false;
@@ -258,7 +261,7 @@ int kb_s3_page_visit(const char *xml, size_t len, kb_store_visit visit, void *ar
 	int ret = 0;
 
 	while (!ret && next_object(&p))
-		ret = visit(arg, p.key, (uint64_t)p.size, p.modified_ms);
+		ret = visit(arg, p.key, (uint64_t)p.size, p.about);
 	return ret;
 }
 

@@ -28,6 +28,17 @@ const char *kb_store_error(void)
 	return cause;
 }
 
+void kb_store_warn_expiry(const struct kb_store *place)
+{
+	const struct kb_expiry *expiry = place->expiry;
+	char span[24];
+
+	if (!expiry || !(expiry->backups_ms || expiry->history_ms))
+		return;
+	kb_warn("a lifecycle rule deletes objects in %s after %s, even if they are still needed",
+		place->location, kb_human_span(expiry->backups_ms ?: expiry->history_ms, span));
+}
+
 /* The length of "scheme" in "scheme://...", or 0 for a path */
 static size_t scheme_length(const char *location)
 {

@@ -22,17 +22,40 @@
 #define KB_KEY_STATE		"state/"
 /* A history has the same prefixes below this one. */
 #define KB_KEY_HISTORY		"_history/"
+/* Only a history has these prefixes. */
+#define KB_KEY_LOSSES		"losses/"
+#define KB_KEY_RESTORES		"restores/"
 
 struct kb_store;
 
+/**
+ * struct kb_listed - the details of an object in a listing
+ * @modified_ms: when it was written
+ * @archived: it has a storage class that cannot be read without a restore request
+ */
+struct kb_listed {
+	int64_t modified_ms;
+	bool archived;
+};
+
+/**
+ * struct kb_expiry - the shortest lifetimes that a bucket has announced to this command, or 0
+ * @backups_ms: for the objects and manifests of backups
+ * @history_ms: for the keys of the history
+ */
+struct kb_expiry {
+	atomic_int_least64_t backups_ms;
+	atomic_int_least64_t history_ms;
+};
+
 /* Called for each object of a listing, in any order. A nonzero result ends the listing and is returned. */
-typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, int64_t modified_ms);
+typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, struct kb_listed about);
 
 /**
  * struct kb_store_ops - a kind of store
  * @put: write an object, replacing one with that key
  * @get: read a whole object of at most @room bytes into @buf; -EFBIG if it has more. Sets *@len to
- *	the object's size, also with -EFBIG
+ *	the object's size, also with -EFBIG. A bucket returns -ENOMEDIUM for an archived object
  * @list: visit all objects whose keys begin with @prefix, which is "" or ends with "/"
  * @remove: remove an object; 0 also if there is none
  * @close: free the store
@@ -56,12 +79,14 @@ struct kb_store_ops {
  * @location: for messages; has no credentials
  * @remote: users other than this machine's root may be able to read the store
  * @versioned: a write has shown that it keeps old versions of objects, also of removed ones
+ * @expiry: NULL unless the store is a place in a bucket
  */
 struct kb_store {
 	const struct kb_store_ops *ops;
 	char *location;
 	bool remote;
 	atomic_bool versioned;
+	const struct kb_expiry *expiry;
 };
 
 /* An encrypted object begins with this magic string. */
@@ -99,6 +124,9 @@ int kb_store_open_dir(const char *path, bool create, struct kb_store **store);
 int kb_store_open_s3(const char *url, struct kb_store **store);
 /** kb_store_open_history() - the keys below KB_KEY_HISTORY; close it before @place */
 struct kb_store *kb_store_open_history(struct kb_store *place);
+
+/** kb_store_warn_expiry() - warn if the bucket has announced that objects of @place expire */
+void kb_store_warn_expiry(const struct kb_store *place);
 
 /** kb_store_fail() - note the cause of this thread's failure, and return @err, which is negative */
 int kb_store_fail(int err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

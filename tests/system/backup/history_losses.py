@@ -1,0 +1,86 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A history's losses fail the backup that finds them, and show until they are acknowledged."""
+import os
+import shutil
+
+from backup_lib import PLACE, as_json, call, ends_with
+from device_lib import kbroker, run, topic
+from history_lib import YEAR, Place, add, notices, numbered, trim
+from hold_lib import GROUPS
+from tap import equal
+
+
+def shown(title, place, offsets, wanted):
+    verified, listed = (call("backup", verb, place.path) for verb in ("verify", "list"))
+    equal(title, (verified.returncode, offsets in verified.stderr, offsets in listed.stderr,
+                  place.path in notices()), (wanted,) * 4)
+
+
+def gaps():
+    place = Place("held")
+    backup = "backup", place.path
+    topic("held", 1, f"{GROUPS}=__backup:far")
+    topic("free")
+    for name in "held", "free":
+        add(name, numbered(0, 3))
+    trim("held", 1)
+    ends_with("a first backup says where it begins", 0, (*backup, *YEAR, "--hold", "far"),
+              "begins at offset 1")
+    for name, status in ("free", 0), ("held", 1):
+        add(name, numbered(3, 6))
+        trim(name, 5)
+        ends_with(f"a gap in a {name} topic", status, backup, f"offsets 3 to 4 of {name}")
+    place.reads("the later records are saved", ["r5"], "--backup", "3", "--offset", "5")
+    ends_with("the next backup only warns", 0, backup, "has lost offsets 3 to 4")
+    place.prune()
+    shown("the gap stays visible", place, "offsets 3 to 4", True)
+    ends_with("it is acknowledged", 0, ("backup", "acknowledge", place.path), "offsets 3 to 4")
+    kbroker(*backup)
+    shown("and is no longer an error", place, "offsets 3 to 4", False)
+    ends_with("but is still listed", 0, ("backup", "list", place.path, "--history"),
+              "offsets 3 to 4 of held partition 0 (acknowledged)")
+
+    place.name = "young"
+    topic("young", 1, f"{GROUPS}=__backup:far")
+    add("young", numbered(0, 3))
+    trim("young", 2)
+    ends_with("a new topic has lost its first records", 1, backup, "offsets 0 to 1 of young")
+    place.reads("a reader is told", [], error="offsets 0 to 1")
+    shown("an earlier acknowledgement does not cover that", place, "offsets 0 to 1", True)
+    place.prune("--keep-history", "none")
+    shown("the losses go with the history", place, "offsets 0 to 1", False)
+
+
+def objects():
+    place = Place("t")
+    topic("t")
+    for number in range(3):
+        add("t", [f"r{number}"])
+        trim("t", number)
+        place.save(*YEAR)
+    place.prune()
+    first, second, _ = place.files()
+    os.rename(first, f"{PLACE}/aside")
+    os.unlink(second)
+    call("backup", "verify", place.path)
+    ends_with("a backup cannot replace lost objects", 1, place.backup(), "offsets 0 to 1")
+    shown("their loss stays visible", place, "offsets 0 to 1", True)
+    ends_with("it fails only one backup", 0, place.backup())
+    os.rename(f"{PLACE}/aside", first)
+    place.acknowledge()
+    equal("an object that is put back is no loss",
+          [(each["topic"], each["start"], each["end"], each["acknowledged"])
+           for each in as_json("backup", "list", place.path, "--history")["losses"]],
+          [("t", 1, 2, True)])
+    shown("the other is acknowledged", place, "offsets 1 to 1", False)
+    place.reads("but no reader skips it", ["r0"], error="offsets 1 to 1")
+
+
+def main():
+    gaps()
+    objects()
+    shutil.rmtree(PLACE)
+
+
+run(main)

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* "kbroker backup acknowledge": accepts the known losses of a history. */
+#include <errno.h>
+
+#include "backup/commands.h"
+#include "backup/ledger/losses.h"
+#include "kbroker.h"
+
+static int acknowledge(const struct kb_ledger *ledger, struct kb_losses *losses)
+{
+	struct kb_json js;
+	int err;
+
+	if (!ledger->span_ms)
+		return kb_fail(ENOENT, "name the place that was given to 'kbroker backup'",
+			       "%s keeps no history", ledger->place->location);
+	err = kb_losses_load(losses, ledger) ?: kb_losses_review(losses, KB_REVIEW_OPEN);
+	if (!err && !kb_losses_count(losses, KB_LOSS_OPEN))
+		kb_remark("the history has no unacknowledged losses");
+	err = err ?: kb_losses_acknowledge(losses);
+	if (err)
+		return kb_archive_refuse(err);
+	kb_losses_publish(losses);
+	if (kb.json) {
+		kb_json_init(&js, stdout, true);
+		kb_json_object(&js, NULL);
+		kb_losses_print(losses, &js);
+		kb_json_object_end(&js);
+		kb_json_finish(&js);
+	} else if (!kb.quiet) {
+		kb_losses_print(losses, NULL);
+	}
+	return kb_out_check();
+}
+
+/** kb_backup_acknowledge() - "kbroker backup acknowledge PLACE" */
+int kb_backup_acknowledge(int argc, char **argv)
+{
+	struct kb_losses losses = { 0 };
+	struct kb_archive archive;
+	struct kb_ledger ledger;
+	int ret = kb_archive_open(argv[0], KB_NEEDS_PLACE, &archive);
+
+	(void)argc;
+	if (ret != KB_OK)
+		return ret;
+	ret = kb_ledger_load(&archive, &ledger) ?: acknowledge(&ledger, &losses);
+	kb_losses_free(&losses);
+	kb_ledger_free(&ledger);
+	kb_archive_close(&archive);
+	return ret;
+}
