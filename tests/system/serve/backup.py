@@ -21,10 +21,13 @@ def records():
 
 def there_and_back():
     place, values = directory("backups"), [f"{number:03}" for number in range(300)]
-    with Broker("--topic", "t:3"):
+    with Broker("--topic", "t:3") as broker:
         kcat("-Pt", "t", "-K:", "-H", "from=host", "-z", "zstd",
              given="".join(f"key{value}:{value}\n" for value in values))
         wanted = records()
+        for path in "/tmp/new", "/tmp", "relative", "/run/new/", "/dev/new":
+            ends(f"a backup to {path}, which is in memory, is refused",
+                 broker.exec("kbroker", "backup", path), 1, "(?s)in the memory.*--share")
     ends("the manual's command makes a backup",
          call("--share", place, "--", "kbroker-serve", "exec", "kbroker", "backup", "there",
               cwd=place), 0, "")
@@ -35,6 +38,9 @@ def there_and_back():
         broker.sh(f"kbroker restore {place}/back")
         equal("a loaded module has read all values", kcat("-Ceqt", "copy").split(), values)
         equal("the records are back, with offsets, times, keys and headers", records(), wanted)
+        (place / "link").symlink_to("/tmp")
+        ends("a link from a shared directory into memory is refused",
+             broker.exec("kbroker", "backup", f"{place}/link/new"), 1, "in the memory")
 
 
 run(there_and_back)
