@@ -8,6 +8,7 @@
 #include "auth/mapping.h"
 #include "auth/user.h"
 #include "broker/cluster.h"
+#include "codec/hold.h"
 #include "control/config_set.h"
 
 /* Dead letters can be jobs again. A longer chain of such topics counts as a loop. */
@@ -249,6 +250,9 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 {
 	if (client->trusted)
 		return true;
+	/* Every request that joins a group or changes its offsets needs one of these two rights. */
+	if (kbr_group_is_hold(name) && (operation == KBR_ACL_READ || operation == KBR_ACL_DELETE))
+		return kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
 	if (!kbr_client_uses_acls(client))
 		return (operation != KBR_ACL_DELETE && operation != KBR_ACL_ALTER_CONFIGS) ||
 		       kbr_client_is_owner(client) ||
@@ -373,7 +377,8 @@ int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic
 
 bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name)
 {
-	if (!kbr_process_is_denied(cred, broker, KBR_ACL_READ, KBR_ACL_GROUP, name))
+	if (!kbr_group_is_hold(name) &&
+	    !kbr_process_is_denied(cred, broker, KBR_ACL_READ, KBR_ACL_GROUP, name))
 		return true;
 	kbr_audit_note_join(broker, name);
 	return false;

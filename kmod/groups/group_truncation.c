@@ -12,18 +12,12 @@
  */
 #include "broker/cluster.h"
 #include "broker/replica.h"
+#include "codec/hold.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
 #include "groups/group_truncation.h"
 #include "groups/group_txn.h"
-
-/* Backups and forwarding mirrors commit only for retention.hold.groups. */
-static bool kbr_group_is_hold(const struct kbr_str *name)
-{
-	return name->len > 9 &&
-	       (!memcmp(name->at, "__backup:", 9) || !memcmp(name->at, "__mirror:", 9));
-}
 
 u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *part, s64 offset)
 {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The retention of a topic, and the configs by which it waits for groups; see hold.h. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/limits.h"
+#include "codec/hold.h"
 #include "hold.h"
 #include "kbroker.h"
 #include "objects.h"
@@ -34,6 +36,16 @@ bool kb_hold_names(const char *groups, const char *group)
 		groups += len + (groups[len] == ',');
 	}
 	return false;
+}
+
+int kb_hold_check_join(const char *group)
+{
+	const struct kbr_str name = { .at = group, .len = (int32_t)strlen(group) };
+
+	if (!kbr_group_is_hold(&name))
+		return KB_OK;
+	return kb_fail(EACCES, "choose another name",
+		       "cannot join group %s: it is reserved for a backup or a mirror", group);
 }
 
 int64_t kb_hold_retention_ms(int64_t retention_ms, const char *max_ms)

@@ -39,6 +39,8 @@ bool kb_config_is_own(const char *name);
 bool kb_config_same(const char *a, const char *b);
 /** kb_hold_names() - does @groups, the value of retention.hold.groups or NULL, name @group? */
 bool kb_hold_names(const char *groups, const char *group);
+/** kb_hold_check_join() - refuse to join a backup's or mirror's group; KB_OK or KB_REFUSED */
+int kb_hold_check_join(const char *group);
 /**
  * kb_hold_retention_ms() - the age at which a named group's unfinished records are deleted, or -1 for never
  * @max_ms: the value of retention.hold.max.ms, or NULL for its default

@@ -16,6 +16,7 @@
 
 #include "device.h"
 #include "groups/groups.h"
+#include "hold.h"
 #include "kbroker.h"
 #include "lib/member.h"
 #include "objects.h"
@@ -409,7 +410,7 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 	int64_t began = kb_mono_ms();
 	int ret;
 
-	ret = read_options(&g);
+	ret = read_options(&g) ?: kb_hold_check_join(g.group);
 	if (ret == KB_OK)
 		ret = kb_topic_dev_await(topic, &g.dev);
 	if (ret == KB_OK)

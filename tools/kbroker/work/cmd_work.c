@@ -28,7 +28,8 @@ static int read_options(struct kb_work_options *options, struct kb_work_queues *
 	queues->group = kb_opt_get("group");
 	if (!queues->group)
 		return kb_usage("--group is missing: give any name, and the same one to all workers of the queue");
-	ret = kb_check_queue(queues->group) ?: kb_opt_s64("jobs", 1, KBROKER_WORKER_JOBS_MAX, &jobs);
+	ret = kb_check_queue(queues->group) ?: kb_hold_check_join(queues->group) ?:
+	      kb_opt_s64("jobs", 1, KBROKER_WORKER_JOBS_MAX, &jobs);
 	queues->jobs = (uint32_t)jobs;
 	/* Elsewhere a bare number means ms. Here "--timeout 30" would then make a dead letter of each job. */
 	return ret ?: kb_opt_s64("count", 1, INT64_MAX, &options->count) ?:
