@@ -287,9 +287,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "retention.hold.groups", NULL, KBR_CONFIG_GROUPS, TOPIC(log.hold), .level = 7 },
 	/*
-	 * A segment is deleted once its newest record is older than this and than ``retention.ms``, even
-	 * if a group of ``retention.hold.groups`` has not finished it. -1: no limit. A topic lists it only
-	 * while it is set.
+	 * How long ``retention.hold.groups`` keeps an unfinished segment. ``retention.ms`` applies
+	 * again once both the segment's newest record and its last write are older than this.
+	 * -1: no limit. A topic lists it only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "retention.hold.max.ms", NULL, KBR_CONFIG_S64, TOPIC(log.hold_ms), -1, S64_MAX, KBR_HOLD_MS_DEFAULT,

@@ -318,7 +318,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "retention.hold.groups", KBR_CONFIG_TYPE_LIST,
 	  "The consumer groups and queues for which retention.ms waits: it deletes a segment only when each of them has committed or finished all its records, or after retention.hold.max.ms. A group without a position keeps all records, and the offsets that a group has committed for the topic do not expire. __mirror:NAME names a mirror that forwards the topic, and __backup:NAME the backups with --hold NAME. retention.bytes and the deletion of records still apply. A compacted topic refuses it, and a cluster needs level 7. A topic lists it only while it is set." },
 	{ "retention.hold.max.ms", KBR_CONFIG_TYPE_LONG,
-	  "A segment is deleted once its newest record is older than this and than retention.ms, even if a group of retention.hold.groups has not finished it. -1: no limit. A topic lists it only while it is set." },
+	  "How long retention.hold.groups keeps an unfinished segment. retention.ms applies again once both the segment's newest record and its last write are older than this. -1: no limit. A topic lists it only while it is set." },
 	{ "retention.ms", KBR_CONFIG_TYPE_LONG,
 	  "A segment is deleted once its newest record is older than this, or later if the clock has jumped or retention.hold.groups keeps it. -1: no limit." },
 	{ "sasl.oauthbearer.clock.skew.seconds", KBR_CONFIG_TYPE_INT,

@@ -178,12 +178,10 @@ static bool kbr_log_is_older(s64 ms, s64 now_ms, s64 retention_ms)
 	return ms < now_ms && now_ms - ms > retention_ms;
 }
 
-/* Is segment @i of @list older than @retention_ms, however the clock has jumped since? */
-static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list, unsigned int i,
-			       s64 now_ms, s64 retention_ms)
+/* Is @ms, a time of segment @i, older than @retention_ms, however the clock has jumped since? */
+static bool kbr_log_has_aged(struct kbr_log *log, const struct kbr_segment_list *list,
+			     unsigned int i, s64 ms, s64 now_ms, s64 retention_ms)
 {
-	s64 ms = kbr_log_largest_timestamp(log, list->seg[i]);
-
 	while (kbr_log_is_older(ms, now_ms, retention_ms)) {
 		if (kbr_log_is_older(kbr_clock_jumps_correct(&log->env->jumps, ms), now_ms, retention_ms))
 			return true;
@@ -201,14 +199,22 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 	return false;
 }
 
-/* Returns the age at which a segment expires, or -1 for never. @finished: no group needs its records any more. */
-static s64 kbr_log_retention_ms(const struct kbr_log_config *config, bool finished)
+/* Has segment @i of @list expired? @finished: no group needs its records any more. */
+static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list,
+			       unsigned int i, s64 now_ms, bool finished)
 {
-	s64 retention_ms = READ_ONCE(config->retention_ms), hold_ms = READ_ONCE(config->hold_ms);
+	bool held = !finished && READ_ONCE(log->config->hold);
+	s64 hold_ms = held ? READ_ONCE(log->config->hold_ms) : 0;
+	s64 retention_ms = READ_ONCE(log->config->retention_ms);
+	struct kbr_segment *seg = list->seg[i];
 
-	if (finished || !READ_ONCE(config->hold))
-		return retention_ms;
-	return retention_ms < 0 || hold_ms < 0 ? -1 : max(retention_ms, hold_ms);
+	if (retention_ms < 0 || hold_ms < 0 ||
+	    !kbr_log_has_aged(log, list, i, kbr_log_largest_timestamp(log, seg), now_ms,
+			      max(retention_ms, hold_ms)))
+		return false;
+	/* Imported records are old when they arrive, so a hold also counts from the last write. */
+	return !hold_ms ||
+	       kbr_log_has_aged(log, list, i, kbr_log_written_ms(log, seg), now_ms, hold_ms);
 }
 
 /* Returns the number of segments at the log's start that are due for deletion. */
@@ -223,7 +229,6 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 		struct kbr_segment *seg = list->seg[i];
 		bool active = i == list->count - 1, due;
 		s64 next = active ? log->end : list->seg[i + 1]->base;
-		s64 retention_ms = kbr_log_retention_ms(log->config, next <= finished);
 
 		if (next > hw || (active && !seg->size))
 			break;
@@ -231,8 +236,8 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 		if (!due && READ_ONCE(log->config->retain)) {
 			if (retention_bytes >= 0 && total >= (u64)retention_bytes)
 				due = total - retention_bytes >= seg->size;
-			if (!due && retention_ms >= 0)
-				due = kbr_log_is_expired(log, list, i, now_ms, retention_ms);
+			if (!due)
+				due = kbr_log_is_expired(log, list, i, now_ms, next <= finished);
 		}
 		if (!due)
 			break;

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Retention waits for the groups and queues of retention.hold.groups, at a standalone broker."""
 import json
+import os
 import shutil
 import subprocess
 
@@ -61,6 +62,9 @@ def consumers(name):
     kbroker("topic", "alter", name, "--partitions", "2", *options(*SHORT, f"{GROUPS}=one,two", f"{MAX}={10 * HOUR}"))
     age(name, 11, 2, 2, 2, 2, 0, 0)
     age(name, 2, 2, partition=1)
+    equal("a record that is older than the maximum when it arrives is held", settled(name), [0, 0])
+    for base in 0, 1:
+        os.utime(f"{DIR}/{name}-0/{base:020}.log", ((now_ms() - 11 * HOUR) / 1000,) * 2)
     equal("groups that do not exist keep all records up to the maximum age", settled(name), [1, 0])
     commit("one", f"{name}:0", 7)
     commit("stranger", name, 1)
@@ -77,6 +81,17 @@ def consumers(name):
     equal("nor does retention.bytes", settled(name), [5, 2])
     kbroker("topic", "alter", name, "--delete-config", GROUPS)
     equal("without the hold, retention goes on", reaches(name, [5, 4]), [5, 4])
+
+
+def imported(name):
+    for count, holder in enumerate(("__backup:s3", "__mirror:hub", "importers")):
+        alter(name, *SHORT, f"{GROUPS}={holder}", f"{MAX}=30d")
+        age(name, 40 * 24)
+        equal(f"{holder} holds an imported record", settled(name), [count])
+        text = kbroker("topic", "describe", name)
+        say("after its write" in text, "describe says from when the limit counts", text)
+        alter(name, f"{MAX}=100")
+        equal("the limit still ends the hold", reaches(name, [count + 1]), [count + 1])
 
 
 def queue(name):
@@ -173,4 +188,4 @@ def restore(name):
     shutil.rmtree(PLACE)
 
 
-run_parts(configs, consumers, queue, later, back, expiry, warnings, restore)
+run_parts(configs, consumers, imported, queue, later, back, expiry, warnings, restore)

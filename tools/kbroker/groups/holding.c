@@ -74,7 +74,7 @@ static void judge_backup(const struct kb_held_topic *topic, const struct kb_grou
 			 kb_human_bytes(unsaved, now), kb_human_bytes(max_bytes, limit));
 	else if (max_ms >= 0 && holding->age_ms >= max_ms - max_ms / 4)
 		snprintf(holding->text, sizeof(holding->text),
-			 "a record that is not saved is %s old, and %s lets it go at %s",
+			 "an unsaved record is %s old, and %s keeps it up to %s after its write",
 			 kb_human_span(holding->age_ms, now), KB_CONFIG_HOLD_MAX,
 			 kb_human_span(max_ms, limit));
 	else
@@ -86,7 +86,7 @@ void kb_holding_find(const struct kb_held_topic *topic, const char *name, const 
 		     struct kb_holding *holding)
 {
 	int64_t retention_ms = topic->hold->ms, max_ms = topic->hold->held_ms;
-	char span[24], end[64] = "";
+	char span[24], end[72] = "";
 	bool unplaced;
 
 	*holding = (struct kb_holding){
@@ -101,7 +101,10 @@ void kb_holding_find(const struct kb_held_topic *topic, const char *name, const 
 		holding->is_long = holding->age_ms - retention_ms > MIN(retention_ms, DAY_MS);
 		holding->is_ending = max_ms >= 0 && holding->age_ms >= max_ms - max_ms / 4;
 	}
-	if (max_ms >= 0)
+	if (max_ms >= 0 && holding->age_ms > max_ms)
+		snprintf(end, sizeof(end), " and is kept for up to %s after its write",
+			 kb_human_span(max_ms, span));
+	else if (max_ms >= 0)
 		snprintf(end, sizeof(end), " and is kept until it is %s old", kb_human_span(max_ms, span));
 	if (holding->age_ms < 0)
 		snprintf(holding->text, sizeof(holding->text), "%s",
