@@ -41,9 +41,19 @@ static const char *nth_audience(const json_t *claim, size_t n)
 	return json_string_value(json_is_array(claim) || n ? json_array_get(claim, n) : claim);
 }
 
-static bool check_audience(const json_t *claims, const char *expected, struct kt_verdict *verdict)
+/* Amazon Cognito's access tokens have no audience, so the client's id stands in for it. */
+static const json_t *audience_claim(const json_t *claims)
 {
 	const json_t *claim = json_object_get(claims, "aud");
+
+	if (!claim && !strcmp(kt_json_text(claims, "token_use"), "access"))
+		return json_object_get(claims, "client_id");
+	return claim;
+}
+
+static bool check_audience(const json_t *claims, const char *expected, struct kt_verdict *verdict)
+{
+	const json_t *claim = audience_claim(claims);
 	const char *audience;
 	size_t i;
 

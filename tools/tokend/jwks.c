@@ -47,6 +47,10 @@ static json_t *public_part(const json_t *key)
 		if (value && !json_is_null(value) && json_object_set(part, *name, value))
 			return NULL;
 	}
+	/* A SPIFFE bundle has its own word for keys that sign tokens. */
+	if (!strcmp(kt_json_text(key, "use"), "jwt-svid") &&
+	    json_object_set_new(part, "use", json_string("sig")))
+		return NULL;
 	return json_incref(part);
 }
 

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Logins with tokens, whose keys are in a file of the host or at a provider."""
-from sasl_lib import bearer_verdict, send_bearer
+import re
+
+from sasl_lib import bearer_verdict, produced, send_bearer
 from serve_clients import connect
-from serve_lib import HOME, PATIENCE, WORK, Broker, call, ends, run
+from serve_lib import HOME, PATIENCE, TOP, WORK, Broker, call, ends, run
 from tap import equal, say
-from token_lib import Key, Provider, message, options, write_keys
+from token_lib import ISSUER, Key, Provider, message, options, write_keys
 from waits import comes_true
 
 TOKENS = "--sasl", "--sasl-mechanism=oauthbearer", "--listener-user=0"
@@ -45,4 +47,18 @@ def from_provider():
         say(broker.says("status 503"), "the launcher warns of that")
 
 
-run(from_file, from_provider)
+def from_manual():
+    page = (TOP / "Documentation/oauth.rst").read_text().replace("\\\n", "")
+    example = re.search(r"^  kbroker-serve (--sasl .*)", page, re.M)[1]
+    grant = re.search(r"kbroker acl add \S+ write topic:orders(?!.*acl add)", page, re.S)[0]
+    write_keys(HOME / "keys.json", OLD)
+    words = example.replace("$PWD", str(HOME)).replace("$realm", ISSUER).split()
+    with Broker("-d", "manual", *words) as broker:
+        broker.sh("kbroker topic create orders; " + grant.replace("PRINCIPAL", "User:oauth:alice"))
+        for subject, error in ("alice", 0), ("stranger", 29):
+            client = send_bearer(connect(), message(OLD.token(subject)))
+            equal(f"the manual's example answers a write of {subject} with {error}",
+                  (bearer_verdict(client), produced(client, "orders")), ("accepted", error))
+
+
+run(from_manual, from_file, from_provider)

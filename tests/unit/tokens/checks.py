@@ -126,6 +126,18 @@ def wrong_claims():
     refused("an empty item is no audience", EC.token(aud=""), "audience", expected_audience="a,,b")
 
 
+def dialects():
+    cognito = {"aud": None, "token_use": "access", "client_id": AUDIENCE}
+    accepted("Cognito's access token", EC.token(**cognito))
+    for change in ({"client_id": "other"}, {"client_id": None}, {"token_use": "id"},
+                   {"token_use": None}, {"aud": "other"}, {"aud": []}):
+        refused(f"the same with {change}", EC.token(**cognito | change), "audience")
+    bundle = write_keys(f"{HERE}/bundle", EC.jwk | {"use": "jwt-svid"},
+                        RSA.jwk | {"use": "x509-svid"})
+    accepted("a SPIFFE bundle", EC.token("spiffe://a/b"), "oauth:spiffe://a/b", url=bundle)
+    refused("its key for certificates", RSA.token(), "not meant for signatures", url=bundle)
+
+
 def right_claims():
     accepted("lists of audiences", EC.token(aud=["a", "b c"]), expected_audience=" x , b c ,y")
     accepted("a fraction, and no iat", EC.token(exp=NOW + 3600.5, iat=None, nbf=NOW))
@@ -201,6 +213,7 @@ def providers():
     equal("only the configured URL was fetched", set(provider.requests), {"/keys"})
 
 
-for part in algorithms, signatures, forms, wrong_claims, right_claims, typed, settings, providers:
+for part in (algorithms, signatures, forms, wrong_claims, right_claims, dialects, typed, settings,
+             providers):
     part()
 done_testing()
