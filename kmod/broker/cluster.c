@@ -25,6 +25,8 @@
 struct kbr_peer_entry {
 	struct kbr_peer peer;
 	struct kbr_peer_stats stats[KBR_FETCH_LINKS_MAX];
+	u64 late_ms;
+	s64 late_until_ms;
 	struct kbr_route *routes;
 };
 
@@ -537,6 +539,21 @@ void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int lin
 	spin_unlock(&cluster->lock);
 }
 
+void kbr_cluster_peer_late(struct kbr_broker *broker, s32 id, s64 from_ms, s64 until_ms)
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+	struct kbr_peer_entry *entry;
+
+	spin_lock(&cluster->lock);
+	entry = xa_load(&cluster->peers, id);
+	/* Many partitions wait at the same time, which counts only once. */
+	if (entry && until_ms > entry->late_until_ms) {
+		entry->late_ms += until_ms - max(from_ms, entry->late_until_ms);
+		entry->late_until_ms = until_ms;
+	}
+	spin_unlock(&cluster->lock);
+}
+
 /* Sum up the array @link into @sum. The peer counts as connected if every link that fetches partitions is. */
 static void kbr_peer_stats_sum(struct kbr_peer_stats *sum, const struct kbr_peer_stats *link)
 {
@@ -563,8 +580,10 @@ void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_s
 		return;
 	spin_lock(&cluster->lock);
 	entry = xa_load(&cluster->peers, id);
-	if (entry)
+	if (entry) {
 		kbr_peer_stats_sum(stats, entry->stats);
+		stats->late_ms = entry->late_ms;
+	}
 	spin_unlock(&cluster->lock);
 }
 

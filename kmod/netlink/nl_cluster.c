@@ -281,6 +281,7 @@ static int kbr_nl_peer_fill_stats(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u64(skb, KBROKER_A_PEER_FETCHES, stats.fetches) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_PEER_BYTES, stats.bytes) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_PEER_ERROR, stats.error) ||
+	    kbr_nl_put_u64(skb, KBROKER_A_PEER_LATE_MS, stats.late_ms) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_PEER_FOLLOWED, stats.followed))
 		return -EMSGSIZE;
 	return 0;

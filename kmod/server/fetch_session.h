@@ -62,6 +62,8 @@ struct kbr_server;
  * @slack: follower: how many committed records it may lack while the partition waits for a "turn", that is, for being
  *	among the few lagging partitions that may catch up at a time
  * @turn_end: follower: end offset of the partition's turn, until the follower has synced it; else 0
+ * @sent_ms: follower: when it was sent records that it has not confirmed yet (monotonic), or 0
+ * @sent_offset: follower: the first of these records
  * @turn: follower: the current response is this partition's turn
  * @waits: follower: the partition is @throttled because it waits for a turn
  * @served: the current response has records of this partition
@@ -103,6 +105,8 @@ struct kbr_fetch_part {
 	s64 cleaned_told;
 	s64 slack;
 	s64 turn_end;
+	s64 sent_ms;
+	s64 sent_offset;
 	bool turn;
 	bool waits;
 	bool served;

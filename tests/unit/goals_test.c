@@ -42,6 +42,10 @@ struct ailments {
 	bool deaf;		/* the listener */
 	bool deaf_unnoticed;	/* until the probes are repeated */
 	u32 cut;		/* a bit for each peer with which large messages fail */
+	u32 late;		/* a bit for each follower that delays commits */
+	u8 tokens;		/* enum kbd_probe_result; 0: there is no such probe */
+	u8 keys;		/* the same */
+	u64 keys_ms;		/* when the keys were fetched, or began to fail */
 };
 
 static struct world {
@@ -142,6 +146,14 @@ static void add_probe(struct kbd_condition *condition, u8 kind, s32 id, bool fai
 	kbd_condition_add(condition, &probe);
 }
 
+static void add_observed(struct kbd_condition *condition, u8 kind, s32 id, u8 result, u32 for_ms)
+{
+	if (!result)
+		return;
+	add_probe(condition, kind, id, result == KBD_PROBE_FAILED);
+	condition->probe[condition->count - 1].for_ms = for_ms;
+}
+
 static const struct kbd_condition *on_condition(void *arg, s32 id)
 {
 	const struct ailments *ill = &w.ill[id];
@@ -158,6 +170,11 @@ static const struct kbd_condition *on_condition(void *arg, s32 id)
 		if (peer != id && w.node[peer].daemon)
 			add_probe(&condition, KBD_PROBE_PEER, peer, !w.node[peer].alive ||
 				  ((ill->cut >> peer | w.ill[peer].cut >> id) & 1));
+	for (peer = 1; peer < NODES; peer++)
+		if (ill->late >> peer & 1)
+			add_observed(&condition, KBD_PROBE_FOLLOWER, peer, KBD_PROBE_FAILED, 9000);
+	add_observed(&condition, KBD_PROBE_TOKENS, 0, ill->tokens, 0);
+	add_observed(&condition, KBD_PROBE_KEYS, 0, ill->keys, w.now - ill->keys_ms);
 	return w.node[id].alive ? &condition : NULL;
 }
 
@@ -1416,6 +1433,52 @@ static void most_sick(void)
 	end();
 }
 
+static void fetch_keys(s32 id, bool works)
+{
+	w.ill[id].tokens = works ? KBD_PROBE_OK : 0;
+	w.ill[id].keys = works ? KBD_PROBE_OK : KBD_PROBE_FAILED;
+	w.ill[id].keys_ms = w.now;
+}
+
+static void provider_outage(void)
+{
+	s32 id;
+
+	begin_well(3);
+	w.ill[1].tokens = KBD_PROBE_FAILED;
+	expect(rests(30));
+	for (id = 1; id <= 3; id++)
+		fetch_keys(id, true);
+	/* The nodes notice the outage one by one, and its end, too. */
+	for (id = 1; id <= 3; id++) {
+		fetch_keys(id, false);
+		expect(rests(100) && !FOUND(KBD_FOUND_MOST_SICK));
+	}
+	for (id = 1; id <= 3; id++) {
+		fetch_keys(id, true);
+		expect(rests(20));
+	}
+	/* Now only one node is cut off from the provider. */
+	fetch_keys(1, false);
+	expect(rests(10));
+	fetch_keys(2, true);
+	pass(61);
+	expect(!leaders(1) && in_sync(1) == 3);
+	end();
+}
+
+static void slow_link(void)
+{
+	begin_well(3);
+	w.ill[1].late = 1 << 2 | 1 << 3;
+	expect(rests(1) && FOUND(KBD_FOUND_REPLICATION_SLOW) == 1);
+	w.ill[2].late = 1 << 1;
+	w.ill[3].late = 1 << 1;
+	expect(rests(60) && FOUND(0) == 1 && FOUND(KBD_FOUND_REPLICATION_SLOW));
+	expect(kbd_controller_verdicts(w.ctl, w.now)->chart[0].signs.delay.ms);
+	end();
+}
+
 static void unrelated(void)
 {
 	begin_well(3);
@@ -1545,6 +1608,8 @@ const struct tap_case goals_cases[] = {
 	{ "sick: large messages that fail are blamed on the node that they share", bad_links },
 	{ "sick: nothing moves if most nodes are sick or overloaded", most_sick },
 	{ "sick: the listeners of most nodes do not excuse a dead disk", unrelated },
+	{ "sick: an outage of the identity provider moves nothing", provider_outage },
+	{ "sick: a link that is slow both ways names only its node", slow_link },
 	{ "sick: the disks of a busy topic are not slow", busy_topic },
 	{ "sick: a disk that fails now and then stays out", fitful_disk },
 	{ "sick: a cluster below level 8 has no verdicts", old_level },

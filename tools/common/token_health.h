@@ -21,11 +21,13 @@ enum kt_token_trouble {
 /**
  * struct kt_token_health - the state of a broker that offers OAUTHBEARER
  * @trouble: the verdict
+ * @lacks_keys: tokens are unusable only for lack of keys, which may be the provider's fault
  * @why: its reason, or ""
  * @daemon: the state of kbroker-tokend
  */
 struct kt_token_health {
 	enum kt_token_trouble trouble;
+	bool lacks_keys;
 	char why[KT_PROBLEM_SIZE];
 	struct kt_tokens_state daemon;
 };
@@ -38,6 +40,7 @@ static inline void kt_token_health_read(struct kt_token_health *health, const ch
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	health->trouble = KT_TOKENS_UNUSABLE;
+	health->lacks_keys = false;
 	if (needs) {
 		snprintf(health->why, sizeof(health->why), "OAUTHBEARER needs %s", needs);
 	} else if (!runs) {
@@ -53,6 +56,8 @@ static inline void kt_token_health_read(struct kt_token_health *health, const ch
 			health->trouble = KT_TOKENS_FINE;
 		else if (health->daemon.keys)
 			health->trouble = KT_TOKENS_STALE;
+		else
+			health->lacks_keys = true;
 	}
 }
 

@@ -389,6 +389,7 @@ const struct kb_attr_def kb_peer_attrs[] = {
 	{ KBROKER_A_PEER_BYTES, KB_ATTR_U64, "bytes" },
 	{ KBROKER_A_PEER_ERROR, KB_ATTR_U32, "error" },
 	{ KBROKER_A_PEER_FOLLOWED, KB_ATTR_U32, "followed" },
+	{ KBROKER_A_PEER_LATE_MS, KB_ATTR_U64, "late_ms" },
 	{ 0 }
 };
 

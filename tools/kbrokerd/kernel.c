@@ -16,6 +16,7 @@
 #include <linux/kbroker_netlink.h>
 
 #include "daemon.h"
+#include "delays.h"
 #include "kbrokerd/state/listeners.h"
 #include "kbrokerd/state/state.h"
 #include "kernel.h"
@@ -82,6 +83,7 @@ struct listing {
  * @absent_ms: earliest time of the next check for the module; only for the netlink thread
  * @listeners_read: @listeners is up to date; only for the netlink thread
  * @withdrawn: the broker's enum kbroker_withdrawn, or -1 if it has none; only for that thread
+ * @delays_second: when @delays was last updated; only for the netlink thread
  * @lock: protects all that follows
  * @stop: the netlink thread shall end
  * @tls: enum kbroker_cluster_tls that the broker shall have
@@ -89,6 +91,7 @@ struct listing {
  * @err: result of the last poll of the broker's state
  * @kernel: the broker's state at that poll
  * @listeners: the broker's listeners, as in KBD_A_LISTENERS
+ * @delays: the recent waits for followers
  * @queue: updates for the kernel
  * @last: end of @queue
  * @telling: an update that was taken from @queue is being sent
@@ -129,6 +132,7 @@ struct kbd_kernel_io {
 	u64 absent_ms;
 	bool listeners_read;
 	int withdrawn;
+	u64 delays_second;
 	pthread_mutex_t lock;
 	bool stop;
 	u8 tls;
@@ -136,6 +140,7 @@ struct kbd_kernel_io {
 	int err;
 	struct kbd_kernel kernel;
 	struct kbd_buf listeners;
+	struct kbd_delays delays;
 	struct told *queue;
 	struct told **last;
 	bool telling;
@@ -840,6 +845,32 @@ static void find_listeners(struct kbd_kernel_io *io)
 	kbd_buf_free(&found);
 }
 
+static u64 now_second(void)
+{
+	return uv_hrtime() / 1000000000;
+}
+
+static void take_delay(const struct kb_nl_msg *msg, void *arg)
+{
+	struct kbd_kernel_io *io = arg;
+
+	pthread_mutex_lock(&io->lock);
+	kbd_delays_note(&io->delays, kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]),
+			kb_attr_u64(msg->attrs[KBROKER_A_PEER_LATE_MS]), io->delays_second);
+	pthread_mutex_unlock(&io->lock);
+}
+
+/* Only this thread writes @io->err, so it needs no lock to read it. */
+static void find_delays(struct kbd_kernel_io *io)
+{
+	u64 second = now_second();
+
+	if (io->err || second == io->delays_second)
+		return;
+	io->delays_second = second;
+	dump(io, KBROKER_CMD_PEER_GET, KBROKER_A_PEER_BROKER, take_delay, io);
+}
+
 static void take_tail(const struct kb_nl_msg *msg, void *arg)
 {
 	static const u16 types[] = {
@@ -1092,6 +1123,7 @@ static void *talk(void *arg)
 			find_open(io);
 		if (sizes)
 			find_sizes(io);
+		find_delays(io);
 		wait_news(io, LOOK_MS);
 	}
 	return NULL;
@@ -1116,6 +1148,13 @@ int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel)
 	*kernel = io->kernel;
 	pthread_mutex_unlock(&io->lock);
 	return err;
+}
+
+void kbd_kernel_delays(struct kbd_kernel_io *io, struct kbd_condition *condition)
+{
+	pthread_mutex_lock(&io->lock);
+	kbd_delays_report(&io->delays, now_second(), condition);
+	pthread_mutex_unlock(&io->lock);
 }
 
 bool kbd_kernel_listeners(struct kbd_kernel_io *io, struct kbd_buf *known)

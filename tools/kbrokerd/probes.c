@@ -7,8 +7,10 @@
 
 #include "common/helper.h"
 #include "common/probe/probe.h"
+#include "common/token_health.h"
 #include "daemon.h"
 #include "echo.h"
+#include "kbrokerd/controller/access.h"
 #include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/state.h"
@@ -106,6 +108,10 @@ struct peer {
  * @disk: the results of the disk
  * @listener: the results of the listeners
  * @peer: the other nodes
+ * @token_pace: when the state of kbroker-tokend is read
+ * @tokens: whether tokens can be checked
+ * @keys: whether the provider's keys arrive
+ * @keys_fine_ms: when the last fetch of the keys was last known not to have failed
  */
 struct kbd_probes {
 	struct kbd_daemon *daemon;
@@ -122,6 +128,10 @@ struct kbd_probes {
 	struct record disk;
 	struct record listener[KT_PROBE_LISTENERS];
 	struct peer peer[PEERS];
+	struct pace token_pace;
+	struct record tokens;
+	struct record keys;
+	u64 keys_fine_ms;
 };
 
 /* ---- paces and results ---- */
@@ -363,6 +373,54 @@ bool kbd_probes_invite(const struct kbd_probes *probes)
 	return false;
 }
 
+/* ---- tokens ---- */
+
+static void note_tokens(struct kbd_probes *probes, struct record *record, enum kbd_probe_kind kind,
+			const struct kt_token_health *health)
+{
+	struct kt_try try = { .name = "for OAUTHBEARER" };
+
+	if (health->trouble == KT_TOKENS_UNUSABLE)
+		kt_try_end(&try, KT_TRY_FAILED, "%s", health->why);
+	record->probe.kind = kind;
+	note(probes, record, &probes->token_pace, &try);
+}
+
+static void note_keys(struct kbd_probes *probes, const struct kt_token_health *health)
+{
+	s64 age_ms = time(NULL) * 1000LL - health->daemon.fetched_ms;
+
+	if (!health->daemon.problem[0])
+		probes->keys_fine_ms = probes->now_ms;
+	if (!health->lacks_keys && (health->trouble || !health->daemon.keys)) {
+		probes->keys = (struct record){ 0 };
+		return;
+	}
+	note_tokens(probes, &probes->keys, KBD_PROBE_KEYS, health);
+	/* This wraps around for keys that are older than the daemon, and age() wraps back. */
+	probes->keys.since_ms = health->lacks_keys ? probes->keys_fine_ms :
+						     probes->now_ms - (age_ms > 0 ? age_ms : 0);
+}
+
+static void tick_tokens(struct kbd_probes *probes)
+{
+	const struct kbd_state *state = kbd_controller_state(probes->daemon->ctl);
+	struct kt_token_health health = { 0 };
+	bool unguarded;
+
+	if (!is_due(probes, &probes->token_pace))
+		return;
+	begin(probes, &probes->token_pace);
+	if (kbd_access_offers_tokens(state, probes->daemon->conf.self.id, &unguarded))
+		kt_token_health_read(&health, unguarded ? KT_TOKENS_NEED_RIGHTS : NULL);
+	if (health.daemon.keys || (health.trouble && !health.lacks_keys))
+		note_tokens(probes, &probes->tokens, KBD_PROBE_TOKENS, &health);
+	else
+		probes->tokens = (struct record){ 0 };
+	note_keys(probes, &health);
+	rest(probes, &probes->token_pace, AGAIN_MS);
+}
+
 /* ---- other nodes ---- */
 
 /* List the other active brokers, beginning after this node's. Return: their number. */
@@ -457,6 +515,8 @@ static void forget(struct kbd_probes *probes)
 	snprintf(disk->name, sizeof(disk->name), "%.*s", KBD_PROBE_NAME_MAX,
 		 *dir ? dir : "the directory of the logs");
 	memset(probes->listener, 0, sizeof(probes->listener));
+	probes->token_pace = (struct pace){ 0 };
+	probes->keys_fine_ms = probes->now_ms;
 	for (i = 0; i < PEERS; i++)
 		aim(&probes->peer[i], NULL);
 	probes->news = true;
@@ -506,6 +566,7 @@ void kbd_probes_tick(struct kbd_probes *probes)
 	if (probes->active) {
 		tick_disk(probes);
 		tick_listeners(probes);
+		tick_tokens(probes);
 		tick_peers(probes);
 	}
 	if (probes->now_ms >= probes->busy_until_ms || !any_is_pending(probes))
@@ -557,6 +618,7 @@ static void add(const struct kbd_probes *probes, struct kbd_condition *condition
 void kbd_probes_condition(const struct kbd_probes *probes, struct kbd_condition *condition)
 {
 	const struct helper *client = &probes->client_helper;
+	const struct kbd_daemon *daemon = probes->daemon;
 	const struct record *at;
 	unsigned int i;
 
@@ -565,6 +627,11 @@ void kbd_probes_condition(const struct kbd_probes *probes, struct kbd_condition 
 	add(probes, condition, &probes->disk, &probes->disk_helper.pace, true);
 	for (i = 0; i < PEERS; i++)
 		add(probes, condition, &probes->peer[i].record, &probes->peer[i].pace, true);
+	if (daemon->kernel && kbd_controller_state(daemon->ctl)->level >= KBD_OBSERVED_LEVEL) {
+		add(probes, condition, &probes->tokens, &probes->token_pace, false);
+		add(probes, condition, &probes->keys, &probes->token_pace, false);
+		kbd_kernel_delays(daemon->kernel, condition);
+	}
 	for (at = probes->listener; at < probes->listener + KT_PROBE_LISTENERS; at++)
 		add(probes, condition, at, &client->pace, at->round != client->round);
 }

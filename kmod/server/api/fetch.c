@@ -41,6 +41,9 @@
 /* The records for a client's next Fetch are read ahead if they take at most 1/KBR_FETCH_AHEAD_SHARE of the RAM. */
 #define KBR_FETCH_AHEAD_SHARE	16
 
+/* A follower is late if records take this many ms to reach it: TCP's shortest timeout. */
+#define KBR_FETCH_LATE_MS	200
+
 /* Special session epochs: open a new session, or fetch without one */
 #define KBR_SESSION_EPOCH_NEW	0
 #define KBR_SESSION_EPOCH_NONE	(-1)
@@ -171,6 +174,18 @@ static int kbr_fetch_find(struct kbr_request *req, struct kbr_fetch_part *fp)
 	return fp->has_id ? kbr_topic_check_id(fp->topic, fp->id) : 0;
 }
 
+/* The follower has received the records. If it is in sync, their commit has waited for that. */
+static void kbr_fetch_note_arrival(struct kbr_fetch_part *fp, s32 follower, s64 now_ms)
+{
+	enum kbroker_replica_role role;
+	struct kbr_replica_state now;
+
+	if (unlikely(now_ms - fp->sent_ms >= KBR_FETCH_LATE_MS) &&
+	    kbr_replica_get(fp->part, &now, &role) && kbr_id_set_has(&now.isr, follower))
+		kbr_cluster_peer_late(fp->topic->broker, follower, fp->sent_ms, now_ms);
+	fp->sent_ms = 0;
+}
+
 /*
  * Report a follower's progress on @fp to the replication code. This runs once per request for each due partition; a
  * partition that the request does not list keeps the offsets of the previous request.
@@ -198,6 +213,10 @@ static void kbr_fetch_note(struct kbr_request *req, struct kbr_fetch_part *fp, s
 	if (!ret)
 		ret = kbr_replica_fetched(fp->part, &fetch, now_ms, &diverging);
 	fp->noted = min(ret, 0);
+	if (ret)
+		fp->sent_ms = 0;
+	else if (fp->sent_ms && fp->offset != fp->sent_offset)
+		kbr_fetch_note_arrival(fp, state->replica, now_ms);
 	if (ret == 1) {
 		fp->diverges = true;
 		fp->diverging_epoch = diverging.epoch;
@@ -593,19 +612,25 @@ static void kbr_fetch_discard(struct kbr_request *req)
 	req->reply.len = state->reply_at;
 }
 
-/* Charge the records of a final response to the replication throttle. */
+/* Charge the records of a final response to the replication throttle, and note their departure. */
 static void kbr_fetch_charge(const struct kbr_request *req)
 {
 	const struct kbr_fetch_state *state = req->priv;
-	const struct kbr_fetch_part *fp;
+	struct kbr_fetch_part *fp;
 	unsigned int slice = 0;
+	s64 now_ms;
 
 	if (!kbr_fetch_is_replica(req) || !req->slices_count)
 		return;
-	list_for_each_entry(fp, &state->parts->due, due)
-		if (fp->served)
-			kbr_replica_throttle_take(fp->part, state->replica, true,
-						  req->slices[slice++].slice.len);
+	now_ms = kbr_clock_mono_ms();
+	list_for_each_entry(fp, &state->parts->due, due) {
+		if (!fp->served)
+			continue;
+		kbr_replica_throttle_take(fp->part, state->replica, true,
+					  req->slices[slice++].slice.len);
+		fp->sent_ms = fp->sent_ms ?: now_ms;
+		fp->sent_offset = fp->offset;
+	}
 }
 
 /*

@@ -54,6 +54,8 @@ class Case:
     def news(self, status):
         """The new findings about the node"""
         old = {(each["kind"], each.get("node")) for each in findings(self.status)}
+        # Several short stalls add up to this warning, which is no sickness.
+        old.add(("replication_slow", self.machine.node_id))
         return [each for each in findings(status) if each.get("node") == self.machine.node_id and
                 (each["kind"], each["node"]) not in old]
 

@@ -26,6 +26,8 @@
 #define STEP_MAX_MS	250
 /* A failed disk, or a broker that was restarted, has to work for this long. */
 #define WORKS_MS	2000
+/* The times in two nodes' conditions can be this far apart. */
+#define SKEW_MS		5000
 /* The hold doubles with each relapse. In its last TRIAL_MS a slow broker is in sync again. */
 #define HOLD_MS		30000
 #define TRIAL_MS	10000
@@ -39,6 +41,9 @@ static const u32 patience_ms[KBD_SYMPTOMS] = {
 	[KBD_DISK_LAGS] = 10000,
 	[KBD_LINK_FAILS] = 1500 + RETRY_MS,
 	[KBD_LISTENER_FAILS] = 2000 + RETRY_MS,
+	[KBD_TOKENS_FAIL] = 10000,
+	/* After an outage of the provider, each node needs time for its next fetch. */
+	[KBD_KEYS_MISSING] = 60000,
 };
 
 /**
@@ -47,12 +52,14 @@ static const u32 patience_ms[KBD_SYMPTOMS] = {
  * @reports: for each broker: its daemon, which answers these messages, reports its condition
  * @tried: for each broker, the number of its pairs with a result
  * @failed: for each broker, the number of its pairs that fail
+ * @delays: for each broker, the reports of a late follower that it has sent or that name it
  */
 struct links {
 	u8 result[KBD_BROKERS_MAX][KBD_BROKERS_MAX];
 	bool reports[KBD_BROKERS_MAX];
 	u16 tried[KBD_BROKERS_MAX];
 	u16 failed[KBD_BROKERS_MAX];
+	u16 delays[KBD_BROKERS_MAX];
 };
 
 bool kbd_probe_keeps_failing(const struct kbd_probe *probe)
@@ -145,12 +152,21 @@ static void note_failure(struct kbd_probe *kept, const struct kbd_probe *probe)
 		*kept = *probe;
 }
 
+/* Return: the index of the follower that a @probe of the broker at @at reports as late, or -1. */
+static int late_follower(const struct kbd_state *state, int at, const struct kbd_probe *probe)
+{
+	int to = probe->kind == KBD_PROBE_FOLLOWER ? kbd_broker_place(state, probe->id) : -1;
+
+	return serves(state, at) && serves(state, to) ? to : -1;
+}
+
 static void read_probe(struct kbd_verdicts *verdicts, const struct kbd_state *state,
 		       struct links *links, int at, const struct kbd_probe *probe)
 {
 	int to = probe->kind == KBD_PROBE_PEER ? kbd_broker_place(state, probe->id) : -1;
 	bool late = probe->result != KBD_PROBE_FAILED && probe->waiting_ms >= OVERDUE_MS;
 	struct kbd_signs *signs = &verdicts->chart[at].signs;
+	int follower = late_follower(state, at, probe);
 
 	if (probe->kind == KBD_PROBE_DISK) {
 		verdicts->chart[at].disk = *probe;
@@ -166,6 +182,9 @@ static void read_probe(struct kbd_verdicts *verdicts, const struct kbd_state *st
 		note_link(links, at, to, probe->result);
 		note_link(links, to, at, probe->result);
 		signs->late_peers += late;
+	} else if (follower >= 0) {
+		links->delays[at]++;
+		links->delays[follower]++;
 	} else {
 		return;
 	}
@@ -237,6 +256,64 @@ static void examine_disk(const struct kbd_verdicts *verdicts, struct kbd_chart *
 				    is_far_behind(chart, signs->busy_ms);
 }
 
+/*
+ * A broker that cannot check tokens is sick only if another one can. In an outage of the provider
+ * the brokers lose their keys one by one, so missing keys count only if another broker has
+ * fetched them since this one began to fail.
+ */
+static void compare_tokens(struct kbd_verdicts *verdicts, const struct kbd_state *state,
+			   const struct kbd_controller_ops *ops, void *arg)
+{
+	u64 newest_ms = UINT32_MAX;
+	bool some_work = false;
+	unsigned int i, j;
+
+	for (i = 0; i < verdicts->count; i++) {
+		const struct kbd_condition *condition = ops->condition(arg, verdicts->chart[i].id);
+
+		for (j = 0; condition && serves(state, i) && j < condition->count; j++) {
+			const struct kbd_probe *probe = &condition->probe[j];
+
+			if (probe->kind != KBD_PROBE_TOKENS && probe->kind != KBD_PROBE_KEYS)
+				continue;
+			note_failure(&verdicts->chart[i].signs.tokens, probe);
+			some_work |= probe->result == KBD_PROBE_OK;
+			if (probe->kind == KBD_PROBE_KEYS && probe->result == KBD_PROBE_OK)
+				newest_ms = MIN(newest_ms, probe->for_ms);
+		}
+	}
+	for (i = 0; some_work && i < verdicts->count; i++) {
+		struct kbd_signs *signs = &verdicts->chart[i].signs;
+
+		signs->has[KBD_TOKENS_FAIL] = signs->tokens.kind == KBD_PROBE_TOKENS;
+		signs->has[KBD_KEYS_MISSING] = signs->tokens.kind == KBD_PROBE_KEYS &&
+					       newest_ms + SKEW_MS < signs->tokens.for_ms;
+	}
+}
+
+/*
+ * A slow link also delays the followers of the partitions that its node leads. So a delay is
+ * charged to the broker that takes part in more of them, and to the follower in a tie.
+ */
+static void charge_delays(struct kbd_verdicts *verdicts, const struct kbd_state *state,
+			  const struct links *links, int at, const struct kbd_condition *condition)
+{
+	for (unsigned int i = 0; condition && i < condition->count; i++) {
+		const struct kbd_probe *probe = &condition->probe[i];
+		int to = late_follower(state, at, probe);
+		struct kbd_signs *signs;
+
+		if (to < 0)
+			continue;
+		signs = &verdicts->chart[links->delays[at] > links->delays[to] ? at : to].signs;
+		if (probe->for_ms <= signs->delay.ms)
+			continue;
+		signs->delay.leader = verdicts->chart[at].id;
+		signs->delay.follower = probe->id;
+		signs->delay.ms = probe->for_ms;
+	}
+}
+
 static void find_signs(struct kbd_verdicts *verdicts, const struct kbd_state *state,
 		       const struct kbd_controller_ops *ops, void *arg, u32 step_ms)
 {
@@ -249,6 +326,7 @@ static void find_signs(struct kbd_verdicts *verdicts, const struct kbd_state *st
 		links.reports[i] = ops->condition(arg, verdicts->chart[i].id);
 		links.tried[i] = 0;
 		links.failed[i] = 0;
+		links.delays[i] = 0;
 	}
 	for (i = 0; i < verdicts->count; i++) {
 		struct kbd_chart *chart = &verdicts->chart[i];
@@ -263,7 +341,11 @@ static void find_signs(struct kbd_verdicts *verdicts, const struct kbd_state *st
 		if (verdicts->chart[i].signs.known)
 			examine_disk(verdicts, &verdicts->chart[i]);
 		verdicts->chart[i].signs.has[KBD_LINK_FAILS] = is_to_blame(verdicts, &links, i);
+		if (links.delays[i])
+			charge_delays(verdicts, state, &links, i,
+				      ops->condition(arg, verdicts->chart[i].id));
 	}
+	compare_tokens(verdicts, state, ops, arg);
 }
 
 /* ---- symptoms over time ---- */
@@ -425,7 +507,8 @@ static u32 earned_flags(const struct kbd_verdicts *verdicts, const struct kbd_ch
 	/* A broker whose own connections work can still follow. */
 	if (lasts(chart, KBD_LINK_FAILS) && chart->signs.peer.kind)
 		flags |= KBD_NODE_IS_SLOW;
-	if (flags || lasts(chart, KBD_LINK_FAILS) || lasts(chart, KBD_LISTENER_FAILS))
+	if (flags || lasts(chart, KBD_LINK_FAILS) || lasts(chart, KBD_LISTENER_FAILS) ||
+	    lasts(chart, KBD_TOKENS_FAIL) || lasts(chart, KBD_KEYS_MISSING))
 		flags |= KBD_NODE_IS_SICK;
 	return flags;
 }
@@ -453,6 +536,8 @@ const struct kbd_probe *kbd_chart_evidence(const struct kbd_chart *chart, enum k
 		return NULL;
 	if (symptom == KBD_LISTENER_FAILS)
 		probe = &signs->listener;
+	if (symptom == KBD_TOKENS_FAIL || symptom == KBD_KEYS_MISSING)
+		probe = &signs->tokens;
 	if (symptom == KBD_LINK_FAILS)
 		probe = signs->peer.kind ? &signs->peer : &signs->inbound;
 	if (lasts(chart, symptom) || symptom == KBD_DISK_HANGS || kbd_probe_keeps_failing(probe))

@@ -18,6 +18,8 @@ enum kbd_symptom {
 	KBD_DISK_LAGS,
 	KBD_LINK_FAILS,
 	KBD_LISTENER_FAILS,
+	KBD_TOKENS_FAIL,
+	KBD_KEYS_MISSING,
 	KBD_SYMPTOMS
 };
 
@@ -33,6 +35,11 @@ enum kbd_symptom {
  * @listener: a probe of a listener that fails; its kind is 0 if there is none
  * @peer: its own probe of an active broker that fails; its kind is 0 if there is none
  * @inbound: another broker's probe of it that fails; its kind is 0 if there is none
+ * @tokens: its probe of tokens or keys that fails; its kind is 0 if there is none
+ * @delay: the longest delay of commits that is charged to it, which is no symptom
+ * @delay.leader: the node that has waited
+ * @delay.follower: the node that was late
+ * @delay.ms: the sum of the waits; 0 if there is no such delay
  */
 struct kbd_signs {
 	bool known;
@@ -45,6 +52,12 @@ struct kbd_signs {
 	struct kbd_probe listener;
 	struct kbd_probe peer;
 	struct kbd_probe inbound;
+	struct kbd_probe tokens;
+	struct {
+		s32 leader;
+		s32 follower;
+		u32 ms;
+	} delay;
 };
 
 /**

@@ -13,6 +13,12 @@ const char *kbd_probe_kind_name(enum kbd_probe_kind kind)
 		return "listener";
 	case KBD_PROBE_PEER:
 		return "peer";
+	case KBD_PROBE_TOKENS:
+		return "tokens";
+	case KBD_PROBE_KEYS:
+		return "keys";
+	case KBD_PROBE_FOLLOWER:
+		return "follower";
 	}
 	return NULL;
 }

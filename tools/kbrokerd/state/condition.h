@@ -12,12 +12,19 @@
 #define KBD_PROBES_MAX		16
 #define KBD_PROBE_NAME_MAX	127
 #define KBD_PROBE_ERROR_MAX	191
+/* The cluster level of the kinds from KBD_PROBE_TOKENS on, which observe and send no request */
+#define KBD_OBSERVED_LEVEL	9
+/* A KBD_PROBE_FOLLOWER covers this many seconds. */
+#define KBD_DELAY_SECONDS	30
 
 /** enum kbd_probe_kind - the kinds of probes */
 enum kbd_probe_kind {
 	KBD_PROBE_DISK = 1,	/* a synced write to a new file in the directory of the logs */
 	KBD_PROBE_LISTENER,	/* a new connection and a request at a listener of this node */
 	KBD_PROBE_PEER,		/* a large message to another node, and one back */
+	KBD_PROBE_TOKENS,	/* tokens can be checked; left out if only the keys are missing */
+	KBD_PROBE_KEYS,		/* the provider's keys are fresh, or missing; left out if stale */
+	KBD_PROBE_FOLLOWER,	/* commits keep waiting for a follower; only sent as failed */
 };
 
 /** enum kbd_probe_result - the outcome of a probe's last try that has ended */
@@ -33,7 +40,8 @@ enum kbd_probe_result {
  * @result: enum kbd_probe_result
  * @id: the listener's id, or the peer's node.id; 0 for the disk
  * @tries: number of tries in a row with @result
- * @for_ms: time since the first of these tries began
+ * @for_ms: time since the first of these tries began. For keys, it is their age, or the time
+ *	since their fetches began to fail. For a follower, it is the sum of the waits
  * @waiting_ms: age of the running try, or 0. A try of the disk has no timeout, so this number alone
  *	shows a disk that hangs. The other tries fail at their timeout
  * @latency_us: duration of the last try that has ended
@@ -82,7 +90,7 @@ enum kbd_probe_attr {
 	KBD_PROBE_A_END
 };
 
-/** kbd_probe_kind_name() - "disk", "listener" or "peer"; NULL for an unknown @kind */
+/** kbd_probe_kind_name() - a word such as "disk"; NULL for an unknown @kind */
 const char *kbd_probe_kind_name(enum kbd_probe_kind kind);
 /** kbd_condition_add() - add a probe; in a full list, one that fails displaces one that does not */
 void kbd_condition_add(struct kbd_condition *condition, const struct kbd_probe *probe);

@@ -341,6 +341,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_RENEWAL_REFUSED,
 	KBD_FOUND_DISK_UNPROBED,
 	KBD_FOUND_TOKEN_KEYS_STALE,
+	KBD_FOUND_REPLICATION_SLOW,
 };
 
 /** enum kbd_finding_attr - attributes of a problem or a warning */
