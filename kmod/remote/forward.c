@@ -217,6 +217,13 @@ static bool kbr_forward_may_be_stored(const struct kbr_forward_batch *batch)
 	return batch->sent || batch->uncertain || batch->appended;
 }
 
+/* A pipe does not wait for room on the leader's disk, since many programs ignore a late failure. */
+static bool kbr_forward_lacks_room(const struct kbr_forward_batch *batch)
+{
+	return batch->stream->full && kbr_forwarded_is_piped(batch->forwarded) &&
+	       !kbr_forward_may_be_stored(batch);
+}
+
 /* Set kbr_forwarded.end in each outcome that counts @batch. */
 void kbr_forward_note_end_locked(const struct kbr_forward_batch *batch, s64 end)
 {
@@ -254,6 +261,9 @@ void kbr_forward_enqueue_locked(struct kbr_forwards *fw, struct kbr_forward_batc
 
 	if (!stream->queued) {
 		list_add_tail(&stream->node, &fw->streams);
+		/* Ask the leader at once whether its disk is still full. */
+		if (stream->full)
+			kbr_backoff_reset(&stream->backoff);
 		stream->full = false;
 		if (ktime_ms_delta(ktime_get(), stream->acked) > KBR_FORWARD_REST_MS)
 			stream->proven = false;
@@ -361,11 +371,7 @@ static enum kbr_forward_verdict kbr_forward_judge(const struct kbr_forward_batch
 	case -ENOMEM:
 		return KBR_FORWARD_NOT_NOW;
 	case -ENOSPC:
-		/* A pipe does not wait for room, because many programs ignore a late failure. */
-		if (batch->stream->full && kbr_forwarded_is_piped(batch->forwarded) &&
-		    !kbr_forward_may_be_stored(batch))
-			return KBR_FORWARD_FINAL;
-		return KBR_FORWARD_NOT_NOW;
+		return kbr_forward_lacks_room(batch) ? KBR_FORWARD_FINAL : KBR_FORWARD_NOT_NOW;
 	case -ENOLINK:
 		/* Too few replicas are in sync. Keep retrying if the batch may already be in the log. */
 		return kbr_forward_may_be_stored(batch) ? KBR_FORWARD_NOT_NOW : KBR_FORWARD_FINAL;
@@ -418,6 +424,9 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 		err = -ECANCELED;
 	if (!err || err == -ENOSPC)
 		stream->full = err && !kbr_forward_can_fail_over(stream->part);
+	/* The batches of pipes that wait behind this one expire now. */
+	if (stream->full)
+		kbr_forward_arm_locked(fw->broker, 0);
 	switch (kbr_forward_judge(batch, err)) {
 	case KBR_FORWARD_DONE:
 		/* A success behind a failed batch must not enable pipelining again. */
@@ -1057,7 +1066,7 @@ static void kbr_forward_expire_list(struct kbr_forwards *fw, struct list_head *b
 	int err;
 
 	list_for_each_entry_safe(batch, next, batches, node) {
-		if (ktime_before(now, batch->deadline) &&
+		if (ktime_before(now, batch->deadline) && !kbr_forward_lacks_room(batch) &&
 		    (batch->sent || !kbr_forwarded_is_cancelled(batch->forwarded))) {
 			*first = min(*first, batch->deadline);
 			continue;
