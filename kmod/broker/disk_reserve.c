@@ -116,16 +116,28 @@ void kbr_reserve_ease_stop(struct kbr_broker *broker)
 		kbr_reserve_free(broker, KBR_RESERVE_BYTES - KBR_RESERVE_BYTES_MIN, KBR_RESERVE_BYTES_MIN);
 }
 
-bool kbr_reserve_ease_replay(struct kbr_broker *broker)
+static bool kbr_reserve_cut(struct kbr_broker *broker, u32 size)
 {
 	struct kbr_file *file;
 	bool freed;
 
 	if (kbr_file_open(broker->dir, KBR_RESERVE_FILE, 0, &file))
 		return false;
-	freed = kbr_reserve_shrink(file, KBR_RESERVE_BYTES_MIN);
+	freed = kbr_reserve_shrink(file, size);
 	kbr_file_close(file);
 	return freed;
+}
+
+bool kbr_reserve_ease_replay(struct kbr_broker *broker)
+{
+	return kbr_reserve_cut(broker, KBR_RESERVE_BYTES_MIN);
+}
+
+/* Truncate first: a worker's close is deferred, and an unlinked file keeps its space until then. */
+static bool kbr_reserve_remove(struct kbr_broker *broker)
+{
+	kbr_reserve_cut(broker, 0);
+	return !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, "");
 }
 
 bool kbr_reserve_spend(struct kbr_broker *broker)
@@ -138,13 +150,10 @@ bool kbr_reserve_spend(struct kbr_broker *broker)
 	WRITE_ONCE(broker->reserve, 0);
 	pr_warn_ratelimited("%s: the disk is full; using the reserve for retention and metadata\n",
 			    broker->name);
-	if (kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE))
-		return false;
-	return !kbr_dir_sync(broker->dir, "");
+	return kbr_reserve_remove(broker);
 }
 
 bool kbr_reserve_yield(struct kbr_broker *broker)
 {
-	return !READ_ONCE(broker->reserve) && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) &&
-	       !kbr_dir_sync(broker->dir, "");
+	return !READ_ONCE(broker->reserve) && kbr_reserve_remove(broker);
 }

@@ -174,6 +174,11 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	kbr_partition_raise(part);
 	/* Save the log start before reporting success, so that the records stay deleted after a crash. */
 	err = kbr_broker_save_starts(broker);
+	if (err == -ENOSPC) {
+		/* The removed segments keep their space until their deferred close has run. */
+		msleep(KBR_DELETE_AGAIN_MS);
+		err = kbr_broker_save_starts(broker);
+	}
 	if (err == -ENOSPC && kbr_reserve_spend(broker))
 		err = kbr_broker_save_starts(broker);
 	if (err)

@@ -21,7 +21,7 @@ def main(nodes):
         return subprocess.run(("timeout", "60", "head", "-n", "1", f"/dev/{one.name}/t/@g"),
                               capture_output=True, text=True, check=False)
 
-    os.unlink(f"{one.dir}/.reserve")
+    os.truncate(f"{one.dir}/.reserve", 0)
     os.sync()
     one.fill_disk()
     for which in "first", "second":

@@ -10,7 +10,7 @@ kbroker broker start --dir /run/full/dir || bail "the broker does not start"
 at_end "kbroker broker stop"
 topic_create t
 echo a >/dev/kbroker/t/0
-rm /run/full/dir/.reserve
+truncate -s 0 /run/full/dir/.reserve
 cat /dev/zero >/run/full/filler 2>/dev/null
 sync
 cat /dev/zero >>/run/full/filler 2>/dev/null
