@@ -38,6 +38,16 @@ check_equal "with its listeners, owner, configs and mount" "$(kept)" "$before"
 check_fails "another name is refused" "has broker kbroker" kbroker --broker other broker restart
 check_fails "so is another user" "as root" setpriv --reuid 1 kbroker broker restart
 
+ip addr add 10.99.0.9/32 dev lo
+kbroker listener add 10.99.0.9:9095 --listener-user nobody &>/dev/null
+ip addr del 10.99.0.9/32 dev lo
+since=$(began)
+check_fails "a listener without its address is refused" "address is gone" kbroker broker restart
+check_fails "also with a single config" "address is gone" \
+	kbroker broker restart --config num.partitions=2
+check_equal "and the broker runs on" "$(began)" "$since"
+check "the listener can be deleted" kbroker listener delete 10.99.0.9:9095
+
 refused "a word for a number" "line 1" num.partitions=many
 refused "a number out of range" "line 1" num.partitions=0
 refused "another directory" "another directory" log.dirs=/run

@@ -1,7 +1,8 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 #
-# A broker refuses the bare mount point of its disk, unless it has --ignore-mount.
+# A broker refuses the bare mount point of its disk, and an old copy there, unless it has
+# --ignore-mount.
 . "$(dirname "$0")/../lib.sh"
 
 disk=$T_DIR.disk
@@ -49,11 +50,39 @@ check "with a warning" grep "$disk is no longer mounted" "$T_TMP/said"
 check_equal "only once" "$(cycle 2>&1)" ""
 
 mount "$loop" "$disk"
-cycle
+check_fails "the retired disk is refused when it returns" "with an older copy" cycle
+check "unless the operator wants it" cycle --ignore-mount
 unplug
+refused "then the copy below the mount point is the old one" cycle
+refused "also at the second attempt" cycle
+
+mount "$loop" "$disk"
+check "the broker starts when the disk is back" kbroker broker start --dir "$dir"
+tar -C "$disk" -cf "$T_TMP/archive" "my logs"
+topic_create later
+kbroker broker stop --return-within 10m
+unplug
+empty
+tar -C "$disk" -xf "$T_TMP/archive"
+refused "a copy from before the stop cannot end a restart" kbroker broker restart
+kbroker broker stop
+refused "nor start" cycle
 empty
 refused "the disk is missed again after its next use" cycle
 cycle --ignore-mount
 check_equal "--ignore-mount starts without it" $? 0
 check_equal "and is needed only once" "$(cycle 2>&1)" ""
+
+kbroker broker start --dir "$dir"
+tar -C "$disk" -cf "$T_TMP/archive" "my logs"
+topic_create newest
+mount "$loop" "$disk"
+empty
+tar -C "$disk" -xf "$T_TMP/archive"
+check_fails "a copy that hides a running broker is refused" "older copy" kbroker broker restart
+check "that broker runs on" kbroker topic describe newest
+kbroker broker stop
+check_fails "also after a stop" "older copy" cycle
+unplug
+check "the original starts" cycle
 done_testing

@@ -80,9 +80,10 @@ static int stop(void *arg)
 }
 
 /* The open devices belong to the topics of the present directory, and so do users and ACLs. */
-static int check_dir(const struct kb_restart *broker)
+static int check_broker(const struct kb_restart *broker)
 {
 	char id[sizeof(broker->dir_id)];
+	bool has_file = false;
 	const char *text;
 
 	kb_read_key(broker->dir, "meta.properties", "directory.id", id, sizeof(id));
@@ -90,12 +91,14 @@ static int check_dir(const struct kb_restart *broker)
 		return kb_fail(ENOMEDIUM, "mount its disk there, or move the directory back",
 			       "cannot restart broker %s: %s does not have its meta.properties",
 			       broker->name, broker->dir);
-	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++)
+	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
+		has_file |= kb_config_is_file(text);
 		if (kb_config_is_file(text) && kb_server_file_has_other_dir(text, broker->dir))
 			return kb_fail(EXDEV, "for that, stop the broker and start it",
 				       "cannot restart broker %s: %s names another directory than %s",
 				       broker->name, text, broker->dir);
-	return KB_OK;
+	}
+	return kb_restart_check(broker, !has_file);
 }
 
 /* Give the option @name of this command to @other, too. */
@@ -148,7 +151,7 @@ static int restart(struct job *job)
 			       "cannot restart broker %s: this network namespace has broker %s",
 			       kb.broker, name);
 	kb_restart_block_signals(&before);
-	ret = check_dir(&job->broker);
+	ret = check_broker(&job->broker);
 	if (ret == KB_OK && kb_opt_has("config"))
 		ret = restart_with_settings(job);
 	else if (ret == KB_OK)

@@ -2,6 +2,9 @@
 /*
  * The directory of a disk that is not mounted looks like that of a new broker. So each start notes
  * the directory's mount point outside that disk, and the next one compares.
+ *
+ * The bare mount point may also have a copy of the logs. To tell an old copy from a current one,
+ * each start and each stop raise a generation, both in the directory and in the note.
  */
 #ifndef KBROKER_TOOL_FORMER_MOUNT_H
 #define KBROKER_TOOL_FORMER_MOUNT_H
@@ -13,10 +16,14 @@
 
 /* All functions take an absolute path. The first two obey --ignore-mount. */
 
-/** kb_former_mount_check() - KB_REFUSED (reported) if @dir lacks both a broker and its mount */
+/** kb_former_mount_check() - KB_REFUSED (reported) if a change of mounts hides the latest logs */
 int kb_former_mount_check(const char *dir);
 /** kb_former_mount_note() - note the mount point of @dir, in which a broker has started */
 void kb_former_mount_note(const char *dir);
+/** kb_former_mount_note_running() - mark a copy that hides a running broker's @dir as old */
+void kb_former_mount_note_running(const char *dir);
+/** kb_former_mount_note_stop() - mark the copies of @dir from before this stop as old */
+void kb_former_mount_note_stop(const char *dir);
 /** kb_former_mount_is_absent() - whether the disk that @dir had at its last start is not mounted */
 bool kb_former_mount_is_absent(const char *dir);
 /** kb_former_mount_check_logs() - KB_REFUSED (reported) if @dir had a disk, and has no logs now */

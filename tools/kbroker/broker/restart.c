@@ -6,8 +6,11 @@
 #include <sys/stat.h>
 
 #include "base/base64.h"
+#include "broker/former_mount.h"
 #include "broker/pausing.h"
 #include "broker/restart.h"
+#include "broker/service.h"
+#include "clients/listener.h"
 #include "clients/tls.h"
 #include "clients/tokend.h"
 #include "kbroker.h"
@@ -100,6 +103,43 @@ int kb_restart_prepare(struct kb_restart *restart)
 	kb_nl_close(&nl);
 	if (ret == KB_OK)
 		kb_mounts_each(take_mount, restart);
+	return ret;
+}
+
+static int check_listener(const char *name, void *attrs, int len)
+{
+	const char *address = kb_attr_text(nla_find(attrs, len, KBROKER_A_LISTENER_ADDRESS));
+
+	/* A broker starts without a TLS listener that cannot be opened. */
+	if (nla_find(attrs, len, KBROKER_A_LISTENER_CERTIFICATE) ||
+	    kb_try_listen(address, 0) != -EADDRNOTAVAIL)
+		return KB_OK;
+	return kb_fail(EADDRNOTAVAIL,
+		       kb_has_broker() ? "restore it, or run 'kbroker listener delete'" :
+					 "restore it, or give --config FILE with other listeners",
+		       "cannot restart broker %s: it listens on %s, and that address is gone",
+		       name, address);
+}
+
+/**
+ * kb_restart_check() - check, before a broker is stopped, that it can start again
+ * @restart: from kb_restart_prepare()
+ * @listeners: the start will open the same listeners
+ *
+ * Return: KB_OK, also if no broker was running, or KB_REFUSED (reported).
+ */
+int kb_restart_check(const struct kb_restart *restart, bool listeners)
+{
+	int ret;
+
+	if (!restart->name[0])
+		return KB_OK;
+	if (kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
+		kb_former_mount_note_running(restart->dir);
+	ret = kb_former_mount_check(restart->dir);
+	for (size_t i = 0; listeners && ret == KB_OK && i < restart->listener_count; i++)
+		ret = check_listener(restart->name, restart->listeners[i].data,
+				     (int)restart->listeners[i].len);
 	return ret;
 }
 
@@ -230,6 +270,7 @@ int kb_restart_start(const struct kb_restart *restart)
 	ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 	ret = ret ? kb_nl_refused(&nl, ret, NULL, "%s", what) : kb_op_finish(&nl, op, what);
 	if (ret == KB_OK) {
+		kb_former_mount_note(restart->dir);
 		kb_pause_forget();
 		kb_tls_settle(&nl);
 		kb_tokend_start();

@@ -42,6 +42,7 @@ struct kb_restart {
 };
 
 int kb_restart_prepare(struct kb_restart *restart);
+int kb_restart_check(const struct kb_restart *restart, bool listeners);
 char *kb_restart_text(const struct kb_restart *restart);
 bool kb_restart_parse(struct kb_restart *restart, FILE *in);
 void kb_restart_block_signals(sigset_t *before);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "broker/all_brokers.h"
+#include "broker/former_mount.h"
 #include "broker/pausing.h"
 #include "broker/service.h"
 #include "broker/stop.h"
@@ -35,14 +36,33 @@ static void take_stop(const struct kb_nl_msg *msg, void *arg)
 		*(uint32_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_OP_ID]);
 }
 
+static void take_dir(const struct kb_nl_msg *msg, void *arg)
+{
+	snprintf(arg, PATH_MAX, "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
+}
+
+static int finish_stop(struct kb_nl *nl, uint32_t op, const struct kb_stop *how, const char *dir)
+{
+	int ret = kb_op_finish(nl, op, "the broker did not stop cleanly");
+
+	if (ret == KB_OK && dir[0] && waits() && !how->crash)
+		kb_former_mount_note_stop(dir);
+	return ret;
+}
+
 /* @begun: a restart is under way, so the broker may be stopping or have stopped. */
 static int request_stop(struct kb_nl *nl, const struct kb_stop *how, bool begun)
 {
-	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_BROKER_DEL, 0);
+	char dir[PATH_MAX] = "";
 	const char *hint = NULL;
+	struct nl_msg *msg;
 	uint32_t op = 0;
 	int err;
 
+	kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_dir, dir);
+	if (dir[0] && kb_broker_state() == KBROKER_BROKER_STATE_RUNNING)
+		kb_former_mount_note_running(dir);
+	msg = kb_request(nl, KBROKER_CMD_BROKER_DEL, 0);
 	if (how->now)
 		nla_put_flag(msg, KBROKER_A_BROKER_NOW);
 	if (how->crash)
@@ -51,10 +71,10 @@ static int request_stop(struct kb_nl *nl, const struct kb_stop *how, bool begun)
 		kb_remark("the loaded module is too old for a pause: readers get the end of the file");
 	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
 	if (!err)
-		return kb_op_finish(nl, op, "the broker did not stop cleanly");
+		return finish_stop(nl, op, how, dir);
 	if (begun && (err == -EALREADY || err == -ENODEV)) {
 		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_OP_GET, NLM_F_DUMP), take_stop, &op);
-		return kb_op_finish(nl, op, "the broker did not stop cleanly");
+		return finish_stop(nl, op, how, dir);
 	}
 	if (how->return_ms && !begun)
 		kb_pause_forget();

@@ -123,7 +123,7 @@ static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption 
 	if (running.level < KBD_ADOPT_LEVEL)
 		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
 			       "the module that is loaded cannot take its topics and users into a cluster");
-	if (kb_restart_prepare(&adoption->broker))
+	if (kb_restart_prepare(&adoption->broker) || kb_restart_check(&adoption->broker, true))
 		return KB_REFUSED;
 	kb_read_key(dir, "meta.properties", "directory.id", adoption->id, sizeof(adoption->id));
 	if (kb_uuid_parse(adoption->id, setup->token.cluster))

@@ -361,8 +361,11 @@ static void warn_of_file(const struct kb_setup *setup)
 static int start_daemon(const struct kb_setup *setup, bool restarts)
 {
 	struct kb_restart restart = { 0 };
-	int ret = restarts ? kb_restart_prepare(&restart) ?: kb_setup_stop_broker() : KB_OK;
+	int ret = KB_OK;
 
+	if (restarts)
+		ret = kb_restart_prepare(&restart) ?: kb_restart_check(&restart, true) ?:
+		      kb_setup_stop_broker();
 	if (ret == KB_OK) {
 		ret = kb_daemon_start(setup->dir);
 		ret = kb_restart_start(&restart) ?: ret;

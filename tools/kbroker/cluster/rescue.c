@@ -227,12 +227,16 @@ static int stop_node(const struct rescue *rescue, struct kb_restart *restart)
 	const char *const stop[] = { "kbroker", "--quiet", "--broker", rescue->broker, "broker", "stop", "--now",
 				     NULL };
 	struct kb_running running = { 0 };
-	int ret = kb_daemon_pid(rescue->node.dir) ? kb_daemon_stop(rescue->node.dir) : KB_OK;
+	int ret = KB_OK;
 
 	if (rescue->broker[0])
 		kb_running_get(rescue->broker, &running);
+	if (running.found)
+		ret = kb_restart_prepare(restart) ?: kb_restart_check(restart, true);
+	if (ret == KB_OK && kb_daemon_pid(rescue->node.dir))
+		ret = kb_daemon_stop(rescue->node.dir);
 	if (ret == KB_OK && running.found)
-		ret = kb_restart_prepare(restart) ?: kb_run_self(stop);
+		ret = kb_run_self(stop);
 	return ret;
 }
 

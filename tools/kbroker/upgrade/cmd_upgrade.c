@@ -412,7 +412,7 @@ static int cmd_upgrade(int argc, char **argv)
 		kb_remark("the installed module is already loaded");
 	} else {
 		if (ret == KB_OK)
-			ret = check(&restart);
+			ret = check(&restart) ?: kb_restart_check(&restart, true);
 		if (ret == KB_OK)
 			ret = replace(&restart, &pause_ms);
 		if (ret == KB_OK)
