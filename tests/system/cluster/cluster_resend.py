@@ -8,7 +8,8 @@ import itertools
 import os
 
 from cluster_lib import join, run
-from device_lib import BATCH, Thread, batch, last_write, lines_of, open_, position
+from device_lib import (BATCH, Thread, batch, last_write, lines_of, open_, position, txn_begin,
+                        txn_commit)
 from nlclient import K, u32
 from round_lib import Command, write_round
 from tap import equal, say
@@ -127,6 +128,27 @@ def overwritten(topic):
     return to(3)(topic)
 
 
+def transaction(brokers):
+    """Broker 1 stays the coordinator. The next leader has more batches than it remembers."""
+    state = Topic(brokers, "__transaction_state", ("cleanup.policy", "compact"))
+    state.lead((1, 2, 3), 1)
+    for leader in 2, 3:
+        topic = Topic(brokers, f"transaction-to-{leader}")
+        pipe = open_(topic.node(1, "0.pipe"), os.O_WRONLY)
+        txn = txn_begin(pipe)
+        write(topic, pipe, "txn", 8)
+        topic.wait_end(2, 8)
+        topic.lead((2,), -1)
+        write(topic, pipe, "txn", 8)
+        to(leader)(topic)
+        write(topic, pipe, "txn", 3)
+        txn_commit(txn)
+        os.close(txn)
+        os.close(pipe)
+        wait_for(lambda: lines_of(topic.node(leader)))
+        topic.check(leader)
+
+
 def large_round(brokers):
     topic = Topic(brokers, "steps")
     batches = [batch([line + b" " * 600000]) for line in topic.lines("round", 3)]
@@ -172,6 +194,7 @@ def main(*brokers):
     survives(brokers, "overwritten", overwritten)
     survives(brokers, "original-returns", twice(2))
     survives(brokers, "copy-returns", twice(1))
+    transaction(brokers)
     large_round(brokers)
     unknown(brokers)
 
