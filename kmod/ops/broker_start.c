@@ -261,14 +261,19 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 	char name[KBR_PARTITION_NAME_SIZE];
 	struct kbr_log_report report;
 	s64 cleaned;
+	bool swept;
+	u8 id[16];
 	int err;
 
+	kbr_partition_name(part, name);
+	/* A job that deletes old files takes partition.metadata first. Retention leaves it. */
+	swept = !start->clean &&
+		kbr_log_read_topic_id(part->topic->broker->dir, name, id) == -ENOENT;
 	err = kbr_partition_open(part, start->clean,
 				 kbr_offset_table_find(start->recovery, topic, part->index),
 				 kbr_offset_table_find(start->starts, topic, part->index),
 				 kbr_offset_table_find(start->hws, topic, part->index), &report);
 	if (err || report.damaged_offset >= 0) {
-		kbr_partition_name(part, name);
 		kbr_journal_keep_for(&part->topic->broker->env.journal, name, part->topic->id,
 				     &report.journal);
 		/* The next start takes this log for known, though none has looked for its gaps. */
@@ -277,7 +282,7 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 			kbr_log_mark_gaps(part->topic->broker->dir, name);
 	}
 	if (!kbr_partition_is_lost(part))
-		kbr_start_check_segments(part, &report);
+		kbr_start_check_segments(part, &report, swept);
 	if (err || kbr_partition_is_lost(part)) {
 		atomic_inc(&start->failed);
 		return;

@@ -25,6 +25,7 @@ struct kbr_deleted {
  * @hws: high watermarks as checkpointed; only for a broker in a cluster
  * @cleaned: offsets up to which the logs were compacted, as checkpointed
  * @has_kept: the metadata log had a record for the broker (@kept), and this start changes none of its configs
+ * @guessed: the topics were taken from the directories, so their replication factors are unknown
  * @kept: the broker's owner and mode as stored in the metadata log, without configs
  * @deleted: topics that were deleted
  * @parts: all partitions
@@ -43,6 +44,7 @@ struct kbr_start {
 	struct kbr_offset_table *hws;
 	struct kbr_offset_table *cleaned;
 	bool has_kept;
+	bool guessed;
 	struct kbr_metadata_broker kept;
 	struct list_head deleted;
 	struct kbr_partition **parts;

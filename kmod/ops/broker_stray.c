@@ -364,5 +364,6 @@ static int kbr_stray_guess(struct kbr_stray_scan *scan)
 int kbr_start_guess_topics(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	broker->start->has_kept = false;
+	broker->start->guessed = true;
 	return kbr_stray_scan(broker, kbr_stray_guess, why);
 }

@@ -51,9 +51,9 @@ int kbr_start_read_table(struct kbr_broker *broker, const char *path,
 
 		if (taken)
 			return min(taken, 0);
-		/* The log starts are written before the recovery points. */
+		/* The log starts are written before the recovery points, and at each stop. */
 		if (kbr_offset_table_is_empty(*table) &&
-		    kbr_offset_table_is_summed(broker->start->recovery))
+		    (broker->start->clean || kbr_offset_table_is_summed(broker->start->recovery)))
 			err = -EBADMSG;
 	}
 	if (err != -EBADMSG)
@@ -63,7 +63,8 @@ int kbr_start_read_table(struct kbr_broker *broker, const char *path,
 	return 0;
 }
 
-void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_report *report)
+void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_report *report,
+			      bool swept)
 {
 	struct kbr_topic *topic = part->topic;
 	const struct kbr_start *start = topic->broker->start;
@@ -78,8 +79,9 @@ void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_r
 	if (!kbr_partition_opened(part))
 		return;
 	kbr_log_settle_gaps(log, known);
+	swept |= missing >= 0 && missing < kbr_log_start(log);
 	/* After a crash, retention may have been ahead of the checkpoint. */
-	beheaded = known && start->clean && kbr_offset_table_is_summed(start->starts) &&
+	beheaded = known && (start->clean || swept) && kbr_offset_table_is_summed(start->starts) &&
 		   first < kbr_log_start(log);
 	if (!beheaded && missing < 0)
 		return;
@@ -88,7 +90,7 @@ void kbr_start_check_segments(struct kbr_partition *part, const struct kbr_log_r
 		kbr_log_end(log));
 	if (!log->may_gap && kbr_log_find_gap(log, &gap) > 0)
 		kbr_partition_damaged(part, gap.offset, gap.end);
-	else if (beheaded && topic->replication_factor > 1)
+	else if (beheaded && (topic->replication_factor > 1 || start->guessed))
 		kbr_partition_damaged(part, first, kbr_log_start(log));
 	else if (topic->replication_factor == 1)
 		kbr_partition_note_loss(part, beheaded ? first : missing);

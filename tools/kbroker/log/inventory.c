@@ -291,7 +291,7 @@ static bool contradicts(const struct kb_brokerdir *inv, const struct kb_log *log
 
 	if (log->kind > KB_LOG_STRAY || log->partition >= KBR_TOPIC_PARTITIONS_MAX)
 		return false;
-	if (!log->has_id && (inv->member || !has_records(log)))
+	if (!log->has_id && (inv->member || !(doubtful || has_records(log))))
 		return false;
 	if (topic->type == KB_RECORD_TOPIC && !is_of(log, topic))
 		return doubtful && log->kind == KB_LOG_LIVE;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "log/array.h"
+#include "log/meta.h"
 #include "log/salvage.h"
 #include "log/scan.h"
 
@@ -376,7 +377,10 @@ static bool is_orphan(const struct kb_logdir *dir, int64_t base)
 	       kb_logdir_has(dir, base, ".timeindex");
 }
 
-/* After a crash, retention may have been ahead of the checkpoint. */
+/*
+ * After a crash, retention may have been ahead of the checkpoint. But only a job that deletes old
+ * files also takes partition.metadata.
+ */
 static int64_t first_offset(const struct kb_scan *scan)
 {
 	const struct kb_logdir *dir = &scan->dir;
@@ -384,7 +388,7 @@ static int64_t first_offset(const struct kb_scan *scan)
 
 	if (!dir->segments_count)
 		return start;
-	if (dir->clean && scan->log->exact)
+	if (scan->log->exact && (dir->clean || !kb_file_exists(dir->path, KB_TOPIC_ID_FILE)))
 		return MIN(start, dir->segments[0]);
 	if (dir->indexes_count && is_orphan(dir, dir->indexes[0]))
 		return MIN(MAX(start, dir->indexes[0]), dir->segments[0]);
