@@ -9,7 +9,8 @@ import history
 from client import DENIED, NETWORK, Client, Log, Producer
 from disk import opened
 from history import GROUPS, OLD_PASSWORD, TOPICS, TRANSACTIONS, TXN_TIMEOUT_MS, USERS
-from ledger import GROUP, spans
+from kinds import UNDELETED, reason
+from ledger import DELETED, GROUP, OPTIONAL, spans
 from site_base import WRONG, Site
 
 
@@ -53,6 +54,9 @@ class BrokerSite(Site):
             self.resume()
             history.get_busy(self)
         self.client.patient = False
+        for record in self.ledger.topics["trimmed"].values():
+            if record.state == DELETED and reason(UNDELETED, self.cell.name):
+                record.state = OPTIONAL
 
     def undelete(self):
         """Return the command's output. Only cells that damage the deleted topic pay for this."""
@@ -162,7 +166,7 @@ class BrokerSite(Site):
                 if stat.st_uid or stat.st_mode & 0o77:
                     self.fault(WRONG, f"{topic} has owner {stat.st_uid} and mode {stat.st_mode:o}")
         holds = allowed not in (DENIED, NETWORK) and revoked != NETWORK
-        if self.cell.kind.name in ("users", "entries", "required", "control"):
+        if not self.damaged or self.damaged_of("users", "entries", "required"):
             for verb, wanted in ("list", USERS), ("mappings", {"alice"}):
                 names = {line.split()[0].removeprefix("User:")
                          for line in self.admin("user", verb).splitlines()[1:]}

@@ -81,8 +81,16 @@ def jump(site):
     wait_for(lambda: file.exists() and file.read_bytes() != before, 2 * PATIENCE)
 
 
+def note_age(site, age):
+    """The files that are not written from now on have this age. Their times are coarse."""
+    time.sleep(0.02)
+    site.ledger.ages[age] = time.time()
+    time.sleep(0.02)
+
+
 def get_busy(site):
     """Write until the journal alone has the newest records of the busy logs."""
+    note_age(site, "quiet")
     producer = new_producer(site)
 
     def has_markers():
@@ -167,6 +175,8 @@ def live(site):
             site.admin("topic", "delete", "gone")
         stop()
         site.remember()
+        if segments == 2:
+            note_age(site, "old")
         site.resume()
     last_minute(site)
     site.cut()

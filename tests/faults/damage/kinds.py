@@ -28,6 +28,17 @@ class Kind:
         return "<dir>" not in self.pattern and re.fullmatch(self.pattern, name)
 
 
+class Sweep(Kind):
+    """All files that match @pattern are removed at once, or those of a certain age."""
+
+    def knows(self, name):
+        return False
+
+
+def sweep(name, pattern, *ages):
+    return Sweep(f"all-{name}", f"broker/(.*/)?({pattern})", damages=ages or ("removed",))
+
+
 def segment(name, log, which=-1, **more):
     """A batch's base offset is outside its checksum, so that gets a damage of its own."""
     return Kind(name, rf"broker/{log}/\d+\.log", which, ALL + ("bit-offset",), **more)
@@ -53,6 +64,7 @@ def logs(alone):
         Kind("clock-jumps", r"broker/\.clock-jumps"),
         Kind("recovery-points", "broker/recovery-point-offset-checkpoint"),
         Kind("watermarks", "broker/replication-offset-checkpoint"),
+        known("broker/generation-checkpoint"),
         Kind("log-starts", "broker/log-start-offset-checkpoint"),
         Kind("log-starts-copy", "broker/log-start-copy-checkpoint"),
         Kind("cleaner-offsets", "broker/cleaner-offset-checkpoint"),
@@ -86,6 +98,13 @@ def logs(alone):
         Kind("journal", r"broker/journal\.0"),
         Kind("journal-idle", r"broker/journal\.1"),
         Kind("journal-marker", orders + r"journal\.[0-9a-f]{16}"),
+        sweep("files", ".*", "old", "quiet"),
+        sweep("segments", r".*\.log", "removed", "old", "quiet"),
+        sweep("indexes", ".*index"),
+        sweep("snapshots", r".*\.snapshot"),
+        sweep("checkpoints", ".*checkpoint"),
+        sweep("hidden", r"\..*"),
+        sweep("temporary", r".*\.(tmp|lock)"),
         # The same code opens every log.
         known(r"broker/[^/]+/(\d{20}\.(log|index|timeindex|txnindex|abortsum|committed|snapshot)"
               r"|leader-epoch-checkpoint|partition\.metadata|journal\.[0-9a-f]{16})"),
@@ -175,6 +194,7 @@ HISTORY = AS_BACKUP + [
     Kind("ledger-b", r"place/_history/state/[^/]+\.b"),
     Kind("object", r"place/_history/records/.*/0{20}-0+6-[^/]+\.log"),
     Kind("mark", "place/_history/damaged/records/.*"),
+    Kind("loss", "place/_history/losses/[^/]+"),
     known(r"place/_history/records/.*\.log"),
 ]
 
@@ -184,10 +204,12 @@ MERGED = [
      "*", "reserve log pid unfinished losses receipt", "!removed emptied", "*"),
     ("only a start reads the file, so all changes of its content look the same until then",
      "standalone node daemon follower forwarder",
-     "!segment-* groups transactions *index-* journal* tls-conf",
+     "!segment-* groups transactions *index-* journal* tls-conf all-*",
      "!removed bit-middle", "running"),
     ("a start treats a closed segment below the recovery point alike after a stop and a cut",
-     "*", "segment-first segment-middle segment-compacted *-closed", "*", "cut"),
+     "*", "segment-middle segment-compacted *-closed", "*", "cut"),
+    ("so it treats the first segment, unless retention could have removed it",
+     "*", "segment-first", "!removed", "cut"),
     ("the file is synced when it is written, and read alike after a stop and a cut",
      "*", "users acls entries required lock reserve clock* deleted-* cleaner-offsets conf secret "
      "tls-* joined log raft-first raft-snapshot*", "*", "cut"),
@@ -201,6 +223,12 @@ MERGED = [
      "*", "!journal* segment-last recovery-points", "*", "repair-first"),
 ]
 
+# These cells must do without an operator.
+RESTORED = [
+    ("a running broker writes the file again", "standalone node", "meta", "removed", "running"),
+    ("a running broker writes these files again", "standalone node", "!meta", "*", "running"),
+]
+
 # These cells run, but need not report their loss.
 IMPOSSIBLE = [
     ("the disk looks as if the power had failed before the lost writes; a second witness of each "
@@ -208,6 +236,12 @@ IMPOSSIBLE = [
      "standalone", "segment-young", "emptied short earlier", "cut"),
     ("the disk looks as if the power had failed before the lost rounds",
      "standalone", "journal", "earlier", "cut repair-first"),
+]
+
+# In these cells the records that were deleted from a log's first segment may return.
+UNDELETED = [
+    ("all three files with the log's start are gone",
+     "*", "all-checkpoints", "*", "stopped cut"),
 ]
 
 # In these cells a warning of "log check" counts as its report.
@@ -220,7 +254,8 @@ SAMPLE = """
 standalone/*/removed/stopped standalone/*/bit-middle/cut standalone/segment-last/*/running
 standalone/journal/*/cut node/segment-last/*/cut node/journal/removed node/metadata/bit-middle
 daemon/raft-*/bit-middle/stopped follower/*/emptied forwarder/*/emptied backup/*/bit-middle
-encrypted/*/emptied history/*/removed
+encrypted/*/emptied history/*/removed standalone/all-*/quiet standalone/metadata/*/running
+*/all-files/old/cut node/all-segments/quiet
 """.split()
 
 

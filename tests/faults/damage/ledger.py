@@ -30,6 +30,7 @@ class Ledger:
         self.commits = []   # the offsets of GROUP in the topic "orders"
         self.batches = {}   # topic: {offset: bytes}, as they were served before the damage
         self.repeat = None  # the value and the batch that the idempotent producer sent last
+        self.ages = {}      # age: the time before which such files were last written
         self.count = self.sequence = self.clock = 0
 
     def new_value(self, topic, size=0):

@@ -184,17 +184,23 @@ class Node(BrokerSite):
                 self.stop_damaged()
                 numbers = (0,)
         started = self.start(numbers)
+        # Without both, nothing says to which topic a log belongs.
+        if started.status and self.damaged_of("metadata") and self.damaged_of("topic-id") and \
+                not self.for_operator():
+            self.must("repair", "--dir", self.dir, "--daemon-dir", self.disk.root / "daemon",
+                      "--yes")
+            started = self.start((0,))
         # The command also fails for a daemon that runs, and has yet to join again.
-        if started.status and not self.cell.kind.operator and \
+        if started.status and not self.for_operator() and \
                 not (os.path.ismount(self.devices) and daemons(self.disk.root)):
             self.fault(UNHEALED, "the node does not start")
             return
         if not self.serves():
             return
-        if self.cell.kind.operator:
+        if self.for_operator():
             self.check_rights()
             self.stop_damaged()
-            self.put_back()
+            self.put_back(self.for_operator())
             self.start((0,))
         if self.passes(self.unhealed):
             self.undelete()

@@ -2,9 +2,11 @@
 """A site is a set-up whose files are damaged. It prepares its disks once, and each cell begins
 with a copy of them."""
 import collections
+import contextlib
 import functools
 import os
 import pickle
+import re
 import subprocess
 import time
 
@@ -50,7 +52,9 @@ class Site:
         self.name, self.kinds = name, rows
         self.prepared, self.versions = {}, []
         self.disks, self.evidence, self.faults = [], [], []
-        self.disk = self.ledger = self.cell = self.path = self.original = self.mode = None
+        self.disk = self.ledger = self.cell = self.path = None
+        # The bytes and mode that each damaged file had
+        self.damaged = {}
 
     def begin(self):
         self.disks = [get_disk(number) for number in range(self.disks_count)]
@@ -132,7 +136,7 @@ class Site:
 
     def exists(self, cell):
         """Is the file there at that moment, and does no other damage of the table do the same?"""
-        if not cell.damage:
+        if not cell.damage or isinstance(cell.kind, kinds.Sweep):
             return True
         prepared = self.prepared[self.moments[cell.moment][1]]
         if not (path := cell.kind.pick(prepared.files)):
@@ -143,7 +147,7 @@ class Site:
         return left != data and (left or cell.damage == "emptied")
 
     def run(self, cell):
-        self.cell, self.path = cell, None
+        self.cell, self.path, self.damaged = cell, None, {}
         prepared = self.prepared[self.moments[cell.moment][0]]
         self.ledger, self.versions = pickle.loads(prepared.ledger), list(prepared.versions)
         time.clock_settime(time.CLOCK_REALTIME, prepared.time + 1)
@@ -157,18 +161,47 @@ class Site:
         cell = self.cell
         files = self.disk.files() if cell.moment == "running" else \
             self.prepared[self.moments[cell.moment][0]].files
-        if cell.damage:
+        if isinstance(cell.kind, kinds.Sweep):
+            self.sweep(files)
+        elif cell.damage:
             self.path = path = cell.kind.pick(files)
-            self.original, self.mode = files.get(path, b""), (self.disk.root / path).stat().st_mode
+            data = files.get(path, b"")
+            self.damaged[path] = data, (self.disk.root / path).stat().st_mode
             versions = [each[path] for each in self.versions if path in each]
             self.note(f"DAMAGE {path}: " +
-                      damages.inflict(self.disk, path, cell.damage, self.original, versions))
+                      damages.inflict(self.disk, path, cell.damage, data, versions))
         return files
 
-    def put_back(self):
+    def sweep(self, files):
+        """Remove files as "find -name ... -mtime ... -delete" does."""
+        before = self.ledger.ages.get(self.cell.damage, float("inf"))
+        for name in filter(re.compile(self.cell.kind.pattern).fullmatch, files):
+            with contextlib.suppress(FileNotFoundError):
+                if (stat := (self.disk.root / name).stat()).st_mtime < before:
+                    self.damaged[name] = files[name], stat.st_mode
+                    (self.disk.root / name).unlink()
+        assert self.damaged, "no file matches"
+        os.sync()
+        self.note(f"DAMAGE removed {' '.join(self.damaged)}")
+
+    def damaged_of(self, *names):
+        """Return the damaged files of these kinds."""
+        if self.path:
+            return [self.path] if self.cell.kind.name in names else []
+        return [path for path in self.damaged
+                if any(kind.name in names and kind.knows(path) for kind in self.kinds)]
+
+    def for_operator(self):
+        """Return the damaged files without which their owner may refuse to start."""
+        if kinds.reason(kinds.RESTORED, self.cell.name):
+            return []
+        return self.damaged_of(*(kind.name for kind in self.kinds if kind.operator))
+
+    def put_back(self, names=None):
         """The operator has a copy of keys and configuration."""
-        self.note(f"the operator puts {self.path} back")
-        path = self.disk.root / self.path
-        path.unlink(missing_ok=True)
-        path.write_bytes(self.original)
-        path.chmod(self.mode)
+        for name in names or self.damaged:
+            self.note(f"the operator puts {name} back")
+            path, (data, mode) = self.disk.root / name, self.damaged[name]
+            path.unlink(missing_ok=True)
+            path.write_bytes(data)
+            path.chmod(mode)

@@ -73,11 +73,10 @@ class Standalone(BrokerSite):
     def find_hits(self, files):
         """A batch is hit if the damaged file had it, and no file has it now."""
         self.hit = {}
-        if not self.path:
-            return
-        was = b"".join(data for name, data in files.items()
-                       if f"{name}/".startswith(f"{self.path}/"))
-        path = self.disk.root / self.path
+        names = {name for name in files
+                 if any(f"{name}/".startswith(f"{path}/") for path in self.damaged)}
+        was = b"".join(files[name] for name in sorted(names))
+        path = self.disk.root / (self.path or "")
         now = read(path) if path.is_file() else b""
         if self.cell.kind.name == "journal":
             # The batches of a round share a checksum, and each round here has one block.
@@ -86,7 +85,7 @@ class Standalone(BrokerSite):
         # A running broker has no reason to read its journal.
         copies = r".*\.log" if self.cell.moment == "running" else r".*\.log|broker/journal\.\d"
         left = [now] + [data for name, data in files.items() if re.fullmatch(copies, name) and
-                        not f"{name}/".startswith(f"{self.path}/")]
+                        name not in names]
         for topic, batches in self.ledger.batches.items():
             if offsets := {offset for offset, batch in batches.items()
                            if batch in was and not any(batch in data for data in left)}:
@@ -96,7 +95,7 @@ class Standalone(BrokerSite):
     def may_wait(self):
         """Return the topics that lack something, or of which the broker cannot know that."""
         kind, topics = self.cell.kind, set(self.hit)
-        if kind.operator:
+        if self.for_operator():
             return {*TOPICS, *INTERNAL, RIGHTS}
         if kind.name == "deleted-topic":
             topics.add("gone")
@@ -148,9 +147,9 @@ class Standalone(BrokerSite):
 
     def unreported(self, text, lost):
         """The damaged file's name stands for all that was lost with a file of configuration."""
-        name = self.path and self.path.split("/")[1].removesuffix("-0").lstrip(".")
-        if (self.cell.kind.operator or self.cell.kind.name == "deleted-topic") and \
-                lines_about(text, name):
+        paths = [self.path] if self.cell.kind.name == "deleted-topic" else self.for_operator()
+        if any(lines_about(text, path.split("/")[1].removesuffix("-0").lstrip("."))
+               for path in paths):
             return []
         return [topic for topic in lost if not lines_about(text, topic)]
 
@@ -197,8 +196,8 @@ class Standalone(BrokerSite):
     def repair(self):
         """Follow the advice. Return the command's output."""
         done = self.command("repair", "--dir", self.dir, "--yes")
-        if done.status and self.cell.kind.name in ("users", "acls", "entries"):
-            self.put_back()
+        if done.status and (rights := self.damaged_of("users", "acls", "entries")):
+            self.put_back(rights)
         elif done.status:
             self.fault(DESTROYED, f"the repair ends with {done.status}")
             return None
@@ -218,7 +217,7 @@ class Standalone(BrokerSite):
         for topic in set(failed) - spared:
             self.fault(DESTROYED, f"after the repair, {topic} {failed[topic]}")
         for topic in set(lost) - set(self.hit) - spared:
-            if topic != RIGHTS or not self.cell.kind.operator:
+            if topic != RIGHTS or not self.for_operator():
                 self.fault(DESTROYED, f"after the repair, intact {topic} {lost[topic]}")
         self.judge_reports({topic: lost[topic] for topic in set(lost) - set(known)}, checked)
         self.judge_remains(logs)
@@ -240,7 +239,7 @@ class Standalone(BrokerSite):
         if self.cell.moment == "running":
             self.run_on()
         checked = self.command("log", "check", self.dir)
-        if checked.status and not self.path:
+        if checked.status and not self.damaged:
             self.fault(SILENT, "log check fails without any damage")
         if self.cell.moment == "repair-first":
             self.judge_repair({}, checked)
@@ -248,10 +247,11 @@ class Standalone(BrokerSite):
         started, lost = self.start(), {}
         self.said += started.text
         if started.status:
-            if not self.cell.kind.operator:
+            if not self.for_operator():
                 self.fault(DESTROYED, "the broker does not start")
             else:
-                self.judge_reports({os.path.basename(self.path): "is damaged"}, checked)
+                name = os.path.basename(self.for_operator()[0])
+                self.judge_reports({name: "is damaged"}, checked)
         else:
             self.said += self.undelete()
             lost, failed, logs = self.visit(self.may_wait())

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# clock: simulated
 """A start after a crash syncs all logs together, and a long start shows its progress."""
 import fcntl
 import os
@@ -79,7 +80,8 @@ def durable():
     os.makedirs(MOUNT, exist_ok=True)
     subprocess.run(("mkfs.ext4", "-q", "-b", "4096", IMAGE, "128M"), check=True,
                    capture_output=True)
-    subprocess.run(("mount", IMAGE, MOUNT), check=True)
+    loop = subprocess.check_output(("losetup", "--show", "-f", IMAGE)).strip()
+    subprocess.run(("mount", loop, MOUNT), check=True)
     start(MOUNT)
     devices = fill(topic("unsynced", 2, "flush.policy=async"))
     crash()
@@ -88,11 +90,12 @@ def durable():
     fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, struct.pack("I", NO_LOG_FLUSH))
     os.close(fd)
     unmount()
-    subprocess.run(("mount", IMAGE, MOUNT), check=True)
+    subprocess.run(("mount", loop, MOUNT), check=True)
     start(MOUNT)
     equal("records that a start found in the page cache survive a power cut",
           {lines_of(device) for device in devices}, {b"record\n"})
     unmount()
+    subprocess.run(("losetup", "-d", loop), check=True)
 
 
 def main():
