@@ -806,8 +806,8 @@ static void check_backups(struct kb_watch *watch)
 
 		add(watch, "history_gap", KB_NOTICE_ERROR,
 		    kbroker_about("backup list %s --history", note->place, "backup --help"),
-		    "The history in %s has lost records. 'kbroker backup acknowledge' accepts that."
-		    " If the place is gone, remove %s.", note->place, note->path);
+		    "The history in %s has lost records. %s If the place is gone, remove %s.",
+		    note->place, "'kbroker backup acknowledge' accepts that.", note->path);
 	}
 	for (i = 0; i < watch->now.backups.count; i++) {
 		const struct kb_fresh_place *place = &watch->now.backups.list[i];
