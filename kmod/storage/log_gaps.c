@@ -51,6 +51,7 @@ bool kbr_log_lacks_bytes(struct kbr_log *log)
 		char *path = kbr_segment_path(log, list->seg[i]->base, KBR_SUFFIX_LOG);
 		loff_t size = path ? kbr_dir_file_size(log->env->dir, path) : -ENOMEM;
 
+		/* A sync can only raise this size, and not above what was written. */
 		lacks = size < 0 ? size == -ENOENT : size < data_race(list->seg[i]->flushed);
 		kfree(path);
 	}
