@@ -37,6 +37,9 @@ static int judge(struct walk *walk, const struct kb_pair *pair, const char *grou
 	int64_t offset = MIN(from->offset, pair->here[from->partition].end);
 	int64_t copied = kb_notes_get(&walk->copied, kb_notes_key(pair->local->id, from->partition, group));
 
+	/* A hold may belong to this site, and one that is behind only keeps records longer. */
+	if (kb_offsets_is_hold(group))
+		return -1;
 	if (pair->followed && kb_offsets_is_own(local, copied, offset) && !here->members_count)
 		return local < offset ? KB_FINDING_DIFFERS : local > from->offset && walk->all ? KB_FINDING_NOTE : -1;
 	if (local >= offset || !walk->all)

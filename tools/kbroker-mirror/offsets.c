@@ -5,6 +5,7 @@
  *
  * A note has the offset that was copied last. A local one that equals it follows the source's both ways.
  * Otherwise the group has committed here, and only a new offset of the source that is further ahead replaces that.
+ * A hold that has committed here is not copied at all.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -14,11 +15,15 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "codec/hold.h"
 #include "device.h"
 #include "groups/groups.h"
 #include "local.h"
 #include "notes.h"
 #include "offsets.h"
+
+/* The offset of a hold has a second note: the time of its commit, or 0 until that has been read. */
+#define TIME_KEY(key)	(~(key))
 
 /**
  * struct copy - the state of kb_offsets_copy()
@@ -138,9 +143,14 @@ static int commit(struct copy *copy, const char *group)
 	what = kb_disarm(kb_asprintf("cannot copy the offsets of group %s", group));
 	ret = kb_group_change(copy->nl, msg, what);
 	free(what);
-	for (i = 0; !ret && i < copy->count; i++)
-		kb_notes_put(&copy->notes, kb_notes_key(copy->changes[i].topic->id, copy->changes[i].partition, group),
-			     copy->changes[i].offset);
+	for (i = 0; !ret && i < copy->count; i++) {
+		uint64_t key = kb_notes_key(copy->changes[i].topic->id, copy->changes[i].partition,
+					    group);
+
+		kb_notes_put(&copy->notes, key, copy->changes[i].offset);
+		if (kb_offsets_is_hold(group))
+			kb_notes_put(&copy->notes, TIME_KEY(key), 0);
+	}
 	copy->count = 0;
 	return ret;
 }
@@ -181,12 +191,45 @@ static int consider(struct copy *copy, const char *group, const struct kb_group 
 	return 0;
 }
 
+bool kb_offsets_is_hold(const char *group)
+{
+	return kbr_group_is_hold(&(struct kbr_str){ .at = group, .len = (int32_t)strlen(group) });
+}
+
+/* One offset that no mirror has copied shows that a local backup or mirror owns the whole hold. */
+static bool is_local_hold(struct copy *copy, const struct kb_group *here)
+{
+	if (!here || !kb_offsets_is_hold(here->name))
+		return false;
+	for (size_t i = 0; i < here->count; i++) {
+		const struct kb_group_offset *offset = &here->offsets[i];
+		struct kb_topic *topic = kb_catalog_find(&copy->catalog, offset->topic);
+		uint64_t key;
+
+		if (!topic || offset->committed < 0)
+			continue;
+		key = kb_notes_key(topic->id, offset->partition, here->name);
+		if (kb_notes_get(&copy->notes, TIME_KEY(key)) <= 0)
+			kb_notes_put(&copy->notes, TIME_KEY(key), offset->commit_ms);
+		if (offset->committed == kb_notes_get(&copy->notes, key) &&
+		    offset->commit_ms == kb_notes_get(&copy->notes, TIME_KEY(key)))
+			continue;
+		if (!topic->configs.count && kb_topic_load_configs(copy->nl, topic))
+			return true;
+		if (!strcmp(kb_topic_mirror_source(topic) ?: copy->mirror, copy->mirror))
+			return true;
+	}
+	return false;
+}
+
 static int copy_group(struct copy *copy, const struct kb_source_group *group)
 {
 	const struct kb_group *here = kb_group_find(&copy->here, group->name);
 	int i, stay = 0, ret = KB_OK, missed = KB_OK;
 	char *name;
 
+	if (is_local_hold(copy, here))
+		return KB_OK;
 	for (i = 0; group->offsets && i < group->offsets->cnt && !ret; i++) {
 		const rd_kafka_topic_partition_t *from = &group->offsets->elems[i];
 		int result = consider(copy, group->name, here, from);

@@ -30,6 +30,9 @@ int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source
  */
 int64_t kb_offsets_committed(const struct kb_group *group, const rd_kafka_topic_partition_t *from);
 
+/** kb_offsets_is_hold() - is @group the name of a backup's or a forwarding mirror's hold? */
+bool kb_offsets_is_hold(const char *group);
+
 /**
  * kb_offsets_is_own() - must a group's offset @local be kept, because a local consumer committed it?
  *

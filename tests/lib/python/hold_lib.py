@@ -44,6 +44,15 @@ def commit(group, name, offset, command=kbroker):
     command("group", "reset-offsets", group, "--topic", name, "--to-offset", str(offset))
 
 
+def positions(group, command=kbroker):
+    """Return the group's committed offsets, or None if it cannot be described."""
+    try:
+        described = json.loads(command("group", "describe", group, "--json"))
+    except RuntimeError:
+        return None
+    return [each.get("committed_offset") for each in described[0]["offsets"]]
+
+
 def checked(name, partition=0, command=kbroker, dev=DEV, group=None):
     """Wait until retention has run twice in the topic @name, so that a whole check lies after this call.
     If @group holds that topic, the check has also asked for the positions in all topics whose names come before."""

@@ -6,7 +6,8 @@ import follow_lib
 from device_lib import kbroker, topic
 from follow_lib import Mirror, Side
 from forward_lib import TARGET, Forwarder, hub, link, processes, run_with_hub, values
-from hold_lib import GROUPS, MAX, OFTEN, SHORT, age, checked, commit, options, reaches, starts
+from hold_lib import (GROUPS, MAX, OFTEN, SHORT, age, checked, commit, options, positions, reaches,
+                      starts)
 from tap import equal, say
 from waits import comes_true
 
@@ -38,6 +39,22 @@ def forwarding():
     equal("a mirror that ends commits its position", (mirror.stop(), reaches("edge", [4])), (0, [4]))
 
 
+def local_holds():
+    own, copied = ("__backup:s3", "__mirror:next"), "__backup:theirs"
+    commit(own[0], "far", 0)
+    for hold in own:
+        commit(hold, "far", 0, there.run)
+    for offset in 0, 1, 2, 0, 1:
+        commit(copied, "far", offset, there.run)
+        say(comes_true(lambda: positions(copied) == [offset]), f"a hold is copied at {offset}")
+        if offset == 2:
+            commit(own[1], "far", 0)    # This takes over a copy without changing its offset.
+            for hold in own:
+                commit(hold, "far", 2, there.run)
+    equal("local holds stay, although the source's were once equal to them",
+          [positions(hold) for hold in own], [[0], [0]])
+
+
 def following():
     there.create("far", 1, *SHORT, f"{GROUPS}=none", f"{MAX}=2d")
     age("far", 2, 2, dev=there.dev)
@@ -47,6 +64,7 @@ def following():
     say(comes_true(lambda: here.ranges("far") == [(0, 2)]), "a held topic is mirrored", mirror.log())
     equal("with its hold, which keeps the copies", (here.config("far", GROUPS), here.config("far", MAX), settled("far")),
           ("none", "172800000", [0]))
+    local_holds()
     mirror.stop()
     there.run("topic", "alter", "far", "--delete-config", MAX)
     status, text = here.attempt("mirror", "promote", "far")
