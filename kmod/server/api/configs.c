@@ -747,22 +747,18 @@ void kbr_admin_warn_configs(const struct kbr_request *req, const char *topic, co
 				    (int)strspn(type, "abcdefghijklmnopqrstuvwxyz4"), type);
 }
 
-/* Does retention.hold.groups in @now name a backup or a mirror that the list @next lacks? */
-static bool kbr_configs_drops_hold(struct kbr_broker *broker, const struct kbr_config_set *now,
-				   const char *next)
+/* Does retention.hold.groups in @set name a backup or a mirror? */
+static bool kbr_configs_has_hold(const struct kbr_config_set *set)
 {
-	struct kbr_str name;
-	bool drops = false;
+	struct kbr_str name = { .at = kbr_config_set_get(set, KBR_HOLD_GROUPS) ?: "" };
 
-	down_read(&broker->topics_sem);
-	name.at = kbr_config_set_get(now, KBR_HOLD_GROUPS) ?: "";
-	while (*name.at && !drops) {
+	while (*name.at) {
 		name.len = strcspn(name.at, ",");
-		drops = kbr_group_is_hold(&name) && !kbr_config_list_find(next, name.at, name.len);
+		if (kbr_group_is_hold(&name))
+			return true;
 		name.at += name.len + (name.at[name.len] == ',');
 	}
-	up_read(&broker->topics_sem);
-	return drops;
+	return false;
 }
 
 /*
@@ -772,11 +768,12 @@ static bool kbr_configs_drops_hold(struct kbr_broker *broker, const struct kbr_c
 static int kbr_configs_reset_others(struct kbr_broker *broker, const struct kbr_config_set *now,
 				    const struct kbr_config_set *set, struct kbr_config_set *del)
 {
-	bool held = kbr_configs_drops_hold(broker, now, "");
 	unsigned int i;
 	int err = 0;
+	bool held;
 
 	down_read(&broker->topics_sem);
+	held = kbr_configs_has_hold(now);
 	for (i = 0; !err && i < now->count; i++)
 		if (!kbr_config_set_get(set, now->entries[i].name) &&
 		    !(held && str_has_prefix(now->entries[i].name, "retention.hold.")) &&
@@ -792,16 +789,10 @@ static int kbr_configs_alter_topic(struct kbr_request *req, struct kbr_admin *ad
 {
 	struct kbr_topic_change change = { .partitions = -1, .set = *set, .del = *del };
 	struct kbr_broker *broker = kbr_request_broker(req);
-	const char *groups = kbr_config_set_get(set, KBR_HOLD_GROUPS);
 	int err = kbr_topic_check_own(topic->name, why);
 
 	if (err)
 		return err;
-	if ((groups || kbr_config_set_get(del, KBR_HOLD_GROUPS)) &&
-	    kbr_configs_drops_hold(broker, &topic->config_set, groups ?: ""))
-		return kbr_refuse(why, -EINVAL, 0,
-				  "only 'kbroker topic alter' removes a backup or a mirror from %s",
-				  KBR_HOLD_GROUPS);
 	change.validate_only = admin->validate_only;
 	return kbr_topic_alter(broker, topic->name, &change, op_id, why);
 }

@@ -6,7 +6,7 @@ import os
 
 from backup_lib import ends_with
 from cluster_nodes import PORT, Node, leader_of, run
-from config_client import APPEND, DELETE, INVALID_CONFIG, SET, SUBTRACT, TOPIC, Configs
+from config_client import APPEND, DELETE, SET, SUBTRACT, TOPIC, Configs
 from device_lib import fails, join_group, open_
 from hold_lib import GROUPS, MAX, age, commit, options
 from share_admin import ShareAdmin
@@ -55,16 +55,19 @@ def configs(node):
 
     def becomes(name, value):
         return comes_true(lambda: client.config(topic, name)[0] == value)
-    equal("a client cannot take a hold out of the topic's config",
-          [client.alter(topic, SUBTRACT, GROUPS, HOLDS[0]),
-           client.alter(topic, SET, GROUPS, HOLDS[0]), client.alter(topic, DELETE, GROUPS),
-           client.replace(topic, {GROUPS: ""})], [INVALID_CONFIG] * 4)
     say(not client.alter(topic, APPEND, GROUPS, "g") and becomes(GROUPS, f"{both},g") and
         not client.alter(topic, SET, GROUPS, ", ".join(HOLDS)) and becomes(GROUPS, both),
         "it adds and removes other groups")
     say(not client.replace(topic, {"retention.ms": "9000000"}) and
         becomes("retention.ms", "9000000") and becomes(GROUPS, both) and becomes(MAX, "-1"),
         "AlterConfigs keeps the holds and their limit when it omits them")
+    for name, change in (("SUBTRACT", lambda: client.alter(topic, SUBTRACT, GROUPS, HOLDS[0])),
+                         ("SET", lambda: client.alter(topic, SET, GROUPS, HOLDS[1])),
+                         ("DELETE", lambda: client.alter(topic, DELETE, GROUPS)),
+                         ("AlterConfigs", lambda: client.replace(topic, {GROUPS: "g"}))):
+        say(not change() and comes_true(lambda: HOLDS[0] not in node.run("topic", "describe", "t")),
+            f"an explicit {name} removes a hold from the config")
+        node.run("topic", "alter", "t", *options(f"{GROUPS}={both}"))
     node.run("topic", "alter", "t", *options(f"{GROUPS}=g"))
     say(becomes(GROUPS, "g"), "the command removes them")
 
