@@ -167,8 +167,9 @@ def warnings(name):
     commit("slow", name, 1)
     equal("top reports a group that holds for long, and one whose records will soon be lost", notices(name),
           [("error", f"Topic {name} is held by group typo: it has no position, and the oldest record is 8.0 h old "
-                     "and is kept until it is 10.0 h old."),
-           ("warning", f"Topic {name} is held by group slow: its oldest unfinished record is 3.0 h old and is kept until it is 10.0 h old.")])
+                     "and is kept at least until it is 10.0 h old."),
+           ("warning", f"Topic {name} is held by group slow: its oldest unfinished record is "
+                       "3.0 h old and is kept at least until it is 10.0 h old.")])
     done = subprocess.run(("kbroker", "topic", "describe", name), capture_output=True, text=True, check=True)
     say("held for\tgroup slow: its oldest unfinished record is 3.0 h old" in done.stdout and f"group typo holds topic {name}" in done.stderr,
         "so does describe", done.stdout + done.stderr)
@@ -180,11 +181,13 @@ def warnings(name):
 
 def restore(name):
     alter(name, *SHORT, f"{GROUPS}=late")
-    age(name, 2, 2, 2)
+    age(name, *[40 * 24] * 3)
     kbroker("backup", PLACE, "--topic", name)
     ends_with("a restore accepts old records that a hold keeps", 0, ("restore", PLACE, name, "--as", "copy"))
     equal("and the topic keeps them", settled("copy"), [0])
     ends_with("without the hold it refuses them", 1, ("restore", PLACE, name, "--as", "bare", "--delete-config", GROUPS), "retention would delete")
+    ends_with("and so it does if the hold has no time", 1,
+              ("restore", PLACE, name, "--as", "bare", *options(f"{MAX}=0")), "would delete")
     shutil.rmtree(PLACE)
 
 

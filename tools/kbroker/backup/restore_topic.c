@@ -217,7 +217,7 @@ static void warn_of_size(const struct kb_restore_target *target)
 			target->name);
 }
 
-/* The age from which retention deletes a record even if the groups of a hold have not finished it */
+/* Returns the age at which restored records expire at once, or -1. A hold's time begins anew. */
 static int64_t held_ms(const struct kb_restore_target *target, int64_t retention_ms)
 {
 	const struct kb_config *groups = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_GROUPS);
@@ -225,7 +225,7 @@ static int64_t held_ms(const struct kb_restore_target *target, int64_t retention
 
 	if (!groups || !groups->value || !*groups->value)
 		return retention_ms;
-	return kb_hold_retention_ms(retention_ms, max_ms ? max_ms->value : NULL);
+	return kb_hold_retention_ms(0, max_ms ? max_ms->value : NULL) ? -1 : retention_ms;
 }
 
 int kb_restore_check_retention(const struct kb_restore_target *target)

@@ -105,7 +105,8 @@ void kb_holding_find(const struct kb_held_topic *topic, const char *name, const 
 		snprintf(end, sizeof(end), " and is kept for up to %s after its write",
 			 kb_human_span(max_ms, span));
 	else if (max_ms >= 0)
-		snprintf(end, sizeof(end), " and is kept until it is %s old", kb_human_span(max_ms, span));
+		snprintf(end, sizeof(end), " and is kept at least until it is %s old",
+			 kb_human_span(max_ms, span));
 	if (holding->age_ms < 0)
 		snprintf(holding->text, sizeof(holding->text), "%s",
 			 holding->absent ? "it has no position yet" : "it has no unfinished records");

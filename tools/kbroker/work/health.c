@@ -145,6 +145,8 @@ static void tell_retention(struct kb_topic_health *told, const char *topic, cons
 		else
 			kb_warn("the oldest job of topic %s is %s old, and retention deletes jobs after %s; add workers, or keep the jobs with 'kbroker topic alter %s --config %s'",
 				topic, has, limit, topic, config);
+		if (kb_hold_names(retention->groups, group))
+			kb_remark("imported jobs stay longer: a hold also counts from their write");
 		free(config);
 	}
 	if (begins(&told->too_large, retention->bytes >= 0 && sum->bytes > retention->bytes / 2))
