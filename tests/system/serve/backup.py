@@ -25,9 +25,12 @@ def there_and_back():
         kcat("-Pt", "t", "-K:", "-H", "from=host", "-z", "zstd",
              given="".join(f"key{value}:{value}\n" for value in values))
         wanted = records()
+        broker.sh("echo kept >/var/lib/kbroker-backup/mark")
         for path in "/tmp/new", "/tmp", "relative", "/run/new/", "/dev/new":
             ends(f"a backup to {path}, which is in memory, is refused",
                  broker.exec("kbroker", "backup", path), 1, "(?s)in the memory.*--share")
+    ends("the notes of backups outlast a restart",
+         call("--", "kbroker-serve", "exec", "grep", "kept", "/var/lib/kbroker-backup/mark"), 0, "")
     ends("the manual's command makes a backup",
          call("--share", place, "--", "kbroker-serve", "exec", "kbroker", "backup", "there",
               cwd=place), 0, "")

@@ -173,6 +173,13 @@ static void start_standalone(void)
 	add_listeners(1);
 }
 
+/* Makes the directory @path outlast a stop, unless the disk has no room for it. */
+static void keep_on_disk(const char *path, const char *stored, mode_t mode)
+{
+	if (!mkdir(stored, mode) || errno == EEXIST)
+		mount_at(stored, path, NULL, MS_BIND, NULL);
+}
+
 static void prepare(void)
 {
 	int fd = open(KS_PREFIX "/kbroker.ko", O_RDONLY | O_CLOEXEC);
@@ -182,9 +189,9 @@ static void prepare(void)
 	close(fd);
 	if (setting("format"))
 		make_dirs(DISK "/node1");
-	/* The provider's last keys outlast a stop, unless the disk has no room for them. */
-	if (setting("tokens") && (!mkdir(DISK "/tokend", 0700) || errno == EEXIST))
-		mount_at(DISK "/tokend", "/var/lib/kbroker-tokend", NULL, MS_BIND, NULL);
+	if (setting("tokens"))
+		keep_on_disk("/var/lib/kbroker-tokend", DISK "/tokend", 0700);
+	keep_on_disk("/var/lib/kbroker-backup", DISK "/backup-notes", 0755);
 	/* Commands find each daemon where they look by default. */
 	for (int node = 1; nodes > 1 && node <= nodes; node++)
 		if (symlink(TEXT(DISK "/daemon%d", node), TEXT("/var/lib/kbrokerd/%s", NAME(node))))
@@ -225,6 +232,19 @@ void brokers_stop(void)
 		each_node(stop_daemon);
 }
 
+/* Counts the fields @name in @json that have the string @value, or any value if that is NULL. */
+static int count_fields(const char *json, const char *name, const char *value)
+{
+	const char *key = TEXT("\"%s\":", name), *quoted = TEXT("\"%s\"", value ?: "");
+	int count = 0;
+
+	while ((json = strstr(json, key))) {
+		json += strlen(key);
+		count += !value || !strncmp(json + strspn(json, " "), quoted, strlen(quoted));
+	}
+	return count;
+}
+
 static void check_node(int node)
 {
 	char *list, **listener;
@@ -232,9 +252,9 @@ static void check_node(int node)
 	if (!is_running(node) || run_captured(AT(node, "listener", "list", "--json"), &list))
 		errx(1, "the broker of node %d is not running", node);
 	for (size_t i = 0; (listener = nth_listener(node, i)); i++)
-		if (!strstr(list, TEXT("\"%s\"", listener[KS_LISTENER_NAME])))
+		if (!count_fields(list, "name", listener[KS_LISTENER_NAME]))
 			errx(1, "node %d lacks its listener %s", node, listener[KS_LISTENER_NAME]);
-	if (strstr(list, "\"waiting\"") || strstr(list, "\"failed\""))
+	if (count_fields(list, "state", "open") != count_fields(list, "state", NULL))
 		errx(1, "a listener of node %d is closed; 'kbroker listener list' says why", node);
 }
 
