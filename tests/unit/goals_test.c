@@ -11,6 +11,7 @@
 
 #include "kbrokerd/controller/controller.h"
 #include "kbrokerd/controller/health.h"
+#include "kbrokerd/controller/verdict.h"
 #include "kbrokerd/state/condition.h"
 #include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/history.h"

@@ -3,6 +3,7 @@
 # clock: simulated
 """A warning names the follower whose slow or lossy link delays commits, and nothing moves."""
 import subprocess
+import time
 
 from cluster_moves import ask, does
 from cluster_nodes import PORT, metadata, run
@@ -36,7 +37,9 @@ def main(nodes):
     subprocess.run(("tc", "qdisc", "del", "dev", f"kbv{three.id}", "root"), check=True)
     say(comes_true(lambda: not named(), 45, 10), "the warning ends after the repair")
     lose_packets(three, 10)
+    began = time.monotonic()
     say(comes_true(lambda: named(10) == [three.id], 120, 1), "a lossy link is named")
+    print(f"# that took {time.monotonic() - began:.0f} s")
     lose_packets(three, 0)
 
 
