@@ -87,6 +87,22 @@ def archive(proxy):
     proxy.fault = thawed
     ends_with("they are no loss", 0, verify, "history: whole")
 
+    written = set()
+
+    def old_frozen(method, path):
+        if method == "PUT":
+            written.add(path)
+        return None if path in written else frozen(method, path)
+
+    for value in "r2", "r3":
+        add("t", [value])
+        ends_with(f"a backup of {value}", 0, backup)
+    proxy.fault = old_frozen
+    ends_with("a full backup continues an archived history", 0, (*backup, "--full"))
+    trim("t", 4)
+    ends_with("and its records can be read", 0,
+              ("consume", "t", "--exit", "--offset", "2", "--history", *place), "r2\nr3")
+
 
 def lookup():
     """The command has no network, so its queries go nowhere."""

@@ -77,9 +77,53 @@ def objects():
     place.reads("but no reader skips it", ["r0"], error="offsets 1 to 1")
 
 
+def regrouped():
+    place = Place("full")
+    topic("full")
+    for number in range(3):
+        add("full", numbered(2 * number, 2 * number + 2))
+        place.save(*YEAR)
+    for path in place.files()[:2]:
+        os.unlink(path)
+        os.unlink(path.replace("/_history", ""))
+    trim("full", 1)
+    place.save("--full")
+    call("backup", "verify", place.path)
+    ends_with("only an object with deleted records stays lost", 1, place.backup(), "offsets 0 to 1")
+    ends_with("a backup with its other records is named", 0, ("backup", "acknowledge", place.path),
+              "backup 5-", "last copy")
+    trim("full", 6)
+    place.reads("the other is rebuilt from a full backup", numbered(2, 6), "--offset", "2")
+
+
+def added_later():
+    place = Place("plain")
+    backup = "backup", place.path, "--topic", "plain*"
+    topic("plain")
+    for end in 2, 4, 6:
+        kbroker(*backup)
+        add("plain", numbered(end - 2, end))
+        trim("plain", end - 1)
+    kbroker("topic", "alter", "plain", "--config", f"{GROUPS}=__backup:late")
+    ends_with("gaps from before the hold are no losses", 0, (*backup, *YEAR, "--hold", "late"))
+    ends_with("nor for the next backup", 0, backup)
+
+    topic("plain2", 1, f"{GROUPS}=__backup:late")
+    add("plain2", numbered(0, 3))
+    trim("plain2", 2)
+    shutil.copytree(f"{place.path}/_history", f"{PLACE}/before")
+    call(*backup)
+    shutil.rmtree(f"{place.path}/_history")
+    os.rename(f"{PLACE}/before", f"{place.path}/_history")
+    ends_with("a backup that left only its manifest hides no gap", 1, backup,
+              "has lost offsets 0 to 1 of plain2")
+
+
 def main():
     gaps()
     objects()
+    regrouped()
+    added_later()
     shutil.rmtree(PLACE)
 
 

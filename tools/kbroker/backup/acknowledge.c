@@ -6,7 +6,26 @@
 #include "backup/ledger/losses.h"
 #include "kbroker.h"
 
-static int acknowledge(const struct kb_ledger *ledger, struct kb_losses *losses)
+/* A manifest that cannot be read is left for a verify to report. */
+static void warn_of_copy(const struct kb_archive *archive, const struct kb_losses *losses)
+{
+	struct kb_manifest backup;
+	size_t i = archive->count;
+	bool found = false;
+
+	while (!found && i--) {
+		if (kb_archive_read(archive, i, true, &backup))
+			continue;
+		found = kb_losses_overlap(losses, &backup);
+		kb_manifest_free(&backup);
+	}
+	if (found)
+		kb_warn("backup %s may have the last copy of lost records; a prune can remove it",
+			archive->ids[i]);
+}
+
+static int acknowledge(const struct kb_archive *archive, const struct kb_ledger *ledger,
+		       struct kb_losses *losses)
 {
 	struct kb_json js;
 	int err;
@@ -17,6 +36,8 @@ static int acknowledge(const struct kb_ledger *ledger, struct kb_losses *losses)
 	err = kb_losses_load(losses, ledger) ?: kb_losses_review(losses, KB_REVIEW_OPEN);
 	if (!err && !kb_losses_count(losses, KB_LOSS_OPEN))
 		kb_remark("the history has no unacknowledged losses");
+	else if (!err)
+		warn_of_copy(archive, losses);
 	err = err ?: kb_losses_acknowledge(losses);
 	if (err)
 		return kb_archive_refuse(err);
@@ -44,7 +65,7 @@ int kb_backup_acknowledge(int argc, char **argv)
 	(void)argc;
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_ledger_load(&archive, &ledger) ?: acknowledge(&ledger, &losses);
+	ret = kb_ledger_load(&archive, &ledger) ?: acknowledge(&archive, &ledger, &losses);
 	kb_losses_free(&losses);
 	kb_ledger_free(&ledger);
 	kb_archive_close(&archive);

@@ -49,6 +49,11 @@ struct source {
 
 /* ---- one object ---- */
 
+static bool is_unreadable(const struct kb_store *store, int err)
+{
+	return kb_run_is_lost(store, err) || kb_run_is_archived(store, err);
+}
+
 static int read_original(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
 			 struct kb_buffer *buffer)
 {
@@ -65,8 +70,8 @@ static int put_object(struct kb_store *store, const char *key, const struct kb_r
 }
 
 /* A good object in the history is never replaced, because the backup's may be damaged. */
-int kb_ledger_keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
-			  struct kb_buffer *buffer)
+static int keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
+		       struct kb_buffer *buffer)
 {
 	struct kb_store *place = ledger->place, *store = ledger->store;
 	char to[sizeof(KB_KEY_HISTORY) + KB_KEY_SIZE];
@@ -75,7 +80,7 @@ int kb_ledger_keep_object(const struct kb_ledger *ledger, const char *key, const
 	snprintf(to, sizeof(to), KB_KEY_HISTORY "%s", key);
 	if (err == -ENOENT && !place->ops->copy(place, key, to))
 		err = kb_run_read(store, key, run, buffer);
-	if (!kb_run_is_lost(store, err))
+	if (!is_unreadable(store, err))
 		return err;
 	return read_original(ledger, key, run, buffer) ?: put_object(store, key, run, buffer);
 }
@@ -116,7 +121,7 @@ static int is_poorer(struct source *src, const struct kb_saved_partition *part, 
 	size_t at, end;
 
 	if (err)
-		return kb_run_is_lost(src->cursor.tree.store, err) ? 1 : err;
+		return is_unreadable(src->cursor.tree.store, err) ? 1 : err;
 	at = kb_object_seek(run, data, part->runs[count].first);
 	end = kb_object_seek(run, data, part->runs[part->count - 1].end);
 	for (; at < end && !kbr_batch_decode(&batch, data + at, end - at); at += batch.size)
@@ -124,6 +129,20 @@ static int is_poorer(struct source *src, const struct kb_saved_partition *part, 
 	while (count < part->count)
 		common.records -= part->runs[count++].records;
 	return common.records < 0;
+}
+
+static bool was_added(const struct kb_ledger *ledger, const struct kb_extent *extent,
+		      const struct kb_run *run)
+{
+	const struct kb_topic *topic = &extent->saved.topic;
+	struct kb_extents all = kb_extents_find(&ledger->extents, topic->name, extent->index);
+	size_t i;
+
+	for (i = 0; i < all.count; i++)
+		if (kb_extent_has_id(all.list[i], topic->id) && all.list[i]->lowest <= run->first &&
+		    run->end <= all.list[i]->part.end)
+			return true;
+	return false;
 }
 
 /* A merged object replaces its parts. One of a full backup can begin in the middle of another. */
@@ -147,7 +166,10 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 		ret = read_original(ledger, key, &run, &src->buffer) ?:
 		      keep_rest(extent, part->runs[count - 1].end, &run, &src->buffer);
 	else
-		ret = kb_ledger_keep_object(ledger, key, &run, &src->buffer);
+		ret = keep_object(ledger, key, &run, &src->buffer);
+	/* The history waits for an archived object only if it has never had these offsets. */
+	if (kb_run_is_archived(ledger->place, ret) && was_added(ledger, extent, &run))
+		return LOST;
 	if (ret)
 		return ret;
 	part->count = count;
@@ -218,7 +240,7 @@ static int is_same_log(struct source *src, const struct kb_extent *extent)
 		      read_header(&cursor.tree, &b, last, end, &src->buffer, there);
 	kb_cursor_release(&cursor);
 	if (err)
-		return kb_run_is_lost(extent->store, err) ? 0 : err;
+		return is_unreadable(extent->store, err) ? 0 : err;
 	return !memcmp(here, there, sizeof(here));
 }
 
@@ -356,6 +378,62 @@ void kb_added_free(struct kb_added *added)
 
 /* ---- damage ---- */
 
+/* Fills @data with the batches that @cursor has at the offsets of @run, if the sizes agree. */
+static int gather(struct kb_cursor *cursor, const struct kb_run *run, uint8_t *data)
+{
+	struct kb_run from = { .end = run->first };
+	struct kb_buffer piece = { 0 };
+	size_t done = 0, at, len;
+	int err = 0;
+
+	while (from.end < run->end) {
+		err = kb_cursor_find(cursor, from.end, &from);
+		if (err || !from.bytes || from.first >= run->end)
+			break;
+		err = kb_tree_read_object(&cursor->tree, &from, &piece);
+		if (err)
+			break;
+		at = kb_object_seek(&from, piece.data, run->first);
+		len = kb_object_seek(&from, piece.data, run->end) - at;
+		if (len > run->bytes - done)
+			break;
+		memcpy(data + done, piece.data + at, len);
+		done += len;
+	}
+	free(piece.data);
+	if (err && !is_unreadable(cursor->tree.store, err))
+		return err;
+	return done == run->bytes ? 0 : LOST;
+}
+
+/* A backup can have the same batches in other objects. The checksum shows whether it does. */
+int kb_ledger_mend_object(const struct kb_losses *losses, const struct kb_extent *extent,
+			  const struct kb_run *run, struct kb_buffer *buffer)
+{
+	const struct kb_ledger *ledger = losses->ledger;
+	const struct kb_saved_topic *saved =
+		kb_manifest_find(losses->backup, extent->saved.topic.name);
+	struct kb_cursor cursor = { { ledger->place, saved, extent->index } };
+	struct kb_run found = *run;
+	char key[KB_KEY_SIZE];
+	int ret;
+
+	ret = keep_object(ledger, kb_run_key(&extent->saved, extent->index, run, key), run, buffer);
+	if (ret != LOST && !kb_run_is_archived(ledger->place, ret))
+		return ret;
+	if (run->level || !saved || extent->index >= saved->topic.partitions)
+		return LOST;
+	cursor.part = &saved->parts[extent->index];
+	kb_buffer_reserve(buffer, run->bytes);
+	ret = gather(&cursor, run, buffer->data);
+	kb_cursor_release(&cursor);
+	if (ret)
+		return ret;
+	kb_digest(buffer->data, run->bytes, found.digest);
+	kb_store_blind(ledger->store, found.digest);
+	return kb_runs_equal(&found, run) ? put_object(ledger->store, key, run, buffer) : LOST;
+}
+
 static int heal_object(struct kb_losses *losses, const char *key, struct kb_buffer *buffer)
 {
 	const struct kb_ledger *ledger = losses->ledger;
@@ -374,7 +452,7 @@ static int heal_object(struct kb_losses *losses, const char *key, struct kb_buff
 		kb_cursor_release(&cursor);
 	}
 	if (!ret && kb_runs_equal(&run, &named))
-		ret = kb_ledger_keep_object(ledger, key, &run, buffer);
+		ret = kb_ledger_mend_object(losses, ledger->extents.list[i - 1], &run, buffer);
 	if (kb_runs_equal(&run, &named) && (ret == LOST || kb_run_is_archived(ledger->store, ret)))
 		ret = kb_losses_add(losses,
 				    kb_loss_of(ledger->extents.list[i - 1], run.first, run.end));

@@ -131,7 +131,8 @@ static int compare(const struct seam *seam, const struct kb_extent *extent,
 		err = sample_extent(seam->extent, seam->start, buffer, &own);
 	err = err ?: sample_extent(extent, seam->start, buffer, &other);
 	/* The reader reports a lost object when it gets there, after the records before it. */
-	if (kb_run_is_lost(extent->store, err) && kb_extent_has_id(extent, seam->id))
+	if ((kb_run_is_lost(extent->store, err) || kb_run_is_archived(extent->store, err)) &&
+	    kb_extent_has_id(extent, seam->id))
 		return UNKNOWN;
 	if (err)
 		return err;

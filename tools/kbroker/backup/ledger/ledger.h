@@ -107,12 +107,12 @@ void kb_added_free(struct kb_added *added);
 /** kb_ledger_heal() - replace the objects that a verify has marked, or record their loss */
 int kb_ledger_heal(struct kb_losses *losses);
 /**
- * kb_ledger_keep_object() - take an object from the backups, unless the history has it undamaged
+ * kb_ledger_mend_object() - take an object's records from the backups, unless it can be read
  *
  * Return: unlike the others, 0, an error of the store, or 1 if the backups lack it too.
  */
-int kb_ledger_keep_object(const struct kb_ledger *ledger, const char *key, const struct kb_run *run,
-			  struct kb_buffer *buffer);
+int kb_ledger_mend_object(const struct kb_losses *losses, const struct kb_extent *extent,
+			  const struct kb_run *run, struct kb_buffer *buffer);
 
 /**
  * struct kb_strays - the result of kb_ledger_take_strays(); zero it to start

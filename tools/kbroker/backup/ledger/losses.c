@@ -90,7 +90,7 @@ static int take_mark(void *arg, const char *key, uint64_t size, struct kb_listed
 
 int kb_losses_load(struct kb_losses *losses, const struct kb_ledger *ledger)
 {
-	*losses = (struct kb_losses) { ledger, losses->states ?: json_object() };
+	*losses = (struct kb_losses) { ledger, losses->states ?: json_object(), losses->backup };
 	return ledger->store->ops->list(ledger->store, KB_KEY_LOSSES, take_mark, losses);
 }
 
@@ -176,10 +176,33 @@ static const char *topic_of(const struct kb_ledger *ledger, const struct kb_loss
 	return extent ? extent->saved.topic.name : NULL;
 }
 
+bool kb_losses_overlap(const struct kb_losses *losses, const struct kb_manifest *backup)
+{
+	const struct kb_saved_partition *part;
+	const struct kb_saved_topic *saved;
+	struct kb_loss loss;
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(losses->states, name, value) {
+		if (json_integer_value(value) == KB_LOSS_ACKNOWLEDGED || !parse_name(name, &loss))
+			continue;
+		saved = kb_manifest_find(backup, topic_of(losses->ledger, &loss) ?: "");
+		if (!saved || loss.index >= saved->topic.partitions ||
+		    !is_in(&loss, saved->topic.id, loss.index))
+			continue;
+		part = &saved->parts[loss.index];
+		if (MAX(part->start, loss.first) < MIN(part->end, loss.end))
+			return true;
+	}
+	return false;
+}
+
 /* Returns 1 if the objects that @extent names for @loss can be read, 0 if not, or an error. */
-static int can_read(const struct kb_ledger *ledger, const struct kb_extent *extent,
+static int can_read(const struct kb_losses *losses, const struct kb_extent *extent,
 		    const struct kb_loss *loss, bool heal, struct kb_buffer *buffer)
 {
+	const struct kb_ledger *ledger = losses->ledger;
 	struct kb_cursor cursor = KB_CURSOR_OF(extent);
 	struct kb_run run = { .end = loss->first };
 	char key[KB_KEY_SIZE];
@@ -190,7 +213,7 @@ static int can_read(const struct kb_ledger *ledger, const struct kb_extent *exte
 		if (err || !run.bytes || run.first >= loss->end)
 			break;
 		kb_run_key(&extent->saved, extent->index, &run, key);
-		err = heal ? kb_ledger_keep_object(ledger, key, &run, buffer) :
+		err = heal ? kb_ledger_mend_object(losses, extent, &run, buffer) :
 		      kb_run_read(ledger->store, key, &run, buffer);
 	}
 	kb_cursor_release(&cursor);
@@ -225,7 +248,7 @@ static int is_over(const struct kb_losses *losses, const struct kb_loss *loss, e
 		return expired;
 	for (i = 0; i < all.count && ret > 0; i++)
 		if (kb_extent_has_id(all.list[i], loss->id))
-			ret = can_read(ledger, all.list[i], loss, how == KB_REVIEW_HEAL, buffer);
+			ret = can_read(losses, all.list[i], loss, how == KB_REVIEW_HEAL, buffer);
 	return ret;
 }
 

@@ -33,10 +33,12 @@ struct kb_loss {
  * struct kb_losses - the losses of a history, for one thread at a time; zero it to start
  * @ledger: the history
  * @states: a JSON object that maps the name of each loss to its state
+ * @backup: the backup from which lost objects are rebuilt; only healing needs it
  */
 struct kb_losses {
 	const struct kb_ledger *ledger;
 	json_t *states;
+	const struct kb_manifest *backup;
 };
 
 struct kb_loss kb_loss_of(const struct kb_extent *extent, int64_t first, int64_t end);
@@ -49,6 +51,8 @@ enum kb_loss_state kb_losses_state(const struct kb_losses *losses, struct kb_los
 size_t kb_losses_count(const struct kb_losses *losses, enum kb_loss_state state);
 /** kb_losses_end() - the end of a partition's last unacknowledged loss, or 0 */
 int64_t kb_losses_end(const struct kb_losses *losses, const void *id, int32_t index);
+/** kb_losses_overlap() - does @backup cover any offset of an unacknowledged loss? */
+bool kb_losses_overlap(const struct kb_losses *losses, const struct kb_manifest *backup);
 
 /** kb_losses_add() - record @loss as a new one, unless it was acknowledged */
 int kb_losses_add(struct kb_losses *losses, struct kb_loss loss);

@@ -20,7 +20,8 @@ int kb_ledger_check_options(void);
 int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock *lock);
 
 /** kb_ledger_find_gaps() - record the gaps in the held topics of a backup that was just added */
-int kb_ledger_find_gaps(struct kb_losses *losses, const struct kb_saving *saving);
+int kb_ledger_find_gaps(struct kb_losses *losses, const struct kb_archive *archive,
+			const struct kb_manifest *backup);
 
 /* lifecycle.c */
 /** kb_ledger_survey() - look for missing objects, if a lifecycle rule applies or did last time */

@@ -106,6 +106,13 @@ static int apply_options(struct updating *u)
 	return ledger->generation ? KB_OK : save(u);
 }
 
+static int add_backup(struct updating *u, const struct kb_manifest *backup, struct kb_added *added)
+{
+	u->changed = true;
+	return kb_ledger_add(&u->ledger, backup, u->saving->jobs, added) ?:
+	       kb_ledger_find_gaps(&u->losses, &u->saving->archive, backup);
+}
+
 /* A manifest that is lost stays out, in case it comes back. A verify reports it. */
 static int add_other(struct updating *u, size_t index)
 {
@@ -116,10 +123,9 @@ static int add_other(struct updating *u, size_t index)
 
 	if (ret)
 		return kb_run_is_lost(archive->store, ret) ? KB_OK : kb_archive_refuse(ret);
-	ret = kb_ledger_add(&u->ledger, &manifest, u->saving->jobs, &added);
+	ret = add_backup(u, &manifest, &added);
 	kb_added_free(&added);
 	kb_manifest_free(&manifest);
-	u->changed = true;
 	return ret;
 }
 
@@ -138,8 +144,7 @@ static int add_backups(struct updating *u)
 
 		if (!strcmp(id, own->id) && (!known || !u->added.ends)) {
 			kb_added_free(&u->added);
-			ret = kb_ledger_add(ledger, own, u->saving->jobs, &u->added);
-			u->changed = true;
+			ret = add_backup(u, own, &u->added);
 		} else if (!known) {
 			ret = add_other(u, i);
 		}
@@ -165,7 +170,7 @@ static int find_losses(struct updating *u)
 
 	if (err)
 		return kb_archive_refuse(err);
-	return kb_ledger_find_gaps(&u->losses, u->saving) ?: kb_ledger_survey(&u->losses);
+	return kb_ledger_survey(&u->losses);
 }
 
 static int run_round(struct updating *u)
@@ -222,6 +227,7 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 	struct updating u = { nl, saving, lock, .changed = true };
 	int ret = kb_ledger_read_span(&u.span_ms), round;
 
+	u.losses.backup = &saving->manifest;
 	for (round = 0; round < ROUNDS_MAX && u.changed && ret == KB_OK; round++)
 		ret = run_round(&u);
 	if (ret != KB_OK)
