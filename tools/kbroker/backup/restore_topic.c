@@ -217,7 +217,7 @@ static void warn_of_size(const struct kb_restore_target *target)
 			target->name);
 }
 
-/* Returns the age at which restored records expire at once, or -1. A hold's time begins anew. */
+/* Returns the age at which restored records expire at once, or -1. A hold's time begins again. */
 static int64_t held_ms(const struct kb_restore_target *target, int64_t retention_ms)
 {
 	const struct kb_config *groups = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_GROUPS);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* "kbroker broker status": tries what the broker's clients need. */
+/* "kbroker broker status", for the table of commands. watch/broker_status.c implements it. */
 #ifndef KBROKER_TOOL_BROKER_STATUS_H
 #define KBROKER_TOOL_BROKER_STATUS_H
 

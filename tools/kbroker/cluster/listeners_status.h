@@ -5,7 +5,7 @@
 
 #include "json.h"
 #include "node/daemon.h"
-#include "watch/notice_list.h"
+#include "node/notice_list.h"
 
 int kb_status_add_listeners(struct kb_answer *status);
 void kb_status_glance(const char *dir, struct kb_answer *status);

@@ -1,5 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Findings about this node's disk and listeners, from the probes and from the kernel's state. */
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
 #include "watch/watch.h"
 
 /* Add @notice about this node. Its command is the status, which has the table of the probes. */
@@ -25,6 +30,33 @@ static const char *observed_disk_error(const struct kb_snap *now)
 	return NULL;
 }
 
+static bool is_visible(const char *root, const char *dir)
+{
+	char *path = kb_asprintf("%s%s/meta.properties", root, dir);
+	bool visible = !access(path, F_OK);
+
+	free(path);
+	return visible;
+}
+
+/* A mount namespace alone is no evidence, because "ip netns exec" also makes one. */
+static bool is_sandboxed(const char *dir)
+{
+	struct stat own, init;
+	struct statvfs fs;
+
+	if (stat("/proc/self/ns/mnt", &own))
+		return false;
+	/* Only a sandbox keeps root from looking at process 1. */
+	if (stat("/proc/1/ns/mnt", &init))
+		return !geteuid();
+	if (own.st_ino == init.st_ino)
+		return false;
+	if (!is_visible("", dir))
+		return is_visible("/proc/1/root", dir);
+	return !statvfs(dir, &fs) && (fs.f_flag & ST_RDONLY);
+}
+
 /* Return: whether there is a finding. */
 static bool check_disk(struct kb_watch *watch)
 {
@@ -39,8 +71,7 @@ static bool check_disk(struct kb_watch *watch)
 		return false;
 	notice.error = kb_snap_is_probed(now) ? NULL : observed_disk_error(now);
 	if (!notice.error && outcome == KT_TRY_HIDDEN && !probe->has_passed &&
-	    watch->probes.mode == KB_PROBING_LIVE) {
-		/* A server in a sandbox never sees the directory of a healthy broker. */
+	    is_sandboxed(now->broker.dir)) {
 		notice.level = KB_NOTICE_WARNING;
 		notice.kind = "disk_unprobed";
 	}
@@ -52,6 +83,21 @@ static bool check_disk(struct kb_watch *watch)
 	notice.text = kb_asprintf("The disk check fails in %s: %s.", now->broker.dir, notice.error);
 	put(watch, notice);
 	return true;
+}
+
+/* This must not fail a check: a restart would lose the only copy, which is in memory. */
+static void check_metadata(struct kb_watch *watch)
+{
+	const struct kb_probe *probe = &watch->probes.of[KB_PROBE_DISK];
+
+	if (!probe->no_metadata || probe->done.list[0].outcome == KT_TRY_HIDDEN)
+		return;
+	put(watch, (struct kb_notice){
+		KB_NOTICE_ERROR,
+		kb_asprintf("The metadata log in %s is missing. %s", watch->now.broker.dir,
+			    "Do not stop the broker: it restores the log once it can write there."),
+		kb_strdup("journalctl -e -k"), "metadata_missing",
+	});
 }
 
 static void put_listener(struct kb_watch *watch, char *text, const char *error)
@@ -114,6 +160,7 @@ void kb_notices_find_service(struct kb_watch *watch)
 {
 	if (!check_disk(watch))
 		check_late(watch, KB_PROBE_DISK);
+	check_metadata(watch);
 	if (!check_listeners(watch))
 		check_late(watch, KB_PROBE_LISTENERS);
 }

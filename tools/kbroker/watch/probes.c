@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The processes that probe the disk and the listeners; see probes.h. */
+#include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +18,8 @@
 /* A round that has passed is not repeated within this time. */
 #define INTERVAL_MS	5000
 #define LIVE_WAIT_MS	1000
+/* The exit status of a process for which lacks_metadata() was true */
+#define NO_METADATA	3
 
 const char *kb_probe_name(enum kb_probe_kind kind)
 {
@@ -47,7 +52,36 @@ static void end_round(struct kb_probe *probe, const char *why)
 	kt_try_end(&done->list[done->count++], KT_TRY_FAILED, "%s", why);
 }
 
-static int spawn(struct kb_probe *probe, enum kb_probe_kind kind, const char *broker)
+/* A restore that has failed on a full disk may leave an empty segment. */
+static bool lacks_metadata(const char *top)
+{
+	char *path = kb_asprintf("%s/__cluster_metadata-0", top);
+	DIR *dir = opendir(path);
+	bool lacks = dir || errno == ENOENT;
+	struct dirent *entry;
+	struct stat st;
+
+	free(path);
+	if (!dir)
+		return lacks;
+	while (lacks && (entry = readdir(dir)))
+		if (!fnmatch("*.log", entry->d_name, 0))
+			lacks = !fstatat(dirfd(dir), entry->d_name, &st, 0) && !st.st_size;
+	closedir(dir);
+	return lacks;
+}
+
+static int run_round(enum kb_probe_kind kind, const struct kb_snap *now)
+{
+	bool lacks = kind == KB_PROBE_DISK && !now->cluster.member &&
+		     lacks_metadata(now->broker.dir);
+
+	kt_round_run(&(struct kt_round){ now->broker.name, STDIN_FILENO },
+		     kind == KB_PROBE_DISK ? kt_probe_disk : kt_probe_listeners);
+	return lacks ? NO_METADATA : 0;
+}
+
+static int spawn(struct kb_probe *probe, enum kb_probe_kind kind, const struct kb_snap *now)
 {
 	int ends[2], err;
 	pid_t pid;
@@ -59,9 +93,7 @@ static int spawn(struct kb_probe *probe, enum kb_probe_kind kind, const char *br
 		/* The reader of the command's output must not wait for this process. */
 		dup2(ends[1], STDIN_FILENO);
 		closefrom(STDIN_FILENO + 1);
-		kt_round_run(&(struct kt_round){ broker, STDIN_FILENO },
-			     kind == KB_PROBE_DISK ? kt_probe_disk : kt_probe_listeners);
-		_exit(0);
+		_exit(run_round(kind, now));
 	}
 	err = errno;
 	close(ends[1]);
@@ -74,9 +106,9 @@ static int spawn(struct kb_probe *probe, enum kb_probe_kind kind, const char *br
 	return 0;
 }
 
-static void start_round(struct kb_probe *probe, enum kb_probe_kind kind, const char *broker)
+static void start_round(struct kb_probe *probe, enum kb_probe_kind kind, const struct kb_snap *now)
 {
-	int err = spawn(probe, kind, broker);
+	int err = spawn(probe, kind, now);
 	char why[128];
 
 	probe->running = true;
@@ -91,6 +123,7 @@ static void start_round(struct kb_probe *probe, enum kb_probe_kind kind, const c
 static void receive(struct kb_probe *probe, enum kb_probe_kind kind)
 {
 	struct kt_try try;
+	int status = 0;
 
 	if (recv(probe->fd, &try, sizeof(try), 0) != sizeof(try))
 		kt_try_end(&try, KT_TRY_END, "the probe's process was killed");
@@ -103,7 +136,8 @@ static void receive(struct kb_probe *probe, enum kb_probe_kind kind)
 	if (try.outcome == KT_TRY_END) {
 		end_round(probe, try.why);
 		close(probe->fd);
-		waitpid(probe->pid, NULL, 0);
+		waitpid(probe->pid, &status, 0);
+		probe->no_metadata = WIFEXITED(status) && WEXITSTATUS(status) == NO_METADATA;
 		probe->pid = 0;
 	} else if (probe->coming.count < KT_PROBE_LISTENERS) {
 		probe->coming.list[probe->coming.count++] = try;
@@ -159,6 +193,7 @@ static void forget(struct kb_probe *probe)
 	if (probe->pid)
 		kill(probe->pid, SIGKILL);
 	probe->running = false;
+	probe->no_metadata = false;
 	probe->began_ms = 0;
 	probe->done.count = 0;
 }
@@ -177,7 +212,7 @@ void kb_probes_run(struct kb_probes *probes, const struct kb_snap *now)
 			forget(probe);
 		} else if (is_due(probe)) {
 			wait_ms[kind] = patient ? KT_ROUND_MS : LIVE_WAIT_MS;
-			start_round(probe, kind, now->broker.name);
+			start_round(probe, kind, now);
 		}
 	}
 	for (kind = 0; kind < KB_PROBE_KINDS; kind++)

@@ -35,6 +35,7 @@ struct kb_tries {
  * @fd: the socket for that process's outcomes
  * @running: a round has neither ended nor timed out
  * @has_passed: a try has succeeded in some round
+ * @no_metadata: the last round has found a standalone broker without its metadata log
  * @began_ms: the start of the last round, by the monotonic clock; 0 if the probe is not in use
  * @coming: the outcomes of the running round
  * @done: the outcomes of the last complete round
@@ -44,6 +45,7 @@ struct kb_probe {
 	int fd;
 	bool running;
 	bool has_passed;
+	bool no_metadata;
 	int64_t began_ms;
 	struct kb_tries coming;
 	struct kb_tries done;

@@ -7,7 +7,7 @@
 #define KBROKER_TOOL_WATCH_H
 
 #include "json.h"
-#include "watch/notice_list.h"
+#include "node/notice_list.h"
 #include "watch/probes.h"
 #include "watch/snapshot.h"
 

@@ -422,6 +422,28 @@ static int ask_status(struct kb_answer *answer)
 	return kb_daemon_ask(&buf, answer, "cannot show the cluster") ?: kb_status_add_listeners(answer);
 }
 
+/* These follow the error on standard error, because scripts take any output for a status. */
+static void show_own_findings(void)
+{
+	struct kb_watch watch = { 0 };
+	struct kb_json js;
+
+	kb_watch_judge_cluster(&watch, &(struct kb_health){ 0 }, &(struct kb_answer){ 0 });
+	/* Only the controller knows whether this node should have a broker. */
+	if (!watch.now.cluster.member)
+		kb_notices_free(&watch.notices);
+	if (!kb.json) {
+		kb_notices_print(stderr, &watch.notices);
+	} else if (watch.notices.count) {
+		kb_json_init(&js, stderr, false);
+		kb_json_object(&js, NULL);
+		kb_notices_json(&js, &watch.notices);
+		kb_json_object_end(&js);
+		kb_json_finish(&js);
+	}
+	kb_watch_free(&watch);
+}
+
 /* --check */
 static int judge(const struct kb_health *health, size_t problems)
 {
@@ -465,6 +487,7 @@ int kb_cluster_status(int argc, char **argv)
 		ret = kb_health_get(&health, "cannot check the cluster") ?: ask_status(&answer);
 	}
 	if (ret != KB_OK) {
+		show_own_findings();
 		kb_health_free(&health);
 		free(count);
 		return ret;
@@ -500,7 +523,7 @@ int kb_cluster_status(int argc, char **argv)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		if (health.known)
 			kb_health_print(&health);
-		kb_notices_print(&watch.notices);
+		kb_notices_print(stdout, &watch.notices);
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
 	}

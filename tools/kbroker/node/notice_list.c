@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/expiry.h"
-#include "watch/notice_list.h"
+#include "node/notice_list.h"
 
 void kb_notices_put(struct kb_notices *all, const struct kb_notice *notice)
 {
@@ -70,13 +70,20 @@ void kb_notices_merge(struct kb_notices *own, struct kb_notices *controller)
 	*own = all;
 }
 
+/* A failed connection between two nodes may be the fault of either one. */
+static bool is_fault_of(const struct kb_notice *notice, int32_t node)
+{
+	return notice->node == node && !kb_notice_is(notice, "brokers_disconnected") &&
+	       !kb_notice_is(notice, "broker_unreachable");
+}
+
 size_t kb_notices_problems(const struct kb_notices *all, int32_t node)
 {
 	size_t count = 0, i;
 
 	for (i = 0; i < all->count; i++)
 		count += all->list[i].level == KB_NOTICE_PROBLEM &&
-			 (node < 0 || all->list[i].node == node);
+			 (node < 0 || is_fault_of(&all->list[i], node));
 	return count;
 }
 
@@ -99,27 +106,28 @@ const char *kb_notice_level_name(const struct kb_notice *notice)
 	return notice->level == KB_NOTICE_WARNING ? "warning" : "error";
 }
 
-static void print_notice(const struct kb_notice *notice)
+static void print_notice(FILE *out, const struct kb_notice *notice)
 {
 	char *command = kb_disarm(kb_strdup(notice->command));
 	char *text = kb_disarm(kb_strdup(notice->text));
 
-	printf("\n%s: %s\n",
-	       notice->level == KB_NOTICE_PROBLEM ? "problem" : kb_notice_level_name(notice), text);
+	fprintf(out, "\n%s: %s\n",
+		notice->level == KB_NOTICE_PROBLEM ? "problem" : kb_notice_level_name(notice),
+		text);
 	if (notice->on_node)
-		printf("  on node %" PRId32 ": %s\n", notice->node, command);
+		fprintf(out, "  on node %" PRId32 ": %s\n", notice->node, command);
 	else if (!notice->no_remedy)
-		printf("  %s\n", command);
+		fprintf(out, "  %s\n", command);
 	free(command);
 	free(text);
 }
 
-void kb_notices_print(const struct kb_notices *all)
+void kb_notices_print(FILE *out, const struct kb_notices *all)
 {
 	size_t i;
 
 	for (i = 0; i < all->count; i++)
-		print_notice(&all->list[i]);
+		print_notice(out, &all->list[i]);
 }
 
 static void optional_json(struct kb_json *js, const char *key, const char *text)

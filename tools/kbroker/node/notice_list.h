@@ -60,7 +60,7 @@ void kb_notices_put(struct kb_notices *all, const struct kb_notice *notice);
  * unless the node has found more.
  */
 void kb_notices_merge(struct kb_notices *own, struct kb_notices *controller);
-/** kb_notices_problems() - count the problems of @node, or all problems if it is -1 */
+/** kb_notices_problems() - count the problems of @node alone, or all problems if it is -1 */
 size_t kb_notices_problems(const struct kb_notices *all, int32_t node);
 void kb_notices_free(struct kb_notices *all);
 
@@ -70,7 +70,7 @@ bool kb_notice_is_of_certificate(const struct kb_notice *notice);
 const char *kb_notice_level_name(const struct kb_notice *notice);
 
 /** kb_notices_print() - print the list for a status command */
-void kb_notices_print(const struct kb_notices *all);
+void kb_notices_print(FILE *out, const struct kb_notices *all);
 /** kb_notices_json() - write the list as the array "attention" */
 void kb_notices_json(struct kb_json *js, const struct kb_notices *all);
 

@@ -90,7 +90,7 @@ static int print_text(const struct kb_watch *watch)
 	print_rows(watch, table_row, tab);
 	ret = kb_table_print(tab);
 	if (ret == KB_OK)
-		kb_notices_print(&watch->notices);
+		kb_notices_print(stdout, &watch->notices);
 	return ret ?: kb_out_check();
 }
 
