@@ -87,7 +87,7 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 	for (i = 0; i < writer->written_count; i++) {
 		written = &writer->written[i];
 		part = open->part ?: kbr_topic_partition(old, i);
-		writer->lost |= (written->end ?: written->former_end) >
+		writer->lost |= kbr_writer_end(open, i) >
 				kbr_reopen_intact(part, kbr_open_topic(open));
 		if (written->forwarded)
 			kept &= kbr_forwarded_fate(written->forwarded) > 0;
@@ -100,10 +100,12 @@ static void kbr_reopen_move_writer(struct kbr_open *open, struct kbr_topic *old)
 		kbr_writer_fail(writer, -EIO);
 	writer->patient_until = kbr_clock_mono_ms() + KBR_REOPEN_PATIENT_MS;
 	for (i = 0; i < writer->written_count; i++) {
+		s64 end = kbr_writer_end(open, i);
+
 		written = &writer->written[i];
 		kbr_forwarded_put(written->forwarded);
 		*written = (struct kbr_written) {
-			.former_end = writer->lost ? 0 : written->end ?: written->former_end,
+			.former_end = writer->lost || end < 0 ? 0 : end,
 		};
 	}
 }

@@ -275,6 +275,8 @@ static int kbr_writer_lead(struct kbr_writer *writer, struct kbr_partition *part
 
 	if (write->settled && !kbr_replica_can_commit(part))
 		return -EAGAIN;
+	if (writer->pipe)
+		kbr_forwarded_check_loss(part, written->forwarded);
 	if (!chained && kbr_forward_due(part))
 		return -EREMOTE;
 	/* D4: a pipe's write takes the same way as its uncommitted predecessors. */
@@ -292,6 +294,7 @@ static int kbr_writer_lead(struct kbr_writer *writer, struct kbr_partition *part
 	if (!chained)
 		produce->failures = cuts;
 	produce->chained = true;
+	kbr_forward_clear_epochs(produce);
 	err = kbr_partition_produce(part, produce);
 	produce->chained = chained;
 	if (!err)
@@ -690,6 +693,8 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index, bool d
 		err = err ?: kbr_forwarded_take_error(part->topic->broker, forwarded);
 		if (!err && durable)
 			err = kbr_writer_sync_kept(part, forwarded);
+		kbr_forwarded_check_loss(part, forwarded);
+		err = err ?: kbr_forwarded_take_error(part->topic->broker, forwarded);
 	}
 	if (err || !end)
 		return err;
@@ -779,6 +784,8 @@ s64 kbr_writer_end(struct kbr_open *open, unsigned int index)
 	const struct kbr_writer *writer = &open->writer;
 
 	if (index >= writer->written_count)
+		return -1;
+	if (writer->written[index].kept && READ_ONCE(writer->written[index].forwarded->resent))
 		return -1;
 	return writer->written[index].end ?: writer->written[index].former_end ?: -1;
 }

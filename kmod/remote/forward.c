@@ -193,7 +193,7 @@ static void kbr_forward_arm_locked(struct kbr_broker *broker, ktime_t deadline)
 	struct kbr_forwards *fw = broker->forwards;
 	s64 ms;
 
-	if (!ktime_before(deadline, fw->expiry))
+	if (fw->stopped || !ktime_before(deadline, fw->expiry))
 		return;
 	fw->expiry = deadline;
 	ms = max_t(s64, ktime_ms_delta(deadline, ktime_get()), 0);
@@ -239,6 +239,46 @@ void kbr_forward_note_end_locked(const struct kbr_forward_batch *batch, s64 end)
 	}
 }
 
+/* D3: with flush.policy=async, a failed sync can cut off a batch whose copy is already freed. */
+static void kbr_forwarded_check_loss_locked(struct kbr_partition *part,
+					    struct kbr_forwarded *account)
+{
+	/* Read this first, since a repair reuses the offsets of lost records. */
+	s64 synced = kbr_log_synced(&part->log);
+
+	if (!account || !account->unsynced_end)
+		return;
+	if (kbr_partition_lost(part, account->unsynced_end - 1, account->unsynced_failures)) {
+		WRITE_ONCE(account->err, account->err ?: -EIO);
+		WRITE_ONCE(account->end, 0);
+		kbr_forward_arm_locked(part->topic->broker, 0);
+	} else if (synced < account->unsynced_end) {
+		return;
+	}
+	account->unsynced_end = 0;
+}
+
+void kbr_forwarded_check_loss(struct kbr_partition *part, struct kbr_forwarded *account)
+{
+	struct kbr_forwards *fw = part->topic->broker->forwards;
+
+	spin_lock(&fw->lock);
+	kbr_forwarded_check_loss_locked(part, account);
+	spin_unlock(&fw->lock);
+}
+
+/* A pipe's @batch is committed, and takes the place of its predecessor in that check. */
+static void kbr_forward_note_commit_locked(const struct kbr_forward_batch *batch)
+{
+	struct kbr_forwarded *account = batch->forwarded->account;
+	struct kbr_partition *part = batch->stream->part;
+	bool unsynced = batch->kept && !batch->txn_id && READ_ONCE(part->topic->config.flush_async);
+
+	kbr_forwarded_check_loss_locked(part, account);
+	account->unsynced_end = unsynced ? batch->end : 0;
+	account->unsynced_failures = batch->failures;
+}
+
 /* Count a new batch, and start its delivery.timeout.ms. */
 void kbr_forward_admit_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch)
 {
@@ -268,6 +308,7 @@ void kbr_forward_enqueue_locked(struct kbr_forwards *fw, struct kbr_forward_batc
 		if (ktime_ms_delta(ktime_get(), stream->acked) > KBR_FORWARD_REST_MS)
 			stream->proven = false;
 	}
+	kbr_forwarded_check_loss_locked(stream->part, batch->forwarded->account);
 	kbr_forward_note_end_locked(batch, 0);
 	list_move_tail(&batch->node, &stream->queue);
 	WRITE_ONCE(stream->queued, stream->queued + 1);
@@ -302,13 +343,15 @@ void kbr_forward_end_locked(struct kbr_forwards *fw, struct kbr_forward_batch *b
 
 	if (!err || kbr_forward_may_be_stored(batch))
 		forwarded->perhaps_stored = true;
+	if (!err && kbr_forwarded_is_piped(forwarded))
+		kbr_forward_note_commit_locked(batch);
 	if (batch->kept)
 		kbr_forward_unkeep_locked(batch);
 	else
 		kbr_forward_dequeue_locked(fw, batch, err);
 	if (err && batch->appended)
 		WRITE_ONCE(forwarded->account->unsure, true);
-	if (err && kbr_forwarded_is_piped(forwarded))
+	if (err == -EIO || (err && kbr_forwarded_is_piped(forwarded)))
 		kbr_forward_note_end_locked(batch, 0);
 	if (forwarded->account)
 		kbr_forwarded_tell(forwarded->account, forwarded->detached ? err : 0);
@@ -885,8 +928,8 @@ static void kbr_forward_stamp(struct kbr_forward_batch *batch, const struct kbr_
 
 	if (mirror)
 		kbr_batch_stamp(batch->buf, header->base_offset, KBR_FORWARD_MIRROR);
-	/* With the writer's own producer id it may have been a duplicate, which has no origin. */
-	else if (batch->appended && (!batch->own || batch->txn_id))
+	/* A duplicate has no origin; see kbr_forward_clear_epochs(). */
+	else if (batch->appended && header->leader_epoch >= 0)
 		kbr_batch_stamp(batch->buf, header->base_offset, origin);
 	else
 		kbr_batch_stamp(batch->buf, 0, -1);

@@ -106,11 +106,14 @@ struct kbr_forwards {
  * @end: the offset after the latest batch, if it was appended here; 0 once a batch is queued for a
  *	leader, or a chained account has failed (READ_ONCE)
  * @failures: kbr_produce.failures of that append
+ * @unsynced_end: for a pipe: the end of its last completed batch, while that is unsynced here; or 0
+ * @unsynced_failures: kbr_produce.failures of that batch
  * @account: the combined outcome of all writes of the open file, which also counts these batches; or NULL
  * @txn: the combined outcome of all writes of the transaction, which also counts these batches; or NULL
  * @detached: the writer does not wait for this write, so its error is recorded in @account
  * @chained: @err is never cleared, and no batch is sent after it
  * @unsure: for an account: a batch that was appended here has failed since the latest such append
+ * @resent: for an account: the latest batch that was appended here was then queued for a leader
  * @scattered: the batches were sent again, and their offsets are no longer consecutive
  * @perhaps_stored: a completed batch of the write is in a log, or may be
  *
@@ -126,11 +129,14 @@ struct kbr_forwarded {
 	u32 records;
 	s64 end;
 	u32 failures;
+	s64 unsynced_end;
+	u32 unsynced_failures;
 	struct kbr_forwarded *account;
 	struct kbr_forwarded *txn;
 	bool detached;
 	bool chained;
 	bool unsure;
+	bool resent;
 	bool scattered;
 	bool perhaps_stored;
 };
@@ -252,6 +258,8 @@ int kbr_forwarded_fate(const struct kbr_forwarded *forwarded);
  * Return: 0; -EINTR; as kbr_forwarded_fate().
  */
 int kbr_forwarded_wait(struct kbr_partition *part, const struct kbr_forwarded *forwarded);
+/** kbr_forwarded_check_loss() - fail a pipe's @account with -EIO if a completed batch was cut */
+void kbr_forwarded_check_loss(struct kbr_partition *part, struct kbr_forwarded *account);
 /** kbr_forwarded_take_error() - return and clear the first error since the previous call */
 int kbr_forwarded_take_error(struct kbr_broker *broker, struct kbr_forwarded *forwarded);
 

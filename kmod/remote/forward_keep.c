@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* A leader's copies of uncommitted device writes; see forward_keep.h. */
 #include "base/limits.h"
+#include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "remote/forward_internal.h"
 #include "remote/forward_keep.h"
@@ -11,6 +12,18 @@ bool kbr_forward_may_keep(const struct kbr_partition *part, const struct kbr_pro
 	return p->acks == KBR_ACKS_ALL && !p->mirror &&
 	       READ_ONCE(part->replicas->state.replicas.count) > 1 &&
 	       kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_RESENDS;
+}
+
+void kbr_forward_clear_epochs(struct kbr_produce *p)
+{
+	struct kbr_batch batch;
+	size_t at;
+
+	for (at = 0; at < p->len; at += batch.size) {
+		if (kbr_batch_decode(&batch, p->buf + at, p->len - at))
+			break;
+		kbr_batch_stamp(p->buf + at, batch.base_offset, -1);
+	}
 }
 
 void kbr_forward_unkeep_locked(struct kbr_forward_batch *batch)
@@ -34,9 +47,30 @@ void kbr_forward_resend_locked(struct kbr_forward_stream *stream)
 	list_for_each_entry_safe(batch, next, &stream->kept, node) {
 		kbr_forward_unkeep_locked(batch);
 		kbr_forward_enqueue_locked(fw, batch);
+		WRITE_ONCE(batch->forwarded->account->resent, true);
 		/* Send one at a time, since a batch that the leader finds uses no sequence. */
 		stream->proven = false;
 	}
+}
+
+/* Return 1 if the copy @batch is no longer needed, 0 if it must wait, or an error. */
+static int kbr_forward_kept_fate(const struct kbr_forward_batch *batch)
+{
+	const struct kbr_partition *part = batch->stream->part;
+	int fate = kbr_partition_stored(part, batch->end - 1, batch->failures, batch->txn_id);
+
+	/* The leadership has ended before the sync that a transaction needs. */
+	if (fate > 0 && batch->txn_id && READ_ONCE(part->topic->config.flush_async) &&
+	    kbr_log_synced(&part->log) < batch->end)
+		return -EREMOTE;
+	return fate;
+}
+
+/* Does this broker lead @part as its only in-sync replica? */
+static bool kbr_forward_leads_alone(const struct kbr_partition *part)
+{
+	return !kbr_forward_can_fail_over(part) &&
+	       READ_ONCE(part->replicas->state.leader) == READ_ONCE(part->topic->broker->id);
 }
 
 void kbr_forward_settle_locked(struct kbr_forward_stream *stream, struct list_head *dead)
@@ -50,10 +84,10 @@ void kbr_forward_settle_locked(struct kbr_forward_stream *stream, struct list_he
 	list_for_each_entry_safe(batch, next, &stream->kept, node) {
 		/* The barrier pairs with wq_has_sleeper() where the high watermark moves. */
 		smp_store_mb(stream->awaited, batch->end);
-		fate = kbr_partition_acked(stream->part, batch->end - 1, batch->failures);
-		if (fate <= 0)
+		fate = kbr_forward_kept_fate(batch);
+		if (fate <= 0 && !(fate == -EIO && kbr_forward_leads_alone(stream->part)))
 			break;
-		kbr_forward_end_locked(fw, batch, 0, dead);
+		kbr_forward_end_locked(fw, batch, min(fate, 0), dead);
 		ended = true;
 	}
 	if (fate < 0)
@@ -88,8 +122,11 @@ static void kbr_forward_commit_work(struct work_struct *work)
 static int kbr_forward_watch(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
 	struct kbr_forward_stream *stream = container_of(wait, struct kbr_forward_stream, watch);
+	const struct kbr_partition *part = stream->part;
+	s64 last = READ_ONCE(stream->awaited) - 1;
+	int fate = kbr_partition_acked(part, last, READ_ONCE(part->sync_failures));
 
-	if (kbr_partition_hw(stream->part) >= READ_ONCE(stream->awaited))
+	if (fate > 0 || fate == -EIO)
 		queue_work(stream->part->topic->broker->work_wq, &stream->commit);
 	return 0;
 }
@@ -152,10 +189,13 @@ struct kbr_forwarded *kbr_forward_keep(struct kbr_partition *part, const struct 
 		kbr_forward_keep_locked(fw, batch);
 	}
 	WRITE_ONCE(account->unsure, false);
+	WRITE_ONCE(account->resent, false);
 	/* The batches of an open must complete in their order. */
 	if (stream->queued)
 		kbr_forward_resend_locked(stream);
 	kbr_forward_settle_unlock(fw, stream);
+	if (p->txn && !p->defer_sync && READ_ONCE(part->topic->config.flush_async))
+		kbr_partition_request_sync(part, p);
 	return forwarded;
 drop:
 	kbr_forward_free_batches(&batches);

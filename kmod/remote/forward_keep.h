@@ -17,6 +17,8 @@
 
 /** kbr_forward_may_keep() - should the write @p to @part outlast this broker's leadership? */
 bool kbr_forward_may_keep(const struct kbr_partition *part, const struct kbr_produce *p);
+/** kbr_forward_clear_epochs() - prepare @p, so that only appended batches have a leader epoch */
+void kbr_forward_clear_epochs(struct kbr_produce *p);
 /**
  * kbr_forward_keep() - keep copies of the batches that kbr_partition_produce() has appended for @p
  * @detached: the writer will not wait for the result

@@ -4,12 +4,13 @@
 """Device writers survive the end of their broker's leadership (C8), whichever of their records the
 next leader has. The test is the controller.
 """
+import errno
 import itertools
 import os
 
 from cluster_lib import join, run
-from device_lib import (BATCH, Thread, batch, last_write, lines_of, open_, position, txn_begin,
-                        txn_commit)
+from device_lib import (BATCH, Thread, batch, fails, last_write, lines_of, open_, position,
+                        txn_begin, txn_commit)
 from nlclient import K, u32
 from round_lib import Command, write_round
 from tap import equal, say
@@ -149,6 +150,55 @@ def transaction(brokers):
         topic.check(leader)
 
 
+def async_transaction(brokers):
+    topic = Topic(brokers, "async-transaction", ("flush.policy", "async"))
+    topic.lead((1, 2, 3), 1)
+    fd = open_(topic.node(1), os.O_WRONLY)
+    txn = txn_begin(fd)
+    write(topic, fd, "txn", 2)
+    equal("a transaction's copy is kept until the sync", position(fd)["synced_end"], 2)
+    to(2)(topic)
+    txn_commit(txn)
+    os.close(txn)
+    os.close(fd)
+    wait_for(lambda: lines_of(topic.node(2)))
+    topic.check(2)
+
+
+def cut_after_commit(brokers):
+    """Broker 1 commits alone, loses the records, and leads again."""
+    topic = Topic(brokers, "cut", ("flush.policy", "async"), ("min.insync.replicas", "1"))
+    topic.lead((1,), 1, isr=(1,))
+    pipes = [open_(topic.node(1, "0.pipe"), os.O_WRONLY) for _ in range(2)]
+    for pipe in pipes:
+        write(topic, pipe, "lost", 1)
+    # Copies are freed in their order, so none is left after this write.
+    with open(topic.node(1), "wb", buffering=0) as device:
+        device.write(b"lost\n")
+    to(3)(topic)
+    topic.wait_end(1, 0)
+    to(1)(topic)
+    fails("D3: a pipe does not write behind the gap", errno.EIO, os.write, pipes[0], b"next\n")
+    for pipe in pipes:
+        fails("D3: close() reports the loss", errno.EIO, os.close, pipe)
+
+
+def own_producer(brokers):
+    """The next leader has more batches than it remembers, or none."""
+    for leader in 2, 3:
+        topic = Topic(brokers, f"own-to-{leader}")
+        data = b"".join(batch([line], producer=(77, 0, sequence))
+                        for sequence, line in enumerate(topic.lines("own", 7)))
+        fd = open_(topic.node(1), os.O_WRONLY, BATCH)
+        waiting = Thread(os.write, fd, data)
+        topic.wait_end(2, 7)
+        to(leader)(topic)
+        equal("a write with its own producer id continues", waiting.result(), len(data))
+        equal("P13: its former end is not reported", position(fd)["written_end"], -1)
+        os.close(fd)
+        topic.check(leader)
+
+
 def large_round(brokers):
     topic = Topic(brokers, "steps")
     batches = [batch([line + b" " * 600000]) for line in topic.lines("round", 3)]
@@ -195,6 +245,9 @@ def main(*brokers):
     survives(brokers, "original-returns", twice(2))
     survives(brokers, "copy-returns", twice(1))
     transaction(brokers)
+    async_transaction(brokers)
+    cut_after_commit(brokers)
+    own_producer(brokers)
     large_round(brokers)
     unknown(brokers)
 

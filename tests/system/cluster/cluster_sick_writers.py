@@ -81,14 +81,33 @@ def sickness(nodes, how):
           {name: [line for line in stored if line.startswith(f"{name}:")] for name in sent}, sent)
 
 
+def last_replica(nodes):
+    """One disk has failed already, so some partitions with two replicas have only one in sync."""
+    def alone():
+        return [(node, index) for node in nodes if not node.drive.failed
+                for (_, index), state in metadata(node, ["pairs"]).items()
+                if list(state[1]) == [node.id]]
+
+    wait_for(alone)
+    node, index = alone()[0]
+    with open(f"/dev/{node.name}/pairs/{index}", "wb", buffering=0) as device:
+        for _ in range(20):
+            device.write(b"stored\n")
+        node.drive.fail()
+        fails("C8: the only in-sync replica reports its disk", errno.EIO, device.write, b"lost\n")
+
+
 def main(nodes):
     full(nodes)
     for how in "freeze", "hang":
         sickness(nodes, how)
         whole(nodes, how)
+    nodes[0].run("topic", "create", "pairs", "--partitions", "3", "--replication-factor", "2",
+                 "--config", "min.insync.replicas=1")
     sickness(nodes, "fail")
     wait_for(lambda: all(len(metadata(node, ["hang"])["hang", 0][1]) == 2
                          for node in nodes if not node.drive.failed))
+    last_replica(nodes)
 
 
 run(main, kind=Patient, disk=64, failover=True)
