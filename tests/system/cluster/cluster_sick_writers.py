@@ -10,6 +10,7 @@ import threading
 import time
 
 from cluster_nodes import leader_of, metadata, run, whole
+from convergence import check_convergence
 from device_lib import Thread, fails, lines_of
 from round_lib import Command
 from sickness import Patient
@@ -107,7 +108,9 @@ def main(nodes):
     sickness(nodes, "fail")
     wait_for(lambda: all(len(metadata(node, ["hang"])["hang", 0][1]) == 2
                          for node in nodes if not node.drive.failed))
+    check_convergence()
     last_replica(nodes)
 
 
-run(main, kind=Patient, disk=64, failover=True)
+run(main, kind=Patient, disk=64, failover=True,
+    diverges="without a quorum, the second failed disk stays in sync")
