@@ -515,6 +515,17 @@ static bool kbr_metadata_is_corrupt(struct kbr_broker *broker)
 	return err == -EBADMSG;
 }
 
+static int kbr_metadata_recreate(struct kbr_broker *broker)
+{
+	int err = kbr_dir_rename(broker->dir, KBR_METADATA_DIR, KBR_METADATA_REMAINS);
+
+	/* If the name is taken, an earlier attempt has saved the remains. */
+	if (err && err != -ENOENT && err != -ENOTEMPTY && err != -EEXIST)
+		return err;
+	return kbr_log_recreate(&broker->metadata->log, kbr_metadata_topic_id) ?:
+	       kbr_metadata_rewrite(broker);
+}
+
 int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
 {
 	struct kbr_metadata *meta = broker->metadata;
@@ -526,11 +537,12 @@ int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
 				 kbr_metadata_is_corrupt(broker));
 	if (!meta->damaged)
 		return 0;
-	/* If the name is taken, an earlier attempt has saved the remains. */
-	err = kbr_dir_rename(broker->dir, KBR_METADATA_DIR, KBR_METADATA_REMAINS);
-	if (!err || err == -ENOENT || err == -ENOTEMPTY || err == -EEXIST)
-		err = kbr_log_recreate(&meta->log, kbr_metadata_topic_id) ?:
-		      kbr_metadata_rewrite(broker);
+	err = kbr_metadata_recreate(broker);
+	/* Try a part of the reserve first, because producers would take the rest. */
+	if (err == -ENOSPC && kbr_reserve_lend(broker, SZ_256K))
+		err = kbr_metadata_recreate(broker);
+	if (err == -ENOSPC && kbr_reserve_spend(broker))
+		err = kbr_metadata_recreate(broker);
 	if (err)
 		return err;
 	meta->damaged = false;

@@ -11,6 +11,7 @@
 #include "auth/user.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
+#include "broker/disk_reserve.h"
 #include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "ops/entry_ops.h"
@@ -81,6 +82,8 @@ static int kbr_own_file_restore(struct kbr_broker *broker, unsigned int i, bool 
 	if (!fault)
 		return 0;
 	err = file->write(broker);
+	if (err == -ENOSPC && file->vital && kbr_reserve_spend(broker))
+		err = file->write(broker);
 	if (!err)
 		pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
 			broker->name, file->path);
