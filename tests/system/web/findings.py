@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from cluster_nodes import has_loop_devices
+from cluster_nodes import fill, has_loop_devices
 from device_lib import DIR, kbroker, run, topic
 from group_client import Groups
 from listener_client import listen
@@ -53,6 +53,32 @@ def disk(monitors, drive):
             agree(name, monitors, [("disk_failed", 1)], 1)
             say(comes_true(lambda: probes_of(monitors["root"]) == 1, 10, 3), "one probe hangs")
         agree("afterwards", monitors, [], 0)
+
+
+def moved(logs):
+    sandbox = "unshare", "--mount", "sh", "-ec", 'mount --bind -o ro "$0" "$0"; "$@"', logs
+    for view in ("broker", "status", "--check"), ("top", "-i", "1"):
+        equal(f"a sandbox is a warning: {view[0]}",
+              kinds(subprocess.check_output((*sandbox, "kbroker", *view, "--json"))),
+              [("disk_unprobed", 1)])
+    os.rename(logs, f"{logs}.old")
+    with Monitor(port=9310, root=True) as monitor:
+        agree("a moved directory", {"a new server": monitor}, [("disk_failed", 1)], 1)
+    os.rename(f"{logs}.old", logs)
+
+
+def metadata(monitors, logs):
+    topic("spare")
+    filler = logs.parent / "filler"
+    subprocess.run(("chattr", "+i", logs), check=True)
+    next(logs.glob("__cluster_metadata-0/*.log")).unlink()
+    agree("a failed restore", monitors, [("disk_failed", 1), ("metadata_missing", 1)], 1)
+    fill(str(filler))
+    subprocess.run(("chattr", "-i", logs), check=True)
+    kbroker("topic", "delete", "spare")
+    filler.unlink()
+    os.sync()
+    agree("a restore on a full disk", monitors, [], 0)
 
 
 def tls(monitors):
@@ -104,6 +130,8 @@ def main():
         stack.callback(clean_up)
         monitors = {"a user": stack.enter_context(Monitor()),
                     "root": stack.enter_context(Monitor(port=9309, root=True))}
+        moved(f"{drive.path}/logs")
+        metadata({"root": monitors["root"]}, pathlib.Path(drive.path, "logs"))
         disk(monitors, drive)
         tls(monitors)
         limits(monitors)

@@ -69,18 +69,28 @@ static void one(const struct metrics *m, const char *name, const char *type, con
 
 /* ---- the broker ---- */
 
+/* Alerts expect kbroker_attention to be 0 for a healthy broker, which may have these findings. */
+static bool is_advice(const struct kb_notice *notice)
+{
+	return kb_notice_is(notice, "few_replicas") || kb_notice_is(notice, "probe_late") ||
+	       kb_notice_is(notice, KB_KIND_LISTENER_MISSING) ||
+	       (kb_notice_is(notice, "disk_unprobed") && !notice->on_node);
+}
+
 static void broker_metrics(const struct metrics *m, const struct kb_watch *watch)
 {
 	const struct kb_snap_broker *broker = &m->now->broker;
-	size_t errors = 0, i;
+	size_t errors = 0, advice = 0, i;
 
 	one(m, "kbroker_up", "gauge", "1 if the broker is running.", broker->name && !m->now->error &&
 	    broker->state == KBROKER_BROKER_STATE_RUNNING);
-	for (i = 0; i < watch->notices.count; i++)
+	for (i = 0; i < watch->notices.count; i++) {
 		errors += watch->notices.list[i].level >= KB_NOTICE_ERROR;
+		advice += is_advice(&watch->notices.list[i]);
+	}
 	family(m, "kbroker_attention", "gauge", "Number of things that need attention: see kbroker top.");
 	fprintf(m->out, "kbroker_attention{level=\"error\"} %zu\nkbroker_attention{level=\"warning\"} %zu\n", errors,
-		watch->notices.count - errors);
+		watch->notices.count - errors - advice);
 	if (!broker->name)
 		return;
 	family(m, "kbroker_info", "gauge", "The broker.");
