@@ -189,6 +189,13 @@ def restore(name):
     ends_with("and so it does if the hold has no time", 1,
               ("restore", PLACE, name, "--as", "bare", *options(f"{MAX}=0")), "would delete")
     shutil.rmtree(PLACE)
+    alter(name, "retention.ms=-1")
+    commit("late", name, 3)
+    kbroker("backup", PLACE, "--topic", name)
+    again = ("restore", PLACE, name, "--as", "bare", *options(*SHORT))
+    ends_with("or if its group has finished them", 1, again, "would delete")
+    ends_with("unless the group's position is left out", 0, (*again, "--without", "offsets"))
+    shutil.rmtree(PLACE)
 
 
 run_parts(configs, consumers, imported, queue, later, back, expiry, warnings, restore)

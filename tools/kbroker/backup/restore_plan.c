@@ -354,7 +354,8 @@ int kb_restore_plan(struct kb_restoring *r)
 
 		ret = kb_restore_choose_configs(r, target) ?: kb_restore_find_ends(r, target);
 		/* All topics that are in the way are named at once. */
-		if (ret == KB_OK && (check_cut(target) || find_state(r, target) || kb_restore_check_retention(target)))
+		if (ret == KB_OK && (check_cut(target) || find_state(r, target) ||
+				     kb_restore_check_retention(r, target)))
 			refused = true;
 	}
 	ret = ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r) ?:

@@ -217,18 +217,59 @@ static void warn_of_size(const struct kb_restore_target *target)
 			target->name);
 }
 
-/* Returns the age at which restored records expire at once, or -1. A hold's time begins again. */
-static int64_t held_ms(const struct kb_restore_target *target, int64_t retention_ms)
+/* Does @group get a position after the first record of partition @p? */
+static bool has_advanced(const struct kb_restoring *r, const struct kb_restore_target *target,
+			 int32_t p, enum kb_setting_kind kind, const char *group)
+{
+	bool found = false;
+	json_t *saved;
+	size_t i;
+
+	json_array_foreach(r->manifest.settings[kind], i, saved) {
+		char *name;
+
+		if (json_integer_value(json_object_get(saved, "partition")) != p ||
+		    kb_restore_target_of(r, saved) != target)
+			continue;
+		name = kb_setting_text(saved, "group");
+		if (!strcmp(name, group))
+			found = json_integer_value(json_object_get(saved, "offset")) >
+				target->saved->parts[p].start;
+		free(name);
+	}
+	return found;
+}
+
+/* Will one of @groups hold all records of partition @p? */
+static bool holds_all(const struct kb_restoring *r, const struct kb_restore_target *target,
+		      int32_t p, const char *groups)
+{
+	char *list = kb_strdup(groups), *rest = list, *group;
+	bool all = false;
+
+	while (!all && (group = strsep(&rest, ",")))
+		all = !has_advanced(r, target, p, KB_SETTING_OFFSET, group) &&
+		      !has_advanced(r, target, p, KB_SETTING_QUEUE, group);
+	free(list);
+	return all;
+}
+
+/* Returns the age at which restored records count as expired, or -1. A hold's time begins again. */
+static int64_t held_ms(const struct kb_restoring *r, const struct kb_restore_target *target,
+		       int32_t p, int64_t retention_ms)
 {
 	const struct kb_config *groups = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_GROUPS);
 	const struct kb_config *max_ms = kb_config_list_find(&target->configs, KB_CONFIG_HOLD_MAX);
 
 	if (!groups || !groups->value || !*groups->value)
 		return retention_ms;
-	return kb_hold_retention_ms(0, max_ms ? max_ms->value : NULL) ? -1 : retention_ms;
+	if (kb_hold_retention_ms(0, max_ms ? max_ms->value : NULL) &&
+	    holds_all(r, target, p, groups->value))
+		return -1;
+	return kb_hold_retention_ms(retention_ms, max_ms ? max_ms->value : NULL);
 }
 
-int kb_restore_check_retention(const struct kb_restore_target *target)
+int kb_restore_check_retention(const struct kb_restoring *r, const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
 	int64_t ms = kb_config_number(&target->configs, "retention.ms");
@@ -245,7 +286,8 @@ int kb_restore_check_retention(const struct kb_restore_target *target)
 		return KB_OK;
 	for (p = 0; p < target->saved->topic.partitions; p++) {
 		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
-		least += count_expired(&target->saved->parts[p], target->ends[p], held_ms(target, ms), bytes, true);
+		least += count_expired(&target->saved->parts[p], target->ends[p],
+				       held_ms(r, target, p, ms), bytes, true);
 	}
 	if (most > target->records)
 		most = target->records;
