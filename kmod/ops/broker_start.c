@@ -82,7 +82,9 @@ static void kbr_start_bad_journal(struct kbr_log_env *env)
 
 static const u8 *kbr_start_topic_id(struct kbr_log *log)
 {
-	return kbr_partition_of(log)->topic->id;
+	struct kbr_broker *broker = container_of(log->env, struct kbr_broker, env);
+
+	return log == broker->metadata_log ? NULL : kbr_partition_of(log)->topic->id;
 }
 
 static bool kbr_start_find_topic_id(struct kbr_log_env *env, const char *name, u8 id[16])
@@ -266,7 +268,7 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 	int err;
 
 	kbr_partition_name(part, name);
-	/* A job that deletes old files takes partition.metadata first. Retention leaves it. */
+	/* A job that deletes old files takes partition.metadata first. Retention restores it. */
 	swept = !start->clean &&
 		kbr_log_read_topic_id(part->topic->broker->dir, name, id) == -ENOENT;
 	err = kbr_partition_open(part, start->clean,

@@ -128,7 +128,7 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @announce_journal: durably records whether marker files may exist, and the journal's id or 0.
  *	May be NULL, like the next four
  * @bad_journal: called when another program has removed or changed a file of the journal
- * @topic_id: returns the id of the topic of a log that uses the journal
+ * @topic_id: returns the id of a log's topic; NULL for the metadata log, which has no journal
  * @find_topic_id: gets the id of the topic whose log is in directory @name; false if there is none
  * @is_sole: is such a log the only replica of its partition? Called without locks
  * @presynced: a start is opening the logs between two calls of kbr_dir_sync_all()

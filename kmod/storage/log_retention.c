@@ -323,6 +323,24 @@ static int kbr_log_drop_below_locked(struct kbr_log *log, s64 first, s64 now_ms)
 	return due;
 }
 
+/*
+ * After a crash, a start takes removed segments for damage if partition.metadata is missing, too.
+ * So restore that file, unless the segment at @first, which is to stay, is really lost.
+ */
+static void kbr_log_restore_metadata(struct kbr_log *log, s64 first)
+{
+	const u8 *id = log->env->topic_id ? log->env->topic_id(log) : NULL;
+	char *path;
+
+	if (!id || !kbr_dir_is_exposed(log->env->dir))
+		return;
+	path = kbr_segment_path(log, first, KBR_SUFFIX_LOG);
+	/* An error must not stop retention, which may have to free the disk. */
+	if (path && kbr_dir_file_size(log->env->dir, path) >= 0)
+		kbr_log_check_metadata(log, id);
+	kfree(path);
+}
+
 static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
 {
 	s64 first;
@@ -339,6 +357,7 @@ static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 finished, s64 now
 	ret = ret ?: kbr_log_secure_producers(log, first);
 	if (ret)
 		return ret == -EAGAIN ? 0 : ret;
+	kbr_log_restore_metadata(log, first);
 	mutex_lock(&log->lock);
 	ret = kbr_log_drop_below_locked(log, first, now_ms);
 	mutex_unlock(&log->lock);
