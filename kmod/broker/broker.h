@@ -137,6 +137,8 @@ enum kbr_broker_state {
  * @own_files_lost: the last attempt to restore them has failed (@ops_wq)
  * @checkpoint: writes the checkpoint files; separate from @upkeep, because that takes long with many partitions
  * @checkpoint_lock: held while the checkpoint files are written; nests only inside operations
+ * @meta_version: the version in meta.properties, for restoring that file (@checkpoint_lock)
+ * @meta_journal: its journal.id, or 0 (@checkpoint_lock)
  * @checkpoints_due: a checkpointed offset has changed
  * @checkpoints_unknown: the contents of the checkpoint files are unknown: a write failed, or the last shutdown was
  *	unclean (READ_ONCE, WRITE_ONCE)
@@ -267,6 +269,8 @@ struct kbr_broker {
 	bool own_files_lost;
 	struct work_struct checkpoint;
 	struct mutex checkpoint_lock;
+	s32 meta_version;
+	u32 meta_journal;
 	atomic_t checkpoints_due;
 	bool checkpoints_unknown;
 	DECLARE_BITMAP(checkpoints_stale, KBR_STALE_BITS);

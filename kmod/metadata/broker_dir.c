@@ -139,13 +139,17 @@ static int kbr_meta_update(struct kbr_broker *broker, s32 version, u32 journal, 
 		kvfree(text);
 	}
 	/* The broker knows what a lost or damaged file had. */
-	if (err == -ENOENT || err == -EBADMSG) {
-		meta.version = broker->env_ready ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION;
-		meta.journal = 0;
+	if (err == -ENOENT || err == -EBADMSG)
 		err = 0;
+	if (!version) {
+		version = max(broker->meta_version, KBR_META_VERSION);
+		journal = broker->meta_journal;
 	}
-	err = err ?: kbr_meta_write(broker, version ?: max(meta.version, KBR_META_VERSION),
-				    version ? journal : meta.journal, cluster);
+	err = err ?: kbr_meta_write(broker, version, journal, cluster);
+	if (!err) {
+		broker->meta_version = version;
+		broker->meta_journal = journal;
+	}
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
 }
@@ -314,6 +318,8 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 		err = kbr_dir_check_meta(broker, &meta, wanted_id, fresh, why);
 	journal->announced = meta.version > KBR_META_VERSION || meta.journal;
 	journal->id = meta.journal;
+	broker->meta_version = meta.version;
+	broker->meta_journal = meta.journal;
 	kvfree(text);
 	return err;
 }
