@@ -24,6 +24,8 @@
 
 /* The offset of a hold has a second note: the time of its commit, or 0 until that has been read. */
 #define TIME_KEY(key)	(~(key))
+/* A third note has the offset that will be committed next, or -1, in case the mirror is killed. */
+#define NEXT_KEY(key)	((key) ^ 1)
 
 /**
  * struct copy - the state of kb_offsets_copy()
@@ -123,6 +125,28 @@ static bool can_note(struct copy *copy)
 	return copy->promoted || copy->saves;
 }
 
+static uint64_t key_of_change(const struct copy *copy, size_t i, const char *group)
+{
+	return kb_notes_key(copy->changes[i].topic->id, copy->changes[i].partition, group);
+}
+
+static bool announce_hold(struct copy *copy, const char *group)
+{
+	for (size_t i = 0; i < copy->count; i++)
+		kb_notes_put(&copy->notes, NEXT_KEY(key_of_change(copy, i, group)),
+			     copy->changes[i].offset);
+	return kb_notes_save(&copy->notes) || copy->promoted;
+}
+
+static void note_copied(struct copy *copy, const char *group, uint64_t key, int64_t offset)
+{
+	kb_notes_put(&copy->notes, key, offset);
+	if (kb_offsets_is_hold(group)) {
+		kb_notes_put(&copy->notes, TIME_KEY(key), 0);
+		kb_notes_put(&copy->notes, NEXT_KEY(key), -1);
+	}
+}
+
 static int commit(struct copy *copy, const char *group)
 {
 	struct nl_msg *msg;
@@ -132,7 +156,7 @@ static int commit(struct copy *copy, const char *group)
 
 	if (!copy->count)
 		return KB_OK;
-	if (!can_note(copy)) {
+	if (!(kb_offsets_is_hold(group) ? announce_hold(copy, group) : can_note(copy))) {
 		copy->count = 0;
 		return KB_REFUSED;
 	}
@@ -143,14 +167,8 @@ static int commit(struct copy *copy, const char *group)
 	what = kb_disarm(kb_asprintf("cannot copy the offsets of group %s", group));
 	ret = kb_group_change(copy->nl, msg, what);
 	free(what);
-	for (i = 0; !ret && i < copy->count; i++) {
-		uint64_t key = kb_notes_key(copy->changes[i].topic->id, copy->changes[i].partition,
-					    group);
-
-		kb_notes_put(&copy->notes, key, copy->changes[i].offset);
-		if (kb_offsets_is_hold(group))
-			kb_notes_put(&copy->notes, TIME_KEY(key), 0);
-	}
+	for (i = 0; !ret && i < copy->count; i++)
+		note_copied(copy, group, key_of_change(copy, i, group), copy->changes[i].offset);
 	copy->count = 0;
 	return ret;
 }
@@ -209,6 +227,8 @@ static bool is_local_hold(struct copy *copy, const struct kb_group *here)
 		if (!topic || offset->committed < 0)
 			continue;
 		key = kb_notes_key(topic->id, offset->partition, here->name);
+		if (offset->committed == kb_notes_get(&copy->notes, NEXT_KEY(key)))
+			note_copied(copy, here->name, key, offset->committed);
 		if (kb_notes_get(&copy->notes, TIME_KEY(key)) <= 0)
 			kb_notes_put(&copy->notes, TIME_KEY(key), offset->commit_ms);
 		if (offset->committed == kb_notes_get(&copy->notes, key) &&
@@ -222,14 +242,31 @@ static bool is_local_hold(struct copy *copy, const struct kb_group *here)
 	return false;
 }
 
+static void warn_of_hold(const char *group)
+{
+	static struct kb_notes warned;
+	uint64_t key = kb_hash(KB_HASH_INIT, group, strlen(group));
+	char *name;
+
+	if (kb_notes_get(&warned, key) > 0)
+		return;
+	kb_notes_put(&warned, key, 1);
+	name = kb_disarm(kb_strdup(group));
+	kb_warn("hold %s is local, so it is not copied; 'kbroker group delete %s' gives it up",
+		name, name);
+	free(name);
+}
+
 static int copy_group(struct copy *copy, const struct kb_source_group *group)
 {
 	const struct kb_group *here = kb_group_find(&copy->here, group->name);
 	int i, stay = 0, ret = KB_OK, missed = KB_OK;
 	char *name;
 
-	if (is_local_hold(copy, here))
+	if (is_local_hold(copy, here)) {
+		warn_of_hold(group->name);
 		return KB_OK;
+	}
 	for (i = 0; group->offsets && i < group->offsets->cnt && !ret; i++) {
 		const rd_kafka_topic_partition_t *from = &group->offsets->elems[i];
 		int result = consider(copy, group->name, here, from);

@@ -2,6 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # tier: release
 """Retention waits for a forwarding mirror, and a following mirror copies the configs of a hold."""
+import pathlib
+
 import follow_lib
 from device_lib import kbroker, topic
 from follow_lib import Mirror, Side
@@ -55,6 +57,19 @@ def local_holds():
           [positions(hold) for hold in own], [[0], [0]])
 
 
+def killed(mirror):
+    """Leave the notes as a mirror does that is killed right after it has committed offset 2."""
+    hold = "__backup:theirs"
+    mirror.stop()
+    path, = pathlib.Path("/var/lib/kbroker-mirror").glob("*/down.groups")
+    path.write_text(path.read_text().split("#")[0].lstrip().replace(" -1\n", " 2\n"))
+    commit(hold, "far", 2)
+    commit(hold, "far", 0, there.run)
+    mirror.start()
+    processes.append(mirror.process)
+    say(comes_true(lambda: positions(hold) == [0]), "a hold is still copied after a kill")
+
+
 def following():
     there.create("far", 1, *SHORT, f"{GROUPS}=none", f"{MAX}=2d")
     age("far", 2, 2, dev=there.dev)
@@ -65,6 +80,10 @@ def following():
     equal("with its hold, which keeps the copies", (here.config("far", GROUPS), here.config("far", MAX), settled("far")),
           ("none", "172800000", [0]))
     local_holds()
+    equal("the mirror warns once of a local hold, and not of a copied one",
+          [mirror.log().count(f"group delete __backup:{name}") for name in ("s3", "theirs")],
+          [1, 0])
+    killed(mirror)
     mirror.stop()
     there.run("topic", "alter", "far", "--delete-config", MAX)
     status, text = here.attempt("mirror", "promote", "far")
