@@ -75,6 +75,10 @@ void kbr_forwarded_put(struct kbr_forwarded *forwarded)
 {
 	if (!forwarded || !refcount_dec_and_test(&forwarded->ref))
 		return;
+	if (forwarded->part) {
+		remove_wait_queue(&forwarded->part->wait, &forwarded->watch);
+		kbr_topic_put(forwarded->part->topic);
+	}
 	kbr_forwarded_put(forwarded->account);
 	kbr_forwarded_put(forwarded->txn);
 	kfree(forwarded);
@@ -239,23 +243,69 @@ void kbr_forward_note_end_locked(const struct kbr_forward_batch *batch, s64 end)
 	}
 }
 
+/* Is the pipe's last batch lost? Forget it once it is safe. The wait queue's lock is held. */
+static bool kbr_forwarded_track(struct kbr_forwarded *account)
+{
+	struct kbr_partition *part = account->part;
+	/* Read this first, since a repair reuses the offsets of lost records. */
+	s64 synced = kbr_log_synced(&part->log);
+	/* Pairs with the release in kbr_partition_cutting(). */
+	u32 failures = smp_load_acquire(&part->sync_failures);
+
+	if (!account->unsynced_end)
+		return false;
+	if (kbr_partition_lost(part, account->unsynced_end - 1, account->unsynced_failures))
+		return true;
+	account->unsynced_failures = failures;
+	/* If the leadership has ended before the sync, the next leader may lack the batch. */
+	if (synced >= account->unsynced_end &&
+	    kbr_partition_state(part) != KBR_PARTITION_FOLLOWER) {
+		account->unsynced_end = 0;
+		list_del_init(&account->watch.entry);
+	}
+	return false;
+}
+
+/* The partition remembers only its last cut, so an idle pipe must see each sync and each cut. */
+static int kbr_forwarded_watch(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
+{
+	kbr_forwarded_track(container_of(wait, struct kbr_forwarded, watch));
+	return 0;
+}
+
+/* Track the batch that ends at @end from now on, or none if that is 0. */
+static void kbr_forwarded_set_unsynced(struct kbr_forwarded *account, s64 end, u32 failures)
+{
+	wait_queue_head_t *wait = &account->part->wait;
+
+	spin_lock_irq(&wait->lock);
+	account->unsynced_end = end;
+	account->unsynced_failures = failures;
+	list_del_init(&account->watch.entry);
+	if (end)
+		__add_wait_queue(wait, &account->watch);
+	smp_mb();	/* pairs with wq_has_sleeper() after a sync */
+	kbr_forwarded_track(account);
+	spin_unlock_irq(&wait->lock);
+}
+
 /* D3: with flush.policy=async, a failed sync can cut off a batch whose copy is already freed. */
 static void kbr_forwarded_check_loss_locked(struct kbr_partition *part,
 					    struct kbr_forwarded *account)
 {
-	/* Read this first, since a repair reuses the offsets of lost records. */
-	s64 synced = kbr_log_synced(&part->log);
+	bool lost;
 
-	if (!account || !account->unsynced_end)
+	if (!account || !account->part)
 		return;
-	if (kbr_partition_lost(part, account->unsynced_end - 1, account->unsynced_failures)) {
-		WRITE_ONCE(account->err, account->err ?: -EIO);
-		WRITE_ONCE(account->end, 0);
-		kbr_forward_arm_locked(part->topic->broker, 0);
-	} else if (synced < account->unsynced_end) {
+	spin_lock_irq(&account->part->wait.lock);
+	lost = kbr_forwarded_track(account);
+	spin_unlock_irq(&account->part->wait.lock);
+	if (!lost)
 		return;
-	}
-	account->unsynced_end = 0;
+	kbr_forwarded_set_unsynced(account, 0, 0);
+	WRITE_ONCE(account->err, account->err ?: -EIO);
+	WRITE_ONCE(account->end, 0);
+	kbr_forward_arm_locked(part->topic->broker, 0);
 }
 
 void kbr_forwarded_check_loss(struct kbr_partition *part, struct kbr_forwarded *account)
@@ -275,8 +325,14 @@ static void kbr_forward_note_commit_locked(const struct kbr_forward_batch *batch
 	bool unsynced = batch->kept && !batch->txn_id && READ_ONCE(part->topic->config.flush_async);
 
 	kbr_forwarded_check_loss_locked(part, account);
-	account->unsynced_end = unsynced ? batch->end : 0;
-	account->unsynced_failures = batch->failures;
+	if (unsynced && !account->part) {
+		kbr_topic_get(part->topic);
+		account->part = part;
+		init_waitqueue_func_entry(&account->watch, kbr_forwarded_watch);
+		INIT_LIST_HEAD(&account->watch.entry);
+	}
+	if (account->part)
+		kbr_forwarded_set_unsynced(account, unsynced ? batch->end : 0, batch->failures);
 }
 
 /* Count a new batch, and start its delivery.timeout.ms. */

@@ -36,6 +36,7 @@
 #include <linux/refcount.h>
 #include <linux/spinlock.h>
 #include <linux/types.h>
+#include <linux/wait.h>
 #include <linux/workqueue.h>
 
 #include "codec/batch.h"
@@ -107,7 +108,9 @@ struct kbr_forwards {
  *	leader, or a chained account has failed (READ_ONCE)
  * @failures: kbr_produce.failures of that append
  * @unsynced_end: for a pipe: the end of its last completed batch, while that is unsynced here; or 0
- * @unsynced_failures: kbr_produce.failures of that batch
+ * @unsynced_failures: the last kbr_partition.sync_failures that this batch has survived
+ * @part: its partition, with a reference on the topic; NULL before the first such batch
+ * @watch: in the wait queue of @part while @unsynced_end is set
  * @account: the combined outcome of all writes of the open file, which also counts these batches; or NULL
  * @txn: the combined outcome of all writes of the transaction, which also counts these batches; or NULL
  * @detached: the writer does not wait for this write, so its error is recorded in @account
@@ -118,6 +121,7 @@ struct kbr_forwards {
  * @perhaps_stored: a completed batch of the write is in a log, or may be
  *
  * kbr_forwards.lock guards all members. A lockless reader must first load @ended with acquire.
+ * The exceptions are @unsynced_end, @unsynced_failures and @watch, under the wait queue's lock.
  */
 struct kbr_forwarded {
 	refcount_t ref;
@@ -131,6 +135,8 @@ struct kbr_forwarded {
 	u32 failures;
 	s64 unsynced_end;
 	u32 unsynced_failures;
+	struct kbr_partition *part;
+	wait_queue_entry_t watch;
 	struct kbr_forwarded *account;
 	struct kbr_forwarded *txn;
 	bool detached;

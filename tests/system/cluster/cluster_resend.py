@@ -183,6 +183,24 @@ def cut_after_commit(brokers):
         fails("D3: close() reports the loss", errno.EIO, os.close, pipe)
 
 
+def idle_pipe(brokers):
+    """Broker 1 gets a new log twice while a pipe with a stored record is idle."""
+    topic = Topic(brokers, "idle", ("flush.policy", "async"))
+    topic.lead((1, 2, 3), 1)
+    pipe = open_(topic.node(1, "0.pipe"), os.O_WRONLY)
+    write(topic, pipe, "pipe", 1)
+    with open(topic.node(1), "wb", buffering=0) as device:
+        write(topic, device.fileno(), "plain", 1)
+        os.fsync(device)
+    for _ in range(2):
+        to(2, (2, 3))(topic)
+        topic.lead((1, 2, 3), 2, isr=(2, 3))
+        topic.wait_end(1, 2)
+    write(topic, pipe, "pipe", 1)
+    os.close(pipe)
+    topic.check(2)
+
+
 def own_producer(brokers):
     """The next leader has more batches than it remembers, or none."""
     for leader in 2, 3:
@@ -247,6 +265,7 @@ def main(*brokers):
     transaction(brokers)
     async_transaction(brokers)
     cut_after_commit(brokers)
+    idle_pipe(brokers)
     own_producer(brokers)
     large_round(brokers)
     unknown(brokers)
