@@ -795,7 +795,7 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 		return 0;
 	}
 	ret = kbr_log_read(&part->log, pos, limit, to, room, committed);
-	if (unlikely(ret == -EBADMSG))
+	if (unlikely(ret == -EBADMSG || ret == -ENOENT))
 		WRITE_ONCE(part->suspect, pos->offset);
 	return ret;
 }
@@ -919,7 +919,7 @@ static int kbr_partition_map_below(struct kbr_partition *part, struct kbr_log_po
 		limit = min(limit, damaged);
 	}
 	ret = kbr_log_map(&part->log, pos, limit, max, slice);
-	if (unlikely(ret == -EBADMSG))
+	if (unlikely(ret == -EBADMSG || ret == -ENOENT))
 		WRITE_ONCE(part->suspect, pos->offset);
 out:
 	srcu_read_unlock(&broker->io, idx);

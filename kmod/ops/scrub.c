@@ -52,8 +52,13 @@ static void kbr_scrub_heal(struct kbr_partition *part, s64 offset, s64 end)
 void kbr_scrub_suspect(struct kbr_partition *part)
 {
 	s64 offset = xchg(&part->suspect, -1);
+	struct kbr_log_damage gap;
 
-	if (offset >= 0 && kbr_partition_serves(part) && kbr_log_is_damaged_at(&part->log, offset))
+	if (offset < 0 || !kbr_partition_serves(part))
+		return;
+	if (kbr_log_lacks_segment(&part->log, offset, &gap))
+		kbr_scrub_heal(part, gap.offset, gap.end);
+	else if (kbr_log_is_damaged_at(&part->log, offset))
 		kbr_scrub_heal(part, offset, kbr_log_end(&part->log));
 }
 

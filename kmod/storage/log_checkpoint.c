@@ -29,7 +29,7 @@
  * @cuts: kbr_log.cuts when the checkpoint began
  * @target: the log's flushed end when the checkpoint began
  * @err: the first error, or 0
- * @ends: the log stopped at damage: there is nothing to do
+ * @ends: the log stopped at damage, and keeps its recovery point
  */
 struct kbr_checkpoint_log {
 	struct kbr_log *log;
@@ -275,6 +275,7 @@ static void kbr_checkpoint_collect(struct kbr_checkpoint_round *round,
 				   struct kbr_checkpoint_log *of)
 {
 	struct kbr_checkpoint_segment *item;
+	struct kbr_log_damage gap;
 	struct kbr_segment *seg;
 	bool meta, snapshot;
 	int err;
@@ -290,9 +291,26 @@ static void kbr_checkpoint_collect(struct kbr_checkpoint_round *round,
 			round->count++;
 			continue;
 		}
-		kbr_checkpoint_fail(item, meta, err);
+		/* The recovery point must pass a lost segment, so that a start misses it. */
+		if (err != -ENOENT || !kbr_log_lacks_segment(of->log, seg->base, &gap))
+			kbr_checkpoint_fail(item, meta, err);
 		kbr_segment_put(seg);
 	}
+}
+
+/*
+ * A log that a start found damaged keeps its recovery point, so that the damage stays known. One
+ * that failed later has unflushed records or lacks its last segment. Its recovery point must rise,
+ * or the next start would reuse the offsets of the lost records.
+ */
+static bool kbr_checkpoint_keeps_point(struct kbr_log *log, s64 target)
+{
+	struct kbr_log_damage gap;
+
+	if (READ_ONCE(log->stopped) != -EBADMSG)
+		return false;
+	return target <= kbr_log_recovery_point(log) ||
+	       (target == kbr_log_end(log) && !kbr_log_lacks_segment(log, target, &gap));
 }
 
 static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_checkpoint_log *of)
@@ -313,8 +331,7 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 	of->target = READ_ONCE(log->flushed);
 	mutex_unlock(&log->lock);
 	kbr_log_save_gaps(log);
-	/* A damaged log ends below its recovery point, which is kept so that the damage stays known. */
-	of->ends = READ_ONCE(log->stopped) == -EBADMSG;
+	of->ends = kbr_checkpoint_keeps_point(log, of->target);
 	if (of->ends)
 		return;
 	/* Drop stale snapshots first: the current snapshot is synced by now, but the next one may not be. */
