@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the tests of a place's history."""
+import atexit
 import glob
 import os
 import shutil
@@ -28,11 +29,19 @@ def notices():
     return " ".join(each["text"] for each in as_json("top", "--interval", "100")["attention"])
 
 
+def forget_places():
+    """A later test in this machine may use the same paths for new places."""
+    for suffix in "history", "losses":
+        for path in glob.glob(f"/var/lib/kbroker-backup/*/*.{suffix}"):
+            os.unlink(path)
+
+
 class Place:
     """A place with the backups of one topic"""
 
     def __init__(self, name, *options):
         os.makedirs(PLACE, exist_ok=True)
+        atexit.register(forget_places)
         self.name, self.path, self.options = name, f"{PLACE}/{name}", options
 
     def backup(self, *more):

@@ -11,7 +11,7 @@ import time
 
 from backup_lib import PLACE, call, ends_with, fresh_broker
 from device_lib import run, topic
-from history_lib import YEAR, add, trim
+from history_lib import YEAR, add, forget_places, trim
 from hold_lib import GROUPS, OFTEN, SHORT, age, checked, reaches, starts
 from s3_lib import MISSING, Proxy, Server, environment, error, find_rclone, write_config
 from tap import equal, say, skip_all
@@ -127,6 +127,7 @@ def main():
             archive(proxy)
     finally:
         shutil.rmtree(PLACE)
+        forget_places()
 
 
 if "built without S3" in call("backup", "list", "s3://").stderr:

@@ -119,11 +119,54 @@ def added_later():
               "has lost offsets 0 to 1 of plain2")
 
 
+def deleted():
+    place, delete = Place("d"), ("topic", "delete", "d")
+    topic("d", 1, f"{GROUPS}=__backup:d,readers")
+    add("d", numbered(0, 3))
+    place.save(*YEAR, "--hold", "d")
+    add("d", numbered(3, 8))
+    cut = "partition", "delete-records", "d", "--offset"
+    equal("saved records are deleted without a warning", call(*cut, "3").stderr, "")
+    ends_with("unsaved ones with one", 0, (*cut, "5"), "__backup:d had not saved up to 2 ")
+    ends_with("so is their topic", 0, delete, "up to 3 ", "kbroker topic undelete d")
+    topic("d", 1, f"{GROUPS}=__mirror:hub")
+    ends_with("the next backup warns too", 0, place.backup(), "held topic d was deleted")
+    equal("but only once", "deleted" in place.save(), False)
+    add("d", numbered(0, 4))
+    ends_with("a mirror without a position has saved nothing", 0, (*delete, "--now"),
+              "__mirror:hub had not saved up to 4 ", "cannot be brought back")
+
+
+def emptied():
+    place, both = Place("e"), (*YEAR, "--hold", "e")
+    topic("e", 1, f"{GROUPS}=__backup:e")
+    add("e", ["r0"])
+    place.save(*both)
+    shutil.rmtree(place.path)
+    ends_with("a backup misses the history of an emptied place", 1, place.backup(),
+              " ".join(both), "group delete __backup:e")
+    ends_with("the next one warns", 0, place.backup(), "has lost its history")
+    shown("that loss stays visible", place, "has lost", True)
+    place.acknowledge()
+    place.save()
+    shown("until it is acknowledged", place, "has lost", False)
+    kbroker("group", "delete", "__backup:e")
+    ends_with("the advice begins a new history", 0, place.backup(*both))
+    shutil.rmtree(place.path)
+    ends_with("a backup that begins one reports the loss too", 1, place.backup(*YEAR), "is gone")
+    shown("and does not hide it", place, "has lost", True)
+    shutil.rmtree(place.path)
+    place.save("--new-place")
+    shown("--new-place accepts it", place, "has lost", False)
+
+
 def main():
     gaps()
     objects()
     regrouped()
     added_later()
+    deleted()
+    emptied()
     shutil.rmtree(PLACE)
 
 

@@ -9,6 +9,7 @@ import subprocess
 
 from backup_lib import PLACE, call, fresh_broker, now_ms, write
 from device_lib import RECORD, record, run, topic
+from history_lib import forget_places
 from hold_lib import GROUPS, HOUR, OFTEN, reaches
 from s3_lib import MISSING, Proxy, Server, environment, error, find_rclone, write_config
 from tap import equal, say, skip_all
@@ -65,6 +66,7 @@ def main():
             story(proxy)
     finally:
         shutil.rmtree(PLACE)
+        forget_places()
         pathlib.Path(CONFIG).unlink(missing_ok=True)
 
 

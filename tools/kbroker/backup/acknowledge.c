@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "backup/commands.h"
+#include "backup/freshness.h"
 #include "backup/ledger/losses.h"
 #include "kbroker.h"
 
@@ -28,9 +29,15 @@ static int acknowledge(const struct kb_archive *archive, const struct kb_ledger 
 		       struct kb_losses *losses)
 {
 	struct kb_json js;
-	int err;
+	int err, gone;
 
-	if (!ledger->span_ms)
+	kb_fresh_warn_gone(ledger->place->location);
+	gone = kb_fresh_accept_gone(ledger->place->location, !ledger->span_ms);
+	if (gone < 0)
+		return kb_fail(EACCES, "run the command as root", "cannot acknowledge the loss");
+	if (gone)
+		kb_remark("the loss of the whole history is acknowledged");
+	else if (!ledger->span_ms)
 		return kb_fail(ENOENT, "name the place that was given to 'kbroker backup'",
 			       "%s keeps no history", ledger->place->location);
 	err = kb_losses_load(losses, ledger) ?: kb_losses_review(losses, KB_REVIEW_OPEN);

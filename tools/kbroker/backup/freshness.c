@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The age of backups; see freshness.h. Each place has a file DIR/BROKER/CHECKSUM.json, and one that
- * ends in .losses while its history has unacknowledged losses.
+ * ends in .losses while its history has unacknowledged losses. A file that ends in .history has the
+ * options of its history. It is renamed to .all.losses when that history is gone.
  */
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -14,11 +16,15 @@
 #include "backup/values.h"
 #include "common/replace.h"
 #include "device.h"
+#include "hold.h"
 #include "kbroker.h"
 #include "nl.h"
 
 #define DIR		"/var/lib/kbroker-backup"
 #define PLACE_MAX	4096
+#define HISTORY		"history"
+#define GONE		"all.losses"
+#define HOUR_MS		3600000
 
 static json_t *checksum_of(const json_t *content)
 {
@@ -150,6 +156,12 @@ void kb_fresh_place_free(struct kb_fresh_place *note)
 	free(note->mount);
 }
 
+static void warn_not_updated(const char *path, int err)
+{
+	kb_warn("cannot update %s: %s; 'kbroker top' may be wrong about the history", path,
+		strerror(err));
+}
+
 void kb_fresh_set_lossy(const char *place, bool lossy)
 {
 	char *whole = realpath(place, NULL) ?: kb_strdup(place), *path = path_of(whole, "losses");
@@ -162,12 +174,110 @@ void kb_fresh_set_lossy(const char *place, bool lossy)
 	else if (!access(path, F_OK) && unlink(path) && errno != ENOENT)
 		err = errno;
 	if (err)
-		kb_warn("cannot update %s: %s; 'kbroker top' may be wrong about the history", path,
-			strerror(err));
+		warn_not_updated(path, err);
 	json_decref(content);
 	free(dir);
 	free(path);
 	free(whole);
+}
+
+static char *history_path(const char *place, const char *suffix)
+{
+	char *whole = realpath(place, NULL), *path = path_of(whole ?: place, suffix);
+
+	free(whole);
+	return path;
+}
+
+void kb_fresh_set_history(const char *place, int64_t span_ms, const char *hold)
+{
+	char *whole = realpath(place, NULL), *path = history_path(place, HISTORY);
+	json_t *content = json_pack("{s:o, s:I, s:s*}", "place", kb_value_from_text(whole ?: place),
+				    "span_ms", (json_int_t)span_ms, "hold", hold);
+	char *dir = kb_asprintf(DIR "/%s", kb_broker_name());
+	json_t *old = json_load_file(path, 0, NULL);
+	int err = json_equal(old, content) ? 0 : write_place(dir, path, content);
+
+	/* Other users can make backups, but usually cannot write notes. */
+	if (err && !geteuid())
+		warn_not_updated(path, err);
+	json_decref(content);
+	json_decref(old);
+	free(whole);
+	free(path);
+	free(dir);
+}
+
+bool kb_fresh_has_history(const char *place)
+{
+	char *path = history_path(place, HISTORY);
+	bool has = !access(path, F_OK);
+
+	free(path);
+	return has;
+}
+
+void kb_fresh_set_gone(const char *place)
+{
+	char *from = history_path(place, HISTORY), *to = history_path(place, GONE);
+
+	if (!rename(from, to))
+		kb_fresh_set_lossy(place, false);
+	else if (errno != ENOENT)
+		warn_not_updated(to, errno);
+	free(from);
+	free(to);
+}
+
+/* A new history cannot take a hold that has positions. */
+static char *how_to_begin(const char *path)
+{
+	json_t *file = json_load_file(path, 0, NULL);
+	char *hold = kb_value_text(json_object_get(file, "hold"), PLACE_MAX), *text;
+	int64_t ms = time_in(file, "span_ms"), hours = (ms - 1) / HOUR_MS + 1;
+	char span[24] = "SPAN";
+
+	if (ms)
+		snprintf(span, sizeof(span), "%" PRId64 "%c", hours % 24 ? hours : hours / 24,
+			 hours % 24 ? 'h' : 'd');
+	if (hold)
+		text = kb_asprintf("'--keep-history %s --hold %s' after '%s%s'", span, hold,
+				   "kbroker group delete " KB_HOLD_BACKUP, hold);
+	else
+		text = kb_asprintf("'--keep-history %s'", span);
+	json_decref(file);
+	free(hold);
+	return kb_disarm(text);
+}
+
+bool kb_fresh_warn_gone(const char *place)
+{
+	char *path = history_path(place, GONE), *how = how_to_begin(path);
+	bool gone = !access(path, F_OK);
+
+	if (gone && kb_fresh_has_history(place))
+		kb_warn("%s has lost an earlier history", place);
+	else if (gone)
+		kb_warn("%s has lost its history; to begin a new one, back up with %s", place, how);
+	free(path);
+	free(how);
+	return gone;
+}
+
+int kb_fresh_accept_gone(const char *place, bool ended)
+{
+	int count = 0, i;
+
+	for (i = 0; i < 1 + ended && count >= 0; i++) {
+		char *path = history_path(place, i ? HISTORY : GONE);
+
+		if (!access(path, F_OK))
+			count = unlink(path) ? -1 : count + 1;
+		if (count < 0)
+			warn_not_updated(path, errno);
+		free(path);
+	}
+	return count;
 }
 
 /* A damaged note still shows that there are losses. */

@@ -67,6 +67,22 @@ void kb_fresh_place_save(const struct kb_fresh_place *note);
 void kb_fresh_place_free(struct kb_fresh_place *note);
 /** kb_fresh_set_lossy() - note whether the history in @place has unacknowledged losses, or warn */
 void kb_fresh_set_lossy(const char *place, bool lossy);
+
+/** kb_fresh_set_history() - note the options of the history in @place; @hold can be NULL */
+void kb_fresh_set_history(const char *place, int64_t span_ms, const char *hold);
+/** kb_fresh_has_history() - does this machine expect a history in @place? */
+bool kb_fresh_has_history(const char *place);
+/** kb_fresh_set_gone() - note that the expected history is gone as a whole */
+void kb_fresh_set_gone(const char *place);
+/** kb_fresh_warn_gone() - warn and return true while that loss is not acknowledged */
+bool kb_fresh_warn_gone(const char *place);
+/**
+ * kb_fresh_accept_gone() - acknowledge that loss; with @ended, also expect no history any more
+ *
+ * Return: the number of notes that were removed, or -1 after a warning.
+ */
+int kb_fresh_accept_gone(const char *place, bool ended);
+
 /** kb_freshness_read() - the backup destinations of a broker, the one with the oldest backup first */
 void kb_freshness_read(const char *broker, struct kb_freshness *all);
 void kb_freshness_free(struct kb_freshness *all);

@@ -24,6 +24,7 @@
 #include "backup/saving.h"
 #include "backup/workers.h"
 #include "device.h"
+#include "hold.h"
 #include "mounts.h"
 #include "transfer/catch_up.h"
 
@@ -268,6 +269,27 @@ static int64_t count_inherited(const struct kb_saving *saving)
 	return count;
 }
 
+/* The broker does not tell where a deleted topic ended, so this is not a known loss. */
+static void warn_of_deleted(const struct kb_manifest *old, const struct kb_manifest *manifest)
+{
+	size_t i;
+
+	for (i = 0; i < old->count; i++) {
+		const struct kb_topic *topic = &old->topics[i].topic;
+		const struct kb_saved_topic *now;
+		const struct kb_config *held;
+
+		held = kb_config_list_find(&topic->configs, KB_CONFIG_HOLD_GROUPS);
+		if (!held || !held->value || !strstr(held->value, KB_HOLD_BACKUP))
+			continue;
+		now = kb_manifest_find(manifest, topic->name);
+		if (!now || memcmp(now->topic.id, topic->id, sizeof(topic->id)))
+			kb_warn("held topic %s was deleted, with any records since backup %s; %s",
+				topic->name, old->id,
+				"'kbroker topic undelete TOPIC --as NAME' may bring them back");
+	}
+}
+
 /*
  * Searches the first @i backups. A full backup needs it too, for the partitions that it cannot
  * read, and to know that the key is the place's. @again: the branch is known now.
@@ -289,6 +311,8 @@ static int find_previous(struct kb_saving *saving, size_t i, bool again)
 			return kb_archive_refuse(err);
 		if (again && saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
 			kb_saving_keep_offsets(saving, &old);
+		if (!again && kb_manifests_alike(&old, &saving->manifest))
+			warn_of_deleted(&old, &saving->manifest);
 		saving->follows |= kb_manifests_alike(&old, &saving->manifest);
 		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
 		kb_manifest_free(&old);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "device.h"
+#include "groups/unsaved.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "topics/partitions.h"
@@ -401,9 +402,11 @@ static int delete_from(struct kb_nl *nl, const char *topic, const struct extents
 		       const int64_t *time)
 {
 	struct kb_topic_dev dev = { 0 };
+	struct kb_unsaved unsaved;
 	int ret = KB_OK, one;
 	size_t i;
 
+	kb_unsaved_begin(&unsaved, nl, topic);
 	if (time)
 		ret = kb_topic_dev_find(topic, &dev);
 	for (i = 0; i < all->count && ret != KB_USAGE && !(time && !dev.dir); i++) {
@@ -412,7 +415,10 @@ static int delete_from(struct kb_nl *nl, const char *topic, const struct extents
 			one = delete_records(nl, topic, &all->list[i], offset);
 		if (one != KB_OK)
 			ret = one;
+		else
+			kb_unsaved_deleted(&unsaved, all->list[i].index, offset);
 	}
+	kb_unsaved_end(&unsaved, false);
 	kb_topic_dev_release(&dev);
 	return ret;
 }

@@ -12,6 +12,7 @@
 #include "configs.h"
 #include "device.h"
 #include "groups/holding.h"
+#include "groups/unsaved.h"
 #include "kbroker.h"
 #include "keyless.h"
 #include "node/rights.h"
@@ -335,19 +336,28 @@ static int check_delete(const char *topic, void *context)
 
 static int delete_topic(const char *topic, void *context)
 {
-	bool now = kb_opt_has("now");
+	bool now = kb_opt_has("now"), begun;
 	struct kb_nl *nl = context;
+	struct kb_unsaved unsaved;
 	uint32_t op = 0;
 	int ret;
 
 	if (kb_check_topic(topic))
 		return KB_USAGE;
+	kb_unsaved_begin(&unsaved, nl, topic);
 	ret = begin_delete(nl, topic, now, &op);
+	begun = !ret;
 	if (now && ret == -ENOENT)
 		ret = begin_purge(nl, topic, &op);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
-		return KB_UNCHANGED;
-	return kb_op_result(nl, ret, op, topic_hint(nl, ret), "cannot delete topic %s", topic);
+		ret = KB_UNCHANGED;
+	else
+		ret = kb_op_result(nl, ret, op, topic_hint(nl, ret), "cannot delete topic %s",
+				   topic);
+	if (begun && ret == KB_OK)
+		kb_unsaved_deleted(&unsaved, -1, -1);
+	kb_unsaved_end(&unsaved, !now);
+	return ret;
 }
 
 static int cmd_delete(int argc, char **argv)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "backup/freshness.h"
 #include "backup/ledger/steps.h"
 #include "base/base64.h"
 #include "hold.h"
@@ -96,6 +97,7 @@ int kb_ledger_warn_of_losses(const struct kb_archive *archive)
 	struct kb_losses losses = { 0 };
 	int err = kb_losses_load(&losses, &ledger), ret = err ? kb_archive_refuse(err) : KB_OK;
 
+	kb_fresh_warn_gone(archive->store->location);
 	/* The ledger is needed only for the names of topics. */
 	if (!err && kb_losses_count(&losses, KB_LOSS_OPEN)) {
 		kb_ledger_free(&ledger);
@@ -131,6 +133,7 @@ int kb_ledger_list(const char *place)
 	ret = kb_archive_open(place, KB_NEEDS_PLACE, &archive);
 	if (ret != KB_OK)
 		return ret;
+	kb_fresh_warn_gone(archive.store->location);
 	ret = kb_ledger_load(&archive, &ledger);
 	if (ret == KB_OK && !ledger.span_ms)
 		ret = kb_fail(ENOENT, "'kbroker backup --keep-history' begins one",

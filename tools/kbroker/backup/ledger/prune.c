@@ -220,8 +220,10 @@ int kb_ledger_sweep(const struct kb_archive *archive, struct kb_lock *lock, stru
 		kb_keys_add(garbage, KB_KEY_HAS_HISTORY);
 		ledger.store = kb_store_open_history(archive->store);
 		ret = find_garbage(&s, &ledger);
-		if (ret == KB_OK && lock)
+		if (ret == KB_OK && lock) {
 			kb_fresh_set_lossy(archive->store->location, false);
+			kb_fresh_accept_gone(archive->store->location, true);
+		}
 	} else {
 		ret = kb_ledger_read_span(&span_ms) ?: kb_ledger_load(archive, &ledger) ?:
 		      sweep(&s, archive, &ledger, span_ms, lock);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/freshness.h"
 #include "backup/ledger/steps.h"
 #include "device.h"
 #include "hold.h"
@@ -25,6 +26,7 @@
  * @losses: its known losses
  * @added: the result for this backup
  * @changed: this round has changed @ledger
+ * @gone: this backup has found that the whole history is gone
  */
 struct updating {
 	struct kb_nl *nl;
@@ -35,6 +37,7 @@ struct updating {
 	struct kb_losses losses;
 	struct kb_added added;
 	bool changed;
+	bool gone;
 };
 
 int kb_ledger_read_span(int64_t *span_ms)
@@ -176,11 +179,17 @@ static int find_losses(struct updating *u)
 static int run_round(struct updating *u)
 {
 	struct kb_archive *archive = &u->saving->archive;
+	/* This is read before the ledger, since another backup may just be beginning a history. */
+	bool expected = kb_fresh_has_history(archive->store->location);
 	int ret;
 
 	u->changed = false;
 	kb_ledger_free(&u->ledger);
 	ret = kb_ledger_load(archive, &u->ledger);
+	if (ret == KB_OK && expected && !u->ledger.span_ms) {
+		kb_fresh_set_gone(archive->store->location);
+		u->gone = true;
+	}
 	if (ret != KB_OK || (!u->ledger.span_ms && !u->span_ms))
 		return ret;
 	ret = apply_options(u) ?: kb_archive_refresh(archive) ?: load_losses(u) ?:
@@ -196,6 +205,8 @@ static int finish(struct updating *u)
 	int err = kb_lock_check(u->lock);
 	char span[24];
 
+	kb_fresh_set_history(u->ledger.place->location, u->ledger.span_ms,
+			     u->ledger.home == home_of(u->ledger.place) ? u->ledger.hold : NULL);
 	kb_losses_warn(&u->losses);
 	kb_losses_publish(&u->losses);
 	if (err)
@@ -226,7 +237,10 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 {
 	struct updating u = { nl, saving, lock, .changed = true };
 	int ret = kb_ledger_read_span(&u.span_ms), round;
+	const char *place = saving->archive.store->location;
 
+	if (kb_opt_has("new-place"))
+		kb_fresh_accept_gone(place, true);
 	u.losses.backup = &saving->manifest;
 	for (round = 0; round < ROUNDS_MAX && u.changed && ret == KB_OK; round++)
 		ret = run_round(&u);
@@ -234,6 +248,11 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 		kb_remark("backup %s was made, but is not in the history", saving->manifest.id);
 	else if (u.ledger.span_ms)
 		ret = finish(&u);
+	kb_fresh_warn_gone(place);
+	if (ret == KB_OK && u.gone)
+		ret = kb_fail(ENODATA, KB_HINT_LOSSES,
+			      "backup %s was saved, but the earlier history is gone",
+			      saving->manifest.id);
 	kb_losses_free(&u.losses);
 	kb_added_free(&u.added);
 	kb_ledger_free(&u.ledger);

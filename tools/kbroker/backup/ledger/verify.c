@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "backup/freshness.h"
 #include "backup/ledger/steps.h"
 #include "backup/workers.h"
 
@@ -176,6 +177,8 @@ int kb_ledger_verify(const struct kb_archive *archive, int jobs, double share)
 
 	if (ret == KB_OK && v.ledger.span_ms)
 		ret = verify(&v, jobs);
+	if (kb_fresh_warn_gone(archive->store->location))
+		ret = kb_fail(ENODATA, KB_HINT_LOSSES, "the loss of a history is not acknowledged");
 	kb_losses_free(&v.losses);
 	free(v.inventory.list);
 	kb_ledger_free(&v.ledger);
