@@ -93,9 +93,9 @@ bool kb_former_mount_is_absent(const char *dir)
 	return is_absent(dir, &last);
 }
 
-static bool is_ignored(void)
+static bool has_option(const char *name)
 {
-	return kb_opt_known("ignore-mount") && kb_opt_has("ignore-mount");
+	return kb_opt_known(name) && kb_opt_has(name);
 }
 
 int kb_former_mount_check(const char *dir)
@@ -103,7 +103,7 @@ int kb_former_mount_check(const char *dir)
 	struct note last, now;
 	bool older, same;
 
-	if (is_ignored())
+	if (has_option("ignore-mount"))
 		return KB_OK;
 	read_note(dir, &last);
 	look_at(dir, &now);
@@ -173,13 +173,16 @@ static void write_note(const char *dir, const char *path, const struct note *not
 			path, strerror(err), dir);
 }
 
-/* The directory is written first, so that after a crash it is never older than its note. */
+/*
+ * The directory is written first, so that after a crash it is never older than its note. A command
+ * that must not wait for the disk raises only the note: all copies then count as old until a stop.
+ */
 static void advance(const char *dir, const struct note *last, struct note *now)
 {
 	unsigned long long next = MAX(now->generation, last->generation) + 1;
 
 	/* A full or failed disk keeps its generation. */
-	if (now->id[0] && write_generation(dir, next))
+	if (now->id[0] && (has_option("no-wait") || write_generation(dir, next)))
 		now->generation = next;
 	write_note(dir, last->path, now);
 }
@@ -222,7 +225,7 @@ void kb_former_mount_note(const char *dir)
 	read_note(dir, &last);
 	look_at(dir, &now);
 	/* The temporary brokers of "kbroker selftest" have the option, and leave no note. */
-	if ((now.mount[0] && !is_ignored()) || last.mount[0] || last.generation)
+	if ((now.mount[0] && !has_option("ignore-mount")) || last.mount[0] || last.generation)
 		advance(dir, &last, &now);
 }
 
