@@ -6,6 +6,8 @@
 #include <stdbool.h>
 
 #define KB_FSTYPE "kbroker"
+/* The guests of kbroker-serve and "make serve" create this file. Their root is an overlay. */
+#define KB_GUEST_MARK "/run/kbroker-guest"
 
 /* called for each kbroker mount; returns 0 to continue */
 typedef int (*kb_mount_visit)(const char *source, const char *target, void *arg);

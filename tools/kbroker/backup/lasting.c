@@ -9,9 +9,7 @@
 
 #include "backup/lasting.h"
 #include "kbroker.h"
-
-/* The guests of kbroker-serve and "make serve" create this file. Their root is an overlay. */
-#define GUEST_MARK "/run/kbroker-guest"
+#include "mounts.h"
 
 /* A backup creates only the last directory of its path. A URL has no parent directory. */
 static bool is_in_memory(const char *place)
@@ -27,7 +25,7 @@ static bool is_in_memory(const char *place)
 
 int kb_check_lasting(const char *place)
 {
-	if (access(GUEST_MARK, F_OK) || !is_in_memory(place))
+	if (access(KB_GUEST_MARK, F_OK) || !is_in_memory(place))
 		return KB_OK;
 	return kb_fail(EINVAL,
 		       "start it with --share DIR ('make serve': SHARE=DIR), and back up to DIR",

@@ -18,6 +18,7 @@
 #include "clients/listener.h"
 #include "common/hosts.h"
 #include "kbroker.h"
+#include "mounts.h"
 #include "node/running.h"
 #include "objects.h"
 
@@ -713,7 +714,7 @@ static void warn_of_bare_tokens(const struct kb_listeners *listeners)
  */
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
-	struct access access = { 0 };
+	struct access modes = { 0 };
 	char *authorizer;
 	char user[32];
 	bool acls;
@@ -721,8 +722,11 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	warn_of_bare_tokens(listeners);
 	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
 		return;
-	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &access) ||
-	    !access.name[0])
+	/* In a guest, only the launcher knows who can reach a listener, and it warns by itself. */
+	if (!access(KB_GUEST_MARK, F_OK))
+		return;
+	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &modes) ||
+	    !modes.name[0])
 		return;
 	/* with ACLs, modes do not count for these clients */
 	authorizer = kb_config_value(nl, NULL, "authorizer.class.name");
@@ -730,11 +734,11 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	free(authorizer);
 	if (acls)
 		return;
-	if (!access.restricted)
-		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &access);
-	if (access.restricted)
+	if (!modes.restricted)
+		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &modes);
+	if (modes.restricted)
 		kb_warn("Kafka clients act as %s: %s can now read, write and delete topics. If you trust them all, do nothing. Otherwise run '%s', which refuses each client until 'kbroker acl add' allows it",
-			kb_user_name(access.uid, user), audience(listeners), kb_acls_command(access.name));
+			kb_user_name(modes.uid, user), audience(listeners), kb_acls_command(modes.name));
 }
 
 /** kb_listeners_have_tls() - whether a --listener asks for TLS */
