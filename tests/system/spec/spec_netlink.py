@@ -362,7 +362,7 @@ OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error", "blocked",
             "protocol-type", "protocol", "leader", "coordinator", "expire-ms", "broker-epoch", "fenced", "controller", "metadata-offset", "rack", "requests",
             "forwarded", "forward-retries", "forward-failed", "daemon", "level", "compacted-end", "compaction-percent", "disk-full", "controller-lost", "agreed-level", "entries",
             "append-error", "append-error-age-ms", "lost-offset", "withdrawn", "drain-ms",
-            "uid-given",
+            "uid-given", "frozen", "shortage",
             "txn-producer", "txn-offset", "txn-began-ms", "oldest-ms", "held-records", "stored-epoch", "diverged", "lacks-topics"}
 
 
