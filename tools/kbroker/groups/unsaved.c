@@ -73,9 +73,12 @@ void kb_unsaved_begin(struct kb_unsaved *all, struct kb_nl *nl, const char *topi
 		kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
 		kb_nl_call(nl, msg, take_range, all);
 	}
-	while (all->partitions && (name = strsep(&rest, ",")))
-		if (kbr_group_is_hold(&(struct kbr_str) { .at = name, .len = strlen(name) }))
+	while (all->partitions && (name = strsep(&rest, ","))) {
+		struct kbr_str group = { .at = name, .len = strlen(name) };
+
+		if (kbr_group_is_hold(&group))
 			add_hold(all, nl, name);
+	}
 	free(names);
 }
 
