@@ -37,7 +37,7 @@ help:
 	@echo "make check-all      all that a change must pass"
 	@echo "make check-release  all that a release must pass"
 	@echo "make check-long     that, and the searches for new faults"
-	@echo "make bench          measure the speed"
+	@echo "make bench          measure kbroker-serve beside Kafka"
 	@echo ""
 	@echo "tests/run NAME runs one test. Documentation/contributing.rst has the other targets."
 
@@ -171,11 +171,14 @@ fuzz-kernel: setup-fuzz-kernel
 coverage: setup-uml setup-coverage
 	@tests/kunit/coverage
 
-bench: setup-bench
-	@tests/bench/seconds/run \
-		$(addprefix --only ,field broker queues replicas cluster processors serve)
+bench:
+	@tests/bench/serve/run
 
-bench-copies: setup-bench
+bench-module: setup-bench-module
+	@tests/bench/seconds/run \
+		$(addprefix --only ,field broker queues replicas cluster processors)
+
+bench-copies: setup-bench-module
 	@tests/bench/seconds/run --only mirror --only backup
 
 bench-counts: setup-bench-counts tools
@@ -184,7 +187,7 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: run-tier serve-build
+.PHONY: run-tier serve-build bench-module
 .PHONY: serve-packages serve-deb serve-tar serve-image sources
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

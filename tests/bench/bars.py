@@ -17,6 +17,13 @@ def text(x: float, y: float, words: str, more: str = "") -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}" {more}>{html.escape(words)}</text>'
 
 
+def document(parts: list[str], height: int) -> str:
+    return ("<!-- SPDX-License-Identifier: GPL-2.0-only -->\n"
+            f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" '
+            'font-family="sans-serif" font-size="13">\n'
+            '<rect width="100%" height="100%" fill="white"/>\n' + "\n".join(parts) + "\n</svg>\n")
+
+
 def draw(title: str, note: str, groups: dict[str, dict[str, float]], columns: int = 1) -> str:
     """Each group is {broker: figure}, with kbroker first, and has a scale of its own that begins at zero.
 
@@ -37,6 +44,4 @@ def draw(title: str, note: str, groups: dict[str, dict[str, float]], columns: in
             parts += [text(x + names - 8, y, broker, 'text-anchor="end"'),
                       f'<rect x="{x + names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{colour}"/>',
                       text(x + names + length + 6, y, number(figure))]
-    return ("<!-- SPDX-License-Identifier: GPL-2.0-only -->\n"
-            f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{max(bottoms) + 20}" font-family="sans-serif" font-size="13">\n'
-            '<rect width="100%" height="100%" fill="white"/>\n' + "\n".join(parts) + "\n</svg>\n")
+    return document(parts, max(bottoms) + 20)

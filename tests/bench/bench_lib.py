@@ -3,11 +3,14 @@
 making sense of the instruction counter's output."""
 import bisect
 import collections
+import fnmatch
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
+import time
 from collections.abc import Sequence
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -25,6 +28,31 @@ def call(argv: list[str], **options: object) -> str:
         sys.stdout.write(done.stdout)
         raise SystemExit(f"failed ({done.returncode}): {' '.join(argv)}")
     return str(done.stdout)
+
+
+def say(words: str) -> None:
+    print(f"{time.strftime('%T')} {words}", file=sys.stderr, flush=True)
+
+
+def matches(name: str, patterns: list[str]) -> bool:
+    return any(fnmatch.fnmatch(name, pattern) for pattern in patterns or ["*"])
+
+
+def commit_of(folder: str) -> str:
+    script = 'git -C "$0" describe --always --dirty --exclude "*" 2>/dev/null || echo unknown'
+    return call(["sh", "-c", script, folder]).strip()
+
+
+def host_name() -> str:
+    with open("/proc/cpuinfo", encoding="utf-8") as file:
+        return f"{os.cpu_count()} processors ({re.findall(r'model name.*: (.*)', file.read())[0]})"
+
+
+def markup(rows: Sequence[Sequence[str]]) -> str:
+    """Return a table for the manual."""
+    cells = ([*row, *[""] * (len(rows[0]) - len(row))] for row in rows)
+    return "\n".join([".. csv-table::\n   :header-rows: 1\n   :delim: ;\n",
+                      *(f"   {'; '.join(each)}".rstrip() for each in cells)])
 
 
 def print_table(rows: Sequence[Sequence[str]]) -> None:

@@ -73,6 +73,7 @@ packages_for()
 		    command -v mvn >/dev/null || echo maven ;;
 	mirrormaker|kafka-upstream) packages_for kafka ;;
 	kafka-peer) echo openssl "$(packages_for kafka)" ;;
+	confluent)  echo python3-pip ;;
 	keycloak)   echo curl openssl python3-pip "$(packages_for kafka)" ;;
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql

@@ -25,7 +25,7 @@
 #	kafka		run classes of Apache Kafka
 #	kafka-upstream	run its own tests
 #	mirrormaker	run MirrorMaker 2
-#	kafka-peer, nats	run the peers of "make bench"
+#	kafka-peer, nats, confluent	run the benchmarks' peers, and confluent-kafka
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	keycloak	run Keycloak, and clients that get tokens from it
 #	s3		run a server of S3
@@ -34,7 +34,7 @@
 #	containers	run Podman and Docker in a virtual machine
 #	disks		make the file systems and arrays of tests/faults/powercut/disks
 #	docs, coverage, model, litmus, conversations, selftests, examples, interop, kafkajs, librdkafka
-#	demo, serve, selftest, bench, bench-counts	what these targets of make need, for one kernel
+#	demo, serve, selftest, bench, bench-module, bench-counts	what these targets need
 #	check, check-all, release	what "make check", "make check-all" and "make check-release" need
 #	all		everything
 #
@@ -59,7 +59,8 @@ expand()
 	serve) echo "$(expand demo) kcat python" ;;
 	launcher) echo source-7.3 tools daemon launcher ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker interop nats" ;;
+	bench) echo tools kafka-peer confluent ;;
+	bench-module) echo "$(expand demo) source-7.3 kafka-peer mirrormaker interop nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
@@ -76,7 +77,7 @@ expand()
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka kafka-peer model disks web" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \
-		    "mirrormaker nats containers keycloak kafka-upstream" ;;
+		    "mirrormaker nats confluent containers keycloak kafka-upstream" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -340,6 +341,7 @@ fetch()
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
+	confluent) fetch_pip "$KB_CACHE/confluent-kafka" confluent-kafka==2.16.2 ;;
 	s3) fetch_rclone ;;
 	s3-servers) fetch_conda s3-servers minio-server seaweedfs libcurl=8.14 ;;
 	disks) fetch_mdadm ;;

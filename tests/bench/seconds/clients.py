@@ -22,17 +22,25 @@ def lead_in_ms(seconds: float) -> int:
 
 
 class Meter:
-    """It reads the clocks when a client prints "begin", and again when it prints "end"."""
+    """It reads the clocks at both ends of the measured time."""
 
-    def __init__(self, server: Server, marks: IO[str]) -> None:
-        self.server, self.messages = server, ""
+    def __init__(self, server: Server) -> None:
+        self.server = server
         self.readings: list[tuple[float, ...]] = []
+
+    def mark(self) -> None:
+        self.readings.append((time.time(), processor_seconds(self.server),
+                              compiler_seconds(self.server), stolen_seconds()))
+
+    def follow(self, marks: IO[str]) -> str:
+        """Wait until a client has printed "begin" and "end". Return its other lines."""
+        messages = ""
         while len(self.readings) < 2 and (line := marks.readline()):
             if line in ("begin\n", "end\n"):
-                self.readings.append((time.time(), processor_seconds(server),
-                                      compiler_seconds(server), stolen_seconds()))
+                self.mark()
             else:
-                self.messages += line
+                messages += line
+        return messages
 
     def add_to(self, found: Figures) -> Figures:
         """Java's compilers do not count, because they fall silent in a broker that runs for hours.
@@ -49,17 +57,23 @@ class Meter:
                         "stolen": stolen / seconds, "ended": last[0]}
 
 
+def run_marked(server: Server, argv: list[str]) -> tuple[Meter, str]:
+    """Run a client that prints its marks on standard error, and return its standard output."""
+    meter = Meter(server)
+    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as child:
+        assert child.stdout and child.stderr
+        messages, output = meter.follow(child.stderr) + child.stderr.read(), child.stdout.read()
+    if child.returncode:
+        raise SystemExit(messages.strip() or f"the client has ended with {child.returncode}")
+    return meter, output
+
+
 def run_light(server: Server, seconds: float, *words: str) -> Figures:
     """Run "kbroker bench compare" with these further words. Both brokers keep their defaults."""
     argv = [LIGHT, "--json", "bench", "compare", "--rounds=1", "--marks", f"--size={VALUE_BYTES}",
             f"--flush={'async' if isinstance(server, Kafka) else 'sync'}",
             f"--lead-in={lead_in_ms(seconds)}ms", f"--duration={seconds * 1000:.0f}ms", *words]
-    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as light:
-        assert light.stdout and light.stderr
-        meter = Meter(server, light.stderr)
-        messages, output = meter.messages + light.stderr.read(), light.stdout.read()
-    if light.returncode:
-        raise SystemExit(messages.strip() or f"the client has ended with {light.returncode}")
+    meter, output = run_marked(server, argv)
     return meter.add_to(first_round(output))
 
 
@@ -91,7 +105,8 @@ class JavaClient:
         assert self.process.stdin and self.process.stdout
         print(server.target(False), topic, lead_in_ms(seconds), round(seconds * 1000), RUN_BYTES,
               file=self.process.stdin, flush=True)
-        meter = Meter(server, self.process.stdout)
+        meter = Meter(server)
+        meter.follow(self.process.stdout)
         if not (answer := self.process.stdout.readline()):
             raise SystemExit(f"Kafka's client has failed: see {LOGS}")
         return meter.add_to(json.loads(answer))

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The tables and the plot of the rows of field.py. The table of ratios has the manual's markup."""
+"""The tables of the rows of field.py. The table of ratios has the manual's markup."""
 import statistics
 from collections.abc import Iterator, Sequence
 
 import bars
-from bench_lib import print_table
+from bench_lib import markup, print_table
 from field import ALONE, REPLICATED, ROWS
 from loads import Figures
 from rows import Row
@@ -22,17 +22,10 @@ COLUMNS = {"records_per_second": ("records/s", 1), "p50_us": ("median ms", 1000)
            "flushes_per_record": ("flushes/rec", 1), "seconds": ("s", 1)}
 FULL_FIGURES = ("records_per_second", "cpu_us")
 PACED_FIGURES = ("cpu_us", "p50_us", "p99_us", "bytes_per_byte")
-# The rows of the plot
-PLOTTED = ("full-1", "full-100", "full-1000", "tls", "fetch", "paced-1", "paced-1000")
-PLOTTED_RATES = {"records_per_second": "records a second"}
-PLOTTED_COSTS = {"cpu_us": "processor µs a record", "p50_us": "median, ms",
-                 "p99_us": "99th percentile, ms"}
 
 
 def print_markup(rows: Sequence[Sequence[str]]) -> None:
-    print("\n.. csv-table::\n   :header-rows: 1\n   :delim: ;\n")
-    for row in rows:
-        print(f"   {'; '.join([*row, *[''] * (len(rows[0]) - len(row))])}".rstrip())
+    print(f"\n{markup(rows)}")
 
 
 def describe(run: Figures) -> str:
@@ -98,13 +91,3 @@ class Field:
                 for three, one in zip(self.rows[REPLICATED], self.rows[ALONE])])
         if lines:
             print_markup([["Load", "Figure", "Of", "Against", "Ratio (least-greatest)"], *lines])
-
-    def groups(self) -> dict[str, dict[str, float]]:
-        """For bars.draw()"""
-        groups = {}
-        for row in (row for name in PLOTTED for row in self.rows if row.name == name):
-            rounds = self.rows[row]
-            for figure, words in (PLOTTED_COSTS if row.rate else PLOTTED_RATES).items():
-                groups[f"{row.title.split(', ')[0]}: {words}"] = {
-                    label(row, rounds, name): at for name, at in medians(rounds, figure).items()}
-        return {title: found for title, found in groups.items() if found}

@@ -24,38 +24,29 @@ def first_round(output: str) -> Figures:
 
 @dataclasses.dataclass(frozen=True)
 class Load:
-    """Records of 100 bytes in one partition. A connection has one request with one record under way.
-
-    With bulk, it has five requests with 64 KiB each.
-    """
+    """Records of 100 bytes in one partition. A connection has one record under way."""
     durable: bool
     connections: int = 1
     replicas: int = 1
     rate: int = 0
     consume: bool = False
-    bulk: bool = False
-    max_bytes: int = BYTES_MAX
 
     def __str__(self) -> str:
         if self.consume:
             return "consume, replies of 1 MiB"
         shape = f"{self.connections} connection{'s' * (self.connections > 1)}"
-        if self.bulk:
-            shape = "batches of 64 KiB"
         return f"{'durable' if self.durable else 'unsynced'}, {shape}" + f", {self.rate:,} a second" * bool(self.rate)
 
     def suits(self, server: Server) -> bool:
         # The floor shares no flushes, so it is no floor for several durable requests at once.
         if isinstance(server, Floor):
             return not self.durable or self.connections == 1
-        # NATS would sync each record of a batch.
-        return not (isinstance(server, Nats) and (self.consume or (self.bulk and self.durable)))
+        return not (isinstance(server, Nats) and self.consume)
 
     def run(self, server: Server, seconds: float) -> Figures:
         options = {"flush": "sync" if self.durable else "async", "clients": self.connections, "replication-factor": self.replicas,
-                   "duration": f"{seconds * 1000:.0f}ms", "max-bytes": self.max_bytes, "rounds": 1}
+                   "duration": f"{seconds * 1000:.0f}ms", "max-bytes": BYTES_MAX, "rounds": 1}
         options |= {"rate": self.rate} if self.rate else {}
-        options |= {"batch-size": 65536, "in-flight": 5} if self.bulk else {}
         found = first_round(call([CLIENT, "--json", "bench", "compare", server.target(self.durable),
                                   *["--consume"] * self.consume,
                                   *(f"--{name}={value}" for name, value in options.items())]))

@@ -2,6 +2,7 @@
 """Where the host and kbroker's machine spend their time in a run."""
 import bisect
 import collections
+import re
 import signal
 import subprocess
 import time
@@ -9,36 +10,46 @@ from collections.abc import Callable
 
 from bench_lib import call
 from loads import Figures
-from servers import DATA, Machine
+from servers import LOGS, Server
+from usage import family
 
-LINES = 50
+SAMPLES = f"{LOGS}/perf.data"
+SAMPLE = re.compile(r"^ *(.*?) +(-?\d+) +([\d.]+): +(\d+) +([0-9a-f]+) (.*)$", re.MULTILINE)
+# The parts of a profile, and the lines that each has
+INSIDE, BENEATH, OTHERS = "kbroker's kernel", "the host, for kbroker's threads", "other threads"
+LINES = {INSIDE: 50, BENEATH: 30, OTHERS: 10}
 
 
-def profile(machine: Machine, title: str, unit: str, measure: Callable[[], Figures]) -> Figures:
-    """A user-mode kernel is a program of the host, so the host's perf sees the addresses of its functions.
+def profile(server: Server, title: str, unit: str, measure: Callable[[], Figures]) -> Figures:
+    """A user-mode kernel is a program of the host, so the host's perf sees its addresses.
 
     The figures of the run must have "ended", "seconds" and "UNITs_per_second".
     """
-    symbols = sorted((int(line.split()[0], 16), line.split()[2]) for line in machine.run("cat /proc/kallsyms").splitlines())
-    with subprocess.Popen(["perf", "record", "-qaBN", "-F", "1999", "-e", "cpu-clock", "-k", "realtime", "-o", f"{DATA}/perf"]) as perf:
+    symbols = sorted((int(words[0], 16), " ".join(words[2:]))
+                     for words in map(str.split, server.kernel_symbols().splitlines()))
+    with subprocess.Popen(["perf", "record", "-qaBN", "-F", "1999", "-e", "cpu-clock",
+                           "-k", "realtime", "-o", SAMPLES]) as perf:
         try:
             time.sleep(0.3)
             run = measure()
         finally:
             perf.send_signal(signal.SIGINT)
-    inside: collections.Counter[str] = collections.Counter()
-    outside: collections.Counter[str] = collections.Counter()
-    for line in call(["perf", "script", "-i", f"{DATA}/perf", "-F", "comm,pid,time,period,ip"]).splitlines():
-        *program, pid, when, ns, address = line.split()
-        if 0 <= run["ended"] - float(when.rstrip(":")) <= run["seconds"]:
-            at = bisect.bisect(symbols, (int(address, 16) + 1, ""))
-            if 0 < at < len(symbols):
-                inside[symbols[at - 1][1]] += int(ns)
-            else:
-                outside[" ".join(program).rstrip("-0123456789") if int(pid) > 0 else "(idle, or no part of the benchmark)"] += int(ns)
+    ours = set(family(server))
+    parts = {where: collections.Counter[str]() for where in LINES}
+    text = call(["perf", "script", "-i", SAMPLES, "-F", "comm,pid,time,period,ip,sym"])
+    for program, pid, when, ns, address, function in SAMPLE.findall(text):
+        if not 0 <= run["ended"] - float(when) <= run["seconds"]:
+            continue
+        if int(pid) not in ours:
+            name = program.rstrip("-0123456789") if int(pid) > 0 else "(idle, or not visible)"
+            parts[OTHERS][name] += int(ns)
+        elif 0 < (at := bisect.bisect(symbols, (int(address, 16) + 1, ""))) < len(symbols):
+            parts[INSIDE][symbols[at - 1][1]] += int(ns)
+        else:
+            parts[BENEATH][f"{program}: {function}"] += int(ns)
     units = run[f"{unit}s_per_second"] * run["seconds"]
-    for where, spent, lines in ("the machine's kernel", inside, LINES), ("the host's threads, without that kernel", outside, LINES // 5):
+    for where, spent in parts.items():
         print(f"\n{title}: {spent.total() / units:,.0f} ns a {unit} in {where}")
-        for name, total in spent.most_common(lines):
+        for name, total in spent.most_common(LINES[where]):
             print(f"{total / units:12.1f} {total / spent.total():6.1%} {name}")
     return run

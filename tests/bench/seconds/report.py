@@ -8,9 +8,7 @@ from typing import Any
 import bars
 import queues
 from bench_lib import print_table
-from field import RATE
 from field_report import Field, print_markup
-from serve import SERVE_MIB, Served, Tapped
 
 TITLES = {"broker": "Small requests, one broker", "cluster": "Small requests, three replicas",
           "processors": "Small requests, one processor"}
@@ -23,7 +21,7 @@ UNFAIR = (
     "requests it has flush.messages=1, which few use, and its flushes cannot overlap.",
     "Unfair to both: the machine's memory has huge pages, and its disk is a file that the host has allocated already. The memory "
     "of a peer is that of its process, with Kafka's heap of 1 GiB; "
-    "kbroker's leaves out the kernel that it runs in, but that of kbroker serve includes it.",
+    "kbroker's leaves out the kernel that it runs in.",
 )
 ACKNOWLEDGEMENTS = (
     "A worker waits after each turn until the server has confirmed its acknowledgements, and they are on disk then, with two "
@@ -43,7 +41,7 @@ def print_loads(rows: list[dict[str, Any]]) -> None:
         for name, rate in medians(row, "records_per_second").items():
             rates = [each["records_per_second"] for each in row["servers"][name]]
             p50, p99, p999 = (bars.number(medians(row, figure, 1000)[name]) for figure in ("p50_us", "p99_us", "p999_us"))
-            lines.append((row["name"] if name in ("kbroker", Served.name) else "", name,
+            lines.append((row["name"] if name == "kbroker" else "", name,
                           bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}",
                           "" if row["rate"] else bars.number(medians(row, "cpu_us")[name]), p50, p99, p999))
     print_table(lines)
@@ -142,42 +140,11 @@ def show_backups(small: dict[str, int], rounds: list[dict[str, int]]) -> None:
                  for what in ("backup", "restore")])
 
 
-def show_serve(results: dict[str, Any], rows: list[dict[str, Any]]) -> None:
-    def line(what: str, of: dict[str, float]) -> list[str]:
-        return [what, *(bars.number(of[name]) if name in of else "" for name in names)]
-
-    names = [Served.name, Tapped.name, *results["peers"]]
-    lines = [["What", *names, "serve to tap"]]
-    print("\nAs a process")
-    if results["starts"]:
-        titles = {"start_s": "new directory to first record, s", "idle_mib": "idle memory, MiB",
-                  "idle_percent": "idle, % of a processor"}
-        lines += [line(title, medians({"servers": results["starts"]}, figure))
-                  for figure, title in titles.items()]
-        lines.append(line("packed image, MB", {Served.name: results["image_bytes"] / 1e6}))
-    for row in rows:
-        rates = medians(row, "records_per_second")
-        if Served.name in rates and Tapped.name in rates:
-            lines.append([*line(f"{row['name']}: records a second", rates),
-                          f"{rates[Served.name] / rates[Tapped.name]:.2f}"])
-    lines += [line(what, of) for what, of in results["facts"].items() if Served.name in of]
-    if rows:
-        processors = results["serve_processors"]
-        print(f"\nBoth user-mode kernels have {SERVE_MIB} MiB and {processors} "
-              f"processor{'s' * (processors > 1)}. A record has 100 bytes.\n")
-        print_loads(rows)
-    print_markup(lines)
-
-
-def show_field(field: Field, folder: str, where: str) -> None:
-    """The plot is that of the README."""
+def show_field(field: Field) -> None:
     print("\nRecords of 1 KiB, or jobs of 100 bytes in a queue. "
           "kbroker syncs before it acknowledges, and Kafka does not.\n")
     field.print_all()
     field.print_ratios()
-    draw(f"{folder}/speed.svg",
-         f"Full speed (more is better), and {RATE:,} records a second (less is better)",
-         where, field.groups())
 
 
 def combine(old: Any, new: Any) -> Any:
@@ -191,7 +158,7 @@ def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
     where = f"kbroker runs in {machine}, the peers on its host with {results['host']}."
     if (field := Field(results["field"])).rows:
-        show_field(field, folder, where)
+        show_field(field)
     where = f"One partition. {where}"
     for part, title in TITLES.items():
         rows = [row for row in results["loads"].values() if row["part"] == part]
@@ -209,11 +176,8 @@ def show(results: dict[str, Any], folder: str) -> None:
         show_mirrors(results["mirrors"])
     if results["backups"].get("whole"):
         show_backups(results["backups"]["tenth"][0], results["backups"]["whole"])
-    served = [row for row in results["loads"].values() if row["part"] == "serve"]
-    if len(results["loads"]) > len(served):
+    if results["loads"]:
         print_small_markup(results)
-    if served or results.get("starts"):
-        show_serve(results, served)
     print()
     for kind, rates in results["writers"].items():
         one, two = (statistics.median(rates[count]) for count in "12")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The servers that are compared: kbroker and the floor in a machine, Apache Kafka and NATS on the host.
 
-All of it needs a network namespace and a mount namespace of its own.
+The machine needs a network namespace and a mount namespace of its own.
 """
 import base64
 import glob
@@ -9,6 +9,7 @@ import os
 import shutil
 import socket
 import subprocess
+import sys
 import time
 import urllib.request
 from collections.abc import Callable, Sequence
@@ -20,8 +21,9 @@ CACHE = os.environ.get("KBROKER_CACHE") or os.path.join(
     os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kbroker")
 JARS, NATS = f"{CACHE}/kafka-peer", f"{CACHE}/nats-server/nats-server"
 JAVA = os.path.join(os.environ["JAVA_HOME"], "bin/java") if os.environ.get("JAVA_HOME") else "java"
-# The servers' data, and what they print
-DATA, LOGS = f"{OUT}/seconds-data", f"{OUT}/seconds-logs"
+# The servers' data, and what they print. The benchmarks "seconds" and "serve" each have their own.
+BENCHMARK = os.path.basename(sys.path[0])
+DATA, LOGS = f"{OUT}/{BENCHMARK}-data", f"{OUT}/{BENCHMARK}-logs"
 # The two ends of the machine's network card
 HOST, GUEST = "10.0.2.2", "10.0.2.15"
 PATIENCE = 300
@@ -52,31 +54,37 @@ def parse_disk_counters(stat: str) -> DiskCounters:
     return DiskCounters(fields[6] * 512, fields[4], fields[15])
 
 
-def make_disk(kept: str | None, size: int) -> None:
+def make_disk(kept: str | None) -> None:
     """It is written once, so that the host has nothing to allocate when the machine syncs."""
     if kept:
         os.symlink(kept, DISK)
     if not os.path.exists(DISK):
-        call(["dd", "if=/dev/zero", f"of={DISK}", "bs=4M", f"count={size >> 22}", "oflag=direct",
-              "conv=fsync", "status=none"])
-    elif os.path.getsize(DISK) not in (size, DISK_BYTES):
+        call(["dd", "if=/dev/zero", f"of={DISK}", "bs=4M", f"count={DISK_BYTES >> 22}",
+              "oflag=direct", "conv=fsync", "status=none"])
+    elif os.path.getsize(DISK) != DISK_BYTES:
         raise SystemExit(f"{kept} is not the disk of an earlier run: remove it, or name another file")
 
 
-def prepare(kept_disk: str | None, disk_bytes: int) -> None:
+def prepare_files() -> None:
     for folder in DATA, LOGS:
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(folder)
+    call(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
+          "-nodes", "-subj", "/CN=bench",
+          "-addext", f"subjectAltName=IP:{GUEST},IP:127.0.0.1,DNS:localhost",
+          "-keyout", KEY, "-out", CERTIFICATE], stderr=subprocess.STDOUT)
+    call(["sh", "-c", 'cat "$0" "$1" >"$0.both"', KEY, CERTIFICATE])
+
+
+def prepare(kept_disk: str | None) -> None:
+    prepare_files()
     for words in ("link set lo up", "tuntap add card mode tap vnet_hdr", f"address add {HOST}/24 dev card", "link set card up",
                   f"route add 10.0.0.0/24 via {GUEST}"):
         call(["ip", *words.split()])
     # A user-mode kernel's memory is a file here. A real kernel maps its memory with huge pages, too.
     huge = ",huge=always" if os.path.exists("/sys/kernel/mm/transparent_hugepage") else ""
     call(["mount", "-t", "tmpfs", "-o", f"size={MEMORY_MIB + 1024}M{huge}", "memory", "/dev/shm"])
-    make_disk(kept_disk, disk_bytes)
-    call(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=bench",
-          "-addext", f"subjectAltName=IP:{GUEST},IP:127.0.0.1", "-keyout", KEY, "-out", CERTIFICATE], stderr=subprocess.STDOUT)
-    call(["sh", "-c", 'cat "$0" "$1" >"$0.both"', KEY, CERTIFICATE])
+    make_disk(kept_disk)
 
 
 class Processes:
@@ -110,12 +118,12 @@ class Processes:
 
 
 class Machine(Processes):
-    """A user-mode kernel ("uml-speed" or "uml-serve"), or QEMU with one of Debian's kernels.
+    """A user-mode kernel ("uml-speed"), or QEMU with one of Debian's kernels.
 
     The module and the tools come from the folder build.
     """
 
-    def __init__(self, kernel: str, processors: int, build: str, mib: int = MEMORY_MIB) -> None:
+    def __init__(self, kernel: str, processors: int, build: str) -> None:
         super().__init__()
         call(["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", DISK])
         call(["ip", "neighbour", "flush", "dev", "card"])
@@ -126,7 +134,7 @@ class Machine(Processes):
             runner = [f"{TOP}/tools/vm/qemu/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
         with socket.create_server((HOST, 7000)) as listener:
             listener.setblocking(False)
-            self.spawn("machine", [*runner, "--tap", "card", "--memory", str(mib),
+            self.spawn("machine", [*runner, "--tap", "card", "--memory", str(MEMORY_MIB),
                                    "--timeout", "86400", "--",
                                    f"{TOP}/tests/bench/seconds/guest", f"{build}/{kernel}"], TMPDIR="/dev/shm", KBROKER_BUILD=build)
             self.wait_until(lambda: self.accept(listener))
@@ -172,6 +180,9 @@ class Server(Processes):
     def tls_target(self) -> str:
         raise NotImplementedError
 
+    def kernel_symbols(self) -> str:
+        raise NotImplementedError
+
     def wait_until_deleted(self, topic: str) -> None:
         """For a server that removes the files of a topic in the background"""
 
@@ -209,6 +220,9 @@ class Kbroker(Server):
             self.has_tls = True
         return f"{GUEST}:9093"
 
+    def kernel_symbols(self) -> str:
+        return self.machine.run("cat /proc/kallsyms")
+
     def wait_until_deleted(self, topic: str) -> None:
         self.machine.run(f"wait_until_deleted {topic}")
 
@@ -236,6 +250,7 @@ class Floor(Server):
 class Kafka(Server):
     """One node. Three JVMs would lack processors on a small host, and lose for that reason."""
     name, address, port = "Kafka", HOST, 19092
+    controller_port, tls_port = 19091, 19090
     # These are the options of Kafka's own start script.
     OPTIONS = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15")
@@ -245,12 +260,12 @@ class Kafka(Server):
         self.config, self.logs = f"{DATA}/kafka.properties", f"{DATA}/kafka"
         settings = {
             "node.id": 0, "process.roles": "broker,controller", "log.dirs": self.logs,
-            "listeners": f"PLAINTEXT://{self.target(False)},CONTROLLER://127.0.0.1:19091,"
-                         f"SSL://{self.tls_target()}",
+            "listeners": f"PLAINTEXT://{self.target(False)},SSL://{self.tls_target()},"
+                         f"CONTROLLER://127.0.0.1:{self.controller_port}",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
             "ssl.keystore.type": "PEM", "ssl.keystore.location": f"{KEY}.both",
             "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": "0@127.0.0.1:19091",
+            "controller.quorum.voters": f"0@127.0.0.1:{self.controller_port}",
             # The kernel sizes the buffers, as it does for kbroker.
             "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
             "socket.listen.backlog.size": 1024,
@@ -276,7 +291,7 @@ class Kafka(Server):
         return f"{self.address}:{self.port}"
 
     def tls_target(self) -> str:
-        return "127.0.0.1:19090"
+        return f"127.0.0.1:{self.tls_port}"
 
     def wait_until_deleted(self, topic: str) -> None:
         end = time.monotonic() + PATIENCE
@@ -284,6 +299,14 @@ class Kafka(Server):
             if time.monotonic() > end:
                 raise SystemExit(f"Kafka does not delete the topic {topic}: see {LOGS}")
             time.sleep(0.1)
+
+
+def kafka_version() -> str:
+    """The result is empty if Kafka has not been fetched."""
+    for jar in glob.glob(f"{JARS}/kafka-clients-*.jar"):
+        java = call([JAVA, "--version"]).split()[1]
+        return f"{jar.rsplit('-', 1)[1].removesuffix('.jar')} on Java {java}"
+    return ""
 
 
 class Nats(Server):

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from servers import PATIENCE, Server
 
 CREATE_TOPICS, DELETE_TOPICS, VERSION = 19, 20, 3
+TIMEOUT = struct.pack(">i", PATIENCE * 1000)
 NUMBERS = itertools.count()
 
 
@@ -29,16 +30,26 @@ def ask(server: Server, key: int, name: str, rest: bytes) -> None:
         raise SystemExit(f"{server.name} does not {verb} the topic {name}: {error!r}")
 
 
-@contextlib.contextmanager
-def topic(server: Server, partitions: int, replicas: int = 1) -> Iterator[str]:
-    """Yield the name of a new topic. It has the server's defaults, so only kbroker syncs it."""
-    name, timeout = f"field{next(NUMBERS)}", struct.pack(">i", PATIENCE * 1000)
-    configs = {"file.delete.delay.ms": 0, "min.insync.replicas": min(replicas, 2)}
+def create_topic(server: Server, partitions: int, replicas: int = 1,
+                 more: dict[str, int] | None = None) -> str:
+    """Return the name of a new topic. Without more configs, only kbroker syncs it."""
+    name = f"field{next(NUMBERS)}"
+    configs = {"file.delete.delay.ms": 0, "min.insync.replicas": min(replicas, 2)} | (more or {})
     pairs = b"".join(string(key) + string(str(value)) for key, value in configs.items())
     ask(server, CREATE_TOPICS, name,
-        struct.pack(">ihii", partitions, replicas, 0, len(configs)) + pairs + timeout + b"\0")
+        struct.pack(">ihii", partitions, replicas, 0, len(configs)) + pairs + TIMEOUT + b"\0")
+    return name
+
+
+def delete_topic(server: Server, name: str) -> None:
+    ask(server, DELETE_TOPICS, name, TIMEOUT)
+    server.wait_until_deleted(name)
+
+
+@contextlib.contextmanager
+def topic(server: Server, partitions: int, replicas: int = 1) -> Iterator[str]:
+    name = create_topic(server, partitions, replicas)
     try:
         yield name
     finally:
-        ask(server, DELETE_TOPICS, name, timeout)
-        server.wait_until_deleted(name)
+        delete_topic(server, name)

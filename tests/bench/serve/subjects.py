@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The brokers that "make bench" compares. All are processes of the host, on free loopback ports."""
+import contextlib
+import dataclasses
+import glob
+import json
+import os
+import shutil
+import socket
+import subprocess
+import tempfile
+
+from bench_lib import call
+from servers import CERTIFICATE, DATA, KEY, LOGS, PATIENCE, Kafka, Server
+from topics import create_topic, delete_topic
+from usage import family
+
+SERVE, TEMPORARY, KAFKA, SYNCED, FLOOR = "serve", "temporary", "kafka", "synced", "floor"
+LOOPBACK = "127.0.0.1"
+
+
+class Served(Server):
+    """A kbroker-serve with a new directory. The command is the launcher with its options."""
+    name = "kbroker-serve"
+
+    def __init__(self, command: list[str], tls: bool) -> None:
+        super().__init__()
+        self.folder = tempfile.mkdtemp(dir=DATA)
+        self.argv = [*command, "--json"]
+        if "--temporary" not in command:
+            self.argv += [f"--data={self.folder}/data", "--web-port=0", *["--port=0"] * (not tls)]
+        if tls:
+            self.argv += [f"--listener=PLAIN=PLAINTEXT://{LOOPBACK}:0",
+                          f"--listener=SECURE=SSL://{LOOPBACK}:0",
+                          f"--certificate={CERTIFICATE}", f"--key={KEY}"]
+
+    def start(self) -> None:
+        with open(f"{LOGS}/serve", "ab") as log:
+            # TMPDIR puts a temporary disk on the file system that the other brokers use.
+            process = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                       stderr=log, env=os.environ | {"TMPDIR": self.folder})
+        self.processes.append(process)
+        assert process.stdout
+        ready = json.loads(process.stdout.readline() or "{}")
+        if "listeners" not in ready:
+            raise SystemExit(f"{self.argv[0]} does not start: see {LOGS}")
+        self.data = ready["data"]
+        self.ports = {each["protocol"]: each["bootstrap_servers"].rpartition(":")[2]
+                      for each in ready["listeners"]}
+
+    def target(self, durable: bool) -> str:
+        return f"{LOOPBACK}:{self.ports['PLAINTEXT']}"
+
+    def tls_target(self) -> str:
+        return f"{LOOPBACK}:{self.ports['SSL']}"
+
+    def shell(self, script: str) -> str:
+        return call([self.argv[0], "exec", "--data", self.data, "bash", "-c", script], input="",
+                    timeout=PATIENCE)
+
+    def kernel_symbols(self) -> str:
+        return self.shell("cat /proc/kallsyms")
+
+    def __exit__(self, error: object = None, *_: object) -> None:
+        try:
+            for process in self.processes:
+                process.terminate()
+                if process.wait(PATIENCE) and not error:
+                    raise SystemExit(f"{self.argv[0]} has failed: see {LOGS}")
+        finally:
+            super().__exit__()
+            shutil.rmtree(self.folder)
+
+
+class LocalKafka(Kafka):
+    """Its groups do not wait for more members, as is usual in a test suite."""
+    address = LOOPBACK
+
+    def __init__(self) -> None:
+        with contextlib.ExitStack() as stack:
+            self.port, self.controller_port, self.tls_port = (
+                stack.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1]
+                for _ in range(3))
+        super().__init__()
+        with open(self.config, "a", encoding="ascii") as file:
+            file.write("group.initial.rebalance.delay.ms=0\n")
+
+
+@dataclasses.dataclass(frozen=True)
+class Subject:
+    """A running broker in one row. The stack is closed after the row's last round.
+
+    Each run may write "room" bytes. The sizes of prepared topics are divided by "shrink".
+    """
+    name: str
+    server: Server
+    stack: contextlib.ExitStack
+    room: int
+    shrink: int
+
+    def create(self, partitions: int) -> str:
+        return create_topic(self.server, partitions,
+                            more={"flush.messages": 1} if self.name == SYNCED else {})
+
+    def topic(self, partitions: int) -> str:
+        """Create a topic that lasts as long as the row. Only Kafka outlives a row."""
+        name = self.create(partitions)
+        if isinstance(self.server, Kafka):
+            self.stack.callback(delete_topic, self.server, name)
+        return name
+
+
+def memory_mib(server: Server) -> float:
+    """A memfd counts once, with all pages that it has, whether or not they are mapped."""
+    kib, memfds = 0, {}
+    for pid in family(server):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            with open(f"/proc/{pid}/status", encoding="utf-8") as status:
+                kib += sum(int(line.split()[1]) for line in status
+                           if line.startswith(("RssAnon:", "RssFile:")))
+        for path in glob.glob(f"/proc/{pid}/fd/*"):
+            with contextlib.suppress(FileNotFoundError):
+                if os.readlink(path).startswith("/memfd:"):
+                    found = os.stat(path)
+                    memfds[found.st_ino] = found.st_blocks // 2
+    if isinstance(server, Served) and not memfds:
+        raise SystemExit(f"the memory of the kernel of {server.name} cannot be found")
+    return (kib + sum(memfds.values())) / 1024

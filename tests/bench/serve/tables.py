@@ -1,0 +1,108 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The tables of the results, for the terminal and for the manual."""
+import statistics
+import textwrap
+from collections.abc import Callable
+
+from bars import number
+from bench_lib import markup, print_table
+from results import Results
+from subjects import FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY
+
+Table = list[list[str]]
+# A line of a table has a title, a row and a figure.
+Line = tuple[str, str, str]
+
+NAMES = {SERVE: "serve", TEMPORARY: "temporary", KAFKA: "Kafka", SYNCED: "synced Kafka",
+         FLOOR: "floor"}
+PAIRS = [(SERVE, KAFKA), (SERVE, SYNCED), (SERVE, FLOOR), (TEMPORARY, KAFKA), (TEMPORARY, FLOOR)]
+SPEED = "records_per_second"
+
+
+def by_partitions(title: str, row: str, figure: str) -> list[Line]:
+    return [(f"{title}{count:,} partition{'s' * (count > 1)}", f"{row}-{count}", figure)
+            for count in (1, 100, 1000)]
+
+
+# The names are those of the manual's blocks. Each table has a heading and lines.
+TABLES = {
+    "produce": ("Thousand records/s", [
+        *by_partitions("", "full", SPEED), ("confluent-kafka", "confluent-produce", SPEED),
+        ("TLS, 100 partitions", "tls-produce", SPEED)]),
+    "consume": ("Thousand records/s", [
+        ("Fetch, 64 MiB", "fetch-64", SPEED), ("Fetch, 512 MiB", "fetch-512", SPEED),
+        ("confluent-kafka", "confluent-consume", SPEED), ("TLS, 64 MiB", "tls-fetch", SPEED)]),
+    "latency": ("Milliseconds", [
+        *by_partitions("Median, ", "paced", "p50_us"), *by_partitions("p99, ", "paced", "p99_us"),
+        ("Maximum during a deletion", "deletion", "max_us")]),
+    "cost": ("Cost", [
+        *by_partitions("µs per record at 10,000/s, ", "paced", "cpu_us"),
+        *by_partitions("µs per record at full speed, ", "full", "cpu_us"),
+        *by_partitions("Bytes written per byte at 10,000/s, ", "paced", "bytes_per_byte")]),
+    "start": ("Measurement", [
+        ("Start to the first record, s", "start", "seconds"), ("Idle memory, MiB", "start", "mib"),
+        ("A new group's first record, s", "group", "seconds")]),
+}
+
+
+def ratio(value: float) -> str:
+    return f"{value:.2f}" if value < 10 else f"{value:.0f}"
+
+
+def cell(values: list[float], show: Callable[[float], str]) -> str:
+    if len(values) < 2:
+        return "".join(map(show, values))
+    return f"{show(statistics.median(values))} ({show(min(values))}-{show(max(values))})"
+
+
+def compact(table: Table) -> Table:
+    """Leave out the lines and columns that have no figure."""
+    columns = [each for each in zip(*(line for line in table if any(line[1:]))) if any(each[1:])]
+    return [list(line) for line in zip(*columns)]
+
+
+def tables(results: Results, name: str, added: list[str]) -> list[Table]:
+    """Return the figures and their ratios. The added subjects are those of --launcher."""
+    heading, lines = TABLES[name]
+    names = NAMES | {each: each for each in added}
+    pairs = PAIRS + [(TEMPORARY if each.endswith(TEMPORARY) else SERVE, each) for each in added]
+    figures = [[heading, *names.values()]]
+    ratios = [["Ratio", *(f"{names[ours]} / {names[theirs]}" for ours, theirs in pairs)]]
+    for title, row, figure in lines:
+        behind = {each for each in names if results.is_behind(row, each)}
+        cells = {each: cell(results.values(row, each, figure), number) for each in names}
+        figures.append([title, *(text + " (behind)" if text and each in behind else text
+                                 for each, text in cells.items())])
+        ratios.append([title, *("" if behind & set(pair) else
+                                cell(results.ratios(row, *pair, figure), ratio) for pair in pairs)])
+    return [table for table in map(compact, (figures, ratios)) if table]
+
+
+def conditions(results: Results) -> str:
+    counts = " or ".join(map(str, sorted({len(rounds) for rounds in results.rows.values()})))
+    text = ("Measured at commit {commit}, on {host} with Linux {linux} and {file system}. Kafka is "
+            "{kafka}, and confluent-kafka is {confluent}. ").format_map(results.conditions)
+    return "\n\n".join(textwrap.fill(each, 100, break_on_hyphens=False)
+                       for each in (f"{text}Rounds per figure: {counts}.", *results.warnings()))
+
+
+def show(results: Results) -> None:
+    added = [each for each in results.subjects() if each not in NAMES]
+    for name in TABLES:
+        for index, table in enumerate(tables(results, name, added)):
+            print("" if index else f"\n== {name} ==\n")
+            print_table(table)
+    print("\nA cell has the median and the range. serve and synced Kafka sync before they "
+          f"acknowledge;\ntemporary and Kafka do not.\n\n{conditions(results)}")
+
+
+def fill_in(manual: str, results: Results) -> str:
+    """Replace the text between the comments "begin NAME" and "end NAME"."""
+    blocks = {name: "\n\n".join(map(markup, tables(results, name, []))) for name in TABLES}
+    for name, text in (blocks | {"conditions": conditions(results)}).items():
+        head, begin, rest = manual.partition(f".. begin {name}\n")
+        _, end, tail = rest.partition(f".. end {name}\n")
+        if not end:
+            raise SystemExit(f"the manual lacks '.. begin {name}' or '.. end {name}'")
+        manual = f"{head}{begin}\n{text}\n\n{end}{tail}"
+    return manual

@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The rows of "make bench". Each function here prepares a subject's topics, and returns its run."""
+import contextlib
+import dataclasses
+import json
+import time
+from collections.abc import Callable
+from functools import partial
+
+import floors
+from bench_lib import TOP, call
+from clients import LIGHT, Meter, lead_in_ms, run_light, run_marked
+from field import RATE
+from loads import Figures, first_round
+from quiet import wait_until_idle, write_back
+from rows import VALUE_BYTES
+from servers import CACHE, CERTIFICATE, Server
+from subjects import FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
+from timing import Run, beside_deletion, throughput
+from topics import create_topic, delete_topic
+from wire import MIB, Fetcher, Writer, connect
+
+CONFLUENT = f"{CACHE}/confluent-kafka"
+CONFLUENT_PARTITIONS = 6
+# These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
+SMALL_MIB, LARGE_MIB = 64, 512
+
+
+def fill(subject: Subject, topic: str, partitions: int, size: int) -> int:
+    """Write that many bytes, and return the number of records."""
+    return int(first_round(call(
+        [LIGHT, "--json", "bench", "compare", subject.server.target(False), "--rounds=1", "--keyed",
+         f"--size={VALUE_BYTES}", f"--topic={topic}", f"--partitions={partitions}", "--lead-in=0",
+         "--duration=1h", f"--max-bytes={size // subject.shrink}"]))["produced"])
+
+
+def keyed(partitions: int, subject: Subject, rate: int = 0, tls: bool = False) -> Run:
+    server, topic = subject.server, subject.topic(partitions)
+    # Kafka syncs several files for a new partition, some of them after its first record.
+    fill(subject, topic, partitions, 4 * partitions * VALUE_BYTES)
+    words = ([f"SSL://{server.tls_target()}", f"--ca={CERTIFICATE}"] if tls else
+             [server.target(False)])
+    words += ["--tail", f"--topic={topic}", f"--partitions={partitions}",
+              f"--max-bytes={subject.room}", *[f"--rate={rate}"] * bool(rate)]
+    return lambda seconds: run_light(server, seconds, *words)
+
+
+def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
+    def run(seconds: float) -> Figures:
+        meter = Meter(subject.server)
+        throughput(fetcher.fetch, lead_in_ms(seconds) / 1000)
+        meter.mark()
+        found = throughput(fetcher.fetch, seconds)
+        meter.mark()
+        return meter.add_to(found)
+
+    topic = subject.topic(1)
+    records = fill(subject, topic, 1, mib * MIB)
+    link = subject.stack.enter_context(contextlib.closing(connect(subject.server, tls)))
+    fetcher = Fetcher(link, topic, records)
+    # The first pass finds the caches as the producers have left them.
+    while fetcher.fetch() and fetcher.offset:
+        pass
+    return run
+
+
+def confluent(server: Server, verb: str, topic: str, *numbers: int) -> Figures:
+    meter, output = run_marked(server, [
+        "env", f"PYTHONPATH={CONFLUENT}", "/usr/bin/python3",
+        f"{TOP}/tests/bench/serve/confluent.py", verb, server.target(False), topic,
+        *map(str, numbers)])
+    return meter.add_to(json.loads(output))
+
+
+def confluent_produce(subject: Subject) -> Run:
+    topic = subject.topic(CONFLUENT_PARTITIONS)
+    fill(subject, topic, CONFLUENT_PARTITIONS, MIB)
+    return lambda seconds: confluent(subject.server, "produce", topic, round(seconds * 1000),
+                                     subject.room // VALUE_BYTES)
+
+
+def confluent_consume(subject: Subject) -> Run:
+    topic = subject.topic(CONFLUENT_PARTITIONS)
+    records = fill(subject, topic, CONFLUENT_PARTITIONS, LARGE_MIB * MIB)
+    return lambda _: confluent(subject.server, "consume", topic, records)
+
+
+def new_group(subject: Subject) -> Run:
+    topic = subject.topic(1)
+    with contextlib.closing(connect(subject.server)) as link:
+        Writer(link, topic)
+    return lambda _: confluent(subject.server, "join", topic)
+
+
+def deletion(subject: Subject) -> Run:
+    def run(seconds: float) -> Figures:
+        topic = subject.create(1)
+        size = fill(subject, topic, 1, floors.DELETED_MIB * MIB) * VALUE_BYTES
+        write_back(server)
+        wait_until_idle([server], seconds)
+        return beside_deletion(writer.write, partial(delete_topic, server, topic), size, seconds)
+
+    server = subject.server
+    link = subject.stack.enter_context(contextlib.closing(connect(server)))
+    writer = Writer(link, subject.topic(1))
+    for _ in range(2000 // subject.shrink):
+        writer.write()
+    return run
+
+
+def start(make: Callable[[], Server], seconds: float) -> Figures:
+    """Time a new broker until its first acknowledgement, and let it rest for that time."""
+    began, server = time.monotonic(), make()
+    with server:
+        server.start()
+        with contextlib.closing(connect(server)) as link:
+            Writer(link, create_topic(server, 1))
+        took = time.monotonic() - began
+        time.sleep(seconds)
+        return {"seconds": took, "mib": memory_mib(server)}
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    """The seconds and the subjects are defaults. A row without "prepare" starts its own brokers."""
+    name: str
+    seconds: float
+    subjects: tuple[str, ...]
+    prepare: Callable[[Subject], Run] | None
+    floor: Callable[[contextlib.ExitStack, int], Run] | None = None
+    tls: bool = False
+    warms_up: bool = True
+
+
+PAIR = SERVE, KAFKA
+
+
+def full(partitions: int, seconds: float) -> Row:
+    return Row(f"full-{partitions}", seconds, (*PAIR, TEMPORARY, SYNCED, FLOOR),
+               partial(keyed, partitions), floors.disk)
+
+
+def paced(partitions: int, seconds: float, *more: str) -> Row:
+    return Row(f"paced-{partitions}", seconds, (*PAIR, FLOOR, *more),
+               partial(keyed, partitions, rate=RATE), floors.synced_file)
+
+
+# The starts come before the Kafka that stays. TLS comes last, since Java then compiles code again.
+ROWS = [
+    Row("start", 2, (*PAIR, TEMPORARY), None, warms_up=False),
+    full(1, 1.5),
+    full(100, 2),
+    paced(1, 2, TEMPORARY, SYNCED),
+    paced(100, 4),
+    paced(1000, 4),
+    full(1000, 2),
+    *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy)
+      for mib in (SMALL_MIB, LARGE_MIB)),
+    Row("confluent-produce", 1.5, (*PAIR, SYNCED), confluent_produce),
+    Row("confluent-consume", 1, PAIR, confluent_consume),
+    Row("group", 1, (*PAIR, TEMPORARY), new_group),
+    Row("deletion", 1, (*PAIR, FLOOR), deletion, floors.deletion, warms_up=False),
+    Row("tls-produce", 1, PAIR, partial(keyed, 100, tls=True), tls=True),
+    Row("tls-fetch", 1, PAIR, partial(fetch, SMALL_MIB, tls=True), tls=True),
+]
+# Java compiles a method after a number of calls, so small requests warm Kafka up soonest.
+WARM_UP = [partial(keyed, 1, rate=RATE), partial(keyed, 100, rate=RATE), partial(keyed, 100)]
