@@ -122,7 +122,7 @@ static void receive_packets(void)
 
 /* ---- connections ---- */
 
-/* Returns the address under which the guest sees a client. */
+/* Returns the address under which the guest sees a client. sockets.patch has the same rule. */
 static in_addr_t address_inside(const struct sockaddr_storage *from)
 {
 	in_addr_t ip = ((const struct sockaddr_in *)from)->sin_addr.s_addr;

@@ -2,6 +2,7 @@
 /* The host's ports; see ports.h. */
 #include <errno.h>
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -31,6 +32,7 @@ static int bind_at(const char *address, uint16_t *port)
 	fd = socket(at->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) ||
 	    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) ||
+	    setsockopt(fd, SOL_TCP, TCP_NODELAY, &on, sizeof(on)) ||
 	    (at->ai_family == AF_INET6 && setsockopt(fd, SOL_IPV6, IPV6_V6ONLY, &on, sizeof(on))) ||
 	    bind(fd, at->ai_addr, at->ai_addrlen) ||
 	    getsockname(fd, at->ai_addr, &at->ai_addrlen)) {

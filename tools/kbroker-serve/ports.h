@@ -29,7 +29,7 @@ void ks_forwards_add(struct ks_forwards *forwards, int fd, int node, uint16_t po
 
 /** ks_ports_bind() - bind the ports of @plan, and note their numbers there */
 int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards);
-/** ks_ports_open() - listen on them, and leave them to the network's process */
+/** ks_ports_open() - listen on them, and leave them to the machine's processes */
 int ks_ports_open(struct ks_forwards *forwards);
 
 #endif /* KBROKER_SERVE_PORTS_H */

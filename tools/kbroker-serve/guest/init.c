@@ -167,6 +167,9 @@ static void obey(struct ks_frame frame)
 	case KS_ROOM:
 		disk_limit(atoll(frame.body));
 		break;
+	case KS_SOCKET:
+		network_add_socket(&frame);
+		break;
 	case KS_STOP:
 		stopper = in_child(brokers_stop);
 		if (stopper < 0)

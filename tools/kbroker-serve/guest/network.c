@@ -51,6 +51,19 @@ void network_enter(int node)
 	close(fd);
 }
 
+/* tools/vm/uml/patches/sockets.patch describes the line. Stored ACLs name these addresses. */
+void network_add_socket(const struct ks_frame *frame)
+{
+	char **words = ks_words(frame);
+	int node = atoi(words[1]);
+
+	network_enter(node);
+	write_text("/proc/hostsock", TEXT("%s " KS_NET "%d %s " KS_NET "%d " KS_NET "%d", words[0],
+					  KS_NODE(node), words[2], KS_HOST, KS_STRANGER));
+	network_enter(1);
+	free(words);
+}
+
 static void add_bridge(FILE *ip)
 {
 	fputs("link add nodes address 02:00:00:00:00:01 type bridge mcast_snooping 0\n", ip);
