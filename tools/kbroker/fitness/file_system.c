@@ -113,6 +113,7 @@ static void add_disk(struct walk walk, const char *dir)
 	disk = &fs->disks[fs->disk_count++];
 	disk->volume = walk.volume;
 	snprintf(disk->name, sizeof(disk->name), "%s", name);
+	disk->fua = says(dir, "queue/fua", "1");
 	if (!has(dir, "mq"))
 		disk->blind = "its driver does not count flushes";
 	else if (!says(dir, "queue/iostats", "1"))

@@ -20,6 +20,7 @@ enum kb_fit { KB_UNFIT, KB_FIT_UNKNOWN, KB_FIT };
  * @name: as in /sys/block
  * @volume: index of the volume that it belongs to
  * @blind: why it may not count its writes and flushes, or NULL
+ * @fua: it takes writes that bypass its cache, which no counter shows
  * @flushes: its count of flushes at the last look
  * @sectors: its count of written sectors at the last look
  * @flushed: number of test rounds (a write and a sync) in which the disk was flushed
@@ -30,6 +31,7 @@ struct kb_fit_disk {
 	char name[32];
 	size_t volume;
 	const char *blind;
+	bool fua;
 	uint64_t flushes;
 	uint64_t sectors;
 	unsigned int flushed;

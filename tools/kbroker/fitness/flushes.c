@@ -51,19 +51,26 @@ static void look(struct kb_fitness *fs, struct kb_fit_disk *disk, bool *written,
 /** kb_fit_count() - note what the disks have done since the last call, which was @span */
 void kb_fit_count(struct kb_fitness *fs, enum kb_fit_span span)
 {
-	bool any_written[KB_FIT_DISKS_MAX] = { 0 }, any_flushed[KB_FIT_DISKS_MAX] = { 0 }, written, flushed;
+	bool any_written[KB_FIT_DISKS_MAX] = { 0 }, any_flushed[KB_FIT_DISKS_MAX] = { 0 };
+	bool written[KB_FIT_DISKS_MAX] = { 0 }, flushed[KB_FIT_DISKS_MAX] = { 0 };
 	struct kb_fit_disk *disk;
 	size_t i;
 
-	for (disk = fs->disks; disk < fs->disks + fs->disk_count; disk++) {
-		look(fs, disk, &written, &flushed);
-		disk->noisy += span == KB_FIT_PAUSE && flushed;
+	for (i = 0; i < fs->disk_count; i++) {
+		look(fs, &fs->disks[i], &written[i], &flushed[i]);
+		/* An overwrite with FUA needs no flush, so such a round proves nothing. */
+		if (span == KB_FIT_OVERWRITE && fs->disks[i].fua && written[i] && !flushed[i])
+			span = KB_FIT_IGNORE;
+	}
+	for (i = 0; i < fs->disk_count; i++) {
+		disk = &fs->disks[i];
+		disk->noisy += span == KB_FIT_PAUSE && flushed[i];
 		if (span != KB_FIT_ROUND && (span != KB_FIT_OVERWRITE || !fs->volumes[disk->volume].records))
 			continue;
-		disk->flushed += flushed;
-		disk->skipped += written && !flushed;
-		any_written[disk->volume] |= written;
-		any_flushed[disk->volume] |= flushed;
+		disk->flushed += flushed[i];
+		disk->skipped += written[i] && !flushed[i];
+		any_written[disk->volume] |= written[i];
+		any_flushed[disk->volume] |= flushed[i];
 	}
 	for (i = 0; i < fs->volume_count; i++)
 		fs->volumes[i].missed += any_written[i] && !any_flushed[i];
