@@ -70,6 +70,11 @@ int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t po
 	return file->ops->write(file, buf, len, pos);
 }
 
+int kbr_file_write_synced(struct kbr_file *file, const void *buf, size_t len, loff_t pos)
+{
+	return file->ops->write_synced(file, buf, len, pos);
+}
+
 bool kbr_file_write_cached(struct kbr_file *file, const void *buf, size_t len, loff_t pos)
 {
 	return file->ops->write_cached && file->ops->write_cached(file, buf, len, pos);

@@ -63,6 +63,7 @@ struct kbr_file_ops {
 				  struct bio_vec *vecs, unsigned int max);
 	void (*read_ahead)(struct kbr_file *file, loff_t pos, size_t len);
 	int (*write)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
+	int (*write_synced)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	bool (*write_cached)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	loff_t (*size)(struct kbr_file *file);
 	s64 (*mtime_ms)(struct kbr_file *file);
@@ -152,6 +153,13 @@ ssize_t kbr_file_fill_cache(struct kbr_file *file, loff_t pos, size_t len);
 /** kbr_file_read_ahead() - start reading a range into the page cache, unless it seems to be there */
 void kbr_file_read_ahead(struct kbr_file *file, loff_t pos, size_t len);
 int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
+/**
+ * kbr_file_write_synced() - write bytes that are on stable storage when the call returns 0
+ *
+ * An overwrite in a file with KBR_FILE_DIRECT takes one request if the disk has FUA. So the call
+ * need not make any earlier write durable, not even one to the same file.
+ */
+int kbr_file_write_synced(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 /**
  * kbr_file_write_cached() - write without sleeping, if the write is only a copy into the page cache
  *

@@ -294,12 +294,14 @@ static void kbr_vfs_close(struct kbr_file *f)
  * @buf: bytes still to do
  * @len: how many
  * @pos: where
+ * @synced: direct writes sync themselves; a write to the page cache clears this
  */
 struct kbr_vfs_io {
 	struct kbr_vfs_file *file;
 	void *buf;
 	size_t len;
 	loff_t pos;
+	bool synced;
 };
 
 /* Get a reference to the cached folio with the @len bytes at @pos, which lie in one page; or return NULL. */
@@ -550,7 +552,11 @@ static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len
 	return true;
 }
 
-/* Like kernel_write(), but past the page cache. Returns 0 if that is not possible. */
+/*
+ * Like kernel_write(), but past the page cache. Returns 0 if that is not possible. For IOCB_DSYNC
+ * the file system sets FUA. It calls its own fsync instead if the disk lacks FUA, if metadata must
+ * be committed, or if it has used the page cache after all.
+ */
 static ssize_t kbr_vfs_write_direct(struct kbr_vfs_io *io)
 {
 	unsigned int i, count = io->len >> PAGE_SHIFT;
@@ -577,7 +583,7 @@ static ssize_t kbr_vfs_write_direct(struct kbr_vfs_io *io)
 	iov_iter_bvec(&from, ITER_SOURCE, vecs, count, io->len);
 	init_sync_kiocb(&iocb, filp);
 	iocb.ki_pos = io->pos;
-	iocb.ki_flags |= IOCB_DIRECT;
+	iocb.ki_flags |= IOCB_DIRECT | (io->synced ? IOCB_DSYNC : 0);
 	file_start_write(filp);
 	ret = filp->f_op->write_iter(&iocb, &from);
 	file_end_write(filp);
@@ -597,8 +603,11 @@ static int kbr_vfs_write_fn(void *arg)
 	old_memcg = set_active_memcg(io->file->file.dir->memcg);
 	old = override_creds(io->file->file.privileged ? kbr_vfs_dir(io->file->file.dir)->cred : io->file->cred);
 	do {
-		ret = kbr_vfs_write_direct(io) ?:
-		      kernel_write(io->file->filp, io->buf, io->len, &io->pos);
+		ret = kbr_vfs_write_direct(io);
+		if (!ret) {
+			io->synced = false;
+			ret = kernel_write(io->file->filp, io->buf, io->len, &io->pos);
+		}
 		if (ret <= 0)
 			break;
 		io->buf += ret;
@@ -628,13 +637,24 @@ static void kbr_vfs_stamp_append(struct kbr_vfs_file *file, loff_t end)
 		kbr_inode_init_times(inode);
 }
 
+static int kbr_vfs_write_io(struct kbr_vfs_io *io)
+{
+	int err;
+
+	if (unlikely(rlimit(RLIMIT_FSIZE) < io->pos + io->len))
+		return kbr_vfs_offload(kbr_vfs_write_fn, io);
+	err = kbr_vfs_write_fn(io);
+	if (unlikely(err == -EINTR && fatal_signal_pending(current)))
+		err = kbr_vfs_offload(kbr_vfs_write_fn, io);
+	return err;
+}
+
 static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	struct kbr_vfs_io io = {
 		.file = file, .buf = (void *)buf, .len = len, .pos = pos,
 	};
-	int err;
 
 	if (unlikely(!(file->filp->f_mode & FMODE_WRITE)))
 		return -EBADF;
@@ -644,11 +664,28 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	if (unlikely(pos > i_size_read(file_inode(file->filp))))
 		WRITE_ONCE(file->shortened, true);
 	kbr_vfs_stamp_append(file, pos + len);
-	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
-		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
-	err = kbr_vfs_write_fn(&io);
-	if (unlikely(err == -EINTR && fatal_signal_pending(current)))
-		err = kbr_vfs_offload(kbr_vfs_write_fn, &io);
+	return kbr_vfs_err(kbr_vfs_write_io(&io));
+}
+
+static int kbr_vfs_write_synced(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
+{
+	struct kbr_vfs_dir *dir = kbr_vfs_dir(f->dir);
+	struct kbr_vfs_file *file = kbr_vfs_file(f);
+	struct inode *inode = file_inode(file->filp);
+	struct kbr_vfs_io io = {
+		.file = file, .buf = (void *)buf, .len = len, .pos = pos, .synced = true,
+	};
+	int err;
+
+	/* In some kernels, ext4 syncs a direct write before it has stored the file's new size. */
+	if (!file->direct || pos + len > i_size_read(inode))
+		return kbr_vfs_write(f, buf, len, pos) ?: kbr_vfs_sync(f);
+	/* Storing a new mtime can wait for a running commit, so ext4 gets only one each second. */
+	if (dir->ext4 && kbr_inode_mtime(inode).tv_sec == ktime_get_real_seconds())
+		kbr_inode_init_times(inode);
+	err = kbr_vfs_write_io(&io);
+	if (!err)
+		err = io.synced ? kbr_vfs_check_alive(dir, inode) : kbr_vfs_sync(f);
 	return kbr_vfs_err(err);
 }
 
@@ -706,6 +743,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.get_pages = kbr_vfs_get_pages,
 	.read_ahead = kbr_vfs_read_ahead,
 	.write = kbr_vfs_write,
+	.write_synced = kbr_vfs_write_synced,
 	.write_cached = kbr_vfs_write_cached,
 	.size = kbr_vfs_size,
 	.mtime_ms = kbr_vfs_mtime_ms,

@@ -8,6 +8,9 @@
  *
  * A file grows with its first laps, and always ahead of its rounds, so a reader knows when it was cut short. For
  * a small round it grows by zeros. The next rounds then overwrite blocks, and need no commit of the file system.
+ *
+ * A round makes only itself durable, since it need not flush the disk's cache. Headers, growth,
+ * markers and segments have syncs of their own.
  */
 #include <linux/err.h>
 #include <linux/minmax.h>
@@ -23,12 +26,26 @@
 /* A file takes at most this part of the free space. With less than the minimum no lap begins. */
 #define KBR_JOURNAL_SHARE	32
 #define KBR_JOURNAL_FREE_MIN	(8U << 20)
-/* A file grows by as many bytes as it has, within these limits. A small round writes them as zeros. */
+/*
+ * A file grows by as many bytes as it has, but at most by this many rounds, and within these
+ * limits. A small round writes these bytes as zeros while its writers wait.
+ */
+#define KBR_JOURNAL_GROWTH	32
 #define KBR_JOURNAL_GROWTH_MIN	(256U << 10)
 #define KBR_JOURNAL_GROWTH_MAX	(2U << 20)
 #define KBR_JOURNAL_SMALL_ROUND	(512U << 10)
 /* Each time a lap has grown by this part of its limit, some logs of the one before are flushed. */
 #define KBR_JOURNAL_STEPS	256
+/*
+ * The members' dirty pages may take this part of the memory, up to the maximum. At about twice
+ * that part, Linux would write them all back at once.
+ */
+#define KBR_JOURNAL_DIRTY_SHARE	20
+#define KBR_JOURNAL_DIRTY_MAX	(64U << 20)
+/* The budget has at least this much for each log, or thousands would be flushed for each record. */
+#define KBR_JOURNAL_DIRTY_LOG	(2 * PAGE_SIZE)
+/* The flusher gets about this many bytes at a time. They share one commit of the file system. */
+#define KBR_JOURNAL_DIRTY_SLICE	(512U << 10)
 
 static void kbr_journal_work(struct work_struct *work);
 static void kbr_journal_tick(struct work_struct *work);
@@ -43,14 +60,60 @@ void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env)
 		.create_syncs = KBR_JOURNAL_CREATE_SYNCS,
 		.join_syncs = KBR_JOURNAL_JOIN_SYNCS,
 		.file_max = KBR_JOURNAL_FILE_MAX,
+		.dirty_max = min_t(u64, totalram_pages() / KBR_JOURNAL_DIRTY_SHARE * PAGE_SIZE,
+				   KBR_JOURNAL_DIRTY_MAX),
 	};
 	spin_lock_init(&journal->lock);
 	mutex_init(&journal->rewrite_lock);
 	INIT_LIST_HEAD(&journal->lap[0].members);
 	INIT_LIST_HEAD(&journal->lap[1].members);
+	INIT_LIST_HEAD(&journal->waiting);
 	INIT_WORK(&journal->work, kbr_journal_work);
 	INIT_DELAYED_WORK(&journal->tick, kbr_journal_tick);
 	kbr_sync_target_init(&journal->sync, &kbr_journal_idle_ops);
+}
+
+/* ---- the budget of dirty pages ---- */
+
+static void kbr_journal_charge_locked(struct kbr_journal *journal,
+				      struct kbr_journal_member *member, u32 bytes)
+{
+	lockdep_assert_held(&journal->lock);
+	if (list_empty(&member->waiting)) {
+		list_add_tail(&member->waiting, &journal->waiting);
+		/* The first and the last page are written whole. */
+		bytes += PAGE_SIZE;
+	}
+	member->dirty += bytes;
+	journal->dirty += bytes;
+}
+
+static void kbr_journal_refund_locked(struct kbr_journal *journal,
+				      struct kbr_journal_member *member)
+{
+	lockdep_assert_held(&journal->lock);
+	list_del_init(&member->waiting);
+	journal->dirty -= member->dirty;
+	member->dirty = 0;
+}
+
+/*
+ * Have the members flushed that have waited longest, once the budget is exceeded by a slice. Bytes
+ * then leave the page cache as evenly as they arrive, however many logs they belong to.
+ */
+static void kbr_journal_write_back_locked(struct kbr_journal *journal)
+{
+	u64 budget = max_t(u64, journal->dirty_max, journal->markers * KBR_JOURNAL_DIRTY_LOG);
+	struct kbr_journal_member *member;
+
+	lockdep_assert_held(&journal->lock);
+	if (journal->dirty < budget + KBR_JOURNAL_DIRTY_SLICE || !journal->env->syncer)
+		return;
+	while (journal->dirty > budget) {
+		member = list_first_entry(&journal->waiting, struct kbr_journal_member, waiting);
+		kbr_journal_refund_locked(journal, member);
+		kbr_syncer_request(journal->env->flusher, member->flush, 0);
+	}
 }
 
 /* ---- laps ---- */
@@ -72,9 +135,14 @@ static void kbr_journal_kick_locked(struct kbr_journal *journal)
 /* Begin the next lap if the active one has ended, its last round is committed, and there is a spare. */
 static void kbr_journal_turn_locked(struct kbr_journal *journal)
 {
+	struct list_head *node;
+
 	lockdep_assert_held(&journal->lock);
 	if (journal->open || journal->len || !journal->spare)
 		return;
+	journal->unasked = 0;
+	list_for_each(node, &journal->lap[journal->active].members)
+		journal->unasked++;
 	journal->previous = journal->lap[journal->active].end;
 	journal->active = !journal->active;
 	journal->spare = false;
@@ -126,18 +194,13 @@ static void kbr_journal_end_lap_locked(struct kbr_journal *journal)
 	kbr_journal_turn_locked(journal);
 }
 
-/* End a full lap between two rounds. If the next one can begin, its rounds pace the flushes. */
+/* End the active lap. If the next one can begin, its rounds pace the flushes. */
 static void kbr_journal_next_lap_locked(struct kbr_journal *journal)
 {
-	struct list_head *node;
-
 	if (!journal->spare) {
 		kbr_journal_end_lap_locked(journal);
 		return;
 	}
-	journal->unasked = 0;
-	list_for_each(node, &journal->lap[journal->active].members)
-		journal->unasked++;
 	WRITE_ONCE(journal->open, false);
 	kbr_journal_turn_locked(journal);
 }
@@ -368,9 +431,8 @@ bool kbr_journal_checkpoint(struct kbr_journal *journal)
 	bool markers;
 
 	spin_lock(&journal->lock);
-	kbr_journal_flush_locked(journal, 1);
 	if (journal->open && journal->spare && journal->lap[journal->active].end > KBR_JOURNAL_BLOCK)
-		kbr_journal_end_lap_locked(journal);
+		kbr_journal_next_lap_locked(journal);
 	else if (journal->counter)
 		kbr_journal_kick_locked(journal);
 	markers = journal->markers;
@@ -405,6 +467,8 @@ void kbr_journal_release(struct kbr_journal *journal, struct kbr_journal_member 
 	unsigned int i;
 
 	spin_lock(&journal->lock);
+	/* The budget overlooks the few entries that were added during the flush. */
+	kbr_journal_refund_locked(journal, member);
 	for (i = 0; i < 2; i++) {
 		if (list_empty(&member->node[i]) || member->end[i] > flushed)
 			continue;
@@ -418,6 +482,7 @@ void kbr_journal_release(struct kbr_journal *journal, struct kbr_journal_member 
 void kbr_journal_pin(struct kbr_journal *journal, struct kbr_journal_member *member)
 {
 	spin_lock(&journal->lock);
+	kbr_journal_refund_locked(journal, member);
 	journal->pinned |= !list_empty(&member->node[0]) || !list_empty(&member->node[1]);
 	list_del_init(&member->node[0]);
 	list_del_init(&member->node[1]);
@@ -474,6 +539,7 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 		if (list_empty(&member->node[i]))
 			list_add_tail(&member->node[i], &journal->lap[i].members);
 		member->end[i] = end;
+		kbr_journal_charge_locked(journal, member, entry->len);
 		journal->len = len;
 		file = journal->lap[i].file;
 	}
@@ -485,9 +551,11 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 static int kbr_journal_grow(struct kbr_journal *journal, struct kbr_journal_lap *lap, u32 size)
 {
 	u32 end = lap->end + size, at = lap->size, len;
+	u32 growth = min(end, size * KBR_JOURNAL_GROWTH);
 	int err = 0;
 
-	lap->size = min(end + clamp(end, KBR_JOURNAL_GROWTH_MIN, KBR_JOURNAL_GROWTH_MAX), lap->limit);
+	growth = clamp(growth, KBR_JOURNAL_GROWTH_MIN, KBR_JOURNAL_GROWTH_MAX);
+	lap->size = min(end + growth, lap->limit);
 	if (size > KBR_JOURNAL_SMALL_ROUND)
 		return kbr_file_truncate(lap->file, lap->size) ?: kbr_file_sync(lap->file);
 	for (; at < lap->size && !err; at += len) {
@@ -505,7 +573,7 @@ static int kbr_journal_write(struct kbr_journal *journal, struct kbr_journal_lap
 	memset(journal->buf + journal->len, 0, size - journal->len);
 	kbr_journal_entry_encode(&journal->last, journal->buf + KBR_JOURNAL_ROUND_LEN);
 	kbr_journal_round_seal(journal->buf, journal->len, lap->header.salt, journal->previous);
-	return err ?: kbr_file_write(lap->file, journal->buf, size, lap->end);
+	return err ?: kbr_file_write_synced(lap->file, journal->buf, size, lap->end);
 }
 
 int kbr_journal_commit(struct kbr_journal *journal)
@@ -513,7 +581,7 @@ int kbr_journal_commit(struct kbr_journal *journal)
 	/* The active lap does not change while a round is being built. */
 	struct kbr_journal_lap *lap = &journal->lap[journal->active];
 	u32 size = round_up(journal->len, KBR_JOURNAL_BLOCK);
-	int err = kbr_journal_write(journal, lap, size) ?: kbr_file_sync(lap->file);
+	int err = kbr_journal_write(journal, lap, size);
 
 	if (!err && kbr_file_verify(lap->file, lap->size, lap->size)) {
 		kbr_journal_lost(journal);
@@ -531,6 +599,7 @@ int kbr_journal_commit(struct kbr_journal *journal)
 		WRITE_ONCE(journal->committed, jiffies);
 		lap->end += size;
 		kbr_journal_pace_locked(journal, lap, size);
+		kbr_journal_write_back_locked(journal);
 		kbr_journal_turn_locked(journal);
 	}
 	spin_unlock(&journal->lock);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The journal of a broker: one write and one sync make the small appends of all logs durable.
+ * The journal of a broker: one synced write makes the small appends of all logs durable.
  * Documentation/disk-format.rst has its format and its rules.
  *
  * journal.c writes the two files and reuses them, journal_replay.c writes their entries back into
@@ -33,11 +33,15 @@ struct kbr_restore;
  * @flush: the log's handle for kbr_log_env.flusher, the worker that syncs segments in the background
  * @node: for each journal file: link in kbr_journal_lap.members, or empty (kbr_journal.lock)
  * @end: for each journal file: the log end offset after the log's last entry there (kbr_journal.lock)
+ * @waiting: link in kbr_journal.waiting, or empty (kbr_journal.lock)
+ * @dirty: the log's part of kbr_journal.dirty (kbr_journal.lock)
  */
 struct kbr_journal_member {
 	struct kbr_sync_target *flush;
 	struct list_head node[2];
 	s64 end[2];
+	struct list_head waiting;
+	u32 dirty;
 };
 
 /**
@@ -71,6 +75,8 @@ struct kbr_journal_lap {
  * @active: index in @lap of the file that receives rounds (writes of entries), or received the last one
  * @previous: position at which the previous lap ended
  * @unasked: the flusher has not been asked for at most this many of that lap's first members
+ * @waiting: the members with entries since their last flush or request for one, oldest first
+ * @dirty: an estimate of the dirty page cache that these entries stand for, in bytes
  * @len: bytes of the round in @buf; 0 if no round is being built
  * @open: the active lap takes rounds (READ_ONCE)
  * @spare: the other file is ready for the next lap
@@ -85,6 +91,7 @@ struct kbr_journal_lap {
  * @create_syncs: KBR_JOURNAL_CREATE_SYNCS (constant; tests change it)
  * @join_syncs: KBR_JOURNAL_JOIN_SYNCS (constant; tests change it)
  * @file_max: KBR_JOURNAL_FILE_MAX (constant; tests change it)
+ * @dirty_max: the budget for @dirty (constant; tests change it)
  * @announced: kbr_log_env.announce_journal may have recorded that a journal exists
  * @kept: a log may need the journal that the start has found, so it stays and is not used
  * @unwritten: the replay has had an error, so the next start must repeat it
@@ -104,6 +111,8 @@ struct kbr_journal {
 	unsigned int active;
 	u32 previous;
 	unsigned int unasked;
+	struct list_head waiting;
+	u64 dirty;
 	u32 len;
 	bool open;
 	bool spare;
@@ -118,6 +127,7 @@ struct kbr_journal {
 	unsigned int create_syncs;
 	unsigned int join_syncs;
 	u32 file_max;
+	u32 dirty_max;
 	bool announced;
 	bool kept;
 	bool unwritten;
@@ -157,7 +167,11 @@ int kbr_journal_unlink(struct kbr_journal *journal);
 void kbr_journal_note_small_sync(struct kbr_journal *journal);
 /** kbr_journal_tend() - create the journal, or prepare its idle file for reuse; @journal->work or a test calls this */
 void kbr_journal_tend(struct kbr_journal *journal);
-/** kbr_journal_checkpoint() - stop filling the current file, retry failed I/O; true if a log still uses the journal */
+/**
+ * kbr_journal_checkpoint() - stop filling the current file, and retry failed I/O
+ *
+ * The caller flushes the logs afterwards. Return: true if a log still uses the journal.
+ */
 bool kbr_journal_checkpoint(struct kbr_journal *journal);
 /** kbr_journal_watch() - check in the background that the names still lead to the journal */
 void kbr_journal_watch(struct kbr_journal *journal);

@@ -17,7 +17,7 @@
 /* Markers whose removal is synced with one call */
 #define KBR_LOG_LEAVE_LOGS	32
 /* A busy log is flushed after this many bytes, since writers would wait behind a larger flush. */
-#define KBR_LOG_FLUSH_BYTES	(2U << 20)
+#define KBR_LOG_FLUSH_BYTES	(512U << 10)
 
 char *kbr_log_marker_path(const char *name, u64 token)
 {
@@ -202,6 +202,7 @@ static struct kbr_log_journal *kbr_log_journal_alloc(struct kbr_log *log)
 	lj->member.flush = &log->flush;
 	INIT_LIST_HEAD(&lj->member.node[0]);
 	INIT_LIST_HEAD(&lj->member.node[1]);
+	INIT_LIST_HEAD(&lj->member.waiting);
 	kbr_sync_target_init(&lj->sync, &kbr_log_journal_ops);
 	return lj;
 }

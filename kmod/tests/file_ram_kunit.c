@@ -326,6 +326,25 @@ static void ram_faults(struct kunit *test)
 	kbr_file_close(file);
 }
 
+/* With FUA a synced overwrite makes only itself durable, and no older write replaces it. */
+static void ram_fua(struct kunit *test)
+{
+	struct kbr_file *file = ram_open(test, "f");
+	char buf[8] = "";
+
+	kbr_ram_set_fua(test->priv, true);
+	KUNIT_EXPECT_EQ(test, kbr_file_write_synced(file, "aaaa", 4, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "bbb", 3, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write_synced(file, "c", 1, 1), 0);
+	KUNIT_EXPECT_EQ(test, ram_after(test, 0, "f", buf, 7), 4);
+	KUNIT_EXPECT_STREQ(test, buf, "acaa");
+	kbr_ram_set_fua(test->priv, false);
+	KUNIT_EXPECT_EQ(test, kbr_file_write_synced(file, "d", 1, 3), 0);
+	KUNIT_EXPECT_EQ(test, ram_after(test, 0, "f", buf, 7), 4);
+	KUNIT_EXPECT_STREQ(test, buf, "bcbd");
+	kbr_file_close(file);
+}
+
 static struct kunit_case ram_tests[] = {
 	KUNIT_CASE(ram_nothing_and_all),
 	KUNIT_CASE(ram_torn),
@@ -334,6 +353,7 @@ static struct kunit_case ram_tests[] = {
 	KUNIT_CASE(ram_names),
 	KUNIT_CASE(ram_failed_sync),
 	KUNIT_CASE(ram_faults),
+	KUNIT_CASE(ram_fua),
 	{}
 };
 

@@ -6,6 +6,7 @@
  * directory.
  */
 #include <kunit/test.h>
+#include <linux/blkdev.h>
 #include <linux/buffer_head.h>
 #include <linux/bvec.h>
 #include <linux/cred.h>
@@ -518,6 +519,35 @@ static void vfs_direct(struct kunit *test)
 	vfs_drop_on_ext4(test, file);
 }
 
+/* Make a synced write at the start of @file, and return the number of the disk's flushes. */
+static unsigned long vfs_write_synced(struct kunit *test, struct kbr_file *file, size_t len)
+{
+	struct block_device *disk = bdev_whole(file_inode(kbr_vfs_file(file)->filp)->i_sb->s_bdev);
+	unsigned long flushes = part_stat_read(disk, ios[STAT_FLUSH]);
+	struct vfs_env *env = test->priv;
+
+	get_random_bytes(env->buf, len);
+	KUNIT_EXPECT_EQ(test, kbr_file_write_synced(file, env->buf, len, 0), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_file_is_clean(file));
+	return part_stat_read(disk, ios[STAT_FLUSH]) - flushes;
+}
+
+/* A synced write flushes the disk, unless it is a direct overwrite on a disk with FUA. */
+static void vfs_synced(struct kunit *test)
+{
+	struct kbr_file *file = vfs_make_on_ext4(test, KBR_FILE_DIRECT);
+	struct block_device *disk = file_inode(kbr_vfs_file(file)->filp)->i_sb->s_bdev;
+
+	KUNIT_EXPECT_GT(test, vfs_write_synced(test, file, VFS_BYTES), 0UL);
+	KUNIT_EXPECT_EQ(test, !vfs_write_synced(test, file, PAGE_SIZE), bdev_fua(disk));
+	/* A part of a page goes to the page cache. */
+	KUNIT_EXPECT_GT(test, vfs_write_synced(test, file, 100), 0UL);
+	kbr_vfs_file(file)->direct = false;
+	KUNIT_EXPECT_GT(test, vfs_write_synced(test, file, PAGE_SIZE), 0UL);
+	vfs_expect_stored(test, file);
+	vfs_drop_on_ext4(test, file);
+}
+
 /* Commit the file system's journal, and return the sectors that its disk has written so far. */
 static unsigned long vfs_commit(struct kunit *test, struct kbr_dir *dir)
 {
@@ -584,6 +614,7 @@ static struct kunit_case vfs_tests[] = {
 	KUNIT_CASE(vfs_remembered_page),
 	KUNIT_CASE(vfs_backlog),
 	KUNIT_CASE(vfs_direct),
+	KUNIT_CASE(vfs_synced),
 	KUNIT_CASE(vfs_append_time),
 	KUNIT_CASE(vfs_dirty_age),
 	KUNIT_CASE(vfs_errnos),

@@ -198,6 +198,25 @@ static void journal_test_one_sync(struct kunit *test)
 	journal_crash_and_check(jt);
 }
 
+/* Each round survives a power cut, with and without FUA, also after a new header or growth. */
+static void journal_test_fua(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	unsigned int i;
+
+	for (i = 0; i < 4; i++) {
+		kbr_ram_set_fua(jt->tb->dir, i % 2);
+		jt->broker->env.journal.file_max = 8 * JOURNAL_BLOCK;
+		journal_enter(jt, 0);
+		while (i >= 2 && journal_lap(jt) < 2 && jt->acked[0] < 1000) {
+			journal_write(jt, 0, 1);
+			kbr_log_wait_syncs(&journal_part(jt, 0)->log);
+		}
+		journal_enter(jt, 1);
+		journal_crash_and_check(jt);
+	}
+}
+
 static void journal_test_life(struct kunit *test)
 {
 	struct journal_test *jt = test->priv;
@@ -307,13 +326,59 @@ static void journal_test_busy(struct kunit *test)
 	memset(value, 'x', SZ_32K);
 	jt->broker->env.journal.file_max = KBR_JOURNAL_FILE_MAX;
 	journal_enter(jt, 0);
-	for (i = 0; i < 100; i++) {
+	for (i = 0; i < 25; i++) {
 		KUNIT_ASSERT_GE(test, kbr_test_produce(part, value, KBR_ACKS_ALL), 0LL);
 		kbr_log_wait_syncs(&part->log);
 		flushes += kbr_log_is_flushed(&part->log);
 	}
 	KUNIT_EXPECT_EQ(test, journal_lap(jt), 0ULL);
 	KUNIT_EXPECT_TRUE(test, flushes == 1 || flushes == 2);
+}
+
+/* Logs that grow alike stay within one budget, and only some of them are flushed at a time. */
+static void journal_test_budget(struct kunit *test)
+{
+	char *value = kunit_kzalloc(test, SZ_16K + 1, GFP_KERNEL);
+	struct journal_test *jt = test->priv;
+	s64 dirty = 0, before;
+	unsigned int i, p;
+
+	KUNIT_ASSERT_NOT_NULL(test, value);
+	memset(value, 'x', SZ_16K);
+	jt->broker->env.journal.file_max = KBR_JOURNAL_FILE_MAX;
+	jt->broker->env.journal.dirty_max = SZ_1M;
+	for (p = 0; p < JOURNAL_PARTS; p++)
+		journal_enter(jt, p);
+	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
+	KUNIT_EXPECT_EQ(test, jt->broker->env.journal.dirty, 0ULL);
+	for (i = 0; i < 12 * JOURNAL_PARTS; i++) {
+		p = i % JOURNAL_PARTS;
+		KUNIT_ASSERT_EQ(test, kbr_test_produce(journal_part(jt, p), value, KBR_ACKS_ALL),
+				jt->acked[p]++);
+		journal_unflushed(jt);
+		before = dirty;
+		for (p = 0, dirty = 0; p < JOURNAL_PARTS; p++)
+			dirty += jt->acked[p] - READ_ONCE(journal_part(jt, p)->log.flushed);
+		dirty *= SZ_16K;
+		KUNIT_ASSERT_LE(test, dirty, (s64)SZ_1M + SZ_512K);
+		KUNIT_ASSERT_GE(test, dirty, min_t(s64, before, SZ_1M - SZ_256K));
+	}
+}
+
+/* A checkpoint flushes a few logs at a time, so the end of its lap must not flush them all. */
+static void journal_test_checkpoint(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	unsigned int p;
+
+	for (p = 0; p < JOURNAL_PARTS; p++)
+		journal_enter(jt, p);
+	KUNIT_EXPECT_TRUE(test, kbr_journal_checkpoint(&jt->broker->env.journal));
+	KUNIT_EXPECT_EQ(test, journal_lap(jt), 1ULL);
+	KUNIT_EXPECT_EQ(test, journal_unflushed(jt), JOURNAL_PARTS - 1U);
+	journal_write(jt, 0, 31);
+	KUNIT_EXPECT_EQ(test, journal_unflushed(jt), 0U);
+	journal_crash_and_check(jt);
 }
 
 /* A large append goes to its segment, with the small ones before it; the next small one goes on from there. */
@@ -543,8 +608,10 @@ static void journal_crash_in_second_lap(struct journal_test *jt, u32 *rounds, ch
 	/* The first file is not freed. */
 	kbr_ram_fail(jt->tb->dir, KBR_RAM_WRITE, 0, 0, -EIO, "journal.0");
 	kbr_journal_checkpoint(journal);
-	for (p = 0; p < 2; p++)
+	for (p = 0; p < 2; p++) {
+		kbr_log_request_flush(&journal_part(jt, p)->log);
 		kbr_log_wait_syncs(&journal_part(jt, p)->log);
+	}
 	journal_write(jt, 0, 2);
 	image = kbr_ram_crash(jt->tb->dir, 0);
 	journal_drop(jt);
@@ -719,10 +786,13 @@ static void journal_test_torn(struct kunit *test)
 
 static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_one_sync),
+	KUNIT_CASE(journal_test_fua),
 	KUNIT_CASE(journal_test_life),
 	KUNIT_CASE(journal_test_laps),
 	KUNIT_CASE(journal_test_paced),
 	KUNIT_CASE(journal_test_busy),
+	KUNIT_CASE(journal_test_budget),
+	KUNIT_CASE(journal_test_checkpoint),
 	KUNIT_CASE(journal_test_large),
 	KUNIT_CASE(journal_test_cut),
 	KUNIT_CASE(journal_test_removed),

@@ -48,6 +48,7 @@ struct kbr_ram_fault {
  * @space: capacity, bytes
  * @used: bytes of live files
  * @sync_usecs: time that a flush takes
+ * @fua: a synced write can do without a sync of its file
  * @held: flushes wait
  * @released: they do so here
  * @faults: see kbr_ram_fail()
@@ -63,6 +64,7 @@ struct kbr_ram_disk {
 	u64 space;
 	u64 used;
 	unsigned int sync_usecs;
+	bool fua;
 	bool held;
 	wait_queue_head_t released;
 	struct kbr_ram_fault faults[KBR_RAM_FAULTS];
@@ -422,6 +424,28 @@ static int kbr_ram_sync(struct kbr_file *f)
 	return err;
 }
 
+static int kbr_ram_write_synced(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
+{
+	struct kbr_ram_disk *disk = kbr_ram_disk(f->dir);
+	struct kbr_ram_file *file = kbr_ram_file(f);
+	int err = kbr_ram_write(f, buf, len, pos);
+	u64 until;
+
+	if (err)
+		return err;
+	until = kbr_ram_flush_begin(disk);
+	mutex_lock(&disk->lock);
+	disk->stats.flushes++;
+	disk->stats.syncs++;
+	err = kbr_ram_check(disk, KBR_RAM_SYNC, file->path);
+	if (err)
+		err = kbr_ram_inode_lose(file->inode, until, &disk->rand) ?: err;
+	else if (!disk->fua || !kbr_ram_inode_sync_range(file->inode, pos, len))
+		kbr_ram_inode_sync(file->inode, until);
+	mutex_unlock(&disk->lock);
+	return err;
+}
+
 static int kbr_ram_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs,
 			     unsigned int n)
 {
@@ -651,6 +675,7 @@ static const struct kbr_file_ops kbr_ram_ops = {
 	.read = kbr_ram_read,
 	.read_iter = kbr_ram_read_iter,
 	.write = kbr_ram_write,
+	.write_synced = kbr_ram_write_synced,
 	.size = kbr_ram_size,
 	.mtime_ms = kbr_ram_mtime_ms,
 	.truncate = kbr_ram_truncate,
@@ -680,6 +705,7 @@ static struct kbr_ram_disk *kbr_ram_disk_alloc(u64 seed)
 	init_waitqueue_head(&disk->released);
 	disk->next_id = 1;
 	disk->rand = seed;
+	disk->fua = seed % 2 == 0;
 	disk->space = KBR_RAM_SPACE;
 	return disk;
 }
@@ -753,6 +779,15 @@ void kbr_ram_set_space(struct kbr_dir *dir, u64 bytes)
 
 	mutex_lock(&disk->lock);
 	disk->space = bytes;
+	mutex_unlock(&disk->lock);
+}
+
+void kbr_ram_set_fua(struct kbr_dir *dir, bool fua)
+{
+	struct kbr_ram_disk *disk = kbr_ram_disk(dir);
+
+	mutex_lock(&disk->lock);
+	disk->fua = fua;
 	mutex_unlock(&disk->lock);
 }
 

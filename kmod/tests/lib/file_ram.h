@@ -14,6 +14,9 @@
  * directory entries durable (up to the one that gave it its name), that of a directory
  * makes all of its entries durable.
  *
+ * A disk with an even seed has FUA. A synced write that changes no metadata then makes only
+ * itself durable. Any other syncs its file. Both count, wait and fail as a write and a sync.
+ *
  * A sync that fails with EIO drops the dirty data, as the page cache does: reads still
  * return it, but no later sync writes it.
  */
@@ -100,6 +103,8 @@ void kbr_ram_heal(struct kbr_dir *dir);
  * A write that does not fit is cut short and fails with -ENOSPC.
  */
 void kbr_ram_set_space(struct kbr_dir *dir, u64 bytes);
+/** kbr_ram_set_fua() - give the disk FUA or take it away, whatever its seed */
+void kbr_ram_set_fua(struct kbr_dir *dir, bool fua);
 /** kbr_ram_set_sync_delay() - every flush takes so long; what is written meanwhile is not part of it */
 void kbr_ram_set_sync_delay(struct kbr_dir *dir, unsigned int usecs);
 /**

@@ -349,6 +349,37 @@ void kbr_ram_inode_sync(struct kbr_ram_inode *inode, u64 until)
 }
 
 /**
+ * kbr_ram_inode_sync_range() - make some bytes of a file durable and nothing else, as FUA does
+ * @inode: the file
+ * @pos: the first byte
+ * @len: the number of bytes
+ *
+ * Return: false if nothing was done, because the file's size needs a sync, too.
+ */
+bool kbr_ram_inode_sync_range(struct kbr_ram_inode *inode, size_t pos, size_t len)
+{
+	struct kbr_ram_op *op, *tmp;
+	size_t from, to;
+
+	if (pos + len > min(inode->dur.size, inode->vol.size))
+		return false;
+	list_for_each_entry(op, &inode->ops, node)
+		if (op->type == KBR_RAM_OP_SIZE)
+			return false;
+	memcpy(inode->dur.data + pos, inode->vol.data + pos, len);
+	/* No earlier write may bring the old bytes back. */
+	list_for_each_entry_safe(op, tmp, &inode->ops, node) {
+		from = max(pos, op->pos);
+		to = min(pos + len, op->pos + op->len);
+		if (from + op->len == to)
+			kbr_ram_op_free(op);
+		else if (from < to)
+			memcpy(op->data + from - op->pos, inode->vol.data + from, to - from);
+	}
+	return true;
+}
+
+/**
  * kbr_ram_inode_lose() - a sync fails: its data is clean from now on, but not on disk
  * @inode: the file
  * @until: number of the last change that is covered

@@ -65,6 +65,7 @@ void kbr_ram_inode_put(struct kbr_ram_inode *inode);
 int kbr_ram_inode_write(struct kbr_ram_inode *inode, const void *buf, size_t len, size_t pos,
 			u64 seq);
 int kbr_ram_inode_resize(struct kbr_ram_inode *inode, size_t size, u64 seq);
+bool kbr_ram_inode_sync_range(struct kbr_ram_inode *inode, size_t pos, size_t len);
 void kbr_ram_inode_sync(struct kbr_ram_inode *inode, u64 until);
 int kbr_ram_inode_lose(struct kbr_ram_inode *inode, u64 until, u64 *rand);
 int kbr_ram_inode_invalidate(struct kbr_ram_inode *inode, size_t from, u64 seq);
