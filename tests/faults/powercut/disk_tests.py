@@ -77,7 +77,7 @@ class Bench:
 
     def __init__(self, disks: Disks, layout: str, seed: str) -> None:
         self.disks, self.layout, self.seed = disks, LAYOUTS[layout], seed
-        self.names = dict(zip("AB", disks.devices), MIB="64")
+        self.names = dict(zip("ABC", disks.devices), MIB="64")
         self.broker = store.Broker(MOUNT)
         self.log = KernelLog()
         self.acks: dict[str, list[Ack]] = {}
@@ -116,7 +116,7 @@ class Bench:
     def fresh(self, *configs: str) -> contextlib.AbstractContextManager[None]:
         self.disks.erase()
         # The cuts are to test the broker, so all that mkfs wrote is made stable.
-        return self.running(f"{self.layout.make}; sync $A $B", *configs)
+        return self.running(f"{self.layout.make}; sync $A $B $C", *configs)
 
     def create(self, topic: str) -> None:
         self.broker.create(topic, lazy=False)
@@ -192,6 +192,24 @@ def control(bench: Bench) -> None:
                 bench.cut("no flushes", load)
         finally:
             set_flushes(device, True)
+    expect_loss(bench)
+
+
+def fua(bench: Bench) -> None:
+    """The planted fault: the journal's writes lose their sync, while flushes still work."""
+    with bench.fresh():
+        bench.create("first")
+        with bench.load("first", SMALL) as load:
+            load.advance(BUSY)
+            with bench.disks.ignoring_fua():
+                # A flush for another reason can save the records just before one of the cuts.
+                for name in ("no FUA", "still no FUA"):
+                    load.advance(3)
+                    bench.cut(name, load)
+    expect_loss(bench)
+
+
+def expect_loss(bench: Bench) -> None:
     bench.recover()
     found = any(sentence.endswith(" is lost") for sentence in bench.wrong)
     bench.wrong = [] if found else ["no loss was found", *bench.wrong]
@@ -339,9 +357,11 @@ KINDS = {
     "freeze": (freeze, ["ext4", "xfs", "btrfs"], "a snapshot has all that was acknowledged, and writing resumes"),
     "verdict": (verdict, ROWS, "kbroker selftest says what the table says"),
     "control": (control, ["ext4", "xfs-realtime"], "a loss is found if one disk gets no flushes"),
+    "fua": (fua, ["ext4", "xfs"], "a loss is found if the journal's writes lose their sync"),
 }
 SETS = {kind: [f"{kind}:{name}" for name in layouts] for kind, (_, layouts, _) in KINDS.items()} | {
-    "sample": ["cut:ext4-external-journal", "cut:ext4-no-journal", "cut:xfs-realtime", "full:xfs", "freeze:ext4", "control:xfs-realtime"],
+    "sample": ["cut:ext4", "cut:ext4-external-journal", "cut:ext4-no-journal", "cut:xfs-realtime",
+               "full:xfs", "freeze:ext4", "verdict:ext4", "control:xfs-realtime", "fua:ext4"],
     "two": [f"cut:{name}" for name, layout in LAYOUTS.items() if layout.disks == 2] + ["control:xfs-realtime"],
 }
 
@@ -372,7 +392,7 @@ def main() -> int:
             sys.exit(f"no such test: {test} (kinds: {' '.join(KINDS)}; layouts: {' '.join(LAYOUTS)})")
     diag(f"Linux {os.uname().release}")
     os.makedirs(MOUNT)
-    disks = Disks(2)
+    disks = Disks(3, without_fua=(2,))
     for test in tests:
         run(disks, test, seed)
     return plan()

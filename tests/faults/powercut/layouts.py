@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The rows of tests/faults/powercut/disks: file systems, and the devices below them.
 
-$A and $B are the two disks. The steps are shell commands, in which $CUT counts the images that were opened.
+$A and $B are disks with FUA, and $C is one without.
+The steps are shell commands, in which $CUT counts the images that were opened.
 ext4 and XFS get $MIB megabytes of their devices, since small ones keep the tests quick.
 """
 from typing import NamedTuple
@@ -26,8 +27,8 @@ def ext4(device: str, options: str = "") -> str:
     return f"mkfs.ext4 -q -F -b 4096 -N 1024 -m 0 -E lazy_itable_init=0,lazy_journal_init=1,nodiscard {options} {device} ${{MIB}}M"
 
 
-def xfs(options: str = "") -> str:
-    return f"mkfs.xfs --unsupported -q -f -K -d size=${{MIB}}m {options} $A"
+def xfs(options: str = "", device: str = "$A") -> str:
+    return f"mkfs.xfs --unsupported -q -f -K -d size=${{MIB}}m {options} {device}"
 
 
 # Without a journal a boot checks the file system. Status 1 means that errors were corrected.
@@ -44,6 +45,7 @@ THIN = "dmsetup create thin --table '0 1048576 thin /dev/mapper/pool 0'"
 
 LAYOUTS = {
     "ext4": Layout(ext4("$A"), Mount("ext4", "$A")),
+    "ext4-no-fua": Layout(ext4("$C"), Mount("ext4", "$C")),
     "ext4-discard": Layout(ext4("$A"), Mount("ext4", "$A", "discard")),
     "ext4-data-journal": Layout(ext4("$A"), Mount("ext4", "$A", "data=journal")),
     "ext4-external-journal": Layout("mke2fs -q -F -b 4096 -O journal_dev $B 1100; " + ext4("$A", "-J device=$B"),
@@ -51,6 +53,7 @@ LAYOUTS = {
     "ext4-no-journal": Layout(ext4("$A", "-O ^has_journal"), Mount("ext4", "$A"), FSCK, verdict=NO_JOURNAL),
     "ext4-noload": Layout(ext4("$A"), Mount("ext4", "$A", "noload"), FSCK, verdict=NO_JOURNAL),
     "xfs": Layout(xfs(), Mount("xfs", "$A")),
+    "xfs-no-fua": Layout(xfs(device="$C"), Mount("xfs", "$C")),
     "xfs-separate-log": Layout(xfs("-l logdev=$B,size=8m"), Mount("xfs", "$A", "logdev=$B"), disks=2),
     "xfs-realtime": Layout(xfs("-d rtinherit=1 -m reflink=0,rmapbt=0 -r rtdev=$B,size=${MIB}m"),
                            Mount("xfs", "$A", "rtdev=$B"), disks=2),

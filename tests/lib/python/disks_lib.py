@@ -48,9 +48,12 @@ def keep_attached(fd: int) -> None:
 
 
 class Disks:
-    """COUNT empty disks, named by .devices. They exist as long as this process."""
+    """COUNT empty disks, named by .devices. They exist as long as this process.
 
-    def __init__(self, count: int) -> None:
+    All have FUA, except for those whose numbers are in WITHOUT_FUA.
+    """
+
+    def __init__(self, count: int, without_fua: tuple[int, ...] = ()) -> None:
         subprocess.run(("modprobe", "nbd", f"nbds_max={count}", "max_part=0"), check=True)
         self.server = connect()
         self.devices = [f"/dev/nbd{number}" for number in range(count)]
@@ -61,10 +64,22 @@ class Disks:
                 fcntl.ioctl(fd, NBD_SET_SOCK, server.fileno())
             fcntl.ioctl(fd, NBD_SET_BLKSIZE, 512)
             fcntl.ioctl(fd, NBD_SET_SIZE_BLOCKS, DISK_BYTES // 512)
-            fcntl.ioctl(fd, NBD_SET_FLAGS, NBD_HAS_FLAGS | NBD_SEND_FLUSH | NBD_SEND_FUA | NBD_SEND_TRIM)
+            fua = 0 if number in without_fua else NBD_SEND_FUA
+            fcntl.ioctl(fd, NBD_SET_FLAGS, NBD_HAS_FLAGS | NBD_SEND_FLUSH | fua | NBD_SEND_TRIM)
             threading.Thread(target=keep_attached, args=(fd,), daemon=True).start()
-            if not comes_true(lambda: attribute(device, "size") != "0" and attribute(device, "queue/fua") == "1"):
-                raise RuntimeError(f"{device} does not come up with a write cache and FUA")
+            if not comes_true(lambda: attribute(device, "size") != "0" and
+                              attribute(device, "queue/write_cache") == "write back" and
+                              attribute(device, "queue/fua") == ("1" if fua else "0")):
+                raise RuntimeError(f"{device} does not come up with the right kind of write cache")
+
+    @contextlib.contextmanager
+    def ignoring_fua(self) -> Iterator[None]:
+        """Meanwhile the disks take a FUA write for an ordinary one."""
+        call(self.server, "honour_fua", False)
+        try:
+            yield
+        finally:
+            call(self.server, "honour_fua", True)
 
     @contextlib.contextmanager
     def held(self) -> Iterator[None]:

@@ -68,6 +68,11 @@ class Rack:
         self.disks: dict[int, Disk] = {}
         self.images: dict[str, dict[int, Sectors]] = {}
         self.held = False
+        self.honours_fua = True
+
+    def honour_fua(self, honours: bool) -> None:
+        """Plants a fault or removes it: a FUA write stays in the cache, like any other."""
+        self.honours_fua = honours
 
     def hold(self) -> None:
         """Nothing becomes stable until release(): a disk stops at its next flush or FUA write."""
@@ -127,7 +132,8 @@ def serve_disk(rack: Rack, disk: Disk, peer: socket.socket) -> None:
         if command == DISCONNECT:
             return
         if command == WRITE:
-            writes.append((handle, offset, receive(peer, length), bool(flags & FUA)))
+            fua = bool(flags & FUA) and rack.honours_fua
+            writes.append((handle, offset, receive(peer, length), fua))
             continue
         with rack.lock:
             if command == FLUSH:
@@ -139,6 +145,7 @@ def serve_disk(rack: Rack, disk: Disk, peer: socket.socket) -> None:
 
 def serve(rack: Rack, peer: socket.socket) -> None:
     commands: dict[str, Callable[..., None]] = {
+        "honour_fua": rack.honour_fua,
         "hold": rack.hold, "release": rack.release, "save": rack.save, "load": rack.load, "erase": rack.erase}
     with peer:
         peer.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
