@@ -60,8 +60,8 @@ static char *link_path(int port)
 	return kb_asprintf("%s/kbroker/serve/%d.data", base, port);
 }
 
-/* Creates the directories above @path, so that they outlast a power cut. Returns 0 or an errno. */
-static int make_parents(const char *path)
+/* Creates the directories above @path, and syncs them if @durable. Returns 0 or an errno. */
+static int make_parents(const char *path, bool durable)
 {
 	char *copy = kb_strdup(path), *above;
 	int err = 0, fd;
@@ -72,6 +72,8 @@ static int make_parents(const char *path)
 			err = errno == EEXIST ? 0 : errno;
 			continue;
 		}
+		if (!durable)
+			continue;
 		above = kb_asprintf("%s/..", copy);
 		fd = open(above, O_RDONLY | O_CLOEXEC);
 		if (fd >= 0 && fsync(fd))
@@ -195,7 +197,7 @@ static int create(struct ks_plan *plan)
 	const char *base = variable("TMPDIR") ?: "/tmp";
 
 	if (!plan->temporary)
-		return make_parents(kb_asprintf("%s/", plan->data));
+		return make_parents(kb_asprintf("%s/", plan->data), true);
 	sweep(base);
 	plan->data = kb_asprintf("%s/" TEMPORARY "XXXXXX", kb_full_path(base));
 	return mkdtemp(plan->data) ? 0 : errno;
@@ -261,7 +263,7 @@ void ks_directory_link(const struct ks_plan *plan, struct ks_directory *dir)
 {
 	char *path = link_path(plan->listeners[0].ports[0]);
 
-	if (plan->listener_count && plan->listeners[0].end.port && !make_parents(path) &&
+	if (plan->listener_count && plan->listeners[0].end.port && !make_parents(path, false) &&
 	    (!unlink(path) || errno == ENOENT) && !symlink(plan->data, path))
 		dir->link = path;
 	else

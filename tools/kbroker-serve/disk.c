@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The disk's file; see disk.h. */
+#include <argz.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -9,6 +10,7 @@
 #include <sys/file.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -20,6 +22,8 @@
 #define SIZE_DEFAULT	(8LL << 30)
 /* Writers are refused when the host has less than this, which is left for writes under way. */
 #define HOST_RESERVE	(64LL << 20)
+
+#define ZFS_SUPER_MAGIC	0x2fc12fc1
 
 #define DAMAGE_HINT	"keep a copy of it, then start with --fsck; or restore a backup elsewhere"
 
@@ -101,6 +105,19 @@ static int create(struct ks_disk *disk)
 	return KB_OK;
 }
 
+/*
+ * A killed broker leaves writes in the host's cache. The next one would take them for durable, and
+ * its writes with FUA do not sync them. After a failure, the cache may differ from the host's disk.
+ */
+static int sync_earlier_writes(const struct ks_disk *disk)
+{
+	int ret = fdatasync(disk->fd) ? cannot(disk, "sync") : KB_OK;
+
+	if (ret != KB_OK)
+		posix_fadvise(disk->fd, 0, 0, POSIX_FADV_DONTNEED);
+	return ret;
+}
+
 static int check(struct ks_disk *disk)
 {
 	int64_t wanted = disk->plan->disk_size, block, inside;
@@ -110,6 +127,8 @@ static int check(struct ks_disk *disk)
 
 	if (flock(disk->fd, LOCK_EX | LOCK_NB))
 		return kb_fail(errno, NULL, "another process uses %s/disk", disk->plan->data);
+	if (sync_earlier_writes(disk))
+		return KB_REFUSED;
 	disk->size = lseek(disk->fd, 0, SEEK_END);
 	if (pread(disk->fd, &super, sizeof(super), SUPERBLOCK_AT) < 0)
 		return cannot(disk, "read");
@@ -132,18 +151,68 @@ static int check(struct ks_disk *disk)
 	return KB_OK;
 }
 
+/*
+ * ext4 and XFS sync a direct write by itself, and keep it coherent with their cache. Others may
+ * accept both flags and ignore them, as FUSE can. 9p reports its server's type, but has no device.
+ */
+static bool can_write_directly(int fd)
+{
+	struct statfs fs;
+	struct stat st;
+
+	return !fstatfs(fd, &fs) && !fstat(fd, &st) && major(st.st_dev) &&
+	       (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC);
+}
+
+/* Copies from dup() would share the report of a failed write-back, so only one would get it. */
+static void open_direct(struct ks_disk *disk)
+{
+	char path[32];
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", disk->fd);
+	for (int i = 0; i <= disk->plan->nodes; i++) {
+		fd = open(path, O_WRONLY | O_DIRECT | O_DSYNC | O_CLOEXEC);
+		if (fd >= 0)
+			disk->direct[disk->direct_count++] = fd;
+	}
+}
+
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 {
 	struct statfs fs;
+	int ret;
 
 	if (!plan->temporary && !fstatfs(dir, &fs) &&
 	    (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
 		kb_warn("%s is in memory, so a reboot loses all records", plan->data);
 	*disk = (struct ks_disk){ .plan = plan, .dir = dir, .room = -1 };
 	disk->fd = openat(dir, "disk", O_RDWR | O_CLOEXEC);
-	if (disk->fd >= 0)
-		return check(disk);
-	return errno == ENOENT ? create(disk) : cannot(disk, "open");
+	if (disk->fd < 0 && errno != ENOENT)
+		return cannot(disk, "open");
+	ret = disk->fd < 0 ? create(disk) : check(disk);
+	if (ret == KB_OK && !plan->temporary && can_write_directly(disk->fd))
+		open_direct(disk);
+	return ret;
+}
+
+/* tools/vm/uml/patches/disk.patch describes the letters 'v' and 'f', and the parameters. */
+void ks_disk_arguments(const struct ks_disk *disk, struct ks_frame *line)
+{
+	struct ks_frame direct = { 0 };
+	struct statfs fs;
+
+	ks_word(line, "ubd1cd%c=/proc/self/fd/%d", disk->plan->temporary ? 'v' : 'f', disk->fd);
+	for (size_t i = 0; i < disk->direct_count; i++)
+		ks_word(&direct, "%d", disk->direct[i]);
+	if (disk->direct_count) {
+		argz_stringify(direct.body, direct.len, ',');
+		ks_word(line, "ubd.direct=%s", direct.body);
+	}
+	free(direct.body);
+	/* ZFS locks only the range that it frees, but a search for holes can wait for a commit. */
+	if (!fstatfs(disk->fd, &fs) && fs.f_type == ZFS_SUPER_MAGIC)
+		ks_word(line, "ubd.punch_kb=0");
 }
 
 static bool write_nodes(const struct ks_plan *plan)

@@ -11,11 +11,16 @@
 
 #include "plan.h"
 
+/* The journal of each node, and that of the file system, can write with FUA at the same time. */
+#define KS_DIRECT_MAX (KS_NODES_MAX + 1)
+
 /**
  * struct ks_disk - an open disk
  * @plan: the options
  * @dir: the data directory
  * @fd: the file, which is locked
+ * @direct: the same file with O_DIRECT and O_DSYNC, for the kernel's writes with FUA
+ * @direct_count: their number; without any, the disk offers no FUA
  * @size: its size
  * @is_new: it is "disk.new"
  * @room: the last KS_ROOM that the guest has got, or -1
@@ -24,6 +29,8 @@ struct ks_disk {
 	const struct ks_plan *plan;
 	int dir;
 	int fd;
+	int direct[KS_DIRECT_MAX];
+	size_t direct_count;
 	int64_t size;
 	bool is_new;
 	int64_t room;
@@ -31,6 +38,8 @@ struct ks_disk {
 
 /** ks_disk_open() - create, or check and grow the disk, and queue what the guest must do to it */
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir);
+/** ks_disk_arguments() - add the disk to the kernel's command line */
+void ks_disk_arguments(const struct ks_disk *disk, struct ks_frame *line);
 /** ks_disk_commit() - end a first start */
 int ks_disk_commit(struct ks_disk *disk);
 /** ks_disk_watch() - tell the guest of the host's free space; fails if the file is gone or cut */

@@ -21,6 +21,7 @@
 #include "tokens.h"
 
 #define REQUIRE		"listeners.require.authentication="
+#define GROUP_DELAY	"group.initial.rebalance.delay.ms"
 #define WEB_DISTANCE	216
 
 /**
@@ -203,6 +204,8 @@ static int queue_configs(const struct ks_plan *plan, bool tokens)
 	const char *text;
 
 	ks_control_set("config", REQUIRE "false");
+	if (plan->temporary && !kb_config_given(GROUP_DELAY))
+		ks_control_set("config", GROUP_DELAY "=0");
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
 		if (!strncmp(text, REQUIRE, strlen(REQUIRE)) || kb_config_is_file(text))
 			continue;

@@ -16,12 +16,15 @@
 
 #define DEVICE		"/dev/ubdb"
 #define RESERVED	"/sys/fs/ext4/ubdb/reserved_clusters"
+#define LOW_SPACE	"/sys/module/ubd/parameters/low_space"
 /* The headers have this from Linux 6.4 on. */
 #define EXT4_RESIZE	_IOW('f', 16, uint64_t)
 /* e2fsck ends with less if the file system is in order afterwards. */
 #define FSCK_FAILED	4
 /* ext4 keeps up to half of this for itself. */
 #define NEARLY_FULL	(32 << 20)
+/* If the host has less room than this, it gets freed space back without pauses for writers. */
+#define HOST_LOW	(256 << 20)
 
 static int disk_ioctl(unsigned long request, void *arg)
 {
@@ -40,15 +43,29 @@ static void repair(void)
 	errx(1, "the disk cannot be repaired; restore a backup into a new directory");
 }
 
+/*
+ * The module writes its logs back in small steps. Linux would write all dirty pages in one burst,
+ * so its limits lie above the module's, and a page expires only after the module's checkpoint.
+ */
+static void tune_cache(void)
+{
+	write_text("/proc/sys/vm/dirty_ratio", "50");
+	write_text("/proc/sys/vm/dirty_background_ratio", "25");
+	write_text("/proc/sys/vm/dirty_expire_centisecs", "9000");
+	/* The host reads ahead, too. With more, many lagging partitions would evict each other. */
+	write_text("/sys/block/ubdb/queue/read_ahead_kb", "256");
+}
+
 void disk_mount(void)
 {
 	uint64_t blocks = atoll(setting("grow") ?: "0");
 
+	tune_cache();
 	/* The host's files must not change what a disk looks like. */
 	setenv("MKE2FS_CONFIG", KS_PREFIX "/mke2fs.conf", 1);
 	if (setting("format"))
 		must_run_silently(ARGV("mke2fs", "-qF", "-t", "ext4", "-T", "default", "-m", "0",
-				       "-E", "lazy_journal_init=1", DEVICE));
+				       "-E", "lazy_journal_init=1,nodiscard", DEVICE));
 	else if (setting("fsck"))
 		repair();
 	unsetenv("MKE2FS_CONFIG");
@@ -108,7 +125,7 @@ void disk_describe(struct ks_frame *frame)
 	ks_word(frame, "%" PRIu64, (uint64_t)fs.f_blocks * fs.f_frsize);
 }
 
-/* Gives the host the space that was freed shortly before a crash. */
+/* Gives the host the space that was freed shortly before a stop or a crash. */
 void disk_trim(void)
 {
 	disk_ioctl(FITRIM, &(struct fstrim_range){ .len = UINT64_MAX, .minlen = 1 << 20 });
@@ -125,6 +142,7 @@ void disk_limit(int64_t room)
 	struct statvfs fs;
 	char line[32];
 
+	write_text(LOW_SPACE, room < HOST_LOW ? "1" : "0");
 	if (statvfs(DISK, &fs) || !*read_line(RESERVED, line, sizeof(line)))
 		return;
 	if (usual < 0)

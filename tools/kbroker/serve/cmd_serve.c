@@ -6,7 +6,7 @@
 
 static const struct kb_opt serve_opts[] = {
 	{ "data", 'd', "DIR", "directory of its disk (default: ~/.local/share/kbroker/serve)" },
-	{ "temporary", 0, NULL, "take free ports, and a disk that is gone afterwards" },
+	{ "temporary", 0, NULL, "use free ports, never sync, and delete the data on exit" },
 	{ "port", 'p', "PORT", "port for Kafka clients; 0 takes a free one (default: 9092)" },
 	{ "bind", 0, "ADDRESS", "address to listen on (default: localhost)" },
 	{ "advertise", 0, "HOST[:PORT]", "address that clients are told to connect to" },
