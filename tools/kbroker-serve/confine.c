@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <linux/landlock.h>
+#include <netinet/tcp.h>
 #include <sched.h>
 #include <seccomp.h>
 #include <stdlib.h>
@@ -95,7 +96,7 @@ static void enforce(int rules)
 	"getrlimit setrlimit sched_yield clock_nanosleep nanosleep timer_create timer_settime " \
 	"signalfd4 eventfd2 epoll_create epoll_create1 epoll_ctl epoll_wait epoll_pwait dup dup2 " \
 	"close_range memfd_create lseek pread64 pwrite64 preadv pwritev fsync fdatasync " \
-	"fallocate fadvise64 sendmsg sendmmsg stat fstat newfstatat"
+	"fallocate fadvise64 preadv2 sync_file_range stat fstat newfstatat"
 
 #define READING_CALLS "lstat statx statfs access faccessat readlink readlinkat getdents64"
 #define WRITING_CALLS \
@@ -129,6 +130,35 @@ static void allow_if(scmp_filter_ctx filter, int call, struct scmp_arg_cmp condi
 static void allow_reading(scmp_filter_ctx filter)
 {
 	allow_if(filter, SCMP_SYS(openat), LACKS(2, O_ACCMODE | O_CREAT | O_TRUNC));
+}
+
+/*
+ * The kernel accepts clients on the sockets that it inherits. It cannot make a TCP socket, bind or
+ * connect one, or make one listen.
+ */
+static void allow_serving(scmp_filter_ctx filter)
+{
+	static const struct {
+		int call;
+		int level;
+		int name;
+	} options[] = {
+		{ SCMP_SYS(getsockopt), SOL_SOCKET, SO_ERROR },
+		{ SCMP_SYS(getsockopt), SOL_TCP, TCP_INFO },
+		{ SCMP_SYS(setsockopt), SOL_SOCKET, SO_KEEPALIVE },
+		{ SCMP_SYS(setsockopt), SOL_SOCKET, SO_LINGER },
+		{ SCMP_SYS(setsockopt), SOL_TCP, TCP_KEEPCNT },
+		{ SCMP_SYS(setsockopt), SOL_TCP, TCP_KEEPIDLE },
+		{ SCMP_SYS(setsockopt), SOL_TCP, TCP_KEEPINTVL },
+		{ SCMP_SYS(setsockopt), SOL_TCP, TCP_USER_TIMEOUT },
+	};
+
+	allow(filter, "accept4");
+	allow_if(filter, SCMP_SYS(sendmsg), LACKS(2, MSG_FASTOPEN));
+	allow_if(filter, SCMP_SYS(sendmmsg), LACKS(3, MSG_FASTOPEN));
+	for (size_t i = 0; i < ARRAY_SIZE(options); i++)
+		check(seccomp_rule_add(filter, SCMP_ACT_ALLOW, options[i].call, 2,
+				       IS(1, options[i].level), IS(2, options[i].name)));
 }
 
 /* The kernel traps the calls of its programs with a further filter, and that outranks an errno. */
@@ -165,6 +195,7 @@ void ks_confine_kernel(const struct ks_plan *plan, int program)
 		enforce(rules);
 	}
 	allow(filter, KERNEL_CALLS);
+	allow_serving(filter);
 	allow_if(filter, SCMP_SYS(clone), LACKS(0, CLONE_NEWUSER));
 	allow_if(filter, SCMP_SYS(prlimit64), IS(0, 0));
 	/* One of a pair of datagram sockets could send to any other. */

@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -241,8 +240,7 @@ static void ready(struct launcher *l, const struct ks_frame *frame)
 	}
 	l->phase = RUNNING;
 	watch(l);
-	ks_control_flush(l->machine.control);
-	eventfd_write(l->machine.opened, 1);
+	ks_machine_open(&l->machine);
 	ks_directory_link(&l->plan, &l->dir);
 	ks_announce(&l->plan, frame, l->dir.link, !l->argv);
 	if (l->argv)
@@ -340,7 +338,7 @@ static int start(struct launcher *l)
 	ks_control_queue(&(struct ks_frame){ KS_START });
 	ks_console_open(&l->console, l->dir.fd);
 	l->clock_offset = clock_offset();
-	return ks_machine_start(&l->machine, &l->plan, &l->forwards, l->disk.fd, l->dir.lock);
+	return ks_machine_start(&l->machine, &l->plan, &l->forwards, &l->disk, l->dir.lock);
 }
 
 /* Without "--", a mistyped "exec" would start a broker. */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -18,12 +19,14 @@
 #include <unistd.h>
 
 #include "confine.h"
+#include "control.h"
 #include "kbroker.h"
 #include "machine.h"
 #include "network.h"
 
 /* The host limits this to net.core.wmem_max. */
 #define CARD_BUFFER (1 << 20)
+#define CONNECTIONS_MAX 16384
 
 int ks_machine_find(struct ks_machine *machine)
 {
@@ -108,8 +111,20 @@ static void run_network(const struct ks_machine *machine, const struct ks_plan *
 	_exit(0);
 }
 
+/* Clients must leave the kernel the descriptors that it needs to start programs. */
+static int max_connections(const struct ks_machine *machine)
+{
+	struct rlimit files;
+	rlim_t left;
+
+	getrlimit(RLIMIT_NOFILE, &files);
+	left = files.rlim_max - machine->served.count;
+	return MIN(left - MIN(left / 4, 1024), CONNECTIONS_MAX);
+}
+
 static char **command_line(const struct ks_machine *machine, const struct ks_plan *plan,
-			   const struct ks_forwards *forwards, int card, int disk)
+			   const struct ks_forwards *forwards, int card,
+			   const struct ks_disk *disk)
 {
 	static const char *const fixed[] = {
 		"kbroker-kernel", "nofiles", "seccomp=on", "lazyipi", "panic=-1", "oops=panic",
@@ -126,8 +141,9 @@ static char **command_line(const struct ks_machine *machine, const struct ks_pla
 	ks_word(&line, "mem=%" PRId64, plan->memory);
 	/* The letters mean read-only, without a further lock, and without a COW header. */
 	ks_word(&line, "ubd0rcd=/proc/self/fd/%d", machine->image);
-	ks_word(&line, "ubd1cd=/proc/self/fd/%d", disk);
+	ks_disk_arguments(disk, &line);
 	ks_word(&line, "vec0:transport=fd,fd=%d,gro=1,depth=16", card);
+	ks_word(&line, "hostsock.max_connections=%d", max_connections(machine));
 	if (!__builtin_cpu_supports("sse4.2") || !__builtin_cpu_supports("pclmul"))
 		ks_word(&line, "crc32.table=1");
 	/* Process 1 gets these as variables. */
@@ -143,7 +159,7 @@ static void run_kernel(const struct ks_machine *machine, const struct ks_plan *p
 {
 	struct rlimit files;
 
-	/* It has a socket for each of its programs. */
+	/* It has a socket for each of its programs and clients. */
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = files.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &files);
@@ -155,9 +171,23 @@ static void run_kernel(const struct ks_machine *machine, const struct ks_plan *p
 	err(1, "cannot run the kernel");
 }
 
-int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
-		     struct ks_forwards *forwards, int disk, int lock)
+/* The variable sends clients through libslirp, as a kernel without sockets.patch needs. */
+static void divide_sockets(const struct ks_forwards *all, struct ks_forwards *kernel,
+			   struct ks_forwards *network)
 {
+	bool slirp = getenv("KBROKER_SERVE_SLIRP");
+
+	for (const struct ks_forward *each = all->list; each < all->list + all->count; each++) {
+		bool own = each->port == KS_PORT_CONTROL || each->port == KS_PORT_SESSIONS;
+
+		ks_forwards_add(slirp || own ? network : kernel, each->fd, each->node, each->port);
+	}
+}
+
+int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
+		     struct ks_forwards *forwards, const struct ks_disk *disk, int lock)
+{
+	struct ks_forwards carried = { 0 };
 	int card[2], control[2], console[2];
 
 	machine->opened = eventfd(0, EFD_CLOEXEC);
@@ -170,25 +200,48 @@ int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
 	machine->console = console[0];
 	machine->control = control[0];
 	ks_forwards_add(forwards, control[1], 1, KS_PORT_CONTROL);
+	divide_sockets(forwards, &machine->served, &carried);
 	/* The kernel's programs become children of this process when it is killed. */
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
 
 	machine->kernel = ks_fork();
 	if (!machine->kernel) {
-		int kept[] = { machine->program, machine->image, card[0], disk, lock };
+		int kept[5 + KS_DIRECT_MAX + KS_FORWARDS_MAX] = {
+			machine->program, machine->image, card[0], disk->fd, lock
+		};
+		size_t count = 5;
 
-		detach(console[1], kept, ARRAY_SIZE(kept));
+		for (size_t i = 0; i < disk->direct_count; i++)
+			kept[count++] = disk->direct[i];
+		for (size_t i = 0; i < machine->served.count; i++)
+			kept[count++] = machine->served.list[i].fd;
+		detach(console[1], kept, count);
 		run_kernel(machine, plan, command_line(machine, plan, forwards, card[0], disk));
 	}
 	machine->network = machine->kernel < 0 ? -1 : ks_fork();
 	if (!machine->network)
-		run_network(machine, plan, forwards, console[1], card[1], lock);
+		run_network(machine, plan, &carried, console[1], card[1], lock);
 	if (machine->network < 0)
 		return kb_fail(errno, NULL, "cannot start a process: %s", strerror(errno));
 	close(card[0]);
 	close(card[1]);
 	close(console[1]);
 	return KB_OK;
+}
+
+void ks_machine_open(const struct ks_machine *machine)
+{
+	for (size_t i = 0; i < machine->served.count; i++) {
+		const struct ks_forward *served = &machine->served.list[i];
+		struct ks_frame frame = { KS_SOCKET };
+
+		ks_word(&frame, "%d", served->fd);
+		ks_word(&frame, "%d", served->node);
+		ks_word(&frame, "%d", served->port);
+		ks_control_queue(&frame);
+	}
+	ks_control_flush(machine->control);
+	eventfd_write(machine->opened, 1);
 }
 
 static void kill_group(pid_t *leader)

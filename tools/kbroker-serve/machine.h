@@ -5,6 +5,7 @@
 
 #include <sys/types.h>
 
+#include "disk.h"
 #include "ports.h"
 
 /**
@@ -16,6 +17,7 @@
  * @control: the connection to the guest's process 1
  * @console: the output of both processes
  * @opened: an eventfd that tells the network that the ports are open
+ * @served: the sockets that the kernel serves itself, with its descriptors
  */
 struct ks_machine {
 	int program;
@@ -25,6 +27,7 @@ struct ks_machine {
 	int control;
 	int console;
 	int opened;
+	struct ks_forwards served;
 };
 
 /** ks_machine_find() - open the kernel and its root */
@@ -32,7 +35,10 @@ int ks_machine_find(struct ks_machine *machine);
 
 /** ks_machine_start() - start both processes, which keep @lock open */
 int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
-		     struct ks_forwards *forwards, int disk, int lock);
+		     struct ks_forwards *forwards, const struct ks_disk *disk, int lock);
+
+/** ks_machine_open() - let the clients in, once the ports listen */
+void ks_machine_open(const struct ks_machine *machine);
 
 /** ks_machine_kill() - cut the power, and wait until all its processes have ended */
 void ks_machine_kill(struct ks_machine *machine);
