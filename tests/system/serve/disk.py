@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The disk's file: its size, and what a start does if it is missing or damaged."""
+"""The disk's file: its size, freed space, reads, and a start when it is missing or damaged."""
 import os
+import re
 
 from serve_clients import Ledger
-from serve_lib import HOME, MIB, PATIENCE, Broker, call, ends, is_open, run, sh
+from serve_lib import HOME, MIB, PATIENCE, Broker, call, ends, is_open, run, sh, traced
 from tap import equal, say
-from waits import comes_true
+from waits import comes_true, wait_for
 
 DISK = HOME / "data/disk"
 ledger = Ledger()
 
 
-def taken():
-    return DISK.stat().st_blocks * 512 // MIB
+def taken(disk=DISK):
+    return disk.stat().st_blocks * 512 // MIB
 
 
 def mebibytes(broker):
@@ -36,6 +37,50 @@ def sizes():
     ends("it does not shrink", call("-d", "data", "--disk-size", "1G", "--", "true"), 0, "shrink")
     equal("the file keeps its size", DISK.stat().st_size, 2048 * MIB)
     say("needs_recovery" not in sh("dumpe2fs", "-h", DISK), "a stop leaves the file system clean")
+
+
+def free(broker, size):
+    broker.sh(f"""cd /var/lib/kbroker; dd if=/dev/zero of=ballast bs=1M count={size}
+        sync; rm ballast; sync""")
+
+
+def freeing():
+    punches = ("-e", "trace=fallocate,clock_nanosleep")
+    with Broker("-d", "data") as broker:
+        before = taken()
+        with traced(broker, *punches, "-e", f"inject=fallocate:delay_enter={2 * PATIENCE}s",
+                    threads="ubd-discard") as trace:
+            free(broker, 32)
+            wait_for(lambda: "fallocate" in trace.read_text(), PATIENCE)
+            equal("writers go on while the host frees space", ledger.write(), 0)
+        wait_for(lambda: taken() < before + 8, PATIENCE)
+        with traced(broker, *punches, threads="ubd-discard") as trace, ledger.writing():
+            free(broker, 32)
+            step = rf", {MIB}\) += 0\nclock_nanosleep"
+            say(comes_true(lambda: len(re.findall(step, trace.read_text())) >= 16, PATIENCE),
+                "it does so in small steps with pauses", trace.read_text())
+    broker = Broker("-d", "freeing")
+    with traced(broker, *punches, "-e", "inject=fallocate:delay_enter=1s", threads="ubd-discard"):
+        with broker:
+            free(broker, 100)
+    disk = broker.data / "disk"
+    say(taken(disk) > 32, "a stop does not wait for that", taken(disk))
+    with Broker("-d", "freeing"):
+        say(comes_true(lambda: taken(disk) < 16, PATIENCE), "the next start frees the rest")
+
+
+def reading():
+    with Broker("-d", "data") as broker:
+        file, uncache = "/var/lib/kbroker/random", "sync; echo 1 >/proc/sys/vm/drop_caches"
+        digest = broker.sh(f"dd if=/dev/urandom bs=1M count=8 | tee {file} | md5sum; {uncache}")
+        for part, offset in (("all", DISK.stat().st_size), ("none", 0)):
+            with open(DISK, "rb") as disk:
+                os.posix_fadvise(disk.fileno(), offset, 0, os.POSIX_FADV_DONTNEED)
+            equal(f"a file is read with {part} of it in the host's cache",
+                  broker.sh(f"md5sum <{file}; {uncache}"), digest)
+        with traced(broker, "-e", "trace=preadv2", "-e", "inject=preadv2:retval=512"):
+            equal("and with only the start of each request there",
+                  broker.sh(f"md5sum <{file}; rm {file}"), digest)
 
 
 def copy(name):
@@ -94,4 +139,4 @@ def no_broker():
         ledger.check("it starts after a repair with --no-broker")
 
 
-run(sizes, damage, missing, no_broker)
+run(sizes, freeing, reading, damage, missing, no_broker)

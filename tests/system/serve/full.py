@@ -43,6 +43,8 @@ def reserve():
         equal("writers are refused within the reserve", wait_for(ledger.write, PATIENCE, 0.001),
               KAFKA_STORAGE_ERROR)
         ledger.check("readers go on")
+        equal("freed space now returns without pauses",
+              broker.sh("cat /sys/module/ubd/parameters/low_space"), "1\n")
     with Broker(*OPTIONS) as broker:
         ledger.check("the broker stops and starts within the reserve")
         broker.sh("kbroker topic alter old --config retention.ms=1 --config file.delete.delay.ms=0")
@@ -80,4 +82,17 @@ def last_block():
         ledger.check("nor does one that is killed while it waits")
 
 
-run(first_start, reserve, last_block)
+def temporary():
+    leave(200)
+    ledger.acknowledged.clear()
+    with Broker("--temporary", "--port", 9092, "-t", "t", env={"TMPDIR": str(SMALL)}) as broker:
+        with ledger.writing():
+            ledger.grows(5)
+            fill_unnoticed(broker)
+            equal("a temporary broker answers on a full disk", broker.sh("echo here"), "here\n")
+            leave(200)
+            ledger.grows(20)
+        ledger.check("and goes on when there is room")
+
+
+run(first_start, reserve, last_block, temporary)

@@ -4,8 +4,11 @@
 This process is the machine's disk, which has a volatile cache, and the client that notes the
 acknowledgements. It kills the machine right after the first start, and again under load. Boots are
 dear, so it also keeps what cuts at other moments would leave, and recovers that on the host.
-With --without-sync, fdatasync() does nothing in the machine, and the test must fail.
+
+As a control, the writes with FUA lose their sync in a last boot, and cuts must then lose records.
+With --without-sync, fdatasync() does nothing either, in all boots, and the test must fail.
 """
+import contextlib
 import os
 import random
 import shutil
@@ -16,8 +19,9 @@ import threading
 
 from disks_lib import DISK_BYTES
 from serve_clients import Ledger
+from serve_disk import JOURNAL_SYNCS, without_dsync
 from serve_lib import TOP, UID, WORK, Broker, Launcher, directory, processes, run, sh
-from tap import diag
+from tap import diag, say
 from waits import wait_for
 
 sys.path.insert(0, str(TOP / "tools/vm/qemu"))
@@ -40,7 +44,7 @@ def boot(*options):
         "--cpu", "max,erms=off,la57=off", "--forward", "9092:9092", "--share", WORK / "bin",
         "--env", f"KB_VOLATILE_DISKS=10.0.2.2:{listener.getsockname()[1]}", "--",
         "python3", TOP / "tests/system/serve/power_machine.py", WORK / "bin/kbroker-serve",
-        *options, *sys.argv[3:], program=[TOP / "tools/vm/qemu/run"], cwd=TOP,
+        without_dsync(), *options, *sys.argv[3:], program=[TOP / "tools/vm/qemu/run"], cwd=TOP,
         env=os.environ | {"TMPDIR": str(WORK)})
     wait_for(lambda: "is running" in machine.said() or machine.process.poll() is not None, 1200)
     machine.says("is running")
@@ -77,20 +81,47 @@ def cuts():
     diag(f"{len(ledger.acknowledged)} records were acknowledged")
 
 
+@contextlib.contextmanager
+def recovered(name):
+    shutil.rmtree("cut", ignore_errors=True)
+    with open("image", "wb") as image:
+        image.truncate(DISK_BYTES)
+        for number, data in rack.images[name][0].items():
+            os.pwrite(image.fileno(), data, number * disks.SECTOR)
+    sh("e2fsck", "-y", "-E", "journal_only", "image")
+    sh("debugfs", "-R", f"rdump /new/data {directory('cut')}", "image")
+    sh("fallocate", "--dig-holes", "cut/data/disk")
+    sh("chown", "-R", UID, "cut")
+    with Broker("--data", "cut/data", "--no-web"):
+        yield
+
+
 def recoveries():
     for name, count in counts.items():
-        with open("image", "wb") as image:
-            image.truncate(DISK_BYTES)
-            for number, data in rack.images[name][0].items():
-                os.pwrite(image.fileno(), data, number * disks.SECTOR)
-        sh("e2fsck", "-y", "-E", "journal_only", "image")
-        sh("debugfs", "-R", f"rdump /new/data {directory('cut')}", "image")
-        sh("fallocate", "--dig-holes", "cut/data/disk")
-        sh("chown", "-R", UID, "cut")
-        with Broker("--data", "cut/data", "--no-web"):
+        with recovered(name):
             ledger.check(f"{name} loses nothing", count)
-        shutil.rmtree("cut")
+
+
+def control():
+    def loses(name):
+        with recovered(name):
+            lost = ledger.lost(counts[name])
+        diag(f"{name} loses {len(lost)} of {counts[name]} records")
+        return lost
+
+    with rack.lock:
+        rack.erase()
+    ledger.acknowledged.clear()
+    machine, names = boot("--format", "--without-fua"), []
+    with ledger.writing():
+        ledger.grows(JOURNAL_SYNCS)
+        # A cut right after a flush loses nothing.
+        for number in range(1, 9):
+            ledger.grows(7)
+            names.append(keep(f"at moment {number} of the control", 0))
+        cut(machine)
+    say(any(map(loses, names)), "a cut loses records if the writes with FUA are not synced")
 
 
 threading.Thread(target=serve_disks, daemon=True).start()
-run(cuts, recoveries)
+run(cuts, recoveries, control)

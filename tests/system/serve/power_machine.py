@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""power_machine.py LAUNCHER [--format] [--without-sync]: what the machine of power.py runs."""
+"""power_machine.py LAUNCHER LIBRARY [--format] [--without-fua] [--without-sync]
+
+The machine of power.py runs this. LIBRARY takes O_DSYNC away from the launcher.
+"""
 import subprocess
 import sys
 
@@ -15,8 +18,11 @@ subprocess.run(("mount", "-o", "commit=3000,noauto_da_alloc,noinit_itable", devi
                check=True)
 with open("/proc/sys/vm/dirty_writeback_centisecs", "w", encoding="ascii") as file:
     file.write("0")
+environment = {"HOME": "/nonexistent"}
+if "--without-fua" in sys.argv or "--without-sync" in sys.argv:
+    environment["LD_PRELOAD"] = sys.argv[2]
 if "--without-sync" in sys.argv:
     take_away(FDATASYNC, 0)
 subprocess.run((sys.argv[1], "--data", "/mnt/new/data", "--bind", "0.0.0.0", "--no-web", "--topic",
                 "t", "--disk-size", "256M", "--config", "log.segment.bytes=1048576"),
-               user=65534, group=65534, env={"HOME": "/nonexistent"}, check=True)
+               user=65534, group=65534, env=environment, check=True)

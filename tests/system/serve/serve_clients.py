@@ -96,9 +96,13 @@ class Ledger:
             done.set()
         thread.join()
 
+    def lost(self, count=None, port=9092):
+        """Returns the missing offsets among all acknowledged records, or the first @count."""
+        wanted, found = self.acknowledged[:count], stored(port)
+        return [offset for offset, value in wanted if found.get(offset) != value]
+
     def check(self, name, count=None, port=9092):
         """The broker must have all acknowledged records, or the first @count of them."""
         wanted = self.acknowledged[:count]
-        found = stored(port)
-        lost = [offset for offset, value in wanted if found.get(offset) != value]
+        lost = self.lost(len(wanted), port)
         say(wanted and not lost, name, f"{len(lost)} of {len(wanted)} are lost: {lost[:20]}")

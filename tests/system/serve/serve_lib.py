@@ -165,14 +165,17 @@ class Broker(Launcher):
 
 
 @contextlib.contextmanager
-def traced(broker, *options):
-    """Attaches strace to the kernel's threads, and gives the file of its output."""
+def traced(broker, *options, threads=""):
+    """Attaches strace to the kernel's threads whose names match, and gives its output's file."""
     output = WORK / "trace"
-    with subprocess.Popen(("strace", "-f", "-o", output, "-e", "signal=none", *options, "-p",
-                           str(broker.child("kernel"))), stderr=subprocess.PIPE) as tracer:
+    tasks = [f"-p{task.name}" for task in Path(f"/proc/{broker.child('kernel')}/task").iterdir()
+             if re.match(threads, (task / "comm").read_text())]
+    with subprocess.Popen(("strace", "-o", output, "-e", "signal=none", *options, *tasks),
+                          stderr=subprocess.PIPE) as tracer:
         try:
-            if b"attached" not in (line := tracer.stderr.readline()):
-                raise RuntimeError(line)
+            for _ in tasks:
+                if b"attached" not in (line := tracer.stderr.readline()):
+                    raise RuntimeError(line)
             yield output
         finally:
             tracer.terminate()

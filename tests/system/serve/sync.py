@@ -1,42 +1,134 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""An acknowledgement follows an fdatasync() on the host, and a failure there ends the broker."""
+"""An acknowledgement follows a sync on the host, and a failure there ends the broker."""
 import contextlib
 import re
 
 from serve_clients import Ledger
-from serve_lib import Broker, ends, run, traced
-from tap import equal
+from serve_disk import JOURNAL_SYNCS, synchronous, without_dsync
+from serve_lib import (AS_USER, HOME, PATIENCE, UID, WORK, Broker, call, directory, ends, run, sh,
+                       traced)
+from tap import equal, say, skip
+from waits import wait_for
 
-ledger = Ledger(100)
+HAS_FUA = sh("findmnt", "-no", "FSTYPE", "-T", HOME).split()[-1] in ("ext2", "ext3", "ext4", "xfs")
+# The journal takes only the small records.
+SMALL, LARGE = 100, 200000
+ledger = Ledger(SMALL)
+
+
+def how_synced(trace, value, direct):
+    """Returns "FUA", or "flush" if an fdatasync() began after the write had ended, or None."""
+    written, running = False, {}
+    for thread, line in re.findall(r"(?m)^(?:(\d+) +)?(.+)", trace):
+        if begun := re.match(r"(\w+)\((\d+)<[^>]*/disk>", line):
+            running[thread] = begun[1], int(begun[2]), value in line, written
+        if thread in running and re.search(r"\) += \d+( \(DELAYED\))?$", line[-80:]):
+            name, fd, has_value, follows = running.pop(thread)
+            if has_value and fd in direct:
+                return "FUA"
+            if name == "fdatasync" and follows:
+                return "flush"
+            written |= has_value
+    return None
+
+
+def syncs(broker, writer, count):
+    """Writes records, and returns the ways in which they were synced at their acknowledgement."""
+    ways, direct = set(), synchronous(broker)
+    # strace prints a result before the call returns. The delays let an early answer arrive first.
+    with traced(broker, "-y", "-s", "1000000", "-e", "trace=pwritev,fdatasync", "-e",
+                "inject=fdatasync:delay_enter=50ms", "-e", "inject=pwritev:delay_enter=10ms",
+                threads="ubd") as trace:
+        for _ in range(count):
+            error, calls = writer.write(), trace.read_text()
+            ways.add(error or how_synced(calls, writer.acknowledged[-1][1][:20].decode(), direct))
+    return ways
+
+
+def warm_up(broker, writer):
+    """Writes until the records go through the journal."""
+    for _ in range(JOURNAL_SYNCS):
+        writer.write()
+    if synchronous(broker):
+        wait_for(lambda: syncs(broker, writer, 1) == {"FUA"}, PATIENCE)
 
 
 def order():
-    def is_synced():
-        error, calls = ledger.write(), trace.read_text()
-        since = calls.partition(ledger.acknowledged[-1][1][:20].decode())[2]
-        return not error and bool(re.search(r"fdatasync\(\d+<.*/disk>\) += 0", since))
+    with Broker("--topic", "t") as broker:
+        equal("the disk offers FUA if the host has ext4 or XFS",
+              broker.sh("cat /sys/block/ubdb/queue/fua"), f"{HAS_FUA:d}\n")
+        equal("each first record is written and then synced before it is acknowledged",
+              syncs(broker, ledger, 5) - {"FUA"}, {"flush"})
+        warm_up(broker, ledger)
+        ways = syncs(broker, ledger, 30)
+        say(ways <= {"FUA", "flush"} and ("FUA" in ways) == HAS_FUA,
+            "so is each one in the journal, with a single call if the disk has FUA", ways)
+        equal("and each large one", syncs(broker, Ledger(LARGE), 3), {"flush"})
+        with traced(broker, "-e", "trace=sync_file_range", threads="ubd") as trace:
+            Ledger(LARGE).write()
+            wait_for(lambda: "= 0" in trace.read_text(), PATIENCE)
+        equal("the host's write-back is started without a wait, which could take a flush's error",
+              set(re.findall(r"SYNC_FILE_RANGE_(\w+)", trace.read_text())), {"WRITE"})
 
-    # strace prints a result before the call returns. The delay lets an early answer arrive first.
-    with Broker("--topic", "t") as broker, \
-            traced(broker, "-y", "-s", "1000000", "-e", "trace=pwritev,fdatasync",
-                   "-e", "inject=fdatasync:delay_enter=50ms") as trace:
-        equal("each record is written and then synced before it is acknowledged",
-              [is_synced() for _ in range(30)], [True] * 30)
+
+def without_fua():
+    sh("mount", "-t", "tmpfs", "-o", f"uid={UID}", "memory", directory("memory"))
+    with Broker("--data", "memory/data", "--topic", "t") as broker:
+        warm_up(broker, Ledger(SMALL))
+        equal("on other file systems each record gets a flush", syncs(broker, Ledger(SMALL), 10),
+              {"flush"})
+
+
+def control():
+    with Broker("-d", "control", "-t", "t", env={"LD_PRELOAD": str(without_dsync())}) as broker:
+        warm_up(broker, Ledger(SMALL))
+        say(None in syncs(broker, Ledger(SMALL), 30), "this test notices FUA without its sync")
+
+
+def direct_writes():
+    """dd overwrites a block as the journal does, and nothing else uses the disk."""
+    def overwrite(value):
+        broker.sh(f"echo {value} | dd of={file} bs=4096 oflag=direct,dsync conv=notrunc,sync")
+
+    file = "/var/lib/kbroker/block"
+    with Broker("--no-broker", "--host-files") as broker:
+        overwrite("first")
+        for fault in ("error=EINVAL", "error=ENOSPC", "retval=512"):
+            with traced(broker, "-y", "-e", "trace=pwritev,fdatasync", "-e",
+                        f"inject=pwritev:{fault}:when=1+2", threads="ubd-fua") as trace:
+                overwrite(fault)
+                equal(f"a direct write with {fault} is repeated through the cache, and synced",
+                      how_synced(trace.read_text(), fault, synchronous(broker)), "flush")
+        with traced(broker, "-e", "trace=fdatasync", "-e",
+                    f"inject=fdatasync:delay_enter={2 * PATIENCE}s", threads="ubd-flush") as trace:
+            broker.sh(f"trap '' HUP; echo | dd of={file}2 conv=fsync &>/dev/null &")
+            wait_for(lambda: "fdatasync" in trace.read_text(), PATIENCE)
+            overwrite("last")
+            equal("a direct write passes a flush, and replaces what the host has cached",
+                  broker.sh(f"head -n 1 {file}"), "last\n")
 
 
 def failures():
-    for call, error in (("fdatasync", "EIO"), ("fdatasync", "ENOSPC"), ("pwritev", "EIO")):
-        broker = Broker()
-        ledger.write()
-        count = len(ledger.acknowledged)
-        with traced(broker, "-e", f"trace={call}", "-e", f"inject={call}:error={error}:when=1"):
+    for name, error, size, threads in (
+            ("fdatasync", "EIO", LARGE, "ubd-flush"), ("fdatasync", "ENOSPC", LARGE, "ubd-flush"),
+            ("pwritev", "EIO", LARGE, "ubd-(write|background)"),
+            ("pwritev", "EIO", SMALL, "ubd-fua" if HAS_FUA else "ubd")):
+        broker, writer = Broker(), Ledger(size)
+        warm_up(broker, ledger)
+        with traced(broker, "-e", f"trace={name}", "-e", f"inject={name}:error={error}:when=1",
+                    threads=threads):
             with contextlib.suppress(EOFError, ConnectionError):
-                ledger.write()
-            ends(f"one {error} of {call} ends the broker", broker.end(), 1,
+                writer.write()
+            ends(f"one {error} of {name} in {threads} ends the broker", broker.end(), 1,
                  "Input/output error" if error == "EIO" else "No space left")
-        equal("that record is not acknowledged", len(ledger.acknowledged), count)
+        equal("that record is not acknowledged", len(writer.acknowledged), 0)
+    strace = ("strace", "-o", WORK / "start", "-e", "inject=fdatasync:error=EIO")
+    ends("a start fails if it cannot sync what the last broker has left in the host's cache",
+         call("--", "true", program=(*strace, *AS_USER, "kbroker-serve")), 1, "cannot sync")
     with Broker():
-        ledger.check("the next start has all that were")
+        ledger.check("the next start has all acknowledged records")
 
 
-run(order, failures)
+if not HAS_FUA:
+    skip("writes with FUA", f"{HOME} is on neither ext4 nor XFS")
+run(order, without_fua, *((control, direct_writes) if HAS_FUA else ()), failures)

@@ -1,9 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """--temporary, and a command that runs beside the broker."""
 import os
+import re
 import signal
 
-from serve_lib import HOME, PATIENCE, TMP, Launcher, call, ends, processes, run, spawn
+from serve_clients import Ledger
+from serve_disk import synchronous
+from serve_lib import (AS_USER, HOME, PATIENCE, TMP, WORK, Broker, Launcher, call, ends, processes,
+                       run, spawn, write)
 from tap import equal, say
 from waits import comes_true
 
@@ -51,4 +55,33 @@ def twenty():
     equal("nothing is left, not even of the killed launcher", leftovers(), [])
 
 
-run(command, accidents, twenty)
+def no_syncs():
+    ledger, trace = Ledger(20000), WORK / "syncs"
+    strace = ("strace", "-Dfy", "-o", trace, "-e", "signal=none", "-e", "trace=pwritev,/sync")
+    with Broker("--temporary", "--port", 9092, "--no-web", "-t", "t",
+                program=(*strace, *AS_USER, "kbroker-serve")) as broker:
+        with ledger.writing():
+            ledger.grows(50)
+        broker.sh("sync; echo 1 >/proc/sys/vm/drop_caches")
+        ledger.check("the records come back from the disk")
+        equal("no descriptor syncs its writes", synchronous(broker), set())
+    # The trapped calls of programs inside show, too, but they have no files of the host.
+    calls = re.findall(rf"(?m)^\d+ +(\w+)\(\d+<{WORK}", trace.read_text())
+    equal("the disk is written, and nothing is synced", set(calls), {"pwritev"})
+
+
+def configs():
+    delay = "group.initial.rebalance.delay.ms"
+    file = write("server.properties", f"{delay}=78\n")
+    for name, value, *options in (("a new group is not delayed", 0, "--temporary"),
+                                  ("--config wins", 77, "--temporary", "-c", f"{delay}=77"),
+                                  ("so does a file", 78, "--temporary", "-c", file),
+                                  ("other brokers have Kafka's delay", 3000)):
+        with Broker("--no-web", *options) as broker:
+            text = broker.sh("kbroker broker describe --configs")
+        equal(f"{name}, with the usual flush.policy",
+              dict(re.findall(rf"({delay}|log.flush.policy)\W+(\w+)", text)),
+              {delay: str(value), "log.flush.policy": "sync"})
+
+
+run(command, accidents, twenty, no_syncs, configs)
