@@ -64,11 +64,45 @@ def beyond_loopback():
          "no address 192.0.2.9")
 
 
+def rules_by_host():
+    """Release 0.5.0 had only libslirp, so the ACLs that it has stored must fit both ways."""
+    def is_served(source):
+        try:
+            return bool(advertised(connect(host=source, source=source)))
+        except (EOFError, ConnectionError):
+            return False
+
+    sources = {"127.0.0.1": "10.0.2.2", "127.0.0.9": "10.0.2.2", LAN: LAN, CLASHING: "10.0.2.4"}
+    if HAS_IPV6:
+        sources |= {"::1": "10.0.2.2", LAN6: "10.0.2.4"}
+    hosts = sorted(set(sources.values()))
+    options = ("--data", "rules", "--bind", "*", "--no-web", *(f"--topic={each}" for each in hosts),
+               "-c", "authorizer.class.name=StandardAuthorizer")
+    for way, env in (("network", {"KBROKER_SERVE_SLIRP": "1"}), ("kernel", {})):
+        with Broker(*options, "-c", "max.connections.per.ip=100", env=env) as broker:
+            for host in hosts if env else ():
+                broker.sh(f"kbroker acl add 'User:*' write topic:{host} --host {host}")
+            clients = {source: connect(host=source, source=source) for source in sources}
+            equal(f"through the {way}, each client matches only the ACL of its host",
+                  {source: [host for host in hosts if not client.produce(host, 0, batch())[0]]
+                   for source, client in clients.items()},
+                  {source: [host] for source, host in sources.items()})
+            equal("that process has their sockets",
+                  set(re.findall(r"pid=(\d+)", sh("ss", "-Htnp", "sport = 9092"))),
+                  {str(broker.child(way))})
+            if not env:
+                rows = map(str.split, broker.sh("cat /proc/hostsock").splitlines()[1:])
+                equal("/proc/hostsock has their true addresses",
+                      {row[2].rpartition(":")[0].strip("[]") for row in rows}, set(sources))
+            broker.sh("kbroker broker alter --config max.connections.per.ip=2")
+            equal("all clients on loopback share one limit by host",
+                  [is_served("127.0.0.10"), is_served(LAN)], [False, True])
+
+
 def ipv6():
     if not HAS_IPV6:
         skip("IPv6", "the host has none")
         return
-    sh("ip", "address", "add", LAN6, "dev", "lo", "nodad")
     with Broker("--bind", "*") as broker:
         seen_as(broker, LAN6, "10.0.2.4")
         seen_as(broker, LAN, LAN)
@@ -83,4 +117,6 @@ def ipv6():
 
 for address in (LAN, CLASHING):
     sh("ip", "address", "add", address, "dev", "lo")
-run(loopback, beyond_loopback, ipv6)
+if HAS_IPV6:
+    sh("ip", "address", "add", LAN6, "dev", "lo", "nodad")
+run(loopback, beyond_loopback, rules_by_host, ipv6)

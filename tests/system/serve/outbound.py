@@ -1,16 +1,54 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Connections from inside: none by default, and with --outbound a mirror and a backup to S3."""
+import re
 import select
+import shutil
 import socket
 
 from s3_lib import MISSING, Server, find_rclone, write_config
 from serve_clients import Ledger, stored
-from serve_lib import PATIENCE, WORK, Broker, run, sh, write
+from serve_lib import AS_USER, HOME, PATIENCE, WORK, Broker, call, run, sh, write
 from tap import equal, say, skip
 from waits import comes_true, wait_for
 
 # The test gives this address to the loopback device of its own network.
 LAN = "192.0.2.1"
+# This program takes the kernel's place, under its filter. The broker's port does not listen yet, so
+# only the filter keeps that socket from connecting to the test's server at PORT.
+PROBE = r"""
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <string.h>
+
+#define TRY(name, call) printf("%s=%s\n", name, (call) < 0 ? strerrorname_np(errno) : "done")
+#define SET(level, name) TRY(#name, setsockopt(fd, level, name, &on, sizeof(on)))
+
+int main(void)
+{
+    struct sockaddr_in to = { AF_INET, htons(PORT), { htonl(INADDR_LOOPBACK) } };
+    struct mmsghdr message = { { &to, sizeof(to) } };
+    int fd = 0, on = 1, info;
+
+    while (fd < 100 && getsockopt(fd, SOL_TCP, TCP_INFO, &info, &(socklen_t){ sizeof(info) }))
+        fd++;
+    SET(SOL_TCP, TCP_USER_TIMEOUT);
+    SET(SOL_TCP, TCP_FASTOPEN_CONNECT);
+    SET(SOL_TCP, TCP_ULP);
+    SET(SOL_IP, IP_OPTIONS);
+    SET(SOL_SOCKET, SO_REUSEPORT);
+    TRY("socket", socket(AF_INET, SOCK_STREAM, 0));
+    TRY("connect", connect(fd, &to, sizeof(to)));
+    TRY("sendto", sendto(fd, "", 0, MSG_FASTOPEN, &to, sizeof(to)));
+    TRY("sendmsg", sendmsg(fd, &message.msg_hdr, MSG_FASTOPEN));
+    TRY("sendmmsg", sendmmsg(fd, &message, 1, MSG_FASTOPEN));
+    message.msg_hdr.msg_flags = MSG_FASTOPEN;
+    TRY("msg_flags", sendmmsg(fd, &message, 1, MSG_NOSIGNAL));
+    TRY("bind", bind(fd, &to, sizeof(to)));
+    TRY("listen", listen(fd, 1));
+}
+"""
 
 
 def reaches(broker, protocol, host, seconds):
@@ -34,6 +72,20 @@ def connections():
         equal("--outbound reaches the host's loopback and other addresses",
               [way for way in ways if reaches(broker, *way, 60)], ways)
         equal("it gives no files", broker.exec("test", "-e", WORK)[0], 1)
+
+
+def inherited_sockets():
+    refused = ("TCP_FASTOPEN_CONNECT TCP_ULP IP_OPTIONS SO_REUSEPORT socket connect sendto sendmsg "
+               "sendmmsg bind listen").split()
+    copy = shutil.copytree(WORK / "bin", WORK / "probe")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        sh("gcc", "-static", "-D_GNU_SOURCE", f"-DPORT={server.getsockname()[1]}", "-o",
+           copy / "linux", write("probe.c", PROBE))
+        call("--data", "probed", program=(*AS_USER, copy / "kbroker-serve"))
+        equal("the kernel's filter lets it use its ports only to serve",
+              dict(re.findall(r"(\w+)=(\w+)", (HOME / "probed/kernel.log").read_text())),
+              dict.fromkeys(refused, "EPERM") | {"TCP_USER_TIMEOUT": "done", "msg_flags": "EPIPE"})
+        say(not select.select([server], [], [], 0)[0], "no connection has come out")
 
 
 def mirror():
@@ -69,4 +121,4 @@ def s3():
             ledger.check("a backup to S3 is restored in another broker")
 
 
-run(connections, mirror, s3)
+run(connections, inherited_sockets, mirror, s3)
