@@ -36,8 +36,9 @@ class BackupSteps:
             shutil.rmtree(folder, ignore_errors=True)
 
     @staticmethod
-    def saved(machine, number, topic):
-        return records_in(machine.do("log", "dump", PLACE, "--backup", number, "--topic", topic, *FORMAT))
+    def saved(machine, number, topic, place=PLACE):
+        return records_in(machine.do("log", "dump", place, "--backup", number, "--topic", topic,
+                                     *FORMAT))
 
     def step_hold(self, machine, topic):
         """The first backup at its place meets a transaction that is an hour old, with acknowledged records behind it."""
@@ -50,8 +51,15 @@ class BackupSteps:
             held.append(txn_begin(fd, 900_000))
             os.write(fd, record(b"held", timestamp=int(time.time() - 3600) * 1000))
             os.fsync(fd)
+            earlier = len(self.load.acked[topic, 0])
             self.load.write_all()
-            if not self.command(machine, ["backup", f"{PLACE}.held/{len(self.steps)}"]).status:
+            behind = {value for _, value, _ in self.load.acked[topic, 0][earlier:]}
+            place = f"{PLACE}.held/{len(self.steps)}"
+            if self.command(machine, ["backup", place]).status:
+                return
+            # The fencing of its node aborts the transaction, and then the backup can be complete.
+            there = set(self.saved(machine, 1, topic, place).values())
+            if not behind or behind - there:
                 raise Broken(2, "the backup takes a hanging transaction for an open one")
         except OSError as error:
             self.note(f"no transaction: {error}")
