@@ -159,9 +159,11 @@ class Broker(Launcher):
         with open(self.data / "kernel.log", errors="replace") as log:
             status = None if failure else self.end(signal.SIGTERM)[0]
             messages = log.read()
-        if failure or status or re.search(os.environ["KB_COMPLAINTS"], messages):
+        # Only the end of a long text is printed, so a complaint's start is passed separately.
+        complaint = re.search(rf"({os.environ['KB_COMPLAINTS']})(.*\n){{0,25}}", messages)
+        if failure or status or complaint:
             say(False, "the broker stops cleanly, without a complaint of its kernel", status,
-                self.said(), messages)
+                self.said(), complaint[0] if complaint else "", messages)
 
 
 @contextlib.contextmanager

@@ -278,7 +278,7 @@ def one_broker():
                 "--certificate", write("server.pem", pem)) as broker:
         if KASAN:
             equal("the kernel has two processors, KASAN and lockdep", broker.sh(
-                "nproc; grep -cw kasan_report /proc/kallsyms; grep debug_locks /proc/lockdep_stats"
+                "nproc; grep -cm1 __asan_load /proc/kallsyms; grep debug_locks /proc/lockdep_stats"
             ).split(), ["2", "1", "debug_locks:", "1"])
         for _ in range(BATCHES):
             connect().produce("t", 0, LARGE)
