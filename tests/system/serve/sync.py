@@ -111,6 +111,7 @@ def direct_writes():
 def failures():
     for name, error, size, threads in (
             ("fdatasync", "EIO", LARGE, "ubd-flush"), ("fdatasync", "ENOSPC", LARGE, "ubd-flush"),
+            ("sync_file_range", "ENOSPC:delay_enter=1s", LARGE, "ubd-(write|background)"),
             ("pwritev", "EIO", LARGE, "ubd-(write|background)"),
             ("pwritev", "EIO", SMALL, "ubd-fua" if HAS_FUA else "ubd")):
         broker, writer = Broker(), Ledger(size)
