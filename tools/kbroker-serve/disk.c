@@ -3,6 +3,7 @@
 #include <argz.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <linux/magic.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -178,6 +180,50 @@ static void open_direct(struct ks_disk *disk)
 	}
 }
 
+static bool has_journal_named(const char *device, const char *suffix)
+{
+	char *pattern = kb_asprintf("/proc/fs/jbd2/%s%s", device, suffix);
+	glob_t found = { 0 };
+	int err = glob(pattern, 0, NULL, &found);
+
+	globfree(&found);
+	free(pattern);
+	return !err;
+}
+
+/* An internal journal is listed as DEVICE-INODE. If /proc or /sys is hidden, the answer is no. */
+static bool has_external_journal(int fd)
+{
+	char path[PATH_MAX], target[PATH_MAX], task = '<';
+	const char *device;
+	struct stat st;
+	bool has_task;
+
+	if (fstat(fd, &st))
+		return false;
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev));
+	if (!realpath(path, target))
+		return false;
+	device = strrchr(target, '/') + 1;
+	snprintf(path, sizeof(path), "/sys/fs/ext4/%.64s/journal_task", device);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	has_task = read(fd, &task, 1) == 1 && task != '<';
+	close(fd);
+	return has_task && has_journal_named("", "*") && !has_journal_named(device, "-*");
+}
+
+/* Before Linux 7.3, a sync after a write into a hole may flush only the journal's device. */
+static void warn_of_external_journal(const struct ks_disk *disk)
+{
+	struct utsname host;
+
+	if (!uname(&host) && strverscmp(host.release, "7.3") < 0 && has_external_journal(disk->fd))
+		kb_warn("%s is on ext4 with an external journal, so a power cut can lose records",
+			disk->plan->data);
+}
+
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 {
 	struct statfs fs;
@@ -191,9 +237,12 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 	if (disk->fd < 0 && errno != ENOENT)
 		return cannot(disk, "open");
 	ret = disk->fd < 0 ? create(disk) : check(disk);
-	if (ret == KB_OK && !plan->temporary && can_write_directly(disk->fd))
+	if (ret != KB_OK || plan->temporary)
+		return ret;
+	warn_of_external_journal(disk);
+	if (can_write_directly(disk->fd))
 		open_direct(disk);
-	return ret;
+	return KB_OK;
 }
 
 /* tools/vm/uml/patches/disk.patch describes the letters 'v' and 'f', and the parameters. */
@@ -202,7 +251,11 @@ void ks_disk_arguments(const struct ks_disk *disk, struct ks_frame *line)
 	struct ks_frame direct = { 0 };
 	struct statfs fs;
 
-	ks_word(line, "ubd1cd%c=/proc/self/fd/%d", disk->plan->temporary ? 'v' : 'f', disk->fd);
+	/* "kbroker selftest" recognizes a temporary disk by its serial number. */
+	if (disk->plan->temporary)
+		ks_word(line, "ubd1cdv=/proc/self/fd/%d,,kbroker-temp", disk->fd);
+	else
+		ks_word(line, "ubd1cdf=/proc/self/fd/%d", disk->fd);
 	for (size_t i = 0; i < disk->direct_count; i++)
 		ks_word(&direct, "%d", disk->direct[i]);
 	if (disk->direct_count) {

@@ -70,6 +70,13 @@ def no_syncs():
     equal("the disk is written, and nothing is synced", set(calls), {"pwritev"})
 
 
+def selftest():
+    with Broker("--temporary", "--no-web") as broker:
+        text = broker.sh("kbroker selftest --dir /var/lib/kbroker")
+    say("never synced" in text and "may not be durable" in text,
+        "the selftest says that the disk is never synced", text)
+
+
 def configs():
     delay = "group.initial.rebalance.delay.ms"
     file = write("server.properties", f"{delay}=78\n")
@@ -84,4 +91,4 @@ def configs():
               {delay: str(value), "log.flush.policy": "sync"})
 
 
-run(command, accidents, twenty, no_syncs, configs)
+run(command, accidents, twenty, no_syncs, selftest, configs)

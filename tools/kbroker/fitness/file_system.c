@@ -102,6 +102,9 @@ static void add_disk(struct walk walk, const char *dir)
 	/* The page cache of its file is a loop device's cache, whatever it reports. */
 	loop = kb_fit_read(dir, "loop/backing_file", file, sizeof(file));
 	if (!loop && says(dir, "queue/write_cache", "write through")) {
+		if (says(dir, "serial", "kbroker-temp"))
+			kb_fit_lower(fs, KB_FIT_UNKNOWN,
+				     "is on kbroker-serve's temporary disk, which is never synced");
 		fs->volumes[walk.volume].opaque = true;
 		return;
 	}
