@@ -167,7 +167,7 @@ def full_with_deleted_topic():
         for _ in range(4):
             device.write(b"x" * 500000 + b"\n")
     kbroker("topic", "delete", "old")
-    write(10, b"x" * 30000)
+    write(8, b"x" * 30000)
     cut()
     fill_disk()
     start()
@@ -181,7 +181,7 @@ def full(how, *words):
     kbroker("broker", "stop")
     start()
     join()
-    write(10, b"x" * 30000)
+    write(8, b"x" * 30000)
     cut()
     fill_disk()
     start()

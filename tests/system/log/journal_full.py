@@ -44,18 +44,18 @@ def has_failed(*partition):
 
 
 def counts():
-    return {lines_of(path).count(LINE) for path in glob.glob(f"{DEV}/t/[0-9]")}
+    return {lines_of(path).count(LINE) for path in glob.glob(f"{DEV}/t/[0-9]*")}
 
 
 def cut_and_fill(partitions):
-    """Leaves 1 MB of each partition only in the journal. More would be written back."""
+    """Leaves 250 kB of each partition only in the journal. More would be written back."""
     paths = topic("t", partitions)
     for index, path in enumerate(paths):
         wait_for(lambda: write(path, b"short\n") or glob.glob(f"{DIR}/t-{index}/journal.*"),
                  pause=0.01)
         write(path, b"short\n", 3)
     for path in paths:
-        write(path, LINE, 20)
+        write(path, LINE, 5)
     fd = os.open(DISK, os.O_RDONLY)
     fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, NO_LOG_FLUSH)
     os.close(fd)
@@ -66,24 +66,24 @@ def cut_and_fill(partitions):
 
 
 def within_reserve():
-    cut_and_fill(3)
+    cut_and_fill(12)
     say(not has_failed(), "the reserve is enough to replay 3 MB")
-    equal("no record is lost", counts(), {20})
+    equal("no record is lost", counts(), {5})
 
 
 def beyond_reserve():
     write(topic("old"), LINE * 10, 10)
     kbroker("broker", "stop")
     start()
-    cut_and_fill(7)
-    say(has_failed("6"), "a larger replay lacks space")
-    for words in ("t", "6", "--offset", "1"), ("old", "0", "--offset", "100"):
+    cut_and_fill(28)
+    say(has_failed("27"), "a larger replay lacks space")
+    for words in ("t", "27", "--offset", "1"), ("old", "0", "--offset", "100"):
         done = command("kbroker", "partition", "delete-records", *words, check=False)
         say(not done.returncode, f"records of {words[0]} can be deleted", done.stderr)
     kbroker("broker", "stop")
     start()
     say(not has_failed(), "the next start has room")
-    equal("no record is lost", counts(), {20})
+    equal("no record is lost", counts(), {5})
 
 
 os.mkdir(DISK)
@@ -91,7 +91,7 @@ os.mkdir(DISK)
 command("truncate", "-s", "400M", IMAGE)
 LOOP = command("losetup", "--show", "-f", IMAGE).stdout.strip()
 for steps in within_reserve, beyond_reserve:
-    command("mkfs.ext4", "-qF", "-b", "4096", "-m", "0", "-N", "256", "-J", "size=4", LOOP)
+    command("mkfs.ext4", "-qF", "-b", "4096", "-m", "0", "-N", "1024", "-J", "size=4", LOOP)
     command("mount", LOOP, DISK)
     try:
         os.mkdir(DIR)

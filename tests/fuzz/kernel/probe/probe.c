@@ -24,6 +24,7 @@
 #include "groups/group_internal.h"
 #include "server/server.h"
 #include "share/queue.h"
+#include "storage/file.h"
 #include "txn/txn_internal.h"
 #include "probe.h"
 
@@ -184,11 +185,23 @@ PROBE_WRAP(void, mutex_unlock, struct mutex *lock)
 	probe_yield();
 }
 
-PROBE_WRAP(int, vfs_fsync, struct file *file, int datasync)
+static int probe_disturb_sync(void)
 {
 	if (probe_takes(PROBE_SLOW))
 		msleep(MSEC_PER_SEC);
-	return probe_takes(PROBE_SYNC) ? -EIO : __real_vfs_fsync(file, datasync);
+	return probe_takes(PROBE_SYNC) ? -EIO : 0;
+}
+
+PROBE_WRAP(int, vfs_fsync, struct file *file, int datasync)
+{
+	return probe_disturb_sync() ?: __real_vfs_fsync(file, datasync);
+}
+
+/* A direct round of the journal does not call vfs_fsync(). A failed sync can leave its bytes. */
+PROBE_WRAP(int, kbr_file_write_synced, struct kbr_file *file, const void *buf, size_t len,
+	   loff_t pos)
+{
+	return __real_kbr_file_write_synced(file, buf, len, pos) ?: probe_disturb_sync();
 }
 
 /* ---- memory ---- */
