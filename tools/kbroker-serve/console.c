@@ -30,6 +30,17 @@ static void take_disk_event(const char *event, int err)
 		kb_fail(err, NULL, "the host's disk has failed: %s", strerror(err));
 }
 
+/* tools/vm/uml/patches/sockets.patch prints each reason at most once a minute. */
+static void take_waiting_clients(const char *reason)
+{
+	if (!strcmp(reason, "memory"))
+		kb_warn("new clients wait, because slow clients hold too much memory: "
+			"close those, or raise --memory");
+	else
+		kb_warn("new clients wait, because too many connections are open: close some, "
+			"or raise the hard limit of open files (ulimit -Hn) for up to 16,384");
+}
+
 static void take_line(struct ks_console *console, char *line)
 {
 	char event[8];
@@ -41,6 +52,8 @@ static void take_line(struct ks_console *console, char *line)
 		take_disk_event(event, err);
 		return;
 	}
+	if (sscanf(line, "[%*[^]]] hostsock: clients wait for %7s", event) == 1)
+		take_waiting_clients(event);
 	if (!*line || console->has_panicked)
 		return;
 	console->has_panicked = strstr(line, "] Kernel panic");

@@ -111,15 +111,20 @@ static void run_network(const struct ks_machine *machine, const struct ks_plan *
 	_exit(0);
 }
 
-/* Clients must leave the kernel the descriptors that it needs to start programs. */
-static int max_connections(const struct ks_machine *machine)
+/*
+ * Clients must leave the kernel its own descriptors, and one for each program, or fork() fails in
+ * the guest. Each port can have a few connections beyond the common limit.
+ */
+static void limit_connections(struct ks_frame *line, int ports, int nodes)
 {
+	int reserve = ports <= 8 ? 8 : 2;
+	rlim_t kept = 56 + 8 * nodes + ports * (1 + reserve);
 	struct rlimit files;
-	rlim_t left;
 
 	getrlimit(RLIMIT_NOFILE, &files);
-	left = files.rlim_max - machine->served.count;
-	return MIN(left - MIN(left / 4, 1024), CONNECTIONS_MAX);
+	ks_word(line, "hostsock.port_reserve=%d", reserve);
+	ks_word(line, "hostsock.max_connections=%d",
+		files.rlim_max > kept ? (int)MIN(files.rlim_max - kept, CONNECTIONS_MAX) : 0);
 }
 
 static char **command_line(const struct ks_machine *machine, const struct ks_plan *plan,
@@ -143,7 +148,7 @@ static char **command_line(const struct ks_machine *machine, const struct ks_pla
 	ks_word(&line, "ubd0rcd=/proc/self/fd/%d", machine->image);
 	ks_disk_arguments(disk, &line);
 	ks_word(&line, "vec0:transport=fd,fd=%d,gro=1,depth=16", card);
-	ks_word(&line, "hostsock.max_connections=%d", max_connections(machine));
+	limit_connections(&line, machine->served.count, plan->nodes);
 	if (!__builtin_cpu_supports("sse4.2") || !__builtin_cpu_supports("pclmul"))
 		ks_word(&line, "crc32.table=1");
 	/* Process 1 gets these as variables. */

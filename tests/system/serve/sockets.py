@@ -169,7 +169,7 @@ def memory_pressure(broker):
     usual, clients = broker.sh(f"cat {setting}; echo 1 >{setting}").strip(), stalled(PLAIN, 150)
     clients += stalled(PLAIN, 1)
     unsent = [each for _, each in connections(broker)]
-    say(unsent[-1] < 40000 < max(unsent), "with many stalled clients, the queues shrink", unsent)
+    say(unsent[-1] < 40000 < max(unsent), "with many stalled clients, a new queue is small", unsent)
     say(tcp_bytes() - before < sum(unsent) / 2, "they leave the memory of TCP to the nodes")
     broker.sh(f"echo 0 >{setting}")
     for port in (PLAIN, TLS):
@@ -177,6 +177,33 @@ def memory_pressure(broker):
         equal(f"port {port} is served with the smallest queues",
               (client.produce("plain", 0, LARGE)[0], gets_all(fetching(client))), (0, True))
     broker.sh(f"echo {usual} >{setting}")
+    setting = "/sys/module/hostsock/parameters/full_percent"
+    usual, new = broker.sh(f"cat {setting}; echo 1 >{setting}").strip(), asking(connect())
+    say(broker.says("new clients wait.*--memory") and not has_news(new),
+        "when the queues hold too much, a new client waits, with a warning")
+    for client in clients:
+        reset(client.socket)
+    say(new.receive(), "it is served when the stalled clients have left")
+    broker.sh(f"echo {usual} >{setting}")
+
+
+def late_readers(broker):
+    """The answers fit into the host's send buffer, but not into the client's receive buffer."""
+    sizes = Path("/proc/sys/net/ipv4/tcp_wmem")
+    usual = sizes.read_text()
+    sizes.write_text(f"4096 {4 * MIB} {4 * MIB}")
+    clients = stalled(PLAIN, 1) + [fetching(client_of(TLS))]
+    for client in clients:
+        socket.socket.shutdown(client.socket, socket.SHUT_WR)
+    all_released(broker, "clients that half-close and do not read are left to the host")
+    say(all(map(gets_all, clients)), "they get their whole answers later")
+    quiet, talker = stalled(PLAIN, 2)
+    flood(talker).socket.settimeout(PATIENCE)
+    broker.sh("kbroker broker restart")
+    all_released(broker, "a restart leaves unread answers to the host")
+    say(gets_all(quiet), "such an answer arrives")
+    say(gets_all(talker), "it also arrives if the broker has left input unread")
+    sizes.write_text(usual)
 
 
 def socket_calls(broker, action):
@@ -211,6 +238,7 @@ def no_descriptors(broker):
             "without descriptors, old clients are served and a new one waits")
     tries, seconds = trace.read_text().count("EMFILE"), time.monotonic() - began
     say(tries <= 2 + 25 * seconds, "the kernel pauses between its tries", tries, seconds)
+    say(broker.exec("true")[0], "a program fails to start")
     limit(resource.getrlimit(resource.RLIMIT_NOFILE)[1])
     say(new.receive(), "the client is served when there are descriptors again")
 
@@ -240,6 +268,7 @@ def program(broker):
     with traced(broker, "-e", "trace=setsockopt") as trace, connect().socket as peer:
         equal("its blocking accept() returns the addresses", said(),
               f"10.0.2.2 {peer.getsockname()[1]} 10.0.2.15 {PLAIN}")
+        equal("select() reports no further client", said(), "0")
         wanted = {"SO_KEEPALIVE": "1", "TCP_KEEPIDLE": "71", "TCP_KEEPINTVL": "72",
                   "TCP_KEEPCNT": "73", "TCP_USER_TIMEOUT": "740000"}
         say(comes_true(lambda: dict(re.findall(r"(\w+), \[(\d+)\], 4\) += 0",
@@ -293,17 +322,26 @@ def one_broker():
             stalls(broker, port, kind)
             resets(broker, port, kind)
             half_close(port, kind)
-        for step in (idle, memory_pressure, no_descriptors, listeners, program):
+        for step in (idle, memory_pressure, no_descriptors, late_readers, listeners, program):
             step(broker)
             all_released(broker, f"no connection is left after {step.__name__}()")
 
 
 def few_descriptors():
+    def over_ipv6():
+        return broker.sh("cat /proc/hostsock").count("[::1]")
+
     with Broker(*OPTIONS, "--port", PLAIN,
-                program=("prlimit", "--nofile=256", *AS_USER, "kbroker-serve")) as broker:
-        clients = [asking(connect()) for _ in range(300)]
-        wait_for(lambda: sum(map(has_news, clients)) >= 190, PATIENCE)
-        say(len(connections(broker)) <= 192, "too many clients leave descriptors for programs")
+                program=("prlimit", "--nofile=512", *AS_USER, "kbroker-serve")) as broker:
+        clients = [asking(connect()) for _ in range(520)]
+        say(broker.says("new clients wait.*ulimit -Hn"), "too many clients cause a warning")
+        equal("they leave a small reserve of descriptors", len(connections(broker)), 430)
+        equal("it is enough for 20 programs", broker.sh("echo 1" + " | cat" * 20), "1\n")
+        others = [socket.create_connection(("::1", PLAIN)) for _ in range(9)]
+        say(comes_true(lambda: over_ipv6() == 8, PATIENCE), "another port has its own reserve")
+        for _ in range(10):
+            clients.pop(0).close()
+        say(comes_true(lambda: over_ipv6() == len(others), PATIENCE), "the ports take turns")
         for client in clients[:-1]:
             client.close()
         say(clients[-1].receive(), "a waiting client is served when others have left")

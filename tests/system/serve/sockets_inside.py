@@ -20,6 +20,7 @@ with listener.accept()[0] as peer:
                         (socket.TCP_KEEPCNT, 73), (socket.TCP_USER_TIMEOUT, 740000)):
         peer.setsockopt(socket.SOL_TCP, name, value)
     print(*peer.getpeername(), *peer.getsockname())
+    print(len(select.select([listener], [], [], 0)[0]))
     poll = select.poll()
     poll.register(peer, select.POLLRDHUP)
     poll.poll()
