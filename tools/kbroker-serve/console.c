@@ -34,11 +34,9 @@ static void take_disk_event(const char *event, int err)
 static void take_waiting_clients(const char *reason)
 {
 	if (!strcmp(reason, "memory"))
-		kb_warn("new clients wait, because slow clients hold too much memory: "
-			"close those, or raise --memory");
+		kb_warn("new clients wait for memory: close slow clients, or raise --memory");
 	else
-		kb_warn("new clients wait, because too many connections are open: close some, "
-			"or raise the hard limit of open files (ulimit -Hn) for up to 16,384");
+		kb_warn("new clients wait: close connections (16,384 at most) or raise ulimit -Hn");
 }
 
 static void take_line(struct ks_console *console, char *line)
