@@ -192,7 +192,10 @@ def late_readers(broker):
     sizes = Path("/proc/sys/net/ipv4/tcp_wmem")
     usual = sizes.read_text()
     sizes.write_text(f"4096 {4 * MIB} {4 * MIB}")
-    clients = stalled(PLAIN, 1) + [fetching(client_of(TLS))]
+    # Kernel TLS cannot be switched on for a connection that is already half closed.
+    secure = asking(client_of(TLS))
+    secure.receive()
+    clients = stalled(PLAIN, 1) + [fetching(secure)]
     for client in clients:
         socket.socket.shutdown(client.socket, socket.SHUT_WR)
     all_released(broker, "clients that half-close and do not read are left to the host")
