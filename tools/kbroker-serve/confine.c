@@ -144,7 +144,6 @@ static void allow_serving(scmp_filter_ctx filter)
 		int name;
 	} options[] = {
 		{ SCMP_SYS(getsockopt), SOL_SOCKET, SO_ERROR },
-		{ SCMP_SYS(getsockopt), SOL_TCP, TCP_INFO },
 		{ SCMP_SYS(setsockopt), SOL_SOCKET, SO_KEEPALIVE },
 		{ SCMP_SYS(setsockopt), SOL_SOCKET, SO_LINGER },
 		{ SCMP_SYS(setsockopt), SOL_TCP, TCP_KEEPCNT },

@@ -29,9 +29,9 @@ int main(void)
 {
     struct sockaddr_in to = { AF_INET, htons(PORT), { htonl(INADDR_LOOPBACK) } };
     struct mmsghdr message = { { &to, sizeof(to) } };
-    int fd = 0, on = 1, info;
+    int fd = 0, on = 1;
 
-    while (fd < 100 && getsockopt(fd, SOL_TCP, TCP_INFO, &info, &(socklen_t){ sizeof(info) }))
+    while (fd < 100 && setsockopt(fd, SOL_TCP, TCP_KEEPCNT, &on, sizeof(on)))
         fd++;
     SET(SOL_TCP, TCP_USER_TIMEOUT);
     SET(SOL_TCP, TCP_FASTOPEN_CONNECT);
