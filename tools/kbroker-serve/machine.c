@@ -138,6 +138,8 @@ static char **command_line(const struct ks_machine *machine, const struct ks_pla
 		"hostname=kbroker-serve",
 		/* These shorten the boot. */
 		"lpj=5000000", "loop.max_loop=0",
+		/* Nothing inside has a memory limit of its own, and the accounting takes time. */
+		"cgroup_disable=memory",
 	};
 	struct ks_frame line = { 0 }, ports = { 0 };
 
