@@ -24,8 +24,8 @@ SECTIONS = {
     "Latency at 10,000 records per second: ms (less is better)": [
         ("median, 100 partitions", "paced-100", "p50_us"),
         *by_partitions("p99, ", "paced", "p99_us")[1:]],
-    "Cost (less is better)": [
-        ("CPU µs per record at that rate", "paced-100", "cpu_us"),
+    "Cost: CPU at that rate, start and memory (less is better)": [
+        ("CPU µs/record, 100 partitions", "paced-100", "cpu_us"),
         ("start to the first record, s", "start", "seconds"), ("idle memory, MiB", "start", "mib")],
 }
 

@@ -25,10 +25,11 @@ from serve_clients import METADATA, advertised, connect
 from serve_filter import LANDLOCK_CREATE_RULESET, take_away
 from serve_lib import (AS_USER, BUILD, MIB, PATIENCE, TOP, WORK, Broker, run, sh, spawn, traced,
                        write)
-from tap import diag, equal, say
+from tap import diag, equal, say, skip
 from waits import comes_true, wait_for
 
 KASAN = "--kasan" in sys.argv
+HAS_IPV6 = "::1/128" in sh("ip", "address")
 PLAIN, TLS = 9092, 9192
 VALUE = os.urandom(MIB // 4)
 LARGE, BATCHES = batch([VALUE]), 4
@@ -338,13 +339,17 @@ def few_descriptors():
                 program=("prlimit", "--nofile=512", *AS_USER, "kbroker-serve")) as broker:
         clients = [asking(connect()) for _ in range(520)]
         say(broker.says("new clients wait.*ulimit -Hn"), "too many clients cause a warning")
-        equal("they leave a small reserve of descriptors", len(connections(broker)), 430)
+        equal("they leave a small reserve of descriptors", len(connections(broker)),
+              430 if HAS_IPV6 else 439)
         equal("it is enough for 20 programs", broker.sh("echo 1" + " | cat" * 20), "1\n")
-        others = [socket.create_connection(("::1", PLAIN)) for _ in range(9)]
-        say(comes_true(lambda: over_ipv6() == 8, PATIENCE), "another port has its own reserve")
-        for _ in range(10):
-            clients.pop(0).close()
-        say(comes_true(lambda: over_ipv6() == len(others), PATIENCE), "the ports take turns")
+        if HAS_IPV6:
+            others = [socket.create_connection(("::1", PLAIN)) for _ in range(9)]
+            say(comes_true(lambda: over_ipv6() == 8, PATIENCE), "another port has its own reserve")
+            for _ in range(10):
+                clients.pop(0).close()
+            say(comes_true(lambda: over_ipv6() == len(others), PATIENCE), "the ports take turns")
+        else:
+            skip("two ports of one listener", "this host has no IPv6")
         for client in clients[:-1]:
             client.close()
         say(clients[-1].receive(), "a waiting client is served when others have left")
