@@ -24,7 +24,6 @@
 #include "groups/group_internal.h"
 #include "server/server.h"
 #include "share/queue.h"
-#include "storage/file.h"
 #include "txn/txn_internal.h"
 #include "probe.h"
 
