@@ -205,8 +205,10 @@ static int create(struct ks_plan *plan)
 
 static int cannot_use(const struct ks_plan *plan, int err)
 {
-	return kb_fail(err, plan->temporary ? "TMPDIR names another place" :
-					      "--data takes another directory",
+	const char *hint = plan->temporary ? "TMPDIR names another place" :
+					     "--data takes another directory";
+
+	return kb_fail(err, err == ENOSPC || err == EDQUOT ? "free some space on the host" : hint,
 		       "cannot use the directory %s: %s", plan->data, strerror(err));
 }
 

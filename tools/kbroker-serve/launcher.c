@@ -192,6 +192,8 @@ static void take_signal(struct launcher *l, int signals)
 		return;
 	}
 	l->signalled_ms = kb_mono_ms();
+	dprintf(l->console.log, "kbroker-serve: stopping for signal %u from process %u\n",
+		info.ssi_signo, info.ssi_pid);
 	if (l->command) {
 		/* A terminal sends Ctrl-C to the command itself. */
 		if (info.ssi_signo != SIGINT || info.ssi_code != SI_KERNEL)
