@@ -92,6 +92,8 @@ def direct_writes():
 
     file = "/var/lib/kbroker/block"
     with Broker("--no-broker", "--host-files") as broker:
+        # A new mtime can wait for a commit, and the zeroing of inode tables flushes within one.
+        broker.sh("mount -o remount,noinit_itable,lazytime /var/lib/kbroker")
         overwrite("first")
         for fault in ("error=EINVAL", "error=ENOSPC", "retval=512"):
             with traced(broker, "-y", "-e", "trace=pwritev,fdatasync", "-e",
