@@ -122,6 +122,9 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 	} else if (!strcmp(key, "broker.tls")) {
 		fits = number(value, 1, &n);
 		conf->self.clients_tls = n;
+	} else if (!strcmp(key, "nat")) {
+		fits = number(value, 1, &n);
+		conf->nat = n;
 	} else if (!strcmp(key, "level")) {
 		fits = number(value, KBD_LEVEL, &n);
 		conf->level = n;
@@ -222,6 +225,19 @@ bool kbd_conf_read_life(const char *dir, u32 *life)
 	return true;
 }
 
+static int take_defaults(struct kbd_conf *conf, char *why)
+{
+	static const char name[] = "KBROKERD_DEFAULTS";
+	char words[1024], *rest = words;
+	int err = 0;
+
+	if (!text(getenv(name) ?: "", words, sizeof(words)))
+		return refuse(why, -EINVAL, "%s is too long", name);
+	for (unsigned int at = 1; rest && !err; at++)
+		err = take_line(take_node, conf, strsep(&rest, KT_SPACES), name, at, why);
+	return err;
+}
+
 int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 {
 	static const u8 none[sizeof(conf->self.cluster)];
@@ -234,6 +250,9 @@ int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 	conf->level = KBD_LEVEL;
 	if (!text(dir, conf->dir, sizeof(conf->dir)))
 		return refuse(why, -ENAMETOOLONG, "the path of the directory is too long");
+	err = take_defaults(conf, why);
+	if (err)
+		return err;
 	snprintf(path, sizeof(path), "%s/daemon.conf", dir);
 	file = fopen(path, "re");
 	if (!file)

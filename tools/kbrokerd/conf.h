@@ -31,6 +31,7 @@
  * @bootstrap: this daemon creates the cluster
  * @level: feature level of the cluster that this daemon creates
  * @endpoint: broker.address, broker.port, broker.host, broker.host.port, rack
+ * @nat: the local address of an accepted connection is of no use to other nodes
  * @session_ms: session.timeout.ms, 0 for the default
  * @election_ms: election.timeout.ms, 0 for the default
  * @log_wait_ms: log.wait.ms, 0 for the default
@@ -46,6 +47,7 @@ struct kbd_conf {
 	bool bootstrap;
 	u32 level;
 	struct kbd_endpoint endpoint;
+	bool nat;
 	unsigned int session_ms;
 	unsigned int election_ms;
 	unsigned int log_wait_ms;

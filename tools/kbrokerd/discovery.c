@@ -644,7 +644,8 @@ void kbd_discovery_accepted(struct kbd_discovery *discovery, const uv_tcp_t *tcp
 	int len = sizeof(own);
 	struct place *place;
 
-	if (peer->purpose == KBD_FOR_RAFT && !uv_tcp_getsockname(tcp, (struct sockaddr *)&own, &len) &&
+	if (peer->purpose == KBD_FOR_RAFT && !discovery->daemon->conf.nat &&
+	    !uv_tcp_getsockname(tcp, (struct sockaddr *)&own, &len) &&
 	    !uv_ip_name((struct sockaddr *)&own, ip, sizeof(ip)) && !kbd_is_loopback(ip)) {
 		strcpy(discovery->reached, ip);
 		follow_name(discovery);
