@@ -83,11 +83,18 @@ static void print_text(FILE *out, const struct ks_plan *plan, const char *token,
 	if (plan->web.count)
 		fprintf(out, "  Web page        %s\n", web_page(plan, token));
 	fprintf(out, "  Data            %s\n", plan->data);
+	if (plan->machine != KS_USER_MODE)
+		fprintf(out, "  Runs in         %s\n",
+			plan->machine == KS_KVM ? "a virtual machine with KVM" :
+			"an emulated virtual machine, which is slow; KVM is not in use");
 	print_commands(out, plan, by_port);
 }
 
 static void print_json(FILE *out, const struct ks_plan *plan, const char *token)
 {
+	static const char *const machines[] = {
+		[KS_USER_MODE] = "user-mode", [KS_KVM] = "kvm", [KS_EMULATED] = "emulated",
+	};
 	struct kb_json js;
 
 	kb_json_init(&js, out, false);
@@ -107,6 +114,7 @@ static void print_json(FILE *out, const struct ks_plan *plan, const char *token)
 	kb_json_array_end(&js);
 	kb_json_string(&js, "web", web_page(plan, token));
 	kb_json_string(&js, "data", plan->data);
+	kb_json_string(&js, "machine", machines[plan->machine]);
 	kb_json_s64(&js, "pid", getpid());
 	kb_json_object_end(&js);
 	kb_json_finish(&js);

@@ -10,16 +10,19 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "boot_files.h"
 #include "client.h"
 #include "directory.h"
 #include "kbroker.h"
 #include "listeners.h"
-#include "machine.h"
+#include "process.h"
 #include "serve/program.h"
 
 /* The status of "exec" if it could not run the command to its end, as with timeout and Docker */
 #define EXEC_FAILED	125
 #define STATUS_WAIT_MS	20000
+/* An emulated cluster takes longer than that to start. */
+#define QEMU_WAIT_MS	120000
 
 enum { GOES_ON = -1, LOST = -2, SILENT = -3 };
 
@@ -303,9 +306,13 @@ int ks_ask(const struct ks_frame *request, int timeout_ms)
 int kb_serve_status(int argc, char **argv)
 {
 	struct ks_frame request = { kb_opt_has("check") ? KS_CHECK : KS_STATUS };
+	struct ks_boot_files files;
+	bool has_qemu;
 
 	ks_word(&request, "%s", kb.json ? "status-json" : kb.quiet ? "" : "status");
-	return ks_ask(&request, STATUS_WAIT_MS);
+	ks_fill_standard_descriptors();
+	has_qemu = ks_boot_files_open(&files) && files.arch;
+	return ks_ask(&request, has_qemu ? QEMU_WAIT_MS : STATUS_WAIT_MS);
 }
 
 int kb_serve_advertise(int argc, char **argv)

@@ -271,8 +271,6 @@ static int check(const struct ks_plan *plan)
 		return kb_usage("a node of --cluster has one broker, not --nodes %d", plan->nodes);
 	if (plan->temporary)
 		return kb_usage("--temporary never syncs, so it cannot be a node of --cluster");
-	if (getenv("KBROKER_SERVE_SLIRP"))
-		return kb_usage("--cluster does not work with KBROKER_SERVE_SLIRP");
 	return KB_OK;
 }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* seccomp and Landlock for the kernel and the network; see confine.h. */
+/* seccomp and Landlock for the machine's processes; see confine.h. */
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/fs.h>
 #include <linux/landlock.h>
 #include <netinet/tcp.h>
 #include <sched.h>
@@ -13,6 +14,7 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -73,6 +75,26 @@ static void allow_directory(int rules, const char *path, uint64_t rights)
 	close(fd);
 }
 
+/* Does nothing if @path is missing. */
+static void allow_if_present(int rules, const char *path, uint64_t rights)
+{
+	int fd = open(path, O_PATH | O_CLOEXEC);
+	struct stat st;
+
+	if (!fstat(fd, &st))
+		allow_file(rules, fd,
+			   rights & ~(S_ISDIR(st.st_mode) ? 0 : LANDLOCK_ACCESS_FS_READ_DIR));
+	close(fd);
+}
+
+static void allow_shared_files(int rules, const struct ks_plan *plan)
+{
+	if (plan->host_files)
+		allow_directory(rules, "/", READ);
+	for (char **share = plan->shares; *share; share++)
+		allow_directory(rules, *share, all_rights() & ~LANDLOCK_ACCESS_FS_EXECUTE);
+}
+
 static void enforce(int rules)
 {
 	if (syscall(SYS_landlock_restrict_self, rules, 0))
@@ -99,6 +121,18 @@ static void enforce(int rules)
 	"close_range memfd_create lseek pread64 pwrite64 preadv pwritev fsync fdatasync " \
 	"fallocate fadvise64 preadv2 sync_file_range stat fstat newfstatat"
 
+#define THREAD_CALLS "set_robust_list rseq clock_nanosleep nanosleep"
+#define DISK_CALLS "pread64 pwrite64 fdatasync fallocate fadvise64 lseek fstatfs"
+
+#define QEMU_CALLS \
+	"execve arch_prctl set_tid_address sigaltstack rt_sigtimedwait rt_sigpending sigreturn " \
+	"uname sysinfo getuid geteuid getgid getegid getrlimit getrusage clock_getres membarrier " \
+	"sched_getaffinity sched_yield signalfd4 eventfd2 pipe2 epoll_create1 epoll_ctl " \
+	"epoll_wait epoll_pwait dup dup2 dup3 memfd_create lseek pread64 preadv stat fstat " \
+	"newfstatat fstatfs getsockname getpeername getsockopt"
+/* QEMU's server of 9p needs these beside the user-mode kernel's calls for a share. */
+#define QEMU_WRITING_CALLS "pwrite64 pwritev fsync fdatasync fchownat"
+
 #define READING_CALLS "lstat statx statfs access faccessat readlink readlinkat getdents64"
 #define WRITING_CALLS \
 	"openat mkdir mkdirat rmdir unlink unlinkat rename renameat renameat2 link linkat " \
@@ -106,6 +140,15 @@ static void enforce(int rules)
 
 #define IS(arg, value)		SCMP_CMP(arg, SCMP_CMP_MASKED_EQ, UINT32_MAX, value)
 #define LACKS(arg, flags)	SCMP_CMP(arg, SCMP_CMP_MASKED_EQ, flags, 0)
+#define HAS(arg, flags)		SCMP_CMP(arg, SCMP_CMP_MASKED_EQ, flags, flags)
+
+/* The ioctls of KVM have this type. */
+#define KVM_IOCTL		SCMP_A1(SCMP_CMP_MASKED_EQ, 0xff00, 0xae00)
+#ifdef __s390__
+#define CLONE_FLAGS		1
+#else
+#define CLONE_FLAGS		0
+#endif
 
 static void check(int result)
 {
@@ -113,14 +156,18 @@ static void check(int result)
 		errx(1, "cannot confine this process: %s", strerror(-result));
 }
 
-static void allow(scmp_filter_ctx filter, const char *names)
+static void add_rules(scmp_filter_ctx filter, uint32_t action, const char *names)
 {
 	char *copy = kb_strdup(names), *rest = copy, *name;
 
 	while ((name = strsep(&rest, " ")))
-		check(seccomp_rule_add(filter, SCMP_ACT_ALLOW, seccomp_syscall_resolve_name(name),
-				       0));
+		check(seccomp_rule_add(filter, action, seccomp_syscall_resolve_name(name), 0));
 	free(copy);
+}
+
+static void allow(scmp_filter_ctx filter, const char *names)
+{
+	add_rules(filter, SCMP_ACT_ALLOW, names);
 }
 
 static void allow_if(scmp_filter_ctx filter, int call, struct scmp_arg_cmp condition)
@@ -131,6 +178,13 @@ static void allow_if(scmp_filter_ctx filter, int call, struct scmp_arg_cmp condi
 static void allow_reading(scmp_filter_ctx filter)
 {
 	allow_if(filter, SCMP_SYS(openat), LACKS(2, O_ACCMODE | O_CREAT | O_TRUNC));
+}
+
+/* A thread cannot outlive its process, as a child could. */
+static void allow_threads(scmp_filter_ctx filter)
+{
+	allow(filter, THREAD_CALLS);
+	allow_if(filter, SCMP_SYS(clone), HAS(CLONE_FLAGS, CLONE_THREAD));
 }
 
 /*
@@ -177,21 +231,23 @@ static scmp_filter_ctx new_filter(void)
 
 /* ---- the processes ---- */
 
+/* Root may share a directory that belongs to somebody else. */
+static void drop_capabilities(const struct ks_plan *plan)
+{
+	check(kt_sandbox_keep(plan->host_files || *plan->shares ? KT_CAP(DAC_OVERRIDE) : 0));
+}
+
 void ks_confine_kernel(const struct ks_plan *plan, int program)
 {
 	scmp_filter_ctx filter = new_filter();
 	int rules;
 
-	/* Root may share a directory that belongs to somebody else. */
-	check(kt_sandbox_keep(plan->host_files || *plan->shares ? KT_CAP(DAC_OVERRIDE) : 0));
+	drop_capabilities(plan);
 	if (landlock_abi() > 0) {
 		rules = new_rules();
 		allow_file(rules, program,
 			   LANDLOCK_ACCESS_FS_EXECUTE | LANDLOCK_ACCESS_FS_READ_FILE);
-		if (plan->host_files)
-			allow_directory(rules, "/", READ);
-		for (char **share = plan->shares; *share; share++)
-			allow_directory(rules, *share, all_rights() & ~LANDLOCK_ACCESS_FS_EXECUTE);
+		allow_shared_files(rules, plan);
 		enforce(rules);
 	}
 	allow(filter, KERNEL_CALLS);
@@ -207,6 +263,80 @@ void ks_confine_kernel(const struct ks_plan *plan, int program)
 	else if (plan->host_files)
 		allow_reading(filter);
 	check(seccomp_load(filter));
+}
+
+/* The gate takes back those calls of QEMU's filter that the options do not need. */
+static int load_gate(const struct ks_plan *plan)
+{
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+
+	if (seccomp_rule_add(filter, SCMP_ACT_NOTIFY, SCMP_SYS(execve), 0))
+		return -1;
+	if (!*plan->shares && !plan->host_files)
+		add_rules(filter, SCMP_ACT_NOTIFY, "openat " READING_CALLS);
+	else if (!*plan->shares)
+		check(seccomp_rule_add(filter, SCMP_ACT_NOTIFY, SCMP_SYS(openat), 1,
+				       HAS(2, O_RDWR)));
+	/* This fails if a container's filter has a listener already. */
+	return seccomp_load(filter) ? -1 : seccomp_notify_fd(filter);
+}
+
+static void limit_qemu_files(const struct ks_plan *plan, char **own_files)
+{
+	int rules = new_rules();
+
+	for (; *own_files; own_files++)
+		allow_if_present(rules, *own_files, READ | LANDLOCK_ACCESS_FS_EXECUTE);
+	if (plan->machine == KS_KVM)
+		allow_if_present(rules, "/dev/kvm", READ | LANDLOCK_ACCESS_FS_WRITE_FILE);
+	allow_shared_files(rules, plan);
+	enforce(rules);
+}
+
+int ks_confine_qemu(const struct ks_plan *plan, char **own_files)
+{
+	scmp_filter_ctx filter = new_filter();
+	int gate;
+
+	drop_capabilities(plan);
+	if (landlock_abi() > 0)
+		limit_qemu_files(plan, own_files);
+	allow(filter, QEMU_CALLS " " READING_CALLS);
+	allow_threads(filter);
+	allow_if(filter, SCMP_SYS(sendmsg), LACKS(2, MSG_FASTOPEN));
+	allow_if(filter, SCMP_SYS(tgkill), IS(0, getpid()));
+	allow_if(filter, SCMP_SYS(prlimit64), IS(0, 0));
+	allow_if(filter, SCMP_SYS(prctl), IS(0, PR_SET_NAME));
+	allow_if(filter, SCMP_SYS(prctl), IS(0, PR_SET_TIMERSLACK));
+	/* Shared files have no extended attributes, as with the user-mode kernel. */
+	add_rules(filter, SCMP_ACT_ERRNO(EOPNOTSUPP), "lgetxattr llistxattr lsetxattr lremovexattr");
+	if (*plan->shares)
+		allow(filter, WRITING_CALLS " " QEMU_WRITING_CALLS);
+	else if (plan->machine == KS_KVM)
+		allow_if(filter, SCMP_SYS(openat), LACKS(2, O_WRONLY | O_CREAT | O_TRUNC));
+	else
+		allow_reading(filter);
+	if (plan->machine == KS_KVM)
+		allow_if(filter, SCMP_SYS(ioctl), KVM_IOCTL);
+	/* The server of 9p does not start if this fails with another error. */
+	check(seccomp_rule_add(filter, SCMP_ACT_ERRNO(ENOTTY), SCMP_SYS(ioctl), 1,
+			       IS(1, FS_IOC_GETVERSION)));
+	gate = load_gate(plan);
+	check(seccomp_load(filter));
+	return gate;
+}
+
+void ks_confine_disk(void)
+{
+	scmp_filter_ctx filter = new_filter();
+
+	check(kt_sandbox_keep(0));
+	if (landlock_abi() > 0)
+		enforce(new_rules());
+	allow(filter, DISK_CALLS);
+	allow_threads(filter);
+	check(seccomp_load(filter));
+	seccomp_release(filter);
 }
 
 void ks_confine_network(bool connects)
@@ -241,7 +371,7 @@ int ks_confine_check(void)
 	if ((syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, NULL) && errno == EFAULT) ||
 	    (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, NULL) && errno == EFAULT))
 		return KB_OK;
-	return kb_fail(ENOSYS, "run it on an x86-64 machine, or in a virtual machine that is one",
+	return kb_fail(ENOSYS, "use the image or package for this machine's own processor",
 		       "this system has no seccomp, which the broker needs; %s",
 		       "emulators of x86-64 programs lack it, as in Docker on Apple silicon");
 }
@@ -251,4 +381,11 @@ void ks_confine_warn(const struct ks_plan *plan)
 	if (*plan->shares && landlock_abi() <= 0)
 		kb_warn("the host has no Landlock, so with --share, %s",
 			"a program inside can change all of your files");
+}
+
+void ks_confine_warn_ungated(void)
+{
+	if (landlock_abi() <= 0)
+		kb_warn("the host has neither Landlock nor seccomp notifications, so %s",
+			"QEMU can open all of your files");
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Confines the two processes that read what clients send. They keep no capability, and seccomp
+ * Confines the processes that read what clients send. They keep no capability, and seccomp
  * lets them open no file and no socket, unless an option needs that. Landlock limits the files.
  * A process that cannot be confined ends.
  */
@@ -11,6 +11,16 @@
 
 /** ks_confine_kernel() - confine this process, which is about to execute the file @program */
 void ks_confine_kernel(const struct ks_plan *plan, int program);
+/**
+ * ks_confine_qemu() - confine this process, which is about to execute QEMU
+ * @plan: the options
+ * @own_files: the paths below which QEMU reads as it starts, and a NULL
+ *
+ * Return: the gate of gate.h, or a negative number if the host offers none.
+ */
+int ks_confine_qemu(const struct ks_plan *plan, char **own_files);
+/** ks_confine_disk() - confine this process to the files that it has open */
+void ks_confine_disk(void);
 /** ks_confine_network() - confine this process; it can make sockets if the guest @connects */
 void ks_confine_network(bool connects);
 
@@ -18,5 +28,7 @@ void ks_confine_network(bool connects);
 int ks_confine_check(void);
 /** ks_confine_warn() - warn if the host cannot keep the kernel to the files that @plan gives it */
 void ks_confine_warn(const struct ks_plan *plan);
+/** ks_confine_warn_ungated() - warn if the host cannot do that for a QEMU without a gate */
+void ks_confine_warn_ungated(void);
 
 #endif /* KBROKER_SERVE_CONFINE_H */

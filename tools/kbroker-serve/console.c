@@ -19,7 +19,7 @@ void ks_console_open(struct ks_console *console, int dir)
 	console->logged = 0;
 }
 
-/* tools/vm/uml/patches/disk.patch prints these lines. */
+/* tools/vm/uml/patches/disk.patch and disk_io.c print these lines. */
 static void take_disk_event(const char *event, int err)
 {
 	if (!strcmp(event, "full"))
@@ -52,6 +52,8 @@ static void take_line(struct ks_console *console, char *line)
 	}
 	if (sscanf(line, "[%*[^]]] hostsock: clients wait for %7s", event) == 1)
 		take_waiting_clients(event);
+	if (strstr(line, KS_BOOTED))
+		console->has_booted = true;
 	if (!*line || console->has_panicked)
 		return;
 	console->has_panicked = strstr(line, "] Kernel panic");

@@ -18,6 +18,7 @@
  * @len: its length
  * @last: the latest lines, as a ring
  * @kept: the number of lines that have gone into @last
+ * @has_booted: process 1 has begun
  * @has_panicked: the kernel has said why it ends, and only its stack follows
  */
 struct ks_console {
@@ -28,6 +29,7 @@ struct ks_console {
 	size_t len;
 	char last[KS_LAST_LINES][KS_LINE_MAX];
 	size_t kept;
+	bool has_booted;
 	bool has_panicked;
 };
 

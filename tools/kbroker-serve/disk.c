@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The disk's file; see disk.h. */
-#include <argz.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -62,8 +62,7 @@ static int resize(struct ks_disk *disk, int64_t size)
 	return ftruncate(disk->fd, size) ? cannot(disk, "size") : KB_OK;
 }
 
-/* Returns the bytes by which the file may grow, in whole MiB. */
-static int64_t host_room(const struct ks_disk *disk)
+int64_t ks_disk_room(const struct ks_disk *disk)
 {
 	struct statfs fs;
 
@@ -102,7 +101,7 @@ static int create(struct ks_disk *disk)
 	ks_control_set("format", "1");
 	if (resize(disk, plan->disk_size ?: SIZE_DEFAULT))
 		return KB_REFUSED;
-	if (!host_room(disk))
+	if (!ks_disk_room(disk))
 		return kb_fail(ENOSPC, NULL, "cannot create the disk: %s needs over %lld MiB free",
 			       plan->data, HOST_RESERVE >> 20);
 	return KB_OK;
@@ -121,6 +120,18 @@ static int sync_earlier_writes(const struct ks_disk *disk)
 	return ret;
 }
 
+static bool read_superblock(const struct ks_disk *disk, struct superblock *super)
+{
+	if (pread(disk->fd, super, sizeof(*super), SUPERBLOCK_AT) < 0)
+		return false;
+	super->blocks = le32toh(super->blocks);
+	super->root_blocks = le32toh(super->root_blocks);
+	super->log_block_size = le32toh(super->log_block_size);
+	super->magic = le16toh(super->magic);
+	super->state = le16toh(super->state);
+	return true;
+}
+
 static int check(struct ks_disk *disk)
 {
 	int64_t wanted = disk->plan->disk_size, block, inside;
@@ -133,7 +144,7 @@ static int check(struct ks_disk *disk)
 	if (sync_earlier_writes(disk))
 		return KB_REFUSED;
 	disk->size = lseek(disk->fd, 0, SEEK_END);
-	if (pread(disk->fd, &super, sizeof(super), SUPERBLOCK_AT) < 0)
+	if (!read_superblock(disk, &super))
 		return cannot(disk, "read");
 	if (super.magic != EXT4_SUPER_MAGIC || super.log_block_size > 2)
 		return repair ? KB_OK : damaged(disk, "it does not begin with a file system");
@@ -249,38 +260,15 @@ int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir)
 	if (disk->fd < 0 && errno != ENOENT)
 		return cannot(disk, "open");
 	ret = disk->fd < 0 ? create(disk) : check(disk);
+	/* ZFS locks only the range that it frees, but a search for holes can wait for a commit. */
+	disk->punches_at_once = !fstatfs(disk->fd, &fs) && fs.f_type == ZFS_SUPER_MAGIC;
 	if (ret != KB_OK || plan->temporary)
 		return ret;
 	if (needs_barrier(disk->fd))
 		open_barrier(disk);
-	else if (can_write_directly(disk->fd))
+	else if (plan->machine == KS_USER_MODE && can_write_directly(disk->fd))
 		open_direct(disk);
 	return KB_OK;
-}
-
-/* tools/vm/uml/patches/disk.patch describes the letters 'v' and 'f', and the parameters. */
-void ks_disk_arguments(const struct ks_disk *disk, struct ks_frame *line)
-{
-	struct ks_frame direct = { 0 };
-	struct statfs fs;
-
-	/* "kbroker selftest" recognizes a temporary disk by its serial number. */
-	if (disk->plan->temporary)
-		ks_word(line, "ubd1cdv=/proc/self/fd/%d,,kbroker-temp", disk->fd);
-	else
-		ks_word(line, "ubd1cdf=/proc/self/fd/%d", disk->fd);
-	for (size_t i = 0; i < disk->direct_count; i++)
-		ks_word(&direct, "%d", disk->direct[i]);
-	if (disk->direct_count) {
-		argz_stringify(direct.body, direct.len, ',');
-		ks_word(line, "ubd.direct=%s", direct.body);
-	}
-	free(direct.body);
-	if (disk->barrier >= 0)
-		ks_word(line, "ubd.barrier=%d", disk->barrier);
-	/* ZFS locks only the range that it frees, but a search for holes can wait for a commit. */
-	if (!fstatfs(disk->fd, &fs) && fs.f_type == ZFS_SUPER_MAGIC)
-		ks_word(line, "ubd.punch_kb=0");
 }
 
 static bool write_nodes(const struct ks_plan *plan)
@@ -310,7 +298,7 @@ int ks_disk_commit(struct ks_disk *disk)
 int ks_disk_watch(struct ks_disk *disk)
 {
 	struct ks_frame frame = { KS_ROOM };
-	int64_t room = host_room(disk);
+	int64_t room = ks_disk_room(disk);
 	struct stat st;
 
 	if (!disk->plan->temporary && !fstat(disk->fd, &st) && S_ISREG(st.st_mode) &&

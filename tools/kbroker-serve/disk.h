@@ -21,8 +21,9 @@
  * @fd: the file, which is locked
  * @direct: the same file with O_DIRECT and O_DSYNC, for the kernel's writes with FUA
  * @direct_count: their number; without any, the disk offers no FUA
- * @barrier: a small file that the kernel syncs after each sync of the disk, or -1
+ * @barrier: a small file that is synced after each sync of the disk, or -1
  * @size: its size
+ * @punches_at_once: a discard is not divided into small steps
  * @is_new: it is "disk.new"
  * @room: the last KS_ROOM that the guest has got, or -1
  */
@@ -34,14 +35,15 @@ struct ks_disk {
 	size_t direct_count;
 	int barrier;
 	int64_t size;
+	bool punches_at_once;
 	bool is_new;
 	int64_t room;
 };
 
 /** ks_disk_open() - create, or check and grow the disk, and queue what the guest must do to it */
 int ks_disk_open(struct ks_disk *disk, const struct ks_plan *plan, int dir);
-/** ks_disk_arguments() - add the disk to the kernel's command line */
-void ks_disk_arguments(const struct ks_disk *disk, struct ks_frame *line);
+/** ks_disk_room() - return the bytes by which the file may grow, in whole MiB */
+int64_t ks_disk_room(const struct ks_disk *disk);
 /** ks_disk_commit() - end a first start */
 int ks_disk_commit(struct ks_disk *disk);
 /** ks_disk_watch() - tell the guest of the host's free space; fails if the file is gone or cut */

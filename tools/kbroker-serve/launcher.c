@@ -18,16 +18,20 @@
 #include "copies.h"
 #include "directory.h"
 #include "disk.h"
+#include "gate.h"
 #include "kbroker.h"
 #include "listeners.h"
 #include "machine.h"
 #include "page.h"
 #include "names.h"
+#include "process.h"
 #include "serve/program.h"
 #include "variables.h"
 
 #define WATCH_MS	500
 #define SLOW_START_MS	15000
+/* Nested virtualization can offer a /dev/kvm with which no kernel boots. */
+#define KVM_BOOT_MS	10000
 #define CLOCK_STEP_MS	100
 /* make and timeout pass on a signal that the whole process group has got, too. */
 #define SAME_SIGNAL_MS	300
@@ -45,6 +49,7 @@ enum phase { STARTING, RUNNING, STOPPING, ENDED };
  * @phase: how far the run is
  * @has_peers: the ports of --cluster are open
  * @has_clients: all ports are open
+ * @wants_time: the guest waits for KS_TIME
  * @status: its exit status
  * @argv: the user's command, or NULL
  * @command: its process while it runs, or 0
@@ -62,6 +67,7 @@ struct launcher {
 	enum phase phase;
 	bool has_peers;
 	bool has_clients;
+	bool wants_time;
 	int status;
 	char **argv;
 	pid_t command;
@@ -95,10 +101,19 @@ static void stop(struct launcher *l)
 	}
 }
 
+static bool read_console(struct launcher *l)
+{
+	bool got = ks_console_read(&l->console, l->machine.console);
+
+	if (l->console.has_booted)
+		ks_machine_booted(&l->machine);
+	return got;
+}
+
 static void drain_console(struct launcher *l)
 {
 	ks_machine_kill(&l->machine);
-	while (ks_console_read(&l->console, l->machine.console))
+	while (read_console(l))
 		;
 }
 
@@ -114,6 +129,21 @@ static void lost(struct launcher *l, const char *how)
 				   l->phase == STARTING ? "" :
 				   "; the next start recovers the logs");
 	end(l, kb_fail(0, hint, "the broker has ended unexpectedly (%s)", how));
+}
+
+/* Returns false if KVM is not on trial, or if the guest has booted with it after all. */
+static bool give_up_kvm(struct launcher *l)
+{
+	while (l->machine.qemu.tries_kvm && read_console(l))
+		;
+	if (!l->machine.qemu.tries_kvm)
+		return false;
+	kb_remark("the guest does not boot with KVM, so it is emulated; %s",
+		  "KBROKER_ACCEL=tcg skips this attempt");
+	if (ks_machine_emulate(&l->machine, &l->plan))
+		end(l, KB_REFUSED);
+	l->console.has_panicked = false;
+	return true;
 }
 
 /* ---- the host ---- */
@@ -175,7 +205,9 @@ static void reap(struct launcher *l)
 	/* ks_machine_kill() reaps its own processes, whose numbers must not be free before. */
 	while (l->phase != ENDED && !waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) &&
 	       child.si_pid) {
-		if (child.si_pid == l->machine.kernel || child.si_pid == l->machine.network) {
+		if (child.si_pid == l->machine.kernel && give_up_kvm(l))
+			continue;
+		if (ks_machine_has(&l->machine, child.si_pid)) {
 			lost(l, child.si_code == CLD_EXITED ? "its kernel has stopped" :
 							      strsignal(child.si_status));
 		} else if (waitpid(child.si_pid, &status, 0) == l->command) {
@@ -258,7 +290,7 @@ static int open_to_clients(struct launcher *l)
 		return KB_REFUSED;
 	l->has_clients = true;
 	watch(l);
-	ks_machine_open(&l->machine);
+	ks_machine_open(&l->machine, KS_CLIENTS);
 	return KB_OK;
 }
 
@@ -266,9 +298,11 @@ static int open_to_clients(struct launcher *l)
 static void open_early(struct launcher *l, bool to_clients)
 {
 	l->has_peers = true;
-	if (ks_disk_commit(&l->disk) || ks_ports_open_to_peers(&l->plan, &l->machine.served) ||
+	if (ks_disk_commit(&l->disk) || ks_ports_open_to_peers(&l->plan, &l->forwards) ||
 	    (to_clients && open_to_clients(l)))
 		end(l, KB_REFUSED);
+	else
+		ks_machine_open(&l->machine, KS_PEERS);
 	ks_control_set("opened", "1");
 }
 
@@ -316,6 +350,18 @@ static void print_errors(char *text)
 	}
 }
 
+/* The answer waits for an empty queue, so that questions cannot make the queue grow. */
+static void tell_time(struct launcher *l)
+{
+	struct ks_frame frame = { KS_TIME };
+
+	if (!l->wants_time || !ks_control_is_empty())
+		return;
+	l->wants_time = false;
+	ks_word(&frame, "%" PRId64, kb_now_ms());
+	ks_control_queue(&frame);
+}
+
 static void take_frame(struct launcher *l)
 {
 	struct ks_frame frame;
@@ -332,6 +378,8 @@ static void take_frame(struct launcher *l)
 		ready(l, &frame);
 	else if (frame.kind == KS_OPEN && l->phase == STARTING && l->plan.cluster.host)
 		open_early(l, frame.body[0]);
+	else if (frame.kind == KS_TIME)
+		l->wants_time = true;
 	else if (frame.kind == KS_EXIT)
 		exited(l, frame.body[0]);
 	free(frame.body);
@@ -341,24 +389,30 @@ static void take_frame(struct launcher *l)
 
 static void supervise(struct launcher *l, int signals)
 {
-	int64_t slow_ms = kb_mono_ms() + SLOW_START_MS;
+	int64_t slow_ms = kb_mono_ms() + SLOW_START_MS, kvm_ms = kb_mono_ms() + KVM_BOOT_MS;
 
 	while (l->phase != ENDED) {
 		struct pollfd fds[] = {
 			{ l->machine.console, POLLIN },
 			{ l->machine.control, ks_control_is_empty() ? POLLIN : POLLIN | POLLOUT },
 			{ signals, POLLIN },
+			{ l->machine.gate, POLLIN },
 		};
 
 		poll(fds, ARRAY_SIZE(fds), WATCH_MS);
+		if (fds[3].revents & POLLIN)
+			ks_gate_admit(fds[3].fd);
 		if (fds[0].revents)
-			ks_console_read(&l->console, fds[0].fd);
+			read_console(l);
 		if (fds[1].revents & POLLOUT)
 			ks_control_flush(fds[1].fd);
 		if (fds[2].revents)
 			take_signal(l, signals);
 		else if (fds[1].revents & ~POLLOUT)
 			take_frame(l);
+		tell_time(l);
+		if (l->phase == STARTING && kb_mono_ms() > kvm_ms)
+			give_up_kvm(l);
 		if (l->phase == STARTING && !l->has_peers && kb_mono_ms() > slow_ms) {
 			slow_ms = INT64_MAX;
 			kb_note("Still starting: the ports open after the recovery of the logs%s.",
@@ -383,7 +437,6 @@ static int start(struct launcher *l)
 	ks_listeners_queue(&l->plan);
 	ks_page_queue(&l->plan);
 	ks_names_queue(&l->plan);
-	ks_control_queue(&(struct ks_frame){ KS_START });
 	ks_console_open(&l->console, l->dir.fd);
 	l->clock_offset = clock_offset();
 	return ks_machine_start(&l->machine, &l->plan, &l->forwards, &l->disk, l->dir.lock);
@@ -409,8 +462,8 @@ int kb_serve_run(int argc, char **argv)
 	ks_fill_standard_descriptors();
 	l.argv = argc ? argv : NULL;
 	ret = (argc ? check_command(argv[0]) : KB_OK) ?: ks_cluster_read(&l.plan) ?:
-	      ks_plan_read(&l.plan) ?: ks_cluster_queue(&l.plan) ?: ks_confine_check() ?:
-	      ks_machine_find(&l.machine);
+	      ks_machine_find(&l.machine, &l.plan) ?: ks_plan_read(&l.plan) ?:
+	      ks_cluster_queue(&l.plan) ?: ks_confine_check();
 	if (ret != KB_OK)
 		return ret;
 	signals = catch_signals();

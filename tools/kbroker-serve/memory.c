@@ -13,7 +13,9 @@
 #define MIB		(1LL << 20)
 /* The host's processes and their page tables take this, and a further part of the limit. */
 #define HOST_BYTES	(32 * MIB)
-/* That part is also for the disk's pages in the host's cache, until they have been written. */
+/* QEMU itself takes this. It has no translations with KVM, but emulation may take over. */
+#define QEMU_BYTES	((48 + KS_TRANSLATIONS_MIB) * MIB)
+/* The part is also for the disk's pages in the host's cache, until they have been written. */
 #define HOST_PART	8
 
 /* Lowers *@limit to the number after @key at the start of a line. "max" is no number. */
@@ -85,7 +87,8 @@ static int64_t cgroup_limit(void)
 
 void ks_memory_fit(struct ks_plan *plan, int64_t least)
 {
-	int64_t limit = cgroup_limit(), room = limit - limit / HOST_PART - HOST_BYTES, needed;
+	int64_t outside = HOST_BYTES + (plan->machine == KS_USER_MODE ? 0 : QEMU_BYTES);
+	int64_t limit = cgroup_limit(), room = limit - limit / HOST_PART - outside, needed;
 	char has[16], inside[16], wanted[16];
 
 	room -= room % MIB;
@@ -93,7 +96,7 @@ void ks_memory_fit(struct ks_plan *plan, int64_t least)
 		plan->memory = MAX(MIN(plan->memory, room), least);
 	if (plan->memory <= room)
 		return;
-	needed = roundup((plan->memory + HOST_BYTES) * HOST_PART / (HOST_PART - 1), MIB);
+	needed = roundup((plan->memory + outside) * HOST_PART / (HOST_PART - 1), MIB);
 	kb_warn("the cgroup's memory limit of %s is too low for %s inside, so %s; raise it to %s%s",
 		kb_human_bytes(limit, has), kb_human_bytes(plan->memory, inside),
 		"the broker may be killed under load", kb_human_bytes(needed, wanted),

@@ -5,6 +5,9 @@
 
 #include "plan.h"
 
+/* QEMU keeps this much translated code, which is enough for a boot. */
+#define KS_TRANSLATIONS_MIB 128
+
 /**
  * ks_memory_fit() - warn if the memory of @plan exceeds the limit of this process's cgroup
  * @plan: the plan; its memory is lowered first, unless --memory has set it

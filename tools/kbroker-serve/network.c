@@ -13,36 +13,26 @@
 #include <slirp/libslirp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/param.h>
-#include <sys/queue.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "card.h"
 #include "confine.h"
 #include "kbroker.h"
 #include "network.h"
 #include "outward.h"
 
-#define FRAME_MAX	(KS_MTU + ETH_HLEN)
-#define FRAMES_AT_ONCE	16
-/* More than this is dropped while the guest does not read, and TCP sends it again. */
-#define QUEUE_MAX	(16 << 20)
 #define ACCEPT_PAUSE_MS	100
-
-struct packet {
-	STAILQ_ENTRY(packet) link;
-	size_t len;
-	char data[];
-};
 
 /**
  * struct network - the state of this process
+ * @plan: the options
  * @slirp: the library's state
  * @card: the socket to the guest
- * @queue: packets for which that socket has no room
- * @queued: the memory that they take
  * @guest_is_up: the guest has sent its first IPv4 packet
- * @ports_are_open: the launcher has made the sockets listen
+ * @audience: whose sockets the launcher has made listen
  * @accept_from_ms: no connection is accepted before this time
  * @stand_ins: for each such descriptor of libslirp, our socket
  * @ports: for each accepted descriptor, the client's port as the guest sees it
@@ -51,13 +41,11 @@ struct packet {
  * @count: their number
  */
 static struct network {
+	const struct ks_plan *plan;
 	Slirp *slirp;
 	int card;
-
-	STAILQ_HEAD(, packet) queue;
-	size_t queued;
 	bool guest_is_up;
-	bool ports_are_open;
+	enum ks_audience audience;
 	int64_t accept_from_ms;
 	struct ks_forward stand_ins[KS_FILES_MAX];
 	uint16_t ports[KS_FILES_MAX];
@@ -68,62 +56,29 @@ static struct network {
 
 /* ---- packets ---- */
 
-static bool transmit(const void *data, size_t len)
-{
-	return send(net.card, data, len, MSG_DONTWAIT | MSG_NOSIGNAL) >= 0 || errno != EAGAIN;
-}
-
 static ssize_t send_packet(const void *data, size_t len, void *unused)
 {
-	struct packet *packet;
-
-	if ((!net.queued && transmit(data, len)) || net.queued > QUEUE_MAX)
-		return len;
-	packet = kb_realloc(NULL, sizeof(*packet) + len);
-	packet->len = len;
-	memcpy(packet->data, data, len);
-	STAILQ_INSERT_TAIL(&net.queue, packet, link);
-	net.queued += sizeof(*packet) + len;
+	ks_card_send(data, len);
 	return len;
 }
 
-static void send_queue(void)
+static void take_packet(const uint8_t *frame, size_t len)
 {
-	struct packet *packet;
-
-	while ((packet = STAILQ_FIRST(&net.queue)) && transmit(packet->data, packet->len)) {
-		STAILQ_REMOVE_HEAD(&net.queue, link);
-		net.queued -= sizeof(*packet) + packet->len;
-		free(packet);
-	}
-}
-
-static void receive_packets(void)
-{
-	static uint8_t frames[FRAMES_AT_ONCE][FRAME_MAX];
-	struct mmsghdr messages[FRAMES_AT_ONCE];
-	struct iovec vecs[FRAMES_AT_ONCE];
 	struct ethhdr head;
-	int count;
 
-	for (int i = 0; i < FRAMES_AT_ONCE; i++) {
-		vecs[i] = (struct iovec){ frames[i], FRAME_MAX };
-		messages[i].msg_hdr = (struct msghdr){ .msg_iov = &vecs[i], .msg_iovlen = 1 };
-	}
-	count = recvmmsg(net.card, messages, FRAMES_AT_ONCE, MSG_DONTWAIT, NULL);
-	for (int i = 0; i < count; i++) {
-		memcpy(&head, frames[i], sizeof(head));
-		if (!net.guest_is_up)
-			net.guest_is_up = head.h_proto == htons(ETH_P_IP);
-		else if (ks_outward_admit(frames[i], messages[i].msg_len))
-			slirp_input(net.slirp, frames[i], messages[i].msg_len);
-	}
+	if (len < sizeof(head))
+		return;
+	memcpy(&head, frame, sizeof(head));
+	if (!net.guest_is_up)
+		net.guest_is_up = head.h_proto == htons(ETH_P_IP);
+	else if (ks_outward_admit(frame, len))
+		slirp_input(net.slirp, frame, len);
 }
 
 /* ---- connections ---- */
 
 /* Returns the address under which the guest sees a client. sockets.patch has the same rule. */
-static in_addr_t address_inside(const struct sockaddr_storage *from)
+static in_addr_t address_inside(const struct sockaddr_storage *from, uint16_t port)
 {
 	in_addr_t ip = ((const struct sockaddr_in *)from)->sin_addr.s_addr;
 	const struct in6_addr *ip6 = &((const struct sockaddr_in6 *)from)->sin6_addr;
@@ -132,6 +87,10 @@ static in_addr_t address_inside(const struct sockaddr_storage *from)
 		return KS_ADDRESS(IN6_IS_ADDR_LOOPBACK(ip6) ? KS_HOST : KS_STRANGER);
 	if (from->ss_family != AF_INET || ntohl(ip) >> 24 == IN_LOOPBACKNET)
 		return KS_ADDRESS(KS_HOST);
+	/* Daemons tell each other by their addresses, and no ACL applies to them. */
+	if (port == net.plan->cluster.daemon_port && ks_port_audience(net.plan, port) == KS_PEERS &&
+	    !ks_is_inner_address(ip, 1))
+		return ip;
 	return (ip & htonl(IN_CLASSC_NET)) == KS_ADDRESS(0) ? KS_ADDRESS(KS_STRANGER) : ip;
 }
 
@@ -181,17 +140,27 @@ int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
 			net.accept_from_ms = kb_mono_ms() + ACCEPT_PAUSE_MS;
 		return -1;
 	}
-	inside.sin_addr.s_addr = address_inside(&from);
+	if (ks_port_audience(net.plan, forward->port) == KS_PEERS)
+		ks_outward_add(fd);
+	inside.sin_addr.s_addr = address_inside(&from, forward->port);
 	inside.sin_port = port_inside(fd, &from);
 	*len = MIN(*len, sizeof(inside));
 	memcpy(address, &inside, *len);
 	return fd;
 }
 
+/* These ports stay within reach when node 1 is cut off. */
+static bool is_on_bridge(uint16_t port)
+{
+	return net.plan->nodes > 1 && (port == KS_PORT_CONTROL || port == KS_PORT_SESSIONS ||
+				       (net.plan->web.count && port == net.plan->web_port));
+}
+
 static void add_forward(const struct ks_forward *forward)
 {
 	struct in_addr loopback = { htonl(INADDR_LOOPBACK) };
-	struct in_addr node = { KS_ADDRESS(KS_NODE(forward->node)) };
+	int last = is_on_bridge(forward->port) ? KS_BRIDGE : KS_NODE(forward->node);
+	struct in_addr node = { KS_ADDRESS(last) };
 	/* The library's socket gets the lowest descriptor that is free. */
 	int stand_in = dup(net.card);
 
@@ -212,6 +181,11 @@ static const struct {
 	{ SLIRP_POLL_ERR, POLLERR }, { SLIRP_POLL_HUP, POLLHUP },
 };
 
+static bool is_accepting(uint16_t port)
+{
+	return net.audience >= ks_port_audience(net.plan, port) && !net.accept_from_ms;
+}
+
 static int add_poll(int fd, int wanted, void *unused)
 {
 	const struct ks_forward *forward = &net.stand_ins[fd];
@@ -220,12 +194,12 @@ static int add_poll(int fd, int wanted, void *unused)
 	if (forward->port == KS_PORT_CONTROL)
 		fd = net.guest_is_up ? forward->fd : -1;
 	else if (forward->port)
-		fd = net.ports_are_open && !net.accept_from_ms ? forward->fd : -1;
+		fd = is_accepting(forward->port) ? forward->fd : -1;
 	/*
-	 * Clients wait while the guest is behind. The guest's own connections carry heartbeats, and
+	 * Clients wait while the guest is behind. Connections between nodes carry heartbeats, and
 	 * do not wait. They are few, and the window of each limits its part of the queue to 64 KiB.
 	 */
-	*entry = (struct pollfd){ net.queued && (fd < 0 || !ks_outward_has(fd)) ? -1 : fd };
+	*entry = (struct pollfd){ ks_card_is_behind() && (fd < 0 || !ks_outward_has(fd)) ? -1 : fd };
 	for (size_t i = 0; i < ARRAY_SIZE(events); i++)
 		if (wanted & events[i].slirp)
 			entry->events |= events[i].poll;
@@ -245,19 +219,21 @@ static int get_events(int index, void *unused)
 static bool serve_once(int opened)
 {
 	uint32_t timeout = net.accept_from_ms ? ACCEPT_PAUSE_MS : INT32_MAX;
+	eventfd_t steps;
 	int ready;
 
-	net.polled[0] = (struct pollfd){ net.card, net.queued ? POLLIN | POLLOUT : POLLIN };
-	net.polled[1] = (struct pollfd){ net.ports_are_open ? -1 : opened, POLLIN };
+	net.polled[0] = (struct pollfd){ net.card, POLLIN | (ks_card_is_behind() ? POLLOUT : 0) };
+	net.polled[1] = (struct pollfd){ opened, POLLIN };
 	net.count = 2;
 	slirp_pollfds_fill(net.slirp, &timeout, add_poll, NULL);
 	ready = poll(net.polled, net.count, timeout);
 	if (net.accept_from_ms && kb_mono_ms() >= net.accept_from_ms)
 		net.accept_from_ms = 0;
-	net.ports_are_open |= net.polled[1].revents;
-	send_queue();
+	if (net.polled[1].revents && !eventfd_read(opened, &steps))
+		net.audience += steps;
+	ks_card_flush();
 	if (net.polled[0].revents & POLLIN)
-		receive_packets();
+		ks_card_receive(take_packet);
 	slirp_pollfds_poll(net.slirp, ready < 0, get_events, NULL);
 	ks_outward_watch();
 	return !(net.polled[0].revents & (POLLHUP | POLLERR));
@@ -302,7 +278,8 @@ void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
 
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = MIN(files.rlim_max, KS_FILES_MAX);
-	STAILQ_INIT(&net.queue);
+	ks_card_open(card, plan->machine != KS_USER_MODE);
+	net.plan = plan;
 	net.card = card;
 	net.slirp = slirp_new(&config, &callbacks, NULL);
 	if (!net.slirp || setrlimit(RLIMIT_NOFILE, &files))

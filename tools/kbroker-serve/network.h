@@ -8,7 +8,7 @@
 /**
  * ks_network_run() - confine this process, and serve until the kernel has ended
  * @card: the socket with the guest's Ethernet frames
- * @opened: becomes readable when the sockets of @forwards listen
+ * @opened: an eventfd that counts up to the enum ks_audience whose sockets listen
  * @forwards: the ways into the guest
  * @plan: says which connections the guest may open
  */

@@ -147,6 +147,13 @@ void ks_outward_watch(void)
 
 /* ---- libslirp's sockets ---- */
 
+void ks_outward_add(int fd)
+{
+	out.states[fd] = OPEN;
+	out.last_fd = MAX(out.last_fd, fd);
+	limit_silence(fd);
+}
+
 bool ks_outward_has(int fd)
 {
 	return out.plan && out.states[fd] != UNUSED;
@@ -162,9 +169,7 @@ int ks_connect(int fd, const void *to, socklen_t len) __asm__("connect");
 int ks_connect(int fd, const void *to, socklen_t len)
 {
 	if (out.plan) {
-		out.states[fd] = OPEN;
-		out.last_fd = MAX(out.last_fd, fd);
-		limit_silence(fd);
+		ks_outward_add(fd);
 		to = shortcut(to);
 	}
 	return syscall(SYS_connect, fd, to, len);

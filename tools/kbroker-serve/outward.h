@@ -14,7 +14,9 @@ void ks_outward_start(const struct ks_plan *plan, const struct ks_forwards *forw
 /** ks_outward_admit() - whether libslirp may have this frame of the guest, as its next one */
 bool ks_outward_admit(const uint8_t *frame, size_t len);
 
-/** ks_outward_has() - whether @fd is a TCP connection that the guest has opened */
+/** ks_outward_add() - give the time limits to a connection that another node has opened, too */
+void ks_outward_add(int fd);
+/** ks_outward_has() - whether the guest or another node has opened the TCP connection @fd */
 bool ks_outward_has(int fd);
 void ks_outward_forget(int fd);
 

@@ -45,7 +45,8 @@ static bool look_inside(void)
 		return false;
 	ks_word(&own, DISK);
 	while ((mount = getmntent(file)))
-		if (!strcmp(mount->mnt_type, "hostfs") && hasmntopt(mount, "rw"))
+		if ((!strcmp(mount->mnt_type, "hostfs") || !strcmp(mount->mnt_type, "9p")) &&
+		    hasmntopt(mount, "rw"))
 			ks_word(&shares, "%s", mount->mnt_dir);
 		else if (!strcmp(mount->mnt_type, "kbroker"))
 			ks_word(&own, "%s", mount->mnt_dir);

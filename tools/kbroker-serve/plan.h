@@ -62,6 +62,7 @@ struct ks_cluster {
 
 /**
  * struct ks_plan - the checked options
+ * @machine: what runs the guest
  * @data: the data directory
  * @temporary: --temporary
  * @nodes: the number of brokers
@@ -78,6 +79,7 @@ struct ks_cluster {
  * @outbound: --outbound
  */
 struct ks_plan {
+	enum ks_machine_kind machine;
 	char *data;
 	bool temporary;
 	int nodes;

@@ -8,7 +8,6 @@
 
 #include "clients/listener.h"
 #include "common/hosts.h"
-#include "control.h"
 #include "kbroker.h"
 #include "ports.h"
 
@@ -108,9 +107,14 @@ static int take_port(struct ks_forwards *forwards, const struct ks_addresses *at
 	return KB_OK;
 }
 
-static bool is_for_peers(const struct ks_cluster *cluster, uint16_t port)
+enum ks_audience ks_port_audience(const struct ks_plan *plan, uint16_t port)
 {
-	return port == cluster->daemon_port || (!cluster->tls && port == cluster->broker_port);
+	const struct ks_cluster *cluster = &plan->cluster;
+
+	if (cluster->host &&
+	    (port == cluster->daemon_port || (!cluster->tls && port == cluster->broker_port)))
+		return KS_PEERS;
+	return KS_CLIENTS;
 }
 
 /* A name may get another address, and behind NAT the machine does not have the node's one. */
@@ -155,26 +159,14 @@ int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards)
 	return take_peer_ports(plan, forwards);
 }
 
-int ks_ports_open_to_peers(const struct ks_plan *plan, struct ks_forwards *served)
+int ks_ports_open_to_peers(const struct ks_plan *plan, const struct ks_forwards *forwards)
 {
-	size_t kept = 0;
+	for (size_t i = 0; i < forwards->count; i++) {
+		const struct ks_forward *each = &forwards->list[i];
 
-	for (size_t i = 0; i < served->count; i++) {
-		const struct ks_forward *forward = &served->list[i];
-		struct ks_frame frame = { KS_SOCKET };
-
-		if (!is_for_peers(&plan->cluster, forward->port)) {
-			served->list[kept++] = *forward;
-			continue;
-		}
-		if (listen(forward->fd, SOMAXCONN))
-			return in_use(forward->port, "--cluster or --replication-port");
-		ks_word(&frame, "%d", forward->fd);
-		ks_word(&frame, "%d", forward->node);
-		ks_word(&frame, "%d", forward->port);
-		ks_control_queue(&frame);
+		if (ks_port_audience(plan, each->port) == KS_PEERS && listen(each->fd, SOMAXCONN))
+			return in_use(each->port, "--cluster or --replication-port");
 	}
-	served->count = kept;
 	return KB_OK;
 }
 

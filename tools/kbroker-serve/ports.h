@@ -25,16 +25,18 @@ struct ks_forwards {
 	size_t count;
 };
 
+/* The ports open in this order. */
+enum ks_audience { KS_NOBODY, KS_PEERS, KS_CLIENTS };
+
+enum ks_audience ks_port_audience(const struct ks_plan *plan, uint16_t port);
+
 void ks_forwards_add(struct ks_forwards *forwards, int fd, int node, uint16_t port);
 
 /** ks_ports_bind() - bind the ports of @plan, and note their numbers there */
 int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards);
-/**
- * ks_ports_open_to_peers() - listen on the ports of --cluster, and hand them to the guest
- * @served: the kernel's sockets, from which they are removed
- */
-int ks_ports_open_to_peers(const struct ks_plan *plan, struct ks_forwards *served);
-/** ks_ports_open() - listen on them, and leave them to the machine's processes */
+/** ks_ports_open_to_peers() - listen on the ports of --cluster */
+int ks_ports_open_to_peers(const struct ks_plan *plan, const struct ks_forwards *forwards);
+/** ks_ports_open() - listen on all ports, and leave them to the machine's processes */
 int ks_ports_open(struct ks_forwards *forwards);
 
 #endif /* KBROKER_SERVE_PORTS_H */

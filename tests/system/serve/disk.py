@@ -4,7 +4,7 @@ import os
 import re
 
 from serve_clients import Ledger
-from serve_lib import HOME, MIB, PATIENCE, Broker, call, ends, is_open, run, sh, traced
+from serve_lib import HOME, MIB, PATIENCE, QEMU, Broker, call, ends, is_open, run, sh, traced
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -56,7 +56,7 @@ def freeing():
         wait_for(lambda: taken() < before + 8, PATIENCE)
         with traced(broker, *punches, threads="ubd-discard") as trace, ledger.writing():
             free(broker, 32)
-            step = rf", {MIB}\) += 0\nclock_nanosleep"
+            step = rf", {MIB}\) += 0\n(?:\d+ +)?clock_nanosleep"
             say(comes_true(lambda: len(re.findall(step, trace.read_text())) >= 16, PATIENCE),
                 "it does so in small steps with pauses", trace.read_text())
     broker = Broker("-d", "freeing")
@@ -78,6 +78,8 @@ def reading():
                 os.posix_fadvise(disk.fileno(), offset, 0, os.POSIX_FADV_DONTNEED)
             equal(f"a file is read with {part} of it in the host's cache",
                   broker.sh(f"md5sum <{file}; {uncache}"), digest)
+        if QEMU:
+            return
         with traced(broker, "-e", "trace=preadv2", "-e", "inject=preadv2:retval=512"):
             equal("and with only the start of each request there",
                   broker.sh(f"md5sum <{file}; rm {file}"), digest)

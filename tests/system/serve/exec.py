@@ -12,7 +12,8 @@ import textwrap
 from pathlib import Path
 
 from serve_clients import kcat
-from serve_lib import AS_USER, MIB, PATIENCE, UID, Broker, call, directory, ends, run, spawn, write
+from serve_lib import (AS_USER, FOREIGN, MIB, PATIENCE, QEMU, UID, Broker, call, directory, ends,
+                       run, spawn, write)
 from tap import equal, say, skip
 from waits import comes_true
 
@@ -39,8 +40,8 @@ def pipes(broker):
     kcat("-Pt", "t", given="host\n")
     equal("the devices are there", broker.sh("cat /dev/kbroker/t/all.now"), "inside\nhost\n")
     equal("the kernel uses the processor's AES, if there is one",
-          "gcm-aesni" in broker.sh("cat /proc/crypto"),
-          "aes" in Path("/proc/cpuinfo").read_text().split())
+          ("gcm-aes-ce" if FOREIGN else "gcm-aesni") in broker.sh("cat /proc/crypto"),
+          QEMU or "aes" in Path("/proc/cpuinfo").read_text().split())
     equal("only the chosen variables are passed on",
           broker.exec("-e", "A", "-e", "B=2", "sh", "-c", "echo $A,$B,$C,$TERM,$HOME",
                       env={"A": "1", "C": "3"})[1], "1,2,,xterm,/root\n")
@@ -105,6 +106,9 @@ def users(broker):
 
 def python_tests():
     """The test and the command of python.rst, as they stand there."""
+    if FOREIGN:
+        skip("the manual's test of a Python application", "the host's Python cannot run inside")
+        return
     section = PAGE.split("\nTesting an application\n")[1]
     program, command = map(textwrap.dedent, re.findall(r"::\n((?:\n|  .*\n)+)", section)[:2])
     write(directory("app") / "test_orders.py", program)

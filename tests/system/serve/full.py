@@ -5,7 +5,8 @@ import shutil
 import signal
 
 from serve_clients import Ledger
-from serve_lib import HOME, MIB, PATIENCE, UID, Broker, call, directory, ends, run, sh, traced
+from serve_lib import (HOME, MIB, PATIENCE, QEMU, UID, WRITE, Broker, call, directory, ends, run,
+                       sh, traced)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -43,8 +44,9 @@ def reserve():
         equal("writers are refused within the reserve", wait_for(ledger.write, PATIENCE, 0.001),
               KAFKA_STORAGE_ERROR)
         ledger.check("readers go on")
-        equal("freed space now returns without pauses",
-              broker.sh("cat /sys/module/ubd/parameters/low_space"), "1\n")
+        if not QEMU:
+            equal("freed space now returns without pauses",
+                  broker.sh("cat /sys/module/ubd/parameters/low_space"), "1\n")
     with Broker(*OPTIONS) as broker:
         ledger.check("the broker stops and starts within the reserve")
         broker.sh("kbroker topic alter old --config retention.ms=1 --config file.delete.delay.ms=0")
@@ -57,7 +59,7 @@ def reserve():
 def fill_unnoticed(broker):
     """The launcher stands still, so it cannot refuse writers before a write finds no room."""
     os.kill(broker.process.pid, signal.SIGSTOP)
-    with traced(broker, "-e", "trace=pwritev", "-Z") as trace:
+    with traced(broker, "-e", f"trace={WRITE}", "-Z") as trace:
         leave(0)
         wait_for(lambda: "ENOSPC" in trace.read_text(), PATIENCE)
     os.kill(broker.process.pid, signal.SIGCONT)

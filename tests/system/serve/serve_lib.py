@@ -21,7 +21,12 @@ UID = HOME.stat().st_uid
 AS_USER = ("setpriv", "--inh-caps=-all", "--bounding-set=-all",
            *((f"--reuid={UID}", f"--regid={UID}", "--clear-groups") if UID else ()))
 ENVIRONMENT = {"PATH": f"{WORK}/bin:/usr/bin:/bin", "HOME": str(HOME), "TMPDIR": str(TMP),
-               "TERM": "xterm"}
+               "TERM": "xterm", "KBROKER_ACCEL": "tcg"}
+QEMU = bool(os.environ.get("SERVE_GUEST"))
+# The host's programs do not run in such a guest.
+FOREIGN = os.environ.get("SERVE_GUEST") == "arm64"
+# The call with which the machine writes to its disk
+WRITE = "pwrite64" if QEMU else "pwritev"
 # Only a test that fails waits for so many seconds.
 PATIENCE = 300
 MIB = 1 << 20
@@ -118,9 +123,15 @@ class Launcher:
         raise RuntimeError(f"the launcher has ended with status {self.process.returncode}")
 
     def child(self, name):
-        """Returns the process of the "kernel" or of the "network"."""
-        return next(pid for pid, parent in processes().items() if parent == self.process.pid and
-                    ("network" in Path(f"/proc/{pid}/comm").read_text()) == (name == "network"))
+        """Returns the process that runs the "kernel", the "network" or the "disk"."""
+        def roles(pid):
+            own = Path(f"/proc/{pid}/comm").read_text().strip().removeprefix("kbroker-")
+            if own in ("network", "disk"):
+                return {own}
+            return {"kernel"} if QEMU else {"kernel", "disk"}
+
+        return next(pid for pid, parent in processes().items()
+                    if parent == self.process.pid and name in roles(pid))
 
     def end(self, number=None):
         if number:
@@ -129,7 +140,7 @@ class Launcher:
 
     def crash(self):
         """Kills the launcher, and waits until its machine has let go of its lock and ports."""
-        machine = {self.child("kernel"), self.child("network")}
+        machine = set(map(self.child, ("kernel", "network", "disk")))
         self.end(signal.SIGKILL)
         wait_for(lambda: machine.isdisjoint(processes()), PATIENCE)
 
@@ -168,10 +179,13 @@ class Broker(Launcher):
 
 @contextlib.contextmanager
 def traced(broker, *options, threads=""):
-    """Attaches strace to the kernel's threads whose names match, and gives its output's file."""
-    output, kernel = WORK / "trace", broker.child("kernel")
+    """Attaches strace to the kernel's threads whose names match, and gives its output's file.
+
+    Under QEMU it attaches to all threads of the disk's process, because each serves any request.
+    """
+    output, kernel = WORK / "trace", broker.child("disk")
     tasks = [f"-p{task.name}" for task in Path(f"/proc/{kernel}/task").iterdir()
-             if re.match(threads, (task / "comm").read_text())]
+             if QEMU or re.match(threads, (task / "comm").read_text())]
     with subprocess.Popen(("strace", "-o", output, "-e", "signal=none", *options, *tasks),
                           stderr=subprocess.PIPE) as tracer:
         try:
@@ -185,7 +199,8 @@ def traced(broker, *options, threads=""):
             # strace can swallow a signal as it detaches, and the kernel sets its next timer only
             # when the last one has fired.
             with contextlib.suppress(ProcessLookupError):
-                os.kill(kernel, signal.SIGALRM)
+                if not QEMU:
+                    os.kill(kernel, signal.SIGALRM)
 
 
 def run(*parts):

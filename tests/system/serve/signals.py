@@ -7,7 +7,7 @@ import signal
 from pathlib import Path
 
 from serve_clients import Ledger
-from serve_lib import (AS_USER, PATIENCE, WORK, Broker, Launcher, call, ends, processes, run,
+from serve_lib import (AS_USER, PATIENCE, QEMU, WORK, Broker, Launcher, call, ends, processes, run,
                        signal_all, spawn, write)
 from tap import equal, say
 from waits import comes_true, wait_for
@@ -32,6 +32,7 @@ def under_load():
             ("launcher", signal.SIGHUP, 0, "stopped cleanly"),
             ("launcher", signal.SIGKILL, -signal.SIGKILL, ""),
             ("kernel", signal.SIGKILL, 1, "ended unexpectedly"),
+            *([("disk", signal.SIGKILL, 1, "ended unexpectedly")] if QEMU else []),
             ("network", signal.SIGKILL, 1, "ended unexpectedly")):
         launcher = Launcher(*OPTIONS, "--setup", write("setup", "sleep 9999 &"))
         launcher.says("is running")
@@ -127,5 +128,5 @@ def twice_at_once():
     equal("and the other one serves", Ledger().write(), 0)
 
 
-run(under_load, second_signal, stopped_job_loses_its_shell, while_a_program_starts,
-    steps_of_the_launcher, steps_inside, twice_at_once)
+run(under_load, second_signal, stopped_job_loses_its_shell,
+    *(() if QEMU else (while_a_program_starts, steps_of_the_launcher)), steps_inside, twice_at_once)

@@ -5,12 +5,13 @@ import re
 
 from serve_clients import Ledger
 from serve_disk import JOURNAL_SYNCS, synchronous, without_dsync
-from serve_lib import (AS_USER, HOME, PATIENCE, UID, WORK, Broker, call, directory, ends, run, sh,
-                       traced)
+from serve_lib import (AS_USER, HOME, PATIENCE, QEMU, UID, WORK, WRITE, Broker, call, directory,
+                       ends, run, sh, traced)
 from tap import equal, say, skip
 from waits import wait_for
 
-HAS_FUA = sh("findmnt", "-no", "FSTYPE", "-T", HOME).split()[-1] in ("ext2", "ext3", "ext4", "xfs")
+FILE_SYSTEM = sh("findmnt", "-no", "FSTYPE", "-T", HOME).split()[-1]
+HAS_FUA = not QEMU and FILE_SYSTEM in ("ext2", "ext3", "ext4", "xfs")
 # The journal takes only the small records.
 SMALL, LARGE = 100, 200000
 ledger = Ledger(SMALL)
@@ -36,8 +37,8 @@ def syncs(broker, writer, count):
     """Writes records, and returns the ways in which they were synced at their acknowledgement."""
     ways, direct = set(), synchronous(broker)
     # strace prints a result before the call returns. The delays let an early answer arrive first.
-    with traced(broker, "-y", "-s", "1000000", "-e", "trace=pwritev,fdatasync", "-e",
-                "inject=fdatasync:delay_enter=50ms", "-e", "inject=pwritev:delay_enter=10ms",
+    with traced(broker, "-y", "-s", "1000000", "-e", f"trace={WRITE},fdatasync", "-e",
+                "inject=fdatasync:delay_enter=50ms", "-e", f"inject={WRITE}:delay_enter=10ms",
                 threads="ubd") as trace:
         for _ in range(count):
             error, calls = writer.write(), trace.read_text()
@@ -56,7 +57,7 @@ def warm_up(broker, writer):
 def order():
     with Broker("--topic", "t") as broker:
         equal("the disk offers FUA if the host has ext4 or XFS",
-              broker.sh("cat /sys/block/ubdb/queue/fua"), f"{HAS_FUA:d}\n")
+              broker.sh("cat /sys/block/*db/queue/fua"), f"{HAS_FUA:d}\n")
         equal("each first record is written and then synced before it is acknowledged",
               syncs(broker, ledger, 5) - {"FUA"}, {"flush"})
         warm_up(broker, ledger)
@@ -64,6 +65,8 @@ def order():
         say(ways <= {"FUA", "flush"} and ("FUA" in ways) == HAS_FUA,
             "so is each one in the journal, with a single call if the disk has FUA", ways)
         equal("and each large one", syncs(broker, Ledger(LARGE), 3), {"flush"})
+        if QEMU:
+            return
         with traced(broker, "-e", "trace=sync_file_range", threads="ubd") as trace:
             Ledger(LARGE).write()
             wait_for(lambda: "= 0" in trace.read_text(), PATIENCE)
@@ -114,16 +117,18 @@ def failures():
     for name, error, size, threads in (
             ("fdatasync", "EIO", LARGE, "ubd-flush"), ("fdatasync", "ENOSPC", LARGE, "ubd-flush"),
             ("sync_file_range", "ENOSPC:delay_enter=1s", LARGE, "ubd-(write|background)"),
-            ("pwritev", "EIO", LARGE, "ubd-(write|background)"),
-            ("pwritev", "EIO", SMALL, "ubd-fua" if HAS_FUA else "ubd")):
+            (WRITE, "EIO", LARGE, "ubd-(write|background)"),
+            (WRITE, "EIO", SMALL, "ubd-fua" if HAS_FUA else "ubd")):
+        if QEMU and name == "sync_file_range":
+            continue
         broker, writer = Broker(), Ledger(size)
         warm_up(broker, ledger)
         with traced(broker, "-e", f"trace={name}", "-e", f"inject={name}:error={error}:when=1",
                     threads=threads):
             with contextlib.suppress(EOFError, ConnectionError):
                 writer.write()
-            ends(f"one {error} of {name} in {threads} ends the broker", broker.end(), 1,
-                 "Input/output error" if error == "EIO" else "No space left")
+            ends(f"one {error} of {name} in {'the disk' if QEMU else threads} ends the broker",
+                 broker.end(), 1, "Input/output error" if error == "EIO" else "No space left")
         equal("that record is not acknowledged", len(writer.acknowledged), 0)
     strace = ("strace", "-o", WORK / "start", "-e", "inject=fdatasync:error=EIO")
     ends("a start fails if it cannot sync what the last broker has left in the host's cache",
@@ -132,6 +137,6 @@ def failures():
         ledger.check("the next start has all acknowledged records")
 
 
-if not HAS_FUA:
+if not HAS_FUA and not QEMU:
     skip("writes with FUA", f"{HOME} is on neither ext4 nor XFS")
 run(order, without_fua, *((control, direct_writes) if HAS_FUA else ()), failures)

@@ -81,6 +81,16 @@ static void prepare(void)
 			err(1, "cannot link the directory of daemon %d", node);
 }
 
+/* These are not stored, because the disk may move to another machine. */
+void brokers_set_defaults(void)
+{
+	/* With the usual timeouts, busy emulated nodes would fence each other. */
+	const char *slow = "session.timeout.ms=4000 election.timeout.ms=1000";
+
+	if (setting("slirp"))
+		setenv("KBROKERD_DEFAULTS", TEXT("nat=1 %s", machine == KS_EMULATED ? slow : ""), 1);
+}
+
 void brokers_fill(void)
 {
 	const struct ks_frame *topic;

@@ -14,8 +14,9 @@
 
 #include "guest.h"
 
-#define DEVICE		"/dev/ubdb"
-#define RESERVED	"/sys/fs/ext4/ubdb/reserved_clusters"
+#define DEVICE_NAME	(machine == KS_USER_MODE ? "ubdb" : "vdb")
+#define DEVICE		TEXT("/dev/%s", DEVICE_NAME)
+#define RESERVED	TEXT("/sys/fs/ext4/%s/reserved_clusters", DEVICE_NAME)
 #define LOW_SPACE	"/sys/module/ubd/parameters/low_space"
 /* The headers have this from Linux 6.4 on. */
 #define EXT4_RESIZE	_IOW('f', 16, uint64_t)
@@ -23,8 +24,6 @@
 #define FSCK_FAILED	4
 /* ext4 keeps up to half of this for itself. */
 #define NEARLY_FULL	(32 << 20)
-/* If the host has less room than this, it gets freed space back without pauses for writers. */
-#define HOST_LOW	(256 << 20)
 
 static int disk_ioctl(unsigned long request, void *arg)
 {
@@ -53,7 +52,7 @@ static void tune_cache(void)
 	write_text("/proc/sys/vm/dirty_background_ratio", "25");
 	write_text("/proc/sys/vm/dirty_expire_centisecs", "9000");
 	/* The host reads ahead, too. With more, many lagging partitions would evict each other. */
-	write_text("/sys/block/ubdb/queue/read_ahead_kb", "256");
+	write_text(TEXT("/sys/block/%s/queue/read_ahead_kb", DEVICE_NAME), "256");
 }
 
 void disk_mount(void)
@@ -94,6 +93,11 @@ void disk_check_contents(void)
 		     DISK, "start with --no-broker, and move them back or away with 'exec'");
 	if (hosts_check_disk())
 		return;
+	/* An earlier "make serve QEMU=1" has marked its disk until the first start succeeded. */
+	if (!rmdir(DISK "/unused") && !is_cluster && !has_logs) {
+		make_dirs(DISK "/node1");
+		return;
+	}
 	if (!is_cluster && !has_logs)
 		errx(1, "the disk has lost the broker's logs, or their meta.properties\n  %s",
 		     "restore a backup into a new directory; --no-broker lets 'exec' look");
@@ -145,7 +149,8 @@ void disk_limit(int64_t room)
 	struct statvfs fs;
 	char line[32];
 
-	write_text(LOW_SPACE, room < HOST_LOW ? "1" : "0");
+	if (machine == KS_USER_MODE)
+		write_text(LOW_SPACE, room < KS_HOST_LOW ? "1" : "0");
 	if (statvfs(DISK, &fs) || !*read_line(RESERVED, line, sizeof(line)))
 		return;
 	if (usual < 0)

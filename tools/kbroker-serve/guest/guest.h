@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Process 1 of the user-mode kernel.
+ * Process 1 of the guest, in a user-mode kernel or in a virtual machine.
  *
  * A step that fails says why on standard error, which reaches the user, and ends its process.
  */
@@ -16,6 +16,7 @@
 
 /* settings.c: what the launcher has sent */
 extern int nodes;
+extern enum ks_machine_kind machine;
 void settings_add(const struct ks_frame *frame);
 const struct ks_frame *settings_nth(enum ks_kind kind, size_t n);
 const char *setting_nth(const char *name, size_t n);
@@ -46,6 +47,12 @@ char *read_line(const char *path, char *buf, size_t size);
 #define OUTPUT_SOURCES	3
 void output_open(int control, int sources[OUTPUT_SOURCES]);
 void output_flush(void);
+
+/* clock.c */
+void clock_jumped(int64_t ms);
+int clock_ask(int control);
+bool clock_is_asking(void);
+void clock_answered(int64_t host_ms);
 
 /* root.c */
 void root_mount_early(void);
@@ -128,6 +135,7 @@ void hosts_hand_over(void);
 #define AT(node, ...)	ARGV("kbroker", "--broker", NAME(node), __VA_ARGS__)
 void each_node(void (*step)(int node));
 bool is_running(int node);
+void brokers_set_defaults(void);
 void brokers_start(void);
 void brokers_fill(void);
 void brokers_stop(void);

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <sys/timex.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -162,14 +161,6 @@ static void reap(int signals)
 
 /* ---- the launcher's frames ---- */
 
-static void step_clock(int64_t ms)
-{
-	int64_t rest = (ms % 1000 + 1000) % 1000;
-	struct timex step = { .modes = ADJ_SETOFFSET, .time = { (ms - rest) / 1000, rest * 1000 } };
-
-	adjtimex(&step);
-}
-
 static struct ks_frame next_frame(void)
 {
 	struct ks_frame frame;
@@ -191,7 +182,10 @@ static void obey(struct ks_frame frame)
 		root_copy_file(&frame);
 		break;
 	case KS_CLOCK:
-		step_clock(atoll(frame.body));
+		clock_jumped(atoll(frame.body));
+		break;
+	case KS_TIME:
+		clock_answered(atoll(frame.body));
 		break;
 	case KS_ROOM:
 		disk_limit(atoll(frame.body));
@@ -230,9 +224,12 @@ static void boot(void)
 	if (open("/dev/null", O_RDONLY) < 0 || dup(open("/dev/kmsg", O_WRONLY)) < 0)
 		exit(1);
 	setlinebuf(stderr);
+	fputs(KS_BOOTED "\n", stderr);
 	setenv("PATH", OWN_PATH, 1);
 	/* The network comes first, so its settings are on the kernel's command line. */
 	nodes = atoi(getenv("nodes") ?: "1");
+	if (getenv("machine"))
+		machine = strcmp(getenv("machine"), "kvm") ? KS_EMULATED : KS_KVM;
 	root_mount_early();
 	listener = network_listen(KS_PORT_CONTROL);
 	network_start();
@@ -259,6 +256,9 @@ int main(void)
 	output_open(control, output);
 	while ((frame = next_frame()).kind != KS_START)
 		settings_add(&frame);
+	for (clock_ask(control); clock_is_asking(); clock_ask(control))
+		obey(next_frame());
+	brokers_set_defaults();
 	root_switch();
 	routes_start();
 	sessions = network_listen(KS_PORT_SESSIONS);
@@ -279,7 +279,7 @@ int main(void)
 			{ setting("status") ? sessions : -1, POLLIN },
 		};
 
-		poll(fds, 6, -1);
+		poll(fds, 6, clock_ask(control));
 		if (fds[0].revents || fds[1].revents || fds[2].revents)
 			output_flush();
 		if (fds[3].revents)

@@ -20,8 +20,6 @@
 #include "guest.h"
 
 #define BATCH	"/run/ip-commands"
-/* The last byte of the bridge's address */
-#define BRIDGE	KS_NODE(0)
 
 static int first_namespace;
 
@@ -64,7 +62,7 @@ void network_add_socket(const struct ks_frame *frame)
 	char **words = ks_words(frame);
 	int node = atoi(words[1]);
 	bool on_bridge = nodes > 1 && !strcmp(words[2], setting("web-port") ?: "");
-	const char *local = TEXT(KS_NET "%d", on_bridge ? BRIDGE : KS_NODE(node));
+	const char *local = TEXT(KS_NET "%d", on_bridge ? KS_BRIDGE : KS_NODE(node));
 
 	/* A daemon may announce the address at which it was reached, unless that is a loopback. */
 	if (!strcmp(words[2], setting("cluster-daemon-port") ?: ""))
@@ -86,8 +84,9 @@ void network_set_link(int node, bool up)
 
 static void add_first_link(FILE *ip)
 {
-	/* Only eth0 answers the other nodes' ARP requests, and only the bridge the host's. */
-	write_text("/proc/sys/net/ipv4/conf/all/arp_filter", "1");
+	/* ARP gives each address to its own card only, so all packets for node 1 take its link. */
+	write_text("/proc/sys/net/ipv4/conf/all/arp_ignore", "1");
+	write_text("/proc/sys/net/ipv4/conf/all/arp_announce", "2");
 	fputs("link add node1 type veth peer name eth0\n", ip);
 	fprintf(ip, "link set node1 mtu %d master nodes addrgenmode none up\n", KS_MTU);
 	fprintf(ip, "link set eth0 mtu %d addrgenmode none up\n", KS_MTU);
@@ -123,10 +122,12 @@ static void configure(int node)
 	write_text("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0");
 	/* Connections between the nodes must not take the port of a listener. */
 	write_text("/proc/sys/net/ipv4/ip_local_reserved_ports", getenv("ports") ?: "");
+	if (node == 1 && machine != KS_USER_MODE)
+		fputs("link set eth0 name vec0\n", ip);
 	if (has_bridge)
 		add_bridge(ip);
 	fprintf(ip, "link set lo up\naddress add " KS_NET "%d/24 dev %s\n",
-		has_bridge ? BRIDGE : KS_NODE(node), card);
+		has_bridge ? KS_BRIDGE : KS_NODE(node), card);
 	fprintf(ip, "link set %s mtu %d addrgenmode none up\n", card, KS_MTU);
 	fprintf(ip, "route add default via " KS_NET "%d\n", KS_HOST);
 	/* libslirp answers ARP for no other address of this network. */

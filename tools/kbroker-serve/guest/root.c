@@ -43,6 +43,19 @@ void root_copy_file(const struct ks_frame *file)
 	close(fd);
 }
 
+/* Mounts the host's directory @source. QEMU offers it under @tag. */
+static void mount_host(const char *source, const char *tag, const char *path, unsigned long flags)
+{
+	/* The host's programs would start slowly without a cache, but a share must be current. */
+	const char *cache = flags & MS_RDONLY ? "loose" : "mmap";
+
+	if (machine == KS_USER_MODE)
+		mount_at(source, path, "hostfs", flags, source);
+	else
+		mount_at(tag, path, "9p", flags,
+			 TEXT("trans=virtio,version=9p2000.L,msize=262144,cache=%s", cache));
+}
+
 void root_switch(void)
 {
 	static const char *const kept[] = { "/dev", "/proc", "/sys", "/run", KS_PREFIX, NULL };
@@ -55,7 +68,7 @@ void root_switch(void)
 	make_dirs("/mnt/upper");
 	make_dirs("/mnt/work");
 	if (setting("host-files"))
-		mount_at("the host's files", lower, "hostfs", MS_RDONLY, "/");
+		mount_host("/", "host", lower, MS_RDONLY);
 	mount_at("root", NEW, "overlay", 0,
 		 TEXT("lowerdir=%s,upperdir=/mnt/upper,workdir=/mnt/work", lower));
 	for (const char *const *dir = kept; *dir; dir++)
@@ -69,7 +82,7 @@ void root_switch(void)
 	for (size_t i = 0; (file = settings_nth(KS_FILE, i)); i++)
 		root_copy_file(file);
 	for (size_t i = 0; (share = setting_nth("share", i)); i++)
-		mount_at(share, share, "hostfs", 0, share);
+		mount_host(share, TEXT("share%zu", i), share, 0);
 	for (size_t i = 0; (variable = setting_nth("proxy", i)); i++)
 		putenv((char *)variable);
 }

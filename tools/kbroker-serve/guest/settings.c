@@ -6,6 +6,7 @@
 #include "guest.h"
 
 int nodes;
+enum ks_machine_kind machine;
 
 static struct ks_frame *frames;
 static size_t count;

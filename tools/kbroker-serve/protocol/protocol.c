@@ -31,6 +31,11 @@ static bool transfer(int fd, char *data, size_t len, short direction)
 	return true;
 }
 
+bool ks_read_all(int fd, void *data, size_t len)
+{
+	return transfer(fd, data, len, POLLIN);
+}
+
 bool ks_write_all(int fd, const void *data, size_t len)
 {
 	return transfer(fd, (char *)data, len, POLLOUT);
@@ -47,10 +52,10 @@ bool ks_receive(int fd, struct ks_frame *frame)
 {
 	struct ks_head head;
 
-	if (!transfer(fd, (char *)&head, sizeof(head), POLLIN) || head.len > KS_BODY_MAX)
+	if (!ks_read_all(fd, &head, sizeof(head)) || head.len > KS_BODY_MAX)
 		return false;
 	*frame = (struct ks_frame){ head.kind, calloc(1, head.len + 1), head.len };
-	if (frame->body && transfer(fd, frame->body, frame->len, POLLIN))
+	if (frame->body && ks_read_all(fd, frame->body, frame->len))
 		return true;
 	free(frame->body);
 	return false;
@@ -85,7 +90,7 @@ bool ks_is_inner_address(uint32_t ip, int nodes)
 	uint32_t last = ntohl(ip) - ntohl(KS_ADDRESS(0));
 
 	return last == KS_HOST || last == KS_NAME_SERVER || last == KS_NODE(1) || last == 255 ||
-	       (nodes > 1 && last >= KS_NODE(0) && last <= KS_NODE(KS_NODES_MAX));
+	       (nodes > 1 && last >= KS_BRIDGE && last <= KS_NODE(KS_NODES_MAX));
 }
 
 int ks_exit_status(int status)

@@ -19,6 +19,7 @@
 #define KS_NAME_SERVER		3
 #define KS_STRANGER		4
 #define KS_NODE(node)		(14 + (node))
+#define KS_BRIDGE		KS_NODE(0)
 
 #define KS_NODES_MAX		5
 /* The nodes that --join can list */
@@ -39,6 +40,14 @@
 #define KS_BODY_MAX		(4 << 20)
 #define KS_INPUT_MAX		65536
 
+/* If the host has less room than this, it gets freed space back without pauses for writers. */
+#define KS_HOST_LOW		(256 << 20)
+
+/* Process 1 begins by writing this to the console. */
+#define KS_BOOTED		"kbroker-serve: the guest has booted"
+
+enum ks_machine_kind { KS_USER_MODE, KS_KVM, KS_EMULATED };
+
 enum ks_kind {
 	/* The launcher describes the start. */
 	KS_SETTING = 'S',	/* name, value; a name may repeat */
@@ -55,6 +64,8 @@ enum ks_kind {
 	KS_READY = 'Y',		/* the web page's token; the disk's used and total bytes */
 	/* A node of --cluster sends this earlier. The setting "opened" is the answer. */
 	KS_OPEN = 'O',		/* one byte: 0 for the ports of the other nodes, 1 for all */
+	/* A virtual machine sends this without a body, and gets it back with one. */
+	KS_TIME = 'W',		/* the host's milliseconds since 1970 */
 
 	/* A session begins with one of these, after KS_VARIABLES and KS_WINDOW if it has them. */
 	KS_EXEC = 'x',		/* the directory, then the command */
@@ -98,6 +109,7 @@ struct ks_frame {
 };
 
 /* These wait, even if @fd does not block. They return false at an error or the stream's end. */
+bool ks_read_all(int fd, void *data, size_t len);
 bool ks_write_all(int fd, const void *data, size_t len);
 bool ks_send(int fd, enum ks_kind kind, const void *body, size_t len);
 bool ks_receive(int fd, struct ks_frame *frame);

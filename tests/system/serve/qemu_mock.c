@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Stands in for QEMU, and prints what the launcher lets it do. HOME is the test's directory.
+ * With KVM it does not boot: it hangs if the guest has 200 MiB, and ends otherwise.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+static bool has_word(char **argv, const char *word)
+{
+	while (*argv && strcmp(*argv, word))
+		argv++;
+	return *argv;
+}
+
+static void report(const char *action, int result)
+{
+	if (result >= 0)
+		printf("can %s\n", action);
+}
+
+int main(int argc, char **argv)
+{
+	pid_t child;
+
+	setlinebuf(stdout);
+	if (has_word(argv, "kvm"))
+		return has_word(argv, "200M") ? pause() : 1;
+	puts("kbroker-serve: the guest has booted");
+	/* This call fails with ENOENT while the gate is open. */
+	for (int i = 0; i < 6000 && execv("/absent", argv) && errno != ENOSYS; i++)
+		usleep(10000);
+	if (errno != ENOSYS)
+		puts("can execute");
+	report("read", open(HOME "/private/file", O_RDONLY));
+	report("write", open(HOME "/private/file", O_RDWR));
+	report("share", open(HOME "/shared/file", O_WRONLY | O_CREAT, 0600));
+	report("connect", socket(AF_UNIX, SOCK_DGRAM, 0));
+	report("signal", kill(0, 0));
+	report("outlive", prctl(PR_SET_PDEATHSIG, 0));
+	child = fork();
+	if (!child)
+		_exit(0);
+	report("fork", child);
+	puts("can finish");
+	return 0;
+}

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The user-mode kernel's command line and its start; see uml.h. */
+#include <argz.h>
+#include <err.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/personality.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "confine.h"
+#include "kbroker.h"
+#include "process.h"
+#include "uml.h"
+
+#define CONNECTIONS_MAX 16384
+
+/*
+ * Clients must leave the kernel its own descriptors, and one for each program, or fork() fails in
+ * the guest. Each port can have a few connections beyond the common limit.
+ */
+static void limit_connections(struct ks_frame *line, int ports, int nodes)
+{
+	int reserve = ports <= 8 ? 8 : 2;
+	rlim_t kept = 56 + 8 * nodes + ports * (1 + reserve);
+	struct rlimit files;
+
+	getrlimit(RLIMIT_NOFILE, &files);
+	ks_word(line, "hostsock.port_reserve=%d", reserve);
+	ks_word(line, "hostsock.max_connections=%d",
+		files.rlim_max > kept ? (int)MIN(files.rlim_max - kept, CONNECTIONS_MAX) : 0);
+}
+
+/* tools/vm/uml/patches/disk.patch describes the letters 'v' and 'f', and the parameters. */
+static void add_disk(const struct ks_disk *disk, struct ks_frame *line)
+{
+	struct ks_frame direct = { 0 };
+
+	/* "kbroker selftest" recognizes a temporary disk by its serial number. */
+	if (disk->plan->temporary)
+		ks_word(line, "ubd1cdv=/proc/self/fd/%d,,kbroker-temp", disk->fd);
+	else
+		ks_word(line, "ubd1cdf=/proc/self/fd/%d", disk->fd);
+	for (size_t i = 0; i < disk->direct_count; i++)
+		ks_word(&direct, "%d", disk->direct[i]);
+	if (disk->direct_count) {
+		argz_stringify(direct.body, direct.len, ',');
+		ks_word(line, "ubd.direct=%s", direct.body);
+	}
+	free(direct.body);
+	if (disk->barrier >= 0)
+		ks_word(line, "ubd.barrier=%d", disk->barrier);
+	if (disk->punches_at_once)
+		ks_word(line, "ubd.punch_kb=0");
+}
+
+static bool has_crc_instructions(void)
+{
+#ifdef __x86_64__
+	return __builtin_cpu_supports("sse4.2") && __builtin_cpu_supports("pclmul");
+#else
+	return false;
+#endif
+}
+
+static char **command_line(const struct ks_boot *boot, int ports)
+{
+	static const char *const fixed[] = {
+		"kbroker-kernel", "nofiles", "seccomp=on", "lazyipi", "con=null", "con0=fd:0,fd:1",
+		"root=/dev/ubda",
+		/* This shortens the boot. */
+		"lpj=5000000",
+	};
+	struct ks_frame line = { 0 };
+
+	for (size_t i = 0; i < ARRAY_SIZE(fixed); i++)
+		ks_word(&line, "%s", fixed[i]);
+	ks_word(&line, "mem=%" PRId64, boot->plan->memory);
+	/* The letters mean read-only, without a further lock, and without a COW header. */
+	ks_word(&line, "ubd0rcd=/proc/self/fd/%d", boot->files.root);
+	add_disk(boot->disk, &line);
+	ks_word(&line, "vec0:transport=fd,fd=%d,gro=1,depth=16", boot->card);
+	limit_connections(&line, ports, boot->plan->nodes);
+	if (!has_crc_instructions())
+		ks_word(&line, "crc32.table=1");
+	for (char **word = ks_words(&boot->arguments); *word; word++)
+		ks_word(&line, "%s", *word);
+	return ks_words(&line);
+}
+
+void ks_uml_run(const struct ks_boot *boot, const struct ks_forwards *served)
+{
+	const struct ks_boot_files *files = &boot->files;
+	const struct ks_disk *disk = boot->disk;
+	char **argv = command_line(boot, served->count);
+	int kept[6 + KS_DIRECT_MAX + KS_FORWARDS_MAX] = {
+		files->kernel, files->root, boot->card, boot->lock, disk->fd, disk->barrier
+	};
+	size_t count = 6;
+
+	for (size_t i = 0; i < disk->direct_count; i++)
+		kept[count++] = disk->direct[i];
+	for (size_t i = 0; i < served->count; i++)
+		kept[count++] = served->list[i].fd;
+	ks_detach(boot->console, kept, count);
+	/* It has a socket for each of its programs and clients. */
+	ks_raise_file_limit();
+	/* A random gap before its heap costs it memory. Containers refuse this call. */
+	personality(ADDR_NO_RANDOMIZE);
+	ks_unblock_signals();
+	ks_confine_kernel(boot->plan, files->kernel);
+	fexecve(files->kernel, argv, (char *[]){ "HOME=/", NULL });
+	err(1, "cannot run the kernel");
+}
