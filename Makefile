@@ -16,6 +16,14 @@ ifeq ($(KBROKER_KERNEL),)
 unexport KBROKER_KERNEL
 endif
 
+# ARCH= chooses the packages of kbroker-serve. kbuild has a variable of that name, and must not
+# get this one.
+ifeq ($(origin ARCH),command line)
+serve-arch := $(ARCH)
+MAKEOVERRIDES := $(filter-out ARCH=%,$(MAKEOVERRIDES))
+unexport ARCH
+endif
+
 all: modules tools
 
 help:
@@ -29,6 +37,8 @@ help:
 	@echo "make deb            Debian packages, into build/deb"
 	@echo "make serve-packages kbroker-serve, into build/serve-packages; or only one of them:"
 	@echo "                    make serve-deb, make serve-tar, make serve-image"
+	@echo "                    ARCH=arm64 cross-builds them, into build/serve-packages-arm64"
+	@echo "make serve-multiarch  one image for both x86-64 and arm64"
 	@echo "make sources        the sources that a publisher of the packages must offer"
 	@echo "make docs           the manual as HTML, into build/docs"
 	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
@@ -72,11 +82,17 @@ deb: setup-deb
 	@tools/build/deb
 
 # The packages and sources of a changed tree get one version, which is the time of this call.
-serve-deb serve-tar serve-image sources: export KB_MAKE_TIME := $(shell date +%s)
+serve-deb serve-tar serve-image serve-multiarch sources: export KB_MAKE_TIME := $(shell date +%s)
 
 serve-packages: serve-deb serve-tar serve-image
 
 serve-deb serve-tar serve-image sources: serve-build
+	@tools/build/$@ $(serve-arch)
+
+serve-multiarch: other-arch := $(if $(filter arm64,$(serve-arch)),amd64,arm64)
+serve-multiarch: serve-image
+	@tools/build/serve $(other-arch)
+	@tools/build/serve-image $(other-arch)
 	@tools/build/$@
 
 docs: setup-docs
@@ -91,7 +107,7 @@ demo:
 	@tools/vm/demo/run
 
 serve-build:
-	@tools/build/serve
+	@tools/build/serve $(serve-arch)
 
 serve:
 	@tools/vm/serve/run
@@ -188,6 +204,6 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/transactions
 
 .PHONY: run-tier serve-build bench-module
-.PHONY: serve-packages serve-deb serve-tar serve-image sources
+.PHONY: serve-packages serve-deb serve-tar serve-image serve-multiarch sources
 .PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

@@ -50,6 +50,17 @@ kb_cross()
 	export PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/$triplet/pkgconfig:$root/usr/share/pkgconfig
 }
 
+# kb_static_busybox [ROOT]: a BusyBox that needs no libraries. Fails if there is none.
+kb_static_busybox()
+{
+	local file
+
+	for file in "${1:-}"/{usr/,}{bin,sbin}/busybox{-static,.static,}; do
+		[ ! -x "$file" ] || ldd "$file" &>/dev/null || { printf '%s\n' "$file"; return 0; }
+	done
+	return 1
+}
+
 # kb_emulated_x86 MODEL: QEMU's -cpu for that model. In QEMU 7, CMPXCHG16B can copy an operand of
 # an earlier instruction into EFLAGS, and the kernel then dies of a double fault in its allocator.
 kb_emulated_x86()

@@ -334,24 +334,51 @@ unpack_libraft()
 	publish "$dir"
 }
 
+# extract_registered DIR DEB: extracts it into DIR.new, and enters it into the database
+# DIR.new/dpkg, with the paths that its files will have in DIR.
+extract_registered()
+{
+	local database=$1.new/dpkg real name part path
+
+	real=$(realpath -m "$1")
+	mkdir -p "$database/info"
+	dpkg-deb --control "$2" "$database/new"
+	name=$(sed -n 's/^Package: //p' "$database/new/control")
+	TAR_OPTIONS=--verbose extract "$1.new" "$2" |
+		sed -E '/\/$/d; s,^\./(usr/)?,,' | while read -r path; do
+			echo "$real/usr/$path"
+		done >"$database/info/$name.list"
+	sed '/^Multi-Arch:/d; $s/$/\nStatus: install ok installed\n/' "$database/new/control" \
+		>>"$database/status"
+	for part in shlibs symbols; do
+		[ ! -e "$database/new/$part" ] || mv "$database"/{new/,"info/$name."}$part
+	done
+	rm -r "$database/new"
+}
+
 # fetch_root ARCH PACKAGE...: a Debian of that architecture with these packages and libraft, which
 # the tools are linked against and its machines run. No script of a package runs: /etc and /var are
-# those of this machine.
+# those of this machine. The packages' own /etc is kept as /usr/etc.
 fetch_root()
 {
-	local arch=$1 dir=$KB_CACHE/root/$1 link
+	local arch=$1 dir=$KB_CACHE/root/$1 deb link
+	local apt=$KB_CACHE/apt/$1-bookworm-bookworm-security
 	shift
 
 	[ "$(kb_debian_release) $(kb_host_arch)" = "bookworm amd64" ] || kb_skip "programs for $arch are cross-built only on Debian bookworm"
 	[ "$(cat "$dir/packages" 2>/dev/null)" != "$*" ] || return 0
 	kb_say "setup: unpacking Debian for $arch into the cache"
 	obtain "libraft-$arch" "$dir"
-	archive "$arch" bookworm
+	archive_of "$arch" bookworm
 	archive_get clean
 	archive_get install --download-only --no-install-recommends "$@"
-	extract "$dir.new" "$KB_CACHE/apt/$arch-bookworm"/archives/*.deb "$dir.new"/files/*.deb
+	for deb in "$apt"/archives/*.deb "$dir.new"/files/*.deb; do
+		extract_registered "$dir" "$deb"
+	done
 	archive_get clean
-	rm -rf "${dir:?}.new"/{etc,var,dev,proc,run,sys,tmp,home,root,usr/share/{doc,locale,man}}
+	cp "$apt/sources.list" "$dir.new/dpkg"
+	mv "$dir.new/etc" "$dir.new/usr"
+	rm -rf "${dir:?}.new"/{var,dev,proc,run,sys,tmp,home,root,usr/share/{locale,man}}
 	# The linker would follow these to this machine's libraries.
 	while read -r link; do
 		ln -sfnr "$dir.new$(readlink "$link")" "$link"

@@ -3,14 +3,16 @@
 #
 # Sourced after common.sh by the scripts that build a kernel of our own.
 
-# kb_source_newest: the source of Linux 7.3 with tools/vm/uml/patches; unpacked on first use, and when
-# the package or a patch changes.
+# kb_source_newest [arm64]: the source of Linux 7.3 with tools/vm/uml/patches, or without them for
+# arm64. It is unpacked on first use, and when the package or a patch changes.
 kb_source_newest()
 {
 	local package=$KB_CACHE/linux-source-7.3 version dir patch
+	local patches=("$KB_TOP"/tools/vm/uml/patches/*.patch) initials=ux
 
+	[ "${1:-}" != arm64 ] || patches=(/dev/null) initials=a
 	[ -e "$package/version" ] || kb_die "the source of Linux 7.3 is missing: run tools/build/setup.sh source-7.3"
-	version="$(cat "$package/version") $(cat "$KB_TOP"/tools/vm/uml/patches/*.patch | sha256sum | cut -c1-16)"
+	version="$(cat "$package/version") $(cat "${patches[@]}" | sha256sum | cut -c1-16)"
 	dir=$KB_CACHE/src/linux-source-7.3-$(printf '%s' "$version" | sha256sum | cut -c1-8)
 	mkdir -p "$KB_CACHE/src"
 	(
@@ -20,10 +22,12 @@ kb_source_newest()
 		rm -rf "$dir"
 		mkdir "$dir"
 		tar -C "$dir" --strip-components=1 -I 'xz -T0' --exclude='*/drivers/gpu/*.[ch]' --exclude='*/drivers/media/*.[ch]' \
-			--exclude='*/drivers/net/*/*.[ch]' --exclude='*/sound/*.[ch]' --exclude='*/arch/[!ux]*/*.[chS]' \
-			--exclude='*/Documentation/*.rst' --exclude='*/devicetree/*' --exclude='*.dts*' --exclude='*/tools/testing/*' \
+			--exclude='*/drivers/net/*/*.[ch]' --exclude='*/sound/*.[ch]' \
+			--exclude="*/arch/[!$initials]*/*.[chS]" --exclude='*/arch/*.dts*' \
+			--exclude='*/Documentation/*.rst' --exclude='*/devicetree/*' \
+			--exclude='*/tools/testing/*' \
 			--exclude='*/tools/perf/*' -xf "$package/usr/src/linux-source-7.3.tar.xz" || exit 1
-		for patch in "$KB_TOP"/tools/vm/uml/patches/*.patch; do
+		for patch in "${patches[@]}"; do
 			patch -s -d "$dir" -p1 <"$patch" >&2 || exit 1
 		done
 		echo "$version" >"$dir/.kbroker-version"
@@ -55,7 +59,8 @@ kb_build_kernel()
 	if [ "$(cat "$out/.kbroker-key" 2>/dev/null)" != "$key" ]; then
 		kb_say "building the kernel $name once, which takes up to 15 minutes on two cores"
 		kb_say "its log is $out/build.log"
-		rm -rf "$out"
+		# After an error, make can go on. A crash of this machine may have damaged files.
+		grep -qs '^make: \*\*\*' "$out/build.log" || rm -rf "$out"
 		mkdir -p "$out"
 		printf '%s\n' "$config" >"$out/fragment"
 
@@ -63,6 +68,8 @@ kb_build_kernel()
 		# that a build with others would find nothing in the cache.
 		kmake=(env KBUILD_BUILD_TIMESTAMP="Thu Jan  1 00:00:00 UTC 1970" KBUILD_BUILD_USER=kbroker KBUILD_BUILD_HOST=kbroker
 		       make -C "$source" O="$out" ARCH="$arch")
+		[[ $arch != arm64 || $(kb_host_arch) = arm64 ]] ||
+			kmake+=(CROSS_COMPILE="$(kb_triplet arm64)-")
 		"${kmake[@]}" -s KCONFIG_ALLCONFIG="$out/fragment" allnoconfig >"$out/build.log" 2>&1 ||
 			{ tail -20 "$out/build.log" >&2; kb_die "the configuration failed"; }
 		# allnoconfig drops what has an unmet dependency without a word

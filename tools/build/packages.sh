@@ -21,9 +21,12 @@ packages_for()
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps
 		    echo busybox-static iproute2 patch ;;
 	source-7.3) echo lz4 debian-archive-keyring "$(packages_for uml)" ;;
-	launcher)   echo libslirp-dev patchelf libsodium23 binutils python3-docutils ;;
+	launcher)   echo libslirp-dev patchelf binutils python3-docutils
+		    echo 'libsodium23|libsodium26' ;;
+	launcher-arm64) echo qemu-system-arm ;;
 	serve-packages) echo dpkg-dev ca-certificates jq netcat-openbsd ;;
 	offline)    packages_for source-7.3; packages_for tools; packages_for libraft-build
+		    [ "$(kb_host_arch)" != arm64 ] || packages_for launcher-arm64
 		    packages_for launcher; packages_for serve-packages ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;

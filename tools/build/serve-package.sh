@@ -1,12 +1,24 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # shellcheck shell=bash
 #
-# Sourced after common.sh by the scripts that pack what tools/build/serve has built.
+# Sourced after common.sh by the scripts that pack what tools/build/serve has built. They call
+# choose_package first.
+. "$KB_TOP/tools/build/serve-target.sh"
 
 package=$KB_TOP/tools/kbroker-serve/package
-built=$KB_BUILD/serve
-launcher=$KB_BUILD/tools/kbroker-serve
-out=$KB_BUILD/serve-packages
+
+# choose_package [ARCH]: A cross build has its own directory of packages.
+choose_package()
+{
+	set_target "${1:-}"
+	built=$KB_BUILD/serve$suffix launcher=$tools/kbroker-serve
+	out=$KB_BUILD/serve-packages$suffix
+	emulator=()
+	[ "$arch" != arm64 ] || emulator=("$sysroot/usr/bin/qemu-system-aarch64")
+	# The image has these programs for its scripts and for health checks. BusyBox's nc lacks -z,
+	# and its env and timeout would run that nc.
+	image_programs=("$sysroot"{/bin/{bash,busybox,nc.openbsd},/usr/bin/{env,getent,jq,timeout}})
+}
 
 # begin_work: sets "version" by the rule of tools/build/deb, and "work" to an empty directory
 begin_work()
@@ -29,7 +41,8 @@ begin_work()
 # begin_package: the same for a package of the built files
 begin_package()
 {
-	[ -e "$built/root.img" ] || kb_die "there is nothing to pack: run 'make serve-build'"
+	[ -e "$built/root.img" ] ||
+		kb_die "there is nothing to pack: run 'make serve-build${suffix:+ ARCH=$arch}'"
 	"$KB_TOP/tools/build/setup.sh" serve-packages
 	# The builder's own bundle may have private authorities.
 	authorities=(/usr/share/ca-certificates/mozilla/*.crt)
@@ -48,17 +61,8 @@ end_package()
 }
 
 package_date() { date -u -d "@$SOURCE_DATE_EPOCH" "$1"; }
-launcher_libraries() { ldd "$launcher" | grep -oP '/\S*(?= \()'; }
-
-# The image has these programs for its scripts and for health checks. BusyBox's nc lacks -z, and
-# its env and timeout would run that nc.
-image_programs=(/bin/{bash,busybox,nc.openbsd} /usr/bin/{env,getent,jq,timeout})
-
-# ldd fails for BusyBox, which is static.
-image_libraries()
-{
-	{ ldd "${image_programs[@]}" 2>/dev/null || true; } | grep -oP '/\S*(?= \()' | sort -u
-}
+launcher_libraries() { libraries_of "$launcher" "${emulator[@]}"; }
+image_libraries() { libraries_of "${image_programs[@]}"; }
 
 # plain_tar ARGUMENT...: tar without the builder's user, times and order
 plain_tar()
@@ -69,29 +73,37 @@ plain_tar()
 # add_machine DIR: the kernel and its root
 add_machine()
 {
-	install -D -m 755 -t "$1" "$built/linux"
-	install -m 644 -t "$1" "$built/root.img"
+	install -D -m 644 -t "$1" "$built/root.img"
+	case $arch in
+	amd64) install -m 755 -t "$1" "$built/linux" ;;
+	*) install -m 644 -t "$1" "$built/linux-$machine" ;;
+	esac
 }
 
 # add_portable DIR [FILE]...: all that runs on any distribution, as start.c describes it. The FILEs
-# are further ones of this machine that the package has.
+# are further ones of the distribution that the package has.
 add_portable()
 {
-	local lib=$1/lib libraries
+	local lib=$1/lib compiler=("${CC:-gcc}") libraries name
 
 	add_machine "$lib"
 	mapfile -t libraries < <(launcher_libraries)
-	install -m 755 -t "$lib" "${libraries[@]}"
-	mv "$lib/ld-linux-x86-64.so.2" "$lib/kbroker-serve"
-	install -s -m 755 "$launcher" "$lib/launcher"
+	wait $!
+	install -m 755 -t "$lib" "${libraries[@]}" "${emulator[@]}"
+	mv "$lib"/ld-linux-* "$lib/kbroker-serve"
+	install -s --strip-program="${cross}strip" -m 755 "$launcher" "$lib/launcher"
 	# Unlike a RUNPATH, an RPATH outranks LD_LIBRARY_PATH, and serves the libraries, too.
-	patchelf --force-rpath --set-rpath "\$ORIGIN" "$lib/launcher"
+	for name in launcher "${emulator[@]##*/}"; do
+		patchelf --force-rpath --set-rpath "\$ORIGIN" "$lib/$name"
+	done
 	# The host's NSS modules belong to another glibc. Those for files and DNS are built in.
 	patchelf --no-default-lib "$lib/libc.so.6"
-	"${CC:-gcc}" -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s -o "$1/kbroker-serve" \
+	# The cross compiler has a glibc of its own, which SOURCES does not name.
+	[ -z "$cross" ] || compiler=("${cross}gcc" -B "$sysroot/usr/lib/${cross%-}")
+	"${compiler[@]}" -Os -Wall -Wextra -D_GNU_SOURCE -static-pie -s -o "$1/kbroker-serve" \
 		"$package/start.c"
-	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "${libraries[@]}" "${@:2}" \
-		>/dev/null
+	"$KB_TOP/tools/build/serve-sources" "$1/doc" "$version" "$arch" "${libraries[@]}" \
+		"${emulator[@]}" "${@:2}" >/dev/null
 	install -m 644 -D -t "$1/doc/licenses/common-licenses" /usr/share/common-licenses/*
-	install -m 644 -t "$1/doc" "$KB_BUILD/tools/man/kbroker-serve.8"
+	install -m 644 -t "$1/doc" "$tools/man/kbroker-serve.8"
 }

@@ -12,6 +12,7 @@
 #	uml		build and run the user-mode kernel
 #	source-6.12, source-7.3	the source of that kernel
 #	launcher	build "kbroker serve" with its kernel
+#	launcher-arm64, launcher-qemu	build and run it for arm64; with a stock kernel
 #	serve-packages	pack it
 #	offline		build and pack it later from a source pack, without a network
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
@@ -58,8 +59,13 @@ expand()
 	case $1 in
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
-	serve) echo "$(expand demo) kcat python" ;;
+	serve) echo "$(expand launcher-qemu) kcat python" ;;
 	launcher) echo source-7.3 tools daemon launcher ;;
+	launcher-qemu) echo "$(expand demo) launcher" ;;
+	launcher-arm64)
+		echo "$(expand launcher) launcher-arm64"
+		[ "$(kb_host_arch)" = arm64 ] || echo cross-arm64
+		;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
 	bench) echo tools kafka-peer confluent ;;
 	bench-module) echo "$(expand demo) source-7.3 kafka-peer mirrormaker interop nats" ;;
@@ -91,9 +97,12 @@ cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
 		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
+# kbroker-serve and its packages need these as well.
+cross_serve=(libslirp-dev librdkafka-dev libsodium23 ncurses-base jq netcat-openbsd qemu-system-arm)
 
 fetch_cross()
 {
+	[ "$1" != arm64 ] || cross_programs+=("${cross_serve[@]}")
 	fetch_root "$1" "${cross_libraries[@]}" "${cross_programs[@]}"
 	install_missing "gcc-$(kb_triplet "$1")" "libc6-dev-$1-cross"
 }
