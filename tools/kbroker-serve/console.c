@@ -39,6 +39,19 @@ static void take_waiting_clients(const char *reason)
 		kb_warn("new clients wait: close connections (16,384 at most) or raise ulimit -Hn");
 }
 
+static bool reports_halt(const char *line)
+{
+	static const char *const starts[] = {
+		"KVM internal error", "KVM: entry failed", "KVM: unknown exit",
+		"error: kvm run failed",
+	};
+
+	for (size_t i = 0; i < ARRAY_SIZE(starts); i++)
+		if (!strncmp(line, starts[i], strlen(starts[i])))
+			return true;
+	return false;
+}
+
 static void take_line(struct ks_console *console, char *line)
 {
 	char event[8];
@@ -54,6 +67,7 @@ static void take_line(struct ks_console *console, char *line)
 		take_waiting_clients(event);
 	if (strstr(line, KS_BOOTED))
 		console->has_booted = true;
+	console->has_halted |= reports_halt(line);
 	if (!*line || console->has_panicked)
 		return;
 	console->has_panicked = strstr(line, "] Kernel panic");

@@ -19,6 +19,7 @@
  * @last: the latest lines, as a ring
  * @kept: the number of lines that have gone into @last
  * @has_booted: process 1 has begun
+ * @has_halted: QEMU has stopped the guest for good, but does not end
  * @has_panicked: the kernel has said why it ends, and only its stack follows
  */
 struct ks_console {
@@ -30,6 +31,7 @@ struct ks_console {
 	char last[KS_LAST_LINES][KS_LINE_MAX];
 	size_t kept;
 	bool has_booted;
+	bool has_halted;
 	bool has_panicked;
 };
 

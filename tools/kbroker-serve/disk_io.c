@@ -165,7 +165,7 @@ static void yield_to_writers(const struct ks_disk *disk, int64_t began_ns)
 		usleep(MIN(pause_us, PAUSE_MAX_US));
 }
 
-/* This works without the lock, because a write may be waiting for the room that it frees. */
+/* This works without the lock, so that writes and flushes go on between its steps. */
 int ks_io_discard(const struct ks_disk *disk, int64_t offset, size_t len)
 {
 	for (int64_t end = offset + len, next; offset < end; offset = next) {

@@ -132,17 +132,18 @@ static void lost(struct launcher *l, const char *how)
 }
 
 /* Returns false if KVM is not on trial, or if the guest has booted with it after all. */
-static bool give_up_kvm(struct launcher *l)
+static bool give_up_kvm(struct launcher *l, const char *how)
 {
 	while (l->machine.qemu.tries_kvm && read_console(l))
 		;
 	if (!l->machine.qemu.tries_kvm)
 		return false;
-	kb_remark("the guest does not boot with KVM, so it is emulated; %s",
-		  "KBROKER_ACCEL=tcg skips this attempt");
+	kb_warn("the guest does not boot with KVM (%s), so it is emulated; %s", how,
+		"KBROKER_ACCEL=kvm or tcg chooses one");
 	if (ks_machine_emulate(&l->machine, &l->plan))
 		end(l, KB_REFUSED);
 	l->console.has_panicked = false;
+	l->console.has_halted = false;
 	return true;
 }
 
@@ -205,7 +206,8 @@ static void reap(struct launcher *l)
 	/* ks_machine_kill() reaps its own processes, whose numbers must not be free before. */
 	while (l->phase != ENDED && !waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) &&
 	       child.si_pid) {
-		if (child.si_pid == l->machine.kernel && give_up_kvm(l))
+		if (child.si_pid == l->machine.kernel &&
+		    give_up_kvm(l, "QEMU has ended, and kernel.log says why"))
 			continue;
 		if (ks_machine_has(&l->machine, child.si_pid)) {
 			lost(l, child.si_code == CLD_EXITED ? "its kernel has stopped" :
@@ -320,6 +322,8 @@ static void ready(struct launcher *l, const struct ks_frame *frame)
 	}
 	ks_directory_link(&l->plan, &l->dir);
 	ks_announce(&l->plan, frame, l->dir.link, !l->argv);
+	if (l->argv && l->plan.machine == KS_EMULATED && !kb.quiet)
+		kb_remark("the broker runs in an emulated virtual machine, which is slow");
 	if (l->argv)
 		start_command(l);
 }
@@ -412,10 +416,13 @@ static void supervise(struct launcher *l, int signals)
 			take_frame(l);
 		tell_time(l);
 		if (l->phase == STARTING && kb_mono_ms() > kvm_ms)
-			give_up_kvm(l);
+			give_up_kvm(l, "it is silent for too long");
+		if (l->phase != ENDED && l->console.has_halted && !give_up_kvm(l, "KVM has failed"))
+			lost(l, "KVM has failed");
 		if (l->phase == STARTING && !l->has_peers && kb_mono_ms() > slow_ms) {
 			slow_ms = INT64_MAX;
-			kb_note("Still starting: the ports open after the recovery of the logs%s.",
+			kb_note("Still starting%s: the ports open after the recovery of the logs%s.",
+				l->plan.machine == KS_EMULATED ? " under emulation" : "",
 				kb_opt_has("setup") ? " and the end of --setup" : "");
 		}
 		if ((l->phase == RUNNING || (l->phase == STARTING && l->has_peers)) &&

@@ -25,6 +25,13 @@
 #include "outward.h"
 
 #define ACCEPT_PAUSE_MS	100
+#define WARNING_MS	60000
+/* Clients leave these descriptors to "exec" and to the guest's own connections. */
+#define FILES_KEPT	64
+/* Each socket can have so many connections beyond the common limit. */
+#define PORT_RESERVE	8
+/* So many connections to each port of --cluster count as those of nodes. */
+#define PEERS_PER_PORT	96
 
 /**
  * struct network - the state of this process
@@ -35,6 +42,9 @@
  * @audience: whose sockets the launcher has made listen
  * @accept_from_ms: no connection is accepted before this time
  * @stand_ins: for each such descriptor of libslirp, our socket
+ * @room: how many more connections the common limit allows
+ * @accepted: for each stand-in, the number of its connections
+ * @listeners: for each accepted descriptor, its stand-in
  * @ports: for each accepted descriptor, the client's port as the guest sees it
  * @port_is_used: whether a port is in @ports
  * @polled: the descriptors to wait for
@@ -48,6 +58,9 @@ static struct network {
 	enum ks_audience audience;
 	int64_t accept_from_ms;
 	struct ks_forward stand_ins[KS_FILES_MAX];
+	int room;
+	uint16_t accepted[KS_FILES_MAX];
+	uint16_t listeners[KS_FILES_MAX];
 	uint16_t ports[KS_FILES_MAX];
 	bool port_is_used[UINT16_MAX + 1];
 	struct pollfd polled[KS_FILES_MAX];
@@ -111,9 +124,35 @@ static void forget_descriptor(int fd, void *unused)
 {
 	if (fd < 0)
 		return;
+	if (net.ports[fd]) {
+		net.accepted[net.listeners[fd]]--;
+		net.room++;
+	}
 	net.port_is_used[net.ports[fd]] = false;
 	net.ports[fd] = 0;
 	ks_outward_forget(fd);
+}
+
+/* console.c reads this line, which sockets.patch prints, too. */
+static void warn_of_limit(void)
+{
+	static const char line[] = "\n[network] hostsock: clients wait for sockets\n";
+	static int64_t next_ms;
+
+	if (kb_mono_ms() < next_ms)
+		return;
+	next_ms = kb_mono_ms() + WARNING_MS;
+	ks_write_all(STDERR_FILENO, line, sizeof(line) - 1);
+}
+
+static void count_connection(int listener, int fd)
+{
+	net.listeners[fd] = listener;
+	if (++net.accepted[listener] <= PEERS_PER_PORT &&
+	    ks_port_audience(net.plan, net.stand_ins[listener].port) == KS_PEERS)
+		ks_outward_add(fd);
+	if (--net.room <= 0 && net.stand_ins[listener].port > KS_PORT_SESSIONS)
+		warn_of_limit();
 }
 
 /* This takes the place of the C library's accept() in the whole program. */
@@ -140,8 +179,7 @@ int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
 			net.accept_from_ms = kb_mono_ms() + ACCEPT_PAUSE_MS;
 		return -1;
 	}
-	if (ks_port_audience(net.plan, forward->port) == KS_PEERS)
-		ks_outward_add(fd);
+	count_connection(listener, fd);
 	inside.sin_addr.s_addr = address_inside(&from, forward->port);
 	inside.sin_port = port_inside(fd, &from);
 	*len = MIN(*len, sizeof(inside));
@@ -181,9 +219,12 @@ static const struct {
 	{ SLIRP_POLL_ERR, POLLERR }, { SLIRP_POLL_HUP, POLLHUP },
 };
 
-static bool is_accepting(uint16_t port)
+static bool is_accepting(int listener)
 {
-	return net.audience >= ks_port_audience(net.plan, port) && !net.accept_from_ms;
+	uint16_t port = net.stand_ins[listener].port;
+
+	return net.audience >= ks_port_audience(net.plan, port) && !net.accept_from_ms &&
+	       (net.room > 0 || net.accepted[listener] < PORT_RESERVE || port == KS_PORT_SESSIONS);
 }
 
 static int add_poll(int fd, int wanted, void *unused)
@@ -194,7 +235,7 @@ static int add_poll(int fd, int wanted, void *unused)
 	if (forward->port == KS_PORT_CONTROL)
 		fd = net.guest_is_up ? forward->fd : -1;
 	else if (forward->port)
-		fd = is_accepting(forward->port) ? forward->fd : -1;
+		fd = is_accepting(fd) ? forward->fd : -1;
 	/*
 	 * Clients wait while the guest is behind. Connections between nodes carry heartbeats, and
 	 * do not wait. They are few, and the window of each limits its part of the queue to 64 KiB.
@@ -269,7 +310,12 @@ void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
 		.notify = wake_loop,
 	};
 	SlirpConfig config = {
-		.version = 4, .restricted = !connects, .in_enabled = true, .disable_dhcp = true,
+#if SLIRP_CHECK_VERSION(4, 7, 0)
+		.version = 4, .disable_dhcp = true,
+#else
+		.version = 1,
+#endif
+		.restricted = !connects, .in_enabled = true,
 		.vnetwork = { KS_ADDRESS(0) }, .vnetmask = { htonl(IN_CLASSC_NET) },
 		.vhost = { KS_ADDRESS(KS_HOST) }, .vnameserver = { KS_ADDRESS(KS_NAME_SERVER) },
 		.if_mtu = KS_MTU, .if_mru = KS_MTU, .disable_host_loopback = !plan->outbound,
@@ -280,6 +326,7 @@ void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
 	files.rlim_cur = MIN(files.rlim_max, KS_FILES_MAX);
 	ks_card_open(card, plan->machine != KS_USER_MODE);
 	net.plan = plan;
+	net.room = (int)files.rlim_cur - FILES_KEPT - (int)forwards->count * (2 + PORT_RESERVE);
 	net.card = card;
 	net.slirp = slirp_new(&config, &callbacks, NULL);
 	if (!net.slirp || setrlimit(RLIMIT_NOFILE, &files))

@@ -78,12 +78,13 @@ static char *program_in_path(const char *arch)
 	return found;
 }
 
-/* Returns why KVM cannot run a guest of @arch, or NULL. */
+/* Returns why KVM cannot run a guest of @arch, or NULL. errno tells of /dev/kvm. */
 static const char *kvm_obstacle(const char *arch)
 {
 	struct utsname host;
 	int fd;
 
+	errno = 0;
 	if (uname(&host) || strcmp(host.machine, arch))
 		return "the guest is for another processor";
 	fd = open("/dev/kvm", O_RDWR | O_CLOEXEC);
@@ -108,6 +109,8 @@ static int choose_accelerator(struct ks_qemu *qemu, const char *arch, struct ks_
 			       "cannot use /dev/kvm: %s", obstacle);
 	if (!obstacle)
 		plan->machine = KS_KVM;
+	else if (errno == EACCES)
+		kb_remark("/dev/kvm would be faster than emulation, but this user cannot open it");
 	qemu->tries_kvm = !obstacle && !*wanted;
 	return KB_OK;
 }
@@ -183,9 +186,12 @@ static void add_kernel(struct line *line, const struct ks_boot *boot)
 	struct ks_frame words = boot->arguments;
 
 	ks_word(&words, "%s root=/dev/vda", line->board->arguments);
-	/* An emulated processor does not speculate. Process 1 gets "machine" as a variable. */
-	ks_word(&words, boot->plan->machine == KS_KVM ? "machine=kvm" :
-							"machine=emulated mitigations=off");
+	/*
+	 * Process 1 gets "machine" as a variable. An emulated processor does not speculate. With
+	 * fixed addresses, as in the user-mode kernel, QEMU translates each program only once.
+	 */
+	ks_word(&words, boot->plan->machine == KS_KVM ?
+		"machine=kvm" : "machine=emulated mitigations=off norandmaps");
 	argz_stringify(words.body, words.len, ' ');
 	add(line, "-kernel", path_of(boot->files.kernel));
 	if (boot->files.initrd >= 0)

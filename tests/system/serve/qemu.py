@@ -6,13 +6,15 @@ import signal
 import time
 from pathlib import Path
 
-from serve_clients import Ledger
-from serve_lib import BUILD, PATIENCE, Broker, call, directory, ends, processes, run, traced, write
+from serve_clients import Ledger, connect
+from serve_lib import (AS_USER, BUILD, PATIENCE, Broker, call, directory, ends, processes, run,
+                       traced, write)
 from tap import equal, say
 from waits import comes_true
 
 OPTIONS = ("--data", "data", "--no-web", "--topic", "t")
 USER_MODE = {"KBROKER_SERVE_GUEST": "user-mode"}
+FILES = 200
 ledger = Ledger(20000)
 
 
@@ -43,9 +45,19 @@ def confinement(broker):
            map(Path.readlink, Path(f"/proc/{broker.child(name)}/fd").iterdir())], ["disk"])
 
 
+def crowd(broker):
+    clients = [connect() for _ in range(FILES)]
+    broker.says("new clients wait")
+    equal("clients leave descriptors to exec", broker.sh("echo here"), "here\n")
+    for client in clients:
+        client.close()
+    equal("and the next one is served when they have gone", ledger.write(), 0)
+
+
 def virtual_machine():
     write(directory("a b,c") / "in", "hello")
-    broker = Broker(*OPTIONS, "--share", "a b,c")
+    broker = Broker(*OPTIONS, "--share", "a b,c",
+                    program=("prlimit", f"--nofile={FILES}", *AS_USER, "kbroker-serve"))
     equal("the start says that it is emulated", broker.announced["machine"], "emulated")
     ends("so does status", call("status"), 0, "emulated virtual machine")
     ledger.check("it has the records of a killed user-mode kernel")
@@ -53,8 +65,9 @@ def virtual_machine():
     broker.sh("date -s @$((EPOCHSECONDS - 30))")
     say(comes_true(lambda: has_time(broker), 60, 2), "and returns to that")
     confinement(broker)
-    broker.sh("tr a-z A-Z <in >out; rm in", cwd="a b,c")
-    equal("a share is read and written",
+    crowd(broker)
+    broker.sh("trap '' HUP; exec >out 2>&1; tr a-z A-Z <in; rm in; sleep 999 &", cwd="a b,c")
+    equal("a share is read, and written before a file is closed",
           {path.name: path.read_text() for path in Path("a b,c").iterdir()}, {"out": "HELLO"})
     ends("and takes a backup", call("backup", "a b,c/backup"), 0, "")
     with ledger.writing():

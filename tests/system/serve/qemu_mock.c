@@ -2,6 +2,7 @@
 /*
  * Stands in for QEMU, and prints what the launcher lets it do. HOME is the test's directory.
  * With KVM it does not boot: it hangs if the guest has 200 MiB, and ends otherwise.
+ * With 300 MiB it halts after the boot, as QEMU does after an error of KVM.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -32,8 +33,12 @@ int main(int argc, char **argv)
 
 	setlinebuf(stdout);
 	if (has_word(argv, "kvm"))
-		return has_word(argv, "200M") ? pause() : 1;
+		return has_word(argv, "200M") ? sleep(3600) : 1;
 	puts("kbroker-serve: the guest has booted");
+	if (has_word(argv, "300M")) {
+		puts("KVM internal error. Suberror: 1");
+		sleep(3600);
+	}
 	/* This call fails with ENOENT while the gate is open. */
 	for (int i = 0; i < 6000 && execv("/absent", argv) && errno != ENOSYS; i++)
 		usleep(10000);

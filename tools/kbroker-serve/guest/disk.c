@@ -93,8 +93,7 @@ void disk_check_contents(void)
 		     DISK, "start with --no-broker, and move them back or away with 'exec'");
 	if (hosts_check_disk())
 		return;
-	/* An earlier "make serve QEMU=1" has marked its disk until the first start succeeded. */
-	if (!rmdir(DISK "/unused") && !is_cluster && !has_logs) {
+	if (exists(UNUSED_MARK) && !is_cluster && !has_logs) {
 		make_dirs(DISK "/node1");
 		return;
 	}

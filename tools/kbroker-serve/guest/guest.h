@@ -13,6 +13,8 @@
 
 #define DISK		"/var/lib/kbroker"
 #define WEB_TOKEN	DISK "/web-token"
+/* "make serve QEMU=1" of version 0.5.0 left this on a disk until its first start had succeeded. */
+#define UNUSED_MARK	DISK "/unused"
 
 /* settings.c: what the launcher has sent */
 extern int nodes;

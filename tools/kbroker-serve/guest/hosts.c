@@ -34,7 +34,7 @@
 /* A listed node whose broker has not come this long after its daemon counts as a witness. */
 #define WITNESS_SECONDS	20
 /* A member waits this long for its controller before it is ready without one. */
-#define ACTIVE_MS	5000
+#define ACTIVE_MS	(machine == KS_EMULATED ? 20000 : 5000)
 /* Docker kills a container 10 s after its SIGTERM. */
 #define LEADERS_MS	5000
 #define CONTROLLER_MS	1500

@@ -77,6 +77,8 @@ static void start(void)
 		run_setup();
 	if (web >= 0)
 		web_wait(web);
+	if (!setting("no-broker"))
+		rmdir(UNUSED_MARK);
 	sync();
 }
 

@@ -47,7 +47,7 @@ void root_copy_file(const struct ks_frame *file)
 static void mount_host(const char *source, const char *tag, const char *path, unsigned long flags)
 {
 	/* The host's programs would start slowly without a cache, but a share must be current. */
-	const char *cache = flags & MS_RDONLY ? "loose" : "mmap";
+	const char *cache = flags & MS_RDONLY ? "loose" : "none";
 
 	if (machine == KS_USER_MODE)
 		mount_at(source, path, "hostfs", flags, source);
