@@ -7,7 +7,7 @@
 #include "disk.h"
 
 /**
- * struct ks_boot - what both machines need
+ * struct ks_boot - the parts of a boot that both machines need
  * @plan: the options
  * @files: the kernel and its root
  * @disk: the disk

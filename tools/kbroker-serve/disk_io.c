@@ -71,7 +71,7 @@ int ks_io_read(const struct ks_disk *disk, char *data, int64_t offset, size_t le
 	for (size_t done = 0; done < len; done += n) {
 		n = TEMP_FAILURE_RETRY(pread(disk->fd, data + done, len - done, offset + done));
 		if (n <= 0)
-			return EIO;
+			return -EIO;
 	}
 	return 0;
 }
@@ -140,7 +140,7 @@ int ks_io_zero(const struct ks_disk *disk, int64_t offset, size_t len)
 		wait_for_room(disk, err, &waits);
 	end_write(waits);
 	pthread_mutex_unlock(&writing);
-	return err;
+	return -err;
 }
 
 /* Existing holes do not count for a piece's size, so the trim of an empty disk takes few calls. */
@@ -175,7 +175,7 @@ int ks_io_discard(const struct ks_disk *disk, int64_t offset, size_t len)
 		next = end_of_piece(disk, offset, end);
 		err = punch(disk, offset, next - offset);
 		if (err == EOPNOTSUPP)
-			return err;
+			return -err;
 		/* The trim of the next start frees a piece that is left here. */
 		if (err && err != ENOSPC && err != EDQUOT && err != EINTR) {
 			pthread_mutex_lock(&writing);

@@ -4,7 +4,7 @@
  *
  * A write waits while the host's disk is full. Any other failure of a write or a flush ends the
  * process, as a power cut would. Several threads may call these functions. Those that return an
- * int return 0 or an errno, which is EOPNOTSUPP if the host cannot punch holes.
+ * int return 0 or a negative errno, which is -EOPNOTSUPP if the host cannot punch holes.
  */
 #ifndef KBROKER_SERVE_DISK_IO_H
 #define KBROKER_SERVE_DISK_IO_H

@@ -88,7 +88,7 @@ static void receive(struct job *job)
 		wait_if_closed(ks_read_all(server.qemu, job->data, job->len));
 }
 
-/* Returns 0 or an errno. NBD has Linux's numbers for those that occur here. */
+/* Returns 0 or a negative errno. NBD has Linux's numbers for those that occur here. */
 static int serve(const struct job *job)
 {
 	switch (job->command) {
@@ -105,14 +105,14 @@ static int serve(const struct job *job)
 	case CMD_WRITE_ZEROES:
 		return ks_io_zero(server.disk, job->offset, job->len);
 	default:
-		return EINVAL;
+		return -EINVAL;
 	}
 }
 
 static void reply(struct job *job, int err)
 {
 	job->reply.magic = htobe32(NBD_REPLY_MAGIC);
-	job->reply.error = htobe32(err);
+	job->reply.error = htobe32(-err);
 	wait_if_closed(ks_write_all(server.qemu, &job->reply, sizeof(job->reply)));
 	if (job->command == NBD_CMD_READ && !err)
 		wait_if_closed(ks_write_all(server.qemu, job->data, job->len));

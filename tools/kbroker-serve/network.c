@@ -28,9 +28,9 @@
 #define WARNING_MS	60000
 /* Clients leave these descriptors to "exec" and to the guest's own connections. */
 #define FILES_KEPT	64
-/* Each socket can have so many connections beyond the common limit. */
+/* Each socket can have this many connections beyond the common limit. */
 #define PORT_RESERVE	8
-/* So many connections to each port of --cluster count as those of nodes. */
+/* This many connections to each port of --cluster count as those of nodes. */
 #define PEERS_PER_PORT	96
 
 /**

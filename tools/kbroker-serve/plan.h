@@ -62,7 +62,7 @@ struct ks_cluster {
 
 /**
  * struct ks_plan - the checked options
- * @machine: what runs the guest
+ * @machine: the kind of machine that runs the guest
  * @data: the data directory
  * @temporary: --temporary
  * @nodes: the number of brokers

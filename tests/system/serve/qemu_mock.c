@@ -46,7 +46,7 @@ int main(int argc, char **argv)
 		puts("can execute");
 	report("read", open(HOME "/private/file", O_RDONLY));
 	report("write", open(HOME "/private/file", O_RDWR));
-	report("share", open(HOME "/shared/file", O_WRONLY | O_CREAT, 0600));
+	report("share", open(HOME "/common/file", O_WRONLY | O_CREAT, 0600));
 	report("connect", socket(AF_UNIX, SOCK_DGRAM, 0));
 	report("signal", kill(0, 0));
 	report("outlive", prctl(PR_SET_PDEATHSIG, 0));

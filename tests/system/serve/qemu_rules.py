@@ -22,7 +22,7 @@ def can(*words, **more):
 def prepare():
     sh("gcc", f'-DHOME="{HOME}"', "-o", WORK / "bin/qemu-system-x86_64",
        Path(__file__).with_name("qemu_mock.c"))
-    for name in ("guest", "private", "shared", "dev"):
+    for name in ("guest", "private", "common", "dev"):
         directory(name)
     for name in ("guest/linux-x86_64", "guest/root.img", "private/file", "dev/null"):
         write(name, "")
@@ -35,7 +35,7 @@ def refusals():
     ends("a directory without a guest is named", start(guest="private"), 1, "missing in private")
     ends("an unknown accelerator is refused", start(accel="hvf"), 2, "kvm or tcg")
     ends("KVM can be required", start(accel=" KVM "), 1, "cannot use /dev/kvm: No such file")
-    ends("the shares have a limit", start(*["--share", "shared"] * 25), 2, "at most 24")
+    ends("the shares have a limit", start(*["--share", "common"] * 25), 2, "at most 24")
 
 
 def accelerator():
@@ -53,9 +53,9 @@ def confinement():
     equal("after the boot, QEMU gets no file, socket or process", can(), ["finish"])
     equal("--host-files lets it read", can("--host-files"), ["read", "finish"])
     if has_landlock():
-        equal("--share lets it write only there", can("--share", "shared"), ["share", "finish"])
+        equal("--share lets it write only there", can("--share", "common"), ["share", "finish"])
     else:
-        ends("--share warns", start("--share", "shared"), 1, "no Landlock")
+        ends("--share warns", start("--share", "common"), 1, "no Landlock")
 
 
 def lose_landlock():
