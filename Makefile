@@ -89,7 +89,8 @@ serve-packages: serve-deb serve-tar serve-image
 serve-deb serve-tar serve-image sources: serve-build
 	@tools/build/$@ $(serve-arch)
 
-serve-multiarch: other-arch := $(if $(filter arm64,$(serve-arch)),amd64,arm64)
+serve-multiarch: other-arch = \
+	$(if $(filter arm64 aarch64,$(serve-arch) $(shell uname -m)),amd64,arm64)
 serve-multiarch: serve-image
 	@tools/build/serve $(other-arch)
 	@tools/build/serve-image $(other-arch)
