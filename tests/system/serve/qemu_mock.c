@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Stands in for QEMU, and prints what the launcher lets it do. HOME is the test's directory.
+ * Stands in for QEMU, and prints what the launcher lets it do.
  * With KVM it does not boot: it hangs if the guest has 200 MiB, and ends otherwise.
  * With 300 MiB it halts after the boot, as QEMU does after an error of KVM.
  */
@@ -19,6 +19,16 @@ static bool has_word(char **argv, const char *word)
 	while (*argv && strcmp(*argv, word))
 		argv++;
 	return *argv;
+}
+
+/* The program lies in "bin", beside the test's home directory. */
+static int open_in_home(const char *program, const char *name, int flags)
+{
+	char path[4096];
+
+	snprintf(path, sizeof(path), "%.*s/../home/%s", (int)(strrchr(program, '/') - program),
+		 program, name);
+	return open(path, flags, 0600);
 }
 
 static void report(const char *action, int result)
@@ -44,9 +54,9 @@ int main(int argc, char **argv)
 		usleep(10000);
 	if (errno != ENOSYS)
 		puts("can execute");
-	report("read", open(HOME "/private/file", O_RDONLY));
-	report("write", open(HOME "/private/file", O_RDWR));
-	report("share", open(HOME "/common/file", O_WRONLY | O_CREAT, 0600));
+	report("read", open_in_home(argv[0], "private/file", O_RDONLY));
+	report("write", open_in_home(argv[0], "private/file", O_RDWR));
+	report("share", open_in_home(argv[0], "common/file", O_WRONLY | O_CREAT));
 	report("connect", socket(AF_UNIX, SOCK_DGRAM, 0));
 	report("signal", kill(0, 0));
 	report("outlive", prctl(PR_SET_PDEATHSIG, 0));

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from serve_filter import LANDLOCK_CREATE_RULESET, has_landlock, take_away
-from serve_lib import HOME, WORK, call, directory, ends, run, sh, write
+from serve_lib import WORK, call, directory, ends, run, sh, write
 from tap import diag, equal, say
 
 
@@ -20,8 +20,7 @@ def can(*words, **more):
 
 
 def prepare():
-    sh("gcc", f'-DHOME="{HOME}"', "-o", WORK / "bin/qemu-system-x86_64",
-       Path(__file__).with_name("qemu_mock.c"))
+    sh("gcc", "-o", WORK / "bin/qemu-system-x86_64", Path(__file__).with_name("qemu_mock.c"))
     for name in ("guest", "private", "common", "dev"):
         directory(name)
     for name in ("guest/linux-x86_64", "guest/root.img", "private/file", "dev/null"):
