@@ -445,7 +445,11 @@ static const struct nla_policy kbroker_verifier_new_nl_policy[KBROKER_A_HASHER_B
 	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-const struct genl_ops kbroker_nl_ops[65] = {
+static const struct nla_policy kbroker_tier_new_nl_policy[KBROKER_A_HASHER_BROKER + 1] = {
+	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[66] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -945,6 +949,13 @@ const struct genl_ops kbroker_nl_ops[65] = {
 		.cmd = KBROKER_CMD_VERIFIER_NEW,
 		.doit = kbroker_nl_verifier_new_doit,
 		.policy = kbroker_verifier_new_nl_policy,
+		.maxattr = KBROKER_A_HASHER_BROKER,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_TIER_NEW,
+		.doit = kbroker_nl_tier_new_doit,
+		.policy = kbroker_tier_new_nl_policy,
 		.maxattr = KBROKER_A_HASHER_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},

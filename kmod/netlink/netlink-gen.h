@@ -9,7 +9,7 @@
 #include "base/policy-gen.h"
 #include "kbr_genetlink.h"
 
-extern const struct genl_ops kbroker_nl_ops[65];
+extern const struct genl_ops kbroker_nl_ops[66];
 
 int kbroker_nl_module_get_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_broker_new_doit(struct sk_buff *skb, struct genl_info *info);
@@ -97,6 +97,7 @@ int kbroker_nl_backlog_dump_start(struct netlink_callback *cb);
 int kbroker_nl_daemon_new_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_cluster_drain_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_verifier_new_doit(struct sk_buff *skb, struct genl_info *info);
+int kbroker_nl_tier_new_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	KBROKER_NLGRP_EVENTS,

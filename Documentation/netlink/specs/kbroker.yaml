@@ -777,6 +777,29 @@ definitions:
       -
         name: change
         doc: rights have changed at this broker
+  -
+    type: enum
+    name: remote-state
+    doc: state of a tiered partition's remote storage, as its leader knows it
+    entries:
+      -
+        name: ok
+        doc: the store works
+      -
+        name: no-service
+        doc: the service "kbroker tier run" is not running on this broker
+      -
+        name: loading
+        doc: the service has not yet compared the store with the log in this leader epoch
+      -
+        name: failing
+        doc: the last request to the store has failed
+      -
+        name: not-owner
+        doc: this broker does not own the store, and only reads it
+      -
+        name: conflict
+        doc: two topics use the same records in the store, so neither may change them
 
 attribute-sets:
   -
@@ -1444,6 +1467,62 @@ attribute-sets:
         doc: |
           First offset at which the partition has gone on without records that may
           have been acknowledged; absent if it has not since the broker's start.
+      -
+        name: local-start
+        type: s64
+        byte-order: big-endian
+        doc: |
+          First offset on this broker's disk. Only the replicas of a tiered
+          partition have this attribute and the following ones.
+      -
+        name: remote-end
+        type: s64
+        byte-order: big-endian
+        doc: |
+          Offset up to which the remote storage is known to have the log.
+      -
+        name: remote-bytes
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Size of the partition in the remote storage.
+      -
+        name: remote-lag-bytes
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Estimated size of the records from remote-end on.
+      -
+        name: remote-lag-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Estimated age of the record at remote-end; absent if there is none.
+      -
+        name: remote-state
+        type: u8
+        enum: remote-state
+        doc: |
+          State of the remote storage; only at the leader.
+      -
+        name: remote-lost-start
+        type: s64
+        byte-order: big-endian
+        doc: |
+          First offset that is missing or damaged in the remote storage; only at
+          the leader, and absent if none is known.
+      -
+        name: remote-lost-end
+        type: s64
+        byte-order: big-endian
+        doc: |
+          End of that range.
+      -
+        name: remote-start-unknown
+        type: flag
+        doc: |
+          The broker has lost the log start, and shows 0 until the service has read
+          it from the remote storage.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -3839,7 +3918,7 @@ attribute-sets:
           max-len: digest-max
   -
     name: hasher
-    doc: The file through which a daemon hashes the passwords of clients, or verifies their tokens.
+    doc: The file through which a daemon hashes passwords, verifies tokens or reads remote storage.
     attributes:
       -
         name: broker
@@ -4227,6 +4306,15 @@ operations:
             - append-error
             - append-error-age-ms
             - lost-offset
+            - local-start
+            - remote-end
+            - remote-bytes
+            - remote-lag-bytes
+            - remote-lag-ms
+            - remote-state
+            - remote-lost-start
+            - remote-lost-end
+            - remote-start-unknown
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -5434,6 +5522,18 @@ operations:
       doc: |
         Open the file that linux/kbroker_verifier.h describes. Sent by kbroker-tokend.
         Refused while the file is open (EBUSY), and if no listener offers OAUTHBEARER (ENOENT).
+      attribute-set: hasher
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker ]
+        reply:
+          attributes: [ broker, fd ]
+    -
+      name: tier-new
+      doc: |
+        Open the file that linux/kbroker_tier.h describes. Sent by "kbroker tier run".
+        Refused while the file is open (EBUSY).
       attribute-set: hasher
       flags: [ admin-perm ]
       do:
