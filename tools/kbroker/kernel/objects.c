@@ -12,6 +12,7 @@
 #include "kbroker.h"
 #include "kbrokerd/net/tls_files.h"
 #include "kernel/objects.h"
+#include "kernel/remote.h"
 
 static const char *const broker_states[] = { "starting", "running", "stopping", "stopped", "failed" };
 
@@ -161,6 +162,15 @@ const struct kb_attr_def kb_partition_attrs[] = {
 	{ KBROKER_A_PARTITION_TXN_PRODUCER, KB_ATTR_BIG, "transaction_producer_id" },
 	{ KBROKER_A_PARTITION_TXN_OFFSET, KB_ATTR_S64, "transaction_offset" },
 	{ KBROKER_A_PARTITION_TXN_BEGAN_MS, KB_ATTR_U64, "transaction_began_ms" },
+	{ KBROKER_A_PARTITION_LOCAL_START, KB_ATTR_S64, "local_start" },
+	{ KBROKER_A_PARTITION_REMOTE_END, KB_ATTR_S64, "remote_end" },
+	{ KBROKER_A_PARTITION_REMOTE_BYTES, KB_ATTR_U64, "remote_bytes" },
+	{ KBROKER_A_PARTITION_REMOTE_LAG_BYTES, KB_ATTR_U64, "remote_lag_bytes" },
+	{ KBROKER_A_PARTITION_REMOTE_LAG_MS, KB_ATTR_U64, "remote_lag_ms" },
+	{ KBROKER_A_PARTITION_REMOTE_STATE, KB_ATTR_WORD, "remote_state", WORDS(kb_remote_states) },
+	{ KBROKER_A_PARTITION_REMOTE_LOST_START, KB_ATTR_S64, "remote_lost_start" },
+	{ KBROKER_A_PARTITION_REMOTE_LOST_END, KB_ATTR_S64, "remote_lost_end" },
+	{ KBROKER_A_PARTITION_REMOTE_START_UNKNOWN, KB_ATTR_FLAG, "remote_start_unknown" },
 	{ 0 }
 };
 

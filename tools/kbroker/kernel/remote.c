@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The attributes that describe the remote storage of a tiered partition. */
+#include "kernel/remote.h"
+
+const char *const kb_remote_states[] = {
+	"ok", "no-service", "loading", "failing", "not-owner", "conflict",
+};
+
+struct kb_remote kb_remote_of(const struct kb_nl_msg *partition)
+{
+	struct nlattr *const *attrs = partition->attrs;
+	const struct nlattr *local = attrs[KBROKER_A_PARTITION_LOCAL_START];
+
+	return (struct kb_remote){
+		.tiered = local != NULL,
+		.has_state = attrs[KBROKER_A_PARTITION_REMOTE_STATE] != NULL,
+		.start_unknown = attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN] != NULL,
+		.state = kb_attr_u8(attrs[KBROKER_A_PARTITION_REMOTE_STATE]),
+		.local_start = kb_attr_s64(local ? local : attrs[KBROKER_A_PARTITION_LOG_START]),
+		.end = kb_attr_s64(attrs[KBROKER_A_PARTITION_REMOTE_END]),
+		.bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_REMOTE_BYTES]),
+		.lag_bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_REMOTE_LAG_BYTES]),
+		.lag_ms = kb_attr_u64(attrs[KBROKER_A_PARTITION_REMOTE_LAG_MS]),
+		.lost_start = kb_attr_s64(attrs[KBROKER_A_PARTITION_REMOTE_LOST_START]),
+		.lost_end = kb_attr_s64(attrs[KBROKER_A_PARTITION_REMOTE_LOST_END]),
+	};
+}
