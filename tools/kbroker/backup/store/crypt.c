@@ -93,7 +93,8 @@ static bool is_encrypted(const char *key)
 {
 	key = name_of(key);
 	return begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_RECORDS) ||
-	       begins(key, KB_KEY_STATE) || begins(key, KB_KEY_RESTORES);
+	       begins(key, KB_KEY_STATE) || begins(key, KB_KEY_RESTORES) ||
+	       begins(key, KB_KEY_TIER);
 }
 
 static int crypt_put(struct kb_store *store, const char *key, const void *data, size_t len)
@@ -118,7 +119,10 @@ static int crypt_put(struct kb_store *store, const char *key, const void *data, 
 	return err;
 }
 
-/* Only a manifest can be under another key: the other objects are found through one that was authentic. */
+/*
+ * Only a manifest or an object of a tier can be under another key: the other objects are found
+ * through one that was authentic.
+ */
 static int decrypt(struct crypt_store *s, const char *key, const struct header *header, size_t len, void *buf)
 {
 	bool marked = len >= OVERHEAD && !memcmp(header->magic, KB_ENCRYPTED_MAGIC, sizeof(header->magic));
@@ -127,10 +131,11 @@ static int decrypt(struct crypt_store *s, const char *key, const struct header *
 	if (marked && !sodium.decrypt(buf, NULL, NULL, (const uint8_t *)(header + 1), len - sizeof(*header),
 				      (const uint8_t *)name, strlen(name), header->nonce, s->key))
 		return 0;
-	if (begins(key, KB_KEY_MANIFESTS) && len >= strlen(KB_MANIFEST_MAGIC) &&
-	    begins((const char *)header, KB_MANIFEST_MAGIC))
+	if ((begins(key, KB_KEY_MANIFESTS) && len >= strlen(KB_MANIFEST_MAGIC) &&
+	     begins((const char *)header, KB_MANIFEST_MAGIC)) ||
+	    (begins(key, KB_KEY_TIER) && len && header->magic[0] == '{'))
 		return kb_store_fail(-ENOKEY, "%s/%s is not encrypted, so it is refused with a key", place, key);
-	if (begins(key, KB_KEY_MANIFESTS) && marked &&
+	if ((begins(key, KB_KEY_MANIFESTS) || begins(key, KB_KEY_TIER)) && marked &&
 	    memcmp(header->key_id, s->key_id, sizeof(header->key_id)))
 		return kb_store_fail(-EKEYREJECTED,
 				     "the key in %s is wrong: %s/%s is encrypted with another one",

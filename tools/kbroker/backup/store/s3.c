@@ -255,6 +255,7 @@ static void note_lifetime(struct kb_expiry *expiry, const char *key, int64_t ms)
 	if (!strncmp(key, KB_KEY_HISTORY, strlen(KB_KEY_HISTORY)))
 		least = &expiry->history_ms;
 	else if (strncmp(key, KB_KEY_RECORDS, strlen(KB_KEY_RECORDS)) &&
+		 strncmp(key, KB_KEY_TIER, strlen(KB_KEY_TIER)) &&
 		 strncmp(key, KB_KEY_MANIFESTS, strlen(KB_KEY_MANIFESTS)))
 		return;
 	while (ms && (!old || ms < old) && !atomic_compare_exchange_weak(least, &old, ms))

@@ -25,6 +25,8 @@
 /* Only a history has these prefixes. */
 #define KB_KEY_LOSSES		"losses/"
 #define KB_KEY_RESTORES		"restores/"
+/* Tiered storage has all its keys below this one. */
+#define KB_KEY_TIER		"_tier/"
 
 struct kb_store;
 
@@ -40,7 +42,7 @@ struct kb_listed {
 
 /**
  * struct kb_expiry - the shortest lifetimes that a bucket has announced to this command, or 0
- * @backups_ms: for the objects and manifests of backups
+ * @backups_ms: for the objects and manifests of backups, and for tiered storage
  * @history_ms: for the keys of the history
  */
 struct kb_expiry {
