@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Whether this broker may change its remote storage. Only the owner uploads and deletes. A
+ * restored broker, a copy of one, and one whose directory was rolled back only read, until
+ * "kbroker tier own" makes them the owner. owner.c has the rules.
+ *
+ * Several threads can use one struct kb_tier_owner. It has its own connection to the module, and
+ * logs why the broker is not the owner. Make a new one whenever the broker or the place changes.
+ */
+#ifndef KBROKER_TOOL_TIER_OWNER_H
+#define KBROKER_TOOL_TIER_OWNER_H
+
+#include "backup/store/store.h"
+
+/* A term names an origin and its token. Each "kbroker tier own" begins a new one. */
+#define KB_TIER_TERM_SIZE	128
+
+struct kb_tier_owner;
+
+/** enum kb_tier_intent - the caller's next step, which decides how old the answer may be */
+enum kb_tier_intent {
+	KB_TIER_TO_LOOK,	/* none; 20 minutes, so that an idle service can ask every second */
+	KB_TIER_TO_WRITE,	/* a minute */
+	KB_TIER_TO_DELETE,	/* five seconds */
+};
+
+/** kb_tier_owner_new() - makes no request yet; @store must outlive the result */
+struct kb_tier_owner *kb_tier_owner_new(struct kb_store *store);
+void kb_tier_owner_free(struct kb_tier_owner *owner);
+
+/**
+ * kb_tier_owner_check() - may this broker change the store now?
+ *
+ * The call can wait for the store. The first one claims a place that has no tiers. A change of
+ * remote.log.storage.owner is noticed within a second.
+ *
+ * Return: 1 if it may; 0 if it is not the owner; or a negative errno if that is unknown, with the
+ * cause in kb_store_error(). -ENOMEDIUM means that the place has lost its contents. Then open the
+ * store again from time to time, since its disk may not have been mounted.
+ */
+int kb_tier_owner_check(struct kb_tier_owner *owner, enum kb_tier_intent intent);
+
+/** kb_tier_owner_term() - like kb_tier_owner_check(), and get the term if the result is 1 */
+int kb_tier_owner_term(struct kb_tier_owner *owner, enum kb_tier_intent intent,
+		       char term[KB_TIER_TERM_SIZE]);
+
+#endif /* KBROKER_TOOL_TIER_OWNER_H */

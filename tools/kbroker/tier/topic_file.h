@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The two files that describe a folder in the store. "topic" has all that is needed to create its
+ * topic again, and the tombstone "gone" says that no topic uses the folder. The janitor writes
+ * both.
+ *
+ * The functions print nothing. They return 0 or a negative errno, with the cause in
+ * kb_store_error(); -ENOENT means that there is no such file, and -EBADMSG that it is damaged.
+ */
+#ifndef KBROKER_TOOL_TIER_TOPIC_FILE_H
+#define KBROKER_TOOL_TIER_TOPIC_FILE_H
+
+#include "tier/owner.h"
+#include "transfer/catalog.h"
+
+/**
+ * struct kb_topic_file - the file "topic"
+ * @topic: the topic that last used the folder, with only the configs that it sets. Its user and
+ *	group are this machine's of the same names
+ * @term: the term of the owner that wrote the file
+ */
+struct kb_topic_file {
+	struct kb_topic topic;
+	char term[KB_TIER_TERM_SIZE];
+};
+
+/** kb_topic_file_read() - free @file afterwards, also after an error */
+int kb_topic_file_read(struct kb_store *store, const char *tier_id, struct kb_topic_file *file);
+void kb_topic_file_free(struct kb_topic_file *file);
+/** kb_topic_file_text() - the contents of the file, to be freed */
+char *kb_topic_file_text(const struct kb_topic *topic, const char *term);
+/** kb_topic_file_write() - write @text, unless the file has it already */
+int kb_topic_file_write(struct kb_store *store, const char *tier_id, const char *text);
+int kb_topic_file_remove(struct kb_store *store, const char *tier_id);
+
+/**
+ * struct kb_tombstone - the file "gone"
+ * @since_ms: when the folder was found to be unused
+ * @freeing: its objects are being deleted, so no topic should be attached to it
+ */
+struct kb_tombstone {
+	int64_t since_ms;
+	bool freeing;
+};
+
+int kb_tombstone_read(struct kb_store *store, const char *tier_id, struct kb_tombstone *stone);
+int kb_tombstone_write(struct kb_store *store, const char *tier_id,
+		       const struct kb_tombstone *stone);
+int kb_tombstone_remove(struct kb_store *store, const char *tier_id);
+
+/**
+ * struct kb_tier_folder - a topic's folder
+ * @id: its name, the tier id
+ * @partitions: one more than the highest partition that has keys in it
+ * @objects: the number of those keys
+ * @bytes: their size
+ */
+struct kb_tier_folder {
+	char *id;
+	int32_t partitions;
+	uint64_t objects;
+	uint64_t bytes;
+};
+
+/** struct kb_tier_folders - the folders of a place, sorted by their ids */
+struct kb_tier_folders {
+	struct kb_tier_folder *list;
+	size_t count;
+};
+
+/** kb_tier_folders_list() - list all keys of all tiers; free @folders also after an error */
+int kb_tier_folders_list(struct kb_store *store, struct kb_tier_folders *folders);
+void kb_tier_folders_free(struct kb_tier_folders *folders);
+
+#endif /* KBROKER_TOOL_TIER_TOPIC_FILE_H */
