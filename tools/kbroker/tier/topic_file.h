@@ -49,27 +49,27 @@ int kb_tombstone_write(struct kb_store *store, const char *tier_id,
 int kb_tombstone_remove(struct kb_store *store, const char *tier_id);
 
 /**
- * struct kb_tier_folder - a topic's folder
+ * struct kb_topic_folder - a topic's folder
  * @id: its name, the tier id
  * @partitions: one more than the highest partition that has keys in it
  * @objects: the number of those keys
  * @bytes: their size
  */
-struct kb_tier_folder {
+struct kb_topic_folder {
 	char *id;
 	int32_t partitions;
 	uint64_t objects;
 	uint64_t bytes;
 };
 
-/** struct kb_tier_folders - the folders of a place, sorted by their ids */
-struct kb_tier_folders {
-	struct kb_tier_folder *list;
+/** struct kb_topic_folders - the folders of a place, sorted by their ids */
+struct kb_topic_folders {
+	struct kb_topic_folder *list;
 	size_t count;
 };
 
-/** kb_tier_folders_list() - list all keys of all tiers; free @folders also after an error */
-int kb_tier_folders_list(struct kb_store *store, struct kb_tier_folders *folders);
-void kb_tier_folders_free(struct kb_tier_folders *folders);
+/** kb_topic_folders_list() - list all keys of all tiers; free @folders also after an error */
+int kb_topic_folders_list(struct kb_store *store, struct kb_topic_folders *folders);
+void kb_topic_folders_free(struct kb_topic_folders *folders);
 
 #endif /* KBROKER_TOOL_TIER_TOPIC_FILE_H */
