@@ -28,13 +28,6 @@
 static char *peers[KS_PEERS_MAX];
 static size_t peer_count;
 
-static const char *option(const char *name, const char *variable)
-{
-	const char *value = getenv(variable);
-
-	return kb_opt_get(name) ?: value && value[strspn(value, " \t\r\n")] ? value : NULL;
-}
-
 /* ---- addresses ---- */
 
 static int parse(const char *what, const char *text, char **host, int64_t *port)
@@ -103,9 +96,9 @@ static int read_tls(struct ks_cluster *cluster)
 
 int ks_cluster_read(struct ks_plan *plan)
 {
-	const char *port = option("replication-port", "KBROKER_SERVE_REPLICATION_PORT");
-	const char *own = option("cluster", "KBROKER_SERVE_CLUSTER");
-	const char *list = option("join", "KBROKER_SERVE_JOIN");
+	const char *port = ks_option("replication-port", "KBROKER_SERVE_REPLICATION_PORT");
+	const char *own = ks_option("cluster", "KBROKER_SERVE_CLUSTER");
+	const char *list = ks_option("join", "KBROKER_SERVE_JOIN");
 	int64_t number = BROKER_PORT;
 	int ret = read_tls(&plan->cluster);
 	char *item;
@@ -199,7 +192,7 @@ int ks_cluster_take_voters(struct ks_plan *plan, const char *voters, const char 
 
 static int queue_token(void)
 {
-	const char *path = option("token-file", TOKEN "_FILE");
+	const char *path = ks_option("token-file", TOKEN "_FILE");
 	char *variable = getenv(TOKEN), *raw, *text;
 	struct kb_setup setup;
 	size_t size, len;

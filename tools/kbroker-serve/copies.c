@@ -21,7 +21,7 @@ static struct copy {
 } *copies;
 static size_t count;
 
-static void queue_file(const char *inside, const char *data, size_t size)
+void ks_copies_queue(const char *inside, const char *data, size_t size)
 {
 	struct ks_frame frame = { KS_FILE };
 
@@ -65,7 +65,7 @@ static bool send_if_changed(struct copy *copy)
 		data = converted(copy, data, &size);
 	if (!data)
 		return false;
-	queue_file(copy->inside, data, size);
+	ks_copies_queue(copy->inside, data, size);
 	free(data);
 	copy->sent = st;
 	return true;
@@ -90,15 +90,18 @@ static bool add(const char *path, const char *inside)
 	return true;
 }
 
+int ks_copies_add_at(const char *path, const char *inside)
+{
+	if (!add(kb_full_path(path), inside))
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	return KB_OK;
+}
+
 int ks_copies_add(const char *path, bool secret, const char **inside)
 {
 	/* A renewal may lead a link elsewhere, so the path is not resolved. */
-	char *full = kb_full_path(path);
-
-	*inside = kb_asprintf("%s%s", secret ? KS_COPIES : "/run/public", full);
-	if (!add(full, *inside))
-		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
-	return KB_OK;
+	*inside = kb_asprintf("%s%s", secret ? KS_COPIES : "/run/public", kb_full_path(path));
+	return ks_copies_add_at(path, *inside);
 }
 
 /* Distributions keep their authorities at these paths, and the guest's libraries at one of them. */

@@ -25,6 +25,7 @@
 #include "page.h"
 #include "names.h"
 #include "process.h"
+#include "remote.h"
 #include "serve/program.h"
 #include "variables.h"
 
@@ -435,7 +436,8 @@ static int start(struct launcher *l)
 {
 	int ret = ks_ports_bind(&l->plan, &l->forwards) ?:
 		  ks_variables_mark(&l->plan, l->dir.fd) ?:
-		  ks_disk_open(&l->disk, &l->plan, l->dir.fd);
+		  ks_disk_open(&l->disk, &l->plan, l->dir.fd) ?:
+		  ks_remote_queue(&l->plan, &l->disk);
 
 	if (ret != KB_OK)
 		return ret;

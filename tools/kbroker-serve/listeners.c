@@ -204,7 +204,8 @@ static int queue_configs(const struct ks_plan *plan, bool tokens)
 	if (!kb_config_given(GROUP_DELAY))
 		ks_control_set("default-config", GROUP_DELAY "=0");
 	for (size_t i = 0; (text = kb_opt_nth("config", i)); i++) {
-		if (!strncmp(text, REQUIRE, strlen(REQUIRE)) || kb_config_is_file(text))
+		if (!strncmp(text, REQUIRE, strlen(REQUIRE)) || kb_config_is_file(text) ||
+		    !strncmp(text, KS_LOCATION "=", strlen(KS_LOCATION "=")))
 			continue;
 		if (!tokens)
 			ks_control_set("config", "%s", text);

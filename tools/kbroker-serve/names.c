@@ -132,8 +132,7 @@ static void omit_resolver(FILE *to, char *theirs)
 
 /* ---- the proxy ---- */
 
-/* @url is [SCHEME://][USER@]HOST[:PORT][/]. */
-static void queue_proxy(const char *name, const char *url)
+const char *ks_names_of_host(const char *url)
 {
 	const char *scheme = strstr(url, "://"), *user = strrchr(url, '@');
 	const char *start = user ? user + 1 : scheme ? scheme + 3 : url;
@@ -142,11 +141,10 @@ static void queue_proxy(const char *name, const char *url)
 	char *host = kb_asprintf("%.*s", len, start + brackets);
 
 	if (is_localhost(host) || is_loopback(host) || !strcmp(host, "0.0.0.0"))
-		ks_control_set("proxy", "%s=%.*s" HOST_NAME "%s", name, (int)(start - url), url,
-			       start + len + 2 * brackets);
-	else
-		ks_control_set("proxy", "%s=%s", name, url);
+		url = kb_asprintf("%.*s" HOST_NAME "%s", (int)(start - url), url,
+				  start + len + 2 * brackets);
 	free(host);
+	return url;
 }
 
 /* A proxy knows neither the guest's loopback nor its name for the host. */
@@ -173,7 +171,7 @@ static void queue_proxies(void)
 		const char *url = getenv(names[i]);
 
 		if (url && *url) {
-			queue_proxy(names[i], url);
+			ks_control_set("proxy", "%s=%s", names[i], ks_names_of_host(url));
 			found = true;
 		}
 	}

@@ -16,4 +16,7 @@ void ks_names_queue(const struct ks_plan *plan);
  */
 int ks_names_check_node(const char *option, const char *host, bool is_own);
 
+/** ks_names_of_host() - return [SCHEME://][USER@]HOST[:PORT][/] as the guest must spell it */
+const char *ks_names_of_host(const char *url);
+
 #endif /* KBROKER_SERVE_NAMES_H */

@@ -12,10 +12,20 @@
 #include "kbroker.h"
 #include "listeners.h"
 #include "memory.h"
+#include "remote.h"
 
 #define MIB		(1LL << 20)
 /* The script becomes one argument of bash. */
 #define SCRIPT_MAX	100000
+/* The guest mounts its disk here, over any share. */
+#define DISK		"/var/lib/kbroker/"
+
+const char *ks_option(const char *name, const char *variable)
+{
+	const char *value = getenv(variable);
+
+	return kb_opt_get(name) ?: value && value[strspn(value, " \t\r\n")] ? value : NULL;
+}
 
 static int read_size(const char *name, int64_t min, int64_t max, int64_t *bytes)
 {
@@ -71,13 +81,32 @@ static bool is_needed_inside(const char *path)
 	return false;
 }
 
-static int read_shares(struct ks_plan *plan)
+bool ks_plan_is_hidden(const char *path)
+{
+	return is_needed_inside(path) || !strncmp(path, DISK, strlen(DISK));
+}
+
+void ks_plan_share(struct ks_plan *plan, const char *path)
 {
 	struct ks_frame shares = { 0 };
+
+	for (char **share = plan->shares; *share; share++) {
+		if (!strcmp(*share, path))
+			return;
+		ks_word(&shares, "%s", *share);
+	}
+	ks_word(&shares, "%s", path);
+	ks_control_set("share", "%s", path);
+	plan->shares = ks_words(&shares);
+}
+
+static int read_shares(struct ks_plan *plan)
+{
 	const char *text;
 	struct stat st;
 	char *path;
 
+	plan->shares = ks_words(&(struct ks_frame){ 0 });
 	for (size_t i = 0; (text = kb_opt_nth("share", i)); i++) {
 		path = realpath(ks_expand_home(text), NULL);
 		if (!path || stat(path, &st))
@@ -87,11 +116,9 @@ static int read_shares(struct ks_plan *plan)
 		if (is_needed_inside(path))
 			return kb_fail(EINVAL, "share another directory, or use --host-files",
 				       "--share: %s would hide the broker's own files", path);
-		ks_word(&shares, "%s", path);
-		ks_control_set("share", "%s", path);
+		ks_plan_share(plan, path);
 		free(path);
 	}
-	plan->shares = ks_words(&shares);
 	return KB_OK;
 }
 
@@ -161,5 +188,6 @@ int ks_plan_read(struct ks_plan *plan)
 	plan->host_files = kb_opt_has("host-files");
 	plan->outbound = kb_opt_has("outbound");
 	return read_place(plan) ?: read_sizes(plan) ?: read_shares(plan) ?: read_topics() ?:
-	       (kb_opt_has("no-broker") ? KB_OK : read_script() ?: ks_listeners_read(plan));
+	       (kb_opt_has("no-broker") ? KB_OK :
+		read_script() ?: ks_listeners_read(plan) ?: ks_remote_read(plan));
 }

@@ -74,9 +74,9 @@ struct ks_cluster {
  * @listener_count: their number
  * @web: the web page's addresses; there are none without the page
  * @web_port: its port; 0 stands for a free one until it is bound
- * @shares: the real paths of --share, and a NULL
+ * @shares: the real paths of --share and --remote-storage, and a NULL
  * @host_files: --host-files
- * @outbound: --outbound
+ * @outbound: --outbound, or the remote storage is in S3
  */
 struct ks_plan {
 	enum ks_machine_kind machine;
@@ -98,5 +98,13 @@ struct ks_plan {
 
 /** ks_plan_read() - check the options, and queue those that only the guest needs */
 int ks_plan_read(struct ks_plan *plan);
+
+/** ks_option() - the value of the option @name, else that of @variable unless it is blank */
+const char *ks_option(const char *name, const char *variable);
+
+/** ks_plan_is_hidden() - whether the guest's own files are in the way of a share at @path */
+bool ks_plan_is_hidden(const char *path);
+/** ks_plan_share() - add the real path of a directory to the shares, and queue it */
+void ks_plan_share(struct ks_plan *plan, const char *path);
 
 #endif /* KBROKER_SERVE_PLAN_H */

@@ -67,6 +67,11 @@ static bool is_mounted(const char *path, bool or_below)
 	return found;
 }
 
+bool ks_volume_lasts(const char *path)
+{
+	return !ks_is_image() || is_mounted(path, true);
+}
+
 static void add_log_dirs(struct ks_frame *all, struct ks_frame *mounted, const char *variable)
 {
 	char *copy = kb_strdup(getenv(variable) ?: ""), *rest = copy, *item, *path;

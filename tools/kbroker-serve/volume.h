@@ -13,6 +13,8 @@
 
 /** ks_is_image() - whether this process runs in the image */
 bool ks_is_image(void);
+/** ks_volume_lasts() - whether the files at this real path outlast the container */
+bool ks_volume_lasts(const char *path);
 /** ks_volume_choose() - set *@path for a start, unless it is set already */
 int ks_volume_choose(const char **path);
 /** ks_volume_publish() - let ks_volume_find() of other processes return @path */

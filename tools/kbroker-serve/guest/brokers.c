@@ -95,6 +95,7 @@ void brokers_fill(void)
 {
 	const struct ks_frame *topic;
 
+	remote_apply();
 	users_apply();
 	for (size_t i = 0; (topic = settings_nth(KS_TOPIC, i)); i++)
 		must_run(joined(AT(1, "topic", "create", "--if-not-exists"), ks_words(topic)));

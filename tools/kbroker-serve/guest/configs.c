@@ -74,6 +74,14 @@ static char *name_of(const char *config)
 	return strndup(config, strcspn(config, "="));
 }
 
+/* Returns the value that the field "config" or "all brokers" has for the config @name, or NULL. */
+const char *configs_value(int node, const char *field, const char *name)
+{
+	const char *config = find_like(described(describe(node), field), name);
+
+	return config ? strchr(config, '=') + 1 : NULL;
+}
+
 /* Returns whether the default of @config would delete records sooner, or switch ACLs off. */
 static bool protects(const char *config)
 {
@@ -212,6 +220,9 @@ static void reconcile(int node)
 	for (char **config = own; *config; config++) {
 		const char *name = name_of(*config), *now = find_like(given, name);
 
+		/* remote.c and "kbroker tier own" look after these. */
+		if (!strcmp(name, KS_LOCATION) || !strcmp(name, "remote.log.storage.owner"))
+			continue;
 		if (has_word(variables, name))
 			ks_word(&noted, "%s", *config);
 		if (now && shortens(now, *config)) {

@@ -93,6 +93,11 @@ void users_apply(void);
 /* configs.c */
 void configs_start_standalone(void);
 void configs_apply(int node);
+const char *configs_value(int node, const char *field, const char *name);
+
+/* remote.c */
+void remote_apply(void);
+void remote_start(void);
 
 /* listeners.c */
 void listeners_add(int node);

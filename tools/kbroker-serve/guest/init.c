@@ -70,6 +70,7 @@ static void start(void)
 	if (!setting("format") && !setting("no-broker"))
 		disk_check_contents();
 	brokers_start();
+	remote_start();
 	web = setting("web-port") ? web_start() : -1;
 	if (setting("cluster-host") && !setting("no-broker"))
 		hosts_with_controller(fill_cluster);

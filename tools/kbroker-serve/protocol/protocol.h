@@ -37,6 +37,11 @@
 #define KS_PREFIX		"/opt/kbroker-serve"
 #define KS_COPIES		"/run/host"
 
+/* Tiered storage: the config that names the store, and the guest's files with its secrets */
+#define KS_LOCATION		"remote.log.storage.location"
+#define KS_S3_CONFIG		KS_COPIES "/remote-storage.conf"
+#define KS_TIER_KEY		KS_COPIES "/remote-storage.key"
+
 #define KS_BODY_MAX		(4 << 20)
 #define KS_INPUT_MAX		65536
 

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Tiered storage: the config that names the store, and a "kbroker tier run" for each node. */
+#include <err.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+/* The commands of "kbroker tier" look here by default. */
+#define USUAL_S3_CONFIG	"/etc/kbroker/s3.conf"
+#define RETRY_SECONDS	10
+
+static bool has_tiered_topics(void)
+{
+	char *json;
+	bool found = !run_captured(AT(1, "partition", "list", "--json"), &json) &&
+		     strstr(json, "\"local_start\"");
+
+	free(json);
+	return found;
+}
+
+static void warn_if_needed(void)
+{
+	const char *stored;
+
+	if (setting("format") && !setting("cluster-host"))
+		return;
+	stored = configs_value(1, "config", KS_LOCATION) ?:
+		 configs_value(1, "all brokers", KS_LOCATION);
+	if (stored && has_tiered_topics())
+		warnx("warning: there are tiered topics, %s\n  start with --remote-storage %s",
+		      "but their old records cannot be read, and new ones fill the disk", stored);
+}
+
+/* A config of the node itself overrides that of all brokers. */
+void remote_apply(void)
+{
+	const char *place = setting("remote-storage"), *own, *common, *before;
+	bool is_cluster = nodes > 1 || setting("cluster-host");
+
+	if (!place) {
+		warn_if_needed();
+		return;
+	}
+	own = configs_value(1, "config", KS_LOCATION);
+	common = configs_value(1, "all brokers", KS_LOCATION);
+	before = own ?: common ?: "";
+	if (is_cluster && strcmp(common ?: "", place))
+		must_run(AT(1, "broker", "alter", "--all-brokers", "--config",
+			    TEXT(KS_LOCATION "=%s", place)));
+	if ((own || !is_cluster) && strcmp(before, place))
+		must_run(AT(1, "broker", "alter", "--config", TEXT(KS_LOCATION "=%s", place)));
+	if (*before && strcmp(before, place))
+		warnx("warning: the remote storage was %s, and is now %s\n  %s", before, place,
+		      "its files must have moved there, or old records cannot be read");
+}
+
+/* The service outlasts the stops of its broker. It has said why it fails, unless it was killed. */
+static void keep_running(int node)
+{
+	const char *key = access(KS_TIER_KEY, F_OK) ? NULL : "--key-file=" KS_TIER_KEY;
+
+	if (must_fork())
+		return;
+	setenv("KBROKER_TIER_IDENTITY", setting("remote-identity"), 1);
+	for (;;) {
+		int status = run(AT(node, "tier", "run", key));
+
+		sleep(status && status <= 128 ? RETRY_SECONDS : 1);
+	}
+}
+
+void remote_start(void)
+{
+	if (!setting("remote-storage"))
+		return;
+	if (!access(KS_S3_CONFIG, F_OK) && symlink(KS_S3_CONFIG, USUAL_S3_CONFIG))
+		err(1, "cannot create " USUAL_S3_CONFIG);
+	each_node(keep_running);
+}

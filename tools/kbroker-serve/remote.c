@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The options of tiered storage; see remote.h. Their strings last as long as the process. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "backup/store/s3_config.h"
+#include "backup/store/store.h"
+#include "control.h"
+#include "copies.h"
+#include "host/serve_socket.h"
+#include "kbroker.h"
+#include "kernel/configs.h"
+#include "names.h"
+#include "paths.h"
+#include "remote.h"
+#include "volume.h"
+
+#define OPTION "--remote-storage"
+
+/* The place as it was typed, or NULL */
+static const char *place;
+
+static const char *path_option(const char *name, const char *variable)
+{
+	const char *value = ks_option(name, variable);
+
+	return value ? ks_expand_home(value) : NULL;
+}
+
+/* ---- a bucket ---- */
+
+/* The guest has a loopback of its own. */
+static int put_endpoint(FILE *to, const struct kb_s3_config *conf)
+{
+	bool is_plain = !strncasecmp(conf->endpoint, "http://", 7);
+	const char *host = strstr(conf->url, "://") + 3, *bucket = strrchr(host, '/');
+	bool by_path = bucket && !strcmp(bucket + 1, conf->bucket);
+
+	if (conf->loopback && !is_plain)
+		return kb_fail(EINVAL, "give the server another name in /etc/hosts, or use http://",
+			       "the broker cannot reach %s, because it has its own localhost",
+			       conf->endpoint);
+	fprintf(to, "endpoint_url=%s\naddressing_style=%s\n",
+		conf->loopback ? ks_names_of_host(conf->endpoint) : conf->endpoint,
+		by_path || conf->loopback ? "path" : "virtual");
+	return KB_OK;
+}
+
+/* A value loses the quotes around it, and can have only those of the other kind. */
+static void put_text(FILE *to, const char *name, const char *value)
+{
+	const char *quote;
+
+	if (!value)
+		return;
+	quote = !strchr(value, '"') ? "\"" : !strchr(value, '\'') ? "'" : "";
+	fprintf(to, "%s=%s%s%s\n", name, quote, value, quote);
+}
+
+static int put_settings(FILE *to, const struct kb_s3_config *conf)
+{
+	const char *authorities = NULL;
+
+	if (conf->ca_bundle && ks_copies_add(conf->ca_bundle, false, &authorities))
+		return KB_REFUSED;
+	put_text(to, "ca_bundle", authorities);
+	put_text(to, "access_key_id", conf->key_id);
+	put_text(to, "secret_access_key", conf->secret);
+	put_text(to, "session_token", conf->token);
+	fprintf(to, "region=%s\nmax_attempts=%u\nstall_seconds=%u\n", conf->region, conf->attempts,
+		conf->stall_s);
+	return put_endpoint(to, conf);
+}
+
+/* The host's files and variables decide, and the guest gets the result as one file. */
+static int queue_bucket(const char *file)
+{
+	struct kb_s3_config conf;
+	char *text;
+	size_t size;
+	FILE *to = open_memstream(&text, &size);
+	int ret;
+
+	if (!to)
+		abort();
+	ret = kb_s3_config_read(place, file, &conf) ?: put_settings(to, &conf);
+	fclose(to);
+	if (ret == KB_OK)
+		ks_copies_queue(KS_S3_CONFIG, text, size);
+	explicit_bzero(text, size);
+	free(text);
+	kb_s3_config_release(&conf);
+	return ret;
+}
+
+/* ---- a directory ---- */
+
+static int check_lasting(const struct ks_plan *plan, const char *path)
+{
+	struct statfs fs;
+
+	if (plan->temporary)
+		return KB_OK;
+	if (!ks_volume_lasts(path))
+		return kb_fail(EINVAL, "mount a volume there, or use S3",
+			       OPTION ": %s is on no volume, and is lost with the container", path);
+	if (!statfs(path, &fs) && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC))
+		kb_warn("%s is in memory, so a reboot loses the records of tiered topics", path);
+	if (plan->cluster.host)
+		kb_remark("all nodes must see the same files in %s, as on a network share", path);
+	return KB_OK;
+}
+
+static int share_directory(struct ks_plan *plan)
+{
+	struct kb_store *store;
+	char *path;
+
+	if (kb_store_open_dir(place, true, &store))
+		return KB_REFUSED;
+	store->ops->close(store);
+	path = realpath(place, NULL);
+	if (!path || access(path, W_OK))
+		return kb_fail(errno, NULL, OPTION ": user %u cannot write to %s: %s", geteuid(),
+			       place, strerror(errno));
+	if (ks_plan_is_hidden(path))
+		return kb_fail(EINVAL, "choose another directory",
+			       OPTION ": the broker has its own files at %s", path);
+	if (check_lasting(plan, path))
+		return KB_REFUSED;
+	ks_plan_share(plan, path);
+	place = path;
+	return KB_OK;
+}
+
+/* ---- the start ---- */
+
+static int choose_place(void)
+{
+	const char *config = kb_config_given(KS_LOCATION);
+
+	place = ks_option("remote-storage", "KBROKER_SERVE_REMOTE_STORAGE");
+	config = config ? strchr(config, '=') + 1 : "";
+	if (*config && place && strcmp(config, place))
+		return kb_usage(OPTION " and " KS_LOCATION " name different places");
+	place = *config ? config : place;
+	if (!place)
+		return KB_OK;
+	if (!*place || (strstr(place, "://") && !ks_path_is_s3(place)))
+		return kb_usage(OPTION " takes a directory, or s3://BUCKET/PREFIX");
+	place = ks_expand_home(place);
+	return KB_OK;
+}
+
+int ks_remote_read(struct ks_plan *plan)
+{
+	const char *key = path_option("key-file", "KBROKER_SERVE_KEY_FILE");
+	int ret = choose_place();
+
+	if (ret != KB_OK)
+		return ret;
+	if (!place && kb_opt_has("key-file"))
+		return kb_usage("--key-file needs " OPTION "; the key of a certificate is --key");
+	if (!(place && ks_path_is_s3(place)) && kb_opt_has("s3-config"))
+		return kb_usage("--s3-config needs " OPTION " s3://BUCKET/PREFIX");
+	if (!place)
+		return KB_OK;
+	if (key && ks_copies_add_at(key, KS_TIER_KEY))
+		return KB_REFUSED;
+	if (!ks_path_is_s3(place))
+		return KB_OK;
+	plan->outbound = true;
+	return queue_bucket(path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
+}
+
+/* A copy of the disk has another inode, or another time of birth. The device's number can vary. */
+int ks_remote_queue(struct ks_plan *plan, const struct ks_disk *disk)
+{
+	struct statx st;
+
+	if (!place)
+		return KB_OK;
+	if (!ks_path_is_s3(place) && share_directory(plan))
+		return KB_REFUSED;
+	if (statx(disk->fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &st))
+		return kb_fail(errno, NULL, "cannot examine the disk: %s", strerror(errno));
+	if (!(st.stx_mask & STATX_BTIME))
+		st.stx_btime = (struct statx_timestamp){ 0 };
+	ks_control_set("remote-storage", "%s", place);
+	ks_control_set("remote-identity", "%" PRIu64 "-%" PRId64 ".%09u", (uint64_t)st.stx_ino,
+		       (int64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+	return KB_OK;
+}
