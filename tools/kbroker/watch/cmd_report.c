@@ -63,9 +63,9 @@ static const char *const commands[] = {
 	"cat \"$daemon/daemon.conf\"",
 	"used=$(kbroker broker describe 2>/dev/null | sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
 	"cd \"${used:-$dir}\" && pwd && df -hT . && df -hi . && ls -la",
-	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd kbroker-tokend",
+	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd kbroker-tokend kbroker-tier",
 	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd -u 'kbroker-mirror@*'",
-	"journalctl --no-hostname -q -n 200 -u kbroker-tokend",
+	"journalctl --no-hostname -q -n 200 -u kbroker-tokend -u kbroker-tier",
 	"tail -n 1000 \"$daemon/log\"",
 	"journalctl --no-hostname -q -n 3000 -k || dmesg | tail -n 3000",
 	"journalctl --no-hostname -q -n 500 -k -b -1",
