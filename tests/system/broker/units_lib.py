@@ -98,6 +98,21 @@ def mirror(machine):
     kbroker(*there, "broker", "stop")
 
 
+def tier(machine):
+    place, moved = f"{HOME}/tier", r'kbroker partition list old --json | grep "local_start.: *[1-9]"'
+    machine.step("kbroker-tier.service runs with the broker, and moves records to a directory",
+                 f"mkdir {place}",
+                 f"kbroker broker alter --all-brokers --config remote.log.storage.location={place}",
+                 "kbroker broker alter --config log.retention.check.interval.ms=1000",
+                 "kbroker topic create old --config remote.storage.enable=true "
+                 "--config local.retention.ms=1", "echo saved >/dev/kbroker/old/0", until(moved))
+    machine.step("it stops with the broker", "systemctl stop kbroker",
+                 "systemctl is-active kbroker-tier | grep inactive")
+    machine.step("and returns with it", "systemctl start kbroker",
+                 "timeout 120 grep -m 1 saved /dev/kbroker/old/0",
+                 "[ $(systemctl show -P NRestarts kbroker-tier) = 0 ]")
+
+
 def run(*parts):
     """Boot a machine, create a cluster of one stopped node, and call each part with the machine."""
     add_bridge()

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # clock: simulated
-"""The units of a worker, of the backups and of a mirror."""
+"""The units of a worker, of the backups, of a mirror and of tiered storage."""
 import re
 
 from systemd_lib import LOG, TOP, UNITS, need_own_machine, read, write
 from tap import equal
-from units_lib import ETC, HOME, mirror, run, start_broker, until
+from units_lib import ETC, HOME, mirror, run, start_broker, tier, until
 
 PLACE = f"{HOME}/place"
 BACK_UP = "(systemctl reset-failed kbroker-backup; systemctl start kbroker-backup)"
@@ -65,4 +65,4 @@ def backup(machine):
 
 
 need_own_machine()
-run(start_broker, worker, backup, mirror)
+run(start_broker, worker, backup, mirror, tier)
