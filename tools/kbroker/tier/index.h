@@ -171,6 +171,8 @@ int kb_tier_index_take(void *index, const char *key, uint64_t size, struct kb_li
 void kb_tier_index_build(struct kb_tier_index *index);
 /** kb_tier_index_add() - add an object to an index that is built */
 void kb_tier_index_add(struct kb_tier_index *index, const struct kb_tier_object *object);
+/** kb_tier_index_mark() - add a marker that supersedes the others */
+void kb_tier_index_mark(struct kb_tier_index *index, const struct kb_tier_marker *marker);
 void kb_tier_index_free(struct kb_tier_index *index);
 
 /** kb_tier_index_seek() - the place of the first piece that ends above @offset, or piece_count */
@@ -228,8 +230,12 @@ void kb_tier_filler(uint8_t batch[KB_TIER_FILLER_LEN], int64_t first, int64_t en
 /** kb_tier_fingerprint() - compute the fingerprint of the batch that begins with @header */
 void kb_tier_fingerprint(const struct kb_store *store, const uint8_t *header,
 			 uint8_t fingerprint[KB_TIER_FINGERPRINT_LEN]);
-/** kb_tier_object_describe() - fill in what the key of an object says about its batches */
-int kb_tier_object_describe(const struct kb_store *store, const uint8_t *data,
+/**
+ * kb_tier_object_describe() - check batches from a log, and fill in the rest of their object
+ * @data: the batches; if they end before the object, a filler is appended, which needs room
+ * @object: has its first offset, its end and its bytes
+ */
+int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 			    struct kb_tier_object *object);
 
 #endif /* KBROKER_TOOL_TIER_INDEX_H */
