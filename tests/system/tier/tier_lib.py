@@ -21,7 +21,7 @@ from hold_lib import OFTEN, options
 from network import in_namespace
 from nlclient import K, Client, attr, u32
 from s3_lib import MISSING, Proxy, Server, environment, find_rclone, write_config
-from tap import diag, results, skip_all
+from tap import aborted, diag, results, skip_all
 from waits import TimedOut, comes_true, wait_for
 
 LOCATION = "remote.log.storage.location"
@@ -129,6 +129,15 @@ def run_s3(main, *configs):
     device_lib.run(framed)
 
 
+def each_part(*parts, given=()):
+    """Call each function with its own name and @given, also after another one has failed."""
+    for part in parts:
+        try:
+            part(part.__name__, *given)
+        except Exception:
+            aborted()
+
+
 # --- topics and records -----------------------------------------------------
 
 def tiered(name, *configs, partitions=1, more=(), node=None):
@@ -150,6 +159,10 @@ def value(offset):
 
 def values(first, end):
     return [value(offset) for offset in range(first, end)]
+
+
+def numbered(first, end):
+    return list(enumerate(values(first, end), first))
 
 
 def lines(first, end):
@@ -217,10 +230,16 @@ def keep_local(name, node=None):
     alter(name, "local.retention.ms=-2", node=node)
 
 
+def offload(name, *counts, node=None, timestamp=None):
+    """Write so many records, and wait until they have left the disk. Each count ends an object."""
+    for count in counts:
+        offloaded(name, fill(name, count, node=node, timestamp=timestamp), node=node)
+
+
 def both_tiers(name, remote, local, *configs, timestamp=None):
     """Create a topic with @remote records only in the store, and @local ones behind them."""
     path = tiered(name, *configs)
-    offloaded(name, fill(name, remote, timestamp=timestamp))
+    offload(name, remote, timestamp=timestamp)
     keep_local(name)
     fill(name, local, timestamp=timestamp)
     return path
@@ -255,3 +274,12 @@ def extent(path):
         end = int.from_bytes(data[at:at + 8], "big") + int.from_bytes(data[at + 23:at + 27], "big")
         at += 12 + int.from_bytes(data[at + 8:at + 12], "big")
     return int.from_bytes(data[:8], "big"), end + 1
+
+
+def first_stored(name, place=PLACE):
+    """Return the first offset in the objects of a topic's partition 0, or None without objects."""
+    firsts = []
+    for path in objects(name, 0, place):
+        with contextlib.suppress(FileNotFoundError):
+            firsts.append(extent(path)[0])
+    return min(firsts, default=None)
