@@ -12,6 +12,7 @@
 #include "kbroker-mirror/text.h"
 #include "kernel/device.h"
 #include "kernel/hold.h"
+#include "kernel/remote.h"
 
 static bool is_asked(const struct kb_comparison *c, const char *topic)
 {
@@ -271,9 +272,8 @@ int kb_compare_topics(struct kb_comparison *c)
 static void check_size(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct kb_pair *pair = arg;
-	const struct nlattr *attr = msg->attrs[KBROKER_A_PARTITION_BYTES];
 	int64_t limit = kb_configs_number(&pair->source->configs, KB_CONFIG_SUSPENDED, -1);
-	int64_t bytes = attr ? (int64_t)kb_attr_u64(attr) : 0;
+	int64_t bytes = (int64_t)kb_partition_total(msg);
 	char size[16], allowed[16];
 
 	if (bytes - kb_configs_number(&pair->local->configs, "segment.bytes", 0) > limit)

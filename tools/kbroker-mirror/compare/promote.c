@@ -16,6 +16,7 @@
 #include "kbroker-mirror/local.h"
 #include "kbroker-mirror/offsets.h"
 #include "kernel/device.h"
+#include "kernel/remote.h"
 #include "mirror/program.h"
 #include "transfer/catch_up.h"
 
@@ -215,11 +216,12 @@ struct sizing {
 static void take_size(const struct kb_nl_msg *msg, void *arg)
 {
 	int64_t bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]);
+	int64_t total = (int64_t)kb_partition_total(msg);
 	int64_t closed = (int64_t)kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_SEGMENTS]) - 1;
 	struct sizing *sizing = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE ||
-	    bytes - MIN(bytes / MAX(closed, 1), sizing->segment_bytes) > sizing->limit)
+	    total - MIN(bytes / MAX(closed, 1), sizing->segment_bytes) > sizing->limit)
 		sizing->fits = false;
 }
 

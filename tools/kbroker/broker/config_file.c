@@ -22,6 +22,7 @@
 
 #define FILE_MAX	(1 << 20)
 #define RUN_DIR		"/run/kbroker"
+#define LOCATION	"remote.log.storage.location"
 /* the module's upper limit of message.max.bytes */
 #define BATCH_MAX	"104857600"
 
@@ -57,6 +58,9 @@ static const char *const own[] = {
 #define OLD_ADDRESS	"Kafka has removed it; set listeners"
 #define INTERNAL	"internal topics get 3 replicas, or one on each broker if there are fewer"
 #define ONE_FORMAT	"record batches always have format version 2"
+#define OF_TOPICS	"it is a config of topics, see 'kbroker topic alter'"
+#define NO_PLUG_INS	"tiered storage has no plug-ins; set remote.log.storage.location instead"
+#define BY_TIER		"tiered storage has no such setting, see kbroker-tier(8)"
 
 /* Kafka's settings without an effect; "*" at the end stands for the rest of a name, the first match counts */
 static const struct {
@@ -99,9 +103,19 @@ static const struct {
 	{ "transaction.state.log.replication.factor", INTERNAL },
 	{ "transaction.state.log.min.isr", "internal topics need a majority of 3 replicas, or min.insync.replicas" },
 	{ "transaction*", "kbroker needs no such setting for transactions" },
-	{ "remote.*", "there is no tiered storage" },
-	{ "log.remote.*", "there is no tiered storage" },
-	{ "log.local.*", "there is no tiered storage" },
+	{ "remote.storage.enable", OF_TOPICS },
+	{ "remote.log.copy.disable", OF_TOPICS },
+	{ "remote.log.delete.on.disable", OF_TOPICS },
+	{ "remote.log.storage.owner", "'kbroker tier own' sets it" },
+	{ "remote.log.storage.system.enable",
+	  "tiered storage needs only remote.log.storage.location, see kbroker-tier(8)" },
+	{ "remote.log.storage.manager.*", NO_PLUG_INS },
+	{ "remote.log.metadata.*", NO_PLUG_INS },
+	{ "rsm.config.*", NO_PLUG_INS },
+	{ "rlmm.config.*", NO_PLUG_INS },
+	{ "remote.*", BY_TIER },
+	{ "log.remote.*", BY_TIER },
+	{ "log.local.*", BY_TIER },
 	{ "compression.*", "batches keep the compression of their producer" },
 	{ "log.preallocate", "the broker preallocates segment files where it helps" },
 	{ "errors.deadletterqueue.*", "each group has its own, see 'kbroker group alter'" },
@@ -170,11 +184,20 @@ char *kb_file_item(const char *text, const char **next)
 
 /* ---- configs ---- */
 
+/*
+ * Kafka has the switches of tiered storage only for topics. And a file that restored the owner at
+ * each start would let a clone of the broker write to the store.
+ */
+static bool is_kept_out(const char *name)
+{
+	return kb_file_matches("remote.*", name) && strcmp(name, LOCATION);
+}
+
 static const struct known *find_known(const char *name)
 {
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(known); i++)
+	for (i = 0; i < ARRAY_SIZE(known) && !is_kept_out(name); i++)
 		if (!strcmp(known[i].name, name))
 			return &known[i];
 	return NULL;
@@ -311,6 +334,18 @@ static const struct kb_property *find_finer(const struct kb_server_file *file, c
 	return found;
 }
 
+/* Such a value does not stop the start, because the default deletes nothing sooner. */
+static bool is_useless_for_tiers(const struct kb_property *prop)
+{
+	char *end;
+
+	if (!kb_file_matches("log.local.retention.*", prop->name))
+		return !prop->value[0] && !strcmp(prop->name, LOCATION);
+	errno = 0;
+	return strtoll(prop->value, &end, 10) < -2 || errno || *end ||
+	       !isdigit((unsigned char)prop->value[prop->value[0] == '-']);
+}
+
 static int take_config(struct kb_server_file *file, const struct kb_property *prop, const struct known *config)
 {
 	const struct kb_property *finer = find_finer(file, prop->name);
@@ -321,6 +356,11 @@ static int take_config(struct kb_server_file *file, const struct kb_property *pr
 		why = kb_asprintf("%s is set, too", finer->name);
 		kb_file_ignore(file, prop, why);
 		free(why);
+		return KB_OK;
+	}
+	if (is_useless_for_tiers(prop)) {
+		kb_file_ignore(file, prop, value[0] ? "it must be a whole number from -2 up" :
+						      "it is empty");
 		return KB_OK;
 	}
 	if (!value[0] && (!strcmp(prop->name, "authorizer.class.name") || !strcmp(prop->name, "super.users"))) {

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "groups/groups.h"
+#include "kernel/remote.h"
 
 /* Partitions that are added to all groups together; one offset of a client can stand for 10,000 */
 #define ADDED_MAX	500000
@@ -45,7 +46,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		at.end = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]);
 		at.held = stable ? at.end - kb_attr_s64(stable) : 0;
 		at.lag = at.end - at.held - at.start;
-		at.lag_bytes = at.lag > 0 ? kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_BYTES]) : 0;
+		at.lag_bytes = at.lag > 0 ? (int64_t)kb_partition_total(msg) : 0;
 		at.lag_ms = at.lag <= 0 ? 0 : !oldest ? -1 : age > 0 ? age : 0;
 	}
 	topic->parts = kb_realloc(topic->parts, (topic->count + 1) * sizeof(*topic->parts));

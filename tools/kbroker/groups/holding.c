@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "groups/holding.h"
+#include "kernel/remote.h"
 
 #define DAY_MS	(24 * 3600 * INT64_C(1000))
 
@@ -128,7 +129,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 	struct kb_held_topic *topic = arg;
 
 	topic->bytes = kb_realloc(topic->bytes, (topic->count + 1) * sizeof(*topic->bytes));
-	topic->bytes[topic->count] = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_BYTES]);
+	topic->bytes[topic->count] = (int64_t)kb_partition_total(msg);
 	topic->oldest_ms = kb_realloc(topic->oldest_ms, (topic->count + 1) * sizeof(*topic->oldest_ms));
 	topic->oldest_ms[topic->count++] = oldest ? MAX(kb_now_ms() - kb_attr_s64(oldest), 0) : -1;
 }

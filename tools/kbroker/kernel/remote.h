@@ -36,10 +36,29 @@ struct kb_remote {
 	int64_t lost_end;
 };
 
+/**
+ * struct kb_remote_sum - the remote storage of several partitions
+ * @tiered: one of them is tiered
+ * @bytes: the sum of their sizes in the store
+ * @lag_bytes: the sum of their lags
+ * @lag_ms: the largest lag
+ */
+struct kb_remote_sum {
+	bool tiered;
+	uint64_t bytes;
+	uint64_t lag_bytes;
+	uint64_t lag_ms;
+};
+
 /* The names of enum kbroker_remote_state */
 extern const char *const kb_remote_states[KBROKER_REMOTE_STATE_CONFLICT + 1];
 
 /* Reads the attributes from an answer to KBROKER_CMD_PARTITION_GET. */
 struct kb_remote kb_remote_of(const struct kb_nl_msg *partition);
+void kb_remote_add(struct kb_remote_sum *sum, const struct kb_remote *remote);
+/* Estimates the size of a partition in both tiers, with each record counted once. */
+uint64_t kb_remote_total(const struct kb_remote *remote, uint64_t local_bytes);
+/* The same for an answer to KBROKER_CMD_PARTITION_GET */
+uint64_t kb_partition_total(const struct kb_nl_msg *partition);
 
 #endif /* KBROKER_TOOL_REMOTE_H */

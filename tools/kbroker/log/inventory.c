@@ -111,6 +111,13 @@ static int64_t start_by_epochs(const struct kb_brokerdir *inv, const struct kb_l
 	return start;
 }
 
+const struct kb_offset_row *kb_brokerdir_tiered_start(const struct kb_brokerdir *inv,
+						      const struct kb_log *log)
+{
+	return kb_offset_table_row(&inv->tables[KB_LOG_STARTS], log->topic,
+				   log->partition + KB_TIERED_ROW);
+}
+
 /* @suffix follows the partition's number in the directory's name. */
 static struct kb_log *add_log(struct kb_brokerdir *inv, const char *topic, int32_t partition,
 			      const char *suffix)
@@ -359,6 +366,7 @@ static void assign(struct kb_brokerdir *inv, const struct kb_metadata_entry *top
 {
 	const char *policy = kb_metadata_config(topic, "cleanup.policy") ?:
 			     kb_metadata_config(inv->metadata.entries, "log.cleanup.policy") ?: "";
+	const char *tiered = kb_metadata_config(topic, "remote.storage.enable") ?: "";
 	const struct kb_offset_table *tables = inv->tables;
 	struct kb_log *log;
 	int32_t i;
@@ -376,6 +384,7 @@ static void assign(struct kb_brokerdir *inv, const struct kb_metadata_entry *top
 			log = add_log(inv, topic->name, i, "");
 		}
 		log->assigned = true;
+		log->tiered = !strcasecmp(tiered, "true") || kb_brokerdir_tiered_start(inv, log);
 		log->foreign = !is_of(log, topic);
 		log->absent |= log->foreign;
 		log->has_id = true;

@@ -57,6 +57,9 @@ bool kb_is_broker_dir(const char *path);
 void kb_brokerdir_take(const char *path, struct kb_brokerdir *inv);
 /** kb_brokerdir_distrusts() - does a start lack the checkpoint @which, although there was one? */
 bool kb_brokerdir_distrusts(const struct kb_brokerdir *inv, enum kb_checkpoint which);
+/** kb_brokerdir_tiered_start() - the row with the log start of a tiered @log, or NULL */
+const struct kb_offset_row *kb_brokerdir_tiered_start(const struct kb_brokerdir *inv,
+						      const struct kb_log *log);
 /** kb_brokerdir_is_orphan() - is @log of a deleted topic whose file is lost? */
 bool kb_brokerdir_is_orphan(const struct kb_brokerdir *inv, const struct kb_log *log);
 void kb_brokerdir_release(struct kb_brokerdir *inv);

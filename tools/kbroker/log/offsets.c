@@ -132,12 +132,20 @@ void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_o
 	}
 }
 
+const struct kb_offset_row *kb_offset_table_row(const struct kb_offset_table *table,
+						const char *topic, int32_t index)
+{
+	const struct kb_offset_row key = { topic, index };
+
+	if (!table->count || index < 0)
+		return NULL;
+	return bsearch(&key, table->rows, table->count, sizeof(key), by_log);
+}
+
 int64_t kb_offset_table_find(const struct kb_offset_table *table, const char *topic, int32_t index)
 {
-	const struct kb_offset_row key = { topic, index }, *row = NULL;
+	const struct kb_offset_row *row = kb_offset_table_row(table, topic, index);
 
-	if (table->count && index >= 0)
-		row = bsearch(&key, table->rows, table->count, sizeof(key), by_log);
 	return row && row->offset > 0 ? row->offset : 0;
 }
 

@@ -11,6 +11,12 @@
 #define KB_METADATA_LOG		KB_METADATA_TOPIC "-0"
 #define KB_STARTS_COPY		"log-start-copy-checkpoint"
 
+/*
+ * Among the log starts, the usual row of a tiered partition has its local start. Its log start is
+ * in another row, whose partition number is higher by this much.
+ */
+#define KB_TIERED_ROW		1000000000
+
 enum kb_checkpoint {
 	KB_RECOVERY_POINTS,
 	KB_LOG_STARTS,
@@ -46,6 +52,9 @@ struct kb_offset_table {
 };
 
 void kb_offset_table_read(const char *dir, enum kb_checkpoint which, struct kb_offset_table *table);
+/** kb_offset_table_row() - the row of a log, or NULL */
+const struct kb_offset_row *kb_offset_table_row(const struct kb_offset_table *table,
+						const char *topic, int32_t index);
 /** kb_offset_table_find() - the offset of a log; 0 if it has none */
 int64_t kb_offset_table_find(const struct kb_offset_table *table, const char *topic, int32_t index);
 /** kb_offset_table_print() - the text of a file with @rows and a checksum, to be freed */

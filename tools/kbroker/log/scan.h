@@ -31,6 +31,7 @@ enum kb_log_kind {
  * @anonymous: neither its directory nor the metadata log has its id, so @id may be a new one
  * @offset: its offset in each checkpoint, or 0
  * @assigned: it is the log of a partition that exists
+ * @tiered: it is @assigned, and has a remote storage; @offset then has its local start
  * @own: kbroker has written it, so its last segment has no gaps unless it is a @replica
  * @replica: the broker is in a cluster
  * @exact: after a clean stop, the log begins at its checkpointed start
@@ -50,6 +51,7 @@ struct kb_log {
 	bool anonymous;
 	int64_t offset[KB_CHECKPOINTS];
 	bool assigned;
+	bool tiered;
 	bool own;
 	bool replica;
 	bool exact;

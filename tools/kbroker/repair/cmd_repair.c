@@ -23,6 +23,7 @@ static const struct kb_opt repair_opts[] = {
 	{ "accept-loss", 0, "WHAT",
 	  "also repair TOPIC/PARTITION on a node, or acls, users or entries (repeatable)" },
 	KB_OPT_DAEMON_DIR,
+	KB_OPTS_STORE,
 	{ 0 }
 };
 

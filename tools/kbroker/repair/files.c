@@ -144,6 +144,7 @@ static void write_starts(struct kb_repair *r)
 {
 	const char *name = kb_checkpoint_files[KB_LOG_STARTS];
 	struct kb_offset_row *rows = NULL, *row;
+	const struct kb_offset_row *tiered;
 	const struct kb_log *log;
 	size_t count = 0, i;
 	char *text;
@@ -157,6 +158,9 @@ static void write_starts(struct kb_repair *r)
 		*row = (struct kb_offset_row){
 			log->topic, log->partition, log->offset[KB_LOG_STARTS],
 		};
+		tiered = kb_brokerdir_tiered_start(&r->inv, log);
+		if (tiered)
+			*kb_push(rows, count) = *tiered;
 	}
 	text = kb_offset_table_print(rows, count);
 	kb_disk_set_aside(&r->disk, KB_STARTS_COPY);
@@ -196,7 +200,7 @@ void kb_files_begin(struct kb_repair *r)
 	const struct kb_brokerdir *inv = &r->inv;
 	size_t i;
 
-	if (kb_brokerdir_distrusts(inv, KB_LOG_STARTS))
+	if (kb_brokerdir_distrusts(inv, KB_LOG_STARTS) || r->moves_starts)
 		write_starts(r);
 	for (i = 0; i < KB_CHECKPOINTS; i++)
 		if (i != KB_LOG_STARTS && kb_brokerdir_distrusts(inv, i))

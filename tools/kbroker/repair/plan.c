@@ -188,7 +188,7 @@ static void describe_flaws(struct kb_repair *r, const struct kb_log_plan *plan)
 		kb_repair_will(r, name, "set aside %s of damaged data", kb_human_bytes(junk, size));
 	if (kb_scan_has_loss(scan) && !strcmp(plan->log->topic, KB_GROUPS_TOPIC))
 		kb_repair_will(r, name, "let its groups go on from their last intact commits");
-	r->loses |= kb_scan_has_loss(scan);
+	r->loses |= kb_scan_has_loss(scan) || r->moves_starts;
 }
 
 static void describe(struct kb_repair *r, const struct kb_log_plan *plan)
@@ -234,7 +234,7 @@ int kb_plan_logs(struct kb_repair *r)
 		ret = examine(r, &r->inv.logs[i]);
 	}
 	kb_progress_end(&progress);
-	ret = ret ?: kb_plan_ends(r);
+	ret = ret ?: kb_plan_ends(r) ?: kb_plan_remote(r);
 	for (i = 0; i < r->count && ret == KB_OK; i++) {
 		plan = &r->plans[i];
 		if (plan->left)

@@ -79,6 +79,7 @@ struct kb_repair_step {
  * @meta: the new meta.properties
  * @ends_journal: there is a journal, and no log needs it afterwards
  * @loses: offsets are given up
+ * @moves_starts: the local start of a tiered log is raised in @inv
  */
 struct kb_repair {
 	struct kb_brokerdir inv;
@@ -92,6 +93,7 @@ struct kb_repair {
 	struct kb_meta meta;
 	bool ends_journal;
 	bool loses;
+	bool moves_starts;
 };
 
 static inline const char *kb_log_name(const struct kb_log *log)
@@ -121,9 +123,10 @@ int kb_accept_check(const struct kb_repair *r);
 bool kb_accepts_log(const struct kb_log *log);
 bool kb_accepts_file(enum kb_rights_file which);
 
-/* plan.c, with ends.c, endings.c, topics.c and txn_ids.c */
+/* plan.c, with ends.c, remote.c, endings.c, topics.c and txn_ids.c */
 int kb_plan_logs(struct kb_repair *r);
 int kb_plan_ends(struct kb_repair *r);
+int kb_plan_remote(struct kb_repair *r);
 int kb_plan_endings(struct kb_repair *r, struct kb_log_plan *plan);
 void kb_plan_topics(struct kb_repair *r, struct kb_log_plan *plan);
 int kb_plan_txn_ids(struct kb_repair *r);

@@ -9,6 +9,7 @@
 
 #include "log/array.h"
 #include "repair/repair.h"
+#include "tier/index.h"
 
 #define PRIVATE_MODE	0600
 #define AUTHORIZER	"org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -97,6 +98,17 @@ static bool is_internal(const char *name)
 	return !strcmp(name, KB_GROUPS_TOPIC) || !strcmp(name, KB_TXN_TOPIC);
 }
 
+/* Does the topic @name have a tiered log? With NULL, any topic counts. */
+static bool has_tier(const struct kb_brokerdir *inv, const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < inv->count; i++)
+		if (inv->logs[i].tiered && (!name || !strcmp(inv->logs[i].topic, name)))
+			return true;
+	return false;
+}
+
 static void secure_topic(struct change *c)
 {
 	bool internal = is_internal(c->entry.name);
@@ -104,6 +116,9 @@ static void secure_topic(struct change *c)
 	make_private(c);
 	set(c, "retention.ms", "-1");
 	set(c, "retention.bytes", "-1");
+	/* Otherwise the records in the remote storage would be deleted. */
+	if (has_tier(&c->r->inv, c->entry.name))
+		set(c, KB_CONFIG_TIER_ENABLE, "true");
 	if (c->entry.value)
 		return;
 	set(c, "cleanup.policy", internal ? "compact" : "delete");
@@ -125,6 +140,9 @@ static void secure_broker(struct change *c)
 	set(c, "log.retention.bytes", "-1");
 	set(c, "allow.everyone.if.no.acl.found", NULL);
 	set(c, "super.users", NULL);
+	if (has_tier(inv, NULL) && !kb_metadata_config(&c->entry, KB_CONFIG_TIER_LOCATION))
+		kb_repair_will(c->r, c->subject, "run without a remote storage; set %s again",
+			       KB_CONFIG_TIER_LOCATION);
 	for (i = KB_RIGHTS_ACLS; i <= KB_RIGHTS_USERS; i++)
 		guarded |= inv->rights[i] || kb_file_exists(inv->path, kb_rights_files[i]);
 	if (guarded)

@@ -13,6 +13,7 @@
 #include "kernel/device.h"
 #include "kernel/objects.h"
 #include "topics/partitions.h"
+#include "topics/tiers.h"
 
 static const struct kb_opt delete_opts[] = {
 	{ "offset", 'o', "latest|N|@TIME",
@@ -214,6 +215,7 @@ static void partition_text(const struct kb_nl_msg *msg, void *arg)
 		 kb_human_bytes(kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]), size));
 	kb_field("unsynced", "%s",
 		 kb_human_bytes(kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_UNSYNCED_BYTES]), size));
+	kb_tiers_print_partition(msg);
 	kb_field("readers", "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_READERS]));
 	kb_field("writers", "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_WRITERS]));
 	if (compacted)

@@ -18,6 +18,7 @@
 #include "kernel/objects.h"
 #include "node/rights.h"
 #include "topics/partitions.h"
+#include "topics/tiers.h"
 #include "topics/undelete_replica.h"
 #include "transfer/catalog.h"
 
@@ -557,7 +558,7 @@ static int describe_topic(const char *topic, void *context)
 	if (kb.json)
 		ret = kb_partitions_json(nl, js, topic);
 	else
-		ret = kb_partitions_print(nl, topic);
+		ret = kb_partitions_print(nl, topic) ?: kb_tiers_print(nl, topic);
 	if (ret == KB_OK && kb_opt_has("configs"))
 		ret = kb.json ? kb_configs_json(nl, js, topic) : kb_configs_print(nl, topic);
 	if (kb.json)

@@ -156,6 +156,13 @@ static void listeners_json(struct kb_json *js, const struct kb_snap *now)
 
 /* ---- topics ---- */
 
+static void remote_members(struct kb_json *js, uint64_t bytes, uint64_t lag_bytes, uint64_t lag_ms)
+{
+	kb_json_u64(js, "remote_bytes", bytes);
+	kb_json_u64(js, "remote_lag_bytes", lag_bytes);
+	kb_json_u64(js, "remote_lag_ms", lag_ms);
+}
+
 static void topic_members(struct kb_json *js, const struct kb_snap_topic *topic)
 {
 	kb_json_string(js, "topic", topic->name);
@@ -169,6 +176,9 @@ static void topic_members(struct kb_json *js, const struct kb_snap_topic *topic)
 	kb_json_u64(js, "broken", topic->broken);
 	kb_json_s64(js, "records", topic->records);
 	kb_json_u64(js, "bytes", topic->bytes);
+	if (topic->remote.tiered)
+		remote_members(js, topic->remote.bytes, topic->remote.lag_bytes,
+			       topic->remote.lag_ms);
 	rate_json(js, "records_per_second", topic->rate);
 	rate_json(js, "bytes_per_second", topic->byte_rate);
 	times_json(js, topic->times);
@@ -204,6 +214,18 @@ static const char *state_name(uint8_t state)
 	return state < def->words_count ? def->words[state] : "unknown";
 }
 
+static void part_remote_members(struct kb_json *js, const struct kb_remote *remote)
+{
+	bool known = remote->has_state && remote->state < ARRAY_SIZE(kb_remote_states);
+
+	kb_json_s64(js, "local_start", remote->local_start);
+	kb_json_s64(js, "remote_end", remote->end);
+	remote_members(js, remote->bytes, remote->lag_bytes, remote->lag_ms);
+	kb_json_string(js, "remote_state", known ? kb_remote_states[remote->state] : NULL);
+	kb_json_known(js, "remote_lost_start", remote->lost_end ? remote->lost_start : -1);
+	kb_json_known(js, "remote_lost_end", remote->lost_end ?: -1);
+}
+
 static void part_json(struct kb_json *js, const struct kb_snap_part *part)
 {
 	unsigned int i;
@@ -226,6 +248,8 @@ static void part_json(struct kb_json *js, const struct kb_snap_part *part)
 	kb_json_s64(js, "log_start_offset", part->start);
 	kb_json_s64(js, "log_end_offset", part->high);
 	kb_json_u64(js, "bytes", part->bytes);
+	if (part->remote.tiered)
+		part_remote_members(js, &part->remote);
 	rate_json(js, "records_per_second", part->rate);
 	kb_json_object_end(js);
 }
@@ -234,7 +258,8 @@ static double trouble(const struct kb_snap_part *part)
 {
 	if (part->leader < 0 || kb_snap_is_broken(part))
 		return 2;
-	return kb_snap_in_sync(part) < part->replicas;
+	return kb_snap_in_sync(part) < part->replicas || part->remote.lost_end ||
+	       part->remote.state != KBROKER_REMOTE_STATE_OK;
 }
 
 /** kb_watch_json_topic() - a topic with its partitions, as one document */

@@ -249,6 +249,15 @@ static bool is_full(const struct kb_watch *watch)
 	       (tries->count && tries->list[0].outcome == KT_TRY_FULL);
 }
 
+static const char *space_remedy(const struct kb_snap_topic *topic)
+{
+	if (!topic->remote.tiered || topic->copy_disabled)
+		return "Lower its retention.ms or retention.bytes";
+	if (topic->remote.lag_bytes > topic->bytes / 2)
+		return "Most of that is not uploaded yet: check the remote storage and its service";
+	return "Lower its local.retention.ms or local.retention.bytes";
+}
+
 static void check_space(struct kb_watch *watch)
 {
 	const struct kb_snap_disk *disk = &watch->now.disk;
@@ -266,8 +275,9 @@ static void check_space(struct kb_watch *watch)
 	if (largest && largest->bytes > disk->size / 10)
 		add(watch, kind, level,
 		    kbroker_about("topic describe %s --configs", largest->name, "topic list"),
-		    "%s has %s left, and topic %s takes %s. Lower its retention.ms or retention.bytes.",
-		    disk->device, free_text, largest->name, kb_human_bytes(largest->bytes, size));
+		    "%s has %s left, and topic %s takes %s. %s.",
+		    disk->device, free_text, largest->name, kb_human_bytes(largest->bytes, size),
+		    space_remedy(largest));
 	else
 		add(watch, kind, level, kbroker("topic list --deleted"),
 		    "%s has %s left. This command shows what deleted topics still take.", disk->device, free_text);
@@ -710,10 +720,10 @@ static void check_hold(struct kb_watch *watch, const struct kb_snap_topic *topic
 	held.oldest_ms = kb_alloc((held.count + 1) * sizeof(*held.oldest_ms));
 	held.bytes = kb_alloc((held.count + 1) * sizeof(*held.bytes));
 	for (i = 0; i < held.count; i++) {
-		int64_t oldest_ms = now->parts[topic->first + i].oldest_ms;
+		const struct kb_snap_part *part = &now->parts[topic->first + i];
 
-		held.oldest_ms[i] = oldest_ms < 0 ? -1 : now->at_ms - oldest_ms;
-		held.bytes[i] = now->parts[topic->first + i].bytes;
+		held.oldest_ms[i] = part->oldest_ms < 0 ? -1 : now->at_ms - part->oldest_ms;
+		held.bytes[i] = kb_remote_total(&part->remote, part->bytes);
 	}
 	while ((name = strsep(&rest, ","))) {
 		group = kb_group_find(&now->groups, name);
@@ -919,6 +929,7 @@ static void check_node(struct kb_watch *watch, const struct kb_snap *before)
 	check_flaws(watch);
 	check_appends(watch);
 	check_space(watch);
+	kb_notices_find_tier(watch);
 	check_syncs(watch, before);
 	check_groups(watch);
 	check_queues(watch);

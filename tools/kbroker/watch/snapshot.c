@@ -158,6 +158,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
 	const char *source = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_DEAD_SOURCE);
+	const char *no_copy = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, "remote.log.copy.disable");
 	struct kb_snap *snap = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_TOPIC_STATE]) != KBROKER_TOPIC_STATE_ACTIVE)
@@ -171,6 +172,7 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 		.mode = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]),
 		.dead_source = source && *source ? kb_strdup(source) : NULL,
 		.held = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_HOLD_GROUPS),
+		.copy_disabled = no_copy && !strcasecmp(no_copy, "true"),
 		.factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]),
 		.open = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
@@ -261,6 +263,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 		.append_error_age_ms =
 			kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_APPEND_ERROR_AGE_MS]),
 		.bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]),
+		.remote = kb_remote_of(msg),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
 	};
 	take_replicas(part, msg);
@@ -427,6 +430,7 @@ static void sum_topics(struct kb_snap *snap)
 		topic->broken += kb_snap_is_broken(part);
 		topic->away += part->state == KBROKER_PARTITION_STATE_REMOTE;
 		topic->bytes += part->bytes;
+		kb_remote_add(&topic->remote, &part->remote);
 		if (part->high > part->start)
 			topic->records += part->high - part->start;
 	}

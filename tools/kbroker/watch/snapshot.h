@@ -16,6 +16,7 @@
 #include "groups/groups.h"
 #include "kernel/hold.h"
 #include "kernel/nl.h"
+#include "kernel/remote.h"
 #include "mirror/status.h"
 #include "watch/latency.h"
 
@@ -59,7 +60,8 @@ struct kb_snap_times {
  * @lost_from: offset at which it has gone on without some records, -1 none
  * @append_error: errno of the last append that could not be stored, 0 none
  * @append_error_age_ms: time since that append
- * @bytes: size of the log
+ * @bytes: size of the log on this broker
+ * @remote: its remote storage
  * @rate: records per second
  * @byte_rate: bytes per second
  */
@@ -83,6 +85,7 @@ struct kb_snap_part {
 	uint32_t append_error;
 	int64_t append_error_age_ms;
 	uint64_t bytes;
+	struct kb_remote remote;
 	double rate;
 	double byte_rate;
 };
@@ -96,6 +99,7 @@ struct kb_snap_part {
  * @mode: its permissions
  * @dead_source: its config dead.letter.source, or NULL
  * @held: it has the config retention.hold.groups
+ * @copy_disabled: it has remote.log.copy.disable=true
  * @hold: the groups that its retention waits for
  * @factor: replication factor
  * @open: open devices
@@ -107,6 +111,7 @@ struct kb_snap_part {
  * @broken: partitions that are offline, failed or being repaired here
  * @records: offsets in the partitions that are here, with those of markers and of aborted or compacted records
  * @bytes: size of their logs
+ * @remote: their remote storage
  * @rate: records per second
  * @byte_rate: bytes per second
  * @latency: how long requests took since the start, by enum kb_kind
@@ -120,6 +125,7 @@ struct kb_snap_topic {
 	uint16_t mode;
 	char *dead_source;
 	bool held;
+	bool copy_disabled;
 	struct kb_retention hold;
 	uint16_t factor;
 	uint32_t open;
@@ -131,6 +137,7 @@ struct kb_snap_topic {
 	size_t broken;
 	int64_t records;
 	uint64_t bytes;
+	struct kb_remote_sum remote;
 	double rate;
 	double byte_rate;
 	struct kb_latency latency[KB_KINDS];

@@ -417,6 +417,21 @@ static void print_figure(size_t columns, const char *name, char *text)
 	free(text);
 }
 
+static void print_remote(const struct kb_snap *now, size_t columns)
+{
+	struct kb_remote_sum sum = { 0 };
+	char size[16], lag[16], span[24];
+
+	for (size_t i = 0; i < now->parts_count; i++)
+		kb_remote_add(&sum, &now->parts[i].remote);
+	if (sum.tiered)
+		print_figure(columns, "remote",
+			     kb_asprintf("%s stored, upload lag %s, %s",
+					 kb_human_bytes(sum.bytes, size),
+					 kb_human_bytes(sum.lag_bytes, lag),
+					 kb_human_span((int64_t)sum.lag_ms, span)));
+}
+
 static void print_figures(const struct kb_watch *watch, size_t columns)
 {
 	const struct kb_snap *now = &watch->now;
@@ -445,6 +460,7 @@ static void print_figures(const struct kb_watch *watch, size_t columns)
 	print_figure(columns, "syncs",
 		     kb_asprintf("%.0f/s, %.1f ms each, %s unsynced", MAX(now->broker.sync_rate, 0),
 				 MAX(now->broker.sync_ms, 0), kb_human_bytes(now->broker.unsynced, unsynced)));
+	print_remote(now, columns);
 	for (i = 0; i < now->backups.count; i++) {
 		const struct kb_fresh_place *place = &now->backups.list[i];
 		const char *span = place->good ? kb_human_span(now->at_ms - place->since_ms, age) : "none";

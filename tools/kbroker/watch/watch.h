@@ -81,6 +81,9 @@ char *kb_notice_command(const char *words);
 /* notices_service.c */
 void kb_notices_find_service(struct kb_watch *watch);
 
+/* notices_tier.c */
+void kb_notices_find_tier(struct kb_watch *watch);
+
 /**
  * struct kb_view - the filter and the limit for long lists in the JSON document
  * @find: only topics, groups and processes with this in their name, in any case; "" all

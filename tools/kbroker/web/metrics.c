@@ -476,6 +476,60 @@ static void topic_metrics(const struct metrics *m)
 	}
 }
 
+enum tier_value {
+	LOCAL_START,
+	REMOTE_END,
+	REMOTE_BYTES,
+	UPLOAD_LAG_BYTES,
+	UPLOAD_LAG_MS,
+};
+
+static const struct {
+	const char *name;
+	const char *help;
+} tier_families[] = {
+	[LOCAL_START] = { "kbroker_tier_local_start_offset", "First offset on the leader's disk." },
+	[REMOTE_END] = { "kbroker_tier_remote_end_offset", "Offset up to which it is uploaded." },
+	[REMOTE_BYTES] = { "kbroker_tier_remote_bytes", "Size in the remote storage." },
+	[UPLOAD_LAG_BYTES] = { "kbroker_tier_lag_bytes", "Size of the records not uploaded yet." },
+	[UPLOAD_LAG_MS] = { "kbroker_tier_lag_seconds", "Age of the next record to upload." },
+};
+
+static double tier_value(const struct kb_remote *remote, enum tier_value which)
+{
+	switch (which) {
+	case LOCAL_START:
+		return (double)remote->local_start;
+	case REMOTE_END:
+		return (double)remote->end;
+	case REMOTE_BYTES:
+		return (double)remote->bytes;
+	case UPLOAD_LAG_BYTES:
+		return (double)remote->lag_bytes;
+	default:
+		return (double)remote->lag_ms / 1000;
+	}
+}
+
+static void tier_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	size_t i, n;
+
+	for (n = 0; n < ARRAY_SIZE(tier_families) && now->parts_count; n++) {
+		family(m, tier_families[n].name, "gauge", tier_families[n].help);
+		for (i = 0; i < now->parts_count; i++) {
+			const struct kb_snap_part *part = &now->parts[i];
+
+			if (!part->remote.tiered || part->leader != now->broker.id)
+				continue;
+			fprintf(m->out, "%s{topic=\"%s\",partition=\"%" PRId32 "\"} %.17g\n",
+				tier_families[n].name, now->topics[part->topic].name, part->index,
+				tier_value(&part->remote, (enum tier_value)n));
+		}
+	}
+}
+
 /* Only those that have one: usually there is none. */
 static void transaction_metrics(const struct metrics *m)
 {
@@ -798,6 +852,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 		certificate_metrics(&m, &watch->notices);
 		replica_metrics(&m);
 		topic_metrics(&m);
+		tier_metrics(&m);
 		transaction_metrics(&m);
 		latency_metrics(&m);
 		group_metrics(&m);

@@ -164,6 +164,39 @@ groups:
         annotations:
           summary: "{{ $labels.device }} of {{ $labels.instance }} fills up"
           description: "Lower retention.ms or retention.bytes of the largest topics, which kbroker top shows."
+      - alert: KbrokerTierStopped
+        expr: >-
+          max by (job, instance, kind) (kbroker_findings{
+          kind=~"tier_service_down|tier_store_failing|tier_not_owner|tier_conflict"})
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not upload to the remote storage"
+          description: "kbroker top explains {{ $labels.kind }}. New records stay on the disk."
+      - alert: KbrokerTierBehind
+        expr: max by (job, instance) (kbroker_findings{kind="tier_lag"})
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Records of {{ $labels.instance }} have not been uploaded for two hours"
+          description: "kbroker top names the topic. Check the service on its leaders."
+      - alert: KbrokerTierFillsDisk
+        expr: max by (job, instance) (kbroker_findings{kind="tier_backlog"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Records that are not uploaded fill the disk of {{ $labels.instance }}"
+          description: "kbroker top names the topic. Fix its upload, or enlarge the disk."
+      - alert: KbrokerTierLostRecords
+        expr: max by (job, instance) (kbroker_findings{kind="tier_records_lost"})
+        labels:
+          severity: critical
+        annotations:
+          summary: "The remote storage of {{ $labels.instance }} has missing or damaged records"
+          description: "kbroker tier verify names their offsets."
       - alert: KbrokerTransactionOpen
         expr: max by (job, topic, partition) (kbroker_open_transaction_seconds) > 960
         labels:

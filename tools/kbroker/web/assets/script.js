@@ -64,6 +64,7 @@ const clock = ms => ms < 0 ? "–" : new Date(ms).toLocaleTimeString("en-GB");
 
 // A table whose rows keep their place in the document, so that a selection or the focus survives an update.
 // A column has: name, value(row) to sort by, and text(row) or draw(cell, row); number and minor are for its look.
+// An optional column is hidden unless a row has a value for it.
 class Table {
   constructor(id, columns, key, sort) {
     this.element = $(id);
@@ -108,7 +109,10 @@ class Table {
 
   show(list) {
     this.list = list;
+    const unused = this.columns.map(column =>
+      Boolean(column.optional) && list.every(item => column.value(item) === null));
     this.heads.forEach((head, i) => {
+      head.hidden = unused[i];
       if (i === this.sort.column) head.setAttribute("aria-sort", this.sort.down ? "descending" : "ascending");
       else head.removeAttribute("aria-sort");
     });
@@ -124,6 +128,7 @@ class Table {
       }
       left.delete(key);
       this.columns.forEach((column, i) => {
+        row.cells[i].hidden = unused[i];
         if (column.draw) column.draw(row.cells[i], item);
         else setText(row.cells[i], column.text(item));
       });
@@ -178,6 +183,13 @@ const queueColumns = [
   { name: "Oldest job", value: row => row.lag_ms, text: row => span(row.lag_records ? row.lag_ms : null), number: true },
 ];
 
+// Only tiered topics and their partitions have these members.
+const remoteColumns = [
+  ["Remote size", "remote_bytes", bytes], ["Upload lag", "remote_lag_bytes", bytes, true],
+  ["Upload lag in time", "remote_lag_ms", span, true],
+].map(([name, key, format, minor]) => ({ name, number: true, minor, optional: true,
+  value: row => row[key] ?? null, text: row => key in row ? format(row[key]) : "–" }));
+
 const lastOffset = job => BigInt(job.offset) + BigInt(job.count - 1);
 const jobHost = job => job.node !== null ? `broker ${job.node}` : job.pid !== null ? "local" : job.host ?? "–";
 
@@ -200,6 +212,7 @@ const tables = {
     { name: "Fetch p99", value: t => t.fetch_p99_ms, text: t => within(t.fetch_p99_ms), number: true, minor: true },
     { name: "Offsets", value: t => t.records, text: t => count(t.records), number: true, minor: true },
     { name: "Size", value: t => t.bytes, text: t => bytes(t.bytes), number: true },
+    ...remoteColumns,
     { name: "Partitions", value: t => t.partitions, text: t => count(t.partitions), number: true, minor: true },
     { name: "Replicas", value: t => t.replication_factor, text: t => count(t.replication_factor), number: true, minor: true },
   ], t => t.topic, { column: 0, down: false }),
@@ -263,6 +276,7 @@ const tables = {
     { name: "First offset", value: p => p.log_start_offset, text: p => count(p.log_start_offset), number: true, minor: true },
     { name: "End offset", value: p => p.log_end_offset, text: p => count(p.log_end_offset), number: true },
     { name: "Size", value: p => p.bytes, text: p => bytes(p.bytes), number: true },
+    ...remoteColumns,
     { name: "Leader", value: p => p.leader, text: p => p.leader === null ? "none" : `${p.leader}`, number: true, minor: true },
     { name: "Replicas", value: p => p.replicas.length, text: p => p.replicas.join(", "), minor: true },
     { name: "In sync", value: p => p.isr.length, text: p => p.isr.join(", ") || "none", minor: true },
@@ -447,6 +461,9 @@ function drawFrame(state) {
 function partitionBadges(p) {
   if (["offline", "failed", "repairing"].includes(p.state)) return [[p.error ? `${p.state}: ${p.error}` : p.state, "error"]];
   if (p.leader === null) return [["no leader", "error"]];
+  if (p.remote_lost_end) return [["remote records lost", "error"]];
+  if (![undefined, null, "ok", "loading"].includes(p.remote_state))
+    return [[`remote storage: ${p.remote_state.replace("-", " ")}`, "warning"]];
   if (p.isr.length < p.replicas.length) return [["under-replicated", "warning"]];
   return p.state === "remote" ? [["elsewhere", "plain"]] : [];
 }
@@ -473,6 +490,7 @@ function drawStrip(partitions) {
 function drawTopic(topic) {
   setText($("topic-name"), topic.topic);
   setText($("topic-line"), [plural(topic.partitions, "partition"), plural(topic.records, "offset"), bytes(topic.bytes),
+    ...("remote_bytes" in topic ? [`${bytes(topic.remote_bytes)} in the remote storage`] : []),
     `${rate(topic.records_per_second)} produced per second`].join(" · "));
   setText($("topic-times"), [["Produce", topic.produce_p50_ms, topic.produce_p99_ms], ["Fetch", topic.fetch_p50_ms, topic.fetch_p99_ms]]
     .filter(([, half]) => half !== null)
