@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "backup/store/store.h"
 #include "broker/config_file.h"
 #include "kernel/device.h"
 #include "node/daemon.h"

@@ -181,6 +181,6 @@ int kb_plan_remote(struct kb_repair *r)
 			ret = consult(r, plan, store);
 	}
 	if (store && !why)
-		kb_store_close(store);
+		store->ops->close(store);
 	return ret;
 }
