@@ -1,0 +1,256 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Many times the disk's size passes through three nodes into MinIO, amid kills and outages.
+
+librdkafka reads it back during the faults, and Java's client and cat afterwards. The seed repeats
+the records and the order of the faults, though not their timing.
+"""
+import argparse
+import concurrent.futures
+import contextlib
+import os
+import random
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+import zlib
+from pathlib import Path
+
+from listener_client import Connection
+from minio_lib import MISSING, Minio
+from s3_lib import write_config
+from serve_lib import MIB, PATIENCE, UID, WORK, Broker, call, ends, run, spawn
+from tap import diag, equal, say, skip_all
+from tier_client import EARLIEST_LOCAL, list_offset
+from waits import wait_for
+
+# Only Debian's Python has confluent-kafka.
+if sys.executable != "/usr/bin/python3":
+    os.execv("/usr/bin/python3", ("/usr/bin/python3", "-B", *sys.argv))
+from confluent_kafka import Producer  # noqa: E402
+
+CACHE = Path(os.environ["KB_CACHE"])
+PORTS = 9092, 9093, 9094
+SERVERS = ",".join(f"127.0.0.1:{port}" for port in PORTS)
+PARTITIONS = 3
+LARGEST = 64 << 10
+CREATE = f"""kbroker topic create t --partitions {PARTITIONS} --replication-factor 3 \
+    --config remote.storage.enable=true --config retention.ms=-1 --config local.retention.ms=1000 \
+    --config local.retention.bytes=1 --config segment.bytes={2 * MIB} \
+    --config file.delete.delay.ms=0 --config min.insync.replicas=2"""
+
+
+class Ledger:
+    """What one partition must contain, and what the brokers have acknowledged of it"""
+
+    def __init__(self, number, size):
+        self.number, self.random = number, random.Random(f"{options.seed} {number}")
+        self.text = self.random.randbytes(MIB).hex().encode()
+        # The record at an offset begins after so many bytes.
+        self.places = [0]
+        while self.places[-1] < size:
+            self.places.append(self.places[-1] + self.random.randrange(20, LARGEST))
+        self.count = len(self.places) - 1
+        self.sent = self.acknowledged = self.checksum = self.local_start = 0
+        self.mistakes = []
+
+    def send(self, producer):
+        head = b"%d %d " % (self.number, self.sent)
+        at = self.random.randrange(MIB)
+        size = self.places[self.sent + 1] - self.places[self.sent] - len(head) - 1
+        value = head + self.text[at:at + size]
+        producer.produce("t", value, partition=self.number, on_delivery=self.delivered)
+        self.checksum = zlib.crc32(b"\n", zlib.crc32(value, self.checksum))
+        self.sent += 1
+
+    def delivered(self, error, message):
+        """The answer to a repeated batch may lack the offset."""
+        if error or message.offset() not in (self.acknowledged, None, -1):
+            self.mistakes.append((self.number, self.acknowledged, message.offset(), error))
+        self.acknowledged += 1
+
+    def may_send(self):
+        """The replicas of all partitions together may take three eighths of the disk."""
+        local = self.places[self.sent] - self.places[self.local_start]
+        return self.sent < self.count and local < options.disk * MIB // 8 // PARTITIONS
+
+    def summary(self):
+        return {"status": 0, "bytes": self.places[-1], "checksum": self.checksum}
+
+
+def follow_local_starts(ledgers, done):
+    """Only a partition's leader answers, and any node may be down."""
+    while not done.wait(0.05):
+        for port in PORTS:
+            with contextlib.suppress(OSError, EOFError), \
+                    contextlib.closing(Connection(("127.0.0.1", port), 2)) as conn:
+                for ledger in ledgers:
+                    error, _, offset = list_offset(conn, "t", EARLIEST_LOCAL, ledger.number)
+                    if not error:
+                        ledger.local_start = offset
+
+
+def produce(ledgers):
+    producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True, "log_level": 2,
+                         "message.timeout.ms": 0, "reconnect.backoff.max.ms": 500})
+
+    def has_room():
+        producer.poll(0)
+        return [ledger for ledger in ledgers if ledger.may_send()]
+    while any(ledger.sent < ledger.count for ledger in ledgers):
+        for ledger in wait_for(has_room, PATIENCE, 0.01):
+            ledger.send(producer)
+    return producer.flush(PATIENCE)
+
+
+def summary_of(process):
+    """Return what Ledger.summary() does, for the lines that a reader prints."""
+    size = checksum = 0
+    while data := os.read(process.stdout.fileno(), MIB):
+        size, checksum = size + len(data), zlib.crc32(data, checksum)
+    return {"status": process.wait(), "bytes": size, "checksum": checksum}
+
+
+def by_librdkafka(ledger):
+    return subprocess.Popen(("kcat", "-CEq", "-b", SERVERS, "-m", str(PATIENCE), "-t", "t", "-o",
+                             "0", "-p", str(ledger.number), "-c", str(ledger.count), "-X",
+                             "auto.offset.reset=error", "-X", "reconnect.backoff.max.ms=500"),
+                            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+
+
+def by_java(ledger):
+    jars = [jar for name in ("kafka-clients", "slf4j-api")
+            for jar in map(str, CACHE.glob(f"kafka-peer/{name}-*.jar"))]
+    return subprocess.Popen(("java", "-Xmx256m", "-XX:+UseSerialGC", "-cp", ":".join(jars),
+                             Path(__file__).with_name("ReadBack.java"), SERVERS, "t",
+                             str(ledger.number)), stdout=subprocess.PIPE)
+
+
+def by_cat(ledger):
+    return spawn("exec", "--data", "data", "cat", f"/dev/kbroker/t/{ledger.number}.now",
+                 stdin=subprocess.DEVNULL, stderr=None)
+
+
+class Faults:
+    """Each fault lasts for some seconds, and ends before the next one begins."""
+
+    def __init__(self, minio):
+        self.minio, self.random = minio, random.Random(options.seed)
+        self.start()
+
+    def start(self):
+        self.broker = Broker("--data", "data", "--nodes", 3, "--disk-size", f"{options.disk}M",
+                             "--remote-storage", "s3://bucket/soak", "--s3-config", "s3.conf",
+                             "--config", "log.retention.check.interval.ms=100", "--no-web")
+
+    def lasts(self):
+        time.sleep(self.random.uniform(1, 4))
+
+    def node(self, *actions):
+        number = self.random.randint(1, 3)
+        for action in actions:
+            status, *said = call("--data", "data", "node", action, number)
+            if status:
+                raise RuntimeError(f"node {action} {number}: {''.join(said)}")
+            if action != "start":
+                self.lasts()
+
+    def node_crashes(self):
+        self.node("crash", "start")
+
+    def node_stops(self):
+        self.node("stop", "start")
+
+    def node_is_cut_off(self):
+        self.node("cut", "start")
+
+    def services_are_killed(self):
+        self.broker.sh("kill -KILL $(pgrep -f 'tier [r]un')")
+
+    def store_is_killed(self):
+        self.minio.kill()
+        self.lasts()
+        self.minio.start()
+
+    def store_hangs(self):
+        self.minio.process.send_signal(signal.SIGSTOP)
+        self.lasts()
+        self.minio.process.send_signal(signal.SIGCONT)
+
+    def power_is_cut(self):
+        self.broker.crash()
+        log = (self.broker.data / "kernel.log").read_text(errors="replace")
+        say(not re.search(os.environ["KB_COMPLAINTS"], log), "the kernel has not complained", log)
+        self.start()
+
+    def plan(self):
+        faults = [self.node_crashes, self.node_stops, self.node_is_cut_off, self.store_is_killed,
+                  self.services_are_killed, self.store_hangs, self.power_is_cut] * options.faults
+        self.random.shuffle(faults)
+        return faults
+
+
+def soak(faults, pool):
+    size, began = options.times * options.disk * MIB, time.monotonic()
+    ledgers = [Ledger(number, size / PARTITIONS) for number in range(PARTITIONS)]
+
+    def progress():
+        return sum(ledger.places[ledger.acknowledged] for ledger in ledgers) / size
+
+    def note(text):
+        diag(f"{time.monotonic() - began:4.0f} s, {progress():4.0%}: {text}")
+
+    def start_readers(reader):
+        return [pool.submit(summary_of, reader(ledger)) for ledger in ledgers]
+
+    def check(who, readers):
+        equal(f"{who} reads each record once, in order",
+              [reader.result(PATIENCE + size / MIB / 10) for reader in readers],
+              [ledger.summary() for ledger in ledgers])
+        note(f"{who} has finished")
+
+    faults.broker.sh(CREATE)
+    done, plan, readers = threading.Event(), faults.plan(), []
+    threading.Thread(target=follow_local_starts, args=(ledgers, done), daemon=True).start()
+    writer = pool.submit(produce, ledgers)
+    for number, fault in enumerate(plan, 1):
+        wait_for(lambda: progress() >= number / (len(plan) + 1) or writer.done(), PATIENCE, 0.05)
+        if number > len(plan) // 2 and not readers:
+            readers = start_readers(by_librdkafka)
+        note(fault.__name__.replace("_", " "))
+        fault()
+    equal(f"{size // MIB} MiB are acknowledged, each record at its offset",
+          (writer.result(PATIENCE), [each for ledger in ledgers for each in ledger.mistakes[:3]]),
+          (0, []))
+    wait_for(lambda: all(ledger.local_start == ledger.count for ledger in ledgers), PATIENCE)
+    done.set()
+    note("all records have left the disk")
+    check("librdkafka", readers)
+    check("Java's client", start_readers(by_java))
+    check("cat", start_readers(by_cat))
+    with faults.broker:
+        ends("the store is whole", call("--data", "data", "tier", "verify", "--quick"), 0, "")
+
+
+def main():
+    diag(f"--seed {options.seed}")
+    with Minio(CACHE / "s3-servers/bin/minio", WORK / "minio") as minio:
+        shutil.chown(write_config("s3.conf", minio.endpoint), UID)
+        soak(Faults(minio), concurrent.futures.ThreadPoolExecutor(PARTITIONS + 1))
+
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--seed", type=int, default=random.randrange(1 << 32))
+parser.add_argument("--disk", type=int, default=256, metavar="MIB",
+                    help="the size of the disk that the nodes share (default: %(default)s)")
+parser.add_argument("--times", type=int, default=20, metavar="N",
+                    help="write N times that size (default: %(default)s)")
+parser.add_argument("--faults", type=int, default=2, choices=range(1, 1000), metavar="N",
+                    help="cause each kind of fault N times (default: %(default)s)")
+options = parser.parse_args()
+if not (CACHE / "s3-servers/bin/minio").exists():
+    skip_all(MISSING)
+run(main)
