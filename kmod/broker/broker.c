@@ -144,6 +144,7 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 	init_rwsem(&broker->topics_sem);
 	mutex_init(&broker->checkpoint_lock);
 	kbr_trash_init(broker);
+	kbr_tier_init(&broker->tier);
 	init_waitqueue_head(&broker->unsynced_wait);
 	kbr_throttle_init(&broker->leader_throttle);
 	kbr_throttle_init(&broker->follower_throttle);

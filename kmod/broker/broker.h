@@ -29,6 +29,7 @@
 #include "base/limits.h"
 #include "base/refusal.h"
 #include "broker/shortage.h"
+#include "broker/tier.h"
 #include "broker/trash.h"
 #include "control/config.h"
 #include "control/net.h"
@@ -115,6 +116,7 @@ enum kbr_broker_state {
  * @topics_count: number of topics
  * @partitions_count: partitions of all topics
  * @trash: files of deleted topics and replicas
+ * @tier: reads of remote storage
  * @metadata: the log of topics and configs, with its buffers
  * @metadata_log: the log itself, NULL while it is not open
  * @ops_wq: ordered workqueue for the admin operations, such as start, topic changes and stop
@@ -248,6 +250,7 @@ struct kbr_broker {
 	unsigned int topics_count;
 	unsigned int partitions_count;
 	struct kbr_trash trash;
+	struct kbr_tier tier;
 	struct kbr_metadata *metadata;
 	struct kbr_log *metadata_log;
 	struct workqueue_struct *ops_wq;

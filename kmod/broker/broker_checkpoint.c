@@ -42,6 +42,8 @@ struct kbr_offset_row {
 #define KBR_OFFSET_SUM_PARTITION	1
 /* Another such entry counts the writes of the log starts, to tell the newer of their two files. */
 #define KBR_OFFSET_SERIAL_PARTITION	2
+/* Among the log starts, a tiered partition has its floor in a second entry, with this added. */
+#define KBR_OFFSET_FLOOR_PARTITION	1000000000
 
 struct kbr_offset_table {
 	u32 crc;
@@ -180,6 +182,14 @@ s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topi
 	return row ? max(row->offset, 0LL) : 0;
 }
 
+s64 kbr_offset_table_floor(const struct kbr_offset_table *table, const char *topic, u32 partition)
+{
+	const struct kbr_offset_row *row;
+
+	row = kbr_offset_table_row(table, topic, partition + KBR_OFFSET_FLOOR_PARTITION);
+	return row ? row->offset : -1;
+}
+
 s64 kbr_offset_table_serial(const struct kbr_offset_table *table)
 {
 	return kbr_offset_table_find(table, KBR_METADATA_TOPIC, KBR_OFFSET_SERIAL_PARTITION);
@@ -194,12 +204,38 @@ struct kbr_offset_walk {
 	unsigned int index;
 	bool begun;
 	bool ended;
+	bool floors;	/* each partition has a second entry, for its floor */
+	bool at_floor;
 	u32 crc;
 	u32 logs_crc;	/* without the serial number */
 	s64 serial;	/* 0: the file gets none, or has it already */
 	s64 (*offset)(struct kbr_partition *part);
 	s64 (*of_log)(struct kbr_log *log);
 };
+
+/* Has @part no log to checkpoint? The offsets of an earlier replica must not be applied to a newly copied log. */
+static bool kbr_offset_is_void(const struct kbr_partition *part)
+{
+	switch (kbr_partition_state(part)) {
+	case KBR_PARTITION_OFFLINE:
+	case KBR_PARTITION_REMOTE:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* The floor to checkpoint, or -1 if the partition is not tiered, or has lost its floor */
+static s64 kbr_offset_floor(struct kbr_partition *part)
+{
+	struct kbr_log *log = &part->log;
+
+	if (kbr_offset_is_void(part))
+		return -1;
+	if (READ_ONCE(log->tier.active))
+		return READ_ONCE(log->tier.floor) < 0 ? -1 : kbr_log_floor(log);
+	return READ_ONCE(part->topic->config.log.tiered) ? kbr_log_floor(log) : -1;
+}
 
 static int kbr_offset_walk_next(struct kbr_offset_walk *walk, struct kbr_offset_entry *ent)
 {
@@ -220,15 +256,16 @@ static int kbr_offset_walk_next(struct kbr_offset_walk *walk, struct kbr_offset_
 		if (!part || READ_ONCE(walk->topic->state) >= KBR_TOPIC_DELETING) {
 			walk->topic = kbr_topic_walk_next(walk->broker, walk->topic);
 			walk->index = 0;
+			walk->at_floor = false;
 			continue;
 		}
-		walk->index++;
-		ent->offset = walk->offset(part);
-		if (ent->offset < 0)
-			continue;
 		ent->topic = walk->topic->name;
-		ent->partition = part->index;
-		return 1;
+		ent->partition = part->index + (walk->at_floor ? KBR_OFFSET_FLOOR_PARTITION : 0);
+		ent->offset = walk->at_floor ? kbr_offset_floor(part) : walk->offset(part);
+		walk->at_floor = walk->floors && !walk->at_floor;
+		walk->index += !walk->at_floor;
+		if (ent->offset >= 0)
+			return 1;
 	}
 	return 0;
 }
@@ -288,7 +325,9 @@ static int kbr_starts_digest_add(void *arg, const struct kbr_offset_entry *ent)
 static int kbr_starts_write(struct kbr_broker *broker, s64 (*offset)(struct kbr_partition *part),
 			    s64 (*of_log)(struct kbr_log *log))
 {
-	struct kbr_offset_walk walk = { .broker = broker, .offset = offset, .of_log = of_log };
+	struct kbr_offset_walk walk = {
+		.broker = broker, .offset = offset, .of_log = of_log, .floors = true,
+	};
 	struct kbr_starts_digest old = {}, copy = {};
 	struct kbr_dir *dir = broker->dir;
 	bool has_copy;
@@ -340,18 +379,6 @@ static void kbr_offsets_sync(struct kbr_broker *broker)
 	}
 	kbr_log_checkpoint_many(logs, count);
 	srcu_read_unlock(&broker->io, idx);
-}
-
-/* Has @part no log to checkpoint? The offsets of an earlier replica must not be applied to a newly copied log. */
-static bool kbr_offset_is_void(const struct kbr_partition *part)
-{
-	switch (kbr_partition_state(part)) {
-	case KBR_PARTITION_OFFLINE:
-	case KBR_PARTITION_REMOTE:
-		return true;
-	default:
-		return false;
-	}
 }
 
 /*

@@ -25,6 +25,8 @@ struct kbr_offset_table;
 int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offset_table **table);
 /** kbr_offset_table_find() - return a partition's checkpointed offset; 0 if it has none or @table is NULL */
 s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topic, u32 partition);
+/** kbr_offset_table_floor() - a tiered partition's floor in a table of log starts; -1 if none */
+s64 kbr_offset_table_floor(const struct kbr_offset_table *table, const char *topic, u32 partition);
 bool kbr_offset_table_is_empty(const struct kbr_offset_table *table);
 /** kbr_offset_table_is_summed() - had the file a checksum? Then no older version has run since */
 bool kbr_offset_table_is_summed(const struct kbr_offset_table *table);

@@ -543,6 +543,21 @@ int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p)
 	return err;
 }
 
+/*
+ * After an unclean election, an empty log may have lost records that remote storage has. It takes
+ * none before the service has looked, because new ones would reuse their offsets.
+ */
+static bool kbr_partition_may_attach(const struct kbr_partition *part)
+{
+	const struct kbr_log *log = &part->log;
+	u8 state = READ_ONCE(log->tier.state);
+
+	return part->replicas && !kbr_log_end(log) && kbr_replica_leads(part) &&
+	       READ_ONCE(part->replicas->state.unclean_epoch) &&
+	       (!kbr_log_tier_is_current(log) || state == KBROKER_REMOTE_STATE_LOADING ||
+		state == KBROKER_REMOTE_STATE_FAILING);
+}
+
 int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 {
 	struct kbr_topic *topic = part->topic;
@@ -569,6 +584,8 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	p->turn = NULL;
 	if (unlikely(kbr_partition_is_read_only(topic, p)))
 		return -EROFS;
+	if (unlikely(READ_ONCE(topic->config.log.tiered)) && kbr_partition_may_attach(part))
+		return -ENOLINK;
 	if (unlikely(p->transactional && READ_ONCE(part->returned))) {
 		err = kbr_partition_abort_left(part);
 		if (err)
@@ -765,6 +782,34 @@ s64 kbr_partition_stable_slow(struct kbr_partition *part, s64 hw)
 	return hw;
 }
 
+/* kbr_log_read() for records that are only in remote storage */
+static ssize_t kbr_partition_read_remote(struct kbr_partition *part, struct kbr_log_pos *pos,
+					 struct iov_iter *to, size_t *room)
+{
+	size_t max = iov_iter_count(to);
+	struct kbr_log_slice slice;
+	ssize_t ret;
+
+	ret = kbr_tier_map(part, pos->offset, max, &slice);
+	if (ret < 0)
+		return ret == -EINPROGRESS ? 0 : ret;
+	if (slice.len > max) {
+		if (room)
+			*room = slice.len;
+		ret = -EMSGSIZE;
+	} else {
+		iov_iter_truncate(to, slice.len);
+		ret = kbr_file_read_iter(slice.file, to, slice.pos);
+		iov_iter_reexpand(to, max - ret);
+		if (ret == slice.len)
+			*pos = slice.next_pos;
+		else
+			ret = -EFAULT;
+	}
+	kbr_log_unmap(&slice);
+	return ret;
+}
+
 /* Make one attempt to read. The caller is in an I/O section (kbr_broker.io). */
 static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_log_pos *pos,
 				       struct iov_iter *to, size_t *room,
@@ -799,6 +844,8 @@ static ssize_t kbr_partition_read_once(struct kbr_partition *part, struct kbr_lo
 		return 0;
 	}
 	ret = kbr_log_read(&part->log, pos, limit, to, room, committed);
+	if (unlikely(ret == -ERANGE) && kbr_log_is_remote(&part->log, pos->offset))
+		return kbr_partition_read_remote(part, pos, to, room);
 	if (unlikely(ret == -EBADMSG || ret == -ENOENT))
 		WRITE_ONCE(part->suspect, pos->offset);
 	return ret;
@@ -881,7 +928,8 @@ static int kbr_partition_bound(struct kbr_partition *part, struct kbr_partition_
 
 	if (err)
 		return err;
-	bounds->start = kbr_log_start(&part->log);
+	bounds->start = kbr_log_floor(&part->log);
+	bounds->tier = (u64)kbr_log_start(&part->log) + READ_ONCE(part->log.tier.version);
 	bounds->hw = kbr_partition_hw(part);
 	bounds->stable = kbr_log_stable(&part->log, bounds->hw);
 	return 0;
@@ -925,6 +973,10 @@ static int kbr_partition_map_below(struct kbr_partition *part, struct kbr_log_po
 	ret = kbr_log_map(&part->log, pos, limit, max, slice);
 	if (unlikely(ret == -EBADMSG || ret == -ENOENT))
 		WRITE_ONCE(part->suspect, pos->offset);
+	/* Followers copy only the local records. */
+	if (unlikely(ret == -ERANGE) && whose != KBR_LIMIT_END &&
+	    kbr_log_is_remote(&part->log, pos->offset))
+		ret = kbr_tier_map(part, pos->offset, max, slice);
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return unlikely(ret == -ETXTBSY) ? -EIO : ret;
@@ -997,7 +1049,8 @@ s32 kbr_partition_epoch_at(struct kbr_partition *part, s64 offset)
 	return epoch;
 }
 
-int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found)
+static int kbr_partition_find_local_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
+					 s64 *found)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log_time_search search = {
@@ -1019,6 +1072,45 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 	return ret;
 }
 
+int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found)
+{
+	s64 start;
+	int err;
+
+	/* Search again if local retention has moved records from one tier to the other meanwhile. */
+	do {
+		start = kbr_log_start(&part->log);
+		*offset = -1;
+		*found = -1;
+		err = !kbr_log_is_remote(&part->log, start - 1) ? 0 :
+		      kbr_tier_find_time(part, max(timestamp, 0LL), start, offset, found);
+		if (err || *offset >= 0)
+			return err;
+		err = kbr_partition_find_local_time(part, timestamp, offset, found);
+	} while (!err && kbr_log_is_remote(&part->log, start));
+	return err;
+}
+
+int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found,
+			     s64 timeout_ms)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(timeout_ms);
+	s64 key = max(timestamp, 0LL);
+	long left;
+	int err;
+
+	while ((err = kbr_partition_find_time(part, timestamp, offset, found)) == -EINPROGRESS) {
+		left = until - jiffies;
+		if (left <= 0)
+			return -ETIMEDOUT;
+		left = wait_event_interruptible_timeout(part->wait, kbr_topic_gone(part->topic) ||
+			!kbr_tier_is_busy(part, KBROKER_TIER_TIME, key), left);
+		if (left < 0)
+			return -EINTR;
+	}
+	return err;
+}
+
 int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 *found)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -1034,7 +1126,7 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
 		srcu_read_unlock(&broker->io, idx);
 	} while (ret > 0);
 	if (!ret && max >= 0)
-		ret = kbr_partition_find_time(part, max, offset, found);
+		ret = kbr_partition_find_local_time(part, max, offset, found);
 	if (!ret && max >= 0 && *offset < 0)
 		ret = -EINPROGRESS;
 	return ret;
@@ -1074,8 +1166,8 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 	info->error = READ_ONCE(part->error);
 	info->damaged = READ_ONCE(part->damaged);
 	info->leader_epoch = kbr_partition_leader_epoch(part);
-	info->log_start = kbr_log_start(&part->log);
-	if (info->damaged < 0 && READ_ONCE(part->flawed) >= info->log_start)
+	info->log_start = kbr_log_floor(&part->log);
+	if (info->damaged < 0 && READ_ONCE(part->flawed) >= kbr_log_start(&part->log))
 		info->damaged = READ_ONCE(part->flawed);
 	info->hw = kbr_partition_hw(part);
 	info->log_end = kbr_log_end(&part->log);

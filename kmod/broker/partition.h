@@ -63,6 +63,7 @@ enum kbr_partition_state {
  * @append_error: negative errno of the last append that the storage failed (release/acquire)
  * @replicas: replication state; NULL on a standalone broker. Set once, before the partition is published
  * @handles: open devices of this partition alone (kbr_topic.handles_lock)
+ * @chunks: its reads of remote storage (kbr_tier.lock)
  */
 struct kbr_partition {
 	struct kbr_log log;
@@ -93,6 +94,7 @@ struct kbr_partition {
 	int append_error;
 	struct kbr_replicas *replicas;
 	struct kbr_handle_counts handles;
+	struct list_head chunks;
 };
 
 /*
@@ -315,7 +317,8 @@ static inline s64 kbr_partition_stable(struct kbr_partition *part)
 /**
  * kbr_partition_read() - copy whole batches from @pos on, up to the high watermark
  *
- * Return: as kbr_log_read(); 0 at the high watermark; -ENODATA gone (end of file).
+ * Return: as kbr_log_read(); 0 at the high watermark, or until remote records have arrived;
+ * -ENODATA gone (end of file).
  */
 ssize_t kbr_partition_read(struct kbr_partition *part, struct kbr_log_pos *pos,
 			   struct iov_iter *to, size_t *room);
@@ -330,14 +333,16 @@ ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_
 
 /**
  * struct kbr_partition_bounds - the offsets that a fetch reports along with the records
- * @start: log start
+ * @start: log start, which includes remote storage
  * @hw: high watermark
  * @stable: last stable offset: below it no transaction is open
+ * @tier: changes with the offsets of a tiered partition that only followers need
  */
 struct kbr_partition_bounds {
 	s64 start;
 	s64 hw;
 	s64 stable;
+	u64 tier;
 };
 
 /* The bounds of a partition whose log is not accessible */
@@ -354,7 +359,8 @@ int kbr_partition_get_bounds(struct kbr_partition *part, struct kbr_partition_bo
  * @bounds: out: sampled before @slice was looked up
  *
  * Return: 1 with a slice; 0 nothing below the high watermark; -ERANGE outside of the log; -EBADMSG damage; -EIO;
- * -ENOMEM; -ENODATA gone. @bounds is set unless the topic is gone.
+ * -ENOMEM; -ENODATA gone; for remote records, as kbr_tier_map(). @bounds is set unless the topic
+ * is gone.
  */
 int kbr_partition_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 		      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
@@ -389,9 +395,16 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
  * @offset: out: exact record offset, -1 if none
  * @found: out: that record's timestamp, -1 if none
  *
- * Return: 0; -ENODATA gone; other errors of the log.
+ * Return: 0; -ENODATA gone; other errors of the log, and those of kbr_tier_find_time().
  */
 int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found);
+/**
+ * kbr_partition_await_time() - kbr_partition_find_time() that waits for remote storage
+ *
+ * Return: never -EINPROGRESS, but -ETIMEDOUT after @timeout_ms, or -EINTR.
+ */
+int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found,
+			     s64 timeout_ms);
 
 /**
  * struct kbr_partition_lag - how far a position is behind the end
@@ -419,12 +432,12 @@ struct kbr_partition_lag {
  * @error: errno that stopped it, 0 if none
  * @damaged: offset of damage, -1 none
  * @leader_epoch: epoch of appends
- * @log_start: first offset that exists
+ * @log_start: first offset that exists in either tier
  * @hw: high watermark
  * @log_end: offset of the next append
  * @synced: first offset not known to be durable
  * @stable: last stable offset
- * @oldest_ms: approximate timestamp of the record at @log_start, -1 if none or unknown
+ * @oldest_ms: approximate timestamp of the first record on the disk, -1 if none or unknown
  * @txn: the oldest open transaction; its @first is -1 if there is none
  * @stats: the log's statistics; zero once the broker has stopped
  */

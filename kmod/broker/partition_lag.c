@@ -24,7 +24,7 @@ int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committ
 		goto out;
 	err = 0;
 	lag->hw = kbr_partition_hw(part);
-	lag->start = kbr_log_start(log);
+	lag->start = kbr_log_floor(log);
 	/* A reader that has not read yet, or that retention has overtaken, continues at the log start. */
 	lag->position = max(position, lag->start);
 	kbr_log_get_lag(log, lag->position, &found);

@@ -50,6 +50,7 @@ struct kbr_partition *kbr_partition_alloc(struct kbr_topic *topic, u32 index)
 	part->flawed = -1;
 	part->lost_from = -1;
 	init_waitqueue_head(&part->wait);
+	INIT_LIST_HEAD(&part->chunks);
 	kbr_turnstile_init(&part->turnstile);
 	INIT_WORK(&part->repair, kbr_partition_repair_work);
 	if (kbr_cluster_is_member(topic->broker)) {
@@ -210,6 +211,9 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 		pr_info("%s: %s: created the missing log\n", topic->broker->name, name);
 		err = kbr_log_create(&part->log, env, name, topic->id, &topic->config.log, 0);
 	}
+	/* Until the floor is known, assume that remote storage has all earlier records. */
+	if (topic->config.log.tiered)
+		kbr_log_tier_open(&part->log, -1);
 	if (err)
 		goto failed;
 	kbr_partition_set_opened(part, true);
@@ -454,7 +458,8 @@ bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_ta
 	return tail->epoch >= 0;
 }
 
-int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
+/* Raise the start of the log to @offset. With @local, remote storage keeps its records. */
+static int kbr_partition_raise_start(struct kbr_partition *part, s64 offset, bool local)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	s64 hw, damaged;
@@ -476,6 +481,8 @@ int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 	err = kbr_log_set_start(&part->log, offset);
 	if (err)
 		goto out;
+	if (!local)
+		kbr_log_raise_floor(&part->log, offset);
 	damaged = READ_ONCE(part->damaged);
 	if (damaged >= 0 && offset >= part->damaged_end && !READ_ONCE(part->log.stopped)) {
 		/* The damage is no longer part of the log. */
@@ -491,6 +498,23 @@ int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 out:
 	srcu_read_unlock(&broker->io, idx);
 	return err;
+}
+
+int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
+{
+	return kbr_partition_raise_start(part, offset, false);
+}
+
+void kbr_partition_evict_damage(struct kbr_partition *part)
+{
+	s64 damaged = READ_ONCE(part->damaged), end = data_race(part->damaged_end);
+
+	if (likely(damaged < 0) || end <= damaged || end > kbr_log_evictable(&part->log) ||
+	    READ_ONCE(part->log.stopped) || kbr_partition_raise_start(part, end, true))
+		return;
+	pr_info("%s: %s-%u: the records below offset %lld are now read from the remote storage; the partition goes on\n",
+		part->topic->broker->name, part->topic->name, part->index, end);
+	kbr_partition_raise(part);
 }
 
 void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
@@ -526,6 +550,9 @@ bool kbr_partition_beyond_repair(struct kbr_partition *part, s64 offset, s64 end
 	struct kbr_replicas *reps = part->replicas;
 	unsigned int i;
 
+	/* An object in remote storage can be put back, and no replica has its records. */
+	if (kbr_log_is_remote(&part->log, offset))
+		return false;
 	if (!found || !reps)
 		return found;
 	spin_lock(&reps->lock);

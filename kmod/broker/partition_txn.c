@@ -211,7 +211,7 @@ int kbr_partition_aborted(struct kbr_partition *part, s64 from, const struct kbr
 	int err = -ESTALE, idx;
 
 	list->count = 0;
-	if (likely(!READ_ONCE(part->log.aborted)))
+	if (likely(!READ_ONCE(part->log.aborted)) || !slice->seg)
 		return 0;
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))

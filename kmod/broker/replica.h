@@ -341,7 +341,7 @@ struct kbr_replica_diverging {
  * @leader_epoch: current leader epoch
  * @partition_epoch: the last partition epoch applied, or KBR_REPLICA_NO_ROOM
  * @last_epoch: leader epoch of the last record, -1 none
- * @start: log start
+ * @start: log start, which includes remote storage
  * @end: log end, which is the next offset to fetch
  * @synced: synced log end
  * @cleaned: offset up to which the log is compacted, -1 if the topic is not compacted

@@ -21,6 +21,7 @@
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/trash.h"
+#include "codec/proto/fetched.h"
 
 /* Check that @part still follows in @leader_epoch. The caller is in an I/O section (kbr_broker.io). */
 static int kbr_replica_check_follower(const struct kbr_partition *part, s32 leader_epoch)
@@ -54,9 +55,9 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 	if (!err) {
 		/* Read the synced end first, so that it is never above the log end. */
 		position->synced = kbr_log_synced(&part->log);
-		position->start = kbr_log_start(&part->log);
+		position->start = kbr_log_floor(&part->log);
 		position->end = kbr_log_end(&part->log);
-		position->last_epoch = position->end > position->start ?
+		position->last_epoch = position->end > kbr_log_start(&part->log) ?
 				       kbr_log_epoch_at(&part->log, position->end - 1) : -1;
 		position->cleaned = kbr_replica_cleaned(part);
 	}
@@ -95,6 +96,27 @@ static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_e
 	verdict->max_timestamp = batch->max_timestamp;
 	verdict->max_timestamp_delta = batch->last_offset_delta;
 	return batch->size;
+}
+
+void kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
+			     const struct kbr_fetched_part *fetched)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	struct kbr_log *log = &part->log;
+	int idx;
+
+	if (likely(!fetched->tiered && !READ_ONCE(log->tier.active)))
+		return;
+	idx = srcu_read_lock(&broker->io);
+	if (!kbr_replica_check_follower(part, leader_epoch)) {
+		/* A leader that still has all records on its disk may not know of the tier yet. */
+		if (fetched->tiered)
+			kbr_log_tier_follow(log, fetched->remote_end, fetched->remote_bytes);
+		else if (fetched->floor >= kbr_log_start(log))
+			kbr_log_tier_drop(log);
+		kbr_log_raise_floor(log, fetched->floor);
+	}
+	srcu_read_unlock(&broker->io, idx);
 }
 
 /* ---- cuts ---- */

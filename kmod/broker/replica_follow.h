@@ -7,6 +7,8 @@
 
 #include "broker/replica.h"
 
+struct kbr_fetched_part;
+
 /** kbr_replica_get_position() - fill in @position; 0, -EREMOTE not a follower, -EIO log stopped, -ENODATA gone */
 int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_position *position);
 /**
@@ -15,7 +17,7 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  *	kernel memory; not changed
  * @leader_epoch: the leader epoch in which they were fetched
  * @hw: the leader's high watermark
- * @start: the leader's log start
+ * @start: the first offset on the leader's disk
  *
  * Checks each batch as a client's is checked, but keeps its offsets and epoch. Requests a sync. With @len 0, only the
  * high watermark and the log start are updated.
@@ -27,6 +29,9 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  */
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
 		       s64 hw, s64 start);
+/** kbr_replica_follow_tier() - adopt the remote offsets of the leader's response @fetched */
+void kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
+			     const struct kbr_fetched_part *fetched);
 /**
  * kbr_replica_truncate() - truncate a follower's log where it diverges from the leader's
  *

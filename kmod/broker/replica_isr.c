@@ -385,7 +385,7 @@ s32 kbr_replica_nearest(struct kbr_partition *part, const char *rack, s64 offset
 	s64 end = -1;
 	s32 id = -1;
 
-	if (!part->replicas)
+	if (!part->replicas || kbr_log_is_remote(&part->log, offset))
 		return -1;
 	kbr_cluster_rack(broker, own);
 	if (!strcmp(own, rack))

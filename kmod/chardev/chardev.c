@@ -697,7 +697,7 @@ static loff_t kbr_open_seek_all(struct kbr_open *open, int whence)
 		if (err)
 			return err;
 		kbr_reader_seek(open, i, whence == SEEK_END ? kbr_open_bounds_end(open, &bounds) :
-							      kbr_log_start(&part->log));
+							      kbr_log_floor(&part->log));
 	}
 	return 0;
 }

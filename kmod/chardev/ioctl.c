@@ -240,7 +240,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 		return copy_to_user(arg, &pos, sizeof(pos)) ? -EFAULT : 0;
 	}
 	/* Read in ascending order, so that no value exceeds the next while the log grows. */
-	pos.log_start = kbr_log_start(&part->log);
+	pos.log_start = kbr_log_floor(&part->log);
 	pos.high_watermark = kbr_reader_end(open, part);
 	pos.synced_end = kbr_log_synced(&part->log);
 	pos.log_end = kbr_log_end(&part->log);
@@ -253,13 +253,14 @@ static int kbr_ioctl_find_time(struct kbr_open *open, unsigned int index, s64 ti
 {
 	struct kbr_partition *part = kbr_open_partition(open, index);
 	struct kbr_remote_bounds bounds;
+	s64 timeout_ms = READ_ONCE(part->topic->config.delivery_timeout_ms);
 	int err;
 
 	do {
-		if (unlikely(!kbr_replica_knows_bounds(part)))
+		err = unlikely(!kbr_replica_knows_bounds(part)) ? -EREMOTE :
+		      kbr_partition_await_time(part, timestamp, offset, found, timeout_ms);
+		if (err == -EREMOTE && part->replicas)
 			err = kbr_remote_find_time(part, max(timestamp, 0LL), offset, found);
-		else
-			err = kbr_partition_find_time(part, timestamp, offset, found);
 	} while (err == -ESTALE);
 	if (!err && *offset < 0) {
 		err = kbr_reader_get_bounds(part, &bounds);

@@ -235,7 +235,7 @@ s64 kbr_reader_position(struct kbr_open *open, unsigned int index)
 	s64 position = *kbr_cursor_position(open, index);
 
 	if (position < 0)
-		position = kbr_log_start(&kbr_reader_partition(open, index)->log);
+		position = kbr_log_floor(&kbr_reader_partition(open, index)->log);
 	return position;
 }
 
@@ -383,7 +383,7 @@ int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 {
 	s64 position = *kbr_cursor_position(open, index);
 	struct kbr_partition *part = kbr_reader_partition(open, index);
-	s64 start = kbr_log_start(&part->log);
+	s64 start = kbr_log_floor(&part->log);
 
 	if (likely(position >= start) || kbr_replica_is_elsewhere(part))
 		return 0;
@@ -436,7 +436,7 @@ size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t
  * @offset: the offset to read from
  *
  * That is so if this broker has no replica, or if its follower has not reached @offset yet, is lost, or has no open log
- * while that is being recreated. Context: any.
+ * while that is being recreated. Only the leader reads remote storage.
  * Context: any.
  */
 bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
@@ -448,7 +448,8 @@ bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
 	return kbr_replica_is_elsewhere(part) ||
 	       (READ_ONCE(reps->role) == KBROKER_REPLICA_ROLE_FOLLOWER &&
 		(offset > kbr_partition_hw(part) || kbr_partition_is_lost(part) ||
-		 !kbr_partition_opened(part)));
+		 !kbr_partition_opened(part) ||
+		 (kbr_log_has_remote(&part->log) && offset < kbr_log_start(&part->log))));
 }
 
 /* Find or create the reader's remote read state for @part; NULL on -ENOMEM. */
@@ -582,7 +583,7 @@ int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *
 	}
 	bounds->hw = kbr_replica_readers_end(part);
 	bounds->stable = min(kbr_replica_readers_stable(part), bounds->hw);
-	bounds->start = min(kbr_log_start(&part->log), bounds->stable);
+	bounds->start = min(kbr_log_floor(&part->log), bounds->stable);
 	return 0;
 }
 
@@ -924,9 +925,13 @@ static bool kbr_reader_part_ready(struct kbr_open *open, struct kbr_partition *p
 {
 	const struct kbr_remote_want *want;
 
-	if (likely(!kbr_reader_is_remote(part, max(position, 0LL))))
-		return min(kbr_reader_end(open, part), kbr_log_held_from(&part->log)) >
-		       (position < 0 ? kbr_log_start(&part->log) : position);
+	if (likely(!kbr_reader_is_remote(part, max(position, 0LL)))) {
+		if (position < 0)
+			position = kbr_log_floor(&part->log);
+		return min(kbr_reader_end(open, part), kbr_log_held_from(&part->log)) > position &&
+		       (likely(!kbr_log_is_remote(&part->log, position)) ||
+			!kbr_tier_is_busy(part, KBROKER_TIER_RECORDS, position));
+	}
 	want = xa_load(&open->reader.wants, part->index);
 	return !want || READ_ONCE(want->step) != KBR_REMOTE_WAITING ||
 	       max(position, 0LL) < READ_ONCE(want->offset);

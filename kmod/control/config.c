@@ -125,12 +125,19 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "leader.replication.throttled.replicas", "leader.replication.throttled.replicas",
 	  KBR_CONFIG_THROTTLED, TOPIC(leader_throttled) },
-	/* Unused: for tiered storage, which cannot be enabled */
+	/*
+	 * With ``remote.storage.enable``: the oldest segment leaves the disk if the remote storage
+	 * has it, and at least this much remains without it. -1: no limit. -2: as
+	 * ``retention.bytes``.
+	 */
 	{ "local.retention.bytes", "log.local.retention.bytes", KBR_CONFIG_S64,
-	  UNUSED(local_retention_bytes), -2, S64_MAX, -2 },
-	/* Unused: for tiered storage, which cannot be enabled */
+	  TOPIC(log.local_retention_bytes), -2, S64_MAX, -2 },
+	/*
+	 * With ``remote.storage.enable``: a segment leaves the disk once the remote storage has it,
+	 * and its newest record is older than this. -1: no limit. -2: as ``retention.ms``.
+	 */
 	{ "local.retention.ms", "log.local.retention.ms", KBR_CONFIG_S64,
-	  UNUSED(local_retention_ms), -2, S64_MAX, -2 },
+	  TOPIC(log.local_retention_ms), -2, S64_MAX, -2 },
 	/*
 	 * A partition is compacted once a record has waited this long for compaction, even if
 	 * ``min.cleanable.dirty.ratio`` is not reached. Only for compacted topics.
@@ -196,21 +203,32 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	  1, 32767, 1 },
 	/* Unused: the broker preallocates segment files where it helps */
 	{ "preallocate", "log.preallocate", KBR_CONFIG_BOOL, UNUSED(preallocate) },
-	/* Unused: for tiered storage, which cannot be enabled */
+	/* Unused: records are uploaded without waiting for the end of their segment */
 	{ "remote.copy.lag.bytes", "log.remote.copy.lag.bytes", KBR_CONFIG_S64,
 	  UNUSED(remote_copy_lag_bytes), -1, S64_MAX, -1 },
-	/* Unused: for tiered storage, which cannot be enabled */
+	/* Unused: records are uploaded without waiting for the end of their segment */
 	{ "remote.copy.lag.ms", "log.remote.copy.lag.ms", KBR_CONFIG_S64,
 	  UNUSED(remote_copy_lag_ms), -1, S64_MAX, 0 },
-	/* Unused: for tiered storage, which cannot be enabled */
+	/*
+	 * Whether the uploads of a tiered topic are paused. Its remote records stay readable, and
+	 * local retention removes nothing.
+	 * Kafka: also demands that local retention equals the total one.
+	 */
 	{ "remote.log.copy.disable", "remote.log.copy.disable", KBR_CONFIG_BOOL,
-	  UNUSED(remote_log_copy_disable) },
-	/* Unused: for tiered storage, which cannot be enabled */
+	  TOPIC(log.copy_disabled) },
+	/*
+	 * Whether ``remote.storage.enable`` may be switched off, which deletes the records that are
+	 * only in the remote storage.
+	 */
 	{ "remote.log.delete.on.disable", "remote.log.delete.on.disable", KBR_CONFIG_BOOL,
-	  UNUSED(remote_log_delete_on_disable) },
-	/* Unused: for tiered storage, which cannot be enabled */
-	{ "remote.storage.enable", "remote.storage.enable", KBR_CONFIG_BOOL,
-	  UNUSED(remote_storage_enable), .else_why = "there is no tiered storage" },
+	  TOPIC(tier_deletes) },
+	/*
+	 * Whether the topic is tiered: its records are uploaded to ``remote.log.storage.location``,
+	 * ``local.retention.ms`` and ``local.retention.bytes`` limit the part on the disk, and
+	 * ``retention.ms`` and ``retention.bytes`` cover both tiers. It can be ``true`` for single
+	 * topics only, and not for compacted ones. A cluster needs level 9.
+	 */
+	{ "remote.storage.enable", "remote.storage.enable", KBR_CONFIG_BOOL, TOPIC(log.tiered) },
 	/*
 	 * How large a partition may grow: its oldest segment is deleted if at least this much
 	 * remains without it. -1: no limit.
@@ -275,6 +293,13 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
+	/*
+	 * The folder of a tiered topic in the remote storage, if that is not named after the topic's
+	 * id. ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic continues
+	 * the records of a lost one. A topic lists it only while it is set.
+	 * Kafka: has no such config.
+	 */
+	{ "remote.storage.id", NULL, KBR_CONFIG_LABEL, TOPIC(tier_id), .local = true, .level = 9 },
 	/*
 	 * The consumer groups and queues for which ``retention.ms`` waits: it deletes a segment only when
 	 * each of them has committed or finished all its records, or after ``retention.hold.max.ms``. A
@@ -672,6 +697,22 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "queued.max.request.bytes", NULL, KBR_CONFIG_U64, BROKER(request_bytes_queued_max),
 	  1 << 20, 1LL << 40, 256 << 20, .memory = 4 },
 	/*
+	 * Where ``kbroker tier run`` stores the records of tiered topics. In a cluster, set it for
+	 * all brokers (``kbroker broker alter --all-brokers``).
+	 * Values: the full path of a directory, or ``s3://BUCKET/PREFIX``
+	 * Kafka: has no such config, and needs a plug-in.
+	 */
+	{ "remote.log.storage.location", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 9 },
+	/*
+	 * The token by which this broker or cluster may change the remote storage. Do not set it
+	 * yourself; ``kbroker tier own`` does.
+	 * Values: a text
+	 * Kafka: has no such config.
+	 */
+	{ "remote.log.storage.owner", NULL, KBR_CONFIG_TEXT, 0,
+	  .words = { "" }, .local = true, .level = 9 },
+	/*
 	 * Has no effect, since a broker has one directory. ``kafka-reassign-partitions`` sets it.
 	 * Unit: bytes a second
 	 */
@@ -994,9 +1035,11 @@ int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_c
 			return err;
 		kbr_config_store(def, of_topics ? (void *)&config->topic : config, &value);
 	}
-	if (config->topic.unclean_election)
+	if (config->topic.unclean_election || config->topic.log.tiered)
 		return kbr_refuse(why, -EOPNOTSUPP, 0,
-				  "config unclean.leader.election.enable can be true for single topics only, not for a broker");
+				  "config %s can be true for single topics only, not for a broker",
+				  config->topic.log.tiered ? "remote.storage.enable" :
+							     "unclean.leader.election.enable");
 	return 0;
 }
 
@@ -1114,6 +1157,8 @@ static u32 kbr_config_level(const struct kbr_config_def *def, const char *text)
 	if (def->type == KBR_CONFIG_THROTTLED &&
 	    kbr_throttled_parse(text, strlen(text), NULL) > KBR_THROTTLED_MAX)
 		return KBR_THROTTLED_LEVEL;
+	if (!strcmp(def->name, "remote.storage.enable") && strcmp(text, "false"))
+		return KBR_TIER_LEVEL;
 	return def->type == KBR_CONFIG_POLICY && !*text ? KBR_NO_POLICY_LEVEL : def->level;
 }
 

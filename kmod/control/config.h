@@ -21,6 +21,11 @@
 #define KBR_DEAD_SOURCE		"dead.letter.source"
 #define KBR_DEAD_SOURCE_LEVEL	8
 
+/* The configs that name the remote storage and a topic's folder in it, and their level */
+#define KBR_TIER_LOCATION	"remote.log.storage.location"
+#define KBR_TIER_ID		"remote.storage.id"
+#define KBR_TIER_LEVEL		9
+
 /* A longer list of throttled replicas counts as "*". Below this cluster level brokers refuse it. */
 #define KBR_THROTTLED_MAX	16
 #define KBR_THROTTLED_LEVEL	8
@@ -57,15 +62,10 @@ struct kbr_unused_config {
 	s64 compression_lz4_level;
 	s64 compression_zstd_level;
 	bool errors_deadletterqueue_group_enable;
-	s64 local_retention_bytes;
-	s64 local_retention_ms;
 	bool message_downconversion_enable;
 	bool preallocate;
 	s64 remote_copy_lag_bytes;
 	s64 remote_copy_lag_ms;
-	bool remote_log_copy_disable;
-	bool remote_log_delete_on_disable;
-	bool remote_storage_enable;
 };
 
 /**
@@ -82,6 +82,8 @@ struct kbr_unused_config {
  * @unclean_election: unclean.leader.election.enable: for the cluster's controller
  * @mirror: mirror.source is not empty
  * @dead_source: dead.letter.source is not empty
+ * @tier_deletes: remote.log.delete.on.disable
+ * @tier_id: remote.storage.id is not empty
  * @unused: the configs that have no effect
  */
 struct kbr_topic_config {
@@ -97,6 +99,8 @@ struct kbr_topic_config {
 	bool unclean_election;
 	bool mirror;
 	bool dead_source;
+	bool tier_deletes;
+	bool tier_id;
 	struct kbr_unused_config unused;
 };
 

@@ -79,13 +79,10 @@ static int kbr_config_parse_choice(const struct kbr_config_def *def, const char 
 			  text);
 }
 
-static int kbr_config_parse_bool(const struct kbr_config_def *def, const char *name,
-				 const char *text, s64 *value, struct kbr_refusal *why)
+static int kbr_config_parse_bool(const char *name, const char *text, s64 *value,
+				 struct kbr_refusal *why)
 {
 	*value = !strcmp(text, "true");
-	if (*value && def->else_why)
-		return kbr_refuse(why, -EOPNOTSUPP, 0, "config %s must be false: %s", name,
-				  def->else_why);
 	if (*value || !strcmp(text, "false"))
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0, "config %s must be true or false, not \"%.40s\"",
@@ -263,7 +260,7 @@ int kbr_config_parse(const struct kbr_config_def *def, const char *name, s64 fac
 	case KBR_CONFIG_CHOICE:
 		return kbr_config_parse_choice(def, name, text, value, why);
 	case KBR_CONFIG_BOOL:
-		return kbr_config_parse_bool(def, name, text, value, why);
+		return kbr_config_parse_bool(name, text, value, why);
 	default:
 		break;
 	}

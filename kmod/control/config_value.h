@@ -42,7 +42,6 @@ enum kbr_config_type {
  * @max: largest value
  * @initial: default
  * @words: the accepted words of KBR_CONFIG_WORD and KBR_CONFIG_CHOICE
- * @else_why: why a KBR_CONFIG_BOOL cannot be true; NULL: it can
  * @local: the config controls access, so Kafka clients cannot change it
  * @memory: if the config limits kernel memory, the approximate bytes per unit of its value; otherwise 0
  * @level: cluster level from which all brokers know the config; 0: see kbd_config_level()
@@ -56,7 +55,6 @@ struct kbr_config_def {
 	s64 max;
 	s64 initial;
 	const char *words[KBR_WORDS_MAX];
-	const char *else_why;
 	bool local;
 	u16 memory;
 	u8 level;

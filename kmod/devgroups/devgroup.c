@@ -773,7 +773,7 @@ s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 	}
 	mutex_unlock(&dg->lock);
 	if (counted < 0)
-		counted = kbr_log_start(&kbr_topic_partition(dg->topic, index)->log);
+		counted = kbr_log_floor(&kbr_topic_partition(dg->topic, index)->log);
 	return counted;
 }
 

@@ -316,7 +316,24 @@ static bool kbr_link_is_timely(const struct kbr_link *link, const struct kbr_lin
 	return pos->end == lp->offset || (pos->end > lp->offset && !kbr_link_is_cut(fetched));
 }
 
-/* Append, truncate or restart the log as the response says, unless it is outdated (H1 in replication.pml). */
+/* Append to the log, which ends at @end, or truncate or restart it, as the response says. */
+static int kbr_link_apply(struct kbr_link *link, struct kbr_link_part *lp,
+			  const struct kbr_fetched_part *fetched, s64 end)
+{
+	int err;
+
+	if (fetched->code)
+		return kbr_replica_restart(lp->part, lp->epoch, fetched->start);
+	if (fetched->diverges)
+		return kbr_link_truncate(lp, fetched, end);
+	if (fetched->cleaned >= 0)
+		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
+	err = kbr_link_append(link, lp, fetched, end);
+	/* -ESTALE means that the role has changed. The code that changed it notifies the fetcher. */
+	return err == -ESTALE ? 0 : err;
+}
+
+/* Carry out the response, unless it is outdated (H1 in replication.pml). */
 static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 			 const struct kbr_fetched_part *fetched)
 {
@@ -329,21 +346,18 @@ static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 		return err;
 	if (!kbr_link_is_timely(link, lp, fetched, &pos))
 		return 0;
-	if (refused == -ERANGE && fetched->start > pos.end)
-		return kbr_replica_restart(lp->part, lp->epoch, fetched->start);
-	if (refused)
+	if (refused && (refused != -ERANGE || fetched->start <= pos.end))
 		return refused;
-	if (fetched->diverges)
-		return kbr_link_truncate(lp, fetched, pos.end);
-	if (fetched->cleaned >= 0)
-		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
-	err = kbr_link_append(link, lp, fetched, pos.end);
-	if (unlikely(kbr_log_start(&lp->part->log) > pos.start)) {
+	/* The floor must not move along with the start, but it can rise only after the start. */
+	kbr_replica_follow_tier(lp->part, lp->epoch, fetched);
+	err = kbr_link_apply(link, lp, fetched, pos.end);
+	kbr_replica_follow_tier(lp->part, lp->epoch, fetched);
+	if (unlikely(kbr_log_floor(&lp->part->log) > pos.start) &&
+	    (fetched->tiered || !kbr_link_is_cut(fetched))) {
 		lp->save = link->saves + 1;
 		queue_work(link->fetcher->wq, &link->save);
 	}
-	/* -ESTALE means that the replica's role has changed, and the code that changed it notifies the fetcher. */
-	return err == -ESTALE ? 0 : err;
+	return err;
 }
 
 void kbr_link_save_work(struct work_struct *work)

@@ -137,6 +137,7 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 	},
 	[KBROKER_CMD_HASHER_NEW] = { .broker = KBROKER_A_HASHER_BROKER },
 	[KBROKER_CMD_VERIFIER_NEW] = { .broker = KBROKER_A_HASHER_BROKER },
+	[KBROKER_CMD_TIER_NEW] = { .broker = KBROKER_A_HASHER_BROKER },
 	[KBROKER_CMD_ACL_SET] = { .broker = KBROKER_A_ACL_BROKER },
 	[KBROKER_CMD_ACL_GET] = { .broker = KBROKER_A_ACL_BROKER },
 	[KBROKER_CMD_ACL_DEL] = { .broker = KBROKER_A_ACL_BROKER },

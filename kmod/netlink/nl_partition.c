@@ -4,6 +4,7 @@
  */
 #include "base/clock.h"
 #include "broker/handle.h"
+#include "broker/partition_lag.h"
 #include "broker/replica.h"
 #include "netlink/nl.h"
 #include "ops/delete_records.h"
@@ -111,6 +112,52 @@ static int kbr_nl_partition_fill_append_error(struct sk_buff *skb, struct kbr_pa
 	return 0;
 }
 
+static u8 kbr_nl_partition_remote_state(struct kbr_partition *part)
+{
+	if (!READ_ONCE(part->topic->broker->tier.open))
+		return KBROKER_REMOTE_STATE_NO_SERVICE;
+	return kbr_log_tier_is_current(&part->log) ? READ_ONCE(part->log.tier.state) :
+						     KBROKER_REMOTE_STATE_LOADING;
+}
+
+/* Put what only the leader knows of the remote storage. */
+static int kbr_nl_partition_fill_store(struct sk_buff *skb, struct kbr_partition *part)
+{
+	const struct kbr_log *log = &part->log;
+	s64 lost_end = READ_ONCE(log->tier.lost_end);
+
+	if (nla_put_u8(skb, KBROKER_A_PARTITION_REMOTE_STATE, kbr_nl_partition_remote_state(part)))
+		return -EMSGSIZE;
+	if (lost_end <= kbr_log_floor(log) || !kbr_log_tier_is_current(log))
+		return 0;
+	return kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_LOST_START,
+			      READ_ONCE(log->tier.lost_start)) ?:
+	       kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_LOST_END, lost_end);
+}
+
+static int kbr_nl_partition_fill_tier(struct sk_buff *skb, struct kbr_partition *part)
+{
+	const struct kbr_log *log = &part->log;
+	s64 end = kbr_log_remote_end(log);
+	struct kbr_partition_lag lag;
+
+	if (!READ_ONCE(part->topic->config.log.tiered) ||
+	    kbr_partition_get_lag(part, end, false, &lag))
+		return 0;
+	if (kbr_nl_put_u64(skb, KBROKER_A_PARTITION_LOCAL_START, kbr_log_start(log)) ||
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_END, end) ||
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_BYTES, READ_ONCE(log->tier.bytes)) ||
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_LAG_BYTES, lag.bytes))
+		return -EMSGSIZE;
+	if (lag.records && lag.ms >= 0 &&
+	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_REMOTE_LAG_MS, lag.ms))
+		return -EMSGSIZE;
+	if (READ_ONCE(log->tier.active) && READ_ONCE(log->tier.floor) < 0 &&
+	    nla_put_flag(skb, KBROKER_A_PARTITION_REMOTE_START_UNKNOWN))
+		return -EMSGSIZE;
+	return kbr_replica_leads(part) ? kbr_nl_partition_fill_store(skb, part) : 0;
+}
+
 static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 {
 	struct kbr_partition *part = obj;
@@ -144,7 +191,7 @@ static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	if (info.stats.segments && info.stats.cleaning >= 0 &&
 	    kbr_nl_put_u32(skb, KBROKER_A_PARTITION_COMPACTION_PERCENT, info.stats.cleaning))
 		return -EMSGSIZE;
-	return 0;
+	return kbr_nl_partition_fill_tier(skb, part);
 }
 
 int kbroker_nl_partition_get_doit(struct sk_buff *skb, struct genl_info *info)

@@ -262,7 +262,7 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 	const char *topic = part->topic->name;
 	char name[KBR_PARTITION_NAME_SIZE];
 	struct kbr_log_report report;
-	s64 cleaned;
+	s64 cleaned, floor;
 	bool swept;
 	u8 id[16];
 	int err;
@@ -275,6 +275,9 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 				 kbr_offset_table_find(start->recovery, topic, part->index),
 				 kbr_offset_table_find(start->starts, topic, part->index),
 				 kbr_offset_table_find(start->hws, topic, part->index), &report);
+	floor = kbr_offset_table_floor(start->starts, topic, part->index);
+	if (floor >= 0)
+		kbr_log_tier_open(&part->log, floor);
 	if (err || report.damaged_offset >= 0) {
 		kbr_journal_keep_for(&part->topic->broker->env.journal, name, part->topic->id,
 				     &report.journal);

@@ -160,6 +160,7 @@ int kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *o
 	cancel_work(&broker->own_files);	/* It cannot be running: this is its queue. */
 	cancel_work_sync(&broker->checkpoint);
 	kbr_trash_stop(broker);
+	kbr_tier_stop(&broker->tier);
 	if (clean) {
 		/* Save a pending clock jump now, or the next start would trust the time of this stop. */
 		kbr_expiry_now_ms(broker);

@@ -185,7 +185,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 		return kbr_refuse(why, err, 0,
 				  "%s-%u begins at offset %lld now, but this could not be saved: after a crash it may begin earlier",
 				  part->topic->name, part->index,
-				  (long long)kbr_log_start(&part->log));
+				  (long long)kbr_log_floor(&part->log));
 	/* If the sync has failed, the next leader may never learn of the new start. */
 	if (kbr_topic_deletes_elsewhere(part))
 		return kbr_refuse(why, offset < 0 ? -ETIMEDOUT : -EREMOTE, 0,
@@ -206,7 +206,7 @@ static bool kbr_delete_is_pending(struct kbr_partition *part)
 	spin_lock(&reps->lock);
 	for (i = 0; i < reps->followers; i++)
 		pending |= kbr_id_set_has(&reps->state.isr, reps->progress[i].id) &&
-			   reps->progress[i].start < kbr_log_start(&part->log);
+			   reps->progress[i].start < kbr_log_floor(&part->log);
 	spin_unlock(&reps->lock);
 	return pending;
 }

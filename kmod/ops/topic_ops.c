@@ -736,6 +736,38 @@ static int kbr_topic_check_hold(const struct kbr_topic_config *config, bool deci
 			  KBR_HOLD_GROUPS);
 }
 
+/* Check a request for the configs @config, made of @set, of @topic or else a new one. */
+static int kbr_topic_check_tier(struct kbr_broker *broker, struct kbr_topic *topic,
+				const struct kbr_config_set *set,
+				const struct kbr_topic_config *config, struct kbr_refusal *why)
+{
+	bool was = topic && READ_ONCE(topic->config.log.tiered), is = config->log.tiered;
+	bool placed, moves;
+
+	if (!was && !is)
+		return 0;
+	down_read(&broker->topics_sem);
+	placed = *(kbr_config_set_get(&broker->config_set, KBR_TIER_LOCATION) ?:
+		   kbr_config_set_get(&broker->default_set, KBR_TIER_LOCATION) ?: "");
+	moves = was && is && strcmp(kbr_config_set_get(&topic->config_set, KBR_TIER_ID) ?: "",
+				    kbr_config_set_get(set, KBR_TIER_ID) ?: "");
+	up_read(&broker->topics_sem);
+	if (!is && !config->tier_deletes)
+		return kbr_refuse(why, -EINVAL, 0,
+				  "switching remote.storage.enable off deletes the remote records: also set remote.log.delete.on.disable=true, or pause uploads with remote.log.copy.disable=true");
+	if (is && config->log.compact)
+		return kbr_refuse(why, -EINVAL, 0,
+				  "a topic cannot have both cleanup.policy=compact and remote.storage.enable");
+	if (!was && !placed)
+		return kbr_refuse(why, -EINVAL, 0,
+				  "remote.storage.enable needs a remote storage: first set the broker's config %s",
+				  KBR_TIER_LOCATION);
+	if (moves)
+		return kbr_refuse(why, -EINVAL, 0, "config %s cannot change while the topic is tiered",
+				  KBR_TIER_ID);
+	return 0;
+}
+
 static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_params *params,
 				  struct kbr_topic_record *found, struct kbr_refusal *why)
 {
@@ -778,7 +810,8 @@ static int kbr_topic_create_check(struct kbr_broker *broker, struct kbr_topic_pa
 	found->gid = from_kgid(&init_user_ns, owner->set_gid ? owner->gid : broker->gid);
 	found->mode = owner->set_mode ? owner->mode : broker->mode;
 	return kbr_topic_check_configs(broker, &params->configs, &config, why) ?:
-	       kbr_topic_check_hold(&config, params->id, why);
+	       kbr_topic_check_hold(&config, params->id, why) ?:
+	       params->id ? 0 : kbr_topic_check_tier(broker, NULL, &params->configs, &config, why);
 }
 
 int kbr_topic_create(struct kbr_broker *broker, struct kbr_topic_params *params, u32 *op_id,
@@ -1185,6 +1218,7 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 {
 	struct kbr_topic_config config;
 	struct kbr_config_set merged;
+	bool decided;
 	int err;
 
 	if (change->partitions != -1) {
@@ -1201,8 +1235,12 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 		err = kbr_topic_merge_configs(topic, change, &merged, &config, why);
 	if (err)
 		return err;
+	decided = change->id && kbr_cluster_is_member(topic->broker);
+	err = kbr_topic_check_hold(&config, decided, why);
+	if (!err && !decided)
+		err = kbr_topic_check_tier(topic->broker, topic, &merged, &config, why);
 	kbr_config_set_free(&merged);
-	return kbr_topic_check_hold(&config, change->id && kbr_cluster_is_member(topic->broker), why);
+	return err;
 }
 
 /* Does @change only set min.insync.replicas? Internal topics allow that, because they may gain replicas. */

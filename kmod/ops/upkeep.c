@@ -17,6 +17,7 @@
 #include "broker/disk_reserve.h"
 #include "broker/expiry.h"
 #include "broker/partition.h"
+#include "broker/partition_life.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "broker/replica_isr.h"
@@ -47,7 +48,7 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 finished, s64 now_ms, bool
 	 * log would end there, before records that were synced since.
 	 */
 	s64 hw = min(kbr_partition_hw(part), kbr_log_synced(&part->log));
-	s64 start = kbr_log_start(&part->log);
+	s64 start = kbr_log_start(&part->log), floor = kbr_log_floor(&part->log);
 	int removed, tries = 2;
 
 	do {
@@ -55,11 +56,11 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 finished, s64 now_ms, bool
 				    kbr_log_release(&part->log, hw, finished, now_ms);
 	} while (removed == -ENOSPC && --tries && kbr_reserve_spend(broker));
 	/* Wake the fetch sessions, so that they report the new log start. */
-	if (kbr_log_start(&part->log) != start)
+	if (kbr_log_start(&part->log) != start || kbr_log_floor(&part->log) != floor)
 		kbr_partition_wake(part);
-	if (removed > 0)
+	if (removed > 0 || kbr_log_floor(&part->log) != floor)
 		atomic_set(&broker->checkpoints_due, 1);
-	else if (removed < 0)
+	if (removed < 0)
 		pr_warn_ratelimited("%s: %s-%u: retention failed (%d); trying again\n",
 				    broker->name, part->topic->name, part->index, removed);
 	return min(removed, 0);
@@ -105,6 +106,19 @@ void kbr_upkeep_held_work(struct work_struct *work)
 	}
 }
 
+/* If the topic is no longer tiered, delete its remote records. Followers learn that from the leader. */
+static void kbr_upkeep_tier(struct kbr_partition *part)
+{
+	if (!READ_ONCE(part->log.tier.active) || !kbr_replica_leads(part))
+		return;
+	kbr_partition_evict_damage(part);
+	if (READ_ONCE(part->topic->config.log.tiered))
+		return;
+	kbr_log_tier_drop(&part->log);
+	atomic_set(&part->topic->broker->checkpoints_due, 1);
+	kbr_tier_wake(part);
+}
+
 /* Do the periodic work for one partition. */
 static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool retain, bool full)
 {
@@ -122,6 +136,7 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		goto out;
 	}
 	kbr_scrub_suspect(part);
+	kbr_upkeep_tier(part);
 	if (unlikely(kbr_log_awaits_replay(&part->log)))
 		kbr_upkeep_retain(part, 0, now_ms, true);
 	if (!kbr_partition_serves(part))
@@ -268,6 +283,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_txns_upkeep(broker, expiry_ms);
 	kbr_scrub_run(broker, now_ms);
 	kbr_trash_tidy(broker, expiry_ms);
+	kbr_tier_tidy(&broker->tier);
 	kbr_reserve_make(broker);
 	if (!READ_ONCE(broker->dead))
 		queue_delayed_work(broker->work_wq, &broker->upkeep,

@@ -33,6 +33,14 @@ static s64 kbr_share_part_end(struct kbr_queue *queue, struct kbr_share_part *sp
 	return queue->config.committed ? kbr_partition_stable(sp->part) : kbr_partition_hw(sp->part);
 }
 
+/* Can the record at @offset be delivered, as far as the log is concerned? */
+static bool kbr_share_part_has(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset)
+{
+	return offset < kbr_share_part_end(queue, sp) &&
+	       (likely(!kbr_log_is_remote(&sp->part->log, offset)) ||
+		!kbr_tier_is_busy(sp->part, KBROKER_TIER_RECORDS, offset));
+}
+
 /* The next offset that can be delivered or has to be examined, or KBR_SHARE_NEVER */
 static s64 kbr_share_part_peek(struct kbr_queue *queue, struct kbr_share_part *sp, u16 *deliveries)
 {
@@ -40,7 +48,7 @@ static s64 kbr_share_part_peek(struct kbr_queue *queue, struct kbr_share_part *s
 
 	if (offset == KBR_SHARE_NEVER)
 		offset = kbr_share_table_unexamined(&sp->table);
-	return offset < kbr_share_part_end(queue, sp) ? offset : KBR_SHARE_NEVER;
+	return kbr_share_part_has(queue, sp, offset) ? offset : KBR_SHARE_NEVER;
 }
 
 bool kbr_share_part_ready(struct kbr_queue *queue, struct kbr_share_part *sp)
@@ -63,7 +71,7 @@ bool kbr_queue_ready(struct kbr_queue *queue)
 
 void kbr_share_part_trim(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
-	u64 lost = kbr_share_table_trim(&sp->table, kbr_log_start(&sp->part->log));
+	u64 lost = kbr_share_table_trim(&sp->table, kbr_log_floor(&sp->part->log));
 
 	if (likely(!lost))
 		return;
@@ -108,6 +116,9 @@ static bool kbr_share_reader_starved(int err)
  */
 static void kbr_share_part_unreadable(struct kbr_queue *queue, struct kbr_share_part *sp, s64 offset, int err)
 {
+	/* The arrival of remote records wakes the queue. */
+	if (err == -EINPROGRESS)
+		return;
 	if (err == -ERANGE || err == -ESTALE) {
 		kbr_share_part_trim(queue, sp);
 		return;
@@ -597,7 +608,7 @@ static int kbr_share_part_fetch(struct kbr_share_holder *holder, struct kbr_shar
 	if (!kbr_share_fetch_prepare(queue, sp, fetch))
 		return -EAGAIN;
 	pos.offset = kbr_share_table_peek(&sp->table, 0, &deliveries);
-	if (pos.offset >= kbr_share_part_end(queue, sp))
+	if (!kbr_share_part_has(queue, sp, pos.offset))
 		return sp->paused ? sp->read_err : kbr_share_part_ready(queue, sp) ? -EAGAIN : 0;
 	kbr_queue_unlock(queue);
 	ret = kbr_share_map(sp->part, &pos, fetch->bytes_max, committed, &fetch->slice, &aborted);

@@ -200,7 +200,7 @@ static int kbr_share_part_redrive(struct kbr_queue *queue, struct kbr_share_part
 {
 	const struct kbr_share_job *job = kbr_share_table_job(&sp->table, offset);
 
-	if (offset < kbr_log_start(&sp->part->log) || offset >= kbr_log_end(&sp->part->log))
+	if (offset < kbr_log_floor(&sp->part->log) || offset >= kbr_log_end(&sp->part->log))
 		return -ERANGE;
 	/*
 	 * A user may read a dead letter and ask to redeliver its record while the failed job is still in the table.

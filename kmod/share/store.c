@@ -342,7 +342,7 @@ static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *p
 	int err;
 
 	if (queue->config.reset == KBR_SHARE_EARLIEST)
-		return kbr_log_start(&part->log);
+		return kbr_log_floor(&part->log);
 	if (kbr_wire_reader_left(r)) {
 		kbr_share_joined_get(r, &joined);
 		age = kbr_get_s64(r);
@@ -360,7 +360,7 @@ static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *p
 	}
 	since = max_t(s64, since - queue->config.reset_ms, 0);
 	kbr_queue_unlock(queue);
-	err = kbr_partition_find_time(part, since, &offset, &found);
+	err = kbr_partition_await_time(part, since, &offset, &found, KBR_QUEUE_TICK_MS);
 	kbr_queue_lock(queue);
 	return err ? -EIO : offset < 0 ? first : min(first, offset);
 }

@@ -33,6 +33,8 @@ const struct kbr_log_config kbr_log_config_default = {
 	.segment_jitter_ms = 0,
 	.retention_ms = 7LL * 24 * 3600 * 1000,
 	.retention_bytes = -1,
+	.local_retention_ms = -2,
+	.local_retention_bytes = -2,
 	.file_delete_delay_ms = 60000,
 	.batch_bytes_max = 1048588,
 	.timestamp_before_max_ms = S64_MAX,
@@ -163,6 +165,8 @@ void kbr_log_free(struct kbr_log *log)
 void kbr_log_publish_start(struct kbr_log *log, s64 start)
 {
 	lockdep_assert_held(&log->lock);
+	if (start < log->start && start < log->tier.floor)
+		WRITE_ONCE(log->tier.floor, start);
 	smp_store_release(&log->start, start);	/* (A): the list without older segments may follow */
 }
 

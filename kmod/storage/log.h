@@ -30,6 +30,7 @@
 #include "codec/batch.h"
 #include "storage/file.h"
 #include "storage/journal.h"
+#include "storage/log_tier.h"
 #include "storage/prealloc.h"
 #include "storage/syncer.h"
 #include "storage/txn_abort.h"
@@ -61,6 +62,8 @@ struct kbr_cleaner;
  * @segment_jitter_ms: segment.jitter.ms
  * @retention_ms: retention.ms, -1 unlimited
  * @retention_bytes: retention.bytes, -1 unlimited
+ * @local_retention_ms: local.retention.ms, -1 unlimited, -2 as @retention_ms
+ * @local_retention_bytes: local.retention.bytes, -1 unlimited, -2 as @retention_bytes
  * @hold_ms: retention.hold.max.ms, -1 unlimited
  * @file_delete_delay_ms: file.delete.delay.ms
  * @batch_bytes_max: max.message.bytes
@@ -74,6 +77,8 @@ struct kbr_cleaner;
  * @compact: cleanup.policy contains compact (null keys are refused)
  * @retain: cleanup.policy contains delete
  * @hold: retention.hold.groups is not empty, see kbr_log_release()
+ * @tiered: remote.storage.enable
+ * @copy_disabled: remote.log.copy.disable
  * @privileged: the metadata log: it may use the space that the file system keeps for root, and never
  *	uses the journal; never changes
  */
@@ -85,6 +90,8 @@ struct kbr_log_config {
 	s64 segment_jitter_ms;
 	s64 retention_ms;
 	s64 retention_bytes;
+	s64 local_retention_ms;
+	s64 local_retention_bytes;
 	s64 hold_ms;
 	s64 file_delete_delay_ms;
 	u32 batch_bytes_max;
@@ -98,6 +105,8 @@ struct kbr_log_config {
 	bool compact;
 	bool retain;
 	bool hold;
+	bool tiered;
+	bool copy_disabled;
 	bool privileged;
 };
 
@@ -280,6 +289,7 @@ struct kbr_log_border {
  * @doomed: removed segments whose files are still there (@lock)
  * @unsynced_bytes: appended and not known to be durable (@tail)
  * @prealloc: preallocation state; see @prealloc_end
+ * @tier: the part in remote storage
  */
 struct kbr_log {
 	struct mutex lock;
@@ -344,6 +354,7 @@ struct kbr_log {
 	struct list_head dirty;
 	struct list_head doomed;
 	u64 unsynced_bytes;
+	struct kbr_log_tier tier;
 };
 
 /**
@@ -564,6 +575,29 @@ static inline s64 kbr_log_start(const struct kbr_log *log)
 	return smp_load_acquire(&log->start);	/* pairs with (A) in kbr_log_publish_start() */
 }
 
+/** kbr_log_floor() - the first offset on the disk or in remote storage; see log_tier.h */
+static inline s64 kbr_log_floor(const struct kbr_log *log)
+{
+	/* Read the start first: if local retention has raised it, the tier is seen to be active. */
+	s64 start = kbr_log_start(log);
+
+	if (likely(!smp_load_acquire(&log->tier.active)))	/* pairs with log_tier.c */
+		return start;
+	return max(min(READ_ONCE(log->tier.floor), start), 0LL);
+}
+
+/** kbr_log_has_remote() - are any records only in remote storage? */
+static inline bool kbr_log_has_remote(const struct kbr_log *log)
+{
+	return unlikely(READ_ONCE(log->tier.active)) && kbr_log_floor(log) < kbr_log_start(log);
+}
+
+/** kbr_log_is_remote() - is the record at @offset only in remote storage? */
+static inline bool kbr_log_is_remote(const struct kbr_log *log, s64 offset)
+{
+	return unlikely(offset < kbr_log_start(log)) && offset >= kbr_log_floor(log);
+}
+
 static inline s64 kbr_log_end(const struct kbr_log *log)
 {
 	return smp_load_acquire(&log->end);	/* pairs with (B) in kbr_log_publish_end() */
@@ -760,7 +794,7 @@ struct kbr_log_pos {
  * struct kbr_log_slice - whole batches, contiguous in one segment file
  * @file: the file; open until kbr_log_unmap()
  * @files: the reference that keeps @file open
- * @seg: its segment, with a reference
+ * @seg: its segment, with a reference; NULL for remote records, whose slice holds @file itself
  * @pos: file position of the first batch
  * @len: bytes, whole batches only
  * @next: offset after the last batch

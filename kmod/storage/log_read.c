@@ -445,6 +445,10 @@ int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t 
 
 void kbr_log_unmap(struct kbr_log_slice *slice)
 {
+	if (unlikely(!slice->seg)) {
+		kbr_file_close(slice->file);
+		return;
+	}
 	kbr_files_put(slice->files);
 	kbr_segment_put(slice->seg);
 }

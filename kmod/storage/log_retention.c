@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Removes the oldest records of a log: retention and delete-records.
+ * Removes the oldest records of a log: retention, local retention and delete-records.
  *
  * Old segments leave the list at once, under the append lock. Their files are
  * renamed and unlinked later, without the lock, one after the other; each
@@ -217,7 +217,57 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 	       kbr_log_has_aged(log, list, i, kbr_log_written_ms(log, seg), now_ms, hold_ms);
 }
 
-/* Returns the number of segments at the log's start that are due for deletion. */
+/* May local retention remove segment @i of @list, which ends at @next? @total is the log's size. */
+static bool kbr_log_is_evictable(struct kbr_log *log, const struct kbr_segment_list *list,
+				 unsigned int i, s64 next, u64 total, s64 now_ms)
+{
+	s64 bytes = READ_ONCE(log->config->local_retention_bytes);
+	s64 ms = READ_ONCE(log->config->local_retention_ms);
+	struct kbr_segment *seg = list->seg[i];
+
+	if (next > kbr_log_evictable(log))
+		return false;
+	if (bytes == -2)
+		bytes = READ_ONCE(log->config->retention_bytes);
+	if (ms == -2)
+		ms = READ_ONCE(log->config->retention_ms);
+	if (bytes >= 0 && total - seg->size >= (u64)bytes)
+		return true;
+	return ms >= 0 &&
+	       kbr_log_has_aged(log, list, i, kbr_log_largest_timestamp(log, seg), now_ms, ms);
+}
+
+/* The end of the records of @age if they are older than @retention_ms by this clock, or else -1 */
+static s64 kbr_log_aged_end(struct kbr_log *log, const struct kbroker_tier_age *age, s64 now_ms,
+			    s64 retention_ms)
+{
+	s64 ms = kbr_clock_jumps_correct(&log->env->jumps, age->newest_ms);
+
+	return age->end > 0 && kbr_log_is_older(ms, now_ms, retention_ms) ? age->end : -1;
+}
+
+/* Apply retention.ms to the remote records. The service removes them once the floor has passed. */
+static void kbr_log_expire_remote_locked(struct kbr_log *log, s64 finished, s64 now_ms)
+{
+	s64 retention_ms = READ_ONCE(log->config->retention_ms);
+	s64 hold_ms = READ_ONCE(log->config->hold_ms), end;
+
+	if (!kbr_log_tier_is_current(log) || !READ_ONCE(log->config->retain) || retention_ms < 0)
+		return;
+	end = kbr_log_aged_end(log, &log->tier.expired, now_ms, retention_ms);
+	if (READ_ONCE(log->config->hold)) {
+		end = min(end, finished ?: -1);
+		if (hold_ms >= 0)
+			end = max(end, kbr_log_aged_end(log, &log->tier.overdue, now_ms,
+							max(retention_ms, hold_ms)));
+	}
+	kbr_log_raise_floor_locked(log, min(end, log->start));
+}
+
+/*
+ * Returns the number of segments at the log's start that are due for deletion. The floor passes
+ * those that have expired, and stays below those that only move to remote storage.
+ */
 static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 finished, s64 now_ms)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(log);
@@ -236,10 +286,14 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 fi
 		if (!due && READ_ONCE(log->config->retain)) {
 			if (retention_bytes >= 0 && total >= (u64)retention_bytes)
 				due = total - retention_bytes >= seg->size;
-			if (!due)
+			/* Remote records that have not expired keep those after them. */
+			if (!due && (!log->tier.active ||
+				     max(log->tier.floor, 0LL) >= max(seg->base, log->start)))
 				due = kbr_log_is_expired(log, list, i, now_ms, next <= finished);
+			if (due)
+				kbr_log_raise_floor_locked(log, next);
 		}
-		if (!due)
+		if (!due && !kbr_log_is_evictable(log, list, i, next, total, now_ms))
 			break;
 		total -= seg->size;
 	}
@@ -267,6 +321,7 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 finished, s64 no
 	 */
 	if (now_ms - seg->created_ms > segment_ms - min_t(s64, seg->jitter_ms, segment_ms))
 		kbr_log_roll_locked(log);
+	kbr_log_expire_remote_locked(log, finished, now_ms);
 	due = kbr_log_count_due_locked(log, min(hw, log->end), finished, now_ms);
 	if (due == kbr_log_list_locked(log)->count) {
 		err = kbr_log_roll_locked(log);
@@ -410,6 +465,15 @@ int kbr_log_purge(struct kbr_log *log, s64 hw, s64 now_ms)
 	while (!kbr_log_begin_retaining(log))
 		wait_var_event(&log->retaining, !READ_ONCE(log->retaining));
 	return kbr_log_retain_begun(log, hw, 0, now_ms, S64_MAX);
+}
+
+int kbr_log_begin_at_locked(struct kbr_log *log, s64 offset)
+{
+	int err = READ_ONCE(log->stopped) ?: kbr_log_cut_locked(log, 0, offset, 0);
+
+	if (!err)
+		kbr_log_raise_start_locked(log, offset);
+	return err;
 }
 
 int kbr_log_set_start(struct kbr_log *log, s64 offset)

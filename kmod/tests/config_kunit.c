@@ -144,7 +144,7 @@ static const struct kbr_config_case {
 	{ "local.retention.ms", "-2", 0, NULL },
 	{ "local.retention.ms", "-3", -EINVAL, "between -2" },
 	{ "remote.storage.enable", "False", 0, NULL },
-	{ "remote.storage.enable", "true", -EOPNOTSUPP, "no tiered storage" },
+	{ "remote.storage.enable", "true", 0, NULL },
 	{ "min.cleanable.dirty.ratio", "1", 0, NULL },
 	{ "min.cleanable.dirty.ratio", "1.000000001", -EINVAL, "between 0 and 1" },
 	{ "min.cleanable.dirty.ratio", "99999999999999999999", -EINVAL, "between 0 and 1" },

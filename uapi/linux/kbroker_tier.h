@@ -132,10 +132,10 @@ struct kbroker_tier_report {
 #define KBROKER_TIER_ATTACH	0x1
 
 /*
- * Replace the last report of a partition. A report counts until the leader epoch changes, or the
- * file is opened again. The call fails with ENOENT if there is no such tiered partition, with
- * ESTALE if this broker does not lead it in that epoch, with ERANGE if @end is beyond the log's
- * end, and with EEXIST if the log of KBROKER_TIER_ATTACH has had records.
+ * Replace the last report of a partition. A report counts until the leader epoch changes. The
+ * call fails with ENOENT if there is no such tiered partition, with ESTALE if this broker does not
+ * lead it in that epoch, with ERANGE if @end is beyond the log's end, with EEXIST if the log of
+ * KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
  */
 #define KBROKER_TIER_IOC_REPORT	_IOW(KBROKER_IOC_MAGIC, 64, struct kbroker_tier_report)
 

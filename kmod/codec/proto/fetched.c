@@ -40,6 +40,14 @@ static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_p
 			if (field.bad)
 				part->cleaned = -1;
 			break;
+		case KBR_TAG_FETCH_TIER:
+			part->start = kbr_get_s64(&field);
+			part->remote_end = kbr_get_s64(&field);
+			part->remote_bytes = kbr_get_s64(&field);
+			part->tiered = !field.bad;
+			if (field.bad)
+				part->start = part->floor;
+			break;
 		}
 	}
 }
@@ -68,6 +76,7 @@ void kbr_fetched_get_part(struct kbr_wire_reader *r, struct kbr_fetched_part *pa
 	part->hw = kbr_get_s64(r);
 	part->stable = kbr_get_s64(r);
 	part->start = kbr_get_s64(r);
+	part->floor = part->start;
 	aborted = kbr_get_nullable_count(r);
 	part->aborted_count = aborted > 0 ? aborted : 0;
 	part->aborted = *r;

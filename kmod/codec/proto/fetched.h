@@ -38,7 +38,11 @@ struct kbr_fetched_head {
  * @code: Kafka's error
  * @hw: the leader's high watermark
  * @stable: its last stable offset
- * @start: its log start
+ * @start: its log start; if @tiered, the first offset on its disk
+ * @floor: its log start, which includes remote storage
+ * @tiered: the partition is tiered, and the response is for a follower
+ * @remote_end: if @tiered: the offset up to which remote storage has the log
+ * @remote_bytes: if @tiered: the partition's size there
  * @aborted_count: entries of @aborted
  * @aborted: aborted transactions among the records: kbr_fetched_get_aborted()
  * @diverges: the follower's log diverges from the leader's before the fetch offset
@@ -53,6 +57,10 @@ struct kbr_fetched_part {
 	s64 hw;
 	s64 stable;
 	s64 start;
+	s64 floor;
+	bool tiered;
+	s64 remote_end;
+	s64 remote_bytes;
 	s32 aborted_count;
 	struct kbr_wire_reader aborted;
 	bool diverges;

@@ -268,13 +268,14 @@ static int kbr_fetch_check_last(struct kbr_fetch_part *fp)
 	s64 end;
 	int err;
 
-	if (fp->last_epoch < 0)
+	/* The log has forgotten the epochs of remote records. */
+	if (fp->last_epoch < 0 || kbr_log_is_remote(&fp->part->log, fp->offset))
 		return 0;
 	err = kbr_partition_epoch_end(fp->part, fp->last_epoch, &found, &end);
 	if (err)
 		return err;
 	/* Deleted records cannot be compared, so the client falls back to auto.offset.reset. */
-	if (found < 0 || fp->offset < kbr_log_start(&fp->part->log))
+	if (found < 0 || fp->offset < kbr_log_floor(&fp->part->log))
 		return -ERANGE;
 	if (found >= fp->last_epoch && end >= fp->offset)
 		return 0;
@@ -400,12 +401,12 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 	answer->partitions = 0;
 }
 
-/* Write a partition's optional tagged fields: diverging epoch, current leader and compaction offset. */
+/* Write a partition's optional tagged fields: diverging epoch, current leader, compaction, tiers. */
 static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answer *answer,
 				  const struct kbr_fetch_part *fp, int ret)
 {
 	struct kbr_wire_writer *w = &req->reply;
-	bool cleaned = fp->cleaned_now >= 0;
+	bool cleaned = fp->cleaned_now >= 0, tiered;
 	enum kbroker_replica_role role;
 	struct kbr_replica_state now;
 	bool other;
@@ -413,7 +414,9 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	if (!w->flexible)
 		return;
 	other = (ret == -EREMOTE || ret == -ESTALE) && kbr_replica_get(fp->part, &now, &role);
-	kbr_put_uvarint(w, fp->diverges + other + cleaned);
+	tiered = (ret >= 0 || ret == -ERANGE) && kbr_fetch_is_replica(req) &&
+		 READ_ONCE(fp->part->log.tier.active);
+	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered);
 	if (fp->diverges) {
 		kbr_put_tag(w, KBR_TAG_FETCH_DIVERGING_EPOCH, sizeof(s32) + sizeof(s64) + 1);
 		kbr_put_s32(w, fp->diverging_epoch);
@@ -430,6 +433,12 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	if (cleaned) {
 		kbr_put_tag(w, KBR_TAG_FETCH_CLEANED, sizeof(s64));
 		kbr_put_s64(w, fp->cleaned_now);
+	}
+	if (unlikely(tiered)) {
+		kbr_put_tag(w, KBR_TAG_FETCH_TIER, 3 * sizeof(s64));
+		kbr_put_s64(w, kbr_log_start(&fp->part->log));
+		kbr_put_s64(w, READ_ONCE(fp->part->log.tier.end));
+		kbr_put_s64(w, READ_ONCE(fp->part->log.tier.bytes));
 	}
 }
 
@@ -486,7 +495,8 @@ static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kb
 	if (ret || fp->diverges || fp->now.hw != fp->told.hw || fp->now.start != fp->told.start)
 		return true;
 	if (state->replica >= 0)
-		return fp->throttled || fp->cleaned_now != fp->cleaned_told || kbr_log_end(&fp->part->log) > fp->offset;
+		return fp->throttled || fp->cleaned_now != fp->cleaned_told ||
+		       fp->now.tier != fp->told.tier || kbr_log_end(&fp->part->log) > fp->offset;
 	return fp->offset != (state->committed ? fp->now.stable : fp->now.hw) || fp->now.stable != fp->told.stable ||
 	       fp->nearest >= 0 || READ_ONCE(fp->topic->condemned);
 }
@@ -516,6 +526,12 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->cleaned_now = kbr_replica_tombstones_below(fp->part);
 	/* A follower is ahead of the high watermark, and must be woken even if only the watermark advances. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
+	/* Remote records are on their way. Any wake-up of the partition may mean that they are here. */
+	if (unlikely(ret == -EINPROGRESS)) {
+		fp->watch = -1;
+		fp->mark.size = 0;
+		ret = 0;
+	}
 	if (watches) {
 		fp->again = fp->turn_end || (!fp->waits && kbr_fetch_again(state, fp, ret));
 		if (!kbr_fetch_is_replica(req))
@@ -551,7 +567,8 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		return 0;
 	} else if (fp->diverges || fp->nearest >= 0 ||
 		   (kbr_fetch_is_replica(req) &&
-		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start))) {
+		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start ||
+		     (fp->now.tier != fp->told.tier && READ_ONCE(fp->part->log.tier.active))))) {
 		answer->now = true;
 	} else if (!answer->all && fp->now.hw == fp->told.hw && fp->now.start == fp->told.start &&
 		   fp->now.stable == fp->told.stable && fp->cleaned_now == fp->cleaned_told) {

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * ListOffsets, versions 1 to 11: returns a partition's first or last offset, or the offset of the first record with at
- * least the given timestamp. With read_committed, the last offset is the last stable offset. There is no tiered
- * storage, so all offsets are local.
+ * least the given timestamp. With read_committed, the last offset is the last stable offset.
  *
  * Without followers, clients expect to find a record as soon as its write has returned, which with
  * acks=0, or acks 1 on a device, is before its sync. If a partition has such records, the response
- * is discarded, and written again after their sync.
+ * is discarded, and written again after their sync. A search in remote storage waits in the same way.
  */
 #include <linux/slab.h>
 #include <linux/xarray.h>
@@ -26,7 +25,7 @@
 #define KBR_TIMESTAMP_LATEST_REMOTE	(-5)
 #define KBR_TIMESTAMP_EARLIEST_PENDING	(-6)
 
-/* Longest time that a ListOffsets waits for acknowledged records to be synced to disk, ms */
+/* Longest time that a ListOffsets waits for syncs and for remote storage, ms */
 #define KBR_LIST_OFFSETS_SYNC_MS	5000
 
 /* Does @timestamp need a search in the log, which may decompress a batch? */
@@ -86,8 +85,10 @@ static int kbr_list_offsets_find(struct kbr_request *req, struct kbr_partition *
 		found->offset = end;
 		break;
 	case KBR_TIMESTAMP_EARLIEST:
-	case KBR_TIMESTAMP_EARLIEST_LOCAL:
 		found->offset = bounds.start;
+		break;
+	case KBR_TIMESTAMP_EARLIEST_LOCAL:
+		found->offset = kbr_log_start(&part->log);
 		break;
 	case KBR_TIMESTAMP_MAX:
 		err = kbr_partition_find_latest_time(part, &found->offset, &found->timestamp);
@@ -95,10 +96,16 @@ static int kbr_list_offsets_find(struct kbr_request *req, struct kbr_partition *
 			*found = KBR_FOUND_NOTHING;
 		break;
 	case KBR_TIMESTAMP_LATEST_REMOTE:
+		found->offset = kbr_log_remote_end(&part->log) - 1;
+		break;
 	case KBR_TIMESTAMP_EARLIEST_PENDING:
+		if (kbr_log_tier_is_current(&part->log))
+			found->offset = max(kbr_log_remote_end(&part->log), bounds.start);
 		break;
 	default:
 		err = kbr_partition_find_time(part, timestamp, &found->offset, &found->timestamp);
+		if (err == -EINPROGRESS)
+			err = -ETIMEDOUT;
 		if (!err && committed && found->offset >= end)
 			*found = KBR_FOUND_NOTHING;
 	}
@@ -111,13 +118,15 @@ static int kbr_list_offsets_find(struct kbr_request *req, struct kbr_partition *
  * struct kbr_awaited_sync - records that a ListOffsets waits for
  * @node: in kbr_list_offsets.syncs
  * @part: their partition; a reference on its topic
- * @last: offset of the last one
+ * @last: offset of the last one; -1 if the request waits for a search in remote storage instead
+ * @timestamp: the time of that search
  * @failures: kbr_partition.sync_failures when the wait began, to detect a sync that fails later
  */
 struct kbr_awaited_sync {
 	struct list_head node;
 	struct kbr_partition *part;
 	s64 last;
+	s64 timestamp;
 	u32 failures;
 };
 
@@ -141,25 +150,39 @@ struct kbr_list_offsets {
 	size_t reply_at;
 };
 
-/* If records of @part need only a sync to be committed, request the sync and make the request wait for it. */
-static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition *part)
+/* Make the request wait for @what. Returns false if it may not. */
+static bool kbr_list_offsets_await(struct kbr_request *req, const struct kbr_awaited_sync *what)
 {
-	u32 failures = READ_ONCE(part->sync_failures);
 	struct kbr_list_offsets *list = req->priv;
-	s64 end = kbr_partition_synced_hw(part);
 	struct kbr_awaited_sync *sync;
 
-	if (!list->syncs_left || end <= kbr_partition_hw(part))
-		return;
-	sync = kmalloc(sizeof(*sync), GFP_KERNEL);
+	sync = list->syncs_left ? kmemdup(what, sizeof(*sync), GFP_KERNEL) : NULL;
 	if (!sync)
-		return;
-	kbr_topic_get(part->topic);
-	*sync = (struct kbr_awaited_sync) { .part = part, .last = end - 1, .failures = failures };
+		return false;
+	kbr_topic_get(sync->part->topic);
 	list_add_tail(&sync->node, &list->syncs);
 	list->syncs_left--;
 	req->pinned += sizeof(*sync);
-	kbr_partition_request_sync(part, &(struct kbr_produce) { .acks = KBR_ACKS_ALL });
+	return true;
+}
+
+/* If records of @part need only a sync to be committed, request the sync and make the request wait for it. */
+static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition *part)
+{
+	struct kbr_awaited_sync sync = { .part = part, .failures = READ_ONCE(part->sync_failures) };
+
+	sync.last = kbr_partition_synced_hw(part) - 1;
+	if (sync.last >= kbr_partition_hw(part) && kbr_list_offsets_await(req, &sync))
+		kbr_partition_request_sync(part, &(struct kbr_produce) { .acks = KBR_ACKS_ALL });
+}
+
+/* Start the search for @timestamp in the remote records of @part, if any. True while it runs. */
+static bool kbr_list_offsets_is_searching(struct kbr_partition *part, s64 timestamp)
+{
+	s64 start = kbr_log_start(&part->log), offset, found;
+
+	return kbr_log_is_remote(&part->log, start - 1) &&
+	       kbr_tier_find_time(part, timestamp, start, &offset, &found) == -EINPROGRESS;
 }
 
 static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
@@ -191,6 +214,10 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		err = kbr_replica_check_leader(part);
 	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
 		kbr_list_offsets_sync(req, part);
+	if (!err && timestamp >= 0 && kbr_list_offsets_is_searching(part, timestamp))
+		kbr_list_offsets_await(req, &(struct kbr_awaited_sync) {
+			.part = part, .last = -1, .timestamp = timestamp,
+		});
 	/* The request will wait for a disk sync and then build its response again, so skip the lookup now. */
 	if (!list_empty(&list->syncs))
 		return;
@@ -240,6 +267,12 @@ static void kbr_awaited_sync_free(struct kbr_awaited_sync *sync)
 	kfree(sync);
 }
 
+static bool kbr_awaited_sync_is_pending(const struct kbr_awaited_sync *sync)
+{
+	return sync->last < 0 ? kbr_list_offsets_is_searching(sync->part, sync->timestamp) :
+				!kbr_partition_acked(sync->part, sync->last, sync->failures);
+}
+
 static enum kbr_request_state kbr_list_offsets_resume(struct kbr_request *req, bool expired)
 {
 	s64 left_ms = KBR_LIST_OFFSETS_SYNC_MS - ktime_ms_delta(ktime_get(), req->received);
@@ -250,7 +283,7 @@ static enum kbr_request_state kbr_list_offsets_resume(struct kbr_request *req, b
 	list_for_each_entry_safe(sync, next, &list->syncs, node) {
 		kbr_request_park(req, &list->entry, left_ms);
 		kbr_waiter_add_partition(&req->waiter, sync->part, sync->last);
-		if (!expired && !kbr_partition_acked(sync->part, sync->last, sync->failures))
+		if (!expired && left_ms > 0 && kbr_awaited_sync_is_pending(sync))
 			return KBR_REQUEST_PARKED;
 		kbr_waiter_drop(&req->waiter);
 		kbr_awaited_sync_free(sync);

@@ -215,7 +215,7 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 	kbr_put_s64(w, good ? p->base_offset : full ? KBR_FORWARD_FULL : -1);
 	kbr_put_s64(w, good ? p->log_append_time : -1);
 	if (req->header.version >= 5)
-		kbr_put_s64(w, good ? kbr_log_start(&part->log) : -1);
+		kbr_put_s64(w, good ? kbr_log_floor(&part->log) : -1);
 	if (req->header.version >= 8) {
 		kbr_put_count(w, result->record >= 0);
 		if (result->record >= 0) {

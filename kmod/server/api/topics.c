@@ -763,7 +763,7 @@ static s64 kbr_delete_records_start(struct kbr_request *req, struct kbr_admin *a
 
 	part = topic ? kbr_topic_partition(topic, admin->partition) : NULL;
 	if (part)
-		start = kbr_log_start(&part->log);
+		start = kbr_log_floor(&part->log);
 	kbr_topic_put(topic);
 	return start;
 }

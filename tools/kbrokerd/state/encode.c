@@ -605,6 +605,9 @@ u8 kbd_config_level(const char *name, const char *value)
 	if (!strcmp(name, "delete.records.compacted.enable") ||
 	    !strcmp(name, "transaction.strict.end.enable"))
 		return 9;
+	if (!strncmp(name, "remote.log.storage.", 19) || !strcmp(name, "remote.storage.id") ||
+	    (value && !strcmp(name, "remote.storage.enable") && strcmp(value, "false")))
+		return 9;
 	if (!strcmp(name, "controller.absence.max.ms"))
 		return KBD_RIGHTS_LEVEL;
 	if (!strcmp(name, "dead.letter.source") || !strncmp(name, "sasl.oauthbearer.", 17))

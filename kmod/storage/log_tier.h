@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The offsets of a log whose oldest records are only in remote storage.
+ *
+ * kbr_log_start() is always the first offset on the disk. The log's "floor" is the first offset in
+ * either tier, which clients know as the log start. Without remote storage the two are equal.
+ * Retention and delete-records raise the floor, but local retention raises only the start.
+ */
+#ifndef _KBR_STORAGE_LOG_TIER_H
+#define _KBR_STORAGE_LOG_TIER_H
+
+#include <linux/kbroker_tier.h>
+#include <linux/types.h>
+
+struct kbr_log;
+
+/**
+ * struct kbr_log_tier - the remote part of a log; written under kbr_log.lock, read with READ_ONCE()
+ * @active: the floor can be below the start. It is set before the start leaves the floor
+ * @state: enum kbroker_remote_state of the last report
+ * @reported: @epoch is valid, because this broker has got a report as the leader
+ * @epoch: the leader epoch of that report
+ * @version: counts the changes that followers have to learn
+ * @floor: valid if @active; -1 if it was lost, and counts as 0
+ * @end: the store has the records below this offset
+ * @bytes: the log's size in the store
+ * @expired: see &struct kbroker_tier_report
+ * @overdue: see &struct kbroker_tier_report
+ * @lost_start: first offset that the store lacks
+ * @lost_end: end of that range, or 0
+ */
+struct kbr_log_tier {
+	bool active;
+	u8 state;
+	bool reported;
+	s32 epoch;
+	u32 version;
+	s64 floor;
+	s64 end;
+	u64 bytes;
+	struct kbroker_tier_age expired;
+	struct kbroker_tier_age overdue;
+	s64 lost_start;
+	s64 lost_end;
+};
+
+/** kbr_log_tier_open() - give a log that was just opened its stored @floor, or -1 if that is lost */
+void kbr_log_tier_open(struct kbr_log *log, s64 floor);
+/** kbr_log_tier_report() - apply the service's @report to a leader's log; errors as its ioctl */
+int kbr_log_tier_report(struct kbr_log *log, const struct kbroker_tier_report *report);
+/** kbr_log_tier_follow() - adopt a leader's remote @end and @bytes, before the start follows it */
+void kbr_log_tier_follow(struct kbr_log *log, s64 end, u64 bytes);
+/** kbr_log_raise_floor() - raise the floor to @offset, but not above the start */
+void kbr_log_raise_floor(struct kbr_log *log, s64 offset);
+/** kbr_log_tier_drop() - give up the remote records, because the topic is no longer tiered */
+void kbr_log_tier_drop(struct kbr_log *log);
+/** kbr_log_tier_is_current() - is the last report from the epoch in which @log is being led? */
+bool kbr_log_tier_is_current(const struct kbr_log *log);
+/** kbr_log_evictable() - the offset below which local retention may remove records; any context */
+s64 kbr_log_evictable(const struct kbr_log *log);
+/** kbr_log_remote_end() - the offset up to which the store is known to have the log; 0 if none */
+s64 kbr_log_remote_end(const struct kbr_log *log);
+
+#endif /* _KBR_STORAGE_LOG_TIER_H */
