@@ -63,3 +63,20 @@ tests:
           - {labels: '{alertname="KbrokerCertificateExpiring"}', value: 1}
           - {labels: '{alertname="KbrokerCertificateInvalid"}', value: 2}
           - {labels: '{alertname="KbrokerRenewalRefused"}', value: 1}
+  - name: tiered storage, beside a service that only restarts
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_findings{instance="a",kind="tier_service_down"}', values: 1x20}
+      - {series: 'kbroker_findings{instance="b",kind="tier_store_failing"}', values: 1x20}
+      - {series: 'kbroker_findings{instance="c",kind="tier_service_down"}', values: _x19 1 1}
+      - {series: 'kbroker_findings{instance="a",kind="tier_lag"}', values: 1x20}
+      - {series: 'kbroker_findings{instance="a",kind="tier_backlog"}', values: 1x20}
+      - {series: 'kbroker_findings{instance="b",kind="tier_records_lost"}', values: _x19 1 1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="KbrokerTierStopped"}', value: 2}
+          - {labels: '{alertname="KbrokerTierBehind"}', value: 1}
+          - {labels: '{alertname="KbrokerTierFillsDisk"}', value: 1}
+          - {labels: '{alertname="KbrokerTierLostRecords"}', value: 1}

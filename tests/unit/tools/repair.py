@@ -343,6 +343,31 @@ def metadata():
     equal("with its records", offsets(), without())
 
 
+def tiered_logs():
+    def tiered():
+        broker = plain()
+        rows = f"{METADATA} 0 0\nt 0 3\nt 1000000000 1\n"
+        starts.write_text(f"0\n4\n{rows}{METADATA} 1 {crc32c(rows.encode())}\n")
+        broker.file(0).unlink()
+        return broker
+
+    starts = TOP / "log-start-offset-checkpoint"
+    tiered()
+    expect("the log start of a tiered partition", kbroker("log", "check", TOP), 0, "good")
+    expect("is no damage", repair(), 0, "needs no repair")
+    flip(tiered().file(3), SIZE + 70)
+    before = files()
+    expect("a loss waits for the remote storage", repair("--yes"), 1,
+           "remote storage may have.*location is not set.*--accept-loss t/0")
+    equal("and nothing changes", files(), before)
+    expect("unless it is accepted", repair("--yes", "--accept-loss", "t/0"), 0,
+           "without reading the remote storage.*give up offsets 4 to 4")
+    equal("both starts stay", starts.read_bytes(), before[starts])
+    shutil.rmtree(tiered().top / f"{METADATA}-0")
+    expect("a topic whose configs are lost stays tiered", repair("--yes"), 0,
+           "set remote.log.storage.location again.*topic t: set remote.storage.enable=true")
+
+
 def small_files():
     for name, content in (("index", bytes(range(8))), ("snapshot", b"?")):
         plain().file(3, name).write_bytes(content)
@@ -451,7 +476,7 @@ def main():
                         Path(__file__).with_name("bad_disk.c")), check=True)
         for part in (command_line, segments, journal, transactions, metadata, small_files, node,
                      decisions, transactional_ids, deleted_topics, moved_directories,
-                     interruptions):
+                     tiered_logs, interruptions):
             part()
     finally:
         shutil.rmtree(WORK)

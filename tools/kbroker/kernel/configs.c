@@ -133,6 +133,16 @@ int64_t kb_config_integer(struct kb_nl *nl, const char *topic, const char *name,
 	return number;
 }
 
+/** kb_config_is_on() - is a config true? One that cannot be read is not. */
+bool kb_config_is_on(struct kb_nl *nl, const char *topic, const char *name)
+{
+	char *value = kb_config_value(nl, topic, name);
+	bool on = value && !strcmp(value, "true");
+
+	free(value);
+	return on;
+}
+
 /* ---- configs that do less than they say ---- */
 
 /* the unit at the end of @name, which has @len characters: 1 hours to 3 ms, 0 none. @stem: length of the rest */

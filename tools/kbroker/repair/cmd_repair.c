@@ -22,7 +22,7 @@ static const struct kb_opt repair_opts[] = {
 	{ "dry-run", 'n', NULL, "only print what would be done" },
 	{ "yes", 'y', NULL, "do not ask" },
 	{ "accept-loss", 0, "WHAT",
-	  "also repair TOPIC/PARTITION on a node, or acls, users or entries (repeatable)" },
+	  "also repair TOPIC/PARTITION, or acls, users or entries (repeatable)" },
 	KB_OPT_DAEMON_DIR,
 	KB_OPTS_STORE,
 	{ 0 }

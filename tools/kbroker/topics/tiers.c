@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The local and the remote storage of a tiered topic, as the describe commands show them. */
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "kbroker.h"
 #include "kernel/objects.h"
@@ -80,15 +78,6 @@ static void print_lag(uint64_t bytes, uint64_t ms)
 		kb_field("upload lag", "none");
 }
 
-static bool is_tiered(struct kb_nl *nl, const char *topic)
-{
-	char *value = kb_config_value(nl, topic, "remote.storage.enable");
-	bool tiered = value && !strcmp(value, "true");
-
-	free(value);
-	return tiered;
-}
-
 int kb_tiers_print(struct kb_nl *nl, const char *topic)
 {
 	static const char *const heads[] = {
@@ -100,7 +89,7 @@ int kb_tiers_print(struct kb_nl *nl, const char *topic)
 	char size[16];
 	int err;
 
-	if (!is_tiered(nl, topic))
+	if (!kb_config_is_on(nl, topic, "remote.storage.enable"))
 		return KB_OK;
 	tiers.table = kb_table_new(heads, ARRAY_SIZE(heads));
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);

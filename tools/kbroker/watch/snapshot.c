@@ -158,7 +158,6 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
 	const char *source = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_DEAD_SOURCE);
-	const char *no_copy = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, "remote.log.copy.disable");
 	struct kb_snap *snap = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_TOPIC_STATE]) != KBROKER_TOPIC_STATE_ACTIVE)
@@ -172,7 +171,6 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 		.mode = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]),
 		.dead_source = source && *source ? kb_strdup(source) : NULL,
 		.held = kb_msg_config(msg, KBROKER_A_TOPIC_CONFIG, KB_CONFIG_HOLD_GROUPS),
-		.copy_disabled = no_copy && !strcasecmp(no_copy, "true"),
 		.factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]),
 		.open = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]),
 		.rate = KB_NO_RATE, .byte_rate = KB_NO_RATE,
@@ -497,6 +495,21 @@ static int dump(struct kb_nl *nl, uint8_t cmd, kb_nl_handler handler, void *arg)
 	return err;
 }
 
+/* The broker can have a default for this config, so the topic's own ones do not tell. */
+static void find_paused_uploads(struct kb_nl *nl, struct kb_snap *snap)
+{
+	const struct kb_snap_topic *last = NULL;
+
+	for (size_t i = 0; i < snap->parts_count; i++) {
+		struct kb_snap_topic *topic = &snap->topics[snap->parts[i].topic];
+
+		if (!snap->parts[i].remote.tiered || topic == last)
+			continue;
+		topic->copy_disabled = kb_config_is_on(nl, topic->name, "remote.log.copy.disable");
+		last = topic;
+	}
+}
+
 static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 {
 	struct taking taking = { .snap = snap };
@@ -519,6 +532,7 @@ static int take_partitions(struct kb_nl *nl, struct kb_snap *snap)
 	err = snap->cluster.member ? dump(nl, KBROKER_CMD_REPLICA_GET, take_replica, &taking) : 0;
 	if (err)
 		return err;
+	find_paused_uploads(nl, snap);
 	err = dump(nl, KBROKER_CMD_LATENCY_GET, take_latency, &taking);
 	/* the first release of the module does not know the command */
 	return err == -EOPNOTSUPP ? 0 : err;

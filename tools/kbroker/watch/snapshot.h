@@ -99,7 +99,7 @@ struct kb_snap_part {
  * @mode: its permissions
  * @dead_source: its config dead.letter.source, or NULL
  * @held: it has the config retention.hold.groups
- * @copy_disabled: it has remote.log.copy.disable=true
+ * @copy_disabled: it is tiered, and has remote.log.copy.disable=true
  * @hold: the groups that its retention waits for
  * @factor: replication factor
  * @open: open devices
