@@ -133,8 +133,8 @@ int64_t kb_config_integer(struct kb_nl *nl, const char *topic, const char *name,
 	return number;
 }
 
-/** kb_config_is_on() - is a config true? One that cannot be read is not. */
-bool kb_config_is_on(struct kb_nl *nl, const char *topic, const char *name)
+/** kb_config_is_true() - is a config true? One that cannot be read is not. */
+bool kb_config_is_true(struct kb_nl *nl, const char *topic, const char *name)
 {
 	char *value = kb_config_value(nl, topic, name);
 	bool on = value && !strcmp(value, "true");

@@ -162,7 +162,7 @@ int kb_configs_print(struct kb_nl *nl, const char *topic);
 int kb_configs_json(struct kb_nl *nl, struct kb_json *js, const char *topic);
 int kb_config_ask(struct kb_nl *nl, const char *topic, const char *name, char **value);
 char *kb_config_value(struct kb_nl *nl, const char *topic, const char *name);
-bool kb_config_is_on(struct kb_nl *nl, const char *topic, const char *name);
+bool kb_config_is_true(struct kb_nl *nl, const char *topic, const char *name);
 int64_t kb_config_integer(struct kb_nl *nl, const char *topic, const char *name, int64_t unknown);
 
 #endif /* KBROKER_TOOL_OBJECTS_H */

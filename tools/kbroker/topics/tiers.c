@@ -89,7 +89,7 @@ int kb_tiers_print(struct kb_nl *nl, const char *topic)
 	char size[16];
 	int err;
 
-	if (!kb_config_is_on(nl, topic, "remote.storage.enable"))
+	if (!kb_config_is_true(nl, topic, "remote.storage.enable"))
 		return KB_OK;
 	tiers.table = kb_table_new(heads, ARRAY_SIZE(heads));
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);

@@ -10,6 +10,7 @@
 #include "groups/group_configs.h"
 #include "host/host_side.h"
 #include "kbroker.h"
+#include "kernel/objects.h"
 #include "watch/snapshot.h"
 
 /* one more element at the end of an array that doubles */
@@ -505,7 +506,8 @@ static void find_paused_uploads(struct kb_nl *nl, struct kb_snap *snap)
 
 		if (!snap->parts[i].remote.tiered || topic == last)
 			continue;
-		topic->copy_disabled = kb_config_is_on(nl, topic->name, "remote.log.copy.disable");
+		topic->copy_disabled =
+			kb_config_is_true(nl, topic->name, "remote.log.copy.disable");
 		last = topic;
 	}
 }
