@@ -19,7 +19,7 @@ endif
 # ARCH= chooses the packages of kbroker-serve. kbuild has a variable of that name, and must not
 # get this one.
 ifeq ($(origin ARCH),command line)
-serve-arch := $(ARCH)
+serve-arch := $(patsubst aarch64,arm64,$(patsubst x86_64,amd64,$(ARCH)))
 MAKEOVERRIDES := $(filter-out ARCH=%,$(MAKEOVERRIDES))
 unexport ARCH
 endif
