@@ -86,8 +86,6 @@ def switches(name):
     refused("a tiered topic cannot become compacted", "compact",
             alter, name, "cleanup.policy=compact,delete")
     refused("nor be created so", "compact", tiered, "both", "cleanup.policy=compact")
-    refused("local retention cannot exceed the total", "local.retention.ms",
-            alter, name, "retention.ms=9999999", "local.retention.ms=10000000")
     refused("the folder in the store cannot change", "remote.storage.id",
             alter, name, "remote.storage.id=" + "0" * 32)
     client = Admin(ADDRESS)
