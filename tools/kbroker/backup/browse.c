@@ -9,11 +9,13 @@
 #include "backup/browse.h"
 #include "backup/format/tree.h"
 #include "backup/history.h"
+#include "backup/tiered.h"
 #include "kbroker.h"
 
 /**
  * struct browsing - state of the walk
  * @archive: the store
+ * @listings: the tiers that the backup refers to
  * @buffer: an object
  * @partition: --partition, or -1
  * @from: as for kb_backup_browse()
@@ -24,6 +26,7 @@
  */
 struct browsing {
 	struct kb_archive archive;
+	struct kb_listings listings;
 	struct kb_buffer buffer;
 	int64_t partition;
 	int64_t from;
@@ -70,6 +73,8 @@ static bool browse_partition(struct browsing *b, const struct kb_saved_topic *sa
 	b->found = true;
 	for (i = kb_partition_find_run(part, b->from); i < part->count && more; i++) {
 		const struct kb_run *run = &part->runs[i];
+		/* The backup's first own object can begin among the tier's. */
+		int64_t start = i && part->runs[i - 1].tier ? part->runs[i - 1].end : part->start;
 		char key[KB_KEY_SIZE], *path;
 		int err = kb_run_read(store, kb_run_key(saved, index, run, key), run, &b->buffer);
 
@@ -82,25 +87,27 @@ static bool browse_partition(struct browsing *b, const struct kb_saved_topic *sa
 			continue;
 		}
 		path = kb_asprintf("%s/%s", store->location, key);
-		more = b->visit(b->arg, &(struct kb_browsed) { path, saved->topic.name, index, part->start,
-							       b->buffer.data, run->bytes });
+		more = b->visit(b->arg, &(struct kb_browsed) {
+			path, saved->topic.name, index, start, b->buffer.data, run->bytes,
+		});
 		free(path);
 	}
 	return more;
 }
 
-static int browse(struct browsing *b, const struct kb_manifest *manifest)
+static int browse(struct browsing *b, struct kb_manifest *manifest)
 {
 	bool more = true;
 	int32_t p;
 	size_t t;
 
 	for (t = 0; t < manifest->count && more; t++) {
-		const struct kb_saved_topic *saved = &manifest->topics[t];
+		struct kb_saved_topic *saved = &manifest->topics[t];
 
 		if (!is_chosen(saved->topic.name))
 			continue;
-		if (kb_topic_unfold(b->archive.store, saved, 1))
+		if (kb_topic_unfold(b->archive.store, saved, 1) ||
+		    kb_topic_add_tier(&b->listings, b->archive.store, saved, 1))
 			return KB_REFUSED;
 		if (saved->lacks) {
 			kb_fail(ENODATA, NULL, "backup %s lacks %s", manifest->id, saved->lacks);
@@ -119,7 +126,10 @@ static int browse(struct browsing *b, const struct kb_manifest *manifest)
 int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, const struct kb_browsed *object),
 		     void *arg)
 {
-	struct browsing b = { .partition = -1, .from = from, .visit = visit, .arg = arg };
+	struct browsing b = {
+		.listings = KB_LISTINGS_INIT, .partition = -1, .from = from, .visit = visit,
+		.arg = arg,
+	};
 	const char *id = kb_opt_get("backup"), *pattern;
 	struct kb_manifest manifest = { 0 };
 	struct kb_history history = { 0 };
@@ -141,6 +151,7 @@ int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, c
 	kb_history_free(&history);
 	free(choice.patterns);
 	kb_manifest_free(&manifest);
+	kb_listings_clear(&b.listings);
 	kb_archive_close(&b.archive);
 	free(b.buffer.data);
 	return ret;

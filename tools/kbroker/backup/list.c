@@ -85,9 +85,18 @@ static int list_backups(const struct kb_archive *archive, struct kb_json *js)
 	return ret;
 }
 
+static void tier_json(struct kb_json *js, const struct kb_saved_partition *part)
+{
+	kb_json_object(js, "tier");
+	kb_json_string(js, "id", part->tier.id);
+	kb_json_s64(js, "end", part->start);
+	kb_json_s64(js, "bytes", part->tier.bytes);
+	kb_json_object_end(js);
+}
+
 static void topic_json(struct kb_json *js, const struct kb_saved_topic *saved)
 {
-	int64_t objects;
+	int64_t objects, records, bytes;
 	int32_t p;
 	size_t i;
 
@@ -96,18 +105,21 @@ static void topic_json(struct kb_json *js, const struct kb_saved_topic *saved)
 	if (saved->lacks)
 		kb_json_name(js, "lacks", saved->lacks);
 	kb_json_s64(js, "replication_factor", saved->topic.replication_factor);
-	kb_json_s64(js, "records", saved->records);
-	kb_json_s64(js, "bytes", saved->bytes);
+	kb_saved_topic_sum(saved, &records, &bytes);
+	kb_json_s64(js, "records", records);
+	kb_json_s64(js, "bytes", bytes);
 	kb_json_array(js, "partitions");
 	for (p = 0; p < saved->topic.partitions; p++) {
 		kb_json_object(js, NULL);
 		kb_json_s64(js, "partition", p);
-		kb_json_s64(js, "start", saved->parts[p].start);
+		kb_json_s64(js, "start", kb_partition_log_start(&saved->parts[p]));
 		kb_json_s64(js, "end", saved->parts[p].end);
 		kb_json_s64(js, "withheld", saved->parts[p].withheld);
 		for (objects = 0, i = 0; i < saved->parts[p].count; i++)
 			objects += kb_run_objects(&saved->parts[p].runs[i]);
 		kb_json_s64(js, "objects", objects);
+		if (saved->parts[p].tier.id[0])
+			tier_json(js, &saved->parts[p]);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -139,11 +151,22 @@ static int contents_json(struct kb_json *js, const struct kb_manifest *manifest)
 	return KB_OK;
 }
 
+static void print_tier(const struct kb_saved_topic *saved)
+{
+	int64_t records, bytes;
+	char size[16];
+
+	kb_saved_topic_sum(saved, &records, &bytes);
+	kb_field("in the tier", "%" PRId64 " offsets of %s, %s", records - saved->records,
+		 saved->topic.name, kb_human_bytes(bytes - saved->bytes, size));
+}
+
 static int print_contents(const struct kb_manifest *manifest)
 {
 	static const char *const heads[] = { "TOPIC", "PARTITIONS", "REPLICAS", "RECORDS", "SIZE" };
 	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
 	const struct kb_config_list *configs = &manifest->broker_configs;
+	int64_t records, bytes;
 	char time[40];
 	size_t i;
 
@@ -162,6 +185,9 @@ static int print_contents(const struct kb_manifest *manifest)
 	for (i = 0; i < manifest->count; i++)
 		if (manifest->topics[i].lacks)
 			kb_field("lacks", "%s", manifest->topics[i].lacks);
+	for (i = 0; i < manifest->count; i++)
+		if (kb_saved_topic_refers(&manifest->topics[i]))
+			print_tier(&manifest->topics[i]);
 	putchar('\n');
 	for (i = 0; i < manifest->count; i++) {
 		const struct kb_saved_topic *saved = &manifest->topics[i];
@@ -169,8 +195,9 @@ static int print_contents(const struct kb_manifest *manifest)
 		kb_table_cell(tab, "%s", saved->topic.name);
 		kb_table_cell(tab, "%" PRId32, saved->topic.partitions);
 		kb_table_cell(tab, "%" PRId32, saved->topic.replication_factor);
-		kb_table_cell(tab, "%" PRId64, saved->records);
-		size_cell(tab, saved->bytes);
+		kb_saved_topic_sum(saved, &records, &bytes);
+		kb_table_cell(tab, "%" PRId64, records);
+		size_cell(tab, bytes);
 	}
 	return kb_table_print(tab);
 }

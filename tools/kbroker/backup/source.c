@@ -2,10 +2,10 @@
 /* Reading a partition from its device; see source.h. */
 #include <errno.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "backup/format/batches.h"
 #include "backup/source.h"
 #include "codec/batch.h"
 #include "kbroker.h"
@@ -78,14 +78,12 @@ ssize_t kb_source_read(int fd, struct kb_buffer *buffer, size_t used, size_t roo
 int kb_source_has_last_batch(int fd, const struct kb_saved_partition *old, int64_t end,
 			     struct kb_buffer *buffer)
 {
-	uint8_t digest[KB_DIGEST_LEN];
 	ssize_t n = lseek(fd, old->last_batch, SEEK_SET) < 0 ? -errno :
 		    kb_source_read(fd, buffer, 0, KBR_BATCH_HEADER_LEN, end);
 
 	if (n <= 0)
 		return n == -EPIPE ? 0 : n;
-	kb_digest(buffer->data, KBR_BATCH_HEADER_LEN, digest);
-	return !memcmp(digest, old->last_header, sizeof(digest));
+	return kb_header_has_digest(buffer->data, old->last_header);
 }
 
 int kb_source_is_replaced(int fd, const struct kb_saved_partition *old, int64_t end,

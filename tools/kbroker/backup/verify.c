@@ -9,6 +9,7 @@
 #include "backup/format/lock.h"
 #include "backup/format/tree.h"
 #include "backup/ledger/steps.h"
+#include "backup/tiered.h"
 #include "backup/workers.h"
 
 /* struct kb_stored.mark. A list is WHOLE once all objects below it are. */
@@ -32,6 +33,7 @@ struct object {
  * struct verifying - state of the command
  * @archive: the store
  * @inventory: its objects; empty with --share
+ * @listings: the tiers that the backups refer to
  * @damaged: the objects marked as damaged; the workers' mutex guards it
  * @jobs: --jobs
  * @quick: --quick
@@ -44,10 +46,12 @@ struct object {
  * @objects: the backup's objects in the share
  * @faults: how many of @objects are missing, damaged or archived
  * @archived: an archived object was found
+ * @tier_faulty: an object of a tier is missing or damaged
  */
 struct verifying {
 	struct kb_archive archive;
 	struct kb_inventory inventory;
+	struct kb_listings listings;
 	struct kb_keys damaged;
 	int jobs;
 	bool quick;
@@ -60,6 +64,7 @@ struct verifying {
 	size_t objects;
 	atomic_size_t faults;
 	atomic_bool archived;
+	atomic_bool tier_faulty;
 };
 
 static void add_object(struct verifying *v, const struct object *object)
@@ -90,6 +95,8 @@ static int collect(struct verifying *v, const struct kb_tree *tree,
 			continue;
 		object.stored = kb_inventory_find(&v->inventory,
 						  kb_run_key(tree->saved, tree->index, &object.run, key));
+		if (object.run.tier && object.run.tier->object)
+			object.stored = &object.run.tier->stored;
 		if (!object.run.level) {
 			add_object(v, &object);
 		} else if (object.stored && object.stored->mark == WHOLE) {
@@ -175,7 +182,11 @@ static void work(void *arg)
 			kb_workers_stop(&v->workers, kb_archive_refuse(err));
 			break;
 		}
-		update_mark(v, key, err);
+		/* No backup writes a tier's object again. */
+		if (!object->run.tier)
+			update_mark(v, key, err);
+		else if (err)
+			v->tier_faulty = true;
 	}
 	free(buffer.data);
 }
@@ -190,6 +201,9 @@ static int check_objects(struct verifying *v)
 	v->workers = (struct kb_workers)KB_WORKERS_INIT;
 	v->count = 0;
 	v->next = 0;
+	for (i = 0; i < v->manifest.count; i++)
+		if (kb_topic_add_tier(&v->listings, tree.store, &v->manifest.topics[i], v->jobs))
+			return KB_REFUSED;
 	for (i = 0; i < v->manifest.count; i++, tree.saved++)
 		for (tree.index = 0; tree.index < tree.saved->topic.partitions && !err; tree.index++)
 			err = collect(v, &tree, &tree.saved->parts[tree.index], shares);
@@ -250,7 +264,9 @@ static int check_backups(struct verifying *v, size_t first, size_t end)
 		kb_json_finish(&js);
 	}
 	if (ret == KB_OK && faulty)
-		return kb_fail(EBADMSG, v->damaged.count && v->damaged.count < KB_DAMAGE_MAX ?
+		return kb_fail(EBADMSG, v->tier_faulty ?
+			       "put the tier's objects back from a copy of the place" :
+			       v->damaged.count && v->damaged.count < KB_DAMAGE_MAX ?
 			       "the next backup writes the records again, as far as the broker has them" :
 			       "'kbroker backup --full' makes one that does not rely on them",
 			       "backups that are not whole: %zu of %zu", faulty, end - first);
@@ -283,7 +299,7 @@ static int verify(struct verifying *v)
 /** kb_backup_verify() - "kbroker backup verify PLACE" */
 int kb_backup_verify(int argc, char **argv)
 {
-	struct verifying v = { .quick = kb_opt_has("quick") };
+	struct verifying v = { .listings = KB_LISTINGS_INIT, .quick = kb_opt_has("quick") };
 	struct kb_lock *lock = NULL;
 	int ret;
 
@@ -301,6 +317,7 @@ int kb_backup_verify(int argc, char **argv)
 		kb_store_warn_expiry(v.archive.store);
 	}
 	kb_lock_release(lock);
+	kb_listings_clear(&v.listings);
 	kb_keys_free(&v.damaged);
 	free(v.list);
 	free(v.inventory.list);

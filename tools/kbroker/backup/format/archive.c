@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "backup/format/archive.h"
+#include "backup/tiered.h"
 #include "base/base64.h"
 #include "codec/batch.h"
 #include "kbroker.h"
@@ -21,6 +22,8 @@ char *kb_run_key(const struct kb_saved_topic *topic, int32_t partition, const st
 {
 	char id[24], digest[KB_DIGEST_TEXT_SIZE];
 
+	if (run->tier)
+		return kb_tier_run_key(run, key);
 	kbr_base64_print(topic->topic.id, sizeof(topic->topic.id), id);
 	snprintf(key, KB_KEY_SIZE, KB_KEY_RECORDS "%.22s/%" PRId32 "/%020" PRId64 "-%020" PRId64 "-%s.%s", id,
 		 partition, run->first, run->end, kb_hex_print(run->digest, KB_DIGEST_LEN, digest),
@@ -173,7 +176,16 @@ static void forget_ids(struct kb_archive *archive)
 		free(archive->missing[--archive->missing_count]);
 }
 
-int kb_archive_refresh(struct kb_archive *archive)
+void kb_archive_forget(struct kb_archive *archive)
+{
+	forget_ids(archive);
+	free(archive->ids);
+	free(archive->sizes);
+	free(archive->missing);
+	*archive = (struct kb_archive) { archive->store };
+}
+
+int kb_archive_list(struct kb_archive *archive)
 {
 	int err;
 
@@ -183,6 +195,13 @@ int kb_archive_refresh(struct kb_archive *archive)
 	      archive->store->ops->list(archive->store, KB_KEY_MANIFESTS, take_id, archive);
 	if (!err)
 		match_receipts(archive);
+	return err;
+}
+
+int kb_archive_refresh(struct kb_archive *archive)
+{
+	int err = kb_archive_list(archive);
+
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -233,10 +252,7 @@ int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_a
 
 void kb_archive_close(struct kb_archive *archive)
 {
-	forget_ids(archive);
-	free(archive->ids);
-	free(archive->sizes);
-	free(archive->missing);
+	kb_archive_forget(archive);
 	archive->store->ops->close(archive->store);
 }
 
@@ -422,6 +438,8 @@ int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *ru
 {
 	int err;
 
+	if (run->tier)
+		return kb_tier_run_read(run, buffer);
 	if (run->level)
 		return kb_store_fail(-EBADMSG, "%s/%s is missing or damaged", store->location, key);
 	kb_buffer_reserve(buffer, run->bytes);

@@ -6,7 +6,7 @@
 #include "backup/format/manifest.h"
 #include "backup/store/store.h"
 
-#define KB_KEY_SIZE		160
+#define KB_KEY_SIZE		288
 
 /**
  * struct kb_archive - an open store
@@ -54,6 +54,10 @@ void kb_archive_warn_missing(const struct kb_archive *archive);
 
 /* These return 0 or a negative errno, and leave the cause in kb_store_error(). */
 
+/** kb_archive_list() - kb_archive_refresh() that prints nothing; it needs only the store */
+int kb_archive_list(struct kb_archive *archive);
+/** kb_archive_forget() - free the list of backups, and leave the store open */
+void kb_archive_forget(struct kb_archive *archive);
 /** kb_archive_read() - read the manifest of a backup; @whole as for kb_manifest_parse() */
 int kb_archive_read(const struct kb_archive *archive, size_t index, bool whole, struct kb_manifest *manifest);
 int kb_archive_write(const struct kb_archive *archive, const struct kb_manifest *manifest);

@@ -1,11 +1,67 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The records in a buffer of batches; see batches.h. */
+#include <endian.h>
 #include <errno.h>
+#include <string.h>
 
 #include "backup/format/batches.h"
 #include "backup/format/manifest.h"
 #include "base/limits.h"
 #include "codec/compress/unpack.h"
+
+/* The position of the leader epoch in a header, which is not covered by the batch's checksum */
+#define EPOCH_AT	KBR_BATCH_PREFIX_LEN
+#define NO_EPOCH	UINT32_MAX
+/* A partition with more changes of its leader counts as replaced, and is copied once more. */
+#define EPOCHS_TRIED	(1 << 18)
+
+static uint32_t epoch_of(const uint8_t *header)
+{
+	uint32_t epoch;
+
+	memcpy(&epoch, header + EPOCH_AT, sizeof(epoch));
+	return be32toh(epoch);
+}
+
+static uint8_t *with_epoch(const uint8_t *header, uint32_t epoch, uint8_t *copy)
+{
+	epoch = htobe32(epoch);
+	memcpy(copy, header, KBR_BATCH_HEADER_LEN);
+	memcpy(copy + EPOCH_AT, &epoch, sizeof(epoch));
+	return copy;
+}
+
+bool kb_headers_equal(const uint8_t *a, const uint8_t *b)
+{
+	uint8_t copy[KBR_BATCH_HEADER_LEN];
+
+	if (epoch_of(a) == NO_EPOCH || epoch_of(b) == NO_EPOCH)
+		a = with_epoch(a, epoch_of(b), copy);
+	return !memcmp(a, b, KBR_BATCH_HEADER_LEN);
+}
+
+static bool matches_in(const uint8_t *header, uint32_t epoch, const uint8_t *digest)
+{
+	uint8_t copy[KBR_BATCH_HEADER_LEN], own[KB_DIGEST_LEN];
+
+	kb_digest(with_epoch(header, epoch, copy), sizeof(copy), own);
+	return !memcmp(own, digest, sizeof(own));
+}
+
+/* A manifest from before the topic was tiered has only the digest, so the epoch is searched. */
+bool kb_header_has_digest(const uint8_t *header, const uint8_t *digest)
+{
+	uint32_t epoch = epoch_of(header);
+
+	if (matches_in(header, NO_EPOCH, digest))
+		return true;
+	if (epoch != NO_EPOCH)
+		return matches_in(header, epoch, digest);
+	for (epoch = 0; epoch < EPOCHS_TRIED; epoch++)
+		if (matches_in(header, epoch, digest))
+			return true;
+	return false;
+}
 
 void kb_run_count_batch(struct kb_run *run, const struct kbr_batch *batch)
 {

@@ -3,6 +3,7 @@
 #ifndef KBROKER_TOOL_BACKUP_BATCHES_H
 #define KBROKER_TOOL_BACKUP_BATCHES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -21,6 +22,13 @@ static inline bool kb_batch_is_hole(const struct kbr_batch *batch)
 {
 	return !batch->records_count && batch->producer_id < 0 && !batch->base_timestamp;
 }
+
+/* A tier returns its batches without their leader epochs, and these two allow for that. */
+
+/** kb_headers_equal() - are these the headers of the same batch? */
+bool kb_headers_equal(const uint8_t *a, const uint8_t *b);
+/** kb_header_has_digest() - is @digest the SHA-256 of the header of this batch? */
+bool kb_header_has_digest(const uint8_t *header, const uint8_t *digest);
 
 struct kb_run;
 

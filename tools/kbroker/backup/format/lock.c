@@ -179,12 +179,45 @@ static int take_lock(void *arg, const char *key, uint64_t size, struct kb_listed
 	return 0;
 }
 
-static bool is_stale(const struct survey *survey, size_t i)
+static bool has_ended(const struct survey *survey, size_t i)
 {
 	const char *machine = strstr(survey->keys[i], survey->lock->machine);
 	int pid = machine ? atoi(machine + strlen(survey->lock->machine)) : 0;
 
-	return llabs(survey->now - survey->times[i]) > STALE_MS || (pid > 0 && kill(pid, 0) && errno == ESRCH);
+	return pid > 0 && kill(pid, 0) && errno == ESRCH;
+}
+
+static bool is_stale(const struct survey *survey, size_t i)
+{
+	return llabs(survey->now - survey->times[i]) > STALE_MS || has_ended(survey, i);
+}
+
+int kb_lock_watch_backups(struct kb_store *store, struct kb_lock_watch *watch)
+{
+	char no_key[] = "";
+	struct kb_lock none = { .key = no_key, .machine = this_machine() };
+	struct survey survey = { .lock = &none };
+	int err = store->ops->list(store, PREFIX, take_lock, &survey);
+	uint64_t times = 0;
+	size_t i;
+
+	for (i = 0; i < survey.count; i++) {
+		const char *key = survey.keys[i];
+
+		if (!is_prune(key) && !strstr(key, READER) && !has_ended(&survey, i))
+			times += survey.times[i] + 1;
+		free(survey.keys[i]);
+	}
+	free(survey.keys);
+	free(survey.times);
+	free(none.machine);
+	if (err)
+		return err;
+	if (times != watch->times)
+		*watch = (struct kb_lock_watch) { times, kb_mono_ms() };
+	if (!times || kb_mono_ms() - watch->since_ms > STALE_MS)
+		return 0;
+	return kb_store_fail(-EBUSY, "a backup is running in %s", store->location);
 }
 
 static int remove_lock(struct kb_store *store, const char *key)

@@ -28,6 +28,23 @@ int kb_lock_take(struct kb_store *store, enum kb_lock_kind kind, struct kb_lock 
  * Return: 0, -ENOLCK if the lock was removed, or an error of the store. kb_store_error() has the cause.
  */
 int kb_lock_check(struct kb_lock *lock);
+/**
+ * struct kb_lock_watch - the locks of backups, for one who takes no lock; zero it to start
+ * @times: the sum of the times at which they were written
+ * @since_ms: when that sum was first seen
+ */
+struct kb_lock_watch {
+	uint64_t times;
+	int64_t since_ms;
+};
+
+/**
+ * kb_lock_watch_backups() - find out whether a backup is being made, without trusting any clock
+ *
+ * Locks count until their processes are known to have ended, or none was renewed for ten minutes.
+ * Return: 0; -EBUSY a backup is being made; or an error of the store.
+ */
+int kb_lock_watch_backups(struct kb_store *store, struct kb_lock_watch *watch);
 /** kb_lock_release() - remove and free a lock; @lock may be NULL */
 void kb_lock_release(struct kb_lock *lock);
 

@@ -98,15 +98,41 @@ static int64_t add(int64_t a, int64_t b)
 	return a > INT64_MAX - b ? INT64_MAX : a + b;
 }
 
+void kb_saved_topic_sum(const struct kb_saved_topic *topic, int64_t *records, int64_t *bytes)
+{
+	const struct kb_saved_partition *part;
+
+	*records = topic->records;
+	*bytes = topic->bytes;
+	for (part = topic->parts; part < topic->parts + topic->topic.partitions; part++) {
+		if (!kb_partition_refers(part))
+			continue;
+		*records = add(*records, part->start - part->tier.start);
+		*bytes = add(*bytes, part->tier.bytes);
+	}
+}
+
+bool kb_saved_topic_refers(const struct kb_saved_topic *topic)
+{
+	int32_t p;
+
+	for (p = 0; p < topic->topic.partitions; p++)
+		if (kb_partition_refers(&topic->parts[p]))
+			return true;
+	return false;
+}
+
 void kb_manifest_sum(const struct kb_manifest *manifest, int64_t *records, int64_t *bytes)
 {
+	int64_t topic_records, topic_bytes;
 	size_t i;
 
 	*records = 0;
 	*bytes = 0;
 	for (i = 0; i < manifest->count; i++) {
-		*records = add(*records, manifest->topics[i].records);
-		*bytes = add(*bytes, manifest->topics[i].bytes);
+		kb_saved_topic_sum(&manifest->topics[i], &topic_records, &topic_bytes);
+		*records = add(*records, topic_records);
+		*bytes = add(*bytes, topic_bytes);
 	}
 }
 

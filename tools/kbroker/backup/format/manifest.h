@@ -17,6 +17,8 @@
 #define KB_LIST_BYTES_MAX	(64u << 10)
 #define KB_LIST_LEVEL_MAX	8
 
+struct kb_tier_ref;
+
 /**
  * struct kb_run - consecutive batches of a partition: a data object, or an index object ("list") of runs (tree.h)
  * @first: base offset of its first batch
@@ -29,6 +31,7 @@
  * @objects: for a list, the objects below it
  * @size: their bytes
  * @digest: SHA-256 of its bytes, after kb_store_blind()
+ * @tier: NULL unless its batches are in a tier (tiered.h); no manifest or list has such a run
  */
 struct kb_run {
 	int64_t first;
@@ -41,6 +44,7 @@ struct kb_run {
 	int64_t objects;
 	int64_t size;
 	uint8_t digest[KB_DIGEST_LEN];
+	struct kb_tier_ref *tier;
 };
 
 static inline int64_t kb_run_objects(const struct kb_run *run)
@@ -54,8 +58,24 @@ static inline int64_t kb_run_size(const struct kb_run *run)
 }
 
 /**
+ * struct kb_tier_range - the offsets of a partition that a backup has left in the tier of its place
+ * @id: the tier id; empty unless the partition has its tier in this place
+ * @generation: objects of later generations do not belong to the backup
+ * @start: the log start. The tier keeps all from here on while the backup exists
+ * @end: where the backup's own runs take over; at most @start if those have all records
+ * @bytes: the size of the tier's objects in between
+ */
+struct kb_tier_range {
+	char id[23];
+	uint32_t generation;
+	int64_t start;
+	int64_t end;
+	int64_t bytes;
+};
+
+/**
  * struct kb_saved_partition - a partition in a backup
- * @start: its log start; the first run can begin before it
+ * @start: its log start, or the end of @tier; the first run can begin before it
  * @end: the backup has all committed records from @start up to here
  * @withheld: number of committed offsets after @end that the backup omits because of an open transaction
  * @withheld_since: since when that transaction is known to be open, in ms since the epoch
@@ -66,6 +86,7 @@ static inline int64_t kb_run_size(const struct kb_run *run)
  * @last_header: SHA-256 of that batch's header
  * @runs: the stored objects with the partition's batches, in offset order
  * @count: number of @runs
+ * @tier: its records before @start
  */
 struct kb_saved_partition {
 	int64_t start;
@@ -78,7 +99,20 @@ struct kb_saved_partition {
 	uint8_t last_header[KB_DIGEST_LEN];
 	struct kb_run *runs;
 	size_t count;
+	struct kb_tier_range tier;
 };
+
+/** kb_partition_log_start() - the first offset of a partition, also if that is in a tier */
+static inline int64_t kb_partition_log_start(const struct kb_saved_partition *part)
+{
+	return part->tier.id[0] ? part->tier.start : part->start;
+}
+
+/** kb_partition_refers() - does a tier have records of @part that its runs lack? */
+static inline bool kb_partition_refers(const struct kb_saved_partition *part)
+{
+	return kb_partition_log_start(part) < part->start;
+}
 
 /**
  * struct kb_saved_topic - a topic in a backup
@@ -142,7 +176,7 @@ void kb_manifest_free(struct kb_manifest *manifest);
 /** kb_manifest_add_topic() - append an empty topic; this can invalidate pointers to the other topics */
 struct kb_saved_topic *kb_manifest_add_topic(struct kb_manifest *manifest);
 struct kb_saved_topic *kb_manifest_find(const struct kb_manifest *manifest, const char *name);
-/** kb_manifest_sum() - the records and bytes of all topics */
+/** kb_manifest_sum() - the sum of kb_saved_topic_sum() for all topics */
 void kb_manifest_sum(const struct kb_manifest *manifest, int64_t *records, int64_t *bytes);
 /** kb_manifests_alike() - are two backups from the same broker or cluster, with the same choice of topics? */
 bool kb_manifests_alike(const struct kb_manifest *a, const struct kb_manifest *b);
@@ -151,6 +185,10 @@ bool kb_manifest_is_partial(const struct kb_manifest *manifest);
 void kb_saved_topic_free(struct kb_saved_topic *topic);
 /** kb_saved_topic_count() - set @topic->records and @topic->bytes from its runs */
 void kb_saved_topic_count(struct kb_saved_topic *topic);
+/** kb_saved_topic_sum() - its records and bytes, with those in a tier, where each offset counts */
+void kb_saved_topic_sum(const struct kb_saved_topic *topic, int64_t *records, int64_t *bytes);
+/** kb_saved_topic_refers() - kb_partition_refers() for any partition */
+bool kb_saved_topic_refers(const struct kb_saved_topic *topic);
 bool kb_saved_topic_compacted(const struct kb_saved_topic *topic);
 bool kb_saved_topic_has_lists(const struct kb_saved_topic *topic);
 void kb_partition_add_run(struct kb_saved_partition *part, const struct kb_run *run);

@@ -137,6 +137,25 @@ static bool take_topic(struct parser *p, const json_t *line)
 	       take_configs(json_object_get(line, "configs"), false, &topic->configs);
 }
 
+/* The id becomes a part of keys. */
+static bool take_tier(struct kb_saved_partition *part, const json_t *tier)
+{
+	const char *id = json_string_value(json_object_get(tier, "id"));
+	struct kb_tier_range *range = &part->tier;
+	int64_t generation;
+
+	if (!tier)
+		return true;
+	if (!id || strlen(id) >= sizeof(range->id) || kb_topic_name_problem(id) ||
+	    !number(tier, "generation", 0, UINT32_MAX, &generation))
+		return false;
+	strcpy(range->id, id);
+	range->generation = generation;
+	range->end = part->start;
+	return number(tier, "start", 0, part->start, &range->start) &&
+	       number(tier, "bytes", 0, COUNT_MAX, &range->bytes);
+}
+
 static bool take_partition(struct parser *p, const json_t *line)
 {
 	struct kb_saved_partition *part;
@@ -150,6 +169,7 @@ static bool take_partition(struct parser *p, const json_t *line)
 	       (!json_object_get(line, "withheld") ||
 		(number(line, "withheld", 1, COUNT_MAX, &part->withheld) &&
 		 number(line, "withheld_since", 0, INT64_MAX, &part->withheld_since))) &&
+	       take_tier(part, json_object_get(line, "tier")) &&
 	       number(line, "last_batch", -1, part->end, &part->last_batch) &&
 	       digest(line, "last_header", part->last_header);
 }

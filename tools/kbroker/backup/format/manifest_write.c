@@ -66,6 +66,10 @@ static void print_partition(FILE *out, int32_t index, const struct kb_saved_part
 	if (part->withheld)
 		fprintf(out, ",\"withheld\":%" PRId64 ",\"withheld_since\":%" PRId64, part->withheld,
 			part->withheld_since);
+	if (part->tier.id[0])
+		fprintf(out, ",\"tier\":{\"id\":\"%s\",\"generation\":%" PRIu32
+			",\"start\":%" PRId64 ",\"bytes\":%" PRId64 "}", part->tier.id,
+			part->tier.generation, part->tier.start, part->tier.bytes);
 	fprintf(out, ",\"last_batch\":%" PRId64 ",\"last_header\":\"%s\"}\n", part->last_batch,
 		kb_hex_print(part->last_header, KB_DIGEST_LEN, digest));
 	print_runs(out, part->runs, part->count);

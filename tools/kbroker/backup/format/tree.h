@@ -65,7 +65,8 @@ static inline bool kb_run_is_due(const struct kb_run *run, uint64_t shares, uint
 {
 	uint32_t hash = run->digest[0] << 16 | run->digest[1] << 8 | run->digest[2];
 
-	return run->level > 1 || hash % shares == turn % shares;
+	/* Offsets that a tier lacks have no checksum. */
+	return run->level > 1 || (run->tier && !hash) || hash % shares == turn % shares;
 }
 
 #endif /* KBROKER_TOOL_BACKUP_TREE_H */

@@ -131,6 +131,32 @@ static int is_poorer(struct source *src, const struct kb_saved_partition *part, 
 	return common.records < 0;
 }
 
+/* A tier's object goes when the last backup does, so the history gets an object of its own. */
+static int keep_tiered(const struct kb_extent *extent, int64_t offset, struct kb_run *run,
+		       struct kb_buffer *buffer)
+{
+	int err = kb_run_read(extent->store, NULL, run, buffer);
+	struct kb_run own = { .bytes = run->bytes, .oldest = -1, .newest = -1 };
+	struct kbr_batch batch;
+	size_t at;
+
+	if (err)
+		return kb_run_is_lost(extent->store, err) ? LOST : err;
+	for (at = 0; at < own.bytes; at += batch.size) {
+		kbr_batch_decode(&batch, buffer->data + at, own.bytes - at);
+		kb_run_count_batch(&own, &batch);
+		own.end = kbr_batch_last_offset(&batch) + 1;
+	}
+	/* Only an empty batch for aborted records can reach over the end of the last object. */
+	at = kb_object_seek(&own, buffer->data, offset);
+	if (at < own.bytes && !kbr_batch_decode(&batch, buffer->data + at, own.bytes - at) &&
+	    batch.base_offset < offset && !kb_batch_has_records(&batch))
+		offset = kbr_batch_last_offset(&batch) + 1;
+	own.bytes = own.end > offset ? own.bytes : 0;
+	*run = own;
+	return own.bytes ? keep_rest(extent, offset, run, buffer) : 0;
+}
+
 static bool was_added(const struct kb_ledger *ledger, const struct kb_extent *extent,
 		      const struct kb_run *run)
 {
@@ -162,7 +188,10 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 	if (ret)
 		count = part->count;
 	kb_run_key(&extent->saved, extent->index, &run, key);
-	if (count && part->runs[count - 1].end > run.first)
+	if (run.tier)
+		ret = keep_tiered(extent, count ? part->runs[count - 1].end : 0, &run,
+				  &src->buffer);
+	else if (count && part->runs[count - 1].end > run.first)
 		ret = read_original(ledger, key, &run, &src->buffer) ?:
 		      keep_rest(extent, part->runs[count - 1].end, &run, &src->buffer);
 	else
@@ -170,7 +199,7 @@ static int append_object(struct source *src, struct kb_extent *extent, struct kb
 	/* The history waits for an archived object only if it has never had these offsets. */
 	if (kb_run_is_archived(ledger->place, ret) && was_added(ledger, extent, &run))
 		return LOST;
-	if (ret)
+	if (ret || !run.bytes)
 		return ret;
 	part->count = count;
 	kb_partition_add_run(part, &run);
@@ -190,6 +219,8 @@ static int report_lost(struct source *src, const struct kb_run *run)
 		": %s", run->first, run->end - 1, tree->saved->topic.name, tree->index,
 		kb_store_error());
 	pthread_mutex_unlock(&src->all->mutex);
+	if (run->tier)
+		return 0;
 	return kb_damage_mark(tree->store, kb_run_key(tree->saved, tree->index, run, key));
 }
 
@@ -241,7 +272,7 @@ static int is_same_log(struct source *src, const struct kb_extent *extent)
 	kb_cursor_release(&cursor);
 	if (err)
 		return is_unreadable(extent->store, err) ? 0 : err;
-	return !memcmp(here, there, sizeof(here));
+	return kb_headers_equal(here, there);
 }
 
 /* Finds or begins the extent for the offsets from @start on. */

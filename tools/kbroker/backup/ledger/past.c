@@ -18,6 +18,7 @@
 #include "backup/ledger/losses.h"
 #include "backup/ledger/past.h"
 #include "backup/source.h"
+#include "backup/tiered.h"
 #include "lib/comeback.h"
 
 #define RELOADS_MAX	2
@@ -46,6 +47,7 @@ struct reader {
  * @archive: the place
  * @ledger: its ledger, to which the extents of other backups are added
  * @losses: its known losses
+ * @listings: the tiers that the other backups refer to
  * @kin: the topics of this name
  * @unread: the number of the oldest other backup whose manifest is lost, or 0
  * @readers: by partition
@@ -63,6 +65,7 @@ struct kb_past {
 	struct kb_archive archive;
 	struct kb_ledger ledger;
 	struct kb_losses losses;
+	struct kb_listings listings;
 	struct kb_kin kin;
 	int64_t unread;
 	struct reader *readers;
@@ -100,8 +103,8 @@ static int load(struct kb_past *past)
 	struct kb_archive *archive = &past->archive;
 	struct kb_saved_topic *saved;
 	struct kb_manifest manifest;
+	int err, ret;
 	size_t i;
-	int err;
 
 	if (kb_ledger_load(archive, &past->ledger))
 		return KB_REFUSED;
@@ -114,9 +117,12 @@ static int load(struct kb_past *past)
 		if (err && !past->unread)
 			past->unread = atoll(archive->ids[i]);
 		saved = kb_manifest_find(&manifest, past->topic);
-		if (saved && !kb_saved_topic_compacted(saved))
+		ret = saved ? kb_topic_add_tier(&past->listings, archive->store, saved, 1) : KB_OK;
+		if (ret == KB_OK && saved && !kb_saved_topic_compacted(saved))
 			add_topic(past, saved, atoll(manifest.id));
 		kb_manifest_free(&manifest);
+		if (ret != KB_OK)
+			return ret;
 	}
 	kb_extents_sort(&past->ledger.extents);
 	past->kin = (struct kb_kin) { &past->ledger, past->topic };
@@ -140,6 +146,8 @@ static void unload(struct kb_past *past)
 	kb_kin_free(&past->kin);
 	kb_losses_free(&past->losses);
 	kb_ledger_free(&past->ledger);
+	kb_listings_clear(&past->listings);
+	past->spare_run = (struct kb_run) { 0 };
 	past->unread = 0;
 }
 
@@ -649,7 +657,8 @@ int kb_past_open(const char *topic, struct kb_past **result)
 	if (ret != KB_OK)
 		return ret;
 	past = kb_alloc(sizeof(*past));
-	*past = (struct kb_past) { topic, backup, .archive = archive };
+	*past = (struct kb_past) { topic, backup, .archive = archive,
+				   .listings = KB_LISTINGS_INIT };
 	*result = past;
 	ret = load(past);
 	if (ret == KB_OK && !archive.count && !past->ledger.span_ms)

@@ -11,6 +11,7 @@
 
 #include "backup/freshness.h"
 #include "backup/ledger/steps.h"
+#include "backup/tiered.h"
 #include "kernel/device.h"
 #include "kernel/hold.h"
 
@@ -25,6 +26,7 @@
  * @ledger: the history
  * @losses: its known losses
  * @added: the result for this backup
+ * @listings: the tiers that the added backups refer to
  * @changed: this round has changed @ledger
  * @gone: this backup has found that the whole history is gone
  */
@@ -36,6 +38,7 @@ struct updating {
 	struct kb_ledger ledger;
 	struct kb_losses losses;
 	struct kb_added added;
+	struct kb_listings listings;
 	bool changed;
 	bool gone;
 };
@@ -109,9 +112,17 @@ static int apply_options(struct updating *u)
 	return ledger->generation ? KB_OK : save(u);
 }
 
-static int add_backup(struct updating *u, const struct kb_manifest *backup, struct kb_added *added)
+/* A backup from before the history can have left records in the tier. */
+static int add_backup(struct updating *u, struct kb_manifest *backup, struct kb_added *added)
 {
+	size_t i;
+
 	u->changed = true;
+	*added = (struct kb_added) { 0 };
+	for (i = 0; i < backup->count; i++)
+		if (kb_topic_add_tier(&u->listings, u->saving->archive.store, &backup->topics[i],
+				      u->saving->jobs))
+			return KB_REFUSED;
 	return kb_ledger_add(&u->ledger, backup, u->saving->jobs, added) ?:
 	       kb_ledger_find_gaps(&u->losses, &u->saving->archive, backup);
 }
@@ -135,7 +146,7 @@ static int add_other(struct updating *u, size_t index)
 static int add_backups(struct updating *u)
 {
 	const struct kb_archive *archive = &u->saving->archive;
-	const struct kb_manifest *own = &u->saving->manifest;
+	struct kb_manifest *own = &u->saving->manifest;
 	struct kb_ledger *ledger = &u->ledger;
 	json_t *present = json_object();
 	int ret = KB_OK;
@@ -235,7 +246,7 @@ static int finish(struct updating *u)
 
 int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock *lock)
 {
-	struct updating u = { nl, saving, lock, .changed = true };
+	struct updating u = { nl, saving, lock, .listings = KB_LISTINGS_INIT, .changed = true };
 	int ret = kb_ledger_read_span(&u.span_ms), round;
 	const char *place = saving->archive.store->location;
 
@@ -255,6 +266,7 @@ int kb_ledger_update(struct kb_nl *nl, struct kb_saving *saving, struct kb_lock 
 			      saving->manifest.id);
 	kb_losses_free(&u.losses);
 	kb_added_free(&u.added);
+	kb_listings_clear(&u.listings);
 	kb_ledger_free(&u.ledger);
 	return ret;
 }

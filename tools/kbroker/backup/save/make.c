@@ -22,6 +22,7 @@
 #include "backup/place.h"
 #include "backup/save/lasting.h"
 #include "backup/save/saving.h"
+#include "backup/tiered.h"
 #include "backup/workers.h"
 #include "host/mounts.h"
 #include "kernel/device.h"
@@ -84,7 +85,8 @@ static void describe_backup(struct kb_saving *saving, const struct kb_broker_inf
 			    !saving->archive.store->remote || kb_store_encrypts(saving->archive.store);
 	saving->hanging_ms = kb_config_number(&broker_info->configs, "transaction.max.timeout.ms") + ABORT_MS;
 	for (i = 0; i < broker_info->configs.count; i++)
-		if (!broker_info->configs.list[i].is_default)
+		if (!broker_info->configs.list[i].is_default &&
+		    strcmp(broker_info->configs.list[i].name, KB_CONFIG_TIER_TOKEN))
 			kb_config_list_put(&manifest->broker_configs, broker_info->configs.list[i].name,
 					   broker_info->configs.list[i].value, false);
 	name_backup(saving);
@@ -454,8 +456,8 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_brok
 		ret = take_settings(nl, saving) ?: kb_catch_up(nl, NULL) ?:
 		      take_topics(nl, saving, choice) ?:
 		      find_previous(saving, saving->archive.count, false) ?:
-		      kb_saving_find_ends(nl, saving) ?: settle_previous(saving) ?:
-		      survey_objects(saving) ?: kb_saving_copy(saving);
+		      kb_saving_find_ends(nl, saving) ?: kb_saving_refer(nl, saving) ?:
+		      settle_previous(saving) ?: survey_objects(saving) ?: kb_saving_copy(saving);
 	}
 	for (i = 0; saving->topics && i < saving->manifest.count; i++) {
 		kb_saved_topic_free(&saving->topics[i].previous);

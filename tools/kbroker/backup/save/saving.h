@@ -59,6 +59,8 @@ struct kb_saving {
 
 /** kb_saving_find_ends() - set start and end of each partition, to cover all records that are committed now */
 int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving);
+/** kb_saving_refer() - let the partitions begin after the records that stay in the place's tier */
+int kb_saving_refer(struct kb_nl *nl, struct kb_saving *saving);
 /**
  * kb_saving_choose_branch() - set the branch of the manifest, whose partitions have their ends
  * @usable: result: the backup builds on this many of the archive's, since a copy made later ones

@@ -105,8 +105,11 @@ static int follow_start(struct reader *r)
 	struct kbroker_position at;
 	int err = kb_source_position(r->fd, &at);
 
-	if (!err && at.log_start > r->next && at.log_start > r->part->start)
+	if (!err && at.log_start > r->next && at.log_start > r->part->start) {
 		r->part->start = at.log_start < r->part->end ? at.log_start : r->part->end;
+		r->part->tier.start = r->part->start;
+		r->part->tier.bytes = 0;
+	}
 	return err;
 }
 
@@ -187,11 +190,13 @@ static int fill(struct reader *r, struct kb_run *run, struct kb_buffer *buffer)
 static void warn_of_losses(struct copying *c, const struct reader *r)
 {
 	int64_t kept_ms = kb_config_number(&r->saved->topic.configs, "delete.retention.ms");
+	int64_t start = kb_partition_log_start(r->part);
 
-	if (r->new_from < r->part->start)
+	if (r->new_from < start)
 		kb_workers_say(&c->workers, kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
 						    " were deleted before any backup had them",
-						    r->new_from, r->part->start - 1, r->saved->topic.name, r->index));
+						    r->new_from, start - 1, r->saved->topic.name,
+						    r->index));
 	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) && kb_mono_ms() - r->began_ms > kept_ms)
 		kb_workers_say(&c->workers,
 			       kb_warn("reading %s partition %" PRId32 " took longer than its delete.retention.ms; "
@@ -325,6 +330,9 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 		return 0;
 	/* An increment would lack the tombstones that have expired since. */
 	if (compacted && old->end != r->part->end)
+		return 0;
+	/* The previous backup has left records in the tier that this one copies. */
+	if (kb_partition_refers(old) && old->start > r->part->start)
 		return 0;
 	same = old->start <= r->part->start ? same_log(r, old, buffer) : 0;
 	if (same > 0)
