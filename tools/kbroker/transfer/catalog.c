@@ -44,10 +44,9 @@ void kb_config_list_free(struct kb_config_list *configs)
 	*configs = (struct kb_config_list) { 0 };
 }
 
-static void take_topic(const struct kb_nl_msg *msg, void *arg)
+struct kb_topic *kb_catalog_add(struct kb_catalog *catalog, const struct kb_nl_msg *msg)
 {
 	const struct nlattr *id = msg->attrs[KBROKER_A_TOPIC_ID];
-	struct kb_catalog *catalog = arg;
 	struct kb_topic *topic;
 
 	catalog->list = kb_realloc(catalog->list, (catalog->count + 1) * sizeof(*topic));
@@ -63,11 +62,23 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 	};
 	if (id && nla_len(id) == sizeof(topic->id))
 		memcpy(topic->id, nla_data(id), sizeof(topic->id));
+	return topic;
+}
+
+static void take_topic(const struct kb_nl_msg *msg, void *catalog)
+{
+	kb_catalog_add(catalog, msg);
 }
 
 static int compare_topics(const void *a, const void *b)
 {
 	return strcmp(((const struct kb_topic *)a)->name, ((const struct kb_topic *)b)->name);
+}
+
+void kb_catalog_sort(struct kb_catalog *catalog)
+{
+	if (catalog->count)
+		qsort(catalog->list, catalog->count, sizeof(*catalog->list), compare_topics);
 }
 
 int kb_catalog_load(struct kb_nl *nl, struct kb_catalog *catalog)
@@ -84,8 +95,7 @@ int kb_catalog_load(struct kb_nl *nl, struct kb_catalog *catalog)
 		kb_catalog_free(catalog);
 		return kb_nl_refused(nl, err, NULL, "cannot list the topics");
 	}
-	if (catalog->count)
-		qsort(catalog->list, catalog->count, sizeof(*catalog->list), compare_topics);
+	kb_catalog_sort(catalog);
 	return KB_OK;
 }
 

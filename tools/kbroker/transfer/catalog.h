@@ -75,6 +75,9 @@ struct kb_catalog {
 
 /** kb_catalog_load() - read all topics, without their configs */
 int kb_catalog_load(struct kb_nl *nl, struct kb_catalog *catalog);
+/** kb_catalog_add() - append the topic in a reply, without its configs; sort the catalog later */
+struct kb_topic *kb_catalog_add(struct kb_catalog *catalog, const struct kb_nl_msg *msg);
+void kb_catalog_sort(struct kb_catalog *catalog);
 struct kb_topic *kb_catalog_find(const struct kb_catalog *catalog, const char *name);
 void kb_catalog_free(struct kb_catalog *catalog);
 int kb_topic_load_configs(struct kb_nl *nl, struct kb_topic *topic);

@@ -26,16 +26,21 @@ struct standing {
 	int error;
 };
 
+bool kb_cluster_is_in_touch(const struct kb_nl_msg *msg)
+{
+	return kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]) == KBROKER_CLUSTER_STATE_ACTIVE &&
+	       kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) &&
+	       !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]) &&
+	       !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
+}
+
 static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 {
 	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
 	struct standing *s = arg;
 
 	s->clustered = state != KBROKER_CLUSTER_STATE_STANDALONE;
-	s->in_touch = state == KBROKER_CLUSTER_STATE_ACTIVE &&
-		      kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) &&
-		      !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]) &&
-		      !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
+	s->in_touch = kb_cluster_is_in_touch(msg);
 }
 
 static void take_op(const struct kb_nl_msg *msg, void *arg)

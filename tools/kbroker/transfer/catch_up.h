@@ -7,6 +7,9 @@
 
 #include "kernel/nl.h"
 
+/** kb_cluster_is_in_touch() - does this reply show a node with a session and all topics? */
+bool kb_cluster_is_in_touch(const struct kb_nl_msg *msg);
+
 /**
  * kb_catch_up() - wait until the broker has all that its controller has decided so far
  * @clustered: result, unless it is NULL: the broker is a node of a cluster. No other one waits.
