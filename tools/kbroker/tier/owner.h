@@ -12,8 +12,11 @@
 
 #include "backup/store/store.h"
 
+#define KB_TIER_OWNER_KEY	KB_KEY_TIER "owner"
+/* The room for an origin or a token */
+#define KB_TIER_NAME_SIZE	64
 /* A term names an origin and its token. Each "kbroker tier own" begins a new one. */
-#define KB_TIER_TERM_SIZE	128
+#define KB_TIER_TERM_SIZE	(2 * KB_TIER_NAME_SIZE)
 
 struct kb_tier_owner;
 
@@ -26,6 +29,8 @@ enum kb_tier_intent {
 
 /** kb_tier_owner_new() - makes no request yet; @store must outlive the result */
 struct kb_tier_owner *kb_tier_owner_new(struct kb_store *store);
+/** kb_tier_owner_new_passive() - for a command: the result never writes or logs anything */
+struct kb_tier_owner *kb_tier_owner_new_passive(struct kb_store *store);
 void kb_tier_owner_free(struct kb_tier_owner *owner);
 
 /**
@@ -34,14 +39,28 @@ void kb_tier_owner_free(struct kb_tier_owner *owner);
  * The call can wait for the store. The first one claims a place that has no tiers. A change of
  * remote.log.storage.owner is noticed within a second.
  *
- * Return: 1 if it may; 0 if it is not the owner; or a negative errno if that is unknown, with the
- * cause in kb_store_error(). -ENOMEDIUM means that the place has lost its contents. Then open the
- * store again from time to time, since its disk may not have been mounted.
+ * Return: 1 if it may; 0 if it is not the owner; or a negative errno if that is unknown. Unless it
+ * is 1, kb_store_error() has the cause. -ENOMEDIUM means that the place has lost its contents. Then
+ * open the store again from time to time, since its disk may not have been mounted.
  */
 int kb_tier_owner_check(struct kb_tier_owner *owner, enum kb_tier_intent intent);
 
 /** kb_tier_owner_term() - like kb_tier_owner_check(), and get the term if the result is 1 */
 int kb_tier_owner_term(struct kb_tier_owner *owner, enum kb_tier_intent intent,
 		       char term[KB_TIER_TERM_SIZE]);
+
+/**
+ * struct kb_owner_file - the file that says who owns a place
+ * @origin: the id of the cluster, or of a standalone broker's directory
+ * @token: the value that its remote.log.storage.owner must have
+ */
+struct kb_owner_file {
+	char origin[KB_TIER_NAME_SIZE];
+	char token[KB_TIER_NAME_SIZE];
+};
+
+/* These return 0 or a negative errno, with the cause in kb_store_error(). */
+int kb_owner_file_read(struct kb_store *store, struct kb_owner_file *file);
+int kb_owner_file_write(struct kb_store *store, const char *origin, const char *token);
 
 #endif /* KBROKER_TOOL_TIER_OWNER_H */

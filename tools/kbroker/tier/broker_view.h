@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * What the owner, the janitor and the commands need to know about the broker. Unless noted, the
+ * functions print nothing, and return 0 or a negative errno with the cause in kb_store_error().
+ * They connect @nl if it is closed.
+ */
+#ifndef KBROKER_TOOL_TIER_BROKER_VIEW_H
+#define KBROKER_TOOL_TIER_BROKER_VIEW_H
+
+#include <limits.h>
+
+#include "tier/owner.h"
+#include "transfer/catalog.h"
+
+#define KB_CONFIG_TIER_OWNER	"remote.log.storage.owner"
+
+/**
+ * struct kb_broker_view - a running broker
+ * @origin: the id of its cluster, or else of its directory
+ * @directory_id: the id of its directory
+ * @dir: the path of that
+ * @token: its remote.log.storage.owner, or ""
+ * @deleted_retention_ms: its deleted.topic.retention.ms; negative for no limit
+ * @clustered: it is a node of a cluster
+ * @in_touch: it is standalone, or hears from its controller and has all topics
+ */
+struct kb_broker_view {
+	char origin[KB_TIER_NAME_SIZE];
+	char directory_id[24];
+	char dir[PATH_MAX];
+	char token[KB_TIER_NAME_SIZE];
+	int64_t deleted_retention_ms;
+	bool clustered;
+	bool in_touch;
+};
+
+int kb_broker_view_load(struct kb_nl *nl, struct kb_broker_view *broker);
+/** kb_broker_view_check_touch() - fail unless the broker is in touch */
+int kb_broker_view_check_touch(const struct kb_broker_view *broker);
+/**
+ * kb_broker_view_set_token() - set remote.log.storage.owner for the whole cluster
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_broker_view_set_token(struct kb_nl *nl, const struct kb_broker_view *broker,
+			     const char *token);
+
+/**
+ * struct kb_topics_view - the topics of a broker
+ * @live: the existing ones, with only the configs that they set
+ * @deleted: the names and ids of those that can be undeleted, oldest first
+ */
+struct kb_topics_view {
+	struct kb_catalog live;
+	struct kb_catalog deleted;
+};
+
+/** kb_topics_view_load() - replace the contents of @topics, which must be zeroed at first */
+int kb_topics_view_load(struct kb_nl *nl, struct kb_topics_view *topics);
+void kb_topics_view_free(struct kb_topics_view *topics);
+
+/** enum kb_tier_use - who needs a folder in the store */
+enum kb_tier_use {
+	KB_TIER_UNUSED,		/* no topic that the broker knows */
+	KB_TIER_SWITCHED_OFF,	/* its topic is no longer tiered */
+	KB_TIER_DELETED,	/* its topic can be undeleted */
+	KB_TIER_IN_USE,
+	KB_TIER_CONFLICT,	/* several tiered topics use it */
+};
+
+/**
+ * kb_topics_view_use() - find out who needs a folder
+ * @topic_id: the topic that has last used it, or NULL if that is unknown
+ * @user: result, unless it is NULL: the topic; NULL for KB_TIER_UNUSED
+ */
+enum kb_tier_use kb_topics_view_use(const struct kb_topics_view *topics, const char *tier_id,
+				    const uint8_t *topic_id, const struct kb_topic **user);
+
+#endif /* KBROKER_TOOL_TIER_BROKER_VIEW_H */

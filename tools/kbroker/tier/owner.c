@@ -1,0 +1,304 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * Who owns a place; see owner.h.
+ *
+ * The file _tier/owner names an origin and a token. A broker is the owner if it has that origin,
+ * its remote.log.storage.owner has that token, and its marks agree (owner_mark.h). A node whose
+ * marks disagree sets the token to NOBODY, since the rest of its cluster may be copies as well.
+ *
+ * A broker without a token claims a place that has no tiers, and gives itself the token FIRST. All
+ * nodes of a cluster write the same, so they cannot race. From then on the token tells a new node
+ * that an empty place is the wrong one. Its absence gives away a new cluster that has the old id.
+ */
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "kbroker.h"
+#include "tier/json_file.h"
+#include "tier/owner_mark.h"
+
+#define FIRST		"first"
+#define NOBODY		"nobody"
+
+#define BROKER_MS	1000
+#define RETRY_MS	5000
+#define RENEW_MS	60000
+#define NEVER		(INT64_MIN / 2)
+#define CAUSE_SIZE	1024
+
+static const int64_t valid_ms[] = {
+	[KB_TIER_TO_LOOK] = 20 * 60000, [KB_TIER_TO_WRITE] = 60000, [KB_TIER_TO_DELETE] = 5000,
+};
+
+/**
+ * struct kb_tier_owner - the last answer
+ * @mutex: guards the rest, also during requests
+ * @store: the place
+ * @passive: write nothing, and log nothing
+ * @nl: connection to the module
+ * @broker: the broker as of @looked_ms
+ * @looked_ms: when the module was asked
+ * @verified_ms: when the store was asked
+ * @renewed_ms: when the marks were renewed
+ * @result: the answer
+ * @cause: its cause, unless it is 1
+ * @term: the term, if it is 1
+ * @denied: the log says that the broker is not the owner
+ */
+struct kb_tier_owner {
+	pthread_mutex_t mutex;
+	struct kb_store *store;
+	bool passive;
+	struct kb_nl nl;
+	struct kb_broker_view broker;
+	int64_t looked_ms;
+	int64_t verified_ms;
+	int64_t renewed_ms;
+	int result;
+	char cause[CAUSE_SIZE];
+	char term[KB_TIER_TERM_SIZE];
+	bool denied;
+};
+
+int kb_owner_file_read(struct kb_store *store, struct kb_owner_file *file)
+{
+	json_t *json;
+	int err = kb_json_file_read(store, KB_TIER_OWNER_KEY, &json);
+
+	if (!err && (!kb_json_text(json, "origin", file->origin, sizeof(file->origin)) ||
+		     !kb_json_text(json, "token", file->token, sizeof(file->token))))
+		err = kb_json_file_damaged(store, KB_TIER_OWNER_KEY);
+	json_decref(json);
+	return err;
+}
+
+int kb_owner_file_write(struct kb_store *store, const char *origin, const char *token)
+{
+	return kb_json_file_write(store, KB_TIER_OWNER_KEY,
+				  json_pack("{s:s, s:s}", "origin", origin, "token", token));
+}
+
+struct kb_tier_owner *kb_tier_owner_new(struct kb_store *store)
+{
+	struct kb_tier_owner *owner = kb_alloc(sizeof(*owner));
+
+	pthread_mutex_init(&owner->mutex, NULL);
+	owner->store = store;
+	owner->looked_ms = NEVER;
+	owner->verified_ms = NEVER;
+	owner->renewed_ms = NEVER;
+	return owner;
+}
+
+struct kb_tier_owner *kb_tier_owner_new_passive(struct kb_store *store)
+{
+	struct kb_tier_owner *owner = kb_tier_owner_new(store);
+
+	owner->passive = true;
+	return owner;
+}
+
+void kb_tier_owner_free(struct kb_tier_owner *owner)
+{
+	if (!owner)
+		return;
+	kb_nl_close(&owner->nl);
+	pthread_mutex_destroy(&owner->mutex);
+	free(owner);
+}
+
+static int stop_at_key(void *arg, const char *key, uint64_t size, struct kb_listed about)
+{
+	(void)arg;
+	(void)size;
+	(void)about;
+	return !!strcmp(strrchr(key, '.') ?: "", ".part");
+}
+
+/* Returns 1, 0 or a negative errno. */
+static int has_keys(struct kb_store *store, const char *prefix)
+{
+	return store->ops->list(store, prefix, stop_at_key, NULL);
+}
+
+static const char *token_of(const struct kb_broker_view *broker)
+{
+	return broker->token[0] ? broker->token : FIRST;
+}
+
+/* Write the owner's file into a place that lacks it, if this is the first use of that place. */
+static int claim(struct kb_tier_owner *owner, struct kb_owner_file *file)
+{
+	const struct kb_broker_view *broker = &owner->broker;
+	struct kb_store *store = owner->store;
+	struct kb_mark mark;
+	int err = kb_mark_load(broker, &mark);
+	bool is_new;
+
+	if (err)
+		return err;
+	is_new = mark.serial ? !kb_mark_is_of(&mark, store) : !broker->token[0];
+	if (is_new && !owner->passive) {
+		err = has_keys(store, KB_KEY_TIER) ?:
+		      kb_owner_file_write(store, broker->origin, token_of(broker));
+		if (err < 0)
+			return err;
+		/* The keys may be those of another node that was faster. */
+		err = kb_owner_file_read(store, file);
+		if (err != -ENOENT)
+			return err;
+	}
+	if (is_new && owner->passive)
+		return kb_store_fail(-ENOMEDIUM, "%s has no owner", store->location);
+	return kb_store_fail(-ENOMEDIUM, "%s has lost " KB_TIER_OWNER_KEY "; %s%s; %s",
+			     store->location, "check that it is mounted",
+			     broker->clustered ? " and the same on all nodes" : "",
+			     "if its contents are lost for good, run 'kbroker tier own'");
+}
+
+/* Give the token FIRST to a broker that has none. Returns 1, 0 or a negative errno. */
+static int take_first_token(struct kb_tier_owner *owner)
+{
+	struct kb_mark mark;
+	int ret = kb_mark_load(&owner->broker, &mark);
+
+	if (!ret && strcmp(mark.term, owner->term))
+		ret = has_keys(owner->store, KB_TIER_NODES);
+	if (ret < 0)
+		return ret;
+	/* If they belong to this cluster, its token is on the way, and causes another check. */
+	if (ret)
+		return kb_store_fail(0, "other brokers with the id %s have used it",
+				     owner->broker.origin);
+	if (owner->passive)
+		return 1;
+	if (kb_broker_view_set_token(&owner->nl, &owner->broker, FIRST))
+		return kb_store_fail(-EIO, "cannot set " KB_CONFIG_TIER_OWNER);
+	strcpy(owner->broker.token, FIRST);
+	return 1;
+}
+
+static int check_marks(struct kb_tier_owner *owner, bool renew)
+{
+	int ret = kb_mark_check(owner->store, &owner->broker, owner->term, renew);
+
+	if (ret)
+		return ret;
+	if (!owner->passive && kb_broker_view_set_token(&owner->nl, &owner->broker, NOBODY))
+		return kb_store_fail(-EIO, "cannot set " KB_CONFIG_TIER_OWNER);
+	if (!owner->passive)
+		strcpy(owner->broker.token, NOBODY);
+	return kb_store_fail(0, "%s is a copy of a broker's directory, or was rolled back",
+			     owner->broker.dir);
+}
+
+static int verify(struct kb_tier_owner *owner, bool renew)
+{
+	const struct kb_broker_view *broker = &owner->broker;
+	struct kb_owner_file file;
+	int ret;
+
+	if (!strcmp(broker->token, NOBODY))
+		return kb_store_fail(0, "the directory of %s was copied or rolled back",
+				     broker->clustered ? "a node" : "this broker");
+	ret = kb_owner_file_read(owner->store, &file);
+	if (ret == -ENOENT)
+		ret = claim(owner, &file);
+	if (ret)
+		return ret;
+	if (strcmp(file.origin, broker->origin))
+		return kb_store_fail(0, "its owner is the broker or cluster %s",
+				     kb_disarm(file.origin));
+	if (strcmp(file.token, token_of(broker)))
+		return kb_store_fail(0, "a copy of this broker has taken it over, or %s",
+				     KB_CONFIG_TIER_OWNER " was changed");
+	snprintf(owner->term, sizeof(owner->term), "%s/%s", file.origin, file.token);
+	ret = broker->token[0] ? 1 : take_first_token(owner);
+	return ret > 0 ? check_marks(owner, renew) : ret;
+}
+
+static void note_result(struct kb_tier_owner *owner, int result)
+{
+	const char *place = owner->store->location;
+	bool is_news = result != owner->result || strcmp(owner->cause, kb_store_error());
+
+	owner->result = result;
+	snprintf(owner->cause, sizeof(owner->cause), "%s", result > 0 ? "" : kb_store_error());
+	if (owner->passive)
+		return;
+	if (result > 0 && owner->denied)
+		kb_remark("this broker now owns %s", place);
+	else if (result == -ENOMEDIUM && is_news)
+		kb_warn("%s", owner->cause);
+	else if (!result && is_news)
+		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
+			place, owner->cause);
+	if (result >= 0 || result == -ENOMEDIUM)
+		owner->denied = result <= 0;
+}
+
+static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
+{
+	struct kb_broker_view broker;
+	int err = kb_broker_view_load(&owner->nl, &broker);
+
+	if (err)
+		return err;
+	if (strcmp(broker.token, owner->broker.token) ||
+	    strcmp(broker.origin, owner->broker.origin) ||
+	    strcmp(broker.directory_id, owner->broker.directory_id)) {
+		owner->verified_ms = NEVER;
+		owner->renewed_ms = NEVER;
+	}
+	owner->broker = broker;
+	owner->looked_ms = now;
+	return 0;
+}
+
+static int check(struct kb_tier_owner *owner, enum kb_tier_intent intent)
+{
+	/* This clock goes on while the machine is suspended. */
+	int64_t now = kt_clock_ns(CLOCK_BOOTTIME) / 1000000, limit;
+	int err = now - owner->looked_ms < BROKER_MS ? 0 : look_at_broker(owner, now);
+	bool renew = owner->renewed_ms == NEVER ||
+		     (intent != KB_TIER_TO_LOOK && now - owner->renewed_ms >= RENEW_MS);
+
+	if (err)
+		return err;
+	renew &= !owner->passive;
+	limit = owner->result < 0 ? RETRY_MS : !owner->result ? valid_ms[KB_TIER_TO_LOOK] :
+		renew ? 0 : valid_ms[intent];
+	if (now - owner->verified_ms >= limit) {
+		/* A copy of a node that the cluster refuses must not touch the original's mark. */
+		err = kb_broker_view_check_touch(&owner->broker);
+		if (err)
+			return err;
+		note_result(owner, verify(owner, renew));
+		owner->verified_ms = now;
+		if (renew && owner->result > 0)
+			owner->renewed_ms = now;
+	}
+	return owner->result > 0 ? 1 : kb_store_fail(owner->result, "%s", owner->cause);
+}
+
+int kb_tier_owner_term(struct kb_tier_owner *owner, enum kb_tier_intent intent,
+		       char term[KB_TIER_TERM_SIZE])
+{
+	int ret;
+
+	pthread_mutex_lock(&owner->mutex);
+	ret = check(owner, intent);
+	strcpy(term, owner->term);
+	pthread_mutex_unlock(&owner->mutex);
+	return ret;
+}
+
+int kb_tier_owner_check(struct kb_tier_owner *owner, enum kb_tier_intent intent)
+{
+	char term[KB_TIER_TERM_SIZE];
+
+	return kb_tier_owner_term(owner, intent, term);
+}
