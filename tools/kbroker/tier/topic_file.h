@@ -13,6 +13,9 @@
 #include "tier/owner.h"
 #include "transfer/catalog.h"
 
+#define KB_TOPIC_FILE_NAME	"topic"
+#define KB_TOMBSTONE_NAME	"gone"
+
 /**
  * struct kb_topic_file - the file "topic"
  * @topic: the topic that last used the folder, with only the configs that it sets. Its user and
@@ -27,19 +30,18 @@ struct kb_topic_file {
 /** kb_topic_file_read() - free @file afterwards, also after an error */
 int kb_topic_file_read(struct kb_store *store, const char *tier_id, struct kb_topic_file *file);
 void kb_topic_file_free(struct kb_topic_file *file);
-/** kb_topic_file_text() - the contents of the file, to be freed */
-char *kb_topic_file_text(const struct kb_topic *topic, const char *term);
-/** kb_topic_file_write() - write @text, unless the file has it already */
-int kb_topic_file_write(struct kb_store *store, const char *tier_id, const char *text);
+/** kb_topic_file_write() - describe @topic, unless the file does so already */
+int kb_topic_file_write(struct kb_store *store, const char *tier_id, const struct kb_topic *topic,
+			const char *term);
 int kb_topic_file_remove(struct kb_store *store, const char *tier_id);
 
 /**
  * struct kb_tombstone - the file "gone"
- * @since_ms: when the folder was found to be unused
+ * @until_ms: the time until which the folder is left alone
  * @freeing: its objects are being deleted, so no topic should be attached to it
  */
 struct kb_tombstone {
-	int64_t since_ms;
+	int64_t until_ms;
 	bool freeing;
 };
 
@@ -51,8 +53,8 @@ int kb_tombstone_remove(struct kb_store *store, const char *tier_id);
 /**
  * struct kb_topic_folder - a topic's folder
  * @id: its name, the tier id
- * @partitions: one more than the highest partition that has keys in it
- * @objects: the number of those keys
+ * @partitions: one more than the highest partition that has an object or a marker in it
+ * @objects: the number of its objects
  * @bytes: their size
  */
 struct kb_topic_folder {
@@ -71,5 +73,7 @@ struct kb_topic_folders {
 /** kb_topic_folders_list() - list all keys of all tiers; free @folders also after an error */
 int kb_topic_folders_list(struct kb_store *store, struct kb_topic_folders *folders);
 void kb_topic_folders_free(struct kb_topic_folders *folders);
+/** kb_topic_folders_add() - return the folder @tier_id, after adding it if the list lacks it */
+struct kb_topic_folder *kb_topic_folders_add(struct kb_topic_folders *folders, const char *tier_id);
 
 #endif /* KBROKER_TOOL_TIER_TOPIC_FILE_H */
