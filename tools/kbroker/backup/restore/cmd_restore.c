@@ -12,8 +12,6 @@
 #include "backup/ledger/original.h"
 #include "backup/restore/restoring.h"
 #include "backup/workers.h"
-#include "host/mounts.h"
-#include "host/unit.h"
 #include "kernel/device.h"
 #include "kernel/objects.h"
 #include "node/rights.h"
@@ -41,16 +39,6 @@ static const struct kb_opt restore_opts[] = {
 	{ 0 }
 };
 
-static const char *state_word(const struct kb_restore_target *target)
-{
-	static const char *const words[] = {
-		[KB_TARGET_NEW] = "new", [KB_TARGET_BEGUN] = "unfinished", [KB_TARGET_THERE] = "present",
-		[KB_TARGET_RESTORED] = "restored",
-	};
-
-	return words[target->state];
-}
-
 static int print_json(const struct kb_restoring *r)
 {
 	struct kb_json js;
@@ -68,7 +56,9 @@ static int print_json(const struct kb_restoring *r)
 		kb_json_object(&js, NULL);
 		kb_json_string(&js, "name", target->name);
 		kb_json_string(&js, "from", target->saved->topic.name);
-		kb_json_string(&js, "state", state_word(target));
+		kb_json_string(&js, "state", kb_target_state_word(target));
+		if (target->attaches)
+			kb_json_bool(&js, "attached", true);
 		kb_json_s64(&js, "records", target->records);
 		kb_json_u64(&js, "skipped_objects", target->skipped);
 		kb_json_array(&js, "ends");
@@ -110,25 +100,10 @@ static int print_text(const struct kb_restoring *r)
 		kb_table_cell(tab, "%s", target->name);
 		kb_table_cell(tab, "%" PRId32, target->saved->topic.partitions);
 		kb_table_cell(tab, "%" PRId64, target->records);
-		kb_table_cell(tab, "%s%s", state_word(target), target->skipped ? " with gaps" : "");
+		kb_table_cell(tab, "%s%s", kb_target_state_word(target),
+			      target->skipped ? " with gaps" : "");
 	}
 	return kb_table_print(tab);
-}
-
-static int create_topics(struct kb_restoring *r)
-{
-	size_t i;
-
-	for (i = 0; i < r->count; i++) {
-		if (r->targets[i].state != KB_TARGET_NEW)
-			continue;
-		if (kb_interrupted())
-			return kb_archive_refuse(-EINTR);
-		if (kb_restore_create(r, &r->targets[i]))
-			return KB_REFUSED;
-		r->targets[i].state = KB_TARGET_BEGUN;
-	}
-	return KB_OK;
 }
 
 static bool is_ready(const struct kb_restore_target *target)
@@ -195,7 +170,8 @@ static int restore(struct kb_restoring *r)
 
 	ret = kb_restore_access(r, change);
 	if (ret == KB_OK)
-		ret = change ? kb_restore_broker(r) ?: create_topics(r) ?: kb_restore_records(r) ?: finish_topics(r) :
+		ret = change ? kb_restore_broker(r) ?: kb_restore_create_topics(r) ?:
+		      kb_restore_await_tiers(r) ?: kb_restore_records(r) ?: finish_topics(r) :
 		      kb_restore_groups(r, false);
 	if (ret == KB_OK && change && brings_rights(r))
 		kb_rights_confirm(&r->nl);
@@ -228,40 +204,14 @@ static int read_options(struct kb_restoring *r, int argc, char **argv)
 		return KB_USAGE;
 	r->whole = argc == 1 && !kb_opt_has("as") && !kb_opt_has("prefix");
 	return kb_choice_check_excluded() ?: kb_check_configs() ?: kb_workers_jobs(&r->jobs) ?:
+	       kb_restore_check_tier_options() ?:
 	       kb_opt_s64("replication-factor", 1, KBROKER_REPLICAS_MAX, &r->replicas) ?:
 	       until ? kb_parse_time("--until", until, &r->until) : KB_OK;
 }
 
-static int check_devices(struct kb_restoring *r)
-{
-	r->root = kb_device_root();
-	if (kb_mounted(kb_broker_name(), NULL))
-		return KB_OK;
-	return kb_fail(ENOENT, kb_start_hint(KB_HINT_START),
-		       "the devices of broker %s are not mounted on %s", kb_broker_name(), r->root);
-}
-
-static void release(struct kb_restoring *r)
-{
-	while (r->count--) {
-		free(r->targets[r->count].name);
-		free(r->targets[r->count].source);
-		free(r->targets[r->count].ends);
-		kb_config_list_free(&r->targets[r->count].configs);
-	}
-	free(r->targets);
-	free(r->choice.patterns);
-	free(r->root);
-	kb_config_list_free(&r->configs);
-	kb_manifest_free(&r->manifest);
-	kb_catalog_free(&r->catalog);
-	kb_broker_info_free(&r->broker_info);
-	kb_nl_close(&r->nl);
-}
-
 static int run_restore(int argc, char **argv)
 {
-	struct kb_restoring r = { .until = KB_UNTIL_NONE };
+	struct kb_restoring r = { .listings = KB_LISTINGS_INIT, .until = KB_UNTIL_NONE };
 	struct kb_lock *lock = NULL;
 	int ret;
 
@@ -270,12 +220,11 @@ static int run_restore(int argc, char **argv)
 	if (ret == KB_OK) {
 		if (!kb_opt_has("dry-run"))
 			ret = kb_lock_take(r.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&r.archive);
-		ret = ret ?: kb_nl_open(&r.nl) ?: kb_broker_info_load(&r.nl, &r.broker_info) ?: check_devices(&r) ?:
-		      kb_restore_plan(&r) ?: restore(&r);
+		ret = ret ?: kb_restore_open_broker(&r) ?: kb_restore_plan(&r) ?: restore(&r);
 		kb_lock_release(lock);
 		kb_archive_close(&r.archive);
 	}
-	release(&r);
+	kb_restore_release(&r);
 	return ret;
 }
 

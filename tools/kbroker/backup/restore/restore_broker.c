@@ -59,6 +59,9 @@ static void choose_configs(struct kb_restoring *r)
 		if (!now || !strcmp(now->value, then->value) ||
 		    (!strcmp(then->name, KB_AUTHORIZER) && kb_restore_leaves_out("acls")))
 			continue;
+		/* Only "kbroker tier own" makes a broker the owner of a tier. */
+		if (!strcmp(then->name, KB_CONFIG_TIER_TOKEN))
+			continue;
 		if (now->is_default && !shared && !is_local(then->name))
 			kb_config_list_put(&r->configs, then->name, then->value, false);
 		else

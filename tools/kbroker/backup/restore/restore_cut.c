@@ -150,10 +150,10 @@ static int take_sample(void *arg, const struct kbr_batch *batch, const struct kb
 	return 0;
 }
 
-/* The last record of the backup from @from up to @to. One in a lost object counts as none. */
-static int sample_backup(struct reading *in, int64_t from, int64_t to, struct sample *sample)
+/* The last record of @part from @from up to @to. One in a lost object counts as none. */
+static int sample_backup(struct reading *in, const struct kb_saved_partition *part, int64_t from,
+			 int64_t to, struct sample *sample)
 {
-	const struct kb_saved_partition *part = &in->saved->parts[in->index];
 	size_t i = part->count;
 	int err = 0;
 
@@ -162,6 +162,20 @@ static int sample_backup(struct reading *in, int64_t from, int64_t to, struct sa
 		if (part->runs[i].records && part->runs[i].first < to && part->runs[i].end > from)
 			err = walk_run(in, &part->runs[i], from, to, take_sample, sample);
 	return !err || kb_run_is_lost(in->r->archive.store, err) ? KB_OK : kb_archive_refuse(err);
+}
+
+int kb_restore_same_end(struct kb_restoring *r, const struct kb_saved_topic *saved, int32_t index,
+			const struct kb_saved_partition *other, bool *same)
+{
+	struct reading in = { r, saved, index };
+	struct sample a, b;
+	int ret = sample_backup(&in, &saved->parts[index], other->start, other->end, &a) ?:
+		  sample_backup(&in, other, other->start, other->end, &b);
+
+	if (ret == KB_OK && a.offset >= 0 && b.offset >= 0)
+		*same = a.offset == b.offset && !memcmp(a.digest, b.digest, sizeof(a.digest));
+	free(in.buffer.data);
+	return ret;
 }
 
 /* Returns 1 if the log has that record, -1 if it has another one at its offset, and 0 if it has none. */
@@ -193,7 +207,8 @@ static int compare_partition(struct reading *in, int fd, struct kb_restore_targe
 	target->beyond |= at.log_end > end;
 	if (at.log_start > part->start)
 		target->deleted += (at.log_start < end ? at.log_start : end) - part->start;
-	if (sample_backup(in, part->start, end, &last) || sample_backup(in, end, end + 1, &next))
+	if (sample_backup(in, part, part->start, end, &last) ||
+	    sample_backup(in, part, end, end + 1, &next))
 		return KB_REFUSED;
 	/* A topic that has the record at which --until cuts was not restored with it. */
 	if (at.log_end == end || find_sample(in, fd, &next) <= 0)

@@ -211,7 +211,9 @@ static int load_manifest(struct kb_restoring *r, size_t index)
 		return kb_fail(ENOENT, HINT_TOPICS, "backup %s has no topic that matches '%s'", manifest->id, pattern);
 	for (i = 0; i < manifest->count; i++)
 		if (kb_choice_has(&r->choice, manifest->topics[i].topic.name) &&
-		    kb_topic_unfold(r->archive.store, &manifest->topics[i], r->jobs))
+		    (kb_topic_unfold(r->archive.store, &manifest->topics[i], r->jobs) ||
+		     kb_topic_add_tier(&r->listings, r->archive.store, &manifest->topics[i],
+				       r->jobs)))
 			return KB_REFUSED;
 	return KB_OK;
 }
@@ -232,18 +234,6 @@ static int load_backup(struct kb_restoring *r)
 }
 
 /* ---- the topics ---- */
-
-static int load_catalog(struct kb_restoring *r)
-{
-	size_t i;
-
-	if (kb_catalog_load(&r->nl, &r->catalog))
-		return KB_REFUSED;
-	for (i = 0; i < r->catalog.count; i++)
-		if (kb_topic_load_configs(&r->nl, &r->catalog.list[i]))
-			return KB_REFUSED;
-	return KB_OK;
-}
 
 static int choose_targets(struct kb_restoring *r)
 {
@@ -345,7 +335,7 @@ static void name_what_lacks(struct kb_restoring *r)
 
 int kb_restore_plan(struct kb_restoring *r)
 {
-	int ret = load_catalog(r) ?: load_backup(r) ?: choose_targets(r);
+	int ret = kb_restore_load_catalog(r) ?: load_backup(r) ?: choose_targets(r);
 	bool refused = false;
 	size_t i;
 
@@ -359,7 +349,7 @@ int kb_restore_plan(struct kb_restoring *r)
 			refused = true;
 	}
 	ret = ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r) ?:
-	      kb_restore_plan_broker(r);
+	      kb_restore_plan_broker(r) ?: kb_restore_plan_tiers(r);
 	if (ret == KB_OK)
 		name_what_lacks(r);
 	return ret;

@@ -48,6 +48,9 @@ static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_tar
 		return config->is_default || target->replicas != target->saved->topic.replication_factor;
 	if (!strcmp(config->name, KB_CONFIG_MIRROR))
 		return !*config->value || strcmp(target->name, target->saved->topic.name) || r->until != KB_UNTIL_NONE;
+	/* Only a topic that is attached gets its tier id (restore_tier.c). */
+	if (!strcmp(config->name, KB_CONFIG_TIER_ID))
+		return true;
 	/* It has no effect, and older versions had another default. */
 	if (!strcmp(config->name, "remote.copy.lag.bytes"))
 		return config->is_default;
@@ -126,7 +129,9 @@ bool kb_restore_same_configs(const struct kb_restore_target *target, const struc
 		const struct kb_config *wanted = &target->configs.list[i];
 		const struct kb_config *has = kb_config_list_find(&there->configs, wanted->name);
 
-		if (wanted->value && has && !kb_config_same(wanted->value, has->value))
+		/* A broker without remote storage has restored it as an ordinary topic. */
+		if (wanted->value && has && !kb_config_same(wanted->value, has->value) &&
+		    strcmp(wanted->name, KB_CONFIG_TIER_ENABLE))
 			return false;
 	}
 	return there->partitions == target->saved->topic.partitions && there->mode == target->saved->topic.mode &&

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/format/batches.h"
 #include "backup/format/tree.h"
 #include "backup/restore/restoring.h"
 #include "codec/batch.h"
@@ -18,7 +19,8 @@ static bool begins_before(const struct kb_saved_partition *part, int64_t until)
 
 	for (i = 0; i < part->count && !part->runs[i].records; i++)
 		;
-	return i < part->count && part->runs[i].oldest < until;
+	/* A tier does not tell the time of its first record. */
+	return i < part->count && (part->runs[i].tier || part->runs[i].oldest < until);
 }
 
 /* Whether the log was cut and written again between the two backups, as far as the objects can be read */
@@ -27,10 +29,10 @@ static bool was_replaced(const struct kb_tree *next, const struct kb_saved_parti
 	const struct kb_saved_partition *later = &next->saved->parts[next->index];
 	size_t i = kb_partition_find_run(later, part->last_batch), at;
 	struct kb_buffer buffer = { 0 };
-	uint8_t digest[KB_DIGEST_LEN] = { 0 };
 	const struct kb_run *run;
 	struct kbr_batch batch;
 	char key[KB_KEY_SIZE];
+	bool same = false;
 	int err;
 
 	if (!part->count || part->last_batch < later->start)
@@ -38,16 +40,16 @@ static bool was_replaced(const struct kb_tree *next, const struct kb_saved_parti
 	if (i == later->count)
 		return true;
 	run = &later->runs[i];
-	if (!memcmp(run->digest, part->runs[part->count - 1].digest, sizeof(digest)))
+	if (!memcmp(run->digest, part->runs[part->count - 1].digest, KB_DIGEST_LEN))
 		return false;
 	err = kb_run_read(next->store, kb_run_key(next->saved, next->index, run, key), run, &buffer);
 	for (at = 0; !err && at < run->bytes; at += batch.size) {
 		kbr_batch_decode(&batch, buffer.data + at, run->bytes - at);
 		if (batch.base_offset == part->last_batch)
-			kb_digest(buffer.data + at, KBR_BATCH_HEADER_LEN, digest);
+			same = kb_header_has_digest(buffer.data + at, part->last_header);
 	}
 	free(buffer.data);
-	return !err && memcmp(digest, part->last_header, sizeof(digest));
+	return !err && !same;
 }
 
 static bool ends_before(const struct kb_saved_partition *part, int64_t until)
@@ -208,7 +210,8 @@ static int take_next(struct kb_restoring *r, size_t index, bool first)
 
 		if (!kb_choice_has(&r->choice, later->topic.name))
 			continue;
-		ret = kb_topic_unfold(r->archive.store, later, r->jobs);
+		ret = kb_topic_unfold(r->archive.store, later, r->jobs) ?:
+		      kb_topic_add_tier(&r->listings, r->archive.store, later, r->jobs);
 		if (saved && !memcmp(saved->topic.id, later->topic.id, sizeof(saved->topic.id)))
 			continue_topic(r, saved, later);
 		else if (first)

@@ -12,6 +12,7 @@
 
 #include "backup/broker_info.h"
 #include "backup/history.h"
+#include "backup/tiered.h"
 #include "kbroker.h"
 
 #define KB_AUTHORIZER	"authorizer.class.name"
@@ -32,6 +33,7 @@ enum kb_target_state {
  * @replicas: its replication factor; 0: the broker's default
  * @configs: its final configs; a value of NULL is the broker's default
  * @ends: the offset at which each partition ends
+ * @attaches: NULL unless it is attached to its tier; then whether each partition has objects there
  * @records: number of records to restore
  * @beyond: an existing topic ends later than @ends
  * @deleted: offsets before @ends that an existing topic has deleted since
@@ -46,6 +48,7 @@ struct kb_restore_target {
 	int32_t replicas;
 	struct kb_config_list configs;
 	int64_t *ends;
+	bool *attaches;
 	int64_t records;
 	bool beyond;
 	int64_t deleted;
@@ -60,6 +63,7 @@ struct kb_restore_target {
  * @catalog: the broker's topics before the restore; configs are loaded only for topics with an unfinished restore
  * @root: directory of its devices
  * @archive: the store
+ * @listings: the tiers in the store
  * @manifest: the backup
  * @choice: the topics of the command line
  * @until: --until, or KB_UNTIL_NONE
@@ -79,6 +83,7 @@ struct kb_restoring {
 	struct kb_catalog catalog;
 	char *root;
 	struct kb_archive archive;
+	struct kb_listings listings;
 	struct kb_manifest manifest;
 	struct kb_choice choice;
 	int64_t until;
@@ -97,6 +102,16 @@ static inline bool kb_target_unfinished(const struct kb_restore_target *target)
 {
 	return target->state == KB_TARGET_NEW || target->state == KB_TARGET_BEGUN;
 }
+
+/* restoring.c */
+/** kb_restore_open_broker() - connect to the broker, whose devices must be mounted */
+int kb_restore_open_broker(struct kb_restoring *r);
+/** kb_restore_load_catalog() - load the broker's topics with their configs */
+int kb_restore_load_catalog(struct kb_restoring *r);
+int kb_restore_create_topics(struct kb_restoring *r);
+/** kb_restore_release() - free all but the archive */
+void kb_restore_release(struct kb_restoring *r);
+const char *kb_target_state_word(const struct kb_restore_target *target);
 
 /* restore_plan.c: choose the backup and the targets, and refuse what cannot work; changes nothing */
 int kb_restore_plan(struct kb_restoring *r);
@@ -135,6 +150,24 @@ int kb_restore_find_ends(struct kb_restoring *r, struct kb_restore_target *targe
  */
 int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target, const struct kb_topic *there,
 		       int *verdict);
+
+/**
+ * kb_restore_same_end() - compare the last record of @other with that of a partition of @saved
+ * @same: set to false if both have a record among the offsets of @other, and the last ones differ
+ */
+int kb_restore_same_end(struct kb_restoring *r, const struct kb_saved_topic *saved, int32_t index,
+			const struct kb_saved_partition *other, bool *same);
+
+/* restore_tier.c */
+int kb_restore_check_tier_options(void);
+/** kb_restore_plan_tiers() - choose which topics stay tiered, and which of those are attached */
+int kb_restore_plan_tiers(struct kb_restoring *r);
+/** kb_restore_take_tier() - plan to attach @target to the tier @id, and name what that lacks */
+int kb_restore_take_tier(struct kb_restoring *r, struct kb_restore_target *target, const char *id);
+/** kb_restore_tier_user() - the broker's topic that has the tier id @id, or NULL */
+const struct kb_topic *kb_restore_tier_user(const struct kb_restoring *r, const char *id);
+/** kb_restore_await_tiers() - wait until the topics are attached, and raise their ends */
+int kb_restore_await_tiers(struct kb_restoring *r);
 
 /* restore_topic.c */
 /** kb_restore_choose_configs() - choose @target's replication factor and configs from the backup and the options */
