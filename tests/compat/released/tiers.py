@@ -1,0 +1,52 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The backups and prunes of released versions leave a tier in their place alone."""
+import pathlib
+import subprocess
+
+from backup_lib import PLACE, manifests, objects as copies
+from device_lib import kbroker, topic
+from tap import equal
+from tier_lib import both_tiers, fill, lines, objects, run
+from versions import VERSIONS, built
+
+# Earlier versions have no backups.
+FIRST = 3
+
+
+def released(version, *argv):
+    done = subprocess.run((f"{built(version)}/tools/kbroker", *argv), capture_output=True,
+                          text=True, check=False)
+    if done.returncode:
+        raise RuntimeError(f"version {version}, {' '.join(argv)}: {done.stderr}")
+
+
+def stored():
+    return {path: pathlib.Path(path).read_bytes() for path in objects()}
+
+
+def dumped():
+    return kbroker("log", "dump", PLACE, "--topic", "t", "--format", r"%s\n").encode()
+
+
+def main(_):
+    both_tiers("t", 200, 50)
+    topic("plain")
+    before = stored()
+    for version in (each for each in VERSIONS if int(each) >= FIRST):
+        fill("plain", 10)
+        kbroker("backup", PLACE)
+        released(version, "backup", "verify", PLACE)
+        released(version, "backup", "prune", PLACE, "--keep", "1")
+        equal(f"the prune of version {version} leaves a backup whole that refers to the tier",
+              dumped(), lines(0, 250))
+        released(version, "backup", PLACE)
+        released(version, "backup", "prune", PLACE, "--keep", "1")
+        equal("its own backup has the records of both tiers", dumped(), lines(0, 250))
+        for path in manifests():
+            released(version, "backup", "prune", PLACE, "--backup", pathlib.Path(path).stem)
+        equal("it removes all backups and their objects", (manifests(), copies()), ([], []))
+        equal("but nothing of the tier", stored(), before)
+
+
+run(main)
