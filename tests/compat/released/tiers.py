@@ -3,12 +3,15 @@
 """The backups and prunes of released versions leave a tier in their place alone."""
 import pathlib
 import subprocess
+import sys
 
 from backup_lib import PLACE, manifests, objects as copies
 from device_lib import kbroker, topic
 from tap import equal
-from tier_lib import both_tiers, fill, lines, objects, run
-from versions import VERSIONS, built
+from versions import TOP, VERSIONS, built
+
+sys.path.append(str(TOP / "tests/system/tier"))
+from tier_lib import both_tiers, fill, lines, objects, run  # noqa: E402
 
 # Earlier versions have no backups.
 FIRST = 3

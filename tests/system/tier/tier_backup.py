@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A backup into the place of the tier refers to it, and one into another place is complete."""
-import contextlib
+import glob
 import os
 import shutil
 
@@ -53,7 +53,8 @@ def refers(name):
     equal("log dump prints both parts", dumped(name), lines(0, 250))
     fill(name, 10)
     ends_with("the next backup continues it", 0, ("backup", PLACE, "--topic", name), "260 records")
-    equal("with only the new records", [extent(path) for path in copies()], [(200, 250), (250, 260)])
+    equal("with only the new records", [extent(path) for path in copies()],
+          [(200, 250), (250, 260)])
     ends_with("verify finds both whole", 0, ("backup", "verify", PLACE), "whole")
     full = saved_partition(save(name, "--full"))
     equal("--full copies the tier's records too", (full["tier"]["end"], full["end"]), (0, 260))
@@ -109,19 +110,17 @@ def aborted(name):
 def keeps(name):
     tiered(name)
     offload(name, 100)
-    save(name)
+    older = save(name)
     offload(name, 100, 100)
     trim(name, 100)
     newer = save(name)
     trim(name, 200)
-    wait_for(lambda: any("-" + "200".zfill(20) + "-" in path or "-200-" in path
-                         for path in os.listdir(f"{folder(name)}/0") if path.endswith(".start")))
+    wait_for(lambda: glob.glob(f"{folder(name)}/0/*-{200:020}-*.start"))
     equal("the tier keeps deleted records for a backup", first_stored(name), 0)
     kbroker("restore", PLACE, name, "--as", "deleted", "--backup", newer["id"])
     equal("which restores them", (offsets("deleted").log_start, cat(device("deleted"))),
           (100, lines(100, 300)))
-    older = manifests()[-2].rpartition("/")[2].removesuffix(".jsonl")
-    kbroker("backup", "prune", PLACE, "--backup", older)
+    kbroker("backup", "prune", PLACE, "--backup", older["id"])
     trim(name, 210)
     wait_for(lambda: first_stored(name) != 0)
     equal("a prune frees only what no other backup has", first_stored(name), 100)
@@ -177,8 +176,7 @@ def main(_):
     try:
         each_part(refers, damaged, copied, aborted, keeps, elsewhere, history)
     finally:
-        with contextlib.suppress(FileNotFoundError):
-            shutil.rmtree(OTHER)
+        shutil.rmtree(OTHER, ignore_errors=True)
 
 
 run(main)

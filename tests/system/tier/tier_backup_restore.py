@@ -74,7 +74,8 @@ def whole(service):
           [shape("tail"), shape("ahead"), shape("ahead", 1)],
           [(30, 200, 250), (30, 300, 300), (0, 20, 20)])
     equal("the whole saved range can be read",
-          [cat(device("tail")), cat(device("ahead")), cat(device("ahead", 1)), cat(device("plain"))],
+          [cat(device("tail")), cat(device("ahead")), cat(device("ahead", 1)),
+           cat(device("plain"))],
           [lines(30, 250), lines(30, 300), lines(0, 20), lines(0, 10)])
     ends_with("another run finds the topics", 0, ("restore", PLACE), "present")
     in_state("tail", "not-owner")
