@@ -16,6 +16,16 @@
 
 static __thread char first_error[1024];
 static __thread int first_errno;
+static __thread bool muted;
+
+void kb_errors_mute(bool mute)
+{
+	muted = mute;
+	if (mute) {
+		first_error[0] = '\0';
+		first_errno = 0;
+	}
+}
 
 const char *kb_first_error(void)
 {
@@ -91,6 +101,11 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 		first_errno = err;
 		snprintf(first_error, sizeof(first_error), "%s%s%s", text, hint ? "; " : "",
 			 hint ?: "");
+	}
+	if (muted && !strcmp(kind, "error")) {
+		free(advice);
+		free(text);
+		return;
 	}
 	command_name(cmd, sizeof(cmd));
 	/* keep the order of output and errors */

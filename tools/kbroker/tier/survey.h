@@ -1,77 +1,60 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The tiers of a place, as the commands show and choose them. The functions return KB_OK, or
- * KB_USAGE or KB_REFUSED (reported).
+ * What the service asks the broker. The functions connect @nl if it is closed, print nothing, and
+ * return 0 or a negative errno.
  */
 #ifndef KBROKER_TOOL_TIER_SURVEY_H
 #define KBROKER_TOOL_TIER_SURVEY_H
 
-#include "tier/broker_view.h"
-#include "tier/topic_file.h"
+#include "tier/rules.h"
 
 /**
- * struct kb_surveyed - a tier
- * @folder: its folder
- * @file: its file "topic", unless @file_error is set
- * @file_error: 0, -ENOENT or -EBADMSG
- * @use: who needs it; KB_TIER_UNUSED without a broker
- * @user: that topic of the broker, or NULL
- * @name: the name of @user, or else that in @file; NULL if neither is known
- * @partitions: the number of its partitions
- * @freeing: it is being deleted
+ * struct kb_surveyed_topic - a topic
+ * @topic: its name and id
+ * @stamp: a hash of the configs that it and the broker set
+ * @tiered: it has remote.storage.enable
+ * @tier_id: its folder
+ * @rules: the effect of its configs
  */
-struct kb_surveyed {
-	const struct kb_topic_folder *folder;
-	struct kb_topic_file file;
-	int file_error;
-	enum kb_tier_use use;
-	const struct kb_topic *user;
-	const char *name;
-	int32_t partitions;
-	bool freeing;
+struct kb_surveyed_topic {
+	struct kb_topic topic;
+	uint64_t stamp;
+	bool tiered;
+	char tier_id[KB_TIER_ID_SIZE];
+	struct kb_tier_rules rules;
 };
 
 /**
- * struct kb_survey - a place; zero it to start
- * @store: the place
- * @has_broker: it is that of this machine's broker
- * @nl: connection to the module, if @has_broker
- * @topics: the topics of that broker
- * @owner: its owner's file, unless @owner_error is set
- * @owner_error: 0, -ENOENT or -EBADMSG
- * @folders: its folders, and empty ones for the broker's tiered topics that have none
- * @tiers: one for each folder, sorted by name
- * @count: number of @tiers
+ * struct kb_survey - the broker and its topics; zero it to start
+ * @running: the broker is neither starting nor stopping
+ * @location: its remote.log.storage.location, or NULL
+ * @stamp: a hash of its configs
+ * @topics: sorted by name
+ * @count: number of @topics
  */
 struct kb_survey {
-	struct kb_store *store;
-	bool has_broker;
-	struct kb_nl nl;
-	struct kb_topics_view topics;
-	struct kb_owner_file owner;
-	int owner_error;
-	struct kb_topic_folders folders;
-	struct kb_surveyed *tiers;
+	bool running;
+	char *location;
+	uint64_t stamp;
+	struct kb_surveyed_topic *topics;
 	size_t count;
 };
 
-/**
- * kb_survey_open() - open a place, and read its owner's file
- * @place: NULL for the broker's
- * @create: make the directory if there is none
- *
- * Close @survey also after an error.
- */
-int kb_survey_open(struct kb_survey *survey, const char *place, bool create);
-/** kb_survey_load() - list the tiers */
-int kb_survey_load(struct kb_survey *survey);
-void kb_survey_close(struct kb_survey *survey);
+/** kb_survey_broker() - renew all but the topics */
+int kb_survey_broker(struct kb_nl *nl, struct kb_survey *survey);
+/** kb_survey_topics() - renew the topics; only changed configs are read again */
+int kb_survey_topics(struct kb_nl *nl, struct kb_survey *survey);
+/** kb_survey_in_touch() - is the broker standalone, or does its controller keep it up to date? */
+bool kb_survey_in_touch(struct kb_nl *nl);
 
-/** kb_survey_check_choice() - check that each --topic is a pattern that chooses a tier */
-int kb_survey_check_choice(const struct kb_survey *survey);
-/** kb_survey_is_chosen() - is there no --topic, or one with this tier's name or id? */
-bool kb_survey_is_chosen(const struct kb_surveyed *tier);
-/** kb_survey_refuse() - report an error of the store; returns KB_REFUSED */
-int kb_survey_refuse(int err);
+typedef void (*kb_survey_visit)(void *arg, int32_t partition, const struct kb_tier_log *log);
+
+/** kb_survey_logs() - visit the tiered partitions of a topic that this broker leads */
+int kb_survey_logs(struct kb_nl *nl, const char *topic, kb_survey_visit visit, void *arg);
+/** kb_survey_log() - get one partition; -ENOENT if another topic has got the name of @topic */
+int kb_survey_log(struct kb_nl *nl, const struct kb_topic *topic, int32_t partition,
+		  struct kb_tier_log *log);
+/** kb_survey_open() - open the file of linux/kbroker_tier.h, and return its descriptor */
+int kb_survey_open(struct kb_nl *nl);
 
 #endif /* KBROKER_TOOL_TIER_SURVEY_H */

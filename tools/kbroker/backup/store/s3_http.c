@@ -5,6 +5,7 @@
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <nettle/base16.h>
 #include <nettle/base64.h>
 #include <nettle/md5.h>
@@ -219,6 +220,14 @@ static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_o
 	return kb_interrupted();
 }
 
+/* The service of tiered storage executes itself again, with connections open. */
+static int on_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)arg;
+	(void)purpose;
+	return fcntl(fd, F_SETFD, FD_CLOEXEC) ? CURL_SOCKOPT_ERROR : CURL_SOCKOPT_OK;
+}
+
 static bool add_header(struct curl_slist **list, const char *name, const char *value)
 {
 	char *line = kb_asprintf("%s: %s", name, value);
@@ -277,6 +286,7 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	SET(TIMEOUT, a->request->parting ? 2L : 0L);
 	SET(NOPROGRESS, (long)a->request->parting);
 	SET(XFERINFOFUNCTION, on_progress);
+	SET(SOCKOPTFUNCTION, on_socket);
 	SET(WRITEFUNCTION, on_write);
 	SET(WRITEDATA, a);
 	SET(ERRORBUFFER, a->response->cause);

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Listing a session's folder, and finding out how much of the log it has. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kbroker.h"
+#include "tier/session.h"
+
+static int list(struct kb_session *s)
+{
+	struct kb_tier_index index, old;
+	int err;
+
+	if (!s->listed)
+		s->folder.store = s->service->store;
+	err = kb_tier_index_load(&s->folder, &index);
+	if (!err) {
+		pthread_mutex_lock(&s->lock);
+		old = s->index;
+		s->index = index;
+		s->listed = true;
+		pthread_mutex_unlock(&s->lock);
+		index = old;
+	}
+	kb_tier_index_free(&index);
+	return err;
+}
+
+/* The offset to which the store raises the log start, or -1 */
+static int64_t stored_start(const struct kb_turn *turn, bool attaches, bool owns)
+{
+	const struct kb_tier_index *index = &turn->session->index;
+	const struct kb_tier_marker *marker = kb_tier_index_marker(index);
+
+	/* A restore may need records that only its backup has kept, and trims the log itself. */
+	if (marker && attaches)
+		return turn->rules.is_mirror ? marker->kept : marker->start;
+	if (marker)
+		return turn->log.start_unknown ? marker->start : marker->kept;
+	if (index->count)
+		return 0;
+	/* Nothing was ever uploaded, unless this is another broker's place. */
+	return turn->log.start_unknown && owns ? turn->log.local_start : -1;
+}
+
+static int settle_start(struct kb_turn *turn, bool owns)
+{
+	struct kb_session *s = turn->session;
+	int64_t attach_end = turn->log.end ? 0 : kb_tier_index_end(&s->index);
+	int64_t start = stored_start(turn, attach_end, owns);
+	int err;
+
+	/* A marker above the local start is from a log whose offsets are being used again. */
+	if (!attach_end && start > turn->log.local_start)
+		start = turn->log.local_start;
+	if (!attach_end && (start < 0 || (start <= turn->log.start && !turn->log.start_unknown)))
+		return 0;
+	pthread_mutex_lock(&s->lock);
+	err = kb_session_announce(s, start, attach_end);
+	pthread_mutex_unlock(&s->lock);
+	if (err == -ESTALE || err == -ENOENT || err == -EEXIST)
+		return KB_TURN_LATER;
+	if (err)
+		return kb_store_fail(err, "the broker refuses the offsets in the store: %s",
+				     strerror(-err));
+	return kb_turn_look(turn);
+}
+
+/**
+ * struct comparison - the argument of check_object()
+ * @turn: the turn
+ * @verified: the session has read back what it has written or found up to this offset
+ * @last: the last good object
+ */
+struct comparison {
+	struct kb_turn *turn;
+	int64_t verified;
+	struct kb_tier_object last;
+};
+
+static int check_object(void *arg, const struct kb_tier_object *object)
+{
+	struct comparison *c = arg;
+	struct kb_session *s = c->turn->session;
+	int ret = kb_turn_log_has(c->turn, object);
+
+	if (ret <= 0)
+		return ret;
+	if (object->end > c->verified || object->writer.epoch != s->epoch ||
+	    object->writer.generation < s->first_generation ||
+	    object->writer.generation > s->writer.generation) {
+		ret = kb_tier_object_read(&s->folder, object, &c->turn->buffer);
+		if (ret)
+			return kb_run_is_lost(s->folder.store, ret) ? 0 : ret;
+	}
+	c->last = *object;
+	return 1;
+}
+
+static int compare(struct kb_turn *turn, int term)
+{
+	struct kb_session *s = turn->session;
+	struct comparison c = { .turn = turn };
+	uint32_t highest = s->writer.generation;
+	int64_t end = turn->log.local_start;
+	int err = 0;
+
+	pthread_mutex_lock(&s->lock);
+	c.verified = s->end;
+	pthread_mutex_unlock(&s->lock);
+	if (term)
+		err = kb_tier_saved_end(&s->index, &turn->log, check_object, &c, &end);
+	if (!err)
+		err = kb_turn_look(turn);
+	if (err)
+		return err;
+	if (s->index.generation > highest)
+		highest = s->index.generation;
+	if (highest == UINT32_MAX)
+		return kb_store_fail(-EOVERFLOW, "its folder has a key of the last generation");
+	pthread_mutex_lock(&s->lock);
+	if (s->doubts == turn->doubts) {
+		s->writer = (struct kb_tier_writer) { highest + 1, s->epoch };
+		s->first_generation = s->first_generation ?: s->writer.generation;
+		s->term = term;
+		s->end = end;
+		s->last = c.last;
+		s->compared = true;
+		s->reload = false;
+		s->loaded_ms = kb_mono_ms();
+		kb_session_see(s, &s->log);
+	}
+	pthread_mutex_unlock(&s->lock);
+	return 0;
+}
+
+/*
+ * Readers can use a listing in any case. But only a place that is known to be the right one shows
+ * what is lost, and only a broker that is known to lead may choose a generation.
+ */
+int kb_turn_load(struct kb_turn *turn)
+{
+	struct kb_session *s = turn->session;
+	struct kb_tier_service *service = s->service;
+	int term, err, admitted = 0;
+
+	/* A reader that misses an object must not rely on an old look at the place. */
+	term = kb_tier_service_term(service, s->listed ? KB_TIER_TO_DELETE : KB_TIER_TO_WRITE);
+	if (term > 0 && turn->rules.conflict)
+		term = 0;
+	if (term > 0)
+		admitted = kb_janitor_admit(service->janitor, s->folder.id);
+	err = term < 0 ? term : admitted == -EAGAIN ? KB_TURN_LATER : admitted;
+	if (err) {
+		char *cause = kb_strdup(kb_store_error());
+
+		if (!s->listed && err != -ENOMEDIUM)
+			list(s);
+		kb_store_fail(err, "%s", cause);
+		free(cause);
+		return err;
+	}
+	err = list(s);
+	if (!err && !kb_survey_in_touch(turn->nl))
+		err = KB_TURN_LATER;
+	return err ?: kb_turn_look(turn) ?: settle_start(turn, term) ?: compare(turn, term);
+}

@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * The threads that answer the broker's jobs. The broker caches the answers, so each job reads its
+ * object from the store.
+ *
+ * The broker repeats a job at once after EAGAIN. A job that cannot be done is therefore parked,
+ * without a thread, until its session has loaded or the main thread comes round.
+ */
+#include <errno.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "backup/format/batches.h"
+#include "kbroker.h"
+#include "tier/session.h"
+
+/* Records count as lost only if the folder was listed so shortly before the job. */
+#define FRESH_MS	2000
+
+/**
+ * struct reading - a job in progress
+ * @service: the service
+ * @job: the job
+ * @began_ms: when it was taken
+ * @session: its partition
+ * @buffer: for one object
+ * @piece: the piece that is being read, or the hole that was met, up to the job's end
+ * @object: the object of that piece
+ * @answer: the result
+ * @parts: the answer, batches and a filler
+ * @filler: room for that
+ */
+struct reading {
+	struct kb_tier_service *service;
+	struct kbroker_tier_job job;
+	int64_t began_ms;
+	struct kb_session *session;
+	struct kb_buffer buffer;
+	struct kb_tier_piece piece;
+	struct kb_tier_object object;
+	struct kbroker_tier_answer answer;
+	struct iovec parts[3];
+	uint8_t filler[KB_TIER_FILLER_LEN];
+};
+
+static void park(struct kb_tier_service *service, uint64_t id, const struct kb_session *session)
+{
+	pthread_mutex_lock(&service->lock);
+	service->parked = kb_realloc(service->parked,
+				     (service->parked_count + 1) * sizeof(*service->parked));
+	service->parked[service->parked_count++] = (struct kb_parked_job) { id, session };
+	pthread_mutex_unlock(&service->lock);
+}
+
+void kb_tier_unpark(struct kb_tier_service *service, const struct kb_session *session)
+{
+	size_t left = 0, i;
+
+	pthread_mutex_lock(&service->lock);
+	for (i = 0; i < service->parked_count; i++) {
+		struct kb_parked_job job = service->parked[i];
+		struct kbroker_tier_answer answer = { .id = job.id, .error = EAGAIN };
+
+		if ((session && job.session != session) ||
+		    (write(service->fd, &answer, sizeof(answer)) < 0 && errno == ENOMEM))
+			service->parked[left++] = job;
+	}
+	service->parked_count = left;
+	pthread_mutex_unlock(&service->lock);
+}
+
+/* Chooses the piece that has @offset. Returns 0, -ENOENT for a hole, or -EAGAIN. */
+static int choose(struct reading *r, int64_t offset)
+{
+	const struct kb_session *s = r->session;
+	const struct kb_tier_index *index = &s->index;
+	size_t i = kb_tier_index_seek(index, offset);
+	int err = 0;
+
+	if (!s->listed)
+		return -EAGAIN;
+	if (i < index->piece_count && index->pieces[i].first <= offset) {
+		r->piece = index->pieces[i];
+		r->object = index->objects[r->piece.object];
+	} else {
+		r->piece.first = i ? index->pieces[i - 1].end : 0;
+		r->piece.end = i < index->piece_count ? index->pieces[i].first : r->job.end;
+		err = -ENOENT;
+	}
+	if (r->piece.end > r->job.end)
+		r->piece.end = r->job.end;
+	return err;
+}
+
+/* A listing can be outdated by a deletion or by a repair. Returns -EBADMSG or -EAGAIN. */
+static int confirm_loss(struct reading *r, bool is_hole)
+{
+	struct kb_session *s = r->session;
+
+	if (r->piece.end <= s->log.start || s->loaded_ms > r->began_ms)
+		return -EAGAIN;
+	if (!s->compared || r->began_ms - s->loaded_ms > FRESH_MS) {
+		s->reload = true;
+		kb_tier_schedule(s);
+		return -EAGAIN;
+	}
+	if (!is_hole && (s->damaged.end <= s->log.start || r->piece.first < s->damaged.first))
+		s->damaged = r->piece;
+	kb_session_report(s);
+	r->answer.first = r->piece.first > r->job.start ? r->piece.first : r->job.start;
+	r->answer.end = r->piece.end;
+	return -EBADMSG;
+}
+
+/* Reads the chosen object. Returns 0, -EBADMSG or -EAGAIN. */
+static int fetch(struct reading *r)
+{
+	struct kb_session *s = r->session;
+	int err = kb_tier_object_read(&s->folder, &r->object, &r->buffer);
+	bool lost = kb_run_is_lost(s->folder.store, err);
+
+	pthread_mutex_lock(&s->lock);
+	kb_session_note(s, KB_SESSION_READ, lost ? 0 : err);
+	if (lost) {
+		err = confirm_loss(r, false);
+	} else if (err) {
+		s->read_failed_ms = kb_mono_ms();
+		err = -EAGAIN;
+	} else if (r->piece.first < s->damaged.end && s->damaged.first < r->piece.end) {
+		s->damaged = (struct kb_tier_piece) { 0 };
+	}
+	pthread_mutex_unlock(&s->lock);
+	return err;
+}
+
+static int read_records(struct reading *r)
+{
+	struct kb_session *s = r->session;
+	struct kb_tier_clip clip;
+	struct kbr_batch batch;
+	uint8_t *data;
+	size_t at;
+	int err;
+
+	pthread_mutex_lock(&s->lock);
+	err = choose(r, r->job.key);
+	if (err == -ENOENT)
+		err = confirm_loss(r, true);
+	pthread_mutex_unlock(&s->lock);
+	err = err ?: fetch(r);
+	if (err)
+		return err;
+	clip = kb_tier_clip(r->buffer.data, r->object.bytes, r->piece.first, r->piece.end);
+	data = r->buffer.data + clip.at;
+	r->answer.first = r->piece.first;
+	r->answer.end = r->piece.end;
+	for (at = 0; at < clip.len; at += batch.size) {
+		kbr_batch_decode(&batch, data + at, clip.len - at);
+		kbr_batch_stamp(data + at, batch.base_offset, -1);
+		if (batch.base_offset < r->answer.first)
+			r->answer.first = batch.base_offset;
+	}
+	r->parts[1] = (struct iovec) { data, clip.len };
+	if (clip.end < r->piece.end) {
+		kb_tier_filler(r->filler, clip.end, r->piece.end);
+		kbr_batch_decode(&batch, r->filler, sizeof(r->filler));
+		kbr_batch_stamp(r->filler, batch.base_offset, -1);
+		r->parts[2] = (struct iovec) { r->filler, sizeof(r->filler) };
+	}
+	return 0;
+}
+
+static int take_record(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec)
+{
+	struct reading *r = arg;
+
+	(void)batch;
+	if (rec->timestamp < r->job.key)
+		return 0;
+	r->answer.first = rec->offset;
+	r->answer.timestamp = rec->timestamp;
+	return 1;
+}
+
+/* A lost range cannot have the record if a later object is older than the job's time. */
+static bool is_before_time(const struct reading *r)
+{
+	const struct kb_tier_index *index = &r->session->index;
+	size_t i = kb_tier_index_seek(index, r->piece.end);
+	int64_t newest_ms;
+
+	if (i == index->piece_count)
+		return false;
+	newest_ms = index->objects[index->pieces[i].object].newest_ms;
+	return newest_ms && newest_ms < r->job.key;
+}
+
+/* Chooses the first piece from *@offset on that may have the record. Returns 1 if there is none. */
+static int choose_by_time(struct reading *r, int64_t *offset)
+{
+	struct kb_session *s = r->session;
+	int err = 1;
+
+	pthread_mutex_lock(&s->lock);
+	for (; *offset < r->job.end; *offset = r->piece.end) {
+		err = choose(r, *offset);
+		if (err == -ENOENT && !is_before_time(r))
+			err = confirm_loss(r, true);
+		if (err ? err != -ENOENT : r->object.newest_ms >= r->job.key)
+			break;
+		err = 1;
+	}
+	pthread_mutex_unlock(&s->lock);
+	return err;
+}
+
+static int search_time(struct reading *r)
+{
+	int64_t offset = r->job.start;
+	int ret;
+
+	r->answer.first = -1;
+	r->answer.timestamp = -1;
+	while (!(ret = choose_by_time(r, &offset) ?: fetch(r))) {
+		ret = kb_batches_walk(r->buffer.data, r->object.bytes, offset, r->piece.end,
+				      take_record, r);
+		if (ret > 0)
+			break;
+		if (ret == -ENOMEM)
+			return -EAGAIN;
+		if (ret) {
+			r->answer.first = offset;
+			r->answer.end = r->piece.end;
+			return -EBADMSG;
+		}
+		offset = r->piece.end;
+	}
+	return ret < 0 ? ret : 0;
+}
+
+/* Returns whether the job has got its answer. */
+static bool answer(struct reading *r)
+{
+	struct kb_session *s = r->session;
+	int err = r->job.kind == KBROKER_TIER_TIME ? search_time(r) : read_records(r);
+
+	if (err == -EAGAIN)
+		return false;
+	r->answer.id = r->job.id;
+	r->answer.error = -err;
+	r->parts[0] = (struct iovec) { &r->answer, sizeof(r->answer) };
+	if (writev(r->service->fd, r->parts, ARRAY_SIZE(r->parts)) >= 0 || errno == ENOENT)
+		return true;
+	err = -errno;
+	pthread_mutex_lock(&s->lock);
+	kb_store_fail(err, "the broker refuses the records: %s", strerror(-err));
+	kb_session_note(s, KB_SESSION_READ, err);
+	s->read_failed_ms = kb_mono_ms();
+	pthread_mutex_unlock(&s->lock);
+	return false;
+}
+
+void *kb_tier_reader(void *arg)
+{
+	struct kb_tier_service *service = arg;
+
+	while (!kb_interrupted()) {
+		struct reading r = { .service = service };
+		ssize_t n = read(service->fd, &r.job, sizeof(r.job));
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n != sizeof(r.job))
+			break;
+		r.began_ms = kb_mono_ms();
+		r.session = kb_session_find(service, r.job.topic_id, (int32_t)r.job.partition);
+		r.buffer = kb_tier_buffer_borrow(service);
+		if (!r.session || r.session->epoch != r.job.leader_epoch || !answer(&r))
+			park(service, r.job.id, r.session);
+		kb_tier_buffer_return(service, r.buffer);
+		if (r.session)
+			kb_session_put(r.session);
+	}
+	kb_tier_service_end(service);
+	return NULL;
+}
