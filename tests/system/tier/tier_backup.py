@@ -11,8 +11,9 @@ from device_lib import kbroker
 from history_lib import trim
 from tap import equal, say
 from tier_client import cat
-from tier_lib import (alter, both_tiers, device, each_part, extent, fill, first_stored, folder,
-                      keep_local, lines, objects, offload, offloaded, offsets, run, tiered, until)
+from tier_lib import (Service, alter, both_tiers, device, each_part, extent, fill, first_stored,
+                      folder, keep_local, lines, objects, offload, offloaded, offsets, run, tiered,
+                      until)
 from waits import wait_for
 
 OTHER = f"{PLACE}.other"
@@ -107,6 +108,12 @@ def aborted(name):
           (cat(device("committed")), offsets("committed").log_end), (b"first\nlast\n", 6))
 
 
+def prune(*options):
+    """The service would notice it only after half an hour."""
+    kbroker("backup", "prune", PLACE, *options)
+    Service.all[0].restart()
+
+
 def keeps(name):
     tiered(name)
     offload(name, 100)
@@ -120,11 +127,10 @@ def keeps(name):
     kbroker("restore", PLACE, name, "--as", "deleted", "--backup", newer["id"])
     equal("which restores them", (offsets("deleted").log_start, cat(device("deleted"))),
           (100, lines(100, 300)))
-    kbroker("backup", "prune", PLACE, "--backup", older["id"])
-    trim(name, 210)
+    prune("--backup", older["id"])
     wait_for(lambda: first_stored(name) != 0)
     equal("a prune frees only what no other backup has", first_stored(name), 100)
-    kbroker("backup", "prune", PLACE, "--backup", newer["id"])
+    prune("--backup", newer["id"])
     trim(name, 300)
     wait_for(lambda: first_stored(name) is None)
 
@@ -164,9 +170,8 @@ def history(name):
     equal("in a place with a history, a backup copies the tier", part["tier"]["end"], 220)
     trim(name, 340)
     save(name)
-    kbroker("backup", "prune", PLACE, "--keep", "1")
-    trim(name, 350)
-    wait_for(lambda: first_stored(name) > 250)
+    prune("--keep", "1")
+    wait_for(lambda: first_stored(name) == 300)
     equal("and the history has all records, also those of earlier backups",
           kbroker(*consume).encode(), lines(0, 350))
     ends_with("it is whole", 0, ("backup", "verify", PLACE))

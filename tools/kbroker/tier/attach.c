@@ -53,6 +53,9 @@ static int load_candidate(struct kb_restoring *r, const char *id, struct candida
 	*candidate = (struct candidate) { .gone = err != -ENOENT };
 	strcpy(candidate->id, id);
 	err = kb_topic_file_read(store, id, &candidate->file);
+	if (!err && (candidate->file.topic.partitions > KBROKER_TOPIC_PARTITIONS_MAX ||
+		     kb_topic_name_problem(candidate->file.topic.name)))
+		err = kb_store_fail(-EBADMSG, "its description is not valid");
 	if (!err) {
 		all->count++;
 		return KB_OK;

@@ -117,20 +117,33 @@ static int compare_ends(struct kb_restoring *r, const struct kb_saved_topic *sav
 	return ret;
 }
 
-/* Sets *@why to the reason against attaching @saved to the tier @id, or to NULL. */
-static int find_obstacle(struct kb_restoring *r, const struct kb_saved_topic *saved, const char *id,
-			 const char **why)
+/* Sets *@why to a reason against attaching any topic to the tier @id, or to NULL. */
+static int check_tier(struct kb_restoring *r, const char *id, int32_t *partitions, const char **why)
 {
+	struct kb_store *store = r->archive.store;
 	struct kb_tombstone stone = { 0 };
+	struct kb_topic_file file;
+	int err = kb_topic_file_read(store, id, &file);
+
+	*partitions = err ? 0 : MIN(file.topic.partitions, KBROKER_TOPIC_PARTITIONS_MAX);
+	kb_topic_file_free(&file);
+	if (!err || kb_run_is_lost(store, err))
+		err = kb_tombstone_read(store, id, &stone);
+	*why = err == -ENOKEY || err == -EKEYREJECTED ? "its tier has another key" :
+	       kb_restore_tier_user(r, id) ? "another topic uses its tier" :
+	       !err && stone.freeing ? "its tier is being deleted" : NULL;
+	return err && !*why && !kb_run_is_lost(store, err) ? kb_archive_refuse(err) : KB_OK;
+}
+
+/* Sets *@why to a reason against attaching @saved, unless there is one already. */
+static int check_partitions(struct kb_restoring *r, const struct kb_saved_topic *saved,
+			    const char *id, const char **why)
+{
 	const struct kb_tier_index *index;
-	int err = kb_tombstone_read(r->archive.store, id, &stone);
 	bool same = true;
 	int32_t p;
+	int err;
 
-	if (err && !kb_run_is_lost(r->archive.store, err))
-		return kb_archive_refuse(err);
-	*why = kb_restore_tier_user(r, id) ? "another topic uses its tier" :
-	       !err && stone.freeing ? "its tier is being deleted" : NULL;
 	for (p = 0; p < saved->topic.partitions && !*why; p++) {
 		struct kb_tier_folder folder = folder_of(r, id, p);
 
@@ -175,16 +188,6 @@ static int add_partitions(struct kb_restoring *r, struct kb_restore_target *targ
 	return KB_OK;
 }
 
-static int count_partitions(struct kb_restoring *r, const char *id, int32_t *count)
-{
-	struct kb_topic_file file = { 0 };
-	int err = kb_topic_file_read(r->archive.store, id, &file);
-
-	*count = err ? 0 : file.topic.partitions;
-	kb_topic_file_free(&file);
-	return err && !kb_run_is_lost(r->archive.store, err) ? kb_archive_refuse(err) : KB_OK;
-}
-
 int kb_restore_take_tier(struct kb_restoring *r, struct kb_restore_target *target, const char *id)
 {
 	int32_t count = target->saved->topic.partitions, p;
@@ -226,7 +229,7 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 {
 	const char *known = saved_id(target->saved), *why;
 	char id[KB_TIER_ID_SIZE];
-	int32_t count;
+	int32_t count = 0;
 
 	if (!known || r->until != KB_UNTIL_NONE ||
 	    strcmp(target->name, target->saved->topic.name) ||
@@ -235,7 +238,7 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 	strcpy(id, known);
 	if (!kb_is_tier_place(r->archive.store, location))
 		why = "the broker's remote storage is in another place";
-	else if (find_obstacle(r, target->saved, id, &why))
+	else if (check_tier(r, id, &count, &why) || check_partitions(r, target->saved, id, &why))
 		return KB_REFUSED;
 	if (why) {
 		kb_remark("all records of topic %s are downloaded, because %s", target->name, why);
@@ -243,8 +246,7 @@ static int plan_new(struct kb_restoring *r, struct kb_restore_target *target, co
 	}
 	kb_remark("topic %s is attached to its tier, which can reach beyond the backup",
 		  target->name);
-	return count_partitions(r, id, &count) ?: add_partitions(r, target, id, count) ?:
-	       kb_restore_take_tier(r, target, id);
+	return add_partitions(r, target, id, count) ?: kb_restore_take_tier(r, target, id);
 }
 
 static void plan_untiered(struct kb_restore_target *target)
