@@ -37,6 +37,7 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]) != KBROKER_BROKER_STATE_RUNNING)
 		return;
+	broker->started_ms = kb_attr_u64(msg->attrs[KBROKER_A_BROKER_STARTED_MS]);
 	kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], broker->directory_id);
 	snprintf(broker->origin, sizeof(broker->origin), "%s",
 		 cluster ? kb_attr_text(cluster) : broker->directory_id);

@@ -20,6 +20,7 @@
  * @directory_id: the id of its directory
  * @dir: the path of that
  * @token: its remote.log.storage.owner, or ""
+ * @started_ms: when it has started
  * @deleted_retention_ms: its deleted.topic.retention.ms; negative for no limit
  * @clustered: it is a node of a cluster
  * @in_touch: it is standalone, or hears from its controller and has all topics
@@ -29,6 +30,7 @@ struct kb_broker_view {
 	char directory_id[24];
 	char dir[PATH_MAX];
 	char token[KB_TIER_NAME_SIZE];
+	int64_t started_ms;
 	int64_t deleted_retention_ms;
 	bool clustered;
 	bool in_touch;

@@ -248,8 +248,7 @@ static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
 	if (err)
 		return err;
 	if (strcmp(broker.token, owner->broker.token) ||
-	    strcmp(broker.origin, owner->broker.origin) ||
-	    strcmp(broker.directory_id, owner->broker.directory_id)) {
+	    broker.started_ms != owner->broker.started_ms) {
 		owner->verified_ms = NEVER;
 		owner->renewed_ms = NEVER;
 	}
