@@ -279,6 +279,7 @@ extern const struct kb_cmd kb_cmds_work[];
 extern const struct kb_cmd kb_cmds_mirror[];
 extern const struct kb_cmd kb_cmds_backup[];
 extern const struct kb_cmd kb_cmds_restore[];
+extern const struct kb_cmd kb_cmds_tier[];
 extern const struct kb_cmd kb_cmds_top[];
 extern const struct kb_cmd kb_cmds_web[];
 extern const struct kb_cmd kb_cmds_monitor[];

@@ -8,7 +8,7 @@
 const struct kb_help_group kb_object_groups[] = {
 	{ "Records", "produce consume work" },
 	{ "Topics and groups", "topic partition group transaction" },
-	{ "Run", "serve broker cluster listener mirror upgrade" },
+	{ "Run", "serve broker cluster listener mirror tier upgrade" },
 	{ "Security", "user acl oauth quota" },
 	{ "Monitor", "top web connection monitor bench selftest report" },
 	{ "Backup and repair", "backup restore log repair" },

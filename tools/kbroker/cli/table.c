@@ -39,6 +39,7 @@ const struct kb_object kb_objects[] = {
 	  kb_cmds_mirror },
 	{ "backup", "create, list, verify and prune backups", kb_cmds_backup },
 	{ "restore", "restore all data or selected topics from a backup", kb_cmds_restore },
+	{ "tier", "run, list and verify the remote storage of tiered topics", kb_cmds_tier },
 	{ "top", "show live throughput, consumer lag and problems", kb_cmds_top },
 	{ "web", "serve the web UI and Prometheus metrics", kb_cmds_web },
 	{ "monitor", "stream state changes and audit events", kb_cmds_monitor },
