@@ -230,6 +230,8 @@ static int plan_target(struct kb_restoring *r, struct kb_restore_target *target)
 	      find_state(r, target);
 	if (ret != KB_OK || !kb_target_unfinished(target))
 		return ret;
+	if (!kb_tier_is_enabled(&(struct kb_topic) { .configs = target->configs }))
+		return kb_usage("an attached topic needs " KB_CONFIG_TIER_ENABLE "=true");
 	return kb_restore_check_retention(r, target) ?:
 	       kb_restore_take_tier(r, target, tier_id(target));
 }
