@@ -213,7 +213,7 @@ struct kbr_offset_walk {
 	s64 (*of_log)(struct kbr_log *log);
 };
 
-/* Has @part no log to checkpoint? The offsets of an earlier replica must not be applied to a newly copied log. */
+/* Has @part no log to checkpoint? An earlier replica's offsets must not apply to a new copy. */
 static bool kbr_offset_is_void(const struct kbr_partition *part)
 {
 	switch (kbr_partition_state(part)) {

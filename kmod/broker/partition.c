@@ -929,7 +929,7 @@ static int kbr_partition_bound(struct kbr_partition *part, struct kbr_partition_
 	if (err)
 		return err;
 	bounds->start = kbr_log_floor(&part->log);
-	bounds->tier = (u64)kbr_log_start(&part->log) + READ_ONCE(part->log.tier.version);
+	bounds->mark = kbr_log_start_mark(&part->log);
 	bounds->hw = kbr_partition_hw(part);
 	bounds->stable = kbr_log_stable(&part->log, bounds->hw);
 	return 0;
@@ -1049,8 +1049,8 @@ s32 kbr_partition_epoch_at(struct kbr_partition *part, s64 offset)
 	return epoch;
 }
 
-static int kbr_partition_find_local_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
-					 s64 *found)
+int kbr_partition_find_local_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
+				  s64 *found)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log_time_search search = {
@@ -1077,7 +1077,7 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 	s64 start;
 	int err;
 
-	/* Search again if local retention has moved records from one tier to the other meanwhile. */
+	/* Search again if local retention has removed records from the disk meanwhile. */
 	do {
 		start = kbr_log_start(&part->log);
 		*offset = -1;

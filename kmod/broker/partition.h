@@ -336,13 +336,13 @@ ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_
  * @start: log start, which includes remote storage
  * @hw: high watermark
  * @stable: last stable offset: below it no transaction is open
- * @tier: changes with the offsets of a tiered partition that only followers need
+ * @mark: kbr_log_start_mark(), for followers
  */
 struct kbr_partition_bounds {
 	s64 start;
 	s64 hw;
 	s64 stable;
-	u64 tier;
+	s64 mark;
 };
 
 /* The bounds of a partition whose log is not accessible */
@@ -398,6 +398,9 @@ int kbr_partition_find_latest_time(struct kbr_partition *part, s64 *offset, s64 
  * Return: 0; -ENODATA gone; other errors of the log, and those of kbr_tier_find_time().
  */
 int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found);
+/** kbr_partition_find_local_time() - kbr_partition_find_time() among the records on the disk */
+int kbr_partition_find_local_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
+				  s64 *found);
 /**
  * kbr_partition_await_time() - kbr_partition_find_time() that waits for remote storage
  *

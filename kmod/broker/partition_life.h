@@ -43,7 +43,7 @@ bool kbr_partition_beyond_repair(struct kbr_partition *part, s64 offset, s64 end
 void kbr_partition_retire(struct kbr_partition *part);
 /** kbr_partition_delete_records() - raise the log start to @offset (-1: the high watermark); clears damage below it */
 int kbr_partition_delete_records(struct kbr_partition *part, s64 offset);
-/** kbr_partition_evict_damage() - remove damaged records from the disk if remote storage has them */
+/** kbr_partition_evict_damage() - remove damaged local records that remote storage has */
 void kbr_partition_evict_damage(struct kbr_partition *part);
 /** kbr_partition_quiesce() - set @state, stop all appends except the fetcher's, and wake the waiters */
 void kbr_partition_quiesce(struct kbr_partition *part, enum kbr_partition_state state);

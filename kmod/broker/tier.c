@@ -18,6 +18,8 @@
 #define KBR_TIER_RAM_PART	16
 #define KBR_TIER_BYTES_MIN	(16ul << 20)
 #define KBR_TIER_BYTES_MAX	(256ul << 20)
+/* One response keeps at most this part of those bytes in use, or one answer. */
+#define KBR_TIER_PIN_PART	4
 /* An answer makes room for others only after its reader has had this many ms to use it. */
 #define KBR_TIER_SAFE_MS	2000
 /* Answers are dropped after this many ms, and errors sooner, so that a repair is noticed. */
@@ -37,6 +39,7 @@ enum kbr_chunk_step { KBR_CHUNK_QUEUED, KBR_CHUNK_TAKEN, KBR_CHUNK_DONE };
  * @part: the partition; a reference on its topic
  * @step: enum kbr_chunk_step
  * @used: a reader has had records from it
+ * @spent: a reader has had its last batch (READ_ONCE)
  * @since_ms: when it was answered (monotonic)
  * @job: the question
  * @answer: the result
@@ -52,6 +55,7 @@ struct kbr_chunk {
 	struct kbr_partition *part;
 	u8 step;
 	bool used;
+	bool spent;
 	s64 since_ms;
 	struct kbroker_tier_job job;
 	struct kbroker_tier_answer answer;
@@ -158,7 +162,7 @@ static bool kbr_chunk_is_stale(const struct kbr_chunk *chunk, s64 now_ms)
 	if (chunk->step == KBR_CHUNK_DONE)
 		return now_ms - chunk->since_ms >
 		       (chunk->answer.error ? KBR_TIER_ERROR_MS : KBR_TIER_KEEP_MS);
-	return chunk->job.kind == KBROKER_TIER_RECORDS &&
+	return chunk->job.kind == KBROKER_TIER_TIME ? !kbr_log_has_remote(&part->log) :
 	       !kbr_log_is_remote(&part->log, chunk->job.key);
 }
 
@@ -341,8 +345,20 @@ int kbr_tier_map(struct kbr_partition *part, s64 offset, size_t max, struct kbr_
 		slice->next = kbr_batch_last_offset(&batch) + 1;
 	}
 	WRITE_ONCE(chunk->hint, slice->pos);
+	if (at == chunk->len && max)
+		WRITE_ONCE(chunk->spent, true);
 	slice->next_pos.offset = slice->next;
 	return 1;
+}
+
+bool kbr_tier_may_pin(size_t *pinned, const struct kbr_log_slice *slice)
+{
+	size_t bytes = *pinned + container_of(slice->file, struct kbr_chunk, file)->len;
+
+	if (*pinned && bytes > kbr_tier_budget() / KBR_TIER_PIN_PART)
+		return false;
+	*pinned = bytes;
+	return true;
 }
 
 int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64 *offset,
@@ -371,7 +387,7 @@ static bool kbr_tier_has_turn_locked(const struct kbr_partition *part)
 	return taken < KBR_TIER_TAKEN_MAX;
 }
 
-/* Drop old answers while the cache is full. Returns false if it stays full. */
+/* Drop old and spent answers while the cache is full. Returns false if it stays full. */
 static bool kbr_tier_make_room_locked(struct kbr_tier *tier, struct list_head *dead)
 {
 	long excess = atomic_long_read(&tier->bytes) - kbr_tier_budget();
@@ -379,8 +395,10 @@ static bool kbr_tier_make_room_locked(struct kbr_tier *tier, struct list_head *d
 	struct kbr_chunk *chunk, *next;
 
 	list_for_each_entry_safe(chunk, next, &tier->done, node) {
-		if (excess < 0 || now_ms - chunk->since_ms < KBR_TIER_SAFE_MS)
+		if (excess < 0)
 			break;
+		if (now_ms - chunk->since_ms < KBR_TIER_SAFE_MS && !READ_ONCE(chunk->spent))
+			continue;
 		/* Dropping a chunk that a response still uses would free nothing. */
 		if (!chunk->len || kref_read(&chunk->ref) > 1)
 			continue;
@@ -474,6 +492,7 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 		    size_t len)
 {
 	bool whole = kbr_tier_is_whole(data, len, answer->end);
+	struct kbroker_tier_answer refused = { .error = EBADMSG };
 	struct kbr_partition *part = NULL;
 	struct kbr_chunk *chunk;
 	int err = -ENOENT;
@@ -484,12 +503,20 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 		if (chunk->job.id != answer->id)
 			continue;
 		err = kbr_tier_fits(&chunk->job, answer, len, whole) ? 0 : -EINVAL;
-		if (err || answer->error == EAGAIN) {
+		if (err) {
+			/* A new job would get the same answer, so the readers get an error. */
+			refused.first = chunk->job.key;
+			if (chunk->job.kind == KBROKER_TIER_TIME)
+				refused.first = chunk->job.start;
+			refused.end = refused.first + 1;
+			answer = &refused;
+		} else if (answer->error == EAGAIN) {
 			kbr_chunk_drop_locked(chunk, &dead);
 			break;
+		} else {
+			swap(chunk->data, data);
+			chunk->len = len;
 		}
-		swap(chunk->data, data);
-		chunk->len = len;
 		kbr_chunk_complete_locked(chunk, answer, &dead);
 		part = chunk->part;
 		kbr_topic_get(part->topic);
@@ -507,7 +534,7 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 				   answer->first, max(answer->end, 1LL) - 1);
 	kbr_tier_wake(part);
 	kbr_topic_put(part->topic);
-	return 0;
+	return err;
 }
 
 /* Drop the chunks of @list: all, or only the stale ones. */

@@ -69,6 +69,12 @@ int kbr_tier_map(struct kbr_partition *part, s64 offset, size_t max, struct kbr_
  */
 int kbr_tier_find_time(struct kbr_partition *part, s64 timestamp, s64 start, s64 *offset,
 		       s64 *found);
+/**
+ * kbr_tier_may_pin() - may a response that keeps *@pinned bytes of the cache in use add @slice?
+ *
+ * The limit keeps a client that stops reading from taking the whole cache. *@pinned is updated.
+ */
+bool kbr_tier_may_pin(size_t *pinned, const struct kbr_log_slice *slice);
 /** kbr_tier_is_busy() - would a read of @key return -EINPROGRESS, with a wake-up to follow? */
 bool kbr_tier_is_busy(struct kbr_partition *part, u32 kind, s64 key);
 

@@ -77,6 +77,7 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 {
 	struct kbr_log *log = &part->log;
 	u32 version = READ_ONCE(log->tier.version);
+	bool active = READ_ONCE(log->tier.active);
 	s64 floor = READ_ONCE(log->tier.floor);
 	int err;
 
@@ -84,6 +85,8 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 		return -ENOENT;
 	if (!kbr_partition_opened(part) || !kbr_replica_leads(part))
 		return -ESTALE;
+	if (!report->flags && report->end > kbr_partition_stable(part))
+		return -ERANGE;
 	err = kbr_log_tier_report(log, report);
 	if (err)
 		return err;
@@ -92,7 +95,7 @@ static int kbr_tier_report_part(struct kbr_partition *part,
 		kbr_partition_raise_hw(part, report->end);
 		err = kbr_dir_sync(log->env->dir, log->name);
 	}
-	if (floor != READ_ONCE(log->tier.floor) || report->flags)
+	if (floor != READ_ONCE(log->tier.floor) || report->flags || !active)
 		atomic_set(&part->topic->broker->checkpoints_due, 1);
 	else if (version == READ_ONCE(log->tier.version))
 		return 0;
@@ -165,9 +168,9 @@ struct file *kbr_tier_open(struct kbr_broker *broker, struct kbr_refusal *why)
 		WRITE_ONCE(tier->open, true);
 	spin_unlock(&tier->lock);
 	if (err)
-		return ERR_PTR(kbr_refuse(why, err, 0, err == -EBUSY ?
-					  "another process serves the remote storage of this broker" :
-					  "the broker is stopping"));
+		return ERR_PTR(kbr_refuse(why, err, 0, "%s", err == -ENODEV ?
+					  "the broker is stopping" :
+					  "another process serves the remote storage"));
 	kbr_broker_get(broker);
 	file = anon_inode_getfile("[kbroker-tier]", &kbr_tier_fops, broker, O_RDWR);
 	if (IS_ERR(file))

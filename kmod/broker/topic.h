@@ -78,6 +78,7 @@ struct kbr_handle_counts {
  *	off the cache lines that each append reads
  * @has_all_minor: @all_minor was allocated
  * @added_from: the first of the partitions that were added last (READ_ONCE)
+ * @untiered: remote.storage.enable was switched off since the broker started (READ_ONCE)
  * @added_ms: monotonic time at which they were added; 0 if the start has found them (READ_ONCE)
  */
 struct kbr_topic {
@@ -109,6 +110,7 @@ struct kbr_topic {
 	struct kref ref;
 	bool has_all_minor;
 	u32 added_from;
+	bool untiered;
 	s64 added_ms;
 };
 

@@ -43,7 +43,7 @@ static int kbr_watch_notice(wait_queue_entry_t *wait, unsigned int mode, int syn
 		bytes = kbr_watch_worth(entry);
 	else if (kbr_log_end(&part->log) <= READ_ONCE(entry->end) &&
 		 kbr_partition_hw(part) <= READ_ONCE(entry->hw) &&
-		 kbr_log_start(&part->log) <= READ_ONCE(entry->start) &&
+		 kbr_log_start_mark(&part->log) <= READ_ONCE(entry->start) &&
 		 kbr_partition_state(part) == KBR_PARTITION_LEADER && !kbr_topic_gone(part->topic))
 		return 0;
 	spin_lock(&watch->lock);

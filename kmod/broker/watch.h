@@ -48,7 +48,7 @@ struct kbr_watch {
  * @queued: @wait is on the queue; otherwise the entry is marked as changed, or is about to be read
  * @end: for a follower, a log end above this is a change
  * @hw: a high watermark above this is a change
- * @start: a log start above this is a change
+ * @start: a log start above this is a change; for a follower, kbr_log_start_mark() counts
  * @size: for a consumer, the log size in bytes at the last read (kbr_waiter_mark.size)
  * @state: for a consumer, kbr_partition.state at the last read
  * @failures: for a consumer, kbr_partition.sync_failures at the last read

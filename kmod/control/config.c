@@ -294,9 +294,9 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
 	/*
-	 * The folder of a tiered topic in the remote storage, if that is not named after the topic's
-	 * id. ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic continues
-	 * the records of a lost one. A topic lists it only while it is set.
+	 * The folder of a tiered topic in the remote storage, if that is not named after the
+	 * topic's id. ``kbroker restore`` and ``kbroker tier attach`` set it, so that a new topic
+	 * continues the records of a lost one. A topic lists it only while it is set.
 	 * Kafka: has no such config.
 	 */
 	{ "remote.storage.id", NULL, KBR_CONFIG_LABEL, TOPIC(tier_id), .local = true, .level = 9 },

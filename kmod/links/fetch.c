@@ -329,7 +329,7 @@ static int kbr_link_apply(struct kbr_link *link, struct kbr_link_part *lp,
 	if (fetched->cleaned >= 0)
 		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
 	err = kbr_link_append(link, lp, fetched, end);
-	/* -ESTALE means that the role has changed. The code that changed it notifies the fetcher. */
+	/* With -ESTALE the role has changed, and the code that changed it notifies the fetcher. */
 	return err == -ESTALE ? 0 : err;
 }
 

@@ -763,8 +763,8 @@ static int kbr_topic_check_tier(struct kbr_broker *broker, struct kbr_topic *top
 				  "remote.storage.enable needs a remote storage: first set the broker's config %s",
 				  KBR_TIER_LOCATION);
 	if (moves)
-		return kbr_refuse(why, -EINVAL, 0, "config %s cannot change while the topic is tiered",
-				  KBR_TIER_ID);
+		return kbr_refuse(why, -EINVAL, 0,
+				  "config %s cannot change while the topic is tiered", KBR_TIER_ID);
 	return 0;
 }
 
@@ -1091,6 +1091,10 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 	if (owner->set_mode)
 		WRITE_ONCE(topic->mode, owner->mode);
 	swap(topic->config_set, *merged);
+	if (topic->config.log.tiered != config->log.tiered) {
+		WRITE_ONCE(topic->untiered, !config->log.tiered);
+		atomic_set(&broker->checkpoints_due, 1);
+	}
 	kbr_topic_config_publish(&topic->config, config);
 	if (grown) {
 		WRITE_ONCE(broker->partitions_count,

@@ -106,13 +106,19 @@ void kbr_upkeep_held_work(struct work_struct *work)
 	}
 }
 
-/* If the topic is no longer tiered, delete its remote records. Followers learn that from the leader. */
+/* If tiering was switched off, delete the remote records. Followers learn that from the leader. */
 static void kbr_upkeep_tier(struct kbr_partition *part)
 {
+	const struct kbr_topic *topic = part->topic;
+
 	if (!READ_ONCE(part->log.tier.active) || !kbr_replica_leads(part))
 		return;
 	kbr_partition_evict_damage(part);
-	if (READ_ONCE(part->topic->config.log.tiered))
+	if (READ_ONCE(topic->config.log.tiered))
+		return;
+	/* A topic that has only lost its configs keeps its records. */
+	if (kbr_log_has_remote(&part->log) && !READ_ONCE(topic->untiered) &&
+	    !READ_ONCE(topic->config.tier_deletes))
 		return;
 	kbr_log_tier_drop(&part->log);
 	atomic_set(&part->topic->broker->checkpoints_due, 1);

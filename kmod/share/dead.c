@@ -286,6 +286,7 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 	for (i = 0; i < dead->count && bytes < KBR_DEAD_BYTES_MAX; i++) {
 		struct kbr_dead_write *write = &dead->writes[i];
 		s64 offset = write->offset;
+		int unread;
 
 		/* End the round while the topic is being created, so that later letters cannot overtake this one. */
 		dead->from = err == -EAGAIN ? KBR_SHARE_NEVER : offset + 1;
@@ -298,8 +299,10 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 			batch = kbr_share_batch_read(sp->part, &pos, false);
 			if (IS_ERR(batch) && kbr_partition_beyond_repair(sp->part, offset, pos.offset))
 				damage_end = pos.offset;
+			unread = batch == ERR_PTR(-EINPROGRESS) ? -EAGAIN : -EBADMSG;
 			batch = IS_ERR(batch) ? NULL : batch;
-			write->err = offset >= damage_end && kbr_share_batch_seek(batch, offset) ? -EBADMSG : 0;
+			if (offset >= damage_end && kbr_share_batch_seek(batch, offset))
+				write->err = unread;
 			if (write->err)
 				continue;
 			bytes += batch ? batch->bytes : 0;

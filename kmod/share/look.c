@@ -134,7 +134,9 @@ static s64 kbr_look_first(struct kbr_partition *part, const struct kbr_group_con
 
 	if (config->reset == KBR_SHARE_EARLIEST)
 		return 0;
-	if (config->reset == KBR_SHARE_LATEST || kbr_partition_find_time(part, since, &offset, &found) || offset < 0)
+	/* For a figure, the remote storage is not worth a download. */
+	if (config->reset == KBR_SHARE_LATEST ||
+	    kbr_partition_find_local_time(part, since, &offset, &found) || offset < 0)
 		return kbr_partition_hw(part);
 	return offset;
 }

@@ -118,6 +118,7 @@ struct kbr_share_batch {
  * @read_err: why the log could not be read
  * @paused: after a read error, the log is not read until the queue's next periodic check
  * @suspect: an offset that a reader could not deliver, if @suspect_err is set
+ * @since: the time that a search for the first job waits for in remote storage; 0 if none does
  * @suspect_err: -EBADMSG if it may be damaged, -ENOMEM if the reader had no memory for it; else 0
  * @table: the jobs
  * @wall_ms: the kbr_share_wall_ms() that the times in @table go by
@@ -146,6 +147,7 @@ struct kbr_share_part {
 	int read_err;
 	bool paused;
 	s64 suspect;
+	s64 since;
 	int suspect_err;
 	struct kbr_share_table table;
 	s64 wall_ms;

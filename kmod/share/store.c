@@ -330,13 +330,30 @@ void kbr_share_part_unload(struct kbr_queue *queue, struct kbr_share_part *sp)
 }
 
 /*
+ * Find the first record from the time @since on. Only if the disk has no earlier record is the
+ * remote storage searched, so that a new queue starts while that is down.
+ */
+static int kbr_share_find_time(struct kbr_partition *part, s64 since, s64 *offset)
+{
+	s64 found;
+	int err = kbr_partition_find_local_time(part, since, offset, &found);
+
+	if (err || !kbr_log_has_remote(&part->log) ||
+	    (*offset < 0 ? kbr_partition_hw(part) : *offset) > kbr_log_start(&part->log))
+		return err;
+	return kbr_partition_find_time(part, since, offset, &found);
+}
+
+/*
  * Return the start offset that share.auto.offset.reset selects, or an error. @r has the rest of the claim's response.
  * The lowest estimate wins, so that no record is skipped that is newer than the group. May drop the queue's lock.
  */
-static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *part, struct kbr_wire_reader *r)
+static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_share_part *sp,
+				struct kbr_wire_reader *r)
 {
+	struct kbr_partition *part = sp->part;
 	s64 first = queue->config.committed ? kbr_partition_stable(part) : kbr_partition_hw(part);
-	s64 since = kbr_clock_now_ms(), age, offset, found;
+	s64 since = kbr_clock_now_ms(), age, offset;
 	struct kbr_share_joined joined = { .offset = first, .epoch = -1 };
 	s32 epoch;
 	int err;
@@ -358,10 +375,12 @@ static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *p
 		if (queue->config.reset == KBR_SHARE_LATEST)
 			return first;
 	}
-	since = max_t(s64, since - queue->config.reset_ms, 0);
+	/* A retry asks for the same time, so that it finds the answer from the remote storage. */
+	since = sp->since ?: max_t(s64, since - queue->config.reset_ms, 0);
 	kbr_queue_unlock(queue);
-	err = kbr_partition_await_time(part, since, &offset, &found, KBR_QUEUE_TICK_MS);
+	err = kbr_share_find_time(part, since, &offset);
 	kbr_queue_lock(queue);
+	sp->since = err == -EINPROGRESS ? since : 0;
 	return err ? -EIO : offset < 0 ? first : min(first, offset);
 }
 
@@ -382,7 +401,7 @@ static int kbr_share_part_load(struct kbr_queue *queue, struct kbr_share_part *s
 		if (!(queue->flags & KBR_SHARE_QUEUE) && queue->report.answered != queue->report.wanted)
 			return -EAGAIN;
 		sum.origin.epoch = -1;
-		first = kbr_share_part_first(queue, sp->part, &call->answer);
+		first = kbr_share_part_first(queue, sp, &call->answer);
 		if (first < 0 || sp->token != call->token)
 			return -EIO;
 	}

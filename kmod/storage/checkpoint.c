@@ -22,7 +22,7 @@
 #define KBR_CHECKPOINT_PATH_MAX	512
 /* A topic's name, a partition, an offset with its sign, two spaces, a newline */
 #define KBR_CHECKPOINT_LINE_MAX	(KBR_TOPIC_NAME_MAX + 10 + 20 + 3)
-/* Two for each partition that a broker may have, its metadata log, a serial number and a checksum */
+/* Two for each possible partition, and the metadata log, a serial number and a checksum */
 #define KBR_CHECKPOINT_ENTRIES_MAX (2 * KBR_BROKER_PARTITIONS_MAX + 3)
 #define KBR_CHECKPOINT_BYTES_MAX ((size_t)KBR_CHECKPOINT_ENTRIES_MAX * KBR_CHECKPOINT_LINE_MAX)
 

@@ -586,6 +586,16 @@ static inline s64 kbr_log_floor(const struct kbr_log *log)
 	return max(min(READ_ONCE(log->tier.floor), start), 0LL);
 }
 
+/** kbr_log_start_mark() - the start, plus a number that rises with each change of a remote part */
+static inline s64 kbr_log_start_mark(const struct kbr_log *log)
+{
+	u64 mark = kbr_log_start(log);
+
+	if (unlikely(READ_ONCE(log->tier.active)))
+		mark += (u64)kbr_log_floor(log) + READ_ONCE(log->tier.version);
+	return mark;
+}
+
 /** kbr_log_has_remote() - are any records only in remote storage? */
 static inline bool kbr_log_has_remote(const struct kbr_log *log)
 {

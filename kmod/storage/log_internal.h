@@ -294,9 +294,9 @@ void kbr_clean_forget(struct kbr_log *log);
  */
 int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 pos);
 
-/** kbr_log_raise_floor_locked() - raise the floor; what is beyond the start counts once that rises */
+/** kbr_log_raise_floor_locked() - raise the floor, which counts only up to the start */
 void kbr_log_raise_floor_locked(struct kbr_log *log, s64 offset);
-/** kbr_log_begin_at_locked() - let a leader's log, which has never had a record, begin at @offset */
+/** kbr_log_begin_at_locked() - let a leader's unused log begin at @offset */
 int kbr_log_begin_at_locked(struct kbr_log *log, s64 offset);
 /** kbr_log_restart_locked() - remove all records, so that the log is empty and begins at @offset */
 int kbr_log_restart_locked(struct kbr_log *log, s64 offset);

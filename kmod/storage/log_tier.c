@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The offsets of a log's remote part; see log_tier.h. log_retention.c acts on them. */
+#include <linux/math64.h>
+
 #include "storage/log_internal.h"
 
 void kbr_log_tier_open(struct kbr_log *log, s64 floor)
@@ -117,4 +119,12 @@ s64 kbr_log_remote_end(const struct kbr_log *log)
 	if (floor < start)
 		return max(start, end);
 	return end > floor ? end : 0;
+}
+
+u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset)
+{
+	s64 all = kbr_log_remote_end(log) - kbr_log_floor(log);
+	s64 ahead = min(kbr_log_start(log) - offset, all);
+
+	return ahead > 0 ? div64_u64(READ_ONCE(log->tier.bytes), all) * ahead : 0;
 }

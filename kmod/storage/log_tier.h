@@ -44,7 +44,7 @@ struct kbr_log_tier {
 	s64 lost_end;
 };
 
-/** kbr_log_tier_open() - give a log that was just opened its stored @floor, or -1 if that is lost */
+/** kbr_log_tier_open() - give a log that was just opened its stored @floor; -1 if it is lost */
 void kbr_log_tier_open(struct kbr_log *log, s64 floor);
 /** kbr_log_tier_report() - apply the service's @report to a leader's log; errors as its ioctl */
 int kbr_log_tier_report(struct kbr_log *log, const struct kbroker_tier_report *report);
@@ -60,5 +60,7 @@ bool kbr_log_tier_is_current(const struct kbr_log *log);
 s64 kbr_log_evictable(const struct kbr_log *log);
 /** kbr_log_remote_end() - the offset up to which the store is known to have the log; 0 if none */
 s64 kbr_log_remote_end(const struct kbr_log *log);
+/** kbr_log_remote_bytes() - estimate the size of the remote records from @offset to the start */
+u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset);
 
 #endif /* _KBR_STORAGE_LOG_TIER_H */

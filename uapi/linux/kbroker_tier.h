@@ -17,7 +17,8 @@
  *
  * write() or writev() takes one struct kbroker_tier_answer, and for records the batches behind it.
  * Every job needs an answer. The call fails with ENOENT if the job is no longer wanted, and with
- * EINVAL if the answer is malformed. Readers ask again for the jobs of a closed file.
+ * EINVAL if the answer is malformed; its readers then get EBADMSG. Readers ask again for the jobs
+ * of a closed file.
  *
  * Integers are in the byte order of the machine, and times are milliseconds since 1970.
  */
@@ -134,8 +135,8 @@ struct kbroker_tier_report {
 /*
  * Replace the last report of a partition. A report counts until the leader epoch changes. The
  * call fails with ENOENT if there is no such tiered partition, with ESTALE if this broker does not
- * lead it in that epoch, with ERANGE if @end is beyond the log's end, with EEXIST if the log of
- * KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
+ * lead it in that epoch, with ERANGE if @end is beyond the last stable offset, with EEXIST if the
+ * log of KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
  */
 #define KBROKER_TIER_IOC_REPORT	_IOW(KBROKER_IOC_MAGIC, 64, struct kbroker_tier_report)
 

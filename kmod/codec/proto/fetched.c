@@ -23,6 +23,17 @@ int kbr_fetched_open(struct kbr_wire_reader *r, const void *buf, size_t len,
 	return 0;
 }
 
+static void kbr_fetched_get_tier(struct kbr_wire_reader *field, struct kbr_fetched_part *part)
+{
+	if (kbr_wire_reader_left(field) < 4 * sizeof(s64))
+		return;
+	part->tiered = true;
+	part->start = kbr_get_s64(field);
+	part->remote_end = kbr_get_s64(field);
+	part->remote_bytes = kbr_get_s64(field);
+	part->floor = kbr_get_s64(field);
+}
+
 static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_part *part)
 {
 	struct kbr_wire_reader field;
@@ -41,12 +52,7 @@ static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_p
 				part->cleaned = -1;
 			break;
 		case KBR_TAG_FETCH_TIER:
-			part->start = kbr_get_s64(&field);
-			part->remote_end = kbr_get_s64(&field);
-			part->remote_bytes = kbr_get_s64(&field);
-			part->tiered = !field.bad;
-			if (field.bad)
-				part->start = part->floor;
+			kbr_fetched_get_tier(&field, part);
 			break;
 		}
 	}

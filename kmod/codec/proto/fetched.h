@@ -39,7 +39,7 @@ struct kbr_fetched_head {
  * @hw: the leader's high watermark
  * @stable: its last stable offset
  * @start: its log start; if @tiered, the first offset on its disk
- * @floor: its log start, which includes remote storage
+ * @floor: its log start, which includes remote storage; -1 if the leader has lost it
  * @tiered: the partition is tiered, and the response is for a follower
  * @remote_end: if @tiered: the offset up to which remote storage has the log
  * @remote_bytes: if @tiered: the partition's size there

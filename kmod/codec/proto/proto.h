@@ -110,7 +110,7 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_LINK		10003
 /* Empty field of a partition in a Fetch: the follower may have ignored earlier responses, so resend the offsets */
 #define KBR_TAG_FETCH_REFRESH		10004
-/* For a follower of a tiered partition: the leader's local start, remote end and remote bytes */
+/* For a follower of a tiered partition: local start, remote end, remote bytes, log start or -1 */
 #define KBR_TAG_FETCH_TIER		10005
 
 enum kbr_field_type {

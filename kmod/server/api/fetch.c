@@ -102,6 +102,7 @@ struct kbr_fetch_state {
  * @aborted: aborted transactions of the current partition
  * @left: bytes of records that still fit
  * @have: bytes counted towards the request's min_bytes
+ * @remote: memory of the downloads that the response keeps in use
  * @now: the response has something urgent, such as an error, and must be sent without waiting
  * @hints: the response names the current leader of a partition
  */
@@ -116,6 +117,7 @@ struct kbr_fetch_answer {
 	struct kbr_aborted_list aborted;
 	s64 left;
 	s64 have;
+	size_t remote;
 	bool now;
 	bool hints;
 };
@@ -363,7 +365,8 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 		ret = kbr_fetch_map_committed(fp, max, slice, &answer->aborted);
 	else
 		ret = kbr_partition_map(fp->part, &fp->pos, max, slice, &fp->now);
-	if (ret == 1 && slice->len > max && req->slices_bytes) {
+	if (ret == 1 && ((slice->len > max && req->slices_bytes) ||
+			 (unlikely(!slice->seg) && !kbr_tier_may_pin(&answer->remote, slice)))) {
 		/* Only the response's first batch may exceed the limits, which guarantees the consumer's progress. */
 		kbr_log_unmap(slice);
 		answer->have += max;
@@ -401,7 +404,16 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 	answer->partitions = 0;
 }
 
-/* Write a partition's optional tagged fields: diverging epoch, current leader, compaction, tiers. */
+static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_log *log)
+{
+	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
+	kbr_put_s64(w, kbr_log_start(log));
+	kbr_put_s64(w, READ_ONCE(log->tier.end));
+	kbr_put_s64(w, READ_ONCE(log->tier.bytes));
+	kbr_put_s64(w, READ_ONCE(log->tier.floor) < 0 ? -1 : kbr_log_floor(log));
+}
+
+/* Write a partition's tagged fields: diverging epoch, current leader, compaction and tiers. */
 static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answer *answer,
 				  const struct kbr_fetch_part *fp, int ret)
 {
@@ -434,12 +446,8 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 		kbr_put_tag(w, KBR_TAG_FETCH_CLEANED, sizeof(s64));
 		kbr_put_s64(w, fp->cleaned_now);
 	}
-	if (unlikely(tiered)) {
-		kbr_put_tag(w, KBR_TAG_FETCH_TIER, 3 * sizeof(s64));
-		kbr_put_s64(w, kbr_log_start(&fp->part->log));
-		kbr_put_s64(w, READ_ONCE(fp->part->log.tier.end));
-		kbr_put_s64(w, READ_ONCE(fp->part->log.tier.bytes));
-	}
+	if (unlikely(tiered))
+		kbr_fetch_answer_tier(w, &fp->part->log);
 }
 
 /* Write the aborted transactions, or null unless the isolation level is read_committed. */
@@ -496,7 +504,7 @@ static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kb
 		return true;
 	if (state->replica >= 0)
 		return fp->throttled || fp->cleaned_now != fp->cleaned_told ||
-		       fp->now.tier != fp->told.tier || kbr_log_end(&fp->part->log) > fp->offset;
+		       fp->now.mark != fp->told.mark || kbr_log_end(&fp->part->log) > fp->offset;
 	return fp->offset != (state->committed ? fp->now.stable : fp->now.hw) || fp->now.stable != fp->told.stable ||
 	       fp->nearest >= 0 || READ_ONCE(fp->topic->condemned);
 }
@@ -526,7 +534,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->cleaned_now = kbr_replica_tombstones_below(fp->part);
 	/* A follower is ahead of the high watermark, and must be woken even if only the watermark advances. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
-	/* Remote records are on their way. Any wake-up of the partition may mean that they are here. */
+	/* Remote records are on their way. Any wake-up of the partition may bring them. */
 	if (unlikely(ret == -EINPROGRESS)) {
 		fp->watch = -1;
 		fp->mark.size = 0;
@@ -539,7 +547,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		else if (fp->throttled)
 			kbr_watch_expect(&fp->watched, S64_MAX, fp->waits ? fp->offset + fp->slack : S64_MAX, S64_MAX);
 		else
-			kbr_watch_expect(&fp->watched, fp->offset, fp->watch, fp->now.start);
+			kbr_watch_expect(&fp->watched, fp->offset, fp->watch, fp->now.mark);
 	}
 	if (ret < 0) {
 		/* Forget the reported offsets, so that the first response after the error sends them again. */
@@ -568,7 +576,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	} else if (fp->diverges || fp->nearest >= 0 ||
 		   (kbr_fetch_is_replica(req) &&
 		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start ||
-		     (fp->now.tier != fp->told.tier && READ_ONCE(fp->part->log.tier.active))))) {
+		     fp->now.mark > fp->told.mark))) {
 		answer->now = true;
 	} else if (!answer->all && fp->now.hw == fp->told.hw && fp->now.start == fp->told.start &&
 		   fp->now.stable == fp->told.stable && fp->cleaned_now == fp->cleaned_told) {

@@ -5,7 +5,7 @@
  *
  * Without followers, clients expect to find a record as soon as its write has returned, which with
  * acks=0, or acks 1 on a device, is before its sync. If a partition has such records, the response
- * is discarded, and written again after their sync. A search in remote storage waits in the same way.
+ * is discarded, and written again after their sync. A search in remote storage waits likewise.
  */
 #include <linux/slab.h>
 #include <linux/xarray.h>
@@ -166,7 +166,7 @@ static bool kbr_list_offsets_await(struct kbr_request *req, const struct kbr_awa
 	return true;
 }
 
-/* If records of @part need only a sync to be committed, request the sync and make the request wait for it. */
+/* If records of @part need only a sync to be committed, request it, and let the request wait. */
 static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition *part)
 {
 	struct kbr_awaited_sync sync = { .part = part, .failures = READ_ONCE(part->sync_failures) };
