@@ -8,17 +8,17 @@
 #include "kbroker.h"
 #include "tier/commands.h"
 #include "tier/keep.h"
-#include "tier/survey.h"
+#include "tier/overview.h"
 #include "tier/sweep.h"
 
 #define HINT_LIST	"'kbroker tier list' shows the tiers and their ids"
 
-static int find(const struct kb_survey *survey, const char *word, const struct kb_surveyed **found)
+static int find(const struct kb_tiers *tiers, const char *word, const struct kb_tier_entry **found)
 {
 	size_t named = 0;
 
-	for (size_t i = 0; i < survey->count; i++) {
-		const struct kb_surveyed *tier = &survey->tiers[i];
+	for (size_t i = 0; i < tiers->count; i++) {
+		const struct kb_tier_entry *tier = &tiers->list[i];
 
 		if (!strcmp(tier->folder->id, word)) {
 			*found = tier;
@@ -34,7 +34,7 @@ static int find(const struct kb_survey *survey, const char *word, const struct k
 			       named, word);
 	if (!named)
 		return kb_fail(ENOENT, HINT_LIST, "there is no tier %s in %s", word,
-			       survey->store->location);
+			       tiers->store->location);
 	return KB_OK;
 }
 
@@ -57,7 +57,7 @@ static int check(const struct kb_sweep *sweep)
 	return kb_sweep_check(sweep) ?: check_backups(sweep);
 }
 
-static bool is_confirmed(const struct kb_surveyed *tier)
+static bool is_confirmed(const struct kb_tier_entry *tier)
 {
 	char size[16], *question;
 	bool yes;
@@ -70,11 +70,11 @@ static bool is_confirmed(const struct kb_surveyed *tier)
 	return yes;
 }
 
-static int delete(struct kb_survey *survey, const struct kb_surveyed *tier)
+static int delete(struct kb_tiers *tiers, const struct kb_tier_entry *tier)
 {
 	struct kb_sweep sweep = {
-		.store = survey->store, .owner = kb_tier_owner_new_passive(survey->store),
-		.nl = &survey->nl, .tier_id = tier->folder->id,
+		.store = tiers->store, .owner = kb_tier_owner_new_passive(tiers->store),
+		.nl = &tiers->nl, .tier_id = tier->folder->id,
 		.topic_id = tier->file_error ? NULL : tier->file.topic.id,
 	};
 	bool yes = kb_opt_has("yes");
@@ -103,13 +103,13 @@ static int delete(struct kb_survey *survey, const struct kb_surveyed *tier)
 /** kb_tier_delete() - "kbroker tier delete TIER" */
 int kb_tier_delete(int argc, char **argv)
 {
-	const struct kb_surveyed *tier = NULL;
-	struct kb_survey survey = { 0 };
+	const struct kb_tier_entry *tier = NULL;
+	struct kb_tiers tiers = { 0 };
 	int ret;
 
 	(void)argc;
-	ret = kb_survey_open(&survey, NULL, false) ?: kb_survey_load(&survey) ?:
-	      find(&survey, argv[0], &tier) ?: delete(&survey, tier);
-	kb_survey_close(&survey);
+	ret = kb_tiers_open(&tiers, NULL, false) ?: kb_tiers_load(&tiers) ?:
+	      find(&tiers, argv[0], &tier) ?: delete(&tiers, tier);
+	kb_tiers_close(&tiers);
 	return ret;
 }

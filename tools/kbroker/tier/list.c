@@ -6,22 +6,22 @@
 #include "kbroker.h"
 #include "tier/commands.h"
 #include "tier/index.h"
-#include "tier/survey.h"
+#include "tier/overview.h"
 
 /**
  * struct listing - state of the command
- * @survey: the place
+ * @tiers: the place
  * @table: the table, or NULL with --json
  * @js: the document
  */
 struct listing {
-	struct kb_survey survey;
+	struct kb_tiers tiers;
 	struct kb_table *table;
 	struct kb_json js;
 };
 
 /* Returns NULL if only a broker could tell. */
-static const char *state_of(const struct kb_survey *survey, const struct kb_surveyed *tier)
+static const char *state_of(const struct kb_tiers *tiers, const struct kb_tier_entry *tier)
 {
 	static const char *const words[] = {
 		[KB_TIER_UNUSED] = "unused", [KB_TIER_SWITCHED_OFF] = "off",
@@ -29,7 +29,7 @@ static const char *state_of(const struct kb_survey *survey, const struct kb_surv
 		[KB_TIER_CONFLICT] = "conflict",
 	};
 
-	return tier->freeing ? "freeing" : survey->has_broker ? words[tier->use] : NULL;
+	return tier->freeing ? "freeing" : tiers->has_broker ? words[tier->use] : NULL;
 }
 
 static void size_cells(struct kb_table *table, uint64_t objects, uint64_t bytes)
@@ -51,7 +51,7 @@ static void text_or_null(struct kb_json *js, const char *key, const char *text)
 		kb_json_null(js, key);
 }
 
-static void print_partition(struct listing *l, const struct kb_surveyed *tier, int32_t partition,
+static void print_partition(struct listing *l, const struct kb_tier_entry *tier, int32_t partition,
 			    const struct kb_tier_index *index)
 {
 	const struct kb_tier_marker *marker = kb_tier_index_marker(index);
@@ -75,9 +75,9 @@ static void print_partition(struct listing *l, const struct kb_surveyed *tier, i
 	kb_json_object_end(&l->js);
 }
 
-static int list_partitions(struct listing *l, const struct kb_surveyed *tier)
+static int list_partitions(struct listing *l, const struct kb_tier_entry *tier)
 {
-	struct kb_tier_folder folder = { .store = l->survey.store };
+	struct kb_tier_folder folder = { .store = l->tiers.store };
 	int err = 0;
 
 	snprintf(folder.id, sizeof(folder.id), "%s", tier->folder->id);
@@ -92,7 +92,7 @@ static int list_partitions(struct listing *l, const struct kb_surveyed *tier)
 	return err;
 }
 
-static int tier_rows(struct listing *l, const struct kb_surveyed *tier)
+static int tier_rows(struct listing *l, const struct kb_tier_entry *tier)
 {
 	if (kb_opt_has("partitions"))
 		return list_partitions(l, tier);
@@ -100,11 +100,11 @@ static int tier_rows(struct listing *l, const struct kb_surveyed *tier)
 	kb_table_cell(l->table, "%s", tier->folder->id);
 	kb_table_cell(l->table, "%" PRId32, tier->partitions);
 	size_cells(l->table, tier->folder->objects, tier->folder->bytes);
-	kb_table_cell(l->table, "%s", state_of(&l->survey, tier) ?: "-");
+	kb_table_cell(l->table, "%s", state_of(&l->tiers, tier) ?: "-");
 	return 0;
 }
 
-static int tier_json(struct listing *l, const struct kb_surveyed *tier)
+static int tier_json(struct listing *l, const struct kb_tier_entry *tier)
 {
 	int err = 0;
 
@@ -114,7 +114,7 @@ static int tier_json(struct listing *l, const struct kb_surveyed *tier)
 	kb_json_s64(&l->js, "partitions_count", tier->partitions);
 	kb_json_u64(&l->js, "objects", tier->folder->objects);
 	kb_json_u64(&l->js, "bytes", tier->folder->bytes);
-	text_or_null(&l->js, "state", state_of(&l->survey, tier));
+	text_or_null(&l->js, "state", state_of(&l->tiers, tier));
 	if (kb_opt_has("partitions")) {
 		kb_json_array(&l->js, "partitions");
 		err = list_partitions(l, tier);
@@ -125,45 +125,45 @@ static int tier_json(struct listing *l, const struct kb_surveyed *tier)
 }
 
 /* Returns 1, 0, or a negative number if that is unknown. */
-static int is_owner(const struct kb_survey *survey)
+static int is_owner(const struct kb_tiers *tiers)
 {
 	struct kb_tier_owner *owner;
 	int owns;
 
-	if (!survey->has_broker)
+	if (!tiers->has_broker)
 		return -1;
-	owner = kb_tier_owner_new_passive(survey->store);
+	owner = kb_tier_owner_new_passive(tiers->store);
 	owns = kb_tier_owner_check(owner, KB_TIER_TO_LOOK);
 	kb_tier_owner_free(owner);
 	if (!owns)
 		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
-			survey->store->location, kb_store_error());
-	else if (owns < 0 && survey->count)
+			tiers->store->location, kb_store_error());
+	else if (owns < 0 && tiers->count)
 		kb_warn("%s", kb_store_error());
 	return owns;
 }
 
 static void begin(struct listing *l)
 {
-	static const char *const tiers[] = {
+	static const char *const heads[] = {
 		"TOPIC", "TIER-ID", ">PARTITIONS", ">OBJECTS", ">SIZE", "STATE"
 	};
 	static const char *const partitions[] = {
 		"TOPIC", "TIER-ID", ">PARTITION", ">START", ">END", ">OBJECTS", ">SIZE"
 	};
-	const struct kb_survey *survey = &l->survey;
-	int owns = is_owner(survey);
+	const struct kb_tiers *tiers = &l->tiers;
+	int owns = is_owner(tiers);
 
 	if (!kb.json) {
 		l->table = kb_opt_has("partitions") ?
 			   kb_table_new(partitions, ARRAY_SIZE(partitions)) :
-			   kb_table_new(tiers, ARRAY_SIZE(tiers));
+			   kb_table_new(heads, ARRAY_SIZE(heads));
 		return;
 	}
 	kb_json_init(&l->js, stdout, true);
 	kb_json_object(&l->js, NULL);
-	kb_json_name(&l->js, "place", survey->store->location);
-	text_or_null(&l->js, "owner", survey->owner_error ? NULL : survey->owner.origin);
+	kb_json_name(&l->js, "place", tiers->store->location);
+	text_or_null(&l->js, "owner", tiers->owner_error ? NULL : tiers->owner.origin);
 	if (owns < 0)
 		kb_json_null(&l->js, "is_owner");
 	else
@@ -176,9 +176,9 @@ static int list(struct listing *l)
 	int err = 0, ret = KB_OK;
 
 	begin(l);
-	for (size_t i = 0; !err && i < l->survey.count; i++)
-		if (kb_survey_is_chosen(&l->survey.tiers[i]))
-			err = (l->table ? tier_rows : tier_json)(l, &l->survey.tiers[i]);
+	for (size_t i = 0; !err && i < l->tiers.count; i++)
+		if (kb_tiers_is_chosen(&l->tiers.list[i]))
+			err = (l->table ? tier_rows : tier_json)(l, &l->tiers.list[i]);
 	if (l->table) {
 		ret = kb_table_print(l->table);
 	} else {
@@ -186,16 +186,16 @@ static int list(struct listing *l)
 		kb_json_object_end(&l->js);
 		kb_json_finish(&l->js);
 	}
-	return err ? kb_survey_refuse(err) : ret;
+	return err ? kb_tiers_refuse(err) : ret;
 }
 
 /** kb_tier_list() - "kbroker tier list [PLACE]" */
 int kb_tier_list(int argc, char **argv)
 {
 	struct listing l = { 0 };
-	int ret = kb_survey_open(&l.survey, argc ? argv[0] : NULL, false) ?:
-		  kb_survey_load(&l.survey) ?: kb_survey_check_choice(&l.survey) ?: list(&l);
+	int ret = kb_tiers_open(&l.tiers, argc ? argv[0] : NULL, false) ?:
+		  kb_tiers_load(&l.tiers) ?: kb_tiers_check_choice(&l.tiers) ?: list(&l);
 
-	kb_survey_close(&l.survey);
+	kb_tiers_close(&l.tiers);
 	return ret;
 }

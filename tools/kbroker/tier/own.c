@@ -8,24 +8,24 @@
 #include "kbroker.h"
 #include "tier/commands.h"
 #include "tier/owner_mark.h"
-#include "tier/survey.h"
+#include "tier/overview.h"
 #include "transfer/catch_up.h"
 
 /* The store comes first. The services read it again when they see the broker's new token. */
-static int begin_term(struct kb_survey *survey, struct kb_broker_view *broker)
+static int begin_term(struct kb_tiers *tiers, struct kb_broker_view *broker)
 {
 	char token[KB_TIER_NAME_SIZE];
-	int err = kb_broker_view_load(&survey->nl, broker) ?: kb_mark_random(token) ?:
-		  kb_owner_file_write(survey->store, broker->origin, token);
+	int err = kb_broker_view_load(&tiers->nl, broker) ?: kb_mark_random(token) ?:
+		  kb_owner_file_write(tiers->store, broker->origin, token);
 
 	if (err)
-		return kb_survey_refuse(err);
-	if (kb_broker_view_set_token(&survey->nl, broker, token))
+		return kb_tiers_refuse(err);
+	if (kb_broker_view_set_token(&tiers->nl, broker, token))
 		return kb_fail(EIO, "run this command again", "%s has no owner now",
-			       survey->store->location);
-	err = kb_broker_view_load(&survey->nl, broker);
+			       tiers->store->location);
+	err = kb_broker_view_load(&tiers->nl, broker);
 	if (err)
-		return kb_survey_refuse(err);
+		return kb_tiers_refuse(err);
 	if (strcmp(broker->token, token))
 		return kb_fail(EINVAL, "if this node sets it, reset it with 'kbroker broker alter "
 			       "--delete-config'; then run this command again",
@@ -33,19 +33,19 @@ static int begin_term(struct kb_survey *survey, struct kb_broker_view *broker)
 	return KB_OK;
 }
 
-static void print_result(const struct kb_survey *survey, const struct kb_broker_view *broker)
+static void print_result(const struct kb_tiers *tiers, const struct kb_broker_view *broker)
 {
 	struct kb_json js;
 
 	if (!kb.json) {
 		if (!kb.quiet)
 			printf("this %s now owns %s\n", broker->clustered ? "cluster" : "broker",
-			       survey->store->location);
+			       tiers->store->location);
 		return;
 	}
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
-	kb_json_name(&js, "place", survey->store->location);
+	kb_json_name(&js, "place", tiers->store->location);
 	kb_json_name(&js, "owner", broker->origin);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
@@ -60,39 +60,39 @@ static int check_rights(struct kb_nl *nl)
 }
 
 /* Only a person is asked. */
-static int ask(struct kb_survey *survey)
+static int ask(struct kb_tiers *tiers)
 {
 	struct kb_broker_view broker;
-	int err = kb_broker_view_load(&survey->nl, &broker);
+	int err = kb_broker_view_load(&tiers->nl, &broker);
 
 	if (err)
-		return kb_survey_refuse(err);
-	if (survey->owner_error || kb_opt_has("yes") || kb.json || !isatty(STDIN_FILENO) ||
-	    kb_confirm(strcmp(survey->owner.origin, broker.origin) ?
+		return kb_tiers_refuse(err);
+	if (tiers->owner_error || kb_opt_has("yes") || kb.json || !isatty(STDIN_FILENO) ||
+	    kb_confirm(strcmp(tiers->owner.origin, broker.origin) ?
 		       "Another broker or cluster owns the store, and will stop using it. Go on?" :
 		       "Any other copy of this broker will stop using the store. Go on?"))
 		return KB_OK;
-	return kb_fail(ECANCELED, NULL, "the owner of %s was not changed", survey->store->location);
+	return kb_fail(ECANCELED, NULL, "the owner of %s was not changed", tiers->store->location);
 }
 
 /** kb_tier_own() - "kbroker tier own" */
 int kb_tier_own(int argc, char **argv)
 {
-	struct kb_survey survey = { 0 };
+	struct kb_tiers tiers = { 0 };
 	struct kb_broker_view broker;
 	int ret;
 
 	(void)argc;
 	(void)argv;
-	ret = kb_survey_open(&survey, NULL, true);
+	ret = kb_tiers_open(&tiers, NULL, true);
 	/* With a wrong key, the new file would lock out all who have the right one. */
-	if (ret == KB_OK && survey.owner_error == -EBADMSG && kb_store_encrypts(survey.store))
+	if (ret == KB_OK && tiers.owner_error == -EBADMSG && kb_store_encrypts(tiers.store))
 		ret = kb_fail(EBADMSG, "if the key is right, remove that file and try again",
-			      "cannot decrypt %s/" KB_TIER_OWNER_KEY, survey.store->location);
-	ret = ret ?: check_rights(&survey.nl) ?: ask(&survey) ?: kb_catch_up(&survey.nl, NULL) ?:
-	      begin_term(&survey, &broker);
+			      "cannot decrypt %s/" KB_TIER_OWNER_KEY, tiers.store->location);
+	ret = ret ?: check_rights(&tiers.nl) ?: ask(&tiers) ?: kb_catch_up(&tiers.nl, NULL) ?:
+	      begin_term(&tiers, &broker);
 	if (ret == KB_OK)
-		print_result(&survey, &broker);
-	kb_survey_close(&survey);
+		print_result(&tiers, &broker);
+	kb_tiers_close(&tiers);
 	return ret;
 }

@@ -13,7 +13,7 @@
 #include "cli/json.h"
 #include "tier/commands.h"
 #include "tier/index.h"
-#include "tier/survey.h"
+#include "tier/overview.h"
 
 /**
  * struct range - the offsets that a partition must have in the store
@@ -29,7 +29,7 @@ struct range {
 
 /**
  * struct verifying - state of the command
- * @survey: the place
+ * @tiers: the place
  * @jobs: --jobs
  * @js: the document of --json
  * @workers: the threads
@@ -45,11 +45,11 @@ struct range {
  * @unreadable: one of @causes is set
  */
 struct verifying {
-	struct kb_survey survey;
+	struct kb_tiers tiers;
 	int jobs;
 	struct kb_json js;
 	struct kb_workers workers;
-	const struct kb_surveyed *tier;
+	const struct kb_tier_entry *tier;
 	size_t objects;
 	size_t faults;
 	struct kb_tier_folder folder;
@@ -77,7 +77,7 @@ static void take_partition(const struct kb_nl_msg *msg, void *arg)
 /* Only a broker knows of a loss at the end. A member is -1 if this node cannot tell. */
 static int ask_broker(struct verifying *v, struct range *range)
 {
-	struct kb_nl *nl = &v->survey.nl;
+	struct kb_nl *nl = &v->tiers.nl;
 	struct nl_msg *msg;
 	int err;
 
@@ -103,7 +103,7 @@ static int load(struct verifying *v, struct kb_tier_index *index, struct range *
 		return KB_REFUSED;
 	err = kb_tier_index_load(&v->folder, index);
 	if (err)
-		return kb_survey_refuse(err);
+		return kb_tiers_refuse(err);
 	if (ask_broker(v, &after))
 		return KB_REFUSED;
 	marker = kb_tier_index_marker(index);
@@ -131,7 +131,7 @@ static void work(void *arg)
 			v->causes[v->wanted[i]] = kb_strdup(kb_store_error());
 			v->unreadable = true;
 		} else if (err) {
-			kb_workers_stop(&v->workers, kb_survey_refuse(err));
+			kb_workers_stop(&v->workers, kb_tiers_refuse(err));
 		}
 	}
 	free(buffer.data);
@@ -246,11 +246,11 @@ static int check_partition(struct verifying *v)
 
 static void begin_tier(struct verifying *v)
 {
-	const struct kb_surveyed *tier = v->tier;
+	const struct kb_tier_entry *tier = v->tier;
 
 	v->objects = 0;
 	v->faults = 0;
-	v->folder = (struct kb_tier_folder) { .store = v->survey.store };
+	v->folder = (struct kb_tier_folder) { .store = v->tiers.store };
 	snprintf(v->folder.id, sizeof(v->folder.id), "%s", tier->folder->id);
 	if (tier->file_error && tier->folder->objects) {
 		v->faults++;
@@ -296,7 +296,7 @@ static int check_tier(struct verifying *v)
 
 static int verify(struct verifying *v)
 {
-	const struct kb_survey *survey = &v->survey;
+	const struct kb_tiers *tiers = &v->tiers;
 	size_t checked = 0, faulty = 0;
 	bool has_objects = false;
 	int ret = KB_OK;
@@ -304,10 +304,10 @@ static int verify(struct verifying *v)
 	kb_json_init(&v->js, stdout, true);
 	if (kb.json)
 		kb_json_array(&v->js, NULL);
-	for (size_t i = 0; ret == KB_OK && i < survey->count; i++) {
-		v->tier = &survey->tiers[i];
+	for (size_t i = 0; ret == KB_OK && i < tiers->count; i++) {
+		v->tier = &tiers->list[i];
 		has_objects |= v->tier->folder->objects > 0;
-		if (v->tier->freeing || !kb_survey_is_chosen(v->tier))
+		if (v->tier->freeing || !kb_tiers_is_chosen(v->tier))
 			continue;
 		ret = check_tier(v);
 		checked++;
@@ -317,17 +317,17 @@ static int verify(struct verifying *v)
 		kb_json_array_end(&v->js);
 		kb_json_finish(&v->js);
 	}
-	kb_store_warn_expiry(survey->store);
-	if (ret == KB_OK && survey->owner_error && has_objects)
+	kb_store_warn_expiry(tiers->store);
+	if (ret == KB_OK && tiers->owner_error && has_objects)
 		ret = kb_fail(EBADMSG, "'kbroker tier own' writes it again",
-			      "%s/" KB_TIER_OWNER_KEY " is %s", survey->store->location,
-			      survey->owner_error == -ENOENT ? "missing" : "damaged");
+			      "%s/" KB_TIER_OWNER_KEY " is %s", tiers->store->location,
+			      tiers->owner_error == -ENOENT ? "missing" : "damaged");
 	if (faulty)
 		return kb_fail(EBADMSG, "put the objects back from a copy of the store, or give up "
 			       "their records with 'kbroker partition delete-records'",
 			       "tiers that are not whole: %zu of %zu", faulty, checked);
 	if (ret == KB_OK && !checked)
-		kb_remark("%s has no tier to check", survey->store->location);
+		kb_remark("%s has no tier to check", tiers->store->location);
 	return ret;
 }
 
@@ -338,8 +338,8 @@ int kb_tier_verify(int argc, char **argv)
 	int ret;
 
 	kb_signals_catch();
-	ret = kb_workers_jobs(&v.jobs) ?: kb_survey_open(&v.survey, argc ? argv[0] : NULL, false) ?:
-	      kb_survey_load(&v.survey) ?: kb_survey_check_choice(&v.survey) ?: verify(&v);
-	kb_survey_close(&v.survey);
+	ret = kb_workers_jobs(&v.jobs) ?: kb_tiers_open(&v.tiers, argc ? argv[0] : NULL, false) ?:
+	      kb_tiers_load(&v.tiers) ?: kb_tiers_check_choice(&v.tiers) ?: verify(&v);
+	kb_tiers_close(&v.tiers);
 	return ret;
 }
