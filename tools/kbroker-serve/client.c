@@ -260,33 +260,52 @@ int ks_client_run(struct ks_command *command)
 	return converse(fd, &request, -1, command->failed);
 }
 
-char *ks_client_read(const char *path)
+/* Returns the program's status and *@text with its output, or -1 (reported). */
+static int capture(const char *program, const char *path, char **text)
 {
 	struct ks_frame frame = { KS_EXEC };
 	int fd = connect_to_broker(), status = -1;
-	char *text = kb_strdup(""), *longer;
+	char *longer;
 
+	*text = kb_strdup("");
 	if (fd < 0)
-		return NULL;
+		return -1;
 	ks_word(&frame, "/");
-	ks_word(&frame, "cat");
+	ks_word(&frame, "%s", program);
 	ks_word(&frame, "%s", path);
 	ks_send(fd, frame.kind, frame.body, frame.len);
 	free(frame.body);
 	while (status < 0 && ks_receive(fd, &frame)) {
 		if (frame.kind == KS_EXIT)
 			status = (uint8_t)frame.body[0];
-		longer = kb_asprintf("%s%s", text, frame.kind == KS_OUTPUT ? frame.body : "");
+		longer = kb_asprintf("%s%s", *text, frame.kind == KS_OUTPUT ? frame.body : "");
 		free(frame.body);
-		free(text);
-		text = longer;
+		free(*text);
+		*text = longer;
 	}
 	close(fd);
 	if (status < 0)
 		kb_fail(ECONNRESET, NULL, "the broker has stopped");
-	else if (status)
+	return status;
+}
+
+char *ks_client_read(const char *path)
+{
+	char *text;
+	int status = capture("cat", path, &text);
+
+	if (status > 0)
 		kb_fail(EIO, NULL, "cannot read %s inside", path);
 	return status ? NULL : text;
+}
+
+int ks_client_finds(const char *path)
+{
+	char *text;
+	int status = capture("ls", path, &text);
+
+	free(text);
+	return status < 0 ? -1 : !status;
 }
 
 int kb_serve_exec(int argc, char **argv)

@@ -29,6 +29,8 @@ bool ks_client_has_broker(void);
 int ks_client_run(struct ks_command *command);
 /** ks_client_read() - return the text of a file inside, to be freed; or NULL (reported) */
 char *ks_client_read(const char *path);
+/** ks_client_finds() - return 1 if @path exists inside, 0 if not, or -1 (reported) */
+int ks_client_finds(const char *path);
 /** ks_ask() - send @request, print the answer, and return its exit status; -1 is no time limit */
 int ks_ask(const struct ks_frame *request, int timeout_ms);
 

@@ -154,6 +154,31 @@ static int add_variables(struct line *line)
 	return KB_OK;
 }
 
+/* The broker's own remote storage has the key of the start. */
+static int add_tier_key(struct line *line)
+{
+	struct ks_frame all = { 0 };
+	bool is_added = false;
+	int found;
+
+	if (!is_one_of("tier") || !kb_opt_known("key-file") || kb_opt_has("key-file"))
+		return KB_OK;
+	found = ks_client_finds(KS_TIER_KEY);
+	if (found <= 0)
+		return found ? KB_REFUSED : KB_OK;
+	for (char **word = line->words; *word; word++) {
+		if (!is_added && !strcmp(*word, "--")) {
+			ks_word(&all, "--key-file=" KS_TIER_KEY);
+			is_added = true;
+		}
+		ks_word(&all, "%s", *word);
+	}
+	if (!is_added)
+		ks_word(&all, "--key-file=" KS_TIER_KEY);
+	line->words = ks_words(&all);
+	return KB_OK;
+}
+
 /* The options of all commands may have come before the object. */
 static char **whole_line(char **words)
 {
@@ -182,13 +207,15 @@ int kb_serve_inside(char **typed, int argc, char **argv)
 	while (*typed)
 		ks_word(&copy, "%s", *typed++);
 	line.words = ks_words(&copy);
-	if (take_options(&line) || take_arguments(&line, argc, argv) || add_variables(&line))
+	if (take_options(&line) || take_arguments(&line, argc, argv) || add_variables(&line) ||
+	    add_tier_key(&line))
 		return KB_REFUSED;
 	line.command.argv = whole_line(line.words);
 	line.command.reads_input |= is_one_of("transaction run") ||
 				    (is_one_of("produce") && argc == 1) ||
 				    (is_one_of("oauth check") && !argc);
-	line.command.reads_keys = is_one_of("top,group top,user add,repair,cluster,bench report");
+	line.command.reads_keys =
+		is_one_of("top,group top,user add,repair,cluster,tier,bench report");
 	line.command.follows_output = is_one_of("consume,monitor,top,group top");
 	return ks_client_run(&line.command);
 }

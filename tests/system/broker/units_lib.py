@@ -99,7 +99,8 @@ def mirror(machine):
 
 
 def tier(machine):
-    place, moved = f"{HOME}/tier", r'kbroker partition list old --json | grep "local_start.: *[1-9]"'
+    place = f"{HOME}/tier"
+    moved = 'kbroker partition list old --json | grep "local_start.: *[1-9]"'
     machine.step("kbroker-tier.service runs with the broker, and moves records to a directory",
                  f"mkdir {place}",
                  f"kbroker broker alter --all-brokers --config remote.log.storage.location={place}",
