@@ -86,8 +86,9 @@ def unread(name, service):
     service.kill()
     last = objects(name)[-1]
     os.truncate(last, os.path.getsize(last) // 2)
-    alter(name, "local.retention.ms=1")
     service.start()
+    wait_for(lambda: objects(name)[-1] != last)
+    alter(name, "local.retention.ms=1")
     offloaded(name, 100)
     equal("an object that a killed service has left damaged is uploaded again", cat(path),
           lines(0, 100))

@@ -151,7 +151,9 @@ int kb_turn_load(struct kb_turn *turn)
 		term = 0;
 	if (term > 0)
 		admitted = kb_janitor_admit(service->janitor, s->folder.id);
-	err = term < 0 ? term : admitted == -EAGAIN ? KB_TURN_LATER : admitted;
+	if (admitted == -EAGAIN || admitted == -ESTALE)
+		admitted = KB_TURN_LATER;
+	err = term < 0 ? term : admitted;
 	if (err) {
 		char *cause = kb_strdup(kb_store_error());
 
