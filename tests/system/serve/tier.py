@@ -62,6 +62,10 @@ def refusals():
     sh("mkdir", "-m", "777", "/run/scratch")
     ends("the image refuses a directory that is on no volume",
          call("--remote-storage", "/run/scratch", "--", "true", env=image), 1, "is on no volume")
+    with Broker("--temporary", "--remote-storage", "unused") as broker:
+        broker.sh("kbroker broker alter --config remote.log.storage.location=/tmp/inside")
+        say(broker.says("/tmp/inside is in the memory"),
+            "the service refuses a directory in the guest's memory")
 
 
 def in_a_directory():

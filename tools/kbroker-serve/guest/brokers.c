@@ -89,6 +89,8 @@ void brokers_set_defaults(void)
 
 	if (setting("slirp"))
 		setenv("KBROKERD_DEFAULTS", TEXT("nat=1 %s", machine == KS_EMULATED ? slow : ""), 1);
+	if (setting("remote-identity"))
+		setenv("KBROKER_TIER_IDENTITY", setting("remote-identity"), 1);
 }
 
 void brokers_fill(void)

@@ -64,9 +64,8 @@ static void keep_running(int node)
 
 	if (must_fork())
 		return;
-	setenv("KBROKER_TIER_IDENTITY", setting("remote-identity"), 1);
 	for (;;) {
-		int status = run(AT(node, "tier", "run", key));
+		int status = run(AT(node, "tier", "run", "--quiet", key));
 
 		sleep(status && status <= 128 ? RETRY_SECONDS : 1);
 	}
