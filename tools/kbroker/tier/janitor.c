@@ -90,10 +90,11 @@ struct waiting {
  * @store: the place
  * @owner: its owner
  * @thread: the thread
- * @mutex: guards @waiting, and the wait for @woken
+ * @mutex: guards @waiting, @admitted, and the wait for @woken
  * @woken: signalled when @stop is set
  * @stop: the thread must end
  * @waiting: the sweeps that sessions wait for
+ * @admitted: the folders that sessions have entered since the last look
  * @nl: connection to the module
  * @keep: the backups in the place
  * @term: the term to which @wards belong
@@ -110,6 +111,7 @@ struct kb_janitor {
 	pthread_cond_t woken;
 	atomic_bool stop;
 	struct waiting *waiting;
+	struct kb_topic_folders admitted;
 	struct kb_nl nl;
 	struct kb_tier_keep *keep;
 	char term[KB_TIER_TERM_SIZE];
@@ -184,7 +186,12 @@ int kb_janitor_admit(struct kb_janitor *janitor, const char *tier_id)
 	kb_nl_close(&nl);
 	err = err ?: admit(janitor, &topics, tier_id);
 	kb_topics_view_free(&topics);
-	return err;
+	if (err)
+		return err;
+	pthread_mutex_lock(&janitor->mutex);
+	kb_topic_folders_add(&janitor->admitted, tier_id);
+	pthread_mutex_unlock(&janitor->mutex);
+	return 0;
 }
 
 /* ---- other folders ---- */
@@ -324,19 +331,23 @@ static int tend_unused(struct kb_janitor *janitor, struct ward *ward)
 
 /* ---- the thread ---- */
 
+static void change_use(struct ward *ward, enum kb_tier_use use)
+{
+	ward->use = use;
+	ward->since_ms = kb_mono_ms();
+	ward->due_ms = ward->since_ms + (use < KB_TIER_DELETED ? DOUBT_MS : 0);
+	ward->witnessed |= use != KB_TIER_UNUSED;
+	ward->is_ours &= use < KB_TIER_IN_USE;
+	ward->emptied = false;
+}
+
 static void note_use(struct kb_janitor *janitor, struct ward *ward)
 {
 	enum kb_tier_use use = kb_topics_view_use(&janitor->topics, ward->id,
 						  ward->is_ours ? ward->topic_id : NULL, NULL);
 
-	ward->witnessed |= use != KB_TIER_UNUSED;
-	ward->is_ours &= use < KB_TIER_IN_USE;
-	if (use == ward->use)
-		return;
-	ward->use = use;
-	ward->since_ms = kb_mono_ms();
-	ward->due_ms = ward->since_ms + (use < KB_TIER_DELETED ? DOUBT_MS : 0);
-	ward->emptied = false;
+	if (use != ward->use)
+		change_use(ward, use);
 }
 
 static int tend(struct kb_janitor *janitor, struct ward *ward)
@@ -414,6 +425,20 @@ static void add_listed(struct kb_janitor *janitor)
 	janitor->list_ms = kb_mono_ms() + (err ? RETRY_MS : DAY_MS);
 }
 
+/* A topic can come, upload and go between two looks. */
+static void add_admitted(struct kb_janitor *janitor)
+{
+	pthread_mutex_lock(&janitor->mutex);
+	for (size_t i = 0; i < janitor->admitted.count; i++) {
+		struct ward *ward = add_ward(janitor, janitor->admitted.list[i].id);
+
+		if (ward->use < KB_TIER_IN_USE)
+			change_use(ward, KB_TIER_IN_USE);
+	}
+	kb_topic_folders_free(&janitor->admitted);
+	pthread_mutex_unlock(&janitor->mutex);
+}
+
 static bool is_same(const struct kb_topic *a, const struct kb_topic *b)
 {
 	if (!b || memcmp(a->id, b->id, sizeof(a->id)) || strcmp(a->name, b->name) ||
@@ -464,6 +489,7 @@ static void look(struct kb_janitor *janitor)
 	}
 	if (kb_mono_ms() >= janitor->list_ms)
 		add_listed(janitor);
+	add_admitted(janitor);
 	if (load_topics(janitor))
 		return;
 	for (ward = janitor->wards; ward; ward = ward->next)
@@ -495,6 +521,7 @@ static void release(struct kb_janitor *janitor)
 {
 	for (struct waiting *waiting; (waiting = janitor->waiting); free(waiting))
 		janitor->waiting = waiting->next;
+	kb_topic_folders_free(&janitor->admitted);
 	drop_wards(janitor, true);
 	kb_topics_view_free(&janitor->topics);
 	kb_tier_keep_free(janitor->keep);

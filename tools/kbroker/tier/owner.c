@@ -231,13 +231,11 @@ static void note_result(struct kb_tier_owner *owner, int result)
 		return;
 	if (result > 0 && owner->denied)
 		kb_remark("this broker now owns %s", place);
-	else if (result == -ENOMEDIUM && is_news)
-		kb_warn("%s", owner->cause);
 	else if (!result && is_news)
 		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
 			place, owner->cause);
-	if (result >= 0 || result == -ENOMEDIUM)
-		owner->denied = result <= 0;
+	if (result >= 0)
+		owner->denied = !result;
 }
 
 static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
