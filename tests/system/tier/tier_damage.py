@@ -106,7 +106,7 @@ def lost_start(name, service):
     wait_for(lambda: first_stored(name) == 10)
     equal("SIGTERM ends the service cleanly", service.stop(), 0)
     kbroker("broker", "stop")
-    for file in glob.glob(f"{DIR}/*log-start-offset-checkpoint*"):
+    for file in glob.glob(f"{DIR}/log-start-*-checkpoint"):
         os.unlink(file)
     start_broker()
     at = in_state(name, "no-service")
