@@ -100,6 +100,7 @@ struct waiting {
  * @term: the term to which @wards belong
  * @broker: the broker at the last look
  * @topics: its topics then
+ * @has_looked: there was such a look
  * @wards: the folders
  * @list_ms: when to list the store again
  */
@@ -117,6 +118,7 @@ struct kb_janitor {
 	char term[KB_TIER_TERM_SIZE];
 	struct kb_broker_view broker;
 	struct kb_topics_view topics;
+	bool has_looked;
 	struct ward *wards;
 	int64_t list_ms;
 };
@@ -453,6 +455,25 @@ static bool is_same(const struct kb_topic *a, const struct kb_topic *b)
 	return true;
 }
 
+/* A deleted topic that was in no list at the last look may have been tiered on another node. */
+static void add_unseen(struct kb_janitor *janitor, const struct kb_catalog *deleted)
+{
+	const struct kb_catalog *before = &janitor->topics.deleted;
+	char id[KB_TIER_ID_SIZE];
+
+	/* The newest come last. */
+	for (size_t i = deleted->count; i--;) {
+		const struct kb_topic *topic = &deleted->list[i];
+
+		if (before->count &&
+		    !memcmp(topic->id, before->list[before->count - 1].id, sizeof(topic->id)))
+			break;
+		if (kb_topics_view_use(&janitor->topics, kb_tier_id_of(topic, id), NULL, NULL) ==
+		    KB_TIER_UNUSED)
+			add_ward(janitor, id);
+	}
+}
+
 static int load_topics(struct kb_janitor *janitor)
 {
 	struct kb_topics_view topics = { 0 };
@@ -468,6 +489,9 @@ static int load_topics(struct kb_janitor *janitor)
 		    !is_same(topic, kb_catalog_find(&janitor->topics.live, topic->name)))
 			add_ward(janitor, kb_tier_id_of(topic, id))->due_ms = 0;
 	}
+	if (!err && janitor->broker.clustered && janitor->has_looked)
+		add_unseen(janitor, &topics.deleted);
+	janitor->has_looked |= !err;
 	kb_topics_view_free(err ? &topics : &janitor->topics);
 	if (!err)
 		janitor->topics = topics;
@@ -485,6 +509,7 @@ static void look(struct kb_janitor *janitor)
 		strcpy(janitor->term, term);
 		drop_wards(janitor, true);
 		kb_topics_view_free(&janitor->topics);
+		janitor->has_looked = false;
 		janitor->list_ms = 0;
 	}
 	if (kb_mono_ms() >= janitor->list_ms)
