@@ -12,7 +12,7 @@ from device_lib import kbroker
 from tap import equal, say
 from tier_client import cat
 from tier_lib import (alter, device, each_part, fill, folder, lines, objects, offload, offloaded,
-                      offsets, run, tiered)
+                      offsets, run, tiered, until)
 from waits import comes_true, wait_for
 
 # The janitor frees the store sooner than this.
@@ -142,6 +142,10 @@ def switched(name, _):
         "a topic that is tiered again removes the tombstone, and keeps its tier")
     equal("it has the records since then", cat(device(name)), lines(100, 200))
     alter(name, *OFF)
+    kbroker("topic", "alter", name, "--delete-config", "remote.log.delete.on.disable")
+    say(stays(objects(name)), "the tier stays while the topic does not allow its deletion")
+    equal("the list says so", state(path), "kept")
+    alter(name, *OFF)
     fill(name, 100)
     say(is_freed(path), "switching tiering off frees the tier")
     alter(name, "remote.storage.enable=true")
@@ -155,6 +159,7 @@ def interrupted(name, service):
     path = filled(name, 100)
     service.kill()
     alter(name, *OFF)
+    until(name, lambda at: at.log_start == 100)
     end = fill(name, 100)
     (path / "gone").write_text('{"until": 1, "freeing": true}')
     shutil.rmtree(path / "0")

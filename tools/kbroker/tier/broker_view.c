@@ -174,6 +174,14 @@ static const struct kb_topic *find_former(const struct kb_catalog *catalog, cons
 	return NULL;
 }
 
+static bool allows_deletion(const struct kb_topic *topic)
+{
+	const struct kb_config *config;
+
+	config = kb_config_list_find(&topic->configs, "remote.log.delete.on.disable");
+	return config && !strcasecmp(config->value, "true");
+}
+
 enum kb_tier_use kb_topics_view_use(const struct kb_topics_view *topics, const char *tier_id,
 				    const uint8_t *topic_id, const struct kb_topic **user)
 {
@@ -195,7 +203,8 @@ enum kb_tier_use kb_topics_view_use(const struct kb_topics_view *topics, const c
 	}
 	if (!found) {
 		found = find_former(&topics->live, tier_id, topic_id);
-		use = found ? KB_TIER_SWITCHED_OFF : KB_TIER_UNUSED;
+		use = !found ? KB_TIER_UNUSED :
+		      allows_deletion(found) ? KB_TIER_SWITCHED_OFF : KB_TIER_LAPSED;
 	}
 	if (user)
 		*user = found;

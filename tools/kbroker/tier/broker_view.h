@@ -64,7 +64,8 @@ void kb_topics_view_free(struct kb_topics_view *topics);
 /** enum kb_tier_use - who needs a folder in the store */
 enum kb_tier_use {
 	KB_TIER_UNUSED,		/* no topic that the broker knows */
-	KB_TIER_SWITCHED_OFF,	/* its topic is no longer tiered */
+	KB_TIER_SWITCHED_OFF,	/* its topic is no longer tiered, and allows the deletion */
+	KB_TIER_LAPSED,		/* its topic is not tiered, but may only have lost its configs */
 	KB_TIER_DELETED,	/* its topic can be undeleted */
 	KB_TIER_IN_USE,
 	KB_TIER_CONFLICT,	/* several tiered topics use it */

@@ -9,6 +9,8 @@
  *   topics that a restore has skipped.
  * - No tiered topic uses the folder, and its last topic cannot be undeleted. A node can lack a
  *   deleted topic that another one keeps, so each node that keeps it leaves a key below "trash/".
+ * - If that topic exists, it has remote.log.delete.on.disable=true. Without that it may only have
+ *   lost its configs in a repair.
  * - No backup refers to it.
  * - The time in its tombstone has passed. That is soon if a janitor has seen the topic go. If none
  *   has, the broker may have lost the topic by accident, so it is deleted.topic.retention.ms.
@@ -363,6 +365,11 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 		return read_topic(janitor, ward) ?: postpone(ward, 0);
 	if (ward->use == KB_TIER_DELETED)
 		return note_trash(janitor, ward, true);
+	if (ward->use == KB_TIER_LAPSED) {
+		kb_warn("the topic of the tier %s is not tiered, but the tier stays without %s",
+			ward->id, "remote.log.delete.on.disable=true");
+		return 0;
+	}
 	err = tend_unused(janitor, ward);
 	/* A topic has come back, or another node was faster. */
 	return err == -EBUSY ? postpone(ward, RETRY_MS) : err;

@@ -25,8 +25,8 @@ static const char *state_of(const struct kb_tiers *tiers, const struct kb_tier_e
 {
 	static const char *const words[] = {
 		[KB_TIER_UNUSED] = "unused", [KB_TIER_SWITCHED_OFF] = "off",
-		[KB_TIER_DELETED] = "deleted", [KB_TIER_IN_USE] = "in-use",
-		[KB_TIER_CONFLICT] = "conflict",
+		[KB_TIER_LAPSED] = "kept", [KB_TIER_DELETED] = "deleted",
+		[KB_TIER_IN_USE] = "in-use", [KB_TIER_CONFLICT] = "conflict",
 	};
 
 	return tier->freeing ? "freeing" : tiers->has_broker ? words[tier->use] : NULL;
