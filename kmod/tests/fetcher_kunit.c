@@ -10,6 +10,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "base/error.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
@@ -72,6 +73,9 @@ struct kbr_lnk_test {
  * @start: log start
  * @diverges: with @diverging
  * @diverging: where
+ * @local_start: if not 0, the partition is tiered, and the leader's disk begins here
+ * @remote_end: with @local_start
+ * @floor_lost: with @local_start: the leader does not know its floor, and @start is 0
  * @records: what comes, NULL null
  * @len: bytes of it
  */
@@ -86,6 +90,9 @@ struct kbr_lnk_answer {
 	s64 start;
 	bool diverges;
 	struct kbr_replica_diverging diverging;
+	s64 local_start;
+	s64 remote_end;
+	bool floor_lost;
 	const void *records;
 	size_t len;
 };
@@ -188,12 +195,19 @@ static void kbr_lnk_put_part(const struct kbr_lnk_answer *answer, struct kbr_wir
 	kbr_put_count(w, -1);
 	kbr_put_s32(w, -1);
 	kbr_put_bytes(w, answer->records, answer->len);
-	kbr_put_uvarint(w, answer->diverges);
+	kbr_put_uvarint(w, answer->diverges + !!answer->local_start);
 	if (answer->diverges) {
 		kbr_put_tag(w, KBR_TAG_FETCH_DIVERGING_EPOCH, sizeof(s32) + sizeof(s64) + 1);
 		kbr_put_s32(w, answer->diverging.epoch);
 		kbr_put_s64(w, answer->diverging.end);
 		kbr_put_tags(w);
+	}
+	if (answer->local_start) {
+		kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
+		kbr_put_s64(w, answer->local_start);
+		kbr_put_s64(w, answer->remote_end);
+		kbr_put_s64(w, 100 * answer->remote_end);
+		kbr_put_s64(w, answer->floor_lost ? -1 : answer->start);
 	}
 }
 
@@ -893,6 +907,85 @@ static void kbr_lnk_test_own_start(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_set_start(&lt->part->log, 2), 0);
 	kbr_link_part_news(lt->lp);
 	KUNIT_EXPECT_TRUE(test, kbr_link_put_fetch(lt->link, false));
+	kbr_lnk_end(lt);
+}
+
+/* Ask, be answered with @answer, and expect this floor and local start. */
+static void kbr_lnk_expect_tiers(struct kbr_lnk_test *lt, const struct kbr_lnk_answer *answer,
+				 s64 floor, s64 start)
+{
+	kbr_lnk_ask(lt);
+	KUNIT_EXPECT_EQ(lt->test, kbr_lnk_take(lt, answer), 0);
+	/* A new floor is saved in the background, and the partition waits for that. */
+	flush_work(&lt->link->save);
+	KUNIT_EXPECT_EQ(lt->test, kbr_log_floor(&lt->part->log), floor);
+	KUNIT_EXPECT_EQ(lt->test, kbr_log_start(&lt->part->log), start);
+}
+
+/* The follower removes what its leader has left to remote storage, but its floor stays. */
+static void kbr_lnk_test_tier(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+	struct kbr_log *log = &lt->part->log;
+	char value[8];
+	s64 offset;
+
+	for (offset = 0; offset < 10; offset += 2)
+		kbr_lnk_batch(lt, offset, 2, 5);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, 0, 10), 0);
+	answer.hw = 10;
+	answer.local_start = 4;
+	answer.remote_end = 8;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 4);
+	KUNIT_EXPECT_EQ(test, kbr_log_remote_end(log), 8);
+	KUNIT_EXPECT_EQ(test, log->tier.bytes, 800);
+	KUNIT_EXPECT_EQ(test, kbr_test_read(lt->part, 3, value, sizeof(value)), -EREMOTE);
+
+	/* The floor rises above the old local start with one response. */
+	answer.start = 5;
+	answer.local_start = 6;
+	kbr_lnk_expect_tiers(lt, &answer, 5, 6);
+
+	/* A new leader has removed nothing from its disk, and has had no report. */
+	kbr_lnk_elect(lt, 2);
+	answer.local_start = 0;
+	kbr_lnk_expect_tiers(lt, &answer, 5, 6);
+
+	/* The topic is no longer tiered. */
+	answer.start = 6;
+	kbr_lnk_expect_tiers(lt, &answer, 6, 6);
+	KUNIT_EXPECT_FALSE(test, log->tier.active);
+	kbr_lnk_end(lt);
+}
+
+/* A new replica copies only the leader's disk, and can lead with the whole log. */
+static void kbr_lnk_test_tier_copy(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+
+	answer.error = kbr_error_to_kafka(-ERANGE);
+	answer.hw = 102;
+	answer.local_start = 100;
+	answer.remote_end = 102;
+	answer.floor_lost = true;
+	kbr_lnk_expect_tiers(lt, &answer, 0, 100);
+	KUNIT_EXPECT_EQ(test, lt->part->log.tier.floor, -1);
+
+	kbr_lnk_batch(lt, 100, 2, 5);
+	answer.error = 0;
+	answer.floor_lost = false;
+	answer.start = 7;
+	answer.records = lt->buf;
+	answer.len = lt->len;
+	kbr_lnk_expect_tiers(lt, &answer, 7, 100);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&lt->part->log), 102);
+
+	/* What the old leader knew of the store lets no record leave this disk. */
+	kbr_lnk_elect(lt, 1);
+	KUNIT_EXPECT_EQ(test, kbr_log_floor(&lt->part->log), 7);
+	KUNIT_EXPECT_FALSE(test, kbr_log_tier_is_current(&lt->part->log));
 	kbr_lnk_end(lt);
 }
 
@@ -1691,6 +1784,8 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_stale),
 	KUNIT_CASE(kbr_lnk_test_refresh),
 	KUNIT_CASE(kbr_lnk_test_own_start),
+	KUNIT_CASE(kbr_lnk_test_tier),
+	KUNIT_CASE(kbr_lnk_test_tier_copy),
 	KUNIT_CASE(kbr_lnk_test_throttled),
 	KUNIT_CASE(kbr_lnk_test_retry),
 	KUNIT_CASE(kbr_lnk_test_retry_beside),
