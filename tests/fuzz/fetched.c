@@ -54,6 +54,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		for (parts = kbr_get_count(&r); parts > 0; parts--) {
 			kbr_fetched_get_part(&r, &part);
 			FUZZ_HOLDS(!r.bad);
+			/* A follower deletes up to the start, which only a whole tag may change. */
+			FUZZ_HOLDS(part.tiered || part.start == part.floor);
 			while (part.aborted_count-- > 0)
 				kbr_fetched_get_aborted(&part, &producer, &first);
 			FUZZ_HOLDS(!part.aborted.bad);

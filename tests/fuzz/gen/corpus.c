@@ -179,7 +179,7 @@ static void save_txns(const char *top)
 /* A leader's answer with @records, which may diverge, behind the offset that is fetched */
 static void save_fetched(const char *top, int number, const u8 *records, size_t len)
 {
-	bool diverges = number % 2;
+	bool diverges = number % 2, tiered = number % 3;
 	struct kbr_wire_writer w;
 
 	kbr_wire_writer_init(&w, SIZE_MAX, true);
@@ -200,12 +200,19 @@ static void save_fetched(const char *top, int number, const u8 *records, size_t 
 	kbr_put_count(&w, -1);		/* aborted transactions */
 	kbr_put_s32(&w, -1);
 	kbr_put_bytes(&w, records, len);
-	kbr_put_uvarint(&w, diverges);
+	kbr_put_uvarint(&w, diverges + tiered);
 	if (diverges) {
 		kbr_put_tag(&w, KBR_TAG_FETCH_DIVERGING_EPOCH, sizeof(s32) + sizeof(s64) + 1);
 		kbr_put_s32(&w, 3);
 		kbr_put_s64(&w, 5);
 		kbr_put_tags(&w);
+	}
+	if (tiered) {
+		kbr_put_tag(&w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
+		kbr_put_s64(&w, 4);	/* local start */
+		kbr_put_s64(&w, 8);	/* remote end */
+		kbr_put_s64(&w, 800);	/* remote bytes */
+		kbr_put_s64(&w, 2);	/* log start */
 	}
 	kbr_put_tags(&w);
 	kbr_put_tags(&w);

@@ -167,6 +167,7 @@ void brokers_end(void)
 			finding("hang: broker %c does not stop", 'a' + i);
 	kafka_end();
 	login_end();
+	tier_end();
 	device_end();
 	netlink_end();
 	if (audited)

@@ -17,6 +17,7 @@
 #define ENTRIES_MAX	32
 #define TEXT_MAX	1500
 #define LEVEL		6
+#define LEVEL_MAX	9
 
 struct partition {
 	int leader, leader_epoch, epoch;
@@ -406,7 +407,7 @@ static void run_controller(const void *unused)
 {
 	away = ask_number("away", "1");
 	/* A broker learns it when it starts. */
-	level = ask_range("level", "6", 1, LEVEL);
+	level = ask_range("level", "6", 1, LEVEL_MAX);
 	behind = true;
 	step->op->served = true;
 }

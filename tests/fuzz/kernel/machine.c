@@ -52,6 +52,7 @@ void settle(s64 us)
 	do {
 		more = kafka_pump();
 		more |= login_pump();
+		more |= tier_pump();
 		more |= controller_pump();
 		more |= rules_busy();
 		if (more)
@@ -120,6 +121,7 @@ void machine_init(void)
 	kafka_init();
 	login_init();
 	tls_init();
+	tier_init();
 	device_init();
 	netlink_init();
 	controller_init();

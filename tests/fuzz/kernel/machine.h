@@ -78,6 +78,12 @@ void login_end(void);
 void login_take_file(int fd, bool tokens);
 bool login_pump(void);
 
+/* tier.c */
+void tier_init(void);
+void tier_end(void);
+void tier_take_file(int fd, unsigned int broker);
+bool tier_pump(void);
+
 /* device.c */
 void device_init(void);
 void device_end(void);

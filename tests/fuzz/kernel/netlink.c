@@ -171,10 +171,15 @@ static void show_refusal(const struct nlmsghdr *head)
 				trace("  %s\n", PAYLOAD(a));
 }
 
+static unsigned int broker_of(unsigned int slot)
+{
+	return slot == 3 || slot == OWN_SLOT + 1;
+}
+
 static int socket_of(unsigned int slot)
 {
 	if (!sockets[slot]) {
-		sockets[slot] = open_socket(slot == 3 || slot == OWN_SLOT + 1, slot == 2 ? NOBODY : 0);
+		sockets[slot] = open_socket(broker_of(slot), slot == 2 ? NOBODY : 0);
 		setsockopt(sockets[slot], SOL_NETLINK, NETLINK_EXT_ACK, &(int) { 1 }, sizeof(int));
 		setsockopt(sockets[slot], SOL_NETLINK, NETLINK_CAP_ACK, &(int) { 1 }, sizeof(int));
 	}
@@ -200,15 +205,18 @@ static void run_command(const void *data)
 	/* A dump that is left after so many reads stays open until the next command. */
 	s64 reads = ask_range("reads", "1000", 0, 1000);
 	bool tokens = command->number == KBROKER_CMD_VERIFIER_NEW;
+	bool tier = command->number == KBROKER_CMD_TIER_NEW;
 	/* The file that the command opens has the lowest free number, whether or not the reply is read. */
-	int file = tokens || command->number == KBROKER_CMD_HASHER_NEW ? dup(wait.fd) : -1;
+	int file = tokens || tier || command->number == KBROKER_CMD_HASHER_NEW ? dup(wait.fd) : -1;
 	ssize_t got;
 	u32 sent;
 
 	if (file >= 0)
 		close(file);
 	sent = send_message(wait.fd, buffer, len, family, command->number, command->dump ? NLM_F_DUMP : NLM_F_ACK);
-	if (file >= 0)
+	if (file >= 0 && tier)
+		tier_take_file(file, broker_of(step->slot));
+	else if (file >= 0)
 		login_take_file(file, tokens);
 	netlink_each = NULL;
 	netlink_error = ETIME;

@@ -102,7 +102,8 @@ static void run_answer(const void *unused)
 	if ((search || answer.error) && !ask_number("with_batches", "0"))
 		parts[1].iov_len = 0;
 	for (unsigned int i = 0; i < COUNT_OF(parts); i++)
-		parts[i].iov_len -= ask_range(i ? "cut_batches" : "cut_head", "0", 0, parts[i].iov_len);
+		parts[i].iov_len -= ask_range(i ? "cut_batches" : "cut_head", "0", 0,
+					      parts[i].iov_len);
 	if (ask_number("unmapped", "0"))
 		parts[1].iov_base = NULL;
 	rules_count(parts[0].iov_len + parts[1].iov_len);
@@ -149,8 +150,8 @@ bool tier_pump(void)
 			continue;
 		if (job->kind == KBROKER_TIER_RECORDS && job->end - job->key < count)
 			count = job->end - job->key;
-		perform("tier-answer %u on=%c batch.records=%lld end=%lld", OWN_SLOT, 'a' + i, count,
-			count);
+		perform("tier-answer %u on=%c batch.records=%lld end=%lld", OWN_SLOT, 'a' + i,
+			count, count);
 		more = true;
 	}
 	return more;
