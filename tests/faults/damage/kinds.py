@@ -198,6 +198,22 @@ HISTORY = AS_BACKUP + [
     known(r"place/_history/records/.*\.log"),
 ]
 
+TIER_OBJECT = r"place/_tier/topics/[^/]+/0/[^/]+\.log"
+TIER = [
+    Kind("object-first", TIER_OBJECT, 0),
+    Kind("object-middle", TIER_OBJECT, 1),
+    Kind("object-last", TIER_OBJECT),
+    Kind("marker", r"place/_tier/topics/[^/]+/0/[^/]+\.start"),
+    Kind("topic", "place/_tier/topics/[^/]+/topic"),
+    Kind("owner", "place/_tier/owner", operator=True),
+    Kind("stored-mark", "place/_tier/nodes/[^/]+", operator=True),
+    Kind("own-mark", "broker/remote-storage-mark", operator=True),
+    Kind("log-starts", "broker/log-start-offset-checkpoint"),
+    Kind("log-starts-copy", "broker/log-start-copy-checkpoint"),
+    sweep("checkpoints", ".*checkpoint"),
+    known("broker/.*"),
+]
+
 # A row has a reason, and patterns for the four parts of a cell's name. "!" negates a list.
 MERGED = [
     ("nothing reads the content, so the file is only present, absent or too small",
@@ -255,7 +271,7 @@ standalone/*/removed/stopped standalone/*/bit-middle/cut standalone/segment-last
 standalone/journal/*/cut node/segment-last/*/cut node/journal/removed node/metadata/bit-middle
 daemon/raft-*/bit-middle/stopped follower/*/emptied forwarder/*/emptied backup/*/bit-middle
 encrypted/*/emptied history/*/removed standalone/all-*/quiet standalone/metadata/*/running
-*/all-files/old/cut node/all-segments/quiet
+*/all-files/old/cut node/all-segments/quiet tier/*/removed tier/*/bit-middle
 """.split()
 
 

@@ -18,10 +18,11 @@ from network import libc
 from node import Daemon, Node
 from standalone import Standalone
 from tap import diag, done_testing, results, say
+from tier import Tier
 
 SITES = (Standalone("standalone", kinds.STANDALONE), Backup("backup", kinds.BACKUP),
          Encrypted("encrypted", kinds.ENCRYPTED), LongBackup("long-backup", kinds.LONG_BACKUP),
-         History("history", kinds.HISTORY),
+         History("history", kinds.HISTORY), Tier("tier", kinds.TIER),
          Follower("follower", kinds.FOLLOWER), Forwarder("forwarder", kinds.FORWARDER),
          Node("node", kinds.NODE), Daemon("daemon", kinds.DAEMON))
 PASSED = "ok"

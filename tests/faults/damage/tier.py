@@ -12,6 +12,7 @@ from site_base import DESTROYED, PATIENCE, SILENT, WRONG, Site, configs
 from waits import comes_true, wait_for
 
 TIERED = "remote.storage.enable=true", "local.retention.ms=1", "retention.ms=-1"
+WAITING = "no-service", "loading"
 OUTPUT = pathlib.Path("/run/tier.log")
 
 
@@ -50,7 +51,7 @@ class Tier(Site):
         return json.loads(text)[0]
 
     def is_offloaded(self):
-        return self.partition().get("local-start", 0) >= self.ledger.end("orders")
+        return self.partition()["local_start"] >= self.ledger.end("orders")
 
     def prepare(self):
         (self.disk.root / "place").mkdir()
@@ -76,16 +77,16 @@ class Tier(Site):
         self.must("broker", "stop")
         self.keep("stopped")
 
-    def consume(self, start="beginning"):
+    def consume(self, start="earliest"):
         """Return the command's result, and the offsets that it lacks."""
-        done = self.command("consume", "orders", "--from", start, "--exit", "--format", r"%o %s\n",
-                            before=("timeout", str(PATIENCE)))
+        done = self.command("consume", "orders", "--offset", start, "--exit",
+                            "--format", r"%o %s\n", before=("timeout", str(PATIENCE)))
         log = Log(records=[(int(offset), value.encode())
                            for offset, value in re.findall(r"^(\d+) (.*)$", done.text, re.M)])
         if text := self.ledger.wrong("orders", log.records):
             self.fault(WRONG, text)
         missing = self.ledger.missing("orders", log).values()
-        if start == "beginning" and missing and log.records and log.records[-1][0] > min(missing):
+        if start == "earliest" and missing and log.records and log.records[-1][0] > min(missing):
             self.fault(WRONG, f"a reader skips record {min(missing)}")
         return done, missing
 
@@ -120,7 +121,7 @@ class Tier(Site):
         self.damage()
         self.start()
         # Until then, a broker that has lost its checkpoints does not know where the log starts.
-        wait_for(lambda: self.partition()["remote-state"] not in ("no-service", "loading"), PATIENCE)
+        wait_for(lambda: self.partition()["remote_state"] not in WAITING, PATIENCE)
         if self.cell.kind.name.startswith("object"):
             self.judge_loss()
         if self.consume()[1]:
