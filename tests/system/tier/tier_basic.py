@@ -5,13 +5,13 @@ import os
 import pathlib
 import shutil
 
-from backup_lib import PLACE, bulk, ends_with, transaction
+from backup_lib import PLACE, bulk, ends_with, fresh_broker, transaction
 from device_lib import DIR, kbroker
 from hold_lib import OFTEN
 from tap import equal, say
 from tier_client import cat
-from tier_lib import (LOCATION, alter, each_part, extent, fill, folder, in_state, lines, objects,
-                      offload, offloaded, offsets, run, saved, tiered, until)
+from tier_lib import (LOCATION, Service, alter, each_part, extent, fill, folder, in_state, lines,
+                      objects, offload, offloaded, offsets, run, saved, tiered, until, value)
 from waits import comes_true, wait_for
 
 # Each segment is uploaded at once, but stays on the disk.
@@ -119,8 +119,32 @@ def diverged(name, service):
     equal("they are deleted with the others, and nothing is lost", at.remote_lost_end, None)
 
 
+def encrypted(name, service):
+    place, keys = f"{PLACE}/{name}", [pathlib.Path(f"{PLACE}/key{each}") for each in range(2)]
+    for key in keys:
+        key.touch(0o600)
+        key.write_text(os.urandom(32).hex())
+    service.kill()
+    fresh_broker(OFTEN, f"{LOCATION}={place}")
+    path, service = tiered(name), Service("--key-file", str(keys[0]))
+    offload(name, 100)
+    stored = [each.read_bytes() for each in pathlib.Path(place).rglob("*.log")]
+    say(stored and not any(value(7) in each for each in stored), "a key hides the records")
+    for what, argv, cause in (("a wrong key", ("--key-file", str(keys[1])), "is wrong"),
+                              ("no key", (), "is encrypted")):
+        service.kill()
+        in_state(name, "no-service")
+        service = Service(*argv)
+        at = in_state(name, "failing")
+        wait_for(lambda service=service, cause=cause: cause in service.log())
+        equal(f"{what} is a failure, but no loss", (at.log_start, at.remote_lost_end), (0, None))
+    service.kill()
+    Service("--key-file", str(keys[0]))
+    equal("the right key reads them", cat(path), lines(0, 100))
+
+
 def main(service):
-    each_part(round_trip, large, aborted, restarts, unread, diverged, given=(service,))
+    each_part(round_trip, large, aborted, restarts, unread, diverged, encrypted, given=(service,))
 
 
 run(main)

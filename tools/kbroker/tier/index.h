@@ -44,7 +44,7 @@ struct kb_tier_writer {
 
 /**
  * struct kb_tier_object - batches that cover a range of offsets
- * @writer: who has written it
+ * @writer: the session that has written it
  * @first: the first offset of the range; the first batch can begin later
  * @end: the offset after its last batch
  * @newest_ms: its largest timestamp, or 0
@@ -68,7 +68,7 @@ struct kb_tier_object {
 
 /**
  * struct kb_tier_marker - the beginning of a partition
- * @writer: who has written it
+ * @writer: the session that has written it
  * @start: the log start
  * @kept: objects that end at or below this offset may have been removed on purpose
  */

@@ -12,7 +12,7 @@
  * @retention_ms: retention.ms, if the cleanup policy deletes
  * @retention_bytes: retention.bytes, if the cleanup policy deletes
  * @hold_ms: retention.hold.max.ms
- * @upload_bytes: so many unsaved bytes are uploaded at once
+ * @upload_bytes: this many unsaved bytes are uploaded at once
  * @upload_ms: fewer are uploaded after this time
  * @copies: remote.log.copy.disable is not set
  * @is_mirror: the topic has mirror.source, as it has during a restore

@@ -16,6 +16,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
+#include "backup/store/s3_config.h"
 #include "kbroker.h"
 #include "tier/run.h"
 #include "tier/session.h"
@@ -27,6 +28,7 @@
 #define BUSY_ROUNDS		3
 /* At the end, uploads get so long to finish. */
 #define PARTING_MS		2000
+#define S3_ATTEMPTS		3
 
 /* The machine has this much memory for each thread, which uses 4 MiB, or 8 MiB with a key. */
 #define MEMORY_PER_READER	(32ULL << 20)
@@ -107,7 +109,7 @@ static int start(struct kb_tier_service *service)
 	return err ? kb_fail(err, NULL, "cannot start a thread: %s", strerror(err)) : KB_OK;
 }
 
-/* Returns when the service has to end, or to begin anew. */
+/* Returns when the service has to end, or to start again. */
 static void serve(struct kb_tier_service *service, struct kb_nl *nl, struct kb_survey *survey)
 {
 	struct pollfd ended = { .fd = service->ended, .events = POLLIN };
@@ -144,7 +146,7 @@ static void await_writers(struct kb_tier_service *service)
 }
 
 /* A signal that arrives from now on stays pending until the new program can handle it. */
-static int begin_anew(void)
+static int start_again(void)
 {
 	block_signals(SIG_BLOCK);
 	if (kb_interrupted())
@@ -171,7 +173,7 @@ int kb_tier_run(int argc, char **argv)
 	mallopt(M_MMAP_THRESHOLD, 1 << 20);
 	mallopt(M_ARENA_MAX, 2);
 	/* The service tries again by itself, and a failing request must not occupy a thread. */
-	setenv("AWS_MAX_ATTEMPTS", "3", false);
+	kb_s3_attempts_default = S3_ATTEMPTS;
 	ret = await_broker(&nl, &survey, &service.fd);
 	if (ret != KB_OK || service.fd < 0) {
 		kb_nl_close(&nl);
@@ -184,7 +186,7 @@ int kb_tier_run(int argc, char **argv)
 		if (kb_interrupted())
 			await_writers(&service);
 		else
-			ret = begin_anew();
+			ret = start_again();
 	}
 	/* The libraries' handlers for exit() would free what the other threads still use. */
 	_exit(ret);

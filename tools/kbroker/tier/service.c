@@ -8,6 +8,7 @@
 #include <sys/eventfd.h>
 #include <sys/stat.h>
 
+#include "backup/save/lasting.h"
 #include "cli/first_error.h"
 #include "kbroker.h"
 #include "tier/service.h"
@@ -83,7 +84,8 @@ static int open_store(struct kb_tier_service *service)
 	int ret;
 
 	kb_errors_mute(true);
-	ret = kb_tier_open(service->location, true, &service->store);
+	ret = kb_check_lasting(service->location) ?:
+	      kb_tier_open(service->location, true, &service->store);
 	kb_errors_mute(false);
 	if (ret != KB_OK)
 		return kb_store_fail(-(kb_first_errno() ?: EINVAL), "%s", kb_first_error());
@@ -94,7 +96,7 @@ static int open_store(struct kb_tier_service *service)
 		kb_warn("cannot start a thread: %s", strerror(errno));
 		poll(NULL, 0, RETRY_MS_MAX);
 		kb_tier_service_end(service);
-		return kb_store_fail(-EAGAIN, "the service begins anew");
+		return kb_store_fail(-EAGAIN, "the service starts again");
 	}
 	service->opened = true;
 	kb_remark("using the remote storage %s", service->store->location);

@@ -20,7 +20,7 @@ struct kb_session;
 /**
  * struct kb_parked_job - a job that waits for its answer, which will be EAGAIN
  * @id: its id
- * @session: what it waits for, or NULL; only compared
+ * @session: the session that it waits for, or NULL; only compared
  */
 struct kb_parked_job {
 	uint64_t id;
@@ -31,7 +31,7 @@ struct kb_parked_job {
  * struct kb_tier_service - the service
  * @location: the value of remote.log.storage.location
  * @fd: the file of linux/kbroker_tier.h
- * @ended: an eventfd, which is written to when the service has to begin anew
+ * @ended: an eventfd, which is written to when the service has to start again
  * @opened: the following four members are set
  * @store: the place
  * @owner: says whether this broker may change it
@@ -87,7 +87,7 @@ struct kb_tier_service {
 
 /* service.c */
 
-/** kb_tier_service_end() - make the main thread begin anew */
+/** kb_tier_service_end() - make the main thread start again */
 void kb_tier_service_end(struct kb_tier_service *service);
 /**
  * kb_tier_service_term() - check the ownership of the open store

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the service asks the broker. The functions connect @nl if it is closed, print nothing, and
- * return 0 or a negative errno.
+ * The service's questions to the broker. The functions connect @nl if it is closed, print nothing,
+ * and return 0 or a negative errno.
  */
 #ifndef KBROKER_TOOL_TIER_SURVEY_H
 #define KBROKER_TOOL_TIER_SURVEY_H

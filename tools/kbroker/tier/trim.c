@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * Freeing the objects below a session's log start. The marker is written first, so that whoever
- * lists the folder can tell such a deletion from a loss.
+ * Freeing the objects below a session's log start. The marker is written first, so that a later
+ * session can tell such a deletion from a loss.
  */
 #include <errno.h>
 #include <stdlib.h>

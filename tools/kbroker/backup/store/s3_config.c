@@ -492,6 +492,8 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 	return KB_OK;
 }
 
+unsigned int kb_s3_attempts_default = 10;
+
 static int take_values(struct values *v, struct kb_s3_config *conf)
 {
 	int ret = take_credentials(v, conf);
@@ -505,7 +507,7 @@ static int take_values(struct values *v, struct kb_s3_config *conf)
 		if (access(conf->ca_bundle, R_OK))
 			ret = wrong(v, CA_BUNDLE, "is not the path of a file that can be read");
 	}
-	conf->attempts = 10;
+	conf->attempts = kb_s3_attempts_default;
 	conf->stall_s = 30;
 	if (ret == KB_OK)
 		ret = take_number(v, ATTEMPTS, &conf->attempts);

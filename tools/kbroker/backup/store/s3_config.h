@@ -40,6 +40,9 @@ struct kb_s3_config {
 	unsigned int stall_s;
 };
 
+/* The value of max_attempts, unless a setting has one */
+extern unsigned int kb_s3_attempts_default;
+
 /**
  * kb_s3_config_read() - find the settings; this contacts no server
  * @url: s3://BUCKET/PREFIX
