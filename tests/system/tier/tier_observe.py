@@ -37,9 +37,10 @@ def tier_row(name):
 
 def figures(monitor, service):
     topic("plain")
-    say("tiered" not in kbroker("topic", "describe", "plain") and
-        "remote_" not in kbroker("topic", "describe", "plain", "--json") +
-        kbroker("top", "--json", "-i", "1"), "a topic without tiers shows none")
+    say("tiered" not in kbroker("topic", "describe", "plain"), "a topic without tiers shows none")
+    equal("in JSON it has only the flag, like all flags",
+          re.findall(r'"remote_\w+": \w+', kbroker("topic", "describe", "plain", "--json") +
+                     kbroker("top", "--json", "-i", "1")), ['"remote_start_unknown": false'])
     tiered("t")
     offload("t", 200)
     stored = sum(map(os.path.getsize, objects("t")))
