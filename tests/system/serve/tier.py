@@ -14,7 +14,12 @@ from waits import comes_true, wait_for
 OFTEN = ("--config", "log.retention.check.interval.ms=100")
 CREATE = "kbroker topic create t --config remote.storage.enable=true --config retention.ms=-1 " \
     "--config local.retention.ms=1 --config segment.bytes=16384"
-SERVICES = "pgrep -f 'tier [r]un'"
+# This prints the process ids of the services inside.
+SERVICES = """for path in /proc/[0-9]*; do
+    if mapfile -d '' words <$path/cmdline && [[ ${words[*]} = kbroker*' tier run '* ]]; then
+        echo ${path#/proc/}
+    fi
+done"""
 STEP = 300
 
 
