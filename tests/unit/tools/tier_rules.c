@@ -304,6 +304,7 @@ static void test_retention(const struct model *m)
 	int64_t now = below(900), offset;
 
 	log.local_start = log.start + below(OFFSETS - log.start + 1);
+	log.lag_bytes = log.bytes;
 	kb_tier_expire(&m->index, &log, &rules, now, &report);
 	CHECK(report.start <= log.local_start && report.expired.end <= log.local_start);
 	CHECK(report.overdue.end <= report.expired.end);
@@ -329,7 +330,7 @@ static void test_retention(const struct model *m)
 /* Records that were uploaded twice, or that are also on the disk, count once. */
 static void test_size(void)
 {
-	struct kb_tier_log log = { .local_start = 30, .bytes = 100 };
+	struct kb_tier_log log = { .local_start = 30, .remote_end = 40, .bytes = 100 };
 	struct kb_tier_rules rules = { -1, 300, -1 };
 	struct kb_tier_index index = { 0 };
 	struct kbroker_tier_report report;
@@ -344,6 +345,13 @@ static void test_size(void)
 	rules.retention_bytes = 301;
 	kb_tier_expire(&index, &log, &rules, 0, &report);
 	CHECK(report.start == -1);
+	/* A former follower's first segment begins below its local start. */
+	log.bytes = 300;
+	kb_tier_expire(&index, &log, &rules, 0, &report);
+	CHECK(report.start == -1);
+	log.lag_bytes = 1;
+	kb_tier_expire(&index, &log, &rules, 0, &report);
+	CHECK(report.start == 10);
 	kb_tier_index_free(&index);
 }
 

@@ -122,13 +122,27 @@ static uint64_t bytes_at(const struct kb_tier_index *index, size_t i)
 	return piece->first == object->first && piece->end == object->end ? object->bytes : 0;
 }
 
+/*
+ * The size of the records from the piece @from on, which has the local start. The files of a
+ * former follower can also have older records, which must not count in both tiers.
+ */
+static uint64_t local_bytes(const struct kb_tier_index *index, const struct kb_tier_log *log,
+			    size_t from)
+{
+	uint64_t bytes = log->lag_bytes;
+
+	for (; from < index->piece_count && index->pieces[from].end <= log->remote_end; from++)
+		bytes += bytes_at(index, from);
+	return bytes < log->bytes ? bytes : log->bytes;
+}
+
 /* As in Kafka, the oldest object goes if the rest has at least @limit bytes. */
 static int64_t start_by_size(const struct kb_tier_index *index, const struct kb_tier_log *log,
 			     uint64_t limit)
 {
 	size_t from = kb_tier_index_seek(index, log->start);
 	size_t to = kb_tier_index_seek(index, log->local_start);
-	uint64_t newer = log->bytes;
+	uint64_t newer = local_bytes(index, log, to);
 
 	for (; to > from && newer < limit; to--)
 		newer += bytes_at(index, to - 1);

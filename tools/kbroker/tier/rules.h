@@ -35,6 +35,7 @@ struct kb_tier_rules {
  * @epoch: its leader epoch; -1 unless it is tiered and this broker leads it
  * @start: the log start
  * @local_start: the first offset on the disk
+ * @remote_end: the remote end that the broker knows
  * @stable_end: the last stable offset
  * @end: the offset of the next record
  * @bytes: its size on the disk
@@ -47,6 +48,7 @@ struct kb_tier_log {
 	int32_t epoch;
 	int64_t start;
 	int64_t local_start;
+	int64_t remote_end;
 	int64_t stable_end;
 	int64_t end;
 	uint64_t bytes;

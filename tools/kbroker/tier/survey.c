@@ -251,6 +251,7 @@ static void take_log(const struct kb_nl_msg *msg, void *arg)
 		.epoch = kb_attr_s32(attrs[KBROKER_A_PARTITION_LEADER_EPOCH]),
 		.start = kb_attr_s64(attrs[KBROKER_A_PARTITION_LOG_START]),
 		.local_start = kb_attr_s64(attrs[KBROKER_A_PARTITION_LOCAL_START]),
+		.remote_end = kb_attr_s64(attrs[KBROKER_A_PARTITION_REMOTE_END]),
 		.stable_end = kb_attr_s64(attrs[KBROKER_A_PARTITION_LAST_STABLE_OFFSET]),
 		.end = kb_attr_s64(attrs[KBROKER_A_PARTITION_LOG_END]),
 		.bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_BYTES]),
