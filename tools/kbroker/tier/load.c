@@ -102,7 +102,7 @@ static int compare(struct kb_turn *turn, int term)
 {
 	struct kb_session *s = turn->session;
 	struct comparison c = { .turn = turn };
-	uint32_t highest = s->writer.generation;
+	uint32_t highest = s->used_generation;
 	int64_t end = turn->log.local_start;
 	int err = 0;
 

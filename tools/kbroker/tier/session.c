@@ -250,6 +250,9 @@ static void tend(struct kb_session *s, const struct kb_tier_rules *rules,
 	/* Another owner, or the other topic of a conflict, may have changed the folder. */
 	if (s->compared && term >= 0 && term != s->term)
 		kb_session_doubt(s);
+	/* The objects may have gone with the rest of the place, so the disk keeps what it has. */
+	if (s->compared && term == -ENOMEDIUM)
+		kb_session_doubt(s);
 	if (s->report.lost_end && now - s->loaded_ms > LOSS_CHECK_MS)
 		s->reload = true;
 	if (now - s->read_failed_ms > READ_FAILURE_MS)

@@ -37,6 +37,7 @@ enum kb_session_work {
  * @doubts: counts how often the result of a comparison has become void
  * @term: the ownership at that time, as from kb_tier_service_term(); 0 also in a conflict
  * @writer: for the keys that it writes
+ * @used_generation: the last generation in which it has tried to write, or 0
  * @first_generation: the generation after its first load
  * @end: the remote end
  * @last: the last object that was uploaded or compared; its end is 0 if there is none
@@ -72,6 +73,7 @@ struct kb_session {
 	unsigned int doubts;
 	int term;
 	struct kb_tier_writer writer;
+	uint32_t used_generation;
 	uint32_t first_generation;
 	int64_t end;
 	struct kb_tier_object last;
@@ -157,7 +159,7 @@ struct kb_turn {
 
 /** kb_turn_look() - renew @turn->log */
 int kb_turn_look(struct kb_turn *turn);
-/** kb_turn_check_owner() - make sure that the term is still that of the last load */
+/** kb_turn_check_owner() - make sure of the last load's term, and of the controller */
 int kb_turn_check_owner(struct kb_turn *turn, enum kb_tier_intent intent);
 
 /* load.c */

@@ -55,10 +55,13 @@ static int write_marker(struct kb_turn *turn, const struct kb_tier_marker *marke
 	struct kb_session *s = turn->session;
 	struct kb_store *store = s->folder.store;
 	char key[KB_TIER_KEY_SIZE];
-	int err = kb_turn_check_owner(turn, KB_TIER_TO_WRITE) ?:
-		  store->ops->put(store, kb_tier_marker_key(&s->folder, marker, key), marker_text,
-				  strlen(marker_text));
+	int err = kb_turn_check_owner(turn, KB_TIER_TO_WRITE);
 
+	if (err)
+		return err;
+	s->used_generation = marker->writer.generation;
+	err = store->ops->put(store, kb_tier_marker_key(&s->folder, marker, key), marker_text,
+			      strlen(marker_text));
 	if (err)
 		return err;
 	pthread_mutex_lock(&s->lock);
@@ -171,8 +174,7 @@ int kb_turn_delete(struct kb_turn *turn)
 	int64_t kept = marker ? marker->kept : 0;
 	int objects, litter;
 
-	if (!kb_survey_in_touch(turn->nl) || kb_turn_look(turn) || turn->log.start_unknown ||
-	    kept > turn->log.start)
+	if (kb_turn_look(turn) || turn->log.start_unknown || kept > turn->log.start)
 		return KB_TURN_LATER;
 	objects = remove_objects(turn, kept);
 	if (objects < 0)

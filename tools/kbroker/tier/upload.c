@@ -114,6 +114,7 @@ static int store_object(struct kb_turn *turn, struct kb_tier_object *object)
 	struct kb_store *store = folder->store;
 	char key[KB_TIER_KEY_SIZE];
 
+	turn->session->used_generation = object->writer.generation;
 	object->uploaded_ms = kb_now_ms();
 	return kb_tier_object_describe(store, turn->buffer.data, object) ?:
 	       store->ops->put(store, kb_tier_object_key(folder, object, key), turn->buffer.data,
@@ -146,7 +147,7 @@ int kb_turn_upload(struct kb_turn *turn)
 {
 	struct kb_session *s = turn->session;
 	struct kb_tier_object object = { .writer = s->writer };
-	int full, err = kb_turn_check_owner(turn, KB_TIER_TO_WRITE) ?: check_last(turn);
+	int full, err = check_last(turn);
 
 	if (err)
 		return err;
@@ -157,7 +158,8 @@ int kb_turn_upload(struct kb_turn *turn)
 		return 0;
 	full = fill(turn, &object);
 	/* The batches are the session's only if the broker has led the partition all the time. */
-	err = kb_turn_look(turn) ?: full < 0 ? full : 0;
+	err = kb_turn_check_owner(turn, KB_TIER_TO_WRITE) ?: kb_turn_look(turn) ?:
+	      full < 0 ? full : 0;
 	if (err || !skip_deleted(turn, &object))
 		return err;
 	err = store_object(turn, &object);

@@ -33,7 +33,7 @@ static bool wants_marker(const struct kb_session *s)
 
 static bool wants_deletion(const struct kb_session *s, int64_t now)
 {
-	return now >= s->delete_ms && s->service->in_touch &&
+	return now >= s->delete_ms &&
 	       (s->index.marker_count > 1 || s->index.leftover_count ||
 		s->troubles[KB_SESSION_DELETE] || kb_tier_has_below(&s->index, s->log.start));
 }
@@ -46,7 +46,7 @@ static bool has_work(const struct kb_session *s)
 		return false;
 	if (s->reload)
 		return s->service->in_touch || !s->listed;
-	return kb_session_may_change(s) && !s->log.start_unknown &&
+	return kb_session_may_change(s) && !s->log.start_unknown && s->service->in_touch &&
 	       (wants_upload(s, now) || wants_marker(s) || wants_deletion(s, now) ||
 		s->troubles[KB_SESSION_SAVE]);
 }
@@ -89,7 +89,10 @@ int kb_turn_check_owner(struct kb_turn *turn, enum kb_tier_intent intent)
 
 	if (term < 0)
 		return term;
-	return term && term == turn->session->term && !turn->rules.conflict ? 0 : KB_TURN_LATER;
+	if (!term || term != turn->session->term || turn->rules.conflict)
+		return KB_TURN_LATER;
+	/* A node that is cut off may have a successor, whose keys it must not supersede. */
+	return kb_survey_in_touch(turn->nl) ? 0 : KB_TURN_LATER;
 }
 
 /* A store that refuses deletions still gets uploads. Returns whether more can be deleted now. */

@@ -28,6 +28,6 @@ int kb_check_lasting(const char *place)
 	if (access(KB_GUEST_MARK, F_OK) || !is_in_memory(place))
 		return KB_OK;
 	return kb_fail(EINVAL,
-		       "start it with --share DIR ('make serve': SHARE=DIR), and back up to DIR",
+		       "start it with --share DIR ('make serve': SHARE=DIR), and use DIR",
 		       "%s is in the memory of kbroker-serve, and is lost when that stops", place);
 }
