@@ -3,6 +3,7 @@
 """A backup into the place of the tier refers to it, and one into another place is complete."""
 import glob
 import os
+import pathlib
 import shutil
 
 from backup_lib import (PLACE, as_json, call, ends_with, flip, manifests, now_ms, objects as copies,
@@ -135,6 +136,18 @@ def keeps(name):
     wait_for(lambda: first_stored(name) is None)
 
 
+def running(name):
+    tiered(name)
+    offload(name, 100, 100)
+    lock = f"{PLACE}/locks/backup.another-machine.1.1"
+    pathlib.Path(lock).touch()
+    trim(name, 100)
+    wait_for(lambda: glob.glob(f"{folder(name)}/0/*-{100:020}-*.start"))
+    equal("the tier deletes nothing while a backup is running", first_stored(name), 0)
+    os.unlink(lock)
+    wait_for(lambda: first_stored(name) == 100)
+
+
 def elsewhere(name):
     tiered(name, "local.retention.ms=-2")
     fill(name, 100)
@@ -179,7 +192,7 @@ def history(name):
 
 def main(_):
     try:
-        each_part(refers, damaged, copied, aborted, keeps, elsewhere, history)
+        each_part(refers, damaged, copied, aborted, keeps, running, elsewhere, history)
     finally:
         shutil.rmtree(OTHER, ignore_errors=True)
 
