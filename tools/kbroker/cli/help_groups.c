@@ -29,6 +29,7 @@ static const struct kb_help_group cluster_commands[] = {
 
 static const struct kb_help_group serve_options[] = {
 	{ "Data and resources", "data temporary memory disk-size" },
+	{ "Tiered storage", "remote-storage s3-config key-file" },
 	{ "Topics and configuration", "topic config setup" },
 	{ "Network", "port bind advertise listener advertised-listener web-port no-web" },
 	{ "Cluster", "nodes cluster join token-file cluster-tls replication-port" },
