@@ -74,8 +74,9 @@ static int put_settings(FILE *to, const struct kb_s3_config *conf)
 	put_text(to, "access_key_id", conf->key_id);
 	put_text(to, "secret_access_key", conf->secret);
 	put_text(to, "session_token", conf->token);
-	fprintf(to, "region=%s\nmax_attempts=%u\nstall_seconds=%u\n", conf->region, conf->attempts,
-		conf->stall_s);
+	fprintf(to, "region=%s\nstall_seconds=%u\n", conf->region, conf->stall_s);
+	if (conf->attempts)
+		fprintf(to, "max_attempts=%u\n", conf->attempts);
 	return put_endpoint(to, conf);
 }
 
@@ -90,6 +91,8 @@ static int queue_bucket(const char *file)
 
 	if (!to)
 		abort();
+	/* The service and the commands inside each keep their own default. */
+	kb_s3_attempts_default = 0;
 	ret = kb_s3_config_read(place, file, &conf) ?: put_settings(to, &conf);
 	fclose(to);
 	if (ret == KB_OK)

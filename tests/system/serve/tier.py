@@ -1,12 +1,19 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""--remote-storage: a directory and a bucket, across restarts, kills and a copy of the disk."""
+"""--remote-storage: a directory and a bucket, across restarts, kills and a copy of the disk.
+
+With the argument "hosts", a tiered broker becomes a cluster of three launchers instead.
+"""
 import base64
 import json
 import os
+import re
 import shutil
+import signal
+import sys
 
 from s3_lib import KEY_ID, MISSING, SECRET, Server, find_rclone, write_config
 from serve_clients import kcat
+from serve_hosts import Node, new_token, start_all, wait_until_whole
 from serve_lib import HOME, PATIENCE, UID, WORK, Broker, call, directory, ends, run, sh, write
 from tap import equal, say, skip
 from waits import comes_true, wait_for
@@ -146,4 +153,36 @@ def with_nodes():
             "the next leader reads the store")
 
 
-run(refusals, in_a_directory, in_a_bucket, with_nodes)
+def with_hosts():
+    def offload_at(node, first):
+        text = "\n".join(values(first, first + STEP))
+        done = node.exec("kbroker", "produce", "t", given=text)
+        say(not done[0] and comes_true(lambda: json.loads(node.exec(
+            "kbroker", "partition", "list", "t", "--json")[1])[0]["local_start"] == first + STEP,
+            PATIENCE, 0.2), f"the records from {first} on leave the disk", node.launcher.said())
+
+    place = ("--remote-storage", HOME / "common")
+    nodes = [Node(number, None, *OFTEN, *place) for number in (1, 2, 3)]
+    first, *others = nodes
+    first.launch(*OFTEN, *place)
+    first.ready()
+    first.exec("bash", "-c", CREATE)
+    offload_at(first, 0)
+    own_id = re.search(r"directory-id\s+(\S+)", first.exec("kbroker", "broker", "describe")[1])[1]
+    first.launcher.end(signal.SIGTERM)
+    token = new_token(f"--cluster-id={own_id}")
+    for node in nodes:
+        node.token = token
+    start_all(nodes)
+    ends("the topic gets three replicas",
+         first.exec("kbroker", "topic", "alter", "t", "--replication-factor", 3), 0, "")
+    wait_until_whole(first)
+    offload_at(first, STEP)
+    first.launcher.end(signal.SIGTERM)
+    offload_at(others[0], 2 * STEP)
+    say(others[0].kcat("-Ceqt", "t").split() == values(0, 3 * STEP),
+        "another node reads all of them")
+
+
+run(*([with_hosts] if sys.argv[1:] == ["hosts"] else
+      [refusals, in_a_directory, in_a_bucket, with_nodes]))
