@@ -41,6 +41,11 @@ CREATE = f"""kbroker topic create t --partitions {PARTITIONS} --replication-fact
     --config remote.storage.enable=true --config retention.ms=-1 --config local.retention.ms=1000 \
     --config local.retention.bytes=1 --config segment.bytes={2 * MIB} \
     --config file.delete.delay.ms=0 --config min.insync.replicas=2"""
+KILL_SERVICES = """for process in /proc/[0-9]*; do
+    mapfile -d '' words <$process/cmdline || continue
+    [[ $words != *kbroker || ${words[*]} != *' tier run'* ]] || services+=(${process#/proc/})
+done
+kill -KILL ${services[*]}"""
 
 
 class Ledger:
@@ -168,7 +173,7 @@ class Faults:
         self.node("cut", "start")
 
     def services_are_killed(self):
-        self.broker.sh("kill -KILL $(pgrep -f 'tier [r]un')")
+        self.broker.sh(KILL_SERVICES)
 
     def store_is_killed(self):
         self.minio.kill()
