@@ -88,7 +88,7 @@ class Ledger:
 
 def follow_local_starts(ledgers, done):
     """Only a partition's leader answers, and any node may be down."""
-    while not done.wait(0.05):
+    while not done.wait(0.2):
         for port in PORTS:
             with contextlib.suppress(OSError, EOFError), \
                     contextlib.closing(Connection(("127.0.0.1", port), 2)) as conn:
@@ -106,7 +106,7 @@ def produce(ledgers):
         producer.poll(0)
         return [ledger for ledger in ledgers if ledger.may_send()]
     while any(ledger.sent < ledger.count for ledger in ledgers):
-        for ledger in wait_for(has_room, PATIENCE, 0.01):
+        for ledger in wait_for(has_room, PATIENCE, 0.05):
             ledger.send(producer)
     return producer.flush(PATIENCE)
 
@@ -222,7 +222,7 @@ def soak(faults, pool):
     threading.Thread(target=follow_local_starts, args=(ledgers, done), daemon=True).start()
     writer = pool.submit(produce, ledgers)
     for number, fault in enumerate(plan, 1):
-        wait_for(lambda: progress() >= number / (len(plan) + 1) or writer.done(), PATIENCE, 0.05)
+        wait_for(lambda: progress() >= number / (len(plan) + 1) or writer.done(), PATIENCE, 0.2)
         if number > len(plan) // 2 and not readers:
             readers = start_readers(by_librdkafka)
         note(fault.__name__.replace("_", " "))
