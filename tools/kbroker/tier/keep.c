@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * What the backups in a place keep of its tiers; see keep.h.
+ * The records of tiers that the backups in their place keep; see keep.h.
  *
  * A backup takes its lock before it reads the log starts, and gives it up after it has written its
  * manifest. The locks are listed before the manifests here. So a backup is seen in one of the two,

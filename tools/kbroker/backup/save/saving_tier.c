@@ -17,7 +17,7 @@
 #include "codec/batch.h"
 #include "kernel/remote.h"
 
-/* So many of a partition's objects are read to find one that is not damaged. */
+/* This many of a partition's objects are tried to find one that is not damaged. */
 #define PROBES_MAX	3
 
 /**
