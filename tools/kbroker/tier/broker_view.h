@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * What the owner, the janitor and the commands need to know about the broker. Unless noted, the
+ * The broker and its topics, for the owner, the janitor and the commands. Unless noted, the
  * functions print nothing, and return 0 or a negative errno with the cause in kb_store_error().
  * They connect @nl if it is closed.
  */
@@ -61,7 +61,7 @@ struct kb_topics_view {
 int kb_topics_view_load(struct kb_nl *nl, struct kb_topics_view *topics);
 void kb_topics_view_free(struct kb_topics_view *topics);
 
-/** enum kb_tier_use - who needs a folder in the store */
+/** enum kb_tier_use - the use of a folder in the store */
 enum kb_tier_use {
 	KB_TIER_UNUSED,		/* no topic that the broker knows */
 	KB_TIER_SWITCHED_OFF,	/* its topic is no longer tiered, and allows the deletion */

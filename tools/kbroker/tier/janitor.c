@@ -49,7 +49,7 @@
  * struct ward - a folder in the janitor's care
  * @next: the next one
  * @id: its tier id
- * @use: who needed it at the last look
+ * @use: its use at the last look
  * @since_ms: when that changed
  * @due_ms: when to deal with it again, or NEVER
  * @pause_ms: the pause after the last failure, or 0
@@ -258,8 +258,8 @@ static int place_tombstone(struct kb_janitor *janitor, const struct ward *ward,
 	*stone = (struct kb_tombstone) { .until_ms = until_ms };
 	err = may_write(janitor) ?: kb_tombstone_write(janitor->store, ward->id, stone);
 	if (!err && !ward->witnessed)
-		kb_warn("no topic uses the tier %s, so it is freed after %s; %s", ward->id,
-			"deleted.topic.retention.ms", "'kbroker tier attach' brings it back");
+		kb_warn("no topic uses the tier %s, so it is freed after "
+			"deleted.topic.retention.ms; see 'kbroker tier attach'", ward->id);
 	return err;
 }
 
@@ -366,8 +366,8 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 	if (ward->use == KB_TIER_DELETED)
 		return note_trash(janitor, ward, true);
 	if (ward->use == KB_TIER_LAPSED) {
-		kb_warn("the topic of the tier %s is not tiered, but the tier stays without %s",
-			ward->id, "remote.log.delete.on.disable=true");
+		kb_warn("the topic of the tier %s is not tiered, but the tier stays without "
+			"remote.log.delete.on.disable=true", ward->id);
 		return 0;
 	}
 	err = tend_unused(janitor, ward);
@@ -462,7 +462,7 @@ static bool is_same(const struct kb_topic *a, const struct kb_topic *b)
 	return true;
 }
 
-/* A deleted topic that was in no list at the last look may have been tiered on another node. */
+/* A topic that was deleted since the last look may have been tiered in between, on any node. */
 static void add_unseen(struct kb_janitor *janitor, const struct kb_catalog *deleted)
 {
 	const struct kb_catalog *before = &janitor->topics.deleted;
@@ -475,9 +475,7 @@ static void add_unseen(struct kb_janitor *janitor, const struct kb_catalog *dele
 		if (before->count &&
 		    !memcmp(topic->id, before->list[before->count - 1].id, sizeof(topic->id)))
 			break;
-		if (kb_topics_view_use(&janitor->topics, kb_tier_id_of(topic, id), NULL, NULL) ==
-		    KB_TIER_UNUSED)
-			add_ward(janitor, id);
+		add_ward(janitor, kb_tier_id_of(topic, id));
 	}
 }
 

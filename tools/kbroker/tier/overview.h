@@ -14,7 +14,7 @@
  * @folder: its folder
  * @file: its file "topic", unless @file_error is set
  * @file_error: 0, -ENOENT or -EBADMSG
- * @use: who needs it; KB_TIER_UNUSED without a broker
+ * @use: its use; KB_TIER_UNUSED without a broker
  * @user: that topic of the broker, or NULL
  * @name: the name of @user, or else that in @file; NULL if neither is known
  * @partitions: the number of its partitions

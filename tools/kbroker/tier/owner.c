@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
- * Who owns a place; see owner.h.
+ * The ownership of a place; see owner.h.
  *
  * The file _tier/owner names an origin and a token. A broker is the owner if it has that origin,
  * its remote.log.storage.owner has that token, and its marks agree (owner_mark.h). A node whose
