@@ -16,6 +16,10 @@ WAITING = "no-service", "loading"
 OUTPUT = pathlib.Path("/run/tier.log")
 
 
+def asks_for_owner():
+    return "tier own" in OUTPUT.read_text(errors="replace")
+
+
 class Tier(Site):
     """Only the store has the records of "orders". The first object has deleted ones, too."""
 
@@ -108,14 +112,19 @@ class Tier(Site):
 
     def judge_uploads(self):
         """New records leave the disk. If the owner is in doubt, the operator is told what to do."""
-        def asks_for_owner():
-            return "tier own" in OUTPUT.read_text(errors="replace")
         good(self.ledger.write(self.client, "orders"))
         comes_true(lambda: self.is_offloaded() or asks_for_owner(), PATIENCE)
         if asks_for_owner() and self.for_operator():
             self.must("tier", "own", "--yes")
         if not comes_true(self.is_offloaded, PATIENCE):
             self.fault(DESTROYED, "new records stay on the disk")
+
+    def judge_unmounted(self):
+        """A store without its owner's file looks unmounted. Readers wait for the operator."""
+        if not comes_true(asks_for_owner, PATIENCE) or \
+                self.partition()["remote_state"] != "failing":
+            self.fault(SILENT, "nothing says why readers wait")
+        self.must("tier", "own", "--yes")
 
     def judge(self):
         self.damage()
@@ -124,6 +133,8 @@ class Tier(Site):
         wait_for(lambda: self.partition()["remote_state"] not in WAITING, PATIENCE)
         if self.cell.kind.name.startswith("object"):
             self.judge_loss()
+        elif self.cell.kind.name == "owner" and self.cell.damage == "removed":
+            self.judge_unmounted()
         if self.consume()[1]:
             self.fault(DESTROYED, "the objects are intact, but cannot be read")
         self.judge_uploads()
