@@ -16,8 +16,8 @@ WAITING = "no-service", "loading"
 OUTPUT = pathlib.Path("/run/tier.log")
 
 
-def asks_for_owner():
-    return "tier own" in OUTPUT.read_text(errors="replace")
+def logs(text):
+    return text in OUTPUT.read_text(errors="replace")
 
 
 class Tier(Site):
@@ -111,17 +111,23 @@ class Tier(Site):
         comes_true(lambda: not self.consume()[1], PATIENCE)
 
     def judge_uploads(self):
-        """New records leave the disk. If the owner is in doubt, the operator is told what to do."""
+        """New records leave the disk, or the service names what the operator has to mend."""
+        def complains():
+            return logs("tier own") or any(map(logs, self.damaged))
         good(self.ledger.write(self.client, "orders"))
-        comes_true(lambda: self.is_offloaded() or asks_for_owner(), PATIENCE)
-        if asks_for_owner() and self.for_operator():
-            self.must("tier", "own", "--yes")
+        comes_true(lambda: self.is_offloaded() or complains(), PATIENCE)
+        if complains() and not self.is_offloaded():
+            # The service cannot tell a bad block from a store that is down.
+            if self.cell.damage == "unreadable":
+                self.put_back()
+            elif self.for_operator():
+                self.must("tier", "own", "--yes")
         if not comes_true(self.is_offloaded, PATIENCE):
             self.fault(DESTROYED, "new records stay on the disk")
 
     def judge_unmounted(self):
         """A store without its owner's file looks unmounted. Readers wait for the operator."""
-        if not comes_true(asks_for_owner, PATIENCE) or \
+        if not comes_true(lambda: logs("tier own"), PATIENCE) or \
                 self.partition()["remote_state"] != "failing":
             self.fault(SILENT, "nothing says why readers wait")
         self.must("tier", "own", "--yes")
