@@ -108,14 +108,14 @@ class Tier(Site):
             self.fault(DESTROYED, "the records of intact objects cannot be read")
         self.put_back()
         # The broker remembers an error for a moment.
-        comes_true(lambda: not self.consume()[1], PATIENCE)
+        wait_for(lambda: not self.consume()[1], PATIENCE)
 
     def judge_uploads(self):
         """New records leave the disk, or the service names what the operator has to mend."""
         def complains():
             return logs("tier own") or any(map(logs, self.damaged))
         good(self.ledger.write(self.client, "orders"))
-        comes_true(lambda: self.is_offloaded() or complains(), PATIENCE)
+        wait_for(lambda: self.is_offloaded() or complains(), PATIENCE)
         if complains() and not self.is_offloaded():
             # The service cannot tell a bad block from a store that is down.
             if self.cell.damage == "unreadable":
