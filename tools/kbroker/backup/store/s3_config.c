@@ -17,6 +17,7 @@
 #include "backup/store/s3_config.h"
 #include "backup/store/s3_text.h"
 #include "common/text.h"
+#include "host/mounts.h"
 #include "kbroker.h"
 
 #define FILE_BYTES_MAX		(1 << 20)
@@ -458,6 +459,15 @@ static bool parse_endpoint(const char *text, struct server *s)
 	return !*at || (*at == '/' && consists_of(at, KB_S3_KEY_CHARACTERS));
 }
 
+/* Inside kbroker-serve, this name stands for the host's loopback. */
+static bool is_on_host(const struct server *s)
+{
+	static const char name[] = "host.internal";
+	size_t len = strcspn(s->rest, ":/");
+
+	return len == strlen(name) && !strncmp(s->rest, name, len) && !access(KB_GUEST_MARK, F_OK);
+}
+
 static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 {
 	const char *style = v->text[STYLE] ? v->text[STYLE] : "auto", *scheme;
@@ -487,7 +497,7 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 	else
 		conf->url = kb_asprintf("%s://%s/%s", scheme, s.rest, conf->bucket);
 	conf->loopback = s.loopback;
-	if (!s.tls && !s.loopback)
+	if (!s.tls && !s.loopback && !is_on_host(&s))
 		kb_warn("%s does not use TLS: others on the network can read and change "
 			"the records", conf->endpoint);
 	return KB_OK;
