@@ -37,6 +37,8 @@ PORTS = 9092, 9093, 9094
 SERVERS = ",".join(f"127.0.0.1:{port}" for port in PORTS)
 PARTITIONS = 3
 LARGEST = 64 << 10
+# librdkafka 2.0 spins while it has more batches than it may send.
+IN_FLIGHT = 2 * MIB
 CREATE = f"""kbroker topic create t --partitions {PARTITIONS} --replication-factor 3 \
     --config remote.storage.enable=true --config retention.ms=-1 --config local.retention.ms=1000 \
     --config local.retention.bytes=1 --config segment.bytes={2 * MIB} \
@@ -80,7 +82,8 @@ class Ledger:
     def may_send(self):
         """The replicas of all partitions together may take three eighths of the disk."""
         local = self.places[self.sent] - self.places[self.local_start]
-        return self.sent < self.count and local < options.disk * MIB // 8 // PARTITIONS
+        return self.sent < self.count and local < options.disk * MIB // 8 // PARTITIONS and \
+            self.places[self.sent] - self.places[self.acknowledged] < IN_FLIGHT
 
     def summary(self):
         return {"status": 0, "bytes": self.places[-1], "checksum": self.checksum}
@@ -100,13 +103,14 @@ def follow_local_starts(ledgers, done):
 
 def produce(ledgers):
     producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True, "log_level": 2,
-                         "message.timeout.ms": 0, "reconnect.backoff.max.ms": 500})
+                         "message.timeout.ms": 0, "reconnect.backoff.max.ms": 500, "linger.ms": 20,
+                         "queue.buffering.backpressure.threshold": 10})
 
     def has_room():
-        producer.poll(0)
+        producer.poll(0 if any(map(Ledger.may_send, ledgers)) else 0.05)
         return [ledger for ledger in ledgers if ledger.may_send()]
     while any(ledger.sent < ledger.count for ledger in ledgers):
-        for ledger in wait_for(has_room, PATIENCE, 0.05):
+        for ledger in wait_for(has_room, PATIENCE, 0.001):
             ledger.send(producer)
     return producer.flush(PATIENCE)
 
