@@ -17,11 +17,8 @@
 #include <linux/spinlock.h>
 #include <linux/wait.h>
 
-struct file;
-struct kbr_broker;
 struct kbr_log_slice;
 struct kbr_partition;
-struct kbr_refusal;
 
 /**
  * struct kbr_tier - a broker's jobs for the service, and their answers
@@ -81,10 +78,8 @@ bool kbr_tier_is_busy(struct kbr_partition *part, u32 kind, s64 key);
 /** kbr_tier_wake() - wake the readers of @part, including those of its whole topic */
 void kbr_tier_wake(struct kbr_partition *part);
 
-/* For the service's file */
+/* For tier_file.c */
 
-/** kbr_tier_open() - open the file; -EBUSY if it is open, -ENODEV if the broker stops, -ENOMEM */
-struct file *kbr_tier_open(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_tier_take() - hand out the next job; 1, 0 if there is none, -EBUSY if memory is short */
 int kbr_tier_take(struct kbr_tier *tier, struct kbroker_tier_job *job);
 /** kbr_tier_answer() - complete a job with @len bytes at @data, which the call frees or keeps */
@@ -92,7 +87,5 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 		    size_t len);
 /** kbr_tier_abandon() - let the readers of the jobs that the service has taken ask again */
 void kbr_tier_abandon(struct kbr_tier *tier);
-/** kbr_tier_report() - carry out KBROKER_TIER_IOC_REPORT */
-int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report *report);
 
 #endif /* _KBR_BROKER_TIER_H */

@@ -10,6 +10,7 @@
 #include "broker/broker.h"
 #include "broker/replica.h"
 #include "broker/tier.h"
+#include "broker/tier_file.h"
 
 /* While the cache is full, a reader of the file looks this often for answers that are old, ms. */
 #define KBR_TIER_FULL_MS	100

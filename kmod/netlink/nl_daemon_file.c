@@ -3,6 +3,7 @@
 #include <linux/file.h>
 #include <linux/fs.h>
 
+#include "broker/tier_file.h"
 #include "netlink/nl.h"
 
 /**
