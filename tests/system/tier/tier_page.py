@@ -12,6 +12,7 @@ from hold_lib import HOUR, OFTEN
 from s3_lib import MISSING, Proxy, Server, environment, find_rclone, write_config
 from tap import equal, say, skip_all
 from tier_lib import Service, alter, fill, in_state, lines, objects, offloaded, offsets, store
+from waits import comes_true
 
 PAGE = pathlib.Path(__file__).resolve().parents[3] / "Documentation/operate/tiered-storage.rst"
 CONFIG, BUCKET = pathlib.Path("/etc/kbroker/s3.conf"), f"{PLACE}/records/kbroker"
@@ -34,9 +35,11 @@ def add_old_records():
 
 
 def story(proxy):
-    def methods():
-        return [each.command for each in proxy.requests if each.path.endswith(".log")]
+    def count_request(method, target):
+        if target.endswith(".log"):
+            methods.append(method)
 
+    methods, proxy.fault = [], count_request
     locate, create, describe, listing, verify, attach, own, switch_off = re.findall(
         r"^  (kbroker .*)", PAGE.read_text().replace("\\\n", ""), re.M)
     Service()
@@ -49,9 +52,9 @@ def story(proxy):
     alter("orders", "local.retention.ms=1")
     offloaded("orders", end)
     count = len(objects("orders", place=BUCKET))
-    equal("each object has cost a PUT and a GET", methods(), ["PUT", "GET"] * count)
+    equal("each object has cost a PUT and a GET", methods, ["PUT", "GET"] * count)
     reads("the records are read from the store", end)
-    equal("which costs a GET for each object", methods()[2 * count:], ["GET"] * count)
+    equal("which costs a GET for each object", methods[2 * count:], ["GET"] * count)
     say("remote" in type_(describe).lower().replace("remote.", ""), "it shows the remote tier")
     say("orders" in type_(listing), "the list has the topic")
     type_(verify)
@@ -70,7 +73,8 @@ def story(proxy):
     say(done.returncode and "remote.log.delete.on.disable" in done.stderr,
         "switching off is refused without the second config", done.stderr)
     type_(switch_off)
-    equal("the log then begins on the disk", offsets("orders").log_start, end)
+    say(comes_true(lambda: offsets("orders").log_start == end), "the log then begins on the disk")
+    say(comes_true(lambda: not objects(place=BUCKET), 120, 1), "and the store is freed")
 
 
 def main():
