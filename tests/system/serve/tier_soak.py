@@ -103,8 +103,7 @@ def follow_local_starts(ledgers, done):
 
 def produce(ledgers):
     producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True, "log_level": 2,
-                         "message.timeout.ms": 0, "reconnect.backoff.max.ms": 500, "linger.ms": 20,
-                         "queue.buffering.backpressure.threshold": 10})
+                         "message.timeout.ms": 0, "reconnect.backoff.max.ms": 500, "linger.ms": 20})
 
     def has_room():
         producer.poll(0 if any(map(Ledger.may_send, ledgers)) else 0.05)
@@ -227,6 +226,8 @@ def soak(faults, pool):
     writer = pool.submit(produce, ledgers)
     for number, fault in enumerate(plan, 1):
         wait_for(lambda: progress() >= number / (len(plan) + 1) or writer.done(), PATIENCE, 0.2)
+        if writer.done() and writer.exception():
+            break
         if number > len(plan) // 2 and not readers:
             readers = start_readers(by_librdkafka)
         note(fault.__name__.replace("_", " "))
