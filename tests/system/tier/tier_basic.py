@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """The service uploads and reads, survives restarts, and does not trust a store that differs."""
+import glob
 import os
 import pathlib
 import shutil
@@ -119,6 +120,14 @@ def diverged(name, service):
     equal("they are deleted with the others, and nothing is lost", at.remote_lost_end, None)
 
 
+def misspelled(name, service):
+    path = tiered(name, "remote.storage.id=../orders")
+    offload(name, 100)
+    service.restart()
+    equal("a remote.storage.id that is no id loses no record", cat(path), lines(0, 100))
+    equal("and leads to no other folder", glob.glob(f"{PLACE}/**/orders", recursive=True), [])
+
+
 def encrypted(name, service):
     place, keys = f"{PLACE}/{name}", [pathlib.Path(f"{PLACE}/key{each}") for each in range(2)]
     for key in keys:
@@ -144,7 +153,8 @@ def encrypted(name, service):
 
 
 def main(service):
-    each_part(round_trip, large, aborted, restarts, unread, diverged, encrypted, given=(service,))
+    each_part(round_trip, large, aborted, restarts, unread, diverged, misspelled, encrypted,
+              given=(service,))
 
 
 run(main)

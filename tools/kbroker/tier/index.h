@@ -158,6 +158,8 @@ char *kb_tier_marker_key(const struct kb_tier_folder *folder, const struct kb_ti
 			 char key[KB_TIER_KEY_SIZE]);
 /** kb_tier_key_parse() - find out what a whole key names; only the exact spelling counts */
 enum kb_tier_key_kind kb_tier_key_parse(const char *key, struct kb_tier_key *parsed);
+/** kb_tier_is_id() - is @text spelled like a topic's id? The keys of other folders are ignored. */
+bool kb_tier_is_id(const char *text);
 /** kb_tier_writer_compare() - positive if the keys of @a supersede those of @b, 0 if equal */
 int kb_tier_writer_compare(struct kb_tier_writer a, struct kb_tier_writer b);
 

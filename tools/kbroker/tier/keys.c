@@ -46,6 +46,13 @@ char *kb_tier_marker_key(const struct kb_tier_folder *folder, const struct kb_ti
 	return key;
 }
 
+bool kb_tier_is_id(const char *text)
+{
+	size_t len = strspn(text, ID_CHARACTERS);
+
+	return len == KB_TIER_ID_SIZE - 1 && !text[len];
+}
+
 int kb_tier_writer_compare(struct kb_tier_writer a, struct kb_tier_writer b)
 {
 	if (a.generation != b.generation)

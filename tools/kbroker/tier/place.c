@@ -25,7 +25,7 @@ char *kb_tier_id_of(const struct kb_topic *topic, char id[KB_TIER_ID_SIZE])
 
 	kbr_base64_print(topic->id, sizeof(topic->id), own);
 	snprintf(id, KB_TIER_ID_SIZE, "%.22s",
-		 config && config->value && config->value[0] ? config->value : own);
+		 config && config->value && kb_tier_is_id(config->value) ? config->value : own);
 	return id;
 }
 
