@@ -76,6 +76,11 @@ def damaged_logs(service):
     os.rename(PLACE, f"{PLACE}.away")
     ends_with("without the store, the logs are left", 1, REPAIR, "--accept-loss whole/0")
     os.rename(f"{PLACE}.away", PLACE)
+    key = Path(PLACE, "key")
+    key.touch(0o600)
+    key.write_text(os.urandom(32).hex(), encoding="ascii")
+    ends_with("so they are with a key that does not fit", 1, (*REPAIR, "--key-file", str(key)),
+              "--accept-loss middle/0", "not encrypted")
     said = kbroker(*REPAIR)
     say("middle-0: read the offsets below 210 from the remote storage" in said and
         "middle-0: give up" not in said and "whole-0: give up offsets 300 to 329" in said,

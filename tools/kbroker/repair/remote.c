@@ -10,6 +10,7 @@
 
 #include "repair/repair.h"
 #include "tier/index.h"
+#include "tier/topic_file.h"
 
 /**
  * struct saved - a partition in the store
@@ -76,22 +77,43 @@ static void compare_batch(struct kb_scan *scan, const struct kb_seg *seg)
 		saved->end = MIN(saved->end, saved->index.pieces[at].first);
 }
 
-/* Intact records may leave the disk only after they were read back from the store. */
-static void read_back(const struct kb_scan *scan, int64_t start, struct saved *saved)
+/*
+ * Intact records may leave the disk only after they were read back from the store. Returns 0, or an
+ * error of the store that does not mean a lost object.
+ */
+static int read_back(const struct kb_scan *scan, int64_t start, struct saved *saved)
 {
 	const struct kb_tier_index *index = &saved->index;
 	struct kb_buffer buffer = { 0 };
+	int err = 0;
 
-	for (size_t i = kb_tier_index_seek(index, start); i < index->piece_count; i++) {
+	for (size_t i = kb_tier_index_seek(index, start); !err && i < index->piece_count; i++) {
 		const struct kb_tier_piece *piece = &index->pieces[i];
 
 		if (piece->first >= losses_end(scan, saved->end))
 			break;
-		if (!is_lost(scan, MAX(piece->first, start), piece->end) &&
-		    kb_tier_object_read(&saved->folder, &index->objects[piece->object], &buffer))
+		if (is_lost(scan, MAX(piece->first, start), piece->end))
+			continue;
+		err = kb_tier_object_read(&saved->folder, &index->objects[piece->object], &buffer);
+		if (err)
 			saved->end = piece->first;
 	}
 	free(buffer.data);
+	return kb_run_is_lost(saved->folder.store, err) ? 0 : err;
+}
+
+static void do_without(struct kb_repair *r, struct kb_log_plan *plan, const char *why)
+{
+	const struct kb_log *log = plan->log;
+
+	plan->left = !kb_accepts_log(log);
+	if (plan->left)
+		kb_repair_wont(r, kb_log_name(log), "%s (%s); fix that, or add --accept-loss %s/%d",
+			       "the remote storage may have the lost records, but cannot be read",
+			       why, log->topic, log->partition);
+	else
+		kb_repair_will(r, kb_log_name(log), "%s (%s), and so perhaps replace records there",
+			       "go on without reading the remote storage", why);
 }
 
 static int move_local_start(struct kb_repair *r, struct kb_log_plan *plan, struct saved *saved)
@@ -112,7 +134,10 @@ static int move_local_start(struct kb_repair *r, struct kb_log_plan *plan, struc
 	kb_scan_release(&again);
 	if (ret)
 		return ret;
-	read_back(&plan->found.scan, start, saved);
+	if (read_back(&plan->found.scan, start, saved)) {
+		do_without(r, plan, kb_store_error());
+		return KB_OK;
+	}
 	end = losses_end(&plan->found.scan, saved->end);
 	if (end <= *local_start)
 		return KB_OK;
@@ -123,18 +148,14 @@ static int move_local_start(struct kb_repair *r, struct kb_log_plan *plan, struc
 	return KB_OK;
 }
 
-static void do_without(struct kb_repair *r, struct kb_log_plan *plan, const char *why)
+/* A listing needs no key, but with a wrong one no fingerprint would match the log. */
+static int check_key(const struct kb_tier_folder *folder)
 {
-	const struct kb_log *log = plan->log;
+	struct kb_topic_file file;
+	int err = kb_topic_file_read(folder->store, folder->id, &file);
 
-	plan->left = !kb_accepts_log(log);
-	if (plan->left)
-		kb_repair_wont(r, kb_log_name(log), "%s (%s); fix that, or add --accept-loss %s/%d",
-			       "the remote storage may have the lost records, but cannot be read",
-			       why, log->topic, log->partition);
-	else
-		kb_repair_will(r, kb_log_name(log), "%s (%s), and so perhaps replace records there",
-			       "go on without reading the remote storage", why);
+	kb_topic_file_free(&file);
+	return kb_run_is_lost(folder->store, err) ? 0 : err;
 }
 
 static int consult(struct kb_repair *r, struct kb_log_plan *plan, struct kb_store *store)
@@ -144,10 +165,10 @@ static int consult(struct kb_repair *r, struct kb_log_plan *plan, struct kb_stor
 	int ret = KB_OK;
 
 	find_folder(r, plan->log, &saved.folder);
-	if (kb_tier_index_load(&saved.folder, &saved.index)) {
+	if (check_key(&saved.folder) || kb_tier_index_load(&saved.folder, &saved.index)) {
 		do_without(r, plan, kb_store_error());
 	} else if (!saved.index.count && !saved.index.marker_count) {
-		/* So does an unmounted disk look, and an encrypted store without its key. */
+		/* So does an unmounted disk look. */
 		do_without(r, plan, "it has no trace of this partition");
 	} else {
 		saved.end = kb_tier_index_end(&saved.index);
