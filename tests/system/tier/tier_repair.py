@@ -8,12 +8,12 @@ from pathlib import Path
 from backup_lib import PLACE, call, ends_with
 from device_lib import DIR, kbroker
 from tap import equal, say
-from tier_lib import (LOCATION, fill, in_state, numbered, objects, offloaded, offsets, run, saved,
-                      tiered, until, value)
+from tier_lib import (LOCATION, extent, fill, folder, in_state, numbered, objects, offloaded,
+                      offsets, run, saved, tiered, until, value)
 
 TOP = Path(DIR)
 REPAIR = ("repair", "--dir", DIR, "--yes")
-TOPICS = ("intact", "head", "middle", "unsaved", "whole", "unverified")
+TOPICS = ("intact", "head", "middle", "unsaved", "whole", "unverified", "diverged", "shifted")
 
 
 def start():
@@ -31,8 +31,9 @@ def prepare(service):
         kbroker("partition", "delete-records", name, "0", "--offset", "20")
     kbroker("broker", "stop")
     start()
+    fill("shifted", 5)
     for name in TOPICS:
-        fill(name, 200)
+        fill(name, 300 - offsets(name).log_end)
     for name in TOPICS:
         saved(name, 300)
     service.stop()
@@ -48,6 +49,16 @@ def segments(name):
 def damage(paths, offset):
     path, = (each for each in map(Path, paths) if value(offset) in each.read_bytes())
     path.write_bytes(path.read_bytes().replace(value(offset), value(0)))
+
+
+def diverge(name, other):
+    """From 100 on, the store gets the objects of a log whose batches begin at other offsets."""
+    for path in objects(name):
+        if extent(path)[0] >= 100:
+            os.unlink(path)
+    for path in objects(other):
+        if extent(path)[0] >= 100:
+            shutil.copy(path, f"{folder(name)}/0")
 
 
 def read(name):
@@ -73,6 +84,8 @@ def damaged_logs(service):
     shutil.rmtree(TOP / "whole-0")
     damage(segments("unverified"), 205)
     damage(objects("unverified"), 105)
+    damage(segments("diverged"), 205)
+    diverge("diverged", "shifted")
     os.rename(PLACE, f"{PLACE}.away")
     ends_with("without the store, the logs are left", 1, REPAIR, "--accept-loss whole/0")
     os.rename(f"{PLACE}.away", PLACE)
@@ -96,6 +109,7 @@ def damaged_logs(service):
     has("one that it lacks", "unsaved", 100, (20, 310), (320, 330))
     has("a lost directory", "whole", 300, (20, 300), (330, 330))
     has("a damaged object replaces no local record", "unverified", 100, (20, 200), (210, 330))
+    has("nor does an object of another log", "diverged", 100, (20, 200), (210, 330))
 
 
 def lost_checkpoints(service):

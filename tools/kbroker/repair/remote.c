@@ -63,18 +63,24 @@ static bool is_lost(const struct kb_scan *scan, int64_t first, int64_t end)
 static void compare_batch(struct kb_scan *scan, const struct kb_seg *seg)
 {
 	struct saved *saved = scan->arg;
-	size_t at = kb_tier_index_seek(&saved->index, seg->batch.base_offset);
-	const struct kb_tier_object *object;
+	const struct kb_tier_index *index = &saved->index;
+	int64_t base = seg->batch.base_offset, last = kbr_batch_last_offset(&seg->batch);
 	uint8_t found[KB_TIER_FINGERPRINT_LEN];
 
-	if (at == saved->index.piece_count)
+	if (last < scan->log->offset[KB_LOG_STARTS])
 		return;
-	object = &saved->index.objects[saved->index.pieces[at].object];
-	if (object->last_batch != seg->batch.base_offset)
-		return;
-	kb_tier_fingerprint(saved->folder.store, seg->data, found);
-	if (memcmp(found, object->fingerprint, sizeof(found)))
-		saved->end = MIN(saved->end, saved->index.pieces[at].first);
+	for (size_t i = kb_tier_index_seek(index, base);
+	     i < index->piece_count && index->pieces[i].first <= last; i++) {
+		const struct kb_tier_object *object = &index->objects[index->pieces[i].object];
+
+		/* The last batch from another log can begin within this one. */
+		if (object->last_batch < base || object->last_batch > last ||
+		    object->last_batch == object->end)
+			continue;
+		kb_tier_fingerprint(saved->folder.store, seg->data, found);
+		if (memcmp(found, object->fingerprint, sizeof(found)))
+			saved->end = MIN(saved->end, index->pieces[i].first);
+	}
 }
 
 /*
