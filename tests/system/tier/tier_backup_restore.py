@@ -3,6 +3,7 @@
 """After the loss of the broker, a restore or "kbroker tier attach" brings tiered topics back."""
 import json
 import os
+import pathlib
 import shutil
 
 from backup_lib import PLACE, as_json, ends_with, flip, fresh_broker, manifests
@@ -99,12 +100,23 @@ def other_store():
     equal("and moves it there", cat(device("tail")), lines(30, 250))
 
 
+def unknown_owner(name):
+    path = pathlib.Path(folder(name), "topic")
+    text = path.read_text(encoding="utf-8")
+    path.write_text(json.dumps(json.loads(text) | {"owner": {"id": 0, "name": "no-such-user"}}),
+                    encoding="utf-8")
+    ends_with("it gives no topic to another user with the owner's number", 1,
+              ("tier", "attach", name), "no user no-such-user")
+    path.write_text(text, encoding="utf-8")
+
+
 def without_backup():
     lose_broker()
     ends_with("tier attach needs the store", 1, ("tier", "attach"), LOCATION)
     lose_broker(PLACE)
     ends_with("it refuses a topic that is not there", 1, ("tier", "attach", "none"), "'none'")
     ends_with("--dry-run lists the topics", 0, ("tier", "attach", "--dry-run"), "ahead", "new")
+    unknown_owner("ahead")
     topic("tail")
     ends_with("a topic of the same name is in the way", 1, ("tier", "attach", "tail"), "--as")
     kbroker("tier", "attach", "ahead")

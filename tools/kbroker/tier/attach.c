@@ -164,8 +164,8 @@ static int describe_topic(struct kb_restoring *r, struct candidate *candidate)
 
 	saved->topic = candidate->file.topic;
 	candidate->file.topic = (struct kb_topic) { 0 };
-	saved->owner = kb_value_from_id(saved->topic.uid, false);
-	saved->group = kb_value_from_id(saved->topic.gid, true);
+	saved->owner = json_incref(candidate->file.user);
+	saved->group = json_incref(candidate->file.group);
 	saved->parts = kb_alloc(saved->topic.partitions * sizeof(*saved->parts));
 	source = kb_topic_mirror_source(&saved->topic);
 	if (source && !strncmp(source, KB_RESTORE_SOURCE, strlen(KB_RESTORE_SOURCE)))
@@ -256,7 +256,7 @@ static int plan(struct kb_restoring *r)
 		r->targets[r->count].saved = &r->manifest.topics[r->count];
 		ret = plan_target(r, &r->targets[r->count++]);
 	}
-	return ret;
+	return ret ?: kb_restore_check_owners(r);
 }
 
 /* ---- the work ---- */

@@ -64,8 +64,7 @@ static bool decode_configs(json_t *json, struct kb_config_list *configs)
 
 static bool decode(const json_t *json, struct kb_topic_file *file)
 {
-	const json_t *user = json_object_get(json, "owner");
-	const json_t *group = json_object_get(json, "group");
+	json_t *user = json_object_get(json, "owner"), *group = json_object_get(json, "group");
 	struct kb_topic *topic = &file->topic;
 	int64_t partitions, replicas, mode;
 	char id[24];
@@ -84,6 +83,8 @@ static bool decode(const json_t *json, struct kb_topic_file *file)
 	topic->partitions = partitions;
 	topic->replication_factor = replicas;
 	topic->mode = mode;
+	file->user = json_incref(user);
+	file->group = json_incref(group);
 	pthread_mutex_lock(&names_mutex);
 	topic->uid = kb_value_local_id(user, false);
 	topic->gid = kb_value_local_id(group, true);
@@ -108,6 +109,8 @@ int kb_topic_file_read(struct kb_store *store, const char *tier_id, struct kb_to
 
 void kb_topic_file_free(struct kb_topic_file *file)
 {
+	json_decref(file->user);
+	json_decref(file->group);
 	free(file->topic.name);
 	kb_config_list_free(&file->topic.configs);
 	*file = (struct kb_topic_file) { 0 };

@@ -10,6 +10,8 @@
 #ifndef KBROKER_TOOL_TIER_TOPIC_FILE_H
 #define KBROKER_TOOL_TIER_TOPIC_FILE_H
 
+#include <jansson.h>
+
 #include "tier/owner.h"
 #include "transfer/catalog.h"
 
@@ -20,10 +22,14 @@
  * struct kb_topic_file - the file "topic"
  * @topic: the topic that last used the folder, with only the configs that it sets. Its user and
  *	group are this machine's of the same names
+ * @user: its user as the file has it, with the name and the number
+ * @group: the same for its group
  * @term: the term of the owner that wrote the file
  */
 struct kb_topic_file {
 	struct kb_topic topic;
+	json_t *user;
+	json_t *group;
 	char term[KB_TIER_TERM_SIZE];
 };
 
