@@ -78,7 +78,7 @@ struct kbr_handle_counts {
  *	off the cache lines that each append reads
  * @has_all_minor: @all_minor was allocated
  * @added_from: the first of the partitions that were added last (READ_ONCE)
- * @untiered: remote.storage.enable was switched off since the broker started (READ_ONCE)
+ * @untiered: tiering was switched off, with deletion allowed, since the broker started (READ_ONCE)
  * @added_ms: monotonic time at which they were added; 0 if the start has found them (READ_ONCE)
  */
 struct kbr_topic {

@@ -1092,7 +1092,7 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 		WRITE_ONCE(topic->mode, owner->mode);
 	swap(topic->config_set, *merged);
 	if (topic->config.log.tiered != config->log.tiered) {
-		WRITE_ONCE(topic->untiered, !config->log.tiered);
+		WRITE_ONCE(topic->untiered, !config->log.tiered && config->tier_deletes);
 		atomic_set(&broker->checkpoints_due, 1);
 	}
 	kbr_topic_config_publish(&topic->config, config);
