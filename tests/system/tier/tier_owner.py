@@ -145,6 +145,18 @@ def unmounted(service):
     equal("the service goes on when the store is back", cat(device("t")), lines(0, end))
 
 
+def mistyped(service):
+    os.mkdir(ASIDE)
+    kbroker("broker", "alter", "--config", f"{LOCATION}={ASIDE}")
+    wait_for(lambda: "is not where the tiered topics are" in service.log())
+    end = fill("t", 100)
+    in_state("t", "failing")
+    equal("a wrong location gets no records", os.listdir(ASIDE), [])
+    kbroker("broker", "alter", "--config", f"{LOCATION}={PLACE}")
+    offloaded("t", end)
+    equal("the right one has them all", cat(device("t")), lines(0, end))
+
+
 def replaced():
     other = folder("other")
     fresh_broker(OFTEN, f"{LOCATION}={PLACE}")
@@ -189,6 +201,7 @@ def main(service):
         taken_over(service)
         rolled_back()
         unmounted(service)
+        mistyped(service)
         replaced()
         wiped(service)
     finally:

@@ -157,6 +157,37 @@ void kb_topics_view_free(struct kb_topics_view *topics)
 	kb_catalog_free(&topics->deleted);
 }
 
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct nlattr *local = msg->attrs[KBROKER_A_PARTITION_LOCAL_START];
+	bool *needs = arg;
+
+	if (!local || kb_attr_s64(local) > kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]))
+		*needs = true;
+}
+
+int kb_topics_need_store(struct kb_nl *nl)
+{
+	struct kb_topics_view topics = { 0 };
+	int err = kb_topics_view_load(nl, &topics);
+	bool needs = false;
+
+	for (size_t i = 0; !err && !needs && i < topics.live.count; i++) {
+		struct nl_msg *msg;
+
+		if (!kb_tier_is_enabled(&topics.live.list[i]))
+			continue;
+		msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
+		kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topics.live.list[i].name);
+		err = kb_nl_exchange(nl, msg, take_partition, &needs);
+		nlmsg_free(msg);
+		if (err)
+			err = kb_store_fail(-ENODEV, "cannot list partitions: %s", strerror(-err));
+	}
+	kb_topics_view_free(&topics);
+	return err ?: needs;
+}
+
 /* By default, a folder has the name of its topic's id. */
 static const struct kb_topic *find_former(const struct kb_catalog *catalog, const char *tier_id,
 					  const uint8_t *topic_id)

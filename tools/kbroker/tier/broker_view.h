@@ -61,6 +61,13 @@ struct kb_topics_view {
 int kb_topics_view_load(struct kb_nl *nl, struct kb_topics_view *topics);
 void kb_topics_view_free(struct kb_topics_view *topics);
 
+/**
+ * kb_topics_need_store() - can any records be only in the remote storage?
+ *
+ * Return: 1, 0 or a negative errno. A tiered partition whose log is not open here counts.
+ */
+int kb_topics_need_store(struct kb_nl *nl);
+
 /** enum kb_tier_use - the use of a folder in the store */
 enum kb_tier_use {
 	KB_TIER_UNUSED,		/* no topic that the broker knows */

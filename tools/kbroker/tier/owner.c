@@ -17,6 +17,7 @@
 
 #include "common/clock.h"
 #include "kbroker.h"
+#include "tier/index.h"
 #include "tier/json_file.h"
 #include "tier/owner_mark.h"
 
@@ -141,6 +142,14 @@ static int claim(struct kb_tier_owner *owner, struct kb_owner_file *file)
 	if (err)
 		return err;
 	is_new = mark.serial ? !kb_mark_is_of(&mark, store) : !broker->token[0];
+	/* After a mistyped location, a log would be split between two places. */
+	err = is_new && mark.serial ? kb_topics_need_store(&owner->nl) : 0;
+	if (err < 0)
+		return err;
+	if (err)
+		return kb_store_fail(-ENOMEDIUM, "%s is not where the tiered topics are; %s, %s",
+				     store->location, "correct " KB_CONFIG_TIER_LOCATION,
+				     "or copy the former place's contents there");
 	if (is_new && !owner->passive) {
 		err = has_keys(store, KB_KEY_TIER) ?:
 		      kb_owner_file_write(store, broker->origin, token_of(broker));
