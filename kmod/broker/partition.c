@@ -1180,6 +1180,6 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 		kbr_log_get_stats(&part->log, &info->stats);
 		kbr_log_get_lag(&part->log, info->log_start, &lag);
 	}
-	info->oldest_ms = lag.timestamp;
+	info->oldest_ms = kbr_log_remote_time(&part->log, info->log_start, lag.timestamp);
 	srcu_read_unlock(&broker->io, idx);
 }

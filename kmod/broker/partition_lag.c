@@ -36,8 +36,10 @@ int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committ
 		kbr_log_get_lag(log, end, &held);
 		lag->bytes -= min(held.bytes, found.bytes);
 	}
-	if (unlikely(kbr_log_is_remote(log, lag->position)))
+	if (unlikely(kbr_log_is_remote(log, lag->position))) {
 		lag->bytes += kbr_log_remote_bytes(log, lag->position);
+		found.timestamp = kbr_log_remote_time(log, lag->position, found.timestamp);
+	}
 	lag->ms = -1;
 	if (!lag->records)
 		lag->ms = 0;

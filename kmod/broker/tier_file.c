@@ -112,7 +112,7 @@ int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report 
 
 	if (report->flags & ~KBROKER_TIER_ATTACH || report->state > KBROKER_REMOTE_STATE_CONFLICT ||
 	    report->start < -1 || report->end < 0 || report->end > S64_MAX / 2 ||
-	    report->expired.newest_ms < 0 || report->overdue.newest_ms < 0)
+	    report->oldest_ms < 0 || report->expired.newest_ms < 0 || report->overdue.newest_ms < 0)
 		return -EINVAL;
 	topic = kbr_topic_lookup_id(broker, report->topic_id);
 	part = topic ? kbr_topic_partition(topic, report->partition) : NULL;

@@ -61,6 +61,7 @@ static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_
 	}
 	kbr_log_tier_set_locked(log, log->start, report->end, report->bytes);
 	kbr_log_raise_floor_locked(log, min(report->start, log->start));
+	WRITE_ONCE(tier->oldest_ms, report->oldest_ms);
 	tier->expired = report->expired;
 	tier->overdue = report->overdue;
 	WRITE_ONCE(tier->lost_start, report->lost_start);
@@ -127,4 +128,16 @@ u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset)
 	s64 ahead = min(kbr_log_start(log) - offset, all);
 
 	return ahead > 0 ? div64_u64(READ_ONCE(log->tier.bytes), all) * ahead : 0;
+}
+
+s64 kbr_log_remote_time(const struct kbr_log *log, s64 offset, s64 local_ms)
+{
+	s64 floor = kbr_log_floor(log), start = kbr_log_start(log);
+	s64 oldest = READ_ONCE(log->tier.oldest_ms);
+
+	if (offset < floor || offset >= start || !oldest || !READ_ONCE(log->tier.reported))
+		return local_ms;
+	if (local_ms <= oldest)
+		return oldest;
+	return oldest + mul_u64_u64_div_u64(local_ms - oldest, offset - floor, start - floor);
 }

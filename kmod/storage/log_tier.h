@@ -24,6 +24,7 @@ struct kbr_log;
  * @floor: valid if @active; -1 if it was lost, and counts as 0
  * @end: the store has the records below this offset
  * @bytes: the log's size in the store
+ * @oldest_ms: see &struct kbroker_tier_report
  * @expired: see &struct kbroker_tier_report
  * @overdue: see &struct kbroker_tier_report
  * @lost_start: first offset that the store lacks
@@ -38,6 +39,7 @@ struct kbr_log_tier {
 	s64 floor;
 	s64 end;
 	u64 bytes;
+	s64 oldest_ms;
 	struct kbroker_tier_age expired;
 	struct kbroker_tier_age overdue;
 	s64 lost_start;
@@ -62,5 +64,12 @@ s64 kbr_log_evictable(const struct kbr_log *log);
 s64 kbr_log_remote_end(const struct kbr_log *log);
 /** kbr_log_remote_bytes() - estimate the size of the remote records from @offset to the start */
 u64 kbr_log_remote_bytes(const struct kbr_log *log, s64 offset);
+/**
+ * kbr_log_remote_time() - estimate the timestamp of the record at @offset, in either tier
+ * @log: the log
+ * @offset: the record
+ * @local_ms: the timestamp that kbr_log_get_lag() has found for @offset, or -1
+ */
+s64 kbr_log_remote_time(const struct kbr_log *log, s64 offset, s64 local_ms);
 
 #endif /* _KBR_STORAGE_LOG_TIER_H */

@@ -108,6 +108,7 @@ struct kbroker_tier_age {
  * @end: the remote end. The records from the local start up to here have been read back from the
  *	store, so that local retention may remove them from the disk; 0 allows nothing
  * @bytes: the size of the partition in the store
+ * @oldest_ms: estimated time of the record at the log start, for showing ages; 0 if unknown
  * @expired: the records that are older than retention.ms. The broker checks their age by its own
  *	clock, and waits for the groups in retention.hold.groups, before it raises the log start
  * @overdue: the records for which retention.hold.max.ms has passed as well
@@ -123,6 +124,7 @@ struct kbroker_tier_report {
 	__s64 start;
 	__s64 end;
 	__u64 bytes;
+	__s64 oldest_ms;
 	struct kbroker_tier_age expired;
 	struct kbroker_tier_age overdue;
 	__s64 lost_start;

@@ -35,6 +35,14 @@ def round_trip(name, _):
     equal("a device reads them from the store", cat(path), lines(0, 200))
 
 
+def age(name, _):
+    tiered(name)
+    offload(name, 100, timestamp=1000)
+    offload(name, 100)
+    say(comes_true(lambda: offsets(name).oldest_ms == 1000),
+        "the age of the oldest record counts the store", offsets(name))
+
+
 def large(name, _):
     path = tiered(name, "segment.bytes=2000000", KEPT)
     bulk(path, 9)
@@ -153,8 +161,8 @@ def encrypted(name, service):
 
 
 def main(service):
-    each_part(round_trip, large, aborted, restarts, unread, diverged, misspelled, encrypted,
-              given=(service,))
+    each_part(round_trip, age, large, aborted, restarts, unread, diverged, misspelled,
+              encrypted, given=(service,))
 
 
 run(main)

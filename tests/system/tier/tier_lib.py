@@ -33,7 +33,7 @@ STATES = {number: name.removeprefix("KBROKER_REMOTE_STATE_").lower().replace("_"
           for name, number in K.items() if name.startswith("KBROKER_REMOTE_STATE_")}
 NUMBERS = ("leader", "leader_epoch", "log_start", "high_watermark", "log_end", "bytes", "segments",
            "last_stable_offset", "local_start", "remote_end", "remote_bytes", "remote_lag_bytes",
-           "remote_lag_ms", "remote_lost_start", "remote_lost_end", "remote_state")
+           "remote_lag_ms", "remote_lost_start", "remote_lost_end", "remote_state", "oldest_ms")
 
 
 def command(*argv, node=None):

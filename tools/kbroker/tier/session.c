@@ -56,6 +56,15 @@ static void find_loss(const struct kb_session *s, struct kbroker_tier_report *re
 	report->lost_end = lost.end;
 }
 
+/* Keys have only the time of an object's newest record, so this can be late by one object. */
+static int64_t oldest_ms(const struct kb_session *s)
+{
+	const struct kb_tier_index *index = &s->index;
+	size_t i = kb_tier_index_seek(index, s->log.start);
+
+	return i < index->piece_count ? index->objects[index->pieces[i].object].newest_ms : 0;
+}
+
 static struct kbroker_tier_report bare_report(const struct kb_session *s)
 {
 	struct kbroker_tier_report report = {
@@ -88,6 +97,7 @@ void kb_session_report(struct kb_session *s)
 	if (s->compared) {
 		kb_tier_expire(&s->index, &s->log, &s->rules, kb_now_ms(), &report);
 		find_loss(s, &report);
+		report.oldest_ms = oldest_ms(s);
 	}
 	if (kb_session_may_change(s) && s->rules.copies)
 		report.end = s->end;
