@@ -43,7 +43,7 @@ help:
 	@echo "make docs           the manual as HTML, into build/docs"
 	@echo "make clean          remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 	@echo ""
-	@echo "make check          test it: the unit tests, and each feature once"
+	@echo "make check          test it: the unit tests, and a sample of the features"
 	@echo "make check-all      all that a change must pass"
 	@echo "make check-release  all that a release must pass"
 	@echo "make check-long     that, and the searches for new faults"
