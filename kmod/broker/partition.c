@@ -1091,6 +1091,11 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 	return err;
 }
 
+static bool kbr_search_is_over(struct kbr_partition *part, s64 timestamp)
+{
+	return kbr_topic_gone(part->topic) || !kbr_tier_is_busy(part, KBROKER_TIER_TIME, timestamp);
+}
+
 int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *offset, s64 *found,
 			     s64 timeout_ms)
 {
@@ -1103,8 +1108,8 @@ int kbr_partition_await_time(struct kbr_partition *part, s64 timestamp, s64 *off
 		left = until - jiffies;
 		if (left <= 0)
 			return -ETIMEDOUT;
-		left = wait_event_interruptible_timeout(part->wait, kbr_topic_gone(part->topic) ||
-			!kbr_tier_is_busy(part, KBROKER_TIER_TIME, key), left);
+		left = wait_event_interruptible_timeout(part->wait, kbr_search_is_over(part, key),
+							left);
 		if (left < 0)
 			return -EINTR;
 	}

@@ -507,6 +507,7 @@ int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 
 void kbr_partition_evict_damage(struct kbr_partition *part)
 {
+	/* A stale end is harmless, because only records that the store has are removed. */
 	s64 damaged = READ_ONCE(part->damaged), end = data_race(part->damaged_end);
 
 	if (likely(damaged < 0) || end <= damaged || end > kbr_log_evictable(&part->log) ||

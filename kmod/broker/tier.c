@@ -503,6 +503,10 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 		if (chunk->job.id != answer->id)
 			continue;
 		err = kbr_tier_fits(&chunk->job, answer, len, whole) ? 0 : -EINVAL;
+		if (!err && answer->error == EAGAIN) {
+			kbr_chunk_drop_locked(chunk, &dead);
+			break;
+		}
 		if (err) {
 			/* A new job would get the same answer, so the readers get an error. */
 			refused.first = chunk->job.key;
@@ -510,9 +514,6 @@ int kbr_tier_answer(struct kbr_tier *tier, const struct kbroker_tier_answer *ans
 				refused.first = chunk->job.start;
 			refused.end = refused.first + 1;
 			answer = &refused;
-		} else if (answer->error == EAGAIN) {
-			kbr_chunk_drop_locked(chunk, &dead);
-			break;
 		} else {
 			swap(chunk->data, data);
 			chunk->len = len;

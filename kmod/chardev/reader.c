@@ -962,7 +962,8 @@ static bool kbr_reader_member_ready(struct kbr_open *open, const struct kbr_devg
 /*
  * Would a read return records, an error or end of file without blocking?
  *
- * Context: any; takes no lock. A batch without records for the open's format causes one false positive.
+ * Context: process; does not sleep. A batch without records for the open's format causes one false
+ * positive.
  */
 bool kbr_reader_ready(struct kbr_open *open)
 {

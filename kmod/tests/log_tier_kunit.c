@@ -10,9 +10,12 @@
 /* The time of the first record */
 #define KBR_FLOOR_MS	1700000000000LL
 
-#define kbr_floor_expect(test, fix, floor, start) do {			\
-	KUNIT_EXPECT_EQ(test, kbr_log_floor(&(fix)->log), floor);	\
-	KUNIT_EXPECT_EQ(test, kbr_log_start(&(fix)->log), start);	\
+#define kbr_floor_expect(test, fix, floor, start) do {		\
+	const struct kbr_log *log_ = &(fix)->log;		\
+	struct kunit *test_ = (test);				\
+								\
+	KUNIT_EXPECT_EQ(test_, kbr_log_floor(log_), floor);	\
+	KUNIT_EXPECT_EQ(test_, kbr_log_start(log_), start);	\
 } while (0)
 
 static int kbr_floor_init(struct kunit *test)
@@ -46,10 +49,13 @@ static struct fix *kbr_floor_fill(struct kunit *test)
 	return fix;
 }
 
-#define kbr_floor_report(fix, ...)						\
-	kbr_log_tier_report(&(fix)->log, &(struct kbroker_tier_report) {	\
-		.leader_epoch = (fix)->log.epoch, __VA_ARGS__			\
-	})
+#define kbr_floor_report(fix, ...) ({					\
+	struct kbr_log *log_ = &(fix)->log;				\
+									\
+	kbr_log_tier_report(log_, &(struct kbroker_tier_report) {	\
+		.leader_epoch = log_->epoch, __VA_ARGS__		\
+	});								\
+})
 
 /* Apply retention, @ms after the first record. The groups of a hold have come to @finished. */
 static void kbr_floor_retain(struct kunit *test, s64 finished, s64 ms)

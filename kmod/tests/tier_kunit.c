@@ -45,8 +45,10 @@ struct kbr_tt {
 static s64 kbr_tt_now_ms;
 
 #define kbr_tt_expect(tt, floor, start) do {					\
-	KUNIT_EXPECT_EQ((tt)->test, kbr_log_floor(&(tt)->part->log), floor);	\
-	KUNIT_EXPECT_EQ((tt)->test, kbr_log_start(&(tt)->part->log), start);	\
+	const struct kbr_tt *tt_ = (tt);					\
+										\
+	KUNIT_EXPECT_EQ(tt_->test, kbr_log_floor(&tt_->part->log), floor);	\
+	KUNIT_EXPECT_EQ(tt_->test, kbr_log_start(&tt_->part->log), start);	\
 } while (0)
 
 static void kbr_tt_let_go(struct kbr_tt *tt)
@@ -620,7 +622,9 @@ static void kbr_tt_test_bad_answers(struct kunit *test)
 		answer = cases[i].answer;
 		answer.id = kbr_tt_ask(tt, 15).id;
 		len = (cases[i].to - cases[i].from) * tt->size - cases[i].cut;
-		data = len ? kmemdup(tt->store + cases[i].from * tt->size, len, GFP_KERNEL) : NULL;
+		data = NULL;
+		if (len)
+			data = kmemdup(tt->store + cases[i].from * tt->size, len, GFP_KERNEL);
 		if (data && cases[i].restamp)
 			kbr_batch_stamp(data, cases[i].restamp, -1);
 		KUNIT_EXPECT_EQ_MSG(test, kbr_tier_answer(tt->tier, &answer, data, len), -EINVAL,

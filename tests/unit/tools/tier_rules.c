@@ -97,8 +97,9 @@ static void test_spelling(void)
 	struct kb_tier_key parsed;
 	size_t i;
 
-	CHECK(kb_tier_key_parse("_tier/topics/" TIER_ID "/7/0000000003-2-00000000000000000050-"
-				"00000000000000000040.start", &parsed) == KB_TIER_KEY_MARKER);
+	CHECK(kb_tier_key_parse("_tier/topics/" TIER_ID
+				"/7/0000000003-2-00000000000000000050-00000000000000000040.start",
+				&parsed) == KB_TIER_KEY_MARKER);
 	CHECK(parsed.marker.writer.generation == 3 && parsed.marker.writer.epoch == 2 &&
 	      parsed.marker.start == 50 && parsed.marker.kept == 40);
 	for (i = 0; i < ARRAY_SIZE(others); i++) {
@@ -121,7 +122,9 @@ static void test_keys(void)
 	object.last_batch = object.first + below(object.end - object.first + 1);
 	object.newest_ms = random();
 	for (i = 0; i < KB_DIGEST_LEN; i++)
-		object.fingerprint[i % KB_TIER_FINGERPRINT_LEN] = object.digest[i] = random();
+		object.digest[i] = random();
+	for (i = 0; i < KB_TIER_FINGERPRINT_LEN; i++)
+		object.fingerprint[i] = random();
 	kb_tier_object_key(&folder, &object, key);
 	CHECK(kb_tier_key_parse(key, &parsed) == KB_TIER_KEY_OBJECT);
 	CHECK(!strcmp(key, kb_tier_object_key(&parsed.folder, &parsed.object, again)));

@@ -13,7 +13,7 @@
 #include "kbroker.h"
 
 _Static_assert(KB_KEY_SIZE >= KB_TIER_KEY_SIZE, "a run can have the key of a tier's object");
-_Static_assert(sizeof((struct kb_tier_range) { 0 }.id) == KB_TIER_ID_SIZE, "the sizes differ");
+_Static_assert(sizeof(((struct kb_tier_range *)0)->id) == KB_TIER_ID_SIZE, "the sizes differ");
 
 /**
  * struct listing - a folder that was listed

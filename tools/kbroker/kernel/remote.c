@@ -14,9 +14,9 @@ struct kb_remote kb_remote_of(const struct kb_nl_msg *partition)
 	const struct nlattr *local = attrs[KBROKER_A_PARTITION_LOCAL_START];
 
 	return (struct kb_remote){
-		.tiered = local != NULL,
-		.has_state = attrs[KBROKER_A_PARTITION_REMOTE_STATE] != NULL,
-		.start_unknown = attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN] != NULL,
+		.tiered = local,
+		.has_state = attrs[KBROKER_A_PARTITION_REMOTE_STATE],
+		.start_unknown = attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN],
 		.state = kb_attr_u8(attrs[KBROKER_A_PARTITION_REMOTE_STATE]),
 		.local_start = kb_attr_s64(local ? local : attrs[KBROKER_A_PARTITION_LOG_START]),
 		.end = kb_attr_s64(attrs[KBROKER_A_PARTITION_REMOTE_END]),

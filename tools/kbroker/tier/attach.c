@@ -220,6 +220,7 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 static int plan_target(struct kb_restoring *r, struct kb_restore_target *target)
 {
 	const struct kb_topic *topic = &target->saved->topic;
+	struct kb_topic planned = { 0 };
 	int ret;
 
 	target->name = kb_strdup(kb_opt_get("as") ?: topic->name);
@@ -230,7 +231,8 @@ static int plan_target(struct kb_restoring *r, struct kb_restore_target *target)
 	      find_state(r, target);
 	if (ret != KB_OK || !kb_target_unfinished(target))
 		return ret;
-	if (!kb_tier_is_enabled(&(struct kb_topic) { .configs = target->configs }))
+	planned.configs = target->configs;
+	if (!kb_tier_is_enabled(&planned))
 		return kb_usage("an attached topic needs " KB_CONFIG_TIER_ENABLE "=true");
 	return kb_restore_check_retention(r, target) ?:
 	       kb_restore_take_tier(r, target, tier_id(target));

@@ -258,8 +258,8 @@ static int place_tombstone(struct kb_janitor *janitor, const struct ward *ward,
 	*stone = (struct kb_tombstone) { .until_ms = until_ms };
 	err = may_write(janitor) ?: kb_tombstone_write(janitor->store, ward->id, stone);
 	if (!err && !ward->witnessed)
-		kb_warn("no topic uses the tier %s, so it is freed after "
-			"deleted.topic.retention.ms; see 'kbroker tier attach'", ward->id);
+		kb_warn("no topic uses the tier %s, so it is freed after deleted.topic.retention.ms; see 'kbroker tier attach'",
+			ward->id);
 	return err;
 }
 
@@ -366,8 +366,8 @@ static int tend(struct kb_janitor *janitor, struct ward *ward)
 	if (ward->use == KB_TIER_DELETED)
 		return note_trash(janitor, ward, true);
 	if (ward->use == KB_TIER_LAPSED) {
-		kb_warn("the topic of the tier %s is not tiered, but the tier stays without "
-			"remote.log.delete.on.disable=true", ward->id);
+		kb_warn("the topic of the tier %s is not tiered, but the tier stays without remote.log.delete.on.disable=true",
+			ward->id);
 		return 0;
 	}
 	err = tend_unused(janitor, ward);

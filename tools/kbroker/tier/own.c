@@ -27,8 +27,7 @@ static int begin_term(struct kb_tiers *tiers, struct kb_broker_view *broker)
 	if (err)
 		return kb_tiers_refuse(err);
 	if (strcmp(broker->token, token))
-		return kb_fail(EINVAL, "if this node sets it, reset it with 'kbroker broker alter "
-			       "--delete-config'; then run this command again",
+		return kb_fail(EINVAL, "if this node sets it, delete that config and try again",
 			       "this broker has another " KB_CONFIG_TIER_OWNER " than the new one");
 	return KB_OK;
 }

@@ -253,8 +253,8 @@ static void tend(struct kb_session *s, const struct kb_tier_rules *rules,
 
 	pthread_mutex_lock(&s->lock);
 	if (rules->conflict && !s->rules.conflict && !s->folder.partition)
-		kb_warn("topic %s only reads the remote storage, since another topic also has the "
-			"remote.storage.id %s; delete one of them", s->topic.name, s->folder.id);
+		kb_warn("topic %s only reads the remote storage, since another topic also has the remote.storage.id %s; delete one of them",
+			s->topic.name, s->folder.id);
 	s->rules = *rules;
 	kb_session_see(s, log);
 	/* Another owner, or the other topic of a conflict, may have changed the folder. */

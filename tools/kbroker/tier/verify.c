@@ -323,8 +323,8 @@ static int verify(struct verifying *v)
 			      "%s/" KB_TIER_OWNER_KEY " is %s", tiers->store->location,
 			      tiers->owner_error == -ENOENT ? "missing" : "damaged");
 	if (faulty)
-		return kb_fail(EBADMSG, "put the objects back from a copy of the store, or give up "
-			       "their records with 'kbroker partition delete-records'",
+		return kb_fail(EBADMSG,
+			       "put the objects back from a copy of the store, or give up their records with 'kbroker partition delete-records'",
 			       "tiers that are not whole: %zu of %zu", faulty, checked);
 	if (ret == KB_OK && !checked)
 		kb_remark("%s has no tier to check", tiers->store->location);

@@ -498,8 +498,8 @@ static int take_endpoint(const struct values *v, struct kb_s3_config *conf)
 		conf->url = kb_asprintf("%s://%s/%s", scheme, s.rest, conf->bucket);
 	conf->loopback = s.loopback;
 	if (!s.tls && !s.loopback && !is_on_host(&s))
-		kb_warn("%s does not use TLS: others on the network can read and change "
-			"the records", conf->endpoint);
+		kb_warn("%s does not use TLS: others on the network can read and change the records",
+			conf->endpoint);
 	return KB_OK;
 }
 
