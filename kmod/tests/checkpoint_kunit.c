@@ -289,10 +289,10 @@ static int checkpoint_next_of_many(void *arg, struct kbr_offset_entry *ent)
 	return many->next++ < many->count;
 }
 
-/* A checkpoint can have all partitions, the metadata log, a serial number and a checksum. */
+/* A checkpoint can have each partition twice, the metadata log, a serial number and a checksum. */
 static void checkpoint_most(struct kunit *test)
 {
-	struct checkpoint_many many = { .count = KBR_BROKER_PARTITIONS_MAX + 3 };
+	struct checkpoint_many many = { .count = 2 * KBR_BROKER_PARTITIONS_MAX + 3 };
 	struct kbr_dir *dir = test->priv;
 
 	KUNIT_EXPECT_EQ(test, kbr_checkpoint_write_offsets(dir, "c", checkpoint_next_of_many,

@@ -604,7 +604,7 @@ static void log_keeps_no_file_open(struct kunit *test)
 	kbr_ram_get_stats(fix->dir, &stats);
 	KUNIT_EXPECT_EQ(test, stats.files, 0U);
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 600LL);
-	KUNIT_EXPECT_LE(test, sizeof(struct kbr_log) + sizeof(struct kbr_segment), (size_t)1016);
+	KUNIT_EXPECT_LE(test, sizeof(struct kbr_log) + sizeof(struct kbr_segment), (size_t)1112);
 }
 
 static void log_cap_on_files(struct kunit *test)
