@@ -224,6 +224,7 @@ static bool kbr_log_is_evictable(struct kbr_log *log, const struct kbr_segment_l
 	s64 bytes = READ_ONCE(log->config->local_retention_bytes);
 	s64 ms = READ_ONCE(log->config->local_retention_ms);
 	struct kbr_segment *seg = list->seg[i];
+	s64 newest;
 
 	if (next > kbr_log_evictable(log))
 		return false;
@@ -233,8 +234,13 @@ static bool kbr_log_is_evictable(struct kbr_log *log, const struct kbr_segment_l
 		ms = READ_ONCE(log->config->retention_ms);
 	if (bytes >= 0 && total - seg->size >= (u64)bytes)
 		return true;
-	return ms >= 0 &&
-	       kbr_log_has_aged(log, list, i, kbr_log_largest_timestamp(log, seg), now_ms, ms);
+	if (ms < 0)
+		return false;
+	/* One record from the future must not keep the whole log on the disk. */
+	newest = kbr_log_largest_timestamp(log, seg);
+	if (newest > now_ms)
+		newest = kbr_log_written_ms(log, seg);
+	return kbr_log_has_aged(log, list, i, newest, now_ms, ms);
 }
 
 /* The end of the records of @age if they are older than @retention_ms by this clock, or else -1 */

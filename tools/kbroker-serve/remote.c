@@ -12,6 +12,7 @@
 
 #include "backup/store/s3_config.h"
 #include "backup/store/store.h"
+#include "common/text.h"
 #include "control.h"
 #include "copies.h"
 #include "host/serve_socket.h"
@@ -130,9 +131,12 @@ static int share_directory(struct ks_plan *plan)
 		return KB_REFUSED;
 	store->ops->close(store);
 	path = realpath(place, NULL);
-	if (!path || access(path, W_OK))
-		return kb_fail(errno, NULL, OPTION ": user %u cannot write to %s: %s", geteuid(),
-			       place, strerror(errno));
+	if (!path || access(path, W_OK)) {
+		if (!path || errno != EROFS)
+			return kb_fail(errno, NULL, OPTION ": user %u cannot write to %s: %s",
+				       geteuid(), place, strerror(errno));
+		kb_warn("%s is read-only, so new records of tiered topics stay on the disk", path);
+	}
 	if (ks_plan_is_hidden(path))
 		return kb_fail(EINVAL, "choose another directory",
 			       OPTION ": the broker has its own files at %s", path);
@@ -156,6 +160,8 @@ static int choose_place(void)
 	place = *config ? config : place;
 	if (!place)
 		return KB_OK;
+	/* The broker trims the config too. */
+	place = kt_trim(kb_strdup(place), " \t\r\n");
 	if (!*place || (strstr(place, "://") && !ks_path_is_s3(place)))
 		return kb_usage(OPTION " takes a directory, or s3://BUCKET/PREFIX");
 	place = ks_expand_home(place);

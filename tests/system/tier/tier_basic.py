@@ -4,6 +4,7 @@
 import glob
 import os
 import pathlib
+import time
 import shutil
 
 from backup_lib import PLACE, bulk, ends_with, fresh_broker, transaction
@@ -11,8 +12,8 @@ from device_lib import DIR, kbroker
 from hold_lib import OFTEN
 from tap import equal, say
 from tier_client import cat
-from tier_lib import (LOCATION, Service, alter, each_part, extent, fill, folder, in_state, lines,
-                      objects, offload, offloaded, offsets, run, saved, tiered, until, value)
+from tier_lib import (LOCATION, Service, alter, device, each_part, extent, fill, folder, in_state,
+                      lines, objects, offload, offloaded, offsets, run, saved, tiered, until, value)
 from waits import comes_true, wait_for
 
 # Each segment is uploaded at once, but stays on the disk.
@@ -41,6 +42,15 @@ def age(name, _):
     offload(name, 100)
     say(comes_true(lambda: offsets(name).oldest_ms == 1000),
         "the age of the oldest record counts the store", offsets(name))
+
+
+def future(name, _):
+    tiered(name)
+    fill(name, 10, timestamp=int(time.time() + 3000) * 1000)
+    end = fill(name, 200)
+    say(comes_true(lambda: (offsets(name).local_start or 0) > 10, 60),
+        "a timestamp in the future keeps no records on the disk", offsets(name))
+    equal("and they are all read", cat(device(name)), lines(0, end))
 
 
 def large(name, _):
@@ -161,7 +171,7 @@ def encrypted(name, service):
 
 
 def main(service):
-    each_part(round_trip, age, large, aborted, restarts, unread, diverged, misspelled,
+    each_part(round_trip, age, future, large, aborted, restarts, unread, diverged, misspelled,
               encrypted, given=(service,))
 
 

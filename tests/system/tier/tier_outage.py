@@ -7,15 +7,15 @@ import select
 import time
 
 from clock_lib import at_most, simulated
-from device_lib import fails, open_
+from device_lib import fails, kbroker, open_
 from listener_client import Connection, listen
 from s3_lib import error
 from share_client import values_in
 from tap import equal, say
 from tier_client import TIMED_OUT, cat, end_of, fetched, list_offset, start_cat, take_bytes
-from tier_lib import (BUCKET, each_part, fill, folder, in_state, lines, numbered, offload,
-                      offloaded, offsets, run_s3, tiered, until)
-from waits import wait_for
+from tier_lib import (BUCKET, each_part, fill, first_stored, folder, in_state, lines, numbered,
+                      offload, offloaded, offsets, run_s3, tiered, until)
+from waits import comes_true, wait_for
 
 
 def heal(proxy):
@@ -64,6 +64,20 @@ def down(name, _, proxy):
     offloaded(name, 300)
     equal("the upload catches up", (in_state(name, "ok").remote_lost_end, cat(path)),
           (None, lines(0, 300)))
+
+
+def full(name, _, proxy):
+    tiered(name)
+    offload(name, 100, 100)
+    refusal = error(400, "QuotaExceeded")
+    proxy.fault = lambda method, path: refusal if method == "PUT" and ".log" in path else None
+    end = fill(name, 100)
+    failing(name)
+    kbroker("partition", "delete-records", name, "0", "--offset", "100")
+    say(comes_true(lambda: first_stored(name, BUCKET) == 100, 200),
+        "a store that accepts no more objects is still freed")
+    heal(proxy)
+    offloaded(name, end)
 
 
 def hanging(name, service, proxy):
@@ -117,7 +131,7 @@ def unreliable(name, _, proxy):
 
 def main(service, proxy):
     listen()
-    for part in idle, down, hanging, unreliable:
+    for part in idle, down, full, hanging, unreliable:
         each_part(part, given=(service, proxy))
         heal(proxy)
 

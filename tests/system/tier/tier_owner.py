@@ -107,7 +107,7 @@ def taken_over(service):
     in_state("t", "not-owner")
     say("taken it over" in service.log(), "the original is no longer the owner", service.log())
     equal("and has left the store alone", stored(), before)
-    kbroker("tier", "own")
+    kbroker("tier", "own", "--discard")
     uploads("it can take the store back")
     equal("and has all its records", cat(device("t")), lines(0, 700))
 
@@ -125,7 +125,9 @@ def rolled_back():
     start()
     in_state("t", "not-owner")
     equal("a directory that was rolled back leaves the store alone", stored(), before)
-    kbroker("tier", "own")
+    ends_with("it does not become the owner of newer records", 1, ("tier", "own", "--yes"),
+              "offsets 700 to 799 of t partition 0", "tier attach")
+    kbroker("tier", "own", "--discard")
     uploads("until it is made the owner")
 
 
@@ -143,6 +145,19 @@ def unmounted(service):
     os.rename(ASIDE, PLACE)
     offloaded("t", end)
     equal("the service goes on when the store is back", cat(device("t")), lines(0, end))
+
+
+def unmounted_in_use():
+    offload("t", 100)
+    before = offsets("t").local_start
+    os.rename(PLACE, ASIDE)
+    os.mkdir(PLACE)
+    end = fill("t", 100)
+    at = in_state("t", "failing")
+    equal("no record leaves the disk for a bare mount point", (at.local_start, os.listdir(PLACE)),
+          (before, []))
+    os.rename(ASIDE, PLACE)
+    offloaded("t", end)
 
 
 def mistyped(service):
@@ -201,6 +216,7 @@ def main(service):
         taken_over(service)
         rolled_back()
         unmounted(service)
+        unmounted_in_use()
         mistyped(service)
         replaced()
         wiped(service)

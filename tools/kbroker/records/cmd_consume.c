@@ -491,7 +491,8 @@ static int open_sources(struct consume *c)
 
 static int damaged(const struct consume *c, const struct source *src, const char *what)
 {
-	return kb_fail(EBADMSG, "run 'kbroker log check' on the partition's directory for details",
+	return kb_fail(EBADMSG,
+		       "run 'kbroker log check' on the partition's directory, or 'kbroker tier verify'",
 		       "partition %" PRId32 " of topic %s is damaged at offset %" PRId64 ": %s",
 		       src->partition, c->dev.topic, src->next, what);
 }

@@ -32,7 +32,14 @@ static const struct kb_opt verify_opts[] = {
 	{ 0 }
 };
 
-static const struct kb_opt asking_opts[] = {
+static const struct kb_opt own_opts[] = {
+	{ "discard", 0, NULL, "give up records in the store that are newer than the broker's" },
+	OPT_YES,
+	OPTS_PLACE,
+	{ 0 }
+};
+
+static const struct kb_opt delete_opts[] = {
 	OPT_YES,
 	OPTS_PLACE,
 	{ 0 }
@@ -56,10 +63,10 @@ const struct kb_cmd kb_cmds_tier[] = {
 	{ "list", "[PLACE]", "list the tiers in the remote storage", list_opts, kb_tier_list },
 	{ "verify", "[PLACE]", "check the tiers for missing or corrupt records", verify_opts,
 	  kb_tier_verify },
-	{ "own", NULL, "make this broker or cluster the owner of its remote storage", asking_opts,
+	{ "own", NULL, "make this broker or cluster the owner of its remote storage", own_opts,
 	  kb_tier_own },
 	{ "attach", "[TOPIC...]", "create topics again from their tiers", attach_opts,
 	  kb_tier_attach },
-	{ "delete", "TIER", "delete a tier that no topic uses", asking_opts, kb_tier_delete },
+	{ "delete", "TIER", "delete a tier that no topic uses", delete_opts, kb_tier_delete },
 	{ 0 }
 };

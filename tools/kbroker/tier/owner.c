@@ -277,6 +277,9 @@ static int check(struct kb_tier_owner *owner, enum kb_tier_intent intent)
 	renew &= !owner->passive;
 	limit = owner->result < 0 ? RETRY_MS : !owner->result ? valid_ms[KB_TIER_TO_LOOK] :
 		renew ? 0 : valid_ms[intent];
+	/* A directory can be unmounted at any time, and writes to its mount point still succeed. */
+	if (owner->result > 0 && intent == KB_TIER_TO_WRITE && !owner->store->remote)
+		limit = 0;
 	if (now - owner->verified_ms >= limit) {
 		/* A copy of a node that the cluster refuses must not touch the original's mark. */
 		err = kb_broker_view_check_touch(&owner->broker);

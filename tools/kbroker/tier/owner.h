@@ -23,7 +23,7 @@ struct kb_tier_owner;
 /** enum kb_tier_intent - the caller's next step, which decides how old the answer may be */
 enum kb_tier_intent {
 	KB_TIER_TO_LOOK,	/* none; 20 minutes, so that an idle service can ask every second */
-	KB_TIER_TO_WRITE,	/* a minute */
+	KB_TIER_TO_WRITE,	/* a minute; not at all for a directory */
 	KB_TIER_TO_DELETE,	/* five seconds */
 };
 

@@ -162,7 +162,8 @@ int kb_turn_upload(struct kb_turn *turn)
 	      full < 0 ? full : 0;
 	if (err || !skip_deleted(turn, &object))
 		return err;
-	err = store_object(turn, &object);
+	/* The second check shows that the object has not gone to a bare mount point. */
+	err = store_object(turn, &object) ?: kb_turn_check_owner(turn, KB_TIER_TO_WRITE);
 	if (err)
 		return err;
 	pthread_mutex_lock(&s->lock);

@@ -114,7 +114,7 @@ static bool delete_some(struct kb_turn *turn)
 static int take_turn(struct kb_turn *turn)
 {
 	struct kb_session *s = turn->session;
-	bool may_change, upload;
+	bool may_change, upload, more;
 	int ret = kb_turn_look(turn);
 
 	if (ret)
@@ -135,9 +135,12 @@ static int take_turn(struct kb_turn *turn)
 	}
 	if (!may_change)
 		return KB_TURN_LATER;
-	ret = kb_turn_mark(turn, upload) ?: upload ? kb_turn_upload(turn) : 0;
-	if (ret >= 0 && turn->deletes && delete_some(turn))
-		ret = 1;
+	ret = kb_turn_mark(turn, upload);
+	if (ret)
+		return ret;
+	/* Deletions come first, because a full store accepts no upload without them. */
+	more = turn->deletes && delete_some(turn);
+	ret = (upload ? kb_turn_upload(turn) : 0) ?: more;
 	/* The broker's estimate of the lag decides about the next upload. */
 	return ret > 0 && kb_turn_look(turn) ? 0 : ret;
 }
