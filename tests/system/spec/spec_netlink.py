@@ -363,6 +363,8 @@ OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error", "blocked",
             "forwarded", "forward-retries", "forward-failed", "daemon", "level", "compacted-end", "compaction-percent", "disk-full", "controller-lost", "agreed-level", "entries",
             "append-error", "append-error-age-ms", "lost-offset", "withdrawn", "drain-ms",
             "uid-given", "frozen", "shortage",
+            "local-start", "remote-end", "remote-bytes", "remote-lag-bytes", "remote-lag-ms",
+            "remote-state", "remote-lost-start", "remote-lost-end", "remote-start-unknown",
             "txn-producer", "txn-offset", "txn-began-ms", "oldest-ms", "held-records", "stored-epoch", "diverged", "lacks-topics"}
 
 
