@@ -38,7 +38,7 @@
  * @plan: the options
  * @slirp: the library's state
  * @card: the socket to the guest
- * @guest_is_up: the guest has sent its first IPv4 packet
+ * @guest_is_up: the guest has sent an IPv4 broadcast
  * @audience: whose sockets the launcher has made listen
  * @accept_from_ms: no connection is accepted before this time
  * @stand_ins: for each such descriptor of libslirp, our socket
@@ -82,9 +82,10 @@ static void take_packet(const uint8_t *frame, size_t len)
 	if (len < sizeof(head))
 		return;
 	memcpy(&head, frame, sizeof(head));
-	if (!net.guest_is_up)
-		net.guest_is_up = head.h_proto == htons(ETH_P_IP);
-	else if (ks_outward_admit(frame, len))
+	/* libslirp would pass a broadcast on to the host. */
+	if (head.h_proto == htons(ETH_P_IP) && head.h_dest[0] == 0xff)
+		net.guest_is_up = true;
+	else if (net.guest_is_up && ks_outward_admit(frame, len))
 		slirp_input(net.slirp, frame, len);
 }
 

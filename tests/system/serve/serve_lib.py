@@ -217,6 +217,8 @@ def run(*parts):
             aborted()
             for launcher in _launchers[-2:]:
                 diag(launcher.said())
+            for log in list(HOME.glob("**/kernel.log"))[:2]:
+                diag("\n".join((str(log), *log.read_text(errors="replace").splitlines()[-10:])))
         _launchers.clear()
         signal_all(signal.SIGKILL)
         wait_for(lambda: not processes(), PATIENCE)

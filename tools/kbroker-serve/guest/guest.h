@@ -65,6 +65,7 @@ void root_copy_file(const struct ks_frame *file);
 int network_listen(int port);
 int network_accept(int listener);
 void network_start(void);
+void network_call_launcher(int listener);
 void network_enter(int node);
 void network_set_link(int node, bool up);
 void network_add_socket(const struct ks_frame *frame);

@@ -236,6 +236,7 @@ static void boot(void)
 	root_mount_early();
 	listener = network_listen(KS_PORT_CONTROL);
 	network_start();
+	network_call_launcher(listener);
 	control = network_accept(listener);
 	close(listener);
 

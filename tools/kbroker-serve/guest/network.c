@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +21,7 @@
 #include "guest.h"
 
 #define BATCH	"/run/ip-commands"
+#define CALL_MS	50
 
 static int first_namespace;
 
@@ -139,18 +141,27 @@ static void configure(int node)
 
 void network_start(void)
 {
-	struct sockaddr_in to = { AF_INET, htons(KS_PORT_CONTROL), { KS_ADDRESS(255) } };
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
 	first_namespace = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 	/* The card cannot wait for memory, and libslirp repeats a lost packet a second later. */
 	write_text("/proc/sys/vm/min_free_kbytes", "8192");
 	for (int node = 1; node <= nodes; node++)
 		configure(node);
 	network_enter(1);
-	/* The launcher connects when it gets its first IPv4 packet, which it does not pass on. */
-	if (setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &(int){ 1 }, sizeof(int)) ||
-	    sendto(fd, "", 0, 0, &to, sizeof(to)) < 0)
-		err(1, "cannot reach the launcher");
+}
+
+/*
+ * The launcher connects when it gets an IPv4 broadcast. That is repeated, because a bridge drops
+ * packets until it has noticed the card's link, which can take a second.
+ */
+void network_call_launcher(int listener)
+{
+	struct sockaddr_in to = { AF_INET, htons(KS_PORT_CONTROL), { KS_ADDRESS(255) } };
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	do {
+		if (setsockopt(fd, SOL_SOCKET, SO_BROADCAST, &(int){ 1 }, sizeof(int)) ||
+		    sendto(fd, "", 0, 0, &to, sizeof(to)) < 0)
+			err(1, "cannot reach the launcher");
+	} while (poll(&(struct pollfd){ listener, POLLIN }, 1, CALL_MS) <= 0);
 	close(fd);
 }
