@@ -8,13 +8,12 @@
 #include <fcntl.h>
 #include <nettle/base16.h>
 #include <nettle/base64.h>
-#include <nettle/md5.h>
-#include <nettle/sha2.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "host/loader.h"
 #include "kbroker.h"
@@ -137,18 +136,12 @@ static void return_handle(struct kb_s3_http *http, CURL *handle)
 void kb_s3_request_digest(struct kb_s3_request *request)
 {
 	const uint8_t *data = request->len ? request->data : "";
-	uint8_t digest[SHA256_DIGEST_SIZE];
-	struct sha256_ctx sha256;
-	struct md5_ctx md5;
+	uint8_t digest[KB_DIGEST_LEN];
 
-	sha256_init(&sha256);
-	sha256_update(&sha256, request->len, data);
-	sha256_digest(&sha256, SHA256_DIGEST_SIZE, digest);
-	base16_encode_update(request->sha256, SHA256_DIGEST_SIZE, digest);
-	md5_init(&md5);
-	md5_update(&md5, request->len, data);
-	md5_digest(&md5, MD5_DIGEST_SIZE, digest);
-	base64_encode_raw(request->md5, MD5_DIGEST_SIZE, digest);
+	kb_digest(data, request->len, digest);
+	base16_encode_update(request->sha256, KB_DIGEST_LEN, digest);
+	kb_digest_md5(data, request->len, digest);
+	base64_encode_raw(request->md5, KB_MD5_LEN, digest);
 }
 
 static size_t on_read(char *buf, size_t size, size_t count, void *arg)
