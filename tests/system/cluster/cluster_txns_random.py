@@ -16,6 +16,7 @@ names the kinds that are wanted, with commas.
 import contextlib
 import errno
 import fcntl
+import json
 import os
 import random
 import socket
@@ -460,6 +461,12 @@ class Faults:
         with self.held("compacted"):
             time.sleep(3)
 
+    def copied(self, topic):
+        """Return the furthest log end of a follower that is outside the ISR, or 0."""
+        return max((follower["log_end"] for node in self.nodes
+                    for replica in json.loads(node.run("replica", "list", topic, "--json"))
+                    for follower in replica["followers"] if not follower["in_sync"]), default=0)
+
     def move(self):
         leader = leader_of(self.nodes, "moved", 0)
         replicas = [node.id for node in self.nodes if node.id != leader][:2]
@@ -467,8 +474,12 @@ class Faults:
         with self.held("moved"):
             self.command("cluster", "reassign", "moved/0", "--replicas", ",".join(map(str, replicas)),
                          "--daemon-dir", self.nodes[0].daemon_dir)
-            if not comes_true(lambda: leader_of(self.nodes, "moved", 0) in replicas):
-                raise RuntimeError("the partition does not move")
+            # The topic gains a segment every two seconds, so each move takes longer than the last.
+            copied = 0
+            while not comes_true(lambda: leader_of(self.nodes, "moved", 0) in replicas):
+                before, copied = copied, self.copied("moved")
+                if copied <= before and leader_of(self.nodes, "moved", 0) not in replicas:
+                    raise RuntimeError("the partition does not move")
 
     def delete(self):
         """Its transactions end while it is away, or after it is back."""
