@@ -8,6 +8,7 @@
 #include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/user.h"
+#include "base/cred.h"
 #include "base/tree.h"
 #include "broker/broker.h"
 
@@ -118,7 +119,7 @@ const struct cred *kbr_mapping_lookup(struct kbr_broker *broker, const char *nam
 	spin_lock(&mappings->lock);
 	mapping = kbr_mapping_find(mappings, name);
 	if (mapping)
-		cred = get_cred(mapping->cred);
+		cred = kbr_cred_get(mapping->cred);
 	spin_unlock(&mappings->lock);
 	return cred;
 }
@@ -133,7 +134,7 @@ const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER
 	next = rb_entry_safe(kbr_rb_after(name, &mappings->names, kbr_mapping_order), struct kbr_mapping, node);
 	if (next) {
 		strscpy(name, next->name, KBROKER_SUBJECT_MAX + 1);
-		cred = get_cred(next->cred);
+		cred = kbr_cred_get(next->cred);
 	}
 	spin_unlock(&mappings->lock);
 	return cred;

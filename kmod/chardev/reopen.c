@@ -12,11 +12,11 @@
  * 3. At a moment without calls, it replaces the open's pointers. It never waits for that moment, so
  *    a call that hangs in a page fault holds up only its own open.
  */
-#include <linux/cred.h>
 #include <linux/delay.h>
 #include <linux/memcontrol.h>
 #include <linux/sched/mm.h>
 
+#include "base/cred.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/pause.h"
@@ -329,7 +329,7 @@ void kbr_reopen_add(struct kbr_open *open, const struct cred *cred)
 
 	refcount_set(&reopen->ref, 1);
 	INIT_DELAYED_WORK(&reopen->work, kbr_reopen_work);
-	reopen->cred = get_cred(cred);
+	reopen->cred = kbr_cred_get(cred);
 	reopen->memcg = get_mem_cgroup_from_mm(current->mm);
 	spin_lock(&kbr_reopen_lock);
 	list_add_tail(&reopen->node, &kbr_reopen_opens);

@@ -4,7 +4,6 @@
  * holds no reference on it. The listener also determines the user that its
  * clients act as. Accepted connections are handled in conn.c.
  */
-#include <linux/cred.h>
 #include <linux/in6.h>
 #include <linux/inet.h>
 #include <linux/slab.h>
@@ -13,6 +12,7 @@
 #include <net/tcp_states.h>
 
 #include "auth/mapping.h"
+#include "base/cred.h"
 #include "broker/cluster.h"
 #include "kbr_socket.h"
 #include "server/server.h"
@@ -55,7 +55,7 @@ const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 	spin_lock(&listener->cred_lock);
 	cred = listener->cred;
 	if (kbr_listener_matches(listener, cred))
-		get_cred(cred);
+		kbr_cred_get(cred);
 	else
 		cred = NULL;
 	spin_unlock(&listener->cred_lock);
@@ -67,7 +67,7 @@ const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 		return NULL;
 	spin_lock(&listener->cred_lock);
 	old = listener->cred;
-	listener->cred = get_cred(cred);
+	listener->cred = kbr_cred_get(cred);
 	spin_unlock(&listener->cred_lock);
 	put_cred(old);
 	return cred;

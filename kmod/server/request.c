@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Helpers for request handlers: cached permission checks, topic lookup, reply slices and connection properties. */
-#include <linux/cred.h>
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
+#include "base/cred.h"
 #include "base/host.h"
 #include "broker/topic.h"
 #include "broker/cluster.h"
@@ -53,7 +53,7 @@ static noinline int kbr_request_decide_topic(const struct kbr_request *req, cons
 		return err;
 	if (permits->cred != req->conn->cred || permits->generation != generation) {
 		kbr_conn_drop_permits(req->conn);
-		permits->cred = get_cred(req->conn->cred);
+		permits->cred = kbr_cred_get(req->conn->cred);
 		permits->generation = generation;
 	}
 	if (permits->topic[slot] != key)

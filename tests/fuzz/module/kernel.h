@@ -22,6 +22,7 @@
 #define round_up(x, to)		((((x) - 1) | ((to) - 1)) + 1)
 #define READ_ONCE(x)		(x)
 #define WRITE_ONCE(x, value)	((x) = (value))
+#define data_race(x)		(x)	/* there is one thread */
 #define smp_load_acquire(p)	(*(p))	/* there is one thread */
 #define smp_store_release(p, value)	(*(p) = (value))	/* likewise */
 #define __printf(text, first)	__attribute__((format(printf, text, first)))
