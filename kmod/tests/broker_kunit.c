@@ -421,7 +421,8 @@ static void kbr_broker_test_files_max(struct kunit *test)
 	err = kbr_broker_alter(tb->knet, &change, &id, &tb->why);
 	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, err, id), 0);
 	kbr_config_set_free(&change.set);
-	for (i = 0; i < 20; i++)
+	/* A new segment closes only a few of the files that were used just now, so fill several. */
+	for (i = 0; i < 80; i++)
 		KUNIT_ASSERT_GE(test, kbr_test_produce(kbr_topic_partition(topic, 0), value,
 						       KBR_ACKS_ALL), 0LL);
 	KUNIT_EXPECT_LE(test, kbr_file_cache_count(broker->env.files), 16U);
