@@ -47,6 +47,9 @@ def free(broker, size):
 def freeing():
     punches = ("-e", "trace=fallocate,clock_nanosleep")
     with Broker("-d", "data") as broker:
+        # Under QEMU the delay would also hit the calls that zero new inode tables. Those are
+        # writes, and other writes wait for them.
+        broker.sh("mount -o remount,noinit_itable /var/lib/kbroker")
         before = taken()
         with traced(broker, *punches, "-e", f"inject=fallocate:delay_enter={2 * PATIENCE}s",
                     threads="ubd-discard") as trace:
