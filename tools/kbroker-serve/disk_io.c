@@ -20,6 +20,7 @@
 /* The host reports a failed write-back only once, so writes and flushes take turns. */
 static pthread_mutex_t writing = PTHREAD_MUTEX_INITIALIZER;
 static atomic_llong written_ms;
+static atomic_bool discards_ended;
 
 /* ---- failures; the caller holds the lock ---- */
 
@@ -165,6 +166,11 @@ static void yield_to_writers(const struct ks_disk *disk, int64_t began_ns)
 		usleep(MIN(pause_us, PAUSE_MAX_US));
 }
 
+void ks_io_end_discards(void)
+{
+	discards_ended = true;
+}
+
 /* This works without the lock, so that writes and flushes go on between its steps. */
 int ks_io_discard(const struct ks_disk *disk, int64_t offset, size_t len)
 {
@@ -172,6 +178,9 @@ int ks_io_discard(const struct ks_disk *disk, int64_t offset, size_t len)
 		int64_t began_ns = kb_mono_ns();
 		int err;
 
+		/* On a full host, the last writes may be waiting for this space. */
+		if (discards_ended && ks_disk_room(disk) >= KS_HOST_LOW)
+			break;
 		next = end_of_piece(disk, offset, end);
 		err = punch(disk, offset, next - offset);
 		if (err == EOPNOTSUPP)

@@ -15,6 +15,8 @@ int ks_io_read(const struct ks_disk *disk, char *data, int64_t offset, size_t le
 void ks_io_write(const struct ks_disk *disk, const char *data, int64_t offset, size_t len);
 int ks_io_zero(const struct ks_disk *disk, int64_t offset, size_t len);
 int ks_io_discard(const struct ks_disk *disk, int64_t offset, size_t len);
+/** ks_io_end_discards() - make discards return early; a signal handler may call this */
+void ks_io_end_discards(void);
 /** ks_io_flush() - make all writes durable that have returned */
 void ks_io_flush(const struct ks_disk *disk);
 

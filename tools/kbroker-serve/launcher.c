@@ -98,7 +98,7 @@ static void stop(struct launcher *l)
 		end(l, KB_OK);
 	} else if (l->phase == RUNNING) {
 		l->phase = STOPPING;
-		ks_control_queue(&(struct ks_frame){ KS_STOP });
+		ks_machine_stop(&l->machine);
 	}
 }
 

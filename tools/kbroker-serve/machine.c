@@ -243,6 +243,13 @@ bool ks_machine_has(const struct ks_machine *machine, pid_t pid)
 	return pid == machine->kernel || pid == machine->disk || pid == machine->network;
 }
 
+void ks_machine_stop(const struct ks_machine *machine)
+{
+	ks_control_queue(&(struct ks_frame){ KS_STOP });
+	if (machine->disk > 0)
+		kill(machine->disk, KS_NBD_STOPPING);
+}
+
 void ks_machine_kill(struct ks_machine *machine)
 {
 	ks_kill_group(&machine->kernel);

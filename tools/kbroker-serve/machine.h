@@ -51,6 +51,8 @@ void ks_machine_booted(struct ks_machine *machine);
 void ks_machine_open(struct ks_machine *machine, enum ks_audience audience);
 
 bool ks_machine_has(const struct ks_machine *machine, pid_t pid);
+/** ks_machine_stop() - ask the running guest to stop */
+void ks_machine_stop(const struct ks_machine *machine);
 /** ks_machine_kill() - cut the power, and wait until all its processes have ended */
 void ks_machine_kill(struct ks_machine *machine);
 

@@ -134,6 +134,11 @@ static _Noreturn void *work(void *unused)
 	}
 }
 
+static void stopping(int number)
+{
+	ks_io_end_discards();
+}
+
 void ks_nbd_run(const struct ks_disk *disk, int qemu)
 {
 	pthread_t thread;
@@ -142,6 +147,8 @@ void ks_nbd_run(const struct ks_disk *disk, int qemu)
 	server.qemu = qemu;
 	/* Each thread would otherwise keep the memory of its largest request. */
 	mallopt(M_ARENA_MAX, 1);
+	sigaction(KS_NBD_STOPPING,
+		  &(struct sigaction){ .sa_handler = stopping, .sa_flags = SA_RESTART }, NULL);
 	ks_confine_disk();
 	greet();
 	for (int i = 1; i < THREADS; i++) {

@@ -8,7 +8,12 @@
 #ifndef KBROKER_SERVE_NBD_H
 #define KBROKER_SERVE_NBD_H
 
+#include <signal.h>
+
 #include "disk.h"
+
+/* This signal tells the process that the guest is stopping, so that it ends its discards. */
+#define KS_NBD_STOPPING SIGUSR1
 
 /** ks_nbd_run() - confine this process, and serve @disk on the socket @qemu until that closes */
 _Noreturn void ks_nbd_run(const struct ks_disk *disk, int qemu);

@@ -4,7 +4,8 @@ import os
 import re
 
 from serve_clients import Ledger
-from serve_lib import HOME, MIB, PATIENCE, QEMU, Broker, call, ends, is_open, run, sh, traced
+from serve_lib import (HOME, MIB, PATIENCE, QEMU, Broker, Launcher, call, ends, is_open, run, sh,
+                       traced)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -44,12 +45,21 @@ def free(broker, size):
         sync; rm ballast; sync""")
 
 
+def keep_busy(broker):
+    """QEMU can hold back a finished request until the next reply, so this supplies replies."""
+    if QEMU:
+        # A read of the superblock would wait for a held write of it.
+        loop = "while sleep 1; do dd if=/dev/vdb iflag=direct skip=1M count=1 >/dev/null; done"
+        Launcher("exec", "--data", broker.data, "bash", "-ec", loop).says("records out")
+
+
 def freeing():
     punches = ("-e", "trace=fallocate,clock_nanosleep")
     with Broker("-d", "data") as broker:
         # Under QEMU the delay would also hit the calls that zero new inode tables. Those are
         # writes, and other writes wait for them.
         broker.sh("mount -o remount,noinit_itable /var/lib/kbroker")
+        keep_busy(broker)
         before = taken()
         with traced(broker, *punches, "-e", f"inject=fallocate:delay_enter={2 * PATIENCE}s",
                     threads="ubd-discard") as trace:
@@ -63,6 +73,7 @@ def freeing():
             say(comes_true(lambda: len(re.findall(step, trace.read_text())) >= 16, PATIENCE),
                 "it does so in small steps with pauses", trace.read_text())
     broker = Broker("-d", "freeing")
+    keep_busy(broker)
     with traced(broker, *punches, "-e", "inject=fallocate:delay_enter=1s", threads="ubd-discard"):
         with broker:
             free(broker, 100)
