@@ -48,8 +48,8 @@ def free(broker, size):
 def keep_busy(broker):
     """QEMU can hold back a finished request until the next reply, so this supplies replies."""
     if QEMU:
-        # A read of the superblock would wait for a held write of it.
-        loop = "while sleep 1; do dd if=/dev/vdb iflag=direct skip=1M count=1 >/dev/null; done"
+        # Each read skips what is cached. The device stays open, because sync() holds up open().
+        loop = "while sleep 1; do dd of=/dev/null bs=4k skip=512 count=1; done </dev/vdb"
         Launcher("exec", "--data", broker.data, "bash", "-ec", loop).says("records out")
 
 
