@@ -28,7 +28,7 @@
 #include "broker/server_ops.h"
 
 /* Highest cluster level (a feature version that all nodes agree on, tools/kbrokerd/state/state.h) this module knows */
-#define KBR_CLUSTER_LEVEL	9
+#define KBR_CLUSTER_LEVEL	10
 /* From this cluster level on, all brokers compact their replicas. */
 #define KBR_CLUSTER_COMPACTS	2
 /* From this cluster level on, all brokers support transactions. */

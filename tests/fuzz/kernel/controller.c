@@ -17,7 +17,7 @@
 #define ENTRIES_MAX	32
 #define TEXT_MAX	1500
 #define LEVEL		6
-#define LEVEL_MAX	9
+#define LEVEL_MAX	10
 
 struct partition {
 	int leader, leader_epoch, epoch;

@@ -92,7 +92,7 @@ def main(nodes):
     say(ShareAdmin((nodes[1].address, PORT)).alter("early", "t", {0: 0})[0], "or share groups")
     say(refused(nodes[1], "work", "t", "--group", "workers", "true"), "which a worker explains")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
-    say(comes_true(lambda: raised(nodes[2])) and "cluster level 9" in cluster(nodes[1], "status"),
+    say(comes_true(lambda: raised(nodes[2])) and "cluster level 10" in cluster(nodes[1], "status"),
         "it is upgraded")
     say(comes_true(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
 

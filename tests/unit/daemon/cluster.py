@@ -137,7 +137,7 @@ def members(daemon):
     return voters, leaders[0] if leaders else None
 
 
-def join_request(number, address, level=9):
+def join_request(number, address, level=10):
     """The first release says nothing of levels: 0."""
     daemon = attr(1, struct.pack(">I", number)) + attr(2, address.encode() + b"\0")
     uuid = bytes(range(16))
@@ -241,8 +241,8 @@ def levels():
     # not while the one that is not there is tried again
     say(comes_true(lambda: one.request(leave_request(13)) != 16) and comes_true(lambda: two.request(upgrade) == 0),
         "without it the level rises")
-    say("the cluster is now at level 9" in one.log() and
-        comes_true(lambda: "the cluster is now at level 9" in two.log()), "everywhere")
+    say("the cluster is now at level 10" in one.log() and
+        comes_true(lambda: "the cluster is now at level 10" in two.log()), "everywhere")
     say(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
@@ -391,7 +391,7 @@ def mixed(number, first, second, name):
         one.request(upgrade)
     two.start()
     say(comes_true(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
-        comes_true(lambda: "the cluster is now at level 9" in two.log()),
+        comes_true(lambda: "the cluster is now at level 10" in two.log()),
         f"{name}: the other installs its snapshot")
     say(comes_true(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
         f"{name}: the other's requests are committed, or refused with the right errno")

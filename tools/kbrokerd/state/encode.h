@@ -25,9 +25,9 @@
 
 #define KBD_VERSION	1
 /* The highest cluster level (feature version, see state.h) that this version supports; new clusters begin with it */
-#define KBD_LEVEL	9
+#define KBD_LEVEL	10
 /* The highest cluster level that requires a new feature of the kernel module */
-#define KBD_MODULE_LEVEL 9
+#define KBD_MODULE_LEVEL 10
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
 #define KBD_ADOPT_LEVEL	6
