@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Private to cluster.c and controller_request.c.
+ * Private to the files of this directory.
  */
 #ifndef _KBR_BROKER_CLUSTER_INTERNAL_H
 #define _KBR_BROKER_CLUSTER_INTERNAL_H
@@ -62,6 +62,7 @@ struct kbr_requests {
  * @level: cluster level that all nodes have agreed on, 0 if not received yet (READ_ONCE)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
+ * @ready: the broker has been ready since its start; see readiness.h (READ_ONCE)
  * @unheard_ms: monotonic time since which no daemon listens; 0 while one does (READ_ONCE)
  * @started_ms: monotonic time of the broker's start; 0 if it has joined since
  * @confirmed_ms: boot time at which the broker was last known to be up to date, or 0 (READ_ONCE)
@@ -86,6 +87,7 @@ struct kbr_cluster {
 	u32 level;
 	u8 tls;
 	bool lacks_topics;
+	bool ready;
 	s64 unheard_ms;
 	s64 started_ms;
 	s64 confirmed_ms;

@@ -78,6 +78,7 @@ int kbr_replica_alloc(struct kbr_partition *part)
 	reps->state.leader_epoch = -1;
 	reps->state.partition_epoch = -1;
 	reps->resigned = -1;
+	reps->lag = -1;
 	reps->lost = -1;
 	reps->lost_asked = -1;
 	part->replicas = reps;

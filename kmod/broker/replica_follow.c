@@ -341,6 +341,8 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	/* Follow the leader's log start even on a full disk, because that may free space. */
 	if (!err || err == -ENOSPC) {
 		kbr_replica_follow_hw(part, max(hw, deleted));
+		if (hw >= 0)
+			WRITE_ONCE(part->replicas->lag, max(hw - kbr_log_end(&part->log), 0LL));
 		/* Called for its side effect: it frees the state of finished transactions. */
 		kbr_partition_stable(part);
 		/* Delete the records that the leader has deleted, but not beyond the high watermark. */

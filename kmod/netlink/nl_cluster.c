@@ -4,6 +4,7 @@
  * the other brokers of the cluster that it knows. The cluster's secret can be
  * set but is never sent back.
  */
+#include "broker/readiness.h"
 #include "netlink/nl.h"
 #include "ops/broker_start.h"
 #include "ops/cluster_join.h"
@@ -85,6 +86,7 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	kbr_cluster_describe(broker, &info);
 	err = kbr_nl_cluster_fill_info(skb, broker, &info) ?:
 	      kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_LEVEL, KBR_CLUSTER_LEVEL) ?:
+	      nla_put_u8(skb, KBROKER_A_CLUSTER_READINESS, kbr_readiness_of(broker)) ?:
 	      nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 	if (err || info.state == KBR_CLUSTER_STANDALONE)
 		return err;

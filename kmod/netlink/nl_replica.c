@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "broker/partition_life.h"
+#include "broker/readiness.h"
 #include "netlink/nl.h"
 #include "ops/replica_ops.h"
 
@@ -89,6 +90,18 @@ static int kbr_nl_replica_fill_tail(struct sk_buff *skb, struct kbr_partition *p
 	       nla_put(skb, KBROKER_A_REPLICA_EARLIER_EPOCHS, count * sizeof(earlier[0]), earlier);
 }
 
+static int kbr_nl_replica_fill_awaited(struct sk_buff *skb, struct kbr_partition *part)
+{
+	enum kbroker_awaited awaited = kbr_readiness_awaits(part);
+	s64 lag;
+
+	if (!part->replicas || awaited == KBROKER_AWAITED_NO)
+		return 0;
+	lag = READ_ONCE(part->replicas->lag);
+	return nla_put_u8(skb, KBROKER_A_REPLICA_AWAITED, awaited) ?:
+	       lag < 0 ? 0 : kbr_nl_put_u64(skb, KBROKER_A_REPLICA_LAG, lag);
+}
+
 static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 {
 	enum kbroker_replica_role role = KBROKER_REPLICA_ROLE_NONE;
@@ -102,6 +115,7 @@ static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 	    nla_put(skb, KBROKER_A_REPLICA_TOPIC_ID, sizeof(topic->id), topic->id) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_REPLICA_PARTITION, part->index) ||
 	    nla_put_u8(skb, KBROKER_A_REPLICA_ROLE, role) ||
+	    kbr_nl_replica_fill_awaited(skb, part) ||
 	    (role == KBROKER_REPLICA_ROLE_FOLLOWER && state.leader < 0 && kbr_nl_replica_fill_tail(skb, part)))
 		return -EMSGSIZE;
 	return told ? kbr_nl_replica_fill_state(skb, part, &state) : 0;

@@ -335,7 +335,7 @@ static int kbr_broker_stop_locked(struct kbr_broker *broker, enum kbr_stop how, 
 	if (!op)
 		return -ENOMEM;
 	*op_id = op->id;
-	broker->stop_op = op;
+	WRITE_ONCE(broker->stop_op, op);
 	if (how != KBR_STOP_LEAVE || READ_ONCE(broker->state) != KBR_BROKER_RUNNING) {
 		kbr_broker_begin_stop(broker);
 		return 0;

@@ -6,6 +6,7 @@
 #include "auth/acl.h"
 #include "auth/user.h"
 #include "base/base64.h"
+#include "broker/readiness.h"
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
@@ -155,5 +156,8 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 		return err;
 	if (!kbr_cluster_is_member(broker))
 		return kbr_cluster_join(broker, change, op_id, why);
-	return kbr_cluster_apply(broker, change, why);
+	err = kbr_cluster_apply(broker, change, why);
+	if (!err && change->has_metadata_offset)
+		kbr_readiness_check(broker);
+	return err;
 }

@@ -366,6 +366,41 @@ enum kbroker_withdrawn {
 };
 
 /**
+ * enum kbroker_readiness - whether a broker is ready, or why it is not
+ * @KBROKER_READINESS_STARTING: it is opening its logs
+ * @KBROKER_READINESS_NO_CONTROLLER: it has no session with a controller
+ * @KBROKER_READINESS_CATCHING_UP: it waits for the controller's state, or for
+ *   its replicas
+ * @KBROKER_READINESS_READY: it is ready
+ * @KBROKER_READINESS_STOPPING: its stop has begun
+ * @KBROKER_READINESS_OUTCAST: it serves no client, because its records may
+ *   differ from those of the cluster
+ */
+enum kbroker_readiness {
+	KBROKER_READINESS_STARTING,
+	KBROKER_READINESS_NO_CONTROLLER,
+	KBROKER_READINESS_CATCHING_UP,
+	KBROKER_READINESS_READY,
+	KBROKER_READINESS_STOPPING,
+	KBROKER_READINESS_OUTCAST,
+};
+
+/**
+ * enum kbroker_awaited - why a partition keeps a broker from becoming ready
+ * @KBROKER_AWAITED_NO: it does not
+ * @KBROKER_AWAITED_STATE: the broker has not received the partition's state,
+ *   or could not apply it
+ * @KBROKER_AWAITED_LOG: the replica's log is lost, or is being repaired
+ * @KBROKER_AWAITED_ISR: the replica is not in sync
+ */
+enum kbroker_awaited {
+	KBROKER_AWAITED_NO,
+	KBROKER_AWAITED_STATE,
+	KBROKER_AWAITED_LOG,
+	KBROKER_AWAITED_ISR,
+};
+
+/**
  * enum kbroker_listener_state - state of a listener
  * @KBROKER_LISTENER_STATE_OPEN: accepts clients
  * @KBROKER_LISTENER_STATE_WAITING: the TLS daemon is not running, or has not
@@ -966,6 +1001,7 @@ enum {
 	KBROKER_A_CLUSTER_DRAIN_MS,
 	KBROKER_A_CLUSTER_DRAIN,
 	KBROKER_A_CLUSTER_DRAINED,
+	KBROKER_A_CLUSTER_READINESS,
 
 	__KBROKER_A_CLUSTER_MAX,
 	KBROKER_A_CLUSTER_MAX = (__KBROKER_A_CLUSTER_MAX - 1)
@@ -1038,6 +1074,8 @@ enum {
 	KBROKER_A_REPLICA_LAST_EPOCH,
 	KBROKER_A_REPLICA_HIGH_WATERMARK,
 	KBROKER_A_REPLICA_EARLIER_EPOCHS,
+	KBROKER_A_REPLICA_AWAITED,
+	KBROKER_A_REPLICA_LAG,
 
 	__KBROKER_A_REPLICA_MAX,
 	KBROKER_A_REPLICA_MAX = (__KBROKER_A_REPLICA_MAX - 1)

@@ -600,6 +600,48 @@ definitions:
         doc: its records may differ from those of the cluster
   -
     type: enum
+    name: readiness
+    doc: whether a broker is ready, or why it is not
+    value-start: 0
+    entries:
+      -
+        name: starting
+        doc: it is opening its logs
+      -
+        name: no-controller
+        doc: it has no session with a controller
+      -
+        name: catching-up
+        doc: it waits for the controller's state, or for its replicas
+      -
+        name: ready
+        doc: it is ready
+      -
+        name: stopping
+        doc: its stop has begun
+      -
+        name: outcast
+        doc: it serves no client, because its records may differ from those of the cluster
+  -
+    type: enum
+    name: awaited
+    doc: why a partition keeps a broker from becoming ready
+    value-start: 0
+    entries:
+      -
+        name: "no"
+        doc: it does not
+      -
+        name: state
+        doc: the broker has not received the partition's state, or could not apply it
+      -
+        name: log
+        doc: the replica's log is lost, or is being repaired
+      -
+        name: isr
+        doc: the replica is not in sync
+  -
+    type: enum
     name: listener-state
     doc: state of a listener
     value-start: 0
@@ -2692,7 +2734,9 @@ attribute-sets:
         name: metadata-offset
         type: u64
         byte-order: big-endian
-        doc: Known end of the cluster's log. Setting it restarts controller.absence.max.ms.
+        doc: |
+          Known end of the cluster's log. Setting it confirms that the broker has accepted all
+          state up to there. That restarts controller.absence.max.ms, and can make it ready.
       -
         name: rack
         type: string
@@ -2850,6 +2894,14 @@ attribute-sets:
           1 if no job of a partition that is being drained is held, and all
           acknowledgements of those partitions are stored. Where writes are held back, the
           earlier ones must have ended. If that is everywhere, jobs no longer count.
+      -
+        name: readiness
+        type: u8
+        enum: readiness
+        doc: |
+          A standalone broker is ready while it runs. A member becomes ready when it gets a
+          metadata-offset while it is active and no partition is awaited (replica-get). It stays
+          ready until its stop begins, unless it is withdrawn as an outcast. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -3143,6 +3195,20 @@ attribute-sets:
           Up to four leader epochs before last-epoch that have records in the
           log, the latest first. Each is two big-endian 64-bit numbers: the
           epoch, and the offset behind its last record. Only with log-end.
+      -
+        name: awaited
+        type: u8
+        enum: awaited
+        doc: |
+          Why the partition would keep the broker from becoming ready; absent if it would not. A
+          partition without a leader does not, and neither does a replica that a move is adding.
+      -
+        name: lag
+        type: s64
+        byte-order: big-endian
+        doc: |
+          Offsets by which the replica was behind the leader's high watermark after its last
+          fetch. Only with awaited, and absent before the first fetch.
   -
     name: replica-item
     doc: A partition of the cluster, as the controller has decided.
@@ -4793,6 +4859,7 @@ operations:
             - lacks-topics
             - withdrawn
             - drain-ms
+            - readiness
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -5009,6 +5076,8 @@ operations:
             - last-epoch
             - high-watermark
             - earlier-epochs
+            - awaited
+            - lag
             - follower
       dump:
         request:

@@ -7,6 +7,7 @@
 #include "broker/all_brokers.h"
 #include "broker/cmd_restart.h"
 #include "broker/config_file.h"
+#include "broker/ready.h"
 #include "broker/start.h"
 #include "broker/status.h"
 #include "broker/stop.h"
@@ -329,6 +330,8 @@ const struct kb_cmd kb_cmds_broker[] = {
 	{ "describe", NULL, "show the broker in detail", describe_opts, cmd_describe },
 	{ "status", NULL, "run health checks on the disk and listeners", kb_broker_status_opts,
 	  kb_broker_status },
+	{ "ready", NULL, "check or wait until the broker serves and its replicas are in sync",
+	  kb_broker_ready_opts, kb_broker_ready },
 	{ "alter", NULL, "change the broker's owner, group, mode and configs", alter_opts, cmd_alter },
 	{ 0 }
 };

@@ -45,6 +45,11 @@ static const char *const transaction_states[] = {
 static const char *const cluster_states[] = { "standalone", "waiting", "active", "fenced" };
 
 static const char *const withdrawals[] = { "no", "sick", "outcast" };
+static const char *const readinesses[] = {
+	"starting", "no-controller", "catching-up", "ready", "stopping", "outcast"
+};
+
+static const char *const awaited[] = { "no", "state", "log", "isr" };
 static const char *const tls_modes[] = KBD_TLS_MODES;
 
 static const char *const request_kinds[] = {
@@ -379,6 +384,7 @@ const struct kb_attr_def kb_cluster_attrs[] = {
 	{ KBROKER_A_CLUSTER_WITHDRAWN, KB_ATTR_WORD, "withdrawn", WORDS(withdrawals) },
 	{ KBROKER_A_CLUSTER_DISK_FULL, KB_ATTR_U8, "disk_full" },
 	{ KBROKER_A_CLUSTER_CONTROLLER_LOST, KB_ATTR_U8, "controller_lost" },
+	{ KBROKER_A_CLUSTER_READINESS, KB_ATTR_WORD, "readiness", WORDS(readinesses) },
 	{ 0 }
 };
 
@@ -449,6 +455,8 @@ const struct kb_attr_def kb_replica_attrs[] = {
 	{ KBROKER_A_REPLICA_LOG_END, KB_ATTR_S64, "log_end" },
 	{ KBROKER_A_REPLICA_LAST_EPOCH, KB_ATTR_S32, "last_epoch" },
 	{ KBROKER_A_REPLICA_HIGH_WATERMARK, KB_ATTR_S64, "high_watermark" },
+	{ KBROKER_A_REPLICA_AWAITED, KB_ATTR_WORD, "awaited", WORDS(awaited) },
+	{ KBROKER_A_REPLICA_LAG, KB_ATTR_S64, "lag" },
 	{ 0 }
 };
 

@@ -96,6 +96,8 @@ static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 		.controller_lost = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]),
 		.daemon = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]),
 		.disk_full = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]),
+		.ready = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_READINESS]) ==
+			 KBROKER_READINESS_READY,
 	};
 }
 

@@ -328,6 +328,7 @@ struct kb_snap_broker {
  * @controller_lost: the daemon of this node finds no controller
  * @daemon: a daemon runs on this node
  * @disk_full: the disk has no room for the records of a replica
+ * @ready: the broker is ready (kmod/broker/readiness.h)
  */
 struct kb_snap_cluster {
 	bool member;
@@ -337,6 +338,7 @@ struct kb_snap_cluster {
 	bool controller_lost;
 	bool daemon;
 	bool disk_full;
+	bool ready;
 };
 
 /**

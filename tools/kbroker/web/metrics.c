@@ -84,6 +84,9 @@ static void broker_metrics(const struct metrics *m, const struct kb_watch *watch
 
 	one(m, "kbroker_up", "gauge", "1 if the broker is running.", broker->name && !m->now->error &&
 	    broker->state == KBROKER_BROKER_STATE_RUNNING);
+	one(m, "kbroker_ready", "gauge",
+	    "1 if the broker is running, and has been in sync in its partitions since its start.",
+	    m->now->cluster.ready);
 	for (i = 0; i < watch->notices.count; i++) {
 		errors += watch->notices.list[i].level >= KB_NOTICE_ERROR;
 		advice += is_advice(&watch->notices.list[i]);
