@@ -4,7 +4,8 @@ the directory of a broker, or those of a cluster of three with its daemons; stop
 the power; and pack the directories into OUT, with a text of what is in them. The broker that is
 stopped also leaves its backups, plain and encrypted. "fill.py OUT mirrors stopped" packs two
 brokers and the files of the mirrors between them, and "fill.py OUT history stopped" a broker with
-the histories of its topics. Run by tests/compat/released/make.
+the histories of its topics. "fill.py OUT tier plain|encrypted" packs a broker with its store after
+a power cut. Run by tests/compat/released/make.
 """
 import fcntl
 import glob
@@ -16,6 +17,7 @@ import subprocess
 import sys
 import time
 
+from backup_lib import PLACE
 from backups import options_of
 import cluster_nodes
 from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
@@ -27,6 +29,7 @@ import journal
 import mirrors
 import pending
 from queue_lib import ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, dead_letters
+import stores
 import txn_client
 from waits import comes_true, wait_for
 from words_lib import answer as answer_job
@@ -44,9 +47,10 @@ CONFIGS = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647", "offse
 PLACES = {"backups": [],
           "backups-encrypted": [f"key {bytes(range(32)).hex()}", "without orders",
                                 "without compacted", f"without {holds.TOPIC}"]}
-# A cluster needs level 8 to have these for all brokers.
+# A cluster needs level 8 or 9 to have these for all brokers.
 SHARED = ("controller.absence.max.ms=7200000", "group.consumer.max.session.timeout.ms=1800000",
-          "sasl.oauthbearer.expected.audience=orders,billing")
+          "sasl.oauthbearer.expected.audience=orders,billing",
+          "delete.records.compacted.enable=true", "transaction.strict.end.enable=true")
 DAY_MS = 86400000
 HEADER = f"""# SPDX-License-Identifier: GPL-2.0-only
 # What is in the archive of this name, as tests/compat/released/content.py shows it. Records with
@@ -247,7 +251,7 @@ class Filler:
                  "--config", "allow.everyone.if.no.acl.found=true")
 
     def configs(self, everywhere):
-        """Set the configs of topics, groups and brokers that came with level 8."""
+        """Set the configs of topics, groups and brokers that came with levels 8 and 9."""
         pairs = ",".join(f"{partition}:{node}" for partition in range(6) for node in (1, 2, 3))
         self.ask("topic", "alter", "changed", "--config", "max.decompressed.message.bytes=70000",
                  "--config", f"leader.replication.throttled.replicas={pairs}")
@@ -396,10 +400,18 @@ def fill_history(out, _):
     histories.fill(lambda directory, lines: pack(out, "history", directory, lines))
 
 
+def fill_tier(out, kind):
+    wanted = stores.fill(kind)
+    cut_power()
+    subprocess.run(("kbroker", "broker", "stop", "--crash"), check=False)
+    boot([])
+    pack(out, f"tier-{kind}", PLACE, wanted)
+
+
 def main():
     out, kind, end = sys.argv[1:]
     {"alone": fill_alone, "cluster": fill_cluster, "mirrors": fill_mirrors,
-     "history": fill_history}[kind](out, end)
+     "history": fill_history, "tier": fill_tier}[kind](out, end)
 
 
 if __name__ == "__main__":

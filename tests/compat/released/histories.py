@@ -1,18 +1,19 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Two places whose histories have records that neither the log nor a backup has any longer. One has
-a hold, and the other is encrypted. fill() has a released version write them, and run_histories()
-tests that the current one reads and continues them.
+a hold, and the other is encrypted. From 0.6.0 on, a third has lost records, and a fourth has the
+note of a restore. fill() has a released version write them, and run_histories() tests that the
+current one reads and continues them.
 """
 import json
 import os
 import shutil
 import time
 
-from backup_lib import PLACE, all_codecs, as_json, ends_with, manifests, transaction
+from backup_lib import PLACE, all_codecs, as_json, call, ends_with, manifests, transaction
 from backups import key_option
 from content import committed
 from device_lib import DEV, kbroker, run, topic
-from history_lib import YEAR, Place, add, trim
+from history_lib import YEAR, Place, add, numbered, trim
 from hold_lib import GROUPS, ranges
 from opened import hour_later, of_kind, released_command, unpack
 from tap import equal, say
@@ -61,6 +62,37 @@ def fill_place(place, *options):
     return sorted(lines) + [f"settings {place.name} {json.dumps(settings(place))}"]
 
 
+def losses(place):
+    listed = as_json("backup", "list", place.path, "--history")["losses"]
+    return [f"loss {each['start']} {each['end']} {each['acknowledged']}" for each in listed]
+
+
+def fill_losses():
+    """Lose records twice, and acknowledge only the first loss."""
+    place = Place("lossy")
+    topic(place.name, 1, f"{GROUPS}=__backup:lossy")
+    add(place.name, numbered(0, 3))
+    place.save(*YEAR, "--hold", "lossy")
+    for end in 6, 9:
+        place.acknowledge()
+        add(place.name, numbered(end - 3, end))
+        trim(place.name, end - 1)
+        call(*place.backup())
+    return losses(place)
+
+
+def fill_restored():
+    """Only the note of its restore connects an empty topic with the history of the original."""
+    place = Place("restored")
+    topic(place.name)
+    add(place.name, numbered(0, 3))
+    move(place, *YEAR)
+    place.save()
+    kbroker("topic", "delete", "--now", place.name)
+    kbroker("restore", place.path, place.name)
+    return [f"note {len(place.files('restores/*'))}"]
+
+
 def fill(pack):
     """@pack: takes the directory and the lines of its text"""
     def main():
@@ -72,6 +104,7 @@ def fill(pack):
         topic(plain.name, 2, f"{GROUPS}=__backup:{HOLD}")
         topic(encrypted.name, 2)
         lines = fill_place(plain, "--hold", HOLD) + fill_place(encrypted)
+        lines += fill_losses() + fill_restored()
         kbroker("broker", "stop")
         pack(PLACE, lines + [f"clock {int(time.time())}"])
     run(main)
@@ -102,6 +135,23 @@ def go_on(version, place, wanted):
     equal(f"{name}: also for the released command", read(place, released_command(version)), records)
 
 
+def keeps_losses(wanted):
+    place = Place("lossy")
+    verify = "backup", "verify", place.path
+    equal("the losses are listed", losses(place), [line for line in wanted if line[:5] == "loss "])
+    ends_with("the one that is not acknowledged fails a verify", 1, verify, "offsets 6 to 7")
+    place.acknowledge()
+    ends_with("until it is acknowledged", 0, verify)
+
+
+def keeps_note():
+    place = Place("restored")
+    place.reads("a restored topic has the history of its original", numbered(0, 3))
+    add(place.name, ["r3"])
+    move(place)
+    place.reads("and continues it", numbered(0, 4))
+
+
 def run_histories(version):
     def holds(name, offset):
         found = committed(kbroker)
@@ -116,6 +166,10 @@ def run_histories(version):
             for place in places():
                 go_on(version, place, wanted)
             holds("the hold has moved on", BACKUPS + 1)
+            if of_kind(wanted, "loss"):
+                keeps_losses(wanted)
+            if of_kind(wanted, "note"):
+                keeps_note()
             kbroker("broker", "stop")
         shutil.rmtree(PLACE)
     run(main)

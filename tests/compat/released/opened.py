@@ -30,7 +30,7 @@ from waits import comes_true, wait_for
 DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
 SASL_PORT = 9093
 # Kinds of lines that content() does not find: the test uses what they describe.
-USED = ("producer", "transaction", "clock", "level", "journal", "due")
+USED = ("producer", "transaction", "clock", "level", "journal", "due", "key", "tier", "variable")
 
 
 def unpack(version, name, directory, *options):
@@ -208,7 +208,7 @@ def write_and_read(name, ask, devices):
 
 
 def run_alone(version, name):
-    """The test of a standalone broker's directory. @version: its format version"""
+    """The test of a standalone broker's directory. @version: its release's folder"""
     def start():
         kbroker("broker", "start", "--dir", DIR, "--listener", "127.0.0.1:9092")
 

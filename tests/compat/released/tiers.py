@@ -1,20 +1,25 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""The backups and prunes of released versions leave a tier in their place alone."""
+"""The backups and prunes of released versions leave a tier in their place alone, and a store keeps
+its owner when the service is upgraded or rolled back.
+"""
+import os
 import pathlib
 import subprocess
 import sys
 
 from backup_lib import PLACE, manifests, objects as copies
 from device_lib import kbroker, topic
+from s3_lib import environment
 from tap import equal
 from versions import TOP, VERSIONS, built
 
 sys.path.append(str(TOP / "tests/system/tier"))
-from tier_lib import both_tiers, fill, lines, objects, run  # noqa: E402
+from tier_client import cat  # noqa: E402
+from tier_lib import Service, both_tiers, fill, lines, objects, offload, run, tiered  # noqa: E402
 
-# Earlier versions have no backups.
-FIRST = 3
+# Earlier versions have no backups, and no tiers.
+FIRST, FIRST_TIERED = 3, 6
 
 
 def released(version, *argv):
@@ -32,7 +37,7 @@ def dumped():
     return kbroker("log", "dump", PLACE, "--topic", "t", "--format", r"%s\n").encode()
 
 
-def main(_):
+def prunes():
     both_tiers("t", 200, 50)
     topic("plain")
     before = stored()
@@ -50,6 +55,27 @@ def main(_):
             released(version, "backup", "prune", PLACE, "--backup", pathlib.Path(path).stem)
         equal("it removes all backups and their objects", (manifests(), copies()), ([], []))
         equal("but nothing of the tier", stored(), before)
+
+
+def services(current):
+    for version in (each for each in VERSIONS if int(each) >= FIRST_TIERED):
+        name = f"by-{version}"
+        path = tiered(name)
+        current.stop()
+        service = Service(env=environment(PLACE, PATH=f"{built(version)}/tools"))
+        offload(name, 10)
+        equal(f"the service of version {version} uploads as the store's owner",
+              os.readlink(f"/proc/{service.process.pid}/exe"),
+              os.path.realpath(f"{built(version)}/tools/kbroker"))
+        service.stop()
+        current.start()
+        offload(name, 10)
+        equal("and the current one continues after it", cat(path), lines(0, 20))
+
+
+def main(service):
+    prunes()
+    services(service)
 
 
 run(main)

@@ -1,0 +1,6 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The directories of a cluster all of whose machines lost their power, of 0.6.0"""
+from opened import run_cluster
+
+run_cluster("6", "cluster-cut")
