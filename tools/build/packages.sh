@@ -79,6 +79,9 @@ packages_for()
 	mirrormaker|kafka-upstream|testcontainers) packages_for kafka ;;
 	kafka-peer) echo openssl "$(packages_for kafka)" ;;
 	confluent)  echo python3-pip ;;
+	fault-clients) packages_for kafka; packages_for confluent
+		    echo python3-confluent-kafka python3-snappy
+		    command -v go >/dev/null || echo golang-go ;;
 	keycloak)   echo curl openssl python3-pip "$(packages_for kafka)" ;;
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql

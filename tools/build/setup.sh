@@ -27,6 +27,7 @@
 #	kafka-upstream	run its own tests
 #	mirrormaker	run MirrorMaker 2
 #	kafka-peer, nats, confluent	run the benchmarks' peers, and confluent-kafka
+#	fault-clients	run the clients of tests/faults/clients
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	keycloak	run Keycloak, and clients that get tokens from it
 #	pytest		run the tests that the manual shows, with confluent-kafka
@@ -360,6 +361,10 @@ fetch()
 	containers) fetch_containers ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
 	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
+	fault-clients)
+		fetch_jars "$KB_CACHE/$1" "$KB_TOP/tests/faults/clients/pom.xml"
+		fetch confluent
+		;;
 	librdkafka) build_librdkafka ;;
 	esac
 }
