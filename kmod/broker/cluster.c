@@ -43,8 +43,9 @@ int kbr_cluster_create(struct kbr_broker *broker, const u8 id[16])
 	spin_lock_init(&cluster->lock);
 	atomic64_set(&cluster->epoch, -1);
 	cluster->controller = -1;
-	if (READ_ONCE(broker->state) != KBR_BROKER_RUNNING)
-		cluster->started_ms = kbr_clock_mono_ms();
+	cluster->level = broker->meta_level;
+	cluster->started_ms = kbr_clock_mono_ms();
+	cluster->joined = READ_ONCE(broker->state) == KBR_BROKER_RUNNING;
 	xa_init(&cluster->peers);
 	mutex_init(&cluster->peers_lock);
 	kbr_requests_init(&cluster->requests);
@@ -94,6 +95,22 @@ bool kbr_cluster_is_waiting(const struct kbr_broker *broker)
 	return cluster && atomic64_read(&cluster->epoch) < 0;
 }
 
+bool kbr_cluster_is_informed(const struct kbr_broker *broker)
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+
+	/* pairs with the release in kbr_cluster_apply() */
+	return !cluster || smp_load_acquire(&cluster->informed);
+}
+
+int kbr_cluster_check_informed(const struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	if (kbr_cluster_is_informed(broker))
+		return 0;
+	return kbr_refuse(why, -EAGAIN, 0, "the broker is still waiting for the controller; %s",
+			  "see 'kbroker cluster status'");
+}
+
 bool kbr_cluster_id(const struct kbr_broker *broker, u8 id[16])
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -122,11 +139,16 @@ static void kbr_cluster_rack_locked(struct kbr_cluster *cluster, char rack[KBROK
 		KBROKER_RACK_MAX + 1);
 }
 
-u32 kbr_cluster_level(const struct kbr_broker *broker)
+s64 kbr_cluster_known_level(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 
-	return cluster ? READ_ONCE(cluster->level) : 0;
+	return cluster ? READ_ONCE(cluster->level) : -1;
+}
+
+u32 kbr_cluster_level(const struct kbr_broker *broker)
+{
+	return max(kbr_cluster_known_level(broker), 0LL);
 }
 
 u8 kbr_cluster_tls(const struct kbr_broker *broker)
@@ -183,8 +205,8 @@ void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *in
 
 /* ---- presence of the daemon ---- */
 
-/* How long after a start clients wait for the cluster's rights before they are refused, ms */
-#define KBR_CLUSTER_RIGHTS_MS	60000
+/* How long after a start clients wait for the cluster's state before they are refused, ms */
+#define KBR_CLUSTER_STATE_MS	60000
 /* From this level on, all daemons confirm their contact with the controller. */
 #define KBR_CLUSTER_CONFIRMS	8
 
@@ -213,23 +235,40 @@ bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms)
 	return kbr_cluster_alone_ms(broker, now_ms) > KBR_CLUSTER_DESERTED_MS;
 }
 
+static bool kbr_cluster_expects_controller(const struct kbr_cluster *cluster)
+{
+	s64 now_ms = kbr_clock_mono_ms();
+
+	if (now_ms - cluster->started_ms < KBR_CLUSTER_DESERTED_MS)
+		return true;
+	return !READ_ONCE(cluster->controller_lost) &&
+	       !kbr_cluster_is_deserted(cluster->broker, now_ms);
+}
+
+static bool kbr_cluster_is_late(const struct kbr_cluster *cluster)
+{
+	return kbr_clock_mono_ms() - cluster->started_ms > KBR_CLUSTER_STATE_MS;
+}
+
+bool kbr_cluster_expects_state(const struct kbr_broker *broker)
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+
+	return kbr_cluster_expects_controller(cluster) && !kbr_cluster_is_late(cluster);
+}
+
 bool kbr_cluster_expects_rights(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
-	s64 now_ms;
 
 	/* The daemon sends the rights before the epoch, which kbr_cluster_apply() releases. */
-	if (!cluster || atomic64_read_acquire(&cluster->epoch) >= 0 || !cluster->started_ms)
-		return false;
-	now_ms = kbr_clock_mono_ms();
-	return now_ms - cluster->started_ms < KBR_CLUSTER_DESERTED_MS ||
-	       !(READ_ONCE(cluster->controller_lost) || kbr_cluster_is_deserted(broker, now_ms));
+	return cluster && atomic64_read_acquire(&cluster->epoch) < 0 && !cluster->joined &&
+	       kbr_cluster_expects_controller(cluster);
 }
 
 bool kbr_cluster_rights_are_late(const struct kbr_broker *broker)
 {
-	return kbr_cluster_expects_rights(broker) &&
-	       kbr_clock_mono_ms() - broker->cluster->started_ms > KBR_CLUSTER_RIGHTS_MS;
+	return kbr_cluster_expects_rights(broker) && kbr_cluster_is_late(broker->cluster);
 }
 
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker)
@@ -312,7 +351,11 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		WRITE_ONCE(cluster->confirmed_ms, kbr_clock_boot_ms());
 	if (change->rack)
 		strscpy(cluster->rack, change->rack, sizeof(cluster->rack));
-	if (change->level)
+	/*
+	 * The controller's level counts even if it is lower, as after the recovery from an old
+	 * copy: older nodes may join then. A controller that has never sent a level is at level 0.
+	 */
+	if (change->level || change->partial || (change->epoch >= 0 && cluster->level < 0))
 		WRITE_ONCE(cluster->level, change->level);
 	if (change->has_lacks_topics)
 		/* pairs with the acquire in kbr_cluster_lacks_topics() */
@@ -320,6 +363,9 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	/* Set the epoch last, because it allows the broker to lead. */
 	if (change->epoch >= 0)
 		atomic64_set_release(&cluster->epoch, change->epoch);
+	if (change->epoch >= 0 && !change->partial)
+		/* pairs with the acquire in kbr_cluster_is_informed() */
+		smp_store_release(&cluster->informed, true);
 unlock:
 	spin_unlock(&cluster->lock);
 	/* The fetcher must reconnect after the secret, the epoch or the TLS mode has changed. */

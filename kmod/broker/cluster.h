@@ -10,9 +10,10 @@
  *
  * A member starts without a broker epoch: it leads no partition and
  * acknowledges no record until the controller has given it one. This file
- * makes no decisions. Except for the identity, which is on the disk,
- * everything comes from kbr_cluster_set() and kbr_cluster_peer_set() and is
- * forgotten with the broker.
+ * makes no decisions. Except for the identity and the level, which are on the
+ * disk, everything comes from kbr_cluster_set() and kbr_cluster_peer_set() and
+ * is forgotten with the broker. Until kbr_cluster_is_informed(), the absence of
+ * a topic, a broker or a group therefore proves nothing.
  *
  * Context: any except interrupts, unless stated otherwise.
  */
@@ -126,7 +127,8 @@ struct kbr_cluster_info {
  * @has_metadata_offset: @metadata_offset is valid
  * @metadata_offset: how much of the cluster's metadata log the broker has received
  * @rack: NULL: not changed
- * @level: cluster level that all nodes have agreed on, 0: not changed
+ * @level: cluster level that all nodes have agreed on; 0: not changed, unless @partial is set
+ * @partial: the cluster's topics and partitions follow this @epoch
  * @has_tls: @tls is valid
  * @tls: KBROKER_CLUSTER_TLS_*
  * @has_lacks_topics: @lacks_topics is valid
@@ -151,6 +153,7 @@ struct kbr_cluster_change {
 	u64 metadata_offset;
 	const char *rack;
 	u32 level;
+	bool partial;
 	bool has_tls;
 	u8 tls;
 	bool has_lacks_topics;
@@ -236,13 +239,25 @@ bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms);
 s64 kbr_cluster_epoch(const struct kbr_broker *broker);
 /** kbr_cluster_is_waiting() - is @broker a cluster member that has no broker epoch yet? Any context */
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
+/** kbr_cluster_is_informed() - is @broker standalone, or has it had its cluster's whole state? */
+bool kbr_cluster_is_informed(const struct kbr_broker *broker);
+/** kbr_cluster_check_informed() - return 0 if kbr_cluster_is_informed(), and otherwise -EAGAIN */
+int kbr_cluster_check_informed(const struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_cluster_expects_state() - should clients of the uninformed member @broker wait? */
+bool kbr_cluster_expects_state(const struct kbr_broker *broker);
 /** kbr_cluster_expects_rights() - may a controller soon bring rights that @broker has missed? */
 bool kbr_cluster_expects_rights(const struct kbr_broker *broker);
 /** kbr_cluster_rights_are_late() - has @broker expected them for too long to let clients wait? */
 bool kbr_cluster_rights_are_late(const struct kbr_broker *broker);
 /** kbr_cluster_is_outdated() - has controller.absence.max.ms passed? Any context */
 bool kbr_cluster_is_outdated(const struct kbr_broker *broker);
-/** kbr_cluster_level() - return the agreed cluster level; 0 if standalone or not yet received since the start */
+/** kbr_cluster_known_level() - return the last agreed level; -1 if standalone or never received */
+s64 kbr_cluster_known_level(const struct kbr_broker *broker);
+/**
+ * kbr_cluster_level() - return the level whose features @broker may use; 0 if it knows no level
+ *
+ * Call kbr_cluster_check_informed() before telling a user that the level is too low.
+ */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);

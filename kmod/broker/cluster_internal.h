@@ -59,12 +59,14 @@ struct kbr_requests {
  * @peers_lock: held over a change of @peers, which may allocate
  * @peers_count: entries of @peers
  * @requests: open requests to the controller
- * @level: cluster level that all nodes have agreed on, 0 if not received yet (READ_ONCE)
+ * @level: cluster level that all nodes have agreed on, -1 if never received (READ_ONCE)
+ * @informed: see kbr_cluster_is_informed(); never cleared (acquire, release)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
  * @ready: the broker has been ready since its start; see readiness.h (READ_ONCE)
  * @unheard_ms: monotonic time since which no daemon listens; 0 while one does (READ_ONCE)
- * @started_ms: monotonic time of the broker's start; 0 if it has joined since
+ * @started_ms: monotonic time at which the broker started or joined
+ * @joined: the broker has joined since its start, so it has no outdated rights
  * @confirmed_ms: boot time at which the broker was last known to be up to date, or 0 (READ_ONCE)
  */
 struct kbr_cluster {
@@ -84,12 +86,14 @@ struct kbr_cluster {
 	struct mutex peers_lock;
 	unsigned int peers_count;
 	struct kbr_requests requests;
-	u32 level;
+	s64 level;
+	bool informed;
 	u8 tls;
 	bool lacks_topics;
 	bool ready;
 	s64 unheard_ms;
 	s64 started_ms;
+	bool joined;
 	s64 confirmed_ms;
 };
 

@@ -205,6 +205,9 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	if (index < 0)
 		return index;
 	part = kbr_open_partition(open, index);
+	err = kbr_reader_await_controller(part);
+	if (err)
+		return err;
 	remote = !kbr_replica_knows_bounds(part);
 	if (remote) {
 		err = kbr_reader_get_bounds(part, &bounds);
@@ -254,8 +257,10 @@ static int kbr_ioctl_find_time(struct kbr_open *open, unsigned int index, s64 ti
 	struct kbr_partition *part = kbr_open_partition(open, index);
 	struct kbr_remote_bounds bounds;
 	s64 timeout_ms = READ_ONCE(part->topic->config.delivery_timeout_ms);
-	int err;
+	int err = kbr_reader_await_controller(part);
 
+	if (err)
+		return err;
 	do {
 		err = unlikely(!kbr_replica_knows_bounds(part)) ? -EREMOTE :
 		      kbr_partition_await_time(part, timestamp, offset, found, timeout_ms);

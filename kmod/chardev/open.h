@@ -480,6 +480,7 @@ void kbr_reader_took_remote(struct kbr_open *open, unsigned int index,
 			    struct kbr_remote_chunk *chunk);
 void kbr_reader_look(struct kbr_open *open);
 void kbr_reader_forget_remote(struct kbr_open *open);
+int kbr_reader_await_controller(const struct kbr_partition *part);
 int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds);
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index);
 int kbr_reader_next(struct kbr_open *open);

@@ -8,9 +8,11 @@
  * lines.c, record.c and batch.c copy records to the user.
  */
 #include <linux/mm.h>
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/uio.h>
 
+#include "broker/cluster.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 #include "storage/txn_skip.h"
@@ -567,6 +569,24 @@ void kbr_reader_forget_remote(struct kbr_open *open)
 }
 
 /*
+ * C9c: a member that has just started does not know whether its logs are up to date, so wait for
+ * the controller. Poll, because no one event ends the wait. Return: 0, -ENODEV or -ERESTARTSYS.
+ */
+int kbr_reader_await_controller(const struct kbr_partition *part)
+{
+	const struct kbr_broker *broker = part->topic->broker;
+
+	while (!kbr_cluster_is_informed(broker) && kbr_cluster_expects_state(broker)) {
+		if (kbr_topic_gone(part->topic))
+			return -ENODEV;
+		if (signal_pending(current))
+			return -ERESTARTSYS;
+		schedule_timeout_interruptible(HZ / 10);
+	}
+	return 0;
+}
+
+/*
  * Find where a partition begins and ends for readers.
  *
  * Context: process; waits for the leader if this broker does not know the bounds.
@@ -574,8 +594,10 @@ void kbr_reader_forget_remote(struct kbr_open *open)
  */
 int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds)
 {
-	int err;
+	int err = kbr_reader_await_controller(part);
 
+	if (err)
+		return err;
 	while (unlikely(!kbr_replica_knows_bounds(part))) {
 		err = kbr_remote_get_bounds(part, bounds);
 		if (err != -ESTALE)

@@ -43,7 +43,7 @@ int kbr_snapshot_open(struct kbr_open *open)
 	}
 	for (i = 0; !err && i < reader->ends_count; i++) {
 		part = kbr_open_partition(open, i);
-		err = kbr_snapshot_get_bounds(part, &bounds);
+		err = kbr_reader_await_controller(part) ?: kbr_snapshot_get_bounds(part, &bounds);
 		if (err)
 			break;
 		if (kbr_partition_is_lost(part) && kbr_replica_knows_bounds(part)) {

@@ -508,7 +508,8 @@ static int kbr_nl_queue_start(struct netlink_callback *cb)
 		return err;
 	dump->view->jobs = kbr_nl_dump_cmd(cb) == KBROKER_CMD_JOB_GET;
 	/* Send no request below the cluster level of share groups: an older broker would close the connection. */
-	dump->view->done = !dump->broker || !kbr_share_groups_enabled(dump->broker);
+	dump->view->done = !dump->broker || (kbr_cluster_is_informed(dump->broker) &&
+					     !kbr_share_groups_enabled(dump->broker));
 	return 0;
 }
 

@@ -636,8 +636,9 @@ static int kbr_broker_check_configs(struct kbr_broker *broker,
 	kbr_broker_sets_free(&merged);
 	if (!change->decided)
 		err = kbr_broker_config_check_together(&config, why);
-	if (!err && !change->decided && kbr_cluster_is_member(broker))
-		err = kbr_config_check_level(&change->default_set, kbr_cluster_level(broker), why);
+	if (!err && !change->decided && kbr_cluster_is_member(broker) &&
+	    kbr_config_check_level(&change->default_set, kbr_cluster_level(broker), why))
+		err = kbr_cluster_check_informed(broker, why) ?: -EOPNOTSUPP;
 	if (err)
 		return err;
 	/* If the cluster level is too low to store ACLs, enabling the authorizer would refuse everything. */

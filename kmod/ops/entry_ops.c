@@ -307,9 +307,10 @@ bool kbr_entries_known(struct kbr_broker *broker)
 
 /* ---- checks before a change ---- */
 
-int kbr_entries_refuse_level(struct kbr_refusal *why)
+int kbr_entries_refuse_level(struct kbr_broker *broker, struct kbr_refusal *why)
 {
-	return kbr_refuse(why, -EOPNOTSUPP, 0,
+	return kbr_cluster_check_informed(broker, why) ?:
+	       kbr_refuse(why, -EOPNOTSUPP, 0,
 			  "the cluster's level is too low for this: run 'kbroker cluster upgrade' once all nodes have this version");
 }
 
@@ -319,7 +320,7 @@ int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why)
 	if (!kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
 	    kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES)
 		return 0;
-	return kbr_entries_refuse_level(why);
+	return kbr_entries_refuse_level(broker, why);
 }
 
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why)

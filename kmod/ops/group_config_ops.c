@@ -113,7 +113,7 @@ int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name
 	/* An older broker would reject the entry, and then receive no users or ACLs either. */
 	if (kbr_cluster_is_member(broker) &&
 	    kbr_cluster_level(broker) < max_t(u32, KBR_CLUSTER_SHARE_GROUPS, kbr_group_config_level(&change->set)))
-		return kbr_entries_refuse_level(why);
+		return kbr_entries_refuse_level(broker, why);
 	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	if (!todo)
 		return -ENOMEM;

@@ -453,7 +453,8 @@ static int kbr_group_check(struct kbr_broker *broker, const char *name, bool cre
 	if (err == -EAGAIN || (err == -ENOENT && create))
 		return 0;
 	if (err == -ENOENT)
-		return kbr_group_refuse(broker, why, KBR_KAFKA_GROUP_ID_NOT_FOUND, name);
+		return kbr_cluster_check_informed(broker, why) ?:
+		       kbr_group_refuse(broker, why, KBR_KAFKA_GROUP_ID_NOT_FOUND, name);
 	if (err == -ENODEV)
 		return kbr_broker_check_running(broker, why) ?: err;
 	if (err)
@@ -522,7 +523,9 @@ int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set
 			   struct kbr_refusal *why)
 {
 	if (!kbr_share_groups_enabled(broker))
-		return kbr_refuse(why, -EOPNOTSUPP, 0, "queues need cluster level 6: see 'kbroker cluster upgrade'");
+		return kbr_cluster_check_informed(broker, why) ?:
+		       kbr_refuse(why, -EOPNOTSUPP, 0,
+				  "queues need cluster level 6: see 'kbroker cluster upgrade'");
 	return kbr_group_check(broker, name, set, false, why) ?:
 	       kbr_group_queue(broker, name, kbr_group_share_run, set ? KBR_OP_GROUP_RESET : KBR_OP_GROUP_FORGET,
 			       offsets, count, op_id, why);

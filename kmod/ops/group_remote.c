@@ -155,9 +155,11 @@ out:
 int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_group_place *from,
 		       struct kbr_group_page *page, struct kbr_refusal *why)
 {
+	int err = kbr_cluster_check_informed(broker, why);
 	s32 self = READ_ONCE(broker->id);
-	int err;
 
+	if (err)
+		return err;
 	if (from->one && kbr_groups_is_offline(broker, &from->group))
 		return kbr_refuse(why, -EIO, 0, "the group is in %s-%d, which is offline",
 				  KBR_OFFSETS_TOPIC, kbr_groups_partition(broker, &from->group));

@@ -10,6 +10,7 @@
 #include <linux/sizes.h>
 #include <linux/slab.h>
 
+#include "broker/cluster.h"
 #include "broker/partition_lag.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
@@ -463,7 +464,7 @@ static s16 kbr_group_view_check(struct kbr_broker *broker, const struct kbr_grou
 	s16 code;
 
 	err = kbr_groups_ready(broker, false);
-	if (err == -EAGAIN)
+	if (err == -EAGAIN || !kbr_cluster_is_informed(broker))
 		return KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	if (err == -ENOENT)
 		return from->one ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_NONE;

@@ -40,7 +40,7 @@ static int kbr_quota_check_level(struct kbr_broker *broker, const struct kbr_quo
 	if (!kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_CGROUPS ||
 	    (!kbr_quota_is_for_cgroup(change) && !change->limits.limit[KBR_QUOTA_MUTATE]))
 		return 0;
-	return kbr_entries_refuse_level(why);
+	return kbr_entries_refuse_level(broker, why);
 }
 
 /* A change of a quota, with buffers for the name and the value of its entry */

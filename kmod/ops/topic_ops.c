@@ -177,7 +177,7 @@ int kbr_ask_controller(struct kbr_cluster_request *request, int kind, const char
 		goto unlock;
 	request->validate = kind == KBR_OP_VALIDATE;
 	if (request->validate && kbr_cluster_level(broker) < KBR_CLUSTER_VALIDATES) {
-		err = kbr_validate_alone(request, why);
+		err = kbr_cluster_check_informed(broker, why) ?: kbr_validate_alone(request, why);
 		goto unlock;
 	}
 	op = kbr_op_create(knet, kind, object);
@@ -716,14 +716,15 @@ static int kbr_topic_check_configs(struct kbr_broker *broker, const struct kbr_c
 {
 	int err = kbr_topic_config_apply(config, &broker->config, set, why);
 
+	if (err || !kbr_cluster_is_member(broker))
+		return err;
 	/* An older broker would delete records of a compacted topic when they are old. */
-	if (!err && config->log.compact && kbr_cluster_is_member(broker) &&
-	    kbr_cluster_level(broker) < KBR_CLUSTER_COMPACTS)
+	if (config->log.compact && kbr_cluster_level(broker) < KBR_CLUSTER_COMPACTS)
 		err = kbr_refuse(why, -EOPNOTSUPP, 0,
 				 "config cleanup.policy must be delete: to compact topics, run 'kbroker cluster upgrade' once all nodes have this version");
-	if (!err && kbr_cluster_is_member(broker))
+	else
 		err = kbr_config_check_level(set, kbr_cluster_level(broker), why);
-	return err;
+	return err ? kbr_cluster_check_informed(broker, why) ?: err : 0;
 }
 
 /* Only requests are checked: a broker must apply the controller's decisions, even if two of them contradict. */

@@ -266,12 +266,6 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 {
 	struct kbr_admin *admin = req->priv;
 
-	/* The cluster may have enabled ACLs while this broker was down, so the change could bypass them. */
-	if (kbr_cluster_is_waiting(kbr_request_broker(req)) && req->conn->peer_id < 0) {
-		pr_info_ratelimited("%s: clients cannot change anything yet: the controller has not sent the cluster's configs\n",
-				    kbr_request_broker(req)->name);
-		return KBR_REQUEST_CLOSE;
-	}
 	/* A validation is of no use without its result. */
 	admin->nowait = timeout_ms <= 0 && !admin->validate_only;
 	kbr_request_park(req, &admin->entry, timeout_ms <= 0 ? KBR_ADMIN_PACE_MS : timeout_ms);

@@ -750,13 +750,14 @@ static int kbr_conn_receive(struct kbr_conn *conn)
 		if (turn >= KBR_CONN_TURN_BYTES)
 			return 1;
 	}
+	if (!kbr_conn_is_early(conn))
+		return kbr_conn_take_frame(conn) ?: 1;
 	/* Poll, because the wait only occurs just after a start and no one event ends it. */
-	if (!conn->auth_raw && kbr_conn_is_early(conn, get_unaligned_be16(conn->frame)) &&
-	    !kbr_conn_peer_finished(conn) && !kbr_cluster_rights_are_late(conn->server->broker)) {
+	if (!kbr_conn_peer_finished(conn) && kbr_cluster_expects_state(conn->server->broker))
 		mod_timer(&conn->timer, jiffies + HZ / 10);
-		return 0;
-	}
-	return kbr_conn_take_frame(conn) ?: 1;
+	else
+		kbr_conn_refuse(conn, "the controller has not sent the cluster's state yet");
+	return 0;
 }
 
 /* ---- sending ---- */

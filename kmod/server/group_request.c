@@ -214,12 +214,10 @@ struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct k
 		*code = KBR_KAFKA_GROUP_AUTHORIZATION;
 		return NULL;
 	}
-	if (kbr_api_is_of_share_groups(req->header.key) && !kbr_share_groups_enabled(kbr_request_broker(req))) {
-		/*
-		 * UNSUPPORTED_VERSION is fatal to clients, so have them retry until the cluster's features are known.
-		 */
-		*code = kbr_cluster_level(kbr_request_broker(req)) ? KBR_KAFKA_UNSUPPORTED_VERSION :
-								     KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	/* Another broker has checked the level, which it may have learned before this one. */
+	if (kbr_api_is_of_share_groups(req->header.key) && !kbr_request_client(req).trusted &&
+	    !kbr_share_groups_enabled(kbr_request_broker(req))) {
+		*code = KBR_KAFKA_UNSUPPORTED_VERSION;
 		return NULL;
 	}
 	group = kbr_group_find_for(kbr_request_broker(req), name, create,

@@ -464,8 +464,8 @@ bool kbr_conn_is_late(const struct kbr_conn *conn);
 bool kbr_conn_frame_is_secret(const struct kbr_conn *conn);
 /** kbr_conn_check_allowed() - may the client send a request of API @key now? Returns NULL if so, else the reason */
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
-/** kbr_conn_is_early() - must a request of API @key wait for the cluster's rights? */
-bool kbr_conn_is_early(const struct kbr_conn *conn, s16 key);
+/** kbr_conn_is_early() - does the received frame's response need state that the broker lacks? */
+bool kbr_conn_is_early(const struct kbr_conn *conn);
 /** kbr_conn_user() - the principal: SASL user, certificate name, or ANONYMOUS. Context: the connection's work */
 const char *kbr_conn_user(const struct kbr_conn *conn);
 /** kbr_conn_take_cred() - bring @conn->cred up to date before each call of a handler; false without memory */

@@ -824,36 +824,47 @@ static void kbr_acl_test_cluster(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
-/* A member that has not heard of the controller does not know whether the cluster uses ACLs. */
+static bool kbr_acl_test_is_early(struct kbr_test_server *ts, u8 key)
+{
+	u8 frame[10] = { 0, key };
+	bool early;
+
+	ts->conn.frame = frame;
+	ts->conn.frame_len = sizeof(frame);
+	early = kbr_conn_is_early(&ts->conn);
+	ts->conn.frame = NULL;
+	return early;
+}
+
+/* A member without the controller's whole state knows neither the ACLs nor the topics. */
 static void kbr_acl_test_waiting(struct kunit *test)
 {
 	struct kbr_cluster_change change = { .has_id = true, .id = { 1 }, .epoch = -1 };
 	struct kbr_test_server *ts = kbr_test_server_begin(test);
-	struct kbr_cluster_info info;
-	struct kbr_test_request *tr;
+	struct kbr_broker *broker = ts->server.broker;
 	u32 op = 0;
-	int err = kbr_cluster_set(ts->server.broker, &change, &op, NULL);
+	int err = kbr_cluster_set(broker, &change, &op, NULL);
 
 	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
-	tr = kbr_test_request(ts, KBR_API_CREATE_TOPICS, 4);
-	kbr_put_count(&tr->body, 1);
-	kbr_put_string(&tr->body, "t");
-	kbr_put_s32(&tr->body, 1);
-	kbr_put_s16(&tr->body, 1);
-	kbr_put_count(&tr->body, 0);
-	kbr_put_count(&tr->body, 0);
-	kbr_put_s32(&tr->body, 0);
-	kbr_put_bool(&tr->body, false);
-	KUNIT_EXPECT_EQ(test, (int)kbr_test_send(tr), (int)KBR_REQUEST_CLOSE);
-	kbr_test_release(tr);
-	/* Metadata is answered, but creates nothing. */
-	tr = kbr_test_request(ts, KBR_API_METADATA, 1);
-	kbr_put_count(&tr->body, 1);
-	kbr_put_string(&tr->body, "t");
-	KUNIT_EXPECT_EQ(test, (int)kbr_test_send(tr), (int)KBR_REQUEST_DONE);
-	kbr_test_release(tr);
-	kbr_cluster_describe(ts->server.broker, &info);
-	KUNIT_EXPECT_EQ(test, info.requests, 0U);
+	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_CREATE_TOPICS));
+	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_SASL_HANDSHAKE));
+	ts->conn.peer_id = 2;
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_FETCH));
+	ts->conn.peer_id = -1;
+
+	change = (struct kbr_cluster_change) { .epoch = 5, .partial = true };
+	KUNIT_EXPECT_EQ(test, kbr_cluster_set(broker, &change, &op, NULL), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_API_VERSIONS));
+	KUNIT_EXPECT_TRUE(test, kbr_acl_test_is_early(ts, KBR_API_METADATA));
+	change.partial = false;
+	KUNIT_EXPECT_EQ(test, kbr_cluster_set(broker, &change, &op, NULL), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_METADATA));
+	/* A restart of the daemon does not interrupt clients. */
+	change.partial = true;
+	KUNIT_EXPECT_EQ(test, kbr_cluster_set(broker, &change, &op, NULL), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_acl_test_is_early(ts, KBR_API_METADATA));
 	kbr_test_server_end(ts);
 }
 

@@ -384,6 +384,54 @@ static void kbr_request_test_second(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+static s64 kbr_cluster_test_known_level(struct kbr_test_broker *tb)
+{
+	struct kbr_broker *broker = kbr_test_get(tb);
+	s64 level = kbr_cluster_known_level(broker);
+
+	kbr_broker_put(broker);
+	return level;
+}
+
+/* Apply @change, and return the level after a power cut that comes when the broker is idle. */
+static s64 kbr_cluster_test_level_after(struct kbr_test_broker *tb,
+					const struct kbr_cluster_change *change)
+{
+	struct kbr_broker *broker = kbr_test_get(tb);
+
+	KUNIT_EXPECT_EQ(tb->test, kbr_test_set(tb, change), 0);
+	flush_workqueue(broker->ops_wq);
+	kbr_broker_put(broker);
+	kbr_test_crash(tb, 1);
+	KUNIT_ASSERT_EQ(tb->test, kbr_test_start(tb), 0);
+	return kbr_cluster_test_known_level(tb);
+}
+
+/* The level outlasts a power cut, and level 0 differs from an unknown one. */
+static void kbr_cluster_test_level(struct kunit *test)
+{
+	static const struct {
+		struct kbr_cluster_change change;
+		s64 level;
+	} steps[] = {
+		{ { .has_id = true, .id = { 1 }, .epoch = -1 }, -1 },
+		{ { .epoch = 5 }, 0 },
+		{ { .epoch = 6, .level = 9 }, 9 },
+		{ { .epoch = 7 }, 9 },
+		/* The controller has recovered from old copies. */
+		{ { .epoch = 8, .level = 4, .partial = true }, 4 },
+		{ { .epoch = 9, .partial = true }, 0 },
+	};
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	unsigned int i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	for (i = 0; i < ARRAY_SIZE(steps); i++)
+		KUNIT_EXPECT_EQ(test, kbr_cluster_test_level_after(tb, &steps[i].change),
+				steps[i].level);
+	kbr_test_exit(tb);
+}
+
 /* Transactions need a cluster whose brokers all support them. */
 static void kbr_cluster_test_txns(struct kunit *test)
 {
@@ -1246,6 +1294,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_request_test_create),
 	KUNIT_CASE(kbr_request_test_refused),
 	KUNIT_CASE(kbr_request_test_second),
+	KUNIT_CASE(kbr_cluster_test_level),
 	KUNIT_CASE(kbr_cluster_test_txns),
 	KUNIT_CASE(kbr_cluster_test_async),
 	KUNIT_CASE(kbr_request_test_deadline),

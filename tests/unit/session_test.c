@@ -64,6 +64,8 @@ static struct daemon {
 	unsigned int confirmed;
 	u32 level;
 	bool lacks;
+	bool partial;
+	unsigned int replicas_while_partial;
 	bool topic;
 	s32 leader;
 	u32 min_isr;
@@ -255,6 +257,11 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			/* peers before any epoch */
 			expect(node.peer);
 			node.epoch = kbd_u64(&attr);
+			node.partial = false;
+		}
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_PARTIAL) {
+			expect(node.kernel.level >= 10);
+			node.partial = true;
 		}
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_CONTROLLER)
 			node.told_controller = kbd_u32(&attr);
@@ -276,6 +283,7 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.answer = kbd_u32(&attr);
 		if (what != KBD_TELL_REPLICAS)
 			continue;
+		node.replicas_while_partial += node.partial;
 		kbd_open(&attr, replica, KBROKER_A_REPLICA_ITEM_MAX + 1);
 		node.leader = kbd_u32(&replica[KBROKER_A_REPLICA_ITEM_LEADER]);
 		node.partition_epoch = kbd_u32(&replica[KBROKER_A_REPLICA_ITEM_PARTITION_EPOCH]);
@@ -773,6 +781,21 @@ static void test_agreed_level(void)
 	pass(20000);
 	expect_eq(node.told, 0);
 	expect(broker()->fenced);
+	end();
+}
+
+/* A kernel that has started lets its clients wait until it has been sent all partitions. */
+static void test_partial(void)
+{
+	begin();
+	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 0);
+	pass(500);
+	node.kernel.level = 10;
+	node.topic = false;
+	node.kernel.incarnation[0]++;
+	pass(5000);
+	expect_eq(node.replicas_while_partial, 1);
+	expect(!node.partial);
 	end();
 }
 
@@ -1463,6 +1486,7 @@ const struct tap_case session_cases[] = {
 	{ "session: a module of level 6 in a cluster of level 7", test_older_module },
 	{ "session: new configs wait for the level of the cluster", test_new_config },
 	{ "session: compaction waits for all kernels", test_agreed_level },
+	{ "session: clients wait for the first whole state", test_partial },
 	{ "session: entries reach the kernel, once", test_entries },
 	{ "session: an unknown config keeps nothing else away", test_odd },
 	{ "session: a kernel that refuses the same for long is read less often", test_refuses_on },

@@ -2820,8 +2820,8 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: |
-          Level that all nodes of the cluster have agreed on; 0 if the broker was not
-          told since it started. From level 2 on, topics can be compacted; from
+          Level that all nodes of the cluster have agreed on. The broker stores it; it is
+          0 if the broker was never told. From level 2 on, topics can be compacted; from
           level 3 on, the cluster has users, ACLs and quotas; from level 4 on, also
           quotas for cgroups and controller-mutation-rate. Not in events.
       -
@@ -2902,6 +2902,14 @@ attribute-sets:
           A standalone broker is ready while it runs. A member becomes ready when it gets a
           metadata-offset while it is active and no partition is awaited (replica-get). It stays
           ready until its stop begins, unless it is withdrawn as an outcast. Not in events.
+      -
+        name: partial
+        type: flag
+        doc: |
+          Beside broker-epoch: the cluster's topics and partitions are still to come, and
+          a missing agreed-level means level 0. After its start, a member serves no Kafka
+          client until it gets a broker-epoch without this flag. A module accepts it from
+          level 10 on.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4890,6 +4898,7 @@ operations:
             - tls
             - lacks-topics
             - withdrawn
+            - partial
         reply:
           attributes: [ broker, state, op-id ]
     -

@@ -482,7 +482,7 @@ static enum kbr_request_state kbr_metadata_start(struct kbr_request *req)
 
 	kbr_metadata_read(req, &query);
 	/* With ACLs, the permission to create depends on each topic's name and is checked later. */
-	if (query.all || !query.count || !query.create || kbr_cluster_is_waiting(client.broker) ||
+	if (query.all || !query.count || !query.create ||
 	    (!kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_CREATE))) {
 		kbr_metadata_answer(req);
 		return KBR_REQUEST_DONE;

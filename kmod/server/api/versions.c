@@ -67,9 +67,8 @@ static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_ap
 	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
 	    !kbr_consumer_supported(kbr_request_broker(req)))
 		return false;
-	/* Hide the share group APIs only once they are known to be disabled: a client that misses them gives up. */
-	if (kbr_api_is_of_share_groups(api->key) && !kbr_share_groups_enabled(kbr_request_broker(req)) &&
-	    !kbr_cluster_is_waiting(kbr_request_broker(req)))
+	if (kbr_api_is_of_share_groups(api->key) &&
+	    !kbr_share_groups_enabled(kbr_request_broker(req)))
 		return false;
 	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
 }

@@ -9,7 +9,7 @@ import re
 import signal
 import subprocess
 
-from cluster_nodes import METADATA, PORT, metadata, run, whole
+from cluster_nodes import METADATA, PORT, run, whole
 from device_lib import Thread, opens_as
 from listener_client import Connection, array, string
 from sasl_lib import served, try_login
@@ -96,8 +96,8 @@ def missed(nodes):
 
     stop(three)
     three.start_broker()
-    say(metadata(three, ["t"], 60) and not opens_as(4003, paths[0], os.O_NONBLOCK),
-        "if no daemon comes, it serves by the rules that it has")
+    say(not opens_as(4003, paths[0], os.O_NONBLOCK),
+        "if no daemon comes, its devices go by the modes that it has")
     with subprocess.Popen(("ip", "netns", "exec", three.net, "python3", "-c", IDLE_DAEMON),
                           stdin=subprocess.PIPE):
         say(comes_true(lambda: opens_as(4003, paths[0], os.O_NONBLOCK) == errno.EHOSTDOWN),

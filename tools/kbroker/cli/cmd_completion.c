@@ -75,11 +75,15 @@ static void offer_listener(const struct kb_nl_msg *msg, void *arg)
 
 static void offer_dump(uint8_t cmd, kb_nl_handler offer_one, const char *prefix)
 {
+	struct nl_msg *msg;
 	struct kb_nl nl;
 
 	if (kb_nl_connect(&nl))
 		return;
-	kb_nl_call(&nl, kb_nl_request(&nl, cmd, NLM_F_DUMP), offer_one, (void *)(uintptr_t)prefix);
+	/* The shell must not wait for a broker that is still loading, as kb_nl_call() would. */
+	msg = kb_nl_request(&nl, cmd, NLM_F_DUMP);
+	kb_nl_exchange(&nl, msg, offer_one, (void *)(uintptr_t)prefix);
+	nlmsg_free(msg);
 	kb_nl_close(&nl);
 }
 

@@ -380,11 +380,13 @@ static void tell_all(struct kbd_session *session)
 	session->resent = resend;
 	/*
 	 * Send the stored users and ACLs before the broker epoch, so that the broker never serves clients without
-	 * access control.
+	 * access control. They also wait until the kernel has accepted or refused each topic and
+	 * partition.
 	 */
 	if (kbd_tell_peers(session, state) || kbd_tell_defaults(session, state) || kbd_tell_entries(session, state) ||
-	    kbd_tell_modes(session, state) ||
-	    kbd_tell_cluster(session, state) || kbd_tell_topics(session, state) || kbd_tell_replicas(session, state))
+	    kbd_tell_modes(session, state) || kbd_tell_cluster(session, state, true) ||
+	    kbd_tell_topics(session, state) || kbd_tell_replicas(session, state) ||
+	    kbd_tell_cluster(session, state, false))
 		return;
 	session->all = false;
 	session->dirties = 0;

@@ -8,6 +8,8 @@
 
 /* The stored users, ACLs and quotas are split into updates of about this size. */
 #define ENTRIES_BYTES	16384
+/* Lowest module level that accepts KBROKER_A_CLUSTER_PARTIAL */
+#define PARTIAL_LEVEL	10
 
 int kbd_tell(struct kbd_session *session, enum kbd_tell what, struct kbd_buf *buf)
 {
@@ -94,22 +96,27 @@ int kbd_tell_peers(struct kbd_session *session, const struct kbd_state *state)
 	return err;
 }
 
-int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state)
+int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state, bool more)
 {
 	bool fenced = kbd_broker_find((struct kbd_brokers *)&state->brokers,
 				      session->kernel.id)->fenced;
 	/* Modules below level 2 do not know KBROKER_A_CLUSTER_AGREED_LEVEL. */
 	u32 level = session->kernel.level >= 2 && state->level >= 2 ? state->level : 0;
+	bool partial = more && session->kernel.level >= PARTIAL_LEVEL &&
+		       (!session->told_epoch || session->told_partial);
 	struct kbd_buf buf = { 0 };
 	int err;
 
-	if (session->told_epoch && session->told_fenced == fenced && session->told_level == level)
+	if (session->told_epoch && session->told_fenced == fenced && session->told_level == level &&
+	    session->told_partial == partial)
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u64(&buf, KBROKER_A_CLUSTER_BROKER_EPOCH, session->epoch);
 	kbd_put_u8(&buf, KBROKER_A_CLUSTER_FENCED, fenced);
 	if (level)
 		kbd_put_u32(&buf, KBROKER_A_CLUSTER_AGREED_LEVEL, level);
+	if (partial)
+		kbd_put(&buf, KBROKER_A_CLUSTER_PARTIAL, "", 0);
 	/* The kernel refuses the update if the broker has been restarted in the meantime. */
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
 	err = kbd_tell(session, KBD_TELL_CLUSTER, &buf);
@@ -117,6 +124,7 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state)
 		session->told_epoch = true;
 		session->told_fenced = fenced;
 		session->told_level = level;
+		session->told_partial = partial;
 	}
 	return err;
 }

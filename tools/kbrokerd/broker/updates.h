@@ -108,6 +108,7 @@ struct found_report {
  * @resent: the last round of updates had everything that the kernel had refused
  * @told_index: Raft index of the state that the kernel was sent
  * @told_epoch: the kernel was sent @epoch
+ * @told_partial: with the notice that topics and partitions follow
  * @told_fenced: whether the kernel was told that the broker is fenced
  * @told_controller: the controller id last sent to the kernel; -1 for no controller; NOT_TOLD if not sent yet
  * @told_voters: the voters that were sent with @told_controller
@@ -168,6 +169,7 @@ struct kbd_session {
 	bool resent;
 	u64 told_index;
 	bool told_epoch;
+	bool told_partial;
 	int told_fenced;
 	s32 told_controller;
 	struct kbd_set told_voters;
@@ -214,15 +216,19 @@ void kbd_ask_resign(struct kbd_session *session, const struct kbd_ref *ref);
 int kbd_tell(struct kbd_session *session, enum kbd_tell what, struct kbd_buf *buf);
 /*
  * These functions send the kernel the differences between @state and @session->told, and record them in @session->told.
- * They cover other brokers, this broker's epoch, default configs, users and ACLs, topics and partitions, and return as
+ * They cover other brokers, default configs, users and ACLs, topics and partitions, and return as
  * kbd_tell() does.
  */
 int kbd_tell_peers(struct kbd_session *session, const struct kbd_state *state);
-int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_replicas(struct kbd_session *session, const struct kbd_state *state);
+/**
+ * kbd_tell_cluster() - send the broker's epoch, its fencing and the level; returns as kbd_tell()
+ * @more: topics and partitions follow. After a start, clients wait for a call without it.
+ */
+int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state, bool more);
 /** kbd_tell_left() - fence the broker, which the cluster has removed */
 void kbd_tell_left(struct kbd_session *session);
 /** kbd_tell_lacking() - tell the kernel whether it may lack topics, if that has changed; returns as kbd_tell() */
