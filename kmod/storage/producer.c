@@ -115,7 +115,7 @@ struct kbr_producer {
  * @opening: transactions that this append may open
  * @skipped: producers that this append has moved to the end of @idle, because they cannot be evicted
  * @retired: its producers no longer count among those of all logs
- * @buffer_cache: entries of @spare
+ * @spare_count: entries of @spare
  * @spare: preallocated transaction ranges
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
@@ -130,7 +130,7 @@ struct kbr_producer_table {
 	unsigned int opening;
 	unsigned int skipped;
 	bool retired;
-	unsigned int buffer_cache;
+	unsigned int spare_count;
 	struct list_head spare;
 	struct kbr_txn_open *open;
 	struct list_head idle;
@@ -380,7 +380,7 @@ static bool kbr_producer_repeats(const struct kbr_producer *prod, const struct k
 	return false;
 }
 
-static struct kbr_producer *kbr_producer_get(struct kbr_producer_table *table, s64 id)
+static struct kbr_producer *kbr_producer_find_or_add(struct kbr_producer_table *table, s64 id)
 {
 	return kbr_producer_find(table, id) ?: kbr_producer_add(table, id);
 }
@@ -388,7 +388,7 @@ static struct kbr_producer *kbr_producer_get(struct kbr_producer_table *table, s
 int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		       struct kbr_producer_hit *hit)
 {
-	struct kbr_producer *prod = kbr_producer_get(table, batch->producer_id);
+	struct kbr_producer *prod = kbr_producer_find_or_add(table, batch->producer_id);
 	bool in_txn = batch->attributes & KBR_BATCH_TRANSACTIONAL;
 	s32 sequence = -1;
 	bool known;
@@ -433,12 +433,12 @@ static int kbr_producer_reserve(struct kbr_producer_table *table, struct kbr_pro
 
 	if (prod->opening == table->append)
 		return 0;
-	if (table->buffer_cache <= table->opening) {
+	if (table->spare_count <= table->opening) {
 		range = kzalloc(sizeof(*range), GFP_KERNEL_ACCOUNT);
 		if (!range)
 			return -ENOMEM;
 		list_add(&range->node, &table->spare);
-		table->buffer_cache++;
+		table->spare_count++;
 	}
 	table->opening++;
 	prod->opening = table->append;
@@ -477,7 +477,7 @@ int kbr_producer_check_first(const struct kbr_producer_table *table, const struc
 
 int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr_txn_marker *marker)
 {
-	struct kbr_producer *prod = kbr_producer_get(table, marker->producer_id);
+	struct kbr_producer *prod = kbr_producer_find_or_add(table, marker->producer_id);
 
 	if (!prod)
 		return -ENOMEM;
@@ -496,7 +496,7 @@ int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr
 
 int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
-	struct kbr_producer *prod = kbr_producer_get(table, batch->producer_id);
+	struct kbr_producer *prod = kbr_producer_find_or_add(table, batch->producer_id);
 	int err = 0;
 
 	if (!prod)
@@ -547,7 +547,7 @@ static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_ba
 static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 					      const struct kbr_batch *batch)
 {
-	struct kbr_producer *prod = kbr_producer_get(table, batch->producer_id);
+	struct kbr_producer *prod = kbr_producer_find_or_add(table, batch->producer_id);
 	bool in_txn = batch->attributes & KBR_BATCH_TRANSACTIONAL;
 
 	if (!prod)
@@ -576,7 +576,7 @@ static int kbr_producer_open_txn(struct kbr_producer_table *table, struct kbr_pr
 	range = list_first_entry_or_null(&table->spare, struct kbr_txn_range, node);
 	if (range) {
 		list_del(&range->node);
-		table->buffer_cache--;
+		table->spare_count--;
 	} else {
 		range = kzalloc(sizeof(*range), GFP_KERNEL_ACCOUNT);
 		if (!range)
