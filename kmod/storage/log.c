@@ -622,6 +622,8 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 			kbr_producer_begin(log->producers);
 		begun = true;
 		err = kbr_producer_check(log->producers, batch, &hit);
+		if (unlikely(err == KBR_PRODUCER_EARLIER))
+			err = kbr_log_find_original_locked(log, batch, &hit);
 		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL) {
 			if (append->from_zero)
 				err = kbr_producer_check_first(log->producers, batch);
@@ -794,6 +796,7 @@ static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 	const u8 *buf = a->buf;
 	/* If the log begins with a gap from compaction, the first epoch includes that gap. */
 	s64 begin = log->start == log->end ? log->start : S64_MAX;
+	bool partial = append->as_follower && (log->begins_late || READ_ONCE(log->config->compact));
 	u32 pos = seg->size;
 	unsigned int i;
 
@@ -807,7 +810,7 @@ static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 			if (unlikely(batch->attributes & KBR_BATCH_CONTROL))
 				kbr_append_note_marker(log, seg, batch, buf, a->append->marker);
 			else
-				kbr_producer_update(log->producers, batch);
+				kbr_producer_update(log->producers, batch, partial);
 		}
 		pos += batch->size;
 		buf += batch->size;

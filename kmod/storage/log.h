@@ -266,6 +266,7 @@ struct kbr_log_border {
  * @snapshot_durable: the newest snapshot that was synced, -1 none (@lock)
  * @snapshot_behind: bytes appended since the newest snapshot (@lock)
  * @snapshots_stale: obsolete snapshot files exist (@lock)
+ * @begins_late: @producers was loaded at a first segment above 0, as in a new replica (@lock)
  * @may_gap: a gap between two segments, or at the recovery point, is not damage (log_gaps.c)
  * @gaps_due: the file that says so is still to be written (READ_ONCE)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
@@ -323,6 +324,7 @@ struct kbr_log {
 	bool meta_dirty;
 	bool epochs_dirty;
 	bool snapshots_stale;
+	bool begins_late;
 	bool aborted;
 	bool transactional;
 	bool may_gap;
@@ -682,7 +684,8 @@ struct kbr_origin {
  * @log_append_time: out: ms or -1
  * @duplicate: out: the append was an idempotent producer's retry. Nothing was appended, and the offsets
  *	and @log_append_time are those of the original. If only the first of several batches are duplicates, the
- *	others are appended and this is false.
+ *	others are appended and this is false. If the original cannot be found, @base_offset and
+ *	@log_append_time are -1, and @last_offset is the highest one that it can have.
  */
 struct kbr_append {
 	void *buf;

@@ -220,6 +220,18 @@ char *kbr_log_marker_path(const char *name, u64 token);
 /** kbr_log_unlink_marker() - remove the journal marker file for @token from directory @name, if it exists */
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
+/* log_producers.c */
+struct kbr_producer_hit;
+/**
+ * kbr_log_find_original_locked() - look for the batch that @retry repeats
+ * @hit: in: the offsets to search; out: the original. If that is too far back or was removed, the
+ *	base offset and the timestamp are -1, and the last offset is unchanged.
+ *
+ * Return: 1 @retry is a duplicate; -EILSEQ it was never appended; -ENOMEM or an error of the disk.
+ */
+int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
+				 struct kbr_producer_hit *hit);
+
 /* log_read.c */
 /**
  * kbr_log_segment_get() - the segment in which @offset would be

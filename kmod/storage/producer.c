@@ -82,7 +82,8 @@ struct kbr_producer_batch {
  * @count: remembered batches
  * @known: appended before; false: only checked so far
  * @transactional: its last batch was part of a transaction, or a marker
- * @batch: oldest first
+ * @partial: batches before @batch[0] may have been appended
+ * @batch: oldest first, with consecutive sequences
  */
 struct kbr_producer {
 	struct hlist_node node;
@@ -104,6 +105,7 @@ struct kbr_producer {
 	u8 count;
 	bool known;
 	bool transactional;
+	bool partial;
 	struct kbr_producer_batch batch[KBR_PRODUCER_BATCHES];
 };
 
@@ -355,17 +357,37 @@ static s32 kbr_producer_next_sequence(s32 sequence)
 	return ((u32)sequence + 1) & S32_MAX;
 }
 
-static bool kbr_producer_repeats(const struct kbr_producer *prod, const struct kbr_batch *batch,
-				 struct kbr_producer_hit *hit)
+/* Could @batch be one of the last five, although it precedes the remembered ones? */
+static bool kbr_producer_may_lack(const struct kbr_producer *prod, const struct kbr_batch *batch,
+				  struct kbr_producer_hit *hit)
+{
+	const struct kbr_producer_batch *oldest = &prod->batch[0];
+	u32 distance = (u32)oldest->last_sequence - kbr_producer_last_sequence(batch);
+
+	if (!prod->partial || !prod->count || prod->count == KBR_PRODUCER_BATCHES)
+		return false;
+	/* Since sequences wrap, half of them count as earlier, and half as later. */
+	distance &= S32_MAX;
+	if (distance <= oldest->delta || distance > S32_MAX / 2)
+		return false;
+	/* Each sequence in between has taken an offset. */
+	hit->last_offset = oldest->last_offset - distance;
+	hit->base_offset = prod->txn ? prod->txn->first : 0;
+	return hit->last_offset - batch->last_offset_delta >= hit->base_offset;
+}
+
+/* Return 1 if @batch is a duplicate, 0 if it is not, or KBR_PRODUCER_EARLIER. */
+static int kbr_producer_repeats(const struct kbr_producer *prod, const struct kbr_batch *batch,
+				struct kbr_producer_hit *hit)
 {
 	unsigned int i;
 
 	/* The broker's own batches have no sequence, and are never retried. */
 	if (prod->epoch != batch->producer_epoch || batch->base_sequence < 0)
-		return false;
+		return 0;
 	/* Without an open transaction, a matching batch belongs to an earlier transaction and is no duplicate. */
 	if (batch->attributes & KBR_BATCH_TRANSACTIONAL && !prod->txn)
-		return false;
+		return 0;
 	for (i = 0; i < prod->count; i++) {
 		const struct kbr_producer_batch *b = &prod->batch[i];
 
@@ -375,9 +397,9 @@ static bool kbr_producer_repeats(const struct kbr_producer *prod, const struct k
 		hit->base_offset = b->last_offset - b->delta;
 		hit->last_offset = b->last_offset;
 		hit->timestamp = b->timestamp;
-		return true;
+		return 1;
 	}
-	return false;
+	return kbr_producer_may_lack(prod, batch, hit) ? KBR_PRODUCER_EARLIER : 0;
 }
 
 static struct kbr_producer *kbr_producer_find_or_add(struct kbr_producer_table *table, s64 id)
@@ -403,8 +425,10 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 		epoch = prod->checked_epoch;
 		sequence = prod->checked_sequence;
 	} else {
-		if (prod->known && kbr_producer_repeats(prod, batch, hit))
-			return 1;
+		int repeats = prod->known ? kbr_producer_repeats(prod, batch, hit) : 0;
+
+		if (repeats)
+			return repeats;
 		known = in_txn ? prod->transactional : prod->known;
 		epoch = prod->epoch;
 		if (prod->count)
@@ -527,11 +551,18 @@ void kbr_producer_abort(struct kbr_producer_table *table)
 	kbr_producer_begin(table);
 }
 
-static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_batch *batch)
+static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_batch *batch,
+				  bool partial)
 {
-	struct kbr_producer_batch *b;
+	struct kbr_producer_batch *b = prod->count ? &prod->batch[prod->count - 1] : NULL;
 
-	if (prod->count == KBR_PRODUCER_BATCHES) {
+	if (!b) {
+		prod->partial = partial;
+	} else if (batch->base_sequence != kbr_producer_next_sequence(b->last_sequence)) {
+		/* Compaction has removed the batches in between. */
+		prod->partial = true;
+		prod->count = 0;
+	} else if (prod->count == KBR_PRODUCER_BATCHES) {
 		memmove(&prod->batch[0], &prod->batch[1],
 			(KBR_PRODUCER_BATCHES - 1) * sizeof(*prod->batch));
 		prod->count--;
@@ -591,7 +622,8 @@ static int kbr_producer_open_txn(struct kbr_producer_table *table, struct kbr_pr
 	return 0;
 }
 
-int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch)
+int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch,
+			bool partial)
 {
 	struct kbr_producer *prod = kbr_producer_note(table, batch);
 
@@ -599,7 +631,7 @@ int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch
 		return -ENOMEM;
 	prod->changed = ++table->open->changes;
 	if (batch->base_sequence >= 0)
-		kbr_producer_remember(prod, batch);
+		kbr_producer_remember(prod, batch, partial);
 	if (!(batch->attributes & KBR_BATCH_TRANSACTIONAL) || prod->txn)
 		return 0;
 	return kbr_producer_open_txn(table, prod, batch->base_offset, batch->max_timestamp);
@@ -728,6 +760,7 @@ static int kbr_producer_decode_one(struct kbr_producer_table *table,
 	prod->changed = table->open->changes;
 	if (last_offset >= 0 && sequence >= 0) {
 		prod->count = 1;
+		prod->partial = true;
 		prod->batch[0].last_offset = last_offset;
 		prod->batch[0].timestamp = be64_to_cpu(e->timestamp);
 		prod->batch[0].last_sequence = sequence;

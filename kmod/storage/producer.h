@@ -8,6 +8,10 @@
  * an id that has had a transaction takes no other batches, and transactional batches and markers
  * ignore the epoch and the sequence that other batches have left.
  *
+ * A snapshot has only the last batch of each producer, and a replica may have copied a log from
+ * which batches were removed. The table then knows that it lacks some of the five, and
+ * log_producers.c looks for a retry's original in the log.
+ *
  * All functions need the log's append lock.
  */
 #ifndef _KBR_STORAGE_PRODUCER_H
@@ -30,6 +34,9 @@ struct kbr_producer_hit {
 	s64 timestamp;
 };
 
+/* kbr_producer_check(): the batch precedes the remembered ones, and may be one of the last five. */
+#define KBR_PRODUCER_EARLIER	2
+
 /* For tests: overrides the limit on the number of producers, which is normally derived from the RAM size */
 extern unsigned long kbr_producers_all_max;
 
@@ -50,13 +57,15 @@ void kbr_producer_begin(struct kbr_producer_table *table);
 /**
  * kbr_producer_check() - may @batch be appended?
  * @batch: a batch with a producer id
- * @hit: out: the original, if @batch is a duplicate
+ * @hit: out: the original, if @batch is a duplicate; for KBR_PRODUCER_EARLIER, the range of offsets
+ *	in which the original would be
  *
  * Batches of one append are checked in order, each as if those before it had
  * been appended. Memory that kbr_producer_update() needs is taken here.
  *
  * Return: 0 append the batch; 1 it is a duplicate; -EILSEQ out of order; -EKEYEXPIRED its epoch is older than
- * the known one; -EUNATCH its producer is transactional, and it is not; -ENOMEM.
+ * the known one; -EUNATCH its producer is transactional, and it is not; -ENOMEM;
+ * KBR_PRODUCER_EARLIER.
  */
 int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		       struct kbr_producer_hit *hit);
@@ -102,11 +111,13 @@ int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch
 void kbr_producer_abort(struct kbr_producer_table *table);
 /**
  * kbr_producer_update() - update the producer state after the data batch @batch was appended or replayed
+ * @partial: the producer may have had earlier batches that the table has not seen
  *
  * Cannot fail for a batch that passed kbr_producer_check(); otherwise it may return -ENOMEM. When the table is
  * full, a producer that was idle for long and has no open transaction is forgotten.
  */
-int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch);
+int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch,
+			bool partial);
 /**
  * kbr_producer_end() - like kbr_producer_update(), for a control batch
  * @marker: the parsed marker; NULL if it is only known that the batch ended a transaction

@@ -925,7 +925,7 @@ static int kbr_recovery_note_producer(struct kbr_replay *replay, struct kbr_scan
 		return -ENOMEM;
 	if (batch->attributes & KBR_BATCH_CONTROL)
 		return kbr_recovery_note_marker(replay, scan, batch);
-	return kbr_producer_update(replay->producers, batch);
+	return kbr_producer_update(replay->producers, batch, true);
 }
 
 /* Like kbr_recovery_disbelieve_cache(), but a failed sync is ignored: the snapshot's CRC reveals any loss. */
@@ -1081,6 +1081,7 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 	}
 	kbr_producer_table_destroy(log->producers);
 	log->producers = replay.producers;
+	log->begins_late = from > 0 && from == kbr_log_list_locked(log)->seg[0]->base;
 	log->txns.changes = open.changes;
 	kbr_txn_open_replace(&log->txns, &open);
 	if (log->producers)

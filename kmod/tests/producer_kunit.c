@@ -36,7 +36,7 @@ static int producer_try(struct kbr_producer_table *table, s64 id, s16 epoch, s32
 	if (err < 0)
 		kbr_producer_abort(table);
 	if (!err) {
-		err = kbr_producer_update(table, &batch);
+		err = kbr_producer_update(table, &batch, false);
 		producer_offset += records;
 	}
 	return err;
@@ -198,6 +198,157 @@ static void producer_old_timestamps(struct kunit *test)
 	fix_free(fix);
 }
 
+static struct fix *producer_log(struct kunit *test, u32 segment_bytes)
+{
+	struct fix *fix = fix_alloc(1);
+
+	KUNIT_ASSERT_NOT_NULL(test, fix);
+	fix->config.retention_ms = -1;
+	fix->config.segment_bytes = segment_bytes;
+	fix->env.producer_expiration_ms = 86400000;
+	KUNIT_ASSERT_EQ(test, fix_create(fix), 0);
+	return fix;
+}
+
+/* The result of producer_send() for a duplicate whose offset is unknown */
+#define PRODUCER_NO_OFFSET	S64_MIN
+
+/* Append two records of producer 7. Return their offset or an error. */
+static s64 producer_send(struct fix *fix, u32 sequence, struct kbr_append *append)
+{
+	const struct fix_batch batch = {
+		.records = 2, .timestamp = 1000, .producer_id = 7, .sequence = sequence & S32_MAX,
+	};
+	int err;
+
+	fix_reset(fix);
+	err = fix_add(fix, &batch) ? fix_append(fix, append) : -ENOBUFS;
+	if (err)
+		return err;
+	return append->base_offset < 0 ? PRODUCER_NO_OFFSET : append->base_offset;
+}
+
+/* Append five batches from @sequence on, each followed by @others records without a producer. */
+static void producer_send_five(struct kunit *test, struct fix *fix, u32 sequence, int others,
+			       s64 *offsets)
+{
+	struct kbr_append append;
+	int i, n;
+
+	for (i = 0; i < KBR_PRODUCER_BATCHES; i++) {
+		offsets[i] = producer_send(fix, sequence + 2 * i, &append);
+		KUNIT_ASSERT_GE(test, offsets[i], 0);
+		for (n = 0; n < others; n++)
+			KUNIT_ASSERT_GE(test, fix_append_one(fix, 1, 10, 1000), 0);
+	}
+}
+
+static void producer_retry_five(struct kunit *test, struct fix *fix, u32 sequence,
+				const s64 *offsets)
+{
+	s64 end = kbr_log_end(&fix->log);
+	struct kbr_append append;
+	int i;
+
+	for (i = 0; i < KBR_PRODUCER_BATCHES; i++)
+		KUNIT_EXPECT_EQ(test, producer_send(fix, sequence + 2 * i, &append), offsets[i]);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, sequence + 12, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), end);
+}
+
+static void producer_restart(struct kunit *test, struct fix *fix)
+{
+	s64 start = kbr_log_start(&fix->log), end = kbr_log_end(&fix->log);
+
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, end, start), 0);
+}
+
+/* A snapshot has one batch of each producer. Retries of the other four get their offsets, too. */
+static void producer_retry_after_load(struct kunit *test)
+{
+	static const u32 first[] = { 0, S32_MAX - 3, S32_MAX - 4 };
+	s64 offsets[KBR_PRODUCER_BATCHES], end;
+	struct kbr_append append;
+	struct fix *fix;
+	int i;
+
+	for (i = 0; i < 2 * ARRAY_SIZE(first); i++) {
+		fix = producer_log(test, 1024);
+		producer_send_five(test, fix, first[i / 2], i % 2 * 30, offsets);
+		end = kbr_log_end(&fix->log);
+		producer_restart(test, fix);
+		producer_retry_five(test, fix, first[i / 2], offsets);
+		/* These were never appended: one overlaps two batches, one precedes the first. */
+		KUNIT_EXPECT_EQ(test, producer_send(fix, first[i / 2] + 3, &append), -EILSEQ);
+		KUNIT_EXPECT_EQ(test, producer_send(fix, first[i / 2] - 2, &append), -EILSEQ);
+
+		KUNIT_ASSERT_EQ(test, fix_crash(fix, U64_MAX), 0);
+		KUNIT_ASSERT_EQ(test, fix_open(fix, false, end, 0), 0);
+		producer_retry_five(test, fix, first[i / 2], offsets);
+
+		KUNIT_EXPECT_EQ(test, producer_send(fix, first[i / 2] + 10, &append), end);
+		KUNIT_ASSERT_EQ(test, kbr_log_truncate(&fix->log, end), 0);
+		KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 9), 0);
+		producer_retry_five(test, fix, first[i / 2], offsets);
+		fix_free(fix);
+	}
+}
+
+/* If retention has removed the original, the retry waits for all records before the known batch. */
+static void producer_retry_removed(struct kunit *test)
+{
+	struct fix *fix = producer_log(test, 1024);
+	s64 offsets[KBR_PRODUCER_BATCHES], end;
+	struct kbr_append append;
+
+	producer_send_five(test, fix, 0, 30, offsets);
+	end = kbr_log_end(&fix->log);
+	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&fix->log), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&fix->log, offsets[2]), 0);
+	KUNIT_ASSERT_GT(test, kbr_log_retain(&fix->log, end, kbr_clock_now_ms()), 0);
+	producer_restart(test, fix);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), PRODUCER_NO_OFFSET);
+	KUNIT_EXPECT_GE(test, append.last_offset, offsets[3] + 1);
+	KUNIT_EXPECT_LT(test, append.last_offset, end);
+	offsets[0] = PRODUCER_NO_OFFSET;
+	offsets[1] = PRODUCER_NO_OFFSET;
+	producer_retry_five(test, fix, 0, offsets);
+	fix_free(fix);
+}
+
+/* The search for the original is bounded. */
+static void producer_retry_far(struct kunit *test)
+{
+	struct fix *fix = producer_log(test, 1 << 20);
+	struct kbr_append append;
+	int i;
+
+	for (i = 0; i < 9000; i++) {
+		if (i == 100)
+			KUNIT_ASSERT_EQ(test, producer_send(fix, 0, &append), 100);
+		KUNIT_ASSERT_GE(test, fix_append_one(fix, 1, 10, 1000), 0);
+	}
+	KUNIT_ASSERT_EQ(test, producer_send(fix, 2, &append), 9002);
+	producer_restart(test, fix);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), PRODUCER_NO_OFFSET);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 9004);
+	fix_free(fix);
+}
+
+/* A batch that an unknown producer's later batch has overtaken is not mistaken for a retry. */
+static void producer_overtaken(struct kunit *test)
+{
+	struct fix *fix = producer_log(test, 1024);
+	struct kbr_append append;
+
+	KUNIT_ASSERT_EQ(test, kbr_log_restart(&fix->log, 100), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 9), 0);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 100);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	fix_free(fix);
+}
+
 /* With too many on the machine, a large table forgets those that were idle longest, and a small one none. */
 static void producer_all(struct kunit *test)
 {
@@ -221,8 +372,11 @@ static void producer_all(struct kunit *test)
 
 	/* likewise where nothing is checked first: on a follower, and in recovery */
 	small = kbr_producer_table_create(&producer_txns);
-	for (id = 0; small && id < 2 * KBR_PRODUCERS_FEW; id++)
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(small, &(struct kbr_batch) { .producer_id = id }), 0);
+	for (id = 0; small && id < 2 * KBR_PRODUCERS_FEW; id++) {
+		const struct kbr_batch batch = { .producer_id = id };
+
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(small, &batch, false), 0);
+	}
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(small), KBR_PRODUCERS_FEW);
 	kbr_producers_all_max = 0;
 	kbr_producer_table_destroy(small);
@@ -239,7 +393,7 @@ static void producer_idle_transactions(struct kunit *test)
 
 	kbr_producers_all_max = KBR_PRODUCERS_FEW;
 	for (; batch.producer_id < 200; batch.producer_id++, batch.base_offset++)
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &batch), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &batch, false), 0);
 	for (id = 200; id < KBR_PRODUCERS_FEW; id++)
 		KUNIT_EXPECT_EQ(test, producer_try(t, id, 0, 0, 1, &hit), 0);
 	/* an append that fails leaves nothing of its own, though it passed over transactions */
@@ -265,10 +419,10 @@ static void producer_replaced(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, new);
 	kbr_producers_all_max = all;
 	for (batch.producer_id = 0; batch.producer_id < all; batch.producer_id++)
-		kbr_producer_update(test->priv, &batch);
+		kbr_producer_update(test->priv, &batch, false);
 	kbr_producer_table_retire(test->priv);
 	for (batch.producer_id = 0; batch.producer_id < all + 5; batch.producer_id++)
-		kbr_producer_update(new, &batch);
+		kbr_producer_update(new, &batch, false);
 	kbr_producer_table_destroy(test->priv);
 	test->priv = new;
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(new), all);
@@ -293,7 +447,7 @@ static void producer_foreign_batches(struct kunit *test)
 
 	/* A follower sees both batches if its leader has forgotten the producer in between. */
 	for (round = 0; round < 2; round++) {
-		KUNIT_ASSERT_EQ(test, round ? kbr_producer_update(t, &foreign) :
+		KUNIT_ASSERT_EQ(test, round ? kbr_producer_update(t, &foreign, false) :
 					      kbr_producer_end(t, &own, &marker, &first), 0);
 		KUNIT_ASSERT_EQ(test, kbr_producer_encode(t, &buf, &len), 0);
 		kbr_producer_table_destroy(t);
@@ -310,7 +464,7 @@ static void producer_foreign_batches(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &own, 1, &guard),
 				round ? 0 : -ENOTCONN);
 		kbr_producer_abort(t);
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &foreign), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &foreign, false), 0);
 	}
 	own.base_sequence = 1;
 	KUNIT_EXPECT_EQ(test, kbr_producer_check_first(t, &own), -EILSEQ);
@@ -375,10 +529,13 @@ static void producer_snapshot(struct kunit *test)
 	back = kbr_producer_table_create(&producer_txns);
 	KUNIT_ASSERT_NOT_NULL(test, back);
 	KUNIT_EXPECT_EQ(test, kbr_producer_decode(back, buf, len), 0);
-	/* the last batch is known again, those before it are not */
+	/* The last batch is known again. The log is searched for those before it. */
 	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 30, 10, &hit), 1);
 	KUNIT_EXPECT_EQ(test, hit.base_offset, 33LL);
-	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 20, 10, &hit), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 20, 10, &hit), KBR_PRODUCER_EARLIER);
+	KUNIT_EXPECT_EQ(test, hit.last_offset, 32LL);
+	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 25, 10, &hit), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 41, 10, &hit), -EILSEQ);
 	KUNIT_EXPECT_EQ(test, producer_try(back, 7, 2, 40, 10, &hit), 0);
 	kbr_producer_table_destroy(back);
 
@@ -408,6 +565,10 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_several_in_one),
 	KUNIT_CASE(producer_many),
 	KUNIT_CASE(producer_old_timestamps),
+	KUNIT_CASE(producer_retry_after_load),
+	KUNIT_CASE(producer_retry_removed),
+	KUNIT_CASE(producer_retry_far),
+	KUNIT_CASE(producer_overtaken),
 	KUNIT_CASE(producer_all),
 	KUNIT_CASE(producer_idle_transactions),
 	KUNIT_CASE(producer_replaced),

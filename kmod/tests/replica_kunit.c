@@ -306,6 +306,70 @@ static void kbr_replica_test_deposed(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* Build a batch with one record of producer @id at @offset. Return its size. */
+static size_t kbr_rep_numbered(struct kbr_rep_test *rt, s64 offset, s64 id, s32 sequence)
+{
+	size_t len = kbr_rep_batch(rt, 0, offset, 1, rt->state.leader_epoch);
+	struct kbr_batch batch;
+
+	kbr_batch_decode(&batch, rt->buf, len);
+	batch.producer_id = id;
+	batch.producer_epoch = 0;
+	batch.base_sequence = sequence;
+	kbr_batch_encode_header(&batch, rt->buf);
+	kbr_batch_seal(rt->buf, len);
+	return len;
+}
+
+static int kbr_rep_produce_numbered(struct kbr_rep_test *rt, s64 id, s32 sequence,
+				    struct kbr_produce *p)
+{
+	*p = (struct kbr_produce) {
+		.buf = rt->buf,
+		.len = kbr_rep_numbered(rt, 0, id, sequence),
+		.acks = KBR_ACKS_ALL,
+	};
+	return kbr_partition_produce(rt->part, p);
+}
+
+static int kbr_rep_follow_numbered(struct kbr_rep_test *rt, s64 offset, s64 id, s32 sequence)
+{
+	size_t len = kbr_rep_numbered(rt, offset, id, sequence);
+
+	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 0, 0);
+}
+
+/* A replica has copied a log from which retention or compaction had removed batches. */
+static void kbr_replica_test_retry_uncopied(struct kunit *test)
+{
+	struct kbr_rep_test rt;
+	struct kbr_produce p;
+	int compacted;
+
+	for (compacted = 0; compacted < 2; compacted++) {
+		kbr_rep_begin(test, &rt, NULL, NULL);
+		rt.state.isr = (struct kbr_id_set) { 2, { 1, 2 } };
+		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+		if (compacted)
+			KUNIT_ASSERT_EQ(test, kbr_rep_follow_numbered(&rt, 0, 7, 0), 0);
+		else
+			KUNIT_ASSERT_EQ(test,
+					kbr_replica_restart(rt.part, rt.state.leader_epoch, 9), 0);
+		KUNIT_ASSERT_EQ(test, kbr_rep_follow_numbered(&rt, 9, 8, 0), 0);
+		KUNIT_ASSERT_EQ(test, kbr_rep_follow_numbered(&rt, 10, 7, 3), 0);
+		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
+		KUNIT_EXPECT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &p), 0);
+		KUNIT_EXPECT_EQ(test, p.base_offset, -1);
+		KUNIT_EXPECT_EQ(test, p.records, 1);
+		KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 11);
+		KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, p.last_offset, p.failures), 0);
+		kbr_rep_wait_synced(test, &rt, 11);
+		KUNIT_EXPECT_EQ(test, kbr_rep_fetch(&rt, 2, 11, 11), 0);
+		KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, p.last_offset, p.failures), 1);
+		kbr_rep_end(&rt);
+	}
+}
+
 /* Who has resigned takes no records, not even from those that want to know nothing of them. */
 static void kbr_replica_test_resigned(struct kunit *test)
 {
@@ -1335,6 +1399,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_min_isr),
 	KUNIT_CASE(kbr_replica_test_min_told),
 	KUNIT_CASE(kbr_replica_test_deposed),
+	KUNIT_CASE(kbr_replica_test_retry_uncopied),
 	KUNIT_CASE(kbr_replica_test_resigned),
 	KUNIT_CASE(kbr_replica_test_follow),
 	KUNIT_CASE(kbr_replica_test_diverging),

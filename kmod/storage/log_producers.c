@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Makes up for batches that a log's producer table has not seen.
+ *
+ * Suppose that a producer has sent the sequences 0, 1 and 2, and the broker restarts before it
+ * responds. The snapshot has only batch 2, so the retry of 0 would be out of order, which is fatal
+ * to clients. Batches that were in flight together lie close together. So such a retry searches the
+ * log backwards from batch 2, and a start reads nothing more than before.
+ */
+#include <linux/minmax.h>
+#include <linux/sched.h>
+
+#include "storage/log_internal.h"
+#include "storage/producer.h"
+
+/* One search passes over this many bytes, since it blocks appends. */
+#define KBR_ORIGINAL_BYTES	(32 << 20)
+/* A smaller batch counts as this many bytes, which limits the number of headers. */
+#define KBR_ORIGINAL_BATCH_MIN	4096U
+
+struct kbr_original_search {
+	const struct kbr_batch *retry;
+	struct kbr_batch batch;	/* the last header that was read */
+	s64 end;		/* the offsets from here on were searched */
+	s64 left;		/* bytes */
+	bool skipped;		/* the original may be among offsets that were not seen */
+};
+
+static bool kbr_log_is_original(const struct kbr_batch *batch, const struct kbr_batch *retry)
+{
+	return batch->producer_id == retry->producer_id &&
+	       batch->producer_epoch == retry->producer_epoch &&
+	       batch->base_sequence == retry->base_sequence &&
+	       batch->last_offset_delta == retry->last_offset_delta;
+}
+
+/* Search @seg from @from to @search->end. Return 1 if @search->batch is the original. */
+static int kbr_log_search_original(struct kbr_log *log, struct kbr_segment *seg, s64 from,
+				   struct kbr_original_search *search)
+{
+	struct kbr_files *files = kbr_files_get(log, seg);
+	struct kbr_batch *batch = &search->batch;
+	s64 next = from, end = search->end;
+	u32 pos = 0;
+	int ret = 0;
+
+	if (IS_ERR(files))
+		return PTR_ERR(files);
+	search->end = from;
+	while (next < end && search->left > 0) {
+		ret = kbr_segment_locate(log, seg, files, next, seg->size, &pos, batch);
+		if (ret <= 0 || kbr_log_is_original(batch, search->retry))
+			break;
+		ret = 0;
+		search->skipped |= batch->base_offset > next;
+		search->end = min(search->end, batch->base_offset);
+		search->left -= max_t(u32, batch->size, KBR_ORIGINAL_BATCH_MIN);
+		next = kbr_batch_last_offset(batch) + 1;
+		pos += batch->size;
+		cond_resched();
+	}
+	search->skipped |= next < end;
+	kbr_files_put(files);
+	return ret == -EBADMSG ? 0 : ret;
+}
+
+int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
+				 struct kbr_producer_hit *hit)
+{
+	struct kbr_original_search search = {
+		.retry = retry,
+		.end = hit->last_offset + 1,
+		.left = KBR_ORIGINAL_BYTES,
+	};
+	struct kbr_segment *seg;
+	s64 span = 1, from, next;
+	int ret = 0;
+
+	lockdep_assert_held(&log->lock);
+	/* Segments can only be read forwards, so search ever larger ranges, the nearest first. */
+	while (!ret && search.end > hit->base_offset && search.left > 0) {
+		seg = kbr_log_segment_get(log, search.end - 1, &next);
+		if (!seg)
+			break;
+		from = max3(search.end - span, seg->base, hit->base_offset);
+		ret = kbr_log_search_original(log, seg, from, &search);
+		kbr_segment_put(seg);
+		search.left -= KBR_ORIGINAL_BATCH_MIN;
+		span = min_t(s64, 2 * span, S32_MAX);
+	}
+	if (ret < 0)
+		return ret;
+	if (!ret && search.end <= hit->base_offset && !search.skipped)
+		return -EILSEQ;
+	hit->base_offset = ret ? search.batch.base_offset : -1;
+	hit->timestamp = ret ? search.batch.max_timestamp : -1;
+	if (ret)
+		hit->last_offset = kbr_batch_last_offset(&search.batch);
+	return 1;
+}
