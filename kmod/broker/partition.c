@@ -17,7 +17,7 @@
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
-#include "broker/replica_isr.h"
+#include "broker/replica_proof.h"
 
 /* With this many bytes free on the disk, kbr_partition_check_room() skips its exact test. */
 #define KBR_PARTITION_PLENTY	(8u << 20)
@@ -389,6 +389,9 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	if (unlikely(err == -ENOSPC))
 		err = kbr_reserve_append(part, append);
 	p->txn_guard = append->txn_guard;
+	/* A successor may have the missing batches. The I/O section keeps the leader epoch. */
+	if (unlikely(err == -EILSEQ) && part->replicas)
+		p->challenge = kbr_replica_challenge(part);
 	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
 	if (err) {
@@ -625,9 +628,6 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	}
 	if (unlikely(err == -ENOSPC) && kbr_topic_gone(topic))
 		err = -ENODEV;
-	/* A gap is fatal to clients, and a successor may have the batches that this log lacks. */
-	if (unlikely(err == -EILSEQ) && part->replicas && kbr_replica_may_be_deposed(part))
-		err = -EREMOTE;
 out:
 	if (append.batches > 1)
 		kvfree(append.verdicts);

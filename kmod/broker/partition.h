@@ -173,6 +173,7 @@ struct kbr_produce_txn {
  * @records: out: number of appended records
  * @log_append_time: out: the LogAppendTime timestamp in ms, or -1
  * @failures: out: kbr_partition.sync_failures at the append, for kbr_partition_wait_acks()
+ * @challenge: out: in a cluster, report -EILSEQ only after this proof (replica_proof.h)
  * @fault: out: why a batch was refused
  * @turn: out: the wait queue for a retry if the turnstile was full; else NULL
  */
@@ -205,6 +206,7 @@ struct kbr_produce {
 	u32 records;
 	s64 log_append_time;
 	u32 failures;
+	u64 challenge;
 	enum kbr_batch_fault fault;
 	wait_queue_head_t *turn;
 };

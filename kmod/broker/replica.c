@@ -440,6 +440,8 @@ static void kbr_replica_begin_progress(struct kbr_partition *part,
 			.cleaned = -1,
 			.caught_up_ms = now_ms,
 			.mark_end = S64_MAX,
+			.met = reps->challenge,
+			.meeting = { [0 ... KBR_REPLICA_FETCHES_MAX - 1] = reps->challenge },
 		};
 		progress->barred = reps->state.barred & BIT(i);
 		progress++;
@@ -477,6 +479,7 @@ static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replic
 	reps->wanted.count = 0;
 	if (new_role) {
 		reps->epoch_start = role == KBROKER_REPLICA_ROLE_LEADER ? kbr_log_end(&part->log) : 0;
+		reps->challenge_void = reps->challenge;
 		reps->unsynced_end = 0;
 		reps->cleaned = 0;
 		reps->inherited = S64_MAX;

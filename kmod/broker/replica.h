@@ -70,6 +70,8 @@ struct kbr_replica_state {
 
 /* A follower whose disk is full reports this as its partition epoch. It is lower than any real epoch. */
 #define KBR_REPLICA_NO_ROOM	(-2)
+/* The most Fetches that a follower of any version has in flight; replica_proof.h relies on it. */
+#define KBR_REPLICA_FETCHES_MAX	2
 
 /**
  * struct kbr_replica_progress - a leader's view of one follower
@@ -86,6 +88,8 @@ struct kbr_replica_state {
  * @mark_ms: time of an earlier Fetch
  * @mark_end: the leader's log end at @mark_ms: on reaching it, the follower counts as caught up at that time; S64_MAX:
  *	none
+ * @met: low bits of the last challenge after which it has sent a Fetch (replica_proof.h)
+ * @meeting: low bits of kbr_replicas.challenge at each of its last Fetches, oldest first
  */
 struct kbr_replica_progress {
 	s32 id;
@@ -100,6 +104,8 @@ struct kbr_replica_progress {
 	s64 caught_up_ms;
 	s64 mark_ms;
 	s64 mark_end;
+	u32 met;
+	u32 meeting[KBR_REPLICA_FETCHES_MAX];
 };
 
 /**
@@ -111,6 +117,8 @@ struct kbr_replica_progress {
  * @state: as received from the controller; @state.leader_epoch is -1 until then
  * @wanted: the in-sync set requested from the controller; empty if none
  * @epoch_start: leader: the log's end when its leadership began
+ * @challenge: number of the last proof of leadership that was begun, 0 none (also READ_ONCE)
+ * @challenge_void: proofs up to this one were begun in an earlier role or leader epoch
  * @rescued_end: where the last rescue ended the log, as its leader said; S64_MAX unknown
  * @absent: a log that the broker may have had was missing at the start or at an undelete (only operations write it)
  * @resigned: leader epoch in which this broker stepped down and must not lead again; -1 none
@@ -145,6 +153,8 @@ struct kbr_replicas {
 	struct kbr_replica_state state;
 	struct kbr_id_set wanted;
 	s64 epoch_start;
+	u64 challenge;
+	u64 challenge_void;
 	s64 rescued_end;
 	s32 resigned;
 	s32 lost;

@@ -16,14 +16,11 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
-#include "broker/cluster_internal.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"
 #include "broker/replica_isr.h"
+#include "broker/replica_proof.h"
 #include "broker/replica_resign.h"
-
-/* How long a sign of life proves a leadership. The daemon confirms its contact once a second. */
-#define KBR_REPLICA_SURE_MS	1500
 
 /* Check that @fetch comes from a replica and is for the current leader epoch (H1). @reps->lock held. */
 static int kbr_replica_check_fetch(const struct kbr_replicas *reps,
@@ -218,28 +215,6 @@ static bool kbr_replica_is_left(const struct kbr_partition *part, s64 now_ms)
 	return reps->state.isr.count > 1;
 }
 
-bool kbr_replica_may_be_deposed(struct kbr_partition *part)
-{
-	s64 confirmed_ms = READ_ONCE(kbr_cluster_of(part->topic->broker)->confirmed_ms);
-	s64 since_ms = kbr_clock_mono_ms() - KBR_REPLICA_SURE_MS;
-	struct kbr_replicas *reps = part->replicas;
-	const struct kbr_replica_progress *progress;
-	bool silent = false;
-	unsigned int i;
-
-	if (confirmed_ms && kbr_clock_boot_ms() - confirmed_ms <= KBR_REPLICA_SURE_MS)
-		return false;
-	spin_lock(&reps->lock);
-	for (i = 0; i < reps->followers; i++) {
-		progress = &reps->progress[i];
-		if (kbr_id_set_has(&reps->state.isr, progress->id) ||
-		    kbr_id_set_has(&reps->wanted, progress->id))
-			silent |= progress->caught_up_ms < since_ms;
-	}
-	spin_unlock(&reps->lock);
-	return silent;
-}
-
 void kbr_replica_check_followers(struct kbr_partition *part, s64 now_ms)
 {
 	bool deserted = kbr_cluster_is_deserted(part->topic->broker, now_ms);
@@ -308,7 +283,7 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_replica_progress *progress;
 	struct kbr_replicas *reps = part->replicas;
-	bool change = false, hangs = false;
+	bool change = false, hangs = false, met = false;
 	int idx, err;
 
 	if (!reps)
@@ -334,9 +309,12 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 			change = !reps->wanted.count && (kbr_id_set_has(&reps->state.isr, fetch->id) ?
 				 kbr_replica_is_full(progress) : kbr_replica_may_join(part, progress));
 			hangs = kbr_replica_hangs(part, progress, now_ms);
+			met = kbr_replica_count_fetch_locked(reps, progress);
 		}
 	}
 	spin_unlock(&reps->lock);
+	if (unlikely(met))
+		kbr_partition_wake(part);
 	if (!err) {
 		kbr_partition_advance_hw(part);
 		if (unlikely(hangs))

@@ -22,13 +22,6 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 			s64 now_ms, struct kbr_replica_diverging *diverging);
 /** kbr_replica_check_followers() - request a new in-sync set if a follower lags or has caught up; may sleep */
 void kbr_replica_check_followers(struct kbr_partition *part, s64 now_ms);
-/**
- * kbr_replica_may_be_deposed() - could another broker lead @part without this leader knowing?
- *
- * Not if the controller has just confirmed this broker's state, or if all followers that could be
- * elected have just fetched. Context: any but interrupts; @part->replicas must be set.
- */
-bool kbr_replica_may_be_deposed(struct kbr_partition *part);
 
 /**
  * kbr_replica_nearest() - choose the replica for a consumer in @rack that reads at @offset (KIP-392)

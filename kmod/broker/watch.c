@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Partitions that are watched over many requests; see watch.h. */
 #include "broker/partition.h"
+#include "broker/replica.h"
 #include "broker/waiter.h"
 #include "broker/watch.h"
 
@@ -31,6 +32,11 @@ static s32 kbr_watch_worth(const struct kbr_watch_entry *entry)
 	return before && size > before ? min_t(u64, size - before, KBR_WATCH_URGENT) : KBR_WATCH_URGENT;
 }
 
+static u64 kbr_watch_challenge(const struct kbr_partition *part)
+{
+	return part->replicas ? READ_ONCE(part->replicas->challenge) : 0;
+}
+
 /* Wake function: mark the partition as changed and maybe wake the Fetch. The queue's lock is held, interrupts off. */
 static int kbr_watch_notice(wait_queue_entry_t *wait, unsigned int mode, int sync, void *key)
 {
@@ -44,6 +50,7 @@ static int kbr_watch_notice(wait_queue_entry_t *wait, unsigned int mode, int syn
 	else if (kbr_log_end(&part->log) <= READ_ONCE(entry->end) &&
 		 kbr_partition_hw(part) <= READ_ONCE(entry->hw) &&
 		 kbr_log_start_mark(&part->log) <= READ_ONCE(entry->start) &&
+		 kbr_watch_challenge(part) == READ_ONCE(entry->challenge) &&
 		 kbr_partition_state(part) == KBR_PARTITION_LEADER && !kbr_topic_gone(part->topic))
 		return 0;
 	spin_lock(&watch->lock);
@@ -74,6 +81,7 @@ void kbr_watch_look(struct kbr_watch *watch, struct kbr_watch_entry *entry,
 	kbr_watch_expect(entry, -1, -1, -1);
 	WRITE_ONCE(entry->state, kbr_partition_state(part));
 	WRITE_ONCE(entry->failures, READ_ONCE(part->sync_failures));
+	WRITE_ONCE(entry->challenge, kbr_watch_challenge(part));
 	if (!entry->part) {
 		entry->part = part;
 		entry->watch = watch;

@@ -50,6 +50,7 @@ struct kbr_watch {
  * @hw: a high watermark above this is a change
  * @start: a log start above this is a change; for a follower, kbr_log_start_mark() counts
  * @size: for a consumer, the log size in bytes at the last read (kbr_waiter_mark.size)
+ * @challenge: for a follower, kbr_replicas.challenge at the last read
  * @state: for a consumer, kbr_partition.state at the last read
  * @failures: for a consumer, kbr_partition.sync_failures at the last read
  */
@@ -64,6 +65,7 @@ struct kbr_watch_entry {
 	s64 hw;
 	s64 start;
 	u64 size;
+	u64 challenge;
 	u32 state;
 	u32 failures;
 };

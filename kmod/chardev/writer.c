@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "broker/replica.h"
+#include "broker/replica_proof.h"
 #include "chardev/open.h"
 #include "remote/forward_keep.h"
 #include "share/drain.h"
@@ -287,7 +288,7 @@ static int kbr_writer_lead(struct kbr_writer *writer, struct kbr_partition *part
 	keep = write->forwarded || (!write->appended && !written->unsettled &&
 				    kbr_forward_may_keep(part, produce));
 	if (!keep)
-		return kbr_partition_produce(part, produce);
+		return kbr_replica_confirm_gap(part, produce, kbr_partition_produce(part, produce));
 	if (!kbr_written_account(written, writer))
 		return -ENOMEM;
 	/* If the log is cut while the append waits, the copies of earlier writes must go first. */
@@ -295,7 +296,7 @@ static int kbr_writer_lead(struct kbr_writer *writer, struct kbr_partition *part
 		produce->failures = cuts;
 	produce->chained = true;
 	kbr_forward_clear_epochs(produce);
-	err = kbr_partition_produce(part, produce);
+	err = kbr_replica_confirm_gap(part, produce, kbr_partition_produce(part, produce));
 	produce->chained = chained;
 	if (!err)
 		write->forwarded = kbr_forward_keep(part, produce, write->detached,

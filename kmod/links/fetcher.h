@@ -37,7 +37,7 @@
 #include "remote/forward.h"
 
 /* Fetches in flight per link: the first waits for records, and a second can report the follower's fsync meanwhile */
-#define KBR_LINK_FETCHES_MAX	2
+#define KBR_LINK_FETCHES_MAX	KBR_REPLICA_FETCHES_MAX
 /* A link records the peer's supported versions for API keys below this number */
 #define KBR_LINK_KEYS		48
 /* Size limit for a response before the peer has authenticated, bytes */

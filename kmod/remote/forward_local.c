@@ -9,6 +9,7 @@
 #include <linux/string.h>
 
 #include "broker/partition_txn.h"
+#include "broker/replica_proof.h"
 #include "control/hooks.h"
 #include "remote/forward_internal.h"
 #include "remote/forward_local.h"
@@ -41,7 +42,7 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 	}
 	kvfree(p.buf);
 	if (err)
-		return err;
+		return kbr_replica_confirm_gap(stream->part, &p, err);
 	if (p.defer_sync)
 		kbr_partition_request_sync(stream->part, &p);
 	sent->base_offset = p.base_offset;

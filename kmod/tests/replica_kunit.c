@@ -15,6 +15,7 @@
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
+#include "broker/replica_proof.h"
 #include "broker/replica_resign.h"
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
@@ -368,6 +369,48 @@ static void kbr_replica_test_retry_uncopied(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, p.last_offset, p.failures), 1);
 		kbr_rep_end(&rt);
 	}
+}
+
+/* A gap is reported once every possible successor has sent a Fetch after it. */
+static void kbr_replica_test_proof(struct kunit *test)
+{
+	struct kbr_produce first, second;
+	struct kbr_rep_test rt;
+	int i;
+
+	kbr_rep_begin(test, &rt, NULL, NULL);
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
+	KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 0, &first), 0);
+	for (i = 0; i < 10; i++)
+		KUNIT_ASSERT_EQ(test, kbr_rep_fetch(&rt, 2 + i % 2, 1, 1), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_replica_awaits_fetch(rt.part, 2));
+	KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &first), -EILSEQ);
+	/* Two Fetches of each follower may have been on their way. */
+	for (i = 0; i < 6; i++) {
+		KUNIT_EXPECT_EQ(test, kbr_replica_proven(rt.part, first.challenge), 0);
+		KUNIT_EXPECT_TRUE(test, kbr_replica_awaits_fetch(rt.part, 2 + i % 2));
+		KUNIT_ASSERT_EQ(test, kbr_rep_fetch(&rt, 2 + i % 2, 1, 1), 0);
+		/* Further gaps do not delay the proof for the first one. */
+		KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 3, &second), -EILSEQ);
+	}
+	KUNIT_EXPECT_EQ(test, kbr_replica_confirm_gap(rt.part, &first, -EILSEQ), -EILSEQ);
+
+	/* Node 3 is silent, so it may lead, unless it is out of sync. */
+	for (i = 0; i < 3; i++)
+		KUNIT_ASSERT_EQ(test, kbr_rep_fetch(&rt, 2, 1, 1), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_replica_awaits_fetch(rt.part, 2));
+	KUNIT_EXPECT_EQ(test, kbr_replica_proven(rt.part, second.challenge), 0);
+	rt.state.isr = (struct kbr_id_set) { 2, { 1, 2 } };
+	KUNIT_ASSERT_EQ(test, kbr_rep_apply(&rt), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_proven(rt.part, second.challenge), 1);
+
+	/* A proof does not outlast its leader epoch. A leader that is alone needs no Fetch. */
+	rt.state.isr = (struct kbr_id_set) { 1, { 1 } };
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_confirm_gap(rt.part, &second, -EILSEQ), -EREMOTE);
+	KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &first), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, kbr_replica_proven(rt.part, first.challenge), 1);
+	kbr_rep_end(&rt);
 }
 
 /* Who has resigned takes no records, not even from those that want to know nothing of them. */
@@ -1400,6 +1443,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_min_told),
 	KUNIT_CASE(kbr_replica_test_deposed),
 	KUNIT_CASE(kbr_replica_test_retry_uncopied),
+	KUNIT_CASE(kbr_replica_test_proof),
 	KUNIT_CASE(kbr_replica_test_resigned),
 	KUNIT_CASE(kbr_replica_test_follow),
 	KUNIT_CASE(kbr_replica_test_diverging),

@@ -23,6 +23,7 @@
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_isr.h"
+#include "broker/replica_proof.h"
 #include "broker/replica_throttle.h"
 #include "server/admin.h"
 #include "server/fetch_session.h"
@@ -548,6 +549,11 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 			kbr_watch_expect(&fp->watched, S64_MAX, fp->waits ? fp->offset + fp->slack : S64_MAX, S64_MAX);
 		else
 			kbr_watch_expect(&fp->watched, fp->offset, fp->watch, fp->now.mark);
+	}
+	/* A proof of leadership waits for the follower's next Fetch. */
+	if (ret >= 0 && state->replica >= 0 && kbr_replica_awaits_fetch(fp->part, state->replica)) {
+		fp->again = true;
+		answer->now = true;
 	}
 	if (ret < 0) {
 		/* Forget the reported offsets, so that the first response after the error sends them again. */

@@ -12,6 +12,9 @@
  * A transaction's first batch in a partition also waits for the transaction's coordinator. From version 12 on, the
  * coordinator adds the partition to the transaction, together with the request's following partitions, so that they
  * cost only one record and one sync.
+ *
+ * In a cluster, a batch that is out of order waits with the appended ones, but for a proof that
+ * this broker still leads. Without one, its error is corrected to NOT_LEADER_OR_FOLLOWER.
  */
 #include <linux/ktime.h>
 #include <linux/mm.h>
@@ -24,6 +27,7 @@
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
+#include "broker/replica_proof.h"
 #include "codec/compress/unpack.h"
 #include "remote/forward.h"
 #include "server/admin.h"
@@ -58,6 +62,7 @@
  * @topic: a reference, unless the entry before has the same topic
  * @part: its partition
  * @last_offset: offset of the batch's last record
+ * @challenge: if not 0, the batch was refused as out of order, and waits for this proof instead
  * @failures: the partition's count of failed syncs at the append, to detect a sync that fails later
  * @at: where the partition's error is in the reply
  */
@@ -65,6 +70,7 @@ struct kbr_produce_pending {
 	struct kbr_topic *topic;
 	struct kbr_partition *part;
 	s64 last_offset;
+	u64 challenge;
 	u32 failures;
 	size_t at;
 };
@@ -89,6 +95,7 @@ struct kbr_produce_added {
  * @transactional_id: the producer's transactional id, or null
  * @refusal: errno with which all partitions are refused, or 0
  * @deadline: when the request times out
+ * @proof_deadline: when it stops waiting for proofs of leadership
  * @topics: topics not yet begun
  * @partitions: partitions of the current topic not yet begun
  * @begun: a topic is open in the request and the reply
@@ -123,6 +130,7 @@ struct kbr_produce_state {
 	struct kbr_str transactional_id;
 	int refusal;
 	ktime_t deadline;
+	ktime_t proof_deadline;
 	s32 topics;
 	s32 partitions;
 	bool begun;
@@ -233,8 +241,10 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 	return at;
 }
 
-static const char *kbr_produce_late_text(int err)
+static const char *kbr_produce_late_text(const struct kbr_produce_pending *pending, int err)
 {
+	if (pending->challenge)
+		return "the batch seems to be out of order, but another broker may lead by now";
 	switch (err) {
 	case -ETIMEDOUT:
 		return "the records were appended but are not on disk yet";
@@ -247,12 +257,14 @@ static const char *kbr_produce_late_text(int err)
 	}
 }
 
-/* The batch for @part failed after its success was written: overwrite its result, whose error code is at @at. */
-static void kbr_produce_correct(struct kbr_request *req, struct kbr_partition *part, size_t at, int err)
+/* The batch of @pending has failed with @err after its result was written: overwrite that. */
+static void kbr_produce_correct(struct kbr_request *req, const struct kbr_produce_pending *pending,
+				int err)
 {
 	struct kbr_produce_state *state = req->priv;
-	const char *why = kbr_produce_late_text(err);
+	const char *why = kbr_produce_late_text(pending, err);
 	struct kbr_wire_writer *w = &req->reply;
+	size_t at = pending->at + state->moved;
 	size_t len = strlen(why);
 
 	kbr_wire_writer_patch_s16(w, at, kbr_error_to_kafka(err));
@@ -268,7 +280,7 @@ static void kbr_produce_correct(struct kbr_request *req, struct kbr_partition *p
 		kbr_wire_writer_patch_s8(w, at + 27, len + 1);
 		kbr_wire_writer_insert(w, at + 28, why, len);
 		if (err == -EREMOTE)
-			len += kbr_produce_hint(req, part, at + 28 + len);
+			len += kbr_produce_hint(req, pending->part, at + 28 + len);
 	} else {
 		kbr_wire_writer_patch_s16(w, at + 30, len);
 		kbr_wire_writer_insert(w, at + 32, why, len);
@@ -345,12 +357,14 @@ static int kbr_produce_fault_errno(int err, enum kbr_batch_fault fault)
 }
 
 /* Reserve an entry of @state->pending before the append, so that tracking the batch cannot fail afterwards. */
-static int kbr_produce_reserve(struct kbr_request *req, struct kbr_produce_state *state)
+static int kbr_produce_reserve(struct kbr_request *req, struct kbr_produce_state *state,
+			       const struct kbr_partition *part)
 {
+	bool may_wait = state->produce.defer_sync || (state->acks && part->replicas);
 	unsigned int room = max_t(unsigned int, 2 * state->pending_room, KBR_PRODUCE_PENDING);
 	struct kbr_produce_pending *more;
 
-	if (!state->produce.defer_sync || state->pending_count < state->pending_room)
+	if (!may_wait || state->pending_count < state->pending_room)
 		return 0;
 	more = kvmalloc_array(room, sizeof(*more), GFP_KERNEL);
 	if (!more)
@@ -556,7 +570,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.err = kbr_produce_check(req, p, &result.why);
 	if (!result.err) {
 		result.why = NULL;
-		result.err = kbr_produce_reserve(req, state);
+		result.err = kbr_produce_reserve(req, state, part);
 	}
 	/* Contention must not fail a batch: after the timeout, bypass the writers' queue and block on the lock. */
 	p->takes_turn = !expired;
@@ -592,17 +606,21 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 	if (result.err) {
 		state->failed = true;
 		kbr_refused_add(&req->conn->refused, &state->key, state->index);
-	} else if (p->defer_sync) {
+	}
+	if (p->challenge)
+		state->proof_deadline = ktime_add_ms(ktime_get(), KBR_PROOF_WAIT_MS);
+	if (result.err ? p->challenge && state->acks : p->defer_sync) {
 		if (!state->pending_count || state->pending[state->pending_count - 1].topic != state->topic)
 			kbr_topic_get(state->topic);
 		state->pending[state->pending_count++] = (struct kbr_produce_pending) {
 			.topic = state->topic,
 			.part = part,
 			.last_offset = p->last_offset,
+			.challenge = p->challenge,
 			.failures = p->failures,
 			.at = at,
 		};
-	} else {
+	} else if (!result.err) {
 		kbr_produce_count(req, state->topic, ktime_get());
 	}
 	return 0;
@@ -703,10 +721,10 @@ static bool kbr_produce_expired(const struct kbr_produce_state *state)
 	return ktime_compare(ktime_get(), state->deadline) >= 0;
 }
 
-static void kbr_produce_park(struct kbr_request *req)
+static void kbr_produce_park(struct kbr_request *req, ktime_t deadline)
 {
 	struct kbr_produce_state *state = req->priv;
-	s64 left = ktime_ms_delta(state->deadline, ktime_get());
+	s64 left = ktime_ms_delta(deadline, ktime_get());
 
 	kbr_request_park(req, &state->entry, max(left, 0LL) + 1);
 }
@@ -745,7 +763,7 @@ static bool kbr_produce_append(struct kbr_request *req)
 		while (err) {
 			/* Sync the request's earlier batches: they count against log.unsynced.bytes.max. */
 			kbr_produce_sync(state);
-			kbr_produce_park(req);
+			kbr_produce_park(req, state->deadline);
 			head = kbr_produce_head(req);
 			req->in_line = head == state->produce.turn;
 			kbr_waiter_add_head(&req->waiter, head);
@@ -771,12 +789,14 @@ static void kbr_produce_note_lost(struct kbr_request *req, const struct kbr_prod
 	kbr_refused_add(&req->conn->refused, &key, pending->part->index);
 }
 
-/* Return 1 if @pending can be acknowledged, 0 if it must wait, or an error. */
+/* Return 1 if the result that was written for @pending stands, 0 if it must wait, or an error. */
 static int kbr_produce_fate(const struct kbr_produce_state *state,
 			    const struct kbr_produce_pending *pending)
 {
 	s64 last = pending->last_offset;
 
+	if (unlikely(pending->challenge))
+		return kbr_replica_proven(pending->part, pending->challenge);
 	if (state->acks == KBR_ACKS_LEADER)
 		return kbr_partition_durable(pending->part, last, pending->failures);
 	return kbr_partition_stored(pending->part, last, pending->failures,
@@ -788,16 +808,19 @@ static bool kbr_produce_settle(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
 	ktime_t now = ktime_get();
-	bool expired = ktime_compare(now, state->deadline) >= 0;
 
 	for (; state->pending_done < state->pending_count; state->pending_done++) {
 		struct kbr_produce_pending *pending = &state->pending[state->pending_done];
+		ktime_t deadline = pending->challenge ?
+				   min(state->deadline, state->proof_deadline) : state->deadline;
 		int fate = kbr_produce_fate(state, pending);
 		s64 last = pending->last_offset;
 
-		if (!fate && !expired) {
-			kbr_produce_park(req);
-			if (state->acks == KBR_ACKS_LEADER)
+		if (!fate && ktime_before(now, deadline)) {
+			kbr_produce_park(req, deadline);
+			if (pending->challenge)
+				kbr_waiter_add_head(&req->waiter, &pending->part->wait);
+			else if (state->acks == KBR_ACKS_LEADER)
 				kbr_waiter_add_sync(&req->waiter, pending->part, last);
 			else
 				kbr_waiter_add_partition(&req->waiter, pending->part, last);
@@ -809,9 +832,11 @@ static bool kbr_produce_settle(struct kbr_request *req)
 		}
 		if (fate < 0)
 			kbr_produce_note_lost(req, pending);
-		if (fate <= 0)
-			kbr_produce_correct(req, pending->part, pending->at + state->moved, fate ?: -ETIMEDOUT);
-		else
+		if (!fate)
+			fate = pending->challenge ? -EREMOTE : -ETIMEDOUT;
+		if (fate < 0)
+			kbr_produce_correct(req, pending, fate);
+		else if (!pending->challenge)
 			kbr_produce_count(req, pending->topic, now);
 	}
 	return true;

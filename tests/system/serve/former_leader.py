@@ -39,9 +39,9 @@ def former_leader():
         broker.sh(f"ip link set node{old} nomaster")
         other = old % 3 + 1
         wait_for(lambda: not write(other, 1) or not write(other % 3 + 1, 1), PATIENCE)
+        equal("a leader that was just cut off sends the producer away", write(old, 2), NOT_LEADER)
         wait_until_alone(broker, old)
-        say(comes_true(lambda: write(old, 2) == NOT_LEADER, PATIENCE),
-            "a leader that is cut off sends the producer away", write(old, 2))
+        equal("and so does one that has missed its controller", write(old, 2), NOT_LEADER)
         equal("although it still believes that it leads",
               json.loads(inside(broker, old, "replica list t --json"))[0]["role"], "leader")
         broker.sh(f"ip link set node{old} master nodes")
