@@ -144,7 +144,9 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  *	or if kbr_txn_end() is to accept any connection
  * @overtaken: out: kbr_txn_end() was refused, because the transaction uses a newer connection
  * @was_open: kbr_txn_init() has found an open transaction
- * @refusal: the error to return once @change, which only confirms that this broker is the coordinator, is committed
+ * @refusal: the error to return once @change or @challenge has confirmed this coordinator
+ * @challenge: the proof of leadership that @refusal waits for, or 0 (broker/replica_proof.h)
+ * @log: the id's partition for that proof, with a reference on its topic; or NULL
  */
 struct kbr_txn_progress {
 	struct kbr_txn *txn;
@@ -158,6 +160,8 @@ struct kbr_txn_progress {
 	bool overtaken;
 	bool was_open;
 	s16 refusal;
+	u64 challenge;
+	struct kbr_partition *log;
 };
 
 /** kbr_txn_progress_drop() - drop the references of a finished request; @progress may be in any state */
@@ -219,7 +223,10 @@ s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_progress *progr
  */
 s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		   const struct kbr_txn_who *who, const struct kbr_txn_item *item);
-/** kbr_txn_verify_here() - kbr_txn_verify() for an id that this broker coordinates; never waits */
+/** kbr_txn_verify_proven() - kbr_txn_verify() for an id that this broker coordinates */
+s16 kbr_txn_verify_proven(struct kbr_broker *broker, struct kbr_txn_progress *progress,
+			  const struct kbr_txn_who *who, const struct kbr_txn_item *item);
+/** kbr_txn_verify_here() - the same without waiting; a former coordinator may refuse wrongly */
 s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who,
 			const struct kbr_txn_item *item);
 

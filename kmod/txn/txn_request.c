@@ -6,6 +6,8 @@
 #include <linux/mm.h>
 
 #include "base/clock.h"
+#include "broker/replica_proof.h"
+#include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
@@ -23,6 +25,8 @@ void kbr_txn_progress_drop(struct kbr_txn_progress *progress)
 		kbr_txn_msg_recall(progress->msg);
 	kbr_txn_msg_put(progress->msg);
 	kbr_txn_put(progress->txn);
+	if (progress->log)
+		kbr_topic_put(progress->log->topic);
 	*progress = (struct kbr_txn_progress) {};
 }
 
@@ -39,6 +43,43 @@ static s16 kbr_txn_wait_for(struct kbr_txn_progress *progress, wait_queue_head_t
 {
 	progress->head = head;
 	return KBR_TXN_WAIT;
+}
+
+/* Return the refusal of kbr_txn_refuse() once its proof is complete. */
+static s16 kbr_txn_await_proof(struct kbr_txn_progress *progress)
+{
+	int proven = kbr_replica_proven(progress->log, progress->challenge);
+
+	if (!proven)
+		return kbr_txn_wait_for(progress, &progress->log->wait);
+	progress->challenge = 0;
+	return proven > 0 ? progress->refusal : KBR_KAFKA_NOT_COORDINATOR;
+}
+
+/*
+ * Refuse a request with @code, because this broker does not know its producer or its partition. A
+ * successor may know them, and the error can be fatal. So first prove that there is no successor.
+ */
+static s16 kbr_txn_refuse(struct kbr_broker *broker, struct kbr_txn_progress *progress,
+			  const struct kbr_str *id, s16 code)
+{
+	struct kbr_coord *coord = &broker->txns->coord;
+	struct kbr_topic *topic;
+
+	if (kbr_txn_is_own(id) || kbr_coord_is_unused(coord))
+		return code;
+	if (!progress->log) {
+		topic = kbr_coord_get_topic(coord);
+		if (!topic)
+			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		progress->log = kbr_topic_partition(topic,
+						    kbr_group_partition(id, coord->partitions));
+	}
+	if (!progress->log->replicas)
+		return code;
+	progress->refusal = code;
+	progress->challenge = kbr_replica_challenge(progress->log);
+	return kbr_txn_await_proof(progress);
 }
 
 /* Look up the transactional id on a request's first attempt, and create it if @create is set. */
@@ -61,7 +102,7 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 	if (code != KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND)
 		return code;
 	if (!create)
-		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
+		return kbr_txn_refuse(broker, progress, id, KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING);
 	if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len)) {
 		kbr_shortage_note(txns->broker, KBR_SHORT_OF_TXN_MEMORY);
 		return kbr_txn_code(progress, -ENOBUFS);
@@ -81,6 +122,8 @@ static s16 kbr_txn_progress_lock(struct kbr_broker *broker, struct kbr_txn_progr
 	s16 code = 0;
 
 	*done = true;
+	if (unlikely(progress->challenge))
+		return kbr_txn_await_proof(progress);
 	if (!progress->txn)
 		code = kbr_txn_progress_find(broker, progress, id, create);
 	if (code)
@@ -129,6 +172,11 @@ static s16 kbr_txn_progress_unlock(struct kbr_txn_progress *progress, const stru
 {
 	struct kbr_txn *txn = progress->txn;
 
+	/* An id without a producer has no state that could be written again. */
+	if (code == KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING && txn->now.producer.epoch < 0) {
+		mutex_unlock(&txn->lock);
+		return kbr_txn_refuse(txn->txns->broker, progress, &who->id, code);
+	}
 	if (kbr_txn_is_doubtful(txn, who, code)) {
 		progress->refusal = code;
 		code = kbr_txn_code(progress, kbr_txn_confirm_locked(txn, &progress->change));
@@ -475,6 +523,20 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 	return code;
 }
 
+s16 kbr_txn_verify_proven(struct kbr_broker *broker, struct kbr_txn_progress *progress,
+			  const struct kbr_txn_who *who, const struct kbr_txn_item *item)
+{
+	s16 code;
+
+	if (unlikely(progress->challenge))
+		return kbr_txn_await_proof(progress);
+	code = kbr_txn_verify_here(broker, who, item);
+	if (code == KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING ||
+	    code == KBR_KAFKA_TRANSACTION_ABORTABLE)
+		return kbr_txn_refuse(broker, progress, &who->id, code);
+	return code;
+}
+
 /* Return the other broker's response to @progress->msg and drop the message, or return KBR_TXN_WAIT. */
 static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_progress *progress)
 {
@@ -500,7 +562,7 @@ s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		if (kbr_txns_coordinator(broker, &who->id, &id))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (id == READ_ONCE(broker->id))
-			return kbr_txn_verify_here(broker, who, item);
+			return kbr_txn_verify_proven(broker, progress, who, item);
 		set = kbr_txn_set_merge(NULL, item, 1);
 		if (set)
 			progress->msg = kbr_txn_outbox_question(broker, id, who, set, false);

@@ -7,6 +7,8 @@
  * The leader sends its next request only after this one's response. So an addition that
  * takes long is answered with CONCURRENT_TRANSACTIONS, and the leader asks again.
  *
+ * A verification waits in the same way if its refusal needs a proof that this broker coordinates.
+ *
  * As in Kafka, a client with the ClusterAction permission may send the same requests.
  */
 #include <linux/mm.h>
@@ -17,17 +19,21 @@
 
 /* Longest wait for partitions to be added to a transaction, ms; the leader's other verifications wait meanwhile */
 #define KBR_TXN_PEER_MS		100
+/* The same for a proof of leadership, which a repeated request would have to begin again */
+#define KBR_TXN_PEER_PROOF_MS	1000
 /* Most transactions that one request adds partitions to, and most partitions for each */
 #define KBR_TXN_PEER_MAX	KBR_FETCH_PARTITIONS_MAX
 
 /**
  * struct kbr_txn_addition - partitions that are added to one transaction
+ * @verify_only: the one partition is not added, but must belong to the transaction
  * @who: the transaction's producer
  * @set: the partitions, a reference
  * @progress: the coordinator's progress with the addition
  * @code: the result, or KBR_TXN_WAIT while it is pending
  */
 struct kbr_txn_addition {
+	bool verify_only;
 	struct kbr_txn_who who;
 	struct kbr_txn_set *set;
 	struct kbr_txn_progress progress;
@@ -36,13 +42,13 @@ struct kbr_txn_addition {
 
 /**
  * struct kbr_txn_peer - the state of a leader's AddPartitionsToTxn request
- * @deadline: when the request times out
+ * @began: when the request began
  * @entries: wait queue entries, one for each of @additions
  * @count: entries of @additions in use
  * @additions: in the order of the request
  */
 struct kbr_txn_peer {
-	ktime_t deadline;
+	ktime_t began;
 	struct kbr_waiter_entry *entries;
 	u32 count;
 	struct kbr_txn_addition additions[];
@@ -113,7 +119,16 @@ static s16 kbr_txn_peer_take(struct kbr_broker *broker, struct kbr_txn_addition 
 	return add->set ? KBR_TXN_WAIT : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
-/* Read the transactions that are not verify_only into @peer, unless @peer is NULL. Return: their number. */
+/*
+ * May the transaction whose topics are at @r wait? Leaders verify one partition at a time. Other
+ * verifications have a result for each partition, and are done while the response is written.
+ */
+static bool kbr_txn_peer_may_wait(struct kbr_wire_reader r, bool verify_only)
+{
+	return !verify_only || kbr_txn_peer_get_topics(&r, NULL) == 1;
+}
+
+/* Read the transactions that may wait into @peer, unless @peer is NULL. Return: their number. */
 static u32 kbr_txn_peer_read(struct kbr_request *req, struct kbr_txn_peer *peer)
 {
 	struct kbr_wire_reader r = req->body, topics;
@@ -129,10 +144,13 @@ static u32 kbr_txn_peer_read(struct kbr_request *req, struct kbr_txn_peer *peer)
 		topics = r;
 		partitions = kbr_txn_peer_get_topics(&r, NULL);
 		kbr_get_tags(&r);
-		found += !verify_only;
-		if (verify_only || !peer)
+		if (!kbr_txn_peer_may_wait(topics, verify_only))
+			continue;
+		found++;
+		if (!peer)
 			continue;
 		add = &peer->additions[peer->count++];
+		add->verify_only = verify_only;
 		add->who = who;
 		add->code = kbr_txn_peer_take(kbr_request_broker(req), add, topics, partitions);
 		req->pinned += add->set ? add->set->bytes : 0;
@@ -150,27 +168,28 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	struct kbr_txn_item item = {};
 	struct kbr_topic *topic;
 	struct kbr_txn_who who;
-	bool verify_only;
+	bool verify_only, waited;
 	s32 topics, count;
 	s16 code;
 
 	kbr_txn_get_who(r, &who);
 	verify_only = kbr_get_bool(r);
-	code = verify_only ? 0 : (*next)++->code;
+	waited = kbr_txn_peer_may_wait(*r, verify_only);
+	code = waited ? (*next)++->code : 0;
 	if (code == KBR_TXN_WAIT)
 		code = KBR_KAFKA_CONCURRENT_TRANSACTIONS;
 	kbr_put_str(w, &who.id);
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
 	for (; topics > 0; topics--) {
-		topic = verify_only ? kbr_txn_outbox_lookup_topic(broker, *r) : NULL;
+		topic = waited ? NULL : kbr_txn_outbox_lookup_topic(broker, *r);
 		item.topic = kbr_get_string(r);
 		kbr_put_str(w, &item.topic);
 		count = kbr_get_count(r);
 		kbr_put_count(w, count);
 		for (; count > 0; count--) {
 			item.partition = kbr_get_s32(r);
-			if (verify_only)
+			if (!waited)
 				code = kbr_txn_peer_knows(topic, item.partition) ?
 				       kbr_txn_verify_here(broker, &who, &item) :
 				       KBR_KAFKA_UNKNOWN_TOPIC;
@@ -186,7 +205,7 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	kbr_put_tags(w);
 }
 
-/* Write the response. @peer is NULL if the request adds no partitions. */
+/* Write the response. @peer is NULL if no transaction of the request may wait. */
 static enum kbr_request_state kbr_txn_peer_answer(struct kbr_request *req,
 						  const struct kbr_txn_peer *peer, s16 code)
 {
@@ -206,6 +225,7 @@ static enum kbr_request_state kbr_txn_peer_answer(struct kbr_request *req,
 /* Retry adding partitions to the pending transactions. Return: true if one finished or changed its wait queue. */
 static bool kbr_txn_peer_ask(struct kbr_request *req, struct kbr_txn_peer *peer)
 {
+	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_txn_addition *add;
 	wait_queue_head_t *head;
 	bool changed = false;
@@ -214,8 +234,11 @@ static bool kbr_txn_peer_ask(struct kbr_request *req, struct kbr_txn_peer *peer)
 		if (add->code != KBR_TXN_WAIT)
 			continue;
 		head = add->progress.head;
-		add->code = kbr_txn_enter_here(kbr_request_broker(req), &add->progress, &add->who,
-					       add->set);
+		if (add->verify_only)
+			add->code = kbr_txn_verify_proven(broker, &add->progress, &add->who,
+							  add->set->items);
+		else
+			add->code = kbr_txn_enter_here(broker, &add->progress, &add->who, add->set);
 		changed |= add->code != KBR_TXN_WAIT || add->progress.head != head;
 		cond_resched();
 	}
@@ -225,11 +248,15 @@ static bool kbr_txn_peer_ask(struct kbr_request *req, struct kbr_txn_peer *peer)
 /* Park the request until a transaction that is still adding partitions progresses. Return: false if there is none. */
 static bool kbr_txn_peer_park(struct kbr_request *req, struct kbr_txn_peer *peer)
 {
+	s64 ms = KBR_TXN_PEER_MS;
 	u32 i;
 
+	for (i = 0; i < peer->count; i++)
+		if (peer->additions[i].progress.challenge)
+			ms = KBR_TXN_PEER_PROOF_MS;
+	ms -= ktime_ms_delta(ktime_get(), peer->began);
 	kbr_waiter_drop(&req->waiter);
-	kbr_request_park(req, peer->entries,
-			 max_t(s64, ktime_ms_delta(peer->deadline, ktime_get()), 0) + 1);
+	kbr_request_park(req, peer->entries, max(ms, 0LL) + 1);
 	for (i = 0; i < peer->count; i++)
 		if (peer->additions[i].code == KBR_TXN_WAIT)
 			kbr_waiter_add_head(&req->waiter, peer->additions[i].progress.head);
@@ -268,7 +295,7 @@ static enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
 	peer->entries = kvcalloc(count, sizeof(*peer->entries), GFP_KERNEL);
 	if (!peer->entries)
 		return KBR_REQUEST_CLOSE;
-	peer->deadline = ktime_add_ms(ktime_get(), KBR_TXN_PEER_MS);
+	peer->began = ktime_get();
 	kbr_txn_peer_read(req, peer);
 	return kbr_txn_peer_run(req, false);
 }
