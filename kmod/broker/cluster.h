@@ -58,6 +58,8 @@
 #define KBR_CLUSTER_VALIDATES	8
 /* From this level on, leaders recognise a batch that a former leader sends again. */
 #define KBR_CLUSTER_RESENDS	9
+/* From this level on, a leader sends a new replica the producers that it cannot find in the log. */
+#define KBR_CLUSTER_PRODUCERS	10
 /* A rescue raises all leader epochs by more than this (KBD_RESCUE_EPOCHS of the daemon). */
 #define KBR_RESCUE_EPOCHS	1000000
 /* Size of the MAC that kbr_cluster_prove() computes */

@@ -303,6 +303,29 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 	return err;
 }
 
+int kbr_replica_adopt_producers(struct kbr_partition *part, s32 leader_epoch,
+				const struct kbr_fetched_part *fetched)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	struct kbr_log *log = &part->log;
+	int idx = srcu_read_lock(&broker->io);
+	int err = kbr_replica_check_follower(part, leader_epoch);
+	struct kbr_batch_verdict verdict;
+
+	/* Do this first, because a restart of the log forgets its producers. */
+	if (!err && fetched->records.len > 0)
+		err = kbr_replica_begin_before(part, (void *)fetched->records.at,
+					       fetched->records.len, leader_epoch, &verdict);
+	if (!err) {
+		err = kbr_log_adopt_producers(log, fetched->producers.at, fetched->producers.len);
+		/* The failure of this sync starts the repair. */
+		if (unlikely(READ_ONCE(log->stopped)))
+			kbr_log_request_sync(log, 0);
+	}
+	srcu_read_unlock(&broker->io, idx);
+	return err;
+}
+
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
 		       s64 hw, s64 start)
 {

@@ -57,5 +57,8 @@ int kbr_replica_restart(struct kbr_partition *part, s32 leader_epoch, s64 start)
 void kbr_replica_plan_cut(struct kbr_partition *part, s32 leader_epoch,
 			  const struct kbr_replica_diverging *diverging, s64 start);
 void kbr_replica_end_plan(struct kbr_partition *part);
+/** kbr_replica_adopt_producers() - load @fetched->producers, before its records are appended */
+int kbr_replica_adopt_producers(struct kbr_partition *part, s32 leader_epoch,
+				const struct kbr_fetched_part *fetched);
 
 #endif /* _KBR_BROKER_REPLICA_FOLLOW_H */

@@ -320,7 +320,7 @@ static bool kbr_link_is_timely(const struct kbr_link *link, const struct kbr_lin
 static int kbr_link_apply(struct kbr_link *link, struct kbr_link_part *lp,
 			  const struct kbr_fetched_part *fetched, s64 end)
 {
-	int err;
+	int err = 0;
 
 	if (fetched->code)
 		return kbr_replica_restart(lp->part, lp->epoch, fetched->start);
@@ -328,7 +328,9 @@ static int kbr_link_apply(struct kbr_link *link, struct kbr_link_part *lp,
 		return kbr_link_truncate(lp, fetched, end);
 	if (fetched->cleaned >= 0)
 		kbr_replica_note_cleaned(lp->part, lp->epoch, fetched->cleaned);
-	err = kbr_link_append(link, lp, fetched, end);
+	if (unlikely(fetched->producers.len))
+		err = kbr_replica_adopt_producers(lp->part, lp->epoch, fetched);
+	err = err ?: kbr_link_append(link, lp, fetched, end);
 	/* With -ESTALE the role has changed, and the code that changed it notifies the fetcher. */
 	return err == -ESTALE ? 0 : err;
 }

@@ -59,6 +59,7 @@ struct kbr_server;
  * @told: @now of the previous response
  * @cleaned_now: follower: offset up to which all replicas are compacted, as the current response reports; or -1
  * @cleaned_told: @cleaned_now of the previous response
+ * @producers_at: follower: the last offset for which it was sent the earlier producers, or 0
  * @slack: follower: how many committed records it may lack while the partition waits for a "turn", that is, for being
  *	among the few lagging partitions that may catch up at a time
  * @turn_end: follower: end offset of the partition's turn, until the follower has synced it; else 0
@@ -103,6 +104,7 @@ struct kbr_fetch_part {
 	struct kbr_partition_bounds told;
 	s64 cleaned_now;
 	s64 cleaned_told;
+	s64 producers_at;
 	s64 slack;
 	s64 turn_end;
 	s64 sent_ms;

@@ -561,6 +561,8 @@ int kbr_log_set_epoch(struct kbr_log *log, s32 epoch);
 void kbr_log_stop_leading(struct kbr_log *log);
 /** kbr_log_producers() - encode the log's idempotent producers; see kbr_producer_encode() */
 int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len);
+/** kbr_log_adopt_producers() - load the snapshot @buf, unless @log has records or producers */
+int kbr_log_adopt_producers(struct kbr_log *log, const void *buf, size_t len);
 /** kbr_log_last_epoch() - the last leader epoch that the log knows, -1 none */
 s32 kbr_log_last_epoch(struct kbr_log *log);
 /**

@@ -120,6 +120,8 @@ void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg
 void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u32 pos);
 /** kbr_log_write_snapshot_locked() - producer snapshot at the end of the log, if there is none; not synced */
 int kbr_log_write_snapshot_locked(struct kbr_log *log);
+/** kbr_log_put_snapshot_locked() - store @buf as the producer snapshot at the log end */
+int kbr_log_put_snapshot_locked(struct kbr_log *log, const void *buf, size_t len, bool sync);
 /** kbr_log_note_snapshot_locked() - a producer snapshot was written at the end of the log */
 void kbr_log_note_snapshot_locked(struct kbr_log *log);
 /**

@@ -5,7 +5,11 @@
  * Suppose that a producer has sent the sequences 0, 1 and 2, and the broker restarts before it
  * responds. The snapshot has only batch 2, so the retry of 0 would be out of order, which is fatal
  * to clients. Batches that were in flight together lie close together. So such a retry searches the
- * log backwards from batch 2, and a start reads nothing more than before.
+ * log backwards from batch 2, and a start does not have to read the log.
+ *
+ * A new replica copies only what is on its leader's disk. It would not know a producer whose
+ * batches were all deleted or moved to remote storage, and would append a retry again. So it adopts
+ * those producers from its leader.
  */
 #include <linux/minmax.h>
 #include <linux/sched.h>
@@ -97,4 +101,25 @@ int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *re
 	if (ret)
 		hit->last_offset = kbr_batch_last_offset(&search.batch);
 	return 1;
+}
+
+int kbr_log_adopt_producers(struct kbr_log *log, const void *buf, size_t len)
+{
+	int err;
+
+	mutex_lock(&log->lock);
+	err = READ_ONCE(log->stopped);
+	if (err || log->start != log->end || kbr_producer_table_count(log->producers))
+		goto out;
+	/* The records that follow cannot restore this snapshot, so make it durable first. */
+	err = kbr_log_put_snapshot_locked(log, buf, len, true);
+	if (err)
+		goto out;
+	err = kbr_log_load_producers_locked(log, true);
+	/* The repair loads the producers again. */
+	if (err)
+		WRITE_ONCE(log->stopped, -EIO);
+out:
+	mutex_unlock(&log->lock);
+	return err;
 }

@@ -458,12 +458,31 @@ void kbr_log_note_snapshot_locked(struct kbr_log *log)
 	log->snapshot_behind = 0;
 }
 
+int kbr_log_put_snapshot_locked(struct kbr_log *log, const void *buf, size_t len, bool sync)
+{
+	char *path = kbr_segment_path(log, log->end, KBR_SUFFIX_SNAPSHOT);
+	struct kbr_file *file;
+	int err;
+
+	lockdep_assert_held(&log->lock);
+	err = path ? kbr_file_open(log->env->dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC, &file)
+		   : -ENOMEM;
+	kfree(path);
+	if (err)
+		return err;
+	err = kbr_file_write(file, buf, len, 0);
+	if (!err && sync)
+		err = kbr_file_sync(file) ?: kbr_dir_sync(log->env->dir, log->name);
+	kbr_file_close(file);
+	if (!err)
+		kbr_log_note_snapshot_locked(log);
+	return err;
+}
+
 int kbr_log_write_snapshot_locked(struct kbr_log *log)
 {
-	struct kbr_file *file;
 	size_t len;
 	void *buf;
-	char *path;
 	int err;
 
 	lockdep_assert_held(&log->lock);
@@ -473,16 +492,7 @@ int kbr_log_write_snapshot_locked(struct kbr_log *log)
 	err = kbr_producer_encode(log->producers, &buf, &len);
 	if (err)
 		return err;
-	path = kbr_segment_path(log, log->end, KBR_SUFFIX_SNAPSHOT);
-	err = path ? kbr_file_open(log->env->dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC, &file)
-		   : -ENOMEM;
-	kfree(path);
-	if (!err) {
-		err = kbr_file_write(file, buf, len, 0);
-		kbr_file_close(file);
-	}
-	if (!err)
-		kbr_log_note_snapshot_locked(log);
+	err = kbr_log_put_snapshot_locked(log, buf, len, false);
 	kvfree(buf);
 	return err;
 }

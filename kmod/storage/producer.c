@@ -698,6 +698,23 @@ static u32 kbr_producer_crc(const void *buf, size_t len)
 	return kbr_crc32c(0, buf + KBR_SNAPSHOT_CRC_START, len - KBR_SNAPSHOT_CRC_START);
 }
 
+/* Complete the snapshot at @head, which has @count entries. Return its length. */
+static size_t kbr_producer_seal(struct kbr_snapshot_head *head, u32 count)
+{
+	size_t len = sizeof(*head) + count * sizeof(struct kbr_snapshot_entry);
+
+	head->version = cpu_to_be16(KBR_SNAPSHOT_VERSION);
+	head->count = cpu_to_be32(count);
+	head->crc = cpu_to_be32(kbr_producer_crc(head, len));
+	return len;
+}
+
+static bool kbr_producer_entry_is_txn(const struct kbr_snapshot_entry *e)
+{
+	return (s64)be64_to_cpu(e->txn_first_offset) >= 0 ||
+	       (s32)be32_to_cpu(e->coordinator_epoch) >= 0;
+}
+
 int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size_t *len)
 {
 	struct kbr_snapshot_head *head;
@@ -714,12 +731,22 @@ int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size
 		list_for_each_entry(prod, &table->idle, idle)
 			if (prod->known)
 				kbr_producer_encode_one(prod, &e[count++]);
-	*len = sizeof(*head) + count * sizeof(*e);
-	head->version = cpu_to_be16(KBR_SNAPSHOT_VERSION);
-	head->count = cpu_to_be32(count);
-	head->crc = cpu_to_be32(kbr_producer_crc(head, *len));
+	*len = kbr_producer_seal(head, count);
 	*buf = head;
 	return 0;
+}
+
+size_t kbr_producer_keep_before(void *buf, s64 offset)
+{
+	struct kbr_snapshot_head *head = buf;
+	struct kbr_snapshot_entry *e = (void *)(head + 1);
+	u32 count = 0, i;
+
+	for (i = 0; i < be32_to_cpu(head->count); i++)
+		if ((s64)be64_to_cpu(e[i].last_offset) < offset &&
+		    !kbr_producer_entry_is_txn(&e[i]))
+			e[count++] = e[i];
+	return count ? kbr_producer_seal(head, count) : 0;
 }
 
 bool kbr_producer_view(const void *buf, size_t len, u32 n, struct kbr_producer_view *view)
@@ -755,7 +782,7 @@ static int kbr_producer_decode_one(struct kbr_producer_table *table,
 	prod->known = true;
 	prod->epoch = be16_to_cpu(e->epoch);
 	prod->coordinator_epoch = be32_to_cpu(e->coordinator_epoch);
-	prod->transactional = txn_first >= 0 || prod->coordinator_epoch >= 0;
+	prod->transactional = kbr_producer_entry_is_txn(e);
 	prod->timestamp = be64_to_cpu(e->timestamp);
 	prod->changed = table->open->changes;
 	if (last_offset >= 0 && sequence >= 0) {

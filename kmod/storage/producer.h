@@ -142,6 +142,12 @@ bool kbr_producer_ends(const struct kbr_producer_table *table, const struct kbr_
  */
 int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size_t *len);
 /**
+ * kbr_producer_keep_before() - reduce a snapshot to the idempotent producers that end below @offset
+ *
+ * Transactional producers are left out. Return: the new length, or 0 if no producer remains.
+ */
+size_t kbr_producer_keep_before(void *buf, s64 offset);
+/**
  * struct kbr_producer_view - a producer in a snapshot
  * @id: producer id
  * @epoch: its epoch

@@ -54,6 +54,10 @@ static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_p
 		case KBR_TAG_FETCH_TIER:
 			kbr_fetched_get_tier(&field, part);
 			break;
+		case KBR_TAG_FETCH_PRODUCERS:
+			part->producers.at = (const char *)field.at;
+			part->producers.len = kbr_wire_reader_left(&field);
+			break;
 		}
 	}
 }

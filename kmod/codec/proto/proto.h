@@ -112,6 +112,8 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_REFRESH		10004
 /* For a follower of a tiered partition: local start, remote end, remote bytes, log start or -1 */
 #define KBR_TAG_FETCH_TIER		10005
+/* For a follower with an empty log: a snapshot of the producers whose batches all precede it */
+#define KBR_TAG_FETCH_PRODUCERS		10006
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

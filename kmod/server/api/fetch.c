@@ -28,6 +28,7 @@
 #include "server/admin.h"
 #include "server/fetch_session.h"
 #include "server/server.h"
+#include "storage/producer.h"
 
 /* First version that identifies topics by id; our own brokers fetch with an older version */
 #define KBR_FETCH_BY_ID		13
@@ -44,6 +45,9 @@
 
 /* A follower is late if records take this many ms to reach it: TCP's shortest timeout. */
 #define KBR_FETCH_LATE_MS	200
+
+/* Once a response has this many bytes of producer snapshots, further ones wait for the next. */
+#define KBR_FETCH_PRODUCERS_BYTES	(1U << 20)
 
 /* Special session epochs: open a new session, or fetch without one */
 #define KBR_SESSION_EPOCH_NEW	0
@@ -101,6 +105,9 @@ struct kbr_fetch_state {
  * @partitions_at: position in the reply of the last topic's partition count
  * @topic: name of the last topic
  * @aborted: aborted transactions of the current partition
+ * @producers: a producer snapshot for the current partition, or NULL
+ * @producers_len: its length; 0 if none is to be sent
+ * @producers_sum: bytes of all such snapshots
  * @left: bytes of records that still fit
  * @have: bytes counted towards the request's min_bytes
  * @remote: memory of the downloads that the response keeps in use
@@ -116,6 +123,9 @@ struct kbr_fetch_answer {
 	size_t partitions_at;
 	const char *topic;
 	struct kbr_aborted_list aborted;
+	void *producers;
+	size_t producers_len;
+	size_t producers_sum;
 	s64 left;
 	s64 have;
 	size_t remote;
@@ -429,7 +439,7 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	other = (ret == -EREMOTE || ret == -ESTALE) && kbr_replica_get(fp->part, &now, &role);
 	tiered = (ret >= 0 || ret == -ERANGE) && kbr_fetch_is_replica(req) &&
 		 READ_ONCE(fp->part->log.tier.active);
-	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered);
+	kbr_put_uvarint(w, fp->diverges + other + cleaned + tiered + !!answer->producers_len);
 	if (fp->diverges) {
 		kbr_put_tag(w, KBR_TAG_FETCH_DIVERGING_EPOCH, sizeof(s32) + sizeof(s64) + 1);
 		kbr_put_s32(w, fp->diverging_epoch);
@@ -449,6 +459,10 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 	}
 	if (unlikely(tiered))
 		kbr_fetch_answer_tier(w, &fp->part->log);
+	if (unlikely(answer->producers_len)) {
+		kbr_put_tag(w, KBR_TAG_FETCH_PRODUCERS, answer->producers_len);
+		kbr_put_raw(w, answer->producers, answer->producers_len);
+	}
 }
 
 /* Write the aborted transactions, or null unless the isolation level is read_committed. */
@@ -510,6 +524,31 @@ static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kb
 	       fp->nearest >= 0 || READ_ONCE(fp->topic->condemned);
 }
 
+/* Is @fp for a follower with an empty log, which has not got the producers before its start? */
+static bool kbr_fetch_lacks_producers(const struct kbr_request *req,
+				      const struct kbr_fetch_part *fp)
+{
+	return kbr_fetch_is_replica(req) && fp->last_epoch < 0 && fp->offset > 0 &&
+	       !fp->diverges && !fp->throttled &&
+	       (fp->producers_at != fp->offset || fp->told.hw < 0) &&
+	       kbr_cluster_level(fp->topic->broker) >= KBR_CLUSTER_PRODUCERS;
+}
+
+/* Put those producers into @answer. Return false if @fp must wait for the next response. */
+static bool kbr_fetch_find_producers(struct kbr_fetch_answer *answer, struct kbr_fetch_part *fp)
+{
+	size_t len;
+
+	if (answer->producers_sum > KBR_FETCH_PRODUCERS_BYTES ||
+	    kbr_partition_producers(fp->part, &answer->producers, &len))
+		return false;
+	answer->producers_len = kbr_producer_keep_before(answer->producers, fp->offset);
+	answer->producers_sum += answer->producers_len;
+	answer->now |= answer->producers_len > 0;
+	fp->producers_at = fp->offset;
+	return true;
+}
+
 static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer *answer,
 			       struct kbr_fetch_part *fp)
 {
@@ -528,6 +567,13 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	fp->cleaned_now = -1;
 	answer->aborted.count = 0;
 	ret = kbr_fetch_map(req, answer, fp, &slice);
+	if (ret >= 0 && unlikely(kbr_fetch_lacks_producers(req, fp)) &&
+	    !kbr_fetch_find_producers(answer, fp)) {
+		if (ret)
+			kbr_log_unmap(&slice);
+		ret = 0;
+		fp->throttled = true;
+	}
 	/* A tiny transaction marker can expose many records, so count the log's old bytes as new for the wake-up. */
 	if (state->committed && fp->now.stable < fp->now.hw)
 		fp->mark.size = 0;
@@ -579,7 +625,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->now = fp->told;
 		fp->cleaned_now = fp->cleaned_told;
 		return 0;
-	} else if (fp->diverges || fp->nearest >= 0 ||
+	} else if (fp->diverges || fp->nearest >= 0 || answer->producers_len ||
 		   (kbr_fetch_is_replica(req) &&
 		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start ||
 		     fp->now.mark > fp->told.mark))) {
@@ -617,6 +663,11 @@ static int kbr_fetch_answer(struct kbr_request *req, struct kbr_fetch_answer *an
 		if (state->err)
 			break;
 		err = kbr_fetch_partition(req, answer, fp);
+		if (unlikely(answer->producers)) {
+			kvfree(answer->producers);
+			answer->producers = NULL;
+			answer->producers_len = 0;
+		}
 		if (!err && kbr_request_is_futile(req))
 			err = -ECANCELED;
 		if (err)
