@@ -130,6 +130,15 @@ static int take_frame(int fd, bool *wants_input)
 	return status;
 }
 
+static int conclude(int status, int failed)
+{
+	if (status == LOST)
+		kb_fail(ECONNRESET, NULL, "the broker has stopped");
+	if (status == SILENT)
+		kb_fail(ETIMEDOUT, NULL, "the broker is still starting, or does not answer");
+	return status < 0 ? failed : status;
+}
+
 /* Returns the command's status, or @failed (reported). */
 static int converse(int fd, const struct ks_frame *request, int timeout_ms, int failed)
 {
@@ -159,11 +168,7 @@ static int converse(int fd, const struct ks_frame *request, int timeout_ms, int 
 		}
 	}
 	restore_terminal();
-	if (status == LOST)
-		kb_fail(ECONNRESET, NULL, "the broker has stopped");
-	if (status == SILENT)
-		kb_fail(ETIMEDOUT, NULL, "the broker is still starting, or does not answer");
-	return status < 0 ? failed : status;
+	return conclude(status, failed);
 }
 
 /* The options before another object's command are those of "exec". */
@@ -260,32 +265,47 @@ int ks_client_run(struct ks_command *command)
 	return converse(fd, &request, -1, command->failed);
 }
 
-/* Returns the program's status and *@text with its output, or -1 (reported). */
-static int capture(const char *program, const char *path, char **text)
+int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text)
 {
-	struct ks_frame frame = { KS_EXEC };
-	int fd = connect_to_broker(), status = -1;
+	struct pollfd broker = { connect_to_broker(), POLLIN };
+	struct ks_frame frame;
+	int status = GOES_ON;
 	char *longer;
 
 	*text = kb_strdup("");
-	if (fd < 0)
+	if (broker.fd < 0)
 		return -1;
-	ks_word(&frame, "/");
-	ks_word(&frame, "%s", program);
-	ks_word(&frame, "%s", path);
-	ks_send(fd, frame.kind, frame.body, frame.len);
-	free(frame.body);
-	while (status < 0 && ks_receive(fd, &frame)) {
-		if (frame.kind == KS_EXIT)
-			status = (uint8_t)frame.body[0];
-		longer = kb_asprintf("%s%s", *text, frame.kind == KS_OUTPUT ? frame.body : "");
-		free(frame.body);
-		free(*text);
-		*text = longer;
+	ks_send(broker.fd, request->kind, request->body, request->len);
+	while (status == GOES_ON) {
+		if (!poll(&broker, 1, timeout_ms)) {
+			status = SILENT;
+		} else if (!ks_receive(broker.fd, &frame)) {
+			status = LOST;
+		} else {
+			if (frame.kind == KS_EXIT)
+				status = (uint8_t)frame.body[0];
+			longer = kb_asprintf("%s%s", *text,
+					     frame.kind == KS_OUTPUT ? frame.body : "");
+			free(frame.body);
+			free(*text);
+			*text = longer;
+		}
 	}
-	close(fd);
-	if (status < 0)
-		kb_fail(ECONNRESET, NULL, "the broker has stopped");
+	close(broker.fd);
+	return conclude(status, -1);
+}
+
+/* Returns the program's status and *@text with its output, or -1 (reported). */
+static int capture(const char *program, const char *path, char **text)
+{
+	struct ks_frame request = { KS_EXEC };
+	int status;
+
+	ks_word(&request, "/");
+	ks_word(&request, "%s", program);
+	ks_word(&request, "%s", path);
+	status = ks_client_collect(&request, -1, text);
+	free(request.body);
 	return status;
 }
 

@@ -31,6 +31,13 @@ int ks_client_run(struct ks_command *command);
 char *ks_client_read(const char *path);
 /** ks_client_finds() - return 1 if @path exists inside, 0 if not, or -1 (reported) */
 int ks_client_finds(const char *path);
+/**
+ * ks_client_collect() - send @request, and set *@text to its output, which the caller frees
+ * @timeout_ms: the time for each part of the answer; -1 is no limit
+ *
+ * Return: the exit status, or -1 (reported).
+ */
+int ks_client_collect(const struct ks_frame *request, int timeout_ms, char **text);
 /** ks_ask() - send @request, print the answer, and return its exit status; -1 is no time limit */
 int ks_ask(const struct ks_frame *request, int timeout_ms);
 

@@ -133,6 +133,7 @@ static void stop_daemon(int node)
 
 void brokers_stop(void)
 {
+	readiness_end();
 	failover_lock();
 	if (setting("cluster-host"))
 		hosts_hand_over();

@@ -153,6 +153,10 @@ void brokers_advertise(char **addresses);
 void brokers_rotate_logs(void);
 void brokers_restart_daemons(void);
 
+/* readiness.c */
+void readiness_end(void);
+void readiness_print(bool detailed);
+
 /* web.c */
 int web_start(void);
 void web_wait(int started);

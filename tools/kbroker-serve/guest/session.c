@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The process that serves one "kbroker serve exec", "status", "advertise" or "node". */
+/* The process that serves one "kbroker serve exec", "status", "ready", "advertise" or "node". */
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -81,6 +81,8 @@ static void answer(const struct ks_frame *request, bool terminal)
 		brokers_advertise(ks_words(request));
 	} else if (request->kind == KS_NODE_ACTION) {
 		failover_obey(ks_words(request));
+	} else if (request->kind == KS_READINESS) {
+		readiness_print(*request->body);
 	} else if (request->kind == KS_STATUS || request->kind == KS_CHECK) {
 		failover_check();
 		brokers_check();

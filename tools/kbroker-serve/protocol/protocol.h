@@ -51,6 +51,9 @@
 /* Process 1 begins by writing this to the console. */
 #define KS_BOOTED		"kbroker-serve: the guest has booted"
 
+/* The exit status of KS_READINESS once the stop has begun */
+#define KS_IS_STOPPING		3
+
 enum ks_machine_kind { KS_USER_MODE, KS_KVM, KS_EMULATED };
 
 enum ks_kind {
@@ -76,6 +79,7 @@ enum ks_kind {
 	KS_EXEC = 'x',		/* the directory, then the command */
 	KS_STATUS = 's',	/* the name of the setting to print */
 	KS_CHECK = 'c',		/* like KS_STATUS, and the brokers are probed */
+	KS_READINESS = 'r',	/* "detailed" or ""; the output is an array of reports */
 	KS_ADVERTISE = 'a',	/* an address for each node */
 	KS_NODE_ACTION = 'n',	/* the arguments of "node" */
 	KS_VARIABLES = 'v',	/* NAME=VALUE... */

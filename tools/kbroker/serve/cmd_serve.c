@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker serve": its commands and their options. */
+#include "broker/ready.h"
 #include "clients/listener.h"
 #include "kbroker.h"
 #include "program.h"
@@ -63,6 +64,7 @@ static const struct kb_opt status_opts[] = {
 	{ 0 }
 };
 
+static const struct kb_opt ready_opts[] = { KB_OPTS_READY, OPT_DATA, OPT_PORT, { 0 } };
 static const struct kb_opt which_opts[] = { OPT_DATA, OPT_PORT, { 0 } };
 
 static const struct kb_opt token_opts[] = {
@@ -77,6 +79,8 @@ const struct kb_cmd kb_cmds_serve[] = {
 	  kb_serve_exec_opts, kb_serve_exec, true },
 	{ "status", NULL, "print the running broker's addresses; fail if it does not respond",
 	  status_opts, kb_serve_status },
+	{ "ready", NULL, "check or wait until all nodes serve and their replicas are in sync",
+	  ready_opts, kb_serve_ready },
 	{ "advertise", "ADDRESS...", "change the advertised HOST:PORT, one per node",
 	  which_opts, kb_serve_advertise },
 	{ "node", "ACTION N", "stop, crash, cut off or start node N, or 'leader TOPIC/PARTITION'",

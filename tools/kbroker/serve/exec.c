@@ -22,6 +22,11 @@ int kb_serve_status(int argc, char **argv)
 	return kb_serve_run(argc, argv);
 }
 
+int kb_serve_ready(int argc, char **argv)
+{
+	return kb_serve_run(argc, argv);
+}
+
 int kb_serve_advertise(int argc, char **argv)
 {
 	return kb_serve_run(argc, argv);

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* "kbroker serve ready": collects the reports of "kbroker broker ready" from all nodes. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "guest.h"
+
+/* A stop hands the controller's role over before the broker learns of it. */
+#define STOPPING "/run/stopping"
+
+void readiness_end(void)
+{
+	write_text(STOPPING, "");
+}
+
+/* Prints a JSON array. */
+void readiness_print(bool detailed)
+{
+	char *report;
+
+	for (int node = 1; node <= nodes; node++) {
+		network_enter(node);
+		run_captured(AT(node, "broker", "ready", "--json", detailed ? NULL : "--quiet"),
+			     &report);
+		printf("%c%s", node == 1 ? '[' : ',', report);
+		free(report);
+	}
+	puts("]");
+	if (!access(STOPPING, F_OK))
+		exit(KS_IS_STOPPING);
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* "kbroker serve ready": the host's side of guest/readiness.c. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "boot_files.h"
+#include "broker/ready.h"
+#include "cli/first_error.h"
+#include "client.h"
+#include "process.h"
+#include "serve/program.h"
+
+/* The time for an answer. A broker that is starting gives none until its ports are open. */
+#define ANSWER_MS	5000
+#define QEMU_ANSWER_MS	60000
+
+static int answer_ms = ANSWER_MS;
+
+static json_t *without_nodes(const char *readiness, const char *message)
+{
+	json_t *report = kb_ready_report(readiness, message);
+
+	json_object_set_new(report, "nodes", json_array());
+	return report;
+}
+
+/* The report on the whole is that of the first node that is not ready. It takes @nodes over. */
+static json_t *sum_up(json_t *nodes)
+{
+	json_t *report = NULL, *node;
+	size_t i;
+
+	json_array_foreach(nodes, i, node) {
+		/* A node of --nodes that is down cannot tell its id. */
+		if (json_array_size(nodes) > 1)
+			json_object_set_new(node, "node", json_integer(i + 1));
+		if (!report && !kb_ready_is(node))
+			report = kb_ready_report(json_string_value(json_object_get(node, "readiness")),
+						 json_string_value(json_object_get(node, "message")));
+	}
+	report = report ?: kb_ready_report("ready", NULL);
+	json_object_set_new(report, "nodes", nodes);
+	return report;
+}
+
+static json_t *explain_silence(int err)
+{
+	if (err == ETIMEDOUT)
+		return without_nodes("starting", "it is still starting, or does not answer");
+	if (err == ENOENT || err == ECONNREFUSED || err == ECONNRESET)
+		return without_nodes("stopped", kb_first_error());
+	kb_fail(err, NULL, "%s", kb_first_error());
+	return NULL;
+}
+
+static json_t *ask_guest(bool detailed, int left_ms)
+{
+	struct ks_frame request = { KS_READINESS };
+	json_t *nodes;
+	char *text;
+	int status;
+
+	ks_word(&request, "%s", detailed ? "detailed" : "");
+	kb_errors_mute(true);
+	status = ks_client_collect(&request, MAX(left_ms, answer_ms), &text);
+	kb_errors_mute(false);
+	nodes = json_loads(text, 0, NULL);
+	free(request.body);
+	free(text);
+	if (!status && json_array_size(nodes))
+		return sum_up(nodes);
+	json_decref(nodes);
+	if (status < 0)
+		return explain_silence(kb_first_errno());
+	if (status == KS_IS_STOPPING || status > 128)
+		return without_nodes("stopping", "it is stopping");
+	kb_fail(EOPNOTSUPP, "if it runs an older version, restart it",
+		"the running broker cannot report its readiness");
+	return NULL;
+}
+
+int kb_serve_ready(int argc, char **argv)
+{
+	struct ks_boot_files files;
+	int64_t port;
+
+	if (kb_opt_s64("port", 1, UINT16_MAX, &port))
+		return KB_USAGE;
+	ks_fill_standard_descriptors();
+	if (ks_boot_files_open(&files) && files.arch)
+		answer_ms = QEMU_ANSWER_MS;
+	return kb_ready_run(ask_guest);
+}
