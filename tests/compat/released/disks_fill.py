@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""disks_fill.py OUT: fill a kbroker-serve with one node and one with three, kill each, and pack its
-directory into OUT, with a text of what is in it. Run by tests/compat/released/make-disks.
+"""disks_fill.py OUT: fill a kbroker-serve with one node, one with three, and a cluster of three
+launchers. Kill each, and pack its directory into OUT, with a text of what is in it. Run by
+tests/compat/released/make-disks.
 
 kbroker-serve has the host's clock, so nothing on these disks may expire.
 """
@@ -12,8 +13,9 @@ from content import FAR_FUTURE_MS, level, queues
 from fill import CONFIGS, Filler, agreed, must, pack
 from hold_lib import options
 import journal
-from serve_lib import WORK, Broker, run
-from served import DISK, Machine
+from serve_hosts import new_token
+from serve_lib import WORK, Broker, directory, run, write
+from served import DISK, Launchers, Machine, disks, offload
 from tap import equal
 
 LASTING = *CONFIGS, f"log.cleaner.delete.retention.ms={FAR_FUTURE_MS}"
@@ -24,10 +26,11 @@ class HostFiller(Filler):
 
     def __init__(self, machine):
         super().__init__(machine.ask, "/dev/kbroker", machine.leader, machine.nodes)
-        self.sh = machine.sh
+        self.guests = machine.guests
 
     def save(self, path, text):
-        self.sh(f"cat >{shlex.quote(path)}", given=text)
+        for guest in self.guests:
+            guest.sh(f"cat >{shlex.quote(path)}", given=text)
 
     def write(self, topic, text, acks=-1, partition=0):
         self.produce(topic, text.splitlines(), f"--partition={partition}", f"--acks={acks}")
@@ -64,22 +67,46 @@ def files_with(data, values):
     return {os.path.basename(path) for path in paths}
 
 
-def fill(out, count):
-    name = f"serve-{count}"
-    machine = Machine(name, "--nodes", count, *options(*LASTING))
-    filler = HostFiller(machine)
-    filler.fill(*(["--all-brokers"] if count > 1 else []))
+def fill(name, machine, *extra):
+    """@extra: further lines of its text"""
+    filler, is_cluster = HostFiller(machine), len(machine.nodes) > 1
+    filler.fill(*(["--all-brokers"] if is_cluster else []))
     # The power cut must not take the records of the topic with flush.policy=async.
-    machine.sh("sync")
+    for guest in machine.guests:
+        guest.sh("sync")
     values = journal.fill(filler, [node.run for node in machine.nodes])
-    wanted = agreed(machine.nodes) + filler.extra
-    if count > 1:
+    wanted = agreed(machine.nodes) + filler.extra + list(extra)
+    if is_cluster:
         wanted.append(f"level {level(machine.nodes[0])}")
-    machine.crash()
-    (machine.data / "kernel.log").unlink()
-    pack(out, name, machine.data, wanted, WORK)
-    equal(f"{name}: the last records are only in a journal",
-          files_with(name, values) - journal.FILES, set())
+    for guest in machine.guests:
+        guest.crash()
+        (guest.data / "kernel.log").unlink()
+    pack(sys.argv[1], name, machine.data, wanted, WORK)
+    for data in disks(name):
+        equal(f"{name}: the last records are only in a journal",
+              files_with(data, values) - journal.FILES, set())
 
 
-run(lambda: fill(sys.argv[1], 1), lambda: fill(sys.argv[1], 3))
+def one_node():
+    env = {"KBROKER_SERVE_ENV": "1", "KAFKA_NUM_PARTITIONS": "7"}
+    fill("serve-1", Machine("serve-1", *options(*LASTING), env=env), "variable num.partitions")
+
+
+def three_nodes():
+    fill("serve-3", Machine("serve-3", "--nodes", 3, *options(*LASTING)))
+
+
+def three_launchers():
+    name = "serve-launchers"
+    directory(name)
+    directory(f"{name}/store")
+    write(f"{name}/token", new_token())
+    cluster = Launchers(name, *options(*LASTING))
+    # After a long time without power, retention by time waits in case the clock is wrong.
+    cluster.ask("topic", "create", "tiered", "--partitions", "1", *options(
+        "remote.storage.enable=true", "local.retention.ms=1", "local.retention.bytes=0"))
+    offload(cluster, [f"only in the store {number}" for number in range(10)])
+    fill(name, cluster)
+
+
+run(one_node, three_nodes, three_launchers)
