@@ -210,6 +210,7 @@ int kb_table_print(struct kb_table *tab);
 void kb_table_free(struct kb_table *tab);
 void kb_field(const char *name, const char *fmt, ...) kb_printf(2, 3);
 void kb_section(const char *fmt, ...) kb_printf(1, 2);
+FILE *kb_prose(void);
 void kb_print_word(const char *word);
 char *kb_disarm(char *text);
 const char *kb_color(const char *code);

@@ -178,7 +178,7 @@ def main():
         wait_for(lambda: not is_open(8443, ADDRESS))
         typed("kbroker broker restart")
         equal("logins go on without Keycloak, after a restart", login(last), "accepted")
-        say(comes_true(lambda: "cannot get the keys" in typed("kbroker broker status")),
+        say(comes_true(lambda: "cannot get the keys" in typed("kbroker broker status 2>&1")),
             "the status shows the outage")
 
 

@@ -285,6 +285,20 @@ void kb_section(const char *fmt, ...)
 }
 
 /**
+ * kb_prose() - the stream for sentences that accompany a table
+ *
+ * A terminal shows them with the table. Scripts parse a pipe, so they go to standard error then.
+ */
+FILE *kb_prose(void)
+{
+	if (kb.out_tty)
+		return stdout;
+	/* Keep the order if both streams go to one file. */
+	fflush(stdout);
+	return stderr;
+}
+
+/**
  * kb_color() - @code if standard output is in colour, else ""
  * @code: KB_BOLD and the like
  */

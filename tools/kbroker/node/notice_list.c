@@ -42,17 +42,18 @@ static size_t count_alike(const struct kb_notices *all, const struct kb_notice *
 	return count;
 }
 
-/* Move the findings of which @from has at least @lead more than @other. */
+/* Move the findings of which @from has more than @other. The controller's list wins a tie. */
 static void move_leading(struct kb_notices *to, struct kb_notices *from,
-			 const struct kb_notices *other, size_t lead)
+			 const struct kb_notices *other, bool is_controllers)
 {
 	size_t i;
 
 	for (i = 0; i < from->count; i++) {
 		struct kb_notice *notice = &from->list[i];
 
-		if (count_alike(from, notice) < count_alike(other, notice) + lead)
+		if (count_alike(from, notice) < count_alike(other, notice) + !is_controllers)
 			continue;
+		notice->of_controller = is_controllers || count_alike(other, notice);
 		kb_notices_put(to, notice);
 		notice->text = NULL;
 		notice->command = NULL;
@@ -63,8 +64,8 @@ void kb_notices_merge(struct kb_notices *own, struct kb_notices *controller)
 {
 	struct kb_notices all = { 0 };
 
-	move_leading(&all, controller, own, 0);
-	move_leading(&all, own, controller, 1);
+	move_leading(&all, controller, own, true);
+	move_leading(&all, own, controller, false);
 	kb_notices_free(controller);
 	kb_notices_free(own);
 	*own = all;
@@ -106,7 +107,7 @@ const char *kb_notice_level_name(const struct kb_notice *notice)
 	return notice->level == KB_NOTICE_WARNING ? "warning" : "error";
 }
 
-static void print_notice(FILE *out, const struct kb_notice *notice)
+static void print_notice(FILE *out, FILE *remedy, const struct kb_notice *notice)
 {
 	char *command = kb_disarm(kb_strdup(notice->command));
 	char *text = kb_disarm(kb_strdup(notice->text));
@@ -114,20 +115,36 @@ static void print_notice(FILE *out, const struct kb_notice *notice)
 	fprintf(out, "\n%s: %s\n",
 		notice->level == KB_NOTICE_PROBLEM ? "problem" : kb_notice_level_name(notice),
 		text);
+	if (remedy != out)
+		fflush(out);
 	if (notice->on_node)
-		fprintf(out, "  on node %" PRId32 ": %s\n", notice->node, command);
+		fprintf(remedy, "  on node %" PRId32 ": %s\n", notice->node, command);
 	else if (!notice->no_remedy)
-		fprintf(out, "  %s\n", command);
+		fprintf(remedy, "  %s\n", command);
 	free(command);
 	free(text);
 }
 
-void kb_notices_print(FILE *out, const struct kb_notices *all)
+void kb_notices_print(const struct kb_notices *all,
+		      enum kb_piped (*piped)(const struct kb_notice *notice, const void *arg),
+		      const void *arg)
+{
+	size_t i;
+
+	for (i = 0; i < all->count; i++) {
+		enum kb_piped part = piped(&all->list[i], arg);
+
+		print_notice(part >= KB_PIPED_TEXT ? stdout : kb_prose(),
+			     part == KB_PIPED_ALL ? stdout : kb_prose(), &all->list[i]);
+	}
+}
+
+void kb_notices_print_errors(const struct kb_notices *all)
 {
 	size_t i;
 
 	for (i = 0; i < all->count; i++)
-		print_notice(out, &all->list[i]);
+		print_notice(stderr, stderr, &all->list[i]);
 }
 
 static void optional_json(struct kb_json *js, const char *key, const char *text)

@@ -28,6 +28,7 @@ enum kb_notice_level {
  * @node: the node that it concerns, or -1
  * @on_node: @command has to run on @node
  * @no_remedy: @command only shows the status
+ * @of_controller: the controller has found it, too
  * @probe: the probe that has found it, or NULL
  * @error: that probe's error, or NULL
  * @config: the config whose limit was reached, or NULL
@@ -40,6 +41,7 @@ struct kb_notice {
 	int32_t node;
 	bool on_node;
 	bool no_remedy;
+	bool of_controller;
 	const char *probe;
 	const char *error;
 	const char *config;
@@ -69,8 +71,19 @@ bool kb_notice_is_of_certificate(const struct kb_notice *notice);
 /** kb_notice_level_name() - "error", also for a problem, or "warning" */
 const char *kb_notice_level_name(const struct kb_notice *notice);
 
-/** kb_notices_print() - print the list for a status command */
-void kb_notices_print(FILE *out, const struct kb_notices *all);
+/* The part of a finding that a command's piped output has. Scripts rely on it: it must not grow. */
+enum kb_piped {
+	KB_PIPED_NOTHING,
+	KB_PIPED_TEXT,
+	KB_PIPED_ALL,
+};
+
+/** kb_notices_print() - print the list for a status command; all but @piped goes to kb_prose() */
+void kb_notices_print(const struct kb_notices *all,
+		      enum kb_piped (*piped)(const struct kb_notice *notice, const void *arg),
+		      const void *arg);
+/** kb_notices_print_errors() - print the list on standard error */
+void kb_notices_print_errors(const struct kb_notices *all);
 /** kb_notices_json() - write the list as the array "attention" */
 void kb_notices_json(struct kb_json *js, const struct kb_notices *all);
 

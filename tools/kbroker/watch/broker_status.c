@@ -81,6 +81,16 @@ static void table_row(void *tab, const char *probe, const char *target, const st
 	kb_table_cell(tab, "%s", *try->why ? try->why : "-");
 }
 
+static bool is_own_certificate(const struct kb_watch *watch, const struct kb_notice *notice)
+{
+	return kb_notice_is_of_certificate(notice) && notice->node == watch->now.broker.id;
+}
+
+static enum kb_piped piped(const struct kb_notice *notice, const void *arg)
+{
+	return is_own_certificate(arg, notice) ? KB_PIPED_TEXT : KB_PIPED_NOTHING;
+}
+
 static int print_text(const struct kb_watch *watch)
 {
 	static const char *const heads[] = { "PROBE", "TARGET", "RESULT", ">MS", "REASON" };
@@ -90,7 +100,7 @@ static int print_text(const struct kb_watch *watch)
 	print_rows(watch, table_row, tab);
 	ret = kb_table_print(tab);
 	if (ret == KB_OK)
-		kb_notices_print(stdout, &watch->notices);
+		kb_notices_print(&watch->notices, piped, watch);
 	return ret ?: kb_out_check();
 }
 
@@ -113,7 +123,7 @@ static void json_certificates(struct kb_json *js, const struct kb_watch *watch)
 	for (i = 0; i < watch->notices.count; i++) {
 		const struct kb_notice *notice = &watch->notices.list[i];
 
-		if (!kb_notice_is_of_certificate(notice) || notice->node != watch->now.broker.id)
+		if (!is_own_certificate(watch, notice))
 			continue;
 		kb_json_object(js, NULL);
 		kb_json_string(js, "kind", notice->kind);

@@ -433,7 +433,7 @@ static void show_own_findings(void)
 	if (!watch.now.cluster.member)
 		kb_notices_free(&watch.notices);
 	if (!kb.json) {
-		kb_notices_print(stderr, &watch.notices);
+		kb_notices_print_errors(&watch.notices);
 	} else if (watch.notices.count) {
 		kb_json_init(&js, stderr, false);
 		kb_json_object(&js, NULL);
@@ -442,6 +442,13 @@ static void show_own_findings(void)
 		kb_json_finish(&js);
 	}
 	kb_watch_free(&watch);
+}
+
+static enum kb_piped piped(const struct kb_notice *notice, const void *arg)
+{
+	(void)arg;
+	return notice->of_controller || kb_notice_is(notice, KB_KIND_INTERNAL_TOPIC) ?
+	       KB_PIPED_ALL : KB_PIPED_NOTHING;
 }
 
 /* --check */
@@ -523,7 +530,7 @@ int kb_cluster_status(int argc, char **argv)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		if (health.known)
 			kb_health_print(&health);
-		kb_notices_print(stdout, &watch.notices);
+		kb_notices_print(&watch.notices, piped, NULL);
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
 	}
