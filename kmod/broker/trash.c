@@ -32,18 +32,20 @@
 #define KBR_KEPT_DIGITS		16
 /* This empty file marks a directory as a complete copy made by kbr_trash_copy(). */
 #define KBR_KEPT_DIVERGED	"diverged"
-/* This one marks a small copy of the intact records that a start has cut off. */
+/* This one marks a copy that has intact records. */
 #define KBR_KEPT_PINNED		"pinned"
 /* Length of the part of a directory name that follows "<topic>-<n>" */
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* The trash keeps 1/100 of the file system free for other programs. */
 #define KBR_TRASH_FREE_PART	100
-/* Records that a start sets aside may take the disk's last space, and keep it, up to this size. */
+/* Records that a start sets aside may take the disk's last space, up to this size. */
 #define KBR_TRASH_TORN_MAX	(64U << 20)
 /* Up to this size they may also take a part of the broker's reserve. */
 #define KBR_TRASH_RESERVE_MAX	(256U << 10)
 /* Limit of trash entries: one for each partition that a broker may have */
 #define KBR_TRASH_COUNT_MAX	KBR_BROKER_PARTITIONS_MAX
+/* This many files share one flush of the disk in kbr_trash_sync_ids(). */
+#define KBR_TRASH_SYNC_MAX	64
 
 /* ---- names ---- */
 
@@ -53,6 +55,8 @@ void kbr_kept_dir(const struct kbr_kept *kept, u32 index, char name[KBR_KEPT_NAM
 	int len = scnprintf(tail, sizeof(tail), "-%u" KBR_KEPT_MARK "%016llx" KBR_KEPT_SUFFIX,
 			    index, kept->key);
 
+	if (kept->stray[0])
+		len = scnprintf(tail, sizeof(tail), "-%u%s", index, kept->stray);
 	/* A long topic name is truncated. The key keeps the directory name unique. */
 	snprintf(name, KBR_KEPT_NAME_SIZE, "%.*s%s", KBR_KEPT_NAME_SIZE - 1 - len, kept->name,
 		 tail);
@@ -72,28 +76,41 @@ static bool kbr_kept_get_key(const char *text, u64 *key)
 	return true;
 }
 
-/* Parse a directory name into the key, partition and name of @kept, which must be zeroed. */
+/* Return the part of @name that follows "<topic>-<n>", and store its key or itself in @kept. */
+static const char *kbr_kept_get_end(const char *name, struct kbr_kept *kept)
+{
+	size_t len = strlen(name), end = len - strlen(KBR_KEPT_SUFFIX);
+	const char *tail;
+
+	if (len <= strlen(KBR_KEPT_SUFFIX) || len >= KBR_KEPT_NAME_SIZE ||
+	    strcmp(name + end, KBR_KEPT_SUFFIX))
+		return NULL;
+	tail = len > KBR_KEPT_TAIL ? name + len - KBR_KEPT_TAIL : "";
+	if (str_has_prefix(tail, KBR_KEPT_MARK) &&
+	    kbr_kept_get_key(tail + strlen(KBR_KEPT_MARK), &kept->key))
+		return tail;
+	while (end && name[end - 1] != '-')
+		end--;
+	tail = name + end + strcspn(name + end, ".-");
+	return strscpy(kept->stray, tail, sizeof(kept->stray)) < 0 ? NULL : tail;
+}
+
+/* Parse a directory name into @kept, which must be zeroed. */
 static bool kbr_kept_get_dir(const char *name, struct kbr_kept *kept)
 {
-	size_t len = strlen(name);
-	const char *tail, *dash;
+	const char *tail = kbr_kept_get_end(name, kept), *dash;
 	char number[12] = "";
 	u32 partition;
 
-	if (len <= KBR_KEPT_TAIL || len >= KBR_KEPT_NAME_SIZE)
+	if (!tail || tail == name)
 		return false;
-	tail = name + len - KBR_KEPT_TAIL;
-	if (strncmp(tail, KBR_KEPT_MARK, strlen(KBR_KEPT_MARK)) ||
-	    !kbr_kept_get_key(tail + strlen(KBR_KEPT_MARK), &kept->key) ||
-	    strcmp(tail + strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS, KBR_KEPT_SUFFIX))
-		return false;
-	for (dash = tail; dash > name && *dash != '-'; dash--)
+	for (dash = tail - 1; dash > name && *dash != '-'; dash--)
 		;
 	if (dash == name || tail - dash - 1 >= sizeof(number))
 		return false;
 	memcpy(number, dash + 1, tail - dash - 1);
-	if (!isdigit(number[0]) || kstrtou32(number, 10, &partition) ||
-	    partition >= KBR_TOPIC_PARTITIONS_MAX)
+	if (!isdigit(number[0]) || (number[0] == '0' && number[1]) ||
+	    kstrtou32(number, 10, &partition) || partition >= KBR_TOPIC_PARTITIONS_MAX)
 		return false;
 	kept->partition = partition;
 	memcpy(kept->name, name, dash - name);
@@ -229,9 +246,32 @@ struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, con
 	return found;
 }
 
+struct kbr_kept *kbr_trash_pull_dir(struct kbr_broker *broker, const char *name,
+				    const char *directory)
+{
+	struct kbr_trash *trash = &broker->trash;
+	struct kbr_kept *kept, *found = NULL;
+	char own[KBR_KEPT_NAME_SIZE];
+	struct rb_node *node;
+
+	mutex_lock(&trash->lock);
+	for (node = rb_first(&trash->kept); node && !found; node = rb_next(node)) {
+		kept = rb_entry(node, struct kbr_kept, node);
+		if (kept->partition < 0 || strcmp(kept->name, name))
+			continue;
+		kbr_kept_dir(kept, kept->partition, own);
+		if (!strcmp(own, directory))
+			found = kept;
+	}
+	if (found)
+		kbr_trash_take_out_locked(trash, found);
+	mutex_unlock(&trash->lock);
+	return found;
+}
+
 /* ---- remove ---- */
 
-void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
+int kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 {
 	u32 i = max(kept->partition, 0), end = kept->partition < 0 ? kept->partitions : i + 1;
 	char name[KBR_KEPT_NAME_SIZE];
@@ -252,6 +292,7 @@ void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept)
 		pr_warn_ratelimited("%s: %s: failed to remove the files of the deleted topic or replica (%d); the next start tries again\n",
 				    broker->name, kept->name, err ?: e);
 	kfree(kept);
+	return err ?: e;
 }
 
 void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic)
@@ -334,6 +375,8 @@ s64 kbr_kept_until_ms(const struct kbr_broker *broker, const struct kbr_kept *ke
 {
 	s64 keep_ms = READ_ONCE(broker->config.deleted_retention_ms), until;
 
+	if (kept->pinned)
+		return S64_MAX;
 	keep_ms = keep_ms < 0 ? kept->max_ms : min(keep_ms, kept->max_ms);
 	return check_add_overflow(kbr_kept_since_ms(kept), keep_ms, &until) ? S64_MAX : until;
 }
@@ -348,6 +391,8 @@ static struct kbr_kept *kbr_trash_pull_due(struct kbr_broker *broker, s64 now_ms
 	mutex_lock(&trash->lock);
 	for (node = rb_first(&trash->kept); node && !due; node = rb_next(node)) {
 		kept = rb_entry(node, struct kbr_kept, node);
+		if (kept->pinned)
+			continue;
 		if (trash->count > KBR_TRASH_COUNT_MAX || now_ms >= kbr_kept_until_ms(broker, kept))
 			due = kept;
 	}
@@ -515,6 +560,25 @@ static bool kbr_trash_wants(const struct kbr_partition *part, bool open, bool to
 	return kbr_log_end(&part->log) > 0 || (topic && part->replicas);
 }
 
+void kbr_trash_sync_ids(struct kbr_topic *topic)
+{
+	char path[KBR_PARTITION_NAME_SIZE + sizeof(KBR_LOG_METADATA_FILE)];
+	unsigned int i, count = 0, partitions = kbr_topic_partitions(topic);
+	struct kbr_file *files[KBR_TRASH_SYNC_MAX];
+	struct kbr_dir *dir = topic->broker->dir;
+	int errs[KBR_TRASH_SYNC_MAX];
+
+	for (i = 0; i < partitions; i++) {
+		snprintf(path, sizeof(path), "%s-%u/" KBR_LOG_METADATA_FILE, topic->name, i);
+		count += !kbr_file_open(dir, path, 0, &files[count]);
+		if (count < ARRAY_SIZE(files) && i < partitions - 1)
+			continue;
+		kbr_file_sync_many(dir, files, errs, count);
+		while (count)
+			kbr_file_close(files[--count]);
+	}
+}
+
 struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
 {
 	struct kbr_broker *broker = topic->broker;
@@ -625,7 +689,8 @@ static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, const char 
 /* Copy about @bytes to the trash: @rest, or else the log from offset @from on. 1 copied, 0 not kept, or -errno. */
 static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, struct kbr_log_rest *rest)
 {
-	bool pinned = rest && rest->bytes && bytes <= KBR_TRASH_TORN_MAX;
+	bool urgent = rest && rest->bytes && bytes <= KBR_TRASH_TORN_MAX;
+	bool pinned = !rest || rest->bytes;
 	struct kbr_broker *broker = part->topic->broker;
 	char name[KBR_KEPT_NAME_SIZE], tmp[KBR_KEPT_NAME_SIZE];
 	struct kbr_kept *kept;
@@ -634,7 +699,7 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 
 	if (!READ_ONCE(broker->config.deleted_retention_ms) || !kbr_trash_max_ms(part->topic))
 		return 0;
-	if (!pinned && !kbr_dir_stat_space(broker->dir, &total, &avail) &&
+	if (!urgent && !kbr_dir_stat_space(broker->dir, &total, &avail) &&
 	    avail < bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
 		return -ENOSPC;
 	kept = kbr_kept_alloc(part->topic, part->index);
@@ -779,6 +844,9 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	if (!kept || !kbr_kept_get_dir(name, kept))
 		goto free;
 	mutex_lock(&broker->trash.lock);
+	/* A stray directory's name has no time. */
+	if (kept->stray[0])
+		kept->key = broker->trash.turn++ % U16_MAX + 1;
 	topic = kbr_trash_topic_locked(&broker->trash, kept->key);
 	if (topic)
 		topic->logs++;
@@ -792,9 +860,11 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;
 	kept->diverged = !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_DIVERGED, KBR_FILE_RDONLY);
-	kept->pinned = !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_PINNED, KBR_FILE_RDONLY);
+	/* Repairs and older versions do not mark their copies as pinned. */
+	kept->pinned = kept->stray[0] || (kept->diverged && kbr_log_dir_bytes(broker->dir, name)) ||
+		       !kbr_kept_open_mark(broker->dir, name, KBR_KEPT_PINNED, KBR_FILE_RDONLY);
 	kbr_log_read_topic_id(broker->dir, name, kept->id);
-	live = kbr_topic_lookup(broker, kept->name);
+	live = kept->pinned ? NULL : kbr_topic_lookup(broker, kept->name);
 	if (live)
 		kept->max_ms = kbr_trash_max_ms(live);
 	kbr_topic_put(live);

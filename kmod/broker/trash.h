@@ -6,6 +6,10 @@
  * a partition. For a whole topic, the file "deleted-<key>" has the other data that undelete needs. Records that a
  * follower or log recovery truncates although they may have been committed are kept like a deleted replica. The files
  * are removed when they expire, and earlier, oldest first, when the disk is full.
+ *
+ * Entries that may be the last copy of acknowledged records are pinned: only a request removes
+ * them. These are the truncated records, and the stray directories "<topic>-<n>[.*]-stray", which
+ * keep their names so that a repair can give them back to their topics.
  */
 #ifndef _KBR_BROKER_TRASH_H
 #define _KBR_BROKER_TRASH_H
@@ -55,11 +59,12 @@ struct kbr_trash {
  * @bytes: size of their segments
  * @measured: @bytes is known
  * @diverged: the entry is not a whole replica, but records that the leader lacked or that followed damage
- * @pinned: a full disk does not remove the entry
+ * @pinned: the entry does not expire, and a full disk does not remove it
  * @marked: coordinators keep its transactions' markers; otherwise undelete aborts the open transactions
  * @max_ms: upper limit of the time to keep it, regardless of the broker's config
  * @id: UUID of the topic; zero: not known
  * @name: of the topic
+ * @stray: the end of a stray directory's name, after "<topic>-<n>"; empty for other entries
  */
 struct kbr_kept {
 	struct rb_node node;
@@ -75,6 +80,7 @@ struct kbr_kept {
 	s64 max_ms;
 	u8 id[16];
 	char name[KBR_TOPIC_NAME_MAX + 1];
+	char stray[40];
 };
 
 static inline s64 kbr_kept_since_ms(const struct kbr_kept *kept)
@@ -82,7 +88,7 @@ static inline s64 kbr_kept_since_ms(const struct kbr_kept *kept)
 	return kept->key >> 16;
 }
 
-/** kbr_kept_until_ms() - return when @kept expires; S64_MAX if only a full disk removes it */
+/** kbr_kept_until_ms() - return when @kept expires; S64_MAX if it never does */
 s64 kbr_kept_until_ms(const struct kbr_broker *broker, const struct kbr_kept *kept);
 /** kbr_kept_dir() - the name of the directory with the log of partition @index */
 void kbr_kept_dir(const struct kbr_kept *kept, u32 index, char name[KBR_KEPT_NAME_SIZE]);
@@ -95,6 +101,13 @@ void kbr_trash_stop(struct kbr_broker *broker);
 /** kbr_trash_tidy() - schedule the removal of the entries that have expired at @now_ms; any context */
 void kbr_trash_tidy(struct kbr_broker *broker, s64 now_ms);
 
+/**
+ * kbr_trash_sync_ids() - make the topic id in each log of @topic durable, before @topic is deleted
+ *
+ * A new log's id is not synced. If a crash interrupts the deletion, only the id proves that a log
+ * belonged to the deleted topic. After an error, such a log becomes a stray directory.
+ */
+void kbr_trash_sync_ids(struct kbr_topic *topic);
 /**
  * kbr_trash_begin() - store the data that undelete needs, before @topic is deleted
  * @marked: see &struct kbr_kept
@@ -162,10 +175,13 @@ bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bo
  */
 struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, const u8 *id,
 				bool replicas);
+/** kbr_trash_pull_dir() - take out the single replica of topic @name in @directory, or NULL */
+struct kbr_kept *kbr_trash_pull_dir(struct kbr_broker *broker, const char *name,
+				    const char *directory);
 /** kbr_trash_purge_journal() - after the files of @topic were removed, have the journal erased */
 void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic);
-/** kbr_trash_remove() - remove the files of @kept, which is in no trash, and free it */
-void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept);
+/** kbr_trash_remove() - remove the files of @kept, which is in no trash, and free it; 0 or -errno */
+int kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept);
 
 /* For the broker's start, which rebuilds the trash from the directory */
 
@@ -174,7 +190,7 @@ bool kbr_trash_is_record(const char *name);
 /** kbr_trash_found_record() - add the deleted topic that the file @name describes */
 void kbr_trash_found_record(struct kbr_broker *broker, const char *name);
 bool kbr_trash_is_log(const char *name);
-/** kbr_trash_found_log() - add the log directory @name; call it after all kbr_trash_found_record() calls */
+/** kbr_trash_found_log() - add the log directory @name; at a start, after all records */
 void kbr_trash_found_log(struct kbr_broker *broker, const char *name);
 /**
  * kbr_trash_adopt() - move an orphaned partition directory to the trash entry of the deleted topic @id

@@ -21,6 +21,7 @@
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "broker/topic.h"
+#include "broker/trash.h"
 #include "codec/record.h"
 #include "control/config_set.h"
 #include "metadata/metadata.h"
@@ -519,6 +520,8 @@ static int kbr_metadata_recreate(struct kbr_broker *broker)
 {
 	int err = kbr_dir_rename(broker->dir, KBR_METADATA_DIR, KBR_METADATA_REMAINS);
 
+	if (!err)
+		kbr_trash_found_log(broker, KBR_METADATA_REMAINS);
 	/* If the name is taken, an earlier attempt has saved the remains. */
 	if (err && err != -ENOENT && err != -ENOTEMPTY && err != -EEXIST)
 		return err;

@@ -266,10 +266,11 @@ static const struct nla_policy kbroker_deleted_get_nl_policy[KBROKER_A_DELETED_B
 	[KBROKER_A_DELETED_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_deleted_del_nl_policy[KBROKER_A_DELETED_ID + 1] = {
+static const struct nla_policy kbroker_deleted_del_nl_policy[KBROKER_A_DELETED_DIRECTORY + 1] = {
 	[KBROKER_A_DELETED_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_DELETED_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 	[KBROKER_A_DELETED_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
+	[KBROKER_A_DELETED_DIRECTORY] = { .type = NLA_NUL_STRING, .len = 255, },
 };
 
 static const struct nla_policy kbroker_latency_get_nl_policy[KBROKER_A_LATENCY_TOPIC + 1] = {
@@ -734,7 +735,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 		.cmd = KBROKER_CMD_DELETED_DEL,
 		.doit = kbroker_nl_deleted_del_doit,
 		.policy = kbroker_deleted_del_nl_policy,
-		.maxattr = KBROKER_A_DELETED_ID,
+		.maxattr = KBROKER_A_DELETED_DIRECTORY,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

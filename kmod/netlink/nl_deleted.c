@@ -21,8 +21,10 @@ static int kbr_nl_deleted_fill(struct sk_buff *skb, void *obj)
 	const struct kbr_nl_deleted *deleted = obj;
 	const struct kbr_kept *kept = &deleted->kept;
 	s64 until_ms = kbr_kept_until_ms(deleted->broker, kept);
+	char directory[KBR_KEPT_NAME_SIZE];
 	int err;
 
+	kbr_kept_dir(kept, kept->partition, directory);
 	if (nla_put_string(skb, KBROKER_A_DELETED_BROKER, deleted->broker->name) ||
 	    nla_put_string(skb, KBROKER_A_DELETED_NAME, kept->name) ||
 	    (memchr_inv(kept->id, 0, sizeof(kept->id)) &&
@@ -34,6 +36,9 @@ static int kbr_nl_deleted_fill(struct sk_buff *skb, void *obj)
 	if (err ||
 	    (kept->measured && kbr_nl_put_u64(skb, KBROKER_A_DELETED_BYTES, kept->bytes)) ||
 	    (kept->diverged && nla_put_flag(skb, KBROKER_A_DELETED_DIVERGED)) ||
+	    (kept->stray[0] && nla_put_flag(skb, KBROKER_A_DELETED_STRAY)) ||
+	    (kept->pinned && nla_put_flag(skb, KBROKER_A_DELETED_PINNED)) ||
+	    (kept->partition >= 0 && nla_put_string(skb, KBROKER_A_DELETED_DIRECTORY, directory)) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_DELETED_DELETED_MS, kbr_kept_since_ms(kept)) ||
 	    (until_ms < S64_MAX && kbr_nl_put_u64(skb, KBROKER_A_DELETED_UNTIL_MS, until_ms)))
 		return -EMSGSIZE;
@@ -103,6 +108,8 @@ int kbroker_nl_topic_undel_doit(struct sk_buff *skb, struct genl_info *info)
 /** kbroker_nl_deleted_del_doit() - remove the files of deleted topics and replicas */
 int kbroker_nl_deleted_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
+	const struct nlattr *directory = info->attrs[KBROKER_A_DELETED_DIRECTORY];
+	struct kbr_broker *broker = kbr_nl_broker(info);
 	struct kbr_nl_answer answer;
 	const char *name;
 	const u8 *id;
@@ -112,7 +119,11 @@ int kbroker_nl_deleted_del_doit(struct sk_buff *skb, struct genl_info *info)
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_DELETED_NAME, name);
 	if (err)
 		return err;
-	err = kbr_topic_purge(kbr_nl_broker(info), name, id, &answer.op_id, &answer.why);
+	if (directory)
+		err = kbr_topic_discard(broker, name, nla_data(directory), &answer.op_id,
+					&answer.why);
+	else
+		err = kbr_topic_purge(broker, name, id, &answer.op_id, &answer.why);
 	return kbr_nl_answer_end(&answer, info, err, info->attrs[KBROKER_A_DELETED_NAME], 0,
 				 KBROKER_A_DELETED_OP_ID);
 }

@@ -2,7 +2,7 @@
 /*
  * Handles partition directories that belong to no topic. The trash keeps the directories of deleted topics
  * (broker/trash.c). A directory left by a crash during a deletion or creation also moves to the trash, or is removed.
- * Any other directory is renamed.
+ * Any other directory is renamed, and the trash lists it until the operator removes it.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -33,7 +33,7 @@ struct kbr_stray {
  * @broker: the broker
  * @why: the reason for a refusal, or NULL
  * @records: files that describe deleted topics
- * @kept: directories of deleted topics and deleted replicas
+ * @kept: directories of deleted topics and deleted replicas, and stray ones of earlier starts
  * @found: directories of partitions without a topic
  */
 struct kbr_stray_scan {
@@ -114,8 +114,8 @@ static bool kbr_stray_adopt(struct kbr_broker *broker, const struct kbr_stray *s
 }
 
 /*
- * Is @stray left over from a deleted topic? It is if such a topic has its name, and partition.metadata has that topic's
- * id or was already removed.
+ * Is @stray left over from a deleted topic? Only its id proves that. A directory without one may
+ * belong to a later topic of the same name, whose creation the metadata log has lost.
  */
 static bool kbr_stray_is_deleted(struct kbr_broker *broker, const struct kbr_stray *stray)
 {
@@ -123,16 +123,13 @@ static bool kbr_stray_is_deleted(struct kbr_broker *broker, const struct kbr_str
 	struct kbr_deleted *deleted;
 	u32 partition;
 	u8 id[16];
-	int err;
 
-	if (list_empty(&broker->start->deleted) || !kbr_stray_split(stray->name, topic, &partition))
-		return false;
-	err = kbr_log_read_topic_id(broker->dir, stray->name, id);
-	if (err && err != -ENOENT)
+	if (!kbr_stray_split(stray->name, topic, &partition) ||
+	    kbr_log_read_topic_id(broker->dir, stray->name, id))
 		return false;
 	list_for_each_entry(deleted, &broker->start->deleted, node)
 		if (!strcmp(deleted->name, topic))
-			return err || !memcmp(deleted->id, id, sizeof(id));
+			return !memcmp(deleted->id, id, sizeof(id));
 	return false;
 }
 
@@ -194,12 +191,13 @@ static void kbr_stray_set_aside(struct kbr_broker *broker, const struct kbr_stra
 			snprintf(to, sizeof(to), "%s-stray", stray->name);
 		err = kbr_dir_rename(broker->dir, stray->name, to);
 	}
-	if (err)
+	if (err) {
 		pr_warn("%s: %s belongs to no topic and cannot be renamed (%d)\n", broker->name,
 			stray->name, err);
-	else
-		pr_warn("%s: %s belongs to no topic; renamed to %s\n", broker->name, stray->name,
-			to);
+		return;
+	}
+	pr_warn("%s: %s belongs to no topic; renamed to %s\n", broker->name, stray->name, to);
+	kbr_trash_found_log(broker, to);
 }
 
 /* Only rename the directory, as kbr_log_delete() does, so that a crash cannot leave it half deleted. */

@@ -875,6 +875,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	topic = kbr_topic_find(broker, todo->name, todo->decided ? todo->id : NULL, &task->op->why);
 	if (!topic)
 		return -ENOENT;
+	kbr_trash_sync_ids(topic);
 	kept = todo->now ? NULL : kbr_trash_begin(topic, kbr_txns_keep_markers(broker));
 	keeps = kept;
 	err = kbr_metadata_del_topic(broker, topic->name, topic->id);

@@ -22,6 +22,7 @@
  * @task: the operation
  * @name: name of the deleted topic
  * @as: the name of the restored topic
+ * @directory: the replica that is to be discarded
  * @has_id: the deleted topic must have @id
  * @id: UUID
  */
@@ -29,6 +30,7 @@ struct kbr_undelete_task {
 	struct kbr_task task;
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	char as[KBR_TOPIC_NAME_MAX + 1];
+	char directory[KBR_KEPT_NAME_SIZE];
 	bool has_id;
 	u8 id[16];
 };
@@ -169,6 +171,16 @@ static int kbr_purge_run(struct kbr_task *task)
 	return some ? 0 : kbr_undelete_refuse_none(todo->name, &task->op->why);
 }
 
+static int kbr_discard_run(struct kbr_task *task)
+{
+	struct kbr_undelete_task *todo = kbr_undelete_task_of(task);
+	struct kbr_kept *kept = kbr_trash_pull_dir(task->broker, todo->name, todo->directory);
+
+	if (!kept)
+		return kbr_refuse(&task->op->why, -ENOENT, 0, "the broker keeps no such directory");
+	return kbr_trash_remove(task->broker, kept);
+}
+
 /* Ask the controller to undelete the topic, or, if @as is NULL, to have all brokers remove its files. */
 static int kbr_undelete_ask(struct kbr_broker *broker, const char *name, const u8 *id,
 			    const char *as, u32 *op_id, struct kbr_refusal *why)
@@ -208,7 +220,8 @@ static bool kbr_undelete_find_id(struct kbr_broker *broker, const char *name, u8
 }
 
 static int kbr_undelete_queue(struct kbr_broker *broker, const char *name, const u8 *id,
-			      const char *as, u32 *op_id, struct kbr_refusal *why)
+			      const char *as, const char *directory, u32 *op_id,
+			      struct kbr_refusal *why)
 {
 	struct kbr_undelete_task *todo = kzalloc(sizeof(*todo), GFP_KERNEL);
 	int err;
@@ -220,9 +233,9 @@ static int kbr_undelete_queue(struct kbr_broker *broker, const char *name, const
 	if (id)
 		memcpy(todo->id, id, sizeof(todo->id));
 	todo->task.free = kbr_undelete_task_free;
-	todo->task.run = as ? kbr_undelete_run : kbr_purge_run;
-	if (as)
-		strscpy(todo->as, as, sizeof(todo->as));
+	todo->task.run = as ? kbr_undelete_run : directory ? kbr_discard_run : kbr_purge_run;
+	strscpy(todo->as, as ?: "", sizeof(todo->as));
+	strscpy(todo->directory, directory ?: "", sizeof(todo->directory));
 	err = kbr_broker_queue(broker, &todo->task, as ? KBR_OP_TOPIC_UNDELETE : KBR_OP_TOPIC_PURGE,
 			       as ?: name, op_id, why);
 	if (err)
@@ -251,7 +264,7 @@ int kbr_topic_undelete(struct kbr_broker *broker, const char *name, const u8 *id
 		return kbr_refuse(why, -EEXIST, 0, "topic %.80s already exists", as ?: name);
 	}
 	if (!member)
-		return kbr_undelete_queue(broker, name, id, as ?: name, op_id, why);
+		return kbr_undelete_queue(broker, name, id, as ?: name, NULL, op_id, why);
 	/* With the id, the request can be repeated if its answer is lost. */
 	if (!id && kbr_undelete_find_id(broker, name, last))
 		id = last;
@@ -269,5 +282,11 @@ int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u
 		return kbr_undelete_refuse_none(name, why);
 	if (ask)
 		return kbr_undelete_ask(broker, name, NULL, NULL, op_id, why);
-	return kbr_undelete_queue(broker, name, id, NULL, op_id, why);
+	return kbr_undelete_queue(broker, name, id, NULL, NULL, op_id, why);
+}
+
+int kbr_topic_discard(struct kbr_broker *broker, const char *name, const char *directory,
+		      u32 *op_id, struct kbr_refusal *why)
+{
+	return kbr_undelete_queue(broker, name, NULL, NULL, directory, op_id, why);
 }

@@ -28,6 +28,12 @@ int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u
 		    struct kbr_refusal *why);
 
 /**
+ * kbr_topic_discard() - remove one kept replica of @name from this broker, as an operation
+ * @directory: its name, as from kbr_kept_dir()
+ */
+int kbr_topic_discard(struct kbr_broker *broker, const char *name, const char *directory,
+		      u32 *op_id, struct kbr_refusal *why);
+/**
  * kbr_undelete_told() - carry out the controller's decision to undelete @found, from within an operation
  * @partitions: the partition count before the deletion
  */

@@ -498,6 +498,7 @@ struct kbr_log_rest {
  * Context: the log is being opened. The work is linear in the size of @rest.
  */
 int kbr_log_copy_rest(struct kbr_log *log, struct kbr_log_rest *rest, const char *to, const u8 topic_id[16]);
+#define KBR_LOG_METADATA_FILE	"partition.metadata"
 /** kbr_log_read_topic_id() - the topic of directory @name, whose log is not open; -ENOENT, -EBADMSG, ... */
 int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16]);
 /** kbr_log_dir_bytes() - size of the segments in directory @name, whose log is not open */

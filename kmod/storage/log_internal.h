@@ -15,7 +15,6 @@
 struct kbr_replacement;
 
 #define KBR_LOG_EPOCH_FILE	"leader-epoch-checkpoint"
-#define KBR_LOG_METADATA_FILE	"partition.metadata"
 #define KBR_LOG_METADATA_ID	"topic_id: "
 
 /** kbr_log_list_locked() - the published segments; NULL while opening */

@@ -157,7 +157,8 @@ static void kbr_loss_expect_kept(struct kbr_loss_test *lt, s64 from)
 		return;
 	KUNIT_EXPECT_EQ(test, memcmp(kept->id, kbr_loss_topic_id, sizeof(kept->id)), 0);
 	KUNIT_EXPECT_TRUE(test, kept->diverged);
-	KUNIT_EXPECT_FALSE(test, kept->pinned);
+	KUNIT_EXPECT_TRUE(test, kept->pinned);
+	KUNIT_EXPECT_EQ(test, kbr_kept_until_ms(lt->broker, kept), S64_MAX);
 	kbr_kept_dir(kept, 0, name);
 	snprintf(name + strlen(name), 32, "/%020lld.log", from);
 	KUNIT_ASSERT_EQ(test, kbr_file_open(lt->tb->dir, name, KBR_FILE_RDONLY, &file), 0);

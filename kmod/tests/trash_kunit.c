@@ -288,6 +288,100 @@ static void kbr_trash_test_full(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+static bool kbr_trash_test_has_log(struct kbr_test_broker *tb, const char *name)
+{
+	return kbr_log_dir_bytes(tb->dir, name);
+}
+
+/* The power fails during the deletion of a topic whose ids nothing else has synced. */
+static void kbr_trash_test_young(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_kept kept;
+	int now, i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	for (now = 0; now < 2; now++) {
+		KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 70, NULL, NULL), 0);
+		for (i = 0; i < 70; i++)
+			KUNIT_EXPECT_EQ(test, kbr_trash_test_produce(tb, "t", i, "x"), 0);
+		kbr_ram_fail(tb->dir, KBR_RAM_RENAME, 0, 0, -EIO, "t-");
+		if (now)
+			kbr_trash_test_delete_now(tb, "t");
+		else
+			kbr_test_delete(tb, "t");
+		kbr_test_crash(tb, 0);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		KUNIT_EXPECT_FALSE(test, kbr_trash_test_has_log(tb, "t-69-stray"));
+		KUNIT_ASSERT_EQ(test, kbr_trash_test_count(tb, &kept), !now);
+		if (now)
+			break;
+		KUNIT_ASSERT_EQ(test, kbr_trash_test_undelete(tb, "t", NULL, "back"), 0);
+		for (i = 0; i < 70; i++)
+			kbr_trash_test_expect(tb, "back", i, 0, "x");
+	}
+	kbr_test_exit(tb);
+}
+
+/* Return the number of entries that remain after a year, and on a full disk. */
+static unsigned int kbr_trash_test_survivors(struct kbr_test_broker *tb)
+{
+	struct kbr_broker *broker = kbr_test_get(tb);
+	s64 now_ms = kbr_clock_now_ms() + 365LL * 24 * 3600 * 1000;
+	struct kbr_kept kept;
+
+	kbr_clock_set_fake(&now_ms);
+	kbr_trash_tidy(broker, now_ms);
+	flush_work(&broker->trash.work);
+	kbr_clock_set_fake(NULL);
+	while (kbr_trash_make_room(broker, READ_ONCE(broker->env.room)))
+		;
+	kbr_broker_put(broker);
+	return kbr_trash_test_count(tb, &kept);
+}
+
+/* Stray directories are listed and never expire, even if a deleted topic had their name. */
+static void kbr_trash_test_strays(struct kunit *test)
+{
+	static const char * const names[] = {
+		"t-0", "t-1", "old-3-stray", "old-3.1-stray", "a.b-c-12-stray",
+		"__cluster_metadata-0.0123456789abcdef-stray",
+		/* The broker gives no directory such a name. */
+		"-stray", "x-stray", "-1-stray", "x-01-stray", "x-1y-stray", "x--stray",
+	};
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	char path[KBR_KEPT_NAME_SIZE];
+	struct kbr_file *file;
+	struct kbr_kept kept;
+	unsigned int i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 2, NULL, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(tb, "t"), 0);
+	kbr_test_stop(tb);
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
+		KUNIT_ASSERT_EQ(test, kbr_dir_mkdir(tb->dir, names[i]), 0);
+		snprintf(path, sizeof(path), "%s/%020d.log", names[i], 0);
+		KUNIT_ASSERT_EQ(test, kbr_file_open(tb->dir, path, KBR_FILE_CREATE, &file), 0);
+		KUNIT_EXPECT_EQ(test, kbr_file_write(file, "records", 7, 0), 0);
+		kbr_file_close(file);
+	}
+	KUNIT_ASSERT_EQ(test, kbr_file_open(tb->dir, "t-1/partition.metadata", KBR_FILE_CREATE,
+					    &file), 0);
+	kbr_file_close(file);
+	for (i = 0; i < 2; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		KUNIT_EXPECT_EQ(test, kbr_trash_test_survivors(tb), 6);
+		KUNIT_EXPECT_TRUE(test, kbr_trash_test_has_log(tb, "t-0-stray"));
+		kbr_test_stop(tb);
+	}
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_purge(tb, "old"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 4);
+	KUNIT_EXPECT_FALSE(test, kbr_trash_test_has_log(tb, "old-3.1-stray"));
+	kbr_test_exit(tb);
+}
+
 /* No more is removed than is needed, although the room is not there yet, or several writers lack it. */
 static void kbr_trash_test_enough(struct kunit *test)
 {
@@ -518,6 +612,38 @@ static void kbr_trash_test_rest(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* A copy of intact records never expires, also without its mark. One of a damaged batch does. */
+static void kbr_trash_test_rest_stays(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	char path[KBR_KEPT_NAME_SIZE];
+	struct kbr_kept kept;
+	struct kbr_dir *disk;
+	u32 size;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	kbr_rest_test_use(tb, disk);
+	kbr_rest_test_damage(tb, size, 5, 100, 1);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_survivors(tb), 1);
+	kbr_trash_test_count(tb, &kept);
+	kbr_test_stop(tb);
+	kbr_kept_dir(&kept, 0, path);
+	strlcat(path, "/pinned", sizeof(path));
+	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(tb->dir, path), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_survivors(tb), 1);
+	KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 34 * size);
+
+	kbr_rest_test_use(tb, disk);
+	kbr_rest_test_damage(tb, size, 39, 100, 1);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_survivors(tb), 0);
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
 /* The power fails at each step of such a start. The next one ends with a complete copy as the newest. */
 static void kbr_trash_test_rest_crashes(struct kunit *test)
 {
@@ -685,7 +811,10 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_full),
 	KUNIT_CASE(kbr_trash_test_enough),
 	KUNIT_CASE(kbr_trash_test_crashes),
+	KUNIT_CASE(kbr_trash_test_young),
+	KUNIT_CASE(kbr_trash_test_strays),
 	KUNIT_CASE(kbr_trash_test_rest),
+	KUNIT_CASE(kbr_trash_test_rest_stays),
 	KUNIT_CASE(kbr_trash_test_rest_crashes),
 	KUNIT_CASE(kbr_trash_test_rest_errors),
 	KUNIT_CASE(kbr_trash_test_rest_full),

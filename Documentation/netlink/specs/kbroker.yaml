@@ -3625,14 +3625,14 @@ attribute-sets:
         name: deleted-ms
         type: u64
         byte-order: big-endian
-        doc: Time of the deletion, in milliseconds since the epoch.
+        doc: Time of the deletion, in milliseconds since the epoch; 0 for a stray directory.
       -
         name: until-ms
         type: u64
         byte-order: big-endian
         doc: |
           Time at which the files are removed, unless the disk is full before;
-          absent if only a full disk ends it.
+          absent if they do not expire.
       -
         name: as
         type: string
@@ -3650,6 +3650,22 @@ attribute-sets:
         doc: |
           It is not a whole replica, but the end of one: records that may have been
           committed, and that the leader lacks or that a start found behind damage.
+      -
+        name: stray
+        type: flag
+        doc: A start found this directory without a topic, or it is a replaced metadata log.
+      -
+        name: pinned
+        type: flag
+        doc: |
+          The files may be the last copy of acknowledged records. They do not expire,
+          and a full disk does not remove them.
+      -
+        name: directory
+        type: string
+        doc: Name of a replica's directory within the broker's; absent for a topic.
+        checks:
+          max-len: 255
   -
     name: latency-bucket
     doc: How many took a time between two limits.
@@ -5130,18 +5146,20 @@ operations:
         request:
           attributes: [ broker ]
         reply:
-          attributes: [ broker, name, id, partitions, partition, bytes, deleted-ms, until-ms, diverged ]
+          attributes: [ broker, name, id, partitions, partition, bytes, deleted-ms, until-ms,
+                        diverged, stray, pinned, directory ]
     -
       name: deleted-del
       doc: |
         Remove the files of all topics and replicas that were deleted under a
         name. In a cluster, the broker asks the controller, and all brokers remove
         theirs. If the request has an id, it is the controller's decision.
+        With a directory, the request removes only that one, on this broker.
       attribute-set: deleted
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, name, id ]
+          attributes: [ broker, name, id, directory ]
         reply:
           attributes: [ name, op-id ]
     -

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """The module works with what "kbroker repair" leaves. tests/unit/tools/repair.py has more cases."""
+import json
 import os
 import shutil
 import subprocess
@@ -145,7 +146,11 @@ def main():
         part()
     kbroker("broker", "alter", "--config", "deleted.topic.retention.ms=1",
             "--config", "log.retention.check.interval.ms=100")
-    say(comes_true(lambda: not list(TOP.glob("*-stray"))), "what was set aside expires")
+    say(comes_true(lambda: not list(TOP.glob("__repair-*"))), "the damaged files expire")
+    kept = json.loads(kbroker("topic", "list", "--deleted", "--json"))
+    for name in {each["topic"] for each in kept if each.get("pinned")}:
+        kbroker("topic", "discard", name, "--yes")
+    say(comes_true(lambda: not list(TOP.glob("*-stray"))), "intact records can be discarded")
     stop()
 
 

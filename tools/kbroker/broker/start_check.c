@@ -165,7 +165,7 @@ void kb_start_warn_of_strays(const char *path)
 	while (dir && (ent = readdir(dir)))
 		if (!fnmatch("*-[0-9]*-stray", ent->d_name, 0) &&
 		    !strstr(ent->d_name, ".deleted-") && strncmp(ent->d_name, "__cluster_", 10))
-			kb_warn("%s has records of no known topic; see kbroker-repair(8)",
+			kb_warn("%s has records of no known topic; see 'kbroker topic list --deleted'",
 				ent->d_name);
 	if (dir)
 		closedir(dir);

@@ -132,6 +132,9 @@ const struct kb_attr_def kb_deleted_attrs[] = {
 	{ KBROKER_A_DELETED_DELETED_MS, KB_ATTR_U64, "deleted_ms" },
 	{ KBROKER_A_DELETED_UNTIL_MS, KB_ATTR_U64, "until_ms" },
 	{ KBROKER_A_DELETED_DIVERGED, KB_ATTR_FLAG, "diverged" },
+	{ KBROKER_A_DELETED_STRAY, KB_ATTR_FLAG, "stray" },
+	{ KBROKER_A_DELETED_PINNED, KB_ATTR_FLAG, "pinned" },
+	{ KBROKER_A_DELETED_DIRECTORY, KB_ATTR_TEXT, "directory" },
 	{ 0 }
 };
 

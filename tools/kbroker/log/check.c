@@ -591,6 +591,23 @@ static bool has_right_form(const struct kb_log *log, const char *text)
 	return !log->assigned || !strncmp(text, kb_topic_id_print(log->id, right), strlen(text));
 }
 
+/*
+ * A crash soon after a log's creation leaves a prefix of the file's text, perhaps followed by zeros.
+ * No start mends the file of a log that belongs to no topic, so it outlasts a clean stop.
+ */
+static bool is_torn(const struct check *c, const char *text)
+{
+	const struct kb_log *log = c->result->scan.log;
+	char right[KB_TOPIC_ID_SIZE];
+	size_t len = strlen(text);
+	bool unowned = !log->assigned && log->kind != KB_LOG_LIVE;
+
+	kb_topic_id_print(log->id, right);
+	if (len >= strlen(right) || (c->dir->clean && !unowned))
+		return false;
+	return !strncmp(text, right, log->has_id ? len : MIN(len, strlen("version: 0\ntopic_id: ")));
+}
+
 static void check_metadata(struct check *c)
 {
 	char *path = kb_asprintf("%s/partition.metadata", c->dir->path), *buf, *id;
@@ -599,8 +616,9 @@ static void check_metadata(struct check *c)
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
 	if (!buf) {
 		problem(c, errno != ENOENT, path, -1, "%s", strerror(errno));
-	} else if (!len && !c->dir->clean) {
-		problem(c, false, path, -1, "empty after an unclean stop; the broker writes it at its next start");
+	} else if (is_torn(c, buf)) {
+		problem(c, false, path, -1, "%s after an unclean stop; the broker writes it when it opens the log",
+			len ? "incomplete" : "empty");
 	} else {
 		id = strstr(buf, "topic_id:");
 		if (!strstr(buf, "version: 0") || !id)

@@ -17,6 +17,7 @@
 #include "kernel/keyless.h"
 #include "kernel/objects.h"
 #include "node/rights.h"
+#include "topics/kept.h"
 #include "topics/partitions.h"
 #include "topics/tiers.h"
 #include "topics/undelete_replica.h"
@@ -55,13 +56,13 @@ static const struct kb_opt undelete_opts[] = {
 	{ "as", 0, "NAME", "new name of the topic" },
 	{ "id", 0, "UUID", "the topic's id, if several of that name were deleted" },
 	{ "partition", 0, "N",
-	  "copy this node's leftover replica of a reassigned partition into the --as topic" },
+	  "copy this node's leftover or set-aside records of a partition into the --as topic" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };
 
 static const struct kb_opt list_opts[] = {
-	{ "deleted", 0, NULL, "list deleted data that is still on disk" },
+	{ "deleted", 0, NULL, "list deleted and set-aside data that is still on disk" },
 	{ 0 }
 };
 
@@ -463,39 +464,17 @@ static void topic_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]));
 }
 
-static void deleted_row(struct kb_table *tab, const struct kb_nl_msg *msg)
-{
-	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
-	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
-	const struct nlattr *until = msg->attrs[KBROKER_A_DELETED_UNTIL_MS];
-	char size[16], time[40], id[24];
-
-	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]));
-	if (partition)
-		kb_table_cell(tab, "%s %" PRIu32, msg->attrs[KBROKER_A_DELETED_DIVERGED] ? "end of" : "only",
-			      kb_attr_u32(partition));
-	else
-		kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_DELETED_PARTITIONS]));
-	kb_table_cell(tab, "%s", bytes ? kb_human_bytes(kb_attr_u64(bytes), size) : "?");
-	kb_table_cell(tab, "%s", kb_human_time(kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]), time));
-	kb_table_cell(tab, "%s", until ? kb_human_time(kb_attr_s64(until), time) : "-");
-	kb_table_cell(tab, "%s", kb_uuid_text(msg->attrs[KBROKER_A_DELETED_ID], id));
-}
-
 static int cmd_list(int argc, char **argv)
 {
 	static const char *const heads[] = { "TOPIC", ">PARTITIONS", ">REPLICAS", "STATE", "OWNER", "GROUP",
 		"MODE", ">OPEN" };
 	static const struct kb_list topics = { heads, ARRAY_SIZE(heads), topic_row, NULL, kb_topic_attrs,
 		.of_broker = true };
-	static const char *const deleted_heads[] = { "TOPIC", ">PARTITIONS", ">SIZE", "DELETED", "KEPT UNTIL", "ID" };
-	static const struct kb_list deleted = { deleted_heads, ARRAY_SIZE(deleted_heads), deleted_row, NULL,
-		kb_deleted_attrs, .of_broker = true };
 
 	(void)argc;
 	(void)argv;
 	if (kb_opt_has("deleted"))
-		return kb_list_command(KBROKER_CMD_DELETED_GET, &deleted, "deleted topics");
+		return kb_kept_list();
 	return kb_list_command(KBROKER_CMD_TOPIC_GET, &topics, "topics");
 }
 
@@ -733,6 +712,8 @@ const struct kb_cmd kb_cmds_topic[] = {
 	{ "delete", "TOPIC...", "delete topics and their records", delete_opts, cmd_delete },
 	{ "undelete", "TOPIC", "restore a deleted topic with its records",
 	  undelete_opts, cmd_undelete },
+	{ "discard", "TOPIC", "remove the records that this node has set aside; the topic stays",
+	  kb_discard_opts, kb_kept_discard },
 	{ "list", NULL, "list the topics", list_opts, cmd_list },
 	{ "describe", "TOPIC...", "show topics with their partitions", describe_opts, cmd_describe },
 	{ "alter", "TOPIC", "change a topic's configs, replication factor or permissions, or add partitions",

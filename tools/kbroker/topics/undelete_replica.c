@@ -33,6 +33,7 @@
  * @as: the new topic
  * @deleted_ms: when the replica was dropped; -1: the broker has none
  * @broker_dir: the broker's directory
+ * @directory: the name of the replica's directory; empty if the module is older than 0.7.0
  * @dir: the replica's
  * @txns: its transactions
  * @end: offset behind the last batch that is whole
@@ -52,6 +53,7 @@ struct rescue {
 	const char *as;
 	int64_t deleted_ms;
 	char broker_dir[PATH_MAX];
+	char directory[NAME_MAX + 1];
 	struct kb_logdir dir;
 	struct kb_txns txns;
 	int64_t end;
@@ -80,8 +82,11 @@ static void take_deleted(const struct kb_nl_msg *msg, void *arg)
 		return;
 	if (partition && kb_attr_u32(partition) == r->partition &&
 	    !strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), r->topic) &&
-	    (!r->id || (id && !nla_memcmp(id, r->id, KBROKER_UUID_SIZE))))
+	    (!r->id || (id && !nla_memcmp(id, r->id, KBROKER_UUID_SIZE)))) {
 		r->deleted_ms = kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]);
+		snprintf(r->directory, sizeof(r->directory), "%s",
+			 kb_attr_text(msg->attrs[KBROKER_A_DELETED_DIRECTORY]));
+	}
 }
 
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
@@ -102,7 +107,8 @@ static int open_dir(struct rescue *r)
 	char *path = NULL;
 
 	while (dir && !path && (entry = readdir(dir)))
-		if (!strncmp(entry->d_name, name, strlen(name)))
+		if (*r->directory ? !strcmp(entry->d_name, r->directory) :
+				    !strncmp(entry->d_name, name, strlen(name)))
 			path = kb_asprintf("%s/%s", r->broker_dir, entry->d_name);
 	if (dir)
 		closedir(dir);

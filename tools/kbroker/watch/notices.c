@@ -521,13 +521,20 @@ static void check_asides(struct kb_watch *watch)
 		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
 				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
 		    "Partition %s/%" PRIu32
-		    " may lack records that were acknowledged. This broker has set aside its copy for a time. Check whether the partition has them again before you produce any of them.",
+		    " may lack records that were acknowledged. "
+		    "This broker has set aside its copy until you run 'kbroker topic discard'. "
+		    "Check whether the partition has them again before you produce any of them.",
 		    aside->topic, aside->partition);
 		free(word);
 	}
 	if (now->asides_count > NAMED_MAX)
 		add(watch, "records_set_aside", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
 		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
+	if (now->strays)
+		add(watch, "stray_directories", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
+		    "%zu %s records of no known topic. %s", now->strays,
+		    now->strays == 1 ? "directory has" : "directories have",
+		    "They stay until 'kbroker repair' restores them or 'kbroker topic discard' removes them.");
 }
 
 static void check_redundancy(struct kb_watch *watch)

@@ -11,6 +11,7 @@
 #include "host/host_side.h"
 #include "kbroker.h"
 #include "kernel/objects.h"
+#include "log/offsets.h"
 #include "watch/snapshot.h"
 
 /* one more element at the end of an array that doubles */
@@ -120,6 +121,8 @@ static void take_aside(const struct kb_nl_msg *msg, void *arg)
 	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
 	struct kb_snap *snap = arg;
 
+	snap->strays += msg->attrs[KBROKER_A_DELETED_STRAY] &&
+			strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), KB_METADATA_TOPIC);
 	/* A copy without segments has only a damaged batch. */
 	if (!msg->attrs[KBROKER_A_DELETED_DIVERGED] || (bytes && !kb_attr_u64(bytes)))
 		return;

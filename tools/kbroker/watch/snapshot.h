@@ -373,6 +373,7 @@ struct kb_snap_cluster {
  * @peers_count: number of @peers
  * @asides: the records that replicas have set aside, oldest first
  * @asides_count: number of @asides
+ * @strays: number of stray directories of partitions
  * @listeners: listeners
  * @listeners_count: number of @listeners
  * @requests: other requests, by API
@@ -410,6 +411,7 @@ struct kb_snap {
 	size_t peers_count;
 	struct kb_snap_aside *asides;
 	size_t asides_count;
+	size_t strays;
 	struct kb_snap_listener *listeners;
 	size_t listeners_count;
 	struct kb_snap_request *requests;
