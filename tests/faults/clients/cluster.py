@@ -34,7 +34,7 @@ class Cluster:
         self.servers = ",".join(f"{node.name}:9092" for node in self.nodes)
         for node in self.nodes:
             # Otherwise the host would deliver a dead launcher's last responses after an outage.
-            sh("ip", "netns", "exec", node.link, "sh", "-c",
+            sh("nsenter", f"--net=/run/netns/{node.link}", "sh", "-c",
                "echo 1 >/proc/sys/net/ipv4/tcp_orphan_retries")
         start_all(self.nodes)
 
