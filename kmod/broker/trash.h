@@ -180,7 +180,7 @@ struct kbr_kept *kbr_trash_pull_dir(struct kbr_broker *broker, const char *name,
 				    const char *directory);
 /** kbr_trash_purge_journal() - after the files of @topic were removed, have the journal erased */
 void kbr_trash_purge_journal(struct kbr_broker *broker, const char *topic);
-/** kbr_trash_remove() - remove the files of @kept, which is in no trash, and free it; 0 or -errno */
+/** kbr_trash_remove() - remove the files of @kept, which is in no trash; free it; 0 or -errno */
 int kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept);
 
 /* For the broker's start, which rebuilds the trash from the directory */

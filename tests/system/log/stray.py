@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""Stray directories and set-aside records are listed, never expire, and can be read and discarded."""
+"""Stray directories and set-aside records are listed, never expire, and can be discarded."""
 import json
 import pathlib
 import shutil
@@ -25,7 +25,8 @@ def listed():
 
 
 def findings():
-    return sorted(each["kind"] for each in json.loads(kbroker("top", "--json", "-i", "1"))["attention"])
+    report = json.loads(kbroker("top", "--json", "-i", "1"))
+    return sorted(each["kind"] for each in report["attention"])
 
 
 def prepare():

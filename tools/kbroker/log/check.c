@@ -592,7 +592,7 @@ static bool has_right_form(const struct kb_log *log, const char *text)
 }
 
 /*
- * A crash soon after a log's creation leaves a prefix of the file's text, perhaps followed by zeros.
+ * A crash soon after a log's creation leaves a prefix of the file's text, and perhaps zeros.
  * No start mends the file of a log that belongs to no topic, so it outlasts a clean stop.
  */
 static bool is_torn(const struct check *c, const char *text)
@@ -617,7 +617,8 @@ static void check_metadata(struct check *c)
 	if (!buf) {
 		problem(c, errno != ENOENT, path, -1, "%s", strerror(errno));
 	} else if (is_torn(c, buf)) {
-		problem(c, false, path, -1, "%s after an unclean stop; the broker writes it when it opens the log",
+		problem(c, false, path, -1,
+			"%s after an unclean stop; the broker writes it when it opens the log",
 			len ? "incomplete" : "empty");
 	} else {
 		id = strstr(buf, "topic_id:");

@@ -534,7 +534,8 @@ static void check_asides(struct kb_watch *watch)
 		add(watch, "stray_directories", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
 		    "%zu %s records of no known topic. %s", now->strays,
 		    now->strays == 1 ? "directory has" : "directories have",
-		    "They stay until 'kbroker repair' restores them or 'kbroker topic discard' removes them.");
+		    "They stay until 'kbroker repair' restores them "
+		    "or 'kbroker topic discard' removes them.");
 }
 
 static void check_redundancy(struct kb_watch *watch)
