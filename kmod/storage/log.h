@@ -324,12 +324,12 @@ struct kbr_log {
 	bool meta_dirty;
 	bool epochs_dirty;
 	bool snapshots_stale;
-	bool begins_late;
 	bool aborted;
 	bool transactional;
 	bool may_gap;
 	bool gaps_due;
-	bool roll_failed;
+	bool roll_failed : 1;
+	bool begins_late : 1;
 	u16 cuts;
 	u8 journalling;
 	u8 small_syncs;

@@ -222,6 +222,13 @@ char *kbr_log_marker_path(const char *name, u64 token);
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
 /* log_producers.c */
+/** kbr_log_may_lack_batches_locked() - may a new producer have had batches that @log lacks? */
+static inline bool kbr_log_may_lack_batches_locked(const struct kbr_log *log)
+{
+	lockdep_assert_held(&log->lock);
+	return log->begins_late || READ_ONCE(log->config->compact);
+}
+
 struct kbr_producer_hit;
 /**
  * kbr_log_find_original_locked() - look for the batch that @retry repeats

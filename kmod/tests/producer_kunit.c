@@ -344,7 +344,15 @@ static void producer_overtaken(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_log_restart(&fix->log, 100), 0);
 	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 9), 0);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 100);
+	KUNIT_ASSERT_EQ(test, fix_append_one(fix, 1, 10, 1000), 100);
+	producer_restart(test, fix);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 101);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	/* Recovery sees all batches since the snapshot, which did not know the producer. */
+	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&fix->log), 0);
+	KUNIT_ASSERT_EQ(test, fix_crash(fix, U64_MAX), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 101, 100), 0);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 101);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
 	fix_free(fix);
 }
