@@ -788,7 +788,7 @@ static void test_agreed_level(void)
 static void test_partial(void)
 {
 	begin();
-	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 0);
+	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
 	pass(500);
 	node.kernel.level = 10;
 	node.topic = false;
