@@ -8,7 +8,7 @@ import subprocess
 
 from device_lib import DEV, DIR, batches_in, kbroker, lines_of, run, topic
 from tap import equal, say
-from waits import comes_true
+from waits import wait_for
 
 TOP = pathlib.Path(DIR)
 FIRST = f"{0:020}.log"
@@ -61,7 +61,7 @@ def main():
           ["records_set_aside", "stray_directories"])
     kbroker("broker", "alter", "--config", "deleted.topic.retention.ms=1",
             "--config", "log.retention.check.interval.ms=100")
-    comes_true(lambda: ("deleted", "1") not in listed())
+    wait_for(lambda: ("deleted", "1") not in listed())
     equal("only the deleted topic expires", listed(), kept)
 
     kbroker("topic", "undelete", "gone", "--partition", "0", "--as", "rescued")

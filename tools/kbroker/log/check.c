@@ -593,7 +593,7 @@ static bool has_right_form(const struct kb_log *log, const char *text)
 
 /*
  * A crash soon after a log's creation leaves a prefix of the file's text, and perhaps zeros.
- * No start mends the file of a log that belongs to no topic, so it outlasts a clean stop.
+ * No start repairs the file of a log that belongs to no topic, so it outlasts a clean stop.
  */
 static bool is_torn(const struct check *c, const char *text)
 {

@@ -11,7 +11,6 @@
 #include "host/host_side.h"
 #include "kbroker.h"
 #include "kernel/objects.h"
-#include "log/offsets.h"
 #include "watch/snapshot.h"
 
 /* one more element at the end of an array that doubles */
@@ -119,10 +118,10 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 static void take_aside(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
+	const char *name = kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]);
 	struct kb_snap *snap = arg;
 
-	snap->strays += msg->attrs[KBROKER_A_DELETED_STRAY] &&
-			strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), KB_METADATA_TOPIC);
+	snap->strays += msg->attrs[KBROKER_A_DELETED_STRAY] && strcmp(name, "__cluster_metadata");
 	/* A copy without segments has only a damaged batch. */
 	if (!msg->attrs[KBROKER_A_DELETED_DIVERGED] || (bytes && !kb_attr_u64(bytes)))
 		return;
