@@ -702,6 +702,9 @@ static void check_group_configs(struct kb_watch *watch)
 	struct kb_configured all;
 	char *orphans;
 
+	/* These come from the controller, and a request for them would wait a minute for one. */
+	if (watch->now.cluster.member && watch->now.cluster.state == KBROKER_CLUSTER_STATE_WAITING)
+		return;
 	kb_configured_load(&watch->nl, &all);
 	check_dead_letters(watch, &all);
 	if (all.count >= KB_CONFIGURED_MANY && !watch->now.groups_late) {
