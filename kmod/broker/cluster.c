@@ -151,6 +151,11 @@ u32 kbr_cluster_level(const struct kbr_broker *broker)
 	return max(kbr_cluster_known_level(broker), 0LL);
 }
 
+bool kbr_cluster_is_restored(const struct kbr_broker *broker)
+{
+	return READ_ONCE(kbr_cluster_of(broker)->restored);
+}
+
 u8 kbr_cluster_tls(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -357,6 +362,8 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	 */
 	if (change->level || change->partial || (change->epoch >= 0 && cluster->level < 0))
 		WRITE_ONCE(cluster->level, change->level);
+	if (change->restored)
+		WRITE_ONCE(cluster->restored, true);
 	if (change->has_lacks_topics)
 		/* pairs with the acquire in kbr_cluster_lacks_topics() */
 		smp_store_release(&cluster->lacks_topics, change->lacks_topics);

@@ -133,6 +133,7 @@ struct kbr_cluster_info {
  * @partial: the cluster's topics and partitions follow this @epoch
  * @has_tls: @tls is valid
  * @tls: KBROKER_CLUSTER_TLS_*
+ * @restored: see kbr_cluster_is_restored(); false: not changed
  * @has_lacks_topics: @lacks_topics is valid
  * @lacks_topics: see kbr_cluster_lacks_topics()
  * @has_withdrawn: @withdrawn is valid
@@ -158,6 +159,7 @@ struct kbr_cluster_change {
 	bool partial;
 	bool has_tls;
 	u8 tls;
+	bool restored;
 	bool has_lacks_topics;
 	bool lacks_topics;
 	bool has_withdrawn;
@@ -261,6 +263,8 @@ s64 kbr_cluster_known_level(const struct kbr_broker *broker);
  * Call kbr_cluster_check_informed() before telling a user that the level is too low.
  */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
+/** kbr_cluster_is_restored() - has the member @broker started from an old copy of its directory? */
+bool kbr_cluster_is_restored(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);
 /**

@@ -62,6 +62,7 @@ struct kbr_requests {
  * @level: cluster level that all nodes have agreed on, -1 if never received (READ_ONCE)
  * @informed: see kbr_cluster_is_informed(); never cleared (acquire, release)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
+ * @restored: see kbr_cluster_is_restored() (READ_ONCE)
  * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
  * @ready: the broker has been ready since its start; see readiness.h (READ_ONCE)
  * @unheard_ms: monotonic time since which no daemon listens; 0 while one does (READ_ONCE)
@@ -89,6 +90,7 @@ struct kbr_cluster {
 	s64 level;
 	bool informed;
 	u8 tls;
+	bool restored;
 	bool lacks_topics;
 	bool ready;
 	s64 unheard_ms;

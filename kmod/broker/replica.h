@@ -121,6 +121,7 @@ struct kbr_replica_progress {
  * @challenge_void: proofs up to this one were begun in an earlier role or leader epoch
  * @rescued_end: where the last rescue ended the log, as its leader said; S64_MAX unknown
  * @absent: a log that the broker may have had was missing at the start or at an undelete (only operations write it)
+ * @recopied: follower: a restored log was emptied to be copied again (owned by the fetcher)
  * @resigned: leader epoch in which this broker stepped down and must not lead again; -1 none
  * @lost: leader epoch in which this replica first reported its log as lost; -1 none
  * @lost_asked: partition epoch of the last such report
@@ -149,6 +150,7 @@ struct kbr_replicas {
 	u8 role;
 	bool followed;
 	bool absent;
+	bool recopied;
 	struct kbr_link_part __rcu *fetched;
 	struct kbr_replica_state state;
 	struct kbr_id_set wanted;

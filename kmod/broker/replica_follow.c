@@ -222,6 +222,33 @@ static int kbr_replica_rewind(struct kbr_partition *part)
 	return err;
 }
 
+/*
+ * A tombstone expires when all replicas have compacted past it, but a restored disk takes that back.
+ * Its log may have records whose tombstones no replica has any more, and would bring their keys
+ * back as a leader. That is possible if compaction has removed anything from what the log lacks:
+ * between its @end and @batch, or within @batch. Only a log that ends below the leader's high
+ * watermark @hw is given up, so it is never one that the cluster counts on.
+ */
+static bool kbr_replica_may_miss_tombstone(struct kbr_partition *part,
+					   const struct kbr_batch *batch, s64 end, s64 hw)
+{
+	if (likely(batch->base_offset == end && batch->records_count > batch->last_offset_delta))
+		return false;
+	return end < hw && !part->replicas->recopied && READ_ONCE(part->topic->config.log.compact) &&
+	       kbr_cluster_is_restored(part->topic->broker);
+}
+
+static int kbr_replica_recopy(struct kbr_partition *part)
+{
+	int err = kbr_replica_reset_log(part, kbr_log_start(&part->log));
+
+	part->replicas->recopied = !err;
+	if (!err)
+		pr_info_ratelimited("%s: %s-%u: the restored log may have deleted keys; copying it again\n",
+				    part->topic->broker->name, part->topic->name, part->index);
+	return err;
+}
+
 /* Batches per append: a single append would hold the log's lock too long, and one per batch costs too much. */
 #define KBR_REPLICA_APPEND_BATCHES	64
 
@@ -247,7 +274,7 @@ static int kbr_replica_begin_before(struct kbr_partition *part, void *buf, size_
  * mismatch makes the append fail, and the records are fetched again.
  */
 static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t len,
-				   s32 leader_epoch, struct kbr_batch_verdict *verdicts,
+				   s32 leader_epoch, s64 hw, struct kbr_batch_verdict *verdicts,
 				   s64 *end, size_t *used)
 {
 	struct kbr_append append = {
@@ -276,6 +303,8 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 		/* One append fills one segment, which spans at most S32_MAX offsets. Compacted logs have large gaps. */
 		if (append.len && kbr_batch_last_offset(&verdict->batch) - append.follows > S32_MAX)
 			break;
+		if (kbr_replica_may_miss_tombstone(part, &verdict->batch, *end, hw))
+			return kbr_replica_recopy(part) ?: -EAGAIN;
 		if (kbr_replica_may_miss_marker(part, &verdict->batch, *end)) {
 			/* Append the earlier batches first, because they may end the transaction. */
 			if (append.len)
@@ -352,7 +381,7 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 		if (!at)
 			end = kbr_log_end(&part->log);
 		if (!err && len)
-			err = kbr_replica_append_some(part, buf + at, len - at, leader_epoch,
+			err = kbr_replica_append_some(part, buf + at, len - at, leader_epoch, hw,
 						      verdicts, &end, &used);
 		at += used;
 	} while (!err && used && at < len);

@@ -190,7 +190,7 @@ static const struct nla_policy kbroker_cluster_get_nl_policy[KBROKER_A_CLUSTER_B
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_PARTIAL + 1] = {
+static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_RESTORED + 1] = {
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CLUSTER_CLUSTER_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_CLUSTER_SECRET] = NLA_POLICY_RANGE(NLA_BINARY, KBROKER_SECRET_MIN, KBROKER_SECRET_MAX),
@@ -206,6 +206,7 @@ static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_P
 	[KBROKER_A_CLUSTER_LACKS_TOPICS] = NLA_POLICY_MAX(NLA_U8, 1),
 	[KBROKER_A_CLUSTER_WITHDRAWN] = NLA_POLICY_MAX(NLA_U8, 2),
 	[KBROKER_A_CLUSTER_PARTIAL] = { .type = NLA_FLAG, },
+	[KBROKER_A_CLUSTER_RESTORED] = { .type = NLA_FLAG, },
 };
 
 static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_ROUTE + 1] = {
@@ -658,7 +659,7 @@ const struct genl_ops kbroker_nl_ops[66] = {
 		.cmd = KBROKER_CMD_CLUSTER_SET,
 		.doit = kbroker_nl_cluster_set_doit,
 		.policy = kbroker_cluster_set_nl_policy,
-		.maxattr = KBROKER_A_CLUSTER_PARTIAL,
+		.maxattr = KBROKER_A_CLUSTER_RESTORED,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -169,6 +169,7 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 	change->has_lacks_topics = attrs[KBROKER_A_CLUSTER_LACKS_TOPICS];
 	if (change->has_lacks_topics)
 		change->lacks_topics = nla_get_u8(attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
+	change->restored = attrs[KBROKER_A_CLUSTER_RESTORED];
 	change->has_withdrawn = attrs[KBROKER_A_CLUSTER_WITHDRAWN];
 	if (change->has_withdrawn)
 		change->withdrawn = nla_get_u8(attrs[KBROKER_A_CLUSTER_WITHDRAWN]);

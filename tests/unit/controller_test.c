@@ -209,7 +209,7 @@ static void end(void)
 }
 
 /* @life: another one after each crash */
-static int try_register(s32 id, u8 life)
+static int try_register_copy(s32 id, u8 life, bool outdated)
 {
 	u8 uuid[KBD_UUID_SIZE] = { id }, incarnation[KBD_UUID_SIZE] = { id, life };
 	struct kbd_buf buf = { 0 };
@@ -226,8 +226,15 @@ static int try_register(s32 id, u8 life)
 	kbd_put_u32(&buf, KBROKER_A_PEER_ID, id);
 	kbd_nest_end(&buf, inner);
 	kbd_nest_end(&buf, nest);
+	if (outdated)
+		kbd_put_u8(&buf, KBD_A_OUTDATED, 1);
 	ask_done(&buf);
 	return group.err;
+}
+
+static int try_register(s32 id, u8 life)
+{
+	return try_register_copy(id, life, false);
 }
 
 static s64 ask_register_as(s32 id, u8 life)
@@ -861,23 +868,130 @@ static void test_lost_leader(void)
 	end();
 }
 
+/* All three brokers fall silent together, and stay eligible. */
+static const struct kbd_partition *power_cut(void)
+{
+	const struct kbd_partition *part = three();
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_UPGRADE);
+	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
+	ask_done(&buf);
+	pass(50, all);
+	pass(600, NULL);
+	expect_eq(part->elr.count, 3);
+	return part;
+}
+
 static void test_compare_late(void)
 {
-	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+	const struct kbd_partition *part = power_cut();
+	s32 id;
 
-	crash(1);
-	crash(2);
+	for (id = 1; id <= 3; id++)
+		crash(id);
 	report(2, part->leader_epoch, 0, 20);
 	/* Neither a report from before a restart counts, nor one from another leader epoch. */
 	crash(2);
 	report(2, part->leader_epoch - 1, 0, 20);
 	report(1, part->leader_epoch, 0, 4);
+	report(3, part->leader_epoch, 0, 3);
 	pass(2900, all);
 	expect_eq(part->leader, KBD_NO_BROKER);
 	pass(100, all);
 	expect_eq(part->leader, 1);
 	expect_eq(part->unclean_epoch, part->leader_epoch);
 	end();
+}
+
+/* The one eligible log may be a snapshot, and the absent broker may have more. */
+static void test_compare_lone(void)
+{
+	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+
+	crash(1);
+	crash(3);
+	report(1, part->leader_epoch, 0, 4);
+	report(3, part->leader_epoch, 0, 10);
+	pass(KBD_LOG_WAIT_MS + 1000, (const s32[]){ 1, 3, 0 });
+	expect_eq(part->leader, KBD_NO_BROKER);
+	crash(2);
+	report(2, part->leader_epoch, 0, 20);
+	pass(50, all);
+	expect_eq(part->leader, 2);
+	expect_eq(part->unclean_epoch, 0);
+	end();
+}
+
+static void test_compare_needs(void)
+{
+	const struct kbd_partition part = { .replicas = { 3, { 1, 2, 3 } }, .elr = { 3, { 1, 2, 3 } } };
+	static struct kbd_brokers brokers = { 3, { { .id = 1 }, { .id = 2 }, { .id = 3 } } };
+	struct kbd_tails tails = { 0 };
+	struct kbd_set needed;
+
+	kbd_tails_set(&tails, 2, 0, &(struct kbd_log) { { 1, 20 }, 10 });
+	kbd_tails_set(&tails, 3, 0, &(struct kbd_log) { { 1, 10 }, 10 });
+	kbd_partition_needs(&part, &brokers, &tails, &needed);
+	expect_eq(needed.count, 0);
+	/* The high watermark of broker 2 proves that broker 3 has an old copy. */
+	kbd_tails_set(&tails, 3, 0, &(struct kbd_log) { { 1, 9 }, 9 });
+	kbd_partition_needs(&part, &brokers, &tails, &needed);
+	expect(needed.count == 1 && needed.id[0] == 1);
+	kbd_tails_set(&tails, 3, 0, &(struct kbd_log) { { -1, -1 }, -1 });
+	kbd_partition_needs(&part, &brokers, &tails, &needed);
+	expect_eq(needed.count, 1);
+	brokers.broker[0].flags = KBD_NODE_IS_GIVEN_UP;
+	kbd_partition_needs(&part, &brokers, &tails, &needed);
+	expect_eq(needed.count, 0);
+}
+
+static bool elect_unclean(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_message msg;
+	char why[KBD_WHY_SIZE];
+	size_t nest;
+
+	kbd_begin(&buf, KBD_ELECT);
+	kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, "logs");
+	kbd_nest_end(&buf, nest);
+	expect_eq(kbd_decode(&msg, buf.data, buf.len, why), 0);
+	if (kbd_controller_delays(group.ctl[0], &msg, group.now)) {
+		kbd_buf_free(&buf);
+		return false;
+	}
+	ask_done(&buf);
+	expect_eq(group.err, 0);
+	return true;
+}
+
+/* An old copy is not eligible, and an unclean election takes the best log, whichever has it. */
+static void test_outdated(void)
+{
+	const struct kbd_partition *part;
+	s32 best;
+
+	for (best = 1; best <= 3; best += 2) {
+		part = outage(KBD_LEVEL);
+		/* A machine that continues from a snapshot of its memory has not even restarted. */
+		expect_eq(try_register_copy(1, best == 1 ? 0 : 99, true), 0);
+		beat(1);
+		crash(3);
+		expect(part->elr.count == 1 && part->elr.id[0] == 2);
+		report(1, part->leader_epoch, 0, best == 1 ? 20 : 4);
+		pass(KBD_LOG_WAIT_MS + 1000, (const s32[]){ 1, 3, 0 });
+		expect_eq(part->leader, KBD_NO_BROKER);
+		expect(!elect_unclean());
+		report(3, part->leader_epoch, 0, 10);
+		expect(elect_unclean());
+		expect_eq(part->leader, best);
+		expect_eq(part->unclean_epoch, part->leader_epoch);
+		expect_eq(part->elr.count, 0);
+		end();
+	}
 }
 
 /* A broker that has not crashed leads at once, and below level 5 any eligible one does. */
@@ -963,6 +1077,9 @@ const struct tap_case controller_cases[] = {
 	{ "controller: a lost log is not elected", test_compare_all_lost },
 	{ "controller: no log is given up for a leader's lost one", test_lost_leader },
 	{ "controller: it waits for the other logs only for a time", test_compare_late },
+	{ "controller: one log alone waits for the other eligible one", test_compare_lone },
+	{ "controller: a log that is proved to be old does not count", test_compare_needs },
+	{ "controller: an old copy leads only by an unclean election", test_outdated },
 	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
 	{ "controller: from level 5 on a partition remembers its last unclean election", test_unclean_epoch },
 	{ "controller: new attributes need a new level", test_level },

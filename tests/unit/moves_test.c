@@ -350,10 +350,29 @@ static void ask_for_sync(int log, s32 id)
 	call(&buf);
 }
 
+static void report_tail(s32 id, int log)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	begin_as(&buf, KBD_TAILS, id);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put(&buf, KBROKER_A_REPLICA_TOPIC_ID, ref_of(log).topic->id, KBD_UUID_SIZE);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_PARTITION, ref_of(log).partition);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_LEADER_EPOCH, part_of(log)->leader_epoch);
+	kbd_put_u64(&buf, KBROKER_A_REPLICA_LOG_END, w.node[id].log[log]);
+	kbd_nest_end(&buf, nest);
+	call(&buf);
+}
+
 static void heartbeat(s32 id)
 {
 	struct kbd_buf buf = { 0 };
+	int i;
 
+	for (i = 0; i < LOGS && w.now % 1000 == 0; i++)
+		if (kbd_set_has(&part_of(i)->doubted, id) && part_of(i)->leader == KBD_NO_BROKER)
+			report_tail(id, i);
 	begin_as(&buf, KBD_HEARTBEAT, id);
 	kbd_put_u64(&buf, KBD_A_INDEX, w.index);
 	call(&buf);

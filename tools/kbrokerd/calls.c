@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "daemon.h"
+#include "generations.h"
 #include "kbrokerd/health/certs.h"
 #include "kbrokerd/health/checkup.h"
 #include "kbrokerd/health/publish.h"
@@ -195,7 +196,7 @@ static void answer_outcast(struct kbd_daemon *daemon, u64 id)
 	kbd_calls_refuse(daemon, id, 0, NULL);
 }
 
-/* Return: false if the request has to wait, because another daemon is about to become the controller. */
+/* Return: false if the request has to wait, for the next controller or for the brokers' reports. */
 static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len)
 {
 	struct kbd_message msg;
@@ -221,6 +222,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 		kbd_calls_refuse(daemon, id, EILSEQ, "the daemon has applied other entries than the controller");
 	else if (msg.kind == KBD_HEARTBEAT && msg.attr[KBD_A_EPOCH].data)
 		kbd_members_heard(daemon, id, &msg);
+	else if (kbd_controller_delays(daemon->ctl, &msg, uv_now(&daemon->loop)))
+		return false;
 	else
 		kbd_controller_rpc(daemon->ctl, id, data, len, uv_now(&daemon->loop));
 	return true;
@@ -310,6 +313,8 @@ static void refuse_without_controller(struct kbd_daemon *daemon, u64 id)
 		kbd_calls_refuse(daemon, id, ENOTCONN, text);
 	else if (*daemon->refusal && uv_now(&daemon->loop) - daemon->refusal_ms < WAIT_MS)
 		kbd_calls_refuse(daemon, id, daemon->refusal_err, daemon->refusal);
+	else if (kbd_outcast_explain(daemon, text))
+		kbd_calls_refuse(daemon, id, ENOTCONN, text);
 	else
 		kbd_calls_refuse(daemon, id, ENOTCONN,
 				 "the cluster has no controller: most of its daemons cannot be reached");
@@ -467,6 +472,7 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 		daemon->refusal_err = EIDRM;
 		daemon->refusal_ms = uv_now(&daemon->loop);
 	}
+	kbd_generations_heard(daemon->generations, &msg);
 	if (msg.attr[KBD_A_PROBE].data)
 		kbd_reach_probe(daemon->reach, kbd_u64(&msg.attr[KBD_A_PROBE]));
 	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))

@@ -19,6 +19,7 @@
 #include "common/helper.h"
 #include "daemon.h"
 #include "discovery.h"
+#include "generations.h"
 #include "kbrokerd/health/certs.h"
 #include "kbrokerd/health/checkup.h"
 #include "kbrokerd/health/probes.h"
@@ -118,6 +119,8 @@ static int raft_apply_entry(void *arg, u64 index, const void *entry, size_t len,
 
 	if (err)
 		stop(daemon, 1);
+	else
+		kbd_generations_applied(daemon->generations, entry, len);
 	return err;
 }
 
@@ -258,12 +261,6 @@ static void begin_life(struct kbd_daemon *daemon)
 	} while (!*life);
 }
 
-/* The promise log is kept with the broker's logs. A witness (a node without a broker) uses the daemon's directory. */
-static const char *promises_dir(const struct kbd_conf *conf)
-{
-	return *conf->broker_dir ? conf->broker_dir : conf->dir;
-}
-
 /*
  * Prepare to rejoin because the daemon's log is an old copy, or is damaged (@damage is not NULL). Other members may
  * rely on votes and entries that the log lacks, so the daemon must join as a new member.
@@ -276,7 +273,7 @@ static void begin_again(struct kbd_daemon *daemon, const char *damage)
 		kbd_log("the cluster's log is damaged: %s", damage);
 	else
 		kbd_log("%s/raft is an old copy: it lacks what this daemon has acknowledged according to %s/.kbrokerd",
-			conf->dir, promises_dir(conf));
+			conf->dir, kbd_conf_promises_dir(conf));
 	if (daemon->n_doors)
 		kbd_log("this daemon joins the cluster again");
 	else
@@ -295,7 +292,7 @@ static int start_raft(struct kbd_daemon *daemon)
 		.address = conf->self.address,
 		.election_ms = conf->election_ms,
 		.bootstrap = conf->bootstrap && !daemon->noted && !daemon->fresh,
-		.promises = promises_dir(conf),
+		.promises = kbd_conf_promises_dir(conf),
 		.fresh = daemon->fresh,
 	};
 	char error[256] = "", dir[256], cluster[KBR_UUID_TEXT_LEN + 1];
@@ -449,8 +446,10 @@ static int session_look(void *arg, struct kbd_kernel *kernel)
 
 	if (!err && kbd_retreat_needs_fence(daemon))
 		return -EAGAIN;
-	if (err || kernel->id == daemon->conf.self.id)
+	if (err)
 		return err;
+	if (kernel->id == daemon->conf.self.id)
+		return kbd_generations_judge(daemon->generations, kernel);
 	kbd_log_rarely("the broker has the logs of node %d, but this is node %d: it stays fenced", kernel->id,
 		       daemon->conf.self.id);
 	return -ENODEV;
@@ -749,6 +748,7 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 		kbd_log("cannot join the cluster through %s: %s", last_door(daemon), peer->why);
 		return;
 	}
+	kbd_outcast_met(daemon, peer->id);
 	conn = kbd_frames_new((uv_stream_t *)tcp, &join_ops, daemon);
 	if (!conn)
 		return;
@@ -769,7 +769,8 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 
 static void join(struct kbd_daemon *daemon)
 {
-	if (!daemon->n_doors || daemon->joining || (daemon->join_ms && now(daemon) - daemon->join_ms < JOIN_MS))
+	if (!daemon->n_doors || daemon->joining || daemon->raft_closing ||
+	    (daemon->join_ms && now(daemon) - daemon->join_ms < JOIN_MS))
 		return;
 	daemon->join_ms = now(daemon);
 	daemon->joins++;
@@ -840,27 +841,54 @@ static int listen_all(struct kbd_daemon *daemon)
 
 /* ---- time ---- */
 
-static void raft_withdrawn(void *arg)
+static void raft_closed(void *arg)
 {
-	(void)arg;
+	struct kbd_daemon *daemon = arg;
+
+	daemon->raft_closing = false;
+}
+
+static void close_raft(struct kbd_daemon *daemon)
+{
+	if (daemon->leads)
+		raft_lead(daemon, false);
+	daemon->raft_closing = true;
+	kbd_raft_stop(daemon->raft, raft_closed);
+	daemon->raft = NULL;
+}
+
+/* Another node has shown that the log is an old copy, so stop voting and join as a new member. */
+static void rejoin(struct kbd_daemon *daemon)
+{
+	struct kbd_raft_member member;
+	struct kbd_set voters = { 0 };
+	unsigned int at;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		if (member.id == daemon->conf.self.id)
+			continue;
+		kbd_daemon_add_door(daemon, member.address);
+		if (member.role == KBD_RAFT_VOTER)
+			kbd_set_add(&voters, member.id);
+	}
+	kbd_log("this node runs from an old copy of its directories: %s",
+		"it does not vote until it has joined the cluster again");
+	close_raft(daemon);
+	kbd_controller_reset(daemon->ctl);
+	kbd_outcast_restored(daemon, &voters);
+	begin_life(daemon);
 }
 
 /* After the log has diverged, stop Raft and fence the broker. The daemon keeps running to report the cause. */
 static void withdraw(struct kbd_daemon *daemon)
 {
-	struct kbd_raft *raft = daemon->raft;
-
 	if (daemon->session)
 		kbd_session_halt(daemon->session);
 	/* The members would take a copy that answers for the node at a new address. */
 	if (daemon->duplicate)
 		close_listener(daemon);
-	if (!raft)
-		return;
-	if (daemon->leads)
-		raft_lead(daemon, false);
-	kbd_raft_stop(raft, raft_withdrawn);
-	daemon->raft = NULL;
+	if (daemon->raft)
+		close_raft(daemon);
 }
 
 /* Only a new daemon can replace a helper process that was killed together with its keeper. */
@@ -891,6 +919,8 @@ static void ticked(uv_timer_t *timer)
 		withdraw(daemon);
 	else if (!daemon->raft)
 		join(daemon);
+	else if (kbd_generations_must_rejoin(daemon->generations))
+		rejoin(daemon);
 	if (!daemon->reserve_ms || now(daemon) - daemon->reserve_ms >= RESERVE_MS) {
 		daemon->reserve_ms = now(daemon);
 		kbd_reserve_take(daemon->conf.dir, !daemon->raft || !kbd_raft_waits_for_room(daemon->raft));
@@ -915,14 +945,13 @@ static void before_wait(uv_prepare_t *prepare)
 	struct kbd_daemon *daemon = prepare->data;
 	unsigned int round;
 
-	if (!daemon->session)
-		return;
 	/* Loop, because a local controller responds at once, and a response may cause more requests. */
-	for (round = 0; daemon->news && round < 4; round++) {
+	for (round = 0; daemon->session && daemon->news && round < 4; round++) {
 		daemon->news = false;
 		kbd_calls_work(daemon);
 		kbd_session_tick(daemon->session, now(daemon));
 	}
+	kbd_generations_tick(daemon->generations);
 }
 
 /* ---- starting ---- */
@@ -986,6 +1015,8 @@ static int init(struct kbd_daemon *daemon)
 	allow_files();
 	daemon->conf.self.backoff = &daemon->backoff;
 	daemon->conf.self.note = kbd_log_rarely;
+	daemon->conf.self.recall = kbd_generations_recall;
+	daemon->conf.self.arg = daemon;
 	if (*daemon->conf.broker)
 		daemon->links = kbd_broker_links_new(daemon);
 	if (refresh_tls(daemon))
@@ -1054,7 +1085,10 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 	daemon->conf = *conf;
 	uv_loop_init(&daemon->loop);
 	kbd_calls_init(daemon);
-	if (init(daemon) || confine(conf, &lacks) || (daemon->member && !daemon->diverged && start_raft(daemon)) ||
+	if (init(daemon) || confine(conf, &lacks))
+		return 1;
+	daemon->generations = kbd_generations_new(daemon);
+	if ((daemon->member && !daemon->diverged && start_raft(daemon)) ||
 	    (daemon->member && !daemon->noted && note_member(daemon)) || init_session(daemon))
 		return 1;
 	uv_timer_start(&daemon->tick, ticked, 0, KBD_TICK_MS);

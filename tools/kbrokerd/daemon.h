@@ -26,6 +26,7 @@ struct kbd_condition;
 struct kbd_unauthenticated;
 struct kbd_kernel_io;
 struct kbd_discovery;
+struct kbd_generations;
 struct kbd_probes;
 struct kbd_reach;
 
@@ -66,7 +67,9 @@ struct kbd_report {
  * @signals: handlers of the signals that stop the daemon
  * @transport: connections of the Raft library
  * @raft: the replicated log; NULL until the daemon has joined the cluster
+ * @raft_closing: a log that was given up is still being closed
  * @discovery: the members' current addresses
+ * @generations: the generations of all nodes, which expose old copies
  * @reach: whether the brokers can be reached
  * @probes: the probes of this node's disk, listeners and links
  * @probes_wanted: the controller wants all nodes to repeat their probes
@@ -136,7 +139,9 @@ struct kbd_daemon {
 	uv_signal_t signals[2];
 	struct kbd_transport *transport;
 	struct kbd_raft *raft;
+	bool raft_closing;
 	struct kbd_discovery *discovery;
+	struct kbd_generations *generations;
 	struct kbd_reach *reach;
 	struct kbd_probes *probes;
 	bool probes_wanted;

@@ -5,6 +5,8 @@
 
 /* This file reserves disk space, so that the daemon can start on a full disk. */
 #define KBD_RESERVE	"reserve"
+/* The node's generation (generations.h) */
+#define KBD_GENERATION_FILE	"generation"
 /* Marker file: the Raft log is an old copy or damaged, and the daemon has not rejoined yet. */
 #define KBD_OUTDATED	"outdated"
 /* Marker file: the Raft log continued from an old copy and diverged, so the node stays out of the cluster. */

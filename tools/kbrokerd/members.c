@@ -15,6 +15,7 @@
 
 #include "daemon.h"
 #include "discovery.h"
+#include "generations.h"
 #include "kbrokerd/health/certs.h"
 #include "kbrokerd/health/probes.h"
 #include "kbrokerd/health/reach.h"
@@ -444,6 +445,7 @@ static void report(struct kbd_daemon *daemon)
 	if (kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
 		kbd_condition_put(&buf, own_condition(daemon));
 	kbd_certs_put_own(daemon->certs, &buf);
+	kbd_generations_put(daemon->generations, leader, &buf);
 	/* While the broker is not running, the module's level is unknown, so report level 1. */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -491,6 +493,7 @@ const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id)
 void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
 {
 	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
+	struct kbd_buf buf = { 0 };
 	struct kbd_report *from;
 	unsigned int i;
 	s32 id;
@@ -518,7 +521,13 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	kbd_condition_read(from->condition, &msg->attr[KBD_A_CONDITION]);
 	from->at_ms = uv_now(&daemon->loop);
 	kbd_certs_heard(daemon->certs, id, msg);
-	kbd_calls_refuse(daemon, call, 0, NULL);
+	kbd_generations_heard(daemon->generations, msg);
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u32(&buf, KBD_A_ERROR, 0);
+	if (msg->attr[KBD_A_GENERATIONS].data)
+		kbd_generations_put_all(daemon->generations, &buf);
+	kbd_calls_reply(daemon, call, buf.data, buf.len);
+	kbd_buf_free(&buf);
 }
 
 /* Write the ids of members that do not support the newest level to @list. Return: whether there are any. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* A daemon whose log cannot be used; see outcast.h. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "daemon.h"
 #include "files.h"
@@ -13,12 +14,17 @@
 	"this daemon's log is damaged, and no controller has let it join again: start the other nodes, or see DAMAGED LOGS in kbrokerd(8)"
 #define OTHER_HISTORY \
 	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)"
+#define RESCUE	"'kbroker cluster rescue'; see OLD COPIES in kbrokerd(8)"
 #define DUPLICATE \
 	"this node is a copy of one that has answered at another address, and stays out of the " \
 	"cluster: see COPIES OF A NODE in kbroker-cluster(8)"
 
 /* Interval at which a daemon with another history says so */
 #define TELL_MS		2000
+
+/* While this node is known to be restored: the voters that it has not met, and its message */
+static struct kbd_set absent;
+static char restored[256];
 
 static bool telling;
 static u64 told_ms;
@@ -30,6 +36,63 @@ void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged)
 {
 	daemon->trouble = damaged ? DAMAGE : OLD_COPY;
 	kbd_marker_set(daemon->conf.dir, KBD_OUTDATED, daemon->trouble);
+}
+
+/* Complete @text, which has @len bytes, with what gives the cluster a controller again. */
+static void advise(char text[256], int len, const struct kbd_set *silent)
+{
+	char ids[KBD_SET_TEXT_SIZE];
+	bool one = silent->count == 1;
+
+	if (silent->count)
+		snprintf(text + len, 256 - len,
+			 "; start node%s %.24s, which may have newer records, or give %s up with %s",
+			 one ? "" : "s", kbd_set_text(silent, ids), one ? "it" : "them", RESCUE);
+	else
+		snprintf(text + len, 256 - len, "; if most nodes were restored, run %s", RESCUE);
+}
+
+static void describe_restored(void)
+{
+	advise(restored, sprintf(restored, "this node runs from an old copy, so it cannot vote"),
+	       &absent);
+}
+
+void kbd_outcast_restored(struct kbd_daemon *daemon, const struct kbd_set *voters)
+{
+	absent = *voters;
+	describe_restored();
+	daemon->trouble = restored;
+	kbd_marker_set(daemon->conf.dir, KBD_OUTDATED, OLD_COPY);
+}
+
+void kbd_outcast_met(struct kbd_daemon *daemon, s32 id)
+{
+	if (daemon->trouble == restored && kbd_set_del(&absent, id))
+		describe_restored();
+}
+
+bool kbd_outcast_explain(struct kbd_daemon *daemon, char text[256])
+{
+	struct kbd_set silent = { 0 }, replaced = { 0 };
+	struct kbd_raft_member member;
+	char ids[KBD_SET_TEXT_SIZE];
+	unsigned int at;
+
+	for (at = 0; daemon->raft && kbd_raft_member(daemon->raft, at, &member); at++) {
+		if (member.role != KBD_RAFT_VOTER)
+			continue;
+		if (kbd_transport_found(daemon->transport, member.id) == KBD_PEER_SILENT)
+			kbd_set_add(&silent, member.id);
+		if (kbd_transport_found(daemon->transport, member.id) == KBD_PEER_REPLACED)
+			kbd_set_add(&replaced, member.id);
+	}
+	if (!replaced.count)
+		return false;
+	advise(text, sprintf(text, "the cluster has no controller: node%s %.24s cannot vote %s",
+			     replaced.count == 1 ? "" : "s", kbd_set_text(&replaced, ids),
+			     "with an old or lost disk"), &silent);
+	return true;
 }
 
 void kbd_outcast_cured(struct kbd_daemon *daemon)

@@ -16,6 +16,12 @@ struct kbd_daemon;
 
 /** kbd_outcast_outdated() - record that the log is an old copy, or @damaged */
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged);
+/** kbd_outcast_restored() - the same if a peer has found the old copy; @voters are the other ones */
+void kbd_outcast_restored(struct kbd_daemon *daemon, const struct kbd_set *voters);
+/** kbd_outcast_met() - note that node @id runs, so that the operator is not told to start it */
+void kbd_outcast_met(struct kbd_daemon *daemon, s32 id);
+/** kbd_outcast_explain() - if there is no controller because a voter cannot use its log, say so */
+bool kbd_outcast_explain(struct kbd_daemon *daemon, char text[256]);
 /** kbd_outcast_cured() - record that the daemon has a usable log again */
 void kbd_outcast_cured(struct kbd_daemon *daemon);
 /** kbd_outcast_diverged() - record that the log has diverged from the one at @address; the next tick stops Raft */

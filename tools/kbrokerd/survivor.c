@@ -310,7 +310,10 @@ static int found_group(const struct kbd_conf *conf, const char *kept, const stru
 	return err;
 }
 
-/* Delete the record of votes in the old Raft group. If its disk is not mounted, the new, higher term overrides it. */
+/*
+ * Delete the record of votes and generations in the old Raft group: the operator has accepted the
+ * survivors' disks as they are. If that disk is not mounted, the new, higher term overrides it.
+ */
 static void forget_promises(const struct kbd_conf *conf)
 {
 	char path[sizeof(conf->broker_dir) + sizeof(KBD_PROMISE_LOG_FILE) + 1];
@@ -337,9 +340,9 @@ static int obey(const struct kbd_conf *conf)
 	if (survivors.count ? found_group(conf, kept, &survivors) :
 	    kbd_stored_empty("raft") || remove_if_there(KBD_JOINED))
 		return 1;
-	if (survivors.count)
-		forget_promises(conf);
+	forget_promises(conf);
 	if (remove_if_there(KBD_DIVERGED) || remove_if_there(KBD_DUPLICATE) ||
+	    remove_if_there(KBD_GENERATION_FILE) ||
 	    remove_if_there(KBD_ADDRESSES) || remove_if_there(KBD_ADDRESSES_CONF))
 		return 1;
 	if (rename(KBD_RESCUE_SECRET, "secret") && errno != ENOENT)

@@ -6,6 +6,7 @@
 #include "broker_links.h"
 #include "daemon.h"
 #include "discovery.h"
+#include "generations.h"
 #include "kbrokerd/health/echo.h"
 #include "kbrokerd/net/resolver.h"
 #include "outcast.h"
@@ -54,6 +55,9 @@ static bool is_welcome(struct kbd_daemon *daemon, const struct kbd_proved *peer)
 {
 	if (daemon->stopping || (peer->purpose == KBD_FOR_BROKER && !daemon->links))
 		return false;
+	/* The next tick closes the log, which must not vote until then. */
+	if (peer->purpose == KBD_FOR_RAFT && kbd_generations_must_rejoin(daemon->generations))
+		return false;
 	if (!is_impostor(daemon, peer))
 		return true;
 	kbd_log_rarely("refused node %d: this daemon knows no such member at %s", peer->id,
@@ -73,6 +77,8 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	if (status)
 		return;
 	kbd_discovery_accepted(daemon->discovery, tcp, peer);
+	kbd_generations_told(daemon->generations, &peer->knows);
+	kbd_outcast_met(daemon, peer->id);
 	/* Without a usable Raft log the members are unknown, so note this peer as an address to rejoin through. */
 	if (!daemon->raft && peer->purpose == KBD_FOR_RAFT && kbd_is_address(peer->address)) {
 		kbd_daemon_add_door(daemon, peer->address);

@@ -2910,6 +2910,13 @@ attribute-sets:
           a missing agreed-level means level 0. After its start, a member serves no Kafka
           client until it gets a broker-epoch without this flag. A module accepts it from
           level 10 on.
+      -
+        name: restored
+        type: flag
+        doc: |
+          The broker has started from an old copy of its directory. Until it stops, it copies
+          a compacted log again if the leader has compacted records that the log lacks. A
+          module accepts this from level 10 on.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4915,6 +4922,7 @@ operations:
             - lacks-topics
             - withdrawn
             - partial
+            - restored
         reply:
           attributes: [ broker, state, op-id ]
     -

@@ -29,7 +29,7 @@
  *	    (kbr_partition_settle()).
  *	H9  An eligible replica that has lost power leads only after the logs were
  *	    compared (kbd_partition_choose()). The controller's wait for them has
- *	    no end here; after that end records may be lost, and are set aside.
+ *	    no end here. In the product it may end once two eligible logs are known.
  *
  * Checked: a record below any high watermark never changes or vanishes; who is
  * elected has all of them; there are never two leaders in one leader epoch.

@@ -22,6 +22,7 @@ const struct kb_opt kb_cluster_reassign_opts[] = {
 const struct kb_opt kb_cluster_elect_opts[] = {
 	{ "unclean", 0, NULL,
 	  "if no eligible replica is left, elect an out-of-sync one; this can lose records" },
+	{ "all", 0, NULL, "with --unclean: in every partition that has no leader" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -220,11 +221,60 @@ static int check_elect(const char *arg, void *context)
 	return check_partition("elect a leader for", arg);
 }
 
+/* In an outage, a partition that cannot get a leader must not keep the others without one. */
+static const struct kb_changes elections = {
+	check_elect, elect, "elected the leaders of these partitions", .goes_on = true
+};
+
+struct leaderless {
+	int count;
+	char **name;
+};
+
+static void take_leaderless(const struct kb_nl_msg *msg, void *arg)
+{
+	struct leaderless *all = arg;
+
+	if ((int32_t)kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_LEADER]) >= 0)
+		return;
+	all->name = kb_realloc(all->name, (all->count + 1) * sizeof(*all->name));
+	all->name[all->count++] = kb_asprintf("%s/%u",
+					      kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]),
+					      kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_PARTITION]));
+}
+
+static int elect_leaderless(void)
+{
+	struct leaderless all = { 0 };
+	struct kb_running running;
+	struct kbd_buf buf = { 0 };
+	int ret;
+
+	/* Without a controller, the broker's list may be empty or out of date. */
+	kbd_begin(&buf, KBD_STATUS);
+	ret = ask(&buf, "cannot elect leaders");
+	if (ret != KB_OK)
+		return ret;
+	kb_running_get(kb_broker_name(), &running);
+	if (!running.found || running.state != KBROKER_CLUSTER_STATE_ACTIVE ||
+	    !kb_replicas_each(take_leaderless, &all))
+		ret = kb_fail(ENODEV, "run this on a node whose broker is active",
+			      "cannot elect leaders: this node does not know the partitions");
+	else if (all.count)
+		ret = kb_change_each(all.count, all.name, &elections, NULL);
+	if (ret == KB_OK)
+		kb_remark("elected a leader for %d partition%s", all.count, all.count == 1 ? "" : "s");
+	while (all.count)
+		free(all.name[--all.count]);
+	free(all.name);
+	return ret;
+}
+
 int kb_cluster_elect(int argc, char **argv)
 {
-	/* In an outage, a partition that cannot get a leader must not keep the others without one. */
-	static const struct kb_changes how = { check_elect, elect, "elected the leaders of these partitions",
-		.goes_on = true };
-
-	return argc ? kb_change_each(argc, argv, &how, NULL) : elect(NULL, NULL);
+	if (!kb_opt_has("all"))
+		return argc ? kb_change_each(argc, argv, &elections, NULL) : elect(NULL, NULL);
+	if (argc)
+		return kb_usage("give either --all or partitions");
+	return kb_opt_has("unclean") ? elect_leaderless() : elect(NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "kbrokerd/controller/compare.h"
 #include "kbrokerd/controller/sizes.h"
 #include "kbrokerd/state/goals.h"
 #include "kbrokerd/state/history.h"
@@ -551,7 +552,7 @@ static bool some_election_waits(struct kbd_session *session, const struct kbd_st
 	session->waits = false;
 	for (i = 0; self && i < self->replicas.count && !session->waits; i++) {
 		ref = &self->replicas.ref[i];
-		session->waits = kbd_partition_waits(&ref->topic->partition[ref->partition], &state->brokers);
+		session->waits = kbd_contests_include(state, &ref->topic->partition[ref->partition]);
 	}
 	return session->waits;
 }
@@ -676,6 +677,8 @@ static void ask_register(struct kbd_session *session)
 	kbd_put_text(&buf, KBROKER_A_PEER_RACK, at->rack);
 	kbd_nest_end(&buf, inner);
 	kbd_nest_end(&buf, nest);
+	if (kernel->outdated && !session->demoted)
+		kbd_put_u8(&buf, KBD_A_OUTDATED, 1);
 	ask(session, &buf);
 	session->registering = session->token;
 	session->asked_ms = session->now_ms;
@@ -934,6 +937,7 @@ static void answered_self(struct kbd_session *session, const struct kbd_message 
 	} else {
 		session->epoch = kbd_u64(&msg->attr[KBD_A_EPOCH]);
 		session->registered = kbd_u64(&msg->attr[KBD_A_INDEX]);
+		session->demoted |= session->kernel.outdated;
 		session->registering = 0;
 		session->asked_ms = 0;
 		session->told_epoch = false;
@@ -1024,6 +1028,7 @@ static int begin(struct kbd_session *session, const struct kbd_kernel *kernel)
 	session->led_ms = session->now_ms;
 	session->heard_ms = session->now_ms;
 	session->epoch = -1;
+	session->demoted = false;
 	session->registering = 0;
 	session->beating = 0;
 	session->asked_ms = 0;
@@ -1052,6 +1057,18 @@ static bool is_too_old(struct kbd_session *session)
 	return too_old;
 }
 
+/* Whether the session belongs to another start of the broker, or has believed an old copy */
+static bool is_obsolete(const struct kbd_session *session, const struct kbd_kernel *kernel)
+{
+	return !session->there || (kernel->outdated && !session->kernel.outdated) ||
+	       memcmp(kernel->incarnation, session->kernel.incarnation, KBD_UUID_SIZE);
+}
+
+bool kbd_session_has_registered(const struct kbd_session *session, const struct kbd_kernel *kernel)
+{
+	return session->epoch >= 0 && !is_obsolete(session, kernel);
+}
+
 void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 {
 	struct kbd_kernel kernel = { 0 };
@@ -1071,10 +1088,9 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 		session->there = false;
 		return;
 	}
-	if ((!session->there ||
-	     memcmp(kernel.incarnation, session->kernel.incarnation, KBD_UUID_SIZE)) &&
-	    begin(session, &kernel))
+	if (is_obsolete(session, &kernel) && begin(session, &kernel))
 		return;
+	session->kernel.outdated = kernel.outdated;
 	session->kernel.full = kernel.full;
 	session->kernel.queues = kernel.queues;
 	session->kernel.drain_ms = kernel.drain_ms;

@@ -27,6 +27,7 @@ struct kbd_session;
  * @clean: it was stopped cleanly before this start
  * @previous: its last broker epoch before this start, or -1 if that is not known; once
  *	it is registered again, its present epoch
+ * @outdated: its directory is an old copy, as far as the daemon knows (generations.h)
  * @level: highest cluster feature level that the module supports; 0 for the first release
  * @full: its disk has no room for new records
  * @queues: it has had a queue since its start, or has a device open for writing
@@ -40,6 +41,7 @@ struct kbd_kernel {
 	u8 incarnation[KBD_UUID_SIZE];
 	bool clean;
 	s64 previous;
+	bool outdated;
 	u32 level;
 	bool full;
 	bool queues;
@@ -147,6 +149,8 @@ struct kbd_session *kbd_session_new(const struct kbd_session_ops *ops, void *arg
 void kbd_session_free(struct kbd_session *session);
 /** kbd_session_set_address() - change the IP address at which other brokers reach the broker */
 void kbd_session_set_address(struct kbd_session *session, const char *address);
+/** kbd_session_has_registered() - whether the controller knows this start, and if it is outdated */
+bool kbd_session_has_registered(const struct kbd_session *session, const struct kbd_kernel *kernel);
 /** kbd_session_halt() - fence the broker, and send it no more updates */
 void kbd_session_halt(struct kbd_session *session);
 /** kbd_session_applied() - the state has changed; the next tick updates the kernel */

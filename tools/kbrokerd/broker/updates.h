@@ -97,6 +97,7 @@ struct found_report {
  * @there: the kernel's broker was running at the last check
  * @kernel: the broker's ids at that check
  * @epoch: broker epoch of its registration, or -1
+ * @demoted: the controller has registered this start of the broker as an old copy
  * @registered: Raft index of the registration; the kernel gets no earlier state
  * @told: the state that the kernel was sent: brokers, topics and partition epochs
  * @told_entries: @told has the kernel's users, ACLs and quotas, and not only their Raft index
@@ -158,6 +159,7 @@ struct kbd_session {
 	bool there;
 	struct kbd_kernel kernel;
 	s64 epoch;
+	bool demoted;
 	u64 registered;
 	struct kbd_state *told;
 	bool told_entries;

@@ -699,6 +699,23 @@ void kbd_controller_snapshot(const struct kbd_controller *ctl, void **data, size
 	*len = buf.len;
 }
 
+static void replace_state(struct kbd_controller *ctl, struct kbd_state *state)
+{
+	kbd_state_free(ctl->state);
+	ctl->state = state;
+	ctl->history.count = 0;
+	kbd_history_note(&ctl->history, state);
+	/* The new state may skip the fencing of brokers, so restart the reconciler's timers. */
+	ctl->reconciler.watches = 0;
+	ctl->contests.current = false;
+	ctl->ops->applied(ctl->arg, state->index, NULL);
+}
+
+void kbd_controller_reset(struct kbd_controller *ctl)
+{
+	replace_state(ctl, kbd_state_new());
+}
+
 int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t len)
 {
 	char why[KBD_WHY_SIZE];
@@ -713,14 +730,7 @@ int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t 
 		say(ctl, "cannot load a snapshot of the cluster's state: %s", why);
 		return -EPROTO;
 	}
-	kbd_state_free(ctl->state);
-	ctl->state = state;
-	ctl->history.count = 0;
-	kbd_history_note(&ctl->history, state);
-	/* The snapshot may skip brokers' fencing and unfencing, so restart the reconciler's timers. */
-	ctl->reconciler.watches = 0;
-	ctl->contests.current = false;
-	ctl->ops->applied(ctl->arg, state->index, NULL);
+	replace_state(ctl, state);
 	return 0;
 }
 
@@ -771,6 +781,12 @@ void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *f
 			facts->lost = (struct kbd_ref) {
 				kbd_topic_by_id(ctl->state, ctl->loss[i].topic), ctl->loss[i].partition
 			};
+}
+
+bool kbd_controller_delays(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms)
+{
+	return kbd_contests_is_unclean(ctl->state, msg) &&
+	       kbd_contests_delay(&ctl->contests, ctl->state, msg, now_ms);
 }
 
 bool kbd_controller_differs(const struct kbd_controller *ctl, const struct kbd_message *heartbeat)
@@ -849,7 +865,10 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 		answer(ctl, call, EAGAIN, -1, "too many requests are waiting for the controller; try again later");
 		return;
 	}
-	kbd_copy(&buf, data, len);
+	if (kbd_contests_is_unclean(ctl->state, msg))
+		kbd_contests_name_leaders(&ctl->contests, ctl->state, msg, ctl->ticked_ms, &buf);
+	else
+		kbd_copy(&buf, data, len);
 	if (msg->kind == KBD_REQUEST && !msg->attr[KBROKER_A_REQUEST_TOPIC_ID].data &&
 	    kbd_u8(&msg->attr[KBROKER_A_REQUEST_KIND]) == KBROKER_REQUEST_KIND_TOPIC_NEW) {
 		ctl->ops->random(ctl->arg, uuid, sizeof(uuid));
@@ -937,6 +956,7 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 	case KBD_ADOPT:
 	case KBD_RECOVER:
 	case KBD_FOUND:
+	case KBD_GENERATION:
 		if (!refuse_lost(ctl, call, &msg, now_ms))
 			command(ctl, call, &msg, data, len);
 		return;

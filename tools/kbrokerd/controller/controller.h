@@ -119,6 +119,8 @@ void kbd_controller_snapshot(const struct kbd_controller *ctl, void **data, size
 
 /** kbd_controller_restore() - replace the state with that of a snapshot; 0, -EBADMSG if damaged, or -EPROTO */
 int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t len);
+/** kbd_controller_reset() - forget the state, before another Raft log is applied from its start */
+void kbd_controller_reset(struct kbd_controller *ctl);
 
 /**
  * kbd_controller_lead() - this daemon now leads the Raft group, or no longer does
@@ -160,6 +162,9 @@ void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *f
 
 /** kbd_controller_verdicts() - the brokers' health by their latest conditions; on the controller */
 const struct kbd_verdicts *kbd_controller_verdicts(struct kbd_controller *ctl, u64 now_ms);
+
+/** kbd_controller_delays() - whether request @msg should be passed again in a moment (compare.h) */
+bool kbd_controller_delays(struct kbd_controller *ctl, const struct kbd_message *msg, u64 now_ms);
 
 /** kbd_controller_differs() - whether the sender of a heartbeat has applied other entries than this daemon */
 bool kbd_controller_differs(const struct kbd_controller *ctl, const struct kbd_message *heartbeat);

@@ -19,6 +19,10 @@
 #define UNREACHED \
 	"The controller cannot connect to broker %d at %s port %u: %s. " \
 	"If the broker lacks that listener, stop it first."
+#define GIVE_UP \
+	" To give up the records that only %s, run 'kbroker cluster elect --unclean --all'."
+#define UNCLEAN		" An unclean election gives up the missing ones."
+#define UNCLEAN_ALL	" With --all instead of a partition, the command elects all their leaders."
 #define LOST_LOG \
 	"Partition %s has lost a log, and no active broker has all of its records. " \
 	"If no other replica has them, 'kbroker repair' saves the intact ones. " \
@@ -37,6 +41,8 @@ struct some {
 /**
  * struct tally - a cluster's partitions, counted by problem
  * @leaderless: partitions without a leader, but with a replica that has all committed records
+ * @last_in_sync: the inactive brokers that are eligible in these
+ * @vacant: an unclean election can give one of them a leader
  * @orphans: leaderless partitions without such a replica
  * @read_only: partitions with a leader, but too few in-sync replicas for writes
  * @behind: partitions with an out-of-sync replica, other than one that a move adds
@@ -46,6 +52,8 @@ struct some {
  */
 struct tally {
 	struct some leaderless;
+	struct kbd_set last_in_sync;
+	bool vacant;
 	struct some orphans;
 	struct some read_only;
 	struct some behind;
@@ -270,6 +278,23 @@ static unsigned int least(unsigned int a, unsigned int b)
 	return a < b ? a : b;
 }
 
+static void count_leaderless(struct tally *tally, const struct kbd_state *state,
+			     const struct kbd_ref *ref)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	bool absent = false;
+	int i;
+
+	add(part->isr.count || part->elr.count ? &tally->leaderless : &tally->orphans, ref);
+	for (i = 0; i < part->elr.count; i++) {
+		if (kbd_broker_may_lead(&state->brokers, part->elr.id[i]))
+			continue;
+		kbd_set_add(&tally->last_in_sync, part->elr.id[i]);
+		absent = true;
+	}
+	tally->vacant |= absent && kbd_partition_is_vacant(part, &state->brokers);
+}
+
 static void count_partitions(struct tally *tally, const struct kbd_state *state)
 {
 	unsigned int staying = kbd_goals_staying(state, KBD_NO_BROKER), racks, needed;
@@ -285,7 +310,7 @@ static void count_partitions(struct tally *tally, const struct kbd_state *state)
 		needed = least(kbd_partition_minimum(part), part->replicas.count) ?: 1;
 		tally->may_fail = least(tally->may_fail, part->isr.count > needed ? part->isr.count - needed : 0);
 		if (part->leader == KBD_NO_BROKER)
-			add(part->isr.count || part->elr.count ? &tally->leaderless : &tally->orphans, &walk.ref);
+			count_leaderless(tally, state, &walk.ref);
 		else if (part->isr.count < needed)
 			add(&tally->read_only, &walk.ref);
 		if (find_behind(part) != KBD_NO_BROKER)
@@ -326,20 +351,36 @@ static void report_some(struct kbd_buf *buf, const struct kbd_state *state,
 		       some->count, many, name, advice);
 }
 
+static void judge_leaderless(struct kbd_buf *buf, const struct kbd_state *state,
+			     const struct tally *tally)
+{
+	char ids[KBD_SET_TEXT_SIZE], advice[256] = " The controller is comparing the logs.";
+	bool one = tally->last_in_sync.count == 1;
+	int len = 0;
+
+	if (tally->last_in_sync.count)
+		len = snprintf(advice, sizeof(advice), " Start broker%s %.48s, which %s in sync last.",
+			       one ? "" : "s", kbd_set_text(&tally->last_in_sync, ids),
+			       one ? "was" : "were");
+	if (tally->vacant)
+		snprintf(advice + len, sizeof(advice) - len, GIVE_UP, one ? "it has" : "they have");
+	report_some(buf, state, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
+		    "have no leader", advice);
+}
+
 static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state, const struct tally *tally)
 {
 	char command[KBD_FINDING_TEXT_MAX + 1] = "", advice[KBD_WHY_SIZE] = "";
 	const struct kbd_ref *behind = &tally->behind.first;
 
-	report_some(buf, state, KBD_FOUND_LEADERLESS, &tally->leaderless, NULL, "has no leader",
-		    "have no leader", " Start the brokers that were in sync last.");
+	judge_leaderless(buf, state, tally);
 	if (tally->orphans.count)
 		snprintf(command, sizeof(command), "kbroker cluster elect --unclean -- %s/%u",
 			 tally->orphans.first.topic->name, tally->orphans.first.partition);
 	report_some(buf, state, KBD_FOUND_ORPHANS, &tally->orphans, command,
 		    "has no replica with all committed records",
 		    "have no replica with all committed records",
-		    " An unclean election gives up the missing ones.");
+		    tally->orphans.count == 1 ? UNCLEAN : UNCLEAN UNCLEAN_ALL);
 	report_some(buf, state, KBD_FOUND_READ_ONLY, &tally->read_only, NULL,
 		    "refuses writes with acks=all", "refuse writes with acks=all",
 		    " Too few replicas are in sync.");

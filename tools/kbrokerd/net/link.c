@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Authenticated connections between daemons; see link.h. */
 #include <arpa/inet.h>
+#include <endian.h>
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -16,6 +17,9 @@
 
 /* Size of the client's second message without its address: MAC, purpose, length */
 #define FINISH_SIZE	(KBR_PROOF_MAC_SIZE + 2)
+/* This bit of the purpose says that a generation of this size follows the address. */
+#define WITH_GENERATION	0x80
+#define GENERATION_SIZE	13
 #define BUF_SIZE	256
 /* Polling interval while a host name is resolved for the first time */
 #define RESOLVE_MS	10
@@ -86,7 +90,8 @@ struct kbd_link {
 	void *arg;
 };
 
-_Static_assert(FINISH_SIZE + KBD_DAEMON_ADDRESS_MAX <= BUF_SIZE, "a client's finish fits");
+_Static_assert(FINISH_SIZE + KBD_DAEMON_ADDRESS_MAX + GENERATION_SIZE <= BUF_SIZE,
+	       "a client's finish fits");
 _Static_assert(KBR_PROOF_HELLO_SIZE <= BUF_SIZE && KBR_PROOF_ANSWER_SIZE <= BUF_SIZE,
 	       "hello and answer fit");
 
@@ -355,6 +360,23 @@ static int client_welcome(struct kbd_link *link)
 	return 0;
 }
 
+/* Write the generation at which this daemon knows the server. Return: false if there is none. */
+static bool put_generation(const struct kbd_link *link, u8 out[GENERATION_SIZE])
+{
+	struct kbd_generation known = { 0 };
+	u64 value;
+	u32 life;
+
+	if (link->purpose == KBD_FOR_RAFT && link->self->recall)
+		link->self->recall(link->self->arg, link->peer.id, &known);
+	value = htobe64(known.value);
+	life = htobe32(known.life);
+	memcpy(out, &value, sizeof(value));
+	memcpy(out + 8, &life, sizeof(life));
+	out[12] = known.binding;
+	return known.value;
+}
+
 static int client_answer(struct kbd_link *link)
 {
 	size_t len = strlen(link->self->address);
@@ -375,6 +397,10 @@ static int client_answer(struct kbd_link *link)
 	out[KBR_PROOF_MAC_SIZE] = link->purpose;
 	out[KBR_PROOF_MAC_SIZE + 1] = len;
 	memcpy(out + FINISH_SIZE, link->self->address, len);
+	if (put_generation(link, out + FINISH_SIZE + len)) {
+		out[KBR_PROOF_MAC_SIZE] |= WITH_GENERATION;
+		len += GENERATION_SIZE;
+	}
 	link->have = 0;
 	return send_out(link, FINISH_SIZE + len) ?: expect(link, 1, client_welcome);
 }
@@ -446,13 +472,18 @@ static int check_name(struct kbd_link *link)
 
 static int server_address(struct kbd_link *link)
 {
-	size_t len = link->need - FINISH_SIZE;
+	size_t len = link->in[KBR_PROOF_MAC_SIZE + 1];
+	const u8 *more = link->in + FINISH_SIZE + len;
 
+	if (link->in[KBR_PROOF_MAC_SIZE] & WITH_GENERATION)
+		link->peer.knows = (struct kbd_generation) {
+			link->self->id, kbd_get_be32(more + 8), kbd_get_be64(more), more[12]
+		};
 	memcpy(link->peer.address, link->in + FINISH_SIZE, len);
 	link->peer.address[len] = '\0';
 	if (strlen(link->peer.address) != len)
 		return -EPROTO;
-	link->peer.purpose = link->in[KBR_PROOF_MAC_SIZE];
+	link->peer.purpose = link->in[KBR_PROOF_MAC_SIZE] & ~WITH_GENERATION;
 	if (link->peer.purpose != KBD_FOR_REQUESTS && link->peer.purpose != KBD_FOR_RAFT &&
 	    link->peer.purpose != KBD_FOR_ECHO &&
 	    link->peer.purpose != KBD_FOR_DISCOVERY && (link->peer.purpose != KBD_FOR_BROKER || !link->certificate))
@@ -473,6 +504,8 @@ static int server_finish(struct kbd_link *link)
 	if (len > KBD_DAEMON_ADDRESS_MAX)
 		return -EPROTO;
 	take_peer(link, &link->proof.client);
+	if (link->in[KBR_PROOF_MAC_SIZE] & WITH_GENERATION)
+		len += GENERATION_SIZE;
 	if (!len)
 		return server_address(link);
 	return expect(link, FINISH_SIZE + len, server_address);

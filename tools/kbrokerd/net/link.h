@@ -10,6 +10,9 @@
  *	client	mac, u8 purpose, u8 length, the client's address of that length
  *	server	one byte of zero
  *
+ * From level 10 on, the client of a Raft connection adds the generation at which it knows the
+ * server, and sets the highest bit of the purpose: be64 generation, be32 life, u8 binding.
+ *
  * Daemons reuse the handshake's broker epoch field for their life number minus one. That number identifies a daemon's
  * directory (raft.h).
  *
@@ -50,6 +53,20 @@ enum kbd_purpose {
 };
 
 /**
+ * struct kbd_generation - the latest state of a node that another one knows (generations.h)
+ * @id: node.id
+ * @life: the life of its daemon at that time
+ * @value: its generation; 0 if none is known
+ * @binding: the cluster relies on the promises of that life, so an older copy must not vote
+ */
+struct kbd_generation {
+	s32 id;
+	u32 life;
+	u64 value;
+	bool binding;
+};
+
+/**
  * struct kbd_identity - identity of this daemon
  * @cluster: UUID of the cluster
  * @key: key from kbd_link_key()
@@ -61,6 +78,8 @@ enum kbd_purpose {
  * @creds: its certificate and the authorities that it trusts, or NULL
  * @backoff: spaces out its tries after TLS has failed; may be NULL
  * @note: logs why TLS has failed with another daemon; may be NULL
+ * @recall: sets @known if this daemon knows a generation of node @id; may be NULL
+ * @arg: its first argument
  */
 struct kbd_identity {
 	u8 cluster[16];
@@ -73,6 +92,8 @@ struct kbd_identity {
 	struct kt_creds *creds;
 	struct kbd_backoff *backoff;
 	void (*note)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+	void (*recall)(void *arg, s32 id, struct kbd_generation *known);
+	void *arg;
 };
 
 /**
@@ -81,6 +102,7 @@ struct kbd_identity {
  * @life: random life number of its directory (raft.h)
  * @purpose: purpose of the connection
  * @address: its address for other daemons; only for connections that were accepted
+ * @knows: the generation at which it knows this node; only for accepted Raft connections
  * @cipher: TLS version and cipher, or "" without TLS
  * @tls: its enum kbroker_cluster_tls, if this side has connected with TLS
  * @clients_tls: as in struct kbd_identity, if this side has connected with TLS
@@ -93,6 +115,7 @@ struct kbd_proved {
 	u32 life;
 	enum kbd_purpose purpose;
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
+	struct kbd_generation knows;
 	char cipher[KBROKER_CONFIG_NAME_MAX + 1];
 	u8 tls;
 	bool clients_tls;

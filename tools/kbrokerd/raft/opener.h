@@ -11,6 +11,8 @@
 
 /* Name of the promise log's file in the broker's log directory */
 #define KBD_PROMISE_LOG_FILE	".kbrokerd"
+/* The promises take so many bytes of it. Generations follow (generation_files.h). */
+#define KBD_PROMISE_LOG_SIZE	1024
 
 /**
  * kbd_opener_add() - define the helper process, which kt_helpers_start() starts

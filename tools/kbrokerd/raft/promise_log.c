@@ -23,6 +23,8 @@ enum line {
 	LINES,
 };
 
+_Static_assert(LINES * LINE_SIZE == KBD_PROMISE_LOG_SIZE, "generations follow the promises");
+
 static const char *const names[LINES] = { "stored", "voted" };
 
 /**

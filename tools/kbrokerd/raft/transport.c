@@ -34,6 +34,8 @@ struct attempt {
  * @accept: the library's function for accepted connections, or NULL
  * @attempts: connections that are being opened
  * @closing: the library is closing the transport
+ * @silent: nodes to which the last connection failed
+ * @replaced: nodes that answered it with another life
  */
 struct kbd_transport {
 	struct raft_uv_transport raft;
@@ -42,6 +44,8 @@ struct kbd_transport {
 	raft_uv_accept_cb accept;
 	struct attempt *attempts;
 	bool closing;
+	struct kbd_set silent;
+	struct kbd_set replaced;
 };
 
 /* Reset @closing, because the transport is reused for a new log after an unusable log was closed. */
@@ -94,6 +98,26 @@ static void waited(uv_timer_t *timer)
 	finish(timer->data, NULL);
 }
 
+static void note_result(struct kbd_transport *transport, raft_id wanted,
+			const struct kbd_proved *peer, int status)
+{
+	s32 id = kbd_raft_node(wanted);
+
+	kbd_set_del(&transport->silent, id);
+	kbd_set_del(&transport->replaced, id);
+	if (status || peer->id != id)
+		kbd_set_add(&transport->silent, id);
+	else if (kbd_raft_id(id, peer->life) != wanted)
+		kbd_set_add(&transport->replaced, id);
+}
+
+enum kbd_peer_state kbd_transport_found(const struct kbd_transport *transport, s32 id)
+{
+	if (kbd_set_has(&transport->replaced, id))
+		return KBD_PEER_REPLACED;
+	return kbd_set_has(&transport->silent, id) ? KBD_PEER_SILENT : KBD_PEER_ANSWERS;
+}
+
 /*
  * The address may now belong to another daemon, or to the same node with a new directory; neither is the member that
  * libraft wants. libraft would retry at once and endlessly, so delay the failure by the connection timeout.
@@ -103,6 +127,7 @@ static void attempted(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	struct attempt *attempt = arg;
 
 	attempt->link = NULL;
+	note_result(attempt->transport, attempt->id, peer, status);
 	if (!status && kbd_raft_id(peer->id, peer->life) != attempt->id) {
 		drop(tcp);
 		uv_timer_start(&attempt->timer, waited, KBD_LINK_MS, 0);

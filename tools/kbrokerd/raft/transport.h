@@ -16,4 +16,13 @@ struct raft_uv_transport *kbd_transport_raft(struct kbd_transport *transport);
 void kbd_transport_accepted(struct kbd_transport *transport, uv_tcp_t *tcp,
 			    const struct kbd_proved *peer);
 
+/** enum kbd_peer_state - the result of the last connection to a member */
+enum kbd_peer_state {
+	KBD_PEER_ANSWERS,	/* it succeeded, or there was none */
+	KBD_PEER_SILENT,
+	KBD_PEER_REPLACED,	/* the node runs, but has given up or lost the member's log */
+};
+
+enum kbd_peer_state kbd_transport_found(const struct kbd_transport *transport, s32 id);
+
 #endif /* _KBROKERD_RAFT_TRANSPORT_H */

@@ -121,18 +121,20 @@ void kbd_apply_configs(struct kbd_state *state, struct kbd_topic *topic)
  * enum trust - which records a restarted broker still has
  * @TRUST: all records
  * @TRUST_SYNCED: only records that were synced to disk and are undamaged, because the broker stopped uncleanly
+ * @TRUST_OLD: only older records, because its directory is an old copy
  * @TRUST_NOT: no records, because the broker has a new directory
  */
 enum trust {
 	TRUST,
 	TRUST_SYNCED,
+	TRUST_OLD,
 	TRUST_NOT,
 };
 
 /* Restrict the restarted broker @id from leading @part, as it may lack records. Return: true if @part changed. */
 static bool distrust(const struct kbd_state *state, struct kbd_partition *part, s32 id, enum trust trust)
 {
-	return kbd_partition_forget(part, id, trust == TRUST_NOT) ||
+	return kbd_partition_forget(part, id, trust >= TRUST_OLD) ||
 	       (state->level >= KBD_COMPARE_LEVEL && kbd_partition_doubt(part, id));
 }
 
@@ -255,6 +257,7 @@ static void apply_upgrade(struct kbd_applying *apply)
  * @cluster: cluster.id
  * @clean: the broker was stopped cleanly when its epoch was @previous
  * @previous: the highest broker epoch that it has had, or -1
+ * @outdated: its daemon has found that the directory is an old copy (generations.h)
  * @peer: its addresses and rack
  */
 struct registration {
@@ -264,6 +267,7 @@ struct registration {
 	const u8 *cluster;
 	bool clean;
 	s64 previous;
+	bool outdated;
 	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
 };
 
@@ -281,6 +285,7 @@ static bool registration_read(struct kbd_applying *apply, struct registration *r
 	reg->clean = kbd_u8(&cluster[KBROKER_A_CLUSTER_CLEAN]);
 	reg->previous = cluster[KBROKER_A_CLUSTER_PREVIOUS_EPOCH].data ?
 			(s64)kbd_u64(&cluster[KBROKER_A_CLUSTER_PREVIOUS_EPOCH]) : -1;
+	reg->outdated = kbd_u8(&apply->msg->attr[KBD_A_OUTDATED]);
 	return reg->peer[KBROKER_A_PEER_ID].data && reg->id >= 0 && reg->directory &&
 	       reg->incarnation && reg->cluster;
 }
@@ -327,6 +332,7 @@ static void apply_register(struct kbd_applying *apply)
 	struct kbd_member *member;
 	struct registration reg;
 	enum trust trust = TRUST;
+	bool running;
 
 	if (!registration_read(apply, &reg))
 		return kbd_refuse(apply, EINVAL, "the broker's registration lacks an id");
@@ -343,8 +349,10 @@ static void apply_register(struct kbd_applying *apply)
 				  reg.id, (long long)reg.previous);
 	broker = kbd_broker_find(&state->brokers, reg.id);
 	member = kbd_member_find(state, reg.id);
-	if (broker && !memcmp(member->incarnation, reg.incarnation, KBD_UUID_SIZE) &&
-	    !memcmp(broker->directory_id, reg.directory, KBD_UUID_SIZE)) {
+	/* A machine that continues from a snapshot of its memory has the same incarnation. */
+	running = broker && !memcmp(member->incarnation, reg.incarnation, KBD_UUID_SIZE) &&
+		  !memcmp(broker->directory_id, reg.directory, KBD_UUID_SIZE);
+	if (running && !reg.outdated) {
 		/* The broker is still running; only its daemon was restarted. */
 		registration_endpoints(apply, &reg, broker, member);
 		apply->result->epoch = broker->epoch;
@@ -364,8 +372,9 @@ static void apply_register(struct kbd_applying *apply)
 			broker->flags = KBD_NODE_IS_NEW;
 	} else if (memcmp(broker->directory_id, reg.directory, KBD_UUID_SIZE)) {
 		trust = TRUST_NOT;
-	} else if (!reg.clean || reg.previous != broker->epoch) {
-		trust = TRUST_SYNCED;
+	} else if (running || !reg.clean || reg.previous != broker->epoch) {
+		/* A clean stop in the broker's last epoch proves that no later state exists. */
+		trust = reg.outdated ? TRUST_OLD : TRUST_SYNCED;
 	}
 	memcpy(broker->directory_id, reg.directory, KBD_UUID_SIZE);
 	memcpy(member->incarnation, reg.incarnation, KBD_UUID_SIZE);
@@ -684,6 +693,8 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return kbd_goals_apply(state, msg, result);
 	case KBD_APPOINT:
 		return kbd_apply_appoint(&apply);
+	case KBD_GENERATION:
+		return;
 	default:
 		kbd_refuse(&apply, EINVAL, "message kind %u is not a command", msg->kind);
 	}

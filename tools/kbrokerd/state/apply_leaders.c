@@ -200,6 +200,18 @@ static void elect(struct kbd_applying *apply, struct kbd_topic *topic, u32 numbe
 		kbd_state_touch(apply->state, topic, number, &before);
 }
 
+/* From level 10 on, the controller names the best log of an unclean election (compare.h). */
+static void elect_named(struct kbd_applying *apply, struct kbd_topic *topic, u32 number,
+			const struct kbd_attr *leader)
+{
+	struct kbd_partition *part = &topic->partition[number];
+	struct kbd_set before = part->replicas;
+
+	if (apply->state->level >= KBD_GENERATIONS_LEVEL && leader->data &&
+	    kbd_partition_force(part, &apply->state->brokers, kbd_u32(leader)))
+		kbd_state_touch(apply->state, topic, number, &before);
+}
+
 void kbd_apply_preferred(struct kbd_state *state, const struct kbd_ref *ref)
 {
 	elect(&(struct kbd_applying) { .state = state }, ref->topic, ref->partition, false);
@@ -246,6 +258,8 @@ void kbd_apply_elect(struct kbd_applying *apply)
 		topic = replica_partition(apply, replica, &number);
 		if (!topic)
 			continue;
+		if (unclean)
+			elect_named(apply, topic, number, &replica[KBROKER_A_REPLICA_LEADER]);
 		elect(apply, topic, number, unclean);
 		check_elected(apply, &topic->partition[number], unclean);
 	}

@@ -530,17 +530,97 @@ s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brok
 	return best.id;
 }
 
-bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean)
+/* Whether @log is readable, and no replica's high watermark proves that it lacks records */
+static bool kbd_log_may_be_whole(const struct kbd_log *log, const struct kbd_partition *part,
+				 const struct kbd_brokers *brokers, const struct kbd_tails *tails)
 {
-	if (!kbd_partition_waits(part, brokers) || !kbd_set_has(&part->replicas, id) ||
-	    !kbd_broker_may_lead(brokers, id))
-		return false;
+	struct kbd_choice own = { KBD_NO_BROKER, log->tail, log->tail.end };
+
+	return log->tail.end >= 0 &&
+	       !kbd_choice_improve(&own, &part->replicas, tails, brokers, kbd_log_knows_more);
+}
+
+void kbd_partition_needs(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			 const struct kbd_tails *tails, struct kbd_set *needed)
+{
+	unsigned int whole = 0, i;
+
+	needed->count = 0;
+	for (i = 0; i < part->elr.count; i++) {
+		s32 id = part->elr.id[i];
+		const struct kbd_log *log = kbd_tails_find(tails, brokers, id);
+
+		if (log)
+			whole += kbd_log_may_be_whole(log, part, brokers, tails);
+		else if (!kbd_broker_is(brokers, id, KBD_NODE_IS_LEAVING | KBD_NODE_IS_GIVEN_UP))
+			kbd_set_add(needed, id);
+	}
+	if (whole >= 2)
+		needed->count = 0;
+}
+
+bool kbd_partition_is_vacant(const struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	return part->leader == KBD_NO_BROKER &&
+	       kbd_partition_pick(part, brokers, &part->replicas, KBD_NO_BROKER) != KBD_NO_BROKER;
+}
+
+s32 kbd_partition_choose_unclean(const struct kbd_partition *part,
+				 const struct kbd_brokers *brokers, const struct kbd_tails *tails,
+				 struct kbd_set *awaited)
+{
+	struct kbd_choice best = { KBD_NO_BROKER, { -1, -1 } };
+	unsigned int active = 0, i;
+	const struct kbd_log *log;
+	bool unclean;
+	s32 id = kbd_partition_choose(part, brokers, tails, awaited, &unclean);
+
+	awaited->count = 0;
+	for (i = 0; i < part->replicas.count; i++) {
+		if (!kbd_broker_may_lead(brokers, part->replicas.id[i]))
+			continue;
+		active++;
+		if (!kbd_tails_find(tails, brokers, part->replicas.id[i]))
+			kbd_set_add(awaited, part->replicas.id[i]);
+	}
+	if (active == 1)
+		awaited->count = 0;
+	log = kbd_tails_find(tails, brokers, id);
+	if (log && log->tail.end >= 0 && kbd_partition_waits(part, brokers))
+		return id;
+	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_goes_further);
+	return best.id;
+}
+
+static void kbd_partition_install(struct kbd_partition *part, const struct kbd_brokers *brokers,
+				  s32 id, bool unclean)
+{
 	kbd_partition_lead_alone(part, id);
 	part->leader_epoch++;
 	part->partition_epoch++;
 	if (unclean)
 		part->unclean_epoch = part->leader_epoch;
 	kbd_partition_update(part, brokers);
+}
+
+bool kbd_partition_force(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id)
+{
+	if (part->leader != KBD_NO_BROKER || !kbd_set_has(&part->replicas, id) ||
+	    !kbd_broker_may_lead(brokers, id))
+		return false;
+	/* The other replicas may now diverge from the leader, so none stays eligible. */
+	if (!kbd_set_has(&part->elr, id))
+		part->elr.count = 0;
+	kbd_partition_install(part, brokers, id, true);
+	return true;
+}
+
+bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean)
+{
+	if (!kbd_partition_waits(part, brokers) || !kbd_set_has(&part->replicas, id) ||
+	    !kbd_broker_may_lead(brokers, id))
+		return false;
+	kbd_partition_install(part, brokers, id, unclean);
 	return true;
 }
 

@@ -211,8 +211,8 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 
 /**
  * kbd_partition_forget() - remove a broker that may have lost records from ISR and ELR (H7)
- * @gone: the broker has a new directory. Otherwise it stopped uncleanly, which matters only to async partitions, and
- *	only if another replica is in the ISR or ELR
+ * @gone: the broker has a new directory, or an old copy of its own. Otherwise it stopped uncleanly,
+ *	which matters only to async partitions, and only if another replica is in the ISR or ELR
  *
  * Call kbd_partition_update() afterwards. Return: true if anything changed.
  */
@@ -281,6 +281,38 @@ bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brok
  */
 s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean);
+
+/**
+ * kbd_partition_needs() - the eligible replicas without which a comparison of logs must not end
+ * @needed: set to those that have not reported; empty if the comparison may end by a timeout
+ *
+ * A disk that was restored from a snapshot can look exactly like one that has lost power. So one
+ * such log is never trusted alone while another eligible replica may still return. Two logs are,
+ * because either has all committed records if only the other one was restored. A broker that the
+ * operator has given up is not needed.
+ */
+void kbd_partition_needs(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			 const struct kbd_tails *tails, struct kbd_set *needed);
+
+/** kbd_partition_is_vacant() - whether @part is leaderless, although a replica is up */
+bool kbd_partition_is_vacant(const struct kbd_partition *part, const struct kbd_brokers *brokers);
+
+/**
+ * kbd_partition_choose_unclean() - choose the leader of an unclean election
+ * @awaited: set to the active replicas whose reports are missing; empty if there is no choice
+ *
+ * Return: the broker with the best log in @tails, or KBD_NO_BROKER if none is readable.
+ */
+s32 kbd_partition_choose_unclean(const struct kbd_partition *part,
+				 const struct kbd_brokers *brokers, const struct kbd_tails *tails,
+				 struct kbd_set *awaited);
+
+/**
+ * kbd_partition_force() - make broker @id the leader of a leaderless partition, eligible or not
+ *
+ * Return: false if the partition has a leader, or the broker cannot lead.
+ */
+bool kbd_partition_force(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id);
 
 /**
  * kbd_partition_appoint() - let the broker lead that kbd_partition_choose() has returned

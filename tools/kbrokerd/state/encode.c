@@ -542,6 +542,9 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 					    .level = KBD_DRAIN_LEVEL },
 	[KBD_A_DRAIN_VERSION]		= NEW_NUMBER(KBD_DRAIN_LEVEL, "drain-version", 8),
 	[KBD_A_OBEYED]			= NEW_NUMBER(KBD_RIGHTS_LEVEL, "obeyed", 8),
+	[KBD_A_GENERATIONS]		= { .name = "generations", .form = FORM_BYTES,
+					    .max = ATTR_MAX, .level = KBD_GENERATIONS_LEVEL },
+	[KBD_A_OUTDATED]		= NEW_NUMBER(KBD_GENERATIONS_LEVEL, "outdated", 1),
 	[KBD_A_RESCUING]		= NEW_NUMBER(6, "rescuing", 1),
 	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
 	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
@@ -738,6 +741,8 @@ static u32 kind_level(const struct kbd_message *msg)
 
 	if (msg->kind >= KBD_GOAL && msg->kind <= KBD_STEP)
 		return KBD_GOALS_LEVEL;
+	if (msg->kind == KBD_GENERATION)
+		return KBD_GENERATIONS_LEVEL;
 	if (msg->kind == KBD_ADOPT)
 		return KBD_ADOPT_LEVEL;
 	if (msg->kind == KBD_ISR)
@@ -867,4 +872,14 @@ bool kbd_ids(const struct kbd_attr *attr, struct kbd_set *set)
 			return false;
 	}
 	return true;
+}
+
+const char *kbd_set_text(const struct kbd_set *set, char text[KBD_SET_TEXT_SIZE])
+{
+	unsigned int len = 0, i;
+
+	*text = '\0';
+	for (i = 0; i < set->count; i++)
+		len += snprintf(text + len, KBD_SET_TEXT_SIZE - len, "%s%d", i ? "," : "", set->id[i]);
+	return text;
 }

@@ -44,6 +44,8 @@
 #define KBD_FILL_LEVEL	8
 /* From this level on a reassignment never drops needed in-sync replicas, and removing a broker cancels its moves. */
 #define KBD_SAFE_MOVES_LEVEL 7
+/* From this level on nodes have generations, and an unclean election compares the logs. */
+#define KBD_GENERATIONS_LEVEL 10
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -133,6 +135,8 @@ enum kbd_kind {
 	 */
 	KBD_HEALTH,
 	KBD_HANDOVER,		/* level 7, never an entry: let another voter be the controller; KBD_A_DAEMON: id */
+	/* level 10: a node's first generation after a start, which changes no state; KBD_A_GENERATIONS */
+	KBD_GENERATION,
 	KBD_KINDS
 };
 
@@ -199,6 +203,9 @@ enum kbd_attr_type {
 	KBD_A_DRAIN,			/* in the answer, any number: drain of cluster-drain */
 	/* u64: in that answer the version of these lists; in a heartbeat, one that is drained */
 	KBD_A_DRAIN_VERSION,
+	/* in a daemon's own heartbeat, and in the answer: an array of generations (generations.h) */
+	KBD_A_GENERATIONS,
+	KBD_A_OUTDATED,			/* u8, in KBD_REGISTER: the directory is an old copy */
 	KBD_A_END
 };
 
@@ -465,6 +472,10 @@ u64 kbd_u64(const struct kbd_attr *attr);
 const char *kbd_text(const struct kbd_attr *attr);
 /** kbd_ids() - read a list of ids; false if there are too many, duplicates or negative ones */
 bool kbd_ids(const struct kbd_attr *attr, struct kbd_set *set);
+
+#define KBD_SET_TEXT_SIZE	(KBD_REPLICAS_MAX * 12)
+/** kbd_set_text() - print the ids of @set, such as "1,3", and return @text */
+const char *kbd_set_text(const struct kbd_set *set, char text[KBD_SET_TEXT_SIZE]);
 
 /** kbd_checksum() - continue the checksum @sum, which begins with 0, over @len bytes */
 u64 kbd_checksum(u64 sum, const void *data, size_t len);

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The files that hold generations; see generation_files.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "files.h"
+#include "generation_files.h"
+#include "kbrokerd/raft/opener.h"
+
+#define LINE_SIZE	64
+/* The checksum and the line feed end a line. */
+#define TEXT_SIZE	(LINE_SIZE - 9)
+#define OWN_AT		KBD_PROMISE_LOG_SIZE
+#define KNOWN_AT	(OWN_AT + LINE_SIZE)
+
+static void format_line(const struct kbd_conf *conf, const struct kbd_generation *gen,
+			char line[LINE_SIZE + 1])
+{
+	u64 sum = kbd_checksum((u32)conf->self.id, conf->self.cluster, sizeof(conf->self.cluster));
+	int len = snprintf(line, LINE_SIZE, "node %d %u %llu %d", gen->id, gen->life, gen->value,
+			   gen->binding);
+
+	memset(line + len, ' ', TEXT_SIZE - len);
+	sprintf(line + TEXT_SIZE, "%08x\n", (u32)kbd_checksum(sum, line, TEXT_SIZE));
+}
+
+static bool read_line(const struct kbd_conf *conf, int file, off_t at, struct kbd_generation *gen)
+{
+	char line[LINE_SIZE + 1] = "", expected[LINE_SIZE + 1];
+	int binding;
+
+	if (pread(file, line, LINE_SIZE, at) != LINE_SIZE ||
+	    sscanf(line, "node %11d %10u %20llu %1d", &gen->id, &gen->life, &gen->value,
+		   &binding) != 4)
+		return false;
+	gen->binding = binding;
+	format_line(conf, gen, expected);
+	return !strcmp(line, expected);
+}
+
+static int write_line(const struct kbd_conf *conf, int file, off_t at,
+		      const struct kbd_generation *gen)
+{
+	char line[LINE_SIZE + 1];
+
+	format_line(conf, gen, line);
+	errno = ENOSPC;
+	return pwrite(file, line, LINE_SIZE, at) == LINE_SIZE ? 0 : -errno;
+}
+
+static u64 read_own(const struct kbd_conf *conf, int file, off_t at)
+{
+	struct kbd_generation own;
+
+	return read_line(conf, file, at, &own) ? own.value : 0;
+}
+
+static int write_own(const struct kbd_conf *conf, int file, off_t at, u64 value)
+{
+	const struct kbd_generation own = { .id = conf->self.id, .value = value };
+
+	return write_line(conf, file, at, &own);
+}
+
+static int sync_and_close(int file, int err)
+{
+	if (!err && fdatasync(file))
+		err = -errno;
+	close(file);
+	return err;
+}
+
+u64 kbd_generation_read_logs(const struct kbd_conf *conf, struct kbd_generation_list *known)
+{
+	int file = kbd_opener_open(kbd_conf_promises_dir(conf), false);
+	off_t at, end;
+	u64 own;
+
+	known->count = 0;
+	if (file < 0)
+		return 0;
+	own = read_own(conf, file, OWN_AT);
+	end = lseek(file, 0, SEEK_END);
+	for (at = KNOWN_AT; at < end && at < KNOWN_AT + KBD_GENERATIONS_MAX * LINE_SIZE;
+	     at += LINE_SIZE)
+		known->count += read_line(conf, file, at, &known->node[known->count]);
+	close(file);
+	return own;
+}
+
+int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own,
+			      const struct kbd_generation_list *known)
+{
+	int file = kbd_opener_open(kbd_conf_promises_dir(conf), true), err;
+	unsigned int i;
+
+	if (file < 0)
+		return file;
+	err = own ? write_own(conf, file, OWN_AT, own) : 0;
+	for (i = 0; i < known->count && !err; i++)
+		err = write_line(conf, file, KNOWN_AT + i * LINE_SIZE, &known->node[i]);
+	return sync_and_close(file, err);
+}
+
+static int open_daemon(const struct kbd_conf *conf, int flags)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" KBD_GENERATION_FILE, conf->dir);
+	return open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+}
+
+u64 kbd_generation_read_daemon(const struct kbd_conf *conf)
+{
+	int file = open_daemon(conf, O_RDONLY);
+	u64 own;
+
+	if (file < 0)
+		return 0;
+	own = read_own(conf, file, 0);
+	close(file);
+	return own;
+}
+
+/* A power cut may lose a new file. That is harmless, because the broker's directory comes first. */
+int kbd_generation_write_daemon(const struct kbd_conf *conf, u64 own)
+{
+	int file = open_daemon(conf, O_WRONLY | O_CREAT);
+
+	return file < 0 ? -errno : sync_and_close(file, write_own(conf, file, 0, own));
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The files that hold generations (generations.h). The promise log's file in the broker's directory
+ * has this node's own generation and the known ones. The daemon's directory has only the former.
+ *
+ * Each generation is a line of a fixed size within one sector, with a checksum that includes the
+ * cluster and the node. A line that is corrupt, or belongs to another node, counts as missing: it
+ * must never make a current disk look old. These functions wait for the disk, in any thread.
+ */
+#ifndef _KBROKERD_GENERATION_FILES_H
+#define _KBROKERD_GENERATION_FILES_H
+
+#include "conf.h"
+
+#define KBD_GENERATIONS_MAX	(2 * KBD_BROKERS_MAX)
+
+/**
+ * struct kbd_generation_list - the latest known generation of each node, including this one
+ * @count: number of nodes
+ * @node: their generations, in no order
+ */
+struct kbd_generation_list {
+	unsigned int count;
+	struct kbd_generation node[KBD_GENERATIONS_MAX];
+};
+
+/** kbd_generation_read_logs() - the generation of the broker's directory, or 0; sets @known */
+u64 kbd_generation_read_logs(const struct kbd_conf *conf, struct kbd_generation_list *known);
+/** kbd_generation_read_daemon() - the generation of the daemon's directory, or 0 */
+u64 kbd_generation_read_daemon(const struct kbd_conf *conf);
+
+/** kbd_generation_write_logs() - store @known, and @own unless it is 0; 0 or a negative errno */
+int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own,
+			      const struct kbd_generation_list *known);
+int kbd_generation_write_daemon(const struct kbd_conf *conf, u64 own);
+
+#endif /* _KBROKERD_GENERATION_FILES_H */

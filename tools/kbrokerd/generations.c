@@ -1,0 +1,440 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Recognizes a node that runs from an old copy of its disks; see generations.h. */
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <time.h>
+
+#include "daemon.h"
+#include "generation_files.h"
+#include "generations.h"
+#include "kernel.h"
+
+/* Interval at which the generation rises, and at which the known ones are stored */
+#define STEP_MS		5000
+
+/**
+ * struct entry - an element of KBD_A_GENERATIONS, in network byte order
+ * @id: node.id
+ * @life: the life of its daemon (raft.h)
+ * @value: its generation
+ */
+struct entry {
+	u32 id;
+	u32 life;
+	u64 value;
+};
+
+/**
+ * struct job - a read or a write of the files, which runs in libuv's thread pool
+ * @work: libuv's request
+ * @conf: the daemon's settings
+ * @known: the known generations to store, or those that were read
+ * @own: the generation to store, or 0; after a read, that of the broker's directory
+ * @incarnation: the start of the broker for which the directory is read
+ * @first: @own is the first generation since the broker has started
+ * @err: result of the write to the broker's directory
+ */
+struct job {
+	uv_work_t work;
+	const struct kbd_conf *conf;
+	struct kbd_generation_list known;
+	u64 own;
+	u8 incarnation[KBD_UUID_SIZE];
+	bool first;
+	int err;
+};
+
+/**
+ * struct kbd_generations - the generations that this daemon knows
+ * @daemon: the daemon
+ * @known: those of all nodes. This node's entry is what the others know of it
+ * @of_logs: the generation in the broker's directory, or 0
+ * @of_daemon: the generation in the daemon's directory, or 0
+ * @incarnation: the start of the broker at which @of_logs was read
+ * @restored: both directories were older than the cluster knew, and the generation has not risen
+ * @announced: the log says that the broker's directory is an old copy
+ * @unsaved: @known has changed since it was stored
+ * @risen_ms: when the generation last rose; 0 if it has not in this run of the broker
+ * @saved_ms: when @known was last stored
+ * @urgent: @known is to be stored at once
+ * @busy: @job is running
+ * @job: the only one
+ */
+struct kbd_generations {
+	struct kbd_daemon *daemon;
+	struct kbd_generation_list known;
+	u64 of_logs;
+	u64 of_daemon;
+	u8 incarnation[KBD_UUID_SIZE];
+	bool restored;
+	bool announced;
+	bool unsaved;
+	u64 risen_ms;
+	u64 saved_ms;
+	bool urgent;
+	bool busy;
+	struct job job;
+};
+
+static u64 now_ms(const struct kbd_generations *gens)
+{
+	return uv_now(&gens->daemon->loop);
+}
+
+static struct entry encode(const struct kbd_generation *gen)
+{
+	return (struct entry) { htobe32(gen->id), htobe32(gen->life), htobe64(gen->value) };
+}
+
+static struct entry encode_own(const struct kbd_generations *gens)
+{
+	const struct kbd_identity *self = &gens->daemon->conf.self;
+
+	return encode(&(struct kbd_generation) { self->id, self->life, gens->of_logs });
+}
+
+/* ---- what is known ---- */
+
+static struct kbd_generation *find(const struct kbd_generations *gens, s32 id)
+{
+	unsigned int i;
+
+	for (i = 0; i < gens->known.count; i++)
+		if (gens->known.node[i].id == id)
+			return (struct kbd_generation *)&gens->known.node[i];
+	return NULL;
+}
+
+/* In a full list, the node that has been silent longest gives way. */
+static struct kbd_generation *add(struct kbd_generation_list *list)
+{
+	struct kbd_generation *oldest = list->node;
+	unsigned int i;
+
+	if (list->count < KBD_GENERATIONS_MAX)
+		return &list->node[list->count++];
+	for (i = 1; i < list->count; i++)
+		if (list->node[i].value < oldest->value)
+			oldest = &list->node[i];
+	return oldest;
+}
+
+static u64 known_of_self(const struct kbd_generations *gens)
+{
+	const struct kbd_generation *known = find(gens, gens->daemon->conf.self.id);
+
+	return known ? known->value : 0;
+}
+
+/*
+ * Whether the cluster knows a later state of this very daemon than its disks have. That is unknown
+ * if only the broker's directory has no generation: its disk may not be mounted, or the operator
+ * has removed the file to recover the cluster from old copies.
+ */
+static bool is_behind(const struct kbd_generations *gens)
+{
+	const struct kbd_identity *self = &gens->daemon->conf.self;
+	const struct kbd_generation *known = find(gens, self->id);
+
+	return known && known->life == self->life && (gens->of_logs || !gens->of_daemon) &&
+	       known->value > MAX(gens->of_logs, gens->of_daemon);
+}
+
+static void learn(struct kbd_generations *gens, const struct kbd_generation *gen)
+{
+	struct kbd_generation *known = find(gens, gen->id);
+
+	if (!gen->value || gen->id < 0 || (known && gen->value < known->value))
+		return;
+	if (known && gen->value == known->value && (known->binding || !gen->binding))
+		return;
+	*(known ?: add(&gens->known)) = *gen;
+	gens->unsaved = true;
+	if (gen->id != gens->daemon->conf.self.id || !is_behind(gens))
+		return;
+	gens->restored = true;
+	gens->urgent = true;
+	gens->daemon->news = true;
+}
+
+static unsigned int count_voters(struct kbd_daemon *daemon)
+{
+	struct kbd_raft_member member;
+	unsigned int voters = 0, at;
+
+	for (at = 0; daemon->raft && kbd_raft_member(daemon->raft, at, &member); at++)
+		voters += member.role == KBD_RAFT_VOTER;
+	return voters;
+}
+
+/*
+ * One or two voters have each stored every committed entry, and every election needs them all. A
+ * forgotten promise does no harm there, and the other voter could not replace the member alone.
+ */
+static bool promises_bind(struct kbd_daemon *daemon)
+{
+	return count_voters(daemon) > 2;
+}
+
+/* ---- verdicts ---- */
+
+bool kbd_generations_must_rejoin(const struct kbd_generations *gens)
+{
+	struct kbd_daemon *daemon = gens->daemon;
+
+	/* A copy that is the only voter may have run on by itself, which outcast.c finds out. */
+	return daemon->raft && is_behind(gens) && find(gens, daemon->conf.self.id)->binding &&
+	       !kbd_raft_votes_alone(daemon->raft);
+}
+
+/* A directory without a generation is new, or has lost the file; unless the daemon's is old too. */
+static bool logs_are_old(const struct kbd_generations *gens)
+{
+	if (!gens->of_logs)
+		return gens->restored;
+	return gens->of_logs < MAX(gens->of_daemon, known_of_self(gens));
+}
+
+static void start_job(struct kbd_generations *gens, uv_work_cb run, uv_after_work_cb done)
+{
+	gens->busy = true;
+	if (uv_queue_work(&gens->daemon->loop, &gens->job.work, run, done))
+		abort();
+}
+
+static void read_files(uv_work_t *work)
+{
+	struct job *job = &((struct kbd_generations *)work->data)->job;
+
+	job->own = kbd_generation_read_logs(job->conf, &job->known);
+}
+
+static void files_read(uv_work_t *work, int status)
+{
+	struct kbd_generations *gens = work->data;
+	unsigned int i;
+
+	(void)status;
+	gens->busy = false;
+	gens->of_logs = gens->job.own;
+	gens->risen_ms = 0;
+	gens->announced = false;
+	memcpy(gens->incarnation, gens->job.incarnation, KBD_UUID_SIZE);
+	for (i = 0; i < gens->job.known.count; i++)
+		learn(gens, &gens->job.known.node[i]);
+	gens->daemon->news = true;
+}
+
+int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kernel)
+{
+	/* The directory may have been replaced while the broker was stopped. */
+	if (memcmp(gens->incarnation, kernel->incarnation, KBD_UUID_SIZE)) {
+		if (!gens->busy) {
+			memcpy(gens->job.incarnation, kernel->incarnation, KBD_UUID_SIZE);
+			start_job(gens, read_files, files_read);
+		}
+		return -EAGAIN;
+	}
+	kernel->outdated = logs_are_old(gens);
+	if (kernel->outdated && !gens->announced)
+		kbd_log("the broker's directory is an old copy: %s",
+			"its replicas cannot lead until they have caught up");
+	gens->announced = kernel->outdated;
+	return 0;
+}
+
+/* ---- storing ---- */
+
+static void write_files(uv_work_t *work)
+{
+	struct job *job = &((struct kbd_generations *)work->data)->job;
+
+	job->err = kbd_generation_write_logs(job->conf, job->own, &job->known);
+	/* If this fails, the daemon's directory merely vouches for less. */
+	if (!job->err && job->own)
+		kbd_generation_write_daemon(job->conf, job->own);
+}
+
+static void publish(struct kbd_generations *gens)
+{
+	struct entry own = encode_own(gens);
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_GENERATION);
+	kbd_put(&buf, KBD_A_GENERATIONS, &own, sizeof(own));
+	kbd_calls_send(gens->daemon, buf.data, buf.len);
+	kbd_buf_free(&buf);
+}
+
+/* The promise log and the probe of the disk report a directory that cannot be written. */
+static void files_written(uv_work_t *work, int status)
+{
+	struct kbd_generations *gens = work->data;
+
+	(void)status;
+	gens->busy = false;
+	gens->daemon->news = true;
+	if (gens->job.err || !gens->job.own)
+		return;
+	gens->of_logs = gens->job.own;
+	gens->of_daemon = gens->job.own;
+	gens->restored = false;
+	if (gens->job.first && !gens->daemon->stopping)
+		publish(gens);
+}
+
+static void store(struct kbd_generations *gens, u64 own)
+{
+	gens->job.known = gens->known;
+	gens->job.own = own;
+	gens->unsaved = false;
+	gens->urgent = false;
+	gens->saved_ms = now_ms(gens);
+	start_job(gens, write_files, files_written);
+}
+
+/* Whether the controller knows all that the present generation says about the broker */
+static bool broker_is_settled(struct kbd_generations *gens)
+{
+	struct kbd_daemon *daemon = gens->daemon;
+	struct kbd_kernel kernel;
+
+	return !daemon->session ||
+	       (!kbd_kernel_look(daemon->kernel, &kernel) && !kbd_generations_judge(gens, &kernel) &&
+		kbd_session_has_registered(daemon->session, &kernel));
+}
+
+static void rise(struct kbd_generations *gens)
+{
+	u64 last = MAX(MAX(gens->of_logs, gens->of_daemon), known_of_self(gens));
+	struct timespec wall;
+
+	if (gens->busy || (gens->risen_ms && now_ms(gens) - gens->risen_ms < STEP_MS) ||
+	    !gens->daemon->raft || kbd_generations_must_rejoin(gens) || !broker_is_settled(gens))
+		return;
+	clock_gettime(CLOCK_REALTIME, &wall);
+	gens->job.first = !gens->risen_ms;
+	gens->risen_ms = now_ms(gens);
+	store(gens, MAX(last + 1, (u64)wall.tv_sec * 1000 + wall.tv_nsec / 1000000));
+}
+
+static bool is_enabled(const struct kbd_generations *gens)
+{
+	return kbd_controller_state(gens->daemon->ctl)->level >= KBD_GENERATIONS_LEVEL;
+}
+
+void kbd_generations_tick(struct kbd_generations *gens)
+{
+	struct kbd_daemon *daemon = gens->daemon;
+	const char *address;
+
+	/*
+	 * After a start, the Raft connections have brought what the cluster knows. Later the machine
+	 * may have gone back to a snapshot of its memory, so only a fresh report lets the generation
+	 * rise. Nobody could contradict the only voter.
+	 */
+	if (daemon->raft && is_enabled(gens) && kbd_raft_leader(daemon->raft, &address) >= 0 &&
+	    (!gens->risen_ms || kbd_raft_votes_alone(daemon->raft)))
+		rise(gens);
+	/* As a rule the next rise stores the news, so wait for it. */
+	if (gens->unsaved && !gens->busy &&
+	    (gens->urgent || now_ms(gens) - gens->saved_ms > STEP_MS * 3 / 2))
+		store(gens, 0);
+}
+
+/* ---- messages ---- */
+
+void kbd_generations_recall(void *arg, s32 id, struct kbd_generation *known)
+{
+	struct kbd_daemon *daemon = arg;
+	const struct kbd_generation *found = find(daemon->generations, id);
+
+	if (!found)
+		return;
+	*known = *found;
+	known->binding = promises_bind(daemon);
+}
+
+void kbd_generations_told(struct kbd_generations *gens, const struct kbd_generation *known)
+{
+	learn(gens, known);
+}
+
+void kbd_generations_put(struct kbd_generations *gens, s32 peer, struct kbd_buf *buf)
+{
+	const struct kbd_generation *known = find(gens, peer);
+	struct entry entries[2] = { encode_own(gens) };
+
+	if (!is_enabled(gens))
+		return;
+	if (known)
+		entries[1] = encode(known);
+	kbd_put(buf, KBD_A_GENERATIONS, entries, (known ? 2 : 1) * sizeof(*entries));
+}
+
+void kbd_generations_put_all(struct kbd_generations *gens, struct kbd_buf *buf)
+{
+	struct entry entries[1 + KBD_GENERATIONS_MAX] = { encode_own(gens) };
+	unsigned int i;
+
+	for (i = 0; i < gens->known.count; i++)
+		entries[1 + i] = encode(&gens->known.node[i]);
+	kbd_put(buf, KBD_A_GENERATIONS, entries, (1 + i) * sizeof(*entries));
+}
+
+static void learn_all(struct kbd_generations *gens, const struct kbd_attr *list)
+{
+	s32 self = gens->daemon->conf.self.id;
+	struct kbd_generation gen;
+	struct entry entry;
+	size_t at;
+
+	for (at = 0; at + sizeof(entry) <= list->len; at += sizeof(entry)) {
+		memcpy(&entry, list->data + at, sizeof(entry));
+		gen.id = be32toh(entry.id);
+		gen.life = be32toh(entry.life);
+		gen.value = be64toh(entry.value);
+		gen.binding = gen.id == self && promises_bind(gens->daemon);
+		learn(gens, &gen);
+	}
+}
+
+void kbd_generations_heard(struct kbd_generations *gens, const struct kbd_message *msg)
+{
+	if (!msg->attr[KBD_A_GENERATIONS].data)
+		return;
+	learn_all(gens, &msg->attr[KBD_A_GENERATIONS]);
+	rise(gens);
+}
+
+void kbd_generations_applied(struct kbd_generations *gens, const void *entry, size_t len)
+{
+	struct kbd_message msg;
+	char why[KBD_WHY_SIZE];
+
+	if (((const u8 *)entry)[1] != KBD_GENERATION || kbd_decode(&msg, entry, len, why))
+		return;
+	learn_all(gens, &msg.attr[KBD_A_GENERATIONS]);
+	gens->urgent |= gens->unsaved;
+	gens->daemon->news = true;
+}
+
+struct kbd_generations *kbd_generations_new(struct kbd_daemon *daemon)
+{
+	struct kbd_generations *gens = calloc(1, sizeof(*gens));
+
+	if (!gens)
+		abort();
+	gens->daemon = daemon;
+	gens->job.conf = &daemon->conf;
+	gens->job.work.data = gens;
+	gens->of_daemon = kbd_generation_read_daemon(&daemon->conf);
+	read_files(&gens->job.work);
+	files_read(&gens->job.work, 0);
+	gens->unsaved = false;
+	gens->urgent = false;
+	return gens;
+}
