@@ -36,6 +36,7 @@
  *	sim_leader.c		the leader's end
  *	sim_node.c		brokers and their disks
  *	sim_outage.c		outages that damage synced records, and the elections after them
+ *	sim_restore.c		nodes that come back from an old copy of their disk
  *	sim_undelete.c		topics that come back, and writes that brokers forward
  *	sim_txn.h		lists the files about transactions
  *	sim_queue.h		and those about queues
@@ -117,6 +118,8 @@ enum sim_bug {
 	SIM_BUG_UNORDERED,	/* a broker that has started again does not know that keys are in order */
 	SIM_BUG_KEY_FREED,	/* the next job of a key does not wait until the end of the one before is on disk */
 	SIM_BUG_PAGES,		/* a leader loads the head of a queue's state without its pages */
+	SIM_BUG_LONE_LOG,	/* one log leads after a timeout, though it may be an old copy */
+	SIM_BUG_OLD_KEYS,	/* an old copy keeps records whose tombstones have expired */
 };
 
 /* Rare things that may happen */
@@ -266,6 +269,7 @@ struct sim_msg {
  * @part: its partition
  * @lost: its log is damaged, and the controller does not know yet
  * @hw: high watermark that was seen, of this log in this life
+ * @recopied: its restored log was emptied in this life, which has lowered @hw
  * @open: a device that was opened when the broker started, and reads
  * @own_start: the last log start that it did not get from its present leader
  * @left: no log was here when the power went: what is left of an older one, and what was
@@ -284,8 +288,21 @@ struct sim_replica {
 	s64 start;
 	s64 gap;
 	s64 hw;
+	bool recopied;
 	struct kbr_log_pos open;
 	s64 own_start;
+};
+
+/**
+ * struct sim_copy - an earlier state of a node
+ * @dir: its disk, or NULL
+ * @left: &sim_replica.left at that time
+ * @start: &sim_replica.start at that time
+ */
+struct sim_copy {
+	struct kbr_dir *dir;
+	bool left[SIM_LOGS];
+	s64 start[SIM_LOGS];
 };
 
 /**
@@ -296,6 +313,9 @@ struct sim_replica {
  * @linked: its daemon reaches the controller
  * @lost: it may lack what it had, and the controller does not know yet: its disk was
  *	replaced by an empty one, or it lost power with records that are not synced (async)
+ * @outdated: its daemon knows that its disk is an old copy, and has not registered that
+ * @demoted: it has registered that in this life
+ * @copy: may replace its disk
  * @refuses: its disk takes no writes, until a sync
  * @aborted: its file system stores nothing more, until it is mounted again
  * @fails: @aborted: the calls that fail
@@ -324,6 +344,9 @@ struct sim_node {
 	bool up;
 	bool linked;
 	bool lost;
+	bool outdated;
+	bool demoted;
+	struct sim_copy copy;
 	bool refuses;
 	bool aborted;
 	u32 fails;
@@ -500,6 +523,7 @@ struct sim_part {
  *	a replica, and a leader is told the minimum of in-sync replicas
  * @compact: the last partition is compacted
  * @outages: several brokers lose power at once, and one of them synced records; needs level 5
+ * @restores: nodes come back from old copies of their disks; needs level 5
  * @txns: there are transactions
  * @undeletes: topics are deleted and brought back, and brokers forward the writes of devices
  * @members: nodes leave and join
@@ -527,6 +551,7 @@ struct sim_habits {
 	unsigned int level;
 	bool compact;
 	bool outages;
+	bool restores;
 	bool txns;
 	bool undeletes;
 	bool members;
@@ -590,6 +615,8 @@ struct sim_member {
  * @outage_rnd: outages are drawn from here
  * @rotten: node.id of the broker that has lost synced records and may still be counted on; 0: none
  * @rots: how often one has
+ * @restore_rnd: copies and their return are drawn from here
+ * @restores: how often a node has come back from a copy
  * @daemon: the daemons that vote
  * @term: of their log
  * @chief: which of them is the controller
@@ -646,6 +673,8 @@ struct sim {
 	struct rnd_state outage_rnd;
 	s32 rotten;
 	unsigned int rots;
+	struct rnd_state restore_rnd;
+	unsigned int restores;
 	struct sim_daemon daemon[SIM_VOTERS];
 	u64 term;
 	unsigned int chief;
@@ -782,6 +811,14 @@ void sim_outage_begin(struct sim *s);
 void sim_outage_event(struct sim *s);
 /** sim_outage_report() - the daemon of @i says how far its logs go; true: that has led to an election */
 bool sim_outage_report(struct sim *s, unsigned int i);
+
+/* ---- sim_restore.c ---- */
+
+void sim_restore_begin(struct sim *s);
+/** sim_restore_event() - a disk may be copied or restored; no node waits for its disk */
+void sim_restore_event(struct sim *s);
+/** sim_restore_drop() - free the copy of @node, if it has one */
+void sim_restore_drop(struct sim_node *node);
 
 /* ---- sim_undelete.c ---- */
 

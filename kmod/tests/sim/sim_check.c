@@ -124,6 +124,9 @@ static void sim_check_replica(struct sim *s, unsigned int i, unsigned int p)
 		return;
 	hw = kbr_partition_hw(rep->part);
 	start = kbr_log_start(&rep->part->log);
+	if (rep->recopied != rep->part->replicas->recopied)
+		rep->hw = 0;
+	rep->recopied = rep->part->replicas->recopied;
 	sim_expect(s, hw >= rep->hw || rep->hw <= rep->gap, "a high watermark moved back", sim_at(i, p), rep->hw, hw);
 	sim_expect(s, hw >= start, "what is not committed is deleted", sim_at(i, p), start, hw);
 	rep->hw = hw;

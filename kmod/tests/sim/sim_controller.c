@@ -242,7 +242,7 @@ void sim_register(struct sim *s, unsigned int i)
 	for (p = 0; p < s->logs; p++) {
 		if (known->epoch >= 0 &&
 		    (other || !READ_ONCE(node->broker->clean) || info.previous_epoch != known->epoch) &&
-		    !kbd_partition_forget(&s->part[p].decided, i + 1, other) &&
+		    !kbd_partition_forget(&s->part[p].decided, i + 1, other || node->outdated) &&
 		    s->habits.level >= 5 && s->bug != SIM_BUG_UNCOMPARED)
 			kbd_partition_doubt(&s->part[p].decided, i + 1);
 		node->replica[p].lost = false;
@@ -254,6 +254,8 @@ void sim_register(struct sim *s, unsigned int i)
 	known->stopping = false;
 	node->since = s->index + 1;
 	node->lost = false;
+	node->demoted = node->outdated;
+	node->outdated = false;
 	if (s->calm || sim_below(s, 8))
 		node->life = known->epoch;
 	sim_trace(s, "register", i, known->epoch, other);
@@ -362,6 +364,7 @@ static void sim_tell_brokers(struct sim *s, struct sim_node *node, const struct 
 		.epoch = msg->life,
 		.has_fenced = true,
 		.fenced = msg->state.fenced[msg->to],
+		.restored = node->demoted && s->bug != SIM_BUG_OLD_KEYS,
 	};
 	struct kbr_refusal why = {};
 	unsigned int i;

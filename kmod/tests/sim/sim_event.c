@@ -52,6 +52,19 @@ void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->outages = true;
 		habits->level = 5;
 		break;
+	case SIM_BUG_LONE_LOG:
+		habits->restores = true;
+		habits->trouble = 2;
+		habits->level = 5;
+		break;
+	case SIM_BUG_OLD_KEYS:
+		habits->restores = true;
+		habits->trouble = 1;
+		habits->retention_ms = -1;
+		habits->retention_bytes = -1;
+		habits->compact = true;
+		habits->level = 5;
+		break;
 	case SIM_BUG_TOMBSTONES:
 	case SIM_BUG_UNHEARD:
 		/* brokers that stay away while others compact */
@@ -433,6 +446,7 @@ void sim_event(struct sim *s, unsigned int busy)
 	sim_clean_event(s, busy);
 	if (busy == SIM_NODES) {
 		sim_outage_event(s);
+		sim_restore_event(s);
 		sim_member_event(s);
 	}
 	sim_undelete_event(s);

@@ -25,7 +25,8 @@
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
  * kernel's log; sim_seeds=N runs N seeds from sim_first on. With sim_all_txns=1 every cluster
  * has transactions. The seeds above SIM_QUEUE_SEEDS have transactions and queues. In some clusters
- * nodes leave and join; with sim_all_members=1 they do wherever they can.
+ * nodes leave and join; with sim_all_members=1 they do wherever they can. In the same way
+ * sim_all_restores=1 gives more nodes that come back from old copies.
  */
 #include <kunit/test.h>
 #include <linux/mm.h>
@@ -61,6 +62,10 @@ MODULE_PARM_DESC(sim_all_txns, "all clusters of the simulation have transactions
 static bool sim_all_members;
 module_param(sim_all_members, bool, 0444);
 MODULE_PARM_DESC(sim_all_members, "nodes leave and join in all clusters of the simulation that allow it");
+
+static bool sim_all_restores;
+module_param(sim_all_restores, bool, 0444);
+MODULE_PARM_DESC(sim_all_restores, "nodes are restored from copies in all clusters that allow it");
 
 static unsigned int sim_search = 1000;
 module_param(sim_search, uint, 0444);
@@ -377,9 +382,13 @@ static void sim_draw_habits(struct sim *s)
 		habits->trouble = 1 + habits->trouble / 4;
 	if (habits->compact || habits->txns)
 		habits->level = 2;
-	if (habits->level && s->seed % 5 < 2)
+	if (habits->level && (s->seed % 5 < 2 || sim_all_restores))
 		habits->level = 5;
 	habits->outages = habits->level >= 5 && !habits->async;
+	habits->restores = habits->outages && !s->help && (sim_all_restores || s->seed % 5 == 0);
+	/* An old copy matters only in a cluster that has acknowledged records since. */
+	if (habits->restores)
+		habits->trouble = 1 + habits->trouble / 4;
 	habits->undeletes = habits->level && habits->orderly && !habits->compact && !queues && s->seed % 5 == 2;
 	/* After an outage a move could leave only the replica that has lost records. */
 	habits->members = habits->level && !habits->outages && !s->help && (sim_all_members || s->seed % 4 == 0);
@@ -400,7 +409,7 @@ static unsigned int sim_draw_steps(struct sim *s)
 {
 	unsigned int steps = 200 + sim_below(s, 300);
 
-	if (s->habits.compact || s->queues || s->habits.members)
+	if (s->habits.compact || s->queues || s->habits.members || s->habits.restores)
 		return 3 * steps;
 	return s->txns ? 2 * steps : steps;
 }
@@ -418,6 +427,7 @@ static const char *sim_play(struct sim *s)
 	sim_daemons_begin(s);
 	sim_clean_begin(s);
 	sim_outage_begin(s);
+	sim_restore_begin(s);
 	if (s->habits.txns)
 		sim_txn_begin(s);
 	if (s->seed > SIM_QUEUE_SEEDS)
@@ -472,6 +482,7 @@ static const char *sim_play(struct sim *s)
  * @acks: records that were acknowledged
  * @cleaned: passes of compaction that got further
  * @rots: outages that damaged synced records
+ * @restores: nodes that came back from a copy
  * @elections: leader epochs
  * @txns: what became of transactions
  * @jobs: and of jobs
@@ -485,6 +496,7 @@ struct sim_result {
 	unsigned int acks;
 	unsigned int cleaned;
 	unsigned int rots;
+	unsigned int restores;
 	s32 elections;
 	struct sim_txn_counts txns;
 	struct sim_queue_counts jobs;
@@ -526,6 +538,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	result.cleaned = s->cleaned;
 	result.fetches = s->fetches;
 	result.rots = s->rots;
+	result.restores = s->restores;
 	result.members = s->member.counts;
 	for (p = 0; p < SIM_PARTS; p++)
 		result.elections += s->part[p].decided.leader_epoch;
@@ -561,7 +574,7 @@ static void sim_report_fetches(struct kunit *test, unsigned int n,
 
 static void sim_test_seeds(struct kunit *test)
 {
-	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
+	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0, restores = 0;
 	struct sim_member_counts members = {};
 	struct sim_fetch_counts fetches = {};
 	struct sim_queue_counts jobs = {};
@@ -578,6 +591,7 @@ static void sim_test_seeds(struct kunit *test)
 		acks += result.acks;
 		cleaned += result.cleaned;
 		rots += result.rots;
+		restores += result.restores;
 		elections += result.elections;
 		txns.committed += result.txns.committed;
 		txns.aborted += result.txns.aborted;
@@ -605,6 +619,7 @@ static void sim_test_seeds(struct kunit *test)
 		   n, txns.committed, txns.aborted, txns.cuts);
 	kunit_info(test, "%u clusters: %u nodes drained, %u dead ones replaced, %u joined\n",
 		   n, members.drained, members.healed, members.joined);
+	kunit_info(test, "%u clusters: %u nodes restored from copies\n", n, restores);
 	sim_report_fetches(test, n, &fetches);
 	if (sim_first > SIM_QUEUE_SEEDS)
 		sim_report_jobs(test, n, &jobs);
@@ -613,12 +628,13 @@ static void sim_test_seeds(struct kunit *test)
 	KUNIT_EXPECT_GT(test, elections, n);
 	KUNIT_EXPECT_TRUE(test, sim_first > SIM_QUEUE_SEEDS ? jobs.stored > n : sim_all_txns || cleaned > n / 4);
 	/* Few seeds may have no cluster with transactions; sim_test_txns() has some in any case. */
-	if (n < SIM_MANY_SEEDS || sim_all_members)
+	if (n < SIM_MANY_SEEDS || sim_all_members || sim_all_restores)
 		return;
 	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
 	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
 	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
 	KUNIT_EXPECT_TRUE(test, sim_kind || rots >= n / 20);
+	KUNIT_EXPECT_TRUE(test, sim_kind || restores >= n / 20);
 	KUNIT_EXPECT_TRUE(test, sim_kind || members.drained || members.healed);
 }
 
@@ -738,6 +754,16 @@ static void sim_test_uncompared(struct kunit *test)
 	sim_find(test, SIM_BUG_UNCOMPARED, 9);
 }
 
+static void sim_test_lone_log(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_LONE_LOG, 1);
+}
+
+static void sim_test_old_keys(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_OLD_KEYS, 1);
+}
+
 static void sim_test_tombstones(struct kunit *test)
 {
 	sim_find(test, SIM_BUG_TOMBSTONES, 1);
@@ -825,6 +851,8 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_full),
 	KUNIT_CASE_SLOW(sim_test_copy),
 	KUNIT_CASE_SLOW(sim_test_uncompared),
+	KUNIT_CASE_SLOW(sim_test_lone_log),
+	KUNIT_CASE_SLOW(sim_test_old_keys),
 	KUNIT_CASE_SLOW(sim_test_tombstones),
 	KUNIT_CASE_SLOW(sim_test_unheard),
 	KUNIT_CASE_SLOW(sim_test_undecided),

@@ -365,6 +365,7 @@ void sim_node_free(struct sim *s, unsigned int i)
 
 	if (node->broker)
 		sim_node_leave(s, node);
+	sim_restore_drop(node);
 	kbr_test_exit(node->tb);
 	kunit_kfree(s->test, node->tb);
 	node->tb = NULL;

@@ -95,7 +95,7 @@ static void sim_outage_note(struct sim *s, unsigned int i, unsigned int p)
 
 bool sim_outage_report(struct sim *s, unsigned int i)
 {
-	struct kbd_set awaited;
+	struct kbd_set awaited, needed;
 	bool unclean, some = false;
 	unsigned int p;
 	s32 id;
@@ -110,8 +110,11 @@ bool sim_outage_report(struct sim *s, unsigned int i)
 		part->tails_epoch = part->decided.leader_epoch;
 		sim_outage_note(s, i, p);
 		id = kbd_partition_choose(&part->decided, &s->brokers, &part->tails, &awaited, &unclean);
-		/* The time is over only where that must lose nothing. */
-		if (awaited.count && (s->rotten || sim_outage_below(s, 4)))
+		kbd_partition_needs(&part->decided, &s->brokers, &part->tails, &needed);
+		if (needed.count && s->bug != SIM_BUG_LONE_LOG)
+			continue;
+		/* The time for the other reports may be over at any moment. */
+		if (awaited.count && sim_outage_below(s, 4))
 			continue;
 		some |= kbd_partition_appoint(&part->decided, &s->brokers, id, unclean);
 		sim_trace(s, "appoint", sim_at(id - 1, p), awaited.count, unclean);
