@@ -34,7 +34,7 @@ enum kbroker_readiness kbr_readiness_of(struct kbr_broker *broker)
 	return KBROKER_READINESS_CATCHING_UP;
 }
 
-/* A leader that has stepped down or lost its log notes no leader, but another replica may follow. */
+/* A leader that has stepped down or lost its log notes no leader, but may get a successor. */
 static bool kbr_readiness_is_led(const struct kbr_replica_state *state)
 {
 	return state->leader >= 0 || (state->isr.count && state->isr.count + state->elr.count > 1);

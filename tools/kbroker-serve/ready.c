@@ -28,18 +28,18 @@ static json_t *without_nodes(const char *readiness, const char *message)
 /* The report on the whole is that of the first node that is not ready. It takes @nodes over. */
 static json_t *sum_up(json_t *nodes)
 {
-	json_t *report = NULL, *node;
+	json_t *first = NULL, *report, *node;
 	size_t i;
 
 	json_array_foreach(nodes, i, node) {
 		/* A node of --nodes that is down cannot tell its id. */
 		if (json_array_size(nodes) > 1)
 			json_object_set_new(node, "node", json_integer(i + 1));
-		if (!report && !kb_ready_is(node))
-			report = kb_ready_report(json_string_value(json_object_get(node, "readiness")),
-						 json_string_value(json_object_get(node, "message")));
+		if (!first && !kb_ready_is(node))
+			first = node;
 	}
-	report = report ?: kb_ready_report("ready", NULL);
+	report = kb_ready_report(json_string_value(json_object_get(first, "readiness")) ?: "ready",
+				 json_string_value(json_object_get(first, "message")));
 	json_object_set_new(report, "nodes", nodes);
 	return report;
 }

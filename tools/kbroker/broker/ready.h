@@ -25,7 +25,7 @@
  */
 typedef json_t *(*kb_ready_source)(bool detailed, int left_ms);
 
-/** kb_ready_report() - create a report; @message says why it is not "ready", and is NULL if it is */
+/** kb_ready_report() - create a report; @message is NULL if it is ready, or else the reason */
 json_t *kb_ready_report(const char *readiness, const char *message);
 /** kb_ready_is() - whether @report says ready */
 bool kb_ready_is(const json_t *report);

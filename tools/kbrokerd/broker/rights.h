@@ -3,7 +3,8 @@
  * Whether the kernel has the cluster's present rights. The controller is told how far the kernel
  * has followed it, so that a command can name the brokers that lack its change. The kernel is told
  * each second that it is up to date, so that it can apply controller.absence.max.ms by itself,
- * whatever happens to this daemon.
+ * whatever happens to this daemon. The kernel also judges its readiness at such a confirmation
+ * (kmod/broker/readiness.h), so none may be sent in the middle of a round of updates.
  */
 #ifndef _KBROKERD_BROKER_RIGHTS_H
 #define _KBROKERD_BROKER_RIGHTS_H
