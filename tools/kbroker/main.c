@@ -109,6 +109,7 @@ static const char *familiar(const char *word)
 	} table[] = {
 		{ "health|healthcheck|health-check|status",
 		  "'broker status --check' or 'cluster status --check'" },
+		{ "ready|readiness", "'broker ready'" },
 		{ "decommission", "'cluster leave'" },
 		{ "lag", "'group describe'" },
 		{ "metrics", "'web'" },
