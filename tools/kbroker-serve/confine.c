@@ -365,14 +365,24 @@ void ks_confine_network(bool connects)
 	free(resolver);
 }
 
-int ks_confine_check(void)
+#define TO_ALLOW	"allow it in the container's seccomp profile, or in the service's " \
+			"SystemCallFilter="
+#define TO_NATIVE	"use the image or package for this machine's own processor, on a " \
+			"kernel with CONFIG_SECCOMP_FILTER"
+
+int ks_confine_check(const struct ks_plan *plan)
 {
 	/* A kernel that has filters finds fault with the missing one. */
-	if ((syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, NULL) && errno == EFAULT) ||
-	    (prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, NULL) && errno == EFAULT))
+	int refusal = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, NULL) ? errno : 0;
+	bool has_filters = prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, NULL) && errno == EFAULT;
+
+	/* libseccomp falls back on prctl(), but the user-mode kernel does not. */
+	if (refusal == EFAULT || (has_filters && plan->machine != KS_USER_MODE))
 		return KB_OK;
-	return kb_fail(ENOSYS, "use the image or package for this machine's own processor",
-		       "this system has no seccomp, which the broker needs; %s",
+	if (has_filters || (refusal != ENOSYS && refusal != EINVAL))
+		return kb_fail(refusal, TO_ALLOW, "the host refuses the system call seccomp (%s), %s",
+			       strerror(refusal), "which the broker needs");
+	return kb_fail(ENOSYS, TO_NATIVE, "this system has no seccomp, which the broker needs; %s",
 		       "emulators of x86-64 programs lack it, as in Docker on Apple silicon");
 }
 

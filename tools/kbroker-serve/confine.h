@@ -24,8 +24,8 @@ void ks_confine_disk(void);
 /** ks_confine_network() - confine this process; it can make sockets if the guest @connects */
 void ks_confine_network(bool connects);
 
-/** ks_confine_check() - fail if this process cannot have a seccomp filter */
-int ks_confine_check(void);
+/** ks_confine_check() - fail if the machine of @plan cannot have its seccomp filters */
+int ks_confine_check(const struct ks_plan *plan);
 /** ks_confine_warn() - warn if the host cannot keep the kernel to the files that @plan gives it */
 void ks_confine_warn(const struct ks_plan *plan);
 /** ks_confine_warn_ungated() - warn if the host cannot do that for a QEMU without a gate */

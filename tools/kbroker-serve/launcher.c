@@ -472,7 +472,7 @@ int kb_serve_run(int argc, char **argv)
 	l.argv = argc ? argv : NULL;
 	ret = (argc ? check_command(argv[0]) : KB_OK) ?: ks_cluster_read(&l.plan) ?:
 	      ks_machine_find(&l.machine, &l.plan) ?: ks_plan_read(&l.plan) ?:
-	      ks_cluster_queue(&l.plan) ?: ks_confine_check();
+	      ks_cluster_queue(&l.plan) ?: ks_confine_check(&l.plan);
 	if (ret != KB_OK)
 		return ret;
 	signals = catch_signals();

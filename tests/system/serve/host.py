@@ -82,6 +82,18 @@ def seccomp():
          1, "no seccomp.*Apple silicon")
 
 
+def refused_seccomp():
+    """Like a container's profile, this refuses only the call that the user-mode kernel uses."""
+    for error in ("EPERM", "ENOSYS"):
+        script = f"""if True:
+            import errno, os, serve_filter
+            serve_filter.take_away({SECCOMP}, errno.{error})
+            os.execvp("kbroker-serve", ["kbroker-serve", "--temporary", "--", "true"])"""
+        ends(f"a filter that answers seccomp() with {error} is named, with the remedy",
+             call("-Bc", script, program=[sys.executable], cwd=Path(__file__).parent),
+             1, "refuses the system call seccomp.*\n.*seccomp profile")
+
+
 def sockets():
     library = WORK / "bin/without-sockets.so"
     sh("gcc", "-shared", "-fPIC", "-o", library, write("without-sockets.c", WITHOUT_SOCKETS))
@@ -157,4 +169,4 @@ def page():
         equal("on all addresses, /metrics needs the token", get("/metrics")[0], 401)
 
 
-run(memory, seccomp, sockets, early_status, page)
+run(memory, seccomp, refused_seccomp, sockets, early_status, page)
