@@ -24,24 +24,13 @@
 	"*principal* *encrypt* *token* *rbac* *keystore* *truststore* *cert* *password* " \
 	"*secret* *credential* *cipher* *fips* *super.user* *allow.everyone* *.policy.class*"
 
-/* The settings of clients, of other programs and of the JVM, which share a file of variables */
-#define OF_OTHERS \
+/* The settings of clients, which are no typos */
+#define OF_CLIENTS \
 	"security.protocol security.mode sasl.mechanism sasl.mechanisms sasl.client.* " \
 	"sasl.login.* sasl.oauthbearer.token.* sasl.oauthbearer.client.* " \
 	"sasl.oauthbearer.scope* sasl.oauthbearer.method sasl.oauthbearer.config " \
-	"sasl.oauthbearer.extensions sasl.oauthbearer.assertion.* oauth.client.* oauth.token.* " \
-	"oauth.scope *username *.user *password *password.file *.pass *passphrase *api.key " \
-	"*api.secret secret ssl tls sasl auth cert use.ssl use.tls use.sasl enable.ssl " \
-	"enable.tls enable.sasl ssl.enable* tls.enable* sasl.enable sasl.enabled auth.enable* " \
-	"auth.type auth.mode sasl.*algorithm auth.mechanism sasl.type sasl.protocol *ssl.ca " \
-	"*ssl.ca[.f]* tls.ca tls.ca[.f]* ca.* *.cacert* ssl.cert* tls.cert* ssl.key ssl.key.* " \
-	"ssl.keyfile tls.key* certificate cert.* certificate.* trusted.cert* keystore.* " \
-	"truststore.* ssl.client.cert* ssl.client.key* tls.client.cert* tls.client.key* " \
-	"*verify* *.verification *insecure* *check.hostname *reject.unauthorized " \
-	"ssl.endpoint.identification.algorithm client.* consumer.* producer.* admin.* streams.* " \
-	"connect.* rest.* ui.* clusters.* properties.* exporter.* *schema.registry.* " \
-	"*basic.auth.* bootstrap.* topic.* *.topic opts *.opts jmx* log4j.* *metrics.reporter.* " \
-	"confluent.support.* confluent.license*"
+	"sasl.oauthbearer.extensions sasl.oauthbearer.assertion.* *username *password " \
+	"ssl.enable* ssl.ca.* ssl.cert* ssl.key.* ssl.endpoint.identification.algorithm"
 
 /* These concern only the traffic between Kafka's own servers, or how Java does its work. */
 #define HARMLESS \
@@ -51,7 +40,10 @@
 	"connection.failed.authentication.delay.ms *.topic.replicas *.replication.factor " \
 	"delegation.token.*.ms tls.type tls.truststore.file sasl.jaas.config"
 
-/* Each rule refuses its settings, unless their value is a usual one, or no listener needs them. */
+/*
+ * The security settings of Kafka's broker that kbroker lacks. Each rule refuses its settings,
+ * unless their value is a usual one, or no listener needs them.
+ */
 static const struct rule {
 	const char *names;
 	const char *usual;
@@ -62,12 +54,16 @@ static const struct rule {
 	  "kbroker runs no Java classes, and its only authorizer is StandardAuthorizer" },
 	{ "principal.builder.class", "org.apache.kafka.*.DefaultKafkaPrincipalBuilder", 0,
 	  "kbroker runs no Java classes; ssl.principal.mapping.rules can rename principals" },
-	{ "sasl.server.callback.handler.class sasl.oauthbearer.jwt.validator.class",
-	  "org.apache.kafka.*", 0, "kbroker runs no Java classes, and checks logins itself" },
-	{ "*.policy.class.name security.providers", "", 0, "kbroker runs no Java classes" },
-	{ "ssl.engine.factory.class ssl.provider", "org.apache.kafka.* SunJSSE", KS_ENCRYPTS,
+	{ "sasl.server.callback.handler.class", "org.apache.kafka.*", 0,
+	  "kbroker runs no Java classes, and checks logins itself" },
+	{ "sasl.oauthbearer.jwt.validator.class", "org.apache.kafka.*", KS_HAS_SASL,
+	  "kbroker runs no Java classes, and checks logins itself" },
+	{ "alter.config.policy.class.name create.topic.policy.class.name", "", 0,
 	  "kbroker runs no Java classes" },
-	{ "delegation.token.*.key", "", 0, "kbroker has no delegation tokens" },
+	{ "ssl.engine.factory.class ssl.provider security.providers", "org.apache.kafka.* SunJSSE",
+	  KS_ENCRYPTS, "kbroker runs no Java classes" },
+	{ "delegation.token.secret.key delegation.token.master.key", "", 0,
+	  "kbroker has no delegation tokens" },
 	{ "ssl.enabled.protocols", "*TLSv1.2*", KS_ENCRYPTS,
 	  "kbroker always offers TLS 1.2 and 1.3" },
 	{ "ssl.cipher.suites", "", KS_ENCRYPTS,
@@ -223,7 +219,8 @@ static int check_setting(const struct kb_server_file *file, const struct kb_prop
 			 unsigned int guards)
 {
 	const char *name = general_name(prop->name);
-	const char *label = strcmp(prop->origin, KS_BY_OPTION) ? prop->origin : prop->name;
+	bool is_variable = strcmp(prop->origin, KS_BY_OPTION);
+	const char *label = is_variable ? prop->origin : prop->name;
 
 	for (const struct rule *rule = rules; rule < rules + ARRAY_SIZE(rules); rule++) {
 		if (!ks_matches_any(rule->names, name))
@@ -241,9 +238,10 @@ static int check_setting(const struct kb_server_file *file, const struct kb_prop
 		return !(guards & KS_HAS_SASL) || lists_mechanisms(file) ? KB_OK :
 		       kb_fail(EINVAL, REMOVE, "%s cannot be applied: kbroker has no Kerberos",
 			       label);
-	if (!ks_security_is_about(name) || kb_file_is_of_listeners(name) ||
+	/* An unknown variable may be an application's, but an unknown option is a typo. */
+	if (is_variable || !ks_security_is_about(name) || kb_file_is_of_listeners(name) ||
 	    kb_file_is_config(prop->name) || kb_file_token_config(prop->name) ||
-	    ks_matches_any(HARMLESS " " OF_OTHERS, name))
+	    ks_matches_any(HARMLESS " " OF_CLIENTS, name))
 		return KB_OK;
 	return kb_fail(EINVAL, "check its spelling, or " REMOVE,
 		       "%s seems to be about security, and kbroker has no such setting", label);

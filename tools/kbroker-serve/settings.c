@@ -20,6 +20,9 @@
 			"KBROKER_SERVE_JOIN and KBROKER_CLUSTER_TOKEN"
 #define REPLICAS	"default.replication.factor offsets.topic.replication.factor " \
 			"transaction.state.log.replication.factor"
+/* The defaults of these configs could lose records that the user wants to keep. */
+#define KEEP_RECORDS	"*retention* log.cleanup.policy log.cleaner.enable *.compaction.lag.ms " \
+			"min.insync.replicas remote.*"
 
 static const struct kb_property *find(const struct kb_server_file *file, const char *name)
 {
@@ -86,6 +89,21 @@ static bool is_of_addresses(const char *name)
 	       !strcmp(name, "controller.listener.names");
 }
 
+/* Returns whether the broker can start without the setting @name if its variable is invalid. */
+static bool is_dispensable(const char *name)
+{
+	return !ks_security_is_about(name) && !ks_matches_any(KEEP_RECORDS, name);
+}
+
+/* The module checks the ranges, so guest/configs.c leaves out further variables. */
+static bool is_invalid(const struct kb_property *prop)
+{
+	if (ks_matches_any("node.id broker.id", prop->name))
+		return prop->value[strspn(prop->value, "0123456789")] && strcmp(prop->value, "-1");
+	return kb_file_is_config(prop->name) &&
+	       (!kb_file_has_type(prop->name, prop->value) || kb_file_has_placeholder(prop->value));
+}
+
 static void take_variable(struct ks_settings *settings, const struct kb_property *prop, bool listen)
 {
 	const char *config = kb_file_token_config(prop->name) ?: prop->name;
@@ -93,11 +111,16 @@ static void take_variable(struct ks_settings *settings, const struct kb_property
 
 	if (!listen && is_of_addresses(prop->name)) {
 		ks_variables_unused(prop->origin);
+	} else if (is_dispensable(config) && is_invalid(prop)) {
+		kb_remark("%s: '%s' is not a valid value of %s", prop->origin, prop->value, config);
+		ks_variables_unused(prop->origin);
 	} else if (!other) {
 		kb_server_file_add(&settings->file, prop->name, prop->value, prop->origin);
 		if (kb_file_is_config(config)) {
 			ks_control_set("variable", "%s", config);
 			ks_control_set("variable-origin", "%s", prop->origin);
+			if (is_dispensable(config))
+				ks_control_set("dispensable", "%s", config);
 		}
 	} else if (strcasecmp(other, prop->value)) {
 		if (ks_security_is_about(prop->name))
@@ -175,6 +198,9 @@ static int check_zookeeper(struct kb_server_file *file)
 {
 	const struct kb_property *prop;
 
+	/* Without an id or an address of a broker, these may be an application's settings. */
+	if (!find(file, "broker.id") && !find(file, "node.id") && !find(file, "listeners"))
+		return KB_OK;
 	for (prop = file->props.list; prop < file->props.list + file->props.count; prop++)
 		if (is_variable(prop) && ks_matches_any(REPLICAS, prop->name) &&
 		    atoi(prop->value) > 1)

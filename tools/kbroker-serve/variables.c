@@ -25,6 +25,18 @@
 /* Kafka has these names for clients only, whereas kbroker has broker configs of the same names. */
 #define HOMONYMS	"KAFKA_AUTO_COMMIT_INTERVAL_MS KAFKA_DELIVERY_TIMEOUT_MS"
 
+/* Both brokers and clients have these limits. Each comes with the broker's default. */
+static const struct {
+	const char *variable;
+	long long usual;
+} shared_limits[] = {
+	{ "KAFKA_CONNECTIONS_MAX_IDLE_MS", 600000 },
+	{ "KAFKA_FETCH_MAX_BYTES", 57671680 },
+	{ "KAFKA_MAX_CONNECTIONS", 20000 },
+	{ "KAFKA_MESSAGE_MAX_BYTES", 1048588 },
+	{ "KAFKA_REQUEST_TIMEOUT_MS", 30000 },
+};
+
 static struct ks_frame unused;
 static bool are_taken;
 
@@ -112,6 +124,15 @@ static char *setting_of(const char *variable)
 	return name;
 }
 
+/* A variable that may be a client's can raise a limit of the broker, but cannot lower it. */
+static bool is_left_to_clients(const char *variable, const char *value)
+{
+	for (size_t i = 0; i < ARRAY_SIZE(shared_limits); i++)
+		if (!strcasecmp(variable, shared_limits[i].variable))
+			return atoll(value) < shared_limits[i].usual;
+	return ks_matches_any(HOMONYMS, variable);
+}
+
 static void add(struct kb_server_file *all, char *text)
 {
 	const char *variable = strsep(&text, "="), *value = clean(text ?: "");
@@ -122,7 +143,7 @@ static void add(struct kb_server_file *all, char *text)
 	    (ks_matches_any("*_PORT", variable) && strstr(value, "://")))
 		return;
 	/* Of two spellings, only Bitnami's is certain to be meant for a broker. */
-	if (ks_matches_any(HOMONYMS, variable) ||
+	if (is_left_to_clients(variable, value) ||
 	    (twin && !ks_matches_any(BITNAMI "*", variable))) {
 		ks_variables_unused(variable);
 		return;

@@ -135,7 +135,7 @@ def refusals():
     store = write("server.jks", "\xfe\xed\xfe\xed", "latin-1")
     for variables, pattern in (
             ({"AUTHORIZER_CLASS_NAME": "com.example.Own"}, "AUTHORIZER_CLASS_NAME cannot be"),
-            ({"AUTHORISER_CLASS_NAME": "StandardAuthorizer"}, "AUTHORISER.* about security"),
+            ({"CREATE_TOPIC_POLICY_CLASS_NAME": "com.example.Own"}, "POLICY_CLASS_NAME cannot be"),
             ({"PRINCIPAL_BUILDER_CLASS": "com.example.Own"}, "BUILDER_CLASS cannot be"),
             ({"DELEGATION_TOKEN_SECRET_KEY": "hunter2"}, "SECRET_KEY .* no delegation tokens"),
             (SASL | {"SASL_ENABLED_MECHANISMS": "GSSAPI,PLAIN"}, "MECHANISMS: .*Kerberos"),
@@ -148,20 +148,68 @@ def refusals():
             ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_LOCATION": store}, "LOCATION: .* PEM"),
             ({"LISTENERS": "SSL://:9093", "SSL_KEYSTORE_FILENAME": "k.jks"}, "secrets/k.jks"),
             ({"LISTENERS": "PLAINTEXT://:9092,SSL://:9093"}, "LISTENERS: .* cannot be opened"),
-            ({"NUM_PARTITIONS": "many"}, "NUM_PARTITIONS: .* whole number"),
-            ({"ZOOKEEPER_CONNECT": "z", "DEFAULT_REPLICATION_FACTOR": 3}, "needs a cluster"),
+            ({"LOG_RETENTION_HOURS": "1 year"}, "RETENTION_HOURS: .* whole number"),
+            ({"ZOOKEEPER_CONNECT": "z", "BROKER_ID": 1, "DEFAULT_REPLICATION_FACTOR": 3},
+             "needs a cluster"),
             (KRAFT | {"CONTROLLER_QUORUM_VOTERS": "0@a.invalid:9093,1@b.invalid:9093"}, "token")):
         result = call("-d", "refused", "--", "true", env=env(variables))
         say(result[0] and re.search(pattern, result[2]) and "hunter2" not in result[2],
             f"KAFKA_{list(variables)[-1]} fails the start: {pattern}", *result)
     ends("an option does not replace a listener with a more open one",
          call("-p", 9000, "--", "true", env=env(SASL)), 1, "KAFKA_LISTENERS asks for authent")
+    ends("a typo in an option about security fails the start",
+         call("-d", "refused", "-c", "ssl.clinet.auth=required", "--", "true"), 1, "about security")
     say(not os.path.exists("refused"), "no such refusal leaves a directory")
     ends("a value that the module refuses is traced to its variable",
-         call("-d", "refused", "--", "true", env=env({"NUM_PARTITIONS": 0})), 1,
-         "comes from KAFKA_NUM_PARTITIONS")
+         call("-d", "refused", "--", "true", env=env({"MIN_INSYNC_REPLICAS": 0})), 1,
+         "comes from KAFKA_MIN_INSYNC_REPLICAS")
     with Broker("-d", "refused", env=env({"NUM_PARTITIONS": 2}, mode="0")) as broker:
         say(not (broker.data / "variables").exists(), "a failed first start leaves no mark")
+
+
+def applications():
+    """The broker shares a file of variables with an application."""
+    others = {"AUTHOR_EVENTS": "authors", "SECURITY_ENABLED": "false", "TOKEN_TOPIC_NAME": "t",
+              "RETRY_POLICY_CLASS_NAME": "com.example.Own", "SECURITY_PROVIDERS": "com.example.Own",
+              "SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS": "com.example.Own", "BROKER_ID": "main",
+              "CONNECTIONS_MAX_IDLE_MS": -1, "MAX_CONNECTIONS": 2, "REQUEST_TIMEOUT_MS": "5s",
+              "FETCH_MAX_BYTES": 2048, "MESSAGE_MAX_BYTES": 1000, "NUM_PARTITIONS": "${PARTS}",
+              "AUTO_CREATE_TOPICS_ENABLE": "yes", "ZOOKEEPER_CONNECT": "zookeeper:2181"}
+    out_of_range = {"DEFAULT_REPLICATION_FACTOR": 3, "TRANSACTION_MAX_TIMEOUT_MS": 0}
+    with Broker("-d", "shared", env=env(others | out_of_range)) as broker:
+        equal("an application's variables are named as having no effect",
+              set(listed(broker, "have no effect")) ^ {f"KAFKA_{name}" for name in others}, set())
+        equal("so are those whose values the module refuses",
+              set(re.findall(r"KAFKA_(\w+) has no effect: ", broker.said())), set(out_of_range))
+        equal("none of them sets a config",
+              {name.replace(".", "_").upper() for name in configs(broker)} &
+              {*others, *out_of_range}, set())
+        shown = json.loads(broker.sh("kbroker broker describe --configs --json"))["all_configs"]
+    shown = {each["name"]: each for each in shown}
+    usual = {name: int(shown[name]["value"]) for name in (
+        "connections.max.idle.ms", "fetch.max.bytes", "max.connections", "message.max.bytes",
+        "request.timeout.ms")}
+    for prefix, change, counts in (("KAFKA_", -1, False), ("KAFKA_", 1, True),
+                                   ("KAFKA_CFG_", -1, True)):
+        values = {name: str(value + change) for name, value in usual.items()}
+        with Broker("-d", "shared", env=env({name.replace(".", "_").upper(): value for name, value
+                                             in values.items()}, prefix)) as broker:
+            equal(f"{prefix}* {'can' if counts else 'cannot'} change a shared limit by {change}",
+                  {name: value for name, value in configs(broker).items() if name in values},
+                  values if counts else {})
+
+
+def announced_users():
+    def created(broker):
+        return re.findall(r"creating user (\w+)(, a super user)?", broker.said())
+
+    words = ("-d", "users", "--sasl", "-c", "super.users=User:administrator; User:root", "-c")
+    line = f'sasl.jaas.config={MODULE} user_admin="secret" user_root="secret"'
+    with Broker(*words, f"{line};") as broker:
+        equal("a start names the users that it creates, and says which are super users",
+              created(broker), [("admin", ""), ("root", ", a super user")])
+    with Broker(*words, f'{line} user_bob="secret";') as broker:
+        equal("a later start names only new ones", created(broker), [("bob", "")])
 
 
 def older_disk():
@@ -239,5 +287,5 @@ def log_dirs_in_memory():
 
 
 tls.make_certificates()
-run(apache, confluent, bitnami, refusals, older_disk, removed, removed_unit, removed_retention,
-    log_dirs_in_memory)
+run(apache, confluent, bitnami, refusals, applications, announced_users, older_disk, removed,
+    removed_unit, removed_retention, log_dirs_in_memory)

@@ -167,33 +167,71 @@ static void note_variables(int node)
 	notes_write(NOTES(node), joined(notes, ks_words(&names)));
 }
 
-/*
- * This leaves out a variable that would shorten the retention of one of @own. The module's message
- * names a config, but the user may know only its variable.
- */
-static void run_with_configs(char *const argv[], char **own)
+/* This leaves out a variable that would shorten the retention of one of @own. */
+static char **with_configs(char *const argv[], char **own)
 {
 	struct ks_frame options = { 0 };
-	const char *name;
-	char *output;
-	int status;
 
 	for (char **config = settings_of("config"); *config; config++)
 		if (!shortens_any(*config, own))
 			ks_word(&options, "--config=%s", *config);
-	argv = joined(argv, ks_words(&options));
+	return joined(argv, ks_words(&options));
+}
+
+static bool is_given(const char *name)
+{
+	char **config = settings_of("config");
+
+	while (*config && strcmp(name_of(*config), name))
+		config++;
+	return *config;
+}
+
+/* Returns the number of the variable whose config the module's @message names, or -1. */
+static int find_refused(const char *message)
+{
+	const char *name;
+	size_t longest = 0;
+	int found = -1;
+
+	for (int i = 0; (name = setting_nth("variable", i)); i++) {
+		if (strlen(name) > longest && strstr(message, name) && is_given(name)) {
+			longest = strlen(name);
+			found = i;
+		}
+	}
+	return found;
+}
+
+/* A variable may be an application's, so it fails the start only if the broker needs its config. */
+static void run_with_configs(int node, char *const argv[], char **own)
+{
+	const char *name, *origin;
+	char *output;
+	int refused;
+
 	if (!setting("variable")) {
-		must_run(argv);
+		must_run(with_configs(argv, own));
 		return;
 	}
-	status = run_captured(argv, &output);
+	while (run_captured(with_configs(argv, own), &output)) {
+		refused = find_refused(output);
+		if (refused < 0) {
+			fputs(output, stderr);
+			exit(1);
+		}
+		name = setting_nth("variable", refused);
+		origin = setting_nth("variable-origin", refused);
+		if (!has_word(settings_of("dispensable"), name)) {
+			fputs(output, stderr);
+			errx(1, "%s comes from %s", name, origin);
+		}
+		if (node == 1)
+			warnx("%s has no effect: %.*s", origin,
+			      (int)strcspn(strstr(output, name), "\n"), strstr(output, name));
+		settings_drop("config", TEXT("%s=", name));
+	}
 	fputs(output, stderr);
-	if (!status)
-		return;
-	for (size_t i = 0; (name = setting_nth("variable", i)); i++)
-		if (strstr(output, name))
-			warnx("%s comes from %s", name, setting_nth("variable-origin", i));
-	exit(1);
 }
 
 static void tell(int node, const char *before, char *list, const char *after)
@@ -278,7 +316,7 @@ static char *const *id_options(void)
 
 static void alter(int node)
 {
-	run_with_configs(AT(node, "broker", "alter"), described(describe(node), "config"));
+	run_with_configs(node, AT(node, "broker", "alter"), described(describe(node), "config"));
 }
 
 /* Returns whether a frequent check could apply the retention of a variable that is gone. */
@@ -319,7 +357,7 @@ void configs_start_standalone(void)
 		notes_write(NOTES(1), joined(notes_read(NOTES(1)), ARGV(CHECK_INTERVAL)));
 		replace_interval(CHECK_INTERVAL "=300000");
 	}
-	run_with_configs(joined(AT(1, "broker", "start", "--dir", DISK "/node1"), id_options()),
+	run_with_configs(1, joined(AT(1, "broker", "start", "--dir", DISK "/node1"), id_options()),
 			 notes);
 	for (char **config = settings_of("config"); *config; config++)
 		if (shortens_any(*config, notes))

@@ -37,6 +37,33 @@ static void set_password(const char *user, const char *password)
 	close(fd);
 }
 
+static bool is_super_user(const char *user)
+{
+	const char *list = configs_value(1, "config", "super.users") ?:
+			   configs_value(1, "all brokers", "super.users");
+	const char *wanted = TEXT("User:%s", user);
+	char *rest = list ? strdup(list) : NULL, *principal;
+	size_t len = strlen(wanted);
+
+	while ((principal = strsep(&rest, ";"))) {
+		principal += strspn(principal, " \t");
+		if (!strncmp(principal, wanted, len) &&
+		    !principal[len + strspn(principal + len, " \t")])
+			return true;
+	}
+	return false;
+}
+
+/* Settings are copied from samples with their passwords. This comes first, so no kill hides it. */
+static void announce(const char *user)
+{
+	if (is_super_user(user))
+		warnx("warning: creating user %s, a super user, with the password in the settings",
+		      user);
+	else
+		warnx("creating user %s with the password in the settings", user);
+}
+
 void users_apply(void)
 {
 	char **before = notes_read(NOTES), **present, **managed;
@@ -64,8 +91,11 @@ void users_apply(void)
 			must_run(AT(1, "user", "delete", "--", *before));
 		warnx("user %s is deleted, because the settings no longer have it", *before);
 	}
-	for (size_t i = 0; (user = setting_nth("user", i)); i++)
+	for (size_t i = 0; (user = setting_nth("user", i)); i++) {
+		if (!has_word(present, user))
+			announce(user);
 		if (has_word(managed, user))
 			set_password(user, setting_nth("password", i));
+	}
 	notes_write(NOTES, managed);
 }

@@ -308,19 +308,34 @@ static bool may_be_empty(const char *name)
 	       !strcmp(name, "sasl.oauthbearer.principal.prefix");
 }
 
-static int check_value(const struct known *config, const char *value)
+static bool is_number(const char *value)
 {
 	const char *digits = value + (value[0] == '-');
 
+	return digits[0] && !digits[strspn(digits, "0123456789")];
+}
+
+static int check_value(const struct known *config, const char *value)
+{
 	if (!value[0] && !may_be_empty(config->name))
 		return kb_fail(EINVAL, NULL, "%s has no value", config->name);
-	if (config->type == KB_CONFIG_NUMBER && (!digits[0] || digits[strspn(digits, "0123456789")]))
+	if (config->type == KB_CONFIG_NUMBER && !is_number(value))
 		return kb_fail(EINVAL, strchr(value, '#') ? "a comment needs a line of its own" : NULL,
 			       "%s must be a whole number, not '%s'", config->name, value);
 	if (config->type == KB_CONFIG_BOOL && strcmp(value, "true") && strcmp(value, "false"))
 		return kb_fail(EINVAL, strchr(value, '#') ? "a comment needs a line of its own" : NULL,
 			       "%s must be true or false, not '%s'", config->name, value);
 	return KB_OK;
+}
+
+/* whether @value is a number or a truth value, if the config @name needs one */
+bool kb_file_has_type(const char *name, const char *value)
+{
+	const struct known *config = find_known(name);
+
+	if (config && config->type == KB_CONFIG_BOOL)
+		return !strcasecmp(value, "true") || !strcasecmp(value, "false");
+	return !config || config->type != KB_CONFIG_NUMBER || is_number(value);
 }
 
 /* the setting that counts instead of the config @name, since it has it in the finest unit; NULL: none does */

@@ -9,6 +9,7 @@
 
 int kb_file_check_text(const char *value);
 bool kb_file_has_placeholder(const char *value);
+bool kb_file_has_type(const char *name, const char *value);
 bool kb_file_is_config(const char *name);
 bool kb_file_is_kafkas(const char *name);
 const char *kb_file_fit(const char *name, const char *value);
