@@ -177,7 +177,9 @@ static int read_script(void)
 
 int ks_plan_read(struct ks_plan *plan)
 {
-	static const char *const flags[] = { "host-files", "fsck", "no-broker" };
+	static const char *const flags[] = {
+		"host-files", "fsck", "make-standalone", "no-broker", "temporary"
+	};
 
 	if (kb.broker)
 		return kb_usage("--broker has no use here; --data chooses a broker");

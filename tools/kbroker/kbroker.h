@@ -47,6 +47,20 @@ struct kb_opt {
 };
 
 /**
+ * enum kb_served - the situations inside kbroker-serve in which a command can be refused
+ * @KB_SERVED_ANY: all of them
+ * @KB_SERVED_SINGLE: the command is for the launcher's standalone broker
+ * @KB_SERVED_MEMBER: it is for a node of --nodes or --cluster that has its daemon's directory
+ * @KB_SERVED_NODES: it is for a node of --nodes, and the disk is not temporary
+ */
+enum kb_served {
+	KB_SERVED_ANY = 1,
+	KB_SERVED_SINGLE = 2,
+	KB_SERVED_MEMBER = 4,
+	KB_SERVED_NODES = 8,
+};
+
+/**
  * struct kb_cmd - one command
  * @name: second word, or NULL if the object is itself the command. Such a command can have named sibling
  *     commands; it comes first in their table
@@ -56,6 +70,7 @@ struct kb_opt {
  * @run: runs it; returns enum kb_exit
  * @runs_other: the last required argument, or else the first one, begins another program's
  *     command line: options end there
+ * @refused: the enum kb_served in which it cannot work, or would make the disk unusable
  */
 struct kb_cmd {
 	const char *name;
@@ -64,6 +79,7 @@ struct kb_cmd {
 	const struct kb_opt *opts;
 	int (*run)(int argc, char **argv);
 	bool runs_other;
+	unsigned int refused;
 };
 
 /**
@@ -99,6 +115,7 @@ struct kb_object {
  * @where: file position that prefixes errors and remarks; or NULL
  * @blame: callback that gets the text of an error and sets @where for it; or NULL
  * @blame_arg: its argument
+ * @trim: kb_served_trim(), or NULL in programs without the table of commands
  */
 struct kb_state {
 	char **argv;
@@ -117,6 +134,7 @@ struct kb_state {
 	const char *where;
 	void (*blame)(void *arg, const char *text);
 	void *blame_arg;
+	const char *(*trim)(char *text);
 };
 
 extern struct kb_state kb;

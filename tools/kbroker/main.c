@@ -17,9 +17,10 @@
 #include <unistd.h>
 
 #include "cli/cmd_help.h"
+#include "cli/served.h"
 #include "kbroker.h"
 
-struct kb_state kb;
+struct kb_state kb = { .trim = kb_served_trim };
 
 /* The command line from the object on, if its command is to run inside kbroker-serve */
 static char **inside;
@@ -196,7 +197,8 @@ static int run_command(int argc, char **argv)
 	if (inside && kb.object->cmds != kb_cmds_help && kb.object->cmds != kb_cmds_completion)
 		ret = kb_serve_inside(inside, n, words);
 	else
-		ret = (kb.netns ? enter_netns(kb.netns) : KB_OK) ?: kb.cmd->run(n, words);
+		ret = kb_served_check() ?: (kb.netns ? enter_netns(kb.netns) : KB_OK) ?:
+		      kb.cmd->run(n, words);
 out:
 	free(words);
 	return ret;

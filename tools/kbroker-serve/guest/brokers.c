@@ -57,10 +57,20 @@ static void start_standalone(void)
 }
 
 /* Makes the directory @path outlast a stop, unless the disk has no room for it. */
-static void keep_on_disk(const char *path, const char *stored, mode_t mode)
+static void keep_on_disk(const char *path, const char *on_disk, mode_t mode)
 {
-	if (!mkdir(stored, mode) || errno == EEXIST)
-		mount_at(stored, path, NULL, MS_BIND, NULL);
+	if (!mkdir(on_disk, mode) || errno == EEXIST)
+		mount_at(on_disk, path, NULL, MS_BIND, NULL);
+}
+
+/* By this word, cli/served.c refuses the commands that would make the disk unusable. */
+static const char *kind_of_node(void)
+{
+	if (nodes > 1)
+		return setting("temporary") ? "member" : "nodes";
+	if (hosts_own_disk() || (setting("cluster-host") && !setting("no-broker")))
+		return "member";
+	return "single";
 }
 
 static void prepare(void)
@@ -75,6 +85,8 @@ static void prepare(void)
 	if (setting("tokens"))
 		keep_on_disk("/var/lib/kbroker-tokend", DISK "/tokend", 0700);
 	keep_on_disk("/var/lib/kbroker-backup", DISK "/backup-notes", 0755);
+	for (int node = 1; node <= nodes; node++)
+		write_text(TEXT(GUEST_MARK ".%s", NAME(node)), kind_of_node());
 	/* Commands find each daemon where they look by default. */
 	for (int node = 1; has_daemons() && node <= nodes; node++)
 		if (symlink(TEXT(DISK "/daemon%d", node), TEXT("/var/lib/kbrokerd/%s", NAME(node))))

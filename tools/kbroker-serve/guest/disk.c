@@ -91,6 +91,7 @@ void disk_check_contents(void)
 	if (!glob(DISK "/lost+found/*", 0, NULL, &found))
 		errx(1, "a repair has left files in %s/lost+found, which may have records\n  %s",
 		     DISK, "start with --no-broker, and move them back or away with 'exec'");
+	single_check_disk();
 	if (hosts_check_disk())
 		return;
 	if (exists(UNUSED_MARK) && !is_cluster && !has_logs) {

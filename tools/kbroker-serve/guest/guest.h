@@ -12,6 +12,7 @@
 #include "../protocol/protocol.h"
 
 #define DISK		"/var/lib/kbroker"
+#define GUEST_MARK	"/run/kbroker-guest"
 #define WEB_TOKEN	DISK "/web-token"
 /* "make serve QEMU=1" of version 0.5.0 left this on a disk until its first start had succeeded. */
 #define UNUSED_MARK	DISK "/unused"
@@ -87,6 +88,7 @@ char **split_lines(char *text);
 bool has_word(char *const words[], const char *word);
 char **notes_read(const char *path);
 void notes_write(const char *path, char *const words[]);
+const char *stored(const char *path, const char *key);
 
 /* users.c */
 void users_apply(void);
@@ -105,9 +107,19 @@ void listeners_add(int node);
 void listeners_check(int node);
 void listeners_advertise(char **addresses);
 
+/* rejoin.c */
+void rejoin_start_all(void);
+
+/* single.c */
+void single_recover(void);
+void single_check_disk(void);
+void single_check_broker(void);
+
 /* nodes.c */
 void nodes_start(void);
+void nodes_join(int node, int member);
 void nodes_start_broker(int node);
+void nodes_start_member(int node);
 void nodes_settle(void);
 
 /* failover.c */
@@ -132,6 +144,7 @@ bool peers_ask(const char *address, char **output);
 const char *peers_find(bool empty, const char **lines);
 
 /* hosts.c */
+bool hosts_own_disk(void);
 bool hosts_check_disk(void);
 void hosts_start(void);
 void hosts_opened(void);
@@ -141,6 +154,8 @@ void hosts_hand_over(void);
 /* brokers.c */
 #define NAME(node)	((node) == 1 ? "kbroker" : TEXT("kbroker%d", node))
 #define AT(node, ...)	ARGV("kbroker", "--broker", NAME(node), __VA_ARGS__)
+/* Users inside cannot change a node's membership (cli/served.c), but these commands can. */
+#define AS_LAUNCHER(argv) joined(ARGV("env", "KBROKER_SERVE_LAUNCHER=1"), argv)
 void each_node(void (*step)(int node));
 bool is_running(int node);
 void brokers_set_defaults(void);

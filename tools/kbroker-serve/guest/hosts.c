@@ -47,21 +47,6 @@ static bool exists(const char *path)
 	return !access(path, F_OK);
 }
 
-/* Returns the value of a line KEY=VALUE, or "". It is not freed. */
-static const char *stored(const char *path, const char *key)
-{
-	FILE *file = fopen(path, "re");
-	size_t len = strlen(key);
-	char line[512], *value = NULL;
-
-	while (file && !value && fgets(line, sizeof(line), file))
-		if (!strncmp(line, key, len) && line[len] == '=')
-			value = strndup(line + len + 1, strcspn(line + len + 1, "\r\n"));
-	if (file)
-		fclose(file);
-	return value ?: "";
-}
-
 static void mark(const char *path)
 {
 	write_text(path, "");
@@ -76,11 +61,15 @@ static bool is_member(void)
 	       *stored(LOGS "/meta.properties", "cluster.id");
 }
 
+bool hosts_own_disk(void)
+{
+	return exists(MADE_EMPTY) || exists(FORMED) || *stored(DAEMON "/daemon.conf", "advertised");
+}
+
 /* Returns whether the disk is that of such a node, which disk.c then need not check. */
 bool hosts_check_disk(void)
 {
-	bool is_ours = exists(MADE_EMPTY) || exists(FORMED) ||
-		       *stored(DAEMON "/daemon.conf", "advertised");
+	bool is_ours = hosts_own_disk();
 
 	if (is_ours && !setting("cluster-host"))
 		errx(1, "the disk belongs to a node of a cluster, and cannot run alone\n  %s",
@@ -185,7 +174,7 @@ static int run_with_token(char *const argv[], char **output)
 	dprintf(token, "%s\n", setting("cluster-token"));
 	lseek(token, 0, SEEK_SET);
 	dup2(token, STDIN_FILENO);
-	status = run_captured(joined(argv, ARGV("--token", "-")), output);
+	status = run_captured(joined(AS_LAUNCHER(argv), ARGV("--token", "-")), output);
 	dup2(in, STDIN_FILENO);
 	close(token);
 	close(in);

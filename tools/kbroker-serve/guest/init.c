@@ -67,6 +67,8 @@ static void start(void)
 	int web;
 
 	disk_mount();
+	if (setting("make-standalone"))
+		single_recover();
 	if (!setting("format") && !setting("no-broker"))
 		disk_check_contents();
 	brokers_start();
@@ -76,6 +78,8 @@ static void start(void)
 		hosts_with_controller(fill_cluster);
 	else
 		run_setup();
+	if (!setting("no-broker"))
+		single_check_broker();
 	if (web >= 0)
 		web_wait(web);
 	if (!setting("no-broker"))

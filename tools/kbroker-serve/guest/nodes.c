@@ -16,8 +16,17 @@ static bool is_member(int node)
 	return !access(TEXT(DISK "/member%d", node), F_OK);
 }
 
+static bool is_formed(void)
+{
+	for (int node = 1; node <= nodes; node++)
+		if (!is_member(node))
+			return false;
+	return true;
+}
+
 static void make_member(int node, char *const argv[])
 {
+	argv = AS_LAUNCHER(argv);
 	must_run_silently(joined(argv, ARGV("--id", TEXT("%d", node),
 					    "--address", TEXT(KS_NET "%d", KS_NODE(node)),
 					    "--port", TEXT("%d", KS_PORT_REPLICAS),
@@ -27,19 +36,19 @@ static void make_member(int node, char *const argv[])
 	write_text(TEXT(DISK "/member%d", node), "");
 }
 
-static void join(int node)
+void nodes_join(int node, int member)
 {
 	char *output, *token;
 
-	network_enter(1);
-	run_captured(AT(1, "cluster", "token"), &output);
+	network_enter(member);
+	run_captured(AT(member, "cluster", "token"), &output);
 	network_enter(node);
 	token = strstr(output, "--token ");
 	if (!token)
 		errx(1, "node %d cannot join: %s", node, output);
 	setenv("KBROKER_CLUSTER_TOKEN", strtok(token + strlen("--token "), "\n "), 1);
 	make_member(node, AT(node, "cluster", "join",
-			     TEXT(KS_NET "%d:%d", KS_NODE(1), KS_PORT_DAEMONS)));
+			     TEXT(KS_NET "%d:%d", KS_NODE(member), KS_PORT_DAEMONS)));
 }
 
 /*
@@ -56,13 +65,18 @@ void nodes_start_broker(int node)
 	listeners_add(node);
 }
 
-/* A new cluster has no partitions to lead yet. */
-static void start_member(int node)
+void nodes_start_member(int node)
 {
-	if (!is_member(node))
-		join(node);
 	nodes_start_broker(node);
 	must_run_silently(AT(node, "cluster", "start"));
+}
+
+/* A new cluster has no partitions to lead yet. */
+static void start_new(int node)
+{
+	if (!is_member(node))
+		nodes_join(node, 1);
+	nodes_start_member(node);
 }
 
 static void settle(int node)
@@ -93,6 +107,9 @@ void nodes_start(void)
 {
 	if (!is_member(1))
 		make_member(1, AT(1, "cluster", "init"));
-	each_node(start_member);
+	if (is_formed())
+		rejoin_start_all();
+	else
+		each_node(start_new);
 	nodes_settle();
 }

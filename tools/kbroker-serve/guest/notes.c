@@ -3,6 +3,7 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -61,9 +62,24 @@ void notes_write(const char *path, char *const words[])
 	fd = open(next, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	while (fd >= 0 && *words && dprintf(fd, "%s\n", *words) > 0)
 		words++;
-	dir = open(DISK, O_RDONLY | O_CLOEXEC);
+	dir = open(dirname(TEXT("%s", path)), O_RDONLY | O_CLOEXEC);
 	if (fd < 0 || *words || fsync(fd) || rename(next, path) || fsync(dir))
 		err(1, "cannot write %s", path);
 	close(fd);
 	close(dir);
+}
+
+/* Returns the value of a line KEY=VALUE, or "". It is not freed. */
+const char *stored(const char *path, const char *key)
+{
+	FILE *file = fopen(path, "re");
+	size_t len = strlen(key);
+	char line[512], *value = NULL;
+
+	while (file && !value && fgets(line, sizeof(line), file))
+		if (!strncmp(line, key, len) && line[len] == '=')
+			value = strndup(line + len + 1, strcspn(line + len + 1, "\r\n"));
+	if (file)
+		fclose(file);
+	return value ?: "";
 }

@@ -78,7 +78,7 @@ void root_switch(void)
 	for (const char *const *dir = hidden; *dir; dir++)
 		mount_at("empty", *dir, "tmpfs", 0, "mode=755");
 	/* This file makes "kbroker backup" refuse a directory in memory. */
-	write_text("/run/kbroker-guest", "");
+	write_text(GUEST_MARK, "");
 	for (size_t i = 0; (file = settings_nth(KS_FILE, i)); i++)
 		root_copy_file(file);
 	for (size_t i = 0; (share = setting_nth("share", i)); i++)

@@ -51,8 +51,8 @@ const char *kb_program(void)
 	return strncmp(kb.via, "kbroker serve", 13) ? "kbroker-serve" : "kbroker serve";
 }
 
-/** kb_advice() - a copy of @text, in which the commands in quotes reach the broker of kb.via */
-char *kb_advice(const char *text)
+/* Returns a copy of @text, in which the commands in quotes reach the broker of kb.via. */
+static char *redirect(const char *text)
 {
 	char *done = kb_strdup(""), *longer;
 	const char *at;
@@ -66,6 +66,23 @@ char *kb_advice(const char *text)
 	longer = kb_asprintf("%s%s", done, text);
 	free(done);
 	return longer;
+}
+
+/* Only a hint can be replaced as a whole, because any other text begins with a fact. */
+static char *advise(const char *text, bool is_hint)
+{
+	char *copy = kb_strdup(text), *advice;
+	const char *instead = kb.trim ? kb.trim(copy) : NULL;
+
+	advice = redirect(is_hint && instead ? instead : copy);
+	free(copy);
+	return advice;
+}
+
+/** kb_advice() - a copy of @text, whose commands in quotes suit a broker of kbroker-serve */
+char *kb_advice(const char *text)
+{
+	return advise(text, false);
 }
 
 static void command_name(char *buf, size_t size)
@@ -82,7 +99,7 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 {
 	struct kb_json js;
 	char cmd[64];
-	char *plain, *text, *advice = hint ? kb_advice(hint) : NULL;
+	char *plain, *text, *advice = hint ? advise(hint, true) : NULL;
 
 	if (vasprintf(&plain, fmt, ap) < 0)
 		abort();

@@ -236,9 +236,10 @@ static int cmd_recover(int argc, char **argv)
 }
 
 const struct kb_cmd kb_cmds_cluster[] = {
-	{ "init", NULL, "create a cluster with this machine as its first node", kb_cluster_init_opts, kb_cluster_init },
+	{ "init", NULL, "create a cluster with this machine as its first node",
+	  kb_cluster_init_opts, kb_cluster_init, .refused = KB_SERVED_SINGLE | KB_SERVED_MEMBER },
 	{ "join", "HOST", "add this machine to an existing cluster",
-	  kb_cluster_join_opts, kb_cluster_join },
+	  kb_cluster_join_opts, kb_cluster_join, .refused = KB_SERVED_SINGLE | KB_SERVED_MEMBER },
 	{ "status", NULL, "show the nodes, cluster health and remaining fault tolerance",
 	  kb_cluster_status_opts,
 	  kb_cluster_status },
@@ -246,7 +247,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  kb_cluster_token },
 	{ "address", "HOST...",
 	  "change this node's address or host name, or several nodes' with ID=HOST",
-	  kb_cluster_address_opts, kb_cluster_address },
+	  kb_cluster_address_opts, kb_cluster_address, .refused = KB_SERVED_NODES },
 	{ "rekey", NULL, "rotate the cluster token on a stopped node",
 	  kb_cluster_rekey_opts, kb_cluster_rekey },
 	{ "start", NULL, "start this node's daemon and broker, as after a boot", kb_cluster_start_opts,
@@ -254,7 +255,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	{ "stop", NULL, "stop this node's daemon", kb_cluster_daemon_opts, kb_cluster_stop },
 	{ "leave", NULL, "decommission a node: move its replicas away and remove it",
 	  kb_cluster_leave_opts,
-	  kb_cluster_leave },
+	  kb_cluster_leave, .refused = KB_SERVED_NODES },
 	{ "rebalance", NULL, "balance replicas, disk usage and leaders across the brokers",
 	  kb_cluster_rebalance_opts,
 	  kb_cluster_rebalance },
@@ -280,10 +281,10 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  recover_opts, cmd_recover },
 	{ "rescue", NULL,
 	  "form a new quorum from the surviving nodes after the majority is lost for good",
-	  kb_cluster_rescue_opts, kb_cluster_rescue },
+	  kb_cluster_rescue_opts, kb_cluster_rescue, .refused = KB_SERVED_NODES },
 	{ "show", NULL, "show the broker's own view of its cluster membership", NULL, cmd_show },
 	{ "set", NULL,
 	  "manually set the membership state that the daemon normally sends to the broker",
-	  set_opts, cmd_set },
+	  set_opts, cmd_set, .refused = KB_SERVED_SINGLE },
 	{ 0 }
 };

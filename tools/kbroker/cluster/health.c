@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "cli/served.h"
 #include "cluster/health.h"
 #include "cluster/outlook.h"
 #include "common/bulletin.h"
@@ -120,6 +121,7 @@ bool kb_health_next_finding(const struct kb_health *health, size_t *pos, struct 
 
 	if (!next_nest(health, pos, KBD_A_FINDING, attr, KBD_FINDING_END))
 		return false;
+	kb_served_trim((char *)kbd_text(&attr[KBD_FINDING_TEXT]));
 	*finding = (struct kb_finding){
 		.kind = kbd_u8(&attr[KBD_FINDING_KIND]),
 		.problem = kbd_u8(&attr[KBD_FINDING_PROBLEM]),

@@ -2,6 +2,7 @@
 /* Asks the controller for its progress or a plan; see outlook.h. */
 #include <errno.h>
 
+#include "cli/served.h"
 #include "cluster/outlook.h"
 
 #define PAUSE_MS	200
@@ -22,6 +23,7 @@ static void open_answer(struct kb_outlook *outlook)
 	outlook->after_ms = (int64_t)kbd_u64(&progress[KBD_PROGRESS_AFTER]);
 	outlook->cancelled = kbd_u64(&progress[KBD_PROGRESS_CANCELLED]);
 	outlook->obstacle = kbd_text(&msg->attr[KBD_A_MESSAGE]);
+	kb_served_trim((char *)outlook->obstacle);
 }
 
 static int try_patiently(const struct kbd_buf *request, struct kb_answer *answer)

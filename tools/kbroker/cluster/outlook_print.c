@@ -2,6 +2,7 @@
 /* Plans, progress and the state of healing, as text and as JSON. */
 #include <inttypes.h>
 
+#include "cli/served.h"
 #include "cluster/outlook.h"
 
 const char *kb_brokers_text(const struct kbd_attr *ids, char buf[KB_IDS_TEXT])
@@ -131,6 +132,16 @@ void kb_outlook_print_plan(const struct kb_outlook *plan, bool each_move)
 		printf("would wait: %s\n", plan->obstacle);
 }
 
+static void print_remedy(uint32_t id, bool has_replicas)
+{
+	char text[96];
+
+	snprintf(text, sizeof(text),
+		 "start it, or if it is gone for good, run 'kbroker cluster leave --id %u'", id);
+	kb_served_trim(text);
+	printf("%s; %s", has_replicas ? "" : " and has no replicas", text);
+}
+
 static void print_node(const struct kbd_attr *node)
 {
 	uint32_t id = kbd_u32(&node[KBD_NODE_ID]), flags = kbd_u32(&node[KBD_NODE_FLAGS]);
@@ -146,8 +157,7 @@ static void print_node(const struct kbd_attr *node)
 		if (flags & KBD_NODE_IS_REPLACED && replicas)
 			printf(" and is being replaced: %u replica%s left", replicas, KB_PLURAL(replicas));
 		else if (!(flags & KBD_NODE_IS_LEAVING) && !failed)
-			printf("%s; start it, or if it is gone for good, run 'kbroker cluster leave --id %u'",
-			       replicas ? "" : " and has no replicas", id);
+			print_remedy(id, replicas);
 		putchar('\n');
 	} else if (flags & KBD_NODE_IS_UNREACHED) {
 		printf("node %u cannot be reached, so it gets no replicas and hands over its leaderships\n", id);

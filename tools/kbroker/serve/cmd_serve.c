@@ -42,6 +42,7 @@ static const struct kb_opt serve_opts[] = {
 	{ "advertised-listener", 0, "HOST:PORT", "address that the nth --listener advertises" },
 	{ "listener-user", 0, "USER", "Unix user that clients act as inside (default: root)" },
 	{ "fsck", 0, NULL, "check and repair the disk's file system first" },
+	{ "make-standalone", 0, NULL, "recover a single broker's disk after a 'cluster init'" },
 	{ "no-broker", 0, NULL,
 	  "mount the disk for inspection with 'exec', without starting a broker" },
 	{ 0 }

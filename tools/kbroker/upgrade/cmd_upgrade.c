@@ -429,6 +429,6 @@ static int cmd_upgrade(int argc, char **argv)
 const struct kb_cmd kb_cmds_upgrade[] = {
 	{ NULL, NULL, "load the installed module version and restart the broker with it",
 	  upgrade_opts,
-	  cmd_upgrade },
+	  cmd_upgrade, .refused = KB_SERVED_ANY },
 	{ 0 }
 };

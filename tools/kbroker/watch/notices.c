@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/served.h"
 #include "cluster/listeners_status.h"
 #include "cluster/redundancy.h"
 #include "codec/dead_letter.h"
@@ -61,6 +62,7 @@ static void put(struct kb_watch *watch, int32_t node, const char *kind, enum kb_
 	if (vasprintf(&notice.text, fmt, ap) < 0)
 		abort();
 	va_end(ap);
+	kb_served_trim(notice.text);
 	kb_notices_put(&watch->notices, &notice);
 }
 

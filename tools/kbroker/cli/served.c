@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The commands that kbroker-serve refuses; see served.h. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/served.h"
+#include "host/mounts.h"
+#include "kbroker.h"
+#include "kbrokerd/net/rpc.h"
+
+/* The guest sets this variable for the commands with which it forms its own cluster. */
+#define BY_LAUNCHER	"KBROKER_SERVE_LAUNCHER"
+#define QUOTED		"'kbroker "
+
+static const struct refusal {
+	enum kb_served where;
+	const char *why;
+	const char *instead;
+} refusals[] = {
+	{ KB_SERVED_ANY, "kbroker-serve has its own module, which this command cannot replace",
+	  "restart with a newer kbroker-serve; in a cluster, then run 'kbroker cluster upgrade'" },
+	{ KB_SERVED_SINGLE, "this command would make the disk of kbroker-serve unusable",
+	  "for a cluster, start kbroker-serve with --nodes 3 and a new --data, or with --cluster" },
+	{ KB_SERVED_MEMBER, "this node already belongs to the cluster that kbroker-serve has formed",
+	  "to add a node to a cluster of --cluster, start another kbroker-serve with --join; "
+	  "for more --nodes, use a new --data" },
+	{ KB_SERVED_NODES, "a disk of --nodes needs all its nodes at their addresses to start again",
+	  "'kbroker-serve node stop N' takes a node down; for other --nodes, use a new --data; "
+	  "with --temporary, this command is allowed" },
+};
+
+/* Returns the enum kb_served that apply. The guest has a file with one word for each node. */
+static unsigned int situation(void)
+{
+	const char *name = kb.broker ?: KB_BROKER_DEFAULT;
+	unsigned int found = KB_SERVED_ANY;
+	char path[256], word[16] = "";
+	FILE *file;
+
+	if (access(KB_GUEST_MARK, F_OK))
+		return 0;
+	snprintf(path, sizeof(path), KB_GUEST_MARK ".%s", name);
+	file = fopen(path, "re");
+	if (!file)
+		return found;
+	if (!fgets(word, sizeof(word), file) || !strcmp(word, "single"))
+		found |= KB_SERVED_SINGLE;
+	fclose(file);
+	if (!strcmp(word, "nodes"))
+		found |= KB_SERVED_NODES;
+	/* A node that has lost this file can be joined or rescued by hand. */
+	snprintf(path, sizeof(path), KBD_DIR "/%s/daemon.conf", name);
+	return found | (access(path, F_OK) ? 0 : KB_SERVED_MEMBER);
+}
+
+static const struct refusal *refusal_of(const struct kb_cmd *cmd)
+{
+	unsigned int where = cmd && cmd->refused ? cmd->refused & situation() : 0;
+
+	for (size_t i = 0; i < ARRAY_SIZE(refusals); i++)
+		if (refusals[i].where & where)
+			return &refusals[i];
+	return NULL;
+}
+
+static bool has_flag(const char *name)
+{
+	return kb_opt_known(name) && kb_opt_has(name);
+}
+
+int kb_served_check(void)
+{
+	const struct refusal *refusal = refusal_of(kb.cmd);
+
+	if (!refusal || getenv(BY_LAUNCHER) || has_flag("dry-run") || has_flag("cancel"))
+		return KB_OK;
+	return kb_fail(EPERM, refusal->instead, "%s", refusal->why);
+}
+
+/* Returns the command with which @words begin, or NULL. */
+static const struct kb_cmd *command_in(const char *words)
+{
+	char object[16] = "", name[16] = "";
+	const struct kb_object *obj;
+
+	sscanf(words, "%15[a-z] %15[a-z-]", object, name);
+	obj = kb_object_find(object);
+	return obj ? kb_cmd_find(obj, name) ?: kb_cmd_find(obj, NULL) : NULL;
+}
+
+/* Returns the punctuation before the clause that contains @at, or @text in the first clause. */
+static char *clause_start(char *text, char *at)
+{
+	while (at > text && !(strchr(".:;", *at) && at[1] == ' ') && strncmp(at, ", or ", 5))
+		at--;
+	return at;
+}
+
+const char *kb_served_trim(char *text)
+{
+	const struct refusal *refusal;
+	char *at = text, *end;
+
+	while ((at = strstr(at, QUOTED))) {
+		at += strlen(QUOTED);
+		refusal = refusal_of(command_in(at));
+		if (!refusal)
+			continue;
+		end = strstr(at, ". ") ?: strchr(at, '\0');
+		if (!*end && end[-1] == '.')
+			end--;
+		at = clause_start(text, at);
+		if (at == text)
+			return refusal->instead;
+		memmove(at, end, strlen(end) + 1);
+	}
+	return NULL;
+}

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Inside kbroker-serve, the launcher decides which cluster a broker belongs to. The commands that
+ * would interfere are marked in their tables; see enum kb_served.
+ */
+#ifndef KBROKER_TOOL_SERVED_H
+#define KBROKER_TOOL_SERVED_H
+
+#include <stdbool.h>
+
+/** kb_served_check() - refuse kb.cmd if it is marked for this broker; KB_OK or KB_REFUSED */
+int kb_served_check(void);
+
+/**
+ * kb_served_trim() - remove the advice to run a refused command from a message
+ * @text: the message, which is shortened in place
+ *
+ * The clause that names the command is removed with the rest of its sentence.
+ *
+ * Return: NULL; or, if that is the first clause and so has stayed, the advice to give instead.
+ */
+const char *kb_served_trim(char *text);
+
+#endif /* KBROKER_TOOL_SERVED_H */
