@@ -222,10 +222,10 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 		kbd_calls_refuse(daemon, id, EILSEQ, "the daemon has applied other entries than the controller");
 	else if (msg.kind == KBD_HEARTBEAT && msg.attr[KBD_A_EPOCH].data)
 		kbd_members_heard(daemon, id, &msg);
-	else if (kbd_controller_delays(daemon->ctl, &msg, uv_now(&daemon->loop)))
-		return false;
-	else
+	else if (!kbd_controller_delays(daemon->ctl, &msg, uv_now(&daemon->loop)))
 		kbd_controller_rpc(daemon->ctl, id, data, len, uv_now(&daemon->loop));
+	else
+		return false;
 	return true;
 }
 

@@ -871,8 +871,7 @@ static void rejoin(struct kbd_daemon *daemon)
 		if (member.role == KBD_RAFT_VOTER)
 			kbd_set_add(&voters, member.id);
 	}
-	kbd_log("this node runs from an old copy of its directories: %s",
-		"it does not vote until it has joined the cluster again");
+	kbd_log("this node runs from an old copy, so it cannot vote until it has joined again");
 	close_raft(daemon);
 	kbd_controller_reset(daemon->ctl);
 	kbd_outcast_restored(daemon, &voters);

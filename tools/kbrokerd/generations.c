@@ -50,7 +50,7 @@ struct job {
 /**
  * struct kbd_generations - the generations that this daemon knows
  * @daemon: the daemon
- * @known: those of all nodes. This node's entry is what the others know of it
+ * @known: the generations of all nodes. This node's entry is what the others know of it
  * @of_logs: the generation in the broker's directory, or 0
  * @of_daemon: the generation in the daemon's directory, or 0
  * @incarnation: the start of the broker at which @of_logs was read
@@ -240,8 +240,7 @@ int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kerne
 	}
 	kernel->outdated = logs_are_old(gens);
 	if (kernel->outdated && !gens->announced)
-		kbd_log("the broker's directory is an old copy: %s",
-			"its replicas cannot lead until they have caught up");
+		kbd_log("the broker's directory is an old copy, so its replicas must catch up");
 	gens->announced = kernel->outdated;
 	return 0;
 }

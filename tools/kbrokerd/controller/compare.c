@@ -162,7 +162,7 @@ void kbd_contests_hear(struct kbd_contests *all, const struct kbd_state *state, 
  * @leader: the broker with the best log so far
  * @unclean: that log may lack committed records
  * @awaited: the brokers whose reports the election waits for
- * @needed: those of them for which it waits without a time limit
+ * @needed: the brokers for which it waits without a time limit
  */
 struct outcome {
 	s32 leader;

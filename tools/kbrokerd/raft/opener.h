@@ -11,7 +11,7 @@
 
 /* Name of the promise log's file in the broker's log directory */
 #define KBD_PROMISE_LOG_FILE	".kbrokerd"
-/* The promises take so many bytes of it. Generations follow (generation_files.h). */
+/* The promises take this many bytes of it. Generations follow (generation_files.h). */
 #define KBD_PROMISE_LOG_SIZE	1024
 
 /**
