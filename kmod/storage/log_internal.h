@@ -235,7 +235,7 @@ struct kbr_producer_hit;
  * @hit: in: the offsets to search; out: the original. If that is too far back or was removed, the
  *	base offset and the timestamp are -1, and the last offset is unchanged.
  *
- * Return: 1 @retry is a duplicate; -EILSEQ it was never appended; -ENOMEM or an error of the disk.
+ * Return: 1 @retry is a duplicate; -EILSEQ it may not have been appended; -ENOMEM; a disk's error.
  */
 int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
 				 struct kbr_producer_hit *hit);

@@ -94,7 +94,11 @@ int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *re
 	}
 	if (ret < 0)
 		return ret;
-	if (!ret && search.end <= hit->base_offset && !search.skipped)
+	/*
+	 * The gap check vouches for a batch that was not found, unless it is a producer's first:
+	 * that one may have been overtaken, since an unknown producer can begin at any sequence.
+	 */
+	if (!ret && (!retry->base_sequence || (search.end <= hit->base_offset && !search.skipped)))
 		return -EILSEQ;
 	hit->base_offset = ret ? search.batch.base_offset : -1;
 	hit->timestamp = ret ? search.batch.max_timestamp : -1;

@@ -311,7 +311,7 @@ static void producer_retry_removed(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), PRODUCER_NO_OFFSET);
 	KUNIT_EXPECT_GE(test, append.last_offset, offsets[3] + 1);
 	KUNIT_EXPECT_LT(test, append.last_offset, end);
-	offsets[0] = PRODUCER_NO_OFFSET;
+	offsets[0] = -EILSEQ;
 	offsets[1] = PRODUCER_NO_OFFSET;
 	producer_retry_five(test, fix, 0, offsets);
 	fix_free(fix);
@@ -326,12 +326,12 @@ static void producer_retry_far(struct kunit *test)
 
 	for (i = 0; i < 9000; i++) {
 		if (i == 100)
-			KUNIT_ASSERT_EQ(test, producer_send(fix, 0, &append), 100);
+			KUNIT_ASSERT_EQ(test, producer_send(fix, 10, &append), 100);
 		KUNIT_ASSERT_GE(test, fix_append_one(fix, 1, 10, 1000), 0);
 	}
-	KUNIT_ASSERT_EQ(test, producer_send(fix, 2, &append), 9002);
+	KUNIT_ASSERT_EQ(test, producer_send(fix, 12, &append), 9002);
 	producer_restart(test, fix);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), PRODUCER_NO_OFFSET);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 10, &append), PRODUCER_NO_OFFSET);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 9004);
 	fix_free(fix);
 }
@@ -353,6 +353,9 @@ static void producer_overtaken(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, fix_crash(fix, U64_MAX), 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 101, 100), 0);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 101);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	/* A snapshot that knows the producer does not say how it began, nor does the log. */
+	producer_restart(test, fix);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
 	fix_free(fix);
 }

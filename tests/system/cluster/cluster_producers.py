@@ -78,7 +78,7 @@ def restart(nodes):
 def new_replica(nodes):
     partition = create(nodes, "moved", replicas=1)
     old = leader(nodes, partition)
-    for producer, sequence in ((7, 0), (7, 1), (8, 0), (8, 1)):
+    for producer, sequence in ((7, 1), (7, 2), (8, 1), (8, 2)):
         write(old, partition, producer, sequence)
     # The second new replica copies an empty log, from a leader that has copied it itself.
     for start, new in zip((3, 4), (node for node in nodes if node is not old)):
@@ -91,13 +91,15 @@ def new_replica(nodes):
             new.start_broker()
             leader([new], partition)
         equal(f"a replica that begins at {start} knows each producer's last batch",
-              [write(new, partition, 7, 1), write(new, partition, 8, 1)], [(0, 1), (0, 3)])
+              [write(new, partition, 7, 2), write(new, partition, 8, 2)], [(0, 1), (0, 3)])
         equal("and reports the earlier ones as duplicates",
-              [write(new, partition, producer, 0) for producer in (7, 8)], [(DUPLICATE, -1)] * 2)
+              [write(new, partition, producer, 1) for producer in (7, 8)], [(DUPLICATE, -1)] * 2)
+        equal("but not a first batch, which was overtaken",
+              write(new, partition, 8, 0)[0], OUT_OF_ORDER)
     fd = open_(f"/dev/{old.name}/moved/0", os.O_WRONLY, BATCH)
-    say(os.write(fd, batch(producer=(7, 0, 0))) > 0, "a device takes such a retry as a success")
+    say(os.write(fd, batch(producer=(7, 0, 1))) > 0, "a device takes such a retry as a success")
     os.close(fd)
-    equal("none was appended again", write(old, partition, 7, 2), (0, 4))
+    equal("none was appended again", write(old, partition, 7, 3), (0, 4))
 
 
 def at(node, producer, partition, request):
