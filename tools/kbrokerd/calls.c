@@ -357,6 +357,15 @@ static s32 guess_controller(struct kbd_daemon *daemon, const char **address)
 	return best.id;
 }
 
+void kbd_calls_hang_up(struct kbd_daemon *daemon)
+{
+	if (daemon->above)
+		kbd_frames_close(daemon->above);
+	daemon->above = NULL;
+	if (daemon->above_link)
+		kbd_link_cancel(daemon->above_link);
+}
+
 /* Connect to the present controller. Return: false if there is no connection yet. */
 static bool reach(struct kbd_daemon *daemon, const struct kbd_call *call)
 {
@@ -372,11 +381,7 @@ static bool reach(struct kbd_daemon *daemon, const struct kbd_call *call)
 	if (leader == daemon->conf.self.id || leader < 0 || !address)
 		return false;
 	if (leader != daemon->above_id) {
-		if (daemon->above)
-			kbd_frames_close(daemon->above);
-		daemon->above = NULL;
-		if (daemon->above_link)
-			kbd_link_cancel(daemon->above_link);
+		kbd_calls_hang_up(daemon);
 		daemon->above_id = leader;
 	}
 	daemon->above_wrong = false;

@@ -691,6 +691,8 @@ static void join_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flag
 	if (!err) {
 		kbd_log("this daemon has joined the cluster");
 		daemon->fresh = true;
+		/* A former log may have applied entries while it was closing. */
+		kbd_controller_reset(daemon->ctl);
 		if (remove_log(daemon) || note_member(daemon) || start_raft(daemon))
 			stop(daemon, 1);
 		return;
@@ -873,6 +875,8 @@ static void rejoin(struct kbd_daemon *daemon)
 	}
 	kbd_log("this node runs from an old copy, so it cannot vote until it has joined again");
 	close_raft(daemon);
+	/* The controller would refuse every request on a connection of the former member. */
+	kbd_calls_hang_up(daemon);
 	kbd_controller_reset(daemon->ctl);
 	kbd_outcast_restored(daemon, &voters);
 	begin_life(daemon);
@@ -961,8 +965,9 @@ static int init_session(struct kbd_daemon *daemon)
 
 	if (!*conf->broker)
 		return 0;
-	daemon->kernel = kbd_kernel_new(conf->broker, conf->self.cluster, conf->secret,
-					sizeof(conf->secret), conf->self.tls, kernel_wakes, daemon);
+	daemon->kernel = kbd_kernel_new(conf->broker, conf->broker_dir, conf->self.cluster,
+					conf->secret, sizeof(conf->secret), conf->self.tls,
+					kernel_wakes, daemon);
 	if (!daemon->kernel) {
 		kbd_log("cannot connect to the kernel: out of memory");
 		return -ENOMEM;

@@ -240,6 +240,8 @@ void kbd_calls_forget(struct kbd_daemon *daemon, u64 token);
 void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t len);
 /** kbd_calls_refuse() - answer request @id with an errno and a message */
 void kbd_calls_refuse(struct kbd_daemon *daemon, u64 id, int err, const char *text);
+/** kbd_calls_hang_up() - close the connection to the controller; the next request opens one */
+void kbd_calls_hang_up(struct kbd_daemon *daemon);
 /** kbd_calls_tick() - send requests that wait for a controller, and drop those that waited too long */
 void kbd_calls_tick(struct kbd_daemon *daemon);
 /** kbd_calls_work() - deliver pending responses to the session; the session itself must not call this */

@@ -52,16 +52,17 @@ static int write_line(const struct kbd_conf *conf, int file, off_t at,
 	return pwrite(file, line, LINE_SIZE, at) == LINE_SIZE ? 0 : -errno;
 }
 
-static u64 read_own(const struct kbd_conf *conf, int file, off_t at)
+/* In a node's own line, the flag says that its logs are behind. */
+static struct kbd_generation read_own(const struct kbd_conf *conf, int file, off_t at)
 {
 	struct kbd_generation own;
 
-	return read_line(conf, file, at, &own) ? own.value : 0;
+	return read_line(conf, file, at, &own) ? own : (struct kbd_generation) { 0 };
 }
 
-static int write_own(const struct kbd_conf *conf, int file, off_t at, u64 value)
+static int write_own(const struct kbd_conf *conf, int file, off_t at, u64 value, bool flag)
 {
-	const struct kbd_generation own = { .id = conf->self.id, .value = value };
+	const struct kbd_generation own = { .id = conf->self.id, .value = value, .binding = flag };
 
 	return write_line(conf, file, at, &own);
 }
@@ -74,12 +75,14 @@ static int sync_and_close(int file, int err)
 	return err;
 }
 
-u64 kbd_generation_read_logs(const struct kbd_conf *conf, struct kbd_generation_list *known)
+u64 kbd_generation_read_logs(const struct kbd_conf *conf, bool *behind,
+			     struct kbd_generation_list *known)
 {
 	int file = kbd_opener_open(kbd_conf_promises_dir(conf), false);
+	struct kbd_generation own;
 	off_t at, end;
-	u64 own;
 
+	*behind = false;
 	known->count = 0;
 	if (file < 0)
 		return 0;
@@ -89,10 +92,11 @@ u64 kbd_generation_read_logs(const struct kbd_conf *conf, struct kbd_generation_
 	     at += LINE_SIZE)
 		known->count += read_line(conf, file, at, &known->node[known->count]);
 	close(file);
-	return own;
+	*behind = own.binding;
+	return own.value;
 }
 
-int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own,
+int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own, bool behind,
 			      const struct kbd_generation_list *known)
 {
 	int file = kbd_opener_open(kbd_conf_promises_dir(conf), true), err;
@@ -100,7 +104,7 @@ int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own,
 
 	if (file < 0)
 		return file;
-	err = own ? write_own(conf, file, OWN_AT, own) : 0;
+	err = own ? write_own(conf, file, OWN_AT, own, behind) : 0;
 	for (i = 0; i < known->count && !err; i++)
 		err = write_line(conf, file, KNOWN_AT + i * LINE_SIZE, &known->node[i]);
 	return sync_and_close(file, err);
@@ -121,7 +125,7 @@ u64 kbd_generation_read_daemon(const struct kbd_conf *conf)
 
 	if (file < 0)
 		return 0;
-	own = read_own(conf, file, 0);
+	own = read_own(conf, file, 0).value;
 	close(file);
 	return own;
 }
@@ -131,5 +135,5 @@ int kbd_generation_write_daemon(const struct kbd_conf *conf, u64 own)
 {
 	int file = open_daemon(conf, O_WRONLY | O_CREAT);
 
-	return file < 0 ? -errno : sync_and_close(file, write_own(conf, file, 0, own));
+	return file < 0 ? -errno : sync_and_close(file, write_own(conf, file, 0, own, false));
 }

@@ -24,13 +24,18 @@ struct kbd_generation_list {
 	struct kbd_generation node[KBD_GENERATIONS_MAX];
 };
 
-/** kbd_generation_read_logs() - the generation of the broker's directory, or 0; sets @known */
-u64 kbd_generation_read_logs(const struct kbd_conf *conf, struct kbd_generation_list *known);
+/**
+ * kbd_generation_read_logs() - return the generation of the broker's directory, or 0
+ * @behind: set if the directory was restored, and its replicas have not caught up since
+ * @known: set to the known generations
+ */
+u64 kbd_generation_read_logs(const struct kbd_conf *conf, bool *behind,
+			     struct kbd_generation_list *known);
 /** kbd_generation_read_daemon() - the generation of the daemon's directory, or 0 */
 u64 kbd_generation_read_daemon(const struct kbd_conf *conf);
 
-/** kbd_generation_write_logs() - store @known, and @own unless it is 0; 0 or a negative errno */
-int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own,
+/** kbd_generation_write_logs() - store @known, and unless @own is 0 the rest; 0 or -errno */
+int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own, bool behind,
 			      const struct kbd_generation_list *known);
 int kbd_generation_write_daemon(const struct kbd_conf *conf, u64 own);
 

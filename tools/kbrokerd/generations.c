@@ -33,6 +33,7 @@ struct entry {
  * @conf: the daemon's settings
  * @known: the known generations to store, or those that were read
  * @own: the generation to store, or 0; after a read, that of the broker's directory
+ * @behind: as in &struct kbd_generations; stored and read with @own
  * @incarnation: the start of the broker for which the directory is read
  * @first: @own is the first generation since the broker has started
  * @err: result of the write to the broker's directory
@@ -42,6 +43,7 @@ struct job {
 	const struct kbd_conf *conf;
 	struct kbd_generation_list known;
 	u64 own;
+	bool behind;
 	u8 incarnation[KBD_UUID_SIZE];
 	bool first;
 	int err;
@@ -55,6 +57,7 @@ struct job {
  * @of_daemon: the generation in the daemon's directory, or 0
  * @incarnation: the start of the broker at which @of_logs was read
  * @restored: both directories were older than the cluster knew, and the generation has not risen
+ * @behind: the broker's directory was an old copy, and not all of its replicas have caught up yet
  * @announced: the log says that the broker's directory is an old copy
  * @unsaved: @known has changed since it was stored
  * @risen_ms: when the generation last rose; 0 if it has not in this run of the broker
@@ -70,6 +73,7 @@ struct kbd_generations {
 	u64 of_daemon;
 	u8 incarnation[KBD_UUID_SIZE];
 	bool restored;
+	bool behind;
 	bool announced;
 	bool unsaved;
 	u64 risen_ms;
@@ -209,7 +213,7 @@ static void read_files(uv_work_t *work)
 {
 	struct job *job = &((struct kbd_generations *)work->data)->job;
 
-	job->own = kbd_generation_read_logs(job->conf, &job->known);
+	job->own = kbd_generation_read_logs(job->conf, &job->behind, &job->known);
 }
 
 static void files_read(uv_work_t *work, int status)
@@ -220,6 +224,7 @@ static void files_read(uv_work_t *work, int status)
 	(void)status;
 	gens->busy = false;
 	gens->of_logs = gens->job.own;
+	gens->behind = gens->job.behind;
 	gens->risen_ms = 0;
 	gens->announced = false;
 	memcpy(gens->incarnation, gens->job.incarnation, KBD_UUID_SIZE);
@@ -239,6 +244,8 @@ int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kerne
 		return -EAGAIN;
 	}
 	kernel->outdated = logs_are_old(gens);
+	gens->behind |= kernel->outdated;
+	kernel->restored = gens->behind;
 	if (kernel->outdated && !gens->announced)
 		kbd_log("the broker's directory is an old copy, so its replicas must catch up");
 	gens->announced = kernel->outdated;
@@ -251,7 +258,7 @@ static void write_files(uv_work_t *work)
 {
 	struct job *job = &((struct kbd_generations *)work->data)->job;
 
-	job->err = kbd_generation_write_logs(job->conf, job->own, &job->known);
+	job->err = kbd_generation_write_logs(job->conf, job->own, job->behind, &job->known);
 	/* If this fails, the daemon's directory merely vouches for less. */
 	if (!job->err && job->own)
 		kbd_generation_write_daemon(job->conf, job->own);
@@ -289,6 +296,7 @@ static void store(struct kbd_generations *gens, u64 own)
 {
 	gens->job.known = gens->known;
 	gens->job.own = own;
+	gens->job.behind = gens->behind;
 	gens->unsaved = false;
 	gens->urgent = false;
 	gens->saved_ms = now_ms(gens);
@@ -301,9 +309,34 @@ static bool broker_is_settled(struct kbd_generations *gens)
 	struct kbd_daemon *daemon = gens->daemon;
 	struct kbd_kernel kernel;
 
-	return !daemon->session ||
-	       (!kbd_kernel_look(daemon->kernel, &kernel) && !kbd_generations_judge(gens, &kernel) &&
-		kbd_session_has_registered(daemon->session, &kernel));
+	if (!daemon->session)
+		return true;
+	if (kbd_kernel_look(daemon->kernel, &kernel) || kbd_generations_judge(gens, &kernel))
+		return false;
+	/* If it rose in another directory, the broker's own would later look like an old copy. */
+	if (kernel.moved) {
+		kbd_log_rarely("the broker does not run in %s, so an old copy will not be noticed",
+			       daemon->conf.broker_dir);
+		return false;
+	}
+	return kbd_session_has_registered(daemon->session, &kernel);
+}
+
+static bool has_caught_up(const struct kbd_generations *gens)
+{
+	const struct kbd_state *state = kbd_controller_state(gens->daemon->ctl);
+	s32 self = gens->daemon->conf.self.id;
+	const struct kbd_partition *part;
+	unsigned int t, p;
+
+	for (t = 0; t < state->topics; t++) {
+		for (p = 0; p < state->by_name[t]->partitions; p++) {
+			part = &state->by_name[t]->partition[p];
+			if (kbd_set_has(&part->replicas, self) && !kbd_set_has(&part->isr, self))
+				return false;
+		}
+	}
+	return true;
 }
 
 static void rise(struct kbd_generations *gens)
@@ -316,6 +349,9 @@ static void rise(struct kbd_generations *gens)
 		return;
 	clock_gettime(CLOCK_REALTIME, &wall);
 	gens->job.first = !gens->risen_ms;
+	/* At the first rise, the state may still have the broker in the ISRs that it has left. */
+	if (gens->behind && !gens->job.first && !logs_are_old(gens) && has_caught_up(gens))
+		gens->behind = false;
 	gens->risen_ms = now_ms(gens);
 	store(gens, MAX(last + 1, (u64)wall.tv_sec * 1000 + wall.tv_nsec / 1000000));
 }
@@ -362,23 +398,13 @@ void kbd_generations_told(struct kbd_generations *gens, const struct kbd_generat
 	learn(gens, known);
 }
 
-void kbd_generations_put(struct kbd_generations *gens, s32 peer, struct kbd_buf *buf)
-{
-	const struct kbd_generation *known = find(gens, peer);
-	struct entry entries[2] = { encode_own(gens) };
-
-	if (!is_enabled(gens))
-		return;
-	if (known)
-		entries[1] = encode(known);
-	kbd_put(buf, KBD_A_GENERATIONS, entries, (known ? 2 : 1) * sizeof(*entries));
-}
-
-void kbd_generations_put_all(struct kbd_generations *gens, struct kbd_buf *buf)
+void kbd_generations_put(struct kbd_generations *gens, struct kbd_buf *buf)
 {
 	struct entry entries[1 + KBD_GENERATIONS_MAX] = { encode_own(gens) };
 	unsigned int i;
 
+	if (!is_enabled(gens))
+		return;
 	for (i = 0; i < gens->known.count; i++)
 		entries[1 + i] = encode(&gens->known.node[i]);
 	kbd_put(buf, KBD_A_GENERATIONS, entries, (1 + i) * sizeof(*entries));

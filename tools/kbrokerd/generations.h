@@ -42,10 +42,8 @@ void kbd_generations_recall(void *arg, s32 id, struct kbd_generation *known);
 /** kbd_generations_told() - a peer that opens a Raft connection knows this node at @known */
 void kbd_generations_told(struct kbd_generations *gens, const struct kbd_generation *known);
 
-/** kbd_generations_put() - append this node's generation and that of @peer to a heartbeat */
-void kbd_generations_put(struct kbd_generations *gens, s32 peer, struct kbd_buf *buf);
-/** kbd_generations_put_all() - append those of all nodes to the controller's answer */
-void kbd_generations_put_all(struct kbd_generations *gens, struct kbd_buf *buf);
+/** kbd_generations_put() - append all known generations to a heartbeat or to its answer */
+void kbd_generations_put(struct kbd_generations *gens, struct kbd_buf *buf);
 /** kbd_generations_heard() - take the generations from such a heartbeat or answer, if it has any */
 void kbd_generations_heard(struct kbd_generations *gens, const struct kbd_message *msg);
 /** kbd_generations_applied() - take the generation from a log entry, if it is a KBD_GENERATION */
@@ -53,7 +51,7 @@ void kbd_generations_applied(struct kbd_generations *gens, const void *entry, si
 
 /** kbd_generations_must_rejoin() - whether the daemon's log is an old copy, and must not vote */
 bool kbd_generations_must_rejoin(const struct kbd_generations *gens);
-/** kbd_generations_judge() - set @kernel->outdated; -EAGAIN while its directory is being read */
+/** kbd_generations_judge() - set @kernel->outdated and ->restored; -EAGAIN while that is read */
 int kbd_generations_judge(struct kbd_generations *gens, struct kbd_kernel *kernel);
 
 #endif /* _KBROKERD_GENERATIONS_H */

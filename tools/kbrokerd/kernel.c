@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -69,6 +70,7 @@ struct listing {
 /**
  * struct kbd_kernel_io - state shared by the netlink thread and the main thread
  * @broker: name of the broker
+ * @dir: the directory in which the broker is expected to run
  * @cluster: UUID of the cluster
  * @secret: the cluster's secret
  * @secret_len: its size in bytes
@@ -118,6 +120,7 @@ struct listing {
  */
 struct kbd_kernel_io {
 	char broker[KBROKER_BROKER_NAME_MAX + 1];
+	const char *dir;
 	u8 cluster[KBD_UUID_SIZE];
 	u8 secret[KBROKER_SECRET_MAX];
 	size_t secret_len;
@@ -567,6 +570,26 @@ static void drop_kept(struct kbd_kernel_io *io)
 	io->kept_read = false;
 }
 
+static void take_dir(const struct kb_nl_msg *msg, void *arg)
+{
+	snprintf(arg, KBROKER_DIR_MAX + 1, "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
+}
+
+/* Set @kernel->moved. A path that this process cannot look up says nothing. */
+static int check_dir(struct kbd_kernel_io *io, struct kbd_kernel *kernel)
+{
+	char dir[KBROKER_DIR_MAX + 1] = "", why[KB_NL_REASON_SIZE];
+	struct nl_msg *msg;
+	struct stat a, b;
+	int err;
+
+	msg = broker_request(io, KBROKER_CMD_BROKER_GET, 0, KBROKER_A_BROKER_NAME, 0);
+	err = send_request(io, msg, take_dir, dir, why);
+	kernel->moved = *dir == '/' && strcmp(dir, io->dir) && !stat(dir, &a) &&
+			!stat(io->dir, &b) && (a.st_dev != b.st_dev || a.st_ino != b.st_ino);
+	return err;
+}
+
 static void look_at_broker(struct kbd_kernel_io *io)
 {
 	struct look look;
@@ -580,6 +603,9 @@ static void look_at_broker(struct kbd_kernel_io *io)
 	if (err && !io->requests.sock)
 		err = connect_to(io, &io->requests) ?: ask_look(io, &look);
 	err = err ?: make_member(io, &look);
+	/* Only this thread writes the incarnation. */
+	if (!err && memcmp(look.kernel.incarnation, io->kernel.incarnation, KBD_UUID_SIZE))
+		err = check_dir(io, &look.kernel);
 	/* Other errors say nothing about the broker: try again. */
 	if (err)
 		err = err == -ENODEV || err == -ENOENT ? -ENODEV : -EAGAIN;
@@ -1318,14 +1344,16 @@ void kbd_kernel_handle(struct kbd_kernel_io *io, struct kbd_session *session)
 	free_open(open);
 }
 
-struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, const void *secret,
-				     size_t len, u8 tls, void (*wake)(void *arg), void *arg)
+struct kbd_kernel_io *kbd_kernel_new(const char *broker, const char *dir, const u8 *cluster,
+				     const void *secret, size_t len, u8 tls,
+				     void (*wake)(void *arg), void *arg)
 {
 	struct kbd_kernel_io *io = calloc(1, sizeof(*io));
 
 	if (!io || len > sizeof(io->secret))
 		goto fail;
 	snprintf(io->broker, sizeof(io->broker), "%s", broker);
+	io->dir = dir;
 	memcpy(io->cluster, cluster, sizeof(io->cluster));
 	memcpy(io->secret, secret, len);
 	io->secret_len = len;

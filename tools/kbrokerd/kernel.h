@@ -18,6 +18,7 @@ struct kbd_kernel_io;
 /**
  * kbd_kernel_new() - start the netlink thread
  * @broker: name of the broker
+ * @dir: the directory in which it is expected to run, or ""; must outlive the thread
  * @cluster: UUID of the cluster that the broker shall belong to
  * @secret: the cluster's secret, @len bytes
  * @tls: whether the broker encrypts its connections to other brokers: enum kbroker_cluster_tls
@@ -25,8 +26,9 @@ struct kbd_kernel_io;
  *
  * Return: NULL if the thread could not be started.
  */
-struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, const void *secret,
-				     size_t len, u8 tls, void (*wake)(void *arg), void *arg);
+struct kbd_kernel_io *kbd_kernel_new(const char *broker, const char *dir, const u8 *cluster,
+				     const void *secret, size_t len, u8 tls,
+				     void (*wake)(void *arg), void *arg);
 void kbd_kernel_free(struct kbd_kernel_io *io);
 /** kbd_kernel_set_tls() - change the TLS mode that was passed to kbd_kernel_new() */
 void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls);

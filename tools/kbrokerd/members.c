@@ -445,7 +445,7 @@ static void report(struct kbd_daemon *daemon)
 	if (kbd_controller_state(daemon->ctl)->level >= KBD_CONDITION_LEVEL)
 		kbd_condition_put(&buf, own_condition(daemon));
 	kbd_certs_put_own(daemon->certs, &buf);
-	kbd_generations_put(daemon->generations, leader, &buf);
+	kbd_generations_put(daemon->generations, &buf);
 	/* While the broker is not running, the module's level is unknown, so report level 1. */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -525,7 +525,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
 	if (msg->attr[KBD_A_GENERATIONS].data)
-		kbd_generations_put_all(daemon->generations, &buf);
+		kbd_generations_put(daemon->generations, &buf);
 	kbd_calls_reply(daemon, call, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }

@@ -4,11 +4,13 @@
 values, also after leaders changed, and where a replica was away longer than tombstones are kept.
 """
 import json
+import os
+import shutil
 import struct
 import subprocess
 import time
 
-from cluster_nodes import PORT, leader_of, run, whole
+from cluster_nodes import PORT, Node, leader_of, run, whole
 from device_lib import batch
 from listener_client import Connection
 from tap import equal, say
@@ -17,6 +19,13 @@ from waits import comes_true, wait_for
 COMPACT = ("cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0", "delete.retention.ms=500")
 QUICK = ("log.cleaner.backoff.ms=50", "log.flush.offset.checkpoint.interval.ms=200", "log.retention.check.interval.ms=200")
 KEYS = 10
+
+
+class Guarded(Node):
+    """Its daemon knows the broker's directory, and so can recognize an old copy of it."""
+
+    def configure(self, join=None, **more):
+        super().configure(join, **more, **{"broker.dir": self.dir})
 
 
 def configs(pairs):
@@ -133,6 +142,42 @@ def away(nodes, writer):
     say(same(nodes, writer), "and nothing that they had deleted is back")
 
 
+def restored(nodes, writer):
+    """A disk goes back to before keys were deleted, and restarts again before it has caught up."""
+    *rest, old = nodes
+
+    def generation():
+        with open(f"{old.daemon_dir}/generation", encoding="ascii") as file:
+            return file.read()
+
+    def start(node):
+        node.start_broker()
+        quick(node)
+
+    def expired():
+        for number in range(40):
+            writer.put(b"other%d" % (number % 5), b"%d.%s" % (writer.count, b"r" * 400))
+        return not any(key == "key9" for node in nodes for _, key, _ in log(node, writer.name))
+
+    old.stop_broker()
+    subprocess.run(("cp", "-a", old.dir, f"{old.dir}.old"), check=True)
+    start(old)
+    whole(nodes, writer.name)
+    writer.put(b"key9", None)
+    wait_for(expired)
+    for node in (old, *rest):
+        node.stop_broker()
+    shutil.rmtree(old.dir)
+    os.rename(f"{old.dir}.old", old.dir)
+    before = generation()
+    start(old)
+    wait_for(lambda: generation() != before)
+    old.stop_broker()
+    for node in nodes:
+        start(node)
+    return whole(nodes, writer.name) and same(nodes, writer)
+
+
 def elections(nodes, writer):
     """Leaders die while records are written and logs are compacted."""
     for _ in range(3):
@@ -159,6 +204,7 @@ def main(nodes):
 
     away(nodes, writer)
     say(elections(nodes, writer), "leaders change, and all have the same")
+    say(restored(nodes, writer), "a restored disk does not bring back a deleted key")
 
     # a replica that is copied anew from a log with gaps
     leader = leader_of(nodes, "c", 0)
@@ -182,4 +228,4 @@ def main(nodes):
         say(whole(nodes, "c") and same(nodes, writer), f"with cleanup.policy={policy} all replicas start, and are the same")
 
 
-run(main, failover=True)
+run(main, kind=Guarded, failover=True)

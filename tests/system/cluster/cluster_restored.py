@@ -212,6 +212,27 @@ def restored_beside_majority(nodes):
         "a power cut of all is not taken for a restore")
 
 
+def moved_directory(nodes):
+    """The broker runs in a copy of its directory, and its daemon has not been told yet."""
+    one, _, three = nodes
+    one.place("moved", 3)
+    one.write("moved", "a")
+    three.stop_broker()
+    home = three.dir
+    three.dir += ".moved"
+    subprocess.run(("cp", "-a", home, three.dir), check=True)
+    three.start_broker()
+    say(comes_true(lambda: f"does not run in {home}," in three.daemon_log()), "a move is noticed")
+    one.write("moved", "b")
+    lose(three)
+    shutil.rmtree(home)
+    os.rename(three.dir, home)
+    three.dir = home
+    start(three)
+    say(comes_true(lambda: leader_of([one], "moved", 0) == 3), "and is not taken for a restore")
+    one.run("topic", "delete", "moved")
+
+
 def all_restored(nodes):
     one, two, three = nodes
     one.place("all", 1, 2, 3)
@@ -233,7 +254,7 @@ def all_restored(nodes):
 
 def main(nodes):
     for case in (copy_of_earlier_run, snapshot_before_crash, snapshot_that_nobody_knows,
-                 old_logs_alone, restored_beside_majority, all_restored):
+                 old_logs_alone, restored_beside_majority, moved_directory, all_restored):
         case(nodes)
 
 

@@ -1091,6 +1091,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	if (is_obsolete(session, &kernel) && begin(session, &kernel))
 		return;
 	session->kernel.outdated = kernel.outdated;
+	session->kernel.restored = kernel.restored;
 	session->kernel.full = kernel.full;
 	session->kernel.queues = kernel.queues;
 	session->kernel.drain_ms = kernel.drain_ms;

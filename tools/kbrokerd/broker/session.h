@@ -28,6 +28,8 @@ struct kbd_session;
  * @previous: its last broker epoch before this start, or -1 if that is not known; once
  *	it is registered again, its present epoch
  * @outdated: its directory is an old copy, as far as the daemon knows (generations.h)
+ * @restored: it was such a copy, and its replicas have not all caught up since
+ * @moved: it runs in another directory than the one that daemon.conf names
  * @level: highest cluster feature level that the module supports; 0 for the first release
  * @full: its disk has no room for new records
  * @queues: it has had a queue since its start, or has a device open for writing
@@ -42,6 +44,8 @@ struct kbd_kernel {
 	bool clean;
 	s64 previous;
 	bool outdated;
+	bool restored;
+	bool moved;
 	u32 level;
 	bool full;
 	bool queues;

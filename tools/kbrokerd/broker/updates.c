@@ -117,7 +117,8 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state,
 		kbd_put_u32(&buf, KBROKER_A_CLUSTER_AGREED_LEVEL, level);
 	if (partial)
 		kbd_put(&buf, KBROKER_A_CLUSTER_PARTIAL, "", 0);
-	if (session->demoted && session->kernel.level >= KBD_GENERATIONS_LEVEL)
+	if ((session->demoted || session->kernel.restored) &&
+	    session->kernel.level >= KBD_GENERATIONS_LEVEL)
 		kbd_put(&buf, KBROKER_A_CLUSTER_RESTORED, NULL, 0);
 	/* The kernel refuses the update if the broker has been restarted in the meantime. */
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
