@@ -532,6 +532,7 @@ static int kbr_metadata_recreate(struct kbr_broker *broker)
 int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
 {
 	struct kbr_metadata *meta = broker->metadata;
+	struct kbr_kept *remains;
 	int err;
 
 	if (!meta->damaged && kbr_dir_is_exposed(broker->dir))
@@ -551,7 +552,8 @@ int kbr_metadata_restore(struct kbr_broker *broker, bool thorough)
 	meta->damaged = false;
 	meta->doubt = false;
 	kbr_metadata_seal(broker);
-	kbr_log_discard_unopened(broker->dir, KBR_METADATA_REMAINS);
+	while ((remains = kbr_trash_pull_dir(broker, KBR_METADATA_TOPIC, KBR_METADATA_REMAINS)))
+		kbr_trash_remove(broker, remains);
 	pr_warn("%s: %s was changed or removed while the broker ran; wrote it again\n",
 		broker->name, KBR_METADATA_DIR);
 	return 0;
