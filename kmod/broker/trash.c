@@ -205,7 +205,7 @@ bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept)
 	return next;
 }
 
-/* Return the newest trash entry that matches @name and @id (NULL: any). Single replicas match only if @replicas. */
+/* Return the entry that kbr_trash_pull() would take. Only kbr_trash_pull_dir() finds strays. */
 static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const char *name, const u8 *id,
 					      bool replicas)
 {
@@ -215,7 +215,8 @@ static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const cha
 	lockdep_assert_held(&trash->lock);
 	for (node = rb_last(&trash->kept); node; node = rb_prev(node)) {
 		kept = rb_entry(node, struct kbr_kept, node);
-		if ((replicas || kept->partition < 0) && (!name || !strcmp(kept->name, name)) &&
+		if (!kept->stray[0] && (replicas || kept->partition < 0) &&
+		    (!name || !strcmp(kept->name, name)) &&
 		    (!id || !memcmp(kept->id, id, sizeof(kept->id))))
 			return kept;
 	}

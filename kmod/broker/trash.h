@@ -169,7 +169,7 @@ bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bo
  * kbr_trash_pull() - take the most recently deleted matching topic out of the trash
  * @name: its name; NULL: any
  * @id: it must have this id; NULL: any
- * @replicas: entries of single replicas match, too
+ * @replicas: entries of single replicas match, too, but stray directories never do
  *
  * Return: the entry, or NULL. The caller puts it back with kbr_trash_end() or deletes it with kbr_trash_remove().
  */

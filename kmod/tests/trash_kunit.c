@@ -376,9 +376,9 @@ static void kbr_trash_test_strays(struct kunit *test)
 		kbr_test_stop(tb);
 	}
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
-	KUNIT_EXPECT_EQ(test, kbr_trash_test_purge(tb, "old"), 0);
-	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 4);
-	KUNIT_EXPECT_FALSE(test, kbr_trash_test_has_log(tb, "old-3.1-stray"));
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_purge(tb, "old"), -ENOENT);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 6);
+	KUNIT_EXPECT_TRUE(test, kbr_trash_test_has_log(tb, "old-3.1-stray"));
 	kbr_test_exit(tb);
 }
 

@@ -5163,6 +5163,7 @@ operations:
         name. In a cluster, the broker asks the controller, and all brokers remove
         theirs. If the request has an id, it is the controller's decision.
         With a directory, the request removes only that one, on this broker.
+        No other request removes a stray directory.
       attribute-set: deleted
       flags: [ admin-perm ]
       do:
