@@ -6,6 +6,7 @@ without those of aborted and open transactions, and up to the first damage.
 import glob
 import json
 import os
+import shutil
 import subprocess
 
 from cluster_nodes import run, whole
@@ -106,6 +107,17 @@ def main(nodes):
         "and is moved away again")
     say(not undelete(three, "--partition", "1", "--as", "new")[0] and records(three, "new", 0) == records(one, "orders", 1),
         "the later one is copied")
+
+    shutil.copytree(max(kept(three)), f"{three.dir}/lost-0-stray")
+    three.stop_broker()
+    three.start_broker()
+    advice = str([each for each in json.loads(three.run("top", "--json"))["attention"]
+                  if each["kind"] == "stray_directories"])
+    say("topic undelete --partition" in advice and "repair" not in advice,
+        "a member advises a copy of a stray directory", advice)
+    say(whole(nodes, "new") and
+        not command(three, "topic", "undelete", "lost", "--partition", "0", "--as", "copy")[0] and
+        records(three, "copy", 0) == records(one, "orders", 1), "which has its records")
 
 
 run(main)

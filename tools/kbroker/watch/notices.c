@@ -522,11 +522,10 @@ static void check_asides(struct kb_watch *watch)
 		add(watch, "records_set_aside", KB_NOTICE_WARNING,
 		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
 				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
-		    "Partition %s/%" PRIu32
-		    " may lack records that were acknowledged. "
-		    "This broker has set aside its copy until you run 'kbroker topic discard'. "
-		    "Check whether the partition has them again before you produce any of them.",
-		    aside->topic, aside->partition);
+		    "Partition %s/%" PRIu32 " may lack records that were acknowledged. %s %s",
+		    aside->topic, aside->partition,
+		    "This broker has set aside its copy until you run 'kbroker topic discard'.",
+		    "Check whether the partition has them again before you produce any of them.");
 		free(word);
 	}
 	if (now->asides_count > NAMED_MAX)
@@ -534,10 +533,12 @@ static void check_asides(struct kb_watch *watch)
 		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
 	if (now->strays)
 		add(watch, "stray_directories", KB_NOTICE_WARNING, kbroker("topic list --deleted"),
-		    "%zu %s records of no known topic. %s", now->strays,
+		    "%zu %s records of no known topic. %s %s", now->strays,
 		    now->strays == 1 ? "directory has" : "directories have",
-		    "They stay until 'kbroker repair' restores them "
-		    "or 'kbroker topic discard' removes them.");
+		    now->cluster.member ?
+		    "'kbroker topic undelete --partition' copies them into a new topic." :
+		    "'kbroker repair' restores them.",
+		    "If you do not need them, remove them with 'kbroker topic discard'.");
 }
 
 static void check_redundancy(struct kb_watch *watch)
