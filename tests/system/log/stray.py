@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Stray directories and set-aside records are listed, never expire, and can be discarded."""
 import json
+import os
 import pathlib
+import pty
 import shutil
 import subprocess
 
@@ -24,9 +26,25 @@ def listed():
     return sorted(tuple(row.split("\t")[:2]) for row in rows)
 
 
+def on_terminal(*argv):
+    ours, theirs = pty.openpty()
+    subprocess.run(("kbroker", *argv), stdout=theirs, check=True)
+    os.write(theirs, b"\0")
+    shown = b""
+    while not shown.endswith(b"\0"):
+        shown += os.read(ours, 4096)
+    os.close(ours)
+    os.close(theirs)
+    return shown.decode()
+
+
 def findings():
     report = json.loads(kbroker("top", "--json", "-i", "1"))
-    return sorted(each["kind"] for each in report["attention"])
+    return {each["kind"]: str(each) for each in report["attention"]}
+
+
+def strays():
+    return sorted(path.name for path in TOP.glob("*-stray"))
 
 
 def prepare():
@@ -51,14 +69,69 @@ def prepare():
     return call("broker", "start", "--dir", DIR).stderr
 
 
+def lose_topics(*partitions):
+    """Leave a stray directory of each partition of "orders" that is named, with its own record."""
+    for number, partition in enumerate(partitions):
+        topic("orders", 2)
+        pathlib.Path(f"{DEV}/orders/{partition}").write_bytes(b"copy %d\n" % number)
+        kbroker("broker", "stop")
+        shutil.copytree(TOP / f"orders-{partition}", TOP / "saved")
+        kbroker("broker", "start", "--dir", DIR)
+        kbroker("topic", "delete", "--now", "orders")
+        kbroker("broker", "stop")
+        (TOP / "saved").rename(TOP / f"orders-{partition}{f'.{number}' if number else ''}-stray")
+        kbroker("broker", "start", "--dir", DIR)
+
+
+def copies():
+    names = ["orders-0-stray", "orders-0.1-stray", "orders-1.2-stray"]
+    lose_topics(0, 0, 1)
+    done = call("topic", "delete", "--now", "t", "orders")
+    say(done.returncode == 1 and "does not exist" in done.stderr and os.path.exists(f"{DEV}/t"),
+        "a stray directory is no topic, so nothing is deleted", done.stderr)
+    topic("orders")
+    kbroker("topic", "delete", "orders")
+    for _ in range(2):
+        kbroker("topic", "delete", "--now", "--if-exists", "orders")
+    equal("delete --now leaves stray directories", strays(), names)
+
+    shown = on_terminal("topic", "list", "--deleted")
+    say(all(name in shown for name in names), "a terminal shows the directories", shown)
+    equal("a pipe has its six columns",
+          {row.count("\t") for row in call("topic", "list", "--deleted").stdout.splitlines()}, {5})
+    done = call("topic", "undelete", "orders", "--partition", "0", "--as", "either")
+    say(not done.returncode and "--directory" in done.stderr, "undelete says that it left a copy",
+        done.stderr)
+    for command in ("undelete", "--as", "none"), ("discard", "--yes"):
+        wrong = [("orders", "--directory", ""), ("orders", "--directory", str(TOP / names[0])),
+                 ("orders", "--directory", "orders-9-stray"), ("t", "--directory", names[0]),
+                 ("orders", "--directory", names[0], "--partition", "1")]
+        equal(f"{command[0]} refuses a wrong directory",
+              [call("topic", *command, *each).returncode for each in wrong], [2, 2, 1, 1, 1])
+    equal("--directory needs --as",
+          call("topic", "undelete", "orders", "--directory", names[0]).returncode, 2)
+    for number, name in enumerate(names):
+        kbroker("topic", "undelete", "orders", "--directory", name, "--as", f"copy{number}")
+        kbroker("topic", "discard", "orders", "--directory", name, "--yes")
+        equal(f"{name} alone is copied and removed", (lines_of(f"{DEV}/copy{number}/0"), strays()),
+              (b"copy %d\n" % number, names[number + 1:]))
+
+
+def rewritten_metadata():
+    max(TOP.glob("__cluster_metadata-0/*.log")).unlink()
+    topic("later")
+    equal("a metadata log that is written again leaves no entry", (listed(), strays()), ([], []))
+
+
 def main():
     said = prepare()
     say("t-1-stray" in said and "topic list --deleted" in said, "the start names the list", said)
     kept = [("gone", "stray 0"), ("t", "end of 0"), ("t", "stray 1")]
     equal("which has everything", listed(), [("deleted", "1"), *kept])
     say("topic discard" in call("topic", "list", "--deleted").stderr, "and names the remedy")
-    equal("top warns", [kind for kind in findings() if "stray" in kind or "aside" in kind],
+    equal("top warns", sorted(kind for kind in findings() if "stray" in kind or "aside" in kind),
           ["records_set_aside", "stray_directories"])
+    say("kbroker repair" in findings()["stray_directories"], "and advises a repair")
     kbroker("broker", "alter", "--config", "deleted.topic.retention.ms=1",
             "--config", "log.retention.check.interval.ms=100")
     wait_for(lambda: ("deleted", "1") not in listed())
@@ -78,6 +151,9 @@ def main():
     equal("the topic stays", lines_of(f"{DEV}/t/0"), b"0\n")
     done = call("topic", "discard", "t", "--yes")
     say(done.returncode == 1 and "no such records" in done.stderr, "nothing is left", done.stderr)
+    kbroker("broker", "alter", "--config", "deleted.topic.retention.ms=3600000")
+    rewritten_metadata()
+    copies()
 
 
 run(main)

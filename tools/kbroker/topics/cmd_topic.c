@@ -57,6 +57,7 @@ static const struct kb_opt undelete_opts[] = {
 	{ "id", 0, "UUID", "the topic's id, if several of that name were deleted" },
 	{ "partition", 0, "N",
 	  "copy this node's leftover or set-aside records of a partition into the --as topic" },
+	{ "directory", 0, "NAME", "like --partition, but copy the records of this directory" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };
@@ -303,6 +304,7 @@ static void take_deleted(const struct kb_nl_msg *msg, void *arg)
 	struct sought *sought = arg;
 
 	sought->found |= !strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), sought->name) &&
+			 !msg->attrs[KBROKER_A_DELETED_STRAY] &&
 			 suits_id(msg->attrs[KBROKER_A_DELETED_ID]);
 }
 
@@ -413,23 +415,25 @@ static int undelete_topic(struct kb_nl *nl, const char *topic, const char *as)
 static int cmd_undelete(int argc, char **argv)
 {
 	const char *topic = argv[0], *as = kb_opt_get("as");
-	int64_t partition = -1;
-	unsigned char id[16];
+	const char *option = kb_opt_has("directory") ? "directory" : "partition";
+	bool copy = kb_opt_has(option);
+	struct kb_kept_filter filter;
 	struct kb_nl nl;
 	int ret;
 
 	(void)argc;
-	if (kb_check_topic(topic) || (as && kb_check_topic(as)) || kb_opt_uuid("id", id) ||
-	    kb_opt_s64("partition", 0, KBROKER_TOPIC_PARTITIONS_MAX - 1, &partition))
+	if (kb_check_topic(topic) || (as && kb_check_topic(as)) ||
+	    kb_kept_filter_parse(&filter, topic))
 		return KB_USAGE;
-	if (partition >= 0 && !as)
-		return kb_usage("--partition needs --as, the name of a new topic for the replica's records");
-	if (partition >= 0 && kb_opt_has("no-wait"))
-		return kb_usage("--no-wait cannot be used with --partition: the command itself copies the records");
+	if (copy && !as)
+		return kb_usage("--%s needs --as, the name of a new topic for the replica's records",
+				option);
+	if (copy && kb_opt_has("no-wait"))
+		return kb_usage("--no-wait cannot be used with --%s: %s", option,
+				"the command itself copies the records");
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
-	ret = partition < 0 ? undelete_topic(&nl, topic, as) :
-			      kb_undelete_replica(&nl, topic, (uint32_t)partition, kb_opt_has("id") ? id : NULL, as);
+	ret = copy ? kb_undelete_replica(&nl, &filter, as) : undelete_topic(&nl, topic, as);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -12,6 +12,7 @@
 
 const struct kb_opt kb_discard_opts[] = {
 	{ "partition", 0, "N", "remove only the records of this partition" },
+	{ "directory", 0, "NAME", "remove only this directory" },
 	{ "id", 0, "UUID", "remove only the records of the topic with this id" },
 	{ "yes", 'y', NULL, "do not ask" },
 	{ 0 }
@@ -19,6 +20,35 @@ const struct kb_opt kb_discard_opts[] = {
 
 /* The list has shown an entry that does not expire. */
 static bool listed_pinned;
+
+int kb_kept_filter_parse(struct kb_kept_filter *filter, const char *topic)
+{
+	const char *directory = kb_opt_get("directory");
+
+	*filter = (struct kb_kept_filter){
+		.topic = topic, .partition = -1, .directory = directory, .has_id = kb_opt_has("id"),
+	};
+	if (directory && (!*directory || strchr(directory, '/')))
+		return kb_usage("--directory needs a name without '/', as in %s",
+				"'kbroker topic list --deleted'");
+	if (kb_opt_uuid("id", filter->id) ||
+	    kb_opt_s64("partition", 0, KBROKER_TOPIC_PARTITIONS_MAX - 1, &filter->partition))
+		return KB_USAGE;
+	return KB_OK;
+}
+
+bool kb_kept_matches(const struct kb_kept_filter *filter, const struct kb_nl_msg *msg)
+{
+	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
+	const char *directory = kb_attr_text(msg->attrs[KBROKER_A_DELETED_DIRECTORY]);
+	const char *topic = kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]);
+	const struct nlattr *id = msg->attrs[KBROKER_A_DELETED_ID];
+
+	return partition && !strcmp(topic, filter->topic) &&
+	       (filter->partition < 0 || filter->partition == kb_attr_u32(partition)) &&
+	       (!filter->directory || !strcmp(directory, filter->directory)) &&
+	       (!filter->has_id || (id && !nla_memcmp(id, filter->id, KBROKER_UUID_SIZE)));
+}
 
 static const char *size_text(const struct kb_nl_msg *msg, char size[16])
 {
@@ -34,6 +64,7 @@ static void deleted_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	int64_t deleted_ms = kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]);
 	bool stray = msg->attrs[KBROKER_A_DELETED_STRAY];
 	const char *part = msg->attrs[KBROKER_A_DELETED_DIVERGED] ? "end of" : "only";
+	const struct nlattr *directory = msg->attrs[KBROKER_A_DELETED_DIRECTORY];
 	char size[16], time[40], id[24];
 
 	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]));
@@ -45,16 +76,20 @@ static void deleted_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%s", kb_human_time(stray ? -1 : deleted_ms, time));
 	kb_table_cell(tab, "%s", kb_human_time(until ? kb_attr_s64(until) : -1, time));
 	kb_table_cell(tab, "%s", kb_uuid_text(msg->attrs[KBROKER_A_DELETED_ID], id));
+	if (kb.out_tty)
+		kb_table_cell(tab, "%s", directory ? kb_attr_text(directory) : "-");
 	listed_pinned |= !!msg->attrs[KBROKER_A_DELETED_PINNED];
 }
 
 int kb_kept_list(void)
 {
 	static const char *const heads[] = {
-		"TOPIC", ">PARTITIONS", ">SIZE", "DELETED", "KEPT UNTIL", "ID"
+		"TOPIC", ">PARTITIONS", ">SIZE", "DELETED", "KEPT UNTIL", "ID", "DIRECTORY"
 	};
-	static const struct kb_list deleted = {
-		heads, ARRAY_SIZE(heads), deleted_row, NULL, kb_deleted_attrs, .of_broker = true
+	/* Scripts rely on the columns of a piped table, so only a terminal gets the last one. */
+	const struct kb_list deleted = {
+		heads, ARRAY_SIZE(heads) - !kb.out_tty, deleted_row, NULL, kb_deleted_attrs,
+		.of_broker = true
 	};
 	int ret = kb_list_command(KBROKER_CMD_DELETED_GET, &deleted, "deleted topics");
 
@@ -66,18 +101,14 @@ int kb_kept_list(void)
 
 /**
  * struct choice - the directories that are to be discarded
- * @topic: the name of their topic
- * @partition: their partition; -1: any
- * @id: the id of their topic; NULL: any
+ * @filter: selects them
  * @directories: their names
  * @count: entries of @directories
  * @summary: a line for each of them
  * @unnamed: the module has not named a directory, because it is older than 0.7.0
  */
 struct choice {
-	const char *topic;
-	int64_t partition;
-	const unsigned char *id;
+	struct kb_kept_filter filter;
 	char **directories;
 	size_t count;
 	FILE *summary;
@@ -86,15 +117,11 @@ struct choice {
 
 static void choose(const struct kb_nl_msg *msg, void *arg)
 {
-	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
 	const char *directory = kb_attr_text(msg->attrs[KBROKER_A_DELETED_DIRECTORY]);
-	const struct nlattr *id = msg->attrs[KBROKER_A_DELETED_ID];
 	struct choice *c = arg;
 	char size[16], *shown;
 
-	if (!partition || strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), c->topic) ||
-	    (c->partition >= 0 && c->partition != kb_attr_u32(partition)) ||
-	    (c->id && (!id || nla_memcmp(id, c->id, KBROKER_UUID_SIZE))))
+	if (!kb_kept_matches(&c->filter, msg))
 		return;
 	c->unnamed |= !*directory;
 	c->directories = kb_realloc(c->directories, (c->count + 1) * sizeof(*c->directories));
@@ -112,7 +139,7 @@ static int confirm(const struct choice *c, const char *summary)
 
 	free(question);
 	return agreed ? KB_OK : kb_fail(ECANCELED, "--yes removes them without asking",
-					"the records of %s were not discarded", c->topic);
+					"the records of %s were not discarded", c->filter.topic);
 }
 
 /* Collect the directories, and ask the user. */
@@ -133,7 +160,7 @@ static int decide(struct kb_nl *nl, struct choice *c)
 		ret = kb_nl_refused(nl, ret, NULL, "cannot list the records that were set aside");
 	else if (!c->count)
 		ret = kb_fail(ENOENT, HINT_LIST "; a deleted topic needs 'topic delete --now'",
-			      "this node has set aside no such records of %s", c->topic);
+			      "this node has set aside no such records of %s", c->filter.topic);
 	else if (c->unnamed)
 		ret = kb_fail(EOPNOTSUPP, "'kbroker upgrade' loads the installed module",
 			      "the running module is too old to discard records");
@@ -157,21 +184,19 @@ static int discard(struct kb_nl *nl, const char *topic, const char *directory)
 
 int kb_kept_discard(int argc, char **argv)
 {
-	unsigned char id[KBROKER_UUID_SIZE];
-	struct choice c = { argv[0], -1, kb_opt_has("id") ? id : NULL };
+	struct choice c = { 0 };
 	struct kb_nl nl;
 	size_t i;
 	int ret;
 
 	(void)argc;
-	if (kb_opt_uuid("id", id) ||
-	    kb_opt_s64("partition", 0, KBROKER_TOPIC_PARTITIONS_MAX - 1, &c.partition))
+	if (kb_kept_filter_parse(&c.filter, argv[0]))
 		return KB_USAGE;
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
 	ret = decide(&nl, &c);
 	for (i = 0; i < c.count; i++) {
-		ret = ret ?: discard(&nl, c.topic, c.directories[i]);
+		ret = ret ?: discard(&nl, c.filter.topic, c.directories[i]);
 		free(c.directories[i]);
 	}
 	if (ret == KB_OK)

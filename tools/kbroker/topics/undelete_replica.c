@@ -24,12 +24,12 @@
 
 /* The broker removes what it has kept when less than this part of the file system is free. */
 #define FREE_PART 100
+#define HINT_LIST "'kbroker topic list --deleted' lists what the broker of this node has kept"
 
 /**
  * struct rescue - the replica, and how far its copy is
- * @topic: of the replica
- * @partition: of the replica
- * @id: of @topic; NULL: any
+ * @filter: selects the replica
+ * @copies: number of directories that @filter selects
  * @as: the new topic
  * @deleted_ms: when the replica was dropped; -1: the broker has none
  * @broker_dir: the broker's directory
@@ -47,9 +47,8 @@
  * @progress: shows @done and @records
  */
 struct rescue {
-	const char *topic;
-	uint32_t partition;
-	const unsigned char *id;
+	const struct kb_kept_filter *filter;
+	unsigned int copies;
 	const char *as;
 	int64_t deleted_ms;
 	char broker_dir[PATH_MAX];
@@ -72,17 +71,14 @@ struct rescue {
 /* The list has the oldest first. */
 static void take_deleted(const struct kb_nl_msg *msg, void *arg)
 {
-	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
-	const struct nlattr *id = msg->attrs[KBROKER_A_DELETED_ID];
 	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
 	struct rescue *r = arg;
 
 	/* A copy without segments has only a damaged batch, and must not hide an older one. */
 	if (msg->attrs[KBROKER_A_DELETED_DIVERGED] && bytes && !kb_attr_u64(bytes))
 		return;
-	if (partition && kb_attr_u32(partition) == r->partition &&
-	    !strcmp(kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]), r->topic) &&
-	    (!r->id || (id && !nla_memcmp(id, r->id, KBROKER_UUID_SIZE)))) {
+	if (kb_kept_matches(r->filter, msg)) {
+		r->copies++;
 		r->deleted_ms = kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]);
 		snprintf(r->directory, sizeof(r->directory), "%s",
 			 kb_attr_text(msg->attrs[KBROKER_A_DELETED_DIRECTORY]));
@@ -99,8 +95,10 @@ static void take_broker(const struct kb_nl_msg *msg, void *arg)
 /* TOPIC-PARTITION.deleted-KEY-stray: KEY is the time and four more digits, and a long TOPIC is cut. */
 static int open_dir(struct rescue *r)
 {
-	char *tail = kb_asprintf("-%" PRIu32 ".deleted-%012" PRIx64, r->partition, (uint64_t)r->deleted_ms);
-	char *name = kb_asprintf("%.*s%s", (int)(NAME_MAX - strlen(tail) - strlen("0000-stray")), r->topic, tail);
+	char *tail = kb_asprintf("-%" PRId64 ".deleted-%012" PRIx64, r->filter->partition,
+				 (uint64_t)r->deleted_ms);
+	char *name = kb_asprintf("%.*s%s", (int)(NAME_MAX - strlen(tail) - strlen("0000-stray")),
+				 r->filter->topic, tail);
 	DIR *dir = opendir(r->broker_dir);
 	int err = dir ? ENOENT : errno, ret;
 	struct dirent *entry;
@@ -127,10 +125,17 @@ static int find_replica(struct kb_nl *nl, struct rescue *r)
 
 	if (err)
 		return kb_nl_refused(nl, err, NULL, "cannot list the deleted replicas");
-	if (r->deleted_ms < 0)
-		return kb_fail(ENOENT, "'kbroker topic list --deleted' lists what the broker of this node has kept",
-			       "this broker has kept no replica of %s/%" PRIu32 " that was moved away", r->topic,
-			       r->partition);
+	if (!r->copies && r->filter->directory)
+		return kb_fail(ENOENT, HINT_LIST,
+			       "this broker has kept no such records of %s in %s",
+			       r->filter->topic, r->filter->directory);
+	if (!r->copies)
+		return kb_fail(ENOENT, HINT_LIST,
+			       "this broker has kept no replica of %s/%" PRId64 " %s",
+			       r->filter->topic, r->filter->partition, "that was moved away");
+	if (r->copies > 1 && *r->directory)
+		kb_remark("this partition has %u directories, and only %s is copied; %s", r->copies,
+			  r->directory, "--directory selects another one");
 	return open_dir(r);
 }
 
@@ -303,10 +308,9 @@ static int report(const struct rescue *r, int ret)
 	return KB_OK;
 }
 
-int kb_undelete_replica(struct kb_nl *nl, const char *topic, uint32_t partition, const unsigned char *id,
-			const char *as)
+int kb_undelete_replica(struct kb_nl *nl, const struct kb_kept_filter *filter, const char *as)
 {
-	struct rescue r = { .topic = topic, .partition = partition, .id = id, .as = as, .deleted_ms = -1 };
+	struct rescue r = { .filter = filter, .as = as, .deleted_ms = -1 };
 	int ret;
 
 	kb_txns_init(&r.txns);

@@ -3,17 +3,15 @@
 #ifndef KBROKER_TOOL_UNDELETE_REPLICA_H
 #define KBROKER_TOOL_UNDELETE_REPLICA_H
 
-#include <stdint.h>
-
 #include "kernel/nl.h"
+#include "topics/kept.h"
 
 /**
- * kb_undelete_replica() - copy the replica of @topic that this broker dropped last into the new topic @as
- * @id: the topic had this id; NULL: any
+ * kb_undelete_replica() - copy the newest directory that @filter selects into the new topic @as
+ * @filter: has a partition or a directory
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
-int kb_undelete_replica(struct kb_nl *nl, const char *topic, uint32_t partition, const unsigned char *id,
-			const char *as);
+int kb_undelete_replica(struct kb_nl *nl, const struct kb_kept_filter *filter, const char *as);
 
 #endif /* KBROKER_TOOL_UNDELETE_REPLICA_H */
