@@ -373,7 +373,6 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 {
 	struct kbr_broker *broker = part->topic->broker;
 	bool async = READ_ONCE(part->topic->config.flush_async);
-	unsigned int i;
 	int idx, err;
 
 	idx = srcu_read_lock(&broker->io);
@@ -404,9 +403,7 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	p->base_offset = append->base_offset;
 	p->last_offset = append->last_offset;
 	p->log_append_time = append->log_append_time;
-	p->records = 0;
-	for (i = 0; i < append->batches; i++)
-		p->records += append->verdicts[i].batch.last_offset_delta + 1;
+	p->records = append->last_offset - append->base_offset + 1;
 	/* Called for its side effect: it frees finished transactions, which would pile up without readers. */
 	if (unlikely(append->marker))
 		kbr_partition_stable(part);

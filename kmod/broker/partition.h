@@ -168,7 +168,6 @@ struct kbr_produce_txn {
  * @now_ms: time of the append, if the caller has already read the clock; else 0
  * @verdict: see @trusted
  * @base_offset: out: the first record's offset; in, if @chained: 0, or the required one (-ERANGE)
- *	After a retry whose original cannot be found, it is -1.
  * @last_offset: out: offset of the last appended record
  * @records: out: number of appended records
  * @log_append_time: out: the LogAppendTime timestamp in ms, or -1

@@ -796,7 +796,6 @@ static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 	const u8 *buf = a->buf;
 	/* If the log begins with a gap from compaction, the first epoch includes that gap. */
 	s64 begin = log->start == log->end ? log->start : S64_MAX;
-	bool partial = append->as_follower && kbr_log_may_lack_batches_locked(log);
 	u32 pos = seg->size;
 	unsigned int i;
 
@@ -810,7 +809,7 @@ static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 			if (unlikely(batch->attributes & KBR_BATCH_CONTROL))
 				kbr_append_note_marker(log, seg, batch, buf, a->append->marker);
 			else
-				kbr_producer_update(log->producers, batch, partial);
+				kbr_producer_update(log->producers, batch);
 		}
 		pos += batch->size;
 		buf += batch->size;

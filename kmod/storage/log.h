@@ -266,7 +266,6 @@ struct kbr_log_border {
  * @snapshot_durable: the newest snapshot that was synced, -1 none (@lock)
  * @snapshot_behind: bytes appended since the newest snapshot (@lock)
  * @snapshots_stale: obsolete snapshot files exist (@lock)
- * @begins_late: @producers was loaded at a first segment above 0, as in a new replica (@lock)
  * @may_gap: a gap between two segments, or at the recovery point, is not damage (log_gaps.c)
  * @gaps_due: the file that says so is still to be written (READ_ONCE)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
@@ -328,8 +327,7 @@ struct kbr_log {
 	bool transactional;
 	bool may_gap;
 	bool gaps_due;
-	bool roll_failed : 1;
-	bool begins_late : 1;
+	bool roll_failed;
 	u16 cuts;
 	u8 journalling;
 	u8 small_syncs;
@@ -687,8 +685,7 @@ struct kbr_origin {
  * @log_append_time: out: ms or -1
  * @duplicate: out: the append was an idempotent producer's retry. Nothing was appended, and the offsets
  *	and @log_append_time are those of the original. If only the first of several batches are duplicates, the
- *	others are appended and this is false. If the original cannot be found, @base_offset and
- *	@log_append_time are -1, and @last_offset is the highest one that it can have.
+ *	others are appended and this is false.
  */
 struct kbr_append {
 	void *buf;

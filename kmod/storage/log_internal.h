@@ -222,20 +222,12 @@ char *kbr_log_marker_path(const char *name, u64 token);
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
 /* log_producers.c */
-/** kbr_log_may_lack_batches_locked() - may a new producer have had batches that @log lacks? */
-static inline bool kbr_log_may_lack_batches_locked(const struct kbr_log *log)
-{
-	lockdep_assert_held(&log->lock);
-	return log->begins_late || READ_ONCE(log->config->compact);
-}
-
 struct kbr_producer_hit;
 /**
  * kbr_log_find_original_locked() - look for the batch that @retry repeats
- * @hit: in: the offsets to search; out: the original. If that is too far back or was removed, the
- *	base offset and the timestamp are -1, and the last offset is unchanged.
+ * @hit: in: the offsets to search; out: the original
  *
- * Return: 1 @retry is a duplicate; -EILSEQ it may not have been appended; -ENOMEM; a disk's error.
+ * Return: 1 @retry is a duplicate; -EILSEQ no original was found; -ENOMEM; a disk's error.
  */
 int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *retry,
 				 struct kbr_producer_hit *hit);

@@ -5,7 +5,9 @@
  * Suppose that a producer has sent the sequences 0, 1 and 2, and the broker restarts before it
  * responds. The snapshot has only batch 2, so the retry of 0 would be out of order, which is fatal
  * to clients. Batches that were in flight together lie close together. So such a retry searches the
- * log backwards from batch 2, and a start does not have to read the log.
+ * log backwards from batch 2, and a start does not have to read the log. Only the original proves
+ * that a retry was stored: an unknown producer may begin at any sequence, so batch 2 may also have
+ * overtaken the others.
  *
  * A new replica copies only what is on its leader's disk. It would not know a producer whose
  * batches were all deleted or moved to remote storage, and would append a retry again. So it adopts
@@ -27,7 +29,6 @@ struct kbr_original_search {
 	struct kbr_batch batch;	/* the last header that was read */
 	s64 end;		/* the offsets from here on were searched */
 	s64 left;		/* bytes */
-	bool skipped;		/* the original may be among offsets that were not seen */
 };
 
 static bool kbr_log_is_original(const struct kbr_batch *batch, const struct kbr_batch *retry)
@@ -56,14 +57,12 @@ static int kbr_log_search_original(struct kbr_log *log, struct kbr_segment *seg,
 		if (ret <= 0 || kbr_log_is_original(batch, search->retry))
 			break;
 		ret = 0;
-		search->skipped |= batch->base_offset > next;
 		search->end = min(search->end, batch->base_offset);
 		search->left -= max_t(u32, batch->size, KBR_ORIGINAL_BATCH_MIN);
 		next = kbr_batch_last_offset(batch) + 1;
 		pos += batch->size;
 		cond_resched();
 	}
-	search->skipped |= next < end;
 	kbr_files_put(files);
 	return ret == -EBADMSG ? 0 : ret;
 }
@@ -92,18 +91,11 @@ int kbr_log_find_original_locked(struct kbr_log *log, const struct kbr_batch *re
 		search.left -= KBR_ORIGINAL_BATCH_MIN;
 		span = min_t(s64, 2 * span, S32_MAX);
 	}
-	if (ret < 0)
-		return ret;
-	/*
-	 * The gap check vouches for a batch that was not found, unless it is a producer's first:
-	 * that one may have been overtaken, since an unknown producer can begin at any sequence.
-	 */
-	if (!ret && (!retry->base_sequence || (search.end <= hit->base_offset && !search.skipped)))
-		return -EILSEQ;
-	hit->base_offset = ret ? search.batch.base_offset : -1;
-	hit->timestamp = ret ? search.batch.max_timestamp : -1;
-	if (ret)
-		hit->last_offset = kbr_batch_last_offset(&search.batch);
+	if (ret <= 0)
+		return ret ?: -EILSEQ;
+	hit->base_offset = search.batch.base_offset;
+	hit->last_offset = kbr_batch_last_offset(&search.batch);
+	hit->timestamp = search.batch.max_timestamp;
 	return 1;
 }
 

@@ -82,8 +82,8 @@ struct kbr_producer_batch {
  * @count: remembered batches
  * @known: appended before; false: only checked so far
  * @transactional: its last batch was part of a transaction, or a marker
- * @partial: batches before @batch[0] may have been appended
- * @batch: oldest first, with consecutive sequences
+ * @partial: @batch began with a snapshot's entry, so the log may have earlier batches
+ * @batch: oldest first
  */
 struct kbr_producer {
 	struct hlist_node node;
@@ -551,18 +551,13 @@ void kbr_producer_abort(struct kbr_producer_table *table)
 	kbr_producer_begin(table);
 }
 
-static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_batch *batch,
-				  bool partial)
+static void kbr_producer_remember(struct kbr_producer *prod, const struct kbr_batch *batch)
 {
-	struct kbr_producer_batch *b = prod->count ? &prod->batch[prod->count - 1] : NULL;
+	struct kbr_producer_batch *b;
 
-	if (!b) {
-		prod->partial = partial;
-	} else if (batch->base_sequence != kbr_producer_next_sequence(b->last_sequence)) {
-		/* Compaction has removed the batches in between. */
-		prod->partial = true;
-		prod->count = 0;
-	} else if (prod->count == KBR_PRODUCER_BATCHES) {
+	if (!prod->count)
+		prod->partial = false;
+	if (prod->count == KBR_PRODUCER_BATCHES) {
 		memmove(&prod->batch[0], &prod->batch[1],
 			(KBR_PRODUCER_BATCHES - 1) * sizeof(*prod->batch));
 		prod->count--;
@@ -622,8 +617,7 @@ static int kbr_producer_open_txn(struct kbr_producer_table *table, struct kbr_pr
 	return 0;
 }
 
-int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch,
-			bool partial)
+int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch)
 {
 	struct kbr_producer *prod = kbr_producer_note(table, batch);
 
@@ -631,7 +625,7 @@ int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch
 		return -ENOMEM;
 	prod->changed = ++table->open->changes;
 	if (batch->base_sequence >= 0)
-		kbr_producer_remember(prod, batch, partial);
+		kbr_producer_remember(prod, batch);
 	if (!(batch->attributes & KBR_BATCH_TRANSACTIONAL) || prod->txn)
 		return 0;
 	return kbr_producer_open_txn(table, prod, batch->base_offset, batch->max_timestamp);

@@ -8,9 +8,8 @@
  * an id that has had a transaction takes no other batches, and transactional batches and markers
  * ignore the epoch and the sequence that other batches have left.
  *
- * A snapshot has only the last batch of each producer, and a replica may have copied a log from
- * which batches were removed. The table then knows that it lacks some of the five, and
- * log_producers.c looks for a retry's original in the log.
+ * A snapshot has only the last batch of each producer. The table then knows that it lacks some of
+ * the five, and log_producers.c looks for a retry's original in the log.
  *
  * All functions need the log's append lock.
  */
@@ -111,13 +110,11 @@ int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch
 void kbr_producer_abort(struct kbr_producer_table *table);
 /**
  * kbr_producer_update() - update the producer state after the data batch @batch was appended or replayed
- * @partial: the producer may have had earlier batches that the table has not seen
  *
  * Cannot fail for a batch that passed kbr_producer_check(); otherwise it may return -ENOMEM. When the table is
  * full, a producer that was idle for long and has no open transaction is forgotten.
  */
-int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch,
-			bool partial);
+int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch);
 /**
  * kbr_producer_end() - like kbr_producer_update(), for a control batch
  * @marker: the parsed marker; NULL if it is only known that the batch ended a transaction

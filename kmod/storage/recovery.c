@@ -766,7 +766,6 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * @until: segments from this offset on are not read; 0: all are
  * @list: gets the aborted transactions; NULL: their segments do, and the caller holds log->lock
  * @base: the segment that is being read
- * @partial: see kbr_producer_update()
  * @strict: damage in that segment is an error
  * @good: end of the valid batches in that segment
  */
@@ -779,7 +778,6 @@ struct kbr_replay {
 	s64 until;
 	struct kbr_aborted_list *list;
 	s64 base;
-	bool partial;
 	bool strict;
 	struct kbr_log_border good;
 };
@@ -927,7 +925,7 @@ static int kbr_recovery_note_producer(struct kbr_replay *replay, struct kbr_scan
 		return -ENOMEM;
 	if (batch->attributes & KBR_BATCH_CONTROL)
 		return kbr_recovery_note_marker(replay, scan, batch);
-	return kbr_producer_update(replay->producers, batch, replay->partial);
+	return kbr_producer_update(replay->producers, batch);
 }
 
 /* Like kbr_recovery_disbelieve_cache(), but a failed sync is ignored: the snapshot's CRC reveals any loss. */
@@ -1073,8 +1071,6 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 	/* If a power loss brought back a removed snapshot, it would be applied to the new records at its offset. */
 	if (!err && cut)
 		err = kbr_dir_sync(log->env->dir, log->name);
-	log->begins_late = from > 0 && from == kbr_log_list_locked(log)->seg[0]->base;
-	replay.partial = kbr_log_may_lack_batches_locked(log);
 	if (!err)
 		err = kbr_recovery_replay(&replay, from);
 	if (err) {

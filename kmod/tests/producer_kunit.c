@@ -36,7 +36,7 @@ static int producer_try(struct kbr_producer_table *table, s64 id, s16 epoch, s32
 	if (err < 0)
 		kbr_producer_abort(table);
 	if (!err) {
-		err = kbr_producer_update(table, &batch, false);
+		err = kbr_producer_update(table, &batch);
 		producer_offset += records;
 	}
 	return err;
@@ -210,9 +210,6 @@ static struct fix *producer_log(struct kunit *test, u32 segment_bytes)
 	return fix;
 }
 
-/* The result of producer_send() for a duplicate whose offset is unknown */
-#define PRODUCER_NO_OFFSET	S64_MIN
-
 /* Append two records of producer 7. Return their offset or an error. */
 static s64 producer_send(struct fix *fix, u32 sequence, struct kbr_append *append)
 {
@@ -223,9 +220,7 @@ static s64 producer_send(struct fix *fix, u32 sequence, struct kbr_append *appen
 
 	fix_reset(fix);
 	err = fix_add(fix, &batch) ? fix_append(fix, append) : -ENOBUFS;
-	if (err)
-		return err;
-	return append->base_offset < 0 ? PRODUCER_NO_OFFSET : append->base_offset;
+	return err ?: append->base_offset;
 }
 
 /* Append five batches from @sequence on, each followed by @others records without a producer. */
@@ -295,12 +290,11 @@ static void producer_retry_after_load(struct kunit *test)
 	}
 }
 
-/* If retention has removed the original, the retry waits for all records before the known batch. */
+/* If retention has removed the original, nothing proves that it was stored. */
 static void producer_retry_removed(struct kunit *test)
 {
 	struct fix *fix = producer_log(test, 1024);
 	s64 offsets[KBR_PRODUCER_BATCHES], end;
-	struct kbr_append append;
 
 	producer_send_five(test, fix, 0, 30, offsets);
 	end = kbr_log_end(&fix->log);
@@ -308,16 +302,13 @@ static void producer_retry_removed(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&fix->log, offsets[2]), 0);
 	KUNIT_ASSERT_GT(test, kbr_log_retain(&fix->log, end, kbr_clock_now_ms()), 0);
 	producer_restart(test, fix);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), PRODUCER_NO_OFFSET);
-	KUNIT_EXPECT_GE(test, append.last_offset, offsets[3] + 1);
-	KUNIT_EXPECT_LT(test, append.last_offset, end);
 	offsets[0] = -EILSEQ;
-	offsets[1] = PRODUCER_NO_OFFSET;
+	offsets[1] = -EILSEQ;
 	producer_retry_five(test, fix, 0, offsets);
 	fix_free(fix);
 }
 
-/* The search for the original is bounded. */
+/* The search is bounded, and then a stored batch is refused like one that was never stored. */
 static void producer_retry_far(struct kunit *test)
 {
 	struct fix *fix = producer_log(test, 1 << 20);
@@ -331,7 +322,8 @@ static void producer_retry_far(struct kunit *test)
 	}
 	KUNIT_ASSERT_EQ(test, producer_send(fix, 12, &append), 9002);
 	producer_restart(test, fix);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 10, &append), PRODUCER_NO_OFFSET);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 10, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 8, &append), -EILSEQ);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 9004);
 	fix_free(fix);
 }
@@ -346,17 +338,20 @@ static void producer_overtaken(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_log_set_epoch(&fix->log, 9), 0);
 	KUNIT_ASSERT_EQ(test, fix_append_one(fix, 1, 10, 1000), 100);
 	producer_restart(test, fix);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 101);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 4, &append), 101);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), -EILSEQ);
 	/* Recovery sees all batches since the snapshot, which did not know the producer. */
 	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&fix->log), 0);
 	KUNIT_ASSERT_EQ(test, fix_crash(fix, U64_MAX), 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 101, 100), 0);
-	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), 101);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 4, &append), 101);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), -EILSEQ);
 	/* A snapshot that knows the producer does not say how it began, nor does the log. */
 	producer_restart(test, fix);
 	KUNIT_EXPECT_EQ(test, producer_send(fix, 0, &append), -EILSEQ);
+	KUNIT_EXPECT_EQ(test, producer_send(fix, 2, &append), -EILSEQ);
 	fix_free(fix);
 }
 
@@ -386,7 +381,7 @@ static void producer_all(struct kunit *test)
 	for (id = 0; small && id < 2 * KBR_PRODUCERS_FEW; id++) {
 		const struct kbr_batch batch = { .producer_id = id };
 
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(small, &batch, false), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(small, &batch), 0);
 	}
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(small), KBR_PRODUCERS_FEW);
 	kbr_producers_all_max = 0;
@@ -404,7 +399,7 @@ static void producer_idle_transactions(struct kunit *test)
 
 	kbr_producers_all_max = KBR_PRODUCERS_FEW;
 	for (; batch.producer_id < 200; batch.producer_id++, batch.base_offset++)
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &batch, false), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &batch), 0);
 	for (id = 200; id < KBR_PRODUCERS_FEW; id++)
 		KUNIT_EXPECT_EQ(test, producer_try(t, id, 0, 0, 1, &hit), 0);
 	/* an append that fails leaves nothing of its own, though it passed over transactions */
@@ -430,10 +425,10 @@ static void producer_replaced(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, new);
 	kbr_producers_all_max = all;
 	for (batch.producer_id = 0; batch.producer_id < all; batch.producer_id++)
-		kbr_producer_update(test->priv, &batch, false);
+		kbr_producer_update(test->priv, &batch);
 	kbr_producer_table_retire(test->priv);
 	for (batch.producer_id = 0; batch.producer_id < all + 5; batch.producer_id++)
-		kbr_producer_update(new, &batch, false);
+		kbr_producer_update(new, &batch);
 	kbr_producer_table_destroy(test->priv);
 	test->priv = new;
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(new), all);
@@ -458,7 +453,7 @@ static void producer_foreign_batches(struct kunit *test)
 
 	/* A follower sees both batches if its leader has forgotten the producer in between. */
 	for (round = 0; round < 2; round++) {
-		KUNIT_ASSERT_EQ(test, round ? kbr_producer_update(t, &foreign, false) :
+		KUNIT_ASSERT_EQ(test, round ? kbr_producer_update(t, &foreign) :
 					      kbr_producer_end(t, &own, &marker, &first), 0);
 		KUNIT_ASSERT_EQ(test, kbr_producer_encode(t, &buf, &len), 0);
 		kbr_producer_table_destroy(t);
@@ -475,7 +470,7 @@ static void producer_foreign_batches(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &own, 1, &guard),
 				round ? 0 : -ENOTCONN);
 		kbr_producer_abort(t);
-		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &foreign, false), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &foreign), 0);
 	}
 	own.base_sequence = 1;
 	KUNIT_EXPECT_EQ(test, kbr_producer_check_first(t, &own), -EILSEQ);

@@ -340,7 +340,7 @@ static int kbr_rep_follow_numbered(struct kbr_rep_test *rt, s64 offset, s64 id, 
 	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 0, 0);
 }
 
-/* A replica has copied a log from which retention or compaction had removed batches. */
+/* A replica that has copied a log with removed batches acknowledges only those that it has. */
 static void kbr_replica_test_retry_uncopied(struct kunit *test)
 {
 	struct kbr_rep_test rt;
@@ -359,8 +359,9 @@ static void kbr_replica_test_retry_uncopied(struct kunit *test)
 		KUNIT_ASSERT_EQ(test, kbr_rep_follow_numbered(&rt, 9, 8, 0), 0);
 		KUNIT_ASSERT_EQ(test, kbr_rep_follow_numbered(&rt, 10, 7, 3), 0);
 		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
-		KUNIT_EXPECT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &p), 0);
-		KUNIT_EXPECT_EQ(test, p.base_offset, -1);
+		KUNIT_EXPECT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &p), -EILSEQ);
+		KUNIT_EXPECT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 3, &p), 0);
+		KUNIT_EXPECT_EQ(test, p.base_offset, 10);
 		KUNIT_EXPECT_EQ(test, p.records, 1);
 		KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 11);
 		KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, p.last_offset, p.failures), 0);

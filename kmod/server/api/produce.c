@@ -214,9 +214,7 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 	struct kbr_wire_writer *w = &req->reply;
 	bool good = !result->err;
 	bool full = result->err == -ENOSPC && req->conn->peer_id >= 0;
-	/* To a broker, DUPLICATE_SEQUENCE_NUMBER means that the batch is at its origin. */
-	bool duplicate = req->conn->peer_id >= 0 ? p->origin.found : p->base_offset < 0;
-	int err = good && duplicate ? -EALREADY : result->err;
+	int err = good && p->origin.found ? -EALREADY : result->err;
 	size_t at;
 
 	kbr_put_s32(w, state->index);

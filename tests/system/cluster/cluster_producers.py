@@ -15,7 +15,7 @@ from txn_client import Producer, Unanswered
 from waits import wait_for
 
 STATE = "__transaction_state"
-NOT_LEADER, OUT_OF_ORDER, DUPLICATE, INVALID_TXN_STATE, INVALID_MAPPING = 6, 45, 46, 48, 49
+NOT_LEADER, OUT_OF_ORDER, INVALID_TXN_STATE, INVALID_MAPPING = 6, 45, 48, 49
 Node.configs = ("transaction.state.log.num.partitions=1",)
 
 
@@ -92,12 +92,11 @@ def new_replica(nodes):
             leader([new], partition)
         equal(f"a replica that begins at {start} knows each producer's last batch",
               [write(new, partition, 7, 2), write(new, partition, 8, 2)], [(0, 1), (0, 3)])
-        equal("and reports the earlier ones as duplicates",
-              [write(new, partition, producer, 1) for producer in (7, 8)], [(DUPLICATE, -1)] * 2)
-        equal("but not a first batch, which was overtaken",
-              write(new, partition, 8, 0)[0], OUT_OF_ORDER)
+        equal("and acknowledges no earlier one, stored or not",
+              {write(new, partition, producer, sequence)[0]
+               for producer in (7, 8) for sequence in (0, 1)}, {OUT_OF_ORDER})
     fd = open_(f"/dev/{old.name}/moved/0", os.O_WRONLY, BATCH)
-    say(os.write(fd, batch(producer=(7, 0, 1))) > 0, "a device takes such a retry as a success")
+    fails("nor does a device", errno.EILSEQ, os.write, fd, batch(producer=(7, 0, 1)))
     os.close(fd)
     equal("none was appended again", write(old, partition, 7, 3), (0, 4))
 
