@@ -3,7 +3,12 @@
 #include <linux/string.h>
 #include <linux/wait.h>
 
+#include "base/clock.h"
+#include "broker/cluster_internal.h"
 #include "broker/replica_proof.h"
+
+/* How long a sign of life stands in for a proof. The daemon confirms its contact once a second. */
+#define KBR_PROOF_RECENT_MS	1500
 
 u64 kbr_replica_challenge(struct kbr_partition *part)
 {
@@ -36,6 +41,11 @@ static bool kbr_replica_has_met(const struct kbr_replica_progress *progress, u64
 	return (s32)(progress->met - (u32)challenge) >= 0;
 }
 
+static bool kbr_replica_may_succeed(const struct kbr_replicas *reps, s32 id)
+{
+	return kbr_id_set_has(&reps->state.isr, id) || kbr_id_set_has(&reps->wanted, id);
+}
+
 bool kbr_replica_awaits_fetch(struct kbr_partition *part, s32 id)
 {
 	struct kbr_replicas *reps = part->replicas;
@@ -62,8 +72,7 @@ int kbr_replica_proven(struct kbr_partition *part, u64 challenge)
 	for (i = 0; i < reps->followers; i++) {
 		progress = &reps->progress[i];
 		if (!kbr_replica_has_met(progress, challenge) &&
-		    (kbr_id_set_has(&reps->state.isr, progress->id) ||
-		     kbr_id_set_has(&reps->wanted, progress->id)))
+		    kbr_replica_may_succeed(reps, progress->id))
 			ret = 0;
 	}
 	if (reps->role != KBROKER_REPLICA_ROLE_LEADER || challenge <= reps->challenge_void ||
@@ -73,13 +82,37 @@ int kbr_replica_proven(struct kbr_partition *part, u64 challenge)
 	return ret;
 }
 
+/* Has the controller just confirmed this broker's state, or has each possible successor fetched? */
+static bool kbr_replica_led_recently(struct kbr_partition *part)
+{
+	const struct kbr_cluster *cluster = kbr_cluster_of(part->topic->broker);
+	s64 confirmed_ms = cluster ? READ_ONCE(cluster->confirmed_ms) : 0;
+	s64 since_ms = kbr_clock_mono_ms() - KBR_PROOF_RECENT_MS;
+	struct kbr_replicas *reps = part->replicas;
+	bool led = true;
+	unsigned int i;
+
+	if (confirmed_ms && kbr_clock_boot_ms() - confirmed_ms <= KBR_PROOF_RECENT_MS)
+		return true;
+	spin_lock(&reps->lock);
+	for (i = 0; i < reps->followers; i++)
+		if (kbr_replica_may_succeed(reps, reps->progress[i].id))
+			led &= reps->progress[i].caught_up_ms >= since_ms;
+	spin_unlock(&reps->lock);
+	return led;
+}
+
 int kbr_replica_confirm_gap(struct kbr_partition *part, const struct kbr_produce *p, int err)
 {
-	int proven = 0;
+	int proven;
 
 	if (likely(err != -EILSEQ || !part->replicas))
 		return err;
-	wait_event_killable_timeout(part->wait, (proven = kbr_replica_proven(part, p->challenge)),
-				    msecs_to_jiffies(KBR_PROOF_WAIT_MS));
+	if (p->nowait || p->final)
+		proven = kbr_replica_proven(part, p->challenge) ?: kbr_replica_led_recently(part);
+	else if (wait_event_interruptible_timeout(part->wait,
+						  (proven = kbr_replica_proven(part, p->challenge)),
+						  msecs_to_jiffies(KBR_PROOF_WAIT_MS)) < 0)
+		return -EINTR;
 	return proven > 0 ? err : -EREMOTE;
 }

@@ -39,7 +39,10 @@ bool kbr_replica_count_fetch_locked(struct kbr_replicas *reps,
  * kbr_replica_confirm_gap() - wait for the proof that kbr_partition_produce() has begun for @p
  * @err: the result of that call
  *
- * Return: @err, or -EREMOTE if it is a gap in the sequence and there is no proof.
+ * A writer that must not wait goes by the signs of life of the last 1.5 seconds instead. Forwarding
+ * cannot replace that: it takes a write's batches one by one, and may report errors only later.
+ *
+ * Return: @err, or -EREMOTE if it is a gap in the sequence and there is no proof; -EINTR.
  */
 int kbr_replica_confirm_gap(struct kbr_partition *part, const struct kbr_produce *p, int err);
 

@@ -74,7 +74,8 @@ struct kbr_forward_batch {
  * @retired: the topic is deleted or the broker is stopping
  * @local: work that appends the batches locally while this broker leads
  * @route: the batch that @local has in flight, at most one
- * @waiter: queues @local when the locally appended batch may have become committed
+ * @challenge: if not 0, that batch is out of order, and waits for this proof (replica_proof.h)
+ * @waiter: queues @local when that batch may have become committed, or the proof complete
  * @entry: the only entry of @waiter
  * @kept: batches that wait for their commit in this broker's log, by offset; empty unless @queue is
  * @keeping: in kbr_forwards.keeping while @kept has batches
@@ -102,6 +103,7 @@ struct kbr_forward_stream {
 	bool retired;
 	struct delayed_work local;
 	struct kbr_forward_route route;
+	u64 challenge;
 	struct kbr_waiter waiter;
 	struct kbr_waiter_entry entry;
 	struct list_head kept;

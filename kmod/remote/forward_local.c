@@ -14,7 +14,10 @@
 #include "remote/forward_internal.h"
 #include "remote/forward_local.h"
 
-/* Append a copy, since appending modifies a batch that may yet go to another leader. On 0, wait for the commit. */
+/*
+ * Append a copy, since appending modifies a batch that may yet go to another leader. On 0, wait for
+ * the commit, or for the proof of @stream->challenge.
+ */
 static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forward_sent *sent)
 {
 	struct kbr_produce p = {
@@ -41,8 +44,9 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 		      kbr_partition_produce(stream->part, &p);
 	}
 	kvfree(p.buf);
+	stream->challenge = p.challenge;
 	if (err)
-		return kbr_replica_confirm_gap(stream->part, &p, err);
+		return p.challenge ? 0 : err;
 	if (p.defer_sync)
 		kbr_partition_request_sync(stream->part, &p);
 	sent->base_offset = p.base_offset;
@@ -53,18 +57,33 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 	return 0;
 }
 
-/* Return 1 if the appended batch is committed, or an error; or 0, and the work is queued when that may have changed. */
+/* Return 1 if the batch is committed, 0 if its fate is not known yet, or an error. */
+static int kbr_forward_fate(const struct kbr_forward_stream *stream,
+			    const struct kbr_forward_sent *sent)
+{
+	int proven;
+
+	if (!stream->challenge)
+		return kbr_partition_stored(stream->part, sent->last_offset, sent->failures,
+					    sent->txn_id);
+	proven = kbr_replica_proven(stream->part, stream->challenge);
+	return proven > 0 ? -EILSEQ : proven;
+}
+
+/* Like kbr_forward_fate(), but after 0, the work is queued when that may have changed. */
 static int kbr_forward_acked(struct kbr_forward_stream *stream,
 			     const struct kbr_forward_sent *sent)
 {
-	bool in_txn = sent->txn_id;
-	int fate = kbr_partition_stored(stream->part, sent->last_offset, sent->failures, in_txn);
+	int fate = kbr_forward_fate(stream, sent);
 
 	if (fate)
 		return fate;
-	kbr_waiter_add_partition(&stream->waiter, stream->part, sent->last_offset);
-	/* Check again, since the commit may have happened before the waiter was added. */
-	fate = kbr_partition_stored(stream->part, sent->last_offset, sent->failures, in_txn);
+	if (stream->challenge)
+		kbr_waiter_add_head(&stream->waiter, &stream->part->wait);
+	else
+		kbr_waiter_add_partition(&stream->waiter, stream->part, sent->last_offset);
+	/* Check again, since the change may have happened before the waiter was added. */
+	fate = kbr_forward_fate(stream, sent);
 	if (fate)
 		kbr_waiter_drop(&stream->waiter);
 	return fate;

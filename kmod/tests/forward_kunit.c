@@ -10,8 +10,10 @@
 
 #include "broker/partition_life.h"
 #include "broker/replica.h"
+#include "broker/replica_isr.h"
 #include "codec/record.h"
 #include "remote/forward.h"
+#include "remote/forward_internal.h"
 #include "tests/lib/broker_test.h"
 
 struct kbr_fwd_test {
@@ -339,6 +341,80 @@ static void kbr_forward_test_takeover(struct kunit *test)
 	kbr_fwd_end(ft);
 }
 
+/* Write a record of producer 7, and return when the local work has nothing more to do. */
+static struct kbr_forwarded *kbr_fwd_write_own(struct kbr_fwd_test *ft, s32 sequence)
+{
+	struct kbr_record rec = { .timestamp = 1, .value = "value", .value_len = 5 };
+	struct kbr_produce p = { .buf = ft->buf, .acks = KBR_ACKS_ALL, .nowait = true };
+	struct kbr_forwarded *write;
+	struct kbr_batch_builder bld;
+	struct kbr_batch batch;
+
+	kbr_batch_builder_init(&bld, ft->buf, sizeof(ft->buf));
+	KUNIT_ASSERT_EQ(ft->test, kbr_batch_builder_add(&bld, &rec), 0);
+	p.len = kbr_batch_builder_finish(&bld);
+	KUNIT_ASSERT_EQ(ft->test, kbr_batch_decode(&batch, p.buf, p.len), 0);
+	batch.producer_id = 7;
+	batch.producer_epoch = 0;
+	batch.base_sequence = sequence;
+	kbr_batch_encode_header(&batch, p.buf);
+	kbr_batch_seal(p.buf, p.len);
+	KUNIT_ASSERT_EQ(ft->test, kbr_forward_submit(ft->part, &p, false, ft->account, &write), 0);
+	flush_delayed_work(&ft->part->replicas->forward->local);
+	return write;
+}
+
+/* A batch with a gap waits for the proof of leadership without a thread, and is refused once. */
+static void kbr_forward_test_gap(struct kunit *test)
+{
+	struct kbr_fwd_test *ft = kbr_fwd_begin(test, NULL, NULL);
+	struct kbr_replica_fetch fetch = { .id = 2, .broker_epoch = 12, .last_epoch = -1 };
+	struct kbr_replica_diverging diverging;
+	struct kbr_forwarded *write;
+	struct kbr_refusal why;
+	int i;
+
+	ft->state.isr = (struct kbr_id_set) { 1, { 1 } };
+	kbr_fwd_lead(ft, 1);
+	kbr_fwd_ended(ft, kbr_fwd_write_own(ft, 0), 1);
+	kbr_fwd_ended(ft, kbr_fwd_write_own(ft, 2), -EILSEQ);
+
+	ft->state.isr = (struct kbr_id_set) { 2, { 1, 2 } };
+	kbr_fwd_lead(ft, 1);
+	write = kbr_fwd_write_own(ft, 2);
+	fetch.leader_epoch = ft->state.leader_epoch;
+	for (i = 0; i <= KBR_REPLICA_FETCHES_MAX; i++) {
+		KUNIT_EXPECT_EQ(test, kbr_forwarded_fate(write), 0);
+		KUNIT_EXPECT_EQ(test, kbr_replica_fetched(ft->part, &fetch, 1000, &diverging), 0);
+	}
+	kbr_fwd_ended(ft, write, -EILSEQ);
+
+	/* A silent follower holds the answer back until it is out of sync. */
+	write = kbr_fwd_write_own(ft, 2);
+	KUNIT_EXPECT_EQ(test, kbr_forwarded_fate(write), 0);
+	ft->state.isr = (struct kbr_id_set) { 1, { 1 } };
+	ft->state.partition_epoch++;
+	KUNIT_ASSERT_EQ(test, kbr_replica_apply(ft->part, &ft->state, &why), 0);
+	kbr_fwd_ended(ft, write, -EILSEQ);
+
+	/* A successor gets the batch, since it may have the missing one. */
+	ft->state.isr = (struct kbr_id_set) { 2, { 1, 2 } };
+	kbr_fwd_lead(ft, 1);
+	write = kbr_fwd_write_own(ft, 2);
+	kbr_fwd_lead(ft, 2);
+	kbr_fwd_sends(ft, 0, 2);
+	kbr_fwd_answer(ft, 0);
+	kbr_fwd_ended(ft, write, 1);
+
+	kbr_fwd_lead(ft, 1);
+	write = kbr_fwd_write_own(ft, 2);
+	KUNIT_EXPECT_EQ(test, ft->broker->forwards->counters.retries, 1);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(ft->tb, "t"), 0);
+	kbr_fwd_ended(ft, write, -ENODEV);
+	KUNIT_EXPECT_EQ(test, ft->broker->forwards->bytes, 0);
+	kbr_fwd_end(ft);
+}
+
 /* In the end a writer is told: nowhere, or perhaps. */
 static void kbr_forward_test_deadline(struct kunit *test)
 {
@@ -442,6 +518,7 @@ static struct kunit_case kbr_forward_cases[] = {
 	KUNIT_CASE(kbr_forward_test_ways),
 	KUNIT_CASE(kbr_forward_test_sequences),
 	KUNIT_CASE(kbr_forward_test_takeover),
+	KUNIT_CASE(kbr_forward_test_gap),
 	KUNIT_CASE(kbr_forward_test_deadline),
 	KUNIT_CASE(kbr_forward_test_closed),
 	KUNIT_CASE(kbr_forward_test_ends),

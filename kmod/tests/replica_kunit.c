@@ -414,6 +414,33 @@ static void kbr_replica_test_proof(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* A writer that must not sleep goes by the followers' last Fetches, and a signal ends a wait. */
+static void kbr_replica_test_gap_nowait(struct kunit *test)
+{
+	struct kbr_rep_test rt;
+	struct kbr_produce p;
+	s64 now;
+
+	kbr_rep_begin(test, &rt, NULL, NULL);
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
+	KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 0, &p), 0);
+	KUNIT_ASSERT_EQ(test, kbr_rep_produce_numbered(&rt, 7, 2, &p), -EILSEQ);
+	set_thread_flag(TIF_SIGPENDING);
+	KUNIT_EXPECT_EQ(test, kbr_replica_confirm_gap(rt.part, &p, -EILSEQ), -EINTR);
+	clear_thread_flag(TIF_SIGPENDING);
+
+	p.nowait = true;
+	now = kbr_clock_mono_ms();
+	kbr_clock_set_fake(&now);
+	rt.part->replicas->progress[0].caught_up_ms = now;
+	rt.part->replicas->progress[1].caught_up_ms = now;
+	KUNIT_EXPECT_EQ(test, kbr_replica_confirm_gap(rt.part, &p, -EILSEQ), -EILSEQ);
+	rt.part->replicas->progress[1].caught_up_ms = now - 2000;
+	KUNIT_EXPECT_EQ(test, kbr_replica_confirm_gap(rt.part, &p, -EILSEQ), -EREMOTE);
+	kbr_clock_set_fake(NULL);
+	kbr_rep_end(&rt);
+}
+
 /* Who has resigned takes no records, not even from those that want to know nothing of them. */
 static void kbr_replica_test_resigned(struct kunit *test)
 {
@@ -1445,6 +1472,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_deposed),
 	KUNIT_CASE(kbr_replica_test_retry_uncopied),
 	KUNIT_CASE(kbr_replica_test_proof),
+	KUNIT_CASE(kbr_replica_test_gap_nowait),
 	KUNIT_CASE(kbr_replica_test_resigned),
 	KUNIT_CASE(kbr_replica_test_follow),
 	KUNIT_CASE(kbr_replica_test_diverging),

@@ -56,6 +56,8 @@ def gaps(nodes):
             fd = open_(f"/dev/{writer.name}/{partition[0]}/0", os.O_WRONLY, BATCH)
             fails(f"the device of broker {writer.id} reports it, too", errno.EILSEQ,
                   os.write, fd, batch(producer=(7, 0, 2)))
+            os.set_blocking(fd, False)
+            fails("also with O_NONBLOCK", errno.EILSEQ, os.write, fd, batch(producer=(7, 0, 2)))
             os.close(fd)
 
 
