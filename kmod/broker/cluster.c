@@ -153,7 +153,7 @@ u32 kbr_cluster_level(const struct kbr_broker *broker)
 
 bool kbr_cluster_is_restored(const struct kbr_broker *broker)
 {
-	return READ_ONCE(kbr_cluster_of(broker)->restored);
+	return kbr_cluster_is_member(broker) && READ_ONCE(kbr_cluster_of(broker)->restored);
 }
 
 u8 kbr_cluster_tls(const struct kbr_broker *broker)
