@@ -13,6 +13,7 @@
 #define STORE_MAX	(1 << 20)
 #define OWN		"listener.name."
 #define REMOVE		"remove it if the broker may run without that"
+#define UNKNOWN		"%s seems to be about security, and kbroker has no such setting"
 #define MECHANISMS	"it has SCRAM-SHA-256, SCRAM-SHA-512, PLAIN and OAUTHBEARER"
 #define TO_PEM		"'keytool -importkeystore -deststoretype pkcs12' converts JKS to " \
 			"PKCS#12, and 'openssl pkcs12 -nodes' converts that to PEM"
@@ -24,13 +25,24 @@
 	"*principal* *encrypt* *token* *rbac* *keystore* *truststore* *cert* *password* " \
 	"*secret* *credential* *cipher* *fips* *super.user* *allow.everyone* *.policy.class*"
 
-/* The settings of clients, which are no typos */
-#define OF_CLIENTS \
+/* The settings of clients, of other programs and of the JVM, which share a file of variables */
+#define OF_OTHERS \
 	"security.protocol security.mode sasl.mechanism sasl.mechanisms sasl.client.* " \
 	"sasl.login.* sasl.oauthbearer.token.* sasl.oauthbearer.client.* " \
 	"sasl.oauthbearer.scope* sasl.oauthbearer.method sasl.oauthbearer.config " \
-	"sasl.oauthbearer.extensions sasl.oauthbearer.assertion.* *username *password " \
-	"ssl.enable* ssl.ca.* ssl.cert* ssl.key.* ssl.endpoint.identification.algorithm"
+	"sasl.oauthbearer.extensions sasl.oauthbearer.assertion.* oauth.client.* oauth.token.* " \
+	"oauth.scope *username *.user *password *password.file *.pass *passphrase *api.key " \
+	"*api.secret secret ssl tls sasl auth cert use.ssl use.tls use.sasl enable.ssl " \
+	"enable.tls enable.sasl ssl.enable* tls.enable* sasl.enable sasl.enabled auth.enable* " \
+	"auth.type auth.mode sasl.*algorithm auth.mechanism sasl.type sasl.protocol *ssl.ca " \
+	"*ssl.ca[.f]* tls.ca tls.ca[.f]* ca.* *.cacert* ssl.cert* tls.cert* ssl.key ssl.key.* " \
+	"ssl.keyfile tls.key* certificate cert.* certificate.* trusted.cert* keystore.* " \
+	"truststore.* ssl.client.cert* ssl.client.key* tls.client.cert* tls.client.key* " \
+	"*verify* *.verification *insecure* *check.hostname *reject.unauthorized " \
+	"ssl.endpoint.identification.algorithm client.* consumer.* producer.* admin.* streams.* " \
+	"connect.* rest.* ui.* clusters.* properties.* exporter.* *schema.registry.* " \
+	"*basic.auth.* bootstrap.* topic.* *.topic opts *.opts jmx* log4j.* *metrics.reporter.* " \
+	"confluent.support.* confluent.license*"
 
 /* These concern only the traffic between Kafka's own servers, or how Java does its work. */
 #define HARMLESS \
@@ -238,13 +250,16 @@ static int check_setting(const struct kb_server_file *file, const struct kb_prop
 		return !(guards & KS_HAS_SASL) || lists_mechanisms(file) ? KB_OK :
 		       kb_fail(EINVAL, REMOVE, "%s cannot be applied: kbroker has no Kerberos",
 			       label);
-	/* An unknown variable may be an application's, but an unknown option is a typo. */
-	if (is_variable || !ks_security_is_about(name) || kb_file_is_of_listeners(name) ||
+	if (!ks_security_is_about(name) || kb_file_is_of_listeners(name) ||
 	    kb_file_is_config(prop->name) || kb_file_token_config(prop->name) ||
-	    ks_matches_any(HARMLESS " " OF_CLIENTS, name))
+	    ks_matches_any(HARMLESS " " OF_OTHERS, name))
 		return KB_OK;
-	return kb_fail(EINVAL, "check its spelling, or " REMOVE,
-		       "%s seems to be about security, and kbroker has no such setting", label);
+	/* This is a typo, unless the variable is an application's. */
+	if (!is_variable || ks_variables_is_brokers(prop->origin))
+		return kb_fail(EINVAL, "check its spelling, or " REMOVE, UNKNOWN, label);
+	kb_warn(UNKNOWN "; if it is meant for the broker, check its spelling, %s", label,
+		"because the broker runs without that protection");
+	return KB_OK;
 }
 
 int ks_security_check(const struct kb_server_file *file)

@@ -51,6 +51,11 @@ bool ks_matches_any(const char *patterns, const char *name)
 	return found;
 }
 
+bool ks_variables_is_brokers(const char *variable)
+{
+	return ks_matches_any(BITNAMI "*", variable);
+}
+
 void ks_variables_unused(const char *variable)
 {
 	/* The default of an image has the name of a variable that is not set. */
@@ -143,8 +148,7 @@ static void add(struct kb_server_file *all, char *text)
 	    (ks_matches_any("*_PORT", variable) && strstr(value, "://")))
 		return;
 	/* Of two spellings, only Bitnami's is certain to be meant for a broker. */
-	if (is_left_to_clients(variable, value) ||
-	    (twin && !ks_matches_any(BITNAMI "*", variable))) {
+	if (is_left_to_clients(variable, value) || (twin && !ks_variables_is_brokers(variable))) {
 		ks_variables_unused(variable);
 		return;
 	}

@@ -16,6 +16,7 @@ MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 KRAFT = {"NODE_ID": 0, "PROCESS_ROLES": "broker,controller",
          "CONTROLLER_QUORUM_VOTERS": "0@localhost:9093", "CONTROLLER_LISTENER_NAMES": "CONTROLLER"}
 SASL = {"LISTENERS": "SASL_PLAINTEXT://127.0.0.1:9092"}
+TYPO = {"AUTHORISER_CLASS_NAME": "StandardAuthorizer"}
 
 
 def env(variables, prefix="KAFKA_", mode="1"):
@@ -159,6 +160,9 @@ def refusals():
          call("-p", 9000, "--", "true", env=env(SASL)), 1, "KAFKA_LISTENERS asks for authent")
     ends("a typo in an option about security fails the start",
          call("-d", "refused", "-c", "ssl.clinet.auth=required", "--", "true"), 1, "about security")
+    ends("so does one with the prefix that only brokers use",
+         call("-d", "refused", "--", "true", env=env(TYPO, "KAFKA_CFG_")), 1,
+         "KAFKA_CFG_AUTHORISER_CLASS_NAME seems to be about security")
     say(not os.path.exists("refused"), "no such refusal leaves a directory")
     ends("a value that the module refuses is traced to its variable",
          call("-d", "refused", "--", "true", env=env({"MIN_INSYNC_REPLICAS": 0})), 1,
@@ -197,6 +201,15 @@ def applications():
             equal(f"{prefix}* {'can' if counts else 'cannot'} change a shared limit by {change}",
                   {name: value for name, value in configs(broker).items() if name in values},
                   values if counts else {})
+
+
+def typos():
+    others = {"SASL_USERNAME": "app", "SCHEMA_REGISTRY_SSL_TRUSTSTORE_LOCATION": "/absent"}
+    with Broker("-d", "shared", env=env(TYPO | {"SSL_CLINET_AUTH": "required"} | others) | env(
+            {"CONFLUENT_METRICS_REPORTER_SECURITY_PROTOCOL": "SSL"}, "KAFKA_CFG_")) as broker:
+        equal("each variable that may be a misspelled security setting gets a warning",
+              re.findall(r"KAFKA_(\w+) seems to be about security", broker.said()),
+              [*TYPO, "SSL_CLINET_AUTH"])
 
 
 def announced_users():
@@ -287,5 +300,5 @@ def log_dirs_in_memory():
 
 
 tls.make_certificates()
-run(apache, confluent, bitnami, refusals, applications, announced_users, older_disk, removed,
-    removed_unit, removed_retention, log_dirs_in_memory)
+run(apache, confluent, bitnami, refusals, applications, typos, announced_users, older_disk,
+    removed, removed_unit, removed_retention, log_dirs_in_memory)
