@@ -31,6 +31,13 @@ static const struct refusal {
 	  "with --temporary, this command is allowed" },
 };
 
+/* This one depends on an option, so no table marks it. */
+static const struct refusal own_epoch = {
+	KB_SERVED_MEMBER | KB_SERVED_NODES,
+	"in kbroker-serve, only the controller sets a broker's epoch; it would reject any other",
+	"a broker gets a new epoch at each start",
+};
+
 /* Returns the enum kb_served that apply. The guest has a file with one word for each node. */
 static unsigned int situation(void)
 {
@@ -74,6 +81,8 @@ int kb_served_check(void)
 {
 	const struct refusal *refusal = refusal_of(kb.cmd);
 
+	if (!refusal && has_flag("broker-epoch") && situation() & own_epoch.where)
+		refusal = &own_epoch;
 	if (!refusal || getenv(BY_LAUNCHER) || has_flag("dry-run") || has_flag("cancel"))
 		return KB_OK;
 	return kb_fail(EPERM, refusal->instead, "%s", refusal->why);
