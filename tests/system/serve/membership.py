@@ -108,6 +108,9 @@ def nodes():
                  r"all its nodes.*\n.*node stop N")
         ends("also on another node", broker.exec("bash", "-c", f"{on(2)} cluster leave"), 1,
              "all its nodes")
+        ends("an epoch cannot be set by hand", call("cluster", "set", "--broker-epoch", 999999), 1,
+             r"only the controller.*\n.*new epoch")
+        ends("other values can", call("cluster", "set", "--fenced", "no"), 0, "")
         ends("init names the launcher's options", call("cluster", "init"), 1, "--join.*--nodes")
         ends("a dry run is no change", call("cluster", "leave", "--dry-run"), 1,
              "has 3 replicas")
@@ -123,13 +126,19 @@ def nodes():
              call("-d", broker.data, "cluster", "leave", "--id", 2), 0, "has left")
 
 
-def changed_nodes():
-    def is_whole(name, broker):
-        equal(name, (broker.exec("kbroker", "cluster", "status", "--check")[0],
-                     broker.sh("kbroker cluster status").count("\talive\t"),
-                     [kcat("-Cqc1", "-t", "t", port=port) for port in (9092, 9093, 9094)]),
-              (0, 3, ["one\n"] * 3))
+def is_whole(name, broker):
+    equal(name, (broker.exec("kbroker", "cluster", "status", "--check")[0],
+                 broker.sh("kbroker cluster status").count("\talive\t"),
+                 [kcat("-Cqc1", "-t", "t", port=port) for port in (9092, 9093, 9094)]),
+          (0, 3, ["one\n"] * 3))
 
+
+def former_records(broker, node):
+    log = f"/var/lib/kbroker/former{node}-*/node/t-0"
+    return broker.sh(rf"kbroker log dump -f '%s\n' {log}").split()
+
+
+def changed_nodes():
     start = ("-d", "changed", "--nodes", 3)
     with Broker(*start, "-t", "t", "-c", "default.replication.factor=2") as broker:
         kcat("-Pt", "t", given="one\n")
@@ -153,8 +162,32 @@ def changed_nodes():
         broker.sh("rm -r /var/lib/kbroker/daemon[23]")
     with Broker(*start) as broker:
         is_whole("the nodes that are given up join the other one", broker)
-        say("one" in broker.sh("kbroker log dump /var/lib/kbroker/former2-*/node/t-0"),
-            "their logs are kept")
+        equal("their logs are kept", former_records(broker, 2), ["one"])
+        broker.sh("kbroker topic create alone --replication-factor 1 --partitions 3; "
+                  "for i in 0 1 2; do echo $i >/dev/kbroker/alone/$i; done")
+    with Broker(*start, "--no-broker") as broker:
+        broker.sh("rm -r /var/lib/kbroker/daemon3")
+    with Broker(*start) as broker:
+        say("former" not in broker.said(), "a node that only lost its daemon's directory stays",
+            broker.said())
+        equal("and keeps its logs", sorted(kcat("-Ceqt", "alone").split()), ["0", "1", "2"])
 
 
-run(single, stranded, own_daemon, nodes, changed_nodes)
+def rescue_given_up():
+    start = ("-d", "majority", "--nodes", 3)
+    with Broker(*start, "-t", "t") as broker:
+        kcat("-Pt", "t", given="one\n")
+        for node in (2, 3):
+            call("node", "stop", node)
+        broker.sh(f"{UNGUARDED}; kbroker cluster rescue --yes")
+        kcat("-Pt", "t", given="rescued\n")
+    with Broker(*start, "--no-broker") as broker:
+        broker.sh("rm -r /var/lib/kbroker/daemon1")
+    with Broker(*start) as broker:
+        is_whole("a rescued node that is given up joins the majority", broker)
+        kcat("-Pt", "t", given="two\n")
+        equal("without the records of its own cluster", kcat("-Ceqt", "t"), "one\ntwo\n")
+        equal("which stay on the disk", former_records(broker, 1), ["one", "rescued"])
+
+
+run(single, stranded, own_daemon, nodes, changed_nodes, rescue_given_up)

@@ -18,6 +18,8 @@
 /* The controller is asked for its nodes only if one of them is not active after this time. */
 #define PATIENCE_SECONDS	3
 #define CONTROLLER_SECONDS	30
+/* Half of the broker epochs that a rescue skips; see KBD_RESCUE_EPOCHS. */
+#define RESCUE_LEAD		500000
 
 static bool is_joining(int node)
 {
@@ -130,6 +132,29 @@ static int ask_controller(char **status)
 	return 0;
 }
 
+/* Returns the last broker epoch of the node's logs, or -1. */
+static long long epoch_of(int node)
+{
+	char line[32];
+
+	read_line(TEXT(DISK "/node%d/.broker-epoch", node), line, sizeof(line));
+	return *line ? atoll(line) : -1;
+}
+
+/*
+ * Returns whether the node's logs went through a rescue that no node with a daemon took part in.
+ * A rescue keeps the cluster's id, so only the epoch shows that.
+ */
+static bool was_rescued_apart(int node)
+{
+	long long highest = -1;
+
+	for (int other = 1; other <= nodes; other++)
+		if (has_joined(other) && epoch_of(other) > highest)
+			highest = epoch_of(other);
+	return highest >= 0 && epoch_of(node) - highest > RESCUE_LEAD;
+}
+
 /* The daemon's directory goes first, so that a start that is killed does not run the node. */
 static void set_aside(int node)
 {
@@ -165,7 +190,7 @@ static void gather(int first)
 	for (int node = 1; node <= nodes; node++) {
 		network_enter(node);
 		/* The rows of both brokers and daemons begin with the id. */
-		if (member && !strstr(status, TEXT("\n%d\t", node)))
+		if ((member && !strstr(status, TEXT("\n%d\t", node))) || was_rescued_apart(node))
 			set_aside(node);
 		if (!has_joined(node))
 			join(node, member ?: first);
