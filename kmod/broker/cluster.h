@@ -263,7 +263,7 @@ s64 kbr_cluster_known_level(const struct kbr_broker *broker);
  * Call kbr_cluster_check_informed() before telling a user that the level is too low.
  */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
-/** kbr_cluster_is_restored() - has the member @broker started from an old copy of its directory? */
+/** kbr_cluster_is_restored() - has @broker started from an old copy of its directory? */
 bool kbr_cluster_is_restored(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);
