@@ -36,7 +36,7 @@ static const struct kb_help_group serve_options[] = {
 	{ "Authentication", "sasl sasl-mechanism listener-user" },
 	{ "TLS and mTLS", "tls certificate key client-ca client-auth principal-rules" },
 	{ "Access to the host", "share host-files outbound" },
-	{ "Repair", "fsck no-broker" },
+	{ "Repair", "fsck make-standalone no-broker" },
 	{ 0 }
 };
 
