@@ -104,15 +104,19 @@ static bool kbr_replica_led_recently(struct kbr_partition *part)
 
 int kbr_replica_confirm_gap(struct kbr_partition *part, const struct kbr_produce *p, int err)
 {
+	long left = msecs_to_jiffies(KBR_PROOF_WAIT_MS);
 	int proven;
 
 	if (likely(err != -EILSEQ || !part->replicas))
 		return err;
 	if (p->nowait || p->final)
 		proven = kbr_replica_proven(part, p->challenge) ?: kbr_replica_led_recently(part);
-	else if (wait_event_interruptible_timeout(part->wait,
-						  (proven = kbr_replica_proven(part, p->challenge)),
-						  msecs_to_jiffies(KBR_PROOF_WAIT_MS)) < 0)
+	else
+		left = wait_event_interruptible_timeout(part->wait,
+							(proven = kbr_replica_proven(part,
+										     p->challenge)),
+							left);
+	if (left < 0)
 		return -EINTR;
 	return proven > 0 ? err : -EREMOTE;
 }
