@@ -1047,6 +1047,21 @@ static int kbr_conn_run(struct kbr_conn *conn)
 	return 0;
 }
 
+/*
+ * Does a broker that cannot serve end a connection on which at most ApiVersions was answered? It is
+ * then reset, because franz-go takes an orderly end at that point for a wrong TLS or SASL setting.
+ */
+static bool kbr_conn_is_turned_away(const struct kbr_conn *conn)
+{
+	const struct kbr_broker *broker = conn->server->broker;
+	unsigned int greetings = conn->versions[KBR_API_API_VERSIONS] >= 0;
+
+	if (conn->taken > greetings || test_bit(KBR_CONN_FINISHED, &conn->flags))
+		return false;
+	return READ_ONCE(conn->server->draining) || !kbr_cluster_is_informed(broker) ||
+	       kbr_cluster_is_outcast(broker);
+}
+
 static void kbr_conn_work(struct work_struct *work)
 {
 	struct kbr_conn *conn = container_of(work, struct kbr_conn, work);
@@ -1060,8 +1075,13 @@ static void kbr_conn_work(struct work_struct *work)
 		kbr_conn_stop_receiving(conn);
 	if (conn->state != KBR_CONN_LINGERING &&
 	    (test_bit(KBR_CONN_CLOSE, &conn->flags) || kbr_conn_run(conn) ||
-	     (conn->state == KBR_CONN_ANSWERING && list_empty(&conn->requests))))
+	     (conn->state == KBR_CONN_ANSWERING && list_empty(&conn->requests)))) {
+		if (kbr_conn_is_turned_away(conn)) {
+			kbr_conn_tear_down(conn, true);
+			return;
+		}
 		kbr_conn_linger(conn);
+	}
 	if (conn->state == KBR_CONN_LINGERING && !conn->ended)
 		kbr_conn_end_sending(conn);
 	if (conn->state == KBR_CONN_LINGERING && kbr_conn_has_lingered(conn)) {
