@@ -9,6 +9,8 @@
 #include <err.h>
 #include <errno.h>
 #include <net/ethernet.h>
+#include <netinet/ip.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <slirp/libslirp.h>
 #include <stdlib.h>
@@ -46,7 +48,8 @@
  * @accepted: for each stand-in, the number of its connections
  * @listeners: for each accepted descriptor, its stand-in
  * @ports: for each accepted descriptor, the client's port as the guest sees it
- * @port_is_used: whether a port is in @ports
+ * @descriptors: for each port in @ports, its descriptor, and 0 for other ports
+ * @passes_reset: for each accepted descriptor, whether a reset by the guest reaches the client
  * @polled: the descriptors to wait for
  * @count: their number
  */
@@ -62,7 +65,8 @@ static struct network {
 	uint16_t accepted[KS_FILES_MAX];
 	uint16_t listeners[KS_FILES_MAX];
 	uint16_t ports[KS_FILES_MAX];
-	bool port_is_used[UINT16_MAX + 1];
+	uint16_t descriptors[UINT16_MAX + 1];
+	bool passes_reset[KS_FILES_MAX];
 	struct pollfd polled[KS_FILES_MAX];
 	int count;
 } net;
@@ -75,6 +79,33 @@ static ssize_t send_packet(const void *data, size_t len, void *unused)
 	return len;
 }
 
+/*
+ * After a reset by the guest, libslirp only closes the client's socket. A reset that follows the
+ * guest's FIN is not passed on, because the host may have yet to deliver the last responses.
+ */
+static void pass_reset(const uint8_t *packet, size_t len)
+{
+	static const struct linger none = { .l_onoff = 1 };
+	struct tcphdr tcp;
+	struct iphdr ip;
+	int fd;
+
+	if (len < sizeof(ip))
+		return;
+	memcpy(&ip, packet, sizeof(ip));
+	if (ip.protocol != IPPROTO_TCP || (ntohs(ip.frag_off) & IP_OFFMASK) ||
+	    len < ip.ihl * sizeof(uint32_t) + sizeof(tcp))
+		return;
+	memcpy(&tcp, packet + ip.ihl * sizeof(uint32_t), sizeof(tcp));
+	fd = net.descriptors[ntohs(tcp.dest)];
+	if (!net.passes_reset[fd] || net.stand_ins[net.listeners[fd]].port != ntohs(tcp.source))
+		return;
+	if (tcp.rst)
+		setsockopt(fd, SOL_SOCKET, SO_LINGER, &none, sizeof(none));
+	else if (tcp.fin)
+		net.passes_reset[fd] = false;
+}
+
 static void take_packet(const uint8_t *frame, size_t len)
 {
 	struct ethhdr head;
@@ -83,10 +114,13 @@ static void take_packet(const uint8_t *frame, size_t len)
 		return;
 	memcpy(&head, frame, sizeof(head));
 	/* libslirp would pass a broadcast on to the host. */
-	if (head.h_proto == htons(ETH_P_IP) && head.h_dest[0] == 0xff)
+	if (head.h_proto == htons(ETH_P_IP) && head.h_dest[0] == 0xff) {
 		net.guest_is_up = true;
-	else if (net.guest_is_up && ks_outward_admit(frame, len))
+	} else if (net.guest_is_up && ks_outward_admit(frame, len)) {
+		if (head.h_proto == htons(ETH_P_IP))
+			pass_reset(frame + sizeof(head), len - sizeof(head));
 		slirp_input(net.slirp, frame, len);
+	}
 }
 
 /* ---- connections ---- */
@@ -114,9 +148,9 @@ static in_port_t port_inside(int fd, const struct sockaddr_storage *from)
 	uint16_t port = ntohs(((const struct sockaddr_in *)from)->sin_port);
 	static uint16_t next;
 
-	while (port < IPPORT_RESERVED || net.port_is_used[port])
+	while (port < IPPORT_RESERVED || net.descriptors[port])
 		port = next++;
-	net.port_is_used[port] = true;
+	net.descriptors[port] = fd;
 	net.ports[fd] = port;
 	return htons(port);
 }
@@ -129,7 +163,8 @@ static void forget_descriptor(int fd, void *unused)
 		net.accepted[net.listeners[fd]]--;
 		net.room++;
 	}
-	net.port_is_used[net.ports[fd]] = false;
+	net.descriptors[net.ports[fd]] = 0;
+	net.passes_reset[fd] = false;
 	net.ports[fd] = 0;
 	ks_outward_forget(fd);
 }
@@ -154,6 +189,13 @@ static void count_connection(int listener, int fd)
 		ks_outward_add(fd);
 	if (--net.room <= 0 && net.stand_ins[listener].port > KS_PORT_SESSIONS)
 		warn_of_limit();
+}
+
+static bool is_for_kafka_clients(uint16_t port)
+{
+	return port != KS_PORT_CONTROL && port != KS_PORT_SESSIONS &&
+	       !(net.plan->web.count && port == net.plan->web_port) &&
+	       ks_port_audience(net.plan, port) == KS_CLIENTS;
 }
 
 /* This takes the place of the C library's accept() in the whole program. */
@@ -181,6 +223,7 @@ int ks_accept(int listener, struct sockaddr *address, socklen_t *len)
 		return -1;
 	}
 	count_connection(listener, fd);
+	net.passes_reset[fd] = is_for_kafka_clients(forward->port);
 	inside.sin_addr.s_addr = address_inside(&from, forward->port);
 	inside.sin_port = port_inside(fd, &from);
 	*len = MIN(*len, sizeof(inside));

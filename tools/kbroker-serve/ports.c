@@ -139,6 +139,18 @@ static int take_peer_ports(struct ks_plan *plan, struct ks_forwards *forwards)
 						 "--replication-port"));
 }
 
+/*
+ * A port without a listener inside closes each connection that it accepts. If the client's first
+ * request is there by then, the host turns that into a reset, which clients retry. franz-go would
+ * take the end of the stream for a wrong TLS setting. A silent client is accepted after a second.
+ */
+static void wait_for_requests(const struct ks_forwards *forwards)
+{
+	for (size_t i = 0; i < forwards->count; i++)
+		setsockopt(forwards->list[i].fd, SOL_TCP, TCP_DEFER_ACCEPT, &(int){ 1 },
+			   sizeof(int));
+}
+
 int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards)
 {
 	int ret = KB_OK;
@@ -151,6 +163,7 @@ int ks_ports_bind(struct ks_plan *plan, struct ks_forwards *forwards)
 			ret = take_port(forwards, &listener->at, i + 1, first ? first + i : 0,
 					&listener->ports[i], "--port");
 	}
+	wait_for_requests(forwards);
 	if (ret == KB_OK && plan->web.count)
 		ret = take_port(forwards, &plan->web, 1, plan->web_port, &plan->web_port,
 				"--web-port");
