@@ -155,3 +155,4 @@ def split(cluster, random, longest):
 
 FAULTS = {fault.__name__.replace("_", "-"): fault for fault in (
     rolling_restart, full_restart, crash_of_one, crash_of_all, lost_responses, cut, split)}
+KILLS = "crash-of-one", "crash-of-all"

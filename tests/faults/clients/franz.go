@@ -18,15 +18,27 @@ import (
 )
 
 const (
-	topic      = "records"
-	partitions = 3
-	run        = 10
-	pause      = 40 * time.Millisecond
+	topic       = "records"
+	partitions  = 3
+	apiVersions = 18
+	run         = 10
+	pause       = 40 * time.Millisecond
 )
+
+// The library calls this hook after each attempt to read a response.
+type witness string
+
+func (name witness) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration,
+	err error) {
+	if key == apiVersions && errors.Is(err, io.EOF) {
+		fmt.Println(name, "unanswered")
+	}
+}
 
 func open(name string, options ...kgo.Opt) *kgo.Client {
 	prefix := func() string { return time.Now().Format("15:04:05.000 ") + name + " " }
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
+		kgo.AlwaysRetryEOF(), kgo.WithHooks(witness(name)),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, prefix)))...)
 	if err != nil {
 		panic(err)

@@ -17,13 +17,16 @@ class Account:
 
     def __init__(self, name):
         self.name, self.death, self.done = name, None, False
-        self.mistakes, self.retries = [], collections.Counter()
+        self.mistakes, self.retries, self.unanswered = [], collections.Counter(), 0
 
     def on_died(self, *words):
         self.death = self.death or " ".join(words)
 
     def on_retries(self, *words):
         self.retries[" ".join(words)[:160]] += 1
+
+    def on_unanswered(self):
+        self.unanswered += 1
 
     def on_done(self):
         self.done = True

@@ -13,7 +13,7 @@ if sys.executable != "/usr/bin/python3":
     os.execv("/usr/bin/python3", ("/usr/bin/python3", "-B", *sys.argv))
 import programs  # noqa: E402
 import stored  # noqa: E402
-from cluster import FAULTS, Cluster, tell  # noqa: E402
+from cluster import FAULTS, KILLS, Cluster, tell  # noqa: E402
 from ledger import PARTITIONS, RECORDS, TRANSACTIONS, Ledger, Streams, Writer  # noqa: E402
 from serve_lib import BUILD, run  # noqa: E402
 from tap import diag, say  # noqa: E402
@@ -73,7 +73,13 @@ class Trial:
             self.ledger.settle(marks)
             dead = [each for each in self.ledger.accounts.values()
                     if each.death and each not in self.mourned]
+            unanswered = [each for each in self.ledger.accounts.values() if each.unanswered]
+            for each in unanswered:
+                each.unanswered = 0
         self.mourned.update(dead)
+        if unanswered and name not in KILLS:
+            say(False, f"{name}: no node closes a connection before it answers ApiVersions",
+                *(each.name for each in unanswered))
         say(not dead and not stuck, f"{name}: every client lives and catches up",
             *(f"{each.name} died: {each.death}" for each in dead),
             *(f"{each} has not caught up in {RECOVERY} s" for each in stuck))
