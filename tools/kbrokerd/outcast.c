@@ -13,7 +13,9 @@
 #define DAMAGE \
 	"this daemon's log is damaged, and no controller has let it join again: start the other nodes, or see DAMAGED LOGS in kbrokerd(8)"
 #define OTHER_HISTORY \
-	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)"
+	"this node has another history than the cluster, because it or the others have gone on " \
+	"from an old copy; it may have the only copy of some records: see RESTORED NODES in " \
+	"kbroker-cluster(8)"
 #define RESCUE	"'kbroker cluster rescue'; see OLD COPIES in kbrokerd(8)"
 #define DUPLICATE \
 	"this node is a copy of one that has answered at another address, and stays out of the " \

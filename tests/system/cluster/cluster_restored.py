@@ -123,6 +123,8 @@ def copy_of_earlier_run(nodes):
     began = time.monotonic()
     say("node 3 cannot vote" in status(two), "the other node names the restored one")
     say(time.monotonic() - began < 30, "and its status does not wait for a controller")
+    said = do(two, "cluster rescue --dry-run")[1]
+    say("Node 3 is outdated" in said and "was in sync" not in said, "a rescue would warn of it")
     lose(three)
     two.kill_daemon()
     start(three)

@@ -203,20 +203,38 @@ static void print_risks(const struct kb_survey *survey)
 	puts("see 'rescue' in kbroker-cluster(8).");
 }
 
+/* What the log says about the replicas of such a node is not true of its old copy. */
+static bool print_outdated(const struct kb_survey *survey)
+{
+	bool any = false;
+	size_t i;
+
+	for (i = 0; i < survey->nodes; i++) {
+		if (!survey->node[i].survives || strcmp(survey->node[i].found, "outdated"))
+			continue;
+		printf("%sNode %d is outdated, so its replicas may lack acknowledged records.\n",
+		       any ? "" : "\n", survey->node[i].id);
+		any = true;
+	}
+	return any;
+}
+
 void kb_survey_print(const struct kb_survey *survey)
 {
 	const struct kb_survey_node *ahead = kb_survey_find(survey, "ahead");
+	bool outdated;
 
 	if (kb.json) {
 		print_json(survey);
 		return;
 	}
 	print_nodes(survey);
+	outdated = print_outdated(survey);
 	if (survey->recovering)
 		puts("\nThe cluster was being recovered, so any partition may have lost records.");
 	else if (survey->risks)
 		print_risks(survey);
-	else
+	else if (!outdated)
 		printf("\nEach partition (%u in all) has a replica on a survivor that was in sync.\n",
 		       survey->partitions);
 	printf("This is what this node has heard, up to entry %" PRIu64 " of the cluster's log.\n", survey->last);
