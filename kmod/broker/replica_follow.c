@@ -223,7 +223,7 @@ static int kbr_replica_rewind(struct kbr_partition *part)
 }
 
 /*
- * A tombstone expires when all replicas have compacted past it, but a restored disk takes that back.
+ * A tombstone expires when all replicas have compacted past it, but a restored disk undoes that.
  * Its log may have records whose tombstones no replica has any more, and would bring their keys
  * back as a leader. That is possible if compaction has removed anything from what the log lacks:
  * between its @end and @batch, or within @batch. Only a log that ends below the leader's high
@@ -234,7 +234,8 @@ static bool kbr_replica_may_miss_tombstone(struct kbr_partition *part,
 {
 	if (likely(batch->base_offset == end && batch->records_count > batch->last_offset_delta))
 		return false;
-	return end < hw && !part->replicas->recopied && READ_ONCE(part->topic->config.log.compact) &&
+	return end < hw && !part->replicas->recopied &&
+	       READ_ONCE(part->topic->config.log.compact) &&
 	       kbr_cluster_is_restored(part->topic->broker);
 }
 
@@ -244,7 +245,7 @@ static int kbr_replica_recopy(struct kbr_partition *part)
 
 	part->replicas->recopied = !err;
 	if (!err)
-		pr_info_ratelimited("%s: %s-%u: the restored log may have deleted keys; copying it again\n",
+		pr_info_ratelimited("%s: %s-%u: copying the restored, compacted log again\n",
 				    part->topic->broker->name, part->topic->name, part->index);
 	return err;
 }

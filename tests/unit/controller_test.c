@@ -925,7 +925,9 @@ static void test_compare_lone(void)
 
 static void test_compare_needs(void)
 {
-	const struct kbd_partition part = { .replicas = { 3, { 1, 2, 3 } }, .elr = { 3, { 1, 2, 3 } } };
+	const struct kbd_partition part = {
+		.replicas = { 3, { 1, 2, 3 } }, .elr = { 3, { 1, 2, 3 } }
+	};
 	static struct kbd_brokers brokers = { 3, { { .id = 1 }, { .id = 2 }, { .id = 3 } } };
 	struct kbd_tails tails = { 0 };
 	struct kbd_set needed;

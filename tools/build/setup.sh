@@ -82,7 +82,8 @@ expand()
 			echo "build-$kernel vm-$kernel"
 		done
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples pytest
-		[ "$(kb_sample_kernel)" != uml ] || echo source-7.3 launcher serve-packages fault-clients
+		[ "$(kb_sample_kernel)" != uml ] ||
+			echo source-7.3 launcher serve-packages fault-clients
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka kafka-peer model disks web" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer" \

@@ -380,7 +380,8 @@ int ks_confine_check(const struct ks_plan *plan)
 	if (refusal == EFAULT || (has_filters && plan->machine != KS_USER_MODE))
 		return KB_OK;
 	if (has_filters || (refusal != ENOSYS && refusal != EINVAL))
-		return kb_fail(refusal, TO_ALLOW, "the host refuses the system call seccomp (%s), %s",
+		return kb_fail(refusal, TO_ALLOW,
+			       "the host refuses the system call seccomp (%s), %s",
 			       strerror(refusal), "which the broker needs");
 	return kb_fail(ENOSYS, TO_NATIVE, "this system has no seccomp, which the broker needs; %s",
 		       "emulators of x86-64 programs lack it, as in Docker on Apple silicon");

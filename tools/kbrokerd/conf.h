@@ -82,7 +82,7 @@ typedef bool (*kbd_taker)(void *arg, const char *key, const char *value, bool *k
 /** kbd_conf_read_lines() - pass each key=value line of @path to @take; a missing file is no error */
 int kbd_conf_read_lines(kbd_taker take, void *arg, const char *path, char *why);
 
-/** kbd_conf_promises_dir() - the directory of the promise log: the broker's, or else the daemon's */
+/** kbd_conf_promises_dir() - the directory of the promise log: the broker's or the daemon's */
 static inline const char *kbd_conf_promises_dir(const struct kbd_conf *conf)
 {
 	return *conf->broker_dir ? conf->broker_dir : conf->dir;

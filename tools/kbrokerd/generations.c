@@ -367,9 +367,9 @@ void kbd_generations_tick(struct kbd_generations *gens)
 	const char *address;
 
 	/*
-	 * After a start, the Raft connections have brought what the cluster knows. Later the machine
-	 * may have gone back to a snapshot of its memory, so only a fresh report lets the generation
-	 * rise. Nobody could contradict the only voter.
+	 * After a start, the Raft connections have brought what the cluster knows. Later the
+	 * machine may have gone back to a snapshot of its memory, so only a fresh report lets the
+	 * generation rise. Nobody could contradict the only voter.
 	 */
 	if (daemon->raft && is_enabled(gens) && kbd_raft_leader(daemon->raft, &address) >= 0 &&
 	    (!gens->risen_ms || kbd_raft_votes_alone(daemon->raft)))

@@ -16,7 +16,7 @@ struct kbd_daemon;
 
 /** kbd_outcast_outdated() - record that the log is an old copy, or @damaged */
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged);
-/** kbd_outcast_restored() - the same if a peer has found the old copy; @voters are the other ones */
+/** kbd_outcast_restored() - the same if a peer has found the old copy; @voters are the others */
 void kbd_outcast_restored(struct kbd_daemon *daemon, const struct kbd_set *voters);
 /** kbd_outcast_met() - note that node @id runs, so that the operator is not told to start it */
 void kbd_outcast_met(struct kbd_daemon *daemon, s32 id);

@@ -37,7 +37,8 @@ func (name witness) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 
 func open(name string, options ...kgo.Opt) *kgo.Client {
 	prefix := func() string { return time.Now().Format("15:04:05.000 ") + name + " " }
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
+	client, err := kgo.NewClient(append(options,
+		kgo.SeedBrokers(strings.Split(os.Args[1], ",")...),
 		kgo.AlwaysRetryEOF(), kgo.WithHooks(witness(name)),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelInfo, prefix)))...)
 	if err != nil {
@@ -93,7 +94,8 @@ func consume(name string) {
 			}
 		})
 		fetches.EachRecord(func(record *kgo.Record) {
-			fmt.Println(name, "read", record.Partition, record.Offset, string(record.Value))
+			fmt.Println(name, "read", record.Partition, record.Offset,
+				string(record.Value))
 		})
 		time.Sleep(100 * time.Millisecond)
 	}

@@ -115,7 +115,7 @@ def copy_of_earlier_run(nodes):
     write_without_two(nodes, "earlier", stop)
     restore("old", three.dir, three.daemon_dir)
     start(three, two)
-    say(stays_leaderless([two, three], "earlier"), "a copy of an earlier run gets no leader elected")
+    say(stays_leaderless([two, three], "earlier"), "a copy of an earlier run elects no leader")
     for node in (two, three):
         said = status(node)
         say("start node 1," in said and "give it up with 'kbroker cluster rescue'" in said,
@@ -191,7 +191,7 @@ def old_logs_alone(nodes):
     equal("not even as the only replica", leader_of([two], "single", 0), None)
     say("broker's directory is an old copy" in three.daemon_log(), "the daemon says why")
     equal("the command of the status succeeds", do(two, ELECT_ALL)[0], 0)
-    say(comes_true(lambda: two.values("logs") == ["a", "b"]), "and elects the best log that is left")
+    say(comes_true(lambda: two.values("logs") == ["a", "b"]), "and elects the best remaining log")
     say(comes_true(lambda: three.values("single") == ["a"]), "the old copy has kept its records")
     start(one)
     say(healed(nodes, "logs") and "logs/0" in one.run("top"), "broker 1 sets its own aside")

@@ -107,7 +107,7 @@ static bool is_active(int node)
 	return active;
 }
 
-/* Returns a member, whose "cluster status" is in *@status; or 0 if there is no need or no answer. */
+/* Returns a member, whose "cluster status" is in *@status; or 0 without a need or an answer. */
 static int ask_controller(char **status)
 {
 	time_t began = time(NULL);

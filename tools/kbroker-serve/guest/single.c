@@ -36,7 +36,8 @@ static bool is_stranded(void)
 
 static void refuse(void)
 {
-	errx(1, "%s\n  %s\n  %s", "'cluster init' has tied this disk to a cluster that does not run",
+	errx(1, "%s\n  %s\n  %s",
+	     "'cluster init' has tied this disk to a cluster that does not run",
 	     "start with --make-standalone to keep all records, topics, configs and offsets",
 	     "the cluster's " LOST " are lost");
 }
@@ -45,7 +46,8 @@ static void refuse(void)
 static void remove_members_files(void)
 {
 	static const char *const names[] = {
-		".broker-epoch", ".kbrokerd", "broker-configs", "replication-offset-checkpoint", NULL
+		".broker-epoch", ".kbrokerd", "broker-configs", "replication-offset-checkpoint",
+		NULL
 	};
 
 	for (const char *const *name = names; *name; name++)

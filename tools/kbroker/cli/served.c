@@ -23,10 +23,12 @@ static const struct refusal {
 	  "restart with a newer kbroker-serve; in a cluster, then run 'kbroker cluster upgrade'" },
 	{ KB_SERVED_SINGLE, "this command would make the disk of kbroker-serve unusable",
 	  "for a cluster, start kbroker-serve with --nodes 3 and a new --data, or with --cluster" },
-	{ KB_SERVED_MEMBER, "this node already belongs to the cluster that kbroker-serve has formed",
+	{ KB_SERVED_MEMBER,
+	  "this node already belongs to the cluster that kbroker-serve has formed",
 	  "to add a node to a cluster of --cluster, start another kbroker-serve with --join; "
 	  "for more --nodes, use a new --data" },
-	{ KB_SERVED_NODES, "a disk of --nodes needs all its nodes at their addresses to start again",
+	{ KB_SERVED_NODES,
+	  "a disk of --nodes needs all its nodes at their addresses to start again",
 	  "'kbroker-serve node stop N' takes a node down; for other --nodes, use a new --data; "
 	  "with --temporary, this command is allowed" },
 };

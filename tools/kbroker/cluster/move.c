@@ -263,7 +263,8 @@ static int elect_leaderless(void)
 	else if (all.count)
 		ret = kb_change_each(all.count, all.name, &elections, NULL);
 	if (ret == KB_OK)
-		kb_remark("elected a leader for %d partition%s", all.count, all.count == 1 ? "" : "s");
+		kb_remark("elected a leader for %d partition%s", all.count,
+			  all.count == 1 ? "" : "s");
 	while (all.count)
 		free(all.name[--all.count]);
 	free(all.name);

@@ -605,7 +605,8 @@ static bool is_torn(const struct check *c, const char *text)
 	kb_topic_id_print(log->id, right);
 	if (len >= strlen(right) || (c->dir->clean && !unowned))
 		return false;
-	return !strncmp(text, right, log->has_id ? len : MIN(len, strlen("version: 0\ntopic_id: ")));
+	return !strncmp(text, right,
+			log->has_id ? len : MIN(len, strlen("version: 0\ntopic_id: ")));
 }
 
 static void check_metadata(struct check *c)

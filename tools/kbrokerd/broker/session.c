@@ -552,7 +552,8 @@ static bool some_election_waits(struct kbd_session *session, const struct kbd_st
 	session->waits = false;
 	for (i = 0; self && i < self->replicas.count && !session->waits; i++) {
 		ref = &self->replicas.ref[i];
-		session->waits = kbd_contests_include(state, &ref->topic->partition[ref->partition]);
+		session->waits = kbd_contests_include(state,
+						      &ref->topic->partition[ref->partition]);
 	}
 	return session->waits;
 }

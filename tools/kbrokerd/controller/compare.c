@@ -228,7 +228,8 @@ unsigned int kbd_contests_decide(struct kbd_contests *all, const struct kbd_stat
 			continue;
 		if (cannot_read(&contest->tails, out.leader))
 			continue;
-		put_leader(buf, contest, &state->brokers.broker[kbd_broker_place(state, out.leader)],
+		put_leader(buf, contest,
+			   &state->brokers.broker[kbd_broker_place(state, out.leader)],
 			   out.unclean);
 		contest->again_ms = now_ms + AGAIN_MS;
 		*late += !!out.awaited.count;

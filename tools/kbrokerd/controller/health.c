@@ -359,7 +359,8 @@ static void judge_leaderless(struct kbd_buf *buf, const struct kbd_state *state,
 	int len = 0;
 
 	if (tally->last_in_sync.count)
-		len = snprintf(advice, sizeof(advice), " Start broker%s %.48s, which %s in sync last.",
+		len = snprintf(advice, sizeof(advice),
+			       " Start broker%s %.48s, which %s in sync last.",
 			       one ? "" : "s", kbd_set_text(&tally->last_in_sync, ids),
 			       one ? "was" : "were");
 	if (tally->vacant)

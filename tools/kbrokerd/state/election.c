@@ -615,7 +615,8 @@ bool kbd_partition_force(struct kbd_partition *part, const struct kbd_brokers *b
 	return true;
 }
 
-bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean)
+bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id,
+			   bool unclean)
 {
 	if (!kbd_partition_waits(part, brokers) || !kbd_set_has(&part->replicas, id) ||
 	    !kbd_broker_may_lead(brokers, id))

@@ -880,6 +880,7 @@ const char *kbd_set_text(const struct kbd_set *set, char text[KBD_SET_TEXT_SIZE]
 
 	*text = '\0';
 	for (i = 0; i < set->count; i++)
-		len += snprintf(text + len, KBD_SET_TEXT_SIZE - len, "%s%d", i ? "," : "", set->id[i]);
+		len += snprintf(text + len, KBD_SET_TEXT_SIZE - len, "%s%d", i ? "," : "",
+				set->id[i]);
 	return text;
 }

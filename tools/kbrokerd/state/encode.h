@@ -135,7 +135,7 @@ enum kbd_kind {
 	 */
 	KBD_HEALTH,
 	KBD_HANDOVER,		/* level 7, never an entry: let another voter be the controller; KBD_A_DAEMON: id */
-	/* level 10: a node's first generation after a start, which changes no state; KBD_A_GENERATIONS */
+	/* level 10: a node's first generation after a start; changes no state; KBD_A_GENERATIONS */
 	KBD_GENERATION,
 	KBD_KINDS
 };
@@ -203,7 +203,7 @@ enum kbd_attr_type {
 	KBD_A_DRAIN,			/* in the answer, any number: drain of cluster-drain */
 	/* u64: in that answer the version of these lists; in a heartbeat, one that is drained */
 	KBD_A_DRAIN_VERSION,
-	/* in a daemon's own heartbeat, and in the answer: an array of generations (generations.h) */
+	/* in a daemon's own heartbeat and its answer: an array of generations (generations.h) */
 	KBD_A_GENERATIONS,
 	KBD_A_OUTDATED,			/* u8, in KBD_REGISTER: the directory is an old copy */
 	KBD_A_END
