@@ -1104,6 +1104,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool st
 	kbd_output_start();
 	uv_run(&daemon->loop, UV_RUN_DEFAULT);
 	kbd_output_flush();
+	kbd_opener_abandon();
 	if (daemon->kernel)
 		kbd_kernel_free(daemon->kernel);
 	return daemon->exit_code;

@@ -42,16 +42,6 @@ static bool read_line(const struct kbd_conf *conf, int file, off_t at, struct kb
 	return !strcmp(line, expected);
 }
 
-static int write_line(const struct kbd_conf *conf, int file, off_t at,
-		      const struct kbd_generation *gen)
-{
-	char line[LINE_SIZE + 1];
-
-	format_line(conf, gen, line);
-	errno = ENOSPC;
-	return pwrite(file, line, LINE_SIZE, at) == LINE_SIZE ? 0 : -errno;
-}
-
 /* In a node's own line, the flag says that its logs are behind. */
 static struct kbd_generation read_own(const struct kbd_conf *conf, int file, off_t at)
 {
@@ -60,19 +50,11 @@ static struct kbd_generation read_own(const struct kbd_conf *conf, int file, off
 	return read_line(conf, file, at, &own) ? own : (struct kbd_generation) { 0 };
 }
 
-static int write_own(const struct kbd_conf *conf, int file, off_t at, u64 value, bool flag)
+static void format_own(const struct kbd_conf *conf, u64 value, bool flag, char line[LINE_SIZE + 1])
 {
 	const struct kbd_generation own = { .id = conf->self.id, .value = value, .binding = flag };
 
-	return write_line(conf, file, at, &own);
-}
-
-static int sync_and_close(int file, int err)
-{
-	if (!err && fdatasync(file))
-		err = -errno;
-	close(file);
-	return err;
+	format_line(conf, &own, line);
 }
 
 u64 kbd_generation_read_logs(const struct kbd_conf *conf, bool *behind,
@@ -99,15 +81,18 @@ u64 kbd_generation_read_logs(const struct kbd_conf *conf, bool *behind,
 int kbd_generation_write_logs(const struct kbd_conf *conf, u64 own, bool behind,
 			      const struct kbd_generation_list *known)
 {
-	int file = kbd_opener_open(kbd_conf_promises_dir(conf), true), err;
+	char lines[(1 + KBD_GENERATIONS_MAX) * LINE_SIZE + 1], *end = lines;
 	unsigned int i;
 
-	if (file < 0)
-		return file;
-	err = own ? write_own(conf, file, OWN_AT, own, behind) : 0;
-	for (i = 0; i < known->count && !err; i++)
-		err = write_line(conf, file, KNOWN_AT + i * LINE_SIZE, &known->node[i]);
-	return sync_and_close(file, err);
+	_Static_assert(sizeof(lines) <= KBD_OPENER_WRITE_MAX, "the helper takes all lines at once");
+	if (own) {
+		format_own(conf, own, behind, end);
+		end += LINE_SIZE;
+	}
+	for (i = 0; i < known->count; i++, end += LINE_SIZE)
+		format_line(conf, &known->node[i], end);
+	return kbd_opener_write(kbd_conf_promises_dir(conf), own ? OWN_AT : KNOWN_AT, lines,
+				end - lines);
 }
 
 static int open_daemon(const struct kbd_conf *conf, int flags)
@@ -133,7 +118,15 @@ u64 kbd_generation_read_daemon(const struct kbd_conf *conf)
 /* A power cut may lose a new file. That is harmless, because the broker's directory comes first. */
 int kbd_generation_write_daemon(const struct kbd_conf *conf, u64 own)
 {
-	int file = open_daemon(conf, O_WRONLY | O_CREAT);
+	int file = open_daemon(conf, O_WRONLY | O_CREAT), err = 0;
+	char line[LINE_SIZE + 1];
 
-	return file < 0 ? -errno : sync_and_close(file, write_own(conf, file, 0, own, false));
+	if (file < 0)
+		return -errno;
+	format_own(conf, own, false, line);
+	errno = ENOSPC;
+	if (pwrite(file, line, LINE_SIZE, 0) != LINE_SIZE || fdatasync(file))
+		err = -errno;
+	close(file);
+	return err;
 }

@@ -203,7 +203,7 @@ static void print_risks(const struct kb_survey *survey)
 	puts("see 'rescue' in kbroker-cluster(8).");
 }
 
-/* What the log says about the replicas of such a node is not true of its old copy. */
+/* The log describes the replicas that such a node had before it became an old copy. */
 static bool print_outdated(const struct kb_survey *survey)
 {
 	bool any = false;

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,12 +18,19 @@
  * struct query - a request to the helper process, and its response
  * @serial: tells the response from those to earlier requests
  * @create: whether to create the file
+ * @at: where to write the bytes that follow in the request, if there are any
  * @err: an errno, or 0 if the response carries a descriptor
  */
 struct query {
 	unsigned int serial;
 	int create;
+	unsigned int at;
 	int err;
+};
+
+struct request {
+	struct query query;
+	char data[KBD_OPENER_WRITE_MAX];
 };
 
 static int channel = -1;
@@ -62,6 +70,22 @@ static int open_file(const char *path, bool create)
 	return file < 0 ? -err : file;
 }
 
+/* The lock orders this write after one of an earlier daemon's helper, which may still hang. */
+static int carry_out(const char *path, const struct request *request, size_t len)
+{
+	int file = open_file(path, request->query.create), err;
+
+	if (file < 0 || !len)
+		return file;
+	errno = ENOSPC;
+	if (!flock(file, LOCK_EX) &&
+	    pwrite(file, request->data, len, request->query.at) == (ssize_t)len && !fdatasync(file))
+		return file;
+	err = errno;
+	close(file);
+	return -err;
+}
+
 static void answer(struct query *query, int file)
 {
 	struct iovec data = { query, sizeof(*query) };
@@ -86,10 +110,11 @@ static void answer(struct query *query, int file)
 
 static void serve(const void *dir)
 {
-	struct query query;
+	static struct request request;
+	ssize_t len;
 
-	while (read(STDIN_FILENO, &query, sizeof(query)) == sizeof(query))
-		answer(&query, open_file(dir, query.create));
+	while ((len = read(STDIN_FILENO, &request, sizeof(request))) >= (int)sizeof(struct query))
+		answer(&request.query, carry_out(dir, &request, len - sizeof(struct query)));
 }
 
 int kbd_opener_add(const char *dir)
@@ -121,23 +146,23 @@ static ssize_t receive(struct query *query, int *file)
 }
 
 /* Wait for the response to the last request, so that no open file stays behind in the socket. */
-static int ask(bool create)
+static int ask(struct request *request, size_t size)
 {
-	struct query query = { .create = create }, response;
+	struct query response;
 	ssize_t len = KT_HELPER_ANEW;
 	static unsigned int serial;
 	int file;
 
 	while (len > 0) {
 		if (len == KT_HELPER_ANEW) {
-			query.serial = ++serial;
-			len = TEMP_FAILURE_RETRY(send(channel, &query, sizeof(query),
+			request->query.serial = ++serial;
+			len = TEMP_FAILURE_RETRY(send(channel, request, sizeof(response) + size,
 						      MSG_NOSIGNAL));
 			if (len < 0)
 				break;
 		}
 		len = receive(&response, &file);
-		if (len == sizeof(response) && response.serial == query.serial)
+		if (len == sizeof(response) && response.serial == request->query.serial)
 			return file >= 0 ? file : -(response.err ?: EMFILE);
 		if (file >= 0)
 			close(file);
@@ -145,14 +170,44 @@ static int ask(bool create)
 	return -EPIPE;
 }
 
-int kbd_opener_open(const char *dir, bool create)
+static int submit(const char *dir, struct request *request, size_t len)
 {
 	int file;
 
 	if (channel < 0)
-		return open_file(dir, create);
+		return carry_out(dir, request, len);
 	pthread_mutex_lock(&channel_lock);
-	file = ask(create);
+	file = ask(request, len);
 	pthread_mutex_unlock(&channel_lock);
 	return file;
+}
+
+int kbd_opener_open(const char *dir, bool create)
+{
+	struct request request;
+
+	request.query = (struct query) { .create = create };
+	return submit(dir, &request, 0);
+}
+
+int kbd_opener_write(const char *dir, unsigned int at, const void *data, size_t len)
+{
+	struct request request;
+	int file;
+
+	if (len > sizeof(request.data))
+		return -EMSGSIZE;
+	request.query = (struct query) { .create = true, .at = at };
+	memcpy(request.data, data, len);
+	file = submit(dir, &request, len);
+	if (file < 0)
+		return file;
+	close(file);
+	return 0;
+}
+
+void kbd_opener_abandon(void)
+{
+	if (channel >= 0)
+		shutdown(channel, SHUT_RDWR);
 }
