@@ -382,13 +382,19 @@ void kbd_generations_tick(struct kbd_generations *gens)
 
 /* ---- messages ---- */
 
-void kbd_generations_recall(void *arg, s32 id, struct kbd_generation *known)
+void kbd_generations_recall(void *arg, s32 id, const char *address, struct kbd_generation *known)
 {
 	struct kbd_daemon *daemon = arg;
 	const struct kbd_generation *found = find(daemon->generations, id);
+	struct kbd_raft_member member;
+	unsigned int at;
 
 	if (!found)
 		return;
+	/* A daemon that answers at another member's address is an impostor, not an old copy. */
+	for (at = 0; daemon->raft && kbd_raft_member(daemon->raft, at, &member); at++)
+		if (member.id != id && !strcmp(member.address, address))
+			return;
 	*known = *found;
 	known->binding = promises_bind(daemon);
 }

@@ -38,7 +38,7 @@ struct kbd_generations *kbd_generations_new(struct kbd_daemon *daemon);
 void kbd_generations_tick(struct kbd_generations *gens);
 
 /** kbd_generations_recall() - the callback of &struct kbd_identity; @arg is the daemon */
-void kbd_generations_recall(void *arg, s32 id, struct kbd_generation *known);
+void kbd_generations_recall(void *arg, s32 id, const char *address, struct kbd_generation *known);
 /** kbd_generations_told() - a peer that opens a Raft connection knows this node at @known */
 void kbd_generations_told(struct kbd_generations *gens, const struct kbd_generation *known);
 

@@ -368,7 +368,7 @@ static bool put_generation(const struct kbd_link *link, u8 out[GENERATION_SIZE])
 	u32 life;
 
 	if (link->purpose == KBD_FOR_RAFT && link->self->recall)
-		link->self->recall(link->self->arg, link->peer.id, &known);
+		link->self->recall(link->self->arg, link->peer.id, link->address, &known);
 	value = htobe64(known.value);
 	life = htobe32(known.life);
 	memcpy(out, &value, sizeof(value));

@@ -78,7 +78,7 @@ struct kbd_generation {
  * @creds: its certificate and the authorities that it trusts, or NULL
  * @backoff: spaces out its tries after TLS has failed; may be NULL
  * @note: logs why TLS has failed with another daemon; may be NULL
- * @recall: sets @known if this daemon knows a generation of node @id; may be NULL
+ * @recall: sets @known if this daemon knows a generation of node @id at @address; may be NULL
  * @arg: its first argument
  */
 struct kbd_identity {
@@ -92,7 +92,7 @@ struct kbd_identity {
 	struct kt_creds *creds;
 	struct kbd_backoff *backoff;
 	void (*note)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-	void (*recall)(void *arg, s32 id, struct kbd_generation *known);
+	void (*recall)(void *arg, s32 id, const char *address, struct kbd_generation *known);
 	void *arg;
 };
 
