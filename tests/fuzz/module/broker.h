@@ -74,6 +74,7 @@ static inline int kbr_group_config_set_entry(struct kbr_broker *broker, char *na
 #define KBR_CLUSTER_MAC_SIZE			32
 #define kbr_cluster_is_member(broker)		false
 #define kbr_cluster_is_waiting(broker)		false
+#define kbr_cluster_check_informed(broker, why)	0
 #define kbr_cluster_level(broker)		0
 #define kbr_cluster_prove(...)			(-EINVAL)
 
