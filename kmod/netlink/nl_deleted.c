@@ -116,6 +116,7 @@ int kbroker_nl_deleted_del_doit(struct sk_buff *skb, struct genl_info *info)
 	int err;
 
 	err = kbr_nl_deleted_get_name(info, &name, &id) ?:
+	      kbr_nl_check_filled(directory, info->extack) ?:
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_DELETED_NAME, name);
 	if (err)
 		return err;

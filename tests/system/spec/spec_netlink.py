@@ -83,6 +83,7 @@ def pad(request, /, **fields):
 # Fields that make each request a complete one: one that would be carried out,
 # but for what a check adds to it. None of them ever is.
 WHOLE = {
+    "deleted-del": {"name": "nothing"},
     "broker-new": {"name": "other", "dir": "/var/lib/kbroker/none"}, "topic-new": {"name": "never"}, "topic-set": {"name": "two", "mode": 0o640},
     "topic-get": {"name": "two"}, "topic-del": {"name": "two"}, "partition-get": {"topic": "two", "index": 0},
     "partition-set": {"topic": "two", "index": 0, "log_start": 0}, "op-get": {"id": 1}, "broker-set": {"mode": 0o640},
@@ -366,7 +367,8 @@ OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error", "blocked",
             "local-start", "remote-end", "remote-bytes", "remote-lag-bytes", "remote-lag-ms",
             "remote-state", "remote-lost-start", "remote-lost-end", "remote-start-unknown",
             "txn-producer", "txn-offset", "txn-began-ms", "oldest-ms", "held-records",
-            "stored-epoch", "diverged", "lacks-topics", "awaited", "lag"}
+            "stored-epoch", "diverged", "lacks-topics", "awaited", "lag",
+            "stray", "pinned", "directory"}
 
 
 def replies(client):
