@@ -192,20 +192,49 @@ static struct kbr_kept *kbr_trash_topic_locked(struct kbr_trash *trash, u64 key)
 	return kept && kept->key == key && kept->partition < 0 ? kept : NULL;
 }
 
+static void kbr_trash_set_transit_locked(struct kbr_trash *trash, const struct kbr_kept *kept)
+{
+	lockdep_assert_held(&trash->lock);
+	if (kept)
+		trash->transit = *kept;
+	else
+		trash->transit.name[0] = '\0';
+	trash->transit.measured = false;
+}
+
+void kbr_trash_set_transit(struct kbr_broker *broker, const struct kbr_kept *kept)
+{
+	mutex_lock(&broker->trash.lock);
+	kbr_trash_set_transit_locked(&broker->trash, kept);
+	mutex_unlock(&broker->trash.lock);
+}
+
 bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept)
 {
 	struct kbr_trash *trash = &broker->trash;
-	struct kbr_kept *next;
+	struct kbr_kept *next, *transit = &trash->transit;
 
 	mutex_lock(&trash->lock);
 	next = kbr_trash_after_locked(trash, kept->key, kept->partition);
+	if (transit->name[0] && kbr_kept_order(kept->key, kept->partition, transit) < 0 &&
+	    (!next || kbr_kept_less(&transit->node, &next->node)))
+		next = transit;
 	if (next)
 		*kept = *next;
 	mutex_unlock(&trash->lock);
 	return next;
 }
 
-/* Return the entry that kbr_trash_pull() would take. Only kbr_trash_pull_dir() finds strays. */
+/* Only kbr_trash_pull_dir() finds strays. */
+static bool kbr_kept_matches(const struct kbr_kept *kept, const char *name, const u8 *id,
+			     bool replicas)
+{
+	return !kept->stray[0] && (replicas || kept->partition < 0) &&
+	       (!name || !strcmp(kept->name, name)) &&
+	       (!id || !memcmp(kept->id, id, sizeof(kept->id)));
+}
+
+/* Return the entry that kbr_trash_pull() would take. */
 static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const char *name, const u8 *id,
 					      bool replicas)
 {
@@ -215,9 +244,7 @@ static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const cha
 	lockdep_assert_held(&trash->lock);
 	for (node = rb_last(&trash->kept); node; node = rb_prev(node)) {
 		kept = rb_entry(node, struct kbr_kept, node);
-		if (!kept->stray[0] && (replicas || kept->partition < 0) &&
-		    (!name || !strcmp(kept->name, name)) &&
-		    (!id || !memcmp(kept->id, id, sizeof(kept->id))))
+		if (kbr_kept_matches(kept, name, id, replicas))
 			return kept;
 	}
 	return NULL;
@@ -225,11 +252,13 @@ static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const cha
 
 bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bool replicas)
 {
+	struct kbr_trash *trash = &broker->trash;
 	bool has;
 
-	mutex_lock(&broker->trash.lock);
-	has = kbr_trash_find_locked(&broker->trash, name, id, replicas);
-	mutex_unlock(&broker->trash.lock);
+	mutex_lock(&trash->lock);
+	has = (trash->transit.name[0] && kbr_kept_matches(&trash->transit, name, id, replicas)) ||
+	      kbr_trash_find_locked(trash, name, id, replicas);
+	mutex_unlock(&trash->lock);
 	return has;
 }
 
@@ -243,6 +272,20 @@ struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, con
 	found = kbr_trash_find_locked(trash, name, id, replicas);
 	if (found)
 		kbr_trash_take_out_locked(trash, found);
+	mutex_unlock(&trash->lock);
+	return found;
+}
+
+struct kbr_kept *kbr_trash_pull_back(struct kbr_broker *broker, const char *name, const u8 *id)
+{
+	struct kbr_trash *trash = &broker->trash;
+	struct kbr_kept *found;
+
+	mutex_lock(&trash->lock);
+	found = kbr_trash_find_locked(trash, name, id, false);
+	if (found)
+		kbr_trash_take_out_locked(trash, found);
+	kbr_trash_set_transit_locked(trash, found);
 	mutex_unlock(&trash->lock);
 	return found;
 }
@@ -651,13 +694,17 @@ int kbr_trash_take(struct kbr_kept *kept, struct kbr_partition *part, bool open)
 
 void kbr_trash_end(struct kbr_broker *broker, struct kbr_kept *kept)
 {
+	bool topic = kept && kept->partition < 0;
+
 	if (!kept)
 		return;
 	/* Free an entry without logs, but keep its file: the next start needs it to move leftover directories. */
-	if (kept->logs || (kept->partition < 0 && kbr_cluster_is_member(broker)))
+	if (kept->logs || (topic && kbr_cluster_is_member(broker)))
 		kbr_trash_put(&broker->trash, kept);
 	else
 		kfree(kept);
+	if (topic)
+		kbr_trash_set_transit(broker, NULL);
 	kbr_trash_look(broker);
 }
 

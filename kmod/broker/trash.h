@@ -30,26 +30,6 @@ struct kbr_topic;
 #define KBR_KEPT_NAME_SIZE	256
 
 /**
- * struct kbr_trash - the deleted topics and replicas whose files a broker still keeps
- * @lock: protects @kept, @count and @turn; never held across disk I/O
- * @emptying: held while an entry is removed to free space, so that others who need space wait for it
- * @kept: struct kbr_kept, oldest first
- * @count: entries of @kept
- * @turn: counts deletions; it provides the low 16 bits of kbr_kept.key
- * @now_ms: the current time for expiring entries, as of the last periodic upkeep (READ_ONCE)
- * @work: removes expired entries and measures the size of new ones
- */
-struct kbr_trash {
-	struct mutex lock;
-	struct mutex emptying;
-	struct rb_root kept;
-	unsigned int count;
-	u16 turn;
-	s64 now_ms;
-	struct work_struct work;
-};
-
-/**
  * struct kbr_kept - a deleted topic or replica
  * @node: in kbr_trash.kept
  * @key: time of the deletion in ms since the epoch, << 16, and a number that makes it unique
@@ -81,6 +61,29 @@ struct kbr_kept {
 	u8 id[16];
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	char stray[40];
+};
+
+/**
+ * struct kbr_trash - the deleted topics and replicas whose files a broker still keeps
+ * @lock: protects @kept, @count, @transit and @turn; never held across disk I/O
+ * @emptying: held while an entry is removed to free space, so that others who need space wait
+ * @kept: struct kbr_kept, oldest first
+ * @count: entries of @kept
+ * @transit: a copy of the entry of the topic that is being deleted or undeleted; without a name if
+ *	there is none. The operation owns the entry itself, and operations run one at a time.
+ * @turn: counts deletions; it provides the low 16 bits of kbr_kept.key
+ * @now_ms: the current time for expiring entries, as of the last periodic upkeep (READ_ONCE)
+ * @work: removes expired entries and measures the size of new ones
+ */
+struct kbr_trash {
+	struct mutex lock;
+	struct mutex emptying;
+	struct rb_root kept;
+	unsigned int count;
+	struct kbr_kept transit;
+	u16 turn;
+	s64 now_ms;
+	struct work_struct work;
 };
 
 static inline s64 kbr_kept_since_ms(const struct kbr_kept *kept)
@@ -118,6 +121,13 @@ void kbr_trash_sync_ids(struct kbr_topic *topic);
 struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked);
 /** kbr_trash_cancel() - undo kbr_trash_begin() if the topic is not deleted after all; @kept may be NULL */
 void kbr_trash_cancel(struct kbr_broker *broker, struct kbr_kept *kept);
+/**
+ * kbr_trash_set_transit() - list the topic of @kept as deleted, although its entry is in use
+ * @kept: NULL ends that, and so does kbr_trash_end()
+ *
+ * A topic is always either live or listed. Requests that find it here queue behind the operation.
+ */
+void kbr_trash_set_transit(struct kbr_broker *broker, const struct kbr_kept *kept);
 /**
  * kbr_trash_take() - move the files of @part, which is no longer in use, to @kept
  * @kept: if NULL, the files are removed; so are those of a log that never had a record
@@ -163,7 +173,7 @@ bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room);
  * @kept: all zero before the first call; only @kept->key and @kept->partition are read
  */
 bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept);
-/** kbr_trash_has() - would kbr_trash_pull() find an entry? */
+/** kbr_trash_has() - would kbr_trash_pull() find an entry, or is such a topic in transit? */
 bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bool replicas);
 /**
  * kbr_trash_pull() - take the most recently deleted matching topic out of the trash
@@ -175,6 +185,8 @@ bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bo
  */
 struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, const u8 *id,
 				bool replicas);
+/** kbr_trash_pull_back() - kbr_trash_pull() for an undelete; the topic is then in transit */
+struct kbr_kept *kbr_trash_pull_back(struct kbr_broker *broker, const char *name, const u8 *id);
 /** kbr_trash_pull_dir() - take out the single replica of topic @name in @directory, or NULL */
 struct kbr_kept *kbr_trash_pull_dir(struct kbr_broker *broker, const char *name,
 				    const char *directory);

@@ -619,6 +619,8 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 	/* The topic is committed. The name is still free, because operations are serialized. */
 	err = kbr_topic_publish(topic);
 	WARN_ON_ONCE(err);
+	if (back)
+		kbr_trash_set_transit(broker, NULL);
 	kbr_topic_raise(topic, KBR_EVENT_TOPIC_NEW);
 	if (member) {
 		kbr_groups_topic_told(broker, topic->name, 0);
@@ -894,6 +896,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	/* Stop following first: the fetcher looks partitions up by name, and could not back off from this topic's. */
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
 		kbr_replica_unfollow(part);
+	kbr_trash_set_transit(broker, kept);
 	down_write(&broker->topics_sem);
 	kbr_topic_erase_locked(topic);
 	WRITE_ONCE(topic->state, KBR_TOPIC_DELETING);

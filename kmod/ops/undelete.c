@@ -118,7 +118,7 @@ static int kbr_undelete_run(struct kbr_task *task)
 	if (kbr_cluster_is_member(broker))
 		return kbr_refuse(&task->op->why, -EAGAIN, 0,
 				  "the broker has just joined a cluster; try again");
-	kept = kbr_trash_pull(broker, todo->name, todo->has_id ? todo->id : NULL, false);
+	kept = kbr_trash_pull_back(broker, todo->name, todo->has_id ? todo->id : NULL);
 	if (!kept)
 		return kbr_undelete_refuse_none(todo->name, &task->op->why);
 	kbr_undelete_abort_txns(broker, kept, todo->as);
@@ -134,7 +134,7 @@ int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found,
 		      struct kbr_op *op)
 {
 	const struct kbr_topic_return none = { .partitions = partitions };
-	struct kbr_kept *kept = kbr_trash_pull(broker, NULL, found->id, false);
+	struct kbr_kept *kept = kbr_trash_pull_back(broker, NULL, found->id);
 	int err = -EBADMSG;
 
 	kbr_undelete_abort_txns(broker, kept, found->name);

@@ -590,6 +590,41 @@ static void kbr_request_test_undelete(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* A member that is still deleting a topic asks the controller to undelete it, or to purge it. */
+static void kbr_request_test_deleting(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_broker *broker = kbr_test_get(tb);
+	struct kbr_cluster_request *request;
+	struct kbr_topic *topic;
+	u32 deletion = 0, op = 0;
+	int section, err;
+
+	kbr_test_decide(tb);
+	topic = kbr_test_topic(tb, "t");
+	/* The deletion waits for this I/O section. It stands for another task's, so no lockdep. */
+	section = __srcu_read_lock(&broker->io);
+	err = kbr_topic_delete(broker, "t", kbr_cluster_topic_id, &deletion, &tb->why);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(topic->state) == KBR_TOPIC_DELETING));
+	KUNIT_EXPECT_EQ(test, kbr_topic_undelete(broker, "t", NULL, NULL, &op, &tb->why), 0);
+	KUNIT_EXPECT_EQ(test, kbr_topic_purge(broker, "t", NULL, &op, &tb->why), 0);
+	__srcu_read_unlock(&broker->io, section);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, err, deletion), 0);
+	kbr_topic_put(topic);
+	kbr_broker_put(broker);
+
+	request = kbr_cluster_test_request(tb);
+	KUNIT_EXPECT_EQ(test, (int)request->kind, (int)KBR_REQUEST_TOPIC_UNDEL);
+	KUNIT_EXPECT_MEMEQ(test, request->topic.id, kbr_cluster_topic_id, 16);
+	KUNIT_EXPECT_EQ(test, kbr_test_answer(tb, request->id, 0, NULL), 0);
+	kbr_cluster_request_put(request);
+	request = kbr_cluster_test_request(tb);
+	KUNIT_EXPECT_EQ(test, (int)request->kind, (int)KBR_REQUEST_TOPIC_DEL);
+	KUNIT_EXPECT_EQ(test, kbr_test_answer(tb, request->id, 0, NULL), 0);
+	kbr_cluster_request_put(request);
+	kbr_test_exit(tb);
+}
+
 /*
  * The controller brings a topic back: what was kept of it counts, and an empty log, too. What was
  * not is a lost replica, never a new one that is in sync because it has all of nothing.
@@ -1300,6 +1335,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_request_test_deadline),
 	KUNIT_CASE(kbr_request_test_change),
 	KUNIT_CASE(kbr_request_test_undelete),
+	KUNIT_CASE(kbr_request_test_deleting),
 	KUNIT_CASE(kbr_cluster_test_undelete),
 	KUNIT_CASE(kbr_request_test_unrecorded),
 	KUNIT_CASE(kbr_request_test_ungrown),

@@ -156,6 +156,60 @@ static void kbr_trash_test_undelete_both(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* Has the deletion of @topic made it disappear? */
+static bool kbr_trash_test_is_gone(const struct kbr_topic *topic)
+{
+	return READ_ONCE(topic->state) >= KBR_TOPIC_DELETING;
+}
+
+/* A topic that is being deleted or undeleted is listed, and requests for it wait their turn. */
+static void kbr_trash_test_transit(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	u32 first = 0, second = 0;
+	struct kbr_broker *broker;
+	struct kbr_topic *topic;
+	struct kbr_kept kept;
+	int section, err;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_trash_test_produce(tb, "t", 0, "a"), 0);
+	broker = kbr_test_get(tb);
+	topic = kbr_test_topic(tb, "t");
+
+	/* The deletion waits for this I/O section. It stands for another task's, so no lockdep. */
+	section = __srcu_read_lock(&broker->io);
+	KUNIT_EXPECT_EQ(test, kbr_topic_delete(broker, "t", NULL, &first, &tb->why), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_trash_test_is_gone(topic)));
+	KUNIT_EXPECT_TRUE(test, kbr_trash_has(broker, NULL, topic->id, false));
+	KUNIT_EXPECT_FALSE(test, kbr_trash_has(broker, "u", NULL, true));
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	KUNIT_EXPECT_STREQ(test, kept.name, "t");
+	err = kbr_topic_undelete(broker, "t", NULL, NULL, &second, &tb->why);
+	__srcu_read_unlock(&broker->io, section);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, 0, first), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, err, second), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 0);
+
+	/* An undelete waits for the disk, and then fails. The purge behind it finds the records. */
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(tb, "t"), 0);
+	kbr_ram_hold_syncs(tb->dir, true);
+	KUNIT_EXPECT_EQ(test, kbr_topic_undelete(broker, "t", NULL, NULL, &first, &tb->why), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(!READ_ONCE(broker->trash.count)));
+	KUNIT_EXPECT_TRUE(test, kbr_trash_has(broker, NULL, topic->id, false));
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	err = kbr_topic_purge(broker, "t", NULL, &second, &tb->why);
+	KUNIT_EXPECT_TRUE(test, kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 0, 1, -ENOMEM, "metadata-0"));
+	kbr_ram_hold_syncs(tb->dir, false);
+	KUNIT_EXPECT_NE(test, kbr_test_wait_op(tb, 0, first), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(tb, err, second), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 0);
+	kbr_topic_put(topic);
+	kbr_broker_put(broker);
+	kbr_test_exit(tb);
+}
+
 /* A transaction that was open when its topic was deleted comes back open, and waits for its marker. */
 static void kbr_trash_test_txn(struct kunit *test)
 {
@@ -805,6 +859,7 @@ static void kbr_trash_test_rest_bounded(struct kunit *test)
 
 static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_undelete_both),
+	KUNIT_CASE(kbr_trash_test_transit),
 	KUNIT_CASE(kbr_trash_test_txn),
 	KUNIT_CASE(kbr_trash_test_times),
 	KUNIT_CASE(kbr_trash_test_compacted),
