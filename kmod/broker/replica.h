@@ -134,6 +134,8 @@ struct kbr_replica_progress {
  * @set_aside: follower: records from this offset on are copied to the trash but not yet truncated; S64_MAX: none (owned
  *	by the fetcher, too)
  * @lag: follower: offsets that it lacked of the leader's high watermark; -1 not known (READ_ONCE)
+ * @read_until: follower: monotonic time until which it counts as having a reader (replica_defer.h)
+ * @deferred_end: follower: the leader may defer high watermarks up to here (also READ_ONCE)
  * @no_room_for: size of the last append that failed because the disk was full, or had an error; 0: none (READ_ONCE)
  * @unsynced_end: leader: the log end at @unsynced_ms; if syncing up to it takes too long, the disk counts as hung
  * @unsynced_ms: monotonic time at which @unsynced_end was sampled
@@ -168,6 +170,8 @@ struct kbr_replicas {
 	s64 inherited;
 	s64 set_aside;
 	s64 lag;
+	s64 read_until;
+	s64 deferred_end;
 	u32 no_room_for;
 	s64 unsynced_end;
 	s64 unsynced_ms;

@@ -22,6 +22,7 @@
 #include "broker/devnode.h"
 #include "broker/pause.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "chardev/chardev.h"
 #include "chardev/open.h"
 #include "fs/kbrokerfs.h"
@@ -122,6 +123,8 @@ static int kbr_chardev_open_node(struct inode *inode, struct file *file, struct 
 	spin_lock_init(&open->relay_lock);
 	err = kbr_open_init_reader(open) ?:
 	      kbr_handle_add(&open->handle, node.topic, node.partition, mode);
+	if (!err && (mode & FMODE_READ))
+		kbr_replica_await_hw(node.topic, node.partition);	/* C9d */
 	if (!err && node.group)
 		err = kbr_open_join(open, &node, file);
 	else if (!err && ours && (inode->i_ino & KBR_DEVNODE_NOW_INO))

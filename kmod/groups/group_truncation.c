@@ -12,6 +12,7 @@
  */
 #include "broker/cluster.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "codec/hold.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
@@ -27,7 +28,7 @@ u32 kbr_group_next_epoch(const struct kbr_group *group, struct kbr_partition *pa
 	if (READ_ONCE(part->topic->config.mirror) ||
 	    (part->replicas && kbr_cluster_level(part->topic->broker) < KBR_CLUSTER_LOSSES))
 		return 0;
-	epoch = offset > kbr_partition_hw(part) ? -1 : kbr_partition_epoch_at(part, offset - 1);
+	epoch = kbr_replica_read_epoch(part, offset);
 	/* The present epoch may be outdated here, but that only makes a hold keep more. */
 	if (epoch < 0 && kbr_group_is_hold(&group->name))
 		epoch = kbr_partition_leader_epoch(part);

@@ -17,6 +17,7 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
+#include "broker/replica_defer.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_throttle.h"
 #include "codec/kafka_error.h"
@@ -73,6 +74,8 @@ static bool kbr_link_part_throttled(struct kbr_link *link, struct kbr_link_part 
 static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *lp,
 				  struct kbr_replica_position *pos)
 {
+	bool deferred = lp->defers;
+
 	/* kbr_link_wake_parts() queues the partition again when its pause ends. */
 	if (lp->backoff.waits)
 		return false;
@@ -82,9 +85,11 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 	/* The leader's DeleteRecords takes a reported start for a saved one. */
 	if (unlikely(lp->save))
 		pos->start = min(pos->start, lp->start);
+	lp->defers = kbr_replica_allow_defer(lp->part, pos->end);
 	return !lp->in_session || pos->end != lp->offset || pos->start != lp->start ||
 	       pos->synced != lp->synced || pos->leader_epoch != lp->epoch ||
-	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned;
+	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned ||
+	       (deferred && !lp->defers);
 }
 
 static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
@@ -103,7 +108,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	kbr_put_s32(w, pos->last_epoch);
 	kbr_put_s64(w, pos->start);
 	kbr_put_s32(w, READ_ONCE(kbr_link_config(link)->replica_fetch_bytes_max));
-	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0) + refresh);
+	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0) + refresh + lp->defers);
 	kbr_put_tag(w, KBR_TAG_FETCH_SYNCED, sizeof(s64));
 	kbr_put_s64(w, pos->synced);
 	kbr_put_identity(w, lp->part->topic->id, pos->partition_epoch);
@@ -115,6 +120,8 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 		kbr_put_tag(w, KBR_TAG_FETCH_REFRESH, 0);
 		lp->since = link->correlation;
 	}
+	if (lp->defers)
+		kbr_put_tag(w, KBR_TAG_FETCH_DEFER, 0);
 	if (!lp->in_session) {
 		lp->in_session = true;
 		link->listed++;

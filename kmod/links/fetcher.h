@@ -81,6 +81,7 @@ struct kbr_fetcher {
  * @link: the link that fetches the partition
  * @part: the partition; no reference is held, since unfollow() runs before it is freed
  * @in_session: the partition is in the leader's fetch session
+ * @defers: the next or the last Fetch lets the leader defer the high watermark
  * @offset: fetch offset last sent to the leader
  * @start: log start last sent to the leader
  * @save: the run of kbr_link.save that saves a new log start, or 0
@@ -102,6 +103,7 @@ struct kbr_link_part {
 	struct kbr_partition *part;
 	bool removed;
 	bool in_session;
+	bool defers;
 	s64 offset;
 	s64 start;
 	u64 save;

@@ -300,6 +300,9 @@ static void kbr_broker_drain_work(struct work_struct *work)
 {
 	struct kbr_broker *broker = container_of(work, struct kbr_broker, drain);
 
+	/* The followers' Fetches now send the high watermarks that they have deferred. */
+	if (kbr_cluster_is_member(broker))
+		kbr_broker_wake(broker);
 	if (broker->draining && !RB_EMPTY_ROOT(&broker->shares->queues))
 		kbr_shares_drain(broker);
 	/* The jobs come first, because they may write. */

@@ -47,6 +47,7 @@ struct kbr_server;
  * @partition_epoch: follower, if @has_id: the newest partition epoch that it has applied
  * @nearest: consumer: node.id of the preferred read replica, or -1
  * @noted: follower: 0, or the error of kbr_replica_fetched() for this request
+ * @defers: follower: it can wait for a new high watermark (broker/replica_defer.h)
  * @throttled: follower: it is catching up and gets no records now
  * @diverges: the client's log diverges from this one before @offset, so nothing is read
  * @diverging_epoch: if @diverges, the log's largest epoch that is not above @last_epoch
@@ -92,6 +93,7 @@ struct kbr_fetch_part {
 	s32 partition_epoch;
 	s32 nearest;
 	int noted;
+	bool defers;
 	bool throttled;
 	bool diverges;
 	s32 diverging_epoch;

@@ -27,6 +27,7 @@
  * @session: id of the follower's session
  * @epoch: that its next request has
  * @max_bytes: limit of the next response
+ * @defers: the follower can wait for a new high watermark
  */
 struct kbr_watch_test {
 	struct kbr_test_server *ts;
@@ -34,6 +35,7 @@ struct kbr_watch_test {
 	s32 session;
 	s32 epoch;
 	s32 max_bytes;
+	bool defers;
 };
 
 static struct kbr_partition *kbr_watch_part(struct kbr_watch_test *wt, unsigned int index)
@@ -68,7 +70,9 @@ static struct kbr_test_request *kbr_watch_ask(struct kbr_watch_test *wt, s32 fir
 		kbr_put_s32(w, offset ? 0 : -1);
 		kbr_put_s64(w, 0);
 		kbr_put_s32(w, 1 << 20);
-		kbr_put_tags(w);
+		kbr_put_uvarint(w, wt->defers);
+		if (wt->defers)
+			kbr_put_tag(w, KBR_TAG_FETCH_DEFER, 0);
 	}
 	if (count)
 		kbr_put_tags(w);
@@ -229,6 +233,63 @@ static void kbr_watch_test_changes(struct kunit *test)
 	kbr_watch_end(&wt);
 }
 
+/* Send the follower one more record of partition 0, and return the request that reports it. */
+static struct kbr_test_request *kbr_watch_commit(struct kbr_watch_test *wt)
+{
+	struct kbr_partition *part = kbr_watch_part(wt, 0);
+	s64 end = kbr_test_produce(part, "x", KBR_ACKS_LEADER), hw;
+	struct kbr_test_request *tr = kbr_watch_ask(wt, 0, 1, end);
+
+	kbr_watch_answer(tr, 0, &hw);
+	kbr_test_release(tr);
+	return kbr_watch_ask(wt, 0, 1, end + 1);
+}
+
+/* Expect that @tr is answered, with the present high watermark and @records or none. */
+static void kbr_watch_expect_hw(struct kbr_watch_test *wt, struct kbr_test_request *tr,
+				bool records)
+{
+	s64 hw;
+
+	KUNIT_EXPECT_EQ(wt->ts->test, kbr_watch_answer(tr, 0, &hw), 0);
+	KUNIT_EXPECT_EQ(wt->ts->test, hw, kbr_partition_hw(kbr_watch_part(wt, 0)));
+	KUNIT_EXPECT_EQ(wt->ts->test, tr->req.slices_bytes > 0, records);
+	kbr_test_release(tr);
+}
+
+/* A follower that can wait gets a new high watermark with the next records, or soon without. */
+static void kbr_watch_test_defers(struct kunit *test)
+{
+	struct kbr_test_request *tr;
+	struct kbr_watch_test wt;
+	ktime_t soon;
+
+	kbr_watch_begin(test, &wt);
+	wt.defers = true;
+	tr = kbr_watch_ask(&wt, 0, 1, 1);
+	KUNIT_EXPECT_EQ_MSG(test, tr->req.state, KBR_REQUEST_DONE, "the first of a leader");
+	kbr_watch_expect_hw(&wt, tr, false);
+
+	soon = ktime_add_ms(kbr_clock_mono_ns(), KBR_TEST_LONG_MS);
+	tr = kbr_watch_commit(&wt);
+	KUNIT_EXPECT_LT(test, tr->req.deadline, soon);
+	kbr_watch_expect_hw(&wt, tr, false);
+
+	/* On a slow machine the deferral can end before the request has parked. */
+	for (tr = kbr_watch_commit(&wt); tr->req.state != KBR_REQUEST_PARKED &&
+	     ktime_before(kbr_clock_mono_ns(), soon); tr = kbr_watch_commit(&wt))
+		kbr_watch_expect_hw(&wt, tr, false);
+	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	KUNIT_EXPECT_GE(test, kbr_test_produce(kbr_watch_part(&wt, 0), "x", KBR_ACKS_LEADER), 0);
+	kbr_watch_expect_hw(&wt, tr, true);
+
+	wt.defers = false;
+	tr = kbr_watch_ask(&wt, 0, 1, kbr_log_end(&kbr_watch_part(&wt, 0)->log));
+	KUNIT_EXPECT_EQ_MSG(test, tr->req.state, KBR_REQUEST_DONE, "for a follower with readers");
+	kbr_watch_expect_hw(&wt, tr, false);
+	kbr_watch_end(&wt);
+}
+
 /* The end of a leadership, and of the topic, reach a follower that waits. */
 static void kbr_watch_test_ends(struct kunit *test)
 {
@@ -346,6 +407,7 @@ static void kbr_watch_test_resigned(struct kunit *test)
 
 static struct kunit_case kbr_watch_cases[] = {
 	KUNIT_CASE(kbr_watch_test_changes),
+	KUNIT_CASE(kbr_watch_test_defers),
 	KUNIT_CASE(kbr_watch_test_ends),
 	KUNIT_CASE(kbr_watch_test_full),
 	KUNIT_CASE(kbr_watch_test_resigned),

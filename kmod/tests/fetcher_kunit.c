@@ -12,8 +12,10 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "broker/broker_checkpoint.h"
+#include "broker/cluster_internal.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "broker/replica_follow.h"
 #include "codec/proto/proto.h"
 #include "codec/record.h"
@@ -831,8 +833,8 @@ static void kbr_lnk_read_fetch(struct kbr_lnk_test *lt, struct kbr_wire_reader *
 	kbr_get_s32(r);
 }
 
-/* Does the next Fetch, which must list the partition, ask the leader to repeat the offsets? */
-static bool kbr_lnk_refreshes(struct kbr_lnk_test *lt)
+/* Does the next Fetch, which must list the partition, have the tagged field @tag for it? */
+static bool kbr_lnk_sends(struct kbr_lnk_test *lt, u32 tag)
 {
 	struct kbr_wire_reader r, field;
 	bool found = false;
@@ -850,10 +852,71 @@ static bool kbr_lnk_refreshes(struct kbr_lnk_test *lt)
 	kbr_get_s64(&r);
 	kbr_get_s32(&r);
 	for (tags = kbr_get_tag_count(&r); tags; tags--)
-		found |= kbr_get_tag(&r, &field) == KBR_TAG_FETCH_REFRESH;
+		found |= kbr_get_tag(&r, &field) == tag;
 	KUNIT_EXPECT_FALSE(lt->test, r.bad);
 	lt->link->out.len = 0;
 	return found;
+}
+
+static bool kbr_lnk_refreshes(struct kbr_lnk_test *lt)
+{
+	return kbr_lnk_sends(lt, KBR_TAG_FETCH_REFRESH);
+}
+
+/* Take the next record without a new high watermark, and report it. May the leader defer? */
+static bool kbr_lnk_defers(struct kbr_lnk_test *lt)
+{
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+	size_t at = kbr_lnk_batch(lt, kbr_log_end(&lt->part->log), 1, 5);
+
+	answer.records = lt->buf + at;
+	answer.len = lt->len - at;
+	KUNIT_EXPECT_EQ(lt->test, kbr_lnk_take(lt, &answer), 0);
+	return kbr_lnk_sends(lt, KBR_TAG_FETCH_DEFER);
+}
+
+/* Only a follower without readers lets its leader defer, and a new reader takes that back. */
+static void kbr_lnk_test_defer(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_broker *broker = lt->topic->broker;
+	struct kbr_lnk_answer answer = kbr_lnk_plain;
+	DEFINE_WAIT(wait);
+
+	KUNIT_ASSERT_EQ(test, kbr_cluster_create(broker, "a cluster's id!"), 0);
+	kbr_lnk_ask(lt);
+	broker->cluster->level = KBR_CLUSTER_DEFERS - 1;
+	KUNIT_EXPECT_FALSE_MSG(test, kbr_lnk_defers(lt), "in a cluster with older brokers");
+	broker->cluster->level = KBR_CLUSTER_DEFERS;
+	KUNIT_EXPECT_TRUE(test, kbr_lnk_defers(lt));
+	add_wait_queue(&lt->part->wait, &wait);
+	KUNIT_EXPECT_FALSE_MSG(test, kbr_replica_allow_defer(lt->part, 2), "with a waiter");
+	remove_wait_queue(&lt->part->wait, &wait);
+	KUNIT_EXPECT_TRUE(test, kbr_lnk_defers(lt));
+
+	/* The leader is silent. That delays only the first open. */
+	kbr_replica_await_hw(lt->topic, -1);
+	KUNIT_EXPECT_EQ(test, lt->part->replicas->deferred_end, 0);
+	KUNIT_EXPECT_FALSE_MSG(test, kbr_lnk_sends(lt, KBR_TAG_FETCH_DEFER), "for a new reader");
+	KUNIT_EXPECT_EQ(test, kbr_lnk_take(lt, &answer), 0);
+	lt->part->replicas->read_until = kbr_clock_mono_ms();
+	KUNIT_EXPECT_TRUE_MSG(test, kbr_lnk_defers(lt), "some time after the last reader");
+	kbr_lnk_end(lt);
+}
+
+/* A group's commit can reach a follower before the high watermark, and still gets its epoch. */
+static void kbr_lnk_test_read_epoch(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+
+	kbr_lnk_batch(lt, 0, 2, 4);
+	kbr_lnk_batch(lt, 2, 2, 5);
+	KUNIT_EXPECT_EQ(test, kbr_lnk_round(lt, 0, 1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_replica_read_epoch(lt->part, 1), 4);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_replica_read_epoch(lt->part, 2), -1, "of an earlier leader");
+	KUNIT_EXPECT_EQ(test, kbr_replica_read_epoch(lt->part, 4), 5);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_replica_read_epoch(lt->part, 5), -1, "beyond the log's end");
+	kbr_lnk_end(lt);
 }
 
 /* Whenever the follower has ignored a high watermark, its next Fetch asks for it again. */
@@ -1783,6 +1846,8 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_taken_back),
 	KUNIT_CASE(kbr_lnk_test_stale),
 	KUNIT_CASE(kbr_lnk_test_refresh),
+	KUNIT_CASE(kbr_lnk_test_defer),
+	KUNIT_CASE(kbr_lnk_test_read_epoch),
 	KUNIT_CASE(kbr_lnk_test_own_start),
 	KUNIT_CASE(kbr_lnk_test_tier),
 	KUNIT_CASE(kbr_lnk_test_tier_copy),

@@ -114,6 +114,8 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_TIER		10005
 /* For a follower with an empty log: a snapshot of the producers whose batches all precede it */
 #define KBR_TAG_FETCH_PRODUCERS		10006
+/* Empty field of a partition in a Fetch: a new high watermark may wait for the next records */
+#define KBR_TAG_FETCH_DEFER		10007
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

@@ -22,6 +22,7 @@
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
+#include "broker/replica_defer.h"
 #include "broker/replica_isr.h"
 #include "broker/replica_proof.h"
 #include "broker/replica_throttle.h"
@@ -364,6 +365,8 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 		ret = kbr_fetch_is_replica(req) ? kbr_fetch_check_replica(fp) : kbr_fetch_check(req, fp);
 	if (ret)
 		return ret;
+	if (!kbr_fetch_is_replica(req))
+		kbr_replica_note_reader(fp->part);
 	kbr_waiter_mark(&fp->mark, fp->part);
 	if (answer->left <= 0 && (req->slices_bytes || state->owes))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
@@ -549,11 +552,25 @@ static bool kbr_fetch_find_producers(struct kbr_fetch_answer *answer, struct kbr
 	return true;
 }
 
+/*
+ * Can a follower's new high watermark wait for records? If so, limit that wait. The first one after
+ * an error, a refresh or an election cannot, nor can those of a broker that is stopping.
+ */
+static bool kbr_fetch_defer_hw(struct kbr_fetch_state *state, const struct kbr_fetch_part *fp)
+{
+	if (!fp->defers || state->replica < 0 || !kbr_fetch_watches(state) ||
+	    fp->now.hw <= fp->told.hw || fp->told.hw <= kbr_replica_epoch_start(fp->part) ||
+	    READ_ONCE(fp->topic->broker->stop_op))
+		return false;
+	state->deadline = min(state->deadline, ktime_add_ms(kbr_clock_mono_ns(), KBR_DEFER_HW_MS));
+	return true;
+}
+
 static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer *answer,
 			       struct kbr_fetch_part *fp)
 {
-	const struct kbr_fetch_state *state = req->priv;
-	bool watches = kbr_fetch_watches(state);
+	struct kbr_fetch_state *state = req->priv;
+	bool watches = kbr_fetch_watches(state), deferred;
 	struct kbr_log_slice slice;
 	int ret;
 
@@ -581,6 +598,10 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		fp->cleaned_now = kbr_replica_tombstones_below(fp->part);
 	/* A follower is ahead of the high watermark, and must be woken even if only the watermark advances. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
+	/* While a high watermark is deferred, any wake-up counts, such as that of a stop. */
+	deferred = !ret && kbr_fetch_defer_hw(state, fp);
+	if (deferred)
+		fp->watch = fp->told.hw;
 	/* Remote records are on their way. Any wake-up of the partition may bring them. */
 	if (unlikely(ret == -EINPROGRESS)) {
 		fp->watch = -1;
@@ -627,7 +648,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 		return 0;
 	} else if (fp->diverges || fp->nearest >= 0 || answer->producers_len ||
 		   (kbr_fetch_is_replica(req) &&
-		    (fp->now.hw > fp->told.hw || fp->now.start > fp->told.start ||
+		    ((fp->now.hw > fp->told.hw && !deferred) || fp->now.start > fp->told.start ||
 		     fp->now.mark > fp->told.mark))) {
 		answer->now = true;
 	} else if (!answer->all && fp->now.hw == fp->told.hw && fp->now.start == fp->told.start &&
@@ -992,6 +1013,7 @@ static void kbr_fetch_parse_tags(struct kbr_wire_reader *r, struct kbr_fetch_par
 	fp->synced = -1;
 	fp->cleaned = -1;
 	fp->has_id = false;
+	fp->defers = false;
 	for (count = kbr_get_tag_count(r); count; count--) {
 		switch (kbr_get_tag(r, &field)) {
 		case KBR_TAG_FETCH_SYNCED:
@@ -1004,6 +1026,9 @@ static void kbr_fetch_parse_tags(struct kbr_wire_reader *r, struct kbr_fetch_par
 			break;
 		case KBR_TAG_FETCH_REFRESH:
 			kbr_fetch_forget_told(fp);
+			break;
+		case KBR_TAG_FETCH_DEFER:
+			fp->defers = true;
 			break;
 		case KBR_TAG_IDENTITY:
 			if (fp->by_id)

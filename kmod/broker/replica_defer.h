@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * A follower without readers lets its leader defer a new high watermark.
+ *
+ * A follower has one Fetch waiting at its leader. If the leader uses it up to report that record 7
+ * is committed, the writer's record 8 has to wait for the next Fetch, and so takes two round trips.
+ * Only readers need the high watermark early. So a follower on which nobody reads says that it can
+ * wait, and the leader sends it with the next records, or after KBR_DEFER_HW_MS.
+ *
+ * A late high watermark is safe, because neither elections nor truncations rely on it (H4). Readers
+ * do not notice it, because of these rules:
+ *
+ *  - A partition has readers while a device has it open or a request waits on it, and for some
+ *    seconds after a consumer's Fetch. A device that only writes counts too, since its program may
+ *    read next.
+ *  - The first reader makes the follower take its permission back with a new Fetch.
+ *  - open() waits for the answer, so lseek() and a read that does not block see no older end.
+ *  - A leader that is stopping defers nothing, because no successor may be able to commit.
+ */
+#ifndef _KBR_BROKER_REPLICA_DEFER_H
+#define _KBR_BROKER_REPLICA_DEFER_H
+
+#include <linux/types.h>
+
+#include "broker/partition.h"
+
+/* A deferred high watermark waits this many ms for records, and up to two ticks more. */
+#define KBR_DEFER_HW_MS		10
+
+/** kbr_replica_allow_defer() - may the leader defer high watermarks up to @end? */
+bool kbr_replica_allow_defer(struct kbr_partition *part, s64 end);
+/** kbr_replica_note_reader() - have the leader defer nothing; any context but interrupts */
+void kbr_replica_note_reader(struct kbr_partition *part);
+/**
+ * kbr_replica_await_hw() - note a new reader, and wait for the high watermarks that were deferred
+ * @index: the partition, or -1 for all
+ *
+ * Context: process. The wait is short, and a leader that does not answer causes no error.
+ */
+void kbr_replica_await_hw(struct kbr_topic *topic, s32 index);
+/**
+ * kbr_replica_read_epoch() - return the epoch of the record before a consumer's @offset, or -1
+ *
+ * The consumer may have read that record at the leader before a follower has heard of its commit.
+ */
+s32 kbr_replica_read_epoch(struct kbr_partition *part, s64 offset);
+
+#endif /* _KBR_BROKER_REPLICA_DEFER_H */
