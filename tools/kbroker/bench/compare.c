@@ -25,6 +25,7 @@ const struct kb_opt kb_bench_compare_opts[] = {
 	{ "consume", 0, NULL, "fill the topic, and measure how fast it is read" },
 	{ "keyed", 0, NULL, "spread each request over the partitions, as producers with keys do" },
 	{ "tail", 0, NULL, "like --keyed, with a consumer that follows all partitions" },
+	{ "jitter", 0, NULL, "with --keyed and --rate, send each record at a random time" },
 	{ "flush", 0, "sync|async|both", "whether records are on disk when they are acknowledged (default: both)" },
 	{ "size", 's', "BYTES", "size of a value (default: 100)" },
 	{ "partitions", 0, "N", "number of partitions (default: 1)" },
@@ -201,6 +202,7 @@ static void print_result(struct kb_json *js, const struct result *result)
 	kb_json_u64(js, "batch_bytes", load->batch_len);
 	kb_json_bool(js, "keyed", load->keyed);
 	kb_json_bool(js, "tail", load->tail);
+	kb_json_bool(js, "jitter", load->jitter);
 	kb_rounds_json(js, &result->rounds);
 	kb_json_object_end(js);
 }
@@ -265,6 +267,9 @@ static int read_options(struct comparison *c, struct shape *shape)
 		return kb_usage("--keyed, --tail and --topic are for producers, not for --consume");
 	if (load->keyed && kb_opt_has("threads"))
 		return kb_usage("--threads is not for keyed loads, which have one thread");
+	load->jitter = kb_opt_has("jitter");
+	if (load->jitter && !(load->keyed && kb_opt_has("rate")))
+		return kb_usage("--jitter needs --rate, and --keyed or --tail");
 	if (load->keyed)
 		*shape = keyed_shape;
 	if (shape->consume && (kb_opt_has("rate") || kb_opt_has("in-flight")))

@@ -45,6 +45,7 @@ struct request {
  * @acked: records in the complete ones
  * @first_due: at a fixed rate, when its first record is due
  * @interval: the ns between its records
+ * @seed: with --jitter, it determines where in its interval each record is due; else 0
  * @next: it begins no request before this time
  */
 struct connection {
@@ -64,6 +65,7 @@ struct connection {
 	uint64_t acked;
 	int64_t first_due;
 	double interval;
+	uint64_t seed;
 	int64_t next;
 };
 
@@ -120,9 +122,21 @@ static uint64_t allowed(const struct keyed *k)
 	return k->before + k->budget - MIN(k->sent, k->before + k->budget);
 }
 
+/* A hash of @number between 0 and 1, so that a record's due time need not be stored */
+static double scatter(uint64_t number)
+{
+	int i;
+
+	for (i = 0; i < 3; i++)
+		number = (number ^ number >> 32) * 0x9e3779b97f4a7c15;
+	return (double)(number >> 32) / 0x1p32;
+}
+
 static int64_t due_of(const struct connection *c, uint64_t record)
 {
-	return c->first_due + (int64_t)((double)record * c->interval);
+	double place = (double)record + (c->seed ? scatter(c->seed + record) : 0);
+
+	return c->first_due + (int64_t)(place * c->interval);
 }
 
 /* A record has a latency if it was @due in the measured time. */
@@ -255,7 +269,7 @@ static void begin_request(struct keyed *k, struct connection *c, int64_t now)
 			;
 		c->next = due_of(c, c->sent + count);
 		/* Producers that wait for the same tick share a wake-up. */
-		if (c->next > now)
+		if (c->next > now && !k->load->jitter)
 			c->next = roundup(c->next, TICK_NS);
 	}
 	kb_spread_produce(c->spread, &c->out, count);
@@ -355,7 +369,8 @@ static void schedule(struct keyed *k)
 		c->interval = (double)(load->clients * load->partitions) * KB_NS /
 			      (double)(load->rate * c->spread->count);
 		c->first_due = now + (int64_t)(c->interval * (double)i / (double)k->producers);
-		c->next = c->first_due;
+		c->seed = load->jitter ? (uint64_t)(i + 1) << 40 : 0;
+		c->next = due_of(c, 0);
 	}
 }
 

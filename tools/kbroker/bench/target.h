@@ -20,6 +20,7 @@
  * @consume: the clients read the topic repeatedly; else they produce
  * @keyed: the records have keys, and each client produces to all partitions
  * @tail: a consumer follows these clients, and a record counts when it has also been read
+ * @jitter: at a fixed rate, each keyed record is due at a random time, and is sent immediately
  * @pipe: on the devices, one client writes lines to the name for pipes
  * @keep: the topic may exist already, and is not deleted
  * @marks: kb_load_mark() prints
@@ -44,6 +45,7 @@ struct kb_load {
 	bool consume;
 	bool keyed;
 	bool tail;
+	bool jitter;
 	bool pipe;
 	bool keep;
 	bool marks;
