@@ -136,6 +136,12 @@ $(BUILD)/tests/kbroker-copy: $(TOP)/tests/bench/seconds/copy.c $(BUILD)/command.
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
+# The floor of a cluster and its slow network, for tests/bench/serve
+$(BUILD)/tests/kbroker-replicas $(BUILD)/tests/kbroker-delay: $(BUILD)/tests/kbroker-%: \
+		$(TOP)/tests/bench/serve/%.c $(ARCHIVES)
+	@mkdir -p $(dir $@)
+	@$(CC) $(KB_CFLAGS) $(LDFLAGS) -o $@ $< $(ARCHIVES) $(LIB_LIBS)
+
 $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(DAEMON_LIBS)

@@ -50,7 +50,7 @@ class Meter:
         """
         first, last = self.readings
         seconds, broker, compilers, stolen = (max(new - old, 0) for old, new in zip(first, last))
-        if isinstance(self.server, Kafka):
+        if self.server.is_java:
             found["compiling"] = compilers / seconds
         records = seconds * found["records_per_second"]
         return found | {"cpu_us": max(broker - compilers, 0) * 1e6 / records,

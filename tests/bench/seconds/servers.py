@@ -169,9 +169,22 @@ class Machine(Processes):
 
 class Server(Processes):
     name = ""
+    # The replicas of its topics, whether it compiles code as it runs, and whether rows share it
+    replicas, is_java, outlives_rows = 1, False, False
 
     def start(self) -> None:
+        self.launch()
+        self.wait_until_started()
+
+    def launch(self) -> None:
         raise NotImplementedError
+
+    def wait_until_started(self) -> None:
+        raise NotImplementedError
+
+    def members(self) -> Sequence["Server"]:
+        """The nodes of a cluster whose processes can be told apart, or else the server itself"""
+        return [self]
 
     def target(self, durable: bool) -> str:
         """What the clients call it"""
@@ -248,16 +261,17 @@ class Floor(Server):
 
 
 class Kafka(Server):
-    """One node. Three JVMs would lack processors on a small host, and lose for that reason."""
+    """One node. The further settings replace those of a node that runs alone."""
+    is_java = outlives_rows = True
     name, address, port = "Kafka", HOST, 19092
     controller_port, tls_port = 19091, 19090
     # These are the options of Kafka's own start script.
     OPTIONS = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15")
 
-    def __init__(self) -> None:
+    def __init__(self, folder: str = "kafka", more: dict[str, object] | None = None) -> None:
         super().__init__()
-        self.config, self.logs = f"{DATA}/kafka.properties", f"{DATA}/kafka"
+        self.config, self.logs = f"{DATA}/{folder}.properties", f"{DATA}/{folder}"
         settings = {
             "node.id": 0, "process.roles": "broker,controller", "log.dirs": self.logs,
             "listeners": f"PLAINTEXT://{self.target(False)},SSL://{self.tls_target()},"
@@ -275,7 +289,7 @@ class Kafka(Server):
             "offsets.topic.replication.factor": 1,
             "share.coordinator.state.topic.replication.factor": 1,
             "share.coordinator.state.topic.min.isr": 1, "group.share.assignment.interval.ms": 0,
-        }
+        } | (more or {})
         shutil.rmtree(self.logs, ignore_errors=True)
         with open(self.config, "w", encoding="utf-8") as file:
             file.writelines(f"{key}={value}\n" for key, value in settings.items())
@@ -283,8 +297,11 @@ class Kafka(Server):
               "format", "-t", "YmVuY2htYXJrLXBlZXItMQ", "-c", self.config],
              stderr=subprocess.STDOUT)
 
-    def start(self) -> None:
-        self.spawn("kafka", [JAVA, *self.OPTIONS, "-cp", f"{JARS}/*", "kafka.Kafka", self.config])
+    def launch(self) -> None:
+        self.spawn(os.path.basename(self.logs),
+                   [JAVA, *self.OPTIONS, "-cp", f"{JARS}/*", "kafka.Kafka", self.config])
+
+    def wait_until_started(self) -> None:
         self.wait_until(lambda: socket.create_connection((self.address, self.port)).close())
 
     def target(self, durable: bool) -> str:

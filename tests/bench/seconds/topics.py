@@ -31,7 +31,7 @@ def ask(server: Server, key: int, name: str, rest: bytes) -> None:
 
 
 def create_topic(server: Server, partitions: int, replicas: int = 1,
-                 more: dict[str, int] | None = None) -> str:
+                 more: dict[str, int | str] | None = None) -> str:
     """Return the name of a new topic. Without more configs, only kbroker syncs it."""
     name = f"field{next(NUMBERS)}"
     configs = {"file.delete.delay.ms": 0, "min.insync.replicas": min(replicas, 2)} | (more or {})

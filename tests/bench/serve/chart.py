@@ -1,32 +1,52 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The README's chart. Its panels are fixed, so it shows losses and leads alike."""
+"""The README's chart. Its panels are fixed, so it shows losses and wins alike."""
 import statistics
 from collections.abc import Iterator
 
 from bars import OURS, THEIRS, WIDTH, document, number, text
 from results import Results
-from subjects import KAFKA, SERVE, SYNCED, TEMPORARY
-from tables import NAMES, SPEED, Line, by_partitions
+from subjects import ASYNC, KAFKA, SERVE, SYNCED
+from tables import LOADS, NAMES, SPEED, Line, by_partitions, ratio
 
-MARGIN, PANEL, LABEL, BAR, LINE = 16, 260, 88, 120, 18
+MARGIN, PANEL, LABEL, BAR, LINE = 16, 260, 84, 112, 16
+GREY, BETTER, WORSE = "#555", "#1a7f37", "#c62828"
 # The subjects that sync have the dark colours.
 LEGEND = {SERVE: (OURS, "kbroker-serve, which syncs before it acknowledges"),
-          TEMPORARY: ("#9cc7ea", "kbroker-serve --temporary, not durable"),
+          ASYNC: ("#9cc7ea", "kbroker-serve with flush.policy=async, which does not"),
           KAFKA: (THEIRS, "its default, which does not sync"),
           SYNCED: ("#555e68", "with flush.messages=1")}
-SECTIONS = {
-    "Produce: thousand records of 1 KiB per second (more is better)":
-        by_partitions("", "full", SPEED),
-    "Consume: thousand records per second (more is better)": [
-        ("64 MiB, within serve's memory", "fetch-64", SPEED),
-        ("512 MiB, beyond it", "fetch-512", SPEED),
-        ("confluent-kafka, 512 MiB", "confluent-consume", SPEED)],
-    "Latency at 10,000 records per second: ms (less is better)": [
-        ("median, 100 partitions", "paced-100", "p50_us"),
-        *by_partitions("p99, ", "paced", "p99_us")[1:]],
-    "Cost: CPU at that rate, start and memory (less is better)": [
-        ("CPU µs/record, 100 partitions", "paced-100", "cpu_us"),
-        ("start to the first record, s", "start", "seconds"), ("idle memory, MiB", "start", "mib")],
+
+
+def latencies(suffix: str) -> list[Line]:
+    return [(LOADS[name], f"cluster-{name}{suffix}", "p50_us") for name in ("lone", "500", "2000")]
+
+
+# Each part has a title and sections. A section has a heading and up to three panels.
+PARTS = {
+    "Three nodes, three replicas, acks=all": {
+        "Median latency, ms (less is better)": latencies(""),
+        "The same with 1 ms between the nodes": latencies("-apart"),
+        "Thousand records of 1 KiB per second (more is better), and disk writes (less is better)": [
+            ("3 partitions", "cluster-full-3", SPEED),
+            ("100 partitions", "cluster-full-100", SPEED),
+            ("bytes written per byte, 2,000/s", "cluster-2000", "bytes_per_byte")],
+        "Processor time of all nodes (less is better)": [
+            ("µs per record, 2,000/s", "cluster-2000", "cpu_us"),
+            ("µs per record, full speed", "cluster-full-3", "cpu_us"),
+            ("idle, % of a processor", "cluster-idle", "processors")],
+        "Longest pause in writes with default timeouts, ms (less is better)": [
+            ("planned stop of a node", "cluster-stop", "max_us"),
+            ("kill of a node", "cluster-kill", "max_us")]},
+    "One broker": {
+        "Produce: thousand records per second (more is better)": by_partitions("", "full", SPEED),
+        "Consume: thousand records per second (more is better)": [
+            ("64 MiB, within serve's memory", "fetch-64", SPEED),
+            ("512 MiB, beyond it", "fetch-512", SPEED),
+            ("confluent-kafka, 512 MiB", "confluent-consume", SPEED)],
+        "Latency, start and memory (less is better)": [
+            ("median at 10,000/s, ms", "paced-100", "p50_us"),
+            ("start to the first record, s", "start", "seconds"),
+            ("idle memory, MiB", "start", "mib")]},
 }
 
 
@@ -34,38 +54,71 @@ def box(x: float, y: float, width: float, height: float, colour: str) -> str:
     return f'<rect x="{x:.1f}" y="{y}" width="{width:.1f}" height="{height}" fill="{colour}"/>'
 
 
+def verdict(results: Results, row: str, figure: str) -> tuple[str, str]:
+    """Return the words and the colour for serve against Kafka's default."""
+    ratios = results.ratios(row, SERVE, KAFKA, figure)
+    if not ratios or any(results.is_behind(row, each) for each in (SERVE, KAFKA)):
+        return "", GREY
+    median = statistics.median(ratios)
+    word, colour = ("worse", WORSE) if (median > 1) != (figure == SPEED) else ("better", BETTER)
+    if min(ratios) <= 1 <= max(ratios):
+        word, colour = "a tie", GREY
+    return f"serve / Kafka: {ratio(median)}, {word}", colour
+
+
 def panel(results: Results, line: Line, x: int, y: int) -> Iterator[str]:
-    """Yield the title, and then a bar for each subject."""
+    """Yield its lines: the title, a bar for each subject, and the verdict."""
     title, row, figure = line
     found = {name: values for name in LEGEND if (values := results.values(row, name, figure))}
     if not found:
         return
-    yield text(x, y, title, 'fill="#555"')
-    x, scale = x + LABEL, BAR / (max(max(values) for values in found.values()) or 1)
+    yield text(x, y, title, f'fill="{GREY}"')
+    # A bar that would dwarf those of serve and Kafka is cut.
+    largest = max(max(values) for values in found.values())
+    pair = [value for name in (SERVE, KAFKA) for value in found.get(name, [])]
+    x, scale = x + LABEL, BAR / (min(largest, 2 * max(pair, default=largest)) or 1)
     for name, values in found.items():
         y += LINE
-        median, low, high = statistics.median(values), min(values) * scale, max(values) * scale
+        median = statistics.median(values)
+        length, low, high = (min(each * scale, BAR) for each in (median, min(values), max(values)))
         yield (text(x - 6, y, NAMES[name], 'text-anchor="end" font-size="12"') +
-               box(x, y - 11, max(median * scale, 1), 13, LEGEND[name][0]) +
-               box(x + low, y - 5, high - low, 1, "black") +
+               box(x, y - 10, max(length, 1), 12, LEGEND[name][0]) +
+               box(x + BAR - 12, y - 10, 3, 12, "white") * (median * scale > BAR + 1) +
+               box(x + low, y - 4, high - low, 1, "black") +
                text(x + high + 5, y, "behind" if results.is_behind(row, name) else number(median)))
+    words, colour = verdict(results, row, figure)
+    yield text(x - LABEL, y + LINE, words, f'fill="{colour}" font-size="12" font-weight="bold"')
 
 
-def draw(results: Results) -> str:
-    parts = []
-    for index, (name, (colour, words)) in enumerate(LEGEND.items()):
-        x, y = MARGIN + index // 2 * WIDTH * 9 // 16, 26 + index % 2 * LINE
-        parts += [box(x, y - 11, 13, 13, colour), text(x + 20, y, f"{NAMES[name]}: {words}")]
-    y += 2 * LINE
-    for heading, lines in SECTIONS.items():
+def part(results: Results, title: str, top: int) -> tuple[list[str], int]:
+    """Return its elements and its bottom. A part without figures takes no room."""
+    elements, y = [], top + 2 * LINE
+    for heading, lines in PARTS[title].items():
         panels = [list(panel(results, line, MARGIN + index * PANEL, y + LINE + 2))
                   for index, line in enumerate(lines)]
         if any(panels):
-            parts.append(text(MARGIN, y, heading, 'font-weight="bold"'))
-            parts += [part for each in panels for part in each]
+            elements.append(text(MARGIN, y, heading, 'font-weight="bold"'))
+            elements += [element for each in panels for element in each]
             y += LINE * (max(map(len, panels)) + 2)
-    for note in ("Bars are medians, and lines are ranges. Each panel has its own scale.",
-                 f"The brokers take turns and share {results.conditions['host']} with the client."):
-        parts.append(text(MARGIN, y - 6, note, 'fill="#555" font-size="12"'))
+    if not elements:
+        return [], top
+    return [box(MARGIN, top - LINE, WIDTH - 2 * MARGIN, 1, THEIRS),
+            text(MARGIN, top + 6, title, 'font-size="17" font-weight="bold"'), *elements], y + 4
+
+
+def draw(results: Results) -> str:
+    elements = []
+    for index, (name, (colour, words)) in enumerate(LEGEND.items()):
+        x, y = MARGIN + index // 2 * WIDTH * 19 // 32, 26 + index % 2 * (LINE + 2)
+        elements += [box(x, y - 11, 13, 13, colour), text(x + 20, y, f"{NAMES[name]}: {words}")]
+    y += 2 * LINE
+    for title in PARTS:
+        more, y = part(results, title, y)
+        elements += more
+    for note in ("Bars are medians, and lines are ranges. Each panel has its own scale, and a bar "
+                 "with a gap is cut short.",
+                 f"All nodes and the client share one disk and {results.conditions['host']}.",
+                 "A slower disk adds the time of its sync to every latency of serve."):
+        elements.append(text(MARGIN, y - 6, note, f'fill="{GREY}" font-size="12"'))
         y += LINE
-    return document(parts, y - 10)
+    return document(elements, y - 10)

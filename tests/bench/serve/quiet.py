@@ -5,7 +5,7 @@ import time
 from collections.abc import Collection
 
 from servers import Server
-from subjects import Served
+from subjects import served_in
 from usage import processor_seconds, settle
 
 # A broker is idle while it takes less than this share of a processor.
@@ -14,8 +14,8 @@ LOOK_SECONDS = 0.15
 
 
 def write_back(server: Server | None) -> None:
-    if isinstance(server, Served):
-        server.shell("sync")
+    for launcher in served_in(server):
+        launcher.shell("sync")
     os.sync()
 
 

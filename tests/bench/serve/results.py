@@ -7,10 +7,10 @@ import statistics
 from collections.abc import Iterator
 
 from bars import number
-from field import RATE
 from loads import Figures
 from quiet import IDLE
 from usage import WARM
+from workloads import ROWS
 
 # The figures of one round, by the names of the subjects
 Round = dict[str, Figures]
@@ -20,11 +20,13 @@ FIGURES = {"records_per_second": ("thousand/s", 1000), "p50_us": ("ms median", 1
            "p99_us": ("ms p99", 1000), "max_us": ("ms max", 1000), "cpu_us": ("µs CPU", 1),
            "own_processors": ("% client", 0.01), "bytes_per_byte": ("bytes/byte", 1),
            "flushes_per_record": ("flushes/1,000", 0.001), "mib": ("MiB", 1),
+           "segments_per_record": ("segments", 1), "processors": ("% CPU", 0.01),
            "compiling": ("% JIT", 0.01), "others": ("% others", 0.01),
            "stolen": ("% stolen", 0.01), "seconds": ("s", 1)}
 # A median above this share of a processor is reported with the results.
 DISTURBANCES = {"compiling": (WARM, "Java's compilers"), "others": (IDLE, "The other brokers"),
                 "stolen": (0.2, "The hypervisor")}
+RATES = {row.name: row.rate for row in ROWS}
 
 
 def describe(run: Figures) -> str:
@@ -58,8 +60,8 @@ class Results:
 
     def is_behind(self, row: str, subject: str) -> bool:
         """A subject that misses a fixed rate has a backlog rather than a latency."""
-        rates = self.values(row, subject, "records_per_second") if row.startswith("paced") else []
-        return bool(rates) and statistics.median(rates) * 1000 < 0.95 * RATE
+        rates = self.values(row, subject, "records_per_second")
+        return bool(rates) and statistics.median(rates) * 1000 < 0.95 * RATES[row]
 
     def warnings(self) -> Iterator[str]:
         for figure, (limit, cause) in DISTURBANCES.items():

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The brokers that "make bench" compares. All are processes of the host, on free loopback ports."""
+"""The brokers that "make bench" compares. A single one listens on free loopback ports."""
 import contextlib
 import dataclasses
 import glob
 import json
 import os
+import select
 import shutil
 import socket
 import subprocess
@@ -16,6 +17,7 @@ from topics import create_topic, delete_topic
 from usage import family
 
 SERVE, TEMPORARY, KAFKA, SYNCED, FLOOR = "serve", "temporary", "kafka", "synced", "floor"
+ASYNC = "async"
 LOOPBACK = "127.0.0.1"
 
 
@@ -34,14 +36,19 @@ class Served(Server):
                           f"--listener=SECURE=SSL://{LOOPBACK}:0",
                           f"--certificate={CERTIFICATE}", f"--key={KEY}"]
 
-    def start(self) -> None:
+    def launch(self) -> None:
         with open(f"{LOGS}/serve", "ab") as log:
             # TMPDIR puts a temporary disk on the file system that the other brokers use.
             process = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                        stderr=log, env=os.environ | {"TMPDIR": self.folder})
         self.processes.append(process)
-        assert process.stdout
-        ready = json.loads(process.stdout.readline() or "{}")
+
+    def wait_until_started(self) -> None:
+        output = self.processes[0].stdout
+        assert output
+        if not select.select([output], [], [], PATIENCE)[0]:
+            raise SystemExit(f"{self.argv[0]} takes too long to start: see {LOGS}")
+        ready = json.loads(output.readline() or "{}")
         if "listeners" not in ready:
             raise SystemExit(f"{self.argv[0]} does not start: see {LOGS}")
         self.data = ready["data"]
@@ -81,9 +88,12 @@ class LocalKafka(Kafka):
             self.port, self.controller_port, self.tls_port = (
                 stack.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1]
                 for _ in range(3))
-        super().__init__()
-        with open(self.config, "a", encoding="ascii") as file:
-            file.write("group.initial.rebalance.delay.ms=0\n")
+        super().__init__(more={"group.initial.rebalance.delay.ms": 0})
+
+
+def served_in(server: Server | None) -> list[Served]:
+    """Return the launchers of a broker or cluster."""
+    return [each for each in server.members() if isinstance(each, Served)] if server else []
 
 
 @dataclasses.dataclass(frozen=True)
@@ -99,13 +109,19 @@ class Subject:
     shrink: int
 
     def create(self, partitions: int) -> str:
-        return create_topic(self.server, partitions,
-                            more={"flush.messages": 1} if self.name == SYNCED else {})
+        more: dict[str, int | str] = {}
+        if self.name == SYNCED:
+            more["flush.messages"] = 1
+        elif self.name.endswith(ASYNC):
+            more["flush.policy"] = "async"
+        return create_topic(self.server, partitions, self.server.replicas, more)
 
     def topic(self, partitions: int) -> str:
-        """Create a topic that lasts as long as the row. Only Kafka outlives a row."""
+        """Create a topic that lasts as long as the row. The floor has all topics already."""
+        if self.name == FLOOR:
+            return str(partitions)
         name = self.create(partitions)
-        if isinstance(self.server, Kafka):
+        if self.server.outlives_rows:
             self.stack.callback(delete_topic, self.server, name)
         return name
 

@@ -7,15 +7,16 @@ from collections.abc import Callable
 from bars import number
 from bench_lib import markup, print_table
 from results import Results
-from subjects import FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY
+from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY
 
 Table = list[list[str]]
 # A line of a table has a title, a row and a figure.
 Line = tuple[str, str, str]
 
-NAMES = {SERVE: "serve", TEMPORARY: "temporary", KAFKA: "Kafka", SYNCED: "synced Kafka",
-         FLOOR: "floor"}
-PAIRS = [(SERVE, KAFKA), (SERVE, SYNCED), (SERVE, FLOOR), (TEMPORARY, KAFKA), (TEMPORARY, FLOOR)]
+NAMES = {SERVE: "serve", ASYNC: "async", TEMPORARY: "temporary", KAFKA: "Kafka",
+         SYNCED: "synced Kafka", FLOOR: "floor"}
+PAIRS = [(SERVE, KAFKA), (SERVE, SYNCED), (SERVE, FLOOR), (ASYNC, KAFKA), (TEMPORARY, KAFKA),
+         (TEMPORARY, FLOOR)]
 SPEED = "records_per_second"
 
 
@@ -24,8 +25,31 @@ def by_partitions(title: str, row: str, figure: str) -> list[Line]:
             for count in (1, 100, 1000)]
 
 
+# The loads of the clusters, by the names of their rows
+LOADS = {"lone": "lone writer", "lone-tls": "lone writer, TLS", "lone-apart": "lone writer, apart",
+         "500": "500/s", "500-apart": "500/s, apart", "2000": "2,000/s",
+         "2000-apart": "2,000/s, apart", "full-3": "full speed, 3 partitions",
+         "full-100": "full speed, 100 partitions"}
+LIGHT_LOADS = [name for name in LOADS if not name.startswith("full")]
+
+
+def by_loads(title: str, figure: str, *loads: str) -> list[Line]:
+    return [(f"{title}, {LOADS[name]}", f"cluster-{name}", figure) for name in loads]
+
+
 # The names are those of the manual's blocks. Each table has a heading and lines.
 TABLES = {
+    "cluster-latency": ("Milliseconds", [*by_loads("Median", "p50_us", *LIGHT_LOADS),
+                                         *by_loads("p99", "p99_us", *LIGHT_LOADS)]),
+    "cluster-produce": ("Thousand records/s", [
+        (f"{count} partitions", f"cluster-full-{count}", SPEED) for count in (3, 100)]),
+    "cluster-cost": ("Cost of all nodes", [
+        *by_loads("µs per record", "cpu_us", "lone", "2000", "full-3", "full-100"),
+        ("% of a processor, idle", "cluster-idle", "processors"),
+        *by_loads("TCP segments per record", "segments_per_record", "lone"),
+        *by_loads("Bytes written per byte", "bytes_per_byte", "2000", "full-3")]),
+    "cluster-failover": ("Longest pause, ms", [
+        ("Planned stop", "cluster-stop", "max_us"), ("Kill", "cluster-kill", "max_us")]),
     "produce": ("Thousand records/s", [
         *by_partitions("", "full", SPEED), ("confluent-kafka", "confluent-produce", SPEED),
         ("TLS, 100 partitions", "tls-produce", SPEED)]),
@@ -46,6 +70,8 @@ TABLES = {
 
 
 def ratio(value: float) -> str:
+    if value < 0.05:
+        return f"{value:.3f}"
     return f"{value:.2f}" if value < 10 else f"{value:.0f}"
 
 
@@ -65,7 +91,9 @@ def tables(results: Results, name: str, added: list[str]) -> list[Table]:
     """Return the figures and their ratios. The added subjects are those of --launcher."""
     heading, lines = TABLES[name]
     names = NAMES | {each: each for each in added}
-    pairs = PAIRS + [(TEMPORARY if each.endswith(TEMPORARY) else SERVE, each) for each in added]
+    pairs = PAIRS + [(next(filter(each.endswith, (TEMPORARY, ASYNC)), SERVE), each)
+                     for each in added]
+    pairs += [(each, theirs) for each in added for theirs in (KAFKA, FLOOR)]
     figures = [[heading, *names.values()]]
     ratios = [["Ratio", *(f"{names[ours]} / {names[theirs]}" for ours, theirs in pairs)]]
     for title, row, figure in lines:
@@ -84,6 +112,8 @@ def conditions(results: Results) -> str:
     counts = " or ".join(map(str, sorted({len(rounds) for rounds in results.rows.values()})))
     text = ("Measured at commit {commit}, on {host} with Linux {linux} and {file system}. Kafka is "
             "{kafka}, and confluent-kafka is {confluent}. ").format_map(results.conditions)
+    if delay := results.conditions.get("delay"):
+        text += f"Links are delayed by {delay}. "
     return "\n\n".join(textwrap.fill(each, 100, break_on_hyphens=False)
                        for each in (f"{text}Rounds per figure: {counts}.", *results.warnings()))
 
@@ -95,7 +125,7 @@ def show(results: Results) -> None:
             print("" if index else f"\n== {name} ==\n")
             print_table(table)
     print("\nA cell has the median and the range. serve and synced Kafka sync before they "
-          f"acknowledge;\ntemporary and Kafka do not.\n\n{conditions(results)}")
+          f"acknowledge;\nasync, temporary and Kafka do not.\n\n{conditions(results)}")
 
 
 def fill_in(manual: str, results: Results) -> str:

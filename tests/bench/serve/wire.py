@@ -1,16 +1,18 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""A consumer that reads a partition again and again, and a producer of single records."""
+"""Small clients: of metadata, of a partition that is read repeatedly, and of single records."""
+import contextlib
 import socket
 import ssl
 import struct
 import time
+from typing import NamedTuple
 
 from device_lib import batch
 from listener_client import FETCH, Connection, array, string
 from rows import VALUE_BYTES
 from servers import CERTIFICATE, PATIENCE, Server
 
-MIB = 1 << 20
+MIB, METADATA = 1 << 20, 3
 # A batch's header, up to the offset of its last record
 HEADER = struct.Struct(">qi11xi")
 # UNKNOWN_TOPIC_OR_PARTITION, LEADER_NOT_AVAILABLE and NOT_LEADER_OR_FOLLOWER
@@ -30,6 +32,42 @@ def connect(server: Server, tls: bool = False) -> Connection:
         link.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVTIMEO,
                                struct.pack("ll", PATIENCE, 0))
     return link
+
+
+class Topic(NamedTuple):
+    """The addresses of the brokers by their ids, and that of each partition's leader if it has one
+
+    "in_sync" is the size of the smallest ISR.
+    """
+    brokers: dict[int, str]
+    leaders: dict[int, str]
+    in_sync: int
+
+
+def describe_topic(server: Server, topic: str) -> Topic:
+    """Without a name, only the brokers are described. A failure raises OSError."""
+    with contextlib.closing(connect(server)) as link:
+        link.send(METADATA, 4, array([string(topic)] if topic else []) + b"\0")
+        try:
+            reply = link.receive()
+        except EOFError:
+            raise ConnectionResetError(f"{server.name} has closed the connection") from None
+    brokers, leaders, sizes = {}, {}, []
+    for _ in range(reply.take("4xi")):
+        number = reply.take("i")
+        brokers[number] = f"{reply.string()}:{reply.take('i')}"
+        reply.string()
+    reply.string()
+    for _ in range(reply.take("4xi")):
+        reply.take("h")
+        reply.string()
+        for _ in range(reply.take("xi")):
+            partition, leader = reply.take("2xii")
+            reply.array(lambda: reply.take("i"))
+            sizes.append(len(reply.array(lambda: reply.take("i"))))
+            if leader in brokers:
+                leaders[partition] = brokers[leader]
+    return Topic(brokers, leaders, min(sizes, default=0))
 
 
 def receive(link: socket.socket, into: memoryview) -> memoryview:

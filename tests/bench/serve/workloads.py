@@ -4,18 +4,20 @@ import contextlib
 import dataclasses
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
 
 import floors
 from bench_lib import TOP, call
 from clients import LIGHT, Meter, lead_in_ms, run_light, run_marked
+from clusters import NODES, kill
+from failovers import failover, terminate
 from field import RATE
 from loads import Figures, first_round
 from quiet import wait_until_idle, write_back
 from rows import VALUE_BYTES
 from servers import CACHE, CERTIFICATE, Server
-from subjects import FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
+from subjects import ASYNC, FLOOR, KAFKA, SERVE, SYNCED, TEMPORARY, Subject, memory_mib
 from timing import Run, beside_deletion, throughput
 from topics import create_topic, delete_topic
 from wire import MIB, Fetcher, Writer, connect
@@ -24,25 +26,68 @@ CONFLUENT = f"{CACHE}/confluent-kafka"
 CONFLUENT_PARTITIONS = 6
 # These sizes are a quarter of kbroker-serve's default --memory, and twice that memory.
 SMALL_MIB, LARGE_MIB = 64, 512
+JOURNAL_MIB = 256
+ONE_REQUEST = "--clients=1", "--in-flight=1"
+Prepare = Callable[[Subject], Run]
 
 
-def fill(subject: Subject, topic: str, partitions: int, size: int) -> int:
+def topic_words(subject: Subject, topic: str, partitions: int) -> list[str]:
+    return ["--keyed", f"--topic={topic}", f"--partitions={partitions}",
+            f"--replication-factor={subject.server.replicas}"]
+
+
+def fill(subject: Subject, topic: str, partitions: int, size: int, *more: str) -> int:
     """Write that many bytes, and return the number of records."""
     return int(first_round(call(
-        [LIGHT, "--json", "bench", "compare", subject.server.target(False), "--rounds=1", "--keyed",
-         f"--size={VALUE_BYTES}", f"--topic={topic}", f"--partitions={partitions}", "--lead-in=0",
-         "--duration=1h", f"--max-bytes={size // subject.shrink}"]))["produced"])
+        [LIGHT, "--json", "bench", "compare", subject.server.target(False), "--rounds=1",
+         *topic_words(subject, topic, partitions), f"--size={VALUE_BYTES}", "--lead-in=0",
+         "--duration=1h", f"--max-bytes={size // subject.shrink}", *more]))["produced"])
 
 
-def keyed(partitions: int, subject: Subject, rate: int = 0, tls: bool = False) -> Run:
+def grow_journal(subject: Subject) -> None:
+    """A new journal writes zeros ahead of its records, until it has its full size.
+
+    Only small appends pass it, and only small rounds write the zeros.
+    """
+    fill(subject, subject.topic(24), 24, JOURNAL_MIB * MIB * 9 // 8, *ONE_REQUEST,
+         "--batch-size=128K")
+
+
+def keyed(partitions: int, subject: Subject, rate: int = 0, tls: bool = False,
+          more: Sequence[str] = ("--tail",)) -> Run:
     server, topic = subject.server, subject.topic(partitions)
     # Kafka syncs several files for a new partition, some of them after its first record.
     fill(subject, topic, partitions, 4 * partitions * VALUE_BYTES)
     words = ([f"SSL://{server.tls_target()}", f"--ca={CERTIFICATE}"] if tls else
              [server.target(False)])
-    words += ["--tail", f"--topic={topic}", f"--partitions={partitions}",
-              f"--max-bytes={subject.room}", *[f"--rate={rate}"] * bool(rate)]
+    words += [*topic_words(subject, topic, partitions), f"--max-bytes={subject.room}",
+              *[f"--rate={rate}"] * bool(rate), *more]
     return lambda seconds: run_light(server, seconds, *words)
+
+
+def replicated(partitions: int, subject: Subject, rate: int = 0) -> Run:
+    """The floor has no consumer."""
+    return keyed(partitions, subject, rate,
+                 more=["--tail"] * (subject.name != FLOOR) + ["--jitter"] * bool(rate))
+
+
+def lone_writer(subject: Subject) -> Run:
+    return keyed(1, subject, more=[*ONE_REQUEST, "--batch-size=1"])
+
+
+def idle(subject: Subject) -> Run:
+    def run(seconds: float) -> Figures:
+        meter = Meter(subject.server)
+        meter.mark()
+        time.sleep(seconds)
+        meter.mark()
+        found = meter.add_to({"records_per_second": 1, "seconds": seconds})
+        del found["records_per_second"]
+        found["processors"] = found.pop("cpu_us") / 1e6
+        return found
+
+    fill(subject, subject.topic(NODES), NODES, MIB)
+    return run
 
 
 def fetch(mib: int, subject: Subject, tls: bool = False) -> Run:
@@ -122,14 +167,33 @@ def start(make: Callable[[], Server], seconds: float) -> Figures:
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """The seconds and the subjects are defaults. A row without "prepare" starts its own brokers."""
+    """The seconds and the subjects are defaults. A row without "prepare" starts its own brokers.
+
+    A cluster's floor takes the same load as the brokers, and its TLS is that between the nodes.
+    A profile shows the time for each "unit", if there is one.
+    """
     name: str
     seconds: float
     subjects: tuple[str, ...]
-    prepare: Callable[[Subject], Run] | None
+    prepare: Prepare | None
     floor: Callable[[contextlib.ExitStack, int], Run] | None = None
     tls: bool = False
     warms_up: bool = True
+    grows_journal: bool = True
+    rate: int = 0
+    is_apart: bool = False
+    unit: str = "record"
+
+    @property
+    def is_cluster(self) -> bool:
+        return self.name.startswith("cluster-")
+
+    def takes(self, subject: str) -> bool:
+        if not self.is_cluster:
+            return subject != FLOOR or bool(self.floor)
+        if subject in (KAFKA, SYNCED):
+            return not self.tls
+        return subject in self.subjects if subject == FLOOR else not subject.endswith(TEMPORARY)
 
 
 PAIR = SERVE, KAFKA
@@ -142,11 +206,28 @@ def full(partitions: int, seconds: float) -> Row:
 
 def paced(partitions: int, seconds: float, *more: str) -> Row:
     return Row(f"paced-{partitions}", seconds, (*PAIR, FLOOR, *more),
-               partial(keyed, partitions, rate=RATE), floors.synced_file)
+               partial(keyed, partitions, rate=RATE), floors.synced_file, rate=RATE)
 
 
-# The starts come before the Kafka that stays. TLS comes last, since Java then compiles code again.
+def near_and_apart(name: str, seconds: float, prepare: Prepare,
+                   subjects: tuple[str, ...], rate: int = 0) -> list[Row]:
+    return [Row(f"cluster-{name}{'-apart' * is_apart}", seconds, (*subjects, FLOOR), prepare,
+                rate=rate, is_apart=is_apart) for is_apart in (False, True)]
+
+
+ALL = *PAIR, ASYNC, SYNCED
+# The failovers are the last rows of the clusters, because a Kafka node that restarts is cold. The
+# starts come before the single Kafka that stays. TLS comes last, since Java then compiles again.
 ROWS = [
+    *near_and_apart("2000", 1.5, partial(replicated, NODES, rate=2000), ALL, 2000),
+    *near_and_apart("500", 2, partial(replicated, NODES, rate=500), PAIR, 500),
+    *near_and_apart("lone", 1, lone_writer, ALL),
+    Row("cluster-lone-tls", 1, (SERVE, FLOOR), lone_writer, tls=True),
+    Row("cluster-full-3", 1.5, (*ALL, FLOOR), partial(replicated, NODES)),
+    Row("cluster-full-100", 1.5, (*PAIR, SYNCED, FLOOR), partial(replicated, 100)),
+    Row("cluster-idle", 3, PAIR, idle, warms_up=False, grows_journal=False, unit="second"),
+    *(Row(f"cluster-{name}", 1, PAIR, partial(failover, end), warms_up=False,
+          grows_journal=False, unit="") for name, end in (("stop", terminate), ("kill", kill))),
     Row("start", 2, (*PAIR, TEMPORARY), None, warms_up=False),
     full(1, 1.5),
     full(100, 2),
@@ -154,14 +235,18 @@ ROWS = [
     paced(100, 4),
     paced(1000, 4),
     full(1000, 2),
-    *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy)
+    *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy, grows_journal=False)
       for mib in (SMALL_MIB, LARGE_MIB)),
     Row("confluent-produce", 1.5, (*PAIR, SYNCED), confluent_produce),
-    Row("confluent-consume", 1, PAIR, confluent_consume),
-    Row("group", 1, (*PAIR, TEMPORARY), new_group),
+    Row("confluent-consume", 1, PAIR, confluent_consume, grows_journal=False),
+    Row("group", 1, (*PAIR, TEMPORARY), new_group, grows_journal=False),
     Row("deletion", 1, (*PAIR, FLOOR), deletion, floors.deletion, warms_up=False),
     Row("tls-produce", 1, PAIR, partial(keyed, 100, tls=True), tls=True),
-    Row("tls-fetch", 1, PAIR, partial(fetch, SMALL_MIB, tls=True), tls=True),
+    Row("tls-fetch", 1, PAIR, partial(fetch, SMALL_MIB, tls=True), tls=True, grows_journal=False),
 ]
 # Java compiles a method after a number of calls, so small requests warm Kafka up soonest.
-WARM_UP = [partial(keyed, 1, rate=RATE), partial(keyed, 100, rate=RATE), partial(keyed, 100)]
+WARM_UP: list[Prepare] = [
+    partial(keyed, 1, rate=RATE), partial(keyed, 100, rate=RATE), partial(keyed, 100)]
+CLUSTER_WARM_UP: list[Prepare] = [
+    lone_writer, partial(replicated, NODES, rate=2000),
+    partial(replicated, 100, rate=2000), partial(replicated, 100)]
