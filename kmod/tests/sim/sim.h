@@ -704,6 +704,8 @@ struct sim {
 
 /* ---- sim_kunit.c ---- */
 
+/** sim_seed_state() - begin a sequence of random numbers */
+void sim_seed_state(struct rnd_state *state, u64 seed);
 u32 sim_below(struct sim *s, u32 n);
 /** sim_expect() - note the first thing that is wrong */
 bool sim_expect(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c);

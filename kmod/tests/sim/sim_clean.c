@@ -19,7 +19,7 @@ static u32 sim_clean_below(struct sim *s, u32 n)
 
 void sim_clean_begin(struct sim *s)
 {
-	prandom_seed_state(&s->clean_rnd, s->seed ^ 0x636c65616eULL);
+	sim_seed_state(&s->clean_rnd, s->seed ^ 0x636c65616eULL);
 }
 
 void sim_clean_key(struct sim *s, struct kbr_record *rec)

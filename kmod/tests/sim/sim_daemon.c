@@ -29,7 +29,7 @@ static void sim_daemon_store(struct sim *s, struct sim_daemon *daemon)
 
 void sim_daemons_begin(struct sim *s)
 {
-	prandom_seed_state(&s->daemon_rnd, ~s->seed);
+	sim_seed_state(&s->daemon_rnd, ~s->seed);
 	s->term = 1;
 	s->late = SIM_VOTERS;
 }

@@ -37,6 +37,7 @@
 #include "base/clock.h"
 #include "codec/crc32c.h"
 #include "control/fetcher_ops.h"
+#include "tests/lib/file_ram_inode.h"
 #include "tests/sim/sim_queue.h"
 
 static unsigned long sim_seed;
@@ -81,6 +82,12 @@ static const char sim_stuck[] = "the cluster does not come back";
 static const char sim_open[] = "a transaction never ends";
 static const char sim_undone[] = "a queue never finishes its jobs";
 static const char sim_full[] = "a full disk stops a partition's writers";
+
+void sim_seed_state(struct rnd_state *state, u64 seed)
+{
+	/* The first numbers of prandom hardly differ between small seeds. */
+	prandom_seed_state(state, kbr_ram_rand(&seed));
+}
 
 u32 sim_below(struct sim *s, u32 n)
 {
@@ -359,6 +366,7 @@ static void sim_draw_habits(struct sim *s)
 	struct sim_habits *habits = &s->habits;
 	bool queues = s->seed > SIM_QUEUE_SEEDS;
 
+	sim_seed_state(&s->rnd, s->seed);
 	habits->min_isr = 1 + (!!sim_below(s, 4) || s->help);
 	habits->async = !s->help && !sim_below(s, 4);
 	habits->segment_ms = sim_below(s, 4) ? 3000 : 300;
@@ -418,7 +426,6 @@ static const char *sim_play(struct sim *s)
 {
 	unsigned int steps, i, p;
 
-	prandom_seed_state(&s->rnd, s->seed);
 	sim_draw_habits(s);
 	s->now = 1700000000000;
 	s->next_epoch = 1;
@@ -638,6 +645,26 @@ static void sim_test_seeds(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, sim_kind || members.drained || members.healed);
 }
 
+/* Neighbouring seeds give different clusters, so a short run sees each kind. */
+static void sim_test_variety(struct kunit *test)
+{
+	struct sim *s = kvzalloc(sizeof(*s), GFP_KERNEL);
+	unsigned int async = 0, outages = 0, lone = 0;
+
+	KUNIT_ASSERT_NOT_NULL(test, s);
+	for (s->seed = 1; s->seed <= 50; s->seed++) {
+		sim_draw_habits(s);
+		async += s->habits.async;
+		outages += s->habits.outages;
+		lone += s->habits.min_isr == 1;
+	}
+	kvfree(s);
+	/* The expected numbers are about 12, 10 and 12. */
+	KUNIT_EXPECT_TRUE_MSG(test, async >= 4 && async <= 25, "%u", async);
+	KUNIT_EXPECT_TRUE_MSG(test, outages >= 4 && outages <= 25, "%u", outages);
+	KUNIT_EXPECT_TRUE_MSG(test, lone >= 4 && lone <= 25, "%u", lone);
+}
+
 /* What a seed does it does again. */
 static void sim_test_again(struct kunit *test)
 {
@@ -686,52 +713,52 @@ static const char *sim_find(struct kunit *test, enum sim_bug bug, u64 first)
 
 static void sim_test_unsynced(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNSYNCED, 47);
+	sim_find(test, SIM_BUG_UNSYNCED, 147);
 }
 
 static void sim_test_truncate(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_TRUNCATE, 57);
+	sim_find(test, SIM_BUG_TRUNCATE, 74);
 }
 
 static void sim_test_stale_epoch(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_STALE_EPOCH, 26);
+	sim_find(test, SIM_BUG_STALE_EPOCH, 56);
 }
 
 static void sim_test_isr_alone(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_ISR_ALONE, 45);
+	sim_find(test, SIM_BUG_ISR_ALONE, 65);
 }
 
 static void sim_test_name(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_NAME, 28);
+	sim_find(test, SIM_BUG_NAME, 34);
 }
 
 static void sim_test_readded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_READDED, 69);
+	sim_find(test, SIM_BUG_READDED, 72);
 }
 
 static void sim_test_config(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CONFIG, 12);
+	sim_find(test, SIM_BUG_CONFIG, 23);
 }
 
 static void sim_test_clock(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CLOCK, 2);
+	sim_find(test, SIM_BUG_CLOCK, 5);
 }
 
 static void sim_test_aborted(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_ABORTED, 10);
+	sim_find(test, SIM_BUG_ABORTED, 13);
 }
 
 static void sim_test_unflushed(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNFLUSHED, 19);
+	sim_find(test, SIM_BUG_UNFLUSHED, 24);
 }
 
 static void sim_test_deleted(struct kunit *test)
@@ -741,32 +768,32 @@ static void sim_test_deleted(struct kunit *test)
 
 static void sim_test_full(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_FULL, 4);
+	sim_find(test, SIM_BUG_FULL, 6);
 }
 
 static void sim_test_copy(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_COPY, 21);
+	sim_find(test, SIM_BUG_COPY, 24);
 }
 
 static void sim_test_uncompared(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNCOMPARED, 9);
+	sim_find(test, SIM_BUG_UNCOMPARED, 11);
 }
 
 static void sim_test_lone_log(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_LONE_LOG, 1);
+	sim_find(test, SIM_BUG_LONE_LOG, 3);
 }
 
 static void sim_test_old_keys(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_OLD_KEYS, 1);
+	sim_find(test, SIM_BUG_OLD_KEYS, 3);
 }
 
 static void sim_test_tombstones(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_TOMBSTONES, 1);
+	sim_find(test, SIM_BUG_TOMBSTONES, 3);
 }
 
 static void sim_test_unheard(struct kunit *test)
@@ -776,22 +803,22 @@ static void sim_test_unheard(struct kunit *test)
 
 static void sim_test_undecided(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNDECIDED, 99);
+	sim_find(test, SIM_BUG_UNDECIDED, 131);
 }
 
 static void sim_test_unmarked(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNMARKED, 18);
+	sim_find(test, SIM_BUG_UNMARKED, 71);
 }
 
 static void sim_test_unverified(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNVERIFIED, 9);
+	sim_find(test, SIM_BUG_UNVERIFIED, 11);
 }
 
 static void sim_test_unloaded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNLOADED, 50);
+	sim_find(test, SIM_BUG_UNLOADED, 93);
 }
 
 static void sim_test_aborts(struct kunit *test)
@@ -824,7 +851,7 @@ static void sim_test_order(struct kunit *test)
 	const char *found = sim_find(test, SIM_BUG_UNORDERED, SIM_QUEUE_SEEDS + 2);
 
 	KUNIT_EXPECT_TRUE(test, found == sim_overtakes || found == sim_returns);
-	found = sim_find(test, SIM_BUG_KEY_FREED, SIM_QUEUE_SEEDS + 1);
+	found = sim_find(test, SIM_BUG_KEY_FREED, SIM_QUEUE_SEEDS + 3);
 	KUNIT_EXPECT_TRUE(test, found == sim_returns);
 }
 
@@ -835,6 +862,7 @@ static void sim_test_pages(struct kunit *test)
 
 static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_seeds),
+	KUNIT_CASE(sim_test_variety),
 	KUNIT_CASE(sim_test_again),
 	KUNIT_CASE_SLOW(sim_test_txns),
 	KUNIT_CASE_SLOW(sim_test_unsynced),

@@ -16,7 +16,7 @@ static u32 sim_outage_below(struct sim *s, u32 n)
 
 void sim_outage_begin(struct sim *s)
 {
-	prandom_seed_state(&s->outage_rnd, s->seed ^ 0x6f7574616765);
+	sim_seed_state(&s->outage_rnd, s->seed ^ 0x6f7574616765);
 }
 
 /* Find the last byte of a synced batch above the recovery point; false: there is none. */

@@ -15,7 +15,7 @@ static u32 sim_restore_below(struct sim *s, u32 n)
 
 void sim_restore_begin(struct sim *s)
 {
-	prandom_seed_state(&s->restore_rnd, s->seed ^ 0x726573746f7265);
+	sim_seed_state(&s->restore_rnd, s->seed ^ 0x726573746f7265);
 }
 
 void sim_restore_drop(struct sim_node *node)
