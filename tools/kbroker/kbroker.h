@@ -52,12 +52,14 @@ struct kb_opt {
  * @KB_SERVED_SINGLE: the command is for the launcher's standalone broker
  * @KB_SERVED_MEMBER: it is for a node of --nodes or --cluster that has its daemon's directory
  * @KB_SERVED_NODES: it is for a node of --nodes, and the disk is not temporary
+ * @KB_SERVED_IDLE: it is for a node of --cluster that was started with --no-broker
  */
 enum kb_served {
 	KB_SERVED_ANY = 1,
 	KB_SERVED_SINGLE = 2,
 	KB_SERVED_MEMBER = 4,
 	KB_SERVED_NODES = 8,
+	KB_SERVED_IDLE = 16,
 };
 
 /**

@@ -101,6 +101,12 @@ def life():
     writer.goes_on()
     equal("it stops cleanly", two.launcher.end(signal.SIGTERM)[0], 0)
     ends("a member's disk does not start alone", two.launch().end(), 1, "cannot run alone")
+    two.start("--no-broker")
+    two.ready()
+    ends("a rescue is refused while the ports are closed",
+         call("--data", two.data, "cluster", "rescue", "--yes"), 1,
+         r"ports are closed\n.*without --no-broker")
+    two.launcher.end(signal.SIGTERM)
     two.start()
     two.ready()
     wait_until_whole(one)

@@ -69,7 +69,7 @@ static const char *kind_of_node(void)
 	if (nodes > 1)
 		return setting("temporary") ? "member" : "nodes";
 	if (hosts_own_disk() || (setting("cluster-host") && !setting("no-broker")))
-		return "member";
+		return setting("no-broker") ? "idle" : "member";
 	return "single";
 }
 

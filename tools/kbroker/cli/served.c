@@ -31,6 +31,9 @@ static const struct refusal {
 	  "a disk of --nodes needs all its nodes at their addresses to start again",
 	  "'kbroker-serve node stop N' takes a node down; for other --nodes, use a new --data; "
 	  "with --temporary, this command is allowed" },
+	{ KB_SERVED_IDLE,
+	  "this node was started with --no-broker, so the cluster's ports are closed",
+	  "restart it with its usual options, without --no-broker, and run this command again" },
 };
 
 /* This one depends on an option, so no table marks it. */
@@ -59,6 +62,8 @@ static unsigned int situation(void)
 	fclose(file);
 	if (!strcmp(word, "nodes"))
 		found |= KB_SERVED_NODES;
+	if (!strcmp(word, "idle"))
+		found |= KB_SERVED_IDLE;
 	/* A node that has lost this file can be joined or rescued by hand. */
 	snprintf(path, sizeof(path), KBD_DIR "/%s/daemon.conf", name);
 	return found | (access(path, F_OK) ? 0 : KB_SERVED_MEMBER);

@@ -281,7 +281,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  recover_opts, cmd_recover },
 	{ "rescue", NULL,
 	  "form a new quorum from the surviving nodes after the majority is lost for good",
-	  kb_cluster_rescue_opts, kb_cluster_rescue, .refused = KB_SERVED_NODES },
+	  kb_cluster_rescue_opts, kb_cluster_rescue, .refused = KB_SERVED_NODES | KB_SERVED_IDLE },
 	{ "show", NULL, "show the broker's own view of its cluster membership", NULL, cmd_show },
 	{ "set", NULL,
 	  "manually set the membership state that the daemon normally sends to the broker",
