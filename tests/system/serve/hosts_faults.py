@@ -8,7 +8,7 @@ import time
 
 from listener_client import Connection
 from serve_hosts import Node, Writer, new_token, set_name, start_all, wait_until_whole
-from serve_lib import PATIENCE, ends, run
+from serve_lib import HOME, PATIENCE, UID, directory, ends, run, sh
 from tap import diag, equal, say
 from waits import wait_for
 
@@ -80,6 +80,26 @@ def killed_beginning():
     say("created" not in nodes[0].launcher.said() and "joined" not in nodes[1].launcher.said(),
         "killed first starts keep their membership", *(node.launcher.said() for node in nodes))
     equal("and the topic has three replicas", len(nodes[2].partition()["replicas"]), 3)
+
+
+def full_disk():
+    token = new_token()
+    nodes = [Node(n, token) for n in (1, 2, 3)]
+    small = directory("small")
+    sh("mount", "-t", "tmpfs", "-o", f"size=80M,uid={UID}", "small", small)
+    nodes[2].data = HOME / "small/data"
+    for node in nodes:
+        node.start()
+    for node in nodes:
+        node.launcher.says("waiting for kafka3:9094 to store the cluster's log.*disk")
+    nodes[2].launcher.says(r"this node's disk has only \d+ MiB free")
+    equal("a first start names the node whose disk is nearly full",
+          ["3 of 3" in node.launcher.said() or "MiB free" in node.launcher.said()
+           for node in nodes[:2]], [False] * 2)
+    sh("mount", "--options-mode=ignore", "-o", "remount,size=500M", small)
+    for node in nodes:
+        node.ready()
+    equal("and ends when there is room", len(nodes[2].brokers()), 3)
 
 
 def late_name():
@@ -212,5 +232,5 @@ def mixed():
     writer.check("they keep each other's records", other)
 
 
-PARTS = faults, killed_beginning, late_name, rekey, other_lists, voters, adoption, mixed
+PARTS = faults, killed_beginning, full_disk, late_name, rekey, other_lists, voters, adoption, mixed
 run(*(part for part in PARTS if part.__name__ in sys.argv[1:] or not sys.argv[1:]))

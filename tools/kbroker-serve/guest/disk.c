@@ -121,6 +121,17 @@ void disk_warn_if_full(void)
 	has_warned = left < (has_warned ? 2 : 1) * NEARLY_FULL;
 }
 
+/* Explains a first start that waits. A new disk is empty, so the host lacks the space. */
+void disk_report_shortage(void)
+{
+	struct statvfs fs;
+
+	if (!statvfs(DISK, &fs) && fs.f_bavail * fs.f_frsize < NEARLY_FULL)
+		warnx("this node's disk has only %" PRIu64 " MiB free; %s",
+		      (uint64_t)fs.f_bavail * fs.f_frsize >> 20,
+		      "make room on the file system of its data directory");
+}
+
 /* Appends the used and the total bytes to @frame. */
 void disk_describe(struct ks_frame *frame)
 {

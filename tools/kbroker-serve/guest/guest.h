@@ -78,6 +78,7 @@ void routes_start(void);
 void disk_mount(void);
 void disk_check_contents(void);
 void disk_warn_if_full(void);
+void disk_report_shortage(void);
 void disk_describe(struct ks_frame *frame);
 void disk_trim(void);
 void disk_limit(int64_t room);

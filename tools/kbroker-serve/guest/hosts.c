@@ -313,6 +313,31 @@ static void start_member(void)
 	must_run(KBROKER("cluster", "start", "--no-broker"));
 }
 
+/* A daemon becomes a voter as soon as it has stored the cluster's log. */
+static void report_spares(const char *lines)
+{
+	char word[16], address[256], role[16];
+
+	for (; lines; lines = strchr(lines + 1, '\n'))
+		if (sscanf(lines, "%15s %*d %255s %15s", word, address, role) == 3 &&
+		    !strcmp(word, "daemon") && !strcmp(role, "spare"))
+			warnx("waiting for %s to store the cluster's log; %s", address,
+			      "check that its disk is not nearly full");
+}
+
+static void report_wait(bool answers, const char *lines, int wanted)
+{
+	int alive = count_text(lines, " alive\n");
+
+	if (!answers)
+		warnx("waiting for %.*s", (int)strcspn(lines, "\n"), lines);
+	else if (alive < wanted)
+		warnx("waiting for the other nodes: %d of %d run", alive, wanted);
+	else
+		report_spares(lines);
+	disk_report_shortage();
+}
+
 /* A topic gets only as many replicas as there are brokers at its creation. */
 static void wait_for_brokers(void)
 {
@@ -334,10 +359,7 @@ static void wait_for_brokers(void)
 			run_captured(KBROKER("cluster", "start", "--no-broker"), NULL);
 		}
 		if (time(NULL) >= next_report) {
-			if (answers)
-				warnx("waiting for the other nodes: %d of %d run", alive, wanted);
-			else
-				warnx("waiting for %.*s", (int)strcspn(lines, "\n"), lines);
+			report_wait(answers, lines, wanted);
 			next_report = time(NULL) + REPORT_SECONDS;
 		}
 		free(lines);
