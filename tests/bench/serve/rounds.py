@@ -52,13 +52,11 @@ class Bench:
         return Subject(name, server, stack, room, self.options.shrink)
 
     def warm_up_kafka(self, kafka: Server) -> None:
-        loads, seconds = WARM_UP, self.options.warm_up
-        if isinstance(kafka, Cluster):
-            loads, seconds = CLUSTER_WARM_UP, seconds * 3 // 2
+        loads = CLUSTER_WARM_UP if isinstance(kafka, Cluster) else WARM_UP
         with contextlib.ExitStack() as stack:
-            subject = Subject(KAFKA, kafka, stack, (128 << 20) // kafka.replicas, 1)
+            subject = Subject(KAFKA, kafka, stack, 128 << 20, 1)
             runs = itertools.cycle(prepare(subject) for prepare in loads)
-            end = time.monotonic() + seconds
+            end = time.monotonic() + self.options.warm_up
             while time.monotonic() < end:
                 say(f"Kafka warms up: {describe(next(runs)(WARM_UP_SECONDS))}")
 
