@@ -7,15 +7,17 @@
  * Only readers need the high watermark early. So a follower on which nobody reads says that it can
  * wait, and the leader sends it with the next records, or after KBR_DEFER_HW_MS.
  *
- * A late high watermark is safe, because neither elections nor truncations rely on it (H4). Readers
- * do not notice it, because of these rules:
+ * A late high watermark loses nothing, because logs are compared and cut by their epochs (H4). A
+ * follower's own watermark is only further evidence there, and is a message behind anyway. These
+ * rules hide the delay from readers:
  *
  *  - A partition has readers while a device has it open or a request waits on it, and for some
- *    seconds after a consumer's Fetch. A device that only writes counts too, since its program may
- *    read next.
+ *    seconds after a consumer's Fetch. A device that only writes counts too, since it can ask for
+ *    the end.
  *  - The first reader makes the follower take its permission back with a new Fetch.
- *  - open() waits for the answer, so lseek() and a read that does not block see no older end.
- *  - A leader that is stopping defers nothing, because no successor may be able to commit.
+ *  - open() waits for the answer, so lseek() and a read that does not block see no older end. So
+ *    does a netlink request for one topic. Only a consumer's first Fetch can get the older end.
+ *  - A leader defers nothing during a planned stop, because no successor may be able to commit.
  */
 #ifndef _KBR_BROKER_REPLICA_DEFER_H
 #define _KBR_BROKER_REPLICA_DEFER_H
@@ -29,10 +31,10 @@
 
 /** kbr_replica_allow_defer() - may the leader defer high watermarks up to @end? */
 bool kbr_replica_allow_defer(struct kbr_partition *part, s64 end);
-/** kbr_replica_note_reader() - have the leader defer nothing; any context but interrupts */
-void kbr_replica_note_reader(struct kbr_partition *part);
+/** kbr_replica_note_consumer() - have the leader defer nothing; any context but interrupts */
+void kbr_replica_note_consumer(struct kbr_partition *part);
 /**
- * kbr_replica_await_hw() - note a new reader, and wait for the high watermarks that were deferred
+ * kbr_replica_await_hw() - ask for the high watermarks that may be deferred, and wait for them
  * @index: the partition, or -1 for all
  *
  * Context: process. The wait is short, and a leader that does not answer causes no error.

@@ -21,6 +21,7 @@
 #include "broker/cluster.h"
 #include "broker/pause.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "chardev/open.h"
 
 /* How long members and workers wait for each other's claims, ms */
@@ -120,6 +121,8 @@ int kbr_reopen_move(struct kbr_open *open, struct kbr_topic *topic)
 	err = kbr_handle_move(&open->handle, topic);
 	if (err)
 		goto out;
+	if (open->handle.mode & FMODE_READ)
+		kbr_replica_await_hw(topic, open->handle.partition);
 	mutex_lock(&open->reader.lock);
 	kbr_open_detach(open);
 	kbr_reopen_move_writer(open, old);

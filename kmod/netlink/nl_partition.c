@@ -6,6 +6,7 @@
 #include "broker/handle.h"
 #include "broker/partition_lag.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "netlink/nl.h"
 #include "ops/delete_records.h"
 
@@ -196,7 +197,10 @@ static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 
 int kbroker_nl_partition_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return kbr_nl_reply(info, kbr_nl_partition_fill, kbr_nl_partition(info));
+	struct kbr_partition *part = kbr_nl_partition(info);
+
+	kbr_replica_await_hw(part->topic, part->index);
+	return kbr_nl_reply(info, kbr_nl_partition_fill, part);
 }
 
 /** kbroker_nl_partition_set_doit() - delete records below an offset */
@@ -223,5 +227,15 @@ int kbroker_nl_partition_set_doit(struct sk_buff *skb, struct genl_info *info)
 /** kbroker_nl_partition_get_dumpit() - partitions, topic by topic */
 int kbroker_nl_partition_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
+	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
+	struct kbr_topic *topic = NULL;
+
+	/* Commands act on the end of a topic that they name, so update it for the first part. */
+	if (dump->one_topic && !dump->error && !dump->done &&
+	    dump->partition == max(dump->one_partition, 0))
+		topic = kbr_topic_lookup(dump->broker, dump->topic);
+	if (topic)
+		kbr_replica_await_hw(topic, dump->one_partition);
+	kbr_topic_put(topic);
 	return kbr_nl_dump_partitions(skb, cb, kbr_nl_partition_fill);
 }

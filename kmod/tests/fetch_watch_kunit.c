@@ -10,6 +10,7 @@
 #include "base/error.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
+#include "broker/replica_defer.h"
 #include "broker/replica_resign.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/fetched.h"
@@ -270,12 +271,13 @@ static void kbr_watch_test_defers(struct kunit *test)
 	KUNIT_EXPECT_EQ_MSG(test, tr->req.state, KBR_REQUEST_DONE, "the first of a leader");
 	kbr_watch_expect_hw(&wt, tr, false);
 
-	soon = ktime_add_ms(kbr_clock_mono_ns(), KBR_TEST_LONG_MS);
 	tr = kbr_watch_commit(&wt);
-	KUNIT_EXPECT_LT(test, tr->req.deadline, soon);
+	soon = ktime_add_ms(kbr_clock_mono_ns(), KBR_DEFER_HW_MS + 1);
+	KUNIT_EXPECT_LE(test, tr->req.deadline, soon);
 	kbr_watch_expect_hw(&wt, tr, false);
 
 	/* On a slow machine the deferral can end before the request has parked. */
+	soon = ktime_add_ms(soon, KBR_TEST_LONG_MS);
 	for (tr = kbr_watch_commit(&wt); tr->req.state != KBR_REQUEST_PARKED &&
 	     ktime_before(kbr_clock_mono_ns(), soon); tr = kbr_watch_commit(&wt))
 		kbr_watch_expect_hw(&wt, tr, false);

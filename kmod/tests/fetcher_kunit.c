@@ -895,6 +895,7 @@ static void kbr_lnk_test_defer(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_lnk_defers(lt));
 
 	/* The leader is silent. That delays only the first open. */
+	kbr_replica_note_consumer(lt->part);
 	kbr_replica_await_hw(lt->topic, -1);
 	KUNIT_EXPECT_EQ(test, lt->part->replicas->deferred_end, 0);
 	KUNIT_EXPECT_FALSE_MSG(test, kbr_lnk_sends(lt, KBR_TAG_FETCH_DEFER), "for a new reader");
@@ -916,6 +917,8 @@ static void kbr_lnk_test_read_epoch(struct kunit *test)
 	KUNIT_EXPECT_EQ_MSG(test, kbr_replica_read_epoch(lt->part, 2), -1, "of an earlier leader");
 	KUNIT_EXPECT_EQ(test, kbr_replica_read_epoch(lt->part, 4), 5);
 	KUNIT_EXPECT_EQ_MSG(test, kbr_replica_read_epoch(lt->part, 5), -1, "beyond the log's end");
+	lt->part->replicas->state.isr = (struct kbr_id_set) { 1, { 2 } };
+	KUNIT_EXPECT_EQ_MSG(test, kbr_replica_read_epoch(lt->part, 4), -1, "out of sync");
 	kbr_lnk_end(lt);
 }
 

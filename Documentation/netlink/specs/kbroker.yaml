@@ -4366,7 +4366,9 @@ operations:
           attributes: [ name, op-id ]
     -
       name: partition-get
-      doc: Show one partition, or the partitions of one or all topics.
+      doc: |
+        Show one partition, or the partitions of one or all topics. If the request names a topic, a
+        follower first waits up to 100 ms for a high watermark that its leader has deferred.
       attribute-set: partition
       do:
         request:

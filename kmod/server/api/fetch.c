@@ -366,7 +366,7 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 	if (ret)
 		return ret;
 	if (!kbr_fetch_is_replica(req))
-		kbr_replica_note_reader(fp->part);
+		kbr_replica_note_consumer(fp->part);
 	kbr_waiter_mark(&fp->mark, fp->part);
 	if (answer->left <= 0 && (req->slices_bytes || state->owes))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
@@ -558,7 +558,7 @@ static bool kbr_fetch_find_producers(struct kbr_fetch_answer *answer, struct kbr
  */
 static bool kbr_fetch_defer_hw(struct kbr_fetch_state *state, const struct kbr_fetch_part *fp)
 {
-	if (!fp->defers || state->replica < 0 || !kbr_fetch_watches(state) ||
+	if (!fp->defers || fp->throttled || state->replica < 0 || !kbr_fetch_watches(state) ||
 	    fp->now.hw <= fp->told.hw || fp->told.hw <= kbr_replica_epoch_start(fp->part) ||
 	    READ_ONCE(fp->topic->broker->stop_op))
 		return false;

@@ -44,7 +44,10 @@ class Topic:
             self.end += 1
 
     def watermark(self, node):
-        return json.loads(node.run("partition", "list", self.name, "--json"))[0]["high_watermark"]
+        """A list of all topics does not ask the leader."""
+        return next(row["high_watermark"]
+                    for row in json.loads(node.run("partition", "list", "--json"))
+                    if row["topic"] == self.name)
 
     def fetches(self):
         return [row["fetches"] for node in self.followers
@@ -75,7 +78,7 @@ def unread(nodes):
     with open(topic.path, "rb"):
         cost = topic.cost()
     say(cost[0] > 1.7 and cost[1] < 1.3, f"only a follower with a reader pays more: {cost}")
-    time.sleep(11)
+    time.sleep(1)
     cost = topic.cost()
     say(max(cost) < 1.3, f"that ends when the reader has gone: {cost}")
 
@@ -137,6 +140,41 @@ def consumers(nodes):
     say(delay < PROMPT, f"and one that has waited for long: {delay}")
 
 
+def commands(nodes):
+    topic = Topic(nodes)
+    follower = topic.followers[0]
+    topic.write()
+    equal("a command that names the topic shows its end",
+          json.loads(follower.run("partition", "list", topic.name, "--json"))[0]["high_watermark"],
+          topic.end)
+    time.sleep(1)
+    cost = topic.cost()
+    say(max(cost) < 1.3, f"and does not count as a reader afterwards: {cost}")
+
+
+def throttled(nodes):
+    topic = Topic(nodes)
+    follower = topic.followers[0]
+    follower.stop_broker()
+    topic.leader.run("broker", "alter", "--config", "leader.replication.throttled.rate=300000")
+    topic.leader.run("topic", "alter", topic.name,
+                     "--config", "leader.replication.throttled.replicas=*")
+    for _ in range(5):
+        assert not topic.conn.produce(topic.name, 0, batch((bytes(900_000),)))[0]
+    topic.end += 5
+    follower.start_broker()
+    time.sleep(1)
+    before = topic.fetches()[0]
+    for _ in range(8):
+        topic.write()
+        time.sleep(1)
+    count = topic.fetches()[0] - before
+    say(count < 50 and topic.watermark(follower) < topic.end,
+        f"a throttled follower does not poll: {count} Fetches")
+    topic.leader.run("broker", "alter", "--delete-config", "leader.replication.throttled.rate")
+    whole(nodes, topic.name)
+
+
 def planned_stop(nodes):
     topic = Topic(nodes, "min.insync.replicas=3")
     topic.write()
@@ -148,7 +186,8 @@ def planned_stop(nodes):
 
 
 def main(nodes):
-    for case in unread, device_readers, device_writers, consumers, planned_stop:
+    for case in (unread, device_readers, device_writers, consumers, commands, throttled,
+                 planned_stop):
         case(nodes)
 
 
