@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from bars import OURS, THEIRS, WIDTH, document, number, text
 from results import Results
 from subjects import ASYNC, KAFKA, SERVE, SYNCED
-from tables import LOADS, NAMES, SPEED, Line, by_partitions, ratio
+from tables import NAMES, SPEED, Line, by_partitions, ratio
 
 MARGIN, PANEL, LABEL, BAR, LINE = 16, 260, 84, 112, 16
 GREY, BETTER, WORSE = "#555", "#1a7f37", "#c62828"
@@ -18,7 +18,8 @@ LEGEND = {SERVE: (OURS, "kbroker-serve, which syncs before it acknowledges"),
 
 
 def latencies(suffix: str) -> list[Line]:
-    return [(LOADS[name], f"cluster-{name}{suffix}", "p50_us") for name in ("lone", "500", "2000")]
+    titles = {"lone": "one writer that waits", "500": "500 records/s", "2000": "2,000 records/s"}
+    return [(title, f"cluster-{name}{suffix}", "p50_us") for name, title in titles.items()]
 
 
 # Each part has a title and sections. A section has a heading and up to three panels.
@@ -62,7 +63,7 @@ def verdict(results: Results, row: str, figure: str) -> tuple[str, str]:
     median = statistics.median(ratios)
     word, colour = ("worse", WORSE) if (median > 1) != (figure == SPEED) else ("better", BETTER)
     if min(ratios) <= 1 <= max(ratios):
-        word, colour = "a tie", GREY
+        word, colour = "unclear", GREY
     return f"serve / Kafka: {ratio(median)}, {word}", colour
 
 
@@ -117,6 +118,7 @@ def draw(results: Results) -> str:
         elements += more
     for note in ("Bars are medians, and lines are ranges. Each panel has its own scale, and a bar "
                  "with a gap is cut short.",
+                 "A result is unclear if serve was better in one round and worse in another.",
                  f"All nodes and the client share one disk and {results.conditions['host']}.",
                  "A slower disk adds the time of its sync to every latency of serve."):
         elements.append(text(MARGIN, y - 6, note, f'fill="{GREY}" font-size="12"'))

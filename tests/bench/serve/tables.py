@@ -70,7 +70,7 @@ TABLES = {
 
 
 def ratio(value: float) -> str:
-    if value < 0.05:
+    if value < 0.01:
         return f"{value:.3f}"
     return f"{value:.2f}" if value < 10 else f"{value:.0f}"
 

@@ -225,7 +225,7 @@ ROWS = [
     Row("cluster-lone-tls", 1, (SERVE, FLOOR), lone_writer, tls=True),
     Row("cluster-full-3", 1.5, (*ALL, FLOOR), partial(replicated, NODES)),
     Row("cluster-full-100", 1.5, (*PAIR, SYNCED, FLOOR), partial(replicated, 100)),
-    Row("cluster-idle", 3, PAIR, idle, warms_up=False, grows_journal=False, unit="second"),
+    Row("cluster-idle", 5, PAIR, idle, warms_up=False, grows_journal=False, unit="second"),
     *(Row(f"cluster-{name}", 1, PAIR, partial(failover, end), warms_up=False,
           grows_journal=False, unit="") for name, end in (("stop", terminate), ("kill", kill))),
     Row("start", 2, (*PAIR, TEMPORARY), None, warms_up=False),
