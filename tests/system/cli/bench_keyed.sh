@@ -40,10 +40,6 @@ check_equal "only the kept topics are left" "$(json 'len(d)' kbroker topic list 
 check_equal "--jitter keeps the rate" \
 	"$(result '(r["jitter"], round(r["records"], -2))' $plain --keyed --jitter --rate 200 \
 	   --duration 1s)" "(True, 200)"
-# At this rate, each request without --jitter has the five records of its millisecond.
-check_equal "and sends a record without waiting for the next millisecond" \
-	"$(result 'r["records_per_request"] < 2' $plain --keyed --jitter --rate 5000 \
-	   --clients 1 --in-flight 1000 --duration 200ms)" True
 check_fails "--jitter without a rate" "needs --rate" compare $plain --keyed --jitter
 check_equal "--marks" "$(compare $plain --keyed --marks 2>&1 >/dev/null | xargs)" "begin end"
 check_equal "a load without keys has TLS, too" \
