@@ -171,6 +171,7 @@ void kbd_frames_send(struct kbd_frames *conn, u64 token, u8 flags, const void *d
 	struct sending *sending;
 	uv_buf_t buf;
 	unsigned int i;
+	int written;
 
 	if (conn->closing)
 		return;
@@ -191,6 +192,20 @@ void kbd_frames_send(struct kbd_frames *conn, u64 token, u8 flags, const void *d
 	sending->data[12] = flags;
 	memcpy(sending->data + KBD_FRAME_HEADER, data, len);
 	buf = uv_buf_init((char *)sending->data, sending->len);
+	/* uv_write() costs an epoll_ctl() and a turn of the loop, even if the socket has room. */
+	written = uv_try_write(conn->stream, &buf, 1);
+	if (written == (int)sending->len) {
+		free(sending);
+		return;
+	}
+	if (written > 0) {
+		buf.base += written;
+		buf.len -= written;
+	} else if (written != UV_EAGAIN) {
+		free(sending);
+		end(conn, written);
+		return;
+	}
 	if (uv_write(&sending->request, conn->stream, &buf, 1, sent)) {
 		free(sending);
 		end(conn, -EPIPE);

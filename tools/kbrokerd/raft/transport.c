@@ -2,11 +2,14 @@
 /* The connections that libraft uses; see transport.h. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <raft/uv.h>
 
 #include "raft.h"
 #include "transport.h"
+
+#define READ_SIZE	65536
 
 /**
  * struct attempt - a connection that is being opened
@@ -176,14 +179,57 @@ static void transport_close(struct raft_uv_transport *raft, raft_uv_transport_cl
 	cb(raft);
 }
 
+/* libraft's functions for reading, which are the same for all connections */
+static uv_alloc_cb their_alloc;
+static uv_read_cb their_read;
+
+static void alloc(uv_handle_t *stream, size_t hint, uv_buf_t *buf)
+{
+	static char bytes[READ_SIZE];
+
+	(void)stream;
+	(void)hint;
+	*buf = uv_buf_init(bytes, sizeof(bytes));
+}
+
+/* libraft reads each part of a message on its own, which takes three calls for a heartbeat. */
+static void got(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
+{
+	uv_buf_t part;
+	size_t size;
+	ssize_t at;
+
+	if (len < 0)
+		their_read(stream, len, buf);
+	for (at = 0; at < len && !uv_is_closing((uv_handle_t *)stream); at += size) {
+		their_alloc((uv_handle_t *)stream, len - at, &part);
+		if (!part.len) {
+			their_read(stream, UV_ENOBUFS, &part);
+			return;
+		}
+		size = part.len < (size_t)(len - at) ? part.len : (size_t)(len - at);
+		memcpy(part.base, buf->base + at, size);
+		their_read(stream, size, &part);
+	}
+}
+
 void kbd_transport_accepted(struct kbd_transport *transport, uv_tcp_t *tcp,
 			    const struct kbd_proved *peer)
 {
-	if (transport->accept)
-		transport->accept(&transport->raft, kbd_raft_id(peer->id, peer->life),
-				  peer->address, (uv_stream_t *)tcp);
-	else
+	uv_stream_t *stream = (uv_stream_t *)tcp;
+
+	if (!transport->accept) {
 		drop(tcp);
+		return;
+	}
+	transport->accept(&transport->raft, kbd_raft_id(peer->id, peer->life), peer->address,
+			  stream);
+	if (uv_is_closing((uv_handle_t *)stream))
+		return;
+	their_alloc = stream->alloc_cb;
+	their_read = stream->read_cb;
+	stream->alloc_cb = alloc;
+	stream->read_cb = got;
 }
 
 struct raft_uv_transport *kbd_transport_raft(struct kbd_transport *transport)
