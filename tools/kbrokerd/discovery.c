@@ -612,7 +612,7 @@ static void follow_name(struct kbd_discovery *discovery)
 
 	if (!daemon->session || !kbd_is_wildcard(daemon->conf.endpoint.address))
 		return;
-	if (kbd_resolve(daemon->conf.self.address, ip))
+	if (kbd_resolve(daemon->conf.self.address, uv_now(&daemon->loop), ip))
 		strcpy(ip, "127.0.0.1");
 	kbd_session_set_address(daemon->session, kbd_is_loopback(ip) && *discovery->reached ? discovery->reached : ip);
 }

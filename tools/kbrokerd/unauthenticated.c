@@ -105,7 +105,8 @@ static bool is_members(struct kbd_daemon *daemon, const char *host)
 	unsigned int i;
 
 	for (i = 0; daemon->raft && kbd_raft_member(daemon->raft, i, &member); i++)
-		if (!kbd_resolve(member.address, other) && !strcmp(other, host))
+		if (!kbd_resolve(member.address, uv_now(&daemon->loop), other) &&
+		    !strcmp(other, host))
 			return true;
 	return false;
 }

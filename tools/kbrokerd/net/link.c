@@ -584,7 +584,7 @@ static int dial(struct kbd_link *link)
 	u16 port = kbd_port(link->address);
 	struct sockaddr_storage to;
 	char ip[INET6_ADDRSTRLEN];
-	int err = kbd_resolve(link->address, ip);
+	int err = kbd_resolve(link->address, uv_now(link->timer.loop), ip);
 
 	if (err)
 		return err;

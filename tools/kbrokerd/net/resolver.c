@@ -14,7 +14,7 @@
 #include "resolver.h"
 
 /* A cached address is resolved again after this time. */
-#define FRESH_NS	2000000000ULL
+#define FRESH_MS	2000
 /* Limit of cached names, which also bounds the threads of the resolver process */
 #define NAMES_MAX	(4 * KBD_BROKERS_MAX)
 
@@ -34,12 +34,12 @@ struct query {
  * struct name - a cached host name
  * @last: the last result, and the last address
  * @open: a lookup is in progress
- * @asked_ns: when the last lookup began, or 0
+ * @asked_ms: when the last lookup began, or 0
  */
 struct name {
 	struct query last;
 	bool open;
-	u64 asked_ns;
+	u64 asked_ms;
 };
 
 static void (*report)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
@@ -103,7 +103,7 @@ static struct name *add(const char *host)
 	struct name *name = n_names < NAMES_MAX ? &names[n_names++] : NULL, *other;
 
 	for (other = names; other < names + n_names; other++)
-		if (!other->open && (!name || other->asked_ns < name->asked_ns))
+		if (!other->open && (!name || other->asked_ms < name->asked_ms))
 			name = other;
 	if (name) {
 		memset(name, 0, sizeof(*name));
@@ -158,7 +158,12 @@ static void take_answers(void)
 		channel = -1;
 }
 
-int kbd_resolve(const char *address, char ip[INET6_ADDRSTRLEN])
+static bool is_old(const struct name *name, u64 now_ms)
+{
+	return !name->asked_ms || now_ms - name->asked_ms >= FRESH_MS;
+}
+
+int kbd_resolve(const char *address, uint64_t now_ms, char ip[INET6_ADDRSTRLEN])
 {
 	char host[KBD_DAEMON_ADDRESS_MAX + 1];
 	struct sockaddr_storage parsed;
@@ -168,12 +173,14 @@ int kbd_resolve(const char *address, char ip[INET6_ADDRSTRLEN])
 		return uv_ip_name((struct sockaddr *)&parsed, ip, INET6_ADDRSTRLEN);
 	if (!kbd_is_address(address))
 		return -EINVAL;
-	take_answers();
-	name = find(kbd_host(address, host)) ?: add(host);
+	name = find(kbd_host(address, host));
+	if (!name || name->open || is_old(name, now_ms))
+		take_answers();
+	name = name ?: add(host);
 	if (!name)
 		return -EAGAIN;
-	if (!name->open && (!name->asked_ns || uv_hrtime() - name->asked_ns >= FRESH_NS)) {
-		name->asked_ns = uv_hrtime();
+	if (!name->open && is_old(name, now_ms)) {
+		name->asked_ms = now_ms;
 		name->open = send(channel, &name->last, sizeof(name->last), MSG_DONTWAIT | MSG_NOSIGNAL) > 0;
 	}
 	strcpy(ip, name->last.ip);

@@ -9,6 +9,8 @@
 #ifndef _KBROKERD_NET_RESOLVER_H
 #define _KBROKERD_NET_RESOLVER_H
 
+#include <stdint.h>
+
 #include "common/hosts.h"
 
 /**
@@ -21,9 +23,10 @@ int kbd_resolver_add(void (*log)(const char *fmt, ...) __attribute__((format(pri
 
 /**
  * kbd_resolve() - get the last known IP address of "HOST:PORT", and ask again if that answer is old
+ * @now_ms: the time of the caller's loop
  *
  * Return: 0; -EAGAIN until there is a first answer; -ENXIO if the name has no address; -EINVAL.
  */
-int kbd_resolve(const char *address, char ip[INET6_ADDRSTRLEN]);
+int kbd_resolve(const char *address, uint64_t now_ms, char ip[INET6_ADDRSTRLEN]);
 
 #endif /* _KBROKERD_NET_RESOLVER_H */
