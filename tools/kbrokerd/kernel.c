@@ -94,6 +94,7 @@ struct listing {
  * @kernel: the broker's state at that poll
  * @listeners: the broker's listeners, as in KBD_A_LISTENERS
  * @delays: the recent waits for followers
+ * @second: when the main thread last asked for @delays
  * @queue: updates for the kernel
  * @last: end of @queue
  * @telling: an update that was taken from @queue is being sent
@@ -144,6 +145,7 @@ struct kbd_kernel_io {
 	struct kbd_kernel kernel;
 	struct kbd_buf listeners;
 	struct kbd_delays delays;
+	u64 second;
 	struct told *queue;
 	struct told **last;
 	bool telling;
@@ -482,11 +484,14 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 
 static int ask_look(struct kbd_kernel_io *io, struct look *look)
 {
-	char why[KB_NL_REASON_SIZE];
+	struct nl_msg *msg;
+	int err;
 
 	memset(look, 0, sizeof(*look));
-	return send_request(io, broker_request(io, KBROKER_CMD_CLUSTER_GET, 0, KBROKER_A_CLUSTER_BROKER, 0),
-			    take_look, look, why);
+	msg = broker_request(io, KBROKER_CMD_CLUSTER_GET, 0, KBROKER_A_CLUSTER_BROKER, 0);
+	err = kb_nl_get(&io->requests, msg, take_look, look);
+	nlmsg_free(msg);
+	return err;
 }
 
 static void refused(struct kbd_kernel_io *io, int err, const char *why)
@@ -868,11 +873,6 @@ static void find_listeners(struct kbd_kernel_io *io)
 	kbd_buf_free(&found);
 }
 
-static u64 now_second(void)
-{
-	return uv_hrtime() / 1000000000;
-}
-
 static void take_delay(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kbd_kernel_io *io = arg;
@@ -886,8 +886,11 @@ static void take_delay(const struct kb_nl_msg *msg, void *arg)
 /* Only this thread writes @io->err, so it needs no lock to read it. */
 static void find_delays(struct kbd_kernel_io *io)
 {
-	u64 second = now_second();
+	u64 second;
 
+	pthread_mutex_lock(&io->lock);
+	second = io->second;
+	pthread_mutex_unlock(&io->lock);
 	if (io->err || second == io->delays_second)
 		return;
 	io->delays_second = second;
@@ -1173,10 +1176,11 @@ int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel)
 	return err;
 }
 
-void kbd_kernel_delays(struct kbd_kernel_io *io, struct kbd_condition *condition)
+void kbd_kernel_delays(struct kbd_kernel_io *io, u64 now_ms, struct kbd_condition *condition)
 {
 	pthread_mutex_lock(&io->lock);
-	kbd_delays_report(&io->delays, now_second(), condition);
+	io->second = now_ms / 1000;
+	kbd_delays_report(&io->delays, io->second, condition);
 	pthread_mutex_unlock(&io->lock);
 }
 

@@ -39,8 +39,12 @@ void kbd_kernel_abandon(struct kbd_kernel_io *io);
 
 /** kbd_kernel_look() - get the broker's state; -ENODEV: not running or not in the cluster; -EAGAIN: not read yet */
 int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel);
-/** kbd_kernel_delays() - add the followers that keep delaying commits to @condition */
-void kbd_kernel_delays(struct kbd_kernel_io *io, struct kbd_condition *condition);
+/**
+ * kbd_kernel_delays() - add the followers that keep delaying commits to @condition
+ *
+ * The kernel's counters are read once in each second in which this is called.
+ */
+void kbd_kernel_delays(struct kbd_kernel_io *io, u64 now_ms, struct kbd_condition *condition);
 /** kbd_kernel_listeners() - read the broker's listeners; see kbd_session_ops.listeners */
 bool kbd_kernel_listeners(struct kbd_kernel_io *io, struct kbd_buf *known);
 /** kbd_kernel_known() - read topics and peers of the broker into an empty state; -EAGAIN: call it again after @wake */

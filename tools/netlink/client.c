@@ -18,6 +18,7 @@
 #include "client.h"
 
 #define REQUEST_SIZE	65536
+#define SHORT_SIZE	4096
 #define BUFFER_SIZE	(1 << 20)
 /* After this many interrupted attempts, the last dump is used even though it may be inconsistent. */
 #define DUMP_TRIES	10
@@ -317,6 +318,33 @@ int kb_nl_exchange(struct kb_nl *nl, struct nl_msg *msg, kb_nl_handler handler, 
 		deliver(ex.held[i], handler, arg);
 	drop_held(&ex);
 	return err;
+}
+
+int kb_nl_get(struct kb_nl *nl, struct nl_msg *msg, kb_nl_handler handler, void *arg)
+{
+	union {
+		struct nlmsghdr hdr;
+		char bytes[SHORT_SIZE];
+	} answer;
+	struct nlmsghdr *request = nlmsg_hdr(msg);
+	ssize_t len;
+
+	if (!nl->sock)
+		return -ENOTCONN;
+	/* Without NLM_F_ACK the kernel sends either the response or a refusal. */
+	request->nlmsg_flags = NLM_F_REQUEST;
+	len = nl_send(nl->sock, msg);
+	if (len >= 0)
+		len = TEMP_FAILURE_RETRY(recv(kb_nl_fd(nl), &answer, sizeof(answer), 0));
+	if (len < 0) {
+		kb_nl_close(nl);
+		return -EIO;
+	}
+	/* A refusal and a longer response are rare, so ask again for them. */
+	if (!nlmsg_ok(&answer.hdr, (int)len) || answer.hdr.nlmsg_type != nl->family)
+		return kb_nl_exchange(nl, msg, handler, arg);
+	deliver(&answer.hdr, handler, arg);
+	return 0;
 }
 
 /* ---- events ---- */

@@ -97,6 +97,12 @@ struct nl_msg *kb_nl_request_sized(const struct kb_nl *nl, uint8_t cmd, int flag
  */
 int kb_nl_exchange(struct kb_nl *nl, struct nl_msg *msg, kb_nl_handler handler, void *arg);
 
+/**
+ * kb_nl_get() - kb_nl_exchange() in two system calls instead of five, for polling
+ * @msg: a request that changes nothing, and has exactly one response
+ */
+int kb_nl_get(struct kb_nl *nl, struct nl_msg *msg, kb_nl_handler handler, void *arg);
+
 /** kb_nl_reason() - why kb_nl_exchange() returned @err: the kernel's message, else what the errno means */
 const char *kb_nl_reason(const struct kb_nl *nl, int err, char buf[KB_NL_REASON_SIZE]);
 

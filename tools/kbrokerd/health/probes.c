@@ -630,7 +630,7 @@ void kbd_probes_condition(const struct kbd_probes *probes, struct kbd_condition 
 	if (daemon->kernel && kbd_controller_state(daemon->ctl)->level >= KBD_OBSERVED_LEVEL) {
 		add(probes, condition, &probes->tokens, &probes->token_pace, false);
 		add(probes, condition, &probes->keys, &probes->token_pace, false);
-		kbd_kernel_delays(daemon->kernel, condition);
+		kbd_kernel_delays(daemon->kernel, uv_now(&daemon->loop), condition);
 	}
 	for (at = probes->listener; at < probes->listener + KT_PROBE_LISTENERS; at++)
 		add(probes, condition, at, &client->pace, at->round != client->round);
