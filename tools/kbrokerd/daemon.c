@@ -200,6 +200,22 @@ static void raft_silent(void *arg, s32 id, u64 silent_ms)
 	kbd_controller_silent(daemon->ctl, id, silent_ms, now(daemon));
 }
 
+static void ticked(uv_timer_t *timer);
+
+/*
+ * A wake-up costs more than the work of a tick, so tick now that the daemon is awake, and leave
+ * the next heartbeat time to arrive. ticked() returns to the usual interval.
+ */
+static void raft_beat(void *arg)
+{
+	struct kbd_daemon *daemon = arg;
+
+	if (daemon->stopping || now(daemon) - daemon->beat_ms < KBD_TICK_MS - KBD_JITTER_MS)
+		return;
+	daemon->beat_ms = now(daemon);
+	uv_timer_start(&daemon->tick, ticked, 0, KBD_TICK_MS + KBD_JITTER_MS);
+}
+
 void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address)
 {
 	unsigned int i;
@@ -245,6 +261,7 @@ static const struct kbd_raft_ops raft_ops = {
 	.restore = raft_restore_state,
 	.lead = raft_lead,
 	.silent = raft_silent,
+	.beat = raft_beat,
 	.member = raft_old_member,
 	.superseded = raft_superseded,
 	.locate = raft_locate,
@@ -910,6 +927,7 @@ static void ticked(uv_timer_t *timer)
 {
 	struct kbd_daemon *daemon = timer->data;
 
+	uv_timer_set_repeat(timer, KBD_TICK_MS);
 	if (now(daemon) - daemon->tls_ms >= FILES_MS) {
 		if (stop_without_helper(daemon))
 			return;

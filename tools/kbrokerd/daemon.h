@@ -61,7 +61,8 @@ struct kbd_report {
  * @loop: the libuv loop
  * @listener: socket for other daemons
  * @local: Unix socket for the kbroker command
- * @tick: timer that fires every KBD_TICK_MS
+ * @tick: timer that fires every KBD_TICK_MS, if possible together with Raft's heartbeats
+ * @beat_ms: when such a heartbeat last set @tick
  * @before_wait: libuv hook that runs the session before the loop sleeps, if @news is set
  * @wake: the netlink thread signals new results with this handle
  * @signals: handlers of the signals that stop the daemon
@@ -134,6 +135,7 @@ struct kbd_daemon {
 	uv_tcp_t listener;
 	uv_pipe_t local;
 	uv_timer_t tick;
+	u64 beat_ms;
 	uv_prepare_t before_wait;
 	uv_async_t wake;
 	uv_signal_t signals[2];

@@ -1111,7 +1111,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	kbd_rights_tick(session);
 	/* Report the listeners before the heartbeat that unfences the broker and so sends clients to it. */
 	report_listeners(session);
-	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS)
+	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS - KBD_JITTER_MS)
 		ask_heartbeat(session);
 	ask_moved(session);
 	report_found(session);

@@ -89,6 +89,8 @@ struct kbd_controller_options {
 
 #define KBD_SESSION_MS		500
 #define KBD_HEARTBEAT_MS	100
+/* The daemon's ticks may come this much early or late. */
+#define KBD_JITTER_MS		10
 #define KBD_BALANCE_MS		300000
 #define KBD_BALANCE_DELAY_MS	30000
 #define KBD_LOG_WAIT_MS		30000

@@ -64,8 +64,9 @@ struct kbd_raft {
 	/* libraft's message handler, and whether the message being handled has an old term */
 	raft_io_recv_cb receive;
 	bool old_term;
-	/* libraft's timer, and when that last found a vote on its way to the disk */
+	/* libraft's tick, its timer, and when that last found a vote on its way to the disk */
 	raft_io_tick_cb tick;
+	uv_timer_t timer;
 	u64 voting_ms;
 	/* number of running appends, and when the disk was last idle or ended one */
 	unsigned int appends;
@@ -501,6 +502,12 @@ static bool is_from_rival(struct kbd_raft *log, const struct raft_message *messa
 
 /* ---- messages from other daemons ---- */
 
+static void beat(struct kbd_raft *log)
+{
+	if (log->ops->beat)
+		log->ops->beat(log->arg);
+}
+
 /* Pass entries or a snapshot to libraft. It rejects an old term synchronously, so send_message() sees @old_term. */
 static void pass_on(struct kbd_raft *log, struct raft_message *message)
 {
@@ -554,6 +561,7 @@ static void receive_entries(struct kbd_raft *log, struct raft_message *message)
 	unsigned int i;
 
 	log->leader_commit = entries->leader_commit;
+	beat(log);
 	for (i = 1; i < entries->n_entries; i++) {
 		if (entries->entries[i].type != RAFT_CHANGE)
 			continue;
@@ -643,17 +651,33 @@ static void receive_early(struct kbd_raft *log)
 }
 
 /* A candidate's time counts from when its requests leave, or a slow disk would never let them. */
-static void ticked(struct raft_io *io)
+static void ticked(uv_timer_t *timer)
 {
-	struct kbd_raft *log = log_of(io);
-	u64 now = uv_now(log->promise_log.loop);
+	struct kbd_raft *log = timer->data;
+	u64 now = uv_now(timer->loop);
 
 	if (log->promise_log.backlog.holds)
 		log->voting_ms = now;
 	if (raft_state(&log->raft) != RAFT_CANDIDATE || now - log->voting_ms >= log->election_ms)
-		log->tick(io);
+		log->tick(&log->promise_log.io);
+	if (raft_state(&log->raft) == RAFT_LEADER)
+		beat(log);
 }
 
+/* A follower needs no tick before its election timeout, which each heartbeat moves. */
+static void set_timer(struct kbd_raft *log)
+{
+	u64 interval = uv_timer_get_repeat(&log->timer), now = uv_now(log->timer.loop), due;
+
+	if (raft_state(&log->raft) == RAFT_FOLLOWER) {
+		due = raft_timeout(&log->raft);
+		uv_timer_start(&log->timer, ticked, due > now ? due - now : 0, interval);
+	} else if (uv_timer_get_due_in(&log->timer) > interval) {
+		uv_timer_again(&log->timer);
+	}
+}
+
+/* With an interval of 0, the library's own timer does not repeat. */
 static int listen_first(struct raft_io *io, unsigned int ms, raft_io_tick_cb tick,
 			raft_io_recv_cb theirs)
 {
@@ -662,7 +686,8 @@ static int listen_first(struct raft_io *io, unsigned int ms, raft_io_tick_cb tic
 	log->receive = theirs;
 	log->tick = tick;
 	log->promise_log.running = true;
-	return log->inner.start(io, ms, ticked, receive);
+	uv_timer_start(&log->timer, ticked, ms, ms);
+	return log->inner.start(io, 0, NULL, receive);
 }
 
 static void wrap_io(struct kbd_raft *log)
@@ -782,6 +807,7 @@ static void watch_leadership(uv_prepare_t *watch)
 		stuck->cb(stuck, RAFT_NOSPACE);
 	receive_early(log);
 	watch_room(log);
+	set_timer(log);
 	elected = raft_state(&log->raft) == RAFT_LEADER;
 	if (!elected)
 		watch_leader(log);
@@ -820,16 +846,24 @@ static void io_closed(struct raft *raft)
 	stopped(arg);
 }
 
+static void timer_closed(uv_handle_t *timer)
+{
+	struct kbd_raft *log = timer->data;
+
+	raft_close(&log->raft, io_closed);
+}
+
 static void watch_closed(uv_handle_t *watch)
 {
 	struct kbd_raft *log = watch->data;
 
-	raft_close(&log->raft, io_closed);
+	uv_close((uv_handle_t *)&log->timer, timer_closed);
 }
 
 void kbd_raft_stop(struct kbd_raft *log, void (*done)(void *arg))
 {
 	log->stopped = done;
+	uv_timer_stop(&log->timer);
 	uv_close((uv_handle_t *)&log->watch, watch_closed);
 }
 
@@ -964,6 +998,8 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 	}
 	uv_prepare_init(loop, &log->watch);
 	log->watch.data = log;
+	uv_timer_init(loop, &log->timer);
+	log->timer.data = log;
 	rv = options->bootstrap ? begin_cluster(log, options) : 0;
 	if (!rv)
 		rv = raft_start(&log->raft);

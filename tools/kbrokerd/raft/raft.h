@@ -53,6 +53,8 @@ static inline s32 kbd_raft_node(u64 id)
  *	or it no longer leads, and its proposals may never be applied
  * @silent: called after @lead if the previous leader was silent: nothing was heard from
  *	@id for at least @silent_ms
+ * @beat: a leader's heartbeat or entries have arrived, or this leader's heartbeats were due; must
+ *	not call the log; may be NULL
  * @member: called for each other member in the log if the log is an old copy, before
  *	kbd_raft_start() returns -ESTALE
  * @superseded: this daemon is the only voter in its log, but the daemon at @address keeps leading a group that has it
@@ -67,6 +69,7 @@ struct kbd_raft_ops {
 	int (*restore)(void *arg, const void *data, size_t len);
 	void (*lead)(void *arg, bool leads);
 	void (*silent)(void *arg, s32 id, u64 silent_ms);
+	void (*beat)(void *arg);
 	void (*member)(void *arg, const char *address);
 	void (*superseded)(void *arg, const char *address);
 	const char *(*locate)(void *arg, s32 id, u32 life);
