@@ -72,7 +72,9 @@ def moves(nodes):
     three.move("127.0.2.3")
     say(together(nodes), "one moves, and the others need not be told")
     three.move("127.0.0.3")
-    say(together(nodes), "it moves back")
+    # Either may become the controller, and could not confirm the move once the daemon is down.
+    say(together(nodes) and all(logs(node, f"to {three.address}") for node in (one, two)),
+        "it moves back")
     three.stop()
     two.move("127.0.3.2")
     say(together(nodes, (one, two)), "one moves while another is down")
