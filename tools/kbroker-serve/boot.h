@@ -13,6 +13,7 @@
  * @disk: the disk
  * @arguments: the words of the kernel's command line that do not depend on the machine
  * @card: the guest's end of the socket for Ethernet frames
+ * @dialer: the user-mode kernel's end of the socket for dial.h, or -1
  * @console: the pipe for the kernel's messages
  * @lock: the lock of the data directory, which each process keeps open
  */
@@ -22,6 +23,7 @@ struct ks_boot {
 	const struct ks_disk *disk;
 	struct ks_frame arguments;
 	int card;
+	int dialer;
 	int console;
 	int lock;
 };

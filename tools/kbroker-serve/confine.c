@@ -188,8 +188,9 @@ static void allow_threads(scmp_filter_ctx filter)
 }
 
 /*
- * The kernel accepts clients on the sockets that it inherits. It cannot make a TCP socket, bind or
- * connect one, or make one listen.
+ * The kernel accepts clients on the sockets that it inherits, and gets connecting sockets from the
+ * network's process. It cannot make a TCP socket, bind or connect one, or make one listen, so even
+ * a socket whose connection has failed leads nowhere else.
  */
 static void allow_serving(scmp_filter_ctx filter)
 {
@@ -252,6 +253,10 @@ void ks_confine_kernel(const struct ks_plan *plan, int program)
 	}
 	allow(filter, KERNEL_CALLS);
 	allow_serving(filter);
+	/* This only reads the counters of its own sockets, which show a peer's closed window. */
+	if (plan->cluster.host && plan->outbound)
+		check(seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(getsockopt), 2,
+				       IS(1, SOL_TCP), IS(2, TCP_INFO)));
 	allow_if(filter, SCMP_SYS(clone), LACKS(0, CLONE_NEWUSER));
 	allow_if(filter, SCMP_SYS(prlimit64), IS(0, 0));
 	/* One of a pair of datagram sockets could send to any other. */
@@ -339,7 +344,7 @@ void ks_confine_disk(void)
 	seccomp_release(filter);
 }
 
-void ks_confine_network(bool connects)
+void ks_confine_network(bool connects, int dialer)
 {
 	char *resolver = connects ? realpath("/etc/resolv.conf", NULL) : NULL;
 	scmp_filter_ctx filter = new_filter();
@@ -360,6 +365,9 @@ void ks_confine_network(bool connects)
 		allow_if(filter, SCMP_SYS(socket), IS(0, AF_INET));
 		allow_reading(filter);
 	}
+	if (dialer >= 0)
+		check(seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(sendmsg), 2, IS(0, dialer),
+				       LACKS(2, MSG_FASTOPEN)));
 	check(seccomp_load(filter));
 	seccomp_release(filter);
 	free(resolver);

@@ -21,8 +21,12 @@ void ks_confine_kernel(const struct ks_plan *plan, int program);
 int ks_confine_qemu(const struct ks_plan *plan, char **own_files);
 /** ks_confine_disk() - confine this process to the files that it has open */
 void ks_confine_disk(void);
-/** ks_confine_network() - confine this process; it can make sockets if the guest @connects */
-void ks_confine_network(bool connects);
+/**
+ * ks_confine_network() - confine this process
+ * @connects: it can make sockets, because the guest may open connections
+ * @dialer: the socket over which it can pass them to the kernel, or -1
+ */
+void ks_confine_network(bool connects, int dialer);
 
 /** ks_confine_check() - fail if the machine of @plan cannot have its seccomp filters */
 int ks_confine_check(const struct ks_plan *plan);

@@ -23,6 +23,8 @@
 
 /* The host limits this to net.core.wmem_max. */
 #define SOCKET_BUFFER (1 << 20)
+/* This bounds the requests for connections, and the descriptors in transit, to about 170. */
+#define DIALER_BUFFER (64 << 10)
 
 int ks_machine_find(struct ks_machine *machine, struct ks_plan *plan)
 {
@@ -39,12 +41,12 @@ static int cannot(const char *action)
 	return kb_fail(errno, NULL, "cannot %s: %s", action, strerror(errno));
 }
 
-static bool make_pair(int type, int pair[2])
+static bool make_pair(int type, int buffer, int pair[2])
 {
 	if (socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, pair))
 		return false;
 	for (int i = 0; i < 2; i++)
-		setsockopt(pair[i], SOL_SOCKET, SO_SNDBUF, &(int){ SOCKET_BUFFER }, sizeof(int));
+		setsockopt(pair[i], SOL_SOCKET, SO_SNDBUF, &buffer, sizeof(buffer));
 	return true;
 }
 
@@ -101,7 +103,8 @@ static int start_qemu(struct ks_machine *machine)
 {
 	int nbd[2], gate[2];
 
-	if (!make_pair(SOCK_STREAM, nbd) || !make_pair(SOCK_STREAM, gate))
+	if (!make_pair(SOCK_STREAM, SOCKET_BUFFER, nbd) ||
+	    !make_pair(SOCK_STREAM, SOCKET_BUFFER, gate))
 		return cannot("create a socket");
 	machine->disk = ks_fork();
 	if (!machine->disk)
@@ -137,29 +140,35 @@ void ks_machine_booted(struct ks_machine *machine)
 	machine->qemu.tries_kvm = false;
 	close_once(&machine->gate);
 	close_once(&machine->boot.card);
+	close_once(&machine->boot.dialer);
 	close_once(&machine->boot.console);
 }
 
 /* ---- the network ---- */
 
 static void run_network(const struct ks_machine *machine, const struct ks_forwards *forwards,
-			int card)
+			int card, int dialer)
 {
-	int kept[KS_FORWARDS_MAX + 3] = { card, machine->boot.lock, machine->opened };
+	int kept[KS_FORWARDS_MAX + 4] = { card, dialer, machine->boot.lock, machine->opened };
 
 	for (size_t i = 0; i < forwards->count; i++)
-		kept[3 + i] = forwards->list[i].fd;
-	ks_detach(machine->boot.console, kept, 3 + forwards->count);
+		kept[4 + i] = forwards->list[i].fd;
+	ks_detach(machine->boot.console, kept, 4 + forwards->count);
 	prctl(PR_SET_NAME, "kbroker-network");
-	ks_network_run(card, machine->opened, forwards, machine->boot.plan);
+	ks_network_run(card, dialer, machine->opened, forwards, machine->boot.plan);
 	_exit(0);
 }
 
-/* Only a kernel with sockets.patch can serve the host's sockets itself. */
+/* Only a kernel with sockets.patch can use the host's sockets itself. */
+static bool needs_slirp(const struct ks_plan *plan)
+{
+	return plan->machine != KS_USER_MODE || getenv("KBROKER_SERVE_SLIRP");
+}
+
 static void divide_sockets(const struct ks_plan *plan, const struct ks_forwards *all,
 			   struct ks_forwards *kernel, struct ks_forwards *network)
 {
-	bool slirp = plan->machine != KS_USER_MODE || getenv("KBROKER_SERVE_SLIRP");
+	bool slirp = needs_slirp(plan);
 
 	if (slirp)
 		ks_control_set("slirp", "1");
@@ -179,15 +188,17 @@ void ks_machine_open(struct ks_machine *machine, enum ks_audience audience)
 	ks_machine_booted(machine);
 	for (size_t i = 0; i < served->count; i++) {
 		const struct ks_forward *each = &served->list[i];
+		enum ks_audience own = ks_port_audience(machine->boot.plan, each->port);
 		struct ks_frame frame = { KS_SOCKET };
 
-		if (ks_port_audience(machine->boot.plan, each->port) > audience) {
+		if (own > audience) {
 			served->list[kept++] = *each;
 			continue;
 		}
 		ks_word(&frame, "%d", each->fd);
 		ks_word(&frame, "%d", each->node);
 		ks_word(&frame, "%d", each->port);
+		ks_word(&frame, "%d", own == KS_PEERS);
 		ks_control_queue(&frame);
 	}
 	served->count = kept;
@@ -202,13 +213,15 @@ int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
 		     struct ks_forwards *forwards, const struct ks_disk *disk, int lock)
 {
 	bool is_uml = plan->machine == KS_USER_MODE;
+	bool dials = ks_plan_connects(plan) && !needs_slirp(plan);
 	struct ks_boot *boot = &machine->boot;
 	struct ks_forwards carried = { 0 };
-	int card[2], control[2], console[2];
+	int card[2], control[2], console[2], dialer[2] = { -1, -1 };
 
 	machine->opened = eventfd(0, EFD_CLOEXEC);
 	if (machine->opened < 0 || pipe2(console, O_CLOEXEC | O_NONBLOCK) ||
-	    !make_pair(is_uml ? SOCK_SEQPACKET : SOCK_STREAM, card) ||
+	    !make_pair(is_uml ? SOCK_SEQPACKET : SOCK_STREAM, SOCKET_BUFFER, card) ||
+	    (dials && !make_pair(SOCK_SEQPACKET, DIALER_BUFFER, dialer)) ||
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, control))
 		return cannot("create a socket");
 	machine->console = console[0];
@@ -216,6 +229,7 @@ int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
 	boot->plan = plan;
 	boot->disk = disk;
 	boot->card = card[0];
+	boot->dialer = dialer[0];
 	boot->console = console[1];
 	boot->lock = lock;
 	ks_forwards_add(forwards, control[1], 1, KS_PORT_CONTROL);
@@ -230,11 +244,12 @@ int ks_machine_start(struct ks_machine *machine, const struct ks_plan *plan,
 	machine->network = ks_fork();
 	if (!machine->network) {
 		ks_outward_start(plan, forwards);
-		run_network(machine, &carried, card[1]);
+		run_network(machine, &carried, card[1], dialer[1]);
 	}
 	if (machine->network < 0)
 		return cannot("start a process");
 	close(card[1]);
+	close(dialer[1]);
 	return KB_OK;
 }
 

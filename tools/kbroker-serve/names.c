@@ -185,7 +185,7 @@ static void queue_proxies(void)
 
 void ks_names_queue(const struct ks_plan *chosen)
 {
-	bool connects = chosen->outbound || chosen->cluster.host;
+	bool connects = ks_plan_connects(chosen);
 
 	plan = chosen;
 	ks_copies_convert(connects ? "/etc/hosts" : "", "/etc/hosts", convert_hosts);

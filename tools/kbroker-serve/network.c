@@ -22,6 +22,7 @@
 
 #include "card.h"
 #include "confine.h"
+#include "dial.h"
 #include "kbroker.h"
 #include "network.h"
 #include "outward.h"
@@ -309,19 +310,22 @@ static bool serve_once(int opened)
 
 	net.polled[0] = (struct pollfd){ net.card, POLLIN | (ks_card_is_behind() ? POLLOUT : 0) };
 	net.polled[1] = (struct pollfd){ opened, POLLIN };
-	net.count = 2;
+	net.polled[2] = ks_dial_poll();
+	net.count = 3;
 	slirp_pollfds_fill(net.slirp, &timeout, add_poll, NULL);
 	ready = poll(net.polled, net.count, timeout);
 	if (net.accept_from_ms && kb_mono_ms() >= net.accept_from_ms)
 		net.accept_from_ms = 0;
 	if (net.polled[1].revents && !eventfd_read(opened, &steps))
 		net.audience += steps;
+	if (net.polled[2].revents)
+		ks_dial_serve();
 	ks_card_flush();
 	if (net.polled[0].revents & POLLIN)
 		ks_card_receive(take_packet);
 	slirp_pollfds_poll(net.slirp, ready < 0, get_events, NULL);
 	ks_outward_watch();
-	return !(net.polled[0].revents & (POLLHUP | POLLERR));
+	return !((net.polled[0].revents | net.polled[2].revents) & (POLLHUP | POLLERR));
 }
 
 static int64_t now_ns(void *unused)
@@ -343,10 +347,10 @@ static void wake_loop(void *unused)
 {
 }
 
-void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
+void ks_network_run(int card, int dialer, int opened, const struct ks_forwards *forwards,
 		    const struct ks_plan *plan)
 {
-	bool connects = plan->outbound || plan->cluster.host;
+	bool connects = ks_plan_connects(plan);
 	/* Only IPv6 would need timers. */
 	static const SlirpCb callbacks = {
 		.send_packet = send_packet, .guest_error = guest_error, .clock_get_ns = now_ns,
@@ -369,6 +373,7 @@ void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = MIN(files.rlim_max, KS_FILES_MAX);
 	ks_card_open(card, plan->machine != KS_USER_MODE);
+	ks_dial_open(dialer);
 	net.plan = plan;
 	net.room = (int)files.rlim_cur - FILES_KEPT - (int)forwards->count * (2 + PORT_RESERVE);
 	net.card = card;
@@ -377,7 +382,7 @@ void ks_network_run(int card, int opened, const struct ks_forwards *forwards,
 		errx(1, "cannot start libslirp");
 	for (size_t i = 0; i < forwards->count; i++)
 		add_forward(&forwards->list[i]);
-	ks_confine_network(connects);
+	ks_confine_network(connects, dialer);
 	while (serve_once(opened))
 		;
 }

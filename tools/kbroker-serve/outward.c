@@ -2,9 +2,9 @@
 /*
  * Connections that the guest opens; see outward.h.
  *
- * libslirp acknowledges the guest's packets itself, so the guest never notices a silent peer. The
- * host's socket must notice it instead. libslirp has no setting for that, so this file takes the
- * place of the C library's connect() and recv() in the whole program.
+ * The guest's data counts as acknowledged once the host has it, so only the host's socket can
+ * notice a silent peer. libslirp has no setting for that, nor for all of the rules, so this file
+ * takes the place of the C library's connect() and recv() in the whole program.
  */
 #include <errno.h>
 #include <net/ethernet.h>
@@ -33,8 +33,9 @@ enum state { UNUSED, OPEN, WAITING_FOR_WINDOW };
  * @plan: the options; NULL in all other processes
  * @own: the host's IPv4 sockets that lead into the guest
  * @own_count: their number
- * @to_self: the latest frame is for this node's public address
- * @states: an enum state for each descriptor
+ * @frame_address: the destination of the latest frame
+ * @frame_gateway: the gateway to which the guest has sent that frame
+ * @states: an enum state for each of libslirp's descriptors
  * @last_fd: the highest descriptor that has had one
  * @watched_ms: when the windows were last looked at
  */
@@ -42,7 +43,8 @@ static struct outward {
 	const struct ks_plan *plan;
 	struct sockaddr_in own[KS_FORWARDS_MAX];
 	size_t own_count;
-	bool to_self;
+	in_addr_t frame_address;
+	in_addr_t frame_gateway;
 	uint8_t states[KS_FILES_MAX];
 	int last_fd;
 	int64_t watched_ms;
@@ -64,42 +66,54 @@ void ks_outward_start(const struct ks_plan *plan, const struct ks_forwards *forw
 
 /* ---- destinations ---- */
 
-/* A cluster needs only TCP and the name server. libslirp itself refuses host.internal. */
-static bool cluster_needs(const struct iphdr *ip)
-{
-	uint8_t network = ntohl(ip->daddr) >> 24;
-
-	if (ip->protocol == IPPROTO_UDP)
-		return ip->daddr == KS_ADDRESS(KS_NAME_SERVER);
-	return ip->protocol == IPPROTO_TCP && network && network != IN_LOOPBACKNET;
-}
-
 bool ks_outward_admit(const uint8_t *frame, size_t len)
 {
+	bool is_limited = out.plan->cluster.host && !out.plan->outbound;
 	struct ethhdr head;
 	struct iphdr ip;
 
-	if (!out.plan->cluster.host)
-		return true;
 	if (len < sizeof(head) + sizeof(ip))
 		return false;
 	memcpy(&head, frame, sizeof(head));
 	memcpy(&ip, frame + sizeof(head), sizeof(ip));
 	if (head.h_proto != htons(ETH_P_IP))
 		return head.h_proto == htons(ETH_P_ARP);
-	/* guest/routes.c chooses this gateway. libslirp's Ethernet addresses end with their IP. */
-	out.to_self = head.h_dest[ETH_ALEN - 1] == KS_NAME_SERVER &&
-		      ip.daddr != KS_ADDRESS(KS_NAME_SERVER);
-	return out.plan->outbound || cluster_needs(&ip);
+	out.frame_address = ip.daddr;
+	/* libslirp's Ethernet addresses end with their IP. */
+	out.frame_gateway = KS_ADDRESS(head.h_dest[ETH_ALEN - 1]);
+	/* A cluster needs only TCP and the name server. */
+	return !is_limited || ip.protocol == IPPROTO_TCP ||
+	       (ip.protocol == IPPROTO_UDP && ip.daddr == KS_ADDRESS(KS_NAME_SERVER));
 }
 
-/* Not each NAT leads back to the sender. Other ports of the address may be those of other nodes. */
-static const struct sockaddr_in *shortcut(const struct sockaddr_in *to)
+/*
+ * The rules for TCP. Returns whether the guest may connect to @to, and turns that into the address
+ * which the host has for it.
+ */
+static bool choose_destination(struct sockaddr_in *to, in_addr_t gateway)
 {
-	for (size_t i = 0; out.to_self && i < out.own_count; i++)
-		if (out.own[i].sin_port == to->sin_port)
-			return &out.own[i];
-	return to;
+	uint8_t network;
+
+	if (to->sin_family != AF_INET || to->sin_addr.s_addr == KS_ADDRESS(KS_NAME_SERVER))
+		return false;
+	if (to->sin_addr.s_addr == KS_ADDRESS(KS_HOST))
+		to->sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+	network = ntohl(to->sin_addr.s_addr) >> 24;
+	if (!out.plan->outbound && (!network || network == IN_LOOPBACKNET))
+		return false;
+	if (!out.plan->cluster.host)
+		return out.plan->outbound;
+	/*
+	 * guest/routes.c gives the node's public address this gateway, because not each NAT leads
+	 * back to the sender. Other ports of that address may be those of other nodes.
+	 */
+	for (size_t i = 0; gateway == KS_ADDRESS(KS_NAME_SERVER) && i < out.own_count; i++) {
+		if (out.own[i].sin_port == to->sin_port) {
+			*to = out.own[i];
+			break;
+		}
+	}
+	return true;
 }
 
 /* ---- time limits ---- */
@@ -109,15 +123,21 @@ static void set(int fd, int level, int name, int value)
 	setsockopt(fd, level, name, &value, sizeof(value));
 }
 
+struct ks_time_limits ks_outward_limits(void)
+{
+	if (!out.plan->cluster.host)
+		return (struct ks_time_limits){ .probe_s = OTHER_PROBE_S };
+	return (struct ks_time_limits){ NODE_SILENCE_MS, NODE_PROBE_S, out.plan->outbound };
+}
+
 static void limit_silence(int fd)
 {
-	int probe_s = out.plan->cluster.host ? NODE_PROBE_S : OTHER_PROBE_S;
+	struct ks_time_limits limits = ks_outward_limits();
 
-	set(fd, IPPROTO_TCP, TCP_KEEPIDLE, probe_s);
-	set(fd, IPPROTO_TCP, TCP_KEEPINTVL, probe_s);
+	set(fd, IPPROTO_TCP, TCP_KEEPIDLE, limits.probe_s);
+	set(fd, IPPROTO_TCP, TCP_KEEPINTVL, limits.probe_s);
 	set(fd, SOL_SOCKET, SO_KEEPALIVE, true);
-	if (out.plan->cluster.host)
-		set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, NODE_SILENCE_MS);
+	set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, limits.silence_ms);
 }
 
 /* TCP_USER_TIMEOUT also ends a connection whose peer answers but does not read, as S3 may do. */
@@ -136,8 +156,7 @@ static void follow_window(int fd)
 
 void ks_outward_watch(void)
 {
-	if (!out.plan->cluster.host || !out.plan->outbound ||
-	    kb_mono_ms() - out.watched_ms < WATCH_MS)
+	if (!ks_outward_limits().waits_for_window || kb_mono_ms() - out.watched_ms < WATCH_MS)
 		return;
 	out.watched_ms = kb_mono_ms();
 	for (int fd = 0; fd <= out.last_fd; fd++)
@@ -145,12 +164,33 @@ void ks_outward_watch(void)
 			follow_window(fd);
 }
 
+/* ---- connecting ---- */
+
+static int begin_connecting(int fd, const struct sockaddr_in *to)
+{
+	limit_silence(fd);
+	return syscall(SYS_connect, fd, to, sizeof(*to));
+}
+
+int ks_outward_connect(int fd, struct sockaddr_in *to, in_addr_t gateway)
+{
+	if (choose_destination(to, gateway))
+		return begin_connecting(fd, to);
+	errno = ENETUNREACH;
+	return -1;
+}
+
 /* ---- libslirp's sockets ---- */
 
-void ks_outward_add(int fd)
+static void watch(int fd)
 {
 	out.states[fd] = OPEN;
 	out.last_fd = MAX(out.last_fd, fd);
+}
+
+void ks_outward_add(int fd)
+{
+	watch(fd);
 	limit_silence(fd);
 }
 
@@ -168,11 +208,17 @@ void ks_outward_forget(int fd)
 int ks_connect(int fd, const void *to, socklen_t len) __asm__("connect");
 int ks_connect(int fd, const void *to, socklen_t len)
 {
-	if (out.plan) {
-		ks_outward_add(fd);
-		to = shortcut(to);
-	}
-	return syscall(SYS_connect, fd, to, len);
+	struct sockaddr_in wanted;
+
+	if (!out.plan)
+		return syscall(SYS_connect, fd, to, len);
+	watch(fd);
+	memcpy(&wanted, to, sizeof(wanted));
+	/* Only libslirp knows the host's name server, and has put its address into @to. */
+	if (out.frame_address == KS_ADDRESS(KS_NAME_SERVER))
+		return begin_connecting(fd, &wanted);
+	wanted.sin_addr.s_addr = out.frame_address;
+	return ks_outward_connect(fd, &wanted, out.frame_gateway);
 }
 
 /* libslirp passes on any other error, such as a timeout, as the orderly end of the stream. */

@@ -193,3 +193,8 @@ int ks_plan_read(struct ks_plan *plan)
 	       (kb_opt_has("no-broker") ? KB_OK :
 		read_script() ?: ks_listeners_read(plan) ?: ks_remote_read(plan));
 }
+
+bool ks_plan_connects(const struct ks_plan *plan)
+{
+	return plan->outbound || plan->cluster.host;
+}

@@ -99,6 +99,9 @@ struct ks_plan {
 /** ks_plan_read() - check the options, and queue those that only the guest needs */
 int ks_plan_read(struct ks_plan *plan);
 
+/** ks_plan_connects() - whether the guest may open connections */
+bool ks_plan_connects(const struct ks_plan *plan);
+
 /** ks_option() - the value of the option @name, else that of @variable unless it is blank */
 const char *ks_option(const char *name, const char *variable);
 

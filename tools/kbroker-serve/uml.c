@@ -14,20 +14,32 @@
 #include "process.h"
 #include "uml.h"
 
-#define CONNECTIONS_MAX 16384
+#define CONNECTIONS_MAX	16384
+#define RESERVE_MAX	256
 
 /*
  * Clients must leave the kernel its own descriptors, and one for each program, or fork() fails in
- * the guest. Each port can have a few connections beyond the common limit.
+ * the guest. Each port and each kind of outgoing connection has a reserve beyond the limit.
  */
-static void limit_connections(struct ks_frame *line, int ports, int nodes)
+static void limit_connections(struct ks_frame *line, const struct ks_plan *plan,
+			      const struct ks_forwards *served)
 {
-	int reserve = ports <= 8 ? 8 : 2;
-	rlim_t kept = 56 + 8 * nodes + ports * (1 + reserve);
+	int ports = served->count, for_port = ports <= 8 ? 8 : 2, for_programs, for_nodes, spares;
+	rlim_t kept = 56 + 8 * plan->nodes;
 	struct rlimit files;
 
 	getrlimit(RLIMIT_NOFILE, &files);
-	ks_word(line, "hostsock.port_reserve=%d", reserve);
+	for_programs = MIN(files.rlim_max / 32, RESERVE_MAX);
+	for_nodes = plan->cluster.host ? for_programs : for_port;
+	spares = plan->cluster.host ? for_nodes : 0;
+	if (ks_plan_connects(plan))
+		kept += for_programs + for_nodes + spares;
+	for (const struct ks_forward *each = served->list; each < served->list + ports; each++)
+		kept += 1 + (ks_port_audience(plan, each->port) == KS_PEERS ? for_nodes : for_port);
+	ks_word(line, "hostsock.port_reserve=%d", for_port);
+	ks_word(line, "hostsock.node_reserve=%d", for_nodes);
+	ks_word(line, "hostsock.node_spares=%d", spares);
+	ks_word(line, "hostsock.program_reserve=%d", for_programs);
 	ks_word(line, "hostsock.max_connections=%d",
 		files.rlim_max > kept ? (int)MIN(files.rlim_max - kept, CONNECTIONS_MAX) : 0);
 }
@@ -64,11 +76,11 @@ static bool has_crc_instructions(void)
 #endif
 }
 
-static char **command_line(const struct ks_boot *boot, int ports)
+static char **command_line(const struct ks_boot *boot, const struct ks_forwards *served)
 {
 	static const char *const fixed[] = {
 		"kbroker-kernel", "nofiles", "seccomp=on", "lazyipi", "con=null", "con0=fd:0,fd:1",
-		"root=/dev/ubda",
+		"root=/dev/ubda", "hostsock.node_program=kbrokerd",
 		/* This shortens the boot. */
 		"lpj=5000000",
 	};
@@ -81,7 +93,8 @@ static char **command_line(const struct ks_boot *boot, int ports)
 	ks_word(&line, "ubd0rcd=/proc/self/fd/%d", boot->files.root);
 	add_disk(boot->disk, &line);
 	ks_word(&line, "vec0:transport=fd,fd=%d,gro=1,depth=16", boot->card);
-	limit_connections(&line, ports, boot->plan->nodes);
+	ks_word(&line, "hostsock.dialer=%d", boot->dialer);
+	limit_connections(&line, boot->plan, served);
 	if (!has_crc_instructions())
 		ks_word(&line, "crc32.table=1");
 	for (char **word = ks_words(&boot->arguments); *word; word++)
@@ -93,18 +106,19 @@ void ks_uml_run(const struct ks_boot *boot, const struct ks_forwards *served)
 {
 	const struct ks_boot_files *files = &boot->files;
 	const struct ks_disk *disk = boot->disk;
-	char **argv = command_line(boot, served->count);
-	int kept[6 + KS_DIRECT_MAX + KS_FORWARDS_MAX] = {
-		files->kernel, files->root, boot->card, boot->lock, disk->fd, disk->barrier
+	char **argv = command_line(boot, served);
+	int kept[7 + KS_DIRECT_MAX + KS_FORWARDS_MAX] = {
+		files->kernel, files->root, boot->card, boot->lock, disk->fd, disk->barrier,
+		boot->dialer,
 	};
-	size_t count = 6;
+	size_t count = 7;
 
 	for (size_t i = 0; i < disk->direct_count; i++)
 		kept[count++] = disk->direct[i];
 	for (size_t i = 0; i < served->count; i++)
 		kept[count++] = served->list[i].fd;
 	ks_detach(boot->console, kept, count);
-	/* It has a socket for each of its programs and clients. */
+	/* It has a socket for each of its programs and connections. */
 	ks_raise_file_limit();
 	/* A random gap before its heap costs it memory. Containers refuse this call. */
 	personality(ADDR_NO_RANDOMIZE);

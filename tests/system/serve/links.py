@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""The connections that a node of --cluster opens: where they lead, and when they end."""
-import ctypes
+"""The connections that a node of --cluster opens: where they lead, and when they end.
+
+With --slirp they pass through libslirp, as under QEMU.
+"""
 import select
 import socket
-import struct
+import sys
 import time
 
 from serve_lib import PATIENCE, Broker, call, ends, run, sh
 from serve_network import (NAME_SERVER, NameServer, add_addresses, arrives_at, check_closed_window,
-                           inside, port_of, set_etc, sockets_to)
+                           inside, port_of, reset, set_etc, silence, sockets_to)
 from tap import equal, say
 from waits import comes_true, wait_for
 
@@ -16,7 +18,7 @@ from waits import comes_true, wait_for
 LAN, NEIGHBOUR, PUBLIC, LATER = "192.0.2.1", "10.0.2.20", "198.51.100.1", "198.51.100.2"
 # Without its own limits, the host would wait for minutes.
 SOON = 30
-SO_ATTACH_FILTER = 26
+SLIRP = "--slirp" in sys.argv
 TOKEN = {"KBROKER_CLUSTER_TOKEN": call("token")[1]}
 DNS = NameServer({"one.test": PUBLIC, "peer.test": LAN, "hidden.test": "10.0.2.15"})
 set_etc("resolv.conf", f"nameserver {NAME_SERVER}\nsearch test\n")
@@ -25,7 +27,8 @@ add_addresses(LAN, NEIGHBOUR)
 
 
 def node(host, *more):
-    return Broker("-d", host, "--cluster", host, "--join", host, *more, env=TOKEN)
+    return Broker("-d", host, "--cluster", host, "--join", host, *more,
+                  env=TOKEN | ({"KBROKER_SERVE_SLIRP": "1"} if SLIRP else {}))
 
 
 def announces(broker, address):
@@ -39,13 +42,6 @@ def reaches_itself(broker, host):
 def daemon_sees(broker, local, remote):
     with socket.create_connection((remote, 9094)) as peer:
         return f"{local}:9094 {remote}:{port_of(peer)} " in broker.sh("cat /proc/hostsock")
-
-
-def silence(connection):
-    """Makes the host drop each packet for this socket."""
-    drop = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
-    connection.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
-                          struct.pack("HP", 1, ctypes.addressof(drop)))
 
 
 def check_destinations(broker):
@@ -63,10 +59,6 @@ def check_destinations(broker):
 
 
 def check_endings(broker):
-    def reset(connection):
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        connection.close()
-
     ends("a refusal arrives", broker.exec("bash", "-c", f": >/dev/tcp/{LAN}/9"), 1, "refused")
     for name, mishap, writer in (("a reset", reset, ":"), ("silence", silence, ":"),
                                  ("silence after a write", silence, "echo >&3")):
@@ -76,7 +68,9 @@ def check_endings(broker):
             process.stdout.readline()
             mishap(connection)
             errors = process.communicate("\n", PATIENCE)[1]
-            say("reset by peer" in errors, f"{name} ends a connection with an error", errors)
+            # libslirp can only pass on a reset.
+            wanted = "reset by peer" if SLIRP or mishap is reset else "Connection timed out"
+            say(wanted in errors, f"{name} ends a connection with an error", errors)
     with socket.create_server((LAN, 0)) as server:
         silence(server)
         with inside(broker, f": >/dev/tcp/{LAN}/{port_of(server)}"):
@@ -123,8 +117,9 @@ def by_address():
         equal("other ports of that address are the host's", arrives_at(broker, NEIGHBOUR),
               NEIGHBOUR)
         equal("--outbound adds the loopback", arrives_at(broker, "host.internal"), "127.0.0.1")
-        say(comes_true(lambda: daemon_sees(broker, "127.0.0.1", NEIGHBOUR), SOON),
-            "the daemon sees a peer's true address, and no inner one of its own")
+        if not SLIRP:
+            say(comes_true(lambda: daemon_sees(broker, "127.0.0.1", NEIGHBOUR), SOON),
+                "the daemon sees a peer's true address, and no inner one of its own")
         check_closed_window(broker, LAN)
 
 
@@ -140,4 +135,4 @@ def hidden():
              call("--cluster", own, "--join", peer, env=TOKEN), 1, "uses the address .* internally")
 
 
-run(by_name, by_address, by_loopback_name, hidden)
+run(by_name, by_address, *(() if SLIRP else (by_loopback_name, hidden)))

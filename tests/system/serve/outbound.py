@@ -4,6 +4,7 @@ import re
 import select
 import shutil
 import socket
+from pathlib import Path
 
 from s3_lib import MISSING, Server, find_rclone, write_config
 from serve_clients import Ledger, stored
@@ -13,42 +14,11 @@ from waits import comes_true, wait_for
 
 # The test gives this address to the loopback device of its own network.
 LAN = "192.0.2.1"
-# This program takes the kernel's place, under its filter. The broker's port does not listen yet, so
-# only the filter keeps that socket from connecting to the test's server at PORT.
-PROBE = r"""
-#include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <stdio.h>
-#include <string.h>
-
-#define TRY(name, call) printf("%s=%s\n", name, (call) < 0 ? strerrorname_np(errno) : "done")
-#define SET(level, name) TRY(#name, setsockopt(fd, level, name, &on, sizeof(on)))
-
-int main(void)
-{
-    struct sockaddr_in to = { AF_INET, htons(PORT), { htonl(INADDR_LOOPBACK) } };
-    struct mmsghdr message = { { &to, sizeof(to) } };
-    int fd = 0, on = 1;
-
-    while (fd < 100 && setsockopt(fd, SOL_TCP, TCP_KEEPCNT, &on, sizeof(on)))
-        fd++;
-    SET(SOL_TCP, TCP_USER_TIMEOUT);
-    SET(SOL_TCP, TCP_FASTOPEN_CONNECT);
-    SET(SOL_TCP, TCP_ULP);
-    SET(SOL_IP, IP_OPTIONS);
-    SET(SOL_SOCKET, SO_REUSEPORT);
-    TRY("socket", socket(AF_INET, SOCK_STREAM, 0));
-    TRY("connect", connect(fd, &to, sizeof(to)));
-    TRY("sendto", sendto(fd, "", 0, MSG_FASTOPEN, &to, sizeof(to)));
-    TRY("sendmsg", sendmsg(fd, &message.msg_hdr, MSG_FASTOPEN));
-    TRY("sendmmsg", sendmmsg(fd, &message, 1, MSG_FASTOPEN));
-    message.msg_hdr.msg_flags = MSG_FASTOPEN;
-    TRY("msg_flags", sendmmsg(fd, &message, 1, MSG_NOSIGNAL));
-    TRY("bind", bind(fd, &to, sizeof(to)));
-    TRY("listen", listen(fd, 1));
-}
-"""
+HERE = Path(__file__).resolve().parent
+# The results of the calls with which kernel_probe.c tries to use a socket that has no connection
+SOCKET_USES = {"TCP_USER_TIMEOUT": "done", "msg_flags": "EPIPE"} | dict.fromkeys(
+    "TCP_FASTOPEN_CONNECT TCP_ULP IP_OPTIONS SO_REUSEPORT TCP_INFO socket connect sendto sendmsg "
+    "sendmmsg bind listen".split(), "EPERM")
 
 
 def reaches(broker, protocol, host, seconds):
@@ -74,18 +44,45 @@ def connections():
         equal("it gives no files", broker.exec("test", "-e", WORK)[0], 1)
 
 
+def probe_kernel(name, server, *options, **more):
+    """Runs kernel_probe.c in the kernel's place, and returns what it has found."""
+    copy = shutil.copytree(WORK / "bin", WORK / name)
+    sh("gcc", "-static", "-D_GNU_SOURCE", f'-DHOST="{LAN}"',
+       f"-DPORT={server.getsockname()[1]}", "-o", copy / "linux", HERE / "kernel_probe.c")
+    call("--data", name, *options, program=(*AS_USER, copy / "kbroker-serve"), **more)
+    return findings(HOME / name)
+
+
+def findings(data):
+    return dict(re.findall(r"probe: (\S+)=(\w+)", (data / "kernel.log").read_text()))
+
+
 def inherited_sockets():
-    refused = ("TCP_FASTOPEN_CONNECT TCP_ULP IP_OPTIONS SO_REUSEPORT socket connect sendto sendmsg "
-               "sendmmsg bind listen").split()
-    copy = shutil.copytree(WORK / "bin", WORK / "probe")
     with socket.create_server(("127.0.0.1", 0)) as server:
-        sh("gcc", "-static", "-D_GNU_SOURCE", f"-DPORT={server.getsockname()[1]}", "-o",
-           copy / "linux", write("probe.c", PROBE))
-        call("--data", "probed", program=(*AS_USER, copy / "kbroker-serve"))
         equal("the kernel's filter lets it use its ports only to serve",
-              dict(re.findall(r"(\w+)=(\w+)", (HOME / "probed/kernel.log").read_text())),
-              dict.fromkeys(refused, "EPERM") | {"TCP_USER_TIMEOUT": "done", "msg_flags": "EPIPE"})
+              probe_kernel("inherited", server), SOCKET_USES)
         say(not select.select([server], [], [], 0)[0], "no connection has come out")
+
+
+def passed_sockets():
+    cluster = {"env": {"KBROKER_CLUSTER_TOKEN": call("token")[1]}}
+    refused = "127.0.0.1 127.0.0.9 0.0.0.0 10.0.2.2 10.0.2.3 own-gateway family".split()
+    with socket.create_server(("0.0.0.0", 0)) as server:
+        equal("a node's kernel gets no socket against the rules, and cannot use a failed one again",
+              probe_kernel("passed", server, "--cluster", LAN, "--join", LAN, **cluster),
+              SOCKET_USES | dict.fromkeys(refused, "ENETUNREACH") |
+              {"closed-port": "ECONNREFUSED", "unread": "bounded"})
+        say(not select.select([server], [], [], 0)[0], "no connection has come out")
+
+
+def network_filter():
+    sh("gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", WORK / "probe.so",
+       HERE / "network_probe.c")
+    for options, count in ((), "0"), (("--outbound",), "1"):
+        with Broker("--temporary", "--no-broker", *options,
+                    env={"LD_PRELOAD": str(WORK / "probe.so")}) as broker:
+            equal(f"the network's process can pass descriptors on {count} of its sockets",
+                  findings(broker.data), {"sendmsg": count, "fastopen": "0", "unix": "EPERM"})
 
 
 def mirror():
@@ -121,4 +118,4 @@ def s3():
             ledger.check("a backup to S3 is restored in another broker")
 
 
-run(connections, inherited_sockets, mirror, s3)
+run(connections, inherited_sockets, passed_sockets, network_filter, mirror, s3)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The host's network as a test makes it up: files of /etc, a name server, and TCP servers."""
 import contextlib
+import ctypes
 import re
 import select
 import socket
@@ -14,6 +15,7 @@ from waits import wait_for
 
 # Docker has its name server there.
 NAME_SERVER = "127.0.0.11"
+SO_ATTACH_FILTER, SO_DETACH_FILTER = 26, 27
 
 
 def set_etc(name, text):
@@ -71,6 +73,28 @@ def arrives_at(broker, host, *before):
 
 def port_of(server):
     return server.getsockname()[1]
+
+
+def silence(connection):
+    """Makes the host drop each packet for this socket."""
+    drop = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))
+    connection.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
+                          struct.pack("HP", 1, ctypes.addressof(drop)))
+
+
+def hear_again(connection):
+    connection.setsockopt(socket.SOL_SOCKET, SO_DETACH_FILTER, 0)
+
+
+def reset(connection):
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.close()
+
+
+def has_news(client):
+    poll = select.poll()
+    poll.register(client.socket, select.POLLIN)
+    return bool(poll.poll(0))
 
 
 def sockets_to(server):

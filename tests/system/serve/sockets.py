@@ -10,10 +10,8 @@ import os
 import re
 import resource
 import select
-import shutil
 import socket
 import struct
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -22,57 +20,26 @@ import tls_lib as tls
 from device_lib import batch
 from listener_client import array
 from serve_clients import METADATA, advertised, connect
-from serve_filter import LANDLOCK_CREATE_RULESET, take_away
-from serve_lib import (AS_USER, BUILD, MIB, PATIENCE, TOP, WORK, Broker, run, sh, spawn, traced,
-                       write)
+from serve_kasan import KERNEL_OPTIONS, check_kernel, choose_kernel
+from serve_lib import AS_USER, MIB, PATIENCE, TOP, Broker, run, sh, spawn, traced, write
+from serve_network import has_news, reset
 from tap import diag, equal, say, skip
 from waits import comes_true, wait_for
 
-KASAN = "--kasan" in sys.argv
 HAS_IPV6 = "::1/128" in sh("ip", "address")
 PLAIN, TLS = 9092, 9192
 VALUE = os.urandom(MIB // 4)
 LARGE, BATCHES = batch([VALUE]), 4
-OPTIONS = ("--temporary", "--no-web", "--host-files", *(("--memory", "768M") if KASAN else ()))
-WRAPPER = """
-#include <unistd.h>
-
-int main(int argc, char **argv)
-{
-    char *words[200] = { argv[0], "ncpus=2", "devtmpfs.mount=1" };
-
-    for (int i = 1; i < argc; i++)
-        words[i + 2] = argv[i];
-    return execveat(-1, KERNEL, words, environ, 0);
-}
-"""
-
-
-def use_kasan():
-    """That kernel loads libraries, which it can with --host-files and without Landlock."""
-    shutil.copy(BUILD / "serve-smp/root.img", WORK / "bin")
-    shutil.copy(BUILD / "serve-smp/linux", WORK / "kasan")
-    sh("gcc", "-D_GNU_SOURCE", f'-DKERNEL="{WORK}/kasan"', "-o", WORK / "bin/linux",
-       write("wrapper.c", WRAPPER))
-    take_away(LANDLOCK_CREATE_RULESET, errno.ENOSYS)
+OPTIONS = ("--temporary", "--no-web", *KERNEL_OPTIONS)
 
 
 def client_of(port):
     return tls.Client(port, timeout=PATIENCE) if port == TLS else connect(port)
 
 
-def reset(peer):
-    peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    peer.close()
-
-
 def asking(client):
     client.send(METADATA, 1, array([]))
     return client
-
-
-def has_news(client):
-    return bool(select.select([client.socket], [], [], 0)[0])
 
 
 def connections(broker):
@@ -309,10 +276,7 @@ def one_broker():
                 "--listener", f"PLAIN=PLAINTEXT://127.0.0.1:{PLAIN}",
                 "--listener", f"SECURE=SSL://127.0.0.1:{TLS}",
                 "--certificate", write("server.pem", pem)) as broker:
-        if KASAN:
-            equal("the kernel has two processors, KASAN and lockdep", broker.sh(
-                "nproc; grep -cm1 __asan_load /proc/kallsyms; grep debug_locks /proc/lockdep_stats"
-            ).split(), ["2", "1", "debug_locks:", "1"])
+        check_kernel(broker)
         for _ in range(BATCHES):
             connect().produce("t", 0, LARGE)
         for port in (PLAIN, TLS):
@@ -368,4 +332,4 @@ def silence():
         say(all(client.receive() for client in clients), "it answers both when the link is back")
 
 
-run(*((use_kasan,) if KASAN else ()), one_broker, few_descriptors, silence)
+run(choose_kernel, one_broker, few_descriptors, silence)

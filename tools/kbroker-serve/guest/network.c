@@ -70,8 +70,8 @@ void network_add_socket(const struct ks_frame *frame)
 	if (!strcmp(words[2], setting("cluster-daemon-port") ?: ""))
 		local = "127.0.0.1";
 	network_enter(node);
-	write_text("/proc/hostsock", TEXT("%s %s %s " KS_NET "%d " KS_NET "%d", words[0], local,
-					  words[2], KS_HOST, KS_STRANGER));
+	write_text("/proc/hostsock", TEXT("%s %s %s " KS_NET "%d " KS_NET "%d %s", words[0], local,
+					  words[2], KS_HOST, KS_STRANGER, words[3]));
 	network_enter(1);
 	free(words);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The routes to real hosts in the guest's own network, and to the node's public address. */
+/* The routes out of the guest: to the host, to real hosts, and to the node's public address. */
 #include <arpa/inet.h>
 #include <err.h>
 #include <netdb.h>
@@ -28,9 +28,14 @@ static void put_routes(FILE *ip, int first, int bits)
 	}
 }
 
+/* TCP connections through these gateways get sockets of the host; see sockets.patch. */
 static void add_routes(int node)
 {
 	must_run(ARGV("ip", "-batch", BATCH));
+	if (setting("slirp"))
+		return;
+	write_text("/proc/hostsock", TEXT("gateway " KS_NET "%d", KS_HOST));
+	write_text("/proc/hostsock", TEXT("gateway " KS_NET "%d", KS_NAME_SERVER));
 }
 
 /* This gateway tells the launcher's outward.c that the address is the node's own. */
@@ -77,6 +82,8 @@ void routes_start(void)
 	if (!ip)
 		err(1, "cannot create " BATCH);
 	put_routes(ip, 0, 8);
+	/* The host's loopback needs a gateway, too. The name server has none and keeps libslirp. */
+	fprintf(ip, "route add " KS_NET "%d via " KS_NET "%d\n", KS_HOST, KS_HOST);
 	fclose(ip);
 	each_node(add_routes);
 	unlink(BATCH);

@@ -66,7 +66,7 @@ enum ks_kind {
 	/* It sends these later. */
 	KS_CLOCK = 'C',		/* the milliseconds by which the host's clock has jumped */
 	KS_ROOM = 'R',		/* the bytes by which the disk's file may grow */
-	KS_SOCKET = 'P',	/* a listening descriptor of the kernel; its node and port */
+	KS_SOCKET = 'P',	/* the kernel's listening socket, node, port, and 1 for peers */
 	KS_STOP = 'Q',
 	/* The guest answers with KS_ERRORS and KS_EXIT, and with this. */
 	KS_READY = 'Y',		/* the web page's token; the disk's used and total bytes */
