@@ -132,9 +132,9 @@ class Bench:
         run: Callable[[], Figures] = run_and_count
         if self.options.profile and row.unit and each.server and served_in(each.server):
             run = partial(profile, each.server, title, row.unit, run)
-        if each.server and each.written:
-            touch_free_memory(min(each.written * 3 // 2, 1 << 30))
         wait_until_idle(servers, 3 * seconds)
+        if each.server and each.written:
+            touch_free_memory(min(each.written * 3 // 2, each.server.replicas << 30))
         disks, used, began = host_disk_counters(), others(), time.monotonic()
         found = run()
         found["others"] = max(others() - used, 0) / (time.monotonic() - began)

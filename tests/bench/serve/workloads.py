@@ -232,8 +232,8 @@ ROWS = [
     full(1, 1.5),
     full(100, 2),
     paced(1, 2, TEMPORARY, SYNCED),
-    paced(100, 4),
-    paced(1000, 4),
+    paced(100, 3),
+    paced(1000, 3),
     full(1000, 2),
     *(Row(f"fetch-{mib}", 1, (*PAIR, FLOOR), partial(fetch, mib), floors.copy, grows_journal=False)
       for mib in (SMALL_MIB, LARGE_MIB)),
@@ -249,4 +249,4 @@ WARM_UP: list[Prepare] = [
     partial(keyed, 1, rate=RATE), partial(keyed, 100, rate=RATE), partial(keyed, 100)]
 CLUSTER_WARM_UP: list[Prepare] = [
     lone_writer, partial(replicated, NODES, rate=2000),
-    partial(replicated, 100, rate=2000), partial(replicated, 100)]
+    partial(replicated, 100), partial(replicated, NODES)]
