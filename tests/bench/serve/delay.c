@@ -9,6 +9,7 @@
 #include <err.h>
 #include <netinet/ip.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
@@ -65,6 +66,9 @@ int main(int argc, char **argv)
 		addresses[nodes] = inet_addr(argv[i]);
 		devices[nodes++] = (struct pollfd){ atoi(argv[i + 1]), POLLIN };
 	}
+	/* After Ctrl-C, the benchmark still needs the devices until it has removed their routes. */
+	signal(SIGINT, SIG_IGN);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	prctl(PR_SET_TIMERSLACK, 1);
 	for (;;) {
 		int64_t now = now_ns(), left = MAX(queue[head % QUEUE_MAX].due - now, 0);
