@@ -3,11 +3,9 @@
 # tier: release
 # clock: simulated
 """An idle cluster is quiet: however many partitions a broker follows at another one, it sends no
-more than two requests a second there. A daemon that is not the controller wakes only for messages.
+more than two requests a second there.
 """
-import re
 import time
-from pathlib import Path
 
 from clock_lib import simulated
 from cluster_nodes import run, whole
@@ -16,8 +14,6 @@ from waits import comes_true
 
 PARTITIONS = 60
 SECONDS = 20 if simulated() else 8
-# Each second brings 20 of Raft's heartbeats, 10 responses to the broker's, and a few reports.
-WAKE_UPS_MAX = 40
 
 
 def fetches(nodes):
@@ -40,19 +36,6 @@ def asked(nodes, seconds):
     return {pair: after[pair][1] - before[pair][1] for pair in after if after[pair][0]}, took
 
 
-def sleeps(node):
-    status = Path(f"/proc/{node.process.pid}/status").read_text(encoding="ascii")
-    return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
-
-
-def wake_ups(nodes):
-    """How often a second each daemon's main thread wakes, in rising order"""
-    begin, before = time.monotonic(), [sleeps(node) for node in nodes]
-    time.sleep(SECONDS)
-    counts = [sleeps(node) - count for node, count in zip(nodes, before)]
-    return sorted(round(count / (time.monotonic() - begin)) for count in counts)
-
-
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--replication-factor", "3", "--partitions", str(PARTITIONS))
     say(all(whole(nodes, "t", number) for number in range(PARTITIONS)), "many partitions")
@@ -73,12 +56,6 @@ def main(nodes):
     good = quiet() or quiet() or quiet()
     say(good, f"no more than two requests a second: {told[0]} in {told[1]:.1f} s")
     say(all(told[0]), "but some")
-
-    for _ in range(3):
-        rates = wake_ups(nodes)
-        if rates[1] <= WAKE_UPS_MAX:
-            break
-    say(rates[1] <= WAKE_UPS_MAX, f"two daemons wake only for messages: {rates} times a second")
 
 
 run(main, failover=True)

@@ -20,6 +20,7 @@ import socket
 import struct
 import subprocess
 import sys
+import time
 from tap import plan, results, say
 from waits import comes_true, wait_for
 
@@ -135,6 +136,16 @@ def members(daemon):
     voters = {int(line[1]) for line in lines if line[0] == "daemon" and line[3] == "voter"}
     leaders = [int(line[1]) for line in lines if line[0] == "daemon" and line[-1] == "controller"]
     return voters, leaders[0] if leaders else None
+
+
+def wake_ups(daemon):
+    """How often its main thread wakes in a second"""
+    def sleeps():
+        status = pathlib.Path(f"/proc/{daemon.process.pid}/status").read_text(encoding="ascii")
+        return int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", status, re.MULTILINE)[1])
+    begin, before = time.monotonic(), sleeps()
+    time.sleep(1)
+    return (sleeps() - before) / (time.monotonic() - begin)
 
 
 def join_request(number, address, level=10):
@@ -460,6 +471,9 @@ def run():
         daemon.start()
     say(comes_true(lambda: members(one)[1] and members(one)[0] == {1, 2, 3}), "all come back")
 
+    # There are 20 heartbeats a second, and a tick of its own would add as many wake-ups.
+    say(comes_true(lambda: min(map(wake_ups, daemons.values())) < 30),
+        "a follower wakes only for heartbeats")
     leader = members(one)[1]
     went = daemons[leader % 3 + 1]
     leave = leave_request(went.id)
