@@ -29,7 +29,7 @@ struct answer {
  * struct dial - the state of this file
  * @fd: the socket to the kernel, or -1
  * @spare: holds the place of each new socket, so that libslirp cannot take the last descriptor
- * @is_behind: the kernel has yet to read so many answers that no further request is taken
+ * @is_behind: no further request is taken until the kernel has read its answers
  */
 static struct dial {
 	int fd;

@@ -46,6 +46,8 @@ class Program:
             self.process = spawn("exec", "--data", data, *before, "python3", "-Sc", source, host,
                                  port_of(server))
             self.stream = server.accept()[0].makefile("rw")
+        # The server can accept before the kernel has the descriptor.
+        self("None")
 
     def begin(self, *statements):
         print(json.dumps(statements), file=self.stream, flush=True)
