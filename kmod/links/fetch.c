@@ -637,6 +637,7 @@ static void kbr_link_fetch_report(struct kbr_link *link)
 
 const struct kbr_link_ops kbr_fetch_ops = {
 	.what = "fetching from",
+	.steady = true,
 	.wanted = kbr_link_fetch_wanted,
 	.put = kbr_link_fetch,
 	.take = kbr_link_take_fetch,

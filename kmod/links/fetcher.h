@@ -123,6 +123,7 @@ struct kbr_link;
  * struct kbr_link_ops - the callbacks that define a kind of link
  * @what: the link's activity, for the kernel log: "<broker>: <what> broker <id>"
  * @versions: send ApiVersions after connecting, for kbr_link_speaks()
+ * @steady: responses never stop, so the receive buffer can be kept until a later one frees it
  * @waits: are requests pending for @peer? Only then is a broken connection reopened; an idle one stays open.
  * @wanted: used instead of @waits: should a connection be opened, or kept open?
  * @put: append the next request to link->out, if one is due; returns true if it appended one
@@ -136,6 +137,7 @@ struct kbr_link;
 struct kbr_link_ops {
 	const char *what;
 	bool versions;
+	bool steady;
 	bool (*waits)(struct kbr_broker *broker, s32 peer);
 	bool (*wanted)(struct kbr_link *link);
 	bool (*put)(struct kbr_link *link);
@@ -226,6 +228,7 @@ struct kbr_spread {
  * @frame_len: the frame's total length
  * @frame_room: bytes allocated
  * @frame_got: bytes received
+ * @frame_needed: when a frame last filled more than a quarter of @frame (ktime_get())
  * @session: id of the fetch session, 0 none
  * @session_epoch: session epoch for the next Fetch; 0 makes it a full Fetch, which lists all partitions
  * @opening: a full Fetch is in flight, whose response will carry the session id
@@ -286,6 +289,7 @@ struct kbr_link {
 	size_t frame_len;
 	size_t frame_room;
 	size_t frame_got;
+	ktime_t frame_needed;
 	s32 session;
 	s32 session_epoch;
 	bool opening;

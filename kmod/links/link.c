@@ -43,6 +43,8 @@
 /* The initial size of a receive buffer, and the factor by which it grows when full */
 #define KBR_LINK_FRAME_FIRST	4096
 #define KBR_LINK_FRAME_GROWTH	16
+/* A steady link keeps a receive buffer for this many ms after a response has needed it. */
+#define KBR_LINK_FRAME_KEEP_MS	250
 /* State machine steps per run of the work, before it yields */
 #define KBR_LINK_TURNS		64
 
@@ -410,13 +412,28 @@ static int kbr_link_receive(struct kbr_link *link)
 				return ret;
 		}
 		ret = kbr_link_recv(link, link->frame + link->frame_got,
-				    link->frame_room - link->frame_got);
+				    min(link->frame_room, link->frame_len) - link->frame_got);
 		if (ret < 0)
 			return ret == -EAGAIN ? 0 : ret;
 		link->frame_got += ret;
 		link->moved = ktime_get();
 	}
 	return 1;
+}
+
+/*
+ * Prepare for the next frame. A busy follower keeps its buffer, because one of several MiB would be
+ * mapped and zeroed for each response.
+ */
+static void kbr_link_end_frame(struct kbr_link *link)
+{
+	if (link->frame_len > link->frame_room / 4)
+		link->frame_needed = link->moved;
+	if (!link->ops->steady ||
+	    ktime_ms_delta(link->moved, link->frame_needed) >= KBR_LINK_FRAME_KEEP_MS)
+		kbr_link_drop_frame(link);
+	link->frame_got = 0;
+	link->head_len = 0;
 }
 
 static int kbr_link_take_frame(struct kbr_link *link)
@@ -438,7 +455,7 @@ static int kbr_link_take_frame(struct kbr_link *link)
 			kbr_link_report(link);
 		}
 	}
-	kbr_link_drop_frame(link);
+	kbr_link_end_frame(link);
 	return err;
 }
 
