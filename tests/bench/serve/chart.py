@@ -16,6 +16,13 @@ LEGEND = {SERVE: (OURS, "kbroker-serve, which syncs before it acknowledges"),
           KAFKA: (THEIRS, "its default, which does not sync"),
           SYNCED: ("#555e68", "with flush.messages=1")}
 
+# Each round of these ends another node, and a median would hide the controller's failover.
+WORST_COUNTS = "cluster-stop", "cluster-kill"
+
+
+def typical(row: str, values: list[float]) -> float:
+    return max(values) if row in WORST_COUNTS else statistics.median(values)
+
 
 def latencies(suffix: str) -> list[Line]:
     titles = {"lone": "one writer that waits", "500": "500 records/s", "2000": "2,000 records/s"}
@@ -60,11 +67,13 @@ def verdict(results: Results, row: str, figure: str) -> tuple[str, str]:
     ratios = results.ratios(row, SERVE, KAFKA, figure)
     if not ratios or any(results.is_behind(row, each) for each in (SERVE, KAFKA)):
         return "", GREY
-    median = statistics.median(ratios)
-    word, colour = ("worse", WORSE) if (median > 1) != (figure == SPEED) else ("better", BETTER)
+    value = statistics.median(ratios)
+    if row in WORST_COUNTS:
+        value = max(results.values(row, SERVE, figure)) / max(results.values(row, KAFKA, figure))
+    word, colour = ("worse", WORSE) if (value > 1) != (figure == SPEED) else ("better", BETTER)
     if min(ratios) <= 1 <= max(ratios):
         word, colour = "unclear", GREY
-    return f"serve / Kafka: {ratio(median)}, {word}", colour
+    return f"serve / Kafka: {ratio(value)}, {word}", colour
 
 
 def panel(results: Results, line: Line, x: int, y: int) -> Iterator[str]:
@@ -80,13 +89,13 @@ def panel(results: Results, line: Line, x: int, y: int) -> Iterator[str]:
     x, scale = x + LABEL, BAR / (min(largest, 2 * max(pair, default=largest)) or 1)
     for name, values in found.items():
         y += LINE
-        median = statistics.median(values)
-        length, low, high = (min(each * scale, BAR) for each in (median, min(values), max(values)))
+        shown = typical(row, values)
+        length, low, high = (min(each * scale, BAR) for each in (shown, min(values), max(values)))
         yield (text(x - 6, y, NAMES[name], 'text-anchor="end" font-size="12"') +
                box(x, y - 10, max(length, 1), 12, LEGEND[name][0]) +
-               box(x + BAR - 12, y - 10, 3, 12, "white") * (median * scale > BAR + 1) +
+               box(x + BAR - 12, y - 10, 3, 12, "white") * (shown * scale > BAR + 1) +
                box(x + low, y - 4, high - low, 1, "black") +
-               text(x + high + 5, y, "behind" if results.is_behind(row, name) else number(median)))
+               text(x + high + 5, y, "behind" if results.is_behind(row, name) else number(shown)))
     words, colour = verdict(results, row, figure)
     yield text(x - LABEL, y + LINE, words, f'fill="{colour}" font-size="12" font-weight="bold"')
 
@@ -116,8 +125,8 @@ def draw(results: Results) -> str:
     for title in PARTS:
         more, y = part(results, title, y)
         elements += more
-    for note in ("Bars are medians, and lines are ranges. Each panel has its own scale, and a bar "
-                 "with a gap is cut short.",
+    for note in ("Bars are medians, or for pauses the worst of the three nodes. Lines are ranges.",
+                 "Each panel has its own scale, and a bar with a gap is cut short.",
                  "A result is unclear if serve was better in one round and worse in another.",
                  f"All nodes and the client share one disk and {results.conditions['host']}.",
                  "A slower disk adds the time of its sync to every latency of serve."):

@@ -101,9 +101,7 @@ def tables(results: Results, name: str, added: list[str]) -> list[Table]:
         cells = {each: cell(results.values(row, each, figure), number) for each in names}
         figures.append([title, *(text + " (behind)" if text and each in behind else text
                                  for each, text in cells.items())])
-        # Only serve delays a new group.
-        unlike = behind | {SERVE} if row == "group" else behind
-        ratios.append([title, *("" if unlike & set(pair) else
+        ratios.append([title, *("" if behind & set(pair) else
                                 cell(results.ratios(row, *pair, figure), ratio) for pair in pairs)])
     return [table for table in map(compact, (figures, ratios)) if table]
 
