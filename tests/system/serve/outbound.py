@@ -15,7 +15,7 @@ from waits import comes_true, wait_for
 # The test gives this address to the loopback device of its own network.
 LAN = "192.0.2.1"
 HERE = Path(__file__).resolve().parent
-# The results of the calls with which kernel_probe.c tries to use a socket that has no connection
+# The results of the calls with which probes/kernel.c tries to use a socket that has no connection
 SOCKET_USES = {"TCP_USER_TIMEOUT": "done", "msg_flags": "EPIPE"} | dict.fromkeys(
     "TCP_FASTOPEN_CONNECT TCP_ULP IP_OPTIONS SO_REUSEPORT TCP_INFO socket connect sendto sendmsg "
     "sendmmsg bind listen".split(), "EPERM")
@@ -45,10 +45,10 @@ def connections():
 
 
 def probe_kernel(name, server, *options, **more):
-    """Runs kernel_probe.c in the kernel's place, and returns what it has found."""
+    """Runs probes/kernel.c in the kernel's place, and returns what it has found."""
     copy = shutil.copytree(WORK / "bin", WORK / name)
     sh("gcc", "-static", "-D_GNU_SOURCE", f'-DHOST="{LAN}"',
-       f"-DPORT={server.getsockname()[1]}", "-o", copy / "linux", HERE / "kernel_probe.c")
+       f"-DPORT={server.getsockname()[1]}", "-o", copy / "linux", HERE / "probes/kernel.c")
     call("--data", name, *options, program=(*AS_USER, copy / "kbroker-serve"), **more)
     return findings(HOME / name)
 
@@ -77,7 +77,7 @@ def passed_sockets():
 
 def network_filter():
     sh("gcc", "-shared", "-fPIC", "-D_GNU_SOURCE", "-o", WORK / "probe.so",
-       HERE / "network_probe.c")
+       HERE / "probes/network.c")
     for options, count in ((), "0"), (("--outbound",), "1"):
         with Broker("--temporary", "--no-broker", *options,
                     env={"LD_PRELOAD": str(WORK / "probe.so")}) as broker:
