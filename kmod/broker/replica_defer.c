@@ -87,6 +87,12 @@ void kbr_replica_await_hw(struct kbr_topic *topic, s32 index)
 	}
 }
 
+void kbr_replica_refresh_hw(struct kbr_partition *part)
+{
+	if (unlikely(part->replicas) && kbr_replica_is_deferred(part))
+		kbr_replica_await_hw(part->topic, -1);
+}
+
 s32 kbr_replica_read_epoch(struct kbr_partition *part, s64 offset)
 {
 	enum kbroker_replica_role role;

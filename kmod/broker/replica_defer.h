@@ -16,7 +16,8 @@
  *    the end.
  *  - The first reader makes the follower take its permission back with a new Fetch.
  *  - open() waits for the answer, so lseek() and a read that does not block see no older end. So
- *    does a netlink request for one topic. Only a consumer's first Fetch can get the older end.
+ *    do a netlink request for one topic and the lag of a group. Only a list of all partitions and
+ *    a consumer's first Fetch can get the older end.
  *  - A leader defers nothing during a planned stop, because no successor may be able to commit.
  */
 #ifndef _KBR_BROKER_REPLICA_DEFER_H
@@ -40,6 +41,8 @@ void kbr_replica_note_consumer(struct kbr_partition *part);
  * Context: process. The wait is short, and a leader that does not answer causes no error.
  */
 void kbr_replica_await_hw(struct kbr_topic *topic, s32 index);
+/** kbr_replica_refresh_hw() - kbr_replica_await_hw() for the topic, if @part needs it */
+void kbr_replica_refresh_hw(struct kbr_partition *part);
 /**
  * kbr_replica_read_epoch() - return the epoch of the record before a consumer's @offset, or -1
  *

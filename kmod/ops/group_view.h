@@ -19,7 +19,7 @@ void kbr_group_tell_locked(struct kbr_group *group, struct kbr_group_view_entry 
 /**
  * kbr_group_tell_place() - add the offsets of partition @entry->partition of topic @name, and the group's lag
  *
- * @entry is unchanged if this broker has no log of the partition.
+ * @entry is unchanged if this broker has no log of the partition. Context: may sleep.
  */
 void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
 			  struct kbr_group_offset_view_entry *entry);

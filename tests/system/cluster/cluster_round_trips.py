@@ -152,6 +152,18 @@ def commands(nodes):
     say(max(cost) < 1.3, f"and does not count as a reader afterwards: {cost}")
 
 
+def groups(nodes):
+    """Some of these groups have a follower as their coordinator, which computes the lag."""
+    topic, behind = Topic(nodes), []
+    for group in "abcdef":
+        topic.leader.run("group", "reset-offsets", group, "--topic", topic.name, "--to-earliest")
+        time.sleep(1)
+        topic.write()
+        found = json.loads(topic.leader.run("group", "describe", group, "--json"))[0]
+        behind.append(topic.end - found["offsets"][0]["lag_records"])
+    equal("a group's lag includes the last record", behind, [0] * 6)
+
+
 def throttled(nodes):
     topic = Topic(nodes)
     follower = topic.followers[0]
@@ -186,7 +198,7 @@ def planned_stop(nodes):
 
 
 def main(nodes):
-    for case in (unread, device_readers, device_writers, consumers, commands, throttled,
+    for case in (unread, device_readers, device_writers, consumers, commands, groups, throttled,
                  planned_stop):
         case(nodes)
 
