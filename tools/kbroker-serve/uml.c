@@ -19,7 +19,8 @@
 
 /*
  * Clients must leave the kernel its own descriptors, and one for each program, or fork() fails in
- * the guest. Each port and each kind of outgoing connection has a reserve beyond the limit.
+ * the guest. Each port, each kind of outgoing connection, and the connections from known nodes have
+ * a reserve beyond the limit. Strangers can take half of the spares.
  */
 static void limit_connections(struct ks_frame *line, const struct ks_plan *plan,
 			      const struct ks_forwards *served)
@@ -31,12 +32,15 @@ static void limit_connections(struct ks_frame *line, const struct ks_plan *plan,
 	getrlimit(RLIMIT_NOFILE, &files);
 	for_programs = MIN(files.rlim_max / 32, RESERVE_MAX);
 	for_nodes = plan->cluster.host ? for_programs : for_port;
-	spares = plan->cluster.host ? for_nodes : 0;
+	spares = plan->cluster.host ? 2 * for_nodes : 0;
+	if (plan->cluster.host)
+		kept += for_nodes;
 	if (ks_plan_connects(plan))
 		kept += for_programs + for_nodes + spares;
 	for (const struct ks_forward *each = served->list; each < served->list + ports; each++)
 		kept += 1 + (ks_port_audience(plan, each->port) == KS_PEERS ? for_nodes : for_port);
 	ks_word(line, "hostsock.port_reserve=%d", for_port);
+	ks_word(line, "hostsock.stranger_reserve=%d", for_nodes);
 	ks_word(line, "hostsock.node_reserve=%d", for_nodes);
 	ks_word(line, "hostsock.node_spares=%d", spares);
 	ks_word(line, "hostsock.program_reserve=%d", for_programs);

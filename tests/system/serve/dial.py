@@ -4,6 +4,7 @@
 With --kasan, the kernel has two processors, KASAN and lockdep.
 """
 import contextlib
+import itertools
 import json
 import os
 import re
@@ -27,6 +28,7 @@ from waits import comes_true, wait_for
 
 LAN, OWN = "198.51.100.1", "10.0.2.15"
 CLOSED = (LAN, 9)
+PEER_PORTS = 9094, 9095
 OPTIONS = (*KERNEL_OPTIONS, "--no-web", "--outbound")
 FEW_FILES = ("prlimit", "--nofile=512")
 LAUNCHER = (*AS_USER, "kbroker-serve")
@@ -411,6 +413,65 @@ def replication(*options):
             f"{kind}: {node.name} stops without a complaint of its kernel", status, log)
 
 
+def strangers():
+    def is_acknowledged(client):
+        return not client.produce("t", 0, batch([b"x"]), timeout_ms=2000)[0]
+
+    def knock(count):
+        for port in PEER_PORTS * count:
+            with contextlib.suppress(ConnectionResetError):
+                crowd.append(socket.create_connection((full.address, port),
+                                                      source_address=(next(source), 0)))
+
+    def is_filled():
+        knock(20)
+        idle = [each[0] for each in connections(full) if each[2].split(":")[0] in sources]
+        return all(sum(each.endswith(f":{port}") for each in idle) >= 512 // 32
+                   for port in PEER_PORTS)
+
+    def has_returned():
+        """A write needs both replicas. The restarted node may have become the leader."""
+        # The daemon and the broker close idle strangers after a while.
+        knock(1)
+        if "bootstrap_servers" not in peer.launcher.said():
+            return False
+        with contextlib.closing(connect(host=peer.address)) as other:
+            return (any(map(is_acknowledged, (writer, other))) and
+                    len(peer.partition()["isrs"]) == 2)
+
+    token = new_token()
+    pair = [Node(n, token, *OPTIONS, "-t", "t", "-c", "min.insync.replicas=2") for n in (1, 2)]
+    for node in pair:
+        node.program = (*FEW_FILES, *node.program)
+    start_all(pair, peers="kafka1,kafka2")
+    # The daemon keeps only a few strangers of one address. An odd number serves both ports.
+    sources = [f"192.0.2.{last}" for last in range(200, 209)]
+    source = itertools.cycle(sources)
+    for address in sources:
+        sh("ip", "address", "add", f"{address}/24", "dev", "hosts")
+    leader = wait_for(lambda: max(pair[0].partition()["leader"], 0), PATIENCE)
+    full, peer = pair[leader - 1], pair[2 - leader]
+    writer = connect(host=full.address)
+    wait_for(lambda: is_acknowledged(writer), PATIENCE, 0.2)
+    crowd = [connect(host=full.address) for _ in range(600)]
+    for client in crowd:
+        client.send(METADATA, 1, array([]))
+    full.launcher.says("new clients wait.*ulimit -Hn")
+    knock(600)
+    wait_for(is_filled, PATIENCE, 0.2)
+    peer.launcher.crash()
+    peer.start(peers="kafka1,kafka2")
+    say(comes_true(has_returned, PATIENCE, 0.2),
+        "a restarted node returns to the ISR while strangers fill all ports", peer.launcher.said())
+    for each in crowd:
+        each.close()
+    for node in pair:
+        node.launcher.crash()
+        log = (node.data / "kernel.log").read_text()
+        say(not re.search(os.environ["KB_COMPLAINTS"], log),
+            f"the kernel of {node.name} has no complaint", log)
+
+
 def plain():
     replication()
 
@@ -422,6 +483,6 @@ def encrypted():
 # With these buffers in the test's own network, a megabyte is enough to stall.
 for setting in "tcp_rmem", "tcp_wmem":
     Path("/proc/sys/net/ipv4", setting).write_text("4096 262144 262144")
-PARTS = outbound, nodes, memory, plain, encrypted
+PARTS = outbound, nodes, memory, strangers, plain, encrypted
 CHOSEN = [part for part in PARTS if part.__name__ in sys.argv[1:]]
 run(choose_kernel, *(CHOSEN or PARTS))
