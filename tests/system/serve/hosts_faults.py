@@ -203,6 +203,10 @@ def plain_module(node, *words):
     node.launch("--outbound", "--listener", "0.0.0.0:9092", "--listener", "0.0.0.0:9094",
                 "--listener", "0.0.0.0:9095")
     node.ready()
+    # This file marks the broker as the launcher's single one, which may not enter a cluster.
+    status, *said = node.exec("sh", "-c", "rm /run/kbroker-guest.*")
+    if status:
+        raise RuntimeError(said)
     for command in (("broker", "stop"),
                     ("cluster", *words, "--address", node.name, "--dir", "/var/lib/kbroker/plain",
                      "--port", 9095, "--sasl", "--token", "-"),
