@@ -314,7 +314,7 @@ struct sim_copy {
  * @lost: it may lack what it had, and the controller does not know yet: its disk was
  *	replaced by an empty one, or it lost power with records that are not synced (async)
  * @outdated: its daemon knows that its disk is an old copy, and has not registered that
- * @demoted: it has registered that in this life
+ * @demoted: it has registered that, and has not caught up since; the daemon stores this on disk
  * @copy: may replace its disk
  * @refuses: its disk takes no writes, until a sync
  * @aborted: its file system stores nothing more, until it is mounted again

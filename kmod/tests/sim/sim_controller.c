@@ -29,6 +29,20 @@ static bool sim_is_news(const struct sim_state *state, const struct sim_state *l
 	return false;
 }
 
+/* Is broker @i active, and in the in-sync set of each of its replicas? */
+static bool sim_has_caught_up(const struct sim *s, unsigned int i)
+{
+	const struct kbd_partition *part;
+	unsigned int p;
+
+	for (p = 0; p < s->logs; p++) {
+		part = &s->part[p].decided;
+		if (kbd_set_has(&part->replicas, i + 1) && !kbd_set_has(&part->isr, i + 1))
+			return false;
+	}
+	return !s->brokers.broker[i].fenced;
+}
+
 void sim_decide(struct sim *s)
 {
 	const struct sim_state *last = &s->history[s->index % SIM_HISTORY];
@@ -59,6 +73,7 @@ void sim_decide(struct sim *s)
 	for (i = 0; i < SIM_NODES; i++) {
 		state->epoch[i] = s->brokers.broker[i].epoch;
 		state->fenced[i] = s->brokers.broker[i].fenced;
+		s->node[i].demoted &= !sim_has_caught_up(s, i);
 	}
 	if (s->index && !sim_is_news(state, last))
 		return;
@@ -254,7 +269,7 @@ void sim_register(struct sim *s, unsigned int i)
 	known->stopping = false;
 	node->since = s->index + 1;
 	node->lost = false;
-	node->demoted = node->outdated;
+	node->demoted |= node->outdated;
 	node->outdated = false;
 	if (s->calm || sim_below(s, 8))
 		node->life = known->epoch;
