@@ -14,7 +14,7 @@ import socket
 import subprocess
 import sys
 
-from cluster import KIND_UPGRADE, TOP, Daemon, ask, join_request, message
+from cluster import KIND_UPGRADE, TOP, Daemon, ask, ask_to_join, join_request, message
 from tap import plan, results, say, skip_all
 from waits import comes_true
 
@@ -129,7 +129,7 @@ def copy(nodes):
 
 def newcomers(nodes):
     one, two, three = nodes
-    say(one.request(join_request(4, two.address)) == 17, "none joins at a member's new address")
+    say(ask_to_join(one, 4, two.address) == 17, "none joins at a member's new address")
     four = Node(4, "127.0.0.1").write(join=one.address).start()
     say(together(nodes + [four]) and all(logs(four, f"to {node.address}") for node in nodes),
         "one joins at a member's first address, and learns where all are")

@@ -156,6 +156,13 @@ def join_request(number, address, level=10):
                    (attr(A_EPOCH, struct.pack(">Q", level)) if level else b""))
 
 
+def ask_to_join(daemon, *newcomer):
+    """Return the errno. Like a real daemon, ask again while the last change is not committed."""
+    errors = []
+    wait_for(lambda: errors.append(daemon.request(join_request(*newcomer))) or errors[-1] != 16)
+    return errors[-1]
+
+
 def leave_request(number):
     return message(KIND_LEAVE, attr(A_DAEMON, attr(1, struct.pack(">I", number))))
 
@@ -246,7 +253,8 @@ def levels():
     one = Daemon(11).write(bootstrap=1, level=0).start()
     two = Daemon(12).write(join=one.address).start()
     upgrade = message(KIND_UPGRADE)
-    say(comes_true(lambda: members(one) == ({11, 12}, 11)) and one.request(join_request(13, "127.0.0.1:1", 0)) == 0,
+    say(comes_true(lambda: members(one) == ({11, 12}, 11)) and
+        ask_to_join(one, 13, "127.0.0.1:1", 0) == 0,
         "a daemon of the first release joins a cluster of level 0")
     say(comes_true(lambda: one.request(upgrade) == 95) and two.request(upgrade) == 95, "and keeps it there")
     # not while the one that is not there is tried again
@@ -425,7 +433,7 @@ def run():
     daemons = {1: one, 2: two, 3: three}
     # another cluster, one of whose daemons never came; see below
     other = Daemon(5).write(bootstrap=1).start()
-    say(comes_true(lambda: members(other)[1] == 5) and other.request(join_request(7, "127.0.0.1:1")) == 0,
+    say(comes_true(lambda: members(other)[1] == 5) and ask_to_join(other, 7, "127.0.0.1:1") == 0,
         "a daemon that is not there is a member")
     late = Daemon(8).write(join=other.address).start()
     say(comes_true(lambda: members(one) == ({1, 2, 3}, 1)), "three daemons become a cluster")
@@ -438,7 +446,7 @@ def run():
     say(refusals(), "what is wrong with a configuration is said")
     say(strangers(two), "strangers are hung up on")
     say(hostile_frames(two), "frames that can't be are hung up on, messages answered")
-    say(two.request(join_request(3, "127.0.0.1:1")) == 17, "an id that is another's is refused")
+    say(ask_to_join(two, 3, "127.0.0.1:1") == 17, "an id that is another's is refused")
 
     one.end(signal.SIGKILL)
     say(comes_true(lambda: members(two)[1] in (2, 3)), "another controller follows one that was killed")
