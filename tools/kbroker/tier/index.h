@@ -43,8 +43,21 @@ struct kb_tier_writer {
 };
 
 /**
+ * struct kb_tier_branch - consecutive objects that one session has taken from one log
+ * @id: random, with KB_TIER_BRANCH_BIT; 0 in an object of the first format
+ * @first: the offset from which the session has uploaded
+ */
+struct kb_tier_branch {
+	uint64_t id;
+	int64_t first;
+};
+
+#define KB_TIER_BRANCH_BIT	(1ull << 63)
+
+/**
  * struct kb_tier_object - batches that cover a range of offsets
  * @writer: the session that has written it
+ * @branch: the branch that it belongs to
  * @first: the first offset of the range; the first batch can begin later
  * @end: the offset after its last batch
  * @newest_ms: its largest timestamp, or 0
@@ -56,6 +69,7 @@ struct kb_tier_writer {
  */
 struct kb_tier_object {
 	struct kb_tier_writer writer;
+	struct kb_tier_branch branch;
 	int64_t first;
 	int64_t end;
 	int64_t newest_ms;

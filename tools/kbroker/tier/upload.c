@@ -146,7 +146,7 @@ static int check_last(struct kb_turn *turn)
 int kb_turn_upload(struct kb_turn *turn)
 {
 	struct kb_session *s = turn->session;
-	struct kb_tier_object object = { .writer = s->writer };
+	struct kb_tier_object object = { .writer = s->writer, .branch = s->branch };
 	int full, err = check_last(turn);
 
 	if (err)
