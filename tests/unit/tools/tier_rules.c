@@ -113,7 +113,9 @@ static void test_spelling(void)
 /* A key is read as it was written, and a changed one never stands for the same object. */
 static void test_keys(void)
 {
-	struct kb_tier_object object = { { (uint32_t)random(), (int32_t)random() }, random() };
+	struct kb_tier_object object = {
+		.writer = { (uint32_t)random(), (int32_t)random() }, .first = random(),
+	};
 	char key[KB_TIER_KEY_SIZE], again[KB_TIER_KEY_SIZE];
 	struct kb_tier_key parsed;
 	size_t i;
@@ -159,7 +161,7 @@ static void make_folder(struct model *m)
 		m->wrong_from[generation] = below(2) ? OFFSETS : below(OFFSETS);
 		at = generation == 1 ? 0 : below(OFFSETS);
 		for (end = at + below(OFFSETS - at + 1); at < end;) {
-			struct kb_tier_object object = { { generation, 0 }, at };
+			struct kb_tier_object object = { .writer = { generation, 0 }, .first = at };
 
 			object.last_batch = at;
 			at += 1 + below(end - at < 15 ? end - at : 15);
