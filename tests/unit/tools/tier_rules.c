@@ -49,8 +49,8 @@ static void list_range(struct kb_tier_index *index, uint32_t generation, int32_t
 		       int64_t first, int64_t end)
 {
 	list_object(index, &(struct kb_tier_object) {
-		{ generation, epoch }, first, end, .newest_ms = 1000 + end, .last_batch = first,
-		.uploaded_ms = 2000 + end, .bytes = 100,
+		.writer = { generation, epoch }, .first = first, .end = end, .last_batch = first,
+		.newest_ms = 1000 + end, .uploaded_ms = 2000 + end, .bytes = 100,
 	});
 	kb_tier_index_build(index);
 }
