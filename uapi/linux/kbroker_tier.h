@@ -46,7 +46,10 @@
  * @partition: the partition's number
  * @leader_epoch: the epoch in which this broker leads it
  * @kind: KBROKER_TIER_RECORDS or KBROKER_TIER_TIME
- * @reserved: 0
+ * @max_bytes: for records, how many bytes of batches the broker wants from @key on; 0 stands for
+ *	KBROKER_TIER_CHUNK_BYTES. The service may round the range out to its blocks of at most
+ *	256 KiB, and an answer has at least one batch. The broker also accepts a whole object
+ * @reserved: the former name of @max_bytes
  * @key: the offset or the timestamp
  * @start: the log start; a search ignores the records below it
  * @end: the local start; an answer must not have records from here on
@@ -57,7 +60,10 @@ struct kbroker_tier_job {
 	__u32 partition;
 	__s32 leader_epoch;
 	__u32 kind;
-	__u32 reserved;
+	union {
+		__u32 max_bytes;
+		__u32 reserved;
+	};
 	__s64 key;
 	__s64 start;
 	__s64 end;
