@@ -70,7 +70,9 @@ static void test_longest_key(void)
 {
 	struct kb_tier_folder last = { .id = TIER_ID, .partition = INT32_MAX };
 	struct kb_tier_object object = {
-		{ UINT32_MAX, INT32_MAX }, INT64_MAX - 1, INT64_MAX, INT64_MAX, INT64_MAX,
+		.writer = { UINT32_MAX, INT32_MAX }, .branch = { UINT64_MAX, INT64_MAX },
+		.first = INT64_MAX - 1, .end = INT64_MAX, .newest_ms = INT64_MAX,
+		.last_batch = INT64_MAX,
 	};
 	char key[KB_TIER_KEY_SIZE], *part;
 	struct kb_tier_key parsed;
@@ -123,6 +125,10 @@ static void test_keys(void)
 	object.end = object.first + 1 + random();
 	object.last_batch = object.first + below(object.end - object.first + 1);
 	object.newest_ms = random();
+	if (below(2))
+		object.branch = (struct kb_tier_branch) {
+			KB_TIER_BRANCH_BIT | (uint64_t)random() << 32 | random(), random(),
+		};
 	for (i = 0; i < KB_DIGEST_LEN; i++)
 		object.digest[i] = random();
 	for (i = 0; i < KB_TIER_FINGERPRINT_LEN; i++)
@@ -130,6 +136,8 @@ static void test_keys(void)
 	kb_tier_object_key(&folder, &object, key);
 	CHECK(kb_tier_key_parse(key, &parsed) == KB_TIER_KEY_OBJECT);
 	CHECK(!strcmp(key, kb_tier_object_key(&parsed.folder, &parsed.object, again)));
+	CHECK(parsed.object.branch.id == object.branch.id &&
+	      parsed.object.branch.first == object.branch.first);
 	key[below((int64_t)strlen(key))] = "0-9af/.A"[below(9)];
 	if (kb_tier_key_parse(key, &parsed) == KB_TIER_KEY_OBJECT)
 		CHECK(!strcmp(key, kb_tier_object_key(&parsed.folder, &parsed.object, again)));

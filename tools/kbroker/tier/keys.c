@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The keys in a partition's folder; see index.h. */
+#include <endian.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <nettle/base16.h>
@@ -25,14 +26,18 @@ char *kb_tier_object_key(const struct kb_tier_folder *folder, const struct kb_ti
 			 char key[KB_TIER_KEY_SIZE])
 {
 	char fingerprint[2 * KB_TIER_FINGERPRINT_LEN + 1], digest[KB_DIGEST_TEXT_SIZE];
+	char ending[64] = ".log";
 
+	if (object->branch.id)
+		snprintf(ending, sizeof(ending), "-%016" PRIx64 "-%" PRId64 KB_KEY_RANGED,
+			 object->branch.id, object->branch.first);
 	snprintf(key, KB_TIER_KEY_SIZE,
 		 FOLDER_FORMAT WRITER_FORMAT "-%020" PRId64 "-%020" PRId64 "-%" PRId64 "-%" PRId64
-		 "-%s-%s.log", folder->id, folder->partition, object->writer.generation,
+		 "-%s-%s%s", folder->id, folder->partition, object->writer.generation,
 		 object->writer.epoch, object->first, object->end, object->newest_ms,
 		 object->last_batch,
 		 kb_hex_print(object->fingerprint, sizeof(object->fingerprint), fingerprint),
-		 kb_hex_print(object->digest, sizeof(object->digest), digest));
+		 kb_hex_print(object->digest, sizeof(object->digest), digest), ending);
 	return key;
 }
 
@@ -118,6 +123,16 @@ static bool take_writer(const char **at, struct kb_tier_writer *writer)
 	return true;
 }
 
+static bool take_branch(const char **at, struct kb_tier_branch *branch)
+{
+	uint64_t id;
+
+	if (!take_bytes(at, sizeof(id), '-', (uint8_t *)&id))
+		return false;
+	branch->id = be64toh(id);
+	return branch->id & KB_TIER_BRANCH_BIT && take_number(at, INT64_MAX, '.', &branch->first);
+}
+
 static bool parse_object(const char *at, struct kb_tier_object *object)
 {
 	return take_writer(&at, &object->writer) &&
@@ -126,7 +141,9 @@ static bool parse_object(const char *at, struct kb_tier_object *object)
 	       take_number(&at, INT64_MAX, '-', &object->newest_ms) &&
 	       take_number(&at, INT64_MAX, '-', &object->last_batch) &&
 	       take_bytes(&at, sizeof(object->fingerprint), '-', object->fingerprint) &&
-	       take_bytes(&at, sizeof(object->digest), '.', object->digest) &&
+	       (take_bytes(&at, sizeof(object->digest), '.', object->digest) ||
+		(take_bytes(&at, sizeof(object->digest), '-', object->digest) &&
+		 take_branch(&at, &object->branch))) &&
 	       object->first < object->end && object->first <= object->last_batch &&
 	       object->last_batch <= object->end;
 }

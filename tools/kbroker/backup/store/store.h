@@ -27,6 +27,8 @@
 #define KB_KEY_RESTORES		"restores/"
 /* Tiered storage has all its keys below this one. */
 #define KB_KEY_TIER		"_tier/"
+/* The keys of objects that can be read in ranges, also if they are encrypted, end like this. */
+#define KB_KEY_RANGED		".v2.log"
 
 struct kb_store;
 
