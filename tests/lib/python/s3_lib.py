@@ -114,9 +114,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def forward(self, body):
         """rclone gets one request at a time. After concurrent PUTs in one directory it may serve half an object with status 200."""
         with self.server.turn, contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.upstream)) as upstream:
-            upstream.request(self.command, self.path, body, {k: v for k, v in self.headers.items() if k.lower() != "expect"})
+            headers = {k: v for k, v in self.headers.items() if k.lower() != "expect"}
+            upstream.request(self.command, self.path, body, headers)
             response = upstream.getresponse()
-            return response.status, response.read(), {}
+            kept = {k: v for k, v in response.headers.items() if k == "Content-Range"}
+            return response.status, response.read(), kept
 
     def serve(self):
         with self.server.lock:
@@ -131,13 +133,15 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.reset()
         if fault == "stall":
             return self.stall()
+        if fault in ("no range", "chunked"):
+            del self.headers["Range"]
         if fault == "corrupt":
             body = bytes([body[0] ^ 1]) + body[1:]
         status, body, headers = fault if isinstance(fault, tuple) else self.forward(body or None)
         if fault == "lost":
             return self.reset()
         if isinstance(fault, dict):
-            headers = fault
+            headers = {**headers, **fault}
         if callable(fault):
             body = fault(body)
         self.send_response_only(status)

@@ -255,6 +255,41 @@ def faults(server):
         say(not done.returncode and proxy.faults > 10, "threads under random faults", done.stderr)
 
 
+def ranges(server):
+    size = len(DATA)
+
+    def check(name, *store):
+        for offset, count in ((0, 1), (0, size), (70000, 200000), (size - 1, 1)):
+            done = run(*store, "range", "data", offset, count)
+            say(done.stdout == b"%d\n" % size + DATA[offset:offset + count],
+                f"{name}: {count} bytes from {offset}", done.stderr)
+        for key, offset, count in (("data", size - 1, 2), ("data", size, 1), ("data", 1 << 40, 9),
+                                   (MANY[0], 0, 1)):
+            refused(f"{name}: {key} lacks {count} bytes from {offset}",
+                    run(*store, "range", key, offset, count), "^ERANGE: [^:]*(://)?[^:]* shorter")
+        refused(f"{name}: a range of a missing object", run(*store, "range", "no", 0, 1), "^ENOENT")
+
+    check("a directory", top / "data/bucket/f")
+    for name, fault in (("S3", None), ("a server that ignores ranges", "no range"),
+                        ("and sends chunks", "chunked")):
+        with Proxy(server, lambda _, path, fault=fault: None if "?" in path else fault) as proxy:
+            check(name, *config(proxy.endpoint), "s3://bucket/f")
+    for name, body, header in (
+        ("another beginning", DATA[11:20], "bytes 11-19/300000"),
+        ("an earlier end", DATA[10:19], "bytes 10-18/300000"),
+        ("a later end", DATA[10:21], "bytes 10-20/300000"),
+        ("too few bytes", DATA[10:19], "bytes 10-19/300000"),
+        ("too many bytes", DATA[10:], "bytes 10-19/300000"),
+        ("no size", DATA[10:20], "bytes 10-19/*"),
+        ("no Content-Range", DATA[10:20], None),
+    ):
+        with Proxy(server, after_contact((206, body, {"Content-Range": header} if header else {}))
+                   ) as proxy:
+            refused(f"a range with {name} is refused",
+                    run(*config(proxy.endpoint, max_attempts=1), "s3://bucket/f", "range", "data",
+                        10, 10), "^EPROTO.* other bytes")
+
+
 def interruptions(server):
     """Without the signal each would take a quarter of an hour."""
     for name, fault in (("a stalled request", "stall"), ("the pauses between attempts", error(503, "SlowDown", Retry_After=20))):
@@ -281,6 +316,7 @@ with tempfile.TemporaryDirectory() as temporary:
         with Server(str(top / "data")) as rclone:
             operations(rclone)
             faults(rclone)
+            ranges(rclone)
             interruptions(rclone)
         tls()
     else:

@@ -4,7 +4,9 @@
  *
  *	config			print the settings, and contact no server
  *	put KEY			from standard input
+ *	checked KEY DIGEST	the same with kb_store_put_checked(); DIGEST is "known" or "unknown"
  *	get KEY ROOM		to standard output
+ *	range KEY OFFSET LEN	the object's size on a line, and then those bytes
  *	list PREFIX
  *	remove KEY
  *	threads COUNT ROUNDS	each thread writes, reads, compares and removes objects
@@ -17,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/store/digest.h"
 #include "backup/store/s3_config.h"
 #include "backup/store/store.h"
 #include "kbroker.h"
@@ -90,6 +93,28 @@ static int run_threads(int count)
 	return failed;
 }
 
+static int put_checked(const char *key, bool known, char *buf)
+{
+	size_t len = fread(buf, 1, INPUT_MAX, stdin);
+	uint8_t digest[KB_DIGEST_LEN];
+
+	kb_digest(buf, len, digest);
+	return said(kb_store_put_checked(store, key, buf, len, known ? digest : NULL));
+}
+
+static int get_range(const char *key, uint64_t offset, size_t len)
+{
+	char *buf = kb_alloc(len);
+	uint64_t size = 0;
+	int err = store->ops->get_range(store, key, offset, len, buf, &size);
+
+	printf("%" PRIu64 "\n", size);
+	if (!err)
+		fwrite(buf, 1, len, stdout);
+	free(buf);
+	return said(err);
+}
+
 static int operate(int argc, char **argv, char *buf)
 {
 	size_t len = 0;
@@ -101,8 +126,12 @@ static int operate(int argc, char **argv, char *buf)
 		return said(store->ops->list(store, argv[1], print_object, stdout));
 	if (!strcmp(argv[0], "remove"))
 		return said(store->ops->remove(store, argv[1]));
+	if (!strcmp(argv[0], "range") && argc == 4)
+		return get_range(argv[1], strtoull(argv[2], NULL, 10), strtoul(argv[3], NULL, 10));
 	if (argc != 3)
 		return KB_USAGE;
+	if (!strcmp(argv[0], "checked"))
+		return put_checked(argv[1], !strcmp(argv[2], "known"), buf);
 	rounds = atoi(argv[2]);
 	if (!strcmp(argv[0], "threads"))
 		return run_threads(atoi(argv[1]));

@@ -146,20 +146,37 @@ static int dir_copy(struct kb_store *store, const char *from, const char *to)
 	return err ? fail(store, err, "link", to) : 0;
 }
 
-static int read_file(int fd, char *buf, size_t room, size_t *len)
+/* Opens an object for reading, and sets @size. Returns the file, or -errno. */
+static int open_object(struct kb_store *store, const char *key, uint64_t *size)
 {
+	const char *name;
+	int dir = open_parent(store, key, false, &name);
 	struct stat st;
+	int fd, err;
+
+	if (dir < 0)
+		return dir;
+	/* O_NONBLOCK: it can be a FIFO */
+	fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0 || fstat(fd, &st)) {
+		err = -errno;
+	} else {
+		err = S_ISREG(st.st_mode) ? 0 : S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL;
+		*size = st.st_size;
+	}
+	if (err && fd >= 0)
+		close(fd);
+	close(dir);
+	return err ?: fd;
+}
+
+/* Lowers @len if the file ends earlier. */
+static int read_at(int fd, uint64_t offset, char *buf, size_t *len)
+{
 	size_t done = 0;
 
-	if (fstat(fd, &st))
-		return -errno;
-	if (!S_ISREG(st.st_mode))
-		return S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL;
-	*len = st.st_size;
-	if (*len > room)
-		return -EFBIG;
 	while (done < *len) {
-		ssize_t n = read(fd, buf + done, *len - done);
+		ssize_t n = pread(fd, buf + done, *len - done, offset + done);
 
 		if (n < 0 && errno == EINTR)
 			continue;
@@ -174,18 +191,30 @@ static int read_file(int fd, char *buf, size_t room, size_t *len)
 
 static int dir_get(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len)
 {
-	const char *name;
-	int dir = open_parent(store, key, false, &name);
-	int fd, err;
+	uint64_t size = 0;
+	int err, fd = open_object(store, key, &size);
 
-	if (dir < 0)
-		return fail(store, dir, "read", key);
-	/* O_NONBLOCK: it can be a FIFO */
-	fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	err = fd < 0 ? -errno : read_file(fd, buf, room, len);
-	if (fd >= 0)
-		close(fd);
-	close(dir);
+	if (fd < 0)
+		return fail(store, fd, "read", key);
+	*len = size;
+	err = size > room ? -EFBIG : read_at(fd, 0, buf, len);
+	close(fd);
+	return err ? fail(store, err, "read", key) : 0;
+}
+
+static int dir_get_range(struct kb_store *store, const char *key, uint64_t offset, size_t len,
+			 void *buf, uint64_t *size)
+{
+	int err, fd = open_object(store, key, size);
+	size_t got = len;
+
+	if (fd < 0)
+		return fail(store, fd, "read", key);
+	err = offset > *size ? -ERANGE : read_at(fd, offset, buf, &got);
+	close(fd);
+	if (err == -ERANGE || got < len)
+		return kb_store_fail(-ERANGE, "%s/%s is shorter than expected", store->location,
+				     key);
 	return err ? fail(store, err, "read", key) : 0;
 }
 
@@ -295,6 +324,7 @@ static const struct kb_store_ops dir_ops = {
 	.remove = dir_remove,
 	.close = dir_close,
 	.copy = dir_copy,
+	.get_range = dir_get_range,
 };
 
 /* Its parent must exist: a missing one is more likely a disk that is not mounted than a wish. */

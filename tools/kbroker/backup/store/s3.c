@@ -13,10 +13,12 @@
 
 #ifdef KB_HAVE_CURL
 #include <inttypes.h>
+#include <nettle/base64.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/s3_text.h"
 
@@ -52,6 +54,7 @@ struct s3 {
  * @token: for a page of a listing, the result of kb_s3_page_check(); else NULL
  * @response: the result of the last attempt
  * @attempts: how often it may be tried; a failure that would recur sets this to 0
+ * @size: for a range, the size of the whole object, or 0
  */
 struct call {
 	struct s3 *s3;
@@ -59,6 +62,7 @@ struct call {
 	char *token;
 	struct kb_s3_response response;
 	unsigned int attempts;
+	uint64_t size;
 };
 
 static bool has_credentials(const struct kb_s3_config *conf, const char *text)
@@ -142,6 +146,32 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 	return kb_store_fail(r->status == 403 ? -EACCES : -EIO, "%s refuses the request (%s)", conf->endpoint, said);
 }
 
+/* The response to a request for a range has that range, or the whole object, or the status 416. */
+static int check_range(struct call *c)
+{
+	const struct kb_s3_response *r = &c->response;
+	uint64_t first = 0, last = 0, size = 0, end = c->request.offset + c->request.room;
+
+	/* rclone sends a range with the status 200. */
+	if (r->status == 200 && !r->range[0]) {
+		size = r->len;
+	} else if (r->status == 416) {
+		if (sscanf(r->range, "bytes */%" SCNu64, &size) != 1 || size >= end)
+			size = 0;
+	} else if (sscanf(r->range, "bytes %" SCNu64 "-%" SCNu64 "/%" SCNu64, &first, &last,
+			  &size) != 3 || first != c->request.offset ||
+		   last + 1 != (size < end ? size : end) || r->len != last + 1 - first) {
+		return kb_store_fail(-EPROTO, "%s has sent other bytes than the requested ones",
+				     c->s3->conf.endpoint);
+	}
+	c->size = size;
+	if (size >= end)
+		return 0;
+	c->attempts = 0;
+	return kb_store_fail(-ERANGE, "s3://%s%s is shorter than expected", c->s3->conf.bucket,
+			     c->request.target);
+}
+
 static int check_response(struct call *c)
 {
 	const struct kb_s3_config *conf = &c->s3->conf;
@@ -149,6 +179,8 @@ static int check_response(struct call *c)
 	struct kb_s3_error error;
 	const char *why;
 
+	if (c->request.ranged && (r->status == 200 || r->status == 206 || r->status == 416))
+		return check_range(c);
 	kb_s3_error_parse(r->error, r->error_len, &error);
 	if (has_credentials(conf, error.message))
 		error.message[0] = '\0';
@@ -211,12 +243,29 @@ static void pause_after(const struct call *c, unsigned int failures)
 		poll(NULL, 0, 50);
 }
 
+static void add_sha256(struct kb_s3_request *request)
+{
+	uint8_t digest[KB_DIGEST_LEN];
+
+	kb_digest(request->len ? request->data : "", request->len, digest);
+	kb_hex_print(digest, sizeof(digest), request->sha256);
+}
+
+static void add_md5(struct kb_s3_request *request)
+{
+	uint8_t digest[KB_MD5_LEN];
+
+	kb_digest_md5(request->len ? request->data : "", request->len, digest);
+	base64_encode_raw(request->md5, sizeof(digest), digest);
+}
+
 static int call(struct call *c)
 {
 	unsigned int made = 0;
 	int ret;
 
-	kb_s3_request_digest(&c->request);
+	if (!c->request.sha256[0])
+		add_sha256(&c->request);
 	c->attempts = c->s3->conf.attempts;
 	while (!kb_interrupted() || c->request.parting) {
 		ret = attempt(c);
@@ -282,6 +331,19 @@ static int s3_put(struct kb_store *store, const char *key, const void *data, siz
 {
 	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
 
+	/* Not each server checks SHA-256. */
+	add_md5(&c.request);
+	return call_object(&c, store, key);
+}
+
+static int s3_put_checked(struct kb_store *store, const char *key, const void *data, size_t len,
+			  const uint8_t *sha256)
+{
+	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
+
+	if (sha256)
+		kb_hex_print(sha256, KB_DIGEST_LEN, c.request.sha256);
+	add_md5(&c.request);
 	return call_object(&c, store, key);
 }
 
@@ -302,6 +364,17 @@ static int s3_get(struct kb_store *store, const char *key, void *buf, size_t roo
 	int ret = call_object(&c, store, key);
 
 	*len = c.response.len;
+	return ret;
+}
+
+static int s3_get_range(struct kb_store *store, const char *key, uint64_t offset, size_t len,
+			void *buf, uint64_t *size)
+{
+	struct call c = { .request = { .method = "GET", .buf = buf, .room = len, .ranged = true,
+				       .offset = offset } };
+	int ret = call_object(&c, store, key);
+
+	*size = c.size;
 	return ret;
 }
 
@@ -406,6 +479,7 @@ static void s3_close(struct kb_store *store)
 
 static const struct kb_store_ops s3_ops = {
 	s3_put, s3_get, s3_list, s3_remove, s3_close, .copy = s3_copy,
+	.get_range = s3_get_range, .put_checked = s3_put_checked,
 };
 
 /* One small listing shows wrong settings before any work begins. */

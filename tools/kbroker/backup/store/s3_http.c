@@ -6,14 +6,12 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <nettle/base16.h>
-#include <nettle/base64.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "host/loader.h"
 #include "kbroker.h"
@@ -132,18 +130,6 @@ static void return_handle(struct kb_s3_http *http, CURL *handle)
 	pthread_mutex_unlock(&http->lock);
 }
 
-/* Not each server checks SHA-256, and a bucket with Object Lock takes no object without MD5. */
-void kb_s3_request_digest(struct kb_s3_request *request)
-{
-	const uint8_t *data = request->len ? request->data : "";
-	uint8_t digest[KB_DIGEST_LEN];
-
-	kb_digest(data, request->len, digest);
-	base16_encode_update(request->sha256, KB_DIGEST_LEN, digest);
-	kb_digest_md5(data, request->len, digest);
-	base64_encode_raw(request->md5, KB_MD5_LEN, digest);
-}
-
 static size_t on_read(char *buf, size_t size, size_t count, void *arg)
 {
 	struct attempt *a = arg;
@@ -168,6 +154,13 @@ static int on_seek(void *arg, curl_off_t offset, int origin)
 	return CURL_SEEKFUNC_OK;
 }
 
+static const char *header(CURL *handle, const char *name)
+{
+	struct curl_header *found;
+
+	return curl.easy_header(handle, name, 0, CURLH_HEADER, -1, &found) ? "" : found->value;
+}
+
 static size_t keep_error(struct attempt *a, const char *data, size_t len)
 {
 	struct kb_s3_response *r = a->response;
@@ -182,18 +175,27 @@ static size_t keep_error(struct attempt *a, const char *data, size_t len)
 static size_t on_write(char *data, size_t size, size_t count, void *arg)
 {
 	struct attempt *a = arg;
+	const struct kb_s3_request *request = a->request;
 	struct kb_s3_response *r = a->response;
+	uint64_t first, end, from, to, at = r->len;
 	size_t len = size * count;
 	curl_off_t total = -1;
 
 	curl.easy_getinfo(a->handle, CURLINFO_RESPONSE_CODE, &r->status);
-	if (r->status / 100 != 2 || strcmp(a->request->method, "GET"))
+	if (r->status / 100 != 2 || strcmp(request->method, "GET"))
 		return keep_error(a, data, len);
+	if (!at)
+		snprintf(r->range, sizeof(r->range), "%s", header(a->handle, "content-range"));
+	/* A server that ignores the range sends the whole object. */
+	first = r->range[0] ? 0 : request->offset;
+	end = first + request->room;
 	r->len += len;
-	if (r->len <= a->request->room) {
-		memcpy((char *)a->request->buf + r->len - len, data, len);
+	from = at > first ? at : first;
+	to = r->len < end ? r->len : end;
+	if (from < to)
+		memcpy((char *)request->buf + (from - first), data + (from - at), to - from);
+	if (r->len <= end)
 		return len;
-	}
 	/* The caller wants the size. Without a header that has it, the bytes are counted. */
 	curl.easy_getinfo(a->handle, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &total);
 	if (total >= 0 && (uint64_t)total > r->len)
@@ -250,10 +252,17 @@ static bool make_headers(const struct kb_s3_config *conf, const struct kb_s3_req
 		return false;
 	if (conf->token && !add_header(list, "x-amz-security-token", conf->token))
 		return false;
+	if (request->ranged) {
+		char range[48];
+
+		snprintf(range, sizeof(range), "bytes=%" PRIu64 "-%" PRIu64, request->offset,
+			 request->offset + request->room - 1);
+		return add_header(list, "Range", range);
+	}
 	if (request->source)
 		return add_header(list, "x-amz-copy-source", request->source);
 	return strcmp(request->method, "PUT") ||
-	       (add_header(list, "content-md5", request->md5) &&
+	       ((!request->md5[0] || add_header(list, "content-md5", request->md5)) &&
 		add_header(list, "content-type", "application/octet-stream"));
 }
 
@@ -300,13 +309,6 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	return SET(SEEKDATA, a);
 }
 
-static const char *header(CURL *handle, const char *name)
-{
-	struct curl_header *found;
-
-	return curl.easy_header(handle, name, 0, CURLH_HEADER, -1, &found) ? "" : found->value;
-}
-
 /* The header has the form: expiry-date="Fri, 21 Dec 2012 00:00:00 GMT", rule-id="NAME" */
 static int64_t read_lifetime(CURL *handle, time_t now)
 {
@@ -333,6 +335,7 @@ static void read_headers(CURL *handle, struct kb_s3_response *r)
 	curl.easy_getinfo(handle, CURLINFO_RETRY_AFTER, &wait);
 	r->versioned = *version && strcmp(version, "null");
 	r->retry_after_s = wait;
+	snprintf(r->range, sizeof(r->range), "%s", header(handle, "content-range"));
 	r->date = date > 0 ? date : 0;
 	r->lifetime_s = read_lifetime(handle, r->date ?: time(NULL));
 	if (strlen(region) < sizeof(r->region) && !region[strspn(region, KB_S3_KEY_CHARACTERS)])
@@ -399,7 +402,8 @@ enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_r
 	memset(response, 0, sizeof(*response));
 	code = a.handle ? perform(http, &a) : CURLE_OUT_OF_MEMORY;
 	if (!code || a.enough)
-		return response->len > request->room ? KB_S3_TOO_LARGE : KB_S3_ANSWERED;
+		return response->len > request->room && !request->ranged ? KB_S3_TOO_LARGE :
+		       KB_S3_ANSWERED;
 	if (!response->cause[0])
 		snprintf(response->cause, sizeof(response->cause), "%s", curl.easy_strerror(code));
 	return outcome_of(code);

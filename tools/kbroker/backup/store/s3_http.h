@@ -19,9 +19,11 @@ struct kb_s3_http;
  * @len: its length
  * @buf: gets the body of a successful GET
  * @room: its size
+ * @ranged: the GET is for the @room bytes from @offset
+ * @offset: see @ranged
  * @parting: the request cleans up after the command was interrupted, and times out after two seconds
- * @sha256: the digest of @data; kb_s3_request_digest() sets it
- * @md5: its MD5 digest
+ * @sha256: the digest of @data, as it is signed
+ * @md5: its MD5 digest, or "" to send none
  * @source: for a PUT that copies an object, its bucket and key; else NULL
  */
 struct kb_s3_request {
@@ -31,6 +33,8 @@ struct kb_s3_request {
 	size_t len;
 	void *buf;
 	size_t room;
+	bool ranged;
+	uint64_t offset;
 	bool parting;
 	char sha256[65];
 	char md5[25];
@@ -51,6 +55,7 @@ enum kb_s3_outcome {
  * struct kb_s3_response - the result of one attempt
  * @status: HTTP's status
  * @len: the size of a successful response's body
+ * @range: the header Content-Range, or ""
  * @error: the beginning of an error response's body
  * @error_len: its length
  * @region: the bucket's region, if a header names it
@@ -63,6 +68,7 @@ enum kb_s3_outcome {
 struct kb_s3_response {
 	long status;
 	uint64_t len;
+	char range[80];
 	char error[4096];
 	size_t error_len;
 	char region[64];
@@ -77,7 +83,6 @@ struct kb_s3_response {
 int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http);
 void kb_s3_http_close(struct kb_s3_http *http);
 
-void kb_s3_request_digest(struct kb_s3_request *request);
 /** kb_s3_http_send() - send @request once, without retries, and fill @response */
 enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_request *request,
 				   struct kb_s3_response *response);

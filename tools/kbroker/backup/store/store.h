@@ -66,6 +66,10 @@ typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, struct 
  * @blind: see kb_store_blind(); NULL unless the store encrypts
  * @copy: give the object @from the new key @to as well, without sending it again. Only its key in
  *	the history can be @to. Not every file system or server can do that
+ * @get_range: read exactly @len bytes, at least one, from @offset, and set *@size to the size of
+ *	the whole object. -ERANGE if the object is shorter; *@size is 0 then if the server has not
+ *	told it. A history has no such function
+ * @put_checked: see kb_store_put_checked(); NULL if it would save no work
  */
 struct kb_store_ops {
 	int (*put)(struct kb_store *store, const char *key, const void *data, size_t len);
@@ -75,6 +79,10 @@ struct kb_store_ops {
 	void (*close)(struct kb_store *store);
 	void (*blind)(const struct kb_store *store, uint8_t *digest);
 	int (*copy)(struct kb_store *store, const char *from, const char *to);
+	int (*get_range)(struct kb_store *store, const char *key, uint64_t offset, size_t len,
+			 void *buf, uint64_t *size);
+	int (*put_checked)(struct kb_store *store, const char *key, const void *data, size_t len,
+			   const uint8_t *sha256);
 };
 
 /**
@@ -108,6 +116,20 @@ static inline void kb_store_blind(const struct kb_store *store, uint8_t *digest)
 {
 	if (kb_store_encrypts(store))
 		store->ops->blind(store, digest);
+}
+
+/**
+ * kb_store_put_checked() - write an object that the caller will read back and compare
+ * @sha256: the SHA-256 of exactly these bytes if the caller has it, else NULL
+ *
+ * The store leaves out the checksums that would only protect the bytes on their way.
+ */
+static inline int kb_store_put_checked(struct kb_store *store, const char *key, const void *data,
+				       size_t len, const uint8_t *sha256)
+{
+	if (store->ops->put_checked)
+		return store->ops->put_checked(store, key, data, len, sha256);
+	return store->ops->put(store, key, data, len);
 }
 
 /* Options of each command that opens a store */
