@@ -267,9 +267,15 @@ def objects(name=None, partition="*", place=PLACE):
     return sorted(glob.glob(f"{top}/{partition}/*.log"))
 
 
+def batches_of(path):
+    """Return the bytes of an object without its table."""
+    data = pathlib.Path(path).read_bytes()
+    return data[:-24 * min(len(data) // 65536 + 1, 65)] if str(path).endswith(".v2.log") else data
+
+
 def extent(path):
     """Return the first offset and the end of the batches in an object."""
-    data, at, end = pathlib.Path(path).read_bytes(), 0, None
+    data, at, end = batches_of(path), 0, None
     while at < len(data):
         end = int.from_bytes(data[at:at + 8], "big") + int.from_bytes(data[at + 23:at + 27], "big")
         at += 12 + int.from_bytes(data[at + 8:at + 12], "big")

@@ -161,11 +161,11 @@ char *kb_tier_run_key(const struct kb_run *run, char key[KB_KEY_SIZE])
 	       kb_tier_folder_key(ref->folder, key);
 }
 
-/* Leaves the batches of @run at the beginning of @buffer, and their size in *@len. */
-static int read_clipped(const struct kb_run *run, struct kb_buffer *buffer, size_t *len)
+/* Leaves the batches of @run at the beginning of @buffer. */
+static int read_clipped(const struct kb_run *run, struct kb_buffer *buffer,
+			struct kb_tier_clip *clip)
 {
 	const struct kb_tier_ref *ref = run->tier;
-	struct kb_tier_clip clip;
 	char key[KB_KEY_SIZE];
 	int err;
 
@@ -175,20 +175,19 @@ static int read_clipped(const struct kb_run *run, struct kb_buffer *buffer, size
 	err = kb_tier_object_read(ref->folder, ref->object, buffer);
 	if (err)
 		return err;
-	clip = kb_tier_clip(buffer->data, ref->object->bytes, run->first, run->end);
-	if (clip.at)
-		memmove(buffer->data, buffer->data + clip.at, clip.len);
-	*len = clip.len;
+	*clip = kb_tier_clip(buffer->data, kb_tier_batch_bytes(ref->object), run->first, run->end);
+	if (clip->at)
+		memmove(buffer->data, buffer->data + clip->at, clip->len);
 	return 0;
 }
 
 int kb_tier_run_read(const struct kb_run *run, struct kb_buffer *buffer)
 {
+	struct kb_tier_clip clip = { 0 };
 	char key[KB_KEY_SIZE];
-	size_t len = 0;
-	int err = read_clipped(run, buffer, &len);
+	int err = read_clipped(run, buffer, &clip);
 
-	if (!err && len != run->bytes)
+	if (!err && clip.len != run->bytes)
 		return kb_store_fail(-EBADMSG, "%s/%s has changed while it was read",
 				     run->tier->folder->store->location, kb_tier_run_key(run, key));
 	return err;
@@ -210,27 +209,31 @@ static void add_hole(struct listing *listing, int64_t first, int64_t end,
 }
 
 /* Only a run that has a part of its object needs to be read now, for its size. */
-static int add_piece(struct kb_tier_ref *ref, int64_t first, int64_t end, int64_t oldest,
-		     struct kb_saved_partition *part)
+static int add_piece(struct listing *listing, struct kb_tier_ref *ref, int64_t first, int64_t end,
+		     int64_t oldest, struct kb_saved_partition *part)
 {
 	const struct kb_tier_object *object = ref->object;
 	struct kb_run run = {
 		.first = first, .end = end, .oldest = MIN(oldest, object->newest_ms),
 		.newest = object->newest_ms, .records = end - first, .tier = ref,
 	};
+	/* An object that is too short for its table must still be read, and found damaged. */
+	struct kb_tier_clip clip = { .len = kb_tier_batch_bytes(object) ?: 1, .cut = end };
 	struct kb_buffer buffer = { 0 };
-	size_t len = object->bytes;
 	int err = 0;
 
 	if (first != object->first || end != object->end)
-		err = read_clipped(&run, &buffer, &len);
+		err = read_clipped(&run, &buffer, &clip);
 	free(buffer.data);
 	if (err && !kb_run_is_lost(ref->folder->store, err))
 		return err;
-	run.bytes = len;
+	run.end = clip.cut;
+	run.records = clip.cut - first;
+	run.bytes = clip.len;
 	memcpy(run.digest, object->digest, sizeof(run.digest));
-	if (len)
+	if (clip.len)
 		kb_partition_add_run(part, &run);
+	add_hole(listing, clip.cut, end, part);
 	return 0;
 }
 
@@ -268,7 +271,7 @@ static int add_range(struct listing *listing, uint32_t generation, int64_t start
 			break;
 		add_hole(listing, next, piece->first, part);
 		next = MIN(piece->end, end);
-		err = add_piece(ref, piece->first, next, oldest, part);
+		err = add_piece(listing, ref, piece->first, next, oldest, part);
 		oldest = ref->object->newest_ms ?: oldest;
 	}
 	add_hole(listing, next, end, part);

@@ -65,7 +65,7 @@ struct kb_tier_branch {
  * @uploaded_ms: when it was written
  * @bytes: its size
  * @fingerprint: identifies the header of the batch at @last_batch
- * @digest: its checksum, as in a backup
+ * @digest: the checksum of its table, or of all its bytes if it has none; blinded as in a backup
  */
 struct kb_tier_object {
 	struct kb_tier_writer writer;
@@ -209,6 +209,11 @@ int64_t kb_tier_index_end(const struct kb_tier_index *index);
 bool kb_tier_index_hole(const struct kb_tier_index *index, int64_t from, int64_t to,
 			struct kb_tier_piece *hole);
 
+/* table.c */
+
+/** kb_tier_batch_bytes() - the size of the batches with which an object begins */
+size_t kb_tier_batch_bytes(const struct kb_tier_object *object);
+
 /* object.c */
 
 /**
@@ -219,6 +224,9 @@ bool kb_tier_index_hole(const struct kb_tier_index *index, int64_t from, int64_t
  */
 int kb_tier_object_read(const struct kb_tier_folder *folder, const struct kb_tier_object *object,
 			struct kb_buffer *buffer);
+/** kb_tier_object_write() - store the described object in @buffer, read it back, and compare it */
+int kb_tier_object_write(const struct kb_tier_folder *folder, const struct kb_tier_object *object,
+			 struct kb_buffer *buffer);
 
 /* The size of a batch without records */
 #define KB_TIER_FILLER_LEN	61
@@ -228,11 +236,14 @@ int kb_tier_object_read(const struct kb_tier_folder *folder, const struct kb_tie
  * @at: where they begin in the object
  * @len: their bytes; can be 0
  * @end: the offset after them, or the beginning of the range if there are none
+ * @cut: the end of the range, or else the offset from which its records are in a batch that ends
+ *	behind it. Those records are left out, so no filler may stand for them
  */
 struct kb_tier_clip {
 	size_t at;
 	size_t len;
 	int64_t end;
+	int64_t cut;
 };
 
 /**
@@ -248,8 +259,8 @@ void kb_tier_fingerprint(const struct kb_store *store, const uint8_t *header,
 			 uint8_t fingerprint[KB_TIER_FINGERPRINT_LEN]);
 /**
  * kb_tier_object_describe() - check batches from a log, and fill in the rest of their object
- * @data: the batches; if they end before the object, a filler is appended, which needs room
- * @object: has its first offset, its end and its bytes
+ * @data: the batches, with room for a filler and a table, which are appended as needed
+ * @object: has its branch, its first offset, its end and its bytes
  */
 int kb_tier_object_describe(const struct kb_store *store, uint8_t *data,
 			    struct kb_tier_object *object);

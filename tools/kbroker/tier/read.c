@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The threads that answer the broker's jobs. The broker caches the answers, so each job reads its
- * object from the store.
+ * blocks from the store.
  *
  * The broker repeats a job at once after EAGAIN. A job that cannot be done is therefore parked,
  * without a thread, until its session has loaded or the main thread comes round.
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "backup/format/batches.h"
 #include "kbroker.h"
 #include "tier/session.h"
+#include "tier/table.h"
 
 /* Records count as lost only if the folder was listed so shortly before the job. */
 #define FRESH_MS	2000
@@ -25,7 +27,9 @@
  * @began_ms: when it was taken
  * @session: its partition
  * @buffer: for one object
- * @piece: the piece that is being read, or the hole that was met, up to the job's end
+ * @len: the size of the batches that were read into @buffer
+ * @piece: the piece that was chosen, or the hole that was met, up to the job's end. A read of
+ *	blocks narrows it down to them
  * @object: the object of that piece
  * @answer: the result
  * @parts: the answer, batches and a filler
@@ -37,6 +41,7 @@ struct reading {
 	int64_t began_ms;
 	struct kb_session *session;
 	struct kb_buffer buffer;
+	size_t len;
 	struct kb_tier_piece piece;
 	struct kb_tier_object object;
 	struct kbroker_tier_answer answer;
@@ -113,11 +118,92 @@ static int confirm_loss(struct reading *r, bool is_hole)
 	return -EBADMSG;
 }
 
-/* Reads the chosen object. Returns 0, -EBADMSG or -EAGAIN. */
-static int fetch(struct reading *r)
+static int read_whole(struct reading *r)
+{
+	r->len = kb_tier_batch_bytes(&r->object);
+	return kb_tier_object_read(&r->session->folder, &r->object, &r->buffer);
+}
+
+static int read_table(struct reading *r, struct kb_tier_table *table)
+{
+	int err;
+
+	if (kb_tier_table_recall(&r->object, table))
+		return 0;
+	err = kb_tier_table_read(&r->session->folder, &r->object, table);
+	if (!err)
+		kb_tier_table_remember(&r->object, table);
+	return err;
+}
+
+/* The blocks before a damaged one can still be read, so a loss is always that of the first one. */
+static int read_blocks(struct reading *r, const struct kb_tier_table *table,
+		       struct kb_tier_span span)
+{
+	const struct kb_tier_folder *folder = &r->session->folder;
+	int err;
+
+	while ((err = kb_tier_span_read(folder, &r->object, table, span, &r->buffer)) == -EBADMSG &&
+	       span.to - span.from > 1)
+		span.to = (span.from + span.to) / 2;
+	if (err && err != -EBADMSG)
+		return err;
+	r->len = kb_tier_block_at(table, span.to) - kb_tier_block_at(table, span.from);
+	if (span.from)
+		r->piece.first = MAX(r->piece.first, table->blocks[span.from - 1].end);
+	r->piece.end = MIN(r->piece.end, table->blocks[span.to - 1].end);
+	return err;
+}
+
+/* One request for all of an object is cheaper than two for most of it. */
+static bool wants_most(const struct reading *r, size_t bytes)
+{
+	int64_t offsets = r->object.end - r->object.first;
+	size_t len = kb_tier_batch_bytes(&r->object);
+
+	return len <= KB_TIER_BLOCK_BYTES ||
+	       (len <= bytes && r->piece.end - r->job.key >= offsets - offsets / 8);
+}
+
+static int read_from_key(struct reading *r)
+{
+	size_t bytes = r->job.max_bytes ?: KBROKER_TIER_CHUNK_BYTES;
+	struct kb_tier_table table;
+	int err;
+
+	if (!r->object.branch.id || wants_most(r, bytes)) {
+		err = read_whole(r);
+		if (err != -EBADMSG || !r->object.branch.id)
+			return err;
+	}
+	return read_table(r, &table) ?:
+	       read_blocks(r, &table, kb_tier_table_span(&table, r->job.key, r->piece.end, bytes));
+}
+
+/* Reads the first block from @offset on that may have the job's time; nothing if there is none. */
+static int read_from_time(struct reading *r, int64_t offset)
+{
+	struct kb_tier_table table;
+	struct kb_tier_span span;
+	int err;
+
+	if (!r->object.branch.id || kb_tier_batch_bytes(&r->object) <= KB_TIER_BLOCK_BYTES)
+		return read_whole(r);
+	err = read_table(r, &table);
+	if (err)
+		return err;
+	span = kb_tier_table_span(&table, offset, r->piece.end, SIZE_MAX);
+	for (size_t i = span.from; i < span.to; i++)
+		if (table.blocks[i].newest_ms >= r->job.key)
+			return read_blocks(r, &table, (struct kb_tier_span) { i, i + 1 });
+	r->len = 0;
+	return 0;
+}
+
+/* Takes note of the result of reading the piece. Returns 0, -EBADMSG or -EAGAIN. */
+static int settle(struct reading *r, int err)
 {
 	struct kb_session *s = r->session;
-	int err = kb_tier_object_read(&s->folder, &r->object, &r->buffer);
 	bool lost = kb_run_is_lost(s->folder.store, err);
 
 	pthread_mutex_lock(&s->lock);
@@ -127,17 +213,29 @@ static int fetch(struct reading *r)
 	} else if (err) {
 		s->read_failed_ms = kb_mono_ms();
 		err = -EAGAIN;
-	} else if (r->piece.first < s->damaged.end && s->damaged.first < r->piece.end) {
+	} else if (r->len && r->piece.first < s->damaged.end && s->damaged.first < r->piece.end) {
 		s->damaged = (struct kb_tier_piece) { 0 };
 	}
 	pthread_mutex_unlock(&s->lock);
 	return err;
 }
 
+/* A batch that spans the end of the piece is from another history, and cannot be sent in part. */
+static int clip_piece(struct reading *r, struct kb_tier_clip *clip)
+{
+	*clip = kb_tier_clip(r->buffer.data, r->len, r->piece.first, r->piece.end);
+	if (r->job.key >= clip->cut) {
+		r->piece.first = clip->cut;
+		return -EBADMSG;
+	}
+	r->piece.end = clip->cut;
+	return 0;
+}
+
 static int read_records(struct reading *r)
 {
 	struct kb_session *s = r->session;
-	struct kb_tier_clip clip;
+	struct kb_tier_clip clip = { 0 };
 	struct kbr_batch batch;
 	uint8_t *data;
 	size_t at;
@@ -148,10 +246,9 @@ static int read_records(struct reading *r)
 	if (err == -ENOENT)
 		err = confirm_loss(r, true);
 	pthread_mutex_unlock(&s->lock);
-	err = err ?: fetch(r);
+	err = err ?: settle(r, read_from_key(r) ?: clip_piece(r, &clip));
 	if (err)
 		return err;
-	clip = kb_tier_clip(r->buffer.data, r->object.bytes, r->piece.first, r->piece.end);
 	data = r->buffer.data + clip.at;
 	r->answer.first = r->piece.first;
 	r->answer.end = r->piece.end;
@@ -222,9 +319,8 @@ static int search_time(struct reading *r)
 
 	r->answer.first = -1;
 	r->answer.timestamp = -1;
-	while (!(ret = choose_by_time(r, &offset) ?: fetch(r))) {
-		ret = kb_batches_walk(r->buffer.data, r->object.bytes, offset, r->piece.end,
-				      take_record, r);
+	while (!(ret = choose_by_time(r, &offset) ?: settle(r, read_from_time(r, offset)))) {
+		ret = kb_batches_walk(r->buffer.data, r->len, offset, r->piece.end, take_record, r);
 		if (ret > 0)
 			break;
 		if (ret == -ENOMEM)

@@ -11,9 +11,11 @@
 #include "kbroker.h"
 #include "kernel/device.h"
 #include "tier/session.h"
+#include "tier/table.h"
 
-/* Room for a filler stays free. */
-#define BATCH_BYTES	(KBROKER_TIER_CHUNK_BYTES - KB_TIER_FILLER_LEN)
+/* The room for a filler and a table */
+#define TAIL_BYTES	(KB_TIER_FILLER_LEN + KB_TIER_TABLE_MAX)
+#define BATCH_BYTES	(KBROKER_TIER_CHUNK_BYTES - TAIL_BYTES)
 
 static int fail_device(int err, int64_t offset)
 {
@@ -111,15 +113,17 @@ static bool skip_deleted(const struct kb_turn *turn, struct kb_tier_object *obje
 static int store_object(struct kb_turn *turn, struct kb_tier_object *object)
 {
 	const struct kb_tier_folder *folder = &turn->session->folder;
-	struct kb_store *store = folder->store;
-	char key[KB_TIER_KEY_SIZE];
+	struct kb_buffer *buffer = &turn->buffer;
 
+	/* A single batch can fill the buffer. */
+	if (buffer->room < object->bytes + TAIL_BYTES) {
+		buffer->room = object->bytes + TAIL_BYTES;
+		buffer->data = kb_realloc(buffer->data, buffer->room);
+	}
 	turn->session->used_generation = object->writer.generation;
 	object->uploaded_ms = kb_now_ms();
-	return kb_tier_object_describe(store, turn->buffer.data, object) ?:
-	       store->ops->put(store, kb_tier_object_key(folder, object, key), turn->buffer.data,
-			       object->bytes) ?:
-	       kb_tier_object_read(folder, object, &turn->buffer);
+	return kb_tier_object_describe(folder->store, buffer->data, object) ?:
+	       kb_tier_object_write(folder, object, buffer);
 }
 
 /* A log that was cut within the epoch may have grown again before anybody has seen that. */

@@ -68,7 +68,8 @@ typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, struct 
  *	the history can be @to. Not every file system or server can do that
  * @get_range: read exactly @len bytes, at least one, from @offset, and set *@size to the size of
  *	the whole object. -ERANGE if the object is shorter; *@size is 0 then if the server has not
- *	told it. A history has no such function
+ *	told it. A history has no such function. An encrypted store has it for KB_KEY_RANGED, and
+ *	needs the expected size in *@size; it returns -ERANGE for any other size
  * @put_checked: see kb_store_put_checked(); NULL if it would save no work
  */
 struct kb_store_ops {
