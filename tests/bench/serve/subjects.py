@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The brokers that "make bench" compares. A single one listens on free loopback ports."""
+import argparse
 import contextlib
 import dataclasses
 import glob
 import json
 import os
 import select
+import shlex
 import shutil
 import socket
 import subprocess
@@ -89,6 +91,16 @@ class LocalKafka(Kafka):
                 stack.enter_context(socket.create_server((LOOPBACK, 0))).getsockname()[1]
                 for _ in range(3))
         super().__init__(more={"group.initial.rebalance.delay.ms": 0})
+
+
+def launcher(text: str) -> tuple[str, list[str]]:
+    name, command = text.split("=", 1)
+    program, *words = shlex.split(command)
+    if not name or name.endswith((TEMPORARY, ASYNC)) or name in (KAFKA, SYNCED, FLOOR):
+        raise argparse.ArgumentTypeError(f"a launcher cannot have the name '{name}'")
+    if not (path := shutil.which(program)):
+        raise argparse.ArgumentTypeError(f"{program} is not a program")
+    return name, [os.path.abspath(path), *words]
 
 
 def served_in(server: Server | None) -> list[Served]:
