@@ -12,6 +12,7 @@
 
 #include "backup/store/s3_config.h"
 #include "backup/store/store.h"
+#include "common/file.h"
 #include "common/text.h"
 #include "control.h"
 #include "copies.h"
@@ -24,6 +25,7 @@
 #include "volume.h"
 
 #define OPTION "--remote-storage"
+#define BOOT_ID_MAX 64
 
 /* The place as it was typed, or NULL */
 static const char *place;
@@ -189,6 +191,18 @@ int ks_remote_read(struct ks_plan *plan)
 	return queue_bucket(path_option("s3-config", "KBROKER_SERVE_S3_CONFIG"));
 }
 
+/* A snapshot of the host's file system has another device, or is used in another boot. */
+static void queue_boot(const struct statx *disk)
+{
+	size_t len;
+	char *boot = kt_file_read("/proc/sys/kernel/random/boot_id", BOOT_ID_MAX, &len);
+
+	if (boot)
+		ks_control_set("remote-boot", "%s-%u:%u", kt_trim(boot, "\n"), disk->stx_dev_major,
+			       disk->stx_dev_minor);
+	free(boot);
+}
+
 /* A copy of the disk has another inode, or another time of birth. The device's number can vary. */
 int ks_remote_queue(struct ks_plan *plan, const struct ks_disk *disk)
 {
@@ -205,5 +219,6 @@ int ks_remote_queue(struct ks_plan *plan, const struct ks_disk *disk)
 	ks_control_set("remote-storage", "%s", place);
 	ks_control_set("remote-identity", "%" PRIu64 "-%" PRId64 ".%09u", (uint64_t)st.stx_ino,
 		       (int64_t)st.stx_btime.tv_sec, st.stx_btime.tv_nsec);
+	queue_boot(&st);
 	return KB_OK;
 }

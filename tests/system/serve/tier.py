@@ -6,6 +6,7 @@ With the argument "hosts", a tiered broker becomes a cluster of three launchers 
 import base64
 import json
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -28,6 +29,7 @@ SERVICES = """for path in /proc/[0-9]*; do
     fi
 done"""
 STEP = 300
+BOOT = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
 
 
 def values(first, end):
@@ -101,6 +103,8 @@ def in_a_directory():
     with Broker("-d", "own", *OFTEN, "-c", f"remote.log.storage.location={place}") as broker:
         offload(broker, 3 * STEP)
         reads("so does the config, and the uploads go on after a power cut", 4 * STEP)
+        say("are paused" not in broker.said(), "a restart is not taken for a move", broker.said())
+        say(broker.sh("echo $KBROKER_TIER_BOOT").startswith(BOOT), "the host's boot counts inside")
 
     sh("cp", "-a", "--sparse=always", "own", "copy")
     before = files(place)
@@ -108,6 +112,8 @@ def in_a_directory():
         produce(4 * STEP)
         say(comes_true(lambda: partition(broker)["remote_state"] == "not-owner", PATIENCE),
             "a copy of the disk does not own the store", broker.said())
+        say(re.search(r"was moved.* are paused\n.*'kbroker-serve tier own'", broker.said()),
+            "the start says so, and names the command", broker.said())
         reads("but it reads it", 5 * STEP)
         equal("and changes nothing there", files(place), before)
         ends("'tier own' makes it the owner", call("-d", "copy", "tier", "own", "--yes"), 0, "")

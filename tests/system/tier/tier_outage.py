@@ -3,6 +3,7 @@
 """S3 is idle, down, hangs, or does not keep what it was given."""
 import errno
 import os
+import re
 import select
 import time
 
@@ -33,9 +34,13 @@ def idle(name, _, proxy):
     for partition in range(8):
         in_state(name, "ok", partition)
     time.sleep(3)
-    before = len(proxy.requests)
+    began, before = time.monotonic(), len(proxy.requests)
     time.sleep(130 if simulated() else 3)
-    equal("an idle tier makes no requests", [each.path for each in proxy.requests[before:]], [])
+    paths = [each.path for each in proxy.requests[before:]]
+    equal("an idle tier only renews the owner's mark",
+          [path for path in paths if not re.search(r"/_tier/(owner$|nodes/)", path)], [])
+    say(len(paths) <= 3 * (2 + (time.monotonic() - began) / 15),
+        "with three requests in 15 seconds", paths)
 
 
 def down(name, _, proxy):

@@ -103,6 +103,8 @@ void brokers_set_defaults(void)
 		setenv("KBROKERD_DEFAULTS", TEXT("nat=1 %s", machine == KS_EMULATED ? slow : ""), 1);
 	if (setting("remote-identity"))
 		setenv("KBROKER_TIER_IDENTITY", setting("remote-identity"), 1);
+	if (setting("remote-boot"))
+		setenv("KBROKER_TIER_BOOT", setting("remote-boot"), 1);
 }
 
 void brokers_fill(void)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Tiered storage: the config that names the store, and a "kbroker tier run" for each node. */
 #include <err.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +11,8 @@
 /* The commands of "kbroker tier" look here by default. */
 #define USUAL_S3_CONFIG	"/etc/kbroker/s3.conf"
 #define RETRY_SECONDS	10
+#define TIER_OWNER	"remote.log.storage.owner"
+#define IDENTITY_NOTE	DISK "/remote-identity"
 
 static bool has_tiered_topics(void)
 {
@@ -34,6 +37,25 @@ static void warn_if_needed(void)
 		      "but their old records cannot be read, and new ones fill the disk", stored);
 }
 
+/* The service finds a move only when it reaches the store. A full disk may lose the note. */
+static void warn_if_moved(const char *place)
+{
+	const char *identity = setting("remote-identity") ?: "";
+	const char *token = configs_value(1, "config", TIER_OWNER) ?:
+			    configs_value(1, "all brokers", TIER_OWNER);
+	char before[128];
+	bool is_new = strcmp(read_line(IDENTITY_NOTE, before, sizeof(before)), identity);
+	FILE *note = is_new ? fopen(IDENTITY_NOTE, "we") : NULL;
+
+	if (note) {
+		fprintf(note, "%s\n", identity);
+		fclose(note);
+	}
+	if (token && ((is_new && *before) || !strcmp(token, "nobody")))
+		warnx("warning: a disk was moved, copied or rolled back, so uploads to %s are %s",
+		      place, "paused\n  if no other copy is in use, run 'kbroker-serve tier own'");
+}
+
 /* A config of the node itself overrides that of all brokers. */
 void remote_apply(void)
 {
@@ -46,6 +68,7 @@ void remote_apply(void)
 	}
 	own = configs_value(1, "config", KS_LOCATION);
 	common = configs_value(1, "all brokers", KS_LOCATION);
+	warn_if_moved(place);
 	before = own ?: common ?: "";
 	if (is_cluster && strcmp(common ?: "", place))
 		must_run(AT(1, "broker", "alter", "--all-brokers", "--config",

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kbroker.h"
 #include "tier/commands.h"
@@ -54,7 +55,13 @@ static int check_backups(const struct kb_sweep *sweep)
 
 static int check(const struct kb_sweep *sweep)
 {
-	return kb_sweep_check(sweep) ?: check_backups(sweep);
+	int err = kb_sweep_check(sweep);
+
+	if (err == KB_TIER_WATCHING)
+		kb_remark("%s", kb_store_error());
+	for (; err == KB_TIER_WATCHING; err = kb_sweep_check(sweep))
+		sleep(1);
+	return err ?: check_backups(sweep);
 }
 
 static bool is_confirmed(const struct kb_tier_entry *tier)

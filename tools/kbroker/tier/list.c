@@ -135,6 +135,8 @@ static int is_owner(const struct kb_tiers *tiers)
 	owner = kb_tier_owner_new_passive(tiers->store);
 	owns = kb_tier_owner_check(owner, KB_TIER_TO_LOOK);
 	kb_tier_owner_free(owner);
+	if (owns == KB_TIER_WATCHING)
+		return 1;
 	if (!owns)
 		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
 			tiers->store->location, kb_store_error());

@@ -2,6 +2,20 @@
 /*
  * The ownership of a place; see owner.h.
  *
+ * The store has the only copy of old records. A clone of a broker has the same configs and
+ * credentials, so its retention would delete the original's records, and its uploads would replace
+ * them. A clone from a block snapshot cannot be told from the original by anything on its disk.
+ * These invariants prevent that loss:
+ *
+ * 1. Only the owner writes to the store: objects, markers, tombstones, descriptions and marks.
+ * 2. Each node of the owner renews its mark every RENEW_MS, also while it is idle. A copy whose
+ *    mark is older than the store's is not the owner.
+ * 3. A node whose mark is current may still be a fresh copy. Unless this very directory has made
+ *    that mark since the machine was booted, the node first watches the store's mark for WATCH_MS,
+ *    and writes nothing. A running original renews the mark in that time, and so keeps the store.
+ * 4. A node that has found itself to be a copy remembers that, for its whole cluster, until
+ *    "kbroker tier own". It does not take over when the original stops.
+ *
  * The file _tier/owner names an origin and a token. A broker is the owner if it has that origin,
  * its remote.log.storage.owner has that token, and its marks agree (owner_mark.h). A node whose
  * marks disagree sets the token to NOBODY, since the rest of its cluster may be copies as well.
@@ -23,15 +37,21 @@
 
 #define FIRST		"first"
 #define NOBODY		"nobody"
+#define PAUSED		", so uploads are paused"
 
 #define BROKER_MS	1000
 #define RETRY_MS	5000
-#define RENEW_MS	60000
+#define RENEW_MS	15000
+/* An original whose renewal fails has time to try again. */
+#define WATCH_MS	(2 * RENEW_MS)
 #define NEVER		(INT64_MIN / 2)
 #define CAUSE_SIZE	1024
 
+/* A broker that is not the owner asks the store again after this time, or for a new token. */
+#define DENIED_MS	(20 * 60000)
+
 static const int64_t valid_ms[] = {
-	[KB_TIER_TO_LOOK] = 20 * 60000, [KB_TIER_TO_WRITE] = 60000, [KB_TIER_TO_DELETE] = 5000,
+	[KB_TIER_TO_LOOK] = RENEW_MS, [KB_TIER_TO_WRITE] = RENEW_MS, [KB_TIER_TO_DELETE] = 5000,
 };
 
 /**
@@ -44,6 +64,10 @@ static const int64_t valid_ms[] = {
  * @looked_ms: when the module was asked
  * @verified_ms: when the store was asked
  * @renewed_ms: when the marks were renewed
+ * @kept_ms: when that was last tried without the controller
+ * @watch_ms: since when the store has shown the mark @watched without a failure, or NEVER
+ * @watched: that mark
+ * @has_watched: a watch has ended well, which a full disk or a command cannot record in the mark
  * @result: the answer
  * @cause: its cause, unless it is 1
  * @term: the term, if it is 1
@@ -58,6 +82,10 @@ struct kb_tier_owner {
 	int64_t looked_ms;
 	int64_t verified_ms;
 	int64_t renewed_ms;
+	int64_t kept_ms;
+	int64_t watch_ms;
+	struct kb_mark watched;
+	bool has_watched;
 	int result;
 	char cause[CAUSE_SIZE];
 	char term[KB_TIER_TERM_SIZE];
@@ -91,6 +119,8 @@ struct kb_tier_owner *kb_tier_owner_new(struct kb_store *store)
 	owner->looked_ms = NEVER;
 	owner->verified_ms = NEVER;
 	owner->renewed_ms = NEVER;
+	owner->kept_ms = NEVER;
+	owner->watch_ms = NEVER;
 	return owner;
 }
 
@@ -190,20 +220,71 @@ static int take_first_token(struct kb_tier_owner *owner)
 	return 1;
 }
 
-static int check_marks(struct kb_tier_owner *owner, bool renew)
+/* This clock goes on while the machine is suspended. */
+static int64_t boot_ms(void)
 {
-	int ret = kb_mark_check(owner->store, &owner->broker, owner->term, renew);
+	return kt_clock_ns(CLOCK_BOOTTIME) / 1000000;
+}
 
-	if (ret)
-		return ret;
+/* Returns 0 or a negative errno. */
+static int resign(struct kb_tier_owner *owner, const char *cause)
+{
 	if (!owner->passive && kb_broker_view_set_token(&owner->nl, &owner->broker, NOBODY))
 		return kb_store_fail(-EIO, "cannot set " KB_CONFIG_TIER_OWNER);
 	if (!owner->passive)
 		strcpy(owner->broker.token, NOBODY);
-	return kb_store_fail(0, "%s is a copy of a broker's directory, or was rolled back",
-			     owner->broker.dir);
+	return kb_store_fail(0, "%s %s" PAUSED, owner->broker.dir, cause);
 }
 
+/* @stored was requested after @asked_ms. Returns 1 if the watch is over, or as verify(). */
+static int watch(struct kb_tier_owner *owner, const struct kb_mark *stored, int64_t asked_ms)
+{
+	if (owner->watch_ms != NEVER && stored->beat[0] &&
+	    strcmp(stored->beat, owner->watched.beat))
+		return resign(owner, "is a copy of a running broker's directory");
+	/* The store may only have caught up with the directory's mark. */
+	if (owner->watch_ms == NEVER || stored->serial != owner->watched.serial) {
+		owner->watch_ms = boot_ms();
+		owner->watched = *stored;
+	}
+	owner->has_watched = asked_ms - owner->watch_ms >= WATCH_MS;
+	if (owner->has_watched)
+		return 1;
+	return kb_store_fail(KB_TIER_WATCHING,
+			     "waiting %d seconds to see that no other copy of this broker uses %s",
+			     WATCH_MS / 1000, owner->store->location);
+}
+
+static int check_marks(struct kb_tier_owner *owner, bool renew)
+{
+	int64_t asked_ms = boot_ms();
+	struct kb_marks marks;
+	int ret = kb_marks_load(owner->store, &owner->broker, owner->term, &marks);
+
+	if (ret)
+		return ret;
+	switch (kb_marks_judge(&marks)) {
+	case KB_MARKS_MOVED:
+		return resign(owner, "was moved, or is a copy of a broker's directory");
+	case KB_MARKS_OVERTAKEN:
+		return resign(owner, "is a copy of a broker's directory, or was rolled back");
+	case KB_MARKS_UNPROVEN:
+		ret = owner->has_watched ? 1 : watch(owner, &marks.stored, asked_ms);
+		if (ret <= 0)
+			return ret;
+		break;
+	case KB_MARKS_PROVEN:
+		break;
+	}
+	return (renew ? kb_marks_renew(owner->store, &owner->broker, &marks) : 0) ?: 1;
+}
+
+static void name_term(const struct kb_owner_file *file, char term[KB_TIER_TERM_SIZE])
+{
+	snprintf(term, KB_TIER_TERM_SIZE, "%s/%s", file->origin, file->token);
+}
+
+/* Returns as kb_tier_owner_check(). */
 static int verify(struct kb_tier_owner *owner, bool renew)
 {
 	const struct kb_broker_view *broker = &owner->broker;
@@ -211,7 +292,7 @@ static int verify(struct kb_tier_owner *owner, bool renew)
 	int ret;
 
 	if (!strcmp(broker->token, NOBODY))
-		return kb_store_fail(0, "the directory of %s was copied or rolled back",
+		return kb_store_fail(0, "the directory of %s was moved, copied or rolled back" PAUSED,
 				     broker->clustered ? "a node" : "this broker");
 	ret = kb_owner_file_read(owner->store, &file);
 	if (ret == -ENOENT)
@@ -224,7 +305,7 @@ static int verify(struct kb_tier_owner *owner, bool renew)
 	if (strcmp(file.token, token_of(broker)))
 		return kb_store_fail(0, "a copy of this broker has taken it over, or %s",
 				     KB_CONFIG_TIER_OWNER " was changed");
-	snprintf(owner->term, sizeof(owner->term), "%s/%s", file.origin, file.token);
+	name_term(&file, owner->term);
 	ret = broker->token[0] ? 1 : take_first_token(owner);
 	return ret > 0 ? check_marks(owner, renew) : ret;
 }
@@ -235,11 +316,15 @@ static void note_result(struct kb_tier_owner *owner, int result)
 	bool is_news = result != owner->result || strcmp(owner->cause, kb_store_error());
 
 	owner->result = result;
+	if (result != KB_TIER_WATCHING)
+		owner->watch_ms = NEVER;
 	snprintf(owner->cause, sizeof(owner->cause), "%s", result > 0 ? "" : kb_store_error());
 	if (owner->passive)
 		return;
 	if (result > 0 && owner->denied)
 		kb_remark("this broker now owns %s", place);
+	else if (result == KB_TIER_WATCHING && is_news)
+		kb_remark("%s", owner->cause);
 	else if (!result && is_news)
 		kb_warn("this broker only reads %s: %s; 'kbroker tier own' makes it the owner",
 			place, owner->cause);
@@ -258,39 +343,73 @@ static int look_at_broker(struct kb_tier_owner *owner, int64_t now)
 	    broker.started_ms != owner->broker.started_ms) {
 		owner->verified_ms = NEVER;
 		owner->renewed_ms = NEVER;
+		owner->watch_ms = NEVER;
+		owner->has_watched = false;
 	}
 	owner->broker = broker;
 	owner->looked_ms = now;
 	return 0;
 }
 
+/*
+ * A node that has lost its controller changes no records, but a clone must still see that it runs.
+ * Its token may be out of date, so it draws no conclusions.
+ */
+static void keep_mark(struct kb_tier_owner *owner, int64_t now)
+{
+	char term[KB_TIER_TERM_SIZE];
+	struct kb_owner_file file;
+	struct kb_marks marks;
+
+	if (now - owner->kept_ms < RENEW_MS || !strcmp(owner->broker.token, NOBODY))
+		return;
+	owner->kept_ms = now;
+	if (kb_owner_file_read(owner->store, &file))
+		return;
+	name_term(&file, term);
+	if (!kb_marks_load(owner->store, &owner->broker, term, &marks) && marks.own.serial &&
+	    kb_marks_judge(&marks) == KB_MARKS_PROVEN)
+		kb_marks_renew(owner->store, &owner->broker, &marks);
+}
+
+/* How old the last answer may be */
+static int64_t limit_ms(const struct kb_tier_owner *owner, enum kb_tier_intent intent, bool renew)
+{
+	if (owner->result <= 0)
+		return owner->result ? RETRY_MS : DENIED_MS;
+	/* A directory can be unmounted at any time, and writes to its mount point still succeed. */
+	return renew || (intent == KB_TIER_TO_WRITE && !owner->store->remote) ? 0 :
+	       valid_ms[intent];
+}
+
+static int last_result(const struct kb_tier_owner *owner)
+{
+	return owner->result > 0 ? 1 : kb_store_fail(owner->result, "%s", owner->cause);
+}
+
 static int check(struct kb_tier_owner *owner, enum kb_tier_intent intent)
 {
-	/* This clock goes on while the machine is suspended. */
-	int64_t now = kt_clock_ns(CLOCK_BOOTTIME) / 1000000, limit;
+	int64_t now = boot_ms();
 	int err = now - owner->looked_ms < BROKER_MS ? 0 : look_at_broker(owner, now);
-	bool renew = owner->renewed_ms == NEVER ||
-		     (intent != KB_TIER_TO_LOOK && now - owner->renewed_ms >= RENEW_MS);
+	bool renew = !owner->passive && now - owner->renewed_ms >= RENEW_MS;
 
 	if (err)
 		return err;
-	renew &= !owner->passive;
-	limit = owner->result < 0 ? RETRY_MS : !owner->result ? valid_ms[KB_TIER_TO_LOOK] :
-		renew ? 0 : valid_ms[intent];
-	/* A directory can be unmounted at any time, and writes to its mount point still succeed. */
-	if (owner->result > 0 && intent == KB_TIER_TO_WRITE && !owner->store->remote)
-		limit = 0;
-	if (now - owner->verified_ms >= limit) {
-		/* A copy of a node that the cluster refuses must not touch the original's mark. */
-		err = kb_broker_view_check_touch(&owner->broker);
-		if (err)
-			return err;
-		note_result(owner, verify(owner, renew));
-		owner->verified_ms = now;
-		if (renew && owner->result > 0)
-			owner->renewed_ms = now;
+	if (now - owner->verified_ms < limit_ms(owner, intent, renew))
+		return last_result(owner);
+	/* A copy of a node that the cluster refuses must not touch the original's mark. */
+	if (!owner->broker.in_touch) {
+		if (renew)
+			keep_mark(owner, now);
+		if (intent == KB_TIER_TO_LOOK && owner->verified_ms != NEVER)
+			return last_result(owner);
+		return kb_broker_view_check_touch(&owner->broker);
 	}
-	return owner->result > 0 ? 1 : kb_store_fail(owner->result, "%s", owner->cause);
+	note_result(owner, verify(owner, renew));
+	owner->verified_ms = now;
+	if (renew && owner->result > 0)
+		owner->renewed_ms = now;
+	return last_result(owner);
 }
 
 int kb_tier_owner_term(struct kb_tier_owner *owner, enum kb_tier_intent intent,

@@ -10,6 +10,8 @@
 #ifndef KBROKER_TOOL_TIER_OWNER_H
 #define KBROKER_TOOL_TIER_OWNER_H
 
+#include <errno.h>
+
 #include "backup/store/store.h"
 
 #define KB_TIER_OWNER_KEY	KB_KEY_TIER "owner"
@@ -18,12 +20,15 @@
 /* A term names an origin and its token. Each "kbroker tier own" begins a new one. */
 #define KB_TIER_TERM_SIZE	(2 * KB_TIER_NAME_SIZE)
 
+/* The broker seems to be the owner, but must first see that it is no copy of a running one. */
+#define KB_TIER_WATCHING	(-EINPROGRESS)
+
 struct kb_tier_owner;
 
 /** enum kb_tier_intent - the caller's next step, which decides how old the answer may be */
 enum kb_tier_intent {
-	KB_TIER_TO_LOOK,	/* none; 20 minutes, so that an idle service can ask every second */
-	KB_TIER_TO_WRITE,	/* a minute; not at all for a directory */
+	KB_TIER_TO_LOOK,	/* none; 15 seconds */
+	KB_TIER_TO_WRITE,	/* 15 seconds; not at all for a directory */
 	KB_TIER_TO_DELETE,	/* five seconds */
 };
 
@@ -37,11 +42,13 @@ void kb_tier_owner_free(struct kb_tier_owner *owner);
  * kb_tier_owner_check() - may this broker change the store now?
  *
  * The call can wait for the store. The first one claims a place that has no tiers. A change of
- * remote.log.storage.owner is noticed within a second.
+ * remote.log.storage.owner is noticed within a second. A service must call this every second,
+ * since the calls renew its mark.
  *
  * Return: 1 if it may; 0 if it is not the owner; or a negative errno if that is unknown. Unless it
  * is 1, kb_store_error() has the cause. -ENOMEDIUM means that the place has lost its contents. Then
  * open the store again from time to time, since its disk may not have been mounted.
+ * KB_TIER_WATCHING is no failure, and ends after half a minute of such calls.
  */
 int kb_tier_owner_check(struct kb_tier_owner *owner, enum kb_tier_intent intent);
 

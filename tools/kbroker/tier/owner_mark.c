@@ -12,6 +12,7 @@
 #include "backup/format/values.h"
 #include "common/file.h"
 #include "common/replace.h"
+#include "kbroker.h"
 #include "node/daemon.h"
 #include "tier/index.h"
 #include "tier/json_file.h"
@@ -21,6 +22,7 @@
 #define MARK_FILE	"remote-storage-mark"
 #define MARK_BYTES_MAX	4096
 #define MACHINE_FILE	"/sys/class/dmi/id/product_uuid"
+#define BOOT_FILE	"/proc/sys/kernel/random/boot_id"
 
 static const char *const part_names[KB_MARK_PARTS] = { "inode", "birth", "machine" };
 
@@ -49,6 +51,23 @@ static bool is_in_container(void)
 	       !access("/.dockerenv", F_OK) || !access("/run/.containerenv", F_OK);
 }
 
+/* In kbroker-serve, each start is a boot, so the host describes its own. */
+static void identify_mount(const struct statx *st, struct kb_mark *mark)
+{
+	const char *given = getenv("KBROKER_TIER_BOOT");
+	char *boot, *text;
+	size_t len;
+
+	boot = given && *given ? kb_strdup(given) : kt_file_read(BOOT_FILE, MARK_BYTES_MAX, &len);
+	if (!boot)
+		return;
+	text = kb_asprintf("%s %u:%u %" PRIu64, boot, st->stx_dev_major, st->stx_dev_minor,
+			   (uint64_t)st->stx_ino);
+	hash(text, strlen(text), mark->mount);
+	free(text);
+	free(boot);
+}
+
 /* In kbroker-serve, a copy of the disk's file has the same directory, so the host identifies it. */
 static int identify(const char *dir, struct kb_mark *mark)
 {
@@ -57,12 +76,13 @@ static int identify(const char *dir, struct kb_mark *mark)
 	char *machine;
 	size_t len;
 
+	if (statx(AT_FDCWD, dir, 0, STATX_INO | STATX_BTIME, &st))
+		return kb_store_fail(-errno, "cannot examine %s: %s", dir, strerror(errno));
+	identify_mount(&st, mark);
 	if (given && *given) {
 		hash(given, strlen(given), mark->identity[KB_MARK_INODE]);
 		return 0;
 	}
-	if (statx(AT_FDCWD, dir, 0, STATX_INO | STATX_BTIME, &st))
-		return kb_store_fail(-errno, "cannot examine %s: %s", dir, strerror(errno));
 	hash(&st.stx_ino, sizeof(st.stx_ino), mark->identity[KB_MARK_INODE]);
 	if (st.stx_mask & STATX_BTIME)
 		hash(&st.stx_btime.tv_sec, sizeof(st.stx_btime.tv_sec),
@@ -88,6 +108,8 @@ static void decode(const json_t *json, struct kb_mark *mark)
 {
 	*mark = (struct kb_mark) { 0 };
 	kb_json_text(json, "place", mark->place, sizeof(mark->place));
+	kb_json_text(json, "mount", mark->mount, sizeof(mark->mount));
+	kb_json_text(json, "beat", mark->beat, sizeof(mark->beat));
 	for (int i = 0; i < KB_MARK_PARTS; i++)
 		kb_json_text(json, part_names[i], mark->identity[i], sizeof(mark->identity[i]));
 	if (!kb_json_text(json, "term", mark->term, sizeof(mark->term)) ||
@@ -143,6 +165,7 @@ static int save(const struct kb_broker_view *broker, const struct kb_mark *mark)
 	int err;
 
 	json_object_set_new(json, "place", json_string(mark->place));
+	json_object_set_new(json, "mount", json_string(mark->mount));
 	for (int i = 0; i < KB_MARK_PARTS; i++)
 		json_object_set_new(json, part_names[i], json_string(mark->identity[i]));
 	file = kt_replace_begin(path, 0600);
@@ -163,6 +186,12 @@ bool kb_mark_is_of(const struct kb_mark *mark, const struct kb_store *store)
 	return !strcmp(mark->place, place);
 }
 
+static char *key_of(const struct kb_broker_view *broker, char key[KB_TIER_KEY_SIZE])
+{
+	snprintf(key, KB_TIER_KEY_SIZE, KB_TIER_NODES "%s", broker->directory_id);
+	return key;
+}
+
 static int load_stored(struct kb_store *store, const char *key, struct kb_mark *mark)
 {
 	json_t *json;
@@ -173,48 +202,71 @@ static int load_stored(struct kb_store *store, const char *key, struct kb_mark *
 	return err == -ENOENT || err == -EBADMSG ? 0 : err;
 }
 
+int kb_marks_load(struct kb_store *store, const struct kb_broker_view *broker, const char *term,
+		  struct kb_marks *marks)
+{
+	char key[KB_TIER_KEY_SIZE];
+	int err;
+
+	*marks = (struct kb_marks) { 0 };
+	strcpy(marks->here.term, term);
+	/* The store comes first, since another process may be renewing the marks. */
+	err = load_stored(store, key_of(broker, key), &marks->stored) ?:
+	      kb_mark_load(broker, &marks->own) ?: identify(broker->dir, &marks->here);
+	if (strcmp(marks->stored.term, term))
+		marks->stored = (struct kb_mark) { 0 };
+	if (strcmp(marks->own.term, term))
+		marks->own = (struct kb_mark) { 0 };
+	return err;
+}
+
+enum kb_marks_verdict kb_marks_judge(const struct kb_marks *marks)
+{
+	const struct kb_mark *stored = &marks->stored, *own = &marks->own;
+
+	if (!has_identity(own, &marks->here))
+		return KB_MARKS_MOVED;
+	if (stored->serial > own->serial ||
+	    (stored->serial == own->serial && strcmp(stored->random, own->random)))
+		return KB_MARKS_OVERTAKEN;
+	if (!own->serial || (own->mount[0] && !strcmp(own->mount, marks->here.mount)))
+		return KB_MARKS_PROVEN;
+	return KB_MARKS_UNPROVEN;
+}
+
+/* The store's mark must not pass the directory's, but a copy has to see a change. */
+static int write_beat(struct kb_store *store, const char *key, const struct kb_mark *own)
+{
+	char beat[KB_TIER_NAME_SIZE];
+	int err = kb_mark_random(beat);
+	json_t *json;
+
+	if (err || !own->serial)
+		return err;
+	json = encode(own);
+	json_object_set_new(json, "beat", json_string(beat));
+	return kb_json_file_write(store, key, json);
+}
+
 /*
  * If the store lags, it only catches up. Otherwise a copy that cannot write there for a time would
  * count past the original.
  */
-static int advance(struct kb_store *store, const struct kb_broker_view *broker, const char *key,
-		   struct kb_mark *next, bool lags)
+int kb_marks_renew(struct kb_store *store, const struct kb_broker_view *broker,
+		   const struct kb_marks *marks)
 {
-	int err = lags ? 0 : kb_mark_random(next->random);
-
-	next->serial += !lags;
-	hash(store->location, strlen(store->location), next->place);
-	err = err ?: save(broker, next);
-	/* Uploads are the way out of a full disk. */
-	if (err == -ENOSPC || err == -EDQUOT)
-		return 0;
-	return err ?: kb_json_file_write(store, key, encode(next));
-}
-
-int kb_mark_check(struct kb_store *store, const struct kb_broker_view *broker, const char *term,
-		  bool renew)
-{
-	struct kb_mark stored, own, next = { 0 };
+	bool lags = marks->stored.serial < marks->own.serial;
+	struct kb_mark next = marks->here;
 	char key[KB_TIER_KEY_SIZE];
 	int err;
 
-	/* The store comes first, since another process may be renewing the marks. */
-	snprintf(key, sizeof(key), KB_TIER_NODES "%s", broker->directory_id);
-	err = load_stored(store, key, &stored) ?: kb_mark_load(broker, &own) ?:
-	      identify(broker->dir, &next);
-	if (err)
-		return err;
-	if (strcmp(stored.term, term))
-		stored = (struct kb_mark) { 0 };
-	if (strcmp(own.term, term))
-		own = (struct kb_mark) { 0 };
-	if (!has_identity(&own, &next) || stored.serial > own.serial ||
-	    (stored.serial == own.serial && strcmp(stored.random, own.random)))
-		return 0;
-	if (!renew)
-		return 1;
-	strcpy(next.term, term);
-	strcpy(next.random, own.random);
-	next.serial = own.serial;
-	return advance(store, broker, key, &next, stored.serial < own.serial) ?: 1;
+	key_of(broker, key);
+	next.serial = marks->own.serial + !lags;
+	strcpy(next.random, marks->own.random);
+	hash(store->location, strlen(store->location), next.place);
+	err = (lags ? 0 : kb_mark_random(next.random)) ?: save(broker, &next);
+	/* Uploads are the way out of a full disk. */
+	if (err == -ENOSPC || err == -EDQUOT)
+		return write_beat(store, key, &marks->own);
+	return err ?: kb_json_file_write(store, key, encode(&next));
 }

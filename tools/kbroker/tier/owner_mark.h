@@ -7,7 +7,8 @@
  * directory's, or different, only if another copy of the directory has been in use.
  *
  * That would let a copy win if it started before the original. So the directory's mark also has
- * the directory's identity, which a copy does not share.
+ * the directory's identity, which a copy of the files does not share. A block snapshot does share
+ * it, but cannot be mounted as the same device in the same boot while the original is in use.
  *
  * The functions return a negative errno if they fail, with the cause in kb_store_error().
  */
@@ -27,15 +28,39 @@ enum { KB_MARK_INODE, KB_MARK_BIRTH, KB_MARK_MACHINE, KB_MARK_PARTS };
  * @term: the term in which it was made
  * @serial: counts the marks of that term
  * @random: tells apart marks that have the same serial number
+ * @beat: changes with each renewal that the directory has no room for; only in the store
  * @place: a hash of the store's location; only in the directory
  * @identity: a hash of each part, or "" if that is unknown; only in the directory
+ * @mount: a hash of the boot, the device and the inode, or ""; only in the directory
  */
 struct kb_mark {
 	char term[KB_TIER_TERM_SIZE];
 	int64_t serial;
 	char random[KB_TIER_NAME_SIZE];
+	char beat[KB_TIER_NAME_SIZE];
 	char place[KB_DIGEST_TEXT_SIZE];
 	char identity[KB_MARK_PARTS][KB_DIGEST_TEXT_SIZE];
+	char mount[KB_DIGEST_TEXT_SIZE];
+};
+
+/**
+ * struct kb_marks - the marks of a node in one term
+ * @stored: the one in the store
+ * @own: the one in the directory
+ * @here: only the term, and the present identity and mount of the directory
+ */
+struct kb_marks {
+	struct kb_mark stored;
+	struct kb_mark own;
+	struct kb_mark here;
+};
+
+/** enum kb_marks_verdict - what the marks say about the directory */
+enum kb_marks_verdict {
+	KB_MARKS_MOVED,		/* it has another identity than its mark */
+	KB_MARKS_OVERTAKEN,	/* another copy has renewed the store's mark */
+	KB_MARKS_UNPROVEN,	/* it is the original after a reboot, or a fresh snapshot */
+	KB_MARKS_PROVEN,	/* it has made the current mark, or the term has none yet */
 };
 
 /** kb_mark_load() - read the mark in the broker's directory; returns 0 also if there is none */
@@ -43,14 +68,12 @@ int kb_mark_load(const struct kb_broker_view *broker, struct kb_mark *mark);
 /** kb_mark_is_of() - was this mark of the directory made for the location of @store? */
 bool kb_mark_is_of(const struct kb_mark *mark, const struct kb_store *store);
 
-/**
- * kb_mark_check() - compare the node's two marks
- * @renew: then replace them. This is left out while the broker's disk is full
- *
- * Return: 1 if this is the directory that has last used the store, or a new one; 0 if it is not.
- */
-int kb_mark_check(struct kb_store *store, const struct kb_broker_view *broker, const char *term,
-		  bool renew);
+int kb_marks_load(struct kb_store *store, const struct kb_broker_view *broker, const char *term,
+		  struct kb_marks *marks);
+enum kb_marks_verdict kb_marks_judge(const struct kb_marks *marks);
+/** kb_marks_renew() - replace both marks; while the broker's disk is full, only change the beat */
+int kb_marks_renew(struct kb_store *store, const struct kb_broker_view *broker,
+		   const struct kb_marks *marks);
 
 /** kb_mark_random() - make a text that no other broker makes; returns 0 or a negative errno */
 int kb_mark_random(char text[KB_TIER_NAME_SIZE]);

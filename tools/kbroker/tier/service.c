@@ -35,6 +35,9 @@ int kb_tier_service_term(struct kb_tier_service *service, enum kb_tier_intent in
 	}
 	if (term > 0)
 		term = service->terms;
+	service->denied = !term;
+	if (term == KB_TIER_WATCHING)
+		term = 0;
 	service->term = term;
 	pthread_mutex_unlock(&service->lock);
 	return term;

@@ -38,6 +38,7 @@ struct kb_parked_job {
  * @janitor: looks after the topics' folders
  * @keep: says which records the backups in the place need
  * @term: the last result of kb_tier_service_term(); also negative if the store cannot be opened
+ * @denied: @term is 0 because the broker is not the owner, and not because it watches its mark
  * @in_touch: the last result of kb_survey_in_touch()
  * @lock: guards the following members
  * @term_name: the term that the broker has owned last
@@ -66,6 +67,7 @@ struct kb_tier_service {
 	struct kb_janitor *janitor;
 	struct kb_tier_keep *keep;
 	atomic_int term;
+	atomic_bool denied;
 	atomic_bool in_touch;
 	pthread_mutex_t lock;
 	char term_name[KB_TIER_TERM_SIZE];
@@ -92,8 +94,8 @@ void kb_tier_service_end(struct kb_tier_service *service);
 /**
  * kb_tier_service_term() - check the ownership of the open store
  *
- * Return: a positive number that changes with the term; 0 if the broker is not the owner; or as
- * kb_tier_owner_check().
+ * Return: a positive number that changes with the term; 0 if the broker is not the owner, or still
+ * watches its mark; or as kb_tier_owner_check().
  */
 int kb_tier_service_term(struct kb_tier_service *service, enum kb_tier_intent intent);
 /** kb_tier_service_watch() - the thread that opens the store, and notices changes of its owner */

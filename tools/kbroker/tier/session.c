@@ -38,7 +38,7 @@ static enum kbroker_remote_state state_of(const struct kb_session *s)
 		return KBROKER_REMOTE_STATE_CONFLICT;
 	if (kb_session_may_change(s))
 		return KBROKER_REMOTE_STATE_OK;
-	return s->service->term ? KBROKER_REMOTE_STATE_LOADING : KBROKER_REMOTE_STATE_NOT_OWNER;
+	return s->service->denied ? KBROKER_REMOTE_STATE_NOT_OWNER : KBROKER_REMOTE_STATE_LOADING;
 }
 
 static void find_loss(const struct kb_session *s, struct kbroker_tier_report *report)

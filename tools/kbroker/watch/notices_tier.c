@@ -36,7 +36,8 @@ static const struct trouble {
 	  "New records stay on the disk, and readers of old ones may wait." },
 	{ KBROKER_REMOTE_STATE_NOT_OWNER, "tier_not_owner", KB_NOTICE_WARNING,
 	  "This broker does not own the remote storage",
-	  "New records stay on the disk. If the owner is gone for good, take its place.",
+	  "Uploads are paused, so new records stay on the disk. If the disk was only moved, "
+	  "or the former owner is permanently gone, run 'kbroker tier own'.",
 	  "tier own --help" },
 	{ KBROKER_REMOTE_STATE_CONFLICT, "tier_conflict", KB_NOTICE_ERROR,
 	  "Two topics use the same records in the remote storage",
