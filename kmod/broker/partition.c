@@ -1147,6 +1147,21 @@ int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len)
 	return err;
 }
 
+bool kbr_partition_keeps_history(const struct kbr_partition *part)
+{
+	return !part->replicas || kbr_cluster_level(part->topic->broker) >= KBR_CLUSTER_HISTORIES;
+}
+
+int kbr_partition_history(struct kbr_partition *part, void **buf, size_t *len)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	int idx = srcu_read_lock(&broker->io);
+	int err = kbr_partition_opened(part) ? kbr_log_history_get(&part->log, buf, len) : -EIO;
+
+	srcu_read_unlock(&broker->io, idx);
+	return err;
+}
+
 s64 kbr_partition_newest_ms(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;

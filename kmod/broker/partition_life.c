@@ -444,8 +444,7 @@ bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tai
 	if (!kbr_partition_opened(part))
 		return false;
 	tail->end = READ_ONCE(part->topic->config.flush_async) ? kbr_log_end(log) : kbr_log_synced(log);
-	if (tail->end > kbr_log_start(log))
-		tail->epoch = kbr_log_epoch_at(log, tail->end - 1);
+	tail->epoch = kbr_log_epoch_before(log, tail->end);
 	return true;
 }
 
@@ -454,7 +453,7 @@ bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_ta
 	if (tail->epoch <= 0)
 		return false;
 	kbr_log_epoch_end(&part->log, tail->epoch - 1, &tail->epoch, &tail->end);
-	tail->epoch = tail->end > kbr_log_start(&part->log) ? kbr_log_epoch_at(&part->log, tail->end - 1) : -1;
+	tail->epoch = kbr_log_epoch_before(&part->log, tail->end);
 	return tail->epoch >= 0;
 }
 

@@ -363,6 +363,7 @@ struct kbr_replica_diverging {
  * @end: log end, which is the next offset to fetch
  * @synced: synced log end
  * @cleaned: offset up to which the log is compacted, -1 if the topic is not compacted
+ * @history: checksum of the log's history, -1 if the leader is not to be told
  */
 struct kbr_replica_position {
 	s32 leader;
@@ -373,6 +374,7 @@ struct kbr_replica_position {
 	s64 end;
 	s64 synced;
 	s64 cleaned;
+	s64 history;
 };
 
 #endif /* _KBR_BROKER_REPLICA_H */

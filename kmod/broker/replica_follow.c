@@ -21,6 +21,7 @@
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/trash.h"
+#include "codec/crc32c.h"
 #include "codec/proto/fetched.h"
 
 /* Check that @part still follows in @leader_epoch. The caller is in an I/O section (kbr_broker.io). */
@@ -57,9 +58,11 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 		position->synced = kbr_log_synced(&part->log);
 		position->start = kbr_log_floor(&part->log);
 		position->end = kbr_log_end(&part->log);
-		position->last_epoch = position->end > kbr_log_start(&part->log) ?
-				       kbr_log_epoch_at(&part->log, position->end - 1) : -1;
+		position->last_epoch = kbr_log_epoch_before(&part->log, position->end);
 		position->cleaned = kbr_replica_cleaned(part);
+		position->history = -1;
+		if (unlikely(READ_ONCE(part->log.tier.active)) && kbr_partition_keeps_history(part))
+			position->history = READ_ONCE(part->log.history.sum);
 	}
 	srcu_read_unlock(&broker->io, idx);
 	return err == -ESTALE ? -EREMOTE : err;
@@ -98,25 +101,45 @@ static int kbr_replica_check_batch(void *buf, size_t len, s64 next, s32 leader_e
 	return batch->size;
 }
 
-void kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
-			     const struct kbr_fetched_part *fetched)
+/*
+ * Adopt the leader's history, before the start follows the leader's. A leader that was elected
+ * before it had heard of the last upload knows less than this log, which then keeps its own.
+ */
+static int kbr_replica_follow_history(struct kbr_log *log, const struct kbr_fetched_part *fetched)
+{
+	if (!fetched->history.at || fetched->history_sum == READ_ONCE(log->history.sum) ||
+	    max(fetched->start, fetched->remote_end) < kbr_log_start(log))
+		return 0;
+	if (kbr_crc32c(0, fetched->history.at, fetched->history.len) != fetched->history_sum)
+		return -EAGAIN;
+	return kbr_log_history_set(log, fetched->history.at, fetched->history.len);
+}
+
+int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
+			    const struct kbr_fetched_part *fetched)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log *log = &part->log;
-	int idx;
+	int idx, err;
 
 	if (likely(!fetched->tiered && !READ_ONCE(log->tier.active)))
-		return;
+		return 0;
 	idx = srcu_read_lock(&broker->io);
-	if (!kbr_replica_check_follower(part, leader_epoch)) {
+	err = kbr_replica_check_follower(part, leader_epoch) ?:
+	      kbr_replica_follow_history(log, fetched);
+	if (!err) {
 		/* A leader that still has all records on its disk may not know of the tier yet. */
 		if (fetched->tiered)
 			kbr_log_tier_follow(log, fetched->remote_end, fetched->remote_bytes);
 		else if (fetched->floor >= kbr_log_start(log))
 			kbr_log_tier_drop(log);
 		kbr_log_raise_floor(log, fetched->floor);
+		if (fetched->history.at && fetched->start == kbr_log_start(log) &&
+		    fetched->prior_epoch <= leader_epoch)
+			kbr_log_note_prior_epoch(log, fetched->prior_epoch);
 	}
 	srcu_read_unlock(&broker->io, idx);
+	return err == -ESTALE ? 0 : err;
 }
 
 /* ---- cuts ---- */
@@ -440,7 +463,7 @@ static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 	if (to <= diverging->start && start < diverging->start)
 		return (struct kbr_replica_cut) { .restart = true, .to = diverging->start };
 	/* The logs diverge before the local log start, so no local record is valid: copy the whole log. */
-	if (to < start)
+	if (to < start || (to == start && start == kbr_log_end(&part->log)))
 		return (struct kbr_replica_cut) { .restart = true, .to = max(diverging->start, 0LL) };
 	return (struct kbr_replica_cut) { .to = to };
 }
@@ -492,6 +515,9 @@ int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 	err = kbr_replica_set_aside(part, max(cut.to, start));
 	if (err)
 		goto out;
+	if (cut.restart && cut.to < start && kbr_log_has_remote(&part->log))
+		pr_warn_ratelimited("%s: %s-%u: the leader lacks records below offset %lld that only the remote storage has; replacing them\n",
+				    broker->name, part->topic->name, part->index, start);
 	err = cut.restart ? kbr_replica_reset_log(part, cut.to) : kbr_replica_cut(part, &cut);
 	if (kbr_log_end(&part->log) <= part->replicas->set_aside)
 		part->replicas->set_aside = S64_MAX;

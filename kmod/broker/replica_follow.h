@@ -29,9 +29,9 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  */
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
 		       s64 hw, s64 start);
-/** kbr_replica_follow_tier() - adopt the remote offsets of the leader's response @fetched */
-void kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
-			     const struct kbr_fetched_part *fetched);
+/** kbr_replica_follow_tier() - adopt the remote offsets and history in @fetched; 0 or -errno */
+int kbr_replica_follow_tier(struct kbr_partition *part, s32 leader_epoch,
+			    const struct kbr_fetched_part *fetched);
 /**
  * kbr_replica_truncate() - truncate a follower's log where it diverges from the leader's
  *

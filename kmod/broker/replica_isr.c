@@ -50,7 +50,8 @@ static bool kbr_replica_diverges(struct kbr_partition *part, const struct kbr_re
 		return true;
 	/* A log that ends at the leader's start, in an epoch that the leader has forgotten, cannot be verified. */
 	start = kbr_log_start(&part->log);
-	return fetch->offset == start && fetch->last_epoch < kbr_log_epoch_at(&part->log, start);
+	return fetch->offset == start && kbr_log_epoch_at(&part->log, start - 1) < 0 &&
+	       fetch->last_epoch < kbr_log_epoch_at(&part->log, start);
 }
 
 /*

@@ -73,30 +73,35 @@ static ssize_t kbr_tier_file_write(struct kiocb *iocb, struct iov_iter *from)
 	return err;
 }
 
+/* Check that @part is tiered, and led by this broker. The caller is in an I/O section. */
+static int kbr_tier_check_part(struct kbr_partition *part)
+{
+	if (!part || kbr_topic_gone(part->topic) || !READ_ONCE(part->topic->config.log.tiered))
+		return -ENOENT;
+	return kbr_partition_opened(part) && kbr_replica_leads(part) ? 0 : -ESTALE;
+}
+
 static int kbr_tier_report_part(struct kbr_partition *part,
 				const struct kbroker_tier_report *report)
 {
 	struct kbr_log *log = &part->log;
 	u32 version = READ_ONCE(log->tier.version);
+	bool attach = report->flags & KBROKER_TIER_ATTACH;
 	bool active = READ_ONCE(log->tier.active);
 	s64 floor = READ_ONCE(log->tier.floor);
 	int err;
 
-	if (kbr_topic_gone(part->topic) || !READ_ONCE(part->topic->config.log.tiered))
-		return -ENOENT;
-	if (!kbr_partition_opened(part) || !kbr_replica_leads(part))
-		return -ESTALE;
-	if (!report->flags && report->end > kbr_partition_stable(part))
+	if (!attach && report->end > kbr_partition_stable(part))
 		return -ERANGE;
 	err = kbr_log_tier_report(log, report);
 	if (err)
 		return err;
-	if (report->flags & KBROKER_TIER_ATTACH) {
+	if (attach) {
 		/* The store has only committed records. */
 		kbr_partition_raise_hw(part, report->end);
 		err = kbr_dir_sync(log->env->dir, log->name);
 	}
-	if (floor != READ_ONCE(log->tier.floor) || report->flags || !active)
+	if (floor != READ_ONCE(log->tier.floor) || attach || !active)
 		atomic_set(&part->topic->broker->checkpoints_due, 1);
 	else if (version == READ_ONCE(log->tier.version))
 		return 0;
@@ -110,16 +115,55 @@ int kbr_tier_report(struct kbr_broker *broker, const struct kbroker_tier_report 
 	struct kbr_topic *topic;
 	int idx, err;
 
-	if (report->flags & ~KBROKER_TIER_ATTACH || report->state > KBROKER_REMOTE_STATE_CONFLICT ||
+	if (report->flags & ~(KBROKER_TIER_ATTACH | KBROKER_TIER_HISTORY) ||
+	    report->state > KBROKER_REMOTE_STATE_CONFLICT ||
 	    report->start < -1 || report->end < 0 || report->end > S64_MAX / 2 ||
 	    report->oldest_ms < 0 || report->expired.newest_ms < 0 || report->overdue.newest_ms < 0)
 		return -EINVAL;
 	topic = kbr_topic_lookup_id(broker, report->topic_id);
 	part = topic ? kbr_topic_partition(topic, report->partition) : NULL;
 	idx = srcu_read_lock(&broker->io);
-	err = part ? kbr_tier_report_part(part, report) : -ENOENT;
+	err = kbr_tier_check_part(part) ?: kbr_tier_report_part(part, report);
 	srcu_read_unlock(&broker->io, idx);
 	kbr_topic_put(topic);
+	return err;
+}
+
+int kbr_tier_remember(struct kbr_broker *broker, const struct kbroker_tier_history *history,
+		      const void *data)
+{
+	struct kbr_topic *topic = kbr_topic_lookup_id(broker, history->topic_id);
+	struct kbr_partition *part = topic ? kbr_topic_partition(topic, history->partition) : NULL;
+	int idx = srcu_read_lock(&broker->io);
+	int err = kbr_tier_check_part(part);
+
+	if (!err && history->leader_epoch != kbr_partition_leader_epoch(part))
+		err = -ESTALE;
+	if (!err && !kbr_partition_keeps_history(part))
+		err = -EOPNOTSUPP;
+	err = err ?: kbr_log_history_set(&part->log, data, history->len);
+	if (!err)
+		kbr_tier_wake(part);
+	srcu_read_unlock(&broker->io, idx);
+	kbr_topic_put(topic);
+	return err;
+}
+
+static int kbr_tier_file_remember(struct kbr_broker *broker, const void __user *arg)
+{
+	struct kbroker_tier_history history;
+	void *data;
+	int err;
+
+	if (copy_from_user(&history, arg, sizeof(history)))
+		return -EFAULT;
+	if (history.reserved || history.len > KBROKER_TIER_HISTORY_MAX)
+		return -EINVAL;
+	data = vmemdup_user(u64_to_user_ptr(history.data), history.len);
+	if (IS_ERR(data))
+		return PTR_ERR(data);
+	err = kbr_tier_remember(broker, &history, data);
+	kvfree(data);
 	return err;
 }
 
@@ -127,6 +171,8 @@ static long kbr_tier_file_ioctl(struct file *file, unsigned int cmd, unsigned lo
 {
 	struct kbroker_tier_report report;
 
+	if (cmd == KBROKER_TIER_IOC_HISTORY)
+		return kbr_tier_file_remember(file->private_data, (void __user *)arg);
 	if (cmd != KBROKER_TIER_IOC_REPORT)
 		return -ENOTTY;
 	if (copy_from_user(&report, (void __user *)arg, sizeof(report)))

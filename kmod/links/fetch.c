@@ -89,7 +89,7 @@ static bool kbr_link_part_changed(struct kbr_link *link, struct kbr_link_part *l
 	return !lp->in_session || pos->end != lp->offset || pos->start != lp->start ||
 	       pos->synced != lp->synced || pos->leader_epoch != lp->epoch ||
 	       pos->partition_epoch != lp->partition_epoch || pos->cleaned != lp->cleaned ||
-	       (deferred && !lp->defers);
+	       pos->history != lp->history || (deferred && !lp->defers);
 }
 
 static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
@@ -108,7 +108,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	kbr_put_s32(w, pos->last_epoch);
 	kbr_put_s64(w, pos->start);
 	kbr_put_s32(w, READ_ONCE(kbr_link_config(link)->replica_fetch_bytes_max));
-	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0) + refresh + lp->defers);
+	kbr_put_uvarint(w, 2 + (pos->cleaned >= 0) + refresh + lp->defers + (pos->history >= 0));
 	kbr_put_tag(w, KBR_TAG_FETCH_SYNCED, sizeof(s64));
 	kbr_put_s64(w, pos->synced);
 	kbr_put_identity(w, lp->part->topic->id, pos->partition_epoch);
@@ -122,6 +122,11 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	}
 	if (lp->defers)
 		kbr_put_tag(w, KBR_TAG_FETCH_DEFER, 0);
+	if (pos->history >= 0) {
+		kbr_put_tag(w, KBR_TAG_FETCH_HISTORY, sizeof(s32) + 1);
+		kbr_put_s32(w, pos->history);
+		kbr_put_s8(w, pos->end == kbr_log_start(&lp->part->log));
+	}
 	if (!lp->in_session) {
 		lp->in_session = true;
 		link->listed++;
@@ -131,6 +136,7 @@ static void kbr_link_put_part(struct kbr_link *link, struct kbr_link_part *lp,
 	lp->start = pos->start;
 	lp->synced = pos->synced;
 	lp->cleaned = pos->cleaned;
+	lp->history = pos->history;
 	lp->epoch = pos->leader_epoch;
 	lp->partition_epoch = pos->partition_epoch;
 }
@@ -274,11 +280,13 @@ static int kbr_link_truncate(struct kbr_link_part *lp, const struct kbr_fetched_
 			     s64 end)
 {
 	struct kbr_replica_diverging diverging = kbr_link_diverging(fetched);
+	s32 epoch = kbr_log_last_epoch(&lp->part->log);
 	s64 start = kbr_log_start(&lp->part->log);
 	int err;
 
 	err = kbr_replica_truncate(lp->part, lp->epoch, &diverging);
-	if (err || kbr_log_end(&lp->part->log) != end || kbr_log_start(&lp->part->log) != start)
+	if (err || kbr_log_end(&lp->part->log) != end || kbr_log_start(&lp->part->log) != start ||
+	    kbr_log_last_epoch(&lp->part->log) != epoch)
 		return err;
 	return -EBADMSG;
 }
@@ -358,9 +366,11 @@ static int kbr_link_obey(struct kbr_link *link, struct kbr_link_part *lp,
 	if (refused && (refused != -ERANGE || fetched->start <= pos.end))
 		return refused;
 	/* The floor must not move along with the start, but it can rise only after the start. */
-	kbr_replica_follow_tier(lp->part, lp->epoch, fetched);
+	err = kbr_replica_follow_tier(lp->part, lp->epoch, fetched);
+	if (err)
+		return err;
 	err = kbr_link_apply(link, lp, fetched, pos.end);
-	kbr_replica_follow_tier(lp->part, lp->epoch, fetched);
+	err = kbr_replica_follow_tier(lp->part, lp->epoch, fetched) ?: err;
 	if (unlikely(kbr_log_floor(&lp->part->log) > pos.start) &&
 	    (fetched->tiered || !kbr_link_is_cut(fetched))) {
 		lp->save = link->saves + 1;

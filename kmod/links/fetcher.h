@@ -87,6 +87,7 @@ struct kbr_fetcher {
  * @save: the run of kbr_link.save that saves a new log start, or 0
  * @synced: offset up to which the log is on disk, as last sent to the leader
  * @cleaned: offset up to which the log is compacted, as last sent to the leader
+ * @history: checksum of the history, as last sent to the leader
  * @epoch: leader epoch last sent to the leader
  * @partition_epoch: partition epoch last sent to the leader
  * @since: correlation id of the Fetch since which @offset has never decreased and @epoch has not changed; responses to
@@ -109,6 +110,7 @@ struct kbr_link_part {
 	u64 save;
 	s64 synced;
 	s64 cleaned;
+	s64 history;
 	s32 epoch;
 	s32 partition_epoch;
 	s32 since;

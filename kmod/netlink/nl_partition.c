@@ -195,12 +195,31 @@ static int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 	return kbr_nl_partition_fill_tier(skb, part);
 }
 
+/* A history is too large for a dump. */
+static int kbr_nl_partition_fill_one(struct sk_buff *skb, void *obj)
+{
+	struct kbr_partition *part = obj;
+	int err = kbr_nl_partition_fill(skb, part);
+	void *history;
+	size_t len;
+
+	if (err || !READ_ONCE(part->topic->config.log.tiered) ||
+	    !kbr_partition_keeps_history(part) || !kbr_partition_opened(part))
+		return err;
+	err = kbr_partition_history(part, &history, &len);
+	if (err)
+		return err;
+	err = nla_put(skb, KBROKER_A_PARTITION_REMOTE_HISTORY, len, history);
+	kvfree(history);
+	return err;
+}
+
 int kbroker_nl_partition_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_partition *part = kbr_nl_partition(info);
 
 	kbr_replica_await_hw(part->topic, part->index);
-	return kbr_nl_reply(info, kbr_nl_partition_fill, part);
+	return kbr_nl_reply(info, kbr_nl_partition_fill_one, part);
 }
 
 /** kbroker_nl_partition_set_doit() - delete records below an offset */

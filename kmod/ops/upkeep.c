@@ -111,6 +111,7 @@ static void kbr_upkeep_tier(struct kbr_partition *part)
 {
 	const struct kbr_topic *topic = part->topic;
 
+	kbr_log_history_save(&part->log);
 	if (!READ_ONCE(part->log.tier.active) || !kbr_replica_leads(part))
 		return;
 	kbr_partition_evict_damage(part);

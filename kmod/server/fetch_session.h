@@ -41,6 +41,8 @@ struct kbr_server;
  * @synced: follower: end of the records on its disk, or -1 if not sent
  * @log_start: follower: its log start offset, or -1 if not sent
  * @cleaned: follower: offset up to which its log is compacted, or -1 if not sent
+ * @history: follower: checksum of its history, or 0
+ * @empty: follower: it has no record on its disk, although it may have sent an epoch
  * @by_id: the client identifies the topic by @id; @name is the id as text
  * @has_id: another broker sent the topic's id in addition to its name
  * @id: the topic's UUID, if @by_id or @has_id
@@ -87,6 +89,8 @@ struct kbr_fetch_part {
 	s64 synced;
 	s64 log_start;
 	s64 cleaned;
+	u32 history;
+	bool empty;
 	bool by_id;
 	bool has_id;
 	u8 id[16];

@@ -60,6 +60,7 @@ int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	 */
 	data_race(memset(log, 0, sizeof(*log)));
 	mutex_init(&log->lock);
+	mutex_init(&log->history.lock);
 	seqlock_init(&log->tail);
 	kbr_txn_open_init(&log->txns);
 	log->env = env;
@@ -156,6 +157,9 @@ void kbr_log_free(struct kbr_log *log)
 	kbr_txn_open_clear(&log->txns);
 	kfree(log->index_tail);
 	log->index_tail = NULL;
+	kvfree(log->history.file);
+	log->history.file = NULL;
+	WRITE_ONCE(log->history.len, 0);
 	kfree(log->name);
 	log->name = NULL;
 	WRITE_ONCE(log->size, 0);
@@ -391,6 +395,24 @@ int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len)
 	err = kbr_producer_encode(log->producers, buf, len);
 	mutex_unlock(&log->lock);
 	return err;
+}
+
+int kbr_log_trim_epochs_locked(struct kbr_log *log)
+{
+	struct kbr_epoch_cache *epochs = rcu_dereference_protected(log->epochs,
+								   lockdep_is_held(&log->lock));
+	/* Even with no record on its disk, a tiered log must be comparable with its leader's. */
+	bool prior = log->start && READ_ONCE(log->config->tiered);
+
+	return kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, log->start - prior));
+}
+
+void kbr_log_note_prior_epoch(struct kbr_log *log, s32 epoch)
+{
+	mutex_lock(&log->lock);
+	if (log->start && log->start == log->end && kbr_log_last_epoch(log) < 0)
+		kbr_log_note_epoch_locked(log, epoch, log->start - 1);
+	mutex_unlock(&log->lock);
 }
 
 s32 kbr_log_last_epoch(struct kbr_log *log)

@@ -30,6 +30,7 @@
 #include "codec/batch.h"
 #include "storage/file.h"
 #include "storage/journal.h"
+#include "storage/log_history.h"
 #include "storage/log_tier.h"
 #include "storage/prealloc.h"
 #include "storage/syncer.h"
@@ -290,6 +291,7 @@ struct kbr_log_border {
  * @unsynced_bytes: appended and not known to be durable (@tail)
  * @prealloc: preallocation state; see @prealloc_end
  * @tier: the part in remote storage
+ * @history: which objects have that part
  */
 struct kbr_log {
 	struct mutex lock;
@@ -355,6 +357,7 @@ struct kbr_log {
 	struct list_head doomed;
 	u64 unsynced_bytes;
 	struct kbr_log_tier tier;
+	struct kbr_log_history history;
 };
 
 /**
@@ -562,6 +565,8 @@ void kbr_log_stop_leading(struct kbr_log *log);
 int kbr_log_producers(struct kbr_log *log, void **buf, size_t *len);
 /** kbr_log_adopt_producers() - load the snapshot @buf, unless @log has records or producers */
 int kbr_log_adopt_producers(struct kbr_log *log, const void *buf, size_t len);
+/** kbr_log_note_prior_epoch() - tell an empty log without epochs that of the record before it */
+void kbr_log_note_prior_epoch(struct kbr_log *log, s32 epoch);
 /** kbr_log_last_epoch() - the last leader epoch that the log knows, -1 none */
 s32 kbr_log_last_epoch(struct kbr_log *log);
 /**
@@ -597,6 +602,12 @@ static inline s64 kbr_log_start_mark(const struct kbr_log *log)
 	if (unlikely(READ_ONCE(log->tier.active)))
 		mark += (u64)kbr_log_floor(log) + READ_ONCE(log->tier.version);
 	return mark;
+}
+
+/** kbr_log_epoch_before() - epoch of the record before @offset, even if it is remote; -1 unknown */
+static inline s32 kbr_log_epoch_before(struct kbr_log *log, s64 offset)
+{
+	return offset > kbr_log_floor(log) ? kbr_log_epoch_at(log, offset - 1) : -1;
 }
 
 /** kbr_log_has_remote() - are any records only in remote storage? */

@@ -138,6 +138,8 @@ int kbr_log_sync_snapshot(struct kbr_log *log, s64 offset);
  * Return: 0; -EAGAIN more of the log must be synced first; another error.
  */
 int kbr_log_secure_producers(struct kbr_log *log, s64 first);
+/** kbr_log_trim_epochs_locked() - forget the epochs of the records that have left the disk */
+int kbr_log_trim_epochs_locked(struct kbr_log *log);
 /** kbr_log_encode_epochs() - fill @new with leader-epoch-checkpoint; kvfree() its content. 0 or -ENOMEM. */
 int kbr_log_encode_epochs(struct kbr_log *log, struct kbr_replacement *new);
 /** kbr_log_epochs_failed() - note that leader-epoch-checkpoint was not replaced, so the next checkpoint retries */

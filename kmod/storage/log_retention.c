@@ -355,12 +355,9 @@ static int kbr_log_plan_failed_locked(struct kbr_log *log, s64 hw, s64 now_ms, s
 /* The log starts at @start now. */
 static void kbr_log_raise_start_locked(struct kbr_log *log, s64 start)
 {
-	struct kbr_epoch_cache *epochs;
-
 	kbr_log_publish_start(log, start);
-	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
 	/* If this fails, the epoch history is merely longer than necessary. */
-	kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, start));
+	kbr_log_trim_epochs_locked(log);
 }
 
 /* Take the segments below @first out of the log. */

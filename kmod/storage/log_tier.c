@@ -10,6 +10,7 @@ void kbr_log_tier_open(struct kbr_log *log, s64 floor)
 
 	WRITE_ONCE(log->tier.floor, start ? min(floor, start) : 0);
 	WRITE_ONCE(log->tier.active, true);
+	kbr_log_history_load(log);
 }
 
 void kbr_log_raise_floor_locked(struct kbr_log *log, s64 offset)
@@ -43,6 +44,7 @@ static void kbr_log_tier_set_locked(struct kbr_log *log, s64 floor, s64 end, u64
 
 static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_tier_report *report)
 {
+	bool outdated = log->history.len && !(report->flags & KBROKER_TIER_HISTORY);
 	bool attach = report->flags & KBROKER_TIER_ATTACH;
 	struct kbr_log_tier *tier = &log->tier;
 	int err;
@@ -59,7 +61,8 @@ static int kbr_log_tier_report_locked(struct kbr_log *log, const struct kbroker_
 		if (err)
 			return err;
 	}
-	kbr_log_tier_set_locked(log, log->start, report->end, report->bytes);
+	/* The history would not name the objects of a service that does not know of it. */
+	kbr_log_tier_set_locked(log, log->start, outdated ? 0 : report->end, report->bytes);
 	kbr_log_raise_floor_locked(log, min(report->start, log->start));
 	WRITE_ONCE(tier->oldest_ms, report->oldest_ms);
 	tier->expired = report->expired;

@@ -1265,9 +1265,7 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
 	/* After a clean stop, keep an epoch that has no record yet. */
 	err = kbr_log_set_epochs_locked(log, kbr_epoch_cut_end(epochs, log->end + clean));
-	epochs = rcu_dereference_protected(log->epochs, lockdep_is_held(&log->lock));
-	if (!err)
-		err = kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, log->start));
+	err = err ?: kbr_log_trim_epochs_locked(log);
 	log->epoch = kbr_log_last_epoch(log);
 	if (!err && (!clean || rec->report->cut_offset >= 0))
 		err = kbr_recovery_aborts(rec);

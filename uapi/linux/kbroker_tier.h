@@ -109,7 +109,7 @@ struct kbroker_tier_age {
  * @partition: the partition's number
  * @leader_epoch: the epoch in which the store was compared with the log
  * @state: enum kbroker_remote_state
- * @flags: KBROKER_TIER_ATTACH, or 0
+ * @flags: KBROKER_TIER_ATTACH and KBROKER_TIER_HISTORY
  * @start: raise the log start to this offset, but not above the local start; -1 leaves it alone
  * @end: the remote end. The records from the local start up to here have been read back from the
  *	store, so that local retention may remove them from the disk; 0 allows nothing
@@ -139,6 +139,8 @@ struct kbroker_tier_report {
 
 /* The log has never had a record. Let it begin at @end, behind the records in the store. */
 #define KBROKER_TIER_ATTACH	0x1
+/* The history names the objects up to @end. If the log has one, @end counts only with this flag. */
+#define KBROKER_TIER_HISTORY	0x2
 
 /*
  * Replace the last report of a partition. A report counts until the leader epoch changes. The
@@ -147,5 +149,34 @@ struct kbroker_tier_report {
  * log of KBROKER_TIER_ATTACH has had records, and with EINVAL for a negative time or a wrong flag.
  */
 #define KBROKER_TIER_IOC_REPORT	_IOW(KBROKER_IOC_MAGIC, 64, struct kbroker_tier_report)
+
+#define KBROKER_TIER_HISTORY_MAX	32768
+
+/**
+ * struct kbroker_tier_history - which objects in the store have a partition's records
+ * @topic_id: the topic
+ * @partition: the partition's number
+ * @leader_epoch: the epoch in which this broker leads it
+ * @data: the address of the history, whose format is up to the service
+ * @len: its bytes, at most KBROKER_TIER_HISTORY_MAX
+ * @reserved: 0
+ *
+ * The broker stores the history with the log, and each follower stores it before it removes the
+ * records that the leader has removed. The netlink command partition-get shows it.
+ */
+struct kbroker_tier_history {
+	__u8 topic_id[16];
+	__u32 partition;
+	__s32 leader_epoch;
+	__u64 data;
+	__u32 len;
+	__u32 reserved;
+};
+
+/*
+ * Replace the history of a partition. The call fails with ENOENT, ESTALE and EINVAL as a report
+ * does, with EOPNOTSUPP in a cluster below level 10, and with the errors of the disk.
+ */
+#define KBROKER_TIER_IOC_HISTORY	_IOW(KBROKER_IOC_MAGIC, 65, struct kbroker_tier_history)
 
 #endif /* _UAPI_LINUX_KBROKER_TIER_H */

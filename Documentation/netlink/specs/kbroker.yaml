@@ -1565,6 +1565,12 @@ attribute-sets:
         doc: |
           The broker has lost the log start, and shows 0 until the service has read
           it from the remote storage.
+      -
+        name: remote-history
+        type: binary
+        doc: |
+          Which objects in the remote storage have the records, as the service has
+          told the leader; it can be empty. Absent in dumps, and below cluster level 10.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -4414,6 +4420,7 @@ operations:
             - remote-lost-start
             - remote-lost-end
             - remote-start-unknown
+            - remote-history
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

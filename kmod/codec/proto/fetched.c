@@ -32,6 +32,12 @@ static void kbr_fetched_get_tier(struct kbr_wire_reader *field, struct kbr_fetch
 	part->remote_end = kbr_get_s64(field);
 	part->remote_bytes = kbr_get_s64(field);
 	part->floor = kbr_get_s64(field);
+	part->prior_epoch = kbr_get_s32(field);
+	part->history_sum = kbr_get_s32(field);
+	if (field->bad)
+		return;
+	part->history.at = (const char *)field->at;
+	part->history.len = kbr_wire_reader_left(field);
 }
 
 static void kbr_fetched_get_tags(struct kbr_wire_reader *r, struct kbr_fetched_part *part)

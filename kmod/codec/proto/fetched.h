@@ -43,6 +43,9 @@ struct kbr_fetched_head {
  * @tiered: the partition is tiered, and the response is for a follower
  * @remote_end: if @tiered: the offset up to which remote storage has the log
  * @remote_bytes: if @tiered: the partition's size there
+ * @prior_epoch: with @history: the leader epoch of the record before @start, or -1
+ * @history_sum: with @history: the checksum of the leader's history
+ * @history: that history, unless it was left out; points nowhere below level 10
  * @aborted_count: entries of @aborted
  * @aborted: aborted transactions among the records: kbr_fetched_get_aborted()
  * @diverges: the follower's log diverges from the leader's before the fetch offset
@@ -62,6 +65,9 @@ struct kbr_fetched_part {
 	bool tiered;
 	s64 remote_end;
 	s64 remote_bytes;
+	s32 prior_epoch;
+	u32 history_sum;
+	struct kbr_str history;
 	s32 aborted_count;
 	struct kbr_wire_reader aborted;
 	bool diverges;

@@ -110,12 +110,18 @@ enum kbr_api_key {
 #define KBR_TAG_FETCH_LINK		10003
 /* Empty field of a partition in a Fetch: the follower may have ignored earlier responses, so resend the offsets */
 #define KBR_TAG_FETCH_REFRESH		10004
-/* For a follower of a tiered partition: local start, remote end, remote bytes, log start or -1 */
+/*
+ * For a follower of a tiered partition: local start, remote end, remote bytes, log start or -1.
+ * From level 10 on there follow the leader epoch before the local start and the checksum of the
+ * history (32 bits each), and the history itself if the follower has another.
+ */
 #define KBR_TAG_FETCH_TIER		10005
 /* For a follower with an empty log: a snapshot of the producers whose batches all precede it */
 #define KBR_TAG_FETCH_PRODUCERS		10006
 /* Empty field of a partition in a Fetch: a new high watermark may wait for the next records */
 #define KBR_TAG_FETCH_DEFER		10007
+/* Field of a tiered partition in a Fetch: checksum of the history, and whether the log is empty */
+#define KBR_TAG_FETCH_HISTORY		10008
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

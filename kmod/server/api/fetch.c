@@ -418,13 +418,33 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 	answer->partitions = 0;
 }
 
-static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_log *log)
+/* Read the history last, so that it covers the offsets. A follower asks again if it is left out. */
+static void kbr_fetch_answer_tier(struct kbr_wire_writer *w, const struct kbr_fetch_part *fp)
 {
-	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64));
-	kbr_put_s64(w, kbr_log_start(log));
-	kbr_put_s64(w, READ_ONCE(log->tier.end));
+	struct kbr_log *log = &fp->part->log;
+	s64 start = kbr_log_start(log), end = READ_ONCE(log->tier.end);
+	bool keeps = kbr_partition_keeps_history(fp->part);
+	void *history = NULL;
+	size_t len = 0;
+	u32 sum;
+
+	smp_rmb();	/* pairs with the lock under which the history and the offsets change */
+	sum = READ_ONCE(log->history.sum);
+	if (keeps && sum != fp->history && w->len < KBR_FETCH_PRODUCERS_BYTES &&
+	    kbr_partition_history(fp->part, &history, &len))
+		len = 0;
+	kbr_put_tag(w, KBR_TAG_FETCH_TIER, 4 * sizeof(s64) + keeps * 2 * sizeof(s32) + len);
+	kbr_put_s64(w, start);
+	kbr_put_s64(w, end);
 	kbr_put_s64(w, READ_ONCE(log->tier.bytes));
 	kbr_put_s64(w, READ_ONCE(log->tier.floor) < 0 ? -1 : kbr_log_floor(log));
+	if (keeps) {
+		kbr_put_s32(w, kbr_log_epoch_before(log, start));
+		kbr_put_s32(w, sum);
+	}
+	if (len)
+		kbr_put_raw(w, history, len);
+	kvfree(history);
 }
 
 /* Write a partition's tagged fields: diverging epoch, current leader, compaction and tiers. */
@@ -461,7 +481,7 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answ
 		kbr_put_s64(w, fp->cleaned_now);
 	}
 	if (unlikely(tiered))
-		kbr_fetch_answer_tier(w, &fp->part->log);
+		kbr_fetch_answer_tier(w, fp);
 	if (unlikely(answer->producers_len)) {
 		kbr_put_tag(w, KBR_TAG_FETCH_PRODUCERS, answer->producers_len);
 		kbr_put_raw(w, answer->producers, answer->producers_len);
@@ -531,7 +551,7 @@ static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kb
 static bool kbr_fetch_lacks_producers(const struct kbr_request *req,
 				      const struct kbr_fetch_part *fp)
 {
-	return kbr_fetch_is_replica(req) && fp->last_epoch < 0 && fp->offset > 0 &&
+	return kbr_fetch_is_replica(req) && (fp->last_epoch < 0 || fp->empty) && fp->offset > 0 &&
 	       !fp->diverges && !fp->throttled &&
 	       (fp->producers_at != fp->offset || fp->told.hw < 0) &&
 	       kbr_cluster_level(fp->topic->broker) >= KBR_CLUSTER_PRODUCERS;
@@ -1014,6 +1034,8 @@ static void kbr_fetch_parse_tags(struct kbr_wire_reader *r, struct kbr_fetch_par
 	fp->cleaned = -1;
 	fp->has_id = false;
 	fp->defers = false;
+	fp->history = 0;
+	fp->empty = false;
 	for (count = kbr_get_tag_count(r); count; count--) {
 		switch (kbr_get_tag(r, &field)) {
 		case KBR_TAG_FETCH_SYNCED:
@@ -1029,6 +1051,10 @@ static void kbr_fetch_parse_tags(struct kbr_wire_reader *r, struct kbr_fetch_par
 			break;
 		case KBR_TAG_FETCH_DEFER:
 			fp->defers = true;
+			break;
+		case KBR_TAG_FETCH_HISTORY:
+			fp->history = kbr_get_s32(&field);
+			fp->empty = kbr_get_s8(&field);
 			break;
 		case KBR_TAG_IDENTITY:
 			if (fp->by_id)

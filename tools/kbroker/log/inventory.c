@@ -2,6 +2,7 @@
 /* Compares the directories of a broker with its other files; see inventory.h. */
 #include <dirent.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <regex.h>
 #include <stdlib.h>
@@ -97,7 +98,25 @@ static void read_files(struct kb_brokerdir *inv)
 
 /* ---- single logs ---- */
 
-/* The leader epochs begin at the log's start. */
+static int is_segment(const struct dirent *entry)
+{
+	return !fnmatch("[0-9]*.log", entry->d_name, 0);
+}
+
+/* The base offset of the first segment, or -1 */
+static int64_t first_segment(const struct kb_log *log)
+{
+	struct dirent **names = NULL;
+	int count = scandir(log->path, &names, is_segment, alphasort);
+	int64_t base = count > 0 ? strtoll(names[0]->d_name, NULL, 10) : -1;
+
+	while (count > 0)
+		free(names[--count]);
+	free(names);
+	return base;
+}
+
+/* The leader epochs begin at the log's start, or one offset earlier if the log is tiered. */
 static int64_t start_by_epochs(const struct kb_brokerdir *inv, const struct kb_log *log)
 {
 	size_t len;
@@ -108,7 +127,7 @@ static int64_t start_by_epochs(const struct kb_brokerdir *inv, const struct kb_l
 	    (start > log->offset[KB_RECOVERY_POINTS] && !inv->tables[KB_RECOVERY_POINTS].error))
 		start = 0;
 	free(text);
-	return start;
+	return start && first_segment(log) - 1 == start ? start + 1 : start;
 }
 
 const struct kb_offset_row *kb_brokerdir_tiered_start(const struct kb_brokerdir *inv,

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The history of a tiered log: which objects in remote storage have the records that have left its
+ * disk. After a rollback, a clone or an unclean election, the store can have different records for
+ * the same offsets, and only the log can say which of them are its own.
+ *
+ * The tier's service composes the history. The module keeps it in a file, and copies it to the
+ * followers, without looking into it. One invariant matters: when a record leaves a replica's disk,
+ * the replica has the history that names its object, and no older one is in the file.
+ */
+#ifndef _KBR_STORAGE_LOG_HISTORY_H
+#define _KBR_STORAGE_LOG_HISTORY_H
+
+#include <linux/mutex.h>
+#include <linux/types.h>
+
+struct kbr_log;
+
+/**
+ * struct kbr_log_history - a log's history; written under @lock and kbr_log.lock
+ * @lock: held while the file is written, so that appends need not wait; before kbr_log.lock
+ * @file: the content of its file, which is @sum and then the history; NULL if there is none
+ * @len: bytes of the history
+ * @sum: its CRC-32C, which is 0 for an empty one (READ_ONCE)
+ * @unsaved: the last attempt to write the file has failed (READ_ONCE)
+ */
+struct kbr_log_history {
+	struct mutex lock;
+	char *file;
+	u32 len;
+	u32 sum;
+	bool unsaved;
+};
+
+/** kbr_log_history_load() - read the file, unless that was done; a corrupt one counts as empty */
+void kbr_log_history_load(struct kbr_log *log);
+/** kbr_log_history_get() - copy the history into *@buf, to be kvfree()d; 0 or -ENOMEM */
+int kbr_log_history_get(struct kbr_log *log, void **buf, size_t *len);
+/** kbr_log_history_set() - replace the history durably; 0, -EINVAL, -ENOMEM or an I/O error */
+int kbr_log_history_set(struct kbr_log *log, const void *buf, size_t len);
+/** kbr_log_history_save() - write the file, if the disk was too full for that */
+void kbr_log_history_save(struct kbr_log *log);
+
+#endif /* _KBR_STORAGE_LOG_HISTORY_H */
