@@ -49,7 +49,7 @@ COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,common/text $(addprefix kbrok
 	records/json_record records/json_split backup/store/s3_ini backup/store/s3_xml \
 	$(addprefix backup/format/,finished manifest manifest_read manifest_write pauses settings values) \
 	backup/store/digest backup/ledger/text backup/ledger/extent transfer/catalog \
-	tier/index tier/keys) netlink/attrs)
+	tier/history tier/index tier/keys) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 TOKEN_ALL := $(patsubst %,$(BUILD)/tools/tokend/%.o,claims jwks message token verdict) \
 	$(BUILD)/tests/fuzz/tokend/token.o

@@ -2,6 +2,7 @@
 /* The index of a partition's folder; see index.h. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "kbroker.h"
 #include "tier/index.h"
@@ -83,43 +84,133 @@ static void add_piece(struct kb_tier_index *index, struct kb_tier_piece piece)
 {
 	size_t count = index->piece_count;
 
-	if (count && index->pieces[count - 1].object == piece.object)
+	if (count && index->pieces[count - 1].object == piece.object &&
+	    index->pieces[count - 1].end == piece.first)
 		index->pieces[count - 1].end = piece.end;
 	else
 		APPEND(index->pieces, index->piece_count, piece);
 }
 
-/* Sweeps upwards. The objects in @open have begun, and the best of them counts. */
+uint64_t kb_tier_branch_of(const struct kb_tier_object *object)
+{
+	return object->branch.id ?:
+	       (uint64_t)object->writer.generation << 31 | (uint32_t)object->writer.epoch;
+}
+
+/**
+ * struct claim - offsets for which an object may count
+ * @piece: the offsets, and the object
+ * @lost: they precede the object in its branch, and their own object is missing
+ */
+struct claim {
+	struct kb_tier_piece piece;
+	bool lost;
+};
+
+static int compare_by_branch(const void *left, const void *right, void *arg)
+{
+	const struct claim *a = left, *b = right;
+	const struct kb_tier_object *objects = arg;
+
+	return COMPARE(objects[a->piece.object].branch.id, objects[b->piece.object].branch.id) ?:
+	       COMPARE(a->piece.object, b->piece.object);
+}
+
+static int compare_claims(const void *left, const void *right)
+{
+	const struct claim *a = left, *b = right;
+
+	return COMPARE(a->piece.first, b->piece.first);
+}
+
+/*
+ * A branch has no gaps of its own, so a gap shows a lost object. It is claimed all the same, or the
+ * records that the branch has superseded would count again.
+ */
+static struct claim *find_claims(const struct kb_tier_index *index, size_t *count)
+{
+	struct claim *claims = kb_alloc((2 * index->count + 1) * sizeof(*claims));
+	uint64_t id = 0;
+	int64_t at = 0;
+	size_t i;
+
+	for (i = 0; i < index->count; i++)
+		claims[i].piece = (struct kb_tier_piece) {
+			index->objects[i].first, index->objects[i].end, i
+		};
+	qsort_r(claims, index->count, sizeof(*claims), compare_by_branch, index->objects);
+	*count = index->count;
+	for (i = 0; i < index->count; i++) {
+		struct kb_tier_piece piece = claims[i].piece;
+		struct kb_tier_branch branch = index->objects[piece.object].branch;
+
+		if (branch.id != id)
+			at = branch.first;
+		id = branch.id;
+		if (id && at < piece.first)
+			claims[(*count)++] = (struct claim) { { at, piece.first, piece.object }, true };
+		at = MAX(at, piece.end);
+	}
+	qsort(claims, *count, sizeof(*claims), compare_claims);
+	return claims;
+}
+
+/* The branch that the history demands at @offset, or 0. It holds up to *@end. */
+static uint64_t branch_at(const struct kb_tier_index *index, int64_t offset, int64_t *end)
+{
+	uint64_t id = kb_tier_history_at(&index->history, offset, end);
+
+	*end = offset < index->history_end ? MIN(*end, index->history_end) : INT64_MAX;
+	return offset < index->history_end ? id : 0;
+}
+
+/* The best of the @count claims at @open, among those of the branch @id unless that is 0 */
+static const struct claim *best_claim(const struct kb_tier_index *index, const struct claim *open,
+				      size_t count, uint64_t id)
+{
+	const struct claim *best = NULL;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct kb_tier_object *object = &index->objects[open[i].piece.object];
+
+		if ((!id || kb_tier_branch_of(object) == id) &&
+		    (!best || compare_ranks(object, &index->objects[best->piece.object]) > 0))
+			best = &open[i];
+	}
+	return best;
+}
+
+/* Sweeps upwards. The claims in @open have begun, and the best of them counts. */
 static void find_pieces(struct kb_tier_index *index)
 {
-	const struct kb_tier_object *objects = index->objects;
-	size_t *open = NULL, open_count = 0, next = 0;
-	int64_t at = 0;
+	size_t count, open_count = 0, next = 0;
+	struct claim *claims = find_claims(index, &count), *open = NULL;
+	int64_t at = 0, end;
 
 	index->piece_count = 0;
-	while (open_count || next < index->count) {
-		struct kb_tier_piece piece;
+	while (open_count || next < count) {
+		const struct claim *best;
 		size_t left = 0, i;
 
 		if (!open_count)
-			at = objects[next].first;
-		for (; next < index->count && objects[next].first == at; next++)
-			APPEND(open, open_count, next);
-		piece = (struct kb_tier_piece) { .first = at, .object = open[0] };
-		for (i = 1; i < open_count; i++)
-			if (compare_ranks(&objects[open[i]], &objects[piece.object]) > 0)
-				piece.object = open[i];
-		at = objects[piece.object].end;
-		if (next < index->count && objects[next].first < at)
-			at = objects[next].first;
-		piece.end = at;
-		add_piece(index, piece);
+			at = claims[next].piece.first;
+		for (; next < count && claims[next].piece.first == at; next++)
+			APPEND(open, open_count, claims[next]);
+		best = best_claim(index, open, open_count, branch_at(index, at, &end));
+		if (best)
+			end = MIN(end, best->piece.end);
+		if (next < count)
+			end = MIN(end, claims[next].piece.first);
+		if (best && !best->lost)
+			add_piece(index, (struct kb_tier_piece) { at, end, best->piece.object });
+		at = end;
 		for (i = 0; i < open_count; i++)
-			if (objects[open[i]].end > at)
+			if (open[i].piece.end > at)
 				open[left++] = open[i];
 		open_count = left;
 	}
 	free(open);
+	free(claims);
 }
 
 static void count_object(struct kb_tier_index *index, const struct kb_tier_object *object)
@@ -147,10 +238,27 @@ void kb_tier_index_build(struct kb_tier_index *index)
 	find_pieces(index);
 }
 
+/* Does @object just continue the branch at the folder's end, so that no other piece changes? */
+static bool continues(const struct kb_tier_index *index, const struct kb_tier_object *object)
+{
+	const struct kb_tier_object *last;
+	int64_t end;
+	uint64_t id = branch_at(index, object->first, &end);
+
+	if (!index->piece_count || (id && id != kb_tier_branch_of(object)) || end < object->end)
+		return false;
+	last = &index->objects[index->count - 1];
+	return index->pieces[index->piece_count - 1].end == object->first &&
+	       last->end == object->first && kb_tier_branch_of(last) == kb_tier_branch_of(object) &&
+	       compare_ranks(object, last) > 0;
+}
+
 void kb_tier_index_add(struct kb_tier_index *index, const struct kb_tier_object *object)
 {
+	bool simple = continues(index, object);
+
 	APPEND(index->objects, index->count, *object);
-	if (kb_tier_index_seek(index, object->first) < index->piece_count) {
+	if (!simple) {
 		kb_tier_index_build(index);
 		return;
 	}
@@ -173,7 +281,26 @@ void kb_tier_index_free(struct kb_tier_index *index)
 	free(index->objects);
 	free(index->pieces);
 	free(index->markers);
+	kb_tier_history_free(&index->history);
 	*index = (struct kb_tier_index) { 0 };
+}
+
+void kb_tier_index_history(const struct kb_tier_index *index, int64_t first, int64_t end,
+			   struct kb_tier_history *history)
+{
+	*history = (struct kb_tier_history) { 0 };
+	for (int64_t at = first, next; at < end; at = next) {
+		size_t i = kb_tier_index_seek(index, at);
+		uint64_t id = branch_at(index, at, &next);
+
+		if (i < index->piece_count && index->pieces[i].first <= at) {
+			id = kb_tier_branch_of(&index->objects[index->pieces[i].object]);
+			next = index->pieces[i].end;
+		} else if (i < index->piece_count) {
+			next = MIN(next, index->pieces[i].first);
+		}
+		kb_tier_history_set(history, at, id);
+	}
 }
 
 size_t kb_tier_index_seek(const struct kb_tier_index *index, int64_t offset)

@@ -10,6 +10,7 @@
 #define KBROKER_TOOL_TIER_INDEX_H
 
 #include "backup/format/archive.h"
+#include "tier/history.h"
 
 #define KB_TIER_TOPICS		KB_KEY_TIER "topics/"
 #define KB_TIER_ID_SIZE		23
@@ -41,18 +42,6 @@ struct kb_tier_writer {
 	uint32_t generation;
 	int32_t epoch;
 };
-
-/**
- * struct kb_tier_branch - consecutive objects that one session has taken from one log
- * @id: random, with KB_TIER_BRANCH_BIT; 0 in an object of the first format
- * @first: the offset from which the session has uploaded
- */
-struct kb_tier_branch {
-	uint64_t id;
-	int64_t first;
-};
-
-#define KB_TIER_BRANCH_BIT	(1ull << 63)
 
 /**
  * struct kb_tier_object - batches that cover a range of offsets
@@ -116,6 +105,8 @@ struct kb_tier_piece {
  * @leftover_count: number of @leftovers
  * @generation: the highest one of the objects and markers, or 0
  * @bytes: the size of all objects
+ * @history: the history of a log; build the index again after a change
+ * @history_end: below this offset, only the objects that @history names count
  */
 struct kb_tier_index {
 	struct kb_tier_object *objects;
@@ -128,6 +119,8 @@ struct kb_tier_index {
 	size_t leftover_count;
 	uint32_t generation;
 	uint64_t bytes;
+	struct kb_tier_history history;
+	int64_t history_end;
 };
 
 /* place.c */
@@ -190,6 +183,16 @@ void kb_tier_index_add(struct kb_tier_index *index, const struct kb_tier_object 
 /** kb_tier_index_mark() - add a marker that supersedes the others */
 void kb_tier_index_mark(struct kb_tier_index *index, const struct kb_tier_marker *marker);
 void kb_tier_index_free(struct kb_tier_index *index);
+
+/** kb_tier_branch_of() - the id by which a history names @object, also in the first format */
+uint64_t kb_tier_branch_of(const struct kb_tier_object *object);
+/**
+ * kb_tier_index_history() - make the history that names the pieces from @first up to @end
+ *
+ * A hole keeps the branch that the history of @index has there.
+ */
+void kb_tier_index_history(const struct kb_tier_index *index, int64_t first, int64_t end,
+			   struct kb_tier_history *history);
 
 /** kb_tier_index_seek() - the place of the first piece that ends above @offset, or piece_count */
 size_t kb_tier_index_seek(const struct kb_tier_index *index, int64_t offset);

@@ -1,22 +1,32 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Listing a session's folder, and finding out how much of the log it has. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "kbroker.h"
 #include "tier/session.h"
 
-static int list(struct kb_session *s)
+/* Up to the remote end that the broker was told, only the log's own objects count. */
+static int list(struct kb_turn *turn)
 {
+	struct kb_session *s = turn->session;
 	struct kb_tier_index index, old;
 	int err;
 
 	if (!s->listed)
 		s->folder.store = s->service->store;
 	err = kb_tier_index_load(&s->folder, &index);
+	if (!err && kb_survey_history(turn->nl, s->topic.name, s->folder.partition, &index.history))
+		err = KB_TURN_LATER;
+	err = err ?: kb_turn_look(turn);
 	if (!err) {
 		pthread_mutex_lock(&s->lock);
+		index.history_end = MAX(turn->log.local_start, s->end);
+		if (index.history.count)
+			kb_tier_index_build(&index);
 		old = s->index;
 		s->index = index;
 		s->listed = true;
@@ -56,6 +66,9 @@ static int settle_start(struct kb_turn *turn, bool owns)
 		start = turn->log.local_start;
 	if (!attach_end && (start < 0 || (start <= turn->log.start && !turn->log.start_unknown)))
 		return 0;
+	err = attach_end ? kb_turn_remember(turn, attach_end) : 0;
+	if (err)
+		return err;
 	pthread_mutex_lock(&s->lock);
 	err = kb_session_announce(s, start, attach_end);
 	pthread_mutex_unlock(&s->lock);
@@ -72,11 +85,13 @@ static int settle_start(struct kb_turn *turn, bool owns)
  * @turn: the turn
  * @verified: the session has read back what it has written or found up to this offset
  * @last: the last good object
+ * @foreign: an object has another last batch than the log
  */
 struct comparison {
 	struct kb_turn *turn;
 	int64_t verified;
 	struct kb_tier_object last;
+	bool foreign;
 };
 
 static int check_object(void *arg, const struct kb_tier_object *object)
@@ -85,6 +100,8 @@ static int check_object(void *arg, const struct kb_tier_object *object)
 	struct kb_session *s = c->turn->session;
 	int ret = kb_turn_log_has(c->turn, object);
 
+	c->foreign |= !ret && object->last_batch >= c->turn->log.local_start &&
+		      object->last_batch < object->end;
 	if (ret <= 0)
 		return ret;
 	if (object->end > c->verified || object->writer.epoch != s->epoch ||
@@ -98,12 +115,38 @@ static int check_object(void *arg, const struct kb_tier_object *object)
 	return 1;
 }
 
+static void warn_of_foreign(const struct comparison *c, int64_t end)
+{
+	struct kb_session *s = c->turn->session;
+	int64_t stored_end = kb_tier_index_end(&s->index);
+
+	if (s->told_foreign || stored_end <= end || (!c->foreign && stored_end <= c->turn->log.end))
+		return;
+	s->told_foreign = true;
+	kb_warn("the remote storage has records of %s partition %" PRId32 " between offsets %" PRId64
+		" and %" PRId64 " that the log lacks; the log's own records replace them",
+		s->topic.name, s->folder.partition, end, stored_end - 1);
+}
+
+/* A branch continues after a failed write, unless the log or the folder has changed otherwise. */
+static int choose_branch(const struct comparison *c, int64_t end, struct kb_tier_branch *branch)
+{
+	*branch = c->turn->session->branch;
+	if (!c->turn->log.keeps_history)
+		return 0;
+	if (branch->id && c->verified &&
+	    (end == c->verified || (end > c->verified && c->last.branch.id == branch->id)))
+		return 0;
+	return kb_tier_branch_begin(branch, end);
+}
+
 static int compare(struct kb_turn *turn, int term)
 {
 	struct kb_session *s = turn->session;
 	struct comparison c = { .turn = turn };
 	uint32_t highest = s->used_generation;
 	int64_t end = turn->log.local_start;
+	struct kb_tier_branch branch;
 	int err = 0;
 
 	pthread_mutex_lock(&s->lock);
@@ -111,8 +154,14 @@ static int compare(struct kb_turn *turn, int term)
 	pthread_mutex_unlock(&s->lock);
 	if (term)
 		err = kb_tier_saved_end(&s->index, &turn->log, check_object, &c, &end);
-	if (!err)
-		err = kb_turn_look(turn);
+	err = err ?: kb_turn_look(turn);
+	if (err)
+		return err;
+	if (term)
+		warn_of_foreign(&c, end);
+	/* The local start can have risen meanwhile, over the objects that the history names. */
+	end = MAX(end, turn->log.local_start);
+	err = kb_turn_remember(turn, end) ?: choose_branch(&c, end, &branch);
 	if (err)
 		return err;
 	if (s->index.generation > highest)
@@ -123,6 +172,7 @@ static int compare(struct kb_turn *turn, int term)
 	if (s->doubts == turn->doubts) {
 		s->writer = (struct kb_tier_writer) { highest + 1, s->epoch };
 		s->first_generation = s->first_generation ?: s->writer.generation;
+		s->branch = branch;
 		s->term = term;
 		s->end = end;
 		s->last = c.last;
@@ -158,12 +208,12 @@ int kb_turn_load(struct kb_turn *turn)
 		char *cause = kb_strdup(kb_store_error());
 
 		if (!s->listed && err != -ENOMEDIUM)
-			list(s);
+			list(turn);
 		kb_store_fail(err, "%s", cause);
 		free(cause);
 		return err;
 	}
-	err = list(s);
+	err = list(turn);
 	if (!err && !kb_survey_in_touch(turn->nl))
 		err = KB_TURN_LATER;
 	return err ?: kb_turn_look(turn) ?: settle_start(turn, term) ?: compare(turn, term);

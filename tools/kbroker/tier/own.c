@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* "kbroker tier own": begins a new term, in which this broker or cluster owns its place. */
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/json.h"
 #include "kbroker.h"
 #include "tier/commands.h"
-#include "tier/index.h"
+#include "tier/foreign.h"
 #include "tier/owner_mark.h"
 #include "tier/overview.h"
 #include "transfer/catch_up.h"
@@ -60,62 +59,13 @@ static int check_rights(struct kb_nl *nl)
 	return err == -EPERM ? kb_nl_refused(nl, err, NULL, "cannot alter the broker") : KB_OK;
 }
 
-static void take_end(const struct kb_nl_msg *msg, void *end)
-{
-	const struct nlattr *log_end = msg->attrs[KBROKER_A_PARTITION_LOG_END];
-
-	if (log_end && msg->attrs[KBROKER_A_PARTITION_LOCAL_START])
-		*(int64_t *)end = kb_attr_s64(log_end);
-}
-
-/* Warns if the store has more of a partition than this node's log, and then sets *@behind. */
-static int compare_end(struct kb_tiers *tiers, const struct kb_topic *topic, int32_t partition,
-		       bool *behind)
-{
-	struct kb_tier_folder folder = { .store = tiers->store, .partition = partition };
-	int64_t log_end = INT64_MAX, end;
-	struct kb_tier_index index;
-	struct nl_msg *msg;
-	int err;
-
-	kb_tier_id_of(topic, folder.id);
-	err = kb_tier_index_load(&folder, &index);
-	end = err ? 0 : kb_tier_index_end(&index);
-	kb_tier_index_free(&index);
-	if (err)
-		return kb_tiers_refuse(err);
-	msg = kb_request(&tiers->nl, KBROKER_CMD_PARTITION_GET, 0);
-	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic->name);
-	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, partition);
-	err = kb_nl_call(&tiers->nl, msg, take_end, &log_end);
-	if (err)
-		return kb_nl_refused(&tiers->nl, err, NULL, "cannot describe %s", topic->name);
-	if (end <= log_end)
-		return KB_OK;
-	kb_warn("only the store has offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32,
-		log_end, end - 1, topic->name, partition);
-	*behind = true;
-	return KB_OK;
-}
-
 /* The new records of a log that was rolled back would supersede the later ones in the store. */
-static int check_ends(struct kb_tiers *tiers)
+static int check_records(struct kb_tiers *tiers)
 {
-	struct kb_topics_view topics = { 0 };
-	int ret = kb_topics_view_load(&tiers->nl, &topics);
-	bool behind = false;
+	bool foreign = false;
+	int ret = kb_tiers_find_foreign(tiers, &foreign);
 
-	ret = ret ? kb_tiers_refuse(ret) : KB_OK;
-	for (size_t i = 0; i < topics.live.count; i++) {
-		const struct kb_topic *topic = &topics.live.list[i];
-
-		if (!kb_tier_is_enabled(topic))
-			continue;
-		for (int32_t p = 0; p < topic->partitions && ret == KB_OK; p++)
-			ret = compare_end(tiers, topic, p, &behind);
-	}
-	kb_topics_view_free(&topics);
-	if (ret != KB_OK || !behind || kb_opt_has("discard"))
+	if (ret != KB_OK || !foreign || kb_opt_has("discard"))
 		return ret;
 	return kb_fail(EEXIST,
 		       "to keep them, delete those topics and run 'kbroker tier attach'; or add --discard",
@@ -153,7 +103,7 @@ int kb_tier_own(int argc, char **argv)
 		ret = kb_fail(EBADMSG, "if the key is right, remove that file and try again",
 			      "cannot decrypt %s/" KB_TIER_OWNER_KEY, tiers.store->location);
 	ret = ret ?: check_rights(&tiers.nl) ?: kb_catch_up(&tiers.nl, NULL) ?:
-	      check_ends(&tiers) ?: ask(&tiers) ?: begin_term(&tiers, &broker);
+	      check_records(&tiers) ?: ask(&tiers) ?: begin_term(&tiers, &broker);
 	if (ret == KB_OK)
 		print_result(&tiers, &broker);
 	kb_tiers_close(&tiers);

@@ -25,7 +25,7 @@ enum kb_session_work {
  * @lock: guards the following members
  * @over: the broker no longer leads the partition in that epoch
  * @scheduled: it waits for a writer, or has one. Only that writer changes @index, @writer,
- *	@last and @term, and it reads them without the lock
+ *	@branch, @last and @term, and it reads them without the lock
  * @rules: the effect of its topic's configs
  * @log: the partition as it was seen last
  * @start_seen_ms: when the log start was first seen to have its value
@@ -49,6 +49,7 @@ enum kb_session_work {
  * @retry_ms: when that pause ends
  * @delete_ms: no deletion is tried before this time
  * @damaged: the lowest piece that was found to be damaged; its end is 0 if there is none
+ * @told_foreign: it has logged that it supersedes other records
  * @told_lost: the end of the last loss that was logged
  * @report: the last report that the broker has accepted
  * @reported_ns: the kb_mono_ns() after that; 0 if there is none
@@ -86,6 +87,7 @@ struct kb_session {
 	int64_t retry_ms;
 	int64_t delete_ms;
 	struct kb_tier_piece damaged;
+	bool told_foreign;
 	int64_t told_lost;
 	struct kbroker_tier_report report;
 	int64_t reported_ns;
@@ -168,6 +170,15 @@ int kb_turn_check_owner(struct kb_turn *turn, enum kb_tier_intent intent);
 
 /** kb_turn_load() - list the folder, and compare it with the log or attach the log to it */
 int kb_turn_load(struct kb_turn *turn);
+
+/* remember.c */
+
+/** kb_turn_remember() - let the log's history name the pieces that the index has up to @end */
+int kb_turn_remember(struct kb_turn *turn, int64_t end);
+/** kb_turn_remember_branch() - add the session's branch to the history, before its first report */
+int kb_turn_remember_branch(struct kb_turn *turn);
+/** kb_tier_branch_begin() - make a new branch */
+int kb_tier_branch_begin(struct kb_tier_branch *branch, int64_t first);
 
 /* upload.c */
 

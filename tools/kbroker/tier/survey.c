@@ -257,6 +257,7 @@ static void take_log(const struct kb_nl_msg *msg, void *arg)
 		.bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_BYTES]),
 		.lag_bytes = kb_attr_u64(attrs[KBROKER_A_PARTITION_REMOTE_LAG_BYTES]),
 		.start_unknown = attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN],
+		.keeps_history = attrs[KBROKER_A_PARTITION_REMOTE_HISTORY],
 		.has_report = state != KBROKER_REMOTE_STATE_NO_SERVICE &&
 			      state != KBROKER_REMOTE_STATE_LOADING,
 	};
@@ -293,6 +294,28 @@ static void copy_log(void *arg, int32_t partition, const struct kb_tier_log *log
 {
 	(void)partition;
 	*(struct kb_tier_log *)arg = *log;
+}
+
+static void take_history(const struct kb_nl_msg *msg, void *history)
+{
+	const struct nlattr *attr = msg->attrs[KBROKER_A_PARTITION_REMOTE_HISTORY];
+
+	if (attr)
+		kb_tier_history_decode(history, nla_data(attr), nla_len(attr));
+}
+
+int kb_survey_history(struct kb_nl *nl, const char *topic, int32_t partition,
+		      struct kb_tier_history *history)
+{
+	int err = connect_once(nl);
+	struct nl_msg *msg;
+
+	if (err)
+		return err;
+	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, 0);
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
+	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, (uint32_t)partition);
+	return call(nl, msg, take_history, history);
 }
 
 /* The broker names a partition by its topic's name, so the id is checked afterwards. */

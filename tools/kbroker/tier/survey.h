@@ -54,6 +54,9 @@ int kb_survey_logs(struct kb_nl *nl, const char *topic, kb_survey_visit visit, v
 /** kb_survey_log() - get one partition; -ENOENT if another topic has got the name of @topic */
 int kb_survey_log(struct kb_nl *nl, const struct kb_topic *topic, int32_t partition,
 		  struct kb_tier_log *log);
+/** kb_survey_history() - get a partition's history, if it has one; check its epoch afterwards */
+int kb_survey_history(struct kb_nl *nl, const char *topic, int32_t partition,
+		      struct kb_tier_history *history);
 /** kb_survey_open() - open the file of linux/kbroker_tier.h, and return its descriptor */
 int kb_survey_open(struct kb_nl *nl);
 

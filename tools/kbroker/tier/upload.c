@@ -167,7 +167,8 @@ int kb_turn_upload(struct kb_turn *turn)
 	if (err || !skip_deleted(turn, &object))
 		return err;
 	/* The second check shows that the object has not gone to a bare mount point. */
-	err = store_object(turn, &object) ?: kb_turn_check_owner(turn, KB_TIER_TO_WRITE);
+	err = store_object(turn, &object) ?: kb_turn_check_owner(turn, KB_TIER_TO_WRITE) ?:
+	      kb_turn_remember_branch(turn);
 	if (err)
 		return err;
 	pthread_mutex_lock(&s->lock);

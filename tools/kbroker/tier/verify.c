@@ -8,11 +8,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "backup/workers.h"
 #include "cli/json.h"
 #include "tier/commands.h"
-#include "tier/index.h"
+#include "tier/lineage.h"
 #include "tier/overview.h"
 
 /**
@@ -61,53 +62,36 @@ struct verifying {
 	atomic_bool unreadable;
 };
 
-static void take_partition(const struct kb_nl_msg *msg, void *arg)
+/* Only a broker knows of a loss at the end, and whose objects count. */
+static int ask_broker(struct verifying *v, struct kb_tier_replica *replica)
 {
-	const struct nlattr *local = msg->attrs[KBROKER_A_PARTITION_LOCAL_START];
-	int64_t saved = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_REMOTE_END]);
-	struct range *range = arg;
-
-	if (!local)
-		return;
-	range->end = saved > kb_attr_s64(local) ? saved : kb_attr_s64(local);
-	if (!msg->attrs[KBROKER_A_PARTITION_REMOTE_START_UNKNOWN])
-		range->start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]);
-}
-
-/* Only a broker knows of a loss at the end. A member is -1 if this node cannot tell. */
-static int ask_broker(struct verifying *v, struct range *range)
-{
-	struct kb_nl *nl = &v->tiers.nl;
-	struct nl_msg *msg;
-	int err;
-
-	*range = (struct range) { -1, -1, -1 };
+	*replica = (struct kb_tier_replica) { .local_start = -1, .remote_end = -1, .start = -1 };
 	if (v->tier->use != KB_TIER_IN_USE || v->folder.partition >= v->tier->user->partitions)
 		return KB_OK;
-	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, 0);
-	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, v->tier->name);
-	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, v->folder.partition);
-	err = kb_nl_call(nl, msg, take_partition, range);
-	return err ? kb_nl_refused(nl, err, NULL, "cannot describe %s partition %" PRId32,
-				   v->tier->name, v->folder.partition) : KB_OK;
+	return kb_tier_replica_load(&v->tiers.nl, v->tier->name, v->folder.partition, replica);
 }
 
 /* Objects appear before the broker's end moves, and vanish after its start has moved. */
 static int load(struct verifying *v, struct kb_tier_index *index, struct range *range)
 {
 	const struct kb_tier_marker *marker;
-	struct range before, after;
+	struct kb_tier_replica before, after;
 	int err;
 
 	if (ask_broker(v, &before))
 		return KB_REFUSED;
+	kb_tier_history_free(&before.history);
 	err = kb_tier_index_load(&v->folder, index);
 	if (err)
 		return kb_tiers_refuse(err);
 	if (ask_broker(v, &after))
 		return KB_REFUSED;
 	marker = kb_tier_index_marker(index);
-	range->end = before.end >= 0 ? before.end : kb_tier_index_end(index);
+	range->end = before.local_start >= 0 ? MAX(before.local_start, before.remote_end) :
+		     kb_tier_index_end(index);
+	index->history = after.history;
+	index->history_end = range->end;
+	kb_tier_index_build(index);
 	range->start = after.start >= 0 ? after.start : marker ? marker->start :
 		       index->piece_count ? index->pieces[0].first : range->end;
 	range->kept = marker && marker->kept < range->start ? marker->kept : range->start;

@@ -16,6 +16,7 @@
 #include "backup/tiered.h"
 #include "codec/batch.h"
 #include "kernel/remote.h"
+#include "tier/lineage.h"
 
 /* This many of a partition's objects are tried to find one that is not damaged. */
 #define PROBES_MAX	3
@@ -23,13 +24,15 @@
 /**
  * struct referring - state shared by the threads
  * @saving: the backup
+ * @nl: the connection to the module
  * @remotes: for each topic, what this node knows of its partitions; NULL if it is not tiered
  * @copies: the backup copies the tier's records all the same
  * @readable: an object of the tier was read with the backup's key
- * @mutex: guards standard error and the topics' texts of what they lack
+ * @mutex: guards @nl, standard error and the topics' texts of what they lack
  */
 struct referring {
 	struct kb_saving *saving;
+	struct kb_nl *nl;
 	struct kb_remote **remotes;
 	bool copies;
 	atomic_bool readable;
@@ -97,24 +100,28 @@ static int64_t seam_by_replica(const struct referrer *r, const struct kb_remote 
 	return seam;
 }
 
-/* A batch without a leader epoch has come from the tier. */
-static bool log_has(struct referrer *r, int fd, const struct kb_tier_object *object)
+/* A restore takes the objects that count in the folder, and those must be this log's own. */
+static bool is_own(struct referrer *r, int64_t seam)
 {
-	uint8_t fingerprint[KB_TIER_FINGERPRINT_LEN];
-	struct kbr_batch batch;
-	ssize_t n;
+	struct kb_tier_replica replica;
+	bool own;
 
-	if (lseek(fd, object->last_batch, SEEK_SET) < 0)
-		return false;
-	n = kb_source_read(fd, &r->buffer, 0, KBR_BATCH_HEADER_LEN, object->end);
-	if (n <= 0 || kbr_batch_decode(&batch, r->buffer.data, n))
-		return false;
-	kb_tier_fingerprint(r->folder.store, r->buffer.data, fingerprint);
-	return batch.leader_epoch < 0 ||
-	       !memcmp(fingerprint, object->fingerprint, sizeof(fingerprint));
+	pthread_mutex_lock(&r->all->mutex);
+	own = !kb_tier_replica_load(r->all->nl, r->saved->topic.name, r->folder.partition, &replica);
+	pthread_mutex_unlock(&r->all->mutex);
+	seam = MIN(seam, replica.local_start);
+	for (size_t i = kb_tier_index_seek(&r->index, r->part->start);
+	     own && i < r->index.piece_count && r->index.pieces[i].first < seam; i++) {
+		const struct kb_tier_piece *piece = &r->index.pieces[i];
+
+		own = kb_tier_replica_reads(&replica, &r->index.objects[piece->object],
+					    MAX(piece->first, r->part->start), MIN(piece->end, seam));
+	}
+	kb_tier_history_free(&replica.history);
+	return own;
 }
 
-/* A node without a replica does not know the local start, so it compares the tier with the log. */
+/* Without a replica, or if the tier has another history, the tier is compared with the log. */
 static int64_t seam_by_log(struct referrer *r)
 {
 	const struct kb_tier_object *refuted = NULL;
@@ -130,7 +137,7 @@ static int64_t seam_by_log(struct referrer *r)
 		    object->last_batch == object->end ||
 		    (refuted && !kb_tier_writer_compare(refuted->writer, object->writer)))
 			continue;
-		if (log_has(r, fd, object))
+		if (kb_tier_device_has(fd, &r->folder, object, &r->buffer) > 0)
 			seam = piece->end;
 		refuted = object;
 	}
@@ -201,8 +208,10 @@ static int refer(const struct kb_tree *tree, void *arg)
 		return 0;
 	r.folder = kb_tier_folder_at(tree->store, r.part->tier.id, tree->index);
 	ret = kb_tier_index_load(&r.folder, &r.index) ?: is_readable(&r);
-	if (ret > 0)
-		refer_up_to(&r, remote->tiered ? seam_by_replica(&r, remote) : seam_by_log(&r));
+	if (ret > 0 && remote->tiered && is_own(&r, remote->local_start))
+		refer_up_to(&r, seam_by_replica(&r, remote));
+	else if (ret > 0)
+		refer_up_to(&r, seam_by_log(&r));
 	kb_tier_index_free(&r.index);
 	free(r.buffer.data);
 	return MIN(ret, 0);
@@ -248,7 +257,7 @@ static int refer_all(struct kb_nl *nl, struct referring *all)
 int kb_saving_refer(struct kb_nl *nl, struct kb_saving *saving)
 {
 	struct kb_manifest *manifest = &saving->manifest;
-	struct referring all = { saving, .mutex = PTHREAD_MUTEX_INITIALIZER };
+	struct referring all = { saving, nl, .mutex = PTHREAD_MUTEX_INITIALIZER };
 	const char *location = kb_tier_location(&manifest->broker_configs);
 	bool shared = kb_is_tier_place(saving->archive.store, location), any = false;
 	size_t t;

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * A broker that becomes the owner of a store uploads its logs over whatever the store has. That
+ * must not happen unnoticed to records that exist nowhere else.
+ *
+ * Comparing the ends is not enough: a log that was rolled back from 2000 to 1000 soon ends at 2200
+ * again, with other records. So the last batch in the store is compared with the log's batch at
+ * that offset. If they are the same, the log descends from the one that has filled the folder.
+ * Devices reach a partition's leader from any node.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/source.h"
+#include "kbroker.h"
+#include "kernel/device.h"
+#include "tier/foreign.h"
+#include "tier/lineage.h"
+#include "tier/rules.h"
+
+/**
+ * struct comparing - a partition
+ * @topic: its topic, with all its configs
+ * @folder: it in the store
+ * @index: the content of @folder
+ * @replica: it on this node
+ * @device: its device
+ * @at: the offsets of its log
+ * @buffer: for a batch or an object
+ */
+struct comparing {
+	const struct kb_topic *topic;
+	struct kb_tier_folder folder;
+	struct kb_tier_index index;
+	struct kb_tier_replica replica;
+	int device;
+	struct kbroker_position at;
+	struct kb_buffer buffer;
+};
+
+static bool has_expired(const struct comparing *c, const struct kb_tier_object *object)
+{
+	int64_t retention_ms = kb_tier_rules_of(&c->topic->configs).retention_ms;
+
+	return retention_ms >= 0 &&
+	       (object->newest_ms ?: object->uploaded_ms) < kb_now_ms() - retention_ms;
+}
+
+/*
+ * Returns 1 if owning the store gives up nothing up to the end of the piece @i, 0, or an error. A
+ * piece without a last batch of its own, or with a lost one, counts as the piece before it does.
+ */
+static int log_has(struct comparing *c, size_t i)
+{
+	do {
+		const struct kb_tier_piece *piece = &c->index.pieces[i];
+		const struct kb_tier_object *object = &c->index.objects[piece->object];
+		int ret;
+
+		if (piece->end > c->at.log_end || (object->last_batch < object->end &&
+						   object->last_batch >= c->at.high_watermark))
+			return 0;
+		if (piece->end <= c->at.log_start)
+			return has_expired(c, object);
+		if (object->last_batch >= piece->end)
+			continue;
+		if (kb_tier_replica_reads(&c->replica, object, piece->end - 1, piece->end))
+			return 1;
+		if (object->last_batch < c->at.log_start)
+			return has_expired(c, object);
+		ret = kb_tier_device_has(c->device, &c->folder, object, &c->buffer);
+		if (!kb_run_is_lost(c->folder.store, ret))
+			return ret;
+	} while (i--);
+	return 1;
+}
+
+/* Sets *@first to the offset from which the log lacks the store's records, or to @end. */
+static int find_fork(struct comparing *c, int64_t end, int64_t *first)
+{
+	const struct kb_tier_marker *marker = kb_tier_index_marker(&c->index);
+	int64_t start = marker ? marker->start : 0;
+	size_t low = kb_tier_index_seek(&c->index, start);
+	size_t high = kb_tier_index_seek(&c->index, end);
+	int ret = low < high ? log_has(c, --high) : 1;
+
+	*first = MIN(c->at.log_end, end);
+	if (ret)
+		return MIN(ret, 0);
+	/* Only the message needs the exact place, so an error just makes its range wider. */
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (log_has(c, middle) > 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*first = MIN(*first, MAX(c->index.pieces[low].first, start));
+	return 0;
+}
+
+static int open_log(struct comparing *c)
+{
+	char *root = kb_device_root();
+	int err;
+
+	c->device = kb_source_open(root, c->topic, c->folder.partition);
+	free(root);
+	err = c->device < 0 ? c->device : kb_source_position(c->device, &c->at);
+	return err ? kb_store_fail(err, "cannot use its device: %s", strerror(-err)) : 0;
+}
+
+static void compare(struct comparing *c, bool *found)
+{
+	int64_t end = kb_tier_index_end(&c->index), first = end;
+	int err = end ? open_log(c) ?: find_fork(c, end, &first) : 0;
+
+	if (err)
+		kb_warn("cannot compare %s partition %" PRId32 " with the store: %s",
+			c->topic->name, c->folder.partition, kb_store_error());
+	else if (first < end)
+		kb_warn("only the store has offsets %" PRId64 " to %" PRId64 " of %s partition %"
+			PRId32, first, end - 1, c->topic->name, c->folder.partition);
+	*found |= err || first < end;
+}
+
+static int check_partition(struct kb_tiers *tiers, const struct kb_topic *topic, int32_t partition,
+			   bool *found)
+{
+	struct comparing c = {
+		.topic = topic,
+		.folder = { .store = tiers->store, .partition = partition },
+		.device = -1,
+	};
+	int ret;
+
+	kb_tier_id_of(topic, c.folder.id);
+	ret = kb_tier_index_load(&c.folder, &c.index);
+	ret = ret ? kb_tiers_refuse(ret) :
+	      kb_tier_replica_load(&tiers->nl, topic->name, partition, &c.replica);
+	if (ret == KB_OK)
+		compare(&c, found);
+	if (c.device >= 0)
+		close(c.device);
+	free(c.buffer.data);
+	kb_tier_history_free(&c.replica.history);
+	kb_tier_index_free(&c.index);
+	return ret;
+}
+
+int kb_tiers_find_foreign(struct kb_tiers *tiers, bool *found)
+{
+	struct kb_topics_view topics = { 0 };
+	int ret = kb_topics_view_load(&tiers->nl, &topics);
+
+	ret = ret ? kb_tiers_refuse(ret) : KB_OK;
+	for (size_t i = 0; i < topics.live.count; i++) {
+		struct kb_topic *topic = &topics.live.list[i];
+
+		if (ret != KB_OK || !kb_tier_is_enabled(topic))
+			continue;
+		kb_config_list_free(&topic->configs);
+		ret = kb_topic_load_configs(&tiers->nl, topic);
+		for (int32_t p = 0; p < topic->partitions && ret == KB_OK; p++)
+			ret = check_partition(tiers, topic, p, found);
+	}
+	kb_topics_view_free(&topics);
+	return ret;
+}
