@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A real server of S3 on loopback (rclone), and a proxy before it that makes requests fail."""
 import contextlib
+import copy
 import hashlib
 import hmac
 import http.client
@@ -12,10 +13,13 @@ import socket
 import struct
 import subprocess
 import threading
+import time
 import urllib.parse
 
 KEY_ID, SECRET = "TESTKEYID0123456789", "test/Secret+Key=0123456789abcdef"
 MISSING = "there is no rclone with 'serve s3'; Debian's lacks it, and 'tools/build/setup.sh s3' needs micromamba to fetch one"
+# The faults that send a response's body at this many bytes a second
+RATES = {"crawl": 1000, "narrow": 40000}
 
 
 def find_rclone():
@@ -122,7 +126,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def serve(self):
         with self.server.lock:
-            self.server.requests.append(self)
+            self.server.requests.append(copy.copy(self))    # the connection reuses self
             fault = self.server.fault(self.command, self.path)
             self.server.faults += fault is not None
         if fault == "reset":
@@ -135,6 +139,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.stall()
         if fault in ("no range", "chunked"):
             del self.headers["Range"]
+        if fault == "slow":
+            time.sleep(6)
         if fault == "corrupt":
             body = bytes([body[0] ^ 1]) + body[1:]
         status, body, headers = fault if isinstance(fault, tuple) else self.forward(body or None)
@@ -155,6 +161,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if fault in ("short", "short chunk", "stall in body"):
             body = body[:len(body) // 2]
             self.close_connection = True
+        while body and isinstance(fault, str) and fault in RATES:
+            self.wfile.write(body[:RATES[fault] // 4])
+            body = body[RATES[fault] // 4:]
+            time.sleep(0.25)
         self.wfile.write(body)
         return self.stall() if fault == "stall in body" else None
 
@@ -167,12 +177,14 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     request_queue_size = 64
 
-    def __init__(self, server, fault=lambda method, path: None):
+    def __init__(self, server, fault=lambda method, path: None, tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.upstream, self.fault, self.more_headers = server.port, fault, {}
         self.lock, self.turn, self.stalled = threading.Lock(), threading.Lock(), threading.Event()
         self.requests, self.connections, self.faults = [], 0, 0
-        self.endpoint = f"http://127.0.0.1:{self.server_port}"
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def handle_error(self, request, client_address):

@@ -2,6 +2,7 @@
 """store.py DRIVER: the tests of tests/unit/s3/run. DRIVER is built from tests/unit/tools/s3_store.c."""
 import concurrent.futures
 import email.utils
+import hashlib
 import itertools
 import os
 import pathlib
@@ -9,6 +10,7 @@ import random
 import re
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -164,10 +166,16 @@ def operations(server):
                 for r in proxy.requests), "the session token and the region are signed")
 
 
-def tls():
+def certificate(name):
     pem, key = top / "tls.pem", top / "tls.key"
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
-                    "-addext", "subjectAltName=DNS:bucket.localhost", "-out", pem, "-keyout", key], check=True, capture_output=True)
+                    "-addext", f"subjectAltName={name}", "-out", pem, "-keyout", key],
+                   check=True, capture_output=True)
+    return pem, key
+
+
+def tls():
+    pem, key = certificate("DNS:bucket.localhost")
     with Server(str(top / "data"), "--cert", pem, "--key", key, "--force-path-style=false") as server:
         endpoint = f"localhost:{server.port}"
         store = (*config(endpoint, ca_bundle=pem, addressing_style="virtual"), "s3://bucket")
@@ -290,6 +298,91 @@ def ranges(server):
                         10, 10), "^EPROTO.* other bytes")
 
 
+def deadlines(server):
+    def through(fault, *argv):
+        with Proxy(server, fault) as proxy:
+            done = run(*config(proxy.endpoint, max_attempts=1, stall_seconds=1000), "s3://bucket/f",
+                       *argv, data=DATA)
+            return done, proxy.requests[1:]
+
+    def always(fault):
+        return after_contact(*[fault] * 100)
+
+    get = "get", "data", len(DATA)
+    with concurrent.futures.ThreadPoolExecutor(5) as pool:
+        crawling = pool.submit(through, after_contact("crawl"), *get)
+        ranged = pool.submit(through, after_contact("crawl"), "range", "data", 1, len(DATA) - 1)
+        unanswered = pool.submit(through, after_contact("stall"), "put", "late")
+        narrow = pool.submit(through, always("narrow"), *get)
+        slow = pool.submit(through, always("slow"), "threads", 1, 1)
+    for name, case, output in (("a GET that crawls", crawling, DATA),
+                               ("a range that crawls", ranged, b"300000\n" + DATA[1:]),
+                               ("a PUT without an answer", unanswered, b"")):
+        done, requests = case.result()
+        say(not done.returncode and done.stdout == output and len(requests) >= 2,
+            f"{name} is repeated, also with max_attempts = 1", done.stderr)
+    done, requests = narrow.result()
+    say(done.stdout == DATA and len(requests) >= 2, "a GET over a slow line ends", done.stderr)
+    done, requests = slow.result()
+    methods = [each.command for each in requests]
+    equal("only the first request to a slow server is repeated",
+          (done.stderr, methods[:2], methods.count("GET"), methods.count("DELETE")),
+          ("", ["PUT", "PUT"], 1, 1))
+
+
+def digests(server):
+    sha256 = hashlib.sha256(DATA).hexdigest()
+
+    def sent(fault, *argv, **more):
+        """Return the errors, and for each PUT its signed digest and whether it has MD5."""
+        with Proxy(server, lambda method, _: fault(proxy.requests[-1].headers)
+                   if method == "PUT" else None) as proxy:
+            done = run(*config(proxy.endpoint, **more), "s3://bucket/f", *argv, data=DATA)
+            return done.stderr, [(each.headers["x-amz-content-sha256"],
+                                  "content-md5" in each.headers) for each in proxy.requests[1:]]
+
+    def without_md5(fault):
+        return lambda headers: None if "content-md5" in headers else fault
+
+    bare, both = (sha256, False), (sha256, True)
+    equal("an upload has both digests", sent(lambda _: None, "put", "sum"), ("", [both]))
+    for digest in "known", "unknown":
+        equal(f"one that is read back has no MD5, and is signed over http ({digest})",
+              sent(lambda _: None, "checked", "sum", digest), ("", [bare, bare]))
+    for name, fault in (("Amazon", error(400, "InvalidRequest", "Content-MD5 is required")),
+                        ("MinIO", error(400, "MissingContentMD5")),
+                        ("a policy", error(403, "AccessDenied")), ("a gateway", (400, b"", {}))):
+        equal(f"{name} demands MD5, which is remembered",
+              sent(without_md5(fault), "checked", "sum", "known"), ("", [bare, both, both]))
+    errors, puts = sent(without_md5("reset"), "checked", "sum", "known", max_attempts=1)
+    equal("so does a server that hangs up", (errors, puts[-3:]), ("", [bare, both, both]))
+    for fault, name in (error(400, "QuotaExceeded"), "EDQUOT"), (error(503, "SlowDown"), "EIO"):
+        errors, puts = sent(lambda _, fault=fault: fault, "checked", "sum", "known", max_attempts=1)
+        equal(f"{name} is no demand for MD5", (errors.split(":")[0], puts), (name, [bare]))
+
+
+def unsigned(server, pem, key):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(pem, key)
+    sha256 = hashlib.sha256(DATA).hexdigest()
+    for name, digest, refusal, wanted in (
+        ("over https, an upload that is read back is not hashed", "unknown", None,
+         ["UNSIGNED-PAYLOAD"] * 2),
+        ("unless a policy demands that", "unknown", error(403, "AccessDenied"),
+         ["UNSIGNED-PAYLOAD", sha256, sha256]),
+        ("a known digest is signed", "known", None, [sha256] * 2),
+    ):
+        def fault(*_, refusal=refusal):
+            return refusal if "UNSIGNED" in proxy.requests[-1].headers["x-amz-content-sha256"] \
+                else None
+        with Proxy(server, fault, context) as proxy:
+            done = run(*config(proxy.endpoint, ca_bundle=pem), "s3://bucket/f", "checked",
+                       "unsigned", digest, data=DATA)
+            equal(name, (done.stderr, [r.headers["x-amz-content-sha256"] for r in proxy.requests[1:]
+                                       if is_signed(r)]), ("", wanted))
+    say((top / "data/bucket/f/unsigned").read_bytes() == DATA, "the server has those bytes")
+
+
 def interruptions(server):
     """Without the signal each would take a quarter of an hour."""
     for name, fault in (("a stalled request", "stall"), ("the pauses between attempts", error(503, "SlowDown", Retry_After=20))):
@@ -317,6 +410,9 @@ with tempfile.TemporaryDirectory() as temporary:
             operations(rclone)
             faults(rclone)
             ranges(rclone)
+            deadlines(rclone)
+            digests(rclone)
+            unsigned(rclone, *certificate("IP:127.0.0.1"))
             interruptions(rclone)
         tls()
     else:

@@ -4,7 +4,7 @@
  *
  *	config			print the settings, and contact no server
  *	put KEY			from standard input
- *	checked KEY DIGEST	the same with kb_store_put_checked(); DIGEST is "known" or "unknown"
+ *	checked KEY DIGEST	kb_store_put_checked() twice; DIGEST is known or unknown
  *	get KEY ROOM		to standard output
  *	range KEY OFFSET LEN	the object's size on a line, and then those bytes
  *	list PREFIX
@@ -99,7 +99,8 @@ static int put_checked(const char *key, bool known, char *buf)
 	uint8_t digest[KB_DIGEST_LEN];
 
 	kb_digest(buf, len, digest);
-	return said(kb_store_put_checked(store, key, buf, len, known ? digest : NULL));
+	return said(kb_store_put_checked(store, key, buf, len, known ? digest : NULL) ?:
+		    kb_store_put_checked(store, key, buf, len, known ? digest : NULL));
 }
 
 static int get_range(const char *key, uint64_t offset, size_t len)

@@ -123,6 +123,7 @@ static void serve(struct kb_tier_service *service, struct kb_nl *nl, struct kb_s
 		if (err == -ENODEV ||
 		    (!err && (!survey->location || strcmp(survey->location, service->location))))
 			return;
+		kb_tier_health_check(service);
 		if (!err && !kb_survey_topics(nl, survey)) {
 			service->in_touch = kb_survey_in_touch(nl);
 			kb_sessions_update(service, nl, survey);

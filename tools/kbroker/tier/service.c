@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "backup/save/lasting.h"
+#include "backup/store/waits.h"
 #include "cli/first_error.h"
 #include "kbroker.h"
 #include "tier/service.h"
@@ -87,8 +88,10 @@ static int open_store(struct kb_tier_service *service)
 	int ret;
 
 	kb_errors_mute(true);
+	kb_wait_begin();
 	ret = kb_check_lasting(service->location) ?:
 	      kb_tier_open(service->location, true, &service->store);
+	kb_wait_end();
 	kb_errors_mute(false);
 	if (ret != KB_OK)
 		return kb_store_fail(-(kb_first_errno() ?: EINVAL), "%s", kb_first_error());
@@ -110,8 +113,12 @@ static int open_store(struct kb_tier_service *service)
 static bool is_replaced(const struct kb_tier_service *service, struct stat *opened)
 {
 	struct stat now;
+	bool unknown;
 
-	if (service->store->remote || stat(service->location, &now))
+	kb_wait_begin();
+	unknown = service->store->remote || stat(service->location, &now);
+	kb_wait_end();
+	if (unknown)
 		return false;
 	if (!opened->st_ino)
 		*opened = now;

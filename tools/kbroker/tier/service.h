@@ -40,6 +40,7 @@ struct kb_parked_job {
  * @term: the last result of kb_tier_service_term(); also negative if the store cannot be opened
  * @denied: @term is 0 because the broker is not the owner, and not because it watches its mark
  * @in_touch: the last result of kb_survey_in_touch()
+ * @overdue: a thread has been waiting for the store for too long
  * @lock: guards the following members
  * @term_name: the term that the broker has owned last
  * @terms: counts those terms
@@ -69,6 +70,7 @@ struct kb_tier_service {
 	atomic_int term;
 	atomic_bool denied;
 	atomic_bool in_touch;
+	atomic_bool overdue;
 	pthread_mutex_t lock;
 	char term_name[KB_TIER_TERM_SIZE];
 	int terms;
@@ -120,6 +122,11 @@ struct kb_buffer kb_tier_buffer_borrow(struct kb_tier_service *service);
 void kb_tier_buffer_return(struct kb_tier_service *service, struct kb_buffer buffer);
 /** kb_tier_buffers_shrink() - free a spare buffer that was not needed lately */
 void kb_tier_buffers_shrink(struct kb_tier_service *service);
+
+/* health.c */
+
+/** kb_tier_health_check() - renew @service->overdue, and log what is new; the main thread's */
+void kb_tier_health_check(struct kb_tier_service *service);
 
 /* read.c */
 

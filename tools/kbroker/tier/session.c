@@ -30,7 +30,7 @@ static enum kbroker_remote_state state_of(const struct kb_session *s)
 	for (work = 0; work < KB_SESSION_WORKS; work++)
 		if (s->troubles[work])
 			return KBROKER_REMOTE_STATE_FAILING;
-	if (s->service->term < 0)
+	if (s->service->term < 0 || s->service->overdue)
 		return KBROKER_REMOTE_STATE_FAILING;
 	if (!s->compared)
 		return KBROKER_REMOTE_STATE_LOADING;

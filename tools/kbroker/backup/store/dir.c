@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "backup/store/store.h"
+#include "backup/store/waits.h"
 #include "kbroker.h"
 
 /* The disk writes one piece while the next is copied */
@@ -39,6 +40,13 @@ static int root_of(struct kb_store *store)
 static int fail(struct kb_store *store, int err, const char *verb, const char *key)
 {
 	return kb_store_fail(err, "cannot %s %s/%s: %s", verb, store->location, key, strerror(-err));
+}
+
+/* Ends an operation that has called kb_wait_begin(). */
+static int finish(struct kb_store *store, int err, const char *verb, const char *key)
+{
+	kb_wait_end();
+	return err ? fail(store, err, verb, key) : 0;
 }
 
 /* Some network file systems cannot sync a directory, and need not. */
@@ -91,6 +99,7 @@ static int write_file(int fd, const char *data, size_t len)
 			return -errno;
 		if (done + n < len)
 			sync_file_range(fd, done, n, SYNC_FILE_RANGE_WRITE);
+		kb_wait_progress();
 		done += n;
 	}
 	if (fsync(fd))
@@ -124,26 +133,30 @@ static int put_in(int dir, const char *name, const void *data, size_t len)
 static int dir_put(struct kb_store *store, const char *key, const void *data, size_t len)
 {
 	const char *name;
-	int dir = open_parent(store, key, true, &name);
-	int err = dir < 0 ? dir : put_in(dir, name, data, len);
+	int dir, err;
 
+	kb_wait_begin();
+	dir = open_parent(store, key, true, &name);
+	err = dir < 0 ? dir : put_in(dir, name, data, len);
 	if (dir >= 0)
 		close(dir);
-	return err ? fail(store, err, "write", key) : 0;
+	return finish(store, err, "write", key);
 }
 
 static int dir_copy(struct kb_store *store, const char *from, const char *to)
 {
 	const char *old_name, *new_name = to;
-	int old = open_parent(store, from, false, &old_name);
-	int new = old < 0 ? old : open_parent(store, to, true, &new_name);
-	int err = new < 0 ? new : linkat(old, old_name, new, new_name, 0) ? -errno : sync_dir(new);
+	int old, new, err;
 
+	kb_wait_begin();
+	old = open_parent(store, from, false, &old_name);
+	new = old < 0 ? old : open_parent(store, to, true, &new_name);
+	err = new < 0 ? new : linkat(old, old_name, new, new_name, 0) ? -errno : sync_dir(new);
 	if (old >= 0)
 		close(old);
 	if (new >= 0)
 		close(new);
-	return err ? fail(store, err, "link", to) : 0;
+	return finish(store, err, "link", to);
 }
 
 /* Opens an object for reading, and sets @size. Returns the file, or -errno. */
@@ -192,26 +205,31 @@ static int read_at(int fd, uint64_t offset, char *buf, size_t *len)
 static int dir_get(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len)
 {
 	uint64_t size = 0;
-	int err, fd = open_object(store, key, &size);
+	int err, fd;
 
+	kb_wait_begin();
+	fd = open_object(store, key, &size);
 	if (fd < 0)
-		return fail(store, fd, "read", key);
+		return finish(store, fd, "read", key);
 	*len = size;
 	err = size > room ? -EFBIG : read_at(fd, 0, buf, len);
 	close(fd);
-	return err ? fail(store, err, "read", key) : 0;
+	return finish(store, err, "read", key);
 }
 
 static int dir_get_range(struct kb_store *store, const char *key, uint64_t offset, size_t len,
 			 void *buf, uint64_t *size)
 {
-	int err, fd = open_object(store, key, size);
 	size_t got = len;
+	int err, fd;
 
+	kb_wait_begin();
+	fd = open_object(store, key, size);
 	if (fd < 0)
-		return fail(store, fd, "read", key);
+		return finish(store, fd, "read", key);
 	err = offset > *size ? -ERANGE : read_at(fd, offset, buf, &got);
 	close(fd);
+	kb_wait_end();
 	if (err == -ERANGE || got < len)
 		return kb_store_fail(-ERANGE, "%s/%s is shorter than expected", store->location,
 				     key);
@@ -259,6 +277,7 @@ static int walk(struct kb_store *store, int fd, const char *prefix, int depth, k
 	while (!err) {
 		struct dirent *entry;
 
+		kb_wait_progress();
 		errno = 0;
 		entry = readdir(dir);
 		if (!entry) {
@@ -275,11 +294,15 @@ static int walk(struct kb_store *store, int fd, const char *prefix, int depth, k
 static int dir_list(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg)
 {
 	const char *rest;
-	int fd = open_parent(store, prefix, false, &rest);
+	int fd, ret;
 
+	kb_wait_begin();
+	fd = open_parent(store, prefix, false, &rest);
 	if (fd < 0)
-		return fd == -ENOENT ? 0 : fail(store, fd, "list", prefix);
-	return walk(store, fd, prefix, 0, visit, arg);
+		return finish(store, fd == -ENOENT ? 0 : fd, "list", prefix);
+	ret = walk(store, fd, prefix, 0, visit, arg);
+	kb_wait_end();
+	return ret;
 }
 
 /* Top-level directories stay, because other commands may write there at any time. */
@@ -298,16 +321,18 @@ static void remove_empty_parents(struct kb_store *store, const char *key)
 static int dir_remove(struct kb_store *store, const char *key)
 {
 	const char *name;
-	int dir = open_parent(store, key, false, &name);
-	int err = dir;
+	int dir, err;
 
+	kb_wait_begin();
+	dir = open_parent(store, key, false, &name);
+	err = dir;
 	if (dir >= 0) {
 		err = unlinkat(dir, name, 0) ? -errno : sync_dir(dir);
 		close(dir);
 	}
 	if (!err)
 		remove_empty_parents(store, key);
-	return err && err != -ENOENT ? fail(store, err, "remove", key) : 0;
+	return finish(store, err == -ENOENT ? 0 : err, "remove", key);
 }
 
 static void dir_close(struct kb_store *store)

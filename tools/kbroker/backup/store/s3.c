@@ -4,6 +4,9 @@
  *
  * Each request can be repeated: a PUT writes the same bytes again, and a page of a listing is
  * visited only after all of it has arrived.
+ *
+ * An attempt that misses its deadline does not count against max_attempts, so a line that works
+ * is never too slow. The deadline doubles until the request succeeds, or stall_seconds ends it.
  */
 #include <errno.h>
 
@@ -21,6 +24,7 @@
 #include "backup/store/digest.h"
 #include "backup/store/s3_http.h"
 #include "backup/store/s3_text.h"
+#include "backup/store/waits.h"
 
 /* 1,000 objects with the longest keys, each byte of which is escaped */
 #define PAGE_BYTES_MAX		(8u << 20)
@@ -30,6 +34,8 @@
 #define FIRST_CONTACT_ATTEMPTS	3
 /* The difference of clocks that S3 tolerates */
 #define SKEW_S_MAX		900
+/* A bucket that seems to demand digests gets them for this long. It may only have been down. */
+#define DIGESTS_MS		(3600 * 1000)
 
 /**
  * struct s3 - a store in a bucket
@@ -37,6 +43,7 @@
  * @conf: its settings
  * @http: its connections
  * @reached: the server has sent a listing; constant after the store was opened
+ * @digests_ms: until this time, each upload has both digests
  * @expiry: the lifetimes that the responses have announced
  */
 struct s3 {
@@ -44,6 +51,7 @@ struct s3 {
 	struct kb_s3_config conf;
 	struct kb_s3_http *http;
 	bool reached;
+	atomic_int_least64_t digests_ms;
 	struct kb_expiry expiry;
 };
 
@@ -217,6 +225,9 @@ static int attempt(struct call *c)
 				     c->s3->reached ? "" : "; check endpoint_url, also its http:// or https://");
 	case KB_S3_BROKEN:
 		return kb_store_fail(-ECONNRESET, "the connection to %s broke or stalled (%s)", endpoint, cause);
+	case KB_S3_LATE:
+		c->request.lates++;
+		return -EINPROGRESS;
 	case KB_S3_UNTRUSTED:
 		c->attempts = 0;
 		return kb_store_fail(-EKEYREJECTED,
@@ -259,7 +270,7 @@ static void add_md5(struct kb_s3_request *request)
 	base64_encode_raw(request->md5, sizeof(digest), digest);
 }
 
-static int call(struct call *c)
+static int repeat(struct call *c)
 {
 	unsigned int made = 0;
 	int ret;
@@ -271,6 +282,8 @@ static int call(struct call *c)
 		ret = attempt(c);
 		if (ret && kb_interrupted())
 			break;
+		if (ret == -EINPROGRESS)
+			continue;
 		if (!ret || !c->attempts || c->attempts == 1)
 			return ret;
 		if (++made >= c->attempts)
@@ -278,6 +291,18 @@ static int call(struct call *c)
 		pause_after(c, made);
 	}
 	return kb_store_fail(-EINTR, "the command was interrupted");
+}
+
+static int call(struct call *c)
+{
+	int ret;
+
+	/* The pages of a listing share @c. */
+	c->request.lates = 0;
+	kb_wait_begin();
+	ret = repeat(c);
+	kb_wait_end();
+	return ret;
 }
 
 /* libcurl would resolve "." and "..", and so leave the prefix. */
@@ -327,24 +352,47 @@ static int call_object(struct call *c, struct kb_store *store, const char *key)
 	return ret;
 }
 
-static int s3_put(struct kb_store *store, const char *key, const void *data, size_t len)
-{
-	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
-
-	/* Not each server checks SHA-256. */
-	add_md5(&c.request);
-	return call_object(&c, store, key);
-}
-
-static int s3_put_checked(struct kb_store *store, const char *key, const void *data, size_t len,
-			  const uint8_t *sha256)
+static int put_digested(struct kb_store *store, const char *key, const void *data, size_t len,
+			const uint8_t *sha256)
 {
 	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
 
 	if (sha256)
 		kb_hex_print(sha256, KB_DIGEST_LEN, c.request.sha256);
+	/* Not each server checks SHA-256. */
 	add_md5(&c.request);
 	return call_object(&c, store, key);
+}
+
+static int s3_put(struct kb_store *store, const char *key, const void *data, size_t len)
+{
+	return put_digested(store, key, data, len, NULL);
+}
+
+/*
+ * A bucket with Object Lock demands MD5, and a policy can demand a signed body. Servers word these
+ * refusals differently, and some hang up on the body, so the test is whether the digests help.
+ */
+static int s3_put_checked(struct kb_store *store, const char *key, const void *data, size_t len,
+			  const uint8_t *sha256)
+{
+	struct call c = { .request = { .method = "PUT", .data = data, .len = len } };
+	struct s3 *s3 = (struct s3 *)store;
+	int ret;
+
+	if (kb_mono_ms() < s3->digests_ms)
+		return put_digested(store, key, data, len, sha256);
+	if (sha256)
+		kb_hex_print(sha256, KB_DIGEST_LEN, c.request.sha256);
+	else if (!strncasecmp(s3->conf.url, "https:", 6))
+		strcpy(c.request.sha256, "UNSIGNED-PAYLOAD");
+	ret = call_object(&c, store, key);
+	if (ret != -ECONNRESET && (c.attempts || (ret != -EIO && ret != -EACCES && ret != -EPROTO)))
+		return ret;
+	ret = put_digested(store, key, data, len, sha256);
+	if (!ret)
+		s3->digests_ms = kb_mono_ms() + DIGESTS_MS;
+	return ret;
 }
 
 static int s3_copy(struct kb_store *store, const char *from, const char *to)

@@ -13,12 +13,20 @@
 #include <time.h>
 
 #include "backup/store/s3_http.h"
+#include "backup/store/waits.h"
 #include "host/loader.h"
 #include "kbroker.h"
 
 #define IDLE_MAX		32
 /* A transfer that is slower has stalled. */
 #define BYTES_PER_S_MIN		64L
+/* The deadline of a first attempt, unless recent requests have needed longer */
+#define DEADLINE_MS		5000
+#define DEADLINE_MS_PER_MIB	1000
+#define DOUBLINGS_MAX		24U
+/* This many bytes count as progress, once the buffers on the way have had time to fill. */
+#define PROGRESS_BYTES		(64 << 10)
+#define FILLING_MS		1000
 /* The largest object that one PUT can write */
 #define OBJECT_BYTES_MAX	(5ULL << 30)
 
@@ -56,15 +64,21 @@ static const struct kb_library libcurl = {
 /**
  * struct kb_s3_http - the connections to a bucket
  * @conf: its settings
- * @lock: guards @idle and @idle_count
+ * @lock: guards the following members
  * @idle: handles that no thread uses
  * @idle_count: how many
+ * @slowness: the doublings of the deadline that suit the slowest recent request
+ * @slow_ms: when that request ended
+ * @fade_ms: after each such period, one of those doublings no longer counts
  */
 struct kb_s3_http {
 	const struct kb_s3_config *conf;
 	pthread_mutex_t lock;
 	void *idle[IDLE_MAX];
 	size_t idle_count;
+	unsigned int slowness;
+	int64_t slow_ms;
+	int64_t fade_ms;
 };
 
 /**
@@ -74,6 +88,10 @@ struct kb_s3_http {
  * @response: its result
  * @sent: bytes of its body that libcurl has taken
  * @enough: the rest of the response is not needed
+ * @began_ms: when it began
+ * @doublings: how often its deadline is doubled
+ * @late: it has missed that deadline
+ * @moved: the bytes in both directions at its last progress
  */
 struct attempt {
 	CURL *handle;
@@ -81,6 +99,10 @@ struct attempt {
 	struct kb_s3_response *response;
 	size_t sent;
 	bool enough;
+	int64_t began_ms;
+	unsigned int doublings;
+	bool late;
+	curl_off_t moved;
 };
 
 int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http)
@@ -127,6 +149,48 @@ static void return_handle(struct kb_s3_http *http, CURL *handle)
 		http->idle[http->idle_count++] = handle;
 	else
 		curl.easy_cleanup(handle);
+	pthread_mutex_unlock(&http->lock);
+}
+
+static int64_t deadline_ms(uint64_t bytes, unsigned int doublings)
+{
+	int64_t ms = DEADLINE_MS + (int64_t)(bytes * DEADLINE_MS_PER_MIB >> 20);
+
+	return ms << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+}
+
+/* Needs the lock. */
+static unsigned int slowness_at(const struct kb_s3_http *http, int64_t now)
+{
+	int64_t faded = http->slowness ? (now - http->slow_ms) / http->fade_ms : 0;
+
+	return faded < http->slowness ? http->slowness - (unsigned int)faded : 0;
+}
+
+static void set_deadline(struct kb_s3_http *http, struct attempt *a)
+{
+	pthread_mutex_lock(&http->lock);
+	a->began_ms = kb_mono_ms();
+	a->doublings = slowness_at(http, a->began_ms) + a->request->lates;
+	pthread_mutex_unlock(&http->lock);
+}
+
+/* Without this, each request on a slow line would begin with attempts that cannot succeed. */
+static void learn_pace(struct kb_s3_http *http, const struct attempt *a)
+{
+	uint64_t bytes = a->request->len + (a->enough ? 0 : a->response->len);
+	int64_t now, took = kb_mono_ms() - a->began_ms;
+	unsigned int needed = 0;
+
+	while (needed < DOUBLINGS_MAX && deadline_ms(bytes, needed) < 2 * took)
+		needed++;
+	pthread_mutex_lock(&http->lock);
+	now = kb_mono_ms();
+	if (needed && needed >= slowness_at(http, now)) {
+		http->slowness = needed;
+		http->slow_ms = now;
+		http->fade_ms = 2 * took;
+	}
 	pthread_mutex_unlock(&http->lock);
 }
 
@@ -207,12 +271,21 @@ static size_t on_write(char *data, size_t size, size_t count, void *arg)
 /* libcurl calls this once a second at least. */
 static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
 {
-	(void)arg;
-	(void)down_total;
-	(void)down;
+	struct attempt *a = arg;
+	uint64_t expected = (uint64_t)(down_total > down ? down_total : down);
+	uint64_t wanted = a->request->offset + a->request->room;
+	int64_t age_ms = kb_mono_ms() - a->began_ms;
+
 	(void)up_total;
-	(void)up;
-	return kb_interrupted();
+	if (age_ms < FILLING_MS) {
+		a->moved = down + up;
+	} else if (down + up - a->moved >= PROGRESS_BYTES) {
+		a->moved = down + up;
+		kb_wait_progress();
+	}
+	a->late = age_ms > deadline_ms(a->request->len + (expected < wanted ? expected : wanted),
+				       a->doublings);
+	return a->late || kb_interrupted();
 }
 
 /* The service of tiered storage executes itself again, with connections open. */
@@ -288,6 +361,7 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	SET(TIMEOUT, a->request->parting ? 2L : 0L);
 	SET(NOPROGRESS, (long)a->request->parting);
 	SET(XFERINFOFUNCTION, on_progress);
+	SET(XFERINFODATA, a);
 	SET(SOCKOPTFUNCTION, on_socket);
 	SET(WRITEFUNCTION, on_write);
 	SET(WRITEDATA, a);
@@ -395,12 +469,19 @@ static CURLcode perform(struct kb_s3_http *http, struct attempt *a)
 enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_request *request,
 				   struct kb_s3_response *response)
 {
-	struct attempt a = { .handle = take_handle(http), .request = request, .response = response };
+	struct attempt a = { .request = request, .response = response };
 	CURLcode code;
 
 	_Static_assert(sizeof(response->cause) >= CURL_ERROR_SIZE, "libcurl writes its message there");
 	memset(response, 0, sizeof(*response));
+	/* The idle connections may be as bad as the one that was late. */
+	a.handle = request->lates ? curl.easy_init() : take_handle(http);
+	set_deadline(http, &a);
 	code = a.handle ? perform(http, &a) : CURLE_OUT_OF_MEMORY;
+	if (!code || a.enough)
+		learn_pace(http, &a);
+	else if (a.late)
+		return KB_S3_LATE;
 	if (!code || a.enough)
 		return response->len > request->room && !request->ranged ? KB_S3_TOO_LARGE :
 		       KB_S3_ANSWERED;

@@ -22,6 +22,7 @@ struct kb_s3_http;
  * @ranged: the GET is for the @room bytes from @offset
  * @offset: see @ranged
  * @parting: the request cleans up after the command was interrupted, and times out after two seconds
+ * @lates: how many of its attempts have missed their deadlines; each doubles the next one
  * @sha256: the digest of @data, as it is signed
  * @md5: its MD5 digest, or "" to send none
  * @source: for a PUT that copies an object, its bucket and key; else NULL
@@ -36,6 +37,7 @@ struct kb_s3_request {
 	bool ranged;
 	uint64_t offset;
 	bool parting;
+	unsigned int lates;
 	char sha256[65];
 	char md5[25];
 	const char *source;
@@ -46,6 +48,7 @@ enum kb_s3_outcome {
 	KB_S3_TOO_LARGE,	/* the body does not fit the request's buffer */
 	KB_S3_UNREACHABLE,	/* no connection was made */
 	KB_S3_BROKEN,		/* the connection broke or stalled, or the body was short */
+	KB_S3_LATE,		/* the attempt has missed its deadline */
 	KB_S3_UNTRUSTED,	/* the server's certificate was refused */
 	KB_S3_FAILED,		/* another attempt would fail, too */
 	KB_S3_INTERRUPTED,
